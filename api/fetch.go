@@ -61,7 +61,11 @@ func (s *KV) fetch(ctx context.Context, r *ringdv1.FetchRequest) (*ringdv1.Fetch
 	if r.CountOnly {
 		return p.count(ctx, r.Limit > 0)
 	}
-	out, err := p.page(ctx)
+	read := p.page
+	if of.bucketType.Data.Kind == crdt.Counter {
+		read = p.counter
+	}
+	out, err := read(ctx)
 	if err == nil && !r.WideCounters {
 		err = refuseWide(out.Entries)
 	}
@@ -126,32 +130,17 @@ func (p *pager) count(ctx context.Context, onePage bool) (*ringdv1.FetchResponse
 	}
 }
 
-// page reads as many entries as the client asked for. It always reads all records of a counter.
+// page reads as many entries as the client asked for.
 func (p *pager) page(ctx context.Context) (*ringdv1.FetchResponse, error) {
 	out := new(ringdv1.FetchResponse)
-	var sum crdt.Records
-	limit, bytes, isCounter := p.ask.Limit, 0, p.of.bucketType.Data.Kind == crdt.Counter
-	for pages := 1; ; pages++ {
+	limit, bytes := p.ask.Limit, 0
+	for {
 		page, err := p.next(ctx)
 		if err != nil {
 			return nil, err
 		}
 		for i, part := range page.Parts {
-			_, name, err := crdt.CutObject(part.Name)
-			if err != nil {
-				return nil, err
-			}
-			named, err := crdt.ParsePart(name)
-			if err != nil {
-				return nil, err
-			}
-			if _, ok := named.RecordOf(); ok {
-				if err := sum.Add(name, part.Object.Siblings); err != nil {
-					return nil, err
-				}
-				continue
-			}
-			e, err := p.entry(named, part)
+			e, err := p.entry(part)
 			if err != nil {
 				return nil, err
 			}
@@ -159,49 +148,69 @@ func (p *pager) page(ctx context.Context) (*ringdv1.FetchResponse, error) {
 			bytes += proto.Size(e)
 			// If the owners differ, a merged page may have more parts than were asked for.
 			full := len(out.Entries) == limit || bytes >= fetchBytes
-			if full && !isCounter && (!page.Done || i+1 < len(page.Parts)) {
+			if full && (!page.Done || i+1 < len(page.Parts)) {
 				out.Cursor = []byte(part.Name)
 				return out, nil
 			}
 		}
-		if page.Done && isCounter && pages > 1 {
-			again, err := p.again(ctx, &sum)
-			if err != nil {
-				return nil, err
-			}
-			if again {
-				out.Entries, pages, p.ask.After = nil, 0, ""
-				continue
-			}
-		}
 		if page.Done {
-			break
+			return out, nil
 		}
-		if !isCounter {
-			p.ask.Limit = limit - len(out.Entries)
-		}
+		p.ask.Limit = limit - len(out.Entries)
 	}
-	if !sum.Empty() {
-		if len(out.Entries) == 0 {
-			out.Entries = []*ringdv1.Entry{{Value: &ringdv1.Entry_Counter{}}}
-		}
-		e := out.Entries[0]
-		setCounter(e, sum.Total().Add(sum.Total(), counterOf(e)))
-	}
-	return out, nil
 }
 
-// again reports whether all records have to be read again, because some were folded since the first page was
-// read (crdt.Records.Again).
-func (p *pager) again(ctx context.Context, sum *crdt.Records) (bool, error) {
-	found, err := p.s.backend.Get(ctx, replica.Get{Key: p.of.part(crdt.Folded()), Options: p.options})
+// counter reads all parts of a counter, and returns their sum as one entry.
+func (p *pager) counter(ctx context.Context) (*ringdv1.FetchResponse, error) {
+	var read quorum.CounterRead
+	var err error
+	for step := quorum.ReadFirstPage; step != quorum.CounterComplete; {
+		if step, err = p.counterStep(ctx, &read, step); err != nil {
+			return nil, err
+		}
+	}
+	e := new(ringdv1.Entry)
+	switch {
+	case read.Plain != nil:
+		if e, err = p.entry(*read.Plain); err != nil {
+			return nil, err
+		}
+	case read.Records.Empty():
+		return new(ringdv1.FetchResponse), nil
+	}
+	setCounter(e, new(big.Int).Add(read.Records.Total(), counterOf(e)))
+	return &ringdv1.FetchResponse{Entries: []*ringdv1.Entry{e}}, nil
+}
+
+// counterStep carries out one step of read, and returns the next.
+func (p *pager) counterStep(ctx context.Context, read *quorum.CounterRead, step quorum.CounterStep) (quorum.CounterStep, error) {
+	switch step {
+	case quorum.ReadFolded:
+		found, err := p.s.backend.Get(ctx, replica.Get{Key: p.of.part(crdt.Folded()), Options: p.options})
+		if err != nil {
+			return 0, err
+		}
+		return read.AddFolded(found.Object)
+	case quorum.ReadFirstPage:
+		p.ask.After = ""
+	}
+	page, err := p.next(ctx)
 	if err != nil {
-		return false, err
+		return 0, err
 	}
-	return sum.Again(found.Object.Siblings)
+	return read.AddPage(page)
 }
 
-func (p *pager) entry(named crdt.Part, part quorum.Part) (*ringdv1.Entry, error) {
+// entry returns what the client is shown of a part.
+func (p *pager) entry(part quorum.Part) (*ringdv1.Entry, error) {
+	_, name, err := crdt.CutObject(part.Name)
+	if err != nil {
+		return nil, err
+	}
+	named, err := crdt.ParsePart(name)
+	if err != nil {
+		return nil, err
+	}
 	siblings := part.Object.Siblings
 	// unexpired is not for counters and HyperLogLogs. Each of their siblings contains what earlier ones have
 	// counted, so they expire only as a whole.

@@ -10,7 +10,6 @@ import (
 	"github.com/ringd/ringd/internal/admission"
 	"github.com/ringd/ringd/internal/gate"
 	"github.com/ringd/ringd/internal/peer"
-	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -81,14 +80,10 @@ func (f *forwarded) run() {
 		defer cancel()
 	}
 	r, err := f.c.Write(ctx, f.write, true)
-	f.reply(answerTo(f.env, forwardAnswer(r, err)))
-}
-
-func forwardAnswer(r quorum.Result, err error) replica.Message {
 	if err != nil {
-		return replica.Failure{Err: asError(err)}
+		r.Err = asError(err)
 	}
-	return replica.ForwardAnswer{Result: replica.WriteResult{Context: r.Context, Object: r.Object, Siblings: r.Siblings}}
+	f.reply(answerTo(f.env, r.AnswerToForward()))
 }
 
 func answerTo(env replica.Envelope, m replica.Message) replica.Envelope {

@@ -25,8 +25,6 @@ const (
 	// largeReadsWaitingMax is how many reads may wait for their turn. Admission counts them as under way, and
 	// its limit never falls below 128. So they can't keep out all other requests.
 	largeReadsWaitingMax = 64
-	// largeReadRate is how many bytes per second an owner reads and sends at least, however busy it is.
-	largeReadRate = 8 << 20
 )
 
 var errLargeReads = &replica.Error{
@@ -42,10 +40,7 @@ func (c *coordinator) getLarge(ctx context.Context, v quorum.View, k replica.Key
 		return quorum.Result{}, err
 	}
 	defer end()
-	v.ReadBytesMax = 0
-	// A second owner that reads the whole key, too, would make all large reads slower.
-	v.HedgeAfter = 0
-	v.ReadAfter += time.Duration(bytes) * (time.Second / largeReadRate)
+	v = v.ForLargeRead(bytes)
 	return c.await(ctx, c.launch(quorum.NewGet(v, k), v), false)
 }
 

@@ -102,12 +102,8 @@ var callers = []Plant{
 		Mistake: "giving data back to the owners counts as done although objects of a bucket type that the agreed state lacks were left out",
 		Edits: []Edit{{
 			File: "internal/member/giveback.go",
-			Old: `	if unknown != "" && sendErr == nil {
-		sendErr = fmt.Errorf("there is no bucket type %q any more: create it again with its n", unknown)
-	}`,
-			New: `	if unknown != "" {
-		k.log.Warn(fmt.Sprintf("objects of bucket type %q, which is gone, were not given back", unknown), "partition", g.Partition)
-	}`,
+			Old:  "errors.Join(sendErr, selection.Err, ",
+			New:  "errors.Join(sendErr, ",
 		}},
 		Tested: &Tested{Package: "./internal/member", Test: "TestLostSlotsAreGivenBack"},
 	},

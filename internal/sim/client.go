@@ -243,7 +243,7 @@ func (c *client) attempt(op *operation) {
 					return
 				}
 				m.reach("large read")
-				v.ReadBytesMax = 0
+				v = v.ForLargeRead(r.Unread)
 				m.launch(quorum.NewGet(v, key(op.key)), v, back)
 			})
 			return

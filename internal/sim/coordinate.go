@@ -126,7 +126,7 @@ func (m *member) ask(env replica.Envelope, seq uint32, then func(replica.Event))
 					answers++
 					from.unpaused(own, func() {
 						if f, ok := answer.(replica.Failure); ok {
-							from.learn(f, agreed)
+							from.learn(to, f, agreed)
 						}
 						then(replica.Answer{Seq: seq, Message: answer})
 					})
@@ -136,12 +136,16 @@ func (m *member) ask(env replica.Envelope, seq uint32, then func(replica.Event))
 	}, lost(true))
 }
 
-// learn takes over the newer agreed state that stands behind a refusal.
-func (m *member) learn(f replica.Failure, agreed *state.State) {
-	if f.Err.Kind == replica.KindStaleRing {
+// learn stands for the transport of agreed states. Agreed is the state of the member that refused a message with f.
+// It travels with the refusal of an older ring, and otherwise has to be fetched.
+func (m *member) learn(from *member, f replica.Failure, agreed *state.State) {
+	switch {
+	case f.Err.Kind == replica.KindStaleRing:
 		m.reach("stale ring refused")
+		m.adopt(agreed)
+	case agreed.Ring.Epoch().Compare(m.state.Ring.Epoch()) > 0:
+		m.catchUp(from)
 	}
-	m.adopt(agreed)
 }
 
 // receive is what a member does with a message.
@@ -155,13 +159,7 @@ func (m *member) receive(env replica.Envelope, reply func(replica.Message)) {
 		m.submit(env.Partition, vnode.Request{Envelope: env, Reply: reply})
 		return
 	}
-	m.write(forward.Write, env.Deadline, true, func(r quorum.Result) {
-		if r.Err != nil {
-			reply(replica.Failure{Err: r.Err})
-			return
-		}
-		reply(replica.ForwardAnswer{Result: replica.WriteResult{Context: r.Context, Object: r.Object, Siblings: r.Siblings}})
-	})
+	m.write(forward.Write, env.Deadline, true, func(r quorum.Result) { reply(r.AnswerToForward()) })
 }
 
 // write carries out a put or delete, or has another member do so. Forwarded says that another member sent it.

@@ -167,81 +167,50 @@ func (m *member) sumUp(i int, o replica.Options, done func(sum int64, err error)
 		timeout = time.Minute // small answers take many rounds
 	}
 	r := &counterRead{m: m, key: counterKey(i), options: o, deadline: m.w.now.Add(timeout), done: done}
-	r.next()
+	r.do(quorum.ReadFirstPage, nil)
 }
 
-// counterRead is one read of a counter. It goes on as the API's does.
+// counterRead drives one quorum.CounterRead.
 type counterRead struct {
 	m        *member
 	key      replica.Key
 	options  replica.Options
 	deadline time.Time
 	after    string
-	pages    int
-	sum      crdt.Records
+	read     quorum.CounterRead
 	done     func(sum int64, err error)
 }
 
-func (r *counterRead) next() {
-	r.pages++
+// do carries out a step, unless the step before it failed with err.
+func (r *counterRead) do(step quorum.CounterStep, err error) {
 	v := r.m.view(r.key, r.options, r.deadline)
-	r.m.launch(quorum.NewPartsPage(v, replica.Parts{Key: r.key, After: r.after, Limit: recordsPerPage}), v, func(page quorum.Result) {
-		if page.Err != nil {
-			r.done(0, page.Err)
-			return
-		}
-		for _, part := range page.Parts.Parts {
-			if err := r.add(part); err != nil {
-				r.done(0, err)
+	launch := func(op quorum.Op, then func(quorum.Result)) {
+		r.m.launch(op, v, func(found quorum.Result) {
+			if found.Err != nil {
+				r.done(0, found.Err)
 				return
 			}
-		}
-		r.after = page.Parts.Through
-		switch {
-		case !page.Parts.Done:
-			r.next()
-		case r.pages > 1:
-			r.m.reach("counter read in several pages")
-			r.check()
-		default:
-			r.done(r.sum.Value(), nil)
-		}
-	})
-}
-
-func (r *counterRead) add(part quorum.Part) error {
-	_, name, err := crdt.CutObject(part.Name)
-	if err == nil {
-		err = r.sum.Add(name, part.Object.Siblings)
+			then(found)
+		})
 	}
-	if name == string(crdt.Folded().Append(nil)) {
-		r.m.reach("counter read with records summed up")
-	}
-	if len(part.Object.Siblings) > 1 {
-		r.m.reach("increment of two members read")
-	}
-	return err
-}
-
-// check reads again what was summed up between the pages.
-func (r *counterRead) check() {
-	k := r.key
-	k.Key += string(crdt.Folded().Append(nil))
-	v := r.m.view(k, r.options, r.deadline)
-	r.m.launch(quorum.NewGet(v, k), v, func(found quorum.Result) {
-		if found.Err != nil {
-			r.done(0, found.Err)
-			return
+	switch {
+	case err != nil || step == quorum.CounterComplete:
+		r.done(r.read.Records.Value(), err)
+	case step == quorum.ReadFolded:
+		r.m.reach("counter read in several pages")
+		k := r.key
+		k.Key += string(crdt.Folded().Append(nil))
+		launch(quorum.NewGet(v, k), func(found quorum.Result) { r.do(r.read.AddFolded(found.Object)) })
+	default:
+		if step == quorum.ReadFirstPage && r.after != "" {
+			r.m.reach("counter read again, as records were summed up between its pages")
+			r.after = ""
 		}
-		again, err := r.sum.Again(found.Object.Siblings)
-		if !again || err != nil {
-			r.done(r.sum.Value(), err)
-			return
-		}
-		r.m.reach("counter read again, as records were summed up between its pages")
-		r.after, r.pages = "", 0
-		r.next()
-	})
+		launch(quorum.NewPartsPage(v, replica.Parts{Key: r.key, After: r.after, Limit: recordsPerPage}), func(found quorum.Result) {
+			r.after = found.Parts.Through
+			r.do(r.read.AddPage(found.Parts))
+		})
+	}
 }
 
 // finalCounts holds every counter, as each two owners have it, to what was acknowledged.

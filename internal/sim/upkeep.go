@@ -101,8 +101,9 @@ func (m *member) carryOut(a upkeep.Action) {
 	case upkeep.GiveBack:
 		m.reach("slot given back")
 		var items []replica.Item
+		selection := upkeep.Selection{Of: do}
 		if err := vnode.Find(m.disk, do.Partition, 0, func(f vnode.Found) bool {
-			if belongs, _ := do.Belongs(f.Item.Key); f.Err == nil && belongs {
+			if selection.Wants(f) {
 				items = append(items, f.Item)
 			}
 			return true
@@ -110,7 +111,13 @@ func (m *member) carryOut(a upkeep.Action) {
 			ended(err)
 			return
 		}
-		m.transfer(do.Partition, handoff.NewSalvage(do.Partition, do.Slot, m.id, do.Owner, items, m.w.sending), failed)
+		m.transfer(do.Partition, handoff.NewSalvage(do.Partition, do.Slot, m.id, do.Owner, items, m.w.sending), func(failure *replica.Error) {
+			if failure != nil {
+				ended(failure)
+				return
+			}
+			ended(selection.Err)
+		})
 	case upkeep.Reclaim:
 		ended(nil)
 	case upkeep.Delete:

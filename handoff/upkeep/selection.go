@@ -1,0 +1,30 @@
+package upkeep
+
+import (
+	"fmt"
+
+	"github.com/ringd/ringd/vnode"
+)
+
+// Selection chooses the objects that a GiveBack sends, from all that the store holds of the partition.
+type Selection struct {
+	Of GiveBack
+	// Damaged counts the objects that were left out because they can't be read.
+	Damaged int
+	// Err is set if an object was left out because its bucket type no longer exists. The action must then fail, so
+	// that the member keeps the data.
+	Err error
+}
+
+// Wants reports whether f has to be sent to the owner.
+func (s *Selection) Wants(f vnode.Found) bool {
+	if f.Err != nil {
+		s.Damaged++
+		return false
+	}
+	belongs, known := s.Of.Belongs(f.Item.Key)
+	if !known {
+		s.Err = fmt.Errorf("there is no bucket type %q any more: create it again with its n", f.Item.Key.Type)
+	}
+	return belongs
+}

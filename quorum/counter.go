@@ -1,0 +1,74 @@
+package quorum
+
+import (
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/crdt"
+)
+
+// CounterRead decides which reads it takes to learn the value of a counter, and adds up what they find. The caller
+// begins with ReadFirstPage, and does what each call returns until that is CounterComplete.
+//
+// A counter has a record for each recent exactly-once increment, and owners fold old records into a sum at any
+// time. If the records take several pages, some may be folded before their page is read. So the folded sum is read
+// again at the end, and the read begins anew if the sum has advanced.
+type CounterRead struct {
+	// Records is the sum of the exactly-once increments.
+	Records crdt.Records
+	// Plain is the part that holds all other increments, or nil if there are none.
+	Plain *Part
+	pages int // since the read began last
+}
+
+// CounterStep is what the caller of a CounterRead does next.
+type CounterStep uint8
+
+// The steps. The caller passes a page to AddPage, and the part crdt.Folded to AddFolded.
+const (
+	ReadFirstPage CounterStep = iota
+	ReadNextPage
+	ReadFolded
+	CounterComplete
+)
+
+// AddPage takes a page of the counter's parts.
+func (c *CounterRead) AddPage(page Parts) (CounterStep, error) {
+	c.pages++
+	for _, part := range page.Parts {
+		if err := c.add(part); err != nil {
+			return 0, err
+		}
+	}
+	switch {
+	case !page.Done:
+		return ReadNextPage, nil
+	case c.pages > 1:
+		return ReadFolded, nil
+	}
+	return CounterComplete, nil
+}
+
+func (c *CounterRead) add(part Part) error {
+	_, name, err := crdt.CutObject(part.Name)
+	if err != nil {
+		return err
+	}
+	named, err := crdt.ParsePart(name)
+	if err != nil {
+		return err
+	}
+	if _, ok := named.RecordOf(); ok {
+		return c.Records.Add(name, part.Object.Siblings)
+	}
+	c.Plain = new(part)
+	return nil
+}
+
+// AddFolded takes the folded sum as it is after the last page.
+func (c *CounterRead) AddFolded(folded causal.Object) (CounterStep, error) {
+	again, err := c.Records.Again(folded.Siblings)
+	if err != nil || !again {
+		return CounterComplete, err
+	}
+	c.Plain, c.pages = nil, 0
+	return ReadFirstPage, nil
+}
