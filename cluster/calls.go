@@ -112,15 +112,6 @@ func (n *Node) ask(ctx context.Context, addr, kind string, q question) (answer, 
 	return a, nil
 }
 
-// isFinal reports whether a member refused a question, so that there is no use in asking it again.
-func isFinal(err error) bool {
-	switch replica.KindOf(err) {
-	case replica.KindPrecondition, replica.KindInvalid, replica.KindNotFound:
-		return true
-	}
-	return false
-}
-
 // OtherCluster is the field of the error with which a member of another cluster refuses a call.
 const OtherCluster = "cluster"
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -26,7 +27,7 @@ type Dir struct {
 	mu      struct {
 		sync.Mutex
 		identity identity
-		starts   starts
+		starts   state.StartRecord
 	}
 }
 
@@ -49,13 +50,10 @@ type identity struct {
 	Claims  uint64 `json:"claims,omitempty"`
 }
 
-// starts is what the directory knows of the member's starts.
-type starts struct {
+// startsOnDisk is the content of startsFile.
+type startsOnDisk struct {
 	Format int `json:"format"`
-	// Count is how many starts the agreed state has counted.
-	Count uint64 `json:"count"`
-	// Nonce is that of one more start, which may have been counted.
-	Nonce string `json:"nonce,omitempty"`
+	state.StartRecord
 }
 
 const dirFormat = 1
@@ -146,7 +144,7 @@ func (d *Dir) load(name string) error {
 	if have.ID.IsZero() {
 		return fmt.Errorf("data directory: %s names no member", d.Path(identityFile))
 	}
-	var counted starts
+	var counted startsOnDisk
 	if found, err = d.read(startsFile, &counted); err != nil {
 		return err
 	}
@@ -157,7 +155,7 @@ func (d *Dir) load(name string) error {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.mu.identity, d.mu.starts = have, counted
+	d.mu.identity, d.mu.starts = have, counted.StartRecord
 	return nil
 }
 
@@ -241,7 +239,7 @@ func (d *Dir) change(f func(*identity)) error {
 	return nil
 }
 
-func (d *Dir) starts() starts {
+func (d *Dir) starts() state.StartRecord {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.mu.starts
@@ -249,9 +247,8 @@ func (d *Dir) starts() starts {
 
 // setStarts sets, durably, what the directory knows of the member's starts. Only one goroutine at a time may
 // call it.
-func (d *Dir) setStarts(s starts) error {
-	s.Format = dirFormat
-	if err := d.write(startsFile, s); err != nil {
+func (d *Dir) setStarts(s state.StartRecord) error {
+	if err := d.write(startsFile, startsOnDisk{Format: dirFormat, StartRecord: s}); err != nil {
 		return err
 	}
 	d.mu.Lock()

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/clock"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -152,7 +153,7 @@ func (n *Node) poll(ctx context.Context, claims bool) poll {
 			switch {
 			case isOtherCluster(err):
 				p.cluster = addr
-			case isFinal(err):
+			case state.IsRefusal(err):
 				p.refused = err
 			case err != nil:
 				p.silent = append(p.silent, fmt.Sprintf("%s: %v", addr, err))

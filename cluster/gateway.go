@@ -57,7 +57,7 @@ func (n *Node) askForState() error {
 		if err == nil && len(a.State) > 0 {
 			err = n.Adopt(a.State)
 		}
-		if isFinal(err) && !isOtherCluster(err) {
+		if state.IsRefusal(err) && !isOtherCluster(err) {
 			return fmt.Errorf("asking %s: %w", addr, err)
 		}
 		if err != nil {

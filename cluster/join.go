@@ -41,7 +41,7 @@ func (n *Node) join(ctx context.Context) error {
 				return n.config.Dir.setCluster(s.ClusterID, false)
 			}
 			last = fmt.Errorf("joining at %s: %w", addr, err)
-			if isFinal(err) {
+			if state.IsRefusal(err) {
 				return last
 			}
 		}

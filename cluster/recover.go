@@ -109,7 +109,7 @@ func (n *Node) adoptNewest(ctx context.Context) ([]ring.MemberID, error) {
 	close(replies)
 	var reached []ring.MemberID
 	for r := range replies {
-		if r.err != nil && (!isFinal(r.err) || isOtherCluster(r.err)) {
+		if r.err != nil && (!state.IsRefusal(r.err) || isOtherCluster(r.err)) {
 			continue
 		}
 		if r.err != nil {

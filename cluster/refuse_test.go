@@ -74,7 +74,7 @@ func TestRefusesLostIdentity(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := d.setStarts(starts{Count: 3}); err != nil {
+	if err := d.setStarts(state.StartRecord{Count: 3}); err != nil {
 		t.Fatal(err)
 	}
 	if err := d.Close(); err != nil {
@@ -178,7 +178,7 @@ func TestStartCountedBeforeCrash(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := d.setStarts(starts{Count: 0, Nonce: nonce}); err != nil {
+	if err := d.setStarts(state.StartRecord{Count: 0, Nonce: nonce}); err != nil {
 		t.Fatal(err)
 	}
 	if err := d.Close(); err != nil {
@@ -197,7 +197,7 @@ func TestStartCountedBeforeCrash(t *testing.T) {
 	if d, err = OpenDir(m.path, m.name); err != nil {
 		t.Fatal(err)
 	}
-	if err := d.setStarts(starts{Count: 2, Nonce: uuid.NewString()}); err != nil {
+	if err := d.setStarts(state.StartRecord{Count: 2, Nonce: uuid.NewString()}); err != nil {
 		t.Fatal(err)
 	}
 	if err := d.Close(); err != nil {

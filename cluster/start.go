@@ -12,12 +12,8 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 )
 
-// A member counts its starts, in its data directory and in the agreed state. If the agreed state has more of
-// them, the directory is an old copy, and the member is refused. A start is counted in these steps, each of
-// which may be repeated after a crash:
-//  1. The directory notes a random nonce for the start.
-//  2. The log counts the start with its nonce (state.StartMember). It counts each nonce once.
-//  3. The directory notes the new count, without the nonce.
+// This file has the log count each start of the member. state.StartRecord describes the protocol and makes its
+// decisions.
 
 // countWithin limits one attempt to have a start counted. After a failed attempt, the member asks all others
 // again what they know.
@@ -46,7 +42,7 @@ func (n *Node) returnToCluster(ctx context.Context) error {
 	for _, r := range replies {
 		// An address that this member remembers may belong to another cluster by now. An address that a person
 		// has just named may not.
-		if r.err != nil && isFinal(r.err) && (r.named || !isOtherCluster(r.err)) {
+		if r.err != nil && state.IsRefusal(r.err) && (r.named || !isOtherCluster(r.err)) {
 			return fmt.Errorf("asking %s: %w", r.addr, r.err)
 		}
 	}
@@ -101,90 +97,87 @@ func (n *Node) learn(replies []reply) error {
 	return nil
 }
 
-// checkStarts compares what the directory knows of this member's starts with what another source knows: their
-// count, and the nonce of the last one. If the source knows of one more, and its nonce is in the directory, the
-// member crashed before it noted the new count. It is noted now, because other members refuse messages with a
-// lower one.
+// checkStarts compares the directory's record with a source that knows of count starts, the last one with nonce.
+// A higher count is saved at once, because other members refuse messages that carry a lower one.
 func (n *Node) checkStarts(count uint64, nonce string) error {
-	d := n.config.Dir.starts()
-	switch {
-	case count <= d.Count:
-		return nil
-	case count == d.Count+1 && d.Nonce != "" && nonce == d.Nonce:
-		return n.noteCounted()
-	}
-	return state.OldDirectoryError(d.Count, count)
-}
-
-// noteCounted notes in the directory that the start with its nonce was counted, and tells the other members.
-func (n *Node) noteCounted() error {
-	next := n.config.Dir.starts().Count + 1
-	if err := n.config.Dir.setStarts(starts{Count: next}); err != nil {
+	record, err := n.config.Dir.starts().Learn(count, nonce)
+	if err != nil {
 		return err
 	}
-	n.starts.Store(next)
-	if g := n.gossip.Load(); g != nil {
-		g.update(func(m *meta) { m.Starts = next })
+	return n.saveStarts(record)
+}
+
+// saveStarts saves the record in the directory if it has changed, and announces a new count to the other members.
+func (n *Node) saveStarts(record state.StartRecord) error {
+	before := n.config.Dir.starts()
+	if record == before {
+		return nil
+	}
+	if err := n.config.Dir.setStarts(record); err != nil {
+		return err
+	}
+	n.starts.Store(record.Count)
+	if g := n.gossip.Load(); g != nil && record.Count != before.Count {
+		g.update(func(m *meta) { m.Starts = record.Count })
 	}
 	return nil
 }
 
-// commitStart has this start counted. If the directory has the nonce of an earlier start, that one may have
-// been counted, too, and comes first.
+// commitStart runs until the log has counted this start, or the node ends.
 func (n *Node) commitStart() {
-	d := n.config.Dir
-	if d.mustBegin("") && !n.writeFirstEntry("") {
+	if n.config.Dir.mustBegin("") && !n.writeFirstEntry("") {
 		return
 	}
-	if d.starts().Nonce != "" && !n.countStart() {
-		return
-	}
-	if err := d.setStarts(starts{Count: d.starts().Count, Nonce: uuid.NewString()}); err != nil {
-		n.fail(err)
-		return
-	}
-	if n.countStart() {
-		n.warnOfFlags()
-		close(n.committed)
-		n.notify()
-	}
-}
-
-// countStart has the log count the start whose nonce is in the directory. It returns false if the node ends before.
-func (n *Node) countStart() bool {
-	for n.ctx.Err() == nil {
-		d := n.config.Dir.starts()
-		ctx, cancel := context.WithTimeout(n.ctx, countWithin)
-		err := n.Apply(ctx, state.Command{StartMember: &state.StartMember{
-			ID: n.id, Before: d.Count, Nonce: d.Nonce,
-			GRPC: n.config.GRPC, Gossip: n.gossip.Load().address(), HTTP: n.config.HTTP,
-			Zone: n.config.Zone, Weight: n.config.Weight, WireVersion: n.config.WireVersion, Capabilities: n.config.Capabilities,
-		}})
-		cancel()
-		switch {
-		case err == nil:
-			err = n.noteCounted()
-		case !isFinal(err) || isOtherCluster(err):
-			n.log.Debug("this start is not agreed on yet", "error", err)
-			// Members that came up in the meantime may know more than the directory does.
-			replies, askErr := n.askAll(n.ctx)
-			if askErr == nil {
-				askErr = n.learn(replies)
-			}
-			if err = askErr; n.ctx.Err() != nil {
-				return false
-			}
+	var start state.Start
+	for {
+		record, done := start.Next(n.config.Dir.starts(), uuid.NewString)
+		if done {
+			break
+		}
+		err := n.proposeStart(record)
+		if n.ctx.Err() != nil {
+			return
 		}
 		if err != nil {
 			n.fail(err)
-			return false
+			return
 		}
-		if n.config.Dir.starts().Nonce == "" {
-			return true
+		if n.config.Dir.starts().Pending() && !sleep(n.ctx, retryEvery) {
+			return
 		}
-		sleep(n.ctx, retryEvery)
 	}
-	return false
+	n.warnOfFlags()
+	close(n.committed)
+	n.notify()
+}
+
+// proposeStart saves the record, and makes one attempt to have the log count its pending start. It returns an
+// error only if the member can't go on.
+func (n *Node) proposeStart(record state.StartRecord) error {
+	if err := n.saveStarts(record); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(n.ctx, countWithin)
+	defer cancel()
+	result := n.Apply(ctx, state.Command{StartMember: &state.StartMember{
+		ID: n.id, Before: record.Count, Nonce: record.Nonce,
+		GRPC: n.config.GRPC, Gossip: n.gossip.Load().address(), HTTP: n.config.HTTP,
+		Zone: n.config.Zone, Weight: n.config.Weight, WireVersion: n.config.WireVersion, Capabilities: n.config.Capabilities,
+	}})
+	record, err := record.AfterProposal(result)
+	if err != nil {
+		return err
+	}
+	if !record.Pending() {
+		return n.saveStarts(record)
+	}
+	n.log.Debug("this start is not agreed on yet", "error", result)
+	// Members that came up in the meantime may know more than the directory does.
+	replies, err := n.askAll(n.ctx)
+	if err != nil {
+		return err
+	}
+	return n.learn(replies)
 }
 
 // WaitStarted waits until this start was counted, or ctx or the node ends. It reports whether it was counted.

@@ -110,3 +110,12 @@ func (s *State) carryOut(c Command) error {
 	}
 	return replica.Errorf(replica.KindInternal, "a command without a change")
 }
+
+// IsRefusal reports whether err is a definite refusal of a command or a call. Repeating it would not help.
+func IsRefusal(err error) bool {
+	switch replica.KindOf(err) {
+	case replica.KindPrecondition, replica.KindInvalid, replica.KindNotFound:
+		return true
+	}
+	return false
+}

@@ -171,7 +171,7 @@ func (s *State) startMember(c StartMember) error {
 		m.Starts = c.Before + 1
 		m.Nonce = c.Nonce
 	default:
-		return OldDirectoryError(c.Before, m.Starts)
+		return oldDirectoryError(c.Before, m.Starts)
 	}
 	if err := c.Capabilities.validate(); err != nil {
 		return err
@@ -189,11 +189,6 @@ func (s *State) startMember(c StartMember) error {
 	}
 	s.Members[c.ID] = m
 	return nil
-}
-
-// OldDirectoryError returns the error for a member whose data directory knows of fewer starts than the cluster.
-func OldDirectoryError(known, counted uint64) error {
-	return replica.Errorf(replica.KindPrecondition, "the data directory is older than this member's last start (it knows of %d starts, the cluster of %d): acknowledged writes are missing in it; start with an empty data directory, under another name", known, counted)
 }
 
 // RemoveMember removes a member that owns no slot and is not to get one.

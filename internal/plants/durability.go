@@ -101,12 +101,9 @@ var durability = []Plant{
 		Name:    "older-copy-of-the-directory-goes-on",
 		Mistake: "a member whose data directory is an older copy takes over the count of starts that it hears of, and serves with what it had then",
 		Edits: []Edit{{
-			File: "cluster/start.go",
-			Old: `	return state.OldDirectoryError(d.Count, count)
-`,
-			New: `	n.starts.Store(count)
-	return n.config.Dir.setStarts(starts{Count: count})
-`,
+			File: "cluster/state/start.go",
+			Old:  "\treturn r, oldDirectoryError(r.Count, count)",
+			New:  "\treturn StartRecord{Count: count}, nil",
 		}},
 	},
 	{

@@ -104,7 +104,7 @@ func (m *member) ask(env replica.Envelope, seq uint32, then func(replica.Event))
 		w.after(w.upTo(time.Millisecond), lost(false))
 		return
 	}
-	life, starts := to.life, from.dir.starts
+	life, starts := to.life, from.dir.Count
 	answers, arrived := 0, 0
 	w.net.carry(from, to, func() {
 		if arrived++; arrived > 1 {

@@ -272,7 +272,7 @@ func (w *world) failReads(m *member) {
 
 // restore brings a member up on a copy of its directory from before its last start.
 func (w *world) restore(m *member) {
-	if m.former.disk == nil || m.former.dir.starts >= m.dir.starts || m.booting {
+	if m.former.disk == nil || m.former.dir.Count >= m.dir.Count || m.booting {
 		w.after(w.upTo(time.Second), func() {
 			if !w.healed && m.up && !m.dead {
 				// It has only begun once: it begins a second time first.
@@ -287,10 +287,10 @@ func (w *world) restore(m *member) {
 }
 
 func (w *world) restoreNow(m *member) {
-	if w.healed || !m.serving() || m.former.dir.starts >= m.dir.starts {
+	if w.healed || !m.serving() || m.former.dir.Count >= m.dir.Count {
 		return
 	}
-	if m.dir.nonce != "" {
+	if m.dir.Nonce != "" {
 		// A start that is not counted yet, nobody can know of.
 		w.after(w.upTo(time.Second), func() { w.restoreNow(m) })
 		return
@@ -312,8 +312,8 @@ func (w *world) startRestored(m *member) {
 			m.out = true
 			return
 		}
-		last := m.dir.starts
-		if m.dir.nonce != "" {
+		last := m.dir.Count
+		if m.dir.Nonce != "" {
 			last++ // that start may have been counted
 		}
 		knows := w.where(func(o *member) bool {

@@ -29,7 +29,7 @@ type member struct {
 	id    ring.MemberID
 	name  string
 	disk  *simstore.Store
-	dir   directory
+	dir   state.StartRecord
 	state *state.State
 	// former is how the disk was when the process before this one ended.
 	former copied
@@ -88,14 +88,14 @@ func (m *member) serve(proven bool) {
 		c.ContextEntries = 0 // contexts lose every entry that they can do without
 		c.Self, c.Installed = m.id, at
 		c.Index, c.Of = i, executorsPerMember
-		c.StartCount, c.Proven = m.dir.starts, proven
+		c.StartCount, c.Proven = m.dir.Count, proven
 		c.Random, c.Leaves = m.w.rng.Uint64, leaves
 		c.InlineBytes = 8 // so that values apart are common
 		c.CacheBytes = cacheBytes
 		m.w.limitAnswers(&c)
 		m.executors = append(m.executors, &executor{machine: vnode.NewExecutor(c)})
 	}
-	m.w.log("%s serves, start %d, proven %v", m.name, m.dir.starts, proven)
+	m.w.log("%s serves, start %d, proven %v", m.name, m.dir.Count, proven)
 	m.fill(m.room)
 	m.runUpkeep()
 }

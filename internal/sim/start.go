@@ -5,19 +5,12 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage/simstore"
 )
 
-// directory is what a member keeps beside its store.
-type directory struct {
-	starts uint64
-	nonce  string // of a start that may have been counted
-}
-
 // copied is a member's directory and store as they were at the end of a process.
 type copied struct {
-	dir   directory
+	dir   state.StartRecord
 	disk  *simstore.Store
 	state *state.State
 }
@@ -29,8 +22,7 @@ const wire = 1000
 // serves with new actors.
 const startWithin = 500 * time.Millisecond
 
-// start begins a new process on the member's disk, as cluster's returnToCluster and
-// commitStart do.
+// start begins a new process on the member's disk. state.StartRecord decides whether the member may run.
 func (m *member) start() {
 	if m.up || m.out || m.dead {
 		return
@@ -41,12 +33,12 @@ func (m *member) start() {
 	m.executors = nil
 	m.heardStarts = make(map[*member]uint64)
 	m.rumours = make(map[*member]rumour)
-	m.w.log("%s starts, %d starts before", m.name, m.dir.starts)
+	m.w.log("%s starts, %d starts before", m.name, m.dir.Count)
 	m.later(m.w.upTo(5*time.Millisecond), func() {
 		if !m.askPeers() {
 			return
 		}
-		m.commitStart()
+		m.commitStart(new(state.Start))
 		m.later(startWithin, func() {
 			if m.booting {
 				m.reach("start not agreed on in time")
@@ -56,29 +48,23 @@ func (m *member) start() {
 	})
 }
 
-// askPeers asks whoever can be reached how often this member has started.
+// askPeers compares the directory with the member's own state and with the states of all reachable members. It
+// returns false if the member is refused.
 func (m *member) askPeers() bool {
-	known := m.state.Members[m.id]
-	ok := m.learnStarts(known.Starts, known.Nonce)
+	states := []*state.State{m.state}
 	for _, other := range m.w.members {
-		if ok && other != m && other.up && m.w.net.connected(m, other) {
-			known = other.state.Members[m.id]
-			ok = m.learnStarts(known.Starts, known.Nonce)
+		if other != m && other.up && m.w.net.connected(m, other) {
+			states = append(states, other.state)
 		}
 	}
-	return ok
-}
-
-func (m *member) learnStarts(last uint64, nonce string) bool {
-	switch {
-	case last <= m.dir.starts:
-		return true
-	case last == m.dir.starts+1 && m.dir.nonce != "" && nonce == m.dir.nonce:
-		m.dir = directory{starts: last}
-		return true
+	for _, s := range states {
+		var err error
+		if m.dir, err = m.dir.Learn(s.Members[m.id].Starts, s.Members[m.id].Nonce); err != nil {
+			m.refuse()
+			return false
+		}
 	}
-	m.refuse()
-	return false
+	return true
 }
 
 // refuse ends a member whose directory is older than its last start.
@@ -91,45 +77,33 @@ func (m *member) refuse() {
 	m.up, m.dead = false, true
 }
 
-// commitStart has the log count this start; one that an earlier process left
-// behind first.
-func (m *member) commitStart() {
-	leftover := m.dir.nonce != ""
-	if !leftover {
-		m.dir.nonce = fmt.Sprintf("%016x", m.w.rng.Uint64())
-	}
-	c := state.StartMember{ID: m.id, Before: m.dir.starts, Nonce: m.dir.nonce, GRPC: m.name, Weight: 1, WireVersion: wire, Capabilities: state.CapabilitiesOf(wire)}
-	m.countStart(c, func() {
-		switch {
-		case leftover:
-			m.commitStart()
-		case m.booting:
+// commitStart proposes starts until the log has counted the start of this process. The member then serves.
+func (m *member) commitStart(start *state.Start) {
+	record, done := start.Next(m.dir, func() string { return fmt.Sprintf("%016x", m.w.rng.Uint64()) })
+	if done {
+		if m.booting {
 			m.serve(true)
 		}
-	})
-}
-
-// countStart proposes a start until its fate is known.
-func (m *member) countStart(c state.StartMember, then func()) {
-	m.w.agreed.propose(m, state.Command{StartMember: &c}, func(err error) {
+		return
+	}
+	m.dir = record
+	c := state.StartMember{ID: m.id, Before: record.Count, Nonce: record.Nonce, GRPC: m.name, Weight: 1, WireVersion: wire, Capabilities: state.CapabilitiesOf(wire)}
+	m.w.agreed.propose(m, state.Command{StartMember: &c}, func(result error) {
+		var err error
+		m.dir, err = record.AfterProposal(result)
 		switch {
-		case err == nil:
-			m.dir = directory{starts: c.Before + 1}
-			then()
-		case replica.KindOf(err) == replica.KindPrecondition && m.w.agreed.state.IsOut(m.id):
+		case err != nil && m.w.agreed.state.IsOut(m.id):
 			m.out, m.up = true, false
-		case replica.KindOf(err) == replica.KindPrecondition:
+		case err != nil:
 			m.refuse()
-		default:
+		case m.dir.Pending():
 			m.later(m.w.upTo(200*time.Millisecond), func() {
-				switch {
-				case !m.askPeers():
-				case m.dir.starts > c.Before:
-					then()
-				default:
-					m.countStart(c, then)
+				if m.askPeers() {
+					m.commitStart(start)
 				}
 			})
+		default:
+			m.commitStart(start)
 		}
 	})
 }

@@ -1,0 +1,70 @@
+package state
+
+import "github.com/ringd/ringd/replica"
+
+// StartRecord is a data directory's record of how often its member has started. The agreed state counts the same
+// starts. If it has counted more, the directory is an old copy that lacks writes, and the member must not run.
+//
+// A start is counted in three steps, and each of them may be repeated after a crash:
+//  1. The member saves a record with a random nonce (Start.Next).
+//  2. The member proposes StartMember with that count and nonce. The log counts each nonce once.
+//  3. The member saves a record with the new count and no nonce (AfterProposal or Learn).
+//
+// The methods only decide. The caller must save each record that they return before it goes on.
+type StartRecord struct {
+	// Count is the number of starts that the log is known to have counted.
+	Count uint64 `json:"count"`
+	// Nonce identifies one more start, which the log may or may not have counted. It is empty if there is none.
+	Nonce string `json:"nonce,omitempty"`
+}
+
+// Pending reports whether the record has a start that is not yet known to be counted.
+func (r StartRecord) Pending() bool { return r.Nonce != "" }
+
+func (r StartRecord) counted() StartRecord { return StartRecord{Count: r.Count + 1} }
+
+// Learn compares the record with another source, such as another member. The source knows of count starts, and
+// nonce identifies the last of them. If that is the pending start, Learn returns a record that counts it. If it is
+// a start that the record lacks, the directory is an old copy, and Learn returns an error of KindPrecondition.
+func (r StartRecord) Learn(count uint64, nonce string) (StartRecord, error) {
+	switch {
+	case count <= r.Count:
+		return r, nil
+	case count == r.Count+1 && r.Pending() && nonce == r.Nonce:
+		return r.counted(), nil
+	}
+	return r, oldDirectoryError(r.Count, count)
+}
+
+// AfterProposal returns the record after the proposal of the pending start has ended with result. It returns an
+// error if the log refused the start. If the outcome is unknown, the start stays pending: the caller then asks the
+// other members, passes their answers to Learn, and proposes again.
+func (r StartRecord) AfterProposal(result error) (StartRecord, error) {
+	switch {
+	case result == nil:
+		return r.counted(), nil
+	case IsRefusal(result):
+		return r, result
+	}
+	return r, nil
+}
+
+// Start tracks the start of one process until the log has counted it. The zero value is ready to use.
+type Start struct {
+	hasNonce bool
+}
+
+// Next returns the record whose pending start the member must propose next. If an earlier process left a start
+// pending, that start comes first, because the log may have counted it. Once the start of this process is
+// counted, Next returns true.
+func (s *Start) Next(r StartRecord, newNonce func() string) (next StartRecord, done bool) {
+	if !r.Pending() && !s.hasNonce {
+		r.Nonce, s.hasNonce = newNonce(), true
+	}
+	return r, !r.Pending()
+}
+
+// oldDirectoryError returns the error for a member whose data directory knows of fewer starts than the cluster.
+func oldDirectoryError(known, counted uint64) error {
+	return replica.Errorf(replica.KindPrecondition, "the data directory is older than this member's last start (it knows of %d starts, the cluster of %d): acknowledged writes are missing in it; start with an empty data directory, under another name", known, counted)
+}
