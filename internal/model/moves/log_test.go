@@ -1,158 +1,195 @@
 package moves_test
 
 import (
-	"math/rand/v2"
-	"testing"
+	"fmt"
+	"slices"
 
 	agreed "github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
 
-// logTwin is the agreed state, changed beside the model's log.
-type logTwin struct {
-	t     *testing.T
-	run   *run
-	state *agreed.State
-	// numbers has the numbers of the model's moves in the agreed state.
-	numbers [3]uint64
+// part is the partition of the model's key. Its slot 0 moves.
+const part = ring.PartitionID(0)
+
+var idOf = [members]ring.MemberID{{15: 1}, {15: 2}, {15: 3}, {15: 4}}
+
+// entry is the index of an agreed state in agreedStates.
+type entry uint8
+
+// agreedState is a state of package cluster/state, with the facts that the model reads from it at every step.
+type agreedState struct {
+	*agreed.State
+	owner   uint8 // of the slot
+	epoch   uint8
+	arrival uint8 // the move by which the owner got the slot
+	move    uint8 // the move under way; 0 for none
+	active  replica.Move
+	// after has the result of each command that was tried on this state. A refused command gives the state itself.
+	after map[command]entry
 }
 
-func (tw *logTwin) apply(c agreed.Command) {
-	tw.t.Helper()
-	next, err := tw.state.Apply(c)
-	if err != nil {
-		tw.t.Fatal(err)
+// command is a change of the agreed state.
+type command struct {
+	kind   commandKind
+	number uint8 // of the move
+}
+
+type commandKind uint8
+
+const (
+	beginCommand commandKind = iota
+	finishCommand
+	cancelCommand
+)
+
+// agreedStates are the agreed states that a run has reached. A state of the model holds only their indexes, so it
+// stays small and comparable.
+type agreedStates []*agreedState
+
+func (all *agreedStates) add(s *agreed.State) entry {
+	a := &agreedState{
+		State:   s,
+		owner:   uint8(slices.Index(idOf[:], s.Ring.Owners(part)[0])),
+		epoch:   uint8(s.Ring.Epoch().Number),
+		arrival: uint8(s.Ring.Arrival(ring.Slot{Partition: part})),
+		after:   make(map[command]entry),
 	}
-	tw.state = next
+	for _, m := range s.Active() {
+		if m.Partition == part {
+			a.move, a.active = uint8(m.Number), m
+		}
+	}
+	*all = append(*all, a)
+	return entry(len(*all) - 1)
 }
 
-func newLogTwin(t *testing.T, r *run) *logTwin {
-	t.Helper()
+// last returns the latest agreed state.
+func (r *run) last(s *state) *agreedState { return r.agreed[s.log[s.n-1]] }
+
+// at returns the agreed state that member m knows.
+func (r *run) at(s *state, m uint8) *agreedState { return r.agreed[s.log[s.m[m].view]] }
+
+// ownersAt returns the owners of the partition in the ring of an epoch.
+func (r *run) ownersAt(s *state, epoch uint8) set {
+	for _, e := range s.log[:s.n] {
+		if a := r.agreed[e]; a.epoch == epoch {
+			return others | of(a.owner)
+		}
+	}
+	return 0
+}
+
+// begun returns the move with a number, if the log has ever begun it.
+func (r *run) begun(s *state, number uint8) (replica.Move, bool) {
+	for _, e := range s.log[:s.n] {
+		if a := r.agreed[e]; a.move == number {
+			return a.active, true
+		}
+	}
+	return replica.Move{}, false
+}
+
+// stepLog decides the members' proposals and the operator's commands.
+func (r *run) stepLog(s *state, emit emit) {
+	if s.n == entries {
+		return
+	}
+	for number := uint8(1); number < uint8(len(r.moves)); number++ {
+		if !s.proposed.has(number) {
+			continue
+		}
+		if e, ok := r.decide(s, command{finishCommand, number}); ok {
+			emit("the log finishes move %[2]d", 0, number, func(n *state) { n.append(e); n.proposed &^= of(number) })
+		}
+	}
+	last := r.last(s)
+	if r.cancel.has(last.move) {
+		if e, ok := r.decide(s, command{kind: cancelCommand}); ok {
+			emit(stepCancel, 0, last.move, func(n *state) { n.append(e) })
+		}
+	}
+	if last.move == 0 && last.LastMove == 1 && r.moves[2] != (move{}) && r.moves[2].from == last.owner {
+		e, _ := r.decide(s, command{beginCommand, 2})
+		emit(stepBegin, 0, 2, func(n *state) { n.append(e) })
+	}
+}
+
+// decide returns the entry that follows the log of s after a command, and whether the command is accepted. Each
+// command is applied to each agreed state only once.
+func (r *run) decide(s *state, c command) (entry, bool) {
+	last := s.log[s.n-1]
+	e, ok := r.agreed[last].after[c]
+	if !ok {
+		e = last
+		if next, err := r.apply(s, c); err == nil || replica.KindOf(err) != replica.KindPrecondition {
+			e = r.agreed.add(mustState(next, err))
+		}
+		r.agreed[last].after[c] = e
+	}
+	return e, e != last
+}
+
+// apply has package cluster/state apply a command to the latest agreed state.
+func (r *run) apply(s *state, c command) (*agreed.State, error) {
+	last := *r.last(s).State
+	switch c.kind {
+	case beginCommand:
+		return commitMove(&last, c.number, r.moves[c.number]), nil
+	case cancelCommand:
+		return last.Apply(agreed.Command{CancelMoves: &agreed.CancelMoves{}})
+	}
+	if !r.logNumber && r.last(s).owner == r.moves[c.number].from {
+		// The state is made to believe that the move is still under way.
+		m, _ := r.begun(s, c.number)
+		last.Moves, last.MovesTotal = []replica.Move{m}, 1
+	}
+	return last.Apply(agreed.Command{FinishMoves: &agreed.FinishMoves{Numbers: []uint64{uint64(c.number)}}})
+}
+
+// firstAgreedState returns a cluster of the four members, in which A, X and Y own every partition.
+func firstAgreedState() *agreed.State {
 	member := func(m uint8) agreed.Member {
 		return agreed.Member{ID: idOf[m], Name: names[m], GRPC: names[m], Weight: 1, Role: agreed.RoleStorage}
 	}
-	first, err := agreed.New("model", make([]byte, agreed.SecretBytes), 1, 8, 3, member(memberA))
-	if err != nil {
-		t.Fatal(err)
-	}
-	tw := &logTwin{t: t, run: r, state: first}
+	s := mustState(agreed.New("model", make([]byte, agreed.SecretBytes), 1, 8, 3, member(memberA)))
 	for _, m := range []uint8{memberD, memberX, memberY} {
-		tw.apply(agreed.Command{AddMember: &agreed.AddMember{Member: member(m)}})
+		s = mustState(s.Apply(agreed.Command{AddMember: &agreed.AddMember{Member: member(m)}}))
 	}
-	plan := agreed.CommitPlan{Epoch: tw.state.Ring.Epoch(), Revision: tw.state.Revision}
-	for range tw.state.Ring.Partitions() {
+	plan := agreed.CommitPlan{Epoch: s.Ring.Epoch(), Revision: s.Revision}
+	for range s.Ring.Partitions() {
 		plan.Slots = append(plan.Slots, []ring.MemberID{idOf[memberA], idOf[memberX], idOf[memberY]})
 	}
-	tw.apply(agreed.Command{CommitPlan: &plan})
-	tw.begin(1)
-	return tw
+	return mustState(s.Apply(agreed.Command{CommitPlan: &plan}))
 }
 
-// begin commits a move of the model. A rebuild takes all slots of the member that is gone.
-func (tw *logTwin) begin(number uint8) {
-	tw.t.Helper()
-	m := tw.run.moves[number]
+// commitMove stages and commits a move, as an operator does. A rebuild takes all slots of the member that is gone.
+func commitMove(s *agreed.State, number uint8, m move) *agreed.State {
+	if s.LastMove+1 != uint64(number) {
+		panic(fmt.Sprintf("move %d of the scenario would get the number %d", number, s.LastMove+1))
+	}
 	staged := make(map[ring.MemberID]agreed.Change)
 	partitions := 1
 	if m.rebuild {
 		staged[idOf[m.from]] = agreed.Change{Remove: true}
-		partitions = tw.state.Ring.Partitions()
+		partitions = s.Ring.Partitions()
 	}
-	if !tw.state.Members[idOf[m.to]].Placed { // a move to it was cancelled
+	if !s.Members[idOf[m.to]].Placed { // a move to it was cancelled
 		staged[idOf[m.to]] = agreed.Change{Join: true}
 	}
 	if len(staged) > 0 {
-		tw.apply(agreed.Command{Stage: &agreed.Stage{Changes: staged}})
+		s = mustState(s.Apply(agreed.Command{Stage: &agreed.Stage{Changes: staged}}))
 	}
-	plan := agreed.CommitPlan{Epoch: tw.state.Ring.Epoch(), Revision: tw.state.Revision}
+	plan := agreed.CommitPlan{Epoch: s.Ring.Epoch(), Revision: s.Revision}
 	for p := range partitions {
 		plan.Moves = append(plan.Moves, agreed.PlannedMove{Partition: ring.PartitionID(p), From: idOf[m.from], To: idOf[m.to]})
 	}
-	tw.numbers[number] = tw.state.LastMove + 1
-	tw.apply(agreed.Command{CommitPlan: &plan})
+	return mustState(s.Apply(agreed.Command{CommitPlan: &plan}))
 }
 
-// compare checks that the agreed state says the same as the last entry of the model's log.
-func (tw *logTwin) compare(e entry) {
-	tw.t.Helper()
-	r := tw.state.Ring
-	underWay := uint64(0)
-	for _, m := range tw.state.Active() {
-		if m.Partition == part {
-			underWay = m.Number
-		}
+func mustState(s *agreed.State, err error) *agreed.State {
+	if err != nil {
+		panic(err)
 	}
-	if owner := r.Owners(part)[0]; owner != idOf[e.owner] || r.Epoch().Number != uint64(e.epoch) ||
-		r.Arrival(ring.Slot{Partition: part}) != tw.numbers[e.arrival] || underWay != tw.numbers[e.move] {
-		tw.t.Fatalf("the model's log has %+v; the agreed state has owner %v by move %d, epoch %v, and move %d under way, where the moves are %v",
-			e, owner, r.Arrival(ring.Slot{Partition: part}), r.Epoch(), underWay, tw.numbers)
-	}
-}
-
-// TestTheLogIsTheState: the model's log accepts and refuses what the agreed state does, and comes to the same owners.
-func TestTheLogIsTheState(t *testing.T) {
-	scenarios := make(map[string]scenario)
-	for name, sc := range narrow {
-		scenarios[name] = sc
-	}
-	for _, w := range wide {
-		scenarios[w.name] = w.scenario
-	}
-	for name, sc := range scenarios {
-		t.Run(name, func(t *testing.T) {
-			rng := rand.New(rand.NewPCG(1, 2))
-			for range 30 {
-				r := &run{&sc, allRules}
-				s, tw := r.start(), newLogTwin(t, r)
-				tw.compare(s.last())
-				for s.n < entries {
-					s.proposed = set(rng.IntN(4)) << 1 // of moves 1 and 2
-					type step struct {
-						kind   string
-						number uint8
-						next   state
-					}
-					var steps []step
-					finishes := set(0)
-					r.stepLog(&s, func(kind string, _, number uint8, do func(*state)) {
-						next := s
-						do(&next)
-						steps = append(steps, step{kind, number, next})
-						if kind != stepCancel && kind != stepBegin {
-							finishes |= of(number)
-						}
-					})
-					for number := uint8(1); number <= 2; number++ {
-						if s.proposed.has(number) && !finishes.has(number) && tw.numbers[number] != 0 {
-							if _, err := tw.state.Apply(tw.finish(number)); replica.KindOf(err) != replica.KindPrecondition {
-								t.Fatalf("the model's log refuses the end of move %d, and the agreed state says %v", number, err)
-							}
-						}
-					}
-					if len(steps) == 0 {
-						if s.last().move == 0 {
-							break
-						}
-						continue
-					}
-					taken := steps[rng.IntN(len(steps))]
-					switch taken.kind {
-					case stepCancel:
-						tw.apply(agreed.Command{CancelMoves: &agreed.CancelMoves{}})
-					case stepBegin:
-						tw.begin(taken.number)
-					default:
-						tw.apply(tw.finish(taken.number))
-					}
-					s = taken.next
-					tw.compare(s.last())
-				}
-			}
-		})
-	}
-}
-
-func (tw *logTwin) finish(number uint8) agreed.Command {
-	return agreed.Command{FinishMoves: &agreed.FinishMoves{Numbers: []uint64{tw.numbers[number]}}}
+	return s
 }

@@ -18,7 +18,7 @@ func (r *run) check(s *state) error {
 		return errors.New("A and D take writes for the same slot")
 	}
 	for m := range memberX {
-		e := s.at(m)
+		e := r.at(s, m)
 		if e.owner != m || e.arrival == 0 || rebuilds || r.wipe != 0 || !r.admit(s, m, reads, m) {
 			continue
 		}
@@ -33,7 +33,7 @@ func (r *run) check(s *state) error {
 		return r.checkSecond(s, s.read)
 	}
 	must := s.acknowledged()
-	for epoch := uint8(1); epoch <= s.last().epoch; epoch++ {
+	for epoch := uint8(1); epoch <= r.last(s).epoch; epoch++ {
 		for m := range members {
 			if r.asked(s, epoch).has(m) && r.serves(s, m, epoch) {
 				first := reading{epoch: epoch, from: m, must: must, object: s.m[m].dur.object, seen: s.m[m].dur.seen}
@@ -63,8 +63,8 @@ func (r *run) checkSecond(s *state, first reading) error {
 
 // done says that all is decided and that the slot's owner serves.
 func (r *run) done(s *state) bool {
-	owner := s.last().owner
-	return s.last().move == 0 && s.m[owner].view == s.n-1 && r.admit(s, owner, reads, owner) && r.admit(s, owner, stores, owner)
+	owner := r.last(s).owner
+	return r.last(s).move == 0 && s.m[owner].view == s.n-1 && r.admit(s, owner, reads, owner) && r.admit(s, owner, stores, owner)
 }
 
 // found is what was explored.
@@ -256,7 +256,7 @@ var wide = []struct {
 func TestWide(t *testing.T) {
 	for _, sc := range wide {
 		t.Run(sc.name, func(t *testing.T) {
-			got := (&run{&sc.scenario, allRules}).explore(sc.depth + *deeper)
+			got := newRun(&sc.scenario, allRules).explore(sc.depth + *deeper)
 			t.Logf("%d states in up to %d steps", got.states, got.depth)
 			if got.violation != nil {
 				t.Fatal(got.violation)
@@ -297,7 +297,7 @@ func TestEveryRuleIsNeeded(t *testing.T) {
 		t.Run(c.rule, func(t *testing.T) {
 			sc, ru := narrow[c.in], allRules
 			c.take(&ru)
-			got := (&run{&sc, ru}).explore(0)
+			got := newRun(&sc, ru).explore(0)
 			if got.violation == nil {
 				t.Fatalf("nothing is found without it, in %d states", got.states)
 			}
@@ -318,7 +318,7 @@ func TestWhatIsNotNeeded(t *testing.T) {
 			sc, ru := narrow[name], allRules
 			take(&ru)
 			sc.leftover = true
-			if got := (&run{&sc, ru}).explore(0); got.violation != nil {
+			if got := newRun(&sc, ru).explore(0); got.violation != nil {
 				t.Errorf("%s: rule %d is needed: %v", name, i, got.violation)
 			}
 		}
@@ -328,7 +328,7 @@ func TestWhatIsNotNeeded(t *testing.T) {
 func TestNarrow(t *testing.T) {
 	for name, sc := range narrow {
 		t.Run(name, func(t *testing.T) {
-			got := (&run{&sc, allRules}).explore(0)
+			got := newRun(&sc, allRules).explore(0)
 			t.Logf("%d states, all that there are, in up to %d steps", got.states, got.depth)
 			if got.violation != nil {
 				t.Fatal(got.violation)

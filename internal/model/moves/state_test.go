@@ -64,14 +64,6 @@ type member struct {
 
 func (m *member) synced() bool { return m.mem == m.dur }
 
-// entry is what the agreed state says of the partition after a command.
-type entry struct {
-	owner   uint8 // of the slot
-	epoch   uint8
-	arrival uint8 // the move by which it got it
-	move    uint8 // under way; 0 for none
-}
-
 const entries = 5
 
 // write is a client's: the object of it goes to the owners of the ring of its epoch.
@@ -150,9 +142,7 @@ type state struct {
 	wipes    uint8
 }
 
-func (s *state) last() entry      { return s.log[s.n-1] }
-func (s *state) at(m uint8) entry { return s.log[s.m[m].view] }
-func (s *state) append(e entry)   { s.log[s.n] = e; s.n++ }
+func (s *state) append(e entry) { s.log[s.n] = e; s.n++ }
 func (s *state) sync(m uint8) {
 	v := &s.m[m]
 	v.dur = v.mem
@@ -162,16 +152,6 @@ func (s *state) sync(m uint8) {
 		}
 	}
 	v.taken = 0
-}
-
-// ownersAt are those of the ring of an epoch.
-func (s *state) ownersAt(epoch uint8) set {
-	for _, e := range s.log[:s.n] {
-		if e.epoch == epoch {
-			return others | of(e.owner)
-		}
-	}
-	return 0
 }
 
 // acknowledged are the writes that a read must not miss.

@@ -49,10 +49,12 @@ type scenario struct {
 }
 
 // start is a key that A and X hold and have acknowledged; Y never got it.
-func (sc *scenario) start() state {
+func (r *run) start() state {
+	sc := r.scenario
 	var s state
-	s.append(entry{owner: memberA, epoch: 1})
-	sc.begin(&s, 1)
+	s.append(0)
+	e, _ := r.decide(&s, command{beginCommand, 1})
+	s.append(e)
 	first := write{epoch: 1, object: written[0][0], acks: of(memberA) | of(memberX)}
 	s.w[0] = first
 	for _, m := range []uint8{memberA, memberX} {
@@ -69,7 +71,6 @@ func (sc *scenario) start() state {
 		}
 	}
 	s.crashes, s.wipes = sc.crashes, sc.wipes
-	r := &run{sc, allRules}
 	for s.op.stage != sc.until {
 		var next state
 		taken := false
@@ -88,29 +89,26 @@ func (sc *scenario) start() state {
 	return s
 }
 
-func (sc *scenario) begin(s *state, number uint8) {
-	e := s.last()
-	e.move = number
-	if m := sc.moves[number]; m.rebuild {
-		e.owner, e.arrival = m.to, number
-		e.epoch++
-	}
-	s.append(e)
-}
-
 // run is a scenario under rules.
 type run struct {
 	*scenario
 	rules
+	agreed agreedStates
+}
+
+func newRun(sc *scenario, ru rules) *run {
+	r := &run{scenario: sc, rules: ru}
+	r.agreed.add(firstAgreedState())
+	return r
 }
 
 // under is the move under way that a member knows of.
-func (r *run) under(e entry) (move, bool) { return r.moves[e.move], e.move != 0 }
+func (r *run) under(e *agreedState) (move, bool) { return r.moves[e.move], e.move != 0 }
 
 // epoch says whether a message made with an epoch's ring is looked at by a member, and
 // if not, whether it waits until the member knows that ring, too.
 func (r *run) epoch(s *state, m, epoch uint8) (ok, waits bool) {
-	mine := s.at(m).epoch
+	mine := r.at(s, m).epoch
 	if mine > epoch && others.has(m) && !r.epochCheck {
 		return true, false
 	}
@@ -130,7 +128,7 @@ func (r *run) admit(s *state, m uint8, k kind, from uint8) bool {
 	if others.has(m) {
 		return true
 	}
-	e, v := s.at(m), &s.m[m].mem
+	e, v := r.at(s, m), &s.m[m].mem
 	move, ok := r.under(e)
 	switch {
 	case m != e.owner:
@@ -151,7 +149,7 @@ func (r *run) admit(s *state, m uint8, k kind, from uint8) bool {
 	return true
 }
 
-func (r *run) holds(e entry, v *disk) bool {
+func (r *run) holds(e *agreedState, v *disk) bool {
 	return e.arrival == 0 || !r.standing || (v.settled && (v.arrival == e.arrival || !r.arrivalNumber))
 }
 
@@ -163,7 +161,7 @@ func (r *run) serves(s *state, m, epoch uint8) bool {
 
 // asked are the members that a read or a write with an epoch's ring may go to.
 func (r *run) asked(s *state, epoch uint8) set {
-	to := s.ownersAt(epoch)
+	to := r.ownersAt(s, epoch)
 	if !r.ringKnown {
 		to |= of(memberA) | of(memberD) // the former owner sends on to the new one
 	}
@@ -201,7 +199,7 @@ func (r *run) take(s *state, m message) (ok, waits bool) {
 	if ok, waits = r.epoch(s, to, m.epoch); !ok {
 		return false, waits
 	}
-	e, v := s.at(to), &s.m[to]
+	e, v := r.at(s, to), &s.m[to]
 	if m.stage == inheriting {
 		under, is := r.under(e)
 		if !is || under.to != to || under.from != from || e.owner == to || (r.inheritNumber && e.move != m.number) {
@@ -316,13 +314,13 @@ func init() {
 func (r *run) stepClients(s *state, emit emit) {
 	for w := uint8(1); w < writes; w++ {
 		for by := range members {
-			if s.w[w].epoch == 0 && r.by[w].has(by) && s.ownersAt(s.at(by).epoch).has(by) && r.admit(s, by, stores, by) {
+			if s.w[w].epoch == 0 && r.by[w].has(by) && r.ownersAt(s, r.at(s, by).epoch).has(by) && r.admit(s, by, stores, by) {
 				emit(stepWrite, by, w, func(n *state) {
 					v := &n.m[by]
 					v.mem.object = written[v.mem.object.index()][w]
 					v.mem.seen |= of(w)
 					v.taken |= of(w)
-					e := n.at(by).epoch
+					e := r.at(n, by).epoch
 					n.w[w] = write{epoch: e, by: by, object: v.mem.object, pending: r.asked(s, e) &^ of(by)}
 				})
 			}
@@ -344,7 +342,7 @@ func (r *run) stepClients(s *state, emit emit) {
 	if !r.reads || s.read.epoch > 0 || must == 0 {
 		return
 	}
-	for epoch := uint8(1); epoch <= s.last().epoch; epoch++ {
+	for epoch := uint8(1); epoch <= r.last(s).epoch; epoch++ {
 		for m := range members {
 			if r.asked(s, epoch).has(m) && r.serves(s, m, epoch) {
 				emit("read at %[1]s with ring %[2]d", m, epoch, func(n *state) {
@@ -371,7 +369,7 @@ func (r *run) stepMembers(s *state, emit emit) {
 		if s.wipes > 0 && r.wipe.has(m) {
 			emit(stepWipe, m, 0, func(n *state) { n.wipes--; r.restart(n, m); r.lose(n, m) })
 		}
-		e := s.at(m)
+		e := r.at(s, m)
 		move, ok := r.under(e)
 		if s.wipes > 0 && r.damage.has(m) && ok && !move.rebuild && move.to == m && !v.mem.settled && v.mem.object != (object{}) {
 			emit(stepDamage, m, 0, func(n *state) {
@@ -382,7 +380,7 @@ func (r *run) stepMembers(s *state, emit emit) {
 			})
 		}
 		if r.drops && !others.has(m) && e.owner != m && (!ok || move.to != m) && v.mem != (disk{}) &&
-			s.at(e.owner).epoch == e.epoch && r.admit(s, e.owner, compares, m) && !s.m[e.owner].mem.incomplete {
+			r.at(s, e.owner).epoch == e.epoch && r.admit(s, e.owner, compares, m) && !s.m[e.owner].mem.incomplete {
 			emit(stepDrop, m, 0, func(n *state) { r.dropHeld(n, m) })
 		}
 	}
@@ -410,7 +408,7 @@ func (r *run) restart(s *state, m uint8) {
 
 // lose is vnode's, after a store was emptied.
 func (r *run) lose(s *state, m uint8) {
-	e, d := s.at(m), disk{}
+	e, d := r.at(s, m), disk{}
 	if !others.has(m) && e.owner == m {
 		d.arrival, d.settled, d.incomplete = e.arrival, true, true
 		if move, ok := r.under(e); ok && !move.rebuild && move.from == m && r.fenceOfLost {
@@ -423,7 +421,7 @@ func (r *run) lose(s *state, m uint8) {
 // stepMove takes the steps of handoff.Move, and those of who runs it.
 func (r *run) stepMove(s *state, emit emit) {
 	for _, from := range []uint8{memberA, memberD} {
-		e := s.at(from)
+		e := r.at(s, from)
 		move, ok := r.under(e)
 		if ok && !move.rebuild && move.from == from && (s.op.stage == idle || s.op.number != e.move) {
 			emit("%[1]s begins move %[2]d", from, e.move, func(n *state) {
@@ -432,7 +430,7 @@ func (r *run) stepMove(s *state, emit emit) {
 		}
 	}
 	for m := range memberX {
-		if e := s.at(m); !r.fenceKept && e.move != 0 && s.m[m].mem.fence == e.move {
+		if e := r.at(s, m); !r.fenceKept && e.move != 0 && s.m[m].mem.fence == e.move {
 			emit("%[1]s takes its fence back", m, 0, func(n *state) { n.m[m].mem.fence = 0 })
 		}
 	}
@@ -454,7 +452,7 @@ func (r *run) stepMove(s *state, emit emit) {
 		r.stepCompare(s, from, to, emit)
 	case fencing:
 		emit(stepFence, from, o.number, func(n *state) {
-			e := n.at(from)
+			e := r.at(n, from)
 			if move, ok := r.under(e); !ok || e.move != o.number || move.from != from {
 				n.op = op{}
 				return
@@ -474,7 +472,7 @@ func (r *run) stepMove(s *state, emit emit) {
 			})
 		}
 	case finished:
-		if e := s.at(from); e.move == o.number && !s.proposed.has(o.number) {
+		if e := r.at(s, from); e.move == o.number && !s.proposed.has(o.number) {
 			emit("%[1]s proposes move %[2]d", from, o.number, func(n *state) { n.proposed |= of(o.number) })
 		}
 	}
@@ -565,7 +563,7 @@ func (r *run) stepCompare(s *state, from, to uint8, emit emit) {
 // what becomes of a rebuild.
 func (r *run) stepRebuild(s *state, emit emit) {
 	for m := range memberX {
-		e, v := s.at(m), &s.m[m].mem
+		e, v := r.at(s, m), &s.m[m].mem
 		if e.owner != m {
 			continue
 		}
@@ -619,48 +617,4 @@ func (r *run) restore(s *state, m, from uint8) {
 	if s.m[m].sources == others || !r.sources {
 		s.m[m].mem.incomplete = false
 	}
-}
-
-// stepLog decides what was proposed, and what a person wants.
-func (r *run) stepLog(s *state, emit emit) {
-	last := s.last()
-	if s.n == entries {
-		return
-	}
-	for number := uint8(1); number < uint8(len(r.moves)); number++ {
-		if !s.proposed.has(number) {
-			continue
-		}
-		move := r.moves[number]
-		if last.move != number && (r.logNumber || last.owner != move.from || last.arrival >= number) {
-			continue // the log refuses it
-		}
-		emit("the log finishes move %[2]d", 0, number, func(n *state) {
-			e := last
-			if !move.rebuild {
-				e.owner, e.arrival = move.to, number
-				e.epoch++
-			}
-			if e.move == number {
-				e.move = 0
-			}
-			n.append(e)
-			n.proposed &^= of(number)
-		})
-	}
-	if r.cancel.has(last.move) && last.move != 0 {
-		emit(stepCancel, 0, last.move, func(n *state) { e := last; e.move = 0; n.append(e) })
-	}
-	if last.move == 0 && r.moves[2] != (move{}) && r.moves[2].from == last.owner && !s.begun(2) {
-		emit(stepBegin, 0, 2, func(n *state) { r.begin(n, 2) })
-	}
-}
-
-func (s *state) begun(number uint8) bool {
-	for _, e := range s.log[:s.n] {
-		if e.move == number {
-			return true
-		}
-	}
-	return false
 }

@@ -17,7 +17,6 @@ import (
 type twin struct {
 	t     *testing.T
 	run   *run
-	base  *ring.Ring
 	hosts [memberX]*host
 	lives map[[2]uint8]uint64 // by member and the model's life
 	way   []what              // taken so far
@@ -31,24 +30,9 @@ type host struct {
 	moves   map[ring.PartitionID]replica.Move
 }
 
-const part = ring.PartitionID(0)
-
-var idOf = [members]ring.MemberID{{15: 1}, {15: 2}, {15: 3}, {15: 4}}
-
 func newTwin(t *testing.T, r *run, s *state) *twin {
 	t.Helper()
 	tw := &twin{t: t, run: r, lives: make(map[[2]uint8]uint64)}
-	empty, err := ring.New(ring.Config{Seed: 1, Partitions: 8, Replicas: 3})
-	if err != nil {
-		t.Fatal(err)
-	}
-	slots := make([][]ring.MemberID, empty.Partitions())
-	for p := range slots {
-		slots[p] = []ring.MemberID{idOf[memberA], idOf[memberX], idOf[memberY]}
-	}
-	if tw.base, err = empty.WithSlots(ring.Epoch{Generation: 1, Number: 1}, slots); err != nil {
-		t.Fatal(err)
-	}
 	for m := range memberX {
 		h := &host{id: m, disk: simstore.New()}
 		h.ring, h.moves = tw.view(s, s.m[m].view)
@@ -71,25 +55,10 @@ func (tw *twin) start(h *host) {
 // view is the ring after so many entries of the log, and the moves under way then.
 func (tw *twin) view(s *state, entry uint8) (*ring.Ring, map[ring.PartitionID]replica.Move) {
 	tw.t.Helper()
-	r := tw.base
-	for i := uint8(1); i <= entry; i++ {
-		e := s.log[i]
-		if e.epoch == s.log[i-1].epoch {
-			continue
-		}
-		next, err := r.WithArrivals(ring.Epoch{Generation: 1, Number: uint64(e.epoch)}, []ring.Arrived{{
-			Slot: ring.Slot{Partition: part}, Owner: idOf[e.owner], Number: uint64(e.arrival),
-		}})
-		if err != nil {
-			tw.t.Fatal(err)
-		}
-		r = next
-	}
-	moves := make(map[ring.PartitionID]replica.Move)
-	if m, ok := tw.run.under(s.log[entry]); ok {
-		moves[part] = replica.Move{
-			Number: uint64(s.log[entry].move), Partition: part, From: idOf[m.from], To: idOf[m.to], Rebuild: m.rebuild, Sources: replica.AllSources,
-		}
+	a := tw.run.agreed[s.log[entry]]
+	r, moves := a.Ring, make(map[ring.PartitionID]replica.Move)
+	if a.move != 0 {
+		moves[part] = a.active
 	}
 	return r, moves
 }
@@ -151,7 +120,7 @@ func (tw *twin) follow(w what, before, after *state) {
 		fallthrough
 	case arrives[inheriting], arrives[settling]:
 		move := tw.run.moves[message.number]
-		if before.at(move.to).epoch != message.epoch {
+		if tw.run.at(before, move.to).epoch != message.epoch {
 			break // refused for its ring
 		}
 		if message.stage == inheriting {
@@ -164,7 +133,7 @@ func (tw *twin) follow(w what, before, after *state) {
 	case stepFence:
 		expect(w.who, w.who, replica.Fence{Move: uint64(w.number)}, after.op.stage == fenced)
 	case stepInherit:
-		expect(w.who, w.who, replica.TakeSlot{Move: uint64(before.at(w.who).arrival)}, true)
+		expect(w.who, w.who, replica.TakeSlot{Move: uint64(tw.run.at(before, w.who).arrival)}, true)
 	case stepHeard:
 		for m := range memberX {
 			if before.m[m].heard != after.m[m].heard {
@@ -244,7 +213,7 @@ func TestTheModelIsTheVnodes(t *testing.T) {
 		}
 		t.Run(name, func(t *testing.T) {
 			sc.lazy, sc.reads = 0, false
-			r := &run{&sc, allRules}
+			r := newRun(&sc, allRules)
 			rng := rand.New(rand.NewPCG(1, 2))
 			steps := 0
 			for range 25 {
