@@ -1,0 +1,105 @@
+package state
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/ringd/ringd/replica"
+)
+
+func TestStageRefuses(t *testing.T) {
+	s := joined(t, 5)
+	s = mustApply(t, s, add(6), change(4, Change{Leave: true}))
+	zone, long := "east", strings.Repeat("z", memberZoneBytesMax+1)
+	gateway := someMember(7)
+	gateway.Role = RoleGateway
+	s = mustApply(t, s, Command{AddMember: &AddMember{gateway}})
+	leaving := mustApply(t, s, movesOf(s, false))
+	gone := mustApply(t, s, change(1, Change{Remove: true}))
+	gone = mustApply(t, gone, movesOf(gone, false, all(gone, 0, 1, 5)...))
+	stale, early := movesOf(s, false), movesOf(s, false)
+	stale.CommitPlan.Revision--
+	early.CommitPlan.Epoch.Number--
+	for name, c := range map[string]struct {
+		s    *State
+		c    Command
+		kind replica.Kind
+		want string
+	}{
+		"nothing":             {s, Command{Stage: &Stage{}}, replica.KindInvalid, "none"},
+		"says nothing":        {s, change(1, Change{}), replica.KindInvalid, "m1 says nothing"},
+		"no member":           {s, change(9, Change{Join: true}), replica.KindNotFound, "not in this cluster"},
+		"joins again":         {s, change(1, Change{Join: true}), replica.KindPrecondition, "joined already"},
+		"two at once":         {s, change(6, Change{Join: true, Leave: true}), replica.KindPrecondition, "only one of"},
+		"leaves, is removed":  {s, change(4, Change{Remove: true}), replica.KindPrecondition, "ringctl abort"},
+		"gateway":             {s, change(7, Change{Join: true}), replica.KindPrecondition, "gateway"},
+		"weight":              {s, change(1, Change{Weight: memberWeightMax + 1}), replica.KindInvalid, "1 to 1000"},
+		"negative weight":     {s, change(1, Change{Weight: -1}), replica.KindInvalid, "weight"},
+		"zone":                {s, change(1, Change{Zone: &long}), replica.KindInvalid, "zone"},
+		"zone without slots":  {s, change(6, Change{Zone: &zone}), replica.KindPrecondition, "ringctl join m6"},
+		"is leaving":          {leaving, change(4, Change{Weight: 2}), replica.KindPrecondition, "ringctl cancel"},
+		"is gone":             {gone, change(1, Change{Leave: true}), replica.KindPrecondition, "can't come back"},
+		"nothing staged":      {leaving, Command{Unstage: &Unstage{}}, replica.KindPrecondition, "nothing is staged"},
+		"stale revision":      {s, stale, replica.KindAborted, "plan again"},
+		"stale epoch":         {s, early, replica.KindAborted, "plan again"},
+		"not its slot":        {s, movesOf(s, false, move(0, 0, 2, 5)), replica.KindInvalid, "does not own"},
+		"no such slot":        {s, movesOf(s, false, move(0, 3, 2, 5)), replica.KindInvalid, "does not own"},
+		"no such partition":   {s, movesOf(s, false, move(8, 0, 1, 5)), replica.KindInvalid, "does not own"},
+		"owns it already":     {s, movesOf(s, false, move(0, 0, 1, 2)), replica.KindInvalid, "can't take it"},
+		"to one that leaves":  {s, movesOf(s, false, move(0, 0, 1, 4)), replica.KindInvalid, "can't take it"},
+		"to one not joined":   {s, movesOf(s, false, move(0, 0, 1, 6)), replica.KindInvalid, "can't take it"},
+		"removed with slots":  {s, Command{RemoveMember: &RemoveMember{memberID(1)}}, replica.KindPrecondition, "leave first"},
+		"removed, no member":  {s, Command{RemoveMember: &RemoveMember{memberID(9)}}, replica.KindNotFound, ""},
+		"removed, last one":   {firstState(t), Command{RemoveMember: &RemoveMember{memberID(1)}}, replica.KindPrecondition, "last one"},
+		"cancel with no move": {s, cancel(), replica.KindPrecondition, "no move"},
+	} {
+		next, err := c.s.Apply(c.c)
+		if err == nil || replica.KindOf(err) != c.kind || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%s: %v, want %v that says %q", name, err, c.kind, c.want)
+		}
+		if next != c.s {
+			t.Errorf("%s: a refused command changed the state", name)
+		}
+	}
+	kept := mustApply(t, s, change(1, Change{Leave: true}))
+	_, err := kept.Apply(movesOf(kept, false))
+	mustSay(t, err, "leaves partition 0 with m1")
+	if got := mustApply(t, s, Command{Unstage: &Unstage{}}); len(got.Staged) != 0 || got.Revision == s.Revision {
+		t.Errorf("after unstage: %v, revision %d", got.Staged, got.Revision)
+	}
+}
+
+// TestRevision: the revision grows with everything that can lead to another plan.
+func TestRevision(t *testing.T) {
+	s := joined(t, 5)
+	s = mustApply(t, s, add(6))
+	same := mustApply(t, s, start(6, 0, "x"))
+	if same.Revision != s.Revision {
+		t.Error("the start of a member that is in no plan changes the plan")
+	}
+	staged := mustApply(t, s, change(6, Change{Join: true}))
+	heavier := start(6, 0, "x")
+	heavier.StartMember.Weight = 5
+	for name, got := range map[string]*State{
+		"staging":                    staged,
+		"weight of one to join":      mustApply(t, staged, heavier),
+		"one to join is removed":     mustApply(t, staged, Command{RemoveMember: &RemoveMember{memberID(6)}}),
+		"one without slots, removed": mustApply(t, s, Command{RemoveMember: &RemoveMember{memberID(5)}}),
+	} {
+		from := s
+		if got != staged && len(got.Staged) > 0 || got.Removed[memberID(6)] {
+			from = staged
+		}
+		if got.Revision == from.Revision {
+			t.Errorf("%s: the revision stays %d", name, got.Revision)
+		}
+	}
+	doomed := mustApply(t, s, movesOf(s, false, move(0, 0, 1, 4), move(1, 0, 1, 5)))
+	doomed = mustApply(t, doomed, change(4, Change{Remove: true}))
+	if got := mustApply(t, doomed, finish(2)); got.Revision != doomed.Revision {
+		t.Error("another's move changed the plan")
+	}
+	if got := mustApply(t, doomed, finish(1)); got.Revision == doomed.Revision {
+		t.Error("a slot that came to a member to be removed did not change the plan")
+	}
+}
