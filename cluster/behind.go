@@ -20,19 +20,18 @@ const (
 	hangsAfter = 10 * time.Second
 )
 
-// standstills has the members whose logs have not reached the newest version.
+// standstills lists the members whose logs have not reached the newest version of the agreed state.
 type standstills map[ring.MemberID]standstill
 
-// standstill is the version that a member's log stays at, and since when it has stayed there while there was a
-// newer one.
+// standstill describes a log that lags: the version at which it is stuck, and since when it has lagged there.
 type standstill struct {
 	version uint64
 	since   time.Time
 }
 
-// next returns the members that are behind the newest version. Versions has what each member's log has reached;
-// served is the version that this member serves. If a member's version has changed since s, its standstill
-// begins anew.
+// next returns the members that lag at the time now. versions maps each member to the version that its log has
+// reached, and served is the version of this member's state. If a member's version differs from that in s, the
+// member has made progress, and its standstill starts again.
 func (s standstills) next(now time.Time, served uint64, versions map[ring.MemberID]uint64) standstills {
 	newest := served
 	for _, version := range versions {
@@ -51,8 +50,8 @@ func (s standstills) next(now time.Time, served uint64, versions map[ring.Member
 	return out
 }
 
-// watchLogs tells the other members which version this member's log has reached, and notes the members that are
-// behind, until the node ends.
+// watchLogs runs until the node ends. It gossips the version that this member's log has reached, records which
+// members lag, and disconnects raft while a write to the log hangs.
 func (n *Node) watchLogs() {
 	g := n.gossip.Load()
 	var reported *uint64
@@ -89,8 +88,8 @@ func (n *Node) logVersion() (uint64, bool) {
 	return 0, n.raft.Load() != nil
 }
 
-// Behind returns the members that have not followed the log for some time, whatever the cause, and for how long
-// they have not.
+// Behind returns the members whose logs have been stuck at an old version for a minute or more, each with the time
+// for which it has been stuck.
 func (n *Node) Behind() map[ring.MemberID]time.Duration {
 	out := make(map[ring.MemberID]time.Duration)
 	if all := n.behind.Load(); all != nil {
@@ -103,8 +102,7 @@ func (n *Node) Behind() map[ring.MemberID]time.Duration {
 	return out
 }
 
-// versions returns the version that each other member's log has reached, as far as the members said it. Dead
-// members are left out.
+// versions returns the log version that each other live member has last gossiped.
 func (g *gossip) versions() map[ring.MemberID]uint64 {
 	alive := g.alive()
 	g.mu.Lock()

@@ -33,8 +33,9 @@ type question struct {
 	// GRPC is the present address of a member that has restarted. Starts is how many starts it knows of.
 	GRPC   string `json:"grpc,omitempty"`
 	Starts uint64 `json:"starts,omitempty"`
-	// Founder is the caller's latest claim to be the founder. It is set if the caller may begin a cluster, or
-	// is still alone in the one that it began. Claims says that the caller makes this claim now.
+	// Founder is the caller's latest claim to be the founder (see found.go). It is set if the caller may create a
+	// cluster, or is still alone in a cluster that it created. Claims is true if the caller asks for agreement to the
+	// claim, and false if it only polls.
 	Founder *claim `json:"founder,omitempty"`
 	Claims  bool   `json:"claims,omitempty"`
 	// State is the caller's state.
@@ -43,7 +44,7 @@ type question struct {
 	Known *stamp `json:"known,omitempty"`
 }
 
-// stamp is different for any two states of a cluster.
+// stamp identifies a state. No two states of a cluster have the same stamp.
 type stamp struct {
 	Generation uint64 `json:"generation"`
 	Version    uint64 `json:"version"`
@@ -55,18 +56,17 @@ func stampOf(s *state.State) stamp { return stamp{s.Ring.Epoch().Generation, s.V
 // answer is the answer to a call. If Err is set, the other fields are empty.
 type answer struct {
 	Err *answerError `json:"error,omitempty"`
-	// From is the member that answers callClaim. Like the caller, it has no cluster yet. Yields says that it
-	// leaves it to the caller to begin one.
+	// From and Yields answer callClaim. From is the answering member, which has no cluster yet. Yields is true if that
+	// member lets the caller create the cluster.
 	From   ring.MemberID `json:"from,omitzero"`
 	Yields bool          `json:"yields,omitempty"`
 	// State is the state of the member that answers.
 	State json.RawMessage `json:"state,omitempty"`
-	// Roles is what Node.Roles returns there.
+	// Roles is the result of Node.Roles at the answering member.
 	Roles map[ring.MemberID]string `json:"roles,omitempty"`
-	// Gossip has the gossip addresses of the members that it sees.
+	// Gossip lists the gossip addresses of the members that the answering member sees.
 	Gossip []string `json:"gossip,omitempty"`
-	// Starts is how often the caller has started, as far as the other member knows. Nonce is that of the last
-	// start.
+	// Starts is the caller's start count as the answering member knows it. Nonce identifies the last start.
 	Starts uint64 `json:"starts,omitempty"`
 	Nonce  string `json:"nonce,omitempty"`
 }
@@ -112,7 +112,7 @@ func (n *Node) ask(ctx context.Context, addr, kind string, q question) (answer, 
 	return a, nil
 }
 
-// OtherCluster is the field of the error with which a member of another cluster refuses a call.
+// OtherCluster is the value of replica.Error.Field when a member refuses a call from another cluster.
 const OtherCluster = "cluster"
 
 func isOtherCluster(err error) bool {
@@ -154,10 +154,10 @@ func (n *Node) answer(ctx context.Context, kind string, body []byte) (answer, er
 	}
 	if q.Cluster != s.ClusterID && !(q.Cluster == "" && kind == callJoin) {
 		return answer{}, &replica.Error{Kind: replica.KindPrecondition, Field: OtherCluster, Message: fmt.Sprintf(
-			"the member here belongs to cluster %s, the one that asks belongs to cluster %s: a data directory stays with its cluster; use the address of a member of its own, or an empty directory", s.ClusterID, q.Cluster)}
+			"the member here belongs to cluster %s, the caller belongs to cluster %s: a data directory stays with its cluster; use the address of a member of its own, or an empty directory", s.ClusterID, q.Cluster)}
 	}
 	if kind == callRecovered {
-		// This comes first, because the caller may be out of the cluster only in this member's older state.
+		// Adopt before checking the caller: a recovery may have undone the caller's removal.
 		if err := n.Adopt(q.State); err != nil {
 			return answer{}, replica.Invalid("state", "%v", err)
 		}
@@ -189,8 +189,8 @@ func (n *Node) answer(ctx context.Context, kind string, body []byte) (answer, er
 			return answer{}, err
 		}
 	case callReturn:
-		// Gossip only accepts a new address of a member once it takes the old one for dead. A member that knows
-		// of all its starts is believed at once.
+		// Gossip accepts a member's new address only after it has declared the member dead at the old one. If the caller's
+		// start count is up to date, its address is accepted at once.
 		if m, ok := s.Members[q.From]; ok && q.GRPC != "" && q.Starts == m.Starts {
 			if g := n.gossip.Load(); g != nil {
 				g.setAddress(q.From, q.GRPC, q.Starts)
@@ -210,8 +210,8 @@ func (n *Node) report(q question) (answer, error) {
 	s := n.State()
 	a := answer{Roles: n.Roles(), Starts: s.Members[q.From].Starts, Nonce: s.Members[q.From].Nonce}
 	if heard > a.Starts {
-		// The caller has sent messages with the count of a start that this member's log does not have yet. Its
-		// directory had that count before, so it does not need the nonce.
+		// The caller has sent messages with a start count that this member's log does not have yet. The caller saved that
+		// count before it sent them, so it does not need the nonce.
 		a.Starts, a.Nonce = heard, ""
 	}
 	if q.Known == nil || *q.Known != stampOf(s) {

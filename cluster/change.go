@@ -14,9 +14,10 @@ import (
 
 var errNoLeader = replica.Errorf(replica.KindUnavailable, "the members have no leader: a majority of them has to be up for changes to the cluster")
 
-// Change makes a change that depends on the present state. It passes the leader's state to change, and applies
-// the command that change returns. If another command comes in between, it calls change again, with the newer
-// state. An error or an empty command of change ends that: nothing is applied. Other errors are those of Apply.
+// Change performs a read-modify-write of the agreed state. It passes the leader's state to change, and applies the
+// command that change returns. If the command conflicts with another one (KindAborted), Change calls change again
+// with the newer state. If change returns an error or an empty command, nothing is applied. Other errors are those
+// of Apply.
 func (n *Node) Change(ctx context.Context, change func(*state.State) (state.Command, error)) error {
 	for {
 		err := n.Refresh(ctx)
@@ -53,8 +54,8 @@ func (n *Node) Apply(ctx context.Context, c state.Command) error {
 	}
 }
 
-// mayRetry waits before another attempt. It returns false at once if ctx ends so soon that the caller would get
-// the error of ctx instead of the reason of the failure.
+// mayRetry waits before another attempt, and reports whether to make it. If the deadline of ctx is near, it
+// returns false at once, so that the caller can report the real failure instead of a timeout.
 func mayRetry(ctx context.Context) bool {
 	if at, ok := ctx.Deadline(); ok && time.Until(at) < 2*retryEvery {
 		return false
@@ -106,8 +107,7 @@ func (n *Node) forward(ctx context.Context, leader ring.MemberID, c state.Comman
 	return nil
 }
 
-// notFollowed returns the error for a change that was agreed on, while this member can't take over the state
-// after it.
+// notFollowed returns the error for a command that the log has committed, but that this member could not apply.
 func notFollowed(err error) error {
 	return &replica.Error{Kind: replica.KindUnknown, Message: "the change was agreed on, and this member can't follow: " + err.Error(), MaybeApplied: true}
 }
@@ -146,7 +146,8 @@ func (n *Node) Commit(ctx context.Context, epoch ring.Epoch, revision uint64, ac
 		if replica.KindOf(err) != replica.KindAborted {
 			return err == nil, err
 		}
-		// Moves have finished in the meantime, or the next round returns what else has changed.
+		// If only moves have finished in the meantime, the next round commits the same plan at the new epoch. After any
+		// other change, the next round returns KindAborted.
 		if refreshErr := n.Refresh(ctx); refreshErr != nil || ctx.Err() != nil {
 			return false, err
 		}

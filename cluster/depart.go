@@ -9,14 +9,14 @@ import (
 	"github.com/ringd/ringd/internal/clock"
 )
 
-// departWithin is how long a member that is out of the cluster waits to be removed from the log before it ends.
-// Until then, it counts for the log's majorities. An election takes a few seconds of this.
+// departWithin is how long a removed member keeps running while it waits to be removed from raft's configuration.
+// Until then, raft may need its vote for a majority. The time allows for an election.
 const departWithin = 30 * time.Second
 
 var (
-	// ErrLeft is the reason why a member ends that has given all its slots to others and left the cluster.
+	// ErrLeft is delivered by Node.Failed after the member has given all its slots to others and left the cluster.
 	ErrLeft = errors.New("this member has left the cluster")
-	// ErrRemoved is the reason why a member ends that others removed from the cluster.
+	// ErrRemoved is delivered by Node.Failed after the member was removed from the cluster.
 	ErrRemoved = errors.New("this member was removed from the cluster: start with an empty data directory, under another name")
 )
 
@@ -64,8 +64,8 @@ func (n *Node) askAnother(s *state.State) {
 	}
 }
 
-// warnOfFlags logs a warning if --zone or --weight differ from the agreed state, which counts: once the member
-// has slots, only a commit changes them.
+// warnOfFlags logs a warning if --zone or --weight differ from the agreed state. Once the member has slots, the
+// flags are ignored, and only a commit changes its zone and weight.
 func (n *Node) warnOfFlags() {
 	m := n.State().Members[n.id]
 	if !m.Placed || (m.Zone == n.config.Zone && m.Weight == n.config.Weight) {

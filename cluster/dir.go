@@ -38,10 +38,10 @@ type identity struct {
 	Name   string        `json:"name"`
 	// ClusterID is empty until the member belongs to a cluster.
 	ClusterID string `json:"cluster_id"`
-	// Begins says that the member began the cluster, and has still to write the first entry of its log.
+	// Begins is true if the member created the cluster and has not yet written the first entry of the log.
 	Begins bool `json:"begins,omitempty"`
-	// BeginsLog is the name of a log that the member began in a recovery, and has still to write the first entry
-	// of. It only counts if the state is one of that log.
+	// BeginsLog names the log that the member created in a recovery, until the member has written its first entry. The
+	// field is ignored unless the saved state belongs to that log.
 	BeginsLog string `json:"founds,omitempty"`
 	// Founder is the claim that the member agreed to while it had no cluster. If it learned of a cluster
 	// meanwhile, Founder stands for that cluster, and has no ID. Claims counts the claims that the member made
@@ -69,8 +69,8 @@ const (
 	raftDir      = "raft"
 )
 
-// OpenDir takes hold of a data directory, and makes it if it does not exist. If name is empty, the member keeps
-// the name that it had before. In a new directory, it then gets the name of the host.
+// OpenDir locks and opens a data directory, and creates it if it does not exist. If name is empty, an existing
+// member keeps its name, and a new member is named after the host.
 func OpenDir(path, name string) (*Dir, error) {
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
@@ -185,13 +185,13 @@ func (d *Dir) identity() identity {
 	return d.mu.identity
 }
 
-// ID of the member.
+// ID returns the member's id.
 func (d *Dir) ID() ring.MemberID { return d.identity().ID }
 
-// Name of the member.
+// Name returns the member's name.
 func (d *Dir) Name() string { return d.identity().Name }
 
-// ClusterID that the member belongs to; empty if it has not joined one.
+// ClusterID returns the id of the member's cluster. It is empty if the member has not joined one.
 func (d *Dir) ClusterID() string { return d.identity().ClusterID }
 
 // mustBegin reports whether the member has still to write the first entry of a log.
@@ -221,7 +221,7 @@ func (d *Dir) setCluster(id string, begins bool) error {
 	return d.change(func(i *identity) { i.ClusterID, i.Begins, i.Founder = id, begins, claim{} })
 }
 
-// change changes the identity with f, durably.
+// change applies f to the identity, and saves the result durably.
 func (d *Dir) change(f func(*identity)) error {
 	d.writing.Lock()
 	defer d.writing.Unlock()
@@ -245,8 +245,7 @@ func (d *Dir) starts() state.StartRecord {
 	return d.mu.starts
 }
 
-// setStarts sets, durably, what the directory knows of the member's starts. Only one goroutine at a time may
-// call it.
+// setStarts durably saves the record of the member's starts. It is not safe for concurrent use.
 func (d *Dir) setStarts(s state.StartRecord) error {
 	if err := d.write(startsFile, startsOnDisk{Format: dirFormat, StartRecord: s}); err != nil {
 		return err
@@ -282,8 +281,8 @@ type storeID struct {
 	Store string `json:"store"`
 }
 
-// Store returns the name of the store that belongs into the directory. It is empty if the directory never had a
-// store.
+// Store returns the name that SetStore saved, which identifies the member's object store. It is empty if the
+// directory never had a store.
 func (d *Dir) Store() (string, error) {
 	var id storeID
 	_, err := d.read(storeFile, &id)

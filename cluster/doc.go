@@ -1,4 +1,7 @@
-// Package cluster has the members agree on one state, and tells who is up. Package cluster/state says what the
-// state is and how commands change it; here is the log that brings them to all members (raft), the gossip that says
-// who is up (memberlist), the data directory, and how members start, join and leave.
+// Package cluster keeps the agreed state the same on all members, and tracks which members are up. It contains the
+// raft log that replicates commands, gossip (memberlist), the data directory, and the code with which a member
+// starts, joins and leaves. Package cluster/state defines the state and its commands.
+//
+// A caller opens a Dir, creates a Node with New, routes the calls of other members to Node.HandleCall, and calls
+// Node.Start. It must shut the member down when Node.Failed delivers an error.
 package cluster

@@ -52,9 +52,9 @@ func (e *entries) hangs(d time.Duration) bool {
 	return began != nil && clock.Now().Sub(*began) > d
 }
 
-// StoreLogs implements raft.LogStore. Raft can usually go on after an error, as the leader sends the entries
-// again. It can't if it had deleted the log's end to make place for them, because it assumes that the deleted
-// entries are still there. Then the member ends.
+// StoreLogs implements raft.LogStore. Raft usually survives a failed write, because the leader sends the entries
+// again. The exception is a write that follows the deletion of the log's end: raft then assumes that the deleted
+// entries still exist. In that case the member ends.
 func (e *entries) StoreLogs(logs []*raft.Log) error {
 	now := clock.Now()
 	e.writing.Store(&now)
@@ -65,9 +65,9 @@ func (e *entries) StoreLogs(logs []*raft.Log) error {
 		runtime.Goexit()
 	}
 	if before := e.refused.Swap(err != nil); err != nil && !before {
-		e.log.Error("the log of what is agreed on can't be written: this member follows it again once it can", "error", err)
+		e.log.Error("the raft log can't be written: this member follows it again once it can", "error", err)
 	} else if err == nil && before {
-		e.log.Info("the log of what is agreed on can be written again")
+		e.log.Info("the raft log can be written again")
 	}
 	if err == nil {
 		e.shortened.Store(false)
@@ -89,8 +89,8 @@ func (e *entries) GetLog(index uint64, into *raft.Log) error {
 // DeleteRange implements raft.LogStore. Raft deletes the log's end when another leader has other entries there,
 // and the log's beginning when a new snapshot covers it.
 //
-// Of the beginning, DeleteRange keeps all entries that follow the oldest snapshot. So this snapshot can be used
-// if the newer ones are damaged. It keeps the whole log until there are snapshotsKept snapshots.
+// When it deletes the beginning, DeleteRange keeps all entries after the oldest snapshot, so that this snapshot is
+// usable if the newer ones are damaged. It keeps the whole log until there are snapshotsKept snapshots.
 func (e *entries) DeleteRange(from, to uint64) error {
 	last, err := e.LastIndex()
 	if err != nil {

@@ -45,10 +45,10 @@ type claim struct {
 
 func (c claim) isNone() bool { return c == claim{} }
 
-// hear handles a question of another member that has no cluster, and reports whether this member yields. c is
-// the latest claim of the other member, and claims says that it makes this claim now. candidate says that this
-// member is a candidate, too.
-func (i *identity) hear(c claim, claims, candidate bool) bool {
+// answerClaim handles callClaim from another member without a cluster, and reports whether this member yields. c
+// is the caller's latest claim. claims is true if the caller asks for agreement to c, and false if it only polls.
+// candidate is true if this member is a candidate, too.
+func (i *identity) answerClaim(c claim, claims, candidate bool) bool {
 	if i.Founder.ID == c.ID && i.Founder.Number <= c.Number {
 		i.Founder = claim{}
 	}
@@ -90,9 +90,9 @@ func (d *Dir) sawCluster(addr string) error {
 	})
 }
 
-// lostFounder drops the claim that this member agreed to, or the cluster that it saw, if the member at that
-// address has lost its data directory. Empty has the members without a cluster by their addresses. One that has
-// lost its directory has another id than before.
+// lostFounder forgets the founder or cluster that this member waits for, if the member at that address has lost
+// its data directory. Such a member answers with a new id and without a cluster. empty maps the address of each
+// member without a cluster to its id.
 func (d *Dir) lostFounder(empty map[string]ring.MemberID) error {
 	return d.change(func(i *identity) {
 		if id, ok := empty[i.Founder.GRPC]; ok && id != i.Founder.ID {
@@ -101,15 +101,14 @@ func (d *Dir) lostFounder(empty map[string]ring.MemberID) error {
 	})
 }
 
-// yields reports whether this member leaves it to another member to begin a cluster. That member has no cluster
-// either, and has asked q.
+// yields answers the callClaim q. It reports whether this member lets the caller create the cluster.
 func (n *Node) yields(q question) (yields bool, err error) {
 	switch {
 	case q.Founder == nil:
 		return false, replica.Invalid("founder", "is missing")
-	case q.From == n.id: // it has found itself
+	case q.From == n.id: // An address of --join leads to this member itself.
 		return false, nil
-	case n.config.Bootstrap && len(n.config.Join) == 0: // it begins a cluster at this moment
+	case n.config.Bootstrap && len(n.config.Join) == 0: // This member is creating a cluster right now.
 		return false, nil
 	}
 	c := *q.Founder
@@ -118,15 +117,15 @@ func (n *Node) yields(q question) (yields bool, err error) {
 		return false, replica.Errorf(replica.KindPrecondition, "the members that are to begin a cluster disagree on its shape: %d partitions with %d replicas at %s, %d with %d at %s; start them with the same --partitions and --replicas",
 			c.Partitions, c.Replicas, c.GRPC, n.config.Partitions, n.config.Replicas, n.config.GRPC)
 	}
-	err = n.config.Dir.change(func(i *identity) { yields = i.hear(c, q.Claims, n.config.Bootstrap) })
+	err = n.config.Dir.change(func(i *identity) { yields = i.answerClaim(c, q.Claims, n.config.Bootstrap) })
 	return yields, err
 }
 
-// poll is what the addresses of --join answered to a candidate.
+// poll summarizes the answers that a candidate got from the addresses of --join.
 type poll struct {
 	refused error                    // why this member can't go on
 	cluster string                   // address of a member that belongs to a cluster
-	before  string                   // address of a member that does not yield
+	rival   string                   // address of a member that does not yield
 	yield   int                      // how many members yield
 	silent  []string                 // addresses that did not answer, and why
 	empty   map[string]ring.MemberID // members without a cluster, by their addresses
@@ -161,7 +160,7 @@ func (n *Node) poll(ctx context.Context, claims bool) poll {
 			case a.Yields:
 				p.yield++
 			default:
-				p.before = addr
+				p.rival = addr
 			}
 		})
 	}
@@ -169,10 +168,10 @@ func (n *Node) poll(ctx context.Context, claims bool) poll {
 	return p.poll
 }
 
-// mayFound reports whether a candidate with these answers may begin a cluster. The candidate has waited for
-// addresses that don't answer for the time waited, and has to wait for them for the time wait.
+// mayFound reports whether a candidate with these answers may create a cluster. Silent addresses are ignored once
+// waited has reached wait.
 func (p poll) mayFound(waited, wait time.Duration) bool {
-	if p.cluster != "" || p.before != "" || p.refused != nil {
+	if p.cluster != "" || p.rival != "" || p.refused != nil {
 		return false
 	}
 	return waited >= wait || (p.yield > 0 && len(p.silent) == 0)
@@ -192,7 +191,7 @@ func (n *Node) becomeFounder(ctx context.Context) (bool, error) {
 		if err := n.config.Dir.lostFounder(p.empty); err != nil {
 			return false, err
 		}
-		if p.before != "" {
+		if p.rival != "" {
 			quiet = clock.Now()
 		}
 		if p.mayFound(waited, n.config.BootstrapWait) {
@@ -209,18 +208,17 @@ func (n *Node) becomeFounder(ctx context.Context) (bool, error) {
 			return false, p.refused
 		}
 		if took := clock.Now().Sub(began); took > n.config.BootstrapWait+joinWithin {
-			return false, fmt.Errorf("the member at %s began a cluster, or was to, and can't be joined within %v: see that it runs and can be reached from here; if it is gone for good, start one member with --bootstrap and without --join", p.before, took.Round(time.Second))
+			return false, fmt.Errorf("the member at %s began a cluster, or was to, and can't be joined within %v: see that it runs and can be reached from here; if it is gone for good, start one member with --bootstrap and without --join", p.rival, took.Round(time.Second))
 		}
-		if p.before != "" && told != p.before {
-			told = p.before
-			n.log.Info("another member is to begin the cluster: waiting to join it", "at", p.before)
+		if p.rival != "" && told != p.rival {
+			told = p.rival
+			n.log.Info("another member is to begin the cluster: waiting to join it", "at", p.rival)
 		} else if told == "" {
 			told = "this member"
 			n.log.Info("no member of --join belongs to a cluster yet: this member will begin one if that does not change",
 				"until", quiet.Add(n.config.BootstrapWait).Format(time.TimeOnly), "join", n.config.Join, "silent", strings.Join(p.silent, "; "))
 		}
-		// The pause is random, so that two candidates that keep each other from beginning don't go on doing so
-		// in step.
+		// The pause is random, so that two candidates do not block each other again and again.
 		if !sleep(ctx, retryEvery/2+rand.N(retryEvery)) {
 			return false, ctx.Err()
 		}
@@ -232,20 +230,20 @@ func (n *Node) becomeFounder(ctx context.Context) (bool, error) {
 func (n *Node) claimToFound(ctx context.Context, p poll, waited time.Duration) (poll, bool, error) {
 	d := n.config.Dir
 	if ok, err := d.claim(n.config.GRPC); err != nil || !ok {
-		p.before = d.identity().Founder.GRPC
+		p.rival = d.identity().Founder.GRPC
 		return p, false, err
 	}
 	answers := n.poll(ctx, true)
 	stands := d.identity().Founder.ID == n.id
 	if ctx.Err() == nil && stands && answers.yield >= p.yield && answers.mayFound(waited, n.config.BootstrapWait) {
-		n.tellFounder(answers)
+		n.logFounding(answers)
 		return answers, true, nil
 	}
 	return answers, false, d.withdraw()
 }
 
-// tellFounder logs why this member begins a cluster.
-func (n *Node) tellFounder(p poll) {
+// logFounding logs why this member begins a cluster.
+func (n *Node) logFounding(p poll) {
 	if p.yield > 0 && len(p.silent) == 0 {
 		n.log.Info("this member begins a cluster: the others of --join are empty, and join it", "others", p.yield)
 		return

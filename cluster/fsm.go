@@ -17,9 +17,9 @@ type fsm Node
 // applied is raft's response to a command.
 type applied struct{ err error }
 
-// Apply implements raft.FSM. Its response is of type applied. After an entry that this member can't follow, it
-// applies nothing more, and Snapshot fails. So a later release that is started with the same data finds the
-// entry in the log.
+// Apply implements raft.FSM. Its response is of type applied. Once an entry can't be decoded, or its state can't
+// be saved, Apply rejects all later entries, and Snapshot fails. The entry therefore stays in the log, where a
+// later release can apply it.
 func (f *fsm) Apply(entry *raft.Log) any {
 	n := (*Node)(f)
 	if n.cannotFollow != nil {

@@ -12,11 +12,10 @@ import (
 )
 
 const (
-	// followEvery is how often a gateway asks for the agreed state. It learns of a newer ring earlier, from the
-	// owner that it sends a request with the old one. Bucket types, settings and the leader may be as old as
-	// this.
+	// followEvery is how often a gateway asks for the agreed state. Its view of bucket types, settings and the leader
+	// may be this old. It learns of a new ring sooner, because owners answer outdated requests with their ring.
 	followEvery = time.Second
-	// followAsksMax is how many members it asks at a time until one knows the leader.
+	// followAsksMax is how many members a gateway asks in one round, one after the other, to find the leader.
 	followAsksMax = votersMax
 )
 
@@ -44,8 +43,9 @@ func (n *Node) follow() {
 	}
 }
 
-// askForState asks members that take part in the log for the agreed state, until one knows the leader. A member
-// that does not may be cut off from the others. An error means that asking again is of no use.
+// askForState asks storage members for the agreed state, until one of them knows the leader. A member that knows
+// no leader may be cut off, and its state may be old. askForState returns an error only if the gateway is refused
+// for good.
 func (n *Node) askForState() error {
 	var roles map[ring.MemberID]string
 	for _, id := range n.storageMembers() {
@@ -61,7 +61,7 @@ func (n *Node) askForState() error {
 			return fmt.Errorf("asking %s: %w", addr, err)
 		}
 		if err != nil {
-			n.log.Debug("what is agreed on could not be asked for", "at", addr, "error", err)
+			n.log.Debug("asking for the agreed state failed", "at", addr, "error", err)
 			continue
 		}
 		roles = a.Roles
@@ -75,7 +75,8 @@ func (n *Node) askForState() error {
 	return nil
 }
 
-// setRolesHeard remembers the roles in the log that another member told, if this one is a gateway.
+// setRolesHeard stores the raft roles that another member reported. It does nothing unless this member is a
+// gateway.
 func (n *Node) setRolesHeard(roles map[ring.MemberID]string) {
 	if n.isGateway() {
 		n.rolesHeard.Store(&roles)

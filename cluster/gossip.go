@@ -17,13 +17,12 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// Peer is where gossip has seen another member.
+// Peer holds the addresses at which gossip last saw another member.
 type Peer struct {
 	ID     ring.MemberID `json:"id"`
 	GRPC   string        `json:"grpc"`
 	Gossip string        `json:"gossip"`
-	// Starts is how often the member had started when it had these addresses. Of two addresses, that of the
-	// later start counts.
+	// Starts is the member's start count at that time. If two sources disagree on an address, the higher count wins.
 	Starts uint64 `json:"starts"`
 }
 
@@ -40,7 +39,7 @@ const (
 	leaveWithin = time.Second
 )
 
-// gossip knows which members are up. It is memberlist, and the delegate that memberlist calls.
+// gossip tracks which members are up. It wraps memberlist and implements memberlist's delegates.
 type gossip struct {
 	self    ring.MemberID
 	at      string // this member's address
@@ -50,7 +49,7 @@ type gossip struct {
 	seeds   func() []string // returns addresses where there may be members that are not in peers
 	// clocks compares this member's clock with those of the members that answer pings.
 	clocks clock.Comparison
-	// updating is held while memberlist is told of a change: it takes one at a time.
+	// updating serializes calls of memberlist's UpdateNode.
 	updating sync.Mutex
 
 	mu struct {
@@ -58,7 +57,7 @@ type gossip struct {
 		local meta
 		peers map[ring.MemberID]Peer // all members that were ever seen
 		dirty bool                   // peers has changed since the last call of changedPeers
-		// versions has the version that each other member's log has reached, as far as the members said it.
+		// versions holds the log version that each other member has last gossiped.
 		versions map[ring.MemberID]uint64
 	}
 }
@@ -157,7 +156,7 @@ func ipOf(host string) (string, error) {
 // address returns this member's gossip address.
 func (g *gossip) address() string { return g.at }
 
-// update changes what this member says of itself, and tells the others.
+// update changes this member's metadata and gossips it.
 func (g *gossip) update(change func(*meta)) {
 	g.updating.Lock()
 	defer g.updating.Unlock()
@@ -237,7 +236,7 @@ func (g *gossip) peer(id ring.MemberID) (Peer, bool) {
 	return p, ok
 }
 
-// setAddress remembers the address of a member's gRPC listener, which the member has told without gossip.
+// setAddress stores a gRPC address that a member has reported in a direct call.
 func (g *gossip) setAddress(id ring.MemberID, grpc string, starts uint64) {
 	g.mu.Lock()
 	p := g.mu.peers[id]
@@ -269,7 +268,7 @@ func (g *gossip) setPeersChanged() {
 	g.mu.dirty = true
 }
 
-// close is called once.
+// close announces that this member stops, and shuts gossip down. It must be called only once.
 func (g *gossip) close() {
 	if err := g.list.Leave(leaveWithin); err != nil {
 		g.log.Debug("gossip: leaving", "error", err)

@@ -14,7 +14,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// meta is what a member says of itself in gossip. Its encoded form has to fit into 512 bytes.
+// meta is the metadata that a member gossips about itself. Its encoded form must fit into 512 bytes.
 type meta struct {
 	Format int    `json:"f"`
 	GRPC   string `json:"g"`
@@ -33,8 +33,7 @@ var (
 	_ memberlist.PingDelegate  = (*gossip)(nil)
 )
 
-// record records what a node says of itself. It reports whether the addresses or the starts of a member have
-// changed.
+// record stores a node's metadata. It reports whether the member's addresses or start count have changed.
 func (g *gossip) record(n *memberlist.Node) (changed bool) {
 	id, err := ring.ParseMemberID(n.Name)
 	var m meta

@@ -48,10 +48,10 @@ func (n *Node) join(ctx context.Context) error {
 		waited := clock.Now().Sub(began)
 		if waited > joinQuiet && !warned {
 			warned = true
-			n.log.Warn("no member of --join has let this one in yet: trying on", "until", began.Add(joinWithin).Format(time.TimeOnly), "error", last)
+			n.log.Warn("no member of --join has admitted this member yet: still trying", "until", began.Add(joinWithin).Format(time.TimeOnly), "error", last)
 		}
 		if !sleep(ctx, retryEvery) {
-			return fmt.Errorf("no member of --join let this one in within %v: %w", waited.Round(time.Second), last)
+			return fmt.Errorf("no member of --join admitted this member within %v: %w", waited.Round(time.Second), last)
 		}
 	}
 }

@@ -42,8 +42,8 @@ func (n *Node) enterLog() error {
 	return nil
 }
 
-// keepLog enters another log whenever the served state is one of another log. If this member began that log in
-// a recovery, it also writes the first entry.
+// keepLog runs until the node ends. It switches logs whenever a recovery has replaced the current log. If this
+// member ran the recovery, keepLog also writes the first entry of the new log.
 func (n *Node) keepLog() {
 	for {
 		if err := n.enterLog(); err != nil {

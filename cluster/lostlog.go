@@ -9,9 +9,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// checkLog returns an error if the disk lacks entries of the log that this member had before. The log must have
-// every entry that follows the newest readable snapshot, and all that a newer, damaged snapshot contains. Had
-// says that the member had entries before, so that an empty log is an error, too.
+// checkLog returns an error if the disk has lost entries of the log. The log must have every entry after the
+// newest readable snapshot, including all entries that a newer, damaged snapshot covers. If had is true, the log
+// is known to have had entries, so an empty log is an error, too.
 func checkLog(store raft.LogStore, s snapshots, had bool) error {
 	whole, err := s.List()
 	if err != nil {
@@ -53,20 +53,19 @@ func checkLog(store raft.LogStore, s snapshots, had bool) error {
 
 // dropIfDamaged drops the log if it is damaged or lacks entries.
 func (l *raftLog) dropIfDamaged(n *Node, s snapshots) error {
-	// If the agreed state has counted a start of this member, the member had the log that its cluster began
-	// with.
+	// A member with a counted start has taken part in the cluster's first log, so that log must not be empty.
 	err := checkLog(l.store, s, l.name == "" && n.config.Dir.starts().Count > 0)
 	if err == nil {
 		return nil
 	}
-	n.log.Error("the log of what is agreed on is damaged: this member takes it over from the others, and does not vote until it has it; if the members get no leader, ringctl recover begins another with what this member knows",
+	n.log.Error("the raft log is damaged: this member takes it over from the others, and does not vote until it has it; if the members get no leader, ringctl recover begins another with what this member knows",
 		"log", filepath.Dir(s.dir), "error", err)
 	return dropLog(l.store, l.terms, s)
 }
 
-// dropLog removes what is left of a damaged log. The other members then send this member the whole log, as they
-// do for a new member. It does not vote until it has everything again that it may have acknowledged: otherwise
-// it could elect a leader that lacks some of it.
+// dropLog removes the remains of a damaged log. The leader then sends the whole log, as it does to a new member.
+// This member does not vote until it has regained every entry that it may have acknowledged. Otherwise it could
+// help to elect a leader that lacks such an entry.
 func dropLog(store raft.LogStore, t *terms, s snapshots) error {
 	if err := t.abstain(true); err != nil { // before anything is removed, so that it holds after a crash, too
 		return err

@@ -52,7 +52,7 @@ type Config struct {
 	GossipConn func(net.Conn)
 	Zone       string
 	Weight     int
-	// Role is what the member is for.
+	// Role says whether the member stores data or is a gateway.
 	Role state.Role
 	// WireVersion is the highest version of the protocol between members that this member speaks. Capabilities are
 	// what it can do.
@@ -65,12 +65,12 @@ type Config struct {
 	// BootstrapWait is how long a member waits for addresses of Join that don't answer, before it begins a
 	// cluster without them.
 	BootstrapWait time.Duration
-	// Join has gRPC addresses of members. A new member joins their cluster. Any other member looks there for
-	// the members of its own cluster, if it can't find them. A name may stand for several members.
+	// Join lists gRPC addresses of members. A new member joins their cluster. A returning member uses them to find its
+	// own cluster again. A host name may stand for several members.
 	Join   []string
 	Logger *slog.Logger
 
-	// The fields below are for tests. If they are not set, the defaults count.
+	// The fields below are for tests. Zero values select the defaults.
 	heartbeat     time.Duration
 	hangsAfter    time.Duration
 	snapshotAfter uint64
@@ -88,7 +88,7 @@ const (
 	seedsMax = 256
 )
 
-// Node is a member's part in the cluster.
+// Node runs raft and gossip for one member, and holds the member's copy of the agreed state.
 type Node struct {
 	config    Config
 	id        ring.MemberID
@@ -98,7 +98,7 @@ type Node struct {
 	// gossip and raft are set by Start. Calls of other members may come before. A gateway has no raft.
 	gossip atomic.Pointer[gossip]
 	raft   atomic.Pointer[raftLog]
-	// rolesHeard is, at a gateway, the answer to the last question who is what in the log.
+	// rolesHeard holds the raft roles that a storage member last reported. Only a gateway uses it.
 	rolesHeard atomic.Pointer[map[ring.MemberID]string]
 	// logged is the state that this member's log has reached. It may be older than the state that is served. It is
 	// set by raft's goroutine only, and by enterLog while there is no such goroutine.
@@ -108,12 +108,12 @@ type Node struct {
 	// cannotFollow is the reason why nothing more is applied, or nil. Only raft's goroutine uses it.
 	cannotFollow error
 
-	served    atomic.Pointer[state.State]
-	starts    atomic.Uint64 // how many starts of this member were counted
-	committed chan struct{} // closed once this start was counted
-	failed    chan error    // of capacity 1
-	wake      chan struct{} // of capacity 1: notify was called
-	otherLog  chan struct{} // of capacity 1: the served state is one of another log
+	served    atomic.Pointer[state.State] // the newest known state, which State returns
+	starts    atomic.Uint64               // how many starts of this member were counted
+	committed chan struct{}               // closed once this start was counted
+	failed    chan error                  // of capacity 1
+	wake      chan struct{}               // of capacity 1: notify was called
+	otherLog  chan struct{}               // of capacity 1: the served state belongs to another log
 	ctx       context.Context
 	cancel    context.CancelFunc
 	running   sync.WaitGroup
@@ -127,7 +127,7 @@ type Node struct {
 	}
 	// serving is held by serve, while it saves a newer state and replaces served.
 	serving sync.Mutex
-	// logs is held while the node leaves one log and enters another, recovering during Recover.
+	// logs is held while the node switches from one log to another. recovering is held during Recover.
 	logs, recovering sync.Mutex
 }
 
@@ -248,7 +248,7 @@ func (n *Node) bootstrap() error {
 // ID returns the id of this member.
 func (n *Node) ID() ring.MemberID { return n.id }
 
-// member returns what this member says of itself.
+// member returns the description with which this member joins or creates a cluster.
 func (n *Node) member() state.Member {
 	return state.Member{
 		ID: n.id, Name: n.config.Name, GRPC: n.config.GRPC, HTTP: n.config.HTTP,
@@ -258,8 +258,8 @@ func (n *Node) member() state.Member {
 	}
 }
 
-// OnChange has f called after each change of the state or of who is up. Several changes may lead to one call.
-// All calls come from one goroutine.
+// OnChange registers f, which is called whenever the state or the set of live members changes. Several changes may
+// lead to one call. All calls come from one goroutine.
 func (n *Node) OnChange(f func()) {
 	n.mu.Lock()
 	n.mu.changed = append(n.mu.changed, f)
@@ -299,7 +299,7 @@ func (n *Node) watchChanges() {
 	}
 }
 
-// fail ends the member, which can't go on after err.
+// fail reports a fatal error through Failed. If an error is waiting there already, err is dropped.
 func (n *Node) fail(err error) {
 	select {
 	case n.failed <- err:

@@ -18,17 +18,16 @@ import (
 )
 
 const (
-	// The times of raft are long, so that a busy disk or a long garbage collection does not cost the leader its
-	// lead. Changes of the agreed state can wait for an election.
+	// Raft's timeouts are long, so that a busy disk or a long garbage collection does not cause an election. Changes
+	// of the agreed state are not urgent, so slow elections do no harm.
 	raftHeartbeat = 1500 * time.Millisecond
 	raftElection  = 1500 * time.Millisecond
 	raftLease     = 1000 * time.Millisecond
 	raftCommit    = 100 * time.Millisecond
 	raftDial      = 2 * time.Second
 	raftTimeout   = 5 * time.Second
-	// snapshotsKept is how many snapshots raft keeps, and snapshotAfter after how many log entries it makes
-	// one. Of the log, the type entries keeps what the oldest snapshot needs. The state is small, and so is the
-	// log.
+	// snapshotsKept is how many snapshots raft keeps. snapshotAfter is the number of log entries between two
+	// snapshots. See entries.DeleteRange for the entries that are kept.
 	snapshotsKept = 2
 	snapshotAfter = 256
 )
@@ -184,8 +183,8 @@ func (l *raftLog) ask(change func() raft.Future) error {
 	return change().Error()
 }
 
-// newHclog returns a logger for raft. It writes all that raft logs from level info on at level debug, because
-// only people who look for a fault in raft need it.
+// newHclog returns a logger for raft. Raft's messages of level info and above are written at level debug, because
+// operators do not need them.
 func newHclog(log *slog.Logger) hclog.Logger {
 	return hclog.FromStandardLogger(slog.NewLogLogger(log.Handler(), slog.LevelDebug), &hclog.LoggerOptions{Name: "raft", Level: hclog.Info})
 }

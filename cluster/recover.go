@@ -16,9 +16,9 @@ const recoverAfter = 2 * (raftHeartbeat + raftElection)
 
 // Recovered is the outcome of a recovery.
 type Recovered struct {
-	// State is what the new generation begins with.
+	// State is the first state of the new generation.
 	State *state.State
-	// Reached has the other members that were asked for their states.
+	// Reached lists the other members that answered with their states.
 	Reached []ring.MemberID
 	// Cancelled is the number of moves that were dropped.
 	Cancelled int
@@ -53,7 +53,7 @@ func (n *Node) Recover(ctx context.Context, acceptDataLoss bool) (Recovered, err
 	if err != nil {
 		return Recovered{}, err
 	}
-	// In this order: the note about the new log has no meaning until the state is saved.
+	// The note about the new log is saved first. After a crash between the two writes, it is ignored.
 	if err := n.config.Dir.setMustBegin(next.Log()); err != nil {
 		return Recovered{}, err
 	}

@@ -14,8 +14,8 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// SalvageDir is the data directory of a member that does not run, opened to read what it holds. The member
-// can't be started until Close. Nothing in the directory is changed.
+// SalvageDir is the data directory of a stopped member, opened read-only so that its objects can be salvaged. The
+// member can't be started until Close.
 type SalvageDir struct {
 	path     string
 	lock     *os.File // nil if the directory has no lock file
@@ -53,7 +53,7 @@ func OpenSalvageDir(path string) (*SalvageDir, error) {
 	pid, _ := os.ReadFile(d.Path(lockFile))
 	_ = d.Close()
 	if errors.Is(err, syscall.EWOULDBLOCK) {
-		return nil, replica.Errorf(replica.KindPrecondition, "the data directory %s is in use by a ringd (process %s): one of a member that runs is not salvaged", path, strings.TrimSpace(string(pid)))
+		return nil, replica.Errorf(replica.KindPrecondition, "the data directory %s is in use by a ringd (process %s): the directory of a running member can't be salvaged", path, strings.TrimSpace(string(pid)))
 	}
 	return nil, replica.Errorf(replica.KindPrecondition, "the data directory %s: %v", path, err)
 }
@@ -63,7 +63,7 @@ func (d *SalvageDir) Check(s *state.State) error {
 	m, in := s.Members[d.identity.ID]
 	switch {
 	case d.identity.ClusterID != s.ClusterID:
-		return replica.Errorf(replica.KindPrecondition, "the data directory %s belongs to cluster %q, and this one is %s: its keys are of no meaning here", d.path, d.identity.ClusterID, s.ClusterID)
+		return replica.Errorf(replica.KindPrecondition, "the data directory %s belongs to cluster %q, and this one is %s: its keys mean nothing here", d.path, d.identity.ClusterID, s.ClusterID)
 	case in && !m.Gone:
 		return replica.Errorf(replica.KindPrecondition, "the data directory %s is that of member %s, which was not removed: start it, and it brings in what it holds by itself; or, if it can't be started, ringctl remove %s and ringctl commit first", d.path, m.Name, m.Name)
 	}

@@ -13,7 +13,7 @@ import (
 // State returns the newest agreed state that this member knows. It is nil until the member belongs to a cluster.
 func (n *Node) State() *state.State { return n.served.Load() }
 
-// serve saves s and makes it the state that State returns, unless that one is newer.
+// serve saves s and makes it the state that State returns. It does nothing unless s is newer than that state.
 func (n *Node) serve(s *state.State) error {
 	n.serving.Lock()
 	defer n.serving.Unlock()
@@ -29,7 +29,7 @@ func (n *Node) serve(s *state.State) error {
 	}
 	before := n.served.Swap(s)
 	if before != nil && !s.SharesLog(before) {
-		n.log.Warn("a recovery began a new generation of what is agreed on: what this member knew beyond it is dropped",
+		n.log.Warn("a recovery began a new generation of the agreed state: changes that the recovery did not include are dropped",
 			"generation", s.Ring.Epoch().Generation, "begun by", s.NameOf(s.Recovery.By), "at", s.Recovery.At, "version", s.Version, "version before", before.Version)
 		select {
 		case n.otherLog <- struct{}{}:
@@ -106,6 +106,6 @@ func (n *Node) exchangeStates(addr string) {
 		}
 		n.fail(err)
 	default:
-		n.log.Debug("a member could not be asked what it knows", "at", addr, "error", err)
+		n.log.Debug("exchanging states with a member failed", "at", addr, "error", err)
 	}
 }

@@ -27,7 +27,8 @@ type reply struct {
 	err    error
 }
 
-// returnToCluster asks all other members whether this directory knows of all starts of the member.
+// returnToCluster checks with all reachable members that this directory is not an old copy, and that the member
+// has not been removed.
 func (n *Node) returnToCluster(ctx context.Context) error {
 	if s := n.State(); s != nil {
 		// If starts.json was restored from a copy, the state beside it may know of more starts.
@@ -40,8 +41,8 @@ func (n *Node) returnToCluster(ctx context.Context) error {
 		return err
 	}
 	for _, r := range replies {
-		// An address that this member remembers may belong to another cluster by now. An address that a person
-		// has just named may not.
+		// A remembered address may belong to another cluster by now, which is harmless. An address of --join that leads to
+		// another cluster is the operator's mistake.
 		if r.err != nil && state.IsRefusal(r.err) && (r.named || !isOtherCluster(r.err)) {
 			return fmt.Errorf("asking %s: %w", r.addr, r.err)
 		}
@@ -49,7 +50,7 @@ func (n *Node) returnToCluster(ctx context.Context) error {
 	return n.learn(replies)
 }
 
-// askAll asks every address at which another member may be what it knows of this one.
+// askAll sends callReturn to every known address of another member, and returns the replies.
 func (n *Node) askAll(ctx context.Context) ([]reply, error) {
 	known, err := n.config.Dir.peers()
 	if err != nil {
@@ -200,5 +201,5 @@ func (n *Node) Committed() bool {
 	}
 }
 
-// Starts returns how often this member has started, as far as the starts were counted.
+// Starts returns the number of this member's starts that the log has counted.
 func (n *Node) Starts() uint64 { return n.starts.Load() }

@@ -13,8 +13,8 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// streams connects raft with the other members. Raft names a member by its id. A streams closes the connections
-// of both directions, because raft leaves those open that it has accepted.
+// streams is raft's network layer. Raft addresses a member by its id. streams tracks both dialed and accepted
+// connections in order to close them, because raft leaves accepted connections open.
 type streams struct {
 	n        *Node
 	log      string // the name of the log

@@ -21,9 +21,9 @@ var (
 // errAbstains is the reason why a member that has lost its log does not vote.
 var errAbstains = errors.New("this member lost its log, and votes again once it has all of it")
 
-// terms keeps raft's term and vote on disk. If one of them can't be written, the member is told, and ends with
-// the reason. The goroutine of raft that wrote ends at once, as after a panic that was recovered from. Without
-// this, raft would go on after a vote that was not written, and panic after a term that was not.
+// terms keeps raft's term and vote on disk. If a write fails, terms reports the error through failed, which ends
+// the member, and stops the calling goroutine with runtime.Goexit. Raft itself would carry on after a failed write
+// of a vote, and panic after a failed write of a term.
 type terms struct {
 	raft.StableStore
 	failed func(error)

@@ -129,7 +129,7 @@ func (l *raftLog) updateServers(s *state.State, isFollower func(ring.MemberID) b
 // roleLeader is the role of the member that leads the log.
 const roleLeader = "leader"
 
-// Roles returns what each member is in the log: leader, voter or nonvoter.
+// Roles returns each member's role in raft: "leader", "voter" or "nonvoter".
 func (n *Node) Roles() map[ring.MemberID]string {
 	if r := n.raft.Load(); r != nil {
 		return r.roles()

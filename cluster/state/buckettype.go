@@ -13,14 +13,14 @@ func (s *State) createBucketType(t replica.BucketType) error {
 	return nil
 }
 
-// updateBucketType replaces a bucket type by t. Was, if not nil, is what t was made from.
+// updateBucketType replaces a bucket type by t. If was is not nil, the current bucket type must equal it.
 func (s *State) updateBucketType(was *replica.BucketType, t replica.BucketType) error {
 	old, ok := s.BucketTypes[t.Name]
 	if !ok {
 		return replica.Errorf(replica.KindNotFound, "there is no bucket type %q", t.Name)
 	}
 	if t.Data.Kind != old.Data.Kind || t.Data.Precision != old.Data.Precision {
-		return replica.Invalid("data", "what objects of bucket type %q are is fixed: make another type", t.Name)
+		return replica.Invalid("data", "the data type of bucket type %q is fixed: make another type", t.Name)
 	}
 	if t.N != old.N || t.Everywhere != old.Everywhere {
 		return replica.Invalid("n", "n of bucket type %q is %s and fixed: make another type", t.Name, old.Holders())

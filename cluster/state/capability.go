@@ -16,14 +16,14 @@ type Capability string
 // comparison.
 const CapabilityShed Capability = "shed"
 
-// firstCapabilities are those of the first release. Every member has them, and still says so, because members
-// of the first release refuse to change moves, bucket types and settings beside a member that does not say so.
+// firstCapabilities are the capabilities of the first release. Every member has them, but must still announce
+// them. Otherwise members of the first release would refuse to change moves, bucket types and settings.
 const firstCapabilities Capabilities = "compared,copies,data-types,moves,rates"
 
-// shedSince is the first version of the protocol between members that only members with CapabilityShed speak.
+// shedSince is the version of the protocol between members that introduced CapabilityShed.
 const shedSince = 5
 
-// Capabilities has names of capabilities, in order and with commas between them.
+// Capabilities is a sorted, comma-separated list of capability names.
 type Capabilities string
 
 // capabilitiesBytesMax is the length of the longest Capabilities that a member may have.

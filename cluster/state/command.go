@@ -8,8 +8,7 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// Command is one change of the agreed state. Besides Format, exactly one field is set, and TypeWas or
-// SettingsWere may stand beside the update that it belongs to.
+// Command is one change of the agreed state. Exactly one of the fields from Bootstrap to UpdateSettings is set.
 type Command struct {
 	Format           int                 `json:"format"`
 	Bootstrap        *State              `json:"bootstrap,omitempty"`
@@ -24,8 +23,8 @@ type Command struct {
 	CreateBucketType *replica.BucketType `json:"create_bucket_type,omitempty"`
 	UpdateBucketType *replica.BucketType `json:"update_bucket_type,omitempty"`
 	UpdateSettings   *Settings           `json:"update_settings,omitempty"`
-	// TypeWas and SettingsWere are what an update was made from. If that has changed since, the update is
-	// refused with KindAborted.
+	// TypeWas and SettingsWere optionally hold the values on which UpdateBucketType and UpdateSettings are based. If
+	// the current values differ, the update is refused with KindAborted.
 	TypeWas      *replica.BucketType `json:"type_was,omitempty"`
 	SettingsWere *Settings           `json:"settings_were,omitempty"`
 }
@@ -39,9 +38,8 @@ func (c Command) Encode() ([]byte, error) {
 	return json.Marshal(c)
 }
 
-// DecodeCommand returns the command that Encode made src from. It returns an error if a later release wrote
-// src. A member that finds such a command in the log has to end, because its state would no longer be that of
-// the others.
+// DecodeCommand is the inverse of Command.Encode. It returns an error if src has an unknown format or field. A
+// member that finds such a command in the log must end, because its state would diverge from that of the others.
 func DecodeCommand(src []byte) (Command, error) {
 	var c Command
 	d := json.NewDecoder(bytes.NewReader(src))
@@ -82,7 +80,7 @@ func (s *State) Apply(c Command) (*State, error) {
 	return next, nil
 }
 
-// carryOut changes s as c says. After an error, s is of no use.
+// carryOut applies c to s in place. After an error, the caller must discard s.
 func (s *State) carryOut(c Command) error {
 	switch {
 	case c.AddMember != nil:

@@ -1,7 +1,7 @@
-// Package state is what all members of a cluster agree on: members, ring, staged changes, moves, bucket types and
-// settings. A State is a value. A Command makes the next State of it, and every member that carries out the same
-// commands in the same order comes to the same State.
+// Package state defines the agreed state of a cluster: members, ring, staged changes, moves, bucket types and
+// settings. A State is immutable. Applying a Command returns the next State, and all members that apply the same
+// commands in the same order reach the same State.
 //
-// The package does no I/O, starts no goroutines and reads no clock. Package cluster brings the commands to all
-// members, and the simulation carries them out, too.
+// The package does no I/O, starts no goroutines and reads no clock. Package cluster replicates the commands with
+// raft. The simulation applies them directly.
 package state

@@ -8,7 +8,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// Member is what all members know of one of them.
+// Member is the agreed state's record of one member.
 type Member struct {
 	ID   ring.MemberID `json:"id"`
 	Name string        `json:"name"`
@@ -26,19 +26,19 @@ type Member struct {
 	// what it can do. Both are as of its last start.
 	WireVersion  uint32       `json:"wire,omitempty"`
 	Capabilities Capabilities `json:"capabilities,omitempty"`
-	// JoinedAt is by the member's own clock. It is only shown to people.
+	// JoinedAt is when the member joined, by its own clock. It is only for display.
 	JoinedAt time.Time `json:"joined_at,omitzero"`
 	// Placed says that plans give slots to the member. A commit sets it when the member joins.
 	Placed bool `json:"placed,omitempty"`
-	// Leaving says that a commit has the member's slots moved to others. The member removes itself once it owns no
-	// slot and keeps no hint.
+	// Leaving is true once the member's leave is committed. Its slots move to other members, and it removes itself
+	// once it owns no slot and keeps no hint.
 	Leaving bool `json:"leaving,omitempty"`
-	// Gone says that the member is gone for good: a commit has its slots rebuilt at others, and nobody talks to it
-	// any more. It is removed once they are rebuilt.
+	// Gone is true once the removal of a lost member is committed. The other members refuse its messages and rebuild
+	// its slots. The record is removed when all of them are rebuilt.
 	Gone bool `json:"gone,omitempty"`
 }
 
-// Role is what a member is for.
+// Role says whether a member stores data or is a gateway.
 type Role string
 
 const (
@@ -48,7 +48,7 @@ const (
 	RoleGateway Role = "gateway"
 )
 
-// Limits of what a member says of itself. Gossip carries the two addresses of each member in 512 bytes.
+// Limits of a Member's fields. The gRPC and HTTP addresses must fit into the 512 bytes of gossip's metadata.
 const (
 	memberNameBytesMax = 64
 	// MemberAddressBytesMax is the length of the longest address.
@@ -136,8 +136,8 @@ func (s *State) addMember(m Member) error {
 	return nil
 }
 
-// StartMember counts a start of a member, and takes over what the member says of itself. It is refused unless the
-// member knows of all its earlier starts: otherwise its data directory is an old copy, which lacks writes.
+// StartMember counts a start of a member, and updates its addresses and capabilities. It is refused unless the
+// member knows of all its earlier starts. See StartRecord.
 type StartMember struct {
 	ID ring.MemberID `json:"id"`
 	// Before is how many starts the member knows of, without this one.
@@ -147,7 +147,7 @@ type StartMember struct {
 	GRPC   string `json:"grpc"`
 	Gossip string `json:"gossip"`
 	HTTP   string `json:"http"`
-	// Zone and Weight count until a commit gives slots to the member. Later, only a commit changes them.
+	// Zone and Weight are ignored once the member is placed. From then on, only a commit changes them.
 	Zone         string       `json:"zone,omitempty"`
 	Weight       int          `json:"weight"`
 	WireVersion  uint32       `json:"wire,omitempty"`
@@ -191,7 +191,7 @@ func (s *State) startMember(c StartMember) error {
 	return nil
 }
 
-// RemoveMember removes a member that owns no slot and is not to get one.
+// RemoveMember removes a member that owns no slot and takes part in no move.
 type RemoveMember struct {
 	ID ring.MemberID `json:"id"`
 }
@@ -247,10 +247,10 @@ func (s *State) remove(id ring.MemberID) {
 	}
 }
 
-// IsOut reports whether a member was removed, or is gone for good. The others refuse what it says.
+// IsOut reports whether a member was removed, or is gone for good. The others refuse its messages.
 func (s *State) IsOut(id ring.MemberID) bool { return s.Removed[id] || s.Members[id].Gone }
 
-// The field of the error that CheckNotOut returns.
+// FieldLeft and FieldRemoved are the values of replica.Error.Field in the errors of CheckNotOut.
 const (
 	FieldLeft    = "left"
 	FieldRemoved = "removed"

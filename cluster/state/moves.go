@@ -8,9 +8,9 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// FinishMoves says that moves have finished: the new owner of each slot durably has everything that the former
-// one acknowledged. Of a rebuild, it has what enough of the other owners had. Numbers of moves that are not
-// under way are ignored.
+// FinishMoves records that moves have finished. After a move, the new owner durably holds every write that the
+// former owner acknowledged. After a rebuild, it holds the data of enough other owners. Numbers of moves that are
+// not under way are ignored.
 type FinishMoves struct {
 	Numbers []uint64 `json:"numbers"`
 }
@@ -95,8 +95,8 @@ func arrival(m replica.Move) ring.Arrived {
 	return ring.Arrived{Slot: ring.Slot{Partition: m.Partition, Index: m.Slot}, Owner: m.To, Number: m.Number}
 }
 
-// changeOwners gives the slots that have arrived to their new owners, and also the slots of those rebuilds that
-// are now under way.
+// changeOwners gives the arrived slots to their new owners. It does the same for each rebuild that has just become
+// active, because a rebuilt slot changes its owner when the rebuild begins.
 func (s *State) changeOwners(arrived []ring.Arrived) error {
 	for _, m := range s.Active() {
 		if m.Rebuild && !s.rebuilding(m) {

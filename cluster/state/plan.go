@@ -8,8 +8,8 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// CommitPlan carries out the staged changes and a plan, which says who gets which slots. It is refused if the
-// ring or the revision have changed since the plan was made.
+// CommitPlan carries out the staged changes and a plan, which assigns slots to members. It is refused if the ring
+// or the revision has changed since the plan was made.
 type CommitPlan struct {
 	Epoch    ring.Epoch `json:"epoch"`
 	Revision uint64     `json:"revision,omitempty"`
@@ -55,7 +55,8 @@ func (s *State) Candidates() []ring.Member {
 	return out
 }
 
-// CommitOf returns the commit of a placement that was planned for the ring and the candidates of s.Planned.
+// CommitOf returns the command that commits p. The caller must have computed p from the state that s.Planned
+// returns.
 func (s *State) CommitOf(p ring.Placement, acceptDataLoss bool) CommitPlan {
 	c := CommitPlan{Epoch: s.Ring.Epoch(), Revision: s.Revision, AcceptDataLoss: acceptDataLoss}
 	if !s.Ring.HasOwners() {

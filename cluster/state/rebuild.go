@@ -14,8 +14,9 @@ func (s *State) rebuilding(m replica.Move) bool {
 	return m.Rebuild && s.Ring.Arrival(ring.Slot{Partition: m.Partition, Index: m.Slot}) == m.Number
 }
 
-// checkSources checks for each rebuild that the owners which are left have every acknowledged write. If they may
-// lack one, it returns an error, or with acceptDataLoss has the rebuild wait for no more owners than there are.
+// checkSources checks for each rebuild that the remaining owners hold every acknowledged write. If they may lack
+// one, it returns an error. With acceptDataLoss, it instead lowers the number of owners that the rebuild waits
+// for.
 func (s *State) checkSources(acceptDataLoss bool) error {
 	for i, m := range s.Moves {
 		if !m.Rebuild {
@@ -74,8 +75,8 @@ func (e *shortage) error(s *State, m replica.Move) error {
 		m.Partition, e.n, s.NameOf(m.From), why)
 }
 
-// HaveMajorities reports whether the owners of some slots of a partition are a majority of the owners of each of
-// its keys, whatever the bucket type. The slots with the value true count.
+// HaveMajorities reports whether a set of a partition's owners is a majority for every bucket type. slots[i] is
+// true if the owner of slot i is in the set. A bucket type with n replicas uses only the first n slots.
 func (s *State) HaveMajorities(slots []bool) bool {
 	for _, n := range s.classes() {
 		if count(slots[:n]) <= n/2 {
@@ -85,7 +86,7 @@ func (s *State) HaveMajorities(slots []bool) bool {
 	return true
 }
 
-// classes returns, in order, the numbers of owners that keys can have.
+// classes returns the distinct values of n among the bucket types and the ring, in ascending order.
 func (s *State) classes() []int {
 	out := []int{s.Ring.Replicas()}
 	for _, t := range s.BucketTypes {

@@ -11,15 +11,14 @@ import (
 
 // Recovery says how the present generation of the ring began. Each generation has a raft log of its own.
 type Recovery struct {
-	// By is the member at which a person began the generation. It was the first one to take part in the log.
+	// By is the member that ran the recovery. It was the first voter of the new log.
 	By ring.MemberID `json:"by"`
-	// At is by that member's clock. It is only shown to people.
+	// At is the time of the recovery, by that member's clock. It is only for display.
 	At time.Time `json:"at"`
 }
 
-// lostMovesMax is how many numbers of moves a recovery skips. The lost log may have numbered moves that no member
-// that is left knows of, and these numbers may be on disks. It can't have numbered so many, so no number ever
-// stands for two moves.
+// lostMovesMax is how many move numbers a recovery skips. The lost log may have assigned numbers that no surviving
+// member knows, and disks may still hold them. The gap ensures that no number is used twice.
 const lostMovesMax = 1 << 32
 
 // Log returns the name of the raft log that led to s. The first log of a cluster has an empty name.
@@ -47,9 +46,9 @@ func (s *State) compareLogs(other *State) int {
 	return cmp.Or(cmp.Compare(s.Ring.Epoch().Generation, other.Ring.Epoch().Generation), by(s).Compare(by(other)))
 }
 
-// Recover returns the first state of a new generation, which the member by begins at the time at. Members,
-// owners, bucket types and settings stay. Rebuilds go on, and everything else that was staged or moving is
-// dropped.
+// Recover returns the first state of a new generation. by is the member that runs the recovery, and at is the
+// time. Members, owners, bucket types and settings stay. Staged changes are dropped, and moves are cancelled as by
+// CancelMoves.
 func (s *State) Recover(by ring.MemberID, at time.Time) (*State, error) {
 	if err := s.CheckNotOut(by); err != nil {
 		return nil, err
@@ -82,12 +81,12 @@ func (s *State) Recover(by ring.MemberID, at time.Time) (*State, error) {
 	return next, next.check()
 }
 
-// CheckKept returns an error if a recovery dropped a member, because none of the members that were left knew it.
+// CheckKept returns an error if a recovery dropped the member id, because no surviving member knew of it.
 func (s *State) CheckKept(id ring.MemberID) error {
 	if _, ok := s.Members[id]; ok || s.Recovery == nil || s.IsOut(id) {
 		return nil
 	}
-	return replica.Errorf(replica.KindPrecondition, "a recovery began a new generation of this cluster, and nobody who was left knew of member %v: start with an empty data directory, under another name; ringctl salvage brings in what this one holds", id)
+	return replica.Errorf(replica.KindPrecondition, "a recovery began a new generation of this cluster, and no surviving member knew of member %v: start with an empty data directory, under another name; ringctl salvage brings in what this one holds", id)
 }
 
 // checkRecovery returns an error if an invariant of generations does not hold.
@@ -95,7 +94,7 @@ func (s *State) checkRecovery() error {
 	generation := s.Ring.Epoch().Generation
 	switch {
 	case (generation > 1) != (s.Recovery != nil):
-		return fmt.Errorf("cluster: the state is of recovery generation %d, and does not say by whom, or says so of the first", generation)
+		return fmt.Errorf("cluster: the state has generation %d, but must record a recovery if and only if the generation is above 1", generation)
 	case s.Recovery != nil && s.Recovery.By.IsZero():
 		return fmt.Errorf("cluster: the state's recovery was begun by nobody")
 	}

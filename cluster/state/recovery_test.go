@@ -59,7 +59,7 @@ func TestRecoveredState(t *testing.T) {
 		t.Errorf("after a recovery: %v", err)
 	}
 	unknown := memberID(77)
-	mustSay(t, next.CheckKept(unknown), "nobody who was left knew of member")
+	mustSay(t, next.CheckKept(unknown), "no surviving member knew of member")
 	if err := next.CheckKept(memberID(1)); err != nil {
 		t.Error(err)
 	}

@@ -8,8 +8,8 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// Settings count for all members. The limits of sizes count for requests of clients. Members accept anything
-// from each other.
+// Settings apply to all members. The size limits apply only to requests of clients, not to messages between
+// members.
 type Settings struct {
 	// KeyBytesMax limits keys and names of buckets. Each record contains both.
 	KeyBytesMax int `json:"key_bytes_max"`
@@ -52,8 +52,8 @@ type Settings struct {
 	// OnceWindow is for how long a request with exactly-once delivery may be tried again. The default covers a
 	// client that crashes and restarts, and a network that is cut for a while.
 	OnceWindow time.Duration `json:"once_window"`
-	// OnceIDsMax limits the ids of such requests that a key remembers. They are part of its record.
-	// OnceRecordsMax limits those of a counter, which are records of their own.
+	// OnceIDsMax limits how many ids of exactly-once requests a key keeps in its record. OnceRecordsMax is the same
+	// limit for a counter, which keeps each id in a separate record.
 	OnceIDsMax     int `json:"once_ids_max"`
 	OnceRecordsMax int `json:"once_records_max"`
 	// Elastic lets members join (--auto-commit) and leave (--drain) by themselves. Without it, slots only move
@@ -127,7 +127,7 @@ func (s Settings) Validate() error {
 	return nil
 }
 
-// Limits of what the settings may allow clients to store.
+// Upper bounds of the size settings.
 const (
 	// answerBytesMax is about what one answer to a client can carry: a value with its metadata and its key, or
 	// the answers of a batch.
@@ -137,9 +137,9 @@ const (
 	objectBytesMax = 64 << 20
 )
 
-// CheckSizes returns an error of KindInvalid if s would let clients store more than a message can carry. It
-// accepts the sizes that were set before, whatever they are, because the first release accepted any. For the
-// same reason it is not part of Validate.
+// CheckSizes returns an error of KindInvalid if s would let clients store more than a message can carry. If no
+// size differs from before, it returns nil, because the first release accepted any sizes. For the same reason, the
+// check is not part of Validate.
 func (s Settings) CheckSizes(before Settings) error {
 	sizes := func(s Settings) [6]int {
 		return [...]int{s.KeyBytesMax, s.ValueBytesMax, s.MetadataBytesMax, s.SiblingsMax, s.ObjectBytesMax, s.BatchBytesMax}
@@ -188,7 +188,7 @@ func (s *Settings) UnmarshalJSON(src []byte) error {
 	return nil
 }
 
-// updateSettings replaces the settings by to. Were, if not nil, is what to was made from.
+// updateSettings replaces the settings. If were is not nil, the current settings must equal it.
 func (s *State) updateSettings(were *Settings, to Settings) error {
 	if err := to.Validate(); err != nil {
 		return err

@@ -20,8 +20,8 @@ type Change struct {
 	// Weight and Zone, if set, replace those of the member.
 	Weight int     `json:"weight,omitempty"`
 	Zone   *string `json:"zone,omitempty"`
-	// Own says that the member staged the change itself, and that nobody else staged anything for it. Members only
-	// commit by themselves if all staged changes are of this kind.
+	// Own is true if the member staged all of this change itself. Members commit without an operator only if Own is
+	// true for every staged change.
 	Own bool `json:"own,omitempty"`
 }
 
@@ -52,7 +52,7 @@ func (s *State) stage(c Stage) error {
 			return err
 		}
 		if s.Ring.HasOwners() && !m.Placed && !next.Join && (next.Weight != 0 || next.Zone != nil) {
-			return replica.Errorf(replica.KindPrecondition, "member %s has not joined, so that its own --weight and --zone count: stage ringctl join %s first, or start it with others", m.Name, m.Name)
+			return replica.Errorf(replica.KindPrecondition, "member %s has not joined, so its own --weight and --zone apply: stage ringctl join %s first, or restart it with other flags", m.Name, m.Name)
 		}
 		next.Own = c.Changes[id].Own && (before.Own || !staged)
 		s.Staged[id] = next
@@ -61,7 +61,7 @@ func (s *State) stage(c Stage) error {
 	return nil
 }
 
-// with returns the change that does what c and more do with the member m.
+// with merges more into c, the change that is staged for m. It returns an error if m can't make the merged change.
 func (c Change) with(m Member, more Change) (Change, error) {
 	refuse := func(why string) (Change, error) {
 		return c, replica.Errorf(replica.KindPrecondition, "member %s %s", m.Name, why)
@@ -72,7 +72,7 @@ func (c Change) with(m Member, more Change) (Change, error) {
 	}
 	switch {
 	case more == Change{}:
-		return c, replica.Invalid("changes", "that of member %s says nothing", m.Name)
+		return c, replica.Invalid("changes", "the change of member %s says nothing", m.Name)
 	case m.Role != RoleStorage:
 		return refuse("is a gateway: it owns no slots, and comes and goes without a plan")
 	case m.Gone:

@@ -25,7 +25,7 @@ type State struct {
 	Members map[ring.MemberID]Member `json:"members"`
 	// Removed has the members that are no longer in the cluster. They are refused if they come back.
 	Removed map[ring.MemberID]bool `json:"removed,omitempty"`
-	// Left has those of Removed that had first given all their slots to others.
+	// Left is the subset of Removed that gave all their slots to other members before they were removed.
 	Left        map[ring.MemberID]bool        `json:"left,omitempty"`
 	BucketTypes map[string]replica.BucketType `json:"bucket_types"`
 	Settings    Settings                      `json:"settings"`
@@ -78,7 +78,7 @@ func (s *State) Encode() ([]byte, error) {
 	return b, nil
 }
 
-// Decode returns the state that Encode made src from.
+// Decode is the inverse of State.Encode. It returns an error if the state breaks an invariant.
 func Decode(src []byte) (*State, error) {
 	s := new(State)
 	d := json.NewDecoder(bytes.NewReader(src))
