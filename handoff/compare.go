@@ -14,7 +14,7 @@ type Side struct {
 // still have a tombstone that the other has removed.
 func Compare(a, b Side) (toA, toB bool) { return compareBy(causal.Receive, a, b) }
 
-// compare is Compare, but if whole is set, for owners that merge the key with causal.ReceiveWhole.
+// compare is like Compare. If whole is set, it assumes that the owners merge with causal.ReceiveWhole.
 func compare(a, b Side, whole bool) (toA, toB bool) {
 	if whole {
 		return compareBy(causal.ReceiveWhole, a, b)
@@ -29,7 +29,7 @@ func compareBy(receive receiver, a, b Side) (toA, toB bool) {
 	return lacks(receive, a, b), lacks(receive, b, a)
 }
 
-// lacks reports whether the object in to would change if the vnode merged the object in from.
+// lacks reports whether the receiver (to) would change its object if it merged the object of the sender (from).
 //
 // Differences between the spent requests of the two objects (causal.Object.Spent) don't count. Two owners may
 // rightly know different ones: an owner that never had a replaced value does not know its request, and each
@@ -41,10 +41,9 @@ func lacks(receive receiver, to, from Side) bool {
 	return outcome != causal.Unchanged
 }
 
-// vouched returns the dots of values that the vnode of to has, and that the vnode of from knows to be
-// replaced or deleted. The context of the object in from has to cover them when the object is sent to the
-// vnode of to (see causal.Object.Vouch). The dots stay right if the object changes before it is sent, because
-// a replaced value never comes back.
+// vouched returns the dots of values that the receiver (to) has, and that the sender (from) knows to be replaced
+// or deleted. The context of the object that is sent has to cover them (see causal.Object.Vouch). The dots stay
+// right if the object changes before it is sent, because a replaced value never comes back.
 func vouched(to, from Side) []causal.Dot {
 	var dots []causal.Dot
 	sent := from.Object.Vouch(from.Seen, to.Object)

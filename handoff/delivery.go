@@ -28,7 +28,7 @@ type Delivery struct {
 	reading  bool                   // a page was asked for
 	read     bool                   // the last page was read
 	dropping int                    // requests to remove hints that are not answered yet
-	adopting bool                   // the owner is being told own
+	adopting bool                   // the last step, adopt, has begun
 	finished bool
 	err      *replica.Error
 }
@@ -136,8 +136,8 @@ func (d *Delivery) drop(_ time.Time, items []replica.Item, fx *Effects) {
 	})
 }
 
-// adopt tells the owner that it now has every write that own covers, so that the owner adds them to its
-// *seen*. Otherwise the tombstones among these writes could never be removed.
+// adopt tells the owner that it now has every write that d.own covers, so that the owner adds them to its *seen*.
+// Otherwise the tombstones among these writes could never be removed.
 func (d *Delivery) adopt(fx *Effects) {
 	d.adopting = true
 	if len(d.own) == 0 || d.owner == d.self {

@@ -10,7 +10,7 @@
 // An op does no I/O. Its Step takes an event, and returns what to send and when to call again.
 // internal/member runs the ops with goroutines and the connections between members.
 //
-// All ops but Restore send objects through a [Sender]. It limits the messages under way, asks the throttle
-// before each of them, and counts what was sent. The vnode that receives an object merges it by the rule of
-// causal.Receive.
+// All ops but Restore and Verify send objects through a [Sender]. It limits the messages under way, asks the
+// throttle before each of them, and counts what was sent. The vnode that receives an object merges it by the rule
+// of causal.Receive.
 package handoff

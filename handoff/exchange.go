@@ -1,8 +1,6 @@
 package handoff
 
 import (
-	"cmp"
-	"slices"
 	"time"
 
 	"github.com/ringd/ringd/causal"
@@ -10,8 +8,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// Exchange compares two owners of a partition, and sends each what it lacks. The project also calls this a
-// comparison, anti-entropy or a session.
+// Exchange compares two owners of a partition, and sends each what it lacks. This is also known as anti-entropy.
 //
 // First, Exchange notes what each side has *seen*. Then it compares the hash trees of the two sides, descends
 // where they differ, and sends objects. At the end, each side has everything that the noted *seen* of the
@@ -112,15 +109,6 @@ type chunk struct {
 	toSend  [2]outbound // what is to be sent to each side
 }
 
-// outbound is what is to be sent to one side.
-type outbound struct {
-	keys []replica.Key
-	// dots are of values that the receiver has, and that the sender knows to be replaced or deleted (see vouched).
-	dots map[replica.Key][]causal.Dot
-	// single says that one of the keys has a corrupt record. The objects are then read one by one.
-	single bool
-}
-
 // NewExchange returns the op that compares self with peer.
 func NewExchange(c ExchangeConfig) *Exchange {
 	x := &Exchange{config: c, clean: true, progress: Progress{Kind: KindAntiEntropy, Partition: c.Partition, From: c.Self, To: c.Peer}}
@@ -169,7 +157,7 @@ func (x *Exchange) fail(err *replica.Error, _ *Effects) {
 	}
 }
 
-// ask sends a message to one side. Then gets the answer, and reports whether it is of the right type.
+// ask sends a message to one side. The callback gets the answer, and reports whether it is of the right type.
 func (x *Exchange) ask(i int, m replica.Message, fx *Effects, then func(m replica.Message) bool) {
 	x.waiting++
 	x.calls.send(fx, replica.Send{To: x.sides[i].id, Message: m}, func(_ time.Time, m replica.Message, fx *Effects) {
@@ -244,76 +232,6 @@ func (x *Exchange) advance(now time.Time, fx *Effects) bool {
 // toCopy reports whether the peer owns no slot, and holds a copy.
 func (x *Exchange) toCopy() bool { return x.config.PeerSlot == x.config.Replicas }
 
-// beginClasses lists the classes that both slots hold and whose hash trees differ.
-func (x *Exchange) beginClasses() {
-	for class := max(x.config.SelfSlot, x.config.PeerSlot) + 1; class <= replica.CopyClass(x.config.Replicas); class++ {
-		if x.config.BucketType != "" && class != x.config.Class {
-			continue
-		}
-		if x.sides[0].roots[class] != x.sides[1].roots[class] {
-			x.classes = append(x.classes, class)
-		}
-	}
-	x.ranges = []replica.LeafRange{{To: x.config.Leaves}}
-}
-
-// descend compares sums of the hash trees until it has all leaves of the class that differ.
-func (x *Exchange) descend(now time.Time, fx *Effects) bool {
-	if len(x.classes) == 0 {
-		x.adopt(fx)
-		return true
-	}
-	if len(x.ranges) == 0 {
-		x.stage, x.lookAt = pausing, now.Add(x.config.SecondLook)
-		if len(x.leaves) == 0 {
-			x.stage = comparing
-		}
-		return true
-	}
-	n := min(len(x.ranges), rangesAtOnce)
-	asked := x.ranges[:n:n]
-	x.ranges = x.ranges[n:]
-	for i := range x.sides {
-		x.ask(i, replica.Sums{Class: x.classes[0], Ranges: asked}, fx, func(m replica.Message) bool {
-			a, ok := m.(replica.SumsAnswer)
-			if !ok {
-				return false
-			}
-			x.progress.Read += int64(8 * len(a.Sums))
-			x.sides[i].sums = a.Sums
-			if x.waiting == 0 && x.err == nil {
-				return x.differing(asked)
-			}
-			return true
-		})
-	}
-	return true
-}
-
-// differing compares the sums of the two sides for the ranges that were asked for. It notes the leaves that
-// differ, and the ranges that have to be looked at in more detail.
-func (x *Exchange) differing(asked []replica.LeafRange) bool {
-	i := 0
-	for _, r := range asked {
-		for from := r.From; from < r.To; from += r.Part() {
-			if i >= len(x.sides[0].sums) || i >= len(x.sides[1].sums) {
-				x.err = replica.Errorf(replica.KindInternal, "partition %d: %d and %d sums for %v", x.config.Partition, len(x.sides[0].sums), len(x.sides[1].sums), asked)
-				return true
-			}
-			part := replica.LeafRange{From: from, To: min(r.To, from+r.Part())}
-			if x.sides[0].sums[i] != x.sides[1].sums[i] {
-				if part.To-part.From == 1 {
-					x.leaves = append(x.leaves, part.From)
-				} else {
-					x.ranges = append(x.ranges, part)
-				}
-			}
-			i++
-		}
-	}
-	return true
-}
-
 // compare takes the next step with the leaves that differ, one chunk after the other.
 func (x *Exchange) compare(fx *Effects) bool {
 	c := &x.chunk
@@ -340,205 +258,6 @@ func (x *Exchange) compare(fx *Effects) bool {
 		x.stage = descending
 	}
 	return true
-}
-
-// askEntries lists the entries of the chunk's leaves on both sides, to find the keys that differ.
-func (x *Exchange) askEntries(fx *Effects) {
-	c := &x.chunk
-	for i := range x.sides {
-		c.entries[i] = make(map[replica.Key]uint64)
-		x.askEntriesOf(i, replica.Entries{Class: x.classes[0], Leaves: c.leaves}, fx)
-	}
-	c.leaves = nil
-}
-
-func (x *Exchange) askEntriesOf(i int, ask replica.Entries, fx *Effects) {
-	x.waiting++
-	x.calls.send(fx, replica.Send{To: x.sides[i].id, Message: ask}, func(_ time.Time, m replica.Message, fx *Effects) {
-		x.waiting--
-		a, ok := m.(replica.EntriesAnswer)
-		if !ok {
-			x.fail(wrong(m), fx)
-			return
-		}
-		c := &x.chunk
-		for _, e := range a.Entries {
-			c.entries[i][e.Key] = e.Version
-			x.progress.Read += keyBytes(e.Key) + 12
-		}
-		if a.More && len(a.Entries) > 0 {
-			last := a.Entries[len(a.Entries)-1]
-			rest := ask.Leaves[slices.Index(ask.Leaves, last.Leaf):]
-			x.askEntriesOf(i, replica.Entries{Class: ask.Class, Leaves: rest, Started: true, After: last.Key}, fx)
-			return
-		}
-		if x.waiting == 0 {
-			c.keys = differ(c.entries[0], c.entries[1])
-			c.entries = [2]map[replica.Key]uint64{}
-		}
-	})
-}
-
-// differ returns, in order, the keys whose versions differ between a and b, or that only one of them has.
-func differ(a, b map[replica.Key]uint64) []replica.Key {
-	var keys []replica.Key
-	for k, version := range a {
-		if other, ok := b[k]; !ok || other != version {
-			keys = append(keys, k)
-		}
-	}
-	for k := range b {
-		if _, ok := a[k]; !ok {
-			keys = append(keys, k)
-		}
-	}
-	slices.SortFunc(keys, compareKeys)
-	return keys
-}
-
-func compareKeys(a, b replica.Key) int {
-	return cmp.Or(cmp.Compare(a.Type, b.Type), cmp.Compare(a.Bucket, b.Bucket), cmp.Compare(a.Key, b.Key))
-}
-
-// askHeads compares the heads of the next keys that differ.
-func (x *Exchange) askHeads(fx *Effects) {
-	c := &x.chunk
-	n := min(len(c.keys), keysAtOnce)
-	keys := c.keys[:n:n]
-	c.keys = c.keys[n:]
-	if x.config.BucketType != "" {
-		before := len(keys)
-		keys = slices.DeleteFunc(slices.Clone(keys), func(k replica.Key) bool { return k.Type != x.config.BucketType })
-		x.clean = x.clean && len(keys) == before
-		if len(keys) == 0 {
-			return
-		}
-	}
-	for i := range x.sides {
-		x.ask(i, replica.Heads{Keys: keys}, fx, func(m replica.Message) bool {
-			a, ok := m.(replica.HeadsAnswer)
-			if !ok || len(a.Heads) != len(keys) {
-				return false
-			}
-			for j := range a.Heads {
-				x.progress.Read += keyBytes(keys[j]) + headBytes(a.Heads[j].Object)
-			}
-			c.heads[i] = a
-			if x.waiting == 0 && x.err == nil {
-				x.judge(keys)
-			}
-			return true
-		})
-	}
-}
-
-// judge decides from the heads which objects each side has to be sent.
-func (x *Exchange) judge(keys []replica.Key) {
-	c := &x.chunk
-	for i := range c.toSend {
-		c.toSend[i] = outbound{dots: make(map[replica.Key][]causal.Dot)}
-	}
-	if x.toCopy() {
-		c.heads[1].Seen = nil
-	}
-	for j, k := range keys {
-		a, b := c.heads[0].Heads[j], c.heads[1].Heads[j]
-		if a.Bad && x.config.Former {
-			continue // a record of a slot that was given away is not restored
-		}
-		if a.Bad || b.Bad {
-			x.clean = false
-			continue
-		}
-		sides := [2]Side{{a.Object, c.heads[0].Seen}, {b.Object, c.heads[1].Seen}}
-		toA, toB := compare(sides[0], sides[1], x.config.Whole || x.classes[0] == replica.CopyClass(x.config.Replicas))
-		toA = toA && !x.config.Former
-		if toA || toB {
-			x.progress.Differed++
-		}
-		if toA {
-			c.toSend[0].add(k, vouched(sides[0], sides[1]))
-		}
-		if toB {
-			c.toSend[1].add(k, vouched(sides[1], sides[0]))
-		}
-	}
-	c.heads = [2]replica.HeadsAnswer{}
-}
-
-func (f *outbound) add(k replica.Key, dots []causal.Dot) {
-	f.keys = append(f.keys, k)
-	if len(dots) > 0 {
-		f.dots[k] = dots
-	}
-}
-
-// maySend reports whether there are objects to send to side i, and everything that was sent to it before is
-// durable there.
-func (x *Exchange) maySend(i int) bool {
-	return len(x.chunk.toSend[i].keys) > 0 && x.sides[i].sender.idle()
-}
-
-// sendNext reads the next objects for side i from the other side, and gives them to the sender.
-func (x *Exchange) sendNext(i int, fx *Effects) {
-	f := &x.chunk.toSend[i]
-	asked := f.keys
-	if f.single {
-		asked = asked[:1]
-	}
-	x.ask(1-i, replica.Fetch{Keys: asked}, fx, func(m replica.Message) bool {
-		if failure, ok := m.(replica.Failure); ok && failure.Err.Kind == replica.KindCorrupt {
-			x.skipCorrupt(f, len(asked))
-			return true
-		}
-		a, ok := m.(replica.FetchAnswer)
-		if !ok || len(a.Objects) == 0 || len(a.Objects) > len(asked) {
-			return false
-		}
-		var items []replica.Item
-		for j, encoded := range a.Objects {
-			encoded, err := vouch(encoded, f.dots[asked[j]])
-			if err != nil {
-				x.err = replica.Errorf(replica.KindCorrupt, "partition %d: an object to send: %v", x.config.Partition, err)
-				return true
-			}
-			if encoded != nil {
-				items = append(items, replica.Item{Key: asked[j], Object: encoded})
-			}
-		}
-		f.keys = f.keys[len(a.Objects):]
-		x.sides[i].sender.offer(items)
-		return true
-	})
-}
-
-// skipCorrupt is called when asked objects were read at once, and one of them is corrupt. If it was a single
-// object, skipCorrupt leaves it out. Otherwise the objects are read one by one from now on, so that only the
-// corrupt one is left out.
-func (x *Exchange) skipCorrupt(f *outbound, asked int) {
-	f.single = true
-	if asked == 1 {
-		f.keys, x.clean = f.keys[1:], x.clean && x.config.Former
-	}
-}
-
-// vouch adds dots of replaced or deleted values to the context of an encoded object. Encoded is nil if the
-// sender has no record of the key. The result then is an object without values.
-func vouch(encoded []byte, dots []causal.Dot) ([]byte, error) {
-	if len(dots) == 0 {
-		return encoded, nil
-	}
-	var o causal.Object
-	if encoded != nil {
-		var err error
-		if o, err = causal.DecodeObject(encoded); err != nil {
-			return nil, err
-		}
-	}
-	for _, d := range dots {
-		o.Context = o.Context.With(d)
-	}
-	return causal.AppendObject(nil, o), nil
 }
 
 // adopt tells each side that it now has what the other side had seen at the beginning. This only covers

@@ -103,8 +103,7 @@ func (c *calls) take(now time.Time, e replica.Event, fx *Effects) {
 	then(now, m, fx)
 }
 
-// wrong returns the error of an unexpected answer: the one that a replica.Failure has, or that the answer has
-// the wrong type.
+// wrong returns the error for an unexpected answer. For a replica.Failure, that is the failure's own error.
 func wrong(m replica.Message) *replica.Error {
 	if f, ok := m.(replica.Failure); ok && f.Err != nil {
 		return f.Err

@@ -8,9 +8,9 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// Restore replaces a corrupt record of this member's vnode by what the other owners have of the key. It needs
-// answers of so many owners that they have every write which a quorum acknowledged, even if the vnode with
-// the corrupt record was part of that quorum.
+// Restore replaces a corrupt record of this member's vnode by what the other owners have of the key. Enough owners
+// have to answer that every majority includes one of them. Together they then have every write that a majority
+// acknowledged.
 type Restore struct {
 	self     ring.MemberID
 	key      replica.Key
@@ -29,7 +29,7 @@ type Restore struct {
 }
 
 // NewRestore returns the op that restores the record of key at self. Owners are the members that own the key,
-// with self.
+// including self.
 func NewRestore(self ring.MemberID, p ring.PartitionID, key replica.Key, owners []ring.MemberID) *Restore {
 	r := &Restore{
 		self: self, key: key, need: len(owners) - len(owners)/2,

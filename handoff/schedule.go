@@ -84,8 +84,8 @@ const busyAfter = time.Second
 // back, it shares hundreds of partitions with others.
 const soonWithin = 10 * time.Second
 
-// NewSchedule returns a schedule without pairs. Each pair is compared once in every. Random draws from [0,
-// 1).
+// NewSchedule returns a schedule without pairs. The argument every is the time between two comparisons of a pair,
+// and random returns a number in [0,1).
 func NewSchedule(every time.Duration, random func() float64) *Schedule {
 	return &Schedule{every: every, random: random, pairs: make(map[Pair]*due)}
 }

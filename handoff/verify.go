@@ -151,7 +151,7 @@ func (v *Verify) scannedAll() bool {
 	return !slices.ContainsFunc(v.owners, func(o scanned) bool { return len(o.keys) > 0 || !o.done })
 }
 
-// ask sends a message. Then gets the answer, and reports whether it is of the right type.
+// ask sends a message. The callback gets the answer, and reports whether it is of the right type.
 func (v *Verify) ask(to ring.MemberID, m replica.Message, fx *Effects, then func(m replica.Message) bool) {
 	v.waiting++
 	v.calls.send(fx, replica.Send{To: to, Message: m}, func(_ time.Time, m replica.Message, _ *Effects) {

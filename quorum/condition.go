@@ -7,16 +7,16 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// lookSeqMax keeps the sequence numbers of the read before a write apart from those of the write.
-const lookSeqMax = 1 << 16
+// preReadSeqMax keeps the sequence numbers of the read before a write apart from those of the write.
+const preReadSeqMax = 1 << 16
 
-// stepLook steps the read before the write, and checks the write's condition against the result.
-func (p *Put) stepLook(now time.Time, e replica.Event, fx *Effects) {
-	if p.look == nil {
+// stepPreRead steps the read before the write, and checks the write's condition against the result.
+func (p *Put) stepPreRead(now time.Time, e replica.Event, fx *Effects) {
+	if p.preRead == nil {
 		p.begin(now, fx)
 		return
 	}
-	*fx = p.look.Step(now, e)
+	*fx = p.preRead.Step(now, e)
 	found := fx.Result
 	fx.Result, fx.Finished = nil, false
 	if found == nil {
@@ -24,7 +24,8 @@ func (p *Put) stepLook(now time.Time, e replica.Event, fx *Effects) {
 	}
 	w := &p.coordinate.Write
 	if found.Err != nil && p.view.Quorums.Sloppy && !w.IfAbsent && !w.IfMatch && !w.Context.Empty() {
-		// No owner could be asked. A sloppy write goes on, and may leave as a sibling what it was to replace.
+		// No owner could be asked. A sloppy write goes on, and the value that it should replace may remain as a
+		// sibling.
 		p.begin(now, fx)
 		return
 	}
@@ -38,7 +39,7 @@ func (p *Put) stepLook(now time.Time, e replica.Event, fx *Effects) {
 		fx.Finished = true
 		return
 	}
-	if w.Delete && !found.Object.Live() && p.look.repair.got >= p.view.Quorums.W {
+	if w.Delete && !found.Object.Live() && p.preRead.repair.got >= p.view.Quorums.W {
 		// There is no value to delete, and W owners know that.
 		p.finish(fx, Result{Context: found.Context})
 		fx.Finished = true
@@ -52,12 +53,13 @@ func (p *Put) stepLook(now time.Time, e replica.Event, fx *Effects) {
 	p.begin(now, fx)
 }
 
-// judge checks the write's condition against o, which is what a quorum knows. If the write replaces everything
-// that is known, judge adds o's context to that of the write. Values that a read would not show don't count.
+// judge checks the write's condition against o, the object that a majority returned. For if_absent and for a
+// delete without a context, judge adds o's context to that of the write. Values that a read would not show don't
+// count.
 func (p *Put) judge(now time.Time, o causal.Object) *replica.Error {
 	w := &p.coordinate.Write
 	if w.Delete && w.Context.Empty() {
-		// This comes first: after an earlier attempt, too, some owners may still have what it deleted.
+		// Even if an earlier attempt of this delete was applied, some owners may still have the values.
 		w.Context.Seen = o.Context
 		return nil
 	}
@@ -67,11 +69,11 @@ func (p *Put) judge(now time.Time, o causal.Object) *replica.Error {
 	}
 	shown := p.view.shown(o, now)
 	if w.IfAbsent && shown.Live() {
-		return replica.Errorf(replica.KindPrecondition, "the key has a value, and was to have none")
+		return replica.Errorf(replica.KindPrecondition, "if_absent: the key already has a value")
 	}
 	if w.IfMatch {
 		if len(o.Siblings) == 0 {
-			return replica.Errorf(replica.KindPrecondition, "if_match: the key has nothing any more of what the context covers")
+			return replica.Errorf(replica.KindPrecondition, "if_match: the values that the context covers no longer exist")
 		}
 		for _, s := range o.Siblings {
 			if !w.Context.Covers(s.Dot) {

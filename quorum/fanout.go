@@ -22,6 +22,7 @@ type fanout struct {
 	lastErr   *replica.Error
 }
 
+// asked is a member that a fanout has asked or may ask.
 type asked struct {
 	id       ring.MemberID
 	fallback bool
@@ -106,13 +107,13 @@ func (f *fanout) count(s askState) int {
 	return n
 }
 
-// counting returns how many answers count if they come from the members that may accepts, and how many of them
-// come from owners. If a fallback has nothing, that counts only beside the answer of an owner.
-func (f *fanout) counting(may func(a *asked) bool) (owners, all int) {
+// counting counts the members for which include returns true: the owners among them, and all of them. A fallback
+// that has nothing for the key counts only if at least one owner does.
+func (f *fanout) counting(include func(a *asked) bool) (owners, all int) {
 	empty := 0
 	for i := range f.order {
 		switch a := &f.order[i]; {
-		case !may(a):
+		case !include(a):
 		case a.empty:
 			empty++
 		default:
@@ -140,8 +141,8 @@ func (f *fanout) got() int {
 	return all
 }
 
-// next returns the member to ask next. It returns -1 if there is none, or if the answers that are still to
-// come, from members that were not replaced, will be enough.
+// next returns the member to ask next. It returns -1 if there is none, or if enough answers have come or are
+// expected. No answer is expected from a member that was replaced.
 func (f *fanout) next() int {
 	owners, all := f.counting(func(a *asked) bool {
 		return a.state == answered || (a.state == outstanding && !a.replaced)

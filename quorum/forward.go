@@ -7,8 +7,8 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// Forward has an owner coordinate a write, because this member is no owner. The owner does not forward the
-// write again.
+// Forward sends a write to another member, which coordinates it. A member forwards a write if it is not an owner,
+// if its own vnode refuses the write, or if the key is close to its limits (see large.go).
 //
 // If an owner refuses the write, can't be reached, or has not answered for ReadAfter, the next one is asked.
 // Two owners may then apply the write. Both results carry the same request id, so they count as one write until
@@ -125,8 +125,8 @@ func (f *Forward) Step(now time.Time, e replica.Event) Effects {
 }
 
 // stepPart steps a Forward that is a part of another op. Offset is added to the numbers of its Sends, which keeps
-// them apart from the numbers that the other op uses itself. An answer to one of those is ignored: less the
-// offset, its number becomes one that the Forward does not use.
+// them apart from the numbers that the other op uses itself. Late answers to the other op are ignored: their
+// numbers are below offset, so the subtraction wraps around to a number that the Forward never uses.
 func (f *Forward) stepPart(now time.Time, e replica.Event, offset uint32) Effects {
 	switch answer := e.(type) {
 	case replica.Answer:

@@ -244,9 +244,9 @@ func (g *Get) tryComplete(now time.Time, fx *Effects) {
 	g.startRepairs(fx)
 }
 
-// merge merges the answers that have the whole object, and those that equal one of these, each with what its
-// vnode has seen. The context of the result is without what vnodes have seen. Tombstones stay in the result,
-// even if some owners no longer need them.
+// merge merges the answers whose objects are known, each together with its vnode's seen. An object is known if the
+// answer has it, or has the same context and digest as an answer that does. The context of the result is without
+// what vnodes have seen. Tombstones stay in the result, even if some owners no longer need them.
 func (g *Get) merge() causal.Object {
 	var space [3]known
 	all := space[:0]

@@ -8,15 +8,15 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// How SiblingsMax and ObjectBytesMax hold for a key whose writes any of its owners may coordinate:
+// This file enforces SiblingsMax and ObjectBytesMax for a key, although each of its n owners coordinates writes.
 //
-// An owner that coordinates a write knows what it has merged itself, but not what other owners accept at the
-// same time. So each owner may let a key grow to its share of the limits, and no further. It hands a write that
-// would go beyond the share to the first owner, in the order of slots, that is up.
+// An owner that coordinates a write knows what it has merged itself, but not what other owners accept at the same
+// time. So each owner may let a key grow only to its allowance, which is 1/(2n) of the limits. It hands a write
+// that would go beyond the allowance to the first owner, in the order of slots, that is up.
 //
 // The first owner leaves room for what the others may be adding. At first it asks nobody, and leaves a whole
-// share for each of them. Once this leaves too little, it asks the others what they hold, and leaves only the
-// rest of each share. So a write costs more than usual only if it leaves siblings on a key that is large
+// allowance for each of them. Once this leaves too little, it asks the others what they hold, and leaves only the
+// rest of each allowance. So a write costs more than usual only if it leaves siblings on a key that is large
 // already. A write that is refused has no effect.
 //
 // If a cut of the network separates the owners, each side has a first owner. A key may then reach the limits on
@@ -29,8 +29,8 @@ const (
 	// handSeqs is added to the sequence numbers of a write that is handed over. It keeps them apart from all
 	// others.
 	handSeqs = 1 << 24
-	// countsMax is how often the other owners are asked before the write is refused. They lack an earlier write
-	// until it has reached them.
+	// countsMax is how often the other owners are asked before the write is refused. Asking again can help,
+	// because an owner needs less room once earlier writes have reached it.
 	countsMax = 6
 	// countPause is the pause before the other owners are asked a second time. It doubles with each further
 	// time.
@@ -60,8 +60,8 @@ func (p *Put) allowance() replica.Size {
 	}
 }
 
-// leads reports whether this member is the first owner that is up, as far as it knows. If another owner has
-// handed it the write, that owner's view counts.
+// leads reports whether this member is the first owner that is up, as far as it knows. A member that was handed
+// the write by another owner always leads.
 func (p *Put) leads() bool {
 	for _, c := range p.view.Owners {
 		if c.ID == p.view.Self || p.coordinate.Write.HandedOver {
@@ -83,8 +83,8 @@ func (p *Put) askAbove() replica.Size {
 	if !p.leads() {
 		return p.limited(p.allowance())
 	}
-	others, share := len(p.view.Owners)-1, p.allowance()
-	return p.without(replica.Size{Siblings: others * share.Siblings, Bytes: others * share.Bytes})
+	others, allowance := len(p.view.Owners)-1, p.allowance()
+	return p.without(replica.Size{Siblings: others * allowance.Siblings, Bytes: others * allowance.Bytes})
 }
 
 // without returns the limits less the given room, which is left for other owners.
@@ -111,12 +111,12 @@ func (p *Put) limited(s replica.Size) replica.Size {
 func (p *Put) growBeyondAllowance(now time.Time, i int, fx *Effects) {
 	p.shares[i].ack = ackFailed
 	if !p.leads() {
-		p.handed = newHandover(p.view, p.write)
+		p.handed = forwardToFirstOwner(p.view, p.write)
 		*fx = p.handed.stepPart(now, replica.Begin{}, handSeqs)
 		return
 	}
 	if p.census.rounds == countsMax {
-		e := replica.Errorf(replica.KindOverloaded, "the key is nearly as large as it may be, and not all of its owners have all of it yet")
+		e := replica.Errorf(replica.KindOverloaded, "the key is close to its limits, and some owners still lack earlier writes to it")
 		e.RetryAfter = time.Second
 		p.finish(fx, Result{Err: e})
 		return
@@ -189,7 +189,7 @@ func (p *Put) askOthers(now time.Time, fx *Effects) {
 // the other side of a cut.
 func (p *Put) counted() ([]causal.Object, replica.Size) {
 	elsewhere := make([]causal.Object, p.coordinate.Write.Parts())
-	share := p.allowance()
+	allowance := p.allowance()
 	var most replica.Size
 	for part := range elsewhere {
 		var room replica.Size
@@ -202,18 +202,18 @@ func (p *Put) counted() ([]causal.Object, replica.Size) {
 				has = replica.SizeOf(heads[part].Object)
 				elsewhere[part] = causal.Merge(elsewhere[part], heads[part].Object)
 			}
-			room.Siblings += max(0, share.Siblings-has.Siblings)
-			room.Bytes += max(0, share.Bytes-has.Bytes)
+			room.Siblings += max(0, allowance.Siblings-has.Siblings)
+			room.Bytes += max(0, allowance.Bytes-has.Bytes)
 		}
 		most.Siblings, most.Bytes = max(most.Siblings, room.Siblings), max(most.Bytes, room.Bytes)
 	}
 	return elsewhere, p.without(most)
 }
 
-// newHandover returns the op that hands a write to the first owner that is up and takes it. If no such owner
+// forwardToFirstOwner returns the op that hands a write to the first owner that is up and takes it. If no such owner
 // can be reached, this member carries out the write. The op waits for an owner that is only slow. Otherwise two
 // owners could each act as the first one, and let a key grow beyond the limits.
-func newHandover(v View, w replica.Write) *Forward {
+func forwardToFirstOwner(v View, w replica.Write) *Forward {
 	w.HandedOver = true
 	f := &Forward{view: v, write: w, fan: fanout{need: 1, readAfter: math.MaxInt64}}
 	for _, c := range v.Owners {

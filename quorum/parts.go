@@ -8,7 +8,8 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// Part is a part of an object of a data type. It has a value.
+// Part is one part of a data type's object, such as an element of a set. It always has a value: deleted parts are
+// not returned.
 type Part struct {
 	Name   string
 	Object causal.Object

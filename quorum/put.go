@@ -20,19 +20,20 @@ import (
 // If an owner is down, refuses, or has not acknowledged after SloppyAfter, the next fallback that is up keeps
 // the object for it as a hint. Hints don't count for a strict write.
 //
-// A member that is no owner coordinates as a fallback. It keeps the object as a hint for every owner, and
+// A member that is not an owner coordinates as a fallback. It keeps the object as a hint for every owner, and
 // counts in place of one owner that is down.
 //
-// With n=all, members with copies are sent the object too, but nobody waits for them. What they miss, the next
-// exchange brings.
+// With n=all, members with copies are sent the object too, but the coordinator does not wait for them. If they
+// miss the write, the next exchange brings it.
 //
-// Some writes first read what a majority of the owners, or of their fallbacks if the write is sloppy, knows:
-// those with a condition, deletes without a context, and writes that replace a write of the same client
-// (causal.Context.Own).
+// Three kinds of write first read the key from a majority of the owners. Fallbacks count if the write is sloppy. A
+// conditional write needs the object to check its condition. A delete without a context needs it to know what to
+// delete. A write that replaces the client's own earlier write (causal.Context.Own) needs it because the
+// coordinator can only replace that write if it has it.
 type Put struct {
 	view View
 
-	look *Get // the read before the write; nil if there is none
+	preRead *Get // the read before the write; nil if there is none
 
 	write      replica.Write // as the client sent it
 	coordinate replica.Coordinate
@@ -50,14 +51,14 @@ type Put struct {
 type putStage uint8
 
 const (
-	looking putStage = iota
+	preReading putStage = iota
 	coordinating
 	counting
 	replicating
 	answeredClient
 )
 
-// NewPut returns the op that coordinates w. If View.Self is no owner, it does so as a fallback.
+// NewPut returns the op that coordinates w. If View.Self is not an owner, it does so as a fallback.
 func NewPut(v View, w replica.Write) *Put {
 	p := new(Put)
 	p.init(v, w)
@@ -79,7 +80,7 @@ func (p *Put) init(v View, w replica.Write) {
 		lv := v
 		lv.Quorums.R = max(lv.Quorums.R, len(v.Owners)/2+1)
 		lv.Quorums.RepairBlocking, lv.Copies = false, nil
-		p.look = NewGet(lv, w.Key)
+		p.preRead = NewGet(lv, w.Key)
 	}
 }
 
@@ -87,14 +88,14 @@ func (p *Put) init(v View, w replica.Write) {
 func (p *Put) Step(now time.Time, e replica.Event) Effects {
 	var fx Effects
 	if _, ok := e.(replica.Tick); ok && !p.view.Deadline.IsZero() && !now.Before(p.view.Deadline) {
-		begun := p.stage != looking && p.stage != counting
+		begun := p.stage != preReading && p.stage != counting
 		acks, _, _ := p.count()
 		p.finish(&fx, Result{Err: unknown(p.view.Quorums.W, acks, begun)})
 		fx.Finished = true
 		return fx
 	}
-	if p.stage == looking {
-		p.stepLook(now, e, &fx)
+	if p.stage == preReading {
+		p.stepPreRead(now, e, &fx)
 		return fx
 	}
 	if p.handed != nil {
@@ -107,7 +108,7 @@ func (p *Put) Step(now time.Time, e replica.Event) Effects {
 			p.takeWhole(now, e.Message, &fx)
 		case e.Seq >= countSeqs && e.Seq != copySeq:
 			p.takeCount(e.Seq, e.Message)
-		case e.Seq >= lookSeqMax: // else a late answer to the read beforehand
+		case e.Seq >= preReadSeqMax: // lower numbers are late answers to preRead
 			p.answer(now, e, &fx)
 		}
 	case replica.Lost:
@@ -116,8 +117,8 @@ func (p *Put) Step(now time.Time, e replica.Event) Effects {
 			p.takeWhole(now, nil, &fx)
 		case e.Seq >= countSeqs && e.Seq != copySeq:
 			p.takeCount(e.Seq, nil)
-		case e.Seq >= lookSeqMax:
-			p.fail(now, int(e.Seq-lookSeqMax), nil, &fx)
+		case e.Seq >= preReadSeqMax:
+			p.fail(now, int(e.Seq-preReadSeqMax), nil, &fx)
 		}
 	}
 	if p.handed == nil {
@@ -160,7 +161,7 @@ func (p *Put) begin(now time.Time, fx *Effects) {
 }
 
 func (p *Put) answer(now time.Time, e replica.Answer, fx *Effects) {
-	i := int(e.Seq - lookSeqMax)
+	i := int(e.Seq - preReadSeqMax)
 	if i >= len(p.shares) || p.shares[i].ack != ackPending {
 		return
 	}
@@ -219,22 +220,22 @@ func (p *Put) store() replica.Store {
 	return replica.Store{Key: p.coordinate.Write.Key, Object: p.prepared.Object, Also: p.prepared.Also, OmitsValues: p.prepared.OmitsValues}
 }
 
-// decide answers the client once enough members have acknowledged the write, or once enough can't any more.
+// decide answers the client once enough members have acknowledged the write, or once too few are left that could.
 func (p *Put) decide(now time.Time, fx *Effects) {
 	again := earliest(p.late(now, fx), p.countOthers(now, fx))
 	if p.stage == replicating {
 		q := p.view.Quorums
-		acks, primaries, durable := p.count()
-		mayAck, mayPrimary, mayDurable := p.countIf(func(s share) ack {
+		acks, ownerAcks, durable := p.count()
+		mayAck, mayOwnerAck, mayDurable := p.countIf(func(s share) ack {
 			if s.ack == ackPending {
 				return ackDurable
 			}
 			return s.ack
 		})
 		switch {
-		case acks >= q.W && primaries >= q.PW && durable >= q.DW:
+		case acks >= q.W && ownerAcks >= q.PW && durable >= q.DW:
 			p.finish(fx, p.result(now))
-		case mayAck < q.W || mayPrimary < q.PW || mayDurable < q.DW:
+		case mayAck < q.W || mayOwnerAck < q.PW || mayDurable < q.DW:
 			p.finish(fx, Result{Err: unavailable(max(q.W, q.PW), acks, true, p.lastErr)})
 		}
 	}

@@ -8,8 +8,8 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// share is the object on its way to the owner of a slot, or to a fallback for that owner. The number of its
-// Send is lookSeqMax plus its index in Put.shares.
+// share tracks one sending of the written object, either to the owner of a slot or to a fallback for that owner.
+// The number of its Send is preReadSeqMax plus its index in Put.shares.
 type share struct {
 	slot     int
 	fallback bool
@@ -17,6 +17,7 @@ type share struct {
 	since    time.Time
 }
 
+// ack says how a member has answered its share.
 type ack uint8
 
 const (
@@ -42,7 +43,7 @@ func (p *Put) ownSlot() (slot int, owner bool) {
 }
 
 func (p *Put) send(now time.Time, slot int, to ring.MemberID, fallback bool, m replica.Message, fx *Effects) {
-	fx.Sends = append(fx.Sends, replica.Send{Seq: lookSeqMax + uint32(len(p.shares)), To: to, Fallback: fallback, Message: m})
+	fx.Sends = append(fx.Sends, replica.Send{Seq: preReadSeqMax + uint32(len(p.shares)), To: to, Fallback: fallback, Message: m})
 	p.shares = append(p.shares, share{slot: slot, fallback: fallback, since: now})
 }
 
@@ -94,9 +95,9 @@ func (p *Put) fail(now time.Time, i int, err *replica.Error, fx *Effects) {
 	}
 }
 
-// has reports whether the slot has a share that is accepts.
-func (p *Put) has(slot int, is func(s share) bool) bool {
-	return slices.ContainsFunc(p.shares, func(s share) bool { return s.slot == slot && is(s) })
+// has reports whether the slot has a share for which match returns true.
+func (p *Put) has(slot int, match func(s share) bool) bool {
+	return slices.ContainsFunc(p.shares, func(s share) bool { return s.slot == slot && match(s) })
 }
 
 // late sends the object to fallbacks for owners that have not acknowledged for SloppyAfter. It returns when it
@@ -122,25 +123,26 @@ func (p *Put) late(now time.Time, fx *Effects) time.Time {
 
 // count returns how many slots have acknowledged the write, how many of them through their owners, and how many
 // durably. A strict write counts owners only.
-func (p *Put) count() (acks, primaries, durable int) {
+func (p *Put) count() (acks, ownerAcks, durable int) {
 	return p.countIf(func(s share) ack { return s.ack })
 }
 
-func (p *Put) countIf(of func(s share) ack) (acks, primaries, durable int) {
+// countIf is like count, but assumes that each share s was answered with of(s).
+func (p *Put) countIf(of func(s share) ack) (acks, ownerAcks, durable int) {
 	for slot := range p.view.Owners {
-		var any, primary, synced bool
+		var any, byOwner, synced bool
 		for _, s := range p.shares {
 			a := of(s)
 			if s.slot != slot || (a != ackMemory && a != ackDurable) || (s.fallback && !p.view.Quorums.Sloppy) {
 				continue
 			}
-			any, primary, synced = true, primary || !s.fallback, synced || a == ackDurable
+			any, byOwner, synced = true, byOwner || !s.fallback, synced || a == ackDurable
 		}
 		acks += one(any)
-		primaries += one(primary)
+		ownerAcks += one(byOwner)
 		durable += one(synced)
 	}
-	return acks, primaries, durable
+	return acks, ownerAcks, durable
 }
 
 func one(is bool) int {

@@ -22,7 +22,7 @@ type Candidate struct {
 type View struct {
 	Self      ring.MemberID
 	Partition ring.PartitionID
-	// Epoch is that of the ring in which the partition has these owners.
+	// Epoch is the epoch of the ring that Owners was taken from.
 	Epoch ring.Epoch
 	// Owners are in the order of their slots. There are n of them, as the bucket type says.
 	Owners []Candidate
@@ -54,12 +54,12 @@ type View struct {
 	SiblingsMax, ObjectBytesMax, ValueBytesMax int
 }
 
-// shown returns what a client would see of o, at a time of the clock that steps the op.
+// shown returns what a client would see of o, without expired values. The time now is the one passed to Step.
 func (v *View) shown(o causal.Object, now time.Time) causal.Object {
 	return causal.Fold(o, causal.FoldOptions{LastWriteWins: v.Quorums.LastWriteWins, Now: now.Add(v.ClockBehind).UnixMilli()})
 }
 
-// ViewConfig is what NewView makes a View of.
+// ViewConfig is the input of NewView.
 type ViewConfig struct {
 	Self ring.MemberID
 	// Agreed is the agreed state. Its partitions have owners.

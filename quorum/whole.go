@@ -8,8 +8,9 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// After a write, the coordinator sends the object to the other owners without the values that they have from
-// earlier writes. So a write to a key with many siblings costs only what its own value costs.
+// After a write, the coordinator sends the object to the other owners without the large values of earlier writes,
+// which the vnode stores in separate records. It assumes that the owners have them. So a write to a key with many
+// siblings does not send all of them again.
 //
 // Some members need the object with all its values: an owner that missed an earlier write, and a fallback,
 // which keeps the object apart from its own data. For them, the coordinator reads the object from its own vnode
@@ -43,9 +44,9 @@ func (p *Put) sendWhole(now time.Time, slot int, to ring.MemberID, fallback bool
 	p.flushWhole(fx)
 }
 
-// takeWhole takes in what the coordinator's vnode answered. It uses only an object that contains the write: an
-// owner that stored another one would seem to have the write. The vnode has an object without the write if its
-// record was damaged, and was restored from owners that did not have the write yet.
+// takeWhole handles the answer of the coordinator's vnode. It rejects an object that lacks the write, because an
+// owner that stored this object would acknowledge a write that it does not have. The vnode has an object without
+// the write if its record was damaged, and was restored from owners that did not have the write yet.
 func (p *Put) takeWhole(now time.Time, m replica.Message, fx *Effects) {
 	if a, ok := m.(replica.ReadAnswer); ok && len(a.Object) > 0 && a.Context.Covers(p.prepared.Dot) {
 		p.whole.object, p.whole.seen = a.Object, a.Seen
@@ -72,7 +73,7 @@ func (p *Put) flushWhole(fx *Effects) {
 		if s.fallback {
 			m.Slot, m.Seen = s.slot, p.whole.seen
 		}
-		fx.Sends = append(fx.Sends, replica.Send{Seq: lookSeqMax + uint32(w.share), To: w.to, Fallback: s.fallback, Message: m})
+		fx.Sends = append(fx.Sends, replica.Send{Seq: preReadSeqMax + uint32(w.share), To: w.to, Fallback: s.fallback, Message: m})
 	}
 	p.whole.waiting = nil
 }

@@ -14,9 +14,10 @@ import (
 //   - Any other member forwards it to an owner ([Forward]).
 //   - If no owner is up and the write is sloppy, the first fallback that is up coordinates it.
 //
-// Forwarded says that another member sent the write. It is not forwarded again: if this member can't coordinate
-// it, the sender asks the next one. A member that is no owner was asked as a fallback if the write is sloppy. If
-// the write is strict, the sender took this member for an owner, so the write is refused.
+// Forwarded says that another member sent the write. If this member can't coordinate such a write, it returns the
+// error, and the sender asks the next member. Only a write to a key close to its limits may travel further (see
+// large.go). A member that is not an owner coordinates a forwarded sloppy write as a fallback. If the write is
+// strict, the sender took this member for an owner, so the write is refused.
 func NewWrite(v View, w replica.Write, forwarded bool) Op {
 	owner := slices.ContainsFunc(v.Owners, func(c Candidate) bool { return c.ID == v.Self })
 	switch {

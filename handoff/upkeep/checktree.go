@@ -9,7 +9,7 @@ import (
 // data, and corrects them.
 type CheckTree struct {
 	Partition ring.PartitionID
-	// Then is called with what was found. An error says that not everything could be checked.
+	// Then is a callback that receives the report. An error says that not everything could be checked.
 	Then func(TreeReport, error)
 }
 

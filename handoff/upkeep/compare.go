@@ -81,14 +81,14 @@ func (m *Machine) startCompares() {
 	}
 }
 
-// Compare asks the machine to compare a partition with another owner now. As an event, it comes from a
-// person. The machine uses the same type for the comparisons that it schedules itself.
+// Compare asks the machine to compare a partition with another owner now. The caller sends this event when an
+// operator asks for a repair. The machine uses the same type for the comparisons that it schedules itself.
 type Compare struct {
 	Pair handoff.Pair
 	// BucketType, if not empty, limits the comparison to one bucket type.
 	BucketType string
-	// Then, if not nil, is called at the end. Busy says that the comparison did not begin, because one of the
-	// two vnodes was in another.
+	// Then is an optional callback that runs when the comparison has ended. Its argument busy says that the
+	// comparison did not begin, because one of the two vnodes was being compared or checked.
 	Then func(progress handoff.Progress, busy bool, err error)
 }
 

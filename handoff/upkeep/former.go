@@ -13,10 +13,10 @@ import (
 
 // former finds data that the member no longer owns, and drops it once the owners have it.
 type former struct {
-	// suspects has the partitions of which the member may hold data that it does not own. The value is the
-	// number of the agreed state (see looks) that last gave a reason to suspect the partition.
+	// suspects has the partitions of which the member may hold data that it does not own. The value is the number
+	// of the agreed state (see states) that last gave a reason to suspect the partition.
 	suspects map[ring.PartitionID]uint64
-	looks    uint64 // numbers the agreed states that the machine has seen
+	states   uint64 // numbers the agreed states that the machine has seen
 	// returned says, by partition, which owners have the data already.
 	returned map[ring.PartitionID]*returned
 	// dropped has the partitions whose data was dropped, and whose disk space is not free yet.
@@ -65,15 +65,15 @@ func newFormer() former {
 // followMoves suspects the partitions in which a move takes a slot from this member, or brings one to it:
 // such a move may be cancelled halfway. If all is set, it suspects all partitions.
 func (f *former) followMoves(m *Machine, all bool) {
-	f.looks++
+	f.states++
 	for _, move := range m.agreed().Moves {
 		if move.From == m.config.Self || move.To == m.config.Self {
-			f.suspects[move.Partition] = f.looks
+			f.suspects[move.Partition] = f.states
 		}
 	}
 	if all {
 		for p := range m.ring().Partitions() {
-			f.suspects[ring.PartitionID(p)] = f.looks
+			f.suspects[ring.PartitionID(p)] = f.states
 		}
 	}
 }
@@ -107,8 +107,8 @@ func (f *former) acquit(p ring.PartitionID, since uint64) {
 	}
 }
 
-// clearPartition drops what this member holds of p without owning it, once the owners have it. Then is called
-// with clear set if nothing of that is left.
+// clearPartition drops what this member holds of p without owning it, once the owners have it. The callback gets
+// true if no such data is left.
 func (m *Machine) clearPartition(p ring.PartitionID, then func(clear bool)) {
 	isMoving := func(end func(replica.Move) ring.MemberID) bool {
 		return slices.ContainsFunc(m.agreed().Moves, func(move replica.Move) bool { return move.Partition == p && end(move) == m.config.Self })
@@ -140,7 +140,7 @@ func (m *Machine) clearPartition(p ring.PartitionID, then func(clear bool)) {
 			drop()
 			return
 		}
-		m.giveBack(p, left.Fence, func(enough bool) {
+		m.giveToOwners(p, left.Fence, func(enough bool) {
 			if enough {
 				drop()
 			} else {
@@ -150,8 +150,8 @@ func (m *Machine) clearPartition(p ring.PartitionID, then func(clear bool)) {
 	})
 }
 
-// giveBack sends the owners of p what they lack of the data that this member has of a slot that it owned.
-// Then is called with enough set if a majority of the owners of each key has everything.
+// giveToOwners sends the data of this member's former slot to the present owners of p, as far as they lack it. The
+// callback gets true if a majority of the owners of each key has everything.
 //
 // The new owner got the data by the move. But it may be the only other member that has a write, because it
 // took the write as a fallback, or it may have lost its disk since. Owners that are down, or that have not
@@ -160,7 +160,7 @@ func (m *Machine) clearPartition(p ring.PartitionID, then func(clear bool)) {
 // Fence is the number of the move that took the slot away. After a recovery, it can happen that no owner has
 // the slot by that move. Then it is not known which classes of keys the slot had, and all data is read and
 // sent.
-func (m *Machine) giveBack(p ring.PartitionID, fence uint64, then func(enough bool)) {
+func (m *Machine) giveToOwners(p ring.PartitionID, fence uint64, then func(enough bool)) {
 	r := m.former.returned[p]
 	if r == nil || r.fence != fence {
 		r = &returned{fence: fence, lives: make(map[ring.MemberID]uint64)}

@@ -33,8 +33,8 @@ type lack struct {
 }
 
 // findLosses asks the member's vnodes from time to time whether they lack data, and checks the hash trees of those
-// that do. They are checked even if the vnode has got its data in the meantime, from a comparison that another owner
-// began.
+// that do. The trees are checked even if the vnode has got its data in the meantime, from a comparison that
+// another owner began.
 func (m *Machine) findLosses() {
 	l := &m.losses
 	if l.asking || m.now.Before(l.due) {

@@ -185,15 +185,15 @@ func (m *Machine) leaves() uint32 {
 	return replica.Leaves(m.ring().Partitions())
 }
 
-// do adds an action to those that Step returns. When the action has ended, do calls the function then.
+// do adds an action to those that Step returns. The callback runs when the action has ended.
 func (m *Machine) do(what any, then func(Done)) {
 	m.last++
 	m.open[m.last] = then
 	m.actions = append(m.actions, Action{ID: m.last, Do: what})
 }
 
-// ask sends a message to the vnode of p at a member, and calls then with the answer. Ok is false if the vnode
-// did not answer, or refused.
+// ask sends a message to the vnode of p at a member, and passes the answer to the callback. Its argument ok is
+// false if the vnode did not answer, or refused.
 func ask[A replica.Message](m *Machine, to ring.MemberID, p ring.PartitionID, question replica.Message, then func(answer A, ok bool)) {
 	m.do(Ask{To: to, Partition: p, Message: question}, func(d Done) {
 		answer, ok := d.Answer.(A)
@@ -212,8 +212,8 @@ func (m *Machine) hasRoom() bool {
 	return m.transfers < Share(m.look.Overloaded, m.agreed().Settings.TransferConcurrency)
 }
 
-// transfer begins an op of package handoff, and calls then when it has ended. The caller has checked that
-// there is room for it.
+// transfer begins an op of package handoff, and runs the callback when the op has ended. The caller has checked
+// that there is room for it.
 func (m *Machine) transfer(p ring.PartitionID, op handoff.Op, then func(error)) {
 	m.transfers++
 	m.do(Transfer{Partition: p, Op: op}, func(d Done) {
@@ -222,7 +222,7 @@ func (m *Machine) transfer(p ring.PartitionID, op handoff.Op, then func(error)) 
 	})
 }
 
-// propose proposes a command to the raft log, and calls then when it is decided.
+// propose proposes a command to the raft log, and runs the callback when the command is decided.
 func (m *Machine) propose(c state.Command, then func(error)) {
 	m.do(Propose{Command: c}, func(d Done) { then(d.Err) })
 }
@@ -239,15 +239,14 @@ func Share[N int | int64](overloaded bool, budget N) N {
 	return budget
 }
 
-// each calls the function do for every one of things, and has at most so many under way as most says. For
-// each, do calls the function done when it has finished. When all have finished, each calls the function
-// then.
-func each[T any](most int, things []T, do func(thing T, done func()), then func()) {
+// each starts do(thing, done) for all things, in order, with at most limit of them unfinished at a time. A thing
+// is finished when done() is called. When all are finished, each calls then().
+func each[T any](limit int, things []T, do func(thing T, done func()), then func()) {
 	next, running, starting, ended := 0, 0, false, false
 	var start func()
 	start = func() {
 		starting = true
-		for running < most && next < len(things) {
+		for running < limit && next < len(things) {
 			running++
 			next++
 			do(things[next-1], func() {

@@ -79,7 +79,7 @@ var callers = []Plant{
 		Name:    "entries-page-skips-rest-of-leaf",
 		Mistake: "after a full page of tree entries, the comparison goes on with the next leaf and skips what is left of the leaf in which the page ended",
 		Edits: []Edit{{
-			File: "handoff/exchange.go",
+			File: "handoff/exchange_tree.go",
 			Old: `			rest := ask.Leaves[slices.Index(ask.Leaves, last.Leaf):]
 			x.askEntriesOf(i, replica.Entries{Class: ask.Class, Leaves: rest, Started: true, After: last.Key}, fx)`,
 			New: `			rest := ask.Leaves[slices.Index(ask.Leaves, last.Leaf)+1:]

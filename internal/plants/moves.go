@@ -69,7 +69,7 @@ var moves = []Plant{
 		Name:    "former-owner-keeps-it-to-itself",
 		Mistake: "who gave a slot away drops its data though owners lack some: what it and the new owner had acknowledged is on one disk",
 		Edits: []Edit{{
-			File: "handoff/exchange.go",
+			File: "handoff/exchange_objects.go",
 			Old:  "toA = toA && !x.config.Former",
 			New:  "toA, toB = toA && !x.config.Former, toB && !x.config.Former",
 		}},

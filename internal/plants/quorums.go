@@ -19,14 +19,14 @@ var quorums = []Plant{
 				Old: `synced || a == ackDurable
 		}
 		acks += one(any)
-		primaries += one(primary)
+		ownerAcks += one(byOwner)
 		durable += one(synced)
 `,
 				New: `synced || a == ackDurable
 			acks += one(any)
 			durable += one(synced)
 		}
-		primaries += one(primary)
+		ownerAcks += one(byOwner)
 `,
 			},
 		},

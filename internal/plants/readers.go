@@ -52,7 +52,7 @@ var readers = []Plant{
 		Name:    "skips-what-one-answer-could-not-hold",
 		Mistake: "anti-entropy takes all objects that it asked for as fetched, and not those that fitted into the answer: with more than 1 MiB to be brought the rest is left out, and then taken for deleted",
 		Edits: []Edit{{
-			File: "handoff/exchange.go",
+			File: "handoff/exchange_objects.go",
 			Old:  `f.keys = f.keys[len(a.Objects):]`,
 			New:  `f.keys = f.keys[len(asked):]`,
 		}},

@@ -49,7 +49,7 @@ var repairs = []Plant{
 		Name:    "anti-entropy-one-way",
 		Mistake: "a comparison gives the other owner what it lacks, and not the one that runs it; both are told that they have everything",
 		Edits: []Edit{{
-			File: "handoff/exchange.go",
+			File: "handoff/exchange_objects.go",
 			Old: `		if toA {
 			c.toSend[0].add(k, vouched(sides[0], sides[1]))
 		}

@@ -1,0 +1,161 @@
+package handoff
+
+import (
+	"slices"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+)
+
+// This file has the steps in which an Exchange compares the heads of keys that differ, and sends objects. A head
+// is an object without its values.
+
+// outbound is what is to be sent to one side.
+type outbound struct {
+	keys []replica.Key
+	// dots are of values that the receiver has, and that the sender knows to be replaced or deleted (see vouched).
+	dots map[replica.Key][]causal.Dot
+	// single says that one of the keys has a corrupt record. The objects are then read one by one.
+	single bool
+}
+
+// askHeads compares the heads of the next keys that differ.
+func (x *Exchange) askHeads(fx *Effects) {
+	c := &x.chunk
+	n := min(len(c.keys), keysAtOnce)
+	keys := c.keys[:n:n]
+	c.keys = c.keys[n:]
+	if x.config.BucketType != "" {
+		before := len(keys)
+		keys = slices.DeleteFunc(slices.Clone(keys), func(k replica.Key) bool { return k.Type != x.config.BucketType })
+		x.clean = x.clean && len(keys) == before
+		if len(keys) == 0 {
+			return
+		}
+	}
+	for i := range x.sides {
+		x.ask(i, replica.Heads{Keys: keys}, fx, func(m replica.Message) bool {
+			a, ok := m.(replica.HeadsAnswer)
+			if !ok || len(a.Heads) != len(keys) {
+				return false
+			}
+			for j := range a.Heads {
+				x.progress.Read += keyBytes(keys[j]) + headBytes(a.Heads[j].Object)
+			}
+			c.heads[i] = a
+			if x.waiting == 0 && x.err == nil {
+				x.judge(keys)
+			}
+			return true
+		})
+	}
+}
+
+// judge decides from the heads which objects each side has to be sent.
+func (x *Exchange) judge(keys []replica.Key) {
+	c := &x.chunk
+	for i := range c.toSend {
+		c.toSend[i] = outbound{dots: make(map[replica.Key][]causal.Dot)}
+	}
+	if x.toCopy() {
+		c.heads[1].Seen = nil
+	}
+	for j, k := range keys {
+		a, b := c.heads[0].Heads[j], c.heads[1].Heads[j]
+		if a.Bad && x.config.Former {
+			continue // a record of a slot that was given away is not restored
+		}
+		if a.Bad || b.Bad {
+			x.clean = false
+			continue
+		}
+		sides := [2]Side{{a.Object, c.heads[0].Seen}, {b.Object, c.heads[1].Seen}}
+		toA, toB := compare(sides[0], sides[1], x.config.Whole || x.classes[0] == replica.CopyClass(x.config.Replicas))
+		toA = toA && !x.config.Former
+		if toA || toB {
+			x.progress.Differed++
+		}
+		if toA {
+			c.toSend[0].add(k, vouched(sides[0], sides[1]))
+		}
+		if toB {
+			c.toSend[1].add(k, vouched(sides[1], sides[0]))
+		}
+	}
+	c.heads = [2]replica.HeadsAnswer{}
+}
+
+func (f *outbound) add(k replica.Key, dots []causal.Dot) {
+	f.keys = append(f.keys, k)
+	if len(dots) > 0 {
+		f.dots[k] = dots
+	}
+}
+
+// maySend reports whether there are objects to send to side i, and everything that was sent to it before is
+// durable there.
+func (x *Exchange) maySend(i int) bool {
+	return len(x.chunk.toSend[i].keys) > 0 && x.sides[i].sender.idle()
+}
+
+// sendNext reads the next objects for side i from the other side, and gives them to the sender.
+func (x *Exchange) sendNext(i int, fx *Effects) {
+	f := &x.chunk.toSend[i]
+	asked := f.keys
+	if f.single {
+		asked = asked[:1]
+	}
+	x.ask(1-i, replica.Fetch{Keys: asked}, fx, func(m replica.Message) bool {
+		if failure, ok := m.(replica.Failure); ok && failure.Err.Kind == replica.KindCorrupt {
+			x.skipCorrupt(f, len(asked))
+			return true
+		}
+		a, ok := m.(replica.FetchAnswer)
+		if !ok || len(a.Objects) == 0 || len(a.Objects) > len(asked) {
+			return false
+		}
+		var items []replica.Item
+		for j, encoded := range a.Objects {
+			encoded, err := vouch(encoded, f.dots[asked[j]])
+			if err != nil {
+				x.err = replica.Errorf(replica.KindCorrupt, "partition %d: an object to send: %v", x.config.Partition, err)
+				return true
+			}
+			if encoded != nil {
+				items = append(items, replica.Item{Key: asked[j], Object: encoded})
+			}
+		}
+		f.keys = f.keys[len(a.Objects):]
+		x.sides[i].sender.offer(items)
+		return true
+	})
+}
+
+// skipCorrupt handles a Fetch that failed because of a corrupt record; asked is the number of keys in it. If there
+// was a single key, skipCorrupt leaves it out. Otherwise the objects are read one by one from now on, so that only
+// the corrupt one is left out.
+func (x *Exchange) skipCorrupt(f *outbound, asked int) {
+	f.single = true
+	if asked == 1 {
+		f.keys, x.clean = f.keys[1:], x.clean && x.config.Former
+	}
+}
+
+// vouch adds dots of replaced or deleted values to the context of an encoded object. Encoded is nil if the
+// sender has no record of the key. The result then is an object without values.
+func vouch(encoded []byte, dots []causal.Dot) ([]byte, error) {
+	if len(dots) == 0 {
+		return encoded, nil
+	}
+	var o causal.Object
+	if encoded != nil {
+		var err error
+		if o, err = causal.DecodeObject(encoded); err != nil {
+			return nil, err
+		}
+	}
+	for _, d := range dots {
+		o.Context = o.Context.With(d)
+	}
+	return causal.AppendObject(nil, o), nil
+}

@@ -1,0 +1,139 @@
+package handoff
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/replica"
+)
+
+// This file has the steps in which an Exchange descends the hash trees to find the keys that differ.
+
+// beginClasses lists the classes that both slots hold and whose hash trees differ.
+func (x *Exchange) beginClasses() {
+	for class := max(x.config.SelfSlot, x.config.PeerSlot) + 1; class <= replica.CopyClass(x.config.Replicas); class++ {
+		if x.config.BucketType != "" && class != x.config.Class {
+			continue
+		}
+		if x.sides[0].roots[class] != x.sides[1].roots[class] {
+			x.classes = append(x.classes, class)
+		}
+	}
+	x.ranges = []replica.LeafRange{{To: x.config.Leaves}}
+}
+
+// descend compares sums of the hash trees until it has all leaves of the class that differ.
+func (x *Exchange) descend(now time.Time, fx *Effects) bool {
+	if len(x.classes) == 0 {
+		x.adopt(fx)
+		return true
+	}
+	if len(x.ranges) == 0 {
+		x.stage, x.lookAt = pausing, now.Add(x.config.SecondLook)
+		if len(x.leaves) == 0 {
+			x.stage = comparing
+		}
+		return true
+	}
+	n := min(len(x.ranges), rangesAtOnce)
+	asked := x.ranges[:n:n]
+	x.ranges = x.ranges[n:]
+	for i := range x.sides {
+		x.ask(i, replica.Sums{Class: x.classes[0], Ranges: asked}, fx, func(m replica.Message) bool {
+			a, ok := m.(replica.SumsAnswer)
+			if !ok {
+				return false
+			}
+			x.progress.Read += int64(8 * len(a.Sums))
+			x.sides[i].sums = a.Sums
+			if x.waiting == 0 && x.err == nil {
+				return x.differing(asked)
+			}
+			return true
+		})
+	}
+	return true
+}
+
+// differing compares the sums of the two sides for the ranges that were asked for. It notes the leaves that
+// differ, and the ranges that have to be looked at in more detail.
+func (x *Exchange) differing(asked []replica.LeafRange) bool {
+	i := 0
+	for _, r := range asked {
+		for from := r.From; from < r.To; from += r.Part() {
+			if i >= len(x.sides[0].sums) || i >= len(x.sides[1].sums) {
+				x.err = replica.Errorf(replica.KindInternal, "partition %d: %d and %d sums for %v", x.config.Partition, len(x.sides[0].sums), len(x.sides[1].sums), asked)
+				return true
+			}
+			part := replica.LeafRange{From: from, To: min(r.To, from+r.Part())}
+			if x.sides[0].sums[i] != x.sides[1].sums[i] {
+				if part.To-part.From == 1 {
+					x.leaves = append(x.leaves, part.From)
+				} else {
+					x.ranges = append(x.ranges, part)
+				}
+			}
+			i++
+		}
+	}
+	return true
+}
+
+// askEntries lists the entries of the chunk's leaves on both sides, to find the keys that differ.
+func (x *Exchange) askEntries(fx *Effects) {
+	c := &x.chunk
+	for i := range x.sides {
+		c.entries[i] = make(map[replica.Key]uint64)
+		x.askEntriesOf(i, replica.Entries{Class: x.classes[0], Leaves: c.leaves}, fx)
+	}
+	c.leaves = nil
+}
+
+func (x *Exchange) askEntriesOf(i int, ask replica.Entries, fx *Effects) {
+	x.waiting++
+	x.calls.send(fx, replica.Send{To: x.sides[i].id, Message: ask}, func(_ time.Time, m replica.Message, fx *Effects) {
+		x.waiting--
+		a, ok := m.(replica.EntriesAnswer)
+		if !ok {
+			x.fail(wrong(m), fx)
+			return
+		}
+		c := &x.chunk
+		for _, e := range a.Entries {
+			c.entries[i][e.Key] = e.Version
+			x.progress.Read += keyBytes(e.Key) + 12
+		}
+		if a.More && len(a.Entries) > 0 {
+			last := a.Entries[len(a.Entries)-1]
+			rest := ask.Leaves[slices.Index(ask.Leaves, last.Leaf):]
+			x.askEntriesOf(i, replica.Entries{Class: ask.Class, Leaves: rest, Started: true, After: last.Key}, fx)
+			return
+		}
+		if x.waiting == 0 {
+			c.keys = differ(c.entries[0], c.entries[1])
+			c.entries = [2]map[replica.Key]uint64{}
+		}
+	})
+}
+
+// differ returns, in order, the keys whose versions differ between a and b, or that only one of them has.
+func differ(a, b map[replica.Key]uint64) []replica.Key {
+	var keys []replica.Key
+	for k, version := range a {
+		if other, ok := b[k]; !ok || other != version {
+			keys = append(keys, k)
+		}
+	}
+	for k := range b {
+		if _, ok := a[k]; !ok {
+			keys = append(keys, k)
+		}
+	}
+	slices.SortFunc(keys, compareKeys)
+	return keys
+}
+
+func compareKeys(a, b replica.Key) int {
+	return cmp.Or(cmp.Compare(a.Type, b.Type), cmp.Compare(a.Bucket, b.Bucket), cmp.Compare(a.Key, b.Key))
+}
