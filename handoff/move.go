@@ -7,25 +7,17 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// Move brings the data of a slot from its old owner to its new owner. The old owner runs it, in these steps:
+// Move brings the data of a slot from its old owner to its new owner. The old owner runs it. [MoveStage] lists its
+// steps.
 //
-//   - It sends its objects in the order of their keys. The new owner stores how far this has come, as a
-//     cursor.
-//   - It compares the two vnodes until little differs. Up to here, it still serves the slot.
-//   - It fences itself, which means that it durably stops serving the slot, and compares the two vnodes a
-//     last time.
-//   - It has the new owner note durably that it has everything (replica.CompleteMove).
-//
-// The agreed state may give the slot to the new owner only after Move has finished.
-//
-// If a move is interrupted, the next attempt goes on from the cursor. Keys before the cursor may have been
-// written since. The comparisons find these writes.
+// If a move is interrupted, the next attempt goes on from the new owner's cursor. Keys before the cursor may
+// have been written since. The comparisons find these writes.
 type Move struct {
 	config   MoveConfig
 	calls    calls
 	progress Progress
 	sender   Sender
-	stage    moveStage
+	stage    MoveStage
 
 	started bool        // after is set
 	after   replica.Key // the last key that was read, at first the new owner's cursor
@@ -35,8 +27,8 @@ type Move struct {
 	exchange *Exchange // the comparison under way, or nil
 	rounds   int       // comparisons that were tried
 	again    time.Time // when the next one may be tried
-	busy     int       // those that did not begin, because a vnode was busy
-	finished bool
+	busy     int       // comparisons that did not begin, because a vnode was busy
+	life     uint64    // of the new owner's vnode when the last comparison began
 	err      *replica.Error
 }
 
@@ -49,29 +41,10 @@ type MoveConfig struct {
 	Sending  Sending
 }
 
-type moveStage uint8
-
-const (
-	beginning moveStage = iota
-	streaming
-	catchingUp
-	fencing
-	closing
-	completing
-)
-
 const (
 	// moveWindow is how many messages with objects may be under way. With so many, the disks of both sides
 	// and the network work at the same time.
 	moveWindow = 4
-	// catchUpRounds is how many comparisons there are at most before the fence. If clients write faster than
-	// the data is sent, the slot is fenced after so many all the same, and the last comparison brings the
-	// rest.
-	catchUpRounds = 8
-	// catchUpDiffering is how many keys may differ in a comparison for the fence to follow. Sending so few
-	// keys takes about as long as the last comparison itself. The old owner refuses requests for the slot
-	// during both.
-	catchUpDiffering = 64
 	// readAhead is how many messages may wait to be sent while the next page is read.
 	readAhead = 4
 	// busyRetry is the pause before a comparison is tried again if one of the vnodes was in another.
@@ -101,7 +74,7 @@ func (m *Move) Progress() Progress { return m.progress }
 func (m *Move) Step(now time.Time, e replica.Event) Effects {
 	var fx Effects
 	if _, ok := e.(replica.Begin); ok {
-		m.ask(&fx, m.config.To, replica.BeginMove{Move: m.config.Number}, m.begun)
+		m.enter(MoveBeginning, &fx)
 		return fx
 	}
 	m.calls.take(now, e, &fx)
@@ -109,7 +82,7 @@ func (m *Move) Step(now time.Time, e replica.Event) Effects {
 		m.stepExchange(now, e, &fx)
 	}
 	m.advance(now, &fx)
-	if m.finished || m.err != nil {
+	if m.stage == MoveFinished || m.err != nil {
 		// If a comparison has failed, these messages end it at the vnodes.
 		return Effects{Sends: fx.Sends, Finished: true, Err: m.err}
 	}
@@ -122,7 +95,7 @@ func (m *Move) fail(err *replica.Error) {
 	}
 }
 
-// ask sends a message. Then gets the answer, and reports whether it is of the right type.
+// ask sends a message. The function then gets the answer, and reports whether it is of the right type.
 func (m *Move) ask(fx *Effects, to ring.MemberID, message replica.Message, then func(replica.Message, *Effects) bool) {
 	m.calls.send(fx, replica.Send{To: to, Message: message}, func(_ time.Time, answer replica.Message, fx *Effects) {
 		if !then(answer, fx) {
@@ -131,11 +104,30 @@ func (m *Move) ask(fx *Effects, to ring.MemberID, message replica.Message, then 
 	})
 }
 
-// begun takes the cursor from the answer of the new owner.
-func (m *Move) begun(answer replica.Message, _ *Effects) bool {
-	a, ok := answer.(replica.BeginMoveAnswer)
-	m.started, m.after = a.Started, a.After
-	m.stage = streaming
+// enter begins a stage, and sends its request if it has one.
+func (m *Move) enter(stage MoveStage, fx *Effects) {
+	m.stage = stage
+	if request, ok := stage.Request(m.config.Move, m.life); ok {
+		m.ask(fx, request.To, request.Message, m.answered)
+	}
+}
+
+// answered takes the answer to the request of the current stage, and reports whether it is of the right type. If so,
+// the next stage begins.
+func (m *Move) answered(answer replica.Message, fx *Effects) bool {
+	ok := false
+	switch a := answer.(type) {
+	case replica.BeginMoveAnswer:
+		ok = m.stage == MoveBeginning
+		m.started, m.after = a.Started, a.After
+	case replica.FenceAnswer:
+		ok = m.stage == MoveFencing
+	case replica.CompleteMoveAnswer:
+		ok = m.stage == MoveCompleting
+	}
+	if ok {
+		m.enter(m.stage.Next(), fx)
+	}
 	return ok
 }
 
@@ -144,21 +136,18 @@ func (m *Move) advance(now time.Time, fx *Effects) {
 	if m.err != nil {
 		return
 	}
-	switch m.stage {
-	case streaming:
+	if m.stage == MoveStreaming {
 		m.sender.advance(now, fx)
 		switch {
 		case m.reading:
 		case !m.read && len(m.sender.waiting) <= readAhead:
 			m.page(fx)
 		case m.read && m.sender.idle():
-			m.stage = catchingUp
-			m.beginExchange(now, fx)
+			m.enter(m.stage.Next(), fx)
 		}
-	case catchingUp, closing:
-		if m.exchange == nil {
-			m.beginExchange(now, fx)
-		}
+	}
+	if m.stage.Compares() && m.exchange == nil {
+		m.beginExchange(now, fx)
 	}
 }
 
@@ -221,29 +210,15 @@ func (m *Move) stepExchange(now time.Time, e replica.Event, fx *Effects) {
 		fx.Tick = m.again
 	case inner.Err != nil:
 		m.fail(inner.Err)
-	case !x.Agreed():
-		m.fail(replica.Errorf(replica.KindCorrupt, "not everything could be compared: records that are corrupt have to be restored first"))
-	case x.sides[0].incomplete:
-		m.fail(replica.Errorf(replica.KindUnavailable, "member %v lost data of the slot and has not got all of it back from the other owners yet", m.config.From))
-	case m.stage == closing:
-		m.completeMove(fx, x.sides[1].life)
-	case p.Differed <= catchUpDiffering || m.rounds-m.busy >= catchUpRounds:
-		m.stage = fencing
-		m.ask(fx, m.config.From, replica.Fence{Move: m.config.Number}, func(answer replica.Message, _ *Effects) bool {
-			_, ok := answer.(replica.FenceAnswer)
-			m.stage = closing
-			return ok
+	default:
+		next, err := m.stage.AfterComparison(m.config.Move, MoveComparison{
+			Round: m.rounds - m.busy, Differed: p.Differed, Agreed: x.Agreed(), FromIncomplete: x.sides[0].incomplete,
 		})
+		if err != nil {
+			m.fail(err)
+			return
+		}
+		m.life = x.sides[1].life
+		m.enter(next, fx)
 	}
-}
-
-// completeMove has the new owner note durably that it has everything. Life is that of its vnode when the last
-// comparison began. The new owner refuses if it has lost data or started again since.
-func (m *Move) completeMove(fx *Effects, life uint64) {
-	m.stage = completing
-	m.ask(fx, m.config.To, replica.CompleteMove{Move: m.config.Number, Life: life}, func(answer replica.Message, _ *Effects) bool {
-		_, ok := answer.(replica.CompleteMoveAnswer)
-		m.finished = ok
-		return ok
-	})
 }

@@ -31,17 +31,9 @@ var moves = []Plant{
 		Name:    "settled-before-the-last-comparison",
 		Mistake: "the new owner settles as soon as the former one is fenced: what was written since the comparison before is missing",
 		Edits: []Edit{{
-			File: "handoff/move.go",
-			Old: `replica.Fence{Move: m.config.Number}, func(answer replica.Message, _ *Effects) bool {
-			_, ok := answer.(replica.FenceAnswer)
-			m.stage = closing
-			return ok
-`,
-			New: `replica.Fence{Move: m.config.Number}, func(answer replica.Message, fx *Effects) bool {
-			_, ok := answer.(replica.FenceAnswer)
-			m.completeMove(fx, x.sides[1].life)
-			return ok
-`,
+			File: "handoff/movestage.go",
+			Old:  "MoveStage { return s + 1 }",
+			New:  "MoveStage {\n	if s == MoveFencing {\n		return MoveCompleting\n	}\n	return s + 1\n}",
 		}},
 		Simulated: &Simulated{Violations: []string{stale, counted}},
 	},

@@ -7,9 +7,9 @@
 // functions (causal.Receive, Vouch, Write and Merge, handoff.Compare).
 //
 // What a vnode admits and how a move goes on is a condensed copy of vnode (serve.go, slot.go,
-// move.go), handoff.Move and package upkeep. The agreed state is that of package cluster/state.
+// move.go) and package upkeep. The agreed state is that of package cluster/state.
 // That vnodes admit what the model's do is tested by walking with both (TestTheModelIsTheVnodes);
-// that handoff.Move takes the steps that the model takes is not. Three things are
+// handoff.MoveStage gives the order of the steps. Three things are
 // coarser than there: the stream of a move is left out, for its comparisons bring all
 // that it would have; capturing what was seen and reading what differs is one step (the
 // model beside this one has them apart); and a move that is begun again forgets the

@@ -279,14 +279,14 @@ func TestEveryRuleIsNeeded(t *testing.T) {
 		{"an owner that lost its store is fenced", "lost stores", func(r *rules) { r.fenceOfLost = false }},
 		{"the comparison after the fence", "crash of the new owner", func(r *rules) { r.closing = false }},
 		{"an owner that lost data hands nothing over", "lost stores", func(r *rules) { r.wholeOnly = false }},
-		{"settling before the proposal", "crash of the new owner", func(r *rules) { r.settled = false }},
-		{"settling is durable", "crash of the new owner", func(r *rules) { r.settledDurable = false }},
-		{"settling is bound to the life", "damage", func(r *rules) { r.settleLife = false }},
+		{"completing before the proposal", "crash of the new owner", func(r *rules) { r.complete = false }},
+		{"completing is durable", "crash of the new owner", func(r *rules) { r.completeDurable = false }},
+		{"completing is bound to the life", "damage", func(r *rules) { r.completeLife = false }},
 		{"an owner answers as its disk says", "lost stores", func(r *rules) { r.standing = false }},
 		{"by the move that the ring names", "rebuild after a cancelled move", func(r *rules) { r.arrivalNumber = false }},
 		{"the log refuses a move that is not under way", "again", func(r *rules) { r.logNumber = false }},
-		{"a late Inherit is refused", "again", func(r *rules) { r.inheritNumber = false }},
-		{"a late Adopt is refused", "again", func(r *rules) { r.adoptLife = false }},
+		{"a late Inherit is refused", "again", func(r *rules) { r.beginNumber = false }},
+		{"a late Adopt is refused", "again", func(r *rules) { r.addSeenLife = false }},
 		{"the new owner begins with nothing seen", "back", func(r *rules) { r.dropSeen = false }},
 		{"the new owner answers once its ring says so", "reads", func(r *rules) { r.ringKnown = false }},
 		{"rebuild: others refuse messages of rings before", "rebuild", func(r *rules) { r.epochCheck = false }},
@@ -314,7 +314,7 @@ func TestEveryRuleIsNeeded(t *testing.T) {
 // the life.
 func TestWhatIsNotNeeded(t *testing.T) {
 	for _, name := range []string{"again", "damage"} {
-		for i, take := range []func(*rules){func(r *rules) { r.drop = false }, func(r *rules) { r.settleMove = false }} {
+		for i, take := range []func(*rules){func(r *rules) { r.drop = false }, func(r *rules) { r.completeNumber = false }} {
 			sc, ru := narrow[name], allRules
 			take(&ru)
 			sc.leftover = true

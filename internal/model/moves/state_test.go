@@ -13,28 +13,28 @@ const others = set(1<<memberX | 1<<memberY)
 
 // rules are the protections that can be taken out one at a time.
 type rules struct {
-	fence          bool // the former owner takes no more before the last comparison
-	fenceDurable   bool // also after a restart
-	fenceKept      bool // until the log has decided
-	fenceOfLost    bool // an owner that lost its store counts as fenced
-	closing        bool // the two are compared after the fence
-	wholeOnly      bool // an owner that lost data hands nothing over
-	settled        bool // the new owner settles before the move is proposed
-	settledDurable bool // and says so once that is durable
-	settleMove     bool // it names the move
-	settleLife     bool // and the life that was compared
-	standing       bool // an owner answers only as far as its disk says that it holds the slot
-	arrivalNumber  bool // by the move that the ring says
-	logNumber      bool // the log refuses a move that is not under way
-	inheritNumber  bool // and so does the new owner
-	adoptLife      bool // what was seen is adopted only in the life that was compared
-	drop           bool // the new owner begins with nothing
-	dropSeen       bool // nor with having seen anything
-	ringKnown      bool // the new owner answers once its ring says so, not on the former one's word
-	epochCheck     bool // other owners refuse messages of rings before the present one
-	epochDurable   bool // also after a restart
-	heard          bool // a rebuilt owner takes writes once the other owners know of it
-	sources        bool // and answers reads once it has what enough of them have
+	fence           bool // the former owner takes no more before the last comparison
+	fenceDurable    bool // also after a restart
+	fenceKept       bool // until the log has decided
+	fenceOfLost     bool // an owner that lost its store counts as fenced
+	closing         bool // the two are compared after the fence
+	wholeOnly       bool // an owner that lost data hands nothing over
+	complete        bool // the new owner settles before the move is proposed
+	completeDurable bool // and says so once that is durable
+	completeNumber  bool // it names the move
+	completeLife    bool // and the life that was compared
+	standing        bool // an owner answers only as far as its disk says that it holds the slot
+	arrivalNumber   bool // by the move that the ring says
+	logNumber       bool // the log refuses a move that is not under way
+	beginNumber     bool // and so does the new owner
+	addSeenLife     bool // what was seen is adopted only in the life that was compared
+	drop            bool // the new owner begins with nothing
+	dropSeen        bool // nor with having seen anything
+	ringKnown       bool // the new owner answers once its ring says so, not on the former one's word
+	epochCheck      bool // other owners refuse messages of rings before the present one
+	epochDurable    bool // also after a restart
+	heard           bool // a rebuilt owner takes writes once the other owners know of it
+	sources         bool // and answers reads once it has what enough of them have
 }
 
 var allRules = rules{
@@ -85,38 +85,6 @@ func (w *write) strict() bool {
 		}
 	}
 	return n >= 2
-}
-
-type stage uint8
-
-const (
-	idle stage = iota
-	inheriting
-	comparing
-	transferring
-	adopting
-	fencing
-	fenced
-	settling
-	finished
-)
-
-// op is a handoff.Move under way, and the message of it that is: of stages inheriting,
-// transferring, adopting and settling.
-type op struct {
-	message
-	closing  bool // the comparison is that after the fence
-	answered bool // the message has arrived, and is answered once that is durable
-}
-
-// message goes from a move's former owner to the new one; its stage says what it is.
-type message struct {
-	stage         stage
-	number, epoch uint8
-	life          uint8
-	object        object
-	seen          set // captured from the former owner
-	seenBack      set // from the new one
 }
 
 // reading is a client's read of two owners, after the first answer.

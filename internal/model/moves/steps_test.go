@@ -18,7 +18,7 @@ type scenario struct {
 	// the first is decided, if its former owner owns the slot then.
 	moves [3]move
 	// until is how far the first move has come at the start.
-	until stage
+	until phase
 	// cancel are the moves that the log may turn back.
 	cancel set
 	// lazy are the members that sync late; the others do so at once.
@@ -71,7 +71,7 @@ func (r *run) start() state {
 		}
 	}
 	s.crashes, s.wipes = sc.crashes, sc.wipes
-	for s.op.stage != sc.until {
+	for s.op.phase != sc.until {
 		var next state
 		taken := false
 		r.stepMove(&s, func(_ string, _, _ uint8, do func(*state)) {
@@ -192,45 +192,50 @@ func (r *run) dropHeld(s *state, m uint8) {
 	v.life++
 }
 
-// take has a move's new owner take a message of it. Waits: it does not know the ring
-// yet.
-func (r *run) take(s *state, m message) (ok, waits bool) {
-	to, from := r.moves[m.number].to, r.moves[m.number].from
-	if ok, waits = r.epoch(s, to, m.epoch); !ok {
-		return false, waits
+// take hands a message of a move to its receiver, and reports whether the receiver accepts it.
+func (r *run) take(s *state, m message) bool {
+	to, from := r.receiver(m), r.moves[m.number].from
+	if ok, _ := r.epoch(s, to, m.epoch); !ok {
+		return false
 	}
 	e, v := r.at(s, to), &s.m[to]
-	if m.stage == inheriting {
+	if m.phase == fencing {
+		if e.move == m.number && r.fence {
+			v.mem.fence = m.number
+		}
+		return e.move == m.number
+	}
+	if m.phase == beginning {
 		under, is := r.under(e)
-		if !is || under.to != to || under.from != from || e.owner == to || (r.inheritNumber && e.move != m.number) {
-			return false, false
+		if !is || under.to != to || under.from != from || e.owner == to || (r.beginNumber && e.move != m.number) {
+			return false
 		}
 		if v.mem.arrival != m.number {
 			r.inherit(s, to)
 			v.mem.arrival = m.number
 		}
-		return true, false
+		return true
 	}
 	if !r.admit(s, to, compares, from) {
-		return false, false
+		return false
 	}
-	switch m.stage {
+	switch m.phase {
 	case transferring:
 		s.receive(to, m.object)
-	case adopting:
-		if m.life != v.life && r.adoptLife {
-			return false, false
+	case addingSeen:
+		if m.life != v.life && r.addSeenLife {
+			return false
 		}
 		v.mem.seen |= m.seen
-	case settling:
-		if (v.mem.arrival != m.number && r.settleMove) || (m.life != v.life && r.settleLife) {
-			return false, false
+	case completing:
+		if (v.mem.arrival != m.number && r.completeNumber) || (m.life != v.life && r.completeLife) {
+			return false
 		}
 		if !v.mem.settled {
 			v.mem.settled, v.mem.fence = true, 0
 		}
 	}
-	return true, false
+	return true
 }
 
 // steps yields every state that may come next, with what it takes.
@@ -287,7 +292,6 @@ const (
 // Steps that the vnodes of the project take, too (TestTheModelIsTheVnodes).
 const (
 	stepCompare = "the two are compared"
-	stepFence   = "%[1]s is fenced for move %[2]d"
 	stepInherit = "%[1]s is to get the slot's data from the others"
 	stepHeard   = "%[1]s answers the new owner with ring %[2]d"
 	stepRestore = "the new owner is compared with %[1]s"
@@ -299,16 +303,6 @@ func (w what) isChosen() bool {
 		return true
 	}
 	return false
-}
-
-var arrives, answers, lateArrives [finished]string
-
-func init() {
-	for stage, name := range map[stage]string{inheriting: "Inherit", transferring: "Transfer", adopting: "Adopt", settling: "Settle"} {
-		arrives[stage] = name + " of move %[2]d arrives"
-		answers[stage] = name + " of move %[2]d is answered"
-		lateArrives[stage] = "the late " + name + " of move %[2]d arrives"
-	}
 }
 
 func (r *run) stepClients(s *state, emit emit) {
@@ -401,7 +395,7 @@ func (r *run) restart(s *state, m uint8) {
 		v.view--
 	}
 	// An answer that the crash kept back does not come; the move is begun again.
-	if o := &s.op; o.stage != idle && (r.moves[o.number].from == m || (o.answered && r.moves[o.number].to == m)) {
+	if o := &s.op; o.phase != idle && (r.moves[o.number].from == m || (o.arrived && r.receiver(o.message) == m)) {
 		*o = op{}
 	}
 }
@@ -416,147 +410,6 @@ func (r *run) lose(s *state, m uint8) {
 		}
 	}
 	s.m[m].mem, s.m[m].dur = d, d
-}
-
-// stepMove takes the steps of handoff.Move, and those of who runs it.
-func (r *run) stepMove(s *state, emit emit) {
-	for _, from := range []uint8{memberA, memberD} {
-		e := r.at(s, from)
-		move, ok := r.under(e)
-		if ok && !move.rebuild && move.from == from && (s.op.stage == idle || s.op.number != e.move) {
-			emit("%[1]s begins move %[2]d", from, e.move, func(n *state) {
-				n.op = op{message: message{stage: inheriting, number: e.move, epoch: e.epoch}}
-			})
-		}
-	}
-	for m := range memberX {
-		if e := r.at(s, m); !r.fenceKept && e.move != 0 && s.m[m].mem.fence == e.move {
-			emit("%[1]s takes its fence back", m, 0, func(n *state) { n.m[m].mem.fence = 0 })
-		}
-	}
-	if s.late.stage != idle {
-		next := *s
-		if _, waits := r.take(&next, s.late); !waits {
-			emit(lateArrives[s.late.stage], 0, s.late.number, func(n *state) {
-				r.take(n, n.late)
-				n.late = message{}
-			})
-		}
-	}
-	o := &s.op
-	from, to := r.moves[o.number].from, r.moves[o.number].to
-	switch o.stage {
-	case inheriting, transferring, adopting, settling:
-		r.stepMessage(s, to, emit)
-	case comparing:
-		r.stepCompare(s, from, to, emit)
-	case fencing:
-		emit(stepFence, from, o.number, func(n *state) {
-			e := r.at(n, from)
-			if move, ok := r.under(e); !ok || e.move != o.number || move.from != from {
-				n.op = op{}
-				return
-			}
-			if r.fence {
-				n.m[from].mem.fence = o.number
-			}
-			n.op.stage = fenced
-		})
-	case fenced:
-		if s.m[from].synced() {
-			emit("the fence is answered", 0, 0, func(n *state) {
-				n.op.closing, n.op.stage = true, comparing
-				if !r.closing {
-					n.op.stage = settling
-				}
-			})
-		}
-	case finished:
-		if e := r.at(s, from); e.move == o.number && !s.proposed.has(o.number) {
-			emit("%[1]s proposes move %[2]d", from, o.number, func(n *state) { n.proposed |= of(o.number) })
-		}
-	}
-}
-
-// stepMessage has the message under way arrive, or its answer, or neither.
-func (r *run) stepMessage(s *state, to uint8, emit emit) {
-	o := &s.op
-	if o.answered {
-		if s.m[to].synced() || (o.stage == settling && !r.settledDurable) {
-			emit(answers[o.stage], 0, o.number, func(n *state) { r.answered(n) })
-		}
-		return
-	}
-	next := *s
-	ok, waits := r.take(&next, o.message)
-	if !waits {
-		emit(arrives[o.stage], 0, o.number, func(n *state) {
-			if r.take(n, n.op.message); ok {
-				n.op.answered = true
-			} else {
-				n.op = op{}
-			}
-		})
-	}
-	if r.delays && s.late.stage == idle {
-		emit(stepDelay, 0, o.number, func(n *state) { n.late, n.op = n.op.message, op{} })
-	}
-}
-
-// answered goes on after an answer.
-func (r *run) answered(s *state) {
-	o := &s.op
-	o.answered = false
-	switch o.stage {
-	case inheriting:
-		o.stage = comparing
-	case transferring:
-		r.adopt(s)
-	case adopting:
-		switch {
-		case !o.closing:
-			o.stage = fencing
-		case r.settled:
-			o.stage = settling
-		default:
-			o.stage = finished
-		}
-		o.object, o.seen, o.seenBack = object{}, 0, 0
-	case settling:
-		o.stage, o.life = finished, 0
-	}
-}
-
-// adopt sends both sides what the other had seen.
-func (r *run) adopt(s *state) {
-	s.op.stage = adopting
-	s.m[r.moves[s.op.number].from].mem.seen |= s.op.seenBack
-}
-
-func (r *run) stepCompare(s *state, from, to uint8, emit emit) {
-	okFrom, _ := r.epoch(s, from, s.op.epoch)
-	okTo, waits := r.epoch(s, to, s.op.epoch)
-	a, b := &s.m[from], &s.m[to]
-	if waits || !a.synced() || !b.synced() {
-		return
-	}
-	if !okFrom || !okTo || !r.admit(s, from, compares, from) || !r.admit(s, to, compares, from) || (r.wholeOnly && a.mem.incomplete) {
-		emit("the comparison is refused", 0, 0, func(n *state) { n.op = op{} })
-		return
-	}
-	emit(stepCompare, 0, 0, func(n *state) {
-		x, y := a.dur, b.dur
-		n.op.life, n.op.seen, n.op.seenBack = b.life, x.seen, y.seen
-		lacks := lacking[x.object.index()][x.seen][y.object.index()][y.seen]
-		if lacks[0] {
-			n.receive(from, vouched[y.object.index()][y.seen][x.object.index()])
-		}
-		if !lacks[1] {
-			r.adopt(n)
-			return
-		}
-		n.op.stage, n.op.object = transferring, vouched[x.object.index()][x.seen][y.object.index()]
-	})
 }
 
 // stepRebuild has an owner that lacks its slot's data get them from the others, and

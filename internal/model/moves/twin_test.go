@@ -111,27 +111,28 @@ func (tw *twin) follow(w what, before, after *state) {
 			tw.t.Fatalf("%s answers %T of %s with %+v; the model's takes it: %v, after %q", names[m], message, names[from], a, want, tw.way)
 		}
 	}
-	message, taken := before.op.message, after.op.answered
+	message, taken := before.op.message, after.op.arrived
 	switch w.kind {
-	case lateArrives[inheriting], lateArrives[settling]:
+	case lateArrives[beginning], lateArrives[completing]:
 		message = before.late
 		next := *before
-		taken, _ = tw.run.take(&next, message)
+		taken = tw.run.take(&next, message)
 		fallthrough
-	case arrives[inheriting], arrives[settling]:
+	case arrives[beginning], arrives[completing]:
 		move := tw.run.moves[message.number]
 		if tw.run.at(before, move.to).epoch != message.epoch {
 			break // refused for its ring
 		}
-		if message.stage == inheriting {
+		if message.phase == beginning {
 			expect(move.to, move.from, replica.BeginMove{Move: uint64(message.number)}, taken)
 		} else {
 			expect(move.to, move.from, replica.CompleteMove{Move: uint64(message.number), Life: tw.lives[[2]uint8{move.to, message.life}]}, taken)
 		}
 	case stepCompare:
 		tw.life(after, tw.run.moves[after.op.number].to, tw.run.moves[after.op.number].from)
-	case stepFence:
-		expect(w.who, w.who, replica.Fence{Move: uint64(w.number)}, after.op.stage == fenced)
+	case arrives[fencing]:
+		from := tw.run.receiver(message)
+		expect(from, from, replica.Fence{Move: uint64(w.number)}, taken)
 	case stepInherit:
 		expect(w.who, w.who, replica.TakeSlot{Move: uint64(tw.run.at(before, w.who).arrival)}, true)
 	case stepHeard:
