@@ -95,10 +95,10 @@ func (m *Move) fail(err *replica.Error) {
 	}
 }
 
-// ask sends a message. The function then gets the answer, and reports whether it is of the right type.
-func (m *Move) ask(fx *Effects, to ring.MemberID, message replica.Message, then func(replica.Message, *Effects) bool) {
+// ask sends a message, and passes the answer to onAnswer, which reports whether it is of the right type.
+func (m *Move) ask(fx *Effects, to ring.MemberID, message replica.Message, onAnswer func(replica.Message, *Effects) bool) {
 	m.calls.send(fx, replica.Send{To: to, Message: message}, func(_ time.Time, answer replica.Message, fx *Effects) {
-		if !then(answer, fx) {
+		if !onAnswer(answer, fx) {
 			m.fail(wrong(answer))
 		}
 	})

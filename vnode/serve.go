@@ -6,7 +6,7 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// request handles a request, whatever comes of it.
+// request serves a request, or refuses it.
 func (x *Executor) request(r Request) {
 	x.current = r
 	if err := x.serve(); err != nil {
@@ -14,7 +14,7 @@ func (x *Executor) request(r Request) {
 	}
 }
 
-// serve hands the current request to its vnode, or returns why that may not handle it.
+// serve hands the current request to its vnode. An error says why the request was not handled.
 func (x *Executor) serve() error {
 	env := &x.current.Envelope
 	switch {
@@ -27,13 +27,11 @@ func (x *Executor) serve() error {
 	case int(env.Partition) >= x.ring.Partitions():
 		return replica.Errorf(replica.KindNotOwner, "there is no partition %d: the ring has %d", env.Partition, x.ring.Partitions())
 	}
-	switch env.Epoch.Compare(x.ring.Epoch()) {
-	case 1:
+	switch AdmitEpoch(x.ring, env.Partition, env.Epoch) {
+	case WaitsForRing:
 		return errNewerState
-	case -1:
-		if env.Epoch.Compare(x.ring.OwnersChanged(env.Partition)) < 0 {
-			return replica.Errorf(replica.KindStaleRing, "the request was made with ring %v, and the owners of partition %d changed in %v", env.Epoch, env.Partition, x.ring.OwnersChanged(env.Partition))
-		}
+	case RefusedStaleRing:
+		return replica.Errorf(replica.KindStaleRing, "the request was made with ring %v, and the owners of partition %d changed in %v", env.Epoch, env.Partition, x.ring.OwnersChanged(env.Partition))
 	}
 	p, err := x.partition(env.Partition)
 	if err != nil {
@@ -66,7 +64,8 @@ func (p *partition) tryDisk() error {
 	return nil
 }
 
-// wait keeps a request until a newer agreed state is installed. Requests whose deadline passed make room.
+// wait keeps a request until a newer agreed state is installed. To make room, it first refuses the waiting
+// requests whose deadline has passed.
 func (x *Executor) wait(r Request) {
 	kept := x.waiting[:0]
 	for _, w := range x.waiting {

@@ -214,9 +214,9 @@ var table = []row{
 	},
 	{
 		folder: "internal/model/...", pure: true, std: pureBans,
-		why:    "the models explore the steps of causal and handoff, and are held against vnodes",
+		why:    "the models explore the product's pure decisions, and need neither a store nor a driver",
 		within: []string{"causal", "handoff"},
-		tests:  []string{"replica", "ring", "storage", "storage/simstore", "vnode", "cluster/state"},
+		tests:  []string{"replica", "ring", "vnode", "cluster/state"},
 	},
 	{
 		folder: "internal/admission", pure: true, std: pureBans,

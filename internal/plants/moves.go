@@ -9,11 +9,8 @@ var moves = []Plant{
 		Mistake: "the former owner of a slot is fenced in memory only: started again before it hears of the decision, it takes writes that nobody brings over",
 		Edits: []Edit{{
 			File: "vnode/move.go",
-			Old: `		p.slot.fence = m.Move
-		p.saveSlot()
-`,
-			New: `		p.slot.fence = m.Move
-`,
+			Old:  "p.changeSlot(change)\n	p.answerAfterAll(replica.FenceAnswer{})",
+			New:  "p.slot = change.Next\n	p.answerAfterAll(replica.FenceAnswer{})",
 		}},
 		Tested: &Tested{Package: "./handoff", Test: "TestFenceOutlastsACrash"},
 	},
@@ -21,9 +18,9 @@ var moves = []Plant{
 		Name:    "fenced-owner-takes-replicated-writes",
 		Mistake: "the fence ends what the former owner coordinates and reads, and not what other coordinators send it: it acknowledges writes after the last comparison",
 		Edits: []Edit{{
-			File: "vnode/slot.go",
-			Old:  "		if env.From == self && compares(env.Message) {",
-			New:  "		if _, ok := env.Message.(replica.Store); ok || (env.From == self && compares(env.Message)) {",
+			File: "vnode/slotadmit.go",
+			Old:  "if from != r.Self || !compares(m) {",
+			New:  "if _, ok := m.(replica.Store); !ok && (from != r.Self || !compares(m)) {",
 		}},
 		Simulated: &Simulated{Violations: []string{stale, counted}},
 	},
@@ -41,9 +38,9 @@ var moves = []Plant{
 		Name:    "moved-without-a-fence",
 		Mistake: "a slot is handed over after a comparison, while its former owner goes on serving it",
 		Edits: []Edit{{
-			File: "vnode/slot.go",
-			Old:  "return ok && p.slot.fence == m.Number && m.From == p.x.config.Self",
-			New:  "return ok && p.slot.fence == m.Number && m.Rebuild",
+			File: "vnode/slotstatus.go",
+			Old:  "return r.Gives && s.fence == r.Move.Number",
+			New:  "return r.Move.Rebuild && s.fence == r.Move.Number",
 		}},
 		Simulated: &Simulated{Soon: true, Violations: []string{"lost some of what clients were told", stale, counted}},
 	},
@@ -51,9 +48,9 @@ var moves = []Plant{
 		Name:    "new-owner-serves-unsettled",
 		Mistake: "a slot's owner by the ring answers whether it settled for that move or not",
 		Edits: []Edit{{
-			File: "vnode/slot.go",
-			Old:  "return s.arrival == arrival && s.hasArrived",
-			New:  "return s.arrival <= arrival",
+			File: "vnode/slotstatus.go",
+			Old:  "return s.arrival == r.Arrival && s.hasArrived",
+			New:  "return s.arrival <= r.Arrival",
 		}},
 		Simulated: &Simulated{Violations: []string{stale, counted}},
 	},
@@ -71,9 +68,9 @@ var moves = []Plant{
 		Name:    "former-owner-begins-with-nothing",
 		Mistake: "who gets a slot again drops first what it still has of the last, and that may be nowhere else",
 		Edits: []Edit{{
-			File: "vnode/move.go",
-			Old:  "	if p.slot.fence == 0 {",
-			New:  "	if p.slot.fence >= 0 {",
+			File: "vnode/slotstatus.go",
+			Old:  ", fence: s.fence}, Resets: true, KeepsObjects: s.fence != 0}",
+			New:  "}, Resets: true}",
 		}},
 		Tested: &Tested{Package: "./handoff", Test: "TestFormerOwnerGetsASlotAgain"},
 	},

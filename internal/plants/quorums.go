@@ -70,9 +70,9 @@ var quorums = []Plant{
 		Name:    "epoch-not-checked",
 		Mistake: "an owner takes requests that were made with a ring in which others owned the partition",
 		Edits: []Edit{{
-			File: "vnode/serve.go",
-			Old:  "env.Epoch.Compare(x.ring.OwnersChanged(env.Partition)) < 0",
-			New:  "env.Epoch.Generation < x.ring.OwnersChanged(env.Partition).Generation",
+			File: "vnode/slotadmit.go",
+			Old:  "sent.Compare(r.OwnersChanged(id)) < 0",
+			New:  "sent.Generation < r.OwnersChanged(id).Generation",
 		}},
 		Simulated: &Simulated{Violations: []string{stale, counted}},
 	},

@@ -7,6 +7,7 @@ import (
 	agreed "github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/vnode"
 )
 
 // part is the partition of the model's key. Its slot 0 moves.
@@ -25,6 +26,7 @@ type agreedState struct {
 	arrival uint8 // the move by which the owner got the slot
 	move    uint8 // the move under way; 0 for none
 	active  replica.Move
+	roles   [members]vnode.Role
 	// after has the result of each command that was tried on this state. A refused command gives the state itself.
 	after map[command]entry
 }
@@ -59,6 +61,9 @@ func (all *agreedStates) add(s *agreed.State) entry {
 		if m.Partition == part {
 			a.move, a.active = uint8(m.Number), m
 		}
+	}
+	for m, id := range idOf {
+		a.roles[m] = vnode.RoleOf(part, id, s.Ring, a.active)
 	}
 	*all = append(*all, a)
 	return entry(len(*all) - 1)

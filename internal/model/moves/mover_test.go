@@ -23,6 +23,22 @@ type message struct {
 	seenBack      set // the same for the new owner
 }
 
+// request returns the message as a vnode gets it, without the object and the seen writes.
+func (m message) request() replica.Message {
+	switch m.phase {
+	case beginning:
+		return replica.BeginMove{Move: uint64(m.number)}
+	case transferring:
+		return replica.Transfer{}
+	case addingSeen:
+		return replica.AddSeen{}
+	case fencing:
+		return replica.Fence{Move: uint64(m.number)}
+	default:
+		return replica.CompleteMove{Move: uint64(m.number), Life: uint64(m.life)}
+	}
+}
+
 // phase says what a move is waiting for. A stage that compares has up to three phases: comparing, transferring and
 // addingSeen. Any other stage has one.
 type phase uint8
@@ -79,15 +95,15 @@ func (r *run) enter(s *state, stage handoff.MoveStage) {
 func (r *run) stepMove(s *state, emit emit) {
 	for from := range memberX {
 		e := r.at(s, from)
-		move, ok := r.under(e)
-		if ok && !move.rebuild && move.from == from && (s.op.phase == idle || s.op.number != e.move) {
+		status, role := r.slot(s, from)
+		if role.HandsOver() && (s.op.phase == idle || s.op.number != e.move) {
 			emit("%[1]s begins move %[2]d", from, e.move, func(n *state) {
 				n.op = op{message: message{number: e.move, epoch: e.epoch}}
 				r.enter(n, handoff.MoveBeginning)
 			})
 		}
-		if !r.fenceKept && e.move != 0 && s.m[from].mem.fence == e.move {
-			emit("%[1]s lifts its fence", from, 0, func(n *state) { n.m[from].mem.fence = 0 })
+		if !r.fenceKept && status.IsFenced(role) {
+			emit("%[1]s lifts its fence", from, 0, func(n *state) { r.liftFence(n, from) })
 		}
 	}
 	if s.late.phase != idle && !r.waits(s, s.late) {

@@ -282,7 +282,7 @@ func TestEveryRuleIsNeeded(t *testing.T) {
 		{"completing before the proposal", "crash of the new owner", func(r *rules) { r.complete = false }},
 		{"completing is durable", "crash of the new owner", func(r *rules) { r.completeDurable = false }},
 		{"completing is bound to the life", "damage", func(r *rules) { r.completeLife = false }},
-		{"an owner answers as its disk says", "lost stores", func(r *rules) { r.standing = false }},
+		{"an owner answers as its disk says", "lost stores", func(r *rules) { r.statusCheck = false }},
 		{"by the move that the ring names", "rebuild after a cancelled move", func(r *rules) { r.arrivalNumber = false }},
 		{"the log refuses a move that is not under way", "again", func(r *rules) { r.logNumber = false }},
 		{"a late Inherit is refused", "again", func(r *rules) { r.beginNumber = false }},
@@ -291,7 +291,7 @@ func TestEveryRuleIsNeeded(t *testing.T) {
 		{"the new owner answers once its ring says so", "reads", func(r *rules) { r.ringKnown = false }},
 		{"rebuild: others refuse messages of rings before", "rebuild", func(r *rules) { r.epochCheck = false }},
 		{"rebuild: also after a restart", "rebuild", func(r *rules) { r.epochDurable = false }},
-		{"rebuild: no writes before the others know of it", "rebuild", func(r *rules) { r.heard = false }},
+		{"rebuild: no writes before the others know of it", "rebuild", func(r *rules) { r.informed = false }},
 		{"rebuild: no reads before enough sources", "rebuild", func(r *rules) { r.sources = false }},
 	} {
 		t.Run(c.rule, func(t *testing.T) {

@@ -23,7 +23,7 @@ type rules struct {
 	completeDurable bool // and says so once that is durable
 	completeNumber  bool // it names the move
 	completeLife    bool // and the life that was compared
-	standing        bool // an owner answers only as far as its disk says that it holds the slot
+	statusCheck     bool // an owner answers only as far as its disk says that it holds the slot
 	arrivalNumber   bool // by the move that the ring says
 	logNumber       bool // the log refuses a move that is not under way
 	beginNumber     bool // and so does the new owner
@@ -33,7 +33,7 @@ type rules struct {
 	ringKnown       bool // the new owner answers once its ring says so, not on the former one's word
 	epochCheck      bool // other owners refuse messages of rings before the present one
 	epochDurable    bool // also after a restart
-	heard           bool // a rebuilt owner takes writes once the other owners know of it
+	informed        bool // a rebuilt owner takes writes once the other owners know of it
 	sources         bool // and answers reads once it has what enough of them have
 }
 
@@ -44,11 +44,10 @@ var allRules = rules{
 
 // disk is what a vnode has: the key, and vnode's standing.
 type disk struct {
-	object         object
-	seen           set
-	arrival, fence uint8
-	settled        bool
-	incomplete     bool
+	object     object
+	seen       set
+	status     statusIndex
+	incomplete bool
 }
 
 // member is what a member works with, and what a crash leaves. What it knows of the
@@ -59,7 +58,7 @@ type member struct {
 	view     uint8 // the entry of the log that it knows
 	life     uint8
 	sources  set
-	heard    set
+	informed set
 }
 
 func (m *member) synced() bool { return m.mem == m.dur }

@@ -3,6 +3,9 @@ package moves_test
 import (
 	"fmt"
 	"strings"
+
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/vnode"
 )
 
 // move is what replica.Move says of one.
@@ -94,63 +97,14 @@ type run struct {
 	*scenario
 	rules
 	agreed agreedStates
+	// statuses are the slot statuses that the run has reached.
+	statuses []vnode.SlotStatus
 }
 
 func newRun(sc *scenario, ru rules) *run {
-	r := &run{scenario: sc, rules: ru}
+	r := &run{scenario: sc, rules: ru, statuses: []vnode.SlotStatus{{}}}
 	r.agreed.add(firstAgreedState())
 	return r
-}
-
-// under is the move under way that a member knows of.
-func (r *run) under(e *agreedState) (move, bool) { return r.moves[e.move], e.move != 0 }
-
-// epoch says whether a message made with an epoch's ring is looked at by a member, and
-// if not, whether it waits until the member knows that ring, too.
-func (r *run) epoch(s *state, m, epoch uint8) (ok, waits bool) {
-	mine := r.at(s, m).epoch
-	if mine > epoch && others.has(m) && !r.epochCheck {
-		return true, false
-	}
-	return mine == epoch, mine < epoch
-}
-
-type kind uint8
-
-const (
-	reads    kind = iota
-	stores        // and coordinates
-	compares      // brings two vnodes together
-)
-
-// admit is vnode's: whether a member's vnode takes a message as an owner.
-func (r *run) admit(s *state, m uint8, k kind, from uint8) bool {
-	if others.has(m) {
-		return true
-	}
-	e, v := r.at(s, m), &s.m[m].mem
-	move, ok := r.under(e)
-	switch {
-	case m != e.owner:
-		arriving := ok && move.to == m && v.arrival == e.move
-		if k != compares {
-			return !r.ringKnown && arriving && v.settled
-		}
-		return (arriving && move.from == from) || (from == m && (!ok || move.to != m))
-	case !r.holds(e, v):
-		return false
-	case ok && move.from == m && v.fence == e.move:
-		return k == compares && from == m
-	case k == stores && ok && move.rebuild && r.heard:
-		return s.m[m].heard == others
-	case k == reads:
-		return !v.incomplete
-	}
-	return true
-}
-
-func (r *run) holds(e *agreedState, v *disk) bool {
-	return e.arrival == 0 || !r.standing || (v.settled && (v.arrival == e.arrival || !r.arrivalNumber))
 }
 
 // serves says that a member answers a read made with an epoch's ring.
@@ -166,76 +120,6 @@ func (r *run) asked(s *state, epoch uint8) set {
 		to |= of(memberA) | of(memberD) // the former owner sends on to the new one
 	}
 	return to
-}
-
-// inherit begins an arrival, as vnode's. Who had given the slot away keeps the objects that it has.
-func (r *run) inherit(s *state, m uint8) {
-	old := s.m[m].mem
-	r.dropHeld(s, m)
-	if old.fence != 0 {
-		s.m[m].mem.object, s.m[m].mem.fence = old.object, old.fence
-	}
-}
-
-// dropHeld is vnode's.
-func (r *run) dropHeld(s *state, m uint8) {
-	v := &s.m[m]
-	old := v.mem
-	v.mem = disk{}
-	if !r.drop {
-		v.mem.object, v.mem.seen = old.object, old.seen
-	}
-	if !r.dropSeen {
-		v.mem.seen = old.seen
-	}
-	v.sources, v.heard = 0, 0
-	v.life++
-}
-
-// take hands a message of a move to its receiver, and reports whether the receiver accepts it.
-func (r *run) take(s *state, m message) bool {
-	to, from := r.receiver(m), r.moves[m.number].from
-	if ok, _ := r.epoch(s, to, m.epoch); !ok {
-		return false
-	}
-	e, v := r.at(s, to), &s.m[to]
-	if m.phase == fencing {
-		if e.move == m.number && r.fence {
-			v.mem.fence = m.number
-		}
-		return e.move == m.number
-	}
-	if m.phase == beginning {
-		under, is := r.under(e)
-		if !is || under.to != to || under.from != from || e.owner == to || (r.beginNumber && e.move != m.number) {
-			return false
-		}
-		if v.mem.arrival != m.number {
-			r.inherit(s, to)
-			v.mem.arrival = m.number
-		}
-		return true
-	}
-	if !r.admit(s, to, compares, from) {
-		return false
-	}
-	switch m.phase {
-	case transferring:
-		s.receive(to, m.object)
-	case addingSeen:
-		if m.life != v.life && r.addSeenLife {
-			return false
-		}
-		v.mem.seen |= m.seen
-	case completing:
-		if (v.mem.arrival != m.number && r.completeNumber) || (m.life != v.life && r.completeLife) {
-			return false
-		}
-		if !v.mem.settled {
-			v.mem.settled, v.mem.fence = true, 0
-		}
-	}
-	return true
 }
 
 // steps yields every state that may come next, with what it takes.
@@ -289,7 +173,7 @@ const (
 	stepBegin  = "the log begins move %[2]d"
 )
 
-// Steps that the vnodes of the project take, too (TestTheModelIsTheVnodes).
+// Other steps.
 const (
 	stepCompare = "the two are compared"
 	stepInherit = "%[1]s is to get the slot's data from the others"
@@ -363,9 +247,8 @@ func (r *run) stepMembers(s *state, emit emit) {
 		if s.wipes > 0 && r.wipe.has(m) {
 			emit(stepWipe, m, 0, func(n *state) { n.wipes--; r.restart(n, m); r.lose(n, m) })
 		}
-		e := r.at(s, m)
-		move, ok := r.under(e)
-		if s.wipes > 0 && r.damage.has(m) && ok && !move.rebuild && move.to == m && !v.mem.settled && v.mem.object != (object{}) {
+		status, role := r.slot(s, m)
+		if s.wipes > 0 && r.damage.has(m) && role.Gets && !role.Rebuilds() && !hasTaken(status, role.Move.Number) && v.mem.object != (object{}) {
 			emit(stepDamage, m, 0, func(n *state) {
 				v := &n.m[m]
 				v.mem.object, v.mem.seen = object{}, 0
@@ -373,22 +256,35 @@ func (r *run) stepMembers(s *state, emit emit) {
 				n.wipes--
 			})
 		}
-		if r.drops && !others.has(m) && e.owner != m && (!ok || move.to != m) && v.mem != (disk{}) &&
-			r.at(s, e.owner).epoch == e.epoch && r.admit(s, e.owner, compares, m) && !s.m[e.owner].mem.incomplete {
-			emit(stepDrop, m, 0, func(n *state) { r.dropHeld(n, m) })
+		if r.drops {
+			r.stepDrop(s, m, emit)
 		}
 	}
 }
 
+// stepDrop lets a member drop its leftovers, once the slot's owner is complete and can be compared with it.
+func (r *run) stepDrop(s *state, m uint8, emit emit) {
+	e := r.at(s, m)
+	status, role := r.slot(s, m)
+	left := status.Leftovers(role, s.m[m].mem.object != object{})
+	if !left.Any || r.at(s, e.owner).epoch != e.epoch || !r.admit(s, e.owner, compares, m) || s.m[e.owner].mem.incomplete {
+		return
+	}
+	if c, ok := status.DropLeftovers(role, replica.DropLeftovers{Fence: left.Fence}); ok {
+		emit(stepDrop, m, 0, func(n *state) { r.change(n, m, c) })
+	}
+}
+
+// restart starts a member again with what it had synced.
 func (r *run) restart(s *state, m uint8) {
 	v := &s.m[m]
-	v.mem, v.taken, v.sources, v.heard = v.dur, 0, 0, 0
+	v.mem, v.taken, v.sources, v.informed = v.dur, 0, 0, 0
 	v.life++
 	for w := range s.w {
 		s.w[w].over = s.w[w].over || (s.w[w].epoch > 0 && s.w[w].by == m)
 	}
 	if !r.fenceDurable {
-		v.mem.fence = 0
+		r.liftFence(s, m)
 		v.dur = v.mem
 	}
 	if !r.epochDurable && others.has(m) && v.view > 0 {
@@ -400,18 +296,6 @@ func (r *run) restart(s *state, m uint8) {
 	}
 }
 
-// lose is vnode's, after a store was emptied.
-func (r *run) lose(s *state, m uint8) {
-	e, d := r.at(s, m), disk{}
-	if !others.has(m) && e.owner == m {
-		d.arrival, d.settled, d.incomplete = e.arrival, true, true
-		if move, ok := r.under(e); ok && !move.rebuild && move.from == m && r.fenceOfLost {
-			d.fence = e.move
-		}
-	}
-	s.m[m].mem, s.m[m].dur = d, d
-}
-
 // stepRebuild has an owner that lacks its slot's data get them from the others, and
 // what becomes of a rebuild.
 func (r *run) stepRebuild(s *state, emit emit) {
@@ -420,20 +304,12 @@ func (r *run) stepRebuild(s *state, emit emit) {
 		if e.owner != m {
 			continue
 		}
-		move, ok := r.under(e)
-		rebuild := ok && move.rebuild && move.to == m
-		if (rebuild || r.restores) && e.arrival != 0 && (v.arrival != e.arrival || !v.settled) {
-			emit(stepInherit, m, 0, func(n *state) {
-				v := &n.m[m]
-				if v.mem.arrival != e.arrival {
-					r.inherit(n, m)
-				}
-				if !v.mem.settled {
-					v.mem.fence = 0
-				}
-				v.mem.arrival, v.mem.settled, v.mem.incomplete = e.arrival, true, true
-				v.sources = 0
-			})
+		status, role := r.slot(s, m)
+		rebuild := role.Rebuilds()
+		if rebuild || r.restores {
+			if c, ok := status.TakeSlot(role, idOf[m], replica.TakeSlot{Move: role.Arrival}); ok && c != (vnode.SlotChange{Next: *status}) {
+				emit(stepInherit, m, 0, func(n *state) { r.change(n, m, c) })
+			}
 		}
 		if rebuild && r.admit(s, m, reads, m) && s.m[m].synced() && !s.proposed.has(e.move) {
 			emit("%[1]s proposes rebuild %[2]d", m, e.move, func(n *state) { n.proposed |= of(e.move) })
@@ -443,8 +319,8 @@ func (r *run) stepRebuild(s *state, emit emit) {
 			if !ok {
 				continue
 			}
-			if rebuild && !s.m[m].heard.has(from) && r.holds(e, v) {
-				emit(stepHeard, from, e.epoch, func(n *state) { n.m[m].heard |= of(from) })
+			if rebuild && !s.m[m].informed.has(from) && r.admit(s, m, replica.OldRingRefused{}, m) {
+				emit(stepHeard, from, e.epoch, func(n *state) { n.m[m].informed |= of(from) })
 			}
 			if v.incomplete && !s.m[m].sources.has(from) && r.admit(s, m, compares, m) && s.m[m].synced() && s.m[from].synced() {
 				emit(stepRestore, from, 0, func(n *state) { r.restore(n, m, from) })
@@ -467,7 +343,7 @@ func (r *run) restore(s *state, m, from uint8) {
 	s.m[from].mem.seen |= a.seen
 	s.sync(from)
 	s.m[m].sources |= of(from)
-	if s.m[m].sources == others || !r.sources {
+	if isEnough(s.m[m].sources) || !r.sources {
 		s.m[m].mem.incomplete = false
 	}
 }

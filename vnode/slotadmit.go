@@ -1,0 +1,95 @@
+package vnode
+
+import (
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// Admission says whether a vnode handles a request, and if not, why.
+type Admission uint8
+
+// The results of [AdmitEpoch] and [SlotStatus.Admit].
+const (
+	// Admitted means that the vnode handles the request.
+	Admitted Admission = iota
+	// AdmittedIfInformed means that the request is a write to a slot that is being rebuilt. The vnode handles it if
+	// enough other owners know of the rebuild.
+	AdmittedIfInformed
+	// WaitsForRing means that the sender has a newer ring. The request waits until this member has that ring too.
+	WaitsForRing
+	// RefusedStaleRing means that the partition's owners have changed since the sender's ring.
+	RefusedStaleRing
+	// RefusedNoSlot means that the member owns no slot of the partition.
+	RefusedNoSlot
+	// RefusedNoData means that the ring gives the member a slot which the vnode has not taken yet.
+	RefusedNoData
+	// RefusedFenced means that the vnode has stopped serving its slot, because the slot moves away.
+	RefusedFenced
+)
+
+// AdmitEpoch decides whether a member with ring r handles a request for a partition, given the epoch of the
+// sender's ring.
+func AdmitEpoch(r *ring.Ring, id ring.PartitionID, sent ring.Epoch) Admission {
+	switch order := sent.Compare(r.Epoch()); {
+	case order > 0:
+		return WaitsForRing
+	case order < 0 && sent.Compare(r.OwnersChanged(id)) < 0:
+		return RefusedStaleRing
+	}
+	return Admitted
+}
+
+// Admit decides whether a vnode handles a message as the owner of a slot, or as its future or former owner.
+func (s *SlotStatus) Admit(r *Role, from ring.MemberID, m replica.Message) Admission {
+	isWrite := false
+	switch m.(type) {
+	case replica.BeginMove, replica.TakeSlot, replica.Leftovers, replica.DropLeftovers:
+		return Admitted // the methods with these names decide
+	case replica.Store, replica.Coordinate:
+		isWrite = true
+	}
+	switch {
+	case !r.IsOwner:
+		if !s.admitsWithoutSlot(r, from, m) {
+			return RefusedNoSlot
+		}
+	case !s.Holds(r):
+		return RefusedNoData
+	case s.IsFenced(r):
+		// The member itself still has to compare the vnode with the new owner's.
+		if from != r.Self || !compares(m) {
+			return RefusedFenced
+		}
+	case isWrite && r.Rebuilds():
+		return AdmittedIfInformed
+	}
+	return Admitted
+}
+
+// admitsWithoutSlot reports whether a vnode that owns no slot handles a message.
+func (s *SlotStatus) admitsWithoutSlot(r *Role, from ring.MemberID, m replica.Message) bool {
+	if !r.Gets {
+		// A former owner compares its data with the owners before it drops the data.
+		return from == r.Self && compares(m)
+	}
+	if s.arrival != r.Move.Number {
+		return false
+	}
+	// A record that came with the move may be damaged here by now. The move can't end until it is restored.
+	if _, isRestore := m.(replica.Restore); isRestore && from == r.Self {
+		return true
+	}
+	return from == r.Move.From && compares(m)
+}
+
+// compares reports whether a message belongs to the comparison or the repair of vnodes, or to the move of a slot. No
+// such message serves a client's read or write.
+func compares(m replica.Message) bool {
+	switch m.(type) {
+	case replica.Status, replica.BeginExchange, replica.EndExchange, replica.AddSeen, replica.Sums, replica.Entries, replica.Heads, replica.Fetch,
+		replica.Transfer, replica.CompleteMove, replica.ScanObjects, replica.Fence, replica.Restore, replica.CheckTree, replica.CheckSums,
+		replica.LossStatus, replica.AcceptLoss:
+		return true
+	}
+	return false
+}
