@@ -133,6 +133,8 @@ func (m *Member) dialLocked(at string) error {
 		return nil
 	}
 	conn, err := grpc.NewClient(at, grpc.WithTransportCredentials(insecure.NewCredentials()),
+		// By default the window of a stream grows, and gRPC would take all answers for a reader that pauses.
+		grpc.WithStaticStreamWindowSize(256<<10), grpc.WithStaticConnWindowSize(16<<20),
 		// Members that were restarted are asked again soon.
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.5, Jitter: 0.2, MaxDelay: time.Second},

@@ -46,6 +46,11 @@ func (s *Session) Do(ctx context.Context, m Member, op history.Op, call func(con
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	err := call(ctx, &op)
+	return s.end(op, err)
+}
+
+// end records an operation with the outcome that its error stands for.
+func (s *Session) end(op history.Op, err error) history.Op {
 	op.Outcome = outcome(op, err)
 	if err != nil {
 		op.Error = err.Error()

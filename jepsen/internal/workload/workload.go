@@ -29,6 +29,6 @@ type Workload interface {
 func All() []Workload {
 	return []Workload{
 		&set{}, &register{}, &deletes{}, &sessions{}, &keyspace{}, &replicas{}, &rings{}, &cart{}, &hot{},
-		&topology{}, &claims{}, &counters{exactly: true}, &counters{}, &basket{},
+		&topology{}, &claims{}, &counters{exactly: true}, &counters{}, &basket{}, &batches{},
 	}
 }
