@@ -8,26 +8,26 @@ DEV_DIR ?= ./.dev
 NODES ?= 3
 BASE_PORT ?= 7600
 
-# What "make bench" runs, and for how long each.
+# Which benchmarks "make bench" runs, and how long it runs each.
 BENCH ?= .
 BENCHTIME ?= 1s
 PKG ?= ./...
 
-# What "make bench-peers" and "make bench-growth" are told besides: go run . peers
-# --help in bench/ says what there is.
+# Further arguments for "make bench-peers" and "make bench-growth". To list them, run
+# "go run . peers --help" or "go run . growth --help" in bench/.
 ARGS ?=
 
 # The seed that decides what "make sim" and "make jepsen" run; 0 draws one.
 SEED ?= 0
 
-# What "make jepsen" runs (go run ./jepsen list), and for how long. For how many
-# hours "make soak" goes on.
+# The workload, faults and duration of "make jepsen" (see "go run ./jepsen list").
+# HOURS is the duration of "make soak".
 WORKLOAD ?= set
 NEMESIS ?= partition-halves,kill
 TIME ?= 60s
 HOURS ?= 1
 
-# How many runs "make sim" simulates: the first has SEED, each next one more.
+# How many runs "make sim" simulates. Their seeds are SEED, SEED+1, and so on.
 RUNS ?= 1000
 
 LINT := $(GO) tool -modfile=tools/lint/go.mod
@@ -79,7 +79,7 @@ lint: ## gofumpt, go vet, staticcheck, go.mod tidy and unchanged modules
 	$(GO) mod tidy -diff
 	$(GO) mod verify
 
-generate: ## generated code again from the .proto files (the first time takes minutes)
+generate: ## regenerate code from the .proto files (the first time takes minutes)
 	@for root in $(PROTO_ROOTS); do \
 		echo "buf generate $$root"; \
 		$(BUF) generate $$root -o $$root || exit 1; \
@@ -88,7 +88,7 @@ generate: ## generated code again from the .proto files (the first time takes mi
 bench: ## benchmarks (BENCH=regexp, PKG=packages, BENCHTIME)
 	$(GO) test -run '^$$' -bench '$(BENCH)' -benchtime $(BENCHTIME) -benchmem $(PKG)
 
-# bench/ is a module of its own, with all that the other stores bring.
+# bench/ is a module of its own, so that ringd does not depend on the other stores.
 bench-test: ## go vet and the tests of bench/
 	cd bench && $(GO) vet ./... && $(GO) test ./...
 
@@ -101,8 +101,8 @@ bench-growth: build ## how ringd's costs grow, and its limits (ARGS="--tables ke
 sim: ## simulated runs of the step machines, each decided by its seed (RUNS, SEED)
 	$(GO) test ./internal/sim -run '^TestRuns$$' -count=1 -timeout 0 -v -sim.runs $(RUNS) -sim.seed $(SEED) -sim.workers 2
 
-jepsen: ## one run under faults (WORKLOAD, NEMESIS, TIME, SEED); root has members on hosts of their own
+jepsen: ## one run under faults (WORKLOAD, NEMESIS, TIME, SEED); network faults need root
 	$(GO) run ./jepsen run --workload $(WORKLOAD) --nemesis $(NEMESIS) --time $(TIME) --seed $(SEED)
 
-soak: ## runs under faults with fresh seeds, until one is no pass (HOURS)
+soak: ## runs under faults with fresh seeds, until one does not pass (HOURS)
 	$(GO) run ./jepsen soak --hours $(HOURS)

@@ -60,7 +60,7 @@ func growthCommand() *cobra.Command {
 	}
 	cmd := &cobra.Command{
 		Use:   "growth",
-		Short: "See how what ringd costs grows with what it holds, and what it does at its limits",
+		Short: "Measure how ringd's costs grow, and how it behaves at its limits",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			g.progress = cmd.ErrOrStderr()
@@ -69,10 +69,10 @@ func growthCommand() *cobra.Command {
 	}
 	f := cmd.Flags()
 	g.flags(f)
-	f.StringSliceVar(&g.tables, "tables", names, "which to make")
+	f.StringSliceVar(&g.tables, "tables", names, "tables to measure")
 	f.DurationVar(&g.time, "time", 10*time.Second, "how long each measurement is")
 	f.IntVar(&g.workers, "workers", 64, "how many calls are in flight")
-	f.IntVar(&g.keysMax, "keys-max", 10_000_000, "most keys: leaves out the rows above")
+	f.IntVar(&g.keysMax, "keys-max", 10_000_000, "leave out rows with more keys than this")
 	f.IntVar(&g.valueMax, "value-max", 1<<20, "most bytes of a value")
 	f.IntVar(&g.membersMax, "members-max", 10, "most members")
 	f.IntVar(&g.partitionsMax, "partitions-max", 4096, "most partitions")

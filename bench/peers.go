@@ -34,20 +34,21 @@ func peersCommand() *cobra.Command {
 	var c peersConfig
 	cmd := &cobra.Command{
 		Use:   "peers",
-		Short: "Compare ringd with other replicated stores, in one sitting, in turn",
-		Long: `peers runs ringd, etcd, Redis, NATS JetStream and Olric, three members each, on
-this machine, and has them do the same in turn, again and again: only what was measured in one
-round is compared. Beside them it measures what bounds them all: fsync, one Pebble, gRPC.
+		Short: "Compare ringd with other replicated stores on this machine",
+		Long: `peers runs ringd, etcd, Redis, NATS JetStream and Olric, three members each, on this
+machine. In each round it gives them the same load, one after the other, and it
+compares only figures of the same round. It also measures the machine's limits:
+fsync, one Pebble, and gRPC.
 
-All clusters are up all the time. What those that wait for their turn cost is told with the
-results. A store that is not installed is left out, and what to install is said.`,
+All clusters are up all the time. The results say how much the idle ones cost. If a
+store is not installed, peers leaves it out and says what to install.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return c.run(cmd.Context(), cmd.ErrOrStderr()) },
 	}
 	f := cmd.Flags()
 	c.flags(f)
 	f.StringSliceVar(&c.only, "only", nil, "measure only these: "+strings.Join(names(stores.Kinds("")), ", "))
-	f.IntVar(&c.rounds, "rounds", 5, "how often each has its turn")
+	f.IntVar(&c.rounds, "rounds", 5, "how often each store is measured")
 	f.DurationVar(&c.time, "time", 3*time.Second, "how long each turn is")
 	f.IntSliceVar(&c.workers, "workers", []int{64, 256}, "how many calls are in flight")
 	f.IntSliceVar(&c.sizes, "sizes", []int{100, 1024}, "bytes of a value")

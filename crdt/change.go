@@ -30,7 +30,7 @@ const ChangeMax = Observe
 // Blind reports whether the change replaces everything that the coordinator has.
 func (c Change) Blind() bool { return c != Put }
 
-// Value returns the value to store for a write with the given value, if the part had the siblings before. For
+// Value returns the value to store for a write with the given value, given the part's present siblings. For
 // an increment, see [Incremented]. The error is causal.ErrMalformed, or ErrPrecision if two sketches have
 // different precisions.
 func (c Change) Value(before []causal.Sibling, value []byte) ([]byte, error) {
@@ -40,8 +40,8 @@ func (c Change) Value(before []causal.Sibling, value []byte) ([]byte, error) {
 	return value, nil
 }
 
-// Incremented returns the state of a counter after an increment with the dot d, if it had the siblings before.
-// Live says that these have a value that has not expired; otherwise the counter begins at 0.
+// Incremented returns the state of a counter after an increment with the dot d, given its present siblings.
+// The argument live says that these have a value that has not expired; otherwise the counter begins at 0.
 func Incremented(before []causal.Sibling, live bool, d causal.Dot, increment []byte) ([]byte, error) {
 	delta, err := DecodeDelta(increment)
 	if err != nil {
@@ -57,9 +57,9 @@ func Incremented(before []causal.Sibling, live bool, d causal.Dot, increment []b
 	return s.Add(d, delta).Append(nil), nil
 }
 
-// Removed returns the value of the tombstone that replaces siblings of a counter. Read is the state that the
-// client had read. The tombstone remembers what was counted, so that this does not come back with increments
-// that are made at the same time.
+// Removed returns the value of the tombstone that replaces siblings of a counter. The argument read is the
+// state that the client had read. The tombstone remembers what was counted, so that this does not come back
+// with increments that are made at the same time.
 func Removed(replaced []causal.Sibling, read []byte) ([]byte, error) {
 	s, err := SumOf(replaced)
 	if err != nil {

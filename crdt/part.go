@@ -16,7 +16,7 @@ type Field struct {
 // Part names a part of an object of a data type. A counter, a register, a flag and a HyperLogLog consist of one
 // part, the zero Part. A counter may have records besides.
 type Part struct {
-	// Fields lead from the outermost map to the part. Only the last field may be something else than a map.
+	// Fields lead from the outermost map to the part. Only the last field may be of another kind than map.
 	Fields []Field
 	// Member, if not nil, is an element of a set or a record of a counter.
 	Member *Member

@@ -67,7 +67,7 @@ func runCommand() *cobra.Command {
 	f := cmd.Flags()
 	o.flags(f)
 	f.StringVar(&o.Workload, "workload", "set", "what clients do; \"jepsen list\" names them")
-	f.StringVar(&o.Nemesis, "nemesis", "none", "what is broken: a name, or several with commas between, which go on at a time")
+	f.StringVar(&o.Nemesis, "nemesis", "none", "faults to inject: a name, or several separated by commas, which overlap")
 	f.StringVar(&o.out, "out", "", "directory of the run, which must not be there (default: one in ./"+runsDir+")")
 	return cmd
 }
@@ -83,9 +83,9 @@ func checkCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "check DIR",
 		Short: "Judge the history of a run again",
-		Long: `check judges the history that a run's directory holds with the checker as it is
-now, and writes the verdict anew. What was seen of the members in that run, and
-does not stand in the history, counts as before.`,
+		Long: `check judges the history that a run's directory holds with the checker as it is now,
+and writes the verdict anew. Anomalies that were found at the members, and not in
+the history, are kept.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			r, err := run.Check(args[0], page)

@@ -23,11 +23,11 @@ func soakCommand() *cobra.Command {
 	var hours float64
 	cmd := &cobra.Command{
 		Use:   "soak",
-		Short: "Runs with fresh seeds, until one is no pass",
+		Short: "Make runs with fresh seeds, until one does not pass",
 		Long: `soak makes runs of all workloads in turn, each with a seed and a mix of nemeses of
-its own, until the time is over or a run is no pass. It ends as that run does (see
-"jepsen help"). --seed decides all of them. Of runs that pass it keeps the verdict
-and no more, unless --keep is set.`,
+its own, until the time is over or a run does not pass. Its exit code is that of the
+last run (see "jepsen help"). --seed decides the seeds and mixes of all runs. If a
+run passes, only its verdict is kept, unless --keep is set.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if hours <= 0 {

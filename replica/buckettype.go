@@ -197,7 +197,7 @@ func (t BucketType) Validate(replicas int) error {
 		return Invalid("n", "n is %d, and the cluster keeps %d replicas: use 1 to %d", t.N, replicas, replicas)
 	}
 	if t.Everywhere && t.N != replicas {
-		return Invalid("n", "n is all, and the owners are %d: those of a type that is everywhere are all %d", t.N, replicas)
+		return Invalid("n", "the type has %d owners, but n=all needs as many as the cluster has replicas, %d", t.N, replicas)
 	}
 	if t.Time <= 0 {
 		return Invalid("timeout", "the timeout is %v: it has to be above 0", t.Time)
@@ -223,11 +223,11 @@ func (d DataType) validate(lastWriteWins bool) error {
 	case d.Kind == crdt.HyperLogLog && (d.Precision < crdt.PrecisionMin || d.Precision > crdt.PrecisionMax):
 		return Invalid("precision", "is %d: use %d to %d", d.Precision, crdt.PrecisionMin, crdt.PrecisionMax)
 	case d.Kind != crdt.HyperLogLog && d.Precision != 0:
-		return Invalid("precision", "is of a HyperLogLog, and the type's objects are each a %v", d.Kind)
+		return Invalid("precision", "applies only to HyperLogLogs, but the data type is %v", d.Kind)
 	case d.Kind != crdt.Flag && d.Kind != crdt.Map && d.DisableWins:
-		return Invalid("disable_wins", "is of flags and of maps, which may have some, and the type's objects are each a %v", d.Kind)
+		return Invalid("disable_wins", "applies only to flags and maps, but the data type is %v", d.Kind)
 	case d.Kind != crdt.None && lastWriteWins:
-		return Invalid("last_write_wins", "is of plain values: a %v merges by itself", d.Kind)
+		return Invalid("last_write_wins", "applies only to plain values: a %v merges by itself", d.Kind)
 	}
 	return nil
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// Key names an object, or one part of an object of a data type. BucketType.Object tells which of it decides the
-// partition.
+// Key names an object, or one part of an object of a data type. BucketType.Object returns the prefix that
+// decides the partition.
 type Key struct {
 	Type   string // bucket type
 	Bucket string // any bytes
@@ -22,8 +22,8 @@ type Envelope struct {
 	To        ring.MemberID
 	Epoch     ring.Epoch // of the sender's ring
 	Partition ring.PartitionID
-	// Deadline is by the clock of the member that holds the envelope: between members travels the time that
-	// remains. The zero time is no deadline.
+	// Deadline is by the clock of the member that holds the envelope. Members send each other the remaining time
+	// instead. The zero time is no deadline.
 	Deadline time.Time
 	// Fallback says that the receiver is asked as a fallback, about the hints that it keeps, and not as an
 	// owner.

@@ -23,7 +23,7 @@ type Move struct {
 const AllSources = ring.ReplicasMax
 
 // SourcesNeeded returns from how many of the other owners a new owner has to get the keys of a class with n owners.
-// Every majority of the owners has at least one of so many others in it, even a majority that counted the slot's
+// Any set of that many other owners overlaps with every majority, even a majority that counted the slot's
 // former owner. So the new owner gets every write that a majority acknowledged.
 func SourcesNeeded(n int) int { return min(n-n/2, n-1) }
 
@@ -98,7 +98,7 @@ type LeftoversAnswer struct {
 	// Owned says that the vnode may have acknowledged some of the objects as an owner. They have to be given to
 	// the present owners before they are dropped.
 	Owned bool
-	// Fence is the move that took the slot away. It is 0 if no move did, but a recovery that went back to an
+	// Fence is the move that took the slot away. It is 0 if the slot was lost because a recovery went back to an
 	// earlier ring.
 	Fence uint64
 }

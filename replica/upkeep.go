@@ -68,8 +68,9 @@ type RestoreAnswer struct {
 // LossStatus asks an owner what became of data that it lost.
 type LossStatus struct{}
 
-// AcceptLoss has an owner that lost data answer reads again although it can't get all of the data back: too few
-// of the other owners are complete. A person has decided so. It changes nothing unless the loss is LossStuck.
+// AcceptLoss tells an owner that lost data to answer reads again although it can't get all of the data back:
+// too few of the other owners are complete. A person has decided so. It changes nothing unless the loss is
+// LossStuck.
 type AcceptLoss struct{}
 
 // LossAnswer answers LossStatus and AcceptLoss.
@@ -83,12 +84,12 @@ type Loss uint8
 
 // The losses.
 const (
-	// LossNone: nothing was lost, or all of it is back.
+	// LossNone says that nothing was lost, or all of it is back.
 	LossNone Loss = iota
-	// LossMending: the owner is still to be compared with others.
+	// LossMending says that the owner is still to be compared with others.
 	LossMending
-	// LossStuck: the owner was compared with all others, and too few of these were complete. They may be
-	// waiting for this one.
+	// LossStuck says that the owner was compared with all others, and too few of these were complete. They may
+	// be waiting for this one.
 	LossStuck
 )
 

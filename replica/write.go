@@ -10,7 +10,7 @@ import (
 // Write is a client's put or delete.
 type Write struct {
 	Key Key
-	// Change is what the coordinator makes of Value, for a part of a data type. For a deletion, it tells what
+	// Change says how the coordinator applies Value, for a part of a data type. For a deletion, it tells what
 	// kind of part is deleted.
 	Change      crdt.Change
 	Delete      bool

@@ -13,7 +13,7 @@ import (
 // Limits of a ring's shape.
 const (
 	// PartitionsMin and PartitionsMax bound the number of partitions. With fewer, the load could not be spread
-	// evenly. More would cost every member more than they are good for.
+	// evenly. With more, each member's overhead would outweigh the gain.
 	PartitionsMin, PartitionsMax = 8, 4096
 	// ReplicasMax bounds the number of replicas. Each is one more disk that every write goes to.
 	ReplicasMax = 15

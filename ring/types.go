@@ -90,7 +90,7 @@ const (
 	branchShift = 32
 )
 
-// NextGeneration returns the first epoch of the generation after e, if the member by begins it. The branch
+// NextGeneration returns the first epoch of the generation after e, as begun by the given member. The branch
 // consists of the first 20 bits of the member's id. So if two members begin the same generation, all rings of
 // the one with the higher id are later than all rings of the other. Ids with the same first 20 bits are not
 // told apart.

@@ -35,8 +35,8 @@ func ParseTreeKey(src []byte) (k DataKey, class uint8, leaf uint32, err error) {
 	return k, src[5], binary.BigEndian.Uint32(src[6:]), nil
 }
 
-// AppendGraveKey appends the key of a note that an object's record has no value, so that the record may be
-// removed one day. The note is the key alone.
+// AppendGraveKey appends the key of a grave. A grave is an index entry for a record that may be removed one
+// day: a tombstone, or an exactly-once increment of a counter. The entry has no value.
 func AppendGraveKey(dst []byte, partition uint32, bucketType, bucket, key []byte) []byte {
 	return appendObjectKey(dst, spaceGraves, partition, bucketType, bucket, key)
 }
@@ -45,8 +45,8 @@ func AppendGraveKey(dst []byte, partition uint32, bucketType, bucket, key []byte
 // src.
 func ParseGraveKey(src []byte) (DataKey, error) { return parseWhole(src, spaceGraves, 0) }
 
-// AppendExpiryKey appends the key of a note when the last value of an object expires, in Unix milliseconds. The
-// note is the key alone.
+// AppendExpiryKey appends the key of an index entry that says when the last value of an object expires, in
+// Unix milliseconds. The entry has no value.
 func AppendExpiryKey(dst []byte, partition uint32, millis int64, bucketType, bucket, key []byte) []byte {
 	dst = binary.BigEndian.AppendUint64(appendHead(dst, spaceExpiry, partition), uint64(millis))
 	return appendParts(dst, bucketType, bucket, key)

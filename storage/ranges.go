@@ -48,21 +48,20 @@ func HintRange(partition uint32, slot uint8) (lower, upper []byte) {
 	return lower, prefixEnd(lower)
 }
 
-// TreeRange returns the range of the entries of a class's hash tree in the leaves from from up to, but not
-// including, to.
+// TreeRange returns the range of the entries of a class's hash tree in the leaves [from, to).
 func TreeRange(partition uint32, class uint8, from, to uint32) (lower, upper []byte) {
 	head := append(appendHead(nil, spaceTree, partition), class)
 	lower = binary.BigEndian.AppendUint32(bytes.Clone(head), from)
 	return lower, binary.BigEndian.AppendUint32(head, to)
 }
 
-// GraveRange returns the range of the notes of records without a value.
+// GraveRange returns the range of a partition's graves (see AppendGraveKey).
 func GraveRange(partition uint32) (lower, upper []byte) {
 	lower = appendHead(nil, spaceGraves, partition)
 	return lower, prefixEnd(lower)
 }
 
-// ExpiryRange returns the range of the notes of objects that expire before millis.
+// ExpiryRange returns the range of the index entries of objects that expire before millis.
 func ExpiryRange(partition uint32, millis int64) (lower, upper []byte) {
 	lower = appendHead(nil, spaceExpiry, partition)
 	return lower, binary.BigEndian.AppendUint64(bytes.Clone(lower), uint64(millis))

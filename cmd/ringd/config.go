@@ -31,7 +31,7 @@ func defineFlags(flags *pflag.FlagSet, c *member.Config) {
 	flags.DurationVar(&c.BootstrapWait, "bootstrap-wait", c.BootstrapWait, "with --bootstrap and --join: how long to wait for silent addresses before beginning a cluster without them")
 	flags.Var((*wholeNumber)(&c.Partitions), "partitions", "with --bootstrap: number of partitions, a power of two; fixed for good")
 	flags.Var((*wholeNumber)(&c.Replicas), "replicas", "with --bootstrap: number of members that hold each partition; fixed for good")
-	flags.StringSliceVar(&c.Join, "join", nil, "addresses (--listen) of members of the cluster to join; later, hints where they are")
+	flags.StringSliceVar(&c.Join, "join", nil, "addresses (--listen) of members of the cluster to join; after joining, they only help to find the others")
 	flags.BoolVar(&c.AutoCommit, "auto-commit", false, "take a share of the partitions at once, if the cluster's setting elastic allows it")
 	flags.BoolVar(&c.Drain, "drain", false, "hand over all partitions and leave the cluster before stopping on SIGTERM, if the setting elastic allows it")
 	flags.DurationVar(&c.DrainWithin, "drain-timeout", c.DrainWithin, "with --drain: stop after this even if partitions are left")

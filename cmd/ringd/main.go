@@ -33,8 +33,9 @@ func root() *cobra.Command {
 requests for all of them.
 
 Every setting can be given as a flag, as an environment variable (RINGD_ and the
-flag's name in capitals, with _ for -), or in a YAML file named by --config,
-under the flag's name. A flag goes before the environment, that before the file.`,
+flag's name in capitals, with _ for -), or in a YAML file named by --config, under
+the flag's name. A flag takes precedence over the environment, and the environment
+over the file.`,
 		Example: `  # the first member of a cluster
   ringd --data-dir /var/lib/ringd --name a --listen 10.0.0.1:7600 --bootstrap --insecure
 

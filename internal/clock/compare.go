@@ -25,7 +25,7 @@ type Comparison struct {
 // shown is what another member's clock and this member's clock showed at the same moment.
 type shown struct{ theirs, ours time.Time }
 
-// Note records what the clock of a member showed when this member's clock showed ours.
+// Note records a reading of another member's clock, together with this member's time at that moment.
 func (c *Comparison) Note(member string, theirs, ours time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

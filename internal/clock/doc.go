@@ -2,10 +2,8 @@
 // elapses. [Wall] is the time of day by which values expire. Members compare their clocks (see [Comparison]). A
 // member whose clock differs from most others uses the time that most others show.
 //
-// Built with the tag clockshift, for tests of clocks that disagree, the wall clock is
-// shifted by what stands in the file that the environment variable
-// CLOCKSHIFT_OFFSET_FILE names: eight bytes, an offset in nanoseconds in the machine's
-// byte order, read anew each time. As on a machine whose clock is set, time that
-// elapses between two readings is not affected: timers and deadlines stay what they
-// are, and only who compares wall clocks notices.
+// The build tag clockshift is for tests of clocks that disagree. With it, the package adds an offset to the
+// wall clock. It reads the offset each time from the file that the environment variable
+// CLOCKSHIFT_OFFSET_FILE names: eight bytes, nanoseconds in the machine's byte order. As on a machine whose
+// clock is set, elapsed time, timers and deadlines are not affected.
 package clock

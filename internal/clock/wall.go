@@ -8,7 +8,8 @@ import (
 // correction is what Correct was last called with, in nanoseconds.
 var correction atomic.Int64
 
-// Correct makes Wall add by to the machine's clock. A process has one clock, and one correction.
+// Correct sets the correction that Wall adds to the machine's clock. A process has one clock, and one
+// correction.
 func Correct(by time.Duration) { correction.Store(int64(by)) }
 
 // Correction returns what Correct was last called with.

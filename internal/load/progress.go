@@ -4,7 +4,7 @@ import "time"
 
 // Progress is how far Load, Run or Clean has come. It is zero if none of them is running.
 type Progress struct {
-	// Done of Total keys are done, or milliseconds for a Run that ends by time.
+	// Done and Total count keys, or milliseconds for a Run that ends by time.
 	Done, Total int64
 	// PerSecond and P99 are those of the last full interval of a Run, and 0 if no operation ended in it. Failed
 	// is that of the whole Run.

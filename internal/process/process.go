@@ -169,8 +169,8 @@ func (p *Process) Kill() {
 	<-r.done
 }
 
-// Stop ends the process cleanly and returns its error. If that takes longer than within, it kills the process
-// and returns an error that says so.
+// Stop ends the process cleanly and returns its error. If that takes longer than the given time, it kills the
+// process and returns an error that says so.
 func (p *Process) Stop(within time.Duration) error {
 	if err := p.Signal(syscall.SIGTERM); err != nil {
 		return err

@@ -17,8 +17,7 @@ import (
 	"github.com/ringd/ringd/internal/process"
 )
 
-// Within bounds every wait of this package: generous, for machines that do
-// other work.
+// Within bounds every wait of this package. It is generous, for machines that do other work.
 const Within = 60 * time.Second
 
 // stopWithin is a little more than a member gives itself for a clean stop.
@@ -110,7 +109,7 @@ func New(t testing.TB, name, dir string, options ...Option) *Process {
 	return p
 }
 
-// At describes a member that something else runs: it can be asked, not started.
+// At describes a member that something else runs. A test can send it requests, but can't start it.
 func At(name string, at Endpoints) *Process {
 	return &Process{Process: process.Process{Name: name, At: at}}
 }

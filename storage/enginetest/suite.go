@@ -1,5 +1,4 @@
-// Package enginetest holds the implementations of storage.Engine to the
-// contract that package storage writes down.
+// Package enginetest tests that an implementation of storage.Engine keeps the contract of that interface.
 package enginetest
 
 import (

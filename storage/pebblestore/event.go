@@ -19,20 +19,22 @@ type EventKind uint8
 
 // The kinds of events.
 const (
-	// EventCorruption: a file is damaged. Reads from it fail with storage.ErrCorrupt. See Options.Fatal.
+	// EventCorruption says that a file is damaged. Reads from it fail with storage.ErrCorrupt. See
+	// Options.Fatal.
 	EventCorruption EventKind = iota + 1
-	// EventBackgroundError: a flush or compaction failed. It is tried again.
+	// EventBackgroundError says that a flush or compaction failed. It is tried again.
 	EventBackgroundError
-	// EventStallBegin and EventStallEnd: writers begin, or no longer have, to wait for flushes or compactions.
+	// EventStallBegin says that writers have to wait for flushes or compactions. EventStallEnd says that the
+	// wait is over.
 	EventStallBegin
 	EventStallEnd
-	// EventLowDisk: the disk is nearly full.
+	// EventLowDisk says that the disk is nearly full.
 	EventLowDisk
-	// EventFullDisk: a flush or compaction found no room on the disk. Pebble tries again until there is some.
-	// Writes stop when too much waits in memory. The event comes at most once in repeatAfter.
+	// EventFullDisk says that a flush or compaction found no room on the disk. Pebble tries again until there is
+	// some. Writes stop when too much waits in memory. The event comes at most once in repeatAfter.
 	EventFullDisk
-	// EventSlowDisk: the disk has not finished a write or a sync within slowAfter. As long as that lasts, the
-	// event comes again after each repeatAfter.
+	// EventSlowDisk says that the disk has not finished a write or a sync within slowAfter. As long as that
+	// lasts, the event comes again after each repeatAfter.
 	//
 	// The store does nothing else about it. The requests that wait for the disk are bounded, further ones are
 	// refused, and other members answer in place of this one. Ending the process would not make the disk

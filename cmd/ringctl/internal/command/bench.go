@@ -41,7 +41,7 @@ func (a *app) bench() *cobra.Command {
 		Short: "Measure what the cluster does under load",
 		Long: `bench writes keys to a bucket of its own, reads and writes them for a while, prints
 how many operations were done and how long they took, and deletes the keys. Run it
-where your clients are: what it uses of a member's cores is missing there.
+where your clients are. On a member's machine it competes with the member for cores.
 
 --workload is one of YCSB's core workloads:
 
@@ -49,16 +49,16 @@ where your clients are: what it uses of a member's cores is missing there.
   b  95 % get, 5 % put               f  50 % get, 50 % update (read and write back)
   c  get only
 
-e is none of them: it scans ranges of keys, which ringd can't do. --mix gives shares
-of get, put, update and insert instead.
+Workload e is missing, because it scans ranges of keys, which ringd can't do. --mix
+gives shares of get, put, update and insert instead.
 
 Without --rate each worker begins its next operation when the last has ended. With
-it, operations are due at fixed times, and each latency counts from then: that is
-what users feel whose requests don't wait for each other.
+it, operations are due at fixed times, and each latency counts from then. That is
+the latency that independent users would see.
 
 Each value carries its key and a checksum. If one that is read is wrong, bench ends
 with exit code 1 and leaves the bucket as it is. Operations that fail are counted,
-and are no reason to end. After Ctrl-C it prints what was measured, and cleans up.
+and the run goes on. After Ctrl-C it prints what was measured, and cleans up.
 
 With "-o json" it prints an object; docs/benchmarks.md says what is in it, and how
 to read the numbers.`,
@@ -81,7 +81,7 @@ to read the numbers.`,
 	flags.DurationVar(&f.run.Duration, "duration", 30*time.Second, "how long to measure")
 	flags.Int64Var(&f.run.Count, "count", 0, "measure so many operations, however long that takes")
 	flags.Float64Var(&f.run.Rate, "rate", 0, "operations that are due per second (default: as many as the workers can do)")
-	flags.DurationVar(&f.warmUp, "warm-up", 5*time.Second, "how long to do the same before, without measuring")
+	flags.DurationVar(&f.warmUp, "warm-up", 5*time.Second, "how long to run the load before measuring")
 	flags.IntVar(&f.run.Batch, "batch", 1, "keys per request, for gets, puts and inserts")
 	a.bucketTypeFlag(cmd, &f.bucketType)
 	flags.StringVar(&f.bucket, "bucket", "", "bucket to use, which has to be empty (default: a new name)")

@@ -20,8 +20,8 @@ func (a *app) bucket() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "bucket",
 		Short: "Delete all keys of a bucket",
-		Long: `A bucket is a namespace of keys. It need not be made, and is gone with its last key;
-"ringctl buckets" lists those that hold one.`,
+		Long: `A bucket is a namespace of keys. It exists as long as it holds a key, and need not
+be created. "ringctl buckets" lists the buckets.`,
 		Example: `  ringctl bucket delete carts`,
 		Args:    cobra.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
@@ -45,11 +45,11 @@ func (a *app) bucketDelete() *cobra.Command {
 		Use:   "delete BUCKET",
 		Short: "Delete all keys of a bucket",
 		Long: `delete asks whether to go on, lists the keys of a bucket, and deletes each as it was
-when it was read. What is written meanwhile is not lost: such a key is kept and
-counted, or, where the two meet, has the deletion as a sibling (with last-write-wins
-the later of the two counts). Counters, sets and so on are cleared: what is changed
-beside that stays. Keys that come anew may be deleted or not. Values can't be brought
-back: "ringctl export" keeps a copy.
+when it was read. A key that is written in the meantime is kept and counted. If the
+write is concurrent with the deletion, both become siblings (with last-write-wins,
+the later one wins). Counters, sets and other data types are cleared, and concurrent
+changes stay. Keys that are created in the meantime may be deleted or not. Values
+can't be brought back: "ringctl export" keeps a copy.
 
 It may be interrupted: the same command goes on with the keys that are left. It
 stops by itself when members have been away for --retry-for. If a key can't be
@@ -74,7 +74,7 @@ meanwhile), failed, bytes, seconds, per_second, complete, failures.`,
 	flags := cmd.Flags()
 	f.key.define(a, cmd)
 	flags.BoolVar(&f.yes, "yes", false, "don't ask")
-	flags.IntVar(&f.workers, "workers", deleting.DefaultWorkers, "keys on their way at once: more fill the members' commits better, and leave less to other clients")
+	flags.IntVar(&f.workers, "workers", deleting.DefaultWorkers, "keys to delete at once; more are faster, but slow down other clients")
 	flags.DurationVar(&f.retryFor, "retry-for", patience.DefaultRetryFor, "how long to try while members are away")
 	flags.BoolVarP(&f.quiet, "quiet", "q", false, "no progress on stderr")
 	return cmd

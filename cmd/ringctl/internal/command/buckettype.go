@@ -21,9 +21,9 @@ func (a *app) bucketType() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "bucket-type",
 		Short: "Make, show and change bucket types",
-		Long: `A bucket type is how many owners keep each key of its buckets, and what requests
-for them mean when they don't say: every key is in a bucket, every bucket of a
-bucket type. "default" is always there.`,
+		Long: `Every key is in a bucket, and every bucket has a bucket type. The type says how many
+owners keep each key, and holds the defaults for requests. The type "default" always
+exists.`,
 		Example: `  ringctl bucket-type list
   ringctl bucket-type create strict --r all --no-sloppy`,
 		Args: cobra.NoArgs,
@@ -51,10 +51,10 @@ func (f *typeFlags) define(cmd *cobra.Command) {
 	defineCount(cmd, &f.pw, "pw", "how many of them are primaries: a number, one, quorum, all or none")
 	defineCount(cmd, &f.dw, "dw", "how many of them have it on disk: a number, one, quorum, all or none")
 	f.sloppy.define(cmd)
-	cmd.Flags().DurationVar(&f.requestTimeout, "request-timeout", 0, "of requests that name none")
+	cmd.Flags().DurationVar(&f.requestTimeout, "request-timeout", 0, "timeout of requests that set none")
 	cmd.Flags().BoolVar(&f.repairBlocking, "repair-blocking", false, "reads wait until W owners have what they answer")
 	cmd.Flags().BoolVar(&f.lastWriteWins, "last-write-wins", false, "answer only the newest of several siblings, by the members' clocks")
-	cmd.Flags().DurationVar(&f.ttl, "ttl", 0, "how long values are there whose put doesn't say, such as 90s or 720h; 0 is for ever")
+	cmd.Flags().DurationVar(&f.ttl, "ttl", 0, "lifetime of values whose put sets none, such as 90s or 720h; 0 is for ever")
 	cmd.Flags().Uint32Var(&f.rate, "request-rate", 0, "requests per second that each member takes for the type's keys; 0 is no limit")
 }
 
@@ -115,20 +115,20 @@ func (a *app) bucketTypeCreate() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "create NAME",
 		Short: "Make a bucket type",
-		Long: `create makes a bucket type. What is not given takes the cluster's defaults: n is
-its replicas, r, w and dw a quorum, pr and pw none, sloppy, 5 s, and values stay
-for ever. n can't be changed later; "update" changes the rest. NAME is of letters,
-digits, '-', '_' and '.'.
+		Long: `create makes a bucket type. By default, n is the cluster's replicas, r, w and dw are
+a quorum, pr and pw are none, requests are sloppy and time out after 5 s, and values
+never expire. n can't be changed later; "update" changes the rest. NAME consists of
+letters, digits, '-', '_' and '.'.
 
-With --data, the type's objects are counters, sets (a gset is one that nothing is removed
-from), maps, registers, flags or HyperLogLogs. Those merge by themselves: see
-"ringctl set --help" and its like. It can't be changed later.
+With --data, the type's objects are counters, sets (a gset is one that nothing is
+removed from), maps, registers, flags or HyperLogLogs. Those merge by themselves:
+see "ringctl set --help" for an example. The data type can't be changed later.
 
-With --n all, every member that stores data holds the type's keys: the owners acknowledge
-writes, as with n at the cluster's replicas; the others hold copies, which are sent
-what is written and compared with the owners every anti_entropy_every. r is one, and
-the member that is asked answers from what it has: quick, also when it is cut off from
-all others, and possibly not the last that was written. Ask with r=quorum for that.`,
+With --n all, every member that stores data holds the type's keys. The owners
+acknowledge writes as usual. The other members hold copies, which get every write
+and are compared with the owners every anti_entropy_every. By default r is one, so a
+member answers from its own data. That is fast and works while the member is cut
+off, but the answer may be stale. Use r=quorum to ask the owners.`,
 		Example: `  ringctl bucket-type create strict --r quorum --w quorum --pw quorum --no-sloppy
   ringctl bucket-type create cache --n 1 --ttl 1h
   ringctl bucket-type create flags --n all
@@ -162,8 +162,8 @@ all others, and possibly not the last that was written. Ask with r=quorum for th
 	flags.define(cmd)
 	cmd.Flags().StringVar(&n, "n", "", "owners that keep each key, or all for every member (default: the cluster's replicas)")
 	cmd.Flags().StringVar(&data, "data", "value", "what the objects are: "+strings.Join(dataKinds, ", "))
-	cmd.Flags().Uint32Var(&precision, "precision", 0, "of --data hll, from 4 to 16: 14, the default, takes 16 KiB and is off by about 0.8%")
-	cmd.Flags().BoolVar(&disable, "disable-wins", false, "of --data flag or map: of concurrent changes of a flag the one that disables it wins")
+	cmd.Flags().Uint32Var(&precision, "precision", 0, "with --data hll, from 4 to 16: 14, the default, takes 16 KiB and is off by about 0.8%")
+	cmd.Flags().BoolVar(&disable, "disable-wins", false, "with --data flag or map: if a flag is enabled and disabled concurrently, it is disabled")
 	must(cmd.RegisterFlagCompletionFunc("data", cobra.FixedCompletions(dataKinds, cobra.ShellCompDirectiveNoFileComp)))
 	return cmd
 }
@@ -211,9 +211,8 @@ func (a *app) bucketTypeUpdate() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "update NAME",
 		Short: "Change the defaults of a bucket type",
-		Long: `update changes those defaults of a bucket type that are given, for requests from
-now on: values that are there expire when they would have. n is fixed when the type
-is made.`,
+		Long: `update changes the given defaults of a bucket type, for all later requests. Stored
+values keep their expiry. n is fixed when the type is made.`,
 		Example: `  ringctl bucket-type update strict --r all
   ringctl bucket-type update sessions --last-write-wins=false --sloppy --ttl 30m`,
 		Args:              cobra.ExactArgs(1),

@@ -20,13 +20,13 @@ func (a *app) commit() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "commit",
 		Short: "Carry out what is staged, as plan shows",
-		Long: `commit shows the plan, asks whether to go on, and carries it out: the first gives
-the partitions to the members, later ones begin to move slots. What was shown is what
-is committed: if members or what is staged have changed meanwhile, it is refused
+		Long: `commit shows the plan, asks whether to go on, and carries it out. The first commit
+assigns the partitions to the members, and later ones move slots. If the members or
+the staged changes have changed since the plan was shown, the commit is refused
 (exit code 6).
 
-Moves go on by themselves; --wait stays until all have come to their end, and shows
-them. Where it can't ask, because the input is no terminal, it needs --yes.`,
+Moves go on by themselves. --wait shows their progress until all have finished.
+Where it can't ask, because the input is no terminal, it needs --yes.`,
 		Example: `  ringctl commit
   ringctl commit --yes --wait
   ringctl commit --yes -o json`,
@@ -43,7 +43,7 @@ them. Where it can't ask, because the input is no terminal, it needs --yes.`,
 	}
 	cmd.Flags().BoolVar(&o.yes, "yes", false, "don't ask")
 	cmd.Flags().BoolVar(&o.acceptDataLoss, "accept-data-loss", false, "commit although acknowledged writes may be lost, as plan says")
-	cmd.Flags().BoolVar(&o.wait, "wait", false, "wait until all moves under way have come to their end")
+	cmd.Flags().BoolVar(&o.wait, "wait", false, "wait until all moves have finished")
 	cmd.Flags().DurationVar(&o.every, "every", time.Second, "how often --wait asks")
 	return cmd
 }

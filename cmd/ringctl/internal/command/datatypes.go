@@ -152,9 +152,10 @@ func (a *app) counter() *cobra.Command {
 	return a.dataType("counter", "Count", "counter changes and reads counters.\n\n"+fmt.Sprintf(typesLong, "counter"),
 		dataCommand{
 			use: "increment BUCKET KEY [N]", short: "Add to a counter", most: 1,
-			long: `increment adds N, or 1; a number below 0 goes after "--". One whose answer is lost (exit
-code 4) may have counted or not, and one that ringctl tries again may count twice; with
---delivery exactly-once it counts once. ringctl that is run again makes another increment.`,
+			long: `increment adds N, or 1; a number below 0 goes after "--". If the answer is lost
+(exit code 4), the increment may have counted or not. If ringctl retries it, it may
+count twice, except with --delivery exactly-once. Running the command again always
+makes a new increment.`,
 			example: "  ringctl counter increment stats visits --bucket-type counters\n  ringctl counter increment stats visits --bucket-type counters -- -3",
 			do: func(ctx context.Context, b *client.Bucket, key string, args []string, o dataOptions) error {
 				n := int64(1)

@@ -17,8 +17,8 @@ func (a *app) delete() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "delete BUCKET KEY", SuggestFor: []string{"del", "rm"},
 		Short: "Delete a key",
-		Long: `delete removes what the key has: all that a quorum knows, or, with --context, what
-was read with that context; a write that came after that read stays. To delete a
+		Long: `delete removes all values of the key that a quorum knows. With --context, it removes
+only the values that were read with that context, and later writes stay. To delete a
 key that is not there is no error.
 
 With "-o json" it prints an object: bucket_type, bucket, key, context, request_id.`,

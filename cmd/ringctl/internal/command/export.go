@@ -43,8 +43,8 @@ It is no snapshot: each key is as it was when it was read. A key that is deleted
 meanwhile, or expires, is left out and counted.
 
 A file is written as FILE` + exporting.PartSuffix + ` and gets its name when it is complete. An export
-that was interrupted, or stopped because members were away for --retry-for, is
-gone on with by --resume. A key that can't be read though others can is left out:
+that was interrupted, or stopped because members were away for --retry-for, can be
+continued with --resume. A key that can't be read though others can is left out:
 it is named on stderr, and the exit code is 1.
 
 With "-o json" the outcome is an object: bucket, lines, failed, gone, resumed,

@@ -28,20 +28,20 @@ func (a *app) get() *cobra.Command {
 		Short: "Read a key",
 		Long: `get writes the key's value to stdout, byte for byte as it was stored.
 
-A key that several wrote without knowing of each other has siblings, unless all wrote
-the same. get doesn't pick one for you: it lists them on stderr and exits with code 7.
-Choose with --sibling, or take all with "-o json"; then write what they should have
-been, with their context:
+A key has siblings if clients wrote different values without knowing of each other.
+get doesn't pick one for you: it lists them on stderr and exits with code 7. Choose
+with --sibling, or take all with "-o json"; then write the merged value, with their
+context:
 
   ringctl put BUCKET KEY VALUE --context "$(ringctl get BUCKET KEY --context-only)"
 
 With "-o json" it prints an object: bucket_type, bucket, key, found, context (in
-base64), and siblings, each with its number, size, time of writing (by the clock
-of the member that took it), value or value_b64 as "ringctl help format" says,
-content_type, metadata, and expiry if it has one, or "deleted": true. bucket and
-key that are no UTF-8 are bucket_b64 and key_b64. A key without a value has a context,
-too, for a write that is to go only to a key still without one: it is printed, with an
-"error", and the exit code is 3. The context is empty if nothing is known of the key.`,
+base64), and siblings, each with its number, size, time of writing (by the clock of
+the member that took it), value or value_b64 as "ringctl help format" says,
+content_type, metadata, and expiry if it has one, or "deleted": true. bucket and key
+that are no UTF-8 are bucket_b64 and key_b64. For a key without a value, the object
+has an "error", and the exit code is 3. It still has a context, for use with "put
+--if-match". The context is empty if nothing is known of the key.`,
 		Example: `  ringctl get carts alice
   ringctl get carts alice --r all
   ringctl get carts bob -o json
@@ -85,7 +85,7 @@ too, for a write that is to go only to a key still without one: it is printed, w
 	f := cmd.Flags()
 	key.define(a, cmd)
 	read.define(cmd)
-	f.BoolVar(&repairBlocking, "repair-blocking", false, "have W owners hold what is answered before it is answered")
+	f.BoolVar(&repairBlocking, "repair-blocking", false, "wait until W owners have the value that is returned")
 	f.BoolVar(&head, "head", false, "leave out the values: list what is there")
 	f.BoolVar(&contextOnly, "context-only", false, "print only the context, in base64")
 	f.IntVar(&sibling, "sibling", 0, "of several siblings, take this one, from 1")

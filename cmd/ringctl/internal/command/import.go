@@ -46,21 +46,20 @@ func (a *app) importing() *cobra.Command {
 		Use:   "import FILE | DIR | -",
 		Short: "Store the lines of a file, or the files of a directory",
 		Long: `import stores each line of a file as a key; "ringctl help format" says what a line
-looks like, and what else it reads. Nothing is stored of a file that is damaged or of
-another kind. Stdin (-) can be read only once: what stands before the damage is stored.
-Of a directory, it stores each regular file under its path below it, with / between,
-and its bytes as the value.
+looks like, and what else it reads. If a file is damaged or in another format,
+nothing is stored. Stdin (-) can't be checked in advance, so the lines before the
+damage are stored. Given a directory, import stores each regular file: the key is
+its relative path, with / as the separator, and the value is its content.
 
 Importing again is safe: the same value for the same key is the same write, which
-members take once. Another value for a key that has one becomes a sibling, as
-always where a writer has not read; --overwrite reads each key first and replaces
-what it has, at the cost of that read. Lines of one key take effect in the order of the
-file: with --overwrite the last one stays.
+members take once. A different value becomes a sibling of the key's values.
+--overwrite replaces them instead, which costs a read of each key. Lines of one key
+take effect in the order of the file: with --overwrite the last one stays.
 
-Where the bucket type has a default TTL, values whose lines have no expiry are written
-anew with each import, and are there that long after it. That takes a read of each key,
-too. Where a key has values of others besides, those of the line that are there stay as
-they are, and expire when they were to.
+Where the bucket type has a default TTL, values whose lines have no expiry are
+written anew with each import, and their TTL starts again. That also costs a read of
+each key. If the key has other values as well, the line's values that are stored
+already keep their expiry.
 
 A line that can't be stored is named on stderr with the reason (--errors has all
 of them), and the others go on; the exit code is 1 then. When members are away,
@@ -83,10 +82,10 @@ expired, failed, resumed, bytes, seconds, per_second, complete, failures.`,
 	flags.StringVar(&f.bucket, "bucket", "", "bucket to store in (default: the name of FILE up to its first dot, or of DIR)")
 	f.write.define(cmd)
 	flags.BoolVar(&f.overwrite, "overwrite", false, "replace what a key has, instead of adding a sibling")
-	flags.IntVar(&f.workers, "workers", importing.DefaultWorkers, "keys on their way at once: more fill the members' commits better, and leave less to other clients")
+	flags.IntVar(&f.workers, "workers", importing.DefaultWorkers, "keys to store at once; more are faster, but slow down other clients")
 	flags.DurationVar(&f.retryFor, "retry-for", patience.DefaultRetryFor, "how long to try each line while members are away")
 	flags.StringVar(&f.state, "state", "", "file that records how far the import came (default: FILE"+journalSuffix+"; none for stdin)")
-	flags.BoolVar(&f.fromStart, "from-start", false, "don't go on where a former import was")
+	flags.BoolVar(&f.fromStart, "from-start", false, "ignore the progress of an earlier import")
 	flags.StringVar(&f.errorsFile, "errors", "", "write all failures to this file, as lines of JSON")
 	flags.BoolVarP(&f.quiet, "quiet", "q", false, "no progress on stderr")
 	return cmd

@@ -23,8 +23,8 @@ the siblings with their dots and sizes, and a digest that is equal where copies
 are. An owner that does not answer has its error instead. What has expired is
 shown until it is swept; then "expired" stands for the deletion that is left.
 
-A dot is ACTOR:COUNTER, the actor in hex: one write of one unbroken life of an
-owner's copy of the partition.`,
+A dot, ACTOR:COUNTER, names one write. The actor, in hex, is a random number under
+which an owner counts its writes to a partition, until it crashes or loses data.`,
 		Example: `  ringctl inspect carts bob
   ringctl inspect carts bob -o json`,
 		Args:              cobra.ExactArgs(2),

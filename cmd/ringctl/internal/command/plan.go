@@ -20,7 +20,7 @@ func (a *app) plan() *cobra.Command {
 		Long: `plan shows what is staged, how many slots and bytes each member would have after
 "ringctl commit", how many slots would move and how many would have to, and whether
 something keeps it from being committed. It changes nothing. Bytes after the commit
-are an estimate: that all slots are equally large.`,
+are an estimate, which assumes that all slots are equally large.`,
 		Example: `  ringctl plan
   ringctl plan -o json`,
 		Args:              cobra.NoArgs,

@@ -40,13 +40,14 @@ func (a *app) put() *cobra.Command {
 		Long: `put writes a value: the argument VALUE, the bytes of a file, or, for "-", those of
 stdin.
 
-With --context it replaces what was read with that context, with --overwrite all that
-a quorum of the key's owners has. Without, it joins what the key has as a sibling, and
-says so: a write never silently overwrites what its writer has not seen. --if-absent
-refuses it if the key has a value.
+With --context it replaces what was read with that context, with --overwrite all
+that a quorum of the key's owners has. With neither, the value becomes a sibling of
+the key's values, and put says so: a write never silently overwrites what its writer
+has not seen. --if-absent refuses it if the key has a value.
 
-With --ttl the value expires that long after the put: then nobody sees it, and it
-is deleted. Without, it is there as long as its bucket type says, mostly for ever.
+With --ttl the value expires that long after the put: then nobody sees it, and it is
+deleted. Without --ttl, the default of the bucket type applies, which is usually to
+never expire.
 
 If the answer is lost (exit code 4), the value may have been stored or not.
 
@@ -126,7 +127,7 @@ beside others; left out if the member can't tell), and siblings as --return aske
 	f.BoolVar(&overwrite, "overwrite", false, "replace what the key has, seen or not")
 	f.StringVar(&contentType, "content-type", "", "MIME type to keep with the value")
 	f.StringArrayVar(&metadata, "meta", nil, "NAME=VALUE to keep with the value; may be repeated")
-	f.DurationVar(&ttl, "ttl", 0, "how long the value is there, such as 90s or 12h (default: as the bucket type says)")
+	f.DurationVar(&ttl, "ttl", 0, "lifetime of the value, such as 90s or 12h (default: as the bucket type says)")
 	f.StringVar(&file, "file", "", "take the value from this file")
 	f.StringVar(&answer, "return", "nothing", "what the key has after the write: nothing, head (without values) or body")
 	cmd.MarkFlagsMutuallyExclusive("if-absent", "if-match", "overwrite")

@@ -22,18 +22,18 @@ func (a *app) recovering() *cobra.Command {
 	var accept bool
 	cmd := &cobra.Command{
 		Use:   "recover --i-accept-data-loss",
-		Short: "Begin anew what is agreed on, once most voters are gone for good",
+		Short: "Restore the agreed state after most voters are gone for good",
 		Long: `recover is for when a majority of the members that vote (column raft of "ringctl
-members") is gone for good: nothing about the cluster can be changed then, not even
-that they are gone. The member at --addr begins a new generation of what is agreed
-on, with the newest that it and the members that it reaches know. What only the lost
-ones knew is gone: members that came or left last, slots that moved last, settings.
-Moves under way are turned back, and what is staged is dropped.
+status") is gone for good. The cluster can't agree on any change then, not even on
+removing them. The member at --addr collects the newest agreed state from the
+members that it reaches, and begins a new generation from it. Changes that only the
+lost members knew are gone: recent joins, leaves, moves and settings. Moves under
+way are turned back, and what is staged is dropped.
 
 Run it at ONE member, once, after the lost ones were stopped for good. It is refused
-as long as there is a leader. Then take out those that are gone ("ringctl remove").
-Keys are lost only where all owners were; "ringctl salvage" brings in what a disk of
-theirs still holds.`,
+as long as there is a leader. Then take out the lost members ("ringctl remove"). A
+key is lost only if all members that held it are. "ringctl salvage" reads data back
+from a lost member's disk.`,
 		Example:           `  ringctl --addr node4:7600 recover --i-accept-data-loss`,
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
@@ -58,7 +58,7 @@ theirs still holds.`,
 			return a.printRecovered(r)
 		},
 	}
-	cmd.Flags().BoolVar(&accept, "i-accept-data-loss", false, "what only lost members know of may be gone")
+	cmd.Flags().BoolVar(&accept, "i-accept-data-loss", false, "accept the loss of changes that only the lost members knew")
 	return cmd
 }
 

@@ -18,7 +18,7 @@ func (a *app) remove() *cobra.Command {
 		Short: "Take out a member that is gone for good",
 		Long: `remove is for a member that can't come back: its disk is lost, say. With the next
 "ringctl commit" it is shut out, and others rebuild its slots from the owners that
-are left. One that is up hands over what it has with "ringctl leave" instead.
+are left. For a member that is up, use "ringctl leave" instead.
 
 A gateway, and a member that owns no slots, is taken out at once.`,
 		Example: `  ringctl remove node2

@@ -24,9 +24,10 @@ func (a *app) repair() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "repair",
 		Short: "Compare all owners now, and repair what differs",
-		Long: `repair has all owners of all partitions compared now, two at a time (a session), and
-what one of them lacks sent to it. Members do the same by themselves, each pair
-once in anti_entropy_every (see "ringctl settings"); repair does not wait for it.
+		Long: `repair compares the owners of all partitions now. In each comparison (a session),
+two owners send each other the data that they lack. Members do the same by
+themselves, each pair once in anti_entropy_every (see "ringctl settings"); repair
+does not wait for it.
 
 A session fails if one of its two owners can't be reached or is stopped meanwhile;
 the exit code is 1 then, and repairing again does what is left. Repairing twice
@@ -42,7 +43,7 @@ does no harm. "ringctl repair verify" checks the hash trees that sessions compar
 		},
 	}
 	scope.define(a, cmd)
-	cmd.Flags().BoolVar(&watch, "watch", false, "show on stderr how far it came")
+	cmd.Flags().BoolVar(&watch, "watch", false, "show the progress on stderr")
 	cmd.AddCommand(a.repairVerify(), a.repairIncomplete())
 	return cmd
 }

@@ -23,13 +23,13 @@ func (a *app) repairIncomplete() *cobra.Command {
 		Short: "Have owners that lost data answer with what is left",
 		Long: `incomplete is for when several owners of a partition lost their data at once: stores
 that were emptied, or disks that were replaced. An owner that lost data answers no
-reads before enough complete ones gave it back; with too few of them left, it waits
-for ever, and "ringctl status" warns and names the partitions.
+reads until it has got the data back from enough complete owners. If too few are
+left, it waits for ever, and "ringctl status" warns and names the partitions.
 
-Each such owner is compared with all others of its partitions first, complete or not,
-so all of them have to be up. Then it answers reads with what any of them had.
-Writes that only those knew of which lost their data are gone, deletions too. So if
-their old stores can still be had, stop these members and put the stores back before.
+Each such owner is compared with all others of its partitions first, complete or
+not, so all of them have to be up. Then it answers reads with what any of them had.
+Writes and deletions that only the lost stores held are gone. So if the old stores
+still exist, first stop these members and put the stores back.
 
 Partitions that have enough complete owners lose nothing: they get all back.`,
 		Example: `  ringctl repair incomplete --i-accept-data-loss
@@ -45,7 +45,7 @@ Partitions that have enough complete owners lose nothing: they get all back.`,
 		},
 	}
 	scope.definePartition(cmd)
-	cmd.Flags().BoolVar(&accept, "i-accept-data-loss", false, "what only owners that lost their data knew of may be gone")
+	cmd.Flags().BoolVar(&accept, "i-accept-data-loss", false, "accept the loss of writes that only the lost stores held")
 	return cmd
 }
 

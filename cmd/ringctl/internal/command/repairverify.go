@@ -21,13 +21,13 @@ func (a *app) repairVerify() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "verify",
-		Short: "Hold the hash trees of all members against their data",
+		Short: "Check the hash trees of all members against their data",
 		Long: `verify has every member compute its hash trees again from its data while it serves,
 and set right what is wrong. Sessions of repair compare the trees, so that an entry
 that is wrong hides a difference or finds one that isn't there.
 
-The exit code is 1 if something was wrong, although it is right now: it should never
-be, short of a fault of the disk or of ringd. The keys of wrong entries are
+The exit code is 1 if something was wrong, even though it was corrected. Only a
+fault of the disk or of ringd makes a tree wrong. The keys of wrong entries are
 printed, the first 100 of each member. "ringctl verify" compares owners with each
 other instead.`,
 		Example: `  ringctl repair verify

@@ -23,7 +23,7 @@ func (a *app) ring() *cobra.Command {
 		Short: "Show who owns which partition",
 		Long: `ring shows the owners of each partition, by slot: the first one is asked first.
 
-Of one partition, given by its number or by a key that is in it, it shows the
+For a single partition, given by its number or by a key that is in it, it shows the
 fallbacks too, in the order in which they stand in for owners that are away.`,
 		Example: `  ringctl ring
   ringctl ring --partition 17

@@ -110,7 +110,7 @@ format" the format of import and export.`,
 	flags := root.PersistentFlags()
 	flags.StringSliceVar(&a.addrs, "addr", a.defaultAddrs(), "members to ask, HOST:PORT; repeated or with commas (environment: "+addrVariable+")")
 	flags.StringVarP(&a.output, "output", "o", "table", "table or json")
-	flags.DurationVar(&a.timeout, "timeout", defaultTimeout, "of each request")
+	flags.DurationVar(&a.timeout, "timeout", defaultTimeout, "time limit of each request")
 	root.PersistentPreRunE = func(*cobra.Command, []string) error { return a.check() }
 	must(root.RegisterFlagCompletionFunc("output", cobra.FixedCompletions([]string{"table", "json"}, cobra.ShellCompDirectiveNoFileComp)))
 	must(root.RegisterFlagCompletionFunc("addr", cobra.NoFileCompletions))

@@ -18,14 +18,14 @@ func (a *app) salvage() *cobra.Command {
 	return &cobra.Command{
 		Use:   "salvage DIR",
 		Short: "Bring in what the disk of a removed member holds",
-		Long: `salvage has the member at --addr read DIR, the data directory of a member that was
-removed, on its own host, and has the owners of each key merge what stands there, as
-if a hint came late: what they know already changes nothing, what they deleted stays
-deleted, and values that were written side by side become siblings. What an owner
-that can't be reached lacks is kept for it as a hint. DIR is only read.
+		Long: `salvage recovers data from DIR, the data directory of a removed member. DIR must be
+on the host of the member at --addr, which sends each key in it to the key's owners.
+Values that the owners know change nothing, deleted values stay deleted, and
+concurrent values become siblings. An owner that can't be reached gets the data
+later, as a hint. DIR is only read.
 
-The exit code is 1 if records are damaged or something is left; salvaging again does
-what is left. Salvaging twice does no harm.`,
+The exit code is 1 if records are damaged or could not be delivered. Run the command
+again to deliver the rest. Salvaging twice does no harm.`,
 		Example: `  ringctl --addr node4:7600 salvage /mnt/node2/ringd`,
 		Args:    cobra.ExactArgs(1),
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {

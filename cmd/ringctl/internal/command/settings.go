@@ -14,7 +14,7 @@ import (
 func (a *app) settings() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "settings",
-		Short: "Show and change what binds all members",
+		Short: "Show and change the settings of the cluster",
 		Long: `settings lists the settings that all members agree on: limits of what clients may
 store, and how hard members work on repair. Those that were changed are marked.
 

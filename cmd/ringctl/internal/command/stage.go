@@ -23,10 +23,10 @@ const (
 func (a *app) join() *cobra.Command {
 	return &cobra.Command{
 		Use:   "join NAME",
-		Short: "Stage that a member gets slots",
-		Long: `join stages that a member that was started with "ringd --join" gets its share of
-the slots. Nothing moves before "ringctl commit". Before the first commit it is not
-needed: that gives slots to all members.`,
+		Short: "Stage the joining of a member",
+		Long: `join stages a change that gives a member its share of the slots. The member must
+have been started with "ringd --join". Nothing moves before "ringctl commit". Before
+the first commit it is not needed: that gives slots to all members.`,
 		Example: `  ringctl join node4
   ringctl plan
   ringctl commit`,
@@ -41,10 +41,10 @@ needed: that gives slots to all members.`,
 func (a *app) leave() *cobra.Command {
 	return &cobra.Command{
 		Use:   "leave NAME",
-		Short: "Stage that a member hands over its slots and goes",
-		Long: `leave stages that a member hands over all it has to others, and then takes itself
-out of the cluster: its ringd ends, with exit code 0. Until then it has to be up.
-One that can't come back is taken out with "ringctl remove".`,
+		Short: "Stage the leaving of a member",
+		Long: `leave stages a change in which a member hands over all its data, and then takes
+itself out of the cluster: its ringd ends, with exit code 0. Until then it has to be
+up. A member that can't come back is taken out with "ringctl remove".`,
 		Example: `  ringctl leave node4
   ringctl plan
   ringctl commit --wait`,
@@ -60,10 +60,10 @@ func (a *app) replace() *cobra.Command {
 	var gone bool
 	cmd := &cobra.Command{
 		Use:   "replace OLD NEW",
-		Short: "Stage that a member takes the place of another",
-		Long: `replace stages that OLD leaves and NEW, which was started with "ringd --join",
-joins: as one plan, which moves hardly more than what OLD has. With --gone, OLD is
-gone for good, and the other owners give what they have.`,
+		Short: "Stage the replacement of one member by another",
+		Long: `replace stages two changes: OLD leaves, and NEW joins. NEW must have been started
+with "ringd --join". The plan moves little more than the data of OLD. With --gone,
+OLD is gone for good, and its data is rebuilt from the other owners.`,
 		Example: `  ringctl replace node2 node4
   ringctl replace node2 node4 --gone`,
 		Args:              cobra.ExactArgs(2),
@@ -85,7 +85,7 @@ func (a *app) setWeight() *cobra.Command {
 		Use:   "set-weight NAME WEIGHT",
 		Short: "Stage another weight of a member",
 		Long: `set-weight stages the share of slots that a member has, relative to the weights of
-the others. Once a member has joined, its --weight counts no more, and this does.`,
+the others. Once a member has joined, its flag --weight is ignored.`,
 		Example:           `  ringctl set-weight node2 200`,
 		Args:              cobra.ExactArgs(2),
 		ValidArgsFunction: a.completeMembers(1),
@@ -105,8 +105,8 @@ func (a *app) setZone() *cobra.Command {
 		Use:   "set-zone NAME ZONE",
 		Short: "Stage another zone of a member",
 		Long: `set-zone stages the failure zone of a member, such as a rack or a site: the owners
-of a partition are in as many zones as there are. Once a member has joined, its
---zone counts no more, and this does. An empty ZONE is none.`,
+of a partition are in as many zones as there are. Once a member has joined, its flag
+--zone is ignored. An empty ZONE is none.`,
 		Example: `  ringctl set-zone node2 rack7
   ringctl set-zone node2 ""`,
 		Args:              cobra.ExactArgs(2),
@@ -190,8 +190,8 @@ func (a *app) cancel() *cobra.Command {
 		Short: "Turn back moves under way",
 		Long: `cancel turns back the moves that have not come to their end. Slots that moved stay
 where they are now, the others where they were: the ring is as safe as before. A
-member that was leaving and still has slots stays; one that was joining and has got
-none has still to join. Rebuilds go on: the former owner of their slots is gone.`,
+member that was leaving and still has slots stays; a joining member that has got no
+slots has to join again. Rebuilds go on: the former owner of their slots is gone.`,
 		Example:           `  ringctl cancel`,
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,

@@ -17,7 +17,7 @@ import (
 func (a *app) status() *cobra.Command {
 	return &cobra.Command{
 		Use:   "status",
-		Short: "Show the cluster as one member sees it, and how all are",
+		Short: "Show the cluster, its members and their warnings",
 		Long: `status shows the cluster as the member asked sees it: the epoch of its ring, the
 leader that agrees on changes, the version of the protocol between members ("wire")
 that all of them speak, every member with its state and its slots (how many copies

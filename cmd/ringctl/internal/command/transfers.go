@@ -31,7 +31,7 @@ hints            writes that a member took for an owner that could not be reache
                  now, stored, delivered, dropped (their owner gets them by anti-entropy),
                  refused (hint_bytes_max was reached)
 anti-entropy     sessions in which two owners of a partition were compared, and what they
-                 found; "oldest" is since the one that waits longest
+                 found; "oldest" is the longest time since a comparison
 deletions        forgotten because all owners had seen them; kept until they have; stuck
                  because a write that they name is lost with the vnode that made it
 

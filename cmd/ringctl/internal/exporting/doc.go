@@ -20,7 +20,7 @@ const DefaultWorkers = 64
 // DefaultCheckpoint is how much work an interrupted export may lose.
 const DefaultCheckpoint = 5 * time.Second
 
-// Config is how to export.
+// Config configures an export.
 type Config struct {
 	Bucket *client.Bucket
 	// ReadOptions are for each get, and ListOptions for the listing.
@@ -30,8 +30,8 @@ type Config struct {
 	Workers int
 	// Patience says how long to wait for members that are away. When it ends, the export stops.
 	Patience patience.Patience
-	// Never says that the lines of values that don't expire say so. It is set if the bucket type has a default
-	// expiry, which such values would otherwise get when they are imported.
+	// Never makes the export write "expiry":"never" for values that don't expire. It is set if the bucket type
+	// has a default expiry, which such values would otherwise get when they are imported.
 	Never bool
 	// Checkpoint is the least time between two checkpoints. With 0, there is one after each page.
 	Checkpoint time.Duration
@@ -39,7 +39,7 @@ type Config struct {
 	Progress *progress.Meter
 }
 
-// Counts of an export, former runs that it goes on with included.
+// Counts are the totals of an export, including the earlier runs that it resumes.
 type Counts struct {
 	// Keys is how many keys were written, and Bytes the size of their values.
 	Keys  int64 `json:"keys"`
@@ -50,7 +50,7 @@ type Counts struct {
 	Failed int64 `json:"failed"`
 }
 
-// Report is what became of an export.
+// Report is the outcome of an export.
 type Report struct {
 	Counts
 	// Resumed is how many of the Keys earlier runs have written.

@@ -16,7 +16,7 @@ import (
 )
 
 // Output is where the lines go. A file is written under another name and gets its own when the export is
-// complete; how far it came is recorded beside it. Whoever opens it calls Finish or Abandon.
+// complete; how far it came is recorded beside it. The caller must call Finish or Abandon.
 type Output struct {
 	lines *bufio.Writer // what writes lines into zip, or into out
 	zip   *gzip.Writer  // nil if not compressed
@@ -33,7 +33,7 @@ type Output struct {
 type state struct {
 	Version int             `json:"version"`
 	Target  json.RawMessage `json:"target"`
-	// Cursor after the last key in the file's first Bytes bytes.
+	// Cursor continues the listing after the last key that was written when the file had the length Bytes.
 	Cursor client.Cursor `json:"cursor"`
 	Bytes  int64         `json:"bytes"`
 	Counts Counts        `json:"counts"`
@@ -54,15 +54,16 @@ type Target struct {
 	Bucket     []byte `json:"bucket"`
 }
 
-// Stream returns an output that w takes as it comes.
+// Stream returns an output that writes directly to w.
 func Stream(w io.Writer) *Output {
 	return &Output{lines: bufio.NewWriterSize(w, bufferBytes), out: w}
 }
 
 const bufferBytes = 256 << 10
 
-// File returns an output to the file at path, compressed if its name ends in .gz. With resume it goes on where
-// an export of the same target was; note says in words if there is none, or one that isn't gone on with.
+// File returns an output to the file at path, compressed if its name ends in .gz. If resume is set, it
+// continues an earlier export of the same target. If that is not possible, the returned note tells the user
+// why.
 func File(path string, t Target, resume bool) (o *Output, note string, err error) {
 	target, err := json.Marshal(t)
 	if err != nil {
@@ -191,7 +192,7 @@ func (o *Output) Finish() error {
 	return nil
 }
 
-// Abandon ends an export that isn't complete. What a later one can go on with stays.
+// Abandon ends an export that isn't complete. It keeps the files that a later run needs to resume.
 func (o *Output) Abandon() error {
 	if o.file == nil {
 		return o.lines.Flush()
@@ -203,5 +204,5 @@ func (o *Output) Abandon() error {
 	return err
 }
 
-// Resumable reports whether there is something to go on with after Abandon.
+// Resumable reports whether a later run can resume the export after Abandon.
 func (o *Output) Resumable() bool { return o.saved }

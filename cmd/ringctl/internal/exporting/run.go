@@ -13,7 +13,7 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/patience"
 )
 
-// ErrInterrupted is why an export stopped whose context ended.
+// ErrInterrupted says that an export stopped because its context ended.
 var ErrInterrupted = errors.New("interrupted")
 
 // place is one place in the order of lines: a key being read, the end of a

@@ -17,8 +17,8 @@ type Target struct {
 	Overwrite  bool   `json:"overwrite"`
 }
 
-// Journal says in a file how far an import came. It is of one source and one
-// target; for others it is begun anew.
+// Journal records the progress of an import in a file. It belongs to one source and one target. Any other
+// import starts a new journal.
 type Journal struct {
 	path  string
 	state journalState
@@ -29,7 +29,7 @@ type journalState struct {
 	Version int             `json:"version"`
 	Source  string          `json:"source"`
 	Target  json.RawMessage `json:"target"`
-	// Through: the items with numbers up to it are stored, but for Failed.
+	// Through is the number up to which all items are stored, except those in Failed.
 	Through int64   `json:"through"`
 	Failed  []int64 `json:"failed,omitempty"`
 }
@@ -38,9 +38,8 @@ type journalState struct {
 // objects instead if a text does not have one object on each line.
 const journalVersion = 2
 
-// OpenJournal reads the journal at path, if it is there and of this source and
-// target; fresh has it begin anew. Note says in words what was found; it may be
-// empty.
+// OpenJournal reads the journal at path, if it exists and belongs to this source and target. If fresh is set,
+// it starts a new one. The returned note tells the user what was found, and may be empty.
 func OpenJournal(path string, s *Source, t Target, fresh bool) (j *Journal, note string, err error) {
 	target, err := json.Marshal(t)
 	if err != nil {
@@ -67,7 +66,7 @@ func OpenJournal(path string, s *Source, t Target, fresh bool) (j *Journal, note
 	return j, "", nil
 }
 
-// Through is the number up to which a former run came.
+// Through returns the number of the item up to which an earlier run came.
 func (j *Journal) Through() int64 { return j.state.Through }
 
 // save records that all items up to through are stored, except for those in failed.

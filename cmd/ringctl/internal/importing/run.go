@@ -13,7 +13,7 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
 )
 
-// Config is how to import.
+// Config configures an import.
 type Config struct {
 	Bucket *client.Bucket
 	// Options are for each put, and ReadOptions for each read that Overwrite or Expires needs.
@@ -70,7 +70,7 @@ type Failure struct {
 	Err error
 }
 
-// ErrInterrupted is why an import stopped whose context ended.
+// ErrInterrupted says that an import stopped because its context ended.
 var ErrInterrupted = errors.New("interrupted")
 
 // run is one import. Its goroutines end before Run returns.
@@ -92,8 +92,8 @@ type run struct {
 	}
 }
 
-// Run imports s. What fails line by line is in the report. When ctx ends, what is
-// on its way is finished first.
+// Run imports s. The report lists the lines that failed. When ctx ends, Run finishes the writes that have
+// begun.
 func Run(ctx context.Context, s *Source, config Config) Report {
 	began := time.Now()
 	r := &run{config: config, ledger: newLedger(config.Journal, config.Overwrite || config.LastWins), order: newOrder()}

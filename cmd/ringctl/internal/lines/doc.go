@@ -37,15 +37,16 @@ be there. Another field is an error, and so is a field that stands twice.
 
 A deletion that stands beside other siblings is not exported.
 
-Other data has to be converted. Of a table (CSV) whose column "id" is to be the key,
-and each row a value (for one that Excel saved, the delimiter is often ";"):
+Other data has to be converted. This imports each row of a table (CSV) as a value,
+with the column "id" as its key (if Excel saved the table, the delimiter is often
+";"):
 
   python3 -c 'import csv, json; [
       print(json.dumps({"key": row["id"], "value": row})) for row in csv.DictReader(
       open("table.csv", encoding="utf-8-sig", newline=""), delimiter=",")]' |
       ringctl import - --bucket b
 
-Of an array of other objects:
+This imports an array of other objects:
 
   jq -c '.[] | {key: .id, value: .}' rows.json | ringctl import - --bucket b`
 
@@ -57,7 +58,7 @@ type Entry struct {
 	Values []Value
 }
 
-// Value is a value with what is kept beside it.
+// Value is a value with its content type, metadata and expiry.
 type Value struct {
 	// Data may have any bytes.
 	Data        []byte
@@ -73,8 +74,7 @@ type Expiry int64
 // Never is the Expiry of a value that stays, whatever the bucket type says.
 const Never Expiry = -1
 
-// Time returns when a value with that expiry expires; the zero time is never. It
-// is not for 0.
+// Time returns when a value with that expiry expires; the zero time is never. It must not be called for 0.
 func (e Expiry) Time() time.Time {
 	if e == Never {
 		return time.Time{}
