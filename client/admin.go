@@ -22,8 +22,8 @@ func (c *Client) Admin() ringdv1.AdminClient {
 	return ringdv1.NewAdminClient(failover{c: c})
 }
 
-// AdminOf returns the Admin service of one member. It is named by its id, as Members returns it. No other
-// member is asked in its place.
+// AdminOf returns the Admin service of the member with the given id. The call Members of [Client.Admin] lists the
+// ids. If that member can't be reached, calls fail: no other member is asked in its place.
 func (c *Client) AdminOf(memberID string) ringdv1.AdminClient {
 	return ringdv1.NewAdminClient(failover{c: c, only: memberID})
 }
@@ -37,10 +37,10 @@ var adminReads = []string{
 	ringdv1.Admin_Transfers_FullMethodName,
 }
 
-// failover makes calls to any member that can be reached, or to the one in only.
+// failover is a gRPC connection that sends each call to the first member that can be reached.
 type failover struct {
 	c    *Client
-	only string // the id of a member; empty: any
+	only string // if not empty, the id of the only member that may be asked
 }
 
 // Invoke implements grpc.ClientConnInterface.
@@ -89,14 +89,14 @@ func (f failover) invoke(ctx context.Context, e *endpoint, reads bool, method st
 		defer cancel()
 	}
 	if failure := cc.Invoke(bound, method, args, reply, opts...); failure != nil {
-		return e.called(bound, failure)
+		return e.callFailed(bound, failure)
 	}
 	return nil
 }
 
-// open returns the connection to e, after its member has told who it is. With known, an earlier answer is
-// enough. Calls that change something don't set it: they go only to a member that answers right now, so that
-// their outcome is seldom unknown.
+// open returns the connection to e, after checking the id of the member there. If known is true, an earlier check
+// is enough. Calls that change something pass false, so they go only to a member that has just answered. That makes
+// an unknown outcome rare.
 func (f failover) open(ctx context.Context, e *endpoint, known bool) (*grpc.ClientConn, *Error) {
 	if err := f.c.topology.oneCluster(); err != nil {
 		return nil, err
@@ -121,8 +121,8 @@ func (f failover) nobody() *Error {
 	return &Error{Code: CodeUnavailable, Message: fmt.Sprintf("the ring has no member %s", f.only)}
 }
 
-// members returns the addresses of the caller in the caller's order, then the others. Suspect members come
-// last.
+// members returns the members to ask, in order: first the addresses given to Dial, then the other members.
+// Suspected members come last.
 func (f failover) members() []*endpoint {
 	if f.only != "" {
 		if e := f.c.topology.current.Load().byID[f.only]; e != nil {

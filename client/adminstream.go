@@ -17,7 +17,7 @@ func (f failover) NewStream(ctx context.Context, desc *grpc.StreamDesc, method s
 	attempts := 0
 	for _, e := range f.members() {
 		attempts++
-		cc, err := f.open(ctx, e, false) // which costs little beside what it begins
+		cc, err := f.open(ctx, e, false) // a new check costs little compared with a stream
 		if err == nil {
 			return e.adminStream(ctx, cc, desc, method, opts)
 		}
@@ -38,7 +38,7 @@ type adminStream struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	op     string
-	heard  atomic.Bool // since the last look
+	heard  atomic.Bool // a message has arrived since watch last checked
 	lost   atomic.Pointer[Error]
 }
 
@@ -87,14 +87,15 @@ func (s *adminStream) RecvMsg(m any) error {
 func (s *adminStream) failed(err error) *Error {
 	out := s.lost.Load()
 	if out == nil {
-		out = s.e.called(s.ctx, err)
+		out = s.e.callFailed(s.ctx, err)
 	}
 	s.cancel()
 	out.Op, out.Attempts, out.MaybeApplied, out.cause = s.op, 1, false, context.Cause(s.caller)
 	return out
 }
 
-// watch probes a member that has sent nothing for long. It ends with the stream.
+// watch probes the member whenever it has sent nothing for Config.Timeout, and ends the stream if the probe fails.
+// It returns when the stream ends.
 func (s *adminStream) watch() {
 	for {
 		ctx, cancel := context.WithTimeout(s.ctx, s.e.c.config.Timeout)

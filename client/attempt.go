@@ -8,8 +8,8 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 )
 
-// attempt is one sending of a request to one member. The endpoint owns it from
-// start until it sends the one reply, or until abandon.
+// attempt is one try of a request at one member. After endpoint.start has accepted an attempt, the endpoint owns it
+// until it sends the reply, or until the attempt is abandoned.
 type attempt struct {
 	request  *ringdv1.PipelineRequest
 	size     int // bytes of the fields that may be large
@@ -17,27 +17,26 @@ type attempt struct {
 	endpoint *endpoint
 	began    time.Duration // since the client's start
 	journey  journey
-	probed   time.Duration // when the client asked the member whether it is there; 0: it did not
+	probed   time.Duration // when the client probed the member, or 0
 
 	id     uint64
-	index  int                // in the endpoint's queue; -1: not there
-	cancel context.CancelFunc // of a unary call; else nil
+	index  int                // position in the endpoint's queue, or -1
+	cancel context.CancelFunc // cancels the unary call; nil if the attempt uses the stream
 }
 
-// reply ends an attempt: with a response, or an error. The receiver has room
-// for one from each of its attempts, so that nobody waits for it.
+// reply is the result of an attempt: a response or an error. Sending a reply never blocks, because the channel has
+// room for one reply from each attempt.
 type reply struct {
 	attempt  *attempt
 	response *ringdv1.PipelineResponse
 	err      *Error
 }
 
-// pipelinedBytesMax: larger requests are calls of their own, so that small ones
-// don't wait behind them and one that is too large for the member breaks no
-// stream.
+// pipelinedBytesMax is the size of the largest request that is sent on the shared stream. A larger request gets a
+// unary call. So it does not delay small requests, and it can't break the stream by exceeding the member's limit.
 const pipelinedBytesMax = 256 << 10
 
-// start takes a on, or refuses it at once.
+// start queues or sends the attempt a. It returns an error if the endpoint is closed or has too much in flight.
 func (e *endpoint) start(a *attempt) *Error {
 	a.endpoint, a.index = e, -1
 	e.mu.Lock()
@@ -79,7 +78,7 @@ func (e *endpoint) start(a *attempt) *Error {
 // inFlightLocked returns the bytes of all requests that the member has not answered yet.
 func (e *endpoint) inFlightLocked() int { return e.mu.bytes + int(e.batched.Load()) }
 
-// moves reports whether bytes have moved since the last look that the request of j may have to wait for.
+// moves reports whether the request of j is making progress on a slow link; see traffic.moves.
 func (e *endpoint) moves(j *journey) bool {
 	e.mu.Lock()
 	inFlight := e.inFlightLocked()
@@ -91,8 +90,8 @@ func (e *endpoint) moves(j *journey) bool {
 	return true
 }
 
-// abandon gives a up; no one waits for its reply, which may still come. It
-// reports whether a may have reached the member.
+// abandon withdraws the attempt a, and reports whether it may have reached the member. A reply may still arrive on
+// the attempt's channel.
 func (e *endpoint) abandon(a *attempt) (sent bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -121,8 +120,8 @@ func (e *endpoint) unqueueLocked(a *attempt) {
 	a.index = -1
 }
 
-// failAll ends all attempts: those sent with err, which leaves a doubt about
-// writes; those waiting were surely not applied.
+// failAll fails the attempts on the stream with err. An attempt that was sent may have been applied. An attempt
+// that is still queued certainly was not.
 func (e *endpoint) failAll(err *Error) {
 	e.mu.Lock()
 	ended := make([]reply, 0, len(e.mu.queue)+len(e.mu.sent))
@@ -151,8 +150,9 @@ func (e *endpoint) failAll(err *Error) {
 	}
 }
 
-// startUnaryLocked makes a call of its own for a. The call has no timeout, and ends when a is abandoned: the
-// caller that waits judges how long the bytes may take. The member finds a timeout in the request.
+// startUnaryLocked sends the attempt a in a unary call. The call has no gRPC deadline, because the flight may
+// extend its own deadline on a slow link. Abandoning the attempt cancels the call. The member takes its timeout
+// from a field of the request.
 func (e *endpoint) startUnaryLocked(a *attempt) {
 	ctx, cancel := context.WithCancel(e.ctx)
 	a.cancel = cancel
@@ -208,15 +208,15 @@ func (e *endpoint) unary(ctx context.Context, a *attempt) (*ringdv1.PipelineResp
 	}
 	e.traffic.complete()
 	if failure != nil {
-		return nil, e.called(ctx, failure)
+		return nil, e.callFailed(ctx, failure)
 	}
 	e.health.heard(e.c.now())
 	return out, nil
 }
 
-// called takes in the error of a unary call: an answer of the member's, or a
-// connection that broke.
-func (e *endpoint) called(ctx context.Context, failure error) *Error {
+// callFailed translates the error of a gRPC call, and updates the member's health. An error that the member
+// returned shows that it is alive. A broken connection makes the client suspect it.
+func (e *endpoint) callFailed(ctx context.Context, failure error) *Error {
 	err := fromStatus(failure)
 	err.Address = e.address
 	switch {

@@ -9,18 +9,19 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 )
 
-// These bound one call of a batch. Members accept calls of this size by default (up to 1,000 requests and 16
-// MiB). Calls are small enough to be carried out by several members at the same time, and to be sent again.
+// batchRequestsMax and batchBytesMax limit one call of a batch. They are below the members' default limits (1,000
+// requests and 16 MiB). Small calls can run in parallel, and cost little if they have to be repeated.
 const (
 	batchRequestsMax = 250
 	batchBytesMax    = 4 << 20
 )
 
-// batchCallsMax calls, and as many times eight single requests, of one batch are in flight.
+// batchCallsMax is how many calls of one batch may be in flight. In addition, eight times as many of its requests
+// may be in flight individually.
 const batchCallsMax = 8
 
-// batchPatience times AttemptAfter, and at most half of the time left, is what a call of a batch may take
-// before its requests are sent one by one.
+// batchPatience is how long a call of a batch may take, as a multiple of Config.AttemptAfter. The call never gets
+// more than half of the remaining time. After that, its requests are sent individually.
 const batchPatience = 8
 
 // GetResult is the outcome of one read of a batch. It is what [Bucket.Get] would return.
@@ -87,13 +88,14 @@ func (b *Bucket) BatchPut(ctx context.Context, items []PutItem, opts ...PutOptio
 	return results
 }
 
-// outcome of one request of a batch.
+// outcome is the result of one request of a batch.
 type outcome struct {
 	response *ringdv1.PipelineResponse
 	err      error
 }
 
-// batchCall sends ops in one message. The result is parallel to ops; nil with an error of the whole call.
+// batchCall sends ops in one message, and returns their responses in the same order. An error means that the whole
+// call failed.
 type batchCall func(ctx context.Context, kv ringdv1.KVClient, ops []operation, timeout time.Duration) ([]*ringdv1.PipelineResponse, error)
 
 func callBatchGet(ctx context.Context, kv ringdv1.KVClient, ops []operation, timeout time.Duration) ([]*ringdv1.PipelineResponse, error) {
@@ -130,7 +132,8 @@ func callBatchPut(ctx context.Context, kv ringdv1.KVClient, ops []operation, tim
 	return out, err
 }
 
-// batch sends ops in few calls, each to the first owner, and what those leave open one by one.
+// batch groups ops by the first owner of their keys, and sends each group in one call. Requests that get no final
+// answer there are retried individually.
 func (c *Client) batch(ctx context.Context, ops []operation, call batchCall) []outcome {
 	ctx, cancel := c.whileMoving(ctx)
 	defer cancel()
@@ -162,15 +165,16 @@ func (c *Client) batch(ctx context.Context, ops []operation, call batchCall) []o
 	return results
 }
 
-// part of a batch: indexes of the requests that go to one member.
+// part is a group of requests of a batch that go to one member in one call.
 type part struct {
 	to      *endpoint
 	indexes []int
 	bytes   int
-	// retryAfter is the longest time that the member told to wait of what it refused.
+	// retryAfter is the longest RetryAfter among the member's refusals.
 	retryAfter time.Duration
 }
 
+// parts divides ops into parts that stay within the limits of one call.
 func (c *Client) parts(ops []operation) []*part {
 	v := c.topology.current.Load()
 	now := c.now()
@@ -179,7 +183,7 @@ func (c *Client) parts(ops []operation) []*part {
 	for i, op := range ops {
 		h := op.head()
 		if h.wrong != nil {
-			all = append(all, &part{indexes: []int{i}}) // refused by itself
+			all = append(all, &part{indexes: []int{i}}) // Client.do will refuse it
 			continue
 		}
 		e := v.pick(h.key, now, nil)
@@ -195,7 +199,8 @@ func (c *Client) parts(ops []operation) []*part {
 	return all
 }
 
-// callPart makes the call of one part. It returns the indexes of the requests whose outcome is still open.
+// callPart sends one part, and stores the final outcomes in results. It returns the indexes of the requests that
+// have to be sent individually.
 func (c *Client) callPart(ctx context.Context, p *part, ops []operation, results []outcome, call batchCall) (open []int) {
 	if len(p.indexes) == 1 || ctx.Err() != nil || c.topology.oneCluster() != nil {
 		return p.indexes
@@ -221,12 +226,12 @@ func (c *Client) callPart(ctx context.Context, p *part, ops []operation, results
 	var whole *Error
 	switch {
 	case failure != nil:
-		whole = p.to.called(bound, failure)
+		whole = p.to.callFailed(bound, failure)
 		if bound.Err() != nil {
 			p.to.silent(began)
 		}
 	case len(answers) != len(mine):
-		whole = &Error{Code: CodeInternal, MaybeApplied: true, Message: "the member answered another number of requests", Address: p.to.address}
+		whole = &Error{Code: CodeInternal, MaybeApplied: true, Message: "the member returned the wrong number of results", Address: p.to.address}
 	default:
 		p.to.health.heard(c.now())
 		c.progressed(nil)
@@ -248,7 +253,8 @@ func (c *Client) callPart(ctx context.Context, p *part, ops []operation, results
 			p.retryAfter = max(p.retryAfter, err.RetryAfter)
 			over = over || !c.overloadOf(h.key.bucketType).retries.refused() || c.now()+p.retryAfter >= c.deadline(ctx)
 		}
-		// A whole call that was refused may be so for its size alone.
+		// If the whole call failed, it may just have been too large, so its requests are retried. The exception is
+		// an at-most-once write that may have been applied.
 		if over && (whole == nil || h.atMostOnce && t.doubt) {
 			final := t.verdict()
 			h.blame(final)

@@ -2,15 +2,16 @@ package client
 
 import "sync/atomic"
 
-// budget bounds how much is sent twice to a share of everything that is sent. Each request earns that share of
-// its weight, and each hedge spends its weight. A budget may be shared by goroutines.
+// budget limits hedges to a share of all requests. A hedge is an additional attempt that is sent while the first
+// one is still in flight. Each request earns that share of its weight, and each hedge spends its whole weight. A
+// budget is safe for concurrent use.
 type budget struct {
 	shareMilli int64
 	milli      atomic.Int64 // invariant: 0 to hedgeBurst*1000
 }
 
-// hedgeBurst hedges may be made at once after a calm time: about what a client
-// has in flight at one member when a single one of its partitions is slow.
+// hedgeBurst is how many hedges a full budget allows. A client has about this many requests in flight for one slow
+// partition.
 const hedgeBurst = 16
 
 func newBudget(share float64) *budget {

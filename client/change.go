@@ -5,7 +5,7 @@ import (
 )
 
 // Change is one change of an object of a data type. [Bucket.Update] and [Map.Update] carry out several changes
-// together. If there are several of one element, register or flag, the last one counts. Increments add up.
+// together. Of several changes to the same element, register or flag, the last one counts. Increments add up.
 type Change struct{ change *ringdv1.Change }
 
 // Increment adds n, which may be negative, to a counter.
@@ -38,20 +38,20 @@ func Observe(element string) Change {
 	return Change{&ringdv1.Change{Change: &ringdv1.Change_Observe{Observe: []byte(element)}}}
 }
 
-// Clear removes everything in an object, or with [In], in a field. It can't be combined with other changes.
-// Large objects are cleared piece by piece.
+// Clear removes everything in an object. To clear one field of a map, use [ClearField]. Clear can't be combined
+// with other changes. Large objects are cleared piece by piece.
 func Clear() Change {
 	return Change{&ringdv1.Change{Change: &ringdv1.Change_Clear{Clear: true}}}
 }
 
-// In returns a change of a field of a map. The kind of the field follows from the change. If the change is
-// itself one of In, the field is a map: In("address", In("city", Assign(value))).
+// In applies a change to a field of a map. The kind of the field follows from the change. Nest calls of In to reach
+// into nested maps: In("address", In("city", Assign(value))).
 func In(field string, change Change) Change {
 	c := change.change
 	return in(&ringdv1.Field{Kind: kindOf(c), Name: []byte(field)}, c)
 }
 
-// ClearField removes everything in a field of a map. Kind is that of the field.
+// ClearField removes everything in the field of a map that has the given kind and name.
 func ClearField(kind Kind, field string) Change {
 	return in(&ringdv1.Field{Kind: ringdv1.DataKind(kind), Name: []byte(field)}, Clear().change)
 }
@@ -74,7 +74,7 @@ const (
 	KindHyperLogLog = Kind(ringdv1.DataKind_DATA_KIND_HYPER_LOG_LOG)
 )
 
-// kindOf is what c changes, where it stands.
+// kindOf returns the data type that c applies to.
 func kindOf(c *ringdv1.Change) ringdv1.DataKind {
 	if len(c.GetFields()) > 0 {
 		return ringdv1.DataKind_DATA_KIND_MAP
@@ -89,5 +89,5 @@ func kindOf(c *ringdv1.Change) ringdv1.DataKind {
 	case *ringdv1.Change_Enable:
 		return ringdv1.DataKind_DATA_KIND_FLAG
 	}
-	return ringdv1.DataKind_DATA_KIND_NONE // no field can be of it: the member says so
+	return ringdv1.DataKind_DATA_KIND_NONE // the member refuses a field of this kind
 }

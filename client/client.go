@@ -78,7 +78,7 @@ func (c *Client) first(ctx context.Context) *Error {
 			defer cancel()
 			err := c.topology.fetch(bound, e)
 			for retry := 0; err != nil && !err.final(); retry++ {
-				// When another has answered, the refresh goes on with this one.
+				// Stop once another address has answered. Later refreshes try this address again.
 				if c.topology.current.Load() != nil || !pause(bound, jitter(retry)) {
 					break
 				}

@@ -15,9 +15,9 @@ type Config struct {
 	// Credentials secure the connections. Nil, the default, is plain text. Members don't serve TLS yet, so use
 	// a network that you trust.
 	Credentials credentials.TransportCredentials
-	// Timeout bounds each request whose context has no deadline. The time that a slow link needs for the bytes
-	// of the request, and for those before them, comes on top. Default 5 s, which is enough for a request to
-	// succeed even if a member is lost.
+	// Timeout limits each request whose context has no deadline. Time in which a slow link is still transferring
+	// the request, or data ahead of it, does not count. The default of 5 s is enough for a request to succeed even
+	// if a member is lost.
 	Timeout time.Duration
 	// AttemptAfter is how long a member may take to answer before the request is also sent to the next one.
 	// Default 250 ms. A healthy member needs far less for a synced write.
@@ -33,8 +33,8 @@ type Config struct {
 	// members. If these are busy, too, the error is [ErrOverloaded]. Default 4,096, which is far more than
 	// keeps a member busy.
 	InFlightMax int
-	// InFlightBytesMax bounds the bytes of their keys and values, for each member. A larger request is sent
-	// when there are no others. Default 64 MiB.
+	// InFlightBytesMax limits the bytes of keys and values in flight to one member. A request above this limit is
+	// sent when no other request is in flight there. Default 64 MiB.
 	InFlightBytesMax int
 	// DialOptions are additional gRPC options for all connections, such as interceptors or a dialer.
 	DialOptions []grpc.DialOption
@@ -93,8 +93,8 @@ func (c Config) dialOptions(t *traffic) []grpc.DialOption {
 		// before that is answered. Some name servers never answer it.
 		grpc.WithDisableServiceConfig(),
 		grpc.WithConnectParams(grpc.ConnectParams{
-			// The client has its own backoff, per member: gRPC's is only to be below it, so that a probe finds
-			// the connection trying.
+			// The client has its own backoff for each member. gRPC's backoff is kept short, so that it does not
+			// delay the client's next probe.
 			Backoff:           backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second},
 			MinConnectTimeout: 3 * time.Second,
 		}),

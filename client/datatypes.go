@@ -58,7 +58,7 @@ func (n named) Clear(ctx context.Context, opts ...UpdateOption) error {
 	return n.b.Update(ctx, n.key, []Change{Clear()}, opts...)
 }
 
-// first reads an object that is one entry; nil if it was never changed.
+// first reads an object that consists of a single entry. It returns nil if the object was never changed.
 func (n named) first(ctx context.Context, opts []FetchOption) (*ringdv1.Entry, error) {
 	var first *ringdv1.Entry
 	err := n.b.entries(ctx, n.key, opts, func(e *ringdv1.Entry) bool {

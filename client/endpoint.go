@@ -17,15 +17,15 @@ import (
 // to the other side of the world.
 const openTimeout = 3 * time.Second
 
-// The client makes a new connection to a member that did not answer during more than resetSuspicions suspicions
-// (see health), and for longer than resetAge. If the other end of a connection vanishes without closing it, the
-// kernel only gives up after some 15 minutes.
+// The client replaces the connection to a member that it has suspected more than resetSuspicions times in a row
+// (see health), and that has been silent for longer than resetAge. The kernel would need some 15 minutes to notice
+// that the other end of a connection has vanished.
 const (
 	resetSuspicions = 3
 	resetAge        = 10 * time.Second
 )
 
-// identity has the ids of a cluster and of the member of it that answers at an address.
+// identity names the member that answers at an address, and its cluster.
 type identity struct{ cluster, member string }
 
 // endpoint is one address of one member, with the connection to it and the attempts that are in flight there.
@@ -33,8 +33,7 @@ type identity struct{ cluster, member string }
 type endpoint struct {
 	c       *Client
 	address string
-	// want is the member that the ring names at this address; empty for an
-	// address that the caller gave.
+	// want is the id of the member that the ring lists at this address. It is empty for an address given to Dial.
 	want   string
 	health health
 	who    atomic.Pointer[identity] // nil until it has answered
@@ -42,8 +41,8 @@ type endpoint struct {
 	traffic traffic
 	// batched is how many bytes of batches are in flight.
 	batched atomic.Int64
-	// stranger is the id of another cluster whose member answered last at this address; nil if a member of the
-	// client's cluster did.
+	// stranger is the id of a foreign cluster, if the last answer at this address came from one. Otherwise it is
+	// nil.
 	stranger atomic.Pointer[string]
 
 	ctx    context.Context // ends with close
@@ -104,7 +103,7 @@ func (e *endpoint) identify(ctx context.Context) *Error {
 	if failure != nil {
 		if ctx.Err() == context.Canceled {
 			// The caller went away, which says nothing of the member.
-			return &Error{Code: CodeUnavailable, Address: e.address, Message: "nobody waits for the connection"}
+			return &Error{Code: CodeUnavailable, Address: e.address, Message: "the request was canceled while connecting"}
 		}
 		return e.refused(fromStatus(failure))
 	}
@@ -126,8 +125,9 @@ func (e *endpoint) identify(ctx context.Context) *Error {
 	return nil
 }
 
-// identified calls identify, unless the member was identified and the connection is ready. So the client notices
-// that a member can't be reached before it sends a write, of which it could not tell whether it was applied.
+// identified calls identify, unless the member is already identified and the connection is ready. So the client
+// finds out that a member is unreachable before it sends a write. Afterwards, the outcome of the write would be
+// unknown.
 func (e *endpoint) identified(ctx context.Context) *Error {
 	if e.who.Load() != nil {
 		if cc, err := e.conn(); err == nil && cc.GetState() == connectivity.Ready {
@@ -139,7 +139,7 @@ func (e *endpoint) identified(ctx context.Context) *Error {
 	return e.identify(ctx)
 }
 
-// refused notes that the member could not be used, so nothing was applied.
+// refused records that the member could not be used. It returns err, changed to say that nothing was applied.
 func (e *endpoint) refused(err *Error) *Error {
 	e.health.failed(e.c.now())
 	e.c.topology.kick()
@@ -169,8 +169,8 @@ func (e *endpoint) heardSince(began time.Duration) bool {
 	return time.Duration(e.health.lastHeard.Load()) > began
 }
 
-// silent reports whether the member has answered nothing since began. If the connection has been dead for long,
-// silent also closes it.
+// silent reports whether the member has answered nothing since began. If so, the client suspects the member, and
+// closes the connection if it has been dead for long.
 func (e *endpoint) silent(began time.Duration) bool {
 	if e.heardSince(began) {
 		return false

@@ -15,28 +15,28 @@ import (
 
 // The kinds of errors, for errors.Is. Every error is an [*Error], for errors.As.
 var (
-	// ErrNotFound: the key has no value, or the bucket type doesn't exist.
+	// ErrNotFound means that the key has no value, or the bucket type doesn't exist.
 	ErrNotFound = errors.New("not found")
-	// ErrInvalid: the request is wrong or exceeds a limit. Error.Field says where.
+	// ErrInvalid means that the request is wrong or exceeds a limit. Error.Field says where.
 	ErrInvalid = errors.New("invalid")
-	// ErrPrecondition: the condition of [IfAbsent] or [IfMatch] was not met. The write was not applied.
+	// ErrPrecondition means that the condition of [IfAbsent] or [IfMatch] was not met. The write was not applied.
 	ErrPrecondition = errors.New("precondition failed")
-	// ErrAborted: the key changed while the condition of a write was checked. The write was not applied. Read
+	// ErrAborted means that the key changed while the condition of a write was checked. The write was not applied. Read
 	// the key again.
 	ErrAborted = errors.New("aborted")
-	// ErrUnavailable: too few owners, or no member at all, could be reached. A write was certainly not applied.
+	// ErrUnavailable means that too few owners, or no member at all, could be reached. A write was certainly not applied.
 	ErrUnavailable = errors.New("unavailable")
-	// ErrUnknown: the outcome is unknown, because no answer came in time. If Error.MaybeApplied is set, a write
+	// ErrUnknown means that the outcome is unknown, because no answer came in time. If Error.MaybeApplied is set, a write
 	// may have been applied, or may still be.
 	ErrUnknown = errors.New("outcome unknown")
-	// ErrOverloaded: the members, or the client itself, have too much to do. Nothing was applied.
+	// ErrOverloaded means that the members, or the client itself, have too much to do. Nothing was applied.
 	ErrOverloaded = errors.New("overloaded")
-	// ErrDenied: the caller is not allowed to do this, or did not authenticate.
+	// ErrDenied means that the caller is not allowed to do this, or did not authenticate.
 	ErrDenied = errors.New("denied")
-	// ErrInternal: there is a fault in a member. Nothing was applied.
+	// ErrInternal means that there is a fault in a member. Nothing was applied.
 	ErrInternal = errors.New("internal error")
 
-	// ErrClosed: [Client.Close] was called. Such an error is also ErrUnavailable or ErrUnknown.
+	// ErrClosed means that [Client.Close] was called. Such an error is also ErrUnavailable or ErrUnknown.
 	ErrClosed = errors.New("the client is closed")
 )
 
@@ -59,7 +59,7 @@ const (
 var codeTable = [...]struct {
 	sentinel error
 	grpc     codes.Code
-	// final: another attempt would be answered the same.
+	// final says that another attempt would get the same answer.
 	final bool
 }{
 	CodeInternal:     {ErrInternal, codes.Internal, false},
@@ -94,19 +94,20 @@ type Error struct {
 	// Lasting says that trying again is of no use until somebody has done what Message says.
 	Lasting bool
 	// RequestID is the id of the write. If the outcome of an unconditional write is unknown, send it again soon
-	// with the same id ([WithRequestID]): it is then applied once.
+	// with the same id ([WithRequestID]), so that members recognize it as a retry. [Delivery] says what that
+	// guarantees.
 	RequestID RequestID
 	// Attempts is how many attempts were made, and Address is where the last one went.
 	Attempts int
 	Address  string
 
 	cause error
-	// told: a member said so, and not only the connection to it.
+	// told says that a member returned the error, as opposed to gRPC or the client.
 	told bool
 	// room says that the request was not sent because too many bytes are in flight.
 	room bool
-	// size: the request was too large for the member, and never got to it, or its answer is too large for this
-	// client.
+	// size says that a message exceeded gRPC's size limit: either the request, which the member then never saw, or
+	// the answer.
 	size bool
 	// inParts says that the key is too large for one answer, but can be read in parts.
 	inParts bool
@@ -132,7 +133,7 @@ func (e *Error) Error() string {
 		b.WriteString(": " + e.Field)
 	}
 	if e.Needed > 0 && e.Message == "" {
-		fmt.Fprintf(&b, ": %d of %d owners answered", e.Got, e.Needed)
+		fmt.Fprintf(&b, ": needed answers from %d of the owners, got %d", e.Needed, e.Got)
 	}
 	if e.MaybeApplied {
 		b.WriteString("; it may have been applied")
@@ -148,7 +149,7 @@ func (e *Error) Error() string {
 	return b.String()
 }
 
-// quoted is a name for people: a key may have more bytes than they want to see.
+// quoted quotes a name for an error message, and shortens it if it is long.
 func quoted(name string) string {
 	const most = 100
 	if len(name) > most {
@@ -172,11 +173,10 @@ func invalid(field, message string) *Error {
 	return &Error{Code: CodeInvalid, Field: field, Message: field + ": " + message}
 }
 
-// final reports whether another attempt would be answered the same.
+// final reports whether another attempt would get the same answer.
 func (e *Error) final() bool { return e.Lasting || codeTable[e.Code].final }
 
-// codeOf maps a gRPC status code to the kind of error that callers see. A code that members don't answer with
-// on purpose is a fault.
+// codeOf maps a gRPC status code to the kind of error that callers see. Unexpected codes become CodeInternal.
 func codeOf(c codes.Code) Code {
 	switch c {
 	case codes.InvalidArgument, codes.Unimplemented, codes.OutOfRange:
@@ -199,7 +199,7 @@ func codeOf(c codes.Code) Code {
 	return CodeInternal
 }
 
-// fromDetail is a member's own word on a request.
+// fromDetail translates an error that a member returned.
 func fromDetail(d *ringdv1.ErrorDetail) *Error {
 	e := &Error{
 		Code:         codeOf(codes.Code(d.GetCode())),
@@ -220,8 +220,8 @@ func fromDetail(d *ringdv1.ErrorDetail) *Error {
 	return e
 }
 
-// fromStatus is the outcome of a call that gRPC ended with an error: a member's word if it carries a detail,
-// else gRPC's own, which says nothing about whether the member did what was asked.
+// fromStatus translates the error of a gRPC call. If the status has an ErrorDetail, the member returned the error.
+// Otherwise it comes from gRPC, and for most codes the member may have carried out the request.
 func fromStatus(err error) *Error {
 	st := status.Convert(err)
 	for _, d := range st.Details() {

@@ -45,7 +45,7 @@ func (b *Bucket) fetch(ctx context.Context, key string, f *fetchOp, opts ...Fetc
 	return r.GetFetch(), nil
 }
 
-// entries reads all pages.
+// entries reads an object page by page, and calls yield for each entry until yield returns false.
 func (b *Bucket) entries(ctx context.Context, key string, opts []FetchOption, yield func(*ringdv1.Entry) bool) error {
 	var cursor []byte
 	for {

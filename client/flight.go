@@ -20,8 +20,8 @@ const (
 	retryMax = 500 * time.Millisecond
 )
 
-// answerSlack is how much earlier than the client a member gives up, at least. So the member's own error about a
-// timeout arrives in time. It says more than the client's.
+// answerSlack is the least time by which the member's timeout is shorter than the client's. It lets the member's
+// timeout error, which has more details, reach the client in time.
 const answerSlack = 20 * time.Millisecond
 
 // operation is a request that can be sent several times.
@@ -37,7 +37,7 @@ type opHead struct {
 	key   objectKey
 	write bool
 	id    RequestID // of a write
-	size  int       // bytes of all that may be large
+	size  int       // bytes of the fields that may be large
 	// wrong is why the request can't be sent; nil if it can.
 	wrong *Error
 	// doubt says that the write was sent before, and may have been applied.
@@ -46,8 +46,8 @@ type opHead struct {
 	atMostOnce bool
 	// body says that the answer to the write has values.
 	body bool
-	// alone says that only one attempt may run at a time. A second one would also remove what was written after the
-	// first began.
+	// alone says that only one attempt may run at a time. It is set for a clear: an attempt that is still running
+	// after another has succeeded would remove later writes.
 	alone bool
 }
 
@@ -57,13 +57,13 @@ type flight struct {
 	op    operation
 	head  *opHead
 	tally tally
-	// overload follows which requests for the same bucket type were refused as overloaded.
+	// overload tracks how often members refuse requests of this bucket type as overloaded.
 	overload *overload
 	// replies has room for one reply from each attempt in flight.
 	replies  chan reply
 	timer    *time.Timer
 	open     []*attempt  // in flight
-	tried    []*endpoint // members that were asked since the last time that all had been asked
+	tried    []*endpoint // members asked in this round; a new round begins when all were asked
 	attempts int
 	retries  int
 	pass     pass
@@ -71,8 +71,8 @@ type flight struct {
 
 	// These times are since the client's start. retryAt and hedgeAt are 0 if not set.
 	deadline, retryAt, hedgeAt time.Duration
-	// patient says that the caller set no deadline. The deadline is then Config.Timeout after the client last
-	// saw bytes move that the request has to wait for.
+	// patient says that the caller set no deadline. The deadline then moves: it is Config.Timeout after the last
+	// progress of the request on a slow link.
 	patient bool
 }
 
@@ -190,8 +190,8 @@ func (f *flight) waitsForRoom() bool {
 	return len(f.open) == 0 && f.tally.failed != nil && f.tally.failed.room
 }
 
-// postpone moves the deadline if the caller set none. Moved is when bytes last moved that the request has to
-// wait for.
+// postpone extends the deadline to Config.Timeout after moved, the time of the last progress. It never extends a
+// deadline that the caller set.
 func (f *flight) postpone(moved time.Duration) {
 	if f.patient {
 		f.deadline = max(f.deadline, moved+f.c.config.Timeout)
@@ -230,7 +230,7 @@ func (f *flight) launch() {
 		}
 		f.tried = append(f.tried, e)
 		if f.waitsForRoom() {
-			f.postpone(now) // its time begins when there is room
+			f.postpone(now) // waiting for room does not count against the timeout
 		}
 		left := f.deadline - now
 		timeout := max(left-max(left/20, answerSlack), time.Millisecond)
@@ -301,9 +301,9 @@ const (
 	passOver
 )
 
-// passOn sends a request that a member refused as overloaded to the next member, without a pause. It reports
-// whether it did. It only does so as long as this mostly helps: the first member may have more to do than the
-// others.
+// passOn sends a request that a member refused as overloaded to the next member at once, and reports whether it
+// did. That helps if only one member is overloaded. Each request is passed on at most once, and the client stops
+// passing requests on when the next members mostly refuse them too.
 func (f *flight) passOn() bool {
 	if f.pass == passUnderWay {
 		f.pass = passOver
@@ -350,6 +350,7 @@ func (f *flight) last(cause error) (*ringdv1.PipelineResponse, *Error) {
 	}
 }
 
+// expire abandons the attempts in flight, and returns the error of the request.
 func (f *flight) expire(cause error) *Error {
 	for _, a := range f.open {
 		if f.c.now() >= f.deadline {
@@ -374,7 +375,7 @@ func jitter(retries int) time.Duration {
 	return 1 + rand.N(min(retryMin<<min(retries, 10), retryMax))
 }
 
-// pause waits for d, and reports whether ctx lasted as long.
+// pause waits for d. It returns false if ctx ends first.
 func pause(ctx context.Context, d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()

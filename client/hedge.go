@@ -2,20 +2,21 @@ package client
 
 import "time"
 
-// probePatience times AttemptAfter is how long a member has to answer a probe, before a large request is sent
-// to another member as well.
+// probePatience is how long a member may take to answer a probe, as a multiple of Config.AttemptAfter. After that,
+// a large request is sent to another member as well.
 const probePatience = 4
 
-// slowestLink is the slowest link, in bytes per second, that the client allows for where it can't see how many
-// bytes have arrived. An attempt gets the time that its own bytes need on such a link.
+// slowestLink is the link speed, in bytes per second, that the client assumes when it can't observe progress. An
+// attempt gets the extra time that its bytes need at this speed.
 const slowestLink = 4 << 20
 
-// patience is how long an attempt may take before it is doubted.
+// patience returns how long an attempt may take before the client considers sending another one.
 func (f *flight) patience() time.Duration {
 	return f.c.config.AttemptAfter + time.Duration(f.head.size)*time.Second/slowestLink
 }
 
-// hedge sends the request to another member if the last is silent, or, within the budget, only slow.
+// hedge sends an additional attempt to another member while earlier attempts are still in flight. That is free if a
+// member has stopped answering altogether. If the members are only slow, the hedge is paid from the budget.
 func (f *flight) hedge(now time.Duration) {
 	f.hedgeAt = now + f.patience()
 	if f.moves() {

@@ -10,8 +10,8 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 )
 
-// inPartsTimeout times the client's Timeout is how long a member may send nothing. Before the first part, the
-// member needs time to put the large object together.
+// inPartsTimeout is how long a member may send nothing, as a multiple of Config.Timeout. The member needs time to
+// assemble the large object before it sends the first part.
 const inPartsTimeout = 6
 
 // isTooLarge reports whether err says that a key has more bytes than one answer can carry.
@@ -73,5 +73,5 @@ func (c *Client) partsFrom(ctx context.Context, e *endpoint, g *getOp) (*ringdv1
 	case context.Cause(ctx) == error(silent):
 		return nil, silent
 	}
-	return nil, e.called(ctx, failure)
+	return nil, e.callFailed(ctx, failure)
 }

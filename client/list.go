@@ -24,15 +24,14 @@ type Page struct {
 	Cursor Cursor
 }
 
-// listFailuresMax attempts in a row without progress end a listing: with the waits between them that is longer
-// than a member's restart.
+// listFailuresMax is how many attempts in a row may fail without a new page before the listing fails.
 const listFailuresMax = 10
 
 // Keys lists the keys of the bucket that have a value. If the member that is asked is lost, the listing goes on
 // at another one. If the listing fails, or ctx ends, it yields an error and ends. Without a deadline, it may
 // take any time.
 //
-// The listing is no snapshot: a key that is written or deleted in the meantime may be in it or not.
+// The listing is not a snapshot: a key that is written or deleted in the meantime may be in it or not.
 func (b *Bucket) Keys(ctx context.Context, opts ...ListOption) iter.Seq2[string, error] {
 	return names(b.KeyPages(ctx, opts...))
 }
@@ -158,8 +157,8 @@ func (l *listOp) pages(ctx context.Context) iter.Seq2[Page, error] {
 	}
 }
 
-// from lists at e after cursor; nil: to the end, or until page was false. A member that sends nothing for the
-// client's Timeout is given up.
+// from reads the listing after cursor from the member e, and calls page for each page. It returns nil at the end of
+// the listing, or when page returns false. It fails if the member sends nothing for Config.Timeout.
 func (l *listOp) from(ctx context.Context, e *endpoint, cursor Cursor, page func(Page) bool) (err *Error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -191,7 +190,7 @@ func (l *listOp) from(ctx context.Context, e *endpoint, cursor Cursor, page func
 		watch.Reset(l.c.config.Timeout)
 		var names [][]byte
 		names, cursor, failure = next()
-		// How long the caller takes for a page is the caller's affair.
+		// The time that the caller spends on a page does not count against the timeout.
 		watch.Stop()
 		if failure != nil {
 			break
@@ -208,5 +207,5 @@ func (l *listOp) from(ctx context.Context, e *endpoint, cursor Cursor, page func
 	if failure == io.EOF {
 		return nil
 	}
-	return e.called(ctx, failure)
+	return e.callFailed(ctx, failure)
 }

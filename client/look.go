@@ -6,8 +6,8 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 )
 
-// look returns the context of everything that a quorum of the owners knows of a key. It is empty if they know
-// nothing. A write with the settings s is to replace all of that.
+// look reads a key from a quorum of its owners, and returns the context with which a write replaces all that they
+// hold. The context is empty if they hold nothing. The settings s are those of the write.
 //
 // The client has to know the context before the first attempt of the write. If the owners looked it up
 // themselves, an attempt that arrives late would also replace what was written in the meantime.

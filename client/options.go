@@ -68,7 +68,7 @@ func (c Count) message() *ringdv1.Count {
 	case c == None:
 		return symbol(ringdv1.Count_NONE)
 	case c < 0:
-		// No count at all: the member refuses it and says where it stood.
+		// The count is invalid. Send a number that the member refuses, so that its error names the field.
 		return &ringdv1.Count{Count: &ringdv1.Count_Number{Number: 1<<32 - 1}}
 	}
 	return &ringdv1.Count{Count: &ringdv1.Count_Number{Number: uint32(c)}}
@@ -112,10 +112,10 @@ type (
 	}
 )
 
-// looksSloppily is the Sloppy of the read that a removal begins with.
+// looksSloppily returns the Sloppy option for the read that precedes a delete, an overwrite or a removal.
 func (s *writeSettings) looksSloppily() *bool {
 	if s.delivery == ExactlyOnce {
-		return new(false) // others would say that there is nothing
+		return new(false) // a fallback might wrongly report that there is nothing to replace
 	}
 	return s.sloppy
 }

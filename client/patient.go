@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// whileMoving returns a context for many requests together. If ctx has no deadline, the context ends once
-// Config.Timeout has passed without an answer to any of them, and without bytes of any of them moving.
+// whileMoving returns the context for a group of requests. If ctx has no deadline, the returned context ends after
+// Config.Timeout without progress (see Client.moved).
 func (c *Client) whileMoving(ctx context.Context) (context.Context, context.CancelFunc) {
 	if _, ok := ctx.Deadline(); ok {
 		return ctx, func() {}
 	}
 	c.progressed(nil)
-	return whileNot(ctx, c.config.Timeout, func() time.Duration {
+	return withExtendableTimeout(ctx, c.config.Timeout, func() time.Duration {
 		return time.Duration(c.moved.Load()) + c.config.Timeout - c.now()
 	})
 }
@@ -25,14 +25,14 @@ func (c *Client) progressed(err error) {
 	}
 }
 
-// patient returns a context for a call of so many bytes. The context ends once no bytes of the call have moved
-// for the time patience.
+// patient returns the context for a batch call of the given size. The context ends when the call has made no
+// progress on the link for the duration patience.
 func (e *endpoint) patient(ctx context.Context, bytes int, patience time.Duration) (context.Context, context.CancelFunc) {
 	e.batched.Add(int64(bytes))
 	e.mu.Lock()
 	j := e.traffic.begin(e.inFlightLocked())
 	e.mu.Unlock()
-	bound, cancel := whileNot(ctx, patience, func() time.Duration {
+	bound, cancel := withExtendableTimeout(ctx, patience, func() time.Duration {
 		if e.moves(&j) {
 			return patience
 		}
@@ -45,9 +45,9 @@ func (e *endpoint) patient(ctx context.Context, bytes int, patience time.Duratio
 	}
 }
 
-// whileNot returns a context that ends after a time, unless left returns then how much longer it may last. The
-// function that cancels the context waits for a call of left that is under way.
-func whileNot(ctx context.Context, after time.Duration, left func() time.Duration) (context.Context, context.CancelFunc) {
+// withExtendableTimeout returns a context with the timeout after. Whenever the timeout expires, left is called, and
+// a positive result extends the timeout by that much. The cancel function waits for a running call of left.
+func withExtendableTimeout(ctx context.Context, after time.Duration, left func() time.Duration) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	over := make(chan struct{})
 	go func() {

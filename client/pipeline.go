@@ -14,8 +14,8 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 )
 
-// A frame ends at this many requests or bytes, whichever comes first: enough
-// that its cost is spread, few enough that the member can begin early.
+// A frame is one message on the stream. It holds at most frameRequestsMax requests and frameBytesMax bytes. Larger
+// frames would save little, and the member could start on their first request only later.
 const (
 	frameRequestsMax = 256
 	frameBytesMax    = 512 << 10
@@ -23,8 +23,8 @@ const (
 
 type pipelineStream = grpc.BidiStreamingClient[ringdv1.PipelineRequests, ringdv1.PipelineResponses]
 
-// pipeline is the endpoint's writer: it opens a stream when something waits,
-// and sends all that waits in one frame. One goroutine, until close.
+// pipeline is the endpoint's writer goroutine. It opens a stream when attempts are queued, and sends them in
+// frames. It returns when the endpoint is closed.
 func (e *endpoint) pipeline() {
 	for {
 		select {
@@ -53,8 +53,8 @@ func (e *endpoint) waiting() bool {
 	return len(e.mu.queue) > 0
 }
 
-// open connects, makes sure of who answers, and opens a stream under ctx. Only
-// the opening is bounded; cancel ends ctx.
+// open connects, checks the member's id, and opens a stream that lasts as long as ctx. If that takes longer than
+// openTimeout, open calls cancel, which must cancel ctx.
 func (e *endpoint) open(ctx context.Context, cancel context.CancelFunc) (pipelineStream, *Error) {
 	bound := time.AfterFunc(openTimeout, cancel)
 	stream, err := e.stream(ctx)
@@ -81,16 +81,15 @@ func (e *endpoint) stream(ctx context.Context) (pipelineStream, *Error) {
 	return stream, nil
 }
 
-// serve sends what waits and delivers what comes until the stream ends, and
-// says how it ended; nil if the member turned out to have no Pipeline.
+// serve sends queued attempts and delivers their answers until the stream ends. It returns the reason, or nil if
+// the member does not implement Pipeline.
 func (e *endpoint) serve(ctx context.Context, cancel context.CancelFunc, stream pipelineStream) *Error {
 	ended := make(chan error, 1)
 	e.wg.Go(func() { ended <- e.receive(stream) })
 	var frame ringdv1.PipelineRequests
 	var failure error
 	for failure == nil {
-		// Callers that are about to ask are let go first: their requests
-		// share the frame.
+		// Let other goroutines queue their requests first, so that these share the frame.
 		runtime.Gosched()
 		frame.Requests = e.take(frame.Requests[:0])
 		if len(frame.Requests) == 0 {
@@ -101,7 +100,7 @@ func (e *endpoint) serve(ctx context.Context, cancel context.CancelFunc, stream 
 			continue
 		}
 		if stream.Send(&frame) != nil {
-			cancel() // in case that it was not the stream's end
+			cancel() // the stream may still be open
 			failure = <-ended
 		}
 		clear(frame.Requests)
@@ -122,7 +121,7 @@ func (e *endpoint) serve(ctx context.Context, cancel context.CancelFunc, stream 
 	return err
 }
 
-// take moves what waits, up to a frame, to what was sent.
+// take appends as many queued requests to frame as fit, and marks their attempts as sent.
 func (e *endpoint) take(frame []*ringdv1.PipelineRequest) []*ringdv1.PipelineRequest {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -175,7 +174,7 @@ func (e *endpoint) receive(stream pipelineStream) error {
 	}
 }
 
-// answer is a member's word on an attempt.
+// answer translates a member's response to the reply for the attempt a.
 func answer(a *attempt, r *ringdv1.PipelineResponse) reply {
 	switch {
 	case r.GetError() != nil:
@@ -188,6 +187,7 @@ func answer(a *attempt, r *ringdv1.PipelineResponse) reply {
 	return reply{attempt: a, response: r}
 }
 
+// answers reports whether r is the right kind of response for the request.
 func answers(r *ringdv1.PipelineResponse, to *ringdv1.PipelineRequest) bool {
 	switch to.GetRequest().(type) {
 	case *ringdv1.PipelineRequest_Get:
@@ -202,8 +202,8 @@ func answers(r *ringdv1.PipelineResponse, to *ringdv1.PipelineRequest) bool {
 	return r.GetDelete() != nil
 }
 
-// toUnary makes calls of their own for all that waits and for all that was put
-// on a stream which the member does not have.
+// toUnary switches the endpoint to unary calls, because the member does not implement Pipeline. It restarts the
+// attempts that are queued or were sent on the refused stream.
 func (e *endpoint) toUnary() {
 	e.mu.Lock()
 	defer e.mu.Unlock()

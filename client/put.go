@@ -13,14 +13,13 @@ import (
 // Written is what a write returned. After a write with [AtMostOnce], which nobody acknowledges, only RequestID is
 // set.
 type Written struct {
-	// Context covers the write and everything that it replaced. It covers siblings that the write left only if
-	// they were asked for.
+	// Context covers the write and everything that it replaced. It covers the key's other siblings only if the put
+	// had the option [ReturnBody] or [ReturnHead].
 	Context Context
 	// Siblings are those of the key after the write, if [ReturnBody] or [ReturnHead] asked for them.
 	Siblings []Sibling
-	// SiblingCount is how many siblings the key has after a put. It is set whatever the put was asked to
-	// return. If it is above 1, the value stands beside others that the put did not replace. It is 0 if the
-	// member can't tell.
+	// SiblingCount is how many siblings the key has after a put. It needs no option. If it is above 1, the key has
+	// other values that the put did not replace. It is 0 if the member can't tell.
 	SiblingCount int
 	// RequestID is the id of the write.
 	RequestID RequestID
@@ -48,7 +47,7 @@ func (b *Bucket) Put(ctx context.Context, key string, value []byte, opts ...PutO
 func (b *Bucket) put(key string, value []byte, opts []PutOption) *putOp {
 	p := &putOp{opHead: b.head("put", key)}
 	p.write = true
-	// A copy: an attempt that lost to another may be sent after Put returned.
+	// Copy the value, because an abandoned attempt may still be sent after Put has returned.
 	p.value = append([]byte{}, value...)
 	for _, o := range opts {
 		o.applyPut(p)
@@ -72,7 +71,7 @@ type putOp struct {
 	protoKey *ringdv1.Key
 }
 
-// prepare fixes what all attempts share.
+// prepare sets the fields that all attempts share.
 func (p *putOp) prepare() {
 	p.id, p.atMostOnce = p.settings.requestID(), p.settings.delivery == AtMostOnce
 	p.body = p.answer == ringdv1.PutRequest_RETURN_BODY

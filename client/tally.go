@@ -68,7 +68,7 @@ func (t *tally) abandoned(sent bool) {
 }
 
 // verdict returns the error of the request, once no attempt is in flight and none will be made. Its fields come
-// from the failed attempt that says most.
+// from the most informative failure.
 func (t *tally) verdict() *Error {
 	last := t.final
 	if last == nil {

@@ -4,13 +4,14 @@ import (
 	"sync/atomic"
 )
 
-// overload is what a client knows of how members refuse requests of one bucket type: they
-// may refuse them for its rate alone. It may be shared by goroutines.
+// overload tracks how often members refuse requests of one bucket type as overloaded. Each type has its own,
+// because members may limit the rate of a single type. It is safe for concurrent use.
 type overload struct {
+	// retries limits retries after a pause. passes limits immediate attempts at the next member (flight.passOn).
 	retries, passes throttle
 }
 
-// overloadOf returns what is known of a bucket type.
+// overloadOf returns the overload of a bucket type.
 func (c *Client) overloadOf(bucketType string) *overload {
 	if o, ok := c.overloads.Load(bucketType); ok {
 		return o.(*overload)
@@ -22,34 +23,32 @@ func (c *Client) overloadOf(bucketType string) *overload {
 	return kept.(*overload)
 }
 
-// throttle says whether requests that a member refused as overloaded are tried again.
-// Now and then they are. Once the members refuse many of all requests they are not:
-// whoever asked learns it at once, and retries don't add to the load. It counts as gRPC's
-// retry throttling does (gRFC A6). It may be shared by goroutines.
+// throttle decides whether a request that was refused as overloaded is tried again. Each refusal costs a token, and
+// each answer earns a fraction of one. Retries stop while half of the tokens or more are gone, so that they don't
+// add to the overload. This is gRPC's retry throttling (gRFC A6). A throttle is safe for concurrent use.
 type throttle struct {
-	milli atomic.Int64 // of tokens; invariant: 0 to throttleMax*1000
+	milli atomic.Int64 // thousandths of a token; invariant: 0 to throttleMax*1000
 }
 
 const (
-	// throttleMax is what a client begins with. Half of it may be used up by refusals
-	// before no more is tried again: about a frame of requests that came at a bad moment.
+	// throttleMax is the initial and highest number of tokens. It lets a burst of about 100 refused requests be
+	// retried.
 	throttleMax = 200
-	// throttleShare of a token, in thousandths, comes back with each request that
-	// was answered: for each that is refused, ten have to be.
+	// throttleShare is what an answer earns, in thousandths of a token. Ten answers make up for one refusal.
 	throttleShare = 100
 )
 
-// answered: a request was.
+// answered records that a request succeeded.
 func (t *throttle) answered() {
 	if t.milli.Load() < throttleMax*1000 {
 		t.add(throttleShare)
 	}
 }
 
-// helped: one that was tried again was answered.
+// helped records that a refused request succeeded at the next member.
 func (t *throttle) helped() { t.add(1000) }
 
-// refused reports whether a request that was refused may be tried again.
+// refused records a refusal, and reports whether the request may be tried again.
 func (t *throttle) refused() bool {
 	t.add(-1000)
 	return t.allows()

@@ -31,12 +31,13 @@ type topology struct {
 		closed bool
 		// dialed are the caller's addresses, in the caller's order.
 		dialed []*endpoint
-		// advertised are those that the ring names, by member id.
+		// advertised has the endpoints for addresses that come from the ring, by member id.
 		advertised map[string]*endpoint
 		ring       *ringdv1.RingResponse // the newest seen
 	}
 }
 
+// kick asks for a refresh of the view. It does not wait.
 func (t *topology) kick() {
 	select {
 	case t.kicked <- struct{}{}:
@@ -73,8 +74,8 @@ func (t *topology) run(ctx context.Context) {
 	}
 }
 
-// refresh fetches the ring from one member. It also asks for the ids of members at those of the caller's addresses
-// where they are not known yet.
+// refresh fetches the ring from one member. It also tries to identify the members at dialed addresses that have
+// never answered.
 func (t *topology) refresh(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, openTimeout)
 	defer cancel()

@@ -18,13 +18,12 @@ type traffic struct {
 }
 
 const (
-	// bulkBytes is how many bytes have to be in flight to a member for their way to take noticeable time. Fewer
-	// bytes arrive at once.
+	// bulkBytes is the amount of data in flight to a member from which the transfer takes noticeable time.
 	bulkBytes = 64 << 10
 	// partBytes is how many bytes have to be read after the last complete answer to show that a large answer is
 	// coming in. Small answers are read whole.
 	partBytes = 16 << 10
-	// answersBytes is about the most that a member sends of other answers before the answer to a request.
+	// answersBytes is roughly how many bytes of other answers may arrive ahead of the answer to a request.
 	answersBytes = 64 << 20
 )
 
@@ -37,14 +36,14 @@ func (t *traffic) arrived() int64 {
 	return written
 }
 
-// journey is what is known of a request that has no answer yet.
+// journey tracks the progress of an unanswered request on the connection.
 type journey struct {
 	// begin and beginRead are the values of traffic.written and traffic.read when the request began.
 	begin, beginRead int64
 	// ahead is the most that was in flight to the member since then, the request included. All requests share
 	// the connection, so the request has arrived once this many bytes have.
 	ahead int64
-	// arrived and read are those of the last look.
+	// arrived and read are the byte counts at the last call of moves.
 	arrived, read int64
 }
 
@@ -59,12 +58,12 @@ func (t *traffic) begin(inFlight int) journey {
 	return j
 }
 
-// moves reports whether bytes have moved since the last look that the request, or its answer, may have to wait
-// for.
+// moves reports whether the request has made progress since the last call. Progress means that bytes of the
+// request, of its answer, or of data ahead of them were transferred.
 func (t *traffic) moves(j *journey, inFlight int) bool {
 	arrived, read := t.arrived(), t.read.Load()
 	j.ahead = max(j.ahead, int64(inFlight))
-	// This uses j.arrived, which is that of the last look. So a request that has only just arrived still counts
+	// This uses j.arrived, the count at the last call. So a request that has only just arrived still counts
 	// as moving, and the member gets time to answer.
 	out := j.ahead >= bulkBytes && arrived > j.arrived && j.arrived-j.begin < j.ahead
 	in := read > j.read && read-t.answered.Load() >= partBytes && read-j.beginRead < answersBytes

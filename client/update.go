@@ -64,9 +64,9 @@ func (b *Bucket) clear(ctx context.Context, u *updateOp) error {
 	}
 }
 
-// pin reads what removals replace, before the first attempt. If owners looked it up, a late attempt would also
-// remove what was added since. Removals for which there is nothing to remove are left out. Changes of flags
-// replace everything, unless they are exactly-once.
+// pin reads the context of each element that u removes, and adds it to the change. So all attempts remove the same
+// thing, and a late attempt can't remove what was added since. A removal of an element that the set never had is
+// dropped. Changes of flags get a context only if they are exactly-once.
 func (b *Bucket) pin(ctx context.Context, key string, u *updateOp) error {
 	errs := make([]error, len(u.changes))
 	var reads sync.WaitGroup
@@ -84,7 +84,7 @@ func (b *Bucket) pin(ctx context.Context, key string, u *updateOp) error {
 		}
 		f.sloppy, f.settings.r = u.settings.looksSloppily(), Quorum.message()
 		if u.settings.delivery != ExactlyOnce && u.settings.w != nil {
-			f.settings.r = u.settings.w // if only one owner can be written, no more can be read
+			f.settings.r = u.settings.w // the read must not need more owners than the write
 		}
 		reads.Go(func() {
 			found, err := b.fetch(ctx, key, f)

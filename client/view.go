@@ -11,18 +11,16 @@ import (
 // view is one ring as the client uses it. It is not changed once made.
 type view struct {
 	seed uint64
-	// owners of each partition by slot; empty before the first commit.
+	// owners lists the owners of each partition by slot. It is empty until the cluster's first plan is committed.
 	owners [][]*endpoint
-	// members that the ring names, then addresses of the caller's that none of
-	// them is known to answer at.
+	// members lists the members of the ring, followed by any other addresses given to Dial.
 	members []*endpoint
-	// byID are those that the ring names, by member id.
+	// byID has the members of the ring by id.
 	byID map[string]*endpoint
 }
 
-// pick returns where the next attempt goes: the first owner that is believed
-// responsive, else another member that is, else a suspect in the same order;
-// nil if all are in tried.
+// pick returns the member for the next attempt, or nil if all members are in tried. The order of preference is:
+// owners of the key, other members, suspected owners, other suspected members.
 func (v *view) pick(key objectKey, now time.Duration, tried []*endpoint) *endpoint {
 	var owners []*endpoint
 	if len(v.owners) > 0 {
@@ -33,7 +31,7 @@ func (v *view) pick(key objectKey, now time.Duration, tried []*endpoint) *endpoi
 			return e
 		}
 	}
-	// Work that falls on members that own nothing of the key is spread.
+	// Start at a random member, to spread the requests that no owner can take.
 	first := 0
 	if len(v.members) > 0 {
 		first = rand.IntN(len(v.members))

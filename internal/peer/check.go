@@ -55,7 +55,7 @@ func check(m replica.Message) error {
 		return checkLimit(m.Changed)
 	case replica.AddSeen:
 		if m.From.IsZero() {
-			return errors.New("what no member had seen")
+			return errors.New("an AddSeen without the member that it comes from")
 		}
 	case replica.BeginMove:
 		return checkMove(m.Move)
@@ -105,7 +105,7 @@ func checkParts(n int) error {
 
 func checkPairs(a, b int) error {
 	if a != b {
-		return fmt.Errorf("%d of one, and %d of what belongs to them", a, b)
+		return fmt.Errorf("two lists that belong together have %d and %d elements", a, b)
 	}
 	return checkParts(a)
 }
@@ -154,7 +154,7 @@ func checkEntries(entries []replica.Entry) error {
 func checkHeads(heads []replica.Head) error {
 	for i := range heads {
 		if heads[i].Bad && !isNone(&heads[i].Object) {
-			return fmt.Errorf("head %d of a corrupt record says something", i)
+			return fmt.Errorf("head %d is marked as corrupt, but has an object", i)
 		}
 	}
 	return checkParts(len(heads))
@@ -163,7 +163,7 @@ func checkHeads(heads []replica.Head) error {
 func checkItems(items []replica.Item) error {
 	for i := range items {
 		if len(items[i].Object) == 0 {
-			return fmt.Errorf("item %d is no object", i)
+			return fmt.Errorf("item %d has no object", i)
 		}
 	}
 	return checkParts(len(items))

@@ -22,8 +22,8 @@ type Config struct {
 	ClusterID func() string
 	// StartCount returns how often this member was started, or 0 as long as it does not know.
 	StartCount func() uint64
-	// AgreedStarts returns how many starts of another member the agreed state has recorded. If a member reports
-	// a lower number, its data directory is an old copy, and there are no streams with it.
+	// AgreedStarts returns how many starts of another member the agreed state has recorded. The transport refuses
+	// streams with a member that reports a lower number, because its data directory may be an old copy.
 	AgreedStarts func(ring.MemberID) uint64
 	// Epoch returns the epoch of this member's ring.
 	Epoch func() ring.Epoch
@@ -52,7 +52,7 @@ type Config struct {
 	// always wait. Answers that fit into a frame are bounded only by their number, because the answer to a
 	// write can't be refused.
 	QueueBytes int
-	// FrameBytes is the size from which on a frame is full. It has room for some 300 messages of 100 bytes.
+	// FrameBytes is the size at which a frame is full. It has room for some 300 messages of 100 bytes.
 	// Larger frames would save nothing, and delay their first messages.
 	FrameBytes int
 	// MessageBytesMax bounds one message. The limits for clients are far lower. But each side of a cut network

@@ -17,7 +17,8 @@ import (
 )
 
 const (
-	// controlConnsMax bounds the connections for calls. It is more than the members that one calls in a minute.
+	// controlConnsMax limits the connections that are kept for calls. A member rarely calls more addresses than
+	// this in a minute.
 	controlConnsMax = 64
 	// controlIdle is how long an unused connection is kept open.
 	controlIdle = time.Minute
@@ -35,7 +36,7 @@ type controlConns struct {
 type controlConn struct {
 	conn  *grpc.ClientConn
 	calls int  // under way; guarded by controlConns.mu
-	stale bool // closed with the last call
+	stale bool // the connection is to be closed when its last call ends
 }
 
 func (c *controlConns) init() { c.mu.byAddr = make(map[string]*controlConn) }

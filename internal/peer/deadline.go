@@ -11,7 +11,7 @@ type deadline struct {
 		sync.Mutex
 		timer   *time.Timer
 		passed  chan struct{}
-		setting int // counts calls of set: a timer of an earlier one has no say
+		setting int // counts calls of set, so that the timer of an earlier call does nothing
 	}
 }
 

@@ -7,25 +7,25 @@ import (
 
 // The reasons why a request has no answer.
 var (
-	// ErrUnreachable: there is no connection to the member. The request was certainly not sent.
+	// ErrUnreachable means that there is no connection to the member. The request was certainly not sent.
 	ErrUnreachable = errors.New("the member is not connected")
-	// ErrQueueFull: too many requests wait to be sent to the member, or wait for its answers. The request was
+	// ErrQueueFull means that too many requests wait to be sent to the member, or wait for its answers. The request was
 	// certainly not sent.
 	ErrQueueFull = errors.New("too many requests wait for the member")
-	// ErrBroken: the stream broke after the request may have been sent.
+	// ErrBroken means that the stream broke after the request may have been sent.
 	ErrBroken = errors.New("the connection to the member broke before it answered")
-	// ErrNoAnswer: the deadline passed. See [MayHaveArrived].
+	// ErrNoAnswer means that the deadline passed. See [MayHaveArrived].
 	ErrNoAnswer = errors.New("the member did not answer in time")
-	// ErrUnsendable: the message is local to a member, malformed, or larger than Config.MessageBytesMax. The
+	// ErrUnsendable means that the message is local to a member, malformed, or larger than Config.MessageBytesMax. The
 	// request was certainly not sent.
 	ErrUnsendable = errors.New("the message can't be sent")
-	// ErrRefused: one of the two members refuses to talk to the other. The text says why, and what to do. For
+	// ErrRefused means that one of the two members refuses to talk to the other. The text says why, and what to do. For
 	// requests, it is wrapped in ErrUnreachable.
 	ErrRefused = errors.New("refused")
-	// ErrOtherLog: the member takes part in another raft log than the one that the connection was for. Such an
+	// ErrOtherLog means that the member takes part in another raft log than the one that the connection was for. Such an
 	// error is also an ErrRefused.
 	ErrOtherLog = errors.New("it takes part in another log")
-	// ErrClosed: the transport was closed. For requests, it is wrapped in ErrUnreachable.
+	// ErrClosed means that the transport was closed. For requests, it is wrapped in ErrUnreachable.
 	ErrClosed = errors.New("the transport is closed")
 )
 

@@ -12,10 +12,10 @@ import (
 // flying is a request that was sent and waits for its answer.
 type flying struct {
 	onAnswer func(replica.Envelope, error)
-	id       uint64 // the sender's
+	id       uint64 // the Envelope.ID that the caller of Send chose
 	asked    requestKind
 	sent     time.Time
-	sweep    time.Time // zero: with the stream
+	sweep    time.Time // when to give up; if zero, the request waits until the stream ends
 }
 
 // take moves as many requests as fit into a frame from the queue to those in flight.

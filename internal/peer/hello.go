@@ -21,12 +21,12 @@ const capabilitiesMax = 64
 type hello struct {
 	cluster      string
 	member       ring.MemberID
-	to           ring.MemberID // zero: the speaker only knew the address
+	to           ring.MemberID // zero if the sender only knew the address
 	start        uint64
 	wire         uint32 // the version to speak
 	capabilities []string
 	epoch        ring.Epoch
-	log          string // of a stream of the agreed log
+	log          string // the name of the raft log; only set for raft connections
 }
 
 func (t *Transport) ownHello(to ring.MemberID) *peerpb.Hello {
@@ -118,7 +118,8 @@ func (t *Transport) checkMembers(h hello) error {
 	return nil
 }
 
-// checkLog refuses a member that takes part in another raft log than own. One of the two has missed a recovery.
+// checkLog refuses a member whose raft log differs from own, the log of this member. One of the two members has
+// missed a recovery.
 func checkLog(own string, h hello) error {
 	if h.log != own {
 		return &refusal{reason: fmt.Sprintf("member %v takes part in the log %q, not in %q: a recovery began another", h.member, h.log, own), otherLog: true}

@@ -54,7 +54,7 @@ func (in *incoming) end(err error) {
 	}
 }
 
-// watch returns why the stream ended.
+// watch waits until the stream ends, and returns the reason. It ends the stream if the peer stops reading.
 func (in *incoming) watch() error {
 	ticker := time.NewTicker(in.t.config.StallAfter/4 + 1)
 	defer ticker.Stop()
@@ -77,7 +77,7 @@ func (in *incoming) watch() error {
 	}
 }
 
-// leave removes the stream from where receive has registered it.
+// leave undoes the registration of the stream by greet.
 func (in *incoming) leave() {
 	select {
 	case <-in.greeted:

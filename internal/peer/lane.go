@@ -16,7 +16,7 @@ import (
 type laneState uint8
 
 const (
-	laneIdle       laneState = iota // no goroutine: nobody asked, or there is no address
+	laneIdle       laneState = iota // no goroutine runs: the lane is unused, or the peer has no address
 	laneConnecting                  // the first attempt: requests wait for it
 	laneUp
 	laneDown // requests fail at once, while the lane goes on trying to connect
@@ -35,10 +35,10 @@ type lane struct {
 		sync.Mutex
 		state   laneState
 		session *session // if up
-		down    error    // if down: the outcome of what is sent
+		down    error    // the error for new requests while the lane is down
 		leave   bool     // whether to stop connecting
 		queue   queue
-		// flight are the requests handed to the stream, by their id there.
+		// flight has the requests that were handed to the stream, by their id on the stream.
 		flight map[uint64]flying
 		lastID uint64 // of the session
 		rtt    time.Duration
@@ -136,7 +136,7 @@ func (ln *lane) run() {
 	}
 }
 
-// left reports whether to stop connecting; then the lane is idle.
+// left reports whether the lane was told to stop connecting. If so, it makes the lane idle.
 func (ln *lane) left() bool {
 	ln.mu.Lock()
 	defer ln.mu.Unlock()
@@ -180,7 +180,7 @@ func (ln *lane) serve(s *session, addr string) error {
 
 	var streams sync.WaitGroup
 	streams.Go(func() {
-		// That the stream is over is all that writing knows: reading knows why.
+		// A write to an ended stream only returns io.EOF. The reader gets the actual reason.
 		if err := s.pump.run(s.ctx, ln.wake); !errors.Is(err, io.EOF) {
 			s.end(err)
 		}
@@ -194,14 +194,14 @@ func (ln *lane) serve(s *session, addr string) error {
 	return err
 }
 
-// countLocked notes that the lane came up, 1, or went down, -1.
+// countLocked adds n to the link's count of lanes that are up. The bulk lane is not counted.
 func (ln *lane) countLocked(n int32) {
 	if ln != ln.link.bulk {
 		ln.link.up.Add(n)
 	}
 }
 
-// watch sweeps, and ends the session if the peer stalls, until it has ended.
+// watch runs until the session ends. It fails overdue requests, and ends the session if the peer stops reading.
 func (ln *lane) watch(s *session) {
 	c := &ln.link.t.config
 	ticker := time.NewTicker(min(c.StallAfter, c.SweepAfter)/4 + 1)

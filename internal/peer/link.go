@@ -23,8 +23,8 @@ type link struct {
 	mu struct {
 		sync.Mutex
 		hello   hello  // the last that was accepted
-		problem string // why the last attempt failed; empty after one that did not
-		logged  string // what of it was logged
+		problem string // why the last attempt to connect failed; empty if it succeeded
+		logged  string // the kind of problem that was last logged
 	}
 }
 

@@ -17,9 +17,9 @@ const (
 	connWindowBytes = 2 * windowBytes
 	// socketBytes is the size of the buffers for sockets. A full frame fits into one.
 	socketBytes = 64 << 10
-	// A connection to a host that is gone is not closed by anybody. So after keepaliveAfter without a message,
-	// the other side is pinged, and the connection is closed if it does not answer. gRPC allows no client to
-	// ping sooner.
+	// A host that vanishes does not close its connections. So the transport pings the other side after
+	// keepaliveAfter without a message, and closes the connection if no answer comes. gRPC does not allow a shorter
+	// interval.
 	keepaliveAfter   = 10 * time.Second
 	keepaliveTimeout = 5 * time.Second
 	// idleMax is how long a connection may be open without a call. Clients connect again when they need to.

@@ -19,8 +19,8 @@ type frameSender interface {
 // bytes need on such a link, and Config.StallAfter in addition.
 const stallRate = 1 << 20
 
-// epoch is a time before any frame, from which times are counted. Counted from 1970, a change of the clock
-// during a frame could make it look stalled.
+// epoch is the origin of the times in a pump. It is unrelated to the ring's epoch. Times since epoch use the
+// monotonic clock, so setting the wall clock can't make a frame look stalled.
 var epoch = clock.Now().Add(-time.Nanosecond)
 
 // pump writes the frames of one stream. Nothing else writes to it.

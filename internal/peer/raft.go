@@ -147,7 +147,7 @@ func (t *Transport) greetRaft(ctx context.Context, conn *grpc.ClientConn, to rin
 	return stream, h, err
 }
 
-// raftDialed is a dialed connection as starts sees it.
+// raftDialed lets starts end a raft connection that this member has dialed.
 type raftDialed struct {
 	tunnel *tunnel
 	cancel context.CancelFunc
@@ -167,7 +167,7 @@ func (t *Transport) keepDialed(ctx context.Context, d *raftDialed, conn *grpc.Cl
 	conn.Close()
 }
 
-// wrote is what Write returns after receiving ended with err.
+// wrote returns the error for Write after receiving has ended with err.
 func wrote(err error) error {
 	if errors.Is(err, io.EOF) {
 		return io.ErrClosedPipe
@@ -175,7 +175,7 @@ func wrote(err error) error {
 	return err
 }
 
-// Raft implements peerpb.PeerServer: its return ends the connection.
+// Raft implements peerpb.PeerServer. The connection ends when Raft returns.
 func (s *server) Raft(stream grpc.BidiStreamingServer[peerpb.Bytes, peerpb.Bytes]) error {
 	t := s.t
 	if !t.enter() {
@@ -239,8 +239,8 @@ func (s *server) Raft(stream grpc.BidiStreamingServer[peerpb.Bytes, peerpb.Bytes
 	return nil
 }
 
-// receiveRaft reads the hello, and then for the connection. Only the dialer's end of writing leaves the stream
-// as it is.
+// receiveRaft checks the dialer's hello, and then passes incoming data to c. It cancels the stream after any error
+// except io.EOF, which only means that the dialer has finished writing.
 func (s *server) receiveRaft(stream grpc.BidiStreamingServer[peerpb.Bytes, peerpb.Bytes], log string, c *tunnel, greeted chan<- hello, cancel context.CancelCauseFunc) {
 	first, err := stream.Recv()
 	if err != nil {
@@ -268,7 +268,7 @@ func (s *server) receiveRaft(stream grpc.BidiStreamingServer[peerpb.Bytes, peerp
 	}
 }
 
-// raftAccepted is an incoming connection as starts sees it.
+// raftAccepted lets starts end a raft connection that this member has accepted.
 type raftAccepted struct{ cancel context.CancelCauseFunc }
 
 func (a *raftAccepted) end(err error) { a.cancel(err) }

@@ -35,17 +35,16 @@ type tunnel struct {
 	inErr  error       // why in is closed
 	out    chan []byte // not buffered: the writer goroutine sends what it has taken
 	closed chan struct{}
-	// over is closed when nothing can be written any more: for the dialer with the end of in, which is that of
-	// the stream.
+	// over is closed when nothing can be written any more. On the dialer's side, that happens when the stream ends.
 	over     chan struct{}
-	overErr  error         // why, set before
+	overErr  error         // why over is closed; set before closing it
 	sent     chan struct{} // closed when the writer has ended
 	once     struct{ close, over sync.Once }
 	read     deadline
 	write    deadline
 	readers  chan struct{} // of capacity 1: one Read at a time
 	writers  chan struct{} // of capacity 1: one Write at a time
-	rest     []byte        // received and not read yet; the reader's
+	rest     []byte        // received and not read yet; guarded by readers
 	endWrite func()        // the dialer's CloseSend, called by the writer at its end
 }
 
@@ -58,7 +57,7 @@ func newTunnel(stream tunnelStream, local, remote net.Addr, endWrite func()) *tu
 	}
 }
 
-// receive passes on what comes in until the stream ends. After Close it is thrown away.
+// receive hands incoming data to Read until the stream ends. After Close, it discards the data.
 func (c *tunnel) receive() error {
 	for {
 		m, err := c.stream.Recv()
@@ -79,7 +78,7 @@ func (c *tunnel) receive() error {
 	}
 }
 
-// send writes what is handed over until Close or the end of the stream.
+// send sends the data from Write until Close is called or the stream ends.
 func (c *tunnel) send() {
 	defer close(c.sent)
 	for {
@@ -225,7 +224,7 @@ func (c *tunnel) SetWriteDeadline(at time.Time) error {
 	return nil
 }
 
-// linger returns when the other side has ended the stream, some time after Close, or with ctx.
+// linger waits until over is closed or ctx ends. After Close, it waits for tunnelLinger at most.
 func (c *tunnel) linger(ctx context.Context, over <-chan struct{}) {
 	select {
 	case <-over:

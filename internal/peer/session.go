@@ -26,7 +26,7 @@ type session struct {
 	cancel context.CancelCauseFunc
 	pump   pump
 
-	// The reader's, reused.
+	// Only the reading goroutine uses these buffers.
 	pieces   assembly
 	envs     []replica.Envelope
 	answered []flying

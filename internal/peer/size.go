@@ -7,7 +7,7 @@ import (
 
 // Upper bounds for the bytes of parts of a message, without texts and values.
 const (
-	// envelopeBytes are of an envelope, and of a message's fields that come once.
+	// envelopeBytes covers an envelope, and the fields of its message that are not repeated.
 	envelopeBytes = 112
 	writeBytes    = 112
 	entryBytes    = 18 // of a vector

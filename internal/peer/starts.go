@@ -7,7 +7,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// live is a stream that starts can end.
+// live is an open stream. It is ended when its peer turns out to have restarted.
 type live interface{ end(error) }
 
 // starts remembers the highest start count that each member has reported, and ends streams of earlier starts.
@@ -17,7 +17,7 @@ type starts struct {
 	mu     struct {
 		sync.Mutex
 		last map[ring.MemberID]uint64
-		// streams, of both directions, by member, with the count they go by.
+		// streams has the open streams to and from each member, with the start count in the member's hello.
 		streams map[ring.MemberID]map[live]uint64
 	}
 }
@@ -68,7 +68,7 @@ func (s *starts) leave(id ring.MemberID, stream live) {
 	}
 }
 
-// sawLocked returns the streams of earlier starts.
+// sawLocked records a member's start count, and returns the streams of its earlier starts.
 func (s *starts) sawLocked(id ring.MemberID, count uint64) []live {
 	if count <= s.mu.last[id] {
 		return nil
