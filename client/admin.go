@@ -68,7 +68,7 @@ func (f failover) Invoke(ctx context.Context, method string, args, reply any, op
 			break
 		}
 	}
-	last.Op, last.Attempts, last.cause = path.Base(method), attempts, context.Cause(ctx)
+	last.Op, last.Attempts, last.cause = path.Base(method), attempts, f.c.interruption(ctx)
 	last.MaybeApplied = last.MaybeApplied && !reads
 	if last.MaybeApplied {
 		last.Code = CodeUnknown

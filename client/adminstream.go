@@ -25,7 +25,7 @@ func (f failover) NewStream(ctx context.Context, desc *grpc.StreamDesc, method s
 			break
 		}
 	}
-	last.Op, last.Attempts, last.cause = path.Base(method), attempts, context.Cause(ctx)
+	last.Op, last.Attempts, last.cause = path.Base(method), attempts, f.c.interruption(ctx)
 	return nil, last
 }
 
@@ -90,7 +90,7 @@ func (s *adminStream) failed(err error) *Error {
 		out = s.e.callFailed(s.ctx, err)
 	}
 	s.cancel()
-	out.Op, out.Attempts, out.MaybeApplied, out.cause = s.op, 1, false, context.Cause(s.caller)
+	out.Op, out.Attempts, out.MaybeApplied, out.cause = s.op, 1, false, s.e.c.interruption(s.caller)
 	return out
 }
 

@@ -130,5 +130,14 @@ func (c *Client) Close() error {
 	return nil
 }
 
+// interruption returns why a call under ctx has to end: the cause of ctx, or [ErrClosed]. It returns nil if the call
+// may go on.
+func (c *Client) interruption(ctx context.Context) error {
+	if ctx.Err() == nil && c.ctx.Err() != nil {
+		return ErrClosed
+	}
+	return context.Cause(ctx)
+}
+
 // now returns the time since the client's start.
 func (c *Client) now() time.Duration { return time.Since(c.began) }

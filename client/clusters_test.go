@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -71,11 +72,12 @@ func TestSecondClusterAnswersLate(t *testing.T) {
 		_, put := b.Put(t.Context(), "k", nil)
 		_, get := b.Get(t.Context(), "k")
 		_, status := c.Admin().Status(t.Context(), &ringdv1.StatusRequest{})
+		batch := b.BatchPut(t.Context(), slices.Repeat([]client.PutItem{{Key: "k"}}, 2))[0].Err
 		var list error
 		for _, err := range b.Keys(t.Context()) {
 			list = err
 		}
-		for name, err := range map[string]error{"put": put, "get": get, "status": status, "list": list} {
+		for name, err := range map[string]error{"put": put, "get": get, "status": status, "list": list, "batch": batch} {
 			if !namesBoth(err, f, other) {
 				t.Errorf("%s: %v", name, err)
 			}

@@ -11,6 +11,9 @@ import (
 
 // Delete deletes a key. With [Replaces] or [IfMatch], it deletes what the context covers. Otherwise it first
 // reads what a quorum of the owners knows, and deletes that. It is no error if the key has no value.
+//
+// With Replaces, a nil context counts as none. The empty context that Get returns for a key that was never written
+// deletes nothing.
 func (b *Bucket) Delete(ctx context.Context, key string, opts ...DeleteOption) (Written, error) {
 	d := &deleteOp{opHead: b.head("delete", key)}
 	d.write = true
@@ -20,6 +23,11 @@ func (b *Bucket) Delete(ctx context.Context, key string, opts ...DeleteOption) (
 	ctx, cancel := b.c.bounded(ctx)
 	defer cancel()
 	if len(d.settings.context) == 0 && !d.settings.ifMatch {
+		if d.settings.context != nil {
+			// The context is that of a key that had never been written, so it covers nothing. A member would treat
+			// it as a missing context, and delete everything.
+			return Written{Context: d.settings.context}, nil
+		}
 		all, err := b.look(ctx, key, &d.settings)
 		if err != nil || len(all) == 0 {
 			return Written{}, err

@@ -44,6 +44,9 @@ type endpoint struct {
 	// stranger is the id of a foreign cluster, if the last answer at this address came from one. Otherwise it is
 	// nil.
 	stranger atomic.Pointer[string]
+	// checked is the network connection on which identify last succeeded. When gRPC reconnects, it may reach
+	// another process at the same address.
+	checked atomic.Pointer[watchedConn]
 
 	ctx    context.Context // ends with close
 	cancel context.CancelFunc
@@ -118,6 +121,7 @@ func (e *endpoint) identify(ctx context.Context) *Error {
 	}
 	e.health.heard(e.c.now())
 	e.stranger.Store(nil)
+	e.checked.Store(e.traffic.newest.Load())
 	if old := e.who.Swap(&who); (old == nil || *old != who) && e.want == "" {
 		e.c.topology.compareClusters()
 		e.c.topology.kick()
@@ -125,11 +129,11 @@ func (e *endpoint) identify(ctx context.Context) *Error {
 	return nil
 }
 
-// identified calls identify, unless the member is already identified and the connection is ready. So the client
+// identified calls identify, unless the member was identified on a connection that is still ready. So the client
 // finds out that a member is unreachable before it sends a write. Afterwards, the outcome of the write would be
 // unknown.
 func (e *endpoint) identified(ctx context.Context) *Error {
-	if e.who.Load() != nil {
+	if e.who.Load() != nil && e.stranger.Load() == nil && e.checked.Load() == e.traffic.newest.Load() {
 		if cc, err := e.conn(); err == nil && cc.GetState() == connectivity.Ready {
 			return nil
 		}

@@ -33,6 +33,8 @@ type cluster struct {
 	strangers []*member
 	// advertise says what the ring names as a member's address; nil: its own.
 	advertise func(m *member) string
+	// editRing changes the ring before a member returns it.
+	editRing atomic.Pointer[func(*ringdv1.RingResponse)]
 
 	mu struct {
 		sync.Mutex
@@ -63,6 +65,7 @@ type hook func(ctx context.Context, m *member, r *ringdv1.PipelineRequest) *ring
 type member struct {
 	ringdv1.UnimplementedKVServer
 	ringdv1.UnimplementedAdminServer
+	ringdv1.UnimplementedDataTypesServer
 	c       *cluster
 	index   int
 	id      string
@@ -162,7 +165,7 @@ func (m *member) vanish() {
 	}
 }
 
-// client dials the cluster; Close is the caller's.
+// client dials the cluster. The caller has to close the client.
 func (c *cluster) client(t testing.TB, change func(*client.Config), addresses ...string) *client.Client {
 	t.Helper()
 	config := client.DefaultConfig()
@@ -177,6 +180,11 @@ func (c *cluster) client(t testing.TB, change func(*client.Config), addresses ..
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(func() {
+		if n := got.BytesInFlight(); n != 0 {
+			t.Errorf("after the test, the client counts %d bytes in flight", n)
+		}
+	})
 	return got
 }
 
@@ -205,6 +213,7 @@ func (m *member) start(tcp bool) {
 	s := grpc.NewServer(grpc.MaxRecvMsgSize(32 << 20))
 	ringdv1.RegisterKVServer(s, m)
 	ringdv1.RegisterAdminServer(s, m)
+	ringdv1.RegisterDataTypesServer(s, m)
 	var l net.Listener
 	m.mu.Lock()
 	if tcp {
@@ -300,6 +309,9 @@ func (m *member) Ring(ctx context.Context, _ *ringdv1.RingRequest) (*ringdv1.Rin
 			row.Owners = append(row.Owners, uint32(m.c.owner(p, slot)))
 		}
 		r.Rows = append(r.Rows, row)
+	}
+	if edit := m.c.editRing.Load(); edit != nil {
+		(*edit)(r)
 	}
 	return r, nil
 }

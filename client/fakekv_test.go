@@ -3,6 +3,7 @@ package client_test
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -113,6 +114,38 @@ func (m *member) Delete(ctx context.Context, r *ringdv1.DeleteRequest) (*ringdv1
 	return a.GetDelete(), nil
 }
 
+func (m *member) Update(ctx context.Context, r *ringdv1.UpdateRequest) (*ringdv1.UpdateResponse, error) {
+	a := m.answer(ctx, &request{Request: &ringdv1.PipelineRequest_Update{Update: r}}, "unary")
+	if d := a.GetError(); d != nil {
+		return nil, statusOf(d)
+	}
+	return a.GetUpdate(), nil
+}
+
+func (m *member) Fetch(ctx context.Context, r *ringdv1.FetchRequest) (*ringdv1.FetchResponse, error) {
+	a := m.answer(ctx, &request{Request: &ringdv1.PipelineRequest_Fetch{Fetch: r}}, "unary")
+	if d := a.GetError(); d != nil {
+		return nil, statusOf(d)
+	}
+	return a.GetFetch(), nil
+}
+
+// GetInParts asks the member's hook for each part. A response that is empty ends the stream.
+func (m *member) GetInParts(r *ringdv1.GetRequest, s grpc.ServerStreamingServer[ringdv1.GetResponse]) error {
+	for {
+		a := m.answer(s.Context(), &request{Request: &ringdv1.PipelineRequest_Get{Get: r}}, "parts")
+		if d := a.GetError(); d != nil {
+			return statusOf(d)
+		}
+		if a.GetGet() == nil {
+			return nil
+		}
+		if err := s.Send(a.GetGet()); err != nil {
+			return err
+		}
+	}
+}
+
 func (m *member) BatchGet(ctx context.Context, b *ringdv1.BatchGetRequest) (*ringdv1.BatchGetResponse, error) {
 	out := &ringdv1.BatchGetResponse{}
 	for _, r := range b.Requests {
@@ -181,7 +214,7 @@ func (m *member) listHook(ctx context.Context) func() error {
 }
 
 func (m *member) ListKeys(r *ringdv1.ListKeysRequest, s grpc.ServerStreamingServer[ringdv1.ListKeysResponse]) error {
-	m.c.record(m, string(r.Bucket), "", "list")
+	m.c.record(m, string(r.Bucket), "", fmt.Sprint("list r=", r.R.GetNumber()))
 	part := func(n []string) (string, bool) { return n[2], n[0] == r.BucketType && n[1] == string(r.Bucket) }
 	return m.list(part, r.Cursor, m.listHook(s.Context()), func(names [][]byte, cursor []byte) error {
 		return s.Send(&ringdv1.ListKeysResponse{Keys: names, Cursor: cursor})
@@ -189,6 +222,7 @@ func (m *member) ListKeys(r *ringdv1.ListKeysRequest, s grpc.ServerStreamingServ
 }
 
 func (m *member) ListBuckets(r *ringdv1.ListBucketsRequest, s grpc.ServerStreamingServer[ringdv1.ListBucketsResponse]) error {
+	m.c.record(m, "", "", fmt.Sprint("list r=", r.R.GetNumber()))
 	part := func(n []string) (string, bool) { return n[1], n[0] == r.BucketType }
 	return m.list(part, r.Cursor, m.listHook(s.Context()), func(names [][]byte, cursor []byte) error {
 		return s.Send(&ringdv1.ListBucketsResponse{Buckets: names, Cursor: cursor})

@@ -34,7 +34,7 @@ func (c *Client) getInParts(ctx context.Context, g *getOp) (Object, error) {
 		last := len(tried) >= len(c.topology.current.Load().members)
 		if last || codeTable[err.Code].final || ctx.Err() != nil {
 			g.blame(err)
-			err.Attempts, err.MaybeApplied, err.cause = len(tried), false, context.Cause(ctx)
+			err.Attempts, err.MaybeApplied, err.cause = len(tried), false, c.interruption(ctx)
 			return Object{}, err
 		}
 	}

@@ -144,13 +144,13 @@ func (l *listOp) pages(ctx context.Context) iter.Seq2[Page, error] {
 				return
 			}
 			failures++
-			cause := context.Cause(ctx)
+			cause := l.c.interruption(ctx)
 			final := err.final() || failures >= listFailuresMax
 			if cause == nil && !final && pause(ctx, err.RetryAfter+jitter(failures)) {
 				continue
 			}
 			err.Op, err.Bucket, err.Attempts = l.op, l.bucket, attempts
-			err.cause, err.MaybeApplied = context.Cause(ctx), false
+			err.cause, err.MaybeApplied = l.c.interruption(ctx), false
 			yield(Page{}, err)
 			return
 		}

@@ -155,3 +155,54 @@ func TestListingOfTheSilentSaysSo(t *testing.T) {
 		}
 	})
 }
+
+// A listing survives any number of failures while it gets pages in between, and waits as long as the member asks.
+// Every request carries the options and the cursor.
+func TestListingWithManyFailures(t *testing.T) {
+	with(t, 1, func(t *testing.T, f *cluster) {
+		c := f.client(t, nil)
+		defer c.Close()
+		bucketType := c.BucketType("t")
+		names := fill(t, bucketType.Bucket("k00"), 15*listPage)
+		for _, name := range names {
+			fill(t, bucketType.Bucket(name), 1)
+		}
+		var pages atomic.Int32
+		f.setHook(func(context.Context, *member, *request) *response {
+			if pages.Add(1)%2 == 0 {
+				return refuse(codes.ResourceExhausted, retryAfter(time.Minute))
+			}
+			return nil
+		})
+		options := []client.ListOption{client.R(3), client.After(client.Cursor("k00"))}
+		keys, buckets := bucketType.Bucket("k00").Keys(t.Context(), options...), bucketType.Buckets(t.Context(), options...)
+		for _, listing := range []func(func(string, error) bool){keys, keys, buckets} {
+			var got []string
+			began, before := time.Now(), len(f.log())
+			for name, err := range listing {
+				is(t, err, nil)
+				got = append(got, name)
+			}
+			same(t, results(got, time.Since(began) >= 14*time.Minute), names[1:], true)
+			for _, r := range f.log()[before:] {
+				same(t, results(r.via), "list r=3")
+			}
+		}
+	})
+}
+
+// The time that the caller spends on a page does not count as silence of the member.
+func TestSlowReaderOfAListing(t *testing.T) {
+	with(t, 1, func(t *testing.T, f *cluster) {
+		c := f.client(t, nil)
+		defer c.Close()
+		fill(t, c.Bucket("b"), 4*listPage)
+		f.setHook(after(4*time.Second, ``))
+		before := len(f.log())
+		for _, err := range c.Bucket("b").KeyPages(t.Context()) {
+			is(t, err, nil)
+			<-time.After(time.Minute)
+		}
+		same(t, results(len(f.log())-before), 1)
+	})
+}

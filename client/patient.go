@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"sync"
 	"time"
 )
 
@@ -38,11 +39,11 @@ func (e *endpoint) patient(ctx context.Context, bytes int, patience time.Duratio
 		}
 		return 0
 	})
-	return bound, func() {
+	return bound, sync.OnceFunc(func() {
 		cancel()
 		e.traffic.complete()
 		e.batched.Add(-int64(bytes))
-	}
+	})
 }
 
 // withExtendableTimeout returns a context with the timeout after. Whenever the timeout expires, left is called, and

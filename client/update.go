@@ -68,6 +68,7 @@ func (b *Bucket) clear(ctx context.Context, u *updateOp) error {
 // thing, and a late attempt can't remove what was added since. A removal of an element that the set never had is
 // dropped. Changes of flags get a context only if they are exactly-once.
 func (b *Bucket) pin(ctx context.Context, key string, u *updateOp) error {
+	u.changes = withoutUndoneAdds(u.changes)
 	errs := make([]error, len(u.changes))
 	var reads sync.WaitGroup
 	for i, c := range u.changes {
@@ -110,6 +111,25 @@ func (b *Bucket) pin(ctx context.Context, key string, u *updateOp) error {
 		}
 	}
 	return nil
+}
+
+// withoutUndoneAdds drops each addition of an element that a later change removes. The member can't do that, because
+// pin may drop the removal.
+func withoutUndoneAdds(changes []*ringdv1.Change) []*ringdv1.Change {
+	removals := make(map[string][]*ringdv1.Change) // by element
+	sameField := func(a, b *ringdv1.Field) bool { return proto.Equal(a, b) }
+	for i, c := range slices.Backward(changes) {
+		switch change := c.GetChange().(type) {
+		case *ringdv1.Change_Remove:
+			removals[string(change.Remove)] = append(removals[string(change.Remove)], c)
+		case *ringdv1.Change_Add:
+			sameSet := func(r *ringdv1.Change) bool { return slices.EqualFunc(r.GetFields(), c.GetFields(), sameField) }
+			if slices.ContainsFunc(removals[string(change.Add)], sameSet) {
+				changes = slices.Delete(changes, i, i+1)
+			}
+		}
+	}
+	return changes
 }
 
 type updateOp struct {
