@@ -31,8 +31,9 @@ type progress[T any] struct {
 	err    error
 }
 
-// tell sends m if the last message was sent long enough ago, or if must is set.
-func (p *progress[T]) tell(m *T, must bool) {
+// report sends m, unless the previous message was sent less than progressEvery ago. If must is set, it always
+// sends m.
+func (p *progress[T]) report(m *T, must bool) {
 	now := clock.Now()
 	if p.err != nil || !must && now.Sub(p.last) < progressEvery {
 		return
@@ -83,7 +84,7 @@ func (s *Admin) Repair(r *ringdv1.RepairRequest, stream ringdv1.Admin_RepairServ
 	last := new(ringdv1.RepairProgress)
 	err = s.backend.Repair(ctx, scopeFrom(r.BucketType, r.Partition), func(p RepairProgress) {
 		last = repairTo(agreed, p)
-		out.tell(last, false)
+		out.report(last, false)
 	})
 	last.Done = true
 	return out.end(last, err)
@@ -95,7 +96,7 @@ func repairTo(agreed *state.State, p RepairProgress) *ringdv1.RepairProgress {
 		KeysDiffered: uint64(p.KeysDiffered), ObjectsSent: uint64(p.ObjectsSent), BytesSent: uint64(p.BytesSent), BytesRead: uint64(p.BytesRead),
 	}
 	if p.LastError != nil {
-		out.LastError = named(agreed, p.LastError.Error())[0]
+		out.LastError = withNames(agreed, p.LastError.Error())[0]
 	}
 	return out
 }
@@ -140,8 +141,8 @@ func transferTo(agreed *state.State, t Transfer) *ringdv1.Transfer {
 	return out
 }
 
-// named returns texts with the names of members in place of their ids.
-func named(agreed *state.State, texts ...string) []string {
+// withNames returns texts with the names of members in place of their ids.
+func withNames(agreed *state.State, texts ...string) []string {
 	var pairs []string
 	for id, m := range agreed.Members {
 		pairs = append(pairs, id.String(), m.Name)
@@ -177,14 +178,14 @@ func (s *Admin) Verify(r *ringdv1.VerifyRequest, stream ringdv1.Admin_VerifyServ
 	var last VerifyProgress
 	err = s.backend.Verify(ctx, scopeFrom(r.BucketType, r.Partition), r.List, func(p VerifyProgress) {
 		last = p
-		p.Unreachable = named(agreed, p.Unreachable...)
+		p.Unreachable = withNames(agreed, p.Unreachable...)
 		for len(p.Differences) > differencesAtOnce {
 			part := p
 			part.Differences, part.Unreachable = p.Differences[:differencesAtOnce], nil
-			out.tell(verifyTo(part), true)
+			out.report(verifyTo(part), true)
 			p.Differences = p.Differences[differencesAtOnce:]
 		}
-		out.tell(verifyTo(p), len(p.Differences) > 0 || len(p.Unreachable) > 0)
+		out.report(verifyTo(p), len(p.Differences) > 0 || len(p.Unreachable) > 0)
 	})
 	last.Differences, last.Unreachable = nil, nil // these were sent
 	end := verifyTo(last)
@@ -256,7 +257,7 @@ func (s *Admin) CheckTrees(r *ringdv1.CheckTreesRequest, stream ringdv1.Admin_Ch
 			last.Wrong = append(last.Wrong, keyTo(k))
 			named++
 		}
-		out.tell(last, len(last.Wrong) > 0 || len(p.Failed) > 0)
+		out.report(last, len(last.Wrong) > 0 || len(p.Failed) > 0)
 	})
 	end := &ringdv1.CheckTreesProgress{
 		PartitionsTotal: last.PartitionsTotal, PartitionsDone: last.PartitionsDone, KeysChecked: last.KeysChecked,

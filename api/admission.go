@@ -7,7 +7,8 @@ import (
 
 // Admission decides which requests of clients are carried out, and when.
 type Admission interface {
-	// Admit calls one of r's methods once: at once, or soon from another goroutine.
+	// Admit decides about r. It calls either r.Begin or r.Refuse exactly once, immediately or later from another
+	// goroutine.
 	Admit(c admission.Class, bucketType string, r Applicant)
 	// Leave is called at the end of a request that was begun.
 	Leave(c admission.Class)
@@ -21,19 +22,19 @@ type Applicant interface {
 	Refuse(err *replica.Error)
 }
 
-// caller is an Applicant whose goroutine waits for the decision.
-type caller chan *replica.Error
+// waiter is an Applicant whose goroutine waits for the decision.
+type waiter chan *replica.Error
 
 // Begin implements Applicant.
-func (c caller) Begin() { c <- nil }
+func (c waiter) Begin() { c <- nil }
 
 // Refuse implements Applicant.
-func (c caller) Refuse(err *replica.Error) { c <- err }
+func (c waiter) Refuse(err *replica.Error) { c <- err }
 
-// enter waits until a request of the calling goroutine is admitted. At its end, Admission.Leave has to be
-// called.
+// enter blocks until the request is admitted or refused. If enter returns nil, the caller must call
+// Admission.Leave when the request ends.
 func (s *KV) enter(c admission.Class, bucketType string) error {
-	wait := make(caller, 1)
+	wait := make(waiter, 1)
 	s.admission.Admit(c, bucketType, wait)
 	if err := <-wait; err != nil {
 		return err
@@ -51,9 +52,9 @@ func admitted[T any](s *KV, c admission.Class, bucketType string, do func() (T, 
 	return do()
 }
 
-// begin refuses a listing if a read would be refused. The listing does not count as a request while it goes on,
+// admitListing refuses a listing if a read would be refused. The listing does not count as a request while it goes on,
 // since it reads only one page at a time, when its client is ready for it.
-func (s *KV) begin(bucketType string) error {
+func (s *KV) admitListing(bucketType string) error {
 	err := s.enter(admission.Read, bucketType)
 	if err == nil {
 		s.admission.Leave(admission.Read)

@@ -22,7 +22,9 @@ type Backend interface {
 	// BucketType returns a bucket type. If this member does not know it, it asks the other members.
 	BucketType(ctx context.Context, name string) (replica.BucketType, error)
 
+	// Get reads a key.
 	Get(ctx context.Context, g replica.Get) (quorum.Result, error)
+	// Write carries out a write and waits for its outcome.
 	Write(ctx context.Context, w replica.Write) (quorum.Result, error)
 	// Send begins a write and does not wait for its outcome.
 	Send(w replica.Write) error
@@ -33,12 +35,13 @@ type Backend interface {
 	// Inspect returns what each owner of a key has, without merging it.
 	Inspect(ctx context.Context, k replica.Key) ([]Copy, error)
 
+	// Self describes this member.
 	Self() Self
-	// Alive returns the members that gossip sees, with this one.
+	// Alive returns the members that gossip reports as up, including this member.
 	Alive() map[ring.MemberID]bool
 	// Roles returns the roles of members in the raft log: leader, voter or nonvoter.
 	Roles() map[ring.MemberID]string
-	// Behind returns the members that do not follow the raft log, and for how long they have not.
+	// Behind returns the members whose raft log lags behind the leader's, and for how long it has lagged.
 	Behind() map[ring.MemberID]time.Duration
 	// Plan returns what a commit would do, and the agreed state that it starts from.
 	Plan() (*state.State, ring.Placement, error)
@@ -58,7 +61,7 @@ type Backend interface {
 	// Here and below, report is called with the first totals, now and then while the work goes on, and with the
 	// final totals. It is called by one goroutine at a time, and may block.
 	Repair(ctx context.Context, what RepairScope, report func(RepairProgress)) error
-	// Transfers returns what this member sends to others, and its totals.
+	// Transfers returns this member's running transfers, and its totals since it started.
 	Transfers() Transfers
 	// Verify compares what all owners have, key by key. With list, it reports the differences. An owner that
 	// can't be asked is reported, too, but Verify goes on and returns no error.
@@ -66,6 +69,7 @@ type Backend interface {
 	// CheckTrees compares this member's hash trees with its data and corrects them. If p is not nil, it checks
 	// only that partition.
 	CheckTrees(ctx context.Context, p *ring.PartitionID, report func(TreeProgress)) error
+	// Disk describes the disk that holds this member's data.
 	Disk() Disk
 	// Incomplete returns the partitions of which this member lost data, as they were a moment ago.
 	Incomplete() Incomplete
@@ -100,8 +104,9 @@ type Copy struct {
 
 // Self is what a member reports about itself.
 type Self struct {
-	ID             ring.MemberID
-	Uptime         time.Duration
+	ID     ring.MemberID
+	Uptime time.Duration
+	// StartCommitted says that the agreed state has recorded this start of the member.
 	StartCommitted bool
 	// LogLost says that the member lost its raft log and has not got all of it back yet.
 	LogLost bool

@@ -24,8 +24,8 @@ func (s *KV) BatchGet(ctx context.Context, r *ringdv1.BatchGetRequest) (*ringdv1
 		err := error(errBatchFull)
 		if bytes.Load() < most {
 			got, err = admitted(s, admission.Read, r.Requests[i].GetKey().GetBucketType(), func() (*ringdv1.GetResponse, error) { return s.get(ctx, r.Requests[i], answerBytesMax) })
-			if size := int64(proto.Size(got)); err == nil && bytes.Add(size) > most && bytes.Load() != size {
-				// Other keys were read in the meantime, and there is no room left for this one.
+			if size := int64(proto.Size(got)); err == nil && bytes.Add(size) > max(most, size) {
+				// Other keys have filled the response in the meantime. The first key is kept whatever its size.
 				bytes.Add(-size)
 				got, err = nil, errBatchFull
 			}
@@ -40,7 +40,7 @@ func (s *KV) BatchGet(ctx context.Context, r *ringdv1.BatchGetRequest) (*ringdv1
 }
 
 // errBatchFull is the answer for a key that does not fit into the batch's response any more.
-var errBatchFull = replica.Errorf(replica.KindOverloaded, "the batch's answers before this one have as many bytes as a batch may have: ask for it again")
+var errBatchFull = replica.Errorf(replica.KindOverloaded, "the response to the batch is full (batch_bytes_max): ask for this key again")
 
 // BatchPut implements ringdv1.KVServer.
 func (s *KV) BatchPut(ctx context.Context, r *ringdv1.BatchPutRequest) (*ringdv1.BatchPutResponse, error) {
@@ -64,6 +64,7 @@ func (s *KV) BatchPut(ctx context.Context, r *ringdv1.BatchPutRequest) (*ringdv1
 	return out, nil
 }
 
+// checkBatch returns an error if the batch m, which has n requests, exceeds batch_max or batch_bytes_max.
 func (s *KV) checkBatch(n int, m proto.Message) error {
 	state, err := stateOf(s.backend)
 	if err != nil {

@@ -38,7 +38,8 @@ func (s *DataTypes) Fetch(ctx context.Context, r *ringdv1.FetchRequest) (*ringdv
 	return out, statusOf(err)
 }
 
-// whole is the object of a data type that a request is about.
+// whole is an entire object of a data type, such as a set. Its parts, such as the elements, are stored under
+// keys of their own.
 type whole struct {
 	key        replica.Key // as the client names it
 	bucketType replica.BucketType
@@ -46,6 +47,7 @@ type whole struct {
 	nameMax int
 }
 
+// wholeFrom checks a key and returns the object that it names. The bucket type must have a data type.
 func (s *KV) wholeFrom(ctx context.Context, k *ringdv1.Key) (whole, error) {
 	state, err := stateOf(s.backend)
 	if err != nil {
@@ -65,8 +67,8 @@ func (s *KV) wholeFrom(ctx context.Context, k *ringdv1.Key) (whole, error) {
 	return whole{key: key, bucketType: t, nameMax: state.Settings.KeyBytesMax}, nil
 }
 
-// plain returns an error if the bucket type has a data type, whose objects KV does not serve.
-func (s *KV) plain(ctx context.Context, bucketType string) error {
+// checkPlain returns an error if the bucket type has a data type, whose objects KV does not serve.
+func (s *KV) checkPlain(ctx context.Context, bucketType string) error {
 	t, ok := s.backend.State().BucketType(bucketType)
 	if !ok {
 		var err error
@@ -75,13 +77,13 @@ func (s *KV) plain(ctx context.Context, bucketType string) error {
 		}
 	}
 	if t.Data.Kind != crdt.None {
-		return replica.Invalid("key", "the objects of bucket type %q are each a %v: use ringctl counter, set, map, register, flag or hll, or the service DataTypes", bucketType, t.Data.Kind)
+		return replica.Invalid("key", "bucket type %q has the data type %v: use ringctl counter, set, map, register, flag or hll, or the service DataTypes", bucketType, t.Data.Kind)
 	}
 	return nil
 }
 
-// bounded returns a context that ends with the timeout of a request. It is for requests that consist of many
-// others.
+// bounded returns a context that ends after the request's timeout. A request that calls the backend several
+// times uses it, so that all calls share one deadline.
 func (w whole) bounded(ctx context.Context, o replica.Options) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, cmp.Or(o.Timeout, w.bucketType.Time))
 }
@@ -93,7 +95,8 @@ func (w whole) part(p crdt.Part) replica.Key {
 	return k
 }
 
-// fieldsFrom checks fields and returns them, with the kind of what they lead to.
+// fieldsFrom checks and translates a path through nested maps. It also returns the kind of the last field, or
+// the object's own kind if the path is empty.
 func (w whole) fieldsFrom(fields []*ringdv1.Field) ([]crdt.Field, crdt.Kind, error) {
 	kind := w.bucketType.Data.Kind
 	var out []crdt.Field
@@ -111,7 +114,7 @@ func (w whole) fieldsFrom(fields []*ringdv1.Field) ([]crdt.Field, crdt.Kind, err
 		out = append(out, crdt.Field{Kind: kind, Name: string(f.GetName())})
 	}
 	if len(out) > fieldsMax {
-		return nil, kind, replica.Invalid("fields", "maps are %d deep: use at most %d", len(out), fieldsMax)
+		return nil, kind, replica.Invalid("fields", "maps are nested %d deep: use at most %d", len(out), fieldsMax)
 	}
 	return out, kind, nil
 }

@@ -47,10 +47,10 @@ func detail(err error) *ringdv1.ErrorDetail {
 			e.Kind = replica.KindUnknown
 		}
 	}
-	said := *e
-	said.MaybeApplied = false // the detail has a field for it
+	plain := *e
+	plain.MaybeApplied = false // the detail has a field for it
 	d := &ringdv1.ErrorDetail{
-		Code: int32(codeOf(e.Kind)), Message: text(said.Error()), Field: text(e.Field),
+		Code: int32(codeOf(e.Kind)), Message: text(plain.Error()), Field: text(e.Field),
 		Needed: uint32(e.Needed), Got: uint32(e.Got), MaybeApplied: e.MaybeApplied, Lasting: e.Lasting,
 		TooLarge: e.Field == replica.AnswerField,
 	}

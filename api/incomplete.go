@@ -34,7 +34,7 @@ type IncompleteProgress struct {
 func incompleteWarnings(name string, i Incomplete) []string {
 	var out []string
 	if i.Mending > 0 {
-		out = append(out, fmt.Sprintf("member %s lost data of %d partitions, and gets it back from their other owners; it answers no reads of them before", name, i.Mending))
+		out = append(out, fmt.Sprintf("member %s lost data of %d partitions, and gets it back from their other owners; it answers no reads of them until then", name, i.Mending))
 	}
 	if len(i.Stuck) > 0 {
 		out = append(out, fmt.Sprintf("member %s lost data of partitions %s, and too few of their other owners are complete to give it back: reads that need it are refused until \"ringctl repair incomplete\" accepts the loss", name, partitionsText(i.Stuck)))
@@ -73,7 +73,7 @@ func (s *Admin) RepairIncomplete(r *ringdv1.RepairIncompleteRequest, stream ring
 		return err
 	}
 	if !r.AcceptDataLoss {
-		return statusOf(replica.Invalid("accept_data_loss", "is not set: acknowledged writes that only owners knew of which lost their data are gone afterwards"))
+		return statusOf(replica.Invalid("accept_data_loss", "is not set: set it to accept that an acknowledged write is gone for good if all owners that stored it have lost their data"))
 	}
 	ctx, cancel := context.WithCancel(stream.Context())
 	defer cancel()
@@ -82,9 +82,9 @@ func (s *Admin) RepairIncomplete(r *ringdv1.RepairIncompleteRequest, stream ring
 	err = s.backend.RepairIncomplete(ctx, partitionFrom(r.Partition), func(p IncompleteProgress) {
 		last = &ringdv1.RepairIncompleteProgress{
 			PartitionsTotal: uint64(p.PartitionsTotal), Complete: partitionsTo(p.Complete), Accepted: partitionsTo(p.Accepted),
-			Failed: named(state, p.Failed...),
+			Failed: withNames(state, p.Failed...),
 		}
-		out.tell(last, len(p.Failed) > 0)
+		out.report(last, len(p.Failed) > 0)
 	})
 	last.Failed, last.Done = nil, true // those were sent
 	return out.end(last, err)

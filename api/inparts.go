@@ -7,7 +7,7 @@ import (
 	"github.com/ringd/ringd/internal/admission"
 )
 
-// partBytes is about how large a response of GetInParts is. A response with a single value may be larger.
+// partBytes is the approximate size limit of one response of GetInParts. A larger value is sent alone.
 const partBytes = 1 << 20
 
 // inPartsMax bounds how many keys a member reads in parts at the same time. Each may take some hundred MiB of

@@ -23,7 +23,7 @@ type KV struct {
 	inParts   chan struct{} // has an element for each key that is being read in parts
 }
 
-// NewKV returns the service for the member b. It carries out the requests that a admits.
+// NewKV returns the KV service. The service passes each request to a for admission, and then to b.
 func NewKV(b Backend, a Admission) *KV {
 	return &KV{backend: b, admission: a, workers: newWorkerPool(), inParts: make(chan struct{}, inPartsMax)}
 }
@@ -53,8 +53,8 @@ func (s *KV) Delete(ctx context.Context, r *ringdv1.DeleteRequest) (*ringdv1.Del
 	return out, statusOf(err)
 }
 
-// get reads a key. A key whose values have more than bytesMax is refused, if possible before all of it is read;
-// 0 is no limit.
+// get reads a key. It passes bytesMax to the backend, which can then refuse a key with larger values before it
+// has read them all. A bytesMax of 0 means no limit.
 func (s *KV) get(ctx context.Context, r *ringdv1.GetRequest, bytesMax int) (*ringdv1.GetResponse, error) {
 	agreed, err := stateOf(s.backend)
 	if err != nil {
@@ -64,7 +64,7 @@ func (s *KV) get(ctx context.Context, r *ringdv1.GetRequest, bytesMax int) (*rin
 	if err != nil {
 		return nil, err
 	}
-	if err := s.plain(ctx, key.Type); err != nil {
+	if err := s.checkPlain(ctx, key.Type); err != nil {
 		return nil, err
 	}
 	g := replica.Get{Key: key, Options: replica.Options{Sloppy: triFrom(r.Sloppy), RepairBlocking: triFrom(r.RepairBlocking)}}
@@ -100,7 +100,7 @@ func (s *KV) put(ctx context.Context, r *ringdv1.PutRequest) (*ringdv1.PutRespon
 	if err != nil {
 		return nil, err
 	}
-	if err := s.plain(ctx, key.Type); err != nil {
+	if err := s.checkPlain(ctx, key.Type); err != nil {
 		return nil, err
 	}
 	if len(r.Value) > limits.ValueBytesMax {
@@ -117,7 +117,7 @@ func (s *KV) put(ctx context.Context, r *ringdv1.PutRequest) (*ringdv1.PutRespon
 		return nil, err
 	}
 	if r.IfAbsent && r.IfMatch {
-		return nil, replica.Invalid("if_absent", "can't be asked for together with if_match")
+		return nil, replica.Invalid("if_absent", "can't be combined with if_match: set only one of them")
 	}
 	if err := s.completeWrite(&w, r.Context, r.Options, r.RequestId); err != nil {
 		return nil, err
@@ -146,7 +146,7 @@ func (s *KV) delete(ctx context.Context, r *ringdv1.DeleteRequest) (*ringdv1.Del
 	if err != nil {
 		return nil, err
 	}
-	if err := s.plain(ctx, key.Type); err != nil {
+	if err := s.checkPlain(ctx, key.Type); err != nil {
 		return nil, err
 	}
 	w := replica.Write{Key: key, Delete: true, IfMatch: r.IfMatch}
@@ -154,10 +154,10 @@ func (s *KV) delete(ctx context.Context, r *ringdv1.DeleteRequest) (*ringdv1.Del
 		return nil, err
 	}
 	if w.IfAbsent {
-		return s.deleteNothing(ctx, w)
+		return s.deleteIfAbsent(ctx, w)
 	}
 	if w.Once && w.Context.Empty() {
-		return nil, replica.Invalid("context", "a deletion that is to have its effect once needs the context of the read that it is of")
+		return nil, replica.Invalid("context", "is missing: an exactly-once deletion must say which values it deletes, or a retry could delete a newer value. Read the key, and pass the context of that read")
 	}
 	result, err := s.write(ctx, w, r.GetOptions().GetDelivery())
 	if err != nil {
@@ -166,9 +166,9 @@ func (s *KV) delete(ctx context.Context, r *ringdv1.DeleteRequest) (*ringdv1.Del
 	return &ringdv1.DeleteResponse{Context: s.seal(key, result.Context)}, nil
 }
 
-// deleteNothing answers a deletion that is allowed only if the key has no value. There is never anything to
-// delete then. deleteNothing only checks whether the key has a value, and refuses the deletion if it has.
-func (s *KV) deleteNothing(ctx context.Context, w replica.Write) (*ringdv1.DeleteResponse, error) {
+// deleteIfAbsent answers a deletion with if_match whose context comes from a read that found no value. Such a
+// deletion never writes. It succeeds if the key still has no value, and fails otherwise.
+func (s *KV) deleteIfAbsent(ctx context.Context, w replica.Write) (*ringdv1.DeleteResponse, error) {
 	found, err := s.backend.Get(ctx, replica.Get{Key: w.Key, Options: replica.Options{
 		R: replica.Quorum, Sloppy: w.Options.Sloppy, Timeout: w.Options.Timeout,
 	}})
@@ -176,7 +176,7 @@ func (s *KV) deleteNothing(ctx context.Context, w replica.Write) (*ringdv1.Delet
 		return nil, err
 	}
 	if s.visible(w.Key, found.Object).Live() {
-		return nil, replica.Errorf(replica.KindPrecondition, "if_match: the key has a value, and had none when the context was read")
+		return nil, replica.Errorf(replica.KindPrecondition, "if_match: the key has a value now, but had none when the context was read")
 	}
 	return &ringdv1.DeleteResponse{Context: s.seal(w.Key, found.Context)}, nil
 }
@@ -198,11 +198,11 @@ func (s *KV) completeWrite(w *replica.Write, sealed []byte, o *ringdv1.WriteOpti
 		// no value.
 		w.IfMatch, w.IfAbsent = false, true
 	}
-	return s.deliver(w, o.GetDelivery())
+	return setDelivery(w, o.GetDelivery())
 }
 
-// deliver checks the delivery d and sets the fields of w that it requires.
-func (s *KV) deliver(w *replica.Write, d ringdv1.Delivery) error {
+// setDelivery checks the delivery d and sets the fields of w that it requires.
+func setDelivery(w *replica.Write, d ringdv1.Delivery) error {
 	if d < 0 || d > ringdv1.Delivery_DELIVERY_EXACTLY_ONCE {
 		return replica.Invalid("delivery", "is %d: this member does not know it", d)
 	}
@@ -210,7 +210,7 @@ func (s *KV) deliver(w *replica.Write, d ringdv1.Delivery) error {
 		return nil
 	}
 	if w.Options.Sloppy == replica.On {
-		return replica.Invalid("sloppy", "can't be with exactly once: only owners can tell whether a request was carried out")
+		return replica.Invalid("sloppy", "can't be true for an exactly-once write, because a fallback does not know whether the owners have applied an earlier attempt: leave sloppy unset")
 	}
 	w.Once, w.Options.Sloppy = true, replica.Off
 	return nil
@@ -231,6 +231,7 @@ func (s *KV) visible(k replica.Key, o causal.Object) causal.Object {
 	return causal.Fold(o, causal.FoldOptions{LastWriteWins: t.LastWriteWins, Now: clock.Wall().UnixMilli()})
 }
 
+// seal encodes a context for a client, so that the client can use it only for the key k.
 func (s *KV) seal(k replica.Key, c causal.Context) []byte {
 	if c.Empty() {
 		return nil
@@ -238,6 +239,7 @@ func (s *KV) seal(k replica.Key, c causal.Context) []byte {
 	return causal.Seal(s.backend.ContextKey(), k.Type, k.Bucket, k.Key, c)
 }
 
+// open decodes a context that seal made for the key k.
 func (s *KV) open(k replica.Key, sealed []byte) (causal.Context, error) {
 	c, err := causal.Open(s.backend.ContextKey(), k.Type, k.Bucket, k.Key, sealed)
 	if err != nil {

@@ -2,8 +2,6 @@ package api
 
 import (
 	"context"
-	"encoding/binary"
-	"hash/fnv"
 	"slices"
 	"time"
 
@@ -18,8 +16,8 @@ import (
 // listPage is how many names an owner is asked for at a time.
 const listPage = 500
 
-// listSilence is how long a listing may find no names before it sends an empty page. Clients give up a member
-// that sends nothing for their timeout, which may be short.
+// listSilence is the time after which a listing that finds no names sends an empty page. Without such pages, the
+// client would time out and try another member.
 const listSilence = 100 * time.Millisecond
 
 // ListKeys implements ringdv1.KVServer.
@@ -52,7 +50,7 @@ func (s *KV) listKeys(r *ringdv1.ListKeysRequest, stream ringdv1.KV_ListKeysServ
 	if err != nil {
 		return err
 	}
-	if err := s.begin(bucket.Type); err != nil {
+	if err := s.admitListing(bucket.Type); err != nil {
 		return err
 	}
 	wholes := t.Data.Kind != crdt.None
@@ -108,7 +106,7 @@ func (s *KV) listBuckets(r *ringdv1.ListBucketsRequest, stream ringdv1.KV_ListBu
 	if o.Timeout, err = timeoutFrom(r.Timeout); err != nil {
 		return err
 	}
-	if err := s.begin(typeName); err != nil {
+	if err := s.admitListing(typeName); err != nil {
 		return err
 	}
 	at := cursor{of: replica.Key{Type: typeName}}
@@ -143,8 +141,9 @@ func (s *KV) listBuckets(r *ringdv1.ListBucketsRequest, stream ringdv1.KV_ListBu
 	}
 }
 
-// bucketPage reads one page of buckets from every partition and merges them. The result has each name once, in
-// byte order, up to the point that all pages reach.
+// bucketPage reads one page of bucket names from every partition and merges the pages, sorted and without
+// duplicates. The result ends where the first unfinished page ends, because names after that point may be
+// missing.
 func (s *KV) bucketPage(ctx context.Context, partitions int, ask replica.List, o replica.Options) (quorum.List, error) {
 	pages := make([]quorum.List, partitions)
 	errs := make([]error, partitions)
@@ -170,65 +169,4 @@ func (s *KV) bucketPage(ctx context.Context, partitions int, ask replica.List, o
 	slices.Sort(merged.Names)
 	merged.Names = slices.Compact(merged.Names)
 	return merged, nil
-}
-
-// cursor is how far a listing has come. Its encoding is the version, the partition (4 bytes), a hash of what is
-// listed (8), whether any name of the partition was listed (1), and the last name.
-type cursor struct {
-	of        replica.Key // bucket type and bucket
-	partition ring.PartitionID
-	after     string
-	started   bool
-}
-
-const (
-	cursorVersion = 1
-	cursorHead    = 1 + 4 + 8 + 1
-)
-
-func (c *cursor) advance(page quorum.List) {
-	if page.Done {
-		c.partition++
-		c.after, c.started = "", false
-		return
-	}
-	c.after, c.started = page.Through, true
-}
-
-func (c *cursor) check() uint64 {
-	d := fnv.New64a()
-	_, _ = d.Write([]byte(c.of.Type))
-	_, _ = d.Write([]byte{0})
-	_, _ = d.Write([]byte(c.of.Bucket))
-	return d.Sum64()
-}
-
-func (c *cursor) append(dst []byte) []byte {
-	dst = append(dst, cursorVersion)
-	dst = binary.BigEndian.AppendUint32(dst, uint32(c.partition))
-	dst = binary.BigEndian.AppendUint64(dst, c.check())
-	if c.started {
-		dst = append(dst, 1)
-	} else {
-		dst = append(dst, 0)
-	}
-	return append(dst, c.after...)
-}
-
-func (c *cursor) parse(src []byte, partitions int) error {
-	if len(src) == 0 {
-		return nil
-	}
-	if len(src) < cursorHead || src[0] != cursorVersion || src[13] > 1 {
-		return replica.Invalid("cursor", "is malformed: use one that a listing gave")
-	}
-	if binary.BigEndian.Uint64(src[5:]) != c.check() {
-		return replica.Invalid("cursor", "was given for another bucket")
-	}
-	c.partition = ring.PartitionID(binary.BigEndian.Uint32(src[1:]))
-	if int(c.partition) > partitions {
-		return replica.Invalid("cursor", "names partition %d of %d", c.partition, partitions)
-	}
-	c.started, c.after = src[13] == 1, string(src[cursorHead:])
-	return nil
 }

@@ -17,7 +17,7 @@ const (
 	stateJoined  = "joined"
 	stateLeaving = "leaving"
 	stateGone    = "gone"
-	// stateJoining is the state, in a plan, of a member that joins with it.
+	// stateJoining appears only in plans. It marks a member that joins when the plan is committed.
 	stateJoining = "joining"
 )
 
@@ -36,7 +36,7 @@ func stateOfMember(m state.Member) string {
 // memberOf returns the member with the given name or id.
 func memberOf(agreed *state.State, nameOrID string) (state.Member, error) {
 	if nameOrID == "" {
-		return state.Member{}, replica.Invalid("member", "name one")
+		return state.Member{}, replica.Invalid("member", "is missing: give the name or the id of a member")
 	}
 	if m, ok := agreed.MemberNamed(nameOrID); ok {
 		return m, nil
@@ -46,7 +46,7 @@ func memberOf(agreed *state.State, nameOrID string) (state.Member, error) {
 			return m, nil
 		}
 	}
-	return state.Member{}, replica.Errorf(replica.KindNotFound, "there is no member %q: ringctl members names those that there are", nameOrID)
+	return state.Member{}, replica.Errorf(replica.KindNotFound, "there is no member %q: ringctl members lists all members", nameOrID)
 }
 
 // StageChange implements ringdv1.AdminServer.

@@ -70,7 +70,7 @@ func (o *outbox) close() {
 }
 
 // take waits until there are answers, and returns all of them. Once the outbox is closed and empty, it returns
-// nothing. It uses last again, the slice that the previous call returned.
+// nothing. The caller passes the result of the previous call as last, so that its memory is reused.
 func (o *outbox) take(last []outgoing) []outgoing {
 	clear(last)
 	if cap(last) > responsesMax {

@@ -21,7 +21,7 @@ import (
 // once.
 const pipelineMax = 4096
 
-var errNoSlot = &replica.Error{
+var errStreamFull = &replica.Error{
 	Kind: replica.KindOverloaded, RetryAfter: time.Second,
 	Message: fmt.Sprintf("the stream has %d requests under way, its limit", pipelineMax),
 }
@@ -32,9 +32,9 @@ const (
 	responseBytesMax = 256 << 10
 )
 
-// waitingBytesMax bounds the answers that a member keeps for a client that does not read them fast enough. If
-// half of it is in use, no new read begins. If all of it is in use, reads that have begun are refused, too. The
-// answer to a write is always kept.
+// waitingBytesMax bounds the bytes of the answers that wait for a slow client. Above half of it, the stream
+// refuses new reads. Above all of it, the stream also replaces the answers of running reads with a refusal. The
+// answer to a write is always kept, because a refusal would say that the write had no effect.
 const waitingBytesMax = 64 << 20
 
 var errSlowReader = &replica.Error{
@@ -42,8 +42,8 @@ var errSlowReader = &replica.Error{
 	Message: fmt.Sprintf("more than %d MiB of answers wait for the client to take them", waitingBytesMax/2>>20),
 }
 
-// answerBytesMax bounds one answer. The Go client of earlier releases accepts no larger message. If one came
-// all the same, it would end the stream, and with it all other requests on that stream.
+// answerBytesMax bounds the size of one answer. Older Go clients accept no larger message: they would end the
+// stream, and with it all other requests on that stream.
 const answerBytesMax = 32<<20 - 1<<10
 
 // tooLarge returns the error that is sent in place of an answer above answerBytesMax. Written says that it was
@@ -63,9 +63,9 @@ type pipeline struct {
 	answers *outbox
 	// waiting counts the bytes of answers that were not sent yet.
 	waiting atomic.Int64
-	// slots has an element for each request, from its arrival until its answer is sent.
-	slots   chan struct{}
-	running sync.WaitGroup
+	// underWay has an element for each request, from its arrival until its answer is in the outbox.
+	underWay chan struct{}
+	running  sync.WaitGroup
 }
 
 // Pipeline implements ringdv1.KVServer. Requests run concurrently. Answers that are ready while the stream is
@@ -73,7 +73,7 @@ type pipeline struct {
 func (s *KV) Pipeline(stream ringdv1.KV_PipelineServer) error {
 	ctx, cancel := context.WithCancel(stream.Context())
 	defer cancel()
-	p := &pipeline{kv: s, ctx: ctx, answers: newOutbox(), slots: make(chan struct{}, pipelineMax)}
+	p := &pipeline{kv: s, ctx: ctx, answers: newOutbox(), underWay: make(chan struct{}, pipelineMax)}
 	sent := make(chan error, 1)
 	go func() {
 		err := p.send(stream)
@@ -111,24 +111,25 @@ func (p *pipeline) receive(stream ringdv1.KV_PipelineServer) error {
 	}
 }
 
-// take counts a request until leave is called for it. If there are too many requests, it returns an error.
+// take counts a request as under way until leave is called for it. It returns an error if the stream has too
+// many requests, or the member too many bytes of writes.
 func (p *pipeline) take(r *ringdv1.PipelineRequest) error {
 	if err := p.kv.writing.reserve(writeBytes(r)); err != nil {
 		return err
 	}
 	select {
-	case p.slots <- struct{}{}:
+	case p.underWay <- struct{}{}:
 		p.running.Add(1)
 		return nil
 	default:
 		p.kv.writing.release(writeBytes(r))
-		return errNoSlot
+		return errStreamFull
 	}
 }
 
 func (p *pipeline) leave(r *ringdv1.PipelineRequest) {
 	p.kv.writing.release(writeBytes(r))
-	<-p.slots
+	<-p.underWay
 	p.running.Done()
 }
 
@@ -143,7 +144,7 @@ func refusal(r *ringdv1.PipelineRequest, err error) *ringdv1.PipelineResponse {
 	return &ringdv1.PipelineResponse{Id: r.Id, Response: &ringdv1.PipelineResponse_Error{Error: detail(err)}}
 }
 
-// pipelined is an Applicant: a request that holds a slot of its stream.
+// pipelined is a request that arrived on a stream. It is first an Applicant, and then a worker's job.
 type pipelined struct {
 	*pipeline
 	request *ringdv1.PipelineRequest
@@ -167,7 +168,7 @@ func (r *pipelined) run() {
 	}
 	var out outgoing
 	read := r.class == admission.Read
-	full := read && r.waiting.Load() > waitingBytesMax/2 // the other half is for reads that have begun
+	full := read && r.waiting.Load() > waitingBytesMax/2 // the other half is reserved for reads that are already running
 	if !full {
 		out = r.keep(r.kv.pipelined(ctx, r.request))
 		full = read && r.waiting.Load() > waitingBytesMax
@@ -234,8 +235,8 @@ func timeoutOf(r *ringdv1.PipelineRequest) time.Duration {
 	return 0
 }
 
-// send sends answers until there are no more. Answers that wait are sent together. After an error, it goes on
-// taking answers without sending them.
+// send sends the answers in the outbox, several in one message, until the outbox is closed. After an error it
+// discards further answers, so that no request blocks on a full outbox.
 func (p *pipeline) send(stream ringdv1.KV_PipelineServer) error {
 	var failed error
 	for all := p.answers.take(nil); len(all) > 0; all = p.answers.take(all) {
@@ -256,6 +257,7 @@ func (p *pipeline) send(stream ringdv1.KV_PipelineServer) error {
 	return failed
 }
 
+// pipelined carries out one request of a stream and returns its answer.
 func (s *KV) pipelined(ctx context.Context, r *ringdv1.PipelineRequest) *ringdv1.PipelineResponse {
 	out := &ringdv1.PipelineResponse{Id: r.Id}
 	err := ctx.Err() // the client may be gone by now

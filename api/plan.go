@@ -18,11 +18,11 @@ func (s *Admin) Plan(context.Context, *ringdv1.PlanRequest) (*ringdv1.PlanRespon
 	agreed, placement, err := s.backend.Plan()
 	out := &ringdv1.PlanResponse{
 		Epoch: epochTo(agreed.Ring.Epoch()), Revision: agreed.Revision, Staged: stagedTo(agreed),
-		Moves: uint32(len(placement.Moves)), Least: uint32(placement.Least), Notes: named(agreed, placement.Notes...),
+		Moves: uint32(len(placement.Moves)), Least: uint32(placement.Least), Notes: withNames(agreed, placement.Notes...),
 		ZonesNow: uint32(placement.ZonesBefore), ZonesNext: uint32(placement.ZonesAfter),
 	}
 	if err != nil {
-		out.Blocked = named(agreed, err.Error())[0]
+		out.Blocked = withNames(agreed, err.Error())[0]
 		placement = ring.Placement{Slots: agreed.Target()}
 	} else {
 		tryCommit(agreed, placement, out)
@@ -36,7 +36,8 @@ func (s *Admin) Plan(context.Context, *ringdv1.PlanRequest) (*ringdv1.PlanRespon
 	return out, nil
 }
 
-// tryCommit sets in out what a commit of the placement would lead to.
+// tryCommit applies the placement to a copy of the agreed state. It records in out whether a commit would be
+// refused, whether it may lose data, and how many slots it would rebuild.
 func tryCommit(agreed *state.State, placement ring.Placement, out *ringdv1.PlanResponse) {
 	try := func(accept bool) (*state.State, error) {
 		c := agreed.CommitOf(placement, accept)
@@ -46,10 +47,10 @@ func tryCommit(agreed *state.State, placement ring.Placement, out *ringdv1.PlanR
 	if err != nil {
 		accepted, stillErr := try(true)
 		if stillErr != nil {
-			out.Blocked = named(agreed, stillErr.Error())[0]
+			out.Blocked = withNames(agreed, stillErr.Error())[0]
 			return
 		}
-		next, out.DataLoss = accepted, named(agreed, err.Error())[0]
+		next, out.DataLoss = accepted, withNames(agreed, err.Error())[0]
 	}
 	for _, m := range next.Moves {
 		if m.Rebuild && m.Number > agreed.LastMove {
@@ -92,7 +93,7 @@ func planWarnings(agreed, planned *state.State, placement ring.Placement, alive 
 	var out []string
 	up := func(id ring.MemberID) bool { return alive[id] }
 	if n := len(agreed.Moves); n > 0 {
-		out = append(out, fmt.Sprintf("%d moves are under way: what is planned begins where they end", n))
+		out = append(out, fmt.Sprintf("%d moves are under way: this plan starts from the ring that they will produce", n))
 	}
 	gets, gives := make(map[ring.MemberID]bool), make(map[ring.MemberID]bool)
 	for _, m := range placement.Moves {
@@ -106,7 +107,7 @@ func planWarnings(agreed, planned *state.State, placement ring.Placement, alive 
 	for _, m := range rows {
 		switch before := agreed.Members[m.ID]; {
 		case m.Gone && !before.Gone && up(m.ID):
-			out = append(out, fmt.Sprintf("member %s is up: as one that leaves it would hand over what it has, removed it is shut out and others rebuild its slots", m.Name))
+			out = append(out, fmt.Sprintf("member %s is up: removing it shuts it out, and the others must rebuild its slots; let it leave instead, and it hands over its data", m.Name))
 		case m.Gone || up(m.ID):
 		case gets[m.ID]:
 			out = append(out, fmt.Sprintf("member %s is to get slots, and is not seen: its moves wait for it", m.Name))
@@ -132,6 +133,7 @@ func planWarnings(agreed, planned *state.State, placement ring.Placement, alive 
 	return out
 }
 
+// fewOwnersUp counts the partitions that have an owner which is down.
 func fewOwnersUp(r *ring.Ring, up func(ring.MemberID) bool) int {
 	n := 0
 	for p := range r.Partitions() {

@@ -67,9 +67,9 @@ func (s *Admin) Salvage(r *ringdv1.SalvageRequest, stream ringdv1.Admin_SalvageS
 			last.PartitionsLeft = append(last.PartitionsLeft, uint32(partition))
 		}
 		if p.LastError != nil {
-			last.LastError = named(state, p.LastError.Error())[0]
+			last.LastError = withNames(state, p.LastError.Error())[0]
 		}
-		out.tell(last, false)
+		out.report(last, false)
 	})
 	last.Done = true
 	return out.end(last, err)

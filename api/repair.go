@@ -10,9 +10,9 @@ import (
 
 // RepairScope says what is repaired or compared.
 type RepairScope struct {
-	// BucketType, if set, is the only bucket type.
+	// BucketType, if set, limits the work to that bucket type.
 	BucketType string
-	// Partition, if not nil, is the only partition.
+	// Partition, if not nil, limits the work to that partition.
 	Partition *ring.PartitionID
 }
 
@@ -81,8 +81,8 @@ type ReapTotals struct {
 	Reaped int64
 	// Kept counts tombstones that have to stay, because some owner may not have seen the deletion.
 	Kept int
-	// Stuck counts those of Kept that name a write which was lost before any other owner had seen it. They stay
-	// for ever.
+	// Stuck counts the kept tombstones that can never be removed. Each covers a write that its coordinator lost in a
+	// crash.
 	Stuck int
 }
 

@@ -40,17 +40,17 @@ var settingsTable = []setting{
 	{"object_bytes_max", kindBytes, "values of all siblings of a key together", func(s *state.Settings) any { return &s.ObjectBytesMax }},
 	{"batch_max", kindCount, "requests of a batch", func(s *state.Settings) any { return &s.BatchMax }},
 	{"batch_bytes_max", kindBytes, "bytes of a batch", func(s *state.Settings) any { return &s.BatchBytesMax }},
-	{"read_after", kindDuration, "an owner that has not answered a read is replaced by the next", func(s *state.Settings) any { return &s.ReadAfter }},
-	{"sloppy_after", kindDuration, "an owner that has not taken a write: a fallback takes a hint for it", func(s *state.Settings) any { return &s.SloppyAfter }},
+	{"read_after", kindDuration, "how long a read waits for an owner before it asks the next", func(s *state.Settings) any { return &s.ReadAfter }},
+	{"sloppy_after", kindDuration, "how long a write waits for an owner before a fallback keeps a hint", func(s *state.Settings) any { return &s.SloppyAfter }},
 	{"hint_bytes_max", kindBytes, "hints that one member keeps for others; 0 keeps none", func(s *state.Settings) any { return &s.HintBytesMax }},
-	{"hint_every", kindDuration, "between looks for hints whose owners are back", func(s *state.Settings) any { return &s.HintEvery }},
-	{"anti_entropy_every", kindDuration, "between comparisons of a partition by two owners; 0 is never", func(s *state.Settings) any { return &s.AntiEntropyEvery }},
-	{"transfer_rate", kindBytes, "per second, that one member sends for repair and handoff", func(s *state.Settings) any { return &s.TransferRate }},
+	{"hint_every", kindDuration, "how often a member looks for hints that it can deliver", func(s *state.Settings) any { return &s.HintEvery }},
+	{"anti_entropy_every", kindDuration, "how often the owners of a partition are compared; 0 is never", func(s *state.Settings) any { return &s.AntiEntropyEvery }},
+	{"transfer_rate", kindBytes, "bytes per second that one member sends for repair and handoff", func(s *state.Settings) any { return &s.TransferRate }},
 	{"transfer_concurrency", kindCount, "transfers and comparisons that one member runs at a time", func(s *state.Settings) any { return &s.TransferConcurrency }},
-	{"disk_reserve_bytes", kindBytes, "free space below which a member refuses writes, and at half of it deletes", func(s *state.Settings) any { return &s.DiskReserveBytes }},
-	{"once_window", kindDuration, "how long a request that is to have its effect once may be tried again", func(s *state.Settings) any { return &s.OnceWindow }},
-	{"once_ids_max", kindCount, "such requests that one key remembers", func(s *state.Settings) any { return &s.OnceIDsMax }},
-	{"once_records_max", kindCount, "such requests that one counter remembers", func(s *state.Settings) any { return &s.OnceRecordsMax }},
+	{"disk_reserve_bytes", kindBytes, "free space below which a member refuses writes; below half of it, deletions too", func(s *state.Settings) any { return &s.DiskReserveBytes }},
+	{"once_window", kindDuration, "how long an exactly-once request may be repeated", func(s *state.Settings) any { return &s.OnceWindow }},
+	{"once_ids_max", kindCount, "exactly-once requests that one key remembers", func(s *state.Settings) any { return &s.OnceIDsMax }},
+	{"once_records_max", kindCount, "exactly-once requests that one counter remembers", func(s *state.Settings) any { return &s.OnceRecordsMax }},
 	{"elastic", kindFlag, "members may join (--auto-commit) and leave (--drain) by themselves", func(s *state.Settings) any { return &s.Elastic }},
 }
 
@@ -159,10 +159,10 @@ func (s setting) number(n int64) string {
 	return strconv.FormatInt(n, 10)
 }
 
-// set parses text and sets the value of the setting in in.
-func (s setting) set(in *state.Settings, text string) error {
+// set parses text and stores the value in dst.
+func (s setting) set(dst *state.Settings, text string) error {
 	text = strings.TrimSpace(text)
-	if at, ok := s.in(in).(*time.Duration); ok {
+	if at, ok := s.in(dst).(*time.Duration); ok {
 		d, err := time.ParseDuration(text)
 		if err != nil {
 			return replica.Invalid(s.name, "is %q: use numbers with units, such as 250ms, 10s or 1m30s", text)
@@ -170,7 +170,7 @@ func (s setting) set(in *state.Settings, text string) error {
 		*at = d
 		return nil
 	}
-	if at, ok := s.in(in).(*bool); ok {
+	if at, ok := s.in(dst).(*bool); ok {
 		switch strings.ToLower(text) {
 		case "true", "on", "yes":
 			*at = true
@@ -191,12 +191,12 @@ func (s setting) set(in *state.Settings, text string) error {
 	case err != nil:
 		return replica.Invalid(s.name, "is %q: use a number", text)
 	}
-	switch at := s.in(in).(type) {
+	switch at := s.in(dst).(type) {
 	case *int64:
 		*at = n
 	case *int:
 		if n != int64(int(n)) {
-			return replica.Invalid(s.name, "is %d: that is more than a member can count to", n)
+			return replica.Invalid(s.name, "is %d: the number is too large", n)
 		}
 		*at = int(n)
 	}

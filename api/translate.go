@@ -66,7 +66,7 @@ func countFrom(field string, c *ringdv1.Count) (replica.Count, error) {
 			return replica.None, nil
 		}
 		if c.Number > 1<<16 {
-			return 0, replica.Invalid(field, "is %d: above any n", c.Number)
+			return 0, replica.Invalid(field, "is %d: no bucket type has that many replicas", c.Number)
 		}
 		return replica.Count(c.Number), nil
 	case *ringdv1.Count_Symbol_:
@@ -79,7 +79,7 @@ func countFrom(field string, c *ringdv1.Count) (replica.Count, error) {
 			return replica.None, nil
 		}
 	}
-	return 0, replica.Invalid(field, "is no known count: use a number, QUORUM, ALL or NONE")
+	return 0, replica.Invalid(field, "is not a known count: use a number, QUORUM, ALL or NONE")
 }
 
 func countTo(c replica.Count) *ringdv1.Count {
@@ -119,7 +119,7 @@ func timeoutFrom(d *durationpb.Duration) (time.Duration, error) {
 	return d.AsDuration(), nil
 }
 
-// ttlFrom returns how long a value lives, or 0 if the request does not say it.
+// ttlFrom returns how long a value lives, or 0 if the request sets no TTL.
 func ttlFrom(field string, d *durationpb.Duration) (time.Duration, error) {
 	if d == nil {
 		return 0, nil
@@ -162,6 +162,7 @@ func writeOptionsFrom(o *ringdv1.WriteOptions) (replica.Options, error) {
 	return out, err
 }
 
+// requestIDFrom checks the client's request id. If the client sent none, it makes a new one.
 func requestIDFrom(b []byte) (causal.RequestID, error) {
 	var id causal.RequestID
 	switch len(b) {
@@ -176,7 +177,7 @@ func requestIDFrom(b []byte) (causal.RequestID, error) {
 		}
 		return id, replica.Invalid("request_id", "is all zeros: use 16 random bytes")
 	}
-	return id, replica.Invalid("request_id", "has %d bytes: use 16 random ones, the same over all retries", len(b))
+	return id, replica.Invalid("request_id", "has %d bytes: use 16 random bytes, and the same ones for every retry", len(b))
 }
 
 func metaFrom(m map[string]string, contentType string, limits state.Settings) ([]causal.Meta, error) {
@@ -199,8 +200,8 @@ func metaFrom(m map[string]string, contentType string, limits state.Settings) ([
 	return meta, nil
 }
 
-// siblingsTo translates siblings for a client. With bare, it leaves out the values.
-func siblingsTo(o causal.Object, bare bool) []*ringdv1.Sibling {
+// siblingsTo translates siblings for a client. If headOnly is set, it leaves out the values.
+func siblingsTo(o causal.Object, headOnly bool) []*ringdv1.Sibling {
 	out := make([]*ringdv1.Sibling, len(o.Siblings))
 	for i, s := range o.Siblings {
 		out[i] = &ringdv1.Sibling{
@@ -208,7 +209,7 @@ func siblingsTo(o causal.Object, bare bool) []*ringdv1.Sibling {
 			ModifiedUnixMs: s.Time.Time().UnixMilli(), Tombstone: s.Tombstone,
 			ExpiryUnixMs: s.Expiry,
 		}
-		if !bare {
+		if !headOnly {
 			out[i].Value = s.Value
 		}
 	}

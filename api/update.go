@@ -2,10 +2,8 @@ package api
 
 import (
 	"context"
-	"errors"
 	"math/big"
 	"slices"
-	"strings"
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -33,7 +31,7 @@ func (s *KV) update(ctx context.Context, r *ringdv1.UpdateRequest) (*ringdv1.Upd
 	for _, c := range r.Changes {
 		if c.GetClear() {
 			if len(r.Changes) > 1 {
-				return nil, replica.Invalid("changes", "clear can't be with other changes")
+				return nil, replica.Invalid("changes", "clear can't be combined with other changes: send it in an update of its own")
 			}
 			return s.clear(ctx, u, c, r.Cursor)
 		}
@@ -46,16 +44,16 @@ func (s *KV) update(ctx context.Context, r *ringdv1.UpdateRequest) (*ringdv1.Upd
 			return nil, err
 		}
 	}
-	if !u.options.Once { // a second attempt could find something else
-		if err := s.observe(ctx, u); err != nil {
+	if !u.options.Once { // a retry could read newer contexts, and so remove more
+		if err := s.readContexts(ctx, u); err != nil {
 			return nil, err
 		}
 	}
 	if t := of.bucketType; u.options.Once && t.Data.Kind == crdt.Counter && t.DefaultTTL > 0 {
-		return nil, replica.Invalid("options", "counters that expire (default_ttl) can't count exactly once: what they are made of expires piece by piece")
+		return nil, replica.Invalid("options", "exactly-once delivery is not available for counters with a default_ttl, because each increment would expire separately: use at least once")
 	}
 	if ttl := of.bucketType.DefaultTTL; ttl > 0 {
-		for i := range u.writes { // each part is written by itself
+		for i := range u.writes { // each part expires separately
 			if w := &u.writes[i]; !w.Delete {
 				w.Expiry = clock.Wall().Add(ttl + time.Millisecond - 1).UnixMilli()
 			}
@@ -103,11 +101,11 @@ func (u *update) add(c *ringdv1.Change, s *KV) error {
 	}
 	part := crdt.Part{Fields: fields}
 	w := replica.Write{Change: crdt.Assign}
-	wrong := func(what string, fits ...crdt.Kind) error {
+	checkKind := func(what string, fits ...crdt.Kind) error {
 		if slices.Contains(fits, kind) {
 			return nil
 		}
-		return replica.Invalid("changes", "%s is no change of a %v", what, kind)
+		return replica.Invalid("changes", "%s can't be applied to a %v", what, kind)
 	}
 	element := func(name []byte) error {
 		if len(name) > u.nameMax {
@@ -118,17 +116,17 @@ func (u *update) add(c *ringdv1.Change, s *KV) error {
 	}
 	switch change := c.Change.(type) {
 	case *ringdv1.Change_Increment:
-		if err := wrong("increment", crdt.Counter); err != nil {
+		if err := checkKind("increment", crdt.Counter); err != nil {
 			return err
 		}
 		return u.increment(part, change.Increment)
 	case *ringdv1.Change_Add:
-		if err = wrong("add", crdt.Set, crdt.GrowSet); err == nil {
+		if err = checkKind("add", crdt.Set, crdt.GrowSet); err == nil {
 			err = element(change.Add)
 		}
 	case *ringdv1.Change_Remove:
 		w.Delete = true
-		if err = wrong("remove", crdt.Set); err == nil {
+		if err = checkKind("remove", crdt.Set); err == nil {
 			err = element(change.Remove)
 		}
 	case *ringdv1.Change_Assign:
@@ -136,27 +134,27 @@ func (u *update) add(c *ringdv1.Change, s *KV) error {
 		if most := s.backend.State().Settings.ValueBytesMax; len(change.Assign) > most {
 			return replica.Invalid("changes", "the value of a register has %d bytes, above the limit of %d", len(change.Assign), most)
 		}
-		err = wrong("assign", crdt.Register)
+		err = checkKind("assign", crdt.Register)
 	case *ringdv1.Change_Enable:
 		w.Value = crdt.Disabled
 		if change.Enable {
 			w.Value = crdt.Enabled
 		}
-		err = wrong("enable", crdt.Flag)
+		err = checkKind("enable", crdt.Flag)
 	case *ringdv1.Change_Observe:
-		if err := wrong("observe", crdt.HyperLogLog); err != nil {
+		if err := checkKind("observe", crdt.HyperLogLog); err != nil {
 			return err
 		}
 		u.observed = append(u.observed, change.Observe)
 		w.Change = crdt.Observe
 	default:
-		return replica.Invalid("changes", "one is missing, or of a kind that this member does not know")
+		return replica.Invalid("changes", "a change is empty, or of a kind that this member does not know")
 	}
 	if err != nil {
 		return err
 	}
 	if w.Delete && u.options.Once && len(c.Context) == 0 {
-		return replica.Invalid("context", "a removal that is to have its effect once needs the context of the entry that it is of")
+		return replica.Invalid("context", "is missing: an exactly-once removal must say which additions it removes, or a retry could remove a newer one. Fetch the element, and pass the context of its entry")
 	}
 	w.Key = u.part(part)
 	if w.Context, err = s.open(w.Key, c.Context); err != nil {
@@ -166,6 +164,7 @@ func (u *update) add(c *ringdv1.Change, s *KV) error {
 	return nil
 }
 
+// put adds w to the update, in place of any earlier write of the same part.
 func (u *update) put(w replica.Write) {
 	if i, ok := u.byKey[w.Key]; ok {
 		u.writes[i] = w
@@ -181,7 +180,7 @@ func (u *update) increment(part crdt.Part, delta int64) error {
 	w := replica.Write{Change: crdt.Increment}
 	if u.options.Once {
 		if len(part.Fields) > 0 {
-			return replica.Invalid("options", "counters in maps count each attempt: exactly once is for counters that are objects of their own")
+			return replica.Invalid("options", "exactly-once delivery is not available for counters in maps: use at least once, or a bucket type of counters")
 		}
 		part, w.Change = crdt.Record(u.options.Request), crdt.Assign
 	}
@@ -202,15 +201,15 @@ func (u *update) increment(part crdt.Part, delta int64) error {
 	return nil
 }
 
-// observe reads the parts that are to be removed, and the flags that are to be disabled, unless the client has
-// sent the context of a read. The write then replaces only what was read here. If the client names w, as many
-// owners are read, and otherwise a quorum. For a strict update, fallbacks don't count.
-func (s *KV) observe(ctx context.Context, u update) error {
+// readContexts reads the contexts that the client did not send. Two kinds of changes need a context: a removal,
+// and a write of the flag value that loses conflicts. readContexts asks as many owners as the request's w says,
+// or a quorum if w is unset. For a strict update, fallbacks don't count.
+func (s *KV) readContexts(ctx context.Context, u update) error {
 	o := replica.Options{R: u.options.Options.W, Sloppy: u.options.Options.Sloppy, Timeout: u.options.Options.Timeout}
 	if o.R == 0 {
 		o.R = replica.Quorum
 	}
-	loses := crdt.Disabled // the value of a flag that gives way to the other
+	loses := crdt.Disabled // the flag value that loses against a concurrent write of the other value
 	if u.bucketType.Data.DisableWins {
 		loses = crdt.Enabled
 	}
@@ -225,7 +224,7 @@ func (s *KV) observe(ctx context.Context, u update) error {
 			errs[i] = err
 			return
 		}
-		// This also holds for a part that is removed already, since other owners may not know of the removal.
+		// A part that is already removed is removed again, since the earlier removal may have reached too few owners.
 		w.Context = found.Context
 	})
 	for _, err := range errs {
@@ -234,74 +233,4 @@ func (s *KV) observe(ctx context.Context, u update) error {
 		}
 	}
 	return nil
-}
-
-// clearAtOnce is how many parts are removed with one write.
-const clearAtOnce = 100
-
-// clear removes what a field, or the whole object, has: it reads a page, removes what is in it, and goes on
-// with the next page. A grow-only set can be cleared as a whole, which is how one is deleted.
-//
-// With a cursor, clear begins after that cursor. It ends when a quarter of its time is over, and returns the
-// cursor to go on with. A counter is always cleared to its end, because the part that is left would count.
-func (s *KV) clear(ctx context.Context, u update, c *ringdv1.Change, cursor []byte) (*ringdv1.UpdateResponse, error) {
-	fields, _, err := u.fieldsFrom(c.Fields)
-	if err != nil {
-		return nil, err
-	}
-	if u.options.Once {
-		return nil, replica.Invalid("options", "clear removes what is there at the time, and can't be tried again as if it were then: use at least once")
-	}
-	ctx, cancel := u.bounded(ctx, u.options.Options)
-	defer cancel()
-	deadline, _ := ctx.Deadline()
-	enough := clock.Now().Add(time.Until(deadline) / 4)
-	begun := false
-	failed := func(err error) (*ringdv1.UpdateResponse, error) {
-		var e *replica.Error
-		if begun && errors.As(err, &e) {
-			partly := *e
-			partly.Kind, partly.MaybeApplied, partly.Message = replica.KindUnknown, true, "a part was removed, and then: "+e.Message
-			return nil, &partly
-		}
-		return nil, err
-	}
-	ask := replica.Parts{Key: u.part(crdt.Part{Fields: fields}), After: string(cursor), Limit: clearAtOnce}
-	if ask.After != "" && !strings.HasPrefix(ask.After, ask.Key.Key) {
-		return nil, replica.Invalid("cursor", "was given for another object, or another part of it")
-	}
-	folded := u.part(crdt.Folded())
-	var last []replica.Write // a folded sum is removed after its records
-	for {
-		page, err := s.backend.Parts(ctx, ask, replica.Options{R: replica.Quorum, Timeout: u.options.Options.Timeout})
-		if err != nil {
-			return failed(err)
-		}
-		u.writes = nil
-		for _, part := range page.Parts {
-			w, err := u.removal(part)
-			switch {
-			case err != nil:
-				return nil, err
-			case w.Key == folded:
-				last = append(last, w)
-			default:
-				u.writes = append(u.writes, w)
-			}
-		}
-		if page.Done {
-			u.writes = append(u.writes, last...)
-		}
-		if _, err := s.writeParts(ctx, u); err != nil {
-			return failed(err)
-		}
-		if page.Done {
-			return &ringdv1.UpdateResponse{}, nil
-		}
-		if cursor != nil && u.bucketType.Data.Kind != crdt.Counter && !clock.Now().Before(enough) {
-			return &ringdv1.UpdateResponse{Cursor: []byte(page.Through)}, nil
-		}
-		begun = begun || len(u.writes) > 0
-		ask.After = page.Through
-	}
 }

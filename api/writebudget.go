@@ -19,7 +19,7 @@ const writeBytesMax = 256 << 20
 
 var errTooManyWriteBytes = &replica.Error{
 	Kind: replica.KindOverloaded, RetryAfter: time.Second,
-	Message: fmt.Sprintf("the member has writes of %d MiB under way, as much as it takes at once", writeBytesMax>>20),
+	Message: fmt.Sprintf("the member has reached its limit of %d MiB of writes under way", writeBytesMax>>20),
 }
 
 // writeBudget counts the bytes of the writes that are being carried out.

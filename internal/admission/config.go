@@ -4,19 +4,19 @@ import "time"
 
 // Config configures a Gate.
 type Config struct {
-	// LimitMin and LimitMax bound the limit of requests under way. With fewer than LimitMin, too few requests
-	// would share frames and syncs. LimitMax is more than any member answers in a tenth of a second. It also
-	// bounds how many requests wait for a peer that hangs.
+	// LimitMin and LimitMax are the range of the gate's limit, the number of requests that may be under way. Below
+	// LimitMin, too few requests would share network frames and disk syncs. LimitMax is more than any member answers
+	// in a tenth of a second. It also bounds how many requests wait for a peer that hangs.
 	LimitMin, LimitMax int
-	// QueueMax bounds the waiting requests of each class. A client sends as many in a few frames.
+	// QueueMax bounds the waiting requests of each class. The default holds a burst of a few frames from a client.
 	QueueMax int
 	// DelayMax is how long work may wait for its turn in a vnode before the limit falls. A member that keeps up
 	// sees far less. With a lower value, queues would be so short that fewer requests share frames and syncs,
 	// and fewer would be answered in total.
 	DelayMax time.Duration
-	// WaitMax is how long a request may wait. If no request has begun without waiting for that long, WaitBusy
-	// counts instead. So requests wait for the end of a burst, but not in a queue that never becomes empty,
-	// which would only make all of them late.
+	// WaitMax is how long a request may wait in the queue. The shorter WaitBusy applies once every request of the
+	// class has had to queue for a period of WaitMax. So requests wait for the end of a burst, but lasting overload
+	// does not make all of them late.
 	WaitMax, WaitBusy time.Duration
 	// RetryMin and RetryMax bound the time after which refused requests may be tried again.
 	RetryMin, RetryMax time.Duration

@@ -73,7 +73,7 @@ func (g *Gate[T]) Arrive(now time.Time, c Class, request T) Verdict {
 	q := &g.queues[c]
 	switch {
 	case q.len == 0 && g.total() < g.limit:
-		q.easyAt = now
+		q.lastImmediate = now
 		g.begin(now, c)
 		return Begins
 	case q.len == q.max:
@@ -84,8 +84,8 @@ func (g *Gate[T]) Arrive(now time.Time, c Class, request T) Verdict {
 	return Waits
 }
 
-// Hold counts one more request as begun, without a decision. It is for the further work of a request that was
-// admitted.
+// Hold counts one more request as under way, even above the limit. It is for work that an admitted request
+// leaves running. The caller must call Leave when that work ends.
 func (g *Gate[T]) Hold(c Class) { g.underWay[c]++ }
 
 // Leave is called at the end of a request that has begun. After it, the caller has to call Next.
@@ -104,7 +104,7 @@ type Decision[T any] struct {
 func (g *Gate[T]) Next(now time.Time) (Decision[T], bool) {
 	for c := range Classes {
 		q := &g.queues[c]
-		if q.len > 0 && now.Sub(q.first().since) > q.patience(now, &g.config) {
+		if q.len > 0 && now.Sub(q.first().since) > q.waitMax(now, &g.config) {
 			w := q.pop()
 			g.pressure.refused(now)
 			return Decision[T]{w.request, c, RefusedWait, now.Sub(w.since)}, true
@@ -139,25 +139,25 @@ func (g *Gate[T]) total() int {
 	return n
 }
 
-// These bound how much the limit changes at once. The measured delay is that of requests that began under the
-// previous limit.
+// factorMin and factorMax bound the factor by which one call of Measure changes the limit. The steps are small
+// because the measured delay lags: it comes from requests that began under the previous limit.
 const (
-	fallMost = 0.7
-	riseMost = 2
+	factorMin = 0.7
+	factorMax = 2
 )
 
 // Measure adjusts the limit. Delay is how long work has waited for its turn in a vnode since the last call, on
 // average. Measure has to be called several times a second.
 func (g *Gate[T]) Measure(delay time.Duration) {
-	change := float64(riseMost)
+	change := float64(factorMax)
 	if delay > 0 {
-		change = min(max(float64(g.config.DelayMax)/float64(delay), fallMost), riseMost)
+		change = min(max(float64(g.config.DelayMax)/float64(delay), factorMin), factorMax)
 	}
 	switch {
 	case change < 1 && g.peak < g.config.LimitMin:
-		// So few requests did not cause the delay. It was a garbage collection, or another process.
+		// Too few requests were under way to cause the delay. A garbage collection or another process caused it.
 	case change < 1:
-		// What the limit allowed above the peak was not used, and did not cause the delay either.
+		// Start from the peak if the limit was not reached: lowering an unused limit would change nothing.
 		g.limit = int(float64(min(g.limit, g.peak)) * change)
 	case g.peak >= g.limit:
 		g.limit = int(float64(g.limit)*change) + 1

@@ -6,12 +6,12 @@ import "time"
 // refused to admitted requests in the recent past. So the retries together don't add to the load.
 type pressure struct {
 	min, max time.Duration
-	// takenN and refusedN count recent requests. Both are halved every pressureHalf.
+	// takenN and refusedN count recent requests. Both are halved every halfLife.
 	takenN, refusedN float64
 	halved           time.Time
 }
 
-const pressureHalf = 500 * time.Millisecond
+const halfLife = 500 * time.Millisecond
 
 func (p *pressure) taken(now time.Time) {
 	p.age(now)
@@ -24,12 +24,12 @@ func (p *pressure) refused(now time.Time) {
 }
 
 func (p *pressure) age(now time.Time) {
-	for now.Sub(p.halved) >= pressureHalf {
+	for now.Sub(p.halved) >= halfLife {
 		if p.takenN+p.refusedN < 1 {
 			p.halved = now
 			return
 		}
-		p.takenN, p.refusedN, p.halved = p.takenN/2, p.refusedN/2, p.halved.Add(pressureHalf)
+		p.takenN, p.refusedN, p.halved = p.takenN/2, p.refusedN/2, p.halved.Add(halfLife)
 	}
 }
 

@@ -8,9 +8,9 @@ type queue[T any] struct {
 	items []waiting[T] // a ring buffer for max items, allocated with the first one
 	head  int
 	len   int
-	// easyAt is when a request last began without waiting. An empty queue does not mean the same: all waiting
+	// lastImmediate is when a request last began without waiting. An empty queue does not mean the same: all waiting
 	// requests may have been refused.
-	easyAt time.Time
+	lastImmediate time.Time
 }
 
 type waiting[T any] struct {
@@ -36,9 +36,9 @@ func (q *queue[T]) pop() waiting[T] {
 	return w
 }
 
-// patience returns how long a request may wait in q.
-func (q *queue[T]) patience(now time.Time, c *Config) time.Duration {
-	if now.Sub(q.easyAt) > c.WaitMax {
+// waitMax returns how long a request may wait in q.
+func (q *queue[T]) waitMax(now time.Time, c *Config) time.Duration {
+	if now.Sub(q.lastImmediate) > c.WaitMax {
 		return c.WaitBusy
 	}
 	return c.WaitMax

@@ -28,20 +28,20 @@ const (
 	// sweepEvery is the least time between two searches for connections that have ended: with ten
 	// thousand of them a search takes a millisecond.
 	sweepEvery = 100 * time.Millisecond
-	// tellEvery is the least time between two calls of Config.Full for one kind.
-	tellEvery = time.Minute
+	// reportEvery is the least time between two calls of Config.Full for one kind.
+	reportEvery = time.Minute
 )
 
 // Config describes a Limiter.
 type Config struct {
-	// Most connections of each kind.
+	// Most is the maximum number of connections of each kind. Most[Unused] must be at least 1.
 	Most [Kinds]int
-	// Full is called when a connection was refused, or closed to make room, because there are Most of its kind.
-	// If that goes on, Full is called again after a minute.
+	// Full is called when the limit of a kind made the Limiter refuse or close a connection. It is called at most
+	// once a minute for each kind.
 	Full func(Kind)
 }
 
-// Limiter has the connections of one listener. It may be shared by goroutines.
+// Limiter counts and limits the connections of one listener. It is safe for concurrent use.
 type Limiter struct {
 	config Config
 
@@ -50,10 +50,10 @@ type Limiter struct {
 		// conns has the accepted connections by their remote addresses. Some may have ended.
 		conns map[netip.AddrPort]*conn
 		// byKind has the same connections, the oldest first.
-		byKind  [Kinds]list.List
-		refused [Kinds]uint64
-		swept   [Kinds]time.Time
-		told    [Kinds]time.Time
+		byKind   [Kinds]list.List
+		refused  [Kinds]uint64
+		swept    [Kinds]time.Time
+		reported [Kinds]time.Time
 	}
 }
 
@@ -91,7 +91,7 @@ func (l listener) Accept() (net.Conn, error) {
 }
 
 // Add adds an accepted connection as Unused. If there are too many unused connections, Add closes the oldest.
-// It ignores connections that are not TCP, as they are no open files.
+// It ignores connections that are not TCP, such as the in-memory connections of tests.
 func (l *Limiter) Add(accepted net.Conn) {
 	tcp, ok := accepted.(*net.TCPConn)
 	if !ok {
@@ -103,7 +103,7 @@ func (l *Limiter) Add(accepted net.Conn) {
 		l.removeLocked(before) // it has ended: otherwise its address could not be in use again
 	}
 	var oldest *conn
-	if !l.roomLocked(Unused) {
+	if !l.hasRoomLocked(Unused) {
 		oldest = l.mu.byKind[Unused].Front().Value.(*conn)
 		l.removeLocked(oldest)
 	}
@@ -117,8 +117,9 @@ func (l *Limiter) Add(accepted net.Conn) {
 	}
 }
 
-// Use turns the connection from an address into one of the given kind. It returns false if there are too many
-// of that kind. A connection of a Client or a Member keeps its kind until it is made Unused.
+// Use sets the kind of the connection with the given remote address. It returns false if that kind has reached
+// its limit. A Client or Member connection can only become Unused: for any other kind, Use returns true and
+// changes nothing.
 func (l *Limiter) Use(from netip.AddrPort, kind Kind) bool {
 	l.mu.Lock()
 	c := l.mu.conns[from]
@@ -126,7 +127,7 @@ func (l *Limiter) Use(from netip.AddrPort, kind Kind) bool {
 		l.mu.Unlock()
 		return true
 	}
-	room := kind == Unused || l.roomLocked(kind)
+	room := kind == Unused || l.hasRoomLocked(kind)
 	if room {
 		l.mu.byKind[c.kind].Remove(c.element)
 		c.kind, c.element = kind, l.mu.byKind[kind].PushBack(c)
@@ -143,18 +144,18 @@ func (l *Limiter) refuse(kind Kind) {
 	l.mu.Lock()
 	l.mu.refused[kind]++
 	now := clock.Now()
-	tell := now.Sub(l.mu.told[kind]) >= tellEvery
-	if tell {
-		l.mu.told[kind] = now
+	due := now.Sub(l.mu.reported[kind]) >= reportEvery
+	if due {
+		l.mu.reported[kind] = now
 	}
 	l.mu.Unlock()
-	if tell {
+	if due {
 		l.config.Full(kind)
 	}
 }
 
-// roomLocked reports whether there is room for one more connection of a kind.
-func (l *Limiter) roomLocked(kind Kind) bool {
+// hasRoomLocked reports whether there is room for one more connection of a kind.
+func (l *Limiter) hasRoomLocked(kind Kind) bool {
 	all, most := &l.mu.byKind[kind], l.config.Most[kind]
 	if now := clock.Now(); all.Len() >= most && now.Sub(l.mu.swept[kind]) >= sweepEvery {
 		l.mu.swept[kind] = now

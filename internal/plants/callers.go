@@ -200,9 +200,9 @@ var callers = []Plant{
 			File: "api/pipeline.go",
 			Old: `	default:
 		p.kv.writing.release(writeBytes(r))
-		return errNoSlot`,
+		return errStreamFull`,
 			New: `	default:
-		return errNoSlot`,
+		return errStreamFull`,
 		}},
 		Tested: &Tested{Package: "./api", Test: "TestRefusedWritesLeaveTheirRoom"},
 	},

@@ -1,0 +1,167 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/replica"
+)
+
+// CreateBucketType implements ringdv1.AdminServer.
+func (s *Admin) CreateBucketType(ctx context.Context, r *ringdv1.CreateBucketTypeRequest) (*ringdv1.CreateBucketTypeResponse, error) {
+	agreed, err := s.state()
+	if err != nil {
+		return nil, err
+	}
+	n := int(r.GetBucketType().GetN())
+	if n == 0 {
+		n = agreed.Ring.Replicas()
+	}
+	made := replica.NewBucketType(r.GetBucketType().GetName(), n)
+	if r.GetBucketType().GetEverywhere() {
+		made = replica.NewBucketTypeEverywhere(made.Name, n)
+	}
+	kind := r.GetBucketType().GetData()
+	if ringdv1.DataKind(crdt.Kind(kind)) != kind {
+		return nil, statusOf(replica.Invalid("data", "%v is no data type", kind))
+	}
+	made.Data = replica.DataType{Kind: crdt.Kind(kind), Precision: int(r.GetBucketType().GetPrecision())}
+	if made.Data.Kind == crdt.HyperLogLog && made.Data.Precision == 0 {
+		made.Data.Precision = crdt.PrecisionDefault
+	}
+	t, err := updateType(made, r.BucketType)
+	if err == nil {
+		err = s.backend.Apply(ctx, state.Command{CreateBucketType: &t})
+	}
+	if err != nil {
+		return nil, statusOf(err)
+	}
+	return &ringdv1.CreateBucketTypeResponse{BucketType: typeTo(t)}, nil
+}
+
+// UpdateBucketType implements ringdv1.AdminServer.
+func (s *Admin) UpdateBucketType(ctx context.Context, r *ringdv1.UpdateBucketTypeRequest) (*ringdv1.UpdateBucketTypeResponse, error) {
+	if _, err := s.state(); err != nil {
+		return nil, err
+	}
+	var t replica.BucketType
+	err := s.backend.Change(ctx, func(agreed *state.State) (state.Command, error) {
+		was, err := bucketTypeOf(agreed, r.GetBucketType().GetName())
+		if err != nil {
+			return state.Command{}, err
+		}
+		if t, err = updateType(was, r.BucketType); err != nil {
+			return state.Command{}, err
+		}
+		// The following fields can't be changed. They are copied so that the command is refused if they differ.
+		if n := int(r.GetBucketType().GetN()); n != 0 {
+			t.N = n
+		}
+		if data := r.GetBucketType().GetData(); data != ringdv1.DataKind_DATA_KIND_NONE {
+			t.Data.Kind = crdt.Kind(data)
+		}
+		if precision := r.GetBucketType().GetPrecision(); precision != 0 {
+			t.Data.Precision = int(precision)
+		}
+		t.Everywhere = t.Everywhere || r.GetBucketType().GetEverywhere()
+		return state.Command{UpdateBucketType: &t, TypeWas: &was}, nil
+	})
+	if err != nil {
+		return nil, statusOf(err)
+	}
+	return &ringdv1.UpdateBucketTypeResponse{BucketType: typeTo(t)}, nil
+}
+
+// ListBucketTypes implements ringdv1.AdminServer.
+func (s *Admin) ListBucketTypes(context.Context, *ringdv1.ListBucketTypesRequest) (*ringdv1.ListBucketTypesResponse, error) {
+	agreed, err := s.state()
+	if err != nil {
+		return nil, err
+	}
+	out := new(ringdv1.ListBucketTypesResponse)
+	for _, t := range agreed.BucketTypes {
+		out.BucketTypes = append(out.BucketTypes, typeTo(t))
+	}
+	slices.SortFunc(out.BucketTypes, func(a, b *ringdv1.BucketType) int { return cmp.Compare(a.Name, b.Name) })
+	return out, nil
+}
+
+// DescribeBucketType implements ringdv1.AdminServer.
+func (s *Admin) DescribeBucketType(_ context.Context, r *ringdv1.DescribeBucketTypeRequest) (*ringdv1.DescribeBucketTypeResponse, error) {
+	agreed, err := s.state()
+	if err != nil {
+		return nil, err
+	}
+	t, err := bucketTypeOf(agreed, r.Name)
+	if err != nil {
+		return nil, statusOf(err)
+	}
+	return &ringdv1.DescribeBucketTypeResponse{BucketType: typeTo(t)}, nil
+}
+
+func bucketTypeOf(agreed *state.State, name string) (replica.BucketType, error) {
+	t, ok := agreed.BucketType(name)
+	if !ok {
+		return t, replica.Errorf(replica.KindNotFound, "there is no bucket type %q: ringctl bucket-type list names those that exist", name)
+	}
+	return t, nil
+}
+
+// updateType returns t with the changes that r has.
+func updateType(t replica.BucketType, r *ringdv1.BucketType) (replica.BucketType, error) {
+	if r == nil {
+		return t, replica.Invalid("bucket_type", "is missing")
+	}
+	for _, f := range []countField{{"r", r.R, &t.R}, {"w", r.W, &t.W}, {"pr", r.Pr, &t.PR}, {"pw", r.Pw, &t.PW}, {"dw", r.Dw, &t.DW}} {
+		if f.from == nil {
+			continue
+		}
+		if err := countFields(f); err != nil {
+			return t, err
+		}
+	}
+	timeout, err := timeoutFrom(r.Timeout)
+	if err != nil {
+		return t, err
+	}
+	if timeout > 0 {
+		t.Time = timeout
+	}
+	if r.DefaultTtl != nil {
+		if t.DefaultTTL, err = ttlFrom("default_ttl", r.DefaultTtl); err != nil {
+			return t, err
+		}
+	}
+	if r.Sloppy != nil {
+		t.Strict = !*r.Sloppy
+	}
+	if r.RepairBlocking != nil {
+		t.RepairBlocking = *r.RepairBlocking
+	}
+	if r.LastWriteWins != nil {
+		t.LastWriteWins = *r.LastWriteWins
+	}
+	if r.DisableWins != nil {
+		t.Data.DisableWins = *r.DisableWins
+	}
+	if r.RequestRate != nil {
+		t.RequestRate = int(*r.RequestRate)
+	}
+	return t, nil
+}
+
+func typeTo(t replica.BucketType) *ringdv1.BucketType {
+	sloppy, rate := !t.Strict, uint32(t.RequestRate)
+	return &ringdv1.BucketType{
+		Name: t.Name, N: uint32(t.N), R: countTo(t.R), W: countTo(t.W), Pr: countTo(t.PR), Pw: countTo(t.PW), Dw: countTo(t.DW),
+		Sloppy: &sloppy, Timeout: durationpb.New(t.Time), RepairBlocking: &t.RepairBlocking, LastWriteWins: &t.LastWriteWins,
+		DefaultTtl: durationpb.New(t.DefaultTTL), Everywhere: t.Everywhere,
+		Data: ringdv1.DataKind(t.Data.Kind), Precision: uint32(t.Data.Precision), DisableWins: &t.Data.DisableWins, RequestRate: &rate,
+	}
+}

@@ -1,0 +1,67 @@
+package api
+
+import (
+	"context"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/replica"
+)
+
+// Inspect implements ringdv1.AdminServer.
+func (s *Admin) Inspect(ctx context.Context, r *ringdv1.InspectRequest) (*ringdv1.InspectResponse, error) {
+	agreed, err := s.state()
+	if err != nil {
+		return nil, err
+	}
+	k, err := keyFrom(r.Key, agreed.Settings)
+	if err != nil {
+		return nil, statusOf(err)
+	}
+	partition := agreed.Ring.Partition(k.Type, k.Bucket, k.Key)
+	t, err := s.backend.BucketType(ctx, k.Type)
+	if err != nil {
+		return nil, statusOf(err)
+	}
+	switch t.Data.Kind {
+	case crdt.None:
+	case crdt.Set, crdt.GrowSet, crdt.Map:
+		return nil, statusOf(replica.Invalid("key", "each element and field of a %v is stored by itself, and inspect shows one object: ringctl verify tells which differ", t.Data.Kind))
+	default:
+		k.Key = crdt.Part{}.Name(k.Key)
+	}
+	copies, err := s.backend.Inspect(ctx, k)
+	if err != nil {
+		return nil, statusOf(err)
+	}
+	byID := make(map[string]*ringdv1.Member)
+	for _, m := range s.members(agreed) {
+		byID[m.Id] = m
+	}
+	out := &ringdv1.InspectResponse{Partition: uint32(partition)}
+	for _, c := range copies {
+		row := &ringdv1.InspectResponse_Copy{Member: byID[c.Owner.String()], Size: uint64(c.Bytes)}
+		if c.Err != nil {
+			row.Error = c.Err.Error()
+		} else {
+			inspectObject(row, c.Object)
+		}
+		out.Copies = append(out.Copies, row)
+	}
+	return out, nil
+}
+
+func inspectObject(row *ringdv1.InspectResponse_Copy, o causal.Object) {
+	row.Digest = o.Digest()
+	for _, e := range o.Context {
+		row.Context = append(row.Context, &ringdv1.InspectResponse_Dot{Actor: uint64(e.Actor), Counter: e.Counter})
+	}
+	for _, sib := range o.Siblings {
+		row.Siblings = append(row.Siblings, &ringdv1.InspectResponse_Copy_Sibling{
+			Dot:       &ringdv1.InspectResponse_Dot{Actor: uint64(sib.Dot.Actor), Counter: sib.Dot.Counter},
+			Tombstone: sib.Tombstone, ValueSize: uint64(sib.ValueSize), ContentType: sib.ContentType, Metadata: metaTo(sib.Meta),
+			ModifiedUnixMs: sib.Time.Time().UnixMilli(), RequestId: sib.Request[:], ExpiryUnixMs: sib.Expiry,
+		})
+	}
+}
