@@ -1,7 +1,6 @@
 package model_test
 
 import (
-	"errors"
 	"flag"
 	"fmt"
 	"testing"
@@ -9,32 +8,33 @@ import (
 	"github.com/ringd/ringd/causal"
 )
 
-var deep = flag.Int("model.depth", 10, "how many steps to explore; 0 is without an end")
+var deep = flag.Int("model.depth", 10, "how many steps to explore; 0 means no limit")
 
 // scenario bounds what may happen.
 type scenario struct {
 	name string
-	// lazy is the owner that syncs late, and may crash; -1: all sync at once.
+	// lazy is the owner that syncs late and may crash, or -1 if all sync at once.
 	lazy int
-	// wipe is the owner that may lose its disk; -1: none.
+	// wipe is the owner that may lose its disk, or -1.
 	wipe int
-	// slow: the first value's message to owner 2 is still under way at the start.
+	// slow says that the first value is still on its way to owner 2 at the start.
 	slow bool
-	// hints: what is sent to owner 2 may be kept by a fallback instead.
+	// hints says that a fallback may keep the messages for owner 2.
 	hints bool
-	// deleteAt and writeAt coordinate; -1: it does not happen.
+	// deleteAt and writeAt are the coordinators of the deletion and of the second value. With -1, that write does not
+	// happen.
 	deleteAt, writeAt int
 	reads             bool
-	// replaced: the first value is not deleted. A write that knew it replaces it, and the second value replaces
-	// that write. If again is set, the same owner then replaces the second value by a third.
+	// replaced says that a write replaces the first value, in place of the deletion. The second value replaces that
+	// write. If again is set, the same owner then replaces the second value with a third.
 	replaced, again bool
-	// settled: every owner has the first value, and knows that all have.
-	settled bool
-	// quiet: writes reach the others by comparisons only.
+	// converged says that every owner has the first value at the start, and knows that the others have it.
+	converged bool
+	// quiet says that writes reach the other owners only through comparisons.
 	quiet bool
-	// abandon: a comparison may end before both were told of it.
+	// abandon says that a comparison may end before both sides have learned what the other had seen.
 	abandon bool
-	// pairs that are compared; nil is all.
+	// pairs are the pairs of owners that are compared. Nil means all pairs.
 	pairs [][2]int
 }
 
@@ -49,12 +49,12 @@ var scenarios = []scenario{
 	{name: "wipe", lazy: -1, wipe: 1, deleteAt: 0, writeAt: -1, reads: true},
 	{name: "wipe and re-creation", lazy: -1, wipe: 1, slow: true, deleteAt: 0, writeAt: 1},
 	{name: "hint", lazy: -1, wipe: -1, slow: true, hints: true, deleteAt: 0, writeAt: -1},
-	{name: "replacements", lazy: -1, wipe: -1, quiet: true, replaced: true, settled: true, deleteAt: 1, writeAt: 1, again: true, reads: true},
-	{name: "replacements and a wipe", lazy: -1, wipe: 0, replaced: true, settled: true, deleteAt: 1, writeAt: 2, reads: true},
+	{name: "replacements", lazy: -1, wipe: -1, quiet: true, replaced: true, converged: true, deleteAt: 1, writeAt: 1, again: true, reads: true},
+	{name: "replacements and a wipe", lazy: -1, wipe: 0, replaced: true, converged: true, deleteAt: 1, writeAt: 2, reads: true},
 	{name: "hints, re-creation and a wipe", lazy: -1, wipe: 0, slow: true, hints: true, deleteAt: -1, writeAt: 0},
 }
 
-// Scenarios with little in them, which are explored without an end.
+// narrow are the small scenarios. All their states are explored.
 var narrow = map[string]scenario{
 	"reaping":     {lazy: -1, wipe: -1, slow: true, quiet: true, deleteAt: 0, writeAt: -1},
 	"re-creation": {lazy: -1, wipe: -1, slow: true, quiet: true, deleteAt: 0, writeAt: 1},
@@ -63,10 +63,10 @@ var narrow = map[string]scenario{
 	"crash":       {lazy: 2, wipe: -1, quiet: true, deleteAt: 0, writeAt: -1},
 	"wipe":        {lazy: -1, wipe: 1, quiet: true, deleteAt: 0, writeAt: -1, reads: true},
 	"hints":       {lazy: -1, wipe: 0, slow: true, hints: true, deleteAt: -1, writeAt: 0, pairs: [][2]int{{1, 2}}},
-	"replaced":    {lazy: -1, wipe: -1, replaced: true, settled: true, deleteAt: 1, writeAt: 1, reads: true, pairs: [][2]int{{0, 1}}},
+	"replaced":    {lazy: -1, wipe: -1, replaced: true, converged: true, deleteAt: 1, writeAt: 1, reads: true, pairs: [][2]int{{0, 1}}},
 }
 
-// start is three owners with a value, which the third may not have got yet.
+// start returns the first state: three owners with one value, which may not have reached the third owner yet.
 func (sc scenario) start() *state {
 	s := new(state)
 	v := causal.Dot{Actor: 100, Counter: 1}
@@ -81,7 +81,7 @@ func (sc scenario) start() *state {
 		} else {
 			s.flight = append(s.flight, message{2, obj})
 		}
-		if sc.settled {
+		if sc.converged {
 			d.seen = obj.Context
 			s.owner[i].peers = [owners]causal.Vector{obj.Context, obj.Context, obj.Context}
 		}
@@ -92,253 +92,8 @@ func (sc scenario) start() *state {
 	return s
 }
 
-// step is one thing that may happen.
-type step struct {
-	name string
-	do   func(s *state)
-}
-
-// steps are all that may happen in s.
-func (sc scenario) steps(ru rules, s *state) []step {
-	var out []step
-	add := func(do func(s *state), format string, args ...any) {
-		out = append(out, step{fmt.Sprintf(format, args...), do})
-	}
-	send := func(s *state, from int, obj causal.Object) {
-		if sc.quiet {
-			return
-		}
-		for i := range s.owner {
-			if i != from {
-				s.flight = append(s.flight, message{i, obj})
-			}
-		}
-	}
-	if at := sc.deleteAt; at >= 0 && s.deleted.dot.Counter == 0 && !s.owner[at].lost {
-		add(func(s *state) {
-			var obj causal.Object
-			s.deleted.dot, obj = s.coordinate(ru, at, causal.Vector{}.With(s.first.dot), !sc.replaced)
-			send(s, at, obj)
-		}, "delete at %d", at)
-	}
-	if at := sc.writeAt; at >= 0 && s.second.dot.Counter == 0 && (s.deleted.dot.Counter > 0 || sc.deleteAt < 0) {
-		add(func(s *state) {
-			var obj causal.Object
-			var ctx causal.Vector
-			if sc.replaced {
-				ctx = ctx.With(s.first.dot).With(s.deleted.dot)
-			}
-			s.second.dot, obj = s.coordinate(ru, at, ctx, false)
-			send(s, at, obj)
-		}, "write at %d", at)
-	}
-	if sc.again && s.third.dot.Counter == 0 && s.second.dot.Counter > 0 && !s.owner[sc.writeAt].lost {
-		add(func(s *state) {
-			var obj causal.Object
-			s.third.dot, obj = s.coordinate(ru, sc.writeAt, causal.Vector{}.With(s.first.dot).With(s.deleted.dot).With(s.second.dot), false)
-			send(s, sc.writeAt, obj)
-		}, "write again at %d", sc.writeAt)
-	}
-	for n, m := range s.flight {
-		take := func(s *state) { s.flight = append(s.flight[:n:n], s.flight[n+1:]...) }
-		add(func(s *state) { take(s); s.receive(ru, m.to, m.obj) }, "message to %d", m.to)
-		if sc.hints && m.to == 2 {
-			add(func(s *state) {
-				take(s)
-				s.hint.obj = causal.Merge(s.hint.obj, m.obj)
-				if m.obj.Context.Covers(s.second.dot) && s.second.dot.Counter > 0 {
-					s.second.hinted = true
-				}
-			}, "hint for %d", m.to)
-		}
-	}
-	if len(s.hint.obj.Context) > 0 && s.hint.sent == 0 {
-		add(func(s *state) { s.hint.sent = s.hint.obj.Digest(); s.receive(ru, 2, s.hint.obj); s.hint.acks = true }, "hint delivered")
-	}
-	if s.hint.acks {
-		add(func(s *state) {
-			if !ru.compareAndDelete || s.hint.obj.Digest() == s.hint.sent {
-				s.hint.obj = causal.Object{}
-			}
-			s.hint.sent, s.hint.acks = 0, false
-		}, "hint acknowledged")
-	}
-	for i, r := range s.owner {
-		if i == sc.lazy {
-			if r.unsynced() {
-				add(func(s *state) { s.sync(i) }, "sync of %d", i)
-			}
-			if s.failures > 0 {
-				add(func(s *state) { s.failures--; s.newLife(ru, i, false) }, "crash of %d", i)
-			}
-		}
-		if i == sc.wipe && s.failures > 0 && s.deleted.strict() == (sc.deleteAt >= 0) {
-			add(func(s *state) { s.failures--; s.newLife(ru, i, true) }, "wipe of %d", i)
-		}
-		if s.mayReap(ru, i) {
-			add(func(s *state) { s.reap(i) }, "reaping at %d", i)
-		}
-	}
-	switch x := s.session; {
-	case !x.on:
-		pairs := sc.pairs
-		if pairs == nil {
-			pairs = allPairs
-		}
-		for _, pair := range pairs {
-			add(func(s *state) { s.capture(ru, pair[0], pair[1]) }, "capture %v", pair)
-		}
-	case !x.exchanged:
-		add(func(s *state) { s.exchange(ru) }, "exchange %d %d", x.a, x.b)
-	default:
-		for n, i := range []int{x.a, x.b} {
-			if !x.adopted[n] {
-				add(func(s *state) { s.adopt(ru, n) }, "adopt at %d", i)
-			}
-		}
-		if sc.abandon {
-			add(func(s *state) { s.session = session{} }, "end of the session")
-		}
-	}
-	if sc.reads {
-		sc.addReads(ru, s, add)
-	}
-	return out
-}
-
-func (sc scenario) addReads(ru rules, s *state, add func(func(*state), string, ...any)) {
-	for i, r := range s.owner {
-		if r.lost {
-			continue
-		}
-		switch {
-		case !s.read.on && (s.deleted.strict() || s.second.strict()):
-			add(func(s *state) {
-				d := s.owner[i].dur
-				s.read = reading{on: true, from: i, obj: d.rec, seen: d.allSeen(), gone: s.deleted.strict(), must: s.second.strict(), last: s.third.strict()}
-			}, "read at %d", i)
-		case s.read.on && s.read.from != i:
-			add(func(s *state) {
-				d := s.owner[i].dur
-				s.read.obj = judge(ru, s.read.obj, d.rec, s.read.seen, d.allSeen())
-				s.read.from = -1
-			}, "read at %d, too", i)
-		}
-	}
-}
-
-// settle syncs those that don't sync late.
-func (sc scenario) settle(s *state) {
-	for i := range s.owner {
-		if i != sc.lazy {
-			s.sync(i)
-		}
-	}
-}
-
-// check looks at a state, and at what becomes of it once all is repaired.
-func (sc scenario) check(ru rules, s *state) error {
-	if s.read.on && s.read.from == -1 {
-		if s.read.gone && s.read.obj.HasDot(s.first.dot) {
-			return errors.New("a read found what was deleted before")
-		}
-		replaced := s.third.dot.Counter > 0 // the read may have seen it
-		if s.read.must && !replaced && !s.read.obj.HasDot(s.second.dot) {
-			return errors.New("a read did not find what was acknowledged before")
-		}
-		if s.read.last && (s.read.obj.HasDot(s.first.dot) || s.read.obj.HasDot(s.second.dot) || !s.read.obj.HasDot(s.third.dot)) {
-			return errors.New("a read did not find the last value, or found another")
-		}
-		if sc.replaced && s.read.must && s.read.obj.HasDot(s.deleted.dot) {
-			return errors.New("a read found what was replaced before")
-		}
-		return nil
-	}
-	for i, r := range s.owner {
-		if s.forgotten && !r.lost && r.mem.rec.HasDot(s.first.dot) {
-			return fmt.Errorf("owner %d has what was deleted, and an owner has forgotten the deletion", i)
-		}
-	}
-	if s.session.on {
-		return nil
-	}
-	for _, late := range []bool{false, true} {
-		if err := sc.heal(ru, s.clone(), late); err != nil {
-			return fmt.Errorf("once repaired, late messages %v: %w", late, err)
-		}
-	}
-	return nil
-}
-
-// heal delivers hints, compares everybody until nothing is sent, has deletions
-// forgotten, and compares again. Late messages come last, or never.
-func (sc scenario) heal(ru rules, s *state, late bool) error {
-	rounds := func() int {
-		sent := 0
-		for _, pair := range allPairs {
-			s.capture(ru, pair[0], pair[1])
-			sent += s.exchange(ru)
-			s.adopt(ru, 0)
-			s.adopt(ru, 1)
-			sc.syncAll(s)
-		}
-		return sent
-	}
-	if len(s.hint.obj.Context) > 0 {
-		s.receive(ru, 2, s.hint.obj)
-	}
-	sc.syncAll(s)
-	rounds()
-	rounds()
-	for i := range s.owner {
-		if s.mayReap(ru, i) {
-			s.reap(i)
-		}
-	}
-	sc.syncAll(s)
-	if sent := rounds(); sent > 0 {
-		return fmt.Errorf("%d objects are sent after three rounds", sent)
-	}
-	if late {
-		for _, m := range s.flight {
-			s.receive(ru, m.to, m.obj)
-		}
-		sc.syncAll(s)
-		rounds()
-		rounds()
-		if sent := rounds(); sent > 0 {
-			return fmt.Errorf("%d objects are sent three rounds after a late message", sent)
-		}
-	}
-	for i, r := range s.owner {
-		if s.deleted.strict() && r.mem.rec.HasDot(s.first.dot) {
-			return fmt.Errorf("owner %d has what was deleted", i)
-		}
-		if s.third.strict() && (!r.mem.rec.HasDot(s.third.dot) || len(r.mem.rec.Siblings) != 1) {
-			return fmt.Errorf("owner %d has not just the last value", i)
-		}
-		if s.third.dot.Counter == 0 && s.second.sloppy() && !r.mem.rec.HasDot(s.second.dot) {
-			return fmt.Errorf("owner %d lacks what was acknowledged", i)
-		}
-		if sc.replaced && s.second.strict() && r.mem.rec.HasDot(s.deleted.dot) {
-			return fmt.Errorf("owner %d has what was replaced", i)
-		}
-		if s.deleted.dot.Counter == 0 && !r.mem.rec.HasDot(s.first.dot) {
-			return fmt.Errorf("owner %d lacks what was never deleted", i)
-		}
-	}
-	return nil
-}
-
-func (sc scenario) syncAll(s *state) {
-	for i := range s.owner {
-		s.sync(i)
-	}
-}
-
-// explore visits every state that can be reached in so many steps, breadth first,
-// and returns how many there are, and the first violation with the way to it.
-// Without an end: all states, if deepest is 0.
+// explore visits every state within deepest steps, breadth first. If deepest is 0, it visits all states. It returns
+// their number, and the first violation with the steps that lead to it.
 func (sc scenario) explore(ru rules, deepest int) (states, depth int, violation error) {
 	type node struct {
 		s    *state
@@ -371,7 +126,7 @@ func (sc scenario) explore(ru rules, deepest int) (states, depth int, violation 
 		for _, st := range sc.steps(ru, s) {
 			next := s.clone()
 			st.do(next)
-			sc.settle(next)
+			sc.syncPrompt(next)
 			if k := next.key(); !known[k] {
 				known[k] = true
 				nodes = append(nodes, node{next, i, st.name})
@@ -382,6 +137,7 @@ func (sc scenario) explore(ru rules, deepest int) (states, depth int, violation 
 	return len(nodes), depth, nil
 }
 
+// TestModel checks the large scenarios with all rules, up to a depth.
 func TestModel(t *testing.T) {
 	for _, sc := range scenarios {
 		t.Run(sc.name, func(t *testing.T) {
@@ -394,9 +150,8 @@ func TestModel(t *testing.T) {
 	}
 }
 
-// TestEveryRuleIsNeeded takes out one rule at a time: a narrow scenario has to
-// find a violation then, and none with all rules, though it is explored to its
-// end.
+// TestEveryRuleIsNeeded first checks the small scenarios with all rules. It then takes out one rule at a time, and
+// expects a violation.
 func TestEveryRuleIsNeeded(t *testing.T) {
 	for name, sc := range narrow {
 		states, depth, violation := sc.explore(allRules, 0)
@@ -419,8 +174,8 @@ func TestEveryRuleIsNeeded(t *testing.T) {
 		{"compare-and-delete", "hints", func(r *rules) { r.compareAndDelete = false }},
 		{"the tombstone durable", "crash", func(r *rules) { r.dataFirst = false }},
 		{"entries left out that all owners have merged", "replaced", func(r *rules) { r.shedSeen = false }},
-		{"and what they stood beside", "replaced", func(r *rules) { r.shedKnown = false }},
-		{"but not those of what is replaced", "replaced", func(r *rules) { r.shedReplaced = false }},
+		{"entries left out only once all owners have merged the earlier siblings", "replaced", func(r *rules) { r.shedKnown = false }},
+		{"entries of replaced siblings kept", "replaced", func(r *rules) { r.shedReplaced = false }},
 	} {
 		t.Run(c.rule, func(t *testing.T) {
 			ru := allRules

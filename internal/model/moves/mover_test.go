@@ -202,7 +202,7 @@ func (r *run) stepCompare(s *state, emit emit) {
 		emit("the comparison is refused", 0, 0, func(n *state) { n.op = op{} })
 		return
 	}
-	emit(stepCompare, 0, 0, func(n *state) {
+	emit("the two are compared", 0, 0, func(n *state) {
 		x, y := a.dur, b.dur
 		n.op.life, n.op.seen, n.op.seenBack = b.life, x.seen, y.seen
 		n.op.fromIncomplete = x.incomplete && r.wholeOnly

@@ -5,7 +5,7 @@ import (
 	"github.com/ringd/ringd/handoff"
 )
 
-// set has numbers below 8, of writes or of members.
+// set is a set of writes, members or moves, whose numbers are below 8.
 type set uint8
 
 func of(i uint8) set              { return 1 << i }
@@ -18,11 +18,10 @@ const (
 	contents = sets * sets
 )
 
-// object is a causal.Object between writes of which none knew of another, each with
-// an actor of its own.
+// object is a compact causal.Object. All writes of the model are concurrent, and each has its own actor.
 type object struct {
 	live    set // the siblings
-	covered set // by the context
+	covered set // the writes that the context covers
 }
 
 func dotOf(w uint8) causal.Dot { return causal.Dot{Actor: causal.Actor(100 + uint64(w)), Counter: 1} }
@@ -62,7 +61,7 @@ func objectOf(c causal.Object) object {
 
 func (o object) index() int { return int(o.live)*sets + int(o.covered) }
 
-// What the project's functions give for every argument.
+// The results of the product's functions, computed once for all arguments.
 var (
 	received [contents][sets][contents]object
 	vouched  [contents][sets][contents]object
@@ -99,7 +98,7 @@ func init() {
 	}
 }
 
-// judge is what a client gets from two answers.
+// judge returns the result of a read with two answers.
 func judge(a object, seenA set, b object, seenB set) object {
 	a.covered |= seenA
 	b.covered |= seenB

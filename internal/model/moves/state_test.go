@@ -1,6 +1,6 @@
 package moves_test
 
-// The members: a slot's former and new owner, and the owners of the other two.
+// The members. A and D are the old and the new owner of the slot. X and Y own the other two slots.
 const (
 	memberA uint8 = iota
 	memberD
@@ -13,28 +13,28 @@ const others = set(1<<memberX | 1<<memberY)
 
 // rules are the protections that can be taken out one at a time.
 type rules struct {
-	fence           bool // the former owner takes no more before the last comparison
-	fenceDurable    bool // also after a restart
-	fenceKept       bool // until the log has decided
+	fence           bool // the old owner stops serving before the last comparison
+	fenceDurable    bool // the fence outlasts a restart
+	fenceKept       bool // the fence stays until the log has decided
 	fenceOfLost     bool // an owner that lost its store counts as fenced
-	closing         bool // the two are compared after the fence
+	closing         bool // the two vnodes are compared after the fence
 	wholeOnly       bool // an owner that lost data hands nothing over
-	complete        bool // the new owner settles before the move is proposed
-	completeDurable bool // and says so once that is durable
-	completeNumber  bool // it names the move
-	completeLife    bool // and the life that was compared
-	statusCheck     bool // an owner answers only as far as its disk says that it holds the slot
-	arrivalNumber   bool // by the move that the ring says
+	complete        bool // the new owner gets CompleteMove before the end of the move is proposed
+	completeDurable bool // the new owner answers CompleteMove only after a sync
+	completeNumber  bool // the new owner refuses a CompleteMove of another move
+	completeLife    bool // the new owner refuses a CompleteMove of another life
+	statusCheck     bool // an owner serves only if its status says that it has taken the slot
+	arrivalNumber   bool // the status has to name the same move as the ring
 	logNumber       bool // the log refuses a move that is not under way
-	beginNumber     bool // and so does the new owner
-	addSeenLife     bool // what was seen is adopted only in the life that was compared
-	drop            bool // the new owner begins with nothing
-	dropSeen        bool // nor with having seen anything
-	ringKnown       bool // the new owner answers once its ring says so, not on the former one's word
-	epochCheck      bool // other owners refuse messages of rings before the present one
-	epochDurable    bool // also after a restart
-	informed        bool // a rebuilt owner takes writes once the other owners know of it
-	sources         bool // and answers reads once it has what enough of them have
+	beginNumber     bool // the new owner refuses to begin a move that is not under way
+	addSeenLife     bool // a vnode refuses an AddSeen of another life
+	drop            bool // the new owner first drops its object and forgets the writes that it has seen
+	dropSeen        bool // the new owner first forgets the writes that it has seen
+	ringKnown       bool // the new owner serves only once its own ring gives it the slot
+	epochCheck      bool // the other owners refuse messages of older rings
+	epochDurable    bool // the other owners remember their ring after a restart
+	informed        bool // a rebuilt owner takes writes only once the other owners know of the rebuild
+	sources         bool // a rebuilt owner answers reads only once it has the data of enough other owners
 }
 
 var allRules = rules{
@@ -42,7 +42,7 @@ var allRules = rules{
 	true, true, true, true, true, true, true, true, true, true,
 }
 
-// disk is what a vnode has: the key, and vnode's standing.
+// disk is the stored state of a vnode.
 type disk struct {
 	object     object
 	seen       set
@@ -50,32 +50,33 @@ type disk struct {
 	incomplete bool
 }
 
-// member is what a member works with, and what a crash leaves. What it knows of the
-// agreed state it saves before it acts on it.
+// member is the state of one member. A crash does not change its view, because a member saves the agreed state
+// before it acts on it.
 type member struct {
-	mem, dur disk
+	mem, dur disk  // the current state, and the state at the last sync
 	taken    set   // writes taken and not yet acknowledged
 	view     uint8 // the entry of the log that it knows
 	life     uint8
-	sources  set
-	informed set
+	sources  set // the owners that this member was compared with since it became incomplete
+	informed set // the owners that are known to refuse rings from before the rebuild
 }
 
 func (m *member) synced() bool { return m.mem == m.dur }
 
+// entries is the greatest length of the log.
 const entries = 5
 
-// write is a client's: the object of it goes to the owners of the ring of its epoch.
+// write is a client's write. Its object goes to the owners in the ring of its epoch.
 type write struct {
 	epoch   uint8 // 0: not begun
-	by      uint8 // who coordinates it
-	over    bool  // its coordinator restarted: acknowledgements come to nobody
+	by      uint8 // the coordinator
+	over    bool  // the coordinator has restarted, so further acknowledgements are lost
 	object  object
 	pending set // members that it is on its way to
 	acks    set
 }
 
-// strict: a quorum acknowledged it.
+// strict reports whether the owners of two slots have acknowledged the write.
 func (w *write) strict() bool {
 	n := 0
 	for _, slot := range []set{1<<memberA | 1<<memberD, 1 << memberX, 1 << memberY} {
@@ -90,26 +91,28 @@ func (w *write) strict() bool {
 type reading struct {
 	epoch  uint8 // 0: none
 	from   uint8
-	must   set // acknowledged before it began
+	must   set // the writes that were acknowledged before the read began
 	object object
 	seen   set
 }
 
-// state is one of the model's. It is compared as it stands.
+// state is one state of the model. It has no pointers, so it can be copied and used as a map key.
 type state struct {
 	m        [members]member
 	w        [writes]write
 	log      [entries]entry
-	n        uint8 // entries
+	n        uint8 // the length of the log
 	proposed set   // moves whose proposal is under way
 	op       op
 	late     message
 	read     reading
-	crashes  uint8 // left
+	crashes  uint8 // how many more crashes may happen
 	wipes    uint8
 }
 
 func (s *state) append(e entry) { s.log[s.n] = e; s.n++ }
+
+// sync makes a member's state durable, and acknowledges the writes that the member has taken.
 func (s *state) sync(m uint8) {
 	v := &s.m[m]
 	v.dur = v.mem
@@ -121,7 +124,7 @@ func (s *state) sync(m uint8) {
 	v.taken = 0
 }
 
-// acknowledged are the writes that a read must not miss.
+// acknowledged returns the writes that a read must not miss.
 func (s *state) acknowledged() set {
 	var out set
 	for w := range s.w {
