@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// A ban refuses a package of the standard library, and what lies below it.
+// A ban refuses a package of the standard library, and its subpackages.
 type ban struct {
 	path   string
 	why    string
@@ -20,17 +20,16 @@ func (b ban) covers(path string) bool {
 	return path == b.path || strings.HasPrefix(path, b.path+"/")
 }
 
-// What would make a step machine's history differ from run to run, or reach the
-// world past the arguments of its step.
+// pureBans are the packages with which a step machine could do I/O, or behave differently from run to run.
 var pureBans = []ban{
 	{path: "os", why: "files, environment and processes are the driver's: a pure package sees only its arguments"},
 	{path: "io/ioutil", why: "files are the driver's: a pure package sees only its arguments"},
 	{path: "path/filepath", why: "it reads the file system and differs between systems"},
 	{path: "syscall", why: "the operating system is the driver's: a pure package sees only its arguments"},
 	{path: "net", why: "the network is the driver's: messages come in as events and go out as effects", except: []string{"net/netip"}},
-	{path: "sync", why: "one thread steps the machine: who would share it has to guard it outside"},
+	{path: "sync", why: "one thread steps the machine: a caller that shares it has to lock it"},
 	{path: "context", why: "deadlines and cancelling come in as events, at a time that the driver names"},
-	{path: "log", why: "what is worth telling is an effect or a typed event: logs are listeners"},
+	{path: "log", why: "a step machine reports through effects and typed events: logs are listeners"},
 	{path: "runtime", why: "the number of cores, the collector and stacks differ from run to run"},
 	{path: "unsafe", why: "values are compared and encoded by what they hold, not by where they lie"},
 	{path: "math/rand", why: "it has a global source: take a *rand.Rand of math/rand/v2 as an argument", except: []string{"math/rand/v2"}},
@@ -41,14 +40,14 @@ var pureBans = []ban{
 	{path: "testing", why: "only tests import it"},
 }
 
-// What the driver of a step machine leaves to those who construct it.
+// driverBans keep the driver of a step machine from opening files and connections by itself.
 var driverBans = []ban{
 	{path: "os", why: "the driver reaches the disk by the engine that it is given"},
-	{path: "net", why: "the driver reaches peers by what it is given to send with", except: []string{"net/netip"}},
+	{path: "net", why: "the driver reaches peers through the sender that it is given", except: []string{"net/netip"}},
 	{path: "testing", why: "only tests import it"},
 }
 
-// A use refuses names of a package that may be imported otherwise, in pure folders.
+// A use bans some names of a package that pure folders may otherwise import.
 type use struct {
 	pkg   string
 	names []string // the names refused, or if allow is set, the only ones not refused

@@ -24,8 +24,8 @@ type problem struct {
 
 func (p problem) String() string { return fmt.Sprintf("%s:%d: %s", p.file, p.line, p.text) }
 
-// checkTree holds every Go file below root to the table, whatever its build
-// tags. Left out are folders that go build does not look into either, and other modules.
+// checkTree checks every Go file below root against the table, whatever its build tags. It skips other modules, and
+// the folders that go build ignores.
 func checkTree(root string, rows []row) ([]problem, error) {
 	var problems []problem
 	err := filepath.WalkDir(root, func(name string, d fs.DirEntry, err error) error {
@@ -61,7 +61,7 @@ func skipFolder(name string) bool {
 	return err == nil
 }
 
-// checkFile checks the file name, which is rel from the tree's root.
+// checkFile checks one file. Rel is its path from the tree's root.
 func checkFile(name, rel string, rows []row) ([]problem, error) {
 	fset := token.NewFileSet()
 	file, err := parser.ParseFile(fset, name, nil, 0)
@@ -98,11 +98,11 @@ func checkFile(name, rel string, rows []row) ([]problem, error) {
 	return problems, nil
 }
 
-// rowOf returns the row that counts for a folder: the longest that takes it in.
+// rowOf returns the row with the longest path that matches a folder.
 func rowOf(folder string, rows []row) (row, bool) {
 	best := -1
 	for i, r := range rows {
-		if takesIn(r.folder, folder) && (best < 0 || len(r.folder) > len(rows[best].folder)) {
+		if matches(r.folder, folder) && (best < 0 || len(r.folder) > len(rows[best].folder)) {
 			best = i
 		}
 	}
@@ -112,13 +112,13 @@ func rowOf(folder string, rows []row) (row, bool) {
 	return rows[best], true
 }
 
-// takesIn reports whether pattern, a folder or "folder/...", takes in folder.
-func takesIn(pattern, folder string) bool {
+// matches reports whether folder matches pattern, which is a folder or "folder/...".
+func matches(pattern, folder string) bool {
 	parent, below := strings.CutSuffix(pattern, "/...")
 	return pattern == all || folder == parent || below && strings.HasPrefix(folder, parent+"/")
 }
 
-// refusal returns why folder, whose row r is, may not import target; "" if it may.
+// refusal returns the reason why folder may not import target, or "" if it may. R is the folder's row.
 func (r row) refusal(folder, target string, test bool) string {
 	inside, within := strings.CutPrefix(target, module+"/")
 	first, _, _ := strings.Cut(target, "/")
@@ -130,7 +130,7 @@ func (r row) refusal(folder, target string, test bool) string {
 		if test && (inside == folder || slices.Contains(r.tests, inside) || !r.pure && slices.Contains(testWithin, inside)) {
 			return ""
 		}
-		if slices.ContainsFunc(r.within, func(p string) bool { return takesIn(p, inside) }) {
+		if slices.ContainsFunc(r.within, func(p string) bool { return matches(p, inside) }) {
 			return ""
 		}
 		return r.why
@@ -139,7 +139,7 @@ func (r row) refusal(folder, target string, test bool) string {
 		if test {
 			allowed = slices.Concat(allowed, testOutside, r.tests)
 		}
-		if slices.ContainsFunc(allowed, func(p string) bool { return takesIn(p+"/...", target) || p == all }) {
+		if slices.ContainsFunc(allowed, func(p string) bool { return matches(p+"/...", target) || p == all }) {
 			return ""
 		}
 		return r.why

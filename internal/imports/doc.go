@@ -1,7 +1,5 @@
-// Package imports holds the module to its import table: which package may use
-// what, inside the module and outside, each ban with its reason. It is a test
-// and nothing else; table_test.go is the table, the one place to change a rule.
+// Package imports tests the module's import rules. The table in table_test.go says what each package may import, and
+// why. It is the only place where a rule is changed. The package has only tests.
 //
-// In a pure package (see row.pure) the test also refuses what an import table
-// cannot see: reading the clock, global randomness, goroutines, output.
+// In a pure package (see row.pure), the test also refuses goroutines, output, global randomness and reading the clock.
 package imports

@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// The root of the module, from this package's folder, in which its tests run.
+// moduleRoot is the module's root, relative to the folder in which these tests run.
 const moduleRoot = "../.."
 
 func TestModuleKeepsToTable(t *testing.T) {
@@ -24,7 +24,7 @@ func TestModuleKeepsToTable(t *testing.T) {
 	}
 }
 
-// A name in the table that no row knows is a slip of the pen: it allows nothing.
+// Every folder that a row allows must match a row itself. Otherwise its name is probably misspelled.
 func TestTableNamesItsOwnFolders(t *testing.T) {
 	seen := make(map[string]bool)
 	for _, r := range table {
@@ -45,8 +45,8 @@ func TestTableNamesItsOwnFolders(t *testing.T) {
 
 var want = regexp.MustCompile(`// want "([^"]*)"`)
 
-// The tree in testdata breaks the real table in every way that the test looks
-// for; a comment "want" on the line says what the problem's text contains.
+// The tree in testdata breaks the real table in every way that the checker looks for. A "want" comment on each such
+// line has a part of the expected message.
 func TestCheckerFindsWhatIsPlanted(t *testing.T) {
 	const root = "testdata/tree"
 	problems, err := checkTree(root, table)

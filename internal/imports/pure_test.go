@@ -8,8 +8,7 @@ import (
 	"strconv"
 )
 
-// checkPure reports what no import table sees: goroutines, and uses of the
-// clock, of global randomness and of standard input and output.
+// checkPure reports goroutines, and uses of the clock, of global randomness and of standard input and output.
 func checkPure(file *ast.File, report func(at token.Pos, format string, args ...any)) {
 	names := importNames(file, report)
 	ast.Inspect(file, func(n ast.Node) bool {
@@ -34,7 +33,7 @@ func checkPure(file *ast.File, report func(at token.Pos, format string, args ...
 	})
 }
 
-// checkClock reports readings of the time that a shifted clock would not be in.
+// checkClock reports uses of time.Now, which would ignore a clock that a test has shifted.
 func checkClock(file *ast.File, report func(at token.Pos, format string, args ...any)) {
 	names := importNames(file, report)
 	ast.Inspect(file, func(n ast.Node) bool {

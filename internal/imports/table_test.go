@@ -1,24 +1,23 @@
 package imports
 
-// A row says what the packages of one folder may import. Files other than tests
-// are held to it to the letter, tests as said at testOutside and testWithin.
+// A row says what the packages of one folder may import. Their tests may also import testOutside and testWithin.
 type row struct {
-	// folder is a path from the module's root; "/..." at its end takes in what
-	// lies below. The longest row that takes in a folder is the one that counts.
+	// folder is a path from the module's root. With "/..." at its end, it includes the subfolders. If several rows match
+	// a folder, the row with the longest path counts.
 	folder string
-	// why is what the folder is for, as far as it explains the rule.
+	// why is the reason for the rule.
 	why string
-	// within are folders of this module, written as folder is; or all.
+	// within are the allowed folders of this module, in the same form as folder, or all.
 	within []string
-	// outside are import paths of other modules, with what lies below; or all.
+	// outside are the allowed import paths of other modules, including their subpackages, or all.
 	outside []string
 	// std are the packages of the standard library that are banned.
 	std []ban
 	// tests are further folders, and paths of other modules, that its tests may import.
 	tests []string
-	// clock folders read the time by internal/clock, and not by time.Now.
+	// clock says that the folder must read the time from internal/clock, not from time.Now.
 	clock bool
-	// pure folders also contain no go or select statement, and use none of bannedUses.
+	// pure says that the folder must have no go or select statement, and none of bannedUses.
 	pure bool
 }
 
@@ -74,7 +73,7 @@ var table = []row{
 	},
 	{
 		folder: "sortkey", pure: true, std: pureBans,
-		why: "sortkey is how byte strings are joined so that they sort: whoever stores or names things builds on it",
+		why: "sortkey joins byte strings so that they sort, and the packages that store data build on it",
 	},
 	{
 		folder: "crdt/...", pure: true, std: pureBans,
@@ -84,18 +83,18 @@ var table = []row{
 	},
 	{
 		folder: "replica/...", pure: true, std: pureBans,
-		why:    "replica is the messages between coordinators, vnodes and transfers as values; it knows none of those who send them",
+		why:    "replica is the messages between coordinators, vnodes and transfers as values; it does not know their senders",
 		within: []string{"replica/...", "ring/...", "causal/...", "crdt/..."},
 	},
 	{
 		folder:  "storage/...",
-		why:     "storage is bytes in, bytes out: what the bytes mean is its callers' affair",
+		why:     "storage is bytes in, bytes out: only its callers know what the bytes mean",
 		within:  []string{"storage/...", "sortkey", "internal/gate"},
 		outside: []string{pebble, btree},
 	},
 	{
 		folder: "vnode", pure: true, std: pureBans,
-		why:     "vnode is a step machine that the simulator steps too: the world comes in as arguments, and quorums and peers are not its affair",
+		why:     "vnode is a step machine that the simulator steps too: the world comes in as arguments, and it knows neither quorums nor peers",
 		within:  []string{"ring/...", "causal/...", "crdt/...", "replica/...", "storage", "vnode/batch", "vnode/cache"},
 		outside: []string{xxhash},
 		tests:   []string{"storage/simstore"},
@@ -132,7 +131,7 @@ var table = []row{
 	},
 	{
 		folder: "cluster/state", pure: true, std: pureBans,
-		why:    "state is what the members agree on, and how commands change it: raft, gossip and the disk are cluster's, and the simulation applies the same commands",
+		why:    "state is what the members agree on, and how commands change it: raft, gossip and the disk belong to package cluster, and the simulation applies the same commands",
 		within: []string{"ring/...", "crdt", "replica"},
 	},
 	{
@@ -142,7 +141,7 @@ var table = []row{
 	},
 	{
 		folder: "cluster", clock: true,
-		why:     "cluster agrees on members, ring and bucket types; data and the client's wire are not its affair, and its transport is handed to it",
+		why:     "cluster agrees on members, ring and bucket types; it knows neither the data nor the client's protocol, and its transport is handed to it",
 		within:  []string{"cluster/state", "ring/...", "replica", "internal/clock"},
 		outside: []string{memberlist, raft, raftBolt, hclog, uuid},
 	},
@@ -162,7 +161,7 @@ var table = []row{
 	},
 	{
 		folder:  "client/...",
-		why:     "the client is imported by programs that are no members: it brings nothing of the server with it",
+		why:     "the client is imported by programs other than members: it brings nothing of the server with it",
 		within:  []string{"client/...", "api/ringd/v1", "ring/...", "causal/..."},
 		outside: []string{grpc, protobuf, xsys},
 	},
@@ -174,7 +173,7 @@ var table = []row{
 	},
 	{
 		folder:  "cmd/ringctl/...",
-		why:     "ringctl is a client that prints: what it needs to know, a member tells it",
+		why:     "ringctl is a client that prints: it gets all its information from a member",
 		within:  []string{"cmd/ringctl/...", "client/...", "api/ringd/v1", "internal/load/...", "internal/textfile", "internal/version"},
 		outside: []string{grpc, protobuf, cobra, pflag, goPretty, mpb, term, xtext},
 	},
@@ -182,7 +181,7 @@ var table = []row{
 		folder: "jepsen/...",
 		why:    "jepsen judges ringd from outside: it must not share the code that it judges",
 		within: []string{"jepsen/...", "client/...", "api/ringd/v1", "internal/plants", "internal/process"},
-		// What reaches members and hosts, and what judges: no part of ringd's own machinery.
+		// These libraries reach members and hosts, or check histories.
 		outside: []string{grpc, protobuf, cobra, pflag, goFuse, porcupine, xsys},
 	},
 	{
@@ -230,11 +229,11 @@ var table = []row{
 	},
 	{
 		folder: "internal/clock",
-		why:    "clock is where a member reads the time: whoever imports it brings nothing else in",
+		why:    "clock is where a member reads the time: importing it must bring in nothing else",
 	},
 	{
 		folder: "internal/gate",
-		why:    "gate is how whatever is closed waits for those who use it: it knows none of them",
+		why:    "gate lets a resource wait for its users before it closes, and knows neither",
 	},
 	{
 		folder:  "internal/load/...",
@@ -248,7 +247,7 @@ var table = []row{
 	},
 	{
 		folder: "internal/textfile",
-		why:    "textfile turns bytes into text, for members and tools alike: what the text means is its callers' affair",
+		why:    "textfile turns bytes into text, for members and tools alike: only its callers know what the text means",
 	},
 	{
 		folder: "internal/version",
@@ -262,7 +261,7 @@ var table = []row{
 	},
 	{
 		folder: "internal/plants",
-		why:    "plants are edits of source text: they must not need what they break to build",
+		why:    "plants are edits of source text: they must build without the packages that they break",
 	},
 	{
 		folder: "internal/imports",
