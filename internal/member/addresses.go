@@ -26,7 +26,7 @@ const (
 
 // listen binds an address of this host. If the address has a host name, listen waits until DNS knows that name.
 func listen(ctx context.Context, log *slog.Logger, flag, addr string) (net.Listener, error) {
-	addr, err := bound(ctx, log, flag, addr)
+	addr, err := resolve(ctx, log, flag, addr)
 	if err != nil {
 		return nil, err
 	}
@@ -37,8 +37,8 @@ func listen(ctx context.Context, log *slog.Logger, flag, addr string) (net.Liste
 	return l, nil
 }
 
-// bound returns addr with its host name replaced by the IP address that the name stands for.
-func bound(ctx context.Context, log *slog.Logger, flag, addr string) (string, error) {
+// resolve returns addr with its host name replaced by the IP address that the name stands for.
+func resolve(ctx context.Context, log *slog.Logger, flag, addr string) (string, error) {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {
 		return "", fmt.Errorf("--%s %q: use host:port", flag, addr)
@@ -80,8 +80,8 @@ func lookup(ctx context.Context, host string, within time.Duration, late func(er
 	}
 }
 
-// reachable returns the addresses at which others reach this member: that of --advertise or, without it, those
-// that are bound. A member that listens on all addresses is reached at an address of the host.
+// reachable returns the addresses at which other hosts reach this member. These are the addresses of its
+// listeners, unless --advertise names another for gRPC. A wildcard address is replaced by an address of this host.
 func (m *Member) reachable(grpc, http net.Addr) (Endpoints, error) {
 	at := Endpoints{GRPC: grpc.String(), HTTP: http.String()}
 	if m.config.Advertise != "" {
@@ -103,10 +103,10 @@ func (m *Member) reachable(grpc, http net.Addr) (Endpoints, error) {
 	return at, nil
 }
 
-// gossipHost returns the IP address that gossip tells other members. An empty one stands for the address that
-// gossip binds.
+// gossipHost returns the IP address that gossip advertises to other members. It returns "" if gossip should
+// advertise the address that it listens on.
 func (m *Member) gossipHost(ctx context.Context) (string, error) {
-	host, _, err := net.SplitHostPort(m.at.GRPC)
+	host, _, err := net.SplitHostPort(m.endpoints.GRPC)
 	if err != nil {
 		return "", err
 	}

@@ -51,7 +51,7 @@ func TestWaitsForItsName(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 	defer cancel()
-	if _, err := bound(ctx, slog.New(slog.DiscardHandler), "listen", "unknown.invalid:1"); err == nil || !strings.Contains(err.Error(), "--listen unknown.invalid:1") {
+	if _, err := resolve(ctx, slog.New(slog.DiscardHandler), "listen", "unknown.invalid:1"); err == nil || !strings.Contains(err.Error(), "--listen unknown.invalid:1") {
 		t.Error(err)
 	}
 }

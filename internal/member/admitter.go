@@ -13,9 +13,9 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// admitter decides which requests of clients begin, wait or are refused, and also which writes that other
-// members forward. The rules are in package internal/admission. The admitter measures the load for them, and
-// tells each request what was decided.
+// admitter decides whether a request begins, waits or is refused. It does so for requests of clients, and for
+// writes that other members forward. The rules are in package admission. The admitter measures the load that the
+// rules need, and tells each request the decision.
 type admitter struct {
 	config admission.Config
 	stats  *admitterStats
@@ -34,8 +34,8 @@ type admitter struct {
 const (
 	// lagEvery is the time between two measurements of how long work waits for its turn.
 	lagEvery = 10 * time.Millisecond
-	// measureEvery is the time between two adjustments of the limit of requests under way. It is so short
-	// that requests which pile up in the meantime are soon worked off.
+	// measureEvery is the time between two adjustments of the limit of requests under way. It is short, so that
+	// only few requests can pile up before the limit falls.
 	measureEvery = 50 * time.Millisecond
 )
 
@@ -55,7 +55,7 @@ func (a *admitter) load() admission.Load {
 // Admit implements api.Admission.
 func (a *admitter) Admit(c admission.Class, bucketType string, r api.Applicant) {
 	if wait, ok := a.takeRate(bucketType); !ok {
-		a.settle(r, c, admission.RefusedRate, 0, wait)
+		a.announce(r, c, admission.RefusedRate, 0, wait)
 		return
 	}
 	a.arrive(c, r)
@@ -87,7 +87,7 @@ func (a *admitter) arrive(c admission.Class, r api.Applicant) {
 	retryAfter := a.mu.gate.RetryAfter()
 	a.mu.Unlock()
 	if verdict != admission.Waits {
-		a.settle(r, c, verdict, 0, retryAfter)
+		a.announce(r, c, verdict, 0, retryAfter)
 	}
 }
 
@@ -107,8 +107,7 @@ func (a *admitter) hold(c admission.Class) {
 	a.mu.gate.Hold(c)
 }
 
-// next decides about waiting requests, and tells each of them whether it begins or is refused, until there is
-// nothing to decide.
+// next begins or refuses waiting requests, until those that remain have to go on waiting.
 func (a *admitter) next() {
 	for {
 		a.mu.Lock()
@@ -118,13 +117,13 @@ func (a *admitter) next() {
 		if !ok {
 			return
 		}
-		a.settle(s.Request, s.Class, s.Verdict, s.Waited, retryAfter)
+		a.announce(s.Request, s.Class, s.Verdict, s.Waited, retryAfter)
 	}
 }
 
-// settle counts a decision, and tells the request.
-func (a *admitter) settle(r api.Applicant, c admission.Class, v admission.Verdict, waited, retryAfter time.Duration) {
-	a.stats.settled(c, v, waited)
+// announce counts a decision, and tells the request.
+func (a *admitter) announce(r api.Applicant, c admission.Class, v admission.Verdict, waited, retryAfter time.Duration) {
+	a.stats.count(c, v, waited)
 	if v == admission.Begins {
 		r.Begin()
 		return
@@ -158,7 +157,8 @@ func (a *admitter) follow(agreed *state.State) {
 	a.rated.Store(len(rates) > 0)
 }
 
-// run measures how long work waits, and adjusts the limit of requests to it, until ctx ends. Ask is lag.ask.
+// run measures how long work waits, and adjusts the limit of requests accordingly, until ctx ends. It measures
+// with ask, which is described at the type lag.
 func (a *admitter) run(ctx context.Context, ask func(done func())) {
 	l := &lag{ask: ask}
 	measured := clock.Now()

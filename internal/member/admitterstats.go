@@ -12,7 +12,8 @@ import (
 type admitterStats struct {
 	registry *prometheus.Registry
 	delay    prometheus.Gauge
-	// These are the elements of two metric vectors, so that a request need not look them up by their labels.
+	// verdicts and waits cache the elements of two metric vectors, so that a request need not look them up by
+	// label.
 	verdicts [admission.Classes][admission.Verdicts]prometheus.Counter
 	waits    [admission.Classes]prometheus.Observer
 }
@@ -44,7 +45,7 @@ func newAdmitterStats(registry *prometheus.Registry) *admitterStats {
 	return s
 }
 
-func (s *admitterStats) settled(c admission.Class, v admission.Verdict, waited time.Duration) {
+func (s *admitterStats) count(c admission.Class, v admission.Verdict, waited time.Duration) {
 	s.verdicts[c][v].Inc()
 	if waited > 0 {
 		s.waits[c].Observe(waited.Seconds())

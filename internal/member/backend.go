@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/api"
-	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/admission"
 	"github.com/ringd/ringd/internal/clock"
 	"github.com/ringd/ringd/quorum"
@@ -86,7 +86,7 @@ func (m *Member) Send(w replica.Write) error {
 	return nil
 }
 
-// unawaitedMax is how many writes may be under way whose clients wait for no answer: about as many as arrive
+// unawaitedMax bounds the writes that Send has begun and that have not ended. A busy member gets about that many
 // in a second.
 const unawaitedMax = 4096
 
@@ -126,58 +126,6 @@ func (m *Member) Inspect(ctx context.Context, k replica.Key) ([]api.Copy, error)
 	return c.inspect(ctx, k)
 }
 
-// Self implements api.Backend.
-func (m *Member) Self() api.Self {
-	return api.Self{
-		ID: m.dir.ID(), Uptime: time.Since(m.began), StartCommitted: m.node.Committed(), Serving: m.serving.Load(),
-		LogLost:      m.node.LogLost(),
-		ClockWarning: clockWarning(m.node.Clocks()),
-	}
-}
-
-// Alive implements api.Backend.
-func (m *Member) Alive() map[ring.MemberID]bool { return m.node.Alive() }
-
-// Roles implements api.Backend.
-func (m *Member) Roles() map[ring.MemberID]string { return m.node.Roles() }
-
-// Behind implements api.Backend.
-func (m *Member) Behind() map[ring.MemberID]time.Duration { return m.node.Behind() }
-
-// Plan implements api.Backend.
-func (m *Member) Plan() (*state.State, ring.Placement, error) { return m.node.Plan() }
-
-// Commit implements api.Backend.
-func (m *Member) Commit(ctx context.Context, epoch ring.Epoch, revision uint64, acceptDataLoss bool) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, agreeWithin)
-	defer cancel()
-	if m.isGateway() {
-		// A gateway may have an older state than the member that showed the plan.
-		if err := m.node.Refresh(ctx); err != nil {
-			return false, err
-		}
-	}
-	return m.node.Commit(ctx, epoch, revision, acceptDataLoss)
-}
-
-// Apply implements api.Backend.
-func (m *Member) Apply(ctx context.Context, c state.Command) error {
-	ctx, cancel := context.WithTimeout(ctx, agreeWithin)
-	defer cancel()
-	return m.node.Apply(ctx, c)
-}
-
-// Change implements api.Backend.
-func (m *Member) Change(ctx context.Context, change func(*state.State) (state.Command, error)) error {
-	ctx, cancel := context.WithTimeout(ctx, agreeWithin)
-	defer cancel()
-	return m.node.Change(ctx, change)
-}
-
-// agreeWithin bounds the wait for a change of the agreed state. If there is no leader, the person who asked
-// for the change learns it after this time. It is long enough for a few elections.
-const agreeWithin = 10 * time.Second
-
 func asError(err error) *replica.Error {
 	var e *replica.Error
 	if errors.As(err, &e) {
@@ -196,3 +144,8 @@ func (m *Member) BucketType(ctx context.Context, name string) (replica.BucketTyp
 	t, _, err := c.bucketType(ctx, name)
 	return t, err
 }
+
+// ContextKey implements api.Backend.
+func (m *Member) ContextKey() causal.ContextKey { return m.handler.contextKey(m.node.State()) }
+
+var errNotServing = replica.Errorf(replica.KindUnavailable, "the member is starting, or stopping")

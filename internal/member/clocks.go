@@ -11,8 +11,9 @@ import (
 // clocksEvery is how often the clocks are compared. Gossip reads the clock of one member a second.
 const clocksEvery = time.Second
 
-// watchClocks logs when this member's clock begins to differ from the others, and when it agrees with them
-// again. As long as it differs and the others agree, values expire here by the others' clocks.
+// watchClocks compares this member's clock with those of the others, until the member stops. If the others agree
+// and this clock differs, the member expires values by their time. watchClocks logs when a difference begins and
+// when it ends.
 func (m *Member) watchClocks() {
 	var by time.Duration
 	warned := ""

@@ -16,25 +16,32 @@ import (
 
 // Config describes a member. Addresses are host:port.
 type Config struct {
+	// DataDir is the directory for all of the member's data. Start creates it if necessary.
 	DataDir string
-	// Name may be empty. The member then keeps the name that its data directory has or, in a new directory,
-	// gets the name of the host.
+	// Name is the member's name. If it is empty, the member keeps the name stored in its data directory. With a
+	// new directory, it takes the name of the host.
 	Name string
 	// Listen is the address at which the member serves gRPC, and Advertise the one at which other members
 	// reach it.
 	Listen, Advertise string
-	Gossip            string
+	// Gossip is the address for gossip. By default, its port is one above that of Listen.
+	Gossip string
 	// GossipKey is the key that encrypts gossip, in base64. If it is empty, gossip is not encrypted.
-	GossipKey            string
-	HTTP                 string
-	Zone                 string
-	Weight               int
-	Role                 state.Role
+	GossipKey string
+	// HTTP is the address for health checks and metrics. By default, its port is two above that of Listen.
+	HTTP string
+	// Zone is the member's failure domain, and Weight its relative share of the slots.
+	Zone   string
+	Weight int
+	// Role says whether the member stores data or is a gateway.
+	Role state.Role
+	// Bootstrap allows the member to begin a new cluster, with the given Partitions and Replicas.
 	Bootstrap            bool
 	Partitions, Replicas int
-	Join                 []string
-	// BootstrapWait is how long a member with Bootstrap and Join waits for addresses of Join that don't answer,
-	// before it begins a cluster without them.
+	// Join has gRPC addresses of members of the cluster to join.
+	Join []string
+	// BootstrapWait applies if both Bootstrap and Join are set. It is how long the member waits for answers from
+	// the addresses in Join before it begins a new cluster.
 	BootstrapWait time.Duration
 	// ClientsMax bounds the connections of clients. The bound is lower if the process may open only few files.
 	ClientsMax int
@@ -44,10 +51,9 @@ type Config struct {
 	// WireMax is the highest version of the protocol between members that this member speaks. It does without
 	// features of later versions.
 	WireMax int
-	// With AutoCommit, a new member stages, plans and commits its own joining, if the setting elastic allows
-	// it.
+	// AutoCommit makes a new member stage, plan and commit its own join, if the setting elastic allows that.
 	AutoCommit bool
-	// With Drain, ringd leaves the cluster before it stops. It waits for that no longer than DrainWithin.
+	// Drain makes ringd leave the cluster before it stops. DrainWithin bounds the wait for that.
 	Drain       bool
 	DrainWithin time.Duration
 	// StartWithin is how long a starting member waits until the agreed state has counted this start. After
@@ -114,10 +120,10 @@ func (c *Config) Validate() error {
 		return err
 	}
 	var err error
-	if c.Gossip, err = besideOf(c.Listen, c.Gossip, 1); err != nil {
+	if c.Gossip, err = defaultAddress(c.Listen, c.Gossip, 1); err != nil {
 		return fmt.Errorf("--listen %s: %w", c.Listen, err)
 	}
-	if c.HTTP, err = besideOf(c.Listen, c.HTTP, 2); err != nil {
+	if c.HTTP, err = defaultAddress(c.Listen, c.HTTP, 2); err != nil {
 		return fmt.Errorf("--listen %s: %w", c.Listen, err)
 	}
 	for _, a := range []struct{ flag, addr string }{{"listen", c.Listen}, {"gossip", c.Gossip}, {"http", c.HTTP}} {
@@ -157,9 +163,9 @@ func checkRemote(addr string) error {
 	return nil
 }
 
-// besideOf returns addr. If addr is empty, it returns the address of listen with a port that is higher by
-// offset. If the port is 0, which stands for any free port, it stays 0.
-func besideOf(listen, addr string, offset int) (string, error) {
+// defaultAddress returns addr unless it is empty. Otherwise it returns listen with offset added to the port. Port
+// 0, which stands for any free port, stays 0.
+func defaultAddress(listen, addr string, offset int) (string, error) {
 	if addr != "" {
 		return addr, nil
 	}

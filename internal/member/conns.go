@@ -25,9 +25,9 @@ const (
 	// handshakeWithin bounds the time before the first call of a connection, for TLS and the beginning of
 	// HTTP/2. It allows a few round trips to the other side of the world.
 	handshakeWithin = 10 * time.Second
-	// streamsMax is how many calls of one connection may be under way. Further calls wait at the client. A Go
-	// client has at most 257: one stream for all small requests, and up to 256 larger requests, because these
-	// have at least 256 KiB each and 64 MiB together.
+	// streamsMax is how many calls of one connection may be under way. Further calls wait at the client. The Go
+	// client needs at most 257: one stream for all small requests, and one call for each large request. It has at
+	// most 256 large requests, because each has 256 KiB or more and their total is limited to 64 MiB.
 	streamsMax = 512
 )
 
@@ -108,7 +108,7 @@ func (c conns) admitHTTP(next http.Handler) http.Handler {
 		if err == nil {
 			if !c.http.Use(from, connlimit.Client) {
 				w.Header().Set("Connection", "close")
-				http.Error(w, "the member answers as many requests as it takes at once", http.StatusServiceUnavailable)
+				http.Error(w, "the member has reached its limit of concurrent HTTP requests", http.StatusServiceUnavailable)
 				return
 			}
 			defer c.http.Use(from, connlimit.Unused)

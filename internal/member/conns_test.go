@@ -34,7 +34,7 @@ import (
 func TestFilesAreShared(t *testing.T) {
 	for limit := filesMin; limit <= 1<<20; limit += 1 + limit/50 {
 		f := shareFiles(limit, clientsMax)
-		sum := filesOwn + f.store + f.gossip + f.grpc[connlimit.Member] // those to other members
+		sum := filesBase + f.store + f.gossip + f.grpc[connlimit.Member] // those to other members
 		for k := range connlimit.Kinds {
 			sum += f.grpc[k] + f.http[k]
 		}

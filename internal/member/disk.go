@@ -30,8 +30,8 @@ type disk struct {
 		free    int64
 		reserve int64
 		level   vnode.RoomLevel
-		// roomy ends the context that whileFull returned last. It is nil if there is none.
-		roomy context.CancelFunc
+		// endReclaim cancels the last context that whileFull returned. It is nil before the first one.
+		endReclaim context.CancelFunc
 		// failed has the partitions whose vnodes recently got an error from the disk.
 		failed map[ring.PartitionID]bool
 	}
@@ -84,15 +84,15 @@ func (d *disk) noteFree(free, reserve int64) (vnode.RoomLevel, bool) {
 	defer d.mu.Unlock()
 	before := d.mu.level
 	d.mu.free, d.mu.reserve, d.mu.level = free, reserve, roomLevel(free, reserve, before)
-	if d.mu.roomy != nil && free >= roomyFrom*reserve {
-		d.mu.roomy()
+	if d.mu.endReclaim != nil && free >= plentyFactor*reserve {
+		d.mu.endReclaim()
 	}
 	return d.mu.level, d.mu.level != before
 }
 
-// roomyFrom is how many times the reserve has to be free before the store stops giving room back. If it stopped
-// earlier, writes might soon be refused again.
-const roomyFrom = 2
+// plentyFactor times the reserve is the free space at which the reclaimer stops. If it stopped earlier, writes
+// might soon be refused again.
+const plentyFactor = 2
 
 // whileFull returns a context that ends once there is plenty of room, and a function that releases the context.
 // It returns nil if writes are not refused at present.
@@ -103,7 +103,7 @@ func (d *disk) whileFull(ctx context.Context) (context.Context, context.CancelFu
 		return nil, nil
 	}
 	full, end := context.WithCancel(ctx)
-	d.mu.roomy = end
+	d.mu.endReclaim = end
 	return full, end
 }
 
@@ -116,13 +116,13 @@ func (d *disk) room() (free, reserve int64) {
 
 var levelNames = [...]string{"enough", "reserve: writes are refused, deletes are not", "none: deletes are refused, too"}
 
-// roomStep says how far the free space has to be above a threshold before more may be written again: by the
-// reserve divided by roomStep. Without this step, the level could change back and forth.
+// roomStep sets the hysteresis of roomLevel, which is the reserve divided by roomStep. Without hysteresis, the
+// level would flap when the free space is near a threshold.
 const roomStep = 8
 
-// roomLevel returns what may be written with so much free space: only deletes if less than the reserve is free,
-// and nothing if less than half of it is. The level rises again only when the free space is above the threshold
-// by the step that roomStep describes.
+// roomLevel returns which writes the free space allows: only deletions if less than the reserve is free, and none
+// if less than half of the reserve is. It allows more than before only when the free space exceeds the threshold
+// by reserve/roomStep.
 func roomLevel(free, reserve int64, before vnode.RoomLevel) vnode.RoomLevel {
 	level := vnode.RoomEnough
 	switch {
@@ -198,4 +198,14 @@ func (d *disk) state() api.Disk {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return api.Disk{FreeBytes: d.mu.free, ReserveBytes: d.mu.reserve, Full: d.mu.level != vnode.RoomEnough, FailedVnodes: len(d.mu.failed)}
+}
+
+// Disk implements api.Backend.
+func (m *Member) Disk() api.Disk {
+	if !m.serving.Load() || m.disk == nil {
+		return api.Disk{}
+	}
+	d := m.disk.state()
+	d.StoreBytes = int64(m.store.Usage().DiskBytes)
+	return d
 }

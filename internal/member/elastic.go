@@ -22,12 +22,11 @@ const elasticTry = 5 * time.Second
 type elasticStep uint8
 
 const (
-	// elasticWait: there is nothing to do now, because moves are under way or something prevents the next
-	// step.
+	// elasticWait means that moves are under way, or that something prevents the next step.
 	elasticWait elasticStep = iota
 	elasticStage
 	elasticCommit
-	// elasticOver: the member has joined or left.
+	// elasticOver means that the member has joined or left.
 	elasticOver
 )
 
@@ -61,7 +60,7 @@ func nextElastic(s *state.State, self ring.MemberID, want state.Change) (elastic
 	if staged := s.Staged[self]; (want.Join && staged.Join) || (want.Leave && staged.Leave) {
 		return elasticCommit, ""
 	}
-	if err := possible(s, state.Stage{Changes: map[ring.MemberID]state.Change{self: want}}); err != nil {
+	if err := checkPlannable(s, state.Stage{Changes: map[ring.MemberID]state.Change{self: want}}); err != nil {
 		return elasticWait, err.Error()
 	}
 	return elasticStage, ""
@@ -74,9 +73,9 @@ func verb(want state.Change) string {
 	return "join"
 }
 
-// possible returns an error if a change can't be planned. The member checks this before it stages the change,
+// checkPlannable returns an error if a change can't be planned. The member checks this before it stages the change,
 // because a staged change that can't be planned would block every commit.
-func possible(s *state.State, change state.Stage) error {
+func checkPlannable(s *state.State, change state.Stage) error {
 	next, err := s.Apply(state.Command{Stage: &change})
 	if err == nil {
 		next, err = next.Planned()
@@ -87,9 +86,9 @@ func possible(s *state.State, change state.Stage) error {
 	return err
 }
 
-// byItself takes the steps to join or to leave, until that is done or ctx ends. If it has to wait, it logs
+// joinOrLeave takes the steps to join or to leave, until that is done or ctx ends. If it has to wait, it logs
 // each new reason once. It returns the last reason, or an empty text if the member has joined or left.
-func (m *Member) byItself(ctx context.Context, want state.Change) (why string) {
+func (m *Member) joinOrLeave(ctx context.Context, want state.Change) (why string) {
 	self, said, begun := m.dir.ID(), "", false
 	want.Own = true
 	ticker := time.NewTicker(elasticEvery)
@@ -98,7 +97,7 @@ func (m *Member) byItself(ctx context.Context, want state.Change) (why string) {
 		agreed := m.node.State()
 		leaving := agreed.Members[self].Leaving
 		if begun && !leaving && !agreed.Removed[self] {
-			return "it was turned back: ringctl cancel"
+			return "the leave was cancelled: ringctl cancel"
 		}
 		begun = begun || leaving
 		step, wait := nextElastic(agreed, self, want)
@@ -133,15 +132,15 @@ func (m *Member) byItself(ctx context.Context, want state.Change) (why string) {
 	}
 }
 
-// joinByItself has the member join, so that it gets its share of the partitions.
+// joinByItself stages and commits the member's join, so that the member gets its share of the partitions.
 func (m *Member) joinByItself(ctx context.Context) {
-	m.byItself(ctx, state.Change{Join: true})
+	m.joinOrLeave(ctx, state.Change{Join: true})
 	if agreed := m.node.State(); agreed.Members[m.dir.ID()].Placed {
-		m.config.Logger.Info("this member has joined: its share of the partitions is its own, or on its way", "name", m.config.Name, "moves", len(agreed.Moves))
+		m.config.Logger.Info("this member has joined: it has its slots, or they are moving to it", "name", m.config.Name, "moves", len(agreed.Moves))
 	}
 }
 
-// Drain has the member leave the cluster, and returns nil once it is out. The member serves meanwhile.
+// Drain makes the member leave the cluster, and returns nil once it has left. The member serves meanwhile.
 //
 // If the member may not leave by itself, Drain returns an error at once. Otherwise, it returns an error if
 // ctx ends first, or if a person cancels the leave. The error says how many slots the member still owns. A
@@ -151,7 +150,7 @@ func (m *Member) Drain(ctx context.Context) error {
 	agreed, want := m.node.State(), state.Change{Leave: true}
 	_, why := nextElastic(agreed, m.dir.ID(), want)
 	if why == "" || (agreed.Settings.Elastic && agreed.Ring.HasOwners()) {
-		why = m.byItself(ctx, want)
+		why = m.joinOrLeave(ctx, want)
 	}
 	agreed = m.node.State()
 	if agreed.Removed[m.dir.ID()] {
@@ -168,7 +167,7 @@ func (m *Member) Drain(ctx context.Context) error {
 	case agreed.Members[m.dir.ID()].Leaving:
 		text += "; it goes on leaving when it is started again (ringctl cancel keeps it)"
 	case staged && c.Leave:
-		text += "; that it leaves stays staged (ringctl abort drops it)"
+		text += "; the leave stays staged (ringctl abort drops it)"
 	}
 	if why != "" {
 		text += ": " + why

@@ -33,7 +33,8 @@ func ReadEndpoints(dir string) (Endpoints, error) {
 	return e, nil
 }
 
-// RemoveEndpoints removes the file. A process that was killed leaves it behind.
+// RemoveEndpoints removes endpoints.json from a data directory, if it exists. A killed process leaves the file
+// behind.
 func RemoveEndpoints(dir string) error {
 	err := os.Remove(filepath.Join(dir, endpointsFile))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -47,7 +48,7 @@ func (e Endpoints) write(dir string) error {
 	if err != nil {
 		return err
 	}
-	// The file appears with all its content, because other programs wait for it.
+	// Other programs wait for the file. Renaming it keeps them from reading half of it.
 	path := filepath.Join(dir, endpointsFile)
 	if err := os.WriteFile(path+".new", append(raw, '\n'), 0o644); err != nil {
 		return err

@@ -21,9 +21,9 @@ type files struct {
 }
 
 const (
-	// filesOwn is how many files a member always has open, or opens for a moment: logs, locks, listeners, and
+	// filesBase is how many files a member always has open, or opens for a moment: logs, locks, listeners, and
 	// the tables that are being written.
-	filesOwn = 48
+	filesBase = 48
 	// filesStoreMin is how many files Pebble keeps open at least, whatever its options say.
 	filesStoreMin = 74
 	// filesMin is the lowest limit of open files at which all shares fit.
@@ -32,8 +32,8 @@ const (
 	clientsMax = 10_000
 )
 
-// shareFiles divides the files that a process may have open. Clients get what the other shares leave, but no
-// more than most.
+// shareFiles divides the process's limit of open files into shares. Clients get the files that remain after the
+// other shares, up to the number most.
 func shareFiles(limit, most int) files {
 	share := func(part, least, most int) int { return min(max(limit/part, least), most) }
 	f := files{store: share(4, filesStoreMin, 1000), gossip: share(32, 8, 64)}
@@ -42,7 +42,7 @@ func shareFiles(limit, most int) files {
 	f.grpc[connlimit.Member] = members
 	f.grpc[connlimit.Unused] = share(16, 16, 256)
 	f.http[connlimit.Unused], f.http[connlimit.Client] = share(64, 8, 64), share(64, 8, 64)
-	rest := limit - filesOwn - f.store - f.gossip - 2*members - f.grpc[connlimit.Unused] - f.http[connlimit.Unused] - f.http[connlimit.Client]
+	rest := limit - filesBase - f.store - f.gossip - 2*members - f.grpc[connlimit.Unused] - f.http[connlimit.Unused] - f.http[connlimit.Client]
 	f.grpc[connlimit.Client] = min(max(rest, 8), most)
 	return f
 }

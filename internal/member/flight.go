@@ -97,8 +97,8 @@ func (f *flight) send(s replica.Send) {
 	}, s.Seq, f.step)
 }
 
-// ask sends a message to a vnode of any member, this one included. It passes the outcome to then as an event
-// with the number seq. Then must not block.
+// ask sends a message to a vnode of any member, this one included. It reports the outcome to the callback, as an
+// event with the number seq. The callback must not block.
 func (c *coordinator) ask(env replica.Envelope, seq uint32, then func(replica.Event)) {
 	if env.To == c.self {
 		c.local(env, func(answer replica.Envelope) { then(replica.Answer{Seq: seq, Message: answer.Message}) })

@@ -15,7 +15,6 @@ func (m *Member) isGateway() bool { return m.config.Role == state.RoleGateway }
 // no repairs by itself. It has a keeper only so that a person can compare other members through it (ringctl
 // verify).
 func (m *Member) openGateway() {
-	m.ring.Store(m.node.State().Ring)
 	m.coord = m.newCoordinator()
 	m.keeper = m.newKeeper(nil)
 	m.handler.coord.Store(m.coord)

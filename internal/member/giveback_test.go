@@ -84,7 +84,7 @@ func TestLostSlotsAreGivenBack(t *testing.T) {
 	}
 	for p := range d.State().Ring.Partitions() {
 		until(t, fmt.Sprintf("what is left of partition %d is dropped", p), func() bool {
-			left, ok := d.keeper.own(t.Context(), ring.PartitionID(p), replica.Leftovers{}).(replica.LeftoversAnswer)
+			left, ok := d.keeper.askSelf(t.Context(), ring.PartitionID(p), replica.Leftovers{}).(replica.LeftoversAnswer)
 			return ok && !left.Any
 		})
 	}

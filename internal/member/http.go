@@ -15,9 +15,9 @@ import (
 	"github.com/ringd/ringd/internal/clock"
 )
 
-// newHTTP returns the server of health, metrics and, for callers on this host only, profiles. /healthz answers
-// as long as the process runs. /readyz answers what ready returns. Admit bounds how many requests are under
-// way.
+// newHTTP returns the HTTP server for health checks, metrics and profiles. /healthz succeeds as long as the
+// process runs. /readyz reports the result of ready. Only callers on this host get profiles. The middleware admit
+// bounds the requests under way.
 func newHTTP(registry *prometheus.Registry, ready func() (string, error), admit func(http.Handler) http.Handler) *http.Server {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
@@ -78,4 +78,19 @@ func serveHTTP(s *http.Server, l net.Listener) error {
 		return err
 	}
 	return nil
+}
+
+// ready returns the answer of /readyz: a text if the member takes requests, and an error if it takes none.
+//
+// A member that owns no partitions is ready, too, because it forwards requests to the owners. A member is ready
+// even if no partition has an owner yet: the other members of a new cluster may be started only after this one
+// is ready.
+func (m *Member) ready() (string, error) {
+	switch {
+	case !m.serving.Load():
+		return "", errors.New("the member is starting, or stopping")
+	case !m.node.State().Ring.HasOwners():
+		return "ok: the partitions have no owners yet: ringctl commit", nil
+	}
+	return "ok", nil
 }

@@ -18,7 +18,7 @@ func (k *keeper) loss(ctx context.Context, agreed *state.State, p ring.Partition
 	if !agreed.Ring.IsOwner(p, agreed.Ring.Replicas(), k.coord.self) {
 		return replica.LossNone, true
 	}
-	a, ok := k.own(ctx, p, replica.LossStatus{}).(replica.LossAnswer)
+	a, ok := k.askSelf(ctx, p, replica.LossStatus{}).(replica.LossAnswer)
 	return a.Loss, ok
 }
 
@@ -33,7 +33,7 @@ func (m *Member) Incomplete() api.Incomplete {
 
 // RepairIncomplete implements api.Backend.
 func (m *Member) RepairIncomplete(ctx context.Context, p *ring.PartitionID, report func(api.IncompleteProgress)) error {
-	k, ctx, done, err := m.repairing(ctx)
+	k, ctx, done, err := m.beginRepair(ctx)
 	if err != nil {
 		return err
 	}
@@ -70,9 +70,9 @@ func (m *Member) RepairIncomplete(ctx context.Context, p *ring.PartitionID, repo
 	return ended(ctx)
 }
 
-// acceptLoss compares this member's vnode of p with all other owners. If these can't have all that the vnode
-// has lost, the vnode accepts the loss, and answers reads again. acceptLoss reports whether that was
-// necessary.
+// acceptLoss compares this member's vnode of p with all other owners. If too few of them are complete to restore
+// the lost data, it tells the vnode to accept the loss and answer reads again. It reports whether the vnode
+// accepted a loss.
 func (k *keeper) acceptLoss(ctx context.Context, agreed *state.State, p ring.PartitionID) (bool, error) {
 	others := slices.DeleteFunc(slices.Clone(agreed.Ring.Owners(p)), func(id ring.MemberID) bool { return id == k.coord.self })
 	for _, id := range others {
@@ -81,16 +81,16 @@ func (k *keeper) acceptLoss(ctx context.Context, agreed *state.State, p ring.Par
 		}
 	}
 	for _, id := range others {
-		if c := k.compareAtLast(ctx, handoff.Pair{Partition: p, Peer: id}, ""); c.err != nil {
+		if c := k.compareWithRetries(ctx, handoff.Pair{Partition: p, Peer: id}, ""); c.err != nil {
 			return false, c.err
 		}
 	}
-	a, ok := k.own(ctx, p, replica.AcceptLoss{}).(replica.LossAnswer)
+	a, ok := k.askSelf(ctx, p, replica.AcceptLoss{}).(replica.LossAnswer)
 	switch {
 	case !ok:
 		return false, replica.Errorf(replica.KindUnavailable, "partition %d: the vnode did not answer", p)
 	case a.Loss == replica.LossMending:
-		return false, replica.Errorf(replica.KindAborted, "partition %d: not all that its other owners have could be compared", p)
+		return false, replica.Errorf(replica.KindAborted, "partition %d: the comparison with the other owners is not complete", p)
 	}
 	return a.Loss == replica.LossStuck, nil
 }

@@ -12,8 +12,8 @@ import (
 // lag measures how long work waits for its turn in this member: for a processor, and for earlier messages to
 // the same vnode.
 type lag struct {
-	// ask calls done after something that takes no time itself, but waits for its turn like the requests of
-	// clients. See takeTurn.
+	// ask sends a probe that waits in the same queues as a client's request, but causes no work. It calls done
+	// when the probe has passed the queues. See takeTurn.
 	ask func(done func())
 
 	mu struct {
@@ -24,8 +24,8 @@ type lag struct {
 	}
 }
 
-// look begins another measurement, unless one is open. Late is how much later than planned look is called. It
-// counts as waiting, too.
+// look begins a measurement, unless the last one is still open. The argument late is the delay of the caller's
+// timer, which counts as waiting, too.
 func (l *lag) look(now time.Time, late time.Duration) {
 	l.mu.Lock()
 	open := !l.mu.since.IsZero()

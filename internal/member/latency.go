@@ -30,9 +30,9 @@ const (
 	halfLife = time.Second
 )
 
-// meanShare is the weight of a new answer in the mean. p95Step is how far an answer moves the percentile, as
-// a share of it. A slower answer moves it up 19 times as far as a faster one moves it down. So it stays where
-// one in twenty answers is slower (stochastic approximation, Robbins and Monro 1951).
+// meanShare is the weight of a new answer in the mean. p95Step is the fraction by which a fast answer lowers the
+// estimate of the percentile. A slow answer raises the estimate 19 times as much. The estimate therefore converges
+// to the time that one in twenty answers exceeds (stochastic approximation, Robbins and Monro 1951).
 const (
 	meanShare = 0.05
 	p95Step   = 0.01
@@ -72,7 +72,7 @@ func (l *latencies) observe(now time.Time, id ring.MemberID, took time.Duration,
 	}
 }
 
-// of returns what is known about a member. It is zero if nothing is.
+// of returns the latency of a member, or zero if none was observed.
 func (l *latencies) of(now time.Time, id ring.MemberID) latency {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -85,32 +85,4 @@ func (l *latencies) of(now time.Time, id ring.MemberID) latency {
 		known.mean = time.Duration(float64(known.mean) * math.Exp2(-float64(idle)/float64(halfLife)))
 	}
 	return known
-}
-
-// allowance limits hedged reads to a share of all reads: each read earns a part of a hedged one.
-type allowance struct {
-	share float64 // what each read earns
-	most  float64 // how much can be saved up
-	mu    struct {
-		sync.Mutex
-		left float64 // a hedged read takes 1
-	}
-}
-
-func (a *allowance) earn() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.mu.left = min(a.most, a.mu.left+a.share)
-}
-
-func (a *allowance) has() bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.mu.left >= 1
-}
-
-func (a *allowance) take() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.mu.left--
 }

@@ -6,13 +6,12 @@ import (
 	"github.com/ringd/ringd/storage/pebblestore"
 )
 
-// compactionShare says how much of disk_reserve_bytes compactions leave free: the reserve divided by
-// compactionShare. If less than half of the reserve is free, nothing more is deleted, but what was deleted
-// before can still be compacted.
+// compactionShare sets the space that compactions leave free, which is disk_reserve_bytes/compactionShare. That is
+// less than half of the reserve, where deletions stop. So earlier deletions can still be compacted then.
 const compactionShare = 4
 
-// openStore opens the member's store. If the store's log is longer than the disk has room for, the store can't
-// be opened before there is room. Until then, openStore returns only if ctx ends.
+// openStore opens the member's store. Replaying the write-ahead log needs disk space. If there is too little,
+// openStore waits until there is enough or ctx ends.
 func (m *Member) openStore(ctx context.Context) (*pebblestore.Store, error) {
 	o := pebblestore.DefaultOptions()
 	o.Logger, o.OpenFilesMax = m.config.Logger, m.files.store

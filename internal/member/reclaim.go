@@ -7,20 +7,20 @@ import (
 )
 
 const (
-	// reclaimAfter is how long the disk has to be full before the store gives room back. Another program may
-	// fill the disk for a moment only, and then it is not worth rewriting tables.
+	// reclaimAfter is how long the disk has to be full before the reclaimer begins. Rewriting tables is not
+	// worthwhile if another program fills the disk only for a moment.
 	reclaimAfter = 5 * time.Second
-	// reclaimEvery is the pause between two rounds that give room back. After each round that gave back little,
-	// the pause doubles, up to reclaimRest: perhaps nothing was deleted.
-	reclaimEvery = time.Second
-	reclaimRest  = 8 * time.Second
+	// reclaimEvery is the pause between two rounds. A round that frees little space doubles the pause, up to
+	// reclaimPauseMax, because there may be nothing to free.
+	reclaimEvery    = time.Second
+	reclaimPauseMax = 8 * time.Second
 )
 
-// reclaimer makes the store give back the room of deleted data while writes are refused because the disk is
-// nearly full. By itself, a store compacts only when much is written, which is not the case then.
+// reclaimer frees the disk space of deleted data while the disk is so full that writes are refused. The store
+// would not do that by itself, because only writes trigger its compactions.
 type reclaimer struct {
 	disk *disk
-	// reclaim gives back what it can, until its context ends.
+	// reclaim frees as much space as it can before its context ends.
 	reclaim func(context.Context) error
 	log     *slog.Logger
 }
@@ -50,7 +50,7 @@ func (r *reclaimer) run(ctx context.Context) {
 			}
 			failed = err != nil
 			if little {
-				pause = min(2*pause, reclaimRest)
+				pause = min(2*pause, reclaimPauseMax)
 			} else {
 				pause = reclaimEvery
 			}
@@ -59,7 +59,7 @@ func (r *reclaimer) run(ctx context.Context) {
 	}
 }
 
-// round gives back what it can until full ends, and reports whether that was little.
+// round frees space until there is no more to free or the context ends. It reports whether it freed only little.
 func (r *reclaimer) round(full context.Context) (little bool, err error) {
 	before, _ := r.disk.room()
 	err = r.reclaim(full)

@@ -11,17 +11,17 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/handoff/upkeep"
-	"github.com/ringd/ringd/internal/clock"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
 
 const (
-	// sessionTries is how often a comparison is tried if one of the vnodes is in another.
-	sessionTries = 40
-	// sessionPause is the average pause between two tries. The actual pause is random. Otherwise, two owners that
+	// compareTries bounds the attempts at a comparison while one of the two vnodes is busy with another
+	// comparison.
+	compareTries = 40
+	// comparePause is the average pause between two tries. The actual pause is random. Otherwise, two owners that
 	// began a comparison with each other at the same moment could go on doing so.
-	sessionPause = 500 * time.Millisecond
+	comparePause = 500 * time.Millisecond
 	// differencesMax is how many differences are listed for one partition.
 	differencesMax = 1000
 )
@@ -54,28 +54,9 @@ func allPartitions(agreed *state.State) []ring.PartitionID {
 	return all
 }
 
-// each calls do for every one of things, at most so many at a time as most says. It returns when all calls
-// have returned. When ctx ends, it begins no further ones.
-func each[T any](ctx context.Context, most int, things []T, do func(T)) {
-	room := make(chan struct{}, most)
-	var running sync.WaitGroup
-	defer running.Wait()
-	for _, t := range things {
-		select {
-		case room <- struct{}{}:
-		case <-ctx.Done():
-			return
-		}
-		running.Go(func() {
-			defer func() { <-room }()
-			do(t)
-		})
-	}
-}
-
-// repairing begins a request to repair or compare data. It returns the keeper, a context that also ends with
+// beginRepair begins a request to repair or compare data. It returns the keeper, a context that also ends with
 // the member, and a function to call at the end.
-func (m *Member) repairing(ctx context.Context) (*keeper, context.Context, func(), error) {
+func (m *Member) beginRepair(ctx context.Context) (*keeper, context.Context, func(), error) {
 	_, leave, err := m.enter()
 	if err != nil {
 		return nil, nil, nil, err
@@ -87,7 +68,7 @@ func (m *Member) repairing(ctx context.Context) (*keeper, context.Context, func(
 
 // Repair implements api.Backend.
 func (m *Member) Repair(ctx context.Context, what api.RepairScope, report func(api.RepairProgress)) error {
-	k, ctx, done, err := m.repairing(ctx)
+	k, ctx, done, err := m.beginRepair(ctx)
 	if err != nil {
 		return err
 	}
@@ -112,12 +93,12 @@ func (m *Member) Repair(ctx context.Context, what api.RepairScope, report func(a
 	progress := api.RepairProgress{SessionsTotal: len(pairs)}
 	report(progress)
 	each(ctx, agreed.Settings.TransferConcurrency, pairs, func(pair handoff.Pair) {
-		c := k.compareAtLast(ctx, pair, what.BucketType)
+		c := k.compareWithRetries(ctx, pair, what.BucketType)
 		mu.Lock()
 		defer mu.Unlock()
-		progress.SessionsDone++
-		if c.err != nil {
-			progress.SessionsDone--
+		if c.err == nil {
+			progress.SessionsDone++
+		} else {
 			progress.SessionsFailed++
 			progress.LastError = c.err
 		}
@@ -130,15 +111,15 @@ func (m *Member) Repair(ctx context.Context, what api.RepairScope, report func(a
 	return ended(ctx)
 }
 
-// compareAtLast is compare, but if one of the vnodes is in another comparison, it tries again.
-func (k *keeper) compareAtLast(ctx context.Context, pair handoff.Pair, bucketType string) comparison {
+// compareWithRetries is compare, but if one of the vnodes is in another comparison, it tries again.
+func (k *keeper) compareWithRetries(ctx context.Context, pair handoff.Pair, bucketType string) comparison {
 	for try := 1; ; try++ {
 		c := k.compare(ctx, pair, bucketType)
-		if !c.busy || try == sessionTries {
+		if !c.busy || try == compareTries {
 			return c
 		}
 		select {
-		case <-time.After(time.Duration((0.5 + rand.Float64()) * float64(sessionPause))):
+		case <-time.After(time.Duration((0.5 + rand.Float64()) * float64(comparePause))):
 		case <-ctx.Done():
 			return c
 		}
@@ -153,36 +134,9 @@ func ended(ctx context.Context) error {
 	return replica.Errorf(replica.KindUnavailable, "the member is stopping, or the caller left")
 }
 
-// Transfers implements api.Backend.
-func (m *Member) Transfers() api.Transfers {
-	var out api.Transfers
-	k := m.keeper
-	if k == nil || !m.serving.Load() {
-		return out
-	}
-	now := clock.Now()
-	for _, t := range k.transfers.snapshot() {
-		out.Running = append(out.Running, api.Transfer{
-			Kind: string(t.Kind), Partition: t.Partition, Slot: t.Slot, From: t.From, To: t.To,
-			Done: t.Done, Total: t.Total, Bytes: t.Bytes, Elapsed: now.Sub(t.began),
-		})
-	}
-	s, status := k.stats, k.status()
-	out.Hints = api.HintTotals{
-		Stored: s.hintsStored.Load(), Delivered: s.hintsDelivered.Load(), Refused: s.hintsRefused.Load(), Dropped: s.hintsDropped.Load(),
-		Kept: int(status.Hints), KeptBytes: status.HintBytes,
-	}
-	out.AntiEntropy = api.AntiEntropyTotals{
-		Sessions: s.sessions.Load(), SessionsFailed: s.sessionsFailed.Load(), ObjectsSent: s.sent.Load(),
-		BytesSent: s.sentBytes.Load(), BytesRead: s.readBytes.Load(), KeysDiffered: s.differed.Load(), Oldest: status.OldestCompare,
-	}
-	out.Reaping.Reaped, out.Reaping.Kept, out.Reaping.Stuck = s.reaped.Load(), status.Tombstones, status.Stuck
-	return out
-}
-
 // Verify implements api.Backend.
 func (m *Member) Verify(ctx context.Context, what api.RepairScope, list bool, report func(api.VerifyProgress)) error {
-	k, ctx, done, err := m.repairing(ctx)
+	k, ctx, done, err := m.beginRepair(ctx)
 	if err != nil {
 		return err
 	}
@@ -238,7 +192,7 @@ func differences(p ring.PartitionID, found []handoff.Difference) []api.Differenc
 
 // CheckTrees implements api.Backend.
 func (m *Member) CheckTrees(ctx context.Context, p *ring.PartitionID, report func(api.TreeProgress)) error {
-	k, ctx, done, err := m.repairing(ctx)
+	k, ctx, done, err := m.beginRepair(ctx)
 	if err != nil {
 		return err
 	}
@@ -272,14 +226,4 @@ func (m *Member) CheckTrees(ctx context.Context, p *ring.PartitionID, report fun
 		report(progress)
 	})
 	return ended(ctx)
-}
-
-// Disk implements api.Backend.
-func (m *Member) Disk() api.Disk {
-	if m.disk == nil || !m.serving.Load() {
-		return api.Disk{}
-	}
-	d := m.disk.state()
-	d.StoreBytes = int64(m.store.Usage().DiskBytes)
-	return d
 }

@@ -5,8 +5,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/handoff/upkeep"
+	"github.com/ringd/ringd/internal/clock"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -34,7 +36,7 @@ func newRepairStats(registry *prometheus.Registry) *repairStats {
 		{&s.hintsDropped, "hints_dropped_total", "Hints given up because they were corrupt."},
 		{&s.hintsDelivered, "hints_delivered_total", "Hints that their owners have durably."},
 		{&s.hintBytes, "hints_delivered_bytes_total", "Bytes of the hints delivered."},
-		{&s.sessions, "anti_entropy_sessions_total", "Comparisons of a partition with another owner that came to their end."},
+		{&s.sessions, "anti_entropy_sessions_total", "Comparisons of a partition with another owner that succeeded."},
 		{&s.sessionsFailed, "anti_entropy_sessions_failed_total", "Comparisons that did not come to their end."},
 		{&s.differed, "anti_entropy_keys_differed_total", "Keys that two owners did not agree on."},
 		{&s.sent, "anti_entropy_objects_sent_total", "Objects sent to owners that lacked them."},
@@ -91,4 +93,30 @@ func (s *repairStats) follow(t upkeep.Totals) {
 	s.reaped.Store(t.Reaped)
 	s.damaged.Store(t.Damaged)
 	s.restored.Store(t.Restored)
+}
+
+// Transfers implements api.Backend.
+func (m *Member) Transfers() api.Transfers {
+	var out api.Transfers
+	if !m.serving.Load() {
+		return out
+	}
+	k, now := m.keeper, clock.Now()
+	for _, t := range k.transfers.snapshot() {
+		out.Running = append(out.Running, api.Transfer{
+			Kind: string(t.Kind), Partition: t.Partition, Slot: t.Slot, From: t.From, To: t.To,
+			Done: t.Done, Total: t.Total, Bytes: t.Bytes, Elapsed: now.Sub(t.began),
+		})
+	}
+	s, status := k.stats, k.status()
+	out.Hints = api.HintTotals{
+		Stored: s.hintsStored.Load(), Delivered: s.hintsDelivered.Load(), Refused: s.hintsRefused.Load(), Dropped: s.hintsDropped.Load(),
+		Kept: int(status.Hints), KeptBytes: status.HintBytes,
+	}
+	out.AntiEntropy = api.AntiEntropyTotals{
+		Sessions: s.sessions.Load(), SessionsFailed: s.sessionsFailed.Load(), ObjectsSent: s.sent.Load(),
+		BytesSent: s.sentBytes.Load(), BytesRead: s.readBytes.Load(), KeysDiffered: s.differed.Load(), Oldest: status.OldestCompare,
+	}
+	out.Reaping.Reaped, out.Reaping.Kept, out.Reaping.Stuck = s.reaped.Load(), status.Tombstones, status.Stuck
+	return out
 }

@@ -20,11 +20,8 @@ import (
 )
 
 const (
-	// A page of objects goes to the owners once it has salvagePage bytes or salvageObjects objects.
-	salvagePage    = 1 << 20
-	salvageObjects = 1024
-	// salvageTries is how often a page is sent to the owner of a slot, if slots have moved and the owner
-	// turns out to be another member.
+	// salvageTries bounds the attempts to send a page to the owner of a slot. A page is sent again only if the
+	// slot turns out to have moved.
 	salvageTries = 3
 	// salvageHints is how many hints are written at a time.
 	salvageHints = 64
@@ -33,7 +30,7 @@ const (
 	salvageCache = 16 << 20
 )
 
-// salvage is a request to salvage the data directory of a former member, while it is under way.
+// salvage is a running request to copy the objects in a former member's data directory to their present owners.
 type salvage struct {
 	keeper *keeper
 	coord  *coordinator
@@ -52,13 +49,13 @@ func (m *Member) Salvage(ctx context.Context, directory string, report func(api.
 	if m.isGateway() {
 		return replica.Errorf(replica.KindPrecondition, "member %s is a gateway: salvage at a storage member", m.config.Name)
 	}
-	k, ctx, done, err := m.repairing(ctx)
+	k, ctx, done, err := m.beginRepair(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
-	state := m.node.State()
-	partitions, err := inScope(state, api.RepairScope{})
+	agreed := m.node.State()
+	partitions, err := inScope(agreed, api.RepairScope{})
 	if err != nil {
 		return err
 	}
@@ -67,7 +64,7 @@ func (m *Member) Salvage(ctx context.Context, directory string, report func(api.
 		return err
 	}
 	defer old.Close()
-	if err := old.Check(state); err != nil {
+	if err := old.Check(agreed); err != nil {
 		return err
 	}
 	o := pebblestore.DefaultOptions()
@@ -82,7 +79,7 @@ func (m *Member) Salvage(ctx context.Context, directory string, report func(api.
 	s.count(func(p *api.SalvageProgress) {
 		p.Member, p.Name, p.PartitionsTotal = old.ID(), old.Name(), len(partitions)
 	})
-	each(ctx, state.Settings.TransferConcurrency, partitions, func(p ring.PartitionID) { s.partition(ctx, p) })
+	each(ctx, agreed.Settings.TransferConcurrency, partitions, func(p ring.PartitionID) { s.partition(ctx, p) })
 	return ended(ctx)
 }
 
@@ -94,8 +91,8 @@ func (s *salvage) count(f func(*api.SalvageProgress)) {
 	s.report(s.mu.progress)
 }
 
-// leave reports that objects of p could not be salvaged, and why.
-func (s *salvage) leave(p ring.PartitionID, objects int, err error) {
+// reportLeft reports that objects of p could not be salvaged, and why.
+func (s *salvage) reportLeft(p ring.PartitionID, objects int, err error) {
 	s.count(func(sum *api.SalvageProgress) {
 		sum.ObjectsLeft += objects
 		sum.LastError = err
@@ -105,12 +102,12 @@ func (s *salvage) leave(p ring.PartitionID, objects int, err error) {
 	})
 }
 
-// partition has the owners of p merge everything that the old store holds of p.
+// partition sends all objects of p in the old store to the owners of p.
 func (s *salvage) partition(ctx context.Context, p ring.PartitionID) {
-	state := s.coord.node.State()
+	agreed := s.coord.node.State()
 	sound := func(f vnode.Found) bool {
 		k := f.Item.Key
-		if f.Err == nil && state.Partition(k) != p {
+		if f.Err == nil && agreed.Partition(k) != p {
 			f.Err = errors.New("it is not of this partition")
 		}
 		if f.Err != nil {
@@ -121,43 +118,16 @@ func (s *salvage) partition(ctx context.Context, p ring.PartitionID) {
 		}
 		return f.Err == nil
 	}
-	if err := pages(ctx, s.store, p, state.Ring.Replicas(), sound, func(items []replica.Item) bool {
+	if err := pages(ctx, s.store, p, agreed.Ring.Replicas(), sound, func(items []replica.Item) bool {
 		s.page(ctx, p, items)
 		return true
 	}); err != nil {
-		s.leave(p, 0, fmt.Errorf("partition %d: the rest can't be read: %w", p, err))
+		s.reportLeft(p, 0, fmt.Errorf("partition %d: the rest can't be read: %w", p, err))
 	}
 	s.count(func(sum *api.SalvageProgress) { sum.PartitionsDone++ })
 }
 
-// pages reads what a store holds of a partition: the objects of the vnode, and the hints for the first slots.
-// It passes the objects for which wanted is true to handle, one page after the other, until handle returns
-// false or ctx ends. An error comes from the disk.
-func pages(ctx context.Context, store storage.Reader, p ring.PartitionID, slots int, wanted func(vnode.Found) bool, handle func([]replica.Item) bool) error {
-	var page []replica.Item
-	bytes, more := 0, true
-	flush := func() {
-		if len(page) > 0 {
-			more = handle(page)
-		}
-		page, bytes = nil, 0
-	}
-	err := vnode.Find(store, p, slots, func(f vnode.Found) bool {
-		if wanted(f) {
-			page, bytes = append(page, f.Item), bytes+len(f.Item.Object)
-		}
-		if bytes >= salvagePage || len(page) >= salvageObjects {
-			flush()
-		}
-		return more && ctx.Err() == nil
-	})
-	if more {
-		flush()
-	}
-	return err
-}
-
-// page has the owners merge a page of objects. How many owners that are depends on the n of the bucket type.
+// page sends each object of a page to its owners. The n of the object's bucket type says how many owners it has.
 func (s *salvage) page(ctx context.Context, p ring.PartitionID, items []replica.Item) {
 	bytes := 0
 	byN := make(map[int][]replica.Item)
@@ -165,7 +135,7 @@ func (s *salvage) page(ctx context.Context, p ring.PartitionID, items []replica.
 		bytes += len(item.Object)
 		t, _, err := s.coord.bucketType(ctx, item.Key.Type)
 		if err != nil {
-			s.leave(p, 1, err)
+			s.reportLeft(p, 1, err)
 			continue
 		}
 		byN[t.N] = append(byN[t.N], item)
@@ -194,8 +164,8 @@ func (s *salvage) page(ctx context.Context, p ring.PartitionID, items []replica.
 	})
 }
 
-// give has the owner of a slot merge objects. If that fails, it keeps them for the owner as hints. It returns
-// the indexes of the objects for which both failed.
+// give sends objects to the owner of a slot. If that fails, it stores them as hints for the owner. It returns the
+// indexes of the objects that it could neither send nor store.
 func (s *salvage) give(ctx context.Context, p ring.PartitionID, slot int, items []replica.Item) []int {
 	var last *replica.Error
 	for range salvageTries {
@@ -244,7 +214,7 @@ func (s *salvage) give(ctx context.Context, p ring.PartitionID, slot int, items 
 		s.count(func(sum *api.SalvageProgress) { sum.ObjectsHinted += hinted })
 	}
 	if len(left) > 0 {
-		s.leave(p, 0, last)
+		s.reportLeft(p, 0, last)
 	}
 	return left
 }

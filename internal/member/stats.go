@@ -42,11 +42,11 @@ func newStats() *stats {
 			Buckets: []float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5},
 		}, []string{"op", "outcome"}),
 		hedges:    counter("hedged_reads_total", "Reads that asked one owner more because another was slow."),
-		repairs:   counter("read_repairs_total", "Owners that were sent what a read found them to lack."),
+		repairs:   counter("read_repairs_total", "Owners that were repaired after a read."),
 		refused:   counter("mailbox_refusals_total", "Messages refused because a mailbox was full."),
 		repeated:  counter("once_repeated_total", "Attempts of requests of exactly-once delivery that were recognised where the request had been carried out."),
 		twins:     counter("once_merged_total", "Attempts of such requests that two members had carried out, and that were merged into one."),
-		newActors: counter("vnode_new_actors_total", "Lives begun by vnodes whose counter's continuity was not proven."),
+		newActors: counter("vnode_new_actors_total", "New actors that vnodes took because they could not prove that their counters were intact."),
 		ownDots:   counter("vnode_own_dots_total", "Dots that came in as a vnode's own though it never gave them: data went back in time."),
 		readFails: counter("vnode_read_failures_total", "Reads of the disk that failed, or found a bad record."),
 	}

@@ -37,8 +37,8 @@ func identifyStore(store *pebblestore.Store, dir *cluster.Dir, agreed *state.Sta
 	}
 	b := new(storage.Batch)
 	if named {
-		lost := func(p ring.PartitionID) bool { return !whole || touches(damaged, storage.PartitionRanges(uint32(p))) }
-		n, err := lose(b, store, dir.ID(), agreed, lost)
+		lost := func(p ring.PartitionID) bool { return !whole || overlaps(damaged, storage.PartitionRanges(uint32(p))) }
+		n, err := markLost(b, store, dir.ID(), agreed, lost)
 		if err != nil {
 			return err
 		}
@@ -61,8 +61,9 @@ func identifyStore(store *pebblestore.Store, dir *cluster.Dir, agreed *state.Sta
 	return errors.Join(dir.SetStore(name), store.Forget())
 }
 
-// lose adds to b what marks the partitions that lost data, and returns how many there are.
-func lose(b *storage.Batch, left storage.Reader, self ring.MemberID, agreed *state.State, lost func(ring.PartitionID) bool) (n int, err error) {
+// markLost adds changes to b that mark each partition for which lost is true. It returns the number of these
+// partitions.
+func markLost(b *storage.Batch, left storage.Reader, self ring.MemberID, agreed *state.State, lost func(ring.PartitionID) bool) (n int, err error) {
 	installed := upkeep.Installed(agreed, self)
 	for i := range agreed.Ring.Partitions() {
 		p := ring.PartitionID(i)
@@ -77,8 +78,8 @@ func lose(b *storage.Batch, left storage.Reader, self ring.MemberID, agreed *sta
 	return n, nil
 }
 
-// touches reports whether any of a overlaps any of b.
-func touches(a, b []storage.Range) bool {
+// overlaps reports whether any of a overlaps any of b.
+func overlaps(a, b []storage.Range) bool {
 	return slices.ContainsFunc(a, func(x storage.Range) bool {
 		return slices.ContainsFunc(b, func(y storage.Range) bool {
 			return bytes.Compare(x.Lower, y.Upper) < 0 && bytes.Compare(y.Lower, x.Upper) < 0
@@ -90,7 +91,7 @@ func touches(a, b []storage.Range) bool {
 // table was given up.
 func hasName(store storage.Reader, damaged []storage.Range, name string) (bool, error) {
 	for _, key := range storage.SentinelKeys() {
-		if touches(damaged, []storage.Range{{Lower: key, Upper: storage.Successor(key)}}) {
+		if overlaps(damaged, []storage.Range{{Lower: key, Upper: storage.Successor(key)}}) {
 			continue
 		}
 		value, err := store.Get(key)

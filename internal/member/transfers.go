@@ -35,11 +35,10 @@ type transfer struct {
 }
 
 const (
-	// answerWithin is how long an op waits for an answer. Then the message counts as lost, because no
-	// receiver has a queue that takes nearly as long.
+	// answerWithin is how long an op waits for an answer before the message counts as lost. It is far longer than
+	// a message waits in any queue.
 	answerWithin = 15 * time.Second
-	// eventsMax is the room for answers that an op has not handled yet. An op never has so many messages
-	// open.
+	// eventsMax is the capacity of the queue of answers to an op. No op has that many unanswered messages.
 	eventsMax = 256
 	// burstMin is the least burst of the limiter. The largest message fits into it.
 	burstMin = 32 << 20
@@ -114,8 +113,8 @@ func (t *transfers) run(ctx context.Context, p ring.PartitionID, op handoff.Op) 
 		if fx.Finished {
 			return fx.Err
 		}
-		// Without a tick, the op only waits for answers. If none comes in time, the op fails. The work that
-		// it has not done will be found again.
+		// Without a tick, the op only waits for answers, and fails if none comes in time. A later op does the
+		// remaining work.
 		wait, silent := answerWithin, true
 		if !fx.Tick.IsZero() {
 			wait, silent = time.Until(fx.Tick), false

@@ -12,15 +12,15 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// wire makes a peer.Transport a cluster.Transport. If a member of another cluster refuses a call, the node
-// gets an error with the field cluster.OtherCluster, which it recognises.
-type wire struct{ *peer.Transport }
+// clusterTransport adapts a peer.Transport to the interface cluster.Transport. It translates the transport's
+// refusals into the errors that package cluster knows.
+type clusterTransport struct{ *peer.Transport }
 
-var _ cluster.Transport = wire{}
+var _ cluster.Transport = clusterTransport{}
 
 // Call implements cluster.Transport.
-func (w wire) Call(ctx context.Context, addr, kind string, body []byte) ([]byte, error) {
-	out, err := w.Transport.Call(ctx, addr, kind, body)
+func (t clusterTransport) Call(ctx context.Context, addr, kind string, body []byte) ([]byte, error) {
+	out, err := t.Transport.Call(ctx, addr, kind, body)
 	if errors.Is(err, peer.ErrRefused) {
 		return nil, &replica.Error{Kind: replica.KindPrecondition, Field: cluster.OtherCluster, Message: err.Error()}
 	}
@@ -28,7 +28,7 @@ func (w wire) Call(ctx context.Context, addr, kind string, body []byte) ([]byte,
 }
 
 // Lookup implements cluster.Transport.
-func (w wire) Lookup(ctx context.Context, addr string) ([]string, error) {
+func (t clusterTransport) Lookup(ctx context.Context, addr string) ([]string, error) {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil || net.ParseIP(host) != nil {
 		return []string{addr}, err
@@ -41,10 +41,10 @@ func (w wire) Lookup(ctx context.Context, addr string) ([]string, error) {
 }
 
 // DialRaft implements cluster.Transport.
-func (w wire) DialRaft(ctx context.Context, id ring.MemberID, addr, log string) (net.Conn, error) {
-	conn, err := w.DialRaftTo(ctx, id, addr, log)
+func (t clusterTransport) DialRaft(ctx context.Context, id ring.MemberID, addr, log string) (net.Conn, error) {
+	conn, err := t.DialRaftTo(ctx, id, addr, log)
 	if errors.Is(err, peer.ErrOtherLog) {
-		err = fmt.Errorf("%w: %w", cluster.ErrOtherLog, err)
+		err = fmt.Errorf("%t: %t", cluster.ErrOtherLog, err)
 	}
 	return conn, err
 }

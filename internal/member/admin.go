@@ -1,0 +1,86 @@
+package member
+
+import (
+	"context"
+	"time"
+
+	"github.com/ringd/ringd/api"
+	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/ring"
+)
+
+// State implements api.Backend. It returns nil until the member has checked that its data directory is no old
+// copy, because the state in such a copy may be wrong.
+func (m *Member) State() *state.State {
+	if !m.dirChecked.Load() {
+		return nil
+	}
+	return m.node.State()
+}
+
+// Self implements api.Backend.
+func (m *Member) Self() api.Self {
+	return api.Self{
+		ID: m.dir.ID(), Uptime: time.Since(m.began), StartCommitted: m.node.Committed(), Serving: m.serving.Load(),
+		LogLost:      m.node.LogLost(),
+		ClockWarning: clockWarning(m.node.Clocks()),
+	}
+}
+
+// Alive implements api.Backend.
+func (m *Member) Alive() map[ring.MemberID]bool { return m.node.Alive() }
+
+// Roles implements api.Backend.
+func (m *Member) Roles() map[ring.MemberID]string { return m.node.Roles() }
+
+// Behind implements api.Backend.
+func (m *Member) Behind() map[ring.MemberID]time.Duration { return m.node.Behind() }
+
+// Plan implements api.Backend.
+func (m *Member) Plan() (*state.State, ring.Placement, error) { return m.node.Plan() }
+
+// Commit implements api.Backend.
+func (m *Member) Commit(ctx context.Context, epoch ring.Epoch, revision uint64, acceptDataLoss bool) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, agreeWithin)
+	defer cancel()
+	if m.isGateway() {
+		// A gateway may have an older state than the member that showed the plan.
+		if err := m.node.Refresh(ctx); err != nil {
+			return false, err
+		}
+	}
+	return m.node.Commit(ctx, epoch, revision, acceptDataLoss)
+}
+
+// Apply implements api.Backend.
+func (m *Member) Apply(ctx context.Context, c state.Command) error {
+	ctx, cancel := context.WithTimeout(ctx, agreeWithin)
+	defer cancel()
+	return m.node.Apply(ctx, c)
+}
+
+// Change implements api.Backend.
+func (m *Member) Change(ctx context.Context, change func(*state.State) (state.Command, error)) error {
+	ctx, cancel := context.WithTimeout(ctx, agreeWithin)
+	defer cancel()
+	return m.node.Change(ctx, change)
+}
+
+// agreeWithin bounds the wait for a change of the agreed state. If there is no leader, the person who asked
+// for the change learns it after this time. It is long enough for a few elections.
+const agreeWithin = 10 * time.Second
+
+// recoverWithin bounds a recovery. It has to listen for a leader, ask all members, and hold an election in
+// the new log.
+const recoverWithin = 40 * time.Second
+
+// Recover implements api.Backend.
+func (m *Member) Recover(ctx context.Context, acceptDataLoss bool) (cluster.Recovered, error) {
+	if !m.serving.Load() {
+		return cluster.Recovered{}, errNotServing
+	}
+	ctx, cancel := context.WithTimeout(ctx, recoverWithin)
+	defer cancel()
+	return m.node.Recover(ctx, acceptDataLoss)
+}

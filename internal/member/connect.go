@@ -1,0 +1,109 @@
+package member
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/health"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/reflection"
+
+	"github.com/ringd/ringd/api"
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/gate"
+	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/ring"
+)
+
+// connect makes the cluster node, the transport to other members, and the servers. Node and transport need
+// each other.
+func (m *Member) connect(ctx context.Context) error {
+	pc := peer.DefaultConfig()
+	wireMax := uint32(m.config.WireMax)
+	capabilities := state.CapabilitiesOf(wireMax)
+	pc.WireMax, pc.Capabilities = wireMax, capabilities.Names()
+	pc.Self, pc.Logger, pc.Credentials = m.dir.ID(), m.config.Logger, insecure.NewCredentials()
+	pc.ClusterID = func() string {
+		if s := m.node.State(); s != nil {
+			return s.ClusterID
+		}
+		return ""
+	}
+	pc.StartCount = func() uint64 { return m.node.Starts() }
+	pc.AgreedStarts = func(id ring.MemberID) uint64 {
+		if s := m.node.State(); s != nil {
+			return s.Members[id].Starts
+		}
+		return 0
+	}
+	pc.Epoch = func() ring.Epoch {
+		if s := m.node.State(); s != nil {
+			return s.Ring.Epoch()
+		}
+		return ring.Epoch{}
+	}
+	pc.Resolve = func(id ring.MemberID) (string, bool) { return m.node.Resolve(id) }
+	transport, err := peer.New(pc)
+	if err != nil {
+		return err
+	}
+	m.peers = transport
+	m.stats.watchPeers(transport.Stats)
+	key, err := m.config.gossipKey()
+	if err != nil {
+		return err
+	}
+	gossip, err := resolve(ctx, m.config.Logger, "gossip", m.config.Gossip)
+	if err != nil {
+		return err
+	}
+	advertise, err := m.gossipHost(ctx)
+	if err != nil {
+		return err
+	}
+	m.node, err = cluster.New(cluster.Config{
+		Dir: m.dir, Name: m.config.Name, GRPC: m.endpoints.GRPC, HTTP: m.endpoints.HTTP, Gossip: gossip, GossipAdvertise: advertise,
+		GossipKey: key, Zone: m.config.Zone, Weight: m.config.Weight, Role: m.config.Role, Bootstrap: m.config.Bootstrap,
+		Partitions: m.config.Partitions, Replicas: m.config.Replicas, Join: m.config.Join, Logger: m.config.Logger, BootstrapWait: m.config.BootstrapWait,
+		WireVersion: wireMax, Capabilities: capabilities, GossipConn: m.conns.gossip.Add,
+	}, clusterTransport{m.peers})
+	if err != nil {
+		return err
+	}
+	m.handler = &handler{m: m, inFlight: gate.New()}
+	m.peers.Handle(m.handler)
+	m.grpc = grpc.NewServer(slices.Concat(pc.ServerOptions(), api.ServerOptions(), m.conns.serverOptions())...)
+	m.peers.Register(m.grpc)
+	m.health = health.NewServer()
+	m.health.SetServingStatus("", healthpb.HealthCheckResponse_NOT_SERVING)
+	healthpb.RegisterHealthServer(m.grpc, m.health)
+	kv := api.NewKV(m, m.admitter)
+	ringdv1.RegisterKVServer(m.grpc, kv)
+	ringdv1.RegisterDataTypesServer(m.grpc, api.NewDataTypes(kv))
+	ringdv1.RegisterAdminServer(m.grpc, api.NewAdmin(m))
+	reflection.Register(m.grpc)
+	m.http = newHTTP(m.stats.registry, m.ready, m.conns.admitHTTP)
+	return nil
+}
+
+// serve begins to accept connections. Requests of clients are refused until the member has started
+// completely.
+func (m *Member) serve(grpcListener, httpListener net.Listener) {
+	m.running.Go(func() {
+		if err := m.grpc.Serve(m.conns.grpc.Listen(grpcListener)); err != nil && !errors.Is(err, grpc.ErrServerStopped) {
+			m.fail(fmt.Errorf("gRPC: %w", err))
+		}
+	})
+	m.running.Go(func() {
+		if err := serveHTTP(m.http, m.conns.http.Listen(httpListener)); err != nil {
+			m.fail(fmt.Errorf("HTTP: %w", err))
+		}
+	})
+}

@@ -1,0 +1,40 @@
+package member
+
+import (
+	"context"
+	"time"
+
+	"github.com/ringd/ringd/handoff/upkeep"
+	"github.com/ringd/ringd/ring"
+)
+
+// follow passes a new agreed state to the vnodes and the admitter, and connects the transport to the members
+// in it.
+func (m *Member) follow() {
+	agreed := m.node.State()
+	m.admitter.follow(agreed)
+	if m.pool != nil {
+		m.pool.Install(upkeep.Installed(agreed, m.dir.ID()))
+	}
+	ids := make([]ring.MemberID, 0, len(agreed.Members))
+	for id, other := range agreed.Members {
+		if !other.Gone {
+			ids = append(ids, id)
+		}
+	}
+	m.peers.SetPeers(ids)
+}
+
+// catchUpWithin bounds one attempt to fetch the agreed state of another member.
+const catchUpWithin = 2 * time.Second
+
+// catchUp fetches the agreed state of a member that has a newer ring. It does not block.
+func (m *Member) catchUp(from ring.MemberID) {
+	m.running.Go(func() {
+		ctx, cancel := context.WithTimeout(m.ctx, catchUpWithin)
+		defer cancel()
+		if err := m.node.Fetch(ctx, from); err != nil {
+			m.config.Logger.Warn("another member has a newer ring that could not be fetched", "member", from, "error", err)
+		}
+	})
+}

@@ -1,0 +1,160 @@
+package member
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/binary"
+	"errors"
+
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+
+	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/handoff/upkeep"
+	"github.com/ringd/ringd/internal/admission"
+	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/internal/gate"
+	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/executor"
+)
+
+// Start starts a member, and returns when it serves. If the member must not take part in the cluster, the
+// error says what to do.
+func Start(ctx context.Context, config Config) (*Member, error) {
+	if err := config.Validate(); err != nil {
+		return nil, err
+	}
+	m := &Member{
+		config: config, began: clock.Now(), stats: newStats(), running: gate.New(),
+		failed: make(chan error, 1), unawaited: make(chan struct{}, unawaitedMax),
+	}
+	m.admitter = newAdmitter(admission.DefaultConfig(), newAdmitterStats(m.stats.registry))
+	m.ctx, m.cancel = context.WithCancel(context.Background())
+	m.joining, m.endJoining = context.WithCancel(m.ctx)
+	if err := m.start(ctx); err != nil {
+		return nil, errors.Join(err, m.Close())
+	}
+	return m, nil
+}
+
+func (m *Member) start(ctx context.Context) error {
+	mayOpen, err := openFiles(m.config.Logger)
+	if err != nil {
+		return err
+	}
+	m.files = shareFiles(mayOpen, m.config.ClientsMax)
+	m.conns = newConns(m.files, m.stats.registry, m.config.Logger)
+	if err := waitForRoom(ctx, m.config.DataDir, m.config.Logger); err != nil {
+		return err
+	}
+	if m.dir, err = cluster.OpenDir(m.config.DataDir, m.config.Name); err != nil {
+		return err
+	}
+	m.config.Name = m.dir.Name()
+	if err := RemoveEndpoints(m.config.DataDir); err != nil {
+		return err
+	}
+	grpcListener, err := listen(ctx, m.config.Logger, "listen", m.config.Listen)
+	if err != nil {
+		return err
+	}
+	httpListener, err := listen(ctx, m.config.Logger, "http", m.config.HTTP)
+	if err != nil {
+		return errors.Join(err, grpcListener.Close())
+	}
+	m.endpoints, err = m.reachable(grpcListener.Addr(), httpListener.Addr())
+	if err == nil {
+		err = m.connect(ctx)
+	}
+	if err != nil {
+		return errors.Join(err, grpcListener.Close(), httpListener.Close())
+	}
+	m.serve(grpcListener, httpListener)
+
+	if err := m.node.Start(ctx); err != nil {
+		return err
+	}
+	m.dirChecked.Store(true)
+	m.endpoints.Gossip = m.node.GossipAddress()
+	agreed, cancel := context.WithTimeout(ctx, m.config.StartWithin)
+	proven := m.node.WaitStarted(agreed)
+	cancel()
+	select {
+	case err := <-m.node.Failed():
+		return err
+	default:
+	}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if !proven {
+		m.config.Logger.Warn("this start is not agreed on yet: serving with new actors", "waited", m.config.StartWithin)
+	}
+	if m.isGateway() {
+		m.openGateway()
+	} else if err := m.open(ctx, proven); err != nil {
+		return err
+	}
+	m.admitter.follow(m.node.State())
+	m.node.OnChange(m.follow)
+	m.running.Go(m.watchNode)
+	m.running.Go(m.watchClocks)
+	m.running.Go(func() { m.coord.adopt(m.ctx) })
+	m.running.Go(func() { m.admitter.run(m.ctx, m.coord.takeTurn) })
+	m.serving.Store(true)
+	m.health.SetServingStatus("", healthpb.HealthCheckResponse_SERVING)
+	if m.config.AutoCommit {
+		m.running.Go(func() { m.joinByItself(m.joining) })
+	}
+	return m.endpoints.write(m.config.DataDir)
+}
+
+// open opens the store, and starts the vnodes on it. Proven says that the agreed state has counted this
+// start.
+func (m *Member) open(ctx context.Context, proven bool) error {
+	var err error
+	if m.store, err = m.openStore(ctx); err != nil {
+		return err
+	}
+	agreed := m.node.State()
+	if err := identifyStore(m.store, m.dir, agreed, m.config.Logger); err != nil {
+		return err
+	}
+	m.disk = newDisk(m.config.DataDir, m.config.Logger)
+	c := executor.DefaultConfig()
+	c.Vnode.Self, c.Vnode.Installed = m.dir.ID(), upkeep.Installed(agreed, m.dir.ID())
+	c.Vnode.StartCount, c.Vnode.Proven, c.Vnode.Random = m.node.Starts(), proven, randomUint64
+	c.NewerState = m.catchUp
+	c.Notice = m.notice
+	if m.pool, err = executor.Open(c, m.store); err != nil {
+		return err
+	}
+	m.coord = m.newCoordinator()
+	m.keeper = m.newKeeper(m.store)
+	m.running.Go(func() { m.keeper.run(m.ctx) })
+	m.running.Go(func() {
+		m.disk.watch(m.ctx, func() int64 { return m.node.State().Settings.DiskReserveBytes }, m.pool.Room)
+	})
+	m.running.Go(func() {
+		all := storage.AllRange()
+		reclaim := func(ctx context.Context) error {
+			return errors.Join(m.store.ShrinkLogs(ctx), m.store.Reclaim(ctx, all.Lower, all.Upper))
+		}
+		(&reclaimer{disk: m.disk, reclaim: reclaim, log: m.config.Logger}).run(m.ctx)
+	})
+	m.handler.coord.Store(m.coord)
+	return nil
+}
+
+func (m *Member) newCoordinator() *coordinator {
+	return &coordinator{
+		self: m.dir.ID(), node: m.node, peers: m.peers, pool: m.pool, latency: newLatencies(),
+		hedges: &allowance{share: hedgeShare, most: hedgeBurst}, stats: m.stats, log: m.config.Logger,
+		largeReads: newLargeReads(), catchUp: m.catchUp, newer: make(chan newerState, 1), full: m.admitter.full.Load,
+	}
+}
+
+func randomUint64() uint64 {
+	var b [8]byte
+	_, _ = rand.Read(b[:]) // never fails: it ends the process instead
+	return binary.BigEndian.Uint64(b[:])
+}
