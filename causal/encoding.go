@@ -185,7 +185,7 @@ func DecodeObject(src []byte) (Object, error) {
 		return Object{}, err
 	}
 	if o.version() != src[0] {
-		return Object{}, fmt.Errorf("%w: version %d says no more than the one before", ErrMalformed, src[0])
+		return Object{}, fmt.Errorf("%w: version %d does not match the fields that the object has", ErrMalformed, src[0])
 	}
 	if err := o.Check(); err != nil {
 		return Object{}, fmt.Errorf("%w: %w", ErrMalformed, err)

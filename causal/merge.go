@@ -7,19 +7,19 @@ type Outcome uint8
 
 // The outcomes of a merge of a with b.
 const (
-	// Unchanged: a has everything that b has. The result is a, with values of b in place of those that a keeps
-	// apart.
+	// Unchanged means that a has everything that b has. The result is a, with values of b in place of those that a
+	// keeps apart.
 	Unchanged Outcome = iota
-	// Replaced: b has everything that a has, and more. The result is b itself.
+	// Replaced means that b has everything that a has, and more. The result is b itself.
 	Replaced
-	// Merged: each has something that the other lacks. Or b has more, but keeps apart a value that a has here,
-	// so that the result is not simply b.
+	// Merged means that each side has something that the other lacks. Or b has more, but keeps apart a value that a
+	// has here, so that the result is not simply b.
 	Merged
 )
 
-// Merge returns what a replica knows that has both a and b. A sibling of one side survives if the other side
-// has it too, or has not seen it. These are dotted version vector sets (Almeida et al., "Scalable and Accurate
-// Causality Tracking for Eventually Consistent Stores", DAIS 2014).
+// Merge combines two versions of an object. A sibling of one side survives if the other side has it too, or has not
+// seen it. These are dotted version vector sets (Almeida et al., "Scalable and Accurate Causality Tracking for
+// Eventually Consistent Stores", DAIS 2014).
 //
 // Merge is associative, commutative and idempotent. It drops a sibling only if a write replaced it. Two
 // siblings of the same request both stay: see Fold.

@@ -133,7 +133,7 @@ func (s *Sibling) check(ctx Vector) error {
 	case s.ValueSize < 0 || s.ValueSize > valueSizeMax:
 		return fmt.Errorf("object: sibling %v of %d bytes", s.Dot, s.ValueSize)
 	case s.Once && s.Request == RequestID{}:
-		return fmt.Errorf("object: sibling %v is to be there once, and has no request id", s.Dot)
+		return fmt.Errorf("object: sibling %v is marked exactly-once, but has no request id", s.Dot)
 	case s.Expiry < 0:
 		return fmt.Errorf("object: sibling %v expires at %d", s.Dot, s.Expiry)
 	}

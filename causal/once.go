@@ -30,8 +30,7 @@ func (o Object) IsSpent(request RequestID) bool {
 	return found
 }
 
-// Repeats reports whether incoming has a sibling from another attempt of a request that o has, or had, a
-// sibling of.
+// Repeats reports whether incoming has a second attempt of an exactly-once request that o already records.
 func (o Object) Repeats(incoming Object) bool {
 	return slices.ContainsFunc(incoming.Siblings, func(s Sibling) bool {
 		if !s.Once {
@@ -62,11 +61,10 @@ func (o Object) ForgetSpent(upTo time.Time) Object {
 // WithoutOlder returns o without the siblings that an exactly-once write replaces although its client has not
 // read them: those that were written before the write's request was drawn.
 //
-// Siblings that were written since must survive. The write may turn out to be void, if another attempt of it
-// was replaced elsewhere, and then nothing would be left of them. Of each kind, two siblings are enough: the
-// newest, and the one whose request began last. They may be void attempts as well. But then, whatever replaced
-// the other attempt was written after that request began, and so after all siblings that are left out here had
-// begun.
+// Later siblings must survive, because the write may turn out to be void: if another attempt of its request was
+// replaced elsewhere, merging drops the write. Of each kind, two later siblings are enough: the newest, and the one
+// whose request began last. If the latter is void too, some write replaced it after its request began. That write is
+// later than the beginning of every sibling that is dropped here.
 func (o Object) WithoutOlder(drawn time.Time, kind func(*Sibling) string) Object {
 	newest, last := make(map[string]*Sibling), make(map[string]*Sibling)
 	for i := range o.Siblings {

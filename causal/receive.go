@@ -47,13 +47,14 @@ func ReceiveWhole(have Object, seen Vector, incoming Object) (Object, Outcome) {
 	return out, outcome
 }
 
-// isGone reports whether a vnode that has seen so much, and has have, knows that the sibling d was replaced.
+// isGone reports whether the write d was overwritten or deleted. It was if the vnode has merged it (seen covers d),
+// but no longer stores it (d is no sibling of have).
 func isGone(have Object, seen Vector, d Dot) bool { return seen.Covers(d) && !have.HasDot(d) }
 
-// Vouch prepares o for sending. The sender has merged everything that seen covers, and the receiver has other.
-// Vouch adds to the context of o the siblings of other that the sender knows to be overwritten or deleted, because
-// seen covers them and o lacks them. So the receiver drops them. If neither side has a value, o stays as it is,
-// since both sides will remove their tombstones.
+// Vouch returns o with a context that makes the receiver drop its outdated siblings. O and seen are the sender's, and
+// other is the receiver's object. A sibling of other is outdated if seen covers it and o lacks it: the sender vouches
+// that it was overwritten or deleted. If neither side has a value, o stays as it is, since both sides will remove
+// their tombstones.
 func (o Object) Vouch(seen Vector, other Object) Object {
 	if !o.Live() && !other.Live() {
 		return o

@@ -1,7 +1,7 @@
 package causal
 
-// Actor identifies one unbroken life of a vnode. It is a random number. A vnode draws a new one whenever it
-// can't prove that it knows the highest counter that it has used. Zero is no actor.
+// Actor is the name under which a vnode issues dots. It is a random number. A vnode draws a new one whenever it can't
+// prove that it knows the highest counter that it has used. Zero is no actor.
 type Actor uint64
 
 // Dot names one write: the one to which Actor gave the number Counter. An actor counts from 1, over all keys.

@@ -8,15 +8,14 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// history says which writes a vnode has merged, and names new ones. A vnode has one history for the objects that it
-// stores as an owner, and another for the writes that it coordinates as a fallback: what one has merged, the other
-// has not.
+// history records which writes a vnode has merged, and has the actors that issue dots for new writes. A vnode has two
+// separate histories: one for the objects that it stores as an owner, and one for the writes that it coordinates as a
+// fallback.
 type history struct {
 	isFallback bool
 	actors     []actor // by class
-	// seen covers writes of former actors and of other members. Together with the dots that actors gave, it
-	// covers only writes that were merged.
-	// Invariant: it is written no earlier than the data, and emptied when data is lost.
+	// seen covers the merged writes of this vnode's former actors and of other members. Invariant: it never reaches
+	// the disk before those writes, and it is emptied when data is lost.
 	seen causal.Vector
 	// all caches what merged returns; nil if that has to be computed.
 	all causal.Vector
@@ -27,14 +26,13 @@ type history struct {
 
 // actor gives dots to the writes of one class of keys.
 //
-// Invariant: no dot of id with a counter above counter was ever given, neither since the member started nor before.
-// This rests on the actor's record on disk. After each start, the batch with the first dot replaces a record that
-// says "clean stop". Such a record is only believed if this start of the member is in the agreed state and directly
-// follows the one that wrote the record. All other starts draw a new actor.
+// Invariant: counter is the highest counter that was ever issued under id. A crash may lose the latest counters, so a
+// vnode reuses an actor after a restart only if the actor's record says "clean stop". In addition, the agreed state
+// must confirm that this start directly follows the one that wrote the record.
 type actor struct {
 	id      causal.Actor // zero if the next dot needs a new actor
 	counter uint64       // of the last dot
-	// isUnsaved: the actor gave dots in the open batch, which does not have its record yet.
+	// isUnsaved is set if the open batch has dots of the actor, but not yet the actor's record.
 	isUnsaved bool
 }
 
@@ -45,7 +43,7 @@ func (h *history) actor(class int) *actor {
 	return &h.actors[class]
 }
 
-// merged covers all writes that were merged, those of the present actors included.
+// merged returns a vector that covers all merged writes, those of the present actors included.
 func (h *history) merged() causal.Vector {
 	if h.all != nil {
 		return h.all
@@ -65,13 +63,13 @@ func (h *history) addSeen(seen causal.Vector) { h.seen, h.all = h.seen.Join(seen
 // retire ends the use of the present actors. New actors give the next dots.
 func (h *history) retire() { h.seen, h.actors, h.pasts = h.merged(), nil, nil }
 
-// hasGiven reports whether the present actors gave dots that context covers.
-func (h *history) hasGiven(context causal.Vector) bool {
+// hasActorIn reports whether context has an entry for one of the present actors.
+func (h *history) hasActorIn(context causal.Vector) bool {
 	return slices.ContainsFunc(h.actors, func(a actor) bool { return a.id != 0 && context.Get(a.id) > 0 })
 }
 
-// neverGave reports whether context has dots of the present actors that these never gave.
-func (h *history) neverGave(context causal.Vector) bool {
+// isBehind reports whether context has a higher counter for one of the present actors than the actor itself has.
+func (h *history) isBehind(context causal.Vector) bool {
 	return slices.ContainsFunc(h.actors, func(a actor) bool { return a.id != 0 && context.Get(a.id) > a.counter })
 }
 
@@ -90,7 +88,7 @@ func (p *partition) nextDot(h *history, class int) causal.Dot {
 		if h.isFallback {
 			p.delivered.track(a.id)
 		}
-		// The batch replaces the record of the former actor, which says how many dots that one gave.
+		// The new actor's record overwrites that of the former actor, so seen has to record the former actor's dots.
 		p.saveSeen()
 		p.notice(NoticeNewActor, "")
 	}
@@ -104,10 +102,11 @@ func (p *partition) nextDot(h *history, class int) causal.Dot {
 	return causal.Dot{Actor: a.id, Counter: a.counter}
 }
 
-// checkDots looks for dots of this vnode's actors in a context that came from outside. If one was never given, the
-// data of this vnode went back in time, and it takes new actors.
+// checkDots checks a context that came in a message. If the context has a higher counter for one of this vnode's
+// actors than the vnode remembers, the vnode's disk was rolled back, for example to a backup. The vnode then takes new
+// actors, so that it issues no dot twice.
 func (p *partition) checkDots(context causal.Vector) {
-	if p.asOwner.neverGave(context) || p.asFallback.neverGave(context) {
+	if p.asOwner.isBehind(context) || p.asFallback.isBehind(context) {
 		p.notice(NoticeOwnDots, "")
 		p.retireActors()
 	}
@@ -185,11 +184,11 @@ func (p *partition) loadActor(h *history, class int) error {
 
 // actorRecord is what the disk has of an actor.
 type actorRecord struct {
-	isClean    bool // the actor gave no further dots in that life
+	isClean    bool // the member stopped cleanly, so counter is final
 	actor      causal.Actor
 	counter    uint64 // of the last dot in this batch and those before it
 	clock      causal.HLC
-	startCount uint64 // of the member, in that life
+	startCount uint64 // Config.StartCount when the record was written
 }
 
 const actorRecordBytes = 1 + 1 + 4*8 + 4

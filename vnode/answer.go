@@ -10,7 +10,7 @@ import (
 var (
 	errStopping = replica.Errorf(replica.KindUnavailable, "the member is stopping")
 	errLate     = replica.Errorf(replica.KindUnknown, "the deadline passed before the request was begun")
-	// errNewerState: the request was made with an agreed state that this executor does not have yet.
+	// errNewerState says that the request was made with an agreed state that this executor does not have yet.
 	errNewerState = errors.New("the sender has a newer agreed state")
 	// errCrowded is answered with replica.AskOthers.
 	errCrowded = errors.New("another owner has to decide whether the key may grow")
@@ -20,8 +20,7 @@ var (
 // tries the disk again.
 const diskRetryAfter = 10 * time.Second
 
-// entriesMax returns how many entries the answer to a request may have that asks for limit entries. 0 asks for as many as
-// possible.
+// entriesMax caps the limit of a request at Config.AnswerEntries. A limit of 0 asks for as many entries as possible.
 func (x *Executor) entriesMax(limit int) int {
 	if limit <= 0 {
 		return x.config.AnswerEntries
@@ -29,7 +28,7 @@ func (x *Executor) entriesMax(limit int) int {
 	return min(limit, x.config.AnswerEntries)
 }
 
-// answerTo addresses an answer.
+// answerTo wraps m in an answer to the sender of r.
 func (x *Executor) answerTo(r *Request, m replica.Message) Answer {
 	env := &r.Envelope
 	return Answer{
@@ -59,8 +58,8 @@ func (p *partition) answerAfterAll(m replica.Message) {
 	p.batch.AnswerAfterAll(p.x.answerTo(&p.x.current, m))
 }
 
-// refuse answers the current request with the error that its handler returned. A *replica.Error is the answer.
-// Any error that is not known here comes from the disk.
+// refuse answers the current request with the error that its handler returned. A *replica.Error is the answer. With
+// errNewerState, the request waits instead. Errors of other types, except errCrowded, come from the disk.
 func (x *Executor) refuse(err error) {
 	r := &x.current
 	refusal, isRefusal := errors.AsType[*replica.Error](err)

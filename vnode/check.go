@@ -10,7 +10,7 @@ import (
 	"github.com/ringd/ringd/storage"
 )
 
-// checkTree compares the next objects with their index entries, and corrects these.
+// checkTree checks one page of objects, and corrects their index entries.
 func (p *partition) checkTree(m replica.CheckTree) error {
 	lower, upper := storage.DataRange(uint32(p.id))
 	if m.Started {
@@ -40,7 +40,7 @@ func (p *partition) checkTree(m replica.CheckTree) error {
 }
 
 // checkObject corrects the index entries of an object, and reports whether something was wrong with its entry in the
-// hash tree or its note for reap. For a deletion that was seen, the tree may have an entry or not.
+// hash tree or its entry in the reap index. For a deletion that was seen, the tree may have an entry or not.
 func (p *partition) checkObject(k replica.Key, o causal.Object, seen causal.Vector) (wasWrong bool, err error) {
 	class, isKnown := p.x.config.Types[k.Type]
 	if !isKnown {
@@ -48,7 +48,7 @@ func (p *partition) checkObject(k replica.Key, o causal.Object, seen causal.Vect
 	}
 	version, hasEntry, err := p.entry(class, k)
 	if isCorrupt(err) {
-		// It is replaced like a missing one. The sums are corrected afterwards.
+		// A corrupt entry is replaced like a missing one. The sums are corrected afterwards.
 		version, hasEntry, err = 0, false, nil
 	}
 	if err != nil {
@@ -81,7 +81,7 @@ func (p *partition) checkObject(k replica.Key, o causal.Object, seen causal.Vect
 	return true, nil
 }
 
-// checkSums compares the entries in a range of leaves with the objects, and the sums with the entries, and corrects both.
+// checkSums checks a range of leaves of a hash tree. It removes entries that have no object, and recomputes the sums.
 func (p *partition) checkSums(m replica.CheckSums) error {
 	tr, err := p.loadedTrees()
 	if err != nil {
@@ -146,7 +146,7 @@ func (p *partition) removeWrongEntries(m replica.CheckSums, answer *replica.Chec
 		answer.Keys = append(answer.Keys, k)
 	}
 	if lost > 0 {
-		p.notice(NoticeReadFailed, fmt.Sprintf("%d records are gone that were there", lost))
+		p.notice(NoticeReadFailed, fmt.Sprintf("%d records are in the hash tree, but missing from the store", lost))
 		p.loseData()
 	}
 	return nil

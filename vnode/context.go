@@ -50,10 +50,10 @@ func (p *partition) shortenContext(class int, k replica.Key, before, after causa
 	return after
 }
 
-// shortensContexts reports whether entries may be left out of the contexts of a class of keys. They may not as long as
-// some member can't do that: it would keep the entries, and each comparison with it would find a difference. Nor may
-// they for keys that all members hold, because members without a slot tell nobody what they have seen.
-func (x *Executor) shortensContexts(class int) bool { return x.config.Sheds && class != x.classes() }
+// shortensContexts reports whether entries may be left out of the contexts of a class of keys. All members must
+// support this: a member that kept the entries would differ from the others in every comparison. Keys of types with
+// n=all keep all entries, because members without a slot tell nobody what they have seen.
+func (x *Executor) shortensContexts(class int) bool { return x.config.Sheds && class != x.copyClass() }
 
 // remember keeps p as the past of k. It does nothing if there are pastsMax pasts that are younger than pastAge.
 func (h *history) remember(k replica.Key, p past) {

@@ -10,16 +10,16 @@ import (
 type prepared struct {
 	before  stored
 	after   causal.Object
-	encoded []byte // after, with all values inline
+	encoded []byte // the encoding of after; with Coordinate.MayOmitValues, it lacks earlier values that are stored apart
 	dot     causal.Dot
-	// isRepeated: an earlier attempt of the request is here already. Nothing has to be saved.
+	// isRepeated is set if an earlier attempt of the request is here already. Nothing has to be saved.
 	isRepeated bool
 }
 
-// coordinate gives a write its dot, and answers with the object that the write led to. The object is sent to the
-// other owners before it is durable here, either whole or without the values that they have. So if this member
-// crashes, the other owners may have a write that it lost. This does no harm, because no other write ever gets the
-// same dot: after a crash, or a batch that may not be on disk, the vnode uses a new actor.
+// coordinate gives a write its dot, and answers with the object that the write led to. The object is sent to the other
+// owners before it is durable here, either whole or without its earlier large values. So if this member crashes, the
+// other owners may have a write that it lost. This does no harm, because no other write ever gets the same dot: after
+// a crash, or a batch that may not be on disk, the vnode uses a new actor.
 func (p *partition) coordinate(m replica.Coordinate) error {
 	if err := p.x.checkType(m.Write.Key.Type); err != nil {
 		return err
@@ -67,7 +67,7 @@ func (p *partition) coordinate(m replica.Coordinate) error {
 	return nil
 }
 
-// prepare returns what a write leads to.
+// prepare computes the object that results from a write. It saves nothing.
 func (p *partition) prepare(m replica.Coordinate) (prepared, error) {
 	w := m.Write
 	s, err := p.load(w.Key)
@@ -111,19 +111,19 @@ func (p *partition) write(h *history, class int, before causal.Object, m replica
 	if err != nil {
 		return fail(err)
 	}
-	// The write replaces the siblings of kept that ctx covers.
-	ctx, kept := m.Write.Context, before
+	// The write is applied to base, and replaces those of its siblings that ctx covers.
+	ctx, base := m.Write.Context, before
 	if m.LastWriteWins || (m.Write.Change.Blind() && !m.Write.Delete) {
 		if m.Write.Once {
 			// It may turn out later that another attempt of the request was carried out and then replaced. This
 			// write then has no effect, and whatever it had replaced would be gone. So it replaces only what is
 			// older than the request's id.
-			kept = before.WithoutOlder(m.Write.Request.Time(), kindOf)
+			base = before.WithoutOlder(m.Write.Request.Time(), kindOf)
 		} else {
 			ctx.Seen = ctx.Seen.Join(before.Context)
 		}
 	}
-	if err := checkLimits(before, kept, ctx, m); err != nil {
+	if err := checkLimits(before, base, ctx, m); err != nil {
 		return fail(err)
 	}
 	// Values that are stored apart are read this late because a refused write does not need them.
@@ -131,7 +131,7 @@ func (p *partition) write(h *history, class int, before causal.Object, m replica
 		if before, err = p.withValues(m.Write.Key, before); err != nil {
 			return fail(err)
 		}
-		kept = kept.WithValuesOf(before)
+		base = base.WithValuesOf(before)
 	}
 	if err := p.checkCount(before, m.Write); err != nil {
 		return fail(err)
@@ -141,9 +141,9 @@ func (p *partition) write(h *history, class int, before causal.Object, m replica
 		return fail(err)
 	}
 	if !m.Write.Delete {
-		kept = kept.WithoutTombstones()
+		base = base.WithoutTombstones()
 	}
-	after := causal.Write(kept, ctx, sibling)
+	after := causal.Write(base, ctx, sibling)
 	if !h.isFallback { // a fallback has not seen what the owners have
 		after = p.shortenContext(class, m.Write.Key, before, after)
 	}
@@ -173,13 +173,13 @@ func (p *partition) withKnown(h *history, have causal.Object, known []byte) (cau
 // A write after which the key has a single value is never refused here: only the limit for a value applies to
 // it. Nor is a write that leaves the key no larger than it was. So clients can shrink a key that has grown
 // beyond its limits because both sides of a cut network added to it.
-func checkLimits(before, kept causal.Object, ctx causal.Context, m replica.Coordinate) error {
+func checkLimits(before, base causal.Object, ctx causal.Context, m replica.Coordinate) error {
 	if m.HeldByOthers != nil {
-		before, kept = causal.Merge(before, m.HeldByOthers[0]), causal.Merge(kept, m.HeldByOthers[0])
+		before, base = causal.Merge(before, m.HeldByOthers[0]), causal.Merge(base, m.HeldByOthers[0])
 	}
 	was, after := replica.SizeOf(before), replica.Size{Siblings: 1, Bytes: len(m.Write.Value)}
-	for i := range kept.Siblings {
-		if s := &kept.Siblings[i]; !ctx.Covers(s.Dot) {
+	for i := range base.Siblings {
+		if s := &base.Siblings[i]; !ctx.Covers(s.Dot) {
 			after.Siblings++
 			after.Bytes += s.ValueSize
 		}

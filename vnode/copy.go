@@ -14,7 +14,7 @@ func (p *partition) admitToCopy(m replica.Message) bool {
 	if !isCopy && (!p.x.hasCopies() || !p.ownsNothing()) {
 		return false
 	}
-	isCopied := func(k replica.Key) bool { return p.x.config.Types[k.Type] == p.x.classes() }
+	isCopied := func(k replica.Key) bool { return p.x.config.Types[k.Type] == p.x.copyClass() }
 	switch m := m.(type) {
 	case replica.Store:
 		return isCopied(m.Key)
@@ -34,14 +34,14 @@ func (p *partition) admitToCopy(m replica.Message) bool {
 // hasCopies reports whether there are bucket types with n=all.
 func (x *Executor) hasCopies() bool {
 	for _, class := range x.config.Types {
-		if class == x.classes() {
+		if class == x.copyClass() {
 			return true
 		}
 	}
 	return false
 }
 
-// becomeCopy begins a copy at a vnode without a slot that gets a write or is to be compared. An error says why the
+// becomeCopy turns a vnode without a slot into a copy, when it gets its first write or exchange. An error says why the
 // vnode can't handle the request.
 func (p *partition) becomeCopy(env *replica.Envelope) error {
 	self := p.x.config.Self

@@ -20,7 +20,7 @@ const (
 	sumMax = 1 << 61
 )
 
-// countersMax bounds the counters that a vnode remembers something of.
+// countersMax bounds the entries of partition.counters.
 const countersMax = 10_000
 
 // isIncrement reports whether k is the key of an exactly-once increment.
@@ -54,7 +54,7 @@ func foldedKey(k replica.Key) replica.Key {
 	return folded
 }
 
-// countedOnce is what a vnode remembers of the exactly-once increments of a counter that are not folded.
+// countedOnce is a summary of the exactly-once increments of a counter that are not folded.
 type countedOnce struct {
 	increments int
 	// units is an upper bound for the sum of their absolute values, in units of 2^unitBits.
@@ -77,8 +77,7 @@ func (c countedOnce) with(o causal.Object, isAdded bool) (countedOnce, error) {
 	return countedOnce{c.increments - 1, c.units - units}, nil
 }
 
-// counter returns what is known of the counter that k is a part of. It reads all increments if the vnode does not
-// remember them.
+// counter returns the summary of the counter that k is a part of. If none is cached, it reads all increments.
 func (p *partition) counter(k replica.Key) (countedOnce, error) {
 	name := counterOf(k)
 	if c, ok := p.counters[name]; ok {
@@ -99,8 +98,8 @@ func (p *partition) counter(k replica.Key) (countedOnce, error) {
 	return c, nil
 }
 
-// updateCounter updates what is known of a counter when k, which may be one of its increments, changes from before to
-// after. Was and is say whether k had a record before the change, and whether it has one afterwards.
+// updateCounter updates the cached summary of a counter when k, which may be one of its increments, changes from
+// before to after. Was and is say whether k had a record before the change, and whether it has one afterwards.
 func (p *partition) updateCounter(k replica.Key, before, after causal.Object, was, is bool) {
 	if len(p.counters) == 0 || !p.isIncrement(k) {
 		return

@@ -8,18 +8,19 @@ import (
 	"github.com/ringd/ringd/storage"
 )
 
-// deliveries say which owners took the writes that this vnode coordinated as a fallback, and in which of their
-// lives. An owner that loses data begins a new life. If this vnode then told the owner "you have merged these
-// writes", the owner would take them for deleted, and would delete them at the other owners, too.
+// deliveries records which owners received the writes that this vnode coordinated as a fallback, and in which life
+// (see partition.life). After a delivery, the fallback tells the owner to add these writes to its seen. It must not do
+// so if the owner received some of them in an earlier life, and may have lost them since. The owner would conclude
+// that the missing writes were deleted, and would delete them at the other owners, too.
 type deliveries struct {
-	// tracked has the actors of asFallback for which takenBy knows of every removed hint. After a restart, no
-	// earlier actor is tracked, because takenBy is only in memory.
+	// tracked has the actors of asFallback whose deliveries are all recorded in takenBy. TakenBy is only in memory, so
+	// a restart tracks only those actors of which no hint was delivered yet.
 	tracked map[causal.Actor]bool
-	// takenBy has the life of the owner that took hints with an actor's dots before they were removed here.
+	// takenBy has, for each slot and actor, the life in which the slot's owner received hints with the actor's dots.
 	takenBy map[taken]uint64
 }
 
-// taken names the hints with dots of an actor that the owner of a slot took.
+// taken is a key of deliveries.takenBy.
 type taken struct {
 	slot  int
 	actor causal.Actor
@@ -55,8 +56,8 @@ func (d *deliveries) has(a causal.Actor, slots int) bool {
 	return false
 }
 
-// mergedAtOwner covers the writes coordinated by this fallback that the owner of a slot will have merged in the given
-// life, once it has taken the hints that are kept for it now.
+// mergedAtOwner returns the vector that the owner of a slot may add to its seen after it has stored all present hints.
+// The vector covers only writes that this fallback coordinated. Life is the owner's present life.
 func (p *partition) mergedAtOwner(slot int, life uint64) causal.Vector {
 	var merged causal.Vector
 	for _, d := range p.asFallback.merged() {
@@ -158,9 +159,9 @@ func (p *partition) dropHints(m replica.DropHints) error {
 		if h.size == 0 || h.object.Digest() != m.Versions[i] {
 			continue
 		}
-		if p.asFallback.hasGiven(h.object.Context) {
-			// The states that one actor makes of a key have to build on each other. The next one would build on
-			// this hint, which is removed now. So a new actor makes it.
+		if p.asFallback.hasActorIn(h.object.Context) {
+			// Each write of an actor to a key must build on the actor's previous write to that key. That write is
+			// removed with this hint, so the next one needs a new actor.
 			p.asFallback.retire()
 		}
 		p.noteDelivered(m.Slot, m.Life, h.object.Context)

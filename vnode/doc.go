@@ -11,8 +11,8 @@
 // order of the batches. Package vnode/executor does this with goroutines, and
 // internal/sim in a single thread.
 //
-// The type partition has the state and the decisions of one vnode. A request begins in serve.go, and slot.go
-// decides whether the vnode may handle it. Coordinate.go gives writes their dots. Store.go merges objects that
-// arrive, from coordinators, exchanges and moves. Read.go reads objects for clients and for moves. Hint.go has what
-// a fallback does, exchange.go the comparison with other owners, and move.go the change of owners.
+// A vnode is what one member runs for one partition. The type partition implements it. A request begins in serve.go,
+// and slot.go decides whether the vnode may handle it. Coordinate.go gives writes their dots. Store.go merges objects
+// that arrive, from coordinators, exchanges and moves. Read.go reads objects for clients and for moves. Hint.go has
+// what a fallback does, exchange.go the comparison with other owners, and move.go the change of owners.
 package vnode

@@ -41,39 +41,39 @@ type Notice struct {
 type NoticeKind uint8
 
 const (
-	// NoticeNewActor: the vnode took a new actor.
+	// NoticeNewActor says that the vnode took a new actor.
 	NoticeNewActor NoticeKind = iota
-	// NoticeOwnDots: a message had dots of this vnode's actor that the actor never gave. The vnode's data went
-	// back in time, and the start of the member did not notice it.
+	// NoticeOwnDots says that a message mentioned a write which this vnode coordinated, but does not remember: the
+	// write's counter is higher than the vnode's own. So the vnode's disk was rolled back, for example to a backup.
 	NoticeOwnDots
-	// NoticeCommitFailed: the fate of a batch is unknown. The executor serves no more requests.
+	// NoticeCommitFailed says that a batch failed, and may or may not be on disk. The executor serves no more requests.
 	NoticeCommitFailed
-	// NoticeReadFailed: the disk returned an error, or a corrupt record.
+	// NoticeReadFailed says that the disk returned an error, or a corrupt record.
 	NoticeReadFailed
-	// NoticeSkew: the clock did not follow a timestamp, because it was more than MaxSkew ahead.
+	// NoticeSkew says that the clock did not follow a timestamp, because it was more than MaxSkew ahead.
 	NoticeSkew
-	// NoticeDamaged: the object of Key is corrupt. Requests for it fail until a replica.Restore replaces it by what
+	// NoticeDamaged says that the object of Key is corrupt. Requests for it fail until a replica.Restore replaces it by what
 	// the other owners have.
 	NoticeDamaged
-	// NoticeVnodeFailed: the disk returned an error, and the vnode refuses requests for a while.
+	// NoticeVnodeFailed says that the disk returned an error, and the vnode refuses requests for a while.
 	NoticeVnodeFailed
-	// NoticeVnodeServes: the time for which the vnode refused requests is over. It takes them again, and so tries
+	// NoticeVnodeServes says that the time for which the vnode refused requests is over. It takes them again, and so tries
 	// the disk.
 	NoticeVnodeServes
-	// NoticeHintStored: a key got a hint.
+	// NoticeHintStored says that a key got a hint.
 	NoticeHintStored
-	// NoticeHintRefused: there is no room for more hints.
+	// NoticeHintRefused says that there is no room for more hints.
 	NoticeHintRefused
-	// NoticeHintDropped: a hint was corrupt. Its owner has to get the write from other owners.
+	// NoticeHintDropped says that a hint was corrupt. Its owner has to get the write from other owners.
 	NoticeHintDropped
-	// NoticeWhole: the vnode had lost data, and has all of it again.
+	// NoticeWhole says that the vnode had lost data, and has all of it again.
 	NoticeWhole
-	// NoticeRepeated: an exactly-once request came again, and had been carried out here.
+	// NoticeRepeated says that an exactly-once request came again, and had been carried out here.
 	NoticeRepeated
-	// NoticeTwin: an exactly-once request was carried out by two members. One of the two attempts has no effect.
+	// NoticeTwin says that an exactly-once request was carried out by two members. One of the two attempts has no effect.
 	NoticeTwin
-	// NoticeLossAccepted: the vnode had lost data, and answers with what is left of it.
+	// NoticeLossAccepted says that the vnode had lost data, and answers with what is left of it.
 	NoticeLossAccepted
-	// NoticeDropped: the vnode owns nothing any more, and removed its data.
+	// NoticeDropped says that the vnode owns nothing any more, and removed its data.
 	NoticeDropped
 )

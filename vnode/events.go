@@ -17,8 +17,7 @@ type Request struct {
 	Reply    any
 }
 
-// Synced reports that a batch and all before it are durable. If Err is not nil, their
-// fate is unknown.
+// Synced reports that a batch and all before it are durable. If Err is not nil, they may or may not be on disk.
 type Synced struct {
 	Batch BatchID
 	Err   error
@@ -30,7 +29,7 @@ type Installed struct {
 	Ring *ring.Ring
 	// Moves are the moves under way that are to be carried out now, by partition.
 	Moves map[ring.PartitionID]replica.Move
-	// Leaving: the member is leaving the cluster and takes no more hints.
+	// Leaving says that the member is leaving the cluster and takes no more hints.
 	Leaving bool
 	// Types has the class of each bucket type. A request for another type waits for a newer state.
 	Types map[string]int
@@ -63,8 +62,8 @@ const (
 	RoomNone
 )
 
-// Clock tells how far the clock of the steps is behind the time of day. Expiry and the order of
-// writes by time follow the time of day.
+// Clock tells how far the time that is passed to Step is behind the time of day. Expiry and the order of writes by
+// time follow the time of day.
 type Clock struct{ Behind time.Duration }
 
 // Stop ends the executor. Its last batch marks the vnodes as cleanly stopped, and later requests are refused.

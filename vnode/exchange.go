@@ -78,8 +78,8 @@ func (p *partition) addSeen(m replica.AddSeen) error {
 		p.saveSeen()
 	}
 	if m.Closed == 0 && !m.Complete {
-		// Hints were delivered. That is no exchange: the sender, which may be an owner too, can have more for this
-		// vnode.
+		// Hints were delivered. A delivery does not count as an exchange: even if the sender is an owner, it has sent
+		// only its hints.
 		p.answerAfterAll(replica.AddSeenAnswer{})
 		return nil
 	}

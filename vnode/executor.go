@@ -32,12 +32,12 @@ type Executor struct {
 	// config.HeldMax.
 	waiting []Request
 	room    RoomLevel
-	// clockBehind is how far the clock of the steps is behind the time of day.
+	// clockBehind is how far the time that is passed to Step is behind the time of day.
 	clockBehind time.Duration
 	// hintBytes is the size of all hints of this executor's partitions. It is -1 until they are counted.
 	hintBytes int64
 
-	failed  error // of a batch; nothing is served afterwards
+	failed  error // the error of the first batch that failed; nothing is served afterwards
 	stopped bool
 
 	// Of the current step:
@@ -86,7 +86,7 @@ func (x *Executor) Step(now time.Time, events []Event, engine storage.Reader) Ef
 	return fx
 }
 
-// updateCache takes over what a step wrote, and what it found damaged.
+// updateCache puts the records that a step wrote into the cache, and evicts those that it found damaged.
 func (x *Executor) updateCache(fx Effects) {
 	for _, n := range fx.Notices {
 		if n.Kind == NoticeDamaged {
@@ -172,8 +172,8 @@ func (x *Executor) withDroppedTypes(e Installed) Installed {
 	return e
 }
 
-// stop marks the actors as cleanly stopped, so that the next start may go on with them, and saves the sums of the
-// hash trees. Nothing is marked if this start was not proven, as the next one could not believe it.
+// stop marks the actors as cleanly stopped, so that the next start may go on with them, and saves the sums of the hash
+// trees. Without Config.Proven, no actor is marked, because the next start could not trust the mark.
 func (x *Executor) stop() {
 	if x.stopped {
 		return

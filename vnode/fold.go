@@ -9,13 +9,13 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// fold adds an old exactly-once increment to its counter's sum, or removes it. The increment is added, with all
-// increments before it, once every attempt of the requests of its time is merged here. It is removed once every
+// foldIncrement adds an old exactly-once increment to its counter's sum, or removes it. The increment is added, with
+// all increments before it, once every attempt of the requests of its time is merged here. It is removed once every
 // owner has the sum. This has nothing to do with causal.Fold, which decides what a read shows.
 //
 // The sum replaces all increments up to its time, wherever they are still stored. All owners have the same increments by
 // then, and so would make the same sum. Only the owner of slot 0 makes it, and comparisons bring it to the others.
-func (p *partition) fold(class int, s stored) error {
+func (p *partition) foldIncrement(class int, s stored) error {
 	_, name, err := crdt.CutObject(s.key.Key)
 	if err != nil {
 		return err

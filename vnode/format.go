@@ -19,7 +19,7 @@ func seal(b []byte) []byte {
 	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
-// unseal returns what a sealed record has between its version and its checksum. Its errors are corrupt ones.
+// unseal returns what a sealed record has between its version and its checksum. All of its errors satisfy isCorrupt.
 func unseal(record []byte) ([]byte, error) {
 	if len(record) < 1+4 {
 		return nil, fmt.Errorf("record of %d bytes: %w", len(record), causal.ErrMalformed)

@@ -21,7 +21,7 @@ func (p *partition) coordinateHint(m replica.Coordinate) error {
 	}
 	class := m.Slots
 	if m.Everywhere {
-		class = p.x.classes()
+		class = p.x.copyClass()
 	}
 	parts := make([]hintedPart, m.Write.Parts())
 	growth := 0
@@ -57,7 +57,7 @@ func (p *partition) coordinateHint(m replica.Coordinate) error {
 	return nil
 }
 
-// hintedPart is what a fallback keeps of a key that it coordinates a write of.
+// hintedPart is the write of one key at a fallback, with the hints that the key has so far.
 type hintedPart struct {
 	before    causal.Object // of all slots
 	hints     []hint        // by slot; empty if an earlier attempt of the write is here already

@@ -12,8 +12,8 @@ import (
 // A vnode that lost data is incomplete. It takes writes, but answers no reads until it was compared with enough
 // other owners to have every acknowledged write again.
 
-// loseData forgets what the vnode has merged, because some of the data is gone. What comes in is then taken for new
-// again.
+// loseData forgets what the vnode has merged, because some of the data is gone. Otherwise the vnode would reject the
+// lost writes as deleted when other owners send them again.
 func (p *partition) loseData() {
 	p.retireActors()
 	p.life, p.exchange = p.x.config.Random(), exchange{}
@@ -93,8 +93,8 @@ func (p *partition) isEnough(members map[ring.MemberID]bool, limit int) bool {
 	return true
 }
 
-// loss says what becomes of the data that the vnode lost. It is stuck if the vnode was compared with all other
-// owners, and they were not enough. A copy gets its data from the first complete owner.
+// loss reports whether the vnode has lost data, and whether it can get the data back. The loss is stuck if the vnode
+// was compared with all other owners, and too few of them were complete. A copy is never stuck.
 func (p *partition) loss() replica.Loss {
 	if !p.incomplete {
 		return replica.LossNone
@@ -110,14 +110,14 @@ func (p *partition) loss() replica.Loss {
 	return replica.LossStuck
 }
 
-// lossStatus says what becomes of the data that the vnode lost.
+// lossStatus answers with the result of loss.
 func (p *partition) lossStatus() error {
 	p.answerNow(replica.LossAnswer{Loss: p.loss()})
 	return nil
 }
 
-// acceptLoss completes a vnode whose loss is stuck, because a person decided so. It has what every other owner had.
-// What only owners had that lost their data, too, is gone.
+// acceptLoss completes a vnode whose loss is stuck, because a person decided so. The vnode has everything that the
+// other owners still have. Writes that all of their holders lost are gone.
 func (p *partition) acceptLoss() error {
 	answer := replica.LossAnswer{Loss: p.loss()}
 	if answer.Loss == replica.LossStuck {
@@ -128,11 +128,12 @@ func (p *partition) acceptLoss() error {
 	return nil
 }
 
-// Lose prepares a partition that lost data for its vnode, with the changes that it adds to b. Left has what is left
-// of the partition. Its objects and hints stay, and everything that was derived from all of them goes.
+// Lose adds to b the changes that mark a partition as having lost data. Call it before the vnode starts. Left is the
+// store with the remains of the partition. Objects and hints stay. Records that describe the partition as a whole,
+// such as seen, are removed.
 //
-// Agreed is the agreed state, and self the member. If self is an owner, the vnode is incomplete. The caller then has the
-// indexes set right by a replica.CheckTree before the vnode is compared with other owners.
+// Agreed is the agreed state, and self the member. If self is an owner, the vnode is incomplete. The caller must then
+// repair the indexes with replica.CheckTree before the vnode is compared with other owners.
 func Lose(b *storage.Batch, left storage.Reader, id ring.PartitionID, self ring.MemberID, agreed Installed) error {
 	for _, derived := range storage.DerivedRanges(uint32(id)) {
 		b.DeleteRange(derived.Lower, derived.Upper)

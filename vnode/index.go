@@ -7,8 +7,8 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// index changes the indexes of an object that changes from before to after: the hash tree, the notes of what is to be
-// reaped and of what expires, and what is known of counters. Seen is what the vnode has merged.
+// index changes the indexes of an object that changes from before to after: the hash tree, the reap index, the expiry
+// index, and the cached summaries of counters. Seen is what the vnode has merged.
 //
 // The tree has an entry for every object with a value, and for a deletion until seen covers it.
 func (p *partition) index(k replica.Key, before, after causal.Object, seen causal.Vector) error {
@@ -38,8 +38,8 @@ func (p *partition) index(k replica.Key, before, after causal.Object, seen causa
 	return nil
 }
 
-// needsReaping reports whether reap has to look at o from time to time: o is what a deletion left, or it is an
-// increment that is to be added to its counter's sum.
+// needsReaping reports whether reap has to look at o from time to time: o is deleted, or it is an increment that is to
+// be added to its counter's sum.
 func (p *partition) needsReaping(k replica.Key, o causal.Object) bool {
 	return len(o.Context) > 0 && (!o.Live() || p.isIncrement(k))
 }

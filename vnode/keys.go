@@ -77,12 +77,13 @@ func treeKey(id ring.PartitionID, class int, leaf uint32, k replica.Key) []byte 
 	return storage.AppendTreeKey(nil, uint32(id), uint8(class), leaf, []byte(k.Type), []byte(k.Bucket), []byte(k.Key))
 }
 
-// graveKey is the key of a note, the grave of k. It says that reap has to look at k (see needsReaping).
+// graveKey is the key of k's entry in the reap index, which package storage calls a grave. The index lists the keys
+// that reap has to visit: deleted keys and exactly-once increments.
 func graveKey(id ring.PartitionID, k replica.Key) []byte {
 	return storage.AppendGraveKey(nil, uint32(id), []byte(k.Type), []byte(k.Bucket), []byte(k.Key))
 }
 
-// expiryKey is the key of the note that the last value of k expires at a time, in Unix milliseconds.
+// expiryKey is the key of k's entry in the expiry index. Millis is when k's last value expires, in Unix milliseconds.
 func expiryKey(id ring.PartitionID, millis int64, k replica.Key) []byte {
 	return storage.AppendExpiryKey(nil, uint32(id), millis, []byte(k.Type), []byte(k.Bucket), []byte(k.Key))
 }

@@ -65,8 +65,8 @@ func (p *partition) listKeys(m replica.List) (replica.ListAnswer, error) {
 	return answer, err
 }
 
-// listRange calls yield for the objects in a range of the engine's keys, in order, until yield returns false. What
-// yield gets is valid during the call only.
+// listRange calls yield for the objects in a range of the engine's keys, in order, until yield returns false. The
+// arguments of yield are valid during the call only.
 func (p *partition) listRange(lower, upper []byte, yield func(storage.DataKey, causal.Object) bool) error {
 	var bad error
 	err := p.batch.Scan(lower, upper, func(key, value []byte) bool {

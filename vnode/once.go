@@ -8,12 +8,12 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// An exactly-once request leaves its id with what it wrote. The id is first that of a sibling, then among the spent
-// ids of the object, or it names an increment of a counter. It may be forgotten once this vnode has merged every
-// attempt of the request that can still arrive. No fixed time ensures that. Instead, each owner durably *closes*
-// times: it gives no more dots to requests drawn up to a closed time. An owner closes times when another owner
-// begins to compare itself with it. After the comparison, the other owner has everything that requests up to that
-// time ever wrote. So ids may be forgotten up to the time that all owners have closed.
+// The id of an exactly-once request is stored with its effect: in the sibling, later in Object.Spent, or in the key of
+// a counter's increment. The id may be forgotten once this vnode has merged every attempt of the request that can
+// still arrive. No fixed time ensures that. Instead, each owner durably *closes* times: it gives no more dots to
+// requests drawn up to a closed time. An owner closes times when another owner begins to compare itself with it. After
+// the comparison, the other owner has everything that requests up to that time ever wrote. So ids may be forgotten up
+// to the time that all owners have closed.
 
 // closingsPerWindow is how often an owner closes times in one Installed.OnceWindow. Each time costs a record on disk.
 const closingsPerWindow = 8

@@ -17,8 +17,8 @@ type partition struct {
 	x     *Executor
 	batch *batch.Batcher[Answer] // of x
 
-	// life is a random number. A new one is drawn when the member starts, and when data was lost. What another
-	// owner compared with this vnode in one life says nothing about the next.
+	// life is a random number that names a period in which the vnode lost no data. The vnode draws a new one when the
+	// member starts, and when it loses or drops data. The result of a comparison is valid only within one life.
 	life uint64
 	// failedUntil is when the disk is tried again after it returned an error. It is zero if it returned none.
 	failedUntil time.Time
@@ -26,16 +26,16 @@ type partition struct {
 	clock      causal.HLC // last timestamp that was given to a write
 	asOwner    history    // of the stored objects
 	asFallback history    // of the writes that this vnode coordinated as a fallback, and keeps as hints
-	// isUnsaved: an actor gave dots in the open batch, which does not have the actor's record yet.
+	// isUnsaved is set if an actor gave dots in the open batch, which does not have the actor's record yet.
 	isUnsaved bool
 
 	slot slotStatus
 	// informed are the other owners that refuse messages of rings from before the rebuild of this slot.
 	informed map[ring.MemberID]bool
 
-	// incomplete: data was lost, and the owners in sources have not returned all of it.
+	// incomplete is set if data was lost, and the owners in sources have not returned all of it.
 	incomplete bool
-	// sources are the owners that were compared with this vnode since. The value says whether that owner was
+	// sources are the owners that were compared with this vnode since the loss. The value says whether that owner was
 	// complete.
 	sources map[ring.MemberID]bool
 
@@ -46,11 +46,11 @@ type partition struct {
 	// closedUpTo is a time. This vnode gives no dots to exactly-once requests whose ids were drawn up to then.
 	// Invariant: it never goes back, and is on disk before another member is told.
 	closedUpTo time.Time
-	// counters has what is known of counters that were written to recently.
+	// counters caches the summaries of counters that were written to recently.
 	counters map[replica.Key]countedOnce
 
 	trees *trees // nil until somebody asks for a sum
-	// treesSaved: the disk may have sums that are right as long as no entry changes.
+	// treesSaved is set if the disk has a record of the sums. The next change of an entry has to delete it.
 	treesSaved bool
 
 	hints     *hintTotals // nil until somebody asks for them

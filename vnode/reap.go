@@ -5,11 +5,11 @@ import (
 	"github.com/ringd/ringd/storage"
 )
 
-// reap removes what is left of deletions once every owner is known to have durably seen them. It also removes their
-// entries from the hash tree once this vnode has seen them. A copy waits for nobody, because no owner relies on it to
-// know what was deleted.
+// reap visits one page of the reap index (see graveKey). It removes a tombstone from the hash tree once this vnode has
+// seen the deletion, and from the disk once every owner has durably seen it. A copy does not wait for the owners,
+// because none of them relies on it. Reap also adds old exactly-once increments to the sums of their counters.
 //
-// What this vnode has seen is durable before the removal, because batches become durable in order.
+// The vnode's seen is durable before the removal, because batches become durable in order.
 func (p *partition) reap(m replica.Reap) error {
 	if !p.slot.isCopy {
 		p.closeExpired() // exchanges do this, too, but a single owner takes part in none
@@ -57,7 +57,7 @@ func (p *partition) reapKey(k replica.Key, answer *replica.ReapAnswer) error {
 			p.batch.Delete(graveKey(p.id, k))
 			return nil
 		}
-		err := p.fold(class, s)
+		err := p.foldIncrement(class, s)
 		if isCorrupt(err) {
 			// One of the counter's increments is corrupt. A read or the next check finds it, too.
 			p.notice(NoticeReadFailed, err.Error())
@@ -84,6 +84,7 @@ func (p *partition) reapKey(k replica.Key, answer *replica.ReapAnswer) error {
 	}
 	isNeeded := p.incomplete
 	if !p.slot.isCopy {
+		// The tombstone also stays while it has ids of exactly-once requests of which an attempt may still arrive.
 		isNeeded = isNeeded || s.object.Remembers(p.closedByAll(class)) || !p.haveAllSeen(class, s.object.Context)
 	}
 	if isNeeded {

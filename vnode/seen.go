@@ -32,7 +32,7 @@ func (p *partition) loadSeen() error {
 			h.seen, err = causal.DecodeVector(body)
 		}
 		if err != nil {
-			// To know less is safe: what comes in is merged again.
+			// An empty vector is safe: the vnode then merges writes again that it had merged before.
 			p.notice(NoticeReadFailed, "seen: "+err.Error())
 		}
 	}
@@ -43,11 +43,11 @@ func (p *partition) loadSeen() error {
 	return err
 }
 
-// forgetSeen forgets what a history says was merged, and its actors.
+// forgetSeen empties a history, in memory and on disk.
 func (p *partition) forgetSeen(h *history) {
 	*h = history{isFallback: h.isFallback}
 	p.saveSeen()
-	// The actors' records would bring back what their dots cover.
+	// Otherwise the next start would add the dots in these records to seen again.
 	for class := 1; class <= p.x.classes(); class++ {
 		p.batch.Delete(h.actorKey(p.id, class))
 	}
@@ -104,5 +104,8 @@ func (p *partition) isComparedSince(class int, o causal.Object) bool {
 	return true
 }
 
-// classes is the highest class that keys can have.
-func (x *Executor) classes() int { return replica.CopyClass(x.ring.Replicas()) }
+// classes returns the number of classes. They are numbered from 1.
+func (x *Executor) classes() int { return x.copyClass() }
+
+// copyClass returns the class of the bucket types with n=all. It is the highest class.
+func (x *Executor) copyClass() int { return replica.CopyClass(x.ring.Replicas()) }

@@ -33,8 +33,8 @@ func (p *partition) load(k replica.Key) (stored, error) {
 	return s, err
 }
 
-// decode returns what the engine has of a key, and reports a damaged record. The caller must not change encoded
-// afterwards.
+// decode decodes the record of k. If the record is corrupt, it also reports NoticeDamaged. The caller must not change
+// encoded afterwards.
 func (p *partition) decode(k replica.Key, encoded []byte) (stored, error) {
 	s := stored{key: k, encoded: encoded}
 	var err error
@@ -50,8 +50,8 @@ func (p *partition) reportDamage(k replica.Key, err error) {
 	p.x.notices = append(p.x.notices, Notice{Kind: NoticeDamaged, Partition: p.id, Key: k, Detail: err.Error()})
 }
 
-// scanAfter calls yield for the objects after a cursor, in the order of their keys, until yield returns false.
-// What yield gets is valid during the call only.
+// scanAfter calls yield for the objects after a cursor, in the order of their keys, until yield returns false. The
+// arguments of yield are valid during the call only.
 func (p *partition) scanAfter(hasCursor bool, cursor replica.Key, yield func(k replica.Key, encoded []byte) bool) error {
 	lower, upper := storage.DataRange(uint32(p.id))
 	if hasCursor {
@@ -139,8 +139,8 @@ func withValues(engine storage.Reader, id ring.PartitionID, k replica.Key, o cau
 }
 
 // save replaces what the vnode has of a key by after, and changes the indexes with it. The values of after are inline,
-// or stored apart already. Encoded, if not nil, is the encoding of after with all values inline. After an error, the
-// batch may have a part of the changes.
+// or stored apart already. Encoded, if not nil, is the encoding of after. After an error, the batch may have a part of
+// the changes.
 func (p *partition) save(s stored, after causal.Object, encoded []byte) error {
 	seen := p.asOwner.merged()
 	if err := p.index(s.key, s.object, after, seen); err != nil {
@@ -188,8 +188,8 @@ func isStoredApart(o causal.Object, d causal.Dot) bool {
 	return slices.ContainsFunc(o.Siblings, func(s causal.Sibling) bool { return s.Dot == d && s.Apart })
 }
 
-// remove deletes what is left of a deletion or of an increment, with the notes about it. The tree has no entry for
-// it any more.
+// remove deletes the record of a deleted key or of a folded increment, and its entry in the reap index. The caller has
+// removed the entry in the hash tree.
 func (p *partition) remove(s stored) {
 	p.updateCounter(s.key, s.object, causal.Object{}, true, false)
 	p.batch.Delete(graveKey(p.id, s.key))
@@ -197,8 +197,8 @@ func (p *partition) remove(s stored) {
 	p.batch.Touch(s.diskKey)
 }
 
-// restore replaces a corrupt record by what the other owners have. That has everything that was acknowledged, but
-// perhaps not everything that this vnode has seen.
+// restore replaces a corrupt record by the other owners' version. That version has every acknowledged write, but may
+// lack other writes that this vnode has seen. So the vnode forgets what it has seen.
 func (p *partition) restore(m replica.Restore) error {
 	if err := p.x.checkType(m.Key.Type); err != nil {
 		return err

@@ -30,7 +30,7 @@ func New(bytesMax int) *Cache {
 	return &Cache{generationMax: bytesMax / 2, young: make(map[string][]byte)}
 }
 
-// Over has the cache read from engine, and returns the cache.
+// Over makes the cache read from engine, and returns the cache.
 func (c *Cache) Over(engine storage.Reader) *Cache {
 	c.Reader = engine
 	return c
@@ -71,7 +71,8 @@ func (c *Cache) keep(key string, value []byte) {
 	c.youngBytes += size
 }
 
-// Applied takes over the changes of a batch that is applied to the engine before the next read.
+// Applied updates the cache with the changes of a batch. The caller applies the batch to the engine before the next
+// read.
 func (c *Cache) Applied(b *storage.Batch) {
 	for _, op := range b.Ops() {
 		if op.Kind == storage.OpDeleteRange {

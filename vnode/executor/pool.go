@@ -20,7 +20,8 @@ var ErrClosed = errors.New("the executors are closed")
 
 // Config describes a Pool.
 type Config struct {
-	// Vnode describes the executors. Its HintBytesMax is that of the member.
+	// Vnode describes the executors. Its HintBytesMax is the limit for the whole member, and the executors share it
+	// equally.
 	Vnode vnode.Config
 	// Executors is the number of executors. Each makes batches of its own, and a large part of a write's cost is that
 	// of its batch. Fewer executors would make larger batches, but one that waits for the disk would hold up more
@@ -38,7 +39,7 @@ type Config struct {
 	CacheBytes int
 	// NewerState is called when a request shows that another member has a newer agreed state. It must not block.
 	NewerState func(ring.MemberID)
-	// Notice is called with what an operator may want to know. It must not block.
+	// Notice is called for each event that an operator may want to know of. It must not block.
 	Notice func(vnode.Notice)
 }
 
@@ -85,7 +86,8 @@ func (p *Pool) Submit(env replica.Envelope, reply Reply) error {
 	return r.submit(vnode.Request{Envelope: env, Reply: reply})
 }
 
-// Install tells the executors of a newer agreed state. Its HintBytesMax is that of the member.
+// Install tells the executors of a newer agreed state. Its HintBytesMax is the limit for the whole member, and the
+// executors share it equally.
 func (p *Pool) Install(e vnode.Installed) {
 	e.HintBytesMax /= int64(len(p.executors))
 	p.broadcast(e)

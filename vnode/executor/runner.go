@@ -29,7 +29,7 @@ type runner struct {
 	failed error // of the last batch that failed; to be read once running is done
 }
 
-// commit is a batch that was applied. Err says that this failed.
+// commit is a batch that waits for its sync. If err is not nil, the batch could not be applied.
 type commit struct {
 	id     vnode.BatchID
 	commit storage.Commit
@@ -67,7 +67,7 @@ func (r *runner) submit(request vnode.Request) error {
 	}
 }
 
-// close has run end. It does not wait for that.
+// close tells the goroutine run to finish, and returns at once.
 func (r *runner) close() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
