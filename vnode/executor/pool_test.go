@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -71,15 +72,21 @@ func TestCloseAnswersEverything(t *testing.T) {
 // gated is an engine whose batches become durable once the gate is open.
 type gated struct {
 	*simstore.Store
-	gate chan struct{}
+	gate          chan struct{}
+	failNextApply atomic.Bool
 }
+
+func newGated() *gated { return &gated{Store: simstore.New(), gate: make(chan struct{})} }
 
 type gatedCommit struct {
 	storage.Commit
 	gate chan struct{}
 }
 
-func (g gated) Apply(b *storage.Batch) (storage.Commit, error) {
+func (g *gated) Apply(b *storage.Batch) (storage.Commit, error) {
+	if g.failNextApply.Swap(false) {
+		return nil, errDisk
+	}
 	c, err := g.Store.Apply(b)
 	return gatedCommit{c, g.gate}, err
 }
@@ -92,7 +99,7 @@ func (c gatedCommit) Wait() error {
 // TestFullMailboxRefusesAtOnce: while the disk is stuck, requests fill the mailbox, and further ones are refused. All
 // accepted requests are answered once the disk works again.
 func TestFullMailboxRefusesAtOnce(t *testing.T) {
-	engine := gated{simstore.New(), make(chan struct{})}
+	engine := newGated()
 	c := config(t, 1)
 	c.MailboxMax, c.SyncsMax, c.Executors = 4, 2, 1
 	pool, err := executor.Open(c, engine)
@@ -174,7 +181,7 @@ func TestHintsOfAllExecutorsAreBounded(t *testing.T) {
 		}
 	}
 	fill()
-	if kept == 0 || kept*valueBytes > limit {
+	if kept*valueBytes < limit*3/4 || kept*valueBytes > limit {
 		t.Fatalf("%d hints of %d bytes are kept, with a limit of %d", kept, valueBytes, limit)
 	}
 	pool.Install(c.Vnode.Installed)
