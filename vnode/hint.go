@@ -96,11 +96,11 @@ func (p *partition) storeHint(m replica.Store) error {
 			continue
 		}
 		encoded := item.Object
-		if outcome != causal.Replaced || len(vouched.Context) > len(incoming.Context) {
+		if outcome != causal.Replaced || !vouched.Context.Equal(incoming.Context) {
 			encoded = causal.AppendObject(nil, after)
 		}
 		changes = append(changes, change{item.Key, have, encoded})
-		growth += len(encoded) - have.size
+		growth += len(hintKey(p.id, m.Slot, item.Key)) + len(encoded) - have.size
 	}
 	if err := p.x.checkRoom(!isLive); err != nil {
 		return err

@@ -36,14 +36,20 @@ func (p *partition) coordinateHint(m replica.Coordinate) error {
 	if err := p.checkHintRoom(growth); err != nil {
 		return err
 	}
-	var answer replica.Prepared
+	// All parts are prepared before the first is saved: either all of them change, or none.
 	for i := range parts {
-		item, dot, err := p.writeHints(class, parts[i], m.Part(i))
+		if err := p.prepareHinted(class, &parts[i], m.Part(i)); err != nil {
+			return err
+		}
+	}
+	var answer replica.Prepared
+	for i, part := range parts {
+		item, err := p.saveHinted(m.Write.Part(i).Key, part)
 		if err != nil {
 			return err
 		}
 		if i == 0 {
-			answer.Object, answer.Dot = item.Object, dot
+			answer.Object, answer.Dot = item.Object, part.dot
 		} else {
 			answer.Also = append(answer.Also, item)
 		}
@@ -62,6 +68,8 @@ type hintedPart struct {
 	before    causal.Object // of all slots
 	hints     []hint        // by slot; empty if an earlier attempt of the write is here already
 	growthMax int           // upper bound for the bytes that the write adds
+	after     causal.Object // the result of the write
+	dot       causal.Dot
 }
 
 func (p *partition) loadHintedPart(slots int, m replica.Coordinate) (hintedPart, error) {
@@ -94,26 +102,28 @@ func writtenBytesMax(before causal.Object, w replica.Write) int {
 	})
 }
 
-// writeHints gives the write of one key its dot, and keeps the result for every slot.
-func (p *partition) writeHints(class int, part hintedPart, m replica.Coordinate) (replica.Item, causal.Dot, error) {
-	k := m.Write.Key
+// prepareHinted gives the write of one key its dot, and sets part.after. It saves nothing.
+func (p *partition) prepareHinted(class int, part *hintedPart, m replica.Coordinate) (err error) {
 	if dot, isHere := part.before.HasRequest(m.Write.Request); isHere {
-		return replica.Item{Key: k, Object: causal.AppendObject(nil, part.before)}, dot, nil
+		part.after, part.dot = part.before, dot
+		return nil
 	}
-	after, dot, err := p.write(&p.asFallback, class, part.before, m)
-	if err != nil {
-		return replica.Item{}, dot, err
-	}
-	encoded := causal.AppendObject(nil, after)
+	part.after, part.dot, err = p.write(&p.asFallback, class, part.before, m)
+	return err
+}
+
+// saveHinted keeps the result of a prepared write as a hint for every slot, and returns it encoded.
+func (p *partition) saveHinted(k replica.Key, part hintedPart) (replica.Item, error) {
+	encoded := causal.AppendObject(nil, part.after)
 	for slot, h := range part.hints {
 		kept := encoded
-		if merged, outcome := causal.MergeOutcome(h.object, after); outcome != causal.Replaced {
+		if merged, outcome := causal.MergeOutcome(h.object, part.after); outcome != causal.Replaced {
 			kept = causal.AppendObject(nil, merged)
 		}
 		if err := p.saveHint(slot, k, h, kept); err != nil {
-			return replica.Item{}, dot, err
+			return replica.Item{}, err
 		}
+		p.batch.Touch(hintsKey(p.id, k))
 	}
-	p.batch.Touch(hintsKey(p.id, k))
-	return replica.Item{Key: k, Object: encoded}, dot, nil
+	return replica.Item{Key: k, Object: encoded}, nil
 }
