@@ -1,11 +1,13 @@
 package causal_test
 
 import (
+	"maps"
 	"slices"
 	"testing"
 
-	"github.com/ringd/ringd/causal"
 	"pgregory.net/rapid"
+
+	"github.com/ringd/ringd/causal"
 )
 
 // covered is the naive model of a vector: the set of the dots that it covers.
@@ -104,4 +106,16 @@ func TestVectorCheck(t *testing.T) {
 	if !slices.Equal(causal.Vector(nil).Join(nil), nil) || causal.Vector(nil).Get(1) != 0 {
 		t.Error("a nil vector covers something")
 	}
+}
+
+// TestMeet compares Meet with the intersection of two sets of dots.
+func TestMeet(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		a, b := drawVector.Draw(t, "a"), drawVector.Draw(t, "b")
+		want := covered(a)
+		maps.DeleteFunc(want, func(d causal.Dot, _ bool) bool { return !b.Covers(d) })
+		if got := a.Meet(b); got.Check() != nil || !maps.Equal(covered(got), want) {
+			t.Fatalf("got %v", got)
+		}
+	})
 }

@@ -2,6 +2,7 @@ package vnode_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
@@ -82,9 +83,57 @@ func TestOwnDotsFromOutsideEndTheActor(t *testing.T) {
 	b.step(request("s", replica.Store{Key: testKey("other"), Object: causal.AppendObject(nil, incoming)}))
 	next := object(t, b.step(put("2", "j", "y", nil))["2"][0]).Siblings[0].Dot
 	if next.Actor == first.Siblings[0].Dot.Actor {
-		t.Fatal("the actor went on although dots of it that it never gave are about")
+		t.Fatal("the vnode kept its actor, although a message had a higher counter for it")
 	}
 	if !hasNotice(b.notices, vnode.NoticeOwnDots) {
 		t.Fatalf("no alarm: %v", b.notices)
+	}
+}
+
+// TestNoCleanStopWithoutProof stops a member whose start was not proven, and one whose batch failed.
+func TestNoCleanStopWithoutProof(t *testing.T) {
+	for _, proven := range []bool{false, true} {
+		b := newBench(t)
+		b.start(1, proven)
+		first := b.dot(set("k", "v"))
+		if proven {
+			b.step(put("w", "k", "v", nil))
+			b.step(vnode.Synced{Batch: b.open[0], Err: errDisk})
+		}
+		b.config.Proven = true
+		b.restart()
+		b.equal("same actor", b.dot(set("k", "v")).Actor == first.Actor, false)
+	}
+}
+
+// TestOneActorForEachClassAndHistory also checks that each of them survives a clean stop.
+func TestOneActorForEachClassAndHistory(t *testing.T) {
+	b := newOwner(t)
+	b.config.Types["all"], b.config.Types["single"] = 4, 1
+	everywhere := set("all/k", "v")
+	everywhere.Everywhere = true
+	for start := range 3 {
+		b.restart()
+		for i, m := range []replica.Message{set("single/k", "v"), set("k", "v"), everywhere, hinted{set("k", "v")}, hinted{everywhere}} {
+			d := b.dot(m)
+			b.equal("class", replica.ClassOf(d.Actor), []int{1, 3, 4, 3, 4}[i])
+			b.equal("counter", d.Counter, start+1)
+		}
+	}
+}
+
+// TestTimestampsNeverGoBack sets the clock back, and shows the vnode timestamps of clocks that are ahead.
+func TestTimestampsNeverGoBack(t *testing.T) {
+	b := newOwner(t)
+	stamp := func(m replica.Coordinate) causal.HLC { return object(t, b.do(m)).Siblings[0].Time }
+	first := stamp(set("a", "v"))
+	b.now = b.now.Add(-time.Second)
+	b.crash()
+	b.equal("after a crash", stamp(set("b", "v")), first+1)
+	for i, ahead := range []time.Duration{time.Minute, time.Hour} {
+		s := causal.Sibling{Dot: foreign(1), Time: first.Next(b.now.Add(ahead))}
+		b.do(replica.Store{Key: testKey(ahead.String()), Object: causal.AppendObject(nil, causal.Write(causal.Object{}, causal.Context{}, s))})
+		b.equal("later than the sibling", stamp(set(ahead.String(), "v", s.Dot)) > s.Time, i == 0)
+		b.noticed(vnode.NoticeSkew, i)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -124,4 +125,82 @@ func TestLimitsCountWhatOthersHold(t *testing.T) {
 	if held := object(t, ask(first.Context, full)); len(held.Siblings) != 3 {
 		t.Fatalf("a write that replaces one sibling of three, above the limit, left %d", len(held.Siblings))
 	}
+}
+
+// inBothRoles runs a test of writes for an owner and for a fallback.
+func inBothRoles(t *testing.T, test func(b *bench, as func(replica.Message) replica.Message)) {
+	t.Run("owner", func(t *testing.T) { test(newOwner(t), func(m replica.Message) replica.Message { return m }) })
+	t.Run("fallback", func(t *testing.T) { test(newOutsider(t), func(m replica.Message) replica.Message { return hinted{m} }) })
+}
+
+// TestAllPartsOrNone refuses the second part of a write. The first part must not be stored.
+func TestAllPartsOrNone(t *testing.T) {
+	inBothRoles(t, func(b *bench, as func(replica.Message) replica.Message) {
+		b.do(as(set("b", "old")))
+		m := setBoth(set("a", "x"), set("b", "y"))
+		m.SiblingsMax, m.Write.Request = 1, causal.RequestID{1}
+		b.refuses(replica.KindInvalid, as(m))
+		b.shows(as(get("a")), "none")
+		m.SiblingsMax = 2
+		for range 2 {
+			also := b.do(as(m)).(replica.Prepared).Also
+			b.equal("other parts", also, []replica.Item{{Key: testKey("b"), Object: b.do(as(get("b"))).(replica.ReadAnswer).Object}})
+			b.shows(as(get("a")), "[x]")
+			b.shows(as(get("b")), "[old y]")
+		}
+		parts := storeBoth(replicated("c", "x", foreign(1)), replicated("d", "y", foreign(2)))
+		b.answers(as(parts), replica.StoreAnswer{Durable: true, Changed: true})
+		b.answers(as(parts), replica.StoreAnswer{Durable: true})
+		b.shows(as(get("c")), "[x]")
+		b.shows(as(get("d")), "[y]")
+	})
+}
+
+// TestSiblingHasAllFieldsOfItsWrite checks the answers to a write, to its retry and to a read.
+func TestSiblingHasAllFieldsOfItsWrite(t *testing.T) {
+	inBothRoles(t, func(b *bench, as func(replica.Message) replica.Message) {
+		m := set("k", largeValue)
+		w := &m.Write
+		w.ContentType, w.Meta, w.Expiry, w.Request = "text/plain", []causal.Meta{{Key: "a", Value: "b"}}, 77, causal.RequestID{1}
+		want := causal.Write(causal.Object{}, causal.Context{}, causal.Sibling{
+			Dot: b.dot(as(m)), Value: w.Value, ValueSize: len(w.Value), ContentType: w.ContentType, Meta: w.Meta,
+			Time: causal.HLC(0).Next(b.now), Expiry: w.Expiry, Request: w.Request,
+		})
+		b.crash()
+		b.equal("retry", object(b.t, b.do(as(m))), want)
+		b.equal("dot of the retry", b.dot(as(m)), want.Siblings[0].Dot)
+		b.equal("read", object(b.t, b.do(as(get("k")))), want)
+		head := b.do(as(replica.Read{Key: w.Key})).(replica.ReadAnswer)
+		b.equal("head", head, replica.ReadAnswer{Context: want.Context, Digest: want.Digest(), Seen: head.Seen})
+	})
+}
+
+// TestByteLimits tries each limit of a key's size at its boundary.
+func TestByteLimits(t *testing.T) {
+	inBothRoles(t, func(b *bench, as func(replica.Message) replica.Message) {
+		limited := func(m replica.Coordinate, most, alone int) replica.Message {
+			m.ObjectBytesMax, m.AskAbove.Bytes = most, alone
+			return as(m)
+		}
+		first := b.dot(limited(set("k", largeValue), 1, 1)) // a single value is not limited
+		b.refuses(replica.KindInvalid, limited(set("k", "xy"), 101, 1))
+		b.answers(limited(set("k", "xy"), 102, 101), replica.AskOthers{})
+		b.dot(limited(set("k", "xy"), 102, 102))
+		b.dot(limited(set("k", largeValue, first), 1, 1)) // no larger than before
+	})
+}
+
+// TestWritesWithoutAContext checks which writes replace values that their client has not read.
+func TestWritesWithoutAContext(t *testing.T) {
+	inBothRoles(t, func(b *bench, as func(replica.Message) replica.Message) {
+		m := set("k", "x")
+		m.Known = replicated("k", "known", foreign(1)).Object
+		b.shows(as(m), "[known x]")
+		m = set("k", "")
+		m.Write.Change = crdt.Assign
+		b.shows(as(m), "[known x ]")
+		m = set("k", "last")
+		m.LastWriteWins = true
+		b.shows(as(m), "[last]")
+	})
 }

@@ -43,3 +43,35 @@ func TestExpiryByTheTimeOfDay(t *testing.T) {
 		t.Errorf("the counter is at %d after two increments", got)
 	}
 }
+
+// TestKeyExpiresWithItsLastValue checks the sweep and the list one millisecond before and at that time.
+func TestKeyExpiresWithItsLastValue(t *testing.T) {
+	b := newOwner(t)
+	write := func(key string, after time.Duration) causal.Dot {
+		m := set(key, "v")
+		m.Write.Expiry = b.now.Add(after).UnixMilli()
+		return b.dot(m)
+	}
+	write("a", time.Hour)
+	last := write("a", time.Minute)
+	write("b", time.Hour)
+	isListed := func() bool {
+		return b.do(replica.List{Type: "default", Bucket: "b"}).(replica.ListAnswer).Entries[0].Live
+	}
+	b.step(vnode.Clock{Behind: time.Hour - time.Millisecond})
+	b.answers(replica.Expired{Limit: 1}, replica.ExpiredAnswer{})
+	b.equal("listed", isListed(), true)
+	b.step(vnode.Clock{Behind: time.Hour})
+	b.answers(replica.Expired{Limit: 1}, replica.ExpiredAnswer{Keys: []replica.Key{testKey("a")}, Contexts: []causal.Vector{covering(last)}})
+	b.equal("listed", isListed(), false)
+	b.corrupt(diskKey(testKey("a")))
+	b.equal("beside a corrupt key", b.do(replica.Expired{Limit: 9}).(replica.ExpiredAnswer).Keys, []replica.Key{testKey("b")})
+}
+
+// TestExpiredCounterBeginsAtZero increments a counter that has expired and was not swept yet.
+func TestExpiredCounterBeginsAtZero(t *testing.T) {
+	b := newOwner(t)
+	b.do(replica.Coordinate{Write: replica.Write{Key: counterPart(crdt.Part{}), Change: crdt.Increment, Value: crdt.AppendDelta(nil, 5), Expiry: 1}})
+	b.increment(2, false)
+	b.equal("value", b.total(), 2)
+}

@@ -131,3 +131,39 @@ func TestClosedTimesOutlastACrash(t *testing.T) {
 		t.Errorf("a request that has expired is answered %+v", f)
 	}
 }
+
+// TestFoldingInSmallSteps folds increments, two of each millisecond, with a limit that ends between two such increments.
+// Only the first owner folds. The value never changes, and folded increments make room for new ones.
+func TestFoldingInSmallSteps(t *testing.T) {
+	for slot, b := range []*bench{newOwner(t), newCluster(t, other, self, third)} {
+		b.config.FoldedPerStep, b.config.OnceRecordsMax = 1, 8
+		began := b.now
+		increment := func(i int) replica.Message {
+			id := causal.NewRequestID(began.Add(time.Duration(i/2)*time.Millisecond), [10]byte{byte(i)})
+			return replica.Coordinate{Write: replica.Write{
+				Key: counterPart(crdt.Record(id)), Change: crdt.Assign, Value: crdt.AppendDelta(nil, 1<<i), Request: id, Once: true,
+			}}
+		}
+		for i := range 8 {
+			if i == 4 {
+				b.crash()
+			}
+			b.do(increment(i))
+			b.do(increment(i))
+		}
+		b.refuses(replica.KindOverloaded, increment(8))
+		b.now = began.Add(window + 2*time.Millisecond) // closes the times of the first six
+		for range 4 {
+			b.exchanged(b.status().Seen, other, third)
+			b.reap()
+			b.equal("value", b.total(), 255)
+			b.checkIndexes()
+		}
+		_, records, _, _ := b.counted()
+		b.equal("records", records, []int{2, 8}[slot])
+		if slot == 0 {
+			b.do(increment(8))
+			b.equal("value", b.total(), 511)
+		}
+	}
+}

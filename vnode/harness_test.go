@@ -1,6 +1,7 @@
 package vnode_test
 
 import (
+	"cmp"
 	"fmt"
 	"testing"
 	"time"
@@ -8,14 +9,17 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/storage/simstore"
 	"github.com/ringd/ringd/vnode"
 )
 
 var (
-	self  = ring.MemberID{15: 1}
-	other = ring.MemberID{15: 2}
-	epoch = ring.Epoch{Generation: 1, Number: 1}
+	self   = ring.MemberID{15: 1}
+	other  = ring.MemberID{15: 2}
+	third  = ring.MemberID{15: 3}
+	fourth = ring.MemberID{15: 4}
+	epoch  = ring.Epoch{Generation: 1, Number: 1}
 )
 
 const partition = ring.PartitionID(3)
@@ -34,6 +38,10 @@ type bench struct {
 	// owners are the owners of each partition. If self is the only one, partition 7 is owned by other.
 	owners []ring.MemberID
 	leaves uint32 // of each hash tree; 0 is the default
+	// config is the configuration of the next restart.
+	config vnode.Config
+	// reader, if not nil, is read in place of disk.
+	reader storage.Reader
 }
 
 func testRing(t testing.TB, owners []ring.MemberID) *ring.Ring {
@@ -69,13 +77,14 @@ func (b *bench) start(count uint64, proven bool) {
 	c.Counters = map[string]bool{"counters": true}
 	c.Random = func() uint64 { b.actors++; return 1000 + b.actors }
 	c.InlineBytes, c.Leaves = 64, b.leaves
+	b.config = c
 	b.machine, b.open, b.notices = vnode.NewExecutor(c), nil, nil
 }
 
 // step returns the answers that wait for nothing, by the Reply of their request.
 func (b *bench) step(events ...vnode.Event) map[string][]replica.Message {
 	b.t.Helper()
-	fx := b.machine.Step(b.now, events, b.disk)
+	fx := b.machine.Step(b.now, events, cmp.Or[storage.Reader](b.reader, b.disk))
 	if fx.Batch != nil {
 		if _, err := b.disk.Apply(fx.Batch); err != nil {
 			b.t.Fatal(err)

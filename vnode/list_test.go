@@ -2,8 +2,10 @@ package vnode_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
+	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/vnode"
 )
@@ -54,5 +56,28 @@ func TestListShowsWhatReadsShow(t *testing.T) {
 				t.Errorf("last write wins: %v, and listed are %+v", newest, a.Entries)
 			}
 		}
+	}
+}
+
+// TestListGroups pages through buckets and through objects of a data type. A group is live if any of its keys is.
+func TestListGroups(t *testing.T) {
+	for _, buckets := range []bool{true, false} {
+		b := newOwner(t)
+		var want []replica.ListEntry
+		for i, group := range [][]string{{"", ""}, {"", "v"}, {"v", ""}, append(make([]string, 1000), "v"), {""}} {
+			name := string(crdt.AppendObject(nil, fmt.Sprint(i)))
+			want = append(want, replica.ListEntry{Name: name, Live: slices.Contains(group, "v")})
+			for j, value := range group {
+				m := set(fmt.Sprintf("%s%04d", name, j), value)
+				if buckets {
+					m.Write.Key.Bucket = name
+				}
+				b.do(m)
+			}
+		}
+		m := replica.List{Type: "default", Bucket: "b", Buckets: buckets, Wholes: !buckets, Limit: 3}
+		b.answers(m, replica.ListAnswer{Entries: want[:3]})
+		m.Started, m.After = true, want[2].Name
+		b.answers(m, replica.ListAnswer{Entries: want[3:], Done: true})
 	}
 }

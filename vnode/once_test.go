@@ -8,6 +8,8 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/vnode"
 )
 
 // TestRequestOnceLeavesLaterChanges: an attempt of an exactly-once request has no effect if another attempt took place
@@ -66,4 +68,44 @@ func TestRequestsOnceAtOnce(t *testing.T) {
 	if got := assign("late", drawn); !strings.Contains(got, string(crdt.Enabled)) {
 		t.Errorf("what enabled a flag is gone: there is %q", got)
 	}
+}
+
+// TestRequestTimes tries request ids at both ends of the window, by the time of day.
+func TestRequestTimes(t *testing.T) {
+	b := newOwner(t)
+	b.step(vnode.Clock{Behind: time.Hour})
+	b.do(replica.BeginExchange{})
+	drawn := func(d time.Duration) replica.Message { return setOnce(set("k", "v"), b.now.Add(time.Hour+d)) }
+	b.refuses(replica.KindInvalid, drawn(-window), drawn(time.Minute+time.Millisecond))
+	b.do(drawn(-window + time.Millisecond))
+	b.do(drawn(time.Minute))
+	b.step(vnode.Clock{}) // the clock goes back, so another owner may still take the request
+	b.do(replica.BeginExchange{})
+	b.refuses(replica.KindNotOwner, drawn(-window))
+}
+
+// TestIDsStayUntilAllOwnersClosedTheirTime checks the ids in a live key, which are bounded, and in a tombstone.
+func TestIDsStayUntilAllOwnersClosedTheirTime(t *testing.T) {
+	b := newOwner(t)
+	b.config.OnceIDsMax = 1
+	b.install()
+	first := setOnce(set("k", "first"), b.now)
+	b.do(set("k", "second", b.dot(first)))
+	b.do(setOnce(set("gone", ""), b.now))
+	b.shows(first, "[second]")
+	b.noticed(vnode.NoticeRepeated, 1)
+	twin := causal.Write(causal.Object{}, causal.Context{}, causal.Sibling{Dot: foreign(1), Once: true, Request: first.Write.Request})
+	b.do(replica.Store{Key: testKey("k"), Object: causal.AppendObject(nil, twin)})
+	b.noticed(vnode.NoticeTwin, 1)
+	b.shows(get("k"), "[second]")
+	b.exchanged(b.status().Seen, other, third)
+	b.now = b.now.Add(window)
+	for _, id := range []ring.MemberID{other, third} {
+		b.equal("reaped", b.reap().Reaped, 0)
+		b.refuses(replica.KindOverloaded, setOnce(set("k", "v"), b.now))
+		b.do(set("k", "not exactly once"))
+		b.exchanged(b.status().Seen, id)
+	}
+	b.equal("reaped", b.reap().Reaped, 1)
+	b.do(setOnce(set("k", "v"), b.now))
 }

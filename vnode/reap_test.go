@@ -2,6 +2,7 @@ package vnode_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
@@ -41,4 +42,38 @@ func TestDeletionStandsInTheTreeAgain(t *testing.T) {
 		return
 	}
 	t.Fatal("the check was not answered")
+}
+
+func (b *bench) reap() replica.ReapAnswer {
+	b.t.Helper()
+	return b.do(replica.Reap{Limit: 99}).(replica.ReapAnswer)
+}
+
+// TestTombstoneWaitsForEveryOwnerOfItsClass also checks that late copies of the value are rejected once it is gone.
+func TestTombstoneWaitsForEveryOwnerOfItsClass(t *testing.T) {
+	b := newOwner(t)
+	b.do(setBoth(set("k", "", foreign(1)), set("pair/k", "", foreign(1))))
+	want := func(reaped, kept, stuck int) {
+		t.Helper()
+		a := b.reap()
+		b.equal("reaped, kept, stuck", []int{a.Reaped, a.Kept, a.Stuck}, []int{reaped, kept, stuck})
+	}
+	b.now = b.now.Add(time.Second)
+	want(0, 2, 0)
+	b.exchanged(b.status().Seen, other) // no owner has seen the deleted write
+	want(0, 2, 1)
+	all := b.status().Seen.With(foreign(1))
+	b.exchanged(all, other)
+	b.do(replica.AddSeen{From: third, Life: b.status().Life, Seen: all}) // hints, no exchange
+	want(1, 1, 0)
+	b.equal("roots", b.status().Roots, "[]")
+	b.exchanged(all, third)
+	want(1, 0, 0)
+	want(0, 0, 0)
+	b.crash()
+	late, next := replicated("k", "deleted", foreign(1)), set("k", "new")
+	b.answers(late, replica.StoreAnswer{Durable: true})
+	b.shows(get("k"), "none")
+	next.Known = late.Object
+	b.shows(next, "[new]")
 }

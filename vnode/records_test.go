@@ -30,7 +30,6 @@ func writeRecords(t *testing.T) *bench {
 	for p := range slots {
 		slots[p] = b.owners
 	}
-	third := ring.MemberID{15: 3}
 	slots[arriving] = []ring.MemberID{other, third}
 	r, err := testRing(t, b.owners).WithSlots(ring.Epoch{Generation: 1, Number: 2}, slots)
 	if err != nil {

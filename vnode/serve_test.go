@@ -96,3 +96,33 @@ func TestLateRequestsAreDropped(t *testing.T) {
 		t.Fatal("it was written all the same")
 	}
 }
+
+// TestWaitingRequestsAreBounded fills the queue of requests that wait for a newer state.
+func TestWaitingRequestsAreBounded(t *testing.T) {
+	b := newOwner(t)
+	b.config.HeldMax = 2
+	b.crash()
+	patient, hurried := request("patient", set("new/k", "v")), request("hurried", set("new/k", "v"))
+	hurried.Envelope.Deadline = b.now
+	b.equal("answers", len(b.step(patient, hurried)), 0)
+	b.refuses(replica.KindOverloaded, set("new/k", "v"))
+	b.now = b.now.Add(1)
+	b.equal("the late request", b.step(patient)["hurried"][0].(replica.Failure).Err.Kind, replica.KindUnknown)
+	b.equal("refused at the stop", len(b.step(vnode.Stop{})["patient"]), 2)
+	b.refuses(replica.KindUnavailable, get("k"), set("k", "v"))
+}
+
+// TestOlderRings checks that an older ring is refused only for partitions whose owners changed, and is never installed.
+func TestOlderRings(t *testing.T) {
+	b := newOwner(t)
+	old := b.config.Installed
+	b.assign(1, fourth, 1)
+	b.step(old)
+	r := read("r", "k")
+	b.equal("changed owners", b.ask(r).(replica.Failure).Err.Kind, replica.KindStaleRing)
+	r.Envelope.ID, r.Envelope.From, r.Envelope.Partition, r.Envelope.Message = 7, other, 2, replica.EndExchange{}
+	want := replica.Envelope{ID: 7, From: self, To: other, Epoch: b.config.Ring.Epoch(), Partition: 2, Message: replica.EndExchangeAnswer{}}
+	b.equal("same owners", b.machine.Step(b.now, []vnode.Event{r}, b.disk).Answers[0].Envelope, want)
+	r.Envelope.Partition = 8
+	b.equal("beyond the last partition", b.ask(r).(replica.Failure).Err.Kind, replica.KindNotOwner)
+}

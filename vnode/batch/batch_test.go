@@ -175,3 +175,19 @@ func TestKeyChangedInTwoBatches(t *testing.T) {
 	_, answers := b.next()
 	b.want(answers, "2")
 }
+
+// TestLargeBatchIsForgotten checks that reads go to the engine after a step of any size, and report its errors.
+func TestLargeBatchIsForgotten(t *testing.T) {
+	b, errDisk := newBench(t), errors.New("input/output error")
+	for i := range 5000 {
+		b.Set(fmt.Append(nil, i), nil)
+	}
+	b.next()
+	b.engine.FailReads(func([]byte) bool { return true }, errDisk)
+	b.Set([]byte("1"), nil)
+	_, getErr := b.Get([]byte("0"))
+	scanErr := b.Scan([]byte("0"), []byte("9"), func(_, _ []byte) bool { return true })
+	if !errors.Is(getErr, errDisk) || !errors.Is(scanErr, errDisk) {
+		t.Errorf("Get returns %v, and Scan %v", getErr, scanErr)
+	}
+}

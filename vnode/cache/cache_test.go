@@ -118,3 +118,28 @@ func TestForgottenRecordIsReadAgain(t *testing.T) {
 		t.Errorf("the record is %q, %v, want it as the engine has it", got, err)
 	}
 }
+
+// TestWhichRecordsStay checks that a record which is read often stays, while others are written, rewritten or too large.
+func TestWhichRecordsStay(t *testing.T) {
+	e := &engine{Store: simstore.New()}
+	c := cache.New(40 << 10).Over(e)
+	b := new(storage.Batch) // reused, as the executor does
+	write := func(i, size int) {
+		b.Reset()
+		b.Set(key(0, i), bytes.Repeat([]byte{byte(i)}, size))
+		apply(t, e, b)
+		c.Applied(b)
+	}
+	write(0, 2000)
+	for i := 1; i < 60; i++ {
+		for range 50 {
+			write(i, 1000)
+		}
+		for large := range 3 {
+			write(100+large, 16<<10+1)
+		}
+		if got, _ := c.Get(key(0, 0)); !bytes.Equal(got, make([]byte, 2000)) || e.reads > 0 {
+			t.Fatalf("round %d: the record has changed, or was read from the engine (%d reads)", i, e.reads)
+		}
+	}
+}

@@ -1,0 +1,108 @@
+package vnode_test
+
+import (
+	"testing"
+
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode"
+)
+
+// lose restarts the member as one whose partition lost data.
+func (b *bench) lose() {
+	b.tamper(func(changes *storage.Batch) {
+		b.equal("Lose", vnode.Lose(changes, b.disk, partition, self, b.config.Installed), nil)
+	})
+	b.crash()
+}
+
+// TestIncompleteVnode checks what a vnode refuses after a loss, and both ways in which it becomes complete.
+func TestIncompleteVnode(t *testing.T) {
+	for _, end := range []vnode.NoticeKind{vnode.NoticeWhole, vnode.NoticeLossAccepted} {
+		b := newFilled(t)
+		b.lose()
+		b.equal("seen", b.status().Seen, "[]")
+		b.checkHintTotals()
+		gone := b.dot(set("deleted", ""))
+		b.exchanged(covering(gone), other, other, fourth)
+		b.equal("closed time", b.status().Closed, b.now.Add(-window).UnixMilli())
+		b.do(replica.AddSeen{From: third, Life: b.status().Life}) // hints, no exchange
+		b.answers(replica.AcceptLoss{}, replica.LossAnswer{Loss: replica.LossMending})
+		for _, incomplete := range []ring.MemberID{other, third} {
+			b.do(replica.AddSeen{From: incomplete, Life: b.status().Life, Seen: covering(gone), Closed: 1})
+		}
+		b.equal("closed time", b.status().Closed, b.now.Add(-window).UnixMilli())
+		b.answers(replica.LossStatus{}, replica.LossAnswer{Loss: replica.LossStuck})
+		b.equal("incomplete", b.status().Incomplete, true)
+		b.equal("reaped", b.reap().Reaped, 0)
+		b.refuses(replica.KindUnavailable, get("k"), replica.Read{}, replica.List{}, replica.Parts{}, replica.ScanHeads{})
+		b.refuses(replica.KindStorage, setOnce(set("k", "v"), b.now))
+		if end == vnode.NoticeWhole {
+			b.exchanged(nil, third)
+		} else {
+			b.do(replica.AcceptLoss{})
+		}
+		b.noticed(end, 1)
+		b.crash()
+		b.answers(replica.LossStatus{}, replica.LossAnswer{Loss: replica.LossNone})
+	}
+}
+
+func (b *bench) valueRecords(key string) [][]byte {
+	k := keyNamed(key)
+	keys, _ := b.records(storage.ValueRange(uint32(partition), []byte(k.Type), []byte(k.Bucket), []byte(k.Key)))
+	return keys
+}
+
+// TestDamagedRecord damages an object or its large value, with the cache on. Requests for that key fail until it is
+// restored, and other keys are served.
+func TestDamagedRecord(t *testing.T) {
+	k := testKey("k")
+	for _, isValue := range []bool{false, true} {
+		b := newOwner(t)
+		b.config.CacheBytes = 1 << 20
+		b.crash()
+		b.do(set("j", "v"))
+		first, life := b.dot(set("k", largeValue)), b.status().Life
+		restore := replica.Restore{Key: k, Object: replicated("k", "restored", first).Object}
+		b.answers(restore, replica.RestoreAnswer{Whole: true})
+		if isValue {
+			b.corrupt(b.valueRecords("k")[0])
+		} else {
+			b.corrupt(diskKey(k))
+			b.refuses(replica.KindCorrupt, replica.List{Type: k.Type, Bucket: k.Bucket})
+		}
+		scanned := b.do(replica.ScanObjects{}).(replica.ScanObjectsAnswer)
+		b.equal("objects for a move", len(scanned.Items), 1)
+		b.equal("cursor", scanned.Last, k)
+		b.noticed(vnode.NoticeDamaged, 1)
+		b.answers(replica.CheckTree{Limit: 9}, replica.CheckAnswer{Checked: 2, Last: k, Done: true})
+		b.equal("bad head", b.do(replica.Heads{Keys: []replica.Key{k}}).(replica.HeadsAnswer).Heads[0].Bad, !isValue)
+		b.equal("bad scanned head", b.do(replica.ScanHeads{}).(replica.ScanHeadsAnswer).Heads[1].Bad, !isValue)
+		b.refuses(replica.KindCorrupt, get("k"), set("k", "v"), replica.Parts{Key: k}, replica.Fetch{Keys: []replica.Key{k}})
+		b.shows(get("j"), "[v]")
+		b.answers(restore, replica.RestoreAnswer{})
+		b.refuses(replica.KindAborted, replica.AddSeen{Life: life})
+		b.checkIndexes()
+		b.crash()
+		b.equal("seen", b.status().Seen, "[]")
+		b.shows(get("k"), "[restored]")
+		b.equal("large values", len(b.valueRecords("k")), 0)
+	}
+}
+
+// TestCorruptMetadata corrupts the records about the partition as a whole. The vnode assumes what is safe.
+func TestCorruptMetadata(t *testing.T) {
+	b := newOwner(t)
+	first := b.dot(set("k", "v"))
+	b.exchanged(covering(foreign(1)), other)
+	roots := b.do(replica.BeginExchange{}).(replica.StatusAnswer).Roots
+	b.restart()
+	for _, name := range []string{"seen", "actor.3", "closed", "trees"} {
+		b.corrupt(metaKey(name))
+	}
+	b.answers(replica.Status{}, replica.StatusAnswer{Life: b.status().Life, Roots: roots, Closed: b.now.UnixMilli()})
+	b.noticed(vnode.NoticeReadFailed, 3)
+	b.equal("same actor", b.dot(set("k", "v")).Actor == first.Actor, false)
+}
