@@ -32,6 +32,8 @@ func (m *Machine) startReaping() {
 		if m.ring().IsOwner(p, m.ring().Replicas(), m.config.Self) || slices.Contains(m.compares.holders, m.config.Self) {
 			r.running = true
 			m.reap(p, replica.Reap{Limit: m.config.Pages.Reap}, replica.ReapAnswer{})
+		} else {
+			delete(r.kept, p)
 		}
 	}
 }

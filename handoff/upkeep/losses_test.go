@@ -1,0 +1,167 @@
+package upkeep
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/ringd/ringd/handoff"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/vnode"
+)
+
+// TestLackingVnodesAreComparedWithTheOwnersOfNow: slots move while a vnode waits for its data.
+func TestLackingVnodesAreComparedWithTheOwnersOfNow(t *testing.T) {
+	agreed := stateOf(t, 1, selfOwns)
+	agreed.Settings.AntiEntropyEvery = 0
+	h := newHarness(t, agreed)
+	checked := 0
+	h.answer = func(a Ask) replica.Message {
+		switch a.Message.(type) {
+		case replica.LossStatus:
+			if a.Partition == 6 {
+				return replica.LossAnswer{Loss: replica.LossMending}
+			}
+		case replica.CheckTree:
+			if checked++; len(h.compared()) > 0 {
+				t.Error("compared before its hash tree was checked")
+			}
+		}
+		return healthy(a)
+	}
+	h.pass(10 * time.Second)
+	if got := fmt.Sprint(h.compared()); got != fmt.Sprint(map[ring.PartitionID][]ring.MemberID{6: {memberA, memberB}}) || checked != 1 {
+		t.Fatalf("compared with %v, %d checks of trees", got, checked)
+	}
+	h.did = nil
+	next := stateOf(t, 2, func(ring.PartitionID) []ring.MemberID { return []ring.MemberID{self, memberA, memberC} })
+	next.Settings.AntiEntropyEvery = 0
+	h.look.State = next
+	h.pass(10 * time.Second)
+	if got := h.compared()[6]; !slices.Contains(got, memberC) || slices.Contains(got, memberB) {
+		t.Errorf("after a move it is compared with %v, want A and C", got)
+	}
+	h.step(Noticed{vnode.Notice{Kind: vnode.NoticeWhole, Partition: 6}})
+	if s := h.machine.Status(h.now); len(s.Mending) > 0 {
+		t.Errorf("a vnode that has all its data again waits for more: %+v", s)
+	}
+}
+
+// TestTreesAreCheckedBeforeComparisons: the hash trees of a vnode that lost data may lack entries of what is left, so
+// that comparisons would not find it. That another owner gave the vnode its data in the meantime changes nothing.
+func TestTreesAreCheckedBeforeComparisons(t *testing.T) {
+	h := newHarness(t, stateOf(t, 1, selfOwns))
+	isCheck := func(a Action) bool {
+		ask, ok := a.Do.(Ask)
+		_, check := ask.Message.(replica.CheckTree)
+		return ok && check
+	}
+	lost := true
+	h.answer = func(a Ask) replica.Message {
+		if _, ok := a.Message.(replica.LossStatus); ok && a.Partition == 6 && lost {
+			return replica.LossAnswer{Loss: replica.LossMending}
+		}
+		return healthy(a)
+	}
+	// The vnode of partition 7 is slow to say whether it lacks data.
+	h.hold = func(a Action) bool { ask, ok := a.Do.(Ask); return ok && ask.Partition == 7 || isCheck(a) }
+	h.pass(3 * h.look.State.Settings.AntiEntropyEvery)
+	lost = false
+	h.step(Noticed{vnode.Notice{Kind: vnode.NoticeWhole, Partition: 6}})
+	held := h.held
+	h.held, h.hold = nil, isCheck
+	h.carryOut(held)
+	h.pass(3 * h.look.State.Settings.AntiEntropyEvery)
+	if got := h.compared()[6]; len(got) > 0 || len(h.held) != 1 {
+		t.Fatalf("compared with %v, and %d checks, before the trees were checked", got, len(h.held))
+	}
+	h.release()
+	h.pass(3 * h.look.State.Settings.AntiEntropyEvery)
+	if got := h.compared()[6]; len(got) != 2 {
+		t.Errorf("afterwards it is compared with %v, want A and B", got)
+	}
+}
+
+func (h *harness) setLoss(p ring.PartitionID, loss replica.Loss) {
+	always[replica.LossStatus](h, p, replica.LossAnswer{Loss: loss})
+}
+
+// The status follows what the vnodes say of their losses. A vnode that does not answer keeps its entry.
+func TestStatusListsLosses(t *testing.T) {
+	h := newQuiet(t, selfOwns)
+	want := func(lists string) {
+		t.Helper()
+		h.pass(h.machine.config.Pace.Losses)
+		h.want("mending and lost", fmt.Sprint(h.status().Mending, h.status().Lost), lists)
+	}
+	want("[] []")
+	for p := range ring.PartitionID(5) {
+		h.setLoss(p, replica.LossMending)
+	}
+	want("[0 1 2 3 4] []")
+	h.setLoss(0, replica.LossNone)
+	h.setLoss(1, replica.LossStuck)
+	always[replica.LossStatus](h, 2, nil)
+	h.arrive(3, 0, memberC, 1)
+	want("[2 4] [1]")
+	h.step(Noticed{vnode.Notice{Kind: vnode.NoticeLossAccepted, Partition: 2}})
+	want("[4] [1]")
+}
+
+// A vnode that lacks data is compared with the owners that are up: again soon after a failure, and rarely after a
+// success. A failed check of its hash trees does not prevent that.
+func TestRefillsArePaced(t *testing.T) {
+	h := newQuiet(t, othersOwn)
+	pace := h.machine.config.Pace
+	h.arrive(6, 2, self, 1)
+	h.setLoss(6, replica.LossStuck)
+	always[replica.CheckTree](h, 6, nil)
+	h.down[memberA], h.err = true, errFailed
+	h.pass(3 * pace.Refill)
+	all := taken[*handoff.Exchange](h)
+	h.want("failed comparisons", len(all), 3)
+	h.wantExchange(all[0], handoff.ExchangeConfig{Partition: 6, Peer: memberB, SelfSlot: 2, PeerSlot: 1, Whole: true})
+	h.err = nil
+	h.pass(2 * pace.Stuck)
+	h.want("successful comparisons", len(taken[Transfer](h)), 2)
+	h.arrive(6, 2, memberC, 2)
+	h.hold = is[replica.LossStatus]
+	h.pass(pace.Stuck)
+	h.want("comparisons after the slot has gone", len(taken[Transfer](h)), 0)
+}
+
+// A check covers every page of records, and every leaf of every class. If any message fails, so does the check.
+func TestCheckTreeCoversEverything(t *testing.T) {
+	want := []replica.Message{replica.CheckTree{Limit: 2}, replica.CheckTree{Limit: 2, Started: true, After: keyOf("1")}, replica.CheckTree{Limit: 2, Started: true, After: keyOf("2")}}
+	for class := 1; class <= 4; class++ {
+		for _, r := range []replica.LeafRange{{To: 2}, {From: 2, To: 4}, {From: 4, To: 5}} {
+			want = append(want, replica.CheckSums{Class: class, Range: r})
+		}
+	}
+	for failAt := 1; failAt <= len(want)+1; failAt++ {
+		h := newQuiet(t, selfOwns)
+		h.machine.config.Leaves, h.machine.config.Pages.Check = 5, 2
+		h.pass(tick)
+		var asked []replica.Message
+		on(h, 6, func(_ ring.MemberID, m replica.Message) replica.Message {
+			asked = append(asked, m)
+			k := keyOf(fmt.Sprint(len(asked)))
+			switch n := len(asked); {
+			case n == failAt:
+				return nil
+			case n <= 3:
+				return replica.CheckAnswer{Checked: 2, Keys: []replica.Key{k}, Last: k, Done: n == 3}
+			}
+			return replica.CheckAnswer{Keys: []replica.Key{k}, Sums: 1}
+		})
+		var reports []any
+		h.step(CheckTree{Partition: 6, Then: func(r TreeReport, err error) {
+			reports = append(reports, r.Records, len(r.Wrong), r.Sums, err != nil)
+		}})
+		good := failAt - 1
+		h.want("the messages", asked, want[:min(failAt, len(want))])
+		h.want("records, wrong keys, wrong sums, failure", reports, []any{2 * min(good, 3), good, max(good-3, 0), good < len(want)})
+	}
+}
