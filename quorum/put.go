@@ -86,6 +86,10 @@ func (p *Put) init(v View, w replica.Write) {
 
 // Step implements Op.
 func (p *Put) Step(now time.Time, e replica.Event) Effects {
+	if p.handed != nil {
+		// The Forward handles the deadline too, because only it knows whether the client was answered.
+		return p.handed.stepPart(now, e, handSeqs)
+	}
 	var fx Effects
 	if _, ok := e.(replica.Tick); ok && !p.view.Deadline.IsZero() && !now.Before(p.view.Deadline) {
 		begun := p.stage != preReading && p.stage != counting
@@ -97,9 +101,6 @@ func (p *Put) Step(now time.Time, e replica.Event) Effects {
 	if p.stage == preReading {
 		p.stepPreRead(now, e, &fx)
 		return fx
-	}
-	if p.handed != nil {
-		return p.handed.stepPart(now, e, handSeqs)
 	}
 	switch e := e.(type) {
 	case replica.Answer:

@@ -1,6 +1,8 @@
 package quorum
 
 import (
+	"slices"
+
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
 )
@@ -26,6 +28,9 @@ func (g *Get) startRepairs(fx *Effects) {
 func (g *Get) startRepair(i int, fx *Effects) {
 	if g.fan.order[i].fallback {
 		return
+	}
+	if slices.Contains(g.repair.sent, g.fan.order[i].id) {
+		return // the owner was sent the object before it answered the read, and must not count twice
 	}
 	r := &g.replies[i]
 	switch {

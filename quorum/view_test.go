@@ -154,3 +154,15 @@ func TestViewHedges(t *testing.T) {
 		}
 	}
 }
+
+// Each setting reaches its own field of the view, and options that the bucket type does not allow are refused.
+func TestViewHasTheSettings(t *testing.T) {
+	v := viewFrom(t, "a", peers{}, func(c *quorum.ViewConfig) {
+		c.Agreed.Settings = state.Settings{ReadAfter: 1, SloppyAfter: 2, SiblingsMax: 3, ObjectBytesMax: 4, ValueBytesMax: 5}
+		c.ClockBehind = 6
+		if _, err := quorum.NewView(*c, replica.Options{Timeout: -1}); replica.KindOf(err) != replica.KindInvalid {
+			t.Errorf("a negative timeout: %v", err)
+		}
+	}, replica.Options{})
+	wantSame(t, "the view", []any{v.ReadAfter, v.SloppyAfter, v.SiblingsMax, v.ObjectBytesMax, v.ValueBytesMax, v.ClockBehind, v.Owners[1].Latency}, "[1ns 2ns 3 4 5 6ns 1ms]")
+}

@@ -1,0 +1,48 @@
+package quorum_test
+
+import (
+	"testing"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+)
+
+// An owner that is sent a blocking repair, and then answers the read, counts once toward W.
+func TestLateOwnerIsRepairedOnce(t *testing.T) {
+	v := viewAt("a", "")
+	v.Quorums.RepairBlocking, v.Quorums.W = true, 3
+	d := drive(t, quorum.NewGet(v, testKey))
+	d.answer("a", readOf(written(1, 2)))
+	d.tick() // b is slow, so c is asked
+	d.answer("c", readOf(written(1, 1)))
+	wantSame(t, "repairs", d.last.Repairs, 2)
+	d.answer("b", readOf(written(1, 2)))
+	d.answer("b", replica.StoreAnswer{Durable: true})
+	d.answer("c", refused(replica.KindOverloaded))
+	d.wantError(replica.KindOverloaded, false)
+}
+
+// A read asks the fastest owner, passes its limit on, and refuses values of more than AnswerBytesMax.
+func TestReadLimits(t *testing.T) {
+	for most, want := range map[int]*replica.Error{0: nil, 9: replica.TooLarge(10, 9), 10: nil} {
+		v := viewAt("d", "")
+		v.Owners[0].Latency, v.Owners[1].Latency = 2, 1
+		v.Quorums.R, v.AnswerBytesMax, v.ReadBytesMax = 1, most, 77
+		d := drive(t, quorum.NewGet(v, testKey))
+		wantSame(t, "the read", d.sent("c"), replica.Read{Key: testKey, Full: true, BytesMax: 77})
+		d.answer("c", readOf(written(1, 1)))
+		wantSame(t, "the error", d.result.Err, want)
+	}
+}
+
+// The result of a read has the spent requests of all owners, so that repairs and conditions know them.
+func TestReadKeepsSpentRequests(t *testing.T) {
+	for _, o := range []causal.Object{written(1, 2), deleted(1, 2)} {
+		o.Spent = []causal.RequestID{{7}}
+		d := drive(t, quorum.NewGet(viewAt("a", ""), testKey))
+		d.answer("a", readOf(written(1, 1)))
+		d.answer("b", readOf(o))
+		wantSame(t, "the object", d.result.Object, o)
+	}
+}

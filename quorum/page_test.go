@@ -1,0 +1,121 @@
+package quorum_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// Paging through owners that differ, with pages of any size, yields each name with a value once, in order.
+func TestPagesAreComplete(t *testing.T) {
+	all := strings.Split("123456", "")
+	for seed := range uint64(500) {
+		rng := rand.New(rand.NewPCG(seed, 0))
+		holds := make(map[string]causal.Object) // by owner and name
+		var want []string
+		for _, name := range all {
+			var merged causal.Object
+			for _, owner := range []string{"a", "b", "c"} {
+				if rng.IntN(2) == 0 {
+					holds[owner+name] = oneOf(rng, written(1, 1), deleted(1, 2), written(1, 3))
+					merged = causal.Merge(merged, holds[owner+name])
+				}
+			}
+			if merged.Live() {
+				want = append(want, name)
+			}
+		}
+		v := viewAt("a", "")
+		v.Quorums.R = 3
+		var got []string
+		for page := (quorum.List{}); !page.Done; {
+			after := page.Through
+			list, parts := drive(t, quorum.NewListPage(v, replica.List{After: after})), drive(t, quorum.NewPartsPage(v, replica.Parts{After: after}))
+			for _, owner := range []string{"a", "b", "c"} {
+				rest := slices.DeleteFunc(slices.Clone(all), func(name string) bool { return name <= after || holds[owner+name].Context == nil })
+				n := min(len(rest), 1+rng.IntN(3))
+				l, p := replica.ListAnswer{Done: n == len(rest)}, replica.PartsAnswer{Done: n == len(rest), Names: rest[:n]}
+				for _, name := range p.Names {
+					o := holds[owner+name]
+					l.Entries, p.Objects = append(l.Entries, replica.ListEntry{Name: name, Live: o.Live(), Context: o.Context}), append(p.Objects, readOf(o).Object)
+				}
+				list.answer(owner, l)
+				parts.answer(owner, p)
+			}
+			page = quorum.List{Through: parts.result.Parts.Through, Done: parts.result.Parts.Done}
+			for _, p := range parts.result.Parts.Parts {
+				page.Names = append(page.Names, p.Name)
+			}
+			wantSame(t, "the page of parts and the page of names", page, list.result.List)
+			if got = append(got, page.Names...); !page.Done && page.Through <= after {
+				t.Fatalf("seed %d: no progress after %q", seed, after)
+			}
+		}
+		wantSame(t, fmt.Sprint("seed ", seed), got, want)
+	}
+}
+
+// A name is listed if either owner has a value, unless the other owner is ahead. Buckets have no contexts.
+func TestListOfOwnersThatAreNotOrdered(t *testing.T) {
+	for _, contexts := range [][2]causal.Vector{{}, {written(1, 1).Context, written(2, 1).Context}} {
+		for live := range 2 {
+			d := drive(t, quorum.NewListPage(viewAt("a", ""), replica.List{}))
+			for i, owner := range []string{"a", "b"} {
+				d.answer(owner, replica.ListAnswer{Entries: []replica.ListEntry{{Name: "k", Live: i == live, Context: contexts[i]}}})
+			}
+			wantSame(t, "names", d.result.List.Names, "[k]")
+		}
+	}
+}
+
+// A part that an owner has seen and no longer has stays deleted. Concurrent values of a part are merged.
+func TestPartsAreJudgedBySeen(t *testing.T) {
+	stale := replica.PartsAnswer{Names: []string{"gone", "kept"}, Objects: [][]byte{readOf(written(1, 1)).Object, readOf(written(1, 3)).Object}, Done: true}
+	reaped := replica.PartsAnswer{Names: []string{"kept"}, Objects: [][]byte{readOf(written(2, 1)).Object}, Seen: written(1, 2).Context, Done: true}
+	for _, owners := range []string{"ab", "ba"} {
+		d := drive(t, quorum.NewPartsPage(viewAt("a", ""), replica.Parts{}))
+		d.answer(owners[:1], stale)
+		d.answer(owners[1:], reaped)
+		wantSame(t, "parts", d.result.Parts.Parts, []quorum.Part{{Name: "kept", Object: causal.Merge(written(1, 3), written(2, 1))}})
+	}
+}
+
+// A page with too few good answers is an error, never a shorter page.
+func TestPageFails(t *testing.T) {
+	begin := func() *driver {
+		d := drive(t, quorum.NewPartsPage(viewAt("a", ""), replica.Parts{}))
+		d.answer("a", replica.PartsAnswer{Done: true})
+		return d
+	}
+	for kind, m := range map[replica.Kind]replica.Message{
+		replica.KindUnavailable: replica.Committed{}, replica.KindOverloaded: refused(replica.KindOverloaded),
+		replica.KindCorrupt: replica.PartsAnswer{Names: []string{"k"}, Objects: [][]byte{{255}}},
+	} {
+		d := begin()
+		d.answer("b", nil)
+		d.answer("c", m)
+		d.wantError(kind, false)
+	}
+	d := begin()
+	d.tick()
+	d.sent("c")
+	d.tick()
+	d.wantError(replica.KindUnknown, false)
+}
+
+// A member's own copy answers for parts, but not for lists and not for strict requests.
+func TestPagesOfACopy(t *testing.T) {
+	v := viewAt("d", "")
+	v.Quorums.R, v.Copies = 1, []ring.MemberID{v.Self}
+	drive(t, quorum.NewPartsPage(v, replica.Parts{})).sent("a")
+	v.Quorums.Sloppy = true
+	drive(t, quorum.NewPartsPage(v, replica.Parts{})).sent("d")
+	drive(t, quorum.NewListPage(v, replica.List{})).sent("a")
+}
