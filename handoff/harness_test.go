@@ -35,6 +35,10 @@ type cluster struct {
 	hintBytesMax int64
 	// whole says that a member can't leave entries out of contexts.
 	whole bool
+	// answerEntries, if not zero, is the page size of members that start from now on.
+	answerEntries int
+	// leaves is the size of the hash trees of members that start from now on.
+	leaves uint32
 }
 
 // host is a member: an executor on a disk.
@@ -73,6 +77,7 @@ var at = ring.Epoch{Generation: 1, Number: 1}
 func newCluster(t *testing.T) *cluster {
 	t.Helper()
 	c := &cluster{t: t, now: time.Unix(1_000_000, 0), types: map[string]int{"default": 3, "pair": 2, "one": 1}, sent: make(map[string]int), hintBytesMax: 1 << 30}
+	c.leaves = replica.Leaves(partitions)
 	for i, name := range []string{"A", "B", "C", "F", "G"} {
 		c.members = append(c.members, &host{c: c, name: name, id: ring.MemberID{15: byte(i + 1)}, disk: simstore.New()})
 	}
@@ -121,7 +126,10 @@ func (h *host) start() {
 	config.Moves = h.c.moves
 	config.StartCount, config.Proven = h.starts, true
 	config.Random = func() uint64 { h.c.random++; return 1000 + h.c.random }
-	config.InlineBytes = 64
+	config.InlineBytes, config.Leaves = 64, h.c.leaves
+	if h.c.answerEntries > 0 {
+		config.AnswerEntries, config.AnswerBytes = h.c.answerEntries, 100*h.c.answerEntries
+	}
 	config.HintBytesMax = h.c.hintBytesMax
 	config.Sheds, config.ContextEntries = !h.c.whole, 0 // contexts lose every entry that they can do without
 	h.machine, h.open, h.down = vnode.NewExecutor(config), nil, false

@@ -104,7 +104,7 @@ func (r *Restore) restore(fx *Effects) {
 	r.restored = true
 	m := replica.Restore{Key: r.key}
 	if len(r.context) > 0 {
-		m.Object = causal.AppendObject(nil, causal.Object{Context: r.context, Siblings: r.merged.Siblings})
+		m.Object = causal.AppendObject(nil, causal.Object{Context: r.context, Siblings: r.merged.Siblings, Spent: r.merged.Spent})
 	}
 	r.calls.send(fx, replica.Send{To: r.self, Message: m}, func(_ time.Time, a replica.Message, _ *Effects) {
 		if _, ok := a.(replica.RestoreAnswer); !ok {

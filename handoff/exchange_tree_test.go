@@ -1,0 +1,98 @@
+package handoff_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/handoff"
+	"github.com/ringd/ringd/replica"
+)
+
+// One exchange brings over every key of every class, also if pages end inside a leaf, and more keys or leaves
+// differ than are compared at a time.
+func TestExchangeWithTinyPages(t *testing.T) {
+	for _, leaves := range []uint32{5, 1000} {
+		c := tinyPages(t)
+		c.leaves = leaves
+		c.host("A").start()
+		c.host("B").start()
+		for i := range 300 {
+			k := fmt.Sprint(i)
+			c.put([]string{"A", "B"}[i%2], k, "v", nil)
+			c.write([]string{"A", "B"}[i%2], replica.Write{Key: replica.Key{Type: []string{"default", "pair", "all"}[i%3], Bucket: "other", Key: k}, Value: []byte("v")})
+		}
+		began := c.now
+		x, err := c.exchange("A", "B")
+		wantSame(t, "error, agreed, keys that differed, objects by receiver", []any{err, x.Agreed(), x.Progress().Differed, c.sent}, "[<nil> true 600 map[A:300 B:300]]")
+		wantSame(t, "one pause for each class", c.now.Sub(began), 3*time.Second)
+	}
+}
+
+// An exchange of one bucket type sends only its keys, and does not advance seen.
+func TestExchangeOfOneType(t *testing.T) {
+	c := newCluster(t)
+	c.types["other"] = 3
+	for name := range c.types {
+		c.write("A", replica.Write{Key: replica.Key{Type: name, Bucket: "b", Key: "k"}, Value: []byte("v")})
+	}
+	config := c.exchangeConfig("A", "B")
+	config.BucketType, config.Class = "default", 3
+	for range 2 {
+		err := c.run(c.host("A"), handoff.NewExchange(config))
+		wantSame(t, "error, objects by receiver, seen advanced", []any{err, c.sent, slices.Contains(c.asked, "AddSeen")}, "[<nil> map[B:1] false]")
+	}
+	wantValues(t, c.values("B", "k"), "v")
+}
+
+// Each side is told the status that the other side had at the beginning, for the classes that both hold.
+func TestExchangeTellsEachSideOfTheOther(t *testing.T) {
+	c := newCluster(t)
+	seen := func(n uint64) causal.Vector { return causal.Vector{{Actor: replica.NewActor(1<<20, 3), Counter: n}} }
+	status := map[string]replica.StatusAnswer{
+		"A": {Life: 1, Closed: 10, Seen: seen(1).With(causal.Dot{Actor: replica.NewActor(1<<20, 2), Counter: 1})},
+		"C": {Life: 2, Closed: 20, Seen: seen(2), Incomplete: true},
+	}
+	told := make(map[string]replica.AddSeen)
+	c.intercept = func(to *host, m replica.Message) replica.Message {
+		if add, ok := m.(replica.AddSeen); ok {
+			told[to.name] = add
+			return replica.AddSeenAnswer{}
+		}
+		return status[to.name]
+	}
+	for _, pair := range []string{"AC", "CA"} {
+		clear(told)
+		c.agree(pair[:1], pair[1:])
+		wantSame(t, "told", told, map[string]replica.AddSeen{
+			"A": {From: c.host("C").id, Life: 1, Closed: 20, Seen: seen(2)},
+			"C": {From: c.host("A").id, Life: 2, Closed: 10, Seen: seen(1), Complete: true},
+		})
+	}
+}
+
+// A corrupt record keeps an exchange from agreeing, unless it belongs to a former owner, where nothing restores it.
+func TestExchangeWithACorruptRecord(t *testing.T) {
+	for _, former := range []bool{false, true} {
+		for _, fault := range []string{"A Heads", "B Heads", "A Fetch"} {
+			c := newCluster(t)
+			c.put("A", "k", "v", nil)
+			c.intercept = func(to *host, m replica.Message) replica.Message {
+				switch {
+				case to.name+" "+nameOf(m) != fault:
+					return nil
+				case fault == "A Fetch":
+					return replica.Failure{Err: replica.Errorf(replica.KindCorrupt, "wrong checksum")}
+				}
+				return replica.HeadsAnswer{Heads: []replica.Head{{Bad: true}}}
+			}
+			config := c.exchangeConfig("A", "B")
+			config.Former = former
+			x := handoff.NewExchange(config)
+			err := c.run(c.host("A"), x)
+			wantSame(t, fault+": error, agreed, seen advanced", []any{err, x.Agreed(), slices.Contains(c.asked, "AddSeen")}, []any{nil, former && fault[0] == 'A', false})
+		}
+	}
+}

@@ -1,0 +1,61 @@
+package handoff_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/handoff"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// restoreFrom runs a Restore at A, whose other owners give these answers. It returns what A is sent.
+func restoreFrom(t *testing.T, answers ...replica.Message) (restored []byte, err *replica.Error) {
+	c := newCluster(t)
+	var owners []ring.MemberID
+	for _, h := range c.members[:len(answers)+1] {
+		owners = append(owners, h.id)
+	}
+	c.intercept = func(to *host, m replica.Message) replica.Message {
+		if r, ok := m.(replica.Restore); ok {
+			restored = r.Object
+			return replica.RestoreAnswer{}
+		}
+		return answers[slices.Index(owners, to.id)-1]
+	}
+	err = c.run(c.host("A"), handoff.NewRestore(owners[0], part, key("k"), owners))
+	return restored, err
+}
+
+// The restored record has the values and the spent requests of all owners, but no value that an owner has seen
+// deleted. Its context covers only this key.
+func TestRestoreMergesTheOwners(t *testing.T) {
+	c := newCluster(t)
+	gone, one, other := c.put("A", "k", "gone", nil), c.put("B", "k", "one", nil), c.put("C", "k", "other", nil)
+	one.Spent = []causal.RequestID{{7}}
+	stale := replica.ReadAnswer{Object: causal.AppendObject(nil, causal.Merge(gone, one))}
+	reaped := replica.ReadAnswer{Object: causal.AppendObject(nil, other), Seen: gone.Context.With(causal.Dot{Actor: 9, Counter: 9})}
+	want := causal.Merge(one, other)
+	want.Context = want.Context.Join(gone.Context)
+	for _, answers := range [][]replica.Message{{stale, reaped}, {reaped, stale}} {
+		encoded, _ := restoreFrom(t, answers...)
+		got, err := causal.DecodeObject(encoded)
+		wantSame(t, "error, values, context, spent requests", []any{err, valuesOf(got), got.Context, got.Spent}, []any{nil, valuesOf(want), want.Context, want.Spent})
+	}
+}
+
+// A restore needs good answers from enough owners that every majority includes one of them.
+func TestRestoreNeedsEnoughOwners(t *testing.T) {
+	for others, need := range []int{1, 1, 2, 2, 3} {
+		for good := range others + 1 {
+			answers := slices.Concat(slices.Repeat([]replica.Message{replica.ReadAnswer{}}, good), slices.Repeat([]replica.Message{replica.ReadAnswer{Object: []byte{255}}}, others-good))
+			for range 2 {
+				if restored, err := restoreFrom(t, answers...); (err == nil) != (good >= need) || restored != nil {
+					t.Errorf("%d of %d other owners say that they have nothing: restored %x, error %v", good, others, restored, err)
+				}
+				slices.Reverse(answers)
+			}
+		}
+	}
+}
