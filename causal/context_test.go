@@ -5,8 +5,9 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/ringd/ringd/causal"
 	"pgregory.net/rapid"
+
+	"github.com/ringd/ringd/causal"
 )
 
 var (
@@ -166,4 +167,41 @@ func TestWritesReplaceOnlyWhatTheirClientSaw(t *testing.T) {
 			},
 		})
 	})
+}
+
+// TestContextAfterAWrite puts each kind of sibling beside a client's write, 2:1.
+func TestContextAfterAWrite(t *testing.T) {
+	sibling := func(actor causal.Actor, value string, id uint64) causal.Sibling {
+		return causal.Sibling{Dot: causal.Dot{Actor: actor, Counter: 1}, Value: []byte(value), Tombstone: value == "", Request: request(id)}
+	}
+	all := vector(1, 1, 2, 1, 3, 1)
+	var full causal.Vector
+	for i := range uint64(causal.OwnMax) {
+		full = append(full, vector(10+i, 1)...)
+	}
+	type context = causal.Context
+	for name, c := range map[string]struct {
+		beside     causal.Sibling
+		id         uint64
+		knew, want context
+	}{
+		"an unseen value":        {sibling(1, "other", 0), 0, context{Seen: vector(3, 1)}, context{Seen: vector(3, 1), Own: vector(2, 1)}},
+		"a seen value":           {sibling(1, "other", 0), 0, context{Seen: vector(1, 1)}, context{Seen: all}},
+		"a tombstone":            {sibling(1, "", 0), 0, context{}, context{Seen: all}},
+		"an equal value":         {sibling(1, "mine", 0), 0, context{}, context{Seen: all}},
+		"another attempt":        {sibling(1, "other", 7), 7, context{}, context{Seen: all}},
+		"own writes, all seen":   {sibling(1, "", 0), 7, context{Own: vector(3, 1, 4, 1)}, context{Seen: all, Own: vector(4, 1)}},
+		"own writes, one unseen": {sibling(1, "other", 8), 7, context{Own: vector(2, 5, 3, 1, 4, 1)}, context{Own: vector(2, 1, 4, 1)}},
+		"too many own writes":    {sibling(1, "other", 8), 7, context{Own: full}, context{Own: vector(2, 1).Join(full[:causal.OwnMax-1])}},
+	} {
+		mine := sibling(2, "mine", c.id)
+		got := c.knew.Wrote(causal.Object{Context: all, Siblings: []causal.Sibling{c.beside, mine}}, mine.Dot, mine.Request)
+		if !got.Seen.Equal(c.want.Seen) || !got.Own.Equal(c.want.Own) || got.Empty() {
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		}
+	}
+	// A retry whose write was replaced has no sibling.
+	if got := (context{}).Wrote(causal.Object{Context: all, Siblings: []causal.Sibling{sibling(1, "other", 8)}}, causal.Dot{}, request(7)); !got.Empty() {
+		t.Errorf("a retry without a sibling covers %v", got)
+	}
 }

@@ -5,8 +5,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/ringd/ringd/causal"
 	"pgregory.net/rapid"
+
+	"github.com/ringd/ringd/causal"
 )
 
 func TestFoldOfAnyObject(t *testing.T) {
@@ -140,6 +141,18 @@ func TestFoldOfEqualSiblings(t *testing.T) {
 		o := causal.Object{Context: causal.Vector{{Actor: 1, Counter: 2}}, Siblings: []causal.Sibling{at(1, same), at(2, c.second)}}
 		if got := dots(causal.Fold(o, causal.FoldOptions{})); got != c.want {
 			t.Errorf("%s: %v, want %v", name, got, c.want)
+		}
+	}
+}
+
+// TestSiblingsWithoutBytesDiffer compares an empty value, a tombstone and a value that is kept apart.
+func TestSiblingsWithoutBytesDiffer(t *testing.T) {
+	siblings := []causal.Sibling{{}, {Tombstone: true}, {Apart: true}}
+	for i, a := range siblings {
+		for j, b := range siblings {
+			if got := a.Equals(&b); got != (i == j && !a.Apart) {
+				t.Errorf("siblings %d and %d: Equals is %v", i, j, got)
+			}
 		}
 	}
 }

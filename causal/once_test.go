@@ -6,8 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/causal"
 	"pgregory.net/rapid"
+
+	"github.com/ringd/ringd/causal"
 )
 
 // attempt is one sending of a request that reached a replica which did not know of another,
@@ -185,5 +186,21 @@ func TestRequestsAreForgottenByTime(t *testing.T) {
 	}
 	if !o.Remembers(at) || o.Remembers(at.Add(time.Millisecond)) {
 		t.Error("what is remembered is not what was drawn later")
+	}
+}
+
+// TestRepeats checks that only another attempt of the same exactly-once request is a repetition.
+func TestRepeats(t *testing.T) {
+	attempt := func(actor causal.Actor, id uint64, once bool) causal.Object {
+		return causal.Write(causal.Object{}, causal.Context{}, causal.Sibling{Dot: causal.Dot{Actor: actor, Counter: 1}, Request: request(id), Once: once})
+	}
+	have := causal.Merge(attempt(1, 7, true), attempt(2, 7, true))
+	for i, incoming := range []causal.Object{attempt(3, 7, true), have, attempt(3, 8, true), attempt(3, 7, false)} {
+		if got := have.Repeats(incoming); got != (i == 0) {
+			t.Errorf("object %d: Repeats is %v", i, got)
+		}
+	}
+	if attempt(1, 7, false).Remembers(time.Time{}) {
+		t.Error("the id of an ordinary request is remembered")
 	}
 }

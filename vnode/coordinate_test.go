@@ -151,6 +151,8 @@ func TestAllPartsOrNone(t *testing.T) {
 		parts := storeBoth(replicated("c", "x", foreign(1)), replicated("d", "y", foreign(2)))
 		b.answers(as(parts), replica.StoreAnswer{Durable: true, Changed: true})
 		b.answers(as(parts), replica.StoreAnswer{Durable: true})
+		parts.Key = testKey("e") // only the first part is new
+		b.answers(as(parts), replica.StoreAnswer{Durable: true, Changed: true})
 		b.shows(as(get("c")), "[x]")
 		b.shows(as(get("d")), "[y]")
 	})
@@ -201,6 +203,7 @@ func TestWritesWithoutAContext(t *testing.T) {
 		b.shows(as(m), "[known x ]")
 		m = set("k", "last")
 		m.LastWriteWins = true
+		m.Conditional, m.Expect = true, object(b.t, b.do(as(get("k")))).Context // a condition that holds
 		b.shows(as(m), "[last]")
 	})
 }

@@ -95,6 +95,13 @@ func (b *bench) send(m replica.Message) replica.Message {
 	if len(answers) == 0 {
 		b.t.Fatalf("%#v was not answered", m)
 	}
+	var rest []replica.Message
+	if _, ok := answers[0].(replica.Prepared); ok {
+		rest = append(rest, replica.Committed{})
+	}
+	if !slices.Equal(answers[1:], rest) {
+		b.t.Errorf("%T is followed by %#v", answers[0], answers[1:])
+	}
 	return answers[0]
 }
 

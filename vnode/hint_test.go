@@ -94,6 +94,7 @@ func TestHintsAreMerged(t *testing.T) {
 	b.do(hinted{last})
 	b.do(hinted{replicated("k", "x", foreign(1))})
 	b.do(hinted{replicated("l", "x", foreign(4))})
+	b.equal("a hint that is none", b.delivered(0, 1, replica.Hint{Version: causal.Object{}.Digest()}), 0)
 	listed := b.hints(0, 1).Hints
 	b.do(hinted{replicated("k", "y", foreign(2))})
 	b.equal("dropped", b.delivered(0, 1, listed...), 1)
@@ -132,6 +133,7 @@ func TestFallbackClaimsOnlyWhatThisLifeGot(t *testing.T) {
 	b.equal("after a restart", b.hints(1, 8).Own, "[]")
 	first := b.dot(hinted{set("c", "v")})
 	b.delivered(1, 8, b.hints(1, 8).Hints...)
+	b.equal("the delivered write is still claimed", b.hints(0, 8).Own.Covers(first), true)
 	b.equal("same actor after a delivery", b.dot(hinted{set("c", "v")}).Actor == first.Actor, false)
 }
 

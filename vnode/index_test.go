@@ -124,3 +124,13 @@ func TestChecksRebuildTheIndexes(t *testing.T) {
 	b.equal("seen", b.status().Seen, "[]")
 	b.answers(replica.Expired{Limit: 9}, replica.ExpiredAnswer{})
 }
+
+// TestSumsAreSavedAtACleanStop starts a vnode whose tree entries can't be read.
+func TestSumsAreSavedAtACleanStop(t *testing.T) {
+	b := newFilled(t)
+	roots := b.status().Roots
+	b.restart()
+	entries, _ := b.records(storage.TreeRange(uint32(partition), 3, 0, 4))
+	b.corrupt(entries[0])
+	b.equal("roots", b.status().Roots, roots)
+}

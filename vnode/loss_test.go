@@ -1,6 +1,7 @@
 package vnode_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/ringd/ringd/replica"
@@ -66,6 +67,7 @@ func TestDamagedRecord(t *testing.T) {
 		b.do(set("j", "v"))
 		first, life := b.dot(set("k", largeValue)), b.status().Life
 		restore := replica.Restore{Key: k, Object: replicated("k", "restored", first).Object}
+		b.exchanged(covering(foreign(1)), other)
 		b.answers(restore, replica.RestoreAnswer{Whole: true})
 		if isValue {
 			b.corrupt(b.valueRecords("k")[0])
@@ -105,4 +107,30 @@ func TestCorruptMetadata(t *testing.T) {
 	b.answers(replica.Status{}, replica.StatusAnswer{Life: b.status().Life, Roots: roots, Closed: b.now.UnixMilli()})
 	b.noticed(vnode.NoticeReadFailed, 3)
 	b.equal("same actor", b.dot(set("k", "v")).Actor == first.Actor, false)
+}
+
+// TestEveryDamageOfALargeValueIsFound changes each byte of the value's record, and cuts the record there.
+func TestEveryDamageOfALargeValueIsFound(t *testing.T) {
+	b := newOwner(t)
+	m := setOnce(set("k", largeValue), b.now)
+	b.do(m)
+	key := b.valueRecords("k")[0]
+	good, _ := b.disk.Get(key)
+	for i := range good {
+		for _, bad := range [][]byte{good[:i], slices.Concat(good[:i], []byte{^good[i]}, good[i+1:])} {
+			b.tamper(func(changes *storage.Batch) { changes.Set(key, bad) })
+			b.refuses(replica.KindCorrupt, get("k"), m)
+		}
+	}
+	b.noticed(vnode.NoticeReadFailed, 4*len(good))
+}
+
+// TestCorruptIndexesFailTheirRequests checks that no answer is computed from a corrupt tree entry or total.
+func TestCorruptIndexesFailTheirRequests(t *testing.T) {
+	b := newFilled(t)
+	entries, _ := b.records(storage.TreeRange(uint32(partition), 3, 0, 4))
+	b.corrupt(entries[0])
+	b.corrupt(metaKey("hints"))
+	b.crash()
+	b.refuses(replica.KindCorrupt, replica.Status{}, replica.Entries{Class: 3, Leaves: []uint32{0, 1, 2, 3}}, replica.HintCount{})
 }

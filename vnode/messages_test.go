@@ -131,11 +131,15 @@ func failEachRead(t *testing.T, setup func(*testing.T) *bench, m replica.Message
 func TestNoDiskErrorIsSwallowed(t *testing.T) {
 	increment := setOnce(set("k", string(crdt.AppendDelta(nil, 1))), newFilled(t).now)
 	increment.Write.Key, increment.Write.Change = counterPart(crdt.Record(increment.Write.Request)), crdt.Assign
+	withSeen := replicated("k", "v", foreign(1))
+	withSeen.Seen = covering(foreign(1))
 	sorted := transferOf(0, replicated("j", "v", foreign(1)), replicated("k", "v", foreign(2)))
-	for _, m := range slices.Concat(readsOfData, writesOf("k", "v"), writesOf("gone", "v"), []replica.Message{increment, sorted}) {
+	for _, m := range slices.Concat(readsOfData, writesOf("k", "v"), writesOf("gone", "v"), []replica.Message{increment, sorted, hinted{withSeen}}) {
 		failEachRead(t, newFilled, m)
 	}
-	for _, m := range []replica.Message{replica.Status{}, replica.HintCount{}, increment, hinted{set("k", "v")}} {
+	for _, m := range []replica.Message{
+		replica.Status{}, replica.HintCount{}, replica.Sums{}, replica.CheckSums{Class: 3, Range: allLeaves}, increment, hinted{set("k", "v")},
+	} {
 		failEachRead(t, func(t *testing.T) *bench { b := newFilled(t); b.crash(); return b }, m)
 	}
 	failEachRead(t, func(t *testing.T) *bench { b := newFilled(t); b.corrupt(diskKey(testKey("k"))); return b }, replica.Restore{Key: testKey("k")})

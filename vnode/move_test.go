@@ -222,3 +222,27 @@ func TestCopy(t *testing.T) {
 	b.crash()
 	b.servesNoClient()
 }
+
+// TestLeftoversWithoutAFence takes a slot away without a move, as a recovery does. The objects may have no other copy.
+func TestLeftoversWithoutAFence(t *testing.T) {
+	arrived := newOutsider(t)
+	arrived.answers(replica.Leftovers{}, replica.LeftoversAnswer{})
+	arrived.assign(0, self, 4)
+	arrived.do(replica.TakeSlot{Move: 4})
+	first := newOwner(t)
+	first.do(set("k", "v"))
+	for _, b := range []*bench{first, arrived} {
+		b.assign(0, ring.MemberID{9}, 5)
+		b.answers(replica.Leftovers{}, replica.LeftoversAnswer{Any: true, Owned: true})
+		b.do(replica.DropLeftovers{})
+		b.crash()
+		b.equal("incomplete", b.status().Incomplete, false)
+	}
+}
+
+// TestOwnerWritesWhileAnotherSlotIsRebuilt checks that only the new owner waits for the others.
+func TestOwnerWritesWhileAnotherSlotIsRebuilt(t *testing.T) {
+	b := newOwner(t)
+	b.plan(replica.Move{Number: 5, Slot: 1, From: fourth, To: other, Rebuild: true, Sources: replica.AllSources})
+	b.do(set("k", "v"))
+}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -95,5 +96,23 @@ func TestLargeValuesFillAnAnswer(t *testing.T) {
 	b.answers(replica.Fetch{Keys: []replica.Key{first.Key, second.Key}}, replica.FetchAnswer{Objects: [][]byte{first.Object}})
 	b.answers(replica.ScanObjects{}, replica.ScanObjectsAnswer{Items: transferOf(0, first).Items, Last: first.Key})
 	b.answers(replica.Parts{Key: testKey("k")}, replica.PartsAnswer{Names: []string{"k1"}, Objects: [][]byte{first.Object}})
+	o, _ := causal.DecodeObject(first.Object)
+	b.answers(replica.Heads{Keys: []replica.Key{first.Key, testKey("none")}}, replica.HeadsAnswer{Heads: []replica.Head{{Object: o.Header()}, {}}})
+	b.equal("head of a part", b.do(replica.Parts{Key: first.Key, Heads: true}).(replica.PartsAnswer).Objects[0], causal.AppendObject(nil, o.Header()))
 	b.equal("all heads fit", b.do(replica.Parts{Key: testKey("k"), Heads: true}).(replica.PartsAnswer).Done, true)
+}
+
+// TestAnswerBytesAddUp allows exactly two of three objects in an answer.
+func TestAnswerBytesAddUp(t *testing.T) {
+	b := newOwner(t)
+	var fetch replica.Fetch
+	for _, key := range []string{"a", "b", "c"} {
+		m := replicated(key, "v", foreign(1))
+		b.do(m)
+		b.do(hinted{m})
+		fetch.Keys, b.config.AnswerBytes = append(fetch.Keys, m.Key), 2*len(m.Object)
+	}
+	b.crash()
+	b.equal("objects", len(b.do(fetch).(replica.FetchAnswer).Objects), 2)
+	b.equal("hints", len(b.hints(0, 1).Hints), 2)
 }

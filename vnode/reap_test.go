@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
@@ -76,4 +77,30 @@ func TestTombstoneWaitsForEveryOwnerOfItsClass(t *testing.T) {
 	b.shows(get("k"), "none")
 	next.Known = late.Object
 	b.shows(next, "[new]")
+}
+
+// TestReapKeepsWhatItCannotRead corrupts a tombstone and the second increment of a counter. No sum is made without it.
+func TestReapKeepsWhatItCannotRead(t *testing.T) {
+	b := newBench(t)
+	for i := range time.Duration(3) {
+		b.count(b.now.Add((i - 1) * time.Second))
+	}
+	b.do(setBoth(set("bad", ""), set("good", "")))
+	b.corrupt(diskKey(testKey("bad")))
+	b.corrupt(diskKey(counterPart(crdt.Record(causal.NewRequestID(b.now, [10]byte{})))))
+	b.now = b.now.Add(2 * window)
+	b.equal("answer", b.reap(), replica.ReapAnswer{Reaped: 1, Kept: 4, Last: testKey("good"), Done: true})
+	b.shows(replica.Read{Key: counterPart(crdt.Folded()), Full: true}, "none")
+}
+
+// TestRecordWithoutSiblings deletes a value by a bare context, as an owner does that has removed its tombstone. A record
+// stays only if it says more than the vnode's seen.
+func TestRecordWithoutSiblings(t *testing.T) {
+	for i, o := range []causal.Object{{}, {Context: covering(foreign(1))}, {Spent: []causal.RequestID{{1}}}} {
+		b := newOwner(t)
+		o.Context = o.Context.With(b.dot(set("k", "v")))
+		b.do(replica.Store{Key: testKey("k"), Object: causal.AppendObject(nil, o)})
+		b.shows(get("k"), []string{"none", "[]", "[]"}[i])
+		b.equal("kept", b.reap().Kept, min(i, 1))
+	}
 }

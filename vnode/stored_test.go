@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode"
@@ -151,4 +152,30 @@ func TestStoreWithoutValues(t *testing.T) {
 			t.Errorf("sibling %v has %d bytes", s.Dot, len(s.Value))
 		}
 	}
+}
+
+// TestLateObjectsAtAnOwner sends objects with a sibling that the owner knows to be replaced, by its seen or by its context.
+func TestLateObjectsAtAnOwner(t *testing.T) {
+	b := newOwner(t)
+	b.exchanged(covering(foreign(1)), other)
+	old, _ := causal.DecodeObject(replicated("k", "old", foreign(1)).Object)
+	for i, o := range []causal.Object{old, old.Header()} {
+		o = causal.Write(o, causal.Context{}, causal.Sibling{Dot: foreign(causal.Actor(2 + i)), Value: []byte("v"), ValueSize: 1})
+		b.do(replica.Store{Key: testKey("k"), Object: causal.AppendObject(nil, o)})
+		b.shows(get("k"), []string{"[v]", "[v v]"}[i])
+	}
+	b.noticed(vnode.NoticeTwin, 0)
+}
+
+// TestCounterWithValuesApart counts with sums and increments that are stored apart from their objects.
+func TestCounterWithValuesApart(t *testing.T) {
+	b := newBench(t)
+	b.config.InlineBytes = 0
+	for range 2 {
+		b.crash()
+		b.do(replica.Coordinate{MayOmitValues: true, Write: replica.Write{Key: counterPart(crdt.Part{}), Change: crdt.Increment, Value: crdt.AppendDelta(nil, 5)}})
+		b.increment(1, true)
+	}
+	b.refuses(replica.KindInvalid, replica.Coordinate{Write: replica.Write{Key: counterPart(crdt.Part{}), Change: crdt.Increment}})
+	b.equal("value", b.total(), 12)
 }

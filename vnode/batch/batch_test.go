@@ -191,3 +191,18 @@ func TestLargeBatchIsForgotten(t *testing.T) {
 		t.Errorf("Get returns %v, and Scan %v", getErr, scanErr)
 	}
 }
+
+// TestBatchIsReusedOnlyAfterItsSync keeps up to three batches unsynced. Each still has its one write.
+func TestBatchIsReusedOnlyAfterItsSync(t *testing.T) {
+	b := newBench(t)
+	for i := range 9 {
+		b.Set([]byte("k"), nil)
+		made, id, _ := b.End()
+		if made.Len() != 1 {
+			t.Fatalf("batch %d has %d writes", id, made.Len())
+		}
+		if b.Begin(b.engine); i%3 == 2 {
+			b.Synced(id)
+		}
+	}
+}
