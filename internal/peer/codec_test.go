@@ -78,6 +78,7 @@ func genContext(t *rapid.T) causal.Context {
 
 func genWrite(t *rapid.T) replica.Write {
 	w := genPart(t)
+	w.HandedOver = rapid.Bool().Draw(t, "handed over")
 	w.Once = w.Request != causal.RequestID{} && rapid.Bool().Draw(t, "once")
 	for range rapid.IntRange(0, 2).Draw(t, "also") {
 		part := genPart(t)
@@ -117,11 +118,11 @@ func genMessage(t *rapid.T) replica.Message {
 	case 2:
 		return replica.Store{Key: genKey(t), Object: genBytes(t, "object"), Slot: rapid.IntRange(0, slotMax).Draw(t, "slot"), Also: genList(t, genItem), Seen: genVector(t)}
 	case 3:
-		return replica.StoreAnswer{Durable: rapid.Bool().Draw(t, "durable"), Changed: rapid.Bool().Draw(t, "changed")}
+		return replica.StoreAnswer{Durable: rapid.Bool().Draw(t, "durable"), Changed: rapid.Bool().Draw(t, "changed"), LacksValue: rapid.Bool().Draw(t, "lacks")}
 	case 4:
 		return replica.Forward{Write: genWrite(t)}
 	case 5:
-		return replica.ForwardAnswer{Result: replica.WriteResult{Context: genContext(t), Object: genObject(t)}}
+		return replica.ForwardAnswer{Result: replica.WriteResult{Context: genContext(t), Object: genObject(t), Siblings: genLimit(t)}}
 	case 6:
 		return replica.List{
 			Type: genText(t, "type"), Bucket: genText(t, "bucket"), Buckets: rapid.Bool().Draw(t, "buckets"),

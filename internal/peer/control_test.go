@@ -43,7 +43,7 @@ func TestCall(t *testing.T) {
 	if _, err = a.Call(t.Context(), b.addr, "plain", nil); replica.KindOf(err) != replica.KindInternal || !strings.Contains(err.Error(), "no luck") {
 		t.Errorf("plain: %v", err)
 	}
-	if _, err = a.Call(t.Context(), "127.0.0.1:1", "x", nil); !errors.Is(err, ErrUnreachable) {
+	if _, err = a.Call(t.Context(), deadAddress(t), "x", nil); !errors.Is(err, ErrUnreachable) {
 		t.Errorf("nobody there: %v", err)
 	}
 	if _, err = b.Call(t.Context(), a.addr, "x", nil); !errors.Is(err, ErrUnreachable) || !strings.Contains(err.Error(), "does not serve its peers yet") {

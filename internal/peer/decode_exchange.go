@@ -30,7 +30,7 @@ func unpackExchange(from *peerpb.Envelope) (replica.Message, error) {
 		}
 		return replica.BeginExchange{}, nil
 	case *peerpb.Envelope_StatusAnswer:
-		return unpackCapture(m.StatusAnswer)
+		return unpackStatus(m.StatusAnswer)
 	case *peerpb.Envelope_Sums:
 		out := replica.Sums{Class: int(m.Sums.GetClass())}
 		out.Ranges, err = unpackRanges(m.Sums.GetRanges())
@@ -69,7 +69,7 @@ func unpackExchange(from *peerpb.Envelope) (replica.Message, error) {
 	case *peerpb.Envelope_TransferAnswer:
 		return replica.TransferAnswer{Changed: int(m.TransferAnswer.GetChanged())}, nil
 	case *peerpb.Envelope_AddSeen:
-		return unpackAdopt(m.AddSeen)
+		return unpackAddSeen(m.AddSeen)
 	case *peerpb.Envelope_AddSeenAnswer:
 		return replica.AddSeenAnswer{}, nil
 	case *peerpb.Envelope_EndExchange:
@@ -90,7 +90,7 @@ func unpackExchange(from *peerpb.Envelope) (replica.Message, error) {
 	return nil, fmt.Errorf("%w: an envelope without a message that is known here", errMalformed)
 }
 
-func unpackCapture(a *peerpb.StatusAnswer) (replica.Message, error) {
+func unpackStatus(a *peerpb.StatusAnswer) (replica.Message, error) {
 	classes, sums := a.GetClasses(), a.GetSums()
 	if len(classes) != len(sums) || len(classes) > classMax+1 {
 		return nil, fmt.Errorf("%w: %d classes with %d sums", errMalformed, len(classes), len(sums))
@@ -237,7 +237,7 @@ func unpackItems(from, objects [][]byte) ([]replica.Item, error) {
 	return items, nil
 }
 
-func unpackAdopt(a *peerpb.AddSeen) (replica.Message, error) {
+func unpackAddSeen(a *peerpb.AddSeen) (replica.Message, error) {
 	out := replica.AddSeen{Life: a.GetLife(), Complete: a.GetComplete()}
 	if n := copy(out.From[:], a.GetFrom()); n != len(out.From) || n != len(a.GetFrom()) {
 		return nil, fmt.Errorf("%w: a member id of %d bytes", errMalformed, len(a.GetFrom()))

@@ -89,7 +89,7 @@ func TestOrderAndCoalescing(t *testing.T) {
 func TestUnreachable(t *testing.T) {
 	var n network
 	a := startMember(t, &n, 1, echo{}, nil)
-	for _, at := range []string{"", "127.0.0.1:1"} {
+	for _, at := range []string{"", deadAddress(t)} {
 		if at != "" {
 			n.set(id(2), at)
 		}

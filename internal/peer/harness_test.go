@@ -3,15 +3,18 @@ package peer
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"log/slog"
 	"net"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/test/bufconn"
 
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -24,8 +27,11 @@ const patience = 20 * time.Second
 
 func id(n byte) ring.MemberID { return ring.MemberID{0: 0xaa, 15: n} }
 
-// network is who is where.
+// network maps members to their addresses.
 type network struct {
+	// memory has the listeners by address, if members are connected in memory. If it is nil, they use TCP.
+	memory *sync.Map
+
 	asked atomic.Int64 // calls of resolve: one for each attempt to connect
 	mu    sync.Mutex
 	addrs map[ring.MemberID]string
@@ -52,6 +58,45 @@ func (n *network) remove(id ring.MemberID) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	delete(n.addrs, id)
+}
+
+func (n *network) listen(t testing.TB) (l net.Listener, addr string) {
+	t.Helper()
+	if n.memory != nil {
+		l = bufconn.Listen(64 << 10)
+		addr = fmt.Sprintf("%p", l)
+		n.memory.Store(addr, l)
+		return l, addr
+	}
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return l, l.Addr().String()
+}
+
+func (n *network) dial(ctx context.Context, addr string) (net.Conn, error) {
+	if l, ok := n.memory.Load(addr); ok {
+		return l.(*bufconn.Listener).DialContext(ctx)
+	}
+	return nil, net.ErrClosed
+}
+
+// inMemory runs body in virtual time, with a network in memory.
+func inMemory(t *testing.T, body func(*testing.T, *network)) {
+	synctest.Test(t, func(t *testing.T) { body(t, &network{memory: new(sync.Map)}) })
+}
+
+// deadAddress returns the address of a listener that closes every connection at once.
+func deadAddress(t *testing.T) string {
+	l, addr := new(network).listen(t)
+	t.Cleanup(func() { l.Close() })
+	go func() {
+		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
+			c.Close()
+		}
+	}()
+	return addr
 }
 
 // member is a Transport and its server, on a port of the system's choice.
@@ -95,6 +140,9 @@ func startMember(t testing.TB, n *network, self byte, h Handler, change func(*Co
 	c.Resolve = n.resolve
 	c.Logger = slog.New(slog.NewTextHandler(m.log, nil))
 	c.BackoffMin, c.BackoffMax = time.Millisecond, 20*time.Millisecond
+	if n.memory != nil {
+		c.Dial = n.dial
+	}
 	if change != nil {
 		change(&c)
 	}
@@ -105,11 +153,8 @@ func startMember(t testing.TB, n *network, self byte, h Handler, change func(*Co
 	if h != nil {
 		m.Handle(h)
 	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	m.addr = l.Addr().String()
+	l, addr := n.listen(t)
+	m.addr = addr
 	m.server = grpc.NewServer(c.ServerOptions()...)
 	m.Register(m.server)
 	go func() {
@@ -117,8 +162,23 @@ func startMember(t testing.TB, n *network, self byte, h Handler, change func(*Co
 		m.server.Serve(l)
 	}()
 	n.set(c.Self, m.addr)
-	t.Cleanup(m.stop)
+	t.Cleanup(func() {
+		m.stop()
+		m.checkReleased(t)
+	})
 	return m
+}
+
+// checkReleased checks that a closed transport counts no streams and no requests.
+func (m *member) checkReleased(t testing.TB) {
+	for _, s := range m.Stats() {
+		if up := m.link(s.Peer).up.Load(); up != 0 || s.Bulk || [5]int{s.Connected, s.Incoming, s.Queued, s.QueuedBytes, s.InFlight} != [5]int{} {
+			t.Errorf("after Close, %d lanes are up: %+v", up, s)
+		}
+	}
+	if n := len(m.starts.mu.streams); n > 0 {
+		t.Errorf("after Close, streams of %d members are registered", n)
+	}
 }
 
 func (m *member) stop() {

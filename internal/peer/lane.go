@@ -232,9 +232,7 @@ func (ln *lane) fall(to laneState, cause error) {
 	ln.mu.state, ln.mu.session, ln.mu.down = to, nil, unreachable
 	waiting := ln.mu.queue.drop(all)
 	flight := ln.mu.flight
-	if len(flight) > 0 {
-		ln.mu.flight = make(map[uint64]flying)
-	}
+	ln.mu.flight = make(map[uint64]flying) // even if it is empty: a new session may begin before the loop below
 	ln.mu.Unlock()
 	for i := range waiting {
 		waiting[i].onAnswer(replica.Envelope{}, unreachable)

@@ -158,7 +158,7 @@ func (d *raftDialed) end(error) { d.cancel() }
 // keepDialed runs a dialed connection until it is over.
 func (t *Transport) keepDialed(ctx context.Context, d *raftDialed, conn *grpc.ClientConn, id ring.MemberID) {
 	var both sync.WaitGroup
-	both.Go(func() { d.tunnel.finish(wrote(d.tunnel.receive())) })
+	both.Go(func() { d.tunnel.finish(wrote(d.tunnel.receive(t.ctx.Done()))) })
 	both.Go(d.tunnel.send)
 	d.tunnel.linger(ctx, d.tunnel.over)
 	d.cancel()
@@ -263,7 +263,7 @@ func (s *server) receiveRaft(stream grpc.BidiStreamingServer[peerpb.Bytes, peerp
 		return
 	}
 	greeted <- h
-	if err := c.receive(); !errors.Is(err, io.EOF) {
+	if err := c.receive(s.t.ctx.Done()); !errors.Is(err, io.EOF) {
 		cancel(err)
 	}
 }

@@ -207,7 +207,7 @@ func TestRaftRefusals(t *testing.T) {
 	if _, err := old.DialRaft(within, b.addr, ""); !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "start 7") {
 		t.Errorf("older start: %v", err)
 	}
-	if _, err := old.DialRaft(within, "127.0.0.1:1", ""); !errors.Is(err, ErrUnreachable) {
+	if _, err := old.DialRaft(within, deadAddress(t), ""); !errors.Is(err, ErrUnreachable) {
 		t.Errorf("nobody there: %v", err)
 	}
 	// Nobody accepts.

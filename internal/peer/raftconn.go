@@ -58,7 +58,8 @@ func newTunnel(stream tunnelStream, local, remote net.Addr, endWrite func()) *tu
 }
 
 // receive hands incoming data to Read until the stream ends. After Close, it discards the data.
-func (c *tunnel) receive() error {
+// When stop is closed, receive no longer waits for a reader, and ends with ErrClosed.
+func (c *tunnel) receive(stop <-chan struct{}) error {
 	for {
 		m, err := c.stream.Recv()
 		if err != nil {
@@ -73,6 +74,10 @@ func (c *tunnel) receive() error {
 		}
 		select {
 		case c.in <- m.GetData():
+		case <-stop:
+			c.inErr = ErrClosed
+			close(c.in)
+			return c.inErr
 		case <-c.closed:
 		}
 	}

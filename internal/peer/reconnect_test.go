@@ -47,7 +47,7 @@ func TestComesBackAtAnotherAddress(t *testing.T) {
 // A member that dials is dialed at once, whatever the backoff.
 func TestDialedAtOnceWhenHeardOf(t *testing.T) {
 	var n network
-	n.set(id(2), "127.0.0.1:1")
+	n.set(id(2), deadAddress(t))
 	a := startMember(t, &n, 1, echo{}, func(c *Config) { c.BackoffMin, c.BackoffMax = time.Hour, time.Hour })
 	for p := range ring.PartitionID(2) {
 		if o := get(t, a.ask(2, p, store(1), time.Time{})); !errors.Is(o.err, ErrUnreachable) {
