@@ -1,6 +1,7 @@
 package crdt_test
 
 import (
+	"math"
 	"math/big"
 	"testing"
 
@@ -35,4 +36,22 @@ func TestCounterOfTwoActors(t *testing.T) {
 	if len(sum) > 2*(1+1000/2/127+1) {
 		t.Errorf("it has %d tallies", len(sum))
 	}
+}
+
+// TestTalliesDontOverflow tries every short sequence of removals and of increments that fill a tally.
+func TestTalliesDontOverflow(t *testing.T) {
+	var try func(sum crdt.Sum, want *big.Int, step uint64)
+	try = func(sum crdt.Sum, want *big.Int, step uint64) {
+		if sum.Total().Cmp(want) != 0 {
+			t.Fatalf("%+v counts %v, want %v", sum, sum.Total(), want)
+		}
+		if step > 6 {
+			return
+		}
+		try(sum.Remove(), new(big.Int), step+1)
+		for _, delta := range []int64{math.MaxInt64 / 2, -math.MaxInt64 / 2, -1} {
+			try(sum.Add(causal.Dot{Actor: 1, Counter: step}, delta), new(big.Int).Add(want, big.NewInt(delta)), step+1)
+		}
+	}
+	try(nil, new(big.Int), 1)
 }
