@@ -27,11 +27,7 @@ func (s *Admin) CreateBucketType(ctx context.Context, r *ringdv1.CreateBucketTyp
 	if r.GetBucketType().GetEverywhere() {
 		made = replica.NewBucketTypeEverywhere(made.Name, n)
 	}
-	kind := r.GetBucketType().GetData()
-	if ringdv1.DataKind(crdt.Kind(kind)) != kind {
-		return nil, statusOf(replica.Invalid("data", "%v is no data type", kind))
-	}
-	made.Data = replica.DataType{Kind: crdt.Kind(kind), Precision: int(r.GetBucketType().GetPrecision())}
+	made.Data = replica.DataType{Kind: crdt.Kind(r.GetBucketType().GetData()), Precision: int(r.GetBucketType().GetPrecision())}
 	if made.Data.Kind == crdt.HyperLogLog && made.Data.Precision == 0 {
 		made.Data.Precision = crdt.PrecisionDefault
 	}
@@ -117,6 +113,9 @@ func bucketTypeOf(agreed *state.State, name string) (replica.BucketType, error) 
 func updateType(t replica.BucketType, r *ringdv1.BucketType) (replica.BucketType, error) {
 	if r == nil {
 		return t, replica.Invalid("bucket_type", "is missing")
+	}
+	if ringdv1.DataKind(crdt.Kind(r.Data)) != r.Data {
+		return t, replica.Invalid("data", "%v is no data type", r.Data)
 	}
 	for _, f := range []countField{{"r", r.R, &t.R}, {"w", r.W, &t.W}, {"pr", r.Pr, &t.PR}, {"pw", r.Pw, &t.PW}, {"dw", r.Dw, &t.DW}} {
 		if f.from == nil {

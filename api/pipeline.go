@@ -75,13 +75,7 @@ func (s *KV) Pipeline(stream ringdv1.KV_PipelineServer) error {
 	defer cancel()
 	p := &pipeline{kv: s, ctx: ctx, answers: newOutbox(), underWay: make(chan struct{}, pipelineMax)}
 	sent := make(chan error, 1)
-	go func() {
-		err := p.send(stream)
-		if err != nil {
-			cancel()
-		}
-		sent <- err
-	}()
+	go func() { sent <- p.send(stream, cancel) }()
 	err := p.receive(stream)
 	p.running.Wait()
 	p.answers.close()
@@ -236,8 +230,8 @@ func timeoutOf(r *ringdv1.PipelineRequest) time.Duration {
 }
 
 // send sends the answers in the outbox, several in one message, until the outbox is closed. After an error it
-// discards further answers, so that no request blocks on a full outbox.
-func (p *pipeline) send(stream ringdv1.KV_PipelineServer) error {
+// cancels the running requests and discards their answers, so that none of them blocks on a full outbox.
+func (p *pipeline) send(stream ringdv1.KV_PipelineServer, cancel context.CancelFunc) error {
 	var failed error
 	for all := p.answers.take(nil); len(all) > 0; all = p.answers.take(all) {
 		for rest := all; len(rest) > 0; {
@@ -249,7 +243,9 @@ func (p *pipeline) send(stream ringdv1.KV_PipelineServer) error {
 			}
 			rest = rest[n:]
 			if failed == nil {
-				failed = stream.Send(out)
+				if failed = stream.Send(out); failed != nil {
+					cancel()
+				}
 			}
 			p.waiting.Add(-size)
 		}
