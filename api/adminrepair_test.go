@@ -37,6 +37,8 @@ type repairing struct {
 	losses  []IncompleteProgress
 	disk    Disk
 	failure error
+	salvage map[string][]SalvageProgress // by directory
+	listed  bool                         // whether Verify was asked for the differences
 }
 
 func (*repairing) State() *state.State {
@@ -61,14 +63,18 @@ func (r *repairing) Repair(ctx context.Context, what RepairScope, report func(Re
 	return reportAll(ctx, r.repair, report, r.failure)
 }
 
-func (r *repairing) Verify(ctx context.Context, what RepairScope, _ bool, report func(VerifyProgress)) error {
-	r.scope = what
+func (r *repairing) Verify(ctx context.Context, what RepairScope, list bool, report func(VerifyProgress)) error {
+	r.scope, r.listed = what, list
 	return reportAll(ctx, r.verify, report, r.failure)
 }
 
 func (r *repairing) CheckTrees(ctx context.Context, p *ring.PartitionID, report func(TreeProgress)) error {
 	r.scope = RepairScope{Partition: p}
 	return reportAll(ctx, r.trees, report, r.failure)
+}
+
+func (r *repairing) Salvage(ctx context.Context, directory string, report func(SalvageProgress)) error {
+	return reportAll(ctx, r.salvage[directory], report, r.failure)
 }
 
 func reportAll[T any](ctx context.Context, all []T, report func(T), failure error) error {

@@ -31,8 +31,7 @@ func (m *ready) Get(context.Context, replica.Get) (quorum.Result, error) { retur
 
 func (m *ready) Write(context.Context, replica.Write) (quorum.Result, error) { return m.result, nil }
 
-// TestAllocations holds what a client's request takes here, between gRPC and the owners, to what it
-// allocates: that depends on no machine.
+// TestAllocations bounds the allocations of a get and a put. Unlike time, they are the same on every machine.
 func TestAllocations(t *testing.T) {
 	s := causal.Sibling{Dot: causal.Dot{Actor: 1, Counter: 1}, Value: make([]byte, 100), ValueSize: 100}
 	object := causal.Write(causal.Object{}, causal.Context{}, s)

@@ -18,8 +18,8 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// pages is a member that answers pages of parts one after the other, whatever it is asked for; and
-// then fails.
+// pages is a member that returns the given pages of parts in order, whatever it is asked for. After the last one
+// it fails.
 type pages struct {
 	sets
 	kind  crdt.Kind
@@ -195,8 +195,7 @@ func TestCounterOfSeveralPages(t *testing.T) {
 	}
 }
 
-// TestCounterOfTwinsAndExpired: siblings of a counter are states, of which none may be left out
-// while it is there.
+// All siblings of a counter count until the last one expires, even siblings with the same request id.
 func TestCounterOfTwinsAndExpired(t *testing.T) {
 	sum := func(actor causal.Actor, n int64, expiry time.Duration) causal.Sibling {
 		value := crdt.Sum{}.Add(causal.Dot{Actor: actor, Counter: 1}, n).Append(nil)

@@ -2,29 +2,18 @@ package api
 
 import (
 	"context"
+	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/causal"
 )
-
-// parts is the stream of a client that reads a key in parts.
-type parts struct {
-	grpc.ServerStream
-	ctx context.Context
-	got []*ringdv1.GetResponse
-}
-
-func (p *parts) Context() context.Context { return p.ctx }
-
-func (p *parts) Send(r *ringdv1.GetResponse) error {
-	p.got = append(p.got, r)
-	return nil
-}
 
 // TestLargeKeyInParts: if a key is too large for one answer, the error says that it can be read in parts. No
 // part is much larger than a value.
@@ -35,7 +24,7 @@ func TestLargeKeyInParts(t *testing.T) {
 	if said := status.Convert(err).Details(); status.Code(err) != codes.InvalidArgument || len(said) != 1 || !said[0].(*ringdv1.ErrorDetail).TooLarge {
 		t.Errorf("read at once: %v, %v", err, said)
 	}
-	s := &parts{ctx: t.Context()}
+	s := &sent[ringdv1.GetResponse]{ctx: t.Context()}
 	if err := kv.GetInParts(ask, s); err != nil {
 		t.Fatal(err)
 	}
@@ -49,4 +38,42 @@ func TestLargeKeyInParts(t *testing.T) {
 	if siblings != 33 {
 		t.Errorf("the parts have %d siblings of 33", siblings)
 	}
+}
+
+// Small siblings share a part, and all arrive in order. A failure to send a part fails the read.
+func TestPartsHaveEverySibling(t *testing.T) {
+	withFixture(t, func(t *testing.T, f *fixture) {
+		var siblings []causal.Sibling
+		for _, size := range []int{partBytes / 3, partBytes/3 + 1, partBytes/3 + 2, partBytes, 1} {
+			siblings = append(siblings, causal.Sibling{Value: oneMiB[:size]})
+		}
+		f.result.Object = objectOf(siblings...)
+		get := request("get", "", "")
+		equal(t, "the parts add up to the whole", proto.Equal(f.askBy("in parts", get), f.ask(get)), true)
+		s := &sent[ringdv1.GetResponse]{ctx: f.ctx, fails: 1}
+		if err := f.kv.GetInParts(gets(1).Requests[0].GetGet(), s); err == nil {
+			t.Error("the read succeeded although its second part was not sent")
+		}
+		equal(t, "siblings in the first part", len(s.got[0].Siblings), 2)
+	})
+}
+
+// Only inPartsMax keys are read in parts at a time. A further read waits until its client gives up.
+func TestReadsInPartsTakeTurns(t *testing.T) {
+	withFixture(t, func(t *testing.T, f *fixture) {
+		f.latency = time.Minute
+		read := func(ctx context.Context) error {
+			return f.kv.GetInParts(gets(1).Requests[0].GetGet(), &sent[ringdv1.GetResponse]{ctx: ctx})
+		}
+		var running sync.WaitGroup
+		for range inPartsMax {
+			running.Go(func() { equal(t, "error", read(f.ctx), nil) })
+		}
+		synctest.Wait()
+		ctx, cancel := context.WithTimeout(f.ctx, time.Second)
+		defer cancel()
+		equal(t, "a further read", status.Code(read(ctx)), codes.DeadlineExceeded)
+		running.Wait()
+		equal(t, "keys read", len(f.calls), inPartsMax)
+	})
 }

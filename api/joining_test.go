@@ -65,7 +65,19 @@ func TestJoiningMember(t *testing.T) {
 		"trees": func() error {
 			return admin.CheckTrees(&ringdv1.CheckTreesRequest{}, silent[ringdv1.CheckTreesProgress]{})
 		},
-		"inspect": func() error { _, err := admin.Inspect(ctx, &ringdv1.InspectRequest{Key: key}); return err },
+		"update":           func() error { _, err := NewDataTypes(kv).Update(ctx, &ringdv1.UpdateRequest{}); return err },
+		"fetch":            func() error { _, err := NewDataTypes(kv).Fetch(ctx, &ringdv1.FetchRequest{}); return err },
+		"members":          func() error { _, err := admin.Members(ctx, &ringdv1.MembersRequest{}); return err },
+		"recover":          func() error { _, err := admin.Recover(ctx, &ringdv1.RecoverRequest{}); return err },
+		"updateBucketType": func() error { _, err := admin.UpdateBucketType(ctx, &ringdv1.UpdateBucketTypeRequest{}); return err },
+		"listBucketTypes":  func() error { _, err := admin.ListBucketTypes(ctx, &ringdv1.ListBucketTypesRequest{}); return err },
+		"describeBucketType": func() error {
+			_, err := admin.DescribeBucketType(ctx, &ringdv1.DescribeBucketTypeRequest{})
+			return err
+		},
+		"salvage":    func() error { return admin.Salvage(&ringdv1.SalvageRequest{}, nil) },
+		"incomplete": func() error { return admin.RepairIncomplete(&ringdv1.RepairIncompleteRequest{}, nil) },
+		"inspect":    func() error { _, err := admin.Inspect(ctx, &ringdv1.InspectRequest{Key: key}); return err },
 	} {
 		if err := ask(); status.Code(err) != codes.Unavailable {
 			t.Errorf("%s: %v", name, err)

@@ -18,7 +18,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// barren is a member whose partitions hold nothing but what was deleted, and much of that.
+// barren is a member whose partitions hold many tombstones and no values.
 type barren struct {
 	ready
 	pages int // of each partition
@@ -31,7 +31,7 @@ func (m *barren) List(_ context.Context, _ ring.PartitionID, ask replica.List, _
 	return quorum.List{Through: fmt.Sprint(page + 1), Done: page+1 == m.pages}, nil
 }
 
-// heard is a listing's stream, and how long it was silent at most.
+// heard is the stream of a listing. It measures the longest time between two messages.
 type heard[T any] struct {
 	grpc.ServerStreamingServer[T]
 	ctx     context.Context
@@ -48,8 +48,8 @@ func (s *heard[T]) Send(r *T) error {
 	return nil
 }
 
-// TestListingIsNeverSilent: clients give up a member that sends nothing, also where no key
-// is left for long. They go on where it was.
+// A listing sends empty pages while it finds no names, so that its client does not time out. Their cursors
+// advance.
 func TestListingIsNeverSilent(t *testing.T) {
 	r, err := ring.New(ring.Config{Seed: 1, Partitions: 8, Replicas: 1})
 	if err != nil {
@@ -98,7 +98,7 @@ func (m *few) List(_ context.Context, _ ring.PartitionID, ask replica.List, _ re
 	return quorum.List{Names: names, Done: true}, nil
 }
 
-// TestBehindTheLastBucket there is none: who goes on there does not begin again.
+// A listing that resumes at the last cursor is empty. It does not begin again.
 func TestBehindTheLastBucket(t *testing.T) {
 	r, err := ring.New(ring.Config{Seed: 1, Partitions: 8, Replicas: 1})
 	if err != nil {

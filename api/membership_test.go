@@ -12,13 +12,14 @@ import (
 	"google.golang.org/grpc/status"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
 
-// agreed is a member whose commands are agreed on at once, of a cluster of which a,
-// b and c own all slots, and whose plans give what is to be given away to d.
+// agreed is a member that applies commands at once. In its cluster, a, b and c own all slots, d is new and g is a
+// gateway. Its plans give d the slots of any member that leaves.
 type agreed struct {
 	Backend
 	state *state.State
@@ -26,6 +27,16 @@ type agreed struct {
 	few   bool // too few members for any plan
 	// behind has the members that do not follow the log.
 	behind map[ring.MemberID]time.Duration
+	// unheardOf is a bucket type that only the other members know yet.
+	unheardOf replica.BucketType
+	// rival, if set, is applied just before the command of the next Change.
+	rival *state.Command
+
+	self       Self
+	roles      map[ring.MemberID]string
+	disk       Disk
+	incomplete Incomplete
+	copies     map[replica.Key][]Copy
 }
 
 func idOf(name string) ring.MemberID { return ring.MemberID{15: name[0]} }
@@ -36,7 +47,7 @@ func newAgreed(t *testing.T) *agreed {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a := &agreed{dead: make(map[string]bool), state: &state.State{
+	a := &agreed{self: Self{ID: idOf("a"), StartCommitted: true}, dead: make(map[string]bool), state: &state.State{
 		Format: 3, ClusterID: "c", Version: 1, Secret: make([]byte, 32), Ring: r, Settings: state.DefaultSettings(),
 		Members:     make(map[ring.MemberID]state.Member),
 		BucketTypes: map[string]replica.BucketType{"default": replica.NewBucketType("default", 3)},
@@ -72,6 +83,42 @@ func (a *agreed) Apply(_ context.Context, c state.Command) error {
 	return err
 }
 
+func (a *agreed) Change(ctx context.Context, change func(*state.State) (state.Command, error)) error {
+	c, err := change(a.state)
+	if err != nil {
+		return err
+	}
+	if a.rival == nil {
+		return a.Apply(ctx, c)
+	}
+	a.state, a.rival = must(a.state.Apply(*a.rival)), nil
+	if err := a.Apply(ctx, c); replica.KindOf(err) != replica.KindAborted {
+		return err
+	}
+	return a.Change(ctx, change)
+}
+
+func (a *agreed) BucketType(_ context.Context, name string) (replica.BucketType, error) {
+	if name != "" && name == a.unheardOf.Name {
+		return a.unheardOf, nil
+	}
+	return bucketTypeOf(a.state, name)
+}
+
+func (a *agreed) Inspect(_ context.Context, k replica.Key) ([]Copy, error) {
+	if a.copies[k] == nil {
+		return nil, errInjected
+	}
+	return a.copies[k], nil
+}
+
+func (a *agreed) Recover(_ context.Context, accept bool) (cluster.Recovered, error) {
+	if !accept {
+		return cluster.Recovered{}, replica.Errorf(replica.KindPrecondition, "data may be lost")
+	}
+	return cluster.Recovered{State: a.state, Reached: []ring.MemberID{idOf("b")}, Cancelled: 2}, nil
+}
+
 func (a *agreed) Alive() map[ring.MemberID]bool {
 	out := make(map[ring.MemberID]bool)
 	for id, m := range a.state.Members {
@@ -82,11 +129,11 @@ func (a *agreed) Alive() map[ring.MemberID]bool {
 	return out
 }
 
-func (a *agreed) Roles() map[ring.MemberID]string         { return nil }
+func (a *agreed) Roles() map[ring.MemberID]string         { return a.roles }
 func (a *agreed) Behind() map[ring.MemberID]time.Duration { return a.behind }
-func (a *agreed) Self() Self                              { return Self{ID: idOf("a"), StartCommitted: true} }
-func (a *agreed) Disk() Disk                              { return Disk{} }
-func (a *agreed) Incomplete() Incomplete                  { return Incomplete{} }
+func (a *agreed) Self() Self                              { return a.self }
+func (a *agreed) Disk() Disk                              { return a.disk }
+func (a *agreed) Incomplete() Incomplete                  { return a.incomplete }
 
 func (a *agreed) Plan() (*state.State, ring.Placement, error) {
 	if a.few {

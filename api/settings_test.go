@@ -87,6 +87,15 @@ func TestSettingValues(t *testing.T) {
 		{"anti_entropy_every", "3600s", "1h"},
 		{"hint_every", "10m", "10m"},
 		{"read_after", "250ms", "250ms"},
+		{"hint_bytes_max", "1kB", "1000"},
+		{"hint_bytes_max", "1MB", "1000000"},
+		{"hint_bytes_max", "1TB", "976562500KiB"},
+		{"hint_every", "70m", "1h10m"},
+		{"once_ids_max", "1024", "1024"},
+		{"elastic", "ON", "true"},
+		{"elastic", "yes", "true"},
+		{"elastic", "off", "false"},
+		{"elastic", "no", "false"},
 	} {
 		b := &settled{state: state.State{Settings: state.DefaultSettings()}}
 		r, err := NewAdmin(b).UpdateSettings(t.Context(), &ringdv1.UpdateSettingsRequest{Values: map[string]string{c.name: c.text}})
@@ -116,6 +125,8 @@ func TestUpdateSettingsRefuses(t *testing.T) {
 		field  string
 	}{
 		{nil, nil, "values"},
+		{map[string]string{"elastic": "perhaps"}, nil, "elastic"},
+		{map[string]string{"hint_bytes_max": "16777217TiB"}, nil, "hint_bytes_max"},
 		{map[string]string{"nonsense": "1"}, nil, "nonsense"},
 		{nil, []string{"nonsense"}, "nonsense"},
 		// Sizes that no message can carry.
@@ -138,22 +149,13 @@ func TestUpdateSettingsRefuses(t *testing.T) {
 	} {
 		b := &settled{state: state.State{Settings: state.DefaultSettings()}}
 		_, err := NewAdmin(b).UpdateSettings(t.Context(), &ringdv1.UpdateSettingsRequest{Values: c.values, ToDefault: c.reset})
-		if fieldOf(err) != c.field || status.Code(err) != codes.InvalidArgument {
+		if detailOf(err).GetField() != c.field || status.Code(err) != codes.InvalidArgument {
 			t.Errorf("%v, %v: %v", c.values, c.reset, err)
 		}
 		if b.applied != 0 {
 			t.Errorf("%v, %v: a part of it was done", c.values, c.reset)
 		}
 	}
-}
-
-func fieldOf(err error) string {
-	for _, d := range status.Convert(err).Details() {
-		if d, ok := d.(*ringdv1.ErrorDetail); ok {
-			return d.Field
-		}
-	}
-	return ""
 }
 
 func TestSettingsAreResetAndKept(t *testing.T) {

@@ -3,14 +3,11 @@ package api
 import (
 	"bytes"
 	"context"
-	"io"
 	"runtime"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"google.golang.org/grpc"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
@@ -38,30 +35,6 @@ func (m *large) Get(context.Context, replica.Get) (quorum.Result, error) {
 
 var oneMiB = make([]byte, 1<<20)
 
-// lazy is a stream whose client takes answers once it may.
-type lazy struct {
-	grpc.ServerStream
-	ctx      context.Context
-	requests chan *ringdv1.PipelineRequests
-	may      chan struct{}
-	took     []*ringdv1.PipelineResponse
-}
-
-func (s *lazy) Context() context.Context { return s.ctx }
-
-func (s *lazy) Recv() (*ringdv1.PipelineRequests, error) {
-	if r, ok := <-s.requests; ok {
-		return r, nil
-	}
-	return nil, io.EOF
-}
-
-func (s *lazy) Send(r *ringdv1.PipelineResponses) error {
-	<-s.may
-	s.took = append(s.took, r.Responses...)
-	return nil
-}
-
 // gets asks for one key n times.
 func gets(n int) *ringdv1.PipelineRequests {
 	get := &ringdv1.PipelineRequest_Get{Get: &ringdv1.GetRequest{Key: &ringdv1.Key{Bucket: []byte("b"), Key: []byte("k")}}}
@@ -72,8 +45,8 @@ func gets(n int) *ringdv1.PipelineRequests {
 	return out
 }
 
-// TestSlowReaderIsBounded: a client that asks for more than it takes does not fill the member, also
-// if it asks for all of it before the first answer is there.
+// A client that does not read its answers can't fill the member's memory, even if all its requests begin at
+// once.
 func TestSlowReaderIsBounded(t *testing.T) {
 	const room = waitingBytesMax>>20 - 1 // each answer has a little more than a MiB
 	for _, takes := range []time.Duration{0, time.Millisecond} {
@@ -163,7 +136,7 @@ func goroutines() int {
 	return bytes.Count(all, self[bytes.Index(self, []byte(", synctest bubble")):])
 }
 
-// TestBurstLeavesNoGoroutines: a client that stays, and asks for little, costs little.
+// The workers of a burst end after idleFor, even if the stream stays open.
 func TestBurstLeavesNoGoroutines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		defer dismiss()

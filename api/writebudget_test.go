@@ -13,7 +13,7 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// stalled is a member whose disks take nothing until they may.
+// stalled is a member whose writes block until may is closed.
 type stalled struct {
 	ready
 	may chan struct{}
@@ -24,8 +24,7 @@ func (m *stalled) Write(context.Context, replica.Write) (quorum.Result, error) {
 	return quorum.Result{}, nil
 }
 
-// TestWritesHaveRoom: a member whose disks are slower than its clients keeps what it has room for, and
-// refuses the rest; however a write comes.
+// A member whose disks are slower than its clients refuses writes above writeBytesMax, through any RPC.
 func TestWritesHaveRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		defer dismiss()
@@ -69,8 +68,7 @@ func TestWritesHaveRoom(t *testing.T) {
 	})
 }
 
-// TestRefusedWritesLeaveTheirRoom: a stream that has too many requests under way is refused more of them. What the
-// refused writes would have taken is free for others.
+// A write that is refused because its stream is full releases its bytes.
 func TestRefusedWritesLeaveTheirRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		defer dismiss()

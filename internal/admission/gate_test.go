@@ -51,8 +51,7 @@ func TestSlowDisksAreNoOverload(t *testing.T) {
 	}
 }
 
-// TestHiccupIsNoOverload: a collection, or a neighbour that takes a core, held up a member with next to
-// nothing to do. The burst that follows is not refused for it.
+// A delay at a nearly idle member, such as a garbage collection, does not lower the limit.
 func TestHiccupIsNoOverload(t *testing.T) {
 	g := NewGate[int](DefaultConfig())
 	for i := range 3 {
@@ -77,8 +76,8 @@ var start = time.Unix(1_800_000_000, 0)
 
 func at(d time.Duration) time.Time { return start.Add(d) }
 
-// settled are what becomes of those that wait, in order.
-func settled(g *Gate[int], now time.Time) []Decision[int] {
+// decisions returns all decisions that the gate can make now, in order.
+func decisions(g *Gate[int], now time.Time) []Decision[int] {
 	var out []Decision[int]
 	for s, ok := g.Next(now); ok; s, ok = g.Next(now) {
 		out = append(out, s)
@@ -101,7 +100,7 @@ func TestClassesTakeTurns(t *testing.T) {
 	var order []int
 	for range 4 {
 		g.Leave(Read)
-		for _, s := range settled(g, at(time.Millisecond)) {
+		for _, s := range decisions(g, at(time.Millisecond)) {
 			order = append(order, s.Request)
 		}
 	}
@@ -110,28 +109,27 @@ func TestClassesTakeTurns(t *testing.T) {
 	}
 }
 
-// TestStandingQueue: a burst is waited out; where nobody begins at once any more, nobody
-// waits for long.
+// Requests wait for WaitMax during a burst, but only for WaitBusy once the queue has lasted.
 func TestStandingQueue(t *testing.T) {
 	g := NewGate[int](testConfig())
 	for i := range 4 { // two begin
 		g.Arrive(start, Read, i)
 	}
-	if s := settled(g, at(90*time.Millisecond)); len(s) > 0 {
+	if s := decisions(g, at(90*time.Millisecond)); len(s) > 0 {
 		t.Errorf("after 90 ms: %+v", s)
 	}
 	g.Arrive(at(98*time.Millisecond), Read, 4)
-	s := settled(g, at(101*time.Millisecond))
+	s := decisions(g, at(101*time.Millisecond))
 	if len(s) != 2 || s[0].Verdict != RefusedWait || s[0].Waited != 101*time.Millisecond || s[1].Request != 3 {
 		t.Errorf("after 101 ms: %+v", s)
 	}
-	if s := settled(g, at(119*time.Millisecond)); len(s) != 1 || s[0].Request != 4 {
+	if s := decisions(g, at(119*time.Millisecond)); len(s) != 1 || s[0].Request != 4 {
 		t.Errorf("of a standing queue, after 21 ms: %+v", s)
 	}
 	g.Leave(Read)
 	g.Arrive(at(120*time.Millisecond), Read, 5) // begins
 	g.Arrive(at(120*time.Millisecond), Read, 6)
-	if s := settled(g, at(205*time.Millisecond)); len(s) > 0 {
+	if s := decisions(g, at(205*time.Millisecond)); len(s) > 0 {
 		t.Errorf("85 ms after one began at once: %+v", s)
 	}
 }
@@ -206,7 +204,7 @@ func TestNobodyIsForgotten(t *testing.T) {
 			}
 		}
 		drain := func() {
-			for _, s := range settled(g, now) {
+			for _, s := range decisions(g, now) {
 				if !waiting[s.Request] {
 					t.Fatalf("%+v did not wait", s)
 				}

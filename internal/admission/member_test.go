@@ -7,9 +7,8 @@ import (
 	"time"
 )
 
-// member is a simple one: a core that takes what can go on in order, and requests that
-// need it several times, with pauses in which they wait for disks and others. Time is
-// virtual.
+// member simulates a member with one core, in virtual time. Each request needs the core several times, and waits
+// for disks and other members in between.
 type member struct {
 	gate *Gate[*request]
 	now  time.Time

@@ -6,6 +6,7 @@ import (
 	"os"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -106,5 +107,94 @@ func TestClientsAreRefused(t *testing.T) {
 	}
 	if !s.use(second, Unused) || s.Open(Unused) != 1 || s.Open(Client) != 1 {
 		t.Error("one that is not used any more counts as a client")
+	}
+}
+
+func (s *server) wantOpen(t *testing.T, want [Kinds]int) {
+	t.Helper()
+	if got := [Kinds]int{s.Open(Unused), s.Open(Client), s.Open(Member)}; got != want {
+		t.Errorf("open connections by kind: %v, want %v", got, want)
+	}
+}
+
+// A used connection keeps its kind, and a refused one stays unused. A connection can always become unused,
+// and is then the last to be closed.
+func TestChangesOfKind(t *testing.T) {
+	s := newServer(t, [Kinds]int{Unused: 1, Client: 1, Member: 1})
+	first, _ := s.connect(t)
+	if !s.use(first, Member) || !s.use(first, Client) {
+		t.Error("a member's request is refused")
+	}
+	second, _ := s.connect(t)
+	if s.use(second, Member) || s.Refused(Member) != 1 {
+		t.Error("a second member is not refused")
+	}
+	s.wantOpen(t, [Kinds]int{Unused: 1, Member: 1})
+	s.use(first, Unused)
+	s.wantOpen(t, [Kinds]int{Unused: 2})
+	s.connect(t)
+	if _, err := first.Write([]byte("x")); err != nil {
+		t.Errorf("the connection that was used last: %v", err)
+	}
+}
+
+// Closed connections make room without a call of Open, even while refused requests keep coming. They are forgotten.
+func TestClosedConnectionsMakeRoom(t *testing.T) {
+	s := newServer(t, [Kinds]int{Unused: 5, Client: 3})
+	var conns [5]net.Conn
+	for i := range conns {
+		conns[i], _ = s.connect(t)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		for _, c := range conns {
+			s.use(c, Client)
+		}
+		_, _ = conns[1].Close(), conns[2].Close()
+		for range 2 {
+			time.Sleep(sweepEvery / 2)
+			s.use(conns[3], Member) // a search among the members must not delay the search among the clients
+			s.use(conns[3], Client)
+		}
+		if !s.use(conns[4], Client) || len(s.mu.conns) != 3 {
+			t.Errorf("closed connections still count; the limiter knows %d", len(s.mu.conns))
+		}
+		s.wantOpen(t, [Kinds]int{Client: 3})
+	})
+}
+
+// Lasting refusals are reported once a minute for each kind.
+func TestFullIsReportedAgain(t *testing.T) {
+	s := newServer(t, [Kinds]int{Unused: 1})
+	c, _ := s.connect(t)
+	synctest.Test(t, func(t *testing.T) {
+		for range 5 {
+			s.use(c, Client)
+			s.use(c, Member)
+			time.Sleep(reportEvery / 2)
+		}
+		if clients, members := s.full[Client].Load(), s.full[Member].Load(); clients != 3 || members != 3 {
+			t.Errorf("%d reports of clients and %d of members, want 3 each", clients, members)
+		}
+	})
+}
+
+// A connection replaces an earlier one from the same address. Connections that are not TCP are not limited.
+func TestAddresses(t *testing.T) {
+	s := newServer(t, [Kinds]int{Unused: 1, Client: 1})
+	c, _ := s.connect(t)
+	s.use(c, Client)
+	s.Add(c)
+	pipe, _ := net.Pipe()
+	s.Add(pipe)
+	if !s.use(pipe, Member) {
+		t.Error("an in-memory connection is refused")
+	}
+	s.wantOpen(t, [Kinds]int{Unused: 1})
+	if got := AddressOf(&net.TCPAddr{IP: net.ParseIP("::ffff:127.0.0.1"), Port: 1}); got.String() != "127.0.0.1:1" {
+		t.Errorf("an IPv4 client of an IPv6 listener has the address %v", got)
+	}
+	_ = s.Close()
+	if _, err := s.Accept(); !errors.Is(err, net.ErrClosed) {
+		t.Errorf("a closed listener returns %v", err)
 	}
 }

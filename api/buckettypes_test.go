@@ -1,0 +1,121 @@
+package api
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/replica"
+)
+
+// Each option of a bucket type can be set at creation and by an update. An update keeps the options that it omits.
+func TestBucketTypeOptions(t *testing.T) {
+	type typ = replica.BucketType
+	for option, set := range map[string]func(*typ){
+		"r{number:1}":             func(b *typ) { b.R = 1 },
+		"w{symbol:ALL}":           func(b *typ) { b.W = replica.All },
+		"pr{symbol:QUORUM}":       func(b *typ) { b.PR = replica.Quorum },
+		"pw{number:2}":            func(b *typ) { b.PW = 2 },
+		"dw{symbol:NONE}":         func(b *typ) { b.DW = replica.None },
+		"sloppy:false":            func(b *typ) { b.Strict = true },
+		"timeout{seconds:1}":      func(b *typ) { b.Time = time.Second },
+		"default_ttl{seconds:60}": func(b *typ) { b.DefaultTTL = time.Minute },
+		"repair_blocking:true":    func(b *typ) { b.RepairBlocking = true },
+		"last_write_wins:true":    func(b *typ) { b.LastWriteWins = true },
+		"request_rate:9":          func(b *typ) { b.RequestRate = 9 },
+	} {
+		a, want := newAgreed(t), replica.NewBucketType("t", 3)
+		set(&want)
+		shown := must(createType(t, a, option))
+		equal(t, "created with "+option, a.state.BucketTypes["t"], want)
+		merged := proto.CloneOf(shown)
+		proto.Merge(merged, message[ringdv1.BucketType](option))
+		equal(t, "shown with "+option, proto.Equal(shown, merged), true)
+		must(changeType(t, a, ""))
+		equal(t, "kept "+option, a.state.BucketTypes["t"], want)
+		must(changeType(t, a, defaultOptions))
+		equal(t, "reset "+option, a.state.BucketTypes["t"], replica.NewBucketType("t", 3))
+		wantMessage(t, must(changeType(t, a, option)), shown.String())
+		equal(t, "updated with "+option, a.state.BucketTypes["t"], want)
+	}
+}
+
+var defaultOptions = fmt.Sprintf(` n:3 r{symbol:QUORUM} w{symbol:QUORUM} pr{symbol:NONE} pw{symbol:NONE} dw{symbol:QUORUM} sloppy:true
+	timeout{seconds:%v} default_ttl{} repair_blocking:false last_write_wins:false disable_wins:false request_rate:0`, replica.DefaultTimeout.Seconds())
+
+// createType creates the bucket type "t" with the given fields.
+func createType(t *testing.T, a *agreed, fields string) (*ringdv1.BucketType, error) {
+	r, err := NewAdmin(a).CreateBucketType(t.Context(), message[ringdv1.CreateBucketTypeRequest](`bucket_type{name:"t" `+fields+"}"))
+	return r.GetBucketType(), err
+}
+
+// changeType updates the given fields of the bucket type "t".
+func changeType(t *testing.T, a *agreed, fields string) (*ringdv1.BucketType, error) {
+	r, err := NewAdmin(a).UpdateBucketType(t.Context(), message[ringdv1.UpdateBucketTypeRequest](`bucket_type{name:"t" `+fields+"}"))
+	return r.GetBucketType(), err
+}
+
+// The options that decide how data is stored are set at creation. An update can omit them, but not change them.
+func TestFixedBucketTypeOptions(t *testing.T) {
+	for _, c := range []struct{ create, implied, refused string }{
+		{"n:2", "", "n:3"},
+		{"", "n:3", "everywhere:true"},
+		{"everywhere:true", "r{number:1}", "n:2"},
+		{"data:DATA_KIND_FLAG disable_wins:true", "", "data:DATA_KIND_MAP"},
+		{"data:DATA_KIND_SET", "", "data:258"},
+		{"data:DATA_KIND_HYPER_LOG_LOG", fmt.Sprint("precision:", crdt.PrecisionDefault), "precision:10"},
+		{"data:DATA_KIND_HYPER_LOG_LOG precision:10", "", "precision:11"},
+	} {
+		a, want := newAgreed(t), message[ringdv1.BucketType](`name:"t"`+defaultOptions)
+		proto.Merge(want, message[ringdv1.BucketType](c.create+" "+c.implied))
+		wantMessage(t, must(createType(t, a, c.create)), want.String())
+		wantMessage(t, must(changeType(t, a, "")), want.String())
+		_, err := changeType(t, a, c.refused)
+		equal(t, c.refused, status.Code(err), codes.InvalidArgument)
+		wantMessage(t, must(NewAdmin(a).DescribeBucketType(t.Context(), &ringdv1.DescribeBucketTypeRequest{Name: "t"})).BucketType, want.String())
+		wantMessage(t, must(NewAdmin(a).ListBucketTypes(t.Context(), nil)), fmt.Sprintf(`bucket_types[{name:"default" %s},{%v}]`, defaultOptions, want))
+	}
+}
+
+// Invalid options neither create nor change a bucket type.
+func TestInvalidBucketTypes(t *testing.T) {
+	for fields, field := range map[string]string{"n:4": "n", "data:258": "data", "pw{symbol:9}": "pw", "timeout{}": "timeout", "default_ttl{seconds:-1}": "default_ttl"} {
+		a := newAgreed(t)
+		_, err := createType(t, a, fields)
+		equal(t, "create with "+fields, detailOf(err).GetField(), field)
+		_, err = changeType(t, a, "")
+		equal(t, "update of an unknown type", status.Code(err), codes.NotFound)
+		_, err = NewAdmin(a).DescribeBucketType(t.Context(), &ringdv1.DescribeBucketTypeRequest{Name: "t"})
+		equal(t, "description of an unknown type", status.Code(err), codes.NotFound)
+		must(createType(t, a, ""))
+		_, err = changeType(t, a, fields)
+		equal(t, "update with "+fields, detailOf(err).GetField(), field)
+	}
+}
+
+// If two operators change different options or settings at the same time, both changes count.
+func TestConcurrentUpdates(t *testing.T) {
+	a := newAgreed(t)
+	must(createType(t, a, ""))
+	typ := a.state.BucketTypes["t"]
+	typ.Strict = true
+	a.rival = &state.Command{UpdateBucketType: &typ}
+	must(changeType(t, a, "request_rate:9"))
+	typ.RequestRate = 9
+	equal(t, "bucket type", a.state.BucketTypes["t"], typ)
+
+	settings := a.state.Settings
+	settings.SiblingsMax, settings.Elastic = 7, true
+	a.rival = &state.Command{UpdateSettings: &settings}
+	r := must(NewAdmin(a).UpdateSettings(t.Context(), &ringdv1.UpdateSettingsRequest{Values: map[string]string{"key_bytes_max": "9", "elastic": "false"}}))
+	settings.KeyBytesMax, settings.Elastic = 9, false
+	equal(t, "settings", a.state.Settings, settings)
+	equal(t, "value and default", r.Settings[0].Value+" "+r.Settings[0].DefaultValue, "9 1KiB")
+}

@@ -1,0 +1,238 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/encoding/prototext"
+	"google.golang.org/protobuf/proto"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/internal/admission"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// fixture is a KV service together with its Backend and its Admission. It records what the service asks for, and
+// answers with what the test has set. Besides "default", it has the bucket types in dataKinds.
+type fixture struct {
+	*agreed
+	t   *testing.T
+	kv  *KV
+	ctx context.Context // of the client
+
+	result   quorum.Result // the answer to Get and Write
+	parts    []quorum.Part // what Parts reads from, sorted by name
+	names    [8][]string   // what List reads from, by partition, sorted
+	pageMax  int           // bounds the pages of Parts and List
+	latency  time.Duration // how long each call takes
+	failAt   int           // the call that fails with errInjected, counted from 1
+	queueFor time.Duration // how long each request waits for admission
+	refusal  *replica.Error
+
+	mu       sync.Mutex // guards the following while requests run
+	calls    []any      // of the types replica.Get, replica.Write, sendCall, partsCall and listCall
+	admitted []string   // the class and the bucket type of each request
+	underWay [admission.Classes]int
+}
+
+type sendCall replica.Write
+
+type partsCall struct {
+	replica.Parts
+	replica.Options
+}
+
+type listCall struct {
+	replica.List
+	replica.Options
+}
+
+var (
+	errInjected = &replica.Error{Kind: replica.KindUnavailable, Message: "injected", Needed: 2, Got: 1}
+	errBusy     = &replica.Error{Kind: replica.KindOverloaded, Message: "busy", RetryAfter: time.Second}
+
+	dataKinds = map[string]crdt.Kind{
+		"counter": crdt.Counter, "set": crdt.Set, "growset": crdt.GrowSet, "map": crdt.Map,
+		"register": crdt.Register, "flag": crdt.Flag, "hll": crdt.HyperLogLog,
+	}
+
+	// clientContext is a context that a client sends, and storedContext is the one that the fixture answers with.
+	clientContext = causal.Context{Seen: causal.Vector{{Actor: 1, Counter: 3}}}
+	storedContext = causal.Context{Seen: causal.Vector{{Actor: 1, Counter: 4}}}
+)
+
+// withFixture runs test in virtual time. Afterwards it checks that the service has released all that it reserved.
+func withFixture(t *testing.T, test func(*testing.T, *fixture)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		defer dismiss()
+		f := &fixture{agreed: newAgreed(t), t: t, ctx: t.Context(), pageMax: math.MaxInt, result: quorum.Result{Context: storedContext}}
+		for name, kind := range dataKinds {
+			f.setType(name, func(b *replica.BucketType) { b.Data.Kind = kind })
+		}
+		f.setType("hll", func(b *replica.BucketType) { b.Data.Precision = 10 })
+		f.kv = NewKV(f, f)
+		test(t, f)
+		dismiss()
+		equal(t, "requests under way", f.underWay, [admission.Classes]int{})
+		equal(t, "reserved bytes", f.kv.writing.reserved.Load(), 0)
+		equal(t, "reads in parts", len(f.kv.inParts), 0)
+		equal(t, "idle workers", f.kv.workers.idle.Load(), 0)
+	})
+}
+
+// setType changes a bucket type, which it creates if necessary.
+func (f *fixture) setType(name string, change func(*replica.BucketType)) {
+	b := cmp.Or(f.state.BucketTypes[name], replica.NewBucketType(name, 3))
+	change(&b)
+	f.state.BucketTypes[name] = b
+}
+
+func (f *fixture) Admit(c admission.Class, bucketType string, r Applicant) {
+	if f.refusal != nil {
+		r.Refuse(f.refusal)
+		return
+	}
+	f.mu.Lock()
+	f.admitted = append(f.admitted, c.String()+" "+bucketType)
+	f.underWay[c]++
+	f.mu.Unlock()
+	time.AfterFunc(f.queueFor, r.Begin)
+}
+
+func (f *fixture) Leave(c admission.Class) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.underWay[c]--
+}
+
+// record notes a call of the backend, waits for the latency, and returns the error of the call.
+func (f *fixture) record(ctx context.Context, call any) error {
+	f.mu.Lock()
+	f.calls = append(f.calls, call)
+	fails := len(f.calls) == f.failAt
+	if _, listing := call.(listCall); !listing && f.underWay == [admission.Classes]int{} {
+		f.t.Errorf("a %T runs although no request is admitted", call)
+	}
+	f.mu.Unlock()
+	select {
+	case <-time.After(f.latency):
+	case <-ctx.Done():
+	}
+	if fails {
+		return errInjected
+	}
+	return ctx.Err()
+}
+
+func (*fixture) ContextKey() causal.ContextKey { return causal.NewContextKey([]byte("secret")) }
+
+func (f *fixture) Get(ctx context.Context, g replica.Get) (quorum.Result, error) {
+	return f.result, f.record(ctx, g)
+}
+
+func (f *fixture) Write(ctx context.Context, w replica.Write) (quorum.Result, error) {
+	if len(w.Also) == 0 {
+		w.Also = nil
+	}
+	return f.result, f.record(ctx, w)
+}
+
+func (f *fixture) Send(w replica.Write) error { return f.record(f.t.Context(), sendCall(w)) }
+
+func (f *fixture) Parts(ctx context.Context, ask replica.Parts, o replica.Options) (quorum.Parts, error) {
+	rest := slices.DeleteFunc(slices.Clone(f.parts), func(p quorum.Part) bool {
+		return p.Name <= ask.After || !strings.HasPrefix(p.Name, ask.Key.Key)
+	})
+	page := quorum.Parts{Parts: rest, Done: true}
+	if n := min(ask.Limit, f.pageMax); n < len(rest) {
+		page = quorum.Parts{Parts: rest[:n], Through: rest[n-1].Name}
+	}
+	return page, f.record(ctx, partsCall{ask, o})
+}
+
+func (f *fixture) List(ctx context.Context, p ring.PartitionID, ask replica.List, o replica.Options) (quorum.List, error) {
+	rest := slices.DeleteFunc(slices.Clone(f.names[p]), func(name string) bool { return ask.Started && name <= ask.After })
+	page := quorum.List{Names: rest, Done: true}
+	if n := min(ask.Limit, f.pageMax); n < len(rest) {
+		page = quorum.List{Names: rest[:n], Through: rest[n-1]}
+	}
+	return page, f.record(ctx, listCall{ask, o})
+}
+
+// sealed returns a context as a client carries it, as a field in protobuf's text format.
+func (f *fixture) sealed(k replica.Key, c causal.Context) string {
+	return fmt.Sprintf(" context:%q ", causal.Seal(f.ContextKey(), k.Type, k.Bucket, k.Key, c))
+}
+
+// wantCalls checks the calls of the backend that the last request caused.
+func (f *fixture) wantCalls(want ...any) {
+	f.t.Helper()
+	equal(f.t, "calls of the backend", f.calls, want)
+}
+
+// objectOf returns an object whose siblings were written concurrently.
+func objectOf(siblings ...causal.Sibling) causal.Object {
+	var o causal.Object
+	for i, s := range siblings {
+		s.Dot, s.ValueSize = causal.Dot{Actor: causal.Actor(i + 1), Counter: 1}, len(s.Value)
+		o = causal.Write(o, causal.Context{}, s)
+	}
+	return o
+}
+
+// message returns the message that text describes in protobuf's text format.
+func message[T any](text string) *T {
+	m := new(T)
+	if err := prototext.Unmarshal([]byte(text), any(m).(proto.Message)); err != nil {
+		panic(fmt.Sprintf("%s: %v", text, err))
+	}
+	return m
+}
+
+// wantMessage checks that got is the message that want describes in protobuf's text format.
+func wantMessage[T any](t *testing.T, got *T, want string) {
+	t.Helper()
+	if !proto.Equal(any(got).(proto.Message), any(message[T](want)).(proto.Message)) {
+		t.Errorf("\n got %v\nwant %v", got, message[T](want))
+	}
+}
+
+func equal[T any](t *testing.T, what string, got, want T) {
+	t.Helper()
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("%s:\n got %+v\nwant %+v", what, got, want)
+	}
+}
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+// detailOf returns the detail of an error that a service returned, or nil if err is nil.
+func detailOf(err error) *ringdv1.ErrorDetail {
+	if err == nil {
+		return nil
+	}
+	for _, d := range status.Convert(err).Details() {
+		return d.(*ringdv1.ErrorDetail)
+	}
+	return &ringdv1.ErrorDetail{Message: "no detail in: " + err.Error()}
+}

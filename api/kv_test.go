@@ -1,0 +1,239 @@
+package api
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc/codes"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+)
+
+// The fields of a request, in text format. Each option has a different value, so that a mix-up shows.
+const (
+	idField     = ` request_id:"0123456789abcdef" `
+	writeFields = idField + `options{w{number:3} pw{number:1} dw{number:2} sloppy:false timeout{seconds:7}} `
+	readFields  = ` r{symbol:ALL} pr{number:2} sloppy:false timeout{seconds:7} `
+	exactlyOnce = ` options{delivery:DELIVERY_EXACTLY_ONCE} `
+)
+
+// What the backend must receive for the fields above.
+var (
+	plainKey     = replica.Key{Type: "default", Bucket: "b", Key: "k"}
+	requestID    = causal.RequestID([]byte("0123456789abcdef"))
+	writeOptions = replica.Options{W: 3, PW: 1, DW: 2, Sloppy: replica.Off, Timeout: 7 * time.Second}
+	readOptions  = replica.Options{R: replica.All, PR: 2, Sloppy: replica.Off, Timeout: 7 * time.Second}
+)
+
+// Every option of a get reaches the backend. The size limit applies only if all values go into one answer.
+func TestGetOptions(t *testing.T) {
+	withFixture(t, func(t *testing.T, f *fixture) {
+		o := readOptions
+		o.RepairBlocking = replica.On
+		for route, limit := range map[string]int{"unary": answerBytesMax, "pipeline": answerBytesMax, "batch": answerBytesMax, "in parts": 0} {
+			f.askBy(route, request("get", "", readFields+"repair_blocking:true"))
+			f.wantCalls(replica.Get{Key: plainKey, Options: o, BytesMax: limit})
+		}
+		for text, r := range map[string]replica.Count{"": replica.Unset, "number:0": replica.None, "symbol:NONE": replica.None, "symbol:QUORUM": replica.Quorum} {
+			f.ask(request("get", "", "head:true r{"+text+"}"))
+			f.wantCalls(replica.Get{Key: plainKey, Options: replica.Options{R: r}})
+		}
+	})
+}
+
+// Every field of a put and of a deletion reaches the backend, and the client gets the new context.
+func TestWriteFields(t *testing.T) {
+	onEveryRoute(t, func(t *testing.T, f *fixture, ask askFunc) {
+		f.result.Siblings = 2
+		for _, match := range []bool{false, true} {
+			common := writeFields + f.sealed(plainKey, clientContext) + fmt.Sprintf("if_match:%t ", match)
+			w := replica.Write{Key: plainKey, Delete: true, Context: clientContext, Request: requestID, IfMatch: match, Options: writeOptions}
+			wantMessage(t, ask(request("delete", "", common)).GetDelete(), f.sealed(plainKey, storedContext))
+			f.wantCalls(w)
+			got := ask(request("put", "", common+`value:"v" content_type:"c" metadata[{key:"z" value:"1"},{key:"y" value:"2"},{key:"x" value:"3"}]`))
+			wantMessage(t, got.GetPut(), f.sealed(plainKey, storedContext)+"sibling_count:2")
+			w.Delete, w.Value, w.ContentType = false, []byte("v"), "c"
+			w.Meta = []causal.Meta{{Key: "x", Value: "3"}, {Key: "y", Value: "2"}, {Key: "z", Value: "1"}}
+			f.wantCalls(w)
+		}
+		for _, condition := range []string{"if_absent:true", "if_match:true"} {
+			ask(request("put", "", idField+condition))
+			f.wantCalls(replica.Write{Key: plainKey, Request: requestID, IfAbsent: true})
+		}
+		// The context of a write may consist of nothing but that write.
+		f.result.Context = causal.Context{Own: clientContext.Seen}
+		own := f.sealed(plainKey, f.result.Context)
+		wantMessage(t, ask(request("delete", "", idField+own+"if_match:true")).GetDelete(), own)
+		f.wantCalls(replica.Write{Key: plainKey, Delete: true, Request: requestID, IfMatch: true, Context: f.result.Context})
+	})
+}
+
+// Writes without a request id get different ids. With equal ids, their values would be shown as one.
+func TestNewRequestIDs(t *testing.T) {
+	withFixture(t, func(t *testing.T, f *fixture) {
+		next := func() causal.RequestID {
+			f.ask(request("put", "", ""))
+			return f.calls[0].(replica.Write).Request
+		}
+		if a, b := next(), next(); a == b || !a.Time().Equal(time.Now()) {
+			t.Errorf("the ids are %v and %v", a, b)
+		}
+	})
+}
+
+// Gets and puts show every field of a sibling, but no expired or outdated siblings. A key without a value
+// still has a context.
+func TestSiblingsInAnswers(t *testing.T) {
+	onEveryRoute(t, func(t *testing.T, f *fixture, ask askFunc) {
+		now := time.Now().UnixMilli()
+		live := causal.Sibling{Value: []byte("new"), ContentType: "c", Meta: []causal.Meta{{Key: "x", Value: "y"}}, Time: 1 << 40, Expiry: now + 1}
+		expired, deleted := causal.Sibling{Value: []byte("old"), Expiry: now - 1}, causal.Sibling{Tombstone: true}
+		head := fmt.Sprintf(`value_size:3 content_type:"c" metadata{key:"x" value:"y"} modified_unix_ms:%d expiry_unix_ms:%d`, live.Time.Time().UnixMilli(), now+1)
+		body, sealed := head+` value:"new"`, f.sealed(plainKey, storedContext)
+
+		f.result.Object, f.result.Siblings = objectOf(expired, live), 2
+		wantMessage(t, ask(request("get", "", "")).GetGet(), sealed+"found:true siblings{"+body+"}")
+		wantMessage(t, ask(request("get", "", "head:true")).GetGet(), sealed+"found:true siblings{"+head+"}")
+		wantMessage(t, ask(request("put", "", "return:RETURN_HEAD")).GetPut(), sealed+"sibling_count:1 siblings{"+head+"}")
+		wantMessage(t, ask(request("put", "", idField+"return:RETURN_BODY")).GetPut(), sealed+"sibling_count:1 siblings{"+body+"}")
+		f.wantCalls(replica.Write{Key: plainKey, Request: requestID, Return: replica.ReturnBody})
+
+		for _, f.result.Object = range []causal.Object{{}, objectOf(expired), objectOf(deleted)} {
+			wantMessage(t, ask(request("get", "", "")).GetGet(), sealed)
+		}
+		f.result = quorum.Result{Object: objectOf(deleted, live)}
+		wantMessage(t, ask(request("get", "", "")).GetGet(), "found:true siblings{tombstone:true} siblings{"+body+"}")
+		f.setType("lww", func(b *replica.BucketType) { b.LastWriteWins = true })
+		wantMessage(t, ask(request("get", "lww", "")).GetGet(), "found:true siblings{"+body+"}")
+	})
+}
+
+// A deletion with if_match and no context asks a quorum whether the key has a value. It never writes.
+func TestDeleteIfAbsent(t *testing.T) {
+	withFixture(t, func(t *testing.T, f *fixture) {
+		r := request("delete", "", writeFields+"if_match:true")
+		read := replica.Get{Key: plainKey, Options: replica.Options{R: replica.Quorum, Sloppy: replica.Off, Timeout: writeOptions.Timeout}}
+		f.result.Object = objectOf(causal.Sibling{Expiry: time.Now().UnixMilli() + 1})
+		equal(t, "with a value", codes.Code(f.ask(r).GetError().GetCode()), codes.FailedPrecondition)
+		f.wantCalls(read)
+		time.Sleep(time.Second) // the value expires
+		wantMessage(t, f.ask(r).GetDelete(), f.sealed(plainKey, storedContext))
+		f.wantCalls(read)
+		equal(t, "exactly once", f.ask(request("delete", "", exactlyOnce+"if_match:true")).GetError(), nil)
+	})
+}
+
+// The expiry or TTL of a put overrides the default TTL of its bucket type. A TTL is rounded up to milliseconds.
+func TestExpiryOfPuts(t *testing.T) {
+	withFixture(t, func(t *testing.T, f *fixture) {
+		f.setType("cache", func(b *replica.BucketType) { b.DefaultTTL = time.Second })
+		now := time.Now().UnixMilli()
+		for fields, want := range map[string]int64{
+			"": now + 1000, "ttl{}": now + 1000, "ttl{seconds:5}": now + 5000, "ttl{nanos:1}": now + 1, "expiry_unix_ms:0": 0, "expiry_unix_ms:17": 17,
+		} {
+			f.ask(request("put", "cache", fields))
+			equal(t, fields, f.calls[0].(replica.Write).Expiry, want)
+		}
+	})
+}
+
+// Each limit admits a request that reaches it, and refuses one that exceeds it by one.
+func TestRequestLimits(t *testing.T) {
+	withFixture(t, func(t *testing.T, f *fixture) {
+		s := &f.state.Settings
+		s.KeyBytesMax, s.ValueBytesMax, s.MetadataBytesMax, s.BatchMax = 3, 5, 9, 4
+		f.setType(strings.Repeat("x", replica.MaxTypeNameBytes), func(*replica.BucketType) {})
+		for _, c := range []struct {
+			field, format string
+			limit         int
+			unit          string // is repeated to fill in the format; if it is empty, the number is filled in
+		}{
+			{"key", `get{key{bucket:"b" key:%q}}`, 3, "x"},
+			{"bucket", `get{key{bucket:%q key:"k"}}`, 3, "x"},
+			{"bucket_type", request("get", "%s", ""), replica.MaxTypeNameBytes, "x"},
+			{"r", request("get", "", "r{number:%s}"), 1 << 16, ""},
+			{"value", request("put", "", "value:%q"), 5, "x"},
+			{"metadata", request("put", "", "content_type:%q"), 9, "x"},
+			{"metadata", request("put", "", `content_type:"c" metadata[{key:"a" value:"b"},{key:"c" value:%q}]`), 5, "x"},
+			{"request_id", request("put", "", "request_id:%q"), 16, "x"},
+			{"return", request("put", "", "return:%s"), 2, ""},
+			{"delivery", request("put", "", "options{delivery:%s}"), 3, ""},
+			{"ttl", request("put", "", "ttl{seconds:%s}"), int(replica.TTLMax.Seconds()), ""},
+			{"expiry_unix_ms", request("put", "", "expiry_unix_ms:%s"), 253402300799999, ""},
+			{"changes", request("update", "set", "%s"), 4, `changes{add:"a"}`},
+			{"changes", request("update", "set", "changes{add:%q}"), 3, "x"},
+			{"changes", request("update", "set", "changes{remove:%q}"), 3, "x"},
+			{"changes", request("update", "register", "changes{assign:%q}"), 5, "x"},
+			{"changes", request("update", "counter", "changes{increment:-%s}"), crdt.DeltaMax, ""},
+			{"fields", request("fetch", "map", "fields{kind:DATA_KIND_SET name:%q}"), 3, "x"},
+			{"fields", request("fetch", "map", "%s"), fieldsMax, `fields{kind:DATA_KIND_MAP name:"m"}`},
+			{"limit", request("fetch", "set", "limit:%s"), fetchMax, ""},
+		} {
+			with := func(n int) string {
+				if c.unit == "" {
+					return fmt.Sprintf(c.format, fmt.Sprint(n))
+				}
+				return fmt.Sprintf(c.format, strings.Repeat(c.unit, n))
+			}
+			equal(t, with(c.limit), f.ask(with(c.limit)).GetError(), nil)
+			f.wantInvalid(c.field, with(c.limit+1))
+		}
+	})
+}
+
+// wantInvalid checks that each request is refused for the given field, before it reaches the backend.
+func (f *fixture) wantInvalid(field string, requests ...string) {
+	f.t.Helper()
+	for _, r := range requests {
+		if e := f.ask(r).GetError(); codes.Code(e.GetCode()) != codes.InvalidArgument || e.Field != field || len(f.calls) > 0 {
+			f.t.Errorf("%s: got %v after %d calls, want a refusal for %s", r, e, len(f.calls), field)
+		}
+	}
+}
+
+// An invalid request has no effect, and its error names the field that is wrong.
+func TestInvalidRequests(t *testing.T) {
+	withFixture(t, func(t *testing.T, f *fixture) {
+		for kind, wrongType := range map[string]string{"get": "set", "put": "set", "delete": "set", "update": "", "fetch": ""} {
+			f.wantInvalid("key", kind+"{}", kind+`{key{bucket:"b"}}`, request(kind, wrongType, ""))
+			f.wantInvalid("bucket", kind+`{key{key:"k"}}`)
+		}
+		f.unheardOf = setType
+		f.wantInvalid("key", request("put", setType.Name, ""))
+		for fields, field := range map[string]string{"r{symbol:0}": "r", "pr{symbol:9}": "pr", "timeout{}": "timeout", "timeout{seconds:1 nanos:-1}": "timeout"} {
+			f.wantInvalid(field, request("get", "", fields), request("fetch", "set", fields))
+		}
+		for fields, field := range map[string]string{
+			"options{w{symbol:9}}": "w", "options{pw{symbol:9}}": "pw", "options{dw{symbol:9}}": "dw",
+			"options{timeout{seconds:-1}}": "timeout", "options{delivery:-1}": "delivery",
+			"options{sloppy:true delivery:DELIVERY_EXACTLY_ONCE}": "sloppy",
+			`request_id:"short"`: "request_id", fmt.Sprintf("request_id:%q", make([]byte, 16)): "request_id",
+		} {
+			f.wantInvalid(field, request("put", "", fields), request("delete", "", fields), request("update", "set", `changes{add:"a"}`+fields))
+		}
+		for fields, field := range map[string]string{
+			"if_absent:true if_match:true": "if_absent", "return:-1": "return", `metadata{value:"v"}`: "metadata",
+			"ttl{seconds:-1}": "ttl", "expiry_unix_ms:-1": "expiry_unix_ms", "expiry_unix_ms:1 ttl{seconds:1}": "expiry_unix_ms",
+		} {
+			f.wantInvalid(field, request("put", "", fields))
+		}
+		foreign := f.sealed(replica.Key{Type: "default", Bucket: "b", Key: "other"}, clientContext)
+		f.wantInvalid("context", request("put", "", foreign), request("delete", "", foreign), request("update", "set", `changes{add:"a"`+foreign+`}`),
+			request("delete", "", exactlyOnce), request("update", "set", exactlyOnce+`changes{remove:"a"}`))
+		f.wantInvalid("changes", request("update", "set", ""), request("update", "set", "changes{}"), request("update", "set", "changes{clear:false}"),
+			request("update", "set", `changes{add:"a"} changes{clear:true}`), request("update", "set", `changes{clear:true} changes{add:"a"}`))
+		for _, path := range []string{`fields{kind:DATA_KIND_SET}`, `fields{kind:DATA_KIND_HYPER_LOG_LOG name:"f"}`, `fields{kind:258 name:"f"}`, setField + setField} {
+			f.wantInvalid("fields", request("fetch", "map", path), request("update", "map", `changes{add:"a" `+path+`}`), request("update", "map", `changes{clear:true `+path+`}`))
+		}
+		f.setType("counter", func(b *replica.BucketType) { b.DefaultTTL = time.Hour })
+		f.wantInvalid("options", request("update", "counter", exactlyOnce+"changes{increment:1}"), request("update", "set", exactlyOnce+"changes{clear:true}"),
+			request("update", "map", exactlyOnce+`changes{increment:1 fields{kind:DATA_KIND_COUNTER name:"f"}}`))
+		f.wantInvalid("cursor", request("fetch", "set", `cursor:"other"`), request("update", "set", `changes{clear:true} cursor:"other"`))
+		f.wantInvalid("element", request("fetch", "map", `element:"a"`))
+	})
+}
