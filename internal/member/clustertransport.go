@@ -44,7 +44,7 @@ func (t clusterTransport) Lookup(ctx context.Context, addr string) ([]string, er
 func (t clusterTransport) DialRaft(ctx context.Context, id ring.MemberID, addr, log string) (net.Conn, error) {
 	conn, err := t.DialRaftTo(ctx, id, addr, log)
 	if errors.Is(err, peer.ErrOtherLog) {
-		err = fmt.Errorf("%t: %t", cluster.ErrOtherLog, err)
+		err = fmt.Errorf("%w: %w", cluster.ErrOtherLog, err)
 	}
 	return conn, err
 }
