@@ -120,3 +120,17 @@ func TestMalformedAnswers(t *testing.T) {
 		}
 	}
 }
+
+// An exchange ends at the first failure, without waiting for the answer of the other side.
+func TestFailedExchangeDoesNotWait(t *testing.T) {
+	c := newCluster(t)
+	c.put("A", "k", "v", nil)
+	x := c.exchangeOf("A", "B")
+	fx := x.Step(c.now, replica.Begin{})
+	for len(fx.Sends) == 1 {
+		s := fx.Sends[0]
+		fx = x.Step(c.now, replica.Answer{Seq: s.Seq, Message: c.byID(s.To).ask(c.host("A"), false, s.Message)})
+	}
+	fx = x.Step(c.now, replica.Lost{Seq: fx.Sends[0].Seq})
+	wantSame(t, "finished, busy, sides released", []any{fx.Finished, x.Busy(), len(fx.Sends)}, "[true false 2]")
+}

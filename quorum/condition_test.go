@@ -11,7 +11,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// TestConditionsAskAMajority: a write that depends on what there is asks a majority first, also in a bucket type whose
+// A write that depends on the stored object asks a majority first, also in a bucket type whose
 // reads ask one owner. One owner may not know yet what the others acknowledged.
 func TestConditionsAskAMajority(t *testing.T) {
 	view := quorum.View{Self: ring.MemberID{1}, Quorums: replica.Quorums{N: 3, R: 1, W: 2}, Deadline: start.Add(1 << 40)}

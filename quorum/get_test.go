@@ -2,6 +2,7 @@ package quorum_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/quorum"
@@ -44,5 +45,46 @@ func TestReadKeepsSpentRequests(t *testing.T) {
 		d.answer("a", readOf(written(1, 1)))
 		d.answer("b", readOf(o))
 		wantSame(t, "the object", d.result.Object, o)
+	}
+}
+
+// Blocking repair has nothing to wait for if the key was never written, and does not try an owner that has failed.
+func TestBlockingRepairWithAFailedOwner(t *testing.T) {
+	read := func(o causal.Object) *driver {
+		v := viewAt("a", "")
+		v.Quorums.RepairBlocking, v.Quorums.W = true, 3
+		d := drive(t, quorum.NewGet(v, testKey))
+		d.answer("a", readOf(o))
+		d.answer("b", nil)
+		d.answer("c", readOf(o))
+		return d
+	}
+	wantSame(t, "a key that was never written", read(causal.Object{}).result, &quorum.Result{})
+	read(written(1, 1)).wantError(replica.KindUnavailable, false)
+}
+
+// A tick does not end an op that has no deadline.
+func TestOpsWithoutADeadline(t *testing.T) {
+	v := viewAt("a", "")
+	v.Deadline = time.Time{}
+	for _, op := range []quorum.Op{quorum.NewGet(v, testKey), quorum.NewPut(v, replica.Write{}), quorum.NewForward(v, replica.Write{}), quorum.NewListPage(v, replica.List{})} {
+		op.Step(start, replica.Begin{})
+		if fx := op.Step(start.Add(time.Hour), replica.Tick{}); fx.Result != nil {
+			t.Errorf("%T ended with %+v", op, fx.Result)
+		}
+	}
+}
+
+// A read that has ended because the key is too large sends nothing more.
+func TestEndedReadSendsNothing(t *testing.T) {
+	for _, late := range []replica.Message{nil, readOf(written(2, 1))} {
+		v := viewAt("a", "")
+		v.HedgeAfter = time.Millisecond
+		d := drive(t, quorum.NewGet(v, testKey))
+		d.answer("a", readOf(written(1, 1).Header()))
+		d.now = start.Add(v.HedgeAfter)
+		d.step(replica.Tick{MayHedge: true})
+		d.answer("b", late)
+		wantSame(t, "unread bytes, open messages", []int{d.result.Unread, len(d.open)}, "[10 0]")
 	}
 }

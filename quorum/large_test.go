@@ -40,6 +40,8 @@ func TestAllowances(t *testing.T) {
 	put(v).wantRoom("b", 1, 300)
 	v.Self = idOf("a")
 	put(v).wantRoom("a", 1, 1)
+	v.Owners, v.Quorums.W = v.Owners[:1], 1
+	put(v).wantRoom("a", 0, 0)
 }
 
 // A write that is handed to the first owner says so, or the two could hand it back and forth.

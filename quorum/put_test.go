@@ -86,7 +86,7 @@ func TestResultOfAWrite(t *testing.T) {
 
 		d = drive(t, quorum.NewWrite(viewAt("d", ""), w, false))
 		wantSame(t, "the forwarded write", d.sent("a"), replica.Forward{Write: w})
-		d.answer("a", replica.ForwardAnswer{Result: replica.WriteResult{Context: r.Context, Object: r.Object, Siblings: r.Siblings}})
+		d.answer("a", r.AnswerToForward())
 		wantSame(t, "the forwarded result", d.result, r)
 	}
 }
@@ -110,4 +110,61 @@ func TestWhichRefusalsAreFinal(t *testing.T) {
 			}
 		}
 	}
+}
+
+// A slot counts toward DW if either its owner or its fallback has the write durably. An acknowledgement still
+// counts after the deadline, as long as no tick has ended the op.
+func TestSlotWithTwoAcknowledgements(t *testing.T) {
+	for _, atOwner := range []bool{true, false} {
+		v := viewAt("b", "")
+		v.Quorums.Sloppy, v.Quorums.DW, v.Quorums.PW = true, 2, 2
+		d := drive(t, quorum.NewPut(v, replica.Write{}))
+		d.answer("b", preparedOf(written(1, 1)))
+		d.answer("b", replica.StoreAnswer{})
+		d.tick()
+		d.answer("a", replica.StoreAnswer{Durable: atOwner})
+		d.answer("d", replica.StoreAnswer{Durable: !atOwner})
+		d.answer("c", nil)
+		d.now = v.Deadline
+		d.answer("e", replica.StoreAnswer{Durable: true})
+		wantSame(t, "the error", d.result.Err, nil)
+	}
+}
+
+// A fallback that coordinates a write itself reports the repairs of its read, for the metrics.
+func TestFallbackReportsItsRepairs(t *testing.T) {
+	v := viewAt("d", "")
+	v.Quorums.Sloppy = true
+	d := drive(t, quorum.NewWrite(v, replica.Write{Delete: true}, false))
+	for _, owner := range []string{"a", "b", "c"} {
+		d.answer(owner, quorum.Result{Err: replica.Errorf(replica.KindStorage, "the disk is full")}.AnswerToForward())
+	}
+	d.answer("a", readOf(written(1, 2)))
+	d.answer("b", readOf(written(1, 1)))
+	wantSame(t, "repairs", d.last.Repairs, 1)
+}
+
+// Each of these writes fails, with an error that says why.
+func TestErrorsOfWrites(t *testing.T) {
+	d := drive(t, quorum.NewWrite(viewAt("d", ""), replica.Write{}, false))
+	for _, owner := range []string{"a", "b", "c"} {
+		d.answer(owner, refused(replica.KindStorage))
+	}
+	d.wantError(replica.KindStorage, false)
+
+	d = drive(t, quorum.NewPut(viewAt("a", ""), replica.Write{}))
+	d.step(replica.Lost{Seq: d.open[0].Seq})
+	d.wantError(replica.KindUnavailable, false)
+}
+
+// After its own vnode has refused, a fallback still replaces the next member if that one is slow.
+func TestForwardGoesOnAfterItsOwnRefusal(t *testing.T) {
+	v := viewAt("d", "")
+	v.Quorums.Sloppy, v.Fallbacks = true, append(v.Fallbacks, quorum.Candidate{ID: idOf("f"), Up: true})
+	d := drive(t, quorum.NewWrite(v, replica.Write{}, false))
+	for _, member := range []string{"a", "b", "c", "d"} {
+		d.answer(member, refused(replica.KindStorage))
+	}
+	d.tick()
+	d.sent("f")
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// TestBusyPartitionsAreComparedLater: a partition is compared with one other owner at a time, and
+// A partition is compared with one other owner at a time, and
 // no comparison is forgotten for that.
 func TestBusyPartitionsAreComparedLater(t *testing.T) {
 	h := newHarness(t, stateOf(t, 1, selfOwns))

@@ -11,7 +11,7 @@ import (
 	"github.com/ringd/ringd/vnode"
 )
 
-// TestDamageGoesWithItsData: nobody restores a corrupt record of data that were dropped.
+// A corrupt record is not restored after its partition was dropped.
 func TestDamageGoesWithItsData(t *testing.T) {
 	h := newHarness(t, stateOf(t, 1, selfOwns))
 	h.err = errors.New("an owner is down")

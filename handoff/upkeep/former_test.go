@@ -13,7 +13,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// TestDataStayUntilOwnersHaveThem: a member that no longer owns a slot may have the only copy of
+// A member that no longer owns a slot may have the only copy of
 // what it acknowledged. It drops that once a majority of the owners has it.
 func TestDataStayUntilOwnersHaveThem(t *testing.T) {
 	h := newHarness(t, stateOf(t, 1, othersOwn))
@@ -55,7 +55,7 @@ func TestDataStayUntilOwnersHaveThem(t *testing.T) {
 	}
 }
 
-// TestOwnerThatLostWhatItWasGiven: what a member gave back counts as long as the owner still has it. An owner that lost
+// What a member gave back counts as long as the owner still has it. An owner that lost
 // its data since has another life, and is given the data again.
 func TestOwnerThatLostWhatItWasGiven(t *testing.T) {
 	h := newHarness(t, stateOf(t, 1, othersOwn))
@@ -99,7 +99,7 @@ func TestOwnerThatLostWhatItWasGiven(t *testing.T) {
 	}
 }
 
-// TestSuspicionOutlastsAnOlderLook: a move that begins while a partition is searched for data of
+// A move that begins while a partition is searched for data of
 // others gives a new reason to search it.
 func TestSuspicionOutlastsAnOlderLook(t *testing.T) {
 	h := newHarness(t, stateOf(t, 1, selfOwns))

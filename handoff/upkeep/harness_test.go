@@ -50,7 +50,12 @@ func newHarness(t *testing.T, agreed *state.State) *harness {
 	h.answer = healthy
 	h.hold = func(Action) bool { return false }
 	t.Cleanup(func() {
-		if m := h.machine; len(m.open) != len(h.held) || len(h.held) == 0 && (m.transfers != 0 || len(m.compares.underway) > 0) {
+		m := h.machine
+		running := []bool{m.arrivals.telling, m.moves.proposing, m.former.clearing, m.losses.asking, m.hints.counting, m.reaping.running, m.sweeping.running, m.leaving.running}
+		if len(h.held) == 0 && slices.Contains(running, true) {
+			t.Errorf("all actions have ended, but some work still counts as running: %v", running)
+		}
+		if len(m.open) != len(h.held) || len(h.held) == 0 && (m.transfers != 0 || len(m.compares.underway) > 0) {
 			t.Errorf("%d actions are held, but the machine waits for %d and counts %d transfers", len(h.held), len(m.open), m.transfers)
 		}
 	})

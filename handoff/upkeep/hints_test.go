@@ -11,8 +11,8 @@ import (
 	"github.com/ringd/ringd/vnode"
 )
 
-// TestHintsAreFoundWheneverTheyCome: of earlier processes, though a vnode does not answer at
-// first, and while hints are counted.
+// The machine finds hints from before the start, even if a vnode does not answer at first.
+// It also finds hints that are stored while it counts.
 func TestHintsAreFoundWheneverTheyCome(t *testing.T) {
 	h := newHarness(t, stateOf(t, 1, othersOwn))
 	hints, silent := make(map[ring.PartitionID]int64), true

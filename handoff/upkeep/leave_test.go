@@ -10,7 +10,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// TestLeavesWithNothing: a leaving member goes once it owns nothing and keeps no hints.
+// A leaving member goes once it owns nothing and keeps no hints.
 func TestLeavesWithNothing(t *testing.T) {
 	agreed := stateOf(t, 1, othersOwn)
 	known := agreed.Members[self]

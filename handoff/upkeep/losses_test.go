@@ -12,7 +12,7 @@ import (
 	"github.com/ringd/ringd/vnode"
 )
 
-// TestLackingVnodesAreComparedWithTheOwnersOfNow: slots move while a vnode waits for its data.
+// If slots move while a vnode waits for its data, it is compared with the new owners.
 func TestLackingVnodesAreComparedWithTheOwnersOfNow(t *testing.T) {
 	agreed := stateOf(t, 1, selfOwns)
 	agreed.Settings.AntiEntropyEvery = 0
@@ -49,7 +49,7 @@ func TestLackingVnodesAreComparedWithTheOwnersOfNow(t *testing.T) {
 	}
 }
 
-// TestTreesAreCheckedBeforeComparisons: the hash trees of a vnode that lost data may lack entries of what is left, so
+// The hash trees of a vnode that lost data may lack entries of what is left, so
 // that comparisons would not find it. That another owner gave the vnode its data in the meantime changes nothing.
 func TestTreesAreCheckedBeforeComparisons(t *testing.T) {
 	h := newHarness(t, stateOf(t, 1, selfOwns))
@@ -164,4 +164,16 @@ func TestCheckTreeCoversEverything(t *testing.T) {
 		h.want("the messages", asked, want[:min(failAt, len(want))])
 		h.want("records, wrong keys, wrong sums, failure", reports, []any{2 * min(good, 3), good, max(good-3, 0), good < len(want)})
 	}
+}
+
+// Vnodes are asked for losses once in Pace.Losses, and the comparison with the second owner follows the first at once.
+func TestRefillGoesOnWithTheNextOwner(t *testing.T) {
+	h := newQuiet(t, selfOwns)
+	h.setLoss(6, replica.LossMending)
+	h.hold = is[Transfer]
+	h.pass(time.Second)
+	h.release()
+	h.pass(tick)
+	h.want("compared with", h.compared()[6], []ring.MemberID{memberA, memberB})
+	h.want("questions", len(askedOf[replica.LossStatus](h)), partitionsInTests)
 }

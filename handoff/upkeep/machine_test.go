@@ -12,7 +12,7 @@ import (
 	"github.com/ringd/ringd/vnode"
 )
 
-// TestSearchesGoOnAfterARefusal: a vnode that is busy, or whose disk fails for a moment, refuses what the machine asks
+// A vnode that is busy, or whose disk fails for a moment, refuses what the machine asks
 // it. Every kind of search begins again later.
 func TestSearchesGoOnAfterARefusal(t *testing.T) {
 	h := newHarness(t, stateOf(t, 1, selfOwns))

@@ -11,7 +11,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// TestRecoveryIsLookedAtAnew: a recovery goes back to owners of before. Vnodes may lack the data
+// A recovery restores earlier owners. Vnodes may lack the data
 // of slots that they have again, and any partition may hold data of others.
 func TestRecoveryIsLookedAtAnew(t *testing.T) {
 	h := newHarness(t, stateOf(t, 1, selfOwns))

@@ -12,7 +12,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// TestSweepDeletesWhatItSaw: of the owners that are up, the first deletes expired values, on the
+// Of the owners that are up, the first deletes expired values, on the
 // condition that they are still what the vnode listed.
 func TestSweepDeletesWhatItSaw(t *testing.T) {
 	h := newHarness(t, stateOf(t, 1, func(ring.PartitionID) []ring.MemberID { return []ring.MemberID{memberA, self, memberB} }))
