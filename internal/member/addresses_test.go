@@ -2,6 +2,7 @@ package member
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"net"
 	"strings"
@@ -73,5 +74,22 @@ func TestRefusesAddresses(t *testing.T) {
 		if err := c.Validate(); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("not %q: %v", says, err)
 		}
+	}
+}
+
+// The host in --advertise also applies to gossip, and to HTTP if that listens on all addresses.
+func TestAdvertise(t *testing.T) {
+	for _, c := range []struct{ advertise, listen, want string }{
+		{"", "127.0.0.1", "{127.0.0.1:1  127.0.0.1:3}"},
+		{"127.0.0.2:9", "127.0.0.1", "{127.0.0.2:9 127.0.0.2 127.0.0.1:3}"},
+		{"127.0.0.2:9", "0.0.0.0", "{127.0.0.2:9 127.0.0.2 127.0.0.2:3}"},
+	} {
+		m, ip := &Member{config: Config{Advertise: c.advertise, Gossip: c.listen + ":2"}}, net.ParseIP(c.listen)
+		var err error
+		m.endpoints, err = m.reachable(&net.TCPAddr{IP: ip, Port: 1}, &net.TCPAddr{IP: ip, Port: 3})
+		must(t, err)
+		m.endpoints.Gossip, err = m.gossipHost(t.Context())
+		must(t, err)
+		equal(t, "addresses", fmt.Sprint(m.endpoints), c.want)
 	}
 }

@@ -4,14 +4,14 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-
-	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/ringd/ringd/api"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -141,4 +141,51 @@ func BenchmarkAdmission(b *testing.B) {
 		d.Admit(admission.Read, "", r)
 		d.Leave(admission.Read)
 	}
+}
+
+// A waiting request begins as soon as another ends. The limit follows the lag, and upkeep learns of the overload.
+func TestAdmitterFollowsTheLoad(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, registry := admission.DefaultConfig(), prometheus.NewRegistry()
+		c.LimitMin, c.LimitMax = 2, 8
+		a := newAdmitter(c, newAdmitterStats(registry))
+		limit := a.load().Limit
+		for range limit + 1 {
+			a.Admit(admission.Write, "", applicant{})
+		}
+		equal(t, "waiting", metric(t, registry, "admission_waiting", admission.Write.String()), 1)
+		a.Leave(admission.Write)
+		equal(t, "begun", metric(t, registry, "admission_total", admission.Write.String(), admission.Begins.String()), limit+1)
+		for range c.LimitMax - limit {
+			a.hold(admission.Write)
+		}
+		var delay atomic.Int64
+		go a.run(t.Context(), func(done func()) { time.AfterFunc(time.Duration(delay.Load()), done) })
+		for i, want := range []int{c.LimitMax, c.LimitMin, c.LimitMax} {
+			delay.Store(int64(i%2) * int64(3*c.DelayMax))
+			time.Sleep(time.Second)
+			equal(t, "limit", a.load().Limit, want)
+			equal(t, "full", a.full.Load(), true)
+		}
+		for range c.LimitMax {
+			a.Leave(admission.Write)
+		}
+		time.Sleep(time.Second)
+		equal(t, "full", a.full.Load(), false)
+	})
+}
+
+// A new agreed state refills the budget of a bucket type only if it changes the type's rate.
+func TestRatesFollowTheState(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := newAdmitter(admission.DefaultConfig(), newAdmitterStats(prometheus.NewRegistry()))
+		for _, step := range []struct{ rate, begin int }{{2, 2}, {2, 0}, {5, 5}, {1, 1}, {0, 10}} {
+			a.follow(&state.State{BucketTypes: map[string]replica.BucketType{"t": {RequestRate: step.rate}, "u": {RequestRate: 1}}})
+			before := a.load().UnderWay[admission.Read]
+			for range 10 {
+				a.Admit(admission.Read, "t", applicant{})
+			}
+			equal(t, fmt.Sprint("requests at rate ", step.rate), a.load().UnderWay[admission.Read]-before, step.begin)
+		}
+	})
 }

@@ -32,6 +32,9 @@ func TestExpiredByTheClocks(t *testing.T) {
 		{"behind", 3, []time.Duration{hour, hour}, false, 0, hour, "1h0m0s behind those of the others"},
 		{"two that differ", 2, []time.Duration{hour}, false, 0, 0, "the clocks of 2 members don't agree"},
 		{"three that differ", 3, []time.Duration{hour, -hour}, false, 0, 0, "the clocks of 3 members don't agree"},
+		{"the others are a little ahead", 3, []time.Duration{time.Second, time.Second}, true, 0, 0, ""},
+		{"far from a median without a majority", 3, []time.Duration{hour, 2 * hour}, false, 0, 0, "don't agree"},
+		{"cut off from the only other", 2, nil, false, 0, 0, ""},
 		{"cut off", 3, nil, false, 0, 0, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {

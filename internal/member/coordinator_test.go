@@ -13,6 +13,7 @@ import (
 // TestNewerRingWaitsForTheDiskAlone: a refusal carries a newer ring, and the disk is stuck. Answers of other
 // members are still passed on. When the disk works again, the newest ring is installed.
 func TestNewerRingWaitsForTheDiskAlone(t *testing.T) {
+	t.Parallel()
 	m := startMember(t, "a")
 	// Opening a pipe for writing hangs until somebody reads it.
 	file := m.dir.Path("state.json.new")

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -11,6 +12,9 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/ringd/ringd/api"
+	"github.com/ringd/ringd/vnode"
 )
 
 // TestStartWaitsForRoom starts a member on a full disk. The member logs that once, and goes on by itself when
@@ -55,4 +59,22 @@ func TestStartWaitsForRoom(t *testing.T) {
 	case <-time.After(time.Minute):
 		t.Error("there is room, and the start still waits")
 	}
+}
+
+// Writes stop exactly at the thresholds, and resume an eighth of the reserve above them.
+func TestRoomLevels(t *testing.T) {
+	const enough, reserve, none = vnode.RoomEnough, vnode.RoomReserve, vnode.RoomNone
+	d, before := newDisk(filepath.Join(t.TempDir(), "missing"), discard), enough
+	for _, step := range []struct {
+		free int64
+		want vnode.RoomLevel
+	}{{800, enough}, {799, reserve}, {899, reserve}, {400, reserve}, {399, none}, {499, none}, {500, reserve}, {900, enough}, {0, none}, {900, enough}, {0, none}} {
+		level, changed := d.noteFree(step.free, 800)
+		equal(t, fmt.Sprint("level at ", step.free), level, step.want)
+		equal(t, "changed", changed, level != before)
+		equal(t, "state", d.state(), api.Disk{FreeBytes: step.free, ReserveBytes: 800, Full: level != enough})
+		before = level
+	}
+	d.watch(cancelled(), func() int64 { return 0 }, func(vnode.RoomLevel) { t.Error("the level changed although the free space is unknown") })
+	must(t, waitForRoom(t.Context(), filepath.Join(d.path, "a", "b"), discard))
 }

@@ -1,10 +1,14 @@
 package member
 
 import (
+	"context"
+	"errors"
 	"strings"
 	"testing"
 
+	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -73,6 +77,15 @@ func TestNextElastic(t *testing.T) {
 		"is leaving": {0, leave, func(s *state.State, ids []ring.MemberID) {
 			set(s, ids[0], func(m *state.Member) { m.Leaving = true })
 		}, elasticWait, ""},
+		"is gone": {3, join, func(s *state.State, ids []ring.MemberID) {
+			set(s, ids[3], func(m *state.Member) { m.Gone = true })
+		}, elasticOver, ""},
+		"does not join while it leaves": {3, join, func(s *state.State, ids []ring.MemberID) {
+			set(s, ids[3], func(m *state.Member) { m.Leaving = true })
+		}, elasticOver, ""},
+		"does not commit its join in order to leave": {3, leave, func(s *state.State, ids []ring.MemberID) {
+			s.Staged = map[ring.MemberID]state.Change{ids[3]: join}
+		}, elasticWait, "only one of"},
 		"is out": {0, leave, func(s *state.State, ids []ring.MemberID) { delete(s.Members, ids[0]) }, elasticOver, ""},
 		"no owners yet": {3, join, func(s *state.State, _ []ring.MemberID) {
 			r, err := ring.New(ring.Config{Seed: 1, Partitions: 8, Replicas: 3})
@@ -115,5 +128,44 @@ func TestOwnChanges(t *testing.T) {
 		if s = next; s.Staged[ids[3]].Own != c.own {
 			t.Errorf("after %+v: own %v", c.change, s.Staged[ids[3]].Own)
 		}
+	}
+}
+
+// A member joins and leaves by itself. Drain succeeds only once the member is out, and otherwise says why not.
+func TestJoinAndDrain(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1)
+	a := c.members[0]
+	says(t, receive(t, "Drain", async(func() error { return a.Drain(t.Context()) })), "8 slots are still its own: the setting elastic is off")
+	c.set(t, func(s *state.Settings) { s.Elastic = true })
+	b := startMemberWith(t, "b", func(c *Config) { c.AutoCommit = true }, a.Endpoints().GRPC)
+	self := func() state.Member { return b.State().Members[b.dir.ID()] }
+	until(t, "the member has its slots", func() bool { return self().Placed && len(b.State().Moves) == 0 })
+	equal(t, "moves", metric(t, a.stats.registry, "moves_handed_over_total") > 0, true)
+	drain := func() error { return b.Drain(t.Context()) }
+
+	// Drain waits while a person has staged a change, and ends if a person cancels the leave.
+	held := hold[replica.BeginMove](t, c.filters[a])
+	weight := state.Stage{Changes: map[ring.MemberID]state.Change{a.dir.ID(): {Weight: 2}}}
+	agree(t, func() error { return b.Apply(t.Context(), state.Command{Stage: &weight}) })
+	says(t, b.Drain(cancelled()), "a person has staged")
+	equal(t, "joining has ended", b.joining.Err(), context.Canceled)
+	drained := async(drain)
+	agree(t, func() error { return b.Apply(t.Context(), state.Command{Unstage: &state.Unstage{}}) })
+	h := receive(t, "a move", held)
+	says(t, b.Drain(cancelled()), "slots are still its own; it goes on leaving")
+	equal(t, "left", b.Left(), false)
+	agree(t, func() error { return b.Apply(t.Context(), state.Command{CancelMoves: &state.CancelMoves{}}) })
+	says(t, receive(t, "Drain", drained), "the leave was cancelled")
+	c.filters[a].clear()
+	h.answer(refusal(replica.KindAborted))
+	for len(held) > 0 {
+		(<-held).answer(refusal(replica.KindAborted))
+	}
+
+	must(t, receive(t, "Drain", async(drain)))
+	equal(t, "left", b.Left(), true)
+	if err := receive(t, "the end of the member", b.Failed()); !errors.Is(err, cluster.ErrLeft) {
+		t.Error(err)
 	}
 }

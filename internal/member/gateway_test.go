@@ -1,10 +1,11 @@
 package member
 
 import (
-	"log/slog"
+	"os"
 	"testing"
 	"time"
 
+	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -22,19 +23,7 @@ func TestGatewayIsAsked(t *testing.T) {
 		}
 		members = append(members, startMember(t, name, join...))
 	}
-	c := DefaultConfig()
-	c.DataDir, c.Name, c.Role = t.TempDir(), "front", state.RoleGateway
-	c.Listen, c.Gossip, c.HTTP, c.Join = "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0", []string{members[0].Endpoints().GRPC}
-	c.Logger = slog.New(slog.NewTextHandler(testWriter{t}, nil)).With("member", c.Name)
-	front, err := Start(t.Context(), c)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := front.Close(); err != nil {
-			t.Error(err)
-		}
-	})
+	front := startMemberWith(t, "front", func(c *Config) { c.Role = state.RoleGateway }, members[0].Endpoints().GRPC)
 	until(t, "all members are known", func() bool { return len(front.State().Members) == 4 })
 	commitAll(t, front, nil)
 	until(t, "the owners are known", func() bool { return members[0].State().Ring.HasOwners() })
@@ -57,4 +46,27 @@ func TestGatewayIsAsked(t *testing.T) {
 			t.Errorf("%T is answered with %+v", m, a.Message)
 		}
 	}
+
+	// A gateway serves clients, and answers an operator although it has no store.
+	connect(t, append(members, front)...)
+	put(t, front, k, "v")
+	equal(t, "values", values(t, front, k), []string{"v"})
+	equal(t, "disk", front.Disk(), api.Disk{})
+	equal(t, "hints", front.Transfers().Hints, api.HintTotals{})
+	equal(t, "partitions that lost data", front.Incomplete().Mending, 0)
+	failsWith(t, "salvage", front.Salvage(t.Context(), t.TempDir(), nil), replica.KindPrecondition)
+	must(t, front.CheckTrees(t.Context(), nil, func(p api.TreeProgress) { equal(t, "trees", p.PartitionsTotal, 0) }))
+	must(t, front.RepairIncomplete(t.Context(), nil, func(p api.IncompleteProgress) { equal(t, "losses", p.PartitionsTotal, 0) }))
+	probed := false
+	front.coord.takeTurn(func() { probed = true })
+	equal(t, "the probe of the lag has ended", probed, true)
+	if _, err := os.Stat(front.dir.Path("store")); err == nil {
+		t.Error("a gateway has a store")
+	}
+
+	// A gateway commits a plan that another member has shown, even if it has not heard of the staged change.
+	weight := state.Stage{Changes: map[ring.MemberID]state.Change{self: {Weight: 2}}}
+	agree(t, func() error { return members[0].Apply(t.Context(), state.Command{Stage: &weight}) })
+	shown := members[0].State()
+	agree(t, func() error { return errOf(front.Commit(t.Context(), shown.Ring.Epoch(), shown.Revision, false)) })
 }

@@ -14,6 +14,7 @@ import (
 
 // TestLargeReadsTakeTurns: a large key is read when it is its turn. Small keys are read meanwhile.
 func TestLargeReadsTakeTurns(t *testing.T) {
+	t.Parallel()
 	m := startMemberWith(t, "a", func(c *Config) { c.Partitions, c.Replicas = 32, 1 })
 	commitAll(t, m, nil)
 	keys := map[string]int{"large": largeReadBytes + 1, "small": largeReadBytes}

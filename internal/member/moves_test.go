@@ -1,95 +1,15 @@
 package member
 
 import (
-	"context"
 	"fmt"
-	"log/slog"
 	"testing"
-	"time"
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
 
-// startMember starts a member in this process, which ends with the test.
-func startMember(t *testing.T, name string, join ...string) *Member {
-	t.Helper()
-	return startMemberWith(t, name, func(c *Config) { c.Partitions = 32 }, join...)
-}
-
-func startMemberWith(t *testing.T, name string, change func(*Config), join ...string) *Member {
-	t.Helper()
-	c := DefaultConfig()
-	c.DataDir, c.Name = t.TempDir(), name
-	c.Listen, c.Gossip, c.HTTP = "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0"
-	c.Bootstrap, c.Join = len(join) == 0, join
-	change(&c)
-	c.Logger = slog.New(slog.NewTextHandler(testWriter{t}, &slog.HandlerOptions{Level: slog.LevelInfo})).With("member", name)
-	m, err := Start(t.Context(), c)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := m.Close(); err != nil {
-			t.Errorf("%s: %v", name, err)
-		}
-	})
-	return m
-}
-
-type testWriter struct{ t *testing.T }
-
-func (w testWriter) Write(b []byte) (int, error) {
-	w.t.Log(string(b))
-	return len(b), nil
-}
-
-// until waits for what takes a while.
-func until(t *testing.T, what string, is func() bool) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	ticker := time.NewTicker(20 * time.Millisecond)
-	defer ticker.Stop()
-	for !is() {
-		select {
-		case <-ctx.Done():
-			t.Fatalf("it never came to be that %s", what)
-		case <-ticker.C:
-		}
-	}
-}
-
-func commitAll(t *testing.T, m *Member, changes map[ring.MemberID]state.Change) {
-	t.Helper()
-	if changes != nil {
-		agree(t, func() error { return m.Apply(t.Context(), state.Command{Stage: &state.Stage{Changes: changes}}) })
-	}
-	s := m.State()
-	agree(t, func() error {
-		_, err := m.Commit(t.Context(), s.Ring.Epoch(), s.Revision, false)
-		return err
-	})
-}
-
-// agree proposes a change until it is agreed on. While one leader gives way to another, the fate of a change is
-// unknown. If it is refused after that, an earlier attempt has taken effect.
-func agree(t *testing.T, propose func() error) {
-	t.Helper()
-	unknown := false
-	until(t, "a change is agreed on", func() bool {
-		err := propose()
-		if kind := replica.KindOf(err); err != nil && !unknown && kind != replica.KindUnknown {
-			t.Fatal(err)
-		} else if err != nil && kind == replica.KindUnknown {
-			unknown = true
-			return false
-		}
-		return true
-	})
-}
-
+// Keys stay readable at all owners while two members join and one leaves.
 func TestMembersJoinAndLeave(t *testing.T) {
 	t.Parallel()
 	members := []*Member{startMember(t, "a")}

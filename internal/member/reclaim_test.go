@@ -61,3 +61,25 @@ func TestReclaimer(t *testing.T) {
 		}
 	})
 }
+
+// The reclaimer waits each time the disk becomes full, and hurries while its rounds free space, even if they fail.
+func TestReclaimerPauses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, rounds := newDisk("", discard), make(chan time.Time)
+		r := &reclaimer{disk: d, log: discard, reclaim: func(context.Context) error {
+			free, reserve := d.room()
+			d.noteFree(free+reserve*2/5, reserve)
+			rounds <- time.Now()
+			return errDisk
+		}}
+		go r.run(t.Context())
+		for range 2 {
+			time.Sleep(time.Minute + reclaimEvery/2)
+			d.noteFree(0, 1000)
+			full := time.Now().Add(reclaimEvery / 2) // when the reclaimer sees it
+			for i := range time.Duration(3) {
+				equal(t, "time of a round", receive(t, "a round", rounds).Sub(full), reclaimAfter+i*reclaimEvery)
+			}
+		}
+	})
+}

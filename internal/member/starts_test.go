@@ -1,10 +1,28 @@
 package member
 
 import (
+	"bufio"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials/insecure"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/status"
+
+	"github.com/ringd/ringd/api"
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/connlimit"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -14,11 +32,12 @@ import (
 // agreed state has counted a later start, so the process is refused.
 func TestAgreedStartIsHeldAgainstAnOlderCopy(t *testing.T) {
 	t.Parallel()
+	addr := occupy(t)
 	m := startMember(t, "a")
 	older := ring.MemberID{1}
 	for _, c := range []state.Command{
-		{AddMember: &state.AddMember{Member: state.Member{ID: older, Name: "b", GRPC: "127.0.0.1:1", Weight: 1, Role: state.RoleGateway}}},
-		{StartMember: &state.StartMember{ID: older, Nonce: "n", GRPC: "127.0.0.1:1", Weight: 1}},
+		{AddMember: &state.AddMember{Member: state.Member{ID: older, Name: "b", GRPC: addr, Weight: 1, Role: state.RoleGateway}}},
+		{StartMember: &state.StartMember{ID: older, Nonce: "n", GRPC: addr, Weight: 1}},
 	} {
 		if err := m.Apply(t.Context(), c); err != nil {
 			t.Fatal(err)
@@ -41,4 +60,124 @@ func TestAgreedStartIsHeldAgainstAnOlderCopy(t *testing.T) {
 	if err := <-outcome; err == nil || !strings.Contains(err.Error(), "start 1 is agreed on") {
 		t.Errorf("a request of its: %v", err)
 	}
+}
+
+// The configuration reaches the agreed state and the listeners, and a second process disturbs nothing.
+func TestStartAppliesTheConfig(t *testing.T) {
+	t.Parallel()
+	config := configOf(t, "a")
+	config.Zone, config.Weight, config.Partitions, config.Replicas, config.WireMax = "z", 3, 16, 1, peer.WireMin
+	config.ClientsMax, config.SweepEvery = 1, time.Millisecond
+
+	// A start that fails releases the directory.
+	broken := config
+	broken.HTTP = occupy(t)
+	says(t, errOf(Start(t.Context(), broken)), "--http")
+	broken.Listen = broken.HTTP
+	must(t, Endpoints{}.write(config.DataDir)) // as a killed process leaves them
+	says(t, errOf(Start(t.Context(), broken)), "--listen")
+	says(t, errOf(ReadEndpoints(config.DataDir)), "does not serve")
+	broken.Weight = 0
+	says(t, errOf(Start(t.Context(), broken)), "--weight")
+
+	m := startConfig(t, config)
+	says(t, errOf(Start(t.Context(), config)), "in use")
+	at, err := ReadEndpoints(config.DataDir)
+	must(t, err)
+	got := m.State().Members[m.Self().ID]
+	equal(t, "member", got, state.Member{
+		ID: m.dir.ID(), Name: "a", GRPC: at.GRPC, Gossip: at.Gossip, HTTP: at.HTTP, Zone: "z", Weight: 3, Role: state.RoleStorage,
+		Starts: 1, WireVersion: peer.WireMin, Capabilities: state.CapabilitiesOf(peer.WireMin), Nonce: got.Nonce, JoinedAt: got.JoinedAt,
+	})
+	equal(t, "partitions", m.State().Ring.Partitions(), 16)
+	equal(t, "repair before the first commit", m.Repair(t.Context(), api.RepairScope{}, func(api.RepairProgress) {}), m.State().CheckOwners())
+
+	for _, want := range []codes.Code{codes.OK, codes.ResourceExhausted} {
+		conn, err := grpc.NewClient("passthrough:///"+at.GRPC, grpc.WithTransportCredentials(insecure.NewCredentials()))
+		must(t, err)
+		defer conn.Close()
+		equal(t, "client", status.Code(errOf(ringdv1.NewAdminClient(conn).Status(t.Context(), &ringdv1.StatusRequest{}))), want)
+		r, err := healthpb.NewHealthClient(conn).Check(t.Context(), &healthpb.HealthCheckRequest{})
+		must(t, err)
+		equal(t, "health", r.Status, healthpb.HealthCheckResponse_SERVING)
+	}
+	for listener, addr := range map[string]string{"http": at.HTTP, "gossip": at.Gossip} {
+		conn, err := net.Dial("tcp", addr)
+		must(t, err)
+		if listener == "http" {
+			fmt.Fprint(conn, "GET /readyz HTTP/1.1\r\nHost: a\r\n\r\n")
+			line, _ := bufio.NewReader(conn).ReadString('\n')
+			equal(t, "ready without owners", line, "HTTP/1.1 200 OK\r\n")
+		}
+		until(t, "the connection counts as unused", func() bool {
+			return metric(t, m.stats.registry, "connections", listener, connlimit.Unused.String()) > 0
+		})
+		must(t, conn.Close())
+	}
+
+	commitAll(t, m, nil)
+	for name, ttl := range map[string]time.Duration{"expired": -time.Second, "live": time.Hour} {
+		w := writeOf(key(name), "v")
+		w.Expiry = time.Now().Add(ttl).UnixMilli()
+		must(t, errOf(m.Write(t.Context(), w)))
+	}
+	until(t, "the sweep deletes a key", func() bool { return m.stats.repair.expired.Load() > 0 })
+	equal(t, "values", values(t, m, key("live")), []string{"v"})
+}
+
+// A vnode keeps its actor after a clean stop, but only if the agreed state has counted the new start.
+func TestRestarts(t *testing.T) {
+	t.Parallel()
+	m := startCluster(t, 1).members[0]
+	var keys []replica.Key
+	actor := func() causal.Actor {
+		k := keyIn(m, "default", 3)
+		keys = append(keys, k)
+		put(t, m, k, "v")
+		return get(t, m, k).Siblings[0].Dot.Actor
+	}
+	restart := func(within time.Duration) {
+		stop(t, m)
+		config := m.config
+		config.Name, config.StartWithin = "", within
+		m = startConfig(t, config)
+		equal(t, "name", m.Name(), "a")
+	}
+	first := actor()
+	restart(time.Minute)
+	equal(t, "actor after a counted start", actor(), first)
+
+	// The store goes back to an earlier clean stop, whose actor has written more since. By the count of starts
+	// alone, the store would seem to be up to date.
+	stop(t, m)
+	backup := t.TempDir()
+	must(t, os.CopyFS(backup, os.DirFS(m.dir.Path("store"))))
+	restart(time.Minute)
+	put(t, m, keyIn(m, "default", 3), "lost")
+	stop(t, m)
+	must(t, os.RemoveAll(m.dir.Path("store")))
+	must(t, os.CopyFS(m.dir.Path("store"), os.DirFS(backup)))
+	restart(0)
+	if actor() == first {
+		t.Error("the actor survived a start that was not counted")
+	}
+	for _, k := range keys {
+		equal(t, "values", values(t, m, k), []string{"v"})
+	}
+}
+
+// Package cluster recognises the refusals of another cluster and of another raft log.
+func TestRefusalsOfStrangers(t *testing.T) {
+	t.Parallel()
+	quick := func(c *Config) { c.StartWithin = 0 }
+	a, b := startMemberWith(t, "a", quick), startMemberWith(t, "b", quick)
+	_, err := clusterTransport{a.peers}.Call(t.Context(), b.Endpoints().GRPC, "state", nil)
+	equal(t, "field", failsWith(t, "call", err, replica.KindPrecondition).Field, cluster.OtherCluster)
+	joined := startMember(t, "c", a.Endpoints().GRPC)
+	if _, err := (clusterTransport{joined.peers}).DialRaft(t.Context(), a.dir.ID(), a.Endpoints().GRPC, "another"); !errors.Is(err, cluster.ErrOtherLog) {
+		t.Errorf("dialing another log: %v", err)
+	}
+	addrs, err := clusterTransport{}.Lookup(t.Context(), "localhost:7")
+	must(t, err)
+	equal(t, "a name resolves with its port", slices.Contains(addrs, "127.0.0.1:7"), true)
 }

@@ -52,3 +52,15 @@ func TestThrottle(t *testing.T) {
 		t.Errorf("%d bytes went in an hour, and %d may", sent, most)
 	}
 }
+
+// A message above the burst is paid for, too. A waiting op soon asks again, and then gets the new rate.
+func TestThrottleFollowsTheRate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		tr := newTransfers(nil, 64<<10)
+		equal(t, "first wait", tr.Take(time.Now(), 2*burstMin), 0)
+		equal(t, "second wait", tr.Take(time.Now(), 1), askAgain)
+		tr.setRate(4 * burstMin)
+		time.Sleep(askAgain)
+		equal(t, "wait at the new rate", tr.Take(time.Now(), 1), 0)
+	})
+}

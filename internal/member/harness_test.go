@@ -1,0 +1,191 @@
+package member
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// startMember starts a member in this process, which ends with the test.
+func startMember(t *testing.T, name string, join ...string) *Member {
+	t.Helper()
+	return startMemberWith(t, name, func(c *Config) { c.Partitions = 32 }, join...)
+}
+
+func startMemberWith(t *testing.T, name string, change func(*Config), join ...string) *Member {
+	t.Helper()
+	c := configOf(t, name, join...)
+	change(&c)
+	return startConfig(t, c)
+}
+
+// configOf returns the configuration of a member with a new directory and free ports.
+func configOf(t *testing.T, name string, join ...string) Config {
+	c := DefaultConfig()
+	c.DataDir, c.Name, c.Partitions, c.StartWithin = t.TempDir(), name, 8, time.Minute
+	c.Listen, c.Gossip, c.HTTP = "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0"
+	c.Bootstrap, c.Join = len(join) == 0, join
+	c.Logger = slog.New(slog.NewTextHandler(t.Output(), nil)).With("member", name)
+	return c
+}
+
+func startConfig(t *testing.T, c Config) *Member {
+	t.Helper()
+	m, err := Start(t.Context(), c)
+	must(t, err)
+	t.Cleanup(func() { stop(t, m) })
+	return m
+}
+
+// stop closes a member unless it is closed, and checks that the member has released everything.
+func stop(t *testing.T, m *Member) {
+	t.Helper()
+	if m.ctx.Err() != nil {
+		return
+	}
+	must(t, m.Close())
+	receive(t, "the end of all requests", m.handler.inFlight.Close())
+	until(t, "admission counts no request", func() bool { return m.admitter.load().Idle() })
+	equal(t, "unawaited writes after Close", len(m.unawaited), 0)
+	equal(t, "transfers after Close", len(m.keeper.transfers.snapshot()), 0)
+	equal(t, "large reads have released their bytes", m.coord.largeReads.bytes.TryAcquire(largeReadsBytesMax), true)
+	if _, err := ReadEndpoints(m.config.DataDir); err == nil {
+		t.Error("the endpoints are still published after Close")
+	}
+}
+
+var discard = slog.New(slog.DiscardHandler)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func equal[T any](t *testing.T, what string, got, want T) {
+	t.Helper()
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("%s: got %+v, want %+v", what, got, want)
+	}
+}
+
+// failsWith ends the test unless err has the given kind.
+func failsWith(t *testing.T, what string, err error, kind replica.Kind) *replica.Error {
+	t.Helper()
+	e, _ := errors.AsType[*replica.Error](err)
+	if e == nil || e.Kind != kind {
+		t.Fatalf("%s: got %v, want an error of kind %q", what, err, kind)
+	}
+	return e
+}
+
+// says checks that there is an error, and that its text contains words.
+func says(t *testing.T, err error, words string) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), words) {
+		t.Errorf("got %v, want an error with %q", err, words)
+	}
+}
+
+func errOf[T any](_ T, err error) error { return err }
+
+func cancelled() context.Context {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	return ctx
+}
+
+func receive[T any](t *testing.T, what string, from <-chan T) (v T) {
+	t.Helper()
+	select {
+	case v = <-from:
+	case <-time.After(time.Minute):
+		t.Fatalf("timed out waiting for %s", what)
+	}
+	return v
+}
+
+// async calls f in a goroutine, and returns a channel for its result.
+func async[T any](f func() T) <-chan T {
+	result := make(chan T, 1)
+	go func() { result <- f() }()
+	return result
+}
+
+// metric returns the sum of the series of a metric that have all the label values. A histogram counts its samples.
+func metric(t *testing.T, from prometheus.Gatherer, name string, labels ...string) (sum int) {
+	t.Helper()
+	families, err := from.Gather()
+	must(t, err)
+	for _, f := range families {
+		for _, series := range f.GetMetric() {
+			matches := 0
+			for _, l := range series.GetLabel() {
+				if slices.Contains(labels, l.GetValue()) {
+					matches++
+				}
+			}
+			if f.GetName() == "ringd_"+name && matches == len(labels) {
+				sum += int(series.GetCounter().GetValue()+series.GetGauge().GetValue()) + int(series.GetHistogram().GetSampleCount())
+			}
+		}
+	}
+	return sum
+}
+
+// until polls a condition until it holds.
+func until(t *testing.T, what string, is func() bool) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute) // t.Context has ended in a cleanup
+	defer cancel()
+	ticker := time.NewTicker(20 * time.Millisecond)
+	defer ticker.Stop()
+	for !is() {
+		select {
+		case <-ctx.Done():
+			t.Fatalf("timed out waiting until %s", what)
+		case <-ticker.C:
+		}
+	}
+}
+
+func commitAll(t *testing.T, m *Member, changes map[ring.MemberID]state.Change) {
+	t.Helper()
+	if changes != nil {
+		agree(t, func() error { return m.Apply(t.Context(), state.Command{Stage: &state.Stage{Changes: changes}}) })
+	}
+	s := m.State()
+	agree(t, func() error {
+		_, err := m.Commit(t.Context(), s.Ring.Epoch(), s.Revision, false)
+		return err
+	})
+}
+
+// agree proposes a change until it is agreed on. While one leader gives way to another, the fate of a change is
+// unknown. If it is refused after that, an earlier attempt has taken effect.
+func agree(t *testing.T, propose func() error) {
+	t.Helper()
+	unknown := false
+	until(t, "a change is agreed on", func() bool {
+		err := propose()
+		if kind := replica.KindOf(err); err != nil && !unknown && kind != replica.KindUnknown {
+			t.Fatal(err)
+		} else if err != nil && kind == replica.KindUnknown {
+			unknown = true
+			return false
+		}
+		return true
+	})
+}
