@@ -120,7 +120,7 @@ func TestListingFails(t *testing.T) {
 				last = err
 			}
 			var e *client.Error
-			if !errors.Is(last, want) || !errors.As(last, &e) || e.Op != "keys" || e.Bucket != "b" {
+			if !errors.Is(last, want) || !errors.As(last, &e) || e.Op != "keys" || e.Bucket != "b" || (e.Attempts == 1) != (code == codes.InvalidArgument) {
 				t.Errorf("ended with %v", last)
 			}
 		}

@@ -145,6 +145,10 @@ func TestHealth(t *testing.T) {
 	if !h.usable(now + 10*time.Minute) {
 		t.Error("not used after it answered")
 	}
+	h.failed(now + time.Hour)
+	if !h.usable(now + time.Hour + suspectMin) {
+		t.Error("failures from before its answer prolong the next suspicion")
+	}
 }
 
 func TestParseCount(t *testing.T) {

@@ -57,6 +57,22 @@ func TestAnswerOfAnotherKind(t *testing.T) {
 	})
 }
 
+// A request that can't be encoded has one outcome, and does not disturb the others in its frame.
+func TestRequestThatCannotBeEncoded(t *testing.T) {
+	inMemory(t, func(t *testing.T, n *network) {
+		a := startMember(t, n, 1, echo{}, nil)
+		startMember(t, n, 2, echo{}, nil)
+		bad, good := a.ask(2, 0, replica.Store{Slot: -1}, time.Time{}), a.ask(2, 0, store(1), time.Time{})
+		if o := get(t, good); o.err != nil {
+			t.Error(o.err)
+		}
+		a.stop()
+		if o := get(t, bad); !errors.Is(o.err, ErrUnsendable) || len(bad) > 0 {
+			t.Errorf("%v, and %d more outcomes", o.err, len(bad))
+		}
+	})
+}
+
 // If the answer to a forwarded write can't be sent, the failure says that the write may have been applied.
 func TestLostAnswerToAWrite(t *testing.T) {
 	inMemory(t, func(t *testing.T, n *network) {
