@@ -124,3 +124,46 @@ func TestDecodeRefuses(t *testing.T) {
 		}
 	}
 }
+
+// TestDecodeChecksInvariants breaks one invariant at a time.
+func TestDecodeChecksInvariants(t *testing.T) {
+	member := func(n byte, edit func(*Member)) func(*State) {
+		return func(s *State) {
+			m := s.Members[memberID(n)]
+			edit(&m)
+			s.Members[memberID(n)] = m
+		}
+	}
+	for name, damage := range map[string]func(*State){
+		"older format":          func(s *State) { s.Format-- },
+		"no version":            func(s *State) { s.Version = 0 },
+		"wrong id":              member(1, func(m *Member) { m.ID = memberID(9) }),
+		"name twice":            member(1, func(m *Member) { m.Name = "m2" }),
+		"invalid member":        member(1, func(m *Member) { m.Weight = 0 }),
+		"move to a gone member": member(5, func(m *Member) { m.Gone = true }),
+		"member is removed":     func(s *State) { s.Removed = map[ring.MemberID]bool{memberID(1): true} },
+		"left but not removed":  func(s *State) { s.Left = map[ring.MemberID]bool{memberID(9): true} },
+		"unknown owner":         func(s *State) { delete(s.Members, memberID(1)) },
+		"staged for a stranger": func(s *State) { s.Staged[memberID(9)] = Change{Join: true} },
+		"misnamed bucket type":  func(s *State) { s.BucketTypes["a"] = *bucketType("b", 1) },
+		"invalid bucket type":   func(s *State) { s.BucketTypes["b"] = *bucketType("b", 4) },
+		"recovery too early":    func(s *State) { s.Recovery = &Recovery{By: memberID(1)} },
+		"recovery by nobody":    func(s *State) { s.Ring, s.Recovery = mustRecover(t, s, 1).Ring, &Recovery{} },
+		"moves without owners":  func(s *State) { s.Ring = firstState(t).Ring },
+		"total too low":         func(s *State) { s.MovesTotal = len(s.Moves) - 1 },
+		"number twice":          func(s *State) { s.Moves[0].Number = s.Moves[1].Number },
+		"number too high":       func(s *State) { s.LastMove-- },
+		"no such partition":     func(s *State) { s.Moves[0].Partition = 8 },
+		"no such slot":          func(s *State) { s.Moves[0].Slot = 3 },
+		"negative slot":         func(s *State) { s.Moves[0].Slot = -1 },
+		"move to a stranger":    func(s *State) { s.Moves[0].To = memberID(9) },
+		"move to an owner":      func(s *State) { s.Moves[0].To = memberID(4) },
+		"move from a non-owner": func(s *State) { s.Moves[0].From = memberID(1) },
+	} {
+		s := movingState(t)
+		damage(s)
+		if _, err := Decode(encoded(t, s)); err == nil {
+			t.Errorf("%s: the state was accepted", name)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package state
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -167,4 +168,30 @@ func active(s *State) string {
 		out = append(out, fmt.Sprintf("%s %d: %d.%d %d>%d", kind, m.Number, m.Partition, m.Slot, m.From[15], m.To[15]))
 	}
 	return strings.Join(out, ", ")
+}
+
+// wantField checks that err is of KindInvalid and names the field. If field is empty, err must be nil.
+func wantField(t *testing.T, what string, err error, field string) {
+	t.Helper()
+	e, ok := errors.AsType[*replica.Error](err)
+	if (err == nil) != (field == "") || err != nil && (!ok || e.Kind != replica.KindInvalid || e.Field != field) {
+		t.Errorf("%s: got %v, want the invalid field %q", what, err, field)
+	}
+}
+
+func remove(n byte) Command { return Command{RemoveMember: &RemoveMember{memberID(n)}} }
+
+func addGateway(n byte) Command {
+	c := add(n)
+	c.AddMember.Member.Role = RoleGateway
+	return c
+}
+
+func mustRecover(t *testing.T, s *State, by byte) *State {
+	t.Helper()
+	next, err := s.Recover(memberID(by), someMember(by).JoinedAt)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return next
 }

@@ -126,3 +126,23 @@ func TestGoneTargetTakesBack(t *testing.T) {
 		t.Errorf("moves %v, owners %s, removed %v", s.Moves, owners(s, 0), s.Removed)
 	}
 }
+
+// TestCancelLeavesOthersAlone checks that a cancel does not affect members that no move names.
+func TestCancelLeavesOthersAlone(t *testing.T) {
+	s := mustApply(t, joined(t, 6), change(5, Change{Leave: true}))
+	s = mustApply(t, s, movesOf(s, false, move(0, 0, 1, 4)), cancel())
+	if !s.Members[memberID(5)].Leaving || !s.Members[memberID(6)].Placed {
+		t.Errorf("members: %+v", s.Members)
+	}
+}
+
+// TestCancelStartsWaitingRebuild checks that a rebuild gets its slot when the move before it is cancelled, also
+// by a recovery.
+func TestCancelStartsWaitingRebuild(t *testing.T) {
+	s := movingState(t)
+	for _, next := range []*State{mustApply(t, s, cancel()), mustRecover(t, s, 1)} {
+		if got := owners(next, 0); got != "426" || len(next.Moves) != 8 || next.MovesTotal != 9 {
+			t.Errorf("owners %s, %d of %d moves left", got, len(next.Moves), next.MovesTotal)
+		}
+	}
+}

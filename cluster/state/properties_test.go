@@ -158,6 +158,18 @@ func checkStep(rt *rapid.T, s, next *State, c Command, err error) {
 	if next.Version != s.Version+1 || next.Revision < s.Revision || next.Ring.Epoch().Compare(s.Ring.Epoch()) < 0 {
 		rt.Fatal("a count went back")
 	}
+	if (c.CommitPlan != nil || c.CancelMoves != nil) && next.Revision == s.Revision {
+		rt.Fatal("the moves have changed, but older plans are still valid")
+	}
+	finished := s.MovesTotal - len(s.Moves)
+	if len(next.Moves) == 0 {
+		finished = 0
+	} else if c.FinishMoves != nil {
+		finished++
+	}
+	if next.MovesTotal != finished+len(next.Moves) || next.LastMove < s.LastMove {
+		rt.Fatalf("%d moves finished, %d left, %d in total, last number %d", finished, len(next.Moves), next.MovesTotal, next.LastMove)
+	}
 	for id, m := range s.Members {
 		if _, still := next.Members[id]; !still && !next.Removed[id] {
 			rt.Fatalf("%s vanished", m.Name)

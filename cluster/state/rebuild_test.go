@@ -1,9 +1,11 @@
 package state
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
 )
 
 func TestRemoveRebuilds(t *testing.T) {
@@ -98,5 +100,71 @@ func TestHaveMajorities(t *testing.T) {
 		if got, one := s.HaveMajorities(c.slots), with.HaveMajorities(c.slots); got != c.want || one != c.one {
 			t.Errorf("%v: %v, and %v with a type of n=1", c.slots, got, one)
 		}
+	}
+}
+
+// TestMajoritiesForEveryN tries every set of five owners with a bucket type of every n. Losing the set is safe
+// only if it contains no majority that could have acknowledged a write.
+func TestMajoritiesForEveryN(t *testing.T) {
+	base, err := New("c", make([]byte, SecretBytes), 1, 8, 5, someMember(1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := byte(2); i <= 10; i++ {
+		base = mustApply(t, base, add(i))
+	}
+	row := []ring.MemberID{memberID(1), memberID(2), memberID(3), memberID(4), memberID(5)}
+	base = mustApply(t, base, Command{CommitPlan: &CommitPlan{Slots: slices.Repeat([][]ring.MemberID{row}, 8)}})
+	for n := 1; n <= 5; n++ {
+		for bits := range 1 << 5 {
+			s := mustApply(t, base, Command{CreateBucketType: bucketType("b", n)})
+			set := make([]bool, 5)
+			var moves []PlannedMove
+			for slot := range byte(5) {
+				if set[slot] = bits>>slot&1 == 1; set[slot] {
+					s = mustApply(t, s, change(slot+1, Change{Remove: true}))
+					moves = append(moves, all(s, int(slot), slot+1, slot+6)...)
+				}
+			}
+			ofType, ofAll := 2*count(set[:n]) > n, count(set) >= 3
+			if got := s.HaveMajorities(set); got != (ofType && ofAll) {
+				t.Errorf("n=%d: HaveMajorities(%v) is %v", n, set, got)
+			}
+			if _, err := s.Apply(movesOf(s, false, moves...)); (err != nil) != (ofType || ofAll) {
+				t.Errorf("n=%d: removing %v: %v", n, set, err)
+			}
+			for _, m := range mustApply(t, s, movesOf(s, true, moves...)).Moves {
+				want := replica.AllSources
+				if ofAll || ofType && m.Slot < n {
+					want = 5 - count(set)
+				}
+				if m.Sources != want {
+					t.Fatalf("n=%d: removing %v: %+v, want %d sources", n, set, m, want)
+				}
+			}
+		}
+	}
+}
+
+// TestSourcesAreCountedPerPartition checks that neither a rebuild of another partition nor an ordinary move makes
+// an owner count as incomplete.
+func TestSourcesAreCountedPerPartition(t *testing.T) {
+	s := joined(t, 6)
+	s = mustApply(t, s, movesOf(s, false, move(0, 0, 1, 4), move(1, 1, 2, 5), move(1, 2, 3, 6)), finish(1, 2), change(4, Change{Remove: true}))
+	s = mustApply(t, s, movesOf(s, false, move(0, 0, 4, 1)), change(5, Change{Remove: true}))
+	mustApply(t, s, movesOf(s, false, move(1, 1, 5, 2)))
+}
+
+// TestLeavingMemberIsLost checks that the moves of a member that is lost while it leaves are replaced by
+// rebuilds, and that the member does not count as having left.
+func TestLeavingMemberIsLost(t *testing.T) {
+	s := mustApply(t, joined(t, 4), change(1, Change{Leave: true}))
+	s = mustApply(t, s, movesOf(s, false, all(s, 0, 1, 4)...), finish(1, 2, 3, 4, 5, 6, 7), change(1, Change{Remove: true}))
+	s = mustApply(t, s, movesOf(s, false, move(7, 0, 1, 4)))
+	if got := active(s); got != "rebuild 9: 7.0 1>4" {
+		t.Fatalf("under way: %s", got)
+	}
+	if next := mustApply(t, s, finish(9)); !next.Removed[memberID(1)] || next.Left[memberID(1)] || next.Ring.Epoch() != s.Ring.Epoch() {
+		t.Errorf("removed %v, left %v, epoch %v", next.Removed, next.Left, next.Ring.Epoch())
 	}
 }

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"bytes"
 	"slices"
 	"testing"
 
@@ -81,5 +82,39 @@ func TestRecoverRefuses(t *testing.T) {
 	}{{firstState(t), 1, "no owners yet"}, {s, 9, "not in this cluster"}, {removed, 4, "was removed"}} {
 		_, err := c.s.Recover(memberID(c.by), s.Members[memberID(1)].JoinedAt)
 		mustSay(t, err, c.want)
+	}
+}
+
+// TestRecoveryForgetsPlans checks that no staged change or progress count survives a recovery, and that the old
+// state is untouched.
+func TestRecoveryForgetsPlans(t *testing.T) {
+	moving := joined(t, 4)
+	moving = mustApply(t, moving, movesOf(moving, false, move(0, 0, 1, 4), move(1, 0, 1, 4)), finish(1))
+	for _, s := range []*State{moving, joined(t, 4)} {
+		s = mustApply(t, s, change(1, Change{Leave: true}))
+		before := encoded(t, s)
+		next := mustRecover(t, s, 2)
+		if len(next.Staged) > 0 || next.MovesTotal != 0 || next.Revision <= s.Revision || next.Version <= s.Version || next.LastMove != s.LastMove+1<<32 {
+			t.Errorf("after the recovery: %+v", next)
+		}
+		if next.Log() != "2."+memberID(2).String() || !bytes.Equal(before, encoded(t, s)) || s.CheckKept(memberID(77)) != nil {
+			t.Errorf("the new log is %q, the old state %+v", next.Log(), s)
+		}
+	}
+}
+
+// TestOrderOfStates checks that the generation decides first, then the member that recovered, then the version.
+func TestOrderOfStates(t *testing.T) {
+	s := joined(t, 4)
+	var ordered []*State // two states of each log
+	for _, first := range []*State{s, mustRecover(t, s, 1), mustRecover(t, s, 2), mustRecover(t, mustRecover(t, s, 2), 1)} {
+		ordered = append(ordered, first, mustApply(t, first, movesOf(first, false, move(0, 0, 1, 4)), finish(first.LastMove+1), add(5)))
+	}
+	for i, a := range ordered {
+		for j, b := range ordered {
+			if a.NewerThan(b) != (i > j) || a.SharesLog(b) != (i/2 == j/2) {
+				t.Errorf("states %d and %d: newer %v, same log %v", i, j, a.NewerThan(b), a.SharesLog(b))
+			}
+		}
 	}
 }

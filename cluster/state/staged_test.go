@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
 )
 
 func TestStageRefuses(t *testing.T) {
@@ -102,4 +103,58 @@ func TestRevision(t *testing.T) {
 	if got := mustApply(t, doomed, finish(1)); got.Revision == doomed.Revision {
 		t.Error("a slot that came to a member to be removed did not change the plan")
 	}
+}
+
+// TestStagedChangesAddUp checks how two changes of one member are merged.
+func TestStagedChangesAddUp(t *testing.T) {
+	long, none := strings.Repeat("z", 64), ""
+	for _, c := range []struct {
+		member              byte
+		first, second, want Change
+	}{
+		{4, Change{Join: true}, Change{Weight: 1000}, Change{Join: true, Weight: 1000}},
+		{1, Change{Leave: true, Weight: 2}, Change{Zone: &long}, Change{Leave: true, Weight: 2, Zone: &long}},
+		{1, Change{Remove: true, Zone: &long}, Change{Weight: 2}, Change{Remove: true, Weight: 2, Zone: &long}},
+		{1, Change{Weight: 3, Zone: &long}, Change{Weight: 2, Zone: &none}, Change{Weight: 2, Zone: &none}},
+		{1, Change{Leave: true, Own: true}, Change{Leave: true, Own: true}, Change{Leave: true, Own: true}},
+		{1, Change{Weight: 2}, Change{Leave: true, Own: true}, Change{Leave: true, Weight: 2}},
+		{1, Change{Leave: true, Own: true}, Change{Weight: 2}, Change{Leave: true, Weight: 2}},
+	} {
+		s := mustApply(t, ownedState(t, 4), change(c.member, c.first))
+		if next := mustApply(t, s, change(c.member, c.second)); next.Staged[memberID(c.member)] != c.want || next.Revision == s.Revision {
+			t.Errorf("%+v and %+v: %+v, revision %d", c.first, c.second, next.Staged, next.Revision)
+		}
+	}
+	for _, other := range []Change{{Leave: true}, {Remove: true}} {
+		_, err := mustApply(t, ownedState(t, 4), change(4, Change{Join: true})).Apply(change(4, other))
+		mustSay(t, err, "only one of")
+	}
+	_, err := ownedState(t, 4).Apply(change(4, Change{Weight: 2}))
+	mustSay(t, err, "has not joined")
+}
+
+// TestCommitChangesOnlyWhatIsStaged checks that zone and weight change independently, and that a zone can be cleared.
+func TestCommitChangesOnlyWhatIsStaged(t *testing.T) {
+	s, east, none := ownedState(t, 4), "east", ""
+	for _, step := range []struct {
+		change Change
+		zone   string
+		weight int
+	}{{Change{Zone: &east}, east, 1}, {Change{Weight: 3}, east, 3}, {Change{Zone: &none}, none, 3}} {
+		s = mustApply(t, s, change(1, step.change))
+		s = mustApply(t, s, movesOf(s, false))
+		if got := s.Candidates(); len(got) != 3 || got[0] != (ring.Member{ID: memberID(1), Zone: step.zone, Weight: step.weight}) {
+			t.Errorf("after %+v: %+v", step.change, got)
+		}
+	}
+}
+
+// TestRestartOfAJoiningMember checks that a restart invalidates the plan if the zone changes, and not otherwise.
+func TestRestartOfAJoiningMember(t *testing.T) {
+	s := mustApply(t, ownedState(t, 4), change(4, Change{Join: true}))
+	restart := start(4, 0, "n")
+	mustApply(t, s, restart, commit(t, s))
+	restart.StartMember.Zone = "east"
+	_, err := mustApply(t, s, restart).Apply(commit(t, s))
+	mustSay(t, err, "plan again")
 }
