@@ -3,6 +3,7 @@ package cluster
 import (
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -112,4 +113,34 @@ func TestCommitOfWhatNobodySaw(t *testing.T) {
 		t.Errorf("%d changes are staged, want 2: a commit carried them out", len(s.Staged))
 	}
 	full.Store(false)
+}
+
+// TestBehindAfterAMinute checks that a member is reported once it has lagged behind another log for a minute.
+func TestBehindAfterAMinute(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := idleHost(t).node
+		n.behind.Store(ptr(standstills{}.next(time.Now(), 5, map[ring.MemberID]uint64{memberID(1): 5, memberID(2): 6})))
+		sleep(t.Context(), time.Minute-1)
+		wantEqual(t, "members behind", len(n.Behind()), 0)
+		sleep(t.Context(), 1)
+		wantEqual(t, "members behind", n.Behind(), map[ring.MemberID]time.Duration{memberID(1): time.Minute})
+	})
+}
+
+// TestStandstillKeepsItsStart checks that a member notices when its own log lags behind the state that it serves,
+// and that later comparisons keep the time at which this began.
+func TestStandstillKeepsItsStart(t *testing.T) {
+	h := idleHost(t, func(c *Config) { c.heartbeat = time.Millisecond })
+	n, ctx := h.node, within(t)
+	h.withGossip()
+	check(t, h.restore(firstState(t)))
+	n.running.Go(n.watchLogs)
+	next := func() standstills {
+		for before := n.behind.Load(); n.behind.Load() == before && sleep(ctx, time.Millisecond); {
+		}
+		return *n.behind.Load()
+	}
+	first := next()
+	wantEqual(t, "version", first[n.ID()].version, 1)
+	wantEqual(t, "standstills", next(), first)
 }

@@ -116,3 +116,31 @@ func TestKeepsItsRole(t *testing.T) {
 	hosts[1].stop()
 	mustSay(t, hosts[1].try(gateway), "storage member", "--role storage")
 }
+
+// TestGatewayLooksForTheLeader checks that a gateway asks on, in any order, until a member knows the leader.
+func TestGatewayLooksForTheLeader(t *testing.T) {
+	h := idleHost(t, gateway)
+	s := replaceM3(h.node.State())
+	h.adopt(s)
+	h.net.play("m1:1", leads(after(s, create("b"))))
+	h.net.play("m2:1", answers(answer{Roles: map[ring.MemberID]string{memberID(2): "voter"}}))
+	h.net.play("m4:1", ofOtherCluster)
+	gone, self := h.net.play("m3:1", disconnects), h.net.play(h.addr, disconnects)
+	for range 30 {
+		check(t, h.node.askForState())
+		wantEqual(t, "roles", h.node.Roles(), ledByM1)
+	}
+	wantEqual(t, "calls to gateways and gone members", gone.Load()+self.Load(), 0)
+	h.net.play("m1:1", disconnects)
+	h.net.play("m2:1", disconnects)
+	check(t, h.node.askForState())
+	wantEqual(t, "roles when nobody answers", h.node.Roles(), nil)
+
+	h.adopt(after(h.node.State(), addMember(5), addMember(6), addMember(7), addMember(8)))
+	meet(t, h.withGossip(), 7)
+	for range 30 {
+		if ids := h.node.storageMembers(); len(ids) != 5 || ids[0] != memberID(7) {
+			t.Fatalf("it asks %v, want five members, the live one first", ids)
+		}
+	}
+}

@@ -2,11 +2,13 @@ package cluster
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	"reflect"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -161,4 +163,49 @@ func TestErrorsSurviveTheCall(t *testing.T) {
 		}
 		mustSay(t, err, c.words)
 	}
+}
+
+// TestStreamsPause checks that a pause closes dialed and accepted connections and refuses new ones until it ends.
+func TestStreamsPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := idleHost(t)
+		s := newStreams(h.node, "")
+		connect := func(want int) (dialed, accepted net.Conn) {
+			go func() { accepted, _ = s.Accept() }()
+			dialed, _ = s.Dial(raft.ServerAddress(s.Addr().String()), time.Second)
+			synctest.Wait()
+			wantEqual(t, "open connections", len(s.mu.open), want)
+			return dialed, accepted
+		}
+		dialed, _ := connect(2)
+		s.pause(false)
+		connect(4)
+		s.pause(true)
+		_, err := dialed.Write([]byte{1})
+		wantEqual(t, "write", err, io.ErrClosedPipe)
+		connect(0)
+		s.pause(false)
+		dialed, accepted := connect(2)
+		check(t, errors.Join(dialed.Close(), accepted.Close()))
+		wantEqual(t, "open connections", len(s.mu.open), 0)
+
+		// Dialing a member of another log starts an exchange of states.
+		h.transport.RaftConns("other")
+		calls := h.net.play(h.addr, disconnects)
+		connect(0)
+		wantEqual(t, "exchanges", calls.Load(), 1)
+	})
+}
+
+// TestErrorsOfTheLog checks that a command counts as not applied only if raft has certainly rejected it.
+func TestErrorsOfTheLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		hosts := logOf(t, 2)
+		leader := hosts[0]
+		leader.updateServers(leader.node.State(), true)
+		wantKind(t, hosts[1].node.propose(create("a")), replica.KindUnavailable)
+		wantEqual(t, "disk errors end the member", leader.node.raft.Load().entries.running.Load(), true)
+		hosts[1].stop()
+		wantKind(t, leader.node.Apply(within(t), create("a")), replica.KindUnknown)
+	})
 }

@@ -1,0 +1,99 @@
+package cluster
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"testing"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// handle passes a call to the member. The call comes from its own cluster.
+func (h *host) handle(kind string, q question) (a answer) {
+	q.Cluster = h.dir.ClusterID()
+	check(h.t, json.Unmarshal(must(h.node.HandleCall(within(h.t), kind, must(json.Marshal(q)))), &a))
+	return a
+}
+
+// TestRefusedCalls checks the kind and field of each refusal, on which the caller's next step depends.
+func TestRefusedCalls(t *testing.T) {
+	h := idleHost(t, gateway)
+	h.adopt(replaceM3(h.node.State()))
+	h.net.play("m1:1", disconnects)
+	refused := func(call string, q question, want answerError) {
+		t.Helper()
+		a := h.handle(call, q)
+		if a.Err != nil {
+			a.Err.Message = ""
+		}
+		wantEqual(t, call, a.Err, &want)
+	}
+	refused("later", question{}, answerError{Kind: replica.KindInvalid, Field: "kind"})
+	refused(callApply, question{Command: []byte("{}")}, answerError{Kind: replica.KindInvalid, Field: "command"})
+	refused(callApply, question{Command: must(create("b").Encode())}, answerError{Kind: replica.KindUnavailable})
+	refused(callRecovered, question{State: []byte("{}")}, answerError{Kind: replica.KindInvalid, Field: "state"})
+	refused(callJoin, question{Member: &addMember(9).AddMember.Member}, answerError{Kind: replica.KindUnknown, MaybeApplied: true})
+	for _, call := range []string{callJoin, callReturn, callState, callApply, callRecovered} {
+		refused(call, question{From: memberID(3), State: must(h.node.State().Encode())}, answerError{Kind: replica.KindPrecondition, Field: state.FieldRemoved})
+		if raw := must(h.node.HandleCall(t.Context(), call, []byte(`{"cluster":"other","a_later_field":1}`))); !bytes.Contains(raw, []byte(`"field":"cluster"`)) {
+			t.Errorf("%s from another cluster: %s", call, raw)
+		}
+	}
+	// A member that has saved a state, but not yet the id of its cluster, may still lose that state.
+	check(t, h.dir.setCluster("", false))
+	refused(callJoin, question{}, answerError{Kind: replica.KindUnavailable})
+	refused(callClaim, question{}, answerError{Kind: replica.KindInvalid, Field: "founder"})
+}
+
+// TestRecoveryUndoesARemoval checks that a member accepts a recovered state from a caller that it took for removed.
+func TestRecoveryUndoesARemoval(t *testing.T) {
+	h := idleHost(t)
+	recovered := recoveredBy(h.node.State(), 3)
+	h.adopt(replaceM3(h.node.State()))
+	wantEqual(t, "error", h.handle(callRecovered, question{From: memberID(3), State: must(recovered.Encode())}).Err, nil)
+	wantEqual(t, "log", h.node.State().Log(), recovered.Log())
+}
+
+// TestAnswerContents checks that an answer has the caller's latest start, and the state unless the caller has it.
+func TestAnswerContents(t *testing.T) {
+	h := idleHost(t)
+	base := after(h.node.State(), startMember(memberID(1), 0, "m1:1"))
+	own := recoveredBy(base, 2)
+	h.adopt(own)
+	for i, known := range []*state.State{own, base, after(base, create("b")), recoveredBy(base, 1), after(own, create("b"))} {
+		wantEqual(t, fmt.Sprint("state sent to caller ", i), h.handle(callState, question{Known: ptr(stampOf(known))}).State != nil, known != own)
+	}
+	for heard, want := range []state.StartRecord{{Count: 1, Nonce: "nonce"}, {Count: 1, Nonce: "nonce"}, {Count: 2}} {
+		h.transport.mu.heard = map[ring.MemberID]uint64{memberID(1): uint64(heard)}
+		a := h.handle(callReturn, question{From: memberID(1)})
+		wantEqual(t, "last start", state.StartRecord{Count: a.Starts, Nonce: a.Nonce}, want)
+	}
+}
+
+// TestExchangeOfStates checks that both sides get the other's state, and that only its own cluster can end a member.
+func TestExchangeOfStates(t *testing.T) {
+	h := idleHost(t)
+	for _, c := range []struct {
+		peer script
+		want error
+	}{
+		{disconnects, nil},
+		{unavailable, nil},
+		{ofOtherCluster, nil},
+		{refuses(replica.KindInvalid, "state"), nil},
+		{saysRemoved, ErrRemoved},
+		{refuses(replica.KindPrecondition, state.FieldLeft), ErrLeft},
+		{func(_ context.Context, _ string, q question) (answer, error) {
+			return answer{State: must(after(must(state.Decode(q.State)), create("b")).Encode())}, nil
+		}, nil},
+	} {
+		h.net.play("m1:1", c.peer)
+		h.node.exchangeStates("m1:1")
+		wantEqual(t, "failure", h.failure(), c.want)
+	}
+	wantEqual(t, "the newer state is adopted", hasType(h, "b")(), true)
+}
