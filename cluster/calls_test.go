@@ -23,7 +23,7 @@ func (h *host) handle(kind string, q question) (a answer) {
 func TestRefusedCalls(t *testing.T) {
 	h := idleHost(t, gateway)
 	h.adopt(replaceM3(h.node.State()))
-	h.net.play("m1:1", disconnects)
+	h.net.play("m1:1", disconnects, saysRemoved)
 	refused := func(call string, q question, want answerError) {
 		t.Helper()
 		a := h.handle(call, q)

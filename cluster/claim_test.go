@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ringd/ringd/ring"
@@ -108,4 +109,16 @@ func TestWhenACandidateFounds(t *testing.T) {
 			wantEqual(t, "its own claim stands", h.dir.identity().Founder.ID == h.node.ID(), founds)
 		})
 	}
+}
+
+// TestLoneCandidateWaits checks that a candidate waits for others even if --join leads only to itself so far.
+func TestLoneCandidateWaits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHost(t, newFakeNet(), "candidate")
+		check(t, h.prepare(begin, joining(h.addr, "alias:1"), func(c *Config) { c.BootstrapWait = 10 * time.Second }))
+		h.net.mu.hosts["alias:1"] = h.transport
+		began := time.Now()
+		check(t, h.node.enterCluster(t.Context()))
+		wantEqual(t, "wait", time.Since(began).Truncate(time.Second), 10*time.Second)
+	})
 }

@@ -119,3 +119,11 @@ func TestSalvageDir(t *testing.T) {
 		refused(h.path, replica.KindPrecondition, identityFile)
 	}
 }
+
+// TestIdentityWithoutID checks that OpenDir refuses an identity that names no member.
+func TestIdentityWithoutID(t *testing.T) {
+	path := t.TempDir()
+	check(t, os.WriteFile(filepath.Join(path, identityFile), []byte(`{"format":1,"name":"m"}`), 0o600))
+	_, err := OpenDir(path, "m")
+	mustSay(t, err, "names no member")
+}
