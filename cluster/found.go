@@ -208,7 +208,7 @@ func (n *Node) becomeFounder(ctx context.Context) (bool, error) {
 			return false, p.refused
 		}
 		if took := clock.Now().Sub(began); took > n.config.BootstrapWait+joinWithin {
-			return false, fmt.Errorf("the member at %s began a cluster, or was to, and can't be joined within %v: see that it runs and can be reached from here; if it is gone for good, start one member with --bootstrap and without --join", p.rival, took.Round(time.Second))
+			return false, fmt.Errorf("the member at %s began a cluster, or was chosen to begin one, and can't be joined within %v: see that it runs and can be reached from here; if it is gone for good, start one member with --bootstrap and without --join", p.rival, took.Round(time.Second))
 		}
 		if p.rival != "" && told != p.rival {
 			told = p.rival
