@@ -50,7 +50,7 @@ func TestApplyRefuses(t *testing.T) {
 		"no slots":         {s, Command{CommitPlan: &CommitPlan{}}, replica.KindInvalid, ""},
 		"type exists":      {s, Command{CreateBucketType: bucketType("b", 2)}, replica.KindPrecondition, "exists"},
 		"n above replicas": {s, Command{CreateBucketType: bucketType("c", 4)}, replica.KindInvalid, "n is 4"},
-		"n=all of fewer":   {s, Command{CreateBucketType: &fewer}, replica.KindInvalid, "n is all"},
+		"n=all of fewer":   {s, Command{CreateBucketType: &fewer}, replica.KindInvalid, "n=all needs"},
 		"n=all later":      {s, Command{UpdateBucketType: &later}, replica.KindInvalid, "fixed"},
 		"no such type":     {s, Command{UpdateBucketType: bucketType("c", 2)}, replica.KindNotFound, "no bucket type"},
 		"n is fixed":       {s, Command{UpdateBucketType: bucketType("b", 3)}, replica.KindInvalid, "fixed"},
