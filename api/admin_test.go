@@ -133,6 +133,8 @@ func TestInspect(t *testing.T) {
 					siblings{dot{actor:2 counter:1} value_size:3 content_type:"c" metadata{key:"x" value:"y"} modified_unix_ms:%d expiry_unix_ms:7 %s}}`,
 				f.state.Ring.Partition(k.Type, "b", "k"), o.Digest(), idField, s.Time.Time().UnixMilli(), idField))
 		}
+		_, err := NewAdmin(f).Inspect(f.ctx, &ringdv1.InspectRequest{})
+		equal(t, "without a key", detailOf(err).GetField(), "key")
 		for name, code := range map[string]codes.Code{
 			"set": codes.InvalidArgument, "growset": codes.InvalidArgument, "map": codes.InvalidArgument, "unknown": codes.NotFound, "hll": codes.Unavailable,
 		} {
@@ -185,6 +187,18 @@ func TestSuccessivePlans(t *testing.T) {
 	p = must(s.Plan(ctx, nil))
 	equal(t, "rebuilds of the next plan", p.Rebuilds, 0)
 	wantWarnings(t, p.Warnings[:1], "8 moves are under way")
+}
+
+// A plan says so if its commit would be refused. It lists the staged changes by name.
+func TestBlockedPlan(t *testing.T) {
+	s := NewAdmin(newAgreed(t))
+	const a, b, c = `{member:"a" action:LEAVE}`, `{member:"b" action:LEAVE}`, `{member:"c" weight:2}`
+	must(s.StageChange(t.Context(), message[ringdv1.StageChangeRequest]("changes"+c+"changes"+b+"changes"+a)))
+	for range 20 { // the changes come from a map
+		p := must(s.Plan(t.Context(), nil)) // it gives d two slots of each partition
+		equal(t, "blocked", p.Blocked != "" && p.DataLoss == "", true)
+		wantMessage(t, &ringdv1.PlanResponse{Staged: p.Staged}, "staged"+a+"staged"+b+"staged"+c)
+	}
 }
 
 // The last report of a salvage has every total. The operator decides by it whether the directory can be deleted.

@@ -152,3 +152,18 @@ func TestIdleStreamIsSmall(t *testing.T) {
 		}
 	}
 }
+
+// The codec skips unknown fields of a frame that has a malformed request, but refuses a frame that is cut off.
+func TestDamagedFrames(t *testing.T) {
+	c := codec{encoding.GetCodecV2("proto")}
+	frame := message[ringdv1.PipelineRequests](`requests{id:1 get{}} requests{id:2 put{content_type:"caf?"}}`)
+	data := must(careless{c}.Marshal(frame)).Materialize()
+	decode := func(tail string) error {
+		return c.Unmarshal(mem.BufferSlice{mem.SliceBuffer(string(data) + tail)}, frame)
+	}
+	equal(t, "with an unknown field", decode("\x7a\x00"), nil)
+	wantMessage(t, frame, "requests{id:1 get{}} requests{id:2}")
+	equal(t, "refused if cut in a tag", decode("\x80") != nil, true)
+	equal(t, "refused if cut in a request", decode("\x0a\x05") != nil, true)
+	equal(t, "other damaged messages are refused", c.Unmarshal(mem.BufferSlice{mem.SliceBuffer("\x80")}, new(ringdv1.PutRequest)) != nil, true)
+}
