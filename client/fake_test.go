@@ -290,7 +290,7 @@ func (m *member) breakStreams() {
 
 func (m *member) Status(ctx context.Context, _ *ringdv1.StatusRequest) (*ringdv1.StatusResponse, error) {
 	m.hear(ctx)
-	return &ringdv1.StatusResponse{ClusterId: m.c.id, Self: &ringdv1.Member{Id: m.id, GrpcAddress: m.address}}, nil
+	return &ringdv1.StatusResponse{ClusterId: m.c.id, Self: &ringdv1.Member{Id: m.id, GrpcAddress: m.address}}, ctx.Err()
 }
 
 func (m *member) Ring(ctx context.Context, _ *ringdv1.RingRequest) (*ringdv1.RingResponse, error) {
@@ -313,7 +313,7 @@ func (m *member) Ring(ctx context.Context, _ *ringdv1.RingRequest) (*ringdv1.Rin
 	if edit := m.c.editRing.Load(); edit != nil {
 		(*edit)(r)
 	}
-	return r, nil
+	return r, ctx.Err()
 }
 
 const fakeSeed = 42
