@@ -46,7 +46,7 @@ func newAgreedLog(w *world) (*agreedLog, error) {
 		Format: 3, ClusterID: "simulated", Version: 1, Secret: make([]byte, 32), Ring: r,
 		Members:     make(map[ring.MemberID]state.Member),
 		BucketTypes: map[string]replica.BucketType{t.Name: t, counting.Name: counting, everywhere.Name: everywhere},
-		Settings:    state.DefaultSettings(),
+		Settings:    w.limits.settings,
 	}
 	first.Settings.OnceWindow = onceWindow
 	first.Settings.AntiEntropyEvery, first.Settings.HintEvery = 4*time.Second, 300*time.Millisecond

@@ -73,8 +73,11 @@ func (f *flight) observe(s replica.Send) {
 		if s.Fallback {
 			f.m.reach("coordinated by a fallback")
 		}
+	case replica.Heads:
+		f.m.reach("owners asked how large a key is")
 	case replica.Forward:
 		if m.Write.HandedOver {
+			f.m.reach("write to a large key handed over")
 			return
 		}
 		// If the first member that is asked does not answer, another one is: both may apply the write.
@@ -164,13 +167,22 @@ func (m *member) receive(env replica.Envelope, reply func(replica.Message)) {
 
 // write carries out a put or delete, or has another member do so. Forwarded says that another member sent it.
 func (m *member) write(w replica.Write, deadline time.Time, forwarded bool, done func(quorum.Result)) {
+	if !m.knows(w.Key.Type) {
+		done(quorum.Result{Err: replica.Errorf(replica.KindUnavailable, "the bucket type is not known here")})
+		return
+	}
 	v := m.view(w.Key, w.Options, deadline)
 	m.launch(quorum.NewWrite(v, w, forwarded), v, done)
 }
 
 // view returns what a request for key k that begins at m needs to know.
 func (m *member) view(k replica.Key, o replica.Options, deadline time.Time) quorum.View {
-	t, p := m.state.BucketTypes[k.Type], m.state.Partition(k)
+	return m.viewOf(k.Type, m.state.Partition(k), o, deadline)
+}
+
+// viewOf is like view, for all keys of a bucket type in a partition.
+func (m *member) viewOf(typeName string, p ring.PartitionID, o replica.Options, deadline time.Time) quorum.View {
+	t := m.state.BucketTypes[typeName]
 	v, err := quorum.NewView(quorum.ViewConfig{
 		Self: m.id, Agreed: m.state, Type: t, Partition: p, Fallbacks: quorum.Fallbacks(m.state, p, t.N), Peers: m,
 		Now: m.w.now, Deadline: deadline,

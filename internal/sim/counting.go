@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"encoding/binary"
 	"fmt"
 	"time"
 
@@ -66,10 +65,8 @@ type increment struct {
 }
 
 func (w *world) count(i int) {
-	var random [10]byte
-	binary.BigEndian.PutUint64(random[:], w.rng.Uint64())
 	w.counted[i].begun++
-	in := &increment{w: w, counter: i, id: causal.NewRequestID(w.now, random)}
+	in := &increment{w: w, counter: i, id: w.newRequestID()}
 	in.attempt()
 	if w.rng.IntN(4) == 0 {
 		in.attempt()
@@ -78,35 +75,16 @@ func (w *world) count(i int) {
 
 // attempt sends the increment to a member. What comes of it is heard, or not.
 func (in *increment) attempt() {
-	w := in.w
 	in.waiting++
-	heard := false
-	answer := func(err *replica.Error) {
-		if !heard {
-			heard = true
-			in.waiting--
-			in.answered(err)
-		}
-	}
-	lost := &replica.Error{Kind: replica.KindUnknown, MaybeApplied: true}
-	w.after(opTimeout+50*time.Millisecond, func() { answer(lost) })
-	serving := w.serving()
-	if len(serving) == 0 {
-		return
-	}
-	m := serving[w.rng.IntN(len(serving))]
 	k := counterKey(in.counter)
 	k.Key += string(crdt.Record(in.id).Append(nil))
 	write := replica.Write{
 		Key: k, Change: crdt.Assign, Value: crdt.AppendDelta(nil, 1), Request: in.id, Once: true,
-		Options: replica.Options{Sloppy: replica.Off},
+		Options: majority,
 	}
-	m.later(w.upTo(time.Millisecond), func() {
-		m.write(write, w.now.Add(opTimeout), false, func(r quorum.Result) {
-			if w.rng.IntN(5) > 0 || w.healed { // one answer in five is dropped
-				w.after(w.upTo(time.Millisecond), func() { answer(r.Err) })
-			}
-		})
+	in.w.attemptWrite(write, func(r quorum.Result) {
+		in.waiting--
+		in.answered(r.Err)
 	})
 }
 
@@ -120,7 +98,7 @@ func (in *increment) answered(err *replica.Error) {
 		in.over = true
 		tally.acknowledged++
 		w.reach("increment counted once")
-	case err.Kind == replica.KindInvalid:
+	case err.Kind == replica.KindInvalid, w.settled:
 		// Expired: whether an earlier attempt counts, nobody can tell.
 		in.over = true
 		tally.unknown++
@@ -146,7 +124,7 @@ func (w *world) readCounter(i int) {
 	}
 	least := w.counted[i].acknowledged
 	m := serving[w.rng.IntN(len(serving))]
-	m.sumUp(i, replica.Options{R: replica.Quorum, Sloppy: replica.Off}, func(sum int64, err error) {
+	m.sumUp(i, func(sum int64, err error) {
 		if err != nil || w.recovered {
 			return
 		}
@@ -161,12 +139,12 @@ func (w *world) readCounter(i int) {
 const recordsPerPage = 40
 
 // sumUp reads a counter, page by page.
-func (m *member) sumUp(i int, o replica.Options, done func(sum int64, err error)) {
+func (m *member) sumUp(i int, done func(sum int64, err error)) {
 	timeout := opTimeout
 	if m.w.healed {
 		timeout = time.Minute // small answers take many rounds
 	}
-	r := &counterRead{m: m, key: counterKey(i), options: o, deadline: m.w.now.Add(timeout), done: done}
+	r := &counterRead{m: m, key: counterKey(i), deadline: m.w.now.Add(timeout), done: done}
 	r.do(quorum.ReadFirstPage, nil)
 }
 
@@ -174,7 +152,6 @@ func (m *member) sumUp(i int, o replica.Options, done func(sum int64, err error)
 type counterRead struct {
 	m        *member
 	key      replica.Key
-	options  replica.Options
 	deadline time.Time
 	after    string
 	read     quorum.CounterRead
@@ -183,7 +160,7 @@ type counterRead struct {
 
 // do carries out a step, unless the step before it failed with err.
 func (r *counterRead) do(step quorum.CounterStep, err error) {
-	v := r.m.view(r.key, r.options, r.deadline)
+	v := r.m.view(r.key, majority, r.deadline)
 	launch := func(op quorum.Op, then func(quorum.Result)) {
 		r.m.launch(op, v, func(found quorum.Result) {
 			if found.Err != nil {
@@ -219,7 +196,7 @@ func (w *world) finalCounts() {
 		p := w.agreed.state.Partition(counterKey(i))
 		for _, id := range w.agreed.state.Ring.Owners(p) {
 			answered := false
-			w.byID[id].sumUp(i, replica.Options{R: replica.Quorum, Sloppy: replica.Off}, func(sum int64, err error) {
+			w.byID[id].sumUp(i, func(sum int64, err error) {
 				answered = true
 				if err != nil || sum < int64(tally.acknowledged) || sum > int64(tally.acknowledged+tally.unknown) {
 					w.check.violate("counter %d is %d in the end, %v: %d increments were acknowledged, and of %d nobody can tell", i, sum, err, tally.acknowledged, tally.unknown)

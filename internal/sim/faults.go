@@ -14,33 +14,34 @@ type Fault string
 // The kinds. Those of losesDisk take the data of one member, of which there is one
 // in a run: more is beyond what three replicas promise.
 const (
-	FaultLoss       Fault = "loss"       // of messages
-	FaultDuplicate  Fault = "duplicate"  // messages come twice
-	FaultReorder    Fault = "reorder"    // messages overtake each other
-	FaultDelay      Fault = "delay"      // messages take long
-	FaultOneWay     Fault = "one way"    // a member hears others, and they don't hear it, or the other way round
-	FaultPartition  Fault = "partition"  // members fall into two halves
-	FaultOwners     Fault = "owners"     // all owners of a partition are cut off from the other members
-	FaultDeaf       Fault = "deaf"       // a member takes all others for down, and messages pass
-	FaultFlapping   Fault = "flapping"   // a link comes and goes
-	FaultCrash      Fault = "crash"      // of one member
-	FaultMoment     Fault = "moment"     // a crash as soon as one of moments is there
-	FaultBlackout   Fault = "blackout"   // of all
-	FaultStop       Fault = "stop"       // a clean one
-	FaultPause      Fault = "pause"      // of one member, which does not notice
-	FaultSlowDisk   Fault = "slow disk"  // syncs take long
-	FaultReadError  Fault = "read error" // of the disk, for a while
-	FaultSyncError  Fault = "sync error" // of the disk, once
-	FaultFullDisk   Fault = "full disk"  // there is no room for writes, or for deletes either, for a while
-	FaultNoLeader   Fault = "no leader"  // nothing is agreed on for a while
-	FaultLag        Fault = "lag"        // one member hears nothing of the log for a while
-	FaultRecovery   Fault = "recovery"   // a person begins a new log with what some members know
-	FaultTopology   Fault = "topology"   // members join, leave, change weights; moves are cancelled
-	FaultEmptied    Fault = "emptied"    // a store is emptied, and found out
-	FaultDamaged    Fault = "damaged"    // bits of what is stored change
-	FaultWiped      Fault = "wiped"      // a directory is wiped: a new member takes its place
-	FaultRestored   Fault = "restored"   // a directory is an older copy
-	FaultRemoved    Fault = "removed"    // a member is removed that still runs
+	FaultLoss       Fault = "loss"        // of messages
+	FaultDuplicate  Fault = "duplicate"   // messages come twice
+	FaultReorder    Fault = "reorder"     // messages overtake each other
+	FaultDelay      Fault = "delay"       // messages take long
+	FaultOneWay     Fault = "one way"     // a member hears others, and they don't hear it, or the other way round
+	FaultPartition  Fault = "partition"   // members fall into two halves
+	FaultOwners     Fault = "owners"      // all owners of a partition are cut off from the other members
+	FaultDeaf       Fault = "deaf"        // a member takes all others for down, and messages pass
+	FaultFlapping   Fault = "flapping"    // a link comes and goes
+	FaultCrash      Fault = "crash"       // of one member
+	FaultMoment     Fault = "moment"      // a crash as soon as one of moments is there
+	FaultBlackout   Fault = "blackout"    // of all
+	FaultStop       Fault = "stop"        // a clean one
+	FaultPause      Fault = "pause"       // of one member, which does not notice
+	FaultSlowDisk   Fault = "slow disk"   // syncs take long
+	FaultReadError  Fault = "read error"  // of the disk, for a while
+	FaultSyncError  Fault = "sync error"  // of the disk, once
+	FaultApplyError Fault = "apply error" // the store refuses one batch
+	FaultFullDisk   Fault = "full disk"   // there is no room for writes, or for deletes either, for a while
+	FaultNoLeader   Fault = "no leader"   // nothing is agreed on for a while
+	FaultLag        Fault = "lag"         // one member hears nothing of the log for a while
+	FaultRecovery   Fault = "recovery"    // a person begins a new log with what some members know
+	FaultTopology   Fault = "topology"    // members join, leave, change weights; moves are cancelled
+	FaultEmptied    Fault = "emptied"     // a store is emptied, and found out
+	FaultDamaged    Fault = "damaged"     // bits of what is stored change
+	FaultWiped      Fault = "wiped"       // a directory is wiped: a new member takes its place
+	FaultRestored   Fault = "restored"    // a directory is an older copy
+	FaultRemoved    Fault = "removed"     // a member is removed that still runs
 	faultsMin             = 3
 	faultsMax             = 7
 	faultsWithin          = 50 * time.Second
@@ -56,7 +57,7 @@ const (
 var (
 	commonFaults = []Fault{
 		FaultLoss, FaultDuplicate, FaultReorder, FaultDelay, FaultOneWay, FaultPartition, FaultOwners, FaultDeaf, FaultFlapping, FaultCrash,
-		FaultBlackout, FaultStop, FaultPause, FaultSlowDisk, FaultReadError, FaultSyncError, FaultFullDisk, FaultNoLeader, FaultLag,
+		FaultBlackout, FaultStop, FaultPause, FaultSlowDisk, FaultReadError, FaultSyncError, FaultApplyError, FaultFullDisk, FaultNoLeader, FaultLag,
 	}
 	losesDisk = []Fault{FaultEmptied, FaultDamaged, FaultWiped, FaultRestored, FaultRemoved}
 )
@@ -215,6 +216,8 @@ func (w *world) strikeDisk(f Fault, m *member) {
 		w.failReads(m)
 	case FaultSyncError:
 		m.disk.FailNextSync(errDisk)
+	case FaultApplyError:
+		m.disk.FailNextApply(errDisk)
 	case FaultFullDisk:
 		m.fill(vnode.RoomReserve + vnode.RoomLevel(w.rng.IntN(2)))
 		w.window(func() { m.fill(vnode.RoomEnough) })

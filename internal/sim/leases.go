@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"encoding/binary"
 	"fmt"
 	"slices"
 	"time"
@@ -41,7 +40,6 @@ type lease struct {
 func (w *world) runLeases() {
 	for i := range leases {
 		l := &lease{w: w, key: replica.Key{Type: bucketType, Bucket: "leases", Key: fmt.Sprint("l", i)}}
-		w.leases = append(w.leases, l)
 		w.after(w.upTo(time.Second), l.renew)
 		var read func()
 		read = func() {
@@ -59,65 +57,26 @@ func (l *lease) renew() {
 	if l.w.healed {
 		return
 	}
-	var random [10]byte
-	binary.BigEndian.PutUint64(random[:], l.w.rng.Uint64())
 	l.turn++
 	l.sure = false
 	l.value, l.expiry = fmt.Sprintf("%s-%d", l.key.Key, l.turn), l.w.now.Add(time.Second+l.w.upTo(leaseMax)).Truncate(time.Millisecond)
-	l.attempt(replica.Write{
-		Key: l.key, Value: []byte(l.value), Context: l.context, Expiry: l.expiry.UnixMilli(),
-		Request: causal.NewRequestID(l.w.now, random), Once: true, Options: replica.Options{Sloppy: replica.Off},
-	})
-}
-
-// attempt sends the write to a member, and to another until one acknowledges it. What an earlier
-// attempt still does must not change anything.
-func (l *lease) attempt(write replica.Write) {
-	w, heard := l.w, false
-	answer := func(r quorum.Result) {
-		if heard {
-			return
-		}
-		heard = true
-		switch {
-		case r.Err == nil:
+	write := replica.Write{Key: l.key, Value: []byte(l.value), Context: l.context, Expiry: l.expiry.UnixMilli()}
+	l.w.writeOnce(write, func(r quorum.Result) {
+		if r.Err == nil {
 			l.context, l.sure = r.Context, true
-			w.reach("lease renewed")
-		case r.Err.Kind == replica.KindInvalid:
-			w.reach("lease given up") // too late for its request: nobody can tell whether it counts
-		default:
-			w.after(w.upTo(300*time.Millisecond), func() { l.attempt(write) })
-			return
+			l.w.reach("lease renewed")
 		}
-		w.after(w.upTo(leasePause), l.renew)
-	}
-	w.after(opTimeout+50*time.Millisecond, func() {
-		answer(quorum.Result{Err: &replica.Error{Kind: replica.KindUnknown, MaybeApplied: true}})
-	})
-	serving := w.serving()
-	if len(serving) == 0 {
-		return
-	}
-	m := serving[w.rng.IntN(len(serving))]
-	m.later(w.upTo(time.Millisecond), func() {
-		m.write(write, w.now.Add(opTimeout), false, func(r quorum.Result) {
-			if w.rng.IntN(5) > 0 || w.healed { // one answer in five is dropped
-				w.after(w.upTo(time.Millisecond), func() { answer(r) })
-			}
-		})
+		l.w.after(l.w.upTo(leasePause), l.renew)
 	})
 }
 
 // read holds a strict read to the last value.
 func (l *lease) read() {
 	w, turn, began := l.w, l.turn, l.w.now
-	serving := w.serving()
-	if !l.sure || len(serving) == 0 || w.recovered {
+	if !l.sure {
 		return
 	}
-	m := serving[w.rng.IntN(len(serving))]
-	v := m.view(l.key, replica.Options{R: replica.Quorum, Sloppy: replica.Off}, w.now.Add(opTimeout))
-	m.launch(quorum.NewGet(v, l.key), v, func(r quorum.Result) {
+	w.get(l.key, func(r quorum.Result) {
 		if r.Err == nil && l.turn == turn && !w.recovered {
 			l.judge(r.Object, began)
 		}

@@ -2,7 +2,7 @@ package sim
 
 import (
 	"errors"
-	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
@@ -67,6 +67,8 @@ type executor struct {
 	machine *vnode.Executor
 	mailbox []vnode.Event
 	awake   bool // a step is scheduled
+	// syncedAt is when the executor learns the fate of its last batch.
+	syncedAt time.Time
 }
 
 func newMember(w *world, id ring.MemberID, name string) *member {
@@ -84,7 +86,7 @@ func (m *member) serve(proven bool) {
 	}
 	at := upkeep.Installed(m.state, m.id)
 	for i := range executorsPerMember {
-		c := vnode.DefaultConfig()
+		c := m.w.limits.vnode
 		c.ContextEntries = 0 // contexts lose every entry that they can do without
 		c.Self, c.Installed = m.id, at
 		c.Index, c.Of = i, executorsPerMember
@@ -92,20 +94,11 @@ func (m *member) serve(proven bool) {
 		c.Random, c.Leaves = m.w.rng.Uint64, leaves
 		c.InlineBytes = 8 // so that values apart are common
 		c.CacheBytes = cacheBytes
-		m.w.limitAnswers(&c)
 		m.executors = append(m.executors, &executor{machine: vnode.NewExecutor(c)})
 	}
 	m.w.log("%s serves, start %d, proven %v", m.name, m.dir.Count, proven)
 	m.fill(m.room)
 	m.runUpkeep()
-}
-
-// limitAnswers has half of the runs get by with answers of a few entries, so that a few keys take several answers.
-func (w *world) limitAnswers(c *vnode.Config) {
-	rng := rand.New(rand.NewPCG(w.config.Seed, 1)) // the limits are the same at all members
-	if rng.IntN(2) == 0 {
-		c.AnswerEntries, c.AnswerBytes, c.FoldedPerStep = 4+rng.IntN(8), 500+rng.IntN(2000), 1+rng.IntN(8)
-	}
 }
 
 // fill says how much room the disk has from now on.
@@ -355,16 +348,20 @@ func (m *member) commit(x *executor, b *storage.Batch, id vnode.BatchID) {
 	m.w.checkDrops(m, b)
 	c, err := m.disk.Apply(b)
 	if err != nil {
-		m.w.check.violate("%s: apply: %v", m.name, err)
-		return
+		m.reach("batch that was not applied")
 	}
 	most := m.w.config.SyncMax
 	if m.slow > 0 {
 		m.reach("slow sync")
 		most *= 12
 	}
-	m.later(m.w.upTo(most), func() {
-		x.mailbox = append(x.mailbox, vnode.Synced{Batch: id, Err: c.Wait()})
+	// An executor is told of its batches in order.
+	x.syncedAt = slices.MaxFunc([]time.Time{x.syncedAt, m.w.now.Add(m.w.upTo(most))}, time.Time.Compare)
+	m.later(x.syncedAt.Sub(m.w.now), func() {
+		if err == nil {
+			err = c.Wait()
+		}
+		x.mailbox = append(x.mailbox, vnode.Synced{Batch: id, Err: err})
 		m.wake(x)
 	})
 }

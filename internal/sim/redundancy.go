@@ -5,10 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
-	"github.com/ringd/ringd/vnode"
 )
 
 // checkDrops looks at a batch that m is about to apply. If it drops the data of a whole partition
@@ -63,16 +61,14 @@ func (w *world) checkDropped(m *member, p ring.PartitionID) {
 // valuesAt are the values that a member's vnode of p stores, by key.
 func valuesAt(m *member, p ring.PartitionID) map[string]map[string]bool {
 	found := make(map[string]map[string]bool)
-	_ = vnode.Find(m.disk, p, 0, func(f vnode.Found) bool {
-		o, err := causal.DecodeObject(f.Item.Object)
-		if f.Err != nil || err != nil || f.Item.Key.Type != bucketType {
-			return true
+	for k, o := range m.objects(p) {
+		if k.Type != bucketType {
+			continue
 		}
-		found[f.Item.Key.Key] = make(map[string]bool)
+		found[k.Key] = make(map[string]bool)
 		for _, s := range o.Siblings {
-			found[f.Item.Key.Key][string(s.Value)] = true
+			found[k.Key][string(s.Value)] = true
 		}
-		return true
-	})
+	}
 	return found
 }

@@ -135,7 +135,7 @@ func (w *world) deliverAll() {
 	for _, m := range w.serving() {
 		for p := range w.config.Partitions {
 			for slot := range w.config.Replicas {
-				d := handoff.NewDelivery(m.id, ring.PartitionID(p), slot, m.state.Ring.Owners(ring.PartitionID(p))[slot], w.sending)
+				d := handoff.NewDelivery(m.id, ring.PartitionID(p), slot, m.state.Ring.Owners(ring.PartitionID(p))[slot], w.limits.sending)
 				m.transfer(ring.PartitionID(p), d, func(err *replica.Error) {
 					if err != nil {
 						w.check.violate("%s: hints are not delivered: %v", m.name, err)
@@ -208,7 +208,9 @@ func (w *world) checkTrees() {
 				w.drain()
 			}
 			ask(replica.CheckTree{Limit: 1000})
-			ask(replica.CheckSums{Class: w.config.Replicas, Range: replica.LeafRange{To: leaves}})
+			for class := 1; class <= w.config.Replicas+1; class++ {
+				ask(replica.CheckSums{Class: class, Range: replica.LeafRange{To: leaves}})
+			}
 		}
 	}
 }

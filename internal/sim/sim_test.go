@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -34,6 +35,8 @@ var (
 		"hedged read", "hint stored", "hints delivered", "large read", "message lost", "move cut short",
 		"moves agreed on", "new actor", "proposal agreed on, and its answer lost", "read repair", "retry", "siblings read",
 		"slot handed over", "stale ring refused", "strict read", "topology: join", "topology: leave", "two owners audited",
+		"batch of elements written", "bucket type changed", "expired value swept", "table listed by a slow reader",
+		"write to a large key handed over", "write with n=1", "write with n=2", "write with n=all",
 	}
 	wanted = []string{
 		"crash between two syncs", "crash of who hands a slot over", "crash of who is to get a slot",
@@ -43,6 +46,7 @@ var (
 		"move cancelled under way", "move cancelled when fenced", "move that went on from its cursor", "newer ring fetched",
 		"own vnode refused, another coordinates", "read that failed", "restored disk refused", "slot rebuilt", "slow sync",
 		"start not agreed on in time", "sync that failed", "wiped disk",
+		"batch that was not applied", "owners asked how large a key is", "recovery that went back to former owners", "slot given back",
 	}
 )
 
@@ -58,6 +62,8 @@ type outcome struct {
 
 // TestRuns checks many runs: whatever a seed says goes wrong in them.
 func TestRuns(t *testing.T) {
+	// A run keeps little memory and allocates much: with the default, the collector takes a third of the time.
+	defer debug.SetGCPercent(debug.SetGCPercent(1000))
 	first := *seed
 	if first == 0 {
 		first = uint64(time.Now().UnixNano())

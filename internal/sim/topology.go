@@ -163,14 +163,9 @@ func (w *world) tryReplace(m *member, changes map[ring.MemberID]state.Change) {
 
 // settle waits until all that was agreed on is carried out, and all members know.
 func (w *world) settle() {
-	limit := w.now.Add(settleWithin)
-	for !w.isSettled() {
-		if w.now.After(limit) {
-			w.check.violate("after %v without faults: %s", settleWithin, w.unsettled())
-			break
-		}
-		w.drainUntil(w.now.Add(100 * time.Millisecond))
-	}
+	w.await(100*time.Millisecond, w.unsettled)
+	w.awaitRepair()
+	w.await(100*time.Millisecond, w.unsettled)
 	w.settled = true
 	w.drain()
 	// A session of a comparison that was cut short ends by itself.
@@ -181,13 +176,26 @@ func (w *world) settle() {
 // failed, or that is in a comparison which was cut short, refuses.
 const settleWithin = 120 * time.Second
 
-func (w *world) isSettled() bool { return w.unsettled() == "" }
+// await lets time pass in steps until missing returns "". It is a violation if that takes longer than settleWithin.
+func (w *world) await(step time.Duration, missing func() string) {
+	for limit := w.now.Add(settleWithin); missing() != ""; w.drainUntil(w.now.Add(step)) {
+		if w.now.After(limit) {
+			w.check.violate("after %v without faults: %s", settleWithin, missing())
+			return
+		}
+	}
+}
 
 // unsettled says what is still to be done.
 func (w *world) unsettled() string {
 	s := w.agreed.state
 	if len(s.Moves) > 0 {
 		return fmt.Sprintf("moves are under way: %+v", s.Moves)
+	}
+	for _, t := range w.tables {
+		if _, ok := s.BucketTypes[t.of.Name]; !ok {
+			return "bucket type " + t.of.Name + " is not created"
+		}
 	}
 	for _, m := range w.members {
 		known, in := s.Members[m.id]

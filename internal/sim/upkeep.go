@@ -20,13 +20,13 @@ const lookEvery = 100 * time.Millisecond
 // real one, so that upkeep meets all that else goes on in a run of a minute.
 func (m *member) upkeepConfig() upkeep.Config {
 	c := upkeep.DefaultConfig()
-	c.Self, c.Random, c.Sending = m.id, m.w.rng.Float64, m.w.sending
+	c.Self, c.Random, c.Sending = m.id, m.w.rng.Float64, m.w.limits.sending
 	c.Leaves, c.SecondLook = leaves, 20*time.Millisecond
 	c.Pace = upkeep.Pace{
 		Moves: 300 * time.Millisecond, Former: 200 * time.Millisecond, GiveBack: 500 * time.Millisecond, Losses: 500 * time.Millisecond,
 		Refill: 200 * time.Millisecond, Stuck: time.Second, Restore: 300 * time.Millisecond, Reap: 5 * time.Second, Sweep: 2 * time.Second,
 	}
-	c.Pages = m.w.pages
+	c.Pages = m.w.limits.pages
 	return c
 }
 
@@ -111,7 +111,7 @@ func (m *member) carryOut(a upkeep.Action) {
 			ended(err)
 			return
 		}
-		m.transfer(do.Partition, handoff.NewSalvage(do.Partition, do.Slot, m.id, do.Owner, items, m.w.sending), func(failure *replica.Error) {
+		m.transfer(do.Partition, handoff.NewSalvage(do.Partition, do.Slot, m.id, do.Owner, items, m.w.limits.sending), func(failure *replica.Error) {
 			if failure != nil {
 				ended(failure)
 				return

@@ -11,8 +11,6 @@ import (
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/handoff"
-	"github.com/ringd/ringd/handoff/upkeep"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -79,10 +77,8 @@ type world struct {
 	reached map[string]int
 	// counted are the increments of each counter.
 	counted []tallied
-	leases  []*lease
-	// pages and sending bound what one question to a vnode, and one message, is about.
-	pages   upkeep.Pages
-	sending handoff.Sending
+	tables  []*table
+	limits  limits
 	// reaped counts what owners have forgotten.
 	reaped map[ring.PartitionID]map[ring.MemberID]int
 	// recovered: the agreed state went back to one of before. Owners of that may lack what others acknowledged,
@@ -108,7 +104,7 @@ func Run(config Config) (Report, error) {
 	}
 	w.net = &network{w: w, links: make(map[[2]*member]*link), delayMax: config.DelayMax}
 	w.drawFaults()
-	w.drawPages()
+	w.drawLimits()
 	w.check = newChecker(w)
 	if err := w.build(); err != nil {
 		return Report{}, err
@@ -118,6 +114,7 @@ func Run(config Config) (Report, error) {
 	w.runAudits()
 	w.runCounting()
 	w.runLeases()
+	w.runTables()
 	for w.clients > 0 || w.now.Before(begin.Add(config.Length)) {
 		w.drainUntil(w.now.Add(100 * time.Millisecond))
 	}
@@ -129,24 +126,16 @@ func Run(config Config) (Report, error) {
 	w.checkTrees()
 	w.check.final()
 	w.finalCounts()
+	w.finalRows()
 	w.forget()
 	w.check.final()
 	w.finalCounts()
+	w.finalRows()
 	return Report{
 		History: w.history.Bytes(), Faults: w.faults.kinds, Violations: w.check.violations,
 		Keys:       slices.Sorted(maps.Keys(w.check.keys)),
 		Operations: w.check.operations, Unknown: w.check.unknown, Reached: w.reached,
 	}, nil
-}
-
-// drawPages chooses small bounds in most runs: there are few keys, which never reach large ones.
-func (w *world) drawPages() {
-	w.pages, w.sending = upkeep.DefaultConfig().Pages, handoff.Sending{Throttle: free{}}
-	if w.rng.IntN(4) > 0 {
-		few := func() int { return 1 + w.rng.IntN(3) }
-		w.pages = upkeep.Pages{Reap: few(), Check: leaves / 4, Sweep: few(), SweepFailures: few(), SweepDeletes: 10 * few()}
-		w.sending.BatchMax = few()
-	}
 }
 
 // build starts the first members, and gives them the slots.
@@ -189,16 +178,16 @@ func (w *world) drain() {
 
 // drainUntil runs the events up to a time.
 func (w *world) drainUntil(t time.Time) {
-	for w.queue.Len() > 0 && !w.queue[0].at.After(t) {
+	for until := t.Sub(begin); w.queue.Len() > 0 && w.queue[0].at <= until; {
 		w.next()
 	}
 	w.now = t
 }
 
 func (w *world) next() {
-	e := heap.Pop(&w.queue).(scheduled)
-	if e.at.After(w.now) {
-		w.now = e.at
+	e := heap.Pop(&w.queue).(*scheduled)
+	if at := begin.Add(e.at); at.After(w.now) {
+		w.now = at
 	}
 	e.do()
 }
@@ -207,7 +196,7 @@ func (w *world) after(d time.Duration, do func()) { w.at(w.now.Add(d), do) }
 
 func (w *world) at(t time.Time, do func()) {
 	w.serial++
-	heap.Push(&w.queue, scheduled{at: t, serial: w.serial, do: do})
+	heap.Push(&w.queue, &scheduled{at: t.Sub(begin), serial: w.serial, do: do})
 }
 
 // upTo draws a duration in (0, most].
@@ -240,6 +229,7 @@ func (w *world) heal() {
 	for _, m := range w.members {
 		m.lagUntil, m.pausedUntil = time.Time{}, time.Time{}
 		m.disk.FailNextSync(nil)
+		m.disk.FailNextApply(nil)
 		if !m.restored {
 			m.start()
 		}
@@ -247,30 +237,4 @@ func (w *world) heal() {
 			w.replaceLater(m)
 		}
 	}
-}
-
-// scheduled is something that happens at a time; what was scheduled first goes
-// first among equals.
-type scheduled struct {
-	at     time.Time
-	serial int
-	do     func()
-}
-
-type queue []scheduled
-
-func (q queue) Len() int { return len(q) }
-func (q queue) Less(i, j int) bool {
-	if !q[i].at.Equal(q[j].at) {
-		return q[i].at.Before(q[j].at)
-	}
-	return q[i].serial < q[j].serial
-}
-func (q queue) Swap(i, j int) { q[i], q[j] = q[j], q[i] }
-func (q *queue) Push(x any)   { *q = append(*q, x.(scheduled)) }
-func (q *queue) Pop() any {
-	old := *q
-	x := old[len(old)-1]
-	*q = old[:len(old)-1]
-	return x
 }

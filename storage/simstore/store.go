@@ -26,10 +26,11 @@ type Store struct {
 		syncs    uint64
 		closed   bool
 
-		failNextSync error
-		failSyncs    error
-		failRead     func(key []byte) bool // nil: none
-		readErr      error
+		failNextApply error
+		failNextSync  error
+		failSyncs     error
+		failRead      func(key []byte) bool // nil: none
+		readErr       error
 	}
 }
 
@@ -59,6 +60,10 @@ func (s *Store) Apply(b *storage.Batch) (storage.Commit, error) {
 	if s.mu.closed {
 		return nil, storage.ErrClosed
 	}
+	if err := s.mu.failNextApply; err != nil {
+		s.mu.failNextApply = nil
+		return nil, err
+	}
 	ops := make([]storage.Op, 0, b.Len())
 	for _, op := range b.Ops() {
 		ops = append(ops, storage.Op{Kind: op.Kind, Key: bytes.Clone(op.Key), Value: bytes.Clone(op.Value)})
@@ -67,6 +72,13 @@ func (s *Store) Apply(b *storage.Batch) (storage.Commit, error) {
 	s.mu.unsynced = append(s.mu.unsynced, ops)
 	s.mu.applied++
 	return &commit{store: s, number: s.mu.applied}, nil
+}
+
+// FailNextApply makes the next Apply return err and change nothing. Nil ends that.
+func (s *Store) FailNextApply(err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mu.failNextApply = err
 }
 
 func apply(tree *btree.BTreeG[item], ops []storage.Op) {

@@ -1,0 +1,41 @@
+package sim
+
+import (
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/handoff"
+	"github.com/ringd/ringd/handoff/upkeep"
+	"github.com/ringd/ringd/vnode"
+)
+
+// limits are the bounds that all members of a run share. A run has too little data to reach the defaults, so its
+// seed may choose tiny ones.
+type limits struct {
+	pages    upkeep.Pages
+	sending  handoff.Sending
+	vnode    vnode.Config
+	settings state.Settings
+}
+
+// drawLimits chooses the limits of the run.
+func (w *world) drawLimits() {
+	l := limits{upkeep.DefaultConfig().Pages, handoff.Sending{Throttle: free{}}, vnode.DefaultConfig(), state.DefaultSettings()}
+	few := func() int { return 1 + w.rng.IntN(3) }
+	if w.chance(75) {
+		l.pages = upkeep.Pages{Reap: few(), Check: leaves / 4, Sweep: few(), SweepFailures: few(), SweepDeletes: 10 * few()}
+		l.sending.BatchMax = few()
+	}
+	if w.chance(50) {
+		l.vnode.AnswerEntries, l.vnode.AnswerBytes, l.vnode.FoldedPerStep = 4+w.rng.IntN(8), 500+w.rng.IntN(2000), 1+w.rng.IntN(8)
+	}
+	if w.chance(25) {
+		// The clients' values count as large: a few siblings fill a key.
+		l.settings.ValueBytesMax, l.settings.ObjectBytesMax, l.settings.SiblingsMax = 32, 100+50*few(), 6*few()
+	}
+	if w.chance(15) {
+		l.settings.HintBytesMax = int64(500 * w.rng.IntN(4))
+	}
+	if w.chance(15) {
+		l.vnode.HeldMax = few()
+	}
+	w.limits = l
+}

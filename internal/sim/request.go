@@ -1,0 +1,90 @@
+package sim
+
+import (
+	"encoding/binary"
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+)
+
+// majority are the options of requests that a majority of the owners has to answer, whatever the defaults of the
+// bucket type are.
+var majority = replica.Options{R: replica.Quorum, W: replica.Quorum, Sloppy: replica.Off}
+
+// newRequestID returns the id of an exactly-once request that begins now.
+func (w *world) newRequestID() causal.RequestID {
+	var random [10]byte
+	binary.BigEndian.PutUint64(random[:], w.rng.Uint64())
+	return causal.NewRequestID(w.now, random)
+}
+
+// request has begin start a request at some member that knows the bucket type. It calls done exactly once: with the
+// result, or with KindUnknown if none came in time.
+func (w *world) request(typeName string, begin func(m *member, deadline time.Time, answer func(quorum.Result)), done func(quorum.Result)) {
+	heard := false
+	hear := func(r quorum.Result) {
+		if !heard {
+			heard = true
+			done(r)
+		}
+	}
+	w.after(opTimeout+50*time.Millisecond, func() {
+		hear(quorum.Result{Err: &replica.Error{Kind: replica.KindUnknown, MaybeApplied: true}})
+	})
+	able := w.where(func(m *member) bool { return m.serving() && m.knows(typeName) })
+	if len(able) == 0 {
+		return
+	}
+	m := able[w.rng.IntN(len(able))]
+	m.later(w.upTo(time.Millisecond), func() {
+		if m.knows(typeName) { // a recovery may have dropped it meanwhile
+			begin(m, w.now.Add(opTimeout), func(r quorum.Result) {
+				w.after(w.upTo(time.Millisecond), func() { hear(r) })
+			})
+		}
+	})
+}
+
+// knows reports whether the member's agreed state has a bucket type.
+func (m *member) knows(typeName string) bool {
+	_, ok := m.state.BucketTypes[typeName]
+	return ok
+}
+
+// get reads a key from a majority of its owners.
+func (w *world) get(k replica.Key, done func(quorum.Result)) {
+	w.request(k.Type, func(m *member, deadline time.Time, answer func(quorum.Result)) {
+		v := m.view(k, majority, deadline)
+		m.launch(quorum.NewGet(v, k), v, answer)
+	}, done)
+}
+
+// attemptWrite sends a write to some member. One answer in five is lost, so that applied writes are tried again.
+func (w *world) attemptWrite(write replica.Write, done func(quorum.Result)) {
+	w.request(write.Key.Type, func(m *member, deadline time.Time, answer func(quorum.Result)) {
+		m.write(write, deadline, false, func(r quorum.Result) {
+			if !w.chance(20) {
+				answer(r)
+			}
+		})
+	}, done)
+}
+
+// writeOnce writes to a majority of the owners with exactly-once delivery. It tries until the write is acknowledged,
+// or its request has expired. In the second case, done gets an error, and nobody can tell whether the write counts.
+func (w *world) writeOnce(write replica.Write, done func(quorum.Result)) {
+	write.Request, write.Once, write.Options = w.newRequestID(), true, majority
+	var attempt func()
+	attempt = func() {
+		w.attemptWrite(write, func(r quorum.Result) {
+			if r.Err == nil || r.Err.Kind == replica.KindInvalid || w.settled {
+				done(r)
+				return
+			}
+			w.after(w.upTo(300*time.Millisecond), attempt)
+		})
+	}
+	attempt()
+}
