@@ -67,7 +67,7 @@ func TestSlotArrives(t *testing.T) {
 	earlier := life()
 	b.crash()
 	b.answers(begin, replica.BeginMoveAnswer{Started: true, After: y.Key})
-	b.answers(replica.Leftovers{}, replica.LeftoversAnswer{})
+	b.refuses(replica.KindAborted, replica.Leftovers{})
 	b.answers(replica.Restore{Key: x.Key}, replica.RestoreAnswer{Whole: true})
 	b.refuses(replica.KindAborted, sentBy{other, transferOf(4, x)},
 		sentBy{other, replica.CompleteMove{Move: 5, Life: earlier}}, sentBy{other, replica.CompleteMove{Move: 4, Life: life()}})

@@ -293,3 +293,18 @@ func TestSpaceIsReclaimedLast(t *testing.T) {
 	h.pass(3 * time.Second)
 	h.want("afterwards", taken[Reclaim](h), []Reclaim{{2}, {3}})
 }
+
+// A move may begin, bring data and be cancelled between two looks. Its partition is unknown, so all are searched.
+func TestMoveThatNoLookShowed(t *testing.T) {
+	h := newQuiet(t, othersOwn)
+	h.pass(time.Second)
+	askedOf[replica.Leftovers](h)
+	h.change(func(s *state.State) {
+		s.LastMove, s.Moves = 1, []replica.Move{{Number: 1, Partition: 5, From: memberA, To: memberB}}
+	})
+	h.pass(3 * time.Second)
+	h.want("searched after a move of others", askedOf[replica.Leftovers](h), "[]")
+	h.change(func(s *state.State) { s.LastMove = 2 })
+	h.pass(3 * time.Second)
+	h.want("searched", askedOf[replica.Leftovers](h), "[0 1 2 3 4 5 6 7]")
+}

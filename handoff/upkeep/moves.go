@@ -35,17 +35,29 @@ func (m *Machine) followMoves() {
 	// This is true at the start, and after a recovery. A recovery may give slots back to earlier owners, and
 	// any partition may then hold data that this member no longer owns.
 	anew := v.agreed == nil || !v.agreed.SharesLog(agreed)
+	m.former.followMoves(m, anew || missesMoves(v.agreed, agreed))
 	v.agreed = agreed
 	if anew {
 		clear(m.arrivals.told)
 	}
-	m.former.followMoves(m, anew)
 	underway := make(map[uint64]bool)
 	for _, move := range agreed.Moves {
 		underway[move.Number] = true
 	}
 	maps.DeleteFunc(v.finished, func(number uint64, _ bool) bool { return !underway[number] })
 	maps.DeleteFunc(v.retryAt, func(number uint64, _ time.Time) bool { return !underway[number] })
+}
+
+// missesMoves reports whether a move began and ended between two states of one log. The vnodes may have taken part
+// in it, because they are told of states that no Look shows.
+func missesMoves(before, after *state.State) bool {
+	known := before.LastMove
+	for _, move := range after.Moves {
+		if move.Number > before.LastMove {
+			known++
+		}
+	}
+	return known < after.LastMove
 }
 
 // workOnMoves begins the moves that this member has to carry out: those that take a slot from it, and
