@@ -18,6 +18,7 @@ type hints struct {
 	counted map[ring.PartitionID]replica.HintCountAnswer
 	// ready has the slots whose hints are to be delivered once there is room for another transfer.
 	ready      []ring.Slot
+	isReady    map[ring.Slot]bool // the slots in ready
 	delivering map[ring.Slot]bool
 	counting   bool
 	due        time.Time
@@ -27,7 +28,7 @@ type hints struct {
 func newHints() hints {
 	return hints{
 		noted: make(map[ring.PartitionID]bool), counted: make(map[ring.PartitionID]replica.HintCountAnswer),
-		delivering: make(map[ring.Slot]bool),
+		isReady: make(map[ring.Slot]bool), delivering: make(map[ring.Slot]bool),
 	}
 }
 
@@ -56,7 +57,11 @@ func (m *Machine) startDeliveries() {
 		}
 		each(1, slices.Sorted(maps.Keys(maybe)), func(p ring.PartitionID, done func()) {
 			m.recount(p, func(found []ring.Slot) {
-				h.ready = append(h.ready, found...)
+				for _, slot := range found {
+					if !h.isReady[slot] {
+						h.ready, h.isReady[slot] = append(h.ready, slot), true
+					}
+				}
 				done()
 			})
 		}, func() { h.counting = false })
@@ -64,6 +69,7 @@ func (m *Machine) startDeliveries() {
 	for len(h.ready) > 0 && m.hasRoom() {
 		slot := h.ready[0]
 		h.ready = h.ready[1:]
+		delete(h.isReady, slot)
 		if owner := m.ring().Owners(slot.Partition)[slot.Index]; !h.delivering[slot] && m.reaches(owner) {
 			m.deliver(slot, owner)
 		}

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -116,4 +117,18 @@ func TestHintsOfAllSlotsAreDelivered(t *testing.T) {
 	h.hold = is[Transfer]
 	h.pass(time.Second)
 	h.want("deliveries", len(h.held), 3)
+}
+
+// A slot waits for its delivery once, however often its hints are counted while there is no room for a transfer.
+func TestWaitingDeliveriesDontPileUp(t *testing.T) {
+	h := newQuiet(t, othersOwn)
+	h.change(func(s *state.State) { s.Settings.TransferConcurrency = 1 })
+	h.keepHints(5, 1, 1, 0)
+	h.hold = is[Transfer]
+	h.pass(10 * h.look.State.Settings.HintEvery)
+	h.keepHints(5, 0, 0, 0)
+	taken[*handoff.Delivery](h)
+	h.release()
+	h.pass(time.Second)
+	h.want("deliveries that waited", len(taken[*handoff.Delivery](h)), 2)
 }
