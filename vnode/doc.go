@@ -6,13 +6,13 @@
 // writes and the answers that need not wait for it. It does no other I/O, starts no
 // goroutine, and gets time and randomness as arguments.
 //
-// After each Step, the caller applies the batch before the next Step, and delivers
+// After each Step, the caller passes the batch to Apply before the next Step, and delivers
 // the answers. It reports once whether each batch became durable, as [Synced], in the
 // order of the batches. Package vnode/executor does this with goroutines, and
 // internal/sim in a single thread.
 //
 // A vnode is what one member runs for one partition. The type partition implements it. A request begins in serve.go,
-// and slot.go decides whether the vnode may handle it. Coordinate.go gives writes their dots. Store.go merges objects
+// and slotadmit.go decides whether the vnode may handle it. Coordinate.go gives writes their dots. Store.go merges objects
 // that arrive, from coordinators, exchanges and moves. Read.go reads objects for clients and for moves. Hint.go has
 // what a fallback does, exchange.go the comparison with other owners, and move.go the change of owners.
 package vnode

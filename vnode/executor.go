@@ -37,8 +37,10 @@ type Executor struct {
 	// hintBytes is the size of all hints of this executor's partitions. It is -1 until they are counted.
 	hintBytes int64
 
-	failed  error // the error of the first batch that failed; nothing is served afterwards
-	stopped bool
+	failed error // the error of the first batch that failed; nothing is served afterwards
+	// applyFailed is the error of Apply. The executor learns it before Synced reports the batch as failed.
+	applyFailed error
+	stopped     bool
 
 	// Of the current step:
 	now        time.Time
@@ -84,6 +86,19 @@ func (x *Executor) Step(now time.Time, events []Event, engine storage.Reader) Ef
 	fx.Batch, fx.ID, fx.Answers = x.batch.End()
 	x.updateCache(fx)
 	return fx
+}
+
+// Apply applies the batch of the last Step to the engine. The caller reports an error as Synced, after the earlier
+// batches.
+//
+// After an error, the executor serves nothing and applies nothing. Its seen vectors cover the writes of the lost
+// batch, so any later answer or batch would make these writes look deleted.
+func (x *Executor) Apply(engine storage.Engine, b *storage.Batch) (storage.Commit, error) {
+	var c storage.Commit
+	if x.applyFailed == nil {
+		c, x.applyFailed = engine.Apply(b)
+	}
+	return c, x.applyFailed
 }
 
 // updateCache puts the records that a step wrote into the cache, and evicts those that it found damaged.

@@ -29,7 +29,7 @@ type partition struct {
 	// isUnsaved is set if an actor gave dots in the open batch, which does not have the actor's record yet.
 	isUnsaved bool
 
-	slot slotStatus
+	slot SlotStatus
 	// informed are the other owners that refuse messages of rings from before the rebuild of this slot.
 	informed map[ring.MemberID]bool
 

@@ -8,9 +8,6 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// slotStatus is the type of partition.slot.
-type slotStatus = SlotStatus
-
 // role returns this member's role in the partition.
 func (p *partition) role() Role {
 	return RoleOf(p.id, p.x.config.Self, p.x.ring, p.x.config.Moves[p.id])

@@ -346,7 +346,7 @@ func (m *member) catchUp(from *member) {
 // was applied before it, by whichever executor.
 func (m *member) commit(x *executor, b *storage.Batch, id vnode.BatchID) {
 	m.w.checkDrops(m, b)
-	c, err := m.disk.Apply(b)
+	c, err := x.machine.Apply(m.disk, b)
 	if err != nil {
 		m.reach("batch that was not applied")
 	}

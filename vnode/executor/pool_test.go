@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -72,8 +71,7 @@ func TestCloseAnswersEverything(t *testing.T) {
 // gated is an engine whose batches become durable once the gate is open.
 type gated struct {
 	*simstore.Store
-	gate          chan struct{}
-	failNextApply atomic.Bool
+	gate chan struct{}
 }
 
 func newGated() *gated { return &gated{Store: simstore.New(), gate: make(chan struct{})} }
@@ -84,9 +82,6 @@ type gatedCommit struct {
 }
 
 func (g *gated) Apply(b *storage.Batch) (storage.Commit, error) {
-	if g.failNextApply.Swap(false) {
-		return nil, errDisk
-	}
 	c, err := g.Store.Apply(b)
 	return gatedCommit{c, g.gate}, err
 }

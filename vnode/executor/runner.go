@@ -26,8 +26,7 @@ type runner struct {
 		sync.RWMutex
 		isClosed bool
 	}
-	applyErr error // of the first batch that could not be applied; only run uses it
-	failed   error // of the last batch that failed; to be read once running is done
+	failed error // of the last batch that failed; to be read once running is done
 }
 
 // commit is a batch that waits for its sync. If err is not nil, the batch could not be applied.
@@ -129,22 +128,12 @@ func (r *runner) run() {
 		fx := r.machine.Step(clock.Now(), events, r.engine)
 		clear(events)
 		if fx.Batch != nil {
-			r.commits <- r.apply(fx)
+			c, err := r.machine.Apply(r.engine, fx.Batch)
+			r.commits <- commit{fx.ID, c, err}
 			unsynced++
 		}
 		r.deliver(fx)
 	}
-}
-
-// apply applies the batch of a step, unless an earlier batch could not be applied. The machine learns of such a failure
-// only after the batches before it are durable, and makes further batches until then. They must not reach the disk:
-// their actor records say that the lost writes were merged, so after a restart those writes would count as deleted.
-func (r *runner) apply(fx vnode.Effects) commit {
-	var c storage.Commit
-	if r.applyErr == nil {
-		c, r.applyErr = r.engine.Apply(fx.Batch)
-	}
-	return commit{fx.ID, c, r.applyErr}
 }
 
 // drain appends up to limit events that are waiting in a channel.

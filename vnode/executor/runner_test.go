@@ -139,7 +139,7 @@ func TestFailedBatch(t *testing.T) {
 			if i < 2 {
 				b.engine.FailNextSync(errDisk)
 			} else {
-				b.engine.failNextApply.Store(true)
+				b.engine.FailNextApply(errDisk)
 			}
 			b.write(p, 2)
 			b.openGate()
@@ -171,7 +171,7 @@ func TestFailedLastBatch(t *testing.T) {
 func TestLostBatchIsNotTakenForSeen(t *testing.T) {
 	withPool(t, nil, func(b *bench) {
 		b.write(0, 1)
-		b.engine.failNextApply.Store(true)
+		b.engine.FailNextApply(errDisk)
 		b.write(0, 2)
 		b.openGate()
 		b.want(committed, 1)
@@ -315,4 +315,18 @@ func TestOpenRefusesZeroLimits(t *testing.T) {
 			pool.Close()
 		}
 	}
+}
+
+// TestNothingIsServedAfterALostBatch reads another key after a failed Apply, while an earlier batch waits for its sync.
+// An answer would claim that the lost write was seen.
+func TestNothingIsServedAfterALostBatch(t *testing.T) {
+	withPool(t, nil, func(b *bench) {
+		b.write(0, 1)
+		b.engine.FailNextApply(errDisk)
+		b.write(0, 1)
+		answer := ask(b.t, b.Pool, 0, replica.Read{Key: replica.Key{Type: "default", Bucket: "b", Key: "another"}}, nil)
+		if f, ok := answer.(replica.Failure); !ok || f.Err.Kind != replica.KindStorage {
+			b.t.Errorf("the read is answered with %+v", answer)
+		}
+	})
 }
