@@ -92,7 +92,8 @@ func (w *world) drawFaults() {
 	}
 	if w.rng.IntN(100) < losesDiskChance {
 		w.faults.kinds = append(w.faults.kinds, losesDisk[w.rng.IntN(len(losesDisk))])
-	} else if w.rng.IntN(100) < recoveryChance {
+	}
+	if w.rng.IntN(100) < recoveryChance {
 		w.faults.kinds = append(w.faults.kinds, FaultRecovery)
 	}
 }

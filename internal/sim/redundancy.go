@@ -2,11 +2,13 @@ package sim
 
 import (
 	"bytes"
-	"maps"
 	"slices"
 
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode"
 )
 
 // checkDrops looks at a batch that m is about to apply. If it drops the data of a whole partition
@@ -30,45 +32,60 @@ func (w *world) checkDropped(m *member, p ring.PartitionID) {
 	if w.check.loses {
 		return // an owner may have lost its data after it was given them
 	}
-	owners := w.agreed.state.Ring.Owners(p)
-	least := 1 // it was to get a slot, by a move that was cancelled: what came is a copy of its former owner's
-	if m.owned[p] {
-		least = len(owners)/2 + 1
-	}
-	if !slices.Contains(owners, m.id) {
+	agreed, owned := w.agreed.state, m.owned[p]
+	if !slices.Contains(agreed.Ring.Owners(p), m.id) {
 		delete(m.owned, p)
 	}
-	at := valuesAt(m, p)
-	for _, k := range slices.Sorted(maps.Keys(at)) {
-		for _, v := range slices.Sorted(maps.Keys(at[k])) {
-			if !w.check.owed[v] || w.check.replaced[v] {
+	for k, o := range m.objects(p) {
+		for _, s := range o.Siblings {
+			n := w.owedTo(k, s)
+			if n == 0 {
 				continue
 			}
 			w.reach("value dropped that owners have")
-			has := 0
-			for _, id := range owners {
-				if id != m.id && valuesAt(w.byID[id], p)[k][v] {
+			has, least := 0, n/2+1
+			if !owned {
+				least = 1 // m has a copy for n=all, or the data of a move that was cancelled
+			}
+			for _, id := range agreed.Ring.Owners(p)[:n] {
+				if id != m.id && w.byID[id].stores(p, k, s.Value) {
 					has++
 				}
 			}
 			if has < least {
-				w.check.violateKey(k, "%s drops %q, which %d of %d owners have", m.name, v, has, len(owners))
+				w.check.violateKey(k.Key, "%s drops %q of type %s, which %d of %d owners have", m.name, s.Value, k.Type, has, n)
 			}
 		}
 	}
 }
 
-// valuesAt are the values that a member's vnode of p stores, by key.
-func valuesAt(m *member, p ring.PartitionID) map[string]map[string]bool {
-	found := make(map[string]map[string]bool)
-	for k, o := range m.objects(p) {
-		if k.Type != bucketType {
-			continue
-		}
-		found[k.Key] = make(map[string]bool)
-		for _, s := range o.Siblings {
-			found[k.Key][string(s.Value)] = true
+// owedTo returns the number of owners of k if s is an acknowledged value that no write has replaced, and 0 otherwise.
+func (w *world) owedTo(k replica.Key, s causal.Sibling) int {
+	v := string(s.Value)
+	if w.check.owed[v] && !w.check.replaced[v] {
+		return w.config.Replicas
+	}
+	for _, t := range w.tables {
+		for _, r := range t.rows {
+			if r.key == k && !t.isSet() && r.unchangedSince(w.now) && slices.Contains(r.values, v) {
+				return t.of.N
+			}
 		}
 	}
-	return found
+	return 0
+}
+
+// stores reports whether the member's vnode of p has a value of k on its disk. A disk that can't be read at present
+// counts as having it.
+func (m *member) stores(p ring.PartitionID, k replica.Key, value []byte) bool {
+	found := false
+	err := vnode.Find(m.disk, p, 0, func(f vnode.Found) bool {
+		if f.Item.Key != k {
+			return true
+		}
+		o, err := causal.DecodeObject(f.Item.Object)
+		found = err != nil || slices.ContainsFunc(o.Siblings, func(s causal.Sibling) bool { return bytes.Equal(s.Value, value) })
+		return false
+	})
+	return found || err != nil
 }
