@@ -1,6 +1,8 @@
 package vnode
 
 import (
+	"slices"
+
 	"github.com/ringd/ringd/replica"
 )
 
@@ -22,6 +24,9 @@ func (p *partition) admitToCopy(m replica.Message) bool {
 		return isCopy && isCopied(m.Key)
 	case replica.Parts:
 		return isCopy && isCopied(m.Key)
+	case replica.Transfer:
+		// The old owner in a cancelled move may still send keys of other classes. Nothing would ever remove them.
+		return isCopy && !slices.ContainsFunc(m.Items, func(item replica.Item) bool { return !isCopied(item.Key) })
 	case replica.BeginExchange:
 		return true
 	case replica.Status, replica.ScanHeads, replica.Reap:

@@ -210,6 +210,8 @@ func TestCopy(t *testing.T) {
 	b.do(replicated("all/gone", "", foreign(3)))
 	b.shows(get("all/k"), "[v]")
 	b.refuses(replica.KindNotOwner, set("all/k", "v"), get("k"), replica.Parts{Key: testKey("k")}, replicated("k", "v", foreign(1)))
+	b.refuses(replica.KindNotOwner, sentBy{other, transferOf(0, write, replicated("k", "v", foreign(1)))})
+	b.do(sentBy{other, transferOf(0, write)})
 	b.answers(replica.Leftovers{}, replica.LeftoversAnswer{})
 	b.do(replicated("all/k", "w", foreign(2)))
 	b.shows(get("all/k"), "[v w]") // a copy's seen removes no sibling
