@@ -12,20 +12,18 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// agreedLog stands for the log of the agreed state: commands take effect one after
-// the other, as cluster.State says. Which member leads is left out: a member takes
-// part as long as it can reach most of the others.
+// agreedLog stands in for raft: it applies commands to the agreed state one after the other. It has no leader. A
+// member takes part as long as it can reach a majority of the members.
 type agreedLog struct {
 	w     *world
 	state *state.State
-	// outUntil: nobody leads until then.
+	// outUntil is the end of a time in which no command is agreed on.
 	outUntil time.Time
 	rings    map[ring.Epoch]*ring.Ring
 }
 
 const (
-	// logDelay is what a command takes to be agreed on, at the most; proposeWithin
-	// is when who proposed it gives up waiting.
+	// logDelay is the longest time until a command is agreed on. proposeWithin is how long its proposer waits.
 	logDelay      = 30 * time.Millisecond
 	proposeWithin = time.Second
 )
@@ -40,7 +38,7 @@ func newAgreedLog(w *world) (*agreedLog, error) {
 	t := replica.NewBucketType(bucketType, w.config.Replicas)
 	counting := replica.NewBucketType(counterType, w.config.Replicas)
 	counting.Data.Kind = crdt.Counter
-	// Nothing is written to it. That it is there lets who owns nothing of a partition begin a copy.
+	// No workload uses this type. Because it exists, members begin copies of the partitions that they don't own.
 	everywhere := replica.NewBucketTypeEverywhere("everywhere", w.config.Replicas)
 	first := &state.State{
 		Format: 3, ClusterID: "simulated", Version: 1, Secret: make([]byte, 32), Ring: r,
@@ -102,7 +100,7 @@ func (w *world) loseLeaders(m *member) {
 			o.lagUntil = later
 		}
 	}
-	// Slots move meanwhile, and those who are behind know nothing of it.
+	// Slots move meanwhile, and the members that lag don't hear of it.
 	if placed := w.placed(); len(placed) > 0 {
 		w.commit(map[ring.MemberID]state.Change{placed[w.rng.IntN(len(placed))].id: {Weight: 1 + w.rng.IntN(3)}})
 	}
@@ -118,8 +116,8 @@ func (w *world) loseLeaders(m *member) {
 	})
 }
 
-// recover has a person begin a new log at m, as cluster.Node.Recover does: with the newest state that a member
-// has which m reaches. What was agreed on since is forgotten, moves included.
+// recover begins a new log at m, from the newest state among the members that m can reach. Later changes are
+// forgotten, moves included.
 func (w *world) recover(m *member) {
 	newest := m.state
 	for _, o := range w.serving() {
@@ -149,8 +147,7 @@ func (w *world) recover(m *member) {
 	w.agreed.install(next)
 }
 
-// reaches says that m can take part in the log: most members, itself included, are
-// connected with it.
+// reaches reports whether m can take part in the log: it is connected to a majority of the members, counting itself.
 func (l *agreedLog) reaches(m *member) bool {
 	if l.w.now.Before(l.outUntil) {
 		return false
@@ -168,8 +165,8 @@ func (l *agreedLog) reaches(m *member) bool {
 	return 2*got > all
 }
 
-// propose has a member's command agreed on. Done is told the outcome, or that its
-// fate is unknown; nothing if the process ends before.
+// propose submits a member's command, and calls done with the outcome or with errFateUnknown. If the member's
+// process ends first, done is not called.
 func (l *agreedLog) propose(m *member, c state.Command, done func(error)) {
 	w, told, life := l.w, false, m.life
 	tell := func(err error) {
@@ -203,7 +200,7 @@ func (l *agreedLog) propose(m *member, c state.Command, done func(error)) {
 	})
 }
 
-// proposalLost notes what was not agreed on.
+// proposalLost counts lost proposals that leave the member fenced.
 func (m *member) proposalLost(c state.Command) {
 	if c.FinishMoves == nil {
 		return
@@ -229,7 +226,7 @@ func describe(c state.Command) string {
 	return "a change"
 }
 
-// followLog takes over what is agreed, if m hears of it now.
+// followLog installs the present agreed state, unless the member is cut off from the log.
 func (m *member) followLog() {
 	if m.up && !m.w.now.Before(m.pausedUntil) && !m.w.now.Before(m.lagUntil) && m.w.agreed.reaches(m) {
 		m.adopt(m.w.agreed.state)

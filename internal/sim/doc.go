@@ -1,14 +1,27 @@
-// Package sim runs members of a cluster in one thread, in virtual time: the step
-// machines of vnode, quorum and handoff as they are, the agreed state of cluster as it
-// is, over engines that forget what was not synced, return errors and are slow, and a
-// network that loses, delays, doubles and reorders messages and is cut. Members crash,
-// pause, come and go; slots move; disks are wiped, emptied, and restored from copies.
-// One seed decides everything: the same seed gives the same history, byte for byte.
+// Package sim runs a cluster in one thread and in virtual time. One seed decides everything: the same seed gives the
+// same history, byte for byte.
 //
-// The log of the agreed state is simulated: commands take effect one after the other,
-// members hear of them late, and who proposes one may never learn its fate. What
-// internal/member decides, member.go, coordinate.go, moves.go, repair.go and start.go
-// decide here: a change there is one here, too.
+// The members run the product's own step machines: vnode, quorum, handoff, handoff/upkeep and cluster/state. This
+// package supplies the world around them:
 //
-// What the clients saw is checked against what ringd promises; see checker.
+//   - disks that are slow, fail, and forget what was not synced, and a network that loses, delays, doubles and
+//     reorders messages (faults.go, net.go);
+//   - a stand-in for raft: commands take effect in order, members hear of them late, and a proposer may never learn
+//     the outcome (agreed.go);
+//   - an operator who adds, removes and replaces members, and recovers a lost log (topology.go);
+//   - workloads: contended keys (client.go), counters (counting.go), values that expire (leases.go), and new bucket
+//     types of every n, with batches and slow readers (tables.go);
+//   - limits that are small enough for these workloads to reach (limits.go).
+//
+// Checks compare what clients saw with what ringd promises (checker.go, audit.go). They also look at the disks:
+// whenever a member drops data (redundancy.go), and after the faults have ended (unattended.go).
+//
+// The simulation replaces the code that does I/O, so it can't find mistakes in these decisions of internal/member
+// and cluster:
+//
+//   - when a member fetches a newer agreed state, and from whom;
+//   - which members a starting or recovering member asks;
+//   - how long a member waits for an answer, or for its start to be agreed on;
+//   - how a member notices that its store was emptied;
+//   - which requests are admitted, and in which order large reads take turns.
 package sim

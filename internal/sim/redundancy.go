@@ -12,8 +12,8 @@ import (
 )
 
 // checkDrops looks at a batch that m is about to apply. If it drops the data of a whole partition
-// of which m owned a slot, a majority of the owners must have each of its values that has to be
-// there: a value at fewer owners is lost with the next disk, though every read still finds it.
+// of which m owned a slot, a majority of the owners must have each of its acknowledged
+// values: a value at fewer owners is lost with the next disk, though every read still finds it.
 func (w *world) checkDrops(m *member, b *storage.Batch) {
 	for _, op := range b.Ops() {
 		if op.Kind != storage.OpDeleteRange {
