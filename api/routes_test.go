@@ -112,7 +112,7 @@ var validRequests = []struct{ admittedAs, text string }{
 }
 
 const (
-	injectedAnswer = `error{code:14 message:"injected (1 of 2 owners answered)" needed:2 got:1}`
+	injectedAnswer = `error{code:14 message:"injected (needed answers from 2 of the owners, got 1)" needed:2 got:1}`
 	busyAnswer     = `error{code:8 message:"busy" retry_after{seconds:1}}`
 )
 

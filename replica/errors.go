@@ -60,7 +60,7 @@ func (e *Error) Error() string {
 		s = e.Kind.String()
 	}
 	if e.Needed > 0 {
-		s += fmt.Sprintf(" (%d of %d owners answered)", e.Got, e.Needed)
+		s += fmt.Sprintf(" (needed answers from %d of the owners, got %d)", e.Needed, e.Got)
 	}
 	if e.MaybeApplied {
 		s += "; it may have been applied"

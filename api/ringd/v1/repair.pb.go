@@ -855,8 +855,8 @@ func (x *CheckTreesProgress) GetDone() bool {
 
 type RepairIncompleteRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// accept_data_loss has to be true: acknowledged writes that only owners knew of which
-	// lost their data are gone afterwards.
+	// accept_data_loss has to be true. An acknowledged write is gone afterwards if every
+	// owner that had it has lost its data.
 	AcceptDataLoss bool `protobuf:"varint,1,opt,name=accept_data_loss,json=acceptDataLoss,proto3" json:"accept_data_loss,omitempty"`
 	// partition to be repaired; all that the member asked owns if none is named.
 	Partition     *uint32 `protobuf:"varint,2,opt,name=partition,proto3,oneof" json:"partition,omitempty"`

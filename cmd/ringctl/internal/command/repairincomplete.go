@@ -38,7 +38,7 @@ Partitions that have enough complete owners lose nothing: they get all back.`,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !accept {
-				return exit.Usagef("writes that only owners knew of which lost their data will be gone: --i-accept-data-loss says that you know")
+				return exit.Usagef("a write will be gone if every owner that had it has lost its data: confirm with --i-accept-data-loss")
 			}
 			_, partition := scope.read(cmd)
 			return a.runRepairIncomplete(cmd.Context(), &ringdv1.RepairIncompleteRequest{AcceptDataLoss: true, Partition: partition})
