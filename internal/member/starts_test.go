@@ -2,10 +2,12 @@ package member
 
 import (
 	"bufio"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"net"
 	"os"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -68,6 +70,7 @@ func TestStartAppliesTheConfig(t *testing.T) {
 	config := configOf(t, "a")
 	config.Zone, config.Weight, config.Partitions, config.Replicas, config.WireMax = "z", 3, 16, 1, peer.WireMin
 	config.ClientsMax, config.SweepEvery = 1, time.Millisecond
+	config.GossipKey, config.BootstrapWait = base64.StdEncoding.EncodeToString([]byte("0123456789abcdef")), time.Hour
 
 	// A start that fails releases the directory.
 	broken := config
@@ -89,6 +92,10 @@ func TestStartAppliesTheConfig(t *testing.T) {
 		ID: m.dir.ID(), Name: "a", GRPC: at.GRPC, Gossip: at.Gossip, HTTP: at.HTTP, Zone: "z", Weight: 3, Role: state.RoleStorage,
 		Starts: 1, WireVersion: peer.WireMin, Capabilities: state.CapabilitiesOf(peer.WireMin), Nonce: got.Nonce, JoinedAt: got.JoinedAt,
 	})
+	// A single member shows no effect of these two settings. Package cluster tests their effects.
+	passed := reflect.ValueOf(m.node).Elem().FieldByName("config")
+	equal(t, "gossip key", string(passed.FieldByName("GossipKey").Bytes()), "0123456789abcdef")
+	equal(t, "bootstrap wait", time.Duration(passed.FieldByName("BootstrapWait").Int()), time.Hour)
 	equal(t, "partitions", m.State().Ring.Partitions(), 16)
 	equal(t, "repair before the first commit", m.Repair(t.Context(), api.RepairScope{}, func(api.RepairProgress) {}), m.State().CheckOwners())
 
