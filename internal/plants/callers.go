@@ -1,7 +1,7 @@
 package plants
 
-// callers: mistakes in what connects the step machines with clients, disks and the agreed state, and in what they
-// remember from one step to the next.
+// The plants in this file break the code that connects the step machines with clients, disks and the agreed state,
+// or the state that is kept between steps.
 var callers = []Plant{
 	{
 		Name:    "actor-survives-unclean-start",

@@ -1,10 +1,10 @@
 package plants
 
-// causality: which writes replace which.
+// The plants in this file break the rules for which writes replace which.
 var causality = []Plant{
 	{
 		Name:    "last-write-wins-by-wall-clock",
-		Mistake: "an owner keeps of concurrent siblings the one with the newest time: an acknowledged write is gone that nobody replaced",
+		Mistake: "an owner keeps only the newest of concurrent siblings, and so loses acknowledged writes",
 		Source:  "Cassandra, and Riak without allow_mult: Kingsbury, Call me maybe, 2013",
 		Edits: []Edit{{
 			File: "vnode/store.go",
@@ -58,7 +58,7 @@ var causality = []Plant{
 	},
 	{
 		Name:    "context-of-a-put-covers-what-was-not-read",
-		Mistake: "the context that a put gives covers all that the key has: who chains puts by it replaces siblings that it never read",
+		Mistake: "a put returns a context that covers all siblings, so the client's next put replaces siblings that it never read",
 		Edits: []Edit{{
 			File: "causal/context.go",
 			Old:  "	if !slices.ContainsFunc(o.Siblings, func(s Sibling) bool { return !s.Tombstone && !mine(s) && !c.Covers(s.Dot) }) {\n",
@@ -68,7 +68,7 @@ var causality = []Plant{
 	},
 	{
 		Name:    "own-write-replaced-where-it-is-known-only",
-		Mistake: "a write that replaces an own one beside unseen siblings is made by an owner that has not heard of that one: it comes back with the next comparison",
+		Mistake: "an owner coordinates a write without having the client's earlier write that it replaces, so the next comparison brings the earlier write back",
 		Edits: []Edit{{
 			File: "quorum/put.go",
 			Old:  " || len(w.Context.Own) > 0 {",
@@ -78,7 +78,7 @@ var causality = []Plant{
 	},
 	{
 		Name:    "actor-kept-over-a-crash",
-		Mistake: "a vnode goes on with its actor after a stop that was not clean: the counter begins below dots that were sent out and not synced, and gives them again",
+		Mistake: "a vnode keeps its actor after a crash, so it reuses dots that it had sent out but not synced",
 		Source:  "riak_kv#679",
 		Edits: []Edit{{
 			File: "vnode/actor.go",

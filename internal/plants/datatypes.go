@@ -1,6 +1,6 @@
 package plants
 
-// dataTypes: what merges by itself.
+// The plants in this file break the data types that merge automatically.
 var dataTypes = []Plant{
 	{
 		Name:    "increment-that-is-tried-again-counts-twice",
@@ -16,7 +16,7 @@ var dataTypes = []Plant{
 	},
 	{
 		Name:    "increments-beside-each-other-are-lost",
-		Mistake: "an increment goes on from one sibling of the counter, and replaces all: what others counted beside it is gone",
+		Mistake: "an increment builds on one sibling of the counter but replaces all of them, so concurrent increments are lost",
 		Edits: []Edit{{
 			File: "crdt/change.go",
 			Old: `	s, err := SumOf(before)
@@ -35,7 +35,7 @@ var dataTypes = []Plant{
 	},
 	{
 		Name:    "records-summed-up-twice",
-		Mistake: "records of a counter that were summed up before, and are not gone yet, are summed up with those after them",
+		Mistake: "counter records that are already in the sum, but not yet removed, are added again",
 		Edits: []Edit{{
 			File: "vnode/fold.go",
 			Old: `		case !drawn.After(sum.UpTo):
@@ -46,7 +46,7 @@ var dataTypes = []Plant{
 	},
 	{
 		Name:    "removal-takes-what-was-added-beside-it",
-		Mistake: "a removal replaces all that its coordinator has, as an add does, and not what its context covers",
+		Mistake: "a removal replaces all siblings at its coordinator, instead of only those that its context covers",
 		Edits: []Edit{{
 			File: "vnode/coordinate.go",
 			Old:  "(m.Write.Change.Blind() && !m.Write.Delete)",

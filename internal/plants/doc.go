@@ -1,7 +1,6 @@
-// Package plants holds bugs to be planted into ringd, one at a time, to see what
-// finds them: a checker that has never failed proves nothing. Each is a small
-// mistake that somebody might make, as edits of the present source. The source
-// itself is not touched: the go command builds with the edits laid over it.
+// Package plants holds deliberate bugs, called plants, that show whether ringd's tests can fail. Each plant is a
+// small, realistic mistake, written as edits of the source. The go command applies the edits with -overlay, so the
+// source files stay unchanged.
 //
 // Only tests and the programs that test use it.
 package plants

@@ -1,6 +1,6 @@
 package plants
 
-// durability: what was answered survives a crash, and a disk that fails.
+// The plants in this file break the handling of crashes and failing disks.
 var durability = []Plant{
 	{
 		Name:    "ack-before-fsync",
@@ -73,7 +73,7 @@ var durability = []Plant{
 	},
 	{
 		Name:    "seen-kept-when-a-slot-was-dropped",
-		Mistake: "a vnode that gave up what it held still says that it has seen its writes: when it gets a slot again, what comes counts as deleted",
+		Mistake: "a vnode that dropped its data still claims to have seen those writes, so it treats them as deleted when it gets a slot again",
 		Edits: []Edit{{
 			File: "vnode/move.go",
 			Old:  "	p.forgetSeen(&p.asOwner)\n}",

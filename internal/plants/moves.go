@@ -1,12 +1,11 @@
 package plants
 
-// moves: a slot changes its owner, and no acknowledged write is lost on the way.
-// The former owner does not forward what it takes meanwhile, so everything rests on the
-// fence and on the comparison behind it (handoff/DESIGN.md).
+// The plants in this file break the move of a slot to a new owner. The former owner does not forward writes during
+// a move, so safety depends on the fence and the comparison after it (handoff/DESIGN.md).
 var moves = []Plant{
 	{
 		Name:    "fence-not-persisted",
-		Mistake: "the former owner of a slot is fenced in memory only: started again before it hears of the decision, it takes writes that nobody brings over",
+		Mistake: "the former owner of a slot does not store its fence, so after a restart it accepts writes that never reach the new owner",
 		Edits: []Edit{{
 			File: "vnode/move.go",
 			Old:  "p.changeSlot(change)\n	p.answerAfterAll(replica.FenceAnswer{})",
@@ -16,7 +15,7 @@ var moves = []Plant{
 	},
 	{
 		Name:    "fenced-owner-takes-replicated-writes",
-		Mistake: "the fence ends what the former owner coordinates and reads, and not what other coordinators send it: it acknowledges writes after the last comparison",
+		Mistake: "the fence does not stop writes from other coordinators, so the former owner acknowledges writes after the last comparison",
 		Edits: []Edit{{
 			File: "vnode/slotadmit.go",
 			Old:  "if from != r.Self || !compares(m) {",
@@ -56,7 +55,7 @@ var moves = []Plant{
 	},
 	{
 		Name:    "former-owner-keeps-it-to-itself",
-		Mistake: "who gave a slot away drops its data though owners lack some: what it and the new owner had acknowledged is on one disk",
+		Mistake: "a former owner drops its data while owners still lack some, which leaves acknowledged writes on a single disk",
 		Edits: []Edit{{
 			File: "handoff/exchange_objects.go",
 			Old:  "toA = toA && !x.config.Former",
@@ -66,7 +65,7 @@ var moves = []Plant{
 	},
 	{
 		Name:    "former-owner-begins-with-nothing",
-		Mistake: "who gets a slot again drops first what it still has of the last, and that may be nowhere else",
+		Mistake: "a member that gets a slot back first drops its old data of that slot, which may be the only copy",
 		Edits: []Edit{{
 			File: "vnode/slotstatus.go",
 			Old:  ", fence: s.fence}, Resets: true, KeepsObjects: s.fence != 0}",

@@ -1,11 +1,11 @@
 package plants
 
-// once: a request has its effect once, however often it is tried, and its id is forgotten
-// when no attempt can come any more (causal/DESIGN.md).
+// The plants in this file break exactly-once delivery: a request takes effect once, however often it is tried, and
+// its id is kept until no more attempts can arrive (causal/DESIGN.md).
 var once = []Plant{
 	{
 		Name:    "two-attempts-of-an-increment-add-up",
-		Mistake: "an increment that two members have carried out counts twice: what its record holds is summed up, and not taken once",
+		Mistake: "an increment that two members carried out counts twice, because the siblings of its record are added up",
 		Edits: []Edit{{
 			File: "crdt/records.go",
 			Old: `	for _, s := range siblings {
@@ -32,7 +32,7 @@ var once = []Plant{
 	},
 	{
 		Name:    "expired-requests-are-taken",
-		Mistake: "an attempt that comes after its id was forgotten is carried out: an increment is behind the sum that stands for it, or counts again",
+		Mistake: "an attempt is carried out after its request id was forgotten, so an increment is left out of the sum or counts twice",
 		Edits: []Edit{{
 			File: "vnode/once.go",
 			Old:  "case drawn.After(p.closedUpTo):",
@@ -52,7 +52,7 @@ var once = []Plant{
 	},
 	{
 		Name:    "closed-times-forgotten-in-a-crash",
-		Mistake: "what an owner has closed is not on disk: started again, it takes requests that others have summed up",
+		Mistake: "an owner does not store which requests it has closed, so after a restart it accepts requests that others have summed up",
 		Edits: []Edit{{
 			File: "vnode/once.go",
 			Old:  "		p.batch.Set(partitionKey(p.id, recordClosed), seal(binary.BigEndian.AppendUint64([]byte{recordVersion}, uint64(upTo.UnixMilli()))))\n",
@@ -61,7 +61,7 @@ var once = []Plant{
 	},
 	{
 		Name:    "records-dropped-before-their-sum-is-known",
-		Mistake: "a record goes as soon as this owner has the sum that stands for it: another that lacks the sum is told that the record was deleted",
+		Mistake: "an owner removes a record as soon as its own sum includes it, so an owner without that sum sees the record as deleted",
 		Edits: []Edit{{
 			File: "vnode/fold.go",
 			Old:  " || !p.haveAllSeen(class, both) {",
@@ -71,7 +71,7 @@ var once = []Plant{
 	},
 	{
 		Name:    "spent-requests-are-not-remembered",
-		Mistake: "the id of a request goes with what it wrote: an attempt that comes after that was replaced writes it again",
+		Mistake: "a request id is forgotten when its value is replaced, so a late retry writes the value again",
 		Edits: []Edit{{
 			File: "causal/object.go",
 			Old:  "				out.Spent = spend(slices.Clone(out.Spent), old)\n			}\n			continue\n",

@@ -18,8 +18,8 @@ type Plant struct {
 	Edits  []Edit
 	// Simulated, if not nil, is how internal/sim finds it.
 	Simulated *Simulated
-	// Tested, if not nil, is a test that finds it. It is named where whole members mend what the
-	// bug does before anybody can see it, or take minutes to get to it.
+	// Tested, if not nil, names a test that finds the bug. It is set if a running cluster would repair the damage
+	// unnoticed, or would take minutes to show it.
 	Tested *Tested
 }
 
@@ -35,19 +35,19 @@ type Edit struct {
 	Old, New string
 }
 
-// Simulated is what the simulation has to say of a ringd with the bug.
+// Simulated describes how the simulation reports the bug.
 type Simulated struct {
-	// Soon: within seconds, so that it is tried with every test.
+	// Soon is true if the simulation finds the bug within seconds. Every test run tries such plants.
 	Soon bool
-	// Violations are parts of what it reports, of which any tells the bug.
+	// Violations are substrings of violation texts. The bug counts as found if any of them is reported.
 	Violations []string
 }
 
-// stale is what the simulation says of a strict read that misses an acknowledged strict
-// write: it sees most bugs so before anything is missing in the end.
+// stale matches the violation for a strict read that misses an acknowledged strict write. Most bugs show up this
+// way first.
 const stale = "a strict read is stale"
 
-// counted is what checks of counters say: whatever loses or repeats writes may show there first.
+// counted matches the violations of counters. Any bug that loses or repeats writes may show up there first.
 const counted = "increments acknowledged before"
 
 // All returns the plants, by name.
@@ -81,8 +81,7 @@ func (p Plant) Files() []string {
 	return files
 }
 
-// Apply returns source, which is that of file, with the plant's edits made. An
-// error says that the plant is not for this source any more.
+// Apply makes the plant's edits for file in source, and returns the result. It fails if an edit no longer matches.
 func (p Plant) Apply(file, source string) (string, error) {
 	for _, e := range p.Edits {
 		if e.File != file {

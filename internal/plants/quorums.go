@@ -1,6 +1,6 @@
 package plants
 
-// quorums: who counts toward W and R.
+// The plants in this file break the rules for which answers count toward W and R.
 var quorums = []Plant{
 	{
 		Name:    "coordinator-acknowledges-twice",
@@ -58,7 +58,7 @@ var quorums = []Plant{
 	},
 	{
 		Name:    "refused-while-another-may-apply",
-		Mistake: "an owner refuses a forwarded write, and the client is told that it is not applied, though one that was asked before has not answered",
+		Mistake: "the client is told that a forwarded write was not applied because one owner refused it, although an owner that was asked earlier may have applied it",
 		Edits: []Edit{{
 			File: "quorum/forward.go",
 			Old:  "maybe := f.maybe || f.fan.count(outstanding) > 0",

@@ -1,11 +1,11 @@
 package plants
 
-// readers are bugs that a reader of the source thought of who did not know how it is
-// tested: they tell whether the tests find more than those who wrote them had in mind.
+// The plants in this file were written without knowledge of the tests. They show whether the tests find bugs that
+// their authors did not think of.
 var readers = []Plant{
 	{
 		Name:    "covers-siblings-older-than-own-write",
-		Mistake: "the context that a write gives is judged by Dots, which covers more than the client has seen: who writes on with it, without a read, overwrites what others wrote before",
+		Mistake: "the context that a write returns is judged by Dots, which covers more than the client has seen, so the client's next write overwrites other clients' values",
 		Edits: []Edit{{
 			File: "causal/context.go",
 			Old:  `!mine(s) && !c.Covers(s.Dot)`,
@@ -15,7 +15,7 @@ var readers = []Plant{
 	},
 	{
 		Name:    "denies-write-on-its-way-to-disk",
-		Mistake: "a write that failed before anybody acknowledged it is said not to be applied, while the coordinator's own commit is under way: it is there afterwards, and a retry makes it twice",
+		Mistake: "a failed write is reported as not applied while the coordinator is still committing it, so a retry applies it twice",
 		Edits: []Edit{{
 			File: "quorum/put.go",
 			Old:  `unavailable(max(q.W, q.PW), acks, true, p.lastErr)`,
@@ -25,7 +25,7 @@ var readers = []Plant{
 	},
 	{
 		Name:    "keeps-sums-of-last-clean-stop",
-		Mistake: "a start forgets that the sums it took up are on disk: they survive the writes after it, and after a crash hide them from the comparison, which then takes them for deleted where they lack",
+		Mistake: "a start leaves the hash sums that it loaded on disk; after a crash these stale sums hide newer writes from the comparison, and the writes then count as deleted",
 		Edits: []Edit{{
 			File: "vnode/tree.go",
 			Old:  "\tp.treesSaved = true\n\tp.trees = decodeTrees",
@@ -35,7 +35,7 @@ var readers = []Plant{
 	},
 	{
 		Name:    "acknowledges-repeat-before-sync",
-		Mistake: "an object that changes nothing is acknowledged at once, though what it repeats may not be synced yet: a retry is answered by owners that lose it with their power",
+		Mistake: "an object that changes nothing is acknowledged before the stored copy is synced, so a power failure can lose an acknowledged retry",
 		Edits: []Edit{{
 			File: "vnode/store.go",
 			Old:  "\tp.answerAfter(s.diskKey, replica.StoreAnswer{Durable: true, Changed: isChanged})\n",
@@ -50,7 +50,7 @@ var readers = []Plant{
 	},
 	{
 		Name:    "skips-what-one-answer-could-not-hold",
-		Mistake: "anti-entropy takes all objects that it asked for as fetched, and not those that fitted into the answer: with more than 1 MiB to be brought the rest is left out, and then taken for deleted",
+		Mistake: "anti-entropy counts all requested objects as fetched, even those that did not fit into the answer; these later count as deleted",
 		Edits: []Edit{{
 			File: "handoff/exchange_objects.go",
 			Old:  `f.keys = f.keys[len(a.Objects):]`,

@@ -1,6 +1,6 @@
 package plants
 
-// repairs: hints, read repair, anti-entropy, and forgetting what was deleted.
+// The plants in this file break hints, read repair, anti-entropy and the reaping of tombstones.
 var repairs = []Plant{
 	{
 		Name:    "hints-dropped-when-refused",
@@ -30,7 +30,7 @@ var repairs = []Plant{
 	},
 	{
 		Name:    "read-repair-writes-the-older",
-		Mistake: "what arrives is stored as it came unless both sides have something of their own: an older object, of a read repair or a hint, replaces a newer",
+		Mistake: "an incoming object is merged only if it is concurrent with the stored one, so an older object from a read repair or a hint replaces a newer one",
 		Edits: []Edit{{
 			File: "vnode/store.go",
 			Old: `	if outcome == causal.Unchanged {
@@ -47,7 +47,7 @@ var repairs = []Plant{
 	},
 	{
 		Name:    "anti-entropy-one-way",
-		Mistake: "a comparison gives the other owner what it lacks, and not the one that runs it; both are told that they have everything",
+		Mistake: "a comparison repairs only the remote owner, but tells both owners that they have everything",
 		Edits: []Edit{{
 			File: "handoff/exchange_objects.go",
 			Old: `		if toA {
@@ -59,7 +59,7 @@ var repairs = []Plant{
 	},
 	{
 		Name:    "deletion-forgotten-unseen",
-		Mistake: "what is left of a deletion leaves the tree, and the disk, though neither the vnode nor the other owners have seen all that it deleted",
+		Mistake: "a tombstone is removed from the tree and the disk before the owners have seen all writes that it deleted",
 		// The second edit takes out what makes up for the first: what all others are known
 		// to have seen, the vnode was told in the same comparisons.
 		Edits: []Edit{
@@ -77,7 +77,7 @@ var repairs = []Plant{
 	},
 	{
 		Name:    "tombstone-reaped-by-age",
-		Mistake: "what is left of a deletion is removed when it is a second old, whoever has seen it: an owner that was away brings the value back",
+		Mistake: "a tombstone is removed after one second even if some owners have not seen it, so an owner that was away brings the value back",
 		Source:  "Cassandra's gc_grace_seconds, and the zombies that its documentation warns of",
 		Edits: []Edit{
 			{

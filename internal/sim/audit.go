@@ -12,13 +12,13 @@ import (
 
 const (
 	auditEvery = time.Second
-	// auditSoon is how long after a partition got new owners it is looked at, at the most.
+	// auditSoon is the longest delay between a change of a partition's owners and the audit of its keys.
 	auditSoon = 500 * time.Millisecond
-	// auditWithin is above what a sync takes that answers wait for.
+	// auditWithin is how long an audit waits for answers. It leaves time for a sync.
 	auditWithin = 350 * time.Millisecond
 )
 
-// runAudits looks at all keys now and then, and audits one, until faults end.
+// runAudits periodically audits one key and searches the disks for all keys, until faults end.
 func (w *world) runAudits() {
 	if w.healed {
 		return
@@ -40,9 +40,8 @@ func (w *world) auditMoved() {
 	}
 }
 
-// audit holds against what two owners had before what each two owners answer now, to one
-// who has the ring that some member has: a client's strict read meets one of these pairs,
-// and few meet the one that is wrong.
+// audit reads key i from all owners, using the ring of a random member. It checks every pair of answers as if it
+// were a strict read. A client's read sees only one pair, so it would rarely hit the wrong one.
 func (w *world) audit(i int) {
 	serving := w.serving()
 	if len(serving) == 0 {
@@ -80,7 +79,7 @@ func (w *world) audit(i int) {
 	})
 }
 
-// together is what a read of two owners makes of their answers.
+// together returns the result of a read that gets these answers from the owners a and b.
 func (w *world) together(k string, a, b ring.MemberID, first, second replica.ReadAnswer) causal.Object {
 	get := quorum.NewGet(quorum.View{
 		Owners:   []quorum.Candidate{{ID: a, Up: true}, {ID: b, Up: true}},
@@ -105,7 +104,7 @@ func (w *world) together(k string, a, b ring.MemberID, first, second replica.Rea
 	return fx.Result.Object
 }
 
-// valuesOf are those that a client is shown.
+// valuesOf returns the values of o that a client sees.
 func valuesOf(o causal.Object) []string {
 	var values []string
 	for _, s := range causal.Fold(o, causal.FoldOptions{}).Siblings {
@@ -116,8 +115,8 @@ func valuesOf(o causal.Object) []string {
 	return values
 }
 
-// search looks for what was acknowledged, or read, at all members, up or down, in what
-// they own and in hints: some disk has it at any time, whoever could be reached.
+// search checks that every value of key i that must survive is on some disk, as an object or as a hint. It includes
+// members that are down or unreachable.
 func (w *world) search(i int) {
 	k := keyName(i)
 	p := w.agreed.state.Ring.Partition(bucketType, bucket, k)
@@ -141,7 +140,7 @@ func (w *world) search(i int) {
 			return sound
 		})
 		if err != nil || !sound {
-			return // it may be there
+			return // a value may be in the unreadable part
 		}
 	}
 	w.reach("all disks searched")

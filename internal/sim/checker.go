@@ -13,46 +13,43 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// checker holds what the clients saw against what ringd promises:
+// checker compares what the clients saw with ringd's promises:
 //
-//   - what was acknowledged, or read, is there in the end, or was replaced by a
-//     write that built on a read of it;
-//   - what an acknowledged write replaced, or deleted, is gone in the end, unless
-//     what it replaced was tried more than once: a retry may come after it;
-//   - both hold at once for reads from two owners, of what two owners acknowledged,
-//     or a blocking repair gave to two, before the read began: so clients read their
-//     writes, and never go back in time. Audits hold each two owners to it (audit.go);
-//   - what a context that was given out covers is covered in the end, or was seen;
-//   - nothing is read that was not written to that key, or that was refused as
-//     certainly not applied;
-//   - no sibling is read beside a write that replaced it;
-//   - a write that was tried more than once is read once;
-//   - no dot names two writes;
-//   - once healed and repaired, all owners of a key are equal, byte for byte, and stay
-//     so when deletions are forgotten; their hash trees are those of their data.
+//   - A value that was acknowledged or read survives, unless a write replaced it.
+//   - A value that an acknowledged write replaced or deleted is gone in the end. Retried values are exempt, because
+//     the retry may arrive later.
+//   - A read from two owners obeys both rules immediately, for writes that two owners had acknowledged or got from
+//     a blocking repair before it began. Audits check this for every pair of owners (audit.go).
+//   - In the end, the owners have seen every write that a client's context covered.
+//   - A read returns only values that were written to its key, and none that was refused as certainly not applied.
+//   - A read never returns a sibling together with the write that replaced it.
+//   - A retried write appears only once in a read.
+//   - No dot names two writes.
+//   - After the final repair, all owners of a key store the same bytes, also once tombstones are reaped. Their hash
+//     trees match their data.
 //
-// Where a member's data are lost, one owner's word is not enough: what it alone
-// acknowledged, or was read, may be gone.
+// If a run destroys a member's data, only values that two replicas acknowledged have to survive.
 type checker struct {
 	w *world
-	// loses: one member's data are lost in this run.
+	// loses is true if this run destroys one member's data.
 	loses      bool
 	violations []string
 	keys       map[string]bool
 	operations int
-	unknown    int                 // of them; their outcome is
+	unknown    int                 // operations whose outcome is unknown
 	written    map[string]string   // value -> key
 	bases      map[string][]string // value -> values that it replaced
 	owed       map[string]bool     // values that were acknowledged or read
 	told       map[string]bool     // values that clients were told of
 	replaced   map[string]bool     // values that some write built on
-	gone       map[string]bool     // of them, those whose write was acknowledged
+	gone       map[string]bool     // values that an acknowledged write replaced
 	retried    map[string]bool     // values that more than one member may have coordinated
 	not        map[string]bool     // values that were certainly not written
 	twice      map[string]bool     // values whose write the network doubled
-	// strict and strictGone have what two owners know of, by key, and since when.
+	// strict records, by key and value, since when two owners have had the value. strictGone records since when two
+	// owners have known that it was replaced.
 	strict, strictGone map[string]map[string]time.Time
-	dots               map[causal.Dot]causal.RequestID // by what was seen on the wire
+	dots               map[causal.Dot]causal.RequestID // the request of each dot seen in a message
 	last               map[string]map[string]bool      // key -> values read in the end
 	given              map[string]causal.Vector        // key -> all contexts given out, joined
 }
@@ -80,7 +77,7 @@ func (c *checker) violate(format string, args ...any) {
 	}
 }
 
-// violateKey names the key whose history tells.
+// violateKey reports a violation that concerns key k.
 func (c *checker) violateKey(k, format string, args ...any) {
 	c.keys[k] = true
 	c.violate(k+": "+format, args...)
@@ -108,7 +105,7 @@ func (c *checker) acknowledged(op *operation) {
 	}
 	replaced := op.basis.sure
 	if two && !op.quorums.Sloppy {
-		replaced = slices.Concat(replaced, op.basis.own)
+		replaced = slices.Concat(replaced, op.basis.ownWrites)
 	}
 	for _, v := range replaced {
 		if v != op.value && (two || !c.loses) {
@@ -134,7 +131,7 @@ func (c *checker) knownToTwo(k, v string) {
 	}
 }
 
-// note keeps the first time.
+// note records a time for value v of key k, unless m already has one.
 func note(m map[string]map[string]time.Time, k, v string, at time.Time) {
 	if m[k] == nil {
 		m[k] = make(map[string]time.Time)
@@ -151,8 +148,8 @@ func (c *checker) refused(op *operation) {
 	}
 }
 
-// doubled notes what comes a second time. One of two forwards may be refused, and the
-// other not: streams, which ringd's members talk over, double nothing.
+// doubled records that the network duplicated m. One copy of a forwarded write may be refused while the other is
+// applied. That is no violation, because the streams between real members never duplicate messages.
 func (c *checker) doubled(m replica.Message) {
 	if f, ok := m.(replica.Forward); ok {
 		value := string(f.Write.Value)
@@ -165,7 +162,7 @@ func (c *checker) gaveContext(key string, ctx causal.Context) {
 	c.given[key] = c.given[key].Join(ctx.Dots())
 }
 
-// tells says that a client is told of a value before anybody else is.
+// tells records that a client received values. It reports whether any of them was new to all clients.
 func (c *checker) tells(values []string) bool {
 	first := false
 	for _, v := range values {
@@ -197,7 +194,7 @@ func (c *checker) read(key string, values []string) {
 	}
 }
 
-// readBy judges a read by what was known to two owners when it began.
+// readBy checks the result of op, if op is a strict read.
 func (c *checker) readBy(op *operation, values []string) {
 	if !op.strictRead() {
 		return
@@ -212,7 +209,7 @@ func (c *checker) readBy(op *operation, values []string) {
 	c.w.reach("strict read")
 }
 
-// strictly judges what two owners answered to a read.
+// strictly checks that a read from two owners reflects all writes that two owners had before it began.
 func (c *checker) strictly(k string, values []string, began time.Time) {
 	if c.w.recovered {
 		return
@@ -229,7 +226,7 @@ func (c *checker) strictly(k string, values []string, began time.Time) {
 	}
 }
 
-// message looks at the dots of an object under way.
+// message checks that the objects in m are valid, and that no dot names two writes.
 func (c *checker) message(m replica.Message) {
 	var encoded []byte
 	switch m := m.(type) {
@@ -303,7 +300,7 @@ func (c *checker) final() {
 	}
 }
 
-// lost looks for what has to be among all values that there are of a key.
+// lost reports a violation for each value of key k that must survive and is not in the given set.
 func (c *checker) lost(k string, there map[string]bool) {
 	var lost []string
 	for v := range c.owed {
@@ -350,7 +347,7 @@ func (w *world) finalCompare(k string, o causal.Object) {
 	var from ring.MemberID
 	for _, id := range r.Owners(p) {
 		m := w.byID[id]
-		m.own(p, false, replica.Read{Key: key(k), Full: true}, func(answer replica.Message) {
+		m.askVnode(p, false, replica.Read{Key: key(k), Full: true}, func(answer replica.Message) {
 			a, ok := answer.(replica.ReadAnswer)
 			if ok && !w.check.loses && !a.Context.Join(a.Seen).Dominates(w.check.given[k]) {
 				w.check.violateKey(k, "%s lost some of what clients were told: a context covered %v, in the end there is %v, and %v was seen", m.name, w.check.given[k], a.Context, a.Seen)

@@ -37,10 +37,10 @@ type client struct {
 type reading struct {
 	context []byte
 	values  []string
-	// sure are those of values that a write with the context replaces, wherever it is
-	// coordinated. Own are strict writes beside siblings that their client has not seen
-	// (causal.Context.Own): a strict write replaces them, and a sloppy one may not find them.
-	sure, own []string
+	// sure lists the values that any write with this context replaces. ownWrites lists the client's strict writes that
+	// were stored beside siblings it has not seen (causal.Context.Own). A strict write replaces these too, but a
+	// sloppy write may miss them.
+	sure, ownWrites []string
 }
 
 // operation is one call, over all its attempts.
@@ -53,14 +53,14 @@ type operation struct {
 	options  replica.Options
 	quorums  replica.Quorums
 	attempts int
-	tries    int       // attempts that its client makes at the most
-	at       *member   // the last one asked
-	began    time.Time // the last attempt
-	// maybe: some attempt may have been applied.
+	tries    int       // the limit on attempts
+	at       *member   // the member that got the last attempt
+	began    time.Time // when the last attempt began
+	// maybe is true if some attempt may have been applied.
 	maybe bool
 }
 
-// strictRead and strictWrite say that two owners of three take part.
+// strictRead reports whether at least two owners must answer the read.
 func (op *operation) strictRead() bool {
 	return op.quorums.PR >= 2 || (!op.quorums.Sloppy && op.quorums.R >= 2)
 }
@@ -91,7 +91,7 @@ func (c *client) next() {
 	op := &operation{key: c.key, tries: 1 + rng.IntN(attemptsMax)}
 	op.value = fmt.Sprintf("%s-%d-%s", c.name, c.ops, op.key)
 	if rng.IntN(3) == 0 {
-		op.value += strings.Repeat("x", 12) // kept apart
+		op.value += strings.Repeat("x", 12) // too long to be stored inline
 	}
 	op.write = replica.Write{Key: key(op.key), Value: []byte(op.value)}
 	if rng.IntN(3) > 0 {
@@ -134,8 +134,8 @@ func (c *client) options() replica.Options {
 	return o
 }
 
-// choose draws the kind of operation, and what it builds on. Every other key is deleted
-// most of the times that another would be written: so nothing is left of it now and then.
+// choose draws the kind of operation and the read that it builds on. Keys with odd numbers get more deletes than
+// puts, so that they sometimes disappear completely.
 func (c *client) choose(op *operation) string {
 	seen := c.seen[op.key]
 	n := c.w.rng.IntN(100)
@@ -197,8 +197,8 @@ func (c *client) openContext(op *operation) bool {
 
 func keyName(i int) string { return fmt.Sprintf("k%d", i) }
 
-// largeReadBytes is what a key has at least to be read in two steps, as members read large keys. Some keys have more,
-// and some less.
+// largeReadBytes is the size at which a key counts as large and is read in two steps. Runs have keys on both sides
+// of it.
 const largeReadBytes = 16
 
 func key(k string) replica.Key { return replica.Key{Type: bucketType, Bucket: bucket, Key: k} }
@@ -260,7 +260,7 @@ func (c *client) answer(op *operation, r quorum.Result) {
 	w := c.w
 	if op.kind != "get" && op.write.Return == replica.ReturnNothing {
 		w.check.acknowledged(op)
-		read := reading{values: slices.Clone(op.basis.values), sure: slices.Clone(op.basis.sure), own: slices.Clone(op.basis.own)}
+		read := reading{values: slices.Clone(op.basis.values), sure: slices.Clone(op.basis.sure), ownWrites: slices.Clone(op.basis.ownWrites)}
 		if len(r.Context.Own) > 0 {
 			w.reach("own write beside siblings that were not seen")
 		}
@@ -269,7 +269,7 @@ func (c *client) answer(op *operation, r quorum.Result) {
 			if len(r.Context.Own) == 0 {
 				read.sure = append(read.sure, op.value)
 			} else if op.strictWrite() {
-				read.own = append(read.own, op.value)
+				read.ownWrites = append(read.ownWrites, op.value)
 			}
 		}
 		c.remember(op, read, r.Context)

@@ -18,7 +18,7 @@ type flight struct {
 	op       quorum.Op
 	view     quorum.View
 	finished bool
-	tick     int // counts what was asked for: only the last is due
+	tick     int // numbers the timers; only the latest one fires
 	done     func(quorum.Result)
 }
 
@@ -88,10 +88,10 @@ func (f *flight) observe(s replica.Send) {
 	}
 }
 
-// ask carries a message and its answers over the network, and hands them to then
-// while this process lasts. One to a process that is gone is Lost, in time.
+// ask sends a message and calls then with each answer, as long as this process runs. If the receiving process is
+// gone, the event is replica.Lost.
 func (m *member) ask(env replica.Envelope, seq uint32, then func(replica.Event)) {
-	w, from, to, own := m.w, m, m.w.byID[env.To], m.life
+	w, from, to, senderLife := m.w, m, m.w.byID[env.To], m.life
 	w.check.message(env.Message)
 	if to == from {
 		from.receive(env, func(m replica.Message) {
@@ -101,7 +101,7 @@ func (m *member) ask(env replica.Envelope, seq uint32, then func(replica.Event))
 		return
 	}
 	lost := func(sent bool) func() {
-		return func() { from.unpaused(own, func() { then(replica.Lost{Seq: seq, Sent: sent}) }) }
+		return func() { from.unpaused(senderLife, func() { then(replica.Lost{Seq: seq, Sent: sent}) }) }
 	}
 	if !to.up {
 		w.after(w.upTo(time.Millisecond), lost(false))
@@ -127,7 +127,7 @@ func (m *member) ask(env replica.Envelope, seq uint32, then func(replica.Event))
 						return // the network may double it
 					}
 					answers++
-					from.unpaused(own, func() {
+					from.unpaused(senderLife, func() {
 						if f, ok := answer.(replica.Failure); ok {
 							from.learn(to, f, agreed)
 						}
@@ -151,7 +151,7 @@ func (m *member) learn(from *member, f replica.Failure, agreed *state.State) {
 	}
 }
 
-// receive is what a member does with a message.
+// receive handles a message that has arrived at m.
 func (m *member) receive(env replica.Envelope, reply func(replica.Message)) {
 	if !m.serving() {
 		reply(replica.Failure{Err: replica.Errorf(replica.KindUnavailable, "the member is starting")})
@@ -201,28 +201,28 @@ func (m *member) Latency(time.Time, ring.MemberID) (mean, p95 time.Duration) {
 	return m.w.upTo(time.Millisecond), 15 * time.Millisecond
 }
 
-// rumour is what a member takes another for, until it hears of it again.
-type rumour struct {
+// peerStatus is a member's cached belief about whether another member is up.
+type peerStatus struct {
 	up    bool
 	until time.Time
 }
 
-// rumourMax is how long after a change a member may not know of it.
-const rumourMax = 2 * time.Second
+// peerStatusMax is the longest time for which a peerStatus is cached.
+const peerStatusMax = 2 * time.Second
 
-// Up implements quorum.Peers. The member hears of changes late, and wrong things now and then.
+// Up implements quorum.Peers. Its answer may be out of date, and is sometimes wrong.
 func (m *member) Up(id ring.MemberID) bool {
 	if m.deaf > 0 {
 		return false
 	}
 	other := m.w.byID[id]
-	r := m.rumours[other]
+	r := m.peerStatuses[other]
 	if m.w.healed || !m.w.now.Before(r.until) {
-		r = rumour{other.up && m.w.net.connected(m, other), m.w.now.Add(m.w.upTo(rumourMax))}
+		r = peerStatus{other.up && m.w.net.connected(m, other), m.w.now.Add(m.w.upTo(peerStatusMax))}
 		if m.w.chance(3) {
 			r.up = !r.up
 		}
-		m.rumours[other] = r
+		m.peerStatuses[other] = r
 	}
 	return r.up
 }

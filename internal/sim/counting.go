@@ -21,15 +21,14 @@ const (
 	onceWindow = 10 * time.Second
 )
 
-// tallied is what is known of a counter: increments are of 1, and are to count once.
+// tallied counts the increments of one counter. Each increment adds 1 and must count at most once.
 type tallied struct {
-	// begun may count, acknowledged do, and unknown are begun ones of which nobody will be told
-	// any more.
+	// A begun increment may count, and an acknowledged one must. An unknown one was given up without an outcome.
 	begun, acknowledged, unknown int
 }
 
-// runCounting increments counters, each increment under one request id: sent to two members at a
-// time now and then, and again until it is acknowledged or has expired.
+// runCounting increments the counters. Each increment keeps its request id, and is retried until it is acknowledged
+// or expires. Sometimes it goes to two members at once.
 func (w *world) runCounting() {
 	w.counted = make([]tallied, counters)
 	for i := range w.counted {
@@ -73,7 +72,7 @@ func (w *world) count(i int) {
 	}
 }
 
-// attempt sends the increment to a member. What comes of it is heard, or not.
+// attempt sends the increment to a member. The answer may be lost.
 func (in *increment) attempt() {
 	in.waiting++
 	k := counterKey(in.counter)
@@ -99,7 +98,7 @@ func (in *increment) answered(err *replica.Error) {
 		tally.acknowledged++
 		w.reach("increment counted once")
 	case err.Kind == replica.KindInvalid, w.settled:
-		// Expired: whether an earlier attempt counts, nobody can tell.
+		// The request has expired. An earlier attempt may or may not count.
 		in.over = true
 		tally.unknown++
 		w.reach("increment that expired")
@@ -115,8 +114,8 @@ func (in *increment) answered(err *replica.Error) {
 	}
 }
 
-// readCounter holds a strict read to what was acknowledged before it began, and begun before it
-// ended.
+// readCounter checks a strict read of counter i. The sum must include all increments acknowledged before the read
+// began, and can't exceed those begun before it ended.
 func (w *world) readCounter(i int) {
 	serving := w.serving()
 	if len(serving) == 0 {
@@ -190,7 +189,7 @@ func (r *counterRead) do(step quorum.CounterStep, err error) {
 	}
 }
 
-// finalCounts holds every counter, as each two owners have it, to what was acknowledged.
+// finalCounts checks the final value of every counter against its acknowledged increments.
 func (w *world) finalCounts() {
 	for i, tally := range w.counted {
 		p := w.agreed.state.Partition(counterKey(i))

@@ -9,14 +9,13 @@ import (
 	"github.com/ringd/ringd/storage"
 )
 
-// record is one of a member's vnodes.
+// record identifies a stored key and its partition.
 type record struct {
 	partition ring.PartitionID
 	key       replica.Key
 }
 
-// damage changes bits of some of what a member that is down stored: of an object, or of
-// its values that are apart.
+// damage flips bits on the disk of a member that is down, in objects or in separately stored values.
 func (m *member) damage() {
 	b := new(storage.Batch)
 	for _, r := range m.w.records() {
@@ -46,7 +45,7 @@ func (m *member) damage() {
 	m.w.after(m.w.upTo(windowMax), m.verify)
 }
 
-// records are those of all keys.
+// records returns a record for each key.
 func (w *world) records() []record {
 	var all []record
 	for i := range w.config.Keys {
@@ -56,7 +55,7 @@ func (w *world) records() []record {
 	return all
 }
 
-// verify has a person look for damaged records that nobody has read yet.
+// verify reads the member's records, as an operator would, to uncover damage that no request has met yet.
 func (m *member) verify() {
 	all := m.w.records()
 	left := len(all)
@@ -66,7 +65,7 @@ func (m *member) verify() {
 			sound = false
 			break
 		}
-		m.own(r.partition, false, replica.Read{Key: r.key, Full: true}, func(a replica.Message) {
+		m.askVnode(r.partition, false, replica.Read{Key: r.key, Full: true}, func(a replica.Message) {
 			f, failed := a.(replica.Failure)
 			sound = sound && (!failed || f.Err.Kind == replica.KindCorrupt || f.Err.Kind == replica.KindNotOwner)
 			if left--; left == 0 && sound {

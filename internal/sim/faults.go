@@ -8,36 +8,36 @@ import (
 	"github.com/ringd/ringd/vnode"
 )
 
-// Fault is one kind of what goes wrong in a run.
+// Fault is a kind of failure that a run can inject.
 type Fault string
 
-// The kinds. Those of losesDisk take the data of one member, of which there is one
-// in a run: more is beyond what three replicas promise.
+// The kinds of fault, and how often they occur. The kinds in losesDisk destroy one member's data. A run draws at
+// most one of them, because three replicas are not promised to survive more.
 const (
-	FaultLoss       Fault = "loss"        // of messages
+	FaultLoss       Fault = "loss"        // messages are lost
 	FaultDuplicate  Fault = "duplicate"   // messages come twice
 	FaultReorder    Fault = "reorder"     // messages overtake each other
 	FaultDelay      Fault = "delay"       // messages take long
 	FaultOneWay     Fault = "one way"     // a member hears others, and they don't hear it, or the other way round
 	FaultPartition  Fault = "partition"   // members fall into two halves
 	FaultOwners     Fault = "owners"      // all owners of a partition are cut off from the other members
-	FaultDeaf       Fault = "deaf"        // a member takes all others for down, and messages pass
+	FaultDeaf       Fault = "deaf"        // a member believes that all others are down, although messages arrive
 	FaultFlapping   Fault = "flapping"    // a link comes and goes
-	FaultCrash      Fault = "crash"       // of one member
-	FaultMoment     Fault = "moment"      // a crash as soon as one of moments is there
-	FaultBlackout   Fault = "blackout"    // of all
-	FaultStop       Fault = "stop"        // a clean one
-	FaultPause      Fault = "pause"       // of one member, which does not notice
+	FaultCrash      Fault = "crash"       // one member loses power
+	FaultMoment     Fault = "moment"      // power fails as soon as a member reaches a state listed in moments
+	FaultBlackout   Fault = "blackout"    // all members lose power
+	FaultStop       Fault = "stop"        // a member stops cleanly and restarts
+	FaultPause      Fault = "pause"       // a member freezes for a while without noticing
 	FaultSlowDisk   Fault = "slow disk"   // syncs take long
-	FaultReadError  Fault = "read error"  // of the disk, for a while
-	FaultSyncError  Fault = "sync error"  // of the disk, once
+	FaultReadError  Fault = "read error"  // disk reads fail for a while
+	FaultSyncError  Fault = "sync error"  // one sync fails
 	FaultApplyError Fault = "apply error" // the store refuses one batch
 	FaultFullDisk   Fault = "full disk"   // there is no room for writes, or for deletes either, for a while
 	FaultNoLeader   Fault = "no leader"   // nothing is agreed on for a while
 	FaultLag        Fault = "lag"         // one member hears nothing of the log for a while
 	FaultRecovery   Fault = "recovery"    // a person begins a new log with what some members know
 	FaultTopology   Fault = "topology"    // members join, leave, change weights; moves are cancelled
-	FaultEmptied    Fault = "emptied"     // a store is emptied, and found out
+	FaultEmptied    Fault = "emptied"     // a store is emptied, and its member notices at the next start
 	FaultDamaged    Fault = "damaged"     // bits of what is stored change
 	FaultWiped      Fault = "wiped"       // a directory is wiped: a new member takes its place
 	FaultRestored   Fault = "restored"    // a directory is an older copy
@@ -62,14 +62,14 @@ var (
 	losesDisk = []Fault{FaultEmptied, FaultDamaged, FaultWiped, FaultRestored, FaultRemoved}
 )
 
-// faults are those of a run.
+// faults is the state of fault injection in a run.
 type faults struct {
 	kinds     []Fault
 	readsFail map[*member]bool
-	// undo are what ends the windows that are open, by number.
+	// undo holds the function that ends each active fault, by serial number.
 	undo   map[int]func()
 	number int
-	// awaited is the next of moments that brings a crash.
+	// awaited is the entry of moments that triggers the next crash.
 	awaited string
 }
 
@@ -98,7 +98,7 @@ func (w *world) drawFaults() {
 	}
 }
 
-// loses says that the run takes the data of a member.
+// loses reports whether the run destroys a member's data.
 func (w *world) loses() bool {
 	return slices.ContainsFunc(w.faults.kinds, func(f Fault) bool { return slices.Contains(losesDisk, f) })
 }
@@ -123,7 +123,7 @@ func (w *world) scheduleFaults() {
 	}
 }
 
-// window undoes something a while later, or when all is healed.
+// window schedules undo, which ends a fault. It runs after a random delay, or when the run heals all faults.
 func (w *world) window(undo func()) {
 	w.faults.number++
 	number := w.faults.number
@@ -138,7 +138,7 @@ func (w *world) close(number int) {
 	}
 }
 
-// strike has a fault happen.
+// strike injects fault f at a random running member.
 func (w *world) strike(f Fault) {
 	up := w.where(func(m *member) bool { return m.up })
 	if len(up) == 0 {
@@ -196,7 +196,7 @@ func (w *world) strike(f Fault) {
 			w.loseData(f, m)
 			return
 		}
-		// Another one lacks what was written lately.
+		// Cut a random member off first, so that it misses the latest writes.
 		w.cutOff(f, up[w.rng.IntN(len(up))])
 		w.after(w.upTo(windowMax/2), func() {
 			if m.up && !w.healed {
@@ -225,7 +225,7 @@ func (w *world) strikeDisk(f Fault, m *member) {
 	}
 }
 
-// loseData takes what a member has, for good or for a while.
+// loseData injects f, which is one of losesDisk, at m.
 func (w *world) loseData(f Fault, m *member) {
 	switch f {
 	case FaultEmptied:
@@ -245,7 +245,7 @@ func (w *world) loseData(f Fault, m *member) {
 	case FaultRestored:
 		w.restore(m)
 	case FaultRemoved:
-		// Somebody takes it for gone, and it isn't.
+		// The operator wrongly believes that the member is gone.
 		w.reach("member removed that still runs")
 		w.lagSome()
 		m.lagUntil = w.now.Add(lagAtRemoval)
@@ -253,11 +253,10 @@ func (w *world) loseData(f Fault, m *member) {
 	}
 }
 
-// lagAtRemoval is about as long as a rebuild takes, and is agreed on before.
+// lagAtRemoval is roughly the time needed to agree on a rebuild and carry it out.
 const lagAtRemoval = 7 * time.Second
 
-// lagSome has some members hear nothing of the log while a slot is rebuilt: they
-// coordinate as before.
+// lagSome keeps the log from some members while a slot is rebuilt. They go on coordinating with the old ring.
 func (w *world) lagSome() {
 	for _, m := range w.members {
 		if w.rng.IntN(2) == 0 {
@@ -266,7 +265,7 @@ func (w *world) lagSome() {
 	}
 }
 
-// failReads has reads of one partition's keys fail for a while, or of all.
+// failReads makes reads of a random part of m's store fail for a while.
 func (w *world) failReads(m *member) {
 	disk, salt := m.disk, byte(w.rng.IntN(8))
 	disk.FailReads(func(key []byte) bool { return len(key) > 4 && key[4]%8 == salt }, errDisk)
@@ -279,7 +278,7 @@ func (w *world) restore(m *member) {
 	if m.former.disk == nil || m.former.dir.Count >= m.dir.Count || m.booting {
 		w.after(w.upTo(time.Second), func() {
 			if !w.healed && m.up && !m.dead {
-				// It has only begun once: it begins a second time first.
+				// There is no copy from an earlier start yet. A restart makes one.
 				m.stop()
 				w.restart(m)
 				w.after(2*time.Second, func() { w.restoreNow(m) })
@@ -295,7 +294,7 @@ func (w *world) restoreNow(m *member) {
 		return
 	}
 	if m.dir.Nonce != "" {
-		// A start that is not counted yet, nobody can know of.
+		// Wait until the log has counted this start. Until then, no other member can know of it.
 		w.after(w.upTo(time.Second), func() { w.restoreNow(m) })
 		return
 	}
@@ -308,8 +307,8 @@ func (w *world) restoreNow(m *member) {
 	w.startRestored(m)
 }
 
-// startRestored starts m once others that know of its last start can be reached: what
-// nobody can tell it, it can't know.
+// startRestored starts m once it can reach a member that knows of its last start. Without such a member, m could
+// not detect that its directory is old.
 func (w *world) startRestored(m *member) {
 	w.after(w.upTo(400*time.Millisecond), func() {
 		if _, in := w.agreed.state.Members[m.id]; !in || w.settled {
@@ -332,7 +331,7 @@ func (w *world) startRestored(m *member) {
 	})
 }
 
-// cutOff cuts some members off from the others: m, if the fault says nothing else.
+// cutOff isolates a group of members for a while. The group is m alone, except for FaultPartition and FaultOwners.
 func (w *world) cutOff(f Fault, m *member) {
 	side := map[*member]bool{m: true}
 	switch f {

@@ -14,8 +14,8 @@ import (
 // after the last one expires.
 const leases = 3
 
-// leaseMax is how long a value of a lease lasts, at the most. leasePause is how long its writer
-// waits before it renews it, at the most: as long, so that some expire, and are swept.
+// A lease's value lasts one second plus up to leaseMax. Its writer waits up to leasePause before renewing it. The
+// two are equal, so that some values expire and are swept.
 const (
 	leaseMax   = 6 * time.Second
 	leasePause = 6 * time.Second
@@ -32,7 +32,7 @@ type lease struct {
 	context causal.Context
 	value   string
 	expiry  time.Time
-	// sure: value was acknowledged, and no other write was begun since.
+	// sure is true if value was acknowledged and no other write has begun since.
 	sure bool
 }
 
@@ -70,7 +70,7 @@ func (l *lease) renew() {
 	})
 }
 
-// read holds a strict read to the last value.
+// read makes a strict read and checks it against the last value.
 func (l *lease) read() {
 	w, turn, began := l.w, l.turn, l.w.now
 	if !l.sure {
@@ -83,7 +83,7 @@ func (l *lease) read() {
 	})
 }
 
-// judge looks at what a read that began at some time found of the last value.
+// judge checks that a read shows the last value before its expiry, and nothing afterwards.
 func (l *lease) judge(o causal.Object, began time.Time) {
 	var shown []string
 	for _, s := range causal.Fold(o, causal.FoldOptions{Now: l.w.now.UnixMilli()}).Siblings {

@@ -18,8 +18,8 @@ import (
 // in one log.
 const executorsPerMember = 2
 
-// leaves of a partition's hash trees: more than ranges that are compared at a time, and
-// few, as all are summed up in every comparison.
+// leaves is the number of leaves in a hash tree. It exceeds the number of ranges compared at a time, but is small,
+// because every comparison sums up all leaves.
 const leaves = 1 << 10
 
 // member is a simulated ringd: its disk, its directory and the state that it saved
@@ -31,11 +31,11 @@ type member struct {
 	disk  *simstore.Store
 	dir   state.StartRecord
 	state *state.State
-	// former is how the disk was when the process before this one ended.
-	former copied
+	// former is a copy of the disk from the end of the previous process.
+	former diskCopy
 
-	// out: it was removed, or has left. dead: its data are gone, or it is refused, and
-	// it never starts again. restored: its disk is a copy from before its last start.
+	// A member is out if it was removed or has left. It is dead if it can never start again, because it was wiped or
+	// refused. It is restored if its disk is a copy from before its last start.
 	out, dead, restored bool
 	up, booting         bool
 	// life counts processes: what was scheduled for an earlier one is dropped.
@@ -48,17 +48,16 @@ type member struct {
 	upkeep      *upkeep.Machine
 	// owned are the partitions of which it owned a slot since it dropped their data last.
 	owned map[ring.PartitionID]bool
-	// handing are the partitions whose slots are being handed over; handed those whose former
-	// owner is done with that, by the ring that it knew then.
-	handing     map[ring.PartitionID]bool
-	handed      map[ring.PartitionID]ring.Epoch
-	heardStarts map[*member]uint64
-	rumours     map[*member]rumour
-	deaf        int // faults that keep rumours from it
-	// unverified: there may be damaged records that nobody has read yet.
+	// handing holds the partitions whose slots the member is handing over. handed holds the finished handovers, each
+	// with the epoch of the member's ring at that time.
+	handing      map[ring.PartitionID]bool
+	handed       map[ring.PartitionID]ring.Epoch
+	heardStarts  map[*member]uint64
+	peerStatuses map[*member]peerStatus
+	deaf         int // the number of active FaultDeaf faults
+	// unverified is true if the disk may hold damaged records that have not been read yet.
 	unverified bool
-	// hintedAt is when the first of the hints was kept that there are for a partition, by
-	// epoch.
+	// hintedAt is the ring epoch at which the member stored its first hint for each partition.
 	hintedAt map[ring.PartitionID]ring.Epoch
 }
 
@@ -75,10 +74,10 @@ func newMember(w *world, id ring.MemberID, name string) *member {
 	return &member{w: w, id: id, name: name, disk: simstore.New(), state: w.agreed.state, owned: make(map[ring.PartitionID]bool), handed: make(map[ring.PartitionID]ring.Epoch), hintedAt: make(map[ring.PartitionID]ring.Epoch)}
 }
 
-// cacheBytes keep some of the records in memory.
+// cacheBytes is the size of an executor's cache. Only some of the records fit.
 const cacheBytes = 4 << 10
 
-// serve opens the disk and begins to answer. Proven: this start was agreed on.
+// serve starts the executors and the upkeep. proven is true if the cluster has agreed on this start.
 func (m *member) serve(proven bool) {
 	m.booting = false
 	if m.restored {
@@ -92,7 +91,7 @@ func (m *member) serve(proven bool) {
 		c.Index, c.Of = i, executorsPerMember
 		c.StartCount, c.Proven = m.dir.Count, proven
 		c.Random, c.Leaves = m.w.rng.Uint64, leaves
-		c.InlineBytes = 8 // so that values apart are common
+		c.InlineBytes = 8 // so that many values are stored outside their records
 		c.CacheBytes = cacheBytes
 		m.executors = append(m.executors, &executor{machine: vnode.NewExecutor(c)})
 	}
@@ -101,7 +100,7 @@ func (m *member) serve(proven bool) {
 	m.runUpkeep()
 }
 
-// fill says how much room the disk has from now on.
+// fill sets how much room the disk has.
 func (m *member) fill(room vnode.RoomLevel) {
 	m.room = room
 	for _, x := range m.executors {
@@ -110,18 +109,18 @@ func (m *member) fill(room vnode.RoomLevel) {
 	}
 }
 
-// serving says that a process answers.
+// serving reports whether the member is up and has finished starting.
 func (m *member) serving() bool { return m.up && !m.booting }
 
-// end is what all ends of a process have in common.
+// end marks the process as ended, by a crash or a stop. The next process will find the synced contents of disk.
 func (m *member) end(disk *simstore.Store) {
 	m.up, m.booting = false, false
 	m.disk = disk
-	m.former = copied{m.dir, disk.Crash(0), m.state}
+	m.former = diskCopy{m.dir, disk.Crash(0), m.state}
 	m.disk = m.former.disk.Crash(0)
 }
 
-// crash loses power: of what was not synced, some part survives, or nothing.
+// crash simulates a power failure. A random prefix of the unsynced batches survives, often an empty one.
 func (m *member) crash() {
 	lost, keep := m.disk.Unsynced(), 0
 	if lost > 0 {
@@ -144,11 +143,11 @@ func (m *member) noteCrash() {
 	for _, move := range m.state.Active() {
 		switch {
 		case move.To == m.id && move.Rebuild:
-			m.reach("crash of who rebuilds")
+			m.reach("crash of a member that rebuilds")
 		case move.To == m.id:
-			m.reach("crash of who is to get a slot")
+			m.reach("crash of a member that is to get a slot")
 		case move.From == m.id && m.handing[move.Partition]:
-			m.reach("crash of who hands a slot over")
+			m.reach("crash of a member that hands a slot over")
 		case move.From == m.id && m.isFenced(move):
 			m.reach("crash while fenced, before it was agreed")
 		}
@@ -170,8 +169,7 @@ func (m *member) isFenced(move replica.Move) bool {
 	return ok && at == m.state.Ring.Epoch()
 }
 
-// empty removes what the vnodes of a member that is down stored, which its next
-// start finds out.
+// empty deletes all vnode data of a member that is down, and records the loss as its next start would.
 func (m *member) empty() {
 	b := new(storage.Batch)
 	for p := range m.w.config.Partitions {
@@ -228,7 +226,7 @@ func (m *member) stop() {
 // alive says whether the process that life names still runs.
 func (m *member) alive(life int) bool { return m.up && m.life == life }
 
-// later runs do in this process, not while it is paused.
+// later runs do after d. A pause delays the call, and the end of the process cancels it.
 func (m *member) later(d time.Duration, do func()) {
 	life := m.life
 	m.w.after(d, func() { m.unpaused(life, do) })
@@ -308,7 +306,7 @@ func (m *member) notice(n vnode.Notice) {
 			m.w.check.violate("%s: %s", m.name, n.Detail)
 		}
 	case vnode.NoticeCommitFailed:
-		// The process ends; it is started again by whoever watches it.
+		// The process exits, and its supervisor restarts it.
 		m.reach("sync that failed")
 		m.w.after(0, func() {
 			if m.up {
@@ -322,7 +320,7 @@ func (m *member) notice(n vnode.Notice) {
 // errDisk is what a disk returns that is made to fail.
 var errDisk = errors.New("the simulated disk failed")
 
-// readsFail says whether reads of the disk were made to fail lately.
+// readsFail reports whether this run has ever injected read errors at m.
 func (m *member) readsFail() bool { return m.w.faults.readsFail[m] }
 
 // catchUp fetches the state of a member that has a newer ring.

@@ -1,7 +1,7 @@
 package sim
 
-// moments are states in which much rests on what is durable, or known to others, by
-// then: a crash at any other time rarely meets them.
+// moments lists the short-lived states in which a crash is most dangerous. A crash at a random time rarely hits
+// them.
 var moments = []string{
 	"coordinated by a fallback",
 	"data of a slot that moved dropped",
@@ -12,9 +12,8 @@ var moments = []string{
 	"vnode that has its data again",
 }
 
-// reach counts that the run got into a state by what m did. Somebody may wait for that:
-// then power is lost, at m or everywhere, and who starts again hears late of what was
-// agreed on: of the log, or of all others, if m is cut off.
+// reach records that m got into a state. If FaultMoment is waiting for that state, power fails at m or at all
+// members. After the restart, news of the agreed state arrives late.
 func (m *member) reach(state string) {
 	w := m.w
 	w.reach(state)

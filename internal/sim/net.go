@@ -7,9 +7,9 @@ import "time"
 type network struct {
 	w     *world
 	links map[[2]*member]*link
-	// What is wrong now: chances in percent, and what a message takes at the most.
+	// The active faults set these fields. loss and duplicate are chances in percent.
 	loss, duplicate int
-	reorder         int // windows under way
+	reorder         int // the number of active FaultReorder faults
 	delayMax        time.Duration
 }
 
@@ -28,7 +28,7 @@ func (n *network) link(from, to *member) *link {
 	return l
 }
 
-// connected says that two members hear each other.
+// connected reports whether messages pass in both directions between a and b.
 func (n *network) connected(a, b *member) bool {
 	return a == b || (n.link(a, b).cuts == 0 && n.link(b, a).cuts == 0)
 }
@@ -40,9 +40,8 @@ func (n *network) cut(from, to *member) func() {
 	return func() { l.cuts-- }
 }
 
-// carry delivers something: after a delay, or never, or twice. What a member sent
-// shortly before it crashed is lost with it. Lost is called for some of what is
-// never delivered, as a connection that breaks tells.
+// carry transports a message: it calls deliver after a delay, or never, or twice. A crash of the sender loses its
+// latest messages. For some undelivered messages carry calls lost, as a broken connection would report an error.
 func (n *network) carry(from, to *member, deliver, lost func()) {
 	w := n.w
 	l := n.link(from, to)

@@ -11,16 +11,16 @@ import (
 )
 
 const (
-	// answerWithin is when a message of upkeep counts as lost.
+	// answerWithin is how long upkeep waits for an answer before the message counts as lost.
 	answerWithin = 2 * time.Second
-	// transferIdle is when an op is given up that hears nothing.
+	// transferIdle is how long a transfer may go without an event before it is given up.
 	transferIdle = 500 * time.Millisecond
 	// roundsMax bounds the rounds after which all owners agree.
 	roundsMax = 8
 )
 
-// own asks one of this member's vnodes.
-func (m *member) own(p ring.PartitionID, fallback bool, q replica.Message, then func(replica.Message)) {
+// askVnode asks one of this member's vnodes.
+func (m *member) askVnode(p ring.PartitionID, fallback bool, q replica.Message, then func(replica.Message)) {
 	m.receive(replica.Envelope{
 		From: m.id, To: m.id, Epoch: m.state.Ring.Epoch(), Partition: p, Fallback: fallback,
 		Deadline: m.w.now.Add(answerWithin), Message: q,
@@ -29,11 +29,11 @@ func (m *member) own(p ring.PartitionID, fallback bool, q replica.Message, then 
 
 func (m *member) reap(p ring.PartitionID) {
 	if m.state.Ring.IsOwner(p, m.w.config.Replicas, m.id) {
-		m.own(p, false, replica.Reap{Limit: 100}, func(a replica.Message) { m.noteAnswer(p, a) })
+		m.askVnode(p, false, replica.Reap{Limit: 100}, func(a replica.Message) { m.noteAnswer(p, a) })
 	}
 }
 
-// noteReaped counts what was forgotten by owner.
+// noteReaped records that owner id reaped n deleted keys of partition p.
 func (w *world) noteReaped(p ring.PartitionID, id ring.MemberID, n int) {
 	if w.reaped[p] == nil {
 		w.reaped[p] = make(map[ring.MemberID]int)
@@ -41,10 +41,10 @@ func (w *world) noteReaped(p ring.PartitionID, id ring.MemberID, n int) {
 	w.reaped[p][id] += n
 }
 
-type free struct{}
+type noThrottle struct{}
 
 // Take implements handoff.Throttle.
-func (free) Take(time.Time, int) time.Duration { return 0 }
+func (noThrottle) Take(time.Time, int) time.Duration { return 0 }
 
 // transfer drives a handoff.Op at this member, until the process ends.
 type transfer struct {
@@ -174,7 +174,7 @@ func (w *world) reapAll() {
 	}
 }
 
-// forget reaps everywhere once more: what is forgotten must not come back.
+// forget reaps at all owners once more, to check that deleted values don't come back afterwards.
 func (w *world) forget() {
 	// Counters first: what is left of their requests is summed up, and goes once all owners
 	// have the sum.
@@ -189,7 +189,7 @@ func (w *world) forget() {
 	}
 }
 
-// checkTrees holds every owner's hash trees against its data.
+// checkTrees checks that every owner's hash trees match its data.
 func (w *world) checkTrees() {
 	for _, m := range w.serving() {
 		for p := range w.config.Partitions {

@@ -20,8 +20,8 @@ func (w *world) newRequestID() causal.RequestID {
 	return causal.NewRequestID(w.now, random)
 }
 
-// request has begin start a request at some member that knows the bucket type. It calls done exactly once: with the
-// result, or with KindUnknown if none came in time.
+// request calls begin with a member that knows the bucket type. It calls done exactly once: with the result, or
+// with KindUnknown if none came in time.
 func (w *world) request(typeName string, begin func(m *member, deadline time.Time, answer func(quorum.Result)), done func(quorum.Result)) {
 	heard := false
 	hear := func(r quorum.Result) {

@@ -39,8 +39,8 @@ var (
 		"write to a large key handed over", "write with n=1", "write with n=2", "write with n=all",
 	}
 	wanted = []string{
-		"crash between two syncs", "crash of who hands a slot over", "crash of who is to get a slot",
-		"crash of who rebuilds", "crash while fenced, before it was agreed", "crash while reaping was half done",
+		"crash between two syncs", "crash of a member that hands a slot over", "crash of a member that is to get a slot",
+		"crash of a member that rebuilds", "crash while fenced, before it was agreed", "crash while reaping was half done",
 		"damaged record restored", "emptied store", "fenced, and the proposal lost", "hint for a slot that moved",
 		"hint that changed while it was delivered", "member that took its leave", "message reordered",
 		"move cancelled under way", "move cancelled when fenced", "move that went on from its cursor", "newer ring fetched",

@@ -8,8 +8,8 @@ import (
 	"github.com/ringd/ringd/storage/simstore"
 )
 
-// copied is a member's directory and store as they were at the end of a process.
-type copied struct {
+// diskCopy is a member's directory and store as they were at the end of a process.
+type diskCopy struct {
 	dir   state.StartRecord
 	disk  *simstore.Store
 	state *state.State
@@ -32,7 +32,7 @@ func (m *member) start() {
 	m.pausedUntil = time.Time{}
 	m.executors = nil
 	m.heardStarts = make(map[*member]uint64)
-	m.rumours = make(map[*member]rumour)
+	m.peerStatuses = make(map[*member]peerStatus)
 	m.w.log("%s starts, %d starts before", m.name, m.dir.Count)
 	m.later(m.w.upTo(5*time.Millisecond), func() {
 		if !m.askPeers() {

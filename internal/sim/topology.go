@@ -15,7 +15,7 @@ const (
 	membersMin = 4
 )
 
-// where are the members that is says so of, in the order in which they came.
+// where returns the members that satisfy a predicate, oldest first.
 func (w *world) where(is func(*member) bool) []*member {
 	var out []*member
 	for _, m := range w.members {
@@ -26,7 +26,7 @@ func (w *world) where(is func(*member) bool) []*member {
 	return out
 }
 
-// serving are the members that answer.
+// serving returns the members that answer requests.
 func (w *world) serving() []*member { return w.where((*member).serving) }
 
 // join begins a new member, without slots.
@@ -47,7 +47,7 @@ func (w *world) join() (*member, error) {
 	return m, nil
 }
 
-// placed are the members that own slots and go on owning them.
+// placed returns the members that own slots and are not leaving.
 func (w *world) placed() []*member {
 	return w.where(func(m *member) bool {
 		known, ok := w.agreed.state.Members[m.id]
@@ -55,7 +55,7 @@ func (w *world) placed() []*member {
 	})
 }
 
-// changeTopology does what a person may do with the members.
+// changeTopology makes a random change to the membership, as an operator would.
 func (w *world) changeTopology() {
 	s, placed := w.agreed.state, w.placed()
 	switch n := w.rng.IntN(10); {
@@ -122,13 +122,13 @@ func (w *world) commit(changes map[ring.MemberID]state.Change) bool {
 	return true
 }
 
-// replaceLater has a person notice that a member is gone for good.
+// replaceLater replaces m after the time that an operator takes to notice its loss.
 func (w *world) replaceLater(m *member) {
 	w.after(w.upTo(3*time.Second), func() { w.replace(m) })
 }
 
-// replace puts a new member into the place of one that is gone, or, if enough are left, has those
-// take its slots, some of which they may have given to it. It tries again until it may.
+// replace gives the slots of the lost member m to a new member or, if enough are left, to the remaining ones. These
+// may have owned the same slots before. It retries until the change is accepted.
 func (w *world) replace(m *member) {
 	known, ok := w.agreed.state.Members[m.id]
 	if !ok || known.Gone {
@@ -172,8 +172,8 @@ func (w *world) settle() {
 	w.now = w.now.Add(20 * time.Second)
 }
 
-// settleWithin is far above what moves take, and above how long a vnode whose disk
-// failed, or that is in a comparison which was cut short, refuses.
+// settleWithin bounds the wait for the cluster to settle. It is far longer than moves take. It also outlasts a
+// vnode's refusals after a disk failure or an interrupted comparison.
 const settleWithin = 120 * time.Second
 
 // await lets time pass in steps until missing returns "". It is a violation if that takes longer than settleWithin.
@@ -186,7 +186,7 @@ func (w *world) await(step time.Duration, missing func() string) {
 	}
 }
 
-// unsettled says what is still to be done.
+// unsettled describes work that is still pending, or returns "" if there is none.
 func (w *world) unsettled() string {
 	s := w.agreed.state
 	if len(s.Moves) > 0 {

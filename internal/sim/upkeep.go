@@ -16,8 +16,8 @@ import (
 // lookEvery is about how often a member's upkeep looks for what is due.
 const lookEvery = 100 * time.Millisecond
 
-// upkeepConfig is that of a simulated member. Everything is looked at far more often than by a
-// real one, so that upkeep meets all that else goes on in a run of a minute.
+// upkeepConfig returns much shorter intervals than a real member has, so that upkeep overlaps with faults and
+// requests in a run of one minute.
 func (m *member) upkeepConfig() upkeep.Config {
 	c := upkeep.DefaultConfig()
 	c.Self, c.Random, c.Sending = m.id, m.w.rng.Float64, m.w.limits.sending
@@ -52,8 +52,7 @@ func (m *member) runUpkeep() {
 	m.later(m.w.upTo(lookEvery), look)
 }
 
-// decide steps the member's upkeep. What it decides on begins a little later, and now and then a
-// good deal later.
+// decide passes e to the upkeep machine. The resulting actions begin after a delay, which is sometimes long.
 func (m *member) decide(e upkeep.Event) {
 	for _, a := range m.upkeep.Step(m.w.now, e) {
 		delay := m.w.upTo(time.Millisecond)
@@ -145,7 +144,7 @@ func (m *member) noteAnswer(p ring.PartitionID, a replica.Message) {
 	}
 }
 
-// noteTransfer counts what transfers came to.
+// noteTransfer counts the outcome of a transfer.
 func (m *member) noteTransfer(p ring.PartitionID, op handoff.Op, failure *replica.Error) {
 	delete(m.handing, p)
 	sent := op.Progress().Done > 0
@@ -182,13 +181,13 @@ func (m *member) noteTransfer(p ring.PartitionID, op handoff.Op, failure *replic
 	}
 }
 
-// hasWork reports whether data of the member lack, are corrupt, or are not where they belong.
+// hasWork reports whether any of the member's data are missing, corrupt or misplaced.
 func (m *member) hasWork() bool {
 	s := m.upkeep.Status(m.w.now)
 	return s.Former+s.Corrupt+len(s.Mending)+len(s.Lost) > 0
 }
 
-// noteRebuilt counts the rebuilds that a member is about to have agreed on as finished.
+// noteRebuilt counts the rebuilds that the proposed command c declares finished.
 func (m *member) noteRebuilt(c state.Command) {
 	for _, move := range m.state.Active() {
 		if move.Rebuild && c.FinishMoves != nil && slices.Contains(c.FinishMoves.Numbers, move.Number) {

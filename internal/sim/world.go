@@ -14,24 +14,23 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// Config describes a run. All of it, and the seed, decide the history.
+// Config describes a run. Equal configurations give equal histories.
 type Config struct {
 	Seed       uint64
 	Members    int // at the beginning
 	Replicas   int
 	Partitions int
-	Keys       int // contended: few
+	Keys       int // few, so that clients contend for them
 	Clients    int
 	Operations int           // over all clients
-	Length     time.Duration // at the least, before all is healed
-	SyncMax    time.Duration // what a sync takes at the most
-	DelayMax   time.Duration // what a message takes at the most
-	// Faults are the kinds of fault; none leaves them to the seed.
+	Length     time.Duration // the shortest time before faults end
+	SyncMax    time.Duration // the longest time for a sync, without faults
+	DelayMax   time.Duration // the longest delay of a message, without faults
+	// Faults lists the kinds of fault to inject. If it is empty, the seed chooses them.
 	Faults []Fault
 }
 
-// DefaultConfig is five members that a few clients use hard for a minute, while
-// whatever the seed says goes wrong.
+// DefaultConfig returns a run of one minute with five members, a few busy clients, and faults chosen by the seed.
 func DefaultConfig(seed uint64) Config {
 	return Config{
 		Seed: seed, Members: 5, Replicas: 3, Partitions: 8, Keys: 6, Clients: 10, Operations: 1000,
@@ -42,20 +41,20 @@ func DefaultConfig(seed uint64) Config {
 // Report is the outcome of a run.
 type Report struct {
 	History    []byte   // what happened, a line each
-	Faults     []Fault  // the kinds of them
-	Violations []string // of what ringd promises
+	Faults     []Fault  // the kinds of fault in the run
+	Violations []string // the promises that ringd broke
 	// Keys are those that violations name.
 	Keys []string
-	// Operations that clients made; of Unknown ones nobody can tell the outcome.
+	// Operations counts the clients' operations. Unknown counts those with an unknown outcome.
 	Operations, Unknown int
 	// Reached counts the states that a run is meant to get into.
 	Reached map[string]int
 }
 
-// unknownMax is the share of operations, in percent, above which a run tells nothing.
+// unknownMax is the percentage of unknown outcomes above which a run proves nothing.
 const unknownMax = 20
 
-// TellsNothing says that of too many operations the outcome is unknown.
+// TellsNothing reports whether too many operations had an unknown outcome for the run to count as a pass.
 func (r Report) TellsNothing() bool { return r.Unknown*100 > r.Operations*unknownMax }
 
 // world is the run under way.
@@ -65,7 +64,7 @@ type world struct {
 	now     time.Time
 	queue   queue
 	serial  int
-	members []*member // that ever were
+	members []*member // including those that have left
 	named   int
 	byID    map[ring.MemberID]*member
 	agreed  *agreedLog
@@ -79,12 +78,12 @@ type world struct {
 	counted []tallied
 	tables  []*table
 	limits  limits
-	// reaped counts what owners have forgotten.
+	// reaped counts the deleted keys that each owner has reaped.
 	reaped map[ring.PartitionID]map[ring.MemberID]int
-	// recovered: the agreed state went back to one of before. Owners of that may lack what others acknowledged,
-	// so that strict reads may miss it until all is mended.
+	// recovered is true once a recovery has gone back to an earlier agreed state. The owners in that state may lack
+	// acknowledged writes, so strict reads may be stale until repair ends.
 	recovered bool
-	// healed: nothing goes wrong any more. settled: nothing is begun any more.
+	// healed is true once faults have ended. settled is true once members begin no new work.
 	healed, settled bool
 	clients         int // that have operations left
 }

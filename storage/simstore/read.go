@@ -46,7 +46,7 @@ func (s *Store) scan(tree *btree.BTreeG[item], lower, upper []byte, yield func(k
 	if fails != nil && fails(lower) {
 		return readErr
 	}
-	// One buffer for all: who keeps what was yielded finds it overwritten.
+	// The buffers are reused on purpose, to expose callers that keep a yielded slice.
 	var key, value []byte
 	var err error
 	tree.AscendRange(item{key: lower}, item{key: upper}, func(i item) bool {
@@ -60,7 +60,7 @@ func (s *Store) scan(tree *btree.BTreeG[item], lower, upper []byte, yield func(k
 	return err
 }
 
-// snapshot's closed is guarded by store.mu.
+// snapshot implements storage.Snapshot. store.mu guards its field closed.
 type snapshot struct {
 	store  *Store
 	tree   *btree.BTreeG[item]

@@ -1,5 +1,5 @@
-// Package simstore is a storage.Engine in memory that forgets, when it crashes, what was not synced. It is
-// deterministic and starts no goroutine: a sync happens when somebody waits for a commit, or says Sync.
+// Package simstore is an in-memory storage.Engine that loses unsynced batches in a simulated crash. It is
+// deterministic and starts no goroutine: it syncs when a caller waits for a commit, or calls Sync or Close.
 package simstore
 
 import (
@@ -18,9 +18,9 @@ type Store struct {
 	mu struct {
 		sync.Mutex
 		visible *btree.BTreeG[item]
-		// Invariant: durable and then unsynced, in order, make visible.
+		// Invariant: applying the unsynced batches to durable, in order, gives visible.
 		durable *btree.BTreeG[item]
-		// unsynced are the batches applied-len(unsynced)+1 to applied.
+		// unsynced holds the batches that are not durable yet, oldest first. The last one has the number applied.
 		unsynced [][]storage.Op
 		applied  uint64
 		syncs    uint64
@@ -135,8 +135,8 @@ func (s *Store) Close() error {
 	return err
 }
 
-// Crash ends the engine as a loss of power does, and returns the one that is found afterwards: what was synced,
-// and the first keep of the Unsynced batches. It may be asked again, about another keep.
+// Crash simulates a power failure. It returns a new engine with the synced data and the first keep unsynced
+// batches. It may be called again with another value of keep.
 func (s *Store) Crash(keep int) *Store {
 	s.mu.Lock()
 	defer s.mu.Unlock()

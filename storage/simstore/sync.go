@@ -41,8 +41,8 @@ func (s *Store) Sync() error {
 	return s.syncLocked(s.mu.applied)
 }
 
-// FailNextSync makes the next sync that has something to do fail with err: the batches that it was for stay
-// visible and not durable, a later sync takes them along, and who waited is told err. Nil ends that.
+// FailNextSync makes the next sync that has work to do return err. Its batches stay visible, and a later sync makes
+// them durable. A nil err cancels the failure.
 func (s *Store) FailNextSync(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -56,8 +56,8 @@ func (s *Store) FailSyncs(err error) {
 	s.mu.failSyncs = err
 }
 
-// FailReads makes Get of the keys that match, and scans that begin at one or come to one, fail with err, in
-// snapshots too; a nil match ends that.
+// FailReads makes Get return err for matching keys. A scan fails when it begins at such a key or reaches one.
+// Snapshots are affected too. A nil match ends the failures.
 func (s *Store) FailReads(match func(key []byte) bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
