@@ -20,6 +20,8 @@ type flight struct {
 	finished bool
 	tick     int // numbers the timers; only the latest one fires
 	done     func(quorum.Result)
+	// handedOver is the value of the write, once the op has handed it to the first owner.
+	handedOver string
 }
 
 // launch begins op, which was made with v.
@@ -36,6 +38,9 @@ func (f *flight) step(e replica.Event) {
 		if stored, ok := a.Message.(replica.StoreAnswer); ok && stored.LacksValue {
 			f.m.reach("owner that lacked a value which was left out")
 		}
+	}
+	if f.handedOver != "" && leavesDoubt(e) {
+		f.m.w.check.retried[f.handedOver] = true // the next owner may apply it a second time
 	}
 	fx := f.op.Step(f.m.w.now, e)
 	f.finished = fx.Finished
@@ -66,6 +71,18 @@ func (f *flight) step(e replica.Event) {
 	}
 }
 
+// leavesDoubt reports whether e says that a write may or may not have been applied.
+func leavesDoubt(e replica.Event) bool {
+	switch e := e.(type) {
+	case replica.Lost:
+		return e.Sent
+	case replica.Answer:
+		f, failed := e.Message.(replica.Failure)
+		return failed && f.Err.MaybeApplied
+	}
+	return false
+}
+
 // observe notes which member coordinates a write.
 func (f *flight) observe(s replica.Send) {
 	switch m := s.Message.(type) {
@@ -78,6 +95,7 @@ func (f *flight) observe(s replica.Send) {
 	case replica.Forward:
 		if m.Write.HandedOver {
 			f.m.reach("write to a large key handed over")
+			f.handedOver = string(m.Write.Value)
 			return
 		}
 		// If the first member that is asked does not answer, another one is: both may apply the write.
