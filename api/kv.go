@@ -23,7 +23,7 @@ type KV struct {
 	inParts   chan struct{} // has an element for each key that is being read in parts
 }
 
-// NewKV returns the KV service. The service passes each request to a for admission, and then to b.
+// NewKV returns the KV service. Each request must pass admission before it goes to the backend.
 func NewKV(b Backend, a Admission) *KV {
 	return &KV{backend: b, admission: a, workers: newWorkerPool(), inParts: make(chan struct{}, inPartsMax)}
 }
@@ -224,8 +224,8 @@ func (s *KV) write(ctx context.Context, w replica.Write, d ringdv1.Delivery) (qu
 	return s.backend.Write(ctx, w)
 }
 
-// visible returns o as a client sees it: see causal.Fold. Whether a value has expired is decided by this
-// member's clock.
+// visible returns o as a client sees it: see causal.Fold. Whether a value has expired is decided by
+// clock.Wall: this member's clock, corrected if most members agree on another time.
 func (s *KV) visible(k replica.Key, o causal.Object) causal.Object {
 	t, _ := s.backend.State().BucketType(k.Type)
 	return causal.Fold(o, causal.FoldOptions{LastWriteWins: t.LastWriteWins, Now: clock.Wall().UnixMilli()})

@@ -4,13 +4,13 @@ import "slices"
 
 // Receive merges an incoming object into have, which is what a vnode has of the key.
 //
-// The vnode has merged every write that seen covers. So if seen covers a sibling of incoming that have lacks,
+// The vnode has merged every write that seen covers. So if seen covers an incoming sibling that the vnode lacks,
 // the sibling was overwritten or deleted, and Receive drops it. This works even if the vnode no longer has a
 // record of the key. It is the node clock of DottedDB (Goncalves et al., "DottedDB: Anti-Entropy without Merkle
 // Trees, Deletes without Tombstones", SRDS 2017). Seen does not become part of the result.
 //
-// The outcome is as in MergeOutcome. If Receive dropped siblings of incoming, the result is not incoming as it
-// came, and the outcome is Merged where MergeOutcome would say Replaced. If the result has no siblings and seen
+// The outcome is as in MergeOutcome. If Receive dropped incoming siblings, the result differs from the incoming
+// object, and the outcome is Merged where MergeOutcome would say Replaced. If the result has no siblings and seen
 // covers its context, the vnode needs no record of it.
 //
 // The contexts of have and incoming may lack entries that seen covers, because Shed removed them. Receive does
@@ -21,6 +21,7 @@ func Receive(have Object, seen Vector, incoming Object) (Object, Outcome) {
 }
 
 // ReceiveWhole does what Receive does, but the context of its result has all entries of both contexts.
+// "Whole" refers to the context, not to the values.
 func ReceiveWhole(have Object, seen Vector, incoming Object) (Object, Outcome) {
 	dropped := 0
 	for i := range incoming.Siblings {
@@ -87,7 +88,8 @@ func (o Object) WithValuesOf(other Object) Object {
 	return o
 }
 
-// Header returns o without its values, which are marked as kept apart. It is enough to compare objects.
+// Header returns the head of o: the object without its values, which are marked as kept apart.
+// The head is enough to compare objects.
 func (o Object) Header() Object {
 	out := Object{Context: o.Context, Siblings: slices.Clone(o.Siblings), Spent: o.Spent}
 	for i := range out.Siblings {

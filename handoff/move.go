@@ -19,7 +19,7 @@ type Move struct {
 	sender   Sender
 	stage    MoveStage
 
-	started bool        // after is set
+	started bool        // the field "after" holds a key
 	after   replica.Key // the last key that was read, at first the new owner's cursor
 	reading bool        // a page was asked for
 	read    bool        // the last page was read
@@ -47,7 +47,7 @@ const (
 	moveWindow = 4
 	// readAhead is how many messages may wait to be sent while the next page is read.
 	readAhead = 4
-	// busyRetry is the pause before a comparison is tried again if one of the vnodes was in another.
+	// busyRetry is the pause before a comparison is tried again if a vnode was busy with another comparison.
 	busyRetry = 250 * time.Millisecond
 	// busyMax is how many times a busy vnode is waited for. Then the move fails, and is tried again later.
 	busyMax = 120

@@ -20,7 +20,7 @@ const (
 	MoveClosing
 	// MoveCompleting has the new owner note durably that it has everything.
 	MoveCompleting
-	// MoveFinished is the end. Only now may the agreed state give the slot to the new owner.
+	// MoveFinished is the end of the transfer. Only now may state.FinishMoves give the slot to the new owner.
 	MoveFinished
 )
 
@@ -62,7 +62,7 @@ type MoveComparison struct {
 	Round int
 	// Differed is the number of keys that differed.
 	Differed int
-	// Agreed says that every key could be compared.
+	// Agreed says that every key could be compared, whether or not it differed.
 	Agreed bool
 	// FromIncomplete says that the old owner has lost data, and has not got all of it back.
 	FromIncomplete bool

@@ -207,7 +207,7 @@ func (f *Forward) failed(i int, err *replica.Error, fx *Effects) {
 	if err.Kind == replica.KindOverloaded && i < f.owners {
 		f.overloaded = err
 	}
-	// A member that was replaced, and has not answered, may still apply the write.
+	// A member that was passed over for being slow, and has not answered, may still apply the write.
 	maybe := f.maybe || f.fan.count(outstanding) > 0
 	f.maybe = f.maybe || err.MaybeApplied
 	if !final(err) {

@@ -15,7 +15,8 @@ import (
 //   - Meanwhile the result is sent to the other owners.
 //   - The client is answered after W acknowledgements, of which PW are from owners and DW are durable. At present,
 //     members only acknowledge what is durable, so DW only matters if it is above W.
-//   - The op goes on until the deadline, to replace owners that don't acknowledge.
+//   - The op then goes on, to replace owners that don't acknowledge. It ends when no acknowledgement is pending,
+//     or at the deadline.
 //
 // If an owner is down, refuses, or has not acknowledged after SloppyAfter, the next fallback that is up keeps
 // the object for it as a hint. Hints don't count for a strict write.
@@ -43,8 +44,8 @@ type Put struct {
 	used       []ring.MemberID // fallbacks that were sent the object
 	lastErr    *replica.Error
 
-	census census
-	whole  whole
+	census census   // what the other owners hold of a key that is nearly full
+	whole  whole    // the object with all its values, for members that lack some
 	handed *Forward // hands the write to another owner; nil if this member coordinates it
 }
 
@@ -53,7 +54,7 @@ type putStage uint8
 const (
 	preReading putStage = iota
 	coordinating
-	counting
+	counting // the census asks how much of the key the other owners hold
 	replicating
 	answeredClient
 )

@@ -8,7 +8,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// share tracks one sending of the written object, either to the owner of a slot or to a fallback for that owner.
+// share tracks the delivery of the written object to one member: the owner of a slot, or a fallback for that owner.
 // The number of its Send is preReadSeqMax plus its index in Put.shares.
 type share struct {
 	slot     int

@@ -15,7 +15,8 @@ type history struct {
 	isFallback bool
 	actors     []actor // by class
 	// seen covers the merged writes of this vnode's former actors and of other members. Invariant: it never reaches
-	// the disk before those writes, and it is emptied when data is lost.
+	// the disk before those writes, and it is emptied when data is lost. The "seen" of docs/design.md also covers
+	// the present actors; the method merged returns it.
 	seen causal.Vector
 	// all caches what merged returns; nil if that has to be computed.
 	all causal.Vector

@@ -150,7 +150,8 @@ func (p *partition) write(h *history, class int, before causal.Object, m replica
 	return after, sibling.Dot, nil
 }
 
-// withKnown merges known, which is what other vnodes have of the key, into have. Known is encoded, and may be empty.
+// withKnown merges what other vnodes have of the key (known) into this vnode's object (have).
+// The argument known is an encoded object, or empty.
 func (p *partition) withKnown(h *history, have causal.Object, known []byte) (causal.Object, error) {
 	if len(known) == 0 {
 		return have, nil

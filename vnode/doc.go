@@ -12,7 +12,8 @@
 // internal/sim in a single thread.
 //
 // A vnode is what one member runs for one partition. The type partition implements it. A request begins in serve.go,
-// and slotadmit.go decides whether the vnode may handle it. Coordinate.go gives writes their dots. Store.go merges objects
-// that arrive, from coordinators, exchanges and moves. Read.go reads objects for clients and for moves. Hint.go has
-// what a fallback does, exchange.go the comparison with other owners, and move.go the change of owners.
+// and slotadmit.go decides whether the vnode may handle it. Writes get their dots in coordinate.go, and store.go
+// merges objects that arrive from coordinators, exchanges and moves. Objects are read in read.go, for clients and
+// for moves. The file hint.go has what a fallback does, exchange.go the comparison with other owners,
+// and move.go the change of owners.
 package vnode

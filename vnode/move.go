@@ -42,6 +42,7 @@ func (p *partition) beginArrival(change SlotChange, move uint64, slot int) error
 			return err
 		}
 		// The vnode can't keep objects of classes that the new slot does not hold: no owner would compare them.
+		// Class n is held by slots 0 to n-1.
 		if slices.ContainsFunc(tr.roots(), func(r replica.Root) bool { return r.Class <= slot }) {
 			change.KeepsObjects, change.Next.fence = false, 0
 		}

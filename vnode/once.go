@@ -61,7 +61,8 @@ func (p *partition) checkRequestsKept(w replica.Write, before causal.Object) err
 	return e
 }
 
-// closeExpired closes the times before the window, unless it did so recently.
+// closeExpired makes the vnode refuse exactly-once requests whose ids are older than Config.OnceWindow.
+// It does nothing if it did so recently.
 func (p *partition) closeExpired() {
 	window := p.x.config.OnceWindow
 	if window == 0 {

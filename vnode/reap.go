@@ -5,9 +5,11 @@ import (
 	"github.com/ringd/ringd/storage"
 )
 
-// reap visits one page of the reap index (see graveKey). It removes a tombstone from the hash tree once this vnode has
-// seen the deletion, and from the disk once every owner has durably seen it. A copy does not wait for the owners,
-// because none of them relies on it. Reap also adds old exactly-once increments to the sums of their counters.
+// reap visits one page of the reap index (its entries are called graves; see graveKey).
+// It removes a tombstone from the hash tree once this vnode has
+// seen the deletion, and from the disk once every owner has durably seen it. A vnode that only holds a copy of
+// keys with n=all does not wait for the owners, because none of them relies on it.
+// Reap also adds old exactly-once increments to the sums of their counters.
 //
 // The vnode's seen is durable before the removal, because batches become durable in order.
 func (p *partition) reap(m replica.Reap) error {

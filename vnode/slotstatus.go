@@ -12,9 +12,10 @@ import (
 // vnode carries out what they return (move.go). They are exported so that internal/model/moves can explore them
 // exhaustively.
 //
-// Invariant: if a move brought the slot, its owner has everything that was acknowledged for the slot if and only if
-// arrival is that move, hasArrived is set, and the vnode is not incomplete. If the slot has had the same owner since
-// the first commit, that owner has everything unless wasDropped is set or the vnode is incomplete.
+// Invariant: an owner that got its slot through a move has everything that was acknowledged for the slot exactly
+// when three things hold: arrival is that move, hasArrived is set, and partition.incomplete is false.
+// If the slot has had the same owner since the first commit, that owner has everything unless wasDropped is set
+// or the vnode is incomplete.
 type SlotStatus struct {
 	// arrival is the move that brought the slot, or is bringing it; 0 for none.
 	arrival uint64
@@ -23,7 +24,7 @@ type SlotStatus struct {
 	// says whether data is missing.
 	hasArrived bool
 	// fence is the move that took the slot away, or is taking it away; 0 for none. It stays set until the vnode
-	// takes a slot again. Until then, the vnode may hold the only copy of some writes.
+	// takes a slot again or drops the former slot's data. Until then, the vnode may hold the only copy of some writes.
 	fence uint64
 	// wasDropped says that the vnode gave up its data. A recovery may go back to a ring that has this member as the
 	// owner. The member then owns a slot without data.

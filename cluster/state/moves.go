@@ -15,8 +15,8 @@ type FinishMoves struct {
 	Numbers []uint64 `json:"numbers"`
 }
 
-// CancelMoves drops all moves, so that their slots stay where they are. It keeps rebuilds, whose slots have lost
-// their former owner, and the moves that a rebuild depends on.
+// CancelMoves drops unfinished moves, so that their slots stay where they are. Two kinds of move remain: rebuilds,
+// whose slots have lost their former owner, and the moves that a rebuild depends on.
 type CancelMoves struct{}
 
 // Active returns the moves that are under way: the first one of each partition.

@@ -12,6 +12,7 @@ import (
 )
 
 // former finds data that the member no longer owns, and drops it once the owners have it.
+// Package vnode calls such data leftovers.
 type former struct {
 	// suspects has the partitions of which the member may hold data that it does not own. The value is the number
 	// of the agreed state (see states) that last gave a reason to suspect the partition.
@@ -100,7 +101,7 @@ func (m *Machine) clearFormer() {
 }
 
 // acquit notes that the member holds nothing of a partition that it does not own. The partition stays
-// suspected if a newer agreed state than since gave another reason for it.
+// suspected if an agreed state with a number above "since" gave another reason for it.
 func (f *former) acquit(p ring.PartitionID, since uint64) {
 	if f.suspects[p] == since {
 		delete(f.suspects, p)
@@ -157,8 +158,8 @@ func (m *Machine) clearPartition(p ring.PartitionID, then func(clear bool)) {
 // took the write as a fallback, or it may have lost its disk since. Owners that are down, or that have not
 // taken their slots yet, get the data in a later attempt if there are too few others.
 //
-// Fence is the number of the move that took the slot away. After a recovery, it can happen that no owner has
-// the slot by that move. Then it is not known which classes of keys the slot had, and all data is read and
+// Fence is the number of the move that took the slot away. After a recovery, it can happen that no owner got
+// its slot through that move. Then it is not known which classes of keys the slot had, and all data is read and
 // sent.
 func (m *Machine) giveToOwners(p ring.PartitionID, fence uint64, then func(enough bool)) {
 	r := m.former.returned[p]

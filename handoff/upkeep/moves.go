@@ -12,7 +12,7 @@ import (
 
 // moves keeps what this member has to do for the moves in the agreed state.
 type moves struct {
-	agreed *state.State // that of the last Look
+	agreed *state.State // the agreed state that the last [Look] brought
 	// working has the moves that the member works on at present.
 	working map[uint64]bool
 	// finished has the moves whose data has arrived, and whose end is not in the agreed state yet.

@@ -35,7 +35,7 @@ type coordinator struct {
 	// full reports whether requests of clients have to wait, or are refused.
 	full func() bool
 
-	kept  atomic.Pointer[fallbackLists] // for the present agreed state
+	kept  atomic.Pointer[fallbackLists] // caches the lists of fallbacks for the present agreed state
 	turns atomic.Uint32                 // counts the calls of takeTurn, each of which asks the next partition
 }
 
@@ -81,7 +81,7 @@ func (c *coordinator) List(ctx context.Context, p ring.PartitionID, ask replica.
 	return r.List, err
 }
 
-// Parts reads one page of the parts of a whole.
+// Parts reads one page of the parts of a data type's object, such as the elements of a set.
 func (c *coordinator) Parts(ctx context.Context, ask replica.Parts, o replica.Options) (quorum.Parts, error) {
 	v, err := c.view(ctx, ask.Key, o)
 	if err != nil {
