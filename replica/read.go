@@ -60,7 +60,8 @@ type ListEntry struct {
 	Name string
 	// Live says that the key has a value that is no tombstone, or that the bucket holds such a key.
 	Live bool
-	// Context is that of a key. The coordinator believes the owner that knows more.
+	// Context covers the values of a live key, and is the whole context of any other key. A key is not listed if
+	// the context of an owner without a value covers the values of all other owners.
 	Context causal.Vector
 }
 

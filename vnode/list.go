@@ -59,10 +59,26 @@ func (p *partition) listKeys(m replica.List) (replica.ListAnswer, error) {
 			answer.Done = false
 			return false
 		}
-		answer.Entries = append(answer.Entries, replica.ListEntry{Name: string(k.Key), Live: p.x.isLive(m.Type, o), Context: o.Context.Clone()})
+		answer.Entries = append(answer.Entries, p.x.listEntry(m.Type, k.Key, o))
 		return true
 	})
 	return answer, err
+}
+
+// listEntry returns the entry of a key. A key with values is listed with their dots instead of its whole context.
+// The context may have entries that another owner has left out or forgotten, and a later deletion at that owner would
+// then look concurrent.
+func (x *Executor) listEntry(bucketType string, key []byte, o causal.Object) replica.ListEntry {
+	if !x.isLive(bucketType, o) {
+		return replica.ListEntry{Name: string(key), Context: o.Context.Clone()}
+	}
+	e := replica.ListEntry{Name: string(key), Live: true}
+	for i := range o.Siblings {
+		if s := &o.Siblings[i]; !s.Tombstone {
+			e.Context = e.Context.Join(causal.Vector{{Actor: s.Dot.Actor, Counter: s.Dot.Counter}})
+		}
+	}
+	return e
 }
 
 // listRange calls yield for the objects in a range of the engine's keys, in order, until yield returns false. The

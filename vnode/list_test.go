@@ -81,3 +81,13 @@ func TestListGroups(t *testing.T) {
 		b.answers(m, replica.ListAnswer{Entries: want[3:], Done: true})
 	}
 }
+
+// TestKeyIsListedWithTheDotsOfItsValues lists a key whose context has an entry that another owner may have left out.
+// A deletion at that owner must still cover what is listed here.
+func TestKeyIsListedWithTheDotsOfItsValues(t *testing.T) {
+	b := newOwner(t)
+	b.do(replicated("k", "v", foreign(2), foreign(1)))
+	b.answers(replica.List{Type: "default", Bucket: "b"}, replica.ListAnswer{
+		Entries: []replica.ListEntry{{Name: "k", Live: true, Context: covering(foreign(2))}}, Done: true,
+	})
+}
