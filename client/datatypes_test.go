@@ -145,6 +145,11 @@ func TestAddAndRemoveInOneUpdate(t *testing.T) {
 		is(t, b.Update(t.Context(), "k", []client.Change{add, client.Add("b"), client.In("s", add), remove}), nil)
 		s.expect(read, `fetch{}`, `update{options{} changes{add:"a"}}`, `update{}`)
 		is(t, b.Update(t.Context(), "k", []client.Change{remove, add}), nil)
+
+		// Sets of one map are told apart by their names.
+		const inS, inT = `fields{name:"s" kind:DATA_KIND_SET} `, `fields{name:"t" kind:DATA_KIND_SET} `
+		s.expect(fetch(`r{symbol:QUORUM} `+inT+`element:"a"`), `fetch{}`, `update{options{} changes{`+inS+`add:"a"}}`, `update{}`)
+		is(t, b.Update(t.Context(), "k", []client.Change{client.In("s", add), client.In("t", add), client.In("t", remove)}), nil)
 	})
 }
 

@@ -61,3 +61,23 @@ func TestExpiredByTheClocks(t *testing.T) {
 		})
 	}
 }
+
+// A member that starts while the only other one is down tells its upkeep so, and lets it delete no expired values.
+func TestUpkeepOfAMemberThatIsAlone(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 2)
+	a, b := c.members[0], c.members[1]
+	until(t, "both clocks are known", func() bool {
+		_, deletes := a.keeper.newLook().ExpiredBy()
+		return deletes
+	})
+	stop(t, b)
+	stop(t, a)
+	config := a.config
+	config.StartWithin = 0
+	look := startConfig(t, config).keeper.newLook()
+	_, deletes := look.ExpiredBy()
+	equal(t, "deletes expired values", deletes, false)
+	equal(t, "the other member is up", look.Up(b.coord.self), false)
+	equal(t, "overloaded", look.Overloaded, false)
+}

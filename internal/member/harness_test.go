@@ -59,6 +59,7 @@ func stop(t *testing.T, m *Member) {
 	until(t, "admission counts no request", func() bool { return m.admitter.load().Idle() })
 	equal(t, "unawaited writes after Close", len(m.unawaited), 0)
 	equal(t, "transfers after Close", len(m.keeper.transfers.snapshot()), 0)
+	equal(t, "large reads that wait", m.coord.largeReads.waiting.Load(), 0)
 	equal(t, "large reads have released their bytes", m.coord.largeReads.bytes.TryAcquire(largeReadsBytesMax), true)
 	if _, err := ReadEndpoints(m.config.DataDir); err == nil {
 		t.Error("the endpoints are still published after Close")

@@ -95,12 +95,18 @@ func (k *keeper) run(ctx context.Context) {
 
 // look makes the machine search for work that is due.
 func (k *keeper) look(ctx context.Context) {
-	agreed, overloaded := k.coord.node.State(), k.coord.full()
-	k.transfers.setRate(upkeep.Share(overloaded, agreed.Settings.TransferRate))
-	k.step(ctx, upkeep.Look{
-		State: agreed, Up: k.coord.Up, Overloaded: overloaded,
+	look := k.newLook()
+	k.transfers.setRate(upkeep.Share(look.Overloaded, look.State.Settings.TransferRate))
+	k.step(ctx, look)
+}
+
+// newLook returns what the member knows at present about the cluster, its own load and the time.
+func (k *keeper) newLook() upkeep.Look {
+	agreed := k.coord.node.State()
+	return upkeep.Look{
+		State: agreed, Up: k.coord.Up, Overloaded: k.coord.full(),
 		ExpiredBy: func() (time.Time, bool) { return expiredBy(k.coord.node.Clocks(), agreed) },
-	})
+	}
 }
 
 func (k *keeper) step(ctx context.Context, e upkeep.Event) {

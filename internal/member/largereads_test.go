@@ -86,6 +86,7 @@ func TestLargeReadsAreBounded(t *testing.T) {
 				if began.Load() != tt.underWay || refused.Load() != largeReadsWaitingMax+more {
 					t.Errorf("%d reads began and %d were refused, want %d and %d", began.Load(), refused.Load(), tt.underWay, largeReadsWaitingMax+more)
 				}
+				equal(t, "reads that still count as waiting", l.waiting.Load(), 0)
 			})
 		})
 	}
