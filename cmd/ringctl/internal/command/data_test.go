@@ -121,6 +121,9 @@ func TestDelete(t *testing.T) {
 	if code, out, _ := s.run("get", "b", "k", "-o", "json", "--sibling", "1"); code != exit.OK || !strings.Contains(out, `"value": "2"`) {
 		t.Errorf("what came after the read is gone: %d\n%s", code, out)
 	}
+	s.ok("put", "b", "other", "1")
+	s.ok("delete", "b", "other", "--context", "")
+	s.fails(exit.NotFound, "not found", "get", "b", "other")
 	s.ok("delete", "b", "k")
 	s.fails(exit.NotFound, "not found", "get", "b", "k")
 	code, out, _ := s.run("get", "b", "k", "-o", "json")

@@ -194,6 +194,9 @@ func (f *contextFlags) option(cmd *cobra.Command) (writeOption, error) {
 	if f.ifMatch {
 		return client.IfMatch(c), nil
 	}
+	if len(c) == 0 {
+		return nil, nil // scripts pass an empty --context to mean none
+	}
 	return client.Replaces(c), nil
 }
 
