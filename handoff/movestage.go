@@ -29,9 +29,9 @@ const (
 	// the data is sent, the slot is fenced after so many all the same, and the last comparison brings the
 	// rest.
 	catchUpRounds = 8
-	// catchUpDiffering is how many keys may differ in a comparison for the fence to follow. Sending so few
-	// keys takes about as long as the last comparison itself. The old owner refuses requests for the slot
-	// during both.
+	// catchUpDiffering is how many keys may differ in a comparison for the fence to follow. The old owner
+	// refuses requests for the slot during the last comparison, so that comparison has to be short. With so few
+	// keys, it spends about as long sending them as finding them.
 	catchUpDiffering = 64
 )
 

@@ -24,8 +24,8 @@ func (p *Put) stepPreRead(now time.Time, e replica.Event, fx *Effects) {
 	}
 	w := &p.coordinate.Write
 	if found.Err != nil && p.view.Quorums.Sloppy && !w.IfAbsent && !w.IfMatch && !w.Context.Empty() {
-		// No owner could be asked. A sloppy write goes on, and the value that it should replace may remain as a
-		// sibling.
+		// The read failed, for example because too few members answered. A sloppy write goes on, and the value
+		// that it should replace may remain as a sibling.
 		p.begin(now, fx)
 		return
 	}

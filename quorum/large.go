@@ -61,7 +61,7 @@ func (p *Put) allowance() replica.Size {
 }
 
 // leads reports whether this member is the first owner that is up, as far as it knows. A member that was handed
-// the write by another owner always leads.
+// the write by another owner always counts as the first. This role is unrelated to the raft leader.
 func (p *Put) leads() bool {
 	for _, c := range p.view.Owners {
 		if c.ID == p.view.Self || p.coordinate.Write.HandedOver {

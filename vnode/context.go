@@ -22,9 +22,9 @@ const (
 	pastAge = 10 * time.Minute
 )
 
-// shortenContext removes the entries that no owner needs from the context of a key that is being written. Before is the
-// object before the write, after the one that the write led to. A member that crashed gives dots under a new
-// actor. Without shortenContext, each actor would leave an entry for ever.
+// shortenContext removes the entries that no owner needs from the context of a key that is being written. The
+// parameters before and after are the key's object without and with the write. A member that crashed gives dots
+// under a new actor. Without shortenContext, each actor would leave an entry for ever.
 //
 // The vnode learns by comparisons what all owners have seen, about once a minute. A key that is written more
 // often has always changed since the last comparison. So the vnode remembers an earlier state of the key until
