@@ -28,6 +28,15 @@ func TestUpgrade(t *testing.T) {
 	s = mustApply(t, s, saying(s, 2, 9)) // of a later release
 	expect(4, false)
 	gone := s.Members[memberID(3)]
+	for i := range 8 { // a member counts in every role and at every stage, as long as it may run
+		m := gone
+		m.Leaving, m.Placed = i&1 != 0, i&2 != 0
+		if i&4 != 0 {
+			m.Role = RoleGateway
+		}
+		s.Members[m.ID] = m
+		expect(4, false)
+	}
 	gone.Gone = true
 	s.Members[gone.ID] = gone
 	expect(5, true)

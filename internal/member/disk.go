@@ -142,10 +142,15 @@ func freeBytes(path string) (int64, error) {
 	if err := syscall.Statfs(path, &s); err != nil {
 		return 0, fmt.Errorf("statfs %s: %w", path, err)
 	}
+	return usableBytes(s), nil
+}
+
+// usableBytes returns the free space of a file system, without the blocks that only root may use.
+func usableBytes(s syscall.Statfs_t) int64 {
 	if s.Blocks == 0 {
-		return math.MaxInt64, nil // the file system does not tell its size
+		return math.MaxInt64 // the file system does not tell its size
 	}
-	return int64(s.Bavail) * int64(s.Bsize), nil
+	return int64(s.Bavail) * int64(s.Bsize)
 }
 
 const (

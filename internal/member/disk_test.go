@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"os"
 	"path/filepath"
 	"strings"
@@ -77,4 +78,11 @@ func TestRoomLevels(t *testing.T) {
 	}
 	d.watch(cancelled(), func() int64 { return 0 }, func(vnode.RoomLevel) { t.Error("the level changed although the free space is unknown") })
 	must(t, waitForRoom(t.Context(), filepath.Join(d.path, "a", "b"), discard))
+}
+
+// Blocks that are reserved for root don't count as free. A file system that does not tell its size is never full.
+func TestUsableBytes(t *testing.T) {
+	equal(t, "with reserved blocks", usableBytes(syscall.Statfs_t{Blocks: 100, Bfree: 8, Bavail: 3, Bsize: 512}), 1536)
+	equal(t, "full", usableBytes(syscall.Statfs_t{Blocks: 100, Bfree: 5, Bsize: 512}), 0)
+	equal(t, "without a size", usableBytes(syscall.Statfs_t{Bsize: 512}), math.MaxInt64)
 }
