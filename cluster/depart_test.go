@@ -90,15 +90,19 @@ func handOver(t *testing.T, h *host, change state.Change, from, to ring.MemberID
 	mustAgree(t, h, state.Command{FinishMoves: &state.FinishMoves{Numbers: numbers}})
 }
 
+// leaderOf waits until one of the hosts leads. On a busy machine, there may be an election at any time.
 func leaderOf(t *testing.T, hosts []*host) *host {
 	t.Helper()
-	for _, h := range hosts {
-		if id, ok := h.node.leader(); ok && id == h.node.ID() {
-			return h
+	for ctx := within(t); ; {
+		for _, h := range hosts {
+			if id, ok := h.node.leader(); ok && id == h.node.ID() {
+				return h
+			}
+		}
+		if !sleep(ctx, retryEvery) {
+			t.Fatal("no member leads")
 		}
 	}
-	t.Fatal("no member leads")
-	return nil
 }
 
 // rolesAre waits for a condition on the roles in the log, as h sees them. Only the leader is told when they

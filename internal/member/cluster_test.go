@@ -44,10 +44,32 @@ func startCluster(t *testing.T, size int) *testCluster {
 		m.peers.Handle(c.filters[m])
 	}
 	for _, m := range c.members {
-		m.peers.SetPeers(nil) // only new streams use the filters
+		// Only new streams use the filters, and a stream that is being opened survives SetPeers.
+		until(t, "all streams pass the filters", func() bool {
+			m.peers.SetPeers(nil)
+			connect(t, c.members...)
+			return !slices.ContainsFunc(c.members, func(to *Member) bool { return to != m && !c.isFiltered(t, m, to) })
+		})
 	}
-	connect(t, c.members...)
 	return c
+}
+
+// probes has a message for each stream between two members. The index is the partition to send it to.
+var probes = []replica.Message{replica.Read{Key: key("k")}, replica.Read{Key: key("k")}, replica.Heads{}}
+
+// isFiltered reports whether all streams from one member to another pass the receiver's filter.
+func (c *testCluster) isFiltered(t *testing.T, from, to *Member) bool {
+	defer c.filters[to].clear()
+	c.filters[to].set(t, func(env replica.Envelope, back peer.Answerer) bool {
+		back.Answer(answerTo(env, refusal(replica.KindPrecondition)))
+		return true
+	})
+	for p, message := range probes {
+		if f, ok := ask(t, from, to, ring.PartitionID(p), message).(replica.Failure); !ok || f.Err.Kind != replica.KindPrecondition {
+			return false
+		}
+	}
+	return true
 }
 
 // share gives every member the newest agreed state that any of them has.
@@ -73,7 +95,7 @@ func connect(t *testing.T, members ...*Member) {
 	share(t, members...)
 	for _, from := range members {
 		for _, to := range members {
-			for p, message := range []replica.Message{replica.Read{Key: key("k")}, replica.Read{Key: key("k")}, replica.Heads{}} {
+			for p, message := range probes {
 				until(t, "the members are connected", func() bool { return ask(t, from, to, ring.PartitionID(p), message) != nil })
 			}
 		}
