@@ -90,17 +90,23 @@ func handOver(t *testing.T, h *host, change state.Change, from, to ring.MemberID
 	mustAgree(t, h, state.Command{FinishMoves: &state.FinishMoves{Numbers: numbers}})
 }
 
-// leaderOf waits until one of the hosts leads. On a busy machine, there may be an election at any time.
 func leaderOf(t *testing.T, hosts []*host) *host {
+	t.Helper()
+	return awaitHost(t, hosts, true)
+}
+
+// awaitHost waits for a host that leads, or for one that follows a leader. On a busy machine, there may be an
+// election at any time.
+func awaitHost(t *testing.T, hosts []*host, leads bool) *host {
 	t.Helper()
 	for ctx := within(t); ; {
 		for _, h := range hosts {
-			if id, ok := h.node.leader(); ok && id == h.node.ID() {
+			if id, ok := h.node.leader(); ok && (id == h.node.ID()) == leads {
 				return h
 			}
 		}
 		if !sleep(ctx, retryEvery) {
-			t.Fatal("no member leads")
+			t.Fatal("no member knows a leader")
 		}
 	}
 }

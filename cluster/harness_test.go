@@ -184,13 +184,8 @@ func voting(h *host, n int) {
 }
 
 func follower(t *testing.T, hosts []*host) *host {
-	for _, h := range hosts {
-		if id, ok := h.node.leader(); ok && id != h.node.ID() {
-			return h
-		}
-	}
-	t.Fatal("no member follows")
-	return nil
+	t.Helper()
+	return awaitHost(t, hosts, false)
 }
 
 func copyDir(t *testing.T, from, to string) {
