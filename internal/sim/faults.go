@@ -322,6 +322,12 @@ func (w *world) startRestored(m *member) {
 		knows := w.where(func(o *member) bool {
 			return o.up && w.net.connected(m, o) && o.state.Members[m.id].Starts > last
 		})
+		if len(knows) == 0 && w.healed && w.recovered {
+			// The recovery forgot m's last start, so no member could refuse the copy. The operator does not use it.
+			m.dead = true
+			w.replaceLater(m)
+			return
+		}
 		if len(knows) == 0 {
 			w.startRestored(m)
 			return
