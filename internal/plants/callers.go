@@ -86,6 +86,7 @@ var callers = []Plant{
 			x.askEntriesOf(i, replica.Entries{Class: ask.Class, Leaves: rest}, fx)`,
 		}},
 		Simulated: &Simulated{Violations: []string{stale, counted}},
+		Tested:    &Tested{Package: "./handoff", Test: "TestExchangeWithTinyPages"},
 	},
 	{
 		Name:    "former-owner-trusts-earlier-life",

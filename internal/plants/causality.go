@@ -75,6 +75,7 @@ var causality = []Plant{
 			New:  " {",
 		}},
 		Simulated: &Simulated{Violations: []string{stale, counted}},
+		Tested:    &Tested{Package: "./quorum", Test: "TestScenarios"},
 	},
 	{
 		Name:    "actor-kept-over-a-crash",

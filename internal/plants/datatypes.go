@@ -13,6 +13,7 @@ var dataTypes = []Plant{
 		part, w.Change = crdt.Record(attempt), crdt.Assign
 `,
 		}},
+		Tested: &Tested{Package: "./api", Test: "TestWritesOfChanges"},
 	},
 	{
 		Name:    "increments-beside-each-other-are-lost",
@@ -32,6 +33,7 @@ var dataTypes = []Plant{
 	if !live {
 `,
 		}},
+		Tested: &Tested{Package: "./crdt", Test: "TestCounter"},
 	},
 	{
 		Name:    "records-summed-up-twice",
@@ -52,5 +54,6 @@ var dataTypes = []Plant{
 			Old:  "(m.Write.Change.Blind() && !m.Write.Delete)",
 			New:  "m.Write.Change.Blind()",
 		}},
+		Tested: &Tested{Package: "./vnode", Test: "TestWritesWithoutAContext"},
 	},
 }

@@ -31,6 +31,7 @@ var durability = []Plant{
 			New:  "p.answerNow(answer)",
 		}},
 		Simulated: &Simulated{Violations: []string{"which was acknowledged or read", "lost some of what clients were told", stale, counted}},
+		Tested:    &Tested{Package: "./vnode", Test: "TestReadWaitsForTheSyncThatCoversIt"},
 	},
 	{
 		Name:    "not-found-on-read-error",
@@ -70,6 +71,7 @@ var durability = []Plant{
 `,
 		}},
 		Simulated: &Simulated{Violations: []string{stale, counted}},
+		Tested:    &Tested{Package: "./vnode", Test: "TestChecksRebuildTheIndexes"},
 	},
 	{
 		Name:    "seen-kept-when-a-slot-was-dropped",
@@ -96,6 +98,7 @@ var durability = []Plant{
 `,
 		}},
 		Simulated: &Simulated{Violations: []string{stale, counted}},
+		Tested:    &Tested{Package: "./vnode", Test: "TestIncompleteVnode"},
 	},
 	{
 		Name:    "older-copy-of-the-directory-goes-on",
@@ -105,6 +108,7 @@ var durability = []Plant{
 			Old:  "\treturn r, oldDirectoryError(r.Count, count)",
 			New:  "\treturn StartRecord{Count: count}, nil",
 		}},
+		Tested: &Tested{Package: "./cluster/state", Test: "TestLearn"},
 	},
 	{
 		Name:    "keeps-records-that-were-dropped",
@@ -115,5 +119,6 @@ var durability = []Plant{
 			New:  "",
 		}},
 		Simulated: &Simulated{Violations: []string{stale, counted, "the hash tree of", "which was acknowledged or read"}},
+		Tested:    &Tested{Package: "./vnode/cache", Test: "TestCacheReadsAsTheEngine"},
 	},
 }

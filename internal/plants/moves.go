@@ -22,6 +22,7 @@ var moves = []Plant{
 			New:  "if _, ok := m.(replica.Store); !ok && (from != r.Self || !compares(m)) {",
 		}},
 		Simulated: &Simulated{Violations: []string{stale, counted}},
+		Tested:    &Tested{Package: "./vnode", Test: "TestFence"},
 	},
 	{
 		Name:    "settled-before-the-last-comparison",
@@ -32,6 +33,7 @@ var moves = []Plant{
 			New:  "MoveStage {\n	if s == MoveFencing {\n		return MoveCompleting\n	}\n	return s + 1\n}",
 		}},
 		Simulated: &Simulated{Violations: []string{stale, counted}},
+		Tested:    &Tested{Package: "./handoff", Test: "TestMoveUnderWrites"},
 	},
 	{
 		Name:    "moved-without-a-fence",
@@ -52,6 +54,7 @@ var moves = []Plant{
 			New:  "return s.arrival <= r.Arrival",
 		}},
 		Simulated: &Simulated{Violations: []string{stale, counted}},
+		Tested:    &Tested{Package: "./vnode", Test: "TestSlotArrives"},
 	},
 	{
 		Name:    "former-owner-keeps-it-to-itself",

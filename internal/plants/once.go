@@ -29,6 +29,7 @@ var once = []Plant{
 `,
 		}},
 		Simulated: &Simulated{Violations: []string{counted}},
+		Tested:    &Tested{Package: "./crdt", Test: "TestRecordsCountOnce"},
 	},
 	{
 		Name:    "expired-requests-are-taken",
@@ -39,6 +40,7 @@ var once = []Plant{
 			New:  "case drawn.After(p.closedUpTo), !drawn.After(now.Add(-window)):",
 		}},
 		Simulated: &Simulated{Violations: []string{counted}},
+		Tested:    &Tested{Package: "./vnode", Test: "TestClosedTimesOutlastACrash"},
 	},
 	{
 		Name:    "records-summed-up-by-the-clock",

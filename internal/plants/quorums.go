@@ -75,5 +75,6 @@ var quorums = []Plant{
 			New:  "sent.Generation < r.OwnersChanged(id).Generation",
 		}},
 		Simulated: &Simulated{Violations: []string{stale, counted}},
+		Tested:    &Tested{Package: "./vnode", Test: "TestOlderRings"},
 	},
 }

@@ -22,6 +22,7 @@ var readers = []Plant{
 			New:  `unavailable(max(q.W, q.PW), acks, acks > 0, p.lastErr)`,
 		}},
 		Simulated: &Simulated{Violations: []string{"which was refused as certainly not applied", counted}},
+		Tested:    &Tested{Package: "./quorum", Test: "TestWritesKeepTheirPromises"},
 	},
 	{
 		Name:    "keeps-sums-of-last-clean-stop",
@@ -32,6 +33,7 @@ var readers = []Plant{
 			New:  "\tp.trees = decodeTrees",
 		}},
 		Simulated: &Simulated{Violations: []string{"the hash tree of partition", counted}},
+		Tested:    &Tested{Package: "./vnode", Test: "TestRandomRequestsAgainstAModel"},
 	},
 	{
 		Name:    "acknowledges-repeat-before-sync",

@@ -104,5 +104,6 @@ var repairs = []Plant{
 			},
 		},
 		Simulated: &Simulated{Violations: []string{"lost some of what clients were told", "is back", counted}},
+		Tested:    &Tested{Package: "./vnode", Test: "TestPagesOfIndexes"},
 	},
 }
