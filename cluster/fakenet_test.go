@@ -16,7 +16,7 @@ type fakeNet struct {
 	mu struct {
 		sync.Mutex
 		hosts   map[string]*fakeTransport
-		cut     map[string]bool       // hosts that reach nobody and that nobody reaches
+		cut     map[string]bool       // hosts that are cut off from the rest, but reach each other
 		conns   map[string][]net.Conn // of the log, by both addresses
 		names   map[string][]string   // of several addresses; the lookup of a name without any fails
 		scripts map[string]script     // answer in place of a member
@@ -73,7 +73,7 @@ func (f *fakeNet) find(from, to string) (*fakeTransport, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	h := f.mu.hosts[to]
-	if h == nil || f.mu.cut[from] || f.mu.cut[to] {
+	if h == nil || f.mu.cut[from] != f.mu.cut[to] {
 		return nil, errDown
 	}
 	return h, nil
