@@ -208,10 +208,11 @@ func TestRecoverRefused(t *testing.T) {
 	f.setCut(hosts[2].addr, true)
 	hosts[2].start()
 	f.setCut(hosts[2].addr, false)
-	if _, ok := hosts[2].node.leader(); !ok {
+	hosts[2].until("the others are in no election", func() bool {
 		_, err = hosts[2].node.adoptNewest(within(t))
-		mustSay(t, err, "the members have a leader")
-	}
+		return err != nil
+	})
+	mustSay(t, err, "the members have a leader")
 	mustNotHaveChanged(t, hosts[2])
 
 	hosts[0].stop()

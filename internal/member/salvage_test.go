@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
@@ -77,6 +78,14 @@ func TestSalvage(t *testing.T) {
 	t.Run("the slot seems to have moved", func(t *testing.T) {
 		for _, kind := range []replica.Kind{replica.KindStaleRing, replica.KindNotOwner} {
 			refuse[replica.Transfer](t, c.filters[b], kind, salvageTries-1)
+			refuses := *c.filters[b].takes.Load()
+			c.filters[b].set(t, func(env replica.Envelope, back peer.Answerer) bool {
+				// After a refusal, salvage asks the leader. On a busy machine, there may be an election.
+				for tick := time.Tick(10 * time.Millisecond); a.node.Refresh(t.Context()) != nil && t.Context().Err() == nil; {
+					<-tick
+				}
+				return refuses(env, back)
+			})
 			run(t, fill(t, newKey()), api.SalvageProgress{ObjectsRead: 1, CopiesChanged: 2})
 		}
 	})
