@@ -1992,7 +1992,7 @@ var File_ringd_v1_admin_proto protoreflect.FileDescriptor
 
 const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\n" +
-	"\x14ringd/v1/admin.proto\x12\bringd.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x18ringd/v1/datatypes.proto\x1a\x19ringd/v1/membership.proto\x1a\x16ringd/v1/options.proto\x1a\x15ringd/v1/repair.proto\x1a\x17ringd/v1/settings.proto\"\xf3\x04\n" +
+	"\x14ringd/v1/admin.proto\x12\bringd.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x18ringd/v1/datatypes.proto\x1a\x19ringd/v1/membership.proto\x1a\x16ringd/v1/options.proto\x1a\x15ringd/v1/repair.proto\x1a\x13ringd/v1/rule.proto\x1a\x17ringd/v1/settings.proto\"\xf3\x04\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12!\n" +
@@ -2172,32 +2172,46 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\n" +
 	"last_error\x18\v \x01(\tR\tlastError\x12'\n" +
 	"\x0fpartitions_left\x18\f \x03(\rR\x0epartitionsLeft\x12\x12\n" +
-	"\x04done\x18\r \x01(\bR\x04done2\xff\f\n" +
-	"\x05Admin\x12;\n" +
-	"\x06Status\x12\x17.ringd.v1.StatusRequest\x1a\x18.ringd.v1.StatusResponse\x125\n" +
-	"\x04Ring\x12\x15.ringd.v1.RingRequest\x1a\x16.ringd.v1.RingResponse\x12>\n" +
-	"\aMembers\x12\x18.ringd.v1.MembersRequest\x1a\x19.ringd.v1.MembersResponse\x12J\n" +
-	"\vStageChange\x12\x1c.ringd.v1.StageChangeRequest\x1a\x1d.ringd.v1.StageChangeResponse\x128\n" +
-	"\x05Abort\x12\x16.ringd.v1.AbortRequest\x1a\x17.ringd.v1.AbortResponse\x125\n" +
-	"\x04Plan\x12\x15.ringd.v1.PlanRequest\x1a\x16.ringd.v1.PlanResponse\x12;\n" +
-	"\x06Commit\x12\x17.ringd.v1.CommitRequest\x1a\x18.ringd.v1.CommitResponse\x12;\n" +
-	"\x06Cancel\x12\x17.ringd.v1.CancelRequest\x1a\x18.ringd.v1.CancelResponse\x12M\n" +
-	"\fRemoveMember\x12\x1d.ringd.v1.RemoveMemberRequest\x1a\x1e.ringd.v1.RemoveMemberResponse\x12Y\n" +
-	"\x10CreateBucketType\x12!.ringd.v1.CreateBucketTypeRequest\x1a\".ringd.v1.CreateBucketTypeResponse\x12V\n" +
-	"\x0fListBucketTypes\x12 .ringd.v1.ListBucketTypesRequest\x1a!.ringd.v1.ListBucketTypesResponse\x12_\n" +
-	"\x12DescribeBucketType\x12#.ringd.v1.DescribeBucketTypeRequest\x1a$.ringd.v1.DescribeBucketTypeResponse\x12Y\n" +
-	"\x10UpdateBucketType\x12!.ringd.v1.UpdateBucketTypeRequest\x1a\".ringd.v1.UpdateBucketTypeResponse\x12>\n" +
-	"\aInspect\x12\x18.ringd.v1.InspectRequest\x1a\x19.ringd.v1.InspectResponse\x12J\n" +
-	"\vGetSettings\x12\x1c.ringd.v1.GetSettingsRequest\x1a\x1d.ringd.v1.GetSettingsResponse\x12S\n" +
-	"\x0eUpdateSettings\x12\x1f.ringd.v1.UpdateSettingsRequest\x1a .ringd.v1.UpdateSettingsResponse\x12=\n" +
-	"\x06Repair\x12\x17.ringd.v1.RepairRequest\x1a\x18.ringd.v1.RepairProgress0\x01\x12D\n" +
-	"\tTransfers\x12\x1a.ringd.v1.TransfersRequest\x1a\x1b.ringd.v1.TransfersResponse\x12=\n" +
-	"\x06Verify\x12\x17.ringd.v1.VerifyRequest\x1a\x18.ringd.v1.VerifyProgress0\x01\x12I\n" +
+	"\x04done\x18\r \x01(\bR\x04done2\xf5\x0e\n" +
+	"\x05Admin\x12C\n" +
+	"\x06Status\x12\x17.ringd.v1.StatusRequest\x1a\x18.ringd.v1.StatusResponse\"\x06\x82\x90\x1c\x02\x18\x01\x12=\n" +
+	"\x04Ring\x12\x15.ringd.v1.RingRequest\x1a\x16.ringd.v1.RingResponse\"\x06\x82\x90\x1c\x02\x18\x01\x12F\n" +
+	"\aMembers\x12\x18.ringd.v1.MembersRequest\x1a\x19.ringd.v1.MembersResponse\"\x06\x82\x90\x1c\x02\x18\x01\x12V\n" +
+	"\vStageChange\x12\x1c.ringd.v1.StageChangeRequest\x1a\x1d.ringd.v1.StageChangeResponse\"\n" +
+	"\x82\x90\x1c\x06\b\x04\x10\x01(\x01\x12D\n" +
+	"\x05Abort\x12\x16.ringd.v1.AbortRequest\x1a\x17.ringd.v1.AbortResponse\"\n" +
+	"\x82\x90\x1c\x06\b\x04\x10\x01(\x01\x12?\n" +
+	"\x04Plan\x12\x15.ringd.v1.PlanRequest\x1a\x16.ringd.v1.PlanResponse\"\b\x82\x90\x1c\x04\b\x04\x10\x01\x12G\n" +
+	"\x06Commit\x12\x17.ringd.v1.CommitRequest\x1a\x18.ringd.v1.CommitResponse\"\n" +
+	"\x82\x90\x1c\x06\b\x04\x10\x01(\x01\x12G\n" +
+	"\x06Cancel\x12\x17.ringd.v1.CancelRequest\x1a\x18.ringd.v1.CancelResponse\"\n" +
+	"\x82\x90\x1c\x06\b\x04\x10\x01(\x01\x12Y\n" +
+	"\fRemoveMember\x12\x1d.ringd.v1.RemoveMemberRequest\x1a\x1e.ringd.v1.RemoveMemberResponse\"\n" +
+	"\x82\x90\x1c\x06\b\x04\x10\x01(\x01\x12e\n" +
+	"\x10CreateBucketType\x12!.ringd.v1.CreateBucketTypeRequest\x1a\".ringd.v1.CreateBucketTypeResponse\"\n" +
+	"\x82\x90\x1c\x06\b\x04\x10\x01(\x01\x12^\n" +
+	"\x0fListBucketTypes\x12 .ringd.v1.ListBucketTypesRequest\x1a!.ringd.v1.ListBucketTypesResponse\"\x06\x82\x90\x1c\x02\x18\x01\x12g\n" +
+	"\x12DescribeBucketType\x12#.ringd.v1.DescribeBucketTypeRequest\x1a$.ringd.v1.DescribeBucketTypeResponse\"\x06\x82\x90\x1c\x02\x18\x01\x12e\n" +
+	"\x10UpdateBucketType\x12!.ringd.v1.UpdateBucketTypeRequest\x1a\".ringd.v1.UpdateBucketTypeResponse\"\n" +
+	"\x82\x90\x1c\x06\b\x04\x10\x02(\x01\x12H\n" +
+	"\aInspect\x12\x18.ringd.v1.InspectRequest\x1a\x19.ringd.v1.InspectResponse\"\b\x82\x90\x1c\x04\b\x04\x10\x02\x12R\n" +
+	"\vGetSettings\x12\x1c.ringd.v1.GetSettingsRequest\x1a\x1d.ringd.v1.GetSettingsResponse\"\x06\x82\x90\x1c\x02\x18\x01\x12_\n" +
+	"\x0eUpdateSettings\x12\x1f.ringd.v1.UpdateSettingsRequest\x1a .ringd.v1.UpdateSettingsResponse\"\n" +
+	"\x82\x90\x1c\x06\b\x04\x10\x01(\x01\x12I\n" +
+	"\x06Repair\x12\x17.ringd.v1.RepairRequest\x1a\x18.ringd.v1.RepairProgress\"\n" +
+	"\x82\x90\x1c\x06\b\x04\x10\x01(\x010\x01\x12N\n" +
+	"\tTransfers\x12\x1a.ringd.v1.TransfersRequest\x1a\x1b.ringd.v1.TransfersResponse\"\b\x82\x90\x1c\x04\b\x04\x10\x01\x12I\n" +
+	"\x06Verify\x12\x17.ringd.v1.VerifyRequest\x1a\x18.ringd.v1.VerifyProgress\"\n" +
+	"\x82\x90\x1c\x06\b\x04\x10\x01(\x010\x01\x12U\n" +
 	"\n" +
-	"CheckTrees\x12\x1b.ringd.v1.CheckTreesRequest\x1a\x1c.ringd.v1.CheckTreesProgress0\x01\x12[\n" +
-	"\x10RepairIncomplete\x12!.ringd.v1.RepairIncompleteRequest\x1a\".ringd.v1.RepairIncompleteProgress0\x01\x12>\n" +
-	"\aRecover\x12\x18.ringd.v1.RecoverRequest\x1a\x19.ringd.v1.RecoverResponse\x12@\n" +
-	"\aSalvage\x12\x18.ringd.v1.SalvageRequest\x1a\x19.ringd.v1.SalvageProgress0\x01B-Z+github.com/ringd/ringd/api/ringd/v1;ringdv1b\x06proto3"
+	"CheckTrees\x12\x1b.ringd.v1.CheckTreesRequest\x1a\x1c.ringd.v1.CheckTreesProgress\"\n" +
+	"\x82\x90\x1c\x06\b\x04\x10\x01(\x010\x01\x12g\n" +
+	"\x10RepairIncomplete\x12!.ringd.v1.RepairIncompleteRequest\x1a\".ringd.v1.RepairIncompleteProgress\"\n" +
+	"\x82\x90\x1c\x06\b\x04\x10\x01(\x010\x01\x12J\n" +
+	"\aRecover\x12\x18.ringd.v1.RecoverRequest\x1a\x19.ringd.v1.RecoverResponse\"\n" +
+	"\x82\x90\x1c\x06\b\x04\x10\x01(\x01\x12L\n" +
+	"\aSalvage\x12\x18.ringd.v1.SalvageRequest\x1a\x19.ringd.v1.SalvageProgress\"\n" +
+	"\x82\x90\x1c\x06\b\x04\x10\x01(\x010\x01B-Z+github.com/ringd/ringd/api/ringd/v1;ringdv1b\x06proto3"
 
 var (
 	file_ringd_v1_admin_proto_rawDescOnce sync.Once
@@ -2372,6 +2386,7 @@ func file_ringd_v1_admin_proto_init() {
 	file_ringd_v1_membership_proto_init()
 	file_ringd_v1_options_proto_init()
 	file_ringd_v1_repair_proto_init()
+	file_ringd_v1_rule_proto_init()
 	file_ringd_v1_settings_proto_init()
 	file_ringd_v1_admin_proto_msgTypes[4].OneofWrappers = []any{}
 	file_ringd_v1_admin_proto_msgTypes[8].OneofWrappers = []any{}

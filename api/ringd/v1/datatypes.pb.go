@@ -841,7 +841,7 @@ var File_ringd_v1_datatypes_proto protoreflect.FileDescriptor
 
 const file_ringd_v1_datatypes_proto_rawDesc = "" +
 	"\n" +
-	"\x18ringd/v1/datatypes.proto\x12\bringd.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x16ringd/v1/options.proto\"C\n" +
+	"\x18ringd/v1/datatypes.proto\x12\bringd.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x16ringd/v1/options.proto\x1a\x13ringd/v1/rule.proto\"C\n" +
 	"\x05Field\x12&\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x12.ringd.v1.DataKindR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\fR\x04name\"\x8b\x02\n" +
@@ -906,10 +906,10 @@ const file_ringd_v1_datatypes_proto_rawDesc = "" +
 	"\rDATA_KIND_MAP\x10\x04\x12\x16\n" +
 	"\x12DATA_KIND_REGISTER\x10\x05\x12\x12\n" +
 	"\x0eDATA_KIND_FLAG\x10\x06\x12\x1b\n" +
-	"\x17DATA_KIND_HYPER_LOG_LOG\x10\a2\x82\x01\n" +
-	"\tDataTypes\x12;\n" +
-	"\x06Update\x12\x17.ringd.v1.UpdateRequest\x1a\x18.ringd.v1.UpdateResponse\x128\n" +
-	"\x05Fetch\x12\x16.ringd.v1.FetchRequest\x1a\x17.ringd.v1.FetchResponseB-Z+github.com/ringd/ringd/api/ringd/v1;ringdv1b\x06proto3"
+	"\x17DATA_KIND_HYPER_LOG_LOG\x10\a2\x96\x01\n" +
+	"\tDataTypes\x12E\n" +
+	"\x06Update\x12\x17.ringd.v1.UpdateRequest\x1a\x18.ringd.v1.UpdateResponse\"\b\x82\x90\x1c\x04\b\x02\x10\x02\x12B\n" +
+	"\x05Fetch\x12\x16.ringd.v1.FetchRequest\x1a\x17.ringd.v1.FetchResponse\"\b\x82\x90\x1c\x04\b\x01\x10\x02B-Z+github.com/ringd/ringd/api/ringd/v1;ringdv1b\x06proto3"
 
 var (
 	file_ringd_v1_datatypes_proto_rawDescOnce sync.Once
@@ -969,6 +969,7 @@ func file_ringd_v1_datatypes_proto_init() {
 		return
 	}
 	file_ringd_v1_options_proto_init()
+	file_ringd_v1_rule_proto_init()
 	file_ringd_v1_datatypes_proto_msgTypes[1].OneofWrappers = []any{
 		(*Change_Increment)(nil),
 		(*Change_Add)(nil),

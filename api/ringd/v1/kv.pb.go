@@ -1691,7 +1691,7 @@ var File_ringd_v1_kv_proto protoreflect.FileDescriptor
 
 const file_ringd_v1_kv_proto_rawDesc = "" +
 	"\n" +
-	"\x11ringd/v1/kv.proto\x12\bringd.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x18ringd/v1/datatypes.proto\x1a\x16ringd/v1/options.proto\"\xc9\x02\n" +
+	"\x11ringd/v1/kv.proto\x12\bringd.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x18ringd/v1/datatypes.proto\x1a\x16ringd/v1/options.proto\x1a\x13ringd/v1/rule.proto\"\xc9\x02\n" +
 	"\aSibling\x12\x14\n" +
 	"\x05value\x18\x01 \x01(\fR\x05value\x12\x1d\n" +
 	"\n" +
@@ -1821,18 +1821,18 @@ const file_ringd_v1_kv_proto_rawDesc = "" +
 	"\vretry_after\x18\a \x01(\v2\x19.google.protobuf.DurationR\n" +
 	"retryAfter\x12\x1b\n" +
 	"\ttoo_large\x18\b \x01(\bR\btooLarge\x12\x18\n" +
-	"\alasting\x18\t \x01(\bR\alasting2\xc8\x04\n" +
-	"\x02KV\x122\n" +
-	"\x03Get\x12\x14.ringd.v1.GetRequest\x1a\x15.ringd.v1.GetResponse\x12;\n" +
+	"\alasting\x18\t \x01(\bR\alasting2\x9c\x05\n" +
+	"\x02KV\x12<\n" +
+	"\x03Get\x12\x14.ringd.v1.GetRequest\x1a\x15.ringd.v1.GetResponse\"\b\x82\x90\x1c\x04\b\x01\x10\x02\x12E\n" +
 	"\n" +
-	"GetInParts\x12\x14.ringd.v1.GetRequest\x1a\x15.ringd.v1.GetResponse0\x01\x122\n" +
-	"\x03Put\x12\x14.ringd.v1.PutRequest\x1a\x15.ringd.v1.PutResponse\x12;\n" +
-	"\x06Delete\x12\x17.ringd.v1.DeleteRequest\x1a\x18.ringd.v1.DeleteResponse\x12A\n" +
-	"\bBatchGet\x12\x19.ringd.v1.BatchGetRequest\x1a\x1a.ringd.v1.BatchGetResponse\x12A\n" +
-	"\bBatchPut\x12\x19.ringd.v1.BatchPutRequest\x1a\x1a.ringd.v1.BatchPutResponse\x12C\n" +
-	"\bListKeys\x12\x19.ringd.v1.ListKeysRequest\x1a\x1a.ringd.v1.ListKeysResponse0\x01\x12L\n" +
-	"\vListBuckets\x12\x1c.ringd.v1.ListBucketsRequest\x1a\x1d.ringd.v1.ListBucketsResponse0\x01\x12G\n" +
-	"\bPipeline\x12\x1a.ringd.v1.PipelineRequests\x1a\x1b.ringd.v1.PipelineResponses(\x010\x01B-Z+github.com/ringd/ringd/api/ringd/v1;ringdv1b\x06proto3"
+	"GetInParts\x12\x14.ringd.v1.GetRequest\x1a\x15.ringd.v1.GetResponse\"\b\x82\x90\x1c\x04\b\x01\x10\x020\x01\x12<\n" +
+	"\x03Put\x12\x14.ringd.v1.PutRequest\x1a\x15.ringd.v1.PutResponse\"\b\x82\x90\x1c\x04\b\x02\x10\x02\x12E\n" +
+	"\x06Delete\x12\x17.ringd.v1.DeleteRequest\x1a\x18.ringd.v1.DeleteResponse\"\b\x82\x90\x1c\x04\b\x02\x10\x02\x12I\n" +
+	"\bBatchGet\x12\x19.ringd.v1.BatchGetRequest\x1a\x1a.ringd.v1.BatchGetResponse\"\x06\x82\x90\x1c\x02 \x01\x12I\n" +
+	"\bBatchPut\x12\x19.ringd.v1.BatchPutRequest\x1a\x1a.ringd.v1.BatchPutResponse\"\x06\x82\x90\x1c\x02 \x01\x12M\n" +
+	"\bListKeys\x12\x19.ringd.v1.ListKeysRequest\x1a\x1a.ringd.v1.ListKeysResponse\"\b\x82\x90\x1c\x04\b\x03\x10\x020\x01\x12V\n" +
+	"\vListBuckets\x12\x1c.ringd.v1.ListBucketsRequest\x1a\x1d.ringd.v1.ListBucketsResponse\"\b\x82\x90\x1c\x04\b\x03\x10\x030\x01\x12O\n" +
+	"\bPipeline\x12\x1a.ringd.v1.PipelineRequests\x1a\x1b.ringd.v1.PipelineResponses\"\x06\x82\x90\x1c\x02 \x01(\x010\x01B-Z+github.com/ringd/ringd/api/ringd/v1;ringdv1b\x06proto3"
 
 var (
 	file_ringd_v1_kv_proto_rawDescOnce sync.Once
@@ -1956,6 +1956,7 @@ func file_ringd_v1_kv_proto_init() {
 	}
 	file_ringd_v1_datatypes_proto_init()
 	file_ringd_v1_options_proto_init()
+	file_ringd_v1_rule_proto_init()
 	file_ringd_v1_kv_proto_msgTypes[1].OneofWrappers = []any{}
 	file_ringd_v1_kv_proto_msgTypes[3].OneofWrappers = []any{}
 	file_ringd_v1_kv_proto_msgTypes[15].OneofWrappers = []any{
