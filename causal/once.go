@@ -41,6 +41,13 @@ func (o Object) Repeats(incoming Object) bool {
 	})
 }
 
+// MayHaveVoid reports whether o may have a sibling that is void although o.Spent does not say so. That happens if
+// another sibling of o replaced a second attempt of the same request, which o never had. Merging o with an older
+// object that has the second attempt drops the void sibling.
+func (o Object) MayHaveVoid() bool {
+	return len(o.Siblings) > 1 && slices.ContainsFunc(o.Siblings, func(s Sibling) bool { return s.Once })
+}
+
 // Remembers reports whether o has ids of exactly-once requests that were drawn after the given time. If o were
 // removed, another attempt of such a request would be applied again.
 func (o Object) Remembers(after time.Time) bool {

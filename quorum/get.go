@@ -280,13 +280,13 @@ func (g *Get) like(r *reply) *reply {
 
 // suffices reports whether answer i need not be read in full. That is so if it has the whole object, or equals
 // an answer that has. It is also so if the merged object covers it, and its vnode has not seen any of the
-// merged siblings.
+// merged siblings. The exception is an object that may have a void sibling, which an older object can reveal.
 func (g *Get) suffices(i int, merged causal.Object) bool {
 	r := &g.replies[i]
 	if r.whole || g.like(r) != nil {
 		return true
 	}
-	if !merged.Context.Dominates(r.context) {
+	if !merged.Context.Dominates(r.context) || merged.MayHaveVoid() {
 		return false
 	}
 	return !slices.ContainsFunc(merged.Siblings, func(s causal.Sibling) bool {

@@ -48,6 +48,22 @@ func TestReadKeepsSpentRequests(t *testing.T) {
 	}
 }
 
+// Two attempts of an exactly-once request got a dot each. Owner a has the first attempt, and took a write that
+// replaces the second. Only b, which is behind, can tell that both attempts are of one request.
+func TestReadDropsTheTwinOfAReplacedAttempt(t *testing.T) {
+	first, second, replacement := written(1, 1), written(2, 1), written(1, 2).Siblings[0]
+	for _, attempt := range []causal.Object{first, second} {
+		attempt.Siblings[0].Request, attempt.Siblings[0].Once = causal.RequestID{7}, true
+	}
+	d := drive(t, quorum.NewGet(viewAt("a", ""), testKey))
+	d.answer("a", readOf(causal.Write(first, causal.Context{Seen: second.Context}, replacement)))
+	digest := readOf(second)
+	digest.Object = nil
+	d.answer("b", digest)
+	d.answer("b", readOf(second))
+	wantSame(t, "the siblings", d.result.Object.Siblings, []causal.Sibling{replacement})
+}
+
 // Blocking repair has nothing to wait for if the key was never written, and does not try an owner that has failed.
 func TestBlockingRepairWithAFailedOwner(t *testing.T) {
 	read := func(o causal.Object) *driver {
