@@ -162,7 +162,7 @@ var table = []row{
 	{
 		folder:  "client/...",
 		why:     "the client is imported by programs other than members: it brings nothing of the server with it",
-		within:  []string{"client/...", "api/ringd/v1", "ring/...", "causal/..."},
+		within:  []string{"client/...", "api/ringd/v1", "internal/certs", "ring/...", "causal/..."},
 		outside: []string{grpc, protobuf, xsys},
 	},
 	{
@@ -174,7 +174,7 @@ var table = []row{
 	{
 		folder:  "cmd/ringctl/...",
 		why:     "ringctl is a client that prints: it gets all its information from a member",
-		within:  []string{"cmd/ringctl/...", "client/...", "api/ringd/v1", "internal/load/...", "internal/textfile", "internal/version"},
+		within:  []string{"cmd/ringctl/...", "client/...", "api/ringd/v1", "internal/certs", "internal/load/...", "internal/textfile", "internal/version"},
 		outside: []string{grpc, protobuf, cobra, pflag, goPretty, mpb, term, xtext},
 	},
 	{
@@ -193,7 +193,7 @@ var table = []row{
 	{
 		folder: "internal/peer/...", clock: true,
 		why:     "peer carries messages between members and does not look into what they do to data",
-		within:  []string{"internal/peer/...", "ring/...", "causal/...", "crdt/...", "replica/...", "internal/clock"},
+		within:  []string{"internal/peer/...", "internal/certs", "ring/...", "causal/...", "crdt/...", "replica/...", "internal/clock"},
 		outside: []string{grpc, protobuf},
 	},
 	{
@@ -228,6 +228,11 @@ var table = []row{
 		within: []string{"internal/clock"},
 	},
 	{
+		folder: "internal/certs",
+		why:    "certs makes and checks certificates for members and clients alike: it brings nothing of the server with it",
+		within: []string{"internal/textfile"},
+	},
+	{
 		folder: "internal/clock",
 		why:    "clock is where a member reads the time: importing it must bring in nothing else",
 	},
@@ -256,7 +261,7 @@ var table = []row{
 	{
 		folder:  "internal/proctest/...",
 		why:     "proctest starts real ringd processes and speaks to them as any client does",
-		within:  []string{"internal/proctest/...", "internal/process", "client/...", "api/ringd/v1"},
+		within:  []string{"internal/proctest/...", "internal/certs", "internal/process", "client/...", "api/ringd/v1"},
 		outside: []string{grpc},
 	},
 	{

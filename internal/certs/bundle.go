@@ -1,0 +1,139 @@
+package certs
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+)
+
+// Bundle is the contents of the files at one time. It never changes.
+type Bundle struct {
+	files Files
+	cas   []*x509.Certificate
+	roots *x509.CertPool      // of cas; nil stands for the CAs of the operating system
+	chain []*x509.Certificate // the own certificate and its intermediates; empty if there is none
+	own   tls.Certificate
+}
+
+func parseBundle(files Files, t texts) (b *Bundle, err error) {
+	b = &Bundle{files: files}
+	if files.CA != "" {
+		if b.cas, err = parseCertificates(files.CA, t.ca); err != nil {
+			return nil, err
+		}
+		b.roots = poolOf(b.cas)
+	}
+	if files.Cert == "" {
+		return b, nil
+	}
+	if b.chain, err = parseCertificates(files.Cert, t.cert); err != nil {
+		return nil, err
+	}
+	if b.own, err = tls.X509KeyPair(t.cert, t.key); err != nil {
+		if bytes.Contains(t.key, []byte("ENCRYPTED")) {
+			return nil, fmt.Errorf("%s is encrypted with a passphrase: decrypt it with \"openssl pkey\"", files.Key)
+		}
+		return nil, fmt.Errorf("%s does not hold the key of %s: %w", files.Key, files.Cert, err)
+	}
+	return b, nil
+}
+
+func poolOf(all []*x509.Certificate) *x509.CertPool {
+	pool := x509.NewCertPool()
+	for _, cert := range all {
+		pool.AddCert(cert)
+	}
+	return pool
+}
+
+// Certificate returns the own certificate, or nil if there is none.
+func (b *Bundle) Certificate() *x509.Certificate { return b.own.Leaf }
+
+// LogValue implements slog.LogValuer.
+func (b *Bundle) LogValue() slog.Value {
+	attrs := []slog.Attr{slog.Int("cas", len(b.cas))}
+	if c := b.Certificate(); c != nil {
+		attrs = append(attrs, slog.String("issuer", c.Issuer.CommonName), slog.String("until", stamp(c.NotAfter)))
+	}
+	return slog.GroupValue(attrs...)
+}
+
+// ServerConfig returns the configuration for accepting a connection. The other side may come without a
+// certificate, but a certificate that it presents has to be valid.
+func (b *Bundle) ServerConfig() *tls.Config {
+	return &tls.Config{
+		MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{b.own},
+		ClientAuth: tls.VerifyClientCertIfGiven, ClientCAs: b.roots,
+		// A resumed session would go on with the certificates of an earlier handshake.
+		SessionTicketsDisabled: true,
+	}
+}
+
+// ClientConfig returns the configuration for connecting to a member. The handshake applies VerifyServer.
+func (b *Bundle) ClientConfig(host string) *tls.Config {
+	return &tls.Config{
+		MinVersion: tls.VersionTLS12, ServerName: host,
+		// With the field Certificates, a certificate of a CA that the member does not trust would be held back, and
+		// neither side could say what is wrong.
+		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &b.own, nil },
+		// VerifyConnection replaces the built-in verification, which can't do without a host.
+		InsecureSkipVerify: true,
+		VerifyConnection:   func(s tls.ConnectionState) error { return b.VerifyServer(s.PeerCertificates, host) },
+	}
+}
+
+// VerifyServer returns an error unless the chain that a server presented is valid now and names a member. Unless
+// host is empty, it also has to name that DNS name or IP address.
+func (b *Bundle) VerifyServer(chain []*x509.Certificate, host string) error {
+	if _, err := b.verify(chain, x509.ExtKeyUsageServerAuth, host); err != nil {
+		return err
+	}
+	return NamedBy(chain[0]).CheckMember("")
+}
+
+// VerifyClient returns an error unless the chain that a client or a dialing member presented is valid now.
+func (b *Bundle) VerifyClient(chain []*x509.Certificate) error {
+	_, err := b.verify(chain, x509.ExtKeyUsageClientAuth, "")
+	return err
+}
+
+// verify returns the time until which chain is valid, or an error if it is not valid now.
+func (b *Bundle) verify(chain []*x509.Certificate, usage x509.ExtKeyUsage, host string) (until time.Time, err error) {
+	if len(chain) == 0 {
+		return until, errors.New("no certificate was presented")
+	}
+	paths, err := chain[0].Verify(x509.VerifyOptions{
+		Roots: b.roots, Intermediates: poolOf(chain[1:]), KeyUsages: []x509.ExtKeyUsage{usage}, DNSName: host,
+	})
+	if err != nil {
+		return until, invalid(chain[0], err)
+	}
+	for _, path := range paths {
+		if end := firstEnd(path); end.After(until) {
+			until = end
+		}
+	}
+	return until, nil
+}
+
+// firstEnd returns when the first certificate in path expires.
+func firstEnd(path []*x509.Certificate) time.Time {
+	return slices.MinFunc(path, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }).NotAfter
+}
+
+// checkOwn returns an error unless the member with the given name can both dial and accept with b.
+func (b *Bundle) checkOwn(name string) error {
+	if b.roots == nil || len(b.chain) == 0 {
+		return fmt.Errorf("a member needs three files: the CA (%s), its certificate (%s) and its key (%s)", CAFile, CertFile, KeyFile)
+	}
+	if err := cmp.Or(NamedBy(b.chain[0]).CheckMember(name), b.VerifyServer(b.chain, ""), b.VerifyClient(b.chain)); err != nil {
+		return fmt.Errorf("%s: %w", b.files.Cert, err)
+	}
+	return nil
+}

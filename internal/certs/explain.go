@@ -1,0 +1,47 @@
+package certs
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// ErrNoTLS says that the other side of a handshake sent something else than TLS.
+var ErrNoTLS = errors.New("the other side does not use TLS")
+
+// Explain returns the error of a TLS handshake in words that name the certificate and the cause. It returns other
+// errors unchanged.
+func Explain(err error) error {
+	if e, ok := errors.AsType[*tls.CertificateVerificationError](err); ok && len(e.UnverifiedCertificates) > 0 {
+		return invalid(e.UnverifiedCertificates[0], e.Err)
+	}
+	if e, ok := errors.AsType[tls.RecordHeaderError](err); ok && e.Conn != nil {
+		return ErrNoTLS
+	}
+	return err
+}
+
+// invalid explains why the verification of cert failed with err.
+func invalid(cert *x509.Certificate, err error) error {
+	subject, now := "the certificate of "+NamedBy(cert).String(), time.Now()
+	if now.After(cert.NotAfter) {
+		return fmt.Errorf("%s expired at %s: renew it, or check this host's clock", subject, stamp(cert.NotAfter))
+	}
+	if now.Before(cert.NotBefore) {
+		return fmt.Errorf("%s is not valid before %s: check this host's clock", subject, stamp(cert.NotBefore))
+	}
+	if _, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
+		return fmt.Errorf("%s is from the CA %q, which is not trusted here: %w", subject, cert.Issuer.CommonName, err)
+	}
+	if e, ok := errors.AsType[x509.HostnameError](err); ok {
+		return fmt.Errorf("%s is for the hosts %q, not for %q", subject, Hosts(cert), e.Host)
+	}
+	if e, ok := errors.AsType[x509.CertificateInvalidError](err); ok && e.Reason == x509.IncompatibleUsage {
+		return fmt.Errorf("%s lacks an extended key usage: a client needs clientAuth, a member both clientAuth and serverAuth", subject)
+	}
+	return fmt.Errorf("%s: %w", subject, err)
+}
+
+func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
