@@ -70,7 +70,9 @@ func (s *Admin) Status(context.Context, *ringdv1.StatusRequest) (*ringdv1.Status
 	if out.Leader == "" {
 		out.Warnings = append(out.Warnings, "no leader is known: members and bucket types can't be changed until a majority is up")
 	}
-	if err := agreed.CheckOwners(); err != nil {
+	if self.Waiting != "" {
+		out.Warnings = append(out.Warnings, self.Waiting)
+	} else if err := agreed.CheckOwners(); err != nil {
 		out.Warnings = append(out.Warnings, err.Error())
 	}
 	if self.LogLost {

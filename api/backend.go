@@ -91,6 +91,9 @@ func stateOf(b Backend) (*state.State, error) {
 	if agreed := b.State(); agreed != nil {
 		return agreed, nil
 	}
+	if waiting := b.Self().Waiting; waiting != "" {
+		return nil, replica.Errorf(replica.KindUnavailable, "the member is starting: %s", waiting)
+	}
 	return nil, replica.Errorf(replica.KindUnavailable, "the member is starting, or joining: it has not heard from its cluster yet")
 }
 
@@ -113,4 +116,6 @@ type Self struct {
 	Serving bool
 	// ClockWarning describes what is wrong with the members' clocks; empty if nothing is.
 	ClockWarning string
+	// Waiting says what the member waits for while it forms or joins a cluster; empty otherwise.
+	Waiting string
 }

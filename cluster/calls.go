@@ -60,6 +60,11 @@ type answer struct {
 	// member lets the caller create the cluster.
 	From   ring.MemberID `json:"from,omitzero"`
 	Yields bool          `json:"yields,omitempty"`
+	// Name, Role and Leads answer the callClaim of a member with --bootstrap-expect. Name and Role are those of the
+	// answering member. Leads has the addresses at which that member has just reached others.
+	Name  string     `json:"name,omitempty"`
+	Role  state.Role `json:"role,omitempty"`
+	Leads []string   `json:"leads,omitempty"`
 	// State is the state of the member that answers.
 	State json.RawMessage `json:"state,omitempty"`
 	// Roles is the result of Node.Roles at the answering member.
@@ -142,10 +147,10 @@ func (n *Node) answer(ctx context.Context, kind string, body []byte) (answer, er
 	s := n.State()
 	if s == nil || n.config.Dir.ClusterID() == "" {
 		if kind == callClaim {
-			yields, err := n.yields(q)
-			return answer{From: n.id, Yields: yields}, err
+			return n.answerCandidate(q)
 		}
 		if q.Founder != nil {
+			n.addLeads(q.Founder.GRPC)
 			if err := n.config.Dir.sawCluster(q.Founder.GRPC); err != nil {
 				return answer{}, err
 			}

@@ -122,9 +122,6 @@ func rolesAre(h *host, what string, ok func(map[ring.MemberID]string) bool) {
 	}
 }
 
-// votes reports whether a member with a role in the log has a vote. Any voter may lead.
-func votes(role string) bool { return role == "voter" || role == roleLeader }
-
 // TestLeaderLeaves: a leader that leaves the cluster keeps its vote until it is out. Then another member takes
 // the lead and removes it from the log, and it ends with ErrLeft.
 func TestLeaderLeaves(t *testing.T) {

@@ -80,6 +80,7 @@ type emptyHost struct {
 	transport emptyTransport
 	path      string
 	dir       *Dir
+	expect    int // if above 0, the member has --bootstrap-expect instead of --bootstrap
 }
 
 // run starts the member and reports whether it begins a cluster. A life ends it, unless that is 0.
@@ -88,9 +89,13 @@ func (h *emptyHost) run(life time.Duration) (bool, error) {
 	if h.dir, err = OpenDir(h.path, filepath.Base(h.path)); err != nil {
 		return false, err
 	}
+	grpc := h.transport.addr
+	if h.expect == 0 {
+		grpc = "advertised-" + grpc
+	}
 	node, err := New(Config{
-		Dir: h.dir, Name: h.dir.Name(), GRPC: "advertised-" + h.transport.addr, Weight: 1, Partitions: 16, Replicas: 3, Role: state.RoleStorage, WireVersion: 5,
-		Bootstrap: true, Join: []string{"all"}, BootstrapWait: 10 * time.Second, Logger: slog.New(slog.DiscardHandler),
+		Dir: h.dir, Name: h.dir.Name(), GRPC: grpc, Weight: 1, Partitions: 16, Replicas: 3, Role: state.RoleStorage, WireVersion: 5,
+		Bootstrap: h.expect == 0, Expect: h.expect, Join: []string{"all"}, BootstrapWait: 10 * time.Second, Logger: slog.New(slog.DiscardHandler),
 	}, h.transport)
 	if err != nil {
 		return false, err

@@ -18,6 +18,9 @@ const (
 	joinQuiet = 5 * time.Second
 )
 
+// errNotAdmitted says that joinWithin has passed without an admission or a refusal.
+var errNotAdmitted = errors.New("no member of --join admitted this member")
+
 // join asks the members at the addresses of --join to let this member in, until one does so or refuses for
 // good.
 func (n *Node) join(ctx context.Context) error {
@@ -26,13 +29,14 @@ func (n *Node) join(ctx context.Context) error {
 	last := errors.New("--join names no other member than this one")
 	began, warned := clock.Now(), false
 	for {
-		for _, addr := range n.joinAddrs(ctx) {
+		for _, addr := range n.searchAddrs(ctx) {
 			answer, err := n.ask(ctx, addr, callJoin, question{Member: ptr(n.member())})
 			if err == nil {
 				s, err := state.Decode(answer.State)
 				if err != nil {
 					return err
 				}
+				n.warnOfShape(s)
 				n.addSeeds(answer.Gossip)
 				n.setRolesHeard(answer.Roles)
 				if err := n.serve(s); err != nil {
@@ -46,12 +50,20 @@ func (n *Node) join(ctx context.Context) error {
 			}
 		}
 		waited := clock.Now().Sub(began)
-		if waited > joinQuiet && !warned {
+		n.waitFor("a member of --join to admit this one to its cluster", last.Error())
+		if waited > joinQuiet && !warned && n.config.Expect == 0 {
 			warned = true
 			n.log.Warn("no member of --join has admitted this member yet: still trying", "until", began.Add(joinWithin).Format(time.TimeOnly), "error", last)
 		}
 		if !sleep(ctx, retryEvery) {
-			return fmt.Errorf("no member of --join admitted this member within %v: %w", waited.Round(time.Second), last)
+			return fmt.Errorf("%w within %v: %w", errNotAdmitted, waited.Round(time.Second), last)
 		}
+	}
+}
+
+// warnOfShape warns if this member would have begun a cluster of another shape than the one that it has joined.
+func (n *Node) warnOfShape(s *state.State) {
+	if n.mayBegin() && (s.Ring.Partitions() != n.config.Partitions || s.Ring.Replicas() != n.config.Replicas) {
+		n.log.Warn("--partitions and --replicas are ignored: the cluster was created with other values", "partitions", s.Ring.Partitions(), "replicas", s.Ring.Replicas())
 	}
 }

@@ -62,6 +62,9 @@ type Config struct {
 	// cluster and Join leads to none.
 	Bootstrap            bool
 	Partitions, Replicas int
+	// Expect is how many storage members have to meet before one of them begins a cluster. If it is above 0, it
+	// takes the place of Bootstrap, and the member waits for its cluster without a time limit.
+	Expect int
 	// BootstrapWait is how long a member waits for addresses of Join that don't answer, before it begins a
 	// cluster without them.
 	BootstrapWait time.Duration
@@ -107,6 +110,9 @@ type Node struct {
 	behind atomic.Pointer[standstills]
 	// cannotFollow is the reason why nothing more is applied, or nil. Only raft's goroutine uses it.
 	cannotFollow error
+	// leads and waiting are used while the member waits for its first cluster.
+	leads   leadSet
+	waiting atomic.Pointer[waitReason]
 
 	served    atomic.Pointer[state.State] // the newest known state, which State returns
 	starts    atomic.Uint64               // how many starts of this member were counted
@@ -169,7 +175,7 @@ func (n *Node) Start(ctx context.Context) error {
 	switch {
 	case n.config.Dir.ClusterID() != "":
 		err = n.returnToCluster(ctx)
-	case n.config.Bootstrap || len(n.config.Join) > 0:
+	case n.mayBegin() || len(n.config.Join) > 0:
 		err = n.enterCluster(ctx)
 	default:
 		err = errors.New("the data directory belongs to no cluster yet: use --bootstrap to begin one, or --join ADDRESS to join one")
@@ -213,21 +219,6 @@ func (n *Node) Start(ctx context.Context) error {
 	n.running.Go(n.watchLogs)
 	n.running.Go(n.commitStart)
 	return nil
-}
-
-// enterCluster has a member with an empty data directory begin a cluster or join one.
-func (n *Node) enterCluster(ctx context.Context) error {
-	begins := n.config.Bootstrap
-	if begins && len(n.config.Join) > 0 {
-		var err error
-		if begins, err = n.becomeFounder(ctx); err != nil {
-			return err
-		}
-	}
-	if begins {
-		return n.bootstrap()
-	}
-	return n.join(ctx)
 }
 
 func (n *Node) bootstrap() error {

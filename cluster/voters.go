@@ -129,6 +129,9 @@ func (l *raftLog) updateServers(s *state.State, isFollower func(ring.MemberID) b
 // roleLeader is the role of the member that leads the log.
 const roleLeader = "leader"
 
+// votes reports whether a member with this role has a vote.
+func votes(role string) bool { return role == "voter" || role == roleLeader }
+
 // Roles returns each member's role in raft: "leader", "voter" or "nonvoter".
 func (n *Node) Roles() map[ring.MemberID]string {
 	if r := n.raft.Load(); r != nil {

@@ -42,8 +42,8 @@ over the file.`,
   # one more
   ringd --data-dir /var/lib/ringd --name b --listen 10.0.0.2:7600 --join 10.0.0.1:7600 --insecure
 
-  # three hosts with the same flags: one of them begins the cluster, the others join it
-  ringd --data-dir /var/lib/ringd --listen 0.0.0.0:7600 --bootstrap --join h1:7600,h2:7600,h3:7600 --insecure
+  # three hosts with the same flags: they form a cluster and assign its partitions
+  ringd --data-dir /var/lib/ringd --listen 0.0.0.0:7600 --bootstrap-expect 3 --join h1:7600,h2:7600,h3:7600 --insecure
 
   # a stateless front: takes requests and keeps nothing
   ringd --data-dir /var/lib/ringd --name front --listen 10.0.0.9:7600 --role gateway --join 10.0.0.1:7600 --insecure

@@ -23,6 +23,7 @@ func (m *Member) State() *state.State {
 func (m *Member) Self() api.Self {
 	return api.Self{
 		ID: m.dir.ID(), Uptime: time.Since(m.began), StartCommitted: m.node.Committed(), Serving: m.serving.Load(),
+		Waiting:      m.node.Waiting(),
 		LogLost:      m.node.LogLost(),
 		ClockWarning: clockWarning(m.node.Clocks()),
 	}

@@ -38,10 +38,13 @@ type Config struct {
 	// Bootstrap allows the member to begin a new cluster, with the given Partitions and Replicas.
 	Bootstrap            bool
 	Partitions, Replicas int
+	// BootstrapExpect is how many storage members form a new cluster together. They assign its partitions, too.
+	// It is an alternative to Bootstrap; 0 turns it off.
+	BootstrapExpect int
 	// Join has gRPC addresses of members of the cluster to join.
 	Join []string
-	// BootstrapWait applies if both Bootstrap and Join are set. It is how long the member waits for answers from
-	// the addresses in Join before it begins a new cluster.
+	// BootstrapWait is how long the member waits for answers from the addresses in Join before it begins a new
+	// cluster.
 	BootstrapWait time.Duration
 	// ClientsMax bounds the connections of clients. The bound is lower if the process may open only few files.
 	ClientsMax int
@@ -116,6 +119,9 @@ func (c *Config) Validate() error {
 	if err := (ring.Config{Partitions: c.Partitions, Replicas: c.Replicas}).Validate(); err != nil {
 		return fmt.Errorf("--%w", err)
 	}
+	if err := c.checkExpect(); err != nil {
+		return err
+	}
 	if _, err := c.gossipKey(); err != nil {
 		return err
 	}
@@ -144,6 +150,23 @@ func (c *Config) Validate() error {
 		if err := checkRemote(addr); err != nil {
 			return fmt.Errorf("--join %q: %w", addr, err)
 		}
+	}
+	return nil
+}
+
+// checkExpect returns an error if BootstrapExpect does not fit the other settings.
+func (c *Config) checkExpect() error {
+	switch n := c.BootstrapExpect; {
+	case n == 0:
+		return nil
+	case n < 0:
+		return fmt.Errorf("--bootstrap-expect is %d: use the number of members that form the cluster", n)
+	case c.Bootstrap:
+		return errors.New("--bootstrap with --bootstrap-expect: the first may begin a cluster alone, the second waits for the others; leave out --bootstrap")
+	case n < c.Replicas:
+		return fmt.Errorf("--bootstrap-expect is %d, and each partition needs %d members: expect more members, or lower --replicas", n, c.Replicas)
+	case n > 1 && len(c.Join) == 0:
+		return fmt.Errorf("--bootstrap-expect %d without --join: name the members' addresses, or a DNS name that stands for all of them", n)
 	}
 	return nil
 }

@@ -15,6 +15,7 @@ func TestValidate(t *testing.T) {
 	secret := func(n int) string { return base64.StdEncoding.EncodeToString(make([]byte, n)) }
 	for words, changes := range map[string][]func(*Config){
 		"": {
+			func(c *Config) { c.BootstrapExpect, c.Replicas = 1, 1 },
 			func(c *Config) { c.Name, c.Zone, c.ClientsMax, c.BootstrapWait, c.DrainWithin = long, long, 1, 0, 0 },
 			func(c *Config) { c.GossipKey, c.WireMax, c.Listen = secret(16), peer.WireMin, "localhost:65533" },
 			func(c *Config) { c.GossipKey, c.Role, c.Listen = secret(24), state.RoleGateway, "[::1]:1" },
@@ -31,6 +32,12 @@ func TestValidate(t *testing.T) {
 			func(c *Config) { c.Role, c.Bootstrap = state.RoleGateway, true },
 			func(c *Config) { c.Role, c.AutoCommit = state.RoleGateway, true },
 			func(c *Config) { c.Role, c.Drain = state.RoleGateway, true },
+		},
+		"--bootstrap-expect": {
+			func(c *Config) { c.BootstrapExpect = -1 },
+			func(c *Config) { c.BootstrapExpect = 3 },
+			func(c *Config) { c.BootstrapExpect, c.Join = 2, []string{"a:1"} },
+			func(c *Config) { c.BootstrapExpect, c.Join, c.Bootstrap = 3, []string{"a:1"}, true },
 		},
 		"--drain-timeout": {func(c *Config) { c.Drain, c.DrainWithin = true, 0 }},
 		"SweepEvery":      {func(c *Config) { c.SweepEvery = 0 }},

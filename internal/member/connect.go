@@ -72,6 +72,7 @@ func (m *Member) connect(ctx context.Context) error {
 		Dir: m.dir, Name: m.config.Name, GRPC: m.endpoints.GRPC, HTTP: m.endpoints.HTTP, Gossip: gossip, GossipAdvertise: advertise,
 		GossipKey: key, Zone: m.config.Zone, Weight: m.config.Weight, Role: m.config.Role, Bootstrap: m.config.Bootstrap,
 		Partitions: m.config.Partitions, Replicas: m.config.Replicas, Join: m.config.Join, Logger: m.config.Logger, BootstrapWait: m.config.BootstrapWait,
+		Expect:      m.config.BootstrapExpect,
 		WireVersion: wireMax, Capabilities: capabilities, GossipConn: m.conns.gossip.Add,
 	}, clusterTransport{m.peers})
 	if err != nil {

@@ -94,7 +94,10 @@ func (m *Member) start(ctx context.Context) error {
 	} else if err := m.open(ctx, proven); err != nil {
 		return err
 	}
-	m.admitter.follow(m.node.State())
+	if err := m.node.AwaitOwners(ctx); err != nil {
+		return err
+	}
+	m.follow()
 	m.node.OnChange(m.follow)
 	m.running.Go(m.watchNode)
 	m.running.Go(m.watchClocks)

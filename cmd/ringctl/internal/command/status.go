@@ -92,7 +92,7 @@ func (a *app) printStatus(s *ringdv1.StatusResponse) {
 	}
 	owners := ""
 	if !s.GetHasOwners() {
-		owners = ", without owners: nothing can be stored before \"ringctl commit\""
+		owners = ", without owners: nothing can be stored yet"
 	}
 	self := s.GetSelf()
 	for _, row := range [][2]string{

@@ -1,0 +1,144 @@
+package cluster
+
+import (
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// claim is a member's request to be the founder of a cluster with this number of partitions and replicas.
+// Number tells the claims of one member apart. A claim without an ID stands for a cluster that exists already,
+// with a member at GRPC.
+type claim struct {
+	ID         ring.MemberID `json:"id"`
+	Number     uint64        `json:"number"`
+	GRPC       string        `json:"grpc"`
+	Partitions int           `json:"partitions"`
+	Replicas   int           `json:"replicas"`
+	// Expect is the claimant's Config.Expect. Name is the claimant's name; it is set only if Expect is.
+	Expect int    `json:"expect,omitempty"`
+	Name   string `json:"name,omitempty"`
+}
+
+func (c claim) isNone() bool { return c == claim{} }
+
+// answerClaim handles callClaim from another member without a cluster, and reports whether this member yields. c
+// is the caller's latest claim. claims is true if the caller asks for agreement to c, and false if it only polls.
+// candidate is true if this member is a candidate, too.
+func (i *identity) answerClaim(c claim, claims, candidate bool) bool {
+	withdrawn := i.Founder.ID == c.ID && i.Founder.Number <= c.Number
+	// A claimant that has lost its data directory comes back with its name and a new id.
+	lost := c.Name != "" && i.Founder.Name == c.Name && i.Founder.ID != c.ID
+	if withdrawn || lost {
+		i.Founder = claim{}
+	}
+	yields := i.ClusterID == "" && i.Founder.isNone() && (!candidate || c.ID.Compare(i.ID) < 0)
+	if yields && claims {
+		i.Founder = c
+	}
+	return yields
+}
+
+// claim records that this member claims to be the founder, so that it agrees to no other claim. It returns
+// false if the member has agreed to another claim before, or knows of a cluster.
+func (d *Dir) claim(grpc string) (ok bool, err error) {
+	err = d.change(func(i *identity) {
+		if ok = i.Founder.isNone(); ok {
+			i.Claims++
+			i.Founder = claim{ID: i.ID, Number: i.Claims, GRPC: grpc}
+		}
+	})
+	return ok, err
+}
+
+// withdraw takes back this member's claim.
+func (d *Dir) withdraw() error {
+	return d.change(func(i *identity) {
+		if i.Founder.ID == i.ID {
+			i.Founder = claim{}
+		}
+	})
+}
+
+// sawCluster records that the member at addr belongs to a cluster. From then on, this member does not begin
+// one.
+func (d *Dir) sawCluster(addr string) error {
+	return d.change(func(i *identity) {
+		if i.ClusterID == "" && (i.Founder.isNone() || i.Founder.ID == i.ID) {
+			i.Founder = claim{GRPC: addr}
+		}
+	})
+}
+
+// lostFounder forgets the founder or cluster that this member waits for, if the member at that address has lost
+// its data directory. Such a member answers with a new id and without a cluster. empty maps the address of each
+// member without a cluster to its id.
+//
+// A claim with a name is kept, because its claimant may only have left its address to another member.
+func (d *Dir) lostFounder(empty map[string]ring.MemberID) error {
+	return d.change(func(i *identity) {
+		if id, ok := empty[i.Founder.GRPC]; ok && id != i.Founder.ID && i.Founder.Name == "" {
+			i.Founder = claim{}
+		}
+	})
+}
+
+// answerCandidate answers the callClaim q.
+func (n *Node) answerCandidate(q question) (answer, error) {
+	yields, err := n.yields(q)
+	if err != nil {
+		return answer{}, err
+	}
+	a := answer{From: n.id, Yields: yields}
+	if q.Founder.Expect > 0 {
+		n.addLeads(q.Founder.GRPC)
+		a.Name, a.Role, a.Leads = n.config.Name, n.config.Role, n.leads.confirmed()
+	}
+	return a, nil
+}
+
+// yields reports whether this member lets the caller of q create the cluster.
+func (n *Node) yields(q question) (yields bool, err error) {
+	switch {
+	case q.Founder == nil:
+		return false, replica.Invalid("founder", "is missing")
+	case q.From == n.id: // An address of --join leads to this member itself.
+		return false, nil
+	case n.mayBegin() && len(n.config.Join) == 0: // This member is creating a cluster right now.
+		return false, nil
+	}
+	c := *q.Founder
+	c.ID = q.From
+	if err := n.checkClaim(c); err != nil {
+		return false, err
+	}
+	err = n.config.Dir.change(func(i *identity) { yields = i.answerClaim(c, q.Claims, n.mayBegin()) })
+	return yields, err
+}
+
+// checkClaim returns a refusal if the claimant's flags contradict those of this member. Otherwise chance would
+// decide whose flags count.
+func (n *Node) checkClaim(c claim) error {
+	own := n.config
+	switch {
+	case c.Name == own.Name:
+		return replica.Errorf(replica.KindPrecondition, "the members at %s and %s are both named %q: delete the data directory of one, and start it with another --name", c.GRPC, own.GRPC, own.Name)
+	case !n.mayBegin():
+		return nil
+	case c.Partitions != own.Partitions || c.Replicas != own.Replicas:
+		return replica.Errorf(replica.KindPrecondition, "the members that are to begin a cluster disagree on its shape: %d partitions with %d replicas at %s, %d with %d at %s; start them with the same --partitions and --replicas",
+			c.Partitions, c.Replicas, c.GRPC, own.Partitions, own.Replicas, own.GRPC)
+	case c.Expect != own.Expect:
+		return replica.Errorf(replica.KindPrecondition, "the members that are to begin a cluster disagree on its size: %d members at %s, %d at %s; start them with the same --bootstrap-expect",
+			c.Expect, c.GRPC, own.Expect, own.GRPC)
+	}
+	return nil
+}
+
+// ownClaim returns the latest claim of this member, as it is sent to others.
+func (n *Node) ownClaim() claim {
+	c := claim{Number: n.config.Dir.identity().Claims, GRPC: n.config.GRPC, Partitions: n.config.Partitions, Replicas: n.config.Replicas}
+	if n.config.Expect > 0 {
+		c.Expect, c.Name = n.config.Expect, n.config.Name
+	}
+	return c
+}

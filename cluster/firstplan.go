@@ -1,0 +1,78 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/ring"
+)
+
+// ownersEvery is how often AwaitOwners looks at the state. It is short, so that the members of a new cluster begin
+// to serve at nearly the same time.
+const ownersEvery = 50 * time.Millisecond
+
+// AwaitOwners returns when the partitions have owners, or at once if Config.Expect is 0. It commits the first plan as
+// soon as the expected members are in the cluster. Every member tries that, so none is indispensable; the log accepts
+// only one first plan. If the node fails meanwhile, AwaitOwners takes the error from Failed and returns it.
+func (n *Node) AwaitOwners(ctx context.Context) error {
+	defer n.waiting.Store(nil)
+	tick := time.NewTicker(ownersEvery)
+	defer tick.Stop()
+	for {
+		s := n.State()
+		if n.config.Expect == 0 || s.Ring.HasOwners() {
+			return nil
+		}
+		if missing := missingForFirstPlan(s, n.Roles(), n.config.Expect); missing != "" {
+			n.waitFor(missing, "")
+		} else if err := n.commitFirstPlan(ctx, s); err != nil && !n.State().Ring.HasOwners() {
+			n.waitFor("the partitions to be assigned", err.Error())
+		}
+		select {
+		case <-tick.C:
+		case err := <-n.failed:
+			return err
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// missingForFirstPlan says what the first plan has to wait for, or returns "". The plan waits for the members' votes,
+// so that a cluster with data does not depend on its founder.
+func missingForFirstPlan(s *state.State, roles map[ring.MemberID]string, expect int) string {
+	started, voters := 0, 0
+	for id, m := range s.Members {
+		if m.StoresForOthers() && m.Starts > 0 {
+			started++
+		}
+		if votes(roles[id]) {
+			voters++
+		}
+	}
+	switch {
+	case started < expect:
+		return fmt.Sprintf("%d storage members before the partitions are assigned: %d joined", expect, started)
+	case voters < min(expect, votersMax):
+		return "the members to get their votes before the partitions are assigned"
+	case len(s.Staged) > 0:
+		return "a decision on the staged changes: ringctl commit, or ringctl abort"
+	}
+	return ""
+}
+
+// commitFirstPlan assigns the partitions of s.
+func (n *Node) commitFirstPlan(ctx context.Context, s *state.State) error {
+	ctx, cancel := context.WithTimeout(ctx, askWithin)
+	defer cancel()
+	if _, err := n.Commit(ctx, s.Ring.Epoch(), s.Revision, false); err != nil {
+		return err
+	}
+	n.log.Info("the expected members have joined, and the partitions are assigned", "members", len(n.State().Ring.Members()))
+	// The first commit also places a member that has joined since the plan was made. A second commit gives that member
+	// its slots. It does nothing if there is no such member, and is refused if somebody has staged a change.
+	_, err := n.Commit(ctx, s.Ring.Epoch(), s.Revision+1, false)
+	return err
+}

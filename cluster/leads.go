@@ -1,0 +1,85 @@
+package cluster
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/ringd/ringd/cluster/state"
+)
+
+// leadsMax limits the leads of a member. Further ones are ignored; the addresses of --join are asked in any case.
+const leadsMax = 64
+
+// leadSet holds leads: addresses that a member with --bootstrap-expect hears of while it has no cluster. Members pass
+// them on, so that all find each other even if DNS tells each of them only a part. The zero value is ready to use.
+type leadSet struct {
+	mu struct {
+		sync.Mutex
+		// answered has all leads. The value says whether the lead has answered its last poll.
+		answered map[string]bool
+	}
+}
+
+func (l *leadSet) add(addr string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.mu.answered == nil {
+		l.mu.answered = make(map[string]bool)
+	}
+	if !l.mu.answered[addr] && len(l.mu.answered) < leadsMax {
+		l.mu.answered[addr] = false
+	}
+}
+
+// update confirms a lead that has answered, and forgets one that has not.
+func (l *leadSet) update(addr string, answered bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if _, known := l.mu.answered[addr]; known && answered {
+		l.mu.answered[addr] = true
+	} else {
+		delete(l.mu.answered, addr)
+	}
+}
+
+func (l *leadSet) all() []string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Sorted(maps.Keys(l.mu.answered))
+}
+
+// confirmed returns the leads that have answered. Only these are passed on, or an outdated address would circulate
+// for ever.
+func (l *leadSet) confirmed() []string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var out []string
+	for addr, answered := range l.mu.answered {
+		if answered {
+			out = append(out, addr)
+		}
+	}
+	return out
+}
+
+// addLeads remembers addresses of other members, if this member has --bootstrap-expect.
+func (n *Node) addLeads(addrs ...string) {
+	for _, addr := range addrs {
+		if n.config.Expect > 0 && addr != n.config.GRPC && len(addr) <= state.MemberAddressBytesMax {
+			n.leads.add(addr)
+		}
+	}
+}
+
+// searchAddrs returns the addresses that a member without a cluster asks: those of --join, and its leads.
+func (n *Node) searchAddrs(ctx context.Context) []string {
+	addrs := n.joinAddrs(ctx)
+	for _, addr := range n.leads.all() {
+		if !slices.Contains(addrs, addr) {
+			addrs = append(addrs, addr)
+		}
+	}
+	return addrs
+}

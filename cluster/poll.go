@@ -1,0 +1,149 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/ring"
+)
+
+// poll summarizes the answers that a candidate got from the addresses of --join.
+type poll struct {
+	expect  int                      // the candidate's Config.Expect
+	refused error                    // why this member can't go on
+	cluster string                   // address of a member that belongs to a cluster
+	rival   string                   // address of a member that does not yield
+	yield   map[ring.MemberID]bool   // the members that yield
+	silent  map[string]error         // addresses that did not answer, and why
+	empty   map[string]ring.MemberID // members without a cluster, by their addresses
+	storage map[string]bool          // names of the storage members without a cluster, including the candidate
+}
+
+// poll asks all addresses of --join, and all leads, whether they yield to this member.
+func (n *Node) poll(ctx context.Context, claims bool) poll {
+	q := question{Founder: ptr(n.ownClaim()), Claims: claims}
+	addrs := n.searchAddrs(ctx)
+	replies := make([]reply, len(addrs))
+	var all sync.WaitGroup
+	for i, addr := range addrs {
+		all.Go(func() {
+			a, err := n.ask(ctx, addr, callClaim, q)
+			replies[i] = reply{addr: addr, answer: a, err: err}
+		})
+	}
+	all.Wait()
+	p := poll{
+		expect: n.config.Expect, yield: make(map[ring.MemberID]bool), silent: make(map[string]error),
+		empty: make(map[string]ring.MemberID), storage: map[string]bool{n.config.Name: true},
+	}
+	for _, r := range replies {
+		if r.answer.From != n.id {
+			p.add(r)
+		}
+		n.addLeads(r.addr)
+		n.addLeads(r.answer.Leads...)
+		n.leads.update(r.addr, p.silent[r.addr] == nil)
+	}
+	return p
+}
+
+// add counts the reply of another member.
+func (p *poll) add(r reply) {
+	switch {
+	case isOtherCluster(r.err):
+		p.cluster = r.addr
+	case state.IsRefusal(r.err):
+		p.refused = r.err
+	case r.err != nil:
+		p.silent[r.addr] = r.err
+	default:
+		p.empty[r.addr] = r.answer.From
+		if r.answer.Role == state.RoleStorage {
+			p.storage[r.answer.Name] = true
+		}
+		if r.answer.Yields {
+			p.yield[r.answer.From] = true
+		} else {
+			p.rival = r.addr
+		}
+	}
+}
+
+// mayFound reports whether a candidate with these answers may create a cluster. It waits for silent addresses until
+// waited has reached wait.
+func (p poll) mayFound(waited, wait time.Duration) bool {
+	if p.cluster != "" || p.rival != "" || p.refused != nil || p.tooFew() || p.outnumbered() {
+		return false
+	}
+	return waited >= wait || p.allYield()
+}
+
+// allYield reports whether there are other members, and all addresses yield.
+func (p poll) allYield() bool { return len(p.yield) > 0 && len(p.silent) == 0 && p.rival == "" }
+
+// tooFew reports whether fewer storage members have met than --bootstrap-expect demands.
+func (p poll) tooFew() bool { return len(p.storage) < p.expect }
+
+// outnumbered reports whether a candidate with --bootstrap-expect has reached at most half of the hosts. The other
+// half might form a cluster of its own.
+//
+// A host may be listed with an IPv4 and an IPv6 address, and listen on only one of them. So silent addresses count
+// for one version of IP only: the lowest over which a member has answered.
+func (p poll) outnumbered() bool {
+	members, version := make(map[ring.MemberID]bool), 0
+	for addr, id := range p.empty {
+		members[id] = true
+		if v := ipVersion(addr); version == 0 || v == 4 {
+			version = v
+		}
+	}
+	silent := 0
+	for addr := range p.silent {
+		if v := ipVersion(addr); v == version || v == 0 || version == 0 {
+			silent++
+		}
+	}
+	return p.expect > 0 && silent >= 1+len(members)
+}
+
+// ipVersion returns 4 or 6 for the IP address in host:port, and 0 for a name.
+func ipVersion(addr string) int {
+	switch at, err := netip.ParseAddrPort(addr); {
+	case err != nil:
+		return 0
+	case at.Addr().Is4():
+		return 4
+	}
+	return 6
+}
+
+// awaited says what a candidate with these answers waits for. bound is its identity.Founder.
+func (p poll) awaited(bound claim) string {
+	switch {
+	case !bound.isNone():
+		return fmt.Sprintf("the cluster of the member that was last seen at %s (if that cluster is gone for good, delete this member's data directory, which holds no data yet)", bound.GRPC)
+	case p.tooFew():
+		return fmt.Sprintf("%d storage members to form a cluster: found %d %q", p.expect, len(p.storage), slices.Sorted(maps.Keys(p.storage)))
+	case p.outnumbered():
+		return "more than half of the hosts in --join to answer"
+	case p.rival != "":
+		return fmt.Sprintf("the member at %s to begin the cluster, or to let this one do so", p.rival)
+	}
+	return "more answers from --join: without them, this member begins a cluster after --bootstrap-wait"
+}
+
+// silence lists the addresses that did not answer, and why.
+func (p poll) silence() string {
+	var out []string
+	for _, addr := range slices.Sorted(maps.Keys(p.silent)) {
+		out = append(out, fmt.Sprintf("%s: %v", addr, p.silent[addr]))
+	}
+	return strings.Join(out, "; ")
+}

@@ -1,0 +1,39 @@
+package cluster
+
+import (
+	"time"
+
+	"github.com/ringd/ringd/internal/clock"
+)
+
+// remindEvery is how often a waiting member logs the same reason again.
+const remindEvery = 30 * time.Second
+
+// waitReason says why a new member does not serve yet.
+type waitReason struct {
+	text   string
+	logged time.Time
+}
+
+// waitFor records and logs what the member waits for. failures describes the calls that have failed. It goes to the
+// log only, because anybody may read what Waiting returns.
+func (n *Node) waitFor(what, failures string) {
+	now := waitReason{text: "waiting for " + what, logged: clock.Now()}
+	if last := n.waiting.Load(); last != nil && last.text == now.text && now.logged.Sub(last.logged) < remindEvery {
+		return
+	}
+	n.waiting.Store(&now)
+	log := n.log.With("join", n.config.Join)
+	if failures != "" {
+		log = log.With("failures", failures)
+	}
+	log.Info(now.text)
+}
+
+// Waiting says what the member waits for while it forms or joins a cluster. At other times it returns "".
+func (n *Node) Waiting() string {
+	if reason := n.waiting.Load(); reason != nil {
+		return reason.text
+	}
+	return ""
+}
