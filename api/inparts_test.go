@@ -77,3 +77,28 @@ func TestReadsInPartsTakeTurns(t *testing.T) {
 		equal(t, "keys read", len(f.calls), inPartsMax)
 	})
 }
+
+// unreadParts is the stream of a client that does not read.
+type unreadParts struct{ sent[ringdv1.GetResponse] }
+
+func (s *unreadParts) Send(*ringdv1.GetResponse) error {
+	<-s.ctx.Done()
+	return s.ctx.Err()
+}
+
+// Clients that don't read keep their turns only until another read needs one.
+func TestStalledReadsInPartsGiveWay(t *testing.T) {
+	withFixture(t, func(t *testing.T, f *fixture) {
+		get, ended := gets(1).Requests[0].GetGet(), make(chan error, inPartsMax)
+		ctx, cancel := context.WithTimeout(f.ctx, time.Minute+2*partWithin)
+		for range inPartsMax {
+			go func() { ended <- f.kv.GetInParts(get, &unreadParts{sent[ringdv1.GetResponse]{ctx: ctx}}) }()
+		}
+		time.Sleep(time.Minute)
+		equal(t, "reads that ended while none waited", len(ended), 0)
+		equal(t, "a further read", f.kv.GetInParts(get, &sent[ringdv1.GetResponse]{ctx: ctx}), nil)
+		equal(t, "a stalled read", status.Code(<-ended), codes.ResourceExhausted)
+		cancel()
+		synctest.Wait()
+	})
+}

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"sync/atomic"
 
 	"google.golang.org/protobuf/proto"
 
@@ -21,6 +22,8 @@ type KV struct {
 	writing   writeBudget
 	workers   *workerPool
 	inParts   chan struct{} // has an element for each key that is being read in parts
+	// inPartsWaiting counts the reads that wait for room in inParts.
+	inPartsWaiting atomic.Int32
 }
 
 // NewKV returns the KV service. Each request must pass admission before it goes to the backend.
