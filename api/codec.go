@@ -16,13 +16,16 @@ func ServerOptions() []grpc.ServerOption {
 	return []grpc.ServerOption{grpc.ForceServerCodecV2(codec{encoding.GetCodecV2(proto.Name)})}
 }
 
-// codec is gRPC's codec of protobuf, with one difference: a request that can't be decoded does no harm to the
-// others in its frame. Clients in some languages send text that is not UTF-8. Go refuses to decode that, and
-// the error would end the stream.
+// codec is gRPC's codec of protobuf, with two differences. It refuses a message with too many items. And a request
+// that can't be decoded does no harm to the others in its frame. Clients in some languages send text that is not
+// UTF-8. Go refuses to decode that, and the error would end the stream.
 type codec struct{ encoding.CodecV2 }
 
 // Unmarshal implements encoding.CodecV2.
 func (c codec) Unmarshal(data mem.BufferSlice, v any) error {
+	if err := checkItems(data, v); err != nil {
+		return err
+	}
 	err := c.CodecV2.Unmarshal(data, v)
 	if frame, ok := v.(*ringdv1.PipelineRequests); ok && err != nil {
 		return decodeEach(data.Materialize(), frame)

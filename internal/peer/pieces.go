@@ -2,6 +2,7 @@ package peer
 
 import (
 	"fmt"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -18,6 +19,9 @@ const (
 	piecesSince = 5
 	// wholeBytesMax is the largest message that a member of an earlier version takes.
 	wholeBytesMax = 64 << 20
+	// aheadFactor bounds the memory for pieces that are announced, as a multiple of the bytes that have come. A key
+	// of the default object_bytes_max needs one allocation.
+	aheadFactor = 16
 )
 
 // fits returns an error if a message of so many bytes is too large for a member that speaks the version wire of
@@ -68,9 +72,8 @@ func (a *assembly) take(frame *peerpb.Frame, most int) (*peerpb.Frame, error) {
 	case piece.Rest > uint64(most) || len(a.data)+len(piece.Data)+int(piece.Rest) > most:
 		return nil, fmt.Errorf("%w: pieces of more than %d bytes", errMalformed, most)
 	}
-	if a.data == nil {
-		// Allocate an envelope of usual size at once, and the memory for a larger one as its pieces come in.
-		a.data = make([]byte, 0, min(len(piece.Data)+int(piece.Rest), wholeBytesMax))
+	if come := len(a.data) + len(piece.Data); come > cap(a.data) {
+		a.data = slices.Grow(a.data, len(piece.Data)+min(int(piece.Rest), aheadFactor*come))
 	}
 	a.data, a.rest = append(a.data, piece.Data...), piece.Rest
 	if a.rest > 0 {

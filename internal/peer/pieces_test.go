@@ -83,3 +83,11 @@ func TestMalformedPieces(t *testing.T) {
 		}
 	}
 }
+
+func TestAnnouncedPiecesTakeNoMemory(t *testing.T) {
+	var a assembly
+	_, err := a.take(&peerpb.Frame{Piece: &peerpb.Piece{Data: []byte{1}, Rest: 1 << 29}}, 1<<30)
+	if err != nil || cap(a.data) > 2*aheadFactor {
+		t.Errorf("one byte has come, and %d are allocated: %v", cap(a.data), err)
+	}
+}

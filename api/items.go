@@ -1,0 +1,54 @@
+package api
+
+import (
+	"fmt"
+
+	"google.golang.org/grpc/mem"
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+)
+
+// An item is a nested message or an element of a list. An empty one has two bytes on the wire, and may take two
+// hundred in memory. So the size of a message alone does not bound the memory for decoding it.
+const (
+	// itemsMax bounds the items of a message. It allows some 500 for each request in a batch of the default batch_max.
+	itemsMax     = 1 << 19
+	itemBytesMin = 2
+)
+
+// checkItems returns an error if data, the encoded form of v, has more than itemsMax items.
+func checkItems(data mem.BufferSlice, v any) error {
+	m, ok := v.(proto.Message)
+	if !ok || data.Len() <= itemsMax*itemBytesMin {
+		return nil
+	}
+	whole := data.MaterializeToBuffer(mem.DefaultBufferPool())
+	defer whole.Free()
+	if n := countItems(whole.ReadOnlyData(), m.ProtoReflect().Descriptor(), protowire.DefaultRecursionLimit); n > itemsMax {
+		return fmt.Errorf("the message has %d items, above the limit of %d: send several smaller ones", n, itemsMax)
+	}
+	return nil
+}
+
+// countItems counts the items of an encoded message. It stops where the decoder would: at a malformed field, and below
+// depth levels.
+func countItems(data []byte, message protoreflect.MessageDescriptor, depth int) (items int) {
+	for len(data) > 0 && depth > 0 {
+		number, kind, size := protowire.ConsumeField(data)
+		if size < 0 {
+			break
+		}
+		switch field := message.Fields().ByNumber(number); {
+		case field == nil:
+		case field.Message() != nil && kind == protowire.BytesType:
+			_, _, tag := protowire.ConsumeTag(data)
+			nested, _ := protowire.ConsumeBytes(data[tag:])
+			items += 1 + countItems(nested, field.Message(), depth-1)
+		case field.IsList():
+			items++
+		}
+		data = data[size:]
+	}
+	return items
+}
