@@ -24,6 +24,7 @@ func defineFlags(flags *pflag.FlagSet, c *member.Config) {
 	flags.StringVar(&c.GossipKey, "gossip-key", "", "base64 of 16, 24 or 32 bytes that encrypt gossip; the same for all members")
 	flags.StringVar(&c.HTTP, "http", "", "address for health, metrics and profiles (default: --listen's host, its port plus 2)")
 	flags.Var((*wholeNumber)(&c.ClientsMax), "clients-max", "most connections that clients may have; fewer if the process may open only few files (ulimit -n)")
+	flags.Var((*wholeNumber)(&c.ClientsPerAddress), "clients-per-address", "most connections that clients may have from one IP address of another host (default: half of all)")
 	flags.StringVar(&c.Zone, "zone", "", "failure zone of this member, such as a rack or a site")
 	flags.Var((*wholeNumber)(&c.Weight), "weight", "share of the partitions, relative to the other members' weights")
 	flags.StringVar((*string)(&c.Role), "role", string(c.Role), "storage, or gateway: takes requests and keeps nothing")

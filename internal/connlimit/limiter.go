@@ -36,9 +36,12 @@ const (
 type Config struct {
 	// Most is the maximum number of connections of each kind. Most[Unused] must be at least 1.
 	Most [Kinds]int
-	// Full is called when the limit of a kind made the Limiter refuse or close a connection. It is called at most
+	// PerHost is the maximum number of Client and of Member connections from one IP address; 0 is no limit. It does
+	// not hold for the server's own address, which may be that of a proxy for all clients.
+	PerHost [Kinds]int
+	// Full is called when a limit made the Limiter refuse or close a connection from a host. It is called at most
 	// once a minute for each kind.
-	Full func(Kind)
+	Full func(kind Kind, host netip.Addr)
 }
 
 // Limiter counts and limits the connections of one listener. It is safe for concurrent use.
@@ -50,7 +53,9 @@ type Limiter struct {
 		// conns has the accepted connections by their remote addresses. Some may have ended.
 		conns map[netip.AddrPort]*conn
 		// byKind has the same connections, the oldest first.
-		byKind   [Kinds]list.List
+		byKind [Kinds]list.List
+		// byHost counts the same connections. It has no zeros.
+		byHost   map[hostKind]int
 		refused  [Kinds]uint64
 		swept    [Kinds]time.Time
 		reported [Kinds]time.Time
@@ -66,10 +71,16 @@ type conn struct {
 	element *list.Element // in byKind[kind]
 }
 
+// hostKind stands for the connections of one kind from one IP address.
+type hostKind struct {
+	host netip.Addr
+	kind Kind
+}
+
 // New returns a Limiter without connections.
 func New(c Config) *Limiter {
 	l := &Limiter{config: c}
-	l.mu.conns = make(map[netip.AddrPort]*conn)
+	l.mu.conns, l.mu.byHost = make(map[netip.AddrPort]*conn), make(map[hostKind]int)
 	return l
 }
 
@@ -90,7 +101,7 @@ func (l listener) Accept() (net.Conn, error) {
 	return c, err
 }
 
-// Add adds an accepted connection as Unused. If there are too many unused connections, Add closes the oldest.
+// Add adds an accepted connection as Unused. If there are too many unused connections, Add closes one.
 // It ignores connections that are not TCP, such as the in-memory connections of tests.
 func (l *Limiter) Add(accepted net.Conn) {
 	tcp, ok := accepted.(*net.TCPConn)
@@ -102,23 +113,34 @@ func (l *Limiter) Add(accepted net.Conn) {
 	if before := l.mu.conns[from]; before != nil {
 		l.removeLocked(before) // it has ended: otherwise its address could not be in use again
 	}
+	c := &conn{TCPConn: tcp, from: from}
 	var oldest *conn
-	if !l.hasRoomLocked(Unused) {
-		oldest = l.mu.byKind[Unused].Front().Value.(*conn)
+	if !l.hasRoomLocked(c, Unused) {
+		oldest = l.spareLocked()
 		l.removeLocked(oldest)
 	}
-	c := &conn{TCPConn: tcp, from: from}
-	l.mu.conns[from] = c
-	c.element = l.mu.byKind[Unused].PushBack(c)
+	l.insertLocked(c, Unused)
 	l.mu.Unlock()
 	if oldest != nil {
 		_ = oldest.Close()
-		l.refuse(Unused)
+		l.refuse(Unused, oldest.from.Addr())
 	}
 }
 
+// spareLocked returns the oldest unused connection of the host that has the most of them.
+func (l *Limiter) spareLocked() (spare *conn) {
+	most := 0
+	for e := l.mu.byKind[Unused].Front(); e != nil; e = e.Next() {
+		c := e.Value.(*conn)
+		if n := l.mu.byHost[hostKind{c.from.Addr(), Unused}]; n > most {
+			spare, most = c, n
+		}
+	}
+	return spare
+}
+
 // Use sets the kind of the connection with the given remote address. It returns false if that kind has reached
-// its limit. A Client or Member connection can only become Unused: for any other kind, Use returns true and
+// a limit. A Client or Member connection can only become Unused: for any other kind, Use returns true and
 // changes nothing.
 func (l *Limiter) Use(from netip.AddrPort, kind Kind) bool {
 	l.mu.Lock()
@@ -127,20 +149,20 @@ func (l *Limiter) Use(from netip.AddrPort, kind Kind) bool {
 		l.mu.Unlock()
 		return true
 	}
-	room := kind == Unused || l.hasRoomLocked(kind)
+	room := kind == Unused || l.hasRoomLocked(c, kind)
 	if room {
-		l.mu.byKind[c.kind].Remove(c.element)
-		c.kind, c.element = kind, l.mu.byKind[kind].PushBack(c)
+		l.removeLocked(c)
+		l.insertLocked(c, kind)
 	}
 	l.mu.Unlock()
 	if !room {
-		l.refuse(kind)
+		l.refuse(kind, from.Addr())
 	}
 	return room
 }
 
 // refuse counts a connection that was refused, or closed to make room, and calls Config.Full if that is due.
-func (l *Limiter) refuse(kind Kind) {
+func (l *Limiter) refuse(kind Kind, host netip.Addr) {
 	l.mu.Lock()
 	l.mu.refused[kind]++
 	now := clock.Now()
@@ -150,18 +172,27 @@ func (l *Limiter) refuse(kind Kind) {
 	}
 	l.mu.Unlock()
 	if due {
-		l.config.Full(kind)
+		l.config.Full(kind, host)
 	}
 }
 
-// hasRoomLocked reports whether there is room for one more connection of a kind.
-func (l *Limiter) hasRoomLocked(kind Kind) bool {
-	all, most := &l.mu.byKind[kind], l.config.Most[kind]
-	if now := clock.Now(); all.Len() >= most && now.Sub(l.mu.swept[kind]) >= sweepEvery {
+// hasRoomLocked reports whether there is room for c among the connections of a kind.
+func (l *Limiter) hasRoomLocked(c *conn, kind Kind) bool {
+	if now := clock.Now(); l.isFullLocked(c, kind) && now.Sub(l.mu.swept[kind]) >= sweepEvery {
 		l.mu.swept[kind] = now
 		l.sweepLocked(kind)
 	}
-	return all.Len() < most
+	return !l.isFullLocked(c, kind)
+}
+
+// isFullLocked reports whether a kind has reached its limit, in all or for the host of c. Connections that have ended
+// may still count.
+func (l *Limiter) isFullLocked(c *conn, kind Kind) bool {
+	if l.mu.byKind[kind].Len() >= l.config.Most[kind] {
+		return true
+	}
+	host, most := c.from.Addr(), l.config.PerHost[kind]
+	return most > 0 && l.mu.byHost[hostKind{host, kind}] >= most && host != AddressOf(c.LocalAddr()).Addr()
 }
 
 // sweepLocked removes the connections of a kind that have ended.
@@ -175,7 +206,17 @@ func (l *Limiter) sweepLocked(kind Kind) {
 	}
 }
 
+func (l *Limiter) insertLocked(c *conn, kind Kind) {
+	l.mu.conns[c.from] = c
+	c.kind, c.element = kind, l.mu.byKind[kind].PushBack(c)
+	l.mu.byHost[hostKind{c.from.Addr(), kind}]++
+}
+
 func (l *Limiter) removeLocked(c *conn) {
+	key := hostKind{c.from.Addr(), c.kind}
+	if l.mu.byHost[key]--; l.mu.byHost[key] == 0 {
+		delete(l.mu.byHost, key)
+	}
 	delete(l.mu.conns, c.from)
 	l.mu.byKind[c.kind].Remove(c.element)
 }

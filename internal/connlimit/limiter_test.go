@@ -3,8 +3,10 @@ package connlimit
 import (
 	"errors"
 	"net"
+	"net/netip"
 	"os"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -24,7 +26,7 @@ func newServer(t *testing.T, most [Kinds]int) *server {
 		t.Fatal(err)
 	}
 	s := new(server)
-	s.Limiter = New(Config{Most: most, Full: func(k Kind) { s.full[k].Add(1) }})
+	s.Limiter = New(Config{Most: most, Full: func(k Kind, _ netip.Addr) { s.full[k].Add(1) }})
 	s.Listener = s.Limiter.Listen(inner)
 	t.Cleanup(func() { _ = s.Listener.Close() })
 	return s
@@ -33,7 +35,17 @@ func newServer(t *testing.T, most [Kinds]int) *server {
 // connect returns both ends of a new connection.
 func (s *server) connect(t *testing.T) (ours, theirs net.Conn) {
 	t.Helper()
-	theirs, err := net.Dial("tcp", s.Addr().String())
+	return s.connectFrom(t, 1)
+}
+
+// connectFrom is like connect, for a client at 127.0.0.host.
+func (s *server) connectFrom(t *testing.T, host byte) (ours, theirs net.Conn) {
+	t.Helper()
+	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, host)}}
+	theirs, err := dialer.Dial("tcp", s.Addr().String())
+	if errors.Is(err, syscall.EADDRNOTAVAIL) {
+		t.Skip("loopback has only one address here")
+	}
 	if err == nil {
 		ours, err = s.Accept()
 	}
@@ -197,4 +209,37 @@ func TestAddresses(t *testing.T) {
 	if _, err := s.Accept(); !errors.Is(err, net.ErrClosed) {
 		t.Errorf("a closed listener returns %v", err)
 	}
+}
+
+func TestOneHostDisplacesOnlyItself(t *testing.T) {
+	s := newServer(t, [Kinds]int{Unused: 3})
+	other, _ := s.connectFrom(t, 2)
+	for range 10 {
+		s.connectFrom(t, 3)
+	}
+	if _, err := other.Write([]byte("x")); err != nil || s.Open(Unused) != 3 {
+		t.Errorf("%d connections are open, and that of the other host says %v", s.Open(Unused), err)
+	}
+}
+
+func TestLimitPerHost(t *testing.T) {
+	s := newServer(t, [Kinds]int{Unused: 10, Client: 10})
+	s.config.PerHost[Client] = 1
+	try := func(what string, host byte, want bool) net.Conn {
+		c, _ := s.connectFrom(t, host)
+		if got := s.use(c, Client); got != want {
+			t.Errorf("%s is admitted: %v", what, got)
+		}
+		return c
+	}
+	first := try("the first of a host", 2, true)
+	try("the second of that host", 2, false)
+	try("the first of another host", 3, true)
+	try("the first of the server's host", 1, true)
+	try("the second of the server's host", 1, true)
+	_ = first.Close()
+	if n := s.Open(Client); n != 3 {
+		t.Errorf("%d clients are left, want 3", n)
+	}
+	try("one in the place of the first", 2, true)
 }

@@ -48,6 +48,9 @@ type Config struct {
 	BootstrapWait time.Duration
 	// ClientsMax bounds the connections of clients. The bound is lower if the process may open only few files.
 	ClientsMax int
+	// ClientsPerAddress bounds the connections of clients from one IP address, except for the member's own. With 0,
+	// it is half of all.
+	ClientsPerAddress int
 	// Insecure allows the member to listen on addresses that other hosts can reach.
 	Insecure bool
 	Logger   *slog.Logger
@@ -101,6 +104,8 @@ func (c *Config) Validate() error {
 		return fmt.Errorf("--weight is %d: use 1 or more", c.Weight)
 	case c.ClientsMax < 1:
 		return fmt.Errorf("--clients-max is %d: use 1 or more", c.ClientsMax)
+	case c.ClientsPerAddress < 0:
+		return fmt.Errorf("--clients-per-address is %d: use 1 or more, or 0 for half of --clients-max", c.ClientsPerAddress)
 	case c.WireMax < peer.WireMin || c.WireMax > peer.WireMax:
 		return fmt.Errorf("--wire-max is %d: this ringd speaks versions %d to %d of the protocol between members", c.WireMax, peer.WireMin, peer.WireMax)
 	case c.Role != state.RoleStorage && c.Role != state.RoleGateway:

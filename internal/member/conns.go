@@ -1,6 +1,7 @@
 package member
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -29,15 +30,23 @@ const (
 	// client needs at most 257: one stream for all small requests, and one call for each large request. It has at
 	// most 256 large requests, because each has 256 KiB or more and their total is limited to 64 MiB.
 	streamsMax = 512
+	// headerBytesMax bounds the headers of a gRPC call or an HTTP request. It has room for what proxies add.
+	headerBytesMax = 32 << 10
 )
 
 // conns bounds the connections to each listener of a member.
 type conns struct{ grpc, http, gossip *connlimit.Limiter }
 
-func newConns(f files, registry *prometheus.Registry, log *slog.Logger) conns {
-	limiter := func(listener string, most [connlimit.Kinds]int) *connlimit.Limiter {
-		l := connlimit.New(connlimit.Config{Most: most, Full: func(k connlimit.Kind) {
-			log.Warn("connections are refused: this member has as many as it accepts", "listener", listener, "kind", k, "most", most[k])
+// newConns returns the limiters. One IP address may have half of the connections of each kind, or clientsPerAddress
+// of gRPC clients if that is not 0.
+func newConns(f files, clientsPerAddress int, registry *prometheus.Registry, log *slog.Logger) conns {
+	limiter := func(listener string, most [connlimit.Kinds]int, clientsPerHost int) *connlimit.Limiter {
+		perHost := [connlimit.Kinds]int{
+			connlimit.Client: cmp.Or(clientsPerHost, most[connlimit.Client]/2), connlimit.Member: most[connlimit.Member] / 2,
+		}
+		l := connlimit.New(connlimit.Config{Most: most, PerHost: perHost, Full: func(k connlimit.Kind, host netip.Addr) {
+			log.Warn("connections are refused: this member has as many as it accepts", "listener", listener, "kind", k, "most", most[k],
+				"address", host, "most per address", cmp.Or(perHost[k], most[k]))
 		}})
 		for k, most := range most {
 			if most > 0 {
@@ -47,8 +56,8 @@ func newConns(f files, registry *prometheus.Registry, log *slog.Logger) conns {
 		return l
 	}
 	return conns{
-		grpc: limiter("grpc", f.grpc), http: limiter("http", f.http),
-		gossip: limiter("gossip", [connlimit.Kinds]int{connlimit.Unused: f.gossip}),
+		grpc: limiter("grpc", f.grpc, clientsPerAddress), http: limiter("http", f.http, 0),
+		gossip: limiter("gossip", [connlimit.Kinds]int{connlimit.Unused: f.gossip}, 0),
 	}
 }
 
@@ -73,7 +82,7 @@ func watchConns(registry *prometheus.Registry, l *connlimit.Limiter, listener st
 
 // serverOptions returns options that bound what one connection can take of the gRPC server.
 func (c conns) serverOptions() []grpc.ServerOption {
-	return []grpc.ServerOption{grpc.ConnectionTimeout(handshakeWithin), grpc.MaxConcurrentStreams(streamsMax), grpc.InTapHandle(c.admitCall)}
+	return []grpc.ServerOption{grpc.ConnectionTimeout(handshakeWithin), grpc.MaxConcurrentStreams(streamsMax), grpc.MaxHeaderListSize(headerBytesMax), grpc.InTapHandle(c.admitCall)}
 }
 
 var (
@@ -94,7 +103,7 @@ func (c conns) admitCall(ctx context.Context, call *tap.Info) (context.Context, 
 	if !c.grpc.Use(connlimit.AddressOf(from.Addr), kind) {
 		return ctx, api.StatusOf(&replica.Error{
 			Kind: replica.KindOverloaded, RetryAfter: time.Second,
-			Message: fmt.Sprintf("the member has as many connections of kind %q as it takes: close those that are not needed, or raise its limits (--clients-max, and how many files it may open)", kind),
+			Message: fmt.Sprintf("the member has as many connections of kind %q as it takes, in all or from this address: close those that are not needed, or raise its limits (--clients-max, --clients-per-address, and how many files it may open)", kind),
 		})
 	}
 	return ctx, nil

@@ -50,7 +50,7 @@ func TestFilesAreShared(t *testing.T) {
 // limited are the bounds of the tests.
 func limited() conns {
 	most := [connlimit.Kinds]int{connlimit.Unused: 3, connlimit.Client: 2, connlimit.Member: 2}
-	return newConns(files{grpc: most, http: most, gossip: 1}, prometheus.NewRegistry(), slog.New(slog.DiscardHandler))
+	return newConns(files{grpc: most, http: most, gossip: 1}, 0, prometheus.NewRegistry(), slog.New(slog.DiscardHandler))
 }
 
 // server is a gRPC server as a member's, without a member.

@@ -40,7 +40,7 @@ func newHTTP(registry *prometheus.Registry, ready func() (string, error), admit 
 	profiles.HandleFunc("/debug/pprof/trace", pprof.Trace)
 	mux.Handle("/debug/pprof/", loopbackOnly(profiles))
 	return &http.Server{
-		Handler: admit(bounded(mux)), ReadHeaderTimeout: 5 * time.Second,
+		Handler: admit(bounded(mux)), ReadHeaderTimeout: 5 * time.Second, ReadTimeout: httpWithin, MaxHeaderBytes: headerBytesMax,
 		// A monitoring system may pause that long between two requests.
 		IdleTimeout: 2 * time.Minute,
 	}
@@ -54,8 +54,7 @@ const httpWithin = 30 * time.Second
 func bounded(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !strings.HasPrefix(r.URL.Path, "/debug/pprof/") {
-			c, at := http.NewResponseController(w), clock.Now().Add(httpWithin)
-			_, _ = c.SetReadDeadline(at), c.SetWriteDeadline(at)
+			_ = http.NewResponseController(w).SetWriteDeadline(clock.Now().Add(httpWithin))
 		}
 		next.ServeHTTP(w, r)
 	})

@@ -42,7 +42,7 @@ func (m *Member) start(ctx context.Context) error {
 		return err
 	}
 	m.files = shareFiles(mayOpen, m.config.ClientsMax)
-	m.conns = newConns(m.files, m.stats.registry, m.config.Logger)
+	m.conns = newConns(m.files, m.config.ClientsPerAddress, m.stats.registry, m.config.Logger)
 	if err := waitForRoom(ctx, m.config.DataDir, m.config.Logger); err != nil {
 		return err
 	}
