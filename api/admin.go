@@ -13,8 +13,8 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// Version is the version of ringd.
-const Version = version.Number
+// Version is the first release that had this package. The version of a running member is in its status.
+const Version = version.Base
 
 // Admin serves ringd.v1.Admin.
 type Admin struct {
@@ -38,7 +38,7 @@ func (s *Admin) Status(context.Context, *ringdv1.StatusRequest) (*ringdv1.Status
 	}
 	self := s.backend.Self()
 	out := &ringdv1.StatusResponse{
-		ClusterId: agreed.ClusterID, Version: Version, Epoch: epochTo(agreed.Ring.Epoch()),
+		ClusterId: agreed.ClusterID, Version: version.String(), Epoch: epochTo(agreed.Ring.Epoch()),
 		Partitions: uint32(agreed.Ring.Partitions()), Replicas: uint32(agreed.Ring.Replicas()), HasOwners: agreed.Ring.HasOwners(),
 		WireVersion: agreed.WireVersion(), Members: s.members(agreed), StartCommitted: self.StartCommitted, UptimeSeconds: uint64(self.Uptime.Seconds()),
 	}

@@ -20,7 +20,7 @@ func main() {
 	terminal := func(f *os.File) bool { return term.IsTerminal(int(f.Fd())) }
 	out, outErr := os.Stdout.Stat()
 	errOut, errErr := os.Stderr.Stat()
-	code := command.Main(ctx, os.Args[1:], os.Getenv, version.Number, command.Streams{
+	code := command.Main(ctx, os.Args[1:], os.Getenv, version.String(), command.Streams{
 		In: os.Stdin, Out: os.Stdout, Err: os.Stderr,
 		InTerminal: terminal(os.Stdin), OutTerminal: terminal(os.Stdout), ErrTerminal: terminal(os.Stderr),
 		OneOutput: outErr == nil && errErr == nil && os.SameFile(out, errOut),

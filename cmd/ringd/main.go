@@ -50,7 +50,7 @@ over the file.`,
 
   # three members on this machine, to try things out
   ringd dev --nodes 3 --dir ./dev`,
-		Version:       version.Number,
+		Version:       version.String(),
 		Args:          cobra.NoArgs,
 		SilenceUsage:  true,
 		SilenceErrors: true,

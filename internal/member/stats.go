@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/internal/version"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -51,8 +52,16 @@ func newStats() *stats {
 		readFails: counter("vnode_read_failures_total", "Reads of the disk that failed, or found a bad record."),
 	}
 	s.repair = newRepairStats(registry)
-	registry.MustRegister(s.requests, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	registry.MustRegister(s.requests, buildInfo(), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return s
+}
+
+// buildInfo returns the metric that tells the member's version.
+func buildInfo() prometheus.Collector {
+	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Namespace: "ringd", Name: "build_info", Help: "Always 1. The label is the version of ringd.",
+		ConstLabels: prometheus.Labels{"version": version.String()},
+	}, func() float64 { return 1 })
 }
 
 // watchPeers registers metrics for the traffic between members, summed over all connections.

@@ -1,5 +1,78 @@
-// Package version holds the version of ringd and its tools.
+// Package version tells the version of ringd and its tools. It reads what the go command records in each program,
+// so "make dist", "go build" and "go install" give one commit the same version.
 package version
 
-// Number is the version that ringd, ringctl and a member's status show.
-const Number = "0.1.0"
+import (
+	"regexp"
+	"runtime/debug"
+	"strconv"
+	"strings"
+	"sync"
+)
+
+// Base is the release from which versions count if no tag precedes the commit.
+const Base = "0.1.0"
+
+// Unknown is the version of a program that was built outside a git clone, or with -buildvcs=false.
+const Unknown = Base + "+dev"
+
+const modulePath = "github.com/ringd/ringd"
+
+// String returns the version of the running program.
+func String() string { return running() }
+
+var running = sync.OnceValue(func() string {
+	info, ok := debug.ReadBuildInfo()
+	if !ok {
+		return Unknown
+	}
+	return Of(info)
+})
+
+// Of returns the version of ringd in a program, in a form that dpkg and rpm sort from old to new:
+//
+//	1.2.0~rc.1                          the tag v1.2.0-rc.1
+//	1.2.0                               the tag v1.2.0
+//	1.2.0+git20260131120000.0123abc     a later commit, with its date and time in UTC
+//
+// A program with uncommitted changes has "+dirty" at the end.
+func Of(info *debug.BuildInfo) string {
+	for _, m := range append([]*debug.Module{&info.Main}, info.Deps...) {
+		if m.Path == modulePath && m.Replace == nil && strings.HasPrefix(m.Version, "v") {
+			return fromModule(m.Version)
+		}
+	}
+	return Unknown
+}
+
+// pseudoVersion matches the version that the go command gives to a commit without a tag. The groups are a prefix
+// that is derived from the last tag, the commit's time, and the start of its hash.
+var pseudoVersion = regexp.MustCompile(`^(.+)[-.](\d{14})-([0-9a-f]{7})[0-9a-f]{5}$`)
+
+// fromModule translates the version of a Go module.
+func fromModule(v string) string {
+	v, dirty := strings.CutSuffix(strings.TrimPrefix(v, "v"), "+dirty")
+	if m := pseudoVersion.FindStringSubmatch(v); m != nil {
+		v = lastTag(m[1]) + "+git" + m[2] + "." + m[3]
+	}
+	if dirty {
+		v += "+dirty"
+	}
+	return strings.ReplaceAll(v, "-", "~")
+}
+
+// afterRelease matches the prefix of a pseudo-version that follows a release.
+var afterRelease = regexp.MustCompile(`^(\d+\.\d+\.)(\d+)-0$`)
+
+// lastTag returns the tag from which the prefix of a pseudo-version was derived. The prefix is 0.0.0 if there is no
+// tag, 1.2.1-0 after the tag 1.2.0, and 1.2.0-rc.1.0 after the tag 1.2.0-rc.1.
+func lastTag(prefix string) string {
+	if prefix == "0.0.0" {
+		return Base
+	}
+	if m := afterRelease.FindStringSubmatch(prefix); m != nil {
+		next, _ := strconv.Atoi(m[2]) // the pattern allows only digits
+		return m[1] + strconv.Itoa(next-1)
+	}
+	return strings.TrimSuffix(prefix, ".0")
+}
