@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path"
@@ -28,13 +29,24 @@ func (c *Client) AdminOf(memberID string) ringdv1.AdminClient {
 	return ringdv1.NewAdminClient(failover{c: c, only: memberID})
 }
 
-// adminReads are the methods of Admin that change nothing.
+// Accounts returns the service for users, roles and grants. Its calls behave like those of [Client.Admin].
+func (c *Client) Accounts() ringdv1.AccountsClient {
+	return ringdv1.NewAccountsClient(c.Conn())
+}
+
+// Conn returns a connection for any service of package ringdv1. Its calls behave like those of [Client.Admin].
+func (c *Client) Conn() grpc.ClientConnInterface { return failover{c: c} }
+
+// adminReads are the methods that change nothing.
 var adminReads = []string{
 	ringdv1.Admin_Status_FullMethodName, ringdv1.Admin_Ring_FullMethodName,
 	ringdv1.Admin_Members_FullMethodName, ringdv1.Admin_Plan_FullMethodName,
 	ringdv1.Admin_ListBucketTypes_FullMethodName, ringdv1.Admin_DescribeBucketType_FullMethodName,
 	ringdv1.Admin_Inspect_FullMethodName, ringdv1.Admin_GetSettings_FullMethodName,
 	ringdv1.Admin_Transfers_FullMethodName,
+	ringdv1.Accounts_WhoAmI_FullMethodName, ringdv1.Accounts_ExportAccounts_FullMethodName,
+	ringdv1.Accounts_ListUsers_FullMethodName, ringdv1.Accounts_DescribeUser_FullMethodName,
+	ringdv1.Accounts_ListRoles_FullMethodName, ringdv1.Accounts_DescribeRole_FullMethodName,
 }
 
 // failover is a gRPC connection that sends each call to the first member that can be reached.
@@ -45,7 +57,7 @@ type failover struct {
 
 // Invoke implements grpc.ClientConnInterface.
 func (f failover) Invoke(ctx context.Context, method string, args, reply any, opts ...grpc.CallOption) error {
-	if wrong := checkMessage(args); wrong != nil {
+	if wrong := cmp.Or(checkMessage(args), f.c.config.checkPrivate(args)); wrong != nil {
 		wrong.Op = path.Base(method)
 		return wrong
 	}
@@ -63,7 +75,7 @@ func (f failover) Invoke(ctx context.Context, method string, args, reply any, op
 		if !last.told || err.told || err.MaybeApplied && !reads {
 			last = err
 		}
-		again := reads && !err.final() || err.Code == CodeUnavailable && !err.MaybeApplied && !err.Lasting
+		again := err.rejection != nil || reads && !err.final() || err.Code == CodeUnavailable && !err.MaybeApplied && !err.Lasting
 		if !again || ctx.Err() != nil {
 			break
 		}
@@ -97,7 +109,7 @@ func (f failover) invoke(ctx context.Context, e *endpoint, reads bool, method st
 // open returns the connection to e, after checking the id of the member there. If known is true, an earlier check
 // is enough. Calls that change something pass false, so they go only to a member that has just answered. That makes
 // an unknown outcome rare.
-func (f failover) open(ctx context.Context, e *endpoint, known bool) (*grpc.ClientConn, *Error) {
+func (f failover) open(ctx context.Context, e *endpoint, known bool) (*connection, *Error) {
 	if err := f.c.topology.oneCluster(); err != nil {
 		return nil, err
 	}
@@ -105,7 +117,11 @@ func (f failover) open(ctx context.Context, e *endpoint, known bool) (*grpc.Clie
 	if !known {
 		check = e.identify
 	}
-	quick, cancel := context.WithTimeout(ctx, openTimeout/refreshAsksMax)
+	within := openTimeout
+	if f.only == "" {
+		within /= refreshAsksMax // leaves time for other members
+	}
+	quick, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	if err := check(quick); err != nil {
 		return nil, err

@@ -42,7 +42,7 @@ type adminStream struct {
 	lost   atomic.Pointer[Error]
 }
 
-func (e *endpoint) adminStream(ctx context.Context, cc *grpc.ClientConn, desc *grpc.StreamDesc, method string, opts []grpc.CallOption) (grpc.ClientStream, error) {
+func (e *endpoint) adminStream(ctx context.Context, cc *connection, desc *grpc.StreamDesc, method string, opts []grpc.CallOption) (grpc.ClientStream, error) {
 	s := &adminStream{e: e, caller: ctx, op: path.Base(method)}
 	s.ctx, s.cancel = context.WithCancel(ctx)
 	inner, err := cc.NewStream(s.ctx, desc, method, opts...)

@@ -67,12 +67,17 @@ func (e *endpoint) start(a *attempt) *Error {
 		e.wg.Go(e.pipeline)
 	}
 	if len(e.mu.queue) == 1 {
-		select {
-		case e.wake <- struct{}{}:
-		default:
-		}
+		e.wakeWriter()
 	}
 	return nil
+}
+
+// wakeWriter tells the writer that it has something to do. It does not wait.
+func (e *endpoint) wakeWriter() {
+	select {
+	case e.wake <- struct{}{}:
+	default:
+	}
 }
 
 // inFlightLocked returns the bytes of all requests that the member has not answered yet.
@@ -120,15 +125,19 @@ func (e *endpoint) unqueueLocked(a *attempt) {
 	a.index = -1
 }
 
-// failAll fails the attempts on the stream with err. An attempt that was sent may have been applied. An attempt
-// that is still queued certainly was not.
+// failAll fails the attempts on the stream with err. An attempt that is still queued was certainly not applied. An
+// attempt that was sent may have been, unless the member refused to open the stream.
 func (e *endpoint) failAll(err *Error) {
+	refused := err.told && err.Code == CodeDenied && !err.MaybeApplied
 	e.mu.Lock()
 	ended := make([]reply, 0, len(e.mu.queue)+len(e.mu.sent))
 	for _, a := range e.mu.queue {
 		a.index = -1
 		unsent := *err
-		unsent.Code, unsent.MaybeApplied, unsent.Address = CodeUnavailable, false, e.address
+		unsent.MaybeApplied, unsent.Address = false, e.address
+		if err.Code != CodeDenied {
+			unsent.Code = CodeUnavailable
+		}
 		ended = append(ended, reply{attempt: a, err: &unsent})
 		e.mu.bytes -= a.size
 	}
@@ -139,7 +148,7 @@ func (e *endpoint) failAll(err *Error) {
 			continue // a unary call ends by itself
 		}
 		broken := *err
-		broken.MaybeApplied, broken.Address = true, e.address
+		broken.MaybeApplied, broken.Address = !refused, e.address
 		ended = append(ended, reply{attempt: a, err: &broken})
 		delete(e.mu.sent, id)
 		e.mu.bytes -= a.size
@@ -217,9 +226,12 @@ func (e *endpoint) unary(ctx context.Context, a *attempt) (*ringdv1.PipelineResp
 // callFailed translates the error of a gRPC call, and updates the member's health. An error that the member
 // returned shows that it is alive. A broken connection makes the client suspect it.
 func (e *endpoint) callFailed(ctx context.Context, failure error) *Error {
-	err := fromStatus(failure)
+	err := e.connectError(failure)
 	err.Address = e.address
+	e.c.noteRefusal(err)
 	switch {
+	case err.rejection == ErrTLS:
+		return e.refused(err)
 	case !err.MaybeApplied || err.size || hasDetail(failure):
 		e.health.heard(e.c.now())
 	case ctx.Err() == nil:

@@ -6,12 +6,16 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/ringd/ringd/internal/certs"
 )
 
 // Client is a client of one cluster. It has to be closed. Goroutines may share a Client, and should: their
 // requests then share the connections.
 type Client struct {
 	config    Config
+	certs     *certs.Source // nil unless config.usesTLS
+	password  *password
 	began     time.Time
 	cluster   atomic.Pointer[string] // the id of the cluster, once known
 	budget    *budget
@@ -35,7 +39,8 @@ func Dial(ctx context.Context, addrs ...string) (*Client, error) {
 	return DialConfig(ctx, DefaultConfig(), addrs...)
 }
 
-// DialConfig does what [Dial] does, with the given configuration.
+// DialConfig does what [Dial] does, with the given configuration. If the members refuse the client, it returns
+// [ErrDenied] without waiting for the deadline.
 func DialConfig(ctx context.Context, config Config, addrs ...string) (*Client, error) {
 	if err := config.Validate(); err != nil {
 		return nil, err
@@ -44,6 +49,9 @@ func DialConfig(ctx context.Context, config Config, addrs ...string) (*Client, e
 		return nil, invalid("address", "name at least one member")
 	}
 	c := &Client{config: config, began: time.Now(), budget: newBudget(config.HedgeShare)}
+	if err := c.loadSecrets(); err != nil {
+		return nil, err
+	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	t := &c.topology
 	t.c, t.kicked = c, make(chan struct{}, 1)
@@ -67,6 +75,10 @@ func DialConfig(ctx context.Context, config Config, addrs ...string) (*Client, e
 	return c, nil
 }
 
+// deniedWait is how long Dial waits for its other addresses after one member has refused the client. That member
+// may be the only one with a bad certificate.
+const deniedWait = 2 * time.Second
+
 // first asks all addresses at the same time, again and again, until one of them has returned the ring, or until
 // the deadline of ctx.
 func (c *Client) first(ctx context.Context) *Error {
@@ -79,7 +91,7 @@ func (c *Client) first(ctx context.Context) *Error {
 			err := c.topology.fetch(bound, e)
 			for retry := 0; err != nil && !err.final(); retry++ {
 				// Stop once another address has answered. Later refreshes try this address again.
-				if c.topology.current.Load() != nil || !pause(bound, jitter(retry)) {
+				if c.topology.current.Load() != nil || err.RetryAfter > time.Until(deadline) || !pause(bound, err.RetryAfter+jitter(retry)) {
 					break
 				}
 				err = c.topology.fetch(bound, e)
@@ -88,6 +100,7 @@ func (c *Client) first(ctx context.Context) *Error {
 		})
 	}
 	failed := &Error{Code: CodeUnavailable, Message: "no member answered"}
+	var giveUp <-chan time.Time
 	for unanswered := len(c.topology.addresses()); unanswered > 0; unanswered-- {
 		select {
 		case err := <-answers:
@@ -95,7 +108,14 @@ func (c *Client) first(ctx context.Context) *Error {
 				c.topology.rebuild()
 				return c.compared(answers, unanswered-1)
 			}
-			failed = err
+			if giveUp == nil {
+				failed = err
+				if err.Code == CodeDenied {
+					giveUp = time.After(deniedWait)
+				}
+			}
+		case <-giveUp:
+			return failed
 		case <-ctx.Done():
 		}
 	}

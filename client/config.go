@@ -7,14 +7,30 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials"
-	"google.golang.org/grpc/credentials/insecure"
 )
 
 // Config configures a client. Begin with [DefaultConfig] and change what you need.
 type Config struct {
-	// Credentials secure the connections. Nil, the default, is plain text. Members don't serve TLS yet, so use
-	// a network that you trust.
+	// TLSDir is a directory with the cluster's CA in ca.crt. If it also has tls.crt and tls.key, the client logs
+	// in with that certificate. "ringctl cert client" writes such a directory.
+	TLSDir string
+	// CAFile, CertFile and KeyFile name single PEM files, instead of those in TLSDir.
+	CAFile, CertFile, KeyFile string
+	// ServerName is the host that certificates have to name at the addresses given to Dial. The default is the
+	// host in each address.
+	ServerName string
+	// TLS switches TLS on, as each of the fields above does. Without TLSDir and CAFile, the client trusts the CAs
+	// of the operating system. The default is plain text.
+	TLS bool
+	// User is the name with which the client logs in by password. That needs TLS.
+	User string
+	// Password is the password of User. [Client.SetPassword] changes it.
+	Password string `json:"-"`
+	// PasswordFile is a file that holds the password, instead of Password.
+	PasswordFile string
+	// Credentials secure the connections in the caller's own way, instead of the fields for TLS.
 	Credentials credentials.TransportCredentials
+
 	// Timeout limits each request whose context has no deadline. Time in which a slow link is still transferring
 	// the request, or data ahead of it, does not count. The default of 5 s is enough for a request to succeed even
 	// if a member is lost.
@@ -76,17 +92,12 @@ func (c Config) Validate() error {
 	if !(c.HedgeShare >= 0 && c.HedgeShare <= 1) {
 		return invalid("HedgeShare", fmt.Sprintf("%v has to be from 0 to 1", c.HedgeShare))
 	}
-	return nil
+	return c.validateSecrets()
 }
 
-// dialOptions returns the options for connections to one member. t counts the bytes of these connections.
-func (c Config) dialOptions(t *traffic) []grpc.DialOption {
-	creds := c.Credentials
-	if creds == nil {
-		creds = insecure.NewCredentials()
-	}
+// dialOptions returns the options that all connections have.
+func (c Config) dialOptions() []grpc.DialOption {
 	return append([]grpc.DialOption{
-		grpc.WithTransportCredentials(watched{creds, t}),
 		// Members are reached directly, whatever proxy the environment names.
 		grpc.WithNoProxy(),
 		// Without this option, gRPC also asks DNS for a service config, in a TXT record, and uses no address

@@ -7,6 +7,20 @@
 // request fails with an [ErrInvalid] that names both. If a member of another cluster answers at the address of
 // a former member, the client only leaves out that address.
 //
+// # TLS and logging in
+//
+// [DialConfig] connects to a secured cluster. The client logs in with a certificate (Config.TLSDir), or with
+// Config.User and a password. It never sends a password without TLS.
+//
+// At an address given to Dial, the member's certificate has to name the host. At an address that the client has
+// learned from the ring, it has to name the member that the ring lists there.
+//
+// The client notices changed certificate and password files within a second. It then moves to new connections, and
+// lets the requests on the old ones finish.
+//
+// Every refusal is an [ErrDenied]. If it is also [ErrTLS] or [ErrUnauthenticated], the client has tried a few members
+// first, because one bad certificate must not stop requests that other members can serve.
+//
 // # Outcomes
 //
 // An error is an [*Error]; errors.Is tells its kind. Don't confuse two of them: after [ErrUnavailable] a write

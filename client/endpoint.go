@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/connectivity"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -47,6 +46,8 @@ type endpoint struct {
 	// checked is the network connection on which identify last succeeded. When gRPC reconnects, it may reach
 	// another process at the same address.
 	checked atomic.Pointer[watchedConn]
+	// handshakeRefusal says why a TLS handshake was last refused; see handshaker.
+	handshakeRefusal atomic.Pointer[string]
 
 	ctx    context.Context // ends with close
 	cancel context.CancelFunc
@@ -58,7 +59,7 @@ type endpoint struct {
 		closed  bool
 		running bool // the writer was started
 		unary   bool // the member has no Pipeline
-		cc      *grpc.ClientConn
+		cc      *connection
 		ccBegan time.Duration // since the client's start
 		nextID  uint64
 		// queue has the attempts that wait for the writer, in no order. Invariant: queue[i].index == i.
@@ -77,23 +78,6 @@ func newEndpoint(c *Client, address, want string) *endpoint {
 	return e
 }
 
-// conn returns the connection. The first call makes it.
-func (e *endpoint) conn() (*grpc.ClientConn, *Error) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if e.mu.closed {
-		return nil, &Error{Code: CodeUnavailable, Address: e.address, cause: ErrClosed}
-	}
-	if e.mu.cc == nil {
-		cc, err := grpc.NewClient(e.address, e.c.config.dialOptions(&e.traffic)...)
-		if err != nil {
-			return nil, invalid("address", fmt.Sprintf("%q: %v", e.address, err))
-		}
-		e.mu.cc, e.mu.ccBegan = cc, e.c.now()
-	}
-	return e.mu.cc, nil
-}
-
 // identify asks the member at the address for its id. It returns an error if this is not the member that the ring
 // names there, or a member of another cluster. That happens if a member advertises an address of another network,
 // which leads to a different host from here.
@@ -108,7 +92,7 @@ func (e *endpoint) identify(ctx context.Context) *Error {
 			// The caller went away, which says nothing of the member.
 			return &Error{Code: CodeUnavailable, Address: e.address, Message: "the request was canceled while connecting"}
 		}
-		return e.refused(fromStatus(failure))
+		return e.refused(e.connectError(failure))
 	}
 	who := identity{cluster: status.GetClusterId(), member: status.GetSelf().GetId()}
 	if !e.c.cluster.CompareAndSwap(nil, &who.cluster) && *e.c.cluster.Load() != who.cluster {
@@ -147,6 +131,7 @@ func (e *endpoint) identified(ctx context.Context) *Error {
 func (e *endpoint) refused(err *Error) *Error {
 	e.health.failed(e.c.now())
 	e.c.topology.kick()
+	e.c.noteRefusal(err)
 	err.Address, err.MaybeApplied = e.address, false
 	if codeTable[err.Code].final && err.Code != CodeDenied || err.Code == CodeUnknown {
 		err.Code = CodeUnavailable

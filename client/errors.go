@@ -31,11 +31,17 @@ var (
 	ErrUnknown = errors.New("outcome unknown")
 	// ErrOverloaded means that the members, or the client itself, have too much to do. Nothing was applied.
 	ErrOverloaded = errors.New("overloaded")
-	// ErrDenied means that the caller is not allowed to do this, or did not authenticate.
+	// ErrDenied means that the caller is not allowed to do this, or was not let in. Nothing was applied.
 	ErrDenied = errors.New("denied")
 	// ErrInternal means that there is a fault in a member. Nothing was applied.
 	ErrInternal = errors.New("internal error")
 
+	// ErrUnauthenticated means that the client did not log in, or that its user or password is wrong. A member that
+	// requires TLS also says this to a client without TLS. Such an error is also ErrDenied.
+	ErrUnauthenticated = errors.New("not logged in")
+	// ErrTLS means that one side refused the other's certificate, or that the member does not use TLS. Such an error
+	// is also ErrDenied.
+	ErrTLS = errors.New("TLS refused")
 	// ErrClosed means that [Client.Close] was called. Such an error is also ErrUnavailable or ErrUnknown.
 	ErrClosed = errors.New("the client is closed")
 )
@@ -102,6 +108,9 @@ type Error struct {
 	Address  string
 
 	cause error
+	// rejection is ErrUnauthenticated or ErrTLS if the member did not let the client in, and otherwise nil. Another
+	// member may: it has its own certificate, and may know of a new password earlier.
+	rejection error
 	// told says that a member returned the error, as opposed to gRPC or the client.
 	told bool
 	// room says that the request was not sent because too many bytes are in flight.
@@ -158,8 +167,10 @@ func quoted(name string) string {
 	return strconv.Quote(name)
 }
 
-// Is reports whether target is the error that belongs to e's code.
-func (e *Error) Is(target error) bool { return codeTable[e.Code].sentinel == target }
+// Is reports whether target is the error that belongs to e's code, or the reason for a denial.
+func (e *Error) Is(target error) bool {
+	return codeTable[e.Code].sentinel == target || e.Code == CodeDenied && e.rejection != nil && e.rejection == target
+}
 
 // Unwrap returns the error of the caller's context, or [ErrClosed], if that ended the request.
 func (e *Error) Unwrap() error { return e.cause }
@@ -199,6 +210,14 @@ func codeOf(c codes.Code) Code {
 	return CodeInternal
 }
 
+// rejectionOf returns the value of Error.rejection for a gRPC status code.
+func rejectionOf(c codes.Code) error {
+	if c == codes.Unauthenticated {
+		return ErrUnauthenticated
+	}
+	return nil
+}
+
 // fromDetail translates an error that a member returned.
 func fromDetail(d *ringdv1.ErrorDetail) *Error {
 	e := &Error{
@@ -209,6 +228,7 @@ func fromDetail(d *ringdv1.ErrorDetail) *Error {
 		Got:          int(d.GetGot()),
 		MaybeApplied: d.GetMaybeApplied(),
 		Lasting:      d.GetLasting(),
+		rejection:    rejectionOf(codes.Code(d.GetCode())),
 		told:         true,
 		inParts:      d.GetTooLarge(),
 	}
@@ -229,7 +249,7 @@ func fromStatus(err error) *Error {
 			return fromDetail(d)
 		}
 	}
-	e := &Error{Code: codeOf(st.Code()), Message: st.Message(), MaybeApplied: true}
+	e := &Error{Code: codeOf(st.Code()), Message: st.Message(), MaybeApplied: true, rejection: rejectionOf(st.Code())}
 	switch st.Code() {
 	case codes.ResourceExhausted:
 		// Without a detail this is gRPC's bound on a message, not overload.

@@ -146,6 +146,9 @@ func (l *listOp) pages(ctx context.Context) iter.Seq2[Page, error] {
 			failures++
 			cause := l.c.interruption(ctx)
 			final := err.final() || failures >= listFailuresMax
+			if err.rejection != nil {
+				final = failures >= rejectionsMax
+			}
 			if cause == nil && !final && pause(ctx, err.RetryAfter+jitter(failures)) {
 				continue
 			}

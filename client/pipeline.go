@@ -5,6 +5,7 @@ import (
 	"io"
 	"math"
 	"runtime"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -21,7 +22,14 @@ const (
 	frameBytesMax    = 512 << 10
 )
 
-type pipelineStream = grpc.BidiStreamingClient[ringdv1.PipelineRequests, ringdv1.PipelineResponses]
+// pipelineStream is the stream that an endpoint's attempts share.
+type pipelineStream struct {
+	grpc.BidiStreamingClient[ringdv1.PipelineRequests, ringdv1.PipelineResponses]
+	// secrets are those with which the stream logged in.
+	secrets secrets
+	// rejected says that the member no longer accepts that login.
+	rejected atomic.Bool
+}
 
 // pipeline is the endpoint's writer goroutine. It opens a stream when attempts are queued, and sends them in
 // frames. It returns when the endpoint is closed.
@@ -55,7 +63,7 @@ func (e *endpoint) waiting() bool {
 
 // open connects, checks the member's id, and opens a stream that lasts as long as ctx. If that takes longer than
 // openTimeout, open calls cancel, which must cancel ctx.
-func (e *endpoint) open(ctx context.Context, cancel context.CancelFunc) (pipelineStream, *Error) {
+func (e *endpoint) open(ctx context.Context, cancel context.CancelFunc) (*pipelineStream, *Error) {
 	bound := time.AfterFunc(openTimeout, cancel)
 	stream, err := e.stream(ctx)
 	if !bound.Stop() && e.ctx.Err() == nil {
@@ -64,7 +72,7 @@ func (e *endpoint) open(ctx context.Context, cancel context.CancelFunc) (pipelin
 	return stream, err
 }
 
-func (e *endpoint) stream(ctx context.Context) (pipelineStream, *Error) {
+func (e *endpoint) stream(ctx context.Context) (*pipelineStream, *Error) {
 	if err := e.identify(ctx); err != nil {
 		return nil, err
 	}
@@ -76,14 +84,14 @@ func (e *endpoint) stream(ctx context.Context) (pipelineStream, *Error) {
 	// for answers.
 	stream, failure := ringdv1.NewKVClient(cc).Pipeline(ctx, grpc.MaxCallRecvMsgSize(math.MaxInt32))
 	if failure != nil {
-		return nil, e.refused(fromStatus(failure))
+		return nil, e.refused(e.connectError(failure))
 	}
-	return stream, nil
+	return &pipelineStream{BidiStreamingClient: stream, secrets: cc.secrets}, nil
 }
 
 // serve sends queued attempts and delivers their answers until the stream ends. It returns the reason, or nil if
-// the member does not implement Pipeline.
-func (e *endpoint) serve(ctx context.Context, cancel context.CancelFunc, stream pipelineStream) *Error {
+// no attempt has to fail.
+func (e *endpoint) serve(ctx context.Context, cancel context.CancelFunc, stream *pipelineStream) *Error {
 	ended := make(chan error, 1)
 	e.wg.Go(func() { ended <- e.receive(stream) })
 	var frame ringdv1.PipelineRequests
@@ -91,6 +99,13 @@ func (e *endpoint) serve(ctx context.Context, cancel context.CancelFunc, stream 
 	for failure == nil {
 		// Let other goroutines queue their requests first, so that these share the frame.
 		runtime.Gosched()
+		if stream.rejected.Load() || stream.secrets != e.c.secrets() {
+			if failure = e.finish(cancel, stream, ended); failure == nil {
+				e.wakeWriter()
+				return nil
+			}
+			break
+		}
 		frame.Requests = e.take(frame.Requests[:0])
 		if len(frame.Requests) == 0 {
 			select {
@@ -105,11 +120,34 @@ func (e *endpoint) serve(ctx context.Context, cancel context.CancelFunc, stream 
 		}
 		clear(frame.Requests)
 	}
+	return e.streamEnded(failure)
+}
+
+// finish ends a stream so that another can log in. It waits up to Config.Timeout for the answers to the attempts that
+// were sent, and returns nil if all have come.
+func (e *endpoint) finish(cancel context.CancelFunc, stream *pipelineStream, ended <-chan error) error {
+	defer time.AfterFunc(e.c.config.Timeout, cancel).Stop()
+	_ = stream.CloseSend() // receive reports what is wrong with the stream
+	failure := <-ended
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, a := range e.mu.sent {
+		if a.cancel == nil {
+			return failure
+		}
+	}
+	return nil
+}
+
+// streamEnded returns the error for the attempts of a stream that has ended with failure. It returns nil if the
+// member does not implement Pipeline.
+func (e *endpoint) streamEnded(failure error) *Error {
 	if status.Code(failure) == codes.Unimplemented {
 		e.toUnary()
 		return nil
 	}
 	err := fromStatus(failure)
+	e.c.noteRefusal(err)
 	if err.Code != CodeDenied {
 		err.Code = CodeUnavailable
 	}
@@ -146,7 +184,7 @@ func (e *endpoint) take(frame []*ringdv1.PipelineRequest) []*ringdv1.PipelineReq
 }
 
 // receive delivers answers until the stream ends.
-func (e *endpoint) receive(stream pipelineStream) error {
+func (e *endpoint) receive(stream *pipelineStream) error {
 	var waited []*attempt
 	for {
 		frame, err := stream.Recv()
@@ -167,6 +205,9 @@ func (e *endpoint) receive(stream pipelineStream) error {
 		}
 		e.mu.Unlock()
 		for i, r := range frame.GetResponses() {
+			if codes.Code(r.GetError().GetCode()) == codes.Unauthenticated && !stream.rejected.Swap(true) {
+				e.c.password.reload()
+			}
 			if a := waited[i]; a != nil {
 				a.replies <- answer(a, r)
 			}

@@ -19,11 +19,17 @@ type tally struct {
 	body bool
 	// silent says that an attempt was sent, and given up before it was answered.
 	silent bool
+	// rejections counts the attempts at which a member did not let the client in.
+	rejections int
 	// final is an answer that another attempt would not change.
 	final *Error
 	// failed is the last failure after which another attempt may succeed.
 	failed *Error
 }
+
+// rejectionsMax is how many attempts of one request may fail at TLS or at the login. It allows one attempt at each of
+// three owners, and one more.
+const rejectionsMax = 4
 
 // step is what flight has to do next.
 type step uint8
@@ -40,7 +46,13 @@ func (t *tally) ended(err *Error) step {
 	if t.write && err.MaybeApplied && (t.body || !err.size) {
 		t.doubt = true
 	}
-	if err.final() || t.atMostOnce {
+	final := err.final() || t.atMostOnce
+	if err.rejection != nil && !err.MaybeApplied {
+		// The member did not look at the request, so even a write that may be sent only once can be tried again.
+		t.rejections++
+		final = t.rejections >= rejectionsMax
+	}
+	if final {
 		t.final = err
 		if !t.write {
 			return stepEnd

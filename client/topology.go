@@ -115,6 +115,18 @@ func (t *topology) addresses() []*endpoint {
 	return slices.Clone(t.mu.dialed)
 }
 
+// nameOf returns the name of the member with the given id. If the ring has no such member, it returns the id.
+func (t *topology) nameOf(id string) string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, m := range t.mu.ring.GetMembers() {
+		if m.GetId() == id {
+			return m.GetName()
+		}
+	}
+	return id
+}
+
 // fetch asks e for the ring and keeps it if it is no older than what is known.
 func (t *topology) fetch(ctx context.Context, e *endpoint) *Error {
 	ctx, cancel := context.WithTimeout(ctx, openTimeout/refreshAsksMax)

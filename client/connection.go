@@ -1,0 +1,88 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
+)
+
+// connection is a gRPC connection that was made with certain secrets. When the secrets change, the endpoint makes a
+// new connection, and closes the old one after its last call.
+type connection struct {
+	*grpc.ClientConn
+	secrets secrets
+	calls   atomic.Int64 // under way, streams included
+}
+
+// Invoke implements grpc.ClientConnInterface.
+func (c *connection) Invoke(ctx context.Context, method string, args, reply any, opts ...grpc.CallOption) error {
+	c.calls.Add(1)
+	defer c.calls.Add(-1)
+	return c.ClientConn.Invoke(ctx, method, args, reply, opts...)
+}
+
+// NewStream implements grpc.ClientConnInterface.
+func (c *connection) NewStream(ctx context.Context, desc *grpc.StreamDesc, method string, opts ...grpc.CallOption) (grpc.ClientStream, error) {
+	c.calls.Add(1)
+	done := sync.OnceFunc(func() { c.calls.Add(-1) })
+	stream, err := c.ClientConn.NewStream(ctx, desc, method, append(slices.Clip(opts), grpc.OnFinish(func(error) { done() }))...)
+	if err != nil {
+		done()
+	}
+	return stream, err
+}
+
+// retire closes c when it has no more calls, or when ctx ends. It pauses first, because a goroutine that has just
+// obtained c may still begin a call.
+func (c *connection) retire(ctx context.Context) {
+	defer c.Close()
+	for pause(ctx, openTimeout) {
+		if c.calls.Load() == 0 {
+			return
+		}
+	}
+}
+
+// conn returns a connection with the newest secrets. It makes one if necessary.
+func (e *endpoint) conn() (*connection, *Error) {
+	newest := e.c.secrets()
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.mu.closed {
+		return nil, &Error{Code: CodeUnavailable, Address: e.address, cause: ErrClosed}
+	}
+	if old := e.mu.cc; old != nil && old.secrets != newest {
+		e.mu.cc = nil
+		e.wg.Go(func() { old.retire(e.ctx) })
+		e.wakeWriter() // an idle stream would keep the old connection open
+	}
+	if e.mu.cc == nil {
+		cc, err := grpc.NewClient(e.address, append(e.credentials(newest), e.c.config.dialOptions()...)...)
+		if err != nil {
+			return nil, invalid("address", fmt.Sprintf("%q: %v", e.address, err))
+		}
+		e.mu.cc, e.mu.ccBegan = &connection{ClientConn: cc, secrets: newest}, e.c.now()
+	}
+	return e.mu.cc, nil
+}
+
+// credentials returns the options that secure a connection, count its bytes, and log its calls in.
+func (e *endpoint) credentials(s secrets) []grpc.DialOption {
+	transport := e.c.config.Credentials
+	if s.bundle != nil {
+		transport = handshaker{credentials.NewTLS(nil), e, s.bundle}
+	} else if transport == nil {
+		transport = insecure.NewCredentials()
+	}
+	options := []grpc.DialOption{grpc.WithTransportCredentials(watched{transport, &e.traffic})}
+	if s.password != "" {
+		options = append(options, grpc.WithPerRPCCredentials(newBasicAuth(e.c.config.User, s.password)))
+	}
+	return options
+}

@@ -1,0 +1,50 @@
+package textfile
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"unicode/utf8"
+)
+
+// passwordFileBytesMax bounds a password file. It is several times the longest password that members accept.
+const passwordFileBytesMax = 4 << 10
+
+// ReadPassword returns the password in a file, which must have one line of text. Line breaks around that line are
+// not part of the password, but blanks are. Errors never quote the contents of the file.
+func ReadPassword(path string) (string, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	password, err := readPassword(f)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", path, err)
+	}
+	return password, nil
+}
+
+func readPassword(r io.Reader) (string, error) {
+	r, err := NewReader(r)
+	if err != nil {
+		return "", err
+	}
+	text, err := io.ReadAll(io.LimitReader(r, passwordFileBytesMax+1))
+	password := strings.Trim(string(text), "\r\n")
+	switch {
+	case err != nil:
+		return "", err
+	case len(text) > passwordFileBytesMax:
+		return "", fmt.Errorf("it has more than %d bytes: it must hold only the password", passwordFileBytesMax)
+	case password == "":
+		return "", errors.New("it is empty: write the password into it")
+	case strings.ContainsAny(password, "\r\n"):
+		return "", errors.New("it has several lines: it must hold only the password")
+	case !utf8.ValidString(password):
+		return "", errors.New("it is not UTF-8: save it as UTF-8")
+	}
+	return password, nil
+}
