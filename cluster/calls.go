@@ -144,6 +144,9 @@ func (n *Node) answer(ctx context.Context, kind string, body []byte) (answer, er
 	if err := d.Decode(&q); err != nil {
 		return answer{}, replica.Invalid("body", "%v", err)
 	}
+	if err := n.checkCaller(ctx, q); err != nil {
+		return answer{}, err
+	}
 	s := n.State()
 	if s == nil || n.config.Dir.ClusterID() == "" {
 		if kind == callClaim {

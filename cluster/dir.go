@@ -125,10 +125,8 @@ func (d *Dir) load(name string) error {
 		if err := d.refuseLeftovers(); err != nil {
 			return err
 		}
-		if name == "" {
-			if name, err = os.Hostname(); err != nil {
-				return fmt.Errorf("the host's name, which the member gets without --name: %w", err)
-			}
+		if name, err = NameFor(d.path, name); err != nil {
+			return err
 		}
 		have = identity{Format: dirFormat, ID: ring.MemberID(uuid.New()), Name: name}
 		if err := d.write(identityFile, have); err != nil {

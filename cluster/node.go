@@ -47,6 +47,9 @@ type Config struct {
 	// GossipAdvertise is the host that gossip tells the others. If it is empty, that is the host of Gossip.
 	GRPC, HTTP, Gossip, GossipAdvertise string
 	GossipKey                           []byte
+	// CheckCaller, if set, gets the context of HandleCall. It returns an error unless the caller has proven to be the
+	// member with the given name, or some member if name is empty.
+	CheckCaller func(ctx context.Context, name string) error
 	// GossipConn is called with each connection that gossip accepts, and may close it at any time. With nil,
 	// nothing limits the connections.
 	GossipConn func(net.Conn)

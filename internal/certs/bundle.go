@@ -19,6 +19,7 @@ type Bundle struct {
 	roots *x509.CertPool      // of cas; nil stands for the CAs of the operating system
 	chain []*x509.Certificate // the own certificate and its intermediates; empty if there is none
 	own   tls.Certificate
+	until time.Time // see Expires
 }
 
 func parseBundle(files Files, t texts) (b *Bundle, err error) {
@@ -54,6 +55,9 @@ func poolOf(all []*x509.Certificate) *x509.CertPool {
 
 // Certificate returns the own certificate, or nil if there is none.
 func (b *Bundle) Certificate() *x509.Certificate { return b.own.Leaf }
+
+// Expires returns when the own certificate, or a CA that it depends on, expires. It is known only for members.
+func (b *Bundle) Expires() time.Time { return b.until }
 
 // LogValue implements slog.LogValuer.
 func (b *Bundle) LogValue() slog.Value {
@@ -97,13 +101,11 @@ func (b *Bundle) VerifyServer(chain []*x509.Certificate, host string) error {
 	return NamedBy(chain[0]).CheckMember("")
 }
 
-// VerifyClient returns an error unless the chain that a client or a dialing member presented is valid now.
-func (b *Bundle) VerifyClient(chain []*x509.Certificate) error {
-	_, err := b.verify(chain, x509.ExtKeyUsageClientAuth, "")
-	return err
+// ValidUntil returns the time until which chain is valid for usage, or an error if it is not valid now.
+func (b *Bundle) ValidUntil(chain []*x509.Certificate, usage x509.ExtKeyUsage) (time.Time, error) {
+	return b.verify(chain, usage, "")
 }
 
-// verify returns the time until which chain is valid, or an error if it is not valid now.
 func (b *Bundle) verify(chain []*x509.Certificate, usage x509.ExtKeyUsage, host string) (until time.Time, err error) {
 	if len(chain) == 0 {
 		return until, errors.New("no certificate was presented")
@@ -127,12 +129,15 @@ func firstEnd(path []*x509.Certificate) time.Time {
 	return slices.MinFunc(path, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }).NotAfter
 }
 
-// checkOwn returns an error unless the member with the given name can both dial and accept with b.
+// checkOwn returns an error unless the member with the given name can both dial and accept with b. It sets
+// b.until.
 func (b *Bundle) checkOwn(name string) error {
 	if b.roots == nil || len(b.chain) == 0 {
 		return fmt.Errorf("a member needs three files: the CA (%s), its certificate (%s) and its key (%s)", CAFile, CertFile, KeyFile)
 	}
-	if err := cmp.Or(NamedBy(b.chain[0]).CheckMember(name), b.VerifyServer(b.chain, ""), b.VerifyClient(b.chain)); err != nil {
+	var err error
+	b.until, err = b.ValidUntil(b.chain, x509.ExtKeyUsageClientAuth)
+	if err := cmp.Or(NamedBy(b.chain[0]).CheckMember(name), b.VerifyServer(b.chain, ""), err); err != nil {
 		return fmt.Errorf("%s: %w", b.files.Cert, err)
 	}
 	return nil

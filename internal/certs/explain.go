@@ -1,10 +1,14 @@
 package certs
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
+	"net"
+	"strings"
 	"time"
 )
 
@@ -20,7 +24,26 @@ func Explain(err error) error {
 	if e, ok := errors.AsType[tls.RecordHeaderError](err); ok && e.Conn != nil {
 		return ErrNoTLS
 	}
+	if isAlert(err) && strings.Contains(err.Error(), "certificate") {
+		return fmt.Errorf("the other side does not accept this side's certificate: %w", err)
+	}
 	return err
+}
+
+// isAlert reports whether err is a refusal that the other side has sent. Package tls has no type for that.
+func isAlert(err error) bool {
+	e, ok := errors.AsType[*net.OpError](err)
+	return ok && e.Op == "remote error"
+}
+
+// IsBroken reports whether err only says that a connection ended or timed out, and not that one side refused the
+// other.
+func IsBroken(err error) bool {
+	if e, ok := errors.AsType[*net.OpError](err); ok {
+		return e.Op == "read" || e.Op == "write"
+	}
+	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, net.ErrClosed) ||
+		errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
 }
 
 // invalid explains why the verification of cert failed with err.
@@ -37,6 +60,10 @@ func invalid(cert *x509.Certificate, err error) error {
 	}
 	if e, ok := errors.AsType[x509.HostnameError](err); ok {
 		return fmt.Errorf("%s is for the hosts %q, not for %q", subject, Hosts(cert), e.Host)
+	}
+	// The text of this error has the present time, so logs could not recognize it as a repetition.
+	if e, ok := errors.AsType[x509.CertificateInvalidError](err); ok && e.Reason == x509.Expired {
+		return fmt.Errorf("%s depends on the CA %q, which is valid only from %s to %s", subject, e.Cert.Subject.CommonName, stamp(e.Cert.NotBefore), stamp(e.Cert.NotAfter))
 	}
 	if e, ok := errors.AsType[x509.CertificateInvalidError](err); ok && e.Reason == x509.IncompatibleUsage {
 		return fmt.Errorf("%s lacks an extended key usage: a client needs clientAuth, a member both clientAuth and serverAuth", subject)

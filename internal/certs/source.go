@@ -11,6 +11,9 @@ import (
 const (
 	// ReloadEvery is the least time between two readings of the files.
 	ReloadEvery = time.Second
+	// Grace is how long a member keeps a connection whose certificate is no longer valid. In that time, the other
+	// side can finish its requests and connect with a new certificate.
+	Grace = 5 * time.Second
 	// warnEvery is the time between two warnings about files that can't be used.
 	warnEvery = time.Minute
 )

@@ -233,6 +233,12 @@ var table = []row{
 		within: []string{"internal/textfile"},
 	},
 	{
+		folder:  "internal/tlsport",
+		why:     "tlsport carries out handshakes, and does not know what is said afterwards",
+		within:  []string{"internal/certs"},
+		outside: []string{grpc},
+	},
+	{
 		folder: "internal/clock",
 		why:    "clock is where a member reads the time: importing it must bring in nothing else",
 	},

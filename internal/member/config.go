@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/certs"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/ring"
 )
@@ -30,6 +31,10 @@ type Config struct {
 	GossipKey string
 	// HTTP is the address for health checks and metrics. By default, its port is two above that of Listen.
 	HTTP string
+	// TLS names the member's certificate, its key and the trusted CAs. If it is zero, the member has no TLS.
+	TLS certs.Files
+	// TLSTransition allows connections without TLS too, while a running cluster switches to TLS.
+	TLSTransition bool
 	// Zone is the member's failure domain, and Weight its relative share of the slots.
 	Zone   string
 	Weight int
@@ -100,6 +105,8 @@ func (c *Config) Validate() error {
 		return fmt.Errorf("--name has %d bytes: use 1 to %d", len(c.Name), NameBytesMax)
 	case len(c.Zone) > NameBytesMax:
 		return fmt.Errorf("--zone has %d bytes: use at most %d", len(c.Zone), NameBytesMax)
+	case c.TLSTransition && c.TLS.IsZero():
+		return errors.New("--tls-transition without certificates: name them with --tls-dir")
 	case c.Weight < 1:
 		return fmt.Errorf("--weight is %d: use 1 or more", c.Weight)
 	case c.ClientsMax < 1:

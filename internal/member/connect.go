@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/health"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/reflection"
@@ -29,7 +28,7 @@ func (m *Member) connect(ctx context.Context) error {
 	wireMax := uint32(m.config.WireMax)
 	capabilities := state.CapabilitiesOf(wireMax)
 	pc.WireMax, pc.Capabilities = wireMax, capabilities.Names()
-	pc.Self, pc.Logger, pc.Credentials = m.dir.ID(), m.config.Logger, insecure.NewCredentials()
+	pc.Self, pc.Logger, pc.TLS = m.dir.ID(), m.config.Logger, m.peerTLS()
 	pc.ClusterID = func() string {
 		if s := m.node.State(); s != nil {
 			return s.ClusterID
@@ -74,13 +73,15 @@ func (m *Member) connect(ctx context.Context) error {
 		Partitions: m.config.Partitions, Replicas: m.config.Replicas, Join: m.config.Join, Logger: m.config.Logger, BootstrapWait: m.config.BootstrapWait,
 		Expect:      m.config.BootstrapExpect,
 		WireVersion: wireMax, Capabilities: capabilities, GossipConn: m.conns.gossip.Add,
+		CheckCaller: m.checkMember,
 	}, clusterTransport{m.peers})
 	if err != nil {
 		return err
 	}
 	m.handler = &handler{m: m, inFlight: gate.New()}
 	m.peers.Handle(m.handler)
-	m.grpc = grpc.NewServer(slices.Concat(pc.ServerOptions(), api.ServerOptions(), m.conns.serverOptions())...)
+	creds := []grpc.ServerOption{grpc.Creds(m.acceptor.Credentials())}
+	m.grpc = grpc.NewServer(slices.Concat(pc.ServerOptions(), api.ServerOptions(), m.conns.serverOptions(m.checkTLS), creds)...)
 	m.peers.Register(m.grpc)
 	m.health = health.NewServer()
 	m.health.SetServingStatus("", healthpb.HealthCheckResponse_NOT_SERVING)
@@ -103,7 +104,7 @@ func (m *Member) serve(grpcListener, httpListener net.Listener) {
 		}
 	})
 	m.running.Go(func() {
-		if err := serveHTTP(m.http, m.conns.http.Listen(httpListener)); err != nil {
+		if err := serveHTTP(m.http, m.acceptor.ListenHTTP(m.conns.http.Listen(httpListener), m.http.ReadHeaderTimeout)); err != nil {
 			m.fail(fmt.Errorf("HTTP: %w", err))
 		}
 	})

@@ -80,9 +80,21 @@ func watchConns(registry *prometheus.Registry, l *connlimit.Limiter, listener st
 	)
 }
 
-// serverOptions returns options that bound what one connection can take of the gRPC server.
-func (c conns) serverOptions() []grpc.ServerOption {
-	return []grpc.ServerOption{grpc.ConnectionTimeout(handshakeWithin), grpc.MaxConcurrentStreams(streamsMax), grpc.MaxHeaderListSize(headerBytesMax), grpc.InTapHandle(c.admitCall)}
+// serverOptions returns options that bound what one connection can take of the gRPC server. A call has to pass the
+// checks before its connection is counted.
+func (c conns) serverOptions(checks ...func(ctx context.Context, method string) error) []grpc.ServerOption {
+	admit := func(ctx context.Context, call *tap.Info) (context.Context, error) {
+		for _, check := range checks {
+			if err := check(ctx, call.FullMethodName); err != nil {
+				return ctx, err
+			}
+		}
+		return c.admitCall(ctx, call)
+	}
+	return []grpc.ServerOption{
+		grpc.ConnectionTimeout(handshakeWithin), grpc.MaxConcurrentStreams(streamsMax),
+		grpc.MaxHeaderListSize(headerBytesMax), grpc.InTapHandle(admit),
+	}
 }
 
 var (

@@ -10,8 +10,10 @@ import (
 	"google.golang.org/grpc/health"
 
 	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/internal/certs"
 	"github.com/ringd/ringd/internal/gate"
 	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/internal/tlsport"
 	"github.com/ringd/ringd/storage/pebblestore"
 	"github.com/ringd/ringd/vnode/executor"
 )
@@ -33,6 +35,8 @@ type Member struct {
 	files     files
 	conns     conns
 	endpoints Endpoints
+	certs     *certs.Source // nil without TLS
+	acceptor  *tlsport.Acceptor
 
 	grpc    *grpc.Server
 	http    *http.Server

@@ -43,6 +43,9 @@ func (m *Member) start(ctx context.Context) error {
 	}
 	m.files = shareFiles(mayOpen, m.config.ClientsMax)
 	m.conns = newConns(m.files, m.config.ClientsPerAddress, m.stats.registry, m.config.Logger)
+	if err := m.openTLS(); err != nil {
+		return err
+	}
 	if err := waitForRoom(ctx, m.config.DataDir, m.config.Logger); err != nil {
 		return err
 	}

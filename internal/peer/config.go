@@ -8,9 +8,6 @@ import (
 	"net"
 	"time"
 
-	"google.golang.org/grpc/credentials"
-	"google.golang.org/grpc/credentials/insecure"
-
 	"github.com/ringd/ringd/ring"
 )
 
@@ -29,8 +26,8 @@ type Config struct {
 	Epoch func() ring.Epoch
 	// Resolve returns the present address of a member.
 	Resolve func(ring.MemberID) (addr string, ok bool)
-	// Credentials are those of outgoing connections.
-	Credentials credentials.TransportCredentials
+	// TLS is nil if the member has no TLS. Otherwise the gRPC server has to verify the certificates of dialers.
+	TLS *TLS
 	// Dial connects to an address. Nil is TCP.
 	Dial   func(ctx context.Context, addr string) (net.Conn, error)
 	Logger *slog.Logger
@@ -75,7 +72,6 @@ type Config struct {
 // DefaultConfig returns a Config with all defaults. Connections are not encrypted, and nothing is logged.
 func DefaultConfig() Config {
 	return Config{
-		Credentials:     insecure.NewCredentials(),
 		Logger:          slog.New(slog.DiscardHandler),
 		WireMax:         WireMax,
 		Streams:         2,
@@ -96,8 +92,8 @@ func (c *Config) Validate() error {
 	if c.Self.IsZero() {
 		return errors.New("peer: Self is no member")
 	}
-	if c.ClusterID == nil || c.StartCount == nil || c.AgreedStarts == nil || c.Epoch == nil || c.Resolve == nil || c.Credentials == nil || c.Logger == nil {
-		return errors.New("peer: ClusterID, StartCount, AgreedStarts, Epoch, Resolve, Credentials and Logger have to be set")
+	if c.ClusterID == nil || c.StartCount == nil || c.AgreedStarts == nil || c.Epoch == nil || c.Resolve == nil || c.Logger == nil {
+		return errors.New("peer: ClusterID, StartCount, AgreedStarts, Epoch, Resolve and Logger have to be set")
 	}
 	if c.WireMax < WireMin || c.WireMax > WireMax {
 		return fmt.Errorf("peer: WireMax is %d: this release speaks %d to %d", c.WireMax, WireMin, WireMax)

@@ -34,7 +34,7 @@ type controlConns struct {
 }
 
 type controlConn struct {
-	conn  *grpc.ClientConn
+	conn  *outgoing
 	calls int  // under way; guarded by controlConns.mu
 	stale bool // the connection is to be closed when its last call ends
 }
@@ -54,7 +54,7 @@ func (c *controlConns) get(config *Config, addr string) (*controlConn, error) {
 	if len(c.mu.byAddr) >= controlConnsMax {
 		c.clearLocked()
 	}
-	conn, err := config.connTo(addr, grpc.WithIdleTimeout(controlIdle))
+	conn, err := config.connTo(ring.MemberID{}, addr, grpc.WithIdleTimeout(controlIdle))
 	if err != nil {
 		return nil, err
 	}
@@ -122,7 +122,7 @@ func (t *Transport) Call(ctx context.Context, addr, kind string, body []byte) ([
 	case ctx.Err() != nil:
 		return nil, fmt.Errorf("%s to %s: %w", kind, addr, ctx.Err())
 	}
-	return nil, fmt.Errorf("%s to %s: %w", kind, addr, callError(err))
+	return nil, fmt.Errorf("%s to %s: %w", kind, addr, callError(cc.conn.explain(err)))
 }
 
 // callError translates an error of gRPC to one of this package. UNAVAILABLE may mean that the connection could
@@ -132,7 +132,7 @@ func callError(err error) error {
 	switch {
 	case errors.Is(text, ErrRefused):
 		return text
-	case status.Code(err) == codes.Unavailable:
+	case status.Code(err) == codes.Unavailable, errors.Is(text, ErrTLS):
 		return fmt.Errorf("%w: %w", ErrUnreachable, text)
 	}
 	return fmt.Errorf("%w: %w", ErrBroken, text)
@@ -152,7 +152,7 @@ func (s *server) Control(ctx context.Context, in *peerpb.ControlRequest) (*peerp
 	}
 	h, err := t.parseHello(in.GetHello())
 	if err == nil {
-		err = t.checkIncoming(h)
+		err = t.checkIncoming(ctx, h)
 	}
 	if err != nil {
 		t.turnAway(h.member, err)

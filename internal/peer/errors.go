@@ -22,6 +22,9 @@ var (
 	// ErrRefused means that one of the two members refuses to talk to the other. The text says why, and what to do. For
 	// requests, it is wrapped in ErrUnreachable.
 	ErrRefused = errors.New("refused")
+	// ErrTLS means that one of the two members does not accept the other's certificate, or that only one has TLS. It
+	// is wrapped in ErrUnreachable, and is no ErrRefused: it says nothing about the other member's cluster.
+	ErrTLS = errors.New("TLS failed")
 	// ErrOtherLog means that the member takes part in another raft log than the one that the connection was for. Such an
 	// error is also an ErrRefused.
 	ErrOtherLog = errors.New("it takes part in another log")

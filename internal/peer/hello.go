@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/ringd/ringd/internal/peer/peerpb"
@@ -85,8 +86,13 @@ func (t *Transport) checkCluster(h hello) error {
 	return nil
 }
 
-// checkIncoming refuses a dialer that expects another member here.
-func (t *Transport) checkIncoming(h hello) error {
+// checkIncoming refuses a dialer that is not the member that it says, or that expects another member here.
+func (t *Transport) checkIncoming(ctx context.Context, h hello) error {
+	if t.config.TLS != nil {
+		if err := t.CheckCaller(ctx, t.config.TLS.NameOf(h.member)); err != nil {
+			return err
+		}
+	}
 	if !h.to.IsZero() && h.to != t.config.Self {
 		return refuse("this is member %v, not %v: the address has moved", t.config.Self, h.to)
 	}

@@ -131,7 +131,7 @@ func (in *incoming) greet(first *peerpb.Frame) error {
 	t := in.t
 	h, err := t.parseHello(first.GetHello())
 	if err == nil {
-		err = t.checkIncoming(h)
+		err = t.checkIncoming(in.stream.Context(), h)
 	}
 	if err == nil {
 		err = t.checkMembers(h)

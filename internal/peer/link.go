@@ -119,7 +119,7 @@ func (l *link) fails(addr string, err error) {
 		return
 	}
 	kind := "unreachable"
-	if errors.Is(err, ErrRefused) {
+	if errors.Is(err, ErrRefused) || errors.Is(err, ErrTLS) {
 		kind = err.Error()
 	}
 	l.mu.Lock()

@@ -45,7 +45,6 @@ func (c *Config) ServerOptions() []grpc.ServerOption {
 
 func (c *Config) dialOptions() []grpc.DialOption {
 	out := []grpc.DialOption{
-		grpc.WithTransportCredentials(c.Credentials),
 		grpc.WithStaticStreamWindowSize(windowBytes),
 		grpc.WithStaticConnWindowSize(connWindowBytes),
 		grpc.WithReadBufferSize(socketBytes),
@@ -63,9 +62,4 @@ func (c *Config) dialOptions() []grpc.DialOption {
 		out = append(out, grpc.WithContextDialer(c.Dial))
 	}
 	return out
-}
-
-// connTo returns a gRPC connection to addr. It connects when it is first used.
-func (c *Config) connTo(addr string, more ...grpc.DialOption) (*grpc.ClientConn, error) {
-	return grpc.NewClient("passthrough:///"+addr, append(c.dialOptions(), more...)...)
 }

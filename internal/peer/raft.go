@@ -89,13 +89,14 @@ func (t *Transport) DialRaft(ctx context.Context, addr, log string) (net.Conn, e
 //
 // The connection has a TCP connection of its own. It lasts until either side, or the transport, is closed.
 func (t *Transport) DialRaftTo(ctx context.Context, to ring.MemberID, addr, log string) (net.Conn, error) {
-	conn, err := t.config.connTo(addr)
+	conn, err := t.config.connTo(to, addr)
 	if err != nil {
 		return nil, err
 	}
 	streamCtx, cancel := context.WithCancel(t.ctx)
 	stop := context.AfterFunc(ctx, cancel)
 	stream, id, err := t.greetRaft(streamCtx, conn, to, log)
+	err = conn.explain(err)
 	if !stop() {
 		err = ctx.Err()
 	}
@@ -122,7 +123,7 @@ func (t *Transport) DialRaftTo(ctx context.Context, to ring.MemberID, addr, log 
 	return nil, fmt.Errorf("raft to %s: %w: %w", addr, ErrUnreachable, err)
 }
 
-func (t *Transport) greetRaft(ctx context.Context, conn *grpc.ClientConn, to ring.MemberID, log string) (grpc.BidiStreamingClient[peerpb.Bytes, peerpb.Bytes], hello, error) {
+func (t *Transport) greetRaft(ctx context.Context, conn *outgoing, to ring.MemberID, log string) (grpc.BidiStreamingClient[peerpb.Bytes, peerpb.Bytes], hello, error) {
 	stream, err := peerpb.NewPeerClient(conn).Raft(ctx)
 	if err != nil {
 		return nil, hello{}, fromStatus(err)
@@ -156,7 +157,7 @@ type raftDialed struct {
 func (d *raftDialed) end(error) { d.cancel() }
 
 // keepDialed runs a dialed connection until it is over.
-func (t *Transport) keepDialed(ctx context.Context, d *raftDialed, conn *grpc.ClientConn, id ring.MemberID) {
+func (t *Transport) keepDialed(ctx context.Context, d *raftDialed, conn *outgoing, id ring.MemberID) {
 	var both sync.WaitGroup
 	both.Go(func() { d.tunnel.finish(wrote(d.tunnel.receive(t.ctx.Done()))) })
 	both.Go(d.tunnel.send)
@@ -249,7 +250,7 @@ func (s *server) receiveRaft(stream grpc.BidiStreamingServer[peerpb.Bytes, peerp
 	}
 	h, err := s.t.parseHello(first.GetHello())
 	if err == nil {
-		err = s.t.checkIncoming(h)
+		err = s.t.checkIncoming(stream.Context(), h)
 	}
 	if err == nil {
 		err = s.t.checkOther(h)

@@ -104,7 +104,7 @@ func (t *Transport) Refused() map[ring.MemberID]string {
 
 // turnAway logs a refusal if its reason has changed.
 func (t *Transport) turnAway(id ring.MemberID, err error) {
-	if errors.Is(err, ErrRefused) && t.turned.note(id, err.Error()) {
+	if (errors.Is(err, ErrRefused) || errors.Is(err, ErrTLS)) && t.turned.note(id, err.Error()) {
 		t.config.Logger.Warn("turned a peer away", "peer", id, "error", err)
 	}
 }

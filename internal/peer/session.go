@@ -20,7 +20,7 @@ import (
 type session struct {
 	t      *Transport
 	peer   ring.MemberID
-	conn   *grpc.ClientConn
+	conn   *outgoing
 	stream grpc.BidiStreamingClient[peerpb.Frame, peerpb.Frame]
 	ctx    context.Context // of the stream; its cause is why it ended
 	cancel context.CancelCauseFunc
@@ -44,7 +44,7 @@ func (s *session) close() {
 
 // connect dials addr and exchanges hellos with the expected member.
 func (t *Transport) connect(l *link, addr string) (*session, error) {
-	conn, err := t.config.connTo(addr)
+	conn, err := t.config.connTo(l.id, addr)
 	if err != nil {
 		return nil, err
 	}
@@ -62,7 +62,7 @@ func (t *Transport) connect(l *link, addr string) (*session, error) {
 			err = cause
 		}
 		s.close()
-		return nil, err
+		return nil, conn.explain(err)
 	}
 	l.met(h)
 	s.pump.stream, s.pump.counters, s.pump.wire = s.stream, &l.counters, h.wire
@@ -109,6 +109,8 @@ func fromStatus(err error) error {
 		return &refusal{reason: st.Message()}
 	case codes.Aborted:
 		return &refusal{reason: st.Message(), otherLog: true}
+	case codes.Unauthenticated:
+		return tlsError{fmt.Errorf("the other side says: %s", st.Message())}
 	case codes.Unimplemented:
 		return refuse("no member of ringd answers there: %s", st.Message())
 	}
@@ -125,6 +127,8 @@ func toStatus(err error) error {
 		return status.Error(codes.Aborted, r.reason)
 	case errors.As(err, &r):
 		return status.Error(codes.FailedPrecondition, r.reason)
+	case errors.Is(err, ErrTLS):
+		return status.Error(codes.Unauthenticated, err.Error())
 	case errors.Is(err, errMalformed):
 		return status.Error(codes.InvalidArgument, err.Error())
 	case errors.Is(err, errNotReading):

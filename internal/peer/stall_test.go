@@ -14,6 +14,7 @@ import (
 
 	"github.com/ringd/ringd/internal/peer/peerpb"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
 )
 
 // silentServer accepts connections and never says a word.
@@ -140,7 +141,7 @@ func TestPeerThatStopsReading(t *testing.T) {
 // rawExchange speaks the protocol to a member without a Transport.
 func rawExchange(t *testing.T, m *member, from, to byte, start uint64) grpc.BidiStreamingClient[peerpb.Frame, peerpb.Frame] {
 	t.Helper()
-	conn, err := m.config.connTo(m.addr)
+	conn, err := m.config.connTo(ring.MemberID{}, m.addr)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
@@ -24,10 +23,15 @@ type Cluster struct {
 // partitions.
 func Start(t testing.TB, n int, args ...string) *Cluster {
 	t.Helper()
+	return start(t, n, Args(args...))
+}
+
+func start(t testing.TB, n int, options ...Option) *Cluster {
+	t.Helper()
 	dir := t.TempDir()
 	c := &Cluster{t: t}
 	for i := range n {
-		p := New(t, fmt.Sprintf("m%d", i), filepath.Join(dir, fmt.Sprint(i)), Args(args...))
+		p := New(t, fmt.Sprintf("m%d", i), filepath.Join(dir, fmt.Sprint(i)), options...)
 		c.Members = append(c.Members, p)
 	}
 	c.StartAll(min(3, n))
@@ -123,7 +127,7 @@ func (c *Cluster) Client() *client.Client {
 // Conn returns a connection to one member.
 func Conn(t testing.TB, p *Process) *grpc.ClientConn {
 	t.Helper()
-	conn, err := grpc.NewClient(p.At.GRPC, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	conn, err := grpc.NewClient(p.At.GRPC, grpc.WithTransportCredentials(Credentials(t, p.ClientTLSDir)))
 	if err != nil {
 		t.Fatal(err)
 	}

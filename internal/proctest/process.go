@@ -73,6 +73,10 @@ type Endpoints = process.Endpoints
 // Process is a ringd process that ends with its test.
 type Process struct {
 	process.Process
+	// TLSDir has the member's certificate, and ClientTLSDir the one with which this package connects to the member.
+	// Both are empty without TLS.
+	TLSDir, ClientTLSDir string
+
 	t   testing.TB
 	log *logBuffer // of the process that was started last
 }

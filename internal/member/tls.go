@@ -1,0 +1,113 @@
+package member
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"google.golang.org/grpc/codes"
+	grpcpeer "google.golang.org/grpc/peer"
+	"google.golang.org/grpc/status"
+
+	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/internal/certs"
+	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/internal/tlsport"
+	"github.com/ringd/ringd/ring"
+)
+
+const (
+	// remindEvery is the time between two warnings about the transition mode or a certificate's end.
+	remindEvery = time.Minute
+	// A member warns in the last tenth of its certificate's lifetime, but at most remindBefore the end. By default,
+	// cert-manager renews a certificate when a third is left.
+	remindShare  = 10
+	remindBefore = 14 * 24 * time.Hour
+)
+
+// RequiresTLS reports whether the member refuses connections without TLS. If it does not, anybody who reaches its
+// port can act as a member.
+func (c *Config) RequiresTLS() bool { return !c.TLS.IsZero() && !c.TLSTransition }
+
+// openTLS reads the member's certificates, if it has any. It runs before the data directory is opened, so that a new
+// directory does not keep a name that the certificate lacks.
+func (m *Member) openTLS() error {
+	if !m.config.TLS.IsZero() {
+		name, err := cluster.NameFor(m.config.DataDir, m.config.Name)
+		if err != nil {
+			return err
+		}
+		if m.certs, err = certs.OpenMember(m.config.TLS, name, m.config.Logger); err != nil {
+			return fmt.Errorf("TLS for --name %q: %w", name, err)
+		}
+	}
+	m.acceptor = tlsport.New(tlsport.Config{Source: m.certs, AllowPlain: m.config.TLSTransition, Logger: m.config.Logger})
+	if m.certs != nil {
+		m.watchTLS()
+	}
+	return nil
+}
+
+// watchTLS begins to follow the files and the certificates of open connections.
+func (m *Member) watchTLS() {
+	m.config.Logger.Info("TLS is on", "tls", m.certs.Current())
+	m.stats.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Namespace: "ringd", Name: "certificate_expiry_timestamp_seconds", Help: "When the certificate in use, or its CA, expires.",
+	}, func() float64 { return float64(m.certs.Current().Expires().Unix()) }))
+	m.remindOfTLS()
+	m.running.Go(func() { every(m.ctx, remindEvery, m.remindOfTLS) })
+	m.running.Go(func() { every(m.ctx, certs.ReloadEvery/2, func() { m.acceptor.Sweep(clock.Now()) }) })
+}
+
+func (m *Member) remindOfTLS() {
+	if m.config.TLSTransition {
+		m.config.Logger.Warn("--tls-transition is on: anybody can connect without TLS, even as a member; restart without it once all members and clients use TLS")
+	}
+	bundle := m.certs.Current()
+	end := bundle.Expires()
+	switch left := time.Until(end); {
+	case left < 0:
+		m.config.Logger.Error("this member's certificate or its CA has expired, so members and clients refuse it: renew it", "expired", end)
+	case left < min(remindBefore, end.Sub(bundle.Certificate().NotBefore)/remindShare):
+		m.config.Logger.Warn("this member's certificate or its CA expires soon: renew it", "expires", end)
+	}
+}
+
+// peerTLS returns the configuration of TLS between members, or nil without TLS.
+func (m *Member) peerTLS() *peer.TLS {
+	if m.certs == nil {
+		return nil
+	}
+	return &peer.TLS{
+		Source: m.certs, AllowPlain: m.config.TLSTransition,
+		NameOf: func(id ring.MemberID) string { return m.node.NameOf(id) },
+	}
+}
+
+// checkTLS refuses a call that lacks the required TLS, and a call of the members' service by anybody else. It runs
+// before the call's message is read, and before its connection takes a place that is reserved for members.
+func (m *Member) checkTLS(ctx context.Context, method string) error {
+	from, ok := grpcpeer.FromContext(ctx)
+	if !ok {
+		return status.Error(codes.Internal, "the call has no connection")
+	}
+	if err := m.acceptor.CheckCall(from); err != nil || !strings.HasPrefix(method, peerMethods) {
+		return err
+	}
+	if err := m.checkMember(ctx, ""); err != nil {
+		return status.Error(codes.Unauthenticated, err.Error())
+	}
+	return nil
+}
+
+// checkMember does what peer.Transport.CheckCaller does, and logs a refusal.
+func (m *Member) checkMember(ctx context.Context, name string) error {
+	err := m.peers.CheckCaller(ctx, name)
+	if from, ok := grpcpeer.FromContext(ctx); ok && err != nil {
+		m.acceptor.Refused(from.Addr, err)
+	}
+	return err
+}

@@ -1,0 +1,154 @@
+package peer
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"net"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/ringd/ringd/internal/certs"
+	"github.com/ringd/ringd/ring"
+)
+
+// outgoing is a gRPC connection to another member, and what its last handshake found.
+type outgoing struct {
+	*grpc.ClientConn
+	config *Config
+	to     ring.MemberID // zero if any member may answer
+
+	plain   atomic.Bool              // the member has no TLS, and TLS.AllowPlain is set
+	proof   atomic.Pointer[proof]    // nil unless a TLS handshake has succeeded
+	refusal atomic.Pointer[tlsError] // why TLS failed; gRPC passes on only a text
+}
+
+// proof is the result of a TLS handshake.
+type proof struct {
+	bundle *certs.Bundle       // this member's files at that time
+	chain  []*x509.Certificate // of the other member
+	until  time.Time           // when chain expires
+}
+
+// connTo returns a connection to the member to at addr. It connects when it is first used.
+func (c *Config) connTo(to ring.MemberID, addr string, more ...grpc.DialOption) (conn *outgoing, err error) {
+	conn = &outgoing{config: c, to: to}
+	creds, options := insecure.NewCredentials(), append(c.dialOptions(), more...)
+	if c.TLS != nil {
+		creds = dialCredentials{creds, conn}
+		options = append(options, grpc.WithContextDialer(conn.dial))
+	}
+	conn.ClientConn, err = grpc.NewClient("passthrough:///"+addr, append(options, grpc.WithTransportCredentials(creds))...)
+	return conn, err
+}
+
+// dial connects to addr. If plain connections are allowed, it first finds out with a connection of its own whether
+// the member has TLS. A refused certificate is no reason to do without TLS.
+func (o *outgoing) dial(ctx context.Context, addr string) (net.Conn, error) {
+	o.refusal.Store(nil)
+	o.proof.Store(nil)
+	if o.config.TLS.AllowPlain {
+		probe, err := o.connect(ctx, addr)
+		if err != nil {
+			return nil, err
+		}
+		err = tls.Client(probe, o.tlsConfig(o.config.TLS.Source.Current())).HandshakeContext(ctx)
+		_ = probe.Close()
+		o.plain.Store(errors.Is(certs.Explain(err), certs.ErrNoTLS))
+	}
+	return o.connect(ctx, addr)
+}
+
+func (o *outgoing) connect(ctx context.Context, addr string) (net.Conn, error) {
+	if o.config.Dial != nil {
+		return o.config.Dial(ctx, addr)
+	}
+	return new(net.Dialer).DialContext(ctx, "tcp", addr)
+}
+
+// tlsConfig returns a configuration that accepts only a certificate of the expected member.
+func (o *outgoing) tlsConfig(bundle *certs.Bundle) *tls.Config {
+	config := bundle.ClientConfig("")
+	config.NextProtos = []string{"h2"}
+	config.VerifyConnection = func(s tls.ConnectionState) error {
+		until, err := bundle.ValidUntil(s.PeerCertificates, x509.ExtKeyUsageServerAuth)
+		if err == nil {
+			err = certs.NamedBy(s.PeerCertificates[0]).CheckMember(o.config.TLS.NameOf(o.to))
+		}
+		if err == nil {
+			o.proof.Store(&proof{bundle, s.PeerCertificates, until})
+		}
+		return err
+	}
+	return config
+}
+
+// note remembers err if one side has refused the other.
+func (o *outgoing) note(err error) {
+	if err != nil && !certs.IsBroken(err) {
+		o.refusal.Store(&tlsError{certs.Explain(err)})
+	}
+}
+
+// explain returns the ErrTLS that made a call fail with err, or err itself if there is none.
+func (o *outgoing) explain(err error) error {
+	if refusal := o.refusal.Load(); refusal != nil && err != nil {
+		return *refusal
+	}
+	return err
+}
+
+// outdated reports whether the connection is to be replaced, because this member's files have changed or the other
+// member's certificate has expired.
+func (o *outgoing) outdated() bool {
+	p := o.proof.Load()
+	return p != nil && (p.bundle != o.config.TLS.Source.Current() || time.Until(p.until) < 0)
+}
+
+// trusted reports whether the other member's certificate is still valid.
+func (o *outgoing) trusted() bool {
+	p := o.proof.Load()
+	return p != nil && o.config.TLS.Source.Current().VerifyServer(p.chain, "") == nil
+}
+
+// dialCredentials carries out the handshakes of one outgoing.
+type dialCredentials struct {
+	credentials.TransportCredentials // for plain connections
+
+	of *outgoing
+}
+
+// ClientHandshake implements credentials.TransportCredentials.
+func (c dialCredentials) ClientHandshake(ctx context.Context, authority string, raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	if c.of.plain.Load() {
+		return c.TransportCredentials.ClientHandshake(ctx, authority, raw)
+	}
+	conn, info, err := credentials.NewTLS(c.of.tlsConfig(c.of.config.TLS.Source.Current())).ClientHandshake(ctx, authority, raw)
+	if err != nil {
+		c.of.note(err)
+		return nil, nil, err
+	}
+	return notingConn{conn, c.of}, info, nil
+}
+
+// Clone implements credentials.TransportCredentials.
+func (c dialCredentials) Clone() credentials.TransportCredentials { return c }
+
+// notingConn notes the errors of reads. In TLS 1.3, a dialer learns only from its first read that its certificate
+// was refused.
+type notingConn struct {
+	net.Conn
+	of *outgoing
+}
+
+// Read implements net.Conn.
+func (c notingConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	c.of.note(err)
+	return n, err
+}

@@ -1,0 +1,60 @@
+package tlsport
+
+import (
+	"fmt"
+	"net"
+	"sync"
+	"time"
+)
+
+const (
+	// warnEvery is the period in which the same warning about one host is logged only once.
+	warnEvery = time.Minute
+	// warningsMax bounds the warnings of one period, so that strangers can't fill the log.
+	warningsMax = 64
+	// reasonRunesMax bounds a reason, which may quote a stranger's certificate.
+	reasonRunesMax = 512
+)
+
+// Refused logs that a connection or its call was refused, unless the same was logged recently.
+func (a *Acceptor) Refused(from net.Addr, reason error) {
+	a.warn("a connection was refused", from, reason)
+}
+
+// warn logs a warning about a connection, unless the same was logged recently. Reason may be nil.
+func (a *Acceptor) warn(message string, from net.Addr, reason error) {
+	w, attrs := warning{message: message}, []any{"from", from}
+	w.host, _, _ = net.SplitHostPort(from.String())
+	if reason != nil {
+		w.reason = fmt.Sprintf("%.*s", reasonRunesMax, reason)
+		attrs = append(attrs, "error", w.reason)
+	}
+	if a.warnings.due(w, time.Now()) {
+		a.config.Logger.Warn(message, attrs...)
+	}
+}
+
+type warning struct{ message, host, reason string }
+
+// warnings remembers the warnings of the present period.
+type warnings struct {
+	mu struct {
+		sync.Mutex
+		since  time.Time
+		logged map[warning]bool
+	}
+}
+
+// due reports whether w is to be logged.
+func (s *warnings) due(w warning, now time.Time) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if now.Sub(s.mu.since) >= warnEvery {
+		s.mu.since, s.mu.logged = now, make(map[warning]bool)
+	}
+	if s.mu.logged[w] || len(s.mu.logged) >= warningsMax {
+		return false
+	}
+	s.mu.logged[w] = true
+	return true
+}
