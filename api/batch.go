@@ -21,8 +21,11 @@ func (s *KV) BatchGet(ctx context.Context, r *ringdv1.BatchGetRequest) (*ringdv1
 	var bytes atomic.Int64 // of the keys that were read so far
 	s.workers.each(len(r.Requests), func(i int) {
 		var got *ringdv1.GetResponse
-		err := error(errBatchFull)
-		if bytes.Load() < most {
+		err := checkItem(ctx, ringdv1.KV_Get_FullMethodName, r.Requests[i])
+		if err == nil && bytes.Load() >= most {
+			err = errBatchFull
+		}
+		if err == nil {
 			got, err = admitted(s, admission.Read, r.Requests[i].GetKey().GetBucketType(), func() (*ringdv1.GetResponse, error) { return s.get(ctx, r.Requests[i], answerBytesMax) })
 			if size := int64(proto.Size(got)); err == nil && bytes.Add(size) > max(most, size) {
 				// Other keys have filled the response in the meantime. The first key is kept whatever its size.
@@ -54,7 +57,11 @@ func (s *KV) BatchPut(ctx context.Context, r *ringdv1.BatchPutRequest) (*ringdv1
 	}
 	out := &ringdv1.BatchPutResponse{Results: make([]*ringdv1.BatchPutResponse_Result, len(r.Requests))}
 	s.workers.each(len(r.Requests), func(i int) {
-		put, err := admitted(s, admission.Write, r.Requests[i].GetKey().GetBucketType(), func() (*ringdv1.PutResponse, error) { return s.put(ctx, r.Requests[i]) })
+		var put *ringdv1.PutResponse
+		err := checkItem(ctx, ringdv1.KV_Put_FullMethodName, r.Requests[i])
+		if err == nil {
+			put, err = admitted(s, admission.Write, r.Requests[i].GetKey().GetBucketType(), func() (*ringdv1.PutResponse, error) { return s.put(ctx, r.Requests[i]) })
+		}
 		result := &ringdv1.BatchPutResponse_Result{Response: put}
 		if err != nil {
 			result.Error = detail(err)

@@ -30,6 +30,10 @@ func codeOf(k replica.Kind) codes.Code {
 		return codes.DeadlineExceeded
 	case replica.KindOverloaded:
 		return codes.ResourceExhausted
+	case replica.KindUnauthenticated:
+		return codes.Unauthenticated
+	case replica.KindDenied:
+		return codes.PermissionDenied
 	}
 	return codes.Internal
 }

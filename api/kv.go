@@ -8,6 +8,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/internal/admission"
 	"github.com/ringd/ringd/internal/clock"
 	"github.com/ringd/ringd/quorum"
@@ -136,6 +137,9 @@ func (s *KV) put(ctx context.Context, r *ringdv1.PutRequest) (*ringdv1.PutRespon
 	if w.Return != replica.ReturnNothing {
 		out.Siblings = siblingsTo(s.visible(key, result.Object), w.Return != replica.ReturnBody)
 		out.SiblingCount = uint32(len(out.Siblings))
+	}
+	if !may(ctx, account.Read, key.Type, key.Bucket) {
+		out.SiblingCount = 0 // Equal siblings count as one, so the count would confirm a guess of the value.
 	}
 	return out, nil
 }

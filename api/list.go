@@ -6,6 +6,7 @@ import (
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/clock"
 	"github.com/ringd/ringd/quorum"
@@ -113,7 +114,7 @@ func (s *KV) listBuckets(r *ringdv1.ListBucketsRequest, stream ringdv1.KV_ListBu
 	if err := at.parse(r.Cursor, state.Ring.Partitions()); err != nil {
 		return err
 	}
-	sent := clock.Now()
+	sent, shown := clock.Now(), at
 	for {
 		page, err := s.bucketPage(stream.Context(), state.Ring.Partitions(), replica.List{
 			Type: typeName, Buckets: true, After: at.after, Started: at.started, Limit: listPage,
@@ -125,8 +126,14 @@ func (s *KV) listBuckets(r *ringdv1.ListBucketsRequest, stream ringdv1.KV_ListBu
 		if n := len(page.Names); page.Done && n > 0 {
 			at.after = page.Names[n-1] // there are no more names after it
 		}
+		if may(stream.Context(), account.List, typeName, "") {
+			shown = at
+		} else if page.Names = listable(stream.Context(), typeName, page.Names); len(page.Names) > 0 {
+			// A cursor holds the name of a bucket. So it stays at the last bucket that the caller may see.
+			shown.after, shown.started = page.Names[len(page.Names)-1], true
+		}
 		if len(page.Names) > 0 || !page.Done && time.Since(sent) >= listSilence {
-			out := &ringdv1.ListBucketsResponse{Cursor: at.append(nil)}
+			out := &ringdv1.ListBucketsResponse{Cursor: shown.append(nil)}
 			for _, name := range page.Names {
 				out.Buckets = append(out.Buckets, []byte(name))
 			}
@@ -139,6 +146,11 @@ func (s *KV) listBuckets(r *ringdv1.ListBucketsRequest, stream ringdv1.KV_ListBu
 			return nil
 		}
 	}
+}
+
+// listable removes the buckets that the caller may not list.
+func listable(ctx context.Context, bucketType string, buckets []string) []string {
+	return slices.DeleteFunc(buckets, func(bucket string) bool { return !may(ctx, account.List, bucketType, bucket) })
 }
 
 // bucketPage reads one page of bucket names from every partition and merges the pages, sorted and without

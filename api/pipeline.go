@@ -26,6 +26,8 @@ var errStreamFull = &replica.Error{
 	Message: fmt.Sprintf("the stream has %d requests under way, its limit", pipelineMax),
 }
 
+var errUnknownRequest = replica.Invalid("request", "is missing, of a kind that this member does not know, or has text that is not UTF-8")
+
 // responsesMax and responseBytesMax bound the responses in one message. A larger response is sent alone.
 const (
 	responsesMax     = 256
@@ -105,9 +107,12 @@ func (p *pipeline) receive(stream ringdv1.KV_PipelineServer) error {
 	}
 }
 
-// take counts a request as under way until leave is called for it. It returns an error if the stream has too
-// many requests, or the member too many bytes of writes.
+// take counts a request as under way until leave is called for it. It returns an error if the caller may not make
+// the request, if the stream has too many requests, or the member too many bytes of writes.
 func (p *pipeline) take(r *ringdv1.PipelineRequest) error {
+	if err := checkPipelined(p.ctx, r); err != nil {
+		return err
+	}
 	if err := p.kv.writing.reserve(writeBytes(r)); err != nil {
 		return err
 	}
@@ -209,7 +214,7 @@ func classOf(r *ringdv1.PipelineRequest) (c admission.Class, bucketType string) 
 	case *ringdv1.PipelineRequest_Update:
 		return admission.Write, q.Update.GetKey().GetBucketType()
 	}
-	return admission.Read, "" // its answer will say what is wrong with it
+	return admission.Read, ""
 }
 
 // timeoutOf returns the timeout that a request names, 0 if it names none.
@@ -283,7 +288,7 @@ func (s *KV) pipelined(ctx context.Context, r *ringdv1.PipelineRequest) *ringdv1
 		a, err = s.fetch(ctx, q.Fetch)
 		out.Response = &ringdv1.PipelineResponse_Fetch{Fetch: a}
 	default:
-		err = replica.Invalid("request", "is missing, of a kind that this member does not know, or has text that is not UTF-8")
+		err = errUnknownRequest
 	}
 	if err != nil {
 		out.Response = &ringdv1.PipelineResponse_Error{Error: detail(err)}

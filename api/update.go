@@ -76,7 +76,7 @@ func (s *KV) writeParts(ctx context.Context, u update) (*ringdv1.UpdateResponse,
 	first := parts[0]
 	first.Request, first.Once, first.Options, first.Also = u.options.Request, u.options.Once, u.options.Options, parts[1:]
 	if _, err := s.write(ctx, first, u.delivery); err != nil {
-		return nil, err
+		return nil, withoutValue(ctx, first.Key, err)
 	}
 	return &ringdv1.UpdateResponse{}, nil
 }

@@ -182,6 +182,9 @@ func (n *Node) answer(ctx context.Context, kind string, body []byte) (answer, er
 		if n.Roles() == nil {
 			return answer{}, errNoLeader // This member is starting.
 		}
+		if err := s.CheckFitsAccounts(*q.Member); err != nil {
+			return answer{}, err
+		}
 		if err := n.Apply(ctx, state.Command{AddMember: &state.AddMember{Member: *q.Member}}); err != nil {
 			return answer{}, err
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/memberlist"
 	"github.com/hashicorp/raft"
 
+	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/clock"
 	"github.com/ringd/ringd/ring"
@@ -68,6 +69,8 @@ type Config struct {
 	// Expect is how many storage members have to meet before one of them begins a cluster. If it is above 0, it
 	// takes the place of Bootstrap, and the member waits for its cluster without a time limit.
 	Expect int
+	// Accounts are those of a cluster that this member begins. They may be nil.
+	Accounts *account.Set
 	// BootstrapWait is how long a member waits for addresses of Join that don't answer, before it begins a
 	// cluster without them.
 	BootstrapWait time.Duration
@@ -192,6 +195,9 @@ func (n *Node) Start(ctx context.Context) error {
 	if err := n.checkRole(); err != nil {
 		return err
 	}
+	if err := n.State().CheckFitsAccounts(n.member()); err != nil {
+		return err
+	}
 	known, err := n.config.Dir.peers()
 	if err != nil {
 		return err
@@ -231,6 +237,10 @@ func (n *Node) bootstrap() error {
 	_, _ = rand.Read(secret)
 	s, err := state.New(uuid.NewString(), secret, binary.BigEndian.Uint64(seed[:]), n.config.Partitions, n.config.Replicas, n.member())
 	if err != nil {
+		return err
+	}
+	s.Accounts = n.config.Accounts
+	if err := s.CheckFitsAccounts(n.member()); err != nil {
 		return err
 	}
 	if err := n.serve(s); err != nil {

@@ -24,11 +24,16 @@ const (
 	KindNotOwner                 // the receiver does not own the partition by its own ring
 	KindStorage                  // the disk returned an error; this says nothing about the key
 	KindCorrupt                  // a record has a wrong checksum; this says nothing about the key
+
+	// These two go only to clients.
+	KindUnauthenticated // the caller has not proved who it is
+	KindDenied          // the caller lacks a grant
 )
 
 var kindNames = [...]string{
 	"internal error", "invalid", "not found", "precondition failed", "aborted", "unavailable",
 	"outcome unknown", "overloaded", "stale ring", "not an owner", "storage error", "corrupt record",
+	"not logged in", "denied",
 }
 
 // String returns the kind in words.

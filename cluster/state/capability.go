@@ -8,7 +8,7 @@ import (
 )
 
 // Capability names a feature that a release of ringd has and an earlier one lacks. The members use the feature once
-// all of them have it: see DESIGN.md of package cluster.
+// all of them have it: see DESIGN.md of package cluster. A few capabilities depend on a member's flags instead.
 type Capability string
 
 // CapabilityShed says that a member can compare keys whose contexts lack entries that all owners know
@@ -35,7 +35,7 @@ func CapabilitiesOf(wireVersion uint32) Capabilities {
 	if wireVersion < shedSince {
 		return firstCapabilities
 	}
-	return firstCapabilities + "," + Capabilities(CapabilityShed)
+	return firstCapabilities.With(CapabilityShed).With(CapabilityAccounts)
 }
 
 // Names returns the names one by one.
@@ -45,6 +45,15 @@ func (c Capabilities) Names() []string {
 	}
 	return strings.Split(string(c), ",")
 }
+
+// With returns c with one more capability.
+func (c Capabilities) With(more Capability) Capabilities {
+	names := append(c.Names(), string(more))
+	slices.Sort(names)
+	return Capabilities(strings.Join(slices.Compact(names), ","))
+}
+
+func (c Capabilities) has(one Capability) bool { return slices.Contains(c.Names(), string(one)) }
 
 // validate returns an error of KindInvalid if c is too long or out of order. It accepts names that this release
 // does not know, because later releases have more of them.
@@ -64,7 +73,7 @@ func (c Capabilities) validate() error {
 // Has reports whether all members have a capability, except for those that are gone for good.
 func (s *State) Has(c Capability) bool {
 	for _, m := range s.Members {
-		if !m.Gone && !slices.Contains(m.Capabilities.Names(), string(c)) {
+		if !m.Gone && !m.Capabilities.has(c) {
 			return false
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -22,6 +23,7 @@ type Command struct {
 	CancelMoves      *CancelMoves        `json:"cancel_moves,omitempty"`
 	CreateBucketType *replica.BucketType `json:"create_bucket_type,omitempty"`
 	UpdateBucketType *replica.BucketType `json:"update_bucket_type,omitempty"`
+	ChangeAccounts   *account.Change     `json:"change_accounts,omitempty"`
 	UpdateSettings   *Settings           `json:"update_settings,omitempty"`
 	// TypeWas and SettingsWere optionally hold the values on which UpdateBucketType and UpdateSettings are based. If
 	// the current values differ, the update is refused with KindAborted.
@@ -103,6 +105,8 @@ func (s *State) carryOut(c Command) error {
 		return s.createBucketType(*c.CreateBucketType)
 	case c.UpdateBucketType != nil:
 		return s.updateBucketType(c.TypeWas, *c.UpdateBucketType)
+	case c.ChangeAccounts != nil:
+		return s.changeAccounts(*c.ChangeAccounts)
 	case c.UpdateSettings != nil:
 		return s.updateSettings(c.SettingsWere, *c.UpdateSettings)
 	}

@@ -130,6 +130,9 @@ func (s *State) addMember(m Member) error {
 	if err := m.Capabilities.validate(); err != nil {
 		return err
 	}
+	if err := s.admitToAccounts(m); err != nil {
+		return err
+	}
 	m.Starts, m.Nonce = 0, ""
 	m.Placed, m.Leaving, m.Gone = false, false, false
 	s.Members[m.ID] = m
@@ -185,6 +188,9 @@ func (s *State) startMember(c StartMember) error {
 		m.Zone, m.Weight = c.Zone, c.Weight
 	}
 	if err := m.Validate(); err != nil {
+		return err
+	}
+	if err := s.admitToAccounts(m); err != nil {
 		return err
 	}
 	s.Members[c.ID] = m

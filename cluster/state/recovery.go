@@ -47,7 +47,7 @@ func (s *State) compareLogs(other *State) int {
 }
 
 // Recover returns the first state of a new generation. by is the member that runs the recovery, and at is the
-// time. Members, owners, bucket types and settings stay. Staged changes are dropped, and moves are cancelled as by
+// time. Members, owners, bucket types, settings and accounts stay. Staged changes are dropped, and moves are cancelled as by
 // CancelMoves.
 func (s *State) Recover(by ring.MemberID, at time.Time) (*State, error) {
 	if err := s.CheckNotOut(by); err != nil {

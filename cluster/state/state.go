@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -29,6 +30,8 @@ type State struct {
 	Left        map[ring.MemberID]bool        `json:"left,omitempty"`
 	BucketTypes map[string]replica.BucketType `json:"bucket_types"`
 	Settings    Settings                      `json:"settings"`
+	// Accounts is nil until the first user or role is created. From then on, all members have CapabilityAccounts.
+	Accounts *account.Set `json:"accounts,omitempty"`
 	// Staged has the changes that the next commit carries out, by member.
 	Staged map[ring.MemberID]Change `json:"staged,omitempty"`
 	// Revision grows with every change that can lead to another plan. Changes of the ring are counted by its epoch
@@ -116,6 +119,9 @@ func (s *State) check() error {
 	}
 	if err := s.Settings.Validate(); err != nil {
 		return fmt.Errorf("cluster: the state's settings: %w", err)
+	}
+	if err := s.AccountSet().Check(); err != nil {
+		return fmt.Errorf("cluster: the state's accounts: %w", err)
 	}
 	if err := s.checkRecovery(); err != nil {
 		return err

@@ -42,7 +42,9 @@ func defineFlags(flags *pflag.FlagSet, c *member.Config) {
 	flags.BoolVar(&c.AutoCommit, "auto-commit", false, "take a share of the partitions at once, if the cluster's setting elastic allows it")
 	flags.BoolVar(&c.Drain, "drain", false, "hand over all partitions and leave the cluster before stopping on SIGTERM, if the setting elastic allows it")
 	flags.DurationVar(&c.DrainWithin, "drain-timeout", c.DrainWithin, "with --drain: stop after this even if partitions are left")
-	flags.BoolVar(&c.Insecure, "insecure", false, "allow addresses that others can reach although traffic is not encrypted")
+	flags.StringVar(&c.AdminPasswordFile, "admin-password-file", "", "when a new cluster begins: create the user admin with the password in this file, and switch accounts on")
+	flags.StringVar(&c.AuditLog, "audit-log", "", "file for administrative acts and refusals; - is the standard output (default: audit.log in --data-dir)")
+	flags.BoolVar(&c.Insecure, "insecure", false, "allow addresses that others can reach even without TLS or accounts")
 	flags.Var((*wholeNumber)(&c.WireMax), "wire-max", "speak at most this version of the protocol between members, as an earlier release does; to try an upgrade")
 	flags.String("log-level", "info", "debug, info, warn or error")
 }

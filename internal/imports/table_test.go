@@ -26,6 +26,7 @@ const all = "..."
 
 // Import paths of other modules, named by what they are for here.
 const (
+	argon2      = "golang.org/x/crypto/argon2"
 	btree       = "github.com/google/btree"
 	cobra       = "github.com/spf13/cobra"
 	consistent  = "github.com/buraksezer/consistent"
@@ -36,6 +37,7 @@ const (
 	hyperloglog = "github.com/axiomhq/hyperloglog"
 	hclog       = "github.com/hashicorp/go-hclog" // the logger in raft's configuration
 	hdr         = "github.com/HdrHistogram/hdrhistogram-go"
+	lru         = "github.com/hashicorp/golang-lru/v2"
 	memberlist  = "github.com/hashicorp/memberlist"
 	mpb         = "github.com/vbauerster/mpb/v8"
 	pebble      = "github.com/cockroachdb/pebble/v2"
@@ -132,7 +134,28 @@ var table = []row{
 	{
 		folder: "cluster/state", pure: true, std: pureBans,
 		why:    "state is what the members agree on, and how commands change it: raft, gossip and the disk belong to package cluster, and the simulation applies the same commands",
-		within: []string{"ring/...", "crdt", "replica"},
+		within: []string{"ring/...", "crdt", "replica", "cluster/account"},
+	},
+	{
+		folder: "cluster/account", pure: true, std: pureBans,
+		why:    "account decides what a user may do, and every member must come to the same decision",
+		within: []string{"replica"},
+	},
+	{
+		folder: "internal/guard", clock: true,
+		why:    "guard decides about the requests of every front end, so it knows none of their messages",
+		within: []string{"cluster/account", "replica", "internal/audit", "internal/password", "internal/clock"},
+	},
+	{
+		folder: "internal/password", clock: true,
+		why:     "password compares passwords with hashes, and knows neither users nor protocols",
+		within:  []string{"cluster/account", "replica", "internal/clock"},
+		outside: []string{argon2, lru, xrate},
+	},
+	{
+		folder: "internal/audit", clock: true,
+		why:    "audit writes the events that it is given: it can't reach stored values or passwords",
+		within: []string{"internal/clock"},
 	},
 	{
 		folder: "handoff/upkeep", pure: true, std: pureBans,
@@ -142,7 +165,7 @@ var table = []row{
 	{
 		folder: "cluster", clock: true,
 		why:     "cluster agrees on members, ring and bucket types; it knows neither the data nor the client's protocol, and its transport is handed to it",
-		within:  []string{"cluster/state", "ring/...", "replica", "internal/clock"},
+		within:  []string{"cluster/state", "cluster/account", "ring/...", "replica", "internal/clock"},
 		outside: []string{memberlist, raft, raftBolt, hclog, uuid},
 	},
 	{
@@ -151,6 +174,7 @@ var table = []row{
 		within: []string{
 			"api/...", "ring/...", "causal/...", "crdt/...", "replica/...", "storage/...",
 			"vnode/...", "cluster/...", "quorum/...", "handoff/...", "internal/admission", "internal/clock", "internal/version",
+			"internal/audit", "internal/guard", "internal/password",
 		},
 		outside: []string{grpc, protobuf},
 	},

@@ -56,7 +56,12 @@ type Config struct {
 	// ClientsPerAddress bounds the connections of clients from one IP address, except for the member's own. With 0,
 	// it is half of all.
 	ClientsPerAddress int
-	// Insecure allows the member to listen on addresses that other hosts can reach.
+	// AdminPasswordFile names a file with the password of the user "admin". If it is set, a cluster that this member
+	// begins has that user, and accounts are on.
+	AdminPasswordFile string
+	// AuditLog is the path of the audit log, or "-" for the standard output. By default, the log is in DataDir.
+	AuditLog string
+	// Insecure allows the member to listen on addresses that other hosts can reach, even without TLS or accounts.
 	Insecure bool
 	Logger   *slog.Logger
 	// WireMax is the highest version of the protocol between members that this member speaks. It does without
@@ -107,6 +112,8 @@ func (c *Config) Validate() error {
 		return fmt.Errorf("--zone has %d bytes: use at most %d", len(c.Zone), NameBytesMax)
 	case c.TLSTransition && c.TLS.IsZero():
 		return errors.New("--tls-transition without certificates: name them with --tls-dir")
+	case c.AdminPasswordFile != "" && !c.RequiresTLS():
+		return errors.New("--admin-password-file switches accounts on, and they need TLS: use --tls-dir, without --tls-transition")
 	case c.Weight < 1:
 		return fmt.Errorf("--weight is %d: use 1 or more", c.Weight)
 	case c.ClientsMax < 1:
@@ -149,8 +156,8 @@ func (c *Config) Validate() error {
 		if err != nil {
 			return fmt.Errorf("--%s %q: use host:port", a.flag, a.addr)
 		}
-		if !loopback(host) && !c.Insecure {
-			return fmt.Errorf("--%s %s can be reached by others, and traffic is not encrypted yet: use a loopback address, or allow it with --insecure", a.flag, a.addr)
+		if !loopback(host) && !c.Insecure && !c.RequiresTLS() {
+			return fmt.Errorf("--%s %s can be reached by others, which needs TLS (--tls-dir, without --tls-transition) and accounts: set them up, use a loopback address, or allow it with --insecure", a.flag, a.addr)
 		}
 	}
 	if c.Advertise != "" {

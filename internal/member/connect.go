@@ -15,7 +15,6 @@ import (
 	"github.com/ringd/ringd/api"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster"
-	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/gate"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/ring"
@@ -26,7 +25,7 @@ import (
 func (m *Member) connect(ctx context.Context) error {
 	pc := peer.DefaultConfig()
 	wireMax := uint32(m.config.WireMax)
-	capabilities := state.CapabilitiesOf(wireMax)
+	capabilities := m.config.capabilities()
 	pc.WireMax, pc.Capabilities = wireMax, capabilities.Names()
 	pc.Self, pc.Logger, pc.TLS = m.dir.ID(), m.config.Logger, m.peerTLS()
 	pc.ClusterID = func() string {
@@ -67,13 +66,17 @@ func (m *Member) connect(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	accounts, err := m.firstAccounts()
+	if err != nil {
+		return err
+	}
 	m.node, err = cluster.New(cluster.Config{
 		Dir: m.dir, Name: m.config.Name, GRPC: m.endpoints.GRPC, HTTP: m.endpoints.HTTP, Gossip: gossip, GossipAdvertise: advertise,
 		GossipKey: key, Zone: m.config.Zone, Weight: m.config.Weight, Role: m.config.Role, Bootstrap: m.config.Bootstrap,
 		Partitions: m.config.Partitions, Replicas: m.config.Replicas, Join: m.config.Join, Logger: m.config.Logger, BootstrapWait: m.config.BootstrapWait,
 		Expect:      m.config.BootstrapExpect,
 		WireVersion: wireMax, Capabilities: capabilities, GossipConn: m.conns.gossip.Add,
-		CheckCaller: m.checkMember,
+		CheckCaller: m.checkMember, Accounts: accounts,
 	}, clusterTransport{m.peers})
 	if err != nil {
 		return err
@@ -81,17 +84,19 @@ func (m *Member) connect(ctx context.Context) error {
 	m.handler = &handler{m: m, inFlight: gate.New()}
 	m.peers.Handle(m.handler)
 	creds := []grpc.ServerOption{grpc.Creds(m.acceptor.Credentials())}
-	m.grpc = grpc.NewServer(slices.Concat(pc.ServerOptions(), api.ServerOptions(), m.conns.serverOptions(m.checkTLS), creds)...)
+	m.grpc = grpc.NewServer(slices.Concat(pc.ServerOptions(), api.ServerOptions(), m.enforcer().ServerOptions(), m.conns.serverOptions(m.checkTLS), creds)...)
 	m.peers.Register(m.grpc)
 	m.health = health.NewServer()
 	m.health.SetServingStatus("", healthpb.HealthCheckResponse_NOT_SERVING)
 	healthpb.RegisterHealthServer(m.grpc, m.health)
+	services := m.enforcer().LoginFirst(m.grpc)
 	kv := api.NewKV(m, m.admitter)
-	ringdv1.RegisterKVServer(m.grpc, kv)
-	ringdv1.RegisterDataTypesServer(m.grpc, api.NewDataTypes(kv))
-	ringdv1.RegisterAdminServer(m.grpc, api.NewAdmin(m))
+	ringdv1.RegisterKVServer(services, kv)
+	ringdv1.RegisterDataTypesServer(services, api.NewDataTypes(kv))
+	ringdv1.RegisterAdminServer(services, api.NewAdmin(m))
+	ringdv1.RegisterAccountsServer(services, api.NewAccounts(m, m.guard.Passwords, m.node.Spread))
 	reflection.Register(m.grpc)
-	m.http = newHTTP(m.stats.registry, m.ready, m.conns.admitHTTP)
+	m.http = newHTTP(m.stats.registry, m.ready, m.guard, m.conns.admitHTTP)
 	return nil
 }
 

@@ -12,13 +12,21 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/internal/guard"
+)
+
+// The rules of HTTP requests while accounts are on. Health checks need no login.
+var (
+	metricsRule  = guard.Request{Action: "GET /metrics", AnyUser: true}
+	profilesRule = guard.Request{Action: "GET /debug/pprof", Need: account.Need{Action: account.Administer}}
 )
 
 // newHTTP returns the HTTP server for health checks, metrics and profiles. /healthz succeeds as long as the
 // process runs. /readyz reports the result of ready. Only callers on this host get profiles. The middleware admit
 // bounds the requests under way.
-func newHTTP(registry *prometheus.Registry, ready func() (string, error), admit func(http.Handler) http.Handler) *http.Server {
+func newHTTP(registry *prometheus.Registry, ready func() (string, error), g *guard.Guard, admit func(http.Handler) http.Handler) *http.Server {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintln(w, "ok")
@@ -31,14 +39,14 @@ func newHTTP(registry *prometheus.Registry, ready func() (string, error), admit 
 		}
 		fmt.Fprintln(w, text)
 	})
-	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
+	mux.Handle("GET /metrics", guarded(g, metricsRule, promhttp.HandlerFor(registry, promhttp.HandlerOpts{})))
 	profiles := http.NewServeMux()
 	profiles.HandleFunc("/debug/pprof/", pprof.Index)
 	profiles.HandleFunc("/debug/pprof/cmdline", pprof.Cmdline)
 	profiles.HandleFunc("/debug/pprof/profile", pprof.Profile)
 	profiles.HandleFunc("/debug/pprof/symbol", pprof.Symbol)
 	profiles.HandleFunc("/debug/pprof/trace", pprof.Trace)
-	mux.Handle("/debug/pprof/", loopbackOnly(profiles))
+	mux.Handle("/debug/pprof/", loopbackOnly(guarded(g, profilesRule, profiles)))
 	return &http.Server{
 		Handler: admit(bounded(mux)), ReadHeaderTimeout: 5 * time.Second, ReadTimeout: httpWithin, MaxHeaderBytes: headerBytesMax,
 		// A monitoring system may pause that long between two requests.

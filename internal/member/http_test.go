@@ -6,7 +6,12 @@ import (
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/ringd/ringd/cluster/account"
+	"github.com/ringd/ringd/internal/guard"
 )
+
+var accountsOff = &guard.Guard{Accounts: func() (account.Set, error) { return account.Set{}, nil }}
 
 // httpStatus calls the handler of s directly, as for a caller with the given address.
 func httpStatus(s *http.Server, path, caller string) int {
@@ -18,7 +23,7 @@ func httpStatus(s *http.Server, path, caller string) int {
 
 // Every caller gets health and metrics. Only callers on this host get profiles.
 func TestProfilesStayOnTheHost(t *testing.T) {
-	s := newHTTP(prometheus.NewRegistry(), func() (string, error) { return "ok", nil }, func(h http.Handler) http.Handler { return h })
+	s := newHTTP(prometheus.NewRegistry(), func() (string, error) { return "ok", nil }, accountsOff, func(h http.Handler) http.Handler { return h })
 	for caller, want := range map[string]int{"127.0.0.1:1": 200, "[::1]:1": 200, "10.0.0.1:1": 403, "192.0.2.1:1": 403, "name:1": 403, "": 403} {
 		for _, path := range []string{"/debug/pprof/", "/debug/pprof/cmdline", "/debug/pprof/symbol"} {
 			equal(t, path+" for "+caller, httpStatus(s, path, caller), want)

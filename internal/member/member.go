@@ -12,6 +12,7 @@ import (
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/internal/certs"
 	"github.com/ringd/ringd/internal/gate"
+	"github.com/ringd/ringd/internal/guard"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/internal/tlsport"
 	"github.com/ringd/ringd/storage/pebblestore"
@@ -32,6 +33,7 @@ type Member struct {
 	disk      *disk
 	stats     *stats
 	admitter  *admitter
+	guard     *guard.Guard
 	files     files
 	conns     conns
 	endpoints Endpoints

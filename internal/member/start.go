@@ -56,6 +56,9 @@ func (m *Member) start(ctx context.Context) error {
 	if err := RemoveEndpoints(m.config.DataDir); err != nil {
 		return err
 	}
+	if err := m.openGuard(); err != nil {
+		return err
+	}
 	grpcListener, err := listen(ctx, m.config.Logger, "listen", m.config.Listen)
 	if err != nil {
 		return err
@@ -77,6 +80,7 @@ func (m *Member) start(ctx context.Context) error {
 		return err
 	}
 	m.dirChecked.Store(true)
+	m.warnIfAccountsAreOff()
 	m.endpoints.Gossip = m.node.GossipAddress()
 	agreed, cancel := context.WithTimeout(ctx, m.config.StartWithin)
 	proven := m.node.WaitStarted(agreed)

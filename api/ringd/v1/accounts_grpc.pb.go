@@ -47,9 +47,10 @@ const (
 //
 // A caller logs in with a client certificate, or with the metadata "authorization: Basic ..." (RFC 7617) over TLS. If it
 // presents both, the password decides. While accounts are on, every service may answer with these codes:
-//   - UNAUTHENTICATED: the caller did not log in, or the user or the password is wrong.
+//   - UNAUTHENTICATED: the caller did not log in, the user or the password is wrong, or too many logins from the
+//     caller's address have failed.
 //   - PERMISSION_DENIED: the user lacks a grant. The error names it.
-//   - RESOURCE_EXHAUSTED: too many logins from the caller's address have failed, or wait to be checked.
+//   - RESOURCE_EXHAUSTED: too many passwords wait to be checked.
 type AccountsClient interface {
 	// WhoAmI returns the caller's account, and whether accounts are on.
 	WhoAmI(ctx context.Context, in *WhoAmIRequest, opts ...grpc.CallOption) (*WhoAmIResponse, error)
@@ -279,9 +280,10 @@ func (c *accountsClient) ImportAccounts(ctx context.Context, in *ImportAccountsR
 //
 // A caller logs in with a client certificate, or with the metadata "authorization: Basic ..." (RFC 7617) over TLS. If it
 // presents both, the password decides. While accounts are on, every service may answer with these codes:
-//   - UNAUTHENTICATED: the caller did not log in, or the user or the password is wrong.
+//   - UNAUTHENTICATED: the caller did not log in, the user or the password is wrong, or too many logins from the
+//     caller's address have failed.
 //   - PERMISSION_DENIED: the user lacks a grant. The error names it.
-//   - RESOURCE_EXHAUSTED: too many logins from the caller's address have failed, or wait to be checked.
+//   - RESOURCE_EXHAUSTED: too many passwords wait to be checked.
 type AccountsServer interface {
 	// WhoAmI returns the caller's account, and whether accounts are on.
 	WhoAmI(context.Context, *WhoAmIRequest) (*WhoAmIResponse, error)

@@ -481,7 +481,7 @@ type PutResponse struct {
 	Siblings []*Sibling `protobuf:"bytes,2,rep,name=siblings,proto3" json:"siblings,omitempty"`
 	// sibling_count is how many siblings the key has after this write, whatever return asked. If it is
 	// above 1, the value stands beside others that the context of the write did not cover. It is 0 if the
-	// member can't tell.
+	// member can't tell, or if the user may not read the key.
 	SiblingCount  uint32 `protobuf:"varint,3,opt,name=sibling_count,json=siblingCount,proto3" json:"sibling_count,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

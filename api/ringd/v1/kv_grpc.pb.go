@@ -46,6 +46,7 @@ const (
 //   - UNAVAILABLE: not enough owners answered.
 //   - DEADLINE_EXCEEDED: the outcome is unknown.
 //   - RESOURCE_EXHAUSTED: the member has too much to do, and did nothing.
+//   - UNAUTHENTICATED, PERMISSION_DENIED: see Accounts. A write with a condition or with return needs a grant to read, too.
 type KVClient interface {
 	Get(ctx context.Context, in *GetRequest, opts ...grpc.CallOption) (*GetResponse, error)
 	// GetInParts does what Get does for a key that is too large for one response. The first response has
@@ -209,6 +210,7 @@ type KV_PipelineClient = grpc.BidiStreamingClient[PipelineRequests, PipelineResp
 //   - UNAVAILABLE: not enough owners answered.
 //   - DEADLINE_EXCEEDED: the outcome is unknown.
 //   - RESOURCE_EXHAUSTED: the member has too much to do, and did nothing.
+//   - UNAUTHENTICATED, PERMISSION_DENIED: see Accounts. A write with a condition or with return needs a grant to read, too.
 type KVServer interface {
 	Get(context.Context, *GetRequest) (*GetResponse, error)
 	// GetInParts does what Get does for a key that is too large for one response. The first response has

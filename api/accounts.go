@@ -1,0 +1,118 @@
+package api
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/account"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/password"
+	"github.com/ringd/ringd/replica"
+)
+
+// Accounts serves ringd.v1.Accounts.
+type Accounts struct {
+	ringdv1.UnimplementedAccountsServer
+	backend   Backend
+	passwords *password.Checker
+	spread    func()
+}
+
+// NewAccounts returns the service for the member b. After each change it calls spread, which must return once the other
+// members that can be reached have b's state.
+func NewAccounts(b Backend, passwords *password.Checker, spread func()) *Accounts {
+	return &Accounts{backend: b, passwords: passwords, spread: spread}
+}
+
+// present returns the accounts as this member knows them, or a gRPC status.
+func (s *Accounts) present() (account.Set, error) {
+	agreed, err := stateOf(s.backend)
+	if err != nil {
+		return account.Set{}, statusOf(err)
+	}
+	return agreed.AccountSet(), nil
+}
+
+// apply has the members agree on a change. It returns a gRPC status.
+func (s *Accounts) apply(ctx context.Context, c account.Change) error {
+	if _, err := s.present(); err != nil {
+		return err
+	}
+	err := s.backend.Change(ctx, func(agreed *state.State) (state.Command, error) {
+		// The command is tried here first. Even a refused command in the log would end members of earlier releases.
+		command := state.Command{ChangeAccounts: &c}
+		next, err := agreed.Apply(command)
+		if err != nil || agreed.Accounts == nil && len(next.Accounts.Users)+len(next.Accounts.Roles) == 0 {
+			return state.Command{}, err // As long as there are no accounts, earlier releases can read the state.
+		}
+		return command, nil
+	})
+	if err == nil {
+		s.spread()
+	}
+	return statusOf(err)
+}
+
+// WhoAmI implements ringdv1.AccountsServer.
+func (s *Accounts) WhoAmI(ctx context.Context, _ *ringdv1.WhoAmIRequest) (*ringdv1.WhoAmIResponse, error) {
+	accounts, err := s.present()
+	caller, ok := callerOf(ctx)
+	if err != nil || !ok || !accounts.Enabled {
+		return &ringdv1.WhoAmIResponse{}, err
+	}
+	who, ok := caller.Identity(accounts)
+	if !ok {
+		return nil, statusOf(replica.Errorf(replica.KindUnavailable, "the accounts changed during the call: ask again"))
+	}
+	return &ringdv1.WhoAmIResponse{
+		Enabled: true, User: userTo(who.Name, who.User), Method: string(who.Method), Grants: grantsTo(accounts.GrantsOf(who.User)),
+	}, nil
+}
+
+// EnableAccounts implements ringdv1.AccountsServer.
+func (s *Accounts) EnableAccounts(ctx context.Context, _ *ringdv1.EnableAccountsRequest) (*ringdv1.EnableAccountsResponse, error) {
+	return &ringdv1.EnableAccountsResponse{}, s.apply(ctx, account.Change{Enable: new(true)})
+}
+
+// DisableAccounts implements ringdv1.AccountsServer.
+func (s *Accounts) DisableAccounts(ctx context.Context, _ *ringdv1.DisableAccountsRequest) (*ringdv1.DisableAccountsResponse, error) {
+	return &ringdv1.DisableAccountsResponse{}, s.apply(ctx, account.Change{Enable: new(false)})
+}
+
+// ExportAccounts implements ringdv1.AccountsServer.
+func (s *Accounts) ExportAccounts(context.Context, *ringdv1.ExportAccountsRequest) (*ringdv1.ExportAccountsResponse, error) {
+	accounts, err := s.present()
+	if err != nil {
+		return nil, err
+	}
+	out := &ringdv1.ExportAccountsResponse{Enabled: accounts.Enabled, Users: uint32(len(accounts.Users)), Roles: uint32(len(accounts.Roles))}
+	out.Accounts, err = accounts.Export()
+	return out, statusOf(err)
+}
+
+// ImportAccounts implements ringdv1.AccountsServer.
+func (s *Accounts) ImportAccounts(ctx context.Context, r *ringdv1.ImportAccountsRequest) (*ringdv1.ImportAccountsResponse, error) {
+	before, err := s.present()
+	if err != nil {
+		return nil, err
+	}
+	from, err := account.ReadExport(r.Accounts)
+	if err != nil {
+		return nil, statusOf(err)
+	}
+	out := new(ringdv1.ImportAccountsResponse)
+	if !r.Overwrite {
+		out.UsersKept, out.RolesKept = namesInBoth(before.Users, from.Users), namesInBoth(before.Roles, from.Roles)
+	}
+	out.Users, out.Roles = uint32(len(from.Users)-len(out.UsersKept)), uint32(len(from.Roles)-len(out.RolesKept))
+	return out, s.apply(ctx, account.Change{Import: &account.Import{From: from, Overwrite: r.Overwrite}})
+}
+
+func namesInBoth[T any](a, b map[string]T) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(a)), func(name string) bool {
+		_, ok := b[name]
+		return !ok
+	})
+}

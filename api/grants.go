@@ -1,0 +1,90 @@
+package api
+
+import (
+	"context"
+	"slices"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/account"
+	"github.com/ringd/ringd/replica"
+)
+
+// Grant implements ringdv1.AccountsServer.
+func (s *Accounts) Grant(ctx context.Context, r *ringdv1.GrantRequest) (*ringdv1.GrantResponse, error) {
+	grants, err := grantsFrom(r.Actions, r.Range)
+	if err == nil {
+		err = s.checkRange(ctx, r.Range)
+	}
+	if err != nil {
+		return nil, statusOf(err)
+	}
+	return &ringdv1.GrantResponse{}, s.apply(ctx, account.Change{Grant: &account.Grants{User: r.User, Role: r.Role, Grants: grants}})
+}
+
+// Revoke implements ringdv1.AccountsServer.
+func (s *Accounts) Revoke(ctx context.Context, r *ringdv1.RevokeRequest) (*ringdv1.RevokeResponse, error) {
+	grants, err := grantsFrom(r.Actions, r.Range)
+	if err != nil {
+		return nil, statusOf(err)
+	}
+	return &ringdv1.RevokeResponse{}, s.apply(ctx, account.Change{Revoke: &account.Grants{User: r.User, Role: r.Role, Grants: grants}})
+}
+
+// checkRange returns an error if no bucket can be in the range, which is most likely a typing mistake.
+func (s *Accounts) checkRange(ctx context.Context, r *ringdv1.Range) error {
+	agreed, err := stateOf(s.backend)
+	if err == nil && len(r.Bucket) > 0 {
+		_, err = bucketFrom(r.BucketType, r.Bucket, agreed.Settings)
+	}
+	if err == nil && r.BucketType != "" {
+		_, err = s.backend.BucketType(ctx, r.BucketType)
+	}
+	return err
+}
+
+// actions has the actions at the indexes of their numbers in the protocol.
+var actions = []account.Action{
+	ringdv1.Action_ACTION_READ:       account.Read,
+	ringdv1.Action_ACTION_WRITE:      account.Write,
+	ringdv1.Action_ACTION_LIST:       account.List,
+	ringdv1.Action_ACTION_ADMINISTER: account.Administer,
+}
+
+// actionFrom returns "" for a number that is no action.
+func actionFrom(a ringdv1.Action) account.Action {
+	if a < 0 || int(a) >= len(actions) {
+		return ""
+	}
+	return actions[a]
+}
+
+func rangeFrom(r *ringdv1.Range) account.Range {
+	return account.Range{Type: r.GetBucketType(), Bucket: account.Bucket(r.GetBucket()), Prefix: r.GetPrefix()}
+}
+
+func grantsFrom(asked []ringdv1.Action, r *ringdv1.Range) ([]account.Grant, error) {
+	if r == nil {
+		return nil, replica.Invalid("range", "is missing: an empty range stands for everything")
+	}
+	if len(asked) == 0 || len(asked) > describedMax {
+		return nil, replica.Invalid("actions", "are %d: name one or more of read, write, list and administer, each once", len(asked))
+	}
+	grants, on := make([]account.Grant, len(asked)), rangeFrom(r)
+	for i, a := range asked {
+		if grants[i] = (account.Grant{Action: actionFrom(a), Range: on}); grants[i].Action == "" {
+			return nil, replica.Invalid("actions", "%v is no action: use read, write, list or administer", a)
+		}
+	}
+	return grants, nil
+}
+
+func grantsTo(grants []account.Grant) []*ringdv1.Grant {
+	out := make([]*ringdv1.Grant, len(grants))
+	for i, g := range grants {
+		out[i] = &ringdv1.Grant{
+			Action: ringdv1.Action(slices.Index(actions, g.Action)),
+			Range:  &ringdv1.Range{BucketType: g.Range.Type, Bucket: []byte(g.Range.Bucket), Prefix: g.Range.Prefix},
+		}
+	}
+	return out
+}

@@ -1,0 +1,38 @@
+package api
+
+import (
+	"context"
+	"slices"
+
+	"google.golang.org/grpc"
+
+	"github.com/ringd/ringd/internal/guard"
+)
+
+// LoginFirst returns a registrar for the services of server. Their unary calls check the login before the request is
+// read, so that a stranger can't make the member allocate a large message. An interceptor runs too late for that.
+func (e Enforcer) LoginFirst(server grpc.ServiceRegistrar) grpc.ServiceRegistrar {
+	return loginFirst{e, server}
+}
+
+type loginFirst struct {
+	enforcer Enforcer
+	server   grpc.ServiceRegistrar
+}
+
+// RegisterService implements grpc.ServiceRegistrar.
+func (l loginFirst) RegisterService(desc *grpc.ServiceDesc, service any) {
+	guarded := *desc
+	guarded.Methods = slices.Clone(desc.Methods)
+	for i, method := range desc.Methods {
+		login := guard.Request{Action: rules["/"+desc.ServiceName+"/"+method.MethodName].name, AnyUser: true}
+		guarded.Methods[i].Handler = func(service any, ctx context.Context, read func(any) error, intercept grpc.UnaryServerInterceptor) (any, error) {
+			ctx, caller := l.enforcer.withCaller(ctx)
+			if err := caller.Check(ctx, login); err != nil {
+				return nil, statusOf(err)
+			}
+			return method.Handler(service, ctx, read, intercept)
+		}
+	}
+	l.server.RegisterService(&guarded, service)
+}

@@ -1,0 +1,105 @@
+package api
+
+import (
+	"context"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/account"
+	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/replica"
+)
+
+// keepOldMax bounds how long a replaced password goes on working.
+const keepOldMax = 30 * 24 * time.Hour
+
+// CreateUser implements ringdv1.AccountsServer.
+func (s *Accounts) CreateUser(ctx context.Context, r *ringdv1.CreateUserRequest) (*ringdv1.CreateUserResponse, error) {
+	hash, err := s.hash(ctx, r.Password, "")
+	if err != nil {
+		return nil, statusOf(err)
+	}
+	user, err := s.applyToUser(ctx, r.Name, account.Change{CreateUser: &account.CreateUser{Name: r.Name, Password: hash, Roles: r.Roles}})
+	return &ringdv1.CreateUserResponse{User: user}, err
+}
+
+// SetPassword implements ringdv1.AccountsServer.
+func (s *Accounts) SetPassword(ctx context.Context, r *ringdv1.SetPasswordRequest) (*ringdv1.SetPasswordResponse, error) {
+	accounts, err := s.present()
+	if err != nil {
+		return nil, err
+	}
+	change := account.SetPassword{User: r.Name}
+	switch keep := r.KeepOld.AsDuration(); {
+	case (r.Password == "") != r.NoPassword:
+		return nil, statusOf(replica.Invalid("password", "give either a password or no_password"))
+	case keep < 0 || keep > keepOldMax:
+		return nil, statusOf(replica.Invalid("keep_old", "is %v: use 0 to %v", keep, keepOldMax))
+	case keep > 0:
+		change.OldUntil = clock.Wall().Add(keep).UTC()
+	}
+	if change.Password, err = s.hash(ctx, r.Password, accounts.Users[r.Name].Password); err != nil {
+		return nil, statusOf(err)
+	}
+	user, err := s.applyToUser(ctx, r.Name, account.Change{SetPassword: &change})
+	return &ringdv1.SetPasswordResponse{User: user}, err
+}
+
+// hash returns the hash of a password that replaces the one with the hash present. An empty password has an empty hash.
+func (s *Accounts) hash(ctx context.Context, password string, present account.Hash) (account.Hash, error) {
+	if password == "" {
+		return "", nil
+	}
+	if caller, ok := callerOf(ctx); !ok || !caller.Encrypted() {
+		return "", replica.Invalid("password", "is only accepted over TLS. This one was sent unencrypted: switch TLS on, and choose another")
+	}
+	return s.passwords.Hash(password, present)
+}
+
+// applyToUser is like apply, and returns a user as it is after the change.
+func (s *Accounts) applyToUser(ctx context.Context, name string, c account.Change) (*ringdv1.User, error) {
+	if err := s.apply(ctx, c); err != nil {
+		return nil, err
+	}
+	accounts, err := s.present()
+	return userTo(name, accounts.Users[name]), err
+}
+
+// RemoveUser implements ringdv1.AccountsServer.
+func (s *Accounts) RemoveUser(ctx context.Context, r *ringdv1.RemoveUserRequest) (*ringdv1.RemoveUserResponse, error) {
+	return &ringdv1.RemoveUserResponse{}, s.apply(ctx, account.Change{RemoveUser: &r.Name})
+}
+
+// ListUsers implements ringdv1.AccountsServer.
+func (s *Accounts) ListUsers(context.Context, *ringdv1.ListUsersRequest) (*ringdv1.ListUsersResponse, error) {
+	accounts, err := s.present()
+	if err != nil {
+		return nil, err
+	}
+	out := new(ringdv1.ListUsersResponse)
+	for _, name := range accounts.UserNames() {
+		out.Users = append(out.Users, userTo(name, accounts.Users[name]))
+	}
+	return out, nil
+}
+
+// DescribeUser implements ringdv1.AccountsServer.
+func (s *Accounts) DescribeUser(_ context.Context, r *ringdv1.DescribeUserRequest) (*ringdv1.DescribeUserResponse, error) {
+	accounts, err := s.present()
+	if err != nil {
+		return nil, err
+	}
+	u, err := accounts.User(r.Name)
+	if err != nil {
+		return nil, statusOf(err)
+	}
+	return &ringdv1.DescribeUserResponse{User: userTo(r.Name, u), Grants: grantsTo(accounts.GrantsOf(u))}, nil
+}
+
+func userTo(name string, u account.User) *ringdv1.User {
+	out := &ringdv1.User{Name: text(name), Roles: u.Roles, Grants: grantsTo(u.Grants), HasPassword: u.Password != ""}
+	if u.Passwords(clock.Wall()).Old != "" {
+		out.OldPasswordUntilUnixMs = u.OldUntil.UnixMilli()
+	}
+	return out
+}

@@ -1,0 +1,64 @@
+package account
+
+import (
+	"bytes"
+	"encoding/json"
+
+	"github.com/ringd/ringd/replica"
+)
+
+// exported is the form of users and roles in a backup.
+type exported struct {
+	Format int             `json:"format"`
+	Users  map[string]User `json:"users,omitempty"`
+	Roles  map[string]Role `json:"roles,omitempty"`
+}
+
+const exportFormat = 1
+
+// Export returns the users and roles as a document for ReadExport, or nil if there are none. The document has the hashes
+// of the passwords.
+func (s Set) Export() ([]byte, error) {
+	if len(s.Users)+len(s.Roles) == 0 {
+		return nil, nil
+	}
+	return json.Marshal(exported{Format: exportFormat, Users: s.Users, Roles: s.Roles})
+}
+
+// ReadExport is the inverse of Set.Export. Its errors are of type *replica.Error.
+func ReadExport(document []byte) (Set, error) {
+	if len(document) == 0 {
+		return Set{}, nil
+	}
+	var e exported
+	d := json.NewDecoder(bytes.NewReader(document))
+	d.DisallowUnknownFields()
+	if err := d.Decode(&e); err != nil {
+		return Set{}, replica.Invalid("accounts", "are no export that this ringd can read: %.200s", err.Error())
+	}
+	if e.Format != exportFormat {
+		return Set{}, replica.Invalid("accounts", "have format %d, and this ringd reads %d", e.Format, exportFormat)
+	}
+	s := Set{Users: e.Users, Roles: e.Roles}
+	return s, s.Check()
+}
+
+// Import adds the users and roles of another Set.
+type Import struct {
+	From Set `json:"from"`
+	// Overwrite replaces users and roles that exist already. Without it, they stay as they are.
+	Overwrite bool `json:"overwrite,omitempty"`
+}
+
+func (s *Set) add(c Import) {
+	merge(s.Users, c.From.Users, c.Overwrite)
+	merge(s.Roles, c.From.Roles, c.Overwrite)
+}
+
+func merge[T any](into, from map[string]T, overwrite bool) {
+	for name, e := range from {
+		if _, exists := into[name]; overwrite || !exists {
+			into[name] = e
+		}
+	}
+}

@@ -1,0 +1,133 @@
+package account
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/replica"
+)
+
+// Set has the users and roles of a cluster. The zero value has none, and is switched off. A Set never changes: Apply
+// returns another one.
+type Set struct {
+	// Enabled says that callers must log in. While it is set, at least one user may administer everything.
+	Enabled bool            `json:"enabled,omitempty"`
+	Users   map[string]User `json:"users,omitempty"`
+	// Roles has the roles that are not built in.
+	Roles map[string]Role `json:"roles,omitempty"`
+}
+
+// User is the account of a person or a program.
+type User struct {
+	// Password is empty if the user logs in with a certificate only.
+	Password Hash `json:"password,omitempty"`
+	// OldPassword is the previous password, which works before the time OldUntil.
+	OldPassword Hash      `json:"old_password,omitempty"`
+	OldUntil    time.Time `json:"old_until,omitzero"`
+	// Roles are names of roles that exist.
+	Roles  []string `json:"roles,omitempty"`
+	Grants []Grant  `json:"grants,omitempty"`
+}
+
+// Passwords are the hashes of a user's present and previous password. Either may be empty.
+type Passwords struct{ Present, Old Hash }
+
+// Has reports whether h is the hash of one of the passwords.
+func (p Passwords) Has(h Hash) bool { return h != "" && (h == p.Present || h == p.Old) }
+
+// Passwords returns the passwords that work at the time now.
+func (u User) Passwords(now time.Time) Passwords {
+	if now.Before(u.OldUntil) {
+		return Passwords{Present: u.Password, Old: u.OldPassword}
+	}
+	return Passwords{Present: u.Password}
+}
+
+// Role is a list of grants that users can share.
+type Role struct {
+	Grants []Grant `json:"grants,omitempty"`
+}
+
+// Admin is the name of the built-in role that may administer everything, and that of a cluster's first user.
+const Admin = "admin"
+
+var builtIn = map[string]Role{
+	Admin:       {Grants: []Grant{{Action: Administer}}},
+	"readwrite": {Grants: []Grant{{Action: Read}, {Action: Write}, {Action: List}}},
+	"readonly":  {Grants: []Grant{{Action: Read}, {Action: List}}},
+}
+
+// IsBuiltIn reports whether every cluster has the role. Such a role can't be changed or removed.
+func IsBuiltIn(role string) bool {
+	_, ok := builtIn[role]
+	return ok
+}
+
+// First returns the accounts of a cluster that begins with accounts on. Its only user is Admin.
+func First(password Hash) *Set {
+	return &Set{Enabled: true, Users: map[string]User{Admin: {Password: password, Roles: []string{Admin}}}}
+}
+
+// User returns the user with a name, or an error of KindNotFound.
+func (s Set) User(name string) (User, error) {
+	if u, ok := s.Users[name]; ok {
+		return u, nil
+	}
+	return User{}, replica.Errorf(replica.KindNotFound, "there is no user %.100q: ringctl user list names those that exist", name)
+}
+
+// Role returns the role with a name, or an error of KindNotFound.
+func (s Set) Role(name string) (Role, error) {
+	if r, ok := builtIn[name]; ok {
+		return r, nil
+	}
+	if r, ok := s.Roles[name]; ok {
+		return r, nil
+	}
+	return Role{}, replica.Errorf(replica.KindNotFound, "there is no role %.100q: ringctl role list names those that exist", name)
+}
+
+// UserNames returns the names of all users, in order.
+func (s Set) UserNames() []string { return slices.Sorted(maps.Keys(s.Users)) }
+
+// RoleNames returns the names of all roles, including the built-in ones, in order.
+func (s Set) RoleNames() []string {
+	names := slices.AppendSeq(slices.Collect(maps.Keys(builtIn)), maps.Keys(s.Roles))
+	slices.Sort(names)
+	return names
+}
+
+// Allows reports whether a grant of u, or of one of its roles, meets the need.
+func (s Set) Allows(u User, n Need) bool {
+	return slices.ContainsFunc(u.Grants, n.MetBy) || slices.ContainsFunc(u.Roles, func(name string) bool {
+		role, _ := s.Role(name)
+		return slices.ContainsFunc(role.Grants, n.MetBy)
+	})
+}
+
+// GrantsOf returns the grants of u and of its roles, each once.
+func (s Set) GrantsOf(u User) []Grant {
+	grants := u.Grants
+	for _, name := range u.Roles {
+		role, _ := s.Role(name)
+		grants = with(grants, role.Grants...)
+	}
+	return grants
+}
+
+// with returns a copy of list that has each of more, too.
+func with[T comparable](list []T, more ...T) []T {
+	list = slices.Clone(list)
+	for _, e := range more {
+		if !slices.Contains(list, e) {
+			list = append(list, e)
+		}
+	}
+	return list
+}
+
+// without returns a copy of list that has none of less.
+func without[T comparable](list []T, less ...T) []T {
+	return slices.DeleteFunc(slices.Clone(list), func(e T) bool { return slices.Contains(less, e) })
+}

@@ -1,0 +1,81 @@
+package state
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/ringd/ringd/cluster/account"
+	"github.com/ringd/ringd/replica"
+)
+
+const (
+	// CapabilityAccounts says that a member can read State.Accounts and Command.ChangeAccounts.
+	CapabilityAccounts Capability = "accounts"
+	// CapabilityTLSOnly says that a member was started to accept only TLS. Other members can't enforce accounts, because
+	// any caller can pose as a member to them.
+	CapabilityTLSOnly Capability = "tls-only"
+	// CapabilityExposed says that a member was started to face a network, without --insecure. It relies on accounts.
+	CapabilityExposed Capability = "exposed"
+)
+
+// AccountSet returns the cluster's accounts, which are empty if it never had any.
+func (s *State) AccountSet() account.Set {
+	if s.Accounts == nil {
+		return account.Set{}
+	}
+	return *s.Accounts
+}
+
+func (s *State) changeAccounts(c account.Change) error {
+	if old := s.membersWhere(CapabilityAccounts, false); old != "" {
+		return replica.Errorf(replica.KindPrecondition, "some members run a release without accounts: first upgrade %s", old)
+	}
+	next, err := s.AccountSet().Apply(c)
+	if err != nil {
+		return err
+	}
+	if plain := s.membersWhere(CapabilityTLSOnly, false); next.Enabled && plain != "" {
+		return replica.Errorf(replica.KindPrecondition, "members that accept connections without TLS can't enforce accounts: first restart %s with --tls-dir, and without --tls-transition", plain)
+	}
+	if exposed := s.membersWhere(CapabilityExposed, true); c.Enable != nil && !next.Enabled && exposed != "" {
+		return replica.Errorf(replica.KindPrecondition, "without accounts, everybody on the network could do anything: if that is intended, first restart %s with --insecure", exposed)
+	}
+	s.Accounts = &next
+	return nil
+}
+
+// membersWhere lists the names of the members that have a capability, or of those that lack it. It leaves out members
+// that are gone for good.
+func (s *State) membersWhere(c Capability, has bool) string {
+	var names []string
+	for _, m := range s.Members {
+		if !m.Gone && m.Capabilities.has(c) == has {
+			names = append(names, m.Name)
+		}
+	}
+	slices.Sort(names)
+	return strings.Join(names, ", ")
+}
+
+// CheckFitsAccounts returns an error of KindPrecondition if m must not run in this cluster: either m can't enforce the
+// cluster's accounts, or m relies on accounts that are off.
+func (s *State) CheckFitsAccounts(m Member) error {
+	switch enabled := s.AccountSet().Enabled; {
+	case s.Accounts != nil && !m.Capabilities.has(CapabilityAccounts):
+		return replica.Errorf(replica.KindPrecondition, "the cluster has accounts, and member %s runs a release without them: upgrade it", m.Name)
+	case enabled && !m.Capabilities.has(CapabilityTLSOnly):
+		return replica.Errorf(replica.KindPrecondition, "accounts are on, and member %s would accept connections without TLS: start it with --tls-dir, and without --tls-transition", m.Name)
+	case !enabled && m.Capabilities.has(CapabilityExposed):
+		return replica.Errorf(replica.KindPrecondition, "other hosts can reach member %s, and accounts are off: begin a new cluster with --admin-password-file, switch accounts on in an existing one with \"ringctl accounts enable\", or allow it with --insecure", m.Name)
+	}
+	return nil
+}
+
+// admitToAccounts is CheckFitsAccounts for the commands that add or start a member. It refuses nothing while the cluster
+// never had accounts, because earlier releases may apply the same log, and must come to the same state.
+func (s *State) admitToAccounts(m Member) error {
+	if s.Accounts == nil {
+		return nil
+	}
+	return s.CheckFitsAccounts(m)
+}

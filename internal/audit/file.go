@@ -1,0 +1,76 @@
+package audit
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"sync"
+)
+
+// Stdout is the path that stands for the standard output.
+const Stdout = "-"
+
+const (
+	// fileBytesMax is the size at which a new file is begun. It holds about 100,000 lines.
+	fileBytesMax = 32 << 20
+	// oldFilesMax is how many earlier files are kept. PATH.1 is the newest of them.
+	oldFilesMax = 4
+)
+
+// file appends lines to a path. It opens the path for each line, so another program may move the file at any time.
+type file struct {
+	path     string
+	bytesMax int64
+	// appending is held by append, so that lines don't mix.
+	appending sync.Mutex
+}
+
+func (f *file) append(line []byte, durably bool) error {
+	f.appending.Lock()
+	defer f.appending.Unlock()
+	if f.path == Stdout {
+		_, err := os.Stdout.Write(line)
+		return err
+	}
+	// A link or a device, such as /dev/stderr, must not be renamed.
+	if info, err := os.Lstat(f.path); err == nil && info.Mode().IsRegular() && info.Size() >= f.bytesMax {
+		if err := f.rotate(); err != nil {
+			return err
+		}
+	}
+	out, err := os.OpenFile(f.path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	return errors.Join(writeWhole(out, line, durably), out.Close())
+}
+
+// writeWhole writes a line to the end of out. If the disk takes only a part of the line, writeWhole removes that part.
+func writeWhole(out *os.File, line []byte, durably bool) error {
+	before, err := out.Stat()
+	if err != nil {
+		return err
+	}
+	_, err = out.Write(line)
+	switch {
+	case !before.Mode().IsRegular():
+		return err
+	case err != nil:
+		return errors.Join(err, out.Truncate(before.Size()))
+	case durably:
+		return out.Sync()
+	}
+	return nil
+}
+
+// rotate gives each file the next higher number. The oldest file is overwritten.
+func (f *file) rotate() error {
+	numbered := func(n int) string { return fmt.Sprintf("%s.%d", f.path, n) }
+	for n := oldFilesMax; n > 1; n-- {
+		if err := os.Rename(numbered(n-1), numbered(n)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return os.Rename(f.path, numbered(1))
+}

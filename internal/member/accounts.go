@@ -1,0 +1,105 @@
+package member
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"path/filepath"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/ringd/ringd/cluster/account"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/audit"
+	"github.com/ringd/ringd/internal/guard"
+	"github.com/ringd/ringd/internal/password"
+	"github.com/ringd/ringd/internal/textfile"
+	"github.com/ringd/ringd/replica"
+)
+
+// auditFile is the name of the audit log in the data directory.
+const auditFile = "audit.log"
+
+// exposed reports whether the member may only run while accounts are on: other hosts can reach it, and Insecure is not set.
+func (c *Config) exposed() bool {
+	for _, addr := range []string{c.Listen, c.Gossip, c.HTTP} {
+		if host, _, _ := net.SplitHostPort(addr); !loopback(host) {
+			return !c.Insecure
+		}
+	}
+	return false
+}
+
+// capabilities returns what the member's release can do, and what the others have to know of its flags.
+func (c *Config) capabilities() state.Capabilities {
+	all := state.CapabilitiesOf(uint32(c.WireMax))
+	if c.RequiresTLS() {
+		all = all.With(state.CapabilityTLSOnly)
+	}
+	if c.exposed() {
+		all = all.With(state.CapabilityExposed)
+	}
+	return all
+}
+
+// openGuard opens the audit log, and makes the guard that gRPC and HTTP ask.
+func (m *Member) openGuard() error {
+	log, err := audit.Open(cmp.Or(m.config.AuditLog, filepath.Join(m.config.DataDir, auditFile)), m.config.Logger)
+	if err != nil {
+		return fmt.Errorf("--audit-log: %w", err)
+	}
+	m.running.Go(func() { log.Run(m.ctx) })
+	m.stats.registry.MustRegister(
+		prometheus.NewCounterFunc(prometheus.CounterOpts{
+			Namespace: "ringd", Name: "access_refused_total", Help: "Requests that were refused for a failed login or a missing grant.",
+		}, func() float64 { return float64(log.Refusals()) }),
+		prometheus.NewCounterFunc(prometheus.CounterOpts{
+			Namespace: "ringd", Name: "audit_lines_unwritten_total", Help: "Lines that could not be written to the audit log.",
+		}, func() float64 { return float64(log.Unwritten()) }),
+	)
+	exposed := m.config.exposed()
+	m.guard = &guard.Guard{
+		Accounts: func() (account.Set, error) { return m.enforcedAccounts(exposed) }, Passwords: password.NewChecker(), Audit: log,
+	}
+	return nil
+}
+
+var errAccountsUnknown = replica.Errorf(replica.KindUnavailable, "the member is starting, or joining: it can't check logins before it has heard from its cluster")
+
+// enforcedAccounts returns the accounts by which requests are judged.
+func (m *Member) enforcedAccounts(exposed bool) (account.Set, error) {
+	switch agreed := m.State(); {
+	case agreed != nil:
+		accounts := agreed.AccountSet()
+		// Until this start is agreed on, the others don't know that the member is exposed, and may switch accounts off.
+		accounts.Enabled = accounts.Enabled || exposed
+		return accounts, nil
+	case m.config.RequiresTLS():
+		return account.Set{}, errAccountsUnknown
+	}
+	return account.Set{}, nil // If accounts turn out to be on, the start of this member fails.
+}
+
+// firstAccounts returns the accounts of the cluster that this member may begin, or nil if it has none. A member that
+// belongs to a cluster does not read the password, so the file can be deleted after the first start.
+func (m *Member) firstAccounts() (*account.Set, error) {
+	if m.config.AdminPasswordFile == "" || m.dir.ClusterID() != "" {
+		return nil, nil
+	}
+	secret, err := textfile.ReadPassword(m.config.AdminPasswordFile)
+	if err != nil {
+		return nil, fmt.Errorf("--admin-password-file: %w", err)
+	}
+	hash, err := m.guard.Passwords.Hash(secret, "")
+	if err != nil {
+		return nil, fmt.Errorf("--admin-password-file %s: %w", m.config.AdminPasswordFile, err)
+	}
+	return account.First(hash), nil
+}
+
+// warnIfAccountsAreOff warns an operator who expects --admin-password-file to protect a cluster that exists already.
+func (m *Member) warnIfAccountsAreOff() {
+	if m.config.AdminPasswordFile != "" && !m.node.State().AccountSet().Enabled {
+		m.config.Logger.Warn(`accounts are off, because --admin-password-file only counts at the member that begins a cluster: use "ringctl user create" and "ringctl accounts enable"`)
+	}
+}
