@@ -24,6 +24,7 @@ func main() {
 		In: os.Stdin, Out: os.Stdout, Err: os.Stderr,
 		InTerminal: terminal(os.Stdin), OutTerminal: terminal(os.Stdout), ErrTerminal: terminal(os.Stderr),
 		OneOutput: outErr == nil && errErr == nil && os.SameFile(out, errOut),
+		AskSecret: askSecret,
 	})
 	os.Exit(int(code))
 }

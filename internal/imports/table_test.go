@@ -52,6 +52,7 @@ const (
 	xsys        = "golang.org/x/sys"
 	xtext       = "golang.org/x/text"
 	xxhash      = "github.com/cespare/xxhash/v2"
+	yaml        = "go.yaml.in/yaml/v3"
 )
 
 // Other modules that tests may import besides what their row allows.
@@ -199,7 +200,7 @@ var table = []row{
 		folder:  "cmd/ringctl/...",
 		why:     "ringctl is a client that prints: it gets all its information from a member",
 		within:  []string{"cmd/ringctl/...", "client/...", "api/ringd/v1", "internal/certs", "internal/load/...", "internal/textfile", "internal/version"},
-		outside: []string{grpc, protobuf, cobra, pflag, goPretty, mpb, term, xtext},
+		outside: []string{grpc, protobuf, cobra, pflag, goPretty, mpb, term, xtext, yaml},
 	},
 	{
 		folder: "jepsen/...",

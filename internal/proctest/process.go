@@ -52,6 +52,8 @@ func Binary(t testing.TB, name string) string {
 
 // Main runs a package's tests and removes the binaries that they had built.
 func Main(m *testing.M) {
+	// ringctl must not read the configuration of whoever runs the tests.
+	_ = os.Setenv("RINGCTL_CONFIG", os.DevNull)
 	code := m.Run()
 	if built.dir != "" {
 		_ = os.RemoveAll(built.dir)

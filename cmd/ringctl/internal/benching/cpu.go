@@ -1,16 +1,15 @@
 package benching
 
 import (
-	"bufio"
 	"context"
 	"fmt"
-	"net/http"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
 )
 
 // cpuMetric is what each member's process has used, user and system, in seconds.
@@ -22,16 +21,14 @@ const cpuTimeout = 2 * time.Second
 
 // CPU returns how many seconds of processor time members have used since they were started. It reads the
 // metrics on their HTTP ports. Members that don't answer are missing in the result.
-func CPU(ctx context.Context, members []*ringdv1.Member) map[string]float64 {
+func CPU(ctx context.Context, c *client.Client, members []*ringdv1.Member) map[string]float64 {
 	ctx, cancel := context.WithTimeout(ctx, cpuTimeout)
 	defer cancel()
-	// Members are reached directly, as by the client, and no connection is kept.
-	h := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	used := make([]float64, len(members))
 	errs := make([]error, len(members))
 	var asked sync.WaitGroup
 	for i, m := range members {
-		asked.Go(func() { used[i], errs[i] = cpu(ctx, h, m.GetHttpAddress()) })
+		asked.Go(func() { used[i], errs[i] = cpu(ctx, c, m) })
 	}
 	asked.Wait()
 	all := make(map[string]float64)
@@ -43,21 +40,15 @@ func CPU(ctx context.Context, members []*ringdv1.Member) map[string]float64 {
 	return all
 }
 
-func cpu(ctx context.Context, h *http.Client, address string) (float64, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+"/metrics", nil)
+func cpu(ctx context.Context, c *client.Client, m *ringdv1.Member) (float64, error) {
+	metrics, err := c.Metrics(ctx, m)
 	if err != nil {
 		return 0, err
 	}
-	response, err := h.Do(request)
-	if err != nil {
-		return 0, err
-	}
-	defer response.Body.Close()
-	lines := bufio.NewScanner(response.Body)
-	for lines.Scan() {
-		if v, ok := strings.CutPrefix(lines.Text(), cpuMetric+" "); ok {
+	for line := range strings.SplitSeq(metrics, "\n") {
+		if v, ok := strings.CutPrefix(line, cpuMetric+" "); ok {
 			return strconv.ParseFloat(v, 64)
 		}
 	}
-	return 0, fmt.Errorf("%s has no %s: %v", address, cpuMetric, lines.Err())
+	return 0, fmt.Errorf("%s has no %s", m.GetHttpAddress(), cpuMetric)
 }

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/cmd/ringctl/internal/fakecluster"
 )
 
 func TestCPU(t *testing.T) {
@@ -27,7 +29,12 @@ func TestCPU(t *testing.T) {
 		members = append(members, &ringdv1.Member{Name: name, HttpAddress: strings.TrimPrefix(s.URL, "http://")})
 	}
 	members = append(members, &ringdv1.Member{Name: "away", HttpAddress: "127.0.0.1:1"})
-	if got, want := CPU(t.Context(), members), map[string]float64{"node0": 12.34, "large": 1.5e6}; !maps.Equal(got, want) {
+	c, err := client.Dial(t.Context(), fakecluster.New(t, 3).Addresses()...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if got, want := CPU(t.Context(), c, members), map[string]float64{"node0": 12.34, "large": 1.5e6}; !maps.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }

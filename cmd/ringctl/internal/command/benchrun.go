@@ -82,14 +82,14 @@ func (b *benchRun) measure(ctx context.Context, drawn *os.File) error {
 		return err
 	}
 	var report load.Report
-	before := benching.CPU(ctx, status.GetMembers())
+	before := benching.CPU(ctx, b.client, status.GetMembers())
 	if err := b.watch("measuring", func() (err error) {
 		report, err = b.generator.Run(ctx, f.run)
 		return err
 	}); err != nil {
 		return err
 	}
-	after := benching.CPU(context.WithoutCancel(ctx), status.GetMembers())
+	after := benching.CPU(context.WithoutCancel(ctx), b.client, status.GetMembers())
 	out := b.measurement(report)
 	out.addCPU(status.GetMembers(), before, after)
 	err = b.printMeasurement(out)

@@ -29,13 +29,22 @@ func checkAddrs(addrs []string) error {
 
 // connect dials the cluster; the caller closes the client.
 func (a *app) connect(ctx context.Context) (*client.Client, error) {
-	config := client.DefaultConfig()
-	config.Timeout = a.timeout
+	cluster, err := a.chosenCluster()
+	if err != nil {
+		return nil, exit.Usagef("%v", err)
+	}
+	config, err := a.clientConfig(ctx, cluster)
+	if err != nil {
+		return nil, err
+	}
 	ctx, cancel := context.WithTimeout(ctx, a.timeout)
 	defer cancel()
-	c, err := client.DialConfig(ctx, config, a.addrs...)
+	c, err := client.DialConfig(ctx, config, cluster.Addr...)
+	if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Code == client.CodeDenied {
+		return nil, notLetIn(cluster, refusal)
+	}
 	if err != nil {
-		return nil, notReached(a.addrs, err)
+		return nil, notReached(cluster.Addr, err)
 	}
 	return c, nil
 }

@@ -52,7 +52,8 @@ func sayFailed[T any](a *app, answers []answer[T]) (failed int, err error) {
 		if of.err == nil {
 			continue
 		}
-		if code := exit.Of(of.err).Code; code == exit.Usage || code == exit.NotFound {
+		lacksGrant := errors.Is(of.err, client.ErrDenied) && !errors.Is(of.err, client.ErrTLS) && !errors.Is(of.err, client.ErrUnauthenticated)
+		if code := exit.Of(of.err).Code; code == exit.Usage || code == exit.NotFound || lacksGrant {
 			return 0, of.err
 		}
 		failed++

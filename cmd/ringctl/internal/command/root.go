@@ -22,6 +22,8 @@ type Streams struct {
 	ErrTerminal             bool
 	// OneOutput says that Out and Err are the same terminal, file or pipe.
 	OneOutput bool
+	// AskSecret prints a prompt on the terminal, and reads a line without showing it. It may be nil.
+	AskSecret func(ctx context.Context, prompt string) (string, error)
 }
 
 // app is one run of ringctl.
@@ -36,6 +38,7 @@ type app struct {
 	addrs   []string
 	output  string
 	timeout time.Duration
+	login   login
 }
 
 // Environment variables and defaults of the flags that all commands have.
@@ -111,6 +114,7 @@ format" the format of import and export.`,
 	flags.StringSliceVar(&a.addrs, "addr", a.defaultAddrs(), "members to ask, HOST:PORT; repeated or with commas (environment: "+addrVariable+")")
 	flags.StringVarP(&a.output, "output", "o", "table", "table or json")
 	flags.DurationVar(&a.timeout, "timeout", defaultTimeout, "time limit of each request")
+	a.defineLogin(root)
 	root.PersistentPreRunE = func(*cobra.Command, []string) error { return a.check() }
 	must(root.RegisterFlagCompletionFunc("output", cobra.FixedCompletions([]string{"table", "json"}, cobra.ShellCompDirectiveNoFileComp)))
 	must(root.RegisterFlagCompletionFunc("addr", cobra.NoFileCompletions))
@@ -126,6 +130,8 @@ format" the format of import and export.`,
 		a.recovering(), a.salvage(), a.bench())
 	group("data", a.get(), a.put(), a.delete(), a.keys(), a.buckets(), a.bucket(), a.inspect(), a.importing(), a.exporting())
 	group("types", a.counter(), a.set(), a.dataMap(), a.register(), a.flag(), a.hll())
+	root.AddGroup(&cobra.Group{ID: "access", Title: "Access:"})
+	group("access", a.config(), a.whoami(), a.accounts(), a.user(), a.role(), a.grant(), a.revoke())
 	root.AddCommand(a.versionCommand(), completion(), exitCodes(), format())
 	markErrors(root)
 	explainArguments(root)

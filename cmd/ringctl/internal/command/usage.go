@@ -176,3 +176,11 @@ func wantsJSON(args []string) bool {
 	}
 	return false
 }
+
+// withSubcommands makes cmd a command that only groups others, and returns it.
+func withSubcommands(cmd *cobra.Command, subcommands ...*cobra.Command) *cobra.Command {
+	cmd.Args = noSubcommand
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
+	cmd.AddCommand(subcommands...)
+	return cmd
+}

@@ -14,6 +14,7 @@ const (
 	Unavailable  Code = 5 // too few owners or no member could be reached, or they are overloaded
 	Precondition Code = 6 // --if-absent, --if-match or a plan did not hold, or a race was lost
 	Siblings     Code = 7 // the key has several siblings where one value was needed
+	Denied       Code = 8 // TLS or the login failed, or a grant is missing
 )
 
 // Help is the text of "ringctl help exit-codes".
@@ -29,6 +30,8 @@ const Help = `Every command exits with one of these:
   6  precondition: --if-absent, --if-match or the plan seen did not hold, or
      another write won the race; nothing was applied
   7  several siblings where one value was needed: see "ringctl get --help"
+  8  denied: a certificate or the login was refused, only one side uses TLS, or a
+     grant is missing; the refused request was not applied
 
 What went wrong is said on stderr, in a line that begins with "ringctl:"; with
 "-o json" it is an object instead, which is on stdout, too, if there is no result:
@@ -40,7 +43,7 @@ with "field", "needed", "got" and "maybe_applied" where they apply.`
 // names are the codes as JSON names them.
 var names = map[Code]string{
 	OK: "ok", Failed: "failed", Usage: "usage", NotFound: "not_found", Unknown: "unknown",
-	Unavailable: "unavailable", Precondition: "precondition", Siblings: "siblings",
+	Unavailable: "unavailable", Precondition: "precondition", Siblings: "siblings", Denied: "denied",
 }
 
 // String returns the name that "-o json" prints.

@@ -79,6 +79,8 @@ func codeOf(c client.Code) Code {
 		return Unknown
 	case client.CodeUnavailable, client.CodeOverloaded:
 		return Unavailable
+	case client.CodeDenied:
+		return Denied
 	}
 	return Failed
 }

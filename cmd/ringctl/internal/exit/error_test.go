@@ -36,7 +36,7 @@ func TestOf(t *testing.T) {
 		{key(client.Error{Code: client.CodeUnknown, MaybeApplied: true}), Unknown, "read the key to find out"},
 		{key(client.Error{Code: client.CodeUnknown}), Unknown, "--timeout"},
 		{key(client.Error{Code: client.CodeOverloaded, RetryAfter: time.Second}), Unavailable, "try again in 1s"},
-		{key(client.Error{Code: client.CodeDenied}), Failed, "denied"},
+		{key(client.Error{Code: client.CodeDenied}), Denied, "denied"},
 		{key(client.Error{Code: client.CodeInternal}), Failed, "internal"},
 		{&client.Error{Code: client.CodeUnknown, Op: "Commit", MaybeApplied: true}, Unknown, "whether it was done"},
 		{&client.Error{Code: client.CodePrecondition, Op: "CreateBucketType"}, Precondition, "precondition failed"},

@@ -107,3 +107,11 @@ func Short(s string) string {
 	}
 	return Name(s[:cut]) + "..."
 }
+
+// YesNo returns "yes" or "no".
+func YesNo(b bool) string {
+	if b {
+		return "yes"
+	}
+	return "no"
+}

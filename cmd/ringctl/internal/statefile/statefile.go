@@ -1,4 +1,5 @@
-// Package statefile writes the small files in which an import or export notes how far it has come.
+// Package statefile writes ringctl's small files: its configuration, and those in which an import or export notes how
+// far it has come.
 package statefile
 
 import (

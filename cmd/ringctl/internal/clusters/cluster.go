@@ -1,0 +1,133 @@
+package clusters
+
+import (
+	"cmp"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// Cluster has the settings for reaching one cluster. In the file, each has the name of its flag.
+type Cluster struct {
+	Addr         Addresses `yaml:"addr,flow" json:"addr"`
+	TLS          bool      `yaml:"tls,omitempty" json:"tls"`
+	TLSDir       string    `yaml:"tls-dir,omitempty" json:"tls_dir"`
+	CA           string    `yaml:"tls-ca,omitempty" json:"tls_ca"`
+	Cert         string    `yaml:"tls-cert,omitempty" json:"tls_cert"`
+	Key          string    `yaml:"tls-key,omitempty" json:"tls_key"`
+	ServerName   string    `yaml:"tls-server-name,omitempty" json:"tls_server_name"`
+	User         string    `yaml:"user,omitempty" json:"user"`
+	PasswordFile string    `yaml:"password-file,omitempty" json:"password_file"`
+}
+
+// Setting describes a field of Cluster that is one string.
+type Setting struct {
+	Flag, Help string
+	Value      *string
+	IsPath     bool
+}
+
+// Settings returns the fields of c that are one string each, always in the same order.
+func (c *Cluster) Settings() []Setting {
+	return []Setting{
+		{"tls-dir", "directory with ca.crt; with tls.crt and tls.key, these log in", &c.TLSDir, true},
+		{"tls-ca", "file with the cluster's CA", &c.CA, true},
+		{"tls-cert", "file with a certificate to log in with", &c.Cert, true},
+		{"tls-key", "file with the key of --tls-cert", &c.Key, true},
+		{"tls-server-name", "host that certificates at --addr have to name (default: the host in --addr)", &c.ServerName, false},
+		{"user", "log in as this user, with a password", &c.User, false},
+		{"password-file", "file with the password of --user (default: " + PasswordVariable + ", or ask)", &c.PasswordFile, true},
+	}
+}
+
+// PasswordVariable is the environment variable with the password. No flag takes it, because other users of a host
+// can read command lines.
+const PasswordVariable = "RINGCTL_PASSWORD"
+
+// Variable returns the environment variable of a flag.
+func Variable(flag string) string {
+	return "RINGCTL_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
+}
+
+// FromEnvironment returns the settings that environment variables give.
+func FromEnvironment(getenv func(string) string) (c Cluster, err error) {
+	c.Addr = split(getenv(Variable("addr")))
+	for _, s := range c.Settings() {
+		*s.Value = getenv(Variable(s.Flag))
+	}
+	text := cmp.Or(getenv(Variable("tls")), "false")
+	if c.TLS, err = strconv.ParseBool(text); err != nil {
+		return c, fmt.Errorf("%s is %q: use true or false", Variable("tls"), text)
+	}
+	return c, nil
+}
+
+// UsesTLS reports whether any setting asks for TLS.
+func (c Cluster) UsesTLS() bool {
+	return c.TLS || cmp.Or(c.TLSDir, c.CA, c.Cert, c.Key, c.ServerName) != ""
+}
+
+// Over returns c, with the settings of base where c has none. It leaves out settings of base that would defeat those
+// of c: single files if c has a directory, and the password file of another user.
+func (c Cluster) Over(base Cluster) Cluster {
+	if c.TLSDir != "" {
+		base.CA, base.Cert, base.Key = "", "", ""
+	}
+	if c.User != "" && base.User != "" && c.User != base.User {
+		base.PasswordFile = ""
+	}
+	if len(c.Addr) == 0 {
+		c.Addr = base.Addr
+	}
+	c.TLS = c.TLS || base.TLS
+	defaults := base.Settings()
+	for i, s := range c.Settings() {
+		*s.Value = cmp.Or(*s.Value, *defaults[i].Value)
+	}
+	return c
+}
+
+// Absolute returns c with relative paths taken from dir, and with home in place of a leading "~/".
+func (c Cluster) Absolute(dir, home string) Cluster {
+	for _, s := range c.Settings() {
+		if !s.IsPath || *s.Value == "" || filepath.IsAbs(*s.Value) {
+			continue
+		}
+		if rest, ok := strings.CutPrefix(*s.Value, "~/"); ok && home != "" {
+			*s.Value = filepath.Join(home, rest)
+		} else {
+			*s.Value = filepath.Join(dir, *s.Value)
+		}
+	}
+	return c
+}
+
+// Addresses are addresses of members. The file may have them as a list, or with commas as the flag does.
+type Addresses []string
+
+// UnmarshalYAML implements yaml.Unmarshaler.
+func (a *Addresses) UnmarshalYAML(n *yaml.Node) error {
+	if n.Kind == yaml.ScalarNode {
+		*a = split(n.Value)
+		return nil
+	}
+	return n.Decode((*[]string)(a))
+}
+
+// Includes reports whether a has all of others.
+func (a Addresses) Includes(others Addresses) bool {
+	return !slices.ContainsFunc(others, func(other string) bool { return !slices.Contains(a, other) })
+}
+
+func split(list string) (all Addresses) {
+	for address := range strings.SplitSeq(list, ",") {
+		if address = strings.TrimSpace(address); address != "" {
+			all = append(all, address)
+		}
+	}
+	return all
+}

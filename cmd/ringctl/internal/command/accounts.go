@@ -1,0 +1,100 @@
+package command
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
+)
+
+func (a *app) accounts() *cobra.Command {
+	return withSubcommands(&cobra.Command{
+		Use:   "accounts",
+		Short: "Switch accounts on or off",
+		Long: `While accounts are on, every client has to log in, and may do only what was granted.
+"ringctl whoami" says whether they are on.`,
+		Example: `  ringctl user create admin --role admin
+  ringctl accounts enable`,
+	}, a.accountsEnable(), a.accountsDisable())
+}
+
+func (a *app) accountsEnable() *cobra.Command {
+	return &cobra.Command{
+		Use:   "enable",
+		Short: "Require every client to log in",
+		Long: `enable switches accounts on, for all members and at once. Before that, create an
+administrator, and give all clients their users and grants. It is refused unless
+every member can enforce accounts.`,
+		Example: `  ringctl accounts enable`,
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return changeAccounts(a, cmd, ringdv1.AccountsClient.EnableAccounts, &ringdv1.EnableAccountsRequest{}, "accounts are on: every client has to log in")
+		},
+	}
+}
+
+const accountsOff = "accounts are off: every client may do everything"
+
+func (a *app) accountsDisable() *cobra.Command {
+	return &cobra.Command{
+		Use:   "disable",
+		Short: "Let every client do everything",
+		Long: `disable switches accounts off. Users, roles and grants are kept. It is refused while
+a member that other hosts can reach runs without --insecure.`,
+		Example: `  ringctl accounts disable`,
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return changeAccounts(a, cmd, ringdv1.AccountsClient.DisableAccounts, &ringdv1.DisableAccountsRequest{}, accountsOff)
+		},
+	}
+}
+
+func (a *app) whoami() *cobra.Command {
+	return &cobra.Command{
+		Use:   "whoami",
+		Short: "Show who is logged in, and what that user may do",
+		Long:  `whoami prints the user that the cluster takes you for, with its roles and grants.`,
+		Example: `  ringctl whoami
+  ringctl whoami --tls-dir certs/clients/shop`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return askAccounts(a, cmd, ringdv1.AccountsClient.WhoAmI, &ringdv1.WhoAmIRequest{}, func(r *ringdv1.WhoAmIResponse) {
+				if !r.GetEnabled() {
+					fmt.Fprintln(a.Out, accountsOff)
+					return
+				}
+				fmt.Fprintf(a.Out, "%s, logged in with a %s\nroles: %s\n", printing.Name(r.GetUser().GetName()), r.GetMethod(), namesOrNone(r.GetUser().GetRoles()))
+				a.printGrants(r.GetGrants())
+			})
+		},
+	}
+}
+
+// accountsMethod is a method of the Accounts service, with the request Q and the response R.
+type accountsMethod[Q, R proto.Message] func(ringdv1.AccountsClient, context.Context, Q, ...grpc.CallOption) (R, error)
+
+// askAccounts calls method, and prints the response as JSON or with show.
+func askAccounts[Q, R proto.Message](a *app, cmd *cobra.Command, method accountsMethod[Q, R], request Q, show func(R)) error {
+	return a.withClient(cmd, func(ctx context.Context, c *client.Client) error {
+		r, err := method(c.Accounts(), ctx, request)
+		if err != nil {
+			return err
+		}
+		if a.json() {
+			return printing.Proto(a.Out, r)
+		}
+		show(r)
+		return nil
+	})
+}
+
+// changeAccounts calls method, and prints the response as JSON, or else the line done.
+func changeAccounts[Q, R proto.Message](a *app, cmd *cobra.Command, method accountsMethod[Q, R], request Q, done string) error {
+	return askAccounts(a, cmd, method, request, func(R) { fmt.Fprintln(a.Out, done) })
+}
