@@ -136,7 +136,7 @@ func (a *app) reportDeleted(bucket string, r deleting.Report) error {
 	case errors.Is(r.Stopped, deleting.ErrInterrupted):
 		return exit.New(exit.Failed, again, "interrupted")
 	case r.Stopped != nil:
-		return exit.New(exit.Failed, again, "the deletion stopped: %v", r.Stopped)
+		return exit.New(exit.OfStop(r.Stopped), again, "the deletion stopped: %v", r.Stopped)
 	case r.Failed > 0:
 		return exit.New(exit.Failed, again, "%d keys were not deleted", r.Failed)
 	}

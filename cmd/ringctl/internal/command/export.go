@@ -161,7 +161,7 @@ func (a *app) reportExport(w io.Writer, bucket string, r exporting.Report, resum
 	case errors.Is(r.Stopped, exporting.ErrInterrupted):
 		return exit.New(exit.Failed, again, "interrupted")
 	case r.Stopped != nil:
-		return exit.New(exit.Failed, again, "the export stopped: %v", r.Stopped)
+		return exit.New(exit.OfStop(r.Stopped), again, "the export stopped: %v", r.Stopped)
 	case r.Failed > 0:
 		return exit.New(exit.Failed, "the export is without them", "%d keys could not be read: %s", r.Failed, missing(r))
 	}

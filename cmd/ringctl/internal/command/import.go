@@ -273,7 +273,7 @@ func (a *app) reportImport(bucket string, r importing.Report) error {
 	case errors.Is(r.Stopped, importing.ErrInterrupted):
 		return exit.New(exit.Failed, again, "interrupted")
 	case r.Stopped != nil:
-		return exit.New(exit.Failed, again, "the import stopped: %v", r.Stopped)
+		return exit.New(exit.OfStop(r.Stopped), again, "the import stopped: %v", r.Stopped)
 	case r.Failed > 0:
 		return exit.New(exit.Failed, "correct them and import again: what is stored already does no harm", "%d of %d lines were not stored", r.Failed, r.Stored+r.Failed+r.Expired)
 	}

@@ -76,6 +76,9 @@ func (r *run) key(key string) {
 		}
 		r.stop(fmt.Errorf("members could not be reached for %v: %w", r.config.Patience.RetryFor, err))
 	}
+	if errors.Is(err, client.ErrDenied) {
+		r.stop(err) // grants cover whole buckets, so the next key would be denied too
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	report := &r.mu.report

@@ -67,6 +67,15 @@ func Of(err error) *Error {
 	return e
 }
 
+// OfStop returns the code of a command over many keys that stopped because of err. Other codes than these two would
+// say something about the keys that were done before.
+func OfStop(err error) Code {
+	if errors.Is(err, client.ErrDenied) {
+		return Denied
+	}
+	return Failed
+}
+
 func codeOf(c client.Code) Code {
 	switch c {
 	case client.CodeNotFound:

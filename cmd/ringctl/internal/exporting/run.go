@@ -176,7 +176,7 @@ func (r *run) take(p place) error {
 	case errors.Is(o.err, client.ErrNotFound):
 		r.report.Gone++
 		return nil
-	case errors.Is(o.err, context.Canceled):
+	case errors.Is(o.err, context.Canceled), errors.Is(o.err, client.ErrDenied):
 		return o.err
 	case transient(o.err):
 		return fmt.Errorf("members could not be reached for %v: %w", r.config.Patience.RetryFor, o.err)

@@ -192,6 +192,9 @@ func (r *run) item(item Item) {
 		}
 		r.stop(fmt.Errorf("members could not be reached for %v: %w", r.config.Patience.RetryFor, err))
 	}
+	if errors.Is(err, client.ErrDenied) {
+		r.stop(err) // grants cover whole buckets, so the next key would be denied too
+	}
 	r.failed(Failure{item.Number, item.Name, entry.Key, err})
 	r.ledger.finish(item, false)
 }
