@@ -101,7 +101,7 @@ func (t *Transport) Call(ctx context.Context, addr, kind string, body []byte) ([
 		return nil, ErrClosed
 	}
 	defer t.running.Done()
-	cc, err := t.control.get(&t.config, addr)
+	cc, err := t.control.getCurrent(&t.config, addr)
 	if err != nil {
 		return nil, err
 	}

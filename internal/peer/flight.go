@@ -13,6 +13,7 @@ import (
 type flying struct {
 	onAnswer func(replica.Envelope, error)
 	id       uint64 // the Envelope.ID that the caller of Send chose
+	on       *session
 	asked    requestKind
 	sent     time.Time
 	sweep    time.Time // when to give up; if zero, the request waits until the stream ends
@@ -35,7 +36,7 @@ func (ln *lane) take(s *session, buf []item) []item {
 		}
 		ln.mu.lastID++
 		it.id = ln.mu.lastID
-		f := flying{onAnswer: it.onAnswer, id: it.env.ID, asked: kindOf(it.env.Message), sent: now}
+		f := flying{onAnswer: it.onAnswer, id: it.env.ID, on: s, asked: kindOf(it.env.Message), sent: now}
 		if !it.env.Deadline.IsZero() {
 			f.sweep = it.env.Deadline.Add(c.SweepAfter)
 		}
@@ -51,12 +52,10 @@ func (ln *lane) take(s *session, buf []item) []item {
 }
 
 // reject delivers the error of a request that could not be encoded.
-func (ln *lane) reject(s *session, it item, err error) {
+func (ln *lane) reject(it item, err error) {
 	ln.mu.Lock()
-	mine := ln.mu.session == s
-	if mine {
-		delete(ln.mu.flight, it.id)
-	}
+	_, mine := ln.mu.flight[it.id]
+	delete(ln.mu.flight, it.id)
 	ln.mu.Unlock()
 	if mine {
 		it.onAnswer(replica.Envelope{}, err)
@@ -107,7 +106,7 @@ func (ln *lane) deliver(s *session, frame *peerpb.Frame, now time.Time) error {
 	envs, bytes, err := decodeFrame(s.envs[:0], frame, now)
 	s.envs, s.answered = envs, s.answered[:0]
 	ln.mu.Lock()
-	if ln.mu.session != s {
+	if ln.mu.state != laneUp {
 		// The errors of its requests were delivered when the session ended.
 		ln.mu.Unlock()
 		return err

@@ -155,7 +155,7 @@ func startMember(t testing.TB, n *network, self byte, h Handler, change func(*Co
 	}
 	l, addr := n.listen(t)
 	m.addr = addr
-	m.server = grpc.NewServer(c.ServerOptions()...)
+	m.server = grpc.NewServer(append(c.ServerOptions(), serverTLS(c.TLS)...)...)
 	m.Register(m.server)
 	go func() {
 		defer close(m.served)

@@ -40,7 +40,7 @@ type lane struct {
 		queue   queue
 		// flight has the requests that were handed to the stream, by their id on the stream.
 		flight map[uint64]flying
-		lastID uint64 // of the session
+		lastID uint64 // since the lane came up
 		rtt    time.Duration
 	}
 }
@@ -164,34 +164,52 @@ func (ln *lane) pause(failures int) {
 	}
 }
 
-// serve runs a connected stream until it breaks, and returns why.
+// serve runs a connected stream, and the streams that replace it, until one breaks. It returns why. By then, no
+// goroutine of these streams runs any more.
 func (ln *lane) serve(s *session, addr string) error {
+	ln.use(s)
+	ln.link.works(addr)
+	var retiring sync.WaitGroup
+	defer retiring.Wait()
+	for next := ln.watch(s, addr); next != nil; next = ln.watch(s, addr) {
+		old := s
+		s = next
+		ln.use(s)
+		retiring.Go(func() { ln.retire(old) })
+	}
+	err := context.Cause(s.ctx)
+	ln.fall(laneDown, fmt.Errorf("member %v at %s: %w", ln.link.id, addr, err))
+	s.close()
+	s.running.Wait()
+	return err
+}
+
+// use makes s the session that takes the lane's requests, and starts its goroutines.
+func (ln *lane) use(s *session) {
 	s.pump.take = func(buf []item) []item { return ln.take(s, buf) }
-	s.pump.reject = func(it item, err error) { ln.reject(s, it, err) }
+	s.pump.reject = ln.reject
 	ln.mu.Lock()
-	ln.mu.state, ln.mu.session, ln.mu.lastID = laneUp, s, 0
-	ln.countLocked(1)
+	if ln.mu.state != laneUp {
+		ln.mu.state, ln.mu.lastID = laneUp, 0
+		ln.countLocked(1)
+	}
+	ln.mu.session = s
 	leave := ln.mu.leave
 	ln.mu.Unlock()
 	if leave {
 		s.end(errLetGo)
 	}
-	ln.link.works(addr)
-
-	var streams sync.WaitGroup
-	streams.Go(func() {
+	var writing context.Context
+	writing, s.stopWriting = context.WithCancel(s.ctx)
+	s.running.Go(func() {
 		// A write to an ended stream only returns io.EOF. The reader gets the actual reason.
-		if err := s.pump.run(s.ctx, ln.wake); !errors.Is(err, io.EOF) {
+		if err := s.pump.run(writing, ln.wake); !errors.Is(err, io.EOF) && writing.Err() == nil {
 			s.end(err)
 		}
+		ln.ring() // This goroutine may have taken a signal that was meant for the next session.
 	})
-	streams.Go(func() { s.end(ln.receive(s)) })
-	ln.watch(s)
-	err := context.Cause(s.ctx)
-	ln.fall(laneDown, fmt.Errorf("member %v at %s: %w", ln.link.id, addr, err))
-	s.close()
-	streams.Wait()
-	return err
+	s.running.Go(func() { s.end(ln.receive(s)) })
+	ln.ring()
 }
 
 // countLocked adds n to the link's count of lanes that are up. The bulk lane is not counted.
@@ -202,21 +220,25 @@ func (ln *lane) countLocked(n int32) {
 }
 
 // watch runs until the session ends. It fails overdue requests, and ends the session if the peer stops reading.
-func (ln *lane) watch(s *session) {
+// If the session is to be replaced, watch returns the new one.
+func (ln *lane) watch(s *session, addr string) *session {
 	c := &ln.link.t.config
 	ticker := time.NewTicker(min(c.StallAfter, c.SweepAfter)/4 + 1)
 	defer ticker.Stop()
 	for {
 		select {
 		case <-s.ctx.Done():
-			return
+			return nil
 		case now := <-ticker.C:
 			if s.pump.stalled(now, c.StallAfter) {
 				ln.link.counters.stalls.Add(1)
 				s.end(fmt.Errorf("the member took nothing for %v", c.StallAfter))
-				return
+				return nil
 			}
 			ln.sweep(now)
+			if next := ln.renew(s, addr, now); next != nil {
+				return next
+			}
 		}
 	}
 }

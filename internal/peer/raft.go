@@ -158,12 +158,15 @@ func (d *raftDialed) end(error) { d.cancel() }
 
 // keepDialed runs a dialed connection until it is over.
 func (t *Transport) keepDialed(ctx context.Context, d *raftDialed, conn *outgoing, id ring.MemberID) {
-	var both sync.WaitGroup
-	both.Go(func() { d.tunnel.finish(wrote(d.tunnel.receive(t.ctx.Done()))) })
-	both.Go(d.tunnel.send)
+	var running sync.WaitGroup
+	running.Go(func() { d.tunnel.finish(wrote(d.tunnel.receive(t.ctx.Done()))) })
+	running.Go(d.tunnel.send)
+	if t.config.TLS != nil {
+		running.Go(func() { d.endWhenOutdated(ctx, conn) })
+	}
 	d.tunnel.linger(ctx, d.tunnel.over)
 	d.cancel()
-	both.Wait()
+	running.Wait()
 	t.starts.leave(id, d)
 	conn.Close()
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 	"time"
 
 	"google.golang.org/grpc"
@@ -25,6 +26,10 @@ type session struct {
 	ctx    context.Context // of the stream; its cause is why it ended
 	cancel context.CancelCauseFunc
 	pump   pump
+
+	running     sync.WaitGroup     // the reading and the writing goroutine
+	stopWriting context.CancelFunc // ends the writing goroutine, and leaves the stream open
+	renewAfter  time.Time          // set after a failed attempt to replace the session
 
 	// Only the reading goroutine uses these buffers.
 	pieces   assembly

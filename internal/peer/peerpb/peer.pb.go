@@ -489,7 +489,7 @@ func (x *Piece) GetRest() uint64 {
 // Envelope is one request or answer between the two members of the stream.
 type Envelope struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// id is the number of a request. It grows from 1 on each stream. The answer repeats it.
+	// id is the number of a request. It grows on each stream. The answer repeats it.
 	Id        uint64 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	Partition uint32 `protobuf:"varint,2,opt,name=partition,proto3" json:"partition,omitempty"`
 	// generation and epoch are the epoch of the sender's ring.

@@ -1,0 +1,114 @@
+package peer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ringd/ringd/internal/certs"
+	"github.com/ringd/ringd/replica"
+)
+
+// TLS checks certificates only in the handshake. So the dialer replaces a connection when its own files change, or
+// when the other member's certificate expires. A lane first opens the new stream and sends further requests on it.
+// The old stream stays open for the answers that it owes. Requests may overtake each other at that moment, as they
+// may after a stream broke.
+
+// retireEvery is how often a lane checks whether a replaced stream still owes answers.
+const retireEvery = 20 * time.Millisecond
+
+var errRenewed = errors.New("the connection was replaced after a change of certificates")
+
+// renew returns a new session if s is outdated. If it can't connect, it returns nil. The lane then keeps s as long
+// as the other member's certificate is valid.
+func (ln *lane) renew(s *session, addr string, now time.Time) *session {
+	t := ln.link.t
+	if now.Before(s.renewAfter) || !s.conn.outdated() {
+		return nil
+	}
+	next, err := t.connect(ln.link, addr)
+	switch {
+	case err == nil:
+		return next
+	case !s.conn.trusted():
+		s.end(err)
+	case s.renewAfter.IsZero() && t.ctx.Err() == nil:
+		t.config.Logger.Warn("no connection to peer with the changed TLS files: keeping the old connection", "peer", ln.link.id, "addr", addr, "error", err)
+	}
+	s.renewAfter = now.Add(t.config.DialTimeout + t.config.BackoffMax)
+	return nil
+}
+
+// retire closes a replaced session once its requests are answered, or after certs.Grace.
+func (ln *lane) retire(s *session) {
+	s.stopWriting()
+	ctx, cancel := context.WithTimeoutCause(s.ctx, certs.Grace, errRenewed)
+	defer cancel()
+	ticker := time.NewTicker(retireEvery)
+	defer ticker.Stop()
+	for ctx.Err() == nil && ln.owes(s) {
+		<-ticker.C
+	}
+	s.close()
+	s.running.Wait()
+	for _, f := range ln.abandon(s) {
+		f.onAnswer(replica.Envelope{}, fmt.Errorf("%w: %w", ErrBroken, context.Cause(ctx)))
+	}
+}
+
+// owes reports whether a request is in flight on s.
+func (ln *lane) owes(s *session) bool {
+	ln.mu.Lock()
+	defer ln.mu.Unlock()
+	for _, f := range ln.mu.flight {
+		if f.on == s {
+			return true
+		}
+	}
+	return false
+}
+
+// abandon removes the requests that are in flight on s, and returns them.
+func (ln *lane) abandon(s *session) (lost []flying) {
+	ln.mu.Lock()
+	defer ln.mu.Unlock()
+	for id, f := range ln.mu.flight {
+		if f.on == s {
+			lost = append(lost, f)
+			delete(ln.mu.flight, id)
+		}
+	}
+	return lost
+}
+
+// endWhenOutdated ends a raft connection once it is outdated, and returns when ctx ends. Raft then connects again and
+// repeats what was not answered.
+func (d *raftDialed) endWhenOutdated(ctx context.Context, conn *outgoing) {
+	ticker := time.NewTicker(certs.ReloadEvery)
+	defer ticker.Stop()
+	for !conn.outdated() {
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			return
+		}
+	}
+	d.cancel()
+}
+
+// getCurrent does what get does, but replaces an outdated connection. Calls under way finish on the old one.
+func (c *controlConns) getCurrent(config *Config, addr string) (*controlConn, error) {
+	cc, err := c.get(config, addr)
+	if err != nil || !cc.conn.outdated() {
+		return cc, err
+	}
+	c.mu.Lock()
+	if !cc.stale {
+		cc.stale = true
+		delete(c.mu.byAddr, addr)
+	}
+	c.mu.Unlock()
+	c.put(cc)
+	return c.get(config, addr)
+}
