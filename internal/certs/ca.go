@@ -114,6 +114,9 @@ func issue(ca *CA, lifetime time.Duration, template *x509.Certificate) (Pair, er
 	return Pair{cert, key}, err
 }
 
+// LocalHosts returns the hosts at which a client reaches a member on its own machine.
+func LocalHosts() []string { return []string{"localhost", "127.0.0.1", "::1"} }
+
 // Hosts returns the DNS names and IP addresses in cert.
 func Hosts(cert *x509.Certificate) []string {
 	hosts := append([]string{}, cert.DNSNames...)

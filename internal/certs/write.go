@@ -79,9 +79,26 @@ func (f file) writeTemp(dir string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	_, err = temp.Write(f.text)
-	if err = errors.Join(err, temp.Chmod(f.mode), temp.Sync(), temp.Close()); err != nil {
-		return "", errors.Join(err, os.Remove(temp.Name()))
+	return temp.Name(), f.fill(temp)
+}
+
+// create writes f into dir. It fails if the file exists.
+func (f file) create(dir string) error {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
 	}
-	return temp.Name(), nil
+	empty, err := os.OpenFile(filepath.Join(dir, f.name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, f.mode)
+	if err != nil {
+		return err
+	}
+	return f.fill(empty)
+}
+
+// fill writes f into an empty file, and closes it. After an error, it removes the file.
+func (f file) fill(empty *os.File) error {
+	_, err := empty.Write(f.text)
+	if err = errors.Join(err, empty.Chmod(f.mode), empty.Sync(), empty.Close()); err != nil {
+		return errors.Join(err, os.Remove(empty.Name()))
+	}
+	return nil
 }

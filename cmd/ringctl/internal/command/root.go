@@ -131,7 +131,7 @@ format" the format of import and export.`,
 	group("data", a.get(), a.put(), a.delete(), a.keys(), a.buckets(), a.bucket(), a.inspect(), a.importing(), a.exporting())
 	group("types", a.counter(), a.set(), a.dataMap(), a.register(), a.flag(), a.hll())
 	root.AddGroup(&cobra.Group{ID: "access", Title: "Access:"})
-	group("access", a.config(), a.whoami(), a.accounts(), a.user(), a.role(), a.grant(), a.revoke())
+	group("access", a.cert(), a.config(), a.whoami(), a.accounts(), a.user(), a.role(), a.grant(), a.revoke())
 	root.AddCommand(a.versionCommand(), completion(), exitCodes(), format())
 	markErrors(root)
 	explainArguments(root)
