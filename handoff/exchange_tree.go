@@ -10,9 +10,14 @@ import (
 
 // This file has the steps in which an Exchange descends the hash trees to find the keys that differ.
 
-// beginClasses lists the classes that both slots hold and whose hash trees differ.
+// beginClasses lists the classes that both slots hold and whose hash trees differ. A former owner counts as holding
+// every class of which it has keys, because it may have kept them from an earlier slot.
 func (x *Exchange) beginClasses() {
-	for class := max(x.config.SelfSlot, x.config.PeerSlot) + 1; class <= replica.CopyClass(x.config.Replicas); class++ {
+	for class := x.config.PeerSlot + 1; class <= replica.CopyClass(x.config.Replicas); class++ {
+		selfHolds := class > x.config.SelfSlot || (x.config.Former && x.sides[0].roots[class] != 0)
+		if !selfHolds {
+			continue
+		}
 		if x.config.BucketType != "" && class != x.config.Class {
 			continue
 		}

@@ -147,6 +147,33 @@ func TestFormerOwnerIsToGetASlotInVain(t *testing.T) {
 	c.wantAtOwners("k")
 }
 
+// TestFormerOwnerPassesThroughALaterSlot: a member gives the first slot away, gets the third, and gives that away too.
+// All this time it has the only copy of two writes. One has n=2, so the third slot does not hold it.
+func TestFormerOwnerPassesThroughALaterSlot(t *testing.T) {
+	c := newCluster(t)
+	pair := replica.Key{Type: "pair", Bucket: "b", Key: "k"}
+	c.write("A", replica.Write{Key: pair, Value: []byte("v")})
+	c.put("A", "k", "v", nil)
+	move := func(number uint64, from, to string) replica.Move {
+		m := c.beginMove(number, from, to, false)
+		if err := c.move(m); err != nil {
+			t.Fatal(err)
+		}
+		c.endMove(m, false)
+		return m
+	}
+	move(1, "A", "F")
+	c.loseStore("F", "B", "C")
+	move(2, "C", "A")
+	c.hand("A", move(3, "A", "C"))
+	c.wantAtOwners("k")
+	for name, want := range map[string]bool{"F": true, "B": true, "C": false} {
+		if a, ok := c.kept(name, replica.Read{Key: pair, Full: true}).(replica.ReadAnswer); !ok || (a.Object != nil) != want {
+			t.Errorf("%s answers %+v for the key with n=2; should it have the key: %v", name, a, want)
+		}
+	}
+}
+
 // TestDropOfWhatCameSince: a vnode is asked to drop the data of a slot that it lost. The request is late: the
 // vnode has had a slot again since, and lost it again. It does not drop the writes that it acknowledged in
 // between.

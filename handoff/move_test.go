@@ -258,8 +258,8 @@ func TestMoveOfAnotherNumber(t *testing.T) {
 	if _, ok := c.host("F").ask(c.host("A"), false, replica.BeginMove{Move: 2}).(replica.BeginMoveAnswer); !ok {
 		t.Fatal("the next move does not begin")
 	}
-	if got := c.objects("F"); got != "" {
-		t.Errorf("F still has\n%s", got)
+	if got := c.objects("F"); got != c.objects("A") {
+		t.Errorf("F can't know that it never owned the slot, but it kept only\n%s", got)
 	}
 	now := c.captured("F", "A")
 	if now.Life == life || len(now.Seen) > 0 {
@@ -355,8 +355,13 @@ func TestNotSettled(t *testing.T) {
 		t.Errorf("it was settled for another move, and answers %+v", a)
 	}
 	c.kept("F", replica.TakeSlot{Move: m.Number})
-	if got := c.objects("F"); got != "" {
-		t.Errorf("the rebuild begins with\n%s", got)
+	if a, ok := c.answers("F", "k0001"); ok {
+		t.Errorf("it was not compared yet, and answers %+v", a)
+	}
+	c.agree("F", "B")
+	c.agree("F", "C")
+	if got, want := c.objects("F"), c.objects("B"); got != want {
+		t.Errorf("after the rebuild, it has\n%s instead of\n%s", got, want)
 	}
 }
 

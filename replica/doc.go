@@ -52,6 +52,8 @@
 //	Leftovers        former owner → its own vnode                  LeftoversAnswer
 //	Transfer         former owner → owners                         TransferAnswer
 //	DropLeftovers    former owner → its own vnode                  DropLeftoversAnswer
+//	Surplus          owner → its own vnode                         SurplusAnswer
+//	DropSurplus      owner → its own vnode                         DropSurplusAnswer
 //
 //	Deliver hints (package handoff: Delivery)
 //	Status           fallback → owner                              StatusAnswer

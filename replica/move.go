@@ -112,6 +112,23 @@ type DropLeftovers struct {
 // DropLeftoversAnswer says that the removal is durable.
 type DropLeftoversAnswer struct{}
 
+// Surplus asks the vnode of an owner whether it has keys of classes that its slot does not hold. Such keys are left
+// from another slot that the member owned before.
+type Surplus struct{}
+
+// SurplusAnswer tells whether the vnode has such keys.
+type SurplusAnswer struct{ Any bool }
+
+// DropSurplus drops the keys of the classes that the vnode's slot does not hold.
+type DropSurplus struct {
+	// OwnersChanged is the result of ring.Ring.OwnersChanged before the keys were given to their owners. If the
+	// owners have changed since, the vnode refuses.
+	OwnersChanged ring.Epoch
+}
+
+// DropSurplusAnswer says that the removal is durable.
+type DropSurplusAnswer struct{}
+
 func (BeginMove) message()            {}
 func (TakeSlot) message()             {}
 func (BeginMoveAnswer) message()      {}
@@ -127,3 +144,7 @@ func (Leftovers) message()            {}
 func (LeftoversAnswer) message()      {}
 func (DropLeftovers) message()        {}
 func (DropLeftoversAnswer) message()  {}
+func (Surplus) message()              {}
+func (SurplusAnswer) message()        {}
+func (DropSurplus) message()          {}
+func (DropSurplusAnswer) message()    {}

@@ -22,6 +22,17 @@ func TypeRange(partition uint32, bucketType []byte) (lower, upper []byte) {
 	return lower, prefixEnd(lower)
 }
 
+// TypeRanges returns the ranges of a bucket type's objects, values and graves in a partition. The other indexes are
+// not ordered by bucket type.
+func TypeRanges(partition uint32, bucketType []byte) []Range {
+	var out []Range
+	for _, space := range []byte{spaceData, spaceGraves, spaceValues} {
+		lower := sortkey.Append(appendHead(nil, space, partition), bucketType)
+		out = append(out, Range{lower, prefixEnd(lower)})
+	}
+	return out
+}
+
 // BucketRange returns the range of the objects of a bucket in a partition. They are in the byte order of their
 // keys.
 func BucketRange(partition uint32, bucketType, bucket []byte) (lower, upper []byte) {

@@ -39,6 +39,36 @@ func (p *partition) checkTree(m replica.CheckTree) error {
 	return nil
 }
 
+// reindexPages bounds the pages of objects that reindex reads for one request, because other requests wait meanwhile.
+const reindexPages = 16
+
+// reindex gives all objects their index entries. If there are too many for one request, it returns an error, and goes
+// on when the request is repeated. The objects must not change in between.
+func (p *partition) reindex() error {
+	lower, upper := storage.DataRange(uint32(p.id))
+	if p.reindexFrom == nil {
+		p.reindexFrom = lower
+	}
+	for range reindexPages {
+		objects, isAll, err := p.collect(p.reindexFrom, upper, p.x.entriesMax(0), false)
+		if err != nil {
+			return err
+		}
+		for _, f := range objects {
+			if f.err == nil {
+				if _, err := p.checkObject(f.key, f.object, nil); err != nil {
+					return err
+				}
+			}
+			p.reindexFrom = storage.Successor(dataKey(p.id, f.key))
+		}
+		if isAll {
+			return nil
+		}
+	}
+	return replica.Errorf(replica.KindOverloaded, "member %v is still rebuilding its indexes of partition %d", p.x.config.Self, p.id)
+}
+
 // checkObject corrects the index entries of an object, and reports whether something was wrong with its entry in the
 // hash tree or its entry in the reap index. For a deletion that was seen, the tree may have an entry or not.
 func (p *partition) checkObject(k replica.Key, o causal.Object, seen causal.Vector) (wasWrong bool, err error) {

@@ -1,8 +1,6 @@
 package vnode
 
 import (
-	"slices"
-
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
@@ -17,7 +15,7 @@ func (p *partition) beginMove(from ring.MemberID, m replica.BeginMove) error {
 	if !ok {
 		return p.notUnderWay(m.Move)
 	}
-	return p.beginArrival(change, m.Move, role.Move.Slot)
+	return p.beginArrival(change, m.Move)
 }
 
 // takeSlot has the vnode take the slot that the ring gives it.
@@ -27,7 +25,7 @@ func (p *partition) takeSlot(from ring.MemberID, m replica.TakeSlot) error {
 	if !ok {
 		return p.notUnderWay(m.Move)
 	}
-	return p.beginArrival(change, m.Move, role.Slot)
+	return p.beginArrival(change, m.Move)
 }
 
 func (p *partition) notUnderWay(move uint64) error {
@@ -35,16 +33,18 @@ func (p *partition) notUnderWay(move uint64) error {
 }
 
 // beginArrival carries out a change that prepares the vnode for a slot, and answers with the cursor of the move.
-func (p *partition) beginArrival(change SlotChange, move uint64, slot int) error {
+func (p *partition) beginArrival(change SlotChange, move uint64) error {
 	if change.KeepsObjects {
-		tr, err := p.loadedTrees()
-		if err != nil {
+		switch hasObjects, err := p.hasObjects(); {
+		case err != nil:
 			return err
-		}
-		// The vnode can't keep objects of classes that the new slot does not hold: no owner would compare them.
-		// Class n is held by slots 0 to n-1.
-		if slices.ContainsFunc(tr.roots(), func(r replica.Root) bool { return r.Class <= slot }) {
-			change.KeepsObjects, change.Next.fence = false, 0
+		case !hasObjects:
+			change.NothingToKeep()
+		case p.slot == SlotStatus{}:
+			// The vnode may have lost its status, and the indexes with it (see Lose).
+			if err := p.reindex(); err != nil {
+				return err
+			}
 		}
 	}
 	p.changeSlot(change)
@@ -133,13 +133,15 @@ func (p *partition) hasLeftovers() (bool, error) {
 func (p *partition) findLeftovers() (replica.LeftoversAnswer, error) {
 	role, hasObjects := p.role(), false
 	if p.slot.mayHaveLeftovers(&role) {
-		lower, upper := storage.DataRange(uint32(p.id))
-		if err := p.batch.Scan(lower, upper, func(_, _ []byte) bool { hasObjects = true; return false }); err != nil {
+		var err error
+		if hasObjects, err = p.hasObjects(); err != nil {
 			return replica.LeftoversAnswer{}, err
 		}
 	}
 	return p.slot.Leftovers(&role, hasObjects), nil
 }
+
+func (p *partition) hasObjects() (bool, error) { return p.hasRecords(storage.DataRange(uint32(p.id))) }
 
 // dropLeftovers removes the data of a slot that this member no longer owns.
 func (p *partition) dropLeftovers(m replica.DropLeftovers) error {
@@ -172,7 +174,7 @@ func (p *partition) resetOwner() {
 	p.batch.Delete(partitionKey(p.id, recordIncomplete))
 	p.batch.Delete(partitionKey(p.id, recordSlotStatus))
 	p.incomplete, p.sources, p.informed = false, nil, nil
-	p.slot, p.exchange = SlotStatus{}, exchange{}
+	p.slot, p.exchange, p.reindexFrom = SlotStatus{}, exchange{}, nil
 	p.peers = make(map[ring.MemberID]peer)
 	p.life = p.x.config.Random()
 	p.forgetSeen(&p.asOwner)

@@ -153,24 +153,10 @@ func TestLeftoversAreDropped(t *testing.T) {
 	b.refuses(replica.KindUnavailable, get("k"))
 }
 
-// TestFormerOwnerGetsASlotAgain checks that it keeps its objects if the new slot holds all of their classes.
-func TestFormerOwnerGetsASlotAgain(t *testing.T) {
-	for slot, from := range []ring.MemberID{fourth, other, third} {
-		b := newFormerOwner(t, "pair/k")
-		b.plan(replica.Move{Number: 6, Slot: slot, From: from, To: self})
-		b.do(sentBy{from, replica.BeginMove{Move: 6}})
-		b.plan(replica.Move{})
-		b.crash()
-		b.equal("objects are kept", len(b.status().Roots) > 0, slot < 2)
-		b.equal("owned", b.do(replica.Leftovers{}).(replica.LeftoversAnswer).Owned, slot < 2)
-		b.equal("seen", b.status().Seen, "[]")
-	}
-}
-
 // TestRebuild checks when the new owner takes writes and when it answers reads.
 func TestRebuild(t *testing.T) {
 	b := newOutsider(t)
-	for _, move := range []uint64{5, 6} { // the second rebuild must not count the owners of the first
+	for i, move := range []uint64{5, 6} { // the second rebuild must not count the owners of the first
 		b.assign(0, self, move)
 		rebuild := replica.Move{Number: move, From: other, To: self, Rebuild: true, Sources: replica.AllSources}
 		b.plan(rebuild)
@@ -187,7 +173,7 @@ func TestRebuild(t *testing.T) {
 		rebuild.Sources = 1
 		b.plan(rebuild)
 		b.equal("incomplete once one source is enough", b.status().Incomplete, false)
-		b.shows(get("k"), "[v]")
+		b.shows(get("k"), []string{"[v]", "[v v]"}[i]) // the second rebuild keeps the write of the first
 	}
 }
 

@@ -52,6 +52,8 @@ type partition struct {
 	trees *trees // nil until somebody asks for a sum
 	// treesSaved is set if the disk has a record of the sums. The next change of an entry has to delete it.
 	treesSaved bool
+	// reindexFrom is the key of storage at which reindex goes on; nil if it has not begun.
+	reindexFrom []byte
 
 	hints     *hintTotals // nil until somebody asks for them
 	delivered deliveries
@@ -175,6 +177,10 @@ func (p *partition) handleLocal(m replica.Message) error {
 		return p.leftovers()
 	case replica.DropLeftovers:
 		return p.dropLeftovers(m)
+	case replica.Surplus:
+		return p.surplus()
+	case replica.DropSurplus:
+		return p.dropSurplus(m)
 	default:
 		return replica.Errorf(replica.KindInternal, "%T is no message for a vnode", m)
 	}

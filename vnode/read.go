@@ -2,6 +2,7 @@ package vnode
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
@@ -78,8 +79,12 @@ func (p *partition) scanObjects(m replica.ScanObjects) error {
 		return err
 	}
 	answer := replica.ScanObjectsAnswer{Done: isAll}
+	surplus := p.surplusTypes()
 	for _, f := range found {
 		answer.Last = f.key
+		if slices.Contains(surplus, f.key.Type) {
+			continue
+		}
 		encoded := f.encoded
 		if f.err == nil {
 			_, encoded, f.err = p.whole(f.stored)

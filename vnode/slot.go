@@ -84,7 +84,7 @@ func lostSlot(id ring.PartitionID, self ring.MemberID, r *ring.Ring, move replic
 // with their lengths, and a CRC-32C.
 func (s *SlotStatus) encode() []byte {
 	var flags byte
-	for i, flag := range [...]bool{s.hasArrived, s.hasKeys, s.isCopy, s.wasDropped} {
+	for i, flag := range [...]bool{s.hasArrived, s.hasKeys, s.isCopy, s.wasDropped, s.keptObjects} {
 		if flag {
 			flags |= 1 << i
 		}
@@ -106,7 +106,7 @@ func decodeSlotStatus(record []byte) (SlotStatus, error) {
 		return SlotStatus{}, causal.ErrMalformed
 	}
 	var s SlotStatus
-	for i, flag := range [...]*bool{&s.hasArrived, &s.hasKeys, &s.isCopy, &s.wasDropped} {
+	for i, flag := range [...]*bool{&s.hasArrived, &s.hasKeys, &s.isCopy, &s.wasDropped, &s.keptObjects} {
 		*flag = body[0]&(1<<i) != 0
 	}
 	body = body[1:]

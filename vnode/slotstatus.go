@@ -26,6 +26,9 @@ type SlotStatus struct {
 	// fence is the move that took the slot away, or is taking it away; 0 for none. It stays set until the vnode
 	// takes a slot again or drops the former slot's data. Until then, the vnode may hold the only copy of some writes.
 	fence uint64
+	// keptObjects says that the vnode had objects of an earlier slot when the arrival began. The fence does not always
+	// show that, because a recovery takes a slot away without one.
+	keptObjects bool
 	// wasDropped says that the vnode gave up its data. A recovery may go back to a ring that has this member as the
 	// owner. The member then owns a slot without data.
 	wasDropped bool
@@ -49,6 +52,9 @@ type SlotChange struct {
 	// LacksData says that the vnode has to get the slot's data from the other owners.
 	LacksData bool
 }
+
+// NothingToKeep adapts a change that keeps objects to a vnode that has none.
+func (c *SlotChange) NothingToKeep() { c.KeepsObjects, c.Next.keptObjects = false, false }
 
 // LostSlotStatus returns the status that takes the place of a lost one. An owner that hands its slot over counts as
 // fenced: it may have been fenced before the loss, and then the slot may go to the new owner at any time.
@@ -91,7 +97,18 @@ func (s *SlotStatus) beginArrival(move uint64) SlotChange {
 		return SlotChange{Next: *s}
 	}
 	// The fence stays until the vnode has taken the slot, because the move may be cancelled.
-	return SlotChange{Next: SlotStatus{arrival: move, fence: s.fence}, Resets: true, KeepsObjects: s.fence != 0}
+	keeps := s.mayHaveOwned()
+	return SlotChange{Next: SlotStatus{arrival: move, fence: s.fence, keptObjects: keeps}, Resets: true, KeepsObjects: keeps}
+}
+
+// mayHaveOwned reports whether the vnode may have acknowledged some of its objects as an owner. Such objects are only
+// dropped after a majority of their owners has them. It is false for a copy, and for what an unfinished move brought.
+// It is true after a move that was completed here and then cancelled, because a recovery leaves the same status.
+func (s *SlotStatus) mayHaveOwned() bool {
+	if s.isCopy || s.wasDropped {
+		return false
+	}
+	return s.arrival == 0 || s.hasArrived || s.fence != 0 || s.keptObjects
 }
 
 // Fence stops the old owner from serving the slot. It reports false if the move is not under way.
@@ -142,7 +159,7 @@ func (c *SlotChange) arrive() {
 func (s *SlotStatus) Leftovers(r *Role, hasObjects bool) replica.LeftoversAnswer {
 	hasStatus := *s != SlotStatus{} && *s != SlotStatus{wasDropped: true}
 	hasAny := s.mayHaveLeftovers(r) && (hasStatus || hasObjects)
-	return replica.LeftoversAnswer{Any: hasAny, Owned: hasAny && (s.arrival == 0 || s.hasArrived || s.fence != 0), Fence: s.fence}
+	return replica.LeftoversAnswer{Any: hasAny, Owned: hasAny && s.mayHaveOwned(), Fence: s.fence}
 }
 
 // mayHaveLeftovers reports whether the vnode has no use for any object that it stores.

@@ -176,10 +176,6 @@ func (p *partition) hasNothingAmong(items []replica.Item) (bool, error) {
 		}
 		last = key
 	}
-	isEmpty := true
-	err := p.batch.Scan(first, storage.Successor(last), func(_, _ []byte) bool {
-		isEmpty = false
-		return false
-	})
-	return isEmpty, err
+	found, err := p.hasRecords(first, storage.Successor(last))
+	return !found, err
 }

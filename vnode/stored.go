@@ -74,6 +74,15 @@ func (p *partition) scanRange(lower, upper []byte, yield func(k replica.Key, enc
 	return err
 }
 
+// hasRecords reports whether anything is stored in a range of the engine's keys.
+func (p *partition) hasRecords(lower, upper []byte) (found bool, err error) {
+	err = p.batch.Scan(lower, upper, func(_, _ []byte) bool {
+		found = true
+		return false
+	})
+	return found, err
+}
+
 // whole returns an object with all its values, and its encoding.
 func (p *partition) whole(s stored) (causal.Object, []byte, error) {
 	if !hasApart(s.object) {

@@ -172,6 +172,15 @@ func (p *partition) removeEntry(class int, k replica.Key) error {
 	return err
 }
 
+// dropTree removes all entries of a class.
+func (p *partition) dropTree(class int) {
+	p.batch.DeleteRange(storage.TreeRange(uint32(p.id), uint8(class), 0, p.x.leaves()))
+	p.outdateSavedTrees()
+	if p.trees != nil {
+		delete(p.trees.sums, class)
+	}
+}
+
 // encodeVersion returns recordVersion and the version of a key.
 func encodeVersion(version uint64) []byte {
 	return binary.BigEndian.AppendUint64(append(make([]byte, 0, 1+8), recordVersion), version)

@@ -5,14 +5,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
 
 // former finds data that the member no longer owns, and drops it once the owners have it.
-// Package vnode calls such data leftovers.
+// Package vnode calls such data leftovers if the member owns no slot of the partition, and surplus if it owns another.
 type former struct {
 	// suspects has the partitions of which the member may hold data that it does not own. The value is the number
 	// of the agreed state (see states) that last gave a reason to suspect the partition.
@@ -24,33 +22,6 @@ type former struct {
 	dropped  map[ring.PartitionID]bool
 	clearing bool      // a search is under way
 	due      time.Time // when the next search may begin
-}
-
-// returned says which owners have merged everything that this member has of a slot that it no longer owns.
-type returned struct {
-	fence uint64 // the number of the move that took the slot away
-	// lives has the owners that merged everything, and the life of each owner's vnode at that time. A vnode
-	// that has lost its data since has another life.
-	lives   map[ring.MemberID]uint64
-	retryAt time.Time
-}
-
-// GiveBack is an action: the member reads what its store holds of a partition, and has the owner of a slot
-// merge the objects for which Belongs is true. It ends without an error once all of them are durable at the
-// owner. Damaged objects are left out.
-type GiveBack struct {
-	Partition ring.PartitionID
-	Slot      int
-	Owner     ring.MemberID
-	// Types has all bucket types. If there is an object of another type, the action fails, because it is not
-	// known which owners the object belongs to.
-	Types map[string]replica.BucketType
-}
-
-// Belongs reports whether the slot holds a key. Known is false if the key's bucket type no longer exists.
-func (g GiveBack) Belongs(k replica.Key) (belongs, known bool) {
-	t, known := g.Types[k.Type]
-	return known && t.N > g.Slot, known
 }
 
 // Reclaim is an action: the store frees the disk space of the deleted data of a partition.
@@ -103,6 +74,7 @@ func (m *Machine) clearFormer() {
 // acquit notes that the member holds nothing of a partition that it does not own. The partition stays
 // suspected if an agreed state with a number above "since" gave another reason for it.
 func (f *former) acquit(p ring.PartitionID, since uint64) {
+	delete(f.returned, p)
 	if f.suspects[p] == since {
 		delete(f.suspects, p)
 	}
@@ -114,112 +86,67 @@ func (m *Machine) clearPartition(p ring.PartitionID, then func(clear bool)) {
 	isMoving := func(end func(replica.Move) ring.MemberID) bool {
 		return slices.ContainsFunc(m.agreed().Moves, func(move replica.Move) bool { return move.Partition == p && end(move) == m.config.Self })
 	}
-	if _, owner := m.ring().SlotOf(p, m.config.Self); owner {
-		delete(m.former.returned, p) // the other owners don't have what the member gets from now on
-		then(!isMoving(func(move replica.Move) ring.MemberID { return move.From }))
-		return
-	}
-	if isMoving(func(move replica.Move) ring.MemberID { return move.To }) {
+	switch slot, owner := m.ring().SlotOf(p, m.config.Self); {
+	case owner && isMoving(func(move replica.Move) ring.MemberID { return move.From }):
 		then(false)
-		return
+	case owner:
+		m.clearSurplus(p, slot, then)
+	case isMoving(func(move replica.Move) ring.MemberID { return move.To }):
+		then(false)
+	default:
+		m.clearLeftovers(p, then)
 	}
+}
+
+// clearLeftovers does the work of clearPartition at a member that owns no slot of p.
+func (m *Machine) clearLeftovers(p ring.PartitionID, then func(clear bool)) {
+	ownersChanged := m.ring().OwnersChanged(p)
 	askOwn(m, p, replica.Leftovers{}, func(left replica.LeftoversAnswer, ok bool) {
 		if !ok || !left.Any {
 			then(ok)
 			return
 		}
-		drop := func() {
+		drop := func(enough bool) {
+			// If the owners have changed, this member may have been one of them in between.
+			if !enough || m.ring().OwnersChanged(p) != ownersChanged {
+				then(false)
+				return
+			}
 			askOwn(m, p, replica.DropLeftovers{Fence: left.Fence}, func(_ replica.DropLeftoversAnswer, ok bool) {
 				if ok {
-					delete(m.former.returned, p)
 					m.former.dropped[p] = true
 				}
 				then(ok)
 			})
 		}
 		if !left.Owned {
-			drop()
+			drop(true)
 			return
 		}
-		m.giveToOwners(p, left.Fence, func(enough bool) {
-			if enough {
-				drop()
-			} else {
+		m.giveToOwners(p, formerData{ownersChanged: ownersChanged, fence: left.Fence}, drop)
+	})
+}
+
+// clearSurplus does the work of clearPartition at the owner of a slot of p.
+func (m *Machine) clearSurplus(p ring.PartitionID, slot int, then func(clear bool)) {
+	if slot == 0 {
+		then(true) // this slot holds all keys
+		return
+	}
+	ownersChanged := m.ring().OwnersChanged(p)
+	askOwn(m, p, replica.Surplus{}, func(surplus replica.SurplusAnswer, ok bool) {
+		if !ok || !surplus.Any {
+			then(ok)
+			return
+		}
+		m.giveToOwners(p, formerData{ownersChanged: ownersChanged, upToN: slot}, func(enough bool) {
+			if !enough {
 				then(false)
-			}
-		})
-	})
-}
-
-// giveToOwners sends the data of this member's former slot to the present owners of p, as far as they lack it. The
-// callback gets true if a majority of the owners of each key has everything.
-//
-// The new owner got the data by the move. But it may be the only other member that has a write, because it
-// took the write as a fallback, or it may have lost its disk since. Owners that are down, or that have not
-// taken their slots yet, get the data in a later attempt if there are too few others.
-//
-// Fence is the number of the move that took the slot away. After a recovery, it can happen that no owner got
-// its slot through that move. Then it is not known which classes of keys the slot had, and all data is read and
-// sent.
-func (m *Machine) giveToOwners(p ring.PartitionID, fence uint64, then func(enough bool)) {
-	r := m.former.returned[p]
-	if r == nil || r.fence != fence {
-		r = &returned{fence: fence, lives: make(map[ring.MemberID]uint64)}
-		m.former.returned[p] = r
-	}
-	if m.now.Before(r.retryAt) {
-		then(false)
-		return
-	}
-	has := make([]bool, m.ring().Replicas())
-	slots := make([]int, len(has))
-	for slot := range slots {
-		slots[slot] = slot
-	}
-	each(1, slots, func(slot int, done func()) {
-		owner := m.ring().Owners(p)[slot]
-		ask(m, owner, p, replica.Status{}, func(a replica.StatusAnswer, ok bool) {
-			if !ok {
-				done()
 				return
 			}
-			if r.lives[owner] == a.Life {
-				has[slot] = true
-				done()
-				return
-			}
-			m.giveTo(p, r, slot, owner, func(given bool) {
-				if given {
-					r.lives[owner], has[slot] = a.Life, true
-				}
-				done()
-			})
+			askOwn(m, p, replica.DropSurplus{OwnersChanged: ownersChanged}, func(_ replica.DropSurplusAnswer, ok bool) { then(ok) })
 		})
-	}, func() { then(m.agreed().HaveMajorities(has)) })
-}
-
-// giveTo sends one owner what it lacks.
-func (m *Machine) giveTo(p ring.PartitionID, r *returned, slot int, owner ring.MemberID, then func(given bool)) {
-	if owner == m.config.Self {
-		then(false) // this member got a slot of p again in the meantime
-		return
-	}
-	formerSlot, known := m.ring().ArrivedBy(p, r.fence)
-	if !known {
-		m.do(GiveBack{Partition: p, Slot: slot, Owner: owner, Types: m.agreed().BucketTypes}, func(d Done) {
-			if d.Err != nil {
-				r.retryAt = m.now.Add(m.config.Pace.GiveBack)
-			}
-			then(d.Err == nil)
-		})
-		return
-	}
-	x := handoff.NewExchange(handoff.ExchangeConfig{
-		Partition: p, Self: m.config.Self, Peer: owner, SelfSlot: formerSlot, PeerSlot: slot, Former: true,
-		Replicas: m.ring().Replicas(), Leaves: m.leaves(), Whole: !m.agreed().Has(state.CapabilityShed), Sending: m.config.Sending,
 	})
-	// This does not count toward the limit of transfers, because the data may be nowhere else.
-	m.do(Transfer{Partition: p, Op: x}, func(d Done) { then(d.Err == nil && x.Agreed()) })
 }
 
 // reclaim frees the disk space of dropped partitions. It waits until nothing more is to be dropped, because

@@ -2,7 +2,6 @@ package upkeep
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -243,8 +242,10 @@ func TestGiveBackNamesEachSlot(t *testing.T) {
 		h.want("attempts", len(all), 3)
 		for slot, g := range all {
 			h.want("the action", g, GiveBack{Partition: 5, Slot: slot, Owner: othersOwn(5)[slot], Types: h.look.State.BucketTypes})
-			h.want("a key with n=2", fmt.Sprint(g.Belongs(replica.Key{Type: "two"})), fmt.Sprint(slot < 2, true))
-			h.want("a key of an unknown type", fmt.Sprint(g.Belongs(replica.Key{Type: "gone"})), "false false")
+			h.want("a key with n=2", sends(g, "two"), slot < 2)
+			s := Selection{Of: g}
+			h.want("a key of an unknown type is sent", s.Wants(objectOf("gone")), false)
+			h.want("it fails the action", s.Err != nil, true)
 		}
 	}
 }

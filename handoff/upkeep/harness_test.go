@@ -83,6 +83,10 @@ func healthy(a Ask) replica.Message {
 		return replica.LeftoversAnswer{}
 	case replica.DropLeftovers:
 		return replica.DropLeftoversAnswer{}
+	case replica.Surplus:
+		return replica.SurplusAnswer{}
+	case replica.DropSurplus:
+		return replica.DropSurplusAnswer{}
 	case replica.Reap:
 		return replica.ReapAnswer{Done: true}
 	case replica.CheckTree:

@@ -35,7 +35,9 @@ func (m *Machine) followMoves() {
 	// This is true at the start, and after a recovery. A recovery may give slots back to earlier owners, and
 	// any partition may then hold data that this member no longer owns.
 	anew := v.agreed == nil || !v.agreed.SharesLog(agreed)
-	m.former.followMoves(m, anew || missesMoves(v.agreed, agreed))
+	// A bucket type that a recovery dropped may be created again. Only then is it known which slots hold its keys.
+	typeMayBeBack := !anew && agreed.Recovery != nil && len(agreed.BucketTypes) > len(v.agreed.BucketTypes)
+	m.former.followMoves(m, anew || typeMayBeBack || missesMoves(v.agreed, agreed))
 	v.agreed = agreed
 	if anew {
 		clear(m.arrivals.told)

@@ -22,9 +22,10 @@ func (s *Selection) Wants(f vnode.Found) bool {
 		s.Damaged++
 		return false
 	}
-	belongs, known := s.Of.Belongs(f.Item.Key)
+	t, known := s.Of.Types[f.Item.Key.Type]
 	if !known {
 		s.Err = fmt.Errorf("there is no bucket type %q any more: create it again with its n", f.Item.Key.Type)
+		return false
 	}
-	return belongs
+	return t.N > s.Of.Slot && (s.Of.UpToN == 0 || t.N <= s.Of.UpToN)
 }

@@ -43,6 +43,10 @@ func TestUnsendableExchange(t *testing.T) {
 		replica.LeftoversAnswer{},
 		replica.DropLeftovers{},
 		replica.DropLeftoversAnswer{},
+		replica.Surplus{},
+		replica.SurplusAnswer{},
+		replica.DropSurplus{},
+		replica.DropSurplusAnswer{},
 
 		replica.StatusAnswer{Seen: bad},
 		replica.StatusAnswer{Roots: []replica.Root{{Class: 256}}},

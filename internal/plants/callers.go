@@ -92,7 +92,7 @@ var callers = []Plant{
 		Name:    "former-owner-trusts-earlier-life",
 		Mistake: "an owner that was once given the data of a former slot counts as having it for good, even if it has lost its data since",
 		Edits: []Edit{{
-			File: "handoff/upkeep/former.go",
+			File: "handoff/upkeep/giveback.go",
 			Old:  "\t\t\tif r.lives[owner] == a.Life {",
 			New:  "\t\t\tif _, given := r.lives[owner]; given {",
 		}},

@@ -71,8 +71,8 @@ var moves = []Plant{
 		Mistake: "a member that gets a slot back first drops its old data of that slot, which may be the only copy",
 		Edits: []Edit{{
 			File: "vnode/slotstatus.go",
-			Old:  ", fence: s.fence}, Resets: true, KeepsObjects: s.fence != 0}",
-			New:  "}, Resets: true}",
+			Old:  "keeps := s.mayHaveOwned()",
+			New:  "keeps := false",
 		}},
 		Tested: &Tested{Package: "./handoff", Test: "TestFormerOwnerGetsASlotAgain"},
 	},

@@ -11,9 +11,9 @@ import (
 	"github.com/ringd/ringd/vnode"
 )
 
-// checkDrops looks at a batch that m is about to apply. If it drops the data of a whole partition
-// of which m owned a slot, a majority of the owners must have each of its acknowledged
-// values: a value at fewer owners is lost with the next disk, though every read still finds it.
+// checkDrops looks at a batch that m is about to apply. If the batch drops a range of keys of a partition of which m
+// owned a slot, a majority of the owners must have each acknowledged value in the range. A value at fewer owners is
+// lost with the next disk, though every read still finds it.
 func (w *world) checkDrops(m *member, b *storage.Batch) {
 	for _, op := range b.Ops() {
 		if op.Kind != storage.OpDeleteRange {
@@ -21,22 +21,28 @@ func (w *world) checkDrops(m *member, b *storage.Batch) {
 		}
 		for i := range w.config.Partitions {
 			p := ring.PartitionID(i)
-			if lower, _ := storage.DataRange(uint32(p)); bytes.Equal(lower, op.Key) {
-				w.checkDropped(m, p)
+			if lower, _ := storage.DataRange(uint32(p)); bytes.HasPrefix(op.Key, lower) {
+				w.checkDropped(m, p, op.Key)
 			}
 		}
 	}
 }
 
-func (w *world) checkDropped(m *member, p ring.PartitionID) {
+// checkDropped checks the objects of p whose keys in storage begin with prefix: all, or those of one bucket type.
+func (w *world) checkDropped(m *member, p ring.PartitionID, prefix []byte) {
 	if w.check.loses {
 		return // an owner may have lost its data after it was given them
 	}
 	agreed, owned := w.agreed.state, m.owned[p]
-	if !slices.Contains(agreed.Ring.Owners(p), m.id) {
+	if all, _ := storage.DataRange(uint32(p)); !bytes.Equal(prefix, all) {
+		w.reach("surplus dropped")
+	} else if !slices.Contains(agreed.Ring.Owners(p), m.id) {
 		delete(m.owned, p)
 	}
 	for k, o := range m.objects(p) {
+		if ofType, _ := storage.TypeRange(uint32(p), []byte(k.Type)); !bytes.HasPrefix(ofType, prefix) {
+			continue
+		}
 		for _, s := range o.Siblings {
 			n := w.owedTo(k, s)
 			if n == 0 {

@@ -117,6 +117,9 @@ func (r *run) take(s *state, m message) bool {
 // change carries out a change of a member's slot status.
 func (r *run) change(s *state, m uint8, c vnode.SlotChange) {
 	v := &s.m[m]
+	if c.KeepsObjects && v.mem.object == (object{}) {
+		c.NothingToKeep()
+	}
 	if c.Resets {
 		if r.drop && !c.KeepsObjects {
 			v.mem.object = object{}

@@ -1,0 +1,116 @@
+package upkeep
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/handoff"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// formerData identifies the data of a partition that this member has to give to the owners. As long as the value stays
+// the same, the member has acknowledged no further writes to that data.
+type formerData struct {
+	ownersChanged ring.Epoch // when the partition's owners last changed
+	// fence is the move that took the slot away. After a recovery, it may be 0, or a move that the ring does not know.
+	// It is also 0 for a surplus.
+	fence uint64
+	upToN int // as in GiveBack
+}
+
+// returned says which owners have merged everything that this member has of a slot that it no longer owns.
+type returned struct {
+	formerData
+	// lives has the owners that merged everything, and the life of each owner's vnode at that time. A vnode
+	// that has lost its data since has another life.
+	lives   map[ring.MemberID]uint64
+	retryAt time.Time
+}
+
+// GiveBack is an action: the member reads what its store holds of a partition, and has the owner of a slot
+// merge the objects that a [Selection] wants. It ends without an error once all of them are durable at the
+// owner. Damaged objects are left out.
+type GiveBack struct {
+	Partition ring.PartitionID
+	Slot      int
+	Owner     ring.MemberID
+	// Types has all bucket types. If there is an object of another type, the action fails, because it is not
+	// known which owners the object belongs to.
+	Types map[string]replica.BucketType
+	// UpToN, if not 0, limits the action to the bucket types whose n is at most UpToN.
+	UpToN int
+}
+
+// giveToOwners sends the data of this member's former slot to the present owners of p, as far as they lack it. The
+// callback gets true if a majority of the owners of each key has everything.
+//
+// The new owner got the data by the move. But it may be the only other member that has a write, because it
+// took the write as a fallback, or it may have lost its disk since. Owners that are down, or that have not
+// taken their slots yet, get the data in a later attempt if there are too few others.
+func (m *Machine) giveToOwners(p ring.PartitionID, data formerData, then func(enough bool)) {
+	r := m.former.returned[p]
+	if r == nil || r.formerData != data {
+		r = &returned{formerData: data, lives: make(map[ring.MemberID]uint64)}
+		m.former.returned[p] = r
+	}
+	if m.now.Before(r.retryAt) {
+		then(false)
+		return
+	}
+	has := make([]bool, m.ring().Replicas())
+	var slots []int
+	for slot := range has {
+		if slot < cmp.Or(data.upToN, len(has)) {
+			slots = append(slots, slot)
+		} else {
+			has[slot] = true // none of the data belongs to this slot
+		}
+	}
+	each(1, slots, func(slot int, done func()) {
+		owner := m.ring().Owners(p)[slot]
+		ask(m, owner, p, replica.Status{}, func(a replica.StatusAnswer, ok bool) {
+			if !ok {
+				done()
+				return
+			}
+			if r.lives[owner] == a.Life {
+				has[slot] = true
+				done()
+				return
+			}
+			m.giveTo(p, r, slot, owner, func(given bool) {
+				if given {
+					r.lives[owner], has[slot] = a.Life, true
+				}
+				done()
+			})
+		})
+	}, func() { then(m.agreed().HaveMajorities(has)) })
+}
+
+// giveTo sends one owner what it lacks. If the ring knows the move that took the slot away, the two are compared.
+// Otherwise all the data is read and sent.
+func (m *Machine) giveTo(p ring.PartitionID, r *returned, slot int, owner ring.MemberID, then func(given bool)) {
+	if owner == m.config.Self {
+		then(false) // this member got a slot of p again in the meantime
+		return
+	}
+	formerSlot, known := m.ring().ArrivedBy(p, r.fence)
+	if !known {
+		m.do(GiveBack{Partition: p, Slot: slot, Owner: owner, Types: m.agreed().BucketTypes, UpToN: r.upToN}, func(d Done) {
+			if d.Err != nil {
+				r.retryAt = m.now.Add(m.config.Pace.GiveBack)
+			}
+			then(d.Err == nil)
+		})
+		return
+	}
+	x := handoff.NewExchange(handoff.ExchangeConfig{
+		Partition: p, Self: m.config.Self, Peer: owner, SelfSlot: formerSlot, PeerSlot: slot, Former: true,
+		Replicas: m.ring().Replicas(), Leaves: m.leaves(), Whole: !m.agreed().Has(state.CapabilityShed), Sending: m.config.Sending,
+	})
+	// This does not count toward the limit of transfers, because the data may be nowhere else.
+	m.do(Transfer{Partition: p, Op: x}, func(d Done) { then(d.Err == nil && x.Agreed()) })
+}

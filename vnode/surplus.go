@@ -1,0 +1,61 @@
+package vnode
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/storage"
+)
+
+// Class n is held by slots 0 to n-1. So a member that had one slot of a partition and gets a later one may have keys
+// that its new slot does not hold. These keys are its *surplus*. The member gives them to their owners (package
+// upkeep), and then has the vnode drop them.
+
+// surplusTypes returns the bucket types whose keys this member's slot does not hold, in order. It returns none if the
+// member owns no slot.
+func (p *partition) surplusTypes() []string {
+	role, classes := p.role(), p.x.config.Types
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(classes)), func(name string) bool {
+		return !role.IsOwner || classes[name] > role.Slot
+	})
+}
+
+// surplus answers whether the vnode has keys that its slot does not hold.
+func (p *partition) surplus() error {
+	var answer replica.SurplusAnswer
+	for _, name := range p.surplusTypes() {
+		found, err := p.hasRecords(storage.TypeRange(uint32(p.id), []byte(name)))
+		if err != nil {
+			return err
+		}
+		answer.Any = answer.Any || found
+	}
+	p.answerAfterAll(answer)
+	return nil
+}
+
+// dropSurplus removes the keys that the vnode's slot does not hold. Their entries in the expiry index stay until they
+// are due (see expired).
+func (p *partition) dropSurplus(m replica.DropSurplus) error {
+	if changed := p.x.ring.OwnersChanged(p.id); changed != m.OwnersChanged {
+		return replica.Errorf(replica.KindAborted, "the owners of partition %d changed in ring %v: its data stay", p.id, changed)
+	}
+	for _, name := range p.surplusTypes() {
+		for _, r := range storage.TypeRanges(uint32(p.id), []byte(name)) {
+			p.batch.DeleteRange(r.Lower, r.Upper)
+		}
+	}
+	firstHeld := p.role().Slot + 1
+	for class := 1; class < firstHeld; class++ {
+		p.dropTree(class)
+	}
+	p.counters = nil
+	// If seen covered the dropped writes, they would look deleted when a recovery returns the earlier slot.
+	seen := replica.SeenFrom(p.asOwner.merged(), firstHeld)
+	p.forgetSeen(&p.asOwner)
+	p.asOwner.addSeen(seen)
+	p.saveSeen()
+	p.answerAfterAll(replica.DropSurplusAnswer{})
+	return nil
+}
