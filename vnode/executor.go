@@ -37,10 +37,12 @@ type Executor struct {
 	// hintBytes is the size of all hints of this executor's partitions. It is -1 until they are counted.
 	hintBytes int64
 
-	failed error // the error of the first batch that failed; nothing is served afterwards
-	// applyFailed is the error of Apply. The executor learns it before Synced reports the batch as failed.
-	applyFailed error
-	stopped     bool
+	// commitErr is the first error that Synced reported. From then on, no answer that waits for a batch is released.
+	commitErr error
+	// applyErr is the first error of Apply. It stops new requests at once. Earlier batches may still become durable
+	// and release their answers, until Synced reports this error too.
+	applyErr error
+	stopped  bool
 
 	// Of the current step:
 	now        time.Time
@@ -95,10 +97,10 @@ func (x *Executor) Step(now time.Time, events []Event, engine storage.Reader) Ef
 // batch, so any later answer or batch would make these writes look deleted.
 func (x *Executor) Apply(engine storage.Engine, b *storage.Batch) (storage.Commit, error) {
 	var c storage.Commit
-	if x.applyFailed == nil {
-		c, x.applyFailed = engine.Apply(b)
+	if x.applyErr == nil {
+		c, x.applyErr = engine.Apply(b)
 	}
-	return c, x.applyFailed
+	return c, x.applyErr
 }
 
 // updateCache puts the records that a step wrote into the cache, and evicts those that it found damaged.
@@ -138,13 +140,13 @@ func (x *Executor) ids() iter.Seq[ring.PartitionID] {
 // what requests would read may be gone after a restart.
 func (x *Executor) synced(s Synced) {
 	if s.Err == nil {
-		if x.failed == nil {
+		if x.commitErr == nil {
 			x.batch.Synced(s.Batch)
 		}
 		return
 	}
-	if x.failed == nil {
-		x.failed = s.Err
+	if x.commitErr == nil {
+		x.commitErr = s.Err
 		x.notice(NoticeCommitFailed, 0, s.Err.Error())
 	}
 	for _, a := range x.batch.TakeHeld() {
@@ -198,7 +200,7 @@ func (x *Executor) stop() {
 		x.fail(&x.waiting[i], errStopping)
 	}
 	x.waiting = nil
-	if x.failed != nil {
+	if x.commitErr != nil {
 		return
 	}
 	x.saveActors()

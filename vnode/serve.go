@@ -21,8 +21,8 @@ func (x *Executor) serve() error {
 	switch {
 	case x.stopped:
 		return errStopping
-	case x.failed != nil || x.applyFailed != nil:
-		return replica.Errorf(replica.KindStorage, "a commit failed and its fate is unknown; restart the member: %v", cmp.Or(x.failed, x.applyFailed))
+	case x.commitErr != nil || x.applyErr != nil:
+		return replica.Errorf(replica.KindStorage, "a commit failed and its fate is unknown; restart the member: %v", cmp.Or(x.commitErr, x.applyErr))
 	case !env.Deadline.IsZero() && x.now.After(env.Deadline):
 		return errLate
 	case int(env.Partition) >= x.ring.Partitions():
