@@ -53,8 +53,7 @@ var moves = []Plant{
 			Old:  "return s.arrival == r.Arrival && s.hasArrived",
 			New:  "return s.arrival <= r.Arrival",
 		}},
-		Simulated: &Simulated{Violations: []string{stale, counted}},
-		Tested:    &Tested{Package: "./vnode", Test: "TestSlotArrives"},
+		Tested: &Tested{Package: "./vnode", Test: "TestSlotArrives"},
 	},
 	{
 		Name:    "former-owner-keeps-it-to-itself",

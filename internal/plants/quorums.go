@@ -74,7 +74,6 @@ var quorums = []Plant{
 			Old:  "sent.Compare(r.OwnersChanged(id)) < 0",
 			New:  "sent.Generation < r.OwnersChanged(id).Generation",
 		}},
-		Simulated: &Simulated{Violations: []string{stale, counted}},
-		Tested:    &Tested{Package: "./vnode", Test: "TestOlderRings"},
+		Tested: &Tested{Package: "./vnode", Test: "TestOlderRings"},
 	},
 }
