@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -15,7 +16,13 @@ import (
 	"github.com/ringd/ringd/jepsen/internal/hosts"
 )
 
-func TestMain(m *testing.M) { proctest.Main(m) }
+func TestMain(m *testing.M) {
+	if os.Getenv(visitorVariable) != "" {
+		visit()
+		return
+	}
+	proctest.Main(m)
+}
 
 // The exit codes of ringctl. "ringctl help exit-codes" explains them.
 const (
@@ -95,11 +102,23 @@ func waitWhole(members []*member) {
 
 // status has the fields of "ringctl status -o json" that the tests need.
 type status struct {
-	HasOwners bool `json:"has_owners"`
+	ClusterID string `json:"cluster_id"`
+	Leader    string `json:"leader"`
+	HasOwners bool   `json:"has_owners"`
 	Members   []struct {
 		Name     string `json:"name"`
+		GRPC     string `json:"grpc_address"`
 		Liveness string `json:"liveness"`
 	} `json:"members"`
+}
+
+// addrs returns the members' addresses, in the order of their names.
+func (s status) addrs() []string {
+	var addrs []string
+	for _, m := range s.Members {
+		addrs = append(addrs, m.GRPC)
+	}
+	return addrs
 }
 
 func (s status) alive() int {

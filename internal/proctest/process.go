@@ -125,6 +125,18 @@ func At(name string, at Endpoints) *Process {
 func (p *Process) Start(args ...string) {
 	p.t.Helper()
 	p.begin(args)
+	p.WaitServing()
+}
+
+// Launch runs the process, and does not wait until it serves.
+func (p *Process) Launch() {
+	p.t.Helper()
+	p.begin(nil)
+}
+
+// WaitServing returns once the process serves. It fails the test if the process ends before that.
+func (p *Process) WaitServing() {
+	p.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), Within)
 	defer cancel()
 	if err := p.Serving(ctx); err != nil {
