@@ -86,17 +86,19 @@ func (t *topology) refresh(ctx context.Context) {
 		}
 	}
 	var tried []*endpoint
-	for len(tried) < refreshAsksMax {
+	fetched := false
+	for !fetched && len(tried) < refreshAsksMax {
 		e := t.current.Load().pickAny(t.c.now(), tried)
 		if e == nil || ctx.Err() != nil {
 			break
 		}
 		tried = append(tried, e)
-		if t.fetch(ctx, e) == nil {
-			break
-		}
+		fetched = t.fetch(ctx, e) == nil
 	}
 	wg.Wait()
+	if !fetched {
+		t.reresolve()
+	}
 	t.rebuild()
 }
 
