@@ -13,7 +13,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// The calls that members make to each other. The answer to all but callClaim contains the agreed state.
+// The calls that members make to each other. The answer to all but callClaim and callKeys contains the agreed state.
 const (
 	callJoin      = "join"      // a new member asks to be added to the cluster
 	callReturn    = "return"    // a member that has restarted asks how often it has started
@@ -21,6 +21,7 @@ const (
 	callApply     = "apply"     // a member sends a command to the leader
 	callClaim     = "found"     // a member without a cluster asks another one whether it may begin one
 	callRecovered = "recovered" // a member sends its state, and asks for a newer one
+	callKeys      = "keys"      // a member asks for the fingerprints of the gossip keys
 )
 
 // question is the body of a call. Most fields belong to one kind of call.
@@ -65,6 +66,8 @@ type answer struct {
 	Name  string     `json:"name,omitempty"`
 	Role  state.Role `json:"role,omitempty"`
 	Leads []string   `json:"leads,omitempty"`
+	// From and Keys answer callKeys.
+	Keys KeyReport `json:"keys,omitzero"`
 	// State is the state of the member that answers.
 	State json.RawMessage `json:"state,omitempty"`
 	// Roles is the result of Node.Roles at the answering member.
@@ -207,6 +210,8 @@ func (n *Node) answer(ctx context.Context, kind string, body []byte) (answer, er
 				g.setAddress(q.From, q.GRPC, q.Starts)
 			}
 		}
+	case callKeys:
+		return answer{From: n.id, Keys: n.keyReport()}, nil
 	case callState, callRecovered:
 	default:
 		return answer{}, replica.Invalid("kind", "%q is no call that this member knows", kind)

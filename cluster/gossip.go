@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"log"
 	"log/slog"
 	"maps"
 	"math/rand/v2"
@@ -12,7 +13,9 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+	"golang.org/x/time/rate"
 
+	"github.com/ringd/ringd/cluster/gossipwire"
 	"github.com/ringd/ringd/internal/clock"
 	"github.com/ringd/ringd/ring"
 )
@@ -47,6 +50,10 @@ type gossip struct {
 	log     *slog.Logger
 	changed func()          // called after a member came, went or moved
 	seeds   func() []string // returns addresses where there may be members that are not in peers
+	// isMember reports whether the agreed state names a node.
+	isMember func(ring.MemberID) bool
+	// keyWarning limits the warnings about wrong keys.
+	keyWarning rate.Sometimes
 	// clocks compares this member's clock with those of the members that answer pings.
 	clocks clock.Comparison
 	// updating serializes calls of memberlist's UpdateNode.
@@ -59,6 +66,8 @@ type gossip struct {
 		dirty bool                   // peers has changed since the last call of changedPeers
 		// versions holds the log version that each other member has last gossiped.
 		versions map[ring.MemberID]uint64
+		// strangers holds the nodes that were admitted although isMember was false.
+		strangers map[ring.MemberID]bool
 	}
 }
 
@@ -68,7 +77,8 @@ type gossipConfig struct {
 	clusterID string
 	bind      string // host:port
 	advertise string // the host that others use; if empty, that of bind
-	key       []byte
+	keys      func() gossipwire.Keyring
+	isMember  func(ring.MemberID) bool
 	local     meta
 	known     map[ring.MemberID]Peer
 	log       *slog.Logger
@@ -89,17 +99,18 @@ func startGossip(c gossipConfig) (*gossip, error) {
 	if err != nil {
 		return nil, fmt.Errorf("gossip address %q: the port is no number from 0 to 65535", c.bind)
 	}
-	switch len(c.key) {
-	case 0, 16, 24, 32:
-	default:
-		return nil, fmt.Errorf("the gossip key has %d bytes: it is an AES key, of 16, 24 or 32", len(c.key))
+	for _, key := range c.keys() {
+		if len(key) > 0 && memberlist.ValidateKey(key) != nil {
+			return nil, fmt.Errorf("the gossip key has %d bytes: it is an AES key, of 16, 24 or 32", len(key))
+		}
 	}
-	g := &gossip{self: c.self, log: c.log, changed: c.changed, seeds: c.seeds}
+	g := &gossip{self: c.self, log: c.log, changed: c.changed, seeds: c.seeds, isMember: c.isMember}
+	g.keyWarning.Interval = time.Minute
 	g.mu.local, g.mu.peers = c.local, maps.Clone(c.known)
 	if g.mu.peers == nil {
 		g.mu.peers = make(map[ring.MemberID]Peer)
 	}
-	g.mu.versions = make(map[ring.MemberID]uint64)
+	g.mu.versions, g.mu.strangers = make(map[ring.MemberID]uint64), make(map[ring.MemberID]bool)
 	m := memberlist.DefaultLANConfig()
 	m.Name = c.self.String()
 	m.BindPort, m.AdvertisePort = int(port), int(port)
@@ -111,23 +122,20 @@ func startGossip(c gossipConfig) (*gossip, error) {
 			return nil, fmt.Errorf("the address to advertise, %q: %w", c.advertise, err)
 		}
 	}
-	m.Label = c.clusterID // memberlist drops packets with another label
-	m.SecretKey = c.key
 	m.TCPTimeout = gossipDial
 	// With any time above 0, a dead member may come back at another address at once.
 	m.DeadNodeReclaimTime = time.Nanosecond
-	m.Delegate, m.Events, m.Ping = g, g, g
-	m.LogOutput = gossipLog{c.log}
+	m.Delegate, m.Events, m.Ping, m.Alive = g, g, g, g
+	m.Logger = log.New(gossipLog{c.log}, "", 0)
 	if c.tune != nil {
 		c.tune(m)
 	}
 	if m.Transport == nil {
-		transport, err := newGossipTransport(m, c.admit)
-		if err != nil {
+		if m.Transport, err = gossipwire.Listen(m); err != nil {
 			return nil, fmt.Errorf("gossip on %s: %w", c.bind, err)
 		}
-		m.Transport = transport
 	}
+	gossipwire.Wrap(m, gossipwire.Config{Label: c.clusterID, Keys: c.keys, Admit: c.admit, Refused: g.logRefusal})
 	if g.list, err = memberlist.Create(m); err != nil {
 		_ = m.Transport.Shutdown()
 		return nil, fmt.Errorf("gossip on %s: %w", c.bind, err)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/ringd/ringd/cluster/gossipwire"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/ring"
 )
@@ -42,6 +43,12 @@ func (c cutTransport) DialAddressTimeout(a memberlist.Address, timeout time.Dura
 	return c.DialTimeout(a.Addr, timeout)
 }
 
+func keysOf(key []byte) func() gossipwire.Keyring {
+	return func() gossipwire.Keyring { return gossipwire.Keyring{key} }
+}
+
+func noMember(ring.MemberID) bool { return false }
+
 // gossiper is a gossip with the changes that it reported.
 type gossiper struct {
 	*gossip
@@ -54,7 +61,7 @@ func newGossiper(t *testing.T, id ring.MemberID, clusterID string, key []byte, k
 	g := &gossiper{change: make(chan struct{}, 1)}
 	var err error
 	g.gossip, err = startGossip(gossipConfig{
-		self: id, clusterID: clusterID, bind: "127.0.0.1:0", key: key, known: known, log: slog.New(slog.DiscardHandler),
+		self: id, clusterID: clusterID, bind: "127.0.0.1:0", keys: keysOf(key), isMember: noMember, known: known, log: slog.New(slog.DiscardHandler),
 		local: meta{Format: metaFormat, GRPC: id.String() + ":1"}, seeds: func() []string { return nil },
 		changed: func() {
 			select {
@@ -151,10 +158,10 @@ func TestGossipSettings(t *testing.T) {
 		gossipConfig
 		want string
 	}{
-		"key":       {gossipConfig{bind: "127.0.0.1:0", key: make([]byte, 15)}, "the gossip key has 15 bytes"},
+		"key":       {gossipConfig{bind: "127.0.0.1:0", keys: keysOf(make([]byte, 15))}, "the gossip key has 15 bytes"},
 		"no port":   {gossipConfig{bind: "127.0.0.1"}, "missing port"},
 		"port":      {gossipConfig{bind: "127.0.0.1:70000"}, "0 to 65535"},
-		"advertise": {gossipConfig{bind: "127.0.0.1:0", advertise: "no host"}, "to advertise"},
+		"advertise": {gossipConfig{bind: "127.0.0.1:0", keys: keysOf(nil), advertise: "no host"}, "to advertise"},
 	} {
 		if _, err := startGossip(c.gossipConfig); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v", name, err)
@@ -178,7 +185,7 @@ func TestGossipConnections(t *testing.T) {
 	came := make(chan net.Conn, 2)
 	g, err := startGossip(gossipConfig{
 		self: memberID(1), clusterID: "c", bind: "127.0.0.1:0", log: slog.New(slog.DiscardHandler), changed: func() {},
-		seeds: func() []string { return nil }, admit: func(c net.Conn) { came <- c },
+		seeds: func() []string { return nil }, keys: keysOf(nil), admit: func(c net.Conn) { came <- c },
 	})
 	if err != nil {
 		t.Fatal(err)

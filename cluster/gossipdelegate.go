@@ -115,7 +115,7 @@ func (g *gossip) LocalState(bool) []byte { return nil }
 // MergeRemoteState implements memberlist.Delegate.
 func (g *gossip) MergeRemoteState([]byte, bool) {}
 
-// gossipLog writes what memberlist logs at level debug. Its lines begin with a time and a level, which
+// gossipLog writes what memberlist logs at level debug. Its lines begin with a level, which
 // gossipLog leaves out.
 type gossipLog struct{ log *slog.Logger }
 

@@ -47,10 +47,11 @@ type Config struct {
 	// GRPC and HTTP are the addresses at which others reach this member. Gossip is the address to listen on.
 	// GossipAdvertise is the host that gossip tells the others. If it is empty, that is the host of Gossip.
 	GRPC, HTTP, Gossip, GossipAdvertise string
-	GossipKey                           []byte
 	// CheckCaller, if set, gets the context of HandleCall. It returns an error unless the caller has proven to be the
 	// member with the given name, or some member if name is empty.
 	CheckCaller func(ctx context.Context, name string) error
+	// GossipKey encrypts gossip until the agreed state has a key. It may be empty.
+	GossipKey []byte
 	// GossipConn is called with each connection that gossip accepts, and may close it at any time. With nil,
 	// nothing limits the connections.
 	GossipConn func(net.Conn)
@@ -204,7 +205,7 @@ func (n *Node) Start(ctx context.Context) error {
 	}
 	g, err := startGossip(gossipConfig{
 		self: n.id, clusterID: n.config.Dir.ClusterID(), bind: n.config.Gossip, advertise: n.config.GossipAdvertise,
-		key: n.config.GossipKey, admit: n.config.GossipConn, known: known, log: n.log, changed: n.notify, seeds: n.seeds,
+		keys: n.keyring, isMember: n.isMember, admit: n.config.GossipConn, known: known, log: n.log, changed: n.notify, seeds: n.seeds,
 		local: meta{Format: metaFormat, GRPC: n.config.GRPC, HTTP: n.config.HTTP, Starts: n.starts.Load()},
 		tune:  n.config.tuneGossip,
 	})
@@ -212,6 +213,7 @@ func (n *Node) Start(ctx context.Context) error {
 		return err
 	}
 	n.gossip.Store(g)
+	n.logKeySource()
 	if n.isGateway() {
 		n.running.Go(n.follow)
 	} else {
@@ -221,6 +223,7 @@ func (n *Node) Start(ctx context.Context) error {
 		n.running.Go(n.keepLog)
 		n.running.Go(n.keepServers)
 		n.running.Go(n.depart)
+		n.running.Go(n.keepGossipKeys)
 	}
 	n.running.Go(func() { g.rejoin(n.ctx) })
 	n.running.Go(n.findMembers)
@@ -242,6 +245,9 @@ func (n *Node) bootstrap() error {
 	s.Accounts = n.config.Accounts
 	if err := s.CheckFitsAccounts(n.member()); err != nil {
 		return err
+	}
+	if s.NeedsGossipKey() {
+		s.GossipKeys = state.FirstGossipKeys(newGossipKey())
 	}
 	if err := n.serve(s); err != nil {
 		return err

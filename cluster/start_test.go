@@ -77,7 +77,7 @@ func TestStartIsCountedOnce(t *testing.T) {
 			}
 		}
 		c.tuneGossip = func(m *memberlist.Config) {
-			wantEqual(t, "gossip's settings", []any{m.SecretKey, m.Label, m.AdvertiseAddr}, []any{key, c.Dir.ClusterID(), "127.0.0.1"})
+			wantEqual(t, "gossip's address", m.AdvertiseAddr, "127.0.0.1")
 		}
 	})
 	joined := h.node.State().Members[h.node.ID()]
@@ -105,7 +105,8 @@ func TestStartIsCountedOnce(t *testing.T) {
 	wantEqual(t, "the member after its start", h.node.State().Members[want.ID], want)
 	wantEqual(t, "record", h.dir.starts(), state.StartRecord{Count: 1})
 	wantEqual(t, "metadata", string(h.node.gossip.Load().NodeMeta(512)), `{"f":1,"g":"idle:1","h":"idle:11","s":1}`)
-	check(t, must(net.Dial("tcp", want.Gossip)).Close())
+	_, err := newGossiper(t, memberID(9), h.dir.ClusterID(), key, nil).list.Join([]string{want.Gossip})
+	wantEqual(t, "gossip with the key and the cluster's id", err, nil)
 	select {
 	case <-accepted:
 	case <-within(t).Done():

@@ -49,7 +49,7 @@ func (s *State) changeAccounts(c account.Change) error {
 func (s *State) membersWhere(c Capability, has bool) string {
 	var names []string
 	for _, m := range s.Members {
-		if !m.Gone && m.Capabilities.has(c) == has {
+		if !m.Gone && m.Capabilities.Has(c) == has {
 			names = append(names, m.Name)
 		}
 	}
@@ -61,11 +61,11 @@ func (s *State) membersWhere(c Capability, has bool) string {
 // cluster's accounts, or m relies on accounts that are off.
 func (s *State) CheckFitsAccounts(m Member) error {
 	switch enabled := s.AccountSet().Enabled; {
-	case s.Accounts != nil && !m.Capabilities.has(CapabilityAccounts):
+	case s.Accounts != nil && !m.Capabilities.Has(CapabilityAccounts):
 		return replica.Errorf(replica.KindPrecondition, "the cluster has accounts, and member %s runs a release without them: upgrade it", m.Name)
-	case enabled && !m.Capabilities.has(CapabilityTLSOnly):
+	case enabled && !m.Capabilities.Has(CapabilityTLSOnly):
 		return replica.Errorf(replica.KindPrecondition, "accounts are on, and member %s would accept connections without TLS: start it with --tls-dir, and without --tls-transition", m.Name)
-	case !enabled && m.Capabilities.has(CapabilityExposed):
+	case !enabled && m.Capabilities.Has(CapabilityExposed):
 		return replica.Errorf(replica.KindPrecondition, "other hosts can reach member %s, and accounts are off: begin a new cluster with --admin-password-file, switch accounts on in an existing one with \"ringctl accounts enable\", or allow it with --insecure", m.Name)
 	}
 	return nil

@@ -35,7 +35,7 @@ func CapabilitiesOf(wireVersion uint32) Capabilities {
 	if wireVersion < shedSince {
 		return firstCapabilities
 	}
-	return firstCapabilities.With(CapabilityShed).With(CapabilityAccounts)
+	return firstCapabilities.With(CapabilityShed).With(CapabilityAccounts).With(CapabilityGossipKeys)
 }
 
 // Names returns the names one by one.
@@ -53,7 +53,8 @@ func (c Capabilities) With(more Capability) Capabilities {
 	return Capabilities(strings.Join(slices.Compact(names), ","))
 }
 
-func (c Capabilities) has(one Capability) bool { return slices.Contains(c.Names(), string(one)) }
+// Has reports whether c contains a capability.
+func (c Capabilities) Has(one Capability) bool { return slices.Contains(c.Names(), string(one)) }
 
 // validate returns an error of KindInvalid if c is too long or out of order. It accepts names that this release
 // does not know, because later releases have more of them.
@@ -73,7 +74,7 @@ func (c Capabilities) validate() error {
 // Has reports whether all members have a capability, except for those that are gone for good.
 func (s *State) Has(c Capability) bool {
 	for _, m := range s.Members {
-		if !m.Gone && !m.Capabilities.has(c) {
+		if !m.Gone && !m.Capabilities.Has(c) {
 			return false
 		}
 	}

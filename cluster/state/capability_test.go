@@ -48,7 +48,7 @@ func TestCapabilities(t *testing.T) {
 	if got := CapabilitiesOf(4); got != "compared,copies,data-types,moves,rates" {
 		t.Errorf("the first release has %q", got)
 	}
-	if got := CapabilitiesOf(5); got != "accounts,compared,copies,data-types,moves,rates,shed" {
+	if got := CapabilitiesOf(5); got != "accounts,compared,copies,data-types,gossip-keys,moves,rates,shed" {
 		t.Errorf("version 5 has %q", got)
 	}
 	if got := Capabilities("").Names(); got != nil {

@@ -24,6 +24,7 @@ type Command struct {
 	CreateBucketType *replica.BucketType `json:"create_bucket_type,omitempty"`
 	UpdateBucketType *replica.BucketType `json:"update_bucket_type,omitempty"`
 	ChangeAccounts   *account.Change     `json:"change_accounts,omitempty"`
+	StepGossipKeys   *StepGossipKeys     `json:"step_gossip_keys,omitempty"`
 	UpdateSettings   *Settings           `json:"update_settings,omitempty"`
 	// TypeWas and SettingsWere optionally hold the values on which UpdateBucketType and UpdateSettings are based. If
 	// the current values differ, the update is refused with KindAborted.
@@ -107,6 +108,8 @@ func (s *State) carryOut(c Command) error {
 		return s.updateBucketType(c.TypeWas, *c.UpdateBucketType)
 	case c.ChangeAccounts != nil:
 		return s.changeAccounts(*c.ChangeAccounts)
+	case c.StepGossipKeys != nil:
+		return s.stepGossipKeys(*c.StepGossipKeys)
 	case c.UpdateSettings != nil:
 		return s.updateSettings(c.SettingsWere, *c.UpdateSettings)
 	}

@@ -130,6 +130,9 @@ func (s *State) addMember(m Member) error {
 	if err := m.Capabilities.validate(); err != nil {
 		return err
 	}
+	if err := s.shareGossipKeys(m); err != nil {
+		return err
+	}
 	if err := s.admitToAccounts(m); err != nil {
 		return err
 	}
@@ -188,6 +191,9 @@ func (s *State) startMember(c StartMember) error {
 		m.Zone, m.Weight = c.Zone, c.Weight
 	}
 	if err := m.Validate(); err != nil {
+		return err
+	}
+	if err := s.shareGossipKeys(m); err != nil {
 		return err
 	}
 	if err := s.admitToAccounts(m); err != nil {

@@ -32,6 +32,8 @@ type State struct {
 	Settings    Settings                      `json:"settings"`
 	// Accounts is nil until the first user or role is created. From then on, all members have CapabilityAccounts.
 	Accounts *account.Set `json:"accounts,omitempty"`
+	// GossipKeys is zero until the cluster makes a key. From then on, all members have CapabilityGossipKeys.
+	GossipKeys GossipKeys `json:"gossip_keys,omitzero"`
 	// Staged has the changes that the next commit carries out, by member.
 	Staged map[ring.MemberID]Change `json:"staged,omitempty"`
 	// Revision grows with every change that can lead to another plan. Changes of the ring are counted by its epoch
@@ -122,6 +124,9 @@ func (s *State) check() error {
 	}
 	if err := s.AccountSet().Check(); err != nil {
 		return fmt.Errorf("cluster: the state's accounts: %w", err)
+	}
+	if err := s.GossipKeys.check(); err != nil {
+		return fmt.Errorf("cluster: the state: %w", err)
 	}
 	if err := s.checkRecovery(); err != nil {
 		return err

@@ -21,7 +21,7 @@ func defineFlags(flags *pflag.FlagSet, c *member.Config) {
 	flags.StringVar(&c.Listen, "listen", c.Listen, "address for clients and members (gRPC); port 0 takes a free one")
 	flags.StringVar(&c.Advertise, "advertise", "", "address under which others reach --listen (default: the same; for 0.0.0.0, an address of the host)")
 	flags.StringVar(&c.Gossip, "gossip", "", "address for gossip, TCP and UDP (default: --listen's host, its port plus 1)")
-	flags.StringVar(&c.GossipKey, "gossip-key", "", "base64 of 16, 24 or 32 bytes that encrypt gossip; the same for all members")
+	flags.StringVar(&c.GossipKey, "gossip-key", "", "base64 of 16, 24 or 32 bytes that encrypt gossip until the key is rotated; the same for all members; not needed with TLS")
 	flags.StringVar(&c.HTTP, "http", "", "address for health, metrics and profiles (default: --listen's host, its port plus 2)")
 	flags.Var((*wholeNumber)(&c.ClientsMax), "clients-max", "most connections that clients may have; fewer if the process may open only few files (ulimit -n)")
 	flags.Var((*wholeNumber)(&c.ClientsPerAddress), "clients-per-address", "most connections that clients may have from one IP address of another host (default: half of all)")

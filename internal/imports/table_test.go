@@ -166,8 +166,13 @@ var table = []row{
 	{
 		folder: "cluster", clock: true,
 		why:     "cluster agrees on members, ring and bucket types; it knows neither the data nor the client's protocol, and its transport is handed to it",
-		within:  []string{"cluster/state", "cluster/account", "ring/...", "replica", "internal/clock"},
-		outside: []string{memberlist, raft, raftBolt, hclog, uuid},
+		within:  []string{"cluster/gossipwire", "cluster/state", "cluster/account", "ring/...", "replica", "internal/clock"},
+		outside: []string{memberlist, raft, raftBolt, hclog, uuid, xrate},
+	},
+	{
+		folder:  "cluster/gossipwire",
+		why:     "gossipwire encrypts and checks the messages of memberlist, and does not know where its keys come from",
+		outside: []string{memberlist},
 	},
 	{
 		folder: "api/...", clock: true,

@@ -27,7 +27,7 @@ type Config struct {
 	Listen, Advertise string
 	// Gossip is the address for gossip. By default, its port is one above that of Listen.
 	Gossip string
-	// GossipKey is the key that encrypts gossip, in base64. If it is empty, gossip is not encrypted.
+	// GossipKey is the key that encrypts gossip, in base64, until the agreed state has a key. It may be empty.
 	GossipKey string
 	// HTTP is the address for health checks and metrics. By default, its port is two above that of Listen.
 	HTTP string

@@ -1,0 +1,62 @@
+package cluster
+
+import (
+	"errors"
+	"fmt"
+	"net"
+
+	"github.com/hashicorp/memberlist"
+
+	"github.com/ringd/ringd/cluster/gossipwire"
+	"github.com/ringd/ringd/ring"
+)
+
+// strangersMax bounds the nodes that gossip admits although this member's copy of the agreed state does not name
+// them. A member that has just joined is such a node for a moment. If it is refused, rejoin finds it later.
+const strangersMax = 64
+
+var _ memberlist.AliveDelegate = (*gossip)(nil)
+
+// NotifyAlive implements memberlist.AliveDelegate. Memberlist ignores a node if the result is an error. Without
+// this check, each made-up name would be remembered and dialed for ever.
+func (g *gossip) NotifyAlive(n *memberlist.Node) error {
+	id, err := ring.ParseMemberID(n.Name)
+	switch {
+	case err != nil || id.String() != n.Name:
+		return errors.New("its name is no member id")
+	case n.Addr.To16() == nil || len(n.Meta) > memberlist.MetaMaxSize:
+		return errors.New("its address or its metadata has the wrong length")
+	case id == g.self || g.isMember(id):
+		return nil
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for stranger := range g.mu.strangers {
+		if g.isMember(stranger) {
+			delete(g.mu.strangers, stranger)
+		}
+	}
+	if !g.mu.strangers[id] && len(g.mu.strangers) >= strangersMax {
+		return fmt.Errorf("it is not in the agreed state, and %d such nodes were admitted already", strangersMax)
+	}
+	g.mu.strangers[id] = true
+	return nil
+}
+
+// logRefusal logs why a message was dropped. Only a wrong key needs the attention of a person.
+func (g *gossip) logRefusal(from net.Addr, reason error) {
+	if !errors.Is(reason, gossipwire.ErrKey) {
+		g.log.Debug("gossip: a message was dropped", "from", from, "error", reason)
+		return
+	}
+	g.keyWarning.Do(func() {
+		g.log.Warn(`gossip is refused because of its key: "ringctl gossip-key list" shows the keys of all members`, "from", from, "error", reason)
+	})
+}
+
+// isMember reports whether the agreed state names a member, also as a former one.
+func (n *Node) isMember(id ring.MemberID) bool {
+	s := n.State()
+	_, ok := s.Members[id]
+	return ok || s.Removed[id]
+}

@@ -1,0 +1,118 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"net"
+	"slices"
+	"sync"
+
+	"github.com/ringd/ringd/cluster/gossipwire"
+	"github.com/ringd/ringd/cluster/state"
+)
+
+// KeyReport is what a member tells others about its gossip keys. It contains no key.
+type KeyReport struct {
+	Step state.KeyStep `json:"step"`
+	// Fingerprints identify the keys that the member accepts. It sends with the first.
+	Fingerprints []string `json:"fingerprints"`
+}
+
+// MemberKeys is the answer of one member to the question for its gossip keys.
+type MemberKeys struct {
+	Member state.Member
+	// KeyReport is empty if Err is set.
+	KeyReport
+	Err error
+	// Down is true if the member did not answer, and gossip does not see it either.
+	Down bool
+}
+
+// keyring returns the keys with which this member gossips now.
+func (n *Node) keyring() gossipwire.Keyring { return n.State().GossipKeys.Keyring(n.config.GossipKey) }
+
+// fingerprint identifies a key without giving it away.
+func fingerprint(key []byte) string {
+	if len(key) == 0 {
+		return "unencrypted"
+	}
+	sum := sha256.Sum256(key)
+	return hex.EncodeToString(sum[:8])
+}
+
+func (n *Node) keyReport() KeyReport {
+	keys := n.State().GossipKeys
+	r := KeyReport{Step: keys.KeyStep}
+	for _, key := range keys.Keyring(n.config.GossipKey) {
+		r.Fingerprints = append(r.Fingerprints, fingerprint(key))
+	}
+	return r
+}
+
+// GossipKeys asks all members for their gossip keys, except those that are gone for good. The result is sorted by
+// name.
+func (n *Node) GossipKeys(ctx context.Context) []MemberKeys {
+	var out []MemberKeys
+	for _, m := range n.State().Members {
+		if !m.Gone {
+			out = append(out, MemberKeys{Member: m})
+		}
+	}
+	slices.SortFunc(out, func(a, b MemberKeys) int { return cmp.Compare(a.Member.Name, b.Member.Name) })
+	alive := n.Alive()
+	var all sync.WaitGroup
+	for i := range out {
+		all.Go(func() {
+			m := &out[i]
+			m.KeyReport, m.Err = n.askForKeys(ctx, m.Member)
+			m.Down = m.Err != nil && !alive[m.Member.ID]
+		})
+	}
+	all.Wait()
+	return out
+}
+
+func (n *Node) askForKeys(ctx context.Context, m state.Member) (KeyReport, error) {
+	if m.ID == n.id {
+		return n.keyReport(), nil
+	}
+	if !m.Capabilities.Has(state.CapabilityGossipKeys) {
+		return KeyReport{}, errors.New("it runs an earlier release, which does not tell its key")
+	}
+	addr, ok := n.Resolve(m.ID)
+	if !ok {
+		return KeyReport{}, errors.New("its address is not known")
+	}
+	a, err := n.ask(ctx, addr, callKeys, question{})
+	if err != nil {
+		return KeyReport{}, err
+	}
+	if a.From != m.ID {
+		return KeyReport{}, errors.New("another member has its address now")
+	}
+	return a.Keys, nil
+}
+
+// logKeySource tells the operator if the gossip key is not what the flags suggest.
+func (n *Node) logKeySource() {
+	keys := n.State().GossipKeys
+	if keys.Stage == state.KeyAlone && len(n.config.GossipKey) > 0 {
+		n.log.Info("--gossip-key is not used and can be left out: the cluster keeps its gossip key itself", "fingerprint", fingerprint(keys.Key))
+	}
+	requiresTLS := n.config.Capabilities.Has(state.CapabilityTLSOnly)
+	if requiresTLS && keys.Rotation == 0 && len(n.config.GossipKey) == 0 {
+		n.log.Warn("gossip is not encrypted yet: the cluster makes a key once all members require TLS")
+	}
+	if keys.Rotation > 0 && !requiresTLS && !isLoopback(n.config.GRPC) {
+		n.log.Warn("the gossip key may travel unencrypted between this member and others: switch the cluster to TLS")
+	}
+}
+
+// isLoopback reports whether only this host can reach a host:port.
+func isLoopback(addr string) bool {
+	host, _, err := net.SplitHostPort(addr)
+	return err == nil && (host == "localhost" || net.ParseIP(host).IsLoopback())
+}

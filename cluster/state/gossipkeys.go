@@ -1,0 +1,133 @@
+package state
+
+import "github.com/ringd/ringd/replica"
+
+// CapabilityGossipKeys says that a member can read State.GossipKeys and Command.StepGossipKeys.
+const CapabilityGossipKeys Capability = "gossip-keys"
+
+// GossipKeyBytes is the length of the keys in GossipKeys, which are keys of AES-256.
+const GossipKeyBytes = 32
+
+// KeyStage says how far the rotation of a gossip key has come. Two members understand each other as long as they
+// are at most one stage apart.
+type KeyStage int
+
+// The stages of a rotation, in order.
+const (
+	KeyAccepted KeyStage = iota + 1 // members send with the old key, and accept both
+	KeyUsed                         // members send with the new key, and accept both
+	KeyAlone                        // the old key is forgotten, and the rotation is complete
+)
+
+// KeyStep names one stage of one rotation.
+type KeyStep struct {
+	// Rotation counts the keys that the agreed state has had.
+	Rotation uint64   `json:"rotation"`
+	Stage    KeyStage `json:"stage"`
+}
+
+// Rotating reports whether a rotation is under way.
+func (s KeyStep) Rotating() bool { return s.Stage == KeyAccepted || s.Stage == KeyUsed }
+
+// GossipKeys holds the keys that encrypt gossip. With the zero value, each member uses the key that it was started
+// with, if any. That key never enters the agreed state.
+type GossipKeys struct {
+	KeyStep
+	// Key is the newest key.
+	Key []byte `json:"key"`
+	// Old is the key that a rotation under way replaces. It is empty in the first rotation.
+	Old []byte `json:"old,omitempty"`
+	// Exposed is true if Key may have travelled between members without TLS.
+	Exposed bool `json:"exposed,omitempty"`
+}
+
+// FirstGossipKeys returns the keys of a cluster that has a key from its beginning.
+func FirstGossipKeys(key []byte) GossipKeys {
+	return GossipKeys{KeyStep: KeyStep{Rotation: 1, Stage: KeyAlone}, Key: key}
+}
+
+// Keyring returns the keys that a member accepts, given the key that it was started with. The member sends with the
+// first. An empty key stands for gossip without encryption.
+func (k GossipKeys) Keyring(startedWith []byte) [][]byte {
+	old := k.Old
+	if len(old) == 0 {
+		old = startedWith
+	}
+	switch k.Stage {
+	case KeyAccepted:
+		return [][]byte{old, k.Key}
+	case KeyUsed:
+		return [][]byte{k.Key, old}
+	case KeyAlone:
+		return [][]byte{k.Key}
+	}
+	return [][]byte{startedWith}
+}
+
+// check returns an error if an invariant does not hold.
+func (k GossipKeys) check() error {
+	keyBytes, oldBytes := 0, 0
+	if k.Rotation > 0 {
+		keyBytes = GossipKeyBytes
+	}
+	if k.Rotation > 1 && k.Rotating() {
+		oldBytes = GossipKeyBytes
+	}
+	if (k.Rotation > 0) != (k.Rotating() || k.Stage == KeyAlone) || len(k.Key) != keyBytes || len(k.Old) != oldBytes {
+		return replica.Invalid("gossip_keys", "have %d and %d bytes, which does not fit stage %d of rotation %d", len(k.Key), len(k.Old), k.Stage, k.Rotation)
+	}
+	return nil
+}
+
+// StepGossipKeys takes the rotation under way to its next stage. If there is none, it begins one.
+type StepGossipKeys struct {
+	// From is the step on which the command is based. At any other, the command is refused with KindAborted.
+	From KeyStep `json:"from"`
+	// Key is the new key of a rotation that begins.
+	Key []byte `json:"key,omitempty"`
+}
+
+func (s *State) stepGossipKeys(c StepGossipKeys) error {
+	if err := s.CheckKeepsGossipKeys(); err != nil {
+		return err
+	}
+	k := &s.GossipKeys
+	switch {
+	case k.KeyStep != c.From:
+		return replica.Errorf(replica.KindAborted, "the gossip keys have changed in the meantime")
+	case k.Stage == KeyAccepted:
+		k.Stage = KeyUsed
+	case k.Stage == KeyUsed:
+		k.Stage, k.Old = KeyAlone, nil
+	default:
+		*k = GossipKeys{KeyStep: KeyStep{Rotation: k.Rotation + 1, Stage: KeyAccepted}, Key: c.Key, Old: k.Key, Exposed: !s.Has(CapabilityTLSOnly)}
+	}
+	return k.check()
+}
+
+// CheckKeepsGossipKeys returns an error of KindPrecondition unless all members can take their keys from the state.
+func (s *State) CheckKeepsGossipKeys() error {
+	if old := s.membersWhere(CapabilityGossipKeys, false); old != "" {
+		return replica.Errorf(replica.KindPrecondition, "some members run a release that can't rotate the gossip key: first upgrade %s", old)
+	}
+	return nil
+}
+
+// NeedsGossipKey reports whether the cluster should make a new key by itself: all members require TLS, and the state has
+// no key that TLS has always protected.
+func (s *State) NeedsGossipKey() bool {
+	k := s.GossipKeys
+	return !k.Rotating() && (k.Rotation == 0 || k.Exposed) && s.Has(CapabilityTLSOnly) && s.Has(CapabilityGossipKeys)
+}
+
+// shareGossipKeys notes that a member which joins or starts gets the keys. It refuses a member that can't use them.
+func (s *State) shareGossipKeys(m Member) error {
+	switch {
+	case s.GossipKeys.Rotation == 0:
+	case !m.Capabilities.Has(CapabilityGossipKeys):
+		return replica.Errorf(replica.KindPrecondition, "the cluster keeps its gossip key itself, and member %s runs a release that can't use it: upgrade it", m.Name)
+	case !m.Capabilities.Has(CapabilityTLSOnly):
+		s.GossipKeys.Exposed = true
+	}
+	return nil
+}
