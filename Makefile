@@ -30,6 +30,16 @@ HOURS ?= 1
 # How many runs "make sim" simulates. Their seeds are SEED, SEED+1, and so on.
 RUNS ?= 1000
 
+# What "make dist" builds: a commit or tag, and systems such as linux/amd64,linux/arm64 (empty is all).
+# MAINTAINER is written into the packages, as NAME <ADDRESS>.
+COMMIT ?= HEAD
+TARGETS ?=
+MAINTAINER ?=
+RELEASE = -commit "$(COMMIT)" $(if $(TARGETS),-targets "$(TARGETS)") $(if $(MAINTAINER),-maintainer "$(MAINTAINER)")
+
+# In a git clone, the programs get their version even if GOFLAGS turns that off.
+STAMP = $(shell git rev-parse HEAD >/dev/null 2>&1 && echo -buildvcs=auto)
+
 LINT := $(GO) tool -modfile=tools/lint/go.mod
 BUF := $(GO) tool -modfile=tools/generate/go.mod buf
 
@@ -51,15 +61,23 @@ LONG := $(PARALLEL) -timeout 20m
 
 .DEFAULT_GOAL := help
 .PHONY: help run build test test-all race lint generate bench bench-test bench-peers bench-growth sim jepsen soak
+.PHONY: install dist deploy-test example-test check-dist check-package check-image check-go-install
 
 help: ## show this text
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 run: build ## a cluster on this machine until Ctrl-C (NODES, DEV_DIR, BASE_PORT)
 	./bin/ringd dev --nodes $(NODES) --dir $(DEV_DIR) --base-port $(BASE_PORT)
 
 build: ## bin/ringd and bin/ringctl
-	$(GO) build -o bin/ ./cmd/ringd ./cmd/ringctl
+	$(GO) build $(STAMP) -o bin/ ./cmd/ringd ./cmd/ringctl
+
+install: ## ringd and ringctl, into ~/go/bin (GOBIN)
+	$(GO) install $(STAMP) ./cmd/ringd ./cmd/ringctl
+
+dist: ## archives, packages and the image's contents in dist/, from a commit (COMMIT, TARGETS, MAINTAINER)
+	rm -rf dist
+	$(GO) run -C deploy ./release $(RELEASE)
 
 test: ## the tests that don't take long; some need root, to cut networks and to mount file systems
 	$(GO) test -short $(PARALLEL) ./...
@@ -97,6 +115,27 @@ bench-peers: build ## ringd beside etcd, Redis, NATS and Olric, in turn; takes h
 
 bench-growth: build ## how ringd's costs grow, and its limits (ARGS="--tables keys,overload")
 	cd bench && $(GO) run . growth $(ARGS)
+
+# deploy/ is a module of its own, too. Its tests run the programs in bin/.
+deploy-test: build ## lint and tests of deploy/: packaging, manifests, compose file
+	cd deploy && $(GO) vet ./... && $(GO) mod tidy -diff
+	staticcheck=$$($(LINT) -n staticcheck) && cd deploy && "$$staticcheck" ./...
+	cd deploy && $(GO) test -count=1 $(PARALLEL) ./...
+
+example-test: build ## the tests of the client in examples/node; needs Node and npm
+	cd examples/node && npm ci --ignore-scripts --no-audit --no-fund && npm test
+
+check-dist: ## build the release twice and compare (TARGETS; COLD=1 compiles everything again)
+	deploy/check/dist.sh $(RELEASE)
+
+check-package: ## install, upgrade and purge the Debian package (FROM, MIRROR); needs root and debootstrap
+	deploy/check/package.sh
+
+check-image: ## build the image and run a member in it; needs root and buildah
+	deploy/check/image.sh
+
+check-go-install: ## go install from this clone's git URL, and use the programs; needs root and curl
+	deploy/check/go-install.sh
 
 sim: ## simulated runs of the step machines, each decided by its seed (RUNS, SEED)
 	$(GO) test ./internal/sim -run '^TestRuns$$' -count=1 -timeout 0 -v -sim.runs $(RUNS) -sim.seed $(SEED) -sim.workers 2

@@ -1,0 +1,9 @@
+// Command release builds the files of a release from one commit: archives, Debian and RPM packages, lists of their
+// contents, checksums, and the contents of the container image. "make dist" runs it.
+//
+// The same commit and the same release of Go give the same bytes. For that, the programs are built in a fresh
+// clone, and every file gets the time of the commit.
+//
+// The unit, the configuration and the packages' scripts come from deploy/linux in the working tree. So it can also
+// package a commit that has none, to try an upgrade.
+package main

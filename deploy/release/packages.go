@@ -1,0 +1,91 @@
+package main
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+
+	"github.com/goreleaser/nfpm/v2"
+	"github.com/goreleaser/nfpm/v2/deb"
+	"github.com/goreleaser/nfpm/v2/files"
+	"github.com/goreleaser/nfpm/v2/rpm"
+)
+
+const description = `replicated key-value store
+ringd keeps data writable while machines and networks fail. This package has
+the server ringd, its systemd unit, and the command-line client ringctl.`
+
+// format is a kind of package, and what is special about the systems that use it.
+type format struct {
+	packager nfpm.Packager
+	useradd  string // the package that has this command
+	zshDir   string // where zsh looks for completion scripts
+}
+
+var formats = []format{
+	{deb.Default, "passwd", "/usr/share/zsh/vendor-completions"},
+	{rpm.DefaultRPM, "shadow-utils", "/usr/share/zsh/site-functions"},
+}
+
+// writePackages writes a package in each format. It has the given contents, the unit and the configuration.
+func (r *release) writePackages(t target, contents []file) error {
+	staged, err := os.MkdirTemp("", "ringd-package-") // nfpm reads contents from the disk only
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(staged)
+	if err := writeFiles(staged, contents...); err != nil {
+		return err
+	}
+	for _, f := range formats {
+		info := r.describe(t, f)
+		for _, c := range contents {
+			info.Contents = append(info.Contents, content(files.TypeFile, filepath.Join(staged, c.name), f.destination(c), c.mode))
+		}
+		var packed bytes.Buffer
+		if err := f.packager.Package(info, &packed); err != nil {
+			return err
+		}
+		if err := writeFiles(r.out, file{f.packager.ConventionalFileName(info), readable, packed.Bytes()}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// destination returns the path at which c is installed.
+func (f format) destination(c file) string {
+	if dir, name := filepath.Split(c.name); dir == "usr/share/zsh/" {
+		return filepath.Join(f.zshDir, name)
+	}
+	return "/" + c.name
+}
+
+// describe returns the description of a package with the files of deploy/linux.
+func (r *release) describe(t target, f format) *nfpm.Info {
+	linux := func(name string) string { return filepath.Join(r.repository, "deploy", "linux", name) }
+	return nfpm.WithDefaults(&nfpm.Info{
+		Name: "ringd", Arch: t.arch, Version: r.version, VersionSchema: "none", MTime: r.source.committed,
+		Description: description, Section: "database", Priority: "optional", License: "Apache-2.0",
+		Maintainer: r.maintainer, DisableGlobbing: true,
+		Overridables: nfpm.Overridables{
+			Depends: []string{f.useradd},
+			Contents: files.Contents{
+				content(files.TypeDir, "", "/etc/ringd", executable),
+				content(files.TypeDir, "", "/usr/share/doc/ringd", executable),
+				content(files.TypeConfigNoReplace, linux("ringd.yaml"), "/etc/ringd/ringd.yaml", readable),
+				content(files.TypeFile, linux("ringd.service"), "/usr/lib/systemd/system/ringd.service", readable),
+			},
+			Scripts: nfpm.Scripts{
+				PostInstall: linux("after-install.sh"),
+				PreRemove:   linux("before-remove.sh"),
+				PostRemove:  linux("after-remove.sh"),
+			},
+			RPM: nfpm.RPM{BuildHost: "localhost"}, // the default is the name of this machine
+		},
+	})
+}
+
+func content(kind, from, to string, mode os.FileMode) *files.Content {
+	return &files.Content{Type: kind, Source: from, Destination: to, FileInfo: &files.ContentFileInfo{Mode: mode}}
+}

@@ -1,0 +1,74 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/ringd/ringd/internal/version"
+)
+
+// release has what the files for all targets share.
+type release struct {
+	options
+	source  source
+	version string
+	manuals []file // manual pages and completion scripts, named as below /usr/share
+}
+
+// newRelease takes the version and the manuals from programs that run on this machine.
+func newRelease(o options, src source, native build) (*release, error) {
+	r := &release{options: o, source: src, version: version.Of(native.programs[0].info)}
+	for _, p := range native.programs {
+		root := command{program: filepath.Join(native.dir, p.name), summary: summaries[p.name]}
+		pages, err := r.manPages(root)
+		if err != nil {
+			return nil, err
+		}
+		scripts, err := root.completions()
+		if err != nil {
+			return nil, err
+		}
+		r.manuals = slices.Concat(r.manuals, pages, scripts)
+	}
+	return r, nil
+}
+
+// write writes all files for one target.
+func (r *release) write(b build) error {
+	name := fmt.Sprintf("%s_%s_%s", b.target.product(), r.version, b.target)
+	licenses, err := r.source.licenses(b)
+	if err != nil {
+		return err
+	}
+	archive, err := r.archive(name, b.target, slices.Concat(b.files(), licenses))
+	if err != nil {
+		return err
+	}
+	sbom, err := r.sbom(name, b)
+	if err != nil {
+		return err
+	}
+	if err := writeFiles(r.out, archive, sbom); err != nil {
+		return err
+	}
+	if !b.target.runsMembers() {
+		return nil
+	}
+	if err := r.writeImage(b, licenses); err != nil {
+		return err
+	}
+	return r.writePackages(b.target, slices.Concat(
+		under("usr/bin", b.files()), under("usr/share", r.manuals), under("usr/share/doc/ringd", licenses)))
+}
+
+// writeImage writes the context for deploy/Dockerfile. An image without a shell can't create directories, so the
+// context has an empty one to copy.
+func (r *release) writeImage(b build, licenses []file) error {
+	image := filepath.Join(r.out, "image")
+	if err := os.MkdirAll(filepath.Join(image, "empty"), 0o755); err != nil {
+		return err
+	}
+	return writeFiles(filepath.Join(image, b.target.arch), slices.Concat(under("bin", b.files()), under("licenses", licenses))...)
+}

@@ -1,0 +1,117 @@
+package main
+
+import (
+	"archive/zip"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// pack writes a release of the programs of "make build", for this machine and for Windows, and returns its
+// directory. Compiling takes minutes, and is left to "make check-dist".
+func pack(t *testing.T) string {
+	b, err := readBuild(host, "../../bin")
+	if err != nil {
+		t.Fatalf(`%v: run "make build" first`, err)
+	}
+	for i := range b.programs {
+		b.programs[i].data = []byte("a program that is quick to compress")
+	}
+	o := options{repository: "../..", maintainer: "unknown", out: t.TempDir()}
+	r, err := newRelease(o, source{o.repository, time.Date(2026, 1, 31, 12, 0, 0, 0, time.UTC)}, b)
+	must(t, err)
+	r.version = "1.2.0~rc.1"
+	must(t, r.write(b))
+	b.target = target{"windows", "amd64"}
+	must(t, r.write(b))
+	must(t, writeChecksums(o.out))
+	return o.out
+}
+
+// TestRelease reads a release with the tools of its users.
+func TestRelease(t *testing.T) {
+	dir := pack(t)
+	const unpack = "dpkg-deb --extract *.deb root && cd root/usr/share && "
+	for _, c := range []struct {
+		command string
+		want    []string
+	}{
+		{"sha256sum --check SHA256SUMS", []string{".deb: OK", ".rpm: OK", ".tar.gz: OK", ".zip: OK", ".cdx.json: OK"}},
+		{"tar --utc -tvf *.tar.gz", []string{"-rwxr-xr-x", "2026-01-31 12:00 ringd_1.2.0~rc.1_" + host.String() + "/ringd\n"}},
+		{"tar -xOf *.tar.gz", []string{"==== github.com/hashicorp/raft@", "Mozilla Public License"}},
+		{"cat ringd_*.cdx.json", []string{`"purl": "pkg:golang/github.com/hashicorp/raft@v`, `"purl": "pkg:golang/stdlib@1.`}},
+		{"dpkg-deb --info *.deb control conffiles postinst", []string{"Version: 1.2.0~rc.1\n", "\n/etc/ringd/ringd.yaml\n", "useradd"}},
+		{"dpkg-deb --contents *.deb", []string{"/usr/bin/ringd", "/system/ringd.service", "/completions/ringctl", "/zsh/vendor-completions/_ringctl", "/ringd-dev.1.gz"}},
+		{unpack + "zcat man/man1/ringctl-set-add.1.gz", []string{".SH SYNOPSIS\n.nf\nringctl set add", ".TP\n" + `\fB\-\-addr strings\fR`}},
+		{unpack + "zcat man/man1/ringctl-exit-codes.1.gz", []string{".TH RINGCTL-EXIT-CODES 1 2026-01-31"}},
+		{"rpm -qp --info --list *.rpm", []string{": 1.2.0~rc.1\n", "/usr/bin/ringd", "/zsh/site-functions/_ringctl"}},
+	} {
+		tool, _, _ := strings.Cut(c.command, " ")
+		t.Run(tool, func(t *testing.T) {
+			if _, err := exec.LookPath(tool); err != nil {
+				t.Skipf("needs %s", tool)
+			}
+			out := shell(t, dir, c.command)
+			for _, want := range c.want {
+				if !strings.Contains(out, want) {
+					t.Errorf("%s does not print %q:\n%.3000s", c.command, want, out)
+				}
+			}
+		})
+	}
+	t.Run("zip", func(t *testing.T) {
+		const name = "ringctl_1.2.0~rc.1_windows_amd64"
+		archive, err := zip.OpenReader(filepath.Join(dir, name+".zip"))
+		must(t, err)
+		defer archive.Close()
+		_, err = fs.ReadFile(archive, name+"/ringctl")
+		must(t, err)
+	})
+	t.Run("identical in another environment", func(t *testing.T) {
+		t.Setenv("RINGCTL_ADDR", "127.0.0.9:1")
+		defer syscall.Umask(syscall.Umask(0o077))
+		shell(t, pack(t), "diff SHA256SUMS '"+dir+"' >&2")
+	})
+}
+
+func shell(t *testing.T, dir, command string) string {
+	t.Helper()
+	cmd := exec.Command("sh", "-c", command)
+	cmd.Dir = dir
+	out, err := output(cmd)
+	must(t, err)
+	return out
+}
+
+func TestMistakesAreNamedBeforeAnythingIsWritten(t *testing.T) {
+	out := filepath.Join(t.TempDir(), "dist")
+	for mistake, o := range map[string]options{
+		"linux/x86":   {repository: "../..", out: out, commit: "HEAD", targets: "linux/x86"},
+		"no-such-tag": {repository: "../..", out: out, commit: "no-such-tag", targets: allTargets},
+	} {
+		if err := run(o); err == nil || !strings.Contains(err.Error(), mistake) {
+			t.Errorf("the error does not name %s: %v", mistake, err)
+		}
+		if _, err := os.Stat(out); err == nil {
+			t.Errorf("%s: the output directory was created", mistake)
+		}
+	}
+}
+
+func TestRoffKeepsText(t *testing.T) {
+	if got, want := roff(".gz --x\n.SH '\\n'"), `\&.gz \-\-x`+"\n"+`\&.SH \(aq\en\(aq`; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
