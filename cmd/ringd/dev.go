@@ -25,6 +25,8 @@ type devConfig struct {
 	partitions int
 	replicas   int
 	noRestart  bool
+	useTLS     bool
+	tls        devTLS
 }
 
 const (
@@ -47,7 +49,11 @@ Member i, from 0, listens on base-port + 10*i for gRPC, one above for gossip, tw
 above for HTTP; base-port 0 takes free ports. What they store is kept in --dir
 and is there again at the next run; members that are new then own nothing until
 ringctl join and commit. A member that dies is started again after a second, but
-if the first start fails, all end. Ctrl-C stops all.`,
+if the first start fails, all end. Ctrl-C stops all.
+
+With --tls, the members use TLS, and a new cluster has accounts. The CA, the
+certificates and the password of the user admin are in certs/ below --dir. After
+the "ready" line, dev prints a ringctl command that logs in as admin.`,
 		Example: `  ringd dev --nodes 3 --dir ./dev --base-port 7600`,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -64,6 +70,7 @@ if the first start fails, all end. Ctrl-C stops all.`,
 	f.IntVar(&c.partitions, "partitions", 0, "number of partitions of a new cluster (default 256)")
 	f.IntVar(&c.replicas, "replicas", 0, "members that hold each partition of a new cluster (default 3, or --nodes if that is less)")
 	f.BoolVar(&c.noRestart, "no-restart", false, "leave a member that died as it is")
+	f.BoolVar(&c.useTLS, "tls", false, "make certificates, and use TLS and accounts")
 	return cmd
 }
 
@@ -90,6 +97,11 @@ func runDev(ctx context.Context, c devConfig, stdout, stderr io.Writer) error {
 	self, err := os.Executable()
 	if err != nil {
 		return fmt.Errorf("finding this program: %w", err)
+	}
+	if c.useTLS {
+		if c.tls, err = prepareDevTLS(c.dir); err != nil {
+			return fmt.Errorf("--tls: %w", err)
+		}
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -121,22 +133,24 @@ func runDev(ctx context.Context, c devConfig, stdout, stderr io.Writer) error {
 			return err
 		}
 	}
-	if err := commitDev(ready, addrs, c.nodes); err != nil {
+	if err := commitDev(ready, addrs, c.nodes, c.tls.adminDir); err != nil {
 		if ctx.Err() != nil {
 			return nil
 		}
 		return err
 	}
 	// This is a single write, since the log may go to the same place.
-	fmt.Fprintf(stdout, "ready: %d members %s\n", c.nodes, strings.Join(addrs, " "))
+	fmt.Fprintf(stdout, "ready: %d members %s\n%s", c.nodes, strings.Join(addrs, " "), c.tls.command(addrs[0]))
 	<-ctx.Done()
 	return nil
 }
 
 // commitDev waits until all members have joined, and assigns the partitions to them if these have no owners
 // yet.
-func commitDev(ctx context.Context, addrs []string, nodes int) error {
-	c, err := client.Dial(ctx, addrs...)
+func commitDev(ctx context.Context, addrs []string, nodes int, tlsDir string) error {
+	config := client.DefaultConfig()
+	config.TLSDir = tlsDir
+	c, err := client.DialConfig(ctx, config, addrs...)
 	if err != nil {
 		return fmt.Errorf("reaching the members: %w", err)
 	}
@@ -162,6 +176,7 @@ func newChild(program string, c devConfig, i int, logs *lineWriter) *child {
 	args := []string{
 		"--data-dir", dir, "--name", name, "--listen", c.address(i, 0), "--gossip", c.address(i, 1), "--http", c.address(i, 2),
 	}
+	args = append(args, c.tls.args()...)
 	if i == 0 {
 		args = append(args, "--bootstrap", "--partitions", strconv.Itoa(c.partitions), "--replicas", strconv.Itoa(c.replicas))
 	}

@@ -1,0 +1,67 @@
+package main
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/ringd/ringd/internal/certs"
+)
+
+// devTLS names the files of "ringd dev --tls". It is zero without --tls.
+type devTLS struct {
+	memberDir    string // has the certificate that all members share
+	adminDir     string // has the certificate of the user admin
+	passwordFile string // has the first password of the user admin
+}
+
+// prepareDevTLS issues new certificates in dir/certs. It keeps the CA and the password of an earlier run.
+func prepareDevTLS(dir string) (d devTLS, err error) {
+	if dir, err = filepath.Abs(filepath.Join(dir, "certs")); err != nil {
+		return d, err
+	}
+	store, err := certs.CreateStore(dir, certs.CALifetime)
+	if errors.Is(err, fs.ErrExist) {
+		store, err = certs.OpenStore(dir)
+	}
+	if err != nil {
+		return d, err
+	}
+	save := func(pair certs.Pair, err error) (string, error) {
+		if err != nil {
+			return "", err
+		}
+		return store.Save(pair, "")
+	}
+	if d.memberDir, err = save(store.CA.Member([]string{"*"}, certs.LocalHosts(), certs.Lifetime)); err != nil {
+		return d, err
+	}
+	if d.adminDir, err = save(store.CA.Client("admin", certs.Lifetime)); err != nil {
+		return d, err
+	}
+	d.passwordFile = filepath.Join(dir, "admin.password")
+	if _, err = os.Stat(d.passwordFile); errors.Is(err, fs.ErrNotExist) {
+		err = os.WriteFile(d.passwordFile, []byte(rand.Text()+"\n"), 0o600)
+	}
+	return d, err
+}
+
+// args returns the flags for a member.
+func (d devTLS) args() []string {
+	if d.memberDir == "" {
+		return nil
+	}
+	return []string{"--tls-dir", d.memberDir, "--admin-password-file", d.passwordFile}
+}
+
+// command returns a line for a shell that reaches the member at addr, or "" without --tls.
+func (d devTLS) command(addr string) string {
+	if d.adminDir == "" {
+		return ""
+	}
+	return fmt.Sprintf("ringctl --addr %s --tls-dir '%s' status\n", addr, strings.ReplaceAll(d.adminDir, "'", `'\''`))
+}
