@@ -108,6 +108,9 @@ func (n *Node) ask(ctx context.Context, addr, kind string, q question) (answer, 
 		if kind == callApply {
 			return answer{}, &replica.Error{Kind: replica.KindUnknown, Message: err.Error(), MaybeApplied: true}
 		}
+		if isFailedTLS(err) {
+			return answer{}, err
+		}
 		return answer{}, replica.Errorf(replica.KindUnavailable, "%v", err)
 	}
 	var a answer
@@ -126,6 +129,15 @@ const OtherCluster = "cluster"
 func isOtherCluster(err error) bool {
 	var e *replica.Error
 	return errors.As(err, &e) && e.Field == OtherCluster
+}
+
+// FailedTLS is the value of replica.Error.Field when two members don't accept each other's certificates, or only one
+// of them has TLS. The error is of KindUnavailable.
+const FailedTLS = "tls"
+
+func isFailedTLS(err error) bool {
+	e, ok := errors.AsType[*replica.Error](err)
+	return ok && e.Field == FailedTLS
 }
 
 // HandleCall answers a call of another member.

@@ -14,6 +14,7 @@ import (
 // are candidates. One of them, the founder, begins the cluster, and the others join it. A candidate asks all
 // addresses of --join, and becomes the founder by these rules:
 //   - If an address belongs to a cluster, the candidate joins that cluster.
+//   - If TLS fails with an address, the candidate ends with an error: it can't tell whether a cluster is there.
 //   - A candidate yields to candidates with a lower id, and waits for their cluster.
 //   - A candidate to which all others yield claims to be the founder. A member that agrees to a claim agrees to
 //     no other, even after a restart, until the claimant asks again without a claim. The claimant begins the

@@ -61,6 +61,8 @@ func (p *poll) add(r reply) {
 		p.cluster = r.addr
 	case state.IsRefusal(r.err):
 		p.refused = r.err
+	case isFailedTLS(r.err):
+		p.refused = fmt.Errorf("this member begins no cluster, because the member at %s may have one: %w", r.addr, r.err)
 	case r.err != nil:
 		p.silent[r.addr] = r.err
 	default:

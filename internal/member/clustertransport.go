@@ -24,6 +24,9 @@ func (t clusterTransport) Call(ctx context.Context, addr, kind string, body []by
 	if errors.Is(err, peer.ErrRefused) {
 		return nil, &replica.Error{Kind: replica.KindPrecondition, Field: cluster.OtherCluster, Message: err.Error()}
 	}
+	if errors.Is(err, peer.ErrTLS) {
+		return nil, &replica.Error{Kind: replica.KindUnavailable, Field: cluster.FailedTLS, Message: err.Error()}
+	}
 	return out, err
 }
 
