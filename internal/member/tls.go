@@ -3,6 +3,7 @@ package member
 import (
 	"context"
 	"fmt"
+	"net"
 	"strings"
 	"time"
 
@@ -12,8 +13,10 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/internal/audit"
 	"github.com/ringd/ringd/internal/certs"
 	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/internal/connlimit"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/internal/tlsport"
 	"github.com/ringd/ringd/ring"
@@ -44,11 +47,15 @@ func (m *Member) openTLS() error {
 			return fmt.Errorf("TLS for --name %q: %w", name, err)
 		}
 	}
-	m.acceptor = tlsport.New(tlsport.Config{Source: m.certs, AllowPlain: m.config.TLSTransition, Logger: m.config.Logger})
+	m.acceptor = tlsport.New(tlsport.Config{Source: m.certs, AllowPlain: m.config.TLSTransition, Logger: m.config.Logger, Audit: m.auditTLS})
 	if m.certs != nil {
 		m.watchTLS()
 	}
 	return nil
+}
+
+func (m *Member) auditTLS(from net.Addr, reason string) {
+	m.guard.Audit.Record(audit.Event{Address: connlimit.AddressOf(from), Action: "connect", Outcome: audit.Unauthenticated, Reason: reason})
 }
 
 // watchTLS begins to follow the files and the certificates of open connections.

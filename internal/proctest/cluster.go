@@ -23,10 +23,11 @@ type Cluster struct {
 // partitions.
 func Start(t testing.TB, n int, args ...string) *Cluster {
 	t.Helper()
-	return start(t, n, Args(args...))
+	return StartWith(t, n, Args(args...))
 }
 
-func start(t testing.TB, n int, options ...Option) *Cluster {
+// StartWith does what Start does, with options for each member.
+func StartWith(t testing.TB, n int, options ...Option) *Cluster {
 	t.Helper()
 	dir := t.TempDir()
 	c := &Cluster{t: t}
@@ -116,7 +117,9 @@ func (c *Cluster) Client() *client.Client {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), Within)
 	defer cancel()
-	cl, err := client.Dial(ctx, c.Addrs()...)
+	config := client.DefaultConfig()
+	config.TLSDir = c.Members[0].ClientTLSDir
+	cl, err := client.DialConfig(ctx, config, c.Addrs()...)
 	if err != nil {
 		c.t.Fatal(err)
 	}

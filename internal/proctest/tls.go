@@ -1,6 +1,7 @@
 package proctest
 
 import (
+	"crypto/x509"
 	"testing"
 
 	"google.golang.org/grpc/credentials"
@@ -46,6 +47,15 @@ func (ca *CA) Dir(pair certs.Pair, err error) string {
 	return dir
 }
 
+// Trusted makes dir trust ca and the other given CAs, and returns dir.
+func (ca *CA) Trusted(dir string, others ...*x509.Certificate) string {
+	ca.t.Helper()
+	if err := certs.WriteTrusted(dir, append(others, ca.Cert)...); err != nil {
+		ca.t.Fatal(err)
+	}
+	return dir
+}
+
 // TLS gives the process a certificate of ca. This package then connects to it as the user "admin".
 func TLS(ca *CA) Option {
 	return func(p *Process) {
@@ -57,7 +67,7 @@ func TLS(ca *CA) Option {
 // StartTLS does what Start does, with certificates of ca.
 func StartTLS(t testing.TB, ca *CA, n int, args ...string) *Cluster {
 	t.Helper()
-	return start(t, n, Args(args...), TLS(ca))
+	return StartWith(t, n, Args(args...), TLS(ca))
 }
 
 // Credentials returns credentials with the files that dir has now. If dir is empty, they are for plain connections.

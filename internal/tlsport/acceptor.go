@@ -22,6 +22,8 @@ type Config struct {
 	// AllowPlain makes a member with TLS accept plain connections too.
 	AllowPlain bool
 	Logger     *slog.Logger
+	// Audit, if set, is told of each refused or closed connection that is logged.
+	Audit func(from net.Addr, reason string)
 }
 
 // Acceptor carries out the handshakes of accepted connections. It is safe for concurrent use.

@@ -29,8 +29,12 @@ func (a *Acceptor) warn(message string, from net.Addr, reason error) {
 		w.reason = fmt.Sprintf("%.*s", reasonRunesMax, reason)
 		attrs = append(attrs, "error", w.reason)
 	}
-	if a.warnings.due(w, time.Now()) {
-		a.config.Logger.Warn(message, attrs...)
+	if !a.warnings.due(w, time.Now()) {
+		return
+	}
+	a.config.Logger.Warn(message, attrs...)
+	if reason != nil && a.config.Audit != nil {
+		a.config.Audit(from, w.reason)
 	}
 }
 
