@@ -95,7 +95,7 @@ func (m *Member) connect(ctx context.Context) error {
 	ringdv1.RegisterDataTypesServer(services, api.NewDataTypes(kv))
 	ringdv1.RegisterAdminServer(services, api.NewAdmin(m))
 	ringdv1.RegisterAccountsServer(services, api.NewAccounts(m, m.guard.Passwords, m.node.Spread))
-	ringdv1.RegisterGossipKeysServer(m.grpc, api.NewGossipKeys(m, m.node))
+	ringdv1.RegisterGossipKeysServer(services, api.NewGossipKeys(m, m.node))
 	reflection.Register(m.grpc)
 	m.http = newHTTP(m.stats.registry, m.ready, m.guard, m.conns.admitHTTP)
 	return nil
