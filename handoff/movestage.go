@@ -29,7 +29,7 @@ const (
 	// the data is sent, the slot is fenced after so many all the same, and the last comparison brings the
 	// rest.
 	catchUpRounds = 8
-	// catchUpDiffering is how many keys may differ in a comparison for the fence to follow. The old owner
+	// catchUpDiffering ends the catching up: once at most so many keys differ, the fence follows. The old owner
 	// refuses requests for the slot during the last comparison, so that comparison has to be short. With so few
 	// keys, it spends about as long sending them as finding them.
 	catchUpDiffering = 64

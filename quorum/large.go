@@ -11,8 +11,8 @@ import (
 // This file enforces SiblingsMax and ObjectBytesMax for a key, although each of its n owners coordinates writes.
 //
 // An owner that coordinates a write knows what it has merged itself, but not what other owners accept at the same
-// time. So each owner may let a key grow only to its allowance, which is 1/(2n) of the limits. It hands a write
-// that would go beyond the allowance to the first owner, in the order of slots, that is up.
+// time. So each owner has an allowance: 1/(2n) of the limits, and at least one value. Only the first owner that is
+// up, in the order of slots, may let a key's siblings grow beyond the allowance. The others hand such writes to it.
 //
 // The first owner leaves room for what the others may be adding. At first it asks nobody, and leaves a whole
 // allowance for each of them. Once this leaves too little, it asks the others what they hold, and leaves only the

@@ -22,7 +22,7 @@ import (
 // the object for it as a hint. Hints don't count for a strict write.
 //
 // A member that is not an owner coordinates as a fallback. It keeps the object as a hint for every owner, and
-// counts in place of one owner that is down.
+// counts in place of one of them (see ownSlot).
 //
 // With n=all, members with copies are sent the object too, but the coordinator does not wait for them. If they
 // miss the write, the next exchange brings it.

@@ -28,7 +28,7 @@ const (
 )
 
 // ownSlot returns the slot that this member counts for, and whether it owns the slot. A fallback counts for the
-// first owner that is down.
+// first owner that is down. If all owners seem to be up, it counts for slot 0.
 func (p *Put) ownSlot() (slot int, owner bool) {
 	first := 0
 	for i, c := range slices.Backward(p.view.Owners) {
@@ -71,7 +71,7 @@ func (p *Put) sendFallback(now time.Time, slot int, fx *Effects) bool {
 }
 
 // fail notes that a member did not take its share, and sends the object to a fallback instead. If no fallback
-// is left, it tries the owner, if that was passed over because it seemed to be down.
+// is left, it tries the slot's owner, unless the owner was tried before.
 func (p *Put) fail(now time.Time, i int, err *replica.Error, fx *Effects) {
 	if i >= len(p.shares) || p.shares[i].ack != ackPending {
 		return

@@ -33,8 +33,8 @@ func NewWrite(v View, w replica.Write, forwarded bool) Op {
 	return NewForward(v, w)
 }
 
-// firstFallback reports whether no owner is up and this member is the first fallback that is, for a sloppy
-// request.
+// firstFallback reports whether the request is sloppy, no owner is up, and this member is the first fallback that
+// is up.
 func (v *View) firstFallback() bool {
 	up := func(c Candidate) bool { return c.Up }
 	if !v.Quorums.Sloppy || slices.ContainsFunc(v.Owners, up) {

@@ -15,5 +15,6 @@
 // and slotadmit.go decides whether the vnode may handle it. Writes get their dots in coordinate.go, and store.go
 // merges objects that arrive from coordinators, exchanges and moves. Objects are read in read.go, for clients and
 // for moves. The file hint.go has what a fallback does, exchange.go the comparison with other owners,
-// and move.go the change of owners. surplus.go removes the keys that an owner has left from another slot.
+// and move.go the change of owners. An owner may still have keys that only its earlier slot held; surplus.go
+// removes them.
 package vnode

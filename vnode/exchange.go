@@ -9,8 +9,8 @@ import (
 	"github.com/ringd/ringd/storage"
 )
 
-// exchange is the comparison with another owner that is under way. A vnode takes part in one at a time, or two owners would
-// send it the same objects.
+// exchange is the comparison with another owner that is under way. A vnode takes part in one at a time.
+// Otherwise two owners would send it the same objects.
 type exchange struct {
 	with  ring.MemberID
 	until time.Time

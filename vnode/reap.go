@@ -6,9 +6,14 @@ import (
 )
 
 // reap visits one page of the reap index (its entries are called graves; see graveKey).
-// It removes a tombstone from the hash tree once this vnode has
-// seen the deletion, and from the disk once every owner has durably seen it. A vnode that only holds a copy of
-// keys with n=all does not wait for the owners, because none of them relies on it.
+//
+// A tombstone leaves the hash tree once this vnode has seen the deletion. It stays on the disk as long as
+//   - this vnode is incomplete,
+//   - some owner is not known to have durably seen the deletion, or
+//   - it has ids of exactly-once requests of which an attempt may still arrive.
+//
+// For a copy of keys with n=all, only the first of these counts, because no owner relies on a copy.
+//
 // Reap also adds old exactly-once increments to the sums of their counters.
 //
 // The vnode's seen is durable before the removal, because batches become durable in order.

@@ -82,8 +82,8 @@ func (s *SlotStatus) admitsWithoutSlot(r *Role, from ring.MemberID, m replica.Me
 	return from == r.Move.From && compares(m)
 }
 
-// compares reports whether a message belongs to the comparison or the repair of vnodes, or to the move of a slot. No
-// such message serves a client's read or write.
+// compares reports whether a message belongs to the comparison or the repair of vnodes, or to the move of a slot.
+// Some of these messages have other uses too: the coordinator of a write sends Heads if a key is close to its limits.
 func compares(m replica.Message) bool {
 	switch m.(type) {
 	case replica.Status, replica.BeginExchange, replica.EndExchange, replica.AddSeen, replica.Sums, replica.Entries, replica.Heads, replica.Fetch,

@@ -46,9 +46,11 @@ type GiveBack struct {
 // giveToOwners sends the data of this member's former slot to the present owners of p, as far as they lack it. The
 // callback gets true if a majority of the owners of each key has everything.
 //
-// The new owner got the data by the move. But it may be the only other member that has a write, because it
-// took the write as a fallback, or it may have lost its disk since. Owners that are down, or that have not
-// taken their slots yet, get the data in a later attempt if there are too few others.
+// The new owner got the data by the move. That alone is not enough. If the new owner acknowledged a write as a
+// fallback, it may be the only other member that has the write. It may also have lost its disk since the move.
+//
+// Owners that are down, or that have not taken their slots yet, are skipped. If the others are no majority, a later
+// attempt asks the skipped owners again.
 func (m *Machine) giveToOwners(p ring.PartitionID, data formerData, then func(enough bool)) {
 	r := m.former.returned[p]
 	if r == nil || r.formerData != data {

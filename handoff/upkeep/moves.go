@@ -32,7 +32,7 @@ func (m *Machine) followMoves() {
 	if v.agreed == agreed {
 		return
 	}
-	// This is true at the start, and after a recovery. A recovery may give slots back to earlier owners, and
+	// anew is true at the start, and after a recovery. A recovery may give slots back to earlier owners, and
 	// any partition may then hold data that this member no longer owns.
 	anew := v.agreed == nil || !v.agreed.SharesLog(agreed)
 	// A bucket type that a recovery dropped may be created again. Only then is it known which slots hold its keys.
@@ -104,8 +104,8 @@ func (m *Machine) handOver(move replica.Move) {
 //
 // As long as data is missing, rebuild also asks the other owners for their status. An owner only answers a
 // message once it has the sender's ring. So an answer proves that this owner knows of the rebuild, and
-// refuses messages of older rings. The vnode is told so, because it takes no writes before enough owners do
-// that.
+// refuses messages of older rings. Each such answer is reported to the vnode. It takes no writes until enough
+// owners have answered.
 func (m *Machine) rebuild(move replica.Move) {
 	askOwn(m, move.Partition, replica.Status{}, func(a replica.StatusAnswer, ok bool) {
 		if !ok || !a.Incomplete {
