@@ -195,6 +195,7 @@ func TestErrorTranslation(t *testing.T) {
 		replica.KindUnknown: codes.DeadlineExceeded, replica.KindOverloaded: codes.ResourceExhausted,
 		replica.KindUnavailable: codes.Unavailable, replica.KindStaleRing: codes.Unavailable, replica.KindNotOwner: codes.Unavailable,
 		replica.KindStorage: codes.Unavailable, replica.KindCorrupt: codes.Unavailable,
+		replica.KindUnauthenticated: codes.Unauthenticated, replica.KindDenied: codes.PermissionDenied,
 	} {
 		for _, applied := range []bool{false, true} {
 			err := StatusOf(fmt.Errorf("wrapped: %w", &replica.Error{Kind: kind, Field: "f\xff", Message: "m\xff", MaybeApplied: applied, Lasting: !applied}))

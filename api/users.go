@@ -53,7 +53,7 @@ func (s *Accounts) hash(ctx context.Context, password string, present account.Ha
 	if caller, ok := callerOf(ctx); !ok || !caller.Encrypted() {
 		return "", replica.Invalid("password", "is only accepted over TLS. This one was sent unencrypted: switch TLS on, and choose another")
 	}
-	return s.passwords.Hash(password, present)
+	return s.passwords.Hash(ctx, password, present)
 }
 
 // applyToUser is like apply, and returns a user as it is after the change.

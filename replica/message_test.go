@@ -73,7 +73,7 @@ func TestErrors(t *testing.T) {
 		{fmt.Errorf("reading: %w", Errorf(KindStorage, "disk %d", 2)), KindStorage, "reading: disk 2"},
 		{&Error{Kind: KindUnavailable, Needed: 1}, KindUnavailable, "unavailable (needed answers from 1 of the owners, got 0)"},
 		{&Error{Kind: KindUnknown, MaybeApplied: true}, KindUnknown, "outcome unknown; it may have been applied"},
-		{&Error{Kind: 12}, 12, "kind 12"},
+		{&Error{Kind: 14}, 14, "kind 14"},
 		{TooLarge(9, 8), KindInvalid, "answer: has 9 bytes, but one answer can carry only 8: ask for it in parts, or without the values"},
 	} {
 		if KindOf(c.err) != c.kind || c.err.Error() != c.text {

@@ -9,6 +9,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+	"unicode"
+	"unicode/utf16"
+	"unicode/utf8"
 
 	"github.com/ringd/ringd/internal/clock"
 )
@@ -23,6 +26,7 @@ const (
 	Failed          Outcome = "failed"          // an administrative act was allowed, but failed
 	Unauthenticated Outcome = "unauthenticated" // the caller did not prove who it is
 	Denied          Outcome = "denied"          // the user lacks a grant
+	Rejected        Outcome = "rejected"        // a connection lacks the required TLS or certificate
 	Allowed         Outcome = "allowed"         // a caller logged in with a member's certificate
 	Omitted         Outcome = "omitted"         // the line counts events that were left out
 )
@@ -73,8 +77,8 @@ type Log struct {
 	}
 }
 
-// Open returns the log at path, which may be Stdout. The logger gets a copy of each refusal in the log, and the lines
-// that can't be written.
+// Open returns the log at path, which may be Stdout. The logger gets a copy of each refused request in the log, and
+// the lines that can't be written.
 func Open(path string, logger *slog.Logger) (*Log, error) {
 	l := &Log{file: file{path: path, bytesMax: fileBytesMax}, logger: logger}
 	l.mu.similar = make(map[similar]int)
@@ -127,12 +131,27 @@ func (l *Log) write(e Event, durably bool) {
 	e.Time = clock.Wall().UTC()
 	line, err := json.Marshal(e)
 	if err == nil {
-		err = l.file.append(append(line, '\n'), durably)
+		err = l.file.append(append(printable(line), '\n'), durably)
 	}
 	if err != nil {
 		l.unwritten.Add(1)
 		l.logger.Error("the audit log can't be written: its line is here instead", "line", string(line), "error", err)
 	}
+}
+
+// printable escapes the characters that package json leaves as they are, although a terminal may obey or hide them.
+func printable(line []byte) []byte {
+	var out []byte
+	for _, r := range string(line) {
+		if unicode.IsPrint(r) {
+			out = utf8.AppendRune(out, r)
+			continue
+		}
+		for _, unit := range utf16.AppendRune(nil, r) {
+			out = fmt.Appendf(out, `\u%04x`, unit)
+		}
+	}
+	return out
 }
 
 // Run renews the limits after each period, until ctx ends. Each time, it writes how many events were left out.
@@ -161,7 +180,7 @@ func (l *Log) endPeriod() {
 	}
 }
 
-// Refusals returns how many refusals were recorded, including those that were left out.
+// Refusals returns how many refused requests were recorded, including those that were left out.
 func (l *Log) Refusals() uint64 { return l.refusals.Load() }
 
 // Unwritten returns how many lines could not be written.

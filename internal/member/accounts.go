@@ -90,7 +90,7 @@ func (m *Member) firstAccounts() (*account.Set, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--admin-password-file: %w", err)
 	}
-	hash, err := m.guard.Passwords.Hash(secret, "")
+	hash, err := m.guard.Passwords.Hash(m.ctx, secret, "")
 	if err != nil {
 		return nil, fmt.Errorf("--admin-password-file %s: %w", m.config.AdminPasswordFile, err)
 	}

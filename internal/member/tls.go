@@ -55,7 +55,7 @@ func (m *Member) openTLS() error {
 }
 
 func (m *Member) auditTLS(from net.Addr, reason string) {
-	m.guard.Audit.Record(audit.Event{Address: connlimit.AddressOf(from), Action: "connect", Outcome: audit.Unauthenticated, Reason: reason})
+	m.guard.Audit.Record(audit.Event{Address: connlimit.AddressOf(from), Action: "connect", Outcome: audit.Rejected, Reason: reason})
 }
 
 // watchTLS begins to follow the files and the certificates of open connections.

@@ -38,6 +38,8 @@ var errTooManyFailures = &replica.Error{
 type Checker struct {
 	hasher hasher
 	secret string // goes into each digest
+	// newPassword has capacity 1. New passwords take turns, so that they can't crowd logins out of the hasher.
+	newPassword chan struct{}
 	// connections has the last successful login of each connection.
 	connections *lru.Cache[netip.AddrPort, result]
 	results     *lru.Cache[digest, result]
@@ -65,7 +67,7 @@ type address struct {
 // NewChecker returns a Checker that remembers nothing yet.
 func NewChecker() *Checker {
 	return &Checker{
-		hasher: hasher{turn: make(chan struct{}, 1), derive: argon2id}, secret: rand.Text(),
+		hasher: hasher{turn: make(chan struct{}, 1), derive: argon2id}, secret: rand.Text(), newPassword: make(chan struct{}, 1),
 		connections: newTable[netip.AddrPort, result](), results: newTable[digest, result](), addresses: newTable[netip.Addr, *address](),
 	}
 }

@@ -1,6 +1,7 @@
 package password
 
 import (
+	"context"
 	"crypto/rand"
 	"crypto/subtle"
 	"sync/atomic"
@@ -74,9 +75,15 @@ func newArgon2() account.Argon2 {
 
 // Hash returns the hash of a new password. If present is a hash of that password already, Hash returns present. Errors
 // are of type *replica.Error.
-func (c *Checker) Hash(password string, present account.Hash) (account.Hash, error) {
+func (c *Checker) Hash(ctx context.Context, password string, present account.Hash) (account.Hash, error) {
 	if len(password) < BytesMin || len(password) > BytesMax {
 		return "", replica.Invalid("password", "must have %d to %d bytes", BytesMin, BytesMax)
+	}
+	select {
+	case c.newPassword <- struct{}{}:
+		defer func() { <-c.newPassword }()
+	case <-ctx.Done():
+		return "", errBusy
 	}
 	var hash account.Hash
 	err := c.hasher.inTurn(func() {

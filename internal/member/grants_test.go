@@ -1,0 +1,153 @@
+package member
+
+import (
+	"bytes"
+	"io"
+	"strings"
+	"testing"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/internal/audit"
+	"github.com/ringd/ringd/internal/proctest"
+)
+
+func TestGrants(t *testing.T) {
+	t.Parallel()
+	s := startSecured(t)
+	t.Run("items are refused alone", s.testItems)
+	t.Run("a writer learns no value", s.testWriteOnly)
+	t.Run("an overflow quotes no counter to a writer", s.testOverflow)
+	t.Run("a listing hides other buckets", s.testListing)
+	t.Run("a grant can't widen itself", s.testDelegation)
+	t.Run("a pipeline follows roles", s.testOpenPipeline)
+	t.Run("a stream ends with its grant", s.testOpenStream)
+}
+
+func (s secured) testItems(t *testing.T) {
+	kv := ringdv1.NewKVClient(s.newUser(t, "batcher", oneBucket("mine"), toWrite))
+	got, err := kv.BatchPut(t.Context(), &ringdv1.BatchPutRequest{Requests: []*ringdv1.PutRequest{
+		{Key: keyInBucket("mine")}, {Key: keyInBucket("their\ns"), Value: []byte("a stored value")},
+	}})
+	must(t, err)
+	must(t, itemError(got))
+	equal(t, "the second item", got.Results[1].Error.GetMessage(), `user "batcher" has no grant to write bucket "their\ns" of type "default"`)
+	read, err := ringdv1.NewKVClient(s.admin).Get(t.Context(), &ringdv1.GetRequest{Key: keyInBucket("their\ns")})
+	must(t, err)
+	equal(t, "the refused value is stored", read.Found, false)
+	equal(t, "the audited object", s.audited(t, "batcher", "KV.Put", audit.Denied).Object, `bucket "their\ns" of type "default"`)
+	equal(t, "the audit log has the value", strings.Contains(s.auditText(t), "a stored value"), false)
+}
+
+func (s secured) testWriteOnly(t *testing.T) {
+	ctx, key, conn := t.Context(), keyInBucket("inbox"), s.newUser(t, "writer", oneBucket("inbox"), toWrite)
+	kv := ringdv1.NewKVClient(conn)
+	clearing := []*ringdv1.Change{{Change: &ringdv1.Change_Clear{Clear: true}}}
+	for _, err := range []error{
+		errOf(kv.Put(ctx, &ringdv1.PutRequest{Key: key, Return: ringdv1.PutRequest_RETURN_BODY})),
+		errOf(kv.Put(ctx, &ringdv1.PutRequest{Key: key, Return: ringdv1.PutRequest_RETURN_HEAD})),
+		errOf(kv.Put(ctx, &ringdv1.PutRequest{Key: key, IfAbsent: true})),
+		errOf(kv.Put(ctx, &ringdv1.PutRequest{Key: key, IfMatch: true})),
+		errOf(kv.Delete(ctx, &ringdv1.DeleteRequest{Key: key, IfMatch: true})),
+		errOf(ringdv1.NewDataTypesClient(conn).Update(ctx, &ringdv1.UpdateRequest{Key: key, Changes: clearing})),
+	} {
+		refusedWith(t, err, codes.PermissionDenied, `no grant to read bucket "inbox"`)
+	}
+	for conn, want := range map[*grpc.ClientConn]uint32{conn: 0, s.admin: 1} {
+		put, err := ringdv1.NewKVClient(conn).Put(ctx, &ringdv1.PutRequest{Key: key})
+		must(t, err)
+		equal(t, "the count of siblings", put.SiblingCount, want)
+	}
+}
+
+func (s secured) testOverflow(t *testing.T) {
+	counters := &ringdv1.BucketType{Name: "counters", Data: ringdv1.DataKind_DATA_KIND_COUNTER}
+	must(t, errOf(ringdv1.NewAdminClient(s.admin).CreateBucketType(t.Context(), &ringdv1.CreateBucketTypeRequest{BucketType: counters})))
+	increment := func(conn *grpc.ClientConn) error {
+		return errOf(ringdv1.NewDataTypesClient(conn).Update(t.Context(), &ringdv1.UpdateRequest{
+			Key:     &ringdv1.Key{BucketType: "counters", Bucket: []byte("b"), Key: []byte("k")},
+			Changes: []*ringdv1.Change{{Change: &ringdv1.Change_Increment{Increment: crdt.DeltaMax}}},
+		}))
+	}
+	until(t, "the counter is full", func() bool {
+		err := increment(s.admin)
+		return err != nil && strings.Contains(err.Error(), "the counter is at")
+	})
+	says(t, increment(s.newUser(t, "counter", &ringdv1.Range{BucketType: "counters"}, toWrite)), "Only a user who may read")
+}
+
+func (s secured) testListing(t *testing.T) {
+	for _, bucket := range []string{"app", "app-1", "app-2", "zz-hidden"} {
+		must(t, errOf(ringdv1.NewKVClient(s.admin).Put(t.Context(), &ringdv1.PutRequest{Key: keyInBucket(bucket)})))
+	}
+	conn := s.newUser(t, "lister", &ringdv1.Range{BucketType: "default", Bucket: []byte("app-"), Prefix: true}, toList)
+	stream, err := ringdv1.NewKVClient(conn).ListBuckets(t.Context(), &ringdv1.ListBucketsRequest{})
+	must(t, err)
+	page, err := stream.Recv()
+	must(t, err)
+	equal(t, "the buckets", string(bytes.Join(page.Buckets, []byte(" "))), "app-1 app-2")
+	equal(t, "the cursor names a hidden bucket", bytes.Contains(page.Cursor, []byte("hidden")), false)
+	stream, err = ringdv1.NewKVClient(conn).ListBuckets(t.Context(), &ringdv1.ListBucketsRequest{Cursor: page.Cursor})
+	must(t, err)
+	equal(t, "the listing after the cursor", errOf(stream.Recv()), io.EOF)
+}
+
+func (s secured) testDelegation(t *testing.T) {
+	lead := ringdv1.NewAccountsClient(s.newUser(t, "lead", &ringdv1.Range{BucketType: "default", Bucket: []byte("team-"), Prefix: true}, toAdminister))
+	grant := func(on *ringdv1.Range) error {
+		return errOf(lead.Grant(t.Context(), &ringdv1.GrantRequest{User: "lead", Actions: []ringdv1.Action{toRead}, Range: on}))
+	}
+	must(t, grant(oneBucket("team-a")))
+	equal(t, "the audited object", s.audited(t, "lead", "Accounts.Grant", audit.OK).Object,
+		`user="lead" actions=[ACTION_READ] range={bucket_type="default" bucket="team-a"}`)
+	for _, wider := range []*ringdv1.Range{
+		nil, {}, {BucketType: "default"}, {Bucket: []byte("team-a")}, {BucketType: "default", Bucket: []byte("team"), Prefix: true},
+	} {
+		refusedWith(t, grant(wider), codes.PermissionDenied, "no grant to administer")
+	}
+}
+
+func (s secured) testOpenPipeline(t *testing.T) {
+	ctx := t.Context()
+	stream, err := ringdv1.NewKVClient(s.newUser(t, "piper", nil)).Pipeline(ctx)
+	must(t, err)
+	get := func() error {
+		one := &ringdv1.PipelineRequest{Request: &ringdv1.PipelineRequest_Get{Get: &ringdv1.GetRequest{Key: keyInBucket("b")}}}
+		must(t, stream.Send(&ringdv1.PipelineRequests{Requests: []*ringdv1.PipelineRequest{one}}))
+		answers, err := stream.Recv()
+		must(t, err)
+		return itemError(answers)
+	}
+	must(t, errOf(s.accounts.CreateRole(ctx, &ringdv1.CreateRoleRequest{Name: "r"})))
+	must(t, errOf(s.accounts.Grant(ctx, &ringdv1.GrantRequest{Role: "r", Actions: []ringdv1.Action{toRead}, Range: oneBucket("b")})))
+	refusedWith(t, get(), codes.PermissionDenied, "no grant to read")
+	must(t, errOf(s.accounts.GrantRole(ctx, &ringdv1.GrantRoleRequest{User: "piper", Role: "r"})))
+	must(t, get())
+	must(t, errOf(s.accounts.RevokeRole(ctx, &ringdv1.RevokeRoleRequest{User: "piper", Role: "r"})))
+	refusedWith(t, get(), codes.PermissionDenied, "no grant to read")
+	must(t, errOf(s.accounts.RemoveUser(ctx, &ringdv1.RemoveUserRequest{Name: "piper"})))
+	refusedWith(t, get(), codes.Unauthenticated, "there is no such user")
+}
+
+func (s secured) testOpenStream(t *testing.T) {
+	for i := range byte(6) { // Each sibling is a response of its own.
+		put := &ringdv1.PutRequest{Key: keyInBucket("large"), Value: bytes.Repeat([]byte{i}, 600<<10)}
+		must(t, errOf(ringdv1.NewKVClient(s.admin).Put(t.Context(), put)))
+	}
+	s.newUser(t, "slow", oneBucket("large"), toRead)
+	// With a small window, the member can't send far ahead of the client.
+	conn, err := grpc.NewClient(s.Endpoints().GRPC, grpc.WithStaticStreamWindowSize(64<<10), grpc.WithTransportCredentials(proctest.Credentials(t, s.dirOf(t, "slow"))))
+	must(t, err)
+	defer conn.Close()
+	stream, err := ringdv1.NewKVClient(conn).GetInParts(t.Context(), &ringdv1.GetRequest{Key: keyInBucket("large")})
+	must(t, err)
+	must(t, errOf(stream.Recv()))
+	must(t, errOf(s.accounts.Revoke(t.Context(), &ringdv1.RevokeRequest{User: "slow", Actions: []ringdv1.Action{toRead}, Range: oneBucket("large")})))
+	for err == nil {
+		_, err = stream.Recv()
+	}
+	refusedWith(t, err, codes.PermissionDenied, "no grant to read")
+}
