@@ -209,8 +209,8 @@ func (c *cluster) appliedOnce(t *testing.T, id client.RequestID) {
 	}
 }
 
-func (m *member) start(tcp bool) {
-	s := grpc.NewServer(grpc.MaxRecvMsgSize(32 << 20))
+func (m *member) start(tcp bool, options ...grpc.ServerOption) {
+	s := grpc.NewServer(append(options, grpc.MaxRecvMsgSize(32<<20))...)
 	ringdv1.RegisterKVServer(s, m)
 	ringdv1.RegisterAdminServer(s, m)
 	ringdv1.RegisterDataTypesServer(s, m)
@@ -301,7 +301,7 @@ func (m *member) Ring(ctx context.Context, _ *ringdv1.RingRequest) (*ringdv1.Rin
 		if m.c.advertise != nil {
 			address = m.c.advertise(o)
 		}
-		r.Members = append(r.Members, &ringdv1.Member{Id: o.id, GrpcAddress: address})
+		r.Members = append(r.Members, &ringdv1.Member{Id: o.id, Name: fmt.Sprint("m", o.index), GrpcAddress: address})
 	}
 	for p := range fakePartitions {
 		row := &ringdv1.RingResponse_Partition{Id: uint32(p)}

@@ -26,6 +26,9 @@ type session struct {
 	cluster  *fakecluster.Cluster
 	in       io.Reader
 	terminal bool
+	// env has environment variables. They replace the addresses of cluster.
+	env       map[string]string
+	askSecret func(context.Context, string) (string, error)
 
 	// What reads the output while the command runs, and takes it for a terminal.
 	out, errOut              io.Writer
@@ -46,12 +49,13 @@ func (s *session) runContext(ctx context.Context, args ...string) (code exit.Cod
 	s.t.Helper()
 	var stdout, stderr lockedBuffer
 	getenv := func(name string) string {
-		if name == addrVariable {
+		if name == addrVariable && s.env == nil {
 			return strings.Join(s.cluster.Addresses(), ",")
 		}
-		return ""
+		return s.env[name]
 	}
 	streams := Streams{In: s.in, Out: &stdout, Err: &stderr, InTerminal: s.terminal, OutTerminal: s.outTerminal, ErrTerminal: s.errTerminal, OneOutput: s.oneOutput}
+	streams.AskSecret = s.askSecret
 	if s.out != nil {
 		streams.Out = s.out
 	}

@@ -1,0 +1,33 @@
+package textfile
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestReadPassword(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "password")
+	for _, test := range []struct{ text, want, says string }{
+		{text: "sesame", want: "sesame"},
+		{text: "\ufeff sesame \r\n\r\n", want: " sesame "},
+		{text: "\xff\xfea\x00b\x00\r\x00\n\x00", want: "ab"},
+		// Passwords may begin as files of other kinds do.
+		{text: "BZh9sesame\n", want: "BZh9sesame"},
+		{text: "\n", says: "empty"},
+		{text: "alice\nsesame\n", says: "several lines"},
+		{text: "sesame\xe4", says: "not UTF-8"},
+		{text: strings.Repeat("sesame", 1000), says: "more than"},
+	} {
+		if err := os.WriteFile(path, []byte(test.text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		got, err := ReadPassword(path)
+		if got != test.want || (err != nil) != (test.says != "") {
+			t.Errorf("%.20q: got %q, %v", test.text, got, err)
+		} else if err != nil && (!strings.Contains(err.Error(), test.says) || strings.Contains(err.Error(), "sesame")) {
+			t.Errorf("%.20q: %v", test.text, err)
+		}
+	}
+}
