@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -44,11 +45,16 @@ func (m *member) Pipeline(stream grpc.BidiStreamingServer[ringdv1.PipelineReques
 			}
 		}
 	}()
+	var running sync.WaitGroup
 	for {
 		var f *ringdv1.PipelineRequests
 		select {
 		case f = <-frames:
 		case <-ctx.Done():
+		}
+		if f == nil && ctx.Err() == nil { // the client sends no more
+			running.Wait()
+			return nil
 		}
 		if f == nil {
 			return status.Error(codes.Unavailable, "cut")
@@ -78,7 +84,9 @@ func (m *member) Pipeline(stream grpc.BidiStreamingServer[ringdv1.PipelineReques
 			continue
 		}
 		for _, r := range f.Requests {
+			running.Add(1)
 			m.answering.Go(func() {
+				defer running.Done()
 				a := m.answer(ctx, r, "pipeline")
 				sending <- struct{}{}
 				defer func() { <-sending }()

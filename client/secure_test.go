@@ -167,6 +167,25 @@ func TestSetPassword(t *testing.T) {
 	})
 }
 
+func TestNewPasswordLosesNoAnswer(t *testing.T) {
+	withTLS(t, 1, func(t *testing.T, f *cluster, _ *proctest.CA, config client.Config) {
+		config.User, config.Password = "alice", "first"
+		c := f.dialFirst(t, config)
+		defer c.Close()
+		f.setHook(func(context.Context, *member, *ringdv1.PipelineRequest) *ringdv1.PipelineResponse {
+			<-time.After(100 * time.Millisecond)
+			return nil
+		})
+		const writes = 10
+		is(t, together(writes, func(i int) error {
+			<-time.After(time.Duration(i) * 30 * time.Millisecond)
+			is(t, c.SetPassword(fmt.Sprint("password ", i)), nil)
+			return errOf(c.Bucket("b").Put(t.Context(), fmt.Sprint(i), nil))
+		}), nil)
+		same(t, results(len(f.log())), writes)
+	})
+}
+
 func TestPasswordFileIsFollowed(t *testing.T) {
 	withTLS(t, 1, func(t *testing.T, f *cluster, _ *proctest.CA, config client.Config) {
 		config.User, config.PasswordFile = "alice", filepath.Join(t.TempDir(), "password")
