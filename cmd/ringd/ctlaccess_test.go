@@ -63,7 +63,7 @@ func TestRingctlWithAccounts(t *testing.T) {
 		{shop, "get carts alice", 0, "milk"},
 		{shop, "keys carts", 0, "alice"},
 		{shop, "buckets", 0, "carts"},
-		{shop, "inspect carts alice", 0, m.Name},
+		{shop, "inspect carts alice", denied, `administer bucket "carts"`},
 		{shop, "ring --key carts alice", 0, m.Name},
 		{shop, "import lines --bucket payroll", denied, "the import stopped"},
 		{shop, "bench --keys 10 --count 10 -q", denied, "denied"},

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"os"
 	"slices"
 	"strings"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/clusters"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
+	"github.com/ringd/ringd/internal/textfile"
 )
 
 // login has the flags that choose a cluster and say how to log in.
@@ -21,8 +23,8 @@ type login struct {
 	flags   *pflag.FlagSet
 	cluster string
 	given   clusters.Cluster // without the addresses, which are in app.addrs
-	// typed is the password that the user has typed, so that one command asks only once.
-	typed string
+	// password is kept because a command may connect twice, but can ask the user or read a pipe only once.
+	password string
 }
 
 func (a *app) defineLogin(root *cobra.Command) {
@@ -104,16 +106,33 @@ func (a *app) clientConfig(ctx context.Context, c clusters.Cluster) (config clie
 	config.Timeout = a.timeout
 	config.TLS, config.TLSDir, config.ServerName = c.TLS, c.TLSDir, c.ServerName
 	config.CAFile, config.CertFile, config.KeyFile = c.CA, c.Cert, c.Key
-	config.User, config.PasswordFile = c.User, c.PasswordFile
-	if c.User == "" || c.PasswordFile != "" {
+	if config.User = c.User; c.User == "" {
 		return config, nil
 	}
-	config.Password = cmp.Or(strings.TrimRight(a.getenv(clusters.PasswordVariable), "\r\n"), a.login.typed)
-	if config.Password == "" {
-		a.login.typed, err = a.askPassword(ctx, "Password of "+printing.Name(c.User), "use --password-file or "+clusters.PasswordVariable)
-		config.Password = a.login.typed
+	if info, err := os.Stat(c.PasswordFile); err == nil && info.Mode().IsRegular() {
+		config.PasswordFile = c.PasswordFile // the client follows it, which a long import may need
+		return config, nil
 	}
+	if a.login.password == "" {
+		a.login.password, err = a.readPassword(ctx, c)
+	}
+	config.Password = a.login.password
 	return config, err
+}
+
+// readPassword returns the password from c's file, or else from the environment, or else from the terminal.
+func (a *app) readPassword(ctx context.Context, c clusters.Cluster) (string, error) {
+	if c.PasswordFile != "" {
+		password, err := textfile.ReadPassword(c.PasswordFile)
+		if err != nil {
+			return "", exit.Usagef("--password-file: %v", err)
+		}
+		return password, nil
+	}
+	if password := strings.TrimRight(a.getenv(clusters.PasswordVariable), "\r\n"); password != "" {
+		return password, nil
+	}
+	return a.askPassword(ctx, "Password of "+printing.Name(c.User), "use --password-file or "+clusters.PasswordVariable)
 }
 
 // askPassword asks for a password at the terminal. If that fails, the error has the given hint.
@@ -137,7 +156,7 @@ func notLetIn(c clusters.Cluster, err *client.Error) error {
 	var hint string
 	switch {
 	case !c.UsesTLS():
-		hint = "use --tls-dir, --tls-ca or --cluster"
+		hint = "--cluster takes the CA from a saved cluster"
 	case errors.Is(err, client.ErrTLS):
 		hint = "check --addr and the --tls flags"
 	case c.User == "":

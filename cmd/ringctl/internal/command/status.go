@@ -15,7 +15,8 @@ import (
 )
 
 func (a *app) status() *cobra.Command {
-	return &cobra.Command{
+	var wait time.Duration
+	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show the cluster, its members and their warnings",
 		Long: `status shows the cluster as the member asked sees it: the epoch of its ring, the
@@ -31,11 +32,17 @@ partitions. Members without slots take requests and pass them on. States are "ne
 "gone" (others rebuild its slots).`,
 		Example: `  ringctl status
   ringctl status --addr 10.0.0.2:7600
+  ringctl status --wait 1m
   ringctl status -o json`,
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx := cmd.Context()
+			if wait > 0 {
+				if err := a.waitReady(ctx, wait); err != nil {
+					return err
+				}
+			}
 			c, err := a.connect(ctx)
 			if err != nil {
 				return err
@@ -53,6 +60,8 @@ partitions. Members without slots take requests and pass them on. States are "ne
 			return nil
 		},
 	}
+	cmd.Flags().DurationVar(&wait, "wait", 0, "first wait up to this long until partitions have owners, there is a leader, and all members are alive")
+	return cmd
 }
 
 // askOthers asks the other members for their own status, and adds it to s with their warnings.
