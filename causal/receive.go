@@ -9,9 +9,10 @@ import "slices"
 // record of the key. It is the node clock of DottedDB (Goncalves et al., "DottedDB: Anti-Entropy without Merkle
 // Trees, Deletes without Tombstones", SRDS 2017). Seen does not become part of the result.
 //
-// The outcome is as in MergeOutcome. If Receive dropped incoming siblings, the result differs from the incoming
-// object, and the outcome is Merged where MergeOutcome would say Replaced. If the result has no siblings and seen
-// covers its context, the vnode needs no record of it.
+// The outcome is as in MergeOutcome. But it is never Replaced if Receive dropped incoming siblings, because the
+// result then differs from the incoming object. Merged is returned in place of Replaced.
+//
+// If the result has no siblings and seen covers its context, the vnode needs no record of it.
 //
 // The contexts of have and incoming may lack entries that seen covers, because Shed removed them. Receive does
 // not bring such entries back.

@@ -8,7 +8,7 @@ import (
 )
 
 // Forward sends a write to another member, which coordinates it. A member forwards a write if it is not an owner,
-// if its own vnode refuses the write, or if the key is close to its limits (see large.go).
+// if its own vnode refuses the write, or if the key would grow beyond this owner's allowance (see large.go).
 //
 // If an owner refuses the write, can't be reached, or has not answered for ReadAfter, the next one is asked.
 // Two owners may then apply the write. Both results carry the same request id, so they count as one write until
@@ -34,7 +34,8 @@ type Forward struct {
 	own ownPut
 }
 
-// ownPut is the Put that this member coordinates as a fallback. ownSeqs is added to the numbers of its Sends.
+// ownPut is the Put that this member coordinates when its own turn comes. It does so as a fallback, or as an owner
+// that could not hand the write over (see forwardToFirstOwner). ownSeqs is added to the numbers of its Sends.
 type ownPut struct {
 	put      *Put // nil until it is this member's turn
 	tick     time.Time

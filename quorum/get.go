@@ -47,7 +47,7 @@ type reply struct {
 // repair sends the merged object to owners that lack some of it.
 type repair struct {
 	blocking  bool
-	need, got int             // how many owners must have it durably, and how many do; if blocking
+	need, got int             // how many owners must have it durably (only if blocking), and how many do
 	sent      []ring.MemberID // parallel to seqs
 	seqs      []uint32
 	pending   int

@@ -81,7 +81,8 @@ func (p *Put) fail(now time.Time, i int, err *replica.Error, fx *Effects) {
 		p.lastErr = err
 	}
 	if p.stage == coordinating {
-		// The vnode refused or failed before it gave a dot, so nothing was written.
+		// The vnode refused or failed, so no other member was sent the object. If the vnode saved some parts of
+		// the write, err.MaybeApplied is set.
 		if err == nil {
 			err = unavailable(p.view.Quorums.W, 0, false, nil)
 		}

@@ -15,8 +15,10 @@ import (
 //   - If no owner is up and the write is sloppy, the first fallback that is up coordinates it.
 //
 // Forwarded says that another member sent the write. If this member can't coordinate such a write, it returns the
-// error, and the sender asks the next member. Only a write to a key close to its limits may travel further (see
-// large.go). A member that is not an owner coordinates a forwarded sloppy write as a fallback. If the write is
+// error, and the sender asks the next member. The write travels further only if the key would grow beyond this
+// owner's allowance (see large.go).
+//
+// A member that is not an owner coordinates a forwarded sloppy write as a fallback. If the write is
 // strict, the sender took this member for an owner, so the write is refused.
 func NewWrite(v View, w replica.Write, forwarded bool) Op {
 	owner := slices.ContainsFunc(v.Owners, func(c Candidate) bool { return c.ID == v.Self })

@@ -52,7 +52,7 @@ func (p *partition) shortenContext(class int, k replica.Key, before, after causa
 
 // shortensContexts reports whether entries may be left out of the contexts of a class of keys. All members must
 // support this: a member that kept the entries would differ from the others in every comparison. Keys of types with
-// n=all keep all entries, because members without a slot tell nobody what they have seen.
+// n=all keep all entries, because owners keep no record of what the copies have seen.
 func (x *Executor) shortensContexts(class int) bool { return x.config.Sheds && class != x.copyClass() }
 
 // remember keeps p as the past of k. It does nothing if there are pastsMax pasts that are younger than pastAge.

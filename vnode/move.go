@@ -112,7 +112,8 @@ func (p *partition) oldRingRefused(m replica.OldRingRefused) error {
 // leftovers answers whether a vnode that owns no slot still has data of one.
 func (p *partition) leftovers() error {
 	if role := p.role(); !role.ownsNothing() {
-		// The sender may have heard earlier that a move was cancelled. If it were told "nothing", it would not ask again.
+		// The sender may know that a move was cancelled before this vnode does. The answer is an error, so that the
+		// sender asks again. After the answer "nothing", it would not.
 		return replica.Errorf(replica.KindAborted, "member %v owns a slot of partition %d, or is to get one", role.Self, p.id)
 	}
 	answer, err := p.findLeftovers()

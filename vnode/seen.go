@@ -6,8 +6,8 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// saveSeen writes which writes the vnode has merged, except for the dots of its present actors: those have records
-// of their own.
+// saveSeen stores the seen of both histories. The counters of the present actors have records of their own (see
+// saveActors).
 func (p *partition) saveSeen() {
 	for _, h := range p.histories() {
 		if len(h.seen) == 0 {

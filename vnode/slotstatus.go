@@ -162,7 +162,8 @@ func (s *SlotStatus) Leftovers(r *Role, hasObjects bool) replica.LeftoversAnswer
 	return replica.LeftoversAnswer{Any: hasAny, Owned: hasAny && s.mayHaveOwned(), Fence: s.fence}
 }
 
-// mayHaveLeftovers reports whether the vnode has no use for any object that it stores.
+// mayHaveLeftovers reports whether the vnode owns no slot, is to get none, and is not a copy. Whatever such a
+// vnode still has of a slot is left over.
 func (s *SlotStatus) mayHaveLeftovers(r *Role) bool { return r.ownsNothing() && !s.isCopy }
 
 // DropLeftovers gives up the data of a former slot. It reports false if the member owns a slot, is to get one, or

@@ -51,7 +51,8 @@ func (m *Machine) followMoves() {
 }
 
 // missesMoves reports whether a move began and ended between two states of one log. The vnodes may have taken part
-// in it, because they are told of states that no Look shows.
+// in that move all the same. The machine learns the agreed state only at each [Look], but the vnodes are also told
+// of states in between.
 func missesMoves(before, after *state.State) bool {
 	known := before.LastMove
 	for _, move := range after.Moves {

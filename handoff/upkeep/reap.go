@@ -8,7 +8,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// reaping removes tombstones that every owner has seen from this member's vnodes.
+// reaping removes tombstones from this member's vnodes, once every owner has seen the deletions.
 type reaping struct {
 	next    ring.PartitionID // the next one to be searched
 	due     time.Time        // when it is searched
