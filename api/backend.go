@@ -30,6 +30,8 @@ type Backend interface {
 	Send(w replica.Write) error
 	// Parts reads a page of the parts of an object of a data type.
 	Parts(ctx context.Context, ask replica.Parts, o replica.Options) (quorum.Parts, error)
+	// Scan reads a page of the objects that one partition has of a bucket. The key in ask is empty.
+	Scan(ctx context.Context, p ring.PartitionID, ask replica.Parts, o replica.Options) (quorum.Parts, error)
 	// List reads a page of names of one partition.
 	List(ctx context.Context, p ring.PartitionID, ask replica.List, o replica.Options) (quorum.List, error)
 	// Inspect returns what each owner of a key has, without merging it.

@@ -162,12 +162,9 @@ func (p *pager) page(ctx context.Context) (*ringdv1.FetchResponse, error) {
 
 // counter reads all parts of a counter, and returns their sum as one entry.
 func (p *pager) counter(ctx context.Context) (*ringdv1.FetchResponse, error) {
-	var read quorum.CounterRead
-	var err error
-	for step := quorum.ReadFirstPage; step != quorum.CounterComplete; {
-		if step, err = p.counterStep(ctx, &read, step); err != nil {
-			return nil, err
-		}
+	read, err := p.readCounter(ctx)
+	if err != nil {
+		return nil, err
 	}
 	e := new(ringdv1.Entry)
 	switch {
@@ -180,6 +177,17 @@ func (p *pager) counter(ctx context.Context) (*ringdv1.FetchResponse, error) {
 	}
 	setCounter(e, new(big.Int).Add(read.Records.Total(), counterOf(e)))
 	return &ringdv1.FetchResponse{Entries: []*ringdv1.Entry{e}}, nil
+}
+
+// readCounter reads all parts of a counter.
+func (p *pager) readCounter(ctx context.Context) (read *quorum.CounterRead, err error) {
+	read = new(quorum.CounterRead)
+	for step := quorum.ReadFirstPage; step != quorum.CounterComplete; {
+		if step, err = p.counterStep(ctx, read, step); err != nil {
+			return nil, err
+		}
+	}
+	return read, nil
 }
 
 // counterStep carries out one step of read, and returns the next.
@@ -203,6 +211,18 @@ func (p *pager) counterStep(ctx context.Context, read *quorum.CounterRead, step 
 
 // entry returns what the client is shown of a part.
 func (p *pager) entry(part quorum.Part) (*ringdv1.Entry, error) {
+	e, err := entryOf(p.of.bucketType.Data, part, p.now)
+	if err != nil {
+		return nil, err
+	}
+	k := p.ask.Key
+	k.Key = part.Name
+	e.Context = p.s.seal(k, causal.Context{Seen: part.Object.Context})
+	return e, nil
+}
+
+// entryOf returns the fields of a part, and its value at now, in Unix milliseconds.
+func entryOf(data replica.DataType, part quorum.Part, now int64) (*ringdv1.Entry, error) {
 	_, name, err := crdt.CutObject(part.Name)
 	if err != nil {
 		return nil, err
@@ -215,12 +235,10 @@ func (p *pager) entry(part quorum.Part) (*ringdv1.Entry, error) {
 	// unexpired is not for counters and HyperLogLogs. Each of their siblings contains what earlier ones have
 	// counted, so they expire only as a whole.
 	unexpired := func() []causal.Sibling {
-		return slices.DeleteFunc(slices.Clone(siblings), func(s causal.Sibling) bool { return s.Expired(p.now) })
+		return slices.DeleteFunc(slices.Clone(siblings), func(s causal.Sibling) bool { return s.Expired(now) })
 	}
-	k := p.ask.Key
-	k.Key = part.Name
-	e := &ringdv1.Entry{Fields: fieldsTo(named.Fields), Context: p.s.seal(k, causal.Context{Seen: part.Object.Context})}
-	switch named.Kind(p.of.bucketType.Data.Kind) {
+	e := &ringdv1.Entry{Fields: fieldsTo(named.Fields)}
+	switch named.Kind(data.Kind) {
 	case crdt.Set, crdt.GrowSet:
 		e.Value = &ringdv1.Entry_Element{Element: []byte(named.Member.Name)}
 	case crdt.Counter:
@@ -232,7 +250,7 @@ func (p *pager) entry(part quorum.Part) (*ringdv1.Entry, error) {
 	case crdt.Register:
 		e.Value = &ringdv1.Entry_Register{Register: crdt.Latest(unexpired())}
 	case crdt.Flag:
-		e.Value = &ringdv1.Entry_Flag{Flag: crdt.IsEnabled(unexpired(), p.of.bucketType.Data.DisableWins)}
+		e.Value = &ringdv1.Entry_Flag{Flag: crdt.IsEnabled(unexpired(), data.DisableWins)}
 	case crdt.HyperLogLog:
 		n, err := crdt.Cardinality(siblings)
 		if err != nil {

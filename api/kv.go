@@ -107,8 +107,8 @@ func (s *KV) put(ctx context.Context, r *ringdv1.PutRequest) (*ringdv1.PutRespon
 	if err := s.checkPlain(ctx, key.Type); err != nil {
 		return nil, err
 	}
-	if len(r.Value) > limits.ValueBytesMax {
-		return nil, replica.Invalid("value", "has %d bytes, above the limit of %d (value_bytes_max)", len(r.Value), limits.ValueBytesMax)
+	if err := checkValue(r.Value, limits); err != nil {
+		return nil, err
 	}
 	w := replica.Write{
 		Key: key, Value: r.Value, ContentType: r.ContentType,

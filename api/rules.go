@@ -81,6 +81,10 @@ func namedRange(message any) account.Range {
 		return rangeFrom(m.GetRange())
 	case *ringdv1.ListKeysRequest:
 		return bucketRange(m.BucketType, string(m.Bucket))
+	case *ringdv1.ScanRequest:
+		return bucketRange(m.BucketType, string(m.Bucket))
+	case *ringdv1.RestoreRequest:
+		return bucketRange(m.BucketType, string(m.Bucket))
 	case *ringdv1.ListBucketsRequest:
 		return bucketRange(m.BucketType, "")
 	case *ringdv1.UpdateBucketTypeRequest:
@@ -94,7 +98,7 @@ func bucketRange(bucketType, bucket string) account.Range {
 	return account.Range{Type: cmp.Or(bucketType, replica.DefaultBucketType), Bucket: account.Bucket(bucket)}
 }
 
-// revealingPart names the part of a write that would tell its sender something about the stored value, or returns "".
+// revealingPart names the part of a request that would tell its sender something about the stored value, or returns "".
 func revealingPart(message any) string {
 	switch m := message.(type) {
 	case *ringdv1.PutRequest:
@@ -104,6 +108,10 @@ func revealingPart(message any) string {
 		if m.GetIfAbsent() || m.GetIfMatch() {
 			return "a condition"
 		}
+	case *ringdv1.ScanRequest:
+		return "returned values"
+	case *ringdv1.RestoreRequest:
+		return "a comparison"
 	case *ringdv1.DeleteRequest:
 		if m.GetIfMatch() {
 			return "a condition"

@@ -180,6 +180,13 @@ func requestIDFrom(b []byte) (causal.RequestID, error) {
 	return id, replica.Invalid("request_id", "has %d bytes: use 16 random bytes, and the same ones for every retry", len(b))
 }
 
+func checkValue(value []byte, limits state.Settings) error {
+	if len(value) > limits.ValueBytesMax {
+		return replica.Invalid("value", "has %d bytes, above the limit of %d (value_bytes_max)", len(value), limits.ValueBytesMax)
+	}
+	return nil
+}
+
 func metaFrom(m map[string]string, contentType string, limits state.Settings) ([]causal.Meta, error) {
 	size := len(contentType)
 	meta := make([]causal.Meta, 0, len(m))

@@ -47,6 +47,7 @@ var adminReads = []string{
 	ringdv1.Accounts_WhoAmI_FullMethodName, ringdv1.Accounts_ExportAccounts_FullMethodName,
 	ringdv1.Accounts_ListUsers_FullMethodName, ringdv1.Accounts_DescribeUser_FullMethodName,
 	ringdv1.Accounts_ListRoles_FullMethodName, ringdv1.Accounts_DescribeRole_FullMethodName,
+	ringdv1.Records_Scan_FullMethodName,
 }
 
 // failover is a gRPC connection that sends each call to the first member that can be reached.

@@ -53,7 +53,7 @@ type Request struct {
 	Need    account.Need
 	AnyUser bool
 	Owner   string
-	// Reveals names a part of a write whose outcome depends on the stored value. If it is not empty, the caller must be
+	// Reveals names a part of a request whose outcome depends on the stored value. If it is not empty, the caller must be
 	// allowed to read, too.
 	Reveals string
 }
@@ -87,7 +87,7 @@ func lacking(accounts account.Set, who Identity, r Request) string {
 	case !accounts.Allows(who.User, r.Need):
 		return fmt.Sprintf("%s %v", r.Need.Action, r.Need.Range)
 	case r.Reveals != "" && !accounts.Allows(who.User, account.Need{Action: account.Read, Range: r.Need.Range}):
-		return fmt.Sprintf("read %v, which a write with %s needs", r.Need.Range, r.Reveals)
+		return fmt.Sprintf("read %v, which a request with %s needs", r.Need.Range, r.Reveals)
 	}
 	return ""
 }

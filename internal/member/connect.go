@@ -93,6 +93,7 @@ func (m *Member) connect(ctx context.Context) error {
 	kv := api.NewKV(m, m.admitter)
 	ringdv1.RegisterKVServer(services, kv)
 	ringdv1.RegisterDataTypesServer(services, api.NewDataTypes(kv))
+	ringdv1.RegisterRecordsServer(services, api.NewRecords(kv))
 	ringdv1.RegisterAdminServer(services, api.NewAdmin(m))
 	ringdv1.RegisterAccountsServer(services, api.NewAccounts(m, m.guard.Passwords, m.node.Spread))
 	ringdv1.RegisterGossipKeysServer(services, api.NewGossipKeys(m, m.node))

@@ -1,0 +1,92 @@
+package api
+
+import (
+	"bytes"
+	"context"
+	"errors"
+
+	"google.golang.org/protobuf/proto"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/admission"
+	"github.com/ringd/ringd/replica"
+)
+
+// restoreMax bounds the records of one request.
+const restoreMax = 1000
+
+// restoreOutcome says what became of a record.
+type restoreOutcome = ringdv1.RestoreResponse_Outcome
+
+// Restore implements ringdv1.RecordsServer.
+func (s *Records) Restore(ctx context.Context, r *ringdv1.RestoreRequest) (*ringdv1.RestoreResponse, error) {
+	if _, err := stateOf(s.kv.backend); err != nil {
+		return nil, statusOf(err)
+	}
+	if err := checkRestore(r); err != nil {
+		return nil, statusOf(err)
+	}
+	size := proto.Size(r)
+	if err := s.kv.writing.reserve(size); err != nil {
+		return nil, statusOf(err)
+	}
+	defer s.kv.writing.release(size)
+	pruned, err := s.prune(ctx, r)
+	if err != nil {
+		return nil, statusOf(err)
+	}
+	out := &ringdv1.RestoreResponse{Results: make([]*ringdv1.RestoreResponse_Result, len(r.Records)), Pruned: pruned}
+	s.kv.workers.each(len(r.Records), func(i int) {
+		record := r.Records[i]
+		outcome, err := admitted(s.kv, admission.Write, record.Key.GetBucketType(), func() (restoreOutcome, error) {
+			if record.Entry != nil {
+				return s.restoreEntry(ctx, record, r.Overwrite)
+			}
+			return s.restoreValues(ctx, record, r.Overwrite)
+		})
+		out.Results[i] = &ringdv1.RestoreResponse_Result{Outcome: outcome}
+		if err != nil {
+			out.Results[i] = &ringdv1.RestoreResponse_Result{Error: detail(err)}
+		}
+	})
+	return out, nil
+}
+
+// checkRestore checks the number of records, and that all are in the range for which the caller was authorised.
+func checkRestore(r *ringdv1.RestoreRequest) error {
+	if n := len(r.Records); n > restoreMax {
+		return replica.Invalid("records", "are %d, above the limit of %d", n, restoreMax)
+	}
+	for i, record := range r.Records {
+		if record.Key.GetBucketType() != r.BucketType || len(r.Bucket) > 0 && !bytes.Equal(record.Key.GetBucket(), r.Bucket) {
+			return replica.Invalid("records", "record %d is not in the bucket type and bucket that the request names", i)
+		}
+	}
+	return nil
+}
+
+// read reads the key that a record is about to be written to. It waits until a majority has what it found. Otherwise
+// a value that a failed attempt left at one owner would count as restored.
+func (s *Records) read(ctx context.Context, k replica.Key) (causal.Object, causal.Context, error) {
+	o := strictMajority
+	o.RepairBlocking = replica.On
+	found, err := s.kv.backend.Get(ctx, replica.Get{Key: k, Options: o})
+	return found.Object, found.Context, err
+}
+
+// write stores w at a majority of its owners. If w has a condition that no longer holds, the error asks the client to
+// try again, so that the key is read again.
+func (s *Records) write(ctx context.Context, w replica.Write) (err error) {
+	w.Options = strictMajority
+	if w.Request == (causal.RequestID{}) {
+		if w.Request, err = requestIDFrom(nil); err != nil {
+			return err
+		}
+	}
+	_, err = s.kv.backend.Write(ctx, w)
+	if e, ok := errors.AsType[*replica.Error](err); ok && (e.Kind == replica.KindPrecondition || e.Kind == replica.KindAborted) {
+		return replica.Errorf(replica.KindUnavailable, "the key was written while it was being restored: try again")
+	}
+	return err
+}

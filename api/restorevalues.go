@@ -1,0 +1,145 @@
+package api
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"slices"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/replica"
+)
+
+// restoreValues restores the plain values of a key.
+func (s *Records) restoreValues(ctx context.Context, r *ringdv1.Record, overwrite bool) (restoreOutcome, error) {
+	key, wanted, err := s.valuesFrom(ctx, r)
+	if err != nil {
+		return 0, err
+	}
+	t, err := s.kv.backend.BucketType(ctx, key.Type)
+	if err != nil {
+		return 0, err
+	}
+	mark, now := markOf(r.PieceOf, wanted), clock.Wall().UnixMilli()
+	wanted = slices.DeleteFunc(wanted, func(v causal.Sibling) bool { return v.Expired(now) })
+	if len(wanted) == 0 && !r.Deleted {
+		return ringdv1.RestoreResponse_EXPIRED, nil
+	}
+	if t.LastWriteWins && len(wanted) > 1 {
+		wanted = wanted[len(wanted)-1:]
+	}
+	found, read, err := s.read(ctx, key)
+	if err != nil {
+		return 0, err
+	}
+	present := shownValues(t, found, now)
+	missing := withoutValues(wanted, present)
+	isBegun := len(present) > 0 && mark.isOnAll(present)
+	w := replica.Write{Key: key, Context: read}
+	switch {
+	case len(missing) == 0 && (isBegun || len(present) == len(wanted) && len(r.PieceOf) == 0):
+		return ringdv1.RestoreResponse_EQUAL, nil
+	case isBegun:
+		wanted, w.Context = missing, causal.Context{}
+	case len(present) > 0 && !overwrite:
+		return ringdv1.RestoreResponse_KEPT, nil
+	case r.Deleted:
+		w.Delete = true
+		return ringdv1.RestoreResponse_DELETED, s.write(ctx, w)
+	default:
+		// A value that a client writes right now becomes a sibling. With last-write-wins it would be lost.
+		w.IfAbsent = t.LastWriteWins && !overwrite
+	}
+	for _, v := range wanted {
+		w.Value, w.ContentType, w.Meta, w.Expiry, w.Request = v.Value, v.ContentType, v.Meta, v.Expiry, mark.requestID(v, read)
+		if err := s.write(ctx, w); err != nil {
+			return 0, err
+		}
+	}
+	return ringdv1.RestoreResponse_WRITTEN, nil
+}
+
+// valuesFrom checks and translates a record of plain values.
+func (s *Records) valuesFrom(ctx context.Context, r *ringdv1.Record) (replica.Key, []causal.Sibling, error) {
+	limits := s.kv.backend.State().Settings
+	key, err := keyFrom(r.Key, limits)
+	if err != nil {
+		return key, nil, err
+	}
+	switch n := len(r.Siblings); {
+	case r.Deleted != (n == 0):
+		return key, nil, replica.Invalid("siblings", "are %d: a deletion has none, and any other record at least one", n)
+	case n > limits.SiblingsMax:
+		return key, nil, replica.Invalid("siblings", "are %d, above the limit of %d (siblings_max)", n, limits.SiblingsMax)
+	}
+	values := make([]causal.Sibling, len(r.Siblings))
+	for i, from := range r.Siblings {
+		v := &values[i]
+		v.Value, v.ContentType = from.Value, from.ContentType
+		if err := checkValue(v.Value, limits); err != nil {
+			return key, nil, err
+		}
+		if v.Meta, err = metaFrom(from.Metadata, from.ContentType, limits); err != nil {
+			return key, nil, err
+		}
+		if v.Expiry, err = s.kv.expiry(ctx, &ringdv1.PutRequest{ExpiryUnixMs: &from.ExpiryUnixMs}, key.Type); err != nil {
+			return key, nil, err
+		}
+	}
+	return key, values, s.kv.checkPlain(ctx, key.Type)
+}
+
+// withoutValues returns the values that are not among others.
+func withoutValues(values, others []causal.Sibling) []causal.Sibling {
+	return slices.DeleteFunc(slices.Clone(values), func(v causal.Sibling) bool {
+		return slices.ContainsFunc(others, func(o causal.Sibling) bool { return o.Equals(&v) && o.Expiry == v.Expiry })
+	})
+}
+
+// restoreMark is a hash of a record's values, and the first half of the request ids under which they are written.
+// Siblings are written one by one. The mark tells a key whose restore stopped halfway from a key whose client chose
+// one of the siblings.
+type restoreMark [8]byte
+
+func markOf(pieceOf []byte, values []causal.Sibling) restoreMark {
+	if len(pieceOf) > 0 {
+		return hashValues(pieceOf)
+	}
+	return hashValues(nil, values...)
+}
+
+// isOnAll reports whether all values were written by a restore of the record.
+func (m restoreMark) isOnAll(values []causal.Sibling) bool {
+	return !slices.ContainsFunc(values, func(v causal.Sibling) bool { return !bytes.HasPrefix(v.Request[:], m[:]) })
+}
+
+// requestID returns the id for writing v to a key that was read with the given context. Attempts that read the same
+// are one request. A restore after a further deletion is a new request, even for an owner that missed the deletion.
+func (m restoreMark) requestID(v causal.Sibling, read causal.Context) causal.RequestID {
+	attempt := hashValues(causal.AppendVector(nil, read.Seen), v)
+	return causal.RequestID(append(m[:], attempt[:]...))
+}
+
+func hashValues(prefix []byte, values ...causal.Sibling) [8]byte {
+	h := sha256.New()
+	number := func(n int64) { h.Write(binary.AppendVarint(nil, n)) }
+	field := func(b []byte) {
+		number(int64(len(b)))
+		h.Write(b)
+	}
+	field(prefix)
+	for _, v := range values {
+		field(v.Value)
+		field([]byte(v.ContentType))
+		number(v.Expiry)
+		number(int64(len(v.Meta)))
+		for _, m := range v.Meta {
+			field([]byte(m.Key))
+			field([]byte(m.Value))
+		}
+	}
+	return [8]byte(h.Sum(nil))
+}

@@ -1,0 +1,44 @@
+package client
+
+import (
+	"context"
+
+	"google.golang.org/grpc"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+)
+
+// scanBytesMax bounds a page of a scan. A page has whole keys, and a key may have 64 MiB from each side of a cut
+// network.
+const scanBytesMax = 256 << 20
+
+// Scan reads a page of the records of a partition, for a backup or an export. Members are chosen as by [Client.Admin].
+func (c *Client) Scan(ctx context.Context, r *ringdv1.ScanRequest) (*ringdv1.ScanResponse, error) {
+	return ringdv1.NewRecordsClient(failover{c: c}).Scan(ctx, r, grpc.MaxCallRecvMsgSize(scanBytesMax))
+}
+
+// RestoreResult says what became of one record. Outcome counts only if Err is nil.
+type RestoreResult struct {
+	Outcome ringdv1.RestoreResponse_Outcome
+	Err     error
+}
+
+// Restore stores records that [Client.Scan] read from this cluster or another. It returns a result for each record, and
+// the number of pruned entries. After an error, any of the records may have been stored. It is safe to repeat the call.
+func (c *Client) Restore(ctx context.Context, r *ringdv1.RestoreRequest) (results []RestoreResult, pruned uint64, err error) {
+	out, err := ringdv1.NewRecordsClient(failover{c: c}).Restore(ctx, r)
+	if err != nil {
+		return nil, 0, err
+	}
+	if len(out.Results) != len(r.Records) {
+		return nil, 0, &Error{Code: CodeInternal, Op: "Restore", Message: "the member did not answer for each record"}
+	}
+	results = make([]RestoreResult, len(out.Results))
+	for i, result := range out.Results {
+		results[i].Outcome = result.Outcome
+		if result.Error != nil {
+			results[i].Err = fromDetail(result.Error)
+		}
+	}
+	return results, out.Pruned, nil
+}
