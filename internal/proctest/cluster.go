@@ -15,8 +15,9 @@ import (
 
 // Cluster is some members of one cluster.
 type Cluster struct {
-	Members []*Process
-	t       testing.TB
+	Members    []*Process
+	t          testing.TB
+	partitions int
 }
 
 // Start starts n members on 127.0.0.1, joins them, and gives them the
@@ -26,11 +27,20 @@ func Start(t testing.TB, n int, args ...string) *Cluster {
 	return StartWith(t, n, Args(args...))
 }
 
+// defaultPartitions is small, so that clusters start quickly.
+const defaultPartitions = 32
+
 // StartWith does what Start does, with options for each member.
 func StartWith(t testing.TB, n int, options ...Option) *Cluster {
 	t.Helper()
+	return StartPartitioned(t, n, defaultPartitions, options...)
+}
+
+// StartPartitioned does what Start does, with the given number of partitions.
+func StartPartitioned(t testing.TB, n, partitions int, options ...Option) *Cluster {
+	t.Helper()
 	dir := t.TempDir()
-	c := &Cluster{t: t}
+	c := &Cluster{t: t, partitions: partitions}
 	for i := range n {
 		p := New(t, fmt.Sprintf("m%d", i), filepath.Join(dir, fmt.Sprint(i)), options...)
 		c.Members = append(c.Members, p)
@@ -42,7 +52,7 @@ func StartWith(t testing.TB, n int, options ...Option) *Cluster {
 // StartAll starts the members of a new cluster and commits its first ring.
 func (c *Cluster) StartAll(replicas int) {
 	c.t.Helper()
-	c.Members[0].Start("--bootstrap", "--replicas", fmt.Sprint(replicas), "--partitions", "32")
+	c.Members[0].Start("--bootstrap", "--replicas", fmt.Sprint(replicas), "--partitions", fmt.Sprint(c.partitions))
 	for _, m := range c.Members[1:] {
 		m.Start("--join", c.Members[0].At.GRPC)
 	}

@@ -49,7 +49,7 @@ when it was read. A key that is written in the meantime is kept and counted. If 
 write is concurrent with the deletion, both become siblings (with last-write-wins,
 the later one wins). Counters, sets and other data types are cleared, and concurrent
 changes stay. Keys that are created in the meantime may be deleted or not. Values
-can't be brought back: "ringctl export" keeps a copy.
+come back only from a backup: see "ringctl backup" and "ringctl restore".
 
 It may be interrupted: the same command goes on with the keys that are left. It
 stops by itself when members have been away for --retry-for. If a key can't be

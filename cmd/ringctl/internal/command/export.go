@@ -11,19 +11,21 @@ import (
 
 	"github.com/spf13/cobra"
 
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exporting"
 	"github.com/ringd/ringd/cmd/ringctl/internal/patience"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
+	"github.com/ringd/ringd/cmd/ringctl/internal/records"
 )
 
 // exportFlags are the flags of "ringctl export".
 type exportFlags struct {
 	bucketType, bucket string
 	read               readFlags
-	resume             bool
+	all, resume        bool
 	workers            int
 	retryFor           time.Duration
 	quiet              bool
@@ -32,12 +34,17 @@ type exportFlags struct {
 func (a *app) exporting() *cobra.Command {
 	var f exportFlags
 	cmd := &cobra.Command{
-		Use:   "export --bucket BUCKET [FILE | -]",
-		Short: "Write the keys and values of a bucket as lines",
+		Use:   "export {--bucket BUCKET | --all} [FILE | -]",
+		Short: "Write the keys and values of a bucket, or of all, as lines",
 		Long: `export writes all keys of a bucket with their values, a line each, to a file or
 (by default, and for -) to stdout; "ringctl help format" says what a line looks
 like. A file whose name ends in .gz is compressed. "import" gives the same keys
 and values again.
+
+An object of a data type takes a line for each element or field. With --all, each
+line names its bucket. Both kinds of export need a majority of each key's owners,
+and stop at a key that can't be read. "ringctl backup" also keeps bucket types,
+settings and users.
 
 It is no snapshot: each key is as it was when it was read. A key that is deleted
 meanwhile, or expires, is left out and counted.
@@ -52,6 +59,7 @@ bytes, seconds, per_second, complete, failures. It goes to stdout, or to stderr
 where the lines go to stdout.`,
 		Example: `  ringctl export --bucket debian debian.jsonl.gz
   ringctl export --bucket debian debian.jsonl.gz --resume
+  ringctl export --all everything.jsonl.gz
   ringctl export --bucket carts | head -3
   ringctl export --bucket carts --r all carts.jsonl -o json`,
 		Args: cobra.MaximumNArgs(1),
@@ -66,7 +74,8 @@ where the lines go to stdout.`,
 	flags := cmd.Flags()
 	a.bucketTypeFlag(cmd, &f.bucketType)
 	flags.StringVar(&f.bucket, "bucket", "", "bucket to export")
-	must(cmd.MarkFlagRequired("bucket"))
+	flags.BoolVar(&f.all, "all", false, "export all buckets, of all types unless --bucket-type is given")
+	cmd.MarkFlagsMutuallyExclusive("all", "bucket")
 	f.read.define(cmd)
 	flags.BoolVar(&f.resume, "resume", false, "go on with an export to FILE that was interrupted")
 	flags.IntVar(&f.workers, "workers", exporting.DefaultWorkers, "keys read at once, each of which may take 16 MiB of memory")
@@ -83,7 +92,9 @@ func (a *app) runExport(cmd *cobra.Command, f exportFlags, path string) error {
 		return err
 	}
 	switch {
-	case f.bucket == "":
+	case !f.all && !cmd.Flags().Changed("bucket"):
+		return exit.Usagef(`required flag(s) "bucket" not set: name a bucket, or give --all`)
+	case !f.all && f.bucket == "":
 		return exit.Usagef("--bucket is empty: it has at least 1 byte")
 	case f.resume && path == "-":
 		return exit.Usagef("--resume needs FILE: what was written to stdout can't be gone on with")
@@ -94,9 +105,18 @@ func (a *app) runExport(cmd *cobra.Command, f exportFlags, path string) error {
 		return err
 	}
 	defer c.Close()
-	cluster, bucketType, err := a.plainTarget(ctx, c, f.bucketType)
+	cluster, bucketType, err := a.target(ctx, c, f.bucketType)
 	if err != nil {
 		return err
+	}
+	var scan *exporting.Scan
+	if f.all && !cmd.Flags().Changed("bucket-type") {
+		f.bucketType = ""
+	}
+	if f.all || bucketType.GetData() != ringdv1.DataKind_DATA_KIND_NONE {
+		if scan, err = a.exportScan(cmd, f, c, bucketType); err != nil {
+			return err
+		}
 	}
 	out, summary := exporting.Stream(a.Out), a.Err
 	if path != "-" {
@@ -111,7 +131,7 @@ func (a *app) runExport(cmd *cobra.Command, f exportFlags, path string) error {
 		}
 	}
 	config := exporting.Config{
-		Bucket: c.BucketType(f.bucketType).Bucket(f.bucket), ReadOptions: f.read.options(cmd),
+		Scan: scan, Bucket: c.BucketType(f.bucketType).Bucket(f.bucket), ReadOptions: f.read.options(cmd),
 		Workers: f.workers, Patience: patience.Patience{RetryFor: f.retryFor}, Checkpoint: exporting.DefaultCheckpoint,
 		Never: bucketType.GetDefaultTtl().AsDuration() > 0,
 	}
@@ -125,6 +145,25 @@ func (a *app) runExport(cmd *cobra.Command, f exportFlags, path string) error {
 	report := exporting.Run(ctx, out, config)
 	config.Progress.Close()
 	return a.reportExport(summary, f.bucket, report, out.Resumable())
+}
+
+// exportScan describes an export of a data type, or of all buckets. An empty f.bucketType stands for all types.
+func (a *app) exportScan(cmd *cobra.Command, f exportFlags, c *client.Client, t *ringdv1.BucketType) (*exporting.Scan, error) {
+	if len(f.read.options(cmd)) > 0 {
+		return nil, exit.Usagef("options of reads, such as --r, are for one bucket of plain values: this export asks all owners that are up, and needs a majority")
+	}
+	if !cmd.Flags().Changed("workers") {
+		f.workers = records.DefaultWorkers
+	}
+	status, err := c.Admin().Status(cmd.Context(), &ringdv1.StatusRequest{})
+	if err != nil {
+		return nil, err
+	}
+	scan := &exporting.Scan{Cluster: a.recordsOf(c, f.workers, f.retryFor), Partitions: status.Partitions, BucketTypes: []*ringdv1.BucketType{t}, Bucket: f.bucket}
+	if f.bucketType == "" {
+		scan.BucketTypes, err = bucketTypesWith(cmd.Context(), c, t)
+	}
+	return scan, err
 }
 
 // outcome is the result of an import or export in JSON.
@@ -202,6 +241,6 @@ func (a *app) printExport(w io.Writer, bucket string, r exporting.Report) error 
 		more += fmt.Sprintf(", %d of them written before", r.Resumed)
 	}
 	_, err := fmt.Fprintf(w, "%d keys from %s, %d failed%s; %s in %.1f s, %.0f/s\n",
-		r.Keys, printing.Name(bucket), r.Failed, more, progress.Bytes(r.Bytes), r.Elapsed.Seconds(), rate)
+		r.Keys, bucketText(bucket), r.Failed, more, progress.Bytes(r.Bytes), r.Elapsed.Seconds(), rate)
 	return err
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,7 +25,7 @@ import (
 type importFlags struct {
 	bucketType, bucket string
 	write              writeFlags
-	overwrite          bool
+	all, overwrite     bool
 	workers            int
 	retryFor           time.Duration
 	state              string
@@ -61,6 +62,11 @@ written anew with each import, and their TTL starts again. That also costs a rea
 each key. If the key has other values as well, the line's values that are stored
 already keep their expiry.
 
+Lines of data types add their elements to sets and HyperLogLogs. A counter, register
+or flag gets the line's value if it has none, or with --overwrite. So no count is
+added twice. These lines are always written to a majority of the owners. Bucket
+types are not created: they have to exist.
+
 A line that can't be stored is named on stderr with the reason (--errors has all
 of them), and the others go on; the exit code is 1 then. When members are away,
 each line is tried for --retry-for; then the import stops. How far it came is
@@ -72,6 +78,7 @@ most 32 MiB. With "-o json" the outcome is an object: bucket, lines, stored,
 expired, failed, resumed, bytes, seconds, per_second, complete, failures.`,
 		Example: `  ringctl import packages.jsonl.gz --bucket debian
   ringctl import "$(go env GOROOT)/src/net" --bucket go
+  ringctl import everything.jsonl.gz --all
   zcat old.jsonl.gz | ringctl import - --bucket carts --overwrite
   ringctl import carts.jsonl --bucket carts --w all --errors failed.jsonl`,
 		Args: cobra.ExactArgs(1),
@@ -80,6 +87,8 @@ expired, failed, resumed, bytes, seconds, per_second, complete, failures.`,
 	flags := cmd.Flags()
 	a.bucketTypeFlag(cmd, &f.bucketType)
 	flags.StringVar(&f.bucket, "bucket", "", "bucket to store in (default: the name of FILE up to its first dot, or of DIR)")
+	flags.BoolVar(&f.all, "all", false, "store each line in the bucket that it names, as written by export --all")
+	cmd.MarkFlagsMutuallyExclusive("all", "bucket")
 	f.write.define(cmd)
 	flags.BoolVar(&f.overwrite, "overwrite", false, "replace what a key has, instead of adding a sibling")
 	flags.IntVar(&f.workers, "workers", importing.DefaultWorkers, "keys to store at once; more are faster, but slow down other clients")
@@ -95,7 +104,7 @@ func (a *app) runImport(cmd *cobra.Command, f importFlags, path string) error {
 	if err := checkWorkers(f.workers, f.retryFor); err != nil {
 		return err
 	}
-	if f.bucket == "" {
+	if f.bucket == "" && !f.all {
 		var err error
 		if f.bucket, err = bucketOf(path); err != nil {
 			return err
@@ -107,7 +116,7 @@ func (a *app) runImport(cmd *cobra.Command, f importFlags, path string) error {
 		return err
 	}
 	defer c.Close()
-	cluster, bucketType, err := a.plainTarget(ctx, c, f.bucketType)
+	cluster, bucketType, err := a.target(ctx, c, f.bucketType)
 	if err != nil {
 		return err
 	}
@@ -124,10 +133,14 @@ func (a *app) runImport(cmd *cobra.Command, f importFlags, path string) error {
 		return err
 	}
 	config := importing.Config{
-		Bucket: c.BucketType(f.bucketType).Bucket(f.bucket), Options: asPut(f.write.options(cmd)), Overwrite: f.overwrite,
-		Expires: bucketType.GetDefaultTtl().AsDuration() > 0, LastWins: bucketType.GetLastWriteWins(),
-		Workers: f.workers, Patience: patience.Patience{RetryFor: f.retryFor},
+		Cluster: a.recordsOf(c, f.workers, f.retryFor), BucketTypes: []*ringdv1.BucketType{bucketType},
+		BucketType: bucketType.GetName(), Bucket: f.bucket, Options: asPut(f.write.options(cmd)), Overwrite: f.overwrite,
 		Journal: journal, Checkpoint: checkpointEvery,
+	}
+	if f.all {
+		if config.BucketTypes, err = bucketTypesWith(ctx, c, bucketType); err != nil {
+			return err
+		}
 	}
 	if s := f.write.sloppy.option(cmd); s != nil {
 		config.ReadOptions = append(config.ReadOptions, *s)
@@ -184,6 +197,22 @@ func (a *app) plainTarget(ctx context.Context, c *client.Client, name string) (c
 	return cluster, t, err
 }
 
+// bucketTypesWith returns all bucket types. The given one is among them, even if the member that answers has not
+// heard of it yet.
+func bucketTypesWith(ctx context.Context, c *client.Client, known *ringdv1.BucketType) ([]*ringdv1.BucketType, error) {
+	list, err := c.Admin().ListBucketTypes(ctx, &ringdv1.ListBucketTypesRequest{})
+	others := slices.DeleteFunc(list.GetBucketTypes(), func(t *ringdv1.BucketType) bool { return t.Name == known.Name })
+	return append(others, known), err
+}
+
+// bucketText names the bucket of an import or export in a message. With --all, the bucket is empty.
+func bucketText(bucket string) string {
+	if bucket == "" {
+		return "all buckets"
+	}
+	return printing.Name(bucket)
+}
+
 func checkWorkers(workers int, retryFor time.Duration) error {
 	const most = 4096 // requests that the client has in flight to one member
 	if workers < 1 || workers > most {
@@ -204,7 +233,7 @@ func bucketOf(path string) (string, error) {
 			}
 		}
 	}
-	return "", exit.Usagef("--bucket is missing: %s has no name to take it from", path)
+	return "", exit.Usagef("--bucket is missing: %s has no name to take it from (--all is for lines that name their buckets)", path)
 }
 
 func (a *app) source(path string) (*importing.Source, error) {
@@ -292,7 +321,7 @@ func (a *app) printImport(bucket string, r importing.Report) error {
 			more += fmt.Sprintf(", %d lines done with before", r.Resumed)
 		}
 		_, err := fmt.Fprintf(a.Out, "%d lines into %s: %d stored, %d failed%s; %s in %.1f s, %.0f/s\n",
-			all, printing.Name(bucket), r.Stored, r.Failed, more, progress.Bytes(r.Bytes), r.Elapsed.Seconds(), rate)
+			all, bucketText(bucket), r.Stored, r.Failed, more, progress.Bytes(r.Bytes), r.Elapsed.Seconds(), rate)
 		return err
 	}
 	out := outcome{

@@ -1,4 +1,4 @@
-// Package exporting writes the keys of a bucket and their values as lines.
+// Package exporting writes the keys of one bucket, or of all, and their values as lines.
 //
 // Keys are listed page by page and read in parallel; lines stand in the order of the listing. From time to time
 // the place in the listing is recorded, with the length of the file up to there, so that a later run can go on.
@@ -22,6 +22,8 @@ const DefaultCheckpoint = 5 * time.Second
 
 // Config configures an export.
 type Config struct {
+	// Scan, if set, says what is exported. Of the other fields, only Checkpoint and Progress count then.
+	Scan   *Scan
 	Bucket *client.Bucket
 	// ReadOptions are for each get, and ListOptions for the listing.
 	ReadOptions []client.GetOption

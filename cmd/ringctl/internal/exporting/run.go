@@ -50,8 +50,28 @@ func Run(ctx context.Context, o *Output, config Config) Report {
 	r := &run{config: config, out: o, last: began}
 	r.report.Counts = o.state.Counts
 	r.report.Resumed = o.state.Counts.Keys
+	var stopped error
+	if config.Scan != nil {
+		stopped = r.scan(ctx, config.Scan)
+	} else {
+		stopped = r.readKeys(ctx)
+	}
+	if ctx.Err() != nil && stopped != nil {
+		stopped = ErrInterrupted
+	}
+	if stopped == nil {
+		stopped = o.Finish()
+	} else if err := o.Abandon(); err != nil {
+		stopped = errors.Join(stopped, err)
+	}
+	r.report.Stopped, r.report.Elapsed = stopped, time.Since(began)
+	return r.report
+}
+
+// readKeys lists the keys of a bucket of plain values, and reads each one.
+func (r *run) readKeys(ctx context.Context) error {
 	inner, cancel := context.WithCancel(ctx)
-	places := make(chan place, config.Workers)
+	places := make(chan place, r.config.Workers)
 	var producer sync.WaitGroup
 	producer.Go(func() {
 		defer close(places)
@@ -68,16 +88,7 @@ func Run(ctx context.Context, o *Output, config Config) Report {
 	}
 	cancel()
 	producer.Wait()
-	if ctx.Err() != nil && stopped != nil {
-		stopped = ErrInterrupted
-	}
-	if stopped == nil {
-		stopped = o.Finish()
-	} else if err := o.Abandon(); err != nil {
-		stopped = errors.Join(stopped, err)
-	}
-	r.report.Stopped, r.report.Elapsed = stopped, time.Since(began)
-	return r.report
+	return stopped
 }
 
 // list puts the places of the whole listing into places, and starts to read
@@ -165,11 +176,7 @@ func (r *run) take(p place) error {
 	case p.err != nil:
 		return p.err
 	case p.got == nil:
-		if r.config.Checkpoint > 0 && time.Since(r.last) < r.config.Checkpoint {
-			return nil
-		}
-		r.last = time.Now()
-		return r.out.checkpoint(p.cursor, r.report.Counts)
+		return r.checkpoint(p.cursor)
 	}
 	o := <-p.got
 	switch {
@@ -189,6 +196,15 @@ func (r *run) take(p place) error {
 		return nil
 	}
 	return r.write(p.key, o.object)
+}
+
+// checkpoint records that the export has come up to cursor, if a checkpoint is due.
+func (r *run) checkpoint(cursor client.Cursor) error {
+	if r.config.Checkpoint > 0 && time.Since(r.last) < r.config.Checkpoint {
+		return nil
+	}
+	r.last = time.Now()
+	return r.out.checkpoint(cursor, r.report.Counts)
 }
 
 // write writes a key's line. Deletions among its siblings have none.
@@ -211,6 +227,11 @@ func (r *run) write(key string, o client.Object) error {
 		r.report.Gone++
 		return nil
 	}
+	return r.writeLine(e, bytes)
+}
+
+// writeLine writes and counts a line whose values have the given size.
+func (r *run) writeLine(e lines.Entry, bytes int64) error {
 	if _, err := r.out.lines.Write(e.Append(nil)); err != nil {
 		return err
 	}

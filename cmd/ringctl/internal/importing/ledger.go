@@ -81,7 +81,7 @@ func (l *ledger) finish(item Item, stored bool) {
 	if stored {
 		delete(l.mu.failed, number)
 	} else {
-		l.failLocked(number, item.Entry.Key)
+		l.failLocked(number, item.Entry.ID())
 	}
 	if number > l.mu.through {
 		l.mu.ahead[number] = struct{}{}

@@ -24,7 +24,7 @@ func newOrder() *order {
 func (o *order) begin(item Item) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	key := item.Entry.Key
+	key := item.Entry.ID()
 	waiting, busy := o.mu.waiting[key]
 	if busy {
 		o.mu.waiting[key] = append(waiting, item)

@@ -5,32 +5,31 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 	"time"
 
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/patience"
 	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
+	"github.com/ringd/ringd/cmd/ringctl/internal/records"
 )
 
 // Config configures an import.
 type Config struct {
-	Bucket *client.Bucket
-	// Options are for each put, and ReadOptions for each read that Overwrite or Expires needs.
+	// Cluster also says how many lines are stored at the same time, and how long to wait for members that are away. When
+	// the patience ends for one line, the import stops, because the next line would fare no better.
+	Cluster records.Cluster
+	// BucketTypes are those of the cluster.
+	BucketTypes []*ringdv1.BucketType
+	// BucketType and Bucket are where the lines go. If Bucket is empty, each line has to name its own.
+	BucketType, Bucket string
+	// Options are for each put, and ReadOptions for each read that Overwrite or a default TTL needs.
 	Options     []client.PutOption
 	ReadOptions []client.GetOption
 	// Overwrite says that the values of a line replace what the key has. Otherwise they become siblings.
 	Overwrite bool
-	// LastWins says that the bucket type shows only the newest value of a key.
-	LastWins bool
-	// Expires says that the bucket type has a default expiry, for values whose line has none. Such values are
-	// written anew in each run.
-	Expires bool
-	// Workers is how many keys are stored at the same time, at least 1.
-	Workers int
-	// Patience says how long to wait for members that are away. When it ends for one key, the import stops, because
-	// the next key would fare no better.
-	Patience patience.Patience
 	// Journal, if not nil, is written at intervals of Checkpoint, and at the end.
 	Journal    *Journal
 	Checkpoint time.Duration
@@ -96,7 +95,8 @@ type run struct {
 // begun.
 func Run(ctx context.Context, s *Source, config Config) Report {
 	began := time.Now()
-	r := &run{config: config, ledger: newLedger(config.Journal, config.Overwrite || config.LastWins), order: newOrder()}
+	replaces := config.Overwrite || slices.ContainsFunc(config.BucketTypes, (*ringdv1.BucketType).GetLastWriteWins)
+	r := &run{config: config, ledger: newLedger(config.Journal, replaces), order: newOrder()}
 	r.ctx, r.stop = context.WithCancelCause(ctx)
 	defer r.stop(nil)
 	defer context.AfterFunc(r.ctx, r.ledger.close)()
@@ -105,10 +105,10 @@ func Run(ctx context.Context, s *Source, config Config) Report {
 	}
 	items := make(chan Item)
 	var workers sync.WaitGroup
-	for range config.Workers {
+	for range config.Cluster.Workers {
 		workers.Go(func() {
 			for item := range items {
-				for more := true; more; item, more = r.order.next(item.Entry.Key) {
+				for more := true; more; item, more = r.order.next(item.Entry.ID()) {
 					r.item(item)
 				}
 			}
@@ -180,7 +180,6 @@ func (r *run) item(item Item) {
 		var bytes int
 		if bytes, err = r.store(r.ctx, entry); err == nil {
 			r.stored(bytes)
-			r.ledger.replace(entry.Key)
 			r.ledger.finish(item, true)
 			return
 		}
@@ -190,7 +189,7 @@ func (r *run) item(item Item) {
 			r.drop(item)
 			return
 		}
-		r.stop(fmt.Errorf("members could not be reached for %v: %w", r.config.Patience.RetryFor, err))
+		r.stop(fmt.Errorf("members could not be reached for %v: %w", r.config.Cluster.Patience.RetryFor, err))
 	}
 	if errors.Is(err, client.ErrDenied) {
 		r.stop(err) // grants cover whole buckets, so the next key would be denied too
@@ -208,7 +207,7 @@ func (r *run) drop(item Item) {
 }
 
 func (r *run) persist(ctx context.Context, attempt func(context.Context) error) error {
-	return r.config.Patience.Do(ctx, attempt)
+	return r.config.Cluster.Patience.Do(ctx, attempt)
 }
 
 // checkpoints writes the journal at intervals until ended is closed.

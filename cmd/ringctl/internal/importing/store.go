@@ -48,29 +48,32 @@ func requestID(b *client.Bucket, key string, v lines.Value, same int, replaces c
 
 // current removes the values that have expired at now, and reports whether any is left.
 func current(e *lines.Entry, now time.Time) bool {
+	if e.Part != nil {
+		return !e.Part.Expiry.Past(now)
+	}
 	past := func(v lines.Value) bool { return v.Expiry.Past(now) }
 	e.Values = slices.DeleteFunc(slices.Clone(e.Values), past)
 	return len(e.Values) > 0
 }
 
-// store writes all values of e, and returns how many bytes they have. If it fails, it may have written some of
+// storeValues writes all values of e, and returns how many bytes they have. If it fails, it may have written some of
 // them. Writing them again does no harm.
-func (r *run) store(ctx context.Context, e lines.Entry) (bytes int, err error) {
+func (d destination) storeValues(ctx context.Context, e lines.Entry) (bytes int, err error) {
 	values := slices.Clone(e.Values)
 	// The largest value is written first, because it is the one that most likely exceeds a limit. If it is refused,
 	// nothing of the line is stored.
 	slices.SortStableFunc(values, func(a, b lines.Value) int { return cmp.Compare(len(b.Data), len(a.Data)) })
 	var replaces client.Context
-	if r.config.Overwrite {
+	if d.config.Overwrite {
 		// This reads from a quorum, whatever the default of the bucket type is. A quorum knows every write that
 		// a quorum has acknowledged.
-		found, err := r.find(ctx, e.Key, client.Head(), client.R(client.Quorum))
+		found, err := d.find(ctx, e.Key, client.Head(), client.R(client.Quorum))
 		if err != nil {
 			return 0, err
 		}
 		replaces = found.Context
-	} else if r.config.Expires && slices.ContainsFunc(values, func(v lines.Value) bool { return v.Expiry == 0 }) {
-		if values, replaces, err = r.renew(ctx, e.Key, values); err != nil {
+	} else if d.bucketType.DefaultTtl.AsDuration() > 0 && slices.ContainsFunc(values, func(v lines.Value) bool { return v.Expiry == 0 }) {
+		if values, replaces, err = d.renew(ctx, e.Key, values); err != nil {
 			return 0, err
 		}
 	}
@@ -80,24 +83,24 @@ func (r *run) store(ctx context.Context, e lines.Entry) (bytes int, err error) {
 		// A write that replaces the key's values has to be carried out even if the same value was written before.
 		// So it gets a new id.
 		id := client.NewRequestID()
-		for same := 0; !r.config.Overwrite; same++ {
-			if id = requestID(r.config.Bucket, e.Key, v, same, replaces); !ids[id] {
+		for same := 0; !d.config.Overwrite; same++ {
+			if id = requestID(d.bucket, e.Key, v, same, replaces); !ids[id] {
 				break
 			}
 		}
 		ids[id] = true
-		all := append(slices.Clone(r.config.Options), client.Replaces(replaces), client.WithRequestID(id),
+		all := append(slices.Clone(d.config.Options), client.Replaces(replaces), client.WithRequestID(id),
 			client.ContentType(v.ContentType), client.Metadata(v.Metadata))
 		if v.Expiry != 0 {
 			all = append(all, client.WithExpiry(v.Expiry.Time()))
 		}
-		if siblings, err = r.put(ctx, e.Key, v.Data, all); err != nil {
+		if siblings, err = d.put(ctx, e.Key, v.Data, all); err != nil {
 			return 0, err
 		}
 		bytes += len(v.Data)
 	}
 	if siblings > len(e.Values) {
-		r.beside()
+		d.beside()
 	}
 	return bytes, nil
 }
@@ -108,17 +111,17 @@ func (r *run) store(ctx context.Context, e lines.Entry) (bytes int, err error) {
 // member might carry out an attempt after the next line of the key was stored, and leave the older value beside
 // the newer one. The members can't promise it while most owners are away, if there are too many lines of one
 // key, or if the clock of this host is wrong. Then put writes the value without that promise.
-func (r *run) put(ctx context.Context, key string, value []byte, options []client.PutOption) (siblings int, err error) {
+func (d destination) put(ctx context.Context, key string, value []byte, options []client.PutOption) (siblings int, err error) {
 	attempt := func(ctx context.Context) error {
-		w, err := r.config.Bucket.Put(ctx, key, value, options...)
+		w, err := d.bucket.Put(ctx, key, value, options...)
 		siblings = w.SiblingCount
 		return err
 	}
-	if r.config.Overwrite {
+	if d.config.Overwrite {
 		plain := options
 		options = append(plain[:len(plain):len(plain)], client.Deliver(client.ExactlyOnce))
 		var refused error
-		err := r.persist(ctx, func(ctx context.Context) error {
+		err := d.persist(ctx, func(ctx context.Context) error {
 			err := attempt(ctx)
 			if err != nil && !errors.Is(err, client.ErrUnknown) {
 				refused, err = err, nil
@@ -130,14 +133,14 @@ func (r *run) put(ctx context.Context, key string, value []byte, options []clien
 		}
 		options = plain
 	}
-	err = r.persist(ctx, attempt)
+	err = d.persist(ctx, attempt)
 	return siblings, err
 }
 
 // find reads a key. It returns no error if the key has no value.
-func (r *run) find(ctx context.Context, key string, options ...client.GetOption) (found client.Object, err error) {
-	err = r.persist(ctx, func(ctx context.Context) (err error) {
-		found, err = r.config.Bucket.Get(ctx, key, slices.Concat(r.config.ReadOptions, options)...)
+func (d destination) find(ctx context.Context, key string, options ...client.GetOption) (found client.Object, err error) {
+	err = d.persist(ctx, func(ctx context.Context) (err error) {
+		found, err = d.bucket.Get(ctx, key, slices.Concat(d.config.ReadOptions, options)...)
 		if errors.Is(err, client.ErrNotFound) {
 			err = nil
 		}
@@ -149,8 +152,8 @@ func (r *run) find(ctx context.Context, key string, options ...client.GetOption)
 // renew is for values that expire by the default of their bucket type. It returns the values that have to be
 // written, and what they replace. If a value were written again with the same request id, it would keep its first
 // expiry. If others have written to the key, too, the value that is there can't be replaced alone, and stays.
-func (r *run) renew(ctx context.Context, key string, values []lines.Value) ([]lines.Value, client.Context, error) {
-	found, err := r.find(ctx, key)
+func (d destination) renew(ctx context.Context, key string, values []lines.Value) ([]lines.Value, client.Context, error) {
+	found, err := d.find(ctx, key)
 	if err != nil {
 		return nil, nil, err
 	}

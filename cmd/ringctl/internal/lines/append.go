@@ -12,7 +12,16 @@ import (
 // Append appends e as one line, with its line break.
 func (e Entry) Append(dst []byte) []byte {
 	dst = append(dst, '{')
+	if e.BucketType != "" {
+		dst = append(AppendKey(dst, "bucket_type", []byte(e.BucketType)), ',')
+	}
+	if e.Bucket != "" {
+		dst = append(AppendKey(dst, "bucket", []byte(e.Bucket)), ',')
+	}
 	dst = AppendKey(dst, "key", []byte(e.Key))
+	if e.Part != nil {
+		return append(e.Part.appendFields(append(dst, ',')), "}\n"...)
+	}
 	if len(e.Values) == 1 {
 		dst = append(dst, ',')
 		dst = e.Values[0].AppendFields(dst)
@@ -69,8 +78,13 @@ func (v Value) AppendFields(dst []byte) []byte {
 		}
 		dst = append(dst, '}')
 	}
-	if v.Expiry != 0 {
-		dst = append(dst, `,"expiry":"`+v.Expiry.String()+`"`...)
+	return v.Expiry.appendField(dst)
+}
+
+// appendField appends a comma and the field expiry, unless e is 0.
+func (e Expiry) appendField(dst []byte) []byte {
+	if e != 0 {
+		dst = append(dst, `,"expiry":"`+e.String()+`"`...)
 	}
 	return dst
 }
@@ -81,17 +95,18 @@ func (v Value) AppendData(dst []byte) (out []byte, implied bool) {
 		dst = append(dst, `"value":`...)
 		return append(dst, v.Data...), true
 	}
-	if utf8.Valid(v.Data) {
-		start := len(dst)
-		dst = append(dst, `"value":`...)
-		dst = appendQuoted(dst, v.Data)
-		if len(dst)-start <= base64.StdEncoding.EncodedLen(len(v.Data))+escapeSlack {
-			return dst, false
+	return appendData(dst, "value", v.Data), false
+}
+
+// appendData does what AppendKey does, but also uses base64 where a string would be much longer.
+func appendData(dst []byte, name string, data []byte) []byte {
+	if utf8.Valid(data) {
+		text := appendQuoted(append(dst, `"`+name+`":`...), data)
+		if len(text)-len(dst) <= base64.StdEncoding.EncodedLen(len(data))+escapeSlack {
+			return text
 		}
-		dst = dst[:start]
 	}
-	dst = append(dst, `"value_b64":`...)
-	return appendBase64(dst, v.Data), false
+	return appendBase64(append(dst, `"`+name+`_b64":`...), data)
 }
 
 // escapeSlack is how many bytes longer than base64 a string with escapes may be. So short texts stay readable. No

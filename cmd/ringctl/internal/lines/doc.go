@@ -1,5 +1,5 @@
 // Package lines reads and writes the format of import and export: one JSON
-// object per line, one line per key.
+// object per line, one line per key, or per part of an object of a data type.
 //
 // What is written is read back as the same keys and values, byte for byte: JSON
 // values keep the order of their keys and the text of their numbers.
@@ -37,6 +37,20 @@ be there. Another field is an error, and so is a field that stands twice.
 
 A deletion that stands beside other siblings is not exported.
 
+An object of a data type takes a line for each element of a set and each field of a
+map. In place of a value, such a line has one of element, counter, register, flag
+and hll_b64 (the state of a HyperLogLog). In a map, "fields" leads to the value. For
+bytes that are no UTF-8 there are element_b64, register_b64 and fields_b64.
+
+  {"key":"alice","element":"milk"}
+  {"key":"views","counter":42}
+  {"key":"bob","fields":["address","city"],"register":"Oslo"}
+  {"key":"bob","fields":["verified"],"flag":true,"expiry":"never"}
+
+With --all, each line also has bucket (or bucket_b64) and bucket_type.
+
+  {"bucket_type":"default","bucket":"carts","key":"alice","value":"milk"}
+
 Other data has to be converted. This imports each row of a table (CSV) as a value,
 with the column "id" as its key (if Excel saved the table, the delimiter is often
 ";"):
@@ -52,10 +66,14 @@ This imports an array of other objects:
 
 // Entry is one line: a key and its values.
 type Entry struct {
+	// BucketType and Bucket are empty unless the line names them.
+	BucketType, Bucket string
 	// Key may have any bytes, and has at least one.
 	Key string
 	// Values has one element, or several if the key has siblings.
 	Values []Value
+	// Part is set in place of Values for a data type.
+	Part *Part
 }
 
 // Value is a value with its content type, metadata and expiry.

@@ -12,16 +12,16 @@ func TestParse(t *testing.T) {
 		line string
 		want Entry
 	}{
-		{`{"key":"k","value":"text \u00e9\n"}`, Entry{"k", []Value{{Data: []byte("text é\n")}}}},
-		{` { "key" : "k" , "value" : { "b" : 1.50 , "a" : [1e400, 12345678901234567890] } } `, Entry{"k", []Value{{Data: []byte(`{"b":1.50,"a":[1e400,12345678901234567890]}`), ContentType: "application/json"}}}},
-		{`{"key":"k","value":null}`, Entry{"k", []Value{{Data: []byte("null"), ContentType: "application/json"}}}},
-		{`{"key":"k","value":{},"content_type":"application/x+json"}`, Entry{"k", []Value{{Data: []byte("{}"), ContentType: "application/x+json"}}}},
-		{`{"key_b64":"/wA=","value_b64":"AAEC","metadata":{"a":"1","":""}}`, Entry{"\xff\x00", []Value{{Data: []byte{0, 1, 2}, Metadata: map[string]string{"a": "1", "": ""}}}}},
-		{`{"key":"k","value":""}`, Entry{"k", []Value{{Data: []byte{}}}}},
-		{`{"key":"k","value":"\ud83d\ude00 \ufffd"}`, Entry{"k", []Value{{Data: []byte("😀 \ufffd")}}}},
-		{`{"key":"k","value":"v","expiry":"2030-01-31T13:00:00.1234+01:00"}`, Entry{"k", []Value{{Data: []byte("v"), Expiry: 1896091200123}}}},
-		{`{"key":"k","value":"v","expiry":"never"}`, Entry{"k", []Value{{Data: []byte("v"), Expiry: Never}}}},
-		{`{"siblings":[{"value":"1"},{"value":2,"metadata":{"m":"n"}}],"key":"k"}`, Entry{"k", []Value{{Data: []byte("1")}, {Data: []byte("2"), ContentType: "application/json", Metadata: map[string]string{"m": "n"}}}}},
+		{`{"key":"k","value":"text \u00e9\n"}`, Entry{Key: "k", Values: []Value{{Data: []byte("text é\n")}}}},
+		{` { "key" : "k" , "value" : { "b" : 1.50 , "a" : [1e400, 12345678901234567890] } } `, Entry{Key: "k", Values: []Value{{Data: []byte(`{"b":1.50,"a":[1e400,12345678901234567890]}`), ContentType: "application/json"}}}},
+		{`{"key":"k","value":null}`, Entry{Key: "k", Values: []Value{{Data: []byte("null"), ContentType: "application/json"}}}},
+		{`{"key":"k","value":{},"content_type":"application/x+json"}`, Entry{Key: "k", Values: []Value{{Data: []byte("{}"), ContentType: "application/x+json"}}}},
+		{`{"key_b64":"/wA=","value_b64":"AAEC","metadata":{"a":"1","":""}}`, Entry{Key: "\xff\x00", Values: []Value{{Data: []byte{0, 1, 2}, Metadata: map[string]string{"a": "1", "": ""}}}}},
+		{`{"key":"k","value":""}`, Entry{Key: "k", Values: []Value{{Data: []byte{}}}}},
+		{`{"key":"k","value":"\ud83d\ude00 \ufffd"}`, Entry{Key: "k", Values: []Value{{Data: []byte("😀 \ufffd")}}}},
+		{`{"key":"k","value":"v","expiry":"2030-01-31T13:00:00.1234+01:00"}`, Entry{Key: "k", Values: []Value{{Data: []byte("v"), Expiry: 1896091200123}}}},
+		{`{"key":"k","value":"v","expiry":"never"}`, Entry{Key: "k", Values: []Value{{Data: []byte("v"), Expiry: Never}}}},
+		{`{"siblings":[{"value":"1"},{"value":2,"metadata":{"m":"n"}}],"key":"k"}`, Entry{Key: "k", Values: []Value{{Data: []byte("1")}, {Data: []byte("2"), ContentType: "application/json", Metadata: map[string]string{"m": "n"}}}}},
 	} {
 		got, err := Parse([]byte(c.line))
 		if err != nil {
@@ -104,7 +104,7 @@ func TestAppendForms(t *testing.T) {
 		{Value{Expiry: Never}, `{"key":"k","value":"","expiry":"never"}`},
 		{Value{Data: make([]byte, 60)}, `{"key":"k","value_b64":"` + strings.Repeat("A", 80) + `"}`},
 	} {
-		if got := string(Entry{"k", []Value{c.value}}.Append(nil)); got != c.want+"\n" {
+		if got := string(Entry{Key: "k", Values: []Value{c.value}}.Append(nil)); got != c.want+"\n" {
 			t.Errorf("%q:\n got %s\nwant %s", c.value, got, c.want)
 		}
 	}
@@ -159,7 +159,7 @@ func FuzzValue(f *testing.F) {
 		if len(key) == 0 {
 			return
 		}
-		e := Entry{string(key), []Value{{Data: data}, {Data: data, Metadata: map[string]string{"x": "y"}}}}
+		e := Entry{Key: string(key), Values: []Value{{Data: data}, {Data: data, Metadata: map[string]string{"x": "y"}}}}
 		if asJSON {
 			e.Values[0].ContentType = jsonType
 		}

@@ -21,8 +21,11 @@ func Parse(line []byte) (Entry, error) {
 		return Entry{}, err
 	}
 	var e Entry
-	if e.Key, err = key(fields); err != nil {
-		return Entry{}, err
+	if err := e.parseNames(fields); err != nil {
+		return e, err
+	}
+	if e.Part, err = parsePart(fields); e.Part != nil || err != nil {
+		return e, err
 	}
 	raw, ok := fields["siblings"]
 	if !ok {
@@ -111,36 +114,6 @@ func syntax(src []byte) error {
 		return &Error{Message: fmt.Sprintf("not JSON: it ends in the middle, after %d bytes (is the file cut off?)", len(src))}
 	}
 	return &Error{Message: fmt.Sprintf("not JSON: %v, at byte %d", s, s.Offset)}
-}
-
-func key(fields map[string]json.RawMessage) (string, error) {
-	text, isText := fields["key"]
-	coded, isCoded := fields["key_b64"]
-	var k, name string
-	switch {
-	case isText && isCoded:
-		return "", &Error{"key_b64", "stands beside key: give one of the two"}
-	case isText:
-		name = "key"
-		s, err := unquote(text)
-		if err != nil {
-			return "", &Error{name, err.Error()}
-		}
-		k = s
-	case isCoded:
-		name = "key_b64"
-		b, err := decode(coded)
-		if err != nil {
-			return "", &Error{name, err.Error()}
-		}
-		k = string(b)
-	default:
-		return "", &Error{"key", `is missing: give key or key_b64 ("ringctl help format" shows how to convert other data)`}
-	}
-	if k == "" {
-		return "", &Error{name, "is empty: a key has at least 1 byte"}
-	}
-	return k, nil
 }
 
 // value reads the fields of one value. At comes before their names in errors. Others are further fields that the

@@ -1,0 +1,55 @@
+package backingup
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/cmd/ringctl/internal/backupfile"
+)
+
+// NewHeader reads the cluster's configuration into the header of a first, full backup.
+func NewHeader(ctx context.Context, c *client.Client) (backupfile.Header, error) {
+	h := backupfile.Header{ID: rand.Text(), Number: 1, Started: time.Now().UTC().Truncate(time.Second), Settings: make(map[string]string)}
+	accounts, err := c.Accounts().ExportAccounts(ctx, &ringdv1.ExportAccountsRequest{})
+	if err != nil {
+		return h, fmt.Errorf("reading the users: %w", err)
+	}
+	h.Accounts, h.AccountsOn = accounts.Accounts, accounts.Enabled
+	status, err := c.Admin().Status(ctx, &ringdv1.StatusRequest{})
+	if err != nil {
+		return h, err
+	}
+	h.Cluster, h.Partitions = status.ClusterId, status.Partitions
+	// The leader knows even a bucket type that was created a moment ago. Without a leader, any member has to do.
+	for _, m := range status.Members {
+		if m.Raft == "leader" && readConfiguration(ctx, c.AdminOf(m.Id), &h) == nil {
+			return h, nil
+		}
+	}
+	err = readConfiguration(ctx, c.Admin(), &h)
+	return h, err
+}
+
+// configurationWithin bounds the wait for a member that hangs.
+const configurationWithin = 10 * time.Second
+
+func readConfiguration(ctx context.Context, admin ringdv1.AdminClient, h *backupfile.Header) error {
+	ctx, cancel := context.WithTimeout(ctx, configurationWithin)
+	defer cancel()
+	types, err := admin.ListBucketTypes(ctx, &ringdv1.ListBucketTypesRequest{})
+	if err != nil {
+		return err
+	}
+	h.BucketTypes = types.BucketTypes
+	settings, err := admin.GetSettings(ctx, &ringdv1.GetSettingsRequest{})
+	for _, s := range settings.GetSettings() {
+		if s.Value != s.DefaultValue {
+			h.Settings[s.Name] = s.Value
+		}
+	}
+	return err
+}

@@ -1,0 +1,149 @@
+package backupfile
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cmd/ringctl/internal/records"
+)
+
+// ChainMax is the length of a chain after which the next backup is a full one. It bounds the memory and the open files
+// of a restore, and how many backups one damaged file can spoil.
+const ChainMax = 100
+
+// Backup is one backup among the [Sources].
+type Backup struct {
+	// Name is that of the file or pipe.
+	Name string
+	Header
+	// Totals and Size, in bytes, are zero for a streamed backup until it has been read.
+	Totals Totals
+	Size   int64
+
+	open func() (*reader, error)
+}
+
+// Chain is a full backup and those that build on it, oldest first. Together they hold the state at the last one.
+type Chain []*Backup
+
+// Last returns the newest backup of the chain.
+func (c Chain) Last() *Backup { return c[len(c)-1] }
+
+// Chain returns the chain that ends with the backup of the given number, or with the newest for 0.
+func (s *Sources) Chain(number int) (Chain, error) {
+	if len(s.Backups) == 0 {
+		return nil, errors.New("there is no backup")
+	}
+	at := len(s.Backups) - 1
+	if number != 0 {
+		if at = slices.IndexFunc(s.Backups, func(b *Backup) bool { return b.Number == number }); at < 0 {
+			return nil, fmt.Errorf(`there is no backup %d: "ringctl backup verify" lists those that exist`, number)
+		}
+	}
+	chain := Chain{s.Backups[at]}
+	for first := chain[0]; first.Base != ""; first = chain[0] {
+		if at = slices.IndexFunc(s.Backups[:at], func(b *Backup) bool { return b.ID == first.Base }); at < 0 {
+			return nil, fmt.Errorf("%s has only the changes since backup %d, which is missing or belongs to another series: all backups since the last full one are needed",
+				first.Name, first.Number-1)
+		}
+		chain = slices.Insert(chain, 0, s.Backups[at])
+	}
+	return chain, nil
+}
+
+// Merged reads the backups of a chain side by side. For each key and entry, the newest backup that has it counts.
+type Merged struct {
+	chain   Chain
+	readers []*reader
+	values  int64 // records that Next returned and that are not deletions
+}
+
+// Merge begins to read the chain. An empty chain has no records. A chain with streamed backups can be read only once.
+func (c Chain) Merge() (*Merged, error) {
+	m := &Merged{chain: c}
+	for _, b := range c {
+		r, err := b.open()
+		if err == nil {
+			err = r.advance()
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", b.Name, err)
+		}
+		m.readers = append(m.readers, r)
+	}
+	return m, nil
+}
+
+// Next returns the next record, which may be a deletion. It returns nil after the last one.
+func (m *Merged) Next() (*ringdv1.Record, error) {
+	var next *ringdv1.Record
+	for _, r := range m.readers {
+		if r.record != nil && (next == nil || records.Compare(r.record, next) <= 0) {
+			next = r.record
+		}
+	}
+	if next == nil {
+		return nil, m.checkEnd()
+	}
+	for i, r := range m.readers {
+		if r.record == next || r.record != nil && records.Compare(r.record, next) == 0 {
+			if err := r.advance(); err != nil {
+				return nil, fmt.Errorf("%s: %w", m.chain[i].Name, err)
+			}
+		}
+	}
+	if !next.Deleted {
+		m.values++
+	}
+	return next, nil
+}
+
+// checkEnd checks that no input has further bytes, and that the chain had as many records as the cluster had.
+func (m *Merged) checkEnd() error {
+	for i, r := range m.readers {
+		if n, _ := r.in.Read(make([]byte, 1)); n > 0 {
+			return fmt.Errorf("%s has more after its first backup, which was not read: with --stream, each backup needs a pipe of its own", m.chain[i].Name)
+		}
+		m.chain[i].Totals, m.chain[i].Size = r.totals, r.at.offset
+	}
+	if len(m.chain) > 0 && m.values != m.chain.Last().Totals.Records {
+		last := m.chain.Last()
+		return fmt.Errorf("%s: %w: it leads to %d records instead of %d", last.Name, ErrDamaged, m.values, last.Totals.Records)
+	}
+	return nil
+}
+
+// Verify reads all records of each chain among the sources.
+func (s *Sources) Verify() error {
+	done := make(map[*Backup]bool)
+	for _, last := range slices.Backward(s.Backups) {
+		if done[last] {
+			continue
+		}
+		chain, err := s.Chain(last.Number)
+		if err != nil {
+			return err
+		}
+		if err := chain.readAll(); err != nil {
+			return err
+		}
+		for _, b := range chain {
+			done[b] = true
+		}
+	}
+	return nil
+}
+
+func (c Chain) readAll() error {
+	m, err := c.Merge()
+	if err != nil {
+		return err
+	}
+	for {
+		if r, err := m.Next(); r == nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,125 @@
+package backupfile
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+)
+
+// Dir is a directory to which one backup is added. Its owner calls Begin or Resume, Commit once the backup is complete,
+// and Close in any case.
+type Dir struct {
+	// Newest is the highest number of a complete backup, or 0.
+	Newest int
+
+	path string
+	lock *os.File
+	file *os.File // the unfinished backup
+}
+
+// OpenDir creates the directory if necessary, and locks it against other backups.
+func OpenDir(path string) (*Dir, error) {
+	if err := makeDir(filepath.Clean(path)); err != nil {
+		return nil, err
+	}
+	lock, err := lockFile(filepath.Join(path, ".lock"))
+	if err != nil {
+		return nil, fmt.Errorf("locking %s: %w", path, err)
+	}
+	d := &Dir{path: path, lock: lock}
+	files, err := list(path)
+	if err != nil {
+		d.Close()
+		return nil, err
+	}
+	if len(files) > 0 {
+		d.Newest = files[len(files)-1].number
+	}
+	return d, nil
+}
+
+var errLocked = errors.New("another backup is being written to it")
+
+// makeDir durably creates a private directory and its missing parents.
+func makeDir(path string) error {
+	parent := filepath.Dir(path)
+	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) || parent == path {
+		return err
+	}
+	if err := makeDir(parent); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(path, 0o700); err != nil {
+		return err
+	}
+	return syncDir(parent)
+}
+
+func (d *Dir) unfinished() string { return filepath.Join(d.path, unfinishedName) }
+
+// Begin begins a backup, in place of any unfinished one.
+func (d *Dir) Begin(h Header) (w *Writer, err error) {
+	d.closeFile()
+	if err := os.Remove(d.unfinished()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	if d.file, err = os.OpenFile(d.unfinished(), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600); err != nil {
+		return nil, err
+	}
+	return NewWriter(d.file, h)
+}
+
+// Resume returns a writer that goes on with the unfinished backup, after the last checkpoint up to which it is intact.
+// It returns nil if there is nothing to go on with.
+func (d *Dir) Resume() (w *Writer, err error) {
+	if d.file, err = os.OpenFile(d.unfinished(), os.O_RDWR, 0); errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	r, err := newReader(d.file)
+	if err == nil {
+		err = r.skipToEnd()
+	}
+	if _, ofDisk := errors.AsType[*fs.PathError](err); ofDisk {
+		return nil, err
+	}
+	if r == nil || r.header.Number <= d.Newest {
+		return nil, nil
+	}
+	if err := d.file.Truncate(r.resumeAt.offset); err != nil {
+		return nil, err
+	}
+	if _, err := d.file.Seek(r.resumeAt.offset, io.SeekStart); err != nil {
+		return nil, err
+	}
+	return &Writer{out: d.file, at: r.resumeAt, header: r.header, totals: r.totals}, nil
+}
+
+// Commit makes the backup durable, gives it its name, and returns its path.
+func (d *Dir) Commit(h Header) (string, error) {
+	if err := errors.Join(d.file.Sync(), d.file.Close()); err != nil {
+		// After a failed sync, reads may return bytes that are not on disk. So the backup must not be resumed.
+		return "", errors.Join(err, os.Remove(d.unfinished()))
+	}
+	path := filepath.Join(d.path, fileName(h))
+	if err := os.Rename(d.unfinished(), path); err != nil {
+		return "", err
+	}
+	return path, syncDir(d.path)
+}
+
+// Close unlocks the directory. An unfinished backup stays.
+func (d *Dir) Close() {
+	d.closeFile()
+	_ = d.lock.Close() // it is empty
+}
+
+func (d *Dir) closeFile() {
+	if d.file != nil {
+		_ = d.file.Close() // Resume verifies what was written
+	}
+}

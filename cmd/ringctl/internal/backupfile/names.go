@@ -1,0 +1,71 @@
+package backupfile
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+)
+
+// unfinishedName is the name under which a backup is written.
+const unfinishedName = "unfinished.part"
+
+// fileName returns the name of a complete backup in its directory.
+func fileName(h Header) string { return fmt.Sprintf("%06d-%s.ringbackup", h.Number, h.Kind()) }
+
+var fileNamePattern = regexp.MustCompile(`^(\d{6,9})-(full|changes)\.ringbackup$`)
+
+// namedFile is what the name of a backup says about it.
+type namedFile struct {
+	path   string
+	number int
+	isFull bool
+}
+
+// list returns the complete backups of a directory, oldest first.
+func list(dir string) ([]namedFile, error) {
+	entries, err := os.ReadDir(dir)
+	var files []namedFile
+	for _, e := range entries {
+		if match := fileNamePattern.FindStringSubmatch(e.Name()); match != nil {
+			number, _ := strconv.Atoi(match[1]) // nine digits fit
+			files = append(files, namedFile{filepath.Join(dir, e.Name()), number, match[2] == "full"})
+		}
+	}
+	slices.SortFunc(files, func(a, b namedFile) int { return cmp.Compare(a.number, b.number) })
+	return files, err
+}
+
+// choose returns the paths of all backups in dir, or of those that the backup with the given number needs (0 is the
+// newest). It goes by names, so that damage to other backups does not matter.
+func choose(dir string, all bool, number int) ([]string, error) {
+	files, err := list(dir)
+	if err != nil {
+		return nil, err
+	}
+	if len(files) == 0 && HasUnfinished(dir) {
+		return nil, fmt.Errorf(`%s has only an unfinished backup: "ringctl backup --resume" completes it`, dir)
+	} else if len(files) == 0 {
+		return nil, fmt.Errorf("%s has no backup with a name like %s: if the files have other names, name each of them", dir, fileName(Header{Number: 1}))
+	}
+	var paths []string
+	for _, f := range files {
+		if number != 0 && f.number > number {
+			break
+		}
+		if f.isFull && !all {
+			paths = nil
+		}
+		paths = append(paths, f.path)
+	}
+	return paths, nil
+}
+
+// HasUnfinished reports whether dir has a backup that was interrupted, or is being written.
+func HasUnfinished(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, unfinishedName))
+	return err == nil
+}

@@ -1,0 +1,82 @@
+package exporting
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cmd/ringctl/internal/lines"
+	"github.com/ringd/ringd/cmd/ringctl/internal/records"
+)
+
+// Scan describes an export that reads records, as a backup does. Data types are exported so, and all buckets at once.
+type Scan struct {
+	Cluster     records.Cluster
+	Partitions  uint32
+	BucketTypes []*ringdv1.BucketType
+	// Bucket is the only bucket that is exported. If it is empty, all are, and each line names its bucket.
+	Bucket string
+}
+
+// scan writes a line for each record. Its cursor is the last section that is complete.
+func (r *run) scan(ctx context.Context, s *Scan) error {
+	sections := records.Sections(s.BucketTypes, s.Partitions)
+	if cursor := r.out.state.Cursor; len(cursor) > 0 {
+		var done records.Section
+		if err := json.Unmarshal(cursor, &done); err != nil {
+			return err
+		}
+		sections = slices.DeleteFunc(sections, func(s records.Section) bool { return s.Compare(done) <= 0 })
+	}
+	for page, err := range s.Cluster.Scan(ctx, sections, s.Bucket) {
+		if err == nil {
+			err = r.writePage(s, page)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *run) writePage(s *Scan, page records.Page) error {
+	never := slices.ContainsFunc(s.BucketTypes, func(t *ringdv1.BucketType) bool {
+		return t.Name == page.Section.BucketType && t.DefaultTtl.AsDuration() > 0
+	})
+	for _, record := range page.Records {
+		e := lineOf(record, never)
+		if s.Bucket == "" {
+			e.BucketType, e.Bucket = record.Key.GetBucketType(), string(record.Key.GetBucket())
+		}
+		if err := r.writeLine(e, records.ValueBytes(record)); err != nil {
+			return err
+		}
+	}
+	if !page.Last {
+		return nil
+	}
+	cursor, err := json.Marshal(page.Section)
+	if err != nil {
+		return err
+	}
+	return r.checkpoint(cursor)
+}
+
+// lineOf returns the line of a record, without its bucket. Never is as in Config.
+func lineOf(record *ringdv1.Record, never bool) lines.Entry {
+	expiry := func(unixMs int64) lines.Expiry {
+		if unixMs == 0 && never {
+			return lines.Never
+		}
+		return lines.Expiry(unixMs)
+	}
+	e := lines.Entry{Key: string(record.Key.GetKey())}
+	if record.Entry != nil {
+		e.Part = &lines.Part{Entry: record.Entry, Sketch: record.Sketch, Expiry: expiry(record.GetExpiryUnixMs())}
+	}
+	for _, s := range record.Siblings {
+		e.Values = append(e.Values, lines.Value{Data: s.Value, ContentType: s.ContentType, Metadata: s.Metadata, Expiry: expiry(s.ExpiryUnixMs)})
+	}
+	return e
+}

@@ -1,0 +1,80 @@
+package importing
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/cmd/ringctl/internal/lines"
+	"github.com/ringd/ringd/cmd/ringctl/internal/records"
+)
+
+// destination is the bucket that a line goes to.
+type destination struct {
+	*run
+	bucket     *client.Bucket
+	bucketType *ringdv1.BucketType
+}
+
+// destinationOf returns where a line goes, or why it can't go there.
+func (r *run) destinationOf(e lines.Entry) (destination, error) {
+	c := r.config
+	name := cmp.Or(e.BucketType, c.BucketType)
+	i := slices.IndexFunc(c.BucketTypes, func(t *ringdv1.BucketType) bool { return t.Name == name })
+	switch {
+	case e.Bucket != "" && c.Bucket != "":
+		return destination{}, errors.New("the line names its own bucket: import such lines with --all")
+	case e.Bucket == "" && c.Bucket == "":
+		return destination{}, errors.New("the line names no bucket: import such lines with --bucket instead of --all")
+	case i < 0:
+		return destination{}, fmt.Errorf(`there is no bucket type %q: create it with "ringctl bucket-type create"`, name)
+	}
+	switch isPlain := c.BucketTypes[i].Data == ringdv1.DataKind_DATA_KIND_NONE; {
+	case isPlain && e.Part != nil:
+		return destination{}, fmt.Errorf("the line is of a data type, but bucket type %s has plain values: name another with --bucket-type", name)
+	case !isPlain && e.Part == nil:
+		return destination{}, fmt.Errorf(`the line has a plain value, but bucket type %s has a data type: see "ringctl help format"`, name)
+	}
+	return destination{r, c.Cluster.Client.BucketType(name).Bucket(cmp.Or(e.Bucket, c.Bucket)), c.BucketTypes[i]}, nil
+}
+
+// store writes a line, and returns the size of its values.
+func (r *run) store(ctx context.Context, e lines.Entry) (bytes int, err error) {
+	d, err := r.destinationOf(e)
+	switch {
+	case err != nil:
+	case e.Part != nil:
+		bytes, err = d.storePart(ctx, e.Key, e.Part)
+	default:
+		bytes, err = d.storeValues(ctx, e)
+	}
+	if err == nil && (r.config.Overwrite || d.bucketType.GetLastWriteWins()) {
+		r.ledger.replace(e.ID())
+	}
+	return bytes, err
+}
+
+// storePart writes a part of an object of a data type, in the way of a restore.
+func (d destination) storePart(ctx context.Context, key string, p *lines.Part) (bytes int, err error) {
+	record := &ringdv1.Record{
+		Key:   &ringdv1.Key{BucketType: d.bucket.Type(), Bucket: []byte(d.bucket.Name()), Key: []byte(key)},
+		Entry: p.Entry, Sketch: p.Sketch,
+	}
+	if p.Expiry == lines.Never {
+		record.ExpiryUnixMs = new(int64)
+	} else if p.Expiry != 0 {
+		record.ExpiryUnixMs = new(int64(p.Expiry))
+	}
+	stored, err := d.config.Cluster.Store(ctx, records.Batch{Records: []*ringdv1.Record{record}, Overwrite: d.config.Overwrite})
+	if err != nil {
+		return 0, err
+	}
+	if stored.Results[0].Outcome == ringdv1.RestoreResponse_KEPT {
+		return 0, errors.New("it has another value already: --overwrite replaces that")
+	}
+	return int(records.ValueBytes(record)), stored.Results[0].Err
+}

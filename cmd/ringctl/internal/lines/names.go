@@ -1,0 +1,85 @@
+package lines
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+)
+
+// ID returns a text that two lines have in common if they are about the same key, and the same part of it. It is empty
+// if the line has no key.
+func (e Entry) ID() string {
+	if e.Key == "" {
+		return ""
+	}
+	id := fmt.Appendf(nil, "%q%q%q", e.BucketType, e.Bucket, e.Key)
+	if e.Part != nil {
+		for _, f := range e.Part.Entry.Fields {
+			id = fmt.Appendf(id, "%d%q", f.Kind, f.Name)
+		}
+		id = fmt.Appendf(id, "%q", e.Part.Entry.GetElement())
+	}
+	return string(id)
+}
+
+// parseNames reads the key, the bucket and the bucket type of a line. It removes the last two from fields.
+func (e *Entry) parseNames(fields map[string]json.RawMessage) (err error) {
+	if e.Key, err = parseName(fields, "key"); err != nil {
+		return err
+	}
+	if e.Key == "" {
+		return &Error{"key", `is missing: give key or key_b64 ("ringctl help format" shows how to convert other data)`}
+	}
+	if e.Bucket, err = parseName(fields, "bucket"); err != nil {
+		return err
+	}
+	if e.BucketType, err = parseName(fields, "bucket_type"); err != nil {
+		return err
+	}
+	if e.BucketType != "" && e.Bucket == "" {
+		return &Error{"bucket", "is missing: a line that names its bucket type has to name its bucket"}
+	}
+	for _, name := range []string{"bucket", "bucket_b64", "bucket_type"} {
+		delete(fields, name)
+	}
+	return nil
+}
+
+// parseName reads a field that can't be empty, as text or in base64. It returns "" if the line does not have it.
+func parseName(fields map[string]json.RawMessage, field string) (string, error) {
+	name, err := textOrBase64(fields, field)
+	if name == "" {
+		return "", err
+	}
+	b, err := bytesOf(name, fields[name])
+	switch {
+	case err != nil:
+		return "", &Error{name, err.Error()}
+	case len(b) == 0:
+		return "", &Error{name, "is empty: a " + field + " has at least 1 byte"}
+	}
+	return string(b), nil
+}
+
+// textOrBase64 returns the name under which the line has a field: name, or name with "_b64". It returns "" if the line
+// has neither, and an error if it has both.
+func textOrBase64(fields map[string]json.RawMessage, name string) (string, error) {
+	switch coded := name + "_b64"; {
+	case fields[name] != nil && fields[coded] != nil:
+		return "", &Error{coded, "stands beside " + name + ": give one of the two"}
+	case fields[name] != nil:
+		return name, nil
+	case fields[coded] != nil:
+		return coded, nil
+	}
+	return "", nil
+}
+
+// bytesOf reads a string, which is in base64 if the name of its field says so.
+func bytesOf(field string, raw json.RawMessage) ([]byte, error) {
+	if strings.HasSuffix(field, "_b64") {
+		return decode(raw)
+	}
+	s, err := unquote(raw)
+	return []byte(s), err
+}

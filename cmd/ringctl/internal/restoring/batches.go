@@ -1,0 +1,129 @@
+package restoring
+
+import (
+	"errors"
+	"fmt"
+
+	"google.golang.org/protobuf/proto"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cmd/ringctl/internal/backupfile"
+	"github.com/ringd/ringd/cmd/ringctl/internal/records"
+)
+
+// A batch has up to batchRecords records. It has up to batchBytes, unless it has only one record.
+const (
+	batchRecords = 256
+	batchBytes   = 1 << 20
+)
+
+// ErrNotInBackup says that a chosen bucket or bucket type has no values in the backup.
+var ErrNotInBackup = errors.New("not in the backup")
+
+type batch struct {
+	records.Batch
+	read int64 // how many values of the backup had been read when the batch was complete
+}
+
+// batcher cuts the chosen records of a backup into batches.
+type batcher struct {
+	from   *backupfile.Merged
+	choice Choice
+	types  map[string]*ringdv1.BucketType
+	// found says for each chosen bucket whether it had a value so far.
+	found map[string]bool
+	read  int64
+	// last is the record that was taken last, and next the one after it. Each is nil if there is none.
+	last, next *ringdv1.Record
+}
+
+func newBatcher(chain backupfile.Chain, choice Choice, types map[string]*ringdv1.BucketType) (b *batcher, err error) {
+	b = &batcher{choice: choice, types: types, found: make(map[string]bool)}
+	for _, name := range choice.Buckets {
+		b.found[name] = false
+	}
+	if b.from, err = chain.Merge(); err != nil {
+		return nil, err
+	}
+	return b, b.advance()
+}
+
+func (b *batcher) more() bool { return b.next != nil }
+
+// advance moves on to the next chosen record.
+func (b *batcher) advance() (err error) {
+	b.last = b.next
+	for {
+		if b.next, err = b.from.Next(); b.next == nil {
+			return err
+		}
+		if b.choose(b.next) {
+			break
+		}
+	}
+	if b.choice.Into != "" {
+		b.next = proto.CloneOf(b.next)
+		b.next.Key.Bucket = []byte(b.choice.Into)
+	}
+	return nil
+}
+
+// choose counts a record of the backup, and reports whether it is restored.
+func (b *batcher) choose(r *ringdv1.Record) bool {
+	if !r.Deleted {
+		b.read++
+	}
+	_, isNamed := b.found[string(r.Key.Bucket)]
+	if b.types[r.Key.BucketType] == nil || len(b.found) > 0 && !isNamed {
+		return false
+	}
+	if isNamed && !r.Deleted {
+		b.found[string(r.Key.Bucket)] = true
+	}
+	return !r.Deleted || b.choice.Overwrite
+}
+
+// skip leaves out up to n records, and returns how many these were.
+func (b *batcher) skip(n int64) (skipped int64, err error) {
+	for ; skipped < n && b.more() && err == nil; skipped++ {
+		err = b.advance()
+	}
+	return skipped, err
+}
+
+// take returns the next batch. There must be more records.
+func (b *batcher) take() (batch, error) {
+	out, prune := records.Batch{Overwrite: b.choice.Overwrite}, new(ringdv1.Prune)
+	if b.isInsideObject() {
+		prune.After = records.EntryName(b.last.Entry)
+	}
+	for size := 0; b.more() && len(out.Records) < batchRecords; {
+		size += proto.Size(b.next)
+		if len(out.Records) > 0 && (size > batchBytes || b.next.Key.BucketType != b.last.Key.BucketType) {
+			break
+		}
+		out.Records = append(out.Records, b.next)
+		if err := b.advance(); err != nil {
+			return batch{}, err
+		}
+	}
+	if prune.More = b.isInsideObject(); out.Overwrite {
+		out.Prune = prune
+	}
+	return batch{out, b.read}, nil
+}
+
+// isInsideObject reports whether the last and the next record are entries of one object.
+func (b *batcher) isInsideObject() bool {
+	return b.last != nil && b.next != nil && proto.Equal(b.last.Key, b.next.Key)
+}
+
+// checkFound returns an error if a chosen bucket had no value. It is called after the last batch.
+func (b *batcher) checkFound() error {
+	for _, name := range b.choice.Buckets {
+		if !b.found[name] {
+			return fmt.Errorf("bucket %q of type %s is %w", name, b.choice.BucketType, ErrNotInBackup)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,171 @@
+package restoring
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+)
+
+// configure restores what the header of the backup has. If a bucket type can't take its data, it changes nothing.
+func (r *run) configure(ctx context.Context) error {
+	admin := r.Cluster.Client.Admin()
+	list, err := admin.ListBucketTypes(ctx, &ringdv1.ListBucketTypesRequest{})
+	if err != nil {
+		return err
+	}
+	present := make(map[string]*ringdv1.BucketType)
+	for _, t := range list.BucketTypes {
+		present[t.Name] = t
+		if saved := r.types[t.Name]; saved != nil && (saved.Data != t.Data || saved.Precision != t.Precision) {
+			return fmt.Errorf("bucket type %s has another data type or precision than in the backup, and that can't be changed: restore the others with --bucket-type, or use another cluster", t.Name)
+		}
+	}
+	if r.isWhole() {
+		if err := r.restoreSettings(ctx, admin); err != nil {
+			return fmt.Errorf("restoring the settings: %w", err)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.types)) {
+		if err := r.restoreType(ctx, admin, r.types[name], present[name]); err != nil {
+			return fmt.Errorf("restoring bucket type %s: %w", name, err)
+		}
+	}
+	return nil
+}
+
+// restoreSettings sets the settings of the backup. Without Overwrite, a setting that somebody chose stays. In the
+// backup's own cluster, that is every setting which differs.
+func (r *run) restoreSettings(ctx context.Context, admin ringdv1.AdminClient) error {
+	present, err := admin.GetSettings(ctx, &ringdv1.GetSettingsRequest{})
+	if err != nil {
+		return err
+	}
+	changes, unknown := make(map[string]string), maps.Clone(r.backup.Settings)
+	for _, s := range present.Settings {
+		delete(unknown, s.Name)
+		saved, ok := r.backup.Settings[s.Name]
+		if !ok {
+			saved = s.DefaultValue
+		}
+		switch {
+		case saved == s.Value:
+		case r.Overwrite || r.isOtherCluster() && s.Value == s.DefaultValue:
+			changes[s.Name] = saved
+		default:
+			r.notef("setting %s stays %s; the backup has %s", s.Name, s.Value, saved)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(unknown)) {
+		r.notef("setting %q is left out: the cluster does not know it", name)
+	}
+	if len(changes) > 0 {
+		_, err = admin.UpdateSettings(ctx, &ringdv1.UpdateSettingsRequest{Values: changes})
+	}
+	return err
+}
+
+// restoreType creates a bucket type if present is nil. Otherwise it decides whose options count.
+func (r *run) restoreType(ctx context.Context, admin ringdv1.AdminClient, saved, present *ringdv1.BucketType) error {
+	wanted := r.fitted(saved, present)
+	if present == nil {
+		_, err := admin.CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: wanted})
+		return err
+	}
+	differing := differences(wanted, present)
+	if len(differing) == 0 {
+		return nil
+	}
+	// Every cluster has the default type, so its existence is nobody's choice. It takes the options of the backup as
+	// long as it is empty.
+	takes := r.Overwrite && len(r.Buckets) == 0
+	if !takes && r.isWhole() && r.isOtherCluster() && present.Name == DefaultBucketType {
+		var err error
+		if takes, err = r.isDefaultTypeEmpty(ctx); err != nil {
+			return err
+		}
+	}
+	if takes {
+		r.notef("bucket type %s gets these options from the backup: %v", saved.Name, differing)
+		_, err := admin.UpdateBucketType(ctx, &ringdv1.UpdateBucketTypeRequest{BucketType: wanted})
+		return err
+	}
+	r.notef("bucket type %s keeps options that differ from the backup: %v", saved.Name, differing)
+	if present.GetLastWriteWins() && !saved.GetLastWriteWins() {
+		r.notef("bucket type %s has last_write_wins, so only the newest sibling of each key is restored", saved.Name)
+	}
+	return nil
+}
+
+func (r *run) isDefaultTypeEmpty(ctx context.Context) (bool, error) {
+	for _, err := range r.Cluster.Client.Buckets(ctx) {
+		return false, err
+	}
+	return true, nil
+}
+
+// fitted returns the saved bucket type with an n that the cluster allows, and with no quorum above that n.
+func (r *run) fitted(saved, present *ringdv1.BucketType) *ringdv1.BucketType {
+	t := proto.CloneOf(saved)
+	if present != nil {
+		t.N, t.Everywhere = present.N, present.Everywhere
+	} else if t.Everywhere || t.N > r.status.Replicas {
+		t.N = r.status.Replicas
+	}
+	if holders(t) != holders(saved) {
+		r.notef("bucket type %s has n=%s in this cluster; the backup has n=%s", t.Name, holders(t), holders(saved))
+	}
+	for _, count := range []*ringdv1.Count{t.R, t.W, t.Pr, t.Pw, t.Dw} {
+		if count.GetNumber() > t.N {
+			count.Count = &ringdv1.Count_Number{Number: t.N}
+		}
+	}
+	return t
+}
+
+func holders(t *ringdv1.BucketType) string {
+	if t.Everywhere {
+		return "all"
+	}
+	return fmt.Sprint(t.N)
+}
+
+// differences names the options in which two bucket types differ.
+func differences(a, b *ringdv1.BucketType) []string {
+	var names []string
+	fields := a.ProtoReflect().Descriptor().Fields()
+	for i := range fields.Len() {
+		if f := fields.Get(i); !a.ProtoReflect().Get(f).Equal(b.ProtoReflect().Get(f)) {
+			names = append(names, string(f.Name()))
+		}
+	}
+	return names
+}
+
+// restoreAccounts adds the users and roles of the backup.
+func (r *run) restoreAccounts(ctx context.Context) error {
+	if !r.isWhole() || r.SkipUsers || len(r.backup.Accounts) == 0 {
+		return nil
+	}
+	done, err := r.Cluster.Client.Accounts().ImportAccounts(ctx, &ringdv1.ImportAccountsRequest{Accounts: r.backup.Accounts, Overwrite: r.Overwrite})
+	if err != nil {
+		return fmt.Errorf("the data is restored, but not the users (--skip-users leaves them out): %w", err)
+	}
+	r.notef("%d users and %d roles restored; %d users and %d roles exist already and stay as they are", done.Users, done.Roles, len(done.UsersKept), len(done.RolesKept))
+	return nil
+}
+
+// warnIfOpen warns if data that needed a login is restored into a cluster that needs none.
+func (r *run) warnIfOpen(ctx context.Context) {
+	if !r.backup.AccountsOn {
+		return
+	}
+	// A refusal shows that accounts are on.
+	if present, err := r.Cluster.Client.Accounts().ExportAccounts(ctx, &ringdv1.ExportAccountsRequest{}); err == nil && !present.Enabled {
+		r.notef(`accounts were on in the backup and are off in this cluster: anybody can read the data until "ringctl accounts enable"`)
+	}
+}

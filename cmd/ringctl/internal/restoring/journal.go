@@ -1,0 +1,86 @@
+package restoring
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/ringd/ringd/cmd/ringctl/internal/statefile"
+)
+
+const (
+	journalVersion = 1
+	// saveEvery is how much work a restore repeats after it was killed.
+	saveEvery = time.Second
+)
+
+// journal records in a file how far a restore has come. If the file can't be written, the restore goes on without it.
+type journal struct {
+	path  string // empty if nothing is recorded
+	note  func(string)
+	state journalState
+	saved time.Time
+}
+
+// journalState is the content of the file.
+type journalState struct {
+	Version int `json:"version"`
+	// Restore names the backup, the cluster and the choice. Any other restore ignores the journal.
+	Restore string `json:"restore"`
+	// Done is how many of the chosen records are done, counted from the first.
+	Done int64 `json:"done"`
+}
+
+func openJournal(c Config, backup, cluster string) *journal {
+	restore := fmt.Sprintf("backup %s, cluster %s, type %q, buckets %q, into %q, overwrite %t", backup, cluster, c.BucketType, c.Buckets, c.Into, c.Overwrite)
+	j := &journal{path: c.Journal, note: c.Note, state: journalState{Version: journalVersion, Restore: restore}}
+	var found journalState
+	src, err := os.ReadFile(j.path)
+	if err == nil && len(src) > 0 && (json.Unmarshal(src, &found) != nil || found.Restore == "") {
+		j.note(j.path + " is not the state of a restore, and is left alone: the progress is not recorded")
+		j.path = ""
+	}
+	switch fits := found.Version == journalVersion && found.Restore == restore; {
+	case fits && c.Resume:
+		j.state = found
+	case fits:
+		j.note("an unfinished restore is begun anew (--resume would have gone on with it)")
+	case c.Resume:
+		j.note("there is no record of an unfinished restore like this one: beginning anew, which does no harm")
+	}
+	return j
+}
+
+// advance records that n further records are done.
+func (j *journal) advance(n int) {
+	j.state.Done += int64(n)
+	if time.Since(j.saved) >= saveEvery {
+		j.save()
+	}
+}
+
+// end removes the journal of a complete restore, and saves that of any other.
+func (j *journal) end(isComplete bool) {
+	if isComplete && j.path != "" {
+		if err := os.Remove(j.path); err != nil && !os.IsNotExist(err) {
+			j.note(err.Error())
+		}
+	} else if j.state.Done > 0 {
+		j.save()
+	}
+}
+
+func (j *journal) save() {
+	if j.path == "" {
+		return
+	}
+	out, err := json.Marshal(j.state)
+	if err == nil {
+		err = statefile.Write(j.path, append(out, '\n'))
+	}
+	if j.saved = time.Now(); err != nil {
+		j.note(fmt.Sprintf("the progress can't be recorded (--state names another place): %v", err))
+		j.path = ""
+	}
+}

@@ -1,0 +1,185 @@
+package restoring
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cmd/ringctl/internal/backupfile"
+	"github.com/ringd/ringd/cmd/ringctl/internal/patience"
+	"github.com/ringd/ringd/cmd/ringctl/internal/records"
+)
+
+// DefaultBucketType is the bucket type that every cluster has.
+const DefaultBucketType = "default"
+
+// namedMax is how many failed records, and how many kept ones, are named in notes.
+const namedMax = 10
+
+// Choice says what is restored, and how.
+type Choice struct {
+	// BucketType is the only type that is restored. If it is empty, everything is, with settings and users.
+	BucketType string
+	// Buckets, if there are any, are the only buckets of BucketType that are restored.
+	Buckets []string
+	// Into, if not empty, is the bucket that takes the records of the one bucket in Buckets.
+	Into string
+	// Overwrite has the backup replace what was written since.
+	Overwrite bool
+}
+
+// Config configures a restore.
+type Config struct {
+	Choice
+	Cluster   records.Cluster
+	SkipUsers bool
+	// Journal is the path of the file that records the progress, or empty. Resume goes on where it says.
+	Journal string
+	Resume  bool
+	// Note tells the user something.
+	Note func(string)
+	// Progress is called after each batch. Read is how many values of the backup lie behind, chosen or not.
+	Progress func(batch []*ringdv1.Record, read int64)
+}
+
+// Report counts the records by their outcome: see ringdv1.RestoreResponse.
+type Report struct {
+	Written int64 `json:"written"`
+	Equal   int64 `json:"equal"`
+	Kept    int64 `json:"kept"`
+	Expired int64 `json:"expired"`
+	Deleted int64 `json:"deleted"`
+	Failed  int64 `json:"failed"`
+	// Resumed counts the records that an earlier run has done.
+	Resumed int64 `json:"resumed"`
+}
+
+// run is one restore. Only the goroutine of Run uses it.
+type run struct {
+	Config
+	backup  *backupfile.Backup
+	types   map[string]*ringdv1.BucketType // those that are restored, as the backup has them
+	status  *ringdv1.StatusResponse
+	journal *journal
+	report  Report
+}
+
+// Run restores the last backup of a chain. Records that the cluster refuses are counted, and are no error.
+func Run(ctx context.Context, chain backupfile.Chain, config Config) (Report, error) {
+	r := &run{Config: config, backup: chain.Last(), types: make(map[string]*ringdv1.BucketType)}
+	if err := r.prepare(ctx); err != nil {
+		return r.report, err
+	}
+	err := r.restoreRecords(ctx, chain)
+	if err == nil {
+		// Users come last, because the password with which ringctl logs in may be replaced.
+		err = r.Cluster.Retry(ctx, r.restoreAccounts)
+	}
+	r.journal.end(err == nil && r.report.Failed == 0)
+	return r.report, err
+}
+
+// prepare does everything that comes before the first record.
+func (r *run) prepare(ctx context.Context) (err error) {
+	var names []string
+	for _, t := range r.backup.BucketTypes {
+		if names = append(names, t.Name); r.isWhole() || t.Name == r.BucketType {
+			r.types[t.Name] = t
+		}
+	}
+	if len(r.types) == 0 {
+		return fmt.Errorf("bucket type %q is %w, which has %q", r.BucketType, ErrNotInBackup, names)
+	}
+	if r.status, err = r.Cluster.Client.Admin().Status(ctx, &ringdv1.StatusRequest{}); err != nil {
+		return err
+	}
+	r.journal = openJournal(r.Config, r.backup.ID, r.status.ClusterId)
+	r.warnIfOpen(ctx)
+	return r.Cluster.Retry(ctx, r.configure)
+}
+
+func (c Choice) isWhole() bool { return c.BucketType == "" }
+
+func (r *run) isOtherCluster() bool { return r.status.ClusterId != r.backup.Cluster }
+
+func (r *run) notef(format string, args ...any) { r.Note(fmt.Sprintf(format, args...)) }
+
+// sentBatch is a batch on its way. The outcome is set before done is closed.
+type sentBatch struct {
+	batch
+	done   chan struct{}
+	stored records.Stored
+	err    error
+}
+
+// restoreRecords stores several batches at once. It takes their outcomes in order, so that one number says how far the
+// restore has come.
+func (r *run) restoreRecords(ctx context.Context, chain backupfile.Chain) error {
+	var senders sync.WaitGroup
+	defer senders.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	batches, err := newBatcher(chain, r.Choice, r.types)
+	if err != nil {
+		return err
+	}
+	if r.report.Resumed, err = batches.skip(r.journal.state.Done); err != nil {
+		return err
+	}
+	var sent []*sentBatch
+	for ; batches.more() || len(sent) > 0; sent = sent[1:] {
+		for batches.more() && len(sent) < r.Cluster.Workers {
+			s := &sentBatch{done: make(chan struct{})}
+			if s.batch, err = batches.take(); err != nil {
+				return err
+			}
+			sent = append(sent, s)
+			senders.Go(func() {
+				defer close(s.done)
+				s.stored, s.err = r.Cluster.Store(ctx, s.Batch)
+			})
+		}
+		if err := r.await(sent[0]); err != nil {
+			return err
+		}
+	}
+	return batches.checkFound()
+}
+
+// await waits for the outcome of a batch, and records it.
+func (r *run) await(s *sentBatch) error {
+	if <-s.done; s.err != nil {
+		return s.err
+	}
+	r.report.Deleted += int64(s.stored.Pruned)
+	for i, result := range s.stored.Results {
+		if result.Err == nil {
+			r.count(s.Records[i], result.Outcome)
+		} else if r.report.Failed++; r.report.Failed <= namedMax {
+			r.notef("%s failed: %s", records.Describe(s.Records[i]), patience.Reason(result.Err))
+		}
+	}
+	if r.report.Failed == 0 { // a later run has to try the failed records again
+		r.journal.advance(len(s.Records))
+	}
+	r.Progress(s.Records, s.read)
+	return nil
+}
+
+func (r *run) count(record *ringdv1.Record, outcome ringdv1.RestoreResponse_Outcome) {
+	switch outcome {
+	case ringdv1.RestoreResponse_WRITTEN:
+		r.report.Written++
+	case ringdv1.RestoreResponse_EQUAL:
+		r.report.Equal++
+	case ringdv1.RestoreResponse_EXPIRED:
+		r.report.Expired++
+	case ringdv1.RestoreResponse_DELETED:
+		r.report.Deleted++
+	case ringdv1.RestoreResponse_KEPT:
+		if r.report.Kept++; r.report.Kept <= namedMax {
+			r.notef("%s keeps its present value", records.Describe(record))
+		}
+	}
+}
