@@ -42,6 +42,7 @@ var allowedCallers = map[string]string{
 	"KV.Pipeline get": bucketReaders, "KV.Pipeline fetch": bucketReaders,
 	"KV.Pipeline put": bucketWriters, "KV.Pipeline delete": bucketWriters, "KV.Pipeline update": bucketWriters,
 	"KV.ListKeys": bucketListers, "KV.ListBuckets": "other " + bucketListers,
+	"Records.Scan": "readwrite " + bucketOwners, "Records.Restore": "readwrite " + bucketOwners,
 
 	"Admin.Status": allUsers, "Admin.Ring": allUsers, "Admin.Members": allUsers, "Admin.GetSettings": allUsers,
 	"Admin.ListBucketTypes": allUsers, "Admin.DescribeBucketType": allUsers, "Accounts.WhoAmI": allUsers,

@@ -1,6 +1,8 @@
 package command
 
 import (
+	"slices"
+
 	"github.com/spf13/cobra"
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
@@ -61,6 +63,8 @@ func (a *app) checkBackup(f backupFlags, args []string) error {
 	toStdout := args[0] == "-"
 	a.out.answered.Store(toStdout) // an error must not be appended to the backup
 	switch {
+	case slices.Contains([]string{"list", "ls", "show", "status", "create", "restore", "help"}, args[0]):
+		return exit.Usagef(`%q is not a command of backup: "ringctl backup verify DIR" lists backups, and ./%[1]s names a directory`, args[0])
 	case toStdout && a.OutTerminal:
 		return exit.Usagef("- writes the backup to stdout, which is a terminal: use a pipe, or name a directory")
 	case toStdout && a.OneOutput:
