@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"unicode/utf8"
 )
@@ -12,8 +13,8 @@ import (
 // passwordFileBytesMax bounds a password file. It is several times the longest password that members accept.
 const passwordFileBytesMax = 4 << 10
 
-// ReadPassword returns the password in a file, which must have one line of text. Line breaks around that line are
-// not part of the password, but blanks are. Errors never quote the contents of the file.
+// ReadPassword returns the password in a file, which must have one line of text. Blank lines are ignored. Blanks
+// around the password are refused, because they may or may not be meant. Errors never quote the file.
 func ReadPassword(path string) (string, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -33,7 +34,8 @@ func readPassword(r io.Reader) (string, error) {
 		return "", err
 	}
 	text, err := io.ReadAll(io.LimitReader(r, passwordFileBytesMax+1))
-	password := strings.Trim(string(text), "\r\n")
+	password := strings.TrimSpace(string(text))
+	lines := strings.FieldsFunc(string(text), func(r rune) bool { return r == '\r' || r == '\n' })
 	switch {
 	case err != nil:
 		return "", err
@@ -43,6 +45,8 @@ func readPassword(r io.Reader) (string, error) {
 		return "", errors.New("it is empty: write the password into it")
 	case strings.ContainsAny(password, "\r\n"):
 		return "", errors.New("it has several lines: it must hold only the password")
+	case !slices.Contains(lines, password):
+		return "", errors.New("the password has blanks before or after it: remove them")
 	case !utf8.ValidString(password):
 		return "", errors.New("it is not UTF-8: save it as UTF-8")
 	}

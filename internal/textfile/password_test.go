@@ -11,7 +11,8 @@ func TestReadPassword(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "password")
 	for _, test := range []struct{ text, want, says string }{
 		{text: "sesame", want: "sesame"},
-		{text: "\ufeff sesame \r\n\r\n", want: " sesame "},
+		{text: "\ufeffopen sesame\r\n \r\n", want: "open sesame"},
+		{text: "sesame \r\n", says: "blanks"},
 		{text: "\xff\xfea\x00b\x00\r\x00\n\x00", want: "ab"},
 		// Passwords may begin as files of other kinds do.
 		{text: "BZh9sesame\n", want: "BZh9sesame"},

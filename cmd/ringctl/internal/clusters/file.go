@@ -85,6 +85,9 @@ func (f *File) read() error {
 		return fmt.Errorf("it has more than %d bytes", fileBytesMax)
 	}
 	err = f.parse(text)
+	if err != nil && bytes.Contains(text, []byte("\n\t")) {
+		return fmt.Errorf("%w (the file has tabs: indent with spaces)", err)
+	}
 	if err != nil && bytes.ContainsRune(text, '\u00a0') {
 		return fmt.Errorf("%w (the file has no-break spaces: type ordinary ones)", err)
 	}

@@ -70,7 +70,7 @@ func TestOrderOfSettings(t *testing.T) {
 func TestBadConfigurationFile(t *testing.T) {
 	for text, says := range map[string]string{
 		"clusters:\n  a:\n    password: x": `line 3: there is no setting "password"`,
-		"clusters:\n\ta: {}":               "line 2",
+		"clusters:\n\ta: {}":               "indent with spaces",
 		"current: a":                       `there is no cluster "a"`,
 		"current: a\n---\ncurrent: b":      "several documents",
 	} {
@@ -88,6 +88,8 @@ func TestMistakesAboutAccess(t *testing.T) {
 		"status --user bob --tls":                                "use --password-file or RINGCTL_PASSWORD",
 		"status --password-file f":                               "needs --user",
 		"status --tls-cert f":                                    "both a certificate and its key",
+		"put b k v --password sesame":                            "no flag takes a password",
+		"grant read --to bob":                                    "--action read --bucket",
 		"user create bob":                                        "use --new-password-file",
 		"grant --action read --bucket b":                         "--to USER or --to-role ROLE",
 		"grant --action read --to bob":                           "give one range",

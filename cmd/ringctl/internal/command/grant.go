@@ -34,8 +34,8 @@ prefix is of the type "default", unless --bucket-type names another.`,
   ringctl grant --action administer --bucket-type sessions --to bob
   ringctl grant --role readonly --to alice
   ringctl grant list`,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			g, err := f.read()
+		RunE: func(cmd *cobra.Command, args []string) error {
+			g, err := f.read(args)
 			if err != nil {
 				return err
 			}
@@ -59,8 +59,8 @@ exactly as it was granted. A wider grant or a role may still allow the same acti
 		Example: `  ringctl revoke --action write --bucket carts --from shop
   ringctl revoke --action read,list --prefix logs- --from-role support
   ringctl revoke --role readonly --from alice`,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			g, err := f.read()
+		RunE: func(cmd *cobra.Command, args []string) error {
+			g, err := f.read(args)
 			if err != nil {
 				return err
 			}
@@ -102,7 +102,7 @@ func (f *grantFlags) define(a *app, cmd *cobra.Command) *cobra.Command {
 		flag.Value = singleValue{flag.Value}
 	}
 	must(cmd.RegisterFlagCompletionFunc("bucket-type", a.completeBucketTypes))
-	cmd.Args = noSubcommand
+	cmd.Args = cobra.ArbitraryArgs // read refuses them, with an example
 	cmd.AddCommand(a.grantList(), a.userShow())
 	return cmd
 }
@@ -123,9 +123,11 @@ func (v singleValue) Set(text string) error {
 }
 
 // read checks the flags, and returns their actions and range. With --role, there are none.
-func (f *grantFlags) read() (g rangeGrants, err error) {
+func (f *grantFlags) read(args []string) (g rangeGrants, err error) {
 	hasRange := f.everything || cmp.Or(f.bucketType, f.bucket, f.prefix) != ""
 	switch {
+	case len(args) > 0:
+		return g, exit.Usagef("%q is neither list nor show: use flags, such as --action read --bucket carts --%s alice", args[0], f.preposition)
 	case (f.user == "") == (f.ofRole == ""):
 		return g, exit.Usagef("give either --%s USER or --%[1]s-role ROLE", f.preposition)
 	case f.role != "" && (f.ofRole != "" || len(f.actions) > 0 || hasRange):

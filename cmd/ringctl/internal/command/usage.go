@@ -17,6 +17,9 @@ func (a *app) flagError(cmd *cobra.Command, err error) error {
 	if !ok {
 		return err
 	}
+	if unknown.GetSpecifiedName() == "password" { // the advice below would repeat the password
+		return errors.New("no flag takes a password, since others can read command lines: use a password file, or let ringctl ask")
+	}
 	if cmd.HasSubCommands() && cmd.Flags().NArg() > 0 {
 		return unknownCommand(cmd, cmd.Flags().Arg(0))
 	}
