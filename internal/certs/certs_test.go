@@ -80,10 +80,10 @@ func TestIntermediateCA(t *testing.T) {
 	_, err := OpenMember(files, "n1", nil)
 	wantError(t, err, `from the CA "middle"`)
 
-	// Two files from Windows, joined with cat.
+	// Two files with byte-order marks and other line breaks, joined with cat.
 	var chain string
-	for _, cert := range []*x509.Certificate{leaf.Cert, middle.Cert} {
-		chain += "\ufeff" + strings.ReplaceAll(strings.TrimSpace(string(encodeCertificates(cert))), "\n", "\r\n")
+	for i, cert := range []*x509.Certificate{leaf.Cert, middle.Cert} {
+		chain += "\ufeff" + strings.ReplaceAll(strings.TrimSpace(string(encodeCertificates(cert))), "\n", []string{"\r\n", "\r"}[i])
 	}
 	wantError(t, os.WriteFile(filepath.Join(files.Dir, CertFile), []byte(chain), public), "")
 	if got := must(OpenMember(files, "n1", nil)).Current().Expires(); !got.Equal(root.Cert.NotAfter) {

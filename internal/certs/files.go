@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/ringd/ringd/internal/textfile"
 )
@@ -80,6 +81,7 @@ func readText(path string) ([]byte, error) {
 	if len(text) > fileBytesMax {
 		return nil, fmt.Errorf("%s has more than %d bytes: it is no file of certificates or keys", path, fileBytesMax)
 	}
+	text = []byte(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(text)))
 	// Files that were joined with cat may have a byte-order mark, or no line break, before a block.
 	text = bytes.ReplaceAll(text, []byte("\ufeff"), nil)
 	return bytes.ReplaceAll(text, []byte(blockBegins), []byte("\n"+blockBegins)), nil

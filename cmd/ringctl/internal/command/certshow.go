@@ -56,7 +56,7 @@ func (c *certCommands) print(next string, paths ...string) error {
 	for _, cert := range all {
 		rows = append(rows, cert.row())
 	}
-	printing.Table(c.app.Out, []string{"FILE", "KIND", "NAMES", "HOSTS", "ISSUER", "EXPIRES"}, rows)
+	printing.Table(c.app.Out, []string{"file", "kind", "names", "hosts", "issuer", "expires"}, rows)
 	if next != "" {
 		fmt.Fprintln(c.app.Out, next)
 	}
