@@ -72,6 +72,13 @@ func (e *endpoint) conn() (*connection, *Error) {
 	return e.mu.cc, nil
 }
 
+// busy reports whether calls are under way on the endpoint's connection.
+func (e *endpoint) busy() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.mu.cc != nil && e.mu.cc.calls.Load() > 0
+}
+
 // credentials returns the options that secure a connection, count its bytes, and log its calls in.
 func (e *endpoint) credentials(s secrets) []grpc.DialOption {
 	transport := e.c.config.Credentials

@@ -180,7 +180,7 @@ func malformed(r *ringdv1.RingResponse) string {
 }
 
 // rebuild makes a new view from the newest ring and the ids of the members that answered at each address. It closes
-// the endpoints that the new view does not use.
+// the endpoints that the new view does not use, except those with calls under way at an address of the ring.
 func (t *topology) rebuild() {
 	t.mu.Lock()
 	if t.mu.closed {
@@ -194,6 +194,8 @@ func (t *topology) rebuild() {
 		e := t.endpointLocked(m)
 		if e.want != "" {
 			kept[m.GetId()] = e
+		} else if old := t.mu.advertised[m.GetId()]; old != nil && old.address == m.GetGrpcAddress() && old.busy() {
+			kept[m.GetId()] = old // a later rebuild closes it
 		}
 		v.members = append(v.members, e)
 		v.byID[m.GetId()] = e

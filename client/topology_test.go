@@ -1,10 +1,14 @@
 package client_test
 
 import (
+	"context"
+	"net"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"google.golang.org/grpc"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
@@ -175,5 +179,29 @@ func TestNoRequestReachesAnotherCluster(t *testing.T) {
 			}
 		}
 		same(t, results(len(other.log())), 0)
+	})
+}
+
+// A dialed address may answer late, for example because the member checks a password. Calls that went to the
+// member's advertised address in the meantime must go on.
+func TestLateAnswerAtDialedAddressEndsNoCall(t *testing.T) {
+	with(t, 2, func(t *testing.T, f *cluster) {
+		const alias = "10.0.1.2:7600"
+		m := f.members[1]
+		delays := map[string]time.Duration{alias: 200 * time.Millisecond, m.address: 2 * time.Second}
+		c := f.client(t, func(c *client.Config) {
+			c.DialOptions = []grpc.DialOption{grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
+				select {
+				case <-time.After(delays[address]):
+				case <-ctx.Done():
+				}
+				if address == alias {
+					address = m.address
+				}
+				return f.dial(ctx, address)
+			})}
+		}, f.members[0].address, alias)
+		defer c.Close()
+		is(t, errOf(c.AdminOf(m.id).Status(t.Context(), &ringdv1.StatusRequest{})), nil)
 	})
 }
