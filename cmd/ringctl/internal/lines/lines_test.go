@@ -27,7 +27,7 @@ func TestParse(t *testing.T) {
 		if err != nil {
 			t.Errorf("%s: %v", c.line, err)
 		} else if !reflect.DeepEqual(got, c.want) {
-			t.Errorf("%s:\n got %q\nwant %q", c.line, got, c.want)
+			t.Errorf("%s:\n got %+v\nwant %+v", c.line, got, c.want)
 		}
 	}
 }
@@ -144,7 +144,7 @@ func FuzzParse(f *testing.F) {
 		}
 		again, err := Parse([]byte(strings.TrimSuffix(string(e.Append(nil)), "\n")))
 		if err != nil || !same(e, again) {
-			t.Fatalf("%q\n was written as %s and read as %q, error %v", e, e.Append(nil), again, err)
+			t.Fatalf("%+v\n was written as %s and read as %+v, error %v", e, e.Append(nil), again, err)
 		}
 	})
 }
@@ -169,7 +169,7 @@ func FuzzValue(f *testing.F) {
 		}
 		again, err := Parse(line[:len(line)-1])
 		if err != nil || !same(e, again) {
-			t.Fatalf("%q\n was written as %s and read as %q, error %v", e, line, again, err)
+			t.Fatalf("%+v\n was written as %s and read as %+v, error %v", e, line, again, err)
 		}
 	})
 }
