@@ -3,7 +3,8 @@
 #   make dist && docker build -f deploy/Dockerfile -t localhost/ringd dist/image
 FROM scratch
 ARG TARGETARCH
-COPY --chmod=0755 ${TARGETARCH}/ /
+COPY --chmod=0755 ${TARGETARCH}/bin /bin
+COPY ${TARGETARCH}/licenses /licenses
 
 # A new volume takes its owner from the directory on which it is mounted.
 COPY --chown=65532:65532 empty /data

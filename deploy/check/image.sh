@@ -15,7 +15,8 @@ as_admin() { inside ringctl --tls-ca /tls/ca.crt --user admin --password-file /p
 
 check() {
 	step "build"
-	buildah build --pull-never -f deploy/Dockerfile -t localhost/ringd "$work/dist/image"
+	buildah build --pull-never --build-arg "TARGETARCH=$(go env GOHOSTARCH)" \
+		-f deploy/Dockerfile -t localhost/ringd "$work/dist/image"
 	buildah images
 	container=$(buildah from --pull-never localhost/ringd)
 
@@ -24,9 +25,15 @@ check() {
 	buildah copy --quiet --chmod 0444 "$container" "$work/password" /password
 	inside ringctl cert ca
 	inside ringctl cert member 'ringd-*' ringd --out /tls
-	inside ringd --name ringd-0 --bootstrap-expect 1 --replicas 1 --tls-dir /tls --admin-password-file /password &
+	# The member has to find its address, without any other program in the image.
+	ip link add eth0 up type veth peer name eth1
+	ip link set eth1 up
+	ip address add 10.0.0.2/24 dev eth0
+	inside ringd --name ringd-0 --listen 0.0.0.0:7600 --bootstrap-expect 1 --replicas 1 \
+		--tls-dir /tls --admin-password-file /password &
 	eventually as_admin put carts alice milk
 	prints milk as_admin get carts alice
+	prints "at 10.0.0.2:7600" as_admin status
 	prints 65532 ps -C ringd -o uid=,args=
 }
 

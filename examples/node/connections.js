@@ -3,8 +3,8 @@ import { checkServerIdentity } from 'node:tls';
 import grpc from '@grpc/grpc-js';
 import { RingdError } from './protocol.js';
 
-// The siblings of a key may exceed gRPC's default limit of 4 MiB.
-const RESPONSE_BYTES_MAX = 128 << 20;
+// A member sends up to 32 MiB in one response. The default limit of gRPC is 4 MiB.
+const RESPONSE_BYTES_MAX = 32 << 20;
 
 /** Returns an error unless the certificate is that of a member. The same CA also signs those of users. */
 function checkIsMember(certificate) {
