@@ -28,9 +28,11 @@ exec_unit() {
 }
 
 start() {
+	touch "$work/started"
 	exec_unit &
 	member=$!
-	eventually inside ringctl status
+	# A member answers "status" while it starts, but writes this file only when it serves.
+	eventually test "$root/var/lib/ringd/endpoints.json" -nt "$work/started"
 	prints ringd inside stat -c 'runs as %U' "/proc/$member"
 	grep 'open files' "/proc/$member/limits"
 }
