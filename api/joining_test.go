@@ -13,10 +13,12 @@ import (
 )
 
 // joining is a member that takes connections and knows of no cluster yet.
-// Nothing but its state may be asked for.
+// Nothing but its state and what it waits for may be asked for.
 type joining struct{ Backend }
 
 func (joining) State() *state.State { return nil }
+
+func (joining) Self() Self { return Self{} }
 
 type silent[T any] struct{ grpc.ServerStreamingServer[T] }
 

@@ -80,7 +80,7 @@ func TestGateway(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		known := []string{"LOCK", "endpoints.json", "identity.json", "peers.json", "starts.json", "state.json"}
+		known := []string{"LOCK", "audit.log", "endpoints.json", "identity.json", "peers.json", "starts.json", "state.json"}
 		for _, f := range files {
 			if !slices.Contains(known, f.Name()) && !strings.HasSuffix(f.Name(), ".new") {
 				t.Errorf("its directory has %s", f.Name())
