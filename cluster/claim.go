@@ -17,6 +17,8 @@ type claim struct {
 	// Expect is the claimant's Config.Expect. Name is the claimant's name; it is set only if Expect is.
 	Expect int    `json:"expect,omitempty"`
 	Name   string `json:"name,omitempty"`
+	// Accounts is true if the claimant would begin the cluster with accounts.
+	Accounts bool `json:"accounts,omitempty"`
 }
 
 func (c claim) isNone() bool { return c == claim{} }
@@ -127,6 +129,8 @@ func (n *Node) checkClaim(c claim) error {
 	case c.Partitions != own.Partitions || c.Replicas != own.Replicas:
 		return replica.Errorf(replica.KindPrecondition, "the members that are to begin a cluster disagree on its shape: %d partitions with %d replicas at %s, %d with %d at %s; start them with the same --partitions and --replicas",
 			c.Partitions, c.Replicas, c.GRPC, own.Partitions, own.Replicas, own.GRPC)
+	case c.Accounts != (own.Accounts != nil):
+		return replica.Errorf(replica.KindPrecondition, "only one of the members at %s and %s has --admin-password-file: give it to all members that are to begin a cluster", c.GRPC, own.GRPC)
 	case c.Expect != own.Expect:
 		return replica.Errorf(replica.KindPrecondition, "the members that are to begin a cluster disagree on its size: %d members at %s, %d at %s; start them with the same --bootstrap-expect",
 			c.Expect, c.GRPC, own.Expect, own.GRPC)
@@ -137,6 +141,7 @@ func (n *Node) checkClaim(c claim) error {
 // ownClaim returns the latest claim of this member, as it is sent to others.
 func (n *Node) ownClaim() claim {
 	c := claim{Number: n.config.Dir.identity().Claims, GRPC: n.config.GRPC, Partitions: n.config.Partitions, Replicas: n.config.Replicas}
+	c.Accounts = n.config.Accounts != nil
 	if n.config.Expect > 0 {
 		c.Expect, c.Name = n.config.Expect, n.config.Name
 	}

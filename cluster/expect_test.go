@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/ring"
 )
@@ -98,6 +99,7 @@ func TestExpectedMembersDisagree(t *testing.T) {
 		"5 members at other:1, 3 at waiting:1":    func(c *Config) { c.Expect = 5 },
 		"0 members at other:1, 3 at waiting:1":    func(c *Config) { c.Expect, c.Bootstrap = 0, true },
 		"8 partitions with 3 replicas at other:1": func(c *Config) { c.Partitions = 8 },
+		"has --admin-password-file":               func(c *Config) { c.Accounts = new(account.Set) },
 		`both named "waiting"`:                    func(c *Config) { c.Name = "waiting" },
 	} {
 		f := newFakeNet()

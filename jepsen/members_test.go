@@ -30,6 +30,7 @@ const (
 	exitUnknown     = 4
 	exitUnavailable = 5
 	exitSiblings    = 7
+	exitDenied      = 8
 )
 
 // callWithin limits one call of ringctl. It is more than the limit that ringctl has itself.
@@ -40,6 +41,8 @@ type member struct {
 	*proctest.Process
 	host *hosts.Host
 	t    testing.TB
+	// connect has the flags with which ringctl connects. By default, they name the member's address.
+	connect []string
 }
 
 // newHosts makes hosts, and removes them at the end of the test. It skips the test where hosts can't
@@ -155,8 +158,11 @@ func (m *member) ringctl(args ...string) (int, []byte) {
 	m.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), callWithin)
 	defer cancel()
-	line := append(m.host.Enter(), proctest.Binary(m.t, "ringctl"), "--addr", m.At.GRPC)
-	line = append(line, args...)
+	connect := m.connect
+	if connect == nil {
+		connect = []string{"--addr", m.At.GRPC}
+	}
+	line := slices.Concat(m.Wrap, []string{proctest.Binary(m.t, "ringctl")}, connect, args)
 	out, err := exec.CommandContext(ctx, line[0], line[1:]...).CombinedOutput()
 	var exit *exec.ExitError
 	if ctx.Err() != nil || err != nil && !errors.As(err, &exit) {

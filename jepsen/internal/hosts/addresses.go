@@ -26,10 +26,11 @@ func (h *Host) SetIP(addr string) error {
 // Names is a directory with the files by which programs look up host names.
 type Names string
 
-// Set makes name stand for the addresses, and all other names unknown. A Go program that runs already notices the
-// change within five seconds.
+// Set makes name stand for the addresses, and all other names but localhost unknown. A Go program that runs
+// already notices the change within five seconds.
 func (n Names) Set(name string, addrs ...string) error {
 	var lines strings.Builder
+	lines.WriteString("127.0.0.1 localhost\n")
 	for _, addr := range addrs {
 		lines.WriteString(addr + " " + name + "\n")
 	}
