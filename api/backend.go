@@ -94,9 +94,14 @@ func stateOf(b Backend) (*state.State, error) {
 		return agreed, nil
 	}
 	if waiting := b.Self().Waiting; waiting != "" {
-		return nil, replica.Errorf(replica.KindUnavailable, "the member is starting: %s", waiting)
+		return nil, WaitingError(waiting)
 	}
 	return nil, replica.Errorf(replica.KindUnavailable, "the member is starting, or joining: it has not heard from its cluster yet")
+}
+
+// WaitingError returns the error for requests to a member that has no cluster yet. The argument is Self.Waiting.
+func WaitingError(waiting string) error {
+	return replica.Errorf(replica.KindUnavailable, "the member is starting: %s", waiting)
 }
 
 // Copy is what one owner has of a key. If Err is set, the owner could not be asked.

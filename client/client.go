@@ -84,12 +84,16 @@ const deniedWait = 2 * time.Second
 func (c *Client) first(ctx context.Context) *Error {
 	deadline, _ := ctx.Deadline()
 	answers := make(chan *Error, len(c.topology.mu.dialed))
+	var told atomic.Pointer[Error] // the last reason that a member gave, which says more than a timeout
 	for _, e := range c.topology.addresses() {
 		c.wg.Go(func() {
 			bound, cancel := context.WithDeadline(c.ctx, deadline)
 			defer cancel()
 			err := c.topology.fetch(bound, e)
 			for retry := 0; err != nil && !err.final(); retry++ {
+				if err.told {
+					told.Store(new(*err))
+				}
 				// Stop once another address has answered. Later refreshes try this address again.
 				if c.topology.current.Load() != nil || err.RetryAfter > time.Until(deadline) || !pause(bound, err.RetryAfter+jitter(retry)) {
 					break
@@ -118,6 +122,9 @@ func (c *Client) first(ctx context.Context) *Error {
 			return failed
 		case <-ctx.Done():
 		}
+	}
+	if reason := told.Load(); reason != nil && !failed.final() {
+		failed = reason
 	}
 	if !time.Now().Before(deadline) {
 		failed.cause = context.DeadlineExceeded

@@ -42,7 +42,10 @@ func TestFormsLikeAStatefulSet(t *testing.T) {
 	all[0].Kill()
 
 	f.members = all[:3]
-	f.moveAround("10.77.0.", func() { admin.waitSays(exitOK, "v", "get", "b", "kept") })
+	f.moveAround("10.77.0.", func() {
+		admin.waitSays(exitOK, "v", "get", "b", "kept")
+		admin.waitSays(exitOK, "", "gossip-key", "rotate")
+	})
 	outsider(trust).waitSays(exitDenied, "", "get", "b", "kept")
 
 	f.members = all

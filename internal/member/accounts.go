@@ -8,6 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/audit"
@@ -75,6 +76,9 @@ func (m *Member) enforcedAccounts(exposed bool) (account.Set, error) {
 		accounts.Enabled = accounts.Enabled || exposed
 		return accounts, nil
 	case m.config.RequiresTLS():
+		if waiting := m.node.Waiting(); waiting != "" { // /readyz tells this to anybody, too.
+			return account.Set{}, api.WaitingError(waiting)
+		}
 		return account.Set{}, errAccountsUnknown
 	}
 	return account.Set{}, nil // If accounts turn out to be on, the start of this member fails.

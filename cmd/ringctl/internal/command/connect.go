@@ -56,6 +56,9 @@ func notReached(addrs []string, err error) error {
 		return fmt.Errorf("connecting to %s: %w", strings.Join(addrs, ", "), err)
 	}
 	why := c.Message
+	if strings.HasPrefix(why, "the member is starting") {
+		return exit.New(exit.Unavailable, "its log says more", "%s: %s", c.Address, why)
+	}
 	// The text that gRPC adds to the error of the network does not help a user.
 	if _, plain, ok := strings.Cut(why, "Error while dialing: "); ok {
 		why = strings.TrimSuffix(plain, `"`)
