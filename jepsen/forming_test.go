@@ -1,10 +1,13 @@
 package main
 
 import (
+	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -43,6 +46,33 @@ func TestFormsOneCluster(t *testing.T) {
 			t.Logf("order %v; %s was killed after %v, with this log:\n%s", order, victim.Name, after, victim.Log())
 			time.Sleep(rand.N(2 * time.Second))
 			victim.Launch()
+			f.waitOneCluster()
+		})
+	}
+}
+
+// TestFormsDespiteALateKill kills the first member that logs one of the last steps, which a random moment rarely hits.
+func TestFormsDespiteALateKill(t *testing.T) {
+	proctest.Long(t)
+	t.Parallel()
+	for name, step := range map[string]string{"joined": "before the partitions are assigned", "committed": "and the partitions are assigned"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := newFleet(t, 3, "--insecure", "--join", fleetAddr)
+			f.publish(f.members...)
+			f.launch()
+			proctest.Wait(t, step, func(context.Context) error {
+				for _, m := range f.members {
+					// A member does not log a commit whose answer was lost. It serves all the same.
+					if log := m.Log(); strings.Contains(log, step) || strings.Contains(log, "msg=serving") {
+						m.Kill()
+						t.Logf("%s was killed with this log:\n%s", m.Name, m.Log())
+						m.Launch()
+						return nil
+					}
+				}
+				return errors.New("no member has come that far")
+			})
 			f.waitOneCluster()
 		})
 	}

@@ -5,26 +5,20 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/ringd/ringd/internal/certs"
 	"github.com/ringd/ringd/internal/proctest"
 )
 
 // TestFormsLikeAStatefulSet gives the members what the StatefulSet in deploy/kubernetes does: one name in --join, one
-// certificate without IP addresses, a password for the admin, and other addresses at each start. Then it adds a fourth
+// certificate without their addresses, a password for the admin, and other addresses at each start. Then it adds a fourth
 // member with the same flags.
 func TestFormsLikeAStatefulSet(t *testing.T) {
 	proctest.Long(t)
 	t.Parallel()
-	secrets := t.TempDir()
+	secrets := proctest.NewCA(t).MemberDir("m*", fleetName)
 	password := filepath.Join(secrets, "password")
 	f := newFleet(t, 4, "--join", fleetAddr, "--tls-dir", secrets, "--admin-password-file", password, "--auto-commit", "--drain")
-	ca, err := certs.NewCA(certs.CALifetime)
-	f.check(err)
-	shared, err := ca.Member([]string{"m*"}, []string{fleetName, "localhost"}, certs.Lifetime)
-	f.check(err)
-	f.check(shared.Write(secrets, ca.Cert))
 	f.check(os.WriteFile(password, []byte("correct horse\n"), 0o600))
-	trust := []string{"--tls-ca", filepath.Join(secrets, certs.CAFile)}
+	trust := []string{"--tls-ca", filepath.Join(secrets, "ca.crt")}
 	login := append([]string{"--user", "admin", "--password-file", password}, trust...)
 	all := f.members
 	for _, m := range all {
