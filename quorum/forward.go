@@ -125,23 +125,9 @@ func (f *Forward) Step(now time.Time, e replica.Event) Effects {
 	return fx
 }
 
-// stepPart steps a Forward that is a part of another op. Offset is added to the numbers of its Sends, which keeps
-// them apart from the numbers that the other op uses itself. Late answers to the other op are ignored: their
-// numbers are below offset, so the subtraction wraps around to a number that the Forward never uses.
-func (f *Forward) stepPart(now time.Time, e replica.Event, offset uint32) Effects {
-	switch answer := e.(type) {
-	case replica.Answer:
-		answer.Seq -= offset
-		e = answer
-	case replica.Lost:
-		answer.Seq -= offset
-		e = answer
-	}
-	fx := f.Step(now, e)
-	for i := range fx.Sends {
-		fx.Sends[i].Seq += offset
-	}
-	return fx
+// stepPart steps a Forward that is a part of another op.
+func (f *Forward) stepPart(now time.Time, e replica.Event, offset seqOffset) Effects {
+	return offset.addTo(f.Step(now, offset.subtractFrom(e)))
 }
 
 // wasTried reports whether the write must not be sent again, because it may be applied at most once.

@@ -14,14 +14,21 @@ type List struct {
 }
 
 // NewListPage returns the op that reads the page of names that ask describes. Whether a key has a value is
-// decided by the owner with the newest context for it.
+// decided by the owner with the newest context for it. If no context is the newest, the op reads the key.
 func NewListPage(v View, ask replica.List) *Page {
-	return newPage(v, ask, func(answers []replica.Message) Result { return Result{List: mergeNames(answers)} })
+	return newPage(v, ask, func(answers []replica.Message) (Result, Op) {
+		list, doubtful := mergeNames(ask, answers)
+		if len(doubtful) > 0 {
+			return Result{}, newListCheck(v, list, doubtful)
+		}
+		return Result{List: list}, nil
+	})
 }
 
-func mergeNames(answers []replica.Message) List {
+// mergeNames merges the owners' pages. It also returns the listed keys of which the owners have concurrent versions.
+func mergeNames(ask replica.List, answers []replica.Message) (out List, doubtful []replica.Key) {
 	lists := make([][]replica.ListEntry, len(answers))
-	out := List{Done: true}
+	out.Done = true
 	var limit reach
 	for i := range answers {
 		a := answers[i].(replica.ListAnswer)
@@ -37,14 +44,18 @@ func mergeNames(answers []replica.Message) List {
 			break
 		}
 		out.Through = name
-		if take(lists, name) {
+		live, concurrent := take(lists, name)
+		if live {
 			out.Names = append(out.Names, name)
+		}
+		if live && concurrent {
+			doubtful = append(doubtful, replica.Key{Type: ask.Type, Bucket: ask.Bucket, Key: name})
 		}
 	}
 	if limit.bounded {
 		out.Through = limit.through
 	}
-	return out
+	return out, doubtful
 }
 
 func least(lists [][]replica.ListEntry) (string, bool) {
@@ -58,9 +69,8 @@ func least(lists [][]replica.ListEntry) (string, bool) {
 }
 
 // take removes name from the lists and reports whether it has a value. An owner does not count if the context
-// of another owner covers more.
-func take(lists [][]replica.ListEntry, name string) bool {
-	live := false
+// of another owner covers more. Concurrent says that two contexts are not ordered.
+func take(lists [][]replica.ListEntry, name string) (live, concurrent bool) {
 	var known causal.Vector
 	for i, l := range lists {
 		if len(l) == 0 || l[0].Name != name {
@@ -75,8 +85,8 @@ func take(lists [][]replica.ListEntry, name string) bool {
 			known, live = e.Context, e.Live
 		case known.Dominates(e.Context):
 		default:
-			known, live = known.Join(e.Context), live || e.Live
+			known, live, concurrent = known.Join(e.Context), live || e.Live, true
 		}
 	}
-	return live
+	return live, concurrent
 }

@@ -73,3 +73,26 @@ func unavailable(needed, got int, maybe bool, last *replica.Error) *replica.Erro
 	}
 	return e
 }
+
+// seqOffset is added to the numbers of the Sends of an op that is a part of another op, which keeps them apart from
+// all others. The part ignores answers to other Sends, because the subtraction gives numbers that it never uses.
+type seqOffset uint32
+
+func (o seqOffset) addTo(fx Effects) Effects {
+	for i := range fx.Sends {
+		fx.Sends[i].Seq += uint32(o)
+	}
+	return fx
+}
+
+func (o seqOffset) subtractFrom(e replica.Event) replica.Event {
+	switch e := e.(type) {
+	case replica.Answer:
+		e.Seq -= uint32(o)
+		return e
+	case replica.Lost:
+		e.Seq -= uint32(o)
+		return e
+	}
+	return e
+}

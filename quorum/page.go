@@ -16,11 +16,15 @@ type Page struct {
 	answers []replica.Message // in the order of fan.order; nil where no answer came
 	seq     uint32
 	done    bool
-	// merge computes the result from the answers.
-	merge func(answers []replica.Message) Result
+	merge   pageMerge
+	rest    Op // the op that merge returned, or nil
 }
 
-func newPage(v View, ask replica.Message, merge func([]replica.Message) Result) *Page {
+// pageMerge computes the result from the owners' answers. If the answers are not enough for that, it returns an op
+// that finds the result.
+type pageMerge func(answers []replica.Message) (Result, Op)
+
+func newPage(v View, ask replica.Message, merge pageMerge) *Page {
 	fan := newFanout(v, v.Quorums.R)
 	if _, ok := ask.(replica.Parts); ok {
 		fan.addOwnCopy(v)
@@ -30,6 +34,9 @@ func newPage(v View, ask replica.Message, merge func([]replica.Message) Result) 
 
 // Step implements Op.
 func (l *Page) Step(now time.Time, e replica.Event) Effects {
+	if l.rest != nil {
+		return l.rest.Step(now, e)
+	}
 	var fx Effects
 	switch e := e.(type) {
 	case replica.Answer:
@@ -65,7 +72,11 @@ func (l *Page) Step(now time.Time, e replica.Event) Effects {
 	}
 	switch {
 	case l.fan.count(answered) >= l.fan.need:
-		l.finish(&fx, l.merge(l.answered()))
+		var merged Result
+		if merged, l.rest = l.merge(l.answered()); l.rest != nil {
+			return l.rest.Step(now, replica.Begin{})
+		}
+		l.finish(&fx, merged)
 	case l.fan.hopeless():
 		l.finish(&fx, Result{Err: unavailable(l.fan.need, l.fan.count(answered), false, l.fan.lastErr)})
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/quorum"
@@ -62,17 +63,70 @@ func TestPagesAreComplete(t *testing.T) {
 	}
 }
 
-// A name is listed if either owner has a value, unless the other owner is ahead. Buckets have no contexts.
+// Buckets have no contexts. A bucket is listed if either owner has a value in it.
+func TestListOfBuckets(t *testing.T) {
+	for live := range 2 {
+		d := drive(t, quorum.NewListPage(viewAt("a", ""), replica.List{Buckets: true}))
+		for i, owner := range []string{"a", "b"} {
+			d.answer(owner, replica.ListAnswer{Entries: []replica.ListEntry{{Name: "k", Live: i == live}}})
+		}
+		wantSame(t, "names", d.result.List.Names, "[k]")
+	}
+}
+
+// If one owner has a value and the other a concurrent deletion, the key is listed exactly if a read finds the value.
+// There are more such keys than are read at the same time.
 func TestListOfOwnersThatAreNotOrdered(t *testing.T) {
-	for _, contexts := range [][2]causal.Vector{{}, {written(1, 1).Context, written(2, 1).Context}} {
-		for live := range 2 {
-			d := drive(t, quorum.NewListPage(viewAt("a", ""), replica.List{}))
-			for i, owner := range []string{"a", "b"} {
-				d.answer(owner, replica.ListAnswer{Entries: []replica.ListEntry{{Name: "k", Live: i == live, Context: contexts[i]}}})
-			}
-			wantSame(t, "names", d.result.List.Names, "[k]")
+	value, deletion, ofTwin := written(1, 1), deleted(2, 2), deleted(2, 2)
+	value.Siblings[0].Request, value.Siblings[0].Once = causal.RequestID{7}, true
+	ofTwin.Spent = []causal.RequestID{{7}}
+	var live, dead replica.ListAnswer
+	var want []string
+	for i := range 200 {
+		name := fmt.Sprintf("%03d", i)
+		live.Entries = append(live.Entries, replica.ListEntry{Name: name, Live: true, Context: value.Context})
+		dead.Entries = append(dead.Entries, replica.ListEntry{Name: name, Context: deletion.Context})
+		if i%2 == 0 {
+			want = append(want, name)
 		}
 	}
+	v := viewAt("a", "")
+	v.Deadline = time.Time{}
+	for _, hasValue := range v.Owners[:2] {
+		answer := func(s replica.Send) replica.Message {
+			read, isRead := s.Message.(replica.Read)
+			_, isList := s.Message.(replica.List)
+			switch {
+			case isList && s.To == hasValue.ID:
+				return live
+			case isList:
+				return dead
+			case !isRead:
+				return replica.StoreAnswer{Durable: true}
+			case s.To == hasValue.ID:
+				return readOf(value)
+			case slices.Contains(want, read.Key.Key):
+				return readOf(deletion)
+			}
+			return readOf(ofTwin)
+		}
+		op, now := quorum.NewListPage(v, replica.List{}), time.Unix(1, 0)
+		fx := op.Step(now, replica.Begin{})
+		for sends := fx.Sends; fx.Result == nil; sends = append(sends[1:], fx.Sends...) {
+			fx = op.Step(now, replica.Answer{Seq: sends[0].Seq, Message: answer(sends[0])})
+		}
+		wantSame(t, "names", fx.Result.List.Names, want)
+	}
+}
+
+// A page is an error if a key in doubt can't be read.
+func TestListWithAFailedRead(t *testing.T) {
+	d := drive(t, quorum.NewListPage(viewAt("a", ""), replica.List{}))
+	d.answer("a", replica.ListAnswer{Entries: []replica.ListEntry{{Name: "k", Live: true, Context: written(1, 1).Context}}})
+	d.answer("b", replica.ListAnswer{Entries: []replica.ListEntry{{Name: "k", Context: deleted(2, 1).Context}}})
+	d.answer("a", nil)
+	d.answer("b", nil)
+	d.wantError(replica.KindUnavailable, false)
 }
 
 // A part that an owner has seen and no longer has stays deleted. Concurrent values of a part are merged.

@@ -26,9 +26,9 @@ type Parts struct {
 // NewPartsPage returns the op that reads the page of parts that ask describes. It does not ask fallbacks, and
 // repairs nothing: that is left to anti-entropy.
 func NewPartsPage(v View, ask replica.Parts) *Page {
-	return newPage(v, ask, func(answers []replica.Message) Result {
+	return newPage(v, ask, func(answers []replica.Message) (Result, Op) {
 		parts, err := mergeParts(answers)
-		return Result{Parts: parts, Err: err}
+		return Result{Parts: parts, Err: err}, nil
 	})
 }
 
