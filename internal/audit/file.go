@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -22,6 +23,9 @@ const (
 type file struct {
 	path     string
 	bytesMax int64
+	// acts, if set, takes the acts in the oldest file before that file is overwritten. So a flood of refusals, which
+	// anybody can cause, erases no act.
+	acts *file
 	// appending is held by append, so that lines don't mix.
 	appending sync.Mutex
 }
@@ -67,10 +71,35 @@ func writeWhole(out *os.File, line []byte, durably bool) error {
 // rotate gives each file the next higher number. The oldest file is overwritten.
 func (f *file) rotate() error {
 	numbered := func(n int) string { return fmt.Sprintf("%s.%d", f.path, n) }
+	if err := f.saveActs(numbered(oldFilesMax)); err != nil {
+		return err
+	}
 	for n := oldFilesMax; n > 1; n-- {
 		if err := os.Rename(numbered(n-1), numbered(n)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
 	return os.Rename(f.path, numbered(1))
+}
+
+// saveActs copies the lines with OK or Unknown from the file at path to f.acts.
+func (f *file) saveActs(path string) error {
+	if f.acts == nil {
+		return nil
+	}
+	text, err := os.ReadFile(path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	var acts []byte
+	for line := range bytes.Lines(text) {
+		// A caller's text can't match, because JSON escapes its quotes.
+		if bytes.Contains(line, []byte(`"outcome":"`+OK+`"`)) || bytes.Contains(line, []byte(`"outcome":"`+Unknown+`"`)) {
+			acts = append(acts, line...)
+		}
+	}
+	if len(acts) == 0 {
+		return nil
+	}
+	return f.acts.append(acts, true)
 }

@@ -81,6 +81,7 @@ type Log struct {
 // the lines that can't be written.
 func Open(path string, logger *slog.Logger) (*Log, error) {
 	l := &Log{file: file{path: path, bytesMax: fileBytesMax}, logger: logger}
+	l.file.acts = &file{path: path + ".acts", bytesMax: fileBytesMax}
 	l.mu.similar = make(map[similar]int)
 	return l, l.file.append(nil, false)
 }

@@ -115,3 +115,16 @@ func TestUnwritableLineGoesToTheLogger(t *testing.T) {
 	l.Record(Event{Outcome: OK})
 	read(t, path, 1)
 }
+
+func TestRefusalsEraseNoAct(t *testing.T) {
+	l, path := open(t)
+	l.file.bytesMax = 1
+	l.Record(Event{Outcome: OK})
+	l.Record(Event{Outcome: Unknown})
+	for range 10 {
+		l.Record(Event{User: `"outcome":"ok"`, Outcome: Unauthenticated})
+	}
+	if kept := read(t, path+".acts", 2); kept[0].Outcome != OK || kept[1].Outcome != Unknown {
+		t.Errorf("kept %+v", kept)
+	}
+}
