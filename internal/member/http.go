@@ -6,6 +6,8 @@ import (
 	"net"
 	"net/http"
 	"net/http/pprof"
+	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -42,7 +44,7 @@ func newHTTP(registry *prometheus.Registry, ready func() (string, error), g *gua
 	mux.Handle("GET /metrics", guarded(g, metricsRule, promhttp.HandlerFor(registry, promhttp.HandlerOpts{})))
 	profiles := http.NewServeMux()
 	profiles.HandleFunc("/debug/pprof/", pprof.Index)
-	profiles.HandleFunc("/debug/pprof/cmdline", pprof.Cmdline)
+	profiles.HandleFunc("/debug/pprof/cmdline", serveCommandLine)
 	profiles.HandleFunc("/debug/pprof/profile", pprof.Profile)
 	profiles.HandleFunc("/debug/pprof/symbol", pprof.Symbol)
 	profiles.HandleFunc("/debug/pprof/trace", pprof.Trace)
@@ -52,6 +54,22 @@ func newHTTP(registry *prometheus.Registry, ready func() (string, error), g *gua
 		// A monitoring system may pause that long between two requests.
 		IdleTimeout: 2 * time.Minute,
 	}
+}
+
+// serveCommandLine answers like pprof.Cmdline, but hides the gossip key.
+func serveCommandLine(w http.ResponseWriter, _ *http.Request) {
+	const flag, hidden = "--gossip-key", "(hidden)"
+	args := slices.Clone(os.Args)
+	for i, arg := range args {
+		if i > 0 && args[i-1] == flag {
+			args[i] = hidden
+		} else if strings.HasPrefix(arg, flag+"=") {
+			args[i] = flag + "=" + hidden
+		}
+	}
+	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	w.Header().Set("X-Content-Type-Options", "nosniff")
+	fmt.Fprint(w, strings.Join(args, "\x00"))
 }
 
 // httpWithin bounds reading the rest of a request and writing its answer.

@@ -3,6 +3,8 @@ package member
 import (
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"strings"
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -32,4 +34,13 @@ func TestProfilesStayOnTheHost(t *testing.T) {
 			equal(t, path+" for "+caller, httpStatus(s, path, caller), 200)
 		}
 	}
+}
+
+func TestCommandLineHidesTheGossipKey(t *testing.T) {
+	defer func(args []string) { os.Args = args }(os.Args)
+	os.Args = strings.Fields("ringd --gossip-key secret --gossip-key=secret --name a")
+	r, w := httptest.NewRequest(http.MethodGet, "/debug/pprof/cmdline", nil), httptest.NewRecorder()
+	r.RemoteAddr = "127.0.0.1:1"
+	newHTTP(prometheus.NewRegistry(), nil, accountsOff, limited().admitHTTP).Handler.ServeHTTP(w, r)
+	equal(t, "the answer", strings.Split(w.Body.String(), "\x00"), strings.Fields("ringd --gossip-key (hidden) --gossip-key=(hidden) --name a"))
 }
