@@ -1,7 +1,9 @@
 package member
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"strings"
@@ -110,11 +112,21 @@ func (m *Member) checkTLS(ctx context.Context, method string) error {
 	return nil
 }
 
-// checkMember does what peer.Transport.CheckCaller does, and logs a refusal.
+// checkMember returns an error unless the caller may act as the member with the given name, or as some member if name
+// is empty. It logs a refusal.
 func (m *Member) checkMember(ctx context.Context, name string) error {
-	err := m.peers.CheckCaller(ctx, name)
+	err := cmp.Or(m.peers.CheckCaller(ctx, name), m.checkPlainMember(ctx))
 	if from, ok := grpcpeer.FromContext(ctx); ok && err != nil {
 		m.acceptor.Refused(from.Addr, err)
 	}
 	return err
+}
+
+// checkPlainMember refuses a caller without TLS while accounts are on. A member whose flags allow such callers fails to
+// start, but first it asks the others for news. Meanwhile it must not hand out the agreed state, which has secrets.
+func (m *Member) checkPlainMember(ctx context.Context) error {
+	if s := m.node.State(); s != nil && s.AccountSet().Enabled && !m.grpcCaller(ctx).Encrypted() {
+		return errors.New("accounts are on, so members have to use TLS")
+	}
+	return nil
 }
