@@ -46,6 +46,7 @@ func TestRingctlWithAccounts(t *testing.T) {
 		{admin, "grant --action read,write --bucket carts --to-role buyer", 0, "to role buyer"},
 		{admin, "grant --role buyer --to shop", 0, "role buyer to user shop"},
 		{admin, "grant --action list --prefix car --to shop", 0, `list on prefix "car"`},
+		{admin, "grant --action list --bucket logs-* --to admin", 0, "no wildcard"},
 		{admin, "grant list", 0, `prefix "car"`},
 		{admin, "grant list -o json", 0, `"role": "buyer"`},
 		{admin, "grant show shop", 0, `read, write on bucket "carts"`},

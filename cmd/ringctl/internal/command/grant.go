@@ -40,6 +40,9 @@ prefix is of the type "default", unless --bucket-type names another.`,
 				return err
 			}
 			done := "granted " + f.describe(g)
+			if strings.HasSuffix(cmp.Or(f.bucket, f.prefix), "*") {
+				done += "; * is no wildcard here: for several buckets, use --prefix without *"
+			}
 			if f.role != "" {
 				return changeAccounts(a, cmd, ringdv1.AccountsClient.GrantRole, &ringdv1.GrantRoleRequest{User: f.user, Role: f.role}, done)
 			}
