@@ -18,6 +18,8 @@ import (
 type Enforcer struct {
 	// Caller returns the sender of the call with the given context.
 	Caller func(context.Context) *guard.Caller
+	// Admit is called for each call that has passed the login. It returns a gRPC status to refuse the call.
+	Admit func(context.Context) error
 	// Exempt lists the services to which accounts don't apply, in the form "/package.Service/".
 	Exempt []string
 }
@@ -53,10 +55,14 @@ func (e Enforcer) unary(ctx context.Context, message any, info *grpc.UnaryServer
 	if err := caller.Check(ctx, request); err != nil {
 		return nil, statusOf(err)
 	}
-	response, err := handle(ctx, message)
-	if rule.Audit {
-		recordAct(caller, request, err)
+	if !rule.Audit {
+		return handle(ctx, message)
 	}
+	var response any
+	if err = statusOf(caller.AdmitAct()); err == nil {
+		response, err = handle(ctx, message)
+	}
+	recordAct(caller, request, err)
 	return response, err
 }
 
@@ -72,12 +78,16 @@ func (e Enforcer) stream(service any, stream grpc.ServerStream, info *grpc.Strea
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	s := &guardedStream{ServerStream: stream, ctx: ctx, cancel: cancel, caller: caller, rule: rule}
-	// The only request of a call is checked before its handler runs. But if the client streams, the handler runs first.
+	// If a call has one request, RecvMsg applies the rule before the handler runs. If the client streams, the handler
+	// runs before any request has come, so the rule is applied here.
 	opening := guard.Request{Action: rule.name, AnyUser: true}
 	if info.IsClientStream {
 		opening = rule.request(nil)
 	}
 	if err := s.check(opening); err != nil {
+		return err
+	}
+	if err := e.Admit(ctx); err != nil {
 		return err
 	}
 	err = handle(service, s)

@@ -31,6 +31,9 @@ func (l loginFirst) RegisterService(desc *grpc.ServiceDesc, service any) {
 			if err := caller.Check(ctx, login); err != nil {
 				return nil, statusOf(err)
 			}
+			if err := l.enforcer.Admit(ctx); err != nil {
+				return nil, err
+			}
 			return method.Handler(service, ctx, read, intercept)
 		}
 	}

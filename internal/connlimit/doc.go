@@ -4,6 +4,6 @@
 // Each connection has a [Kind], and each kind has its own bound. So connections of one kind can't keep out
 // those of another. A new connection is [Unused]. If there are too many unused connections, the new one takes
 // the place of the oldest from the host that has the most. So a client that connects and sends a request at once
-// always gets in. The first request turns the connection into one of a [Client] or of a [Member]. If there are too
-// many of that kind already, in all or from that host, the request is refused.
+// always gets in. The first request that passes the login turns the connection into one of a [Client] or of a
+// [Member]. If there are too many of that kind already, in all or from that host, the request is refused.
 package connlimit

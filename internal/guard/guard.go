@@ -18,6 +18,8 @@ type Guard struct {
 	Accounts  func() (account.Set, error)
 	Passwords *password.Checker
 	Audit     *audit.Log
+
+	acts actLimits
 }
 
 // Credentials are what a call presents.

@@ -144,8 +144,9 @@ var table = []row{
 	},
 	{
 		folder: "internal/guard", clock: true,
-		why:    "guard decides about the requests of every front end, so it knows none of their messages",
-		within: []string{"cluster/account", "replica", "internal/audit", "internal/password", "internal/clock"},
+		why:     "guard decides about the requests of every front end, so it knows none of their messages",
+		within:  []string{"cluster/account", "replica", "internal/audit", "internal/password", "internal/clock"},
+		outside: []string{xrate},
 	},
 	{
 		folder: "internal/password", clock: true,

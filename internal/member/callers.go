@@ -20,7 +20,7 @@ import (
 
 // enforcer returns the enforcer of the gRPC server. Health checks are open to all, and checkTLS guards the members' service.
 func (m *Member) enforcer() api.Enforcer {
-	return api.Enforcer{Caller: m.grpcCaller, Exempt: []string{healthMethods, peerMethods}}
+	return api.Enforcer{Caller: m.grpcCaller, Admit: m.conns.admitClient, Exempt: []string{healthMethods, peerMethods}}
 }
 
 func (m *Member) grpcCaller(ctx context.Context) *guard.Caller {

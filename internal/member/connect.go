@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/health"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/reflection"
 
@@ -83,12 +82,11 @@ func (m *Member) connect(ctx context.Context) error {
 	}
 	m.handler = &handler{m: m, inFlight: gate.New()}
 	m.peers.Handle(m.handler)
+	health := m.newHealth()
 	creds := []grpc.ServerOption{grpc.Creds(m.acceptor.Credentials())}
 	m.grpc = grpc.NewServer(slices.Concat(pc.ServerOptions(), api.ServerOptions(), m.enforcer().ServerOptions(), m.conns.serverOptions(m.checkTLS), creds)...)
 	m.peers.Register(m.grpc)
-	m.health = health.NewServer()
-	m.health.SetServingStatus("", healthpb.HealthCheckResponse_NOT_SERVING)
-	healthpb.RegisterHealthServer(m.grpc, m.health)
+	healthpb.RegisterHealthServer(m.grpc, health)
 	services := m.enforcer().LoginFirst(m.grpc)
 	kv := api.NewKV(m, m.admitter)
 	ringdv1.RegisterKVServer(services, kv)

@@ -35,7 +35,10 @@ const (
 )
 
 // conns bounds the connections to each listener of a member.
-type conns struct{ grpc, http, gossip *connlimit.Limiter }
+type conns struct {
+	grpc, http, gossip *connlimit.Limiter
+	health             *limitedHealth // nil if health calls have no limits
+}
 
 // newConns returns the limiters. One IP address may have half of the connections of each kind, or clientsPerAddress
 // of gRPC clients if that is not 0.
@@ -102,23 +105,37 @@ var (
 	healthMethods = "/" + healthpb.Health_ServiceDesc.ServiceName + "/"
 )
 
-// admitCall refuses a call if there are too many connections of its kind. Health checks are always answered.
+// admitCall applies the limits for members and for health checks when a call begins.
 func (c conns) admitCall(ctx context.Context, call *tap.Info) (context.Context, error) {
-	from, ok := peer.FromContext(ctx)
-	if !ok || strings.HasPrefix(call.FullMethodName, healthMethods) {
-		return ctx, nil
+	switch {
+	case strings.HasPrefix(call.FullMethodName, peerMethods):
+		return ctx, c.use(ctx, connlimit.Member)
+	case strings.HasPrefix(call.FullMethodName, healthMethods) && c.health != nil:
+		return c.health.await(ctx), nil
 	}
-	kind := connlimit.Client
-	if strings.HasPrefix(call.FullMethodName, peerMethods) {
-		kind = connlimit.Member
-	}
-	if !c.grpc.Use(connlimit.AddressOf(from.Addr), kind) {
-		return ctx, api.StatusOf(&replica.Error{
+	return ctx, nil
+}
+
+// admitClient applies the limit for clients. It runs after the login, so that strangers can't take the clients' places.
+func (c conns) admitClient(ctx context.Context) error { return c.use(ctx, connlimit.Client) }
+
+// use counts the connection of a call as one of the given kind. It returns a gRPC status if there are too many.
+func (c conns) use(ctx context.Context, kind connlimit.Kind) error {
+	if !c.grpc.Use(addressOfCaller(ctx), kind) {
+		return api.StatusOf(&replica.Error{
 			Kind: replica.KindOverloaded, RetryAfter: time.Second,
 			Message: fmt.Sprintf("the member has as many connections of kind %q as it takes, in all or from this address: close those that are not needed, or raise its limits (--clients-max, --clients-per-address, and how many files it may open)", kind),
 		})
 	}
-	return ctx, nil
+	return nil
+}
+
+// addressOfCaller returns the remote address of a gRPC call.
+func addressOfCaller(ctx context.Context) netip.AddrPort {
+	if from, ok := peer.FromContext(ctx); ok {
+		return connlimit.AddressOf(from.Addr)
+	}
+	return netip.AddrPort{}
 }
 
 // admitHTTP counts a connection as a client's while a request is under way on it. It refuses the request if

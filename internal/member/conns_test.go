@@ -23,8 +23,10 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/test/bufconn"
 
+	"github.com/ringd/ringd/api"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/connlimit"
+	"github.com/ringd/ringd/internal/guard"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/internal/peer/peerpb"
 )
@@ -58,7 +60,9 @@ func (c conns) server() *grpc.Server {
 	config := peer.DefaultConfig()
 	s := grpc.NewServer(append(config.ServerOptions(), c.serverOptions()...)...)
 	healthpb.RegisterHealthServer(s, health.NewServer())
-	ringdv1.RegisterAdminServer(s, ringdv1.UnimplementedAdminServer{})
+	anybody := func(context.Context) *guard.Caller { return accountsOff.Caller(guard.Credentials{}) }
+	services := api.Enforcer{Caller: anybody, Admit: c.admitClient}.LoginFirst(s)
+	ringdv1.RegisterAdminServer(services, ringdv1.UnimplementedAdminServer{})
 	peerpb.RegisterPeerServer(s, peerpb.UnimplementedPeerServer{})
 	return s
 }

@@ -1,0 +1,110 @@
+package member
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/health"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/status"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/connlimit"
+)
+
+func TestCallersWithoutGrantsAreLimited(t *testing.T) {
+	t.Parallel()
+	s := startSecured(t)
+	t.Run("a stranger takes no client's place", s.testStrangerIsNoClient)
+	t.Run("health calls without a request", s.testStalledHealthCalls)
+	t.Run("health watches", s.testHealthWatches)
+	t.Run("changes of the own password", s.testManyActs)
+}
+
+// sendHeaders begins a call, and sends no request.
+func sendHeaders(t *testing.T, conn *grpc.ClientConn, method string) grpc.ClientStream {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	t.Cleanup(cancel)
+	stream, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true}, method)
+	must(t, err)
+	return stream
+}
+
+func (s secured) testStrangerIsNoClient(t *testing.T) {
+	before, stranger := s.conns.grpc.Open(connlimit.Client), s.as(t, "")
+	for method, want := range map[string]codes.Code{
+		ringdv1.KV_Get_FullMethodName:      codes.Unauthenticated,
+		ringdv1.KV_Pipeline_FullMethodName: codes.Unauthenticated,
+		"/no.Such/Method":                  codes.Unimplemented,
+	} {
+		equal(t, method, status.Code(sendHeaders(t, stranger, method).RecvMsg(new(ringdv1.GetResponse))), want)
+	}
+	equal(t, "clients after calls without a login", s.conns.grpc.Open(connlimit.Client), before)
+
+	must(t, s.logIn(t, "admin", adminPassword))
+	keys, err := ringdv1.NewKVClient(s.as(t, "admin")).ListKeys(t.Context(), &ringdv1.ListKeysRequest{Bucket: []byte("b")})
+	must(t, err)
+	must(t, errOf(keys.Recv()))
+	equal(t, "clients after a call and a stream with logins", s.conns.grpc.Open(connlimit.Client), before+2)
+}
+
+func (s secured) testStalledHealthCalls(t *testing.T) {
+	stranger := s.as(t, "")
+	var stalled []grpc.ClientStream
+	for range healthAwaitedMax {
+		stalled = append(stalled, sendHeaders(t, stranger, healthpb.Health_Check_FullMethodName))
+	}
+	must(t, errOf(healthpb.NewHealthClient(stranger).Check(t.Context(), &healthpb.HealthCheckRequest{})))
+	equal(t, "the end of the oldest call", status.Code(stalled[0].RecvMsg(new(healthpb.HealthCheckResponse))), codes.Canceled)
+}
+
+func TestOnlyStalledHealthCallsEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newLimitedHealth(health.NewServer())
+		served, oldest := h.await(t.Context()), h.await(t.Context())
+		h.arrived(served)
+		for range healthAwaitedMax - 1 {
+			h.await(t.Context())
+		}
+		newest := h.await(t.Context())
+		ended := func() []bool { return []bool{served.Err() != nil, oldest.Err() != nil, newest.Err() != nil} }
+		equal(t, "ended at once", ended(), []bool{false, true, false})
+		time.Sleep(handshakeWithin + time.Second)
+		equal(t, "ended later", ended(), []bool{false, true, true})
+	})
+}
+
+func (s secured) testHealthWatches(t *testing.T) {
+	stranger := healthpb.NewHealthClient(s.as(t, ""))
+	watch := func(ctx context.Context) error {
+		stream, err := stranger.Watch(ctx, &healthpb.HealthCheckRequest{})
+		must(t, err)
+		return errOf(stream.Recv())
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	for range healthWatchesMax {
+		must(t, watch(ctx))
+	}
+	refusedWith(t, watch(ctx), codes.ResourceExhausted, "health watches")
+	cancel()
+	until(t, "ended watches make room", func() bool { return watch(t.Context()) == nil })
+}
+
+func (s secured) testManyActs(t *testing.T) {
+	// The requests lack a password. They count all the same, and cost no hash.
+	isSlowed := func(c ringdv1.AccountsClient) bool {
+		for range 200 {
+			if _, err := c.SetPassword(t.Context(), &ringdv1.SetPasswordRequest{Name: "app"}); status.Code(err) != codes.InvalidArgument {
+				refusedWith(t, err, codes.ResourceExhausted, "too many administrative changes")
+				return true
+			}
+		}
+		return false
+	}
+	equal(t, "a user is slowed", isSlowed(ringdv1.NewAccountsClient(s.newUser(t, "app", nil))), true)
+	equal(t, "an administrator is slowed", isSlowed(s.accounts), false)
+}
