@@ -17,6 +17,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/internal/version"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -58,7 +59,7 @@ func TestStatusFields(t *testing.T) {
 		leader:"a" start_committed:true uptime_seconds:60
 		self{id:"%v" name:"b" grpc_address:"h:1" gossip_address:"h:2" http_address:"h:3" zone:"z" weight:4 role:%q wire_version:5
 			liveness:ALIVE start_count:6 slots:8 raft:"voter" state:"joined" disk{free_bytes:3 reserve_bytes:2 store_bytes:1 state:"ok"}}`,
-		Version, idOf("b"), state.RoleStorage))
+		version.String(), idOf("b"), state.RoleStorage))
 }
 
 // Each problem causes its own warning, and no other.
