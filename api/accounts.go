@@ -105,8 +105,17 @@ func (s *Accounts) ImportAccounts(ctx context.Context, r *ringdv1.ImportAccounts
 	out := new(ringdv1.ImportAccountsResponse)
 	if !r.Overwrite {
 		out.UsersKept, out.RolesKept = namesInBoth(before.Users, from.Users), namesInBoth(before.Roles, from.Roles)
+	} else if caller, ok := callerOf(ctx); ok && before.Enabled {
+		// An old password, or the loss of a role, would lock the caller out.
+		who, _ := caller.Identity(before)
+		if _, ok := from.Users[who.Name]; ok {
+			out.UsersKept = []string{who.Name}
+		}
 	}
 	out.Users, out.Roles = uint32(len(from.Users)-len(out.UsersKept)), uint32(len(from.Roles)-len(out.RolesKept))
+	for _, name := range out.UsersKept {
+		delete(from.Users, name)
+	}
 	return out, s.apply(ctx, account.Change{Import: &account.Import{From: from, Overwrite: r.Overwrite}})
 }
 

@@ -1847,7 +1847,7 @@ type ImportAccountsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// accounts is that of ExportAccountsResponse.
 	Accounts []byte `protobuf:"bytes,1,opt,name=accounts,proto3" json:"accounts,omitempty"`
-	// overwrite replaces users and roles that exist already. Without it, they stay as they are.
+	// overwrite replaces users and roles that exist already, except the calling user. Without it, they stay as they are.
 	Overwrite     bool `protobuf:"varint,2,opt,name=overwrite,proto3" json:"overwrite,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
