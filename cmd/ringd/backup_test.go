@@ -41,6 +41,7 @@ func TestDeletedBucketIsRestoredBesideNewerWrites(t *testing.T) {
 		s.run("backup", dir)
 		s.fails("choose a backup from before the deletion", "", "restore", dir, "--bucket", "carts")
 		s.put(carts, "rewritten", "newer")
+		s.fails("not in the backup", "", "restore", dir, "--bucket", "carts", "--overwrite") // and deletes nothing
 		s.put(carts, "resolved", "a")
 		s.put(carts, "created", "newer")
 		s.update(sets, "k", client.Add("newer"))
@@ -96,10 +97,36 @@ func TestLaterBackupsThroughPipes(t *testing.T) {
 	b = to.client.Bucket("b")
 	state := func() any { return [][]string{to.values(b, "same"), to.values(b, "changed"), to.values(b, "deleted")} }
 	to.equal("after refused restores", state(), "[[] [] []]")
+	to.fails("there is no backup 2", full, "restore", "-", "--number", "2")
 	to.pipe(later+full, "restore", "-")
 	to.equal("the later backup", state(), "[[old] [new] []]")
 	to.pipe(full, "restore", "-", "--stream", "--overwrite")
 	to.equal("the full backup", state(), "[[old] [old] [old]]")
+	to.fails("outdated values may have been restored", full+later, "restore", "-", "--stream")
+}
+
+func TestRestoreSaysWhatItChangesAndLeavesOut(t *testing.T) {
+	proctest.Long(t)
+	t.Parallel()
+	from, to, dir := newSite(t, 1, 8), newSite(t, 1, 8), t.TempDir()
+	from.createTypes("set")
+	from.agree("settings set elastic true")
+	from.run("put", "b", "k", "v")
+	from.run("backup", dir)
+	from.run("delete", "b", "k")
+	from.run("backup", dir, "--skip-bucket-type", "set")
+
+	// This is what a crash just before the rename leaves behind.
+	from.check(os.Rename(filepath.Join(dir, "000002-changes.ringbackup"), filepath.Join(dir, "unfinished.part")))
+	from.fails("other flags", "", "backup", dir, "--resume")
+	from.run("backup", dir, "--resume", "--skip-bucket-type", "set")
+
+	said, err := to.command("restore", dir).CombinedOutput()
+	for _, want := range []string{`without the bucket types ["set"]`, "elastic changes from false to true", "1 records were deleted before"} {
+		if err != nil || !strings.Contains(string(said), want) {
+			t.Errorf("restore: %v: %s; want a note with %q", err, said, want)
+		}
+	}
 }
 
 // killOnceWritten runs ringctl, and kills it when a file has reached the given size.
@@ -206,6 +233,14 @@ func TestBackupHasUsers(t *testing.T) {
 	admin := to.with("--tls-dir", ca.ClientDir("admin"))
 	admin.run("restore", dir)
 	admin.agree("accounts enable")
+	// With --overwrite, shop gets its password back. The user who restores keeps the newer one.
+	newer := filepath.Join(t.TempDir(), "password")
+	to.check(os.WriteFile(newer, []byte("a newer password"), 0o600))
+	admin.agree("user password admin --new-password-file " + newer)
+	admin.agree("user password shop --new-password-file " + newer)
+	admin.run("restore", dir, "--overwrite")
+	admin.run("user", "list", "--user", "admin", "--password-file", newer)
+
 	shop := to.with("--tls-ca", filepath.Join(to.Members[0].TLSDir, "ca.crt"), "--user", "shop", "--password-file", password)
 	const line = `{"key":"k","element":"milk"}` + "\n"
 	shop.pipe(line, "import", "-", "--bucket-type", "set", "--bucket", "carts")

@@ -13,6 +13,9 @@ import (
 // of a restore, and how many backups one damaged file can spoil.
 const ChainMax = 100
 
+// ErrSeveralInStream says that a streamed pipe had more than one backup. Only the first was read.
+var ErrSeveralInStream = errors.New("with --stream, each backup needs a pipe of its own")
+
 // Backup is one backup among the [Sources].
 type Backup struct {
 	// Name is that of the file or pipe.
@@ -22,7 +25,8 @@ type Backup struct {
 	Totals Totals
 	Size   int64
 
-	open func() (*reader, error)
+	open       func() (*reader, error)
+	isStreamed bool
 }
 
 // Chain is a full backup and those that build on it, oldest first. Together they hold the state at the last one.
@@ -30,6 +34,11 @@ type Chain []*Backup
 
 // Last returns the newest backup of the chain.
 func (c Chain) Last() *Backup { return c[len(c)-1] }
+
+// IsStreamed reports whether the chain can be read only once.
+func (c Chain) IsStreamed() bool {
+	return slices.ContainsFunc(c, func(b *Backup) bool { return b.isStreamed })
+}
 
 // Chain returns the chain that ends with the backup of the given number, or with the newest for 0.
 func (s *Sources) Chain(number int) (Chain, error) {
@@ -104,7 +113,7 @@ func (m *Merged) Next() (*ringdv1.Record, error) {
 func (m *Merged) checkEnd() error {
 	for i, r := range m.readers {
 		if n, _ := r.in.Read(make([]byte, 1)); n > 0 {
-			return fmt.Errorf("%s has more after its first backup, which was not read: with --stream, each backup needs a pipe of its own", m.chain[i].Name)
+			return fmt.Errorf("%s has more after its first backup, which was not read: %w", m.chain[i].Name, ErrSeveralInStream)
 		}
 		m.chain[i].Totals, m.chain[i].Size = r.totals, r.at.offset
 	}

@@ -23,6 +23,8 @@ type Header struct {
 	Cluster     string      `json:"cluster"`
 	Partitions  uint32      `json:"partitions"`
 	BucketTypes BucketTypes `json:"bucket_types"`
+	// Skipped names the bucket types that the backup leaves out, sorted.
+	Skipped []string `json:"skipped,omitempty"`
 	// Settings has the settings that differ from their defaults.
 	Settings map[string]string `json:"settings,omitempty"`
 	// Accounts is the document of the RPC ExportAccounts, and AccountsOn says that users had to log in.

@@ -110,7 +110,7 @@ func (s *Sources) openPipe(ctx context.Context, name string, pipe io.Reader) err
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
-		return s.add(&Backup{Name: name, Header: r.header, open: func() (*reader, error) { return r, nil }})
+		return s.add(&Backup{Name: name, Header: r.header, isStreamed: true, open: func() (*reader, error) { return r, nil }})
 	}
 	f, size, err := s.spool(pipe)
 	if err != nil {

@@ -56,6 +56,7 @@ func (r *backupRun) readHeader(ctx context.Context) (err error) {
 			return exit.Usagef("--skip-bucket-type %s: there is no such bucket type", printing.Name(name))
 		}
 	}
+	r.header.Skipped = slices.Compact(slices.Sorted(slices.Values(r.flags.skipTypes)))
 	r.header.BucketTypes = slices.DeleteFunc(types, func(t *ringdv1.BucketType) bool { return slices.Contains(r.flags.skipTypes, t.Name) })
 	if len(r.header.BucketTypes) == 0 {
 		return exit.Usagef("--skip-bucket-type leaves no bucket type to back up")
@@ -141,21 +142,17 @@ func (r *backupRun) writerIn(ctx context.Context, dir *backupfile.Dir, path stri
 	}
 	r.header.Number = max(r.header.Number, dir.Newest+1)
 	switch {
-	case w != nil && (w.Header().Cluster != r.header.Cluster || w.Header().Base != r.header.Base || r.skipsAnyOf(w.Header())):
-		return nil, exit.New(exit.Failed, "without --resume, it is begun anew", "the unfinished backup is of another cluster, or was begun with other flags or on another base")
+	case w != nil && (w.Header().Cluster != r.header.Cluster || w.Header().Base != r.header.Base || !slices.Equal(w.Header().Skipped, r.header.Skipped)):
+		return nil, exit.New(exit.Failed, "repeat its flags, or leave out --resume to start over", "the unfinished backup is of another cluster, or was begun with other flags or on another base")
 	case w != nil:
 		r.app.printNote(fmt.Sprintf("going on with the backup of %s after %d records", w.Header().Started.Format(time.RFC3339), w.Totals().Records))
 		return w, nil
 	case r.flags.resume:
 		r.app.printNote("there is no unfinished backup to go on with: beginning a new one")
 	case backupfile.HasUnfinished(path):
-		r.app.printNote("an unfinished backup is begun anew (--resume would have gone on with it)")
+		r.app.printNote("starting over (--resume would have continued the unfinished backup)")
 	}
 	return dir.Begin(r.header)
-}
-
-func (r *backupRun) skipsAnyOf(h backupfile.Header) bool {
-	return slices.ContainsFunc(h.BucketTypes, func(t *ringdv1.BucketType) bool { return slices.Contains(r.flags.skipTypes, t.Name) })
 }
 
 // buildOn makes the newest backup at the paths the base of this one.

@@ -123,6 +123,8 @@ func (a *app) runRestore(ctx context.Context, f restoreFlags, paths []string) er
 	switch {
 	case errors.Is(err, restoring.ErrNotInBackup):
 		return exit.New(exit.NotFound, "check --bucket-type, or choose a backup from before the deletion with --number", "%v", err)
+	case errors.Is(err, backupfile.ErrSeveralInStream):
+		advice = "outdated values may have been restored, and only a restore with --overwrite replaces them"
 	case err == nil && report.Failed > 0:
 		return exit.New(exit.Failed, "remove the cause, and go on with --resume", "the cluster refused %d records", report.Failed)
 	}

@@ -33,6 +33,8 @@ type batcher struct {
 	// found says for each chosen bucket whether it had a value so far.
 	found map[string]bool
 	read  int64
+	// deletions counts the chosen records that were left out because they are deletions.
+	deletions int64
 	// last is the record that was taken last, and next the one after it. Each is nil if there is none.
 	last, next *ringdv1.Record
 }
@@ -80,7 +82,11 @@ func (b *batcher) choose(r *ringdv1.Record) bool {
 	if isNamed && !r.Deleted {
 		b.found[string(r.Key.Bucket)] = true
 	}
-	return !r.Deleted || b.choice.Overwrite
+	if r.Deleted && !b.choice.Overwrite {
+		b.deletions++
+		return false
+	}
+	return true
 }
 
 // skip leaves out up to n records, and returns how many these were.
@@ -118,9 +124,14 @@ func (b *batcher) isInsideObject() bool {
 	return b.last != nil && b.next != nil && proto.Equal(b.last.Key, b.next.Key)
 }
 
-// checkFound returns an error if a chosen bucket had no value. It is called after the last batch.
-func (b *batcher) checkFound() error {
+// findBuckets reads on until each chosen bucket has had a value. It returns an error if one has none.
+func (b *batcher) findBuckets() error {
 	for _, name := range b.choice.Buckets {
+		for b.more() && !b.found[name] {
+			if err := b.advance(); err != nil {
+				return err
+			}
+		}
 		if !b.found[name] {
 			return fmt.Errorf("bucket %q of type %s is %w", name, b.choice.BucketType, ErrNotInBackup)
 		}

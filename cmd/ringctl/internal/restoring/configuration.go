@@ -56,6 +56,7 @@ func (r *run) restoreSettings(ctx context.Context, admin ringdv1.AdminClient) er
 		case saved == s.Value:
 		case r.Overwrite || r.isOtherCluster() && s.Value == s.DefaultValue:
 			changes[s.Name] = saved
+			r.notef("setting %s changes from %s to %s, as in the backup", s.Name, s.Value, saved)
 		default:
 			r.notef("setting %s stays %s; the backup has %s", s.Name, s.Value, saved)
 		}
@@ -80,7 +81,7 @@ func (r *run) restoreType(ctx context.Context, admin ringdv1.AdminClient, saved,
 	if len(differing) == 0 {
 		return nil
 	}
-	// Every cluster has the default type, so its existence is nobody's choice. It takes the options of the backup as
+	// Every cluster has the default type, so a restore never creates it. Instead, it takes the options of the backup as
 	// long as it is empty.
 	takes := r.Overwrite && len(r.Buckets) == 0
 	if !takes && r.isWhole() && r.isOtherCluster() && present.Name == DefaultBucketType {

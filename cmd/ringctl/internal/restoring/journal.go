@@ -45,7 +45,7 @@ func openJournal(c Config, backup, cluster string) *journal {
 	case fits && c.Resume:
 		j.state = found
 	case fits:
-		j.note("an unfinished restore is begun anew (--resume would have gone on with it)")
+		j.note("starting over (--resume would have continued the unfinished restore)")
 	case c.Resume:
 		j.note("there is no record of an unfinished restore like this one: beginning anew, which does no harm")
 	}

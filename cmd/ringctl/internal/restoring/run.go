@@ -68,12 +68,12 @@ type run struct {
 // Run restores the last backup of a chain. Records that the cluster refuses are counted, and are no error.
 func Run(ctx context.Context, chain backupfile.Chain, config Config) (Report, error) {
 	r := &run{Config: config, backup: chain.Last(), types: make(map[string]*ringdv1.BucketType)}
-	if err := r.prepare(ctx); err != nil {
+	if err := r.prepare(ctx, chain); err != nil {
 		return r.report, err
 	}
 	err := r.restoreRecords(ctx, chain)
 	if err == nil {
-		// Users come last, because the password with which ringctl logs in may be replaced.
+		// Users come last, because a replaced role may take rights from the user who restores.
 		err = r.Cluster.Retry(ctx, r.restoreAccounts)
 	}
 	r.journal.end(err == nil && r.report.Failed == 0)
@@ -81,7 +81,7 @@ func Run(ctx context.Context, chain backupfile.Chain, config Config) (Report, er
 }
 
 // prepare does everything that comes before the first record.
-func (r *run) prepare(ctx context.Context) (err error) {
+func (r *run) prepare(ctx context.Context, chain backupfile.Chain) (err error) {
 	var names []string
 	for _, t := range r.backup.BucketTypes {
 		if names = append(names, t.Name); r.isWhole() || t.Name == r.BucketType {
@@ -91,12 +91,31 @@ func (r *run) prepare(ctx context.Context) (err error) {
 	if len(r.types) == 0 {
 		return fmt.Errorf("bucket type %q is %w, which has %q", r.BucketType, ErrNotInBackup, names)
 	}
+	if err := r.checkBuckets(chain); err != nil {
+		return err
+	}
+	if r.isWhole() && len(r.backup.Skipped) > 0 {
+		r.notef("this backup was made without the bucket types %q: restore them from another one, with --number and --bucket-type", r.backup.Skipped)
+	}
 	if r.status, err = r.Cluster.Client.Admin().Status(ctx, &ringdv1.StatusRequest{}); err != nil {
 		return err
 	}
 	r.journal = openJournal(r.Config, r.backup.ID, r.status.ClusterId)
 	r.warnIfOpen(ctx)
 	return r.Cluster.Retry(ctx, r.configure)
+}
+
+// checkBuckets returns an error if a chosen bucket has no value in the backup. With Overwrite, restoring such a bucket
+// would only delete keys. A streamed backup can't be checked in advance.
+func (r *run) checkBuckets(chain backupfile.Chain) error {
+	if len(r.Buckets) == 0 || chain.IsStreamed() {
+		return nil
+	}
+	b, err := newBatcher(chain, r.Choice, r.types)
+	if err != nil {
+		return err
+	}
+	return b.findBuckets()
 }
 
 func (c Choice) isWhole() bool { return c.BucketType == "" }
@@ -144,7 +163,10 @@ func (r *run) restoreRecords(ctx context.Context, chain backupfile.Chain) error 
 			return err
 		}
 	}
-	return batches.checkFound()
+	if batches.deletions > 0 {
+		r.notef("%d records were deleted before this backup, and are not restored: --number chooses an earlier backup", batches.deletions)
+	}
+	return batches.findBuckets()
 }
 
 // await waits for the outcome of a batch, and records it.
