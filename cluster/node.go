@@ -185,7 +185,7 @@ func (n *Node) Start(ctx context.Context) error {
 	case n.mayBegin() || len(n.config.Join) > 0:
 		err = n.enterCluster(ctx)
 	default:
-		err = errors.New("the data directory belongs to no cluster yet: use --bootstrap to begin one, or --join ADDRESS to join one")
+		err = errors.New("the data directory belongs to no cluster yet: use --bootstrap to begin one, --join ADDRESS to join one, or --bootstrap-expect N with --join to form one with others")
 	}
 	if err != nil {
 		return err

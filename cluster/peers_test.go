@@ -19,7 +19,7 @@ import (
 // withGossip gives an idle host a gossip that contacts nobody by itself.
 func (h *host) withGossip() *gossip {
 	g := must(startGossip(gossipConfig{
-		self: h.node.ID(), clusterID: "c", bind: "127.0.0.1:0", log: h.node.log, changed: h.node.notify, seeds: h.node.seeds,
+		self: h.node.ID(), clusterID: "c", bind: "127.0.0.1:0", keys: keysOf(nil), isMember: noMember, log: h.node.log, changed: h.node.notify, seeds: h.node.seeds,
 		local: meta{Format: metaFormat, GRPC: h.addr},
 		tune:  func(m *memberlist.Config) { m.ProbeInterval, m.GossipInterval = time.Hour, time.Millisecond },
 	}))
@@ -30,7 +30,7 @@ func (h *host) withGossip() *gossip {
 // meet makes the member n visible to g, with the gRPC address "live:1".
 func meet(t *testing.T, g *gossip, n byte) *gossip {
 	other := must(startGossip(gossipConfig{
-		self: memberID(n), clusterID: "c", bind: "127.0.0.1:0", log: g.log, changed: func() {},
+		self: memberID(n), clusterID: "c", bind: "127.0.0.1:0", keys: keysOf(nil), isMember: noMember, log: g.log, changed: func() {},
 		local: meta{Format: metaFormat, GRPC: "live:1", Version: ptr[uint64](7)},
 		tune:  func(m *memberlist.Config) { m.ProbeInterval, m.GossipInterval = time.Hour, time.Millisecond },
 	}))
