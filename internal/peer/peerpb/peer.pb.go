@@ -126,18 +126,20 @@ func (Choice) EnumDescriptor() ([]byte, []int) {
 type Kind int32
 
 const (
-	Kind_INTERNAL     Kind = 0
-	Kind_INVALID      Kind = 1
-	Kind_NOT_FOUND    Kind = 2
-	Kind_PRECONDITION Kind = 3
-	Kind_ABORTED      Kind = 4
-	Kind_UNAVAILABLE  Kind = 5
-	Kind_UNKNOWN      Kind = 6
-	Kind_OVERLOADED   Kind = 7
-	Kind_STALE_RING   Kind = 8
-	Kind_NOT_OWNER    Kind = 9
-	Kind_STORAGE      Kind = 10
-	Kind_CORRUPT      Kind = 11
+	Kind_INTERNAL      Kind = 0
+	Kind_INVALID       Kind = 1
+	Kind_NOT_FOUND     Kind = 2
+	Kind_PRECONDITION  Kind = 3
+	Kind_ABORTED       Kind = 4
+	Kind_UNAVAILABLE   Kind = 5
+	Kind_UNKNOWN       Kind = 6
+	Kind_OVERLOADED    Kind = 7
+	Kind_STALE_RING    Kind = 8
+	Kind_NOT_OWNER     Kind = 9
+	Kind_STORAGE       Kind = 10
+	Kind_CORRUPT       Kind = 11
+	Kind_NOT_LOGGED_IN Kind = 12
+	Kind_DENIED        Kind = 13
 )
 
 // Enum value maps for Kind.
@@ -155,20 +157,24 @@ var (
 		9:  "NOT_OWNER",
 		10: "STORAGE",
 		11: "CORRUPT",
+		12: "NOT_LOGGED_IN",
+		13: "DENIED",
 	}
 	Kind_value = map[string]int32{
-		"INTERNAL":     0,
-		"INVALID":      1,
-		"NOT_FOUND":    2,
-		"PRECONDITION": 3,
-		"ABORTED":      4,
-		"UNAVAILABLE":  5,
-		"UNKNOWN":      6,
-		"OVERLOADED":   7,
-		"STALE_RING":   8,
-		"NOT_OWNER":    9,
-		"STORAGE":      10,
-		"CORRUPT":      11,
+		"INTERNAL":      0,
+		"INVALID":       1,
+		"NOT_FOUND":     2,
+		"PRECONDITION":  3,
+		"ABORTED":       4,
+		"UNAVAILABLE":   5,
+		"UNKNOWN":       6,
+		"OVERLOADED":    7,
+		"STALE_RING":    8,
+		"NOT_OWNER":     9,
+		"STORAGE":       10,
+		"CORRUPT":       11,
+		"NOT_LOGGED_IN": 12,
+		"DENIED":        13,
 	}
 )
 
@@ -3875,7 +3881,7 @@ const file_peerpb_peer_proto_rawDesc = "" +
 	"\x06Choice\x12\t\n" +
 	"\x05UNSET\x10\x00\x12\x06\n" +
 	"\x02ON\x10\x01\x12\a\n" +
-	"\x03OFF\x10\x02*\xb6\x01\n" +
+	"\x03OFF\x10\x02*\xd5\x01\n" +
 	"\x04Kind\x12\f\n" +
 	"\bINTERNAL\x10\x00\x12\v\n" +
 	"\aINVALID\x10\x01\x12\r\n" +
@@ -3891,7 +3897,10 @@ const file_peerpb_peer_proto_rawDesc = "" +
 	"\tNOT_OWNER\x10\t\x12\v\n" +
 	"\aSTORAGE\x10\n" +
 	"\x12\v\n" +
-	"\aCORRUPT\x10\v2\xc4\x01\n" +
+	"\aCORRUPT\x10\v\x12\x11\n" +
+	"\rNOT_LOGGED_IN\x10\f\x12\n" +
+	"\n" +
+	"\x06DENIED\x10\r2\xc4\x01\n" +
 	"\x04Peer\x12:\n" +
 	"\bExchange\x12\x14.ringd.peer.v1.Frame\x1a\x14.ringd.peer.v1.Frame(\x010\x01\x12H\n" +
 	"\aControl\x12\x1d.ringd.peer.v1.ControlRequest\x1a\x1e.ringd.peer.v1.ControlResponse\x126\n" +
