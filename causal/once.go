@@ -41,9 +41,11 @@ func (o Object) Repeats(incoming Object) bool {
 	})
 }
 
-// MayHaveVoid reports whether o may have a sibling that is void although o.Spent does not say so. That happens if
-// another sibling of o replaced a second attempt of the same request, which o never had. Merging o with an older
-// object that has the second attempt drops the void sibling.
+// MayHaveVoid reports whether o may have a void sibling that o.Spent does not name. A sibling is void if another
+// attempt of its exactly-once request was replaced.
+//
+// Assume that X and Y are attempts of one request, and that write Z replaced Y. If o has X and Z but never had Y, it
+// can't tell that X is void. Merging o with an older object that has Y drops X.
 func (o Object) MayHaveVoid() bool {
 	return len(o.Siblings) > 1 && slices.ContainsFunc(o.Siblings, func(s Sibling) bool { return s.Once })
 }

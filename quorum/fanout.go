@@ -108,7 +108,7 @@ func (f *fanout) count(s askState) int {
 }
 
 // counting counts the members for which include returns true: the owners among them, and all of them. A fallback
-// that has nothing for the key counts only if at least one owner does.
+// that has nothing for the key counts only if at least one owner is counted.
 func (f *fanout) counting(include func(a *asked) bool) (owners, all int) {
 	empty := 0
 	for i := range f.order {

@@ -210,9 +210,10 @@ func (p *Put) counted() ([]causal.Object, replica.Size) {
 	return elsewhere, p.without(most)
 }
 
-// forwardToFirstOwner returns the op that hands a write to the first owner that is up and takes it. If no such owner
-// can be reached, this member carries out the write. The op waits for an owner that is only slow. Otherwise two
-// owners could each act as the first one, and let a key grow beyond the limits.
+// forwardToFirstOwner returns the op that hands a write to the first owner that is up. If that owner can't take
+// the write, the next one is asked. When this member's turn comes, it carries out the write itself. The op waits for
+// an owner that is only slow. Otherwise two owners could each act as the first one, and let a key grow beyond the
+// limits.
 func forwardToFirstOwner(v View, w replica.Write) *Forward {
 	w.HandedOver = true
 	f := &Forward{view: v, write: w, fan: fanout{need: 1, readAfter: math.MaxInt64}}

@@ -17,8 +17,8 @@ type past struct {
 const (
 	// pastsMax bounds the keys for which a vnode remembers a past.
 	pastsMax = 256
-	// pastAge is the age at which a past may be dropped to make room for others. Until then, the vnode is
-	// compared with all owners several times.
+	// pastAge is the age at which a past may be dropped to make room for others. It is normally long enough for
+	// several comparisons with all owners.
 	pastAge = 10 * time.Minute
 )
 

@@ -124,8 +124,8 @@ func (p *partition) leftovers() error {
 	return nil
 }
 
-// hasLeftovers reports whether a vnode without a slot still has objects or the status of a slot that it had, or was
-// about to get.
+// hasLeftovers reports whether a vnode without a slot still has objects or a slot status. They may be left from a
+// slot that it had, or from one that it was about to get.
 func (p *partition) hasLeftovers() (bool, error) {
 	answer, err := p.findLeftovers()
 	return answer.Any, err

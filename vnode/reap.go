@@ -16,7 +16,8 @@ import (
 //
 // Reap also adds old exactly-once increments to the sums of their counters.
 //
-// The vnode's seen is durable before the removal, because batches become durable in order.
+// Once a tombstone is removed, only seen keeps the deleted values out. Batches become durable in order, so a crash
+// can't keep the removal and lose the seen that allowed it.
 func (p *partition) reap(m replica.Reap) error {
 	if !p.slot.isCopy {
 		p.closeExpired() // exchanges do this, too, but a single owner takes part in none

@@ -161,8 +161,8 @@ func (p *partition) transfer(from ring.MemberID, m replica.Transfer) error {
 }
 
 // hasNothingAmong reports whether the vnode has no object from the first item to the last. It returns false for items
-// that are not in the order of their keys. A move sends its items in order, mostly to where nothing is yet. So one
-// search replaces one for each item.
+// that are not in the order of their keys. A move sends its items in order, mostly to where nothing is yet. So a
+// single search of the range usually saves looking up each item.
 func (p *partition) hasNothingAmong(items []replica.Item) (bool, error) {
 	if len(items) < 2 {
 		return false, nil

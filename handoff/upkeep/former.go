@@ -34,8 +34,8 @@ func newFormer() former {
 	}
 }
 
-// followMoves suspects the partitions in which a move takes a slot from this member, or brings one to it:
-// such a move may be cancelled halfway. If all is set, it suspects all partitions.
+// followMoves suspects the partitions in which a move takes a slot from this member, or brings one to it.
+// A move that brings a slot leaves data behind if it is cancelled. If all is set, all partitions are suspected.
 func (f *former) followMoves(m *Machine, all bool) {
 	f.states++
 	for _, move := range m.agreed().Moves {
