@@ -264,7 +264,7 @@ func unpackList(a *peerpb.ListAnswer) (replica.ListAnswer, error) {
 // says what happened.
 func unpackError(e *peerpb.Error) *replica.Error {
 	kind := e.GetKind()
-	if kind < 0 || kind > peerpb.Kind_CORRUPT {
+	if kind < 0 || int(kind) >= len(peerpb.Kind_name) {
 		kind = peerpb.Kind_INTERNAL
 	}
 	return &replica.Error{
