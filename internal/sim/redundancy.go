@@ -49,14 +49,15 @@ func (w *world) checkDropped(m *member, p ring.PartitionID, prefix []byte) {
 				continue
 			}
 			w.reach("value dropped that owners have")
-			has, least := 0, n/2+1
+			least := n/2 + 1
 			if !owned {
 				least = 1 // m has a copy for n=all, or the data of a move that was cancelled
 			}
-			for _, id := range agreed.Ring.Owners(p)[:n] {
-				if id != m.id && w.byID[id].stores(p, k, s.Value) {
-					has++
-				}
+			has := m.othersStoring(agreed.Ring.Owners(p)[:n], p, k, s.Value)
+			if known := m.state.Ring; known.Epoch().Generation < agreed.Ring.Epoch().Generation {
+				// A recovery may have gone back to earlier owners, and m has not heard of it. The result is the same
+				// as if m had dropped its data just before the recovery.
+				has = max(has, m.othersStoring(known.Owners(p)[:n], p, k, s.Value))
 			}
 			if has < least {
 				w.check.violateKey(k.Key, "%s drops %q of type %s, which %d of %d owners have", m.name, s.Value, k.Type, has, n)
@@ -79,6 +80,17 @@ func (w *world) owedTo(k replica.Key, s causal.Sibling) int {
 		}
 	}
 	return 0
+}
+
+// othersStoring returns how many of the owners, apart from m, have a value of k on their disks.
+func (m *member) othersStoring(owners []ring.MemberID, p ring.PartitionID, k replica.Key, value []byte) int {
+	n := 0
+	for _, id := range owners {
+		if id != m.id && m.w.byID[id].stores(p, k, value) {
+			n++
+		}
+	}
+	return n
 }
 
 // stores reports whether the member's vnode of p has a value of k on its disk. A disk that can't be read at present
