@@ -68,12 +68,14 @@ func (o Object) ForgetSpent(upTo time.Time) Object {
 }
 
 // WithoutOlder returns o without the siblings that an exactly-once write replaces although its client has not
-// read them: those that were written before the write's request was drawn.
+// read them. It drops all siblings that were written before the write's request was drawn. Of the later siblings, it
+// keeps only two of each kind, with the other attempts of their requests: the newest, and the one whose request began
+// last.
 //
-// Later siblings must survive, because the write may turn out to be void: if another attempt of its request was
-// replaced elsewhere, merging drops the write. Of each kind, two later siblings are enough: the newest, and the one
-// whose request began last. If the latter is void too, some write replaced it after its request began. That write is
-// later than the beginning of every sibling that is dropped here.
+// Some later siblings must survive, because the write may turn out to be void: if another attempt of its request was
+// replaced elsewhere, merging drops the write. Two are enough, even if the sibling whose request began last is void
+// too. In that case some write replaced an attempt of that request. The replacing write came after every dropped
+// sibling of the kind had begun, so it may take their place.
 func (o Object) WithoutOlder(drawn time.Time, kind func(*Sibling) string) Object {
 	newest, last := make(map[string]*Sibling), make(map[string]*Sibling)
 	for i := range o.Siblings {

@@ -45,7 +45,7 @@ const (
 )
 
 // newFanout orders the owners: first this member itself, then the members that are up, the fastest first. Members
-// that are down come last, since the connection to them may be back by then.
+// that are down come last. They are not left out, because the connection to them may be back when their turn comes.
 func newFanout(v View, need int) fanout {
 	order := slices.Clone(v.Owners)
 	rank := func(c Candidate) int {

@@ -23,8 +23,9 @@ type Move struct {
 const AllSources = ring.ReplicasMax
 
 // SourcesNeeded returns from how many of the other owners a new owner has to get the keys of a class with n owners.
-// Any set of that many other owners overlaps with every majority, even a majority that counted the slot's
-// former owner. So the new owner gets every write that a majority acknowledged.
+// If n is above 1, any set of that many other owners overlaps with every majority, even a majority that counted the
+// slot's former owner. So the new owner gets every write that a majority acknowledged. If n is 1, there is no other
+// owner, and the result is 0.
 func SourcesNeeded(n int) int { return min(n-n/2, n-1) }
 
 // BeginMove begins a move at the vnode that will get the slot. Unless it has begun the same move before, the
@@ -75,7 +76,7 @@ type ScanObjectsAnswer struct {
 	Done  bool // there are no more objects
 }
 
-// Fence durably stops the old owner from serving a slot that moves. Only the agreed state lifts the fence: it
+// Fence durably stops the old owner from serving a slot that moves. The fence is lifted only if the agreed state
 // says that the move was cancelled.
 type Fence struct{ Move uint64 }
 

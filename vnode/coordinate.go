@@ -116,8 +116,8 @@ func (p *partition) write(h *history, class int, before causal.Object, m replica
 	if m.LastWriteWins || (m.Write.Change.Blind() && !m.Write.Delete) {
 		if m.Write.Once {
 			// It may turn out later that another attempt of the request was carried out and then replaced. This
-			// write then has no effect, and whatever it had replaced would be gone. So it replaces only what is
-			// older than the request's id.
+			// write then has no effect, and whatever it had replaced would be gone. So it keeps some of the
+			// siblings that are newer than the request's id; WithoutOlder says which.
 			base = before.WithoutOlder(m.Write.Request.Time(), kindOf)
 		} else {
 			ctx.Seen = ctx.Seen.Join(before.Context)

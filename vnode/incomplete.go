@@ -71,9 +71,10 @@ func (p *partition) hasEnoughSources() bool {
 }
 
 // isEnough reports whether, for every class that this member holds, members has replica.SourcesNeeded other owners.
-// Limit is how many other owners of the partition are left, if a person has accepted that the data of the rest is
-// lost. Otherwise it is replica.AllSources. All the lost owners may be of one class, so each class needs only as
-// many owners as it has left in that case.
+//
+// Limit is normally replica.AllSources. If a person has accepted that the data of some owners is lost, limit is how
+// many other owners of the partition are left. It does not say which owners were lost. So isEnough assumes for each
+// class that as many of the lost owners as possible held it, and requires no more owners than the class then has left.
 func (p *partition) isEnough(members map[ring.MemberID]bool, limit int) bool {
 	owners := p.x.ring.Owners(p.id)
 	for n := 1; n <= len(owners); n++ {

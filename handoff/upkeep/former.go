@@ -71,7 +71,7 @@ func (m *Machine) clearFormer() {
 	})
 }
 
-// acquit notes that the member holds nothing of a partition that it does not own. The partition stays
+// acquit notes that the member has no leftovers or surplus of partition p. The partition stays
 // suspected if an agreed state with a number above "since" gave another reason for it.
 func (f *former) acquit(p ring.PartitionID, since uint64) {
 	delete(f.returned, p)
