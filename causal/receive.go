@@ -73,7 +73,8 @@ func (o Object) Vouch(seen Vector, other Object) Object {
 // seen covers everything that was deleted. The ids in o.Spent are not considered.
 func (o Object) Forgettable(seen Vector) bool { return !o.Live() && seen.Dominates(o.Context) }
 
-// WithValuesOf returns o with the values that o keeps apart filled in from other, as far as other has them.
+// WithValuesOf returns o with missing values filled in. If a sibling of o has its value kept apart, and other has
+// that value, the value is taken from other.
 func (o Object) WithValuesOf(other Object) Object {
 	cloned := false
 	pairs(o.Siblings, other.Siblings, func(x, y *Sibling) {

@@ -19,8 +19,8 @@ type Delivery struct {
 	progress    Progress
 
 	life uint64 // of the owner's vnode
-	// own covers the writes that this member coordinated as a fallback, and that the owner has once it has taken all
-	// hints. It is from before the first hint was read.
+	// own covers writes that this member coordinated as a fallback before the first hint was read. Once all hints are
+	// delivered, the owner has merged every write that own covers.
 	own      causal.Vector
 	versions map[replica.Key]uint64 // of the hints that were read and not removed yet
 	after    replica.Key            // the last key that was read

@@ -46,8 +46,8 @@ func (p *Put) stepPreRead(now time.Time, e replica.Event, fx *Effects) {
 		return
 	}
 	if len(w.Context.Own) > 0 {
-		// The vnode can only replace one of the client's own writes if it has that write: a context can't cover
-		// a single dot without those before it.
+		// The vnode can only replace one of the client's own writes if it has that write. Own dots are not added to
+		// the context of the stored object, because that version vector would then cover the earlier dots, too.
 		p.coordinate.Known = causal.AppendObject(nil, found.Object)
 	}
 	p.begin(now, fx)
@@ -59,7 +59,8 @@ func (p *Put) stepPreRead(now time.Time, e replica.Event, fx *Effects) {
 func (p *Put) judge(now time.Time, o causal.Object) *replica.Error {
 	w := &p.coordinate.Write
 	if w.Delete && w.Context.Empty() {
-		// Even if an earlier attempt of this delete was applied, some owners may still have the values.
+		// This case comes before the check for an earlier attempt. Even if one was applied, some owners may still
+		// have the values, so the delete needs a context that covers them.
 		w.Context.Seen = o.Context
 		return nil
 	}

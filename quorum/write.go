@@ -66,7 +66,7 @@ func (w *ownersWrite) Step(now time.Time, e replica.Event) Effects {
 	if fx.Result == nil || !anotherMay(fx.Result.Err) {
 		return fx
 	}
-	// The put has finished: nothing was written, so no answer is missing.
+	// The put wrote nothing, so it waits for no acknowledgement and need not be stepped any more.
 	others := w.put.view
 	others.Owners = slices.DeleteFunc(slices.Clone(others.Owners), func(c Candidate) bool { return c.ID == others.Self })
 	w.forward = NewForward(others, w.put.write)

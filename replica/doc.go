@@ -14,7 +14,8 @@
 //	request          from → to                                     answer
 //
 //	Put and delete (package quorum)
-//	Forward          member that is no owner → owner;              ForwardAnswer
+//	Forward          member that is no owner → owner, fallback;    ForwardAnswer
+//	                 owner whose vnode refuses → owner, fallback;
 //	                 owner of a large key → first owner
 //	Coordinate       coordinator → its own vnode                   Prepared, then Committed; or AskOthers
 //	Store            coordinator → other owners, copies,           StoreAnswer

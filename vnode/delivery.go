@@ -71,8 +71,8 @@ func (p *partition) mergedAtOwner(slot int, life uint64) causal.Vector {
 
 // noteDelivered notes that a hint with the given context is removed, because the owner of its slot took it.
 //
-// Deliveries are in memory only. So when the first hint of an actor is removed, the actor's record goes, too: after a
-// restart, the actor is not tracked.
+// Deliveries are recorded in memory only, so a restart must not track an actor of which a hint was delivered. To ensure
+// that, noteDelivered clears the actor's record on disk when the actor's first hint is removed.
 func (p *partition) noteDelivered(slot int, life uint64, context causal.Vector) {
 	isFirst := false
 	for _, d := range context {

@@ -86,9 +86,10 @@ func (p *partition) addSeen(m replica.AddSeen) error {
 	closed := time.UnixMilli(m.Closed)
 	if p.incomplete || (p.slot.arrival != 0 && !p.slot.hasArrived) {
 		// To close a time is to refuse exactly-once requests whose ids were drawn up to then (see once.go).
-		// The former owner of the slot, or this vnode before it lost its data, may have closed later times than
-		// this vnode knows of. The owners may have forgotten ids because of that. But they only forget ids up to
-		// a time that every owner has closed, m.From included. So it is enough to close what m.From had closed.
+		// This vnode must refuse every request whose id the owners may have forgotten. Its own closed time may be
+		// too early for that: the former owner of the slot, or this vnode before it lost its data, may have closed
+		// a later one. Owners only forget ids up to a time that all of them have closed, m.From included. So it is
+		// enough to close the time that m.From had closed.
 		p.closeUpTo(closed)
 	}
 	p.peers[m.From] = peer{seen: m.Seen, closedUpTo: closed, comparedAt: p.x.now}

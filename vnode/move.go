@@ -112,8 +112,8 @@ func (p *partition) oldRingRefused(m replica.OldRingRefused) error {
 // leftovers answers whether a vnode that owns no slot still has data of one.
 func (p *partition) leftovers() error {
 	if role := p.role(); !role.ownsNothing() {
-		// The sender may know that a move was cancelled before this vnode does. The answer is an error, so that the
-		// sender asks again. After the answer "nothing", it would not.
+		// The sender may learn earlier than this vnode that a move was cancelled. An error makes the sender ask again.
+		// If the vnode answered that it has no leftovers, the sender would stop asking.
 		return replica.Errorf(replica.KindAborted, "member %v owns a slot of partition %d, or is to get one", role.Self, p.id)
 	}
 	answer, err := p.findLeftovers()

@@ -22,7 +22,7 @@ func (p *partition) rebuild() (replica.Move, bool) {
 // ownsNothing reports whether this member neither owns a slot of the partition nor is about to get one.
 func (p *partition) ownsNothing() bool {
 	if _, isOwner := p.x.ring.SlotOf(p.id, p.x.config.Self); isOwner {
-		return false // every replicated write comes here, and need not look up the rest of the role
+		return false // skip the rest of the role, because this runs for every replicated write
 	}
 	role := p.role()
 	return role.ownsNothing()

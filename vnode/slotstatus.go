@@ -103,8 +103,9 @@ func (s *SlotStatus) beginArrival(move uint64) SlotChange {
 
 // mayHaveOwned reports whether the vnode may have acknowledged some of its objects as an owner. Such objects are only
 // dropped after a majority of their owners has them. It is false for a copy, and for what an unfinished move brought.
-// It is true after a move that was completed here and then cancelled, although the vnode never served that slot.
-// The status of such a vnode looks like that of an owner whose slot a recovery took away.
+//
+// If a move was completed here and then cancelled, the vnode never served the slot. The result is true all the same,
+// because the vnode's status looks like that of an owner whose slot a recovery took away.
 func (s *SlotStatus) mayHaveOwned() bool {
 	if s.isCopy || s.wasDropped {
 		return false

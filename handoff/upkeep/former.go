@@ -151,8 +151,8 @@ func (m *Machine) clearSurplus(p ring.PartitionID, slot int, then func(clear boo
 
 // reclaim frees the disk space of dropped partitions. It waits until nothing more is to be dropped, because
 // the store rewrites tables for that, and a table holds data of several partitions. A member that is about to
-// leave does not do it, since its disk is no longer needed. If the process ends before, the store frees the
-// space later, when it compacts.
+// leave frees nothing, since its disk is no longer needed. If the process ends before reclaim has freed the space,
+// the store frees it later, when it compacts.
 func (m *Machine) reclaim(then func()) {
 	var dropped []ring.PartitionID
 	if len(m.former.suspects) == 0 && !m.agreed().Members[m.config.Self].Leaving {

@@ -10,7 +10,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// formerData identifies the data of a partition that this member has to give to the owners. As long as the value stays
+// formerData identifies the data of a partition that this member has to give to the owners. As long as its fields stay
 // the same, the member has acknowledged no further writes to that data.
 type formerData struct {
 	ownersChanged ring.Epoch // when the partition's owners last changed
@@ -49,8 +49,8 @@ type GiveBack struct {
 // The new owner got the data by the move. That alone is not enough. If the new owner acknowledged a write as a
 // fallback, it may be the only other member that has the write. It may also have lost its disk since the move.
 //
-// Owners that are down, or that have not taken their slots yet, are skipped. If the others are no majority, a later
-// attempt asks the skipped owners again.
+// Owners that are down, or that have not taken their slots yet, are skipped. If too few owners remain to form a
+// majority, a later attempt asks the skipped owners again.
 func (m *Machine) giveToOwners(p ring.PartitionID, data formerData, then func(enough bool)) {
 	r := m.former.returned[p]
 	if r == nil || r.formerData != data {
