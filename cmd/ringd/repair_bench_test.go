@@ -5,7 +5,6 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -18,8 +17,8 @@ import (
 )
 
 var (
-	pairs  = flag.Int("ringd.pairs", 5, "pairs of windows that BenchmarkAntiEntropy compares")
-	window = flag.Duration("ringd.window", 5*time.Second, "length of each of its windows")
+	pairs  = flag.Int("ringd.pairs", 5, "pairs of windows that BenchmarkAntiEntropy and BenchmarkSecurity compare")
+	window = flag.Duration("ringd.window", 5*time.Second, "length of each of these windows")
 )
 
 // BenchmarkAntiEntropy compares, in one run and in turn, the throughput of 256
@@ -99,11 +98,7 @@ func BenchmarkAntiEntropy(b *testing.B) {
 		b.Logf("on %d, off %d operations in %v each: %.3f", ops[1], ops[0], 2**window, ratios[i])
 	}
 	b.StopTimer()
-	slices.Sort(ratios)
-	b.ReportMetric(ratios[len(ratios)/2], "on/off")
-	b.ReportMetric(ratios[0], "least")
-	b.ReportMetric(ratios[len(ratios)-1], "most")
-	b.ReportMetric(0, "ns/op")
+	reportRatios(b, "on/off", ratios)
 }
 
 var hintBytes = flag.Int64("ringd.hint-bytes", 1<<30, "what BenchmarkHintMemory writes while a member is down")
