@@ -36,4 +36,7 @@ func setCompactions(o *pebble.Options) {
 	o.CompactionConcurrencyRange = func() (int, int) { return compactions(runtime.GOMAXPROCS(0)) }
 	o.Experimental.L0CompactionConcurrency = sublevelsPerCompaction
 	o.L0StopWritesThreshold = sublevelsMax
+	// Pebble would also compact tables that iterators read often. Every get is an iterator, and Bloom filters
+	// already keep it from reading the levels that lack its key.
+	o.Experimental.ReadSamplingMultiplier = -1
 }

@@ -2,6 +2,7 @@ package pebblestore
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -28,17 +29,27 @@ func (s *Store) Scan(lower, upper []byte, yield func(key, value []byte) bool) er
 	return scan(s.db, lower, upper, yield)
 }
 
+// get uses an iterator, because Pebble's Get ignores the Bloom filters of the last level, which holds most of the data.
+// Every write of a new key would then read a block from the disk.
 func get(r pebble.Reader, key []byte) ([]byte, error) {
-	value, closer, err := r.Get(key)
-	if errors.Is(err, pebble.ErrNotFound) {
-		return nil, storage.ErrNotFound
-	}
+	it, err := r.NewIter(&pebble.IterOptions{UseL6Filters: true})
 	if err != nil {
 		return nil, readError("get", err)
 	}
-	out := append(make([]byte, 0, len(value)), value...)
-	if err := closer.Close(); err != nil {
+	var out []byte
+	// With Pebble's default comparer, the prefix of a key is the whole key.
+	found := it.SeekPrefixGE(key)
+	if found {
+		var value []byte
+		value, err = it.ValueAndErr()
+		out = append(make([]byte, 0, len(value)), value...)
+	}
+	// Close also returns the error of the seek, if there was one.
+	if err := cmp.Or(err, it.Close()); err != nil {
 		return nil, readError("get", err)
+	}
+	if !found {
+		return nil, storage.ErrNotFound
 	}
 	return out, nil
 }
