@@ -23,6 +23,8 @@ type admitter struct {
 	full atomic.Bool
 	// rated says whether any bucket type has a rate.
 	rated atomic.Bool
+	// arrived has an element if a request has arrived since run last looked.
+	arrived chan struct{} // of capacity 1
 
 	mu struct {
 		sync.Mutex
@@ -40,7 +42,7 @@ const (
 )
 
 func newAdmitter(c admission.Config, stats *admitterStats) *admitter {
-	a := &admitter{config: c, stats: stats}
+	a := &admitter{config: c, stats: stats, arrived: make(chan struct{}, 1)}
 	a.mu.gate = admission.NewGate[api.Applicant](c)
 	stats.watch(a.load)
 	return a
@@ -86,6 +88,10 @@ func (a *admitter) arrive(c admission.Class, r api.Applicant) {
 	verdict := a.mu.gate.Arrive(clock.Now(), c, r)
 	retryAfter := a.mu.gate.RetryAfter()
 	a.mu.Unlock()
+	select {
+	case a.arrived <- struct{}{}:
+	default:
+	}
 	if verdict != admission.Waits {
 		a.announce(r, c, verdict, 0, retryAfter)
 	}
@@ -176,6 +182,10 @@ func (a *admitter) run(ctx context.Context, ask func(done func())) {
 		if now.Sub(measured) >= measureEvery {
 			measured = now
 			a.measure(l.take(now))
+			if a.awaitRequests(ctx) {
+				now = clock.Now()
+				measured = now
+			}
 		}
 		next := lagEvery
 		if a.load().Idle() {
@@ -184,6 +194,23 @@ func (a *admitter) run(ctx context.Context, ask func(done func())) {
 		due = now.Add(next)
 		timer.Reset(next)
 	}
+}
+
+// awaitRequests waits for the next request if there was none since the last call. It reports whether it has waited.
+func (a *admitter) awaitRequests(ctx context.Context) bool {
+	select {
+	case <-a.arrived:
+		return false
+	default:
+	}
+	if !a.load().Idle() || a.full.Load() {
+		return false
+	}
+	select {
+	case <-a.arrived:
+	case <-ctx.Done():
+	}
+	return true
 }
 
 // measure adjusts the limit. Delay is how long work has waited since the last call, on average.

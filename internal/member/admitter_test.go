@@ -189,3 +189,22 @@ func TestRatesFollowTheState(t *testing.T) {
 		}
 	})
 }
+
+// A member without requests sends no probes, and the next request makes it measure again.
+func TestIdleAdmitterSleeps(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := newAdmitter(admission.DefaultConfig(), newAdmitterStats(prometheus.NewRegistry()))
+		var probes atomic.Int64
+		go a.run(t.Context(), func(done func()) { probes.Add(1); done() })
+		for range 2 {
+			time.Sleep(time.Second)
+			probes.Store(0)
+			time.Sleep(time.Minute)
+			equal(t, "probes without requests", probes.Load(), 0)
+			a.Admit(admission.Read, "", applicant{})
+			time.Sleep(time.Second)
+			equal(t, "probes during a request", probes.Load() > 50, true)
+			a.Leave(admission.Read)
+		}
+	})
+}

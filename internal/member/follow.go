@@ -8,14 +8,15 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// follow passes a new agreed state to the vnodes and the admitter, and connects the transport to the members
-// in it.
+// follow passes a new agreed state to the vnodes, the admitter and the keeper, and connects the transport to the
+// members in it.
 func (m *Member) follow() {
 	agreed := m.node.State()
 	m.admitter.follow(agreed)
 	if m.pool != nil {
 		m.pool.Install(upkeep.Installed(agreed, m.dir.ID()))
 	}
+	m.keeper.rouse()
 	ids := make([]ring.MemberID, 0, len(agreed.Members))
 	for id, other := range agreed.Members {
 		if !other.Gone {

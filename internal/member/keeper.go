@@ -24,7 +24,7 @@ type keeper struct {
 	stats     *repairStats
 	log       *slog.Logger
 	running   sync.WaitGroup
-	// wake tells the goroutine that steps the machine of new events.
+	// wake tells the goroutine that steps the machine of new events, or of a new agreed state.
 	wake chan struct{} // of capacity 1
 
 	// One goroutine steps the machine, and others read its status.
@@ -47,9 +47,12 @@ type keeperStore interface {
 }
 
 const (
-	// lookEvery is the time between two upkeep.Look events. It is short, because each step of a move may wait
-	// for one, even if there is little data to move.
-	lookEvery = 50 * time.Millisecond
+	// lookSoon is the time until the next upkeep.Look after any other event, and while slots move. It is short,
+	// because each step of a move may wait for a Look, even if there is little data to move.
+	lookSoon = 50 * time.Millisecond
+	// lookIdle is the time between two Looks otherwise. Work that fell due meanwhile begins together, and so shares
+	// frames and wake-ups.
+	lookIdle = time.Second
 	// warnEvery is the least time between two warnings about failed transfers. While another member is away,
 	// all transfers with it fail again and again, and would fill the log.
 	warnEvery = 10 * time.Second
@@ -72,16 +75,25 @@ func (m *Member) newKeeper(store keeperStore) *keeper {
 // run steps the machine until ctx ends. It returns when all actions that it began have ended.
 func (k *keeper) run(ctx context.Context) {
 	defer k.running.Wait()
-	ticker := time.NewTicker(lookEvery)
-	defer ticker.Stop()
 	k.look(ctx) // the machine needs the agreed state before any other event
+	timer, isSoon := time.NewTimer(lookSoon), true
+	defer timer.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-ticker.C:
+		case <-timer.C:
 			k.look(ctx)
+			if isSoon = len(k.coord.node.State().Moves) > 0; isSoon {
+				timer.Reset(lookSoon)
+			} else {
+				timer.Reset(lookIdle)
+			}
 		case <-k.wake:
+			if !isSoon {
+				isSoon = true
+				timer.Reset(lookSoon)
+			}
 			k.mu.Lock()
 			events := k.mu.events
 			k.mu.events = nil
@@ -124,6 +136,11 @@ func (k *keeper) tell(e upkeep.Event) {
 	k.mu.Lock()
 	k.mu.events = append(k.mu.events, e)
 	k.mu.Unlock()
+	k.rouse()
+}
+
+// rouse makes the keeper take its events, and look for work within lookSoon. It does not block.
+func (k *keeper) rouse() {
 	select {
 	case k.wake <- struct{}{}:
 	default: // it is awake already
