@@ -36,9 +36,9 @@ const (
 	failuresShownMax = 20
 )
 
-// DefaultWorkers is how many keys are on their way at once: enough that group
-// commits are filled, few enough that other clients hardly notice.
-const DefaultWorkers = 64
+// DefaultWorkers is how many keys are on their way at once. With so many, keys share frames and syncs almost as well
+// as in batches.
+const DefaultWorkers = 1024
 
 // Item is a line, an object, or a file of a directory.
 type Item struct {
