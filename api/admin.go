@@ -46,8 +46,8 @@ func (s *Admin) Status(context.Context, *ringdv1.StatusRequest) (*ringdv1.Status
 	for _, m := range out.Members {
 		if m.Id == self.ID.String() {
 			out.Self = m
-			m.Disk = diskTo(s.backend.Disk())
-			out.Warnings = append(out.Warnings, diskWarnings(m)...)
+			m.Disk, m.Memory = diskTo(s.backend.Disk()), memoryTo(self.Memory)
+			out.Warnings = slices.Concat(out.Warnings, diskWarnings(m), memoryWarnings(m))
 		}
 		if m.Raft == "leader" {
 			out.Leader = m.Name

@@ -125,4 +125,5 @@ type Self struct {
 	ClockWarning string
 	// Waiting says what the member waits for while it forms or joins a cluster; empty otherwise.
 	Waiting string
+	Memory  Memory
 }

@@ -29,7 +29,9 @@ type KV struct {
 
 // NewKV returns the KV service. Each request must pass admission before it goes to the backend.
 func NewKV(b Backend, a Admission) *KV {
-	return &KV{backend: b, admission: a, workers: newWorkerPool(), inParts: make(chan struct{}, inPartsMax)}
+	s := &KV{backend: b, admission: a, workers: newWorkerPool(), inParts: make(chan struct{}, inPartsMax)}
+	s.LimitWriteBytes(writeBytesMax)
+	return s
 }
 
 // Get implements ringdv1.KVServer.

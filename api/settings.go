@@ -2,9 +2,7 @@ package api
 
 import (
 	"context"
-	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,6 +10,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/bytesize"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -154,7 +153,7 @@ func (s setting) text(from *state.Settings) string {
 
 func (s setting) number(n int64) string {
 	if s.kind == kindBytes {
-		return bytesText(n)
+		return bytesize.Format(n)
 	}
 	return strconv.FormatInt(n, 10)
 }
@@ -183,7 +182,7 @@ func (s setting) set(dst *state.Settings, text string) error {
 	}
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err != nil && s.kind == kindBytes {
-		n, err = parseBytes(text)
+		n, err = bytesize.Parse(text)
 	}
 	switch {
 	case err != nil && s.kind == kindBytes:
@@ -201,54 +200,6 @@ func (s setting) set(dst *state.Settings, text string) error {
 		*at = int(n)
 	}
 	return nil
-}
-
-// byteUnits has the binary units from the largest to the smallest, then the decimal ones.
-var byteUnits = []struct {
-	name string
-	n    int64
-}{
-	{"TiB", 1 << 40},
-	{"GiB", 1 << 30},
-	{"MiB", 1 << 20},
-	{"KiB", 1 << 10},
-	{"TB", 1e12},
-	{"GB", 1e9},
-	{"MB", 1e6},
-	{"kB", 1e3},
-	{"B", 1},
-}
-
-const binaryUnits = 4
-
-// bytesText returns n as text, in the largest binary unit that divides it.
-func bytesText(n int64) string {
-	for _, u := range byteUnits[:binaryUnits] {
-		if n != 0 && n%u.n == 0 {
-			return strconv.FormatInt(n/u.n, 10) + u.name
-		}
-	}
-	return strconv.FormatInt(n, 10)
-}
-
-// parseBytes parses a whole number with a unit. Upper and lower case are the same.
-func parseBytes(text string) (int64, error) {
-	digits := strings.TrimRight(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ")
-	unit := text[len(digits):]
-	n, err := strconv.ParseInt(strings.TrimSpace(digits), 10, 64)
-	if err != nil {
-		return 0, err
-	}
-	for _, u := range byteUnits {
-		if !strings.EqualFold(unit, u.name) {
-			continue
-		}
-		if n > math.MaxInt64/u.n || n < math.MinInt64/u.n {
-			return 0, fmt.Errorf("%s is too much", text)
-		}
-		return n * u.n, nil
-	}
-	return 0, fmt.Errorf("%q is no unit", unit)
 }
 
 // durationText returns d as text, without the zeros at the end of Duration.String.

@@ -11,26 +11,35 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// writeBytesMax bounds the bytes of all clients' writes that a member carries out at the same time. On its way
-// to the owners and the disk, a value takes up to three times its size. So a member whose clients send more
-// than its disks can store needs less than 1 GiB for their writes. Small writes never reach this limit, because
-// their number is bounded.
+// writeBytesMax is the limit of a KV on which LimitWriteBytes was not called.
 const writeBytesMax = 256 << 20
 
-var errTooManyWriteBytes = &replica.Error{
-	Kind: replica.KindOverloaded, RetryAfter: time.Second,
-	Message: fmt.Sprintf("the member has reached its limit of %d MiB of writes under way", writeBytesMax>>20),
+// writeBytesPerSecond is about what a disk writes. A refused client is told to wait until the writes under way are done.
+const writeBytesPerSecond = 256 << 20
+
+// LimitWriteBytes bounds the bytes of all clients' writes that s carries out at the same time. Further writes are
+// refused as overloaded. Call it before s serves.
+func (s *KV) LimitWriteBytes(most int64) {
+	s.writing.most = most
+	s.writing.refusal = &replica.Error{
+		Kind: replica.KindOverloaded, RetryAfter: max(time.Second/10, time.Duration(most*int64(time.Second)/writeBytesPerSecond)),
+		Message: fmt.Sprintf("the member has reached its limit of %d MiB of writes under way", most>>20),
+	}
 }
 
 // writeBudget counts the bytes of the writes that are being carried out.
-type writeBudget struct{ reserved atomic.Int64 }
+type writeBudget struct {
+	most     int64
+	refusal  error
+	reserved atomic.Int64
+}
 
-// reserve counts the bytes of a write until release. It returns an error if that would exceed writeBytesMax,
-// unless there is no other write.
+// reserve counts the bytes of a write until release. It returns an error if that would exceed the limit, unless there
+// is no other write.
 func (b *writeBudget) reserve(bytes int) error {
-	if n := b.reserved.Add(int64(bytes)); n > writeBytesMax && n != int64(bytes) {
+	if n := b.reserved.Add(int64(bytes)); n > b.most && n != int64(bytes) {
 		b.release(bytes)
-		return errTooManyWriteBytes
+		return b.refusal
 	}
 	return nil
 }

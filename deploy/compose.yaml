@@ -15,6 +15,7 @@ x-member: &member
     - --listen=0.0.0.0:7600
     - --join=ringd:7600
     - --bootstrap-expect=3
+    - --memory=512MiB
     - --tls-dir=/tls
     - --admin-password-file=/run/secrets/admin-password
   networks:

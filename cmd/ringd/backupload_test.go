@@ -11,11 +11,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/process"
 	"github.com/ringd/ringd/internal/proctest"
 )
 
@@ -101,9 +101,8 @@ func (s site) measure(what string, cmd *exec.Cmd) time.Duration {
 	for tick := time.Tick(20 * time.Millisecond); ; {
 		select {
 		case <-tick:
-			status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", cmd.Process.Pid))
-			if _, rest, ok := strings.Cut(string(status), "VmHWM:"); ok {
-				peak = strings.Fields(rest)[0] + " KiB"
+			if bytes, err := process.ResidentPeak(cmd.Process.Pid); err == nil {
+				peak = fmt.Sprint(bytes>>10, " KiB")
 			}
 		case err := <-ended:
 			took, processor := time.Since(began), cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime()

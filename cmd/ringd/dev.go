@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/memory"
 )
 
 // devConfig configures a cluster on this machine.
@@ -49,7 +50,8 @@ Member i, from 0, listens on base-port + 10*i for gRPC, one above for gossip, tw
 above for HTTP; base-port 0 takes free ports. What they store is kept in --dir
 and is there again at the next run; members that are new then own nothing until
 ringctl join and commit. A member that dies is started again after a second, but
-if the first start fails, all end. Ctrl-C stops all.
+if the first start fails, all end. Ctrl-C stops all. The members share the memory
+that one member gets by default, unless RINGD_MEMORY names the memory of each.
 
 With --tls, the members use TLS, and a new cluster has accounts. The CA, the
 certificates and the password of the user admin are in certs/ below --dir. After
@@ -177,6 +179,9 @@ func newChild(program string, c devConfig, i int, logs *lineWriter) *child {
 		"--data-dir", dir, "--name", name, "--listen", c.address(i, 0), "--gossip", c.address(i, 1), "--http", c.address(i, 2),
 	}
 	args = append(args, c.tls.args()...)
+	if os.Getenv("RINGD_MEMORY") == "" {
+		args = append(args, "--memory", strconv.FormatInt(max(memory.OfMachine().Default()/int64(c.nodes), memory.Min), 10))
+	}
 	if i == 0 {
 		args = append(args, "--bootstrap", "--partitions", strconv.Itoa(c.partitions), "--replicas", strconv.Itoa(c.replicas))
 	}

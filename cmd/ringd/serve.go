@@ -4,10 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"runtime/debug"
 	"time"
 
 	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/internal/bytesize"
 	"github.com/ringd/ringd/internal/member"
+	"github.com/ringd/ringd/internal/memory"
 )
 
 // stopWithin bounds a clean stop, so that nobody has to send SIGKILL after SIGTERM.
@@ -15,13 +19,16 @@ const stopWithin = 10 * time.Second
 
 // serve runs a member until ctx ends or the member fails.
 func serve(ctx context.Context, config member.Config) error {
+	if os.Getenv("GOMEMLIMIT") == "" {
+		debug.SetMemoryLimit(memory.Divide(config.Memory).Heap)
+	}
 	m, err := member.Start(ctx, config)
 	if err != nil {
 		return err
 	}
 	config.Name = m.Name()
 	at := m.Endpoints()
-	config.Logger.Info("serving", "name", config.Name, "grpc", at.GRPC, "gossip", at.Gossip, "http", at.HTTP)
+	config.Logger.Info("serving", "name", config.Name, "grpc", at.GRPC, "gossip", at.Gossip, "http", at.HTTP, "memory", bytesize.Format(config.Memory))
 	select {
 	case <-ctx.Done():
 		if config.Drain {

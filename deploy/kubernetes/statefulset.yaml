@@ -41,6 +41,7 @@ spec:
             - --listen=0.0.0.0:7600
             - --join=ringd-members:7600
             - --bootstrap-expect=3 # stays 3 when the cluster grows
+            - --memory=1GiB # as much as the pod requests
             - --tls-dir=/tls
             - --admin-password-file=/admin/password
             # These act only while the setting elastic is on. Switch it on for scaling only:

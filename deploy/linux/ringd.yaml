@@ -40,6 +40,9 @@ data-dir: /var/lib/ringd
 # This member's name, which its certificate must have. The default is the host's name at the first start.
 #name: host1
 
+# The memory that ringd may use, mostly for caches. The default is a quarter of the host's.
+#memory: 1GiB
+
 # The rack or site of this host. The replicas of a key are spread over the zones.
 #zone: rack1
 

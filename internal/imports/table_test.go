@@ -38,6 +38,7 @@ const (
 	hclog       = "github.com/hashicorp/go-hclog" // the logger in raft's configuration
 	hdr         = "github.com/HdrHistogram/hdrhistogram-go"
 	lru         = "github.com/hashicorp/golang-lru/v2"
+	memlimit    = "github.com/KimMachineGun/automemlimit/memlimit"
 	memberlist  = "github.com/hashicorp/memberlist"
 	mpb         = "github.com/vbauerster/mpb/v8"
 	pebble      = "github.com/cockroachdb/pebble/v2"
@@ -110,9 +111,10 @@ var table = []row{
 	},
 	{
 		folder: "vnode/cache", pure: true, std: pureBans,
-		why:    "cache keeps records in memory as bytes: what they mean is the business of vnodes",
-		within: []string{"storage"},
-		tests:  []string{"storage/simstore"},
+		why:     "cache keeps records in memory as bytes: what they mean is the business of vnodes",
+		within:  []string{"storage"},
+		outside: []string{xxhash},
+		tests:   []string{"storage/simstore"},
 	},
 	{
 		folder: "vnode/executor", std: driverBans, clock: true,
@@ -181,7 +183,7 @@ var table = []row{
 		within: []string{
 			"api/...", "ring/...", "causal/...", "crdt/...", "replica/...", "storage/...",
 			"vnode/...", "cluster/...", "quorum/...", "handoff/...", "internal/admission", "internal/clock", "internal/version",
-			"internal/audit", "internal/guard", "internal/password",
+			"internal/audit", "internal/guard", "internal/password", "internal/bytesize",
 		},
 		outside: []string{grpc, protobuf},
 	},
@@ -272,6 +274,16 @@ var table = []row{
 	{
 		folder: "internal/clock",
 		why:    "clock is where a member reads the time: importing it must bring in nothing else",
+	},
+	{
+		folder: "internal/bytesize",
+		why:    "bytesize reads and writes numbers with units, for flags and settings alike",
+	},
+	{
+		folder:  "internal/memory",
+		why:     "memory divides a number of bytes: the parts that get them don't know of each other",
+		within:  []string{"internal/bytesize"},
+		outside: []string{memlimit},
 	},
 	{
 		folder: "internal/gate",

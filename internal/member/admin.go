@@ -2,11 +2,13 @@ package member
 
 import (
 	"context"
+	"os"
 	"time"
 
 	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/process"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -21,10 +23,12 @@ func (m *Member) State() *state.State {
 
 // Self implements api.Backend.
 func (m *Member) Self() api.Self {
+	resident, _ := process.Resident(os.Getpid()) // 0 without /proc
 	return api.Self{
 		ID: m.dir.ID(), Uptime: time.Since(m.began), StartCommitted: m.node.Committed(), Serving: m.serving.Load(),
 		Waiting:      m.node.Waiting(),
 		LogLost:      m.node.LogLost(),
+		Memory:       api.Memory{UsedBytes: int64(resident), LimitBytes: m.memory.Total},
 		ClockWarning: clockWarning(m.node.Clocks()),
 	}
 }

@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/bytesize"
 	"github.com/ringd/ringd/internal/certs"
+	"github.com/ringd/ringd/internal/memory"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/ring"
 )
@@ -51,6 +53,8 @@ type Config struct {
 	// BootstrapWait is how long the member waits for answers from the addresses in Join before it begins a new
 	// cluster.
 	BootstrapWait time.Duration
+	// Memory is how many bytes the member may use. Validate replaces 0 by a share of the machine's memory.
+	Memory int64
 	// ClientsMax bounds the connections of clients. The bound is lower if the process may open only few files.
 	ClientsMax int
 	// ClientsPerAddress bounds the connections of clients from one IP address, except for the member's own. With 0,
@@ -101,7 +105,7 @@ func DefaultConfig() Config {
 const NameBytesMax = 64
 
 // Validate returns an error if a setting is wrong. The error names the setting, and says what to do. Validate
-// also sets Gossip and HTTP if they are empty.
+// also sets Memory, Gossip and HTTP if they are empty.
 func (c *Config) Validate() error {
 	switch {
 	case c.DataDir == "":
@@ -140,6 +144,11 @@ func (c *Config) Validate() error {
 	}
 	if err := c.checkExpect(); err != nil {
 		return err
+	}
+	if machine := memory.OfMachine(); c.Memory == 0 {
+		c.Memory = machine.Default()
+	} else if err := machine.Check(c.Memory); err != nil {
+		return fmt.Errorf("--memory is %s: %w", bytesize.Format(c.Memory), err)
 	}
 	if _, err := c.gossipKey(); err != nil {
 		return err

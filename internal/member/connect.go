@@ -89,6 +89,7 @@ func (m *Member) connect(ctx context.Context) error {
 	healthpb.RegisterHealthServer(m.grpc, health)
 	services := m.enforcer().LoginFirst(m.grpc)
 	kv := api.NewKV(m, m.admitter)
+	kv.LimitWriteBytes(m.memory.Writes)
 	ringdv1.RegisterKVServer(services, kv)
 	ringdv1.RegisterDataTypesServer(services, api.NewDataTypes(kv))
 	ringdv1.RegisterRecordsServer(services, api.NewRecords(kv))

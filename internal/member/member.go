@@ -13,6 +13,7 @@ import (
 	"github.com/ringd/ringd/internal/certs"
 	"github.com/ringd/ringd/internal/gate"
 	"github.com/ringd/ringd/internal/guard"
+	"github.com/ringd/ringd/internal/memory"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/internal/tlsport"
 	"github.com/ringd/ringd/storage/pebblestore"
@@ -35,6 +36,7 @@ type Member struct {
 	admitter  *admitter
 	guard     *guard.Guard
 	files     files
+	memory    memory.Budget
 	conns     conns
 	endpoints Endpoints
 	certs     *certs.Source // nil without TLS

@@ -15,6 +15,7 @@ const compactionShare = 4
 func (m *Member) openStore(ctx context.Context) (*pebblestore.Store, error) {
 	o := pebblestore.DefaultOptions()
 	o.Logger, o.OpenFilesMax = m.config.Logger, m.files.store
+	o.CacheBytes, o.MemtableBytes = m.memory.Store, uint64(m.memory.Memtable)
 	o.ReserveBytes = func() int64 { return m.node.State().Settings.DiskReserveBytes / compactionShare }
 	type result struct {
 		store *pebblestore.Store

@@ -13,6 +13,7 @@ import (
 	"github.com/ringd/ringd/internal/admission"
 	"github.com/ringd/ringd/internal/clock"
 	"github.com/ringd/ringd/internal/gate"
+	"github.com/ringd/ringd/internal/memory"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode/executor"
 )
@@ -24,7 +25,7 @@ func Start(ctx context.Context, config Config) (*Member, error) {
 		return nil, err
 	}
 	m := &Member{
-		config: config, began: clock.Now(), stats: newStats(), running: gate.New(),
+		config: config, began: clock.Now(), stats: newStats(), running: gate.New(), memory: memory.Divide(config.Memory),
 		failed: make(chan error, 1), unawaited: make(chan struct{}, unawaitedMax),
 	}
 	m.admitter = newAdmitter(admission.DefaultConfig(), newAdmitterStats(m.stats.registry))
@@ -133,6 +134,7 @@ func (m *Member) open(ctx context.Context, proven bool) error {
 	c := executor.DefaultConfig()
 	c.Vnode.Self, c.Vnode.Installed = m.dir.ID(), upkeep.Installed(agreed, m.dir.ID())
 	c.Vnode.StartCount, c.Vnode.Proven, c.Vnode.Random = m.node.Starts(), proven, randomUint64
+	c.CacheBytes = int(m.memory.Records)
 	c.NewerState = m.catchUp
 	c.Notice = m.notice
 	if m.pool, err = executor.Open(c, m.store); err != nil {

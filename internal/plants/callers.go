@@ -25,16 +25,11 @@ var callers = []Plant{
 	},
 	{
 		Name:    "cache-keeps-older-generation",
-		Mistake: "a record that is in both generations of the cache is only dropped from the young one",
+		Mistake: "the cache keeps the older version of a record whose newer version is too large for it",
 		Edits: []Edit{{
-			File: "vnode/cache/cache.go",
-			Old: `		delete(c.young, string(key))
-	}
-	delete(c.old, string(key))`,
-			New: `		delete(c.young, string(key))
-		return
-	}
-	delete(c.old, string(key))`,
+			File: "vnode/cache/table.go",
+			Old:  "\tt.remove(hash)\n\tif size > min(entryBytesMax, t.chunkBytes/2) {\n\t\treturn\n\t}\n",
+			New:  "\tif size > min(entryBytesMax, t.chunkBytes/2) {\n\t\treturn\n\t}\n\tt.remove(hash)\n",
 		}},
 		Tested: &Tested{Package: "./vnode/cache", Test: "TestCacheReadsAsTheEngine"},
 	},

@@ -115,7 +115,7 @@ var durability = []Plant{
 		Mistake: "a vnode that dropped the data of a slot still has records in memory, and answers with them when the slot comes back",
 		Edits: []Edit{{
 			File: "vnode/cache/cache.go",
-			Old:  "			clear(c.young)\n			c.old, c.youngBytes = nil, 0\n",
+			Old:  "			c.records.clear()\n",
 			New:  "",
 		}},
 		Simulated: &Simulated{Violations: []string{stale, counted, "the hash tree of", "which was acknowledged or read"}},

@@ -39,6 +39,18 @@ func cpu(stat []byte) (time.Duration, error) {
 	return time.Duration(ticks) * tick, nil
 }
 
+// ResidentPeak returns the most memory that a running process has used so far, in bytes. It reads /proc, like CPU.
+func ResidentPeak(pid int) (int, error) {
+	raw, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	if err != nil {
+		return 0, err
+	}
+	_, line, _ := strings.Cut(string(raw), "VmHWM:")
+	var kib int
+	_, err = fmt.Sscan(line, &kib)
+	return kib << 10, err
+}
+
 // Resident returns how many bytes of memory a process uses. It reads /proc, like CPU. For a process that has
 // ended, but was not waited for, it is 0.
 func Resident(pid int) (int, error) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"runtime"
 	"testing"
 
 	"github.com/ringd/ringd/storage"
@@ -141,5 +142,78 @@ func TestWhichRecordsStay(t *testing.T) {
 		if got, _ := c.Get(key(0, 0)); !bytes.Equal(got, make([]byte, 2000)) || e.reads > 0 {
 			t.Fatalf("round %d: the record has changed, or was read from the engine (%d reads)", i, e.reads)
 		}
+	}
+}
+
+// TestKeysWithTheSameHash uses so many keys that some twenty pairs of them have the same hash of 32 bits.
+func TestKeysWithTheSameHash(t *testing.T) {
+	const keys = 400_000
+	e := new(mirror)
+	c := cache.New(64 << 20).Over(e)
+	for range 2 {
+		for i := range keys {
+			if got, _ := c.Get(key(0, i)); !bytes.Equal(got, key(0, i)) {
+				t.Fatalf("key %q has the value of %q", key(0, i), got)
+			}
+		}
+	}
+	if again := e.reads - keys; again == 0 || again > 100 {
+		t.Errorf("%d keys were read twice, want those few that share a hash", again)
+	}
+}
+
+// mirror is an engine in which the value of each key is the key.
+type mirror struct {
+	storage.Reader
+	reads int
+}
+
+func (m *mirror) Get(key []byte) ([]byte, error) {
+	m.reads++
+	return bytes.Clone(key), nil
+}
+
+// TestMemoryOfACache compares the heap before and after a cache is used.
+func TestMemoryOfACache(t *testing.T) {
+	const bytesMax = 8 << 20
+	for name, c := range map[string]struct{ kept, most int }{
+		"records that stay":        {kept: 1 << 30, most: bytesMax},
+		"records that are deleted": {kept: 100, most: bytesMax / 10},
+	} {
+		before := heapBytes()
+		records, b := cache.New(bytesMax), new(storage.Batch)
+		for i := range 200_000 {
+			b.Reset()
+			b.Set(key(0, i), make([]byte, 80))
+			b.Delete(key(0, i-c.kept))
+			records.Applied(b)
+		}
+		if used := heapBytes() - before; used > c.most {
+			t.Errorf("%s: %d bytes, want at most %d", name, used, c.most)
+		}
+		runtime.KeepAlive(records)
+	}
+}
+
+func heapBytes() int {
+	runtime.GC()
+	var stats runtime.MemStats
+	runtime.ReadMemStats(&stats)
+	return int(stats.HeapAlloc)
+}
+
+// TestResultsAreCopies: objects that were decoded from a record refer to its bytes, and outlive the next write.
+func TestResultsAreCopies(t *testing.T) {
+	c := cache.New(4000)
+	write := func(value string) {
+		b := new(storage.Batch)
+		b.Set(key(0, 0), []byte(value))
+		c.Applied(b)
+	}
+	write("old")
+	got, _ := c.Get(key(0, 0))
+	write("new")
+	if string(got) != "old" {
+		t.Errorf("a write changed the result of an earlier read to %q", got)
 	}
 }

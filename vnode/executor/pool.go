@@ -34,8 +34,7 @@ type Config struct {
 	StepMax int
 	// SyncsMax bounds the batches of one executor that are not durable yet.
 	SyncsMax int
-	// CacheBytes bounds the records that all executors together keep in memory. The default is enough for some
-	// 200,000 small objects.
+	// CacheBytes bounds the records that all executors together keep in memory.
 	CacheBytes int
 	// NewerState is called when a request shows that another member has a newer agreed state. It must not block.
 	NewerState func(ring.MemberID)

@@ -105,8 +105,10 @@ type Member struct {
 	// log_behind_seconds is how long the member has not followed the log of agreed changes, although others
 	// went on; 0 if it follows.
 	LogBehindSeconds uint64 `protobuf:"varint,18,opt,name=log_behind_seconds,json=logBehindSeconds,proto3" json:"log_behind_seconds,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// memory is only set in StatusResponse.self, like disk.
+	Memory        *Memory `protobuf:"bytes,19,opt,name=memory,proto3" json:"memory,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Member) Reset() {
@@ -265,6 +267,68 @@ func (x *Member) GetLogBehindSeconds() uint64 {
 	return 0
 }
 
+func (x *Member) GetMemory() *Memory {
+	if x != nil {
+		return x.Memory
+	}
+	return nil
+}
+
+// Memory is the memory of a member's process.
+type Memory struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// used_bytes is the resident size of the process; 0 if it is unknown.
+	UsedBytes uint64 `protobuf:"varint,1,opt,name=used_bytes,json=usedBytes,proto3" json:"used_bytes,omitempty"`
+	// limit_bytes is the member's setting --memory.
+	LimitBytes    uint64 `protobuf:"varint,2,opt,name=limit_bytes,json=limitBytes,proto3" json:"limit_bytes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Memory) Reset() {
+	*x = Memory{}
+	mi := &file_ringd_v1_admin_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Memory) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Memory) ProtoMessage() {}
+
+func (x *Memory) ProtoReflect() protoreflect.Message {
+	mi := &file_ringd_v1_admin_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Memory.ProtoReflect.Descriptor instead.
+func (*Memory) Descriptor() ([]byte, []int) {
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *Memory) GetUsedBytes() uint64 {
+	if x != nil {
+		return x.UsedBytes
+	}
+	return 0
+}
+
+func (x *Memory) GetLimitBytes() uint64 {
+	if x != nil {
+		return x.LimitBytes
+	}
+	return 0
+}
+
 // Disk is the state of the disk with a member's data directory.
 type Disk struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
@@ -283,7 +347,7 @@ type Disk struct {
 
 func (x *Disk) Reset() {
 	*x = Disk{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[1]
+	mi := &file_ringd_v1_admin_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -295,7 +359,7 @@ func (x *Disk) String() string {
 func (*Disk) ProtoMessage() {}
 
 func (x *Disk) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[1]
+	mi := &file_ringd_v1_admin_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -308,7 +372,7 @@ func (x *Disk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Disk.ProtoReflect.Descriptor instead.
 func (*Disk) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{1}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *Disk) GetFreeBytes() uint64 {
@@ -354,7 +418,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[2]
+	mi := &file_ringd_v1_admin_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -366,7 +430,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[2]
+	mi := &file_ringd_v1_admin_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -379,7 +443,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{2}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{3}
 }
 
 type StatusResponse struct {
@@ -410,7 +474,7 @@ type StatusResponse struct {
 
 func (x *StatusResponse) Reset() {
 	*x = StatusResponse{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[3]
+	mi := &file_ringd_v1_admin_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -422,7 +486,7 @@ func (x *StatusResponse) String() string {
 func (*StatusResponse) ProtoMessage() {}
 
 func (x *StatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[3]
+	mi := &file_ringd_v1_admin_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -435,7 +499,7 @@ func (x *StatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusResponse.ProtoReflect.Descriptor instead.
 func (*StatusResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{3}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *StatusResponse) GetClusterId() string {
@@ -547,7 +611,7 @@ type RingRequest struct {
 
 func (x *RingRequest) Reset() {
 	*x = RingRequest{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[4]
+	mi := &file_ringd_v1_admin_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -559,7 +623,7 @@ func (x *RingRequest) String() string {
 func (*RingRequest) ProtoMessage() {}
 
 func (x *RingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[4]
+	mi := &file_ringd_v1_admin_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -572,7 +636,7 @@ func (x *RingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RingRequest.ProtoReflect.Descriptor instead.
 func (*RingRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{4}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *RingRequest) GetPartition() uint32 {
@@ -604,7 +668,7 @@ type RingResponse struct {
 
 func (x *RingResponse) Reset() {
 	*x = RingResponse{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[5]
+	mi := &file_ringd_v1_admin_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -616,7 +680,7 @@ func (x *RingResponse) String() string {
 func (*RingResponse) ProtoMessage() {}
 
 func (x *RingResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[5]
+	mi := &file_ringd_v1_admin_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -629,7 +693,7 @@ func (x *RingResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RingResponse.ProtoReflect.Descriptor instead.
 func (*RingResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{5}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *RingResponse) GetEpoch() *Epoch {
@@ -682,7 +746,7 @@ type MembersRequest struct {
 
 func (x *MembersRequest) Reset() {
 	*x = MembersRequest{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[6]
+	mi := &file_ringd_v1_admin_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -694,7 +758,7 @@ func (x *MembersRequest) String() string {
 func (*MembersRequest) ProtoMessage() {}
 
 func (x *MembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[6]
+	mi := &file_ringd_v1_admin_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -707,7 +771,7 @@ func (x *MembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersRequest.ProtoReflect.Descriptor instead.
 func (*MembersRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{6}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{7}
 }
 
 type MembersResponse struct {
@@ -719,7 +783,7 @@ type MembersResponse struct {
 
 func (x *MembersResponse) Reset() {
 	*x = MembersResponse{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[7]
+	mi := &file_ringd_v1_admin_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -731,7 +795,7 @@ func (x *MembersResponse) String() string {
 func (*MembersResponse) ProtoMessage() {}
 
 func (x *MembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[7]
+	mi := &file_ringd_v1_admin_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -744,7 +808,7 @@ func (x *MembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersResponse.ProtoReflect.Descriptor instead.
 func (*MembersResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{7}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *MembersResponse) GetMembers() []*Member {
@@ -787,7 +851,7 @@ type BucketType struct {
 
 func (x *BucketType) Reset() {
 	*x = BucketType{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[8]
+	mi := &file_ringd_v1_admin_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -799,7 +863,7 @@ func (x *BucketType) String() string {
 func (*BucketType) ProtoMessage() {}
 
 func (x *BucketType) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[8]
+	mi := &file_ringd_v1_admin_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -812,7 +876,7 @@ func (x *BucketType) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BucketType.ProtoReflect.Descriptor instead.
 func (*BucketType) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{8}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *BucketType) GetName() string {
@@ -944,7 +1008,7 @@ type CreateBucketTypeRequest struct {
 
 func (x *CreateBucketTypeRequest) Reset() {
 	*x = CreateBucketTypeRequest{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[9]
+	mi := &file_ringd_v1_admin_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -956,7 +1020,7 @@ func (x *CreateBucketTypeRequest) String() string {
 func (*CreateBucketTypeRequest) ProtoMessage() {}
 
 func (x *CreateBucketTypeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[9]
+	mi := &file_ringd_v1_admin_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -969,7 +1033,7 @@ func (x *CreateBucketTypeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBucketTypeRequest.ProtoReflect.Descriptor instead.
 func (*CreateBucketTypeRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{9}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *CreateBucketTypeRequest) GetBucketType() *BucketType {
@@ -988,7 +1052,7 @@ type CreateBucketTypeResponse struct {
 
 func (x *CreateBucketTypeResponse) Reset() {
 	*x = CreateBucketTypeResponse{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[10]
+	mi := &file_ringd_v1_admin_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1000,7 +1064,7 @@ func (x *CreateBucketTypeResponse) String() string {
 func (*CreateBucketTypeResponse) ProtoMessage() {}
 
 func (x *CreateBucketTypeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[10]
+	mi := &file_ringd_v1_admin_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1013,7 +1077,7 @@ func (x *CreateBucketTypeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBucketTypeResponse.ProtoReflect.Descriptor instead.
 func (*CreateBucketTypeResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{10}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *CreateBucketTypeResponse) GetBucketType() *BucketType {
@@ -1031,7 +1095,7 @@ type ListBucketTypesRequest struct {
 
 func (x *ListBucketTypesRequest) Reset() {
 	*x = ListBucketTypesRequest{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[11]
+	mi := &file_ringd_v1_admin_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1043,7 +1107,7 @@ func (x *ListBucketTypesRequest) String() string {
 func (*ListBucketTypesRequest) ProtoMessage() {}
 
 func (x *ListBucketTypesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[11]
+	mi := &file_ringd_v1_admin_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1056,7 +1120,7 @@ func (x *ListBucketTypesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBucketTypesRequest.ProtoReflect.Descriptor instead.
 func (*ListBucketTypesRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{11}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{12}
 }
 
 type ListBucketTypesResponse struct {
@@ -1068,7 +1132,7 @@ type ListBucketTypesResponse struct {
 
 func (x *ListBucketTypesResponse) Reset() {
 	*x = ListBucketTypesResponse{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[12]
+	mi := &file_ringd_v1_admin_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1080,7 +1144,7 @@ func (x *ListBucketTypesResponse) String() string {
 func (*ListBucketTypesResponse) ProtoMessage() {}
 
 func (x *ListBucketTypesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[12]
+	mi := &file_ringd_v1_admin_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1093,7 +1157,7 @@ func (x *ListBucketTypesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBucketTypesResponse.ProtoReflect.Descriptor instead.
 func (*ListBucketTypesResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{12}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ListBucketTypesResponse) GetBucketTypes() []*BucketType {
@@ -1112,7 +1176,7 @@ type DescribeBucketTypeRequest struct {
 
 func (x *DescribeBucketTypeRequest) Reset() {
 	*x = DescribeBucketTypeRequest{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[13]
+	mi := &file_ringd_v1_admin_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1124,7 +1188,7 @@ func (x *DescribeBucketTypeRequest) String() string {
 func (*DescribeBucketTypeRequest) ProtoMessage() {}
 
 func (x *DescribeBucketTypeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[13]
+	mi := &file_ringd_v1_admin_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1137,7 +1201,7 @@ func (x *DescribeBucketTypeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeBucketTypeRequest.ProtoReflect.Descriptor instead.
 func (*DescribeBucketTypeRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{13}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *DescribeBucketTypeRequest) GetName() string {
@@ -1156,7 +1220,7 @@ type DescribeBucketTypeResponse struct {
 
 func (x *DescribeBucketTypeResponse) Reset() {
 	*x = DescribeBucketTypeResponse{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[14]
+	mi := &file_ringd_v1_admin_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1168,7 +1232,7 @@ func (x *DescribeBucketTypeResponse) String() string {
 func (*DescribeBucketTypeResponse) ProtoMessage() {}
 
 func (x *DescribeBucketTypeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[14]
+	mi := &file_ringd_v1_admin_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1181,7 +1245,7 @@ func (x *DescribeBucketTypeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeBucketTypeResponse.ProtoReflect.Descriptor instead.
 func (*DescribeBucketTypeResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{14}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *DescribeBucketTypeResponse) GetBucketType() *BucketType {
@@ -1201,7 +1265,7 @@ type UpdateBucketTypeRequest struct {
 
 func (x *UpdateBucketTypeRequest) Reset() {
 	*x = UpdateBucketTypeRequest{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[15]
+	mi := &file_ringd_v1_admin_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1213,7 +1277,7 @@ func (x *UpdateBucketTypeRequest) String() string {
 func (*UpdateBucketTypeRequest) ProtoMessage() {}
 
 func (x *UpdateBucketTypeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[15]
+	mi := &file_ringd_v1_admin_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1226,7 +1290,7 @@ func (x *UpdateBucketTypeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateBucketTypeRequest.ProtoReflect.Descriptor instead.
 func (*UpdateBucketTypeRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{15}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *UpdateBucketTypeRequest) GetBucketType() *BucketType {
@@ -1245,7 +1309,7 @@ type UpdateBucketTypeResponse struct {
 
 func (x *UpdateBucketTypeResponse) Reset() {
 	*x = UpdateBucketTypeResponse{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[16]
+	mi := &file_ringd_v1_admin_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1257,7 +1321,7 @@ func (x *UpdateBucketTypeResponse) String() string {
 func (*UpdateBucketTypeResponse) ProtoMessage() {}
 
 func (x *UpdateBucketTypeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[16]
+	mi := &file_ringd_v1_admin_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1270,7 +1334,7 @@ func (x *UpdateBucketTypeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateBucketTypeResponse.ProtoReflect.Descriptor instead.
 func (*UpdateBucketTypeResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{16}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *UpdateBucketTypeResponse) GetBucketType() *BucketType {
@@ -1289,7 +1353,7 @@ type InspectRequest struct {
 
 func (x *InspectRequest) Reset() {
 	*x = InspectRequest{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[17]
+	mi := &file_ringd_v1_admin_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1301,7 +1365,7 @@ func (x *InspectRequest) String() string {
 func (*InspectRequest) ProtoMessage() {}
 
 func (x *InspectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[17]
+	mi := &file_ringd_v1_admin_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1314,7 +1378,7 @@ func (x *InspectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InspectRequest.ProtoReflect.Descriptor instead.
 func (*InspectRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{17}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *InspectRequest) GetKey() *Key {
@@ -1334,7 +1398,7 @@ type InspectResponse struct {
 
 func (x *InspectResponse) Reset() {
 	*x = InspectResponse{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[18]
+	mi := &file_ringd_v1_admin_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1346,7 +1410,7 @@ func (x *InspectResponse) String() string {
 func (*InspectResponse) ProtoMessage() {}
 
 func (x *InspectResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[18]
+	mi := &file_ringd_v1_admin_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1359,7 +1423,7 @@ func (x *InspectResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InspectResponse.ProtoReflect.Descriptor instead.
 func (*InspectResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{18}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *InspectResponse) GetPartition() uint32 {
@@ -1386,7 +1450,7 @@ type RecoverRequest struct {
 
 func (x *RecoverRequest) Reset() {
 	*x = RecoverRequest{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[19]
+	mi := &file_ringd_v1_admin_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1398,7 +1462,7 @@ func (x *RecoverRequest) String() string {
 func (*RecoverRequest) ProtoMessage() {}
 
 func (x *RecoverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[19]
+	mi := &file_ringd_v1_admin_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1411,7 +1475,7 @@ func (x *RecoverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverRequest.ProtoReflect.Descriptor instead.
 func (*RecoverRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{19}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RecoverRequest) GetAcceptDataLoss() bool {
@@ -1437,7 +1501,7 @@ type RecoverResponse struct {
 
 func (x *RecoverResponse) Reset() {
 	*x = RecoverResponse{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[20]
+	mi := &file_ringd_v1_admin_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1449,7 +1513,7 @@ func (x *RecoverResponse) String() string {
 func (*RecoverResponse) ProtoMessage() {}
 
 func (x *RecoverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[20]
+	mi := &file_ringd_v1_admin_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1462,7 +1526,7 @@ func (x *RecoverResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverResponse.ProtoReflect.Descriptor instead.
 func (*RecoverResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{20}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RecoverResponse) GetEpoch() *Epoch {
@@ -1504,7 +1568,7 @@ type SalvageRequest struct {
 
 func (x *SalvageRequest) Reset() {
 	*x = SalvageRequest{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[21]
+	mi := &file_ringd_v1_admin_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1516,7 +1580,7 @@ func (x *SalvageRequest) String() string {
 func (*SalvageRequest) ProtoMessage() {}
 
 func (x *SalvageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[21]
+	mi := &file_ringd_v1_admin_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1529,7 +1593,7 @@ func (x *SalvageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SalvageRequest.ProtoReflect.Descriptor instead.
 func (*SalvageRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{21}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *SalvageRequest) GetDirectory() string {
@@ -1567,7 +1631,7 @@ type SalvageProgress struct {
 
 func (x *SalvageProgress) Reset() {
 	*x = SalvageProgress{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[22]
+	mi := &file_ringd_v1_admin_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1579,7 +1643,7 @@ func (x *SalvageProgress) String() string {
 func (*SalvageProgress) ProtoMessage() {}
 
 func (x *SalvageProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[22]
+	mi := &file_ringd_v1_admin_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1592,7 +1656,7 @@ func (x *SalvageProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SalvageProgress.ProtoReflect.Descriptor instead.
 func (*SalvageProgress) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{22}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *SalvageProgress) GetMember() string {
@@ -1699,7 +1763,7 @@ type RingResponse_Partition struct {
 
 func (x *RingResponse_Partition) Reset() {
 	*x = RingResponse_Partition{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[23]
+	mi := &file_ringd_v1_admin_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1711,7 +1775,7 @@ func (x *RingResponse_Partition) String() string {
 func (*RingResponse_Partition) ProtoMessage() {}
 
 func (x *RingResponse_Partition) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[23]
+	mi := &file_ringd_v1_admin_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1724,7 +1788,7 @@ func (x *RingResponse_Partition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RingResponse_Partition.ProtoReflect.Descriptor instead.
 func (*RingResponse_Partition) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{5, 0}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{6, 0}
 }
 
 func (x *RingResponse_Partition) GetId() uint32 {
@@ -1758,7 +1822,7 @@ type InspectResponse_Dot struct {
 
 func (x *InspectResponse_Dot) Reset() {
 	*x = InspectResponse_Dot{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[24]
+	mi := &file_ringd_v1_admin_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1770,7 +1834,7 @@ func (x *InspectResponse_Dot) String() string {
 func (*InspectResponse_Dot) ProtoMessage() {}
 
 func (x *InspectResponse_Dot) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[24]
+	mi := &file_ringd_v1_admin_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1783,7 +1847,7 @@ func (x *InspectResponse_Dot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InspectResponse_Dot.ProtoReflect.Descriptor instead.
 func (*InspectResponse_Dot) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{18, 0}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{19, 0}
 }
 
 func (x *InspectResponse_Dot) GetActor() uint64 {
@@ -1816,7 +1880,7 @@ type InspectResponse_Copy struct {
 
 func (x *InspectResponse_Copy) Reset() {
 	*x = InspectResponse_Copy{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[25]
+	mi := &file_ringd_v1_admin_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1828,7 +1892,7 @@ func (x *InspectResponse_Copy) String() string {
 func (*InspectResponse_Copy) ProtoMessage() {}
 
 func (x *InspectResponse_Copy) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[25]
+	mi := &file_ringd_v1_admin_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1841,7 +1905,7 @@ func (x *InspectResponse_Copy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InspectResponse_Copy.ProtoReflect.Descriptor instead.
 func (*InspectResponse_Copy) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{18, 1}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{19, 1}
 }
 
 func (x *InspectResponse_Copy) GetMember() *Member {
@@ -1904,7 +1968,7 @@ type InspectResponse_Copy_Sibling struct {
 
 func (x *InspectResponse_Copy_Sibling) Reset() {
 	*x = InspectResponse_Copy_Sibling{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[26]
+	mi := &file_ringd_v1_admin_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1916,7 +1980,7 @@ func (x *InspectResponse_Copy_Sibling) String() string {
 func (*InspectResponse_Copy_Sibling) ProtoMessage() {}
 
 func (x *InspectResponse_Copy_Sibling) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[26]
+	mi := &file_ringd_v1_admin_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1929,7 +1993,7 @@ func (x *InspectResponse_Copy_Sibling) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InspectResponse_Copy_Sibling.ProtoReflect.Descriptor instead.
 func (*InspectResponse_Copy_Sibling) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{18, 1, 0}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{19, 1, 0}
 }
 
 func (x *InspectResponse_Copy_Sibling) GetDot() *InspectResponse_Dot {
@@ -1992,7 +2056,7 @@ var File_ringd_v1_admin_proto protoreflect.FileDescriptor
 
 const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\n" +
-	"\x14ringd/v1/admin.proto\x12\bringd.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x18ringd/v1/datatypes.proto\x1a\x19ringd/v1/membership.proto\x1a\x16ringd/v1/options.proto\x1a\x15ringd/v1/repair.proto\x1a\x13ringd/v1/rule.proto\x1a\x17ringd/v1/settings.proto\"\xf3\x04\n" +
+	"\x14ringd/v1/admin.proto\x12\bringd.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x18ringd/v1/datatypes.proto\x1a\x19ringd/v1/membership.proto\x1a\x16ringd/v1/options.proto\x1a\x15ringd/v1/repair.proto\x1a\x13ringd/v1/rule.proto\x1a\x17ringd/v1/settings.proto\"\x9d\x05\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12!\n" +
@@ -2014,12 +2078,18 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\x04raft\x18\r \x01(\tR\x04raft\x12\"\n" +
 	"\x04disk\x18\x0e \x01(\v2\x0e.ringd.v1.DiskR\x04disk\x12\x14\n" +
 	"\x05state\x18\x11 \x01(\tR\x05state\x12,\n" +
-	"\x12log_behind_seconds\x18\x12 \x01(\x04R\x10logBehindSeconds\"F\n" +
+	"\x12log_behind_seconds\x18\x12 \x01(\x04R\x10logBehindSeconds\x12(\n" +
+	"\x06memory\x18\x13 \x01(\v2\x10.ringd.v1.MemoryR\x06memory\"F\n" +
 	"\bLiveness\x12\x18\n" +
 	"\x14LIVENESS_UNSPECIFIED\x10\x00\x12\t\n" +
 	"\x05ALIVE\x10\x01\x12\v\n" +
 	"\aSUSPECT\x10\x02\x12\b\n" +
-	"\x04DEAD\x10\x03\"\xa6\x01\n" +
+	"\x04DEAD\x10\x03\"H\n" +
+	"\x06Memory\x12\x1d\n" +
+	"\n" +
+	"used_bytes\x18\x01 \x01(\x04R\tusedBytes\x12\x1f\n" +
+	"\vlimit_bytes\x18\x02 \x01(\x04R\n" +
+	"limitBytes\"\xa6\x01\n" +
 	"\x04Disk\x12\x1d\n" +
 	"\n" +
 	"free_bytes\x18\x01 \x01(\x04R\tfreeBytes\x12#\n" +
@@ -2226,155 +2296,157 @@ func file_ringd_v1_admin_proto_rawDescGZIP() []byte {
 }
 
 var file_ringd_v1_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_ringd_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
+var file_ringd_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
 var file_ringd_v1_admin_proto_goTypes = []any{
 	(Member_Liveness)(0),                 // 0: ringd.v1.Member.Liveness
 	(*Member)(nil),                       // 1: ringd.v1.Member
-	(*Disk)(nil),                         // 2: ringd.v1.Disk
-	(*StatusRequest)(nil),                // 3: ringd.v1.StatusRequest
-	(*StatusResponse)(nil),               // 4: ringd.v1.StatusResponse
-	(*RingRequest)(nil),                  // 5: ringd.v1.RingRequest
-	(*RingResponse)(nil),                 // 6: ringd.v1.RingResponse
-	(*MembersRequest)(nil),               // 7: ringd.v1.MembersRequest
-	(*MembersResponse)(nil),              // 8: ringd.v1.MembersResponse
-	(*BucketType)(nil),                   // 9: ringd.v1.BucketType
-	(*CreateBucketTypeRequest)(nil),      // 10: ringd.v1.CreateBucketTypeRequest
-	(*CreateBucketTypeResponse)(nil),     // 11: ringd.v1.CreateBucketTypeResponse
-	(*ListBucketTypesRequest)(nil),       // 12: ringd.v1.ListBucketTypesRequest
-	(*ListBucketTypesResponse)(nil),      // 13: ringd.v1.ListBucketTypesResponse
-	(*DescribeBucketTypeRequest)(nil),    // 14: ringd.v1.DescribeBucketTypeRequest
-	(*DescribeBucketTypeResponse)(nil),   // 15: ringd.v1.DescribeBucketTypeResponse
-	(*UpdateBucketTypeRequest)(nil),      // 16: ringd.v1.UpdateBucketTypeRequest
-	(*UpdateBucketTypeResponse)(nil),     // 17: ringd.v1.UpdateBucketTypeResponse
-	(*InspectRequest)(nil),               // 18: ringd.v1.InspectRequest
-	(*InspectResponse)(nil),              // 19: ringd.v1.InspectResponse
-	(*RecoverRequest)(nil),               // 20: ringd.v1.RecoverRequest
-	(*RecoverResponse)(nil),              // 21: ringd.v1.RecoverResponse
-	(*SalvageRequest)(nil),               // 22: ringd.v1.SalvageRequest
-	(*SalvageProgress)(nil),              // 23: ringd.v1.SalvageProgress
-	(*RingResponse_Partition)(nil),       // 24: ringd.v1.RingResponse.Partition
-	(*InspectResponse_Dot)(nil),          // 25: ringd.v1.InspectResponse.Dot
-	(*InspectResponse_Copy)(nil),         // 26: ringd.v1.InspectResponse.Copy
-	(*InspectResponse_Copy_Sibling)(nil), // 27: ringd.v1.InspectResponse.Copy.Sibling
-	nil,                                  // 28: ringd.v1.InspectResponse.Copy.Sibling.MetadataEntry
-	(*Epoch)(nil),                        // 29: ringd.v1.Epoch
-	(*Moves)(nil),                        // 30: ringd.v1.Moves
-	(*Key)(nil),                          // 31: ringd.v1.Key
-	(*Count)(nil),                        // 32: ringd.v1.Count
-	(*durationpb.Duration)(nil),          // 33: google.protobuf.Duration
-	(DataKind)(0),                        // 34: ringd.v1.DataKind
-	(*StageChangeRequest)(nil),           // 35: ringd.v1.StageChangeRequest
-	(*AbortRequest)(nil),                 // 36: ringd.v1.AbortRequest
-	(*PlanRequest)(nil),                  // 37: ringd.v1.PlanRequest
-	(*CommitRequest)(nil),                // 38: ringd.v1.CommitRequest
-	(*CancelRequest)(nil),                // 39: ringd.v1.CancelRequest
-	(*RemoveMemberRequest)(nil),          // 40: ringd.v1.RemoveMemberRequest
-	(*GetSettingsRequest)(nil),           // 41: ringd.v1.GetSettingsRequest
-	(*UpdateSettingsRequest)(nil),        // 42: ringd.v1.UpdateSettingsRequest
-	(*RepairRequest)(nil),                // 43: ringd.v1.RepairRequest
-	(*TransfersRequest)(nil),             // 44: ringd.v1.TransfersRequest
-	(*VerifyRequest)(nil),                // 45: ringd.v1.VerifyRequest
-	(*CheckTreesRequest)(nil),            // 46: ringd.v1.CheckTreesRequest
-	(*RepairIncompleteRequest)(nil),      // 47: ringd.v1.RepairIncompleteRequest
-	(*StageChangeResponse)(nil),          // 48: ringd.v1.StageChangeResponse
-	(*AbortResponse)(nil),                // 49: ringd.v1.AbortResponse
-	(*PlanResponse)(nil),                 // 50: ringd.v1.PlanResponse
-	(*CommitResponse)(nil),               // 51: ringd.v1.CommitResponse
-	(*CancelResponse)(nil),               // 52: ringd.v1.CancelResponse
-	(*RemoveMemberResponse)(nil),         // 53: ringd.v1.RemoveMemberResponse
-	(*GetSettingsResponse)(nil),          // 54: ringd.v1.GetSettingsResponse
-	(*UpdateSettingsResponse)(nil),       // 55: ringd.v1.UpdateSettingsResponse
-	(*RepairProgress)(nil),               // 56: ringd.v1.RepairProgress
-	(*TransfersResponse)(nil),            // 57: ringd.v1.TransfersResponse
-	(*VerifyProgress)(nil),               // 58: ringd.v1.VerifyProgress
-	(*CheckTreesProgress)(nil),           // 59: ringd.v1.CheckTreesProgress
-	(*RepairIncompleteProgress)(nil),     // 60: ringd.v1.RepairIncompleteProgress
+	(*Memory)(nil),                       // 2: ringd.v1.Memory
+	(*Disk)(nil),                         // 3: ringd.v1.Disk
+	(*StatusRequest)(nil),                // 4: ringd.v1.StatusRequest
+	(*StatusResponse)(nil),               // 5: ringd.v1.StatusResponse
+	(*RingRequest)(nil),                  // 6: ringd.v1.RingRequest
+	(*RingResponse)(nil),                 // 7: ringd.v1.RingResponse
+	(*MembersRequest)(nil),               // 8: ringd.v1.MembersRequest
+	(*MembersResponse)(nil),              // 9: ringd.v1.MembersResponse
+	(*BucketType)(nil),                   // 10: ringd.v1.BucketType
+	(*CreateBucketTypeRequest)(nil),      // 11: ringd.v1.CreateBucketTypeRequest
+	(*CreateBucketTypeResponse)(nil),     // 12: ringd.v1.CreateBucketTypeResponse
+	(*ListBucketTypesRequest)(nil),       // 13: ringd.v1.ListBucketTypesRequest
+	(*ListBucketTypesResponse)(nil),      // 14: ringd.v1.ListBucketTypesResponse
+	(*DescribeBucketTypeRequest)(nil),    // 15: ringd.v1.DescribeBucketTypeRequest
+	(*DescribeBucketTypeResponse)(nil),   // 16: ringd.v1.DescribeBucketTypeResponse
+	(*UpdateBucketTypeRequest)(nil),      // 17: ringd.v1.UpdateBucketTypeRequest
+	(*UpdateBucketTypeResponse)(nil),     // 18: ringd.v1.UpdateBucketTypeResponse
+	(*InspectRequest)(nil),               // 19: ringd.v1.InspectRequest
+	(*InspectResponse)(nil),              // 20: ringd.v1.InspectResponse
+	(*RecoverRequest)(nil),               // 21: ringd.v1.RecoverRequest
+	(*RecoverResponse)(nil),              // 22: ringd.v1.RecoverResponse
+	(*SalvageRequest)(nil),               // 23: ringd.v1.SalvageRequest
+	(*SalvageProgress)(nil),              // 24: ringd.v1.SalvageProgress
+	(*RingResponse_Partition)(nil),       // 25: ringd.v1.RingResponse.Partition
+	(*InspectResponse_Dot)(nil),          // 26: ringd.v1.InspectResponse.Dot
+	(*InspectResponse_Copy)(nil),         // 27: ringd.v1.InspectResponse.Copy
+	(*InspectResponse_Copy_Sibling)(nil), // 28: ringd.v1.InspectResponse.Copy.Sibling
+	nil,                                  // 29: ringd.v1.InspectResponse.Copy.Sibling.MetadataEntry
+	(*Epoch)(nil),                        // 30: ringd.v1.Epoch
+	(*Moves)(nil),                        // 31: ringd.v1.Moves
+	(*Key)(nil),                          // 32: ringd.v1.Key
+	(*Count)(nil),                        // 33: ringd.v1.Count
+	(*durationpb.Duration)(nil),          // 34: google.protobuf.Duration
+	(DataKind)(0),                        // 35: ringd.v1.DataKind
+	(*StageChangeRequest)(nil),           // 36: ringd.v1.StageChangeRequest
+	(*AbortRequest)(nil),                 // 37: ringd.v1.AbortRequest
+	(*PlanRequest)(nil),                  // 38: ringd.v1.PlanRequest
+	(*CommitRequest)(nil),                // 39: ringd.v1.CommitRequest
+	(*CancelRequest)(nil),                // 40: ringd.v1.CancelRequest
+	(*RemoveMemberRequest)(nil),          // 41: ringd.v1.RemoveMemberRequest
+	(*GetSettingsRequest)(nil),           // 42: ringd.v1.GetSettingsRequest
+	(*UpdateSettingsRequest)(nil),        // 43: ringd.v1.UpdateSettingsRequest
+	(*RepairRequest)(nil),                // 44: ringd.v1.RepairRequest
+	(*TransfersRequest)(nil),             // 45: ringd.v1.TransfersRequest
+	(*VerifyRequest)(nil),                // 46: ringd.v1.VerifyRequest
+	(*CheckTreesRequest)(nil),            // 47: ringd.v1.CheckTreesRequest
+	(*RepairIncompleteRequest)(nil),      // 48: ringd.v1.RepairIncompleteRequest
+	(*StageChangeResponse)(nil),          // 49: ringd.v1.StageChangeResponse
+	(*AbortResponse)(nil),                // 50: ringd.v1.AbortResponse
+	(*PlanResponse)(nil),                 // 51: ringd.v1.PlanResponse
+	(*CommitResponse)(nil),               // 52: ringd.v1.CommitResponse
+	(*CancelResponse)(nil),               // 53: ringd.v1.CancelResponse
+	(*RemoveMemberResponse)(nil),         // 54: ringd.v1.RemoveMemberResponse
+	(*GetSettingsResponse)(nil),          // 55: ringd.v1.GetSettingsResponse
+	(*UpdateSettingsResponse)(nil),       // 56: ringd.v1.UpdateSettingsResponse
+	(*RepairProgress)(nil),               // 57: ringd.v1.RepairProgress
+	(*TransfersResponse)(nil),            // 58: ringd.v1.TransfersResponse
+	(*VerifyProgress)(nil),               // 59: ringd.v1.VerifyProgress
+	(*CheckTreesProgress)(nil),           // 60: ringd.v1.CheckTreesProgress
+	(*RepairIncompleteProgress)(nil),     // 61: ringd.v1.RepairIncompleteProgress
 }
 var file_ringd_v1_admin_proto_depIdxs = []int32{
 	0,  // 0: ringd.v1.Member.liveness:type_name -> ringd.v1.Member.Liveness
-	2,  // 1: ringd.v1.Member.disk:type_name -> ringd.v1.Disk
-	1,  // 2: ringd.v1.StatusResponse.self:type_name -> ringd.v1.Member
-	29, // 3: ringd.v1.StatusResponse.epoch:type_name -> ringd.v1.Epoch
-	1,  // 4: ringd.v1.StatusResponse.members:type_name -> ringd.v1.Member
-	30, // 5: ringd.v1.StatusResponse.moves:type_name -> ringd.v1.Moves
-	31, // 6: ringd.v1.RingRequest.key:type_name -> ringd.v1.Key
-	29, // 7: ringd.v1.RingResponse.epoch:type_name -> ringd.v1.Epoch
-	1,  // 8: ringd.v1.RingResponse.members:type_name -> ringd.v1.Member
-	24, // 9: ringd.v1.RingResponse.rows:type_name -> ringd.v1.RingResponse.Partition
-	1,  // 10: ringd.v1.MembersResponse.members:type_name -> ringd.v1.Member
-	32, // 11: ringd.v1.BucketType.r:type_name -> ringd.v1.Count
-	32, // 12: ringd.v1.BucketType.w:type_name -> ringd.v1.Count
-	32, // 13: ringd.v1.BucketType.pr:type_name -> ringd.v1.Count
-	32, // 14: ringd.v1.BucketType.pw:type_name -> ringd.v1.Count
-	32, // 15: ringd.v1.BucketType.dw:type_name -> ringd.v1.Count
-	33, // 16: ringd.v1.BucketType.timeout:type_name -> google.protobuf.Duration
-	33, // 17: ringd.v1.BucketType.default_ttl:type_name -> google.protobuf.Duration
-	34, // 18: ringd.v1.BucketType.data:type_name -> ringd.v1.DataKind
-	9,  // 19: ringd.v1.CreateBucketTypeRequest.bucket_type:type_name -> ringd.v1.BucketType
-	9,  // 20: ringd.v1.CreateBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
-	9,  // 21: ringd.v1.ListBucketTypesResponse.bucket_types:type_name -> ringd.v1.BucketType
-	9,  // 22: ringd.v1.DescribeBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
-	9,  // 23: ringd.v1.UpdateBucketTypeRequest.bucket_type:type_name -> ringd.v1.BucketType
-	9,  // 24: ringd.v1.UpdateBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
-	31, // 25: ringd.v1.InspectRequest.key:type_name -> ringd.v1.Key
-	26, // 26: ringd.v1.InspectResponse.copies:type_name -> ringd.v1.InspectResponse.Copy
-	29, // 27: ringd.v1.RecoverResponse.epoch:type_name -> ringd.v1.Epoch
-	1,  // 28: ringd.v1.InspectResponse.Copy.member:type_name -> ringd.v1.Member
-	25, // 29: ringd.v1.InspectResponse.Copy.context:type_name -> ringd.v1.InspectResponse.Dot
-	27, // 30: ringd.v1.InspectResponse.Copy.siblings:type_name -> ringd.v1.InspectResponse.Copy.Sibling
-	25, // 31: ringd.v1.InspectResponse.Copy.Sibling.dot:type_name -> ringd.v1.InspectResponse.Dot
-	28, // 32: ringd.v1.InspectResponse.Copy.Sibling.metadata:type_name -> ringd.v1.InspectResponse.Copy.Sibling.MetadataEntry
-	3,  // 33: ringd.v1.Admin.Status:input_type -> ringd.v1.StatusRequest
-	5,  // 34: ringd.v1.Admin.Ring:input_type -> ringd.v1.RingRequest
-	7,  // 35: ringd.v1.Admin.Members:input_type -> ringd.v1.MembersRequest
-	35, // 36: ringd.v1.Admin.StageChange:input_type -> ringd.v1.StageChangeRequest
-	36, // 37: ringd.v1.Admin.Abort:input_type -> ringd.v1.AbortRequest
-	37, // 38: ringd.v1.Admin.Plan:input_type -> ringd.v1.PlanRequest
-	38, // 39: ringd.v1.Admin.Commit:input_type -> ringd.v1.CommitRequest
-	39, // 40: ringd.v1.Admin.Cancel:input_type -> ringd.v1.CancelRequest
-	40, // 41: ringd.v1.Admin.RemoveMember:input_type -> ringd.v1.RemoveMemberRequest
-	10, // 42: ringd.v1.Admin.CreateBucketType:input_type -> ringd.v1.CreateBucketTypeRequest
-	12, // 43: ringd.v1.Admin.ListBucketTypes:input_type -> ringd.v1.ListBucketTypesRequest
-	14, // 44: ringd.v1.Admin.DescribeBucketType:input_type -> ringd.v1.DescribeBucketTypeRequest
-	16, // 45: ringd.v1.Admin.UpdateBucketType:input_type -> ringd.v1.UpdateBucketTypeRequest
-	18, // 46: ringd.v1.Admin.Inspect:input_type -> ringd.v1.InspectRequest
-	41, // 47: ringd.v1.Admin.GetSettings:input_type -> ringd.v1.GetSettingsRequest
-	42, // 48: ringd.v1.Admin.UpdateSettings:input_type -> ringd.v1.UpdateSettingsRequest
-	43, // 49: ringd.v1.Admin.Repair:input_type -> ringd.v1.RepairRequest
-	44, // 50: ringd.v1.Admin.Transfers:input_type -> ringd.v1.TransfersRequest
-	45, // 51: ringd.v1.Admin.Verify:input_type -> ringd.v1.VerifyRequest
-	46, // 52: ringd.v1.Admin.CheckTrees:input_type -> ringd.v1.CheckTreesRequest
-	47, // 53: ringd.v1.Admin.RepairIncomplete:input_type -> ringd.v1.RepairIncompleteRequest
-	20, // 54: ringd.v1.Admin.Recover:input_type -> ringd.v1.RecoverRequest
-	22, // 55: ringd.v1.Admin.Salvage:input_type -> ringd.v1.SalvageRequest
-	4,  // 56: ringd.v1.Admin.Status:output_type -> ringd.v1.StatusResponse
-	6,  // 57: ringd.v1.Admin.Ring:output_type -> ringd.v1.RingResponse
-	8,  // 58: ringd.v1.Admin.Members:output_type -> ringd.v1.MembersResponse
-	48, // 59: ringd.v1.Admin.StageChange:output_type -> ringd.v1.StageChangeResponse
-	49, // 60: ringd.v1.Admin.Abort:output_type -> ringd.v1.AbortResponse
-	50, // 61: ringd.v1.Admin.Plan:output_type -> ringd.v1.PlanResponse
-	51, // 62: ringd.v1.Admin.Commit:output_type -> ringd.v1.CommitResponse
-	52, // 63: ringd.v1.Admin.Cancel:output_type -> ringd.v1.CancelResponse
-	53, // 64: ringd.v1.Admin.RemoveMember:output_type -> ringd.v1.RemoveMemberResponse
-	11, // 65: ringd.v1.Admin.CreateBucketType:output_type -> ringd.v1.CreateBucketTypeResponse
-	13, // 66: ringd.v1.Admin.ListBucketTypes:output_type -> ringd.v1.ListBucketTypesResponse
-	15, // 67: ringd.v1.Admin.DescribeBucketType:output_type -> ringd.v1.DescribeBucketTypeResponse
-	17, // 68: ringd.v1.Admin.UpdateBucketType:output_type -> ringd.v1.UpdateBucketTypeResponse
-	19, // 69: ringd.v1.Admin.Inspect:output_type -> ringd.v1.InspectResponse
-	54, // 70: ringd.v1.Admin.GetSettings:output_type -> ringd.v1.GetSettingsResponse
-	55, // 71: ringd.v1.Admin.UpdateSettings:output_type -> ringd.v1.UpdateSettingsResponse
-	56, // 72: ringd.v1.Admin.Repair:output_type -> ringd.v1.RepairProgress
-	57, // 73: ringd.v1.Admin.Transfers:output_type -> ringd.v1.TransfersResponse
-	58, // 74: ringd.v1.Admin.Verify:output_type -> ringd.v1.VerifyProgress
-	59, // 75: ringd.v1.Admin.CheckTrees:output_type -> ringd.v1.CheckTreesProgress
-	60, // 76: ringd.v1.Admin.RepairIncomplete:output_type -> ringd.v1.RepairIncompleteProgress
-	21, // 77: ringd.v1.Admin.Recover:output_type -> ringd.v1.RecoverResponse
-	23, // 78: ringd.v1.Admin.Salvage:output_type -> ringd.v1.SalvageProgress
-	56, // [56:79] is the sub-list for method output_type
-	33, // [33:56] is the sub-list for method input_type
-	33, // [33:33] is the sub-list for extension type_name
-	33, // [33:33] is the sub-list for extension extendee
-	0,  // [0:33] is the sub-list for field type_name
+	3,  // 1: ringd.v1.Member.disk:type_name -> ringd.v1.Disk
+	2,  // 2: ringd.v1.Member.memory:type_name -> ringd.v1.Memory
+	1,  // 3: ringd.v1.StatusResponse.self:type_name -> ringd.v1.Member
+	30, // 4: ringd.v1.StatusResponse.epoch:type_name -> ringd.v1.Epoch
+	1,  // 5: ringd.v1.StatusResponse.members:type_name -> ringd.v1.Member
+	31, // 6: ringd.v1.StatusResponse.moves:type_name -> ringd.v1.Moves
+	32, // 7: ringd.v1.RingRequest.key:type_name -> ringd.v1.Key
+	30, // 8: ringd.v1.RingResponse.epoch:type_name -> ringd.v1.Epoch
+	1,  // 9: ringd.v1.RingResponse.members:type_name -> ringd.v1.Member
+	25, // 10: ringd.v1.RingResponse.rows:type_name -> ringd.v1.RingResponse.Partition
+	1,  // 11: ringd.v1.MembersResponse.members:type_name -> ringd.v1.Member
+	33, // 12: ringd.v1.BucketType.r:type_name -> ringd.v1.Count
+	33, // 13: ringd.v1.BucketType.w:type_name -> ringd.v1.Count
+	33, // 14: ringd.v1.BucketType.pr:type_name -> ringd.v1.Count
+	33, // 15: ringd.v1.BucketType.pw:type_name -> ringd.v1.Count
+	33, // 16: ringd.v1.BucketType.dw:type_name -> ringd.v1.Count
+	34, // 17: ringd.v1.BucketType.timeout:type_name -> google.protobuf.Duration
+	34, // 18: ringd.v1.BucketType.default_ttl:type_name -> google.protobuf.Duration
+	35, // 19: ringd.v1.BucketType.data:type_name -> ringd.v1.DataKind
+	10, // 20: ringd.v1.CreateBucketTypeRequest.bucket_type:type_name -> ringd.v1.BucketType
+	10, // 21: ringd.v1.CreateBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
+	10, // 22: ringd.v1.ListBucketTypesResponse.bucket_types:type_name -> ringd.v1.BucketType
+	10, // 23: ringd.v1.DescribeBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
+	10, // 24: ringd.v1.UpdateBucketTypeRequest.bucket_type:type_name -> ringd.v1.BucketType
+	10, // 25: ringd.v1.UpdateBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
+	32, // 26: ringd.v1.InspectRequest.key:type_name -> ringd.v1.Key
+	27, // 27: ringd.v1.InspectResponse.copies:type_name -> ringd.v1.InspectResponse.Copy
+	30, // 28: ringd.v1.RecoverResponse.epoch:type_name -> ringd.v1.Epoch
+	1,  // 29: ringd.v1.InspectResponse.Copy.member:type_name -> ringd.v1.Member
+	26, // 30: ringd.v1.InspectResponse.Copy.context:type_name -> ringd.v1.InspectResponse.Dot
+	28, // 31: ringd.v1.InspectResponse.Copy.siblings:type_name -> ringd.v1.InspectResponse.Copy.Sibling
+	26, // 32: ringd.v1.InspectResponse.Copy.Sibling.dot:type_name -> ringd.v1.InspectResponse.Dot
+	29, // 33: ringd.v1.InspectResponse.Copy.Sibling.metadata:type_name -> ringd.v1.InspectResponse.Copy.Sibling.MetadataEntry
+	4,  // 34: ringd.v1.Admin.Status:input_type -> ringd.v1.StatusRequest
+	6,  // 35: ringd.v1.Admin.Ring:input_type -> ringd.v1.RingRequest
+	8,  // 36: ringd.v1.Admin.Members:input_type -> ringd.v1.MembersRequest
+	36, // 37: ringd.v1.Admin.StageChange:input_type -> ringd.v1.StageChangeRequest
+	37, // 38: ringd.v1.Admin.Abort:input_type -> ringd.v1.AbortRequest
+	38, // 39: ringd.v1.Admin.Plan:input_type -> ringd.v1.PlanRequest
+	39, // 40: ringd.v1.Admin.Commit:input_type -> ringd.v1.CommitRequest
+	40, // 41: ringd.v1.Admin.Cancel:input_type -> ringd.v1.CancelRequest
+	41, // 42: ringd.v1.Admin.RemoveMember:input_type -> ringd.v1.RemoveMemberRequest
+	11, // 43: ringd.v1.Admin.CreateBucketType:input_type -> ringd.v1.CreateBucketTypeRequest
+	13, // 44: ringd.v1.Admin.ListBucketTypes:input_type -> ringd.v1.ListBucketTypesRequest
+	15, // 45: ringd.v1.Admin.DescribeBucketType:input_type -> ringd.v1.DescribeBucketTypeRequest
+	17, // 46: ringd.v1.Admin.UpdateBucketType:input_type -> ringd.v1.UpdateBucketTypeRequest
+	19, // 47: ringd.v1.Admin.Inspect:input_type -> ringd.v1.InspectRequest
+	42, // 48: ringd.v1.Admin.GetSettings:input_type -> ringd.v1.GetSettingsRequest
+	43, // 49: ringd.v1.Admin.UpdateSettings:input_type -> ringd.v1.UpdateSettingsRequest
+	44, // 50: ringd.v1.Admin.Repair:input_type -> ringd.v1.RepairRequest
+	45, // 51: ringd.v1.Admin.Transfers:input_type -> ringd.v1.TransfersRequest
+	46, // 52: ringd.v1.Admin.Verify:input_type -> ringd.v1.VerifyRequest
+	47, // 53: ringd.v1.Admin.CheckTrees:input_type -> ringd.v1.CheckTreesRequest
+	48, // 54: ringd.v1.Admin.RepairIncomplete:input_type -> ringd.v1.RepairIncompleteRequest
+	21, // 55: ringd.v1.Admin.Recover:input_type -> ringd.v1.RecoverRequest
+	23, // 56: ringd.v1.Admin.Salvage:input_type -> ringd.v1.SalvageRequest
+	5,  // 57: ringd.v1.Admin.Status:output_type -> ringd.v1.StatusResponse
+	7,  // 58: ringd.v1.Admin.Ring:output_type -> ringd.v1.RingResponse
+	9,  // 59: ringd.v1.Admin.Members:output_type -> ringd.v1.MembersResponse
+	49, // 60: ringd.v1.Admin.StageChange:output_type -> ringd.v1.StageChangeResponse
+	50, // 61: ringd.v1.Admin.Abort:output_type -> ringd.v1.AbortResponse
+	51, // 62: ringd.v1.Admin.Plan:output_type -> ringd.v1.PlanResponse
+	52, // 63: ringd.v1.Admin.Commit:output_type -> ringd.v1.CommitResponse
+	53, // 64: ringd.v1.Admin.Cancel:output_type -> ringd.v1.CancelResponse
+	54, // 65: ringd.v1.Admin.RemoveMember:output_type -> ringd.v1.RemoveMemberResponse
+	12, // 66: ringd.v1.Admin.CreateBucketType:output_type -> ringd.v1.CreateBucketTypeResponse
+	14, // 67: ringd.v1.Admin.ListBucketTypes:output_type -> ringd.v1.ListBucketTypesResponse
+	16, // 68: ringd.v1.Admin.DescribeBucketType:output_type -> ringd.v1.DescribeBucketTypeResponse
+	18, // 69: ringd.v1.Admin.UpdateBucketType:output_type -> ringd.v1.UpdateBucketTypeResponse
+	20, // 70: ringd.v1.Admin.Inspect:output_type -> ringd.v1.InspectResponse
+	55, // 71: ringd.v1.Admin.GetSettings:output_type -> ringd.v1.GetSettingsResponse
+	56, // 72: ringd.v1.Admin.UpdateSettings:output_type -> ringd.v1.UpdateSettingsResponse
+	57, // 73: ringd.v1.Admin.Repair:output_type -> ringd.v1.RepairProgress
+	58, // 74: ringd.v1.Admin.Transfers:output_type -> ringd.v1.TransfersResponse
+	59, // 75: ringd.v1.Admin.Verify:output_type -> ringd.v1.VerifyProgress
+	60, // 76: ringd.v1.Admin.CheckTrees:output_type -> ringd.v1.CheckTreesProgress
+	61, // 77: ringd.v1.Admin.RepairIncomplete:output_type -> ringd.v1.RepairIncompleteProgress
+	22, // 78: ringd.v1.Admin.Recover:output_type -> ringd.v1.RecoverResponse
+	24, // 79: ringd.v1.Admin.Salvage:output_type -> ringd.v1.SalvageProgress
+	57, // [57:80] is the sub-list for method output_type
+	34, // [34:57] is the sub-list for method input_type
+	34, // [34:34] is the sub-list for extension type_name
+	34, // [34:34] is the sub-list for extension extendee
+	0,  // [0:34] is the sub-list for field type_name
 }
 
 func init() { file_ringd_v1_admin_proto_init() }
@@ -2388,15 +2460,15 @@ func file_ringd_v1_admin_proto_init() {
 	file_ringd_v1_repair_proto_init()
 	file_ringd_v1_rule_proto_init()
 	file_ringd_v1_settings_proto_init()
-	file_ringd_v1_admin_proto_msgTypes[4].OneofWrappers = []any{}
-	file_ringd_v1_admin_proto_msgTypes[8].OneofWrappers = []any{}
+	file_ringd_v1_admin_proto_msgTypes[5].OneofWrappers = []any{}
+	file_ringd_v1_admin_proto_msgTypes[9].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_ringd_v1_admin_proto_rawDesc), len(file_ringd_v1_admin_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   28,
+			NumMessages:   29,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -2,6 +2,7 @@ package command
 
 import (
 	"context"
+	"fmt"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -51,9 +52,10 @@ func (a *app) printMembers(all []*ringdv1.Member) {
 		rows = append(rows, []string{
 			printing.Name(m.GetName()), m.GetGrpcAddress(), liveness(m.GetLiveness()), m.GetState(), raftRole(m), m.GetZone(),
 			number(m.GetWeight()), number(m.GetSlots()), number(m.GetFirstSlots()), number(m.GetWireVersion()), diskFree(m.GetDisk()),
+			memoryUsed(m.GetMemory()),
 		})
 	}
-	printing.Table(a.Out, []string{"name", "address", "liveness", "state", "raft", "zone", "weight>", "slots>", "first slots>", "wire>", "disk free>"}, rows)
+	printing.Table(a.Out, []string{"name", "address", "liveness", "state", "raft", "zone", "weight>", "slots>", "first slots>", "wire>", "disk free>", "memory>"}, rows)
 }
 
 // raftRole returns the role of a member in the log, and whether the member is behind.
@@ -65,6 +67,14 @@ func raftRole(m *ringdv1.Member) string {
 }
 
 func number(n uint32) string { return strconv.FormatUint(uint64(n), 10) }
+
+// memoryUsed returns how much of its memory a member uses. It is not known for members that were not asked.
+func memoryUsed(m *ringdv1.Memory) string {
+	if m.GetUsedBytes() == 0 {
+		return "?"
+	}
+	return fmt.Sprintf("%d of %d MiB", m.GetUsedBytes()>>20, m.GetLimitBytes()>>20)
+}
 
 // diskFree returns how much room is left on a member's disk. It is not known for members that were not asked.
 func diskFree(d *ringdv1.Disk) string {

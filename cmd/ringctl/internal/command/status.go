@@ -24,7 +24,7 @@ leader that agrees on changes, the version of the protocol between members ("wir
 that all of them speak, every member with its state and its slots (how many copies
 of partitions it holds) and first slots (for how many it is asked first), moves
 under way, and warnings that a person should see. The other members that are up are
-asked for their disks and warnings, too.
+asked for their disks, memory and warnings, too.
 
 Slots are a share of partitions times replicas, first slots a share of
 partitions. Members without slots take requests and pass them on. States are "new"
@@ -72,7 +72,7 @@ func askOthers(ctx context.Context, c *client.Client, s *ringdv1.StatusResponse)
 	for i, m := range s.GetMembers() {
 		switch {
 		case m.GetId() == s.GetSelf().GetId():
-			m.Disk = s.GetSelf().GetDisk()
+			m.Disk, m.Memory = s.GetSelf().GetDisk(), s.GetSelf().GetMemory()
 		case m.GetLiveness() == ringdv1.Member_ALIVE: // of others there is a warning
 			asked.Go(func() { others[i], errs[i] = c.AdminOf(m.GetId()).Status(ctx, &ringdv1.StatusRequest{}) })
 		}
@@ -85,7 +85,7 @@ func askOthers(ctx context.Context, c *client.Client, s *ringdv1.StatusResponse)
 		if others[i] == nil {
 			continue
 		}
-		m.Disk = others[i].GetSelf().GetDisk()
+		m.Disk, m.Memory = others[i].GetSelf().GetDisk(), others[i].GetSelf().GetMemory()
 		for _, w := range others[i].GetWarnings() {
 			if !slices.Contains(s.Warnings, w) {
 				s.Warnings = append(s.Warnings, fmt.Sprintf("%s says: %s", m.GetName(), w))

@@ -3,6 +3,8 @@ package main
 import (
 	"errors"
 	"strconv"
+
+	"github.com/ringd/ringd/internal/bytesize"
 )
 
 // wholeNumber is a flag with a decimal number. A pflag int would read 010 as eight.
@@ -23,3 +25,22 @@ func (n *wholeNumber) String() string { return strconv.Itoa(int(*n)) }
 
 // Type implements pflag.Value.
 func (n *wholeNumber) Type() string { return "int" }
+
+// size is a flag with a number of bytes, with or without a unit.
+type size int64
+
+// Set implements pflag.Value.
+func (n *size) Set(text string) error {
+	i, err := bytesize.Parse(text)
+	if err != nil {
+		return errors.New("use " + forms[n.Type()])
+	}
+	*n = size(i)
+	return nil
+}
+
+// String implements pflag.Value.
+func (n *size) String() string { return bytesize.Format(int64(*n)) }
+
+// Type implements pflag.Value.
+func (n *size) Type() string { return "size" }

@@ -1,0 +1,7 @@
+//go:build cgo
+
+package memory
+
+// storeIsOffHeap says whether Pebble gets its block cache and memtables from the C allocator. Go's garbage collector
+// does not count that memory.
+const storeIsOffHeap = true
