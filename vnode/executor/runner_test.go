@@ -237,7 +237,7 @@ func TestBusyExecutorMissesNoEvent(t *testing.T) {
 
 // TestExecutorsShareTheCache writes more than the cache holds, and counts the records that are read without the disk.
 func TestExecutorsShareTheCache(t *testing.T) {
-	const records, cached, valueBytes = 48, 16, 4000
+	const records, cached, valueBytes = 192, 64, 4000
 	withPool(t, func(c *executor.Config) {
 		c.Executors, c.CacheBytes, c.Vnode.InlineBytes = 4, cached*(valueBytes+500), valueBytes
 	}, func(b *bench) {
