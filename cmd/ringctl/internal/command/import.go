@@ -91,7 +91,7 @@ expired, failed, resumed, bytes, seconds, per_second, complete, failures.`,
 	cmd.MarkFlagsMutuallyExclusive("all", "bucket")
 	f.write.define(cmd)
 	flags.BoolVar(&f.overwrite, "overwrite", false, "replace what a key has, instead of adding a sibling")
-	flags.IntVar(&f.workers, "workers", importing.DefaultWorkers, "keys to store at once; more are faster, but slow down other clients")
+	flags.IntVar(&f.workers, "workers", importing.DefaultWorkers, "most keys to store at once; above 64 only while the cluster answers quickly")
 	flags.DurationVar(&f.retryFor, "retry-for", patience.DefaultRetryFor, "how long to try each line while members are away")
 	flags.StringVar(&f.state, "state", "", "file that records how far the import came (default: FILE"+journalSuffix+"; none for stdin)")
 	flags.BoolVar(&f.fromStart, "from-start", false, "ignore the progress of an earlier import")

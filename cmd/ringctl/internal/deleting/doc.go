@@ -15,7 +15,7 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
 )
 
-// DefaultWorkers is how many keys are deleted at the same time by default. It is the same as for imports.
+// DefaultWorkers is how many keys are deleted at the same time by default.
 const DefaultWorkers = 64
 
 // Config configures a deletion.

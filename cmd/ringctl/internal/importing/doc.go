@@ -36,8 +36,8 @@ const (
 	failuresShownMax = 20
 )
 
-// DefaultWorkers is how many keys are on their way at once. With so many, keys share frames and syncs almost as well
-// as in batches.
+// DefaultWorkers is how many keys are on their way at once, at most. With so many, keys share frames and syncs almost
+// as well as in batches.
 const DefaultWorkers = 1024
 
 // Item is a line, an object, or a file of a directory.

@@ -104,12 +104,13 @@ func Run(ctx context.Context, s *Source, config Config) Report {
 		r.mu.report.Resumed = config.Journal.Through() - int64(len(config.Journal.state.Failed))
 	}
 	items := make(chan Item)
+	window := newWindow(config.Cluster.Workers)
 	var workers sync.WaitGroup
 	for range config.Cluster.Workers {
 		workers.Go(func() {
 			for item := range items {
 				for more := true; more; item, more = r.order.next(item.Entry.ID()) {
-					r.item(item)
+					window.do(func() { r.item(item) })
 				}
 			}
 		})
