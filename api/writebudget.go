@@ -34,10 +34,10 @@ type writeBudget struct {
 	reserved atomic.Int64
 }
 
-// reserve counts the bytes of a write until release. It returns an error if that would exceed the limit, unless there
-// is no other write.
+// reserve counts the bytes of a write until release. It returns an error if the limit was reached before. So a write
+// that is larger than the limit gets its turn, too.
 func (b *writeBudget) reserve(bytes int) error {
-	if n := b.reserved.Add(int64(bytes)); n > b.most && n != int64(bytes) {
+	if n := b.reserved.Add(int64(bytes)); bytes > 0 && n-int64(bytes) >= b.most {
 		b.release(bytes)
 		return b.refusal
 	}

@@ -68,6 +68,20 @@ func TestWritesHaveRoom(t *testing.T) {
 	})
 }
 
+// A write above the limit does not have to be alone, and keeps out only other writes.
+func TestWriteAboveTheLimit(t *testing.T) {
+	kv := NewKV(nil, admitAll{})
+	kv.LimitWriteBytes(100)
+	for _, step := range []struct {
+		bytes   int
+		refused bool
+	}{{99, false}, {500, false}, {0, false}, {1, true}} {
+		if err := kv.writing.reserve(step.bytes); (err != nil) != step.refused {
+			t.Errorf("%d bytes: %v", step.bytes, err)
+		}
+	}
+}
+
 // A write that is refused because its stream is full releases its bytes.
 func TestRefusedWritesLeaveTheirRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

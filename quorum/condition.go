@@ -40,8 +40,8 @@ func (p *Put) stepPreRead(now time.Time, e replica.Event, fx *Effects) {
 		return
 	}
 	if w.Delete && !found.Object.Live() && found.Object.Context.Dominates(w.Context.Dots()) && p.preRead.repair.got >= p.view.Quorums.W {
-		// There is no value to delete, and W owners know that. If the client knew of a write that these owners don't, that
-		// write could still be on its way as a hint, and would need a tombstone.
+		// There is no value to delete, and W owners know that. These owners also know every write in the client's context.
+		// A write that they lacked could still arrive as a hint, and would need a tombstone.
 		p.finish(fx, Result{Context: found.Context})
 		fx.Finished = true
 		return

@@ -23,7 +23,7 @@ func defineFlags(flags *pflag.FlagSet, c *member.Config) {
 	flags.StringVar(&c.Gossip, "gossip", "", "address for gossip, TCP and UDP (default: --listen's host, its port plus 1)")
 	flags.StringVar(&c.GossipKey, "gossip-key", "", "base64 of 16, 24 or 32 bytes that encrypt gossip until the key is rotated; the same for all members; not needed with TLS")
 	flags.StringVar(&c.HTTP, "http", "", "address for health, metrics and profiles (default: --listen's host, its port plus 2)")
-	flags.Var((*size)(&c.Memory), "memory", "memory that this member may use, such as 4GiB (default: a quarter of the machine's, or half of the cgroup's limit if that is less)")
+	flags.Var((*size)(&c.Memory), "memory", "memory that this member may use, such as 4GiB; at least 512MiB (default: a quarter of the machine's, or half of the cgroup's limit if that is less)")
 	flags.Var((*wholeNumber)(&c.ClientsMax), "clients-max", "most connections that clients may have; fewer if the process may open only few files (ulimit -n)")
 	flags.Var((*wholeNumber)(&c.ClientsPerAddress), "clients-per-address", "most connections that clients may have from one IP address of another host (default: half of all)")
 	flags.StringVar(&c.TLS.Dir, "tls-dir", "", "directory with ca.crt, tls.crt and tls.key: switches TLS on; changed files are used without a restart")

@@ -54,7 +54,8 @@ func New(c Config) *Machine {
 // Event is what Step takes: a Look, a Done, a Noticed, a Compare or a CheckTree.
 type Event interface{ event() }
 
-// Look makes the machine search for work that is due. The caller sends one several times a second.
+// Look makes the machine search for work that is due. The caller sends one soon after other events, and at least
+// once a second.
 type Look struct {
 	State *state.State
 	// Up reports whether another member can be reached, as far as this member knows.

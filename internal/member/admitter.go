@@ -206,6 +206,7 @@ func (a *admitter) awaitRequests(ctx context.Context) bool {
 	if !a.load().Idle() || a.full.Load() {
 		return false
 	}
+	a.stats.delay.Set(0) // no request waits
 	select {
 	case <-a.arrived:
 	case <-ctx.Done():

@@ -74,7 +74,7 @@ func OfMachine() Machine {
 }
 
 // Default returns the memory of a member whose operator has named none. It is a quarter of the machine's memory, or
-// half of the cgroup's limit if that is less. The operating system needs the rest to cache the store's files.
+// half of the cgroup's limit if that is less, but at least Min. The operating system needs the rest to cache the store's files.
 func (m Machine) Default() int64 {
 	total := int64(1 << 30)
 	if m.Physical > 0 {
@@ -91,6 +91,8 @@ func (m Machine) Check(total int64) error {
 	switch {
 	case total < Min:
 		return fmt.Errorf("use at least %s", bytesize.Format(Min))
+	case total == Min:
+		return nil // A member with little data fits into a smaller machine.
 	case m.Cgroup > 0 && total > m.Cgroup:
 		return fmt.Errorf("the cgroup of this process allows only %d MiB", m.Cgroup>>20)
 	case m.Physical > 0 && total > m.Physical:

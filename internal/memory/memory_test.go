@@ -30,9 +30,10 @@ func TestDefault(t *testing.T) {
 		{Physical: 16 * gib, Cgroup: 12 * gib}: 4 * gib,
 		{Physical: 512 * mib}:                  Min,
 		{Cgroup: 3 * gib / 2}:                  768 * mib,
+		{Cgroup: 300 * mib}:                    Min,
 		{}:                                     gib,
 	} {
-		if got := m.Default(); got != want {
+		if got := m.Default(); got != want || m.Check(got) != nil {
 			t.Errorf("%+v: %d MiB, want %d", m, got/mib, want/mib)
 		}
 	}

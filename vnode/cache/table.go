@@ -38,7 +38,7 @@ const (
 )
 
 func newTable(bytesMax int) table {
-	room := min(bytesMax-bytesMax/6, tableBytesMax) // a sixth is enough for the index of the smallest records
+	room := int(min(int64(bytesMax-bytesMax/6), tableBytesMax)) // a sixth is enough for the index of the smallest records
 	t := table{chunkBytes: min(room/4/alignment*alignment, chunkBytesMax), index: make(map[uint32]position)}
 	if t.chunkBytes > 0 {
 		t.chunksMax = room / t.chunkBytes
