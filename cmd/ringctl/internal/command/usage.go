@@ -20,7 +20,8 @@ func (a *app) flagError(cmd *cobra.Command, err error) error {
 	if unknown.GetSpecifiedName() == "password" { // the advice below would repeat the password
 		return errors.New("no flag takes a password, since others can read command lines: use a password file, or let ringctl ask")
 	}
-	if cmd.HasSubCommands() && cmd.Flags().NArg() > 0 {
+	_, _, takesArguments := strings.Cut(cmd.Use, " ")
+	if cmd.HasSubCommands() && !takesArguments && cmd.Flags().NArg() > 0 {
 		return unknownCommand(cmd, cmd.Flags().Arg(0))
 	}
 	typed := "-" + unknown.GetSpecifiedShortnames()
@@ -28,7 +29,7 @@ func (a *app) flagError(cmd *cobra.Command, err error) error {
 		typed = "--" + unknown.GetSpecifiedName()
 		err = withSimilar(err, similarFlags(cmd, unknown.GetSpecifiedName()))
 	}
-	if _, _, takesArguments := strings.Cut(cmd.Use, " "); !takesArguments {
+	if !takesArguments {
 		return err
 	}
 	return fmt.Errorf("%w; if %s is a value, put -- before it, after all flags%s", err, typed, a.withDashes(cmd, typed))

@@ -22,6 +22,8 @@ func TestTypedWrong(t *testing.T) {
 		{"set memebrs carts alice", "the most similar is members"},
 		{"get carts alice --sibing 1", "the most similar is --sibling"},
 		{"set carts alice milk", `unknown command "carts" for "ringctl set": use one of add, clear, contains, members, remove, size`},
+		{"backup bk --bucket p", "unknown flag: --bucket"},
+		{"backup bk --ful", "unknown flag: --ful: the most similar is --full"},
 		{"ls carts", "the most similar is keys;"},
 		{"status --json", `unknown flag: --json; see "ringctl status --help"`},
 		{"get carts", `accepts 2 arg(s), received 1: use "ringctl get BUCKET KEY"`},
