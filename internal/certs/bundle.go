@@ -133,7 +133,7 @@ func firstEnd(path []*x509.Certificate) time.Time {
 // b.until.
 func (b *Bundle) checkOwn(name string) error {
 	if b.roots == nil || len(b.chain) == 0 {
-		return fmt.Errorf("a member needs three files: the CA (%s), its certificate (%s) and its key (%s)", CAFile, CertFile, KeyFile)
+		return fmt.Errorf("a member needs three files: the CA (%s), its certificate (%s) and its key (%s); %s", CAFile, CertFile, KeyFile, b.files.lacking())
 	}
 	var err error
 	b.until, err = b.ValidUntil(b.chain, x509.ExtKeyUsageClientAuth)

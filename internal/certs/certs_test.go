@@ -69,6 +69,19 @@ func TestWhoPassesAsAMember(t *testing.T) {
 	}
 }
 
+func TestMissingFilesOfAMemberAreNamed(t *testing.T) {
+	store := must(CreateStore(t.TempDir(), CALifetime))
+	own := dirWith(t, must(store.CA.Member([]string{"n1"}, nil, Lifetime)), store.CA.Cert)
+	for says, files := range map[string]Files{
+		store.Dir + " has neither tls.crt nor tls.key": {Dir: store.Dir},
+		"the certificate and the key are not given":    {CA: filepath.Join(own, CAFile)},
+		"the CA is not given":                          {Cert: filepath.Join(own, CertFile), Key: filepath.Join(own, KeyFile)},
+	} {
+		_, err := OpenMember(files, "n1", nil)
+		wantError(t, err, says)
+	}
+}
+
 func TestIntermediateCA(t *testing.T) {
 	newCA := func(parent *CA, name string) *CA {
 		return &CA{must(issue(parent, time.Hour, &x509.Certificate{Subject: pkix.Name{CommonName: name}, IsCA: true}))}

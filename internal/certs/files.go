@@ -55,6 +55,17 @@ func (f Files) resolve() (Files, error) {
 	return f, nil
 }
 
+// lacking says which of a member's files the resolved f lacks.
+func (f Files) lacking() string {
+	switch {
+	case f.CA == "":
+		return "the CA is not given"
+	case f.Dir == "":
+		return "the certificate and the key are not given"
+	}
+	return fmt.Sprintf(`%s has neither %s nor %s: "ringctl cert member NAME" writes all three into members/NAME in the CA's directory`, f.Dir, CertFile, KeyFile)
+}
+
 func missing(path string) bool {
 	_, err := os.Lstat(path)
 	return errors.Is(err, fs.ErrNotExist)
