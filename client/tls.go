@@ -81,6 +81,10 @@ func (h handshaker) explain(err error) error {
 	if !ok || alert.Op != "remote error" {
 		return err
 	}
+	// Package tls does not export the type of a received alert.
+	if strings.Contains(alert.Err.Error(), "no application protocol") {
+		return h.refuse("this is not a member's gRPC port, but probably its HTTP port (%v)", alert.Err)
+	}
 	own := h.bundle.Certificate()
 	if own == nil {
 		return h.refuse("the member refused the handshake (%v): its log says why", alert.Err)

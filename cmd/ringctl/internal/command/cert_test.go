@@ -2,6 +2,8 @@ package command
 
 import (
 	"encoding/json"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -61,10 +63,26 @@ func TestCertTypedWrong(t *testing.T) {
 	s, dir := start(t), t.TempDir()
 	s.fails(exit.NotFound, "ringctl cert ca", "cert", "client", "alice", "--dir", dir)
 	s.ok("cert", "ca", "--dir", dir)
+	if out := s.ok("cert", "retire-ca", "--dir", dir); !strings.Contains(out, "no old CA to retire") {
+		t.Errorf("retire-ca without rotate-ca:\n%s", out)
+	}
+	s.ok("cert", "rotate-ca", "--dir", dir)
+	if out := s.ok("cert", "retire-ca", "--dir", dir); !strings.Contains(out, "refuse certificates of the old CA") {
+		t.Errorf("retire-ca after rotate-ca:\n%s", out)
+	}
 	s.fails(exit.Usage, "without a port", "cert", "member", "n1", "10.0.0.1:7600", "--dir", dir)
 	s.fails(exit.Usage, "names no member", "cert", "member", "*.example.com", "--dir", dir)
 	s.fails(exit.Usage, "from 1 to", "cert", "client", "alice", "--days", "0", "--dir", dir)
 	s.fails(exit.Failed, "name of a directory", "cert", "client", "../alice", "--dir", dir)
 	s.fails(exit.Failed, "has the key of a CA", "cert", "client", "alice", "--out", dir, "--dir", dir)
 	s.fails(exit.Failed, "has no certificate", "cert", "show", filepath.Join(dir, "ca.key"))
+}
+
+func TestHTTPPortIsNotBlamedOnTheCertificate(t *testing.T) {
+	s, dir := start(t), t.TempDir()
+	s.ok("cert", "ca", "--dir", dir)
+	s.ok("cert", "client", "shop", "--dir", dir)
+	server := httptest.NewTLSServer(http.NotFoundHandler())
+	defer server.Close()
+	s.fails(exit.Denied, "not a member's gRPC port", "status", "--addr", server.Listener.Addr().String(), "--tls-dir", filepath.Join(dir, "clients", "shop"))
 }

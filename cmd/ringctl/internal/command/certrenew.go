@@ -16,8 +16,9 @@ only one, repeat the command that issued it.`,
 		Example: `  ringctl cert renew`,
 	}
 	lifetime := daysFlag(cmd, certs.Lifetime)
-	return c.changing(cmd, "Copy the new files over the old ones. Members use them without a restart.",
-		func(s *certs.Store) error { return s.Renew(*lifetime) })
+	return c.changing(cmd, func(s *certs.Store) (string, error) {
+		return "Copy the new files over the old ones. Members use them without a restart.", s.Renew(*lifetime)
+	})
 }
 
 func (c *certCommands) rotateCA() *cobra.Command {
@@ -35,8 +36,9 @@ The key of the old CA is kept as ca-SERIAL.key.`,
 		Example: `  ringctl cert rotate-ca`,
 	}
 	lifetime := daysFlag(cmd, certs.CALifetime)
-	return c.changing(cmd, "Copy ca.crt to all members and clients. Next: ringctl cert renew",
-		func(s *certs.Store) error { return s.Rotate(*lifetime) })
+	return c.changing(cmd, func(s *certs.Store) (string, error) {
+		return "Copy ca.crt to all members and clients. Next: ringctl cert renew", s.Rotate(*lifetime)
+	})
 }
 
 func (c *certCommands) retireCA() *cobra.Command {
@@ -47,18 +49,25 @@ func (c *certCommands) retireCA() *cobra.Command {
 certificate there is from an older CA. See "ringctl cert rotate-ca --help".`,
 		Example: `  ringctl cert retire-ca`,
 	}
-	return c.changing(cmd, "Copy ca.crt to all members and clients. They then refuse certificates of the old CA.", (*certs.Store).Retire)
+	return c.changing(cmd, func(s *certs.Store) (string, error) {
+		next := "Copy ca.crt to all members and clients. They then refuse certificates of the old CA."
+		if len(s.Trusted) == 1 {
+			next = "There is no old CA to retire. To replace the CA, begin with: ringctl cert rotate-ca"
+		}
+		return next, s.Retire()
+	})
 }
 
 // changing completes cmd as a command that changes the store, shows it, and says what to do next.
-func (c *certCommands) changing(cmd *cobra.Command, next string, change func(*certs.Store) error) *cobra.Command {
+func (c *certCommands) changing(cmd *cobra.Command, change func(*certs.Store) (next string, err error)) *cobra.Command {
 	cmd.Args = cobra.NoArgs
 	cmd.RunE = func(*cobra.Command, []string) error {
 		store, err := c.open()
 		if err != nil {
 			return err
 		}
-		if err := change(store); err != nil {
+		next, err := change(store)
+		if err != nil {
 			return err
 		}
 		return c.print(next, c.dir)
