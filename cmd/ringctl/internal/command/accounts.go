@@ -2,6 +2,7 @@ package command
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -30,12 +31,37 @@ func (a *app) accountsEnable() *cobra.Command {
 		Short: "Require every client to log in",
 		Long: `enable switches accounts on, for all members and at once. Before that, create an
 administrator, and give all clients their users and grants. It is refused unless
-every member can enforce accounts.`,
+every member can enforce accounts. Afterwards it warns if your own login fails.`,
 		Example: `  ringctl accounts enable`,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return changeAccounts(a, cmd, ringdv1.AccountsClient.EnableAccounts, &ringdv1.EnableAccountsRequest{}, "accounts are on: every client has to log in")
+			return a.withClient(cmd, func(ctx context.Context, c *client.Client) error {
+				r, err := c.Accounts().EnableAccounts(ctx, &ringdv1.EnableAccountsRequest{})
+				if err != nil {
+					return err
+				}
+				defer a.checkOwnLogin(ctx, c)
+				if a.json() {
+					return printing.Proto(a.Out, r)
+				}
+				_, err = fmt.Fprintln(a.Out, "accounts are on: every client has to log in")
+				return err
+			})
 		},
+	}
+}
+
+// checkOwnLogin warns if switching accounts on has locked the caller out. The login can't be checked earlier,
+// because members ignore logins while accounts are off.
+func (a *app) checkOwnLogin(ctx context.Context, c *client.Client) {
+	_, err := c.Accounts().WhoAmI(ctx, &ringdv1.WhoAmIRequest{})
+	if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Code == client.CodeDenied {
+		fmt.Fprintf(a.Err, `warning: your own login is refused from now on: %s
+Log in as an administrator. If you can't, set a password with a member's certificate ("A lost password" in docs/accounts.md):
+  ringctl --addr HOST:7600 --tls-dir MEMBERS-TLS-DIR user password NAME
+`, refusal.Message)
+	} else if err != nil {
+		a.printNote(fmt.Sprintf(`your own login could not be checked (%v): try "ringctl whoami"`, err))
 	}
 }
 

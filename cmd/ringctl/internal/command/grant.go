@@ -46,7 +46,8 @@ prefix is of the type "default", unless --bucket-type names another.`,
 			if f.role != "" {
 				return changeAccounts(a, cmd, ringdv1.AccountsClient.GrantRole, &ringdv1.GrantRoleRequest{User: f.user, Role: f.role}, done)
 			}
-			return changeAccounts(a, cmd, ringdv1.AccountsClient.Grant, &ringdv1.GrantRequest{User: f.user, Role: f.ofRole, Actions: g.actions, Range: g.on}, done)
+			request := &ringdv1.GrantRequest{User: f.user, Role: f.ofRole, Actions: g.actions, Range: g.on}
+			return f.withRoleHint(changeAccounts(a, cmd, ringdv1.AccountsClient.Grant, request, done))
 		},
 	})
 }
@@ -71,7 +72,8 @@ exactly as it was granted. A wider grant or a role may still allow the same acti
 			if f.role != "" {
 				return changeAccounts(a, cmd, ringdv1.AccountsClient.RevokeRole, &ringdv1.RevokeRoleRequest{User: f.user, Role: f.role}, done)
 			}
-			return changeAccounts(a, cmd, ringdv1.AccountsClient.Revoke, &ringdv1.RevokeRequest{User: f.user, Role: f.ofRole, Actions: g.actions, Range: g.on}, done)
+			request := &ringdv1.RevokeRequest{User: f.user, Role: f.ofRole, Actions: g.actions, Range: g.on}
+			return f.withRoleHint(changeAccounts(a, cmd, ringdv1.AccountsClient.Revoke, request, done))
 		},
 	})
 }
@@ -161,6 +163,16 @@ func (f *grantFlags) readRange() (*ringdv1.Range, error) {
 		return &ringdv1.Range{}, nil
 	}
 	return &ringdv1.Range{BucketType: cmp.Or(f.bucketType, "default"), Bucket: []byte(bucket), Prefix: f.prefix != ""}, nil
+}
+
+// withRoleHint names the flag for roles if err says that the user does not exist.
+func (f *grantFlags) withRoleHint(err error) error {
+	e := exit.Of(err)
+	if e == nil || e.Code != exit.NotFound || !strings.Contains(e.Message, "there is no user") {
+		return err
+	}
+	e.Hint = fmt.Sprintf("for a role, use --%s-role", f.preposition)
+	return e
 }
 
 // describe says what is granted or revoked, and for whom.

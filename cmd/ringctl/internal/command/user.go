@@ -178,6 +178,9 @@ func (f *newPasswordFlags) read(a *app, cmd *cobra.Command, user string) (string
 	}
 	// Log in first, so that nobody types a new password twice and then learns that the login is wrong.
 	if err := a.withClient(cmd, func(context.Context, *client.Client) error { return nil }); err != nil {
+		if e := exit.Of(err); a.login.flags.Changed("password-file") && (e.Code == exit.Denied || e.Code == exit.Usage) {
+			return "", exit.New(e.Code, "--password-file is for your own login: give the new password with --new-password-file", "%v", e)
+		}
 		return "", err
 	}
 	const hint = "use --new-password-file or --no-password"

@@ -43,6 +43,7 @@ type Cluster struct {
 	servers   []*grpc.Server
 	// membership is read where mu is held, too.
 	membership atomic.Pointer[Membership]
+	accountsOn atomic.Bool
 	mu         struct {
 		sync.Mutex
 		hook    Hook
@@ -71,7 +72,7 @@ type Cluster struct {
 type name struct{ bucketType, bucket, key string }
 
 // New starts members on ports of their own, and stops them with the test.
-func New(t testing.TB, members int) *Cluster {
+func New(t testing.TB, members int, options ...grpc.ServerOption) *Cluster {
 	t.Helper()
 	c := &Cluster{PageKeys: 3}
 	c.mu.objects = make(map[name]*object)
@@ -89,9 +90,11 @@ func New(t testing.TB, members int) *Cluster {
 		c.addresses = append(c.addresses, l.Addr().String())
 	}
 	for i, l := range listeners {
-		s := grpc.NewServer(grpc.MaxRecvMsgSize(64 << 20))
+		s := grpc.NewServer(append(options, grpc.MaxRecvMsgSize(64<<20), grpc.UnaryInterceptor(c.checkLogin))...)
 		ringdv1.RegisterKVServer(s, &kv{c: c})
 		ringdv1.RegisterAdminServer(s, &admin{c: c, self: i})
+		ringdv1.RegisterAccountsServer(s, &accounts{c: c})
+		ringdv1.RegisterRecordsServer(s, &records{c: c})
 		c.servers = append(c.servers, s)
 		var served sync.WaitGroup
 		served.Go(func() {

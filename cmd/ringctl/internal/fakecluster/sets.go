@@ -1,6 +1,7 @@
 package fakecluster
 
 import (
+	"context"
 	"slices"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -33,4 +34,26 @@ func (c *Cluster) fetchLocked(r *ringdv1.FetchRequest) *ringdv1.PipelineResponse
 		out.Count, out.Entries = uint64(len(out.Entries)), nil
 	}
 	return &ringdv1.PipelineResponse{Response: &ringdv1.PipelineResponse_Fetch{Fetch: out}}
+}
+
+// records serves ringd.v1.Records. It knows only the sets, and has them all in partition 0.
+type records struct {
+	ringdv1.UnimplementedRecordsServer
+	c *Cluster
+}
+
+func (s *records) Scan(_ context.Context, r *ringdv1.ScanRequest) (*ringdv1.ScanResponse, error) {
+	s.c.mu.Lock()
+	defer s.c.mu.Unlock()
+	out := new(ringdv1.ScanResponse)
+	for at, elements := range s.c.mu.sets {
+		if r.Partition != 0 || r.BucketType != at.bucketType || len(r.Bucket) > 0 && string(r.Bucket) != at.bucket {
+			continue
+		}
+		key := &ringdv1.Key{BucketType: at.bucketType, Bucket: []byte(at.bucket), Key: []byte(at.key)}
+		for _, e := range elements {
+			out.Records = append(out.Records, &ringdv1.Record{Key: key, Entry: &ringdv1.Entry{Value: &ringdv1.Entry_Element{Element: []byte(e)}}})
+		}
+	}
+	return out, nil
 }
