@@ -3,6 +3,7 @@ package backupfile
 import (
 	"cmp"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -68,4 +69,27 @@ func choose(dir string, all bool, number int) ([]string, error) {
 func HasUnfinished(dir string) bool {
 	_, err := os.Stat(filepath.Join(dir, unfinishedName))
 	return err == nil
+}
+
+// HasBackups reports whether dir is a directory with a complete backup.
+func HasBackups(dir string) bool {
+	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
+		return false
+	}
+	files, _ := list(dir)
+	return len(files) > 0
+}
+
+// IsBackup reports whether path is a regular file that begins like a backup. It does not read from pipes.
+func IsBackup(path string) bool {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
+		return false
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	head, _ := io.ReadAll(io.LimitReader(f, int64(len(magicPrefix))))
+	return string(head) == magicPrefix
 }

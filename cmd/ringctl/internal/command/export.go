@@ -13,6 +13,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/cmd/ringctl/internal/backupfile"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exporting"
 	"github.com/ringd/ringd/cmd/ringctl/internal/patience"
@@ -98,6 +99,8 @@ func (a *app) runExport(cmd *cobra.Command, f exportFlags, path string) error {
 		return exit.Usagef("--bucket is empty: it has at least 1 byte")
 	case f.resume && path == "-":
 		return exit.Usagef("--resume needs FILE: what was written to stdout can't be gone on with")
+	case path != "-" && backupfile.IsBackup(path):
+		return exit.New(exit.Precondition, "export to another file", "%s is a backup, which the export would overwrite", path)
 	}
 	ctx := cmd.Context()
 	c, err := a.connect(ctx)
@@ -144,7 +147,14 @@ func (a *app) runExport(cmd *cobra.Command, f exportFlags, path string) error {
 	}
 	report := exporting.Run(ctx, out, config)
 	config.Progress.Close()
-	return a.reportExport(summary, f.bucket, report, out.Resumable())
+	if !f.all && report.Stopped == nil && report.Counts == (exporting.Counts{}) {
+		a.printNote(fmt.Sprintf("bucket %q of type %s has no keys: check --bucket and --bucket-type", f.bucket, bucketType.GetName()))
+	}
+	unit := "keys"
+	if scan != nil {
+		unit = "lines" // an object of a data type takes a line for each element or field
+	}
+	return a.reportExport(summary, f.bucket, unit, report, out.Resumable())
 }
 
 // exportScan describes an export of a data type, or of all buckets. An empty f.bucketType stands for all types.
@@ -185,16 +195,18 @@ type outcome struct {
 // seconds returns d in seconds, rounded to three decimals. More would be noise.
 func seconds(d time.Duration) float64 { return math.Round(d.Seconds()*1000) / 1000 }
 
-func (a *app) reportExport(w io.Writer, bucket string, r exporting.Report, resumable bool) error {
+func (a *app) reportExport(w io.Writer, bucket, unit string, r exporting.Report, resumable bool) error {
 	for _, f := range r.Failures {
 		fmt.Fprintf(a.Err, "key %s: %s\n", printing.Short(f.Key), patience.Reason(f.Err))
 	}
-	if err := a.printExport(w, bucket, r); err != nil {
+	if err := a.printExport(w, bucket, unit, r); err != nil {
 		return err
 	}
 	again := "export again"
 	if resumable {
 		again = "--resume goes on with it"
+	} else if errors.Is(r.Stopped, client.ErrDenied) {
+		again = "" // the refusal names what is missing
 	}
 	switch {
 	case errors.Is(r.Stopped, exporting.ErrInterrupted):
@@ -221,7 +233,7 @@ func missing(r exporting.Report) string {
 	return strings.Join(names, ", ")
 }
 
-func (a *app) printExport(w io.Writer, bucket string, r exporting.Report) error {
+func (a *app) printExport(w io.Writer, bucket, unit string, r exporting.Report) error {
 	rate := float64(r.Keys-r.Resumed) / max(r.Elapsed.Seconds(), 0.001)
 	if a.json() {
 		out := outcome{
@@ -240,7 +252,7 @@ func (a *app) printExport(w io.Writer, bucket string, r exporting.Report) error 
 	if r.Resumed > 0 {
 		more += fmt.Sprintf(", %d of them written before", r.Resumed)
 	}
-	_, err := fmt.Fprintf(w, "%d keys from %s, %d failed%s; %s in %.1f s, %.0f/s\n",
-		r.Keys, bucketText(bucket), r.Failed, more, progress.Bytes(r.Bytes), r.Elapsed.Seconds(), rate)
+	_, err := fmt.Fprintf(w, "%d %s from %s, %d failed%s; %s in %.1f s, %.0f/s\n",
+		r.Keys, unit, bucketText(bucket), r.Failed, more, progress.Bytes(r.Bytes), r.Elapsed.Seconds(), rate)
 	return err
 }

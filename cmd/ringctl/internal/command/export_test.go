@@ -71,3 +71,22 @@ func TestExportLeavesOutDeletionsBesideValues(t *testing.T) {
 		t.Errorf("exported %s", got)
 	}
 }
+
+func TestExportSaysWhatItFound(t *testing.T) {
+	s := start(t)
+	s.cluster.SetElements("s", "k", "a", "b", "c")
+	s.ok("put", "b", "k", "v")
+	const note = "of type default has no keys: check --bucket and --bucket-type"
+	for flag, says := range map[string]string{"--bucket=b": "1 keys from b", "--bucket=none": note, "--all": "3 lines from all buckets"} {
+		code, _, errOut := s.run("export", flag)
+		if code != exit.OK || !strings.Contains(errOut, says) || says != note && strings.Contains(errOut, "note:") {
+			t.Errorf("export %s: exit code %d, want %q\n%s", flag, code, says, errOut)
+		}
+	}
+	s.cluster.SetHook(func(*ringdv1.PipelineRequest) *ringdv1.ErrorDetail {
+		return fakecluster.Refuse(codes.PermissionDenied, "no grant")
+	})
+	if code, _, errOut := s.run("export", "--bucket", "b"); code != exit.Denied || strings.Contains(errOut, "export again") {
+		t.Errorf("a denied export: exit code %d\n%s", code, errOut)
+	}
+}

@@ -14,6 +14,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/cmd/ringctl/internal/backupfile"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/importing"
 	"github.com/ringd/ringd/cmd/ringctl/internal/patience"
@@ -103,6 +104,9 @@ expired, failed, resumed, bytes, seconds, per_second, complete, failures.`,
 func (a *app) runImport(cmd *cobra.Command, f importFlags, path string) error {
 	if err := checkWorkers(f.workers, f.retryFor); err != nil {
 		return err
+	}
+	if path != "-" && (backupfile.IsBackup(path) || backupfile.HasBackups(path)) {
+		return exit.New(exit.Failed, `use "ringctl restore"`, "%s holds a backup, which import can't read", path)
 	}
 	if f.bucket == "" && !f.all {
 		var err error

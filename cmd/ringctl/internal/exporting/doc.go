@@ -43,7 +43,8 @@ type Config struct {
 
 // Counts are the totals of an export, including the earlier runs that it resumes.
 type Counts struct {
-	// Keys is how many keys were written, and Bytes the size of their values.
+	// Keys is how many lines were written: one for each key, or for each entry of a data type. Bytes is the size of
+	// their values.
 	Keys  int64 `json:"keys"`
 	Bytes int64 `json:"bytes"`
 	// Gone is how many keys were deleted after they were listed and before they were read.
