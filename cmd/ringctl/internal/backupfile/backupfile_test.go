@@ -62,7 +62,8 @@ func verify(t *testing.T, s *Sources, path string) error {
 	if err := s.Open(t.Context(), path); err != nil {
 		return err
 	}
-	return s.Verify()
+	err := s.Verify(t.Context())
+	return errors.Join(append(s.Faults, err)...)
 }
 
 func verifyBytes(t *testing.T, b []byte) error {

@@ -1,6 +1,7 @@
 package backupfile
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -124,25 +125,45 @@ func (m *Merged) checkEnd() error {
 	return nil
 }
 
-// Verify reads all records of each chain among the sources.
-func (s *Sources) Verify() error {
-	done := make(map[*Backup]bool)
+// Verify reads all records of each chain among the sources. It moves the backups that can't be restored from Backups to
+// Faults. An error says that it could not check all backups.
+func (s *Sources) Verify(ctx context.Context) error {
+	s.dropWithoutBase()
+	intact := make(map[*Backup]bool)
 	for _, last := range slices.Backward(s.Backups) {
-		if done[last] {
+		if intact[last] {
 			continue
 		}
 		chain, err := s.Chain(last.Number)
 		if err != nil {
 			return err
 		}
-		if err := chain.readAll(); err != nil {
+		switch err := chain.readAll(); {
+		case err == nil:
+			for _, b := range chain {
+				intact[b] = true
+			}
+		case ctx.Err() != nil || chain.IsStreamed():
 			return err
-		}
-		for _, b := range chain {
-			done[b] = true
+		default:
+			s.Faults = append(s.Faults, fmt.Errorf("%s can't be restored: %w", last.Name, err))
 		}
 	}
+	s.Backups = slices.DeleteFunc(s.Backups, func(b *Backup) bool { return !intact[b] })
 	return nil
+}
+
+// dropWithoutBase moves the backups that lack an earlier one from Backups to Faults.
+func (s *Sources) dropWithoutBase() {
+	var kept []*Backup
+	for _, b := range s.Backups {
+		if b.Base == "" || slices.ContainsFunc(kept, func(base *Backup) bool { return base.ID == b.Base }) {
+			kept = append(kept, b)
+		} else {
+			s.Faults = append(s.Faults, fmt.Errorf("%s depends on backup %d, which is missing, belongs to another series or can't be restored", b.Name, b.Number-1))
+		}
+	}
+	s.Backups = kept
 }
 
 func (c Chain) readAll() error {

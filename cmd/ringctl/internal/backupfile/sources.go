@@ -18,12 +18,14 @@ type Sources struct {
 	// to verify them first.
 	Stream bool
 	// All opens all backups of a directory. Otherwise only those are opened that the backup Number needs, or the
-	// newest if Number is 0.
+	// newest if Number is 0. With All, Open adds a damaged file to Faults, and goes on.
 	All    bool
 	Number int
 
 	// Backups are sorted by their numbers, and no number comes twice.
 	Backups []*Backup
+	// Faults has an error for each backup that can't be restored. Such a backup is not among Backups.
+	Faults []error
 	// BytesRead shows the progress.
 	BytesRead atomic.Int64
 
@@ -89,6 +91,10 @@ func (s *Sources) openFile(ctx context.Context, name string, f *os.File, size in
 		r, err := readAt(start, size-start)
 		if err == nil {
 			err = r.skipToEnd()
+		}
+		if err != nil && s.All && ctx.Err() == nil {
+			s.Faults = append(s.Faults, fmt.Errorf("%s: %w", b.Name, err))
+			return nil
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", b.Name, err)

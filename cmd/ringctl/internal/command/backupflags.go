@@ -61,7 +61,7 @@ func (a *app) openBackups(ctx context.Context, s *backupfile.Sources, f sourceFl
 	if err := s.Open(ctx, paths...); err != nil || !s.All {
 		return err
 	}
-	return s.Verify()
+	return s.Verify(ctx)
 }
 
 // recordMeter shows the progress of a backup or a restore. Its owner has to call Close.

@@ -2,11 +2,13 @@ package command
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/backupfile"
+	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
 )
@@ -18,9 +20,10 @@ func (a *app) backupVerify() *cobra.Command {
 		Short: "Check backups, and list them",
 		Long: `verify reads backups to their ends. It checks the checksums, the records, and that
 the earlier backups which each one needs are there. It needs no cluster. The exit
-code is 1 if a backup is damaged, cut off, or lacks an earlier one.
+code is 1 if a backup is damaged, cut off, or lacks an earlier one. Such backups are
+named on stderr, and the list has only those that can be restored.
 
-With "-o json" the outcome is an object with the list "backups".`,
+With "-o json" the outcome is an object with the lists "backups" and "faults".`,
 		Example: `  ringctl backup verify /var/backups/ringd
   cat monday.ringbackup tuesday.ringbackup | ringctl backup verify -`,
 		Args: cobra.MinimumNArgs(1),
@@ -31,7 +34,7 @@ With "-o json" the outcome is an object with the list "backups".`,
 				return withAdvice(cmd.Context(), err, "")
 			}
 			a.noteUnfinished(paths)
-			return a.printBackups(sources.Backups)
+			return a.reportBackups(&sources)
 		},
 	}
 	f.define(cmd)
@@ -65,8 +68,28 @@ func summarizeBackup(b *backupfile.Backup) backupSummary {
 	}
 }
 
-func (a *app) printBackups(backups []*backupfile.Backup) error {
-	var summaries []backupSummary
+// reportBackups lists the backups that can be restored, and names the others. It returns an error if there are others.
+func (a *app) reportBackups(s *backupfile.Sources) error {
+	if len(s.Backups) == 0 && len(s.Faults) == 1 {
+		return s.Faults[0]
+	}
+	faults := []string{}
+	for _, err := range s.Faults {
+		faults = append(faults, err.Error())
+	}
+	if err := a.printBackups(s.Backups, faults); err != nil || len(faults) == 0 {
+		return err
+	}
+	fmt.Fprintln(a.Err, strings.Join(faults, "\n"))
+	hint := ""
+	if len(s.Backups) > 0 {
+		hint = `"ringctl restore DIR --number N" restores one of those that are listed`
+	}
+	return exit.New(exit.Failed, hint, "%d of %d backups can't be restored", len(faults), len(faults)+len(s.Backups))
+}
+
+func (a *app) printBackups(backups []*backupfile.Backup, faults []string) error {
+	summaries := []backupSummary{}
 	var rows [][]string
 	for _, b := range backups {
 		s := summarizeBackup(b)
@@ -76,9 +99,12 @@ func (a *app) printBackups(backups []*backupfile.Backup) error {
 		})
 	}
 	if a.json() {
-		return printing.JSON(a.Out, map[string]any{"backups": summaries})
+		return printing.JSON(a.Out, map[string]any{"backups": summaries, "faults": faults})
 	}
 	printing.Table(a.Out, []string{"NUMBER", "KIND", "STARTED", "RECORDS", "CHANGED", "DELETED", "SIZE", "FILE"}, rows)
+	if len(faults) > 0 {
+		return nil
+	}
 	_, err := fmt.Fprintln(a.Out, "all are intact")
 	return err
 }
