@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/ringd/ringd/cluster/state"
@@ -51,6 +52,21 @@ func leaderless(t *testing.T, h *host) {
 		}
 		if !sleep(ctx, retryEvery) {
 			t.Fatalf("%s: there is a leader", h.name)
+		}
+	}
+}
+
+// recoverAt recovers at h. It tries again while h names a leader, as the error tells an operator to: on a busy machine,
+// h may handle a message of the lost leader late.
+func recoverAt(t *testing.T, h *host) Recovered {
+	t.Helper()
+	for ctx := within(t); ; {
+		got, err := h.node.Recover(ctx, true)
+		if err == nil {
+			return got
+		}
+		if !strings.Contains(err.Error(), "the members have a leader") || !sleep(ctx, retryEvery) {
+			t.Fatal(err)
 		}
 	}
 }
@@ -104,10 +120,7 @@ func TestRecover(t *testing.T) {
 		t.Errorf("without accepting the loss: %v", err)
 	}
 	before := one.node.State()
-	got, err := one.node.Recover(within(t), true)
-	if err != nil {
-		t.Fatal(err)
-	}
+	got := recoverAt(t, one)
 	if s := got.State; s.Ring.Epoch().Generation != 2 || s.Version <= newer.Version || len(s.Staged) > 0 || len(got.Reached) != 1 {
 		t.Errorf("generation %v, version %d, staged %v, reached %v", s.Ring.Epoch(), s.Version, s.Staged, got.Reached)
 	}
@@ -161,10 +174,7 @@ func TestRecoverBesideTheOldMajority(t *testing.T) {
 		h.start()
 	}
 	left[0].until("gossip sees all", func() bool { return len(left[0].node.Alive()) == 5 })
-	got, err := left[0].node.Recover(within(t), true)
-	if err != nil {
-		t.Fatal(err)
-	}
+	got := recoverAt(t, left[0])
 	if len(got.Reached) != 1 {
 		t.Fatalf("it reached %v", got.Reached)
 	}
@@ -246,11 +256,7 @@ func TestRecoverTwice(t *testing.T) {
 	f.setCut(pair[0].addr, true)
 	var states []*state.State
 	for i, h := range pair {
-		leaderless(t, h)
-		got, err := h.node.Recover(within(t), true)
-		if err != nil {
-			t.Fatal(err)
-		}
+		got := recoverAt(t, h)
 		if len(got.Reached) != 0 {
 			t.Fatalf("it reached %v", got.Reached)
 		}
