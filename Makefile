@@ -80,7 +80,7 @@ dist: ## archives, packages and the image's contents in dist/, from a commit (CO
 	$(GO) run -C deploy ./release $(RELEASE)
 
 test: ## the tests that don't take long; some need root, to cut networks and to mount file systems
-	$(GO) test -short $(PARALLEL) ./...
+	$(GO) test -short -p 4 $(PARALLEL) ./...
 
 test-all: ## all tests, those of packages with goroutines under the race detector
 	$(GO) test $(LONG) $(RACE_FREE); plain=$$?; \
