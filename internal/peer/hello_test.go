@@ -223,7 +223,9 @@ func TestMalformedFramesEndTheStream(t *testing.T) {
 func TestHelloThatDoesNotCome(t *testing.T) {
 	var n network
 	b := startMember(t, &n, 2, echo{}, func(c *Config) { c.DialTimeout = 20 * time.Millisecond })
-	conn, err := b.config.connTo(ring.MemberID{}, b.addr)
+	dialer := b.config
+	dialer.DialTimeout = patience
+	conn, err := dialer.connTo(ring.MemberID{}, b.addr)
 	if err != nil {
 		t.Fatal(err)
 	}
