@@ -57,10 +57,13 @@ func mustCommit(t *testing.T, h *host) {
 	}
 }
 
-// owned has members that all vote, of which the first three own all slots.
+// owned has members that all vote, of which the first three own all slots. The first one leads.
 func owned(t *testing.T, f *fakeNet, n int) []*host {
 	t.Helper()
 	hosts := newCluster(t, f, n)
+	// On a busy machine, an election may have ended the founder's lead.
+	leader := slices.Index(hosts, leaderOf(t, hosts))
+	hosts[0], hosts[leader] = hosts[leader], hosts[0]
 	s := hosts[0].node.State()
 	c := state.CommitPlan{Epoch: s.Ring.Epoch(), Revision: s.Revision}
 	for range s.Ring.Partitions() {
