@@ -69,8 +69,10 @@ func (s *SlotStatus) Admit(r *Role, from ring.MemberID, m replica.Message) Admis
 // admitsWithoutSlot reports whether a vnode that owns no slot handles a message.
 func (s *SlotStatus) admitsWithoutSlot(r *Role, from ring.MemberID, m replica.Message) bool {
 	if !r.Gets {
-		// A former owner compares its data with the owners before it drops the data.
-		return from == r.Self && compares(m)
+		// A former owner compares its data with the owners before it drops the data. It takes no objects. They could
+		// come from an exchange that it began as an owner, and would stay for ever if they arrived after the drop.
+		_, isTransfer := m.(replica.Transfer)
+		return from == r.Self && compares(m) && !isTransfer
 	}
 	if s.arrival != r.Move.Number {
 		return false

@@ -24,7 +24,7 @@ var (
 )
 
 // regressions are seeds that found something once. What that was, the log tells.
-var regressions = []uint64{3125, 3443, 10024, 50000312, 93000302, 1798188501002485, 1798188501002559, 1798203000000386}
+var regressions = []uint64{3125, 3443, 10024, 50000312, 93000302, 1798188501002485, 1798188501002559, 1798203000000386, 1798225401003576}
 
 // wanted are states that every thousand runs get into; those of the first list, a
 // few runs do.
