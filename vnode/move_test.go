@@ -141,6 +141,7 @@ func TestLeftoversAreDropped(t *testing.T) {
 	b.noticed(vnode.NoticeDropped, 1)
 	for range 2 {
 		b.refuses(replica.KindAborted, replica.AddSeen{Life: life})
+		b.refuses(replica.KindNotOwner, transferOf(0, replicated("late", "v", foreign(1)))) // of an exchange from before the move
 		b.answers(replica.Leftovers{}, replica.LeftoversAnswer{})
 		b.answers(replica.Status{}, replica.StatusAnswer{Life: b.status().Life})
 		b.shows(hinted{get("k")}, "[hint]")
