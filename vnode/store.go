@@ -125,6 +125,9 @@ func (p *partition) transfer(from ring.MemberID, m replica.Transfer) error {
 			return err
 		}
 	}
+	if err := p.checkNoSurplus(m.Items); err != nil {
+		return err
+	}
 	isNew, err := p.hasNothingAmong(m.Items)
 	if err != nil {
 		return err

@@ -21,6 +21,19 @@ func (p *partition) surplusTypes() []string {
 	})
 }
 
+// checkNoSurplus returns an error if one of the items would be surplus here. Such an item may come from an exchange
+// that began when the member had an earlier slot. If it arrived after the surplus was dropped, nothing would remove it.
+func (p *partition) checkNoSurplus(items []replica.Item) error {
+	surplus := p.surplusTypes()
+	for _, item := range items {
+		if slices.Contains(surplus, item.Key.Type) {
+			return replica.Errorf(replica.KindNotOwner, "the slot that member %v has of partition %d holds no keys of bucket type %q",
+				p.x.config.Self, p.id, item.Key.Type)
+		}
+	}
+	return nil
+}
+
 // surplus answers whether the vnode has keys that its slot does not hold.
 func (p *partition) surplus() error {
 	var answer replica.SurplusAnswer
