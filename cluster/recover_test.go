@@ -25,7 +25,7 @@ func allOwned(t *testing.T, f *fakeNet, n int) []*host {
 	return hosts
 }
 
-// mustFollow waits until h takes part in the log of s.
+// mustFollow waits until h takes part in the log of s, and has no other log.
 func mustFollow(t *testing.T, h *host, s *state.State) {
 	t.Helper()
 	h.until("it has the state of the recovery", func() bool { return h.node.State().Log() == s.Log() })
@@ -37,10 +37,10 @@ func mustFollow(t *testing.T, h *host, s *state.State) {
 			t.Fatalf("%s: the log that was recovered has no leader", h.name)
 		}
 	}
-	logs, err := filepath.Glob(filepath.Join(h.path, raftDir+"*"))
-	if err != nil || !slices.Equal(logs, []string{filepath.Join(h.path, logDir(s.Log()))}) {
-		t.Errorf("%s has the logs %v, %v", h.name, logs, err)
-	}
+	h.until("it has removed its other logs", func() bool {
+		logs, err := filepath.Glob(filepath.Join(h.path, raftDir+"*"))
+		return err == nil && slices.Equal(logs, []string{filepath.Join(h.path, logDir(s.Log()))})
+	})
 }
 
 // leaderless waits until h knows of no leader.

@@ -28,7 +28,6 @@ func TestGatewayIsAsked(t *testing.T) {
 	commitAll(t, front, nil)
 	until(t, "the owners are known", func() bool { return members[0].State().Ring.HasOwners() })
 	self, to := members[0].dir.ID(), front.dir.ID()
-	until(t, "it is connected", func() bool { return members[0].coord.Up(to) })
 	k := replica.Key{Type: "default", Bucket: "b", Key: "k"}
 	for _, m := range []replica.Message{
 		replica.Read{Key: k, Full: true},
@@ -36,12 +35,16 @@ func TestGatewayIsAsked(t *testing.T) {
 		replica.Forward{Write: replica.Write{Key: k, Value: []byte("v"), Request: [16]byte{1}}},
 		replica.Forward{Write: replica.Write{Key: k, Value: []byte("v"), Request: [16]byte{2}, Options: replica.Options{Sloppy: replica.Off}}},
 	} {
-		done := make(chan replica.Event, 1)
-		members[0].coord.ask(replica.Envelope{
-			From: self, To: to, Epoch: front.State().Ring.Epoch(), Partition: ring.PartitionID(0),
-			Deadline: time.Now().Add(answerWithin), Message: m,
-		}, 1, func(e replica.Event) { done <- e })
-		a, _ := (<-done).(replica.Answer)
+		var a replica.Answer
+		until(t, "the message is not lost", func() bool { // streams are opened anew once a member's start is counted
+			done := make(chan replica.Event, 1)
+			members[0].coord.ask(replica.Envelope{
+				From: self, To: to, Epoch: front.State().Ring.Epoch(), Partition: ring.PartitionID(0),
+				Deadline: time.Now().Add(answerWithin), Message: m,
+			}, 1, func(e replica.Event) { done <- e })
+			a, _ = (<-done).(replica.Answer)
+			return a.Message != nil
+		})
 		if f, ok := a.Message.(replica.Failure); !ok || f.Err.Kind != replica.KindNotOwner {
 			t.Errorf("%T is answered with %+v", m, a.Message)
 		}
