@@ -55,6 +55,11 @@ RACE_FREE := $(addprefix $(MODULE)/,ring causal replica sortkey crdt vnode quoru
 
 RACED = $$($(GO) list ./... | grep -vxF $(addprefix -e ,$(RACE_FREE)))
 
+# Under the race detector, each seed of the store's crash test takes most of a minute. So "test-all"
+# runs one of them with it, and all of them without it.
+STORE := $(MODULE)/storage/pebblestore
+STORE_SEEDS := TestCrashAtEverySync/seed_[1-9]
+
 # Tests of real processes mostly wait for them, so more run at once than there are cores.
 PARALLEL := -parallel 8
 LONG := $(PARALLEL) -timeout 20m
@@ -83,8 +88,8 @@ test: ## the tests that don't take long; some need root, to cut networks and to 
 	$(GO) test -short -p 4 $(PARALLEL) ./...
 
 test-all: ## all tests, those of packages with goroutines under the race detector
-	$(GO) test $(LONG) $(RACE_FREE); plain=$$?; \
-	CGO_ENABLED=1 $(GO) test -race $(LONG) $(RACED) && exit $$plain
+	$(GO) test $(LONG) $(RACE_FREE) $(STORE); plain=$$?; \
+	CGO_ENABLED=1 $(GO) test -race $(LONG) -skip '$(STORE_SEEDS)' $(RACED) && exit $$plain
 
 race: ## all tests of the packages with goroutines, under the race detector
 	CGO_ENABLED=1 $(GO) test -race $(LONG) $(RACED)

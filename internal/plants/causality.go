@@ -16,7 +16,7 @@ var causality = []Plant{
 	return true, p.save(s, after, encoded)
 `,
 		}},
-		Simulated: &Simulated{Soon: true, Violations: []string{"which was acknowledged or read", stale, counted}},
+		Simulated: &Simulated{Soon: true, Seed: 3125, Violations: []string{"which was acknowledged or read", stale, counted}},
 	},
 	{
 		Name:    "union-merge-without-causality",
@@ -44,7 +44,7 @@ var causality = []Plant{
 `,
 			},
 		},
-		Simulated: &Simulated{Soon: true, Violations: []string{"is back, which an acknowledged write had replaced", ", which replaced it", counted}},
+		Simulated: &Simulated{Soon: true, Seed: 3125, Violations: []string{"is back, which an acknowledged write had replaced", ", which replaced it", counted}},
 	},
 	{
 		Name:    "context-of-another-key",
@@ -54,7 +54,7 @@ var causality = []Plant{
 			Old:  "if !hmac.Equal(k.appendMAC(space[:0], bucketType, bucket, key, body), tag) {",
 			New:  "if _ = space; len(tag) == 0 {",
 		}},
-		Simulated: &Simulated{Soon: true, Violations: []string{"which was acknowledged or read", stale, counted}},
+		Simulated: &Simulated{Soon: true, Seed: 3125, Violations: []string{"which was acknowledged or read", stale, counted}},
 	},
 	{
 		Name:    "context-of-a-put-covers-what-was-not-read",
@@ -64,7 +64,7 @@ var causality = []Plant{
 			Old:  "	if !slices.ContainsFunc(o.Siblings, func(s Sibling) bool { return !s.Tombstone && !mine(s) && !c.Covers(s.Dot) }) {\n",
 			New:  "	if slices.ContainsFunc(o.Siblings, mine) {\n",
 		}},
-		Simulated: &Simulated{Soon: true, Violations: []string{stale, counted}},
+		Simulated: &Simulated{Soon: true, Seed: 3125, Violations: []string{stale, counted}},
 	},
 	{
 		Name:    "own-write-replaced-where-it-is-known-only",
@@ -86,7 +86,7 @@ var causality = []Plant{
 			Old:  "if r.isClean && p.x.config.Proven && r.startCount+1 == p.x.config.StartCount {",
 			New:  "if r.actor != 0 {",
 		}},
-		Simulated: &Simulated{Soon: true, Violations: []string{"names two writes", counted}},
+		Simulated: &Simulated{Soon: true, Seed: 3125, Violations: []string{"names two writes", counted}},
 	},
 	{
 		Name:    "retry-of-a-write-counts-twice",
@@ -100,6 +100,6 @@ var causality = []Plant{
 			Old:  "shown = withoutEqual(distinct(shown))",
 			New:  "shown = distinct(shown)",
 		}},
-		Simulated: &Simulated{Soon: true, Violations: []string{"a retry counts as a write of its own", counted}},
+		Simulated: &Simulated{Soon: true, Seed: 3125, Violations: []string{"a retry counts as a write of its own", counted}},
 	},
 }

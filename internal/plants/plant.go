@@ -39,6 +39,9 @@ type Edit struct {
 type Simulated struct {
 	// Soon is true if the simulation finds the bug within seconds. Every test run tries such plants.
 	Soon bool
+	// Seed is where the search begins, so that it usually takes one run. If a change of the simulation has outdated
+	// it, the search only takes longer.
+	Seed uint64
 	// Violations are substrings of violation texts. The bug counts as found if any of them is reported.
 	Violations []string
 }

@@ -30,7 +30,7 @@ var quorums = []Plant{
 `,
 			},
 		},
-		Simulated: &Simulated{Soon: true, Violations: []string{stale, counted}},
+		Simulated: &Simulated{Soon: true, Seed: 3443, Violations: []string{stale, counted}},
 	},
 	{
 		Name:    "strict-read-counts-a-fallback",
@@ -44,7 +44,7 @@ var quorums = []Plant{
 			New: `	fan.addFallbacks(v)
 `,
 		}},
-		Simulated: &Simulated{Soon: true, Violations: []string{stale, counted}},
+		Simulated: &Simulated{Soon: true, Seed: 10024, Violations: []string{stale, counted}},
 	},
 	{
 		Name:    "strict-write-counts-a-hint",
@@ -54,7 +54,7 @@ var quorums = []Plant{
 			Old:  "(a != ackMemory && a != ackDurable) || (s.fallback && !p.view.Quorums.Sloppy) {",
 			New:  "(a != ackMemory && a != ackDurable) {",
 		}},
-		Simulated: &Simulated{Soon: true, Violations: []string{stale, counted}},
+		Simulated: &Simulated{Soon: true, Seed: 10024, Violations: []string{stale, counted}},
 	},
 	{
 		Name:    "refused-while-another-may-apply",
@@ -64,7 +64,7 @@ var quorums = []Plant{
 			Old:  "maybe := f.maybe || f.fan.count(outstanding) > 0",
 			New:  "maybe := f.maybe",
 		}},
-		Simulated: &Simulated{Soon: true, Violations: []string{"refused as certainly not applied", counted}},
+		Simulated: &Simulated{Soon: true, Seed: 3125, Violations: []string{"refused as certainly not applied", counted}},
 	},
 	{
 		Name:    "epoch-not-checked",

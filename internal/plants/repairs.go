@@ -43,7 +43,7 @@ var repairs = []Plant{
 		encoded = nil // it is not the encoding of after
 `,
 		}},
-		Simulated: &Simulated{Soon: true, Violations: []string{"which was acknowledged or read", "the hash tree of partition", stale, counted}},
+		Simulated: &Simulated{Soon: true, Seed: 3125, Violations: []string{"which was acknowledged or read", "the hash tree of partition", stale, counted}},
 	},
 	{
 		Name:    "anti-entropy-one-way",
@@ -55,7 +55,7 @@ var repairs = []Plant{
 		}
 `,
 		}},
-		Simulated: &Simulated{Soon: true, Violations: []string{"which was acknowledged or read", stale, counted}},
+		Simulated: &Simulated{Soon: true, Seed: 3125, Violations: []string{"which was acknowledged or read", stale, counted}},
 	},
 	{
 		Name:    "deletion-forgotten-unseen",
@@ -73,7 +73,7 @@ var repairs = []Plant{
 				Old:  " || !p.haveAllSeen(class, s.object.Context)",
 			},
 		},
-		Simulated: &Simulated{Soon: true, Violations: []string{"lost some of what clients were told", "is back", stale, counted}},
+		Simulated: &Simulated{Soon: true, Seed: 10024, Violations: []string{"lost some of what clients were told", "is back", stale, counted}},
 	},
 	{
 		Name:    "tombstone-reaped-by-age",

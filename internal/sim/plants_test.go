@@ -2,6 +2,7 @@ package sim_test
 
 import (
 	"flag"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -47,7 +48,8 @@ func TestRunsFindPlants(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			cmd := exec.Command("go", "test", "-overlay", overlay, "-timeout", "30m", "-run", "^TestRuns$", "-sim.runs", plantedRuns, ".")
+			cmd := exec.Command("go", "test", "-overlay", overlay, "-vet=off", "-timeout", "30m", "-run", "^TestRuns$",
+				"-sim.runs", plantedRuns, "-sim.seed", fmt.Sprint(max(p.Simulated.Seed, 1)), ".")
 			cmd.Env = append(os.Environ(), "RINGD_PLANTED="+p.Name)
 			out, err := cmd.CombinedOutput()
 			if err == nil {

@@ -69,7 +69,10 @@ func TestRuns(t *testing.T) {
 		first = uint64(time.Now().UnixNano())
 	}
 	t.Logf("%d runs, with seeds from %d", *runs, first)
-	seeds := slices.Clone(regressions)
+	var seeds []uint64
+	if !planted {
+		seeds = slices.Clone(regressions)
+	}
 	for i := range uint64(*runs) {
 		seeds = append(seeds, first+i)
 	}
@@ -79,14 +82,13 @@ func TestRuns(t *testing.T) {
 	for range *workers {
 		all.Go(func() {
 			for s := range next {
-				out.run(t, s)
+				if !out.hasFailed() {
+					out.run(t, s)
+				}
 			}
 		})
 	}
 	for _, s := range seeds {
-		if out.hasFailed() {
-			break
-		}
 		next <- s
 	}
 	close(next)
