@@ -112,32 +112,40 @@ func TestOneOutcomeWhateverBreaks(t *testing.T) {
 	b := startMember(t, &n, 2, answer, nil)
 
 	const workers, each = 8, 400
-	counts := make([]atomic.Int32, workers*each)
 	var fine, failed atomic.Int64
 	var outcomes sync.WaitGroup
-	outcomes.Add(workers * each)
+	// send counts the outcomes of a request, and returns a channel for the first one.
+	send := func(p ring.PartitionID, deadline time.Time) <-chan error {
+		var count atomic.Int32
+		first := make(chan error, 1)
+		outcomes.Add(1)
+		a.Send(replica.Envelope{To: id(2), Partition: p, Deadline: deadline, Message: store(100)}, func(_ replica.Envelope, err error) {
+			if count.Add(1) > 1 {
+				t.Errorf("a request had another outcome: %v", err)
+				return
+			}
+			if err == nil {
+				fine.Add(1)
+			} else {
+				failed.Add(1)
+			}
+			first <- err
+			outcomes.Done()
+		})
+		return first
+	}
 	var senders sync.WaitGroup
 	for w := range workers {
 		senders.Go(func() {
 			for i := range each {
-				at := w*each + i
 				var deadline time.Time
 				if i%2 == 0 {
 					deadline = time.Now().Add(time.Duration(i%5) * time.Millisecond)
 				}
-				a.Send(replica.Envelope{To: id(2), Partition: ring.PartitionID(i), Deadline: deadline, Message: store(100)}, func(_ replica.Envelope, err error) {
-					if counts[at].Add(1) == 1 {
-						outcomes.Done()
-					}
-					if err == nil {
-						fine.Add(1)
-					} else {
-						failed.Add(1)
-					}
-				})
+				send(ring.PartitionID(i), deadline)
 				switch i % 100 {
 				case 40: // so that some get through between the breaks
-					for began := time.Now(); (<-a.ask(2, 1, store(1), time.Now().Add(time.Second))).err != nil; {
+					for began := time.Now(); <-send(1, time.Now().Add(time.Second)) != nil; {
 						if time.Since(began) > patience {
 							t.Error("nothing gets through any more")
 							return
@@ -159,11 +167,6 @@ func TestOneOutcomeWhateverBreaks(t *testing.T) {
 	b.stop()
 	a.stop()
 	outcomes.Wait()
-	for i := range counts {
-		if c := counts[i].Load(); c != 1 {
-			t.Fatalf("request %d had %d outcomes", i, c)
-		}
-	}
 	t.Logf("%d answered, %d not, %d connections", fine.Load(), failed.Load(), a.statsOf(2).Connects)
 	if fine.Load() == 0 || failed.Load() == 0 || a.statsOf(2).Connects < 4 {
 		t.Error("nothing broke, or nothing worked")
