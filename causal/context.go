@@ -14,8 +14,8 @@ var ErrForeignContext = errors.New("the context was not given out for this key b
 
 // ContextKey authenticates the contexts of one cluster. The zero value is no key.
 type ContextKey struct {
-	// inner and outer are the two blocks that HMAC derives from a key (RFC 2104, section 2). Inner comes before
-	// the text, and outer before the hash of both.
+	// inner and outer are the two blocks that HMAC derives from a key (RFC 2104, section 2). The code of a text is
+	// SHA-256(outer + SHA-256(inner + text)).
 	inner, outer [sha256.BlockSize]byte
 }
 
@@ -45,7 +45,8 @@ type Context struct {
 }
 
 // OwnMax bounds Context.Own. The list grows by one for each coordinator that had not merged the client's last
-// write, which is rare. A write that does not fit is left as a sibling.
+// write, which is rare. If the list is full, the dot of one write is left out. That write is then not replaced, and
+// stays as a sibling.
 const OwnMax = 8
 
 // Empty reports whether c covers nothing.

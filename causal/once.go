@@ -74,8 +74,9 @@ func (o Object) ForgetSpent(upTo time.Time) Object {
 //
 // Some later siblings must survive, because the write may turn out to be void: if another attempt of its request was
 // replaced elsewhere, merging drops the write. Two are enough. Let L be the sibling whose request began last. If L is
-// void too, some write Z has replaced another attempt of L's request. Z came after L had begun, and so after every
-// dropped sibling of the kind had begun. Z may therefore take the place of the dropped siblings.
+// void too, some write Z has replaced another attempt of L's request. Z was written after L's request began. That
+// request began last, so Z was also written after the requests of all dropped siblings of L's kind began. Z may
+// therefore take the place of the dropped siblings.
 func (o Object) WithoutOlder(drawn time.Time, kind func(*Sibling) string) Object {
 	newest, last := make(map[string]*Sibling), make(map[string]*Sibling)
 	for i := range o.Siblings {

@@ -29,8 +29,8 @@ const (
 	// handSeqs is added to the sequence numbers of a write that is handed over. It keeps them apart from all
 	// others.
 	handSeqs = 1 << 24
-	// countsMax is how often the other owners are asked before the write is refused. Asking again can help,
-	// because an owner needs less room once earlier writes have reached it.
+	// countsMax is how often the other owners are asked before the write is refused. Asking again can help: once
+	// earlier writes have reached an owner, they use up part of its allowance, so less room has to be reserved for it.
 	countsMax = 6
 	// countPause is the pause before the other owners are asked a second time. It doubles with each further
 	// time.

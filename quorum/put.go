@@ -29,8 +29,8 @@ import (
 //
 // Three kinds of write first read the key from a majority of the owners. Fallbacks count if the write is sloppy. A
 // conditional write needs the object to check its condition. A delete without a context needs it to know what to
-// delete. A write that replaces the client's own earlier write (causal.Context.Own) needs it because the
-// coordinator can only replace that write if it has it.
+// delete. A write whose context names an earlier write of the same client (causal.Context.Own) needs the object
+// because the coordinator can only replace a write that it holds.
 type Put struct {
 	view View
 

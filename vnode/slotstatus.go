@@ -96,7 +96,8 @@ func (s *SlotStatus) beginArrival(move uint64) SlotChange {
 	if s.arrival == move && !s.wasDropped && !s.isCopy {
 		return SlotChange{Next: *s}
 	}
-	// The fence stays until the vnode has taken the slot, because the move may be cancelled.
+	// If this vnode gave a slot away earlier, it keeps the fence of that move until it has taken the new slot, because
+	// the new move may be cancelled.
 	keeps := s.mayHaveOwned()
 	return SlotChange{Next: SlotStatus{arrival: move, fence: s.fence, keptObjects: keeps}, Resets: true, KeepsObjects: keeps}
 }
