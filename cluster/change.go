@@ -81,6 +81,7 @@ func (n *Node) propose(c state.Command) error {
 	case err != nil:
 		return &replica.Error{Kind: replica.KindUnknown, Message: "the change may or may not come into effect: " + err.Error(), MaybeApplied: true}
 	}
+	n.noteCommit()
 	return f.Response().(applied).err
 }
 

@@ -7,11 +7,12 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/clock"
 	"github.com/ringd/ringd/replica"
 )
 
-// keyStageEvery is how often the leader tries to take a rotation one stage further. The pause also lets packets
-// arrive that were sent in the stage before.
+// keyStageEvery is how often the leader tries to take a rotation one stage further. The leader also pauses for so
+// long after each stage, so that packets can arrive that were sent in the stage before.
 const keyStageEvery = 500 * time.Millisecond
 
 func newGossipKey() []byte {
@@ -53,7 +54,7 @@ func isOnOneHost(s *state.State) bool {
 
 // keepGossipKeys runs until the node ends. While this member is the leader, it proposes what nextKeyStep decides.
 func (n *Node) keepGossipKeys() {
-	for sleep(n.ctx, keyStageEvery) {
+	for sleep(n.ctx, clock.UntilTick(keyStageEvery)) {
 		if leader, ok := n.leader(); !ok || leader != n.id {
 			continue
 		}
@@ -66,6 +67,7 @@ func (n *Node) keepGossipKeys() {
 		} else if keys := n.State().GossipKeys; !keys.Rotating() {
 			n.log.Info("the cluster has a new gossip key", "fingerprint", fingerprint(keys.Key))
 		}
+		sleep(n.ctx, keyStageEvery)
 	}
 }
 

@@ -150,15 +150,15 @@ func begin(c *Config) { c.Bootstrap = true }
 func joining(addrs ...string) func(*Config) { return func(c *Config) { c.Join = addrs } }
 
 // newCluster starts n members as one cluster, and waits until all have a vote.
-func newCluster(t *testing.T, f *fakeNet, n int) []*host {
+func newCluster(t *testing.T, f *fakeNet, n int, options ...func(*Config)) []*host {
 	t.Helper()
 	var hosts []*host
 	for i := range n {
 		h := newHost(t, f, fmt.Sprintf("%s-m%d", t.Name(), i))
 		if i == 0 {
-			h.start(begin)
+			h.start(append(options, begin)...)
 		} else {
-			h.start(joining(hosts[0].addr))
+			h.start(append(options, joining(hosts[0].addr))...)
 		}
 		hosts = append(hosts, h)
 	}

@@ -82,6 +82,7 @@ type Config struct {
 
 	// The fields below are for tests. Zero values select the defaults.
 	heartbeat     time.Duration
+	commitTimeout time.Duration
 	hangsAfter    time.Duration
 	snapshotAfter uint64
 	tuneGossip    func(*memberlist.Config)
@@ -121,17 +122,18 @@ type Node struct {
 	leads   leadSet
 	waiting atomic.Pointer[waitReason]
 
-	served    atomic.Pointer[state.State] // the newest known state, which State returns
-	starts    atomic.Uint64               // how many starts of this member were counted
-	committed chan struct{}               // closed once this start was counted
-	failed    chan error                  // of capacity 1
-	wake      chan struct{}               // of capacity 1: notify was called
-	otherLog  chan struct{}               // of capacity 1: the served state belongs to another log
-	ctx       context.Context
-	cancel    context.CancelFunc
-	running   sync.WaitGroup
-	closing   sync.Once
-	closed    error // what closing returned
+	served      atomic.Pointer[state.State] // the newest known state, which State returns
+	starts      atomic.Uint64               // how many starts of this member were counted
+	committed   chan struct{}               // closed once this start was counted
+	failed      chan error                  // of capacity 1
+	wake        chan struct{}               // of capacity 1: notify was called
+	otherLog    chan struct{}               // of capacity 1: the served state belongs to another log
+	unannounced chan struct{}               // of capacity 1: noteCommit was called
+	ctx         context.Context
+	cancel      context.CancelFunc
+	running     sync.WaitGroup
+	closing     sync.Once
+	closed      error // what closing returned
 
 	mu struct {
 		sync.Mutex
@@ -150,7 +152,7 @@ func New(config Config, transport Transport) (*Node, error) {
 	n := &Node{
 		config: config, id: config.Dir.ID(), log: config.Logger, transport: transport,
 		committed: make(chan struct{}), failed: make(chan error, 1), wake: make(chan struct{}, 1),
-		otherLog: make(chan struct{}, 1),
+		otherLog: make(chan struct{}, 1), unannounced: make(chan struct{}, 1),
 	}
 	if err := n.member().Validate(); err != nil {
 		return nil, err
@@ -221,6 +223,7 @@ func (n *Node) Start(ctx context.Context) error {
 			return err
 		}
 		n.running.Go(n.keepLog)
+		n.running.Go(n.announceCommits)
 		n.running.Go(n.keepServers)
 		n.running.Go(n.depart)
 		n.running.Go(n.keepGossipKeys)

@@ -23,9 +23,12 @@ const (
 	raftHeartbeat = 1500 * time.Millisecond
 	raftElection  = 1500 * time.Millisecond
 	raftLease     = 1000 * time.Millisecond
-	raftCommit    = 100 * time.Millisecond
-	raftDial      = 2 * time.Second
-	raftTimeout   = 5 * time.Second
+	// raftCommit is how long a leader without new entries waits, at least, until it tells a follower again what is
+	// committed (see announceCommits). It waits as long before it repeats a failed message, so raftCommit must stay
+	// well below askWithin.
+	raftCommit  = 500 * time.Millisecond
+	raftDial    = 2 * time.Second
+	raftTimeout = 5 * time.Second
 	// snapshotsKept is how many snapshots raft keeps. snapshotAfter is the number of log entries between two
 	// snapshots. See entries.DeleteRange for the entries that are kept.
 	snapshotsKept = 2
@@ -114,6 +117,7 @@ func raftConfig(n *Node, logger hclog.Logger) *raft.Config {
 	if h := n.config.heartbeat; h > 0 {
 		c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout, c.CommitTimeout = h, h, h/2, h/10
 	}
+	c.CommitTimeout = cmp.Or(n.config.commitTimeout, c.CommitTimeout)
 	after := cmp.Or(n.config.snapshotAfter, snapshotAfter)
 	c.SnapshotThreshold, c.TrailingLogs = after, after
 	c.Logger = logger

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/clock"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -22,7 +23,7 @@ const (
 // keepServers has the leader add members to the log and remove them from it, until the node ends. A change
 // waits for a majority.
 func (n *Node) keepServers() {
-	for sleep(n.ctx, updateServersEvery) {
+	for sleep(n.ctx, clock.UntilTick(updateServersEvery)) {
 		s := n.State()
 		if s == nil {
 			continue

@@ -49,18 +49,13 @@ func newDisk(path string, log *slog.Logger) *disk {
 
 // watch calls tell with each new level, until ctx ends.
 func (d *disk) watch(ctx context.Context, reserve func() int64, tell func(vnode.RoomLevel)) {
-	ticker := time.NewTicker(roomTick)
-	defer ticker.Stop()
-	for {
+	look := func() {
 		if level, changed := d.look(reserve()); changed {
 			tell(level)
 		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
 	}
+	look()
+	every(ctx, roomTick, look)
 }
 
 // look reads the free space. It returns the level that follows from it, and whether the level has changed.

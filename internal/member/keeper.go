@@ -87,7 +87,7 @@ func (k *keeper) run(ctx context.Context) {
 			if isSoon = len(k.coord.node.State().Moves) > 0; isSoon {
 				timer.Reset(lookSoon)
 			} else {
-				timer.Reset(lookIdle)
+				timer.Reset(clock.UntilTick(lookIdle))
 			}
 		case <-k.wake:
 			if !isSoon {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/ringd/ringd/internal/clock"
 )
 
 // each calls do for every element of things, in up to most goroutines at a time. It returns when all calls have
@@ -27,17 +29,18 @@ func each[T any](ctx context.Context, most int, things []T, do func(T)) {
 	}
 }
 
-// every calls do once in each interval, and returns when ctx ends. If do takes several intervals, one call
-// replaces all that were missed.
+// every calls do once in each interval, and returns when ctx ends. A call that falls due while do runs is
+// left out.
 func every(ctx context.Context, interval time.Duration, do func()) {
-	ticker := time.NewTicker(interval)
-	defer ticker.Stop()
+	timer := time.NewTimer(clock.UntilTick(interval))
+	defer timer.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-ticker.C:
+		case <-timer.C:
 			do()
+			timer.Reset(clock.UntilTick(interval))
 		}
 	}
 }

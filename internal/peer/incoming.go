@@ -56,11 +56,13 @@ func (in *incoming) end(err error) {
 
 // watch waits until the stream ends, and returns the reason. It ends the stream if the peer stops reading.
 func (in *incoming) watch() error {
-	ticker := time.NewTicker(in.t.config.StallAfter/4 + 1)
-	defer ticker.Stop()
+	every := max(in.t.config.StallAfter/4, 1)
+	timer := time.NewTimer(clock.UntilTick(every))
+	defer timer.Stop()
 	for {
 		select {
-		case now := <-ticker.C:
+		case now := <-timer.C:
+			timer.Reset(clock.UntilTick(every))
 			if in.pump.stalled(now, in.t.config.StallAfter) {
 				in.link.counters.stalls.Add(1)
 				in.end(fmt.Errorf("%w: nothing for %v", errNotReading, in.t.config.StallAfter))

@@ -223,13 +223,15 @@ func (ln *lane) countLocked(n int32) {
 // If the session is to be replaced, watch returns the new one.
 func (ln *lane) watch(s *session, addr string) *session {
 	c := &ln.link.t.config
-	ticker := time.NewTicker(min(c.StallAfter, c.SweepAfter)/4 + 1)
-	defer ticker.Stop()
+	every := max(min(c.StallAfter, c.SweepAfter)/4, 1)
+	timer := time.NewTimer(clock.UntilTick(every))
+	defer timer.Stop()
 	for {
 		select {
 		case <-s.ctx.Done():
 			return nil
-		case now := <-ticker.C:
+		case now := <-timer.C:
+			timer.Reset(clock.UntilTick(every))
 			if s.pump.stalled(now, c.StallAfter) {
 				ln.link.counters.stalls.Add(1)
 				s.end(fmt.Errorf("the member took nothing for %v", c.StallAfter))

@@ -1,0 +1,20 @@
+package cluster
+
+import (
+	"testing"
+	"time"
+)
+
+// Followers apply a command without waiting until the leader repeats its commit index.
+func TestCommitsAreAnnounced(t *testing.T) {
+	t.Parallel()
+	hosts := newCluster(t, newFakeNet(), 3, func(c *Config) { c.commitTimeout = time.Hour })
+	leader := leaderOf(t, hosts)
+	createType(t, leader, "announced")
+	for _, h := range hosts {
+		h.until("its log has applied the command", func() bool {
+			s := h.node.logged.Load()
+			return s != nil && s.Version >= leader.node.State().Version
+		})
+	}
+}
