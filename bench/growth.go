@@ -24,7 +24,9 @@ type growth struct {
 	place
 	tables        []string
 	time          time.Duration
+	rounds        int
 	workers       int
+	memory        string
 	keysMax       int
 	valueMax      int
 	membersMax    int
@@ -71,6 +73,8 @@ func growthCommand() *cobra.Command {
 	g.flags(f)
 	f.StringSliceVar(&g.tables, "tables", names, "tables to measure")
 	f.DurationVar(&g.time, "time", 10*time.Second, "how long each measurement is")
+	f.IntVar(&g.rounds, "rounds", 1, "how often puts and gets are measured in turn; the tables have the medians")
+	f.StringVar(&g.memory, "memory", "1GiB", "memory of each member")
 	f.IntVar(&g.workers, "workers", 64, "how many calls are in flight")
 	f.IntVar(&g.keysMax, "keys-max", 10_000_000, "leave out rows with more keys than this")
 	f.IntVar(&g.valueMax, "value-max", 1<<20, "most bytes of a value")
@@ -86,6 +90,9 @@ func (g *growth) run(ctx context.Context) (err error) {
 			return fmt.Errorf("--tables: there is no %q; see --help", name)
 		}
 	}
+	if g.rounds < 1 {
+		return fmt.Errorf("--rounds is %d: use 1 or more", g.rounds)
+	}
 	if err := stores.Ringd(stores.RingdConfig{Program: g.ringd}).Missing(); err != nil {
 		return err
 	}
@@ -97,7 +104,7 @@ func (g *growth) run(ctx context.Context) (err error) {
 	g.home = home
 	var b strings.Builder
 	b.WriteString(heading("Growth and limits"))
-	fmt.Fprintf(&b, "µs are processor time of all members for each operation; memory is resident, of all members.\n")
+	fmt.Fprintf(&b, "µs are processor time of all members for each operation; memory is resident, of all members. Each has --memory %s.\n", g.memory)
 	var failed error
 	for _, t := range growthTables {
 		if !slices.Contains(g.tables, t.name) {
@@ -129,7 +136,7 @@ func (g *growth) with(ctx context.Context, config stores.RingdConfig, do func(*s
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		return err
 	}
-	config.Program = g.ringd
+	config.Program, config.Memory = g.ringd, g.memory
 	c, err := stores.StartRingd(ctx, dir, config)
 	if err != nil {
 		return err
@@ -146,6 +153,15 @@ func (g *growth) with(ctx context.Context, config stores.RingdConfig, do func(*s
 
 // filled fills a bucket of c, and waits until the members are idle again.
 func filled(ctx context.Context, c *stores.RingdCluster, keys, size int) (*load.Generator, error) {
+	generator, err := fill(ctx, c, keys, size)
+	if err != nil {
+		return nil, err
+	}
+	return generator, settle(ctx, c.Pids())
+}
+
+// fill writes keys into a bucket of c.
+func fill(ctx context.Context, c *stores.RingdCluster, keys, size int) (*load.Generator, error) {
 	store, err := c.Open(ctx, "growth")
 	if err != nil {
 		return nil, err
@@ -154,10 +170,7 @@ func filled(ctx context.Context, c *stores.RingdCluster, keys, size int) (*load.
 	if err != nil {
 		return nil, err
 	}
-	if err := generator.Load(ctx, fillWorkers); err != nil {
-		return nil, err
-	}
-	return generator, settle(ctx, c.Pids())
+	return generator, generator.Load(ctx, fillWorkers)
 }
 
 // The columns of putGet.
@@ -165,14 +178,21 @@ var putGetHead = []string{"put/s", "µs", "get/s", "µs"}
 
 // putGet measures puts and gets with a number of workers.
 func (g *growth) putGet(ctx context.Context, c *stores.RingdCluster, generator *load.Generator, workers int) ([]string, error) {
-	var cells []string
-	for _, mix := range []load.Mix{{load.Put: 1}, {load.Get: 1}} {
-		s, err := measure(ctx, c.Pids(), generator, load.Run{Mix: mix, Choice: load.Uniform, Workers: workers, Duration: g.time})
+	var puts, gets []sample
+	for range g.rounds {
+		run := load.Run{Mix: load.Mix{load.Put: 1}, Choice: load.Uniform, Workers: workers, Duration: g.time}
+		put, err := measure(ctx, c.Pids(), generator, run)
 		if err != nil {
 			return nil, err
 		}
-		cells = append(cells, cellsOf(s)...)
+		run.Mix = load.Mix{load.Get: 1}
+		get, err := measure(ctx, c.Pids(), generator, run)
+		if err != nil {
+			return nil, err
+		}
+		puts, gets = append(puts, put), append(gets, get)
 	}
+	cells := append(cellsOf(median(puts)), cellsOf(median(gets))...)
 	fmt.Fprintln(g.progress, strings.Join(cells, ", "))
 	return cells, nil
 }

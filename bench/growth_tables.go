@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"time"
 
@@ -20,11 +21,16 @@ const (
 )
 
 func (g *growth) keys(ctx context.Context) (figures.Table, error) {
-	t := figures.Table{Head: append([]string{"keys"}, append(putGetHead, "memory", "disk")...)}
+	t := figures.Table{Head: slices.Concat([]string{"keys", "loaded in"}, putGetHead, []string{"memory", "disk", "serves after kill -9"})}
 	for _, keys := range upTo(g.keysMax, 100_000, 1_000_000, 10_000_000) {
 		err := g.with(ctx, stores.RingdConfig{Members: 3}, func(c *stores.RingdCluster) error {
-			generator, err := filled(ctx, c, keys, smallValue)
+			began := time.Now()
+			generator, err := fill(ctx, c, keys, smallValue)
 			if err != nil {
+				return err
+			}
+			loaded := time.Since(began)
+			if err := settle(ctx, c.Pids()); err != nil {
 				return err
 			}
 			memory, err := resident(c)
@@ -39,7 +45,12 @@ func (g *growth) keys(ctx context.Context) (figures.Table, error) {
 			if err != nil {
 				return err
 			}
-			t.Add(append(append([]string{figures.Number(float64(keys))}, cells...), figures.Bytes(memory), figures.Bytes(int(disk)))...)
+			serves, _, err := c.Restart(ctx, c.Members[0], stores.Bucket{}, nil)
+			if err != nil {
+				return err
+			}
+			t.Add(slices.Concat([]string{figures.Number(float64(keys)), seconds(loaded)}, cells,
+				[]string{figures.Bytes(memory), figures.Bytes(int(disk)), seconds(serves)})...)
 			return nil
 		})
 		if err != nil {

@@ -1,10 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
 
+	"github.com/ringd/ringd/bench/internal/figures"
 	"github.com/ringd/ringd/internal/load"
 	"github.com/ringd/ringd/internal/process"
 )
@@ -25,6 +27,17 @@ func (s sample) perCPU() float64 {
 		return 0
 	}
 	return 1e6 / s.micros
+}
+
+// median returns the medians of the samples' rates and processor times, with all their failures.
+func median(all []sample) (m sample) {
+	var rates, micros []float64
+	for _, s := range all {
+		rates, micros = append(rates, s.perSecond), append(micros, s.micros)
+		m.failed, m.why = m.failed+s.failed, cmp.Or(s.why, m.why)
+	}
+	m.perSecond, m.micros = figures.Of(rates).Median, figures.Of(micros).Median
+	return m
 }
 
 func measure(ctx context.Context, pids []int, g *load.Generator, run load.Run) (sample, error) {

@@ -10,6 +10,7 @@ import (
 	"github.com/ringd/ringd/bench/internal/stores"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/load"
+	"github.com/ringd/ringd/internal/process"
 )
 
 const (
@@ -28,7 +29,7 @@ const (
 )
 
 func (g *growth) overload(ctx context.Context) (figures.Table, error) {
-	t := figures.Table{Head: []string{"load", "asked for, per second", "answered", "refused", "unknown", "not begun", "p50, ms", "p99, ms", "memory, at most", "normal after"}}
+	t := figures.Table{Head: []string{"load", "asked for, per second", "answered", "refused", "unknown", "not begun", "p50, ms", "p99, ms", "memory of one member, at most", "normal after"}}
 	err := g.with(ctx, stores.RingdConfig{Members: 3}, func(c *stores.RingdCluster) error {
 		if _, err := filled(ctx, c, usualKeys, smallValue); err != nil {
 			return err
@@ -64,7 +65,7 @@ func (g *growth) overload(ctx context.Context) (figures.Table, error) {
 		for _, times := range []float64{calmShare, 1, 2, 4} {
 			report, memory, after := calm, 0, "-"
 			if times == calmShare {
-				if memory, err = resident(c); err != nil {
+				if memory, err = largest(c); err != nil {
 					return err
 				}
 			} else {
@@ -107,7 +108,19 @@ func overloadRow(times float64, r load.Report, memory int, after string) []strin
 	}
 }
 
-// watched makes a run and returns how much memory the members held at most.
+// largest returns the memory of the member that holds most.
+func largest(c *stores.RingdCluster) (most int, err error) {
+	for _, pid := range c.Pids() {
+		n, err := process.Resident(pid)
+		if err != nil {
+			return 0, err
+		}
+		most = max(most, n)
+	}
+	return most, nil
+}
+
+// watched makes a run and returns how much memory a member held at most.
 func watched(ctx context.Context, c *stores.RingdCluster, generator *load.Generator, run load.Run) (load.Report, int, error) {
 	most, stop := 0, make(chan struct{})
 	var running sync.WaitGroup
@@ -115,7 +128,7 @@ func watched(ctx context.Context, c *stores.RingdCluster, generator *load.Genera
 		tick := time.NewTicker(100 * time.Millisecond)
 		defer tick.Stop()
 		for {
-			if n, err := resident(c); err == nil {
+			if n, err := largest(c); err == nil {
 				most = max(most, n)
 			}
 			select {

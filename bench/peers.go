@@ -27,6 +27,7 @@ type peersConfig struct {
 	workers  []int
 	sizes    []int
 	keys     int
+	rates    []int
 	profiles string
 }
 
@@ -53,6 +54,7 @@ store is not installed, peers leaves it out and says what to install.`,
 	f.IntSliceVar(&c.workers, "workers", []int{64, 256}, "how many calls are in flight")
 	f.IntSliceVar(&c.sizes, "sizes", []int{100, 1024}, "bytes of a value")
 	f.IntVar(&c.keys, "keys", 100_000, "keys of each size")
+	f.IntSliceVar(&c.rates, "rates", []int{2000}, "fixed rates, per second, at which all stores also get the 50/50 load")
 	f.StringVar(&c.profiles, "profiles", "", "directory for processor profiles of ringd's members, taken in turns of their own at the end")
 	return cmd
 }
@@ -81,6 +83,8 @@ func (c *peersConfig) validate() error {
 		return fmt.Errorf("--workers is %v: use numbers of 1 or more", c.workers)
 	case len(c.sizes) == 0:
 		return fmt.Errorf("--sizes is empty")
+	case len(c.rates) > 0 && slices.Min(c.rates) < 1:
+		return fmt.Errorf("--rates is %v: use numbers of 1 or more", c.rates)
 	}
 	return nil
 }
@@ -92,13 +96,19 @@ type act struct {
 	batch int
 }
 
+// halves is the act that is also measured at fixed rates.
+var halves = act{name: "50/50", Mix: load.Mix{load.Get: 50, load.Put: 50}}
+
 var acts = []act{
 	{name: "put", Mix: load.Mix{load.Put: 1}},
 	{name: "get", Mix: load.Mix{load.Get: 1}},
-	{name: "50/50", Mix: load.Mix{load.Get: 50, load.Put: 50}},
+	halves,
 	{name: "95/5", Mix: load.Mix{load.Get: 95, load.Put: 5}},
 	{name: "put, batches", Mix: load.Mix{load.Put: 1}, batch: 100},
 }
+
+// rateWorkers bounds the calls in flight at a fixed rate. A store that keeps up has far fewer.
+const rateWorkers = 256
 
 // batchShare is by how much the number of calls in flight is divided for batches of 100 keys.
 const batchShare = 16
@@ -120,10 +130,34 @@ func (c *contender) can(a act) bool {
 }
 
 // turn is one measurement that all stores make: an act with values of one size and a number of
-// workers.
+// workers. If rate is above 0, so many operations are due in each second, and latency counts from then.
 type turn struct {
-	act           string
-	size, workers int
+	act                 act
+	size, workers, rate int
+}
+
+// name returns the turn's act and rate.
+func (t turn) name() string {
+	if t.rate > 0 {
+		return fmt.Sprintf("%s at %d/s", t.act.name, t.rate)
+	}
+	return t.act.name
+}
+
+// turns returns the turns of a round.
+func (c *peersConfig) turns() []turn {
+	var all []turn
+	for _, size := range c.sizes {
+		for _, workers := range c.workers {
+			for _, a := range acts {
+				all = append(all, turn{act: a, size: size, workers: workers})
+			}
+		}
+		for _, rate := range c.rates {
+			all = append(all, turn{act: halves, size: size, workers: rateWorkers, rate: rate})
+		}
+	}
+	return all
 }
 
 // round holds the results of all stores in all turns.
@@ -255,36 +289,29 @@ func (w waiting) during(others []*contender, do func() (sample, error)) (sample,
 // round has every store make all turns.
 func (c *peersConfig) round(ctx context.Context, all []*contender, idle waiting, say func(string, ...any)) (round, error) {
 	done := make(round)
-	for _, size := range c.sizes {
-		for _, workers := range c.workers {
-			for _, a := range acts {
-				t := turn{a.name, size, workers}
-				done[t] = make(map[string]sample)
-				for _, one := range all {
-					if !one.can(a) {
-						continue
-					}
-					others := slices.DeleteFunc(slices.Clone(all), func(other *contender) bool { return other == one || other.Limit })
-					s, err := idle.during(others, func() (sample, error) {
-						return measure(ctx, one.Pids(), one.filled[size], c.load(a, workers))
-					})
-					if err != nil {
-						return nil, fmt.Errorf("%s: %w", one.Name, err)
-					}
-					done[t][one.Name] = s
-					say("%s, %d workers, %s: %s %s/s", figures.Bytes(size), workers, a.name, one.Name, figures.Number(s.perSecond))
-				}
+	for _, t := range c.turns() {
+		done[t] = make(map[string]sample)
+		for _, one := range all {
+			if !one.can(t.act) {
+				continue
 			}
+			others := slices.DeleteFunc(slices.Clone(all), func(other *contender) bool { return other == one || other.Limit })
+			s, err := idle.during(others, func() (sample, error) { return measure(ctx, one.Pids(), one.filled[t.size], c.load(t)) })
+			if err != nil {
+				return nil, fmt.Errorf("%s: %w", one.Name, err)
+			}
+			done[t][one.Name] = s
+			say("%s, %d workers, %s: %s %s/s", figures.Bytes(t.size), t.workers, t.name(), one.Name, figures.Number(s.perSecond))
 		}
 	}
 	return done, nil
 }
 
-func (c *peersConfig) load(a act, workers int) load.Run {
-	if a.batch > 0 {
-		workers = max(1, workers/batchShare)
+func (c *peersConfig) load(t turn) load.Run {
+	if t.act.batch > 0 {
+		t.workers = max(1, t.workers/batchShare)
 	}
-	return load.Run{Mix: a.Mix, Choice: load.Uniform, Workers: workers, Duration: c.time, Batch: a.batch}
+	return load.Run{Mix: t.act.Mix, Choice: load.Uniform, Workers: t.workers, Rate: float64(t.rate), Duration: c.time, Batch: t.act.batch}
 }
 
 // profile has ringd make all turns once more, and takes profiles meanwhile.
@@ -300,18 +327,14 @@ func (c *peersConfig) profile(ctx context.Context, all []*contender, progress io
 		if !ok {
 			continue
 		}
-		for size, g := range one.filled {
-			for _, workers := range c.workers {
-				for _, a := range acts {
-					name := fmt.Sprintf("%s-%d-%d", strings.NewReplacer("/", "-", ", ", "-").Replace(a.name), size, workers)
-					fmt.Fprintln(progress, "profiles of", name)
-					taken := make(chan error, 1)
-					go func() { taken <- ringd.Profile(ctx, c.profiles, name, c.time) }()
-					_, err := measure(ctx, nil, g, c.load(a, workers))
-					if err := errors.Join(err, <-taken); err != nil {
-						return err
-					}
-				}
+		for _, t := range c.turns() {
+			name := fmt.Sprintf("%s-%d-%d", strings.NewReplacer("/", "-", ", ", "-", " ", "-").Replace(t.name()), t.size, t.workers)
+			fmt.Fprintln(progress, "profiles of", name)
+			taken := make(chan error, 1)
+			go func() { taken <- ringd.Profile(ctx, c.profiles, name, c.time) }()
+			_, err := measure(ctx, nil, one.filled[t.size], c.load(t))
+			if err := errors.Join(err, <-taken); err != nil {
+				return err
 			}
 		}
 	}

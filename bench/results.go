@@ -77,7 +77,7 @@ func turns(rounds []round, names []string, least int) []turn {
 	}
 	slices.SortFunc(all, func(a, b turn) int {
 		order := func(t turn) []int {
-			return []int{t.size, t.workers, slices.IndexFunc(acts, func(a act) bool { return a.name == t.act })}
+			return []int{t.size, t.rate, t.workers, slices.Index(acts, t.act)}
 		}
 		return slices.Compare(order(a), order(b))
 	})
@@ -99,7 +99,7 @@ func ratios(names []string, rounds []round, of func(sample) float64) string {
 	others := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == base })
 	t := figures.Table{Head: append([]string{"value", "workers", "operation"}, others...)}
 	for _, at := range turns(rounds, names, 2) {
-		row := []string{figures.Bytes(at.size), fmt.Sprint(at.workers), at.act}
+		row := []string{figures.Bytes(at.size), fmt.Sprint(at.workers), at.name()}
 		ours := values(rounds, at, base, of)
 		for _, name := range others {
 			row = append(row, figures.Ratios(ours, values(rounds, at, name, of)).String())
@@ -112,7 +112,7 @@ func ratios(names []string, rounds []round, of func(sample) float64) string {
 func absolute(names []string, rounds []round) string {
 	t := figures.Table{Head: append([]string{"value", "workers", "operation"}, names...)}
 	for _, at := range turns(rounds, names, 1) {
-		row := []string{figures.Bytes(at.size), fmt.Sprint(at.workers), at.act}
+		row := []string{figures.Bytes(at.size), fmt.Sprint(at.workers), at.name()}
 		for _, name := range names {
 			median := func(of func(sample) float64) float64 { return figures.Of(values(rounds, at, name, of)).Median }
 			rate := median(func(s sample) float64 { return s.perSecond })

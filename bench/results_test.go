@@ -1,6 +1,8 @@
 package main
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -28,7 +30,7 @@ func TestPeersResults(t *testing.T) {
 	all := []*contender{
 		{Kind: stores.Kind{Name: "fsync", Limit: true}}, {Kind: stores.Kind{Name: "ringd"}}, {Kind: stores.Kind{Name: "etcd"}},
 	}
-	at := turn{"put", 100, 64}
+	at := turn{act: acts[0], size: 100, workers: 64}
 	rounds := []round{
 		{at: {"ringd": {perSecond: 300, micros: 100}, "etcd": {perSecond: 100, micros: 250}, "fsync": {perSecond: 7}}},
 		{at: {"ringd": {perSecond: 100, micros: 100}, "etcd": {perSecond: 50, micros: 200, failed: 4, why: "Timeout"}, "fsync": {perSecond: 7}}},
@@ -43,5 +45,19 @@ func TestPeersResults(t *testing.T) {
 		if !strings.Contains(got, want) {
 			t.Errorf("no %q in\n%s", want, got)
 		}
+	}
+}
+
+// Each fixed rate is measured once for each size, whatever the numbers of workers are.
+func TestFixedRates(t *testing.T) {
+	c := peersConfig{sizes: []int{100}, workers: []int{8, 64}, rates: []int{2000}, time: time.Second}
+	var got []string
+	for _, at := range c.turns() {
+		if run := c.load(at); run.Rate > 0 {
+			got = append(got, fmt.Sprint(at.name(), ": ", run.Rate, " ", run.Mix == halves.Mix))
+		}
+	}
+	if want := []string{"50/50 at 2000/s: 2000 true"}; !slices.Equal(got, want) {
+		t.Errorf("%q, want %q", got, want)
 	}
 }

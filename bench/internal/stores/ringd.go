@@ -21,7 +21,8 @@ import (
 type RingdConfig struct {
 	Program    string // path of ringd
 	Members    int
-	Partitions int // 0 is ringd's default
+	Partitions int    // 0 is ringd's default
+	Memory     string // as --memory takes it; empty is ringd's default
 }
 
 // Ringd returns ringd as a store.
@@ -71,6 +72,9 @@ func (c *RingdCluster) start(ctx context.Context, dir string, config RingdConfig
 		defer log.Close()
 		m.Output = log
 		m.Args = []string{"--log-level", "warn"}
+		if config.Memory != "" {
+			m.Args = append(m.Args, "--memory", config.Memory)
+		}
 		how := []string{"--bootstrap", "--replicas", strconv.Itoa(min(members, config.Members))}
 		if config.Partitions > 0 {
 			how = append(how, "--partitions", strconv.Itoa(config.Partitions))
