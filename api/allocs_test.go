@@ -39,23 +39,15 @@ func TestAllocations(t *testing.T) {
 		state: sets{}.State(), key: causal.NewContextKey([]byte("secret")),
 		result: quorum.Result{Object: object, Context: causal.Context{Seen: object.Context}},
 	}
-	kv := NewKV(m, admitAll{})
+	kv := newKV(m, admitAll{})
 	key := &ringdv1.Key{Bucket: []byte("b"), Key: []byte("k")}
-	read := kv.pipelined(t.Context(), &ringdv1.PipelineRequest{Request: &ringdv1.PipelineRequest_Get{Get: &ringdv1.GetRequest{Key: key}}})
-	put := &ringdv1.PutRequest{Key: key, Value: s.Value, Context: read.GetGet().GetContext(), RequestId: []byte("sixteen bytes, 1"), Options: &ringdv1.WriteOptions{}}
-	for _, c := range []struct {
-		name   string
-		r      *ringdv1.PipelineRequest
-		allocs float64
-	}{
-		{"get", &ringdv1.PipelineRequest{Request: &ringdv1.PipelineRequest_Get{Get: &ringdv1.GetRequest{Key: key}}}, 7},
-		{"put", &ringdv1.PipelineRequest{Request: &ringdv1.PipelineRequest_Put{Put: put}}, 8},
-	} {
-		if e := kv.pipelined(t.Context(), c.r).GetError(); e != nil {
-			t.Fatalf("%s: %v", c.name, e)
-		}
-		if n := testing.AllocsPerRun(100, func() { kv.pipelined(t.Context(), c.r) }); n > c.allocs {
-			t.Errorf("a %s allocates %v times, and may %v times", c.name, n, c.allocs)
-		}
+	get := &ringdv1.GetRequest{Key: key}
+	read := must(kv.get(t.Context(), get, answerBytesMax))
+	put := &ringdv1.PutRequest{Key: key, Value: s.Value, Context: read.Context, RequestId: []byte("sixteen bytes, 1"), Options: &ringdv1.WriteOptions{}}
+	if n := testing.AllocsPerRun(100, func() { must(kv.get(t.Context(), get, answerBytesMax)) }); n > 5 {
+		t.Errorf("a get allocates %v times", n)
+	}
+	if n := testing.AllocsPerRun(100, func() { must(kv.put(t.Context(), put)) }); n > 6 {
+		t.Errorf("a put allocates %v times", n)
 	}
 }

@@ -35,7 +35,7 @@ func (c careless) Marshal(v any) (mem.BufferSlice, error) {
 func TestBadTextFailsAlone(t *testing.T) {
 	l := bufconn.Listen(1 << 20)
 	s := grpc.NewServer(ServerOptions()...)
-	ringdv1.RegisterKVServer(s, NewKV(new(large), admitAll{}))
+	ringdv1.RegisterKVServer(s, newKV(new(large), admitAll{}))
 	go s.Serve(l)
 	defer s.Stop()
 	conn, err := grpc.NewClient("passthrough:///", grpc.WithTransportCredentials(insecure.NewCredentials()),
@@ -99,7 +99,7 @@ func TestLargeAnswerFailsAlone(t *testing.T) {
 		s := &lazy{ctx: t.Context(), requests: make(chan *ringdv1.PipelineRequests), may: make(chan struct{})}
 		close(s.may)
 		done := make(chan error, 1)
-		go func() { done <- NewKV(new(vast), admitAll{}).Pipeline(s) }()
+		go func() { done <- newKV(new(vast), admitAll{}).Pipeline(s) }()
 		frame := gets(3)
 		for i, r := range frame.Requests {
 			r.Id = uint64(i + 1)
@@ -126,7 +126,7 @@ func TestLargeAnswerFailsAlone(t *testing.T) {
 // TestIdleStreamIsSmall: a stream that nobody uses costs little, also after a burst.
 func TestIdleStreamIsSmall(t *testing.T) {
 	const streams, most = 100, 16 << 10
-	kv := NewKV(&large{}, admitAll{})
+	kv := newKV(&large{}, admitAll{})
 	heap := func() int64 {
 		runtime.GC()
 		var m runtime.MemStats

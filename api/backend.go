@@ -26,6 +26,11 @@ type Backend interface {
 	Get(ctx context.Context, g replica.Get) (quorum.Result, error)
 	// Write carries out a write and waits for its outcome.
 	Write(ctx context.Context, w replica.Write) (quorum.Result, error)
+	// BeginGet and BeginWrite are Get and Write for callers that don't wait. They call done once with the outcome,
+	// from any goroutine, perhaps before they return. The callback must not block. The methods block only if State
+	// lacks the bucket type, or has no owners.
+	BeginGet(ctx context.Context, g replica.Get, done func(quorum.Result, error))
+	BeginWrite(ctx context.Context, w replica.Write, done func(quorum.Result, error))
 	// Send begins a write and does not wait for its outcome.
 	Send(w replica.Write) error
 	// Parts reads a page of the parts of an object of a data type.

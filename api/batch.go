@@ -19,26 +19,28 @@ func (s *KV) BatchGet(ctx context.Context, r *ringdv1.BatchGetRequest) (*ringdv1
 	out := &ringdv1.BatchGetResponse{Results: make([]*ringdv1.BatchGetResponse_Result, len(r.Requests))}
 	most := int64(s.backend.State().Settings.BatchBytesMax)
 	var bytes atomic.Int64 // of the keys that were read so far
-	s.workers.each(len(r.Requests), func(i int) {
-		var got *ringdv1.GetResponse
-		err := checkItem(ctx, ringdv1.KV_Get_FullMethodName, r.Requests[i])
-		if err == nil && bytes.Load() >= most {
-			err = errBatchFull
-		}
-		if err == nil {
-			got, err = admitted(s, admission.Read, r.Requests[i].GetKey().GetBucketType(), func() (*ringdv1.GetResponse, error) { return s.get(ctx, r.Requests[i], answerBytesMax) })
+	b := batchRun[*ringdv1.GetRequest, *ringdv1.GetResponse]{
+		kv: s, class: admission.Read, requests: r.Requests, begin: s.beginGet,
+		method: ringdv1.KV_Get_FullMethodName,
+		hasRoom: func() error {
+			if bytes.Load() >= most {
+				return errBatchFull
+			}
+			return nil
+		},
+		done: func(i int, got *ringdv1.GetResponse, err error) {
 			if size := int64(proto.Size(got)); err == nil && bytes.Add(size) > max(most, size) {
 				// Other keys have filled the response in the meantime. The first key is kept whatever its size.
 				bytes.Add(-size)
 				got, err = nil, errBatchFull
 			}
-		}
-		result := &ringdv1.BatchGetResponse_Result{Response: got}
-		if err != nil {
-			result.Error = detail(err)
-		}
-		out.Results[i] = result
-	})
+			out.Results[i] = &ringdv1.BatchGetResponse_Result{Response: got}
+			if err != nil {
+				out.Results[i].Error = detail(err)
+			}
+		},
+	}
+	b.run(ctx)
 	return out, nil
 }
 
@@ -56,18 +58,17 @@ func (s *KV) BatchPut(ctx context.Context, r *ringdv1.BatchPutRequest) (*ringdv1
 		return nil, statusOf(err)
 	}
 	out := &ringdv1.BatchPutResponse{Results: make([]*ringdv1.BatchPutResponse_Result, len(r.Requests))}
-	s.workers.each(len(r.Requests), func(i int) {
-		var put *ringdv1.PutResponse
-		err := checkItem(ctx, ringdv1.KV_Put_FullMethodName, r.Requests[i])
-		if err == nil {
-			put, err = admitted(s, admission.Write, r.Requests[i].GetKey().GetBucketType(), func() (*ringdv1.PutResponse, error) { return s.put(ctx, r.Requests[i]) })
-		}
-		result := &ringdv1.BatchPutResponse_Result{Response: put}
-		if err != nil {
-			result.Error = detail(err)
-		}
-		out.Results[i] = result
-	})
+	b := batchRun[*ringdv1.PutRequest, *ringdv1.PutResponse]{
+		kv: s, class: admission.Write, requests: r.Requests, begin: s.beginPut,
+		method: ringdv1.KV_Put_FullMethodName,
+		done: func(i int, put *ringdv1.PutResponse, err error) {
+			out.Results[i] = &ringdv1.BatchPutResponse_Result{Response: put}
+			if err != nil {
+				out.Results[i].Error = detail(err)
+			}
+		},
+	}
+	b.run(ctx)
 	return out, nil
 }
 

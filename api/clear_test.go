@@ -77,7 +77,7 @@ func TestClearRemovesWhatItRead(t *testing.T) {
 func TestClearFailsAfterEmptyPage(t *testing.T) {
 	m := &pages{kind: crdt.Set, pages: []quorum.Parts{{Parts: []quorum.Part{element("a")}}, {}}}
 	r := message[ringdv1.PipelineRequest](request("update", "t", "changes{clear:true}"))
-	_, err := NewDataTypes(NewKV(m, admitAll{})).Update(t.Context(), r.GetUpdate())
+	_, err := NewDataTypes(newKV(m, admitAll{})).Update(t.Context(), r.GetUpdate())
 	equal(t, "maybe applied", detailOf(err).GetMaybeApplied(), true)
 }
 

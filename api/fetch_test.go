@@ -30,7 +30,7 @@ type pages struct {
 }
 
 func (m *pages) State() *state.State {
-	return &state.State{Settings: state.DefaultSettings()}
+	return &state.State{Settings: state.DefaultSettings(), Ring: ownedRing}
 }
 
 func (m *pages) BucketType(context.Context, string) (replica.BucketType, error) {
@@ -73,7 +73,7 @@ func element(name string) quorum.Part {
 func TestPageOfOwnersThatDiffer(t *testing.T) {
 	all := []quorum.Part{element("a"), element("b"), element("c"), element("d")}
 	m := &pages{kind: crdt.Set, pages: []quorum.Parts{{Parts: all, Through: all[3].Name}}}
-	s := NewDataTypes(NewKV(m, admitAll{}))
+	s := NewDataTypes(newKV(m, admitAll{}))
 	first, err := s.Fetch(t.Context(), &ringdv1.FetchRequest{Key: typed, Limit: 3})
 	if err != nil || len(first.Entries) != 3 {
 		t.Fatalf("%v, %v", first, err)
@@ -89,7 +89,7 @@ func TestCountByPages(t *testing.T) {
 	a, b, c := element("a"), element("b"), element("c")
 	for _, limit := range []uint32{0, 2} {
 		m := &pages{kind: crdt.Set, pages: []quorum.Parts{{Parts: []quorum.Part{a, b}, Through: b.Name}, {Parts: []quorum.Part{c}, Done: true}}}
-		s := NewDataTypes(NewKV(m, admitAll{}))
+		s := NewDataTypes(newKV(m, admitAll{}))
 		var counted []uint64
 		for ask := (&ringdv1.FetchRequest{Key: typed, CountOnly: true, Limit: limit}); ; {
 			r, err := s.Fetch(t.Context(), ask)
@@ -112,11 +112,11 @@ func TestClearThatBreaksOff(t *testing.T) {
 	e := element("a")
 	m := &pages{kind: crdt.Set, pages: []quorum.Parts{{Parts: []quorum.Part{e}, Through: e.Name}}}
 	clearing := &ringdv1.UpdateRequest{Key: typed, Changes: []*ringdv1.Change{{Change: &ringdv1.Change_Clear{Clear: true}}}}
-	_, err := NewKV(m, admitAll{}).update(t.Context(), clearing)
+	_, err := newKV(m, admitAll{}).update(t.Context(), clearing)
 	if d := detail(err); m.writes != 1 || !d.MaybeApplied {
 		t.Errorf("after %d writes: %v", m.writes, d)
 	}
-	if _, err = NewKV(m, admitAll{}).update(t.Context(), clearing); detail(err).MaybeApplied {
+	if _, err = newKV(m, admitAll{}).update(t.Context(), clearing); detail(err).MaybeApplied {
 		t.Errorf("nothing was written: %v", err)
 	}
 }
@@ -141,7 +141,7 @@ func TestClearByPieces(t *testing.T) {
 			e := element(name)
 			m.pages.pages = append(m.pages.pages, quorum.Parts{Parts: []quorum.Part{e}, Through: e.Name, Done: name == "d"})
 		}
-		kv := NewKV(m, admitAll{})
+		kv := newKV(m, admitAll{})
 		requests := 0
 		for cursor := []byte{}; requests == 0 || len(cursor) > 0; requests++ {
 			r, err := kv.update(t.Context(), &ringdv1.UpdateRequest{
@@ -173,7 +173,7 @@ func TestCounterSummedUpMeanwhile(t *testing.T) {
 		{Parts: []quorum.Part{folded}, Through: second.Name},
 		{Parts: []quorum.Part{third}, Done: true},
 	}}
-	got, err := NewDataTypes(NewKV(m, admitAll{})).Fetch(t.Context(), &ringdv1.FetchRequest{Key: typed})
+	got, err := NewDataTypes(newKV(m, admitAll{})).Fetch(t.Context(), &ringdv1.FetchRequest{Key: typed})
 	if err != nil || got.Entries[0].GetCounter() != 111 {
 		t.Errorf("it counts %v, %v, want 111", got, err)
 	}
@@ -189,7 +189,7 @@ func TestCounterOfSeveralPages(t *testing.T) {
 		{Parts: []quorum.Part{first}, Through: first.Name},
 		{Parts: []quorum.Part{second}, Done: true},
 	}}
-	got, err := NewDataTypes(NewKV(m, admitAll{})).Fetch(t.Context(), &ringdv1.FetchRequest{Key: typed})
+	got, err := NewDataTypes(newKV(m, admitAll{})).Fetch(t.Context(), &ringdv1.FetchRequest{Key: typed})
 	if err != nil || got.Entries[0].GetCounter() != 11 {
 		t.Errorf("it counts %v, %v, want 11", got, err)
 	}
@@ -210,7 +210,7 @@ func TestCounterOfTwinsAndExpired(t *testing.T) {
 			part.Object = causal.Write(part.Object, causal.Context{}, s)
 		}
 		m := &pages{kind: crdt.Counter, pages: []quorum.Parts{{Parts: []quorum.Part{part}, Done: true}}}
-		got, err := NewDataTypes(NewKV(m, admitAll{})).Fetch(t.Context(), &ringdv1.FetchRequest{Key: typed})
+		got, err := NewDataTypes(newKV(m, admitAll{})).Fetch(t.Context(), &ringdv1.FetchRequest{Key: typed})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -242,7 +242,7 @@ func TestCounterBeyondItsRange(t *testing.T) {
 	}
 	fetch := func(kind crdt.Kind, wide bool, parts ...quorum.Part) (*ringdv1.FetchResponse, error) {
 		m := &pages{kind: kind, pages: []quorum.Parts{{Parts: parts, Done: true}}}
-		return NewDataTypes(NewKV(m, admitAll{})).Fetch(t.Context(), &ringdv1.FetchRequest{Key: typed, WideCounters: wide})
+		return NewDataTypes(newKV(m, admitAll{})).Fetch(t.Context(), &ringdv1.FetchRequest{Key: typed, WideCounters: wide})
 	}
 	record := func(n int64) quorum.Part {
 		return partOf(crdt.Record(causal.NewRequestID(time.UnixMilli(1), [10]byte{})), crdt.AppendDelta(nil, n))
@@ -278,7 +278,7 @@ func TestIncrementsThatAddUpToTooMuch(t *testing.T) {
 		for _, n := range changes {
 			r.Changes = append(r.Changes, &ringdv1.Change{Change: &ringdv1.Change_Increment{Increment: n}})
 		}
-		if _, err := NewKV(m, admitAll{}).update(t.Context(), r); detail(err).Field != "changes" || m.writes > 0 {
+		if _, err := newKV(m, admitAll{}).update(t.Context(), r); detail(err).Field != "changes" || m.writes > 0 {
 			t.Errorf("%d: %v, after %d writes", changes, err, m.writes)
 		}
 	}

@@ -85,7 +85,7 @@ func withFixture(t *testing.T, test func(*testing.T, *fixture)) {
 			f.setType(name, func(b *replica.BucketType) { b.Data.Kind = kind })
 		}
 		f.setType("hll", func(b *replica.BucketType) { b.Data.Precision = 10 })
-		f.kv = NewKV(f, f)
+		f.kv = newKV(f, f)
 		test(t, f)
 		dismiss()
 		equal(t, "requests under way", f.underWay, [admission.Classes]int{})
@@ -93,6 +93,20 @@ func withFixture(t *testing.T, test func(*testing.T, *fixture)) {
 		equal(t, "reads in parts", len(f.kv.inParts), 0)
 		equal(t, "idle workers", f.kv.workers.idle.Load(), 0)
 	})
+}
+
+// newKV returns the service for a backend that has only the blocking Get and Write.
+func newKV(b Backend, a Admission) *KV { return NewKV(blocking{b}, a) }
+
+// blocking gives a backend BeginGet and BeginWrite.
+type blocking struct{ Backend }
+
+func (b blocking) BeginGet(ctx context.Context, g replica.Get, done func(quorum.Result, error)) {
+	go func() { done(b.Get(ctx, g)) }()
+}
+
+func (b blocking) BeginWrite(ctx context.Context, w replica.Write, done func(quorum.Result, error)) {
+	go func() { done(b.Write(ctx, w)) }()
 }
 
 // setType changes a bucket type, which it creates if necessary.

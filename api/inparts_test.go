@@ -18,7 +18,7 @@ import (
 // TestLargeKeyInParts: if a key is too large for one answer, the error says that it can be read in parts. No
 // part is much larger than a value.
 func TestLargeKeyInParts(t *testing.T) {
-	kv := NewKV(new(vast), admitAll{})
+	kv := newKV(new(vast), admitAll{})
 	ask := &ringdv1.GetRequest{Key: &ringdv1.Key{Bucket: []byte("b"), Key: []byte("vast")}}
 	_, err := kv.Get(t.Context(), ask)
 	if said := status.Convert(err).Details(); status.Code(err) != codes.InvalidArgument || len(said) != 1 || !said[0].(*ringdv1.ErrorDetail).TooLarge {

@@ -26,7 +26,7 @@ type silent[T any] struct{ grpc.ServerStreamingServer[T] }
 // to go elsewhere.
 func TestJoiningMember(t *testing.T) {
 	ctx := context.Background()
-	kv, admin := NewKV(joining{}, admitAll{}), NewAdmin(joining{})
+	kv, admin := newKV(joining{}, admitAll{}), NewAdmin(joining{})
 	key := &ringdv1.Key{Bucket: []byte("b"), Key: []byte("k")}
 	for name, ask := range map[string]func() error{
 		"get":      func() error { _, err := kv.Get(ctx, &ringdv1.GetRequest{Key: key}); return err },

@@ -62,88 +62,116 @@ func (s *KV) Delete(ctx context.Context, r *ringdv1.DeleteRequest) (*ringdv1.Del
 // get reads a key. It passes bytesMax to the backend, which can then refuse a key with larger values before it
 // has read them all. A bytesMax of 0 means no limit.
 func (s *KV) get(ctx context.Context, r *ringdv1.GetRequest, bytesMax int) (*ringdv1.GetResponse, error) {
-	agreed, err := stateOf(s.backend)
+	g, err := s.getFrom(ctx, r, bytesMax)
 	if err != nil {
 		return nil, err
-	}
-	key, err := keyFrom(r.Key, agreed.Settings)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.checkPlain(ctx, key.Type); err != nil {
-		return nil, err
-	}
-	g := replica.Get{Key: key, Options: replica.Options{Sloppy: triFrom(r.Sloppy), RepairBlocking: triFrom(r.RepairBlocking)}}
-	if err := countFields(countField{"r", r.R, &g.Options.R}, countField{"pr", r.Pr, &g.Options.PR}); err != nil {
-		return nil, err
-	}
-	if g.Options.Timeout, err = timeoutFrom(r.Timeout); err != nil {
-		return nil, err
-	}
-	if !r.Head {
-		g.BytesMax = bytesMax
 	}
 	result, err := s.backend.Get(ctx, g)
 	if err != nil {
 		return nil, err
 	}
+	return s.getResponse(g.Key, r.Head, result), nil
+}
+
+// getFrom checks a request and translates it.
+func (s *KV) getFrom(ctx context.Context, r *ringdv1.GetRequest, bytesMax int) (replica.Get, error) {
+	agreed, err := stateOf(s.backend)
+	if err != nil {
+		return replica.Get{}, err
+	}
+	key, err := keyFrom(r.Key, agreed.Settings)
+	if err != nil {
+		return replica.Get{}, err
+	}
+	if err := s.checkPlain(ctx, key.Type); err != nil {
+		return replica.Get{}, err
+	}
+	g := replica.Get{Key: key, Options: replica.Options{Sloppy: triFrom(r.Sloppy), RepairBlocking: triFrom(r.RepairBlocking)}}
+	if err := countFields(countField{"r", r.R, &g.Options.R}, countField{"pr", r.Pr, &g.Options.PR}); err != nil {
+		return replica.Get{}, err
+	}
+	if g.Options.Timeout, err = timeoutFrom(r.Timeout); err != nil {
+		return replica.Get{}, err
+	}
+	if !r.Head {
+		g.BytesMax = bytesMax
+	}
+	return g, nil
+}
+
+// getResponse returns the answer to a get. With head, it has no values.
+func (s *KV) getResponse(key replica.Key, head bool, result quorum.Result) *ringdv1.GetResponse {
 	out := &ringdv1.GetResponse{Context: s.seal(key, result.Context)}
 	visible := s.visible(key, result.Object)
 	if visible.Live() {
 		out.Found = true
-		out.Siblings = siblingsTo(visible, r.Head)
+		out.Siblings = siblingsTo(visible, head)
 	}
-	return out, nil
+	return out
 }
 
 func (s *KV) put(ctx context.Context, r *ringdv1.PutRequest) (*ringdv1.PutResponse, error) {
-	agreed, err := stateOf(s.backend)
+	w, err := s.writeFrom(ctx, r)
 	if err != nil {
-		return nil, err
-	}
-	limits := agreed.Settings
-	key, err := keyFrom(r.Key, limits)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.checkPlain(ctx, key.Type); err != nil {
-		return nil, err
-	}
-	if err := checkValue(r.Value, limits); err != nil {
-		return nil, err
-	}
-	w := replica.Write{
-		Key: key, Value: r.Value, ContentType: r.ContentType,
-		IfAbsent: r.IfAbsent, IfMatch: r.IfMatch, Return: replica.Return(r.Return),
-	}
-	if r.Return < 0 || r.Return > ringdv1.PutRequest_RETURN_BODY {
-		return nil, replica.Invalid("return", "is %d: use RETURN_NOTHING, RETURN_HEAD or RETURN_BODY", r.Return)
-	}
-	if w.Meta, err = metaFrom(r.Metadata, r.ContentType, limits); err != nil {
-		return nil, err
-	}
-	if r.IfAbsent && r.IfMatch {
-		return nil, replica.Invalid("if_absent", "can't be combined with if_match: set only one of them")
-	}
-	if err := s.completeWrite(&w, r.Context, r.Options, r.RequestId); err != nil {
-		return nil, err
-	}
-	if w.Expiry, err = s.expiry(ctx, r, key.Type); err != nil {
 		return nil, err
 	}
 	result, err := s.write(ctx, w, r.GetOptions().GetDelivery())
 	if err != nil {
 		return nil, err
 	}
+	return s.putResponse(ctx, w.Key, w.Return, result), nil
+}
+
+// writeFrom checks a request and translates it.
+func (s *KV) writeFrom(ctx context.Context, r *ringdv1.PutRequest) (replica.Write, error) {
+	agreed, err := stateOf(s.backend)
+	if err != nil {
+		return replica.Write{}, err
+	}
+	limits := agreed.Settings
+	key, err := keyFrom(r.Key, limits)
+	if err != nil {
+		return replica.Write{}, err
+	}
+	if err := s.checkPlain(ctx, key.Type); err != nil {
+		return replica.Write{}, err
+	}
+	if err := checkValue(r.Value, limits); err != nil {
+		return replica.Write{}, err
+	}
+	w := replica.Write{
+		Key: key, Value: r.Value, ContentType: r.ContentType,
+		IfAbsent: r.IfAbsent, IfMatch: r.IfMatch, Return: replica.Return(r.Return),
+	}
+	if r.Return < 0 || r.Return > ringdv1.PutRequest_RETURN_BODY {
+		return replica.Write{}, replica.Invalid("return", "is %d: use RETURN_NOTHING, RETURN_HEAD or RETURN_BODY", r.Return)
+	}
+	if w.Meta, err = metaFrom(r.Metadata, r.ContentType, limits); err != nil {
+		return replica.Write{}, err
+	}
+	if r.IfAbsent && r.IfMatch {
+		return replica.Write{}, replica.Invalid("if_absent", "can't be combined with if_match: set only one of them")
+	}
+	if err := s.completeWrite(&w, r.Context, r.Options, r.RequestId); err != nil {
+		return replica.Write{}, err
+	}
+	if w.Expiry, err = s.expiry(ctx, r, key.Type); err != nil {
+		return replica.Write{}, err
+	}
+	return w, nil
+}
+
+// putResponse returns the answer to a put. Wanted says how much of the object the answer contains.
+func (s *KV) putResponse(ctx context.Context, key replica.Key, wanted replica.Return, result quorum.Result) *ringdv1.PutResponse {
 	out := &ringdv1.PutResponse{Context: s.seal(key, result.Context), SiblingCount: uint32(result.Siblings)}
-	if w.Return != replica.ReturnNothing {
-		out.Siblings = siblingsTo(s.visible(key, result.Object), w.Return != replica.ReturnBody)
+	if wanted != replica.ReturnNothing {
+		out.Siblings = siblingsTo(s.visible(key, result.Object), wanted != replica.ReturnBody)
 		out.SiblingCount = uint32(len(out.Siblings))
 	}
 	if !may(ctx, account.Read, key.Type, key.Bucket) {
 		out.SiblingCount = 0 // Equal siblings count as one, so the count would confirm a guess of the value.
 	}
-	return out, nil
+	return out
 }
 
 func (s *KV) delete(ctx context.Context, r *ringdv1.DeleteRequest) (*ringdv1.DeleteResponse, error) {

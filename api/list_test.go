@@ -59,7 +59,7 @@ func TestListingIsNeverSilent(t *testing.T) {
 	const most = 200 * time.Millisecond
 	synctest.Test(t, func(t *testing.T) {
 		defer dismiss()
-		kv := NewKV(m, admitAll{})
+		kv := newKV(m, admitAll{})
 		keys := &heard[ringdv1.ListKeysResponse]{ctx: t.Context(), last: time.Now()}
 		if err := kv.ListKeys(&ringdv1.ListKeysRequest{Bucket: []byte("b")}, keys); err != nil {
 			t.Fatal(err)
@@ -105,7 +105,7 @@ func TestBehindTheLastBucket(t *testing.T) {
 		t.Fatal(err)
 	}
 	m := &few{ready: ready{state: &state.State{Settings: state.DefaultSettings(), Ring: r}}, buckets: []string{"a", "b"}}
-	kv := NewKV(m, admitAll{})
+	kv := newKV(m, admitAll{})
 	first, second := &heard[ringdv1.ListBucketsResponse]{ctx: t.Context()}, &heard[ringdv1.ListBucketsResponse]{ctx: t.Context()}
 	if err := kv.ListBuckets(&ringdv1.ListBucketsRequest{}, first); err != nil || len(first.took) != 1 || len(first.took[0].Buckets) != 2 {
 		t.Fatalf("%v, %v", first.took, err)
@@ -155,7 +155,7 @@ func TestListingAsksSeveralPartitionsAtOnce(t *testing.T) {
 	m := &busy{ready: ready{state: &state.State{Settings: state.DefaultSettings(), Ring: r}}}
 	synctest.Test(t, func(t *testing.T) {
 		defer dismiss()
-		kv := NewKV(m, admitAll{})
+		kv := newKV(m, admitAll{})
 		list := func(behind []byte) (keys []string, cursors [][]byte) {
 			stream := &heard[ringdv1.ListKeysResponse]{ctx: t.Context()}
 			if err := kv.ListKeys(&ringdv1.ListKeysRequest{Bucket: []byte("b"), Cursor: behind}, stream); err != nil {

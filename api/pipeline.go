@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -12,7 +13,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/internal/admission"
 	"github.com/ringd/ringd/internal/clock"
 	"github.com/ringd/ringd/replica"
 )
@@ -58,8 +58,9 @@ func tooLarge(bytes int64, written bool) *replica.Error {
 
 // pipeline holds the requests of one stream.
 type pipeline struct {
-	kv  *KV
-	ctx context.Context // ends with the stream
+	kv    *KV
+	ctx   context.Context // ends with the stream
+	group group
 	// answers has room for the answers of all requests, so that no request has to wait as long as the client
 	// reads.
 	answers *outbox
@@ -75,7 +76,7 @@ type pipeline struct {
 func (s *KV) Pipeline(stream ringdv1.KV_PipelineServer) error {
 	ctx, cancel := context.WithCancel(stream.Context())
 	defer cancel()
-	p := &pipeline{kv: s, ctx: ctx, answers: newOutbox(), underWay: make(chan struct{}, pipelineMax)}
+	p := &pipeline{kv: s, ctx: ctx, group: group{workers: s.workers}, answers: newOutbox(), underWay: make(chan struct{}, pipelineMax)}
 	sent := make(chan error, 1)
 	go func() { sent <- p.send(stream, cancel) }()
 	err := p.receive(stream)
@@ -96,15 +97,37 @@ func (p *pipeline) receive(stream ringdv1.KV_PipelineServer) error {
 			return err
 		}
 		came := clock.Now()
-		for _, r := range batch.Requests {
-			if err := p.take(r); err != nil {
-				p.answers.put(p.keep(refusal(r, err)))
-				continue
-			}
-			class, bucketType := classOf(r)
-			p.kv.admission.Admit(class, bucketType, &pipelined{p, r, class, came})
+		for requests := range slices.Chunk(batch.Requests, togetherMax) {
+			p.takeAll(requests, came)
 		}
 	}
+}
+
+// togetherMax bounds the requests of a frame that begin together, so that the first don't wait long for the last.
+const togetherMax = 256
+
+// takeAll admits the requests that take accepts, and refuses the others. The check of a request may block, and so may
+// its refusal. So neither happens in admit.
+func (p *pipeline) takeAll(requests []*ringdv1.PipelineRequest, came time.Time) {
+	from := 0
+	for i, r := range requests {
+		if err := p.take(r); err != nil {
+			p.admit(requests[from:i], came)
+			from = i + 1
+			p.answers.put(p.keep(refusal(r, err)))
+		}
+	}
+	p.admit(requests[from:], came)
+}
+
+// admit passes requests to admission. Those that need not wait begin together.
+func (p *pipeline) admit(requests []*ringdv1.PipelineRequest, came time.Time) {
+	p.group.gather(func() {
+		for _, r := range requests {
+			class, bucketType := classOf(r)
+			p.kv.admission.Admit(class, bucketType, &pipelined{pipeline: p, request: r, class: class, came: came})
+		}
+	})
 }
 
 // take counts a request as under way until leave is called for it. It returns an error if the caller may not make
@@ -143,97 +166,6 @@ func refusal(r *ringdv1.PipelineRequest, err error) *ringdv1.PipelineResponse {
 	return &ringdv1.PipelineResponse{Id: r.Id, Response: &ringdv1.PipelineResponse_Error{Error: detail(err)}}
 }
 
-// pipelined is a request that arrived on a stream. It is first an Applicant, and then a worker's job.
-type pipelined struct {
-	*pipeline
-	request *ringdv1.PipelineRequest
-	class   admission.Class
-	came    time.Time
-}
-
-// Begin implements Applicant.
-func (r *pipelined) Begin() { r.kv.workers.do(r) }
-
-// waitedMin is the shortest wait for admission that is subtracted from the timeout of a request.
-const waitedMin = time.Millisecond
-
-// run implements job.
-func (r *pipelined) run() {
-	ctx := r.ctx
-	if timeout := timeoutOf(r.request); timeout > 0 && clock.Now().Sub(r.came) > waitedMin {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithDeadline(ctx, r.came.Add(timeout))
-		defer cancel()
-	}
-	var out outgoing
-	read := r.class == admission.Read
-	full := read && r.waiting.Load() > waitingBytesMax/2 // the other half is reserved for reads that are already running
-	if !full {
-		out = r.keep(r.kv.pipelined(ctx, r.request))
-		full = read && r.waiting.Load() > waitingBytesMax
-	}
-	switch {
-	case full:
-		r.waiting.Add(-out.bytes)
-		out = r.keep(refusal(r.request, errSlowReader))
-	case out.bytes > answerBytesMax:
-		r.waiting.Add(-out.bytes)
-		out = r.keep(refusal(r.request, tooLarge(out.bytes, !read)))
-	}
-	r.kv.admission.Leave(r.class)
-	r.end(out)
-}
-
-// Refuse implements Applicant.
-func (r *pipelined) Refuse(err *replica.Error) {
-	out := r.keep(refusal(r.request, err))
-	if r.answers.offer(out) {
-		r.leave(r.request)
-		return
-	}
-	go r.end(out) // the client does not read
-}
-
-// end answers the request.
-func (r *pipelined) end(out outgoing) {
-	r.answers.put(out)
-	r.leave(r.request)
-}
-
-// classOf returns the class and the bucket type under which a request is admitted.
-func classOf(r *ringdv1.PipelineRequest) (c admission.Class, bucketType string) {
-	switch q := r.Request.(type) {
-	case *ringdv1.PipelineRequest_Get:
-		return admission.Read, q.Get.GetKey().GetBucketType()
-	case *ringdv1.PipelineRequest_Fetch:
-		return admission.Read, q.Fetch.GetKey().GetBucketType()
-	case *ringdv1.PipelineRequest_Put:
-		return admission.Write, q.Put.GetKey().GetBucketType()
-	case *ringdv1.PipelineRequest_Delete:
-		return admission.Write, q.Delete.GetKey().GetBucketType()
-	case *ringdv1.PipelineRequest_Update:
-		return admission.Write, q.Update.GetKey().GetBucketType()
-	}
-	return admission.Read, ""
-}
-
-// timeoutOf returns the timeout that a request names, 0 if it names none.
-func timeoutOf(r *ringdv1.PipelineRequest) time.Duration {
-	switch q := r.Request.(type) {
-	case *ringdv1.PipelineRequest_Get:
-		return q.Get.GetTimeout().AsDuration()
-	case *ringdv1.PipelineRequest_Fetch:
-		return q.Fetch.GetTimeout().AsDuration()
-	case *ringdv1.PipelineRequest_Put:
-		return q.Put.GetOptions().GetTimeout().AsDuration()
-	case *ringdv1.PipelineRequest_Delete:
-		return q.Delete.GetOptions().GetTimeout().AsDuration()
-	case *ringdv1.PipelineRequest_Update:
-		return q.Update.GetOptions().GetTimeout().AsDuration()
-	}
-	return 0
-}
-
 // send sends the answers in the outbox, several in one message, until the outbox is closed. After an error it
 // cancels the running requests and discards their answers, so that none of them blocks on a full outbox.
 func (p *pipeline) send(stream ringdv1.KV_PipelineServer, cancel context.CancelFunc) error {
@@ -256,42 +188,4 @@ func (p *pipeline) send(stream ringdv1.KV_PipelineServer, cancel context.CancelF
 		}
 	}
 	return failed
-}
-
-// pipelined carries out one request of a stream and returns its answer.
-func (s *KV) pipelined(ctx context.Context, r *ringdv1.PipelineRequest) *ringdv1.PipelineResponse {
-	out := &ringdv1.PipelineResponse{Id: r.Id}
-	err := ctx.Err() // the client may be gone by now
-	if err != nil {
-		out.Response = &ringdv1.PipelineResponse_Error{Error: detail(err)}
-		return out
-	}
-	switch q := r.Request.(type) {
-	case *ringdv1.PipelineRequest_Get:
-		var a *ringdv1.GetResponse
-		a, err = s.get(ctx, q.Get, answerBytesMax)
-		out.Response = &ringdv1.PipelineResponse_Get{Get: a}
-	case *ringdv1.PipelineRequest_Put:
-		var a *ringdv1.PutResponse
-		a, err = s.put(ctx, q.Put)
-		out.Response = &ringdv1.PipelineResponse_Put{Put: a}
-	case *ringdv1.PipelineRequest_Delete:
-		var a *ringdv1.DeleteResponse
-		a, err = s.delete(ctx, q.Delete)
-		out.Response = &ringdv1.PipelineResponse_Delete{Delete: a}
-	case *ringdv1.PipelineRequest_Update:
-		var a *ringdv1.UpdateResponse
-		a, err = s.update(ctx, q.Update)
-		out.Response = &ringdv1.PipelineResponse_Update{Update: a}
-	case *ringdv1.PipelineRequest_Fetch:
-		var a *ringdv1.FetchResponse
-		a, err = s.fetch(ctx, q.Fetch)
-		out.Response = &ringdv1.PipelineResponse_Fetch{Fetch: a}
-	default:
-		err = errUnknownRequest
-	}
-	if err != nil {
-		out.Response = &ringdv1.PipelineResponse_Error{Error: detail(err)}
-	}
-	return out
 }

@@ -121,6 +121,9 @@ func TestFloodedPipeline(t *testing.T) {
 		s.submit(pipelineMax+1, put)
 		time.Sleep(f.latency)
 		equal(t, "writes at the same time", s.drain(), pipelineMax)
+		s.submit(pipelineMax, request("delete", "", "")) // each has a worker
+		time.Sleep(f.latency)
+		s.drain()
 		equal(t, "idle workers", f.kv.workers.idle.Load(), idleMax)
 		must(s.finish())
 	})

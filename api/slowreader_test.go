@@ -55,7 +55,7 @@ func TestSlowReaderIsBounded(t *testing.T) {
 			m := &large{takes: takes}
 			s := &lazy{ctx: t.Context(), requests: make(chan *ringdv1.PipelineRequests), may: make(chan struct{})}
 			done := make(chan error, 1)
-			go func() { done <- NewKV(m, admitAll{}).Pipeline(s) }()
+			go func() { done <- newKV(m, admitAll{}).Pipeline(s) }()
 			ask := func(n int) {
 				s.requests <- gets(n)
 				time.Sleep(time.Second)
@@ -97,7 +97,7 @@ func TestDoneWritesAreNotRefused(t *testing.T) {
 		defer dismiss()
 		s := &lazy{ctx: t.Context(), requests: make(chan *ringdv1.PipelineRequests), may: make(chan struct{})}
 		done := make(chan error, 1)
-		go func() { done <- NewKV(&large{}, admitAll{}).Pipeline(s) }()
+		go func() { done <- newKV(&large{}, admitAll{}).Pipeline(s) }()
 		const writes = 2 * waitingBytesMax >> 20
 		put := &ringdv1.PutRequest{Key: &ringdv1.Key{Bucket: []byte("b"), Key: []byte("k")}, Return: ringdv1.PutRequest_RETURN_BODY}
 		batch := new(ringdv1.PipelineRequests)
@@ -143,10 +143,10 @@ func TestBurstLeavesNoGoroutines(t *testing.T) {
 		s := &lazy{ctx: t.Context(), requests: make(chan *ringdv1.PipelineRequests), may: make(chan struct{})}
 		close(s.may)
 		done := make(chan error, 1)
-		go func() { done <- NewKV(&large{takes: time.Millisecond}, admitAll{}).Pipeline(s) }()
+		go func() { done <- newKV(&large{takes: time.Millisecond}, admitAll{}).Pipeline(s) }()
 		synctest.Wait()
 		before := goroutines()
-		s.requests <- gets(200)
+		s.requests <- repeated(200, message[ringdv1.PipelineRequest](`delete{key{bucket:"b" key:"k"}}`)) // each gets a worker
 		time.Sleep(time.Second)
 		if n := goroutines() - before; n < 100 {
 			t.Errorf("%d goroutines wait for the next burst", n)
@@ -169,7 +169,7 @@ func TestBatchGetKeepsToItsBytes(t *testing.T) {
 	for range eachParallel {
 		r.Requests = append(r.Requests, &ringdv1.GetRequest{Key: &ringdv1.Key{Bucket: []byte("b"), Key: []byte("k")}})
 	}
-	out, err := NewKV(m, admitAll{}).BatchGet(t.Context(), r)
+	out, err := newKV(m, admitAll{}).BatchGet(t.Context(), r)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
 )
 
 // sets is a member that reaches only fallbacks, which have no data.
@@ -21,8 +22,15 @@ type sets struct{ Backend }
 var setType = replica.BucketType{Name: "sets", Data: replica.DataType{Kind: crdt.Set}}
 
 func (sets) State() *state.State {
-	return &state.State{Settings: state.DefaultSettings(), BucketTypes: map[string]replica.BucketType{"sets": setType}}
+	return &state.State{
+		Settings: state.DefaultSettings(), Ring: ownedRing,
+		BucketTypes: map[string]replica.BucketType{"sets": setType, "default": replica.NewBucketType("default", 3)},
+	}
 }
+
+// ownedRing is a ring whose partitions have owners.
+var ownedRing = must(must(ring.New(ring.Config{Seed: 1, Partitions: 8, Replicas: 1})).
+	WithSlots(ring.Epoch{Generation: 1, Number: 9}, slices.Repeat([][]ring.MemberID{{idOf("a")}}, 8)))
 
 func (sets) ContextKey() causal.ContextKey { return causal.NewContextKey(nil) }
 
@@ -42,7 +50,7 @@ func TestStrictRemovalLooksStrictly(t *testing.T) {
 		Key:     &ringdv1.Key{BucketType: "sets", Bucket: []byte("b"), Key: []byte("k")},
 		Changes: []*ringdv1.Change{{Change: &ringdv1.Change_Remove{Remove: []byte("e")}}},
 	}
-	s := NewDataTypes(NewKV(sets{}, admitAll{}))
+	s := NewDataTypes(newKV(sets{}, admitAll{}))
 	if _, err := s.Update(t.Context(), remove); err != nil {
 		t.Errorf("a removal that may be sloppy: %v", err)
 	}

@@ -24,6 +24,11 @@ type workerPool struct {
 // job is something for a worker to do.
 type job interface{ run() }
 
+// jobFunc is a function as a job.
+type jobFunc func()
+
+func (f jobFunc) run() { f() }
+
 func newWorkerPool() *workerPool { return &workerPool{next: make(chan job)} }
 
 // do runs j in another goroutine at once. It does not block.

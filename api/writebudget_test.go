@@ -29,7 +29,7 @@ func TestWritesHaveRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		defer dismiss()
 		m := &stalled{ready: ready{state: sets{}.State()}, may: make(chan struct{})}
-		kv := NewKV(m, admitAll{})
+		kv := newKV(m, admitAll{})
 		s := &lazy{ctx: t.Context(), requests: make(chan *ringdv1.PipelineRequests), may: make(chan struct{})}
 		close(s.may)
 		done := make(chan error, 1)
@@ -70,7 +70,7 @@ func TestWritesHaveRoom(t *testing.T) {
 
 // A write above the limit does not have to be alone, and keeps out only other writes.
 func TestWriteAboveTheLimit(t *testing.T) {
-	kv := NewKV(nil, admitAll{})
+	kv := newKV(nil, admitAll{})
 	kv.LimitWriteBytes(100)
 	for _, step := range []struct {
 		bytes   int
@@ -87,7 +87,7 @@ func TestRefusedWritesLeaveTheirRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		defer dismiss()
 		m := &stalled{ready: ready{state: sets{}.State()}, may: make(chan struct{})}
-		kv := NewKV(m, admitAll{})
+		kv := newKV(m, admitAll{})
 		s := &lazy{ctx: t.Context(), requests: make(chan *ringdv1.PipelineRequests), may: make(chan struct{})}
 		close(s.may)
 		done := make(chan error, 1)

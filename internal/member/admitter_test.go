@@ -19,6 +19,7 @@ import (
 	"github.com/ringd/ringd/internal/admission"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
 )
 
 // stuck is a member whose disk does not answer.
@@ -30,7 +31,7 @@ type stuck struct {
 
 func (*stuck) State() *state.State {
 	t := replica.NewBucketType(replica.DefaultBucketType, 3)
-	return &state.State{Settings: state.DefaultSettings(), BucketTypes: map[string]replica.BucketType{t.Name: t}}
+	return &state.State{Settings: state.DefaultSettings(), Ring: new(ring.Ring), BucketTypes: map[string]replica.BucketType{t.Name: t}}
 }
 
 func (s *stuck) Get(_ context.Context, g replica.Get) (quorum.Result, error) {

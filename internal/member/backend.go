@@ -28,31 +28,46 @@ func (m *Member) enter() (*coordinator, func(), error) {
 
 // Get implements api.Backend.
 func (m *Member) Get(ctx context.Context, g replica.Get) (quorum.Result, error) {
-	c, leave, err := m.enter()
-	if err != nil {
-		return quorum.Result{}, err
-	}
-	defer leave()
-	began := clock.Now()
-	r, err := c.Get(ctx, g)
-	m.stats.observe("get", began, err)
-	return r, err
+	return await(func(done func(quorum.Result, error)) { m.BeginGet(ctx, g, done) })
 }
 
 // Write implements api.Backend.
 func (m *Member) Write(ctx context.Context, w replica.Write) (quorum.Result, error) {
+	return await(func(done func(quorum.Result, error)) { m.BeginWrite(ctx, w, done) })
+}
+
+// BeginGet implements api.Backend.
+func (m *Member) BeginGet(ctx context.Context, g replica.Get, done func(quorum.Result, error)) {
 	c, leave, err := m.enter()
 	if err != nil {
-		return quorum.Result{}, err
+		done(quorum.Result{}, err)
+		return
 	}
-	defer leave()
-	began, op := clock.Now(), "put"
+	c.BeginGet(ctx, g, m.measured("get", leave, done))
+}
+
+// BeginWrite implements api.Backend.
+func (m *Member) BeginWrite(ctx context.Context, w replica.Write, done func(quorum.Result, error)) {
+	c, leave, err := m.enter()
+	if err != nil {
+		done(quorum.Result{}, err)
+		return
+	}
+	op := "put"
 	if w.Delete {
 		op = "delete"
 	}
-	r, err := c.Write(ctx, w, false)
-	m.stats.observe(op, began, err)
-	return r, err
+	c.BeginWrite(ctx, w, false, m.measured(op, leave, done))
+}
+
+// measured returns the function that ends a request which begins now. It records the request's time, and calls leave and done.
+func (m *Member) measured(op string, leave func(), done func(quorum.Result, error)) func(quorum.Result, error) {
+	began := clock.Now()
+	return func(r quorum.Result, err error) {
+		m.stats.observe(op, began, err)
+		leave()
+		done(r, err)
+	}
 }
 
 // Send implements api.Backend.

@@ -3,6 +3,7 @@ package member
 import (
 	"context"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -46,29 +47,43 @@ const hedgeShare = 0.02
 // hedgeBurst is how many reads in a row may be hedged after a quiet time.
 const hedgeBurst = 10
 
-// Get reads an object.
-func (c *coordinator) Get(ctx context.Context, g replica.Get) (quorum.Result, error) {
+// BeginGet begins to read an object. See api.Backend.
+func (c *coordinator) BeginGet(ctx context.Context, g replica.Get, done func(quorum.Result, error)) {
 	v, err := c.view(ctx, g.Key, g.Options)
 	if err != nil {
-		return quorum.Result{}, err
+		done(quorum.Result{}, err)
+		return
 	}
 	v.AnswerBytesMax, v.ReadBytesMax = g.BytesMax, largeReadBytes
 	c.hedges.earn()
-	r, err := c.await(ctx, c.launch(quorum.NewGet(v, g.Key), v), false)
-	if r.Unread > 0 {
-		return c.getLarge(ctx, v, g.Key, r.Unread)
-	}
-	return r, err
+	c.beginGet(ctx, v, g.Key, done)
 }
 
-// Write carries out a put or delete, or forwards it to an owner. Forwarded says that another member has
-// forwarded it to this one.
-func (c *coordinator) Write(ctx context.Context, w replica.Write, forwarded bool) (quorum.Result, error) {
+// beginGet reads a key with v. If the key turns out to be large, it waits for its turn and reads the key again.
+func (c *coordinator) beginGet(ctx context.Context, v quorum.View, k replica.Key, done func(quorum.Result, error)) {
+	c.begin(ctx, quorum.NewGet(v, k), v, false, func(r quorum.Result, err error) {
+		if bytes := r.Unread; bytes > 0 {
+			go func() { done(c.getLarge(ctx, v, k, bytes)) }() // the request counts as under way until done is called
+			return
+		}
+		done(r, err)
+	})
+}
+
+// BeginWrite begins a put or delete, or forwards it to an owner. Forwarded says that another member has
+// forwarded it to this one. See api.Backend.
+func (c *coordinator) BeginWrite(ctx context.Context, w replica.Write, forwarded bool, done func(quorum.Result, error)) {
 	v, err := c.view(ctx, w.Key, w.Options)
 	if err != nil {
-		return quorum.Result{}, err
+		done(quorum.Result{}, err)
+		return
 	}
-	return c.await(ctx, c.launch(quorum.NewWrite(v, w, forwarded), v), true)
+	c.begin(ctx, quorum.NewWrite(v, w, forwarded), v, true, done)
+}
+
+// Write is BeginWrite for a caller that waits.
+func (c *coordinator) Write(ctx context.Context, w replica.Write, forwarded bool) (quorum.Result, error) {
+	return await(func(done func(quorum.Result, error)) { c.BeginWrite(ctx, w, forwarded, done) })
 }
 
 // List reads one page of names of a partition.
@@ -77,7 +92,7 @@ func (c *coordinator) List(ctx context.Context, p ring.PartitionID, ask replica.
 	if err != nil {
 		return quorum.List{}, err
 	}
-	r, err := c.await(ctx, c.launch(quorum.NewListPage(v, ask), v), false)
+	r, err := c.read(ctx, quorum.NewListPage(v, ask), v)
 	return r.List, err
 }
 
@@ -87,25 +102,45 @@ func (c *coordinator) Parts(ctx context.Context, ask replica.Parts, o replica.Op
 	if err != nil {
 		return quorum.Parts{}, err
 	}
-	r, err := c.await(ctx, c.launch(quorum.NewPartsPage(v, ask), v), false)
+	r, err := c.read(ctx, quorum.NewPartsPage(v, ask), v)
 	return r.Parts, err
 }
 
-// await returns the result of an op. If ctx ends first, the error says that the outcome is unknown, and the
-// op goes on.
-func (c *coordinator) await(ctx context.Context, f *flight, write bool) (quorum.Result, error) {
-	select {
-	case r := <-f.result:
-		if r.Err != nil {
-			return r, r.Err
-		}
-		return r, nil
-	case <-ctx.Done():
-		return quorum.Result{}, &replica.Error{
+// begin begins op, which was made with v, and calls done once with its result. If ctx ends first, the error says that
+// the outcome is unknown, and the op goes on.
+func (c *coordinator) begin(ctx context.Context, op quorum.Op, v quorum.View, write bool, done func(quorum.Result, error)) {
+	stopWatching := context.AfterFunc(ctx, func() {
+		done(quorum.Result{}, &replica.Error{
 			Kind: replica.KindUnknown, Message: "the caller left before there was an answer: " + context.Cause(ctx).Error(),
 			MaybeApplied: write,
+		})
+	})
+	c.launch(op, v, func(r quorum.Result) {
+		switch {
+		case !stopWatching(): // ctx has ended, so done has been called
+		case r.Err != nil:
+			done(r, r.Err)
+		default:
+			done(r, nil)
 		}
-	}
+	})
+}
+
+// read runs an op that changes nothing, and returns its result.
+func (c *coordinator) read(ctx context.Context, op quorum.Op, v quorum.View) (quorum.Result, error) {
+	return await(func(done func(quorum.Result, error)) { c.begin(ctx, op, v, false, done) })
+}
+
+// await calls begin with a callback, waits until the callback is called, and returns its arguments.
+func await(begin func(done func(quorum.Result, error))) (result quorum.Result, err error) {
+	var ended sync.WaitGroup
+	ended.Add(1)
+	begin(func(r quorum.Result, e error) {
+		result, err = r, e
+		ended.Done()
+	})
+	ended.Wait()
+	return result, err
 }
 
 // view returns what a request for key k needs to know.

@@ -20,21 +20,23 @@ type flight struct {
 	partition ring.PartitionID
 	epoch     ring.Epoch
 	deadline  time.Time
-	result    chan quorum.Result // of capacity 1
 
 	mu struct {
 		sync.Mutex
-		op       quorum.Op
+		op quorum.Op
+		// deliver gets the result. It is nil afterwards, so that a slow owner does not keep the request in memory.
+		deliver  func(quorum.Result)
 		timer    *time.Timer
 		tick     time.Time
 		finished bool
 	}
 }
 
-// launch begins op, which was made with v. The caller receives the result from the flight's channel.
-func (c *coordinator) launch(op quorum.Op, v quorum.View) *flight {
-	f := &flight{c: c, partition: v.Partition, epoch: v.Epoch, deadline: v.Deadline, result: make(chan quorum.Result, 1)}
-	f.mu.op = op
+// launch begins op, which was made with v. It calls deliver with the result, from any goroutine. The
+// callback must not block.
+func (c *coordinator) launch(op quorum.Op, v quorum.View, deliver func(quorum.Result)) *flight {
+	f := &flight{c: c, partition: v.Partition, epoch: v.Epoch, deadline: v.Deadline}
+	f.mu.op, f.mu.deliver = op, deliver
 	f.step(replica.Begin{})
 	return f
 }
@@ -54,10 +56,14 @@ func (f *flight) step(e replica.Event) {
 	} else {
 		f.scheduleLocked(fx.Tick)
 	}
+	deliver := f.mu.deliver
+	if fx.Result != nil {
+		f.mu.deliver = nil
+	}
 	f.mu.Unlock()
 
-	if fx.Result != nil {
-		f.result <- *fx.Result
+	if fx.Result != nil && deliver != nil {
+		deliver(*fx.Result)
 	}
 	if fx.Hedged {
 		f.c.hedges.take()

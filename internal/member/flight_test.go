@@ -38,18 +38,19 @@ func TestFlightTicks(t *testing.T) {
 			{Tick: at(6), Repairs: 3, Finished: true},
 		}
 		var steps []string
+		result := make(chan quorum.Result, 1)
 		f := c.launch(opFunc(func(now time.Time, e replica.Event) quorum.Effects {
 			steps = append(steps, fmt.Sprintf("%v %T", now.Sub(began), e))
 			if tick, ok := e.(replica.Tick); ok && len(steps) != 4 { // the fourth step races with the end of the third
 				equal(t, "may hedge", tick.MayHedge, len(steps) == 3)
 			}
 			return effects[min(len(steps), len(effects))-1]
-		}), quorum.View{})
+		}), quorum.View{}, func(r quorum.Result) { result <- r })
 		f.step(replica.Answer{})
 		time.Sleep(time.Minute)
 		f.step(replica.Answer{})
 		equal(t, "steps", steps, []string{"0s replica.Begin", "0s replica.Answer", "2s replica.Tick", "2s replica.Tick", "5s replica.Tick"})
-		equal(t, "result", receive(t, "the result", f.result).Siblings, 7)
+		equal(t, "result", receive(t, "the result", result).Siblings, 7)
 	})
 	equal(t, "hedges", metric(t, stats.registry, "hedged_reads_total"), 1)
 	equal(t, "repairs", metric(t, stats.registry, "read_repairs_total"), 3)
@@ -64,7 +65,7 @@ func sendOnce(c *coordinator, v quorum.View, s replica.Send) <-chan replica.Even
 		}
 		outcome <- e
 		return quorum.Effects{Finished: true}
-	}), v)
+	}), v, nil)
 	return outcome
 }
 
@@ -150,7 +151,7 @@ func TestMessagesBetweenMembers(t *testing.T) {
 		coord, g := b.newCoordinator(), replica.Get{Key: keyIn(b, "lone", 3), Options: allOwners}
 		for i := range 51 {
 			equal(t, "may hedge early", i < 49 && coord.hedges.has(), false)
-			must(t, errOf(coord.Get(t.Context(), g)))
+			must(t, errOf(await(func(done func(quorum.Result, error)) { coord.BeginGet(t.Context(), g, done) })))
 		}
 		equal(t, "may hedge", coord.hedges.has(), true)
 	})

@@ -12,7 +12,7 @@ import (
 // lag measures how long work waits for its turn in this member: for a processor, and for earlier messages to
 // the same vnode.
 type lag struct {
-	// ask sends a probe that waits in the same queues as a client's request, but causes no work. It calls done
+	// ask sends a probe that waits for a processor and a vnode as a client's request does, but causes no work. It calls done
 	// when the probe has passed the queues. See takeTurn.
 	ask func(done func())
 

@@ -41,7 +41,7 @@ func (c *coordinator) getLarge(ctx context.Context, v quorum.View, k replica.Key
 	}
 	defer end()
 	v = v.ForLargeRead(bytes)
-	return c.await(ctx, c.launch(quorum.NewGet(v, k), v), false)
+	return c.read(ctx, quorum.NewGet(v, k), v)
 }
 
 // largeReads makes large reads take turns.

@@ -22,7 +22,7 @@ func (m *Member) Scan(ctx context.Context, p ring.PartitionID, ask replica.Parts
 	if err != nil {
 		return quorum.Parts{}, err
 	}
-	r, err := c.await(ctx, c.launch(quorum.NewPartsPage(v, ask), v), false)
+	r, err := c.read(ctx, quorum.NewPartsPage(v, ask), v)
 	m.stats.observe("parts", began, err)
 	return r.Parts, err
 }

@@ -64,9 +64,9 @@ var callers = []Plant{
 		Name:    "done-write-reported-as-refused",
 		Mistake: "if too many answers wait for a slow client, the answer to a write that was carried out is replaced by a refusal as well",
 		Edits: []Edit{{
-			File: "api/pipeline.go",
-			Old:  "\t\tfull = read && r.waiting.Load() > waitingBytesMax",
-			New:  "\t\tfull = r.waiting.Load() > waitingBytesMax",
+			File: "api/pipelined.go",
+			Old:  "\tcase read && r.waiting.Load() > waitingBytesMax:",
+			New:  "\tcase r.waiting.Load() > waitingBytesMax:",
 		}},
 		Tested: &Tested{Package: "./api", Test: "TestDoneWritesAreNotRefused"},
 	},
