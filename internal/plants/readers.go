@@ -11,7 +11,7 @@ var readers = []Plant{
 			Old:  `!mine(s) && !c.Covers(s.Dot)`,
 			New:  `!mine(s) && !c.Dots().Covers(s.Dot)`,
 		}},
-		Simulated: &Simulated{Violations: []string{"which was acknowledged or read", counted}},
+		Simulated: &Simulated{Soon: true, Seed: 2, Violations: []string{"which was acknowledged or read", counted}},
 	},
 	{
 		Name:    "denies-write-on-its-way-to-disk",
