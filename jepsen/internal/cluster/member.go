@@ -255,7 +255,10 @@ func (m *Member) Replace(from, aside string) error {
 	if from == "" {
 		return nil
 	}
-	return os.CopyFS(m.Dir, os.DirFS(from))
+	if err := os.CopyFS(m.Dir, os.DirFS(from)); err != nil {
+		return err
+	}
+	return m.syncDir()
 }
 
 // Wipe removes the content of the data directory, or of one part of it. The member must not run.
@@ -263,7 +266,25 @@ func (m *Member) Wipe(part string) error {
 	if m.Running() {
 		return fmt.Errorf("%s runs: only the directory of a stopped member can be wiped", m.Name)
 	}
-	return emptyDir(filepath.Join(m.Dir, part))
+	if err := emptyDir(filepath.Join(m.Dir, part)); err != nil {
+		return err
+	}
+	return m.syncDir()
+}
+
+// syncDir makes everything in the data directory durable. Otherwise a later power failure could undo a part of what
+// the harness itself has changed there, and leave files that no ringd has written.
+func (m *Member) syncDir() error {
+	return filepath.WalkDir(m.Dir, func(path string, _ os.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		f, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		return errors.Join(f.Sync(), f.Close())
+	})
 }
 
 func emptyDir(dir string) error {
