@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"fmt"
+	"maps"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -27,6 +28,13 @@ func (m *deferring) BeginWrite(_ context.Context, w replica.Write, done func(quo
 	m.ends[w.Key.Key] = done
 }
 
+// begun returns the function that ends each write, by key.
+func (m *deferring) begun() map[string]func(quorum.Result, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return maps.Clone(m.ends)
+}
+
 // endAll ends the writes of the keys 0 to n-1, the last one first. Odd ones fail, and even ones get their number as the
 // count of siblings.
 func (m *deferring) endAll(n int) {
@@ -35,7 +43,7 @@ func (m *deferring) endAll(n int) {
 		if i%2 == 1 {
 			err = replica.Errorf(replica.KindPrecondition, "failure %d", i)
 		}
-		m.ends[fmt.Sprint(i)](quorum.Result{Siblings: i}, err)
+		m.begun()[fmt.Sprint(i)](quorum.Result{Siblings: i}, err)
 	}
 }
 
@@ -80,7 +88,7 @@ func TestPutsThatArriveTogether(t *testing.T) {
 				got := make(chan []string)
 				go func() { got <- send(t.Context(), kv) }()
 				synctest.Wait()
-				equal(t, "writes under way", len(m.ends), n)
+				equal(t, "writes under way", len(m.begun()), n)
 				if workers := kv.workers.idle.Load(); workers > n/2 {
 					t.Errorf("%d workers were started", workers)
 				}
