@@ -143,9 +143,12 @@ func (f *fixture) record(ctx context.Context, call any) error {
 		f.t.Errorf("a %T runs although no request is admitted", call)
 	}
 	f.mu.Unlock()
-	select {
-	case <-time.After(f.latency):
-	case <-ctx.Done():
+	// With the race detector, Go 1.26 may crash if goroutines of a bubble select on expired timers at the same time.
+	if f.latency > 0 {
+		select {
+		case <-time.After(f.latency):
+		case <-ctx.Done():
+		}
 	}
 	if fails {
 		return errInjected
