@@ -125,7 +125,10 @@ func (f *fixture) Admit(c admission.Class, bucketType string, r Applicant) {
 	f.admitted = append(f.admitted, c.String()+" "+bucketType)
 	f.underWay[c]++
 	f.mu.Unlock()
-	time.AfterFunc(f.queueFor, r.Begin)
+	go func() {
+		time.Sleep(f.queueFor) // unlike AfterFunc, it sets no expired timer: see record
+		r.Begin()
+	}()
 }
 
 func (f *fixture) Leave(c admission.Class) {
