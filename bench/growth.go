@@ -205,17 +205,16 @@ func cellsOf(s sample) []string {
 	return []string{rate, figures.Number(s.micros)}
 }
 
-// resident returns the memory of all members together.
-func resident(c *stores.RingdCluster) (int, error) {
-	sum := 0
+// resident returns the memory of all members together, and that of the member that holds most.
+func resident(c *stores.RingdCluster) (sum, most int, err error) {
 	for _, pid := range c.Pids() {
 		n, err := process.Resident(pid)
 		if err != nil {
-			return 0, err
+			return 0, 0, err
 		}
-		sum += n
+		sum, most = sum+n, max(most, n)
 	}
-	return sum, nil
+	return sum, most, nil
 }
 
 // stored returns how many bytes the files below dir take.

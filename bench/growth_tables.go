@@ -33,7 +33,7 @@ func (g *growth) keys(ctx context.Context) (figures.Table, error) {
 			if err := settle(ctx, c.Pids()); err != nil {
 				return err
 			}
-			memory, err := resident(c)
+			memory, _, err := resident(c)
 			if err != nil {
 				return err
 			}
@@ -114,7 +114,7 @@ func (g *growth) clusterSizes(ctx context.Context, what string, sizes []int, con
 			if err != nil {
 				return err
 			}
-			memory, err := resident(c)
+			memory, _, err := resident(c)
 			if err != nil {
 				return err
 			}
@@ -200,7 +200,7 @@ func (g *growth) restart(ctx context.Context) (figures.Table, error) {
 			}
 		}
 		for _, m := range c.Members {
-			memory, err := resident(c)
+			memory, _, err := resident(c)
 			if err != nil {
 				return err
 			}

@@ -10,7 +10,6 @@ import (
 	"github.com/ringd/ringd/bench/internal/stores"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/load"
-	"github.com/ringd/ringd/internal/process"
 )
 
 const (
@@ -65,7 +64,7 @@ func (g *growth) overload(ctx context.Context) (figures.Table, error) {
 		for _, times := range []float64{calmShare, 1, 2, 4} {
 			report, memory, after := calm, 0, "-"
 			if times == calmShare {
-				if memory, err = largest(c); err != nil {
+				if _, memory, err = resident(c); err != nil {
 					return err
 				}
 			} else {
@@ -108,18 +107,6 @@ func overloadRow(times float64, r load.Report, memory int, after string) []strin
 	}
 }
 
-// largest returns the memory of the member that holds most.
-func largest(c *stores.RingdCluster) (most int, err error) {
-	for _, pid := range c.Pids() {
-		n, err := process.Resident(pid)
-		if err != nil {
-			return 0, err
-		}
-		most = max(most, n)
-	}
-	return most, nil
-}
-
 // watched makes a run and returns how much memory a member held at most.
 func watched(ctx context.Context, c *stores.RingdCluster, generator *load.Generator, run load.Run) (load.Report, int, error) {
 	most, stop := 0, make(chan struct{})
@@ -128,7 +115,7 @@ func watched(ctx context.Context, c *stores.RingdCluster, generator *load.Genera
 		tick := time.NewTicker(100 * time.Millisecond)
 		defer tick.Stop()
 		for {
-			if n, err := largest(c); err == nil {
+			if _, n, err := resident(c); err == nil {
 				most = max(most, n)
 			}
 			select {

@@ -47,7 +47,8 @@ const hedgeShare = 0.02
 // hedgeBurst is how many reads in a row may be hedged after a quiet time.
 const hedgeBurst = 10
 
-// BeginGet begins to read an object. See api.Backend.
+// BeginGet begins to read an object. If the key turns out to be large, the read waits for its turn and is repeated.
+// See api.Backend.
 func (c *coordinator) BeginGet(ctx context.Context, g replica.Get, done func(quorum.Result, error)) {
 	v, err := c.view(ctx, g.Key, g.Options)
 	if err != nil {
@@ -56,11 +57,7 @@ func (c *coordinator) BeginGet(ctx context.Context, g replica.Get, done func(quo
 	}
 	v.AnswerBytesMax, v.ReadBytesMax = g.BytesMax, largeReadBytes
 	c.hedges.earn()
-	c.beginGet(ctx, v, g.Key, done)
-}
-
-// beginGet reads a key with v. If the key turns out to be large, it waits for its turn and reads the key again.
-func (c *coordinator) beginGet(ctx context.Context, v quorum.View, k replica.Key, done func(quorum.Result, error)) {
+	k := g.Key
 	c.begin(ctx, quorum.NewGet(v, k), v, false, func(r quorum.Result, err error) {
 		if bytes := r.Unread; bytes > 0 {
 			go func() { done(c.getLarge(ctx, v, k, bytes)) }() // the request counts as under way until done is called
