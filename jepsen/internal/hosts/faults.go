@@ -1,6 +1,7 @@
 package hosts
 
 import (
+	"slices"
 	"fmt"
 	"strings"
 )
@@ -30,6 +31,7 @@ func OneWay(from, to []*Host) []Pair {
 // of them drops it.
 type Fault struct {
 	table string
+	pairs []Pair
 	n     *Network
 }
 
@@ -48,7 +50,12 @@ func (n *Network) Lose(pairs []Pair, percent int) (*Fault, error) {
 func (n *Network) drop(pairs []Pair, which string) (*Fault, error) {
 	n.mu.Lock()
 	n.mu.faults++
-	f := &Fault{table: fmt.Sprintf("fault%d", n.mu.faults), n: n}
+	f := &Fault{table: fmt.Sprintf("fault%d", n.mu.faults), pairs: pairs, n: n}
+	n.mu.active = append(n.mu.active, f)
+	for _, p := range pairs {
+		p.From.hits++
+		p.To.hits++
+	}
 	n.mu.Unlock()
 	ports, marks := "", ""
 	if len(pairs) > 0 {
@@ -75,13 +82,39 @@ table bridge %[1]s {
 }
 `, f.table, ports, marks, which))
 	if err != nil {
+		f.forget()
 		return nil, err
 	}
 	return f, nil
 }
 
 // Heal ends the fault. It must not be called twice.
-func (f *Fault) Heal() error { return f.n.nft("delete table bridge " + f.table) }
+func (f *Fault) Heal() error {
+	defer f.forget()
+	return f.n.nft("delete table bridge " + f.table)
+}
+
+func (f *Fault) forget() {
+	f.n.mu.Lock()
+	defer f.n.mu.Unlock()
+	f.n.mu.active = slices.DeleteFunc(f.n.mu.active, func(other *Fault) bool { return other == f })
+}
+
+// Watch returns a function that reports whether a fault has dropped packets from or to h at any time
+// since the call of Watch.
+func (n *Network) Watch(h *Host) (wasHit func() bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	hits := h.hits
+	isHit := slices.ContainsFunc(n.mu.active, func(f *Fault) bool {
+		return slices.ContainsFunc(f.pairs, func(p Pair) bool { return p.From == h || p.To == h })
+	})
+	return func() bool {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		return isHit || h.hits != hits
+	}
+}
 
 // nft runs a script in the switch's namespace.
 func (n *Network) nft(script string) error {

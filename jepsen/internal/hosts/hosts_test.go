@@ -179,6 +179,25 @@ func TestFaults(t *testing.T) {
 }
 
 // TestHarnessReachesAll: no fault between members cuts off the clients.
+func TestWatch(t *testing.T) {
+	t.Parallel()
+	n, h := newNetwork(t, 3)
+	before, bystander := n.Watch(h[0]), n.Watch(h[2])
+	f, err := n.Cut(OneWay(h[:1], h[1:2]))
+	if err != nil {
+		t.Fatal(err)
+	}
+	during := n.Watch(h[1])
+	heal(t, f)
+	after := n.Watch(h[0])
+	if !before() || !during() {
+		t.Errorf("the fault is reported to a watch from before it: %t, from during it: %t", before(), during())
+	}
+	if after() || bystander() {
+		t.Errorf("the fault is reported to a watch from after it: %t, of another host: %t", after(), bystander())
+	}
+}
+
 func TestHarnessReachesAll(t *testing.T) {
 	network, list := newNetwork(t, 2)
 	// Another process that knows the network's name does it like this.

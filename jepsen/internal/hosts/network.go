@@ -25,6 +25,7 @@ type Host struct {
 	Namespace string
 	port      string // the interface of the switch that leads to this host
 	mark      uint32 // marks the host's packets that took a slow link; unique on the network
+	hits      int    // grows with each fault that drops the host's packets; guarded by Network.mu
 }
 
 // Enter returns the beginning of a command line that runs a program on the host.
@@ -42,6 +43,7 @@ type Network struct {
 		made   []string // namespaces, in order
 		hosts  int
 		faults int // counts all faults, as each needs a table of its own
+		active []*Fault
 	}
 	slow slow
 }

@@ -76,6 +76,22 @@ func mustRefuse(ctx context.Context, m *cluster.Member, why string, args ...stri
 	}
 }
 
+// mustRefuseOlder starts a member on an older copy of its directory. Only other members can tell it that
+// the copy is old, and a member that reaches nobody serves. So if it serves after a start during which its
+// packets were dropped, it is started again. It has to refuse at the first start without such a fault.
+func mustRefuseOlder(ctx context.Context, c *cluster.Cluster, m *cluster.Member) (string, error) {
+	for {
+		wasCutOff := func() bool { return false }
+		if c.Network() != nil {
+			wasCutOff = c.Network().Watch(m.Host)
+		}
+		said, breach := mustRefuse(ctx, m, "from a copy of its directory that is older than its last start")
+		if breach == nil || !wasCutOff() || ctx.Err() != nil {
+			return said, breach
+		}
+	}
+}
+
 // restoreOlder starts a member on an older copy of its directory. After the member has refused the
 // copy, it gets its own directory back.
 func restoreOlder(ctx context.Context, c *cluster.Cluster, rng *rand.Rand) (*Active, error) {
@@ -116,7 +132,7 @@ func restoreOlder(ctx context.Context, c *cluster.Cluster, rng *rand.Rand) (*Act
 		if err := m.Replace(older, newest); err != nil {
 			return err
 		}
-		said, breach := mustRefuse(ctx, m, "from a copy of its directory that is older than its last start")
+		said, breach := mustRefuseOlder(ctx, c, m)
 		a.Detail = "restored at the end: " + said
 		if err := errors.Join(m.Replace(newest, ""), m.Start(ctx), os.RemoveAll(dir)); err != nil {
 			return errors.Join(breach, err)
