@@ -4,7 +4,8 @@ package storage
 // which they were added, so a Set survives an earlier DeleteRange. The zero value is an empty batch. A Batch is
 // not safe for concurrent use.
 type Batch struct {
-	ops []Op
+	ops   []Op
+	fills []Range // see Fill
 	// buf holds the keys and values of recent ops. When it is full, a new one is allocated, and earlier ops
 	// keep the old one. Growing it would copy large values again and again.
 	buf  []byte
@@ -78,6 +79,7 @@ func (b *Batch) Size() int { return b.size }
 // bufKeptMax.
 func (b *Batch) Reset() {
 	clear(b.ops)
+	b.fills = nil
 	switch {
 	case b.size > bufKeptMax || cap(b.buf) > bufKeptMax:
 		b.buf = nil

@@ -44,6 +44,7 @@ func Run(t *testing.T, s Subject) {
 		{"a wait covers the batches before", testWaitCoversEarlier},
 		{"an empty batch waits for those before", testEmptyBatch},
 		{"a commit is waited for many times", testWaitAgain},
+		{"filled ranges", testFill},
 		{"close and reopen", testReopen},
 		{"after close", testClosed},
 		{"close during a scan", testCloseDuringScan},

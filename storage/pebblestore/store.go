@@ -23,6 +23,7 @@ type Store struct {
 	wal    *walFS
 	delay  syncDelay // between syncs of the write-ahead log
 	damage *damage
+	ingest *ingester
 	fatal  func(string) // Options.Fatal
 	// gate is entered by every call that uses db.
 	gate  *gate.Gate
@@ -61,12 +62,14 @@ func Open(dir string, o Options) (*Store, error) {
 		idle.DisableAutomaticCompactions = true
 		err = s.damage.removeDamaged(dir, idle)
 	}
+	options := o.pebble(cache, s.wal, s.damage, &s.delay)
 	if err == nil {
-		s.db, err = pebble.Open(dir, o.pebble(cache, s.wal, s.damage, &s.delay))
+		s.db, err = pebble.Open(dir, options)
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("storage: opening %s: %w", dir, err), health.Close())
 	}
+	s.ingest = newIngester(s.db, dir, options, o.Logger)
 	s.wal.running.Store(true)
 	return s, nil
 }
@@ -77,11 +80,12 @@ func (s *Store) Apply(b *storage.Batch) (storage.Commit, error) {
 		return nil, storage.ErrClosed
 	}
 	defer s.gate.Leave()
-	pb := s.db.NewBatchWithSize(b.Size() + opOverheadMax*b.Len() + batchHeaderBytes)
-	if err := fill(pb, b); err != nil {
+	ops := s.ingest.take(b)
+	pb := s.db.NewBatchWithSize(sizeOf(ops) + opOverheadMax*len(ops) + batchHeaderBytes)
+	if err := addOps(pb, ops); err != nil {
 		return nil, errors.Join(fmt.Errorf("storage: batch: %w", err), pb.Close())
 	}
-	s.delay.wrote(b.Len())
+	s.delay.wrote(len(ops))
 	if err := s.db.ApplyNoSyncWait(pb, pebble.Sync); err != nil {
 		return nil, fmt.Errorf("storage: apply: %w", err)
 	}
@@ -94,13 +98,13 @@ const (
 	batchHeaderBytes = 16
 )
 
-func fill(pb *pebble.Batch, b *storage.Batch) error {
-	if b.Len() == 0 {
+func addOps(pb *pebble.Batch, ops []storage.Op) error {
+	if len(ops) == 0 {
 		// Pebble returns from an empty batch at once. A record without operations is synced after the batches
 		// before it.
 		return pb.LogData(nil, nil)
 	}
-	for _, op := range b.Ops() {
+	for _, op := range ops {
 		var err error
 		switch op.Kind {
 		case storage.OpSet:

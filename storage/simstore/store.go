@@ -64,14 +64,23 @@ func (s *Store) Apply(b *storage.Batch) (storage.Commit, error) {
 		s.mu.failNextApply = nil
 		return nil, err
 	}
-	ops := make([]storage.Op, 0, b.Len())
-	for _, op := range b.Ops() {
+	filled, rest := b.Split()
+	if len(filled) > 0 {
+		s.applyLocked(slices.Concat(filled...)) // a batch of their own, so that a crash may keep them alone
+	}
+	s.applyLocked(rest)
+	return &commit{store: s, number: s.mu.applied}, nil
+}
+
+// applyLocked makes a copy of changes visible, as one batch that is not durable yet.
+func (s *Store) applyLocked(changes []storage.Op) {
+	ops := make([]storage.Op, 0, len(changes))
+	for _, op := range changes {
 		ops = append(ops, storage.Op{Kind: op.Kind, Key: bytes.Clone(op.Key), Value: bytes.Clone(op.Value)})
 	}
 	apply(s.mu.visible, ops)
 	s.mu.unsynced = append(s.mu.unsynced, ops)
 	s.mu.applied++
-	return &commit{store: s, number: s.mu.applied}, nil
 }
 
 // FailNextApply makes the next Apply return err and change nothing. Nil ends that.

@@ -1,0 +1,61 @@
+package enginetest
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/ringd/ringd/storage"
+)
+
+// Filling returns a batch that fills the range of the keys that begin with prefix. It is large enough for an engine
+// to treat it specially.
+func Filling(prefix string) *storage.Batch {
+	b := new(storage.Batch)
+	b.Fill([]byte(prefix), []byte(prefix+"~"))
+	for _, i := range rand.Perm(40) {
+		b.Set(fmt.Appendf(nil, "%s%02d", prefix, i), bytes.Repeat([]byte{byte('A' + i)}, 64<<10))
+	}
+	return b
+}
+
+// testFill checks that a batch has the same result with and without its filled ranges, whatever else it does in them.
+func testFill(t *testing.T, s Subject) {
+	for name, more := range map[string]func(*storage.Batch){
+		"nothing else":         func(*storage.Batch) {},
+		"keys around it":       func(b *storage.Batch) { b.Set([]byte("e"), nil); b.Set([]byte("f~"), nil); b.Delete([]byte("old")) },
+		"a key set again":      func(b *storage.Batch) { b.Set([]byte("f07"), []byte("again")) },
+		"a key set anew":       func(b *storage.Batch) { b.Delete([]byte("f77")); b.Set([]byte("f77"), []byte("anew")) },
+		"a range set anew":     func(b *storage.Batch) { b.DeleteRange([]byte("a"), []byte("f1")); b.Set([]byte("f0"), nil) },
+		"ranges that overlap":  func(b *storage.Batch) { b.Fill([]byte("f2"), []byte("g")); b.Set([]byte("f~~"), nil) },
+		"a range without keys": func(b *storage.Batch) { b.Fill([]byte("a"), []byte("b")) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			filling, plain := Filling("f"), new(storage.Batch)
+			more(filling)
+			for _, op := range filling.Ops() {
+				switch op.Kind {
+				case storage.OpSet:
+					plain.Set(op.Key, op.Value)
+				case storage.OpDelete:
+					plain.Delete(op.Key)
+				case storage.OpDeleteRange:
+					plain.DeleteRange(op.Key, op.Value)
+				}
+			}
+			e, reference := open(t, s), open(t, s)
+			apply(t, e, set("old", "1"))
+			wait(t, apply(t, e, filling))
+			apply(t, reference, set("old", "1"))
+			apply(t, reference, plain)
+			if !slices.Equal(all(t, e), all(t, reference)) {
+				t.Error("the result differs from that of the same batch without Fill")
+			}
+			if !slices.Equal(all(t, closing(t, s.Crash(t, e))), all(t, reference)) {
+				t.Error("after a crash, the result differs from that of the same batch without Fill")
+			}
+		})
+	}
+}

@@ -1,0 +1,134 @@
+package pebblestore
+
+import (
+	"log/slog"
+	"slices"
+	"sync"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/storage/enginetest"
+)
+
+// twoFilled returns a batch that fills two ranges, and sets the key "rest" outside of them.
+func twoFilled() *storage.Batch {
+	b := enginetest.Filling("d")
+	b.Fill([]byte("v"), []byte("w"))
+	b.Set([]byte("v"), []byte("value"))
+	b.Set([]byte("rest"), nil)
+	return b
+}
+
+// has returns those of the keys that r has.
+func has(r storage.Reader, keys ...string) []string {
+	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool {
+		_, err := r.Get([]byte(key))
+		return err != nil
+	})
+}
+
+func mustApply(t *testing.T, s *Store, b *storage.Batch) {
+	t.Helper()
+	c, err := s.Apply(b)
+	if err == nil {
+		err = c.Wait()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestFilledRangesSkipTheLog(t *testing.T) {
+	s := openOn(t, vfs.NewMem())
+	defer s.Close()
+	mustApply(t, s, twoFilled())
+	if logged := s.Usage().WALBytes; logged > 1<<10 {
+		t.Errorf("%d bytes were written to the log", logged)
+	}
+	small := new(storage.Batch)
+	small.Fill([]byte("x"), []byte("y"))
+	small.Set([]byte("x"), make([]byte, 100<<10))
+	mustApply(t, s, small)
+	if ingested := s.db.Metrics().Ingest.Count; ingested != 1 {
+		t.Errorf("%d batches were ingested, want only the large one", ingested)
+	}
+}
+
+// TestCrashWhileFilling crashes before and after every sync. A crash may keep the filled ranges without the rest of
+// their batch, but never one range alone, and never without the batch before.
+func TestCrashWhileFilling(t *testing.T) {
+	disk := vfs.NewCrashableMem()
+	var mu sync.Mutex
+	var crashes []*vfs.MemFS
+	isWatched := false
+	s := openOn(t, &hookFS{disk, func() {
+		mu.Lock()
+		defer mu.Unlock()
+		if isWatched {
+			crashes = append(crashes, disk.CrashClone(vfs.CrashCloneCfg{}))
+		}
+	}})
+	// A batch of Apply would soon be synced by chance. This one stays unsynced until somebody asks.
+	if err := s.db.Set([]byte("earlier"), nil, pebble.NoSync); err != nil {
+		t.Fatal(err)
+	}
+	mu.Lock()
+	isWatched = true
+	mu.Unlock()
+	mustApply(t, s, twoFilled())
+	if err := s.Close(); err != nil {
+		t.Fatal(err)
+	}
+	order := []string{"earlier", "d00", "d39", "v", "rest"}
+	seen := make(map[int]bool)
+	for _, crashed := range crashes {
+		after := openOn(t, crashed)
+		kept := has(after, order...)
+		if !slices.Equal(kept, order[:len(kept)]) || len(kept) == 2 || len(kept) == 3 {
+			t.Errorf("a crash kept %q", kept)
+		}
+		seen[len(kept)] = true
+		if left, _ := crashed.List(crashed.PathJoin(testDir, ingestDir)); len(left) > 0 {
+			t.Errorf("unfinished tables are left: %q", left)
+		}
+		if err := after.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if !seen[4] || !seen[5] {
+		t.Errorf("no crash came just before, or none after, the rest of the batch: %v", seen)
+	}
+}
+
+func TestFilledRangesTakeTheLogIfTablesFail(t *testing.T) {
+	for name, fails := range map[string]func(errorfs.OpKind) bool{
+		"create": func(k errorfs.OpKind) bool { return k == errorfs.OpCreate },
+		"write":  func(k errorfs.OpKind) bool { return k == errorfs.OpFileWrite },
+		"sync":   isSync,
+		"read":   isRead,
+	} {
+		t.Run(name, func(t *testing.T) {
+			disk := vfs.NewMem()
+			fs, isFailing := faulty(disk, disk.PathJoin(ingestDir, "2.sst"), fails)
+			o := testOptions(t, fs)
+			o.Logger = slog.New(slog.DiscardHandler)
+			s, err := Open(testDir, o)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer s.Close()
+			isFailing.Store(true)
+			mustApply(t, s, twoFilled())
+			if kept := has(s, "d00", "d39", "v", "rest"); len(kept) != 4 || s.db.Metrics().Ingest.Count != 0 {
+				t.Errorf("the store has %q, and has ingested %d batches", kept, s.db.Metrics().Ingest.Count)
+			}
+			if left, _ := disk.List(disk.PathJoin(testDir, ingestDir)); len(left) > 0 {
+				t.Errorf("unfinished tables are left: %q", left)
+			}
+		})
+	}
+}
