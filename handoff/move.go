@@ -17,12 +17,14 @@ type Move struct {
 	calls    calls
 	progress Progress
 	sender   Sender
+	gatherer gatherer
 	stage    MoveStage
 
 	started bool        // the field "after" holds a key
 	after   replica.Key // the last key that was read, at first the new owner's cursor
 	reading bool        // a page was asked for
 	read    bool        // the last page was read
+	isBulk  bool        // the last page travels in a bulk message
 
 	exchange *Exchange // the comparison under way, or nil
 	rounds   int       // comparisons that were tried
@@ -47,6 +49,8 @@ const (
 	moveWindow = 4
 	// readAhead is how many messages may wait to be sent while the next page is read.
 	readAhead = 4
+	// bulkWindow and bulkReadAhead take their place for bulk messages, which are 16 times as large.
+	bulkWindow, bulkReadAhead = 1, 0
 	// busyRetry is the pause before a comparison is tried again if a vnode was busy with another comparison.
 	busyRetry = 250 * time.Millisecond
 	// busyMax is how many times a busy vnode is waited for. Then the move fails, and is tried again later.
@@ -60,7 +64,7 @@ func NewMove(c MoveConfig) *Move {
 		progress: Progress{Kind: KindMove, Partition: c.Partition, Slot: c.Slot, From: c.From, To: c.To},
 	}
 	m.sender = Sender{
-		to: c.To, move: c.Number, window: moveWindow, sending: c.Sending, calls: &m.calls, progress: &m.progress,
+		to: c.To, move: c.Number, sending: c.Sending, calls: &m.calls, progress: &m.progress,
 		acked:  func(time.Time, []replica.Item, *Effects) {},
 		failed: func(err *replica.Error, _ *Effects) { m.fail(err) },
 	}
@@ -74,6 +78,7 @@ func (m *Move) Progress() Progress { return m.progress }
 func (m *Move) Step(now time.Time, e replica.Event) Effects {
 	var fx Effects
 	if _, ok := e.(replica.Begin); ok {
+		m.gatherer.began = now
 		m.enter(MoveBeginning, &fx)
 		return fx
 	}
@@ -96,9 +101,9 @@ func (m *Move) fail(err *replica.Error) {
 }
 
 // ask sends a message, and passes the answer to onAnswer, which reports whether it is of the right type.
-func (m *Move) ask(fx *Effects, to ring.MemberID, message replica.Message, onAnswer func(replica.Message, *Effects) bool) {
-	m.calls.send(fx, replica.Send{To: to, Message: message}, func(_ time.Time, answer replica.Message, fx *Effects) {
-		if !onAnswer(answer, fx) {
+func (m *Move) ask(fx *Effects, to ring.MemberID, message replica.Message, onAnswer func(time.Time, replica.Message, *Effects) bool) {
+	m.calls.send(fx, replica.Send{To: to, Message: message}, func(now time.Time, answer replica.Message, fx *Effects) {
+		if !onAnswer(now, answer, fx) {
 			m.fail(wrong(answer))
 		}
 	})
@@ -114,7 +119,7 @@ func (m *Move) enter(stage MoveStage, fx *Effects) {
 
 // answered takes the answer to the request of the current stage, and reports whether it is of the right type. If so,
 // the next stage begins.
-func (m *Move) answered(answer replica.Message, fx *Effects) bool {
+func (m *Move) answered(_ time.Time, answer replica.Message, fx *Effects) bool {
 	ok := false
 	switch a := answer.(type) {
 	case replica.BeginMoveAnswer:
@@ -137,10 +142,15 @@ func (m *Move) advance(now time.Time, fx *Effects) {
 		return
 	}
 	if m.stage == MoveStreaming {
+		window, ahead := moveWindow, readAhead
+		if m.isBulk {
+			window, ahead = bulkWindow, bulkReadAhead
+		}
+		m.sender.window = window
 		m.sender.advance(now, fx)
 		switch {
 		case m.reading:
-		case !m.read && len(m.sender.waiting) <= readAhead:
+		case !m.read && len(m.sender.waiting) <= ahead:
 			m.page(fx)
 		case m.read && m.sender.idle():
 			m.enter(m.stage.Next(), fx)
@@ -154,13 +164,13 @@ func (m *Move) advance(now time.Time, fx *Effects) {
 // page reads the next objects, while earlier ones are still being sent.
 func (m *Move) page(fx *Effects) {
 	m.reading = true
-	m.ask(fx, m.config.From, replica.ScanObjects{Started: m.started, After: m.after}, func(answer replica.Message, _ *Effects) bool {
+	m.ask(fx, m.config.From, replica.ScanObjects{Started: m.started, After: m.after}, func(now time.Time, answer replica.Message, _ *Effects) bool {
 		a, ok := answer.(replica.ScanObjectsAnswer)
 		m.reading, m.read = false, a.Done
 		if !a.Done {
 			m.started, m.after = true, a.Last
 		}
-		m.sender.offer(a.Items)
+		m.isBulk = m.gatherer.add(now, a.Items, a.Done, &m.sender)
 		return ok
 	})
 }

@@ -65,6 +65,21 @@ func (s *Sender) offer(items []replica.Item) {
 	}
 }
 
+// offerWhole adds objects that are to be sent in one message, whatever its size.
+func (s *Sender) offerWhole(items []replica.Item) {
+	s.progress.Total += len(items)
+	s.waiting = append(s.waiting, items)
+}
+
+// objectBytes returns the size of the items' objects.
+func objectBytes(items []replica.Item) int {
+	bytes := 0
+	for i := range items {
+		bytes += len(items[i].Object)
+	}
+	return bytes
+}
+
 // idle reports whether everything that was offered is durable at the receiver.
 func (s *Sender) idle() bool { return len(s.waiting) == 0 && s.underway == 0 }
 
@@ -74,11 +89,7 @@ func (s *Sender) advance(now time.Time, fx *Effects) {
 	for len(s.waiting) > 0 && s.underway < cmp.Or(s.window, windowMax) {
 		items := s.waiting[0]
 		if !now.Before(s.askAt) {
-			bytes := 0
-			for i := range items {
-				bytes += len(items[i].Object)
-			}
-			s.askAt = now.Add(s.sending.Throttle.Take(now, bytes))
+			s.askAt = now.Add(s.sending.Throttle.Take(now, objectBytes(items)))
 		}
 		if now.Before(s.askAt) {
 			if fx.Tick.IsZero() || s.askAt.Before(fx.Tick) {
@@ -97,9 +108,7 @@ func (s *Sender) advance(now time.Time, fx *Effects) {
 			}
 			s.changed += a.Changed
 			s.progress.Done += len(items)
-			for i := range items {
-				s.progress.Bytes += int64(len(items[i].Object))
-			}
+			s.progress.Bytes += int64(objectBytes(items))
 			s.acked(now, items, fx)
 		})
 	}

@@ -45,28 +45,38 @@ const reindexPages = 16
 // reindex gives all objects their index entries. If there are too many for one request, it returns an error, and goes
 // on when the request is repeated. The objects must not change in between.
 func (p *partition) reindex() error {
-	lower, upper := storage.DataRange(uint32(p.id))
 	if p.reindexFrom == nil {
-		p.reindexFrom = lower
+		p.reindexFrom, _ = storage.DataRange(uint32(p.id))
 	}
 	for range reindexPages {
-		objects, isAll, err := p.collect(p.reindexFrom, upper, p.x.entriesMax(0), false)
-		if err != nil {
+		next, err := p.indexPage(p.reindexFrom, nil)
+		if err != nil || next == nil {
 			return err
 		}
-		for _, f := range objects {
-			if f.err == nil {
-				if _, err := p.checkObject(f.key, f.object, nil); err != nil {
-					return err
-				}
-			}
-			p.reindexFrom = storage.Successor(dataKey(p.id, f.key))
-		}
-		if isAll {
-			return nil
-		}
+		p.reindexFrom = next
 	}
 	return replica.Errorf(replica.KindOverloaded, "member %v is still rebuilding its indexes of partition %d", p.x.config.Self, p.id)
+}
+
+// indexPage gives one page of objects their index entries. The page begins at a key of storage. Next is where the
+// following page begins, or nil after the last one.
+func (p *partition) indexPage(from []byte, seen causal.Vector) (next []byte, err error) {
+	_, upper := storage.DataRange(uint32(p.id))
+	objects, isAll, err := p.collect(from, upper, p.x.entriesMax(0), false)
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range objects {
+		if f.err == nil {
+			if _, err := p.checkObject(f.key, f.object, seen); err != nil {
+				return nil, err
+			}
+		}
+	}
+	if isAll {
+		return nil, nil
+	}
+	return storage.Successor(dataKey(p.id, objects[len(objects)-1].key)), nil
 }
 
 // checkObject corrects the index entries of an object, and reports whether something was wrong with its entry in the

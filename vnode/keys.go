@@ -87,3 +87,8 @@ func graveKey(id ring.PartitionID, k replica.Key) []byte {
 func expiryKey(id ring.PartitionID, millis int64, k replica.Key) []byte {
 	return storage.AppendExpiryKey(nil, uint32(id), millis, []byte(k.Type), []byte(k.Bucket), []byte(k.Key))
 }
+
+// valueRange returns the range of the values that are stored apart from the record of k.
+func valueRange(id ring.PartitionID, k replica.Key) (lower, upper []byte) {
+	return storage.ValueRange(uint32(id), []byte(k.Type), []byte(k.Bucket), []byte(k.Key))
+}

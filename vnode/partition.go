@@ -73,7 +73,7 @@ func (x *Executor) partition(id ring.PartitionID) (*partition, error) {
 	}
 	p := &partition{id: id, x: x, batch: x.batch, life: x.config.Random(), peers: make(map[ring.MemberID]peer)}
 	p.asFallback.isFallback = true
-	for _, load := range [...]func() error{p.loadSeen, p.loadTrees, p.loadSlot, p.loadClosed, p.loadActors} {
+	for _, load := range [...]func() error{p.loadSeen, p.loadTrees, p.loadSlot, p.loadClosed, p.loadActors, p.indexFilled} {
 		if err := load(); err != nil {
 			return nil, err
 		}

@@ -114,6 +114,9 @@ func (s *SlotStatus) mayHaveOwned() bool {
 	return s.arrival == 0 || s.hasArrived || s.fence != 0 || s.keptObjects
 }
 
+// isFilling reports whether a slot is on its way here, and the vnode had no objects when that began.
+func (s *SlotStatus) isFilling() bool { return s.arrival != 0 && !s.hasArrived && !s.keptObjects }
+
 // Fence stops the old owner from serving the slot. It reports false if the move is not under way.
 func (s *SlotStatus) Fence(r *Role, m replica.Fence) (SlotChange, bool) {
 	if !r.HandsOver() || r.Move.Number != m.Move {

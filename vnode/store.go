@@ -132,6 +132,9 @@ func (p *partition) transfer(from ring.MemberID, m replica.Transfer) error {
 	if err != nil {
 		return err
 	}
+	if isNew && m.Move != 0 {
+		p.fill(m.Items[0].Key, m.Items[len(m.Items)-1].Key)
+	}
 	var answer replica.TransferAnswer
 	for _, item := range m.Items {
 		incoming, err := decodeSent(item.Object)
@@ -156,8 +159,7 @@ func (p *partition) transfer(from ring.MemberID, m replica.Transfer) error {
 		}
 	}
 	if m.Move != 0 && len(m.Items) > 0 {
-		p.slot.hasKeys, p.slot.lastKey = true, m.Items[len(m.Items)-1].Key
-		p.saveSlot()
+		p.advanceCursor(m.Items[len(m.Items)-1].Key)
 	}
 	p.answerAfterAll(answer)
 	return nil

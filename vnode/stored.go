@@ -250,7 +250,7 @@ func (p *partition) removeDamaged(k replica.Key) error {
 	}
 	p.batch.Delete(graveKey(p.id, k))
 	var values [][]byte
-	lower, upper := storage.ValueRange(uint32(p.id), []byte(k.Type), []byte(k.Bucket), []byte(k.Key))
+	lower, upper := valueRange(p.id, k)
 	if err := p.batch.Scan(lower, upper, func(key, _ []byte) bool {
 		values = append(values, bytes.Clone(key))
 		return true

@@ -87,6 +87,9 @@ func fillForMove(b *testing.B, c *proctest.Cluster) (keys int64) {
 			for i := next.Add(1) - 1; i < keys; i = next.Add(1) - 1 {
 				ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 				_, err := bucket.Put(ctx, moveKey(i), moveValue(i))
+				for errors.Is(err, client.ErrOverloaded) && ctx.Err() == nil {
+					_, err = bucket.Put(ctx, moveKey(i), moveValue(i))
+				}
 				cancel()
 				if err != nil {
 					b.Error(err)
@@ -281,6 +284,9 @@ func throughput(b *testing.B, bucket *client.Bucket, keys int64) float64 {
 					_, err = bucket.Get(ctx, moveKey(i))
 				}
 				cancel()
+				if errors.Is(err, client.ErrOverloaded) {
+					continue // a refusal lowers the throughput
+				}
 				if err != nil {
 					b.Error(err)
 					return

@@ -4,6 +4,16 @@ package plants
 // a move, so safety depends on the fence and the comparison after it (handoff/DESIGN.md).
 var moves = []Plant{
 	{
+		Name:    "filled-objects-stay-unindexed",
+		Mistake: "objects of a move that outlast a crash without the rest of their batch get no index entries, so no comparison finds them",
+		Edits: []Edit{{
+			File: "vnode/partition.go",
+			Old:  "p.loadActors, p.indexFilled}",
+			New:  "p.loadActors}",
+		}},
+		Tested: &Tested{Package: "./vnode", Test: "TestCrashWhileObjectsArrive"},
+	},
+	{
 		Name:    "fence-not-persisted",
 		Mistake: "the former owner of a slot does not store its fence, so after a restart it accepts writes that never reach the new owner",
 		Edits: []Edit{{

@@ -162,6 +162,13 @@ func (b *Batcher[Answer]) Set(key, value []byte) {
 	b.changed[string(key)] = value
 }
 
+// Fill declares that [lower, upper) has no keys, and that this step sets some. See storage.Batch.Fill for what
+// the caller gives up.
+func (b *Batcher[Answer]) Fill(lower, upper []byte) {
+	b.openBatch()
+	b.open.Fill(lower, upper)
+}
+
 // Delete removes key.
 func (b *Batcher[Answer]) Delete(key []byte) {
 	b.openBatch()

@@ -38,9 +38,10 @@ func (c *Cache) Get(key []byte) ([]byte, error) {
 }
 
 // Applied updates the cache with the changes of a batch. The caller applies the batch to the engine before the next
-// read.
+// read. Records in filled ranges are not kept: they come with a move, and would evict those that clients use.
 func (c *Cache) Applied(b *storage.Batch) {
-	for _, op := range b.Ops() {
+	_, rest := b.Split()
+	for _, op := range rest {
 		switch {
 		case op.Kind == storage.OpDeleteRange:
 			c.records.clear()

@@ -1,8 +1,8 @@
 package hosts
 
 import (
-	"slices"
 	"fmt"
+	"slices"
 	"strings"
 )
 

@@ -1,0 +1,56 @@
+package handoff_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ringd/ringd/replica"
+)
+
+// TestBulkMessages checks which moves send large messages, and that all objects arrive either way.
+func TestBulkMessages(t *testing.T) {
+	for _, test := range []struct {
+		name             string
+		keys, valueBytes int
+		bytesPerSecond   int
+		leastMB, belowMB float64 // of the largest message
+	}{
+		{"large objects", 300, 50 << 10, 100 << 20, 4, 6},
+		{"a slow link", 150, 50 << 10, 1 << 20, 0, 0.3},
+		{"small objects", 5000, 100, 100 << 20, 0, 0.1},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			c := newCluster(t)
+			for i := range test.keys {
+				c.put("A", fmt.Sprintf("k%04d", i), strings.Repeat("x", test.valueBytes), nil)
+			}
+			var sizes []float64
+			c.intercept = func(_ *host, m replica.Message) replica.Message {
+				if transfer, ok := m.(replica.Transfer); ok {
+					if transfer.Move == 0 {
+						t.Errorf("a comparison had to bring %d objects", len(transfer.Items))
+					}
+					size := 0
+					for _, item := range transfer.Items {
+						size += len(item.Object)
+					}
+					sizes = append(sizes, float64(size)/(1<<20))
+					c.now = c.now.Add(time.Duration(size) * time.Second / time.Duration(test.bytesPerSecond))
+				}
+				return nil
+			}
+			if err := c.move(c.beginMove(1, "A", "F", false)); err != nil {
+				t.Fatal(err)
+			}
+			if largest := slices.Max(sizes); largest < test.leastMB || largest >= test.belowMB {
+				t.Errorf("the messages have %.2f MiB", sizes)
+			}
+			if c.objects("F") != c.objects("A") {
+				t.Error("the new owner has other records than the old one")
+			}
+		})
+	}
+}

@@ -1,0 +1,63 @@
+package vnode
+
+import (
+	"bytes"
+
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/storage"
+)
+
+// A move brings its objects in the order of their keys, mostly into a range where the vnode has nothing. The vnode
+// tells the engine so (storage.Batch.Fill). A crash may then leave these objects without the rest of their batch:
+// their index entries, and the cursor of the move. No comparison would ever find such an object. So a vnode only
+// fills ranges after its cursor, and when it is loaded it gives all objects after the cursor their entries.
+
+// afterCursor returns the range of the records that come after the last key of the move.
+func (p *partition) afterCursor() (lower, upper []byte) {
+	lower, upper = storage.DataRange(uint32(p.id))
+	if p.slot.hasKeys {
+		lower = storage.Successor(dataKey(p.id, p.slot.lastKey))
+	}
+	return lower, upper
+}
+
+func (p *partition) isAfterCursor(k replica.Key) bool {
+	lower, _ := p.afterCursor()
+	return bytes.Compare(dataKey(p.id, k), lower) >= 0
+}
+
+// advanceCursor notes that a move has brought the keys up to k. The cursor never goes back, even if messages
+// overtake each other.
+func (p *partition) advanceCursor(k replica.Key) {
+	if p.isAfterCursor(k) {
+		p.slot.hasKeys, p.slot.lastKey = true, k
+		p.saveSlot()
+	}
+}
+
+// fill tells the engine that the batch fills the range from first to last, in which the vnode has no object. It does
+// nothing for a range that indexFilled would not check.
+func (p *partition) fill(first, last replica.Key) {
+	if !p.slot.isFilling() || !p.isAfterCursor(first) {
+		return
+	}
+	p.batch.Fill(dataKey(p.id, first), storage.Successor(dataKey(p.id, last)))
+	lower, _ := valueRange(p.id, first)
+	_, upper := valueRange(p.id, last)
+	p.batch.Fill(lower, upper)
+}
+
+// indexFilled gives the objects after the cursor their index entries. These objects are few: those of one batch, and
+// those that comparisons brought after the move had sent its last key.
+func (p *partition) indexFilled() error {
+	if !p.slot.isFilling() {
+		return nil
+	}
+	for from, _ := p.afterCursor(); from != nil; {
+		var err error
+		if from, err = p.indexPage(from, p.asOwner.merged()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
