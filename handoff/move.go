@@ -24,7 +24,7 @@ type Move struct {
 	after   replica.Key // the last key that was read, at first the new owner's cursor
 	reading bool        // a page was asked for
 	read    bool        // the last page was read
-	isBulk  bool        // the last page travels in a bulk message
+	isJumbo bool        // the most recent page is part of a jumbo message
 
 	exchange *Exchange // the comparison under way, or nil
 	rounds   int       // comparisons that were tried
@@ -41,6 +41,8 @@ type MoveConfig struct {
 	Leaves   uint32
 	Whole    bool
 	Sending  Sending
+	// Transfers is how many transfers the member runs at once, at most. With more, each sends smaller messages.
+	Transfers int
 }
 
 const (
@@ -49,8 +51,8 @@ const (
 	moveWindow = 4
 	// readAhead is how many messages may wait to be sent while the next page is read.
 	readAhead = 4
-	// bulkWindow and bulkReadAhead take their place for bulk messages, which are 16 times as large.
-	bulkWindow, bulkReadAhead = 1, 0
+	// jumboWindow and jumboReadAhead replace these two limits while the move sends jumbo messages.
+	jumboWindow, jumboReadAhead = 1, 0
 	// busyRetry is the pause before a comparison is tried again if a vnode was busy with another comparison.
 	busyRetry = 250 * time.Millisecond
 	// busyMax is how many times a busy vnode is waited for. Then the move fails, and is tried again later.
@@ -78,7 +80,7 @@ func (m *Move) Progress() Progress { return m.progress }
 func (m *Move) Step(now time.Time, e replica.Event) Effects {
 	var fx Effects
 	if _, ok := e.(replica.Begin); ok {
-		m.gatherer.began = now
+		m.gatherer = gatherer{bytes: jumboBytes(m.config.Transfers), began: now}
 		m.enter(MoveBeginning, &fx)
 		return fx
 	}
@@ -143,8 +145,8 @@ func (m *Move) advance(now time.Time, fx *Effects) {
 	}
 	if m.stage == MoveStreaming {
 		window, ahead := moveWindow, readAhead
-		if m.isBulk {
-			window, ahead = bulkWindow, bulkReadAhead
+		if m.isJumbo {
+			window, ahead = jumboWindow, jumboReadAhead
 		}
 		m.sender.window = window
 		m.sender.advance(now, fx)
@@ -170,7 +172,7 @@ func (m *Move) page(fx *Effects) {
 		if !a.Done {
 			m.started, m.after = true, a.Last
 		}
-		m.isBulk = m.gatherer.add(now, a.Items, a.Done, &m.sender)
+		m.isJumbo = m.gatherer.add(now, a.Items, a.Done, &m.sender)
 		return ok
 	})
 }

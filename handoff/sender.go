@@ -12,7 +12,8 @@ import (
 type Sending struct {
 	Throttle Throttle
 	// BatchMax is how many objects one message has at most, and BatchBytesMax is how many bytes they have. A
-	// larger object gets a message of its own. Zero stands for the defaults below.
+	// larger object gets a message of its own. Zero stands for the defaults below. The jumbo messages of a
+	// move are exempt (see jumbo.go).
 	BatchMax, BatchBytesMax int
 }
 

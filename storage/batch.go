@@ -5,7 +5,7 @@ package storage
 // not safe for concurrent use.
 type Batch struct {
 	ops   []Op
-	fills []Range // see Fill
+	fills []filledRange
 	// buf holds the keys and values of recent ops. When it is full, a new one is allocated, and earlier ops
 	// keep the old one. Growing it would copy large values again and again.
 	buf  []byte
@@ -74,6 +74,15 @@ func (b *Batch) Len() int { return len(b.ops) }
 
 // Size returns the bytes of all keys and values.
 func (b *Batch) Size() int { return b.size }
+
+// SizeOf returns the bytes of the keys and values of ops.
+func SizeOf(ops []Op) int {
+	size := 0
+	for _, op := range ops {
+		size += len(op.Key) + len(op.Value)
+	}
+	return size
+}
 
 // Reset empties the batch for further use. It keeps enough memory for a batch of the same size, up to
 // bufKeptMax.

@@ -38,7 +38,7 @@ type Engine interface {
 	// Apply makes all changes of a batch visible to readers at once. The batch is durable when Commit.Wait
 	// returns. Batches become durable in the order in which they were applied: after a crash, the engine has all
 	// batches up to some point, and no part of a later one. The engine does not keep b. If b is empty, its
-	// Commit waits for the batches before it. A batch with filled ranges counts as two (see Batch.Fill).
+	// Commit waits for the batches before it. Batch.Fill makes an exception to these promises.
 	Apply(b *Batch) (Commit, error)
 	// Snapshot returns a view of the present state, which later batches don't change.
 	Snapshot() (Snapshot, error)

@@ -5,64 +5,98 @@ import (
 	"slices"
 )
 
-// Fill declares that the engine has no keys in [lower, upper), and that the batch sets some. An engine can store
-// such keys far more cheaply than others. In exchange, the batch is no longer atomic: the keys of all its filled
-// ranges take effect together, after all earlier batches, but before the rest of the batch. So a reader may see
-// them without the rest, and a crash may leave them without the rest. Lower and upper are copied.
-func (b *Batch) Fill(lower, upper []byte) {
-	b.fills = append(b.fills, Range{b.copy(lower), b.copy(upper)})
+// filledRange is a range that was passed to Batch.Fill.
+type filledRange struct {
+	Range
+	call int // the ranges of one call of Fill have the same number
+	sets []Op
 }
 
-// Split separates the keys of the filled ranges from the rest of the batch. Filled has the sets of each range
-// that has any, in the order of their keys. Applying filled and then rest has the same result as applying Ops.
-// Where that would not hold, filled is empty: if ranges overlap, or if a key in one of them is deleted or set twice.
-func (b *Batch) Split() (filled [][]Op, rest []Op) {
-	if len(b.fills) == 0 {
+// Fill declares that the engine has no keys in the ranges, and that the batch sets some. An engine can store such
+// keys far more cheaply than others. In exchange, the batch is no longer atomic. The keys in these ranges take effect
+// together, and after all earlier batches. But they may take effect before the rest of the batch: a reader may see
+// them without the rest, and a crash may leave them without the rest. The ranges are copied.
+func (b *Batch) Fill(ranges ...Range) {
+	call := len(b.fills)
+	for _, r := range ranges {
+		b.fills = append(b.fills, filledRange{Range: Range{b.copy(r.Lower), b.copy(r.Upper)}, call: call})
+	}
+}
+
+// Split separates the keys of filled ranges from the rest of the batch. Each element of filled has the ops of one
+// range, sorted by key, and is not empty. The ranges of a call of Fill stay in rest if their ops have fewer than
+// bytesMin bytes together.
+//
+// Applying filled and then rest has the same result as applying Ops. So Split separates nothing if ranges overlap,
+// or if a key in a range is deleted or set twice.
+func (b *Batch) Split(bytesMin int) (filled [][]Op, rest []Op) {
+	if len(b.fills) == 0 || b.size < bytesMin {
 		return nil, b.ops
 	}
-	ranges := slices.SortedFunc(slices.Values(b.fills), func(a, b Range) int { return bytes.Compare(a.Lower, b.Lower) })
+	ranges := slices.Clone(b.fills)
+	slices.SortFunc(ranges, func(a, b filledRange) int { return bytes.Compare(a.Lower, b.Lower) })
+	rest, ok := distribute(b.ops, ranges)
+	if !ok {
+		return nil, b.ops
+	}
+	sizes := make([]int, len(ranges)) // by call
+	for _, r := range ranges {
+		sizes[r.call] += SizeOf(r.sets)
+	}
+	for _, r := range ranges {
+		if len(r.sets) > 0 && sizes[r.call] >= bytesMin {
+			filled = append(filled, r.sets)
+		} else {
+			rest = append(rest, r.sets...)
+		}
+	}
+	return filled, rest
+}
+
+// distribute gives each of the sorted ranges its sets, and returns the other ops. It reports false if the order of
+// the ops in a range matters.
+func distribute(ops []Op, ranges []filledRange) (rest []Op, ok bool) {
 	for i := 1; i < len(ranges); i++ {
 		if bytes.Compare(ranges[i].Lower, ranges[i-1].Upper) < 0 {
-			return nil, b.ops
+			return nil, false
 		}
 	}
-	filled = make([][]Op, len(ranges))
-	for _, op := range b.ops {
-		switch i, isInside := rangeOf(ranges, op); {
-		case !isInside:
+	for _, op := range ops {
+		switch r := rangeOf(ranges, op); {
+		case r == nil:
 			rest = append(rest, op)
 		case op.Kind == OpSet:
-			filled[i] = append(filled[i], op)
+			r.sets = append(r.sets, op)
 		default:
-			return nil, b.ops
+			return nil, false
 		}
 	}
-	for _, ops := range filled {
-		slices.SortFunc(ops, func(a, b Op) int { return bytes.Compare(a.Key, b.Key) })
-		for i := 1; i < len(ops); i++ {
-			if bytes.Equal(ops[i-1].Key, ops[i].Key) {
-				return nil, b.ops
+	for _, r := range ranges {
+		slices.SortFunc(r.sets, func(a, b Op) int { return bytes.Compare(a.Key, b.Key) })
+		for i := 1; i < len(r.sets); i++ {
+			if bytes.Equal(r.sets[i-1].Key, r.sets[i].Key) {
+				return nil, false
 			}
 		}
 	}
-	return slices.DeleteFunc(filled, func(ops []Op) bool { return len(ops) == 0 }), rest
+	return rest, true
 }
 
-// rangeOf returns the first range in which op changes a key. The ranges are sorted, and don't overlap.
-func rangeOf(ranges []Range, op Op) (index int, found bool) {
+// rangeOf returns the first range in which op changes a key, or nil. The ranges are sorted, and don't overlap.
+func rangeOf(ranges []filledRange, op Op) *filledRange {
 	// The candidate is the first range that ends above the key.
-	i, _ := slices.BinarySearchFunc(ranges, op.Key, func(r Range, key []byte) int {
+	i, _ := slices.BinarySearchFunc(ranges, op.Key, func(r filledRange, key []byte) int {
 		if bytes.Compare(r.Upper, key) <= 0 {
 			return -1
 		}
 		return 1
 	})
-	switch {
-	case i == len(ranges):
-		return 0, false
-	case op.Kind == OpDeleteRange:
-		return i, bytes.Compare(ranges[i].Lower, op.Value) < 0
-	default:
-		return i, bytes.Compare(ranges[i].Lower, op.Key) <= 0
+	if i == len(ranges) {
+		return nil
 	}
+	r := &ranges[i]
+	if bytes.Compare(r.Lower, op.Key) <= 0 || op.Kind == OpDeleteRange && bytes.Compare(r.Lower, op.Value) < 0 {
+		return r
+	}
+	return nil
 }

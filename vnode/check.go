@@ -58,8 +58,8 @@ func (p *partition) reindex() error {
 	return replica.Errorf(replica.KindOverloaded, "member %v is still rebuilding its indexes of partition %d", p.x.config.Self, p.id)
 }
 
-// indexPage gives one page of objects their index entries. The page begins at a key of storage. Next is where the
-// following page begins, or nil after the last one.
+// indexPage gives one page of objects their index entries. From and next are keys of the engine: where this page
+// begins, and where the following one does. Next is nil after the last page.
 func (p *partition) indexPage(from []byte, seen causal.Vector) (next []byte, err error) {
 	_, upper := storage.DataRange(uint32(p.id))
 	objects, isAll, err := p.collect(from, upper, p.x.entriesMax(0), false)

@@ -36,19 +36,20 @@ func (p *partition) advanceCursor(k replica.Key) {
 }
 
 // fill tells the engine that the batch fills the range from first to last, in which the vnode has no object. It does
-// nothing for a range that indexFilled would not check.
+// so only for a range after the cursor of a move that began without objects, because indexFilled checks no others.
 func (p *partition) fill(first, last replica.Key) {
 	if !p.slot.isFilling() || !p.isAfterCursor(first) {
 		return
 	}
-	p.batch.Fill(dataKey(p.id, first), storage.Successor(dataKey(p.id, last)))
-	lower, _ := valueRange(p.id, first)
-	_, upper := valueRange(p.id, last)
-	p.batch.Fill(lower, upper)
+	records := storage.Range{Lower: dataKey(p.id, first), Upper: storage.Successor(dataKey(p.id, last))}
+	var values storage.Range
+	values.Lower, _ = valueRange(p.id, first)
+	_, values.Upper = valueRange(p.id, last)
+	p.batch.Fill(records, values)
 }
 
-// indexFilled gives the objects after the cursor their index entries. These objects are few: those of one batch, and
-// those that comparisons brought after the move had sent its last key.
+// indexFilled gives the objects after the cursor their index entries. There are few of them: they came with
+// the batch that a crash interrupted, or with comparisons after the move had sent its last key.
 func (p *partition) indexFilled() error {
 	if !p.slot.isFilling() {
 		return nil

@@ -96,6 +96,7 @@ func (m *Machine) handOver(move replica.Move) {
 	op := handoff.NewMove(handoff.MoveConfig{
 		Move: move, Replicas: m.ring().Replicas(), Leaves: m.leaves(),
 		Whole: !m.agreed().Has(state.CapabilityShed), Sending: m.config.Sending,
+		Transfers: m.agreed().Settings.TransferConcurrency,
 	})
 	m.transfer(move.Partition, op, func(err error) { m.endWork(move.Number, err == nil) })
 }

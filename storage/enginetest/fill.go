@@ -10,11 +10,16 @@ import (
 	"github.com/ringd/ringd/storage"
 )
 
-// Filling returns a batch that fills the range of the keys that begin with prefix. It is large enough for an engine
-// to treat it specially.
-func Filling(prefix string) *storage.Batch {
+// Between returns the range [lower, upper).
+func Between(lower, upper string) storage.Range {
+	return storage.Range{Lower: []byte(lower), Upper: []byte(upper)}
+}
+
+// Filling returns a batch that fills the range of the keys that begin with prefix, together with more ranges. It is
+// large enough for an engine to treat it specially.
+func Filling(prefix string, more ...storage.Range) *storage.Batch {
 	b := new(storage.Batch)
-	b.Fill([]byte(prefix), []byte(prefix+"~"))
+	b.Fill(append(more, Between(prefix, prefix+"~"))...)
 	for _, i := range rand.Perm(40) {
 		b.Set(fmt.Appendf(nil, "%s%02d", prefix, i), bytes.Repeat([]byte{byte('A' + i)}, 64<<10))
 	}
@@ -29,8 +34,9 @@ func testFill(t *testing.T, s Subject) {
 		"a key set again":      func(b *storage.Batch) { b.Set([]byte("f07"), []byte("again")) },
 		"a key set anew":       func(b *storage.Batch) { b.Delete([]byte("f77")); b.Set([]byte("f77"), []byte("anew")) },
 		"a range set anew":     func(b *storage.Batch) { b.DeleteRange([]byte("a"), []byte("f1")); b.Set([]byte("f0"), nil) },
-		"ranges that overlap":  func(b *storage.Batch) { b.Fill([]byte("f2"), []byte("g")); b.Set([]byte("f~~"), nil) },
-		"a range without keys": func(b *storage.Batch) { b.Fill([]byte("a"), []byte("b")) },
+		"ranges that overlap":  func(b *storage.Batch) { b.Fill(Between("f2", "g")); b.Set([]byte("f~~"), nil) },
+		"a range without keys": func(b *storage.Batch) { b.Fill(Between("a", "b")) },
+		"a small range":        func(b *storage.Batch) { b.Fill(Between("a", "b")); b.Set([]byte("a"), nil) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			filling, plain := Filling("f"), new(storage.Batch)
@@ -46,7 +52,8 @@ func testFill(t *testing.T, s Subject) {
 				}
 			}
 			e, reference := open(t, s), open(t, s)
-			apply(t, e, set("old", "1"))
+			apply(t, e, set("old", "1", "f00", "gone", "f99", "gone"))
+			apply(t, e, batch(func(b *storage.Batch) { b.DeleteRange([]byte("f"), []byte("g")) }))
 			wait(t, apply(t, e, filling))
 			apply(t, reference, set("old", "1"))
 			apply(t, reference, plain)

@@ -18,9 +18,9 @@ import (
 const (
 	// ingestDir is the folder in the store's directory in which tables are written before Pebble takes them.
 	ingestDir = "ingest"
-	// ingestTableBytesMin is the least average size of the tables of one batch. Each table costs a sync, and stays
-	// a file of its own until a compaction happens to include it. So smaller batches take the write-ahead log.
-	ingestTableBytesMin = 1 << 20
+	// ingestBytesMin is the least size of the ranges that are ingested together. Each table costs a sync, and stays
+	// a file of its own until a compaction happens to include it. So smaller ranges are stored as usual.
+	ingestBytesMin = 1 << 20
 )
 
 // ingester stores the filled ranges of a batch (see storage.Batch.Fill) as finished tables. Their keys then
@@ -54,21 +54,19 @@ func newIngester(db *pebble.DB, dir string, o *pebble.Options, log *slog.Logger)
 // take ingests the filled ranges of b if they are large enough, and returns the changes that are left for the
 // write-ahead log. If the tables can't be written, all changes are left.
 func (in *ingester) take(b *storage.Batch) []storage.Op {
-	if b.Size() < ingestTableBytesMin {
-		return b.Ops()
-	}
-	filled, rest := b.Split()
-	if len(filled) == 0 || b.Size()-sizeOf(rest) < len(filled)*ingestTableBytesMin {
+	filled, rest := b.Split(ingestBytesMin)
+	if len(filled) == 0 {
 		return b.Ops()
 	}
 	if err := in.ingest(filled); err != nil {
-		in.log.Warn("tables could not be ingested: their keys take the write-ahead log instead", "error", err)
+		in.log.Warn("tables could not be ingested: their keys are written to the write-ahead log instead", "error", err)
 		return b.Ops()
 	}
 	return rest
 }
 
-// ingest writes a table for each range, and adds all of them to the database in one durable step.
+// ingest writes a table for each range, and adds all of them to the database in one durable step. All other
+// batches wait for that step. If a memtable has keys or deletions in the ranges, they may also wait for its flush.
 func (in *ingester) ingest(filled [][]storage.Op) (err error) {
 	if err := in.fs.MkdirAll(in.dir, 0o755); err != nil {
 		return err
@@ -96,7 +94,7 @@ func (in *ingester) ingest(filled [][]storage.Op) (err error) {
 	return in.db.Ingest(context.Background(), paths)
 }
 
-// writeTable writes sets, which are in the order of their keys, to a new file and syncs it.
+// writeTable writes ops, which are sorted by key and only set keys, to a new file and syncs it.
 func (in *ingester) writeTable(path string, ops []storage.Op) error {
 	f, err := in.fs.Create(path, vfs.WriteCategoryUnspecified)
 	if err != nil {
@@ -109,13 +107,4 @@ func (in *ingester) writeTable(path string, ops []storage.Op) error {
 		}
 	}
 	return w.Close()
-}
-
-// sizeOf returns the bytes of the keys and values of ops.
-func sizeOf(ops []storage.Op) int {
-	size := 0
-	for _, op := range ops {
-		size += len(op.Key) + len(op.Value)
-	}
-	return size
 }

@@ -16,8 +16,7 @@ import (
 
 // twoFilled returns a batch that fills two ranges, and sets the key "rest" outside of them.
 func twoFilled() *storage.Batch {
-	b := enginetest.Filling("d")
-	b.Fill([]byte("v"), []byte("w"))
+	b := enginetest.Filling("d", enginetest.Between("v", "w"))
 	b.Set([]byte("v"), []byte("value"))
 	b.Set([]byte("rest"), nil)
 	return b
@@ -45,16 +44,13 @@ func mustApply(t *testing.T, s *Store, b *storage.Batch) {
 func TestFilledRangesSkipTheLog(t *testing.T) {
 	s := openOn(t, vfs.NewMem())
 	defer s.Close()
-	mustApply(t, s, twoFilled())
-	if logged := s.Usage().WALBytes; logged > 1<<10 {
-		t.Errorf("%d bytes were written to the log", logged)
-	}
-	small := new(storage.Batch)
-	small.Fill([]byte("x"), []byte("y"))
-	small.Set([]byte("x"), make([]byte, 100<<10))
-	mustApply(t, s, small)
-	if ingested := s.db.Metrics().Ingest.Count; ingested != 1 {
-		t.Errorf("%d batches were ingested, want only the large one", ingested)
+	const small = 100 << 10
+	b := twoFilled()
+	b.Fill(enginetest.Between("x", "y"))
+	b.Set([]byte("x"), make([]byte, small))
+	mustApply(t, s, b)
+	if logged := s.Usage().WALBytes; logged < small || logged > ingestBytesMin {
+		t.Errorf("%d bytes were written to the log, want only the small range of %d", logged, small)
 	}
 }
 

@@ -81,7 +81,7 @@ func (s *Store) Apply(b *storage.Batch) (storage.Commit, error) {
 	}
 	defer s.gate.Leave()
 	ops := s.ingest.take(b)
-	pb := s.db.NewBatchWithSize(sizeOf(ops) + opOverheadMax*len(ops) + batchHeaderBytes)
+	pb := s.db.NewBatchWithSize(storage.SizeOf(ops) + opOverheadMax*len(ops) + batchHeaderBytes)
 	if err := addOps(pb, ops); err != nil {
 		return nil, errors.Join(fmt.Errorf("storage: batch: %w", err), pb.Close())
 	}

@@ -64,7 +64,7 @@ func (s *Store) Apply(b *storage.Batch) (storage.Commit, error) {
 		s.mu.failNextApply = nil
 		return nil, err
 	}
-	filled, rest := b.Split()
+	filled, rest := b.Split(0)
 	if len(filled) > 0 {
 		s.applyLocked(slices.Concat(filled...)) // a batch of their own, so that a crash may keep them alone
 	}

@@ -162,11 +162,11 @@ func (b *Batcher[Answer]) Set(key, value []byte) {
 	b.changed[string(key)] = value
 }
 
-// Fill declares that [lower, upper) has no keys, and that this step sets some. See storage.Batch.Fill for what
+// Fill declares that the ranges have no keys, and that this step sets some. See storage.Batch.Fill for what
 // the caller gives up.
-func (b *Batcher[Answer]) Fill(lower, upper []byte) {
+func (b *Batcher[Answer]) Fill(ranges ...storage.Range) {
 	b.openBatch()
-	b.open.Fill(lower, upper)
+	b.open.Fill(ranges...)
 }
 
 // Delete removes key.

@@ -40,7 +40,7 @@ func (c *Cache) Get(key []byte) ([]byte, error) {
 // Applied updates the cache with the changes of a batch. The caller applies the batch to the engine before the next
 // read. Records in filled ranges are not kept: they come with a move, and would evict those that clients use.
 func (c *Cache) Applied(b *storage.Batch) {
-	_, rest := b.Split()
+	_, rest := b.Split(0)
 	for _, op := range rest {
 		switch {
 		case op.Kind == storage.OpDeleteRange:

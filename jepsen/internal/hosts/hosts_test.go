@@ -178,7 +178,6 @@ func TestFaults(t *testing.T) {
 	}
 }
 
-// TestHarnessReachesAll: no fault between members cuts off the clients.
 func TestWatch(t *testing.T) {
 	t.Parallel()
 	n, h := newNetwork(t, 3)
@@ -198,6 +197,7 @@ func TestWatch(t *testing.T) {
 	}
 }
 
+// TestHarnessReachesAll: no fault between members cuts off the clients.
 func TestHarnessReachesAll(t *testing.T) {
 	network, list := newNetwork(t, 2)
 	// Another process that knows the network's name does it like this.

@@ -7,20 +7,24 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/replica"
 )
 
-// TestBulkMessages checks which moves send large messages, and that all objects arrive either way.
-func TestBulkMessages(t *testing.T) {
+// TestJumboMessages checks which moves send large messages, and that all objects arrive either way.
+func TestJumboMessages(t *testing.T) {
 	for _, test := range []struct {
 		name             string
 		keys, valueBytes int
 		bytesPerSecond   int
+		transfers        int
 		leastMB, belowMB float64 // of the largest message
 	}{
-		{"large objects", 300, 50 << 10, 100 << 20, 4, 6},
-		{"a slow link", 150, 50 << 10, 1 << 20, 0, 0.3},
-		{"small objects", 5000, 100, 100 << 20, 0, 0.1},
+		{"large objects", 300, 50 << 10, 100 << 20, 8, 4, 6},
+		{"many transfers", 150, 50 << 10, 100 << 20, 16, 2, 3.5},
+		{"very many transfers", 150, 50 << 10, 100 << 20, 128, 0, 0.3},
+		{"a slow link", 150, 50 << 10, 1 << 20, 8, 0, 0.3},
+		{"small objects", 5000, 100, 100 << 20, 8, 0, 0.1},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			c := newCluster(t)
@@ -42,7 +46,10 @@ func TestBulkMessages(t *testing.T) {
 				}
 				return nil
 			}
-			if err := c.move(c.beginMove(1, "A", "F", false)); err != nil {
+			config := handoff.MoveConfig{
+				Move: c.beginMove(1, "A", "F", false), Replicas: 3, Leaves: replica.Leaves(partitions), Sending: sending, Transfers: test.transfers,
+			}
+			if err := c.run(c.host("A"), handoff.NewMove(config)); err != nil {
 				t.Fatal(err)
 			}
 			if largest := slices.Max(sizes); largest < test.leastMB || largest >= test.belowMB {
