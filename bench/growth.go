@@ -27,6 +27,7 @@ type growth struct {
 	rounds        int
 	workers       int
 	memory        string
+	keysMin       int
 	keysMax       int
 	valueMax      int
 	membersMax    int
@@ -76,6 +77,7 @@ func growthCommand() *cobra.Command {
 	f.IntVar(&g.rounds, "rounds", 1, "how often puts and gets are measured in turn; the tables have the medians")
 	f.StringVar(&g.memory, "memory", "1GiB", "memory of each member")
 	f.IntVar(&g.workers, "workers", 64, "how many calls are in flight")
+	f.IntVar(&g.keysMin, "keys-min", 0, "leave out rows of the table keys with fewer keys than this")
 	f.IntVar(&g.keysMax, "keys-max", 10_000_000, "leave out rows with more keys than this")
 	f.IntVar(&g.valueMax, "value-max", 1<<20, "most bytes of a value")
 	f.IntVar(&g.membersMax, "members-max", 10, "most members")

@@ -23,6 +23,9 @@ const (
 func (g *growth) keys(ctx context.Context) (figures.Table, error) {
 	t := figures.Table{Head: slices.Concat([]string{"keys", "loaded in"}, putGetHead, []string{"memory", "disk", "serves after kill -9"})}
 	for _, keys := range upTo(g.keysMax, 100_000, 1_000_000, 10_000_000) {
+		if keys < g.keysMin {
+			continue
+		}
 		err := g.with(ctx, stores.RingdConfig{Members: 3}, func(c *stores.RingdCluster) error {
 			began := time.Now()
 			generator, err := fill(ctx, c, keys, smallValue)
