@@ -50,6 +50,7 @@ var hunts = []hunt{
 	{plant: "expired-requests-are-taken", workload: "basket", nemesis: "kill-one"},
 	{plant: "fence-not-persisted", workload: "keyspace", nemesis: "membership,kill"},
 	{plant: "fenced-owner-takes-replicated-writes", workload: "keyspace", nemesis: "membership"},
+	{plant: "filled-objects-stay-unindexed", lacks: packageTest},
 	{plant: "former-owner-begins-with-nothing", lacks: twoDisks},
 	{plant: "former-owner-keeps-it-to-itself", lacks: twoDisks},
 	{plant: "former-owner-trusts-earlier-life", lacks: packageTest},
