@@ -79,6 +79,6 @@ var readers = []Plant{
 			Old:  `IfMatch: true, `,
 			New:  ``,
 		}},
-		Tested: &Tested{Package: "./cmd/ringd", Test: "TestSweep"},
+		Tested: &Tested{Package: "./handoff/upkeep", Test: "TestSweepDeletesWhatItSaw"},
 	},
 }
