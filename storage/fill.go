@@ -23,6 +23,13 @@ func (b *Batch) Fill(ranges ...Range) {
 	}
 }
 
+// IsFilled reports whether key lies in a range that was passed to Fill.
+func (b *Batch) IsFilled(key []byte) bool {
+	return slices.ContainsFunc(b.fills, func(r filledRange) bool {
+		return bytes.Compare(r.Lower, key) <= 0 && bytes.Compare(key, r.Upper) < 0
+	})
+}
+
 // Split separates the keys of filled ranges from the rest of the batch. Each element of filled has the ops of one
 // range, sorted by key, and is not empty. The ranges of a call of Fill stay in rest if their ops have fewer than
 // bytesMin bytes together.

@@ -12,10 +12,7 @@ import (
 
 // checkTree checks one page of objects, and corrects their index entries.
 func (p *partition) checkTree(m replica.CheckTree) error {
-	lower, upper := storage.DataRange(uint32(p.id))
-	if m.Started {
-		lower = storage.Successor(dataKey(p.id, m.After))
-	}
+	lower, upper := p.recordsAfter(m.Started, m.After)
 	objects, isAll, err := p.collect(lower, upper, m.Limit, false)
 	if err != nil {
 		return err

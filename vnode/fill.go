@@ -14,11 +14,7 @@ import (
 
 // afterCursor returns the range of the records that come after the last key of the move.
 func (p *partition) afterCursor() (lower, upper []byte) {
-	lower, upper = storage.DataRange(uint32(p.id))
-	if p.slot.hasKeys {
-		lower = storage.Successor(dataKey(p.id, p.slot.lastKey))
-	}
-	return lower, upper
+	return p.recordsAfter(p.slot.hasKeys, p.slot.lastKey)
 }
 
 func (p *partition) isAfterCursor(k replica.Key) bool {

@@ -70,10 +70,7 @@ func (p *partition) parts(m replica.Parts) error {
 // scanObjects returns whole objects in the order of their keys, for a move. It leaves out corrupt ones: the comparison at the
 // end of the move finds them.
 func (p *partition) scanObjects(m replica.ScanObjects) error {
-	lower, upper := storage.DataRange(uint32(p.id))
-	if m.Started {
-		lower = storage.Successor(dataKey(p.id, m.After))
-	}
+	lower, upper := p.recordsAfter(m.Started, m.After)
 	found, isAll, err := p.collect(lower, upper, p.x.entriesMax(0), true)
 	if err != nil {
 		return err

@@ -53,11 +53,18 @@ func (p *partition) reportDamage(k replica.Key, err error) {
 // scanAfter calls yield for the objects after a cursor, in the order of their keys, until yield returns false. The
 // arguments of yield are valid during the call only.
 func (p *partition) scanAfter(hasCursor bool, cursor replica.Key, yield func(k replica.Key, encoded []byte) bool) error {
-	lower, upper := storage.DataRange(uint32(p.id))
+	lower, upper := p.recordsAfter(hasCursor, cursor)
+	return p.scanRange(lower, upper, yield)
+}
+
+// recordsAfter returns the range of the records whose keys come after cursor. Without a cursor, it returns the range
+// of all the partition's records.
+func (p *partition) recordsAfter(hasCursor bool, cursor replica.Key) (lower, upper []byte) {
+	lower, upper = storage.DataRange(uint32(p.id))
 	if hasCursor {
 		lower = storage.Successor(dataKey(p.id, cursor))
 	}
-	return p.scanRange(lower, upper, yield)
+	return lower, upper
 }
 
 // scanRange does what scanAfter does for a range of the engine's keys.

@@ -40,13 +40,12 @@ func (c *Cache) Get(key []byte) ([]byte, error) {
 // Applied updates the cache with the changes of a batch. The caller applies the batch to the engine before the next
 // read. Records in filled ranges are not kept: they come with a move, and would evict those that clients use.
 func (c *Cache) Applied(b *storage.Batch) {
-	_, rest := b.Split(0)
-	for _, op := range rest {
+	for _, op := range b.Ops() {
 		switch {
 		case op.Kind == storage.OpDeleteRange:
 			c.records.clear()
 		case !storage.IsDataKey(op.Key):
-		case op.Kind == storage.OpSet:
+		case op.Kind == storage.OpSet && !b.IsFilled(op.Key):
 			c.records.set(op.Key, op.Value)
 		default:
 			c.Forget(op.Key)
