@@ -6,8 +6,8 @@ package storage
 type Batch struct {
 	ops   []Op
 	fills []filledRange
-	// buf holds the keys and values of recent ops. When it is full, a new one is allocated, and earlier ops
-	// keep the old one. Growing it would copy large values again and again.
+	// buf holds the keys and values of recent ops. When buf is full, a new buffer is allocated, and earlier ops keep
+	// the old one. Growing buf would copy large values again and again.
 	buf  []byte
 	size int
 }
@@ -15,8 +15,8 @@ type Batch struct {
 // bufKeptMax bounds the memory that Reset keeps for the next use, in bytes.
 const bufKeptMax = 1 << 20
 
-// bufMin and bufMax bound the size of a new buf. Within them, it has room for as much as the batch already
-// contains. A larger key or value gets a buf of its own size.
+// bufMin and bufMax bound the size of a new buf. Within these bounds, a new buf is as large as the batch so far. A
+// larger key or value gets a buf of its own size.
 const (
 	bufMin = 1 << 10
 	bufMax = 256 << 10

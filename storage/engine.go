@@ -60,8 +60,8 @@ type Commit interface {
 	Wait() error
 }
 
-// Snapshot is a consistent view of an engine. It has to be closed: until then, the engine keeps all data that
-// it shows on the disk.
+// Snapshot is a consistent view of an engine. The caller has to close it: until then, all data that the snapshot shows
+// stays on the disk.
 type Snapshot interface {
 	Reader
 	// Close releases the view. Later reads return ErrClosed. Closing a snapshot again does nothing.

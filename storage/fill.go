@@ -31,8 +31,8 @@ func (b *Batch) IsFilled(key []byte) bool {
 }
 
 // Split separates the keys of filled ranges from the rest of the batch. Each element of filled has the ops of one
-// range, sorted by key, and is not empty. The ranges of a call of Fill stay in rest if their ops have fewer than
-// bytesMin bytes together.
+// range, sorted by key, and is not empty. If the ops in all ranges of one Fill call have fewer than bytesMin bytes
+// together, these ops stay in rest.
 //
 // Applying filled and then rest has the same result as applying Ops. So Split separates nothing if ranges overlap,
 // or if a key in a range is deleted or set twice.
@@ -60,8 +60,8 @@ func (b *Batch) Split(bytesMin int) (filled [][]Op, rest []Op) {
 	return filled, rest
 }
 
-// distribute gives each of the sorted ranges its sets, and returns the other ops. It reports false if the order of
-// the ops in a range matters.
+// distribute assigns each OpSet to the range that contains its key, and returns the other ops. The ranges are sorted.
+// It reports false if the order of the ops in a range matters.
 func distribute(ops []Op, ranges []filledRange) (rest []Op, ok bool) {
 	for i := 1; i < len(ranges); i++ {
 		if bytes.Compare(ranges[i].Lower, ranges[i-1].Upper) < 0 {

@@ -113,8 +113,8 @@ func rangesOf(partition uint32, spaces []byte) []Range {
 // Successor returns the least key above key.
 func Successor(key []byte) []byte { return append(bytes.Clone(key), 0) }
 
-// prefixEnd returns the least key above all keys that begin with prefix. Every prefix here has a byte below
-// 0xff, its keyspace.
+// prefixEnd returns the least key above all keys that begin with prefix. Such a key always exists, because the first
+// byte of every prefix names a keyspace and is below 0xff.
 func prefixEnd(prefix []byte) []byte {
 	end := bytes.Clone(prefix)
 	for i := len(end) - 1; i >= 0; i-- {
@@ -129,8 +129,8 @@ func prefixEnd(prefix []byte) []byte {
 // noPartition is a number above all partitions.
 const noPartition = 1<<32 - 1
 
-// SentinelKeys returns one key in each keyspace that is divided by partition, outside of all partitions. A
-// value that a member stores there tells it later whether the keyspace was emptied or exchanged.
+// SentinelKeys returns one key in each keyspace that is divided by partition, outside of all partitions. A member
+// stores a value under each key, and checks it later to find out whether the keyspace was emptied or replaced.
 func SentinelKeys() [][]byte {
 	var keys [][]byte
 	for _, space := range partitionSpaces {

@@ -14,11 +14,11 @@ import (
 type history struct {
 	isFallback bool
 	actors     []actor // by class
-	// seen covers the merged writes of this vnode's former actors and of other members. Invariant: it never reaches
-	// the disk before those writes, and it is emptied when data is lost. The "seen" of docs/design.md also covers
-	// the present actors; the method merged returns it.
+	// seen covers the merged writes of this vnode's former actors and of other members. Invariant: seen never reaches
+	// the disk before those writes, and it is emptied when data is lost. The "seen" of docs/design.md also covers the
+	// present actors; the method merged returns that larger vector.
 	seen causal.Vector
-	// all caches what merged returns; nil if that has to be computed.
+	// all caches the result of merged. It is nil if the result has to be computed again.
 	all causal.Vector
 	// pasts has earlier states of keys with long contexts. Each stays until all owners have merged it; see
 	// shortenContext.
@@ -113,8 +113,8 @@ func (p *partition) checkDots(context causal.Vector) {
 	}
 }
 
-// saveActors writes how many dots the actors have given, in the batch that has these dots. So a crash that keeps a
-// dot keeps the record, too.
+// saveActors writes each actor's counter into the same batch as the actor's new dots. So if a dot survives a crash, the
+// counter survives too.
 func (x *Executor) saveActors() {
 	for _, p := range x.unsaved {
 		p.isUnsaved = false
@@ -129,7 +129,7 @@ func (x *Executor) saveActors() {
 	x.unsaved = x.unsaved[:0]
 }
 
-// markCleanStop writes that the actors gave no dots above their counters. Call saveActors first.
+// markCleanStop records on disk that the actors' counters are final. Call saveActors first.
 func (p *partition) markCleanStop() {
 	for _, h := range p.histories() {
 		for class, a := range h.actors {
@@ -159,7 +159,8 @@ func (p *partition) loadActors() error {
 	return nil
 }
 
-// loadActor goes on with the actor of a class after a clean stop. Otherwise it notes which dots that actor gave.
+// loadActor loads the stored actor of a class. If this start is proven and directly follows a clean stop, the vnode
+// keeps using the actor. Otherwise loadActor only adds the actor's dots to seen.
 func (p *partition) loadActor(h *history, class int) error {
 	encoded, found, err := p.get(h.actorKey(p.id, class))
 	if err != nil || !found {
@@ -183,7 +184,7 @@ func (p *partition) loadActor(h *history, class int) error {
 	return nil
 }
 
-// actorRecord is what the disk has of an actor.
+// actorRecord is the stored form of an actor.
 type actorRecord struct {
 	isClean    bool // the member stopped cleanly, so counter is final
 	actor      causal.Actor

@@ -58,8 +58,9 @@ func (p *partition) answerAfterAll(m replica.Message) {
 	p.batch.AnswerAfterAll(p.x.answerTo(&p.x.current, m))
 }
 
-// refuse answers the current request with the error that its handler returned. A *replica.Error is the answer. With
-// errNewerState, the request waits instead. Errors of other types, except errCrowded, come from the disk.
+// refuse answers the current request with the error that its handler returned. A *replica.Error is sent as it is. With
+// errNewerState, the request gets no answer yet, and waits for the newer state. Errors of other types, except
+// errCrowded, come from the disk.
 func (x *Executor) refuse(err error) {
 	r := &x.current
 	refusal, isRefusal := errors.AsType[*replica.Error](err)
@@ -76,9 +77,9 @@ func (x *Executor) refuse(err error) {
 	}
 }
 
-// readFailed returns the answer to a request whose vnode got err from the disk. The vnode takes new actors, as
-// more may be lost than what the request asked for. If the disk returned an error, the vnode also refuses
-// requests for a while.
+// readFailed returns the answer to a request whose vnode got err from the disk. The vnode takes new actors, because it
+// may have lost more than the requested record. If the read itself failed, rather than returning a corrupt record, the
+// vnode also refuses requests for a while.
 func (x *Executor) readFailed(err error) *replica.Error {
 	id := x.current.Envelope.Partition
 	x.notice(NoticeReadFailed, id, err.Error())

@@ -39,8 +39,8 @@ func (p *partition) checkTree(m replica.CheckTree) error {
 // reindexPages bounds the pages of objects that reindex reads for one request, because other requests wait meanwhile.
 const reindexPages = 16
 
-// reindex gives all objects their index entries. If there are too many for one request, it returns an error, and goes
-// on when the request is repeated. The objects must not change in between.
+// reindex writes the index entries of all objects. If there are too many objects for one request, reindex returns an
+// error, and continues when the request is repeated. The objects must not change in between.
 func (p *partition) reindex() error {
 	if p.reindexFrom == nil {
 		p.reindexFrom, _ = storage.DataRange(uint32(p.id))
@@ -77,7 +77,8 @@ func (p *partition) indexPage(from []byte, seen causal.Vector) (next []byte, err
 }
 
 // checkObject corrects the index entries of an object, and reports whether something was wrong with its entry in the
-// hash tree or its entry in the reap index. For a deletion that was seen, the tree may have an entry or not.
+// hash tree or its entry in the reap index. If seen covers the deletion of the key, the tree is correct with or without
+// an entry.
 func (p *partition) checkObject(k replica.Key, o causal.Object, seen causal.Vector) (wasWrong bool, err error) {
 	class, isKnown := p.x.config.Types[k.Type]
 	if !isKnown {
@@ -148,8 +149,8 @@ func (p *partition) checkSums(m replica.CheckSums) error {
 }
 
 // removeWrongEntries removes the entries that can't be parsed, have no object, or are in the wrong class or leaf. An
-// object whose entry stayed was not deleted but lost. The vnode then forgets what it has merged, or the next comparison
-// would delete the object at the other owners.
+// entry without an object means that the object was lost, because a regular removal takes the entry with it. The vnode
+// then empties its seen. Otherwise the next comparison would delete the object at the other owners.
 func (p *partition) removeWrongEntries(m replica.CheckSums, answer *replica.CheckAnswer) error {
 	var entries [][]byte
 	lower, upper := storage.TreeRange(uint32(p.id), uint8(m.Class), m.Range.From, m.Range.To)

@@ -17,7 +17,7 @@ type Config struct {
 	// replica.Leaves.
 	Leaves uint32
 	// StartCount numbers this start of the member. Proven says that the agreed state has counted this very start.
-	// If it has not, no vnode goes on with its former actors.
+	// If Proven is false, all vnodes take new actors.
 	StartCount uint64
 	Proven     bool
 	// Random draws the ids of actors.
@@ -55,7 +55,7 @@ func DefaultConfig() Config {
 		HeldMax: 1024,
 		// Owners and fallbacks that never crash leave fewer entries than this.
 		ContextEntries: 8,
-		// Each takes some milliseconds.
+		// An answer or a step of this size takes some milliseconds.
 		AnswerEntries: 1000, AnswerBytes: 1 << 20, FoldedPerStep: 2000,
 		Installed: Installed{
 			// A share of what a member keeps by default.

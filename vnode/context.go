@@ -26,9 +26,9 @@ const (
 // parameters before and after are the key's object without and with the write. A member that crashed gives dots
 // under a new actor. Without shortenContext, each actor would leave an entry for ever.
 //
-// The vnode learns by comparisons what all owners have seen, about once a minute. A key that is written more
-// often has always changed since the last comparison. So the vnode remembers an earlier state of the key until
-// all owners have seen that state.
+// Comparisons tell the vnode what all owners have seen, but only about once a minute. If a key is written more often,
+// the vnode never learns that all owners have seen the key's latest state. So the vnode remembers an earlier state of
+// the key until all owners have seen that state.
 func (p *partition) shortenContext(class int, k replica.Key, before, after causal.Object) causal.Object {
 	if p.incomplete || !p.x.shortensContexts(class) || len(after.Context) <= p.x.config.ContextEntries {
 		return after
@@ -55,7 +55,7 @@ func (p *partition) shortenContext(class int, k replica.Key, before, after causa
 // n=all keep all entries, because owners keep no record of what the copies have seen.
 func (x *Executor) shortensContexts(class int) bool { return x.config.Sheds && class != x.copyClass() }
 
-// remember keeps p as the past of k. It does nothing if there are pastsMax pasts that are younger than pastAge.
+// remember keeps p as the past of k. It does nothing if h already has pastsMax pasts, all younger than pastAge.
 func (h *history) remember(k replica.Key, p past) {
 	if len(h.pasts) >= pastsMax {
 		maps.DeleteFunc(h.pasts, func(_ replica.Key, old past) bool { return p.at.Sub(old.at) > pastAge })

@@ -18,8 +18,8 @@ type prepared struct {
 
 // coordinate gives a write its dot, and answers with the object that the write led to. The object is sent to the other
 // owners before it is durable here, either whole or without its earlier large values. So if this member crashes, the
-// other owners may have a write that it lost. This does no harm, because no other write ever gets the same dot: after
-// a crash, or a batch that may not be on disk, the vnode uses a new actor.
+// other owners may have a write that this member lost. This does no harm, because no other write ever gets the same
+// dot: after a crash, or a batch that may not be on disk, the vnode uses a new actor.
 func (p *partition) coordinate(m replica.Coordinate) error {
 	if err := p.x.checkType(m.Write.Key.Type); err != nil {
 		return err
@@ -115,8 +115,8 @@ func (p *partition) write(h *history, class int, before causal.Object, m replica
 	ctx, base := m.Write.Context, before
 	if m.LastWriteWins || (m.Write.Change.Blind() && !m.Write.Delete) {
 		if m.Write.Once {
-			// It may turn out later that another attempt of the request was carried out and then replaced. This
-			// write then has no effect, and whatever it had replaced would be gone. So it keeps some of the
+			// It may turn out later that another attempt of the request was carried out and then replaced. This write
+			// then has no effect, but the siblings that it replaced would still be gone. So the write keeps some of the
 			// siblings that are newer than the request's id; WithoutOlder says which.
 			base = before.WithoutOlder(m.Write.Request.Time(), kindOf)
 		} else {
@@ -168,8 +168,8 @@ func (p *partition) withKnown(h *history, have causal.Object, known []byte) (cau
 	return after, nil
 }
 
-// checkLimits returns an error if a write would let a key grow too much. If the key may grow, but not by the decision
-// of this vnode alone, the error is errCrowded.
+// checkLimits returns an error if a write would let a key grow too much. The error is errCrowded if the key stays
+// within its limits but grows beyond m.AskAbove: this vnode may not allow that on its own.
 //
 // A write after which the key has a single value is never refused here: only the limit for a value applies to
 // it. Nor is a write that leaves the key no larger than it was. So clients can shrink a key that has grown

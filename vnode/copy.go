@@ -8,7 +8,8 @@ import (
 
 // A member without a slot of a partition may hold a *copy*: the keys of bucket types with n=all, which are the highest
 // class. A copy is sent every write, and is compared with the owner of slot 0 as if it owned the slot after the last.
-// It answers reads once it is complete. It gives no dots, and owners don't rely on it to know what was deleted.
+// It answers reads once it is complete. A copy gives no dots, and owners never conclude from its seen that a write was
+// deleted.
 
 // admitToCopy reports whether a vnode that owns no slot handles a message for its copy.
 func (p *partition) admitToCopy(m replica.Message) bool {
@@ -54,7 +55,7 @@ func (p *partition) becomeCopy(env *replica.Envelope) error {
 	case replica.Store:
 	case replica.BeginExchange:
 		if env.From == self {
-			return nil // a former owner gives back what it has before it drops it
+			return nil // a former owner gives its data to the owners before it drops the data
 		}
 	default:
 		return nil

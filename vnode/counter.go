@@ -11,7 +11,8 @@ import (
 
 // A counter has a sum, and a record for each increment that counts exactly once (crdt.Record). Old records are folded
 // into one further sum (see fold.go). The coordinator refuses an increment that would take the value out of the range of
-// an int64. For most increments it need not add up the records, because these two bounds fit into an int64 together:
+// an int64. For most increments the coordinator need not add up the records. It only checks the two bounds below, whose
+// sum fits into an int64.
 const (
 	// incrementsMax bounds the sum of a counter's exactly-once increments, whether it is positive or negative.
 	incrementsMax = 1 << 62
@@ -99,7 +100,7 @@ func (p *partition) counter(k replica.Key) (countedOnce, error) {
 }
 
 // updateCounter updates the cached summary of a counter when k, which may be one of its increments, changes from
-// before to after. Was and is say whether k had a record before the change, and whether it has one afterwards.
+// before to after. The flag "was" says whether k had a record before the change, and "is" whether k has one afterwards.
 func (p *partition) updateCounter(k replica.Key, before, after causal.Object, was, is bool) {
 	if len(p.counters) == 0 || !p.isIncrement(k) {
 		return

@@ -9,12 +9,12 @@ import (
 )
 
 // deliveries records which owners received the writes that this vnode coordinated as a fallback, and in which life
-// (see partition.life). After a delivery, the fallback tells the owner to add these writes to its seen. It must not do
-// so if the owner received some of them in an earlier life, and may have lost them since. The owner would conclude
-// that the missing writes were deleted, and would delete them at the other owners, too.
+// (see partition.life). After a delivery, the fallback tells the owner to add these writes to its seen. The fallback
+// must not do so if the owner received some of the writes in an earlier life, because the owner may have lost them
+// since. The owner would conclude that the missing writes were deleted, and would delete them at the other owners, too.
 type deliveries struct {
 	// tracked has the actors of asFallback whose deliveries are all recorded in takenBy. TakenBy is only in memory, so
-	// a restart tracks only those actors of which no hint was delivered yet.
+	// after a restart the vnode tracks an actor only if none of the actor's hints has been delivered.
 	tracked map[causal.Actor]bool
 	// takenBy has, for each slot and actor, the life in which the slot's owner received hints with the actor's dots.
 	takenBy map[taken]uint64
@@ -71,8 +71,9 @@ func (p *partition) mergedAtOwner(slot int, life uint64) causal.Vector {
 
 // noteDelivered notes that a hint with the given context is removed, because the owner of its slot took it.
 //
-// Deliveries are recorded in memory only, so a restart must not track an actor of which a hint was delivered. To ensure
-// that, noteDelivered clears the actor's record on disk when the actor's first hint is removed.
+// Deliveries are recorded in memory only, so after a restart the vnode must not track an actor if any of the actor's
+// hints was delivered. To ensure that, noteDelivered clears the actor's record on disk when the actor's first hint is
+// removed.
 func (p *partition) noteDelivered(slot int, life uint64, context causal.Vector) {
 	isFirst := false
 	for _, d := range context {
@@ -136,8 +137,9 @@ func (p *partition) listHints(m replica.Hints) error {
 	return nil
 }
 
-// giveUpHint removes a corrupt hint. If it stayed, those after it would never be delivered. It may have had dots of this
-// vnode, so owners are no longer told that they will get all of these.
+// giveUpHint removes a corrupt hint. If the hint stayed, the hints after it would never be delivered. The hint may have
+// held writes that this fallback coordinated. So the vnode forgets its history as a fallback, and no longer tells
+// owners to add the writes of that history to their seen.
 func (p *partition) giveUpHint(slot int, key []byte, size int, err error) error {
 	p.notice(NoticeHintDropped, err.Error())
 	if err := p.removeHint(slot, key, size); err != nil {
@@ -160,8 +162,8 @@ func (p *partition) dropHints(m replica.DropHints) error {
 			continue
 		}
 		if p.asFallback.hasActorIn(h.object.Context) {
-			// Each write of an actor to a key must build on the actor's previous write to that key. That write is
-			// removed with this hint, so the next one needs a new actor.
+			// Each write of an actor to a key must build on the actor's previous write to that key. The previous write
+			// is removed with this hint, so the next write needs a new actor.
 			p.asFallback.retire()
 		}
 		p.noteDelivered(m.Slot, m.Life, h.object.Context)

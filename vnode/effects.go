@@ -9,8 +9,8 @@ import (
 
 // Effects is what the caller of Step has to do.
 type Effects struct {
-	// Batch is to be applied and synced, and reported as ID. It is nil if nothing was written. It belongs to the
-	// caller until then.
+	// Batch has the writes of the step, or is nil if nothing was written. The caller applies and syncs it, and then
+	// sends a Synced event with ID. The batch belongs to the caller until then.
 	Batch *storage.Batch
 	ID    BatchID
 	// Answers may be delivered before or after the batch is applied. The next Step reuses the slice.
@@ -57,22 +57,24 @@ const (
 	NoticeDamaged
 	// NoticeVnodeFailed says that the disk returned an error, and the vnode refuses requests for a while.
 	NoticeVnodeFailed
-	// NoticeVnodeServes says that the time for which the vnode refused requests is over. It takes them again, and so tries
-	// the disk.
+	// NoticeVnodeServes says that the time for which the vnode refused requests is over. The vnode accepts requests
+	// again, and they will show whether the disk works.
 	NoticeVnodeServes
 	// NoticeHintStored says that a key got a hint.
 	NoticeHintStored
 	// NoticeHintRefused says that there is no room for more hints.
 	NoticeHintRefused
-	// NoticeHintDropped says that a hint was corrupt. Its owner has to get the write from other owners.
+	// NoticeHintDropped says that a hint was corrupt. The owner for which the hint was kept has to get the write from
+	// other owners.
 	NoticeHintDropped
 	// NoticeWhole says that the vnode had lost data, and has all of it again.
 	NoticeWhole
-	// NoticeRepeated says that an exactly-once request came again, and had been carried out here.
+	// NoticeRepeated says that an exactly-once request came again after this vnode had carried it out.
 	NoticeRepeated
 	// NoticeTwin says that an exactly-once request was carried out by two members. One of the two attempts has no effect.
 	NoticeTwin
-	// NoticeLossAccepted says that the vnode had lost data, and answers with what is left of it.
+	// NoticeLossAccepted says that the vnode had lost data, and that a person accepted the loss. The vnode answers
+	// reads with the remaining data.
 	NoticeLossAccepted
 	// NoticeDropped says that the vnode owns nothing any more, and removed its data.
 	NoticeDropped

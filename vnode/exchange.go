@@ -19,7 +19,7 @@ type exchange struct {
 const (
 	// exchangeIdle is how long an exchange lasts after its last message. The other member may have failed.
 	exchangeIdle = 15 * time.Second
-	// headsMax bounds the keys that one message may ask the heads of.
+	// headsMax bounds the number of keys in one replica.Heads request.
 	headsMax = 1000
 )
 
@@ -30,7 +30,7 @@ func (p *partition) status() error {
 		return err
 	}
 	if _, ok := p.rebuild(); ok {
-		// It may have been agreed in the meantime that fewer sources are enough.
+		// A newer agreed state may have lowered the number of owners that the rebuild needs data from.
 		p.completeIfPossible()
 	}
 	p.answerAfterAll(replica.StatusAnswer{
@@ -51,7 +51,7 @@ func (p *partition) beginExchange(from ring.MemberID) error {
 	return p.status()
 }
 
-// extendExchange prolongs the exchange with a member that goes on with it.
+// extendExchange restarts the idle timeout of the exchange, if from is the other member in it.
 func (p *partition) extendExchange(from ring.MemberID) {
 	if p.exchange.with == from {
 		p.exchange.until = p.x.now.Add(exchangeIdle)

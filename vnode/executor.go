@@ -16,8 +16,8 @@ import (
 // drive it are in package vnode/executor.
 //
 // Invariant: no answer that contains or acknowledges stored objects leaves before these are durable. The one
-// exception is replica.Prepared: with it, the coordinator sends a write to the other owners while it is being
-// written here.
+// exception is replica.Prepared: this answer lets the coordinator send a write to the other owners while the local disk
+// still syncs it.
 type Executor struct {
 	config     Config
 	ring       *ring.Ring
@@ -63,7 +63,7 @@ func NewExecutor(config Config) *Executor {
 	}
 }
 
-// Step handles events in order. Engine has all earlier batches applied.
+// Step handles events in order. The caller must have applied all earlier batches to engine.
 func (x *Executor) Step(now time.Time, events []Event, engine storage.Reader) Effects {
 	x.now, x.newerState, x.notices = now, ring.MemberID{}, nil
 	x.batch.Begin(x.cache.Over(engine))
@@ -93,8 +93,8 @@ func (x *Executor) Step(now time.Time, events []Event, engine storage.Reader) Ef
 // Apply applies the batch of the last Step to the engine. The caller reports an error as Synced, after the earlier
 // batches.
 //
-// After an error, the executor serves nothing and applies nothing. Its seen vectors cover the writes of the lost
-// batch, so any later answer or batch would make these writes look deleted.
+// After an error, the executor serves nothing and applies nothing. The seen vectors in memory already cover the writes
+// of the lost batch, so any later answer or batch would make these writes look deleted.
 func (x *Executor) Apply(engine storage.Engine, b *storage.Batch) (storage.Commit, error) {
 	var c storage.Commit
 	if x.applyErr == nil {
@@ -136,8 +136,8 @@ func (x *Executor) ids() iter.Seq[ring.PartitionID] {
 	}
 }
 
-// synced releases the answers that waited for a batch. If the batch failed, nothing is served any more, because
-// what requests would read may be gone after a restart.
+// synced releases the answers that waited for a batch. If the batch failed, the executor serves no more requests,
+// because they could read data that is gone after a restart.
 func (x *Executor) synced(s Synced) {
 	if s.Err == nil {
 		if x.commitErr == nil {
@@ -172,8 +172,8 @@ func (x *Executor) install(e Installed) {
 	}
 }
 
-// withDroppedTypes adds the bucket types that e lacks because a recovery dropped them. Objects of these types may
-// be stored, and the hash trees have entries for them.
+// withDroppedTypes returns e with the known bucket types added that a recovery has dropped from the agreed state. The
+// executor still needs these types: their objects may be stored, with entries in the hash trees.
 func (x *Executor) withDroppedTypes(e Installed) Installed {
 	types, counters := maps.Clone(x.config.Types), maps.Clone(x.config.Counters)
 	if types == nil {
@@ -189,7 +189,7 @@ func (x *Executor) withDroppedTypes(e Installed) Installed {
 	return e
 }
 
-// stop marks the actors as cleanly stopped, so that the next start may go on with them, and saves the sums of the hash
+// stop marks the actors as cleanly stopped, so that the next start may reuse them. It also saves the sums of the hash
 // trees. Without Config.Proven, no actor is marked, because the next start could not trust the mark.
 func (x *Executor) stop() {
 	if x.stopped {

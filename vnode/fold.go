@@ -9,12 +9,14 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// foldIncrement adds an old exactly-once increment to its counter's sum, or removes it. The increment is added, with
-// all increments before it, once every attempt of the requests of its time is merged here. It is removed once every
-// owner has the sum. This has nothing to do with causal.Fold, which decides what a read shows.
+// foldIncrement adds an old exactly-once increment to its counter's sum, or removes the increment. Increments are
+// ordered by the time at which their request ids were drawn. An increment is added, with all earlier ones, once this
+// vnode has merged every attempt of all requests up to that time. The increment is removed once every owner has the
+// sum. This has nothing to do with causal.Fold, which decides what a read shows.
 //
-// The sum replaces all increments up to its time, wherever they are still stored. All owners have the same increments by
-// then, and so would make the same sum. Only the owner of slot 0 makes it, and comparisons bring it to the others.
+// The sum carries a time, and replaces all increments up to that time, wherever they are still stored. By the time of
+// the folding, all owners have the same increments, and would compute the same sum. Only the owner of slot 0 computes
+// the sum, and comparisons bring it to the others.
 func (p *partition) foldIncrement(class int, s stored) error {
 	_, name, err := crdt.CutObject(s.key.Key)
 	if err != nil {
@@ -57,9 +59,10 @@ func (p *partition) foldIncrement(class int, s stored) error {
 	return p.saveFolded(class, folded, next)
 }
 
-// foldUpTo adds increments to sum that were drawn after it, up to the closed time. The result has all increments up to
-// some time, and none after it. This is the latest time at which the sum fits into an int64. The counter is the one that
-// k is a part of.
+// foldUpTo adds to sum the increments whose ids were drawn after sum.UpTo, up to the closed time (see once.go). It
+// stops early after about Config.FoldedPerStep increments. The result has all increments up to its UpTo, and no later
+// ones. Among the times reached, UpTo is the latest at which the sum fits into an int64. The counter is the one that k
+// is a part of.
 func (p *partition) foldUpTo(closed time.Time, sum crdt.FoldedUp, k replica.Key) (crdt.FoldedUp, error) {
 	furthest, total, last := sum, big.NewInt(sum.Sum), sum.UpTo
 	reach := func(upTo time.Time) {

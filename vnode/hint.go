@@ -5,13 +5,13 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// hint is what a fallback keeps of a key for the owner of one slot.
+// hint is the object that a fallback keeps for one key and the owner of one slot.
 type hint struct {
 	object causal.Object
 	size   int // of the record on disk; 0 if there is none
 }
 
-// loadHint returns what is kept of a key for the owner of a slot.
+// loadHint returns a key's hint for the owner of a slot.
 func (p *partition) loadHint(slot int, k replica.Key) (hint, error) {
 	key := hintKey(p.id, slot, k)
 	encoded, found, err := p.get(key)
@@ -22,7 +22,7 @@ func (p *partition) loadHint(slot int, k replica.Key) (hint, error) {
 	return hint{o, len(key) + len(encoded)}, err
 }
 
-// mergedHints merges what is kept of a key for the owners of all slots.
+// mergedHints merges a key's hints for all slots into one object.
 func (p *partition) mergedHints(k replica.Key) (causal.Object, error) {
 	var merged causal.Object
 	for slot := range p.x.ring.Replicas() {
@@ -35,7 +35,7 @@ func (p *partition) mergedHints(k replica.Key) (causal.Object, error) {
 	return merged, nil
 }
 
-// readHints returns what is kept of a key to the coordinator of a sloppy read.
+// readHints answers the coordinator of a sloppy read with the merged hints of a key.
 func (p *partition) readHints(m replica.Read) error {
 	o, err := p.mergedHints(m.Key)
 	if err != nil {
@@ -57,7 +57,7 @@ func (x *Executor) checkTakesHints() error {
 	return nil
 }
 
-// storeHint merges an object, or parts of one, into what is kept for the owner of a slot.
+// storeHint merges an object, or parts of one, into the hints for the owner of a slot.
 func (p *partition) storeHint(m replica.Store) error {
 	if m.Slot < 0 || m.Slot >= p.x.ring.Replicas() {
 		return replica.Invalid("slot", "slot %d of partition %d: there are %d", m.Slot, p.id, p.x.ring.Replicas())
@@ -128,9 +128,9 @@ func (p *partition) storeHint(m replica.Store) error {
 	return nil
 }
 
-// withReplaced adds to the context of o the dots of hinted values that the coordinator knows to be replaced. O
-// comes from a coordinator that had merged everything that seen covers. Hints may have values that were replaced so
-// long ago that the context of o no longer says so (see shortenContext).
+// withReplaced adds to the context of o the dots of hinted values that the coordinator knows to be replaced. The
+// coordinator that sent o had merged every write that seen covers. A hint may have a value that was replaced so long
+// ago that the context of o no longer covers it (see shortenContext).
 func (p *partition) withReplaced(k replica.Key, o causal.Object, seen causal.Vector) (causal.Object, error) {
 	if len(seen) == 0 {
 		return o, nil

@@ -49,7 +49,7 @@ func (p *partition) countHints(slot, count, bytes int) error {
 	return nil
 }
 
-// checkHintRoom returns an error if the executor may not keep so many further bytes of hints.
+// checkHintRoom returns an error if the executor has no room for growth more bytes of hints.
 func (p *partition) checkHintRoom(growth int) error {
 	bytes, err := p.x.allHintBytes()
 	if err != nil {

@@ -34,7 +34,7 @@ func (p *partition) becomeComplete() {
 	p.batch.Delete(partitionKey(p.id, recordIncomplete))
 }
 
-// completeIfPossible ends the time in which an incomplete vnode answers no reads, if its sources are enough.
+// completeIfPossible makes an incomplete vnode complete if it was compared with enough complete owners.
 func (p *partition) completeIfPossible() {
 	if p.incomplete && p.hasEnoughSources() {
 		p.becomeComplete()
@@ -57,8 +57,9 @@ func (p *partition) checkComplete() error {
 	}
 }
 
-// hasEnoughSources reports whether the vnode's sources had every write that a quorum acknowledged, even if this
-// vnode was part of the quorum. A copy needs one complete owner, because no quorum counts on it.
+// hasEnoughSources reports whether the vnode was compared with enough complete owners (see partition.sources). Together
+// they must have had every write that a quorum acknowledged, even if this vnode was part of the quorum. A copy needs
+// one complete owner, because no quorum counts on it.
 func (p *partition) hasEnoughSources() bool {
 	if p.slot.isCopy {
 		return slices.Contains(slices.Collect(maps.Values(p.sources)), true)
@@ -70,11 +71,12 @@ func (p *partition) hasEnoughSources() bool {
 	return p.isEnough(p.sources, limit)
 }
 
-// isEnough reports whether, for every class that this member holds, members has replica.SourcesNeeded other owners.
+// isEnough reports whether the set members includes replica.SourcesNeeded other owners of each class held here.
 //
 // Limit is normally replica.AllSources. If a person has accepted that the data of some owners is lost, limit is how
-// many other owners of the partition are left. It does not say which owners were lost. So isEnough assumes for each
-// class that as many of the lost owners as possible held it, and requires no more owners than the class then has left.
+// many other owners of the partition are left. The number does not say which owners were lost. So for each class,
+// isEnough assumes that as many of the lost owners as possible held that class. It requires no more owners than the
+// class then has left.
 func (p *partition) isEnough(members map[ring.MemberID]bool, limit int) bool {
 	owners := p.x.ring.Owners(p.id)
 	for n := 1; n <= len(owners); n++ {
@@ -118,7 +120,7 @@ func (p *partition) lossStatus() error {
 }
 
 // acceptLoss completes a vnode whose loss is stuck, because a person decided so. The vnode has everything that the
-// other owners still have. Writes that all of their holders lost are gone.
+// other owners still have. A write is gone if every owner that had it lost it.
 func (p *partition) acceptLoss() error {
 	answer := replica.LossAnswer{Loss: p.loss()}
 	if answer.Loss == replica.LossStuck {
@@ -129,9 +131,9 @@ func (p *partition) acceptLoss() error {
 	return nil
 }
 
-// Lose adds to b the changes that mark a partition as having lost data. Call it before the vnode starts. Left is the
-// store with the remains of the partition. Objects and hints stay. Records that describe the partition as a whole,
-// such as seen, are removed.
+// Lose adds to b the changes that mark a partition as having lost data. Call it before the vnode starts. The argument
+// left is the store with the remains of the partition. Objects and hints stay. Records that describe the partition as a
+// whole, such as seen, are removed.
 //
 // Agreed is the agreed state, and self the member. If self is an owner, the vnode is incomplete. The caller must then
 // repair the indexes with replica.CheckTree before the vnode is compared with other owners.

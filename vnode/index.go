@@ -18,7 +18,7 @@ func (p *partition) index(k replica.Key, before, after causal.Object, seen causa
 	}
 	old := entryState{before.Live(), before.Digest()}
 	if !old.exists && len(before.Context) > 0 {
-		// Whether the tree has an entry for a deletion depends on what was seen when it was last checked.
+		// Whether the tree has an entry for a deletion depends on what seen covered when the key was last checked.
 		var err error
 		if old.version, old.exists, err = p.entry(class, k); err != nil {
 			return err
@@ -44,7 +44,7 @@ func (p *partition) needsReaping(k replica.Key, o causal.Object) bool {
 	return len(o.Context) > 0 && (!o.Live() || p.isIncrement(k))
 }
 
-// needsNoRecord reports whether a vnode that has merged seen can do without a record of o.
+// needsNoRecord reports whether a vnode with the given seen can do without a record of o.
 func needsNoRecord(o causal.Object, seen causal.Vector) bool {
 	return len(o.Siblings) == 0 && len(o.Spent) == 0 && o.Forgettable(seen)
 }

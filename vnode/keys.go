@@ -64,7 +64,7 @@ func valueKey(id ring.PartitionID, k replica.Key, d causal.Dot) []byte {
 	return storage.AppendValueKey(nil, uint32(id), []byte(k.Type), []byte(k.Bucket), []byte(k.Key), uint64(d.Actor), d.Counter)
 }
 
-// hintKey is the key of what is kept of k for the owner of a slot.
+// hintKey is the key of k's hint for the owner of a slot.
 func hintKey(id ring.PartitionID, slot int, k replica.Key) []byte {
 	return storage.AppendHintKey(nil, uint32(id), uint8(slot), []byte(k.Type), []byte(k.Bucket), []byte(k.Key))
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/ringd/ringd/storage"
 )
 
-// groupScanMax bounds the objects that are read to find out whether a group has a value. A group with more deletions
-// before its first value counts as live.
+// groupScanMax bounds the objects that are read to find out whether a group of keys, such as a bucket, has a value. A
+// group that begins with this many deleted keys counts as live.
 const groupScanMax = 1000
 
 // list lists keys, buckets, or objects of a data type.

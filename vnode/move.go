@@ -18,7 +18,7 @@ func (p *partition) beginMove(from ring.MemberID, m replica.BeginMove) error {
 	return p.beginArrival(change, m.Move)
 }
 
-// takeSlot has the vnode take the slot that the ring gives it.
+// takeSlot makes the vnode take the slot that the ring gives to its member.
 func (p *partition) takeSlot(from ring.MemberID, m replica.TakeSlot) error {
 	role := p.role()
 	change, ok := p.slot.TakeSlot(&role, from, m)
@@ -109,7 +109,7 @@ func (p *partition) oldRingRefused(m replica.OldRingRefused) error {
 	return nil
 }
 
-// leftovers answers whether a vnode that owns no slot still has data of one.
+// leftovers answers whether a vnode without a slot still has data from a former slot or an unfinished move.
 func (p *partition) leftovers() error {
 	if role := p.role(); !role.ownsNothing() {
 		// The sender may learn earlier than this vnode that a move was cancelled. An error makes the sender ask again.

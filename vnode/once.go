@@ -10,12 +10,13 @@ import (
 
 // The id of an exactly-once request is stored with its effect: in the sibling, later in Object.Spent, or in the key of
 // a counter's increment. The id may be forgotten once this vnode has merged every attempt of the request that can
-// still arrive. No fixed time ensures that. Instead, each owner durably *closes* times: it gives no more dots to
-// requests drawn up to a closed time. An owner closes times when another owner begins to compare itself with it. After
-// the comparison, the other owner has everything that requests up to that time ever wrote. So ids may be forgotten up
-// to the time that all owners have closed.
+// still arrive. No fixed time ensures that. Instead, each owner durably *closes* a time. A request id contains the time
+// at which it was drawn, and the owner gives no more dots to requests whose ids were drawn up to the closed time. Owner
+// A advances its closed time when owner B begins a comparison with A. After the comparison, B has everything that A
+// ever wrote for requests up to that time. So ids may be forgotten up to the time that all owners have closed.
 
-// closingsPerWindow is how often an owner closes times in one Installed.OnceWindow. Each time costs a record on disk.
+// closingsPerWindow is how often an owner advances its closed time in one Installed.OnceWindow. Each advance writes a
+// record to disk.
 const closingsPerWindow = 8
 
 // checkNotExpired returns an error if w is an exactly-once request that this vnode can't take, because it may not know
@@ -33,7 +34,8 @@ func (p *partition) checkNotExpired(w replica.Write) error {
 	case drawn.After(p.closedUpTo):
 		return nil
 	case drawn.After(now.Add(-window)):
-		// The clock was ahead when this vnode closed the time. The other owners' clocks are not there yet.
+		// The clock was ahead when this vnode closed the time. The other owners have not closed it yet, and may take
+		// the request.
 		return replica.Errorf(replica.KindNotOwner, "member %v can't take requests that are to have their effect once before its clock reaches %v, which it has reached before", p.x.config.Self, p.closedUpTo.Add(window).UTC())
 	default:
 		return replica.Invalid("request_id", "has expired: it was drawn %v ago, and ids are remembered for %v (once_window). Nothing was done now; whether an earlier attempt was carried out, nobody can tell", now.Sub(drawn).Round(time.Second), window)
@@ -80,8 +82,8 @@ func (p *partition) closeUpTo(upTo time.Time) {
 	}
 }
 
-// closedByAll returns the time up to which all owners of the class had closed when they were last compared with this
-// vnode. Every attempt of a request drawn up to then is merged here.
+// closedByAll returns the earliest of the closed times of the class's owners, as known from the last comparisons. Every
+// attempt of a request drawn up to then is merged here.
 func (p *partition) closedByAll(class int) time.Time {
 	if p.incomplete {
 		return time.Time{}

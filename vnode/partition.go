@@ -30,7 +30,7 @@ type partition struct {
 	isUnsaved bool
 
 	slot SlotStatus
-	// informed are the other owners that refuse messages of rings from before the rebuild of this slot.
+	// informed has the other owners that know of this slot's rebuild, and so refuse messages sent with an older ring.
 	informed map[ring.MemberID]bool
 
 	// incomplete is set if data was lost, and the owners in sources have not returned all of it.
@@ -43,7 +43,8 @@ type partition struct {
 	peers    map[ring.MemberID]peer
 	exchange exchange
 
-	// closedUpTo is a time. This vnode gives no dots to exactly-once requests whose ids were drawn up to then.
+	// closedUpTo is the closed time (see once.go). This vnode gives no dots to exactly-once requests whose ids were
+	// drawn up to then.
 	// Invariant: it never goes back, and is on disk before another member is told.
 	closedUpTo time.Time
 	// counters caches the summaries of counters that were written to recently.

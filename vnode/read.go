@@ -104,9 +104,9 @@ type found struct {
 	err error
 }
 
-// collect returns the objects in a range of the engine's keys, as many as fit into one answer: up to limit, and none
-// after Config.AnswerBytes. Values that are stored apart count if the answer is to have them. IsAll reports whether
-// these are all objects in the range.
+// collect returns the objects in a range of the engine's keys, as many as fit into one answer. It stops after limit
+// objects, or once their size exceeds Config.AnswerBytes. Values that are stored apart count toward that size if
+// withValues is set. IsAll reports whether these are all objects in the range.
 func (p *partition) collect(lower, upper []byte, limit int, withValues bool) (objects []found, isAll bool, err error) {
 	size, isAll := 0, true
 	err = p.scanRange(lower, upper, func(k replica.Key, encoded []byte) bool {

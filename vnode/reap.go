@@ -12,15 +12,15 @@ import (
 //   - some owner is not known to have durably seen the deletion, or
 //   - it has ids of exactly-once requests of which an attempt may still arrive.
 //
-// For a copy of keys with n=all, only the first of these counts, because no owner relies on a copy.
+// For a copy of keys with n=all, only the first condition applies, because no owner relies on a copy.
 //
 // Reap also adds old exactly-once increments to the sums of their counters.
 //
-// Once a tombstone is removed, only seen keeps the deleted values out. Batches become durable in order, so a crash
-// can't keep the removal and lose the seen that allowed it.
+// Once a tombstone is removed, only seen makes the vnode reject late copies of the deleted values. Batches become
+// durable in order, so a crash can't keep the removal and lose the seen that allowed it.
 func (p *partition) reap(m replica.Reap) error {
 	if !p.slot.isCopy {
-		p.closeExpired() // exchanges do this, too, but a single owner takes part in none
+		p.closeExpired() // exchanges do this too, but the only owner of a partition has no exchanges
 	}
 	lower, upper := storage.GraveRange(uint32(p.id))
 	if m.Started {

@@ -69,7 +69,7 @@ func (p *partition) haveAllSeen(class int, context causal.Vector) bool {
 	return true
 }
 
-// seenByAll covers what every owner of the class has durably seen, as far as this vnode was told.
+// seenByAll returns the writes that every owner of the class has durably seen, as far as this vnode knows.
 func (p *partition) seenByAll(class int) causal.Vector {
 	seen := p.asOwner.merged()
 	for _, id := range p.ownersOf(class) {
@@ -80,7 +80,7 @@ func (p *partition) seenByAll(class int) causal.Vector {
 	return seen
 }
 
-// seenByAny covers what at least one owner of the class has seen, as far as this vnode was told.
+// seenByAny returns the writes that at least one owner of the class has seen, as far as this vnode knows.
 func (p *partition) seenByAny(class int) causal.Vector {
 	seen := p.asOwner.merged()
 	for _, id := range p.ownersOf(class) {
@@ -89,8 +89,8 @@ func (p *partition) seenByAny(class int) causal.Vector {
 	return seen
 }
 
-// isComparedSince reports whether this vnode was compared with every other owner of the class after o was written,
-// as far as the clocks agree.
+// isComparedSince reports whether this vnode was compared with every other owner of the class after o was written. The
+// result is only as exact as the members' clocks.
 func (p *partition) isComparedSince(class int, o causal.Object) bool {
 	var last causal.HLC
 	for i := range o.Siblings {

@@ -54,8 +54,9 @@ func replaced(before causal.Object, ctx causal.Context) []causal.Sibling {
 	return slices.DeleteFunc(slices.Clone(before.Siblings), func(s causal.Sibling) bool { return !ctx.Covers(s.Dot) })
 }
 
-// kindOf groups the siblings that replace each other in an object with exactly-once writes. Those of a flag have two
-// kinds, because a flag counts as enabled if one of its siblings says so.
+// kindOf returns the kind of a sibling. In an object with exactly-once writes, siblings of the same kind replace each
+// other. The values of a flag are of two kinds, enabled and disabled, because a flag counts as enabled if one of its
+// siblings says so.
 func kindOf(s *causal.Sibling) string {
 	switch {
 	case s.Tombstone:

@@ -69,15 +69,16 @@ func (s *SlotStatus) Admit(r *Role, from ring.MemberID, m replica.Message) Admis
 // admitsWithoutSlot reports whether a vnode that owns no slot handles a message.
 func (s *SlotStatus) admitsWithoutSlot(r *Role, from ring.MemberID, m replica.Message) bool {
 	if !r.Gets {
-		// A former owner compares its data with the owners before it drops the data. It takes no objects. They could
-		// come from an exchange that it began as an owner, and would stay for ever if they arrived after the drop.
+		// A former owner compares its data with the owners before it drops the data. The former owner accepts no
+		// objects. An exchange that it began as an owner could still send some, and they would stay for ever if they
+		// arrived after the drop.
 		_, isTransfer := m.(replica.Transfer)
 		return from == r.Self && compares(m) && !isTransfer
 	}
 	if s.arrival != r.Move.Number {
 		return false
 	}
-	// A record that came with the move may be damaged here by now. The move can't end until it is restored.
+	// A record that came with the move may be damaged here by now. The move can't end until the record is restored.
 	if _, isRestore := m.(replica.Restore); isRestore && from == r.Self {
 		return true
 	}

@@ -27,7 +27,7 @@ type SlotStatus struct {
 	// takes a slot again or drops the former slot's data. Until then, the vnode may hold the only copy of some writes.
 	fence uint64
 	// keptObjects says that the vnode had objects of an earlier slot when the arrival began. The fence does not always
-	// show that, because a recovery takes a slot away without one.
+	// show that, because a recovery takes a slot away without fencing its owner.
 	keptObjects bool
 	// wasDropped says that the vnode gave up its data. A recovery may go back to a ring that has this member as the
 	// owner. The member then owns a slot without data.
@@ -57,7 +57,8 @@ type SlotChange struct {
 func (c *SlotChange) NothingToKeep() { c.KeepsObjects, c.Next.keptObjects = false, false }
 
 // LostSlotStatus returns the status that takes the place of a lost one. An owner that hands its slot over counts as
-// fenced: it may have been fenced before the loss, and then the slot may go to the new owner at any time.
+// fenced: the owner may have been fenced before it lost its status, and in that case the slot may go to the new owner
+// at any time.
 func LostSlotStatus(r *Role) SlotStatus {
 	if !r.IsOwner {
 		return SlotStatus{}
@@ -103,7 +104,8 @@ func (s *SlotStatus) beginArrival(move uint64) SlotChange {
 }
 
 // mayHaveOwned reports whether the vnode may have acknowledged some of its objects as an owner. Such objects are only
-// dropped after a majority of their owners has them. It is false for a copy, and for what an unfinished move brought.
+// dropped after a majority of their owners has them. The result is false for a copy, and for objects that an unfinished
+// move brought.
 //
 // If a move was completed here and then cancelled, the vnode never served the slot. The result is true all the same,
 // because the vnode's status looks like that of an owner whose slot a recovery took away.
@@ -114,7 +116,7 @@ func (s *SlotStatus) mayHaveOwned() bool {
 	return s.arrival == 0 || s.hasArrived || s.fence != 0 || s.keptObjects
 }
 
-// isFilling reports whether a slot is on its way here, and the vnode had no objects when that began.
+// isFilling reports whether a move is bringing a slot here, and the vnode had no objects when the move began.
 func (s *SlotStatus) isFilling() bool { return s.arrival != 0 && !s.hasArrived && !s.keptObjects }
 
 // Fence stops the old owner from serving the slot. It reports false if the move is not under way.
@@ -153,7 +155,7 @@ func (s *SlotStatus) TakeSlot(r *Role, from ring.MemberID, m replica.TakeSlot) (
 	return c, true
 }
 
-// arrive has the vnode take the slot, unless it has done so before.
+// arrive marks the slot as taken and clears the fence, unless the vnode has taken the slot already.
 func (c *SlotChange) arrive() {
 	if !c.Next.hasArrived {
 		c.Next.hasArrived, c.Next.fence = true, 0

@@ -41,7 +41,7 @@ func (p *partition) store(m replica.Store) error {
 	return nil
 }
 
-// decodeSent decodes an object from a message. The error is the answer to a message with a malformed one.
+// decodeSent decodes an object from a message. If the object is malformed, the error is a refusal for the sender.
 func decodeSent(encoded []byte) (causal.Object, error) {
 	o, err := causal.DecodeObject(encoded)
 	if err != nil {
@@ -101,8 +101,8 @@ func (p *partition) merge(s stored, incoming causal.Object, encoded []byte) (isC
 	}
 	if p.slot.isCopy && outcome != causal.Unchanged {
 		// Receive leaves out siblings that this vnode has seen and no longer has, and keeps their dots in the
-		// context. An owner that got such an object would take these siblings for overwritten. But owners must not
-		// rely on what a copy has seen.
+		// context. An owner that got such an object would conclude that these siblings were overwritten. But owners
+		// must not rely on what a copy has seen, so a copy merges without using its seen.
 		after, outcome = causal.MergeOutcome(s.object, incoming)
 	}
 	if outcome == causal.Unchanged {
@@ -165,9 +165,9 @@ func (p *partition) transfer(from ring.MemberID, m replica.Transfer) error {
 	return nil
 }
 
-// hasNothingAmong reports whether the vnode has no object from the first item to the last. It returns false for items
-// that are not in the order of their keys. A move sends its items in order, mostly to where nothing is yet. So a
-// single search of the range usually saves looking up each item.
+// hasNothingAmong reports whether the vnode has no object in the key range from the first item to the last. It returns
+// false for items that are not in the order of their keys. A move sends its items in order, mostly into empty ranges.
+// So a single search of the range usually saves looking up each item.
 func (p *partition) hasNothingAmong(items []replica.Item) (bool, error) {
 	if len(items) < 2 {
 		return false, nil

@@ -154,9 +154,9 @@ func withValues(engine storage.Reader, id ring.PartitionID, k replica.Key, o cau
 	return o, nil
 }
 
-// save replaces what the vnode has of a key by after, and changes the indexes with it. The values of after are inline,
-// or stored apart already. Encoded, if not nil, is the encoding of after. After an error, the batch may have a part of
-// the changes.
+// save replaces the stored object s by the object after, and updates the indexes. Each value of the new object is
+// either inline or already stored apart. Encoded, if not nil, is the encoding of after. After an error, the batch may
+// have a part of the changes.
 func (p *partition) save(s stored, after causal.Object, encoded []byte) error {
 	seen := p.asOwner.merged()
 	if err := p.index(s.key, s.object, after, seen); err != nil {
@@ -180,8 +180,8 @@ func (p *partition) save(s stored, after causal.Object, encoded []byte) error {
 	return nil
 }
 
-// storeValuesApart returns after without its large values, which it stores apart. It reports whether there are any
-// that after has inline.
+// storeValuesApart stores the large values of the object after in records of their own, and returns the object without
+// them. IsChanged reports whether any large value was inline.
 func (p *partition) storeValuesApart(s stored, after causal.Object) (onDisk causal.Object, isChanged bool) {
 	onDisk = after
 	for i, sibling := range after.Siblings {

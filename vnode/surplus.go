@@ -8,9 +8,9 @@ import (
 	"github.com/ringd/ringd/storage"
 )
 
-// Class n is held by slots 0 to n-1. So a member that had one slot of a partition and gets a later one may have keys
-// that its new slot does not hold. These keys are its *surplus*. The member gives them to their owners (package
-// upkeep), and then has the vnode drop them.
+// Class n is held by slots 0 to n-1. So a member that had one slot of a partition and gets a slot with a higher number
+// may have keys that its new slot does not hold. These keys are its *surplus*. The member gives them to their owners
+// (package upkeep), and then has the vnode drop them.
 
 // surplusTypes returns the bucket types whose keys this member's slot does not hold, in order. It returns none if the
 // member owns no slot.

@@ -13,8 +13,8 @@ import (
 	"github.com/ringd/ringd/storage"
 )
 
-// trees are the sums of a vnode's hash trees, by class. The sum of a leaf is the exclusive or of its entries' hashes,
-// and the sum of a range that of its leaves.
+// trees are the sums of a vnode's hash trees, by class. The sum of a leaf is the XOR of its entries' hashes. The sum of
+// a range of leaves is the XOR of their sums.
 //
 // Invariant: they are the sums over the entries in storage, those in the open batch included.
 type trees struct {
@@ -27,7 +27,7 @@ func (x *Executor) leaves() uint32 {
 	return cmp.Or(x.config.Leaves, replica.Leaves(x.ring.Partitions()))
 }
 
-// leafOf returns the leaf of a key, and the hash that goes into its entry's hash.
+// leafOf returns the leaf of a key, and the hash of the key, which entryHash takes.
 func (x *Executor) leafOf(k replica.Key) (leaf uint32, hash uint64) {
 	var space [128]byte // no allocation for most keys
 	hash = xxhash.Sum64(storage.AppendDataKey(space[:0], 0, []byte(k.Type), []byte(k.Bucket), []byte(k.Key)))
@@ -210,8 +210,8 @@ func (p *partition) outdateSavedTrees() {
 	}
 }
 
-// loadTrees loads the sums of a clean stop, if no entry has changed since. If they can't be used, the entries are
-// added up later.
+// loadTrees loads the sums that were saved at a clean stop, if no entry has changed since. If the saved sums can't be
+// used, loadedTrees adds up the entries later.
 func (p *partition) loadTrees() error {
 	encoded, found, err := p.get(partitionKey(p.id, recordTrees))
 	if err != nil || !found {

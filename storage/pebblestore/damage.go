@@ -30,8 +30,8 @@ type damage struct {
 
 	mu     sync.Mutex
 	ranges []storage.Range
-	// gone is how many of the first ranges have been removed from the store. New damage in one of them is in
-	// another table.
+	// gone counts the ranges at the start of the list that have been removed from the store. If damage is reported in
+	// such a range again, another table is damaged.
 	gone int
 }
 
@@ -117,7 +117,7 @@ func (s *Store) Damaged() []storage.Range {
 	return slices.Clone(s.damage.ranges)
 }
 
-// Forget empties the list of Damaged. The caller has durably noted what was lost.
+// Forget empties the list that Damaged returns. The caller must first have durably recorded the loss.
 func (s *Store) Forget() error {
 	d := s.damage
 	d.mu.Lock()

@@ -111,7 +111,7 @@ const (
 	repeatAfter = 30 * time.Second
 )
 
-// slowDisk returns the function that is called every other second for each operation that hangs.
+// slowDisk returns the callback for disk operations that hang. Pebble calls it every two seconds for each of them.
 func (o Options) slowDisk() func(vfs.DiskSlowInfo) {
 	var slow repeated
 	return func(i vfs.DiskSlowInfo) {
@@ -121,7 +121,7 @@ func (o Options) slowDisk() func(vfs.DiskSlowInfo) {
 	}
 }
 
-// repeated limits the events about something that lasts to one in repeatAfter.
+// repeated limits the events about a lasting condition to one per repeatAfter.
 type repeated struct {
 	mu   sync.Mutex
 	told time.Time

@@ -66,7 +66,8 @@ func (in *ingester) take(b *storage.Batch) []storage.Op {
 }
 
 // ingest writes a table for each range, and adds all of them to the database in one durable step. All other
-// batches wait for that step. If a memtable has keys or deletions in the ranges, they may also wait for its flush.
+// batches wait for that step. If a memtable has keys or deletions in the ranges, the batches may also wait until that
+// memtable is flushed.
 func (in *ingester) ingest(filled [][]storage.Op) (err error) {
 	if err := in.fs.MkdirAll(in.dir, 0o755); err != nil {
 		return err

@@ -12,8 +12,8 @@ import (
 // to memtablesMax+1 old logs, and writes over them later. Both save time at a sync, but together they take some
 // 400 MB. If the disk is nearly full, that is most of the space that is left.
 
-// shortOfRoom is how many times Options.ReserveBytes has to be free for space to be allocated to logs in
-// advance.
+// shortOfRoom defines when the disk is short of room: when less than shortOfRoom times Options.ReserveBytes is free.
+// New logs then get no space in advance.
 const shortOfRoom = 8
 
 // logs has the write-ahead logs to which space was allocated in advance: the large ones.

@@ -10,9 +10,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// format is the version of the files on the disk. It tells an incomplete end of a write-ahead log from damage
-// in the middle, and has checksums for the footers of tables. Pebble's default, its oldest format, does
-// neither.
+// format is the version of the files on the disk. With this version, Pebble can distinguish an incomplete end of a
+// write-ahead log from damage in the middle, and the footers of tables have checksums. Pebble's default, its oldest
+// format, offers neither.
 //
 // The version is fixed here, so that an update of Pebble does not raise it. An older ringd could not read a
 // newer format, and a store can't go back to an older one.

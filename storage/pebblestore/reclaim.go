@@ -12,8 +12,8 @@ import (
 	"github.com/ringd/ringd/storage"
 )
 
-// reclaimBytes is how much Reclaim compacts at a time. The tables that a compaction writes take room before
-// those that it has read can be removed, and Reclaim is most needed where there is little room.
+// reclaimBytes is how much Reclaim compacts at a time. A compaction needs room for its new tables before it can remove
+// the old ones. The pieces are small because Reclaim is most needed when there is little room.
 const reclaimBytes = 32 << 20
 
 // Reclaim gives the room of data that was deleted or replaced in [lower, upper) back to the file system. By
@@ -21,8 +21,8 @@ const reclaimBytes = 32 << 20
 // before it was compacted down to the table that holds the value.
 //
 // Reclaim returns when all of that is done, or when ctx ends. Reads and writes go on meanwhile. Where nothing
-// was written since the last call, it costs nothing. Snapshots keep what they see. If there is too little room
-// to compact, the error is syscall.ENOSPC.
+// was written since the last call, it costs nothing. Data that an open snapshot shows is not freed. If there is too
+// little room to compact, the error is syscall.ENOSPC.
 func (s *Store) Reclaim(ctx context.Context, lower, upper []byte) error {
 	if !s.gate.Enter() {
 		return storage.ErrClosed
@@ -44,9 +44,9 @@ func (s *Store) Reclaim(ctx context.Context, lower, upper []byte) error {
 // writes.
 var errNoRoom = fmt.Errorf("there is too little room to compact: %w", syscall.ENOSPC)
 
-// compact flushes what is in memory of r, and compacts r down to the lowest level. It gives up as soon as any
-// compaction finds no room. Pebble then tries its own compactions again and again, and this one could wait
-// behind them without end.
+// compact flushes the memtables that have keys in r, and compacts r down to the lowest level. It gives up as soon as
+// any compaction finds no room. Pebble then tries its own compactions again and again, and this one could wait behind
+// them without end.
 func (s *Store) compact(ctx context.Context, r storage.Range) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

@@ -66,7 +66,7 @@ func (sn *snapshot) Close() error { return sn.close() }
 func (sn *snapshot) closeOnce() error {
 	<-sn.gate.Close()
 	err := sn.snap.Close()
-	// This comes last, because a store that is closed waits for the snapshots in this map.
+	// This comes last, because Store.Close waits only for the snapshots that are still in this map.
 	sn.store.mu.Lock()
 	defer sn.store.mu.Unlock()
 	delete(sn.store.mu.snapshots, sn)

@@ -21,8 +21,8 @@ const (
 
 // tableFS is a file system that watches the free space of the disk when tables are written.
 //
-// A compaction fails before it takes the last of the free space. It can be done later, but a full disk ends the
-// process, because the write-ahead log can't be written.
+// A compaction fails before it takes the last of the free space. The compaction can be repeated later, whereas a full
+// disk ends the process, because the write-ahead log can't be written.
 //
 // An operation that fails because the disk is full returns only after a pause. Otherwise Pebble would try a
 // failed flush again at once, without end.

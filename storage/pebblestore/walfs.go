@@ -11,8 +11,9 @@ import (
 )
 
 // walFS is a file system that counts and times the syncs of write-ahead logs, since every write waits for one.
-// It also reports each failure to write a log. Pebble returns such a failure to the writers that wait for the
-// sync, but if the log is full at that moment, it panics first, where nobody can recover from it.
+// It also reports each failure to write a log. Normally Pebble returns such a failure to the writers that wait for the
+// sync. But if the log is full at that moment, Pebble panics first, in a place where the store can't recover from the
+// panic.
 type walFS struct {
 	vfs.FS
 	dir     string       // of the store
@@ -63,8 +64,8 @@ func (c *walFS) wrap(name string, f vfs.File, small bool, err error) (vfs.File, 
 	return &walFile{f, c, small}, nil
 }
 
-// OpenDir implements vfs.FS. A new log exists only after its directory was synced, so failures of that count,
-// too.
+// OpenDir implements vfs.FS. A new log exists only after its directory was synced, so a failed sync of the directory is
+// reported like a failure to write the log.
 func (c *walFS) OpenDir(name string) (vfs.File, error) {
 	f, err := c.FS.OpenDir(name)
 	if err != nil {

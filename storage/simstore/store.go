@@ -13,14 +13,15 @@ import (
 	"github.com/ringd/ringd/storage"
 )
 
-// Store is the engine. What survives a crash is the durable tree and some of the batches applied since.
+// Store is the engine. A crash keeps the durable tree and some of the batches applied since the last sync.
 type Store struct {
 	mu struct {
 		sync.Mutex
 		visible *btree.BTreeG[item]
 		// Invariant: applying the unsynced batches to durable, in order, gives visible.
 		durable *btree.BTreeG[item]
-		// unsynced holds the batches that are not durable yet, oldest first. The last one has the number applied.
+		// unsynced holds the batches that are not durable yet, oldest first. The field applied is the number of the
+		// last one.
 		unsynced [][]storage.Op
 		applied  uint64
 		syncs    uint64
@@ -83,7 +84,7 @@ func (s *Store) applyLocked(changes []storage.Op) {
 	s.mu.applied++
 }
 
-// FailNextApply makes the next Apply return err and change nothing. Nil ends that.
+// FailNextApply makes the next Apply return err and change nothing. A nil err cancels the failure.
 func (s *Store) FailNextApply(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -132,7 +133,7 @@ func (s *Store) Usage() storage.Usage {
 	return u
 }
 
-// Close implements storage.Engine. If its sync is made to fail, the engine is closed all the same.
+// Close implements storage.Engine. The engine is closed even if the final sync fails.
 func (s *Store) Close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

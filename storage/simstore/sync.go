@@ -2,7 +2,7 @@ package simstore
 
 import "github.com/ringd/ringd/storage"
 
-// commit is the storage.Commit of the batch with a number. The first batch has number 1.
+// commit is the storage.Commit of one batch. Batches are numbered from 1.
 type commit struct {
 	store  *Store
 	number uint64
@@ -11,8 +11,8 @@ type commit struct {
 	err  error
 }
 
-// Wait syncs what was applied up to the batch, if that has not happened yet. After a crash, a batch that was
-// not synced has an unknown fate.
+// Wait syncs what was applied up to the batch, if that has not happened yet. If a crash came first, Wait returns
+// storage.ErrClosed, and the batch may or may not have survived.
 func (c *commit) Wait() error {
 	s := c.store
 	s.mu.Lock()
@@ -49,7 +49,7 @@ func (s *Store) FailNextSync(err error) {
 	s.mu.failNextSync = err
 }
 
-// FailSyncs makes all syncs fail with err, like FailNextSync does with one. Nil ends this.
+// FailSyncs is like FailNextSync, but makes all syncs fail. A nil err ends the failures.
 func (s *Store) FailSyncs(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

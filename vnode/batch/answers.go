@@ -11,7 +11,7 @@ type held[Answer any] struct {
 	answer Answer
 }
 
-// Touch notes that the open batch changes what answers about key report. AnswerAfter then holds answers about
+// Touch notes that the open batch changes the data behind key. AnswerAfter then holds answers about
 // key until the batch is durable.
 func (b *Batcher[Answer]) Touch(key []byte) {
 	b.openBatch()
@@ -43,7 +43,7 @@ func (b *Batcher[Answer]) hold(until ID, a Answer) {
 		b.Answer(a)
 		return
 	}
-	// Held answers are in the order of their batches. A new one waits for one of the last few.
+	// Held answers are in the order of their batches. A new answer waits for one of the last few batches.
 	i := sort.Search(len(b.held), func(i int) bool { return b.held[i].until > until })
 	b.held = slices.Insert(b.held, i, held[Answer]{until, a})
 }
@@ -80,8 +80,8 @@ func (b *Batcher[Answer]) reuse(p pending) {
 	b.spare = append(b.spare, pending{batch: p.batch, touched: p.touched[:0]})
 }
 
-// TakeHeld returns the answers that are held, in the order of their batches, and holds them no longer. Call it after
-// a batch failed: nobody knows then whether what these answers report will become durable.
+// TakeHeld returns the answers that are held, in the order of their batches, and holds them no longer. Call it after a
+// batch failed: the writes that these answers report may then never become durable.
 func (b *Batcher[Answer]) TakeHeld() []Answer {
 	answers := make([]Answer, len(b.held))
 	for i := range b.held {

@@ -24,7 +24,7 @@ type Batcher[Answer any] struct {
 
 	last    ID // of the batches that were handed out
 	durable ID // last batch that is known to be durable
-	// unsynced has, for each touched key, the last batch that touched it, if that is not durable yet.
+	// unsynced maps each touched key to the last batch that touched it. The entry goes when that batch is durable.
 	unsynced map[string]ID
 	pending  []pending // batches that are not durable yet, oldest first
 	held     []held[Answer]
@@ -42,8 +42,8 @@ type pending struct {
 const (
 	// spareMax bounds the batches that are kept for further use: about as many as wait for their sync at once.
 	spareMax = 8
-	// changedMax bounds the entries of a map that is kept for further use: clearing a map takes time for all
-	// entries that it ever had.
+	// changedMax is the largest size at which the map Batcher.changed is reused. The time to clear a map depends on the
+	// largest size that the map ever had.
 	changedMax = 4096
 )
 
@@ -52,8 +52,8 @@ func New[Answer any]() *Batcher[Answer] {
 	return &Batcher[Answer]{changed: make(map[string][]byte), unsynced: make(map[string]ID)}
 }
 
-// Begin begins a step. Engine has all earlier batches applied. Begin takes back the slice of answers that the
-// last End returned.
+// Begin begins a step. The caller must have applied all earlier batches to engine. Begin reuses the slice of answers
+// that the last End returned.
 func (b *Batcher[Answer]) Begin(engine storage.Reader) {
 	b.engine = engine
 	clear(b.answers)
@@ -162,8 +162,8 @@ func (b *Batcher[Answer]) Set(key, value []byte) {
 	b.changed[string(key)] = value
 }
 
-// Fill declares that the ranges have no keys, and that this step sets some. See storage.Batch.Fill for what
-// the caller gives up.
+// Fill declares that the ranges have no keys, and that this step sets some. The batch is then no longer atomic; see
+// storage.Batch.Fill.
 func (b *Batcher[Answer]) Fill(ranges ...storage.Range) {
 	b.openBatch()
 	b.open.Fill(ranges...)

@@ -38,7 +38,8 @@ func (c *Cache) Get(key []byte) ([]byte, error) {
 }
 
 // Applied updates the cache with the changes of a batch. The caller applies the batch to the engine before the next
-// read. Records in filled ranges are not kept: they come with a move, and would evict those that clients use.
+// read. Records in filled ranges (see storage.Batch.Fill) are not kept: they come with a move, and would evict the
+// records that clients use.
 func (c *Cache) Applied(b *storage.Batch) {
 	for _, op := range b.Ops() {
 		switch {

@@ -10,14 +10,15 @@ import (
 // table maps keys to values within a limit of bytes, and evicts entries to stay within it. Entries have no pointers,
 // so the garbage collector's work does not grow with their number.
 //
-// New entries are appended to a chunk. Once there may be no more chunks, the table reuses them in turn. It then keeps
-// the chunk's entries that were read since its last turn, and evicts the others. This is the CLOCK algorithm.
+// New entries are appended to a chunk. Once the table has reached its limit of chunks, it reuses them in turn. When it
+// reuses a chunk, it keeps the entries that were read since the chunk's last turn, and evicts the others. This is the
+// CLOCK algorithm.
 type table struct {
 	chunkBytes, chunksMax int
 	chunks                [][]byte
 	filling               int // the chunk that takes new entries
 	reused                int // the chunk that was reused last
-	// index has the position of each entry, by the hash of its key. Of keys with the same hash, it has only one.
+	// index has the position of each entry, by the hash of its key. If keys share a hash, only one of them is kept.
 	index map[uint32]position
 	// liveBytes is the size of the entries in the index. The chunks also have removed entries.
 	liveBytes int
@@ -27,7 +28,8 @@ type table struct {
 type position uint32
 
 const (
-	// alignment divides the size of every entry. A value that grows by a few bytes often still fits into its entry.
+	// alignment is the unit to which the size of every entry is rounded up. So a value that grows by a few bytes often
+	// still fits into its entry.
 	alignment = 16
 	// chunkBytesMax is the size of a chunk, except in small tables. Reusing a chunk takes some 100 µs.
 	chunkBytesMax = 64 << 10

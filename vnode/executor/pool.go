@@ -24,11 +24,11 @@ type Config struct {
 	// equally.
 	Vnode vnode.Config
 	// Executors is the number of executors. Each makes batches of its own, and a large part of a write's cost is that
-	// of its batch. Fewer executors would make larger batches, but one that waits for the disk would hold up more
-	// partitions.
+	// of its batch. Fewer executors would make larger batches, but an executor that waits for the disk would hold up
+	// more partitions.
 	Executors int
-	// MailboxMax bounds the requests that wait for one executor. With some 20 us each, the default is a tenth of a
-	// second of work.
+	// MailboxMax bounds the requests that wait for one executor. A request takes some 20 us, so the default is a tenth
+	// of a second of work.
 	MailboxMax int
 	// StepMax bounds the events of one step, and so the size of a batch.
 	StepMax int

@@ -20,8 +20,8 @@ type runner struct {
 	synced   chan vnode.Event // from sync to run
 	closing  chan struct{}
 	running  sync.WaitGroup
-	// mu is held for reading while a request enters the mailbox, so that none enters after run emptied it for the last
-	// time.
+	// mu is held for reading while a request enters the mailbox, so that no request enters after run has emptied the
+	// mailbox for the last time.
 	mu struct {
 		sync.RWMutex
 		isClosed bool
@@ -78,8 +78,8 @@ func (r *runner) close() {
 }
 
 // run steps the machine until closing is closed, and then until every request that it accepted is answered. Run and
-// sync don't block each other: each of the channels commits and synced has room for SyncsMax batches, and run takes
-// no requests while so many batches are not durable yet.
+// sync don't block each other: each of the channels commits and synced has room for SyncsMax batches, and run takes no
+// requests while SyncsMax batches wait to become durable.
 func (r *runner) run() {
 	defer r.running.Done()
 	events := make([]vnode.Event, 0, r.config.StepMax)
