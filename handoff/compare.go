@@ -31,9 +31,9 @@ func compareBy(receive receiver, a, b Side) (toA, toB bool) {
 
 // lacks reports whether the receiver (to) would change its object if it merged the object of the sender (from).
 //
-// Differences between the spent requests of the two objects (causal.Object.Spent) don't count. Two owners may
-// rightly know different ones: an owner that never had a replaced value does not know its request, and each
-// owner forgets requests when it may. Hash trees leave them out as well, so no exchange would end such a
+// lacks ignores spent requests (causal.Object.Spent), the exactly-once requests whose values were replaced. Two owners
+// may rightly know different ones. An owner that never had a replaced value does not know its request, and each owner
+// forgets requests at its own time. Hash trees ignore spent requests too, so no exchange would remove such a
 // difference.
 func lacks(receive receiver, to, from Side) bool {
 	to.Object.Spent, from.Object.Spent = nil, nil

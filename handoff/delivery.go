@@ -94,7 +94,7 @@ func (d *Delivery) advance(now time.Time, fx *Effects) {
 	}
 }
 
-// page asks for the next hints. It is called when the owner has stored those of the page before.
+// page asks for the next hints. It is called when the owner has stored the hints of the previous page.
 func (d *Delivery) page(fx *Effects) {
 	d.reading = true
 	ask := replica.Hints{Slot: d.slot, Life: d.life, Started: d.started, After: d.after, Limit: d.sender.sending.batchMax()}

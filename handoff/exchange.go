@@ -12,15 +12,15 @@ import (
 //
 // First, Exchange notes what each side has *seen*. Then it compares the hash trees of the two sides, descends
 // where they differ, and sends objects. At the end, each side has everything that the noted *seen* of the
-// other side covers. Each side is told so, and adds it to its own *seen*.
+// other side covers. Exchange then tells each side to add that vector to its own *seen*.
 //
 // Some keys differ only because a write is on its way to one of the owners. So Exchange pauses between the
 // comparison of the hashes and that of the keys. Most of these keys agree by then.
 //
 // There are two special cases:
 //
-//   - The peer owns no slot, and holds a copy. Both sides get the values that they lack. But the owner
-//     never drops a value because of a copy: it ignores what the copy has *seen*.
+//   - The peer owns no slot, and holds a copy of the keys with n=all. Both sides get the values that they lack. But the
+//     owner never drops a value because of a copy: it ignores what the copy has *seen*.
 //   - Self has given its slot away (ExchangeConfig.Former). Then objects are only sent from Self to Peer,
 //     and neither side changes its *seen*, because Self is about to drop its data.
 type Exchange struct {
@@ -30,7 +30,7 @@ type Exchange struct {
 	sides    [2]side
 
 	classes []int               // still to be compared; the first is under way
-	ranges  []replica.LeafRange // whose sums are to be compared next
+	ranges  []replica.LeafRange // the ranges whose sums (hashes) are compared next
 	leaves  []uint32            // leaves of the class under way that differ
 	lookAt  time.Time           // the end of the pause
 	stage   stage
@@ -92,8 +92,8 @@ const (
 	releasing
 )
 
-// leavesAtOnce is how many leaves have their entries listed at a time, keysAtOnce is how many keys have their
-// heads compared at a time, and rangesAtOnce is how many ranges of leaves one message asks the sums of.
+// These limit one step of an exchange. It lists the entries of at most leavesAtOnce leaves, compares the heads of at
+// most keysAtOnce keys, or asks for the sums of at most rangesAtOnce ranges of leaves.
 const (
 	leavesAtOnce = 64
 	keysAtOnce   = 256

@@ -13,7 +13,8 @@ import (
 // outbound is what is to be sent to one side.
 type outbound struct {
 	keys []replica.Key
-	// dots are of values that the receiver has, and that the sender knows to be replaced or deleted (see vouched).
+	// dots has, by key, the dots of values that the receiver has and that the sender knows to be replaced or deleted
+	// (see vouched).
 	dots map[replica.Key][]causal.Dot
 	// single says that one of the keys has a corrupt record. The objects are then read one by one.
 	single bool
@@ -51,7 +52,7 @@ func (x *Exchange) askHeads(fx *Effects) {
 	}
 }
 
-// judge decides from the heads which objects each side has to be sent.
+// judge decides from the heads which objects have to be sent to each side.
 func (x *Exchange) judge(keys []replica.Key) {
 	c := &x.chunk
 	for i := range c.toSend {

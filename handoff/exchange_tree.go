@@ -28,7 +28,7 @@ func (x *Exchange) beginClasses() {
 	x.ranges = []replica.LeafRange{{To: x.config.Leaves}}
 }
 
-// descend compares sums of the hash trees until it has all leaves of the class that differ.
+// descend compares sums of the current class's hash trees until it has found all leaves that differ.
 func (x *Exchange) descend(now time.Time, fx *Effects) bool {
 	if len(x.classes) == 0 {
 		x.adopt(fx)

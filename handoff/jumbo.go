@@ -6,7 +6,7 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// A jumbo message has many times the objects of an ordinary message of a move. The new owner can store them as
+// A jumbo message carries many times more objects than an ordinary message of a move. The new owner can store them as
 // finished tables, which halves its processor time for the move.
 
 const (
@@ -22,18 +22,19 @@ const (
 	// jumboObjectBytesMin is the least average size of the objects in a jumbo message. It bounds their number, and
 	// with that the time of the step.
 	jumboObjectBytesMin = 512
-	// jumboRateMin is how many bytes of a move per second the new owner must have acknowledged so far. So jumbo
-	// messages don't time out on a slow link, and don't pile up at a new owner that many members send to.
+	// jumboRateMin is the least rate, in bytes per second, at which the new owner must have acknowledged the move's
+	// data so far. A slower move sends ordinary messages. Jumbo messages would time out on a slow link, or pile up at a
+	// new owner that many members send to.
 	jumboRateMin = 2 << 20
 )
 
-// jumboBytes returns the size of jumbo messages at a member that runs so many transfers at once.
+// jumboBytes returns the size of jumbo messages at a member that runs this number of transfers at once.
 func jumboBytes(transfers int) int { return min(jumboBytesMax, jumboBytesTotal/max(transfers, 1)) }
 
 // gatherer joins the pages of a move into jumbo messages, if the objects are large enough and the move is fast
 // enough.
 type gatherer struct {
-	bytes int            // at which a message is complete
+	bytes int            // the size at which a message is complete
 	began time.Time      // when the move began
 	items []replica.Item // read, and not offered to the sender yet
 }

@@ -10,8 +10,8 @@ import (
 // Move brings the data of a slot from its old owner to its new owner. The old owner runs it. [MoveStage] lists its
 // steps.
 //
-// If a move is interrupted, the next attempt goes on from the new owner's cursor. Keys before the cursor may
-// have been written since. The comparisons find these writes.
+// If a move is interrupted, the next attempt goes on from the new owner's cursor, the last key that it has received.
+// Keys before the cursor may have been written since. The comparisons find these writes.
 type Move struct {
 	config   MoveConfig
 	calls    calls
@@ -41,12 +41,13 @@ type MoveConfig struct {
 	Leaves   uint32
 	Whole    bool
 	Sending  Sending
-	// Transfers is how many transfers the member runs at once, at most. With more, each sends smaller messages.
+	// Transfers is how many transfers the member runs at once, at most. The more there are, the smaller the jumbo
+	// messages.
 	Transfers int
 }
 
 const (
-	// moveWindow is how many messages with objects may be under way. With so many, the disks of both sides
+	// moveWindow is how many messages with objects may be under way. With this many, the disks of both sides
 	// and the network work at the same time.
 	moveWindow = 4
 	// readAhead is how many messages may wait to be sent while the next page is read.
@@ -55,7 +56,7 @@ const (
 	jumboWindow, jumboReadAhead = 1, 0
 	// busyRetry is the pause before a comparison is tried again if a vnode was busy with another comparison.
 	busyRetry = 250 * time.Millisecond
-	// busyMax is how many times a busy vnode is waited for. Then the move fails, and is tried again later.
+	// busyMax is how many times a move waits for a busy vnode. After that the move fails, and is tried again later.
 	busyMax = 120
 )
 
@@ -190,8 +191,8 @@ func (m *Move) beginExchange(now time.Time, fx *Effects) {
 		SelfSlot: m.config.Slot, PeerSlot: m.config.Slot,
 		Replicas: m.config.Replicas, Leaves: m.config.Leaves, Whole: m.config.Whole, Sending: m.config.Sending,
 	})
-	// Each comparison numbers its messages from another start. So a late answer to an earlier comparison is
-	// not taken for an answer to this one.
+	// Each comparison has its own range of message numbers. So a late answer to an earlier comparison is not mistaken
+	// for an answer to this one.
 	m.exchange.calls.seq = uint32(m.rounds) << 20
 	m.stepExchange(now, replica.Begin{}, fx)
 }

@@ -26,10 +26,10 @@ const (
 
 const (
 	// catchUpRounds is how many comparisons there are at most before the fence. If clients write faster than
-	// the data is sent, the slot is fenced after so many all the same, and the last comparison brings the
+	// the data is sent, the old owner still fences itself after this many, and the last comparison brings the
 	// rest.
 	catchUpRounds = 8
-	// catchUpDiffering ends the catching up: once at most so many keys differ, the fence follows. The old owner
+	// catchUpDiffering ends the catching up: once at most this many keys differ, the fence follows. The old owner
 	// refuses requests for the slot during the last comparison, so that comparison has to be short. With so few
 	// keys, it spends about as long sending them as finding them.
 	catchUpDiffering = 64

@@ -21,7 +21,7 @@ type Op interface {
 // Effects is what the caller of Step has to do.
 type Effects struct {
 	Sends []replica.Send
-	// Tick is when the caller has to step the op with a replica.Tick, unless another event comes before. Zero
+	// Tick is when the caller has to step the op with a replica.Tick, unless another event comes first. Zero
 	// means that the op only waits for answers.
 	Tick time.Time
 	// Finished says that the op has ended. Err is nil if it succeeded.
@@ -60,13 +60,13 @@ type Progress struct {
 
 // Throttle limits how fast objects leave a member. All ops of the member share one.
 type Throttle interface {
-	// Take asks whether so many bytes may be sent now. If it returns 0, they may, and count as sent.
-	// Otherwise, it returns how long the caller has to wait before it asks again.
+	// Take asks whether the given number of bytes may be sent now. A result of 0 allows it, and the bytes then count as
+	// sent. Any other result is how long the caller has to wait before it asks again.
 	Take(now time.Time, bytes int) time.Duration
 }
 
-// calls numbers the messages that an op sends. It keeps a function for each message, and calls it with the
-// answer.
+// calls numbers the messages that an op sends. It keeps a callback for each message, and passes the answer to that
+// callback.
 type calls struct {
 	seq  uint32
 	open map[uint32]func(now time.Time, m replica.Message, fx *Effects)

@@ -8,8 +8,8 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// Restore replaces a corrupt record of this member's vnode by what the other owners have of the key. Enough owners
-// have to answer that every majority includes one of them. Together they then have every write that a majority
+// Restore replaces a corrupt record of this member's vnode by what the other owners have of the key. The owners that
+// answer must be so many that every majority includes one of them. Together they then have every write that a majority
 // acknowledged.
 type Restore struct {
 	self     ring.MemberID
@@ -21,7 +21,7 @@ type Restore struct {
 
 	got      int           // owners that have answered
 	asked    int           // owners that have not answered yet
-	merged   causal.Object // what they have; its context also covers all that they have seen
+	merged   causal.Object // the merge of their objects; its context also covers their *seen*
 	context  causal.Vector // the contexts of their objects alone
 	restored bool          // the record is being replaced
 	finished bool

@@ -7,8 +7,8 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// Salvage has an owner merge objects that were found on a disk: that of a former member, or that of this
-// member if it no longer owns the slot. Doing it again does no harm, because the owner ignores what it
+// Salvage sends an owner objects that were found on a disk, and the owner merges them. The disk is a former member's,
+// or this member's if it no longer owns the slot. Repeating a salvage does no harm, because the owner ignores what it
 // already knows.
 type Salvage struct {
 	calls    calls

@@ -7,7 +7,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// Pair is a comparison that this member begins: of its own vnode of a partition with that of a peer. Of two
+// Pair names a comparison that this member begins, between its own vnode of a partition and a peer's. Of two
 // owners, the one with the lower slot begins. A comparison with a member that holds a copy is begun by the
 // first owner that is up.
 type Pair struct {
@@ -76,12 +76,12 @@ type due struct {
 // retryAfter is about how long a pair waits after its comparison has failed.
 const retryAfter = 5 * time.Second
 
-// busyAfter is about how long a pair waits if one of its vnodes was in another comparison. Such a comparison
-// takes about as long.
+// busyAfter is about how long a pair waits if one of its vnodes was in another comparison. That is about how long the
+// other comparison takes.
 const busyAfter = time.Second
 
-// soonWithin is the time over which comparisons are spread that should all begin at once. When a member is
-// back, it shares hundreds of partitions with others.
+// soonWithin is the period over which the schedule spreads comparisons that become due together. For example, a member
+// that comes back has hundreds of partitions to compare.
 const soonWithin = 10 * time.Second
 
 // NewSchedule returns a schedule without pairs. The argument every is the time between two comparisons of a pair,

@@ -11,7 +11,7 @@ import (
 // Sending says how objects leave a member. All ops of the member share the throttle.
 type Sending struct {
 	Throttle Throttle
-	// BatchMax is how many objects one message has at most, and BatchBytesMax is how many bytes they have. A
+	// BatchMax limits the number of objects in one message, and BatchBytesMax limits their total size. A
 	// larger object gets a message of its own. Zero stands for the defaults below. The jumbo messages of a
 	// move are exempt (see jumbo.go).
 	BatchMax, BatchBytesMax int
@@ -48,7 +48,7 @@ type Sender struct {
 	changed  int
 	waiting  [][]replica.Item // one message each
 	underway int              // messages that are not answered yet
-	// askAt is when the throttle is asked again whether the first message in waiting may be sent.
+	// askAt is when the sender next asks the throttle whether it may send waiting[0].
 	askAt time.Time
 }
 

@@ -9,10 +9,10 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// Verify compares what all owners of a partition have, and what members with copies of it have. It reads the
-// objects of every key, not the hash trees, and changes nothing. Two vnodes agree on a key if neither has
-// something that the other lacks (see Compare). Keys that differ are compared again after a pause, because a
-// client may just have written them.
+// Verify compares the data of all owners of a partition, and of all members that hold copies of it. It reads the head
+// of every object, not the hash trees, and changes nothing. Two vnodes agree on a key if neither has something that the
+// other lacks (see Compare). Keys that differ are compared again after a pause, because a client may just have written
+// them.
 type Verify struct {
 	config   VerifyConfig
 	calls    calls
@@ -20,9 +20,9 @@ type Verify struct {
 	owners   []scanned // by slot; then the members with copies
 
 	doubtful []replica.Key         // keys that differed once
-	again    []replica.Key         // those of them that are compared again at present
-	heads    []replica.HeadsAnswer // for again, in the order of owners
-	lookAt   time.Time             // when again is read
+	again    []replica.Key         // the doubtful keys that are now compared a second time
+	heads    []replica.HeadsAnswer // the heads of the keys in again, in the order of owners
+	lookAt   time.Time             // when the keys in again are read
 	waiting  int                   // answers that have not come yet
 	report   VerifyReport
 	finished bool
@@ -86,7 +86,7 @@ func NewVerify(c VerifyConfig) *Verify {
 	return v
 }
 
-// holders returns how many of v.owners, from the first, hold the keys of a class.
+// holders returns how many members hold the keys of a class. These members come first in v.owners.
 func (v *Verify) holders(class int) int {
 	if class > len(v.config.Owners) {
 		return len(v.owners)

@@ -11,10 +11,11 @@ import (
 const (
 	// CapabilityAccounts says that a member can read State.Accounts and Command.ChangeAccounts.
 	CapabilityAccounts Capability = "accounts"
-	// CapabilityTLSOnly says that a member was started to accept only TLS. Other members can't enforce accounts, because
-	// any caller can pose as a member to them.
+	// CapabilityTLSOnly says that a member was started to accept only TLS. A member without this capability can't
+	// enforce accounts, because it can't tell other members from callers that pose as members.
 	CapabilityTLSOnly Capability = "tls-only"
-	// CapabilityExposed says that a member was started to face a network, without --insecure. It relies on accounts.
+	// CapabilityExposed says that a member was started without --insecure, although other hosts can reach it. Such a
+	// member relies on accounts.
 	CapabilityExposed Capability = "exposed"
 )
 
@@ -71,8 +72,9 @@ func (s *State) CheckFitsAccounts(m Member) error {
 	return nil
 }
 
-// admitToAccounts is CheckFitsAccounts for the commands that add or start a member. It refuses nothing while the cluster
-// never had accounts, because earlier releases may apply the same log, and must come to the same state.
+// admitToAccounts is CheckFitsAccounts for the commands that add or start a member. It refuses nothing if the cluster
+// has never had accounts. Members of earlier releases may then apply the same log, and all members must reach the same
+// state.
 func (s *State) admitToAccounts(m Member) error {
 	if s.Accounts == nil {
 		return nil

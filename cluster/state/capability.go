@@ -11,9 +11,9 @@ import (
 // all of them have it: see DESIGN.md of package cluster. A few capabilities depend on a member's flags instead.
 type Capability string
 
-// CapabilityShed says that a member can compare keys whose contexts lack entries that all owners know
-// (causal.Shed). A member that can't would bring such entries back, and would be sent the key again in each
-// comparison.
+// CapabilityShed says that a member can compare keys whose contexts were shortened: causal.Shed leaves out entries that
+// all owners know. A member without the capability would bring such entries back, and each comparison would send it the
+// key again.
 const CapabilityShed Capability = "shed"
 
 // firstCapabilities are the capabilities of the first release. Every member has them, but must still announce
@@ -81,9 +81,8 @@ func (s *State) Has(c Capability) bool {
 	return true
 }
 
-// WireVersion returns the highest version of the protocol between members that all of them speak, except for
-// those that are gone for good. Any two members speak the highest version that both know, which may be a higher
-// one.
+// WireVersion returns the highest version of the protocol between members that all members speak. It ignores members
+// that are gone for good. Two members may use a higher version with each other, if both know it.
 func (s *State) WireVersion() uint32 {
 	lowest := uint32(0)
 	for _, m := range s.Members {

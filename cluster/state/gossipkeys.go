@@ -46,8 +46,8 @@ func FirstGossipKeys(key []byte) GossipKeys {
 	return GossipKeys{KeyStep: KeyStep{Rotation: 1, Stage: KeyAlone}, Key: key}
 }
 
-// Keyring returns the keys that a member accepts, given the key that it was started with. The member sends with the
-// first. An empty key stands for gossip without encryption.
+// Keyring returns the keys that a member accepts, given the key that it was started with. The member encrypts with the
+// first key of the result. An empty key stands for gossip without encryption.
 func (k GossipKeys) Keyring(startedWith []byte) [][]byte {
 	old := k.Old
 	if len(old) == 0 {
@@ -81,7 +81,8 @@ func (k GossipKeys) check() error {
 
 // StepGossipKeys takes the rotation under way to its next stage. If there is none, it begins one.
 type StepGossipKeys struct {
-	// From is the step on which the command is based. At any other, the command is refused with KindAborted.
+	// From is the step on which the command is based. If the keys are at any other step, the command is refused with
+	// KindAborted.
 	From KeyStep `json:"from"`
 	// Key is the new key of a rotation that begins.
 	Key []byte `json:"key,omitempty"`
@@ -113,8 +114,8 @@ func (s *State) CheckKeepsGossipKeys() error {
 	return nil
 }
 
-// NeedsGossipKey reports whether the cluster should make a new key by itself: all members require TLS, and the state has
-// no key that TLS has always protected.
+// NeedsGossipKey reports whether the cluster should make a new key by itself: all members require TLS, and the state
+// has either no key or one that may have travelled without TLS.
 func (s *State) NeedsGossipKey() bool {
 	k := s.GossipKeys
 	return !k.Rotating() && (k.Rotation == 0 || k.Exposed) && s.Has(CapabilityTLSOnly) && s.Has(CapabilityGossipKeys)

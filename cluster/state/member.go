@@ -22,8 +22,8 @@ type Member struct {
 	// Starts is how often the member has started. Nonce identifies the last start.
 	Starts uint64 `json:"starts"`
 	Nonce  string `json:"nonce,omitempty"`
-	// WireVersion is the highest version of the protocol between members that the member speaks. Capabilities are
-	// what it can do. Both are as of its last start.
+	// WireVersion is the highest version of the protocol between members that the member speaks. Capabilities are the
+	// features that it has. Both are as of its last start.
 	WireVersion  uint32       `json:"wire,omitempty"`
 	Capabilities Capabilities `json:"capabilities,omitempty"`
 	// JoinedAt is when the member joined, by its own clock. It is only for display.

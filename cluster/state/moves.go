@@ -75,8 +75,8 @@ func (s *State) finishMoves(c FinishMoves) error {
 		return replica.Errorf(replica.KindPrecondition, "none of the %d moves is under way", len(c.Numbers))
 	}
 	for number := range finished {
-		// A slot has arrived at a member whose removal is staged. A plan that was made before does not rebuild this
-		// slot, so it must not be committed any more.
+		// A slot has arrived at a member whose removal is staged. An earlier plan does not rebuild this slot. Raising
+		// the revision keeps such a plan from being committed.
 		if s.Staged[active[number].To].Remove {
 			s.Revision++
 			break
@@ -178,8 +178,8 @@ func (s *State) dropMovesOfGone() {
 	s.Moves = s.possible(func(m replica.Move) bool { return !gone(m.To) && (m.Rebuild || !gone(m.From)) })
 }
 
-// possible returns the moves accepted by keep that can still run, in order. A move can't run if an earlier one
-// of its partition that it depends on is missing.
+// possible returns the moves accepted by keep that can still run, in order. A move can't run if it depends on an
+// earlier move of its partition, and that move is missing.
 func (s *State) possible(keep func(replica.Move) bool) []replica.Move {
 	at := s.owners()
 	var out []replica.Move

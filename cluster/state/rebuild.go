@@ -36,7 +36,7 @@ func (s *State) checkSources(acceptDataLoss bool) error {
 
 // shortage says that a rebuild may miss acknowledged writes to the bucket types of one n.
 type shortage struct {
-	// n is the number of owners that these bucket types have.
+	// n is the number of owners that each key of these bucket types has.
 	n int
 	// complete is how many of the other owners of these bucket types have all data.
 	complete int

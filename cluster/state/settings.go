@@ -13,12 +13,12 @@ import (
 type Settings struct {
 	// KeyBytesMax limits keys and names of buckets. Each record contains both.
 	KeyBytesMax int `json:"key_bytes_max"`
-	// ValueBytesMax limits a value. Larger ones belong into a file store.
+	// ValueBytesMax limits a value. Larger values belong in a file store.
 	ValueBytesMax int `json:"value_bytes_max"`
 	// MetadataBytesMax limits the metadata of a value together with its content type. Every comparison of replicas
 	// reads them.
 	MetadataBytesMax int `json:"metadata_bytes_max"`
-	// SiblingsMax limits the siblings of a key. More of them mean that clients write without reading first.
+	// SiblingsMax limits the siblings of a key. More siblings mean that clients write without reading first.
 	SiblingsMax int `json:"siblings_max"`
 	// ObjectBytesMax limits the values of all siblings of a key together.
 	ObjectBytesMax int `json:"object_bytes_max"`
@@ -34,14 +34,14 @@ type Settings struct {
 	// HintBytesMax limits the hints that one member keeps. The default has room for hours of writes to a member
 	// that is down. With 0, members keep no hints.
 	HintBytesMax int64 `json:"hint_bytes_max"`
-	// HintEvery is how often a member looks whether the owners that it keeps hints for are back. It also
+	// HintEvery is how often a member that keeps hints checks whether their owners are back. It also
 	// delivers hints as soon as it notices that an owner is back.
 	HintEvery time.Duration `json:"hint_every"`
-	// AntiEntropyEvery is how often two owners of a partition compare what they have. If nothing differs, this
-	// takes one message each way. With 0, they never do.
+	// AntiEntropyEvery is how often two owners of a partition compare what they have. If nothing differs, this takes a
+	// few small messages. With 0, no comparisons are scheduled.
 	AntiEntropyEvery time.Duration `json:"anti_entropy_every"`
-	// TransferRate is how many bytes per second one member sends to repair others. The default is about half of
-	// what a disk or a network of one gigabit carries.
+	// TransferRate is how many bytes per second one member sends for repairs, hints and moves. The default is about
+	// half of what a disk or a gigabit network carries.
 	TransferRate int64 `json:"transfer_rate"`
 	// TransferConcurrency is how many transfers and comparisons one member runs at a time. The default is
 	// enough to keep them from waiting for each other, and leaves most of the vnodes' time to clients.
@@ -75,7 +75,7 @@ func DefaultSettings() Settings {
 const (
 	// TransferConcurrencyMax is the highest TransferConcurrency.
 	TransferConcurrencyMax = 128
-	// antiEntropyEveryMin is the lowest AntiEntropyEvery. With less, members would do little else.
+	// antiEntropyEveryMin is the lowest AntiEntropyEvery. With less, members would do little but compare.
 	antiEntropyEveryMin = time.Second
 	// onceWindowMin is the lowest OnceWindow. By default, a request and one retry take less.
 	onceWindowMin = 10 * time.Second
@@ -137,9 +137,9 @@ const (
 	objectBytesMax = 64 << 20
 )
 
-// CheckSizes returns an error of KindInvalid if s would let clients store more than a message can carry. If no
-// size differs from before, it returns nil, because the first release accepted any sizes. For the same reason, the
-// check is not part of Validate.
+// CheckSizes returns an error of KindInvalid if s would let clients store more than a message can carry. The first
+// release accepted any sizes, so a cluster may already have larger ones. CheckSizes therefore returns nil if no size
+// differs from before, and it is not part of Validate.
 func (s Settings) CheckSizes(before Settings) error {
 	sizes := func(s Settings) [6]int {
 		return [...]int{s.KeyBytesMax, s.ValueBytesMax, s.MetadataBytesMax, s.SiblingsMax, s.ObjectBytesMax, s.BatchBytesMax}
@@ -164,7 +164,7 @@ func (s Settings) MarshalJSON() ([]byte, error) {
 	type plain Settings
 	out := struct {
 		plain
-		// These take the place of those in plain.
+		// These fields hide the fields of the same names in plain.
 		OnceWindow     *time.Duration `json:"once_window,omitempty"`
 		OnceIDsMax     *int           `json:"once_ids_max,omitempty"`
 		OnceRecordsMax *int           `json:"once_records_max,omitempty"`

@@ -15,7 +15,7 @@ type Change struct {
 	Join bool `json:"join,omitempty"`
 	// Leave moves all slots of the member to others.
 	Leave bool `json:"leave,omitempty"`
-	// Remove has others rebuild the slots of a member that is gone for good.
+	// Remove says that the member is gone for good, and that other members rebuild its slots.
 	Remove bool `json:"remove,omitempty"`
 	// Weight and Zone, if set, replace those of the member.
 	Weight int     `json:"weight,omitempty"`
@@ -100,8 +100,8 @@ func (s *State) unstage() error {
 	return nil
 }
 
-// applyStaged makes the staged changes to the members. As long as the partitions have no owners, it also places
-// every storage member.
+// applyStaged makes the staged changes to the members. As long as the partitions have no owners, it also sets
+// Member.Placed for every storage member that is not leaving or gone.
 func (s *State) applyStaged() {
 	for id, c := range s.Staged {
 		m, ok := s.Members[id]

@@ -3,7 +3,8 @@ package state
 import "github.com/ringd/ringd/replica"
 
 // StartRecord is a data directory's record of how often its member has started. The agreed state counts the same
-// starts. If it has counted more, the directory is an old copy that lacks writes, and the member must not run.
+// starts. If the agreed state has counted more, the directory is an old copy that lacks writes, and the member must not
+// run.
 //
 // A start is counted in three steps, and each of them may be repeated after a crash:
 //  1. The member saves a record with a random nonce (Start.Next).
@@ -24,8 +25,8 @@ func (r StartRecord) Pending() bool { return r.Nonce != "" }
 func (r StartRecord) counted() StartRecord { return StartRecord{Count: r.Count + 1} }
 
 // Learn compares the record with another source, such as another member. The source knows of count starts, and
-// nonce identifies the last of them. If that is the pending start, Learn returns a record that counts it. If it is
-// a start that the record lacks, the directory is an old copy, and Learn returns an error of KindPrecondition.
+// nonce identifies the last of them. If that last start is the pending one, Learn returns a record that counts it. If
+// the record lacks that start, the directory is an old copy, and Learn returns an error of KindPrecondition.
 func (r StartRecord) Learn(count uint64, nonce string) (StartRecord, error) {
 	switch {
 	case count <= r.Count:

@@ -36,8 +36,8 @@ type State struct {
 	GossipKeys GossipKeys `json:"gossip_keys,omitzero"`
 	// Staged has the changes that the next commit carries out, by member.
 	Staged map[ring.MemberID]Change `json:"staged,omitempty"`
-	// Revision grows with every change that can lead to another plan. Changes of the ring are counted by its epoch
-	// instead. A commit names the revision that its plan was made from.
+	// Revision grows with every change that can lead to a different plan, except changes of the ring, which the ring's
+	// epoch counts. A commit names the revision that its plan was made from.
 	Revision uint64 `json:"revision,omitempty"`
 	// Moves has the moves that have not finished. The moves of one partition are carried out one after the other,
 	// in this order.
@@ -47,7 +47,8 @@ type State struct {
 	// MovesTotal is the number of Moves, plus those that have finished since Moves was last empty. It only serves
 	// to show progress.
 	MovesTotal int `json:"moves_total,omitempty"`
-	// Recovery says how the ring's generation began. It is nil in the first generation.
+	// Recovery describes the last recovery. Each recovery begins a new generation of the ring, so it is nil in the
+	// first generation.
 	Recovery *Recovery `json:"recovery,omitempty"`
 }
 
@@ -175,7 +176,7 @@ func (s *State) Partition(k replica.Key) ring.PartitionID {
 	return s.Ring.Partition(k.Type, k.Bucket, s.BucketTypes[k.Type].Object(k))
 }
 
-// NewerThan reports whether s replaces other at a member that knows both. Every state replaces nil.
+// NewerThan reports whether a member that knows both states must prefer s to other. Every state is newer than nil.
 func (s *State) NewerThan(other *State) bool {
 	if other == nil {
 		return true

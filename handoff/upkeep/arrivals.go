@@ -12,7 +12,7 @@ type arrivals struct {
 	telling bool
 }
 
-// tellArrivals tells each vnode once of a slot that came to it by a move, or that a recovery gave back. If
+// tellArrivals tells each vnode, once, that a move or a recovery has given it a slot. If
 // the vnode does not have the slot's data, it then gets it from the other owners.
 func (m *Machine) tellArrivals() {
 	if m.arrivals.telling {

@@ -10,15 +10,15 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// compares schedules the comparisons of this member's vnodes with those of the other owners. They give all
+// compares schedules the comparisons of this member's vnodes with those of the other owners. These comparisons give all
 // owners the same data.
 type compares struct {
 	schedule *handoff.Schedule
 	// underway has the partitions that are being compared. Each partition is compared with one other owner at
-	// a time, because two of them would send it the same objects.
+	// a time, because two owners would send this member the same objects.
 	underway map[ring.PartitionID]bool
 
-	// The schedule was made from these.
+	// The schedule was made from the following fields.
 	epoch   ring.Epoch
 	every   time.Duration
 	holders []ring.MemberID
@@ -57,8 +57,8 @@ func (m *Machine) followOwners() {
 	}
 }
 
-// Pairs returns the comparisons that a member begins. Up reports whether a member can be reached. It also has
-// to answer for self.
+// Pairs returns the comparisons that a member begins. The function up reports whether a member can be reached, and may
+// be called with self.
 func Pairs(agreed *state.State, self ring.MemberID, up func(ring.MemberID) bool) []handoff.Pair {
 	return append(handoff.Pairs(agreed.Ring, self), handoff.CopyPairs(agreed.Ring, self, CopyHolders(agreed), up)...)
 }

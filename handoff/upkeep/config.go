@@ -16,7 +16,7 @@ type Config struct {
 	Random func() float64
 	// Sending says how objects leave the member.
 	Sending handoff.Sending
-	// SecondLook is the pause in a comparison before the keys are compared that seem to differ. A client may
+	// SecondLook is how long a comparison pauses before it looks at the keys that seem to differ. A client may
 	// just be writing them (see handoff.ExchangeConfig).
 	SecondLook time.Duration
 	// Leaves is the number of leaves of a partition's hash tree. Zero stands for
@@ -28,20 +28,19 @@ type Config struct {
 
 // Pace says how often the machine looks for each kind of work, and how soon it tries again.
 type Pace struct {
-	// Moves is the pause before a move is tried again that has failed.
+	// Moves is the pause before a failed move is tried again.
 	Moves time.Duration
 	// Former is the time between two searches for data that the member no longer owns.
 	Former time.Duration
-	// GiveBack is the pause before the member tries again to give such data to its owners, if an attempt has
-	// failed and the next one has to read all of the data.
+	// GiveBack is the pause after a failed GiveBack action. Each such action reads the store's data of one partition,
+	// to give it to an owner.
 	GiveBack time.Duration
 	// Losses is how often the member's vnodes are asked whether they lack data.
 	Losses time.Duration
-	// Refill is the pause between two comparisons of a vnode that lacks data with the same owner, if the
-	// first one did not succeed. It is short, because such a vnode answers no reads.
+	// Refill is how long a vnode that lacks data waits after a failed comparison before it is compared with the same
+	// owner again. The pause is short, because such a vnode answers no reads.
 	Refill time.Duration
-	// Stuck is the same pause if the first comparison succeeded, so that the other owner has nothing more to
-	// give.
+	// Stuck replaces Refill after a comparison that succeeded. The other owner then has nothing more to give.
 	Stuck time.Duration
 	// Restore is the pause before another attempt to restore a corrupt record.
 	Restore time.Duration
@@ -57,7 +56,7 @@ type Pages struct {
 	Reap  int // tombstones looked at
 	Check int // records, or leaves, of a hash tree checked
 	Sweep int // expired keys
-	// SweepFailures is how many keys of a partition may fail to be deleted in one sweep. Then the other keys
+	// SweepFailures is how many deletions may fail in one sweep of a partition. After that, the other keys
 	// of the partition wait for the next sweep. Keys that failed are listed again before new ones, so each of
 	// them makes the next answer longer.
 	SweepFailures int

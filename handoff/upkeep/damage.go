@@ -18,7 +18,7 @@ type damage struct {
 	found, restored int64 // since the process started
 }
 
-// restore says when a corrupt record is to be restored, or that this is under way.
+// restore says when a corrupt record is to be restored, or that it is being restored now.
 type restore struct {
 	due     time.Time
 	running bool

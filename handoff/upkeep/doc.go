@@ -12,6 +12,6 @@
 // the network and the disk. internal/sim carries them out in virtual time, so that the simulation tests the
 // very decisions that members take.
 //
-// Package handoff has the step machines that bring data from one vnode to another. They are among the
-// actions.
+// Package handoff has the step machines that bring data from one vnode to another. The action [Transfer] runs one of
+// them.
 package upkeep

@@ -10,7 +10,8 @@ import (
 )
 
 // former finds data that the member no longer owns, and drops it once the owners have it.
-// Package vnode calls such data leftovers if the member owns no slot of the partition, and surplus if it owns another.
+// Package vnode calls such data leftovers if the member owns no slot of the partition, and surplus if it owns another
+// slot.
 type former struct {
 	// suspects has the partitions of which the member may hold data that it does not own. The value is the number
 	// of the agreed state (see states) that last gave a reason to suspect the partition.
@@ -72,7 +73,7 @@ func (m *Machine) clearFormer() {
 }
 
 // acquit notes that the member has no leftovers or surplus of partition p. The partition stays
-// suspected if an agreed state with a number above "since" gave another reason for it.
+// suspected if an agreed state with a number above "since" gave a new reason to suspect it.
 func (f *former) acquit(p ring.PartitionID, since uint64) {
 	delete(f.returned, p)
 	if f.suspects[p] == since {
@@ -107,7 +108,7 @@ func (m *Machine) clearLeftovers(p ring.PartitionID, then func(clear bool)) {
 			return
 		}
 		drop := func(enough bool) {
-			// If the owners have changed, this member may have been one of them in between.
+			// If the owners have changed, this member may have owned a slot meanwhile, and taken new writes.
 			if !enough || m.ring().OwnersChanged(p) != ownersChanged {
 				then(false)
 				return
@@ -149,10 +150,10 @@ func (m *Machine) clearSurplus(p ring.PartitionID, slot int, then func(clear boo
 	})
 }
 
-// reclaim frees the disk space of dropped partitions. It waits until nothing more is to be dropped, because
-// the store rewrites tables for that, and a table holds data of several partitions. A member that is about to
-// leave frees nothing, since its disk is no longer needed. If the process ends before reclaim has freed the space,
-// the store frees it later, when it compacts.
+// reclaim frees the disk space of dropped partitions. The store frees space by rewriting tables, and a table holds data
+// of several partitions. So reclaim waits until nothing more is to be dropped. A member that is about to leave frees
+// nothing, since its disk is no longer needed. If the process ends before reclaim has freed the space, the store frees
+// it later, when it compacts.
 func (m *Machine) reclaim(then func()) {
 	var dropped []ring.PartitionID
 	if len(m.former.suspects) == 0 && !m.agreed().Members[m.config.Self].Leaving {

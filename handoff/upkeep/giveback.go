@@ -14,8 +14,8 @@ import (
 // the same, the member has acknowledged no further writes to that data.
 type formerData struct {
 	ownersChanged ring.Epoch // when the partition's owners last changed
-	// fence is the move that took the slot away. After a recovery, it may be 0, or a move that the ring does not know.
-	// It is also 0 for a surplus.
+	// fence is the move that took the slot away. After a recovery, fence may be 0, or a move that the ring does not
+	// know. It is also 0 for a surplus (see former).
 	fence uint64
 	upToN int // as in GiveBack
 }
@@ -23,8 +23,8 @@ type formerData struct {
 // returned says which owners have merged everything that this member has of a slot that it no longer owns.
 type returned struct {
 	formerData
-	// lives has the owners that merged everything, and the life of each owner's vnode at that time. A vnode
-	// that has lost its data since has another life.
+	// lives has the owners that merged everything, and the life of each owner's vnode at that time. If a vnode has lost
+	// its data since then, its life differs from the one noted here.
 	lives   map[ring.MemberID]uint64
 	retryAt time.Time
 }
@@ -43,11 +43,12 @@ type GiveBack struct {
 	UpToN int
 }
 
-// giveToOwners sends the data of this member's former slot to the present owners of p, as far as they lack it. The
+// giveToOwners sends each present owner of p what it lacks of the data of this member's former slot. The
 // callback gets true if a majority of the owners of each key has everything.
 //
 // The new owner got the data by the move. That alone is not enough. If the new owner acknowledged a write as a
-// fallback, it may be the only other member that has the write. It may also have lost its disk since the move.
+// fallback, it may be the only other member that has the write. The new owner may also have lost its disk since the
+// move.
 //
 // Owners that are down, or that have not taken their slots yet, are skipped. If too few owners remain to form a
 // majority, a later attempt asks the skipped owners again.
@@ -92,8 +93,8 @@ func (m *Machine) giveToOwners(p ring.PartitionID, data formerData, then func(en
 	}, func() { then(m.agreed().HaveMajorities(has)) })
 }
 
-// giveTo sends one owner what it lacks. If the ring knows the move that took the slot away, the two are compared.
-// Otherwise all the data is read and sent.
+// giveTo sends one owner what it lacks. If the ring knows the move that took the slot away, giveTo compares this
+// member's vnode with the owner's. Otherwise it reads and sends all the data.
 func (m *Machine) giveTo(p ring.PartitionID, r *returned, slot int, owner ring.MemberID, then func(given bool)) {
 	if owner == m.config.Self {
 		then(false) // this member got a slot of p again in the meantime
@@ -113,6 +114,6 @@ func (m *Machine) giveTo(p ring.PartitionID, r *returned, slot int, owner ring.M
 		Partition: p, Self: m.config.Self, Peer: owner, SelfSlot: formerSlot, PeerSlot: slot, Former: true,
 		Replicas: m.ring().Replicas(), Leaves: m.leaves(), Whole: !m.agreed().Has(state.CapabilityShed), Sending: m.config.Sending,
 	})
-	// This does not count toward the limit of transfers, because the data may be nowhere else.
+	// This exchange does not count toward the limit of transfers, because the data may be nowhere else.
 	m.do(Transfer{Partition: p, Op: x}, func(d Done) { then(d.Err == nil && x.Agreed()) })
 }

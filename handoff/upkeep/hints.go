@@ -79,7 +79,7 @@ func (m *Machine) startDeliveries() {
 // recount finds out for which slots of a partition there are hints.
 func (m *Machine) recount(p ring.PartitionID, then func([]ring.Slot)) {
 	h := &m.hints
-	// The answer may lack a hint that is stored from now on. But then p is noted again.
+	// The count may miss a hint that is stored from now on. But storing that hint puts p into noted again.
 	delete(h.noted, p)
 	m.askHints(p, func(a replica.HintCountAnswer, ok bool) {
 		if !ok {

@@ -31,8 +31,8 @@ func (m *Machine) leave() {
 	})
 }
 
-// countHints passes true to the callback if this member keeps no hints for others. It only counts the answer of a
-// vnode that knows that the member is leaving, because other vnodes still take new hints.
+// countHints passes true to the callback if this member keeps no hints for others. Every vnode must also report that it
+// knows of the member's leave. Until a vnode knows that, it still takes new hints.
 func (m *Machine) countHints(then func(none bool)) {
 	none := true
 	each(1, partitions(m.ring()), func(p ring.PartitionID, done func()) {

@@ -10,14 +10,15 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// losses finds the vnodes of this member that lack data, and starts comparisons with all other owners until
-// each has all of its data. A vnode lacks data if it lost it, before or after the last start, or if it was
+// losses finds the vnodes of this member that lack data, and starts comparisons with all other owners until each of
+// these vnodes has all of its data. A vnode lacks data if it lost some, before or after the last start, or if it was
 // given a slot without the slot's data.
 type losses struct {
 	// lacking has the partitions whose vnodes lack data.
 	lacking map[ring.PartitionID]*lack
-	// unchecked has the partitions whose hash trees have to be checked against the data that is left. The trees may
-	// lack entries of such data, and comparisons rely on them. This member begins no comparison of these partitions.
+	// unchecked has the partitions whose hash trees still have to be checked against the data that survived a loss.
+	// Comparisons rely on the trees, but the trees may lack entries for that data. So this member begins no comparison
+	// of these partitions.
 	unchecked map[ring.PartitionID]bool
 	// asked says that all vnodes were asked once. Until then, any of them may lack data.
 	asked  bool

@@ -22,7 +22,7 @@ type Machine struct {
 	// open has, by the id of an action, the function to call when the action has ended.
 	open map[uint64]func(Done)
 	last uint64 // the last id that was given
-	// transfers counts the transfers under way that count toward the setting transfer_concurrency.
+	// transfers is the number of running transfers that the setting transfer_concurrency limits.
 	transfers int
 
 	arrivals arrivals
@@ -193,8 +193,8 @@ func (m *Machine) do(what any, then func(Done)) {
 	m.actions = append(m.actions, Action{ID: m.last, Do: what})
 }
 
-// ask sends a message to the vnode of p at a member, and passes the answer to the callback. Its argument ok is
-// false if the vnode did not answer, or refused.
+// ask sends a message to the vnode of p at a member, and passes the answer to the callback. The callback's argument ok
+// is false if the vnode did not answer, or refused.
 func ask[A replica.Message](m *Machine, to ring.MemberID, p ring.PartitionID, question replica.Message, then func(answer A, ok bool)) {
 	m.do(Ask{To: to, Partition: p, Message: question}, func(d Done) {
 		answer, ok := d.Answer.(A)
@@ -208,7 +208,7 @@ func askOwn[A replica.Message](m *Machine, p ring.PartitionID, question replica.
 }
 
 // hasRoom reports whether another transfer may begin. The limit is lower while the member is overloaded.
-// Transfers that have begun then go on all the same.
+// Transfers that have already begun go on, even above the lower limit.
 func (m *Machine) hasRoom() bool {
 	return m.transfers < Share(m.look.Overloaded, m.agreed().Settings.TransferConcurrency)
 }
@@ -228,8 +228,8 @@ func (m *Machine) propose(c state.Command, then func(error)) {
 	m.do(Propose{Command: c}, func(d Done) { then(d.Err) })
 }
 
-// overloadedShare is the divisor of the budgets of upkeep while the member refuses requests of clients. A
-// quarter is enough for moves and repairs to finish.
+// overloadedShare is the divisor of the budgets of upkeep while the member refuses requests of clients. A quarter of
+// each budget is enough for moves and repairs to finish.
 const overloadedShare = 4
 
 // Share returns how much of a budget upkeep may use, depending on whether the member is overloaded.

@@ -35,7 +35,8 @@ func (m *Machine) followMoves() {
 	// anew is true at the start, and after a recovery. A recovery may give slots back to earlier owners, and
 	// any partition may then hold data that this member no longer owns.
 	anew := v.agreed == nil || !v.agreed.SharesLog(agreed)
-	// A bucket type that a recovery dropped may be created again. Only then is it known which slots hold its keys.
+	// A bucket type that a recovery dropped may be created again. Only then does the member know which slots hold the
+	// type's keys, so it searches all partitions again.
 	typeMayBeBack := !anew && agreed.Recovery != nil && len(agreed.BucketTypes) > len(v.agreed.BucketTypes)
 	m.former.followMoves(m, anew || typeMayBeBack || missesMoves(v.agreed, agreed))
 	v.agreed = agreed
@@ -63,8 +64,8 @@ func missesMoves(before, after *state.State) bool {
 	return known < after.LastMove
 }
 
-// workOnMoves begins the moves that this member has to carry out: those that take a slot from it, and
-// rebuilds that bring one to it.
+// workOnMoves begins the moves that this member has to carry out: moves of its slots to other members, and rebuilds in
+// which it is the new owner.
 func (m *Machine) workOnMoves() {
 	for _, move := range m.agreed().Active() {
 		if m.moves.working[move.Number] || m.moves.finished[move.Number] || m.now.Before(m.moves.retryAt[move.Number]) {
@@ -106,8 +107,8 @@ func (m *Machine) handOver(move replica.Move) {
 //
 // As long as data is missing, rebuild also asks the other owners for their status. An owner only answers a
 // message once it has the sender's ring. So an answer proves that this owner knows of the rebuild, and
-// refuses messages of older rings. Each such answer is reported to the vnode. It takes no writes until enough
-// owners have answered.
+// refuses messages of older rings. rebuild reports each such answer to the vnode. The vnode takes no writes until
+// enough owners have answered.
 func (m *Machine) rebuild(move replica.Move) {
 	askOwn(m, move.Partition, replica.Status{}, func(a replica.StatusAnswer, ok bool) {
 		if !ok || !a.Incomplete {

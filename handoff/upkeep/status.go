@@ -11,15 +11,15 @@ import (
 type Status struct {
 	// Hints is how many hints the member keeps for owners, and HintBytes is their size.
 	Hints, HintBytes int64
-	// OldestCompare is the longest time that any two owners have gone without a successful comparison.
+	// OldestCompare is the longest time that any pair in this member's schedule has gone without a successful
+	// comparison.
 	OldestCompare time.Duration
 	// Tombstones is how many tombstones are still needed, because some owner may not have seen the deletion.
 	// Stuck is how many of them name a write that no owner has seen, and may stay for ever (see
 	// replica.ReapAnswer).
 	Tombstones, Stuck int
-	// Mending has the partitions whose vnodes lack data, and can get it from other owners. Lost has those
-	// whose vnodes lack data that the other owners can't provide, because too few of them are complete (see
-	// replica.LossStuck).
+	// Mending has the partitions whose vnodes lack data, and can get it from other owners. Lost has the partitions
+	// whose vnodes can't get their missing data, because too few other owners are complete (see replica.LossStuck).
 	Mending, Lost []ring.PartitionID
 	// Corrupt is how many corrupt records are still to be restored. Former is how many partitions may have
 	// data that the member no longer owns.

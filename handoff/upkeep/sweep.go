@@ -27,7 +27,7 @@ const (
 	// of clients.
 	deletesAtOnce = 16
 	// sweptExpiry is the expiry of these deletions. It has passed long ago by any clock, so a read never
-	// shows the deletion. Otherwise, a deletion that happens at the same moment as a put would be shown as a
+	// shows the deletion. Without this expiry, a deletion that is concurrent with a put would be shown as a
 	// sibling of the new value.
 	sweptExpiry = 1
 )
@@ -69,8 +69,8 @@ func (m *Machine) startSweep() {
 	}, func() { s.running = false })
 }
 
-// sweeps reports whether this member deletes the expired values of p. The first owner that can be reached
-// does. If two members disagree about which one that is, both delete, which does no harm.
+// sweeps reports whether this member deletes the expired values of p. That is the job of the first owner that can be
+// reached. If two members each believe that they are that owner, both delete, which does no harm.
 func (m *Machine) sweeps(p ring.PartitionID) bool {
 	for _, id := range m.ring().Owners(p) {
 		if m.reaches(id) {
@@ -95,7 +95,7 @@ func (m *Machine) sweepPage(s *sweep, then func()) {
 		then()
 		return
 	}
-	// Keys that could not be deleted are listed again, before those that come after them.
+	// The answer begins with the keys that could not be deleted, so the limit leaves room for them.
 	question := replica.Expired{By: s.by, Limit: s.failed + m.config.Pages.Sweep}
 	askOwn(m, s.partition, question, func(a replica.ExpiredAnswer, _ bool) {
 		var writes []replica.Write
