@@ -27,7 +27,7 @@ func fromWall(wall time.Time) HLC {
 // milliseconds grow.
 func (h HLC) Next(wall time.Time) HLC { return max(h+1, fromWall(wall)) }
 
-// Observe returns the later of h and remote, so that its Next is after both. If remote is more than maxSkew
+// Observe returns the later of h and remote, so that Next of the result is after both. If remote is more than maxSkew
 // ahead of the time of day, Observe returns h and an error.
 func (h HLC) Observe(remote HLC, wall time.Time, maxSkew time.Duration) (HLC, error) {
 	if remote > fromWall(wall.Add(maxSkew))|(1<<logicalBits-1) {

@@ -14,8 +14,8 @@ var ErrForeignContext = errors.New("the context was not given out for this key b
 
 // ContextKey authenticates the contexts of one cluster. The zero value is no key.
 type ContextKey struct {
-	// inner and outer are the two blocks that HMAC derives from a key (RFC 2104, section 2). The code of a text is
-	// SHA-256(outer + SHA-256(inner + text)).
+	// inner and outer are the two blocks that HMAC derives from a key (RFC 2104, section 2). The authentication code
+	// of a text is SHA-256(outer + SHA-256(inner + text)).
 	inner, outer [sha256.BlockSize]byte
 }
 
@@ -38,9 +38,9 @@ func NewContextKey(clusterSecret []byte) ContextKey {
 type Context struct {
 	// Seen covers everything that the client's reads had merged. It says nothing of what a vnode has seen.
 	Seen Vector
-	// Own has writes of the client that Seen can't cover. They were made beside siblings that the client has
-	// not seen, which may have smaller counters of the same actor. So each entry of Own stands for its one dot
-	// only, and not for those before it.
+	// Own has writes of the client that Seen can't cover. When these writes were made, the key had siblings that the
+	// client has not seen. Such a sibling may have the same actor and a smaller counter. So each entry of Own stands
+	// for one dot only, and not for the actor's earlier dots.
 	Own Vector
 }
 
@@ -58,12 +58,12 @@ func (c Context) Covers(d Dot) bool { return c.Seen.Covers(d) || c.Own.Get(d.Act
 // Dots returns a vector that covers everything that c covers, and perhaps more.
 func (c Context) Dots() Vector { return c.Seen.Join(c.Own) }
 
-// Wrote returns the context that a client gets for a write. The client knew c, and its write, with the given
-// dot and request, led to the object o.
+// Wrote returns the context that a client gets for a write. The client sent the write with the context c. The write
+// has the given dot and request id, and resulted in the object o.
 //
-// If o has no other value that the client has not seen, the result covers all of o. Otherwise it covers c and
-// the write itself, with its twins: the siblings that other attempts of the request left. A sibling with the
-// same content as the write counts as known to the client.
+// If the client has seen all other values of o, the result covers all of o. Otherwise it covers c, the write itself,
+// and the siblings that other attempts of the same request left. A sibling with the same content as the write counts
+// as known to the client.
 func (c Context) Wrote(o Object, dot Dot, request RequestID) Context {
 	written := slices.IndexFunc(o.Siblings, func(s Sibling) bool { return s.Dot == dot })
 	mine := func(s Sibling) bool {
@@ -110,7 +110,7 @@ const (
 // Seal encodes c for a client to carry. The encoding has the version, the vectors, and the first 16 bytes of an
 // HMAC-SHA-256 over the vectors and the key that c belongs to.
 //
-// The code binds a context to its key because a vnode counts its writes over all keys. With another key, the
+// The HMAC binds a context to its key, because an actor uses one counter for all keys. With another key, the
 // context would cover writes that the client has never seen.
 func Seal(k ContextKey, bucketType, bucket, key string, c Context) []byte {
 	out := make([]byte, 0, sealedAtMost+18*(len(c.Seen)+len(c.Own))+sha256.Size)
@@ -160,8 +160,8 @@ func Open(k ContextKey, bucketType, bucket, key string, sealed []byte) (Context,
 	return c, nil
 }
 
-// appendMAC appends the authentication code of a key's parts, each after its length, and of body. It computes
-// the same as crypto/hmac, which needs eight allocations for such a short text.
+// appendMAC appends the authentication code over bucketType, bucket, key and body. Each of the first three is
+// preceded by its length. It computes the same as crypto/hmac, which needs eight allocations for such a short text.
 func (k *ContextKey) appendMAC(dst []byte, bucketType, bucket, key string, body []byte) []byte {
 	var space [512]byte
 	text := append(space[:0], k.inner[:]...)

@@ -50,7 +50,7 @@ func AppendVector(dst []byte, v Vector) []byte {
 	return dst
 }
 
-// DecodeVector decodes src, all of which AppendVector must have written. The error is ErrMalformed.
+// DecodeVector decodes src, which must be exactly the output of AppendVector. The error is ErrMalformed.
 func DecodeVector(src []byte) (Vector, error) {
 	d := decoder{src: src}
 	v := d.vector()
@@ -147,7 +147,7 @@ func appendText(dst []byte, s string) []byte {
 	return append(dst, s...)
 }
 
-// DecodeObject decodes src, all of which AppendObject must have written, and checks the object. Values share
+// DecodeObject decodes src and checks the object. Src must be exactly the output of AppendObject. Values share
 // memory with src, which must not change while the object is in use. Whatever counts src contains, DecodeObject
 // allocates at most a small multiple of its size. The error is ErrChecksum, ErrVersion or ErrMalformed. Every
 // version ends in the same checksum.
@@ -227,8 +227,8 @@ func (d *decoder) number() uint64 {
 	return n
 }
 
-// count reads the number of elements that follow. Each has at least least bytes, so a larger number than fits
-// into src is a mistake.
+// count reads the number of elements that follow. The argument least is the minimum size of an element in bytes. If
+// that many elements can't fit into src, src is malformed.
 func (d *decoder) count(least int) int {
 	n := d.number()
 	if n > uint64(len(d.src)/least) {
@@ -278,7 +278,7 @@ func (d *decoder) sibling(s *Sibling) {
 	s.ContentType = d.text()
 	if n := d.count(metaBytesMin); n > 0 {
 		// An entry takes 32 bytes in memory and may have only 2 in src. So the slice grows with the entries
-		// that are read, whatever their number is said to be.
+		// that are actually read, and is not allocated for the number that src claims.
 		s.Meta = make([]Meta, 0, min(n, 16))
 		for range n {
 			m := Meta{d.text(), d.text()}

@@ -11,9 +11,9 @@ type FoldOptions struct {
 	// LastWriteWins shows only the sibling with the highest timestamp. If two have the same, the higher dot
 	// decides.
 	LastWriteWins bool
-	// Now leaves out siblings that have expired by then, in Unix milliseconds. 0 leaves out none. The member
-	// that answers a request reads its clock once. Replicas never compare by expiry, so clocks can't make them
-	// differ.
+	// Now is the current time in Unix milliseconds. Fold leaves out siblings that have expired by then, or none if
+	// Now is 0. The member that answers a request reads its clock once. Replicas never compare by expiry, so clocks
+	// can't make them differ.
 	Now int64
 }
 
@@ -25,8 +25,8 @@ type FoldOptions struct {
 //
 // The context stays, so that a write with it replaces all siblings of o. The result may share o's parts.
 //
-// With LastWriteWins, the newest sibling is chosen before expired ones are left out. It was meant to replace
-// the others, so none of them may come back when it expires.
+// With LastWriteWins, the newest sibling is chosen before expired ones are left out. The newest sibling was meant to
+// replace the others, so none of them may come back when it expires.
 //
 // Merge must not do any of this. If replicas dropped siblings that no write has replaced, the result would
 // depend on the order in which they merge: they could have equal vectors and different siblings for ever
@@ -88,8 +88,8 @@ func (s *Sibling) outlasts(other *Sibling) bool {
 }
 
 // newest returns the sibling with the highest timestamp. If two have the same, the higher dot decides. A
-// tombstone with an expiry is chosen only if there is nothing else: it was written by the expiry sweep, and
-// what it deleted had expired.
+// tombstone with an expiry is chosen only if there is nothing else: the expiry sweep wrote that tombstone, so it only
+// deleted values that had expired.
 func newest(siblings []Sibling) []Sibling {
 	rank := func(s Sibling) int {
 		if s.Tombstone && s.Expiry != 0 {

@@ -2,18 +2,19 @@ package causal
 
 import "slices"
 
-// Outcome tells which side of a merge had more. Dots and contexts decide that, and not where values are kept.
+// Outcome tells which side of a merge had more. That depends on dots and contexts, and not on whether values are kept
+// apart (Sibling.Apart).
 type Outcome uint8
 
 // The outcomes of a merge of a with b.
 const (
-	// Unchanged means that a has everything that b has. The result is a, with values of b in place of those that a
-	// keeps apart.
+	// Unchanged means that a has everything that b has. The result is a, except that values which a keeps apart are
+	// filled in from b.
 	Unchanged Outcome = iota
 	// Replaced means that b has everything that a has, and more. The result is b itself.
 	Replaced
-	// Merged means that each side has something that the other lacks. Or b has more, but keeps apart a value that a
-	// has here, so that the result is not simply b.
+	// Merged means that each side has something that the other lacks. The outcome is also Merged if b has more, but
+	// keeps apart a value that a includes: the result is then not simply b.
 	Merged
 )
 
@@ -31,12 +32,12 @@ func Merge(a, b Object) Object {
 // MergeOutcome does what Merge does and also returns the outcome. The result may share memory with a and b. If
 // only one side keeps a value apart, the value of the other side is taken.
 func MergeOutcome(a, b Object) (Object, Outcome) {
-	var lostA, lostB int     // siblings that were replaced, as the other side knows
+	var lostA, lostB int     // siblings that the other side knows to be replaced
 	var onlyA, onlyB int     // survivors that only one side has
 	var both int             // survivors that both sides have
-	var valuesA, valuesB int // survivors of both whose value only this side has
+	var valuesA, valuesB int // survivors on both sides whose value only a, or only b, has
 	spent := joinSpent(a.Spent, b.Spent)
-	// The replica that replaced a sibling may never have had it, and so may not know its request.
+	// The replica that replaced a sibling may never have stored it, so its Spent may lack the sibling's request id.
 	replaced := func(s *Sibling) {
 		if s.Once {
 			spent = spend(slices.Clone(spent), s)

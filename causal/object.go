@@ -9,8 +9,8 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// Write returns o after a client that knew ctx has written s. Siblings that ctx covers are replaced, and others
-// stay beside s. The dot of s must be new.
+// Write returns o with the new sibling s, which a client wrote with the context ctx. Siblings that ctx covers are
+// replaced, and others stay beside s. The dot of s must be new.
 func Write(o Object, ctx Context, s Sibling) Object {
 	stay := 0
 	for i := range o.Siblings {
@@ -70,8 +70,8 @@ func (o Object) Live() bool {
 // never written is neither live nor a tombstone.
 func (o Object) IsTombstone() bool { return len(o.Siblings) > 0 && !o.Live() }
 
-// HasRequest returns the smallest dot of the siblings, tombstones included, that the request wrote. It does not
-// find a request whose siblings were replaced, nor the zero request.
+// HasRequest reports whether o has siblings that the request wrote, tombstones included, and returns the smallest of
+// their dots. It does not find a request whose siblings were replaced, nor the zero request.
 func (o Object) HasRequest(request RequestID) (Dot, bool) {
 	if request == (RequestID{}) {
 		return Dot{}, false

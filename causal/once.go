@@ -57,7 +57,7 @@ func (o Object) Remembers(after time.Time) bool {
 		slices.ContainsFunc(o.Siblings, func(s Sibling) bool { return s.Once && s.Request.Time().After(after) })
 }
 
-// ForgetSpent returns o without the spent ids that were drawn up to the given time. The caller knows that every
+// ForgetSpent returns o without the spent ids that were drawn up to the given time. The caller must know that every
 // attempt of these requests is merged in o.
 func (o Object) ForgetSpent(upTo time.Time) Object {
 	old := func(r RequestID) bool { return !r.Time().After(upTo) }
@@ -68,9 +68,9 @@ func (o Object) ForgetSpent(upTo time.Time) Object {
 }
 
 // WithoutOlder returns o without the siblings that an exactly-once write replaces although its client has not
-// read them. It drops all siblings that were written before the write's request was drawn. Of the later siblings, it
-// keeps only two of each kind, with the other attempts of their requests: the newest, and the one whose request began
-// last.
+// read them. It drops all siblings that were written before the write's request was drawn. The function kind sorts
+// the later siblings into groups. Of each kind, WithoutOlder keeps only two siblings: the newest, and the one whose
+// request began last. It also keeps the other attempts of their requests.
 //
 // Some later siblings must survive, because the write may turn out to be void: if another attempt of its request was
 // replaced elsewhere, merging drops the write. Two are enough. Let L be the sibling whose request began last. If L is
@@ -110,7 +110,8 @@ func (s *Sibling) isOf(other *Sibling) bool {
 	return other != nil && (s == other || s.Once && s.Request == other.Request)
 }
 
-// begun returns when the write began: when its request was drawn, or else its timestamp.
+// begun returns when the write began. For an exactly-once write, that is when its request id was drawn. For any other
+// write, it is the sibling's timestamp.
 func (s *Sibling) begun() time.Time {
 	if s.Once {
 		return s.Request.Time()

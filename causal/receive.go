@@ -6,11 +6,11 @@ import "slices"
 //
 // The vnode has merged every write that seen covers. So if seen covers an incoming sibling that the vnode lacks,
 // the sibling was overwritten or deleted, and Receive drops it. This works even if the vnode no longer has a
-// record of the key. It is the node clock of DottedDB (Goncalves et al., "DottedDB: Anti-Entropy without Merkle
-// Trees, Deletes without Tombstones", SRDS 2017). Seen does not become part of the result.
+// record of the key. The vector seen is the node clock of DottedDB (Goncalves et al., "DottedDB: Anti-Entropy without
+// Merkle Trees, Deletes without Tombstones", SRDS 2017). Seen does not become part of the result.
 //
-// The outcome is as in MergeOutcome. But it is never Replaced if Receive dropped incoming siblings, because the
-// result then differs from the incoming object. Merged is returned in place of Replaced.
+// The outcome is as in MergeOutcome, with one exception. If Receive dropped incoming siblings, it returns Merged in
+// place of Replaced, because the result then differs from the incoming object.
 //
 // If the result has no siblings and seen covers its context, the vnode needs no record of it.
 //
@@ -49,14 +49,14 @@ func ReceiveWhole(have Object, seen Vector, incoming Object) (Object, Outcome) {
 	return out, outcome
 }
 
-// isGone reports whether the write d was overwritten or deleted. It was if the vnode has merged it (seen covers d),
-// but no longer stores it (d is no sibling of have).
+// isGone reports whether the write d was overwritten or deleted. That is the case if the vnode has merged the write
+// (seen covers d), but no longer stores it (d is no sibling of have).
 func isGone(have Object, seen Vector, d Dot) bool { return seen.Covers(d) && !have.HasDot(d) }
 
-// Vouch returns o with a context that makes the receiver drop its outdated siblings. O and seen are the sender's, and
-// other is the receiver's object. A sibling of other is outdated if seen covers it and o lacks it: the sender vouches
-// that it was overwritten or deleted. If neither side has a value, o stays as it is, since both sides will remove
-// their tombstones.
+// Vouch prepares o for sending to another vnode. It returns o with a context that makes the receiver drop its
+// outdated siblings. The object o and the vector seen are the sender's, and other is the receiver's object. A sibling
+// of other is outdated if seen covers it and o lacks it: the sender vouches that it was overwritten or deleted. If
+// neither side has a value, o stays as it is, since both sides will remove their tombstones.
 func (o Object) Vouch(seen Vector, other Object) Object {
 	if !o.Live() && !other.Live() {
 		return o

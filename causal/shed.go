@@ -9,7 +9,8 @@ import (
 type Past struct {
 	// Siblings are the dots of the siblings that the key had.
 	Siblings []Dot
-	// Merged covers all writes that the vnode had merged. Those that are not in Siblings had been replaced.
+	// Merged covers all writes that the vnode had merged. A write of the key that Merged covers, and that is not in
+	// Siblings, had been replaced.
 	Merged Vector
 }
 
@@ -27,17 +28,16 @@ func (p Past) IsCovered(seen Vector) bool {
 	return !slices.ContainsFunc(p.Siblings, func(d Dot) bool { return !seen.Covers(d) })
 }
 
-// Shed returns after without the entries of its context that no owner needs any more. If they stayed, the
+// Shed returns the object after, minus the context entries that no owner needs any more. If these entries stayed, the
 // context of a key would have an entry for each actor that ever wrote the key.
 //
 // Before is the object that the coordinator had when it took the write, and after is the result of the write.
 // Past is what the coordinator had at an earlier time. Known covers the writes that every owner has merged.
 //
-// An entry of a context tells an owner that a write was replaced. An owner that has merged a write also knows
-// of every write that it replaced, and of those that these had replaced. So once all owners have merged the
-// siblings of past, they know all writes that had been replaced by then, and need no entries for them. If a
-// late copy of such a write arrives, the owner drops it, because its vnode has seen the write and does not
-// store it (see Receive).
+// An entry of a context tells an owner that a write was replaced. An owner that has merged a write also knows every
+// write that this write replaced, directly or indirectly. So once all owners have merged the siblings of past, they
+// know all writes that had been replaced by then, and need no entries for them. If a late copy of such a write
+// arrives, the owner drops it, because its vnode has seen the write and does not store it (see Receive).
 func Shed(past Past, before, after Object, known Vector) Object {
 	if !past.IsCovered(known) {
 		return after
@@ -45,7 +45,7 @@ func Shed(past Past, before, after Object, known Vector) Object {
 	isOf := func(a Actor) func(Sibling) bool { return func(s Sibling) bool { return s.Dot.Actor == a } }
 	context := make(Vector, 0, len(after.Context))
 	for _, e := range after.Context {
-		// Other owners may still store the siblings that were live then, and those that this write replaces.
+		// Other owners may still store the siblings of past, and the siblings that this write replaces.
 		if !known.Covers(Dot(e)) || !past.Merged.Covers(Dot(e)) ||
 			slices.ContainsFunc(past.Siblings, func(d Dot) bool { return d.Actor == e.Actor }) ||
 			slices.ContainsFunc(before.Siblings, isOf(e.Actor)) || slices.ContainsFunc(after.Siblings, isOf(e.Actor)) {
@@ -56,13 +56,13 @@ func Shed(past Past, before, after Object, known Vector) Object {
 	return after
 }
 
-// chooseContext gives a merged object the context of have, or that of incoming, if it is enough. This way all
-// owners come to the same context. Outcome is the outcome of the merge; chooseContext returns the one that fits
-// the context it chose.
+// chooseContext gives a merged object the context of one side, have or incoming, if that context is enough (see
+// below). This way all owners arrive at the same context. It takes the outcome of the merge, and returns that outcome
+// adjusted to the chosen context.
 //
 // The context of one side is enough if that side has all siblings of the merged object, and seen covers the
 // entries that its context lacks: Shed removed them. If both contexts are enough, the result has the one that
-// compareContexts puts first. The choice does not depend on spent requests, which comparisons leave out.
+// compareContexts puts first. The choice does not depend on Object.Spent, which comparisons between owners ignore.
 func chooseContext(have, incoming, merged Object, seen Vector, outcome Outcome) (Object, Outcome) {
 	if have.Context.Equal(incoming.Context) {
 		return merged, outcome

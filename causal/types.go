@@ -1,10 +1,11 @@
 package causal
 
 // Actor is the name under which a vnode issues dots. It is a random number. A vnode draws a new one whenever it can't
-// prove that it knows the highest counter that it has used. Zero is no actor.
+// prove that it knows the highest counter that it has used. The zero value names no actor.
 type Actor uint64
 
-// Dot names one write: the one to which Actor gave the number Counter. An actor counts from 1, over all keys.
+// Dot names one write by its actor and the number that the actor gave it. An actor numbers its writes from 1, with
+// one counter for all keys.
 type Dot struct {
 	Actor   Actor
 	Counter uint64
@@ -23,8 +24,8 @@ type Entry struct {
 type Vector []Entry
 
 // RequestID names one client request. All retries of the request have the same id. Zero is no id. The id of an
-// exactly-once request begins with the time at which it was drawn, in Unix milliseconds and 6 bytes, like a
-// UUID of version 7.
+// exactly-once request begins with the time at which the id was drawn, like a UUID of version 7: the first 6 bytes
+// are Unix milliseconds.
 type RequestID [16]byte
 
 // Meta is one entry of the user metadata of a sibling.
@@ -55,11 +56,12 @@ type Object struct {
 	Context  Vector
 	Siblings []Sibling
 	// Spent has the ids of exactly-once requests whose siblings were replaced. Another attempt of such a
-	// request may have left a sibling on the other side of a cut network: that sibling is dropped, too. An id
-	// is removed once every attempt is merged here and no further one can be applied.
+	// request may have left a sibling on the other side of a cut network: that sibling is dropped, too. An id is
+	// removed once this object has merged every attempt of the request, and no further attempt can be applied.
 	//
 	// Invariant: ids are sorted, none comes twice, and none is that of a sibling. If Context covers the write
-	// that replaced a request's sibling, the id is here, unless Context covers all attempts as well.
+	// that replaced a request's sibling, then Spent has the request's id. The id may be missing only if Context also
+	// covers all attempts of the request.
 	Spent []RequestID
 }
 

@@ -124,7 +124,7 @@ func (v Vector) Meet(other Vector) Vector {
 	return out
 }
 
-// With returns the vector that covers what v covers, and d with all dots of its actor before it. The result may
+// With returns v extended to cover d, and thereby all earlier dots of d's actor. The result may
 // share memory with v.
 func (v Vector) With(d Dot) Vector {
 	if v.Covers(d) {

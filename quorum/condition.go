@@ -41,14 +41,14 @@ func (p *Put) stepPreRead(now time.Time, e replica.Event, fx *Effects) {
 	}
 	if w.Delete && !found.Object.Live() && found.Object.Context.Dominates(w.Context.Dots()) && p.preRead.repair.got >= p.view.Quorums.W {
 		// There is no value to delete, and W owners know that. These owners also know every write in the client's context.
-		// A write that they lacked could still arrive as a hint, and would need a tombstone.
+		// That matters: a write that they lacked could still arrive as a hint, and only a tombstone would stop it.
 		p.finish(fx, Result{Context: found.Context})
 		fx.Finished = true
 		return
 	}
 	if len(w.Context.Own) > 0 {
 		// The vnode can only replace one of the client's own writes if it has that write. Own dots are not added to
-		// the context of the stored object, because that version vector would then cover the earlier dots, too.
+		// the context of the stored object, because that version vector would then cover the actor's earlier dots, too.
 		p.coordinate.Known = causal.AppendObject(nil, found.Object)
 	}
 	p.begin(now, fx)

@@ -6,7 +6,7 @@ import (
 )
 
 // CounterRead decides which reads it takes to learn the value of a counter, and adds up what they find. The caller
-// begins with ReadFirstPage, and does what each call returns until that is CounterComplete.
+// begins with ReadFirstPage, and then carries out the step that each call returns, until the step is CounterComplete.
 //
 // A counter has a record for each recent exactly-once increment, and owners fold old records into a sum at any
 // time. If the records take several pages, some may be folded before their page is read. So the folded sum is read
@@ -16,13 +16,14 @@ type CounterRead struct {
 	Records crdt.Records
 	// Plain is the part that holds all other increments, or nil if there are none.
 	Plain *Part
-	pages int // since the read began last
+	pages int // pages read since the last ReadFirstPage
 }
 
 // CounterStep is what the caller of a CounterRead does next.
 type CounterStep uint8
 
-// The steps. The caller passes a page to AddPage, and the part crdt.Folded to AddFolded.
+// The steps. After ReadFirstPage or ReadNextPage, the caller passes the page to AddPage. After ReadFolded, it passes
+// the part crdt.Folded to AddFolded.
 const (
 	ReadFirstPage CounterStep = iota
 	ReadNextPage

@@ -2,7 +2,7 @@
 // answers are enough, what the merged answer is, and which owners are repaired.
 //
 // Every request is a step machine ([Op]). Step(now, event) returns what to send, when to call again, and the
-// answer to the client. The machine has no clock and sends nothing itself. It knows the cluster only from the
-// [View] that it was given, which [NewView] makes of the agreed state. internal/member drives the machines with
+// answer to the client. The machine has no clock and sends nothing itself. It knows the cluster only from the [View]
+// that it was given. [NewView] builds that view from the agreed state. internal/member drives the machines with
 // goroutines and the peer transport; internal/sim drives them in one thread.
 package quorum

@@ -29,7 +29,7 @@ type asked struct {
 	state    askState
 	seq      uint32
 	since    time.Time // when asked
-	// replaced says that another member was asked in its place. This one may still answer.
+	// replaced says that another member was asked in this member's place. This member may still answer.
 	replaced bool
 	// empty says that a fallback answered that it has nothing.
 	empty bool
@@ -107,8 +107,8 @@ func (f *fanout) count(s askState) int {
 	return n
 }
 
-// counting counts the members for which include returns true: the owners among them, and all of them. A fallback
-// that has nothing for the key counts only if at least one owner is counted.
+// counting counts the members for which include returns true. It returns the number of owners among them, and the
+// total. A fallback that has nothing for the key counts only if at least one owner is counted.
 func (f *fanout) counting(include func(a *asked) bool) (owners, all int) {
 	empty := 0
 	for i := range f.order {
@@ -170,7 +170,7 @@ func (f *fanout) bySeq(seq uint32) int {
 	return slices.IndexFunc(f.order, func(a asked) bool { return a.seq == seq && a.state == outstanding })
 }
 
-// expire marks the members as replaced that have not answered for readAfter, as long as others are left to ask.
+// expire marks a member as replaced if it has not answered within readAfter and another member is left to ask.
 // It returns when it has to be called again, or zero if it need not be.
 func (f *fanout) expire(now time.Time) time.Time {
 	var again time.Time

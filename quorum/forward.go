@@ -34,8 +34,9 @@ type Forward struct {
 	own ownPut
 }
 
-// ownPut is the Put that this member coordinates when its own turn comes. It does so as a fallback, or as an owner
-// that could not hand the write over (see forwardToFirstOwner). ownSeqs is added to the numbers of its Sends.
+// ownPut is the Put that this member coordinates when it is itself the next member to ask. The member then acts as a
+// fallback, or as an owner that could not hand the write over (see forwardToFirstOwner). ownSeqs is added to the
+// numbers of its Sends.
 type ownPut struct {
 	put      *Put // nil until it is this member's turn
 	tick     time.Time
@@ -92,7 +93,7 @@ func (f *Forward) Step(now time.Time, e replica.Event) Effects {
 		}
 		if f.overloaded != nil && i >= f.owners {
 			// Fallbacks stand in for owners that are away. If a fallback took this write, overloaded owners
-			// would get it all the same, as an object and as a hint.
+			// would still get the write, and twice: directly and as a hint.
 			if f.fan.count(outstanding) == 0 {
 				err := f.overloaded
 				if f.maybe {
@@ -187,14 +188,14 @@ func (f *Forward) answer(e replica.Answer, fx *Effects) {
 	}
 }
 
-// failed notes that member i refused the write. If the other members would refuse it too, it ends the op.
+// failed notes that member i refused the write. If the other members would refuse the write too, failed ends the op.
 func (f *Forward) failed(i int, err *replica.Error, fx *Effects) {
 	f.fan.order[i].state = failed
 	f.fan.lastErr = err
 	if err.Kind == replica.KindOverloaded && i < f.owners {
 		f.overloaded = err
 	}
-	// A member that was passed over for being slow, and has not answered, may still apply the write.
+	// A slow member that was asked earlier, and has not answered yet, may still apply the write.
 	maybe := f.maybe || f.fan.count(outstanding) > 0
 	f.maybe = f.maybe || err.MaybeApplied
 	if !final(err) {
@@ -209,8 +210,9 @@ func (f *Forward) failed(i int, err *replica.Error, fx *Effects) {
 	f.finish(fx, Result{Err: err})
 }
 
-// final reports whether another owner would answer with the same error. KindUnavailable is final if the owner
-// tried to reach others. Otherwise the owner itself was starting or stopping.
+// final reports whether another owner would answer with the same error. KindUnavailable is final if the owner could
+// not reach enough other members (Needed is set). Without Needed, the owner itself was starting or stopping, and
+// another owner may succeed.
 func final(err *replica.Error) bool {
 	switch err.Kind {
 	case replica.KindInvalid, replica.KindNotFound, replica.KindPrecondition, replica.KindAborted, replica.KindUnknown:

@@ -10,14 +10,14 @@ import (
 )
 
 // Get reads an object. It asks the nearest owner for the whole object, and R-1 others for its context and
-// digest. If the object covers what the others have, it is the answer. Otherwise the others are read in full,
+// digest. If that object covers what the other owners have, it is the answer. Otherwise the others are read in full,
 // too, and everything is merged. Owners that lack something are then repaired.
 //
 // Each answer counts as if its context included what the vnode has seen. So if a vnode has seen a sibling and
 // no longer has it, the sibling was overwritten or deleted, even if another owner still has it. The context
 // that the client gets does not include what vnodes have seen.
 //
-// If any single answer is enough, and repair is not blocking, this member's own copy is asked first.
+// With n=all, a member that holds a copy asks itself first, if any single answer is enough and repair is not blocking.
 type Get struct {
 	view View
 	key  replica.Key
@@ -28,7 +28,7 @@ type Get struct {
 	// hedgeAt is when one more owner may be asked. Zero is never.
 	hedgeAt time.Time
 
-	merged   causal.Object // its context is without what vnodes have seen
+	merged   causal.Object // its context does not include the vnodes' seen
 	complete bool          // merged covers R answers
 	repair   repair
 	done     bool
@@ -37,7 +37,7 @@ type Get struct {
 // reply is what one owner answered.
 type reply struct {
 	full    bool // the whole object was asked for
-	whole   bool // object is set, or the member has none
+	whole   bool // object is set, or the member does not have the key
 	context causal.Vector
 	digest  uint64
 	object  causal.Object
@@ -223,8 +223,8 @@ func (g *Get) lost(seq uint32, err *replica.Error) {
 	}
 }
 
-// tryComplete merges the answers once there are enough. It first reads owners in full if they know something
-// that the merged object does not cover, or may have seen the deletion of something in it.
+// tryComplete merges the answers once there are enough. Before that, it reads an owner in full if the owner knows a
+// write that the merged object does not cover, or may have seen the deletion of a merged sibling.
 func (g *Get) tryComplete(now time.Time, fx *Effects) {
 	if g.done || !g.fan.enough() {
 		return
@@ -244,9 +244,9 @@ func (g *Get) tryComplete(now time.Time, fx *Effects) {
 	g.startRepairs(fx)
 }
 
-// merge merges the answers whose objects are known, each together with its vnode's seen. An object is known if the
-// answer has it, or has the same context and digest as an answer that does. The context of the result is without
-// what vnodes have seen. Tombstones stay in the result, even if some owners no longer need them.
+// merge merges the answers whose objects are known, each together with its vnode's seen. An answer's object is known
+// if the answer includes it, or if another answer with the same context and digest includes it. The context of the
+// result does not include the vnodes' seen. Tombstones stay in the result, even if some owners no longer need them.
 func (g *Get) merge() causal.Object {
 	var space [3]known
 	all := space[:0]
@@ -278,9 +278,10 @@ func (g *Get) like(r *reply) *reply {
 	return nil
 }
 
-// suffices reports whether answer i need not be read in full. That is so if it has the whole object, or equals
-// an answer that has. It is also so if the merged object covers it, and its vnode has not seen any of the
-// merged siblings. The exception is an object that may have a void sibling, which an older object can reveal.
+// suffices reports whether answer i is enough, so that its owner need not be read in full. An answer suffices if it
+// has the whole object, or equals an answer that has. It also suffices if the merged object covers it, and its vnode
+// has not seen any of the merged siblings. This second rule does not apply if the merged object may have a void
+// sibling, because an older object can reveal that sibling (see causal.Object.MayHaveVoid).
 func (g *Get) suffices(i int, merged causal.Object) bool {
 	r := &g.replies[i]
 	if r.whole || g.like(r) != nil {

@@ -14,13 +14,13 @@ import (
 // time. So each owner has an allowance: 1/(2n) of the limits, and at least one value. Only the first owner that is
 // up, in the order of slots, may let a key's siblings grow beyond the allowance. The others hand such writes to it.
 //
-// The first owner leaves room for what the others may be adding. At first it asks nobody, and leaves a whole
-// allowance for each of them. Once this leaves too little, it asks the others what they hold, and leaves only the
-// rest of each allowance. So a write costs more than usual only if it leaves siblings on a key that is large
-// already. A write that is refused has no effect.
+// The first owner leaves room for what the others may be adding. At first it asks nobody, and reserves a whole
+// allowance for each other owner. If a write then does not fit, it asks the others what they hold, and reserves only
+// the unused part of each allowance. So a write costs more than usual only if it leaves siblings on a key that is
+// large already. A write that is refused has no effect.
 //
-// If a cut of the network separates the owners, each side has a first owner. A key may then reach the limits on
-// each side. When the sides meet, it has the siblings of both.
+// If a cut of the network separates the owners, each side has a first owner. A key may then reach the limits on each
+// side. When the sides are connected again, the key has the siblings of both.
 
 const (
 	// countSeqs is where the sequence numbers of questions to the other owners begin. It keeps them apart from
@@ -87,7 +87,7 @@ func (p *Put) askAbove() replica.Size {
 	return p.without(replica.Size{Siblings: others * allowance.Siblings, Bytes: others * allowance.Bytes})
 }
 
-// without returns the limits less the given room, which is left for other owners.
+// without returns the key's limits minus room, the size that is reserved for other owners.
 func (p *Put) without(room replica.Size) replica.Size {
 	return p.limited(replica.Size{
 		Siblings: max(1, p.view.SiblingsMax-room.Siblings),
@@ -95,7 +95,7 @@ func (p *Put) without(room replica.Size) replica.Size {
 	})
 }
 
-// limited returns s, with zero for no bound where the view sets no limit.
+// limited returns s, but sets a field to zero (no bound) if the view has no limit for that field.
 func (p *Put) limited(s replica.Size) replica.Size {
 	if p.view.SiblingsMax == 0 {
 		s.Siblings = 0
@@ -106,8 +106,8 @@ func (p *Put) limited(s replica.Size) replica.Size {
 	return s
 }
 
-// growBeyondAllowance goes on with a write after the vnode refused to let the key grow by itself. The first owner
-// asks the other owners what they hold; any other owner hands the write over.
+// growBeyondAllowance goes on with a write after the vnode answered AskOthers, because the key would grow too large.
+// The first owner asks the other owners what they hold; any other owner hands the write over.
 func (p *Put) growBeyondAllowance(now time.Time, i int, fx *Effects) {
 	p.shares[i].ack = ackFailed
 	if !p.leads() {
@@ -140,8 +140,8 @@ func (p *Put) takeCount(seq uint32, m replica.Message) {
 	}
 }
 
-// countOthers asks the other owners what they hold. Once they have answered, it has the vnode judge the write
-// again. It returns the time at which it has to be called again.
+// countOthers asks the other owners what they hold. Once they have answered, countOthers sends the write to this
+// member's vnode again, together with the answers. It returns the time at which it has to be called again.
 func (p *Put) countOthers(now time.Time, fx *Effects) time.Time {
 	c := &p.census
 	switch {
@@ -184,9 +184,9 @@ func (p *Put) askOthers(now time.Time, fx *Effects) {
 	}
 }
 
-// counted returns what the other owners hold of each key of the write, and how large the keys may become if the
-// others go on filling their allowances. Owners that are down don't count: if they still take writes, they are on
-// the other side of a cut.
+// counted returns what the other owners hold of each key of the write, and the size up to which the keys may grow.
+// That size leaves room for the other owners to fill their allowances. Owners that are down don't count: if they
+// still take writes, they are on the other side of a cut.
 func (p *Put) counted() ([]causal.Object, replica.Size) {
 	elsewhere := make([]causal.Object, p.coordinate.Write.Parts())
 	allowance := p.allowance()
@@ -211,9 +211,9 @@ func (p *Put) counted() ([]causal.Object, replica.Size) {
 }
 
 // forwardToFirstOwner returns the op that hands a write to the first owner that is up. If that owner can't take
-// the write, the next one is asked. When this member's turn comes, it carries out the write itself. The op waits for
-// an owner that is only slow. Otherwise two owners could each act as the first one, and let a key grow beyond the
-// limits.
+// the write, the next one is asked. When this member's turn comes, it carries out the write itself. The op does not
+// skip an owner that is only slow. If it did, two owners could each act as the first one, and let a key grow beyond
+// the limits.
 func forwardToFirstOwner(v View, w replica.Write) *Forward {
 	w.HandedOver = true
 	f := &Forward{view: v, write: w, fan: fanout{need: 1, readAfter: math.MaxInt64}}

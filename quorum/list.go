@@ -5,8 +5,8 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// List is a merged page of names in byte order. It has the names of all keys, or buckets, with a value up to
-// Through. Done says that there are no more after it.
+// List is a merged page of names in byte order. It has the names, up to Through, of all keys or buckets that have a
+// value. Done says that there are no names after Through.
 type List struct {
 	Names   []string
 	Through string
@@ -68,8 +68,8 @@ func least(lists [][]replica.ListEntry) (string, bool) {
 	return name, ok
 }
 
-// take removes name from the lists and reports whether it has a value. An owner does not count if the context
-// of another owner covers more. Concurrent says that two contexts are not ordered.
+// take removes name from the lists and reports whether the name has a value. An owner's entry is ignored if the
+// context of another owner covers more. Concurrent says that neither of two contexts covers the other.
 func take(lists [][]replica.ListEntry, name string) (live, concurrent bool) {
 	var known causal.Vector
 	for i, l := range lists {

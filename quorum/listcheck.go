@@ -10,15 +10,15 @@ import (
 const (
 	// checkReadsMax is how many keys a listCheck reads at the same time.
 	checkReadsMax = 64
-	// checkBytesMax is how many bytes the values of a key may have to be read. A larger key stays in the list.
+	// checkBytesMax limits the size of the values that a listCheck reads of a key. A larger key stays in the list.
 	checkBytesMax = 64 << 10
 	// checkSeqs is how many sequence numbers each read has. The first checkSeqs numbers are those of the Page.
 	checkSeqs = 1 << 12
 )
 
-// listCheck reads the keys of which the owners listed concurrent versions, and removes those without a value from the
-// list. Contexts alone can't tell: a value may repeat an exactly-once write that was deleted, or lose to a later
-// deletion under last-write-wins.
+// listCheck reads the keys for which the owners listed concurrent versions. It removes a key from the list if the
+// read shows no value. Contexts alone can't tell whether such a key has a value: the value may be a second attempt of
+// an exactly-once write that was deleted, or it may lose to a later deletion under last-write-wins.
 type listCheck struct {
 	view    View
 	list    List

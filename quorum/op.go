@@ -15,14 +15,14 @@ type Op interface {
 
 // Result is what the client gets. If Err is set, the other fields don't count.
 type Result struct {
-	Object  causal.Object // of a read; of a write, what its replica.Return asks for
+	Object  causal.Object // the object that was read; for a write, what its replica.Return asks for
 	Context causal.Context
 	// Siblings is how many siblings a read of the key would show after a write. It is set only if the write
 	// returns no Object; 0 means unknown.
 	Siblings int
 	List     List
 	Parts    Parts
-	// Unread is how many bytes the values have if a read ended because of View.ReadBytesMax. Otherwise it is zero.
+	// Unread is set if a read ended because the key's values exceed View.ReadBytesMax. It is their size in bytes.
 	Unread int
 	Err    *replica.Error
 }
@@ -37,7 +37,7 @@ type Effects struct {
 	Result *Result
 	// Finished says that the op needs no more events.
 	Finished bool
-	// Hedged says that the op used the allowance of the Tick (replica.Tick.MayHedge).
+	// Hedged says that the op asked one more owner than it needs, as replica.Tick.MayHedge permitted.
 	Hedged bool
 	// Repairs is how many owners this step began to repair after a read.
 	Repairs int
@@ -57,8 +57,8 @@ func unknown(needed, got int, maybe bool) *replica.Error {
 	}
 }
 
-// unavailable returns the error for a request that too few owners can still answer. Last is the last failure of
-// an owner. If that owner was overloaded, the client is told when to try again.
+// unavailable returns the error for a request that failed because too few owners are left to answer it. Last is the
+// last failure of an owner. If that owner was overloaded, the client is told when to try again.
 func unavailable(needed, got int, maybe bool, last *replica.Error) *replica.Error {
 	e := &replica.Error{
 		Kind: replica.KindUnavailable, Message: "not enough owners",
@@ -74,8 +74,9 @@ func unavailable(needed, got int, maybe bool, last *replica.Error) *replica.Erro
 	return e
 }
 
-// seqOffset is added to the numbers of the Sends of an op that is a part of another op, which keeps them apart from
-// all others. The part ignores answers to other Sends, because the subtraction gives numbers that it never uses.
+// seqOffset keeps the sequence numbers of an inner op apart from those of the op that contains it. The offset is
+// added to the inner op's Sends, and subtracted from answers. The inner op ignores answers to other Sends, because
+// the subtraction turns their numbers into ones that it never uses.
 type seqOffset uint32
 
 func (o seqOffset) addTo(fx Effects) Effects {

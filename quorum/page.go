@@ -6,8 +6,8 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// Page reads a page of a sorted list from R owners of a partition and merges their answers. The list is one of
-// names (NewListPage) or of the parts of an object (NewPartsPage).
+// Page reads a page of a sorted list from R owners of a partition and merges their answers. The list holds either
+// names (NewListPage) or the parts of an object (NewPartsPage).
 type Page struct {
 	view View
 	ask  replica.Message

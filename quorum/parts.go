@@ -15,8 +15,8 @@ type Part struct {
 	Object causal.Object
 }
 
-// Parts is a merged page of parts, in the order of their names. It has all parts with a value up to Through.
-// Done says that there are no more after it.
+// Parts is a merged page of parts, in the order of their names. It has all parts up to Through that have a value.
+// Done says that there are no parts after Through.
 type Parts struct {
 	Parts   []Part
 	Through string
@@ -83,7 +83,7 @@ type known struct {
 }
 
 // mergeKnown merges what several vnodes know of a key. A sibling that one of them has seen, and no longer has, is
-// left out. The context of the result is without what the vnodes had seen.
+// left out. The context of the result does not include the vnodes' seen.
 func mergeKnown(all []known) causal.Object {
 	var plain, judged causal.Object
 	for _, k := range all {

@@ -21,7 +21,7 @@ import (
 // If an owner is down, refuses, or has not acknowledged after SloppyAfter, the next fallback that is up keeps
 // the object for it as a hint. Hints don't count for a strict write.
 //
-// A member that is not an owner coordinates as a fallback. It keeps the object as a hint for every owner, and
+// If the coordinator is not an owner, it acts as a fallback. It keeps the object as a hint for every owner, and
 // counts in place of one of them (see ownSlot).
 //
 // With n=all, members with copies are sent the object too, but the coordinator does not wait for them. If they
@@ -207,7 +207,7 @@ func (p *Put) replicate(now time.Time, prepared replica.Prepared, fx *Effects) {
 		case c.Up:
 			p.sendOwner(now, slot, fx)
 		case slot == mine && !owner:
-			// This member keeps a hint for it.
+			// This member keeps the hint for this owner.
 		case !p.sendFallback(now, slot, fx):
 			p.sendOwner(now, slot, fx)
 		}

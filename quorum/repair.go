@@ -8,8 +8,8 @@ import (
 )
 
 // startRepairs sends the merged object to the owners that answered with less. If repair is blocking, the
-// client's answer waits until W owners have the object durably. Owners that answered with all of it have it
-// durably, since a vnode answers only with what is synced.
+// client's answer waits until W owners have the object durably. An owner whose answer lacked nothing counts at once,
+// because a vnode answers only with data that is synced.
 func (g *Get) startRepairs(fx *Effects) {
 	g.repair.blocking = g.view.Quorums.RepairBlocking && len(g.merged.Context) > 0
 	g.repair.need = g.view.Quorums.W

@@ -70,7 +70,7 @@ func (p *Put) sendFallback(now time.Time, slot int, fx *Effects) bool {
 	return false
 }
 
-// fail notes that a member did not take its share, and sends the object to a fallback instead. If no fallback
+// fail notes that the delivery of share i failed, and sends the object to a fallback instead. If no fallback
 // is left, it tries the slot's owner, unless the owner was tried before.
 func (p *Put) fail(now time.Time, i int, err *replica.Error, fx *Effects) {
 	if i >= len(p.shares) || p.shares[i].ack != ackPending {
@@ -122,8 +122,8 @@ func (p *Put) late(now time.Time, fx *Effects) time.Time {
 	return again
 }
 
-// count returns how many slots have acknowledged the write, how many of them through their owners, and how many
-// durably. A strict write counts owners only.
+// count returns three numbers of slots: those for which any member has acknowledged the write, those whose owner has,
+// and those with a durable acknowledgement. A strict write counts owners only.
 func (p *Put) count() (acks, ownerAcks, durable int) {
 	return p.countIf(func(s share) ack { return s.ack })
 }

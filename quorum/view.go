@@ -26,8 +26,8 @@ type View struct {
 	Epoch ring.Epoch
 	// Owners are in the order of their slots. There are n of them, as the bucket type says.
 	Owners []Candidate
-	// Fallbacks are in the order of the preference list. If the request is not sloppy, they are only given
-	// hints.
+	// Fallbacks are in the order of the preference list. If the request is not sloppy, fallbacks are still given
+	// hints, but their answers don't count.
 	Fallbacks []Candidate
 	Quorums   replica.Quorums
 	// Copies are the members that hold a copy without being owners, with n=all.
@@ -44,7 +44,7 @@ type View struct {
 	// AnswerBytesMax is how many bytes of a key one answer may have. A read of a larger key is refused: see
 	// replica.Get.
 	AnswerBytesMax int
-	// ReadBytesMax is how many bytes the values of a key may have to be read; zero is no limit. The read of a larger
+	// ReadBytesMax limits the total size of the values that a read fetches; zero is no limit. The read of a larger
 	// key ends with Result.Unread.
 	ReadBytesMax int
 	// OmitValues says that owners may be sent objects without the values which they have already. It is set if
@@ -66,12 +66,12 @@ type ViewConfig struct {
 	Agreed    *state.State
 	Type      replica.BucketType
 	Partition ring.PartitionID
-	// Fallbacks is what the function Fallbacks returns for Partition and Type.N. It is a field because callers
-	// keep it: the function is too slow for each request.
+	// Fallbacks is what the function Fallbacks returns for Partition and Type.N. Callers cache the result and pass it
+	// in, because the function is too slow to call for each request.
 	Fallbacks []ring.MemberID
 	Peers     Peers
 	Now       time.Time
-	// Deadline is the client's, or zero. The View has an earlier one if the request's timeout ends before.
+	// Deadline is the client's deadline, or zero. If the request's timeout ends earlier, the View uses that time.
 	Deadline    time.Time
 	ClockBehind time.Duration // as in View
 }

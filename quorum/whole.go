@@ -9,8 +9,8 @@ import (
 )
 
 // After a write, the coordinator sends the object to the other owners without the large values of earlier writes,
-// which the vnode stores in separate records. It assumes that the owners have them. So a write to a key with many
-// siblings does not send all of them again.
+// which the vnode stores in separate records. The coordinator assumes that the owners have these values. So a write
+// to a key with many siblings does not send all values again.
 //
 // Some members need the object with all its values: an owner that missed an earlier write, and a fallback,
 // which keeps the object apart from its own data. For them, the coordinator reads the object from its own vnode
@@ -45,8 +45,8 @@ func (p *Put) sendWhole(now time.Time, slot int, to ring.MemberID, fallback bool
 }
 
 // takeWhole handles the answer of the coordinator's vnode. It rejects an object that lacks the write, because an
-// owner that stored this object would acknowledge a write that it does not have. The vnode has an object without
-// the write if its record was damaged, and was restored from owners that did not have the write yet.
+// owner that stored this object would acknowledge a write that it does not have. The write can be missing if the
+// vnode's record was damaged, and was then restored from owners that did not have the write yet.
 func (p *Put) takeWhole(now time.Time, m replica.Message, fx *Effects) {
 	if a, ok := m.(replica.ReadAnswer); ok && len(a.Object) > 0 && a.Context.Covers(p.prepared.Dot) {
 		p.whole.object, p.whole.seen = a.Object, a.Seen

@@ -15,8 +15,8 @@ import (
 //   - If no owner is up and the write is sloppy, the first fallback that is up coordinates it.
 //
 // Forwarded says that another member sent the write. If this member can't coordinate such a write, it returns the
-// error, and the sender asks the next member. The write travels further only if the key would grow beyond this
-// owner's allowance (see large.go).
+// error, and the sender asks the next member. A forwarded write is forwarded again only if the key would grow beyond
+// this owner's allowance (see large.go).
 //
 // A member that is not an owner coordinates a forwarded sloppy write as a fallback. It refuses a forwarded
 // strict write: such writes go only to owners, so the sender must have mistaken this member for one.
@@ -46,8 +46,8 @@ func (v *View) firstFallback() bool {
 	return i >= 0 && v.Fallbacks[i].ID == v.Self
 }
 
-// ownersWrite is a write that an owner coordinates. If the owner's vnode refuses it, because its disk fails or
-// its slot is on its way to another member, another owner coordinates it.
+// ownersWrite is a write that an owner coordinates. The owner's vnode may refuse the write, because its disk fails or
+// its slot is moving to another member. The owner then forwards the write to another owner.
 type ownersWrite struct {
 	put     Put
 	forward *Forward // nil until the vnode refuses

@@ -95,11 +95,11 @@ type BucketType struct {
 	LastWriteWins bool `json:"last_write_wins"`
 	// Data is the data type of the type's objects. It never changes.
 	Data DataType `json:"data,omitzero"`
-	// DefaultTTL is how long values live whose put names no expiry. 0 is for ever. It is stored only if it is
-	// set, so that an older release, which does not know it, can still read the other types.
+	// DefaultTTL is how long a value lives if its put names no expiry. 0 is for ever. The field is stored only if it
+	// is set. So an older release, which does not know the field, can still read the types that don't use it.
 	DefaultTTL time.Duration `json:"default_ttl,omitempty"`
-	// RequestRate is how many requests for the type's keys each member takes from clients per second. 0 is as
-	// many as it can. Like DefaultTTL, it is stored only if it is set.
+	// RequestRate is how many requests for the type's keys each member takes from clients per second. 0 is no limit.
+	// Like DefaultTTL, it is stored only if it is set.
 	RequestRate int `json:"request_rate,omitempty"`
 }
 

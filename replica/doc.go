@@ -7,9 +7,9 @@
 // # Messages
 //
 // Every message but Forward goes to one vnode, or comes from one as the answer to a request. Forward goes to the
-// coordinator of another member. Any request may be answered by Failure instead. The coordinator is the member that
-// carries out a client's request. "Its own" vnode is the vnode of the same partition at the sending member: such
-// messages never leave the member.
+// coordinator of another member. Any request may be answered by Failure instead of the answer in the table. The
+// coordinator is the member that carries out a client's request. "Its own" vnode is the vnode of the same partition
+// at the sending member: such messages never leave the member.
 //
 //	request          from → to                                     answer
 //

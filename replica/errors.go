@@ -54,7 +54,7 @@ type Error struct {
 	// MaybeApplied says that a write may have been, or may yet be, applied.
 	MaybeApplied bool
 	RetryAfter   time.Duration // KindOverloaded
-	// Lasting says that trying again is of no use until somebody has done what Message says.
+	// Lasting says that a retry can't succeed until an operator has done what Message says.
 	Lasting bool
 }
 

@@ -13,8 +13,8 @@ import (
 type Status struct{}
 
 // BeginExchange asks the same as Status and begins an exchange between the vnode and the sender. A vnode is in
-// at most one exchange at a time. Until EndExchange arrives, or until nothing was heard from the other member
-// for a while, it refuses others with KindOverloaded.
+// at most one exchange at a time. It refuses other exchanges with KindOverloaded until EndExchange arrives, or until
+// the other member has been silent for a while.
 type BeginExchange struct{}
 
 // StatusAnswer tells what a vnode knows and holds.
@@ -48,7 +48,8 @@ type Sums struct {
 // SumsFanout is the number of parts that a range is cut into.
 const SumsFanout = 64
 
-// leavesOfAll are shared by the partitions of a ring. If a member has ten million keys, a leaf has about ten.
+// leavesOfAll is the number of hash tree leaves that the partitions of a ring divide among themselves. If a member
+// has ten million keys, a leaf has about ten.
 const leavesOfAll = 1 << 20
 
 // Leaves returns how many leaves the hash trees of a ring's partitions have.
@@ -105,8 +106,8 @@ type Head struct {
 // Fetch asks for whole objects.
 type Fetch struct{ Keys []Key }
 
-// FetchAnswer has the objects of the first of the keys that were asked for: at least one, and as many as fit
-// into one message. They are in the causal encoding, with their values. A key without a record has nil.
+// FetchAnswer has the objects of the requested keys, in order. It has as many as fit into one message, and at least
+// one. They are in the causal encoding, with their values. A key without a record has nil.
 type FetchAnswer struct{ Objects [][]byte }
 
 // Transfer asks a vnode to merge objects of another vnode. The limits for clients' writes don't apply.
@@ -124,12 +125,13 @@ type TransferAnswer struct {
 }
 
 // AddSeen tells a vnode to add Seen to what it has seen itself. The vnode must have durably merged every write that
-// Seen covers, unless the write was replaced or deleted. There are two senders. After an exchange, Seen is what the
-// other vnode, From, had seen when the exchange began. After a delivery of hints, Seen covers writes that From
-// coordinated as a fallback, and the owner has taken all hints with them.
+// Seen covers, unless the write was replaced or deleted. The message is sent in two cases. After an exchange, Seen is
+// what the other vnode, From, had seen when the exchange began. After a delivery of hints, Seen covers writes that From
+// coordinated as a fallback, and the owner has stored all hints that contain these writes.
 type AddSeen struct {
 	From ring.MemberID
-	// Life is the life in which the receiver was compared. In another life, it refuses the message.
+	// Life is the receiver's life at the time of the comparison. If the receiver is in another life by now, it
+	// refuses the message.
 	Life uint64
 	Seen causal.Vector
 	// Complete says that From was not Incomplete. If the receiver lost data, the comparison then counts toward
@@ -139,7 +141,7 @@ type AddSeen struct {
 	Closed int64
 }
 
-// AddSeenAnswer says that it is durable.
+// AddSeenAnswer says that the vnode's new seen is durable.
 type AddSeenAnswer struct{}
 
 // EndExchange ends an exchange.

@@ -19,8 +19,9 @@ type Hints struct {
 type HintsAnswer struct {
 	Hints []Hint
 	Done  bool // there are no more hints
-	// Own covers writes that this vnode coordinated as a fallback. Once the owner has all hints that are kept
-	// for it now, it has all of these writes, provided that it is still in the life that Hints named.
+	// Own covers writes that this vnode coordinated as a fallback. The owner has all of these writes once it has
+	// stored all hints that are now kept for it. That holds only if the owner's vnode is still in the life given in
+	// Hints.Life.
 	Own causal.Vector
 }
 
@@ -30,7 +31,7 @@ type Hint struct {
 	Version uint64 // causal.Object.Digest
 }
 
-// DropHints removes hints that the owner has durably stored, in the given life. A hint whose version has
+// DropHints removes hints that the owner's vnode has durably stored during the life Life. A hint whose version has
 // changed stays: something was merged into it in the meantime.
 type DropHints struct {
 	Slot     int

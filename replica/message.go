@@ -22,8 +22,8 @@ type Envelope struct {
 	To        ring.MemberID
 	Epoch     ring.Epoch // of the sender's ring
 	Partition ring.PartitionID
-	// Deadline is by the clock of the member that holds the envelope. Members send each other the remaining time
-	// instead. The zero time is no deadline.
+	// Deadline is a time on the clock of the member that holds the envelope. Between members, the remaining time is
+	// sent in its place. The zero time is no deadline.
 	Deadline time.Time
 	// Fallback says that the receiver is asked as a fallback, about the hints that it keeps, and not as an
 	// owner.

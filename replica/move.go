@@ -13,16 +13,16 @@ type Move struct {
 	// Rebuild says that From is gone for good. To owns the slot from the beginning and gets its data from the
 	// other owners.
 	Rebuild bool `json:"rebuild,omitempty"`
-	// Sources, for a rebuild, limits how many of the partition's other owners have to give what they have. A
-	// person sets it to the number of owners that are left, and thereby accepts that these may not have every
-	// acknowledged write. AllSources is no limit.
+	// Sources, for a rebuild, limits the number of other owners from which To must get the data. An operator sets it
+	// to the number of owners that are left, and thereby accepts that these owners may not have every acknowledged
+	// write. AllSources is no limit.
 	Sources int `json:"sources,omitempty"`
 }
 
 // AllSources is above any number of owners.
 const AllSources = ring.ReplicasMax
 
-// SourcesNeeded returns from how many of the other owners a new owner has to get the keys of a class with n owners.
+// SourcesNeeded returns how many other owners must give a new owner their keys of a class with n owners.
 // If n is above 1, any set of that many other owners overlaps with every majority, even a majority that counted the
 // slot's former owner. So the new owner gets every write that a majority acknowledged. If n is 1, there is no other
 // owner, and the result is 0.
@@ -33,8 +33,8 @@ func SourcesNeeded(n int) int { return min(n-n/2, n-1) }
 // else.
 type BeginMove struct{ Move uint64 }
 
-// TakeSlot tells a vnode that the ring gives it a slot. If the vnode does not hold the slot's data, it begins
-// like with BeginMove, and gets the data from the other owners.
+// TakeSlot tells a vnode that the ring gives it a slot. If the vnode does not hold the slot's data, it first does the
+// same as for BeginMove, and then gets the data from the other owners.
 type TakeSlot struct {
 	// Move is the move by which the slot came (ring.Ring.Arrival). It is 0 if the member has had the slot since
 	// the first commit.
@@ -43,7 +43,7 @@ type TakeSlot struct {
 
 // BeginMoveAnswer says that the vnode has durably begun the move.
 type BeginMoveAnswer struct {
-	// Started says that objects have come with the move already, before it was interrupted. After is then the
+	// Started says that the move was interrupted after some objects had arrived. After is then the
 	// cursor that the last Transfer left.
 	Started bool
 	After   Key
@@ -53,12 +53,12 @@ type BeginMoveAnswer struct {
 // old owner is fenced. From then on the vnode may own the slot.
 type CompleteMove struct {
 	Move uint64
-	// Life is the life in which the vnode was last compared with the old owner. In another life, it refuses
-	// the message.
+	// Life is the vnode's life at its last comparison with the old owner. If the vnode is in another life by now, it
+	// refuses the message.
 	Life uint64
 }
 
-// CompleteMoveAnswer says that it is durable.
+// CompleteMoveAnswer says that the vnode has durably noted the completion.
 type CompleteMoveAnswer struct{}
 
 // The messages below go to vnodes of the same member only.
@@ -83,11 +83,11 @@ type Fence struct{ Move uint64 }
 // FenceAnswer says that the fence is durable.
 type FenceAnswer struct{}
 
-// OldRingRefused tells a vnode that is being rebuilt that another owner, By, refuses messages of rings before
-// the rebuild.
+// OldRingRefused tells a vnode that is being rebuilt that another owner, By, now refuses messages whose ring is older
+// than the rebuild.
 type OldRingRefused struct{ By ring.MemberID }
 
-// OldRingRefusedAnswer says that the vnode has noted it.
+// OldRingRefusedAnswer says that the vnode has noted the OldRingRefused.
 type OldRingRefusedAnswer struct{}
 
 // Leftovers asks a vnode that owns no slot whether it still holds objects.
@@ -106,7 +106,8 @@ type LeftoversAnswer struct {
 
 // DropLeftovers drops what a vnode that owns no slot still holds, except for hints.
 type DropLeftovers struct {
-	// Fence is that of LeftoversAnswer. If it has changed, the vnode has had a slot again since, and refuses.
+	// Fence repeats LeftoversAnswer.Fence. If the vnode's fence differs by now, the vnode has owned a slot again in
+	// the meantime, and refuses the message.
 	Fence uint64
 }
 

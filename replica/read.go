@@ -16,8 +16,9 @@ type Read struct {
 	Key Key
 	// Full asks for the object as well, and not only for its context and digest.
 	Full bool
-	// BytesMax is how many bytes the values may have to be read; zero is no limit. If they have more, the answer's
-	// Object has only those that are stored in its record. Earlier releases return all values.
+	// BytesMax limits the total size of the values that the vnode reads; zero is no limit. If the values are larger,
+	// the answer's Object has only the values that are stored in the object's own record. Earlier releases return all
+	// values.
 	BytesMax int
 }
 
@@ -60,8 +61,9 @@ type ListEntry struct {
 	Name string
 	// Live says that the key has a value that is no tombstone, or that the bucket holds such a key.
 	Live bool
-	// Context covers the values of a live key, and is the whole context of any other key. A key is not listed if
-	// the context of an owner without a value covers the values of all other owners.
+	// Context is, for a live key, a vector of the dots of its values. For any other key, it is the whole context. The
+	// coordinator leaves a key out of the list if one owner has no value for it, and that owner's context covers the
+	// values of all other owners.
 	Context causal.Vector
 }
 

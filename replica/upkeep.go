@@ -7,8 +7,8 @@ import (
 )
 
 // ScanHeads asks for the heads of all keys of the classes from Class on. They come in the order in which they
-// are stored, beginning after a cursor. The vnode reads the data and not its hash trees, so that the answer can
-// be used to check these.
+// are stored, beginning after a cursor. The vnode reads the data and not its hash trees, so that the answer can be
+// used to check the trees.
 type ScanHeads struct {
 	Class   int
 	Started bool
@@ -50,8 +50,8 @@ type CheckAnswer struct {
 	Done bool
 }
 
-// Restore replaces a corrupt record by what the other owners have of its key. The vnode then forgets what it
-// has seen, since it has lost some of that.
+// Restore replaces a corrupt record by what the other owners have of its key. The vnode then empties its seen,
+// because it may have lost writes that seen covers.
 type Restore struct {
 	Key Key
 	// Object is the merged object, in the causal encoding with its values. It is nil if the other owners have
@@ -68,14 +68,15 @@ type RestoreAnswer struct {
 // LossStatus asks an owner what became of data that it lost.
 type LossStatus struct{}
 
-// AcceptLoss tells an owner that lost data to answer reads again although it can't get all of the data back:
-// too few of the other owners are complete. A person has decided so. It changes nothing unless the loss is
+// AcceptLoss tells an owner that lost data to answer reads again, on an operator's decision. The owner can't get all
+// of the data back, because too few of the other owners are complete. The message changes nothing unless the loss is
 // LossStuck.
 type AcceptLoss struct{}
 
 // LossAnswer answers LossStatus and AcceptLoss.
 type LossAnswer struct {
-	// Loss is how it was before the request. If AcceptLoss found LossStuck, the loss is now durably accepted.
+	// Loss is the state of the loss before the request. If AcceptLoss found LossStuck, the loss is now durably
+	// accepted.
 	Loss Loss
 }
 
@@ -86,10 +87,10 @@ type Loss uint8
 const (
 	// LossNone says that nothing was lost, or all of it is back.
 	LossNone Loss = iota
-	// LossMending says that the owner is still to be compared with others.
+	// LossMending says that the owner still has to be compared with other owners.
 	LossMending
-	// LossStuck says that the owner was compared with all others, and too few of these were complete. They may
-	// be waiting for this one.
+	// LossStuck says that the owner was compared with all others, and too few of them were complete. The incomplete
+	// owners may in turn be waiting for this owner.
 	LossStuck
 )
 
@@ -115,8 +116,8 @@ type Reap struct {
 // ReapAnswer tells how many tombstones were removed, and how many are still needed.
 type ReapAnswer struct {
 	Reaped, Kept int
-	// Stuck counts those of Kept that name a write which no owner has seen. They may stay for ever: see
-	// docs/design.md.
+	// Stuck counts the kept tombstones whose context has a write that no owner's seen covers. They may stay for ever:
+	// see docs/design.md.
 	Stuck int
 	Last  Key  // the cursor for the next request
 	Done  bool // there are no more tombstones

@@ -21,8 +21,8 @@ type Write struct {
 	Request     causal.RequestID
 	// Once says that the request has its effect exactly once, however often it is tried.
 	Once bool
-	// AtMostOnce says that the member which took the write from the client does not try it again. Other members
-	// are not told.
+	// AtMostOnce says that the member which took the write from the client does not try it again. The flag is not
+	// sent to other members.
 	AtMostOnce bool
 	// HandedOver says that another owner handed the write over because the key is large. The owner that gets it
 	// does not hand it on.
@@ -35,7 +35,7 @@ type Write struct {
 	Options           Options
 	Return            Return
 	// Also are further parts of the same object that are written together with this one: all of them are
-	// written, or none is. Only Key, Change, Delete, Context, Value and Expiry of each count.
+	// written, or none is. Of each part, only Key, Change, Delete, Context, Value and Expiry are used.
 	Also []Write
 }
 
@@ -83,16 +83,17 @@ type ForwardAnswer struct {
 // answers twice: with Prepared at once, and with Committed when the result is durable.
 type Coordinate struct {
 	Write Write
-	// Conditional says that the write has a condition, which was checked against what Expect covers. A vnode
-	// that has merged more refuses the write with KindAborted.
+	// Conditional says that the write has a condition. The coordinator checked it against an object whose context is
+	// Expect. A vnode that has merged further writes of the key refuses the write with KindAborted.
 	Conditional   bool
 	Expect        causal.Vector
 	LastWriteWins bool
-	// Known is an object that the vnode merges before it makes the write. The write replaces a part of that
-	// object, which the vnode may lack.
+	// Known is an object that the vnode merges before it makes the write. The write replaces siblings of that object,
+	// and the vnode may not have them yet.
 	Known []byte
 	// SiblingsMax and ObjectBytesMax limit the siblings that the key may have after this write, and the bytes
-	// of all their values together. Zero is no limit. A write that increases neither is always within them.
+	// of all their values together. Zero is no limit. A write that increases neither number is never refused for
+	// these limits.
 	SiblingsMax, ObjectBytesMax int
 	// AskAbove is how large this write may make the key without the other owners being asked. If it would make
 	// the key larger, the vnode answers AskOthers. Zeros are no bound.
@@ -164,14 +165,14 @@ type Store struct {
 	// OmitsValues says that Object leaves out values that the receiver should have. They are marked as kept
 	// apart.
 	OmitsValues bool
-	// Seen, for a fallback, covers the writes that the coordinator had merged when it had Object. Those of them
-	// that are not in Object were replaced, even if its context no longer says so.
+	// Seen, for a fallback, covers the writes that the coordinator had merged when it had Object. If Seen covers a
+	// write of the key that is not in Object, that write was replaced, even if Object's context no longer says so.
 	Seen causal.Vector
 }
 
 // StoreAnswer says that the vnode has everything that it was sent, unless LacksValue is set.
 type StoreAnswer struct {
-	// Durable says that a sync of the disk covers it.
+	// Durable says that the object has been synced to disk.
 	Durable bool
 	// Changed is false if the vnode had all of it already.
 	Changed bool

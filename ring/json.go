@@ -25,7 +25,7 @@ type ringJSON struct {
 	Members    []MemberID `json:"members,omitempty"`
 	// Slots[p] are the owners of partition p, as indexes into Members.
 	Slots [][]int `json:"slots,omitempty"`
-	// Epochs are those at which partitions changed. Changed[p] is an index into them.
+	// Epochs lists the epochs at which the owners of partitions last changed. Changed[p] is an index into Epochs.
 	Epochs  []Epoch `json:"epochs,omitempty"`
 	Changed []int   `json:"changed,omitempty"`
 	// Arrivals has the partition, the slot and the number of the move, in this order.
@@ -35,7 +35,7 @@ type ringJSON struct {
 // MarshalJSON implements json.Marshaler.
 func (r *Ring) MarshalJSON() ([]byte, error) { return json.Marshal(r.encoded()) }
 
-// encoded returns the stored form of r, of which there is exactly one: members are in the order of their ids,
+// encoded returns the stored form of r. A ring has exactly one such form: members are in the order of their ids,
 // and epochs in the order in which partitions refer to them.
 func (r *Ring) encoded() ringJSON {
 	out := ringJSON{

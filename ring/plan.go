@@ -30,14 +30,14 @@ type Placement struct {
 	// Slots has the N owners of each partition, as Ring.WithSlots takes them.
 	Slots [][]MemberID
 	// Moves lead from the present ring to Slots. They are sorted by partition. The moves of one partition may
-	// be made in the given order, one after the other: the owners are distinct at any time. If any order allows
-	// it, they also cover as many zones as before or after all moves, whichever is less.
+	// be made in the given order, one after the other: the owners are distinct at any time. The order also keeps the
+	// owners spread over zones, if any order can: they never cover fewer zones than before the first move or after
+	// the last, whichever is less.
 	Moves []Move
-	// Least is the least number of moves that any placement needs to keep the rules of Plan. There are as many
-	// Moves.
+	// Least is the least number of moves that any placement needs to keep the rules of Plan. It equals len(Moves).
 	Least int
-	// ZonesBefore and ZonesAfter say how many zones the owners of any partition cover at least. Owners that are
-	// not among the members of the plan don't count.
+	// ZonesBefore and ZonesAfter are the smallest number of zones that the owners of a partition cover, before and
+	// after the moves. Owners that are not among the members of the plan don't count.
 	ZonesBefore, ZonesAfter int
 	// Notes name the members whose share by weight was not possible.
 	Notes []string
@@ -54,9 +54,9 @@ type Placement struct {
 //  5. First slots are spread evenly. So are the partitions that a member shares with each other member, so that the work of
 //     a failed member falls on all others.
 //
-// For rules 1 to 4, a min-cost flow finds the slots that stay (network). The other slots go to the members that
-// suit rule 5 best (spread.fill), where first slots follow a proposal of the library consistent if possible.
-// Then exchanges that need no further move improve the result (spread.improve).
+// For rules 1 to 4, a min-cost flow finds the slots that stay (network). The other slots go to the members that suit
+// rule 5 best (spread.fill). If possible, first slots go to the members that the library "consistent" proposes.
+// Finally, spread.improve swaps owners between partitions where that improves the result without a further move.
 func Plan(r *Ring, members []Member) (Placement, error) {
 	members = slices.SortedFunc(slices.Values(members), func(a, b Member) int { return a.ID.Compare(b.ID) })
 	if err := checkMembers(members, r.Replicas()); err != nil {

@@ -36,8 +36,9 @@ func newSpread(a *assignment, goal []int) *spread {
 }
 
 // fill assigns the slots that do not stay, as far as possible. First slots go to the members that the library
-// consistent proposes, as far as the shares allow, or else to the members that lack most first slots. The other
-// slots go, one round after the other, to the members that suit best (fittest).
+// consistent proposes, as far as the shares allow, or else to the members that are furthest below their share of
+// first slots. The other slots are assigned in rounds, one slot per partition in each round, to the member that
+// fittest returns.
 func (s *spread) fill() {
 	proposed := propose(s.members, s.partitions)
 	left := s.firstsLeft()
@@ -93,7 +94,7 @@ func (s *spread) firstsLeft() []int {
 	return left
 }
 
-// wants reports whether m lacks slots and may get one of p. A member that gives up its slot of p does not get
+// wants reports whether m is below its goal and may get a slot of p. A member that gives up its slot of p does not get
 // it back.
 func (s *spread) wants(p, m int) bool {
 	return s.load[m] < s.goal[m] && s.isNew(p, m) && s.takes(p, m)
@@ -119,9 +120,9 @@ func (s *spread) fittest(p int) int {
 	return best
 }
 
-// repair assigns the slots that fill could not: all members with room for them already own the partition, or
-// are in a wrong zone. New owners of other partitions pass slots on. This is always possible, since the flow
-// has found a placement with the same goals in which the same slots stay.
+// repair assigns the slots that fill left open. A slot is left open if every member with room already owns the
+// partition, or is in a wrong zone. To fill such a slot, repair reassigns slots of other partitions among new owners.
+// This is always possible, since the flow has found a placement with the same goals in which the same slots stay.
 func (s *spread) repair() error {
 	n := newNetwork(s.assignment, s.goal, s.goal)
 	n.fixed = true
@@ -138,8 +139,8 @@ func (s *spread) repair() error {
 	return nil
 }
 
-// neediest returns the owner in owners, except other, that should have the first slot of p. That is the present
-// owner of the slot, or else the new owner that lacks most first slots.
+// neediest returns the member of owners that should have the first slot of p. It skips the member other. It prefers
+// the present owner of the slot, and then the new owner that is furthest below its share of first slots.
 func (s *spread) neediest(p int, owners []int, other int) int {
 	best := -1
 	for _, m := range owners {

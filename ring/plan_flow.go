@@ -7,7 +7,8 @@ import (
 )
 
 // network is a min-cost flow of slots. N units flow from each partition through zones to members. Each arc has
-// an upper bound. An arc to a member that is a new owner of the partition costs 1.
+// an upper bound. An arc to a member that is a new owner of the partition costs 1. The table lists the arcs with
+// their bounds; lo and hi are the fewest and the most slots that a member may have.
 //
 //	partition -> (partition, zone)  1: an owner that covers the zone
 //	partition -> spare of it        N - zones, or 0; and on to (partition, zone)
@@ -23,15 +24,16 @@ import (
 // size, and the search begins there.
 //
 // The search visits only members. Between two members there are as many arcs as there are partitions in which
-// one could take over the slot of the other. Each has a cost from -1 to 1, so it is enough to count them. The
-// search takes a shortest path with as few arcs as possible. Such a path passes no node of the network twice,
+// one could take over the slot of the other. Each arc costs -1, 0 or 1, so it is enough to count the arcs of each
+// cost. The search takes a shortest path with as few arcs as possible. Such a path passes no node of the network twice,
 // or it could be shortened. So all its exchanges are possible together, whichever partitions are chosen for
 // them.
 type network struct {
 	*assignment
 	lo, hi []int
 	pool   int // the units that are left in the pool
-	// fixed keeps the present owners that stay, admits no other present owners, and makes all costs 0.
+	// fixed says that it is already decided which present owners stay. The search then changes only new owners, and
+	// all costs are 0.
 	fixed bool
 	arcs  [][3]int32 // at from*M+to, by cost+1: how many partitions
 	best  []int8     // at from*M+to: the least cost of an arc, noArc for none
@@ -106,8 +108,8 @@ type lot struct {
 	rank              uint64
 }
 
-// lottery returns the present owners in a pseudorandom order. Those at the end are the first to lose a slot. In
-// a regular order, a new member would share its partitions with few others, and mostly with the member that
+// lottery returns the present owners in a pseudorandom order. The owners at the end are the first to lose a slot. If
+// the order were regular, a new member would share its partitions with few others, and mostly with the member that
 // joined before it.
 func (pr *problem) lottery() []lot {
 	var out []lot

@@ -15,7 +15,7 @@ func (n *network) augment(p int) bool {
 		switch from {
 		case start:
 			steps = append(steps, step{p, start, at})
-		case len(n.load): // at gives its unit of the pool to the one before
+		case len(n.load): // member at gives its unit of the pool to the member before it on the path
 			from = n.via[from]
 		default:
 			steps = append(steps, step{n.choose(from, at), from, at})
@@ -87,8 +87,8 @@ func (n *network) search(p int) int {
 	return end
 }
 
-// choose returns a partition in which from may pass its slot to to at the least cost. Among several, it takes
-// the partition whose other owners share least with to.
+// choose returns a partition in which the member "from" can pass its slot to the member "to" at the least cost. Among
+// several, it takes the partition whose owners share the fewest partitions with "to".
 func (n *network) choose(from, to int) int {
 	cost := int(n.best[from*len(n.load)+to])
 	best, bestShared := -1, 0

@@ -47,8 +47,9 @@ func newProblem(r *Ring, members []Member) *problem {
 	return pr
 }
 
-// crowded returns how many owners are in the same zone as another owner before them. N owners cover min(N,
-// zones) zones if and only if this is at most spare. Fewer owners can then be completed to N such owners.
+// crowded returns how many owners are in the same zone as another owner before them. N owners cover min(N, zones)
+// zones if and only if the result is at most spare. If fewer than N owners keep this bound, they can be completed to
+// N owners that keep it.
 func (pr *problem) crowded(owners []int) int {
 	n := 0
 	for i, a := range owners {
@@ -79,7 +80,7 @@ type assignment struct {
 	owners [][]int // by partition, in no particular order
 	at     [][]int // by member: its partitions, in no particular order
 	load   []int   // by member: the number of its slots
-	// shared has, at a*M+b, the number of partitions that a and b both own.
+	// shared has, at a*M+b, the number of partitions that members a and b both own. M is the number of members.
 	shared []int
 }
 
@@ -111,7 +112,7 @@ func (a *assignment) take(p, m int) {
 	a.share(p, m, -1)
 }
 
-// share counts m among the owners of p, or, with -1, no longer.
+// share updates shared when m becomes an owner of p (by is 1) or stops being one (by is -1).
 func (a *assignment) share(p, m, by int) {
 	for _, o := range a.owners[p] {
 		a.shared[o*len(a.load)+m] += by
@@ -119,7 +120,7 @@ func (a *assignment) share(p, m, by int) {
 	}
 }
 
-// without removes the one v of s, in which order does not matter.
+// without removes v from s, which must contain v once. It does not keep the order of s.
 func without(s []int, v int) []int {
 	i := slices.Index(s, v)
 	s[i] = s[len(s)-1]
@@ -135,7 +136,8 @@ func (a *assignment) takes(p, m int) bool {
 	return crowded < a.spare || !slices.ContainsFunc(a.owners[p], func(o int) bool { return a.zone[o] == a.zone[m] })
 }
 
-// swaps reports whether rule 2 of Plan allows that in, which does not own p, takes the slot of out, which does.
+// swaps reports whether rule 2 of Plan allows member in to replace member out as an owner of p. Out must own p, and
+// in must not.
 func (a *assignment) swaps(p, out, in int) bool {
 	if a.zones == 1 || a.zone[in] == a.zone[out] {
 		return true

@@ -22,13 +22,13 @@ func (s share) bounds(partitions int) (lo, hi int) {
 // zone, so a zone can hold at most Q slots. Otherwise a partition has an owner in every zone, so a zone has to
 // hold at least Q slots.
 //
-// All numbers of slots that keep these bounds are possible. Put all slots in a row, sorted by zone and member,
-// and give the k-th slot to partition k mod Q (the wrap-around rule: McNaughton 1959, theorem 3.1). Then each
-// member has at most one slot of a partition. So does each zone with at most Q slots, and each zone with at
-// least Q slots has at least one.
+// Any numbers of slots that keep these bounds can be placed. To see that, put all slots in a row, sorted by zone and
+// member, and give the k-th slot to partition k mod Q (the wrap-around rule: McNaughton 1959, theorem 3.1). Then each
+// member has at most one slot of a partition. Likewise, a zone with at most Q slots has at most one slot of each
+// partition, and a zone with at least Q slots has at least one.
 //
-// If no numbers close enough to the shares keep the bounds, zones that break them get exactly Q slots, which
-// are split by weight. The other members share the rest.
+// It may be impossible to keep the bounds with numbers within one of the shares. Each zone that breaks a bound then
+// gets exactly Q slots, which its members split by weight. The other members share the rest.
 func (pr *problem) split() {
 	total := pr.partitions * pr.replicas
 	free := make([]int, len(pr.members))
@@ -57,13 +57,13 @@ func (pr *problem) split() {
 		}
 		pr.fillUp(pr.shares, free, total)
 	}
-	pr.aim() // the shares themselves satisfy the bounds, so whole numbers do
+	pr.aim() // succeeds: the shares now keep the bounds, so some rounding of them does too
 }
 
 // aim sets the targets: numbers of slots that differ from the shares by at most one and keep the bounds of
-// zones. It reports whether there are any. It begins with the least numbers and always adds a slot where most
-// is lacking. This greedy way gives the best result, because the bounds are on sets that are nested or disjoint
-// (Federgruen and Groenevelt 1986).
+// zones. It reports whether such numbers exist. It begins with the smallest numbers, and adds each further slot to
+// the member that is furthest below its share. This greedy way gives the best result, because the bounds are on sets
+// that are nested or disjoint (Federgruen and Groenevelt 1986).
 func (pr *problem) aim() bool {
 	total := pr.partitions * pr.replicas
 	least, most := 0, total // of a zone
@@ -127,7 +127,7 @@ func (pr *problem) in(z int) []int {
 	return out
 }
 
-// fillUp sets out to the shares that the given members have of total slots. All shares have the same
+// fillUp splits total slots among the given members by weight, and stores their shares in out. All shares have the same
 // denominator.
 func (pr *problem) fillUp(out []share, members []int, total int) {
 	full := make([]bool, len(out))
@@ -186,7 +186,7 @@ func rounded(shares []share, total int) []int {
 	return out
 }
 
-// notes returns a sentence for each member that zones keep from its share by weight.
+// notes returns a sentence for each member that does not get its share by weight because of zones.
 func (pr *problem) notes(load []int) []string {
 	var out []string
 	for m, s := range pr.plain {

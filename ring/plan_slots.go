@@ -2,9 +2,9 @@ package ring
 
 import "slices"
 
-// slots assigns the owners of each partition to slots. Owners that stay keep their slot. New owners get the
-// others so that the slots of each member are spread evenly over first slots, second slots, and so on. First
-// slots begin with the owners in s.first.
+// slots assigns the owners of each partition to slots. Owners that stay keep their slot. New owners get the remaining
+// slots, in such a way that each member's slots are spread evenly over first slots, second slots, and so on. For
+// first slots, the search starts from the owners in s.first.
 func (s *spread) slots() [][]int {
 	out := make([][]int, s.partitions)
 	for p, was := range s.was {
@@ -26,9 +26,9 @@ func (s *spread) slots() [][]int {
 	return out
 }
 
-// evening assigns the slot with one index, in every partition, to one of the new owners that have no slot there
-// yet. It finds the assignment with the least sum of squared differences from even shares (semi-matching:
-// Harvey, Ladner, Lovász, Tamir 2006).
+// evening evens out the slots with one index (all second slots, for example) over the members. In each partition
+// where that slot is free, it gives the slot to a new owner that has no slot there yet. It finds the assignment with
+// the least sum of squared differences from even shares (semi-matching: Harvey, Ladner, Lovász, Tamir 2006).
 type evening struct {
 	*spread
 	holder []int   // by partition
@@ -87,8 +87,8 @@ func (e *evening) hold(p, m int) {
 	e.over[m] += e.replicas
 }
 
-// even passes slots on from members to others that hold fewer by more than one, until no such pair is left.
-// Each step lessens the sum of squares.
+// even passes slots from one member to another as long as the two differ by more than one slot, measured against
+// their shares. Each step lessens the sum of squares.
 func (e *evening) even() {
 	for again := true; again; {
 		again = false
@@ -100,10 +100,11 @@ func (e *evening) even() {
 	}
 }
 
-// pass takes a slot from m and gives one to the member that holds least, if that member holds fewer by more
-// than one. The slots of members in between may change hands. A breadth-first search finds the way.
+// pass takes a slot from m and gives a slot to the reachable member that is furthest below its share. It does so only
+// if the two differ by more than one slot, and reports whether it did. The transfer may go through a chain of
+// members, each of which gains one slot and loses another. A breadth-first search finds the chain.
 func (e *evening) pass(m int) bool {
-	via := make([]int, len(e.goal)) // the partition at which one gets its slot
+	via := make([]int, len(e.goal)) // by member: the partition in which the member gains a slot
 	for i := range via {
 		via[i] = -1
 	}
@@ -158,8 +159,9 @@ func (pr *problem) order(was, next []int) []int {
 	return changes
 }
 
-// orderFrom searches for an order of the changes that are not in done, in which the owners always cover at
-// least least zones. Done is a set of slots, as bits. Seen has the sets that the search has visited.
+// orderFrom searches for an order of the changes that are not in done. In that order, the number of zones that the
+// owners cover must never fall below least. Done is a set of slots, as bits. Seen has the sets that the search has
+// visited.
 func (pr *problem) orderFrom(now, next, changes []int, least, done int, seen map[int]bool) ([]int, bool) {
 	if seen[done] || len(seen) > orderSetsMax {
 		return nil, false

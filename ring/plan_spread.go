@@ -6,8 +6,8 @@ import (
 )
 
 const (
-	// improveWork bounds the exchanges that improve tries with three slots per partition. That takes a quarter
-	// of a second. The result is about as good as without a bound, unless there are many members with many
+	// improveWork bounds how many exchanges improve tries if N is 3; the bound is scaled for other N. That many take
+	// a quarter of a second. The result is about as good as without a bound, unless there are many members with many
 	// slots each.
 	improveWork = 1 << 21
 	// improveLooksMin is how many exchanges are tried for a slot in any case. With fewer, hardly any
@@ -16,13 +16,13 @@ const (
 )
 
 // improve exchanges owners between two partitions as long as that makes the placement better without additional
-// moves. It exchanges a new owner x of p and an owner y of q. If y would have stayed, another owner stays
-// instead. The number of slots of each member does not change. This is a local search by 2-exchange
-// (Papadimitriou and Steiglitz, Combinatorial Optimization, chapter 19).
+// moves. It exchanges a new owner x of p and an owner y of q. If y was going to stay in q, the exchange must let
+// another present owner stay, so that the number of moves is the same. The number of slots of each member does not
+// change. This is a local search by 2-exchange (Papadimitriou and Steiglitz, Combinatorial Optimization, chapter 19).
 //
-// A placement is better if members have closer to their share of first slots. If that is equal, it is better if
-// the numbers of partitions that pairs of members share are closer to proportional to their slots, by the sum
-// of squares.
+// Of two placements, the better one has each member closer to its share of first slots. If they are equal in that,
+// the better one spreads shared partitions more evenly: the number of partitions that two members share should be
+// proportional to their slots. The deviation is measured as a sum of squares.
 func (s *spread) improve() {
 	if s.replicas == 1 || len(s.goal) == s.replicas {
 		return // nothing is shared, or everything
@@ -58,8 +58,9 @@ func (s *spread) improve() {
 	}
 }
 
-// exchange replaces x in p by the best exchange that it finds, and reports whether it found one. It tries about
-// looks exchanges, with at least two of the members that suit p best.
+// exchange swaps x, an owner of p, with an owner of another partition. It makes the best swap that it finds, and
+// reports whether it found an improvement. It tries about looks swaps, with at least two of the members that suit p
+// best.
 func (s *spread) exchange(p, x, looks int) bool {
 	type candidate struct{ member, gain int }
 	var candidates []candidate
@@ -100,7 +101,7 @@ func (s *spread) exchange(p, x, looks int) bool {
 	return true
 }
 
-// moves returns how many additional moves it takes to replace out by in as an owner of p.
+// moves returns how many additional moves are needed if member in replaces member out as an owner of p.
 func (s *spread) moves(p, out, in int) int {
 	n := 0
 	if s.isNew(p, in) {

@@ -104,8 +104,8 @@ func (r *Ring) OwnersChanged(p PartitionID) Epoch {
 }
 
 // Arrival returns the number of the move by which the slot came to its owner. It is 0 if the owner has had the
-// slot since the first commit. A member stores the number with the data of a slot: if the two differ, the data
-// is not that of this slot.
+// slot since the first commit. A member stores this number with the data of a slot. If the stored number differs from
+// the ring's, the data does not belong to this slot.
 func (r *Ring) Arrival(s Slot) uint64 { return r.arrivals[s] }
 
 // ArrivedBy returns the index of the slot of p that came to its owner by the given move.
@@ -140,8 +140,8 @@ func (r *Ring) Members() []MemberID {
 	return out
 }
 
-// Partition returns the partition of a key. It is the xxh64 hash, modulo Q, of the lengths of the bucket type
-// and the bucket, the bucket type, the bucket and the key. Clients compute the same.
+// Partition returns the partition of a key. It is an xxh64 hash modulo Q. The input of the hash is the length of the
+// bucket type, the length of the bucket, and then the bucket type, the bucket and the key. Clients compute the same.
 func (r *Ring) Partition(bucketType, bucket, key string) PartitionID {
 	return HashKey(r.config.Seed, bucketType, bucket, key, r.config.Partitions)
 }
@@ -219,8 +219,8 @@ func (r *Ring) WithArrivals(epoch Epoch, arrived []Arrived) (*Ring, error) {
 	return next, next.Check()
 }
 
-// WithEpoch returns a ring with the same owners and a later epoch. It counts as if the owners of all partitions
-// had changed, so that messages of earlier epochs are refused.
+// WithEpoch returns a ring with the same owners and a later epoch. The new ring marks the owners of all partitions as
+// changed, so that messages of earlier epochs are refused.
 func (r *Ring) WithEpoch(epoch Epoch) (*Ring, error) {
 	next, err := r.WithSlots(epoch, r.slots)
 	if err != nil {

@@ -83,16 +83,16 @@ func (e Epoch) Compare(other Epoch) int {
 	return cmp.Compare(e.Number, other.Number)
 }
 
-// The branch has branchBits bits of a number, above the branchShift bits that count changes. Together they stay
-// below 2^53, since some readers of JSON keep no larger integers.
+// In Epoch.Number, the low branchShift bits count changes, and the branchBits bits above them are the branch.
+// Together they stay below 2^53, since some readers of JSON keep no larger integers.
 const (
 	branchBits  = 20
 	branchShift = 32
 )
 
 // NextGeneration returns the first epoch of the generation after e, as begun by the given member. The branch
-// consists of the first 20 bits of the member's id. So if two members begin the same generation, all rings of
-// the one with the higher id are later than all rings of the other. Ids with the same first 20 bits are not
+// consists of the first 20 bits of the member's id. So if two members begin the same generation, all rings of the
+// member with the higher id are later than all rings of the other member. Ids with the same first 20 bits are not
 // told apart.
 func (e Epoch) NextGeneration(by MemberID) Epoch {
 	branch := binary.BigEndian.Uint64(by[:8]) >> (64 - branchBits)
