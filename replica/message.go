@@ -29,7 +29,24 @@ type Envelope struct {
 	// owner.
 	Fallback bool
 	Message  Message
+
+	// The fields below only serve traces and the log of slow requests. No step machine reads them.
+
+	// Trace is the W3C traceparent of a forwarded write that is being traced. It is empty otherwise.
+	Trace string
+	// Spent is set in a vnode's answer. It is zero in the answers of members of earlier releases.
+	Spent Spent
 }
+
+// Spent says where the time went between the arrival of a request at a member and the vnode's answer.
+type Spent struct {
+	Queue time.Duration // waiting in the executor's mailbox
+	Work  time.Duration // the executor's step that took the request, including its reads of the store
+	Disk  time.Duration // waiting until the answer's batch was durable
+}
+
+// Total returns the sum of the parts.
+func (s Spent) Total() time.Duration { return s.Queue + s.Work + s.Disk }
 
 // Message is one of the requests and answers that the package documentation lists.
 type Message interface{ message() }

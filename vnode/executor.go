@@ -103,6 +103,9 @@ func (x *Executor) Apply(engine storage.Engine, b *storage.Batch) (storage.Commi
 	return c, x.applyErr
 }
 
+// CacheUsage describes the executor's cache of records.
+func (x *Executor) CacheUsage() cache.Usage { return x.cache.Usage() }
+
 // updateCache puts the records that a step wrote into the cache, and evicts those that it found damaged.
 func (x *Executor) updateCache(fx Effects) {
 	for _, n := range fx.Notices {

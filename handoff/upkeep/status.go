@@ -1,6 +1,7 @@
 package upkeep
 
 import (
+	"slices"
 	"time"
 
 	"github.com/ringd/ringd/replica"
@@ -11,6 +12,8 @@ import (
 type Status struct {
 	// Hints is how many hints the member keeps for owners, and HintBytes is their size.
 	Hints, HintBytes int64
+	// Hinted has the partitions for which the member keeps hints, in order.
+	Hinted []ring.PartitionID
 	// OldestCompare is the longest time that any pair in this member's schedule has gone without a successful
 	// comparison.
 	OldestCompare time.Duration
@@ -42,12 +45,17 @@ func (m *Machine) Status(now time.Time) Status {
 	s := Status{
 		OldestCompare: m.compares.schedule.Oldest(now), Corrupt: len(m.damage.records), Former: len(m.former.suspects),
 	}
-	for _, a := range m.hints.counted {
+	for p, a := range m.hints.counted {
+		before := s.Hints
 		for slot := range a.Count {
 			s.Hints += a.Count[slot]
 			s.HintBytes += a.Bytes[slot]
 		}
+		if s.Hints > before {
+			s.Hinted = append(s.Hinted, p)
+		}
 	}
+	slices.Sort(s.Hinted)
 	for _, a := range m.reaping.kept {
 		s.Tombstones += a.Kept
 		s.Stuck += a.Stuck

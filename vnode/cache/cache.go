@@ -11,6 +11,20 @@ import (
 type Cache struct {
 	storage.Reader // the engine
 	records        table
+	hits, misses   uint64
+}
+
+// Usage says how well a cache works.
+type Usage struct {
+	// Hits and Misses count the reads of records that the cache has answered, and those that went to the engine.
+	Hits, Misses uint64
+	// Bytes is the size of the records that the cache holds.
+	Bytes int
+}
+
+// Usage returns the cache's counts since it was made, and its present size.
+func (c *Cache) Usage() Usage {
+	return Usage{Hits: c.hits, Misses: c.misses, Bytes: c.records.liveBytes}
 }
 
 // New returns a cache that uses up to bytesMax bytes. It keeps nothing if bytesMax is 0.
@@ -28,8 +42,10 @@ func (c *Cache) Get(key []byte) ([]byte, error) {
 		return c.Reader.Get(key)
 	}
 	if value, ok := c.records.get(key); ok {
+		c.hits++
 		return bytes.Clone(value), nil
 	}
+	c.misses++
 	value, err := c.Reader.Get(key)
 	if err == nil {
 		c.records.set(key, value)

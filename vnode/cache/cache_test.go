@@ -217,3 +217,19 @@ func TestResultsAreCopies(t *testing.T) {
 		t.Errorf("a write changed the result of an earlier read to %q", got)
 	}
 }
+
+func TestUsage(t *testing.T) {
+	e := &engine{Store: simstore.New()}
+	b := new(storage.Batch)
+	b.Set(key(0, 1), make([]byte, 100))
+	apply(t, e, b)
+	c := cache.New(4000).Over(e)
+	for range 3 {
+		if _, err := c.Get(key(0, 1)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if u := c.Usage(); u.Hits != 2 || u.Misses != 1 || u.Bytes < 100 || u.Bytes > 200 {
+		t.Errorf("after three reads of a record of 100 bytes: %+v", u)
+	}
+}
