@@ -66,7 +66,7 @@ func (s *Admin) Status(context.Context, *ringdv1.StatusRequest) (*ringdv1.Status
 	}
 	out.Warnings = append(out.Warnings, incompleteWarnings(out.Self.GetName(), s.backend.Incomplete())...)
 	out.Warnings = append(out.Warnings, wireWarnings(agreed)...)
-	out.Moves = movesTo(agreed)
+	out.Moves, out.Staged = movesTo(agreed), stagedTo(agreed)
 	if out.Leader == "" {
 		out.Warnings = append(out.Warnings, "no leader is known: members and bucket types can't be changed until a majority is up")
 	}

@@ -31,8 +31,8 @@ type Backend interface {
 	// lacks the bucket type, or has no owners.
 	BeginGet(ctx context.Context, g replica.Get, done func(quorum.Result, error))
 	BeginWrite(ctx context.Context, w replica.Write, done func(quorum.Result, error))
-	// Send begins a write and does not wait for its outcome.
-	Send(w replica.Write) error
+	// Send begins a write and does not wait for its outcome. The write goes on when ctx ends.
+	Send(ctx context.Context, w replica.Write) error
 	// Parts reads a page of the parts of an object of a data type.
 	Parts(ctx context.Context, ask replica.Parts, o replica.Options) (quorum.Parts, error)
 	// Scan reads a page of the objects that one partition has of a bucket. The key in ask is empty.

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/ringd/ringd/internal/audit"
+	"github.com/ringd/ringd/internal/clock"
 	"github.com/ringd/ringd/internal/guard"
 )
 
@@ -26,7 +27,7 @@ type Enforcer struct {
 
 // ServerOptions returns the options that make a server enforce the rules.
 func (e Enforcer) ServerOptions() []grpc.ServerOption {
-	return []grpc.ServerOption{grpc.ChainUnaryInterceptor(e.unary), grpc.ChainStreamInterceptor(e.stream)}
+	return []grpc.ServerOption{grpc.ChainUnaryInterceptor(e.Unary), grpc.ChainStreamInterceptor(e.stream)}
 }
 
 func (e Enforcer) isExempt(method string) bool {
@@ -42,7 +43,8 @@ func (e Enforcer) withCaller(ctx context.Context) (context.Context, *guard.Calle
 	return context.WithValue(ctx, callerKey{}, caller), caller
 }
 
-func (e Enforcer) unary(ctx context.Context, message any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
+// Unary is the interceptor for unary calls. ServerOptions includes it.
+func (e Enforcer) Unary(ctx context.Context, message any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
 	if e.isExempt(info.FullMethod) {
 		return handle(ctx, message)
 	}
@@ -50,7 +52,7 @@ func (e Enforcer) unary(ctx context.Context, message any, info *grpc.UnaryServer
 	if err != nil {
 		return nil, statusOf(err)
 	}
-	ctx, caller := e.withCaller(ctx)
+	ctx, caller := e.withCaller(WithArrival(ctx, Arrival{Time: clock.Now(), Traceparent: traceparentOf(ctx)}))
 	request := rule.request(message)
 	if err := caller.Check(ctx, request); err != nil {
 		return nil, statusOf(err)
@@ -75,6 +77,9 @@ func (e Enforcer) stream(service any, stream grpc.ServerStream, info *grpc.Strea
 		return statusOf(err)
 	}
 	ctx, caller := e.withCaller(stream.Context())
+	if !info.IsClientStream { // a stream of requests lasts too long to be part of one trace
+		ctx = WithArrival(ctx, Arrival{Traceparent: traceparentOf(ctx)})
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	s := &guardedStream{ServerStream: stream, ctx: ctx, cancel: cancel, caller: caller, rule: rule}

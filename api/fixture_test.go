@@ -172,7 +172,9 @@ func (f *fixture) Write(ctx context.Context, w replica.Write) (quorum.Result, er
 	return f.result, f.record(ctx, w)
 }
 
-func (f *fixture) Send(w replica.Write) error { return f.record(f.t.Context(), sendCall(w)) }
+func (f *fixture) Send(_ context.Context, w replica.Write) error {
+	return f.record(f.t.Context(), sendCall(w))
+}
 
 func (f *fixture) Parts(ctx context.Context, ask replica.Parts, o replica.Options) (quorum.Parts, error) {
 	rest := slices.DeleteFunc(slices.Clone(f.parts), func(p quorum.Part) bool {

@@ -25,6 +25,8 @@ type KV struct {
 	inParts   chan struct{} // has an element for each key that is being read in parts
 	// inPartsWaiting counts the reads that wait for room in inParts.
 	inPartsWaiting atomic.Int32
+	// streamsFull and slowReaders count the refusals with errStreamFull and errSlowReader.
+	streamsFull, slowReaders atomic.Uint64
 }
 
 // NewKV returns the KV service. Each request must pass admission before it goes to the backend.
@@ -256,7 +258,7 @@ func setDelivery(w *replica.Write, d ringdv1.Delivery) error {
 // write carries out a write. With delivery at most once, it does not wait for the outcome.
 func (s *KV) write(ctx context.Context, w replica.Write, d ringdv1.Delivery) (quorum.Result, error) {
 	if d == ringdv1.Delivery_DELIVERY_AT_MOST_ONCE {
-		return quorum.Result{}, s.backend.Send(w)
+		return quorum.Result{}, s.backend.Send(ctx, w)
 	}
 	return s.backend.Write(ctx, w)
 }

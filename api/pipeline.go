@@ -145,6 +145,7 @@ func (p *pipeline) take(r *ringdv1.PipelineRequest) error {
 		return nil
 	default:
 		p.kv.writing.release(writeBytes(r))
+		p.kv.streamsFull.Add(1)
 		return errStreamFull
 	}
 }

@@ -36,10 +36,14 @@ const waitedMin = time.Millisecond
 // requests may call the backend several times, and so get a worker.
 func (r *pipelined) begin() {
 	ctx, kv := r.ctx, r.kv
+	if r.waited || r.request.Traceparent != "" {
+		ctx = WithArrival(ctx, Arrival{Time: r.came, Traceparent: r.request.Traceparent})
+	}
 	if timeout := timeoutOf(r.request); timeout > 0 && r.waited {
 		ctx, r.cancel = context.WithDeadline(ctx, r.came.Add(timeout))
 	}
 	if r.class == admission.Read && r.waiting.Load() > waitingBytesMax/2 { // the other half is for reads that have begun
+		kv.slowReaders.Add(1)
 		r.answer(nil, errSlowReader)
 		return
 	}
@@ -92,6 +96,7 @@ func (r *pipelined) answer(response *ringdv1.PipelineResponse, err error) {
 	switch {
 	case read && r.waiting.Load() > waitingBytesMax:
 		r.waiting.Add(-out.bytes)
+		r.kv.slowReaders.Add(1)
 		out = r.keep(refusal(r.request, errSlowReader))
 	case out.bytes > answerBytesMax:
 		r.waiting.Add(-out.bytes)

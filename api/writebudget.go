@@ -32,6 +32,7 @@ type writeBudget struct {
 	most     int64
 	refusal  error
 	reserved atomic.Int64
+	refused  atomic.Uint64
 }
 
 // reserve counts the bytes of a write until release. It returns an error if the limit was reached before. So a write
@@ -39,6 +40,7 @@ type writeBudget struct {
 func (b *writeBudget) reserve(bytes int) error {
 	if n := b.reserved.Add(int64(bytes)); bytes > 0 && n-int64(bytes) >= b.most {
 		b.release(bytes)
+		b.refused.Add(1)
 		return b.refusal
 	}
 	return nil

@@ -34,6 +34,11 @@ func (c *Client) Accounts() ringdv1.AccountsClient {
 	return ringdv1.NewAccountsClient(c.Conn())
 }
 
+// Monitor returns the service for alarms, events and load. Its calls behave like those of [Client.Admin].
+func (c *Client) Monitor() ringdv1.MonitorClient {
+	return ringdv1.NewMonitorClient(c.Conn())
+}
+
 // Conn returns a connection for any service of package ringdv1. Its calls behave like those of [Client.Admin].
 func (c *Client) Conn() grpc.ClientConnInterface { return failover{c: c} }
 
@@ -48,6 +53,8 @@ var adminReads = []string{
 	ringdv1.Accounts_ListUsers_FullMethodName, ringdv1.Accounts_DescribeUser_FullMethodName,
 	ringdv1.Accounts_ListRoles_FullMethodName, ringdv1.Accounts_DescribeRole_FullMethodName,
 	ringdv1.Records_Scan_FullMethodName,
+	ringdv1.Monitor_Health_FullMethodName, ringdv1.Monitor_Overview_FullMethodName, ringdv1.Monitor_Runbook_FullMethodName,
+	ringdv1.Monitor_Events_FullMethodName, ringdv1.Monitor_Top_FullMethodName,
 }
 
 // failover is a gRPC connection that sends each call to the first member that can be reached.

@@ -13,7 +13,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// The calls that members make to each other. The answer to all but callClaim and callKeys contains the agreed state.
+// The calls that members make to each other. The answer to all but callClaim, callKeys and callQuery contains the agreed state.
 const (
 	callJoin      = "join"      // a new member asks to be added to the cluster
 	callReturn    = "return"    // a member that has restarted asks how often it has started
@@ -22,6 +22,7 @@ const (
 	callClaim     = "found"     // a member without a cluster asks another one whether it may begin one
 	callRecovered = "recovered" // a member sends its state, and asks for a newer one
 	callKeys      = "keys"      // a member asks for the fingerprints of the gossip keys
+	callQuery     = "query"     // a member asks how another is doing
 )
 
 // question is the body of a call. Most fields belong to one kind of call.
@@ -43,6 +44,8 @@ type question struct {
 	State json.RawMessage `json:"state,omitempty"`
 	// Known is the stamp of the caller's state. The answer leaves out a state with the same stamp.
 	Known *stamp `json:"known,omitempty"`
+	// Query is the argument of Node.Query.
+	Query []byte `json:"query,omitempty"`
 }
 
 // stamp identifies a state. No two states of a cluster have the same stamp.
@@ -68,6 +71,8 @@ type answer struct {
 	Leads []string   `json:"leads,omitempty"`
 	// From and Keys answer callKeys.
 	Keys KeyReport `json:"keys,omitzero"`
+	// From and Reply answer callQuery.
+	Reply []byte `json:"reply,omitempty"`
 	// State is the state of the member that answers.
 	State json.RawMessage `json:"state,omitempty"`
 	// Roles is the result of Node.Roles at the answering member.
@@ -224,6 +229,8 @@ func (n *Node) answer(ctx context.Context, kind string, body []byte) (answer, er
 		}
 	case callKeys:
 		return answer{From: n.id, Keys: n.keyReport()}, nil
+	case callQuery:
+		return n.answerQuery(q)
 	case callState, callRecovered:
 	default:
 		return answer{}, replica.Invalid("kind", "%q is no call that this member knows", kind)

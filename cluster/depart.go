@@ -2,11 +2,11 @@ package cluster
 
 import (
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/internal/event"
 )
 
 // departWithin is how long a removed member keeps running while it waits to be removed from raft's configuration.
@@ -36,13 +36,13 @@ func (n *Node) depart() {
 		}
 		if since.IsZero() {
 			since = clock.Now()
-			n.log.Info("this member is out of the cluster: it ends once it is out of the log", "left", s.Left[n.id])
+			event.Departing.Report(n.log, "left", s.Left[n.id])
 		}
 		if _, in := n.raft.Load().roles()[n.id]; in {
 			if clock.Now().Sub(since) <= departWithin {
 				continue
 			}
-			n.log.Warn("this member ends although nobody has taken it out of the log: the next leader does", "waited", departWithin)
+			event.DepartureUnconfirmed.Report(n.log, "waited", departWithin)
 		}
 		if s.Left[n.id] {
 			n.fail(ErrLeft)
@@ -71,6 +71,6 @@ func (n *Node) warnOfFlags() {
 	if !m.Placed || (m.Zone == n.config.Zone && m.Weight == n.config.Weight) {
 		return
 	}
-	n.log.Warn(fmt.Sprintf("--zone and --weight differ from what is agreed on, which counts: ringctl set-zone %s and ringctl set-weight %s change it", m.Name, m.Name),
-		"zone", n.config.Zone, "weight", n.config.Weight, "agreed zone", m.Zone, "agreed weight", m.Weight)
+	event.PlacementFlagsIgnored.Report(n.log,
+		"name", m.Name, "zone", n.config.Zone, "weight", n.config.Weight, "agreed zone", m.Zone, "agreed weight", m.Weight)
 }

@@ -12,6 +12,7 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
 	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/internal/event"
 )
 
 // openStore opens the file of a log. The library panics at some damaged files; openStore returns an error
@@ -65,9 +66,9 @@ func (e *entries) StoreLogs(logs []*raft.Log) error {
 		runtime.Goexit()
 	}
 	if before := e.refused.Swap(err != nil); err != nil && !before {
-		e.log.Error("the raft log can't be written: this member follows it again once it can", "error", err)
+		event.RaftLogUnwritable.Report(e.log, "error", err)
 	} else if err == nil && before {
-		e.log.Info("the raft log can be written again")
+		event.RaftLogWritable.Report(e.log)
 	}
 	if err == nil {
 		e.shortened.Store(false)

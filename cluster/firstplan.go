@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/event"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -70,7 +71,7 @@ func (n *Node) commitFirstPlan(ctx context.Context, s *state.State) error {
 	if _, err := n.Commit(ctx, s.Ring.Epoch(), s.Revision, false); err != nil {
 		return err
 	}
-	n.log.Info("the expected members have joined, and the partitions are assigned", "members", len(n.State().Ring.Members()))
+	event.FirstPlanCommitted.Report(n.log, "members", len(n.State().Ring.Members()))
 	// The first commit also places a member that has joined since the plan was made. A second commit gives that member
 	// its slots. It does nothing if there is no such member, and is refused if somebody has staged a change.
 	_, err := n.Commit(ctx, s.Ring.Epoch(), s.Revision+1, false)

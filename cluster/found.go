@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/internal/event"
 )
 
 // Members with empty data directories that are started with --join, and with --bootstrap or --bootstrap-expect,
@@ -132,9 +133,9 @@ func (n *Node) claimToFound(ctx context.Context, p poll, waited time.Duration) (
 // logFounding logs why this member begins a cluster.
 func (n *Node) logFounding(p poll) {
 	if p.expect > 0 || p.allYield() {
-		n.log.Info("this member begins a cluster: the others of --join are empty, and join it", "others", len(p.yield), "silent", p.silence())
+		event.ClusterBegun.Report(n.log, "others", len(p.yield), "silent", p.silence())
 		return
 	}
-	n.log.Warn("this member begins a cluster, as --join has led to none in time: if there is one that could not be reached, stop this member, delete its data directory and start it again",
+	event.ClusterBegunAlone.Report(n.log,
 		"waited", n.config.BootstrapWait, "join", n.config.Join, "others", len(p.yield), "silent", p.silence())
 }

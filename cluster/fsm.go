@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/event"
 )
 
 // fsm is a Node as the state machine that raft applies the log to. Raft calls its methods from one goroutine.
@@ -56,7 +57,7 @@ func (n *Node) serveWhenDiskHasRoom(s *state.State) error {
 			return err
 		}
 		if !warned {
-			n.log.Error("the agreed state can't be saved: this member will follow the log again once its disk has room", "error", err)
+			event.StateUnsaved.Report(n.log, "error", err)
 		}
 	}
 }

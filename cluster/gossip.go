@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
-	"golang.org/x/time/rate"
 
 	"github.com/ringd/ringd/cluster/gossipwire"
 	"github.com/ringd/ringd/internal/clock"
@@ -52,8 +51,6 @@ type gossip struct {
 	seeds   func() []string // returns addresses where there may be members that are not in peers
 	// isMember reports whether the agreed state names a node.
 	isMember func(ring.MemberID) bool
-	// keyWarning limits the warnings about wrong keys.
-	keyWarning rate.Sometimes
 	// clocks compares this member's clock with those of the members that answer pings.
 	clocks clock.Comparison
 	// updating serializes calls of memberlist's UpdateNode.
@@ -66,6 +63,8 @@ type gossip struct {
 		dirty bool                   // peers has changed since the last call of changedPeers
 		// versions holds the log version that each other member has last gossiped.
 		versions map[ring.MemberID]uint64
+		// releases holds the version of the program that each other member has last gossiped.
+		releases map[ring.MemberID]string
 		// strangers holds the nodes that were admitted although isMember was false.
 		strangers map[ring.MemberID]bool
 	}
@@ -105,12 +104,12 @@ func startGossip(c gossipConfig) (*gossip, error) {
 		}
 	}
 	g := &gossip{self: c.self, log: c.log, changed: c.changed, seeds: c.seeds, isMember: c.isMember}
-	g.keyWarning.Interval = time.Minute
 	g.mu.local, g.mu.peers = c.local, maps.Clone(c.known)
 	if g.mu.peers == nil {
 		g.mu.peers = make(map[ring.MemberID]Peer)
 	}
 	g.mu.versions, g.mu.strangers = make(map[ring.MemberID]uint64), make(map[ring.MemberID]bool)
+	g.mu.releases = make(map[ring.MemberID]string)
 	m := memberlist.DefaultLANConfig()
 	m.Name = c.self.String()
 	m.BindPort, m.AdvertisePort = int(port), int(port)

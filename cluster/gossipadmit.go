@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/ringd/ringd/cluster/gossipwire"
+	"github.com/ringd/ringd/internal/event"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -49,9 +50,7 @@ func (g *gossip) logRefusal(from net.Addr, reason error) {
 		g.log.Debug("gossip: a message was dropped", "from", from, "error", reason)
 		return
 	}
-	g.keyWarning.Do(func() {
-		g.log.Warn(`gossip is refused because of its key: "ringctl gossip-key list" shows the keys of all members`, "from", from, "error", reason)
-	})
+	event.GossipKeyRefused.Report(g.log, "from", from, "error", reason)
 }
 
 // isMember reports whether the agreed state names a member, also as a former one.

@@ -2,15 +2,13 @@ package cluster
 
 import (
 	"encoding/json"
-	"io"
-	"log/slog"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/memberlist"
 
 	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/internal/event"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -23,6 +21,8 @@ type meta struct {
 	// Version is the version of the agreed state that the member's log has reached. Members of the first
 	// release, and gateways, don't say it.
 	Version *uint64 `json:"v,omitempty"`
+	// Release is the version of the member's program. Earlier releases don't say it.
+	Release string `json:"r,omitempty"`
 }
 
 const metaFormat = 1
@@ -41,7 +41,7 @@ func (g *gossip) record(n *memberlist.Node) (changed bool) {
 		err = json.Unmarshal(n.Meta, &m)
 	}
 	if err != nil || m.Format != metaFormat {
-		g.log.Warn("gossip: a node that is no ringd of a known release", "node", n.Name, "address", n.Address())
+		event.GossipStranger.Report(g.log, "node", n.Name, "address", n.Address())
 		return false
 	}
 	if id == g.self {
@@ -49,6 +49,7 @@ func (g *gossip) record(n *memberlist.Node) (changed bool) {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	g.mu.releases[id] = m.Release
 	delete(g.mu.versions, id)
 	if m.Version != nil {
 		g.mu.versions[id] = *m.Version
@@ -84,7 +85,7 @@ func (g *gossip) NodeMeta(limit int) []byte {
 	defer g.mu.Unlock()
 	b, err := json.Marshal(g.mu.local)
 	if err != nil || len(b) > limit {
-		g.log.Error("gossip: this member's addresses don't fit", "bytes", len(b), "limit", limit)
+		event.GossipAddressesTooLong.Report(g.log, "bytes", len(b), "limit", limit)
 		return nil
 	}
 	return b
@@ -114,18 +115,3 @@ func (g *gossip) LocalState(bool) []byte { return nil }
 
 // MergeRemoteState implements memberlist.Delegate.
 func (g *gossip) MergeRemoteState([]byte, bool) {}
-
-// gossipLog writes what memberlist logs at level debug. Its lines begin with a level, which
-// gossipLog leaves out.
-type gossipLog struct{ log *slog.Logger }
-
-var _ io.Writer = gossipLog{}
-
-func (l gossipLog) Write(line []byte) (int, error) {
-	text := strings.TrimSpace(string(line))
-	if i := strings.Index(text, "memberlist: "); i >= 0 {
-		text = text[i:]
-	}
-	l.log.Debug(text)
-	return len(line), nil
-}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringd/ringd/cluster/gossipwire"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/event"
 )
 
 // KeyReport is what a member tells others about its gossip keys. It contains no key.
@@ -100,14 +101,14 @@ func (n *Node) askForKeys(ctx context.Context, m state.Member) (KeyReport, error
 func (n *Node) logKeySource() {
 	keys := n.State().GossipKeys
 	if keys.Stage == state.KeyAlone && len(n.config.GossipKey) > 0 {
-		n.log.Info("--gossip-key is not used and can be left out: the cluster keeps its gossip key itself", "fingerprint", fingerprint(keys.Key))
+		event.GossipKeyFlagIgnored.Report(n.log, "fingerprint", fingerprint(keys.Key))
 	}
 	requiresTLS := n.config.Capabilities.Has(state.CapabilityTLSOnly)
 	if requiresTLS && keys.Rotation == 0 && len(n.config.GossipKey) == 0 {
-		n.log.Warn("gossip is not encrypted yet: the cluster makes a key once all members require TLS")
+		event.GossipUnencrypted.Report(n.log)
 	}
 	if keys.Rotation > 0 && !requiresTLS && !isLoopback(n.config.GRPC) {
-		n.log.Warn("the gossip key may travel unencrypted between this member and others: switch the cluster to TLS")
+		event.GossipKeyExposed.Report(n.log)
 	}
 }
 

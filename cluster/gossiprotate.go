@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/internal/event"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -65,7 +66,7 @@ func (n *Node) keepGossipKeys() {
 		if err := n.propose(state.Command{StepGossipKeys: step}); err != nil {
 			n.log.Debug("the rotation of the gossip key did not advance", "error", err)
 		} else if keys := n.State().GossipKeys; !keys.Rotating() {
-			n.log.Info("the cluster has a new gossip key", "fingerprint", fingerprint(keys.Key))
+			event.GossipKeyRotated.Report(n.log, "fingerprint", fingerprint(keys.Key))
 		}
 		sleep(n.ctx, keyStageEvery)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/internal/event"
 )
 
 const (
@@ -53,7 +54,7 @@ func (n *Node) join(ctx context.Context) error {
 		n.waitFor("a member of --join to admit this one to its cluster", last.Error())
 		if waited > joinQuiet && !warned && n.config.Expect == 0 {
 			warned = true
-			n.log.Warn("no member of --join has admitted this member yet: still trying", "until", began.Add(joinWithin).Format(time.TimeOnly), "error", last)
+			event.JoinPending.Report(n.log, "until", began.Add(joinWithin).Format(time.TimeOnly), "error", last)
 		}
 		if !sleep(ctx, retryEvery) {
 			return fmt.Errorf("%w within %v: %w", errNotAdmitted, waited.Round(time.Second), last)
@@ -64,6 +65,6 @@ func (n *Node) join(ctx context.Context) error {
 // warnOfShape warns if this member would have begun a cluster of another shape than the one that it has joined.
 func (n *Node) warnOfShape(s *state.State) {
 	if n.mayBegin() && (s.Ring.Partitions() != n.config.Partitions || s.Ring.Replicas() != n.config.Replicas) {
-		n.log.Warn("--partitions and --replicas are ignored: the cluster was created with other values", "partitions", s.Ring.Partitions(), "replicas", s.Ring.Replicas())
+		event.RingFlagsIgnored.Report(n.log, "partitions", s.Ring.Partitions(), "replicas", s.Ring.Replicas())
 	}
 }

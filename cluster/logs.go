@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/event"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -24,7 +25,7 @@ func (n *Node) enterLog() error {
 	}
 	if before != nil {
 		if err := before.close(); err != nil {
-			n.log.Warn("leaving the log of an earlier recovery generation", "error", err)
+			event.OldLogUnclosed.Report(n.log, "error", err)
 		}
 		n.logged.Store(nil)
 	}
@@ -37,7 +38,7 @@ func (n *Node) enterLog() error {
 		n.running.Go(func() { n.regainVote(log) })
 	}
 	if err := n.config.Dir.removeLogsBut(name); err != nil {
-		n.log.Warn("logs of earlier recovery generations could not be removed", "error", err)
+		event.OldLogsKept.Report(n.log, "error", err)
 	}
 	return nil
 }

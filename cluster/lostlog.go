@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/ringd/ringd/internal/event"
 )
 
 // checkLog returns an error if the disk has lost entries of the log. The log must have every entry after the
@@ -58,7 +60,7 @@ func (l *raftLog) dropIfDamaged(n *Node, s snapshots) error {
 	if err == nil {
 		return nil
 	}
-	n.log.Error("the raft log is damaged: this member takes it over from the others, and does not vote until it has it; if the members get no leader, ringctl recover begins another with what this member knows",
+	event.RaftLogDamaged.Report(n.log,
 		"log", filepath.Dir(s.dir), "error", err)
 	return dropLog(l.store, l.terms, s)
 }
@@ -109,9 +111,9 @@ func (n *Node) regainVote(l *raftLog) {
 	for started.Log() == l.name {
 		if s := n.logged.Load(); s != nil && s.Log() == l.name && s.Version >= started.Version {
 			if err := l.terms.abstain(false); err != nil {
-				n.log.Warn("this member has its log again, and does not vote yet", "error", err)
+				event.VoteNotRegained.Report(n.log, "error", err)
 			} else {
-				n.log.Info("this member has its log again, and votes")
+				event.VoteRegained.Report(n.log)
 				return
 			}
 		}

@@ -19,6 +19,7 @@ import (
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/internal/event"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -63,6 +64,10 @@ type Config struct {
 	// what it can do.
 	WireVersion  uint32
 	Capabilities state.Capabilities
+	// Release is the version of the member's program. Gossip tells it to the others.
+	Release string
+	// AnswerQuery answers the query of another member's Node.Query. It may be nil.
+	AnswerQuery func(query []byte) ([]byte, error)
 	// Bootstrap begins a cluster with these Partitions and Replicas, if the data directory belongs to no
 	// cluster and Join leads to none.
 	Bootstrap            bool
@@ -208,7 +213,7 @@ func (n *Node) Start(ctx context.Context) error {
 	g, err := startGossip(gossipConfig{
 		self: n.id, clusterID: n.config.Dir.ClusterID(), bind: n.config.Gossip, advertise: n.config.GossipAdvertise,
 		keys: n.keyring, isMember: n.isMember, admit: n.config.GossipConn, known: known, log: n.log, changed: n.notify, seeds: n.seeds,
-		local: meta{Format: metaFormat, GRPC: n.config.GRPC, HTTP: n.config.HTTP, Starts: n.starts.Load()},
+		local: meta{Format: metaFormat, GRPC: n.config.GRPC, HTTP: n.config.HTTP, Starts: n.starts.Load(), Release: n.release()},
 		tune:  n.config.tuneGossip,
 	})
 	if err != nil {
@@ -305,7 +310,7 @@ func (n *Node) watchChanges() {
 		}
 		if peers := n.gossip.Load().changedPeers(); peers != nil {
 			if err := n.config.Dir.setPeers(peers); err != nil {
-				n.log.Error("remembering where the other members are", "error", err)
+				event.AddressesUnsaved.Report(n.log, "error", err)
 				n.gossip.Load().setPeersChanged()
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/internal/event"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -99,7 +100,7 @@ func (n *Node) findMembers() {
 				n.addSeeds(a.Gossip)
 			} else if isOtherCluster(err) && alone && !warned {
 				warned = true
-				n.log.Error("this member is alone in its cluster, and --join leads to another one: if it should be in that, stop it, delete its data directory and start it again", "at", addr, "error", err)
+				event.OtherClusterFound.Report(n.log, "at", addr, "error", err)
 			}
 		}
 		if len(n.Alive()) > 1 {

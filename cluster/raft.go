@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"sync"
@@ -185,10 +184,4 @@ func (l *raftLog) ask(change func() raft.Future) error {
 	l.asking.RLock()
 	defer l.asking.RUnlock()
 	return change().Error()
-}
-
-// newHclog returns a logger for raft. Raft's messages of level info and above are written at level debug, because
-// operators do not need them.
-func newHclog(log *slog.Logger) hclog.Logger {
-	return hclog.FromStandardLogger(slog.NewLogLogger(log.Handler(), slog.LevelDebug), &hclog.LoggerOptions{Name: "raft", Level: hclog.Info})
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/event"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -29,7 +30,7 @@ func (n *Node) serve(s *state.State) error {
 	}
 	before := n.served.Swap(s)
 	if before != nil && !s.SharesLog(before) {
-		n.log.Warn("a recovery began a new generation of the agreed state: changes that the recovery did not include are dropped",
+		event.RecoveryFollowed.Report(n.log,
 			"generation", s.Ring.Epoch().Generation, "begun by", s.NameOf(s.Recovery.By), "at", s.Recovery.At, "version", s.Version, "version before", before.Version)
 		select {
 		case n.otherLog <- struct{}{}:

@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/event"
 )
 
 // This file has the log count each start of the member. state.StartRecord describes the protocol and makes its
@@ -92,7 +93,7 @@ func (n *Node) learn(replies []reply) error {
 	for _, r := range replies {
 		n.addSeeds(r.answer.Gossip)
 		if err := n.Adopt(r.answer.State); err != nil {
-			n.log.Warn("a state was not taken over", "from", r.addr, "error", err)
+			event.StateRefused.Report(n.log, "from", r.addr, "error", err)
 		}
 	}
 	return nil

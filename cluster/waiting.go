@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/internal/event"
 )
 
 // remindEvery is how often a waiting member logs the same reason again.
@@ -27,7 +28,7 @@ func (n *Node) waitFor(what, failures string) {
 	if failures != "" {
 		log = log.With("failures", failures)
 	}
-	log.Info(now.text)
+	event.Waiting.Report(log, "reason", now.text)
 }
 
 // Waiting says what the member waits for while it forms or joins a cluster. At other times it returns "".

@@ -22,7 +22,7 @@ func defineFlags(flags *pflag.FlagSet, c *member.Config) {
 	flags.StringVar(&c.Advertise, "advertise", "", "address under which others reach --listen (default: the same; for 0.0.0.0, an address of the host)")
 	flags.StringVar(&c.Gossip, "gossip", "", "address for gossip, TCP and UDP (default: --listen's host, its port plus 1)")
 	flags.StringVar(&c.GossipKey, "gossip-key", "", "base64 of 16, 24 or 32 bytes that encrypt gossip until the key is rotated; the same for all members; not needed with TLS")
-	flags.StringVar(&c.HTTP, "http", "", "address for health, metrics and profiles (default: --listen's host, its port plus 2)")
+	flags.StringVar(&c.HTTP, "http", "", "address for the web page, health, metrics and profiles (default: --listen's host, its port plus 2)")
 	flags.Var((*size)(&c.Memory), "memory", "memory that this member may use, such as 4GiB; at least 512MiB (default: a quarter of the machine's, or half of the cgroup's limit if that is less)")
 	flags.Var((*wholeNumber)(&c.ClientsMax), "clients-max", "most connections that clients may have; fewer if the process may open only few files (ulimit -n)")
 	flags.Var((*wholeNumber)(&c.ClientsPerAddress), "clients-per-address", "most connections that clients may have from one IP address of another host (default: half of all)")
@@ -47,6 +47,11 @@ func defineFlags(flags *pflag.FlagSet, c *member.Config) {
 	flags.StringVar(&c.AuditLog, "audit-log", "", "file for administrative acts and refusals; - is the standard output (default: audit.log in --data-dir)")
 	flags.BoolVar(&c.Insecure, "insecure", false, "allow addresses that others can reach even without TLS or accounts")
 	flags.Var((*wholeNumber)(&c.WireMax), "wire-max", "speak at most this version of the protocol between members, as an earlier release does; to try an upgrade")
+	flags.StringVar(&c.Alarms.Webhook, "alarm-webhook", "", "URL to which alarms are posted as JSON when they are raised and cleared; the same for all members")
+	flags.Float64Var(&c.Alarms.Patience, "alarm-patience", c.Alarms.Patience, "factor for the times that alarms wait before they are raised or cleared")
+	flags.DurationVar(&c.Traces.SlowAfter, "slow-request", c.Traces.SlowAfter, "log requests that take longer than this, and where their time went; 0 logs none")
+	flags.StringVar(&c.Traces.Endpoint, "trace-endpoint", "", "URL of an OpenTelemetry collector (OTLP/gRPC), such as http://127.0.0.1:4317: switches traces on")
+	flags.Float64Var(&c.Traces.Share, "trace-share", c.Traces.Share, "with --trace-endpoint: share of the requests without a trace context that are traced, 0 to 1")
 	flags.String("log-level", "info", "debug, info, warn or error")
 }
 
@@ -120,6 +125,7 @@ func addresses(values []string) []string {
 var forms = map[string]string{
 	"bool":     "true or false",
 	"duration": "a number with a unit, such as 10m or 90s",
+	"float64":  "a number, such as 0.5",
 	"int":      "a whole number",
 	"size":     "a whole number with a unit, such as 512MiB or 4GiB",
 }

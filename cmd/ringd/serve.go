@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster"
-	"github.com/ringd/ringd/internal/bytesize"
 	"github.com/ringd/ringd/internal/member"
 	"github.com/ringd/ringd/internal/memory"
 )
@@ -27,8 +26,6 @@ func serve(ctx context.Context, config member.Config) error {
 		return err
 	}
 	config.Name = m.Name()
-	at := m.Endpoints()
-	config.Logger.Info("serving", "name", config.Name, "grpc", at.GRPC, "gossip", at.Gossip, "http", at.HTTP, "memory", bytesize.Format(config.Memory))
 	select {
 	case <-ctx.Done():
 		if config.Drain {

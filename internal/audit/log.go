@@ -14,6 +14,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/internal/event"
 )
 
 // Outcome says how a request ended.
@@ -99,7 +100,7 @@ func (l *Log) Record(e Event) {
 	}
 	e.Object, e.Reason = shorten(e.Object, textRunesMax), shorten(e.Reason, textRunesMax)
 	if refusal {
-		l.logger.Warn("a request was refused", "user", e.User, "address", e.Address, "action", e.Action, "reason", e.Reason)
+		event.AccessRefused.Report(l.logger, "user", e.User, "address", e.Address, "action", e.Action, "reason", e.Reason)
 	}
 	l.write(e, act)
 }
@@ -136,7 +137,7 @@ func (l *Log) write(e Event, durably bool) {
 	}
 	if err != nil {
 		l.unwritten.Add(1)
-		l.logger.Error("the audit log can't be written: its line is here instead", "line", string(line), "error", err)
+		event.AuditUnwritten.Report(l.logger, "line", string(line), "error", err)
 	}
 }
 

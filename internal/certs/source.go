@@ -6,6 +6,8 @@ import (
 	"log/slog"
 	"sync/atomic"
 	"time"
+
+	"github.com/ringd/ringd/internal/event"
 )
 
 const (
@@ -83,10 +85,10 @@ func (s *Source) reload() {
 		s.warned = time.Time{}
 	} else if time.Since(s.warned) >= warnEvery {
 		s.warned = time.Now()
-		s.log.Warn("the changed TLS files can't be used: keeping the earlier ones", "error", err)
+		event.TLSFilesUnusable.Report(s.log, "error", err)
 	}
 	if changed {
-		s.log.Info("using the changed TLS files", "tls", s.current.Load())
+		event.TLSFilesChanged.Report(s.log, "tls", s.current.Load())
 	}
 }
 

@@ -1,6 +1,9 @@
 package clock
 
-import "time"
+import (
+	"context"
+	"time"
+)
 
 // UntilTick returns how long a loop that runs once in each interval should wait for its next turn. The turns fall on
 // multiples of the interval, so loops whose intervals are multiples of each other wake up together. For an idle process,
@@ -14,4 +17,19 @@ func UntilTick(interval time.Duration) time.Duration {
 		return 2*interval - past
 	}
 	return interval - past
+}
+
+// Every calls do once in each interval, and returns when ctx ends. A call that falls due while do runs is left out.
+func Every(ctx context.Context, interval time.Duration, do func()) {
+	timer := time.NewTimer(UntilTick(interval))
+	defer timer.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-timer.C:
+			do()
+			timer.Reset(UntilTick(interval))
+		}
+	}
 }

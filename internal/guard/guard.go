@@ -47,6 +47,15 @@ func (g *Guard) Caller(c Credentials) *Caller { return &Caller{guard: g, credent
 // Encrypted reports whether the caller uses TLS.
 func (c *Caller) Encrypted() bool { return c.credentials.TLS }
 
+// Name returns the caller's IP address, as USER@ADDRESS once the caller has logged in.
+func (c *Caller) Name() string {
+	address := c.credentials.Address.Addr().String()
+	if l := c.login.Load(); l != nil {
+		return l.name + "@" + address
+	}
+	return address
+}
+
 // Request describes a request to the guard.
 type Request struct {
 	// Action and Object name the request in the audit log. The default of Object is the range of Need.

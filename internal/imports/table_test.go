@@ -41,6 +41,10 @@ const (
 	memlimit    = "github.com/KimMachineGun/automemlimit/memlimit"
 	memberlist  = "github.com/hashicorp/memberlist"
 	mpb         = "github.com/vbauerster/mpb/v8"
+	otel        = "go.opentelemetry.io/otel"
+	otelAPI     = "go.opentelemetry.io/otel/trace"
+	otlp        = "go.opentelemetry.io/proto/otlp"
+	prometheus  = "github.com/prometheus"
 	pebble      = "github.com/cockroachdb/pebble/v2"
 	pflag       = "github.com/spf13/pflag"
 	porcupine   = "github.com/anishathalye/porcupine"
@@ -93,7 +97,7 @@ var table = []row{
 	{
 		folder:  "storage/...",
 		why:     "storage is bytes in, bytes out: only its callers know what the bytes mean",
-		within:  []string{"storage/...", "sortkey", "internal/gate"},
+		within:  []string{"storage/...", "sortkey", "internal/gate", "internal/event"},
 		outside: []string{pebble, btree},
 	},
 	{
@@ -159,7 +163,7 @@ var table = []row{
 	{
 		folder: "internal/audit", clock: true,
 		why:    "audit writes the events that it is given: it can't reach stored values or passwords",
-		within: []string{"internal/clock"},
+		within: []string{"internal/clock", "internal/event"},
 	},
 	{
 		folder: "handoff/upkeep", pure: true, std: pureBans,
@@ -169,8 +173,8 @@ var table = []row{
 	{
 		folder: "cluster", clock: true,
 		why:     "cluster agrees on members, ring and bucket types; it knows neither the data nor the client's protocol, and its transport is handed to it",
-		within:  []string{"cluster/gossipwire", "cluster/state", "cluster/account", "ring/...", "replica", "internal/clock"},
-		outside: []string{memberlist, raft, raftBolt, hclog, uuid, xrate},
+		within:  []string{"cluster/gossipwire", "cluster/state", "cluster/account", "ring/...", "replica", "internal/clock", "internal/event"},
+		outside: []string{memberlist, raft, raftBolt, hclog, uuid},
 	},
 	{
 		folder:  "cluster/gossipwire",
@@ -196,7 +200,7 @@ var table = []row{
 		folder:  "client/...",
 		why:     "the client is imported by programs other than members: it brings nothing of the server with it",
 		within:  []string{"client/...", "api/ringd/v1", "internal/certs", "internal/textfile", "ring/...", "causal/..."},
-		outside: []string{grpc, protobuf, xsys},
+		outside: []string{grpc, protobuf, xsys, otelAPI},
 	},
 	{
 		folder:  "cmd/ringd/...",
@@ -224,9 +228,24 @@ var table = []row{
 		outside: []string{all},
 	},
 	{
+		folder: "internal/event", clock: true,
+		why:    "every part of a member reports events, and so do packages that clients import: it must bring in nothing else",
+		within: []string{"internal/clock"},
+	},
+	{
+		folder: "internal/monitor/...", clock: true,
+		why: "the monitor reads what the parts of a member tell about themselves, and none of them knows the monitor",
+		within: []string{
+			"internal/monitor/...", "api/...", "cluster", "cluster/state", "handoff/...", "replica", "ring", "storage/pebblestore",
+			"vnode/executor", "internal/admission", "internal/clock", "internal/event", "internal/peer", "internal/version",
+		},
+		outside: []string{grpc, protobuf, otel, prometheus, xxhash},
+		tests:   []string{otlp, "client"},
+	},
+	{
 		folder: "internal/peer/...", clock: true,
 		why:     "peer carries messages between members and does not look into what they do to data",
-		within:  []string{"internal/peer/...", "internal/certs", "ring/...", "causal/...", "crdt/...", "replica/...", "internal/clock"},
+		within:  []string{"internal/peer/...", "internal/certs", "ring/...", "causal/...", "crdt/...", "replica/...", "internal/clock", "internal/event"},
 		outside: []string{grpc, protobuf},
 	},
 	{
@@ -263,12 +282,12 @@ var table = []row{
 	{
 		folder: "internal/certs",
 		why:    "certs makes and checks certificates for members and clients alike: it brings nothing of the server with it",
-		within: []string{"internal/textfile"},
+		within: []string{"internal/textfile", "internal/event"},
 	},
 	{
 		folder:  "internal/tlsport",
 		why:     "tlsport carries out handshakes, and does not know what is said afterwards",
-		within:  []string{"internal/certs"},
+		within:  []string{"internal/certs", "internal/event"},
 		outside: []string{grpc},
 	},
 	{

@@ -6,12 +6,11 @@ import (
 	"net"
 	"path/filepath"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/audit"
+	"github.com/ringd/ringd/internal/event"
 	"github.com/ringd/ringd/internal/guard"
 	"github.com/ringd/ringd/internal/password"
 	"github.com/ringd/ringd/internal/textfile"
@@ -50,14 +49,6 @@ func (m *Member) openGuard() error {
 		return fmt.Errorf("--audit-log: %w", err)
 	}
 	m.running.Go(func() { log.Run(m.ctx) })
-	m.stats.registry.MustRegister(
-		prometheus.NewCounterFunc(prometheus.CounterOpts{
-			Namespace: "ringd", Name: "access_refused_total", Help: "Requests that were refused for a failed login or a missing grant.",
-		}, func() float64 { return float64(log.Refusals()) }),
-		prometheus.NewCounterFunc(prometheus.CounterOpts{
-			Namespace: "ringd", Name: "audit_lines_unwritten_total", Help: "Lines that could not be written to the audit log.",
-		}, func() float64 { return float64(log.Unwritten()) }),
-	)
 	exposed := m.config.exposed()
 	m.guard = &guard.Guard{
 		Accounts: func() (account.Set, error) { return m.enforcedAccounts(exposed) }, Passwords: password.NewChecker(), Audit: log,
@@ -104,6 +95,6 @@ func (m *Member) firstAccounts() (*account.Set, error) {
 // warnIfAccountsAreOff warns an operator who expects --admin-password-file to protect a cluster that exists already.
 func (m *Member) warnIfAccountsAreOff() {
 	if m.config.AdminPasswordFile != "" && !m.node.State().AccountSet().Enabled {
-		m.config.Logger.Warn(`accounts are off, because --admin-password-file only counts at the member that begins a cluster: use "ringctl user create" and "ringctl accounts enable"`)
+		event.AccountsOff.Report(m.config.Logger)
 	}
 }

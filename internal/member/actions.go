@@ -3,11 +3,11 @@ package member
 import (
 	"context"
 	"errors"
-	"log/slog"
 
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/handoff/upkeep"
 	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/internal/event"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
@@ -42,7 +42,7 @@ func (k *keeper) ask(a upkeep.Ask, then func(replica.Message)) {
 	k.coord.ask(replica.Envelope{
 		From: k.coord.self, To: a.To, Epoch: k.coord.node.State().Ring.Epoch(), Partition: a.Partition, Fallback: a.Fallback,
 		Deadline: clock.Now().Add(answerWithin), Message: a.Message,
-	}, 0, func(e replica.Event) {
+	}, 0, func(e replica.Event, _ replica.Spent) {
 		answer, _ := e.(replica.Answer)
 		then(answer.Message)
 	})
@@ -64,20 +64,20 @@ func (k *keeper) askSelf(ctx context.Context, p ring.PartitionID, m replica.Mess
 // transfer carries out an upkeep.Transfer, and logs how it ended.
 func (k *keeper) transfer(ctx context.Context, t upkeep.Transfer) error {
 	failure := k.transfers.run(ctx, t.Partition, t.Op)
-	k.stats.ended(t.Op, failure)
+	k.count(t.Op, failure)
 	restore, _ := t.Op.(*handoff.Restore)
 	exchange, _ := t.Op.(*handoff.Exchange)
 	switch {
 	case failure == nil && restore != nil:
-		k.log.Info("a corrupt record was restored from the other owners", "partition", t.Partition, "bucket", restore.Key().Bucket, "key", restore.Key().Key)
+		event.RecordRestored.Report(k.log, "partition", t.Partition, "bucket", restore.Key().Bucket, "key", restore.Key().Key)
 	case failure == nil:
 	case ctx.Err() != nil, exchange != nil && exchange.Busy():
 		return failure
 	case restore != nil:
-		k.log.Error("a corrupt record could not be restored", "partition", t.Partition, "bucket", restore.Key().Bucket, "key", restore.Key().Key, "error", failure)
+		event.RecordUnrestored.Report(k.log, "partition", t.Partition, "bucket", restore.Key().Bucket, "key", restore.Key().Key, "error", failure)
 	default:
 		p := t.Op.Progress()
-		k.warn(failure, "a transfer failed and will be tried again", "kind", p.Kind, "partition", t.Partition, "to", p.To, "error", failure)
+		k.warn(event.TransferFailed, failure, "kind", p.Kind, "partition", t.Partition, "to", p.To, "error", failure)
 	}
 	if failure == nil {
 		return nil // not a *replica.Error that is nil
@@ -85,18 +85,15 @@ func (k *keeper) transfer(ctx context.Context, t upkeep.Transfer) error {
 	return failure
 }
 
-// warn logs a failure. It logs at most one warning in warnEvery, and further failures at the debug level.
-// KindAborted is never a warning: it is normal that another member has not heard of a move yet.
-func (k *keeper) warn(failure *replica.Error, message string, args ...any) {
-	k.mu.Lock()
-	level := slog.LevelWarn
-	if failure.Kind == replica.KindAborted || clock.Now().Sub(k.mu.warned) < warnEvery {
-		level = slog.LevelDebug
-	} else {
-		k.mu.warned = clock.Now()
+// warn reports a failure of background work, unless it is a usual one. It is usual that another member has not heard
+// of a move yet (KindAborted), or that it is away. The event MemberLost tells of the latter once.
+func (k *keeper) warn(kind *event.Kind, failure *replica.Error, fields ...any) {
+	switch failure.Kind {
+	case replica.KindAborted, replica.KindUnavailable, replica.KindUnknown, replica.KindStaleRing, replica.KindNotOwner:
+		k.log.Debug(kind.Text, fields...)
+	default:
+		kind.Report(k.log, fields...)
 	}
-	k.mu.Unlock()
-	k.log.Log(context.Background(), level, message, args...)
 }
 
 // reclaim carries out an upkeep.Reclaim.
@@ -104,12 +101,12 @@ func (k *keeper) reclaim(ctx context.Context, p ring.PartitionID) error {
 	for _, r := range storage.HeldRanges(uint32(p)) {
 		if err := k.store.Reclaim(ctx, r.Lower, r.Upper); err != nil {
 			if ctx.Err() == nil {
-				k.log.Warn("the disk space of a dropped partition could not be freed yet", "partition", p, "error", err)
+				event.PartitionSpaceKept.Report(k.log, "partition", p, "error", err)
 			}
 			return err
 		}
 	}
-	k.log.Info("the disk space of a dropped partition was freed", "partition", p)
+	event.PartitionSpaceFreed.Report(k.log, "partition", p)
 	return nil
 }
 
@@ -117,12 +114,12 @@ func (k *keeper) reclaim(ctx context.Context, p ring.PartitionID) error {
 func (k *keeper) deleteExpired(ctx context.Context, w replica.Write) error {
 	_, err := k.coord.Write(ctx, w, false)
 	if err == nil {
-		k.stats.expired.Inc()
+		k.metrics.Expired.Inc()
 		return nil
 	}
 	var failure *replica.Error
 	if errors.As(err, &failure) && failure.Kind != replica.KindPrecondition && ctx.Err() == nil {
-		k.warn(failure, "a key that has expired could not be deleted yet", "bucket", w.Key.Bucket, "error", err)
+		k.warn(event.ExpiryFailed, failure, "bucket", w.Key.Bucket, "error", err)
 	}
 	return err
 }
@@ -133,11 +130,11 @@ func (k *keeper) propose(ctx context.Context, p upkeep.Propose) error {
 	defer cancel()
 	err := k.coord.node.Apply(within, p.Command)
 	if err != nil && ctx.Err() == nil && replica.KindOf(err) != replica.KindPrecondition {
-		what := "moves that are done could not be agreed on yet"
 		if p.Command.RemoveMember != nil {
-			what = "this member holds nothing any more, and could not leave yet"
+			event.LeaveUnagreed.Report(k.log, "error", err)
+		} else {
+			event.MovesUnagreed.Report(k.log, "error", err)
 		}
-		k.log.Warn(what, "error", err)
 	}
 	return err
 }

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-sockaddr"
+
+	"github.com/ringd/ringd/internal/event"
 )
 
 const (
@@ -47,7 +49,7 @@ func resolve(ctx context.Context, log *slog.Logger, flag, addr string) (string, 
 		return addr, nil
 	}
 	ip, err := lookup(ctx, host, nameWithin, func(err error) {
-		log.Warn("the name of this host is not known yet: waiting for it", "flag", "--"+flag, "address", addr, "for", nameWithin, "error", err)
+		event.HostUnresolved.Report(log, "flag", "--"+flag, "address", addr, "for", nameWithin, "error", err)
 	})
 	if err != nil {
 		return "", fmt.Errorf("--%s %s: %w", flag, addr, err)
@@ -128,7 +130,7 @@ func (m *Member) gossipHost(ctx context.Context) (string, error) {
 			return "", fmt.Errorf("--advertise %s: %w", m.config.Advertise, errors.Join(err, hostErr))
 		}
 	}
-	m.config.Logger.Warn("the name in --advertise is not known yet: until the next start, gossip tells others this host's own address",
+	event.AdvertiseUnresolved.Report(m.config.Logger,
 		"advertise", m.config.Advertise, "error", err)
 	return own, nil
 }
@@ -160,7 +162,7 @@ func hostAddress(log *slog.Logger) (string, error) {
 		for _, a := range same {
 			ips = append(ips, ipOf(a))
 		}
-		log.Warn("this host has several addresses, and others are told the first: if they can't reach it, name another with --advertise HOST:PORT", "addresses", ips)
+		event.AddressAmbiguous.Report(log, "addresses", ips)
 	}
 	return ipOf(all[0]).String(), nil
 }

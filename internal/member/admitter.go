@@ -10,6 +10,8 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/admission"
 	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/internal/monitor/metrics"
+	"github.com/ringd/ringd/internal/monitor/reading"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -17,8 +19,11 @@ import (
 // writes that other members forward. The rules are in package admission. The admitter measures the load that the
 // rules need, and tells each request the decision.
 type admitter struct {
-	config admission.Config
-	stats  *admitterStats
+	config  admission.Config
+	metrics *metrics.Set
+	// verdicts counts the decisions, and lag is the last measurement of how long work waits, as a time.Duration.
+	verdicts [admission.Classes][admission.Verdicts]atomic.Uint64
+	lag      atomic.Int64
 	// full says whether requests had to wait, or were refused, when the load was last measured.
 	full atomic.Bool
 	// rated says whether any bucket type has a rate.
@@ -41,10 +46,9 @@ const (
 	measureEvery = 50 * time.Millisecond
 )
 
-func newAdmitter(c admission.Config, stats *admitterStats) *admitter {
-	a := &admitter{config: c, stats: stats, arrived: make(chan struct{}, 1)}
+func newAdmitter(c admission.Config, set *metrics.Set) *admitter {
+	a := &admitter{config: c, metrics: set, arrived: make(chan struct{}, 1)}
 	a.mu.gate = admission.NewGate[api.Applicant](c)
-	stats.watch(a.load)
 	return a
 }
 
@@ -52,6 +56,17 @@ func (a *admitter) load() admission.Load {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.mu.gate.Load()
+}
+
+// read describes the admitter for a reading.
+func (a *admitter) read() reading.Admission {
+	out := reading.Admission{Load: a.load(), Lag: time.Duration(a.lag.Load())}
+	for c := range admission.Classes {
+		for v := range admission.Verdicts {
+			out.Verdicts[c][v] = a.verdicts[c][v].Load()
+		}
+	}
+	return out
 }
 
 // Admit implements api.Admission.
@@ -129,7 +144,10 @@ func (a *admitter) next() {
 
 // announce counts a decision, and tells the request.
 func (a *admitter) announce(r api.Applicant, c admission.Class, v admission.Verdict, waited, retryAfter time.Duration) {
-	a.stats.count(c, v, waited)
+	a.verdicts[c][v].Add(1)
+	if waited > 0 {
+		a.metrics.ObserveWait(c, waited)
+	}
 	if v == admission.Begins {
 		r.Begin()
 		return
@@ -206,7 +224,7 @@ func (a *admitter) awaitRequests(ctx context.Context) bool {
 	if !a.load().Idle() || a.full.Load() {
 		return false
 	}
-	a.stats.delay.Set(0) // no request waits
+	a.lag.Store(0) // no request waits
 	select {
 	case <-a.arrived:
 	case <-ctx.Done():
@@ -216,7 +234,7 @@ func (a *admitter) awaitRequests(ctx context.Context) bool {
 
 // measure adjusts the limit. Delay is how long work has waited since the last call, on average.
 func (a *admitter) measure(delay time.Duration) {
-	a.stats.delay.Set(delay.Seconds())
+	a.lag.Store(int64(delay))
 	a.mu.Lock()
 	a.full.Store(a.mu.gate.Load().Full())
 	a.mu.gate.Measure(delay)

@@ -9,7 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 
@@ -17,6 +16,8 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/admission"
+	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -95,10 +96,10 @@ func TestRefusedCostsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := admission.DefaultConfig()
 		c.LimitMin, c.LimitMax, c.QueueMax = 2, 2, 3
-		d := newAdmitter(c, newAdmitterStats(prometheus.NewRegistry()))
+		d := newAdmitter(c, metrics.NewSet())
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		go every(ctx, measureEvery, func() { d.measure(0) })
+		go clock.Every(ctx, measureEvery, func() { d.measure(0) })
 		m := &stuck{asked: make(chan string, 1000), works: make(chan struct{})}
 		s := &stream{ctx: ctx, requests: make(chan *ringdv1.PipelineRequests), answers: make(chan *ringdv1.PipelineResponse, 1000)}
 		ended := make(chan error)
@@ -135,7 +136,7 @@ func (applicant) Refuse(*replica.Error) {}
 
 // BenchmarkAdmission measures what admission costs each request.
 func BenchmarkAdmission(b *testing.B) {
-	d := newAdmitter(admission.DefaultConfig(), newAdmitterStats(prometheus.NewRegistry()))
+	d := newAdmitter(admission.DefaultConfig(), metrics.NewSet())
 	var r api.Applicant = applicant{}
 	b.ReportAllocs()
 	for b.Loop() {
@@ -147,16 +148,16 @@ func BenchmarkAdmission(b *testing.B) {
 // A waiting request begins as soon as another ends. The limit follows the lag, and upkeep learns of the overload.
 func TestAdmitterFollowsTheLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, registry := admission.DefaultConfig(), prometheus.NewRegistry()
+		c := admission.DefaultConfig()
 		c.LimitMin, c.LimitMax = 2, 8
-		a := newAdmitter(c, newAdmitterStats(registry))
+		a := newAdmitter(c, metrics.NewSet())
 		limit := a.load().Limit
 		for range limit + 1 {
 			a.Admit(admission.Write, "", applicant{})
 		}
-		equal(t, "waiting", metric(t, registry, "admission_waiting", admission.Write.String()), 1)
+		equal(t, "waiting", a.read().Waiting[admission.Write], 1)
 		a.Leave(admission.Write)
-		equal(t, "begun", metric(t, registry, "admission_total", admission.Write.String(), admission.Begins.String()), limit+1)
+		equal(t, "begun", int(a.read().Verdicts[admission.Write][admission.Begins]), limit+1)
 		for range c.LimitMax - limit {
 			a.hold(admission.Write)
 		}
@@ -179,7 +180,7 @@ func TestAdmitterFollowsTheLoad(t *testing.T) {
 // A new agreed state refills the budget of a bucket type only if it changes the type's rate.
 func TestRatesFollowTheState(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := newAdmitter(admission.DefaultConfig(), newAdmitterStats(prometheus.NewRegistry()))
+		a := newAdmitter(admission.DefaultConfig(), metrics.NewSet())
 		for _, step := range []struct{ rate, begin int }{{2, 2}, {2, 0}, {5, 5}, {1, 1}, {0, 10}} {
 			a.follow(&state.State{BucketTypes: map[string]replica.BucketType{"t": {RequestRate: step.rate}, "u": {RequestRate: 1}}})
 			before := a.load().UnderWay[admission.Read]
@@ -194,7 +195,7 @@ func TestRatesFollowTheState(t *testing.T) {
 // A member without requests sends no probes, and the next request makes it measure again.
 func TestIdleAdmitterSleeps(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := newAdmitter(admission.DefaultConfig(), newAdmitterStats(prometheus.NewRegistry()))
+		a := newAdmitter(admission.DefaultConfig(), metrics.NewSet())
 		var probes atomic.Int64
 		go a.run(t.Context(), func(done func()) { probes.Add(1); done() })
 		for range 2 {

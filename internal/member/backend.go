@@ -9,6 +9,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/admission"
 	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -43,7 +44,7 @@ func (m *Member) BeginGet(ctx context.Context, g replica.Get, done func(quorum.R
 		done(quorum.Result{}, err)
 		return
 	}
-	c.BeginGet(ctx, g, m.measured("get", leave, done))
+	c.BeginGet(ctx, g, m.measured(observedRead(ctx, metrics.Get, g.Key), leave, done))
 }
 
 // BeginWrite implements api.Backend.
@@ -53,25 +54,20 @@ func (m *Member) BeginWrite(ctx context.Context, w replica.Write, done func(quor
 		done(quorum.Result{}, err)
 		return
 	}
-	op := "put"
-	if w.Delete {
-		op = "delete"
-	}
-	c.BeginWrite(ctx, w, false, m.measured(op, leave, done))
+	c.BeginWrite(ctx, w, false, m.measured(observedWrite(ctx, &w), leave, done))
 }
 
-// measured returns the function that ends a request which begins now. It records the request's time, and calls leave and done.
-func (m *Member) measured(op string, leave func(), done func(quorum.Result, error)) func(quorum.Result, error) {
-	began := clock.Now()
+// measured returns the function that ends a request which begins now. It observes the request, and calls leave and done.
+func (m *Member) measured(o observed, leave func(), done func(quorum.Result, error)) func(quorum.Result, error) {
 	return func(r quorum.Result, err error) {
-		m.stats.observe(op, began, err)
+		m.observe(o, &r, err)
 		leave()
 		done(r, err)
 	}
 }
 
 // Send implements api.Backend.
-func (m *Member) Send(w replica.Write) error {
+func (m *Member) Send(ctx context.Context, w replica.Write) error {
 	c, leave, err := m.enter()
 	if err != nil {
 		return err
@@ -93,9 +89,9 @@ func (m *Member) Send(w replica.Write) error {
 	go func() { // Close waits for it, because of leave
 		defer leave()
 		defer m.admitter.Leave(admission.Write)
-		began := clock.Now()
-		_, err := c.Write(m.ctx, w, false)
-		m.stats.observe("send", began, err)
+		o := observedWrite(ctx, &w)
+		r, err := c.Write(api.WithArrival(m.ctx, api.ArrivalOf(ctx)), w, false)
+		m.observe(o, &r, err)
 		<-m.unawaited
 	}()
 	return nil
@@ -114,7 +110,7 @@ func (m *Member) List(ctx context.Context, p ring.PartitionID, ask replica.List,
 	defer leave()
 	began := clock.Now()
 	r, err := c.List(ctx, p, ask, o)
-	m.stats.observe("list", began, err)
+	m.metrics.ObserveRequest(metrics.List, time.Since(began), err)
 	return r, err
 }
 
@@ -125,9 +121,9 @@ func (m *Member) Parts(ctx context.Context, ask replica.Parts, o replica.Options
 		return quorum.Parts{}, err
 	}
 	defer leave()
-	began := clock.Now()
+	request := observedRead(ctx, metrics.Parts, ask.Key)
 	r, err := c.Parts(ctx, ask, o)
-	m.stats.observe("parts", began, err)
+	m.observe(request, &quorum.Result{Parts: r}, err)
 	return r, err
 }
 

@@ -39,10 +39,10 @@ func TestRequests(t *testing.T) {
 			"list": errOf(m.List(ctx, 5, list, tooMany)), "parts": errOf(m.Parts(ctx, parts, tooMany)),
 		} {
 			failsWith(t, op, err, replica.KindInvalid)
-			equal(t, op+" succeeded", metric(t, m.stats.registry, "request_seconds", op, "ok"), 1)
-			equal(t, op+" failed", metric(t, m.stats.registry, "request_seconds", op, "invalid"), 1)
+			equal(t, op+" succeeded", metric(t, m.registry, "request_seconds", op, "ok"), 1)
+			equal(t, op+" failed", metric(t, m.registry, "request_seconds", op, "invalid"), 1)
 		}
-		equal(t, "deletions", metric(t, m.stats.registry, "request_seconds", "delete", "ok"), 1)
+		equal(t, "deletions", metric(t, m.registry, "request_seconds", "delete", "ok"), 1)
 	})
 	t.Run("unknown bucket type", func(t *testing.T) {
 		failsWith(t, "type", errOf(m.BucketType(ctx, "none")), replica.KindNotFound)
@@ -61,12 +61,12 @@ func TestRequests(t *testing.T) {
 		for range unawaitedMax {
 			m.unawaited <- struct{}{}
 		}
-		e := failsWith(t, "send", m.Send(writeOf(key("sent"), "refused")), replica.KindOverloaded)
+		e := failsWith(t, "send", m.Send(t.Context(), writeOf(key("sent"), "refused")), replica.KindOverloaded)
 		equal(t, "the refusal says when to retry", e.RetryAfter > 0, true)
 		for range unawaitedMax {
 			<-m.unawaited
 		}
-		must(t, m.Send(writeOf(key("sent"), "taken")))
+		must(t, m.Send(t.Context(), writeOf(key("sent"), "taken")))
 		until(t, "the write has ended", func() bool { return len(m.unawaited) == 0 })
 		equal(t, "values", values(t, m, key("sent")), []string{"taken"})
 	})
@@ -89,7 +89,7 @@ func TestRequests(t *testing.T) {
 	t.Run("a member that does not serve refuses everything", func(t *testing.T) {
 		m.serving.Store(false)
 		for what, err := range map[string]error{
-			"get": errOf(m.Get(ctx, replica.Get{Key: k})), "write": errOf(m.Write(ctx, deletion())), "send": m.Send(deletion()),
+			"get": errOf(m.Get(ctx, replica.Get{Key: k})), "write": errOf(m.Write(ctx, deletion())), "send": m.Send(t.Context(), deletion()),
 			"list": errOf(m.List(ctx, 5, list, allOwners)), "parts": errOf(m.Parts(ctx, parts, allOwners)),
 			"inspect": errOf(m.Inspect(ctx, k)), "type": errOf(m.BucketType(ctx, k.Type)), "recover": errOf(m.Recover(ctx, false)),
 			"repair": m.Repair(ctx, api.RepairScope{}, nil), "verify": m.Verify(ctx, api.RepairScope{}, false, nil),

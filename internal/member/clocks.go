@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/internal/event"
 )
 
 // clocksEvery is how often the clocks are compared. Gossip reads the clock of one member a second.
@@ -17,7 +18,7 @@ const clocksEvery = time.Second
 func (m *Member) watchClocks() {
 	var by time.Duration
 	warned := ""
-	every(m.ctx, clocksEvery, func() {
+	clock.Every(m.ctx, clocksEvery, func() {
 		v := m.node.Clocks()
 		if next := correctionOf(v); (next - by).Abs() > clocksEvery {
 			by = next
@@ -28,10 +29,10 @@ func (m *Member) watchClocks() {
 		}
 		switch warning := clockWarning(v); {
 		case warning != "" && warned == "":
-			m.config.Logger.Warn(warning)
+			event.ClocksDiffer.Report(m.config.Logger, "detail", warning)
 			warned = warning
 		case warning == "" && warned != "":
-			m.config.Logger.Info("the clocks of the members agree again")
+			event.ClocksAgree.Report(m.config.Logger)
 			warned = ""
 		}
 	})

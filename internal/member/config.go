@@ -1,6 +1,7 @@
 package member
 
 import (
+	"cmp"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -13,6 +14,8 @@ import (
 	"github.com/ringd/ringd/internal/bytesize"
 	"github.com/ringd/ringd/internal/certs"
 	"github.com/ringd/ringd/internal/memory"
+	"github.com/ringd/ringd/internal/monitor"
+	"github.com/ringd/ringd/internal/monitor/tracing"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/ring"
 )
@@ -31,7 +34,7 @@ type Config struct {
 	Gossip string
 	// GossipKey is the key that encrypts gossip, in base64, until the agreed state has a key. It may be empty.
 	GossipKey string
-	// HTTP is the address for health checks and metrics. By default, its port is two above that of Listen.
+	// HTTP is the address for the web page, health checks and metrics. By default, its port is two above that of Listen.
 	HTTP string
 	// TLS names the member's certificate, its key and the trusted CAs. If it is zero, the member has no TLS.
 	TLS certs.Files
@@ -81,6 +84,9 @@ type Config struct {
 	StartWithin time.Duration
 	// SweepEvery is the average pause between two searches for expired keys, which are then deleted.
 	SweepEvery time.Duration
+	// Alarms and Traces say how the member is observed.
+	Alarms monitor.Config
+	Traces tracing.Config
 }
 
 // DefaultConfig returns the default configuration. DataDir is still to be set.
@@ -98,6 +104,7 @@ func DefaultConfig() Config {
 		StartWithin: 5 * time.Second,
 		// Reads never return expired values, so this only decides how long they take up space.
 		SweepEvery: time.Minute,
+		Alarms:     monitor.DefaultConfig(), Traces: tracing.DefaultConfig(),
 	}
 }
 
@@ -142,7 +149,7 @@ func (c *Config) Validate() error {
 	if err := (ring.Config{Partitions: c.Partitions, Replicas: c.Replicas}).Validate(); err != nil {
 		return fmt.Errorf("--%w", err)
 	}
-	if err := c.checkExpect(); err != nil {
+	if err := cmp.Or(c.checkExpect(), c.Alarms.Validate(), c.Traces.Validate()); err != nil {
 		return err
 	}
 	if machine := memory.OfMachine(); c.Memory == 0 {

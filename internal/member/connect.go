@@ -15,7 +15,9 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/internal/gate"
+	"github.com/ringd/ringd/internal/monitor"
 	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/internal/version"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -52,7 +54,6 @@ func (m *Member) connect(ctx context.Context) error {
 		return err
 	}
 	m.peers = transport
-	m.stats.watchPeers(transport.Stats)
 	key, err := m.config.gossipKey()
 	if err != nil {
 		return err
@@ -75,7 +76,7 @@ func (m *Member) connect(ctx context.Context) error {
 		Partitions: m.config.Partitions, Replicas: m.config.Replicas, Join: m.config.Join, Logger: m.config.Logger, BootstrapWait: m.config.BootstrapWait,
 		Expect:      m.config.BootstrapExpect,
 		WireVersion: wireMax, Capabilities: capabilities, GossipConn: m.conns.gossip.Add,
-		CheckCaller: m.checkMember, Accounts: accounts,
+		CheckCaller: m.checkMember, Accounts: accounts, Release: version.String(), AnswerQuery: m.monitor.Answer,
 	}, clusterTransport{m.peers})
 	if err != nil {
 		return err
@@ -87,18 +88,28 @@ func (m *Member) connect(ctx context.Context) error {
 	m.grpc = grpc.NewServer(slices.Concat(pc.ServerOptions(), api.ServerOptions(), m.enforcer().ServerOptions(), m.conns.serverOptions(m.checkTLS), creds)...)
 	m.peers.Register(m.grpc)
 	healthpb.RegisterHealthServer(m.grpc, health)
-	services := m.enforcer().LoginFirst(m.grpc)
-	kv := api.NewKV(m, m.admitter)
-	kv.LimitWriteBytes(m.memory.Writes)
-	ringdv1.RegisterKVServer(services, kv)
-	ringdv1.RegisterDataTypesServer(services, api.NewDataTypes(kv))
-	ringdv1.RegisterRecordsServer(services, api.NewRecords(kv))
-	ringdv1.RegisterAdminServer(services, api.NewAdmin(m))
-	ringdv1.RegisterAccountsServer(services, api.NewAccounts(m, m.guard.Passwords, m.node.Spread))
-	ringdv1.RegisterGossipKeysServer(services, api.NewGossipKeys(m, m.node))
+	m.kv = api.NewKV(m, m.admitter)
+	m.kv.LimitWriteBytes(m.memory.Writes)
+	page, pageServices := m.newPage()
+	m.registerServices(m.enforcer().LoginFirst(m.grpc), pageServices)
 	reflection.Register(m.grpc)
-	m.http = newHTTP(m.stats.registry, m.ready, m.guard, m.conns.admitHTTP)
+	m.http = newHTTP(m.registry, page, m.ready, m.guard, m.conns.admitHTTP)
 	return nil
+}
+
+// registerServices registers the services for clients with each of the servers.
+func (m *Member) registerServices(servers ...grpc.ServiceRegistrar) {
+	dataTypes, records, admin := api.NewDataTypes(m.kv), api.NewRecords(m.kv), api.NewAdmin(m)
+	accounts, gossipKeys := api.NewAccounts(m, m.guard.Passwords, m.node.Spread), api.NewGossipKeys(m, m.node)
+	for _, s := range servers {
+		ringdv1.RegisterKVServer(s, m.kv)
+		ringdv1.RegisterDataTypesServer(s, dataTypes)
+		ringdv1.RegisterRecordsServer(s, records)
+		ringdv1.RegisterAdminServer(s, admin)
+		ringdv1.RegisterAccountsServer(s, accounts)
+		ringdv1.RegisterGossipKeysServer(s, gossipKeys)
+		ringdv1.RegisterMonitorServer(s, monitor.NewService(m.monitor))
+	}
 }
 
 // serve begins to accept connections. Requests of clients are refused until the member has started

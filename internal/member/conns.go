@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/peer"
@@ -18,6 +17,8 @@ import (
 
 	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/internal/connlimit"
+	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/monitor/reading"
 	"github.com/ringd/ringd/internal/peer/peerpb"
 	"github.com/ringd/ringd/replica"
 )
@@ -36,51 +37,44 @@ const (
 
 // conns bounds the connections to each listener of a member.
 type conns struct {
+	files              files
 	grpc, http, gossip *connlimit.Limiter
 	health             *limitedHealth // nil if health calls have no limits
 }
 
 // newConns returns the limiters. One IP address may have half of the connections of each kind, or clientsPerAddress
 // of gRPC clients if that is not 0.
-func newConns(f files, clientsPerAddress int, registry *prometheus.Registry, log *slog.Logger) conns {
+func newConns(f files, clientsPerAddress int, log *slog.Logger) conns {
 	limiter := func(listener string, most [connlimit.Kinds]int, clientsPerHost int) *connlimit.Limiter {
 		perHost := [connlimit.Kinds]int{
 			connlimit.Client: cmp.Or(clientsPerHost, most[connlimit.Client]/2), connlimit.Member: most[connlimit.Member] / 2,
 		}
-		l := connlimit.New(connlimit.Config{Most: most, PerHost: perHost, Full: func(k connlimit.Kind, host netip.Addr) {
-			log.Warn("connections are refused: this member has as many as it accepts", "listener", listener, "kind", k, "most", most[k],
+		return connlimit.New(connlimit.Config{Most: most, PerHost: perHost, Full: func(k connlimit.Kind, host netip.Addr) {
+			event.ConnectionsRefused.Report(log, "listener", listener, "kind", k, "most", most[k],
 				"address", host, "most per address", cmp.Or(perHost[k], most[k]))
 		}})
-		for k, most := range most {
-			if most > 0 {
-				watchConns(registry, l, listener, connlimit.Kind(k), most)
-			}
-		}
-		return l
 	}
 	return conns{
-		grpc: limiter("grpc", f.grpc, clientsPerAddress), http: limiter("http", f.http, 0),
+		files: f,
+		grpc:  limiter("grpc", f.grpc, clientsPerAddress), http: limiter("http", f.http, 0),
 		gossip: limiter("gossip", [connlimit.Kinds]int{connlimit.Unused: f.gossip}, 0),
 	}
 }
 
-// watchConns registers metrics for the connections of one kind: how many are open, how many may be, and how
-// many were refused.
-func watchConns(registry *prometheus.Registry, l *connlimit.Limiter, listener string, k connlimit.Kind, most int) {
-	labels := prometheus.Labels{"listener": listener, "kind": k.String()}
-	registry.MustRegister(
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Namespace: "ringd", Name: "connections", ConstLabels: labels,
-			Help: "Connections that are open, by listener and by what they are used for.",
-		}, func() float64 { return float64(l.Open(k)) }),
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Namespace: "ringd", Name: "connections_limit", ConstLabels: labels, Help: "Connections that may be open, by listener and by what they are used for.",
-		}, func() float64 { return float64(most) }),
-		prometheus.NewCounterFunc(prometheus.CounterOpts{
-			Namespace: "ringd", Name: "connections_refused_total", ConstLabels: labels,
-			Help: "Connections above the limit: unused ones were closed, and requests on others were refused.",
-		}, func() float64 { return float64(l.Refused(k)) }),
-	)
+// read describes the connections for a reading. It leaves out the kinds that a listener never has.
+func (c conns) read() []reading.Connections {
+	var out []reading.Connections
+	add := func(listener string, l *connlimit.Limiter, most [connlimit.Kinds]int) {
+		for k := range connlimit.Kinds {
+			if most[k] > 0 {
+				out = append(out, reading.Connections{Listener: listener, Kind: k.String(), Open: l.Open(k), Limit: most[k], Refused: l.Refused(k)})
+			}
+		}
+	}
+	add("grpc", c.grpc, c.files.grpc)
+	add("http", c.http, c.files.http)
+	add("gossip", c.gossip, [connlimit.Kinds]int{connlimit.Unused: c.files.gossip})
+	return out
 }
 
 // serverOptions returns options that bound what one connection can take of the gRPC server. A call has to pass the

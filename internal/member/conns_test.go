@@ -52,7 +52,7 @@ func TestFilesAreShared(t *testing.T) {
 // limited are the bounds of the tests.
 func limited() conns {
 	most := [connlimit.Kinds]int{connlimit.Unused: 3, connlimit.Client: 2, connlimit.Member: 2}
-	return newConns(files{grpc: most, http: most, gossip: 1}, 0, prometheus.NewRegistry(), slog.New(slog.DiscardHandler))
+	return newConns(files{grpc: most, http: most, gossip: 1}, 0, slog.New(slog.DiscardHandler))
 }
 
 // server is a gRPC server as a member's, without a member.
@@ -130,7 +130,7 @@ func TestSilentConnectionsEnd(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				l := bufconn.Listen(1 << 10)
 				if c.http {
-					s := newHTTP(prometheus.NewRegistry(), func() (string, error) { return "", nil }, accountsOff, limited().admitHTTP)
+					s := newHTTP(prometheus.NewRegistry(), http.NotFoundHandler(), func() (string, error) { return "", nil }, accountsOff, limited().admitHTTP)
 					go s.Serve(l)
 					defer s.Close()
 				} else {

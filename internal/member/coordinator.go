@@ -7,9 +7,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/monitor/metrics"
+	"github.com/ringd/ringd/internal/monitor/tracing"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
@@ -27,7 +31,8 @@ type coordinator struct {
 	latency    *latencies
 	hedges     *allowance
 	largeReads *largeReads
-	stats      *stats
+	metrics    *metrics.Set
+	tracer     *tracing.Tracer
 	log        *slog.Logger
 	// catchUp fetches the agreed state of a member that has a newer one. It does not block.
 	catchUp func(ring.MemberID)
@@ -58,7 +63,7 @@ func (c *coordinator) BeginGet(ctx context.Context, g replica.Get, done func(quo
 	v.AnswerBytesMax, v.ReadBytesMax = g.BytesMax, largeReadBytes
 	c.hedges.earn()
 	k := g.Key
-	c.begin(ctx, quorum.NewGet(v, k), v, false, func(r quorum.Result, err error) {
+	c.begin(ctx, quorum.NewGet(v, k), v, metrics.Get, k, func(r quorum.Result, err error) {
 		if bytes := r.Unread; bytes > 0 {
 			go func() { done(c.getLarge(ctx, v, k, bytes)) }() // the request counts as under way until done is called
 			return
@@ -75,7 +80,7 @@ func (c *coordinator) BeginWrite(ctx context.Context, w replica.Write, forwarded
 		done(quorum.Result{}, err)
 		return
 	}
-	c.begin(ctx, quorum.NewWrite(v, w, forwarded), v, true, done)
+	c.begin(ctx, quorum.NewWrite(v, w, forwarded), v, opOf(&w), w.Key, done)
 }
 
 // Write is BeginWrite for a caller that waits.
@@ -89,7 +94,7 @@ func (c *coordinator) List(ctx context.Context, p ring.PartitionID, ask replica.
 	if err != nil {
 		return quorum.List{}, err
 	}
-	r, err := c.read(ctx, quorum.NewListPage(v, ask), v)
+	r, err := c.read(ctx, quorum.NewListPage(v, ask), v, metrics.List, replica.Key{Type: ask.Type, Bucket: ask.Bucket})
 	return r.List, err
 }
 
@@ -99,20 +104,22 @@ func (c *coordinator) Parts(ctx context.Context, ask replica.Parts, o replica.Op
 	if err != nil {
 		return quorum.Parts{}, err
 	}
-	r, err := c.read(ctx, quorum.NewPartsPage(v, ask), v)
+	r, err := c.read(ctx, quorum.NewPartsPage(v, ask), v, metrics.Parts, ask.Key)
 	return r.Parts, err
 }
 
-// begin begins op, which was made with v, and calls done once with its result. If ctx ends first, the error says that
-// the outcome is unknown, and the op goes on.
-func (c *coordinator) begin(ctx context.Context, op quorum.Op, v quorum.View, write bool, done func(quorum.Result, error)) {
+// begin begins op, which was made with v for a request of the given kind and key. It calls done once with the result.
+// If ctx ends first, the error says that the outcome is unknown, and the op goes on.
+func (c *coordinator) begin(ctx context.Context, op quorum.Op, v quorum.View, kind metrics.Op, k replica.Key, done func(quorum.Result, error)) {
 	stopWatching := context.AfterFunc(ctx, func() {
 		done(quorum.Result{}, &replica.Error{
 			Kind: replica.KindUnknown, Message: "the caller left before there was an answer: " + context.Cause(ctx).Error(),
-			MaybeApplied: write,
+			MaybeApplied: kind.IsWrite(),
 		})
 	})
-	c.launch(op, v, func(r quorum.Result) {
+	arrival := api.ArrivalOf(ctx)
+	request := tracing.Request{Op: kind.String(), Key: k, Partition: v.Partition, Arrived: arrival.Time, Traceparent: arrival.Traceparent}
+	c.launch(op, v, request, func(r quorum.Result) {
 		switch {
 		case !stopWatching(): // ctx has ended, so done has been called
 		case r.Err != nil:
@@ -124,8 +131,8 @@ func (c *coordinator) begin(ctx context.Context, op quorum.Op, v quorum.View, wr
 }
 
 // read runs an op that changes nothing, and returns its result.
-func (c *coordinator) read(ctx context.Context, op quorum.Op, v quorum.View) (quorum.Result, error) {
-	return await(func(done func(quorum.Result, error)) { c.begin(ctx, op, v, false, done) })
+func (c *coordinator) read(ctx context.Context, op quorum.Op, v quorum.View, kind metrics.Op, k replica.Key) (quorum.Result, error) {
+	return await(func(done func(quorum.Result, error)) { c.begin(ctx, op, v, kind, k, done) })
 }
 
 // await calls begin with a callback, waits until the callback is called, and returns its arguments.
@@ -242,7 +249,7 @@ func (c *coordinator) adopt(ctx context.Context) {
 		select {
 		case s := <-c.newer:
 			if err := c.node.Adopt(s.encoded); err != nil {
-				c.log.Warn("a newer ring was not taken over", "from", s.from, "error", err)
+				event.RingRefused.Report(c.log, "from", s.from, "error", err)
 			}
 		case <-ctx.Done():
 			return

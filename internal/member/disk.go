@@ -15,6 +15,7 @@ import (
 
 	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/internal/event"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/vnode"
 )
@@ -55,19 +56,19 @@ func (d *disk) watch(ctx context.Context, reserve func() int64, tell func(vnode.
 		}
 	}
 	look()
-	every(ctx, roomTick, look)
+	clock.Every(ctx, roomTick, look)
 }
 
 // look reads the free space. It returns the level that follows from it, and whether the level has changed.
 func (d *disk) look(reserve int64) (vnode.RoomLevel, bool) {
 	free, err := freeBytes(d.path)
 	if err != nil {
-		d.log.Error("the free space of the data directory is not known", "error", err)
+		event.DiskSpaceUnknown.Report(d.log, "error", err)
 		return 0, false
 	}
 	level, changed := d.noteFree(free, reserve)
 	if changed {
-		d.log.Warn("room on disk", "free_bytes", free, "reserve_bytes", reserve, "level", levelNames[level])
+		event.DiskRoomChanged.Report(d.log, "free_bytes", free, "reserve_bytes", reserve, "level", levelNames[level])
 	}
 	return level, changed
 }
@@ -170,7 +171,7 @@ func waitForRoom(ctx context.Context, path string, log *slog.Logger) error {
 			return err
 		}
 		if now := clock.Now(); now.Sub(told) >= fullWarnEvery {
-			log.Error("the disk is full: this member starts once there is room", "path", path, "free_bytes", free, "needed_bytes", startBytes)
+			event.DiskFullAtStart.Report(log, "path", path, "free_bytes", free, "needed_bytes", startBytes)
 			told = now
 		}
 		select {

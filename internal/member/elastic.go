@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/event"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -118,7 +119,7 @@ func (m *Member) joinOrLeave(ctx context.Context, want state.Change) (why string
 			why = err.Error()
 		}
 		if why != "" && why != said && ctx.Err() == nil {
-			m.config.Logger.Info("this member can't "+verb(want)+" by itself yet: it waits", "name", m.config.Name, "reason", why)
+			event.ElasticWaiting.Report(m.config.Logger, "wants_to", verb(want), "name", m.config.Name, "reason", why)
 			said = why
 		}
 		if err == nil && step != elasticWait {
@@ -136,7 +137,7 @@ func (m *Member) joinOrLeave(ctx context.Context, want state.Change) (why string
 func (m *Member) joinByItself(ctx context.Context) {
 	m.joinOrLeave(ctx, state.Change{Join: true})
 	if agreed := m.node.State(); agreed.Members[m.dir.ID()].Placed {
-		m.config.Logger.Info("this member has joined: it has its slots, or they are moving to it", "name", m.config.Name, "moves", len(agreed.Moves))
+		event.ElasticJoined.Report(m.config.Logger, "name", m.config.Name, "moves", len(agreed.Moves))
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"syscall"
 
 	"github.com/ringd/ringd/internal/connlimit"
+	"github.com/ringd/ringd/internal/event"
 )
 
 // files says how many files a member may have open for each purpose. Connections are open files, too. Without a
@@ -56,7 +57,7 @@ func openFiles(log *slog.Logger) (int, error) {
 	}
 	n := int(min(l.Cur, math.MaxInt32))
 	if n < filesMin {
-		log.Warn("too few files may be open: the store may find none left for its data; raise the limit (ulimit -n, LimitNOFILE)", "limit", n, "least", filesMin)
+		event.FileLimitLow.Report(log, "limit", n, "least", filesMin)
 	}
 	return n, nil
 }

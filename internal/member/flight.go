@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/internal/monitor/tracing"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
@@ -29,25 +30,30 @@ type flight struct {
 		timer    *time.Timer
 		tick     time.Time
 		finished bool
+		timeline tracing.Timeline
 	}
 }
 
-// launch begins op, which was made with v. It calls deliver with the result, from any goroutine. The
+// launch begins op, which was made with v for the request r. It calls deliver with the result, from any goroutine. The
 // callback must not block.
-func (c *coordinator) launch(op quorum.Op, v quorum.View, deliver func(quorum.Result)) *flight {
+func (c *coordinator) launch(op quorum.Op, v quorum.View, r tracing.Request, deliver func(quorum.Result)) *flight {
 	f := &flight{c: c, partition: v.Partition, epoch: v.Epoch, deadline: v.Deadline}
 	f.mu.op, f.mu.deliver = op, deliver
-	f.step(replica.Begin{})
+	c.tracer.Begin(&f.mu.timeline, clock.Now(), r)
+	f.step(replica.Begin{}, replica.Spent{})
 	return f
 }
 
-func (f *flight) step(e replica.Event) {
+// step passes an event to the op. If the event is an answer, spent says where its time went.
+func (f *flight) step(e replica.Event, spent replica.Spent) {
 	f.mu.Lock()
 	if f.mu.finished {
 		f.mu.Unlock()
 		return
 	}
-	fx := f.mu.op.Step(clock.Now(), e)
+	now := clock.Now()
+	fx := f.mu.op.Step(now, e)
+	f.recordLocked(now, e, spent, &fx)
 	if fx.Finished {
 		f.mu.finished = true
 		if f.mu.timer != nil {
@@ -67,11 +73,31 @@ func (f *flight) step(e replica.Event) {
 	}
 	if fx.Hedged {
 		f.c.hedges.take()
-		f.c.stats.hedges.Inc()
+		f.c.metrics.HedgedReads.Inc()
 	}
-	f.c.stats.repairs.Add(float64(fx.Repairs))
+	if fx.Repairs > 0 {
+		f.c.metrics.ReadRepairs.Add(int64(fx.Repairs))
+	}
 	for _, s := range fx.Sends {
 		f.send(s)
+	}
+}
+
+// recordLocked adds a step to the timeline.
+func (f *flight) recordLocked(now time.Time, e replica.Event, spent replica.Spent, fx *quorum.Effects) {
+	l := &f.mu.timeline
+	l.Heard(now, e, spent)
+	if _, lost := e.(replica.Lost); lost {
+		f.c.metrics.MessagesLost.Inc()
+	}
+	if fx.Result != nil {
+		l.Decided(now, fx.Result.Err)
+	}
+	for _, s := range fx.Sends {
+		l.Sent(now, s)
+	}
+	if fx.Finished {
+		l.End(now)
 	}
 }
 
@@ -91,23 +117,31 @@ func (f *flight) tick() {
 	f.mu.Lock()
 	f.mu.tick = time.Time{}
 	f.mu.Unlock()
-	f.step(replica.Tick{MayHedge: f.c.hedges.has()})
+	f.step(replica.Tick{MayHedge: f.c.hedges.has()}, replica.Spent{})
 }
 
 // send sends one message. Its outcome becomes an event for step, which may be called from another goroutine
 // or before send returns.
 func (f *flight) send(s replica.Send) {
-	f.c.ask(replica.Envelope{
+	env := replica.Envelope{
 		From: f.c.self, To: s.To, Epoch: f.epoch, Partition: f.partition, Fallback: s.Fallback,
 		Deadline: f.deadline, Message: s.Message,
-	}, s.Seq, f.step)
+	}
+	if _, ok := s.Message.(replica.Forward); ok {
+		f.c.metrics.Forwarded.Inc()
+		env.Trace = f.mu.timeline.Traceparent() // needs no lock
+	}
+	if s.Fallback {
+		f.c.metrics.FallbackMessages.Inc()
+	}
+	f.c.ask(env, s.Seq, f.step)
 }
 
 // ask sends a message to a vnode of any member, this one included. It reports the outcome to the callback, as an
 // event with the number seq. The callback must not block.
-func (c *coordinator) ask(env replica.Envelope, seq uint32, then func(replica.Event)) {
+func (c *coordinator) ask(env replica.Envelope, seq uint32, then func(replica.Event, replica.Spent)) {
 	if env.To == c.self {
-		c.local(env, func(answer replica.Envelope) { then(replica.Answer{Seq: seq, Message: answer.Message}) })
+		c.local(env, func(answer replica.Envelope) { then(replica.Answer{Seq: seq, Message: answer.Message}, answer.Spent) })
 		return
 	}
 	sent := clock.Now()
@@ -118,13 +152,13 @@ func (c *coordinator) ask(env replica.Envelope, seq uint32, then func(replica.Ev
 			c.latency.observe(now, env.To, now.Sub(sent), isRead, err == nil)
 		}
 		if err != nil {
-			then(replica.Lost{Seq: seq, Sent: peer.MayHaveArrived(err)})
+			then(replica.Lost{Seq: seq, Sent: peer.MayHaveArrived(err)}, replica.Spent{})
 			return
 		}
 		if failure, ok := answer.Message.(replica.Failure); ok {
 			c.learn(env.To, answer.Epoch, failure)
 		}
-		then(replica.Answer{Seq: seq, Message: answer.Message})
+		then(replica.Answer{Seq: seq, Message: answer.Message}, answer.Spent)
 	})
 }
 
@@ -151,7 +185,7 @@ func (c *coordinator) local(env replica.Envelope, reply executor.Reply) {
 	kind := replica.KindUnavailable
 	if errors.Is(err, executor.ErrFull) {
 		kind = replica.KindOverloaded
-		c.stats.refused.Inc()
+		c.metrics.MailboxRefusals.Inc()
 	}
 	e := replica.Errorf(kind, "member %v: %v", c.self, err)
 	e.RetryAfter = retryAfter

@@ -10,6 +10,8 @@ import (
 	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/handoff/upkeep"
+	"github.com/ringd/ringd/internal/monitor/metrics"
+	"github.com/ringd/ringd/internal/monitor/tracing"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
@@ -24,9 +26,9 @@ func (f opFunc) Step(now time.Time, e replica.Event) quorum.Effects { return f(n
 
 // A flight ticks at the time that its op asked for last, also after the result, and never after the op's end.
 func TestFlightTicks(t *testing.T) {
-	stats := newStats()
+	set := metrics.NewSet()
 	synctest.Test(t, func(t *testing.T) {
-		c := &coordinator{stats: stats, hedges: &allowance{share: 1, most: 1}}
+		c := &coordinator{metrics: set, tracer: new(tracing.Tracer), hedges: &allowance{share: 1, most: 1}}
 		c.hedges.earn()
 		began := time.Now()
 		at := func(seconds time.Duration) time.Time { return began.Add(seconds * time.Second) }
@@ -45,15 +47,15 @@ func TestFlightTicks(t *testing.T) {
 				equal(t, "may hedge", tick.MayHedge, len(steps) == 3)
 			}
 			return effects[min(len(steps), len(effects))-1]
-		}), quorum.View{}, func(r quorum.Result) { result <- r })
-		f.step(replica.Answer{})
+		}), quorum.View{}, tracing.Request{}, func(r quorum.Result) { result <- r })
+		f.step(replica.Answer{}, replica.Spent{})
 		time.Sleep(time.Minute)
-		f.step(replica.Answer{})
+		f.step(replica.Answer{}, replica.Spent{})
 		equal(t, "steps", steps, []string{"0s replica.Begin", "0s replica.Answer", "2s replica.Tick", "2s replica.Tick", "5s replica.Tick"})
 		equal(t, "result", receive(t, "the result", result).Siblings, 7)
 	})
-	equal(t, "hedges", metric(t, stats.registry, "hedged_reads_total"), 1)
-	equal(t, "repairs", metric(t, stats.registry, "read_repairs_total"), 3)
+	equal(t, "hedges", set.HedgedReads.Load(), 1)
+	equal(t, "repairs", set.ReadRepairs.Load(), 3)
 }
 
 // sendOnce sends a message in a flight, and returns a channel for its outcome.
@@ -65,7 +67,7 @@ func sendOnce(c *coordinator, v quorum.View, s replica.Send) <-chan replica.Even
 		}
 		outcome <- e
 		return quorum.Effects{Finished: true}
-	}), v, nil)
+	}), v, tracing.Request{}, nil)
 	return outcome
 }
 
@@ -200,7 +202,7 @@ func TestMessagesBetweenMembers(t *testing.T) {
 		close(blocked)
 		must(t, coord.pool.Close())
 		failsWith(t, "closed", send(), replica.KindUnavailable)
-		equal(t, "refusals", metric(t, a.stats.registry, "mailbox_refusals_total"), 2)
+		equal(t, "refusals", metric(t, a.registry, "mailbox_refusals_total"), 2)
 	})
 	t.Run("a refusal carries the newer state", func(t *testing.T) {
 		coord, old := a.newCoordinator(), view()

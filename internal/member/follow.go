@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/handoff/upkeep"
+	"github.com/ringd/ringd/internal/event"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -35,7 +36,7 @@ func (m *Member) catchUp(from ring.MemberID) {
 		ctx, cancel := context.WithTimeout(m.ctx, catchUpWithin)
 		defer cancel()
 		if err := m.node.Fetch(ctx, from); err != nil {
-			m.config.Logger.Warn("another member has a newer ring that could not be fetched", "member", from, "error", err)
+			event.RingUnfetched.Report(m.config.Logger, "member", from, "error", err)
 		}
 	})
 }

@@ -41,7 +41,7 @@ func TestGatewayIsAsked(t *testing.T) {
 			members[0].coord.ask(replica.Envelope{
 				From: self, To: to, Epoch: front.State().Ring.Epoch(), Partition: ring.PartitionID(0),
 				Deadline: time.Now().Add(answerWithin), Message: m,
-			}, 1, func(e replica.Event) { done <- e })
+			}, 1, func(e replica.Event, _ replica.Spent) { done <- e })
 			a, _ = (<-done).(replica.Answer)
 			return a.Message != nil
 		})

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/handoff/upkeep"
+	"github.com/ringd/ringd/internal/event"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -23,14 +24,14 @@ func (k *keeper) giveBack(ctx context.Context, g upkeep.GiveBack) error {
 		return sendErr == nil
 	})
 	if changed > 0 {
-		k.log.Info("an owner got back what was in a slot that was taken from this member", "partition", g.Partition, "owner", g.Owner, "objects", changed)
+		event.GivenBack.Report(k.log, "partition", g.Partition, "owner", g.Owner, "objects", changed)
 	}
 	if selection.Damaged > 0 {
-		k.log.Warn("objects of a slot that was taken from this member are damaged, and can't be given back", "partition", g.Partition, "objects", selection.Damaged)
+		event.GiveBackDamaged.Report(k.log, "partition", g.Partition, "objects", selection.Damaged)
 	}
 	err := errors.Join(sendErr, selection.Err, readErr, ctx.Err())
 	if err != nil && ctx.Err() == nil {
-		k.log.Warn("what is in a slot that was taken from this member could not be given back yet", "partition", g.Partition, "owner", g.Owner, "error", err)
+		event.GiveBackFailed.Report(k.log, "partition", g.Partition, "owner", g.Owner, "error", err)
 	}
 	return err
 }

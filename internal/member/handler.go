@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/admission"
@@ -73,7 +74,7 @@ func (f *forwarded) Refuse(err *replica.Error) {
 
 func (f *forwarded) run() {
 	defer f.h.m.admitter.Leave(admission.Write)
-	ctx := context.Background()
+	ctx := api.WithArrival(context.Background(), api.Arrival{Traceparent: f.env.Trace})
 	if !f.env.Deadline.IsZero() {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithDeadline(ctx, f.env.Deadline)

@@ -25,11 +25,16 @@ var (
 	profilesRule = guard.Request{Action: "GET /debug/pprof", Need: account.Need{Action: account.Administer}}
 )
 
-// newHTTP returns the HTTP server for health checks, metrics and profiles. /healthz succeeds as long as the
+// newHTTP returns the HTTP server for the web page, health checks, metrics and profiles. /healthz succeeds as long as the
 // process runs. /readyz reports the result of ready. Only callers on this host get profiles. The middleware admit
 // bounds the requests under way.
-func newHTTP(registry *prometheus.Registry, ready func() (string, error), g *guard.Guard, admit func(http.Handler) http.Handler) *http.Server {
+func newHTTP(registry *prometheus.Registry, page http.Handler, ready func() (string, error), g *guard.Guard, admit func(http.Handler) http.Handler) *http.Server {
 	mux := http.NewServeMux()
+	mux.Handle("/ui/", http.StripPrefix("/ui", page))
+	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Location", "ui/") // relative, unlike that of http.Redirect: a proxy may add a prefix
+		w.WriteHeader(http.StatusFound)
+	})
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintln(w, "ok")
 	})
@@ -56,15 +61,17 @@ func newHTTP(registry *prometheus.Registry, ready func() (string, error), g *gua
 	}
 }
 
-// serveCommandLine answers like pprof.Cmdline, but hides the gossip key.
+// serveCommandLine answers like pprof.Cmdline, but hides the values that are secret.
 func serveCommandLine(w http.ResponseWriter, _ *http.Request) {
-	const flag, hidden = "--gossip-key", "(hidden)"
+	const hidden = "(hidden)"
 	args := slices.Clone(os.Args)
 	for i, arg := range args {
-		if i > 0 && args[i-1] == flag {
-			args[i] = hidden
-		} else if strings.HasPrefix(arg, flag+"=") {
-			args[i] = flag + "=" + hidden
+		for _, flag := range []string{"--gossip-key", "--alarm-webhook"} {
+			if i > 0 && args[i-1] == flag {
+				args[i] = hidden
+			} else if strings.HasPrefix(arg, flag+"=") {
+				args[i] = flag + "=" + hidden
+			}
 		}
 	}
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")

@@ -25,7 +25,7 @@ func httpStatus(s *http.Server, path, caller string) int {
 
 // Every caller gets health and metrics. Only callers on this host get profiles.
 func TestProfilesStayOnTheHost(t *testing.T) {
-	s := newHTTP(prometheus.NewRegistry(), func() (string, error) { return "ok", nil }, accountsOff, func(h http.Handler) http.Handler { return h })
+	s := newHTTP(prometheus.NewRegistry(), http.NotFoundHandler(), func() (string, error) { return "ok", nil }, accountsOff, func(h http.Handler) http.Handler { return h })
 	for caller, want := range map[string]int{"127.0.0.1:1": 200, "[::1]:1": 200, "10.0.0.1:1": 403, "192.0.2.1:1": 403, "name:1": 403, "": 403} {
 		for _, path := range []string{"/debug/pprof/", "/debug/pprof/cmdline", "/debug/pprof/symbol"} {
 			equal(t, path+" for "+caller, httpStatus(s, path, caller), want)
@@ -41,6 +41,6 @@ func TestCommandLineHidesTheGossipKey(t *testing.T) {
 	os.Args = strings.Fields("ringd --gossip-key secret --gossip-key=secret --name a")
 	r, w := httptest.NewRequest(http.MethodGet, "/debug/pprof/cmdline", nil), httptest.NewRecorder()
 	r.RemoteAddr = "127.0.0.1:1"
-	newHTTP(prometheus.NewRegistry(), nil, accountsOff, limited().admitHTTP).Handler.ServeHTTP(w, r)
+	newHTTP(prometheus.NewRegistry(), http.NotFoundHandler(), nil, accountsOff, limited().admitHTTP).Handler.ServeHTTP(w, r)
 	equal(t, "the answer", strings.Split(w.Body.String(), "\x00"), strings.Fields("ringd --gossip-key (hidden) --gossip-key=(hidden) --name a"))
 }

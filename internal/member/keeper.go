@@ -10,6 +10,7 @@ import (
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/handoff/upkeep"
 	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode"
@@ -21,7 +22,7 @@ type keeper struct {
 	coord     *coordinator
 	transfers *transfers
 	store     keeperStore // nil at a gateway
-	stats     *repairStats
+	metrics   *metrics.Set
 	log       *slog.Logger
 	running   sync.WaitGroup
 	// wake tells the goroutine that steps the machine of new events, or of a new agreed state.
@@ -35,7 +36,8 @@ type keeper struct {
 	mu struct {
 		sync.Mutex
 		events []upkeep.Event
-		warned time.Time
+		// lastFailure says, for each kind of transfer whose last one has failed, why it has.
+		lastFailure map[handoff.Kind]string
 	}
 }
 
@@ -53,9 +55,6 @@ const (
 	// lookIdle is the time between two Looks otherwise. Work that fell due meanwhile begins together, and so shares
 	// frames and wake-ups.
 	lookIdle = time.Second
-	// warnEvery is the least time between two warnings about failed transfers. While another member is away,
-	// all transfers with it fail again and again, and would fill the log.
-	warnEvery = 10 * time.Second
 	// proposeWithin bounds one attempt to change the agreed state.
 	proposeWithin = 5 * time.Second
 )
@@ -63,8 +62,9 @@ const (
 func (m *Member) newKeeper(store keeperStore) *keeper {
 	k := &keeper{
 		coord: m.coord, transfers: newTransfers(m.coord, m.node.State().Settings.TransferRate), store: store,
-		stats: m.stats.repair, log: m.config.Logger, wake: make(chan struct{}, 1),
+		metrics: m.metrics, log: m.config.Logger, wake: make(chan struct{}, 1),
 	}
+	k.mu.lastFailure = make(map[handoff.Kind]string)
 	c := upkeep.DefaultConfig()
 	c.Self, c.Random, c.Sending = m.coord.self, rand.Float64, handoff.Sending{Throttle: k.transfers}
 	c.Pace.Sweep = m.config.SweepEvery
@@ -124,7 +124,7 @@ func (k *keeper) newLook() upkeep.Look {
 func (k *keeper) step(ctx context.Context, e upkeep.Event) {
 	k.machine.Lock()
 	actions := k.machine.Step(clock.Now(), e)
-	k.stats.follow(k.machine.Totals())
+	k.countTotals(k.machine.Totals())
 	k.machine.Unlock()
 	for _, a := range actions {
 		k.do(ctx, a)
@@ -151,12 +151,12 @@ func (k *keeper) rouse() {
 func (k *keeper) notice(n vnode.Notice) {
 	switch n.Kind {
 	case vnode.NoticeHintStored:
-		k.stats.hintsStored.Inc()
+		k.metrics.HintsStored.Inc()
 	case vnode.NoticeHintRefused:
-		k.stats.hintsRefused.Inc()
+		k.metrics.HintsRefused.Inc()
 		return
 	case vnode.NoticeHintDropped:
-		k.stats.hintsDropped.Inc()
+		k.metrics.HintsDropped.Inc()
 		return
 	}
 	k.tell(upkeep.Noticed{Notice: n})

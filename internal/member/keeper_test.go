@@ -13,6 +13,7 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/handoff/upkeep"
+	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode"
@@ -142,7 +143,7 @@ func TestActions(t *testing.T) {
 		w.Context.Seen = get(t, a, w.Key).Context
 		must(t, do(ctx, upkeep.Delete{Write: w}).Err)
 		equal(t, "values", values(t, a, w.Key), nil)
-		equal(t, "deletions", metric(t, a.stats.registry, "expired_deleted_total"), 1)
+		equal(t, "deletions", metric(t, a.registry, "expired_deleted_total"), 1)
 	})
 	t.Run("propose", func(t *testing.T) {
 		create := upkeep.Propose{Command: state.Command{CreateBucketType: new(replica.NewBucketType("new", 1))}}
@@ -174,7 +175,7 @@ func TestActions(t *testing.T) {
 		storeAt(t, b, k)
 		setRecord(t, a.store, dataKey(4, k), []byte("damaged"))
 		failsWith(t, "read", failureOf(ask(t, a, a, 4, replica.Read{Key: k})), replica.KindCorrupt)
-		until(t, "the record is restored", func() bool { return metric(t, a.stats.registry, "records_restored_total") == 1 })
+		until(t, "the record is restored", func() bool { return metric(t, a.registry, "records_restored_total") == 1 })
 	})
 }
 
@@ -185,21 +186,22 @@ func (silentOp) Step(time.Time, replica.Event) handoff.Effects { return handoff.
 
 // Each notice of a vnode reaches its metric, and the parts of the member that act on it.
 func TestNotices(t *testing.T) {
-	counters := map[vnode.NoticeKind]string{
-		vnode.NoticeNewActor: "vnode_new_actors_total", vnode.NoticeOwnDots: "vnode_own_dots_total",
-		vnode.NoticeReadFailed: "vnode_read_failures_total", vnode.NoticeDamaged: "vnode_read_failures_total",
-		vnode.NoticeRepeated: "once_repeated_total", vnode.NoticeTwin: "once_merged_total",
-		vnode.NoticeHintStored: "hints_stored_total", vnode.NoticeHintRefused: "hints_refused_total", vnode.NoticeHintDropped: "hints_dropped_total",
-	}
 	for kind := range vnode.NoticeDropped + 1 {
-		m := &Member{config: Config{Logger: discard}, stats: newStats(), disk: newDisk("", discard), failed: make(chan error, 1)}
-		m.keeper = &keeper{stats: m.stats.repair}
+		s := metrics.NewSet()
+		counters := map[vnode.NoticeKind]*metrics.Counter{
+			vnode.NoticeNewActor: &s.NewActors, vnode.NoticeOwnDots: &s.OwnDots,
+			vnode.NoticeReadFailed: &s.ReadFailures, vnode.NoticeDamaged: &s.ReadFailures,
+			vnode.NoticeRepeated: &s.OnceRepeated, vnode.NoticeTwin: &s.OnceMerged,
+			vnode.NoticeHintStored: &s.HintsStored, vnode.NoticeHintRefused: &s.HintsRefused, vnode.NoticeHintDropped: &s.HintsDropped,
+		}
+		m := &Member{config: Config{Logger: discard}, metrics: s, disk: newDisk("", discard), failed: make(chan error, 1)}
+		m.keeper = &keeper{metrics: s}
 		m.notice(vnode.Notice{Kind: vnode.NoticeVnodeFailed, Partition: 1})
 		m.notice(vnode.Notice{Kind: vnode.NoticeVnodeFailed, Partition: 3})
 		n := vnode.Notice{Kind: kind, Partition: 3, Key: key("k")}
 		receive(t, "two notices", async(func() bool { m.notice(n); m.notice(n); return true }))
-		if name, ok := counters[kind]; ok {
-			equal(t, name, metric(t, m.stats.registry, name), 2)
+		if c, ok := counters[kind]; ok {
+			equal(t, fmt.Sprint("count of notice ", kind), c.Load(), 2)
 		}
 		var events []upkeep.Event
 		failedVnodes := 2

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 )
@@ -41,7 +42,7 @@ func (c *coordinator) getLarge(ctx context.Context, v quorum.View, k replica.Key
 	}
 	defer end()
 	v = v.ForLargeRead(bytes)
-	return c.read(ctx, quorum.NewGet(v, k), v)
+	return c.read(ctx, quorum.NewGet(v, k), v, metrics.Get, k)
 }
 
 // largeReads makes large reads take turns.

@@ -3,9 +3,6 @@ package member
 import (
 	"context"
 	"sync"
-	"time"
-
-	"github.com/ringd/ringd/internal/clock"
 )
 
 // each calls do for every element of things, in up to most goroutines at a time. It returns when all calls have
@@ -26,21 +23,5 @@ func each[T any](ctx context.Context, most int, things []T, do func(T)) {
 			defer func() { <-room }()
 			do(t)
 		})
-	}
-}
-
-// every calls do once in each interval, and returns when ctx ends. A call that falls due while do runs is
-// left out.
-func every(ctx context.Context, interval time.Duration, do func()) {
-	timer := time.NewTimer(clock.UntilTick(interval))
-	defer timer.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-timer.C:
-			do()
-			timer.Reset(clock.UntilTick(interval))
-		}
 	}
 }

@@ -6,14 +6,21 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/health"
 
+	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/internal/certs"
+	"github.com/ringd/ringd/internal/event"
 	"github.com/ringd/ringd/internal/gate"
 	"github.com/ringd/ringd/internal/guard"
 	"github.com/ringd/ringd/internal/memory"
+	"github.com/ringd/ringd/internal/monitor"
+	"github.com/ringd/ringd/internal/monitor/hot"
+	"github.com/ringd/ringd/internal/monitor/metrics"
+	"github.com/ringd/ringd/internal/monitor/tracing"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/internal/tlsport"
 	"github.com/ringd/ringd/storage/pebblestore"
@@ -32,7 +39,7 @@ type Member struct {
 	coord     *coordinator
 	keeper    *keeper
 	disk      *disk
-	stats     *stats
+	kv        *api.KV
 	admitter  *admitter
 	guard     *guard.Guard
 	files     files
@@ -41,6 +48,14 @@ type Member struct {
 	endpoints Endpoints
 	certs     *certs.Source // nil without TLS
 	acceptor  *tlsport.Acceptor
+
+	// These observe the member. All parts report to events through config.Logger.
+	events   *event.Bus
+	metrics  *metrics.Set
+	registry *prometheus.Registry
+	hot      *hot.Sampler
+	tracer   *tracing.Tracer
+	monitor  *monitor.Monitor
 
 	grpc    *grpc.Server
 	http    *http.Server

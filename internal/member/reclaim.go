@@ -4,6 +4,8 @@ import (
 	"context"
 	"log/slog"
 	"time"
+
+	"github.com/ringd/ringd/internal/event"
 )
 
 const (
@@ -46,7 +48,7 @@ func (r *reclaimer) run(ctx context.Context) {
 			little, err := r.round(full)
 			end()
 			if err != nil && !failed {
-				r.log.Warn("the disk space of deleted data could not be freed completely yet", "error", err)
+				event.ReclaimFailed.Report(r.log, "error", err)
 			}
 			failed = err != nil
 			if little {

@@ -12,6 +12,7 @@ import (
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/internal/event"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
@@ -74,7 +75,7 @@ func (m *Member) Salvage(ctx context.Context, directory string, report func(api.
 		return replica.Errorf(replica.KindPrecondition, "what the data directory %s holds can't be read: %v", directory, err)
 	}
 	defer store.Close()
-	m.config.Logger.Warn("salvaging what a former member holds", "directory", directory, "member", old.Name(), "id", old.ID())
+	event.SalvageBegun.Report(m.config.Logger, "directory", directory, "member", old.Name(), "id", old.ID())
 	s := &salvage{keeper: k, coord: m.coord, old: old, store: store, report: report}
 	s.count(func(p *api.SalvageProgress) {
 		p.Member, p.Name, p.PartitionsTotal = old.ID(), old.Name(), len(partitions)

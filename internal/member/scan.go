@@ -2,9 +2,11 @@ package member
 
 import (
 	"context"
+	"time"
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -22,7 +24,7 @@ func (m *Member) Scan(ctx context.Context, p ring.PartitionID, ask replica.Parts
 	if err != nil {
 		return quorum.Parts{}, err
 	}
-	r, err := c.read(ctx, quorum.NewPartsPage(v, ask), v)
-	m.stats.observe("parts", began, err)
+	r, err := c.read(ctx, quorum.NewPartsPage(v, ask), v, metrics.Parts, ask.Key)
+	m.metrics.ObserveRequest(metrics.Parts, time.Since(began), err)
 	return r.Parts, err
 }

@@ -11,9 +11,17 @@ import (
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/handoff/upkeep"
 	"github.com/ringd/ringd/internal/admission"
+	"github.com/ringd/ringd/internal/bytesize"
 	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/internal/event"
 	"github.com/ringd/ringd/internal/gate"
 	"github.com/ringd/ringd/internal/memory"
+	"github.com/ringd/ringd/internal/monitor"
+	"github.com/ringd/ringd/internal/monitor/hot"
+	"github.com/ringd/ringd/internal/monitor/metrics"
+	"github.com/ringd/ringd/internal/monitor/tracing"
+	"github.com/ringd/ringd/internal/version"
+	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode/executor"
 )
@@ -25,10 +33,11 @@ func Start(ctx context.Context, config Config) (*Member, error) {
 		return nil, err
 	}
 	m := &Member{
-		config: config, began: clock.Now(), stats: newStats(), running: gate.New(), memory: memory.Divide(config.Memory),
+		config: config, began: clock.Now(), running: gate.New(), memory: memory.Divide(config.Memory),
 		failed: make(chan error, 1), unawaited: make(chan struct{}, unawaitedMax),
 	}
-	m.admitter = newAdmitter(admission.DefaultConfig(), newAdmitterStats(m.stats.registry))
+	m.beginToObserve()
+	m.admitter = newAdmitter(admission.DefaultConfig(), m.metrics)
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	m.joining, m.endJoining = context.WithCancel(m.ctx)
 	if err := m.start(ctx); err != nil {
@@ -37,13 +46,26 @@ func Start(ctx context.Context, config Config) (*Member, error) {
 	return m, nil
 }
 
+// beginToObserve makes the parts that observe the member. It comes first, so that they learn of the whole start.
+func (m *Member) beginToObserve() {
+	m.events, m.metrics, m.hot = event.NewBus(m.config.Logger), metrics.NewSet(), hot.NewSampler(m.began)
+	m.config.Logger = m.events.Logger()
+	m.monitor = monitor.New(m.config.Alarms, monitor.Member{
+		Read: m.read, Events: m.events, Hot: m.hot,
+		Query: func(ctx context.Context, id ring.MemberID, query []byte) ([]byte, error) {
+			return m.node.Query(ctx, id, query)
+		},
+	})
+	m.registry = m.metrics.Registry(m.monitor)
+}
+
 func (m *Member) start(ctx context.Context) error {
 	mayOpen, err := openFiles(m.config.Logger)
 	if err != nil {
 		return err
 	}
 	m.files = shareFiles(mayOpen, m.config.ClientsMax)
-	m.conns = newConns(m.files, m.config.ClientsPerAddress, m.stats.registry, m.config.Logger)
+	m.conns = newConns(m.files, m.config.ClientsPerAddress, m.config.Logger)
 	if err := m.openTLS(); err != nil {
 		return err
 	}
@@ -55,6 +77,10 @@ func (m *Member) start(ctx context.Context) error {
 	}
 	m.config.Name = m.dir.Name()
 	if err := RemoveEndpoints(m.config.DataDir); err != nil {
+		return err
+	}
+	nameOf := func(id ring.MemberID) string { return m.node.NameOf(id) }
+	if m.tracer, err = tracing.New(ctx, m.config.Traces, m.config.Name, nameOf, m.config.Logger); err != nil {
 		return err
 	}
 	if err := m.openGuard(); err != nil {
@@ -95,7 +121,7 @@ func (m *Member) start(ctx context.Context) error {
 		return ctx.Err()
 	}
 	if !proven {
-		m.config.Logger.Warn("this start is not agreed on yet: serving with new actors", "waited", m.config.StartWithin)
+		event.StartUnagreed.Report(m.config.Logger, "waited", m.config.StartWithin)
 	}
 	if m.isGateway() {
 		m.openGateway()
@@ -112,11 +138,18 @@ func (m *Member) start(ctx context.Context) error {
 	m.running.Go(func() { m.coord.adopt(m.ctx) })
 	m.running.Go(func() { m.admitter.run(m.ctx, m.coord.takeTurn) })
 	m.serving.Store(true)
+	m.running.Go(m.monitor.Start(m.ctx))
 	m.health.SetServingStatus("", healthpb.HealthCheckResponse_SERVING)
 	if m.config.AutoCommit {
 		m.running.Go(func() { m.joinByItself(m.joining) })
 	}
-	return m.endpoints.write(m.config.DataDir)
+	if err := m.endpoints.write(m.config.DataDir); err != nil {
+		return err
+	}
+	at := m.endpoints
+	event.Serving.Report(m.config.Logger, "name", m.config.Name, "grpc", at.GRPC, "gossip", at.Gossip, "http", at.HTTP,
+		"memory", bytesize.Format(m.config.Memory), "version", version.String())
+	return nil
 }
 
 // open opens the store, and starts the vnodes on it. Proven says that the agreed state has counted this
@@ -136,7 +169,7 @@ func (m *Member) open(ctx context.Context, proven bool) error {
 	c.Vnode.StartCount, c.Vnode.Proven, c.Vnode.Random = m.node.Starts(), proven, randomUint64
 	c.CacheBytes = int(m.memory.Records)
 	c.NewerState = m.catchUp
-	c.Notice = m.notice
+	c.Notice, c.Durable = m.notice, m.metrics.ObserveCommit
 	if m.pool, err = executor.Open(c, m.store); err != nil {
 		return err
 	}
@@ -160,7 +193,7 @@ func (m *Member) open(ctx context.Context, proven bool) error {
 func (m *Member) newCoordinator() *coordinator {
 	return &coordinator{
 		self: m.dir.ID(), node: m.node, peers: m.peers, pool: m.pool, latency: newLatencies(),
-		hedges: &allowance{share: hedgeShare, most: hedgeBurst}, stats: m.stats, log: m.config.Logger,
+		hedges: &allowance{share: hedgeShare, most: hedgeBurst}, metrics: m.metrics, tracer: m.tracer, log: m.config.Logger,
 		largeReads: newLargeReads(), catchUp: m.catchUp, newer: make(chan newerState, 1), full: m.admitter.full.Load,
 	}
 }

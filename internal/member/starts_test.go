@@ -117,7 +117,7 @@ func TestStartAppliesTheConfig(t *testing.T) {
 			equal(t, "ready without owners", line, "HTTP/1.1 200 OK\r\n")
 		}
 		until(t, "the connection counts as unused", func() bool {
-			return metric(t, m.stats.registry, "connections", listener, connlimit.Unused.String()) > 0
+			return metric(t, m.registry, "connections", listener, connlimit.Unused.String()) > 0
 		})
 		must(t, conn.Close())
 	}
@@ -128,7 +128,7 @@ func TestStartAppliesTheConfig(t *testing.T) {
 		w.Expiry = time.Now().Add(ttl).UnixMilli()
 		must(t, errOf(m.Write(t.Context(), w)))
 	}
-	until(t, "the sweep deletes a key", func() bool { return m.stats.repair.expired.Load() > 0 })
+	until(t, "the sweep deletes a key", func() bool { return m.metrics.Expired.Load() > 0 })
 	equal(t, "values", values(t, m, key("live")), []string{"v"})
 }
 

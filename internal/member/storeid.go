@@ -10,6 +10,7 @@ import (
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/handoff/upkeep"
+	"github.com/ringd/ringd/internal/event"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/storage/pebblestore"
@@ -42,7 +43,7 @@ func identifyStore(store *pebblestore.Store, dir *cluster.Dir, agreed *state.Sta
 		if err != nil {
 			return err
 		}
-		log.Error("part of the store's data is gone, and is got back from the other owners before reads are answered", "partitions", n, "damaged_tables", len(damaged))
+		event.StoreIncomplete.Report(log, "partitions", n, "damaged_tables", len(damaged))
 	}
 	if !whole {
 		name = fmt.Sprintf("%016x", randomUint64())

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc/codes"
 	grpcpeer "google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
@@ -19,6 +18,7 @@ import (
 	"github.com/ringd/ringd/internal/certs"
 	"github.com/ringd/ringd/internal/clock"
 	"github.com/ringd/ringd/internal/connlimit"
+	"github.com/ringd/ringd/internal/event"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/internal/tlsport"
 	"github.com/ringd/ringd/ring"
@@ -62,27 +62,29 @@ func (m *Member) auditTLS(from net.Addr, reason string) {
 
 // watchTLS begins to follow the files and the certificates of open connections.
 func (m *Member) watchTLS() {
-	m.config.Logger.Info("TLS is on", "tls", m.certs.Current())
-	m.stats.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Namespace: "ringd", Name: "certificate_expiry_timestamp_seconds", Help: "When the certificate in use, or its CA, expires.",
-	}, func() float64 { return float64(m.certs.Current().Expires().Unix()) }))
+	event.TLSOn.Report(m.config.Logger, "tls", m.certs.Current())
 	m.remindOfTLS()
-	m.running.Go(func() { every(m.ctx, remindEvery, m.remindOfTLS) })
-	m.running.Go(func() { every(m.ctx, certs.ReloadEvery/2, func() { m.acceptor.Sweep(clock.Now()) }) })
+	m.running.Go(func() { clock.Every(m.ctx, remindEvery, m.remindOfTLS) })
+	m.running.Go(func() { clock.Every(m.ctx, certs.ReloadEvery/2, func() { m.acceptor.Sweep(clock.Now()) }) })
 }
 
 func (m *Member) remindOfTLS() {
 	if m.config.TLSTransition {
-		m.config.Logger.Warn("--tls-transition is on: anybody can connect without TLS, even as a member; restart without it once all members and clients use TLS")
+		event.TLSTransitionOn.Report(m.config.Logger)
 	}
 	bundle := m.certs.Current()
 	end := bundle.Expires()
-	switch left := time.Until(end); {
-	case left < 0:
-		m.config.Logger.Error("this member's certificate or its CA has expired, so members and clients refuse it: renew it", "expired", end)
-	case left < min(remindBefore, end.Sub(bundle.Certificate().NotBefore)/remindShare):
-		m.config.Logger.Warn("this member's certificate or its CA expires soon: renew it", "expires", end)
+	switch {
+	case time.Until(end) < 0:
+		event.CertificateExpired.Report(m.config.Logger, "expired", end)
+	case time.Until(renewBy(bundle)) < 0:
+		event.CertificateExpiring.Report(m.config.Logger, "expires", end)
 	}
+}
+
+// renewBy returns the time from which a member warns of the end of its certificate.
+func renewBy(b *certs.Bundle) time.Time {
+	return b.Expires().Add(-min(remindBefore, b.Expires().Sub(b.Certificate().NotBefore)/remindShare))
 }
 
 // peerTLS returns the configuration of TLS between members, or nil without TLS.

@@ -90,7 +90,7 @@ func (t *transfers) run(ctx context.Context, p ring.PartitionID, op handoff.Op) 
 	events := make(chan replica.Event, eventsMax)
 	gone := make(chan struct{})
 	defer close(gone)
-	then := func(e replica.Event) {
+	then := func(e replica.Event, _ replica.Spent) {
 		select {
 		case events <- e:
 		case <-gone:

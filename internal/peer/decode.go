@@ -22,6 +22,12 @@ func decode(from *peerpb.Envelope, now time.Time) (replica.Envelope, error) {
 		Epoch:     ring.Epoch{Generation: from.GetGeneration(), Number: from.GetEpoch()},
 		Partition: ring.PartitionID(from.GetPartition()),
 		Fallback:  from.GetFallback(),
+		Trace:     from.GetTrace(),
+		Spent: replica.Spent{
+			Queue: time.Duration(from.GetQueueUs()) * time.Microsecond,
+			Work:  time.Duration(from.GetWorkUs()) * time.Microsecond,
+			Disk:  time.Duration(from.GetDiskUs()) * time.Microsecond,
+		},
 	}
 	if env.ID == 0 {
 		return env, fmt.Errorf("%w: an envelope without id", errMalformed)

@@ -17,6 +17,8 @@ func encode(to *peerpb.Envelope, env *replica.Envelope, id uint64, now time.Time
 	to.Partition = uint32(env.Partition)
 	to.Generation, to.Epoch = env.Epoch.Generation, env.Epoch.Number
 	to.Fallback = env.Fallback
+	to.Trace = env.Trace
+	to.QueueUs, to.WorkUs, to.DiskUs = packMicros(env.Spent.Queue), packMicros(env.Spent.Work), packMicros(env.Spent.Disk)
 	to.RemainingUs = 0
 	if !env.Deadline.IsZero() {
 		// 0 would mean that there is no deadline.
@@ -112,6 +114,9 @@ func encode(to *peerpb.Envelope, env *replica.Envelope, id uint64, now time.Time
 }
 
 const maxUint32 = 1<<32 - 1
+
+// packMicros returns d in microseconds. Times above 71 minutes are cut off.
+func packMicros(d time.Duration) uint32 { return uint32(min(max(0, d.Microseconds()), maxUint32)) }
 
 func packKey(k replica.Key) []byte {
 	b := make([]byte, 0, 2*binary.MaxVarintLen32+len(k.Type)+len(k.Bucket)+len(k.Key))

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/internal/event"
 	"github.com/ringd/ringd/internal/peer/peerpb"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -230,7 +231,7 @@ func (in *incoming) reject(it item, err error) {
 }
 
 func (in *incoming) refuseAnswer(it *item, err error) {
-	in.t.config.Logger.Error("an answer to a peer can't be sent", "peer", in.from, "partition", it.env.Partition, "error", err)
+	event.AnswerUnsendable.Report(in.t.config.Logger, "peer", in.from, "partition", it.env.Partition, "error", err)
 	it.env.ID = it.id
 	it.fail(replica.Errorf(replica.KindInternal, "member %v: the answer can't be sent: %v", in.t.config.Self, err))
 }

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/ringd/ringd/internal/event"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -108,25 +109,29 @@ func (l *link) works(addr string) {
 	l.mu.problem, l.mu.logged = "", ""
 	l.mu.Unlock()
 	if before != "" {
-		l.t.config.Logger.Info("connected to peer again", "peer", l.id, "addr", addr)
+		l.t.config.Logger.Debug("connected to peer again", "peer", l.id, "addr", addr)
 	}
 }
 
-// fails notes why there is no connection. It logs a refusal whenever its text changes. Of other errors, whose
-// texts contain port numbers and change with each attempt, it logs only the first.
+// fails notes why there is no connection. It reports a refusal whenever its text changes. Other errors are usual
+// while a member restarts, so it logs only the first, at the debug level.
 func (l *link) fails(addr string, err error) {
 	if errors.Is(err, ErrClosed) || errors.Is(err, errLetGo) {
 		return
 	}
 	kind := "unreachable"
-	if errors.Is(err, ErrRefused) || errors.Is(err, ErrTLS) {
+	refused := errors.Is(err, ErrRefused) || errors.Is(err, ErrTLS)
+	if refused {
 		kind = err.Error()
 	}
 	l.mu.Lock()
 	changed := l.mu.logged != kind
 	l.mu.problem, l.mu.logged = err.Error(), kind
 	l.mu.Unlock()
-	if changed {
-		l.t.config.Logger.Warn("no connection to peer", "peer", l.id, "addr", addr, "error", err)
+	switch {
+	case changed && refused:
+		event.PeerRefused.Report(l.t.config.Logger, "peer", l.id, "addr", addr, "error", err)
+	case changed:
+		l.t.config.Logger.Debug("no connection to peer", "peer", l.id, "addr", addr, "error", err)
 	}
 }

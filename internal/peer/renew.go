@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/certs"
+	"github.com/ringd/ringd/internal/event"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -34,7 +35,7 @@ func (ln *lane) renew(s *session, addr string, now time.Time) *session {
 	case !s.conn.trusted():
 		s.end(err)
 	case s.renewAfter.IsZero() && t.ctx.Err() == nil:
-		t.config.Logger.Warn("no connection to peer with the changed TLS files: keeping the old connection", "peer", ln.link.id, "addr", addr, "error", err)
+		event.PeerRenewalFailed.Report(t.config.Logger, "peer", ln.link.id, "addr", addr, "error", err)
 	}
 	s.renewAfter = now.Add(t.config.DialTimeout + t.config.BackoffMax)
 	return nil

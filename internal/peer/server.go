@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/ringd/ringd/internal/event"
 	"github.com/ringd/ringd/internal/peer/peerpb"
 	"github.com/ringd/ringd/ring"
 )
@@ -105,6 +106,6 @@ func (t *Transport) Refused() map[ring.MemberID]string {
 // turnAway logs a refusal if its reason has changed.
 func (t *Transport) turnAway(id ring.MemberID, err error) {
 	if (errors.Is(err, ErrRefused) || errors.Is(err, ErrTLS)) && t.turned.note(id, err.Error()) {
-		t.config.Logger.Warn("turned a peer away", "peer", id, "error", err)
+		event.PeerTurnedAway.Report(t.config.Logger, "peer", id, "error", err)
 	}
 }

@@ -8,7 +8,8 @@ import (
 // Upper bounds for the bytes of parts of a message, without texts and values.
 const (
 	// envelopeBytes covers an envelope, and the fields of its message that are not repeated.
-	envelopeBytes = 112
+	envelopeBytes = 132
+	traceBytes    = 58 // of a traceparent
 	writeBytes    = 112
 	entryBytes    = 18 // of a vector
 	metaBytes     = 16
@@ -33,7 +34,7 @@ func sizeOf(m replica.Message) int {
 	case replica.Store:
 		n += keyBytes(m.Key) + len(m.Object) + itemsBytes(m.Also) + entryBytes*len(m.Seen)
 	case replica.Forward:
-		n += writtenBytes(&m.Write)
+		n += traceBytes + writtenBytes(&m.Write)
 	case replica.ForwardAnswer:
 		n += entryBytes*(len(m.Result.Context.Seen)+len(m.Result.Context.Own)) + objectBytes(&m.Result.Object)
 	case replica.List:

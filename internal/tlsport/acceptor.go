@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/certs"
+	"github.com/ringd/ringd/internal/event"
 )
 
 // Config describes an Acceptor.
@@ -90,7 +91,7 @@ func (a *Acceptor) checkPlain(from net.Addr) error {
 	case a.config.Source == nil:
 		return nil
 	case a.config.AllowPlain:
-		a.warn("a connection without TLS is in use: only --tls-transition allows that", from, nil)
+		a.warn(event.PlainConnection, from, nil)
 		return nil
 	}
 	a.Refused(from, errPlain)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/certs"
+	"github.com/ringd/ringd/internal/event"
 )
 
 // verifiedConn is the connection below a *tls.Conn. If the other side has presented a certificate, the connection
@@ -75,7 +76,7 @@ func (a *Acceptor) Sweep(now time.Time) {
 		case c.invalidSince.IsZero():
 			c.invalidSince = now
 		case now.Sub(c.invalidSince) >= certs.Grace:
-			a.warn("closed a connection whose certificate is no longer valid", c.RemoteAddr(), err)
+			a.warn(event.ConnectionExpired, c.RemoteAddr(), err)
 			_ = c.Close()
 		}
 	}

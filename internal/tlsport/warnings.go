@@ -5,6 +5,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"github.com/ringd/ringd/internal/event"
 )
 
 const (
@@ -18,12 +20,12 @@ const (
 
 // Refused logs that a connection or its call was refused, unless the same was logged recently.
 func (a *Acceptor) Refused(from net.Addr, reason error) {
-	a.warn("a connection was refused", from, reason)
+	a.warn(event.ConnectionRejected, from, reason)
 }
 
 // warn logs a warning about a connection, unless the same was logged recently. Reason may be nil.
-func (a *Acceptor) warn(message string, from net.Addr, reason error) {
-	w, attrs := warning{message: message}, []any{"from", from}
+func (a *Acceptor) warn(kind *event.Kind, from net.Addr, reason error) {
+	w, attrs := warning{kind: kind}, []any{"from", from}
 	w.host, _, _ = net.SplitHostPort(from.String())
 	if reason != nil {
 		w.reason = fmt.Sprintf("%.*s", reasonRunesMax, reason)
@@ -32,13 +34,16 @@ func (a *Acceptor) warn(message string, from net.Addr, reason error) {
 	if !a.warnings.due(w, time.Now()) {
 		return
 	}
-	a.config.Logger.Warn(message, attrs...)
+	kind.Report(a.config.Logger, attrs...)
 	if reason != nil && a.config.Audit != nil {
 		a.config.Audit(from, w.reason)
 	}
 }
 
-type warning struct{ message, host, reason string }
+type warning struct {
+	kind         *event.Kind
+	host, reason string
+}
 
 // warnings remembers the warnings of the present period.
 type warnings struct {

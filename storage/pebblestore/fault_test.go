@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/ringd/ringd/internal/event"
 	"github.com/ringd/ringd/storage"
 )
 
@@ -168,7 +169,7 @@ func TestCorruptTable(t *testing.T) {
 	o := testOptions(t, disk)
 	o.Fatal = func(message string) { fatal = append(fatal, message) }
 	o.Event = func(e Event) {
-		if e.Kind == EventCorruption && e.Detail != "" {
+		if e.Kind == event.StoreCorrupt && e.Detail != "" {
 			told.Add(1)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/ringd/ringd/internal/event"
 	"github.com/ringd/ringd/storage"
 )
 
@@ -45,7 +46,7 @@ func newIngester(db *pebble.DB, dir string, o *pebble.Options, log *slog.Logger)
 	}
 	if !o.ReadOnly {
 		if err := in.fs.RemoveAll(in.dir); err != nil {
-			log.Warn("unfinished tables could not be removed", "path", in.dir, "error", err)
+			event.IngestLeftovers.Report(log, "path", in.dir, "error", err)
 		}
 	}
 	return in
@@ -59,7 +60,7 @@ func (in *ingester) take(b *storage.Batch) []storage.Op {
 		return b.Ops()
 	}
 	if err := in.ingest(filled); err != nil {
-		in.log.Warn("tables could not be ingested: their keys are written to the write-ahead log instead", "error", err)
+		event.IngestFailed.Report(in.log, "error", err)
 		return b.Ops()
 	}
 	return rest

@@ -8,6 +8,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/ringd/ringd/internal/event"
 )
 
 // format is the version of the files on the disk. With this version, Pebble can distinguish an incomplete end of a
@@ -45,7 +47,7 @@ type Options struct {
 	// Logger gets Pebble's messages. Nil is slog.Default.
 	Logger *slog.Logger
 	// Event is called with events that an operator should know of. It must not block or call the Store. Nil
-	// logs them.
+	// reports them to Logger.
 	Event func(Event)
 	// Fatal has to end the process. Nil logs the message and does so. If Fatal returns, as in tests, Wait
 	// returns the error and Apply panics. Fatal is called in two cases:
@@ -85,11 +87,11 @@ func (o Options) withDefaults() Options {
 		o.Logger = slog.Default()
 	}
 	if o.Event == nil {
-		o.Event = o.logEvent
+		o.Event = o.reportEvent
 	}
 	if o.Fatal == nil {
 		o.Fatal = func(message string) {
-			o.Logger.Error("the store can't go on: ending", "error", message)
+			event.StoreFailed.Report(o.Logger, "error", message)
 			os.Exit(1)
 		}
 	}

@@ -1,6 +1,7 @@
 package pebblestore
 
 import (
+	"log/slog"
 	"errors"
 	"fmt"
 	"strings"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/ringd/ringd/internal/event"
 	"github.com/ringd/ringd/storage"
 )
 
@@ -132,14 +134,7 @@ func TestStartOnFullDisk(t *testing.T) {
 			t.Fatal(err)
 		}
 		disk.setSize(disk.used() + 100<<10)
-		var told atomic.Int64
-		o.Event = func(e Event) {
-			if e.Kind == EventFullDisk && strings.Contains(e.Detail, "no space left") {
-				told.Add(1)
-			} else if e.Kind == EventBackgroundError {
-				t.Errorf("%v: %s", e.Kind, e.Detail)
-			}
-		}
+		told := watchEvents(t, &o)
 		opened := make(chan *Store)
 		go func() {
 			s, err := Open(testDir, o)
@@ -154,8 +149,11 @@ func TestStartOnFullDisk(t *testing.T) {
 		if n := disk.tablesCreated() - before; n < 10 || n > int(wait/fullPause)+1 {
 			t.Errorf("%d attempts in %v", n, wait)
 		}
-		if n := told.Load(); n < 2 || n > int64(wait/repeatAfter)+1 {
+		if n := told(event.CompactionWithoutRoom, "no space left"); n < 2 || n > 2*int(wait/time.Minute+1) {
 			t.Errorf("it was told %d times in %v", n, wait)
+		}
+		if n := told(event.CompactionFailed, ""); n > 0 {
+			t.Errorf("a full disk was reported as another failure, %d times", n)
 		}
 		disk.setSize(1 << 40)
 		if s = <-opened; s == nil {
@@ -170,6 +168,22 @@ func TestStartOnFullDisk(t *testing.T) {
 	})
 }
 
+// watchEvents has a store report to a bus. The result counts the events of a kind whose details contain words.
+func watchEvents(t *testing.T, o *Options) func(kind *event.Kind, words string) int {
+	bus := event.NewBus(slog.New(slog.DiscardHandler))
+	t.Cleanup(bus.Close)
+	o.Event, o.Logger = nil, bus.Logger()
+	return func(kind *event.Kind, words string) (n int) {
+		events, _, _ := bus.Since(0)
+		for _, e := range events {
+			if e.Kind == kind && strings.Contains(e.Field("detail"), words) {
+				n++
+			}
+		}
+		return n
+	}
+}
+
 // TestSlowDiskIsTold makes a sync hang for a minute.
 func TestSlowDiskIsTold(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -179,26 +193,21 @@ func TestSlowDiskIsTold(t *testing.T) {
 				time.Sleep(time.Minute)
 			}
 		}}
-		var told atomic.Int64
 		o := testOptions(t, fs)
-		o.Event = func(e Event) {
-			if e.Kind == EventSlowDisk && strings.Contains(e.Detail, ".log") {
-				told.Add(1)
-			}
-		}
+		told := watchEvents(t, &o)
 		s, err := Open(testDir, o)
 		if err != nil {
 			t.Fatal(err)
 		}
 		mustPut(t, s, "a", "1")
 		time.Sleep(time.Minute)
-		if n := told.Load(); n != 0 {
+		if n := told(event.DiskHangs, ".log"); n != 0 {
 			t.Errorf("a disk that is well was told of %d times", n)
 		}
 		hangs.Store(true)
 		mustPut(t, s, "a", "2")
 		hangs.Store(false)
-		if n := told.Load(); n < 1 || n > 5 {
+		if n := told(event.DiskHangs, ".log"); n < 1 || n > 5 {
 			t.Errorf("a disk that hung for two minutes was told of %d times", n)
 		}
 		if err := s.Close(); err != nil {
@@ -241,7 +250,7 @@ func TestLongCompaction(t *testing.T) {
 	o := testOptions(t, fs)
 	stalled := make(chan string, 100)
 	o.Event = func(e Event) {
-		if e.Kind == EventStallBegin && strings.Contains(e.Detail, "L0") {
+		if e.Kind == event.WritesStall && strings.Contains(e.Detail, "L0") {
 			stalled <- e.Detail
 			close(fs.release)
 		}

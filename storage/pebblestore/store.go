@@ -47,7 +47,7 @@ func Open(dir string, o Options) (*Store, error) {
 	cache := pebble.NewCache(o.CacheBytes)
 	defer cache.Unref()
 	s := &Store{fatal: o.Fatal, gate: gate.New()}
-	watched, health := vfs.WithDiskHealthChecks(o.FS, slowAfter, nil, o.slowDisk())
+	watched, health := vfs.WithDiskHealthChecks(o.FS, slowAfter, nil, o.slowDisk)
 	s.health = health
 	s.tables = newTableFS(watched, o.ReserveBytes)
 	s.wal = &walFS{FS: s.tables, dir: dir, reserve: o.ReserveBytes}
@@ -154,21 +154,6 @@ func (s *Store) Checkpoint(dir string) error {
 		return fmt.Errorf("storage: checkpoint to %s: %w", dir, err)
 	}
 	return nil
-}
-
-// Usage implements storage.Engine.
-func (s *Store) Usage() storage.Usage {
-	u := s.wal.usage()
-	if !s.gate.Enter() {
-		return u
-	}
-	defer s.gate.Leave()
-	m := s.db.Metrics()
-	u.DiskBytes = m.DiskSpaceUsage()
-	u.WALBytes = m.WAL.BytesWritten
-	u.CacheHits, u.CacheMisses = m.BlockCache.Hits, m.BlockCache.Misses
-	u.CompactionDebtBytes = m.Compact.EstimatedDebt
-	return u
 }
 
 // Close implements storage.Engine.

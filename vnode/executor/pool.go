@@ -40,6 +40,8 @@ type Config struct {
 	NewerState func(ring.MemberID)
 	// Notice is called for each event that an operator may want to know of. It must not block.
 	Notice func(vnode.Notice)
+	// Durable is called with the time that a batch has waited for the disk. It must not block.
+	Durable func(time.Duration)
 }
 
 // DefaultConfig returns the defaults.
@@ -53,6 +55,7 @@ func DefaultConfig() Config {
 		CacheBytes: 64 << 20,
 		NewerState: func(ring.MemberID) {},
 		Notice:     func(vnode.Notice) {},
+		Durable:    func(time.Duration) {},
 	}
 }
 
@@ -82,7 +85,7 @@ func Open(config Config, engine storage.Engine) (*Pool, error) {
 // or ErrClosed.
 func (p *Pool) Submit(env replica.Envelope, reply Reply) error {
 	r := p.executors[int(env.Partition)%len(p.executors)]
-	return r.submit(vnode.Request{Envelope: env, Reply: reply})
+	return r.submit(vnode.Request{Envelope: env, Reply: &asker{reply: reply, arrived: r.now()}})
 }
 
 // Install tells the executors of a newer agreed state. Its HintBytesMax is the limit for the whole member, and the

@@ -2,6 +2,7 @@ package executor
 
 import (
 	"sync"
+	"time"
 
 	"github.com/ringd/ringd/internal/clock"
 	"github.com/ringd/ringd/storage"
@@ -13,6 +14,8 @@ type runner struct {
 	config  Config
 	engine  storage.Engine
 	machine *vnode.Executor
+	began   time.Time
+	meter   meter
 
 	requests chan vnode.Event // bounded by MailboxMax, never closed
 	control  chan vnode.Event // other events
@@ -31,9 +34,10 @@ type runner struct {
 
 // commit is a batch that waits for its sync. If err is not nil, the batch could not be applied.
 type commit struct {
-	id     vnode.BatchID
-	commit storage.Commit
-	err    error
+	id      vnode.BatchID
+	commit  storage.Commit
+	err     error
+	applied moment
 }
 
 func newRunner(config Config, machine vnode.Config, engine storage.Engine) *runner {
@@ -41,6 +45,7 @@ func newRunner(config Config, machine vnode.Config, engine storage.Engine) *runn
 		config:   config,
 		engine:   engine,
 		machine:  vnode.NewExecutor(machine),
+		began:    clock.Now(),
 		requests: make(chan vnode.Event, config.MailboxMax),
 		control:  make(chan vnode.Event, 16),
 		commits:  make(chan commit, config.SyncsMax),
@@ -125,15 +130,29 @@ func (r *runner) run() {
 				}
 			}
 		}
-		fx := r.machine.Step(clock.Now(), events, r.engine)
-		clear(events)
-		if fx.Batch != nil {
-			c, err := r.machine.Apply(r.engine, fx.Batch)
-			r.commits <- commit{fx.ID, c, err}
+		if r.step(events) {
 			unsynced++
 		}
-		r.deliver(fx)
+		clear(events)
 	}
+}
+
+// step passes events to the machine, and carries out its effects. It reports whether it has handed a batch to sync.
+func (r *runner) step(events []vnode.Event) bool {
+	now := clock.Now()
+	fx := r.machine.Step(now, events, r.engine)
+	c := commit{id: fx.ID}
+	if fx.Batch != nil {
+		c.commit, c.err = r.machine.Apply(r.engine, fx.Batch)
+	}
+	ended := r.now()
+	if fx.Batch != nil {
+		c.applied = ended
+		r.commits <- c
+	}
+	r.measure(events, now.Sub(r.began), ended)
+	r.deliver(fx, ended)
+	return fx.Batch != nil
 }
 
 // drain appends up to limit events that are waiting in a channel.
@@ -149,9 +168,9 @@ func drain(events []vnode.Event, from chan vnode.Event, limit int) []vnode.Event
 	return events
 }
 
-func (r *runner) deliver(fx vnode.Effects) {
+func (r *runner) deliver(fx vnode.Effects, now moment) {
 	for _, a := range fx.Answers {
-		a.Reply.(Reply)(a.Envelope)
+		a.Reply.(*asker).answer(a.Envelope, now)
 	}
 	if !fx.NewerState.IsZero() {
 		r.config.NewerState(fx.NewerState)
@@ -167,7 +186,10 @@ func (r *runner) sync() {
 	for c := range r.commits {
 		err := c.err
 		if err == nil {
+			r.meter.unsyncedSince.Store(int64(c.applied))
 			err = c.commit.Wait()
+			r.meter.unsyncedSince.Store(0)
+			r.config.Durable(r.now() - c.applied)
 		}
 		r.synced <- vnode.Synced{Batch: c.id, Err: err}
 	}

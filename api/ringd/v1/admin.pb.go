@@ -468,8 +468,10 @@ type StatusResponse struct {
 	StartCommitted bool   `protobuf:"varint,12,opt,name=start_committed,json=startCommitted,proto3" json:"start_committed,omitempty"`
 	UptimeSeconds  uint64 `protobuf:"varint,13,opt,name=uptime_seconds,json=uptimeSeconds,proto3" json:"uptime_seconds,omitempty"`
 	Moves          *Moves `protobuf:"bytes,14,opt,name=moves,proto3" json:"moves,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// staged has the changes that wait for a commit.
+	Staged        []*MemberChange `protobuf:"bytes,15,rep,name=staged,proto3" json:"staged,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StatusResponse) Reset() {
@@ -596,6 +598,13 @@ func (x *StatusResponse) GetUptimeSeconds() uint64 {
 func (x *StatusResponse) GetMoves() *Moves {
 	if x != nil {
 		return x.Moves
+	}
+	return nil
+}
+
+func (x *StatusResponse) GetStaged() []*MemberChange {
+	if x != nil {
+		return x.Staged
 	}
 	return nil
 }
@@ -2098,7 +2107,7 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\rvnodes_failed\x18\x04 \x01(\rR\fvnodesFailed\x12\x1f\n" +
 	"\vstore_bytes\x18\x05 \x01(\x04R\n" +
 	"storeBytes\"\x0f\n" +
-	"\rStatusRequest\"\xeb\x03\n" +
+	"\rStatusRequest\"\x9b\x04\n" +
 	"\x0eStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12$\n" +
@@ -2118,7 +2127,8 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\bwarnings\x18\v \x03(\tR\bwarnings\x12'\n" +
 	"\x0fstart_committed\x18\f \x01(\bR\x0estartCommitted\x12%\n" +
 	"\x0euptime_seconds\x18\r \x01(\x04R\ruptimeSeconds\x12%\n" +
-	"\x05moves\x18\x0e \x01(\v2\x0f.ringd.v1.MovesR\x05moves\"_\n" +
+	"\x05moves\x18\x0e \x01(\v2\x0f.ringd.v1.MovesR\x05moves\x12.\n" +
+	"\x06staged\x18\x0f \x03(\v2\x16.ringd.v1.MemberChangeR\x06staged\"_\n" +
 	"\vRingRequest\x12!\n" +
 	"\tpartition\x18\x01 \x01(\rH\x00R\tpartition\x88\x01\x01\x12\x1f\n" +
 	"\x03key\x18\x02 \x01(\v2\r.ringd.v1.KeyR\x03keyB\f\n" +
@@ -2330,36 +2340,37 @@ var file_ringd_v1_admin_proto_goTypes = []any{
 	nil,                                  // 29: ringd.v1.InspectResponse.Copy.Sibling.MetadataEntry
 	(*Epoch)(nil),                        // 30: ringd.v1.Epoch
 	(*Moves)(nil),                        // 31: ringd.v1.Moves
-	(*Key)(nil),                          // 32: ringd.v1.Key
-	(*Count)(nil),                        // 33: ringd.v1.Count
-	(*durationpb.Duration)(nil),          // 34: google.protobuf.Duration
-	(DataKind)(0),                        // 35: ringd.v1.DataKind
-	(*StageChangeRequest)(nil),           // 36: ringd.v1.StageChangeRequest
-	(*AbortRequest)(nil),                 // 37: ringd.v1.AbortRequest
-	(*PlanRequest)(nil),                  // 38: ringd.v1.PlanRequest
-	(*CommitRequest)(nil),                // 39: ringd.v1.CommitRequest
-	(*CancelRequest)(nil),                // 40: ringd.v1.CancelRequest
-	(*RemoveMemberRequest)(nil),          // 41: ringd.v1.RemoveMemberRequest
-	(*GetSettingsRequest)(nil),           // 42: ringd.v1.GetSettingsRequest
-	(*UpdateSettingsRequest)(nil),        // 43: ringd.v1.UpdateSettingsRequest
-	(*RepairRequest)(nil),                // 44: ringd.v1.RepairRequest
-	(*TransfersRequest)(nil),             // 45: ringd.v1.TransfersRequest
-	(*VerifyRequest)(nil),                // 46: ringd.v1.VerifyRequest
-	(*CheckTreesRequest)(nil),            // 47: ringd.v1.CheckTreesRequest
-	(*RepairIncompleteRequest)(nil),      // 48: ringd.v1.RepairIncompleteRequest
-	(*StageChangeResponse)(nil),          // 49: ringd.v1.StageChangeResponse
-	(*AbortResponse)(nil),                // 50: ringd.v1.AbortResponse
-	(*PlanResponse)(nil),                 // 51: ringd.v1.PlanResponse
-	(*CommitResponse)(nil),               // 52: ringd.v1.CommitResponse
-	(*CancelResponse)(nil),               // 53: ringd.v1.CancelResponse
-	(*RemoveMemberResponse)(nil),         // 54: ringd.v1.RemoveMemberResponse
-	(*GetSettingsResponse)(nil),          // 55: ringd.v1.GetSettingsResponse
-	(*UpdateSettingsResponse)(nil),       // 56: ringd.v1.UpdateSettingsResponse
-	(*RepairProgress)(nil),               // 57: ringd.v1.RepairProgress
-	(*TransfersResponse)(nil),            // 58: ringd.v1.TransfersResponse
-	(*VerifyProgress)(nil),               // 59: ringd.v1.VerifyProgress
-	(*CheckTreesProgress)(nil),           // 60: ringd.v1.CheckTreesProgress
-	(*RepairIncompleteProgress)(nil),     // 61: ringd.v1.RepairIncompleteProgress
+	(*MemberChange)(nil),                 // 32: ringd.v1.MemberChange
+	(*Key)(nil),                          // 33: ringd.v1.Key
+	(*Count)(nil),                        // 34: ringd.v1.Count
+	(*durationpb.Duration)(nil),          // 35: google.protobuf.Duration
+	(DataKind)(0),                        // 36: ringd.v1.DataKind
+	(*StageChangeRequest)(nil),           // 37: ringd.v1.StageChangeRequest
+	(*AbortRequest)(nil),                 // 38: ringd.v1.AbortRequest
+	(*PlanRequest)(nil),                  // 39: ringd.v1.PlanRequest
+	(*CommitRequest)(nil),                // 40: ringd.v1.CommitRequest
+	(*CancelRequest)(nil),                // 41: ringd.v1.CancelRequest
+	(*RemoveMemberRequest)(nil),          // 42: ringd.v1.RemoveMemberRequest
+	(*GetSettingsRequest)(nil),           // 43: ringd.v1.GetSettingsRequest
+	(*UpdateSettingsRequest)(nil),        // 44: ringd.v1.UpdateSettingsRequest
+	(*RepairRequest)(nil),                // 45: ringd.v1.RepairRequest
+	(*TransfersRequest)(nil),             // 46: ringd.v1.TransfersRequest
+	(*VerifyRequest)(nil),                // 47: ringd.v1.VerifyRequest
+	(*CheckTreesRequest)(nil),            // 48: ringd.v1.CheckTreesRequest
+	(*RepairIncompleteRequest)(nil),      // 49: ringd.v1.RepairIncompleteRequest
+	(*StageChangeResponse)(nil),          // 50: ringd.v1.StageChangeResponse
+	(*AbortResponse)(nil),                // 51: ringd.v1.AbortResponse
+	(*PlanResponse)(nil),                 // 52: ringd.v1.PlanResponse
+	(*CommitResponse)(nil),               // 53: ringd.v1.CommitResponse
+	(*CancelResponse)(nil),               // 54: ringd.v1.CancelResponse
+	(*RemoveMemberResponse)(nil),         // 55: ringd.v1.RemoveMemberResponse
+	(*GetSettingsResponse)(nil),          // 56: ringd.v1.GetSettingsResponse
+	(*UpdateSettingsResponse)(nil),       // 57: ringd.v1.UpdateSettingsResponse
+	(*RepairProgress)(nil),               // 58: ringd.v1.RepairProgress
+	(*TransfersResponse)(nil),            // 59: ringd.v1.TransfersResponse
+	(*VerifyProgress)(nil),               // 60: ringd.v1.VerifyProgress
+	(*CheckTreesProgress)(nil),           // 61: ringd.v1.CheckTreesProgress
+	(*RepairIncompleteProgress)(nil),     // 62: ringd.v1.RepairIncompleteProgress
 }
 var file_ringd_v1_admin_proto_depIdxs = []int32{
 	0,  // 0: ringd.v1.Member.liveness:type_name -> ringd.v1.Member.Liveness
@@ -2369,84 +2380,85 @@ var file_ringd_v1_admin_proto_depIdxs = []int32{
 	30, // 4: ringd.v1.StatusResponse.epoch:type_name -> ringd.v1.Epoch
 	1,  // 5: ringd.v1.StatusResponse.members:type_name -> ringd.v1.Member
 	31, // 6: ringd.v1.StatusResponse.moves:type_name -> ringd.v1.Moves
-	32, // 7: ringd.v1.RingRequest.key:type_name -> ringd.v1.Key
-	30, // 8: ringd.v1.RingResponse.epoch:type_name -> ringd.v1.Epoch
-	1,  // 9: ringd.v1.RingResponse.members:type_name -> ringd.v1.Member
-	25, // 10: ringd.v1.RingResponse.rows:type_name -> ringd.v1.RingResponse.Partition
-	1,  // 11: ringd.v1.MembersResponse.members:type_name -> ringd.v1.Member
-	33, // 12: ringd.v1.BucketType.r:type_name -> ringd.v1.Count
-	33, // 13: ringd.v1.BucketType.w:type_name -> ringd.v1.Count
-	33, // 14: ringd.v1.BucketType.pr:type_name -> ringd.v1.Count
-	33, // 15: ringd.v1.BucketType.pw:type_name -> ringd.v1.Count
-	33, // 16: ringd.v1.BucketType.dw:type_name -> ringd.v1.Count
-	34, // 17: ringd.v1.BucketType.timeout:type_name -> google.protobuf.Duration
-	34, // 18: ringd.v1.BucketType.default_ttl:type_name -> google.protobuf.Duration
-	35, // 19: ringd.v1.BucketType.data:type_name -> ringd.v1.DataKind
-	10, // 20: ringd.v1.CreateBucketTypeRequest.bucket_type:type_name -> ringd.v1.BucketType
-	10, // 21: ringd.v1.CreateBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
-	10, // 22: ringd.v1.ListBucketTypesResponse.bucket_types:type_name -> ringd.v1.BucketType
-	10, // 23: ringd.v1.DescribeBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
-	10, // 24: ringd.v1.UpdateBucketTypeRequest.bucket_type:type_name -> ringd.v1.BucketType
-	10, // 25: ringd.v1.UpdateBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
-	32, // 26: ringd.v1.InspectRequest.key:type_name -> ringd.v1.Key
-	27, // 27: ringd.v1.InspectResponse.copies:type_name -> ringd.v1.InspectResponse.Copy
-	30, // 28: ringd.v1.RecoverResponse.epoch:type_name -> ringd.v1.Epoch
-	1,  // 29: ringd.v1.InspectResponse.Copy.member:type_name -> ringd.v1.Member
-	26, // 30: ringd.v1.InspectResponse.Copy.context:type_name -> ringd.v1.InspectResponse.Dot
-	28, // 31: ringd.v1.InspectResponse.Copy.siblings:type_name -> ringd.v1.InspectResponse.Copy.Sibling
-	26, // 32: ringd.v1.InspectResponse.Copy.Sibling.dot:type_name -> ringd.v1.InspectResponse.Dot
-	29, // 33: ringd.v1.InspectResponse.Copy.Sibling.metadata:type_name -> ringd.v1.InspectResponse.Copy.Sibling.MetadataEntry
-	4,  // 34: ringd.v1.Admin.Status:input_type -> ringd.v1.StatusRequest
-	6,  // 35: ringd.v1.Admin.Ring:input_type -> ringd.v1.RingRequest
-	8,  // 36: ringd.v1.Admin.Members:input_type -> ringd.v1.MembersRequest
-	36, // 37: ringd.v1.Admin.StageChange:input_type -> ringd.v1.StageChangeRequest
-	37, // 38: ringd.v1.Admin.Abort:input_type -> ringd.v1.AbortRequest
-	38, // 39: ringd.v1.Admin.Plan:input_type -> ringd.v1.PlanRequest
-	39, // 40: ringd.v1.Admin.Commit:input_type -> ringd.v1.CommitRequest
-	40, // 41: ringd.v1.Admin.Cancel:input_type -> ringd.v1.CancelRequest
-	41, // 42: ringd.v1.Admin.RemoveMember:input_type -> ringd.v1.RemoveMemberRequest
-	11, // 43: ringd.v1.Admin.CreateBucketType:input_type -> ringd.v1.CreateBucketTypeRequest
-	13, // 44: ringd.v1.Admin.ListBucketTypes:input_type -> ringd.v1.ListBucketTypesRequest
-	15, // 45: ringd.v1.Admin.DescribeBucketType:input_type -> ringd.v1.DescribeBucketTypeRequest
-	17, // 46: ringd.v1.Admin.UpdateBucketType:input_type -> ringd.v1.UpdateBucketTypeRequest
-	19, // 47: ringd.v1.Admin.Inspect:input_type -> ringd.v1.InspectRequest
-	42, // 48: ringd.v1.Admin.GetSettings:input_type -> ringd.v1.GetSettingsRequest
-	43, // 49: ringd.v1.Admin.UpdateSettings:input_type -> ringd.v1.UpdateSettingsRequest
-	44, // 50: ringd.v1.Admin.Repair:input_type -> ringd.v1.RepairRequest
-	45, // 51: ringd.v1.Admin.Transfers:input_type -> ringd.v1.TransfersRequest
-	46, // 52: ringd.v1.Admin.Verify:input_type -> ringd.v1.VerifyRequest
-	47, // 53: ringd.v1.Admin.CheckTrees:input_type -> ringd.v1.CheckTreesRequest
-	48, // 54: ringd.v1.Admin.RepairIncomplete:input_type -> ringd.v1.RepairIncompleteRequest
-	21, // 55: ringd.v1.Admin.Recover:input_type -> ringd.v1.RecoverRequest
-	23, // 56: ringd.v1.Admin.Salvage:input_type -> ringd.v1.SalvageRequest
-	5,  // 57: ringd.v1.Admin.Status:output_type -> ringd.v1.StatusResponse
-	7,  // 58: ringd.v1.Admin.Ring:output_type -> ringd.v1.RingResponse
-	9,  // 59: ringd.v1.Admin.Members:output_type -> ringd.v1.MembersResponse
-	49, // 60: ringd.v1.Admin.StageChange:output_type -> ringd.v1.StageChangeResponse
-	50, // 61: ringd.v1.Admin.Abort:output_type -> ringd.v1.AbortResponse
-	51, // 62: ringd.v1.Admin.Plan:output_type -> ringd.v1.PlanResponse
-	52, // 63: ringd.v1.Admin.Commit:output_type -> ringd.v1.CommitResponse
-	53, // 64: ringd.v1.Admin.Cancel:output_type -> ringd.v1.CancelResponse
-	54, // 65: ringd.v1.Admin.RemoveMember:output_type -> ringd.v1.RemoveMemberResponse
-	12, // 66: ringd.v1.Admin.CreateBucketType:output_type -> ringd.v1.CreateBucketTypeResponse
-	14, // 67: ringd.v1.Admin.ListBucketTypes:output_type -> ringd.v1.ListBucketTypesResponse
-	16, // 68: ringd.v1.Admin.DescribeBucketType:output_type -> ringd.v1.DescribeBucketTypeResponse
-	18, // 69: ringd.v1.Admin.UpdateBucketType:output_type -> ringd.v1.UpdateBucketTypeResponse
-	20, // 70: ringd.v1.Admin.Inspect:output_type -> ringd.v1.InspectResponse
-	55, // 71: ringd.v1.Admin.GetSettings:output_type -> ringd.v1.GetSettingsResponse
-	56, // 72: ringd.v1.Admin.UpdateSettings:output_type -> ringd.v1.UpdateSettingsResponse
-	57, // 73: ringd.v1.Admin.Repair:output_type -> ringd.v1.RepairProgress
-	58, // 74: ringd.v1.Admin.Transfers:output_type -> ringd.v1.TransfersResponse
-	59, // 75: ringd.v1.Admin.Verify:output_type -> ringd.v1.VerifyProgress
-	60, // 76: ringd.v1.Admin.CheckTrees:output_type -> ringd.v1.CheckTreesProgress
-	61, // 77: ringd.v1.Admin.RepairIncomplete:output_type -> ringd.v1.RepairIncompleteProgress
-	22, // 78: ringd.v1.Admin.Recover:output_type -> ringd.v1.RecoverResponse
-	24, // 79: ringd.v1.Admin.Salvage:output_type -> ringd.v1.SalvageProgress
-	57, // [57:80] is the sub-list for method output_type
-	34, // [34:57] is the sub-list for method input_type
-	34, // [34:34] is the sub-list for extension type_name
-	34, // [34:34] is the sub-list for extension extendee
-	0,  // [0:34] is the sub-list for field type_name
+	32, // 7: ringd.v1.StatusResponse.staged:type_name -> ringd.v1.MemberChange
+	33, // 8: ringd.v1.RingRequest.key:type_name -> ringd.v1.Key
+	30, // 9: ringd.v1.RingResponse.epoch:type_name -> ringd.v1.Epoch
+	1,  // 10: ringd.v1.RingResponse.members:type_name -> ringd.v1.Member
+	25, // 11: ringd.v1.RingResponse.rows:type_name -> ringd.v1.RingResponse.Partition
+	1,  // 12: ringd.v1.MembersResponse.members:type_name -> ringd.v1.Member
+	34, // 13: ringd.v1.BucketType.r:type_name -> ringd.v1.Count
+	34, // 14: ringd.v1.BucketType.w:type_name -> ringd.v1.Count
+	34, // 15: ringd.v1.BucketType.pr:type_name -> ringd.v1.Count
+	34, // 16: ringd.v1.BucketType.pw:type_name -> ringd.v1.Count
+	34, // 17: ringd.v1.BucketType.dw:type_name -> ringd.v1.Count
+	35, // 18: ringd.v1.BucketType.timeout:type_name -> google.protobuf.Duration
+	35, // 19: ringd.v1.BucketType.default_ttl:type_name -> google.protobuf.Duration
+	36, // 20: ringd.v1.BucketType.data:type_name -> ringd.v1.DataKind
+	10, // 21: ringd.v1.CreateBucketTypeRequest.bucket_type:type_name -> ringd.v1.BucketType
+	10, // 22: ringd.v1.CreateBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
+	10, // 23: ringd.v1.ListBucketTypesResponse.bucket_types:type_name -> ringd.v1.BucketType
+	10, // 24: ringd.v1.DescribeBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
+	10, // 25: ringd.v1.UpdateBucketTypeRequest.bucket_type:type_name -> ringd.v1.BucketType
+	10, // 26: ringd.v1.UpdateBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
+	33, // 27: ringd.v1.InspectRequest.key:type_name -> ringd.v1.Key
+	27, // 28: ringd.v1.InspectResponse.copies:type_name -> ringd.v1.InspectResponse.Copy
+	30, // 29: ringd.v1.RecoverResponse.epoch:type_name -> ringd.v1.Epoch
+	1,  // 30: ringd.v1.InspectResponse.Copy.member:type_name -> ringd.v1.Member
+	26, // 31: ringd.v1.InspectResponse.Copy.context:type_name -> ringd.v1.InspectResponse.Dot
+	28, // 32: ringd.v1.InspectResponse.Copy.siblings:type_name -> ringd.v1.InspectResponse.Copy.Sibling
+	26, // 33: ringd.v1.InspectResponse.Copy.Sibling.dot:type_name -> ringd.v1.InspectResponse.Dot
+	29, // 34: ringd.v1.InspectResponse.Copy.Sibling.metadata:type_name -> ringd.v1.InspectResponse.Copy.Sibling.MetadataEntry
+	4,  // 35: ringd.v1.Admin.Status:input_type -> ringd.v1.StatusRequest
+	6,  // 36: ringd.v1.Admin.Ring:input_type -> ringd.v1.RingRequest
+	8,  // 37: ringd.v1.Admin.Members:input_type -> ringd.v1.MembersRequest
+	37, // 38: ringd.v1.Admin.StageChange:input_type -> ringd.v1.StageChangeRequest
+	38, // 39: ringd.v1.Admin.Abort:input_type -> ringd.v1.AbortRequest
+	39, // 40: ringd.v1.Admin.Plan:input_type -> ringd.v1.PlanRequest
+	40, // 41: ringd.v1.Admin.Commit:input_type -> ringd.v1.CommitRequest
+	41, // 42: ringd.v1.Admin.Cancel:input_type -> ringd.v1.CancelRequest
+	42, // 43: ringd.v1.Admin.RemoveMember:input_type -> ringd.v1.RemoveMemberRequest
+	11, // 44: ringd.v1.Admin.CreateBucketType:input_type -> ringd.v1.CreateBucketTypeRequest
+	13, // 45: ringd.v1.Admin.ListBucketTypes:input_type -> ringd.v1.ListBucketTypesRequest
+	15, // 46: ringd.v1.Admin.DescribeBucketType:input_type -> ringd.v1.DescribeBucketTypeRequest
+	17, // 47: ringd.v1.Admin.UpdateBucketType:input_type -> ringd.v1.UpdateBucketTypeRequest
+	19, // 48: ringd.v1.Admin.Inspect:input_type -> ringd.v1.InspectRequest
+	43, // 49: ringd.v1.Admin.GetSettings:input_type -> ringd.v1.GetSettingsRequest
+	44, // 50: ringd.v1.Admin.UpdateSettings:input_type -> ringd.v1.UpdateSettingsRequest
+	45, // 51: ringd.v1.Admin.Repair:input_type -> ringd.v1.RepairRequest
+	46, // 52: ringd.v1.Admin.Transfers:input_type -> ringd.v1.TransfersRequest
+	47, // 53: ringd.v1.Admin.Verify:input_type -> ringd.v1.VerifyRequest
+	48, // 54: ringd.v1.Admin.CheckTrees:input_type -> ringd.v1.CheckTreesRequest
+	49, // 55: ringd.v1.Admin.RepairIncomplete:input_type -> ringd.v1.RepairIncompleteRequest
+	21, // 56: ringd.v1.Admin.Recover:input_type -> ringd.v1.RecoverRequest
+	23, // 57: ringd.v1.Admin.Salvage:input_type -> ringd.v1.SalvageRequest
+	5,  // 58: ringd.v1.Admin.Status:output_type -> ringd.v1.StatusResponse
+	7,  // 59: ringd.v1.Admin.Ring:output_type -> ringd.v1.RingResponse
+	9,  // 60: ringd.v1.Admin.Members:output_type -> ringd.v1.MembersResponse
+	50, // 61: ringd.v1.Admin.StageChange:output_type -> ringd.v1.StageChangeResponse
+	51, // 62: ringd.v1.Admin.Abort:output_type -> ringd.v1.AbortResponse
+	52, // 63: ringd.v1.Admin.Plan:output_type -> ringd.v1.PlanResponse
+	53, // 64: ringd.v1.Admin.Commit:output_type -> ringd.v1.CommitResponse
+	54, // 65: ringd.v1.Admin.Cancel:output_type -> ringd.v1.CancelResponse
+	55, // 66: ringd.v1.Admin.RemoveMember:output_type -> ringd.v1.RemoveMemberResponse
+	12, // 67: ringd.v1.Admin.CreateBucketType:output_type -> ringd.v1.CreateBucketTypeResponse
+	14, // 68: ringd.v1.Admin.ListBucketTypes:output_type -> ringd.v1.ListBucketTypesResponse
+	16, // 69: ringd.v1.Admin.DescribeBucketType:output_type -> ringd.v1.DescribeBucketTypeResponse
+	18, // 70: ringd.v1.Admin.UpdateBucketType:output_type -> ringd.v1.UpdateBucketTypeResponse
+	20, // 71: ringd.v1.Admin.Inspect:output_type -> ringd.v1.InspectResponse
+	56, // 72: ringd.v1.Admin.GetSettings:output_type -> ringd.v1.GetSettingsResponse
+	57, // 73: ringd.v1.Admin.UpdateSettings:output_type -> ringd.v1.UpdateSettingsResponse
+	58, // 74: ringd.v1.Admin.Repair:output_type -> ringd.v1.RepairProgress
+	59, // 75: ringd.v1.Admin.Transfers:output_type -> ringd.v1.TransfersResponse
+	60, // 76: ringd.v1.Admin.Verify:output_type -> ringd.v1.VerifyProgress
+	61, // 77: ringd.v1.Admin.CheckTrees:output_type -> ringd.v1.CheckTreesProgress
+	62, // 78: ringd.v1.Admin.RepairIncomplete:output_type -> ringd.v1.RepairIncompleteProgress
+	22, // 79: ringd.v1.Admin.Recover:output_type -> ringd.v1.RecoverResponse
+	24, // 80: ringd.v1.Admin.Salvage:output_type -> ringd.v1.SalvageProgress
+	58, // [58:81] is the sub-list for method output_type
+	35, // [35:58] is the sub-list for method input_type
+	35, // [35:35] is the sub-list for extension type_name
+	35, // [35:35] is the sub-list for extension extendee
+	0,  // [0:35] is the sub-list for field type_name
 }
 
 func init() { file_ringd_v1_admin_proto_init() }

@@ -1098,7 +1098,9 @@ type PipelineRequest struct {
 	//	*PipelineRequest_Delete
 	//	*PipelineRequest_Update
 	//	*PipelineRequest_Fetch
-	Request       isPipelineRequest_Request `protobuf_oneof:"request"`
+	Request isPipelineRequest_Request `protobuf_oneof:"request"`
+	// traceparent is the W3C trace context of this request, if it has one. Other calls send it in their metadata instead.
+	Traceparent   string `protobuf:"bytes,7,opt,name=traceparent,proto3" json:"traceparent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1190,6 +1192,13 @@ func (x *PipelineRequest) GetFetch() *FetchRequest {
 		}
 	}
 	return nil
+}
+
+func (x *PipelineRequest) GetTraceparent() string {
+	if x != nil {
+		return x.Traceparent
+	}
+	return ""
 }
 
 type isPipelineRequest_Request interface {
@@ -1788,14 +1797,15 @@ const file_ringd_v1_kv_proto_rawDesc = "" +
 	"\atimeout\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\atimeout\"G\n" +
 	"\x13ListBucketsResponse\x12\x18\n" +
 	"\abuckets\x18\x01 \x03(\fR\abuckets\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\fR\x06cursor\"\x96\x02\n" +
+	"\x06cursor\x18\x02 \x01(\fR\x06cursor\"\xb8\x02\n" +
 	"\x0fPipelineRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12(\n" +
 	"\x03get\x18\x02 \x01(\v2\x14.ringd.v1.GetRequestH\x00R\x03get\x12(\n" +
 	"\x03put\x18\x03 \x01(\v2\x14.ringd.v1.PutRequestH\x00R\x03put\x121\n" +
 	"\x06delete\x18\x04 \x01(\v2\x17.ringd.v1.DeleteRequestH\x00R\x06delete\x121\n" +
 	"\x06update\x18\x05 \x01(\v2\x17.ringd.v1.UpdateRequestH\x00R\x06update\x12.\n" +
-	"\x05fetch\x18\x06 \x01(\v2\x16.ringd.v1.FetchRequestH\x00R\x05fetchB\t\n" +
+	"\x05fetch\x18\x06 \x01(\v2\x16.ringd.v1.FetchRequestH\x00R\x05fetch\x12 \n" +
+	"\vtraceparent\x18\a \x01(\tR\vtraceparentB\t\n" +
 	"\arequest\"I\n" +
 	"\x10PipelineRequests\x125\n" +
 	"\brequests\x18\x01 \x03(\v2\x19.ringd.v1.PipelineRequestR\brequests\"\xcc\x02\n" +

@@ -505,6 +505,11 @@ type Envelope struct {
 	RemainingUs uint64 `protobuf:"varint,5,opt,name=remaining_us,json=remainingUs,proto3" json:"remaining_us,omitempty"`
 	// fallback says that the receiver is asked as a fallback, about its hints, and not as an owner.
 	Fallback bool `protobuf:"varint,15,opt,name=fallback,proto3" json:"fallback,omitempty"`
+	// trace is replica.Envelope.Trace, and the three times are replica.Envelope.Spent. Earlier releases ignore them.
+	Trace   string `protobuf:"bytes,100,opt,name=trace,proto3" json:"trace,omitempty"`
+	QueueUs uint32 `protobuf:"varint,101,opt,name=queue_us,json=queueUs,proto3" json:"queue_us,omitempty"`
+	WorkUs  uint32 `protobuf:"varint,102,opt,name=work_us,json=workUs,proto3" json:"work_us,omitempty"`
+	DiskUs  uint32 `protobuf:"varint,103,opt,name=disk_us,json=diskUs,proto3" json:"disk_us,omitempty"`
 	// Types that are valid to be assigned to Message:
 	//
 	//	*Envelope_Read
@@ -615,6 +620,34 @@ func (x *Envelope) GetFallback() bool {
 		return x.Fallback
 	}
 	return false
+}
+
+func (x *Envelope) GetTrace() string {
+	if x != nil {
+		return x.Trace
+	}
+	return ""
+}
+
+func (x *Envelope) GetQueueUs() uint32 {
+	if x != nil {
+		return x.QueueUs
+	}
+	return 0
+}
+
+func (x *Envelope) GetWorkUs() uint32 {
+	if x != nil {
+		return x.WorkUs
+	}
+	return 0
+}
+
+func (x *Envelope) GetDiskUs() uint32 {
+	if x != nil {
+		return x.DiskUs
+	}
+	return 0
 }
 
 func (x *Envelope) GetMessage() isEnvelope_Message {
@@ -3647,7 +3680,7 @@ const file_peerpb_peer_proto_rawDesc = "" +
 	"\x05piece\x18\x03 \x01(\v2\x14.ringd.peer.v1.PieceR\x05piece\"/\n" +
 	"\x05Piece\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12\x12\n" +
-	"\x04rest\x18\x02 \x01(\x04R\x04rest\"\xa4\x11\n" +
+	"\x04rest\x18\x02 \x01(\x04R\x04rest\"\x87\x12\n" +
 	"\bEnvelope\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1c\n" +
 	"\tpartition\x18\x02 \x01(\rR\tpartition\x12\x1e\n" +
@@ -3656,7 +3689,11 @@ const file_peerpb_peer_proto_rawDesc = "" +
 	"generation\x12\x14\n" +
 	"\x05epoch\x18\x04 \x01(\x04R\x05epoch\x12!\n" +
 	"\fremaining_us\x18\x05 \x01(\x04R\vremainingUs\x12\x1a\n" +
-	"\bfallback\x18\x0f \x01(\bR\bfallback\x12)\n" +
+	"\bfallback\x18\x0f \x01(\bR\bfallback\x12\x14\n" +
+	"\x05trace\x18d \x01(\tR\x05trace\x12\x19\n" +
+	"\bqueue_us\x18e \x01(\rR\aqueueUs\x12\x17\n" +
+	"\awork_us\x18f \x01(\rR\x06workUs\x12\x17\n" +
+	"\adisk_us\x18g \x01(\rR\x06diskUs\x12)\n" +
 	"\x04read\x18\x06 \x01(\v2\x13.ringd.peer.v1.ReadH\x00R\x04read\x12<\n" +
 	"\vread_answer\x18\a \x01(\v2\x19.ringd.peer.v1.ReadAnswerH\x00R\n" +
 	"readAnswer\x12,\n" +

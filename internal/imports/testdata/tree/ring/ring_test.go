@@ -7,7 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/google/btree" // want "ring is pure values"
+	"github.com/google/btree"                // want "ring is pure values"
 	"github.com/ringd/ringd/internal/member" // want "ring is pure values"
 	"github.com/ringd/ringd/ring"
 )

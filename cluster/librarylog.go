@@ -1,0 +1,77 @@
+package cluster
+
+import (
+	"log/slog"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/ringd/ringd/internal/event"
+)
+
+// This file sorts the lines that raft and memberlist log. A real error becomes an event. All other lines are written
+// at the debug level, including those that only say that another member is away: the libraries repeat them several
+// times a second, and the event MemberLost says the same once.
+
+// raftRoutine has the beginnings of raft's errors that come with every restart of a member, or with an election.
+var raftRoutine = []string{
+	"failed to heartbeat to", "failed to appendEntries to", "failed to make requestVote RPC", "failed to send snapshot to",
+	"failed to decode incoming command", "failed to flush response", "failed to accept connection", "peer has newer term",
+}
+
+// gossipRoutine is the same for the errors and warnings of memberlist, in lower case.
+var gossipRoutine = []string{
+	"failed fallback tcp ping", "push/pull with", "failed to push local state", "failed to read remote state",
+	"failed to receive", "failed to send", "failed to forward ack", "refuting ", "got ping for unexpected node",
+	// A member that returns at another address causes this one until gossip has given up its old address.
+	"conflicting address for",
+	// Package gossipwire encrypts gossip, so memberlist does not know whether it is encrypted.
+	"binding to public address without encryption",
+}
+
+func hasAnyPrefix(text string, prefixes []string) bool {
+	return slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(text, p) })
+}
+
+// newHclog returns a logger for raft.
+func newHclog(log *slog.Logger) hclog.Logger {
+	return hclog.New(&hclog.LoggerOptions{Output: raftLines{log}, Level: hclog.Info, DisableTime: true})
+}
+
+// raftLines takes the lines of an hclog.Logger without a name, such as "[ERROR] failed to get log: index=7".
+type raftLines struct{ log *slog.Logger }
+
+func (l raftLines) Write(line []byte) (int, error) {
+	level, text := cutLevel(line)
+	// Raft's warnings are all about elections, and about followers that catch up.
+	if level == "ERROR" && !hasAnyPrefix(text, raftRoutine) {
+		event.RaftError.Report(l.log, "detail", text)
+	} else {
+		l.log.Debug("raft: " + text)
+	}
+	return len(line), nil
+}
+
+// gossipLog takes the lines of memberlist, such as "[ERR] memberlist: Failed to decode ping".
+type gossipLog struct{ log *slog.Logger }
+
+func (l gossipLog) Write(line []byte) (int, error) {
+	level, text := cutLevel(line)
+	text = strings.TrimPrefix(text, "memberlist: ")
+	if (level == "ERR" || level == "ERROR" || level == "WARN") && !hasAnyPrefix(strings.ToLower(text), gossipRoutine) {
+		event.GossipError.Report(l.log, "detail", text)
+	} else {
+		l.log.Debug("memberlist: " + text)
+	}
+	return len(line), nil
+}
+
+// cutLevel splits a line that begins with its level in brackets.
+func cutLevel(line []byte) (level, text string) {
+	level, text, found := strings.Cut(string(line), "]")
+	if !found {
+		level, text = "", level
+	}
+	return strings.TrimPrefix(level, "["), strings.TrimSpace(text)
+}

@@ -1,0 +1,89 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// releaseBytesMax bounds Config.Release in gossip, whose metadata has 512 bytes.
+const releaseBytesMax = 64
+
+func (n *Node) release() string { return fmt.Sprintf("%.*s", releaseBytesMax, n.config.Release) }
+
+// Status describes raft and gossip at one member.
+type Status struct {
+	// HasLeader says that the member knows a leader, and IsLeader that it is the leader itself.
+	HasLeader, IsLeader bool
+	// Voters is how many members have a vote.
+	Voters int
+	// Term, Committed and Applied are raft's term and its indexes. They are 0 at a gateway.
+	Term, Committed, Applied uint64
+	// GossipHealth is 0 if the member's gossip gets its answers in time. It rises up to 7 if not.
+	GossipHealth int
+	// Releases has the version of the program of each member that gossip sees, this one included. The version is
+	// empty if the member's release does not tell it.
+	Releases map[ring.MemberID]string
+}
+
+// Status returns the present status.
+func (n *Node) Status() Status {
+	s := Status{Releases: make(map[ring.MemberID]string)}
+	roles := n.Roles()
+	leader, ok := leaderIn(roles)
+	s.HasLeader, s.IsLeader = ok, ok && leader == n.id
+	for _, role := range roles {
+		if votes(role) {
+			s.Voters++
+		}
+	}
+	if l := n.raft.Load(); l != nil {
+		s.Term, s.Committed, s.Applied = l.raft.CurrentTerm(), l.raft.CommitIndex(), l.raft.AppliedIndex()
+	}
+	if g := n.gossip.Load(); g != nil {
+		s.GossipHealth, s.Releases = g.list.GetHealthScore(), g.liveReleases()
+	}
+	s.Releases[n.id] = n.release()
+	return s
+}
+
+func (g *gossip) liveReleases() map[ring.MemberID]string {
+	alive := g.alive()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	out := maps.Clone(g.mu.releases)
+	maps.DeleteFunc(out, func(id ring.MemberID, _ string) bool { return !alive[id] })
+	return out
+}
+
+// ErrNoQueries is returned by Query if the other member runs, but its release can't answer.
+var ErrNoQueries = errors.New("it runs an earlier release, which does not report how it is doing")
+
+// Query passes query to the function Config.AnswerQuery of another member, and returns the result. It waits two
+// seconds at most.
+func (n *Node) Query(ctx context.Context, id ring.MemberID, query []byte) ([]byte, error) {
+	addr, ok := n.Resolve(id)
+	if !ok {
+		return nil, errors.New("its address is not known")
+	}
+	a, err := n.ask(ctx, addr, callQuery, question{Query: query})
+	if e, ok := errors.AsType[*replica.Error](err); ok && e.Field == "kind" {
+		return nil, ErrNoQueries
+	}
+	if err == nil && a.From != id {
+		return nil, errors.New("another member has its address now")
+	}
+	return a.Reply, err
+}
+
+func (n *Node) answerQuery(q question) (answer, error) {
+	if n.config.AnswerQuery == nil {
+		return answer{}, replica.Invalid("kind", "this member answers no queries")
+	}
+	reply, err := n.config.AnswerQuery(q.Query)
+	return answer{From: n.id, Reply: reply}, err
+}

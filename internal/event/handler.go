@@ -1,0 +1,100 @@
+package event
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+)
+
+// valueRunesMax bounds the value of a Field. The log gets the whole value.
+const valueRunesMax = 1200
+
+// handler is the slog.Handler of a bus. It passes events to the bus, and all other records straight to next.
+type handler struct {
+	bus  *Bus
+	next slog.Handler
+	// fields are those of Logger.With. The handler next has them, too.
+	fields []Field
+}
+
+// Enabled implements slog.Handler. Events are counted at every log level.
+func (h handler) Enabled(ctx context.Context, level slog.Level) bool {
+	return kindIn(ctx) != nil || h.next.Enabled(ctx, level)
+}
+
+// Handle implements slog.Handler.
+func (h handler) Handle(ctx context.Context, r slog.Record) error {
+	k := kindIn(ctx)
+	if k == nil {
+		return h.next.Handle(ctx, r)
+	}
+	omitted, pass := h.bus.count(k, r.Time)
+	if !pass {
+		return nil
+	}
+	e := Event{Time: r.Time, Kind: k, Fields: slices.Clone(h.fields)}
+	l := line{record: slog.NewRecord(r.Time, r.Level, r.Message, r.PC)}
+	add := func(a slog.Attr) bool {
+		a = frozen(a)
+		l.record.AddAttrs(a)
+		e.Fields = appendFields(e.Fields, "", a)
+		return true
+	}
+	r.Attrs(add)
+	if omitted > 0 {
+		add(slog.Int("omitted_before", omitted))
+	}
+	l.record.AddAttrs(slog.String("event", k.Name))
+	if h.next.Enabled(ctx, r.Level) {
+		l.to = h.next
+	}
+	h.bus.pass(e, l)
+	return nil
+}
+
+// WithAttrs implements slog.Handler.
+func (h handler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	h.next, h.fields = h.next.WithAttrs(attrs), slices.Clip(h.fields)
+	for _, a := range attrs {
+		h.fields = appendFields(h.fields, "", frozen(a))
+	}
+	return h
+}
+
+// WithGroup implements slog.Handler. The group shows only in the log.
+func (h handler) WithGroup(name string) slog.Handler {
+	h.next = h.next.WithGroup(name)
+	return h
+}
+
+// frozen returns a without references to memory of the reporter, who may change it before the log is written.
+func frozen(a slog.Attr) slog.Attr {
+	switch a.Value = a.Value.Resolve(); a.Value.Kind() {
+	case slog.KindAny:
+		a.Value = slog.StringValue(a.Value.String())
+	case slog.KindGroup:
+		group := slices.Clone(a.Value.Group())
+		for i := range group {
+			group[i] = frozen(group[i])
+		}
+		a.Value = slog.GroupValue(group...)
+	}
+	return a
+}
+
+// appendFields appends a frozen attribute. The parts of a group become fields with names such as "group.part".
+func appendFields(to []Field, prefix string, a slog.Attr) []Field {
+	if a.Value.Kind() != slog.KindGroup {
+		value := fmt.Sprintf("%.*s", valueRunesMax, a.Value.String())
+		return append(to, Field{prefix + a.Key, strings.ToValidUTF8(value, "\uFFFD")})
+	}
+	if a.Key != "" {
+		prefix += a.Key + "."
+	}
+	for _, part := range a.Value.Group() {
+		to = appendFields(to, prefix, part)
+	}
+	return to
+}

@@ -1,0 +1,103 @@
+package member
+
+import (
+	"context"
+	"time"
+
+	"github.com/ringd/ringd/api"
+	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/monitor/hot"
+	"github.com/ringd/ringd/internal/monitor/metrics"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+)
+
+// observed is a client's request for one key that is under way.
+type observed struct {
+	ctx   context.Context
+	op    metrics.Op
+	key   replica.Key
+	bytes int // of the values that it writes
+	began time.Time
+}
+
+func observedRead(ctx context.Context, op metrics.Op, k replica.Key) observed {
+	return observed{ctx: ctx, op: op, key: k, began: clock.Now()}
+}
+
+func observedWrite(ctx context.Context, w *replica.Write) observed {
+	o := observed{ctx: ctx, op: opOf(w), key: w.Key, bytes: len(w.Value), began: clock.Now()}
+	for i := range w.Also {
+		o.bytes += len(w.Also[i].Value)
+	}
+	return o
+}
+
+func opOf(w *replica.Write) metrics.Op {
+	switch {
+	case w.AtMostOnce:
+		return metrics.Send
+	case w.Delete:
+		return metrics.Delete
+	}
+	return metrics.Put
+}
+
+// observe counts a request that has ended, and offers it as a sample.
+func (m *Member) observe(o observed, r *quorum.Result, err error) {
+	m.metrics.ObserveRequest(o.op, time.Since(o.began), err)
+	bytes := o.bytes
+	if o.op.IsWrite() {
+		m.metrics.WrittenBytes.Add(int64(bytes))
+	} else {
+		bytes = bytesOf(r)
+		m.metrics.ReadBytes.Add(int64(bytes))
+	}
+	siblings := max(r.Siblings, len(r.Object.Siblings))
+	if siblings > 1 {
+		siblings = m.observeSiblings(o, siblings)
+	}
+	if weight := m.hot.Draw(bytes, siblings); weight > 0 {
+		agreed := m.node.State()
+		m.hot.Add(clock.Now(), hot.Request{
+			Type: o.key.Type, Bucket: o.key.Bucket, Key: agreed.BucketTypes[o.key.Type].Object(o.key),
+			Partition: agreed.Partition(o.key), Client: api.ClientOf(o.ctx), Bytes: bytes, Siblings: siblings,
+		}, weight)
+	}
+}
+
+// bytesOf returns the size of the values that a read has found.
+func bytesOf(r *quorum.Result) (bytes int) {
+	for i := range r.Object.Siblings {
+		bytes += len(r.Object.Siblings[i].Value)
+	}
+	for _, part := range r.Parts.Parts {
+		for i := range part.Object.Siblings {
+			bytes += len(part.Object.Siblings[i].Value)
+		}
+	}
+	return bytes
+}
+
+// crowdedShare is the share of siblings_max from which a key's siblings are reported. It leaves time to mend the client
+// before its writes are refused. crowdedMin is the least such number, because two siblings come with any concurrent writes.
+const (
+	crowdedShare = 4
+	crowdedMin   = 3
+)
+
+// observeSiblings notes that a request has found n siblings. It returns how many of them a client has to merge.
+func (m *Member) observeSiblings(o observed, n int) int {
+	agreed := m.node.State()
+	if t := agreed.BucketTypes[o.key.Type]; t.LastWriteWins || t.Data.Kind != crdt.None {
+		return 1
+	}
+	m.metrics.ObserveSiblings(n)
+	if n >= max(crowdedMin, agreed.Settings.SiblingsMax/crowdedShare) {
+		event.ManySiblings.Report(m.config.Logger, "bucket_type", o.key.Type, "bucket", o.key.Bucket, "key", o.key.Key,
+			"siblings", n, "client", api.ClientOf(o.ctx))
+	}
+	return n
+}

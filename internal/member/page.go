@@ -1,0 +1,33 @@
+package member
+
+import (
+	"context"
+	"net/http"
+
+	"google.golang.org/grpc"
+
+	"github.com/ringd/ringd/api"
+	"github.com/ringd/ringd/internal/guard"
+	"github.com/ringd/ringd/internal/monitor/web"
+)
+
+type httpCallerKey struct{}
+
+// newPage returns the member's web page, and the registrar for the services that the page calls.
+func (m *Member) newPage() (http.Handler, grpc.ServiceRegistrar) {
+	enforcer := api.Enforcer{
+		Caller: func(ctx context.Context) *guard.Caller { return ctx.Value(httpCallerKey{}).(*guard.Caller) },
+		Admit:  func(context.Context) error { return nil }, // conns.admitHTTP has counted the connection
+	}
+	page := web.New(web.Config{
+		Context: func(r *http.Request) context.Context {
+			return context.WithValue(r.Context(), httpCallerKey{}, httpCaller(m.guard, r))
+		},
+		Intercept: enforcer.Unary,
+		AccountsOn: func() bool {
+			accounts, err := m.guard.Accounts()
+			return err == nil && accounts.Enabled
+		},
+	})
+	return page, enforcer.LoginFirst(page)
+}

@@ -1,0 +1,80 @@
+package member
+
+import (
+	"cmp"
+	"math"
+	"os"
+	"runtime"
+	runtimemetrics "runtime/metrics"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/internal/monitor/reading"
+	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/internal/process"
+	"github.com/ringd/ringd/ring"
+)
+
+// read returns a reading of the member, for its monitor. It may be called from the moment when the member accepts
+// connections. It waits neither for the disk nor for another member.
+func (m *Member) read() *reading.Reading {
+	r := &reading.Reading{
+		Time: clock.Now(), Uptime: time.Since(m.began), Self: m.dir.ID(),
+		Requests: m.metrics.CountRequests(), Admission: m.admitter.read(), Limits: m.kv.Load(), Connections: m.conns.read(),
+		Access:  reading.Access{Refused: m.guard.Audit.Refusals(), AuditUnwritten: m.guard.Audit.Unwritten()},
+		Process: m.readProcess(),
+	}
+	if m.certs != nil {
+		bundle := m.certs.Current()
+		r.Access.CertificateEnd, r.Access.RenewBy = bundle.Expires(), renewBy(bundle)
+	}
+	if !m.serving.Load() {
+		return r
+	}
+	r.State, r.Cluster, r.Behind, r.Clocks = m.node.State(), m.node.Status(), m.node.Behind(), m.node.Clocks()
+	r.Links, r.Upkeep, r.Transfers = m.peers.Stats(), m.keeper.status(), m.keeper.readTransfers()
+	r.Peers = peersOf(r, m.node.Alive())
+	if !m.isGateway() {
+		r.Storage = &reading.Storage{
+			Disk: m.disk.state(), Store: m.store.Metrics(), Executors: m.pool.Usage(), Commits: m.metrics.CountCommits(),
+			MailboxRefusals: m.metrics.MailboxRefusals.Load(), CacheLimitBytes: m.memory.Records,
+		}
+		r.Storage.Disk.StoreBytes = int64(r.Storage.Store.DiskBytes)
+	}
+	return r
+}
+
+func peersOf(r *reading.Reading, alive map[ring.MemberID]bool) []reading.Peer {
+	var peers []reading.Peer
+	for id, other := range r.State.Members {
+		if id == r.Self || other.Gone {
+			continue
+		}
+		p := reading.Peer{ID: id, Name: other.Name, Alive: alive[id]}
+		if i, ok := slices.BinarySearchFunc(r.Links, id, func(l peer.Stats, id ring.MemberID) int { return l.Peer.Compare(id) }); ok {
+			p.Link = r.Links[i]
+		}
+		peers = append(peers, p)
+	}
+	slices.SortFunc(peers, func(a, b reading.Peer) int { return cmp.Compare(a.Name, b.Name) })
+	return peers
+}
+
+func (m *Member) readProcess() reading.Process {
+	resident, _ := process.Resident(os.Getpid()) // 0 without /proc
+	var usage syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // fails only for wrong arguments
+	heap := []runtimemetrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/gomemlimit:bytes"}}
+	runtimemetrics.Read(heap)
+	p := reading.Process{
+		Cores: runtime.GOMAXPROCS(0), CPU: time.Duration(usage.Utime.Nano() + usage.Stime.Nano()),
+		ResidentBytes: int64(resident), LimitBytes: m.memory.Total,
+		LiveHeapBytes: int64(heap[0].Value.Uint64()), HeapLimitBytes: int64(heap[1].Value.Uint64()),
+	}
+	if p.HeapLimitBytes == math.MaxInt64 { // the collector has no limit
+		p.HeapLimitBytes = m.memory.Heap
+	}
+	return p
+}

@@ -1,0 +1,174 @@
+package alarm
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ringd/ringd/internal/event"
+)
+
+// clusterRules are about the members, and about how they agree.
+var clusterRules = []*Rule{
+	{
+		Name: "member_unreachable", Severity: Warning, check: memberUnreachable,
+		Meaning: "A member is down, hangs, or is cut off. The other owners answer for it, but its partitions have one copy less.",
+		When:    "a member has no connection to another, or gets no answer from it", RaiseAfter: 30 * time.Second, ClearAfter: 10 * time.Second,
+		Action: "Start the member again, or mend the network. If it is gone for good, replace it.",
+		Steps: []Step{
+			{"Look at who has raised the alarm. If only some members have, the network between them and the member is at fault.", "ringd_peer_up"},
+			{"On the member's host, check whether `ringd` runs. If not, read the end of its log, and start it with the same flags.", "process_start_time_seconds"},
+			{"If it runs, read the alarm's detail. \"Connection refused\" means that nothing listens at the member's address. A timeout or no answer means that the process or its host hangs, or that packets are dropped. A certificate that is refused is named there.", "ringd_peer_connects_total"},
+			{"Stop no further member meanwhile: some partitions might lose their majority.", "ringd_partitions"},
+			{"If the member or its disk is gone for good, start a new one and run `ringctl replace OLD NEW --gone`, or run `ringctl remove OLD`. Then `ringctl commit`.", "ringd_moves_pending"},
+		},
+		More: "troubleshooting.md#a-member-is-down",
+	},
+	{
+		Name: "copies_missing", Severity: Critical, check: copiesMissing,
+		Meaning: "Some partitions have lost the majority of their owners. Requests for their keys fail, or are answered by fallbacks, which may have old values or none.",
+		When:    "a member can reach at most half of the owners of some partition", RaiseAfter: 15 * time.Second, ClearAfter: 10 * time.Second,
+		Action: "Bring back one of the members that can't be reached. Don't remove any before you have tried.",
+		Steps: []Step{
+			{"Find the members that are away: the alarm's detail names them. If each member misses different ones, the network is cut.", "ringd_peer_up"},
+			{"Start them, or mend the network. One member that comes back may be enough.", "ringd_partitions"},
+			{"Only if they are gone for good, run `ringctl remove` for each, and read in `ringctl plan` which writes may be lost before you commit.", "ringd_moves_pending"},
+		},
+		More: "members.md#a-member-that-is-gone-for-good",
+	},
+	{
+		Name: "no_leader", Severity: Warning, check: noLeader,
+		Meaning: "The members can't agree on changes of members, bucket types, settings or accounts, and moves can't end. Reads and writes go on.",
+		When:    "a member knows no raft leader", RaiseAfter: 30 * time.Second, ClearAfter: 10 * time.Second,
+		Action: "Bring back a majority of the voters. If they are gone for good, recover the cluster.",
+		Steps: []Step{
+			{"`ringctl status` shows the voters in the column `raft`. More than half of them must run and reach each other.", "ringd_raft_voters"},
+			{"If enough of them run, look for the events `raft_error` and `raft_log_unwritable` in `ringctl events`. A voter with a full or slow disk can't vote.", "ringd_events_total"},
+			{"If most voters are gone for good, run `ringctl recover --i-accept-data-loss` at one member.", "ringd_raft_has_leader"},
+		},
+		More: "troubleshooting.md#most-voting-members-are-gone-for-good",
+	},
+	{
+		Name: "no_owners", Severity: Critical, check: noOwners,
+		Meaning: "The cluster is new, and its partitions are not assigned to members yet. Nothing can be stored.",
+		When:    "the partitions have no owners", RaiseAfter: 5 * time.Minute, ClearAfter: 2 * time.Second,
+		Action: "Start the remaining members, and run `ringctl commit`.",
+		Steps: []Step{
+			{"Check in `ringctl status` that all members have joined. There must be at least as many as each partition has copies.", "ringd_members"},
+			{"Read `ringctl plan`, and run `ringctl commit`.", "ringd_slots_owned"},
+		},
+		More: "cluster.md#the-first-start",
+	},
+	{
+		Name: "gossip_broken", Severity: Warning, check: gossipBroken,
+		Meaning: "A member answers requests, but gossip does not see it. It shows as dead, its clock is not compared, and the others won't learn if its address changes.",
+		When:    "a member answers on its gRPC port while gossip takes it for dead", RaiseAfter: 30 * time.Second, ClearAfter: 10 * time.Second,
+		Action: "Give the member the gossip key of the others, or open its gossip port.",
+		Steps: []Step{
+			{"If the alarm's detail mentions the key, run `ringctl gossip-key list`, and restart the member whose key differs with the right `--gossip-key`.", "ringd_events_total"},
+			{"Otherwise check that the gossip ports of the members can be reached in both directions, over TCP and over UDP.", "ringd_peer_gossip_alive"},
+		},
+		More: "troubleshooting.md#a-member-runs-but-is-not-seen",
+	},
+	{
+		Name: "log_behind", Severity: Warning, check: logBehind,
+		Meaning: "A member does not follow the raft log. It serves reads and writes, but it can't help to agree on changes.",
+		When:    "a member has not applied a change that others applied more than a minute ago", RaiseAfter: 10 * time.Second, ClearAfter: 10 * time.Second,
+		Action: "Mend the member's disk. If the disk is well, restart the leader.",
+		Steps: []Step{
+			{"Look for the member's events `raft_log_unwritable`, `state_unsaved` and `raft_error` in `ringctl events`. If there are any, make room on its disk, or mend the disk. It then follows by itself.", "ringd_events_total"},
+			{"If there are none, restart the leader.", "ringd_raft_applied_index"},
+		},
+		More: "troubleshooting.md#a-failing-disk",
+	},
+	{
+		Name: "mixed_versions", Severity: Warning, check: mixedVersions,
+		Meaning: "An upgrade was not finished. Features that some members lack stay off for all.",
+		When:    "the members run different versions of ringd, or of the protocol between members", RaiseAfter: 30 * time.Minute, ClearAfter: 10 * time.Second,
+		Action: "Upgrade the remaining members, or go back to the earlier version.",
+		Steps: []Step{
+			{"The alarm's detail says which member runs which version. Restart the members with the old version one at a time, with the new program.", "ringd_build_info"},
+			{"If only the protocol differs, a member still has the flag `--wire-max`. Restart it without the flag.", "ringd_wire_version"},
+		},
+		More: "upgrading.md",
+	},
+}
+
+func memberUnreachable(f facts) (found []finding) {
+	for _, p := range f.Peers {
+		if !p.Reachable() {
+			found = append(found, finding{p.Name, p.Problem()})
+		}
+	}
+	return found
+}
+
+func copiesMissing(f facts) []finding {
+	n := f.Copies().Minority
+	if n == 0 {
+		return nil
+	}
+	return about("", true, "%d of %d partitions have no majority of their owners%s", n, f.State.Ring.Partitions(), suffix("can't be reached", listed(f.Unreachable())))
+}
+
+func noLeader(f facts) []finding {
+	return about("", !f.Cluster.HasLeader, "no leader is known among %d voters%s", f.Cluster.Voters, suffix("can't be reached", listed(f.Unreachable())))
+}
+
+func noOwners(f facts) []finding {
+	return about("", !f.State.Ring.HasOwners(), "no plan was committed yet; members: %d, copies of each partition: %d", len(f.State.Members), f.State.Ring.Replicas())
+}
+
+func gossipBroken(f facts) []finding {
+	detail := "it answers requests, but gossip does not see it"
+	if f.happened(event.GossipKeyRefused) > 0 {
+		detail += "; messages of gossip are refused because of their key"
+	}
+	var found []finding
+	seen := 0
+	for _, p := range f.Peers {
+		if p.Alive {
+			seen++
+		} else if p.Reachable() {
+			found = append(found, finding{p.Name, detail})
+		}
+	}
+	if seen == 0 && len(found) > 1 { // a member that sees nobody is the one that the others don't see
+		return []finding{{f.Name(), detail}}
+	}
+	return found
+}
+
+func logBehind(f facts) (found []finding) {
+	for id, d := range f.Behind {
+		if m, ok := f.State.Members[id]; ok {
+			found = append(found, finding{m.Name, fmt.Sprintf("its raft log has stood still for %s", spoken(d))})
+		}
+	}
+	return found
+}
+
+func mixedVersions(f facts) []finding {
+	versions := f.Releases()
+	if len(versions) < 2 {
+		versions = make(map[string][]string)
+		for _, m := range f.State.Members {
+			if !m.Gone {
+				wire := fmt.Sprintf("protocol %d", m.WireVersion)
+				versions[wire] = append(versions[wire], m.Name)
+			}
+		}
+	}
+	if len(versions) < 2 {
+		return nil
+	}
+	var parts []string
+	for _, v := range slices.Sorted(maps.Keys(versions)) {
+		slices.Sort(versions[v])
+		parts = append(parts, fmt.Sprintf("%s at %s", cmp.Or(v, "an earlier release"), listed(versions[v])))
+	}
+	return []finding{{"", strings.Join(parts, "; ")}}
+}

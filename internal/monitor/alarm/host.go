@@ -1,0 +1,66 @@
+package alarm
+
+import "time"
+
+// hostRules are about what a member's host gives it.
+var hostRules = []*Rule{
+	{
+		Name: "memory_high", Severity: Warning, check: memoryHigh,
+		Meaning: "The member needs nearly all of its `--memory`, or more. It spends much time collecting garbage, and the operating system may kill it.",
+		When:    "the data in use fills 90% of the Go heap's limit, or the process is 10% larger than `--memory`",
+		Until:   "the data in use fills less than 80%, and the process is less than 5% larger", RaiseAfter: 30 * time.Second, ClearAfter: 30 * time.Second,
+		Action: "Find the clients that tie up memory, or raise `--memory`.",
+		Steps: []Step{
+			{"Count the connections. Each takes some 40 KB, and up to 64 MiB if its client does not read its answers.", "ringd_connections"},
+			{"Look for clients that don't read their answers, and for large values with `ringctl top --by bytes`.", "ringd_requests_refused_total"},
+			{"If the load is as intended, restart the member with more `--memory`, or with fewer `--clients-max`.", "ringd_heap_live_bytes"},
+		},
+		More: "memory.md#what-can-exceed-the-limit",
+	},
+	{
+		Name: "clock_skew", Severity: Warning, check: clockSkew,
+		Meaning:    "The members' clocks differ. A member with a wrong clock deletes no expired values, and may refuse certificates. If no majority agrees, last-write-wins may choose the older write.",
+		When:       "a member's clock is more than 10 seconds away from the median of all clocks, or no majority of the clocks agrees",
+		RaiseAfter: 30 * time.Second, ClearAfter: 10 * time.Second,
+		Action: "Set the clock, and keep it right with NTP.",
+		Steps: []Step{
+			{"The alarm names the member whose clock differs. If it names none, compare `date` on all hosts with a clock that you trust.", "ringd_clock_offset_seconds"},
+			{"Set the clock, and check that the host's time service runs (`timedatectl`). The member needs no restart.", "ringd_clock_offset_seconds"},
+		},
+		More: "troubleshooting.md#a-wrong-clock",
+	},
+	{
+		Name: "certificate_expiring", Severity: Warning, check: certificateExpiring,
+		Meaning: "The member's certificate or its CA expires soon. From then on, members and clients refuse the member.",
+		When:    "the certificate is in the last tenth of its lifetime and in its last 14 days, or its CA is as near its end", ClearAfter: 10 * time.Second,
+		Action: "Renew the certificate.",
+		Steps: []Step{
+			{"`ringctl cert show` tells whether the certificate or the CA ends first.", "ringd_certificate_expiry_timestamp_seconds"},
+			{"Renew it with `ringctl cert renew`, or with your own PKI. The member uses the new files without a restart, and reports the event `tls_files_changed`.", "ringd_events_total"},
+		},
+		More: "certificates.md#renewal",
+	},
+}
+
+func memoryHigh(f facts) []finding {
+	p := f.Process
+	return f.own(share(p.LiveHeapBytes, p.HeapLimitBytes) >= f.limit(0.9, 0.8) || share(p.ResidentBytes, p.LimitBytes) >= f.limit(1.1, 1.05),
+		"the process takes %s of %s; the data in use fills %s of the heap's %s", size(p.ResidentBytes), size(p.LimitBytes), size(p.LiveHeapBytes), size(p.HeapLimitBytes))
+}
+
+func clockSkew(f facts) []finding {
+	v := f.Clocks
+	if !v.Agreed() {
+		return about("", true, "only %d of %d clocks agree, so nobody can tell which is right", v.Agree, v.Clocks)
+	}
+	direction := "ahead of"
+	if v.Ahead < 0 {
+		direction = "behind"
+	}
+	return f.own(v.Differs(), "its clock is %s %s those of the others", spoken(v.Ahead.Abs()), direction)
+}
+
+func certificateExpiring(f facts) []finding {
+	a := f.Access
+	return f.own(!a.CertificateEnd.IsZero() && f.Time.Round(0).After(a.RenewBy), "its certificate or its CA ends at %s", a.CertificateEnd.UTC().Format(time.RFC3339))
+}

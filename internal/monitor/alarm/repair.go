@@ -1,0 +1,122 @@
+package alarm
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/handoff"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// repairRules are about hints, comparisons and moves.
+var repairRules = []*Rule{
+	{
+		Name: "data_lost", Severity: Critical, check: dataLost,
+		Meaning: "A member has lost data, and so have other owners of the same partitions. Reads of these partitions are refused, because acknowledged writes may be missing.",
+		When:    "a member lacks data that the other owners can't give back", RaiseAfter: 30 * time.Second, ClearAfter: 10 * time.Second,
+		Action: "Put a lost store back if it still exists. Otherwise accept the loss.",
+		Steps: []Step{
+			{"`ringctl status` names the members and the partitions. If a store is only on a disk that was not mounted, stop that member and put the store back.", "ringd_vnodes_incomplete"},
+			{"Otherwise, with all owners up, run `ringctl repair incomplete --i-accept-data-loss`. Then restore a backup, if you have one.", "ringd_anti_entropy_objects_sent_total"},
+		},
+		More: "troubleshooting.md#several-owners-lost-their-data",
+	},
+	{
+		Name: "hints_near_limit", Severity: Warning, check: hintsNearLimit,
+		Meaning: "The member has little room left for writes that it keeps for absent owners. Above the limit, it stands in for no owner, so writes have fewer copies, or fail.",
+		When:    "a member's hints take 80% of `hint_bytes_max`, or it refuses hints", Until: "its hints take less than 60%, and it refuses none",
+		RaiseAfter: 10 * time.Second, ClearAfter: 30 * time.Second,
+		Action: "Bring back or replace the absent member, or raise `hint_bytes_max`.",
+		Steps: []Step{
+			{"Find the member that is away, and start or replace it. Hints are delivered as soon as their owner is back.", "ringd_peer_up"},
+			{"If that will take longer, and the disks have room, run `ringctl settings set hint_bytes_max SIZE`.", "ringd_hints_bytes"},
+			{"If no member is away, an owner refuses its hints: see whether its disk is full. Or raise `transfer_rate`.", "ringd_hints_delivered_total"},
+		},
+		More: "troubleshooting.md#owners-dont-agree",
+	},
+	{
+		Name: "repair_behind", Severity: Warning, check: repairBehind,
+		Meaning:    "Two owners have not completed a comparison of a partition for long, although both run. One may lack writes, and tombstones are not removed.",
+		When:       "all members can be reached, but a comparison has not succeeded within five times `anti_entropy_every` (30 seconds at least)",
+		RaiseAfter: 5 * time.Minute, ClearAfter: 30 * time.Second,
+		Action: "Mend what makes comparisons fail, or give them more bandwidth.",
+		Steps: []Step{
+			{"If comparisons fail, the alarm's detail has the last error. Mostly the other owner's disk is full or failing: mend that first.", "ringd_anti_entropy_sessions_failed_total"},
+			{"If they don't fail, `ringctl transfers` shows them at work. Raise `transfer_rate` and `transfer_concurrency` with `ringctl settings set`.", "ringd_anti_entropy_bytes_sent_total"},
+			{"While a member refuses requests, repair gets a quarter of its bandwidth. Take load away, or add members.", "ringd_admission_total"},
+			{"`ringctl verify` reports 0 once all owners agree.", "ringd_anti_entropy_oldest_seconds"},
+		},
+		More: "troubleshooting.md#owners-dont-agree",
+	},
+	{
+		Name: "move_stalled", Severity: Warning, check: moveStalled,
+		Meaning: "A join, leave or rebuild does not get on. No data is lost, but the change does not end.",
+		When:    "no move ends, and a member that has to move slots sends nothing or can't be reached", RaiseAfter: 2 * time.Minute, Unbroken: true,
+		ClearAfter: 10 * time.Second,
+		Action:     "Mend the member that the move waits for, or cancel the moves.",
+		Steps: []Step{
+			{"Check that the old and the new owner both run. The alarm's detail names them, and has the last error.", "ringd_peer_up"},
+			{"Check that the new owner's disk has room.", "ringd_disk_full"},
+			{"Check that there is a leader. Without one, a move can't end.", "ringd_raft_has_leader"},
+			{"If `transfer_rate` is very low, raise it with `ringctl settings set`.", "ringd_moved_bytes_total"},
+			{"To give the change up, run `ringctl cancel`. Rebuilds can't be cancelled.", "ringd_moves_pending"},
+		},
+		More: "members.md",
+	},
+}
+
+func dataLost(f facts) []finding {
+	n := len(f.Upkeep.Lost)
+	return f.own(n > 0, "it lacks data of %d partitions, and too few of their other owners are complete", n)
+}
+
+func hintsNearLimit(f facts) []finding {
+	most := f.State.Settings.HintBytesMax // 0 says that the operator wants no hints
+	refused := f.Transfers.HintsRefused - f.before.Transfers.HintsRefused
+	return f.own(most > 0 && (refused > 0 || share(f.Upkeep.HintBytes, most) >= f.limit(0.8, 0.6)),
+		"its hints take %s of %s; refused within %s: %d%s", size(f.Upkeep.HintBytes), size(most), spoken(Window), refused,
+		suffix("can't be reached", listed(f.Unreachable())))
+}
+
+func repairBehind(f facts) []finding {
+	every, oldest := f.State.Settings.AntiEntropyEvery, f.Upkeep.OldestCompare
+	// While a member is away, its comparisons fail, and member_unreachable says what to do.
+	return f.own(every > 0 && oldest > max(5*every, 30*time.Second) && len(f.Unreachable()) == 0,
+		"a comparison has not succeeded for %s, although one is due every %v%s", spoken(oldest), every,
+		suffix("last error", f.Transfers.LastFailure[handoff.KindAntiEntropy]))
+}
+
+func moveStalled(f facts) []finding {
+	if len(f.State.Moves) == 0 || len(f.State.Moves) != len(f.before.State.Moves) {
+		return nil
+	}
+	for _, m := range f.State.Active() {
+		if why := whyStalled(f, m); why != "" {
+			members := f.State.Members
+			return about("", true, "moves that wait: %d, such as that of partition %d from %s to %s: %s",
+				len(f.State.Moves), m.Partition, members[m.From].Name, members[m.To].Name, why)
+		}
+	}
+	return nil
+}
+
+// whyStalled says why a move does not get on. It returns "" if it does, or if the member can't tell.
+func whyStalled(f facts, m replica.Move) string {
+	parties := []ring.MemberID{m.From, m.To}
+	if m.Rebuild {
+		parties = f.State.Ring.Owners(m.Partition)
+	}
+	if i := slices.IndexFunc(parties, func(id ring.MemberID) bool { return !f.Reaches(id) }); i >= 0 {
+		return f.State.Members[parties[i]].Name + " can't be reached"
+	}
+	switch {
+	case !f.Cluster.HasLeader:
+		return "there is no leader"
+	case m.To == f.Self && f.Storage != nil && f.Storage.Disk.Full:
+		return "the disk of " + f.Name() + " is full"
+	case !m.Rebuild && m.From == f.Self && f.Transfers.MovedBytes == f.before.Transfers.MovedBytes:
+		return f.Name() + " sends nothing" + suffix("last error", f.Transfers.LastFailure[handoff.KindMove])
+	}
+	return ""
+}

@@ -1,0 +1,140 @@
+// Package alarm decides which alarms a member raises, and says what a person should do about each.
+//
+// An alarm asks a person for a decision. Whatever ringd mends by itself in time is only a metric or an event. Each
+// [Rule] has its own entry of the runbook, from which docs/runbook.md is generated. A [Machine] applies the rules to
+// readings. It does no I/O, and takes the time from the readings.
+package alarm
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/monitor/reading"
+)
+
+// Severity says how soon a person should act.
+type Severity string
+
+// The severities.
+const (
+	// Warning asks for action within hours. Clients notice little or nothing yet.
+	Warning Severity = "warning"
+	// Critical asks for action now. Requests fail, or data is at risk.
+	Critical Severity = "critical"
+)
+
+// Rule describes one kind of alarm.
+type Rule struct {
+	Name     string
+	Severity Severity
+	// Meaning says what is wrong, and what follows from it.
+	Meaning string
+	// When describes the condition. Until describes its end, if that is more than the opposite of When.
+	When, Until string
+	// RaiseAfter is how long the condition must hold before the alarm is raised. Time in which it does not hold counts
+	// backwards, so a condition that comes and goes raises the alarm if it holds most of the time.
+	RaiseAfter time.Duration
+	// Unbroken says that RaiseAfter begins anew whenever the condition does not hold.
+	Unbroken bool
+	// ClearAfter is how long the condition must be absent, without a break, before the alarm is cleared.
+	ClearAfter time.Duration
+	// Action says what to do first. Steps find the cause and mend it. More is a link from docs/ to further reading.
+	Action string
+	Steps  []Step
+	More   string
+
+	// check returns a finding for each member for which the condition holds.
+	check func(facts) []finding
+}
+
+// Step is one step of a runbook entry.
+type Step struct {
+	// Text has commands and names between backquotes.
+	Text string
+	// Metric names the metric that answers the step's question, or shows its effect.
+	Metric string
+}
+
+// Rules returns all rules, in the order of the runbook.
+func Rules() []*Rule {
+	return slices.Concat(clusterRules, diskRules, repairRules, loadRules, hostRules)
+}
+
+// Raised says when the alarm is raised, with all waits multiplied by patience.
+func (r *Rule) Raised(patience float64) string {
+	if r.RaiseAfter == 0 {
+		return fmt.Sprintf("As soon as %s.", r.When)
+	}
+	return fmt.Sprintf("If, for %s, %s.", spoken(scaled(r.RaiseAfter, patience)), r.When)
+}
+
+// Cleared says when the alarm is cleared, like Raised.
+func (r *Rule) Cleared(patience float64) string {
+	wait := spoken(scaled(r.ClearAfter, patience))
+	if r.Until == "" {
+		return fmt.Sprintf("After %s without the cause.", wait)
+	}
+	return fmt.Sprintf("If, for %s, %s.", wait, r.Until)
+}
+
+func scaled(d time.Duration, patience float64) time.Duration {
+	return time.Duration(float64(d) * patience)
+}
+
+// finding says that a condition holds.
+type finding struct {
+	member string // empty for the whole cluster
+	detail string
+}
+
+// facts are what a check looks at: the latest reading, and one from about Window earlier. Both are of a member that serves.
+type facts struct {
+	*reading.Reading
+	before *reading.Reading
+	// raised says that the rule's alarm is raised for the member itself.
+	raised bool
+}
+
+// own returns a finding about the member itself if holds is true.
+func (f facts) own(holds bool, format string, args ...any) []finding {
+	return about(f.Name(), holds, format, args...)
+}
+
+func about(member string, holds bool, format string, args ...any) []finding {
+	if !holds {
+		return nil
+	}
+	return []finding{{member, fmt.Sprintf(format, args...)}}
+}
+
+// limit returns the threshold that applies: raise, or clear while the alarm is raised. The gap between the two keeps a
+// value near the threshold from raising and clearing the alarm in turn.
+func (f facts) limit(raise, clear float64) float64 {
+	if f.raised {
+		return clear
+	}
+	return raise
+}
+
+// happened returns how many events of the kinds have happened within the window.
+func (f facts) happened(kinds ...*event.Kind) (n uint64) {
+	for _, k := range kinds {
+		n += f.Events[k].Count - f.before.Events[k].Count
+	}
+	return n
+}
+
+// requests returns the times of the requests that have ended within the window.
+func (f facts) requests() reading.Histogram {
+	return f.Requests.Reads.Plus(f.Requests.Writes).Since(f.before.Requests.Reads.Plus(f.before.Requests.Writes))
+}
+
+// share returns part/whole, or 0 if whole is 0.
+func share[N uint64 | int64 | float64](part, whole N) float64 {
+	if whole == 0 {
+		return 0
+	}
+	return float64(part) / float64(whole)
+}

@@ -1,0 +1,51 @@
+package alarm
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+// spoken returns a time in the largest unit of which it has at least two, such as "90 seconds" or "5 minutes".
+func spoken(d time.Duration) string {
+	for _, unit := range []struct {
+		length time.Duration
+		name   string
+	}{{24 * time.Hour, "days"}, {time.Hour, "hours"}, {time.Minute, "minutes"}, {time.Second, "seconds"}} {
+		if d >= 2*unit.length {
+			return fmt.Sprintf("%d %s", d/unit.length, unit.name)
+		}
+	}
+	return fmt.Sprintf("%d ms", d.Milliseconds())
+}
+
+func spokenSeconds(s float64) string { return spoken(time.Duration(s * float64(time.Second))) }
+
+// size returns a number of bytes for a person, such as "1.5 GiB".
+func size(bytes int64) string {
+	switch n := float64(bytes); {
+	case n >= 1<<30:
+		return fmt.Sprintf("%.1f GiB", n/(1<<30))
+	case n >= 1<<20:
+		return fmt.Sprintf("%.0f MiB", n/(1<<20))
+	default:
+		return fmt.Sprintf("%.0f KiB", n/(1<<10))
+	}
+}
+
+// listed joins the first few names.
+func listed(names []string) string {
+	const most = 5
+	if len(names) > most {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	}
+	return strings.Join(names, ", ")
+}
+
+// suffix returns an addition to a detail, or "" if text is empty.
+func suffix(label, text string) string {
+	if text == "" {
+		return ""
+	}
+	return fmt.Sprintf("; %s: %.300s", label, strings.ToValidUTF8(text, "\uFFFD"))
+}

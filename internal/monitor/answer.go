@@ -1,0 +1,175 @@
+package monitor
+
+import (
+	"encoding/json"
+	"log/slog"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/handoff"
+	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/monitor/alarm"
+	"github.com/ringd/ringd/internal/monitor/reading"
+	"github.com/ringd/ringd/internal/version"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// query is what one member asks another. Its request and its answer are those of the RPC with the same name, but the answer
+// is about one member only.
+type query struct {
+	Kind    string `json:"kind"`
+	Request []byte `json:"request,omitempty"`
+}
+
+// The kinds of query.
+const (
+	queryOverview = "Overview"
+	queryEvents   = "Events"
+	queryTop      = "Top"
+)
+
+var errNotWatching = replica.Errorf(replica.KindUnavailable, "the member is starting")
+
+// Answer answers the query of a member, which may be this one.
+func (m *Monitor) Answer(encoded []byte) ([]byte, error) {
+	var q query
+	if err := json.Unmarshal(encoded, &q); err != nil {
+		return nil, replica.Invalid("query", "%v", err)
+	}
+	now := m.latest()
+	if now == nil {
+		return nil, errNotWatching
+	}
+	switch q.Kind {
+	case queryOverview:
+		return answerWith(q, new(ringdv1.OverviewRequest), m.ownOverview)
+	case queryEvents:
+		return answerWith(q, new(ringdv1.EventsRequest), func(r *ringdv1.EventsRequest) *ringdv1.EventsResponse { return m.ownEvents(now.Name(), r) })
+	case queryTop:
+		return answerWith(q, new(ringdv1.TopRequest), func(r *ringdv1.TopRequest) *ringdv1.TopResponse {
+			return m.member.Hot.Top(clock.Now(), r.By, int(r.Limit))
+		})
+	}
+	return nil, replica.Invalid("query", "%q is no query that this member knows", q.Kind)
+}
+
+func answerWith[Q, A proto.Message](q query, request Q, answer func(Q) A) ([]byte, error) {
+	if err := proto.Unmarshal(q.Request, request); err != nil {
+		return nil, replica.Invalid("query", "%v", err)
+	}
+	return proto.Marshal(answer(request))
+}
+
+// latest returns the last reading of step, or nil before Start.
+func (m *Monitor) latest() *reading.Reading {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	now, _ := m.mu.history.latest()
+	return now
+}
+
+func (m *Monitor) ownOverview(r *ringdv1.OverviewRequest) *ringdv1.OverviewResponse {
+	now, health := clock.Now(), new(ringdv1.HealthResponse)
+	m.mu.Lock()
+	last, before := m.mu.history.latest()
+	points := m.mu.history.within(now, time.Duration(r.HistorySeconds)*time.Second)
+	for _, a := range m.mu.alarms {
+		_, posted := m.mu.posted[a.ID()]
+		health.Alarms = append(health.Alarms, &ringdv1.Alarm{
+			Name: a.Rule.Name, Member: a.Member, Severity: severityTo(a.Rule.Severity), Detail: a.Detail, Action: a.Rule.Action,
+			RaisedSeconds: now.Sub(a.Since).Seconds(), SeenBy: []string{last.Name()}, Clearing: a.Clearing, Posted: posted,
+		})
+	}
+	m.mu.Unlock()
+
+	report := reportOf(last)
+	dated := func(p timedPoint) *ringdv1.Point {
+		out := proto.CloneOf(p.point)
+		out.UnixMs = now.Add(-now.Sub(p.end)).UnixMilli()
+		return out
+	}
+	report.NowUnixMs, report.Present = now.UnixMilli(), dated(timedPoint{last.Time, pointOf(before, last)})
+	for _, p := range points {
+		report.History = append(report.History, dated(p))
+	}
+	return &ringdv1.OverviewResponse{Health: health, Members: []*ringdv1.MemberReport{report}}
+}
+
+// reportOf returns the parts of a report that one reading tells.
+func reportOf(r *reading.Reading) *ringdv1.MemberReport {
+	out := &ringdv1.MemberReport{
+		Name: r.Name(), Version: version.String(), Role: string(r.State.Members[r.Self].Role), UptimeSeconds: uint64(r.Uptime.Seconds()),
+		Cores: uint32(r.Process.Cores), MemoryLimitBytes: uint64(r.Process.LimitBytes), Unreachable: r.Unreachable(),
+		Hinted: numbers(r.Upkeep.Hinted), Incomplete: numbers(slices.Concat(r.Upkeep.Mending, r.Upkeep.Lost)),
+	}
+	if s := r.Storage; s != nil {
+		out.CacheLimitBytes, out.DiskReserveBytes = uint64(s.CacheLimitBytes), uint64(s.Disk.ReserveBytes)
+	}
+	for _, t := range r.Transfers.Running {
+		if t.Kind == handoff.KindMove {
+			out.Moving = append(out.Moving, &ringdv1.MoveProgress{
+				Partition: uint32(t.Partition), Slot: uint32(t.Slot), Objects: uint64(t.Done), Bytes: uint64(t.Bytes),
+			})
+		}
+	}
+	return out
+}
+
+func numbers(partitions []ring.PartitionID) []uint32 {
+	out := make([]uint32, len(partitions))
+	for i, p := range partitions {
+		out[i] = uint32(p)
+	}
+	return out
+}
+
+func severityTo(s alarm.Severity) ringdv1.Severity {
+	if s == alarm.Critical {
+		return ringdv1.Severity_SEVERITY_CRITICAL
+	}
+	return ringdv1.Severity_SEVERITY_WARNING
+}
+
+func (m *Monitor) ownEvents(name string, r *ringdv1.EventsRequest) *ringdv1.EventsResponse {
+	cursor := r.Cursors[name]
+	events, last, missed := m.member.Events.Since(cursor)
+	events = slices.DeleteFunc(events, func(e event.Event) bool { return levelTo(e.Kind.Level) < r.Level })
+	if cursor == 0 {
+		events = newest(events, r.Limit)
+	}
+	out := &ringdv1.EventsResponse{Cursors: map[string]uint64{name: last}}
+	if missed {
+		out.Missed = []string{name}
+	}
+	for _, e := range events {
+		row := &ringdv1.Event{Member: name, UnixMs: e.Time.UnixMilli(), Level: levelTo(e.Kind.Level), Kind: e.Kind.Name, Text: e.Kind.Text}
+		for _, f := range e.Fields {
+			row.Fields = append(row.Fields, &ringdv1.Event_Field{Name: f.Name, Value: f.Value})
+		}
+		out.Events = append(out.Events, row)
+	}
+	return out
+}
+
+// newest returns the last limit elements, or all if limit is 0.
+func newest[E any](all []E, limit uint32) []E {
+	if limit == 0 || uint64(limit) >= uint64(len(all)) {
+		return all
+	}
+	return all[len(all)-int(limit):]
+}
+
+func levelTo(l slog.Level) ringdv1.Level {
+	switch {
+	case l >= slog.LevelError:
+		return ringdv1.Level_LEVEL_ERROR
+	case l >= slog.LevelWarn:
+		return ringdv1.Level_LEVEL_WARNING
+	}
+	return ringdv1.Level_LEVEL_INFO
+}

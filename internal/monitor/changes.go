@@ -1,0 +1,89 @@
+package monitor
+
+import (
+	"log/slog"
+	"time"
+
+	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/monitor/reading"
+	"github.com/ringd/ringd/ring"
+)
+
+const (
+	// lostAfter is how long a peer must be unreachable before that is reported. So members that stop together don't report
+	// each other, and neither does a connection that is opened again at once.
+	lostAfter = 3 * time.Second
+	// awaitedFor is the same for a peer that this member has not reached since its start. Members start one after another.
+	awaitedFor = 20 * time.Second
+)
+
+// changes finds the changes of the cluster from one reading to the next. The zero value is ready for use.
+type changes struct {
+	last  *reading.Reading
+	peers map[ring.MemberID]presence
+}
+
+// presence says since when a peer has been away.
+type presence struct {
+	reached  bool      // ever
+	away     time.Time // zero while it is reachable
+	reported bool      // as lost
+}
+
+// report reports what has changed since the last call.
+func (c *changes) report(log *slog.Logger, now *reading.Reading) {
+	c.reportPeers(log, now)
+	if c.last != nil && now.Cluster.IsLeader { // all members see the same, so one of them is enough
+		reportAgreed(log, c.last, now)
+	}
+	c.last = now
+}
+
+func (c *changes) reportPeers(log *slog.Logger, now *reading.Reading) {
+	next := make(map[ring.MemberID]presence, len(now.Peers))
+	for _, peer := range now.Peers {
+		p, wait := c.peers[peer.ID], awaitedFor
+		if p.reached {
+			wait = lostAfter
+		}
+		switch {
+		case peer.Reachable():
+			if p.reported {
+				event.MemberBack.Report(log, "peer", peer.Name, "away", now.Time.Sub(p.away).Round(time.Second))
+			}
+			p = presence{reached: true}
+		case p.away.IsZero():
+			p.away = now.Time
+		case !p.reported && now.Time.Sub(p.away) >= wait:
+			p.reported = true
+			event.MemberLost.Report(log, "peer", peer.Name, "reason", peer.Problem())
+		}
+		next[peer.ID] = p
+	}
+	c.peers = next
+}
+
+// reportAgreed reports the changes of the leader and of the agreed state.
+func reportAgreed(log *slog.Logger, before, now *reading.Reading) {
+	if !before.Cluster.IsLeader {
+		event.LeaderElected.Report(log, "term", now.Cluster.Term)
+	}
+	for id, m := range now.State.Members {
+		if _, ok := before.State.Members[id]; !ok {
+			event.MemberAdded.Report(log, "peer", m.Name, "role", string(m.Role), "grpc", m.GRPC)
+		}
+	}
+	for id, m := range before.State.Members {
+		if _, ok := now.State.Members[id]; !ok {
+			event.MemberRemoved.Report(log, "peer", m.Name)
+		}
+	}
+	// Moves of little data may begin and end between two readings.
+	begun := now.State.LastMove > before.State.LastMove
+	if begun {
+		event.MovesBegun.Report(log, "moves", now.State.LastMove-before.State.LastMove)
+	}
+	if len(now.State.Moves) == 0 && (begun || len(before.State.Moves) > 0) {
+		event.MovesEnded.Report(log)
+	}
+}

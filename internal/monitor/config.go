@@ -1,0 +1,29 @@
+package monitor
+
+import (
+	"errors"
+	"fmt"
+	"net/url"
+)
+
+// Config says how a member raises alarms, and where it posts them.
+type Config struct {
+	// Patience multiplies the times for which the alarms wait before they are raised or cleared.
+	Patience float64
+	// Webhook is the URL to which alarms are posted. It may be empty. It often contains a secret, so no message quotes it.
+	Webhook string
+}
+
+// DefaultConfig returns the defaults.
+func DefaultConfig() Config { return Config{Patience: 1} }
+
+// Validate returns an error that names the wrong flag.
+func (c Config) Validate() error {
+	if !(c.Patience >= 0.001 && c.Patience <= 100) {
+		return fmt.Errorf("--alarm-patience is %v: use 0.001 to 100, such as 2 for alarms that wait twice as long", c.Patience)
+	}
+	if u, err := url.Parse(c.Webhook); c.Webhook != "" && (err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "") {
+		return errors.New("--alarm-webhook is no URL: use one such as https://alerts.example.com/ringd")
+	}
+	return nil
+}

@@ -1,0 +1,83 @@
+package monitor
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/monitor/alarm"
+)
+
+// healthOf merges the alarms of the members that have answered. It takes over their messages.
+func healthOf(answers []*ringdv1.OverviewResponse, unanswered []*ringdv1.Unanswered) *ringdv1.HealthResponse {
+	h := &ringdv1.HealthResponse{Unanswered: unanswered}
+	byID := make(map[alarm.ID]*ringdv1.Alarm)
+	for _, answer := range answers {
+		for _, a := range answer.GetHealth().GetAlarms() {
+			id := alarm.ID{Name: a.Name, Member: a.Member}
+			merged, ok := byID[id]
+			if !ok {
+				byID[id], h.Alarms = a, append(h.Alarms, a)
+				continue
+			}
+			if slices.Contains(a.SeenBy, a.Member) || merged.Clearing && !a.Clearing { // a knows better
+				merged.Detail = a.Detail
+			}
+			merged.SeenBy = append(merged.SeenBy, a.SeenBy...)
+			merged.RaisedSeconds = max(merged.RaisedSeconds, a.RaisedSeconds)
+			merged.Clearing, merged.Posted = merged.Clearing && a.Clearing, merged.Posted || a.Posted
+		}
+	}
+	slices.SortFunc(h.Alarms, func(a, b *ringdv1.Alarm) int {
+		return cmp.Or(cmp.Compare(b.Severity, a.Severity), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Member, b.Member))
+	})
+	h.Well, h.Summary = len(h.Alarms) == 0 && len(unanswered) == 0, summaryOf(h)
+	return h
+}
+
+// summaryOf returns a line such as "2 alarms, 1 critical: disk_full (a), member_unreachable (b)".
+func summaryOf(h *ringdv1.HealthResponse) string {
+	var names []string
+	critical := 0
+	for _, a := range h.Alarms {
+		names = append(names, titleOf(a.Name, a.Member))
+		if a.Severity == ringdv1.Severity_SEVERITY_CRITICAL {
+			critical++
+		}
+	}
+	switch {
+	case len(names) == 1 && critical == 1:
+		return "1 critical alarm: " + names[0]
+	case len(names) == 1:
+		return "1 alarm: " + names[0]
+	case critical > 0:
+		return fmt.Sprintf("%d alarms, %d critical: %s", len(names), critical, firstOf(names))
+	case len(names) > 0:
+		return fmt.Sprintf("%d alarms: %s", len(names), firstOf(names))
+	}
+	for _, u := range h.Unanswered {
+		names = append(names, u.Member)
+	}
+	if len(names) > 0 {
+		return "no alarm so far, but no report from " + firstOf(names)
+	}
+	return "all is well"
+}
+
+func titleOf(name, member string) string {
+	if member == "" {
+		return name
+	}
+	return fmt.Sprintf("%s (%s)", name, member)
+}
+
+// firstOf joins as many names as fit into a line.
+func firstOf(names []string) string {
+	const most = 3
+	if len(names) > most {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	}
+	return strings.Join(names, ", ")
+}

@@ -1,0 +1,98 @@
+package hot
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+)
+
+type row = ringdv1.TopResponse_Row
+
+// Top returns the first rows of each list for the last Window, in the order by.
+func (s *Sampler) Top(now time.Time, by ringdv1.TopRequest_Order, limit int) *ringdv1.TopResponse {
+	samples, seconds := s.recent(now, Window)
+	keys, buckets, clients, partitions := make(table), make(table), make(table), make(table)
+	out := new(ringdv1.TopResponse)
+	for i := range samples {
+		x := &samples[i]
+		counted := &row{
+			RequestsPerSecond: x.weight / seconds, BytesPerSecond: x.weight * float64(x.Bytes) / seconds,
+			Siblings: uint32(x.Siblings), LargestBytes: uint64(x.Bytes),
+		}
+		out.RequestsPerSecond += counted.RequestsPerSecond
+		keys.add(x.keyID, counted, func() *row {
+			key := &ringdv1.Key{BucketType: x.Type, Bucket: []byte(x.Bucket), Key: []byte(x.Key)}
+			return &row{Key: key, Shortened: x.shortened, Partition: uint32(x.Partition)}
+		})
+		buckets.add(x.bucketID, counted, func() *row {
+			key := &ringdv1.Key{BucketType: x.Type, Bucket: []byte(x.Bucket)}
+			return &row{Key: key, Shortened: x.shortened && len(x.Bucket) == NameBytesMax}
+		})
+		clients.add(chain(0, x.Client), counted, func() *row { return &row{Client: x.Client} })
+		partitions.add(uint64(x.Partition), counted, func() *row { return &row{Partition: uint32(x.Partition)} })
+	}
+	out.Keys, out.Buckets = keys.first(by, limit), buckets.first(by, limit)
+	out.Clients, out.Partitions = clients.first(by, limit), partitions.first(by, limit)
+	return out
+}
+
+// Merge adds up the results of Top at several members. It takes over their rows.
+func Merge(all []*ringdv1.TopResponse, by ringdv1.TopRequest_Order, limit int) *ringdv1.TopResponse {
+	merge := func(list func(*ringdv1.TopResponse) []*row) []*row {
+		t := make(table)
+		for _, one := range all {
+			for _, r := range list(one) {
+				if sum, ok := t[r.Id]; ok {
+					addTo(sum, r)
+				} else {
+					t[r.Id] = r
+				}
+			}
+		}
+		return t.first(by, limit)
+	}
+	out := &ringdv1.TopResponse{
+		Keys: merge((*ringdv1.TopResponse).GetKeys), Buckets: merge((*ringdv1.TopResponse).GetBuckets),
+		Clients: merge((*ringdv1.TopResponse).GetClients), Partitions: merge((*ringdv1.TopResponse).GetPartitions),
+	}
+	for _, one := range all {
+		out.RequestsPerSecond += one.RequestsPerSecond
+	}
+	return out
+}
+
+// table has rows by their ids.
+type table map[uint64]*row
+
+// add adds the figures of counted to the row with the given id. If there is no such row yet, it gets one from empty.
+func (t table) add(id uint64, counted *row, empty func() *row) {
+	r, ok := t[id]
+	if !ok {
+		r = empty()
+		r.Id, t[id] = id, r
+	}
+	addTo(r, counted)
+}
+
+func addTo(sum, r *row) {
+	sum.RequestsPerSecond += r.RequestsPerSecond
+	sum.BytesPerSecond += r.BytesPerSecond
+	sum.Siblings, sum.LargestBytes = max(sum.Siblings, r.Siblings), max(sum.LargestBytes, r.LargestBytes)
+}
+
+func (t table) first(by ringdv1.TopRequest_Order, limit int) []*row {
+	rows := slices.SortedFunc(maps.Values(t), func(a, b *row) int {
+		order := 0
+		switch by {
+		case ringdv1.TopRequest_BYTES:
+			order = cmp.Compare(b.BytesPerSecond, a.BytesPerSecond)
+		case ringdv1.TopRequest_SIBLINGS:
+			order = cmp.Compare(b.Siblings, a.Siblings)
+		}
+		return cmp.Or(order, cmp.Compare(b.RequestsPerSecond, a.RequestsPerSecond), cmp.Compare(a.Id, b.Id))
+	})
+	return rows[:min(limit, len(rows))]
+}

@@ -1,0 +1,97 @@
+package metrics
+
+import (
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/ringd/ringd/internal/monitor/alarm"
+	"github.com/ringd/ringd/internal/monitor/reading"
+)
+
+// Family describes a metric with all its series.
+type Family struct {
+	// Section is the heading under which the reference lists the family.
+	Section string
+	Name    string
+	// Type is "counter", "gauge" or "histogram".
+	Type   string
+	Help   string
+	Labels []string
+
+	desc *prometheus.Desc
+	// needs reports whether a reading has what series looks at.
+	needs func(*reading.Reading) bool
+	// series calls emit for each series. It is nil for a histogram.
+	series func(s *scrape, emit emit)
+}
+
+const (
+	typeCounter   = "counter"
+	typeGauge     = "gauge"
+	typeHistogram = "histogram"
+)
+
+// scrape is what the families are computed from.
+type scrape struct {
+	*reading.Reading
+	*Set
+	alarms []alarm.Alarm
+}
+
+// emit takes one series. The labels are the values for Family.Labels.
+type emit func(value float64, labels ...string)
+
+// Families returns all families whose names begin with "ringd_", in the order of the reference.
+var Families = sync.OnceValue(func() []*Family {
+	return slices.Concat(requestFamilies(), storageFamilies(), repairFamilies(), clusterFamilies(), processFamilies())
+})
+
+// When the series of a family exist.
+func always(*reading.Reading) bool         { return true }
+func whileServing(r *reading.Reading) bool { return r.State != nil }
+func withStorage(r *reading.Reading) bool  { return r.Storage != nil }
+
+func section(heading string, needs func(*reading.Reading) bool, families ...*Family) []*Family {
+	for _, f := range families {
+		f.Section, f.needs = heading, needs
+	}
+	return families
+}
+
+// labelled returns a family with labels, whose names are separated by commas. It is a counter if its name ends in
+// "_total", as Prometheus' naming rules have it, and else a gauge.
+func labelled(name, labels, help string, series func(*scrape, emit)) *Family {
+	f := &Family{Name: "ringd_" + name, Type: typeGauge, Help: help, series: series}
+	if strings.HasSuffix(name, "_total") {
+		f.Type = typeCounter
+	}
+	if labels != "" {
+		f.Labels = strings.Split(labels, ",")
+	}
+	f.desc = prometheus.NewDesc(f.Name, help, f.Labels, nil)
+	return f
+}
+
+// plain returns a family with one series.
+func plain[N int | int64 | uint32 | uint64 | float64](name, help string, value func(*scrape) N) *Family {
+	return labelled(name, "", help, func(s *scrape, emit emit) { emit(float64(value(s))) })
+}
+
+// counted returns a family for a counter of a Set.
+func counted(name, help string, of func(*Set) *Counter) *Family {
+	return plain(name, help, func(s *scrape) int64 { return of(s.Set).Load() })
+}
+
+func histogram(opts prometheus.HistogramOpts, labels ...string) *Family {
+	return &Family{Name: opts.Name, Type: typeHistogram, Help: opts.Help, Labels: labels}
+}
+
+func oneIf(is bool) float64 {
+	if is {
+		return 1
+	}
+	return 0
+}

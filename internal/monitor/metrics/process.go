@@ -1,0 +1,52 @@
+package metrics
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/monitor/alarm"
+	"github.com/ringd/ringd/internal/version"
+)
+
+// processFamilies returns the families about alarms, events and the process.
+func processFamilies() []*Family {
+	return slices.Concat(
+		section("Alarms and events", always,
+			labelled("alarm_active", "alarm,severity", "Alarms of each kind that this member has raised. One about other members may be raised for several at once.",
+				func(s *scrape, emit emit) {
+					raised := make(map[string]float64)
+					for _, a := range s.alarms {
+						raised[a.Rule.Name]++
+					}
+					for _, rule := range alarm.Rules() {
+						emit(raised[rule.Name], rule.Name, string(rule.Severity))
+					}
+				}),
+			labelled("events_total", "event,level", "Events of each kind, including those that the log has omitted.",
+				func(s *scrape, emit emit) {
+					for _, k := range event.Kinds() {
+						emit(float64(s.Events[k].Count), k.Name, strings.ToLower(k.Level.String()))
+					}
+				}),
+			plain("events_dropped_total", "Events that are missing in the log, because it could not be written fast enough.",
+				func(s *scrape) uint64 { return s.EventsDropped }),
+		),
+		section("The process", always,
+			labelled("build_info", "version", "Always 1. The label is the version of ringd.",
+				func(s *scrape, emit emit) {
+					emit(1, version.String())
+				}),
+			plain("serving", "1 while the member takes requests.",
+				func(s *scrape) float64 { return oneIf(s.State != nil) }),
+			plain("cores", "Processor cores that the member may use.",
+				func(s *scrape) int { return s.Process.Cores }),
+			plain("memory_limit_bytes", "The flag --memory. Compare it with process_resident_memory_bytes.",
+				func(s *scrape) int64 { return s.Process.LimitBytes }),
+			plain("heap_live_bytes", "Data that was in use at the last garbage collection.",
+				func(s *scrape) int64 { return s.Process.LiveHeapBytes }),
+			plain("heap_limit_bytes", "Size below which the garbage collector tries to keep the Go heap.",
+				func(s *scrape) int64 { return s.Process.HeapLimitBytes }),
+		),
+	)
+}

@@ -1,0 +1,85 @@
+package metrics
+
+import (
+	"slices"
+
+	"github.com/ringd/ringd/handoff"
+)
+
+// repairFamilies returns the families about hints, comparisons and moves.
+func repairFamilies() []*Family {
+	return slices.Concat(
+		section("Hints", whileServing,
+			plain("hints", "Hints that the member keeps for owners that are away, as last counted (hint_every).",
+				func(s *scrape) int64 { return s.Upkeep.Hints }),
+			plain("hints_bytes", "Size of those hints.",
+				func(s *scrape) int64 { return s.Upkeep.HintBytes }),
+			plain("hints_limit_bytes", "The setting hint_bytes_max.",
+				func(s *scrape) int64 { return s.State.Settings.HintBytesMax }),
+			counted("hints_stored_total", "Objects taken for owners that could not be reached.",
+				func(s *Set) *Counter { return &s.HintsStored }),
+			counted("hints_refused_total", "Objects not taken for others because hint_bytes_max was reached.",
+				func(s *Set) *Counter { return &s.HintsRefused }),
+			counted("hints_dropped_total", "Hints given up because they were corrupt.",
+				func(s *Set) *Counter { return &s.HintsDropped }),
+			counted("hints_delivered_total", "Hints that their owners have durably.",
+				func(s *Set) *Counter { return &s.HintsDelivered }),
+			counted("hints_delivered_bytes_total", "Bytes of the hints delivered.",
+				func(s *Set) *Counter { return &s.HintBytesDelivered }),
+		),
+		section("Comparisons and repair", whileServing,
+			plain("anti_entropy_oldest_seconds", "Longest time for which one of the comparisons that this member begins has not succeeded.",
+				func(s *scrape) float64 { return s.Upkeep.OldestCompare.Seconds() }),
+			plain("anti_entropy_interval_seconds", "The setting anti_entropy_every. With 0, owners never compare.",
+				func(s *scrape) float64 { return s.State.Settings.AntiEntropyEvery.Seconds() }),
+			counted("anti_entropy_sessions_total", "Comparisons of a partition with another owner that succeeded.",
+				func(s *Set) *Counter { return &s.Sessions }),
+			counted("anti_entropy_sessions_failed_total", "Comparisons that did not come to their end.",
+				func(s *Set) *Counter { return &s.SessionsFailed }),
+			counted("anti_entropy_keys_differed_total", "Keys that two owners did not agree on.",
+				func(s *Set) *Counter { return &s.KeysDiffered }),
+			counted("anti_entropy_objects_sent_total", "Objects sent to owners that lacked them.",
+				func(s *Set) *Counter { return &s.ObjectsSent }),
+			counted("anti_entropy_bytes_sent_total", "Bytes of the objects sent.",
+				func(s *Set) *Counter { return &s.BytesSent }),
+			counted("anti_entropy_bytes_read_total", "Bytes of sums, entries and heads that were compared.",
+				func(s *Set) *Counter { return &s.BytesCompared }),
+			plain("tombstones", "Tombstones that are kept because some owner may not have seen the deletion.",
+				func(s *scrape) int { return s.Upkeep.Tombstones }),
+			counted("deletes_reaped_total", "Deletions forgotten because every owner had seen them.",
+				func(s *Set) *Counter { return &s.Reaped }),
+			counted("expired_deleted_total", "Keys deleted because all their values had expired.",
+				func(s *Set) *Counter { return &s.Expired }),
+			counted("records_corrupt_total", "Records found corrupt.",
+				func(s *Set) *Counter { return &s.RecordsCorrupt }),
+			counted("records_restored_total", "Corrupt records restored from other owners.",
+				func(s *Set) *Counter { return &s.RecordsRestored }),
+		),
+		section("Moves", whileServing,
+			plain("moves_pending", "Moves and rebuilds in the whole cluster that have not ended.",
+				func(s *scrape) int { return len(s.State.Moves) }),
+			counted("moves_handed_over_total", "Slots whose data was brought to their new owner.",
+				func(s *Set) *Counter { return &s.MovesHandedOver }),
+			counted("moves_failed_total", "Attempts to hand a slot over that did not come to their end.",
+				func(s *Set) *Counter { return &s.MovesFailed }),
+			counted("moved_objects_total", "Objects brought to new owners of slots, counted when an attempt ends.",
+				func(s *Set) *Counter { return &s.MovedObjects }),
+			counted("moved_bytes_total", "Bytes of those objects.",
+				func(s *Set) *Counter { return &s.MovedBytes }),
+			labelled("transfers_running", "kind", "Transfers and comparisons that the member is carrying out.",
+				func(s *scrape, emit emit) {
+					running := make(map[handoff.Kind]float64)
+					for _, t := range s.Transfers.Running {
+						running[t.Kind]++
+					}
+					for _, kind := range transferKinds {
+						emit(running[kind], string(kind))
+					}
+				}),
+		),
+	)
+}
+
+var transferKinds = []handoff.Kind{
+	handoff.KindHints, handoff.KindAntiEntropy, handoff.KindVerify, handoff.KindRestore, handoff.KindMove, handoff.KindSalvage,
+}

@@ -1,0 +1,102 @@
+// Package metrics defines the Prometheus metrics of a member. The page docs/metrics.md is generated from it.
+//
+// There are two sorts. The member adds to the counters and histograms of a [Set] as things happen. All other metrics are
+// computed from a reading.Reading at each scrape.
+//
+// Every label has a fixed set of values, except for "peer", which has one for each member. No label has the name of a
+// key, a bucket or a client.
+package metrics
+
+import (
+	"sync/atomic"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+
+	"github.com/ringd/ringd/internal/monitor/alarm"
+	"github.com/ringd/ringd/internal/monitor/reading"
+)
+
+// Counter is a count that can be read back. The zero value is ready for use.
+type Counter struct{ atomic.Int64 }
+
+// Inc adds one.
+func (c *Counter) Inc() { c.Add(1) }
+
+// Set has the counters and histograms of one member. The families say what each counts. It is safe for concurrent use.
+type Set struct {
+	ReadBytes, WrittenBytes                                Counter
+	Forwarded, HedgedReads, ReadRepairs                    Counter
+	FallbackMessages, MessagesLost                         Counter
+	OnceRepeated, OnceMerged                               Counter
+	MailboxRefusals, NewActors, OwnDots, ReadFailures      Counter
+	HintsStored, HintsRefused, HintsDropped                Counter
+	HintsDelivered, HintBytesDelivered                     Counter
+	Sessions, SessionsFailed, KeysDiffered                 Counter
+	ObjectsSent, BytesSent, BytesCompared                  Counter
+	Reaped, Expired, RecordsCorrupt, RecordsRestored       Counter
+	MovesHandedOver, MovesFailed, MovedObjects, MovedBytes Counter
+
+	histograms
+}
+
+// NewSet returns a set in which nothing is counted yet.
+func NewSet() *Set {
+	s := new(Set)
+	s.histograms.init()
+	return s
+}
+
+// Source tells the state of a member.
+type Source interface {
+	// Read returns a new reading.
+	Read() *reading.Reading
+	// Alarms returns the alarms that the member has raised.
+	Alarms() []alarm.Alarm
+}
+
+// Registry returns a registry with all metrics of the set, of the source, and of the Go runtime and the process.
+func (s *Set) Registry(source Source) *prometheus.Registry {
+	r := prometheus.NewRegistry()
+	r.MustRegister(
+		s.requests, s.waits, s.commits, s.siblings, collector{s, source},
+		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
+	)
+	return r
+}
+
+// collector computes the families that are not histograms.
+type collector struct {
+	set    *Set
+	source Source
+}
+
+// Describe implements prometheus.Collector.
+func (c collector) Describe(to chan<- *prometheus.Desc) {
+	for _, f := range Families() {
+		if f.series != nil {
+			to <- f.desc
+		}
+	}
+}
+
+// Collect implements prometheus.Collector.
+func (c collector) Collect(to chan<- prometheus.Metric) {
+	now := &scrape{Reading: c.source.Read(), Set: c.set, alarms: c.source.Alarms()}
+	for _, f := range Families() {
+		if f.series == nil || !f.needs(now.Reading) {
+			continue
+		}
+		valueType := prometheus.GaugeValue
+		if f.Type == typeCounter {
+			valueType = prometheus.CounterValue
+		}
+		f.series(now, func(value float64, labels ...string) {
+			m, err := prometheus.NewConstMetric(f.desc, valueType, value, labels...)
+			if err != nil {
+				m = prometheus.NewInvalidMetric(f.desc, err)
+			}
+			to <- m
+		})
+	}
+}

@@ -1,0 +1,98 @@
+package reading
+
+import (
+	"slices"
+
+	"github.com/ringd/ringd/internal/admission"
+	"github.com/ringd/ringd/ring"
+)
+
+// Name returns the name of the member. It is empty until the member serves.
+func (r *Reading) Name() string {
+	if r.State == nil {
+		return ""
+	}
+	return r.State.Members[r.Self].Name
+}
+
+// Refused returns how many requests the member has refused before it began them.
+func (r *Reading) Refused() uint64 {
+	n := r.Limits.RefusedWriteBytes + r.Limits.RefusedStreamFull + r.Limits.RefusedSlowReader
+	for _, verdicts := range r.Admission.Verdicts {
+		n += verdicts[admission.RefusedFull] + verdicts[admission.RefusedWait] + verdicts[admission.RefusedRate]
+	}
+	return n
+}
+
+// Reaches reports whether the member can reach another. It reaches itself.
+func (r *Reading) Reaches(id ring.MemberID) bool {
+	return id == r.Self || slices.ContainsFunc(r.Peers, func(p Peer) bool { return p.ID == id && p.Reachable() })
+}
+
+// Unreachable returns the names of the members that the member can't reach.
+func (r *Reading) Unreachable() []string {
+	var names []string
+	for _, p := range r.Peers {
+		if !p.Reachable() {
+			names = append(names, p.Name)
+		}
+	}
+	return names
+}
+
+// Copies counts partitions by how many of their owners can be reached.
+type Copies struct {
+	// All, Majority and Minority count the partitions with all owners, with a majority but not all, and with fewer.
+	All, Majority, Minority int
+}
+
+// Copies counts the partitions as the member sees them. An owner whose slot is still being rebuilt does not count. The
+// result is zero if the partitions have no owners.
+func (r *Reading) Copies() Copies {
+	var c Copies
+	if r.State == nil || !r.State.Ring.HasOwners() {
+		return c
+	}
+	if len(r.State.Moves) == 0 && len(r.Unreachable()) == 0 { // as usual: no need to look at each slot
+		return Copies{All: r.State.Ring.Partitions()}
+	}
+	up := map[ring.MemberID]bool{r.Self: true}
+	for _, p := range r.Peers {
+		up[p.ID] = p.Reachable()
+	}
+	rebuilt := make(map[ring.Slot]bool)
+	for _, m := range r.State.Moves {
+		if m.Rebuild {
+			rebuilt[ring.Slot{Partition: m.Partition, Index: m.Slot}] = true
+		}
+	}
+	for p := range ring.PartitionID(r.State.Ring.Partitions()) {
+		owners, n := r.State.Ring.Owners(p), 0
+		for slot, id := range owners {
+			if up[id] && !rebuilt[ring.Slot{Partition: p, Index: slot}] {
+				n++
+			}
+		}
+		switch {
+		case n == len(owners):
+			c.All++
+		case 2*n > len(owners):
+			c.Majority++
+		default:
+			c.Minority++
+		}
+	}
+	return c
+}
+
+// Releases returns the versions of the members that gossip sees, each with the sorted names of the members that run it.
+func (r *Reading) Releases() map[string][]string {
+	out := make(map[string][]string)
+	for id, release := range r.Cluster.Releases {
+		if m, ok := r.State.Members[id]; ok && !m.Gone {
+			out[release] = append(out[release], m.Name)
+			slices.Sort(out[release])
+		}
+	}
+	return out
+}

@@ -1,0 +1,147 @@
+// Package reading describes the state of one member at one moment. Metrics, alarms and the history are all computed
+// from such readings, so they never disagree about what was measured.
+package reading
+
+import (
+	"cmp"
+	"strings"
+	"time"
+
+	"github.com/ringd/ringd/api"
+	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/handoff"
+	"github.com/ringd/ringd/handoff/upkeep"
+	"github.com/ringd/ringd/internal/admission"
+	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/monitor/hot"
+	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/storage/pebblestore"
+	"github.com/ringd/ringd/vnode/executor"
+)
+
+// Reading is the state of a member at the moment Time. Counts begin at the member's start. A Reading never changes
+// once it is complete.
+type Reading struct {
+	Time   time.Time
+	Uptime time.Duration
+	Self   ring.MemberID
+	// State is the agreed state. It is nil until the member serves, and so is all that is marked "while serving".
+	State *state.State
+
+	Requests    Requests
+	Admission   Admission
+	Limits      api.Load
+	Connections []Connections
+	Hot         hot.Spot
+	Access      Access
+	Process     Process
+	// Events has the kinds that have happened. EventsDropped counts the events that are missing in the log.
+	Events        map[*event.Kind]event.Tally
+	EventsDropped uint64
+
+	// While serving:
+
+	Cluster cluster.Status
+	// Behind has the members whose raft logs are stuck, and for how long they have been.
+	Behind map[ring.MemberID]time.Duration
+	// Peers has the other members in the order of their names, except those that are gone for good.
+	Peers []Peer
+	// Links has the traffic with all members that this one has ever talked to.
+	Links     []peer.Stats
+	Clocks    clock.Verdict
+	Upkeep    upkeep.Status
+	Transfers Transfers
+	// Storage is nil at a gateway, too.
+	Storage *Storage
+}
+
+// Requests counts the requests of clients that the member has coordinated.
+type Requests struct {
+	Reads, Writes Histogram
+	// Failed counts the requests that ended with a failure of the cluster. Overloaded counts those that the owners refused.
+	// Both are in Reads or Writes, too.
+	Failed, Overloaded uint64
+}
+
+// Admission describes the member's admission control.
+type Admission struct {
+	admission.Load
+	// Lag is how long work has lately waited for its turn.
+	Lag      time.Duration
+	Verdicts [admission.Classes][admission.Verdicts]uint64
+}
+
+// Connections describes the connections of one kind at one listener.
+type Connections struct {
+	Listener, Kind string
+	Open, Limit    int
+	Refused        uint64
+}
+
+// Access describes logins and certificates.
+type Access struct {
+	Refused, AuditUnwritten uint64
+	// CertificateEnd is when the member's certificate or its CA expires. It is zero without TLS.
+	CertificateEnd time.Time
+	// RenewBy is when the certificate should have been renewed.
+	RenewBy time.Time
+}
+
+// Process describes the processor time and the memory of the member's process.
+type Process struct {
+	Cores int
+	CPU   time.Duration
+	// ResidentBytes is 0 if it is unknown. LimitBytes is the setting --memory.
+	ResidentBytes, LimitBytes int64
+	// LiveHeapBytes is what the last garbage collection has left. HeapLimitBytes is the limit of the collector.
+	LiveHeapBytes, HeapLimitBytes int64
+}
+
+// Peer is what a member knows about another.
+type Peer struct {
+	ID   ring.MemberID
+	Name string
+	Link peer.Stats
+	// Alive says that gossip sees the peer.
+	Alive bool
+	// Silent says that the peer did not answer when it was last asked. It is asked only while it is connected, but not Alive.
+	Silent bool
+}
+
+// Reachable reports whether requests can reach the peer. A connection alone does not prove that: a process that hangs
+// keeps its connections open.
+func (p Peer) Reachable() bool { return p.Link.Connected > 0 && (p.Alive || !p.Silent) }
+
+// Problem says why a peer is not reachable.
+func (p Peer) Problem() string {
+	if p.Link.Connected > 0 {
+		return "it is connected, but does not answer"
+	}
+	return strings.ToValidUTF8("there is no connection: "+cmp.Or(p.Link.Problem, "none was made yet"), "\uFFFD")
+}
+
+// Transfers describes the member's background work with other members.
+type Transfers struct {
+	Running []handoff.Progress
+	// MovedBytes counts what the member has brought to new owners, including the moves under way.
+	MovedBytes int64
+	// HintsRefused counts the hints that were not taken because of hint_bytes_max.
+	HintsRefused int64
+	// LastFailure says, for each kind, why the last transfer failed. A kind whose last transfer succeeded is missing.
+	LastFailure map[handoff.Kind]string
+}
+
+// Storage describes the disk, the store and the vnodes.
+type Storage struct {
+	Disk      api.Disk
+	Store     pebblestore.Metrics
+	Executors executor.Usage
+	// Commits has the times that batches have waited for the disk.
+	Commits Histogram
+	// MailboxRefusals counts the messages that found a mailbox full.
+	MailboxRefusals int64
+	CacheLimitBytes int64
+}

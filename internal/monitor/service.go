@@ -1,0 +1,142 @@
+package monitor
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/api"
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/monitor/alarm"
+	"github.com/ringd/ringd/internal/monitor/hot"
+	"github.com/ringd/ringd/replica"
+)
+
+// Service serves ringd.v1.Monitor.
+type Service struct {
+	ringdv1.UnimplementedMonitorServer
+	m *Monitor
+}
+
+// NewService returns the service of a monitor.
+func NewService(m *Monitor) *Service { return &Service{m: m} }
+
+// Health implements ringdv1.MonitorServer.
+func (s *Service) Health(ctx context.Context, _ *ringdv1.HealthRequest) (*ringdv1.HealthResponse, error) {
+	out, err := s.Overview(ctx, new(ringdv1.OverviewRequest))
+	return out.GetHealth(), err
+}
+
+// Overview implements ringdv1.MonitorServer.
+func (s *Service) Overview(ctx context.Context, r *ringdv1.OverviewRequest) (*ringdv1.OverviewResponse, error) {
+	answers, unanswered, err := gather[ringdv1.OverviewResponse](ctx, s.m, queryOverview, &ringdv1.OverviewRequest{HistorySeconds: r.HistorySeconds})
+	if err != nil {
+		return nil, api.StatusOf(err)
+	}
+	out := &ringdv1.OverviewResponse{Health: healthOf(answers, unanswered)}
+	for _, a := range answers {
+		out.Members = append(out.Members, a.Members...)
+	}
+	return out, nil
+}
+
+// Runbook implements ringdv1.MonitorServer.
+func (s *Service) Runbook(context.Context, *ringdv1.RunbookRequest) (*ringdv1.RunbookResponse, error) {
+	out := new(ringdv1.RunbookResponse)
+	for _, rule := range alarm.Rules() {
+		e := &ringdv1.RunbookResponse_Entry{
+			Name: rule.Name, Severity: severityTo(rule.Severity), Meaning: rule.Meaning, Action: rule.Action,
+			Raised: rule.Raised(s.m.config.Patience), Cleared: rule.Cleared(s.m.config.Patience),
+		}
+		for _, step := range rule.Steps {
+			e.Steps = append(e.Steps, &ringdv1.RunbookResponse_Step{Text: step.Text, Metric: step.Metric})
+		}
+		out.Entries = append(out.Entries, e)
+	}
+	return out, nil
+}
+
+// Events implements ringdv1.MonitorServer.
+func (s *Service) Events(ctx context.Context, r *ringdv1.EventsRequest) (*ringdv1.EventsResponse, error) {
+	if r.Level < 0 || r.Level > ringdv1.Level_LEVEL_ERROR {
+		return nil, api.StatusOf(replica.Invalid("level", "is %d: use LEVEL_INFO, LEVEL_WARNING or LEVEL_ERROR", r.Level))
+	}
+	answers, unanswered, err := gather[ringdv1.EventsResponse](ctx, s.m, queryEvents, r)
+	if err != nil {
+		return nil, api.StatusOf(err)
+	}
+	out := &ringdv1.EventsResponse{Unanswered: unanswered, Cursors: make(map[string]uint64)}
+	for _, u := range unanswered {
+		if cursor, ok := r.Cursors[u.Member]; ok {
+			out.Cursors[u.Member] = cursor
+		}
+	}
+	for _, a := range answers {
+		out.Events, out.Missed = append(out.Events, a.Events...), append(out.Missed, a.Missed...)
+		maps.Copy(out.Cursors, a.Cursors)
+	}
+	slices.SortStableFunc(out.Events, func(a, b *ringdv1.Event) int { return cmp.Compare(a.UnixMs, b.UnixMs) })
+	if len(r.Cursors) == 0 {
+		out.Events = newest(out.Events, r.Limit)
+	}
+	return out, nil
+}
+
+// followEvery is how often FollowEvents asks the members.
+const followEvery = time.Second
+
+// FollowEvents implements ringdv1.MonitorServer. After the first message, it sends one only if there is something new.
+func (s *Service) FollowEvents(r *ringdv1.EventsRequest, stream ringdv1.Monitor_FollowEventsServer) error {
+	ctx := stream.Context()
+	ticker := time.NewTicker(followEvery)
+	defer ticker.Stop()
+	var sent *ringdv1.EventsResponse
+	for {
+		next, err := s.Events(ctx, r)
+		if err != nil {
+			return err
+		}
+		sameMember := func(a, b *ringdv1.Unanswered) bool { return a.Member == b.Member }
+		if sent == nil || len(next.Events)+len(next.Missed) > 0 || !slices.EqualFunc(sent.Unanswered, next.Unanswered, sameMember) {
+			if err := stream.Send(next); err != nil {
+				return err
+			}
+			sent = next
+		}
+		r = &ringdv1.EventsRequest{Level: r.Level, Limit: r.Limit, Cursors: next.Cursors}
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			return api.StatusOf(ctx.Err())
+		}
+	}
+}
+
+const (
+	// topDefault and topMax bound the lists of Top.
+	topDefault = 10
+	topMax     = 100
+	// topSurplus is how many times as many rows each member sends. A bucket or a client may lead in the sum without
+	// leading at any member.
+	topSurplus = 5
+)
+
+// Top implements ringdv1.MonitorServer.
+func (s *Service) Top(ctx context.Context, r *ringdv1.TopRequest) (*ringdv1.TopResponse, error) {
+	switch {
+	case r.Limit > topMax:
+		return nil, api.StatusOf(replica.Invalid("limit", "is %d: use 1 to %d", r.Limit, topMax))
+	case r.By < 0 || r.By > ringdv1.TopRequest_SIBLINGS:
+		return nil, api.StatusOf(replica.Invalid("by", "is %d: use REQUESTS, BYTES or SIBLINGS", r.By))
+	}
+	limit := cmp.Or(r.Limit, topDefault)
+	answers, unanswered, err := gather[ringdv1.TopResponse](ctx, s.m, queryTop, &ringdv1.TopRequest{By: r.By, Limit: topSurplus * limit})
+	if err != nil {
+		return nil, api.StatusOf(err)
+	}
+	out := hot.Merge(answers, r.By, int(limit))
+	out.Unanswered = unanswered
+	return out, nil
+}

@@ -1,0 +1,89 @@
+package tracing
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/codes"
+	"go.opentelemetry.io/otel/propagation"
+	"go.opentelemetry.io/otel/trace"
+)
+
+// text returns s as OTLP can carry it. One string that is not UTF-8 would lose a whole batch of spans.
+func text(s string) string { return strings.ToValidUTF8(s, "\uFFFD") }
+
+// startSpan starts the span of the request. The span names the bucket, but not the key: keys often identify persons, and
+// more people can read traces than data.
+func (l *Timeline) startSpan(parent context.Context) {
+	r := l.request
+	_, l.span = l.tracer.spans.Start(parent, r.Op, trace.WithSpanKind(trace.SpanKindServer), trace.WithTimestamp(l.began.Add(-l.waited())),
+		trace.WithAttributes(
+			attribute.String("db.system.name", "ringd"), attribute.String("db.operation.name", r.Op),
+			attribute.String("db.namespace", text(r.Key.Type)), attribute.String("db.collection.name", text(r.Key.Bucket)),
+			attribute.Int("ringd.partition", int(r.Partition)),
+		))
+}
+
+// Traceparent returns the trace context for a member to which the request is forwarded. It is empty unless the request
+// is traced. Unlike the other methods, it may be called at any time after Begin.
+func (l *Timeline) Traceparent() string {
+	if l.span == nil {
+		return ""
+	}
+	carrier := make(propagation.MapCarrier)
+	propagation.TraceContext{}.Inject(trace.ContextWithSpan(context.Background(), l.span), carrier)
+	return carrier["traceparent"]
+}
+
+// endSpan makes the spans of the legs, and ends the span of the request. Legs without an answer last until now.
+func (l *Timeline) endSpan(now time.Duration) {
+	if waited := l.waited(); waited > 0 {
+		l.child(l.span, "wait", -waited).End(l.at(0))
+	}
+	for i := range l.legs {
+		l.legSpan(&l.legs[i], now)
+	}
+	if l.err != nil {
+		// The message may quote a key or a value, so the span has only the kind.
+		l.span.SetStatus(codes.Error, l.err.Kind.String())
+	}
+	l.span.End(l.at(l.took))
+}
+
+func (l *Timeline) legSpan(g *leg, now time.Duration) {
+	member := attribute.String("ringd.member", text(l.tracer.nameOf(g.to)))
+	span := l.child(l.span, g.verb, g.sent, member, attribute.Bool("ringd.fallback", g.fallback))
+	end := g.answered
+	switch g.outcome {
+	case unanswered:
+		end = now
+		span.SetAttributes(attribute.Bool("ringd.unanswered", true))
+	case lost:
+		span.SetStatus(codes.Error, "no connection, or no answer in time")
+	case refused:
+		span.SetStatus(codes.Error, g.failure.String())
+	}
+	// The receiver's clock is not known. So its times are laid out as if the network took as long in each direction.
+	at := g.sent + g.network()/2
+	for _, part := range []struct {
+		name string
+		took time.Duration
+	}{{"queue", g.spent.Queue}, {"vnode", g.spent.Work}, {"disk", g.spent.Disk}} {
+		if part.took > 0 {
+			l.child(span, part.name, at, member).End(l.at(at + part.took))
+			at += part.took
+		}
+	}
+	span.End(l.at(end))
+}
+
+func (l *Timeline) child(of trace.Span, name string, start time.Duration, attrs ...attribute.KeyValue) trace.Span {
+	_, span := l.tracer.spans.Start(trace.ContextWithSpan(context.Background(), of), name, l.at(start), trace.WithAttributes(attrs...))
+	return span
+}
+
+func (l *Timeline) at(d time.Duration) trace.SpanEventOption {
+	return trace.WithTimestamp(l.began.Add(d))
+}

@@ -1,0 +1,149 @@
+package tracing
+
+import (
+	"time"
+
+	"go.opentelemetry.io/otel/trace"
+
+	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// Request describes a request that a member coordinates.
+type Request struct {
+	// Op is the kind of request, such as "get" or "put".
+	Op        string
+	Key       replica.Key
+	Partition ring.PartitionID
+	// Arrived is when the request reached the member. It may be zero.
+	Arrived time.Time
+	// Traceparent is the W3C trace context that came with the request. It may be empty.
+	Traceparent string
+}
+
+// legsMax bounds the legs of a timeline. Further messages are not recorded.
+const legsMax = 32
+
+// Timeline records the messages of one request. Its methods must not be called concurrently, and it must not be copied
+// after Begin. The zero value records nothing.
+type Timeline struct {
+	tracer  *Tracer // nil if nobody will look at the timeline
+	request Request
+	began   time.Time
+	// took is the time until the client's result was known, and err the failure in it.
+	took time.Duration
+	err  *replica.Error
+	span trace.Span // nil unless the request is traced
+	legs []leg
+	// first has room for the legs of most requests, so that they need no allocation.
+	first [3]leg
+}
+
+// leg is a message to a vnode, with its answer. Times count from Timeline.began.
+type leg struct {
+	seq      uint32
+	to       ring.MemberID
+	fallback bool
+	outcome  outcome
+	failure  replica.Kind // if the outcome is refused
+	verb     string
+	// A message may have two answers. Answered and spent are those of the last.
+	sent, answered time.Duration
+	spent          replica.Spent
+}
+
+type outcome uint8
+
+const (
+	unanswered outcome = iota
+	answered
+	refused
+	lost
+)
+
+// Begin begins the timeline l of a request.
+func (t *Tracer) Begin(l *Timeline, now time.Time, r Request) {
+	parent, traced := t.parentOf(r.Traceparent)
+	if !traced && t.config.SlowAfter == 0 {
+		return
+	}
+	l.tracer, l.request, l.began, l.legs = t, r, now, l.first[:0]
+	if traced {
+		l.startSpan(parent)
+	}
+}
+
+// Sent records a message.
+func (l *Timeline) Sent(now time.Time, s replica.Send) {
+	if l.tracer != nil && len(l.legs) < legsMax {
+		l.legs = append(l.legs, leg{seq: s.Seq, to: s.To, fallback: s.Fallback, verb: verbOf(s.Message), sent: now.Sub(l.began)})
+	}
+}
+
+// Heard records the outcome of a message. It ignores other events.
+func (l *Timeline) Heard(now time.Time, e replica.Event, spent replica.Spent) {
+	heard := leg{spent: spent}
+	switch e := e.(type) {
+	case replica.Answer:
+		heard.seq, heard.outcome = e.Seq, answered
+		if f, ok := e.Message.(replica.Failure); ok {
+			heard.outcome, heard.failure = refused, f.Err.Kind
+		}
+	case replica.Lost:
+		heard.seq, heard.outcome = e.Seq, lost
+	default:
+		return
+	}
+	for i := len(l.legs) - 1; i >= 0; i-- {
+		if g := &l.legs[i]; g.seq == heard.seq {
+			g.outcome, g.failure, g.spent, g.answered = heard.outcome, heard.failure, heard.spent, now.Sub(l.began)
+			return
+		}
+	}
+}
+
+// Decided records that the client's result is known. It reports the request if it was slow.
+func (l *Timeline) Decided(now time.Time, err *replica.Error) {
+	if l.tracer == nil {
+		return
+	}
+	l.took, l.err = now.Sub(l.began), err
+	if after := l.tracer.config.SlowAfter; after > 0 && l.took > after {
+		event.SlowRequest.Report(l.tracer.log, "", slowFields{l})
+	}
+}
+
+// End ends the timeline when the request expects no more answers. That may be well after Decided.
+func (l *Timeline) End(now time.Time) {
+	if l.span != nil {
+		l.endSpan(now.Sub(l.began))
+	}
+}
+
+// waited returns how long the request was in the member before the timeline began.
+func (l *Timeline) waited() time.Duration {
+	if l.request.Arrived.IsZero() {
+		return 0
+	}
+	return max(0, l.began.Sub(l.request.Arrived))
+}
+
+// verbOf names what a message asks for.
+func verbOf(m replica.Message) string {
+	switch m.(type) {
+	case replica.Read:
+		return "read"
+	case replica.Coordinate:
+		return "write"
+	case replica.Store:
+		return "store"
+	case replica.Forward:
+		return "forward"
+	case replica.List:
+		return "list"
+	case replica.Parts:
+		return "parts"
+	}
+	return "ask"
+}

@@ -1,0 +1,139 @@
+// Package tracing shows where the time of a request went: in the log if the request was slow, and as an OpenTelemetry
+// trace if it was sampled.
+//
+// Both come from a [Timeline], which the coordinator keeps for each request. Owners make no spans of their own. They
+// put three times into each answer (replica.Spent), and the coordinator turns these into spans. So the log of slow
+// requests knows as much as a trace, although nobody can know in advance which request will be slow.
+package tracing
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"net/url"
+	"time"
+
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracegrpc"
+	"go.opentelemetry.io/otel/propagation"
+	"go.opentelemetry.io/otel/sdk/resource"
+	sdktrace "go.opentelemetry.io/otel/sdk/trace"
+	"go.opentelemetry.io/otel/trace"
+
+	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/version"
+	"github.com/ringd/ringd/ring"
+)
+
+// Config says which requests are traced and logged.
+type Config struct {
+	// Endpoint is the URL of an OTLP collector's gRPC port, such as http://127.0.0.1:4317. If it is empty, nothing is
+	// traced.
+	Endpoint string
+	// Share is the share of the requests that are traced although they bring no trace context. A request that brings one
+	// is traced if its sender has sampled it.
+	Share float64
+	// SlowAfter is the time above which a request is reported as slow. With 0, none is.
+	SlowAfter time.Duration
+}
+
+// DefaultConfig returns the defaults.
+func DefaultConfig() Config {
+	// At 10,000 requests a second, that makes ten traces. A healthy cluster answers a hundred times faster than SlowAfter.
+	return Config{Share: 0.001, SlowAfter: 500 * time.Millisecond}
+}
+
+// Validate returns an error that names the wrong flag.
+func (c Config) Validate() error {
+	switch u, err := url.Parse(c.Endpoint); {
+	case c.Endpoint != "" && (err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Port() == "" || len(u.Path) > 1):
+		return fmt.Errorf("--trace-endpoint is %q: use the URL of a collector's OTLP/gRPC port, such as http://127.0.0.1:4317", c.Endpoint)
+	case !(c.Share >= 0 && c.Share <= 1):
+		return fmt.Errorf("--trace-share is %v: use 0 to 1, such as 0.01 for one request in a hundred", c.Share)
+	case c.SlowAfter < 0:
+		return fmt.Errorf("--slow-request is %v: use a time such as 100ms, or 0 for no log of slow requests", c.SlowAfter)
+	}
+	return nil
+}
+
+const (
+	// spansQueuedMax bounds the spans that wait for the collector. Further ones are dropped. A write has about ten.
+	spansQueuedMax = 8192
+	// sendEvery is the longest time that a span waits before it is sent.
+	sendEvery = time.Second
+	// closeWithin bounds sending the last spans when the member stops.
+	closeWithin = time.Second
+)
+
+// Tracer begins the timelines of one member. The zero value traces and logs nothing.
+type Tracer struct {
+	config   Config
+	log      *slog.Logger
+	nameOf   func(ring.MemberID) string
+	provider *sdktrace.TracerProvider // nil without an endpoint
+	spans    trace.Tracer
+}
+
+// New returns the tracer of the member with the given name. It does not wait for the collector. The caller has to call
+// Close.
+func New(ctx context.Context, c Config, member string, nameOf func(ring.MemberID) string, log *slog.Logger) (*Tracer, error) {
+	t := &Tracer{config: c, log: log, nameOf: nameOf}
+	if c.Endpoint == "" {
+		return t, nil
+	}
+	exporter, err := otlptracegrpc.New(ctx, otlptracegrpc.WithEndpointURL(c.Endpoint),
+		otlptracegrpc.WithRetry(otlptracegrpc.RetryConfig{Enabled: false})) // newer spans are worth more than old ones
+	if err != nil {
+		return nil, fmt.Errorf("--trace-endpoint %s: %w", c.Endpoint, err)
+	}
+	t.provider = sdktrace.NewTracerProvider(
+		sdktrace.WithSampler(sdktrace.AlwaysSample()), // parentOf has decided already, and more cheaply
+		sdktrace.WithBatcher(reporting{exporter, log}, sdktrace.WithMaxQueueSize(spansQueuedMax), sdktrace.WithBatchTimeout(sendEvery)),
+		sdktrace.WithResource(resource.NewSchemaless(
+			attribute.String("service.name", "ringd"), attribute.String("service.instance.id", text(member)),
+			attribute.String("service.version", version.String()),
+		)),
+	)
+	t.spans = t.provider.Tracer("github.com/ringd/ringd")
+	return t, nil
+}
+
+// Close sends the spans that are left, if the collector takes them soon.
+func (t *Tracer) Close() {
+	if t.provider != nil {
+		ctx, cancel := context.WithTimeout(context.Background(), closeWithin)
+		defer cancel()
+		_ = t.provider.Shutdown(ctx) // a member stops cleanly even if its last spans are lost
+	}
+}
+
+// parentOf decides whether a request is traced. If so, it returns the context for the request's span. A malformed
+// traceparent counts as none, as the W3C's recommendation says.
+func (t *Tracer) parentOf(traceparent string) (parent context.Context, traced bool) {
+	if t.provider == nil {
+		return nil, false
+	}
+	parent = context.Background()
+	if traceparent != "" {
+		parent = propagation.TraceContext{}.Extract(parent, propagation.MapCarrier{"traceparent": traceparent})
+		if sender := trace.SpanContextFromContext(parent); sender.IsValid() {
+			return parent, sender.IsSampled()
+		}
+	}
+	return parent, rand.Float64() < t.config.Share
+}
+
+// reporting is an exporter that reports its failures as events. The library would print each one.
+type reporting struct {
+	sdktrace.SpanExporter
+	log *slog.Logger
+}
+
+// ExportSpans implements sdktrace.SpanExporter.
+func (r reporting) ExportSpans(ctx context.Context, spans []sdktrace.ReadOnlySpan) error {
+	if err := r.SpanExporter.ExportSpans(ctx, spans); err != nil {
+		event.TracesUnsent.Report(r.log, "spans", len(spans), "error", err)
+	}
+	return nil
+}

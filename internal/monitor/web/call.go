@@ -1,0 +1,125 @@
+package web
+
+import (
+	"encoding/json"
+	"io"
+	"mime"
+	"net"
+	"net/http"
+	"net/netip"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+)
+
+// shows says what the answer of a method may contain.
+type shows bool
+
+const (
+	onlyFigures shows = false // no more than /metrics and the names and addresses of the members
+	storedData  shows = true  // names of keys, or values
+)
+
+// methods has the methods that the page may call.
+var methods = map[string]shows{
+	ringdv1.Admin_Status_FullMethodName:          onlyFigures,
+	ringdv1.Admin_Ring_FullMethodName:            onlyFigures,
+	ringdv1.Monitor_Overview_FullMethodName:      onlyFigures,
+	ringdv1.Monitor_Runbook_FullMethodName:       onlyFigures,
+	ringdv1.Accounts_WhoAmI_FullMethodName:       onlyFigures,
+	ringdv1.Admin_ListBucketTypes_FullMethodName: storedData,
+	ringdv1.Admin_Inspect_FullMethodName:         storedData,
+	ringdv1.Monitor_Events_FullMethodName:        storedData,
+	ringdv1.Monitor_Top_FullMethodName:           storedData,
+	ringdv1.KV_Get_FullMethodName:                storedData,
+	ringdv1.DataTypes_Fetch_FullMethodName:       storedData,
+}
+
+// requestBytesMax bounds a request. The largest has a key, or a cursor for each member.
+const requestBytesMax = 64 << 10
+
+var errNotLocal = status.Error(codes.PermissionDenied,
+	"while accounts are off, stored data is shown only at 127.0.0.1 or localhost, on the member's own host: use an SSH tunnel, or switch accounts on")
+
+func (p *Page) call(w http.ResponseWriter, r *http.Request, method string) {
+	h, ok := p.handlers[method]
+	// A browser sends JSON to another site only after that site has agreed, which this one never does.
+	mediaType, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
+	switch {
+	case !ok:
+		fail(w, status.Error(codes.Unimplemented, "the page has no such call"))
+		return
+	case mediaType != "application/json":
+		fail(w, status.Error(codes.InvalidArgument, "send the request as application/json"))
+		return
+	case methods[method] == storedData && !p.config.AccountsOn() && !isLocal(r):
+		fail(w, errNotLocal)
+		return
+	}
+	decode := func(request any) error {
+		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, requestBytesMax))
+		if err == nil {
+			err = protojson.Unmarshal(body, request.(proto.Message))
+		}
+		if err != nil {
+			return status.Errorf(codes.InvalidArgument, "the request can't be read: %v", err)
+		}
+		return nil
+	}
+	response, err := h.handle(h.service, p.config.Context(r), decode, p.config.Intercept)
+	var body []byte
+	if err == nil {
+		body, err = protojson.Marshal(response.(proto.Message))
+	}
+	if err != nil {
+		fail(w, err)
+		return
+	}
+	w.Header().Set("Content-Type", "application/json")
+	_, _ = w.Write(body) // the caller may be gone
+}
+
+// isLocal reports whether a request comes from this host, and was meant for it.
+//
+// Without accounts, an operator may have opened the HTTP port to a monitoring system, and only that port. That must not open
+// the data. The second condition stops a foreign site whose name resolves to 127.0.0.1 (DNS rebinding).
+func isLocal(r *http.Request) bool {
+	from, err := netip.ParseAddrPort(r.RemoteAddr)
+	host, _, splitErr := net.SplitHostPort(r.Host)
+	if splitErr != nil {
+		host = r.Host
+	}
+	to, _ := netip.ParseAddr(host)
+	return err == nil && from.Addr().IsLoopback() && (host == "localhost" || to.IsLoopback())
+}
+
+// fail answers with a gRPC status as {"code": "PermissionDenied", "message": "..."}. It does not ask the browser for a
+// login with WWW-Authenticate, because the page has a form for that.
+func fail(w http.ResponseWriter, err error) {
+	s := status.Convert(err)
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(httpStatusOf(s.Code()))
+	_ = json.NewEncoder(w).Encode(map[string]string{"code": s.Code().String(), "message": s.Message()})
+}
+
+func httpStatusOf(c codes.Code) int {
+	switch c {
+	case codes.InvalidArgument, codes.FailedPrecondition:
+		return http.StatusBadRequest
+	case codes.Unauthenticated:
+		return http.StatusUnauthorized
+	case codes.PermissionDenied:
+		return http.StatusForbidden
+	case codes.NotFound, codes.Unimplemented:
+		return http.StatusNotFound
+	case codes.ResourceExhausted:
+		return http.StatusTooManyRequests
+	case codes.Internal, codes.Unknown:
+		return http.StatusInternalServerError
+	}
+	return http.StatusServiceUnavailable
+}

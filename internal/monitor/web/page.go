@@ -1,0 +1,81 @@
+// Package web serves a member's web page: the files in static/, and the calls that their scripts make.
+//
+// The page has no API of its own. A call is POST rpc/SERVICE/METHOD with the request of that RPC in JSON. It runs the
+// very handler and the very check of rights that gRPC runs. Only the methods in the table methods can be called, and none
+// of them changes anything.
+package web
+
+import (
+	"context"
+	"embed"
+	"io/fs"
+	"net/http"
+	"strings"
+
+	"google.golang.org/grpc"
+)
+
+//go:embed static
+var static embed.FS
+
+// Config connects a Page to its member.
+type Config struct {
+	// Context returns the context for the call that r makes. It tells the interceptor who the caller is.
+	Context func(r *http.Request) context.Context
+	// Intercept checks the caller's rights.
+	Intercept grpc.UnaryServerInterceptor
+	// AccountsOn reports whether callers have to log in.
+	AccountsOn func() bool
+}
+
+// Page is the handler of the page, with paths relative to its root. Register the services before it serves.
+type Page struct {
+	config Config
+	files  http.Handler
+	// handlers has the methods that may be called, by their full names.
+	handlers map[string]handler
+}
+
+type handler struct {
+	service any
+	handle  grpc.MethodHandler
+}
+
+// New returns a page without services.
+func New(c Config) *Page {
+	files, _ := fs.Sub(static, "static") // fails only for a malformed name
+	return &Page{config: c, files: http.FileServerFS(files), handlers: make(map[string]handler)}
+}
+
+// RegisterService implements grpc.ServiceRegistrar. It takes only the methods that the page may call.
+func (p *Page) RegisterService(desc *grpc.ServiceDesc, service any) {
+	for _, m := range desc.Methods {
+		name := "/" + desc.ServiceName + "/" + m.MethodName
+		if _, ok := methods[name]; ok {
+			p.handlers[name] = handler{service, m.Handler}
+		}
+	}
+}
+
+// policy lets the page load only its own files, and run no script that is written into it. So a name or a value can't
+// run as a script, even if it should end up in the page as markup.
+const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
+	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'"
+
+// ServeHTTP implements http.Handler.
+func (p *Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	h := w.Header()
+	h.Set("Content-Security-Policy", policy)
+	h.Set("X-Content-Type-Options", "nosniff")
+	h.Set("Referrer-Policy", "no-referrer")
+	h.Set("Cache-Control", "no-store") // the files change with each release, and the answers have stored data
+	method, isCall := strings.CutPrefix(r.URL.Path, "/rpc/")
+	switch {
+	case isCall && r.Method == http.MethodPost:
+		p.call(w, r, "/"+method)
+	case !isCall && (r.Method == http.MethodGet || r.Method == http.MethodHead):
+		p.files.ServeHTTP(w, r)
+	default:
+		http.Error(w, "use GET for the page, and POST for its calls", http.StatusMethodNotAllowed)
+	}
+}

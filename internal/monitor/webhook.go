@@ -1,0 +1,184 @@
+package monitor
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/monitor/alarm"
+)
+
+const (
+	// postWithin bounds one post, and postAgainAfter is the pause after one has failed.
+	postWithin     = 5 * time.Second
+	postAgainAfter = 5 * time.Second
+	// Several members raise an alarm about the same member, or about the cluster. Each waits for one turn for every reachable
+	// member whose name comes before its own, up to turnsMax, and then posts the alarm unless another member has.
+	turn     = 3 * time.Second
+	turnsMax = 10
+	// askAgainAfter is how often a member checks that another still has an alarm as posted. If that member is lost, it can't
+	// post the end of the alarm, so this one takes over.
+	askAgainAfter = 30 * time.Second
+)
+
+// webhook keeps the receiver at Config.Webhook informed of a member's alarms. It has no queue. It compares the alarms that
+// are raised with those that it has posted, and posts the difference. Only one goroutine uses it.
+type webhook struct {
+	m      *Monitor
+	client http.Client
+	// failed is when the last post failed.
+	failed time.Time
+	// elsewhere says, for alarms that another member has posted, when this one last checked.
+	elsewhere map[alarm.ID]time.Time
+}
+
+// notification is the body of a post.
+type notification struct {
+	// Text says everything in one line. Chat programs such as Slack and Mattermost show it.
+	Text     string    `json:"text"`
+	Status   string    `json:"status"` // "raised" or "cleared"
+	Alarm    string    `json:"alarm"`
+	Member   string    `json:"member"`
+	Severity string    `json:"severity"`
+	Detail   string    `json:"detail"`
+	Action   string    `json:"action"`
+	Since    time.Time `json:"since"`
+	Cluster  string    `json:"cluster"`
+	Sender   string    `json:"sender"`
+}
+
+func newWebhook(m *Monitor) *webhook {
+	w := &webhook{m: m, elsewhere: make(map[alarm.ID]time.Time)}
+	// Most redirects would turn the post into a GET without the alarm, and that would look like success.
+	w.client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	w.client.Timeout = postWithin
+	return w
+}
+
+// update posts what has changed. It stops at the first failure.
+func (w *webhook) update(ctx context.Context) {
+	if !w.failed.IsZero() && time.Since(w.failed) < postAgainAfter {
+		return
+	}
+	w.m.mu.Lock()
+	raised, posted := w.m.mu.alarms, maps.Clone(w.m.mu.posted)
+	w.m.mu.Unlock()
+	isOver := func(id alarm.ID) bool {
+		return !slices.ContainsFunc(raised, func(a alarm.Alarm) bool { return a.ID() == id })
+	}
+	maps.DeleteFunc(w.elsewhere, func(id alarm.ID, _ time.Time) bool { return isOver(id) })
+	for _, a := range raised {
+		if _, ok := posted[a.ID()]; ok || !w.isDue(a) || w.isPostedElsewhere(ctx, a.ID()) {
+			continue
+		}
+		w.setPosted(a, true) // already now, so that no other member posts it while the receiver takes its time
+		if !w.post(ctx, a, "raised") {
+			w.setPosted(a, false)
+			return
+		}
+	}
+	for id, a := range posted {
+		if isOver(id) {
+			if !w.post(ctx, a, "cleared") {
+				return
+			}
+			w.setPosted(a, false)
+		}
+	}
+}
+
+// isDue reports whether it is this member's turn to post an alarm.
+func (w *webhook) isDue(a alarm.Alarm) bool {
+	if checked, ok := w.elsewhere[a.ID()]; ok {
+		// If the alarm is clearing, the other member may have cleared it a moment earlier.
+		return !a.Clearing && time.Since(checked) >= askAgainAfter
+	}
+	now, turns := w.m.latest(), 0
+	for _, p := range now.Peers {
+		if a.Member != now.Name() && p.Reachable() && p.Name < now.Name() {
+			turns++
+		}
+	}
+	return time.Since(a.Since) >= turn*time.Duration(min(turns, turnsMax))
+}
+
+func (w *webhook) isPostedElsewhere(ctx context.Context, id alarm.ID) bool {
+	health, _ := NewService(w.m).Health(ctx, new(ringdv1.HealthRequest)) // without an answer, posting twice is the lesser evil
+	for _, a := range health.GetAlarms() {
+		if a.Posted && a.Name == id.Name && a.Member == id.Member {
+			w.elsewhere[id] = clock.Now()
+			return true
+		}
+	}
+	delete(w.elsewhere, id)
+	return false
+}
+
+func (w *webhook) setPosted(a alarm.Alarm, is bool) {
+	w.m.mu.Lock()
+	defer w.m.mu.Unlock()
+	if is {
+		w.m.mu.posted[a.ID()] = a
+	} else {
+		delete(w.m.mu.posted, a.ID())
+	}
+}
+
+// post reports whether the receiver has accepted a notification.
+func (w *webhook) post(ctx context.Context, a alarm.Alarm, status string) bool {
+	now := w.m.latest()
+	n := notification{
+		Text: "ringd: cleared: " + titleOf(a.Rule.Name, a.Member), Status: status, Alarm: a.Rule.Name, Member: a.Member,
+		Severity: string(a.Rule.Severity), Detail: a.Detail, Action: a.Rule.Action, Since: a.Since.UTC().Truncate(time.Second),
+		Cluster: now.State.ClusterID, Sender: now.Name(),
+	}
+	if status == "raised" {
+		n.Text = fmt.Sprintf("ringd: %s: %s: %s. %s", n.Severity, titleOf(n.Alarm, n.Member), n.Detail, n.Action)
+	}
+	err := w.send(ctx, n)
+	if err != nil && ctx.Err() == nil {
+		w.failed = clock.Now()
+		event.WebhookFailed.Report(w.m.log, "alarm", a.Rule.Name, "error", err)
+	}
+	return err == nil
+}
+
+func (w *webhook) send(ctx context.Context, n notification) error {
+	body, err := json.Marshal(n)
+	if err != nil {
+		return err
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, w.m.config.Webhook, bytes.NewReader(body))
+	if err != nil {
+		return withoutURL(err)
+	}
+	request.Header.Set("Content-Type", "application/json")
+	request.Close = true // posts are rare
+	response, err := w.client.Do(request)
+	if err != nil {
+		return withoutURL(err)
+	}
+	defer response.Body.Close()
+	if response.StatusCode/100 != 2 {
+		return fmt.Errorf("the answer has status %d", response.StatusCode)
+	}
+	return nil
+}
+
+// withoutURL returns the cause of an error of package http. The error itself quotes the URL, which may have a secret.
+func withoutURL(err error) error {
+	if e, ok := errors.AsType[*url.Error](err); ok {
+		return e.Err
+	}
+	return err
+}

@@ -1,0 +1,55 @@
+package pebblestore
+
+import (
+	"time"
+
+	"github.com/ringd/ringd/storage"
+)
+
+// Levels is the number of levels of Pebble's tree. New tables enter at level 0.
+const Levels = 7
+
+// Metrics is what Pebble tells about a store. Counts and times begin when the store is opened.
+type Metrics struct {
+	storage.Usage
+	// DataBytes is the size of the live tables, and of the writes that are not in a table yet. Unlike DiskBytes, it leaves
+	// out the files that wait to be reused or deleted.
+	DataBytes uint64
+	// LevelBytes and LevelTables describe the tables of each level.
+	LevelBytes, LevelTables [Levels]int64
+	// ReadAmplification is how many sorted runs a read may have to search.
+	ReadAmplification int
+	// MemtableBytes and CacheBytes are the memory of the memtables and of the block cache.
+	MemtableBytes, CacheBytes int64
+	// Flushes, Compactions and Ingests count those that have ended.
+	Flushes, Compactions, Ingests int64
+	CompactionTime                time.Duration
+	// FlushedBytes, CompactedBytes and IngestedBytes count the bytes of the tables that were made in each way.
+	FlushedBytes, CompactedBytes, IngestedBytes uint64
+}
+
+// Metrics returns the present metrics. After Close, it returns only those of the syncs.
+func (s *Store) Metrics() Metrics {
+	out := Metrics{Usage: s.wal.usage()}
+	if !s.gate.Enter() {
+		return out
+	}
+	defer s.gate.Leave()
+	m := s.db.Metrics()
+	out.DiskBytes, out.WALBytes, out.DataBytes = m.DiskSpaceUsage(), m.WAL.BytesWritten, m.Table.Local.LiveSize+m.WAL.Size
+	out.CacheHits, out.CacheMisses, out.CacheBytes = m.BlockCache.Hits, m.BlockCache.Misses, m.BlockCache.Size
+	out.CompactionDebtBytes, out.CompactionTime = m.Compact.EstimatedDebt, m.Compact.Duration
+	out.ReadAmplification, out.MemtableBytes = m.ReadAmp(), int64(m.MemTable.Size)
+	out.Flushes, out.Compactions, out.Ingests = m.Flush.Count, m.Compact.Count, int64(m.Ingest.Count)
+	for i := range out.LevelBytes {
+		level := &m.Levels[i]
+		out.LevelBytes[i], out.LevelTables[i] = level.TablesSize, level.TablesCount
+		out.FlushedBytes += level.TableBytesFlushed
+		out.CompactedBytes += level.TableBytesCompacted
+		out.IngestedBytes += level.TableBytesIngested
+	}
+	return out
+}
+
+// Usage implements storage.Engine.
+func (s *Store) Usage() storage.Usage { return s.Metrics().Usage }

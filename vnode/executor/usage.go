@@ -1,0 +1,95 @@
+package executor
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/vnode"
+	"github.com/ringd/ringd/vnode/cache"
+)
+
+// moment is a point in time, as the time since a runner began.
+type moment = time.Duration
+
+func (r *runner) now() moment { return time.Since(r.began) }
+
+// asker is the vnode.Request.Reply of each request. It follows where the request's time goes.
+type asker struct {
+	reply Reply
+	// The request entered the mailbox at arrived. The step that took it ran from begun to stepped.
+	arrived, begun, stepped moment
+}
+
+func (a *asker) answer(env replica.Envelope, now moment) {
+	env.Spent = replica.Spent{Queue: a.begun - a.arrived, Work: a.stepped - a.begun, Disk: now - a.stepped}
+	a.reply(env)
+}
+
+// Usage describes the load of all executors together. Counts and times begin when the pool is opened.
+type Usage struct {
+	Executors int
+	// Queued is how many requests wait in the fullest mailbox, and QueuedMax how many it can hold.
+	Queued, QueuedMax int
+	// Requests counts the requests that were taken from the mailboxes, and Steps the steps.
+	Requests, Steps uint64
+	// QueueTime is how long those requests have waited in the mailboxes, and BusyTime how long the steps took.
+	QueueTime, BusyTime time.Duration
+	// Unsynced is how long the oldest batch that is not durable yet has waited for the disk.
+	Unsynced time.Duration
+	Cache    cache.Usage
+}
+
+// meter holds the measurements of one runner.
+type meter struct {
+	unsyncedSince atomic.Int64 // a moment; 0 if sync waits for no batch
+
+	mu struct {
+		sync.Mutex
+		usage Usage
+	}
+}
+
+// measure notes a step that has taken events.
+func (r *runner) measure(events []vnode.Event, begun, ended moment) {
+	requests, waited := uint64(0), time.Duration(0)
+	for _, e := range events {
+		if request, ok := e.(vnode.Request); ok {
+			a := request.Reply.(*asker)
+			a.begun, a.stepped = begun, ended
+			requests++
+			waited += begun - a.arrived
+		}
+	}
+	r.meter.mu.Lock()
+	defer r.meter.mu.Unlock()
+	u := &r.meter.mu.usage
+	u.Steps++
+	u.Requests += requests
+	u.QueueTime += waited
+	u.BusyTime += ended - begun
+	u.Cache = r.machine.CacheUsage()
+}
+
+// Usage returns the present usage. It does not wait for an executor.
+func (p *Pool) Usage() Usage {
+	all := Usage{Executors: len(p.executors)}
+	for _, r := range p.executors {
+		all.Queued, all.QueuedMax = max(all.Queued, len(r.requests)), cap(r.requests)
+		if since := r.meter.unsyncedSince.Load(); since != 0 {
+			all.Unsynced = max(all.Unsynced, r.now()-moment(since))
+		}
+		r.meter.mu.Lock()
+		u := r.meter.mu.usage
+		r.meter.mu.Unlock()
+		all.Requests += u.Requests
+		all.Steps += u.Steps
+		all.QueueTime += u.QueueTime
+		all.BusyTime += u.BusyTime
+		all.Cache.Hits += u.Cache.Hits
+		all.Cache.Misses += u.Cache.Misses
+		all.Cache.Bytes += u.Cache.Bytes
+	}
+	return all
+}
