@@ -102,11 +102,12 @@ lint: ## gofumpt, go vet, staticcheck, go.mod tidy and unchanged modules
 	$(GO) mod tidy -diff
 	$(GO) mod verify
 
-generate: ## regenerate code from the .proto files (the first time takes minutes)
+generate: ## regenerate code from the .proto files, and the reference pages from the code (the first time takes minutes)
 	@for root in $(PROTO_ROOTS); do \
 		echo "buf generate $$root"; \
 		$(BUF) generate $$root -o $$root || exit 1; \
 	done
+	$(GO) test ./internal/monitor -run '^TestReferencePages$$' -update
 
 bench: ## benchmarks (BENCH=regexp, PKG=packages, BENCHTIME)
 	$(GO) test -run '^$$' -bench '$(BENCH)' -benchtime $(BENCHTIME) -benchmem $(PKG)

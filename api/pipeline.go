@@ -144,8 +144,8 @@ func (p *pipeline) take(r *ringdv1.PipelineRequest) error {
 		p.running.Add(1)
 		return nil
 	default:
-		p.kv.writing.release(writeBytes(r))
 		p.kv.streamsFull.Add(1)
+		p.kv.writing.release(writeBytes(r))
 		return errStreamFull
 	}
 }

@@ -190,6 +190,7 @@ func (e *endpoint) unary(ctx context.Context, a *attempt) (*ringdv1.PipelineResp
 	if err != nil {
 		return nil, err
 	}
+	ctx = withTraceparent(ctx, a.request.Traceparent)
 	kv, dataTypes := ringdv1.NewKVClient(cc), ringdv1.NewDataTypesClient(cc)
 	out := &ringdv1.PipelineResponse{Id: a.id}
 	var failure error

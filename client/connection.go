@@ -24,14 +24,14 @@ type connection struct {
 func (c *connection) Invoke(ctx context.Context, method string, args, reply any, opts ...grpc.CallOption) error {
 	c.calls.Add(1)
 	defer c.calls.Add(-1)
-	return c.ClientConn.Invoke(ctx, method, args, reply, opts...)
+	return c.ClientConn.Invoke(withTrace(ctx), method, args, reply, opts...)
 }
 
 // NewStream implements grpc.ClientConnInterface.
 func (c *connection) NewStream(ctx context.Context, desc *grpc.StreamDesc, method string, opts ...grpc.CallOption) (grpc.ClientStream, error) {
 	c.calls.Add(1)
 	done := sync.OnceFunc(func() { c.calls.Add(-1) })
-	stream, err := c.ClientConn.NewStream(ctx, desc, method, append(slices.Clip(opts), grpc.OnFinish(func(error) { done() }))...)
+	stream, err := c.ClientConn.NewStream(withTrace(ctx), desc, method, append(slices.Clip(opts), grpc.OnFinish(func(error) { done() }))...)
 	if err != nil {
 		done()
 	}

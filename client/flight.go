@@ -68,6 +68,8 @@ type flight struct {
 	retries  int
 	pass     pass
 	address  string // of the last attempt
+	// traceparent is the trace context that each attempt carries. It is empty if the caller has none.
+	traceparent string
 
 	// These times are since the client's start. retryAt and hedgeAt are 0 if not set.
 	deadline, retryAt, hedgeAt time.Duration
@@ -93,7 +95,10 @@ func (c *Client) do(ctx context.Context, op operation) (*ringdv1.PipelineRespons
 	f.patient = !given
 	f.overload = c.overloadOf(f.head.key.bucketType)
 	c.budget.earn(f.head.size)
+	span := startSpan(ctx, f.head.name, f.head.key)
+	f.traceparent = traceparentOf(span)
 	response, err := f.run(ctx)
+	endSpan(span, f.attempts, f.address, err)
 	f.timer.Stop()
 	if err != nil {
 		f.head.blame(err)
@@ -235,6 +240,7 @@ func (f *flight) launch() {
 		left := f.deadline - now
 		timeout := max(left-max(left/20, answerSlack), time.Millisecond)
 		a := &attempt{request: f.op.message(timeout), size: f.head.size, replies: f.replies, began: now}
+		a.request.Traceparent = f.traceparent
 		if refused = e.start(a); refused != nil {
 			continue
 		}

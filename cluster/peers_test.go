@@ -31,7 +31,7 @@ func (h *host) withGossip() *gossip {
 func meet(t *testing.T, g *gossip, n byte) *gossip {
 	other := must(startGossip(gossipConfig{
 		self: memberID(n), clusterID: "c", bind: "127.0.0.1:0", keys: keysOf(nil), isMember: noMember, log: g.log, changed: func() {},
-		local: meta{Format: metaFormat, GRPC: "live:1", Version: ptr[uint64](7)},
+		local: meta{Format: metaFormat, GRPC: "live:1", Version: ptr[uint64](7), Release: "1.2.3"},
 		tune:  func(m *memberlist.Config) { m.ProbeInterval, m.GossipInterval = time.Hour, time.Millisecond },
 	}))
 	t.Cleanup(other.close)
@@ -85,6 +85,7 @@ func TestLiveAndDeadPeers(t *testing.T) {
 	wantEqual(t, "addresses to try", g.unseen(), []string{dead.Address(), "seed", "agreed"})
 	wantEqual(t, "addresses to pass on", h.handle(callState, question{}).Gossip, up)
 	wantEqual(t, "versions", g.versions(), map[ring.MemberID]uint64{memberID(1): 7})
+	wantEqual(t, "releases", g.liveReleases(), map[ring.MemberID]string{memberID(1): "1.2.3"})
 	g.NotifyUpdate(gossipNode(1, meta{Format: metaFormat}))
 	wantEqual(t, "versions after a downgrade", len(g.versions()), 0)
 }
@@ -96,7 +97,7 @@ func TestChangesAreReportedAndSaved(t *testing.T) {
 		h := idleHost(t)
 		n := h.node
 		g := &gossip{log: n.log, changed: n.notify}
-		g.mu.peers = make(map[ring.MemberID]Peer)
+		g.mu.peers, g.mu.releases = make(map[ring.MemberID]Peer), make(map[ring.MemberID]string)
 		n.gossip.Store(g)
 		defer n.gossip.Store(nil)
 		n.running.Go(n.watchChanges)

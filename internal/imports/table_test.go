@@ -42,7 +42,6 @@ const (
 	memberlist  = "github.com/hashicorp/memberlist"
 	mpb         = "github.com/vbauerster/mpb/v8"
 	otel        = "go.opentelemetry.io/otel"
-	otelAPI     = "go.opentelemetry.io/otel/trace"
 	otlp        = "go.opentelemetry.io/proto/otlp"
 	prometheus  = "github.com/prometheus"
 	pebble      = "github.com/cockroachdb/pebble/v2"
@@ -123,7 +122,7 @@ var table = []row{
 	{
 		folder: "vnode/executor", std: driverBans, clock: true,
 		why:    "the executor's driver runs vnode's step machine on goroutines over a storage engine, and nothing else",
-		within: []string{"vnode", "ring/...", "causal/...", "crdt/...", "replica/...", "storage", "internal/clock"},
+		within: []string{"vnode", "vnode/cache", "ring/...", "causal/...", "crdt/...", "replica/...", "storage", "internal/clock"},
 		tests:  []string{"storage/simstore", "storage/pebblestore", pebble},
 	},
 	{
@@ -200,7 +199,7 @@ var table = []row{
 		folder:  "client/...",
 		why:     "the client is imported by programs other than members: it brings nothing of the server with it",
 		within:  []string{"client/...", "api/ringd/v1", "internal/certs", "internal/textfile", "ring/...", "causal/..."},
-		outside: []string{grpc, protobuf, xsys, otelAPI},
+		outside: []string{grpc, protobuf, xsys, otel + "/trace", otel + "/attribute", otel + "/codes"},
 	},
 	{
 		folder:  "cmd/ringd/...",
@@ -240,7 +239,6 @@ var table = []row{
 			"vnode/executor", "internal/admission", "internal/clock", "internal/event", "internal/peer", "internal/version",
 		},
 		outside: []string{grpc, protobuf, otel, prometheus, xxhash},
-		tests:   []string{otlp, "client"},
 	},
 	{
 		folder: "internal/peer/...", clock: true,
@@ -330,7 +328,7 @@ var table = []row{
 		folder:  "internal/proctest/...",
 		why:     "proctest starts real ringd processes and speaks to them as any client does",
 		within:  []string{"internal/proctest/...", "internal/certs", "internal/process", "client/...", "api/ringd/v1"},
-		outside: []string{grpc},
+		outside: []string{grpc, otlp},
 	},
 	{
 		folder: "internal/plants",

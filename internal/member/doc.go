@@ -10,5 +10,7 @@
 //   - keeper drives the background work that package upkeep decides on.
 //   - transfers drives the ops of package handoff, and limits their rate.
 //
+// The member counts its requests (observe.go), and gives readings of itself (read.go) to package monitor.
+//
 // The caller of [Start] has to watch [Member.Failed], and to call [Member.Close] once.
 package member

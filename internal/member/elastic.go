@@ -119,7 +119,7 @@ func (m *Member) joinOrLeave(ctx context.Context, want state.Change) (why string
 			why = err.Error()
 		}
 		if why != "" && why != said && ctx.Err() == nil {
-			event.ElasticWaiting.Report(m.config.Logger, "wants_to", verb(want), "name", m.config.Name, "reason", why)
+			waitEvent(want).Report(m.config.Logger, "name", m.config.Name, "reason", why)
 			said = why
 		}
 		if err == nil && step != elasticWait {
@@ -178,3 +178,11 @@ func (m *Member) Drain(ctx context.Context) error {
 
 // Left reports whether the member is out of the cluster.
 func (m *Member) Left() bool { return m.node.State().Removed[m.dir.ID()] }
+
+// waitEvent returns the event that says that a member waits before it makes a change.
+func waitEvent(c state.Change) *event.Kind {
+	if c.Leave {
+		return event.ElasticLeaveWaits
+	}
+	return event.ElasticJoinWaits
+}

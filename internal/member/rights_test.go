@@ -46,6 +46,7 @@ var allowedCallers = map[string]string{
 
 	"Admin.Status": allUsers, "Admin.Ring": allUsers, "Admin.Members": allUsers, "Admin.GetSettings": allUsers,
 	"Admin.ListBucketTypes": allUsers, "Admin.DescribeBucketType": allUsers, "Accounts.WhoAmI": allUsers,
+	"Monitor.Health": allUsers, "Monitor.Overview": allUsers, "Monitor.Runbook": allUsers,
 	"Admin.Inspect": bucketOwners, "Accounts.Grant": bucketOwners, "Accounts.Revoke": bucketOwners, "Admin.UpdateBucketType": "type admin",
 }
 

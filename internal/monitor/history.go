@@ -70,7 +70,7 @@ func (h *history) latest() (now, before *reading.Reading) {
 func (h *history) within(now time.Time, d time.Duration) []timedPoint {
 	var out []timedPoint
 	for _, p := range h.coarse.points {
-		if now.Sub(p.end) <= d && p.end.Before(h.fine.points[0].end) {
+		if now.Sub(p.end) <= d && p.end.Before(h.fine.points[0].end) { // there is a fine point before any coarse one
 			out = append(out, p)
 		}
 	}

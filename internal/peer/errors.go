@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"strings"
 	"errors"
 	"fmt"
 )
@@ -59,4 +60,19 @@ func refuse(format string, args ...any) error {
 func (r *refusal) Error() string { return "refused: " + r.reason }
 func (r *refusal) Is(target error) bool {
 	return target == ErrRefused || (target == ErrOtherLog && r.otherLog)
+}
+
+// These words are in the refusals that come with the ordinary start of a member, and end by themselves. Only the text of
+// a refusal reaches the other side.
+const (
+	notJoined    = "has not joined a cluster yet"
+	startedAgain = "has begun its start"
+)
+
+// needsPerson reports whether err is a refusal that lasts until somebody mends its cause.
+func needsPerson(err error) bool {
+	if errors.Is(err, ErrRefused) {
+		return !strings.Contains(err.Error(), notJoined) && !strings.Contains(err.Error(), startedAgain)
+	}
+	return errors.Is(err, ErrTLS)
 }

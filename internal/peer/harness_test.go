@@ -138,7 +138,7 @@ func startMember(t testing.TB, n *network, self byte, h Handler, change func(*Co
 	c.AgreedStarts = func(ring.MemberID) uint64 { return 0 }
 	c.Epoch = func() ring.Epoch { return ring.Epoch{Generation: 1, Number: 7} }
 	c.Resolve = n.resolve
-	c.Logger = slog.New(slog.NewTextHandler(m.log, nil))
+	c.Logger = slog.New(slog.NewTextHandler(m.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	c.BackoffMin, c.BackoffMax = time.Millisecond, 20*time.Millisecond
 	if n.memory != nil {
 		c.Dial = n.dial

@@ -116,10 +116,10 @@ func (t *Transport) checkMembers(h hello) error {
 		return err
 	}
 	if h.cluster == "" {
-		return refuse("member %v has not joined a cluster yet", h.member)
+		return refuse("member %v %s", h.member, notJoined)
 	}
 	if t.config.ClusterID() == "" {
-		return refuse("member %v has not joined a cluster yet", t.config.Self)
+		return refuse("member %v %s", t.config.Self, notJoined)
 	}
 	return nil
 }

@@ -120,7 +120,7 @@ func (l *link) fails(addr string, err error) {
 		return
 	}
 	kind := "unreachable"
-	refused := errors.Is(err, ErrRefused) || errors.Is(err, ErrTLS)
+	refused := needsPerson(err)
 	if refused {
 		kind = err.Error()
 	}

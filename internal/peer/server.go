@@ -103,9 +103,12 @@ func (t *Transport) Refused() map[ring.MemberID]string {
 	return maps.Clone(t.turned.mu.last)
 }
 
-// turnAway logs a refusal if its reason has changed.
+// turnAway notes a refusal, and reports it if its reason has changed.
 func (t *Transport) turnAway(id ring.MemberID, err error) {
-	if (errors.Is(err, ErrRefused) || errors.Is(err, ErrTLS)) && t.turned.note(id, err.Error()) {
+	switch isNew := (errors.Is(err, ErrRefused) || errors.Is(err, ErrTLS)) && t.turned.note(id, err.Error()); {
+	case isNew && needsPerson(err):
 		event.PeerTurnedAway.Report(t.config.Logger, "peer", id, "error", err)
+	case isNew:
+		t.config.Logger.Debug(event.PeerTurnedAway.Text, "peer", id, "error", err)
 	}
 }

@@ -85,7 +85,7 @@ func (s *starts) sawLocked(id ring.MemberID, count uint64) []live {
 
 func endOlder(older []live, id ring.MemberID, count uint64) {
 	for _, stream := range older {
-		stream.end(refuse("member %v has begun its start %d since", id, count))
+		stream.end(refuse("member %v %s %d since", id, startedAgain, count))
 	}
 }
 

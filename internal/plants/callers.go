@@ -194,11 +194,9 @@ var callers = []Plant{
 		Mistake: "the bytes of a write that is refused because its stream has too many requests under way are never released",
 		Edits: []Edit{{
 			File: "api/pipeline.go",
-			Old: `	default:
-		p.kv.writing.release(writeBytes(r))
+			Old: `		p.kv.writing.release(writeBytes(r))
 		return errStreamFull`,
-			New: `	default:
-		return errStreamFull`,
+			New: `		return errStreamFull`,
 		}},
 		Tested: &Tested{Package: "./api", Test: "TestRefusedWritesLeaveTheirRoom"},
 	},

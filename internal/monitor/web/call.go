@@ -4,9 +4,9 @@ import (
 	"encoding/json"
 	"io"
 	"mime"
-	"net"
 	"net/http"
 	"net/netip"
+	"net/url"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -89,10 +89,7 @@ func (p *Page) call(w http.ResponseWriter, r *http.Request, method string) {
 // the data. The second condition stops a foreign site whose name resolves to 127.0.0.1 (DNS rebinding).
 func isLocal(r *http.Request) bool {
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
-	host, _, splitErr := net.SplitHostPort(r.Host)
-	if splitErr != nil {
-		host = r.Host
-	}
+	host := (&url.URL{Host: r.Host}).Hostname()
 	to, _ := netip.ParseAddr(host)
 	return err == nil && from.Addr().IsLoopback() && (host == "localhost" || to.IsLoopback())
 }

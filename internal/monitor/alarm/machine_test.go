@@ -1,0 +1,167 @@
+package alarm_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/ringd/ringd/api"
+	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/internal/monitor/alarm"
+	"github.com/ringd/ringd/internal/monitor/reading"
+	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// The tests in jepsen/alarms raise each alarm by its real cause. These are about the timing.
+
+var a, b, c = ring.MemberID{1}, ring.MemberID{2}, ring.MemberID{3}
+
+// watched is the member a of a healthy cluster, whose readings a test changes.
+type watched struct {
+	machine *alarm.Machine
+	agreed  *state.State
+	second  int
+	window  []*reading.Reading
+	log     []string
+}
+
+func watch(t *testing.T, patience float64) *watched {
+	t.Helper()
+	member := func(id ring.MemberID, name string) state.Member {
+		return state.Member{ID: id, Name: name, GRPC: name + ":1", Weight: 1, Role: state.RoleStorage}
+	}
+	s, err := state.New("cluster", make([]byte, state.SecretBytes), 1, 8, 3, member(a, "a"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Members[b], s.Members[c] = member(b, "b"), member(c, "c")
+	if s.Ring, err = s.Ring.WithSlots(ring.Epoch{Generation: 1, Number: 2}, slices.Repeat([][]ring.MemberID{{a, b, c}}, 8)); err != nil {
+		t.Fatal(err)
+	}
+	return &watched{machine: alarm.NewMachine(patience), agreed: s}
+}
+
+func healthy(*reading.Reading) {}
+
+func bAway(r *reading.Reading) { r.Peers[0].Link.Connected = 0 }
+
+func free(mib int64) func(*reading.Reading) {
+	return func(r *reading.Reading) { r.Storage.Disk.FreeBytes = mib << 20 }
+}
+
+func (w *watched) run(seconds int, change func(*reading.Reading)) {
+	for range seconds {
+		w.second++
+		up := peer.Stats{Connected: 2}
+		r := &reading.Reading{
+			Time: time.Unix(int64(w.second), 0), Self: a, State: w.agreed, Cluster: cluster.Status{HasLeader: true},
+			Peers:   []reading.Peer{{ID: b, Name: "b", Alive: true, Link: up}, {ID: c, Name: "c", Alive: true, Link: up}},
+			Clocks:  clock.Verdict{Clocks: 3, Agree: 3},
+			Storage: &reading.Storage{Disk: api.Disk{FreeBytes: 1 << 40, ReserveBytes: 100 << 20}},
+		}
+		change(r)
+		w.window = append(w.window[max(0, len(w.window)-10):], r)
+		raised, cleared := w.machine.Step(r, w.window[0])
+		for _, x := range raised {
+			w.log = append(w.log, fmt.Sprintf("%d raised %s %s", w.second, x.Rule.Name, x.Member))
+		}
+		for _, x := range cleared {
+			w.log = append(w.log, fmt.Sprintf("%d cleared %s %s", w.second, x.Rule.Name, x.Member))
+		}
+	}
+}
+
+func (w *watched) want(t *testing.T, log ...string) {
+	t.Helper()
+	if !slices.Equal(w.log, log) {
+		t.Errorf("got %q, want %q", w.log, log)
+	}
+}
+
+func TestRestartsRaiseNothing(t *testing.T) {
+	w := watch(t, 1)
+	for range 10 {
+		w.run(25, bAway)
+		w.run(60, healthy)
+	}
+	w.want(t)
+}
+
+func TestShortReturnDoesNotClear(t *testing.T) {
+	for patience, want := range map[float64][]string{
+		1: {"40 raised member_unreachable b", "189 cleared member_unreachable b"},
+		2: {"70 raised member_unreachable b", "199 cleared member_unreachable b"},
+	} {
+		w := watch(t, patience)
+		w.run(10, healthy)
+		for range 2 {
+			w.run(80, bAway)
+			w.run(9, healthy)
+		}
+		if raised := w.machine.Raised(); len(raised) != 1 || !raised[0].Clearing {
+			t.Errorf("raised: %+v", raised)
+		}
+		w.run(100, healthy)
+		w.want(t, want...)
+	}
+}
+
+func TestMemberThatIsMostlyAwayIsReported(t *testing.T) {
+	w := watch(t, 1)
+	for range 4 {
+		w.run(5, healthy)
+		w.run(15, bAway)
+	}
+	w.want(t, "55 raised member_unreachable b")
+}
+
+func TestValueNearTheThresholdDoesNotFlap(t *testing.T) {
+	w := watch(t, 1)
+	w.run(100, free(201))
+	for range 3 {
+		w.run(100, free(199))
+		w.run(100, free(220))
+	}
+	w.run(100, free(230))
+	w.want(t, "130 raised disk_low a", "730 cleared disk_low a")
+}
+
+func TestTimeOfSuspensionDoesNotCount(t *testing.T) {
+	w := watch(t, 1)
+	w.run(1, healthy)
+	w.second += 3600
+	w.run(5, bAway) // its connections have timed out
+	w.run(60, healthy)
+	w.want(t)
+}
+
+func TestSlowMoveIsNotStalled(t *testing.T) {
+	w := watch(t, 1)
+	w.agreed.Moves = []replica.Move{{Number: 1, From: a, To: b}}
+	w.run(1000, func(r *reading.Reading) { r.Transfers.MovedBytes = int64(w.second / 100) })
+	w.run(200, func(r *reading.Reading) { r.Transfers.MovedBytes = 10 })
+	w.want(t, "1129 raised move_stalled ")
+}
+
+func TestGossipIsToldFromAMemberThatHangs(t *testing.T) {
+	for want, change := range map[string]func(*reading.Reading){
+		"31 raised gossip_broken b":      func(r *reading.Reading) { r.Peers[0].Alive = false },
+		"31 raised gossip_broken a":      func(r *reading.Reading) { r.Peers[0].Alive, r.Peers[1].Alive = false, false },
+		"31 raised member_unreachable b": func(r *reading.Reading) { r.Peers[0].Alive, r.Peers[0].Silent = false, true },
+	} {
+		w := watch(t, 1)
+		w.run(60, change)
+		w.want(t, want)
+	}
+}
+
+func TestGatewayRaisesNothingAboutDisks(t *testing.T) {
+	w := watch(t, 0.001)
+	w.run(20, func(r *reading.Reading) { r.Storage = nil })
+	w.want(t)
+}

@@ -1,0 +1,107 @@
+package monitor
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/monitor/alarm"
+	"github.com/ringd/ringd/internal/monitor/metrics"
+)
+
+var update = flag.Bool("update", false, "write the generated pages in docs/")
+
+const docs = "../../docs"
+
+// TestReferencePages checks that the generated pages say what the code does. "make generate" writes them.
+func TestReferencePages(t *testing.T) {
+	for name, text := range map[string]string{"metrics.md": metricsPage(), "events.md": eventsPage(), "runbook.md": runbookPage()} {
+		path := filepath.Join(docs, name)
+		if *update {
+			if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if have, err := os.ReadFile(path); err != nil || string(have) != text {
+			t.Errorf("docs/%s is outdated: run \"make generate\" (%v)", name, err)
+		}
+	}
+}
+
+func metricsPage() string {
+	var b strings.Builder
+	b.WriteString("# Metrics\n\n<!-- Generated from internal/monitor/metrics by \"make generate\". -->\n\n" +
+		"Each member serves these metrics at `/metrics` on its HTTP port, together with the usual `go_*` and `process_*`. A gateway has none about vnodes, caches, the store or the disk. " +
+		"No label names a key, a bucket or a client. See [monitoring.md](monitoring.md#prometheus-and-grafana) for the dashboard and the alert rules.\n")
+	section := ""
+	for _, f := range metrics.Families() {
+		if f.Section != section {
+			section = f.Section
+			fmt.Fprintf(&b, "\n## %s\n| metric | type | labels | meaning |\n|---|---|---|---|\n", section)
+		}
+		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", f.Name, f.Type, strings.Join(f.Labels, ", "), f.Help)
+	}
+	return b.String()
+}
+
+func eventsPage() string {
+	var b strings.Builder
+	b.WriteString("# Events\n\n<!-- Generated from internal/event by \"make generate\". -->\n\n" +
+		"A member reports these [events](monitoring.md#events-and-the-log). Programs may rely on the names. If a kind has a limit, further events in the same minute are only counted.\n\n" +
+		"| name | level | text | limit per minute |\n|---|---|---|---|\n")
+	for _, k := range event.Kinds() {
+		limit := ""
+		if k.PerMinute > 0 {
+			limit = fmt.Sprint(k.PerMinute)
+		}
+		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", k.Name, strings.ToLower(k.Level.String()), k.Text, limit)
+	}
+	return b.String()
+}
+
+func runbookPage() string {
+	var b strings.Builder
+	b.WriteString("# Runbook\n\n<!-- Generated from internal/monitor/alarm by \"make generate\". -->\n\n" +
+		"This page says what to do about each [alarm](monitoring.md#alarms). `ringctl alarms NAME` and the web page show the same entries. " +
+		"If several alarms are raised, begin with those about members and disks: the alarms about requests mostly follow from them.\n\n" +
+		"| alarm | severity | what to do |\n|---|---|---|\n")
+	for _, r := range alarm.Rules() {
+		fmt.Fprintf(&b, "| [`%s`](#%[1]s) | %s | %s |\n", r.Name, r.Severity, r.Action)
+	}
+	for _, r := range alarm.Rules() {
+		fmt.Fprintf(&b, "\n## %s\n%s\n\n- **Raised** (%s): %s\n- **Cleared**: %s\n\n", r.Name, r.Meaning, r.Severity, r.Raised(1), r.Cleared(1))
+		for i, step := range r.Steps {
+			fmt.Fprintf(&b, "%d. %s Metric: `%s`.\n", i+1, step.Text, step.Metric)
+		}
+		fmt.Fprintf(&b, "\nMore: [%s](%[1]s).\n", r.More)
+	}
+	return b.String()
+}
+
+func TestEachStepHasItsMetric(t *testing.T) {
+	known := []string{"process_start_time_seconds", "process_cpu_seconds_total"}
+	for _, f := range metrics.Families() {
+		known = append(known, f.Name)
+	}
+	for _, r := range alarm.Rules() {
+		if r.Meaning == "" || r.When == "" || r.Action == "" || len(r.Steps) == 0 || r.ClearAfter == 0 {
+			t.Errorf("%s is incomplete", r.Name)
+		}
+		for i, step := range r.Steps {
+			if !slices.Contains(known, step.Metric) {
+				t.Errorf("step %d of %s names the metric %q, which does not exist", i+1, r.Name, step.Metric)
+			}
+		}
+		name, anchor, _ := strings.Cut(r.More, "#")
+		page, err := os.ReadFile(filepath.Join(docs, name))
+		headings := strings.NewReplacer(" ", "-", "'", "", ",", "").Replace(strings.ToLower(string(page)))
+		if err != nil || anchor != "" && !strings.Contains(headings, "#-"+anchor+"\n") {
+			t.Errorf("%s links to %s, which does not exist", r.Name, r.More)
+		}
+	}
+}
