@@ -1,0 +1,77 @@
+package alarms
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"testing"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/proctest"
+)
+
+func TestMain(m *testing.M) { proctest.Main(m) }
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// within returns a context for one call.
+func within(t *testing.T) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), proctest.Within)
+	t.Cleanup(cancel)
+	return ctx
+}
+
+// createType creates a bucket type, and waits until all members know it.
+func createType(t *testing.T, c *proctest.Cluster, bucketType *ringdv1.BucketType) {
+	t.Helper()
+	_, err := proctest.Admin(t, c.Members[0]).CreateBucketType(within(t), &ringdv1.CreateBucketTypeRequest{BucketType: bucketType})
+	check(t, err)
+	for _, m := range c.Members {
+		admin := proctest.Admin(t, m)
+		proctest.Wait(t, m.Name+" to know the bucket type", func(ctx context.Context) error {
+			_, err := admin.DescribeBucketType(ctx, &ringdv1.DescribeBucketTypeRequest{Name: bucketType.Name})
+			return err
+		})
+	}
+}
+
+// join starts one more member. It owns nothing until the next commit.
+func join(t *testing.T, c *proctest.Cluster, options ...proctest.Option) *proctest.Process {
+	t.Helper()
+	m := proctest.New(t, fmt.Sprint("m", len(c.Members)), t.TempDir(), options...)
+	m.Start("--join", c.Members[0].At.GRPC)
+	c.Members = append(c.Members, m)
+	c.WaitServing()
+	return m
+}
+
+// waitFor is like proctest.Wait, but takes its bound as an argument, and asks less often.
+func waitFor(t *testing.T, what string, bound time.Duration, ask func(context.Context) error) {
+	t.Helper()
+	tick := time.NewTicker(250 * time.Millisecond)
+	defer tick.Stop()
+	for began := time.Now(); ; <-tick.C {
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		err := ask(ctx)
+		cancel()
+		if err == nil {
+			return
+		}
+		if time.Since(began) > bound {
+			t.Fatalf("waiting %v for %s: %v", bound, what, err)
+		}
+	}
+}
+
+// noise returns a value that can't be compressed.
+func noise(size int) []byte {
+	value := make([]byte, size)
+	_, _ = rand.Read(value)
+	return value
+}
