@@ -1,5 +1,5 @@
-// Package deploy tests the files with which ringd is deployed: the Kubernetes manifests, the compose file and the
-// configuration in the packages. The tests start real members with the settings of each file.
+// Package deploy tests the files with which ringd is deployed: the Kubernetes manifests, the compose file, the
+// configuration in the packages, the alert rules and the dashboard. The tests check each file against real members.
 //
-// This is a module of its own, so that ringd does not depend on Kubernetes or on libraries for packaging.
+// This is a module of its own, so that ringd does not depend on Kubernetes, on Prometheus' server or on libraries for packaging.
 package deploy
