@@ -14,8 +14,8 @@ import "slices"
 //
 // If the result has no siblings and seen covers its context, the vnode needs no record of it.
 //
-// The contexts of have and incoming may lack entries that seen covers, because Shed removed them. Receive does
-// not bring such entries back.
+// A context may be shortened: the function Shed removes entries that all owners know. If either of the two objects
+// was shortened in this way, Receive does not bring the removed entries back.
 func Receive(have Object, seen Vector, incoming Object) (Object, Outcome) {
 	out, outcome := ReceiveWhole(have, seen, incoming)
 	return chooseContext(have, incoming, out, seen, outcome)

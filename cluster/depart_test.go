@@ -250,7 +250,7 @@ func TestFlagsThatDontCount(t *testing.T) {
 		t.Errorf("it is %+v", m)
 	}
 	h.stop()
-	if !strings.Contains(log.String(), "ringctl set-zone "+h.name) {
+	if !strings.Contains(log.String(), "ringctl set-zone") || !strings.Contains(log.String(), "name="+h.name) {
 		t.Errorf("it was not said:\n%s", log.String())
 	}
 }

@@ -42,7 +42,7 @@ type Envelope struct {
 type Spent struct {
 	Queue time.Duration // waiting in the executor's mailbox
 	Work  time.Duration // the executor's step that took the request, including its reads of the store
-	Disk  time.Duration // waiting until the answer's batch was durable
+	Disk  time.Duration // waiting until the store had taken the step's batch and, for a write, until it was durable
 }
 
 // Total returns the sum of the parts.

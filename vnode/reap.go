@@ -7,9 +7,10 @@ import (
 
 // reap visits one page of the reap index (its entries are called graves; see graveKey).
 //
-// A tombstone leaves the hash tree once this vnode has seen the deletion. It stays on the disk as long as
+// A tombstone leaves the hash tree once this vnode's vector seen covers the tombstone's context. The tombstone stays
+// on the disk as long as
 //   - this vnode is incomplete,
-//   - some owner is not known to have durably seen the deletion, or
+//   - it is not known that every other owner's durable seen covers that context too, or
 //   - it has ids of exactly-once requests of which an attempt may still arrive.
 //
 // For a copy of keys with n=all, only the first condition applies, because no owner relies on a copy.

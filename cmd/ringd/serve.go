@@ -42,7 +42,6 @@ func serve(ctx context.Context, config member.Config) error {
 		_ = stop(m)
 		return err
 	}
-	config.Logger.Info("stopping")
 	return stop(m)
 }
 

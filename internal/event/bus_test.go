@@ -43,8 +43,11 @@ func TestEventReachesLogStreamAndTally(t *testing.T) {
 		t.Fatalf("got %+v up to %d, missed %v", events, last, missed)
 	}
 	fields := []event.Field{
-		{Name: "from", Value: "x"}, {Name: "peer", Value: "b\n\uFFFD"}, {Name: "error", Value: "gone"},
-		{Name: "at", Value: "[a b]"}, {Name: "tls.days", Value: "3"},
+		{Name: "from", Value: "x"},
+		{Name: "peer", Value: "b\n\uFFFD"},
+		{Name: "error", Value: "gone"},
+		{Name: "at", Value: "[a b]"},
+		{Name: "tls.days", Value: "3"},
 	}
 	if !slices.Equal(events[0].Fields, fields) {
 		t.Errorf("got %q, want %q", events[0].Fields, fields)

@@ -13,6 +13,7 @@ var (
 	Serving             = info("serving", "serving")
 	SlowRequest         = info("slow_request", "a request was slow").perMinute(20)
 	StartUnagreed       = warning("start_unagreed", "this start is not agreed on yet: serving with new actors")
+	Stopping            = info("stopping", "stopping")
 	TracesUnsent        = warning("traces_unsent", "traces could not be sent to --trace-endpoint").perMinute(1)
 	Waiting             = info("waiting", "this member does not serve yet")
 	WebhookFailed       = warning("webhook_failed", "the webhook did not accept an alarm: it is tried again").perMinute(1)

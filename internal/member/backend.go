@@ -89,7 +89,7 @@ func (m *Member) Send(ctx context.Context, w replica.Write) error {
 	go func() { // Close waits for it, because of leave
 		defer leave()
 		defer m.admitter.Leave(admission.Write)
-		o := observedWrite(ctx, &w)
+		o := observedWrite(context.WithoutCancel(ctx), &w)
 		r, err := c.Write(api.WithArrival(m.ctx, api.ArrivalOf(ctx)), w, false)
 		m.observe(o, &r, err)
 		<-m.unawaited
@@ -110,7 +110,7 @@ func (m *Member) List(ctx context.Context, p ring.PartitionID, ask replica.List,
 	defer leave()
 	began := clock.Now()
 	r, err := c.List(ctx, p, ask, o)
-	m.metrics.ObserveRequest(metrics.List, time.Since(began), err)
+	m.metrics.ObserveRequest(ctx, metrics.List, time.Since(began), err)
 	return r, err
 }
 

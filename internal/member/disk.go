@@ -207,6 +207,6 @@ func (m *Member) Disk() api.Disk {
 		return api.Disk{}
 	}
 	d := m.disk.state()
-	d.StoreBytes = int64(m.store.Usage().DiskBytes)
+	d.StoreBytes = int64(m.storeMetrics.Load().DiskBytes)
 	return d
 }

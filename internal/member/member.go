@@ -56,6 +56,8 @@ type Member struct {
 	hot      *hot.Sampler
 	tracer   *tracing.Tracer
 	monitor  *monitor.Monitor
+	// storeMetrics is what watchStore has last read.
+	storeMetrics atomic.Pointer[pebblestore.Metrics]
 
 	grpc    *grpc.Server
 	http    *http.Server

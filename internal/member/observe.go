@@ -47,7 +47,7 @@ func opOf(w *replica.Write) metrics.Op {
 
 // observe counts a request that has ended, and offers it as a sample.
 func (m *Member) observe(o observed, r *quorum.Result, err error) {
-	m.metrics.ObserveRequest(o.op, time.Since(o.began), err)
+	m.metrics.ObserveRequest(o.ctx, o.op, time.Since(o.began), err)
 	bytes := o.bytes
 	if o.op.IsWrite() {
 		m.metrics.WrittenBytes.Add(int64(bytes))

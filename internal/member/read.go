@@ -38,12 +38,20 @@ func (m *Member) read() *reading.Reading {
 	r.Peers = peersOf(r, m.node.Alive())
 	if !m.isGateway() {
 		r.Storage = &reading.Storage{
-			Disk: m.disk.state(), Store: m.store.Metrics(), Executors: m.pool.Usage(), Commits: m.metrics.CountCommits(),
+			Disk: m.disk.state(), Store: *m.storeMetrics.Load(), Executors: m.pool.Usage(), Commits: m.metrics.CountCommits(),
 			MailboxRefusals: m.metrics.MailboxRefusals.Load(), CacheLimitBytes: m.memory.Records,
 		}
 		r.Storage.Disk.StoreBytes = int64(r.Storage.Store.DiskBytes)
 	}
 	return r
+}
+
+// watchStore keeps m.storeMetrics up to date until the member stops. It has a goroutine of its own, because Pebble's
+// metrics wait for a lock that a flush holds while it syncs. If the disk hangs, the metrics just stay as they are.
+func (m *Member) watchStore() {
+	update := func() { m.storeMetrics.Store(new(m.store.Metrics())) }
+	update()
+	m.running.Go(func() { clock.Every(m.ctx, time.Second, update) })
 }
 
 func peersOf(r *reading.Reading, alive map[ring.MemberID]bool) []reading.Peer {

@@ -25,6 +25,6 @@ func (m *Member) Scan(ctx context.Context, p ring.PartitionID, ask replica.Parts
 		return quorum.Parts{}, err
 	}
 	r, err := c.read(ctx, quorum.NewPartsPage(v, ask), v, metrics.Parts, ask.Key)
-	m.metrics.ObserveRequest(metrics.Parts, time.Since(began), err)
+	m.metrics.ObserveRequest(ctx, metrics.Parts, time.Since(began), err)
 	return r.Parts, err
 }

@@ -163,6 +163,7 @@ func (m *Member) open(ctx context.Context, proven bool) error {
 	if err := identifyStore(m.store, m.dir, agreed, m.config.Logger); err != nil {
 		return err
 	}
+	m.watchStore()
 	m.disk = newDisk(m.config.DataDir, m.config.Logger)
 	c := executor.DefaultConfig()
 	c.Vnode.Self, c.Vnode.Installed = m.dir.ID(), upkeep.Installed(agreed, m.dir.ID())

@@ -3,6 +3,8 @@ package member
 import (
 	"errors"
 	"time"
+
+	"github.com/ringd/ringd/internal/event"
 )
 
 // watchNode ends the member if its cluster node fails.
@@ -29,7 +31,9 @@ func (m *Member) Failed() <-chan error { return m.failed }
 // Close stops the member cleanly. It waits a short time for requests under way, and the vnodes note that they
 // were stopped cleanly.
 func (m *Member) Close() error {
-	m.serving.Store(false)
+	if m.serving.Swap(false) {
+		event.Stopping.Report(m.config.Logger)
+	}
 	m.cancel()
 	var errs []error
 	if m.health != nil {

@@ -51,7 +51,9 @@ func (k *keeper) count(op handoff.Op, failure *replica.Error) {
 
 // readTransfers describes the keeper's transfers for a reading.
 func (k *keeper) readTransfers() reading.Transfers {
-	out := reading.Transfers{MovedBytes: k.metrics.MovedBytes.Load(), HintsRefused: k.metrics.HintsRefused.Load()}
+	out := reading.Transfers{
+		MovedBytes: k.metrics.MovedBytes.Load(), MovesFailed: k.metrics.MovesFailed.Load(), HintsRefused: k.metrics.HintsRefused.Load(),
+	}
 	for _, t := range k.transfers.snapshot() {
 		out.Running = append(out.Running, t.Progress)
 		if t.Kind == handoff.KindMove {

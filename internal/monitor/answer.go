@@ -33,6 +33,9 @@ const (
 	queryTop      = "Top"
 )
 
+// staleAfter is the age of the last reading above which a member no longer vouches for its alarms.
+const staleAfter = 10 * time.Second
+
 var errNotWatching = replica.Errorf(replica.KindUnavailable, "the member is starting")
 
 // Answer answers the query of a member, which may be this one.
@@ -44,6 +47,9 @@ func (m *Monitor) Answer(encoded []byte) ([]byte, error) {
 	now := m.latest()
 	if now == nil {
 		return nil, errNotWatching
+	}
+	if age := time.Since(now.Time); age > staleAfter {
+		return nil, replica.Errorf(replica.KindUnavailable, "the member could not measure itself for %v: it hangs, or stops", age.Round(time.Second))
 	}
 	switch q.Kind {
 	case queryOverview:

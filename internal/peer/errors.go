@@ -1,9 +1,9 @@
 package peer
 
 import (
-	"strings"
 	"errors"
 	"fmt"
+	"strings"
 )
 
 // The reasons why a request has no answer.

@@ -28,7 +28,7 @@ type Metrics struct {
 	FlushedBytes, CompactedBytes, IngestedBytes uint64
 }
 
-// Metrics returns the present metrics. After Close, it returns only those of the syncs.
+// Metrics returns the present metrics. It may wait for the disk. After Close, it returns only those of the syncs.
 func (s *Store) Metrics() Metrics {
 	out := Metrics{Usage: s.wal.usage()}
 	if !s.gate.Enter() {

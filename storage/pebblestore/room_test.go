@@ -1,9 +1,9 @@
 package pebblestore
 
 import (
-	"log/slog"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 	"sync"
 	"sync/atomic"

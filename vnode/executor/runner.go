@@ -34,10 +34,10 @@ type runner struct {
 
 // commit is a batch that waits for its sync. If err is not nil, the batch could not be applied.
 type commit struct {
-	id      vnode.BatchID
-	commit  storage.Commit
-	err     error
-	applied moment
+	id     vnode.BatchID
+	commit storage.Commit
+	err    error
+	made   moment
 }
 
 func newRunner(config Config, machine vnode.Config, engine storage.Engine) *runner {
@@ -141,16 +141,17 @@ func (r *runner) run() {
 func (r *runner) step(events []vnode.Event) bool {
 	now := clock.Now()
 	fx := r.machine.Step(now, events, r.engine)
-	c := commit{id: fx.ID}
+	stepped := r.now()
+	ended := stepped
 	if fx.Batch != nil {
-		c.commit, c.err = r.machine.Apply(r.engine, fx.Batch)
+		// The engine takes a batch at once unless its disk has fallen behind. So this counts as waiting for the disk.
+		r.meter.applyingSince.Store(int64(stepped))
+		c, err := r.machine.Apply(r.engine, fx.Batch)
+		r.meter.applyingSince.Store(0)
+		r.commits <- commit{fx.ID, c, err, stepped}
+		ended = r.now()
 	}
-	ended := r.now()
-	if fx.Batch != nil {
-		c.applied = ended
-		r.commits <- c
-	}
-	r.measure(events, now.Sub(r.began), ended)
+	r.measure(events, now.Sub(r.began), stepped, ended)
 	r.deliver(fx, ended)
 	return fx.Batch != nil
 }
@@ -186,10 +187,10 @@ func (r *runner) sync() {
 	for c := range r.commits {
 		err := c.err
 		if err == nil {
-			r.meter.unsyncedSince.Store(int64(c.applied))
+			r.meter.unsyncedSince.Store(int64(c.made))
 			err = c.commit.Wait()
 			r.meter.unsyncedSince.Store(0)
-			r.config.Durable(r.now() - c.applied)
+			r.config.Durable(r.now() - c.made)
 		}
 		r.synced <- vnode.Synced{Batch: c.id, Err: err}
 	}

@@ -43,7 +43,9 @@ type Usage struct {
 
 // meter holds the measurements of one runner.
 type meter struct {
-	unsyncedSince atomic.Int64 // a moment; 0 if sync waits for no batch
+	// These are the moments at which two batches were made: the one that the engine is taking, and the one that sync waits
+	// for. Each is 0 if there is no such batch.
+	applyingSince, unsyncedSince atomic.Int64
 
 	mu struct {
 		sync.Mutex
@@ -51,13 +53,13 @@ type meter struct {
 	}
 }
 
-// measure notes a step that has taken events.
-func (r *runner) measure(events []vnode.Event, begun, ended moment) {
+// measure notes a step that has taken events. The machine ran from begun to stepped, and the engine had its batch at ended.
+func (r *runner) measure(events []vnode.Event, begun, stepped, ended moment) {
 	requests, waited := uint64(0), time.Duration(0)
 	for _, e := range events {
 		if request, ok := e.(vnode.Request); ok {
 			a := request.Reply.(*asker)
-			a.begun, a.stepped = begun, ended
+			a.begun, a.stepped = begun, stepped
 			requests++
 			waited += begun - a.arrived
 		}
@@ -77,8 +79,10 @@ func (p *Pool) Usage() Usage {
 	all := Usage{Executors: len(p.executors)}
 	for _, r := range p.executors {
 		all.Queued, all.QueuedMax = max(all.Queued, len(r.requests)), cap(r.requests)
-		if since := r.meter.unsyncedSince.Load(); since != 0 {
-			all.Unsynced = max(all.Unsynced, r.now()-moment(since))
+		for _, since := range []int64{r.meter.applyingSince.Load(), r.meter.unsyncedSince.Load()} {
+			if since != 0 {
+				all.Unsynced = max(all.Unsynced, r.now()-moment(since))
+			}
 		}
 		r.meter.mu.Lock()
 		u := r.meter.mu.usage

@@ -30,7 +30,7 @@ var clusterRules = []*Rule{
 	{
 		Name: "copies_missing", Severity: Critical, check: copiesMissing,
 		Meaning: "Some partitions have lost the majority of their owners. Requests for their keys fail, or are answered by fallbacks, which may have old values or none.",
-		When:    "a member can reach at most half of the owners of some partition", RaiseAfter: 15 * time.Second, ClearAfter: 10 * time.Second,
+		When:    "a member can reach at most half of the owners of some partition", RaiseAfter: 30 * time.Second, ClearAfter: 10 * time.Second,
 		Action: "Bring back one of the members that can't be reached. Don't remove any before you have tried.",
 		Steps: []Step{
 			{"Find the members that are away: the alarm's detail names them. If each member misses different ones, the network is cut.", "ringd_peer_up"},

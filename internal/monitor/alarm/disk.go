@@ -38,7 +38,7 @@ var diskRules = []*Rule{
 	{
 		Name: "disk_slow", Severity: Warning, check: diskSlow,
 		Meaning: "The member's disk takes long to make writes durable. Writes that need this member are slow, and it may fall behind the other owners.",
-		When:    "batches of writes wait for the disk 250 ms on average, or one waits for 2 seconds",
+		When:    "batches of writes wait for the disk 250 ms on average, or one waits for 2 seconds, or any write of the store hangs",
 		Until:   "batches wait less than 125 ms on average", RaiseAfter: 30 * time.Second, ClearAfter: 30 * time.Second,
 		Action: "Find out what slows the disk down. If the disk is broken, stop the member.",
 		Steps: []Step{
@@ -88,6 +88,9 @@ func diskSlow(f facts) []finding {
 	}
 	if pending := f.Storage.Executors.Unsynced; pending >= 2*time.Second {
 		return f.own(true, "a batch of writes has waited for the disk for %s", spoken(pending))
+	}
+	if f.happened(event.DiskHangs) > 0 {
+		return f.own(true, "a write or a sync of the store has taken more than 5 seconds")
 	}
 	mean := f.Storage.Commits.Since(f.before.Storage.Commits).Mean()
 	return f.own(mean >= f.limit(0.25, 0.125), "batches of writes wait for the disk %s on average", spokenSeconds(mean))

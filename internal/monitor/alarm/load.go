@@ -12,12 +12,15 @@ import (
 // as many, so there is time to act.
 const hotRate = 1000
 
+// fewest is the least number of bad requests within Window that count. At an idle member, one would be all of them.
+const fewest = 3
+
 // loadRules are about the requests of clients.
 var loadRules = []*Rule{
 	{
 		Name: "requests_failing", Severity: Critical, check: requestsFailing,
 		Meaning: "Requests fail, because too few owners answer, or not in time. A write that has timed out may still have been applied.",
-		When:    "1% of a member's requests fail", Until: "less than 0.1% fail", RaiseAfter: 30 * time.Second, ClearAfter: 30 * time.Second,
+		When:    "1% of a member's requests fail, and three in ten seconds", Until: "less than 0.1% fail", RaiseAfter: 30 * time.Second, ClearAfter: 30 * time.Second,
 		Action: "Find the owners that don't answer. Another alarm mostly names them.",
 		Steps: []Step{
 			{"Look for members that can't be reached, or whose disks are full or failing, and follow those alarms.", "ringd_alarm_active"},
@@ -29,7 +32,7 @@ var loadRules = []*Rule{
 	{
 		Name: "requests_refused", Severity: Warning, check: requestsRefused,
 		Meaning: "The member gets more requests than it can answer, or than a bucket type allows. A refused request had no effect, and its client tries again later.",
-		When:    "a member refuses 1% of its requests", Until: "it refuses less than 0.1%", RaiseAfter: time.Minute, ClearAfter: 30 * time.Second,
+		When:    "a member refuses 1% of its requests, and three in ten seconds", Until: "it refuses less than 0.1%", RaiseAfter: time.Minute, ClearAfter: 30 * time.Second,
 		Action: "Slow down the client that sends too much, raise the limit that it hits, or add members.",
 		Steps: []Step{
 			{"Read the main reason in the alarm's detail. If it is the `request_rate` of a bucket type, raise that with `ringctl bucket-type update`, or slow its clients down.", "ringd_admission_total"},
@@ -42,7 +45,7 @@ var loadRules = []*Rule{
 	{
 		Name: "requests_slow", Severity: Warning, check: requestsSlow,
 		Meaning: "Many requests take about a hundred times as long as they should.",
-		When:    "5% of a member's requests take more than 500 ms", Until: "less than 1% do", RaiseAfter: time.Minute, ClearAfter: 30 * time.Second,
+		When:    "5% of a member's requests take more than 500 ms, and three in ten seconds", Until: "less than 1% do", RaiseAfter: time.Minute, ClearAfter: 30 * time.Second,
 		Action: "Read in the events `slow_request` where the time goes.",
 		Steps: []Step{
 			{"`ringctl events` has `slow_request`. For each owner, it names the time in the queue, in the vnode, on the disk and in the network.", "ringd_request_seconds"},
@@ -82,10 +85,10 @@ var loadRules = []*Rule{
 		Name: "hot_partition", Severity: Warning, check: hotPartition,
 		Meaning: "Most of a member's requests are for a few keys in one partition. One vnode at each owner has to serve them.",
 		When:    "one partition gets half of a member's requests, 1,000 per second and four times its share, but no single key is hot",
-		Until:   "no partition gets 40%, and 800 per second", RaiseAfter: time.Minute, ClearAfter: 30 * time.Second,
+		Until:   "no partition gets 40%, and 800 per second", RaiseAfter: time.Minute, Unbroken: true, ClearAfter: 30 * time.Second,
 		Action: "Find the keys with `ringctl top`, and rename or cache some.",
 		Steps: []Step{
-			{"`ringctl top` lists the busiest keys with their partitions.", "ringd_hot_partition_ratio"},
+			{"`ringctl top` lists the busiest keys with their partitions. If there are no busy keys, a restore or an import works through a large partition, and the alarm ends with it.", "ringd_hot_partition_ratio"},
 			{"Give some of them other names, which puts them into other partitions, or cache them in the clients.", "ringd_vnode_busy_seconds_total"},
 		},
 		More: "monitoring.md#hot-and-large-keys",
@@ -117,7 +120,7 @@ var loadRules = []*Rule{
 
 func requestsFailing(f facts) []finding {
 	failed, all := f.Requests.Failed-f.before.Requests.Failed, f.requests().Count
-	return f.own(share(failed, all) >= f.limit(0.01, 0.001), "%d of %d requests have failed within %s%s", failed, all, spoken(Window),
+	return f.own(failed >= fewest && share(failed, all) >= f.limit(0.01, 0.001), "%d of %d requests have failed within %s%s", failed, all, spoken(Window),
 		suffix("can't be reached", listed(f.Unreachable())))
 }
 
@@ -131,7 +134,7 @@ func requestsRefused(f facts) []finding {
 			reason, most = r.reason, n
 		}
 	}
-	return f.own(share(refused, all) >= f.limit(0.01, 0.001), "%d of %d requests were refused within %s, mostly because %s", refused, all, spoken(Window), reason)
+	return f.own(refused >= fewest && share(refused, all) >= f.limit(0.01, 0.001), "%d of %d requests were refused within %s, mostly because %s", refused, all, spoken(Window), reason)
 }
 
 type refusal struct {
@@ -156,7 +159,7 @@ func refusals(r *reading.Reading) [6]refusal {
 func requestsSlow(f facts) []finding {
 	all := f.requests()
 	slow := all.Above(500 * time.Millisecond)
-	return f.own(share(slow, all.Count) >= f.limit(0.05, 0.01), "%d of %d requests within %s took more than 500 ms", slow, all.Count, spoken(Window))
+	return f.own(slow >= fewest && share(slow, all.Count) >= f.limit(0.05, 0.01), "%d of %d requests within %s took more than 500 ms", slow, all.Count, spoken(Window))
 }
 
 func queueSaturated(f facts) (found []finding) {
@@ -187,7 +190,8 @@ func hotKey(f facts) []finding {
 }
 
 func hotPartition(f facts) []finding {
-	if !isHot(f, f.Hot.Partition) || isHot(f, f.Hot.Key) {
+	// A restore goes through the partitions one after another.
+	if !isHot(f, f.Hot.Partition) || isHot(f, f.Hot.Key) || f.Hot.PartitionID != f.before.Hot.PartitionID {
 		return nil
 	}
 	// Clients send each request to the first owner, so a member gets the requests of only some partitions.

@@ -52,7 +52,7 @@ var repairRules = []*Rule{
 	{
 		Name: "move_stalled", Severity: Warning, check: moveStalled,
 		Meaning: "A join, leave or rebuild does not get on. No data is lost, but the change does not end.",
-		When:    "no move ends, and a member that has to move slots sends nothing or can't be reached", RaiseAfter: 2 * time.Minute, Unbroken: true,
+		When:    "no move ends, and a member that has to move slots sends nothing, fails again and again, or can't be reached", RaiseAfter: 2 * time.Minute, Unbroken: true,
 		ClearAfter: 10 * time.Second,
 		Action:     "Mend the member that the move waits for, or cancel the moves.",
 		Steps: []Step{
@@ -115,6 +115,8 @@ func whyStalled(f facts, m replica.Move) string {
 		return "there is no leader"
 	case m.To == f.Self && f.Storage != nil && f.Storage.Disk.Full:
 		return "the disk of " + f.Name() + " is full"
+	case m.From == f.Self && f.Transfers.MovesFailed > f.before.Transfers.MovesFailed:
+		return "the attempts of " + f.Name() + " fail" + suffix("last error", f.Transfers.LastFailure[handoff.KindMove])
 	case !m.Rebuild && m.From == f.Self && f.Transfers.MovedBytes == f.before.Transfers.MovedBytes:
 		return f.Name() + " sends nothing" + suffix("last error", f.Transfers.LastFailure[handoff.KindMove])
 	}

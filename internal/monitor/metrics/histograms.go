@@ -1,6 +1,8 @@
 package metrics
 
 import (
+	"context"
+	"errors"
 	"sync/atomic"
 	"time"
 
@@ -64,6 +66,8 @@ type histograms struct {
 	// byOutcome has the elements of requests that exist, so that a request need not look its own up by labels.
 	byOutcome [ops][outcomes]atomic.Pointer[prometheus.Histogram]
 	byClass   [admission.Classes]prometheus.Observer
+	// failed and overloaded are the counts of reading.Requests.
+	failed, overloaded atomic.Uint64
 }
 
 func (h *histograms) init() {
@@ -90,8 +94,8 @@ func (h *histograms) request(op Op, outcome replica.Kind) prometheus.Histogram {
 	return made
 }
 
-// ObserveRequest counts a client's request that has ended with err.
-func (h *histograms) ObserveRequest(op Op, took time.Duration, err error) {
+// ObserveRequest counts a client's request that has ended with err. The context is that of the request.
+func (h *histograms) ObserveRequest(ctx context.Context, op Op, took time.Duration, err error) {
 	outcome := success
 	if err != nil {
 		if outcome = replica.KindOf(err); outcome >= success { // a later release has sent it
@@ -99,6 +103,15 @@ func (h *histograms) ObserveRequest(op Op, took time.Duration, err error) {
 		}
 	}
 	h.request(op, outcome).Observe(took.Seconds())
+	switch outcome {
+	case replica.KindOverloaded:
+		h.overloaded.Add(1)
+	case replica.KindInternal, replica.KindUnavailable, replica.KindUnknown, replica.KindStaleRing, replica.KindNotOwner,
+		replica.KindStorage, replica.KindCorrupt:
+		if !errors.Is(ctx.Err(), context.Canceled) { // a client cancels an attempt when another one has succeeded
+			h.failed.Add(1)
+		}
+	}
 }
 
 // ObserveWait counts a request that has waited for admission.
@@ -114,7 +127,7 @@ func (h *histograms) ObserveSiblings(n int) { h.siblings.Observe(float64(n)) }
 
 // CountRequests returns what ObserveRequest has counted.
 func (h *histograms) CountRequests() reading.Requests {
-	var r reading.Requests
+	r := reading.Requests{Failed: h.failed.Load(), Overloaded: h.overloaded.Load()}
 	for op := range ops {
 		for outcome := range outcomes {
 			known := h.byOutcome[op][outcome].Load()
@@ -126,13 +139,6 @@ func (h *histograms) CountRequests() reading.Requests {
 				r.Writes = r.Writes.Plus(times)
 			} else {
 				r.Reads = r.Reads.Plus(times)
-			}
-			switch outcome {
-			case replica.KindOverloaded:
-				r.Overloaded += times.Count
-			case replica.KindInternal, replica.KindUnavailable, replica.KindUnknown, replica.KindStaleRing, replica.KindNotOwner,
-				replica.KindStorage, replica.KindCorrupt:
-				r.Failed += times.Count
 			}
 		}
 	}

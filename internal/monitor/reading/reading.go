@@ -62,7 +62,7 @@ type Reading struct {
 type Requests struct {
 	Reads, Writes Histogram
 	// Failed counts the requests that ended with a failure of the cluster. Overloaded counts those that the owners refused.
-	// Both are in Reads or Writes, too.
+	// Both are in Reads or Writes, too. A request that its client has cancelled has not failed.
 	Failed, Overloaded uint64
 }
 
@@ -128,6 +128,8 @@ type Transfers struct {
 	Running []handoff.Progress
 	// MovedBytes counts what the member has brought to new owners, including the moves under way.
 	MovedBytes int64
+	// MovesFailed counts its attempts to hand a slot over that have failed.
+	MovesFailed int64
 	// HintsRefused counts the hints that were not taken because of hint_bytes_max.
 	HintsRefused int64
 	// LastFailure says, for each kind, why the last transfer failed. A kind whose last transfer succeeded is missing.
