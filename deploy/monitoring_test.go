@@ -189,7 +189,7 @@ func (all metrics) check(t *testing.T, expr, template string) {
 				fail("%s: is a counter: %t, but is in rate() or increase(): %t", n.Name, m.counter, rated)
 			}
 			for _, matcher := range n.LabelMatchers {
-				if matcher.Name == labels.MetricName {
+				if matcher.Name == model.MetricNameLabel {
 					continue
 				}
 				requireLabels(n, matcher.Name)
