@@ -115,9 +115,9 @@ func (p *partition) write(h *history, class int, before causal.Object, m replica
 	ctx, base := m.Write.Context, before
 	if m.LastWriteWins || (m.Write.Change.Blind() && !m.Write.Delete) {
 		if m.Write.Once {
-			// It may turn out later that another attempt of the request was carried out and then replaced. This write
-			// then has no effect, but the siblings that it replaced would still be gone. So the write keeps some of the
-			// siblings that are newer than the request's id; WithoutOlder says which.
+			// This write may be a repetition of a request whose value was already overwritten elsewhere. A merge then drops
+			// this write's value. If the write had removed all siblings, the key would be left without the newer values. So
+			// the write keeps some of the siblings that are newer than the request's id; WithoutOlder says which.
 			base = before.WithoutOlder(m.Write.Request.Time(), kindOf)
 		} else {
 			ctx.Seen = ctx.Seen.Join(before.Context)

@@ -77,8 +77,8 @@ func (p *partition) reapKey(k replica.Key, answer *replica.ReapAnswer) error {
 	}
 	seen := p.asOwner.merged()
 	if !s.object.Forgettable(seen) {
-		// The vnode may have seen the deletion, removed the key's entry from the tree, and then lost data. Since
-		// then the deletion does not count as seen, and the tree needs the entry again.
+		// The tree must have the key's entry as long as seen does not cover the deletion. The entry is missing if the
+		// vnode removed it earlier, and then emptied seen because it lost data. checkObject puts it back.
 		if _, err := p.checkObject(k, s.object, seen); err != nil {
 			return err
 		}
