@@ -41,13 +41,16 @@ func createType(t *testing.T, c *proctest.Cluster, bucketType *ringdv1.BucketTyp
 	}
 }
 
-// join starts one more member. It owns nothing until the next commit.
+// join starts one more member, and stages its join. The member owns nothing until the next commit.
 func join(t *testing.T, c *proctest.Cluster, options ...proctest.Option) *proctest.Process {
 	t.Helper()
 	m := proctest.New(t, fmt.Sprint("m", len(c.Members)), t.TempDir(), options...)
 	m.Start("--join", c.Members[0].At.GRPC)
 	c.Members = append(c.Members, m)
 	c.WaitServing()
+	change := &ringdv1.MemberChange{Member: m.Name, Action: ringdv1.MemberChange_JOIN}
+	_, err := proctest.Admin(t, c.Members[0]).StageChange(within(t), &ringdv1.StageChangeRequest{Changes: []*ringdv1.MemberChange{change}})
+	check(t, err)
 	return m
 }
 
