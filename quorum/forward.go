@@ -34,7 +34,7 @@ type Forward struct {
 	own ownPut
 }
 
-// ownPut is the Put that this member coordinates when it is itself the next member to ask. The member then acts as a
+// ownPut is the Put that this member coordinates when its own turn has come. The member then acts as a
 // fallback, or as an owner that could not hand the write over (see forwardToFirstOwner). ownSeqs is added to the
 // numbers of its Sends.
 type ownPut struct {

@@ -7,10 +7,10 @@ import (
 
 // reap visits one page of the reap index (its entries are called graves; see graveKey).
 //
-// A tombstone leaves the hash tree once this vnode's vector seen covers the tombstone's context. The tombstone stays
-// on the disk as long as
+// A tombstone goes in two steps. First its entry is removed from the hash tree, as soon as this vnode's own vector
+// "seen" covers the tombstone's context. Later the tombstone itself is removed from the disk. It stays there as long as
 //   - this vnode is incomplete,
-//   - it is not known that every other owner's durable seen covers that context too, or
+//   - it is not known that every other owner's durable vector covers that context too, or
 //   - it has ids of exactly-once requests of which an attempt may still arrive.
 //
 // For a copy of keys with n=all, only the first condition applies, because no owner relies on a copy.

@@ -59,7 +59,8 @@ func (p *partition) ownersOf(class int) []ring.MemberID {
 	return owners[:min(class, len(owners))]
 }
 
-// haveAllSeen reports whether every other owner of the class had durably seen context when it was last compared.
+// haveAllSeen reports whether each other owner of the class has durably merged all writes that the given context
+// covers. It goes by the vector that the owner reported in its last comparison with this vnode.
 func (p *partition) haveAllSeen(class int, context causal.Vector) bool {
 	for _, id := range p.ownersOf(class) {
 		if id != p.x.config.Self && !p.peers[id].seen.Dominates(context) {
