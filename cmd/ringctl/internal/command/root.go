@@ -125,7 +125,8 @@ format" the format of import and export.`,
 			root.AddCommand(c)
 		}
 	}
-	group("cluster", a.status(), a.members(), a.ring(), a.join(), a.leave(), a.replace(), a.remove(), a.setWeight(), a.setZone(),
+	group("cluster", a.status(), a.alarms(), a.events(), a.top(), a.capacity(),
+		a.members(), a.ring(), a.join(), a.leave(), a.replace(), a.remove(), a.setWeight(), a.setZone(),
 		a.plan(), a.commit(), a.abort(), a.cancel(), a.bucketType(), a.settings(), a.repair(), a.verify(), a.transfers(),
 		a.recovering(), a.salvage(), a.gossipKey(), a.bench())
 	group("data", a.get(), a.put(), a.delete(), a.keys(), a.buckets(), a.bucket(), a.inspect(), a.importing(), a.exporting(), a.backup(), a.restore())

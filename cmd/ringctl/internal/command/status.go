@@ -18,13 +18,16 @@ func (a *app) status() *cobra.Command {
 	var wait time.Duration
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Show the cluster, its members and their warnings",
-		Long: `status shows the cluster as the member asked sees it: the epoch of its ring, the
+		Short: "Show the cluster's health, its members and their warnings",
+		Long: `status first says whether all is well, and lists the alarms that are raised. Its exit
+code does not depend on them; that of "ringctl alarms" does.
+
+It then shows the cluster as the member asked sees it: the epoch of its ring, the
 leader that agrees on changes, the version of the protocol between members ("wire")
 that all of them speak, every member with its state and its slots (how many copies
 of partitions it holds) and first slots (for how many it is asked first), moves
-under way, and warnings that a person should see. The other members that are up are
-asked for their disks, memory and warnings, too.
+under way, staged changes, and warnings that a person should see. The other members
+that are up are asked for their disks, memory and warnings, too.
 
 Slots are a share of partitions times replicas, first slots a share of
 partitions. Members without slots take requests and pass them on. States are "new"
@@ -52,10 +55,16 @@ partitions. Members without slots take requests and pass them on. States are "ne
 			if err != nil {
 				return err
 			}
+			var h *ringdv1.HealthResponse
+			var asked sync.WaitGroup
+			asked.Go(func() { h = askHealth(ctx, c) })
 			askOthers(ctx, c, s)
+			asked.Wait()
+			countWarnings(h, s)
 			if a.json() {
-				return printing.Proto(a.Out, s)
+				return a.statusJSON(s, h)
 			}
+			a.printHealth(h)
 			a.printStatus(s)
 			return nil
 		},
@@ -120,6 +129,7 @@ func (a *app) printStatus(s *ringdv1.StatusResponse) {
 		fmt.Fprintf(a.Out, "%-11s %s\n", "moves", movesText(s.GetMoves()))
 		a.printMoves(s.GetMoves())
 	}
+	printStaged(a.Out, s.GetStaged())
 	for _, w := range s.GetWarnings() {
 		fmt.Fprintln(a.Out, "warning:", w)
 	}

@@ -21,7 +21,8 @@ const (
 const Help = `Every command exits with one of these:
 
   0  done
-  1  failed, or a part of it did (an import or export with failures)
+  1  failed, or a part of it did (an import or export with failures); for
+     "ringctl alarms", an alarm is raised
   2  usage: the command line, or something given with it, is not valid
   3  not found: the key, bucket type, partition or file does not exist
   4  outcome unknown: no answer in time; a write may or may not have been applied

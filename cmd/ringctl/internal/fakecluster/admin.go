@@ -71,7 +71,7 @@ func (a *admin) Status(context.Context, *ringdv1.StatusRequest) (*ringdv1.Status
 	return &ringdv1.StatusResponse{
 		ClusterId: ClusterID, Self: all[a.self], Version: "v0", Epoch: a.c.epoch(), Partitions: partitions, Replicas: replicas,
 		HasOwners: true, WireVersion: 3, Members: all, Leader: "node0", Warnings: warnings,
-		StartCommitted: true, UptimeSeconds: 90, Moves: a.moves(),
+		StartCommitted: true, UptimeSeconds: 90, Moves: a.moves(), Staged: a.c.Staged(),
 	}, nil
 }
 

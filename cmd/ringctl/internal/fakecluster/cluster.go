@@ -74,6 +74,13 @@ type name struct{ bucketType, bucket, key string }
 // New starts members on ports of their own, and stops them with the test.
 func New(t testing.TB, members int, options ...grpc.ServerOption) *Cluster {
 	t.Helper()
+	return NewMonitored(t, members, nil, options...)
+}
+
+// NewMonitored does what New does, and lets all members serve monitor. If monitor is nil, the members lack that
+// service, as those of an earlier release do.
+func NewMonitored(t testing.TB, members int, monitor ringdv1.MonitorServer, options ...grpc.ServerOption) *Cluster {
+	t.Helper()
 	c := &Cluster{PageKeys: 3}
 	c.mu.objects = make(map[name]*object)
 	c.mu.sets = make(map[name][]string)
@@ -95,6 +102,9 @@ func New(t testing.TB, members int, options ...grpc.ServerOption) *Cluster {
 		ringdv1.RegisterAdminServer(s, &admin{c: c, self: i})
 		ringdv1.RegisterAccountsServer(s, &accounts{c: c})
 		ringdv1.RegisterRecordsServer(s, &records{c: c})
+		if monitor != nil {
+			ringdv1.RegisterMonitorServer(s, monitor)
+		}
 		c.servers = append(c.servers, s)
 		var served sync.WaitGroup
 		served.Go(func() {

@@ -1,0 +1,140 @@
+// Package capacity concludes from the members' histories how long their resources will last, and how many members a
+// load needs. It does no I/O and reads no clock. It says so if something was not measured, and never guesses.
+package capacity
+
+import (
+	"math"
+	"slices"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+)
+
+const (
+	// Utilization is the share of processors and disks that a plan uses. The rest is for bursts, repair and compactions.
+	Utilization = 0.7
+	// recordsShare is the share of the cache's limit that holds records. The rest is their index.
+	recordsShare = 5.0 / 6
+	// cacheFull is the share of its room from which the cache counts as full. It evicts whole chunks, so it never is quite full.
+	cacheFull = 0.9
+	// peakGrowthMin is the share by which daily peaks must have grown. A few peaks say little about their own noise.
+	peakGrowthMin = 0.1
+)
+
+// Outlook is the kind of a Forecast.
+type Outlook string
+
+// The outlooks.
+const (
+	Unmeasured Outlook = "unmeasured" // there is less than a minute of history without moves
+	Steady     Outlook = "steady"     // no growth can be told from noise
+	Growing    Outlook = "growing"
+	Reached    Outlook = "reached" // the limit is reached already
+)
+
+// Forecast says how long a resource will last. Its amounts are bytes, or cores for the processor.
+type Forecast struct {
+	Outlook      Outlook `json:"outlook"`
+	Used         float64 `json:"used"`
+	Limit        float64 `json:"limit"`
+	GrowthPerDay float64 `json:"growth_per_day"`
+	// SecondsLeft is only set if the outlook is Growing.
+	SecondsLeft     float64 `json:"seconds_left,omitempty"`
+	MeasuredSeconds float64 `json:"measured_seconds"`
+	// DailyPeaks says that Used and the growth are those of each day's busiest five minutes.
+	DailyPeaks bool `json:"daily_peaks,omitempty"`
+}
+
+// Member has the forecasts for one member. A gateway has no Disk and no Cache.
+type Member struct {
+	Name      string    `json:"name"`
+	Disk      *Forecast `json:"disk,omitempty"`
+	Cache     *Forecast `json:"cache,omitempty"`
+	Processor *Forecast `json:"processor"`
+}
+
+// Forecasts returns the forecasts for each member.
+func Forecasts(members []*ringdv1.MemberReport) []Member {
+	moves := movesOf(members)
+	out := make([]Member, len(members))
+	for i, m := range members {
+		out[i] = Member{Name: m.GetName(), Processor: processor(m, moves)}
+		if !stores(m) {
+			continue
+		}
+		runs, seconds := runsOf(m, moves, (*ringdv1.Point).GetDataBytes)
+		out[i].Disk = forecast(m.GetPresent().GetDataBytes(), diskRoom(m), growth(runs), seconds)
+
+		runs, seconds = runsOf(m, moves, (*ringdv1.Point).GetCacheBytes)
+		cache := forecast(m.GetPresent().GetCacheBytes(), recordsShare*float64(m.GetCacheLimitBytes()), growth(runs), seconds)
+		if cache.Used >= cacheFull*cache.Limit {
+			cache.Outlook, cache.SecondsLeft = Reached, 0
+		}
+		out[i].Cache = cache
+	}
+	return out
+}
+
+func stores(m *ringdv1.MemberReport) bool { return m.GetRole() != "gateway" }
+
+// diskRoom returns how much data a member can hold in all.
+func diskRoom(m *ringdv1.MemberReport) float64 {
+	return max(0, m.GetPresent().GetDataBytes()+m.GetPresent().GetDiskFreeBytes()-float64(m.GetDiskReserveBytes()))
+}
+
+func forecast(used, limit, perSecond, measured float64) *Forecast {
+	f := &Forecast{Used: used, Limit: limit, MeasuredSeconds: measured}
+	if measured >= measuredMin {
+		f.GrowthPerDay = perSecond * day
+	}
+	switch {
+	case used >= limit:
+		f.Outlook = Reached
+	case measured < measuredMin:
+		f.Outlook = Unmeasured
+	case perSecond == 0:
+		f.Outlook = Steady
+	default:
+		f.Outlook, f.SecondsLeft = Growing, (limit-used)/perSecond
+	}
+	return f
+}
+
+func processor(m *ringdv1.MemberReport, moves []period) *Forecast {
+	limit := Utilization * float64(m.GetCores())
+	runs, seconds := runsOf(m, moves, (*ringdv1.Point).GetCoresUsed)
+	peaks := dailyPeaks(m, moves)
+	if len(peaks) < 2 {
+		_, used, known := average(m, period{-measuredMin, 0})
+		if !known {
+			used = m.GetPresent().GetCoresUsed()
+		}
+		return forecast(used, limit, growth(runs), seconds)
+	}
+	first, last := peaks[0], peaks[len(peaks)-1]
+	perSecond := growth([][]sample{peaks})
+	if perSecond*(last.time-first.time) < peakGrowthMin*mean(peaks).value {
+		perSecond = 0
+	}
+	f := forecast(last.value, limit, perSecond, seconds)
+	f.DailyPeaks = true
+	return f
+}
+
+// dailyPeaks returns the cores used in the busiest five minutes of each whole day before now, the oldest first.
+func dailyPeaks(m *ringdv1.MemberReport, moves []period) (peaks []sample) {
+	days := math.Floor((coarse - oldest(m)) / day)
+	for end := 0.0; end > -days*day; end -= day {
+		peak := sample{time: end}
+		for to := end; to > end-day; to -= coarse {
+			during := period{to - coarse, to}
+			if _, cores, known := average(m, during); known && !during.touches(moves) {
+				peak.value, peak.weight = max(peak.value, cores), 1
+			}
+		}
+		if peak.weight > 0 {
+			peaks = append(peaks, peak)
+		}
+	}
+	slices.Reverse(peaks)
+	return peaks
+}

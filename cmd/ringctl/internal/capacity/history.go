@@ -1,0 +1,91 @@
+package capacity
+
+import (
+	"slices"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+)
+
+// Lengths of time, in seconds.
+const (
+	// measuredMin is the shortest time from which anything is concluded.
+	measuredMin = 60
+	// settling is how long a move still disturbs the figures: the old owner has yet to drop its copy.
+	settling = 60
+	// coarse is the length of a member's older points, and fineSpan is how far back it has shorter ones.
+	coarse   = 5 * 60
+	fineSpan = 15 * 60
+	day      = 24 * 60 * 60
+)
+
+// period is a stretch of time, in seconds from now.
+type period struct{ from, to float64 }
+
+func periodOf(m *ringdv1.MemberReport, p *ringdv1.Point) period {
+	to := float64(p.GetUnixMs()-m.GetNowUnixMs()) / 1000
+	return period{to - p.GetSeconds(), to}
+}
+
+func (p period) overlap(q period) float64 { return max(0, min(p.to, q.to)-max(p.from, q.from)) }
+
+func (p period) touches(all []period) bool {
+	return slices.ContainsFunc(all, func(q period) bool { return p.overlap(q) > 0 })
+}
+
+// movesOf returns the periods in which slots moved. A move affects both of its ends, so all members leave these out.
+func movesOf(members []*ringdv1.MemberReport) (moves []period) {
+	for _, m := range members {
+		for _, p := range m.GetHistory() {
+			if p.GetMovedBytesPerSecond() > 0 {
+				at := periodOf(m, p)
+				moves = append(moves, period{at.from, at.to + settling})
+			}
+		}
+	}
+	return moves
+}
+
+// runsOf returns one figure of a member's history, split at the moves, and how many seconds it covers.
+func runsOf(m *ringdv1.MemberReport, moves []period, figure func(*ringdv1.Point) float64) (runs [][]sample, seconds float64) {
+	split := true
+	for _, p := range m.GetHistory() {
+		at := periodOf(m, p)
+		if at.touches(moves) {
+			split = true
+			continue
+		}
+		if p.GetSeconds() <= 0 {
+			continue
+		}
+		if split {
+			runs, split = append(runs, nil), false
+		}
+		runs[len(runs)-1] = append(runs[len(runs)-1], sample{at.to, figure(p), p.GetSeconds()})
+		seconds += p.GetSeconds()
+	}
+	return runs, seconds
+}
+
+// average returns a member's mean requests per second and cores during a period. Known is false unless the member's
+// history covers most of the period.
+func average(m *ringdv1.MemberReport, during period) (requests, cores float64, known bool) {
+	var seconds float64
+	for _, p := range m.GetHistory() {
+		shared := periodOf(m, p).overlap(during)
+		seconds += shared
+		requests += shared * (p.GetReadsPerSecond() + p.GetWritesPerSecond())
+		cores += shared * p.GetCoresUsed()
+	}
+	if seconds < (during.to-during.from)/2 {
+		return 0, 0, false
+	}
+	return requests / seconds, cores / seconds, true
+}
+
+// oldest returns when a member's history begins.
+func oldest(m *ringdv1.MemberReport) float64 {
+	if len(m.GetHistory()) == 0 {
+		return 0
+	}
+	return periodOf(m, m.GetHistory()[0]).from
+}

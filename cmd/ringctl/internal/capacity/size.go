@@ -1,0 +1,182 @@
+package capacity
+
+import (
+	"math"
+	"slices"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+)
+
+const (
+	// window is the length in seconds of the recent periods in which the members' loads are added up.
+	window = 15
+	// RequestsMin is the rate per second below which the cost of requests is lost in the members' background work.
+	RequestsMin = 100
+	// idleShare is the share of the peak rate below which the cluster counts as idle.
+	idleShare = 0.01
+	// busyShare is the share of the peak rate from which the cost of requests is measured. Requests cost more at low rates,
+	// because fewer of them share a batch.
+	busyShare = 0.8
+)
+
+// Load is what a cluster has to carry. In a question, 0 stands for the measured peak or the present data.
+type Load struct {
+	RequestsPerSecond float64 `json:"requests_per_second"`
+	// DataBytes is the size of one copy of the data, as it is stored.
+	DataBytes float64 `json:"data_bytes"`
+}
+
+// Cost is the processor time that requests were measured to take.
+type Cost struct {
+	// CoreSeconds is the time per request above idle, at all members that store data.
+	CoreSeconds float64 `json:"core_seconds_per_request"`
+	// IdleCores is what one member uses without requests. It is 0 if the cluster was never idle, and then CoreSeconds
+	// includes the background work.
+	IdleCores float64 `json:"idle_cores_per_member"`
+	// The cost was measured at RequestsPerSecond, for Seconds.
+	RequestsPerSecond float64 `json:"at_requests_per_second"`
+	Seconds           float64 `json:"measured_seconds"`
+}
+
+// Limit is the reason why a Size has no number of members.
+type Limit string
+
+// The limits.
+const (
+	TooShort       Limit = "too_short"        // the members share less than a minute of history without moves
+	TooFewRequests Limit = "too_few_requests" // the rate never reached RequestsMin
+	NoRoom         Limit = "no_room"          // the smallest member has no processor time or disk to spare
+	Incomplete     Limit = "incomplete"       // the load of some members is not known
+)
+
+// Size says how many members a load needs, if each is like the smallest that stores data. The numbers of members include
+// one that may be lost. They are 0 where nothing was measured.
+type Size struct {
+	Load            Load    `json:"load"`
+	Replicas        int     `json:"replicas"`
+	Cores           float64 `json:"cores_per_member"`
+	DiskBytes       float64 `json:"disk_bytes_per_member"`
+	MeasuredSeconds float64 `json:"measured_seconds"`
+	Cost            *Cost   `json:"cost,omitempty"`
+	ForProcessor    int     `json:"members_for_processor,omitempty"`
+	ForDisk         int     `json:"members_for_disk,omitempty"`
+	Members         int     `json:"members,omitempty"`
+	// DecidedBy is "processor", "disk" or "replicas".
+	DecidedBy string `json:"decided_by,omitempty"`
+	Unknown   Limit  `json:"unknown_because,omitempty"`
+}
+
+// SizeFor returns how many members a load needs.
+func SizeFor(load Load, overview *ringdv1.OverviewResponse, replicas int) Size {
+	members := overview.GetMembers()
+	storing := slices.DeleteFunc(slices.Clone(members), func(m *ringdv1.MemberReport) bool { return !stores(m) })
+	s := Size{Load: load, Replicas: replicas}
+	if len(storing) == 0 || replicas == 0 || len(overview.GetHealth().GetUnanswered()) > 0 {
+		s.Unknown = Incomplete
+		return s
+	}
+	s.Cores, s.DiskBytes = math.Inf(1), math.Inf(1)
+	for _, m := range storing {
+		s.Cores, s.DiskBytes = min(s.Cores, float64(m.GetCores())), min(s.DiskBytes, diskRoom(m))
+		if load.DataBytes == 0 {
+			s.Load.DataBytes += m.GetPresent().GetDataBytes() / float64(replicas)
+		}
+	}
+	s.ForDisk = membersFor(s.Load.DataBytes*float64(replicas), Utilization*s.DiskBytes)
+
+	var peak float64
+	totals := totalsOf(members)
+	for _, t := range totals {
+		peak, s.MeasuredSeconds = max(peak, t.requests), s.MeasuredSeconds+t.seconds
+	}
+	if load.RequestsPerSecond == 0 {
+		s.Load.RequestsPerSecond = peak
+	}
+	switch {
+	case s.MeasuredSeconds < measuredMin:
+		s.Unknown = TooShort
+		return s
+	case peak < RequestsMin:
+		s.Unknown = TooFewRequests
+		return s
+	}
+	s.Cost = costOf(totals, peak, len(storing))
+	s.ForProcessor = membersFor(s.Load.RequestsPerSecond*s.Cost.CoreSeconds, Utilization*s.Cores-s.Cost.IdleCores)
+	switch {
+	case s.ForDisk == 0 || s.ForProcessor == 0:
+		s.Unknown = NoRoom
+	case replicas >= max(s.ForDisk, s.ForProcessor):
+		s.Members, s.DecidedBy = replicas, "replicas"
+	case s.ForDisk > s.ForProcessor:
+		s.Members, s.DecidedBy = s.ForDisk, "disk"
+	default:
+		s.Members, s.DecidedBy = s.ForProcessor, "processor"
+	}
+	return s
+}
+
+// membersFor returns how many members supply what is needed when one of them is lost, or 0 if no number does.
+func membersFor(needed, each float64) int {
+	if each <= 0 || needed/each >= math.MaxInt32-1 {
+		return 0
+	}
+	return max(1, int(math.Ceil(needed/each))) + 1
+}
+
+// total is the load of the whole cluster in a period. It has the requests of gateways, but not their cores.
+type total struct{ seconds, requests, cores float64 }
+
+// totalsOf returns the load in the periods that all members remember, and in which no slots moved.
+func totalsOf(members []*ringdv1.MemberReport) (totals []total) {
+	moves, begin := movesOf(members), math.Inf(-1)
+	for _, m := range members {
+		begin = max(begin, oldest(m))
+	}
+	for to := 0.0; to > begin; {
+		t := total{seconds: window}
+		if to <= -fineSpan {
+			t.seconds = coarse
+		}
+		during := period{to - t.seconds, to}
+		usable := !during.touches(moves)
+		for _, m := range members {
+			requests, cores, known := average(m, during)
+			usable = usable && known
+			t.requests += requests
+			if stores(m) {
+				t.cores += cores
+			}
+		}
+		if usable {
+			t.seconds = min(t.seconds, to-begin)
+			totals = append(totals, t)
+		}
+		to = during.from
+	}
+	return totals
+}
+
+func costOf(totals []total, peak float64, storing int) *Cost {
+	var idle []float64
+	var busy total
+	for _, t := range totals {
+		switch {
+		case t.requests < idleShare*peak:
+			idle = append(idle, t.cores)
+		case t.requests >= busyShare*peak:
+			busy = total{busy.seconds + t.seconds, busy.requests + t.requests*t.seconds, busy.cores + t.cores*t.seconds}
+		}
+	}
+	var idleCores float64
+	if len(idle) > 0 {
+		slices.Sort(idle)
+		idleCores = idle[(len(idle)-1)/2] // the median ignores a start, and compactions after a load
+	}
+	if idleCores*busy.seconds >= busy.cores { // other work kept the members busy, so that was not idle
+		idleCores = 0
+	}
+	return &Cost{
+		CoreSeconds: (busy.cores - idleCores*busy.seconds) / busy.requests, IdleCores: idleCores / float64(storing),
+		RequestsPerSecond: busy.requests / busy.seconds, Seconds: busy.seconds,
+	}
+}

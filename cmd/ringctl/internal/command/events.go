@@ -1,0 +1,168 @@
+package command
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
+	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
+)
+
+// reconnectPause is how long "events --follow" waits after its stream has broken.
+const reconnectPause = 250 * time.Millisecond
+
+// eventFilter chooses events.
+type eventFilter struct {
+	level ringdv1.Level
+	kind  string
+	limit int
+}
+
+func (a *app) events() *cobra.Command {
+	var (
+		f      eventFilter
+		level  string
+		follow bool
+	)
+	levels := []string{"info", "warning", "error"}
+	cmd := &cobra.Command{
+		Use:   "events",
+		Short: "Show what has happened at the members",
+		Long: `events shows the recent events of all members, the oldest first, with the time of each
+member's clock in UTC. A member keeps its last 1,000 events, and forgets them when it
+stops. Its log has them all. With -o json, each line is one event.
+
+--follow goes on until Ctrl-C. If the member asked is lost, it continues through another
+one. It says on stderr if events were missed, and which members don't answer.`,
+		Example: `  ringctl events
+  ringctl events --level warning --limit 10
+  ringctl events --kind alarm_raised
+  ringctl events --follow -o json`,
+		Args:              cobra.NoArgs,
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if !slices.Contains(levels, level) {
+				return exit.Usagef("--level %q: use info, warning or error", level)
+			}
+			if f.limit < 0 {
+				return exit.Usagef("--limit %d: give a number of events, or 0 for all", f.limit)
+			}
+			f.level = ringdv1.Level(ringdv1.Level_value["LEVEL_"+strings.ToUpper(level)])
+			return a.monitor(cmd, func(ctx context.Context, c *client.Client) error {
+				if follow {
+					return a.followEvents(ctx, c, f)
+				}
+				r, err := c.Monitor().Events(ctx, f.request())
+				if err != nil {
+					return err
+				}
+				if err := a.printEvents(r.GetEvents(), f, true); err != nil {
+					return err
+				}
+				return partial(r.GetUnanswered())
+			})
+		},
+	}
+	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "go on showing new events until Ctrl-C")
+	cmd.Flags().StringVar(&level, "level", "info", "leave out events below this level: info, warning or error")
+	cmd.Flags().IntVar(&f.limit, "limit", 50, "how many past events to show; 0 shows all")
+	cmd.Flags().StringVar(&f.kind, "kind", "", "only events of this kind, such as member_lost")
+	must(cmd.RegisterFlagCompletionFunc("level", cobra.FixedCompletions(levels, cobra.ShellCompDirectiveNoFileComp)))
+	return cmd
+}
+
+func (f eventFilter) request() *ringdv1.EventsRequest {
+	r := &ringdv1.EventsRequest{Level: f.level}
+	if f.kind == "" { // members don't filter by kind, so their limit would count other kinds, too
+		r.Limit = uint32(min(f.limit, 1<<30))
+	}
+	return r
+}
+
+func (a *app) followEvents(ctx context.Context, c *client.Client, f eventFilter) error {
+	var (
+		cursors map[string]uint64
+		silent  silentMembers
+	)
+	w := watcher{notes: a.Err}
+	return w.run(ctx, reconnectPause, func() error {
+		request := f.request()
+		request.Cursors = cursors
+		stream, err := c.Monitor().FollowEvents(ctx, request)
+		if err != nil {
+			return err
+		}
+		for {
+			r, err := stream.Recv()
+			if err != nil {
+				return err
+			}
+			past := !w.answered
+			w.heard()
+			silent.update(a.Err, r.GetUnanswered())
+			for _, name := range r.GetMissed() {
+				fmt.Fprintf(a.Err, "events of %s were missed: it has restarted, or had too many; its log has them\n", printing.Name(name))
+			}
+			if err := a.printEvents(r.GetEvents(), f, past); err != nil {
+				return err
+			}
+			cursors = r.GetCursors()
+		}
+	})
+}
+
+// printEvents prints the events that pass f. The limit applies only to past events.
+func (a *app) printEvents(events []*ringdv1.Event, f eventFilter, past bool) error {
+	var others []string
+	events = slices.DeleteFunc(events, func(e *ringdv1.Event) bool {
+		others = append(others, printing.Name(e.GetKind()))
+		return f.kind != "" && e.GetKind() != f.kind
+	})
+	switch {
+	case !past:
+	case len(others) == 0:
+		fmt.Fprintln(a.Err, "no recent events")
+	case len(events) == 0:
+		slices.Sort(others)
+		fmt.Fprintf(a.Err, "no recent event is of the kind %q; there are %s\n", f.kind, strings.Join(slices.Compact(others), ", "))
+	case f.limit > 0:
+		events = events[max(0, len(events)-f.limit):]
+	}
+	for _, e := range events {
+		if err := a.printEvent(e); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (a *app) printEvent(e *ringdv1.Event) error {
+	if a.json() {
+		line, err := printing.ProtoJSON(e)
+		if err != nil {
+			return err
+		}
+		return jsonLine(a.Out, json.RawMessage(line))
+	}
+	level := strings.ToLower(strings.TrimPrefix(e.GetLevel().String(), "LEVEL_"))
+	line := fmt.Appendf(nil, "%s %-7s %s %s: %s", timeText(time.UnixMilli(e.GetUnixMs())), level,
+		printing.Name(e.GetMember()), printing.Name(e.GetKind()), oneLine(e.GetText()))
+	for _, field := range e.GetFields() {
+		value := printing.Name(field.GetValue())
+		if strings.ContainsAny(value, " =") {
+			value = strconv.Quote(field.GetValue())
+		}
+		line = fmt.Appendf(line, " %s=%s", printing.Name(field.GetName()), value)
+	}
+	_, err := a.Out.Write(append(line, '\n'))
+	return err
+}

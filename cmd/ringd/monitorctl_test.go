@@ -1,0 +1,37 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/ringd/ringd/internal/proctest"
+)
+
+// TestMonitorCommands runs ringctl's commands for monitoring against real members, before and after one is killed.
+func TestMonitorCommands(t *testing.T) {
+	cluster := proctest.Start(t, 3)
+	first, last := cluster.Members[0], cluster.Members[2]
+	ringctl := proctest.Binary(t, "ringctl")
+	waitSays := func(code int, says string, args ...string) {
+		t.Helper()
+		proctest.Wait(t, "ringctl "+strings.Join(args, " "), func(ctx context.Context) error {
+			cmd := exec.CommandContext(ctx, ringctl, append([]string{"--addr", first.At.GRPC}, args...)...)
+			out, err := cmd.CombinedOutput()
+			if cmd.ProcessState.ExitCode() != code || !strings.Contains(string(out), says) {
+				return fmt.Errorf("want exit code %d and %q, got %v\n%s", code, says, err, out)
+			}
+			return nil
+		})
+	}
+	waitSays(0, "health      ", "status")
+	waitSays(0, "to do", "alarms", "member_unreachable")
+	waitSays(0, last.Name+" serving", "events", "--kind", "serving")
+	waitSays(0, "estimates", "top")
+	waitSays(0, "memory (cache)", "capacity")
+
+	last.Kill()
+	waitSays(5, "no answer from "+last.Name, "top")
+}
