@@ -13,8 +13,8 @@ import (
 //
 //   - The coordinator's vnode merges the write with what it has, gives it a dot, and begins to store the result.
 //   - Meanwhile the result is sent to the other owners.
-//   - The client is answered after W acknowledgements, of which PW are from owners and DW are durable. At present,
-//     members only acknowledge what is durable, so DW only matters if it is above W.
+//   - The client is answered once three counts are reached: W acknowledgements in all, PW from owners, and DW durable
+//     ones. At present, members only acknowledge what is durable, so DW only matters if it is above W.
 //   - The op then goes on, to replace owners that don't acknowledge. It ends when no acknowledgement is pending,
 //     or at the deadline.
 //

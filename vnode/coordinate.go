@@ -8,9 +8,11 @@ import (
 
 // prepared is a write of one key that is not saved yet.
 type prepared struct {
-	before  stored
-	after   causal.Object
-	encoded []byte // the encoding of after; with Coordinate.MayOmitValues, it lacks earlier values that are stored apart
+	before stored
+	after  causal.Object
+	// encoded is the new object, encoded for the other owners. With Coordinate.MayOmitValues, it lacks the large values
+	// that the key had before.
+	encoded []byte
 	dot     causal.Dot
 	// isRepeated is set if an earlier attempt of the request is here already. Nothing has to be saved.
 	isRepeated bool

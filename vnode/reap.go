@@ -13,7 +13,8 @@ import (
 //   - it is not known that every other owner's durable vector covers that context too, or
 //   - it has ids of exactly-once requests of which an attempt may still arrive.
 //
-// For a copy of keys with n=all, only the first condition applies, because no owner relies on a copy.
+// A vnode that holds keys with n=all without being an owner keeps a tombstone only while it is incomplete, because
+// no owner relies on that vnode.
 //
 // Reap also adds old exactly-once increments to the sums of their counters.
 //
