@@ -54,8 +54,8 @@ func ReceiveWhole(have Object, seen Vector, incoming Object) (Object, Outcome) {
 func isGone(have Object, seen Vector, d Dot) bool { return seen.Covers(d) && !have.HasDot(d) }
 
 // Vouch prepares o for sending to another vnode. It returns o with a context that makes the receiver drop its
-// outdated siblings. The object o and the vector seen are the sender's, and other is the receiver's object. A sibling
-// of other is outdated if seen covers it and o lacks it: the sender vouches that it was overwritten or deleted. If
+// outdated siblings. The arguments are the sender's vector and the receiver's object. A sibling at the receiver is
+// outdated if that vector covers it and o lacks it: the sender vouches that it was overwritten or deleted. If
 // neither side has a value, o stays as it is, since both sides will remove their tombstones.
 func (o Object) Vouch(seen Vector, other Object) Object {
 	if !o.Live() && !other.Live() {

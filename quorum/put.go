@@ -21,8 +21,8 @@ import (
 // If an owner is down, refuses, or has not acknowledged after SloppyAfter, the next fallback that is up keeps
 // the object for it as a hint. Hints don't count for a strict write.
 //
-// If the coordinator is not an owner, it acts as a fallback. It keeps the object as a hint for every owner, and
-// counts in place of one of them (see ownSlot).
+// If the coordinator is not an owner, it acts as a fallback. It keeps the object as a hint for every owner. Its
+// own acknowledgement is counted as that of one owner (see ownSlot).
 //
 // With n=all, members with copies are sent the object too, but the coordinator does not wait for them. If they
 // miss the write, the next exchange brings it.

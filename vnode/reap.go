@@ -18,8 +18,8 @@ import (
 //
 // Reap also adds old exactly-once increments to the sums of their counters.
 //
-// Once a tombstone is removed, only seen makes the vnode reject late copies of the deleted values. Batches become
-// durable in order, so a crash can't keep the removal and lose the seen that allowed it.
+// Once a tombstone is removed, only the vector "seen" makes the vnode reject late copies of the deleted values. The
+// vector is on disk before the removal is, because batches become durable in order.
 func (p *partition) reap(m replica.Reap) error {
 	if !p.slot.isCopy {
 		p.closeExpired() // exchanges do this too, but the only owner of a partition has no exchanges

@@ -12,8 +12,8 @@ import (
 // vnode carries out what they return (move.go). They are exported so that internal/model/moves can explore them
 // exhaustively.
 //
-// Invariant: an owner that got its slot through a move has everything that was acknowledged for the slot exactly
-// when three things hold: arrival is that move, hasArrived is set, and partition.incomplete is false.
+// Invariant: assume that an owner got its slot through move M. The owner has all acknowledged writes of the slot if and
+// only if the field arrival equals M, hasArrived is set, and partition.incomplete is false.
 // If the slot has had the same owner since the first commit, that owner has everything unless wasDropped is set
 // or the vnode is incomplete.
 type SlotStatus struct {
