@@ -1,0 +1,83 @@
+// Real members for the tests. "make build" builds the programs; RINGD_BIN names another directory for them.
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+
+export const WITHIN_MS = 60_000; // generous, for a busy machine
+export const PASSWORD = 'pässword: for tests';
+
+const BIN = resolve(process.env.RINGD_BIN ?? fileURLToPath(new URL('../../../../bin', import.meta.url)));
+
+/** eventually calls attempt until it succeeds. */
+export async function eventually(attempt) {
+  const end = performance.now() + WITHIN_MS;
+  for (;;) {
+    try {
+      return await attempt();
+    } catch (error) {
+      if (performance.now() > end) throw error;
+      await sleep(50);
+    }
+  }
+}
+
+export class Cluster {
+  #dir = mkdtempSync(join(tmpdir(), 'ringd-page-'));
+  #members = new Map();
+  #flags = ['--alarm-patience=0.1', '--log-level=error'];
+  #env = {};
+
+  /** start starts the members n1, n2 and so on. A secure cluster has TLS, and the user admin. */
+  async start({ size, secure = false }) {
+    if (secure) await this.#secure();
+    // At n1 each request is slow, so that the names of keys appear in events.
+    const { grpc, http } = await this.add('n1', '--bootstrap', '--partitions=64', `--replicas=${size}`, '--zone=zone-1', '--slow-request=1ns');
+    this.#env.RINGCTL_ADDR = grpc;
+    this.url = `${secure ? 'https' : 'http'}://${http}/ui/`;
+    await Promise.all(Array.from({ length: size - 1 }, (_, i) => this.add(`n${i + 2}`, `--zone=zone-${i + 2}`)));
+    await eventually(() => this.ringctl('commit', '--yes'));
+    await eventually(() => this.ringctl('keys', 'none'));
+  }
+
+  async #secure() {
+    await this.ringctl('cert', 'ca');
+    await this.ringctl('cert', 'member', 'n*', '127.0.0.1', '--out', 'tls');
+    this.#flags.push('--tls-dir=tls', `--admin-password-file=${this.file('password', PASSWORD)}`);
+    this.#env = { RINGCTL_TLS_CA: 'tls/ca.crt', RINGCTL_USER: 'admin', RINGCTL_PASSWORD: PASSWORD };
+  }
+
+  /** add starts a member, and returns its addresses. */
+  add(name, ...flags) {
+    if (this.#env.RINGCTL_ADDR) flags.push(`--join=${this.#env.RINGCTL_ADDR}`);
+    const child = spawn(join(BIN, 'ringd'), [`--name=${name}`, `--data-dir=${name}`, '--listen=127.0.0.1:0', ...this.#flags, ...flags],
+      { cwd: this.#dir, env: {}, stdio: ['ignore', 'ignore', 'inherit'] });
+    this.#members.set(name, { child, ended: once(child, 'exit') });
+    return eventually(() => JSON.parse(readFileSync(join(this.#dir, name, 'endpoints.json'))));
+  }
+
+  kill(name) {
+    const { child, ended } = this.#members.get(name);
+    child.kill('SIGKILL');
+    return ended;
+  }
+
+  async stop() {
+    await Promise.all([...this.#members.keys()].map((name) => this.kill(name)));
+    rmSync(this.#dir, { recursive: true });
+  }
+
+  /** file writes a file that ringctl and the members can read, and returns its name. */
+  file(name, content) {
+    writeFileSync(join(this.#dir, name), content, { mode: 0o600 });
+    return name;
+  }
+
+  ringctl(...args) {
+    return promisify(execFile)(join(BIN, 'ringctl'), ['--timeout=30s', ...args], { cwd: this.#dir, env: this.#env });
+  }
+}

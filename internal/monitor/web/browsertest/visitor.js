@@ -1,0 +1,90 @@
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { chromium } from 'playwright-core';
+import { WITHIN_MS } from './cluster.js';
+
+const TABS_MAX = 100; // more than any view has controls
+
+export const launchBrowser = () => chromium.launch({ executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium' });
+
+/** Visitor is a person who has the page open, and uses only the keyboard. */
+export class Visitor {
+  /** problems has script errors, violations of the content security policy, dialogs, and requests to other origins. */
+  problems = [];
+
+  async open(browser, url) {
+    const page = await browser.newPage({ viewport: { width: 1280, height: 900 }, ignoreHTTPSErrors: true });
+    this.page = page;
+    page.setDefaultTimeout(WITHIN_MS);
+    page.on('pageerror', (error) => this.problems.push(error.stack));
+    page.on('dialog', (dialog) => {
+      this.problems.push(`a dialog: ${dialog.message()}`);
+      dialog.dismiss();
+    });
+    page.on('console', (message) => {
+      const isFailedCall = message.location().url.includes('/rpc/');
+      if (message.type() === 'error' && !isFailedCall) this.problems.push(message.text());
+    });
+    page.on('request', (request) => {
+      if (new URL(request.url()).origin !== new URL(url).origin) this.problems.push(`a request to ${request.url()}`);
+    });
+    await page.goto(url);
+  }
+
+  /** sees waits until an element shows a text. */
+  sees(selector, hasText) {
+    return this.page.locator(selector).filter({ hasText, visible: true }).first().waitFor();
+  }
+
+  /** tabTo presses Tab until an element has the focus, and checks that the focus can be seen. */
+  async tabTo(selector) {
+    const target = this.page.locator(selector).first();
+    await target.waitFor();
+    for (let tabs = 0; tabs < TABS_MAX; tabs++) {
+      const { position, outline } = await target.evaluate((element) => ({
+        position: element.compareDocumentPosition(document.activeElement),
+        outline: getComputedStyle(element).outlineStyle,
+      }));
+      if (position === 0) return assert.equal(outline, 'solid');
+      const focusFollows = position & 4; // Node.DOCUMENT_POSITION_FOLLOWING
+      await this.page.keyboard.press(focusFollows ? 'Shift+Tab' : 'Tab');
+    }
+    assert.fail(`Tab does not reach ${selector}`);
+  }
+
+  async press(selector, key = 'Enter') {
+    await this.tabTo(selector);
+    await this.page.keyboard.press(key);
+  }
+
+  async type(selector, text) {
+    await this.press(selector, 'ControlOrMeta+A');
+    await this.page.keyboard.insertText(text);
+  }
+
+  goTo(view) {
+    return this.press(`nav a[href="#${view}"]`);
+  }
+
+  async readKey(type, bucket, key) {
+    await this.goTo('key');
+    for (const [name, text] of Object.entries({ type, bucket, key })) await this.type(`[name=${name}]`, text);
+    await this.press('#key-form button');
+  }
+
+  async logIn(user, password) {
+    await this.type('[name=user]', user);
+    await this.type('[name=password]', password);
+    await this.press('#login button');
+  }
+
+  /** checkLayout checks the page on a phone and on a desktop, and saves screenshots if SCREENSHOTS names a directory. */
+  async checkLayout(name) {
+    for (const width of [390, 1280]) {
+      await this.page.setViewportSize({ width, height: 900 });
+      assert.ok(await this.page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${name} is wider than ${width} px`);
+      if (process.env.SCREENSHOTS) await this.page.screenshot({ path: join(process.env.SCREENSHOTS, `${name}-${width}.png`), fullPage: true });
+    }
+    assert.deepEqual(this.problems, []);
+  }
+}

@@ -1,0 +1,65 @@
+import { colour } from './parts.js';
+import { call } from './rpc.js';
+
+const HISTORY_SECONDS = 900;
+const OVERLAP_SECONDS = 18; // a few points, so that none is missed between two calls
+
+/** Cluster is what the page knows about the cluster. */
+export class Cluster {
+  /** status, health and ring are the member's last answers, and updatedAt is their time by the browser's clock. */
+  status;
+  health;
+  ring;
+  updatedAt = 0;
+  /**
+   * members has the members of the status, each with its colour and history. A member has a report if it has answered,
+   * and otherwise the reason for its silence.
+   */
+  members = [];
+  #ringVersion;
+
+  async refresh() {
+    const historySeconds = this.#missingSeconds();
+    const [status, overview] = await Promise.all([call('Admin/Status'), call('Monitor/Overview', { historySeconds })]);
+    const now = Date.now();
+    const ringVersion = JSON.stringify([status.clusterId, status.epoch, status.moves?.done]);
+    if (ringVersion !== this.#ringVersion) {
+      this.ring = status.hasOwners ? await call('Admin/Ring') : undefined;
+      this.#ringVersion = ringVersion;
+    }
+    this.status = status;
+    this.health = overview.health ?? {};
+    this.updatedAt = now;
+    this.members = (status.members ?? [])
+      .toSorted((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }))
+      .map((member, index) => ({ ...member, colour: colour(index), ...this.#observe(member.name, overview) }));
+  }
+
+  member(name) {
+    return this.members.find((member) => member.name === name);
+  }
+
+  get moves() {
+    return this.status.moves?.active ?? [];
+  }
+
+  /** #missingSeconds is how much history the page lacks: all at first, and then the time since the last answer. */
+  #missingSeconds() {
+    return Math.min(HISTORY_SECONDS, Math.ceil((Date.now() - this.updatedAt) / 1000) + OVERLAP_SECONDS);
+  }
+
+  #observe(name, overview) {
+    const report = overview.members?.find((member) => member.name === name);
+    const silence = this.health.unanswered?.find(({ member }) => member === name)?.reason;
+    return { report, silence, history: mergeHistory(this.member(name)?.history ?? [], report, this.updatedAt) };
+  }
+}
+
+/** mergeHistory adds a report's points to the known ones. Clocks may differ, so each point gets its time by the browser's clock. */
+function mergeHistory(known, report, now) {
+  const points = new Map(known.map((point) => [point.unixMs, point]));
+  for (const point of report?.history ?? []) {
+    points.set(point.unixMs, { ...point, at: now - (report.nowUnixMs - point.unixMs) });
+  }
+  return [...points.values()].filter(({ at }) => at > now - HISTORY_SECONDS * 1000).sort((a, b) => a.at - b.at);
+}

@@ -1,0 +1,40 @@
+// The small parts that several views use.
+import { html, svg } from './dom.js';
+import { visible } from './stored.js';
+
+// The palette has no red, because red marks problems.
+const PALETTE = ['#4380d8', '#2fae9b', '#e0a13c', '#9a72d6', '#86b342', '#d878ae', '#62bfe6', '#9c7f63'];
+
+/** colour returns the colour of the member or zone with this index. */
+export const colour = (index) => PALETTE[index] ?? `oklch(${55 + (index % 3) * 10}% 0.12 ${60 + ((index * 107) % 280)})`;
+
+export const swatch = (fill) =>
+  svg('svg', { class: 'swatch', width: 9, height: 9, 'aria-hidden': 'true' }, svg('rect', { width: 9, height: 9, rx: 2, fill }));
+
+/** state shows words with the shape and colour of a kind: well, warning, critical or unknown. */
+export const state = (kind, words) => html('span', { class: `state ${kind}` }, words);
+
+export const severity = (name) => (name === 'SEVERITY_CRITICAL' ? state('critical', 'Critical') : state('warning', 'Warning'));
+
+export const note = (...words) => html('p', { class: 'muted' }, words);
+
+export const problem = (error) => html('p', { role: 'alert' }, state('critical', visible(error.message)));
+
+export const unanswered = (members = []) =>
+  members.map(({ member, reason }) => html('p', {}, state('warning', `${member} did not answer: ${reason}`)));
+
+/** prose shows a sentence that has commands between backquotes. */
+export const prose = (text = '') => text.split('`').map((part, i) => (i % 2 ? html('code', {}, part) : part));
+
+/** facts shows pairs of a name and a value. It leaves out those without a value. */
+export const facts = (pairs) =>
+  html('dl', {}, pairs.filter(([, value]) => value).map(([name, value]) => [html('dt', {}, name), html('dd', {}, value)]));
+
+/** table shows rows. columns maps each heading to a function that returns a row's cell. */
+export function table(rows, columns, keyOf = () => null) {
+  const headings = Object.keys(columns);
+  return html('table', { class: headings.length > 3 && 'wide' },
+    html('thead', {}, html('tr', {}, headings.map((heading) => html('th', { scope: 'col' }, heading)))),
+    html('tbody', {}, rows.map((row) =>
+      html('tr', { 'data-key': keyOf(row) }, headings.map((heading) => html('td', { 'data-label': heading }, columns[heading](row)))))));
+}

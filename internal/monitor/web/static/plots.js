@@ -1,0 +1,66 @@
+// The plots of the members' history, with a line for each member.
+import { byId, html, render, svg } from './dom.js';
+import * as format from './format.js';
+import { swatch } from './parts.js';
+
+// Each plot shows the sum of some fields of a Point. Its axis reaches at least to the unit's least.
+const RATE = { label: format.rate, least: 1 };
+const TIME = { label: format.latency, least: 0.001 };
+const SIZE = { label: format.bytes, least: 1024, binary: true };
+const PLOTS = [
+  ['Reads', RATE, 'readsPerSecond'],
+  ['Writes', RATE, 'writesPerSecond'],
+  ['Failed or refused', RATE, 'failedPerSecond', 'refusedPerSecond'],
+  ['Read latency, p99', TIME, 'readP99Seconds'],
+  ['Write latency, p99', TIME, 'writeP99Seconds'],
+  ['Disk commit time', TIME, 'commitSeconds'],
+  ['Processor, in cores', { label: format.number, least: 0.1 }, 'coresUsed'],
+  ['Memory', SIZE, 'memoryBytes'],
+  ['Free disk space', SIZE, 'diskFreeBytes'],
+  ['Data', SIZE, 'dataBytes'],
+  ['Hints', SIZE, 'hintBytes'],
+  ['Moved per second', SIZE, 'movedBytesPerSecond'],
+];
+
+const [LEFT, RIGHT, TOP, BOTTOM] = [52, 248, 8, 94];
+const SPANS_MINUTES = [1, 3, 6, 15]; // the plots of a young cluster cover less time
+const GAP_MS = 3000; // a line breaks where no point covers this much time
+
+export function showPlots({ members, updatedAt }) {
+  const oldest = Math.min(updatedAt, ...members.map(({ history }) => history[0]?.at ?? updatedAt));
+  const minutes = SPANS_MINUTES.find((span) => span * 60_000 >= updatedAt - oldest) ?? SPANS_MINUTES.at(-1);
+  render(byId('plot-span'), minutes === 1 ? 'Last minute' : `Last ${minutes} minutes`);
+  render(byId('plot-legend'), members.map(({ name, colour }) => html('span', {}, swatch(colour), name)));
+  render(byId('plots'), PLOTS.map((definition) => plot(definition, members, updatedAt, minutes * 60_000)));
+}
+
+function plot([title, unit, ...fields], members, now, spanMs) {
+  const value = (point) => fields.reduce((sum, field) => sum + (point[field] ?? 0), 0);
+  const highest = Math.max(0, ...members.flatMap(({ history }) => history.map(value)));
+  const limit = roundUp(Math.max(highest, unit.least), unit.binary);
+  const x = (at) => (RIGHT - ((now - at) / spanMs) * (RIGHT - LEFT)).toFixed(1);
+  const y = (amount) => (BOTTOM - (amount / limit) * (BOTTOM - TOP)).toFixed(1);
+  const line = (history) => history.map((point, i) => {
+    const continues = i > 0 && point.at - point.seconds * 1000 - history[i - 1].at < GAP_MS;
+    return `${continues ? 'L' : 'M'}${x(point.at)} ${y(value(point))}${continues ? '' : 'h0'}`; // h0 draws a lone point
+  }).join('');
+
+  return html('figure', {},
+    html('figcaption', {}, title),
+    svg('svg', { class: 'plot', viewBox: '0 0 250 112', role: 'img', 'aria-label': `${title}: at most ${unit.label(highest)}` },
+      [0, limit / 2, limit].map((amount) => [
+        svg('line', { x1: LEFT, x2: RIGHT, y1: y(amount), y2: y(amount) }),
+        svg('text', { x: LEFT - 4, y: y(amount), dy: 3, 'text-anchor': 'end' }, amount === 0 ? '0' : unit.label(amount)),
+      ]),
+      [3, 2, 1].map((thirds) => (spanMs * thirds) / 3).map((age) =>
+        svg('text', { x: x(now - age), y: 108, 'text-anchor': 'middle' }, `−${format.duration(age / 1000)}`)),
+      svg('text', { x: RIGHT, y: 108, 'text-anchor': 'end' }, 'now'),
+      members.map(({ name, colour, history }) => svg('path', { d: line(history), stroke: colour }, svg('title', {}, name)))));
+}
+
+/** roundUp returns a round number for the top of an axis. */
+function roundUp(value, binary) {
+  if (binary) return 2 ** Math.ceil(Math.log2(value));
+  const power = 10 ** Math.floor(Math.log10(value));
+  return power * [1, 2, 4, 6, 10].find((factor) => factor * power >= value);
+}

@@ -1,0 +1,43 @@
+// The busiest keys, buckets, clients and partitions.
+import { byId, html, render } from './dom.js';
+import * as format from './format.js';
+import { note, problem, table, unanswered } from './parts.js';
+import { call } from './rpc.js';
+import { storedName, storedText } from './stored.js';
+
+const BUCKET = {
+  Type: ({ key }) => key.bucketType ?? 'default',
+  Bucket: ({ key }) => storedName(key.bucket),
+};
+const KEY = { Key: ({ key, shortened }) => [storedName(key.key), shortened && html('small', {}, 'shortened')] };
+const PARTITION = { Partition: (row) => row.partition ?? 0 };
+const LOAD = {
+  Requests: (row) => format.rate(row.requestsPerSecond),
+  Traffic: (row) => `${format.bytes(row.bytesPerSecond)}/s`,
+  Siblings: (row) => format.number(row.siblings),
+  Largest: (row) => format.bytes(row.largestBytes),
+};
+
+let denied = false;
+
+export async function refreshTop() {
+  if (denied) return;
+  try {
+    const top = await call('Monitor/Top', { by: byId('top-order').value });
+    render(byId('top-lists'),
+      note(`Estimated from samples. All keys together get ${format.number(top.requestsPerSecond)} requests per second.`),
+      list('Keys', top.keys, { ...BUCKET, ...KEY, ...PARTITION }),
+      list('Buckets', top.buckets, BUCKET),
+      list('Clients', top.clients, { Client: (row) => storedText(row.client) }),
+      list('Partitions', top.partitions, PARTITION),
+      unanswered(top.unanswered));
+  } catch (error) {
+    denied = error.status === 403;
+    render(byId('top-lists'), problem(error));
+  }
+}
+
+const identity = (row) => JSON.stringify([row.key, row.client, row.partition, row.id]);
+
+const list = (title, rows, columns) =>
+  html('div', {}, html('h3', {}, title), rows ? table(rows, { ...columns, ...LOAD }, identity) : note('None.'));
