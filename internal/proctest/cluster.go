@@ -49,6 +49,11 @@ func StartPartitioned(t testing.TB, n, partitions int, options ...Option) *Clust
 	return c
 }
 
+// Of returns the cluster of members that the test has started itself.
+func Of(t testing.TB, members ...*Process) *Cluster {
+	return &Cluster{Members: members, t: t, partitions: defaultPartitions}
+}
+
 // StartAll starts the members of a new cluster and commits its first ring.
 func (c *Cluster) StartAll(replicas int) {
 	c.t.Helper()

@@ -1,0 +1,93 @@
+package alarms
+
+import (
+	"context"
+	"encoding/base64"
+	"fmt"
+	"syscall"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/proctest"
+	"github.com/ringd/ringd/jepsen/internal/faultfs"
+)
+
+func lostMajority(t *trial) {
+	t.start(3)
+	kv := proctest.KV(t.T, t.Members[0])
+	startLoad(t.T, 10, 10, func(ctx context.Context, i int) error {
+		_, err := kv.Put(ctx, &ringdv1.PutRequest{Key: keyOf(i), Value: noise(10)})
+		return err
+	})
+	t.show(problem{
+		what:  "two of three members are killed",
+		cause: func() { t.Members[1].Kill(); t.Members[2].Kill() },
+		mend:  func() { t.Members[1].Start(); t.Members[2].Start() },
+		raises: []alarm{
+			{"member_unreachable", "m1", "there is no connection"},
+			{"member_unreachable", "m2", "there is no connection"},
+			{"copies_missing", "", "8 of 8 partitions .* m1.* m2"},
+			{"no_leader", "", "among 3 voters.* m1.* m2"},
+			{"requests_failing", "m0", "requests have failed.* m1.* m2"},
+		},
+		restarts: true,
+	})
+}
+
+func noCommit(t *trial) {
+	m := proctest.New(t.T, "m0", t.TempDir(), t.flags())
+	m.Start("--bootstrap", "--replicas", "1", "--partitions", fmt.Sprint(partitions))
+	t.Cluster = proctest.Of(t.T, m)
+	t.client = t.Client()
+	t.show(problem{
+		what:   "nobody commits the first plan",
+		cause:  func() {},
+		mend:   t.Commit,
+		raises: []alarm{{"no_owners", "", "no plan was committed yet; members: 1"}},
+	})
+}
+
+func wrongGossipKey(t *trial) {
+	key := func(text string) string { return "--gossip-key=" + base64.StdEncoding.EncodeToString([]byte(text)) }
+	t.start(3, proctest.Args(key("the original key")))
+	m := t.Members[2]
+	t.show(problem{
+		what:     "a member is restarted with another gossip key",
+		cause:    func() { m.Stop(); m.Start(key("a mistaken key..")) },
+		mend:     func() { m.Stop(); m.Start() },
+		raises:   []alarm{{"gossip_broken", "m2", "refused because of their key"}},
+		restarts: true,
+	})
+}
+
+func unwritableLog(t *trial) {
+	disk := t.startOnFaultyDisk(3)
+	var heal func()
+	t.show(problem{
+		what: "a follower can't write its raft log, and a setting changes",
+		cause: func() {
+			heal = t.inject(disk, faultfs.Fault{Ops: faultfs.Write, Path: "log.db", Errno: syscall.ENOSPC})
+			t.set("siblings_max", "99")
+		},
+		mend:   func() { heal() },
+		raises: []alarm{{"log_behind", "m2", "its raft log has stood still for"}},
+	})
+}
+
+func unfinishedUpgrade(t *trial) {
+	t.patience = min(t.patience, t.patience*t.patience) // the alarm waits far longer than all others
+	t.start(2, proctest.Args("--wire-max", "4"))
+	upgrade := func(m *proctest.Process) {
+		m.Stop()
+		m.Args = nil
+		t.flags()(m)
+		m.Start()
+	}
+	t.show(problem{
+		what:     "only one of two members is restarted without `--wire-max`",
+		cause:    func() { upgrade(t.Members[0]) },
+		mend:     func() { upgrade(t.Members[1]) },
+		raises:   []alarm{{"mixed_versions", "", `protocol 4 at m1`}},
+		restarts: true, longestWait: 30 * time.Minute,
+	})
+}

@@ -1,0 +1,123 @@
+package alarms
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/proctest"
+)
+
+func lostStores(t *trial) {
+	t.start(3)
+	t.put("k", noise(10))
+	losers := t.Members[1:]
+	t.show(problem{
+		what: "the stores of two of three owners are removed",
+		cause: func() {
+			for _, m := range losers {
+				m.Stop()
+				check(t.T, os.RemoveAll(filepath.Join(m.Dir, "store")))
+			}
+			for _, m := range losers {
+				m.Start()
+			}
+		},
+		mend: func() {
+			for _, m := range losers {
+				admin := proctest.Admin(t.T, m)
+				proctest.Wait(t.T, m.Name+" to accept the loss", func(ctx context.Context) error { return acceptLoss(ctx, admin) })
+			}
+		},
+		raises:   []alarm{{"data_lost", "m1", "it lacks data of 8 partitions"}, {"data_lost", "m2", "it lacks data of 8 partitions"}},
+		restarts: true,
+	})
+}
+
+// acceptLoss does what "ringctl repair incomplete --i-accept-data-loss" does at one member.
+func acceptLoss(ctx context.Context, admin ringdv1.AdminClient) error {
+	progress, err := admin.RepairIncomplete(ctx, &ringdv1.RepairIncompleteRequest{AcceptDataLoss: true})
+	for err == nil {
+		_, err = progress.Recv()
+	}
+	if errors.Is(err, io.EOF) {
+		return nil
+	}
+	return err
+}
+
+func absentOwner(t *trial) {
+	t.start(4)
+	t.set("hint_bytes_max", "100KiB")
+	keys := t.keysIn(0, 15)
+	partition, members := t.locate(keys[0])
+	owner, fallback := t.member(members[partition.Owners[2]].Name), members[partition.Fallbacks[0]].Name
+	t.show(problem{
+		what: "an owner is killed, and the writes for it exceed `hint_bytes_max`",
+		cause: func() {
+			owner.Kill()
+			startLoad(t.T, 10, 1, func(ctx context.Context, i int) error {
+				_, err := t.client.Bucket(bucket).Put(ctx, string(keys[i%len(keys)].Key), noise(10<<10), client.Overwrite())
+				return err
+			})
+		},
+		mend: func() { owner.Start() },
+		raises: []alarm{
+			{"hints_near_limit", fallback, `its hints take .* of 100 KiB.* ` + owner.Name},
+			{"member_unreachable", owner.Name, "there is no connection"},
+		},
+		restarts: true,
+	})
+}
+
+func failingComparisons(t *trial) {
+	disk := t.startOnFaultyDisk(2)
+	t.set("anti_entropy_every", "3s")
+	var remove func()
+	t.show(problem{
+		what: "an owner with a full disk misses writes",
+		cause: func() {
+			remove = t.fill(disk, t.Members[1], 100*mib)
+			admin := proctest.Admin(t.T, t.Members[1])
+			proctest.Wait(t.T, "m1 to find its disk full", func(ctx context.Context) error {
+				s, err := admin.Status(ctx, &ringdv1.StatusRequest{})
+				if err == nil && s.Self.Disk.GetFreeBytes() > s.Self.Disk.GetReserveBytes() {
+					return fmt.Errorf("it has %v", s.Self.Disk)
+				}
+				return err
+			})
+			kv := proctest.KV(t.T, t.Members[0])
+			one := &ringdv1.Count{Count: &ringdv1.Count_Number{Number: 1}}
+			for i := range 10 * partitions {
+				_, err := kv.Put(within(t.T), &ringdv1.PutRequest{Key: keyOf(i), Value: noise(10), Options: &ringdv1.WriteOptions{W: one, Dw: one}})
+				check(t.T, err)
+			}
+		},
+		mend: func() { remove() },
+		raises: []alarm{
+			{"repair_behind", "m0", "a comparison has not succeeded .* last error"},
+			{"disk_full", "m1", "are free"},
+		},
+		mayRaise: []string{"repair_behind"}, // each owner begins the comparisons of some partitions
+	})
+}
+
+func deadNewOwner(t *trial) {
+	t.start(3)
+	m := join(t.T, t.Cluster, t.flags())
+	t.show(problem{
+		what:  "a new member is killed as its join is committed",
+		cause: func() { m.Kill(); t.Commit() },
+		mend:  func() { m.Start() },
+		raises: []alarm{
+			{"move_stalled", "", "to m3: m3 can't be reached"},
+			{"member_unreachable", "m3", "there is no connection"},
+		},
+		restarts: true,
+	})
+}
