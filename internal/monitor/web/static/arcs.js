@@ -9,13 +9,18 @@ const point = (radius, turn) =>
 
 const arc = (radius, from, to) => `${point(radius, from)}A${radius} ${radius} 0 ${to - from > 0.5 ? 1 : 0} 1 ${point(radius, to)}`;
 
+const ARCS_MAX = 512; // narrower arcs would blur, and be slow to draw
+
+/** stride returns how many partitions an arc covers. It has the colour of the first of them. */
+export const stride = ({ partitions }) => Math.ceil(partitions / ARCS_MAX);
+
 export const slotWidth = ({ replicas }) => (OUTER - INNER) / replicas;
 
 /** slotPath returns the middle line of a slot, to be drawn with slotWidth. */
 export function slotPath(ring, partition, slot) {
   const gap = ring.partitions <= GAPS_PARTITIONS_MAX ? 0.0008 : 0;
   const radius = (OUTER - (slot + 0.5) * slotWidth(ring)).toFixed(1);
-  return `M${arc(radius, partition / ring.partitions + gap, (partition + 1) / ring.partitions - gap)}`;
+  return `M${arc(radius, partition / ring.partitions + gap, (partition + stride(ring)) / ring.partitions - gap)}`;
 }
 
 /** outlinePath returns the outline of all slots of a partition. */

@@ -1,5 +1,5 @@
 // The picture of the ring, its legend, and the owners of the chosen partition.
-import { markPath, outlinePath, partitionAt, slotPath, slotWidth } from './arcs.js';
+import { markPath, outlinePath, partitionAt, slotPath, slotWidth, stride } from './arcs.js';
 import { Copies } from './copies.js';
 import { byId, html, render, svg } from './dom.js';
 import * as format from './format.js';
@@ -62,14 +62,14 @@ export class RingView {
     return [...grouped].map(([name, members], i) => ({ name, colour: colour(i), members: members.map((member) => member.name) }));
   }
 
-  /** #showSlots draws one path for each group. A large ring has some 50,000 slots, so it draws only after a change. */
+  /** #showSlots draws one path for each group. It draws only after a change. */
   #showSlots(ring, groups) {
     const look = JSON.stringify([groups, this.#highlighted]);
     if (ring === this.#drawn.ring && look === this.#drawn.look) return;
     this.#drawn = { ring, look };
 
     const paths = new Map(ring.members.map(({ name }) => [name, []]));
-    for (const { id = 0, owners = [] } of ring.rows) {
+    for (const { id = 0, owners = [] } of ring.rows.filter((_, i) => i % stride(ring) === 0)) {
       owners.forEach((owner, slot) => paths.get(ring.members[owner]?.name)?.push(slotPath(ring, id, slot)));
     }
     const highlights = groups.some(({ name }) => name === this.#highlighted);
@@ -96,7 +96,8 @@ function showMarks(ring, copies, chosen) {
     svg('path', { class: 'chosen', d: outlinePath(ring, chosen) }),
     svg('text', { class: 'count', y: -8 }, format.number(ring.partitions)),
     svg('text', { y: 12 }, 'partitions'),
-    svg('text', { y: 30 }, 'slot 0 outermost'));
+    svg('text', { y: 30 }, 'slot 0 outermost'),
+    stride(ring) > 1 && svg('text', { y: 46 }, `1 in ${stride(ring)} drawn`));
 }
 
 function showOwners(ring, copies, partition) {
