@@ -51,7 +51,7 @@ PROTO_ROOTS := $(wildcard api internal/peer)
 MODULE := github.com/ringd/ringd
 RACE_FREE := $(addprefix $(MODULE)/,ring causal replica sortkey crdt vnode quorum handoff cluster/state \
 	internal/model internal/model/moves internal/sim internal/imports internal/plants \
-	jepsen jepsen/internal/clockshift jepsen/internal/report cmd/ringd)
+	jepsen jepsen/alarms jepsen/internal/clockshift jepsen/internal/report cmd/ringd)
 
 RACED = $$($(GO) list ./... | grep -vxF $(addprefix -e ,$(RACE_FREE)))
 
@@ -66,7 +66,7 @@ LONG := $(PARALLEL) -timeout 20m
 
 .DEFAULT_GOAL := help
 .PHONY: help run build test test-all race lint generate bench bench-test bench-peers bench-growth sim jepsen soak
-.PHONY: install dist deploy-test example-test check-dist check-package check-image check-go-install
+.PHONY: install dist deploy-test example-test page-test check-dist check-package check-image check-go-install
 
 help: ## show this text
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -130,6 +130,9 @@ deploy-test: build ## lint and tests of deploy/: packaging, manifests, compose f
 
 example-test: build ## the tests of the client in examples/node; needs Node and npm
 	cd examples/node && npm ci --ignore-scripts --no-audit --no-fund && npm test
+
+page-test: build ## the web page in a browser (SCREENSHOTS=DIR keeps pictures); needs Node, npm and Chromium
+	cd internal/monitor/web/browsertest && npm ci --ignore-scripts --no-audit --no-fund && npm test
 
 check-dist: ## build the release twice and compare (TARGETS; COLD=1 compiles everything again)
 	deploy/check/dist.sh $(RELEASE)

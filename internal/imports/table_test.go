@@ -210,7 +210,7 @@ var table = []row{
 	{
 		folder:  "cmd/ringctl/...",
 		why:     "ringctl is a client that prints: it gets all its information from a member",
-		within:  []string{"cmd/ringctl/...", "client/...", "api/ringd/v1", "internal/certs", "internal/load/...", "internal/textfile", "internal/version"},
+		within:  []string{"cmd/ringctl/...", "client/...", "api/ringd/v1", "internal/bytesize", "internal/certs", "internal/load/...", "internal/textfile", "internal/version"},
 		outside: []string{grpc, protobuf, cobra, pflag, goPretty, mpb, term, xtext, yaml},
 	},
 	{

@@ -16,6 +16,9 @@ func spoken(d time.Duration) string {
 			return fmt.Sprintf("%d %s", d/unit.length, unit.name)
 		}
 	}
+	if d == time.Second {
+		return "a second"
+	}
 	return fmt.Sprintf("%d ms", d.Milliseconds())
 }
 

@@ -120,7 +120,11 @@ func (p Peer) Problem() string {
 	if p.Link.Connected > 0 {
 		return "it is connected, but does not answer"
 	}
-	return strings.ToValidUTF8("there is no connection: "+cmp.Or(p.Link.Problem, "none was made yet"), "\uFFFD")
+	problem := cmp.Or(p.Link.Problem, "none was made yet")
+	if _, cause, ok := strings.Cut(problem, "Error while dialing: "); ok { // what gRPC puts around the cause says nothing
+		problem = strings.TrimSuffix(cause, `"`)
+	}
+	return strings.ToValidUTF8("there is no connection: "+problem, "\uFFFD")
 }
 
 // Transfers describes the member's background work with other members.

@@ -109,7 +109,7 @@ func printForecasts(w io.Writer, members []capacity.Member) {
 			if f.DailyPeaks {
 				resource += ", daily peak"
 			}
-			lasts := "does not grow"
+			lasts := "no steady growth"
 			switch f.Outlook {
 			case capacity.Unmeasured:
 				lasts = "unknown: needs a minute"

@@ -158,7 +158,7 @@ func TestTop(t *testing.T) {
 
 func TestCapacity(t *testing.T) {
 	s := startMonitored(t)
-	hasAll(t, s.ok("capacity", "--data", "1TB"), "does not grow", "5 min", "ringctl bench", "44 members")
+	hasAll(t, s.ok("capacity", "--data", "1TB"), "no steady growth", "5 min", "ringctl bench", "44 members")
 	hasAll(t, s.ok("capacity", "-o", "json"), `"unknown_because": "too_few_requests"`)
 	s.fails(exit.Failed, "too few requests", "capacity", "--requests", "1000")
 }
