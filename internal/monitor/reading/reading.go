@@ -122,7 +122,7 @@ func (p Peer) Problem() string {
 	}
 	problem := cmp.Or(p.Link.Problem, "none was made yet")
 	if _, cause, ok := strings.Cut(problem, "Error while dialing: "); ok { // what gRPC puts around the cause says nothing
-		problem = strings.TrimSuffix(cause, `"`)
+		problem, _, _ = strings.Cut(cause, `"`)
 	}
 	return strings.ToValidUTF8("there is no connection: "+problem, "\uFFFD")
 }
