@@ -56,7 +56,7 @@ func wrongGossipKey(t *trial) {
 		cause:    func() { m.Stop(); m.Start(key("a mistaken key..")) },
 		mend:     func() { m.Stop(); m.Start() },
 		raises:   []alarm{{"gossip_broken", "m2", "refused because of their key"}},
-		restarts: true,
+		restarts: true, witness: "m0",
 	})
 }
 
@@ -88,6 +88,6 @@ func unfinishedUpgrade(t *trial) {
 		cause:    func() { upgrade(t.Members[0]) },
 		mend:     func() { upgrade(t.Members[1]) },
 		raises:   []alarm{{"mixed_versions", "", `protocol 4 at m1`}},
-		restarts: true, longestWait: 30 * time.Minute,
+		restarts: true, witness: "m0", longestWait: 30 * time.Minute,
 	})
 }

@@ -1,6 +1,7 @@
 package alarms
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +23,9 @@ type problem struct {
 	mayRaise []string
 	// restarts says that cause or mend starts members.
 	restarts bool
+	// witness names a member that has to raise the alarms. By default, any member will do. A member that the mend
+	// restarts forgets its alarms, and so can't report that they are cleared.
+	witness string
 	// longestWait is the longest real wait of the alarms, if it is more than five minutes.
 	longestWait time.Duration
 }
@@ -67,7 +71,10 @@ func (t *trial) show(p problem) {
 				err = errors.Join(err, fmt.Errorf("%v is not among %v", want, health.GetAlarms()))
 				continue
 			}
-			seenBy[i] = health.Alarms[j].SeenBy[0]
+			seenBy[i] = cmp.Or(p.witness, health.Alarms[j].SeenBy[0])
+			if !slices.Contains(health.Alarms[j].SeenBy, seenBy[i]) {
+				err = errors.Join(err, fmt.Errorf("%s has not raised %v", seenBy[i], want))
+			}
 		}
 		return err
 	})
