@@ -11,7 +11,7 @@ var hostRules = []*Rule{
 		Until:   "the data in use fills less than 80%, and the process is less than 5% larger", RaiseAfter: 30 * time.Second, ClearAfter: 30 * time.Second,
 		Action: "Find the clients that tie up memory, or raise `--memory`.",
 		Steps: []Step{
-			{"Count the connections. Each takes some 40 KB, and up to 64 MiB if its client does not read its answers.", "ringd_connections"},
+			{"Count the connections. Each takes some 40 KB, and up to 64 MiB for each of its streams whose answers the client does not read.", "ringd_connections"},
 			{"Look for clients that don't read their answers, and for large values with `ringctl top --by bytes`.", "ringd_requests_refused_total"},
 			{"If the load is as intended, restart the member with more `--memory`, or with fewer `--clients-max`.", "ringd_heap_live_bytes"},
 		},

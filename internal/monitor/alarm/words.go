@@ -13,7 +13,7 @@ func spoken(d time.Duration) string {
 		name   string
 	}{{24 * time.Hour, "days"}, {time.Hour, "hours"}, {time.Minute, "minutes"}, {time.Second, "seconds"}} {
 		if d >= 2*unit.length {
-			return fmt.Sprintf("%d %s", d/unit.length, unit.name)
+			return fmt.Sprintf("%d %s", d.Round(unit.length)/unit.length, unit.name)
 		}
 	}
 	if d == time.Second {
