@@ -12,6 +12,7 @@ import (
 
 // TestMonitorCommands runs ringctl's commands for monitoring against real members, before and after one is killed.
 func TestMonitorCommands(t *testing.T) {
+	t.Parallel()
 	cluster := proctest.Start(t, 3)
 	first, last := cluster.Members[0], cluster.Members[2]
 	ringctl := proctest.Binary(t, "ringctl")

@@ -109,7 +109,7 @@ func (w *world) read(name string) *reading.Reading {
 }
 
 func (w *world) query(_ context.Context, id ring.MemberID, query []byte) ([]byte, error) {
-	name := string(id[:1])
+	name := string(rune(id[0]))
 	w.mu.Lock()
 	silent, old := w.mu.away[name] || w.mu.hangs[name], w.mu.old[name]
 	w.mu.Unlock()

@@ -36,7 +36,9 @@ func (s *Store) Metrics() Metrics {
 	}
 	defer s.gate.Leave()
 	m := s.db.Metrics()
-	out.DiskBytes, out.WALBytes, out.DataBytes = m.DiskSpaceUsage(), m.WAL.BytesWritten, m.Table.Local.LiveSize+m.WAL.Size
+	out.WALBytes, out.DataBytes = m.WAL.BytesWritten, m.Table.Local.LiveSize+m.WAL.Size
+	// Pebble counts the present write-ahead log with the size that the file had when it was opened.
+	out.DiskBytes = m.DiskSpaceUsage() + m.WAL.Size - min(m.WAL.Size, m.WAL.PhysicalSize)
 	out.CacheHits, out.CacheMisses, out.CacheBytes = m.BlockCache.Hits, m.BlockCache.Misses, m.BlockCache.Size
 	out.CompactionDebtBytes, out.CompactionTime = m.Compact.EstimatedDebt, m.Compact.Duration
 	out.ReadAmplification, out.MemtableBytes = m.ReadAmp(), int64(m.MemTable.Size)

@@ -36,6 +36,7 @@ var loadRules = []*Rule{
 		Action: "Slow down the client that sends too much, raise the limit that it hits, or add members.",
 		Steps: []Step{
 			{"Read the main reason in the alarm's detail. If it is the `request_rate` of a bucket type, raise that with `ringctl bucket-type update`, or slow its clients down.", "ringd_admission_total"},
+			{"If owners refuse the requests, and a disk is full, follow the entry `disk_full`.", "ringd_disk_full"},
 			{"If it is a limit on bytes or streams, a client sends without waiting for answers, or does not read them.", "ringd_requests_refused_total"},
 			{"`ringctl top` shows which clients and buckets send the most.", "ringd_request_seconds"},
 			{"If the members' cores are busy, `ringctl capacity` says how many members the load needs.", "process_cpu_seconds_total"},
@@ -152,7 +153,7 @@ func refusals(r *reading.Reading) [6]refusal {
 		{"too many bytes of writes are under way", r.Limits.RefusedWriteBytes},
 		{"a client has too many requests on one stream", r.Limits.RefusedStreamFull},
 		{"a client does not read its answers", r.Limits.RefusedSlowReader},
-		{"the owners are overloaded", r.Requests.Overloaded},
+		{"owners refuse them: they are overloaded, or their disks are full", r.Requests.Overloaded},
 	}
 }
 

@@ -13,6 +13,10 @@ const percentiles = (p50, p99) => (p99 ? lines(format.latency(p99), `p50 ${forma
 function condition(member) {
   if (!member.report) return lines(state('critical', 'not answering'), html('span', { class: 'long' }, member.silence));
   const { unreachable, uptimeSeconds } = member.report;
+  if (member.alarms.length > 0) {
+    const critical = member.alarms.some(({ severity }) => severity === 'SEVERITY_CRITICAL');
+    return lines(state(critical ? 'critical' : 'warning', member.state), member.alarms.map(({ name }) => name).join(', '));
+  }
   if (unreachable) return lines(state('warning', member.state), `can't reach ${unreachable.join(', ')}`);
   return lines(state(member.state === 'joined' ? 'well' : 'unknown', member.state), `up ${format.duration(uptimeSeconds)}`);
 }
@@ -35,6 +39,7 @@ const COLUMNS = {
   Hints: measured((now) => format.bytes(now.hintBytes)),
 };
 
-export function showMembers({ members }) {
-  render(byId('members'), table(members, COLUMNS, ({ name }) => name));
+export function showMembers({ members, health }) {
+  const rows = members.map((member) => ({ ...member, alarms: (health?.alarms ?? []).filter((alarm) => alarm.member === member.name) }));
+  render(byId('members'), table(rows, COLUMNS, ({ name }) => name));
 }
