@@ -88,7 +88,7 @@ test: ## the tests that don't take long; some need root, to cut networks and to 
 	$(GO) test -short -p 4 $(PARALLEL) ./...
 
 test-all: ## all tests, those of packages with goroutines under the race detector
-	$(GO) test $(LONG) $(RACE_FREE) $(STORE); plain=$$?; \
+	$(GO) test -p 3 $(LONG) $(RACE_FREE) $(STORE); plain=$$?; \
 	CGO_ENABLED=1 $(GO) test -race $(LONG) -skip '$(STORE_SEEDS)' $(RACED) && exit $$plain
 
 race: ## all tests of the packages with goroutines, under the race detector

@@ -15,7 +15,8 @@ import (
 
 // Admin returns the cluster's Admin service. A call goes to the first address given to [Dial] whose member can
 // be reached, or else to any other member. If the member is lost during the call, a call that only reads is
-// tried at the next member. A call that changes something returns [ErrUnknown].
+// tried at the next member. A call that changes something returns [ErrUnknown]. A call that only reads also goes to
+// the next member if the first one's release is too old for it.
 //
 // Errors are [*Error]. A context without a deadline gets the client's Timeout. Streams have no timeout. They
 // end with [ErrUnavailable] if their member is lost.
@@ -83,7 +84,7 @@ func (f failover) Invoke(ctx context.Context, method string, args, reply any, op
 		if !last.told || err.told || err.MaybeApplied && !reads {
 			last = err
 		}
-		again := err.rejection != nil || reads && !err.final() || err.Code == CodeUnavailable && !err.MaybeApplied && !err.Lasting
+		again := err.rejection != nil || reads && (!err.final() || err.unimplemented) || err.Code == CodeUnavailable && !err.MaybeApplied && !err.Lasting
 		if !again || ctx.Err() != nil {
 			break
 		}

@@ -120,6 +120,8 @@ type Error struct {
 	size bool
 	// inParts says that the key is too large for one answer, but can be read in parts.
 	inParts bool
+	// unimplemented says that the member does not know the method. A member of a later release may.
+	unimplemented bool
 }
 
 // Error returns what was asked for, what went wrong, and which member said so.
@@ -256,7 +258,7 @@ func fromStatus(err error) *Error {
 		e.Code, e.size = CodeInvalid, true
 	case codes.InvalidArgument, codes.Unimplemented, codes.NotFound, codes.FailedPrecondition,
 		codes.Aborted, codes.Unauthenticated, codes.PermissionDenied:
-		e.MaybeApplied = false
+		e.MaybeApplied, e.unimplemented = false, st.Code() == codes.Unimplemented
 	}
 	return e
 }

@@ -34,6 +34,7 @@ func newHTTP(registry *prometheus.Registry, page http.Handler, ready func() (str
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Location", "ui/") // relative, unlike that of http.Redirect: a proxy may add a prefix
 		w.WriteHeader(http.StatusFound)
+		fmt.Fprintln(w, "ringd: the web page is at ui/, and the metrics are at metrics")
 	})
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintln(w, "ok")

@@ -1,9 +1,11 @@
 package monitor
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/url"
+	"strconv"
 )
 
 // Config says how a member raises alarms, and where it posts them.
@@ -22,8 +24,13 @@ func (c Config) Validate() error {
 	if !(c.Patience >= 0.001 && c.Patience <= 100) {
 		return fmt.Errorf("--alarm-patience is %v: use 0.001 to 100, such as 2 for alarms that wait twice as long", c.Patience)
 	}
-	if u, err := url.Parse(c.Webhook); c.Webhook != "" && (err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "") {
+	if u, err := url.Parse(c.Webhook); c.Webhook != "" && (err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || !isPort(cmp.Or(u.Port(), "80"))) {
 		return errors.New("--alarm-webhook is no URL: use one such as https://alerts.example.com/ringd")
 	}
 	return nil
+}
+
+func isPort(text string) bool {
+	port, err := strconv.ParseUint(text, 10, 16)
+	return err == nil && port > 0
 }

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"slices"
-	"strings"
 	"sync"
 
 	"google.golang.org/protobuf/proto"
@@ -45,7 +44,7 @@ func gather[A any, P interface {
 		if err == nil {
 			answered = append(answered, answers[i])
 		} else {
-			unanswered = append(unanswered, &ringdv1.Unanswered{Member: members[i].Name, Reason: strings.ToValidUTF8(err.Error(), "\uFFFD")})
+			unanswered = append(unanswered, &ringdv1.Unanswered{Member: members[i].Name, Reason: reading.Cause(err.Error())})
 		}
 	}
 	return answered, unanswered, nil

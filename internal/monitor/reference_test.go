@@ -69,6 +69,7 @@ func runbookPage() string {
 	b.WriteString("# Runbook\n\n<!-- Generated from internal/monitor/alarm by \"make generate\". -->\n\n" +
 		"This page says what to do about each [alarm](monitoring.md#alarms). `ringctl alarms NAME` and the web page show the same entries. " +
 		"If several alarms are raised, begin with those about members and disks: the alarms about requests mostly follow from them. " +
+		"An alarm about a share of the requests needs at least three such requests within ten seconds. " +
 		"The page's views Busiest, Events and Key show what `ringctl top`, `ringctl events` and `ringctl inspect` do.\n\n" +
 		"| alarm | severity | what to do |\n|---|---|---|\n")
 	for _, r := range alarm.Rules() {

@@ -41,7 +41,7 @@ var clusterRules = []*Rule{
 	},
 	{
 		Name: "no_leader", Severity: Warning, check: noLeader,
-		Meaning: "The members can't agree on changes of members, bucket types, settings or accounts, and moves can't end. Reads and writes go on.",
+		Meaning: "The members can't agree on changes of members, bucket types, settings or accounts, and moves can't end. Reads and writes don't need a leader, only enough owners.",
 		When:    "a member knows no raft leader", RaiseAfter: 30 * time.Second, ClearAfter: 10 * time.Second,
 		Action: "Bring back a majority of the voters. If they are gone for good, recover the cluster.",
 		Steps: []Step{

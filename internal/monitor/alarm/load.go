@@ -20,7 +20,7 @@ var loadRules = []*Rule{
 	{
 		Name: "requests_failing", Severity: Critical, check: requestsFailing,
 		Meaning: "Requests fail, because too few owners answer, or not in time. A write that has timed out may still have been applied.",
-		When:    "1% of a member's requests fail, and three in ten seconds", Until: "less than 0.1% fail", RaiseAfter: 30 * time.Second, ClearAfter: 30 * time.Second,
+		When:    "at least 1% of a member's requests fail", Until: "less than 0.1% fail", RaiseAfter: 30 * time.Second, ClearAfter: 30 * time.Second,
 		Action: "Find the owners that don't answer. Another alarm mostly names them.",
 		Steps: []Step{
 			{"Look for members that can't be reached, or whose disks are full or failing, and follow those alarms.", "ringd_alarm_active"},
@@ -32,7 +32,7 @@ var loadRules = []*Rule{
 	{
 		Name: "requests_refused", Severity: Warning, check: requestsRefused,
 		Meaning: "The member gets more requests than it can answer, or than a bucket type allows. A refused request had no effect, and its client tries again later.",
-		When:    "a member refuses 1% of its requests, and three in ten seconds", Until: "it refuses less than 0.1%", RaiseAfter: time.Minute, ClearAfter: 30 * time.Second,
+		When:    "a member refuses at least 1% of its requests", Until: "it refuses less than 0.1%", RaiseAfter: time.Minute, ClearAfter: 30 * time.Second,
 		Action: "Slow down the client that sends too much, raise the limit that it hits, or add members.",
 		Steps: []Step{
 			{"Read the main reason in the alarm's detail. If it is the `request_rate` of a bucket type, raise that with `ringctl bucket-type update`, or slow its clients down.", "ringd_admission_total"},
@@ -46,7 +46,7 @@ var loadRules = []*Rule{
 	{
 		Name: "requests_slow", Severity: Warning, check: requestsSlow,
 		Meaning: "Many requests take about a hundred times as long as they should.",
-		When:    "5% of a member's requests take more than 500 ms, and three in ten seconds", Until: "less than 1% do", RaiseAfter: time.Minute, ClearAfter: 30 * time.Second,
+		When:    "at least 5% of a member's requests take more than 500 ms", Until: "less than 1% do", RaiseAfter: time.Minute, ClearAfter: 30 * time.Second,
 		Action: "Read in the events `slow_request` where the time goes.",
 		Steps: []Step{
 			{"`ringctl events` has `slow_request`. For each owner, it names the time in the queue, in the vnode, on the disk and in the network.", "ringd_request_seconds"},
@@ -73,7 +73,7 @@ var loadRules = []*Rule{
 	{
 		Name: "hot_key", Severity: Warning, check: hotKey,
 		Meaning: "Most of a member's requests are for one key. One vnode at each owner has to serve them, so more members won't help.",
-		When:    "one key gets half of a member's requests, and 1,000 per second", Until: "no key gets 40%, and 800 per second",
+		When:    "one key gets at least 1,000 requests per second, and these are half of a member's requests", Until: "the busiest key stays below 800 requests per second or below 40% of the requests",
 		RaiseAfter: time.Minute, ClearAfter: 30 * time.Second,
 		Action: "Find the key and its client with `ringctl top`, and spread or cache it.",
 		Steps: []Step{
@@ -85,8 +85,8 @@ var loadRules = []*Rule{
 	{
 		Name: "hot_partition", Severity: Warning, check: hotPartition,
 		Meaning: "Most of a member's requests are for a few keys in one partition. One vnode at each owner has to serve them.",
-		When:    "one partition gets half of a member's requests, 1,000 per second and four times its share, but no single key is hot",
-		Until:   "no partition gets 40%, and 800 per second", RaiseAfter: time.Minute, Unbroken: true, ClearAfter: 30 * time.Second,
+		When:    "one partition gets at least 1,000 requests per second, these are half of a member's requests and four times the partition's fair share, and no single key is hot",
+		Until:   "the busiest partition stays below 800 requests per second or below 40% of the requests", RaiseAfter: time.Minute, Unbroken: true, ClearAfter: 30 * time.Second,
 		Action: "Find the keys with `ringctl top`, and rename or cache some.",
 		Steps: []Step{
 			{"`ringctl top` lists the busiest keys with their partitions. If there are no busy keys, a restore or an import works through a large partition, and the alarm ends with it.", "ringd_hot_partition_ratio"},
@@ -97,7 +97,8 @@ var loadRules = []*Rule{
 	{
 		Name: "siblings_growing", Severity: Warning, check: siblingsGrowing,
 		Meaning: "A client writes a key again and again without a context, so each value stays as a sibling. At `siblings_max`, such writes are refused.",
-		When:    "a request finds a key with a quarter of `siblings_max` siblings", ClearAfter: 5 * time.Minute,
+		When:    "a request finds a key with a quarter of `siblings_max` siblings",
+		Until:   "no request finds such a key. A key that nobody uses may still have its siblings", ClearAfter: 5 * time.Minute,
 		Action: "Find the key, and make its writers pass the context of a read.",
 		Steps: []Step{
 			{"The event `many_siblings` in `ringctl events` names the key and the client. `ringctl top --by siblings` lists such keys of the last minute.", "ringd_events_total"},

@@ -120,11 +120,16 @@ func (p Peer) Problem() string {
 	if p.Link.Connected > 0 {
 		return "it is connected, but does not answer"
 	}
-	problem := cmp.Or(p.Link.Problem, "none was made yet")
-	if _, cause, ok := strings.Cut(problem, "Error while dialing: "); ok { // what gRPC puts around the cause says nothing
-		problem, _, _ = strings.Cut(cause, `"`)
+	return "there is no connection: " + Cause(cmp.Or(p.Link.Problem, "none was made yet"))
+}
+
+// Cause returns the text of an error as valid UTF-8. If a member could not be dialed, it leaves out what gRPC has put
+// around the cause.
+func Cause(text string) string {
+	if _, cause, ok := strings.Cut(text, "Error while dialing: "); ok {
+		text, _, _ = strings.Cut(cause, `"`)
 	}
-	return strings.ToValidUTF8("there is no connection: "+problem, "\uFFFD")
+	return strings.ToValidUTF8(text, "\uFFFD")
 }
 
 // Transfers describes the member's background work with other members.

@@ -12,6 +12,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net/url"
+	"strconv"
 	"time"
 
 	"go.opentelemetry.io/otel/attribute"
@@ -46,8 +47,8 @@ func DefaultConfig() Config {
 
 // Validate returns an error that names the wrong flag.
 func (c Config) Validate() error {
-	switch u, err := url.Parse(c.Endpoint); {
-	case c.Endpoint != "" && (err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Port() == "" || len(u.Path) > 1):
+	switch {
+	case c.Endpoint != "" && !isEndpoint(c.Endpoint):
 		return fmt.Errorf("--trace-endpoint is %q: use the URL of a collector's OTLP/gRPC port, such as http://127.0.0.1:4317", c.Endpoint)
 	case !(c.Share >= 0 && c.Share <= 1):
 		return fmt.Errorf("--trace-share is %v: use 0 to 1, such as 0.01 for one request in a hundred", c.Share)
@@ -55,6 +56,16 @@ func (c Config) Validate() error {
 		return fmt.Errorf("--slow-request is %v: use a time such as 100ms, or 0 for no log of slow requests", c.SlowAfter)
 	}
 	return nil
+}
+
+// isEndpoint reports whether text is a URL with a port and without a path. A path is a sign of OTLP over HTTP.
+func isEndpoint(text string) bool {
+	u, err := url.Parse(text)
+	if err != nil {
+		return false
+	}
+	port, err := strconv.ParseUint(u.Port(), 10, 16)
+	return (u.Scheme == "http" || u.Scheme == "https") && err == nil && port > 0 && len(u.Path) <= 1
 }
 
 const (

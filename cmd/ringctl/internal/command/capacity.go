@@ -147,20 +147,20 @@ func printSize(w io.Writer, s capacity.Size) {
 		fmt.Fprintf(w, "How many members are needed is unknown: %s.\n", unknownSizeText(s.Unknown))
 	}
 	if c := s.Cost; s.ForProcessor > 0 {
-		idle := fmt.Sprintf("above %.3f idle cores per member", c.IdleCores)
+		idle := fmt.Sprintf("beyond the %.3f cores that an idle member uses", c.IdleCores)
 		if c.IdleCores == 0 {
 			idle = "including background work (no idle time was seen)"
 		}
-		printLabeled(w, "processor", fmt.Sprintf("%d members of %.0f cores: a request takes %.0f µs %s, measured over %s at %.0f requests/s",
+		printLabeled(w, "processor", fmt.Sprintf("alone needs %d members of %.0f cores: a request takes %.0f µs %s, measured over %s at %.0f requests/s",
 			s.ForProcessor, s.Cores, c.CoreSeconds*1e6, idle, spanText(c.Seconds), c.RequestsPerSecond))
 		if s.Load.RequestsPerSecond > 3*c.RequestsPerSecond {
 			printLabeled(w, "", `that is far below the rate asked for, and requests cost less in larger batches: measure nearer to it with "ringctl bench --rate"`)
 		}
 	}
 	if s.ForDisk > 0 {
-		printLabeled(w, "disk", fmt.Sprintf("%d members with room for %s: %d replicas of %s",
+		printLabeled(w, "disk", fmt.Sprintf("alone needs %d members with room for %s each, for %d replicas of %s",
 			s.ForDisk, progress.Bytes(int64(s.DiskBytes)), s.Replicas, progress.Bytes(int64(s.Load.DataBytes))))
-		fmt.Fprintf(w, "Members are taken to be like the smallest one, %.0f%% used while one of them is lost.\n", 100*capacity.Utilization)
+		fmt.Fprintf(w, "This assumes members like the smallest one. Even if one is lost, the others are at most %.0f%% used.\n", 100*capacity.Utilization)
 	}
 }
 

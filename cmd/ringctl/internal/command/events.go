@@ -50,6 +50,9 @@ one. It says on stderr if events were missed, and which members don't answer.`,
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if level == "warn" { // as the log spells it
+				level = "warning"
+			}
 			if !slices.Contains(levels, level) {
 				return exit.Usagef("--level %q: use info, warning or error", level)
 			}
@@ -73,6 +76,7 @@ one. It says on stderr if events were missed, and which members don't answer.`,
 		},
 	}
 	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "go on showing new events until Ctrl-C")
+	cmd.Flags().SetNormalizeFunc(alias("watch", "follow"))
 	cmd.Flags().StringVar(&level, "level", "info", "leave out events below this level: info, warning or error")
 	cmd.Flags().IntVar(&f.limit, "limit", 50, "how many past events to show; 0 shows all")
 	cmd.Flags().StringVar(&f.kind, "kind", "", "only events of this kind, such as member_lost")
@@ -133,7 +137,7 @@ func (a *app) printEvents(events []*ringdv1.Event, f eventFilter, past bool) err
 		fmt.Fprintln(a.Err, "no recent events")
 	case len(events) == 0:
 		slices.Sort(others)
-		fmt.Fprintf(a.Err, "no recent event is of the kind %q; there are %s\n", f.kind, strings.Join(slices.Compact(others), ", "))
+		fmt.Fprintf(a.Err, "no recent event is of the kind %q; the recent kinds are %s. docs/events.md lists all kinds\n", f.kind, strings.Join(slices.Compact(others), ", "))
 	case f.limit > 0:
 		events = events[max(0, len(events)-f.limit):]
 	}

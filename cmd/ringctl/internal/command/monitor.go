@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -155,4 +156,14 @@ func jsonLine(w io.Writer, v any) error {
 func protoWith(m proto.Message, name string, value json.RawMessage) (json.RawMessage, error) {
 	out, err := printing.ProtoJSON(m)
 	return fmt.Appendf(bytes.TrimSuffix(bytes.TrimSpace(out), []byte("}")), ",%q:%s}", name, value), err
+}
+
+// alias returns the function that makes a set of flags take the name other for the flag name.
+func alias(other, name string) func(*pflag.FlagSet, string) pflag.NormalizedName {
+	return func(_ *pflag.FlagSet, typed string) pflag.NormalizedName {
+		if typed == other {
+			typed = name
+		}
+		return pflag.NormalizedName(typed)
+	}
 }

@@ -176,7 +176,7 @@ func TestStatusHealth(t *testing.T) {
 
 func TestMonitorOfAnEarlierRelease(t *testing.T) {
 	s := start(t)
-	for _, typed := range []string{"alarms", "alarms disk_low", "alarms --watch", "events", "events --follow", "top", "top --watch", "capacity"} {
+	for _, typed := range []string{"alarms", "alarms disk_low", "alarms --watch", "alarms --follow", "events --level warn", "events --follow", "events --watch", "top", "top --watch", "capacity"} {
 		s.fails(exit.Failed, "earlier release", strings.Fields(typed)...)
 	}
 	hasAll(t, s.ok("status"), "alarms are unknown: the member asked runs an earlier release")
@@ -185,7 +185,7 @@ func TestMonitorOfAnEarlierRelease(t *testing.T) {
 func TestMonitorTypedWrong(t *testing.T) {
 	s := start(t)
 	for typed, says := range map[string]string{
-		"alarms x --watch": "only one", "alarms --every 0s": "above 0", "events --level warn": "info, warning or error",
+		"alarms x --watch": "only one", "alarms --every 0s": "above 0", "events --level loud": "info, warning or error",
 		"events --limit -1": "0 for all", "top --by size": "requests, bytes or siblings", "top --limit 101": "1 to 100",
 		"capacity --requests NaN": "above 0", "capacity --data much": "500GB",
 	} {

@@ -106,7 +106,7 @@ func askOthers(ctx context.Context, c *client.Client, s *ringdv1.StatusResponse)
 func (a *app) printStatus(s *ringdv1.StatusResponse) {
 	leader := s.GetLeader()
 	if leader == "" {
-		leader = "none known: members and bucket types can't be changed, data is served"
+		leader = "none known: members and bucket types can't be changed; keys are served where enough owners are up"
 	}
 	owners := ""
 	if !s.GetHasOwners() {

@@ -103,7 +103,7 @@ func (a *app) watchTop(ctx context.Context, c *client.Client, request *ringdv1.T
 }
 
 func (a *app) printTop(r *ringdv1.TopResponse) {
-	fmt.Fprintf(a.Out, "%.1f requests/s in all. The figures are estimates from samples of the last minute.\n", r.GetRequestsPerSecond())
+	fmt.Fprintf(a.Out, "%.2f requests/s in all. The figures are estimates from samples of the last minute.\n", r.GetRequestsPerSecond())
 	bucket := func(row *ringdv1.TopResponse_Row) []string {
 		return []string{printing.Name(row.GetKey().GetBucketType()), printing.Short(string(row.GetKey().GetBucket()))}
 	}
