@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	// setting is the setting that clients change. It can have many values, and has no effect on this
-	// workload.
-	setting = "siblings_max"
+	// setting is the setting that clients change. It has no effect on this workload, and no upper bound: each
+	// operation uses a higher value, and operations that fail at once use up thousands.
+	setting = "batch_max"
 	// settingFirst is more than the setting's default.
 	settingFirst = 1000
 	// creators is how many clients try to create the same bucket type, on average.
