@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/admission"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -14,6 +15,7 @@ import (
 func TestForwardedWrites(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
+	c.set(t, func(s *state.Settings) { s.ReadAfter = time.Minute }) // or a busy machine sends a write to a second owner
 	pair := replica.NewBucketType("pair", 2)
 	pair.RequestRate = 1 // only the member that a client asks applies the rate
 	c.create(t, pair)
