@@ -17,7 +17,7 @@ import (
 )
 
 var (
-	pairs  = flag.Int("ringd.pairs", 5, "pairs of windows that BenchmarkAntiEntropy and BenchmarkSecurity compare")
+	pairs  = flag.Int("ringd.pairs", 5, "pairs of windows that the paired benchmarks compare")
 	window = flag.Duration("ringd.window", 5*time.Second, "length of each of these windows")
 )
 

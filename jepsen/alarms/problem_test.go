@@ -53,7 +53,10 @@ var (
 func (t *trial) show(p problem) {
 	t.Helper()
 	bound := 3*time.Minute + time.Duration(float64(max(p.longestWait, 5*time.Minute))*t.patience)
-	waitFor(t.T, "all to be well at first", bound, t.isWell)
+	waitFor(t.T, "all to be well at first", bound, func(ctx context.Context) error {
+		health, err := t.monitor().Health(ctx, &ringdv1.HealthRequest{})
+		return cmp.Or(err, t.trouble(p, health))
+	})
 	rows := make([]row, len(p.raises))
 
 	caused := time.Now()
@@ -98,7 +101,7 @@ func (t *trial) show(p problem) {
 				rows[i].cleared = time.Since(mended)
 			}
 		}
-		return trouble(health)
+		return t.trouble(p, health)
 	})
 	for i, a := range p.raises {
 		t.waitForMetric(seenBy[i], a, `0`)
@@ -108,17 +111,14 @@ func (t *trial) show(p problem) {
 	t.rows = append(t.rows, rows...)
 }
 
-// isWell returns an error unless all members answer, and none has an alarm.
-func (t *trial) isWell(ctx context.Context) error {
-	health, err := t.monitor().Health(ctx, &ringdv1.HealthRequest{})
-	if err != nil {
-		return err
+// trouble returns an error unless all members answer, and none has an alarm. With shortened waits, it tolerates the alarms of
+// a busy machine, unless they are the problem's own: they may last as long as the scenario's load does.
+func (t *trial) trouble(p problem, health *ringdv1.HealthResponse) error {
+	counts := func(a *ringdv1.Alarm) bool {
+		isOwn := slices.ContainsFunc(p.raises, func(want alarm) bool { return want.is(a) })
+		return isOwn || t.patience >= 1 || !slices.Contains(ofBusyMachine, a.Name)
 	}
-	return trouble(health)
-}
-
-func trouble(health *ringdv1.HealthResponse) error {
-	if !health.Well {
+	if len(health.GetUnanswered()) > 0 || slices.ContainsFunc(health.GetAlarms(), counts) {
 		return fmt.Errorf("not well: %v", health)
 	}
 	return nil
