@@ -15,7 +15,10 @@ import (
 
 var unobserved = flag.String("unobserved", "", "for BenchmarkObserving: a ringd from before the monitor, to compare with")
 
-// BenchmarkObserving runs "ringctl bench" against two clusters in turn. One is observed in every way: it sends traces, and is
+// BenchmarkObserving runs "ringctl bench" against two clusters at the same time. They compete for the cores on equal terms,
+// so changes of the machine's speed affect both alike. In turn, they would hide a difference of a few percent.
+//
+// One cluster is observed in every way: it sends traces, and is
 // scraped and shown on a page. In the other, all that can be switched off is off. With -unobserved, the other runs a program
 // that has no monitor at all. The metrics are the median, the least and the greatest ratio of the throughputs.
 func BenchmarkObserving(b *testing.B) {
@@ -28,14 +31,13 @@ func BenchmarkObserving(b *testing.B) {
 	for _, mix := range []string{"put=100", "get=100"} {
 		b.Run(mix, func(b *testing.B) {
 			var ratios []float64
-			for i := range *pairs {
+			defer watch(b, on)()
+			for range *pairs {
 				var with, without float64
-				turns := []func(){
-					func() { defer watch(b, on)(); with = benchRate(b, on, mix) },
-					func() { without = benchRate(b, off, mix) },
-				}
-				turns[i%2]()
-				turns[1-i%2]()
+				var both sync.WaitGroup
+				both.Go(func() { with = benchRate(b, on, mix) })
+				both.Go(func() { without = benchRate(b, off, mix) })
+				both.Wait()
 				ratios = append(ratios, with/without)
 			}
 			b.Logf("ratios: %.2f", ratios)

@@ -21,6 +21,8 @@ type flight struct {
 	partition ring.PartitionID
 	epoch     ring.Epoch
 	deadline  time.Time
+	// traceparent goes with a forwarded write. It is empty unless the request is traced.
+	traceparent string
 
 	mu struct {
 		sync.Mutex
@@ -30,7 +32,7 @@ type flight struct {
 		timer    *time.Timer
 		tick     time.Time
 		finished bool
-		timeline tracing.Timeline
+		timeline *tracing.Timeline // nil once the op has finished
 	}
 }
 
@@ -39,7 +41,8 @@ type flight struct {
 func (c *coordinator) launch(op quorum.Op, v quorum.View, r tracing.Request, deliver func(quorum.Result)) *flight {
 	f := &flight{c: c, partition: v.Partition, epoch: v.Epoch, deadline: v.Deadline}
 	f.mu.op, f.mu.deliver = op, deliver
-	c.tracer.Begin(&f.mu.timeline, clock.Now(), r)
+	f.mu.timeline = c.tracer.Begin(clock.Now(), r)
+	f.traceparent = f.mu.timeline.Traceparent()
 	f.step(replica.Begin{}, replica.Spent{})
 	return f
 }
@@ -85,7 +88,7 @@ func (f *flight) step(e replica.Event, spent replica.Spent) {
 
 // recordLocked adds a step to the timeline.
 func (f *flight) recordLocked(now time.Time, e replica.Event, spent replica.Spent, fx *quorum.Effects) {
-	l := &f.mu.timeline
+	l := f.mu.timeline
 	l.Heard(now, e, spent)
 	if _, lost := e.(replica.Lost); lost {
 		f.c.metrics.MessagesLost.Inc()
@@ -98,6 +101,7 @@ func (f *flight) recordLocked(now time.Time, e replica.Event, spent replica.Spen
 	}
 	if fx.Finished {
 		l.End(now)
+		f.mu.timeline = nil
 	}
 }
 
@@ -129,7 +133,7 @@ func (f *flight) send(s replica.Send) {
 	}
 	if _, ok := s.Message.(replica.Forward); ok {
 		f.c.metrics.Forwarded.Inc()
-		env.Trace = f.mu.timeline.Traceparent() // needs no lock
+		env.Trace = f.traceparent
 	}
 	if s.Fallback {
 		f.c.metrics.FallbackMessages.Inc()

@@ -27,9 +27,9 @@ func (l *Timeline) startSpan(parent context.Context) {
 }
 
 // Traceparent returns the trace context for a member to which the request is forwarded. It is empty unless the request
-// is traced. Unlike the other methods, it may be called at any time after Begin.
+// is traced.
 func (l *Timeline) Traceparent() string {
-	if l.span == nil {
+	if l == nil || l.span == nil {
 		return ""
 	}
 	carrier := make(propagation.MapCarrier)

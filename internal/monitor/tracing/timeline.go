@@ -1,6 +1,7 @@
 package tracing
 
 import (
+	"sync"
 	"time"
 
 	"go.opentelemetry.io/otel/trace"
@@ -25,10 +26,10 @@ type Request struct {
 // legsMax bounds the legs of a timeline. Further messages are not recorded.
 const legsMax = 32
 
-// Timeline records the messages of one request. Its methods must not be called concurrently, and it must not be copied
-// after Begin. The zero value records nothing.
+// Timeline records the messages of one request. Its methods must not be called concurrently, and not after End.
+// A nil Timeline records nothing.
 type Timeline struct {
-	tracer  *Tracer // nil if nobody will look at the timeline
+	tracer  *Tracer
 	request Request
 	began   time.Time
 	// took is the time until the client's result was known, and err the failure in it.
@@ -36,9 +37,10 @@ type Timeline struct {
 	err  *replica.Error
 	span trace.Span // nil unless the request is traced
 	legs []leg
-	// first has room for the legs of most requests, so that they need no allocation.
-	first [3]leg
 }
+
+// spare has timelines that have ended. A new one for each request would give the garbage collector more work.
+var spare = sync.Pool{New: func() any { return new(Timeline) }}
 
 // leg is a message to a vnode, with its answer. Times count from Timeline.began.
 type leg struct {
@@ -62,27 +64,32 @@ const (
 	lost
 )
 
-// Begin begins the timeline l of a request.
-func (t *Tracer) Begin(l *Timeline, now time.Time, r Request) {
+// Begin returns the timeline of a request, or nil if nobody would look at it.
+func (t *Tracer) Begin(now time.Time, r Request) *Timeline {
 	parent, traced := t.parentOf(r.Traceparent)
 	if !traced && t.config.SlowAfter == 0 {
-		return
+		return nil
 	}
-	l.tracer, l.request, l.began, l.legs = t, r, now, l.first[:0]
+	l := spare.Get().(*Timeline)
+	l.tracer, l.request, l.began = t, r, now
 	if traced {
 		l.startSpan(parent)
 	}
+	return l
 }
 
 // Sent records a message.
 func (l *Timeline) Sent(now time.Time, s replica.Send) {
-	if l.tracer != nil && len(l.legs) < legsMax {
+	if l != nil && len(l.legs) < legsMax {
 		l.legs = append(l.legs, leg{seq: s.Seq, to: s.To, fallback: s.Fallback, verb: verbOf(s.Message), sent: now.Sub(l.began)})
 	}
 }
 
 // Heard records the outcome of a message. It ignores other events.
 func (l *Timeline) Heard(now time.Time, e replica.Event, spent replica.Spent) {
+	if l == nil {
+		return
+	}
 	heard := leg{spent: spent}
 	switch e := e.(type) {
 	case replica.Answer:
@@ -105,7 +112,7 @@ func (l *Timeline) Heard(now time.Time, e replica.Event, spent replica.Spent) {
 
 // Decided records that the client's result is known. It reports the request if it was slow.
 func (l *Timeline) Decided(now time.Time, err *replica.Error) {
-	if l.tracer == nil {
+	if l == nil {
 		return
 	}
 	l.took, l.err = now.Sub(l.began), err
@@ -116,9 +123,14 @@ func (l *Timeline) Decided(now time.Time, err *replica.Error) {
 
 // End ends the timeline when the request expects no more answers. That may be well after Decided.
 func (l *Timeline) End(now time.Time) {
+	if l == nil {
+		return
+	}
 	if l.span != nil {
 		l.endSpan(now.Sub(l.began))
 	}
+	*l = Timeline{legs: l.legs[:0]}
+	spare.Put(l)
 }
 
 // waited returns how long the request was in the member before the timeline began.
