@@ -87,7 +87,7 @@ func TestHintsGoToTheOwnerOfTheirSlot(t *testing.T) {
 	h.down[memberA], h.down[memberC] = true, true
 	h.pass(every + time.Second)
 	wantDeliveries(0, 0, self)
-	h.want("the status", h.status(), Status{Hints: 6, HintBytes: 60})
+	h.want("the status", h.status(), Status{Hints: 6, HintBytes: 60, Hinted: []ring.PartitionID{5, 6}})
 	for _, a := range taken[Ask](h) {
 		h.want("only hints are counted by the fallback", a.Fallback, is[replica.HintCount](Action{Do: a}))
 	}
