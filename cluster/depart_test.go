@@ -132,11 +132,13 @@ func TestLeaderLeaves(t *testing.T) {
 	hosts := owned(t, newFakeNet(), 4)
 	leader := leaderOf(t, hosts)
 	id := leader.node.ID()
-	other := follower(t, hosts)
-	if !slices.Contains(leader.node.State().Ring.Members(), id) {
-		t.Fatal("the leader owns nothing to give away")
+	other, heir := hosts[(slices.Index(hosts, leader)+1)%3], hosts[3]
+	if leader == heir {
+		// On a busy machine, the lead may have gone to the member that owns nothing.
+		heir = hosts[0]
+		handOver(t, leader, state.Change{Weight: 2}, heir.node.ID(), id)
 	}
-	handOver(t, leader, state.Change{Leave: true}, id, hosts[3].node.ID())
+	handOver(t, leader, state.Change{Leave: true}, id, heir.node.ID())
 	if got := leader.node.Roles()[id]; !votes(got) {
 		t.Errorf("a leader that is leaving is a %s", got)
 	}

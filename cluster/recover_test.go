@@ -102,19 +102,23 @@ func TestRecover(t *testing.T) {
 	for _, h := range hosts {
 		h.until("it knows what is staged", func() bool { return len(h.node.State().Staged) == 1 })
 	}
-	// Only the second member knows of this change.
-	newer, err := other.node.State().Apply(state.Command{CreateBucketType: newBucketType("lately", 2)})
-	if err != nil {
-		t.Fatal(err)
-	}
 	for _, h := range hosts[:3] {
 		h.stop()
 	}
-	if err := other.node.serve(newer); err != nil {
-		t.Fatal(err)
-	}
 	for _, h := range hosts[3:] {
 		leaderless(t, h)
+	}
+	// Only the second member knows of this change. It follows the last change that either member has applied.
+	last := other.node.State()
+	if s := one.node.State(); s.NewerThan(last) {
+		last = s
+	}
+	newer, err := last.Apply(state.Command{CreateBucketType: newBucketType("lately", 2)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := other.node.serve(newer); err != nil {
+		t.Fatal(err)
 	}
 	if _, err := one.node.Recover(within(t), false); replica.KindOf(err) != replica.KindInvalid {
 		t.Errorf("without accepting the loss: %v", err)
