@@ -27,6 +27,7 @@ const simulatedRuns = 1000
 type hunted struct {
 	plant      plants.Plant
 	asked      bool   // whether the simulation was run
+	isTested   bool   // whether the bug's own test was run
 	simulation string // what the simulation found, or ""
 	tested     string // what the bug's own test found, or ""
 	where      string // workload and nemesis, or what is missing
@@ -121,6 +122,7 @@ func (b *bench) hunt(ctx context.Context, p plants.Plant, o options, runs int, s
 	}
 	if simulate && p.Tested != nil {
 		var err error
+		h.isTested = true
 		if h.tested, err = b.test(ctx, p); err != nil {
 			return h, err
 		}
@@ -260,7 +262,7 @@ func tell(out io.Writer, all []hunted) error {
 		case h.plant.Tested != nil:
 			tested = "not found, or not asked"
 		}
-		if h.simulation == "" && h.tested == "" && !h.found && (h.runs > 0 || h.asked) {
+		if h.simulation == "" && h.tested == "" && !h.found && (h.runs > 0 || h.asked || h.isTested) {
 			missed++
 		}
 		verdict := h.verdict

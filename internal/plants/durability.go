@@ -70,7 +70,7 @@ var durability = []Plant{
 			New: `	p.life, p.exchange = p.x.config.Random(), exchange{}
 `,
 		}},
-		Simulated: &Simulated{Violations: []string{stale, counted}},
+		Simulated: &Simulated{Violations: []string{stale, counted, "which was acknowledged or read"}},
 		Tested:    &Tested{Package: "./vnode", Test: "TestChecksRebuildTheIndexes"},
 	},
 	{
