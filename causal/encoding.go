@@ -20,10 +20,11 @@ var (
 )
 
 // Versions of an object's encoding. Only objects with exactly-once requests, or with tombstones that have a
-// value, need the second version. All others are written in the first.
+// value, need the second version. Only registers with a state need the third. All others are written in the first.
 const (
-	objectVersion     = 1
-	objectVersionOnce = 2
+	objectVersion      = 1
+	objectVersionOnce  = 2
+	objectVersionState = 3
 )
 
 // valueSizeMax is far above all limits for values, and fits into an int on every platform.
@@ -34,6 +35,7 @@ const (
 	flagTombstone = 1 << iota
 	flagApart
 	flagOnce   // since version 2
+	flagState  // since version 3
 	flagsKnown = flagTombstone | flagApart
 )
 
@@ -67,8 +69,9 @@ func DecodeVector(src []byte) (Vector, error) {
 //
 //	version (1), context, siblings,
 //	  for each: flags (1), actor (8), counter, value size, timestamp (8),
-//	  expiry, request id (16), content type, metadata, value unless apart
-//	in version 2: the number of spent requests, their ids (16 each)
+//	  expiry, request id (16), content type, metadata, value unless apart,
+//	  the state if it has one (see appendState)
+//	from version 2 on: the number of spent requests, their ids (16 each)
 //	CRC-32C (4) of everything before
 //
 // Texts are preceded by their length. Numbers are varints unless their size is given here.
@@ -81,7 +84,7 @@ func AppendObject(dst []byte, o Object) []byte {
 	for i := range o.Siblings {
 		dst = appendSibling(dst, &o.Siblings[i])
 	}
-	if version == objectVersionOnce {
+	if version >= objectVersionOnce {
 		dst = binary.AppendUvarint(dst, uint64(len(o.Spent)))
 		for i := range o.Spent {
 			dst = append(dst, o.Spent[i][:]...)
@@ -92,6 +95,9 @@ func AppendObject(dst []byte, o Object) []byte {
 
 // version returns the lowest version that can encode o.
 func (o Object) version() byte {
+	if slices.ContainsFunc(o.Siblings, func(s Sibling) bool { return s.State != nil }) {
+		return objectVersionState
+	}
 	isNew := func(s Sibling) bool { return s.Once || (s.Tombstone && len(s.Value) > 0) }
 	if len(o.Spent) > 0 || slices.ContainsFunc(o.Siblings, isNew) {
 		return objectVersionOnce
@@ -104,7 +110,7 @@ func SizeBound(o Object) int {
 	n := 1 + 10 + 18*len(o.Context) + 10 + 4 + 10 + 16*len(o.Spent)
 	for i := range o.Siblings {
 		s := &o.Siblings[i]
-		n += 1 + 8 + 10 + 10 + 8 + 10 + 16 + 10 + len(s.ContentType) + 10 + len(s.Value)
+		n += 1 + 8 + 10 + 10 + 8 + 10 + 16 + 10 + len(s.ContentType) + 10 + len(s.Value) + s.State.sizeBound()
 		for _, m := range s.Meta {
 			n += 20 + len(m.Key) + len(m.Value)
 		}
@@ -123,6 +129,9 @@ func appendSibling(dst []byte, s *Sibling) []byte {
 	if s.Once {
 		flags |= flagOnce
 	}
+	if s.State != nil {
+		flags |= flagState
+	}
 	dst = append(dst, flags)
 	dst = binary.BigEndian.AppendUint64(dst, uint64(s.Dot.Actor))
 	dst = binary.AppendUvarint(dst, s.Dot.Counter)
@@ -138,6 +147,9 @@ func appendSibling(dst []byte, s *Sibling) []byte {
 	}
 	if !s.Apart {
 		dst = append(dst, s.Value...)
+	}
+	if s.State != nil {
+		dst = appendState(dst, s.State)
 	}
 	return dst
 }
@@ -159,12 +171,15 @@ func DecodeObject(src []byte) (Object, error) {
 	if crc32.Checksum(body, castagnoli) != binary.BigEndian.Uint32(src[len(body):]) {
 		return Object{}, ErrChecksum
 	}
-	if src[0] != objectVersion && src[0] != objectVersionOnce {
+	if src[0] < objectVersion || src[0] > objectVersionState {
 		return Object{}, fmt.Errorf("version %d: %w", src[0], ErrVersion)
 	}
 	d := decoder{src: body[1:], flags: flagsKnown}
-	if src[0] == objectVersionOnce {
+	if src[0] >= objectVersionOnce {
 		d.flags |= flagOnce
+	}
+	if src[0] >= objectVersionState {
+		d.flags |= flagState
 	}
 	o := Object{Context: d.vector()}
 	if n := d.count(siblingBytesMin); n > 0 {
@@ -173,7 +188,7 @@ func DecodeObject(src []byte) (Object, error) {
 			d.sibling(&o.Siblings[i])
 		}
 	}
-	if src[0] == objectVersionOnce {
+	if src[0] >= objectVersionOnce {
 		if n := d.count(len(RequestID{})); n > 0 {
 			o.Spent = make([]RequestID, n)
 			for i := range o.Spent {
@@ -260,11 +275,13 @@ func (d *decoder) vector() Vector {
 }
 
 func (d *decoder) sibling(s *Sibling) {
+	hasState := false
 	if b := d.take(1); b != nil {
 		if b[0]&^d.flags != 0 {
 			d.bad = true
 		}
 		s.Tombstone, s.Apart, s.Once = b[0]&flagTombstone != 0, b[0]&flagApart != 0, b[0]&flagOnce != 0
+		hasState = b[0]&flagState != 0
 	}
 	s.Dot = Dot{Actor(d.fixed64()), d.number()}
 	size := d.number()
@@ -290,6 +307,9 @@ func (d *decoder) sibling(s *Sibling) {
 	}
 	if !s.Apart && size > 0 {
 		s.Value = d.take(size)
+	}
+	if hasState {
+		s.State = d.state()
 	}
 }
 

@@ -32,6 +32,9 @@ func Merge(a, b Object) Object {
 // MergeOutcome does what Merge does and also returns the outcome. The result may share memory with a and b. If
 // only one side keeps a value apart, the value of the other side is taken.
 func MergeOutcome(a, b Object) (Object, Outcome) {
+	if areRegisters(a, b) {
+		return mergeRegisters(a, b)
+	}
 	var lostA, lostB int     // siblings that the other side knows to be replaced
 	var onlyA, onlyB int     // survivors that only one side has
 	var both int             // survivors that both sides have

@@ -117,7 +117,7 @@ func (o Object) Check() error {
 			return errors.New("object: spent requests out of order")
 		}
 	}
-	return nil
+	return o.checkState()
 }
 
 func (s *Sibling) check(ctx Vector) error {

@@ -46,6 +46,8 @@ type Sibling struct {
 	// Once says that the request has its effect exactly once, however often and wherever it is tried. The
 	// object remembers its id after the sibling was replaced: see Object.Spent.
 	Once bool
+	// State is set if the object is a register: see register.go.
+	State *State
 }
 
 // Object is everything that one replica knows of a key. An Object without context and siblings stands for a key

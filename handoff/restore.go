@@ -10,7 +10,7 @@ import (
 
 // Restore replaces a corrupt record of this member's vnode by what the other owners have of the key. The owners that
 // answer must be so many that every majority includes one of them. Together they then have every write that a majority
-// acknowledged.
+// acknowledged. For a strict key, all other owners must answer, because any of them may count on a promise in the record.
 type Restore struct {
 	self     ring.MemberID
 	key      replica.Key
@@ -19,6 +19,7 @@ type Restore struct {
 	sources  []ring.MemberID // the other owners
 	need     int             // how many of them have to answer
 
+	isStrict bool
 	got      int           // owners that have answered
 	asked    int           // owners that have not answered yet
 	merged   causal.Object // the merge of their objects; its context also covers their *seen*
@@ -40,6 +41,13 @@ func NewRestore(self ring.MemberID, p ring.PartitionID, key replica.Key, owners 
 			r.sources = append(r.sources, id)
 		}
 	}
+	return r
+}
+
+// NewStrictRestore is NewRestore for a key of a strict bucket type.
+func NewStrictRestore(self ring.MemberID, p ring.PartitionID, key replica.Key, owners []ring.MemberID) *Restore {
+	r := NewRestore(self, p, key, owners)
+	r.isStrict, r.need = true, max(r.need, len(r.sources))
 	return r
 }
 
@@ -90,6 +98,11 @@ func (r *Restore) take(_ time.Time, m replica.Message, _ *Effects) {
 		return
 	}
 	r.got++
+	if r.isStrict {
+		r.merged = causal.LatestRegister(len(r.sources)+1, causal.Known{Object: r.merged}, causal.Known{Object: o, Seen: a.Seen})
+		r.context = r.merged.Context
+		return
+	}
 	r.context = r.context.Join(o.Context)
 	o.Context = o.Context.Join(a.Seen)
 	r.merged = causal.Merge(r.merged, o)

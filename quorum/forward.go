@@ -34,11 +34,12 @@ type Forward struct {
 	own ownPut
 }
 
-// ownPut is the Put that this member coordinates when its own turn has come. The member then acts as a
-// fallback, or as an owner that could not hand the write over (see forwardToFirstOwner). ownSeqs is added to the
+// ownPut is the write that this member coordinates when its own turn has come. The member then acts as a
+// fallback, or as an owner that could not hand the write over (see forwardToFirstOwner), or as an owner of a
+// strict key. ownSeqs is added to the
 // numbers of its Sends.
 type ownPut struct {
-	put      *Put // nil until it is this member's turn
+	put      Op // nil until it is this member's turn
 	tick     time.Time
 	refused  bool // nothing was written, and the next member may be asked
 	finished bool
@@ -140,7 +141,11 @@ func (f *Forward) ask(now time.Time, i int, fx *Effects) {
 	a := &f.fan.order[i]
 	a.state, a.since = outstanding, now
 	if a.id == f.view.Self {
-		f.own.put = NewPut(f.view, f.write)
+		if f.view.Quorums.Linearizable {
+			f.own.put = newStrictWrite(f.view, f.write)
+		} else {
+			f.own.put = NewPut(f.view, f.write)
+		}
 		f.stepOwn(now, replica.Begin{}, fx)
 		return
 	}
@@ -198,7 +203,9 @@ func (f *Forward) failed(i int, err *replica.Error, fx *Effects) {
 	// A slow member that was asked earlier, and has not answered yet, may still apply the write.
 	maybe := f.maybe || f.fan.count(outstanding) > 0
 	f.maybe = f.maybe || err.MaybeApplied
-	if !final(err) {
+	// An owner of a strict key that reaches no majority may be the only one that is cut off.
+	isAlone := f.view.Quorums.Linearizable && err.Kind == replica.KindUnavailable && !err.MaybeApplied
+	if isAlone || !final(err) {
 		return
 	}
 	if maybe && !err.MaybeApplied {

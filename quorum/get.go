@@ -53,7 +53,7 @@ type repair struct {
 	pending   int
 }
 
-// NewGet returns the op that reads key.
+// NewGet returns the op that reads key, which is not strict. [NewRead] is for keys of any bucket type.
 func NewGet(v View, key replica.Key) *Get {
 	fan := newFanout(v, v.Quorums.R)
 	fan.owners = v.Quorums.PR
@@ -248,7 +248,7 @@ func (g *Get) tryComplete(now time.Time, fx *Effects) {
 // if the answer includes it, or if another answer with the same context and digest includes it. The context of the
 // result does not include the vnodes' seen. Tombstones stay in the result, even if some owners no longer need them.
 func (g *Get) merge() causal.Object {
-	var space [3]known
+	var space [3]causal.Known
 	all := space[:0]
 	for i := range g.replies {
 		r := &g.replies[i]
@@ -263,7 +263,7 @@ func (g *Get) merge() causal.Object {
 			}
 			o = like.object
 		}
-		all = append(all, known{o, r.seen})
+		all = append(all, causal.Known{Object: o, Seen: r.seen})
 	}
 	return mergeKnown(all)
 }

@@ -43,6 +43,20 @@ type Effects struct {
 	Repairs int
 }
 
+// ended returns the effects of an op that ends with r.
+func ended(r Result) Effects { return Effects{Result: &r, Finished: true} }
+
+// seqOf returns the number of the Send that e is about. It reports false if e is about none.
+func seqOf(e replica.Event) (uint32, bool) {
+	switch e := e.(type) {
+	case replica.Answer:
+		return e.Seq, true
+	case replica.Lost:
+		return e.Seq, true
+	}
+	return 0, false
+}
+
 func earliest(a, b time.Time) time.Time {
 	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
 		return b

@@ -27,15 +27,19 @@ type Parts struct {
 // repairs nothing: that is left to anti-entropy.
 func NewPartsPage(v View, ask replica.Parts) *Page {
 	return newPage(v, ask, func(answers []replica.Message) (Result, Op) {
-		parts, err := mergeParts(answers)
+		merge := mergeKnown
+		if v.Quorums.Linearizable {
+			merge = func(all []causal.Known) causal.Object { return causal.LatestRegister(len(v.Owners), all...) }
+		}
+		parts, err := mergeParts(answers, merge)
 		return Result{Parts: parts, Err: err}, nil
 	})
 }
 
-func mergeParts(answers []replica.Message) (Parts, *replica.Error) {
+func mergeParts(answers []replica.Message, merge func([]causal.Known) causal.Object) (Parts, *replica.Error) {
 	out := Parts{Done: true}
 	var limit reach
-	byName := make(map[string][]known)
+	byName := make(map[string][]causal.Known)
 	for i := range answers {
 		a := answers[i].(replica.PartsAnswer)
 		out.Done = out.Done && a.Done
@@ -43,20 +47,20 @@ func mergeParts(answers []replica.Message) (Parts, *replica.Error) {
 			limit.upTo(a.Names[n-1], a.Done)
 		}
 		for _, name := range a.Names {
-			byName[name] = make([]known, len(answers))
+			byName[name] = make([]causal.Known, len(answers))
 		}
 	}
 	for i := range answers {
 		a := answers[i].(replica.PartsAnswer)
 		for _, all := range byName {
-			all[i].seen = a.Seen // also for parts that this owner does not have
+			all[i].Seen = a.Seen // also for parts that this owner does not have
 		}
 		for j, name := range a.Names {
 			o, err := causal.DecodeObject(a.Objects[j])
 			if err != nil {
 				return out, replica.Errorf(replica.KindCorrupt, "an owner's answer: %v", err)
 			}
-			byName[name][i].object = o
+			byName[name][i].Object = o
 		}
 	}
 	for name, all := range byName {
@@ -64,7 +68,7 @@ func mergeParts(answers []replica.Message) (Parts, *replica.Error) {
 			continue
 		}
 		out.Through = max(out.Through, name)
-		merged := mergeKnown(all)
+		merged := merge(all)
 		if merged.Live() {
 			out.Parts = append(out.Parts, Part{name, merged})
 		}
@@ -76,20 +80,14 @@ func mergeParts(answers []replica.Message) (Parts, *replica.Error) {
 	return out, nil
 }
 
-// known is what a vnode has of a key, which may be nothing, and what it had seen by then.
-type known struct {
-	object causal.Object
-	seen   causal.Vector
-}
-
 // mergeKnown merges what several vnodes know of a key. A sibling that one of them has seen, and no longer has, is
 // left out. The context of the result does not include the vnodes' seen.
-func mergeKnown(all []known) causal.Object {
+func mergeKnown(all []causal.Known) causal.Object {
 	var plain, judged causal.Object
 	for _, k := range all {
-		o := k.object
+		o := k.Object
 		plain = causal.Merge(plain, o)
-		o.Context = o.Context.Join(k.seen)
+		o.Context = o.Context.Join(k.Seen)
 		judged = causal.Merge(judged, o)
 	}
 	if judged.Live() {

@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"slices"
 	"time"
 
 	"github.com/ringd/ringd/causal"
@@ -57,6 +58,11 @@ type View struct {
 // shown returns what a client would see of o, without expired values. The time now is the one passed to Step.
 func (v *View) shown(o causal.Object, now time.Time) causal.Object {
 	return causal.Fold(o, causal.FoldOptions{LastWriteWins: v.Quorums.LastWriteWins, Now: now.Add(v.ClockBehind).UnixMilli()})
+}
+
+// isUp reports whether id is an owner that is up.
+func (v *View) isUp(id ring.MemberID) bool {
+	return slices.ContainsFunc(v.Owners, func(c Candidate) bool { return c.ID == id && c.Up })
 }
 
 // ViewConfig is the input of NewView.

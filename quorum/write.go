@@ -13,6 +13,7 @@ import (
 //   - An owner coordinates it, or has another owner do so if its own vnode can't ([ownersWrite]).
 //   - Any other member forwards it to an owner ([Forward]).
 //   - If no owner is up and the write is sloppy, the first fallback that is up coordinates it.
+//   - A write to a strict key goes to the first owner that is up ([forwardStrict]).
 //
 // Forwarded says that another member sent the write. If this member can't coordinate such a write, it returns the
 // error, and the sender asks the next member. A forwarded write is forwarded again only if the key would grow beyond
@@ -23,6 +24,10 @@ import (
 func NewWrite(v View, w replica.Write, forwarded bool) Op {
 	owner := slices.ContainsFunc(v.Owners, func(c Candidate) bool { return c.ID == v.Self })
 	switch {
+	case v.Quorums.Linearizable && !forwarded:
+		return forwardStrict(v, w)
+	case v.Quorums.Linearizable && owner:
+		return newStrictWrite(v, w)
 	case owner && !forwarded:
 		op := new(ownersWrite)
 		op.put.init(v, w)
@@ -91,5 +96,5 @@ type refusal struct{ err *replica.Error }
 
 // Step implements Op.
 func (r refusal) Step(time.Time, replica.Event) Effects {
-	return Effects{Result: &Result{Err: r.err}, Finished: true}
+	return ended(Result{Err: r.err})
 }

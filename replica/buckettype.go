@@ -89,6 +89,9 @@ type BucketType struct {
 	DW     Count         `json:"dw"`
 	Strict bool          `json:"strict"` // requests are not sloppy by default
 	Time   time.Duration `json:"timeout"`
+	// Linearizable makes this a strict bucket type: a majority of the owners agrees on every state of a key. It never
+	// changes, and is stored only if it is set.
+	Linearizable bool `json:"linearizable,omitempty"`
 	// RepairBlocking makes a read wait until W owners have what it returns.
 	RepairBlocking bool `json:"repair_blocking"`
 	// LastWriteWins makes reads return only the newest sibling by hybrid logical clock.
@@ -163,6 +166,13 @@ func NewBucketTypeEverywhere(name string, replicas int) BucketType {
 	return t
 }
 
+// NewStrictBucketType returns a strict bucket type with the default timeout.
+func NewStrictBucketType(name string, n int) BucketType {
+	t := NewBucketType(name, n)
+	t.Linearizable, t.Strict = true, true
+	return t
+}
+
 // Holders returns the type's n as users write it: a number, or "all".
 func (t BucketType) Holders() string {
 	if t.Everywhere {
@@ -211,8 +221,42 @@ func (t BucketType) Validate(replicas int) error {
 	if err := t.Data.validate(t.LastWriteWins); err != nil {
 		return err
 	}
+	if t.Linearizable {
+		if err := t.validateStrict(); err != nil {
+			return err
+		}
+	}
 	_, err := Resolve(t, Options{})
 	return err
+}
+
+// validateStrict returns an error if a strict bucket type has a property that would have no effect.
+func (t BucketType) validateStrict() error {
+	for _, p := range []struct {
+		field string
+		isSet bool
+	}{
+		{"r", t.R != Quorum},
+		{"w", t.W != Quorum},
+		{"dw", t.DW != Quorum},
+		{"pr", t.PR != None && t.PR != Quorum},
+		{"pw", t.PW != None && t.PW != Quorum},
+		{"sloppy", !t.Strict},
+		{"repair_blocking", t.RepairBlocking},
+	} {
+		if p.isSet {
+			return Invalid(p.field, "can't be set for a strict bucket type: its requests always wait for a majority of the owners")
+		}
+	}
+	switch {
+	case t.Everywhere:
+		return Invalid("n", "can't be all for a strict bucket type: only owners may answer for its keys")
+	case t.LastWriteWins:
+		return Invalid("last_write_wins", "can't be set for a strict bucket type: its keys have no siblings")
+	case t.Data.Kind != crdt.None:
+		return Invalid("data", "a strict bucket type holds plain values, not a %v", t.Data.Kind)
+	}
+	return nil
 }
 
 func (d DataType) validate(lastWriteWins bool) error {

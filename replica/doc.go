@@ -22,6 +22,12 @@
 //	                 fallbacks
 //	Heads            coordinator → other owners, after AskOthers   HeadsAnswer
 //
+//	Put and delete a strict key (package quorum)
+//	Forward          any member → first owner that is up           ForwardAnswer
+//	Propose          coordinator → its own vnode                   Campaign or Proposed, then Committed
+//	Prepare          coordinator → other owners, after Campaign    Promise or Outbid
+//	Accept           coordinator → other owners, after Proposed    Accepted or Outbid
+//
 //	Get and list (package quorum)
 //	Read             coordinator → owners, fallbacks               ReadAnswer
 //	Store            coordinator → owners that lacked something    StoreAnswer

@@ -46,6 +46,7 @@ type Quorums struct {
 	RepairBlocking      bool
 	LastWriteWins       bool
 	Everywhere          bool // n=all; N is the number of owners
+	Linearizable        bool // the bucket type is strict; all counts are a majority
 	Timeout             time.Duration
 }
 
@@ -95,5 +96,24 @@ func Resolve(t BucketType, o Options) (Quorums, error) {
 	}
 	q.R = max(q.R, q.PR)
 	q.W = max(q.W, q.PW, q.DW)
+	if t.Linearizable {
+		return q.strict(t.Name)
+	}
 	return q, nil
+}
+
+// strict returns the quorums of a request for a strict key. A request that asks for less than a majority gets a majority.
+// One that asks for more is refused, because it would get less than it asked for.
+func (q Quorums) strict(typeName string) (Quorums, error) {
+	majority := Quorum.Resolve(q.N)
+	const why = "bucket type %q is strict, so its requests wait for a majority of the owners: leave it unset"
+	switch {
+	case q.Sloppy:
+		return Quorums{}, Invalid("sloppy", why, typeName)
+	case q.R > majority:
+		return Quorums{}, Invalid("r", why, typeName)
+	case q.W > majority:
+		return Quorums{}, Invalid("w", why, typeName)
+	}
+	return Quorums{N: q.N, R: majority, W: majority, PR: majority, PW: majority, DW: majority, Linearizable: true, Timeout: q.Timeout}, nil
 }

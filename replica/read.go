@@ -33,6 +33,8 @@ type ReadAnswer struct {
 	// Seen is what the vnode had seen when it read the record. The record, or the absence of one, counts as if
 	// its context included Seen. The answer of a fallback has none.
 	Seen causal.Vector
+	// Voted says that the key is strict, and that the owner voted for its state (causal.Object.HasVote).
+	Voted bool
 }
 
 // List asks an owner for the keys of a bucket in its partition, or for the buckets of a type. They come in byte

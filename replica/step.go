@@ -33,7 +33,7 @@ func (Lost) event()   {}
 func (Tick) event()   {}
 
 // Send asks the driver of a machine to send a message to a vnode of the machine's partition, at another member
-// or at this one. One Answer or one Lost follows. A Coordinate has a second Answer after Prepared.
+// or at this one. One Answer or one Lost follows. Coordinate and Propose have Committed as a second Answer.
 type Send struct {
 	Seq uint32
 	To  ring.MemberID

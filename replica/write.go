@@ -27,6 +27,11 @@ type Write struct {
 	// HandedOver says that another owner handed the write over because the key is large. The owner that gets it
 	// does not hand it on.
 	HandedOver bool
+	// Confirm is for strict keys. The write changes no value, and only has a majority accept the key's state, for a read.
+	Confirm bool
+	// Repeated is for strict keys. It says that an earlier attempt of this write with IfMatch may have been applied. The
+	// condition is then only reported as failed if the key remembers that no attempt was.
+	Repeated bool
 	// Expiry of the value in Unix milliseconds. 0 is never.
 	Expiry int64
 	// IfAbsent refuses the write if the key has a value. IfMatch refuses it if the key has no siblings, or one

@@ -160,7 +160,7 @@ func (p *partition) removeWrongEntries(m replica.CheckSums, answer *replica.Chec
 	}); err != nil {
 		return err
 	}
-	lost := 0
+	lost, lostRegister := 0, false
 	for _, entry := range entries {
 		answer.Checked++
 		parsed, class, leaf, err := storage.ParseTreeKey(entry)
@@ -178,6 +178,7 @@ func (p *partition) removeWrongEntries(m replica.CheckSums, answer *replica.Chec
 			}
 			if isInPlace {
 				lost++
+				lostRegister = lostRegister || p.x.config.Strict[k.Type] && class > 1
 			}
 		}
 		p.batch.Delete(entry)
@@ -186,6 +187,9 @@ func (p *partition) removeWrongEntries(m replica.CheckSums, answer *replica.Chec
 	if lost > 0 {
 		p.notice(NoticeReadFailed, fmt.Sprintf("%d records are in the hash tree, but missing from the store", lost))
 		p.loseData()
+	}
+	if lostRegister {
+		p.becomeIncomplete()
 	}
 	return nil
 }

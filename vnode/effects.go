@@ -78,4 +78,6 @@ const (
 	NoticeLossAccepted
 	// NoticeDropped says that the vnode owns nothing any more, and removed its data.
 	NoticeDropped
+	// NoticeCampaign says that a write to a strict key needs a second round trip, because the vnode does not lead the key.
+	NoticeCampaign
 )

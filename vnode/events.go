@@ -11,7 +11,7 @@ import (
 type Event interface{ event() }
 
 // Request is a message for a vnode. It gets one answer, or two if it is a
-// replica.Coordinate. Each answer has the request's Reply.
+// replica.Coordinate or a replica.Propose. Each answer has the request's Reply.
 type Request struct {
 	Envelope replica.Envelope
 	Reply    any
@@ -35,6 +35,8 @@ type Installed struct {
 	Types map[string]int
 	// Counters are the bucket types whose objects are counters.
 	Counters map[string]bool
+	// Strict are the strict bucket types.
+	Strict map[string]bool
 	// LastWriteWins are the bucket types that show only the newest sibling of a key. This may change.
 	LastWriteWins map[string]bool
 	// Sheds says that all members understand contexts from which entries were removed (causal.Shed).

@@ -92,7 +92,10 @@ func (p *partition) addSeen(m replica.AddSeen) error {
 		// enough to close the time that m.From had closed.
 		p.closeUpTo(closed)
 	}
-	p.peers[m.From] = peer{seen: m.Seen, closedUpTo: closed, comparedAt: p.x.now}
+	p.peers[m.From] = peer{
+		seen: m.Seen, closedUpTo: closed, comparedAt: p.x.now,
+		isComplete: m.Complete, life: p.life, owners: p.x.ring.OwnersChanged(p.id),
+	}
 	if p.incomplete {
 		p.sources[m.From] = p.sources[m.From] || m.Complete
 		p.completeIfPossible()

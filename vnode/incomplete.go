@@ -13,12 +13,15 @@ import (
 // other owners to have every acknowledged write again.
 
 // loseData forgets what the vnode has merged, because some of the data is gone. Otherwise the vnode would reject the
-// lost writes as deleted when other owners send them again.
+// lost writes as deleted when other owners send them again. Its promises for strict keys stay.
 func (p *partition) loseData() {
 	p.retireActors()
+	promises := p.asOwner.merged().Promises()
 	p.life, p.exchange = p.x.config.Random(), exchange{}
 	p.forgetSeen(&p.asOwner)
-	p.counters = nil
+	p.asOwner.addSeen(promises)
+	p.saveSeen()
+	p.counters, p.campaigns = nil, nil
 	if p.slot.isCopy {
 		p.becomeIncomplete()
 	}
@@ -64,11 +67,22 @@ func (p *partition) hasEnoughSources() bool {
 	if p.slot.isCopy {
 		return slices.Contains(slices.Collect(maps.Values(p.sources)), true)
 	}
-	limit := replica.AllSources
 	if m, ok := p.rebuild(); ok {
-		limit = m.Sources
+		return p.isEnough(p.sources, m.Sources)
 	}
-	return p.isEnough(p.sources, limit)
+	return p.isEnough(p.sources, replica.AllSources) && p.hasAllVoters()
+}
+
+// hasAllVoters reports whether the vnode was compared with every other owner of the strict keys that it holds. One of
+// them may still count on a promise or a vote that this vnode has lost. That owner has the same promise or state itself,
+// so the comparison brings it back. A rebuild does not need this, because owners refuse messages of the ring before it.
+func (p *partition) hasAllVoters() bool {
+	for _, id := range p.ownersOf(p.strictOwners()) {
+		if _, isCompared := p.sources[id]; !isCompared && id != p.x.config.Self {
+			return false
+		}
+	}
+	return true
 }
 
 // isEnough reports whether the set members includes replica.SourcesNeeded other owners of each class held here.

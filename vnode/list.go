@@ -69,6 +69,9 @@ func (p *partition) listKeys(m replica.List) (replica.ListAnswer, error) {
 // The context may have entries that another owner has left out or forgotten, and a later deletion at that owner would
 // then look concurrent.
 func (x *Executor) listEntry(bucketType string, key []byte, o causal.Object) replica.ListEntry {
+	if o.IsRegister() {
+		o.Context = causal.Ballots{Accepted: o.Ballots().Accepted}.Vector(x.config.Types[bucketType]) // a promise changes no value
+	}
 	if !x.isLive(bucketType, o) {
 		return replica.ListEntry{Name: string(key), Context: o.Context.Clone()}
 	}

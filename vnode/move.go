@@ -180,6 +180,6 @@ func (p *partition) resetOwner() {
 	p.incomplete, p.sources, p.informed = false, nil, nil
 	p.slot, p.exchange, p.reindexFrom = SlotStatus{}, exchange{}, nil
 	p.peers = make(map[ring.MemberID]peer)
-	p.life = p.x.config.Random()
+	p.life, p.campaigns = p.x.config.Random(), nil
 	p.forgetSeen(&p.asOwner)
 }

@@ -50,6 +50,13 @@ type partition struct {
 	// counters caches the summaries of counters that were written to recently.
 	counters map[replica.Key]countedOnce
 
+	// campaigns has the ballots for which this life is asking for promises, by strict key.
+	campaigns map[replica.Key]causal.Ballot
+	// toClose has the highest ballots of the deleted strict keys that reap had to keep. Their terms are closed at
+	// closeTermsAt or later (see strictforget.go).
+	toClose      causal.Vector
+	closeTermsAt time.Time
+
 	trees *trees // nil until somebody asks for a sum
 	// treesSaved is set if the disk has a record of the sums. The next change of an entry has to delete it.
 	treesSaved bool
@@ -65,6 +72,10 @@ type peer struct {
 	seen       causal.Vector // what it had durably seen
 	closedUpTo time.Time     // as partition.closedUpTo
 	comparedAt time.Time
+	isComplete bool
+	// life is that of this vnode at the comparison, and owners is when the partition's owners had last changed.
+	life   uint64
+	owners ring.Epoch
 }
 
 // partition returns a vnode, and loads its state when it is first used. An error comes from the disk.
@@ -110,6 +121,12 @@ func (p *partition) handle(env replica.Envelope) error {
 			return p.coordinateHint(m)
 		}
 		return p.coordinate(m)
+	case replica.Propose:
+		return p.propose(m)
+	case replica.Prepare:
+		return p.promise(m)
+	case replica.Accept:
+		return p.accept(m)
 	case replica.List:
 		return p.list(m)
 	case replica.Parts:

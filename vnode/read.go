@@ -18,7 +18,7 @@ func (p *partition) read(m replica.Read) error {
 	if err != nil {
 		return err
 	}
-	answer := replica.ReadAnswer{Context: s.object.Context, Digest: s.object.Digest(), Seen: p.asOwner.merged()}
+	answer := replica.ReadAnswer{Context: s.object.Context, Digest: s.object.Digest(), Seen: p.asOwner.merged(), Voted: s.object.HasVote()}
 	switch {
 	case !m.Full || len(s.object.Context) == 0:
 	case m.BytesMax > 0 && replica.SizeOf(s.object).Bytes > m.BytesMax:

@@ -42,11 +42,15 @@ func (p *partition) reap(m replica.Reap) error {
 	}); err != nil {
 		return err
 	}
+	p.noteMergedTerms()
 	for _, k := range keys {
 		if err := p.reapKey(k, &answer); err != nil {
 			return err
 		}
 		answer.Last = k
+	}
+	if answer.Done {
+		p.closeTerms()
 	}
 	p.answerAfterAll(answer)
 	return nil
@@ -84,7 +88,9 @@ func (p *partition) reapKey(k replica.Key, answer *replica.ReapAnswer) error {
 			return err
 		}
 		answer.Kept++
-		if p.isComparedSince(class, s.object) && !p.seenByAny(class).Dominates(s.object.Context) {
+		if s.object.IsRegister() {
+			p.toClose = p.toClose.Join(s.object.ToForget())
+		} else if p.isComparedSince(class, s.object) && !p.seenByAny(class).Dominates(s.object.Context) {
 			answer.Stuck++
 		}
 		return nil
@@ -95,7 +101,7 @@ func (p *partition) reapKey(k replica.Key, answer *replica.ReapAnswer) error {
 	isNeeded := p.incomplete
 	if !p.slot.isCopy {
 		// The tombstone also stays while it has ids of exactly-once requests of which an attempt may still arrive.
-		isNeeded = isNeeded || s.object.Remembers(p.closedByAll(class)) || !p.haveAllSeen(class, s.object.Context)
+		isNeeded = isNeeded || s.object.Remembers(p.closedByAll(class)) || !p.haveAllSeen(class, s.object.ToForget())
 	}
 	if isNeeded {
 		answer.Kept++

@@ -34,6 +34,9 @@ func (p *partition) loadSeen() error {
 		if err != nil {
 			// An empty vector is safe: the vnode then merges writes again that it had merged before.
 			p.notice(NoticeReadFailed, "seen: "+err.Error())
+			if !h.isFallback && p.strictOwners() > 1 {
+				p.becomeIncomplete() // but promises for strict keys must come back from the other owners
+			}
 		}
 	}
 	_, found, err := p.get(partitionKey(p.id, recordIncomplete))

@@ -40,6 +40,8 @@ func (p *partition) admit(env *replica.Envelope) error {
 		return replica.Errorf(replica.KindNotOwner, "member %v was given a slot of partition %d, but does not have its data yet", role.Self, p.id)
 	case RefusedFenced:
 		return replica.Errorf(replica.KindNotOwner, "member %v is handing its slot of partition %d over", role.Self, p.id)
+	case RefusedRebuilding:
+		return replica.Errorf(replica.KindNotOwner, "member %v is still rebuilding its slot of partition %d", role.Self, p.id)
 	case AdmittedIfInformed:
 		if !p.isEnough(p.informed, role.Move.Sources) {
 			return replica.Errorf(replica.KindNotOwner, "member %v was given a slot of partition %d, and waits for the other owners to know", role.Self, p.id)

@@ -25,6 +25,8 @@ const (
 	RefusedNoData
 	// RefusedFenced means that the vnode has stopped serving its slot, because the slot moves away.
 	RefusedFenced
+	// RefusedRebuilding means that the request asks for a promise or a vote, and that the slot's rebuild is not finished.
+	RefusedRebuilding
 )
 
 // AdmitEpoch decides whether a member with ring r handles a request for a partition, given the epoch of the
@@ -41,12 +43,14 @@ func AdmitEpoch(r *ring.Ring, id ring.PartitionID, sent ring.Epoch) Admission {
 
 // Admit decides whether a vnode handles a message as the owner of a slot, or as its future or former owner.
 func (s *SlotStatus) Admit(r *Role, from ring.MemberID, m replica.Message) Admission {
-	isWrite := false
+	isWrite, isVote := false, false
 	switch m.(type) {
 	case replica.BeginMove, replica.TakeSlot, replica.Leftovers, replica.DropLeftovers:
 		return Admitted // the methods with these names decide
 	case replica.Store, replica.Coordinate:
 		isWrite = true
+	case replica.Propose, replica.Prepare, replica.Accept:
+		isVote = true
 	}
 	switch {
 	case !r.IsOwner:
@@ -60,6 +64,8 @@ func (s *SlotStatus) Admit(r *Role, from ring.MemberID, m replica.Message) Admis
 		if from != r.Self || !compares(m) {
 			return RefusedFenced
 		}
+	case isVote && r.Rebuilds():
+		return RefusedRebuilding
 	case isWrite && r.Rebuilds():
 		return AdmittedIfInformed
 	}

@@ -22,6 +22,9 @@ func (s *State) updateBucketType(was *replica.BucketType, t replica.BucketType) 
 	if t.Data.Kind != old.Data.Kind || t.Data.Precision != old.Data.Precision {
 		return replica.Invalid("data", "the data type of bucket type %q is fixed: make another type", t.Name)
 	}
+	if t.Linearizable != old.Linearizable {
+		return replica.Invalid("strict", "whether bucket type %q is strict is fixed: make another type", t.Name)
+	}
 	if t.N != old.N || t.Everywhere != old.Everywhere {
 		return replica.Invalid("n", "n of bucket type %q is %s and fixed: make another type", t.Name, old.Holders())
 	}

@@ -66,8 +66,12 @@ func (m *Machine) startRestores() {
 
 func (m *Machine) restore(r record, at *restore) {
 	owners := m.ring().Owners(r.partition)
-	n := min(m.agreed().BucketTypes[r.key.Type].N, len(owners))
-	m.transfer(r.partition, handoff.NewRestore(m.config.Self, r.partition, r.key, owners[:n]), func(err error) {
+	t, newRestore := m.agreed().BucketTypes[r.key.Type], handoff.NewRestore
+	if t.Linearizable {
+		newRestore = handoff.NewStrictRestore
+	}
+	n := min(t.N, len(owners))
+	m.transfer(r.partition, newRestore(m.config.Self, r.partition, r.key, owners[:n]), func(err error) {
 		if at.running = false; err != nil {
 			at.due = m.now.Add(m.config.Pace.Restore)
 			return

@@ -10,10 +10,13 @@ import (
 
 // Installed returns what the vnodes of a member need to know of an agreed state.
 func Installed(agreed *state.State, self ring.MemberID) vnode.Installed {
-	counters, lastWriteWins := make(map[string]bool), make(map[string]bool)
+	counters, lastWriteWins, strict := make(map[string]bool), make(map[string]bool), make(map[string]bool)
 	for name, t := range agreed.BucketTypes {
 		if t.Data.Kind == crdt.Counter {
 			counters[name] = true
+		}
+		if t.Linearizable {
+			strict[name] = true
 		}
 		if t.LastWriteWins {
 			lastWriteWins[name] = true
@@ -22,7 +25,7 @@ func Installed(agreed *state.State, self ring.MemberID) vnode.Installed {
 	s := &agreed.Settings
 	return vnode.Installed{
 		Ring: agreed.Ring, Moves: movesByPartition(agreed), Leaving: agreed.Members[self].Leaving,
-		Types: Classes(agreed), Counters: counters, LastWriteWins: lastWriteWins, HintBytesMax: s.HintBytesMax,
+		Types: Classes(agreed), Counters: counters, Strict: strict, LastWriteWins: lastWriteWins, HintBytesMax: s.HintBytesMax,
 		Sheds:      agreed.Has(state.CapabilityShed),
 		OnceWindow: s.OnceWindow, OnceIDsMax: s.OnceIDsMax, OnceRecordsMax: s.OnceRecordsMax,
 	}

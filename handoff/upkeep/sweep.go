@@ -105,6 +105,11 @@ func (m *Machine) sweepPage(s *sweep, then func()) {
 			}
 			s.tried[k] = true
 			t, _ := m.agreed().BucketType(k.Type)
+			if t.Linearizable {
+				// The leader of a strict key deletes an expired value with the next write.
+				writes = append(writes, replica.Write{Key: k, Confirm: true})
+				continue
+			}
 			// IfMatch is for bucket types with last_write_wins. Without it, the deletion would replace
 			// whatever value its coordinator has, and that may be newer than the expired one.
 			writes = append(writes, replica.Write{

@@ -100,9 +100,15 @@ var table = []row{
 		outside: []string{pebble, btree},
 	},
 	{
+		folder: "register", pure: true, std: pureBans,
+		why:     "register decides how owners agree on a strict key: vnode stores what it decides, and the model explores it",
+		within:  []string{"ring", "causal", "replica"},
+		outside: []string{xxhash},
+	},
+	{
 		folder: "vnode", pure: true, std: pureBans,
 		why:     "vnode is a step machine that the simulator steps too: the world comes in as arguments, and it knows neither quorums nor peers",
-		within:  []string{"ring/...", "causal/...", "crdt/...", "replica/...", "storage", "vnode/batch", "vnode/cache"},
+		within:  []string{"ring/...", "causal/...", "crdt/...", "replica/...", "register", "storage", "vnode/batch", "vnode/cache"},
 		outside: []string{xxhash},
 		tests:   []string{"storage/simstore"},
 	},
@@ -127,9 +133,10 @@ var table = []row{
 	},
 	{
 		folder: "quorum", pure: true, std: pureBans,
-		why:    "quorum is the step machines of one request: it takes owners and limits from the agreed state, and reaches vnodes by messages only, local ones too",
-		within: []string{"ring/...", "causal/...", "crdt/...", "replica/...", "cluster/state"},
-		tests:  []string{datadriven},
+		why:     "quorum is the step machines of one request: it takes owners and limits from the agreed state, and reaches vnodes by messages only, local ones too",
+		within:  []string{"ring/...", "causal/...", "crdt/...", "replica/...", "register", "cluster/state"},
+		outside: []string{xxhash},
+		tests:   []string{datadriven},
 	},
 	{
 		folder: "handoff", pure: true, std: pureBans,

@@ -63,7 +63,7 @@ func (c *coordinator) BeginGet(ctx context.Context, g replica.Get, done func(quo
 	v.AnswerBytesMax, v.ReadBytesMax = g.BytesMax, largeReadBytes
 	c.hedges.earn()
 	k := g.Key
-	c.begin(ctx, quorum.NewGet(v, k), v, metrics.Get, k, func(r quorum.Result, err error) {
+	c.begin(ctx, quorum.NewRead(v, k), v, metrics.Get, k, func(r quorum.Result, err error) {
 		if bytes := r.Unread; bytes > 0 {
 			go func() { done(c.getLarge(ctx, v, k, bytes)) }() // the request counts as under way until done is called
 			return

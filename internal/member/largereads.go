@@ -42,7 +42,7 @@ func (c *coordinator) getLarge(ctx context.Context, v quorum.View, k replica.Key
 	}
 	defer end()
 	v = v.ForLargeRead(bytes)
-	return c.read(ctx, quorum.NewGet(v, k), v, metrics.Get, k)
+	return c.read(ctx, quorum.NewRead(v, k), v, metrics.Get, k)
 }
 
 // largeReads makes large reads take turns.

@@ -146,8 +146,12 @@ func verbOf(m replica.Message) string {
 	switch m.(type) {
 	case replica.Read:
 		return "read"
-	case replica.Coordinate:
+	case replica.Coordinate, replica.Propose:
 		return "write"
+	case replica.Prepare:
+		return "prepare"
+	case replica.Accept:
+		return "accept"
 	case replica.Store:
 		return "store"
 	case replica.Forward:

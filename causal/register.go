@@ -1,0 +1,221 @@
+package causal
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+)
+
+// A register is the Object of a key in a strict bucket type. It has at most one sibling, its *state*. Its context has
+// two entries with reserved actors, whose counters are ballots. So hash trees, exchanges and moves treat a register like
+// any other object. This file says how registers merge. Package register says how owners agree on a state.
+
+// Ballot orders the states of a register: a higher ballot replaces a lower one. Zero is no ballot.
+type Ballot uint64
+
+// The reserved actors. As in every actor, the lowest byte is added for the class of the key. A vnode is as unlikely to draw
+// one of them as to draw the actor of another vnode.
+const (
+	acceptedActor Actor = 0xffff_ffff_ffff_f000
+	promisedActor Actor = 0xffff_ffff_ffff_f100
+)
+
+// Ballots are the two reserved entries of a vector. In the context of a register, they are about that key. In the seen
+// of a vnode, they are about all registers of the class.
+type Ballots struct {
+	// Accepted is the ballot of the register's state. In seen, it says that the vnode has merged every state up to this
+	// ballot that a majority accepted, and that no further one can be accepted.
+	Accepted Ballot
+	// Promised is the ballot below which the owner accepts no state.
+	Promised Ballot
+}
+
+// BallotsOf returns the reserved entries that v has for a class.
+func BallotsOf(v Vector, class int) Ballots {
+	return Ballots{Ballot(v.Get(acceptedActor | Actor(class))), Ballot(v.Get(promisedActor | Actor(class)))}
+}
+
+// Vector returns the vector that has b for a class, and nothing else.
+func (b Ballots) Vector(class int) Vector {
+	v := make(Vector, 0, 2)
+	if b.Accepted != 0 {
+		v = append(v, Entry{acceptedActor | Actor(class), uint64(b.Accepted)})
+	}
+	if b.Promised != 0 {
+		v = append(v, Entry{promisedActor | Actor(class), uint64(b.Promised)})
+	}
+	return v
+}
+
+// Dot returns the dot of the state with the ballot b.
+func (b Ballot) Dot(class int) Dot { return Dot{acceptedActor | Actor(class), uint64(b)} }
+
+// Promises returns the entries of a vnode's seen that are promises.
+func (v Vector) Promises() Vector {
+	return slices.DeleteFunc(v.Clone(), func(e Entry) bool { return e.Actor&^0xff != promisedActor })
+}
+
+// State is what the sibling of a register has besides its value. It is not changed once it is part of an object.
+type State struct {
+	// Version is the ballot of the write that made the value. It stays when the value is proposed again with a higher
+	// ballot.
+	Version Ballot
+	// Leader is the life of the vnode that proposed the state.
+	Leader uint64
+	// Voted says that this owner accepted the state. It is false if the owner has only copied the state from another
+	// one, which it may do despite a higher promise. Voted is not part of the digest.
+	Voted bool
+	// Recent has the last writes, oldest first, except for those in Once.
+	Recent []RecentWrite
+	// Forgotten is the highest version that a write may have which is in neither list.
+	Forgotten Ballot
+	// Once has the exactly-once writes of which an attempt may still arrive, oldest first.
+	Once []OnceWrite
+}
+
+// RecentWrite is a write that led to a state. Request is a hash of its request id.
+type RecentWrite struct {
+	Request uint64
+	Version Ballot
+}
+
+// OnceWrite is an exactly-once write that led to a state.
+type OnceWrite struct {
+	Request RequestID
+	Version Ballot
+}
+
+// IsRegister reports whether o is a register with a state or a promise.
+func (o Object) IsRegister() bool { return len(o.Context) > 0 && o.Context[0].Actor&^0x1ff == acceptedActor }
+
+// class returns the class of a register.
+func (o Object) class() int { return int(uint8(o.Context[0].Actor)) }
+
+// Ballots returns the ballots of a register. They are zero for any other object.
+func (o Object) Ballots() Ballots {
+	if !o.IsRegister() {
+		return Ballots{}
+	}
+	return BallotsOf(o.Context, o.class())
+}
+
+// State returns the sibling of a register, or nil if it has none.
+func (o Object) State() *Sibling {
+	if len(o.Siblings) == 0 || o.Siblings[0].State == nil || !o.IsRegister() {
+		return nil
+	}
+	return &o.Siblings[0]
+}
+
+// HasVote reports whether o is a register whose owner voted for the ballot Ballots.Accepted.
+func (o Object) HasVote() bool {
+	s := o.State()
+	return s != nil && s.State.Voted && Ballot(s.Dot.Counter) == o.Ballots().Accepted
+}
+
+// WithVote returns the register o with the given State.Voted.
+func (o Object) WithVote(voted bool) Object {
+	if s := o.State(); s != nil && s.State.Voted != voted {
+		sibling, state := *s, *s.State
+		sibling.State, state.Voted = &state, voted
+		o.Siblings = []Sibling{sibling}
+	}
+	return o
+}
+
+// areRegisters reports whether one of a and b is a register, and the other one is a register or empty.
+func areRegisters(a, b Object) bool {
+	return a.IsRegister() && (b.IsRegister() || len(b.Context) == 0) || len(a.Context) == 0 && b.IsRegister()
+}
+
+// mergeRegisters returns the register with the later state and the higher promise. Its outcome is never Replaced.
+func mergeRegisters(a, b Object) (Object, Outcome) {
+	out := Object{Context: a.Context.Join(b.Context), Siblings: a.Siblings}
+	switch {
+	case compareStates(a, b) < 0:
+		out.Siblings = b.Siblings
+	case a.Context.Dominates(b.Context):
+		return a, Unchanged
+	}
+	return out, Merged
+}
+
+// compareStates orders registers by their ballots. Two states have the same ballot only if Vouch or LatestRegister has
+// raised that of a deletion. The deletion is then the later one.
+func compareStates(a, b Object) int {
+	rank := func(o Object) (isDeleted int, dot uint64) {
+		if len(o.Siblings) == 0 {
+			return 1, 0
+		}
+		if o.Siblings[0].Tombstone {
+			isDeleted = 1
+		}
+		return isDeleted, o.Siblings[0].Dot.Counter
+	}
+	deletedA, dotA := rank(a)
+	deletedB, dotB := rank(b)
+	return cmp.Or(cmp.Compare(a.Ballots().Accepted, b.Ballots().Accepted), cmp.Compare(deletedA, deletedB), cmp.Compare(dotA, dotB))
+}
+
+// receiveRegister is Receive for registers. A vnode that has no value counts as having accepted that with the ballot
+// that its seen has, so it ignores states up to that ballot. Seen says nothing about a key that has a value.
+func receiveRegister(have Object, seen Vector, incoming Object) (Object, Outcome) {
+	if !incoming.IsRegister() {
+		return have, Unchanged
+	}
+	class, ballots := incoming.class(), incoming.Ballots()
+	if !have.Live() && ballots.Accepted <= BallotsOf(seen, class).Accepted {
+		incoming = Object{Context: Ballots{Promised: ballots.Promised}.Vector(class)}
+		if len(incoming.Context) == 0 || incoming.Forgettable(seen) {
+			return have, Unchanged
+		}
+	}
+	out, outcome := mergeRegisters(have, incoming)
+	if outcome != Unchanged {
+		// An own vote goes too if the promise rises. The member may have cast it for another slot than it has now.
+		out = out.WithVote(false)
+	}
+	return out, outcome
+}
+
+// Known is what a vnode has of a key, which may be nothing, and what it had seen by then.
+type Known struct {
+	Object Object
+	Seen   Vector
+}
+
+// LatestRegister merges what several vnodes know of a register. The ballots of the result include those of the vnodes'
+// seen, as far as these apply to the key.
+func LatestRegister(class int, all ...Known) Object {
+	var latest Object
+	for _, k := range all {
+		o, floor := k.Object, BallotsOf(k.Seen, class)
+		if !o.IsRegister() {
+			o = Object{}
+		}
+		if o.Live() {
+			floor.Accepted = 0
+		}
+		o.Context = o.Context.Join(floor.Vector(class))
+		latest, _ = mergeRegisters(latest, o)
+	}
+	return latest
+}
+
+// ToForget returns what a vnode must have seen before it can do without a record of o, which has no value. For a
+// register, that includes the states which may be proposed under its promise.
+func (o Object) ToForget() Vector {
+	if !o.IsRegister() {
+		return o.Context
+	}
+	b := o.Ballots()
+	return Ballots{Accepted: max(b.Accepted, b.Promised)}.Vector(o.class())
+}
+
+// checkState returns an error if o is a register whose siblings are anything but one state.
+func (o Object) checkState() error {
+	if o.IsRegister() && len(o.Siblings) > 0 && (len(o.Siblings) > 1 || o.State() == nil) {
+		return errors.New("object: a register with several siblings, or with one that is no state")
+	}
+	return nil
+}

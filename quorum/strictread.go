@@ -1,0 +1,166 @@
+package quorum
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/register"
+	"github.com/ringd/ringd/replica"
+)
+
+// NewRead returns the op that reads a key of any bucket type.
+func NewRead(v View, key replica.Key) Op {
+	if v.Quorums.Linearizable {
+		return &strictRead{view: v, key: key, fan: newFanout(v, v.Quorums.R), whole: -1}
+	}
+	return NewGet(v, key)
+}
+
+// strictRead reads a strict key. It asks the nearest owner for its register, and the rest of a majority for their
+// ballots. If they show that this register is chosen, it is the answer, and nothing was written. If they differ, the read
+// asks the remaining owners that are up.
+//
+// If that does not help either, or the value has expired, the read has the key's leader confirm its state. That is a
+// write which changes no value, and it brings all owners up to date.
+type strictRead struct {
+	view View
+	key  replica.Key
+
+	fan     fanout
+	seq     uint32
+	reports []register.Report
+	// whole is the index in fan.order of the owner that was last asked for its register, or -1.
+	whole    int
+	register causal.Object // the last register that came
+
+	confirm *Forward // nil until the leader is asked
+}
+
+// confirmSeqs is added to the numbers of the Sends of strictRead.confirm. It is above those of the reads.
+const confirmSeqs = 1 << 10
+
+// Step implements Op.
+func (r *strictRead) Step(now time.Time, e replica.Event) Effects {
+	if r.confirm != nil {
+		return r.stepConfirm(now, e)
+	}
+	switch e := e.(type) {
+	case replica.Answer:
+		r.take(e.Seq, e.Message)
+	case replica.Lost:
+		r.take(e.Seq, nil)
+	case replica.Tick:
+		if !r.view.Deadline.IsZero() && !now.Before(r.view.Deadline) {
+			return ended(Result{Err: unknown(r.view.Quorums.R, len(r.reports), false)})
+		}
+	}
+	majority := r.view.Quorums.R
+	ballot, isChosen := register.Chosen(r.reports, majority)
+	switch s := r.register.State(); {
+	case isChosen && ballot == 0:
+		return ended(Result{})
+	case isChosen && ballot == r.register.Ballots().Accepted && s != nil:
+		if s.Expired(now.Add(r.view.ClockBehind).UnixMilli()) {
+			return r.askLeader(now)
+		}
+		if s.Apart {
+			return ended(Result{Unread: s.ValueSize})
+		}
+		return ended(r.result(r.register))
+	case len(r.view.Owners)-r.fan.count(failed) < majority:
+		return ended(Result{Err: unavailable(majority, len(r.reports), false, r.fan.lastErr)})
+	}
+	return r.askMore(now, isChosen)
+}
+
+// askMore asks owners until a majority is expected to answer. If a majority has answered without a result, it asks one
+// more owner that is up, or else the leader.
+func (r *strictRead) askMore(now time.Time, isChosen bool) Effects {
+	var fx Effects
+	r.fan.expire(now)
+	if len(r.reports) >= r.view.Quorums.R {
+		isOverdue := func(a asked) bool { return !now.Before(a.since.Add(r.fan.readAfter)) }
+		if i := slices.IndexFunc(r.fan.order, func(a asked) bool { return a.state == outstanding && !isOverdue(a) }); i >= 0 {
+			return Effects{Tick: earliest(r.view.Deadline, r.fan.order[i].since.Add(r.fan.readAfter))}
+		}
+		i := r.fan.idle()
+		if isChosen || i < 0 || !r.view.isUp(r.fan.order[i].id) {
+			return r.askLeader(now)
+		}
+		r.ask(now, i, &fx)
+		fx.Tick = earliest(r.view.Deadline, now.Add(r.fan.readAfter))
+		return fx
+	}
+	for i := r.fan.next(); i >= 0; i = r.fan.next() {
+		r.ask(now, i, &fx)
+	}
+	fx.Tick = earliest(r.view.Deadline, r.fan.expire(now))
+	return fx
+}
+
+// ask asks an owner for its ballot. If no register has come and none is expected, it asks for the register too.
+func (r *strictRead) ask(now time.Time, i int, fx *Effects) {
+	isFull := r.whole < 0 || r.fan.order[r.whole].state == failed || r.fan.order[r.whole].state == outstanding && r.fan.order[r.whole].replaced
+	if isFull {
+		r.whole = i
+	}
+	r.seq++
+	a := &r.fan.order[i]
+	a.state, a.since, a.seq = outstanding, now, r.seq
+	fx.Sends = append(fx.Sends, replica.Send{Seq: r.seq, To: a.id, Message: replica.Read{Key: r.key, Full: isFull, BytesMax: r.view.ReadBytesMax}})
+}
+
+// take notes an owner's answer. M is nil if none will come.
+func (r *strictRead) take(seq uint32, m replica.Message) {
+	i := r.fan.bySeq(seq)
+	if i < 0 {
+		return
+	}
+	r.fan.order[i].state = failed
+	switch m := m.(type) {
+	case replica.Failure:
+		r.fan.lastErr = m.Err
+	case replica.ReadAnswer:
+		if len(m.Object) > 0 {
+			o, err := causal.DecodeObject(m.Object)
+			if err != nil {
+				r.fan.lastErr = replica.Errorf(replica.KindCorrupt, "an owner's answer: %v", err)
+				return
+			}
+			r.register = o
+		}
+		class := len(r.view.Owners)
+		r.fan.order[i].state = answered
+		r.reports = append(r.reports, register.Report{
+			Accepted: causal.BallotsOf(m.Context, class).Accepted, Voted: m.Voted, Merged: causal.BallotsOf(m.Seen, class).Accepted,
+		})
+	}
+}
+
+func (r *strictRead) askLeader(now time.Time) Effects {
+	r.confirm = forwardStrict(r.view, replica.Write{
+		Key: r.key, Confirm: true, Return: replica.ReturnBody, Options: replica.Options{Timeout: r.view.Quorums.Timeout},
+	})
+	return r.stepConfirm(now, replica.Begin{})
+}
+
+func (r *strictRead) stepConfirm(now time.Time, e replica.Event) Effects {
+	if seq, ok := seqOf(e); ok && seq < confirmSeqs {
+		e = replica.Tick{} // a late answer to a read
+	}
+	fx := r.confirm.stepPart(now, e, confirmSeqs)
+	switch result := fx.Result; {
+	case result == nil:
+	case result.Err != nil:
+		err := *result.Err
+		err.MaybeApplied, result.Err = false, &err
+	default:
+		*result = r.result(result.Object)
+	}
+	return fx
+}
+
+func (r *strictRead) result(o causal.Object) Result {
+	return Result{Object: o, Context: register.ContextOf(o, len(r.view.Owners))}
+}

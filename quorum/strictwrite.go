@@ -1,0 +1,252 @@
+package quorum
+
+import (
+	"slices"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/register"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// strictWrite is a write to a strict key at the owner that coordinates it. It works in rounds. Each round begins with
+// the coordinator's own vnode, which answers in one of two ways:
+//
+//   - With replica.Proposed, if the vnode leads the key. The write ends when a majority has accepted the state.
+//   - With replica.Campaign otherwise. When a majority has promised, the next round proposes.
+//
+// If an owner has promised a higher ballot, the next round campaigns above it. The winner of that ballot may have taken
+// over a state with this write. The vnode then finds the write in the state, and does not apply it again.
+type strictWrite struct {
+	view    View
+	propose replica.Propose
+
+	round    uint32
+	campaign replica.Campaign // of this round, if the vnode campaigns
+	proposed replica.Proposed // of this round, if the vnode leads
+	answers  [ring.ReplicasMax]askState
+	latest   causal.Object // among the promises of this round
+	lastErr  *replica.Error
+
+	outbid  int       // how often the write was outbid
+	retryAt time.Time // when the next round begins; zero while one is under way
+	maybe   bool      // a state with the write was proposed
+	done    bool
+}
+
+// The pause after being outbid for the second time is drawn from up to backoffMin. That bound doubles each further time,
+// up to backoffMax. Without a pause, two owners could outbid each other for ever.
+const (
+	backoffMin = 4 * time.Millisecond
+	backoffMax = 256 * time.Millisecond
+)
+
+// newStrictWrite returns the op that has this member coordinate a write to a strict key.
+func newStrictWrite(v View, w replica.Write) Op {
+	return &strictWrite{view: v, propose: replica.Propose{Write: w}}
+}
+
+// forwardStrict returns the op that has the first owner that is up coordinate a write to a strict key, because a key is
+// fastest while one owner leads it. If that owner fails, the next one is asked. If it may have applied the write, the
+// next one is only asked if a second attempt can't have a second effect.
+func forwardStrict(v View, w replica.Write) *Forward {
+	if !w.Once && !w.IfMatch && !w.Confirm {
+		w.AtMostOnce = true
+	}
+	f := &Forward{view: v, write: w, owners: len(v.Owners), fan: fanout{need: 1, readAfter: v.ReadAfter}}
+	f.fan.order = make([]asked, 0, len(v.Owners))
+	for _, isUp := range [...]bool{true, false} {
+		for _, c := range v.Owners {
+			if c.Up == isUp {
+				f.fan.order = append(f.fan.order, asked{id: c.ID})
+			}
+		}
+	}
+	return f
+}
+
+// Step implements Op.
+func (w *strictWrite) Step(now time.Time, e replica.Event) Effects {
+	var fx Effects
+	switch e := e.(type) {
+	case replica.Begin:
+		w.begin(&fx)
+	case replica.Answer:
+		if slot, ok := w.slotOf(e.Seq); ok {
+			w.take(now, slot, e.Message, &fx)
+		}
+	case replica.Lost:
+		if slot, ok := w.slotOf(e.Seq); ok {
+			w.answers[slot] = failed
+		}
+	case replica.Tick:
+		switch {
+		case !w.view.Deadline.IsZero() && !now.Before(w.view.Deadline):
+			isProposing := w.retryAt.IsZero() && w.campaign.Ballot == 0 && w.proposed.Ballot == 0
+			w.finish(&fx, Result{Err: unknown(w.view.Quorums.W, w.count(answered), w.maybe || isProposing)})
+		case !w.retryAt.IsZero() && !now.Before(w.retryAt):
+			w.nextRound(&fx)
+		}
+	}
+	if !w.done && w.retryAt.IsZero() {
+		w.decide(&fx)
+	}
+	fx.Tick, fx.Finished = earliest(w.view.Deadline, w.retryAt), w.done
+	return fx
+}
+
+// begin refuses the write if too few owners are up, before anything is stored.
+func (w *strictWrite) begin(fx *Effects) {
+	up := 0
+	for _, c := range w.view.Owners {
+		if c.Up {
+			up++
+		}
+	}
+	if needed := w.view.Quorums.W; up < needed {
+		w.finish(fx, Result{Err: unavailable(needed, up, false, nil)})
+		return
+	}
+	w.nextRound(fx)
+}
+
+// nextRound asks this member's vnode to propose. Answers to earlier rounds no longer count.
+func (w *strictWrite) nextRound(fx *Effects) {
+	w.round++
+	w.campaign, w.proposed, w.latest, w.retryAt = replica.Campaign{}, replica.Proposed{}, causal.Object{}, time.Time{}
+	clear(w.answers[:])
+	w.send(w.ownSlot(), w.propose, fx)
+}
+
+func (w *strictWrite) ownSlot() int {
+	return slices.IndexFunc(w.view.Owners, func(c Candidate) bool { return c.ID == w.view.Self })
+}
+
+func (w *strictWrite) send(slot int, m replica.Message, fx *Effects) {
+	w.answers[slot] = outstanding
+	fx.Sends = append(fx.Sends, replica.Send{Seq: w.round*ring.ReplicasMax + uint32(slot), To: w.view.Owners[slot].ID, Message: m})
+}
+
+// sendOthers sends m to all other owners, also to those that are down: the connection may be back by now.
+func (w *strictWrite) sendOthers(m replica.Message, fx *Effects) {
+	for slot, c := range w.view.Owners {
+		if c.ID != w.view.Self {
+			w.send(slot, m, fx)
+		}
+	}
+}
+
+// slotOf returns the slot that the Send with the number seq went to. It reports false unless the round waits for it.
+func (w *strictWrite) slotOf(seq uint32) (int, bool) {
+	slot := int(seq % ring.ReplicasMax)
+	return slot, !w.done && w.retryAt.IsZero() && seq/ring.ReplicasMax == w.round && w.answers[slot] == outstanding
+}
+
+func (w *strictWrite) take(now time.Time, slot int, m replica.Message, fx *Effects) {
+	key := w.propose.Write.Key
+	switch m := m.(type) {
+	case replica.Campaign:
+		w.campaign = m
+		w.sendOthers(replica.Prepare{Key: key, Ballot: m.Ballot}, fx)
+	case replica.Proposed:
+		w.proposed, w.maybe = m, w.maybe || m.Version != 0
+		if w.propose.Since == 0 {
+			w.propose.Since = m.Version
+		}
+		w.sendOthers(replica.Accept{Key: key, Object: m.Object}, fx)
+	case replica.Committed, replica.Accepted:
+		w.answers[slot] = answered
+	case replica.Promise:
+		o, err := causal.DecodeObject(m.Object)
+		if err != nil {
+			w.answers[slot], w.lastErr = failed, replica.Errorf(replica.KindCorrupt, "an owner's answer: %v", err)
+			return
+		}
+		w.answers[slot], w.latest = answered, causal.Merge(w.latest, o)
+	case replica.Outbid:
+		w.tryAbove(now, m.Promised, fx)
+	case replica.Failure:
+		w.answers[slot], w.lastErr, w.maybe = failed, m.Err, w.maybe || m.Err.MaybeApplied && slot == w.ownSlot()
+	default:
+		w.answers[slot], w.lastErr = failed, replica.Errorf(replica.KindInternal, "an owner answered a strict write with %T", m)
+	}
+}
+
+// tryAbove gives up the round, because an owner has promised a higher ballot. It does not wait for the other owners,
+// which may never answer.
+func (w *strictWrite) tryAbove(now time.Time, promised causal.Ballot, fx *Effects) {
+	w.propose.Above, w.propose.Won, w.propose.Latest = max(w.propose.Above, promised), replica.Campaign{}, causal.Object{}
+	if w.outbid++; w.outbid == 1 {
+		w.nextRound(fx)
+		return
+	}
+	most := backoffMin
+	for i := 2; i < w.outbid && most < backoffMax; i++ {
+		most *= 2
+	}
+	random := xxhash.Sum64(now.AppendFormat(w.view.Self[:len(w.view.Self):len(w.view.Self)], time.StampNano))
+	w.retryAt = now.Add(1 + time.Duration(random%uint64(most)))
+}
+
+func (w *strictWrite) count(s askState) int {
+	n := 0
+	for _, a := range w.answers[:len(w.view.Owners)] {
+		if a == s {
+			n++
+		}
+	}
+	return n
+}
+
+// decide ends the round once a majority has answered, or once too few owners are left that could.
+func (w *strictWrite) decide(fx *Effects) {
+	majority, got, own := w.view.Quorums.W, w.count(answered), w.answers[w.ownSlot()]
+	switch {
+	case w.proposed.Ballot != 0 && got >= majority:
+		w.finish(fx, w.result())
+	case w.proposed.Ballot == 0 && own == failed:
+		w.finish(fx, Result{Err: w.ownFailure()})
+	case w.campaign.Ballot != 0 && got >= majority && own == answered:
+		// The own promise must be durable. Otherwise the vnode could campaign for the same ballot after a crash.
+		w.propose.Won, w.propose.Latest = w.campaign, w.latest
+		w.nextRound(fx)
+	case len(w.view.Owners)-w.count(failed) < majority:
+		w.finish(fx, Result{Err: unavailable(majority, got, w.maybe, w.lastErr)})
+	}
+}
+
+// ownFailure returns the error for a write that this member's vnode did not take.
+func (w *strictWrite) ownFailure() *replica.Error {
+	if w.lastErr == nil || w.maybe {
+		return unavailable(w.view.Quorums.W, 0, w.maybe, w.lastErr)
+	}
+	return w.lastErr
+}
+
+func (w *strictWrite) result() Result {
+	if w.proposed.Refusal != nil {
+		return Result{Err: w.proposed.Refusal}
+	}
+	var r Result
+	write, class := &w.propose.Write, len(w.view.Owners)
+	if !write.Delete {
+		r.Context, r.Siblings = register.Context(w.proposed.Version, class), 1
+	}
+	if write.Return == replica.ReturnNothing {
+		return r
+	}
+	o, err := causal.DecodeObject(w.proposed.Object)
+	if err != nil {
+		return Result{Err: replica.Errorf(replica.KindInternal, "the coordinating vnode's object: %v", err)}
+	}
+	return Result{Object: o, Context: r.Context}
+}
+
+func (w *strictWrite) finish(fx *Effects, r Result) {
+	if !w.done {
+		w.done, fx.Result = true, &r
+	}
+}

@@ -1,0 +1,52 @@
+package register
+
+import "github.com/ringd/ringd/causal"
+
+// Owner is what one owner has of one strict key.
+type Owner struct {
+	// Known has the stored register and the seen of the vnode.
+	causal.Known
+	// Class is the n of the key's bucket type.
+	Class int
+}
+
+// Promised returns the ballot below which the owner accepts nothing. Accepting a state counts as a promise for its term.
+func (o Owner) Promised() causal.Ballot {
+	b := o.Object.Ballots()
+	return max(b.Promised, termStart(b.Accepted), causal.BallotsOf(o.Seen, o.Class).Promised)
+}
+
+// Promise returns the register after the promise to accept nothing below b. It reports false if the owner has promised a
+// higher ballot. The same ballot may be promised again, because only one owner ever asks for it.
+func (o Owner) Promise(b causal.Ballot) (causal.Object, bool) {
+	if b < o.Promised() {
+		return causal.Object{}, false
+	}
+	after := o.register()
+	after.Context = after.Context.Join(causal.Ballots{Promised: b}.Vector(o.Class))
+	return after, true
+}
+
+// Accept returns the register after the owner has accepted a proposed one. It reports false if the owner has promised a
+// higher ballot. If the owner has a later state of the same term, it keeps that state, which includes the proposed one.
+func (o Owner) Accept(proposed causal.Object) (causal.Object, bool) {
+	ballot, have := proposed.Ballots().Accepted, o.Object.Ballots().Accepted
+	switch {
+	case ballot < o.Promised():
+		return causal.Object{}, false
+	case ballot < have:
+		return o.Object, true
+	case ballot == have:
+		return o.Object.WithVote(true), true
+	}
+	return proposed.WithVote(true), true
+}
+
+// register returns the stored register. An object that is no register counts as nothing. It can be left from a bucket
+// type of the same name that a recovery has dropped.
+func (o Owner) register() causal.Object {
+	if !o.Object.IsRegister() {
+		return causal.Object{}
+	}
+	return o.Object
+}

@@ -1,0 +1,31 @@
+package register
+
+import (
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/ring"
+)
+
+// A ballot has three parts, from its highest bits to its lowest: a turn, the slot of the leader, and a sequence number.
+// Turn and slot together are the *term*. Promises have the sequence number 0, and the leader numbers its states from 1.
+// The slot keeps the terms of different owners apart.
+const (
+	sequenceBits = 16
+	slotBits     = 4
+
+	sequenceMask = 1<<sequenceBits - 1
+)
+
+// Every slot fits into slotBits.
+const _ = uint(1<<slotBits - ring.ReplicasMax)
+
+// termStart returns the ballot that was promised for the term of b.
+func termStart(b causal.Ballot) causal.Ballot { return b &^ sequenceMask }
+
+// TermEnd returns a ballot that is above all states of the term of b, and below the next term. No state has it.
+func TermEnd(b causal.Ballot) causal.Ballot { return b | sequenceMask }
+
+// nextTerm returns the start of a term of the slot that is above b.
+func nextTerm(b causal.Ballot, slot int) causal.Ballot {
+	turn := b>>(sequenceBits+slotBits) + 1
+	return (turn<<slotBits | causal.Ballot(slot)) << sequenceBits
+}

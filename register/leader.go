@@ -1,0 +1,65 @@
+package register
+
+import (
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+)
+
+// Proposer is what an owner needs to know, besides its register, to take a write.
+type Proposer struct {
+	// Slot is the slot that the owner has.
+	Slot int
+	// Life is the life of the vnode. A vnode sends a state before that is durable, so after a crash it can't know which
+	// ballots it has used. It therefore leads a key only in the life in which it won the key.
+	Life uint64
+	// Campaign is the ballot for which this life is asking for promises, or 0. Writes that arrive meanwhile ask for the
+	// same ballot. Otherwise each of them would outbid the others.
+	Campaign causal.Ballot
+	// Now is the time of day, by which values expire, and Time is the timestamp for a new value.
+	Now  time.Time
+	Time causal.HLC
+	// OnceClosed is the time up to which all owners refuse the ids of exactly-once requests, so that the key may forget
+	// them. The key remembers at most OnceMax others.
+	OnceClosed time.Time
+	OnceMax    int
+}
+
+// Decision is the result of [Owner.Propose].
+type Decision struct {
+	// Register is what the owner has to store. If Campaign is 0, it is also what the other owners have to accept.
+	Register causal.Object
+	// Campaign is the ballot that a majority has to promise before the write can be applied, or 0.
+	Campaign causal.Ballot
+	// Version and Refusal are as in replica.Proposed.
+	Version causal.Ballot
+	Refusal *replica.Error
+}
+
+// Propose applies a write if the owner leads the key, or has just won it. Otherwise it campaigns for the key.
+//
+// A write that changes nothing needs a majority too, for example one whose condition fails. Only the other owners can
+// tell that the leader's state is still the latest.
+func (o Owner) Propose(p Proposer, m replica.Propose) Decision {
+	promised := max(o.Promised(), m.Above)
+	if o.leads(p.Life, promised) {
+		return p.apply(o.Object, m, o.Class, o.Object.Ballots().Accepted+1)
+	}
+	campaign := p.Campaign
+	if campaign < promised || campaign <= o.Object.Ballots().Accepted {
+		campaign = nextTerm(promised, p.Slot)
+	}
+	if m.Won == (replica.Campaign{Ballot: campaign, Life: p.Life}) && campaign == p.Campaign {
+		latest := causal.LatestRegister(o.Class, o.Known, causal.Known{Object: m.Latest})
+		return p.apply(latest, m, o.Class, campaign+1)
+	}
+	after, _ := o.Promise(campaign)
+	return Decision{Register: after, Campaign: campaign}
+}
+
+// leads reports whether the given life proposed the owner's state, and may propose a further one in the same term.
+func (o Owner) leads(life uint64, promised causal.Ballot) bool {
+	ballot := o.Object.Ballots().Accepted
+	return o.Object.HasVote() && o.Object.State().State.Leader == life && promised <= ballot && ballot+1 < TermEnd(ballot)
+}

@@ -1,0 +1,157 @@
+package register
+
+import (
+	"slices"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+)
+
+// RecentMax is how many writes a key remembers besides the exactly-once ones. Each costs about ten bytes in every
+// message and record of the key. A retry within that many writes learns the outcome of its first attempt.
+const RecentMax = 16
+
+// apply applies a write to the latest register of a key. If that leads to a new state, it has the given ballot.
+func (p Proposer) apply(latest causal.Object, m replica.Propose, class int, ballot causal.Ballot) Decision {
+	var d Decision
+	next := stateOf(latest)
+	state := next.State
+	hasExpired := !next.Tombstone && next.Expired(p.Now.UnixMilli())
+	if hasExpired {
+		// Expiry is a write like any other. Otherwise a member with a slower clock could still show the value.
+		next, state.Version = causal.Sibling{Tombstone: true, Time: p.Time, State: state}, ballot
+	}
+	if !m.Write.Confirm {
+		d.Version, d.Refusal = p.judge(&next, m)
+	}
+	switch w := &m.Write; {
+	case !w.Confirm && d.Version == 0 && d.Refusal == nil:
+		next = causal.Sibling{Tombstone: w.Delete, Time: p.Time, Request: w.Request, State: state}
+		if !w.Delete {
+			next.Value, next.ValueSize, next.ContentType, next.Meta, next.Expiry = w.Value, len(w.Value), w.ContentType, w.Meta, w.Expiry
+		}
+		d.Version, state.Version = ballot, ballot
+		p.remember(state, w)
+	case !hasExpired && ballot > termStart(ballot)+1:
+		d.Register = latest // only the first state of a term must be proposed even if nothing changes
+		return d
+	}
+	next.Dot, state.Leader, state.Voted = ballot.Dot(class), p.Life, true
+	d.Register = causal.Object{
+		Context:  causal.Ballots{Accepted: ballot, Promised: termStart(ballot)}.Vector(class),
+		Siblings: []causal.Sibling{next},
+	}
+	return d
+}
+
+// stateOf returns a copy of the register's sibling, with a State of its own. A register without one is deleted.
+func stateOf(o causal.Object) causal.Sibling {
+	s, state := causal.Sibling{Tombstone: true}, causal.State{}
+	if have := o.State(); have != nil {
+		s, state = *have, *have.State
+	}
+	if ballot := o.Ballots().Accepted; ballot > causal.Ballot(s.Dot.Counter) {
+		state.Forgotten = ballot // the records of later writes may have been removed
+	}
+	s.State = &state
+	return s
+}
+
+// judge decides about a write to a key whose state is s. It returns the write's version if an earlier attempt was
+// applied, an error if the write must not be applied, and neither if it is to be applied now.
+func (p Proposer) judge(s *causal.Sibling, m replica.Propose) (causal.Ballot, *replica.Error) {
+	w := &m.Write
+	if version := versionOf(s.State, w.Request); version != 0 {
+		return version, nil
+	}
+	expected := Version(w.Context)
+	if w.IfMatch && !s.Tombstone && s.State.Version == expected {
+		return 0, p.checkRoom(s.State, w) // the key is unchanged, so no earlier attempt was applied
+	}
+	since := m.Since
+	if w.IfMatch && w.Repeated {
+		since = expected + 1
+	}
+	switch {
+	case since != 0 && !w.Once && (since <= s.State.Forgotten || w.Request == causal.RequestID{}):
+		return 0, &replica.Error{
+			Kind: replica.KindUnknown, MaybeApplied: true,
+			Message: "the key was written so often since an earlier attempt that its outcome is no longer known",
+		}
+	case w.IfMatch && s.Tombstone:
+		return 0, replica.Errorf(replica.KindPrecondition, "if_match: the value that the context covers no longer exists")
+	case w.IfMatch:
+		return 0, replica.Errorf(replica.KindPrecondition, "if_match: the key was written since the context was read")
+	case w.IfAbsent && !s.Tombstone:
+		return 0, replica.Errorf(replica.KindPrecondition, "if_absent: the key already has a value")
+	}
+	return 0, p.checkRoom(s.State, w)
+}
+
+// versionOf returns the version that a request got, or 0 if s does not remember the request.
+func versionOf(s *causal.State, request causal.RequestID) causal.Ballot {
+	if request == (causal.RequestID{}) {
+		return 0
+	}
+	hash := xxhash.Sum64(request[:])
+	for _, w := range s.Recent {
+		if w.Request == hash {
+			return w.Version
+		}
+	}
+	for _, w := range s.Once {
+		if w.Request == request {
+			return w.Version
+		}
+	}
+	return 0
+}
+
+// checkRoom returns an error if w is an exactly-once write, and s can't remember another one.
+func (p Proposer) checkRoom(s *causal.State, w *replica.Write) *replica.Error {
+	if !w.Once || len(p.stillNeeded(s.Once)) < p.OnceMax {
+		return nil
+	}
+	e := replica.Errorf(replica.KindOverloaded, "the key remembers %d exactly-once requests, and no more (once_ids_max): they are forgotten after once_window", p.OnceMax)
+	e.RetryAfter = time.Minute
+	return e
+}
+
+// stillNeeded returns a copy of writes without those of which no attempt can arrive any more.
+func (p Proposer) stillNeeded(writes []causal.OnceWrite) []causal.OnceWrite {
+	return slices.DeleteFunc(slices.Clone(writes), func(w causal.OnceWrite) bool { return !w.Request.Time().After(p.OnceClosed) })
+}
+
+// remember notes in s that w has made s.Version.
+func (p Proposer) remember(s *causal.State, w *replica.Write) {
+	s.Once = p.stillNeeded(s.Once)
+	if w.Once {
+		s.Once = append(s.Once, causal.OnceWrite{Request: w.Request, Version: s.Version})
+		return
+	}
+	if len(s.Recent) >= RecentMax {
+		s.Forgotten, s.Recent = max(s.Forgotten, s.Recent[0].Version), s.Recent[1:]
+	}
+	s.Recent = slices.Concat(s.Recent, []causal.RecentWrite{{Request: xxhash.Sum64(w.Request[:]), Version: s.Version}})
+}
+
+// Context returns the context that a client gets for a value with the given version.
+func Context(version causal.Ballot, class int) causal.Context {
+	return causal.Context{Seen: causal.Ballots{Accepted: version}.Vector(class)}
+}
+
+// ContextOf returns the context that a client gets for a register. It is empty if the register has no value.
+func ContextOf(o causal.Object, class int) causal.Context {
+	if s := o.State(); s != nil && !s.Tombstone {
+		return Context(s.State.Version, class)
+	}
+	return causal.Context{}
+}
+
+// Version returns the version that a client's context names. It is 0 if the context is empty, or not of a strict key.
+func Version(c causal.Context) causal.Ballot {
+	return causal.Object{Context: c.Seen}.Ballots().Accepted
+}

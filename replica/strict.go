@@ -1,0 +1,71 @@
+package replica
+
+import "github.com/ringd/ringd/causal"
+
+// These messages let the owners of a strict key agree on its state. Package register explains the protocol.
+
+// Propose asks the coordinator's own vnode to apply a write to a strict key. The vnode answers twice: with Campaign or
+// Proposed at once, and with Committed when its part is durable.
+type Propose struct {
+	Write Write
+	// Since is the ballot of the first state that this coordinator proposed with the write. It is 0 if there is none.
+	Since causal.Ballot
+	// Above is the highest promise that made another owner refuse the coordinator.
+	Above causal.Ballot
+	// Won is a campaign to which a majority has agreed. It is zero if there is none.
+	Won Campaign
+	// Latest is the latest register among the promises that won the campaign.
+	Latest causal.Object
+}
+
+// Campaign says that the vnode does not lead the key, and has promised Ballot to itself. The coordinator has to get the
+// same promise from a majority, and to propose again.
+type Campaign struct {
+	Ballot causal.Ballot
+	Life   uint64 // of the vnode
+}
+
+// Proposed carries the state that the other owners have to accept. The other fields are the outcome of the write, which
+// holds once a majority has accepted the state.
+type Proposed struct {
+	Object []byte // causal encoding, with its value
+	Ballot causal.Ballot
+	// Version is the version that the write got, in this or an earlier attempt. It is 0 if the write was not applied.
+	Version causal.Ballot
+	// Refusal says why the write was not applied.
+	Refusal *Error
+}
+
+// Prepare asks an owner to promise that it accepts no state of the key below Ballot. The answer is Promise or Outbid.
+type Prepare struct {
+	Key    Key
+	Ballot causal.Ballot
+}
+
+// Promise says that the promise is durable.
+type Promise struct {
+	// Object is the owner's register, in the causal encoding with its value. Its ballots include those of the vnode's
+	// seen (see causal.LatestRegister).
+	Object []byte
+}
+
+// Accept asks an owner to accept a state of a strict key. The answer is Accepted or Outbid.
+type Accept struct {
+	Key    Key
+	Object []byte // causal encoding, with its value
+}
+
+// Accepted says that the owner durably has the state, or a later one that was derived from it.
+type Accepted struct{}
+
+// Outbid refuses a Prepare or an Accept, because the owner has promised a higher ballot.
+type Outbid struct{ Promised causal.Ballot }
+
+func (Propose) message()  {}
+func (Campaign) message() {}
+func (Proposed) message() {}
+func (Prepare) message()  {}
+func (Promise) message()  {}
+func (Accept) message()   {}
+func (Accepted) message() {}
+func (Outbid) message()   {}

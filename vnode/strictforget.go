@@ -1,0 +1,74 @@
+package vnode
+
+import (
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/register"
+)
+
+// The record of a deleted strict key can go once seen stands in for it. That takes three steps:
+//
+//  1. An owner *closes* the record's term: it promises, for all strict keys of the class, to accept nothing up to the
+//     end of that term. The promise is an entry of seen, so exchanges spread it to the other owners.
+//  2. A vnode that was compared with every owner after that owner had closed the term has merged all states of the term.
+//     It notes that in another entry of seen. From then on it ignores such states of keys that have no value here.
+//  3. When the seen of every owner has that entry, reap removes the record, like any tombstone.
+
+// closeTerms is step 1. The next write to a key whose term was closed needs a campaign. So a vnode closes terms no more
+// often than it closes times (see once.go).
+func (p *partition) closeTerms() {
+	if p.x.now.Before(p.closeTermsAt) {
+		return
+	}
+	for class := 1; class <= p.x.ring.Replicas(); class++ {
+		ballot := causal.BallotsOf(p.toClose, class).Accepted
+		if ballot != 0 && p.raiseSeen(causal.Ballots{Promised: register.TermEnd(ballot)}, class) {
+			p.closeTermsAt = p.x.now.Add(p.x.config.OnceWindow / closingsPerWindow)
+		}
+	}
+	p.toClose = nil
+}
+
+// noteMergedTerms is step 2.
+func (p *partition) noteMergedTerms() {
+	role := p.role()
+	if p.incomplete || !role.IsOwner {
+		return
+	}
+	owners := p.x.ring.OwnersChanged(p.id)
+	for class := role.Slot + 1; class <= p.x.ring.Replicas(); class++ {
+		closed := causal.BallotsOf(p.asOwner.merged(), class).Promised
+		for _, id := range p.ownersOf(class) {
+			other := p.peers[id]
+			switch {
+			case id == p.x.config.Self:
+			case other.life != p.life || other.owners != owners || !other.isComplete:
+				closed = 0
+			default:
+				closed = min(closed, causal.BallotsOf(other.seen, class).Promised)
+			}
+		}
+		p.raiseSeen(causal.Ballots{Accepted: closed}, class)
+	}
+}
+
+// raiseSeen adds ballots to seen, and reports whether that changed it.
+func (p *partition) raiseSeen(b causal.Ballots, class int) bool {
+	v := b.Vector(class)
+	if p.asOwner.merged().Dominates(v) {
+		return false
+	}
+	p.asOwner.addSeen(v)
+	p.saveSeen()
+	return true
+}
+
+// strictOwners returns the highest n among the strict bucket types that this member's slot holds, or 0 if it holds none.
+func (p *partition) strictOwners() int {
+	role, most := p.role(), 0
+	for name := range p.x.config.Strict {
+		if n := p.x.config.Types[name]; role.IsOwner && n > role.Slot {
+			most = max(most, n)
+		}
+	}
+	return most
+}
