@@ -853,7 +853,11 @@ type BucketType struct {
 	DisableWins *bool `protobuf:"varint,16,opt,name=disable_wins,json=disableWins,proto3,oneof" json:"disable_wins,omitempty"`
 	// request_rate is how many requests for the type's keys each member takes from clients
 	// per second; 0 is no limit. More are refused with RESOURCE_EXHAUSTED.
-	RequestRate   *uint32 `protobuf:"varint,17,opt,name=request_rate,json=requestRate,proto3,oneof" json:"request_rate,omitempty"`
+	RequestRate *uint32 `protobuf:"varint,17,opt,name=request_rate,json=requestRate,proto3,oneof" json:"request_rate,omitempty"`
+	// strict makes reads, writes, deletions and conditions of the type's keys linearizable. The keys have no siblings, and
+	// every request needs a majority of the key's owners. It can't be changed later. A strict type can't have a data type,
+	// everywhere, last_write_wins, sloppy, repair_blocking, or counts other than a quorum.
+	Strict        bool `protobuf:"varint,18,opt,name=strict,proto3" json:"strict,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1005,6 +1009,13 @@ func (x *BucketType) GetRequestRate() uint32 {
 		return *x.RequestRate
 	}
 	return 0
+}
+
+func (x *BucketType) GetStrict() bool {
+	if x != nil {
+		return x.Strict
+	}
+	return false
 }
 
 type CreateBucketTypeRequest struct {
@@ -2149,7 +2160,7 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\tfallbacks\x18\x03 \x03(\rR\tfallbacks\"\x10\n" +
 	"\x0eMembersRequest\"=\n" +
 	"\x0fMembersResponse\x12*\n" +
-	"\amembers\x18\x01 \x03(\v2\x10.ringd.v1.MemberR\amembers\"\xc3\x05\n" +
+	"\amembers\x18\x01 \x03(\v2\x10.ringd.v1.MemberR\amembers\"\xdb\x05\n" +
 	"\n" +
 	"BucketType\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\f\n" +
@@ -2172,7 +2183,8 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\x04data\x18\x0e \x01(\x0e2\x12.ringd.v1.DataKindR\x04data\x12\x1c\n" +
 	"\tprecision\x18\x0f \x01(\rR\tprecision\x12&\n" +
 	"\fdisable_wins\x18\x10 \x01(\bH\x03R\vdisableWins\x88\x01\x01\x12&\n" +
-	"\frequest_rate\x18\x11 \x01(\rH\x04R\vrequestRate\x88\x01\x01B\t\n" +
+	"\frequest_rate\x18\x11 \x01(\rH\x04R\vrequestRate\x88\x01\x01\x12\x16\n" +
+	"\x06strict\x18\x12 \x01(\bR\x06strictB\t\n" +
 	"\a_sloppyB\x12\n" +
 	"\x10_repair_blockingB\x12\n" +
 	"\x10_last_write_winsB\x0f\n" +

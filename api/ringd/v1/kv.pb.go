@@ -86,7 +86,10 @@ type Sibling struct {
 	// tombstone says that this sibling is a deletion.
 	Tombstone bool `protobuf:"varint,6,opt,name=tombstone,proto3" json:"tombstone,omitempty"`
 	// expiry_unix_ms is when the value expires, by the clock of the member that is asked. 0 is never.
-	ExpiryUnixMs  int64 `protobuf:"varint,7,opt,name=expiry_unix_ms,json=expiryUnixMs,proto3" json:"expiry_unix_ms,omitempty"`
+	ExpiryUnixMs int64 `protobuf:"varint,7,opt,name=expiry_unix_ms,json=expiryUnixMs,proto3" json:"expiry_unix_ms,omitempty"`
+	// version numbers the values of a strict key. It is below 2^63, and grows with every write of the key, also after the
+	// key was deleted. So it can serve as a fencing token. It has gaps. It is 0 if the bucket type is not strict.
+	Version       uint64 `protobuf:"varint,8,opt,name=version,proto3" json:"version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -166,6 +169,13 @@ func (x *Sibling) GetTombstone() bool {
 func (x *Sibling) GetExpiryUnixMs() int64 {
 	if x != nil {
 		return x.ExpiryUnixMs
+	}
+	return 0
+}
+
+func (x *Sibling) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
 	}
 	return 0
 }
@@ -482,7 +492,10 @@ type PutResponse struct {
 	// sibling_count is how many siblings the key has after this write, whatever return asked. If it is
 	// above 1, the value stands beside others that the context of the write did not cover. It is 0 if the
 	// member can't tell, or if the user may not read the key.
-	SiblingCount  uint32 `protobuf:"varint,3,opt,name=sibling_count,json=siblingCount,proto3" json:"sibling_count,omitempty"`
+	SiblingCount uint32 `protobuf:"varint,3,opt,name=sibling_count,json=siblingCount,proto3" json:"sibling_count,omitempty"`
+	// version is the version that this write gave to a strict key: see Sibling.version. It is 0 if the bucket type is not
+	// strict.
+	Version       uint64 `protobuf:"varint,4,opt,name=version,proto3" json:"version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -534,6 +547,13 @@ func (x *PutResponse) GetSiblings() []*Sibling {
 func (x *PutResponse) GetSiblingCount() uint32 {
 	if x != nil {
 		return x.SiblingCount
+	}
+	return 0
+}
+
+func (x *PutResponse) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
 	}
 	return 0
 }
@@ -1700,7 +1720,7 @@ var File_ringd_v1_kv_proto protoreflect.FileDescriptor
 
 const file_ringd_v1_kv_proto_rawDesc = "" +
 	"\n" +
-	"\x11ringd/v1/kv.proto\x12\bringd.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x18ringd/v1/datatypes.proto\x1a\x16ringd/v1/options.proto\x1a\x13ringd/v1/rule.proto\"\xc9\x02\n" +
+	"\x11ringd/v1/kv.proto\x12\bringd.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x18ringd/v1/datatypes.proto\x1a\x16ringd/v1/options.proto\x1a\x13ringd/v1/rule.proto\"\xe3\x02\n" +
 	"\aSibling\x12\x14\n" +
 	"\x05value\x18\x01 \x01(\fR\x05value\x12\x1d\n" +
 	"\n" +
@@ -1709,7 +1729,8 @@ const file_ringd_v1_kv_proto_rawDesc = "" +
 	"\bmetadata\x18\x04 \x03(\v2\x1f.ringd.v1.Sibling.MetadataEntryR\bmetadata\x12(\n" +
 	"\x10modified_unix_ms\x18\x05 \x01(\x03R\x0emodifiedUnixMs\x12\x1c\n" +
 	"\ttombstone\x18\x06 \x01(\bR\ttombstone\x12$\n" +
-	"\x0eexpiry_unix_ms\x18\a \x01(\x03R\fexpiryUnixMs\x1a;\n" +
+	"\x0eexpiry_unix_ms\x18\a \x01(\x03R\fexpiryUnixMs\x12\x18\n" +
+	"\aversion\x18\b \x01(\x04R\aversion\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xa0\x02\n" +
@@ -1751,11 +1772,12 @@ const file_ringd_v1_kv_proto_rawDesc = "" +
 	"\x0eRETURN_NOTHING\x10\x00\x12\x0f\n" +
 	"\vRETURN_HEAD\x10\x01\x12\x0f\n" +
 	"\vRETURN_BODY\x10\x02B\x11\n" +
-	"\x0f_expiry_unix_ms\"{\n" +
+	"\x0f_expiry_unix_ms\"\x95\x01\n" +
 	"\vPutResponse\x12\x18\n" +
 	"\acontext\x18\x01 \x01(\fR\acontext\x12-\n" +
 	"\bsiblings\x18\x02 \x03(\v2\x11.ringd.v1.SiblingR\bsiblings\x12#\n" +
-	"\rsibling_count\x18\x03 \x01(\rR\fsiblingCount\"\xb6\x01\n" +
+	"\rsibling_count\x18\x03 \x01(\rR\fsiblingCount\x12\x18\n" +
+	"\aversion\x18\x04 \x01(\x04R\aversion\"\xb6\x01\n" +
 	"\rDeleteRequest\x12\x1f\n" +
 	"\x03key\x18\x01 \x01(\v2\r.ringd.v1.KeyR\x03key\x12\x18\n" +
 	"\acontext\x18\x02 \x01(\fR\acontext\x120\n" +

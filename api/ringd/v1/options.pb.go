@@ -286,13 +286,18 @@ func (x *Key) GetKey() []byte {
 }
 
 type WriteOptions struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	W             *Count                 `protobuf:"bytes,1,opt,name=w,proto3" json:"w,omitempty"`
-	Pw            *Count                 `protobuf:"bytes,2,opt,name=pw,proto3" json:"pw,omitempty"`
-	Dw            *Count                 `protobuf:"bytes,3,opt,name=dw,proto3" json:"dw,omitempty"`
-	Sloppy        *bool                  `protobuf:"varint,4,opt,name=sloppy,proto3,oneof" json:"sloppy,omitempty"`
-	Timeout       *durationpb.Duration   `protobuf:"bytes,5,opt,name=timeout,proto3" json:"timeout,omitempty"`
-	Delivery      Delivery               `protobuf:"varint,6,opt,name=delivery,proto3,enum=ringd.v1.Delivery" json:"delivery,omitempty"`
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	W        *Count                 `protobuf:"bytes,1,opt,name=w,proto3" json:"w,omitempty"`
+	Pw       *Count                 `protobuf:"bytes,2,opt,name=pw,proto3" json:"pw,omitempty"`
+	Dw       *Count                 `protobuf:"bytes,3,opt,name=dw,proto3" json:"dw,omitempty"`
+	Sloppy   *bool                  `protobuf:"varint,4,opt,name=sloppy,proto3,oneof" json:"sloppy,omitempty"`
+	Timeout  *durationpb.Duration   `protobuf:"bytes,5,opt,name=timeout,proto3" json:"timeout,omitempty"`
+	Delivery Delivery               `protobuf:"varint,6,opt,name=delivery,proto3,enum=ringd.v1.Delivery" json:"delivery,omitempty"`
+	// repeated says that an earlier attempt of this write, with the same request id, may have been applied. It matters only
+	// for a write to a strict key with if_match. Success then means that one attempt was applied, and FAILED_PRECONDITION
+	// means that no attempt was or will be. If the key no longer remembers, the error says that the write may have been
+	// applied.
+	Repeated      bool `protobuf:"varint,7,opt,name=repeated,proto3" json:"repeated,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -369,6 +374,13 @@ func (x *WriteOptions) GetDelivery() Delivery {
 	return Delivery_DELIVERY_UNSPECIFIED
 }
 
+func (x *WriteOptions) GetRepeated() bool {
+	if x != nil {
+		return x.Repeated
+	}
+	return false
+}
+
 var File_ringd_v1_options_proto protoreflect.FileDescriptor
 
 const file_ringd_v1_options_proto_rawDesc = "" +
@@ -388,14 +400,15 @@ const file_ringd_v1_options_proto_rawDesc = "" +
 	"\vbucket_type\x18\x01 \x01(\tR\n" +
 	"bucketType\x12\x16\n" +
 	"\x06bucket\x18\x02 \x01(\fR\x06bucket\x12\x10\n" +
-	"\x03key\x18\x03 \x01(\fR\x03key\"\xfc\x01\n" +
+	"\x03key\x18\x03 \x01(\fR\x03key\"\x98\x02\n" +
 	"\fWriteOptions\x12\x1d\n" +
 	"\x01w\x18\x01 \x01(\v2\x0f.ringd.v1.CountR\x01w\x12\x1f\n" +
 	"\x02pw\x18\x02 \x01(\v2\x0f.ringd.v1.CountR\x02pw\x12\x1f\n" +
 	"\x02dw\x18\x03 \x01(\v2\x0f.ringd.v1.CountR\x02dw\x12\x1b\n" +
 	"\x06sloppy\x18\x04 \x01(\bH\x00R\x06sloppy\x88\x01\x01\x123\n" +
 	"\atimeout\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\atimeout\x12.\n" +
-	"\bdelivery\x18\x06 \x01(\x0e2\x12.ringd.v1.DeliveryR\bdeliveryB\t\n" +
+	"\bdelivery\x18\x06 \x01(\x0e2\x12.ringd.v1.DeliveryR\bdelivery\x12\x1a\n" +
+	"\brepeated\x18\a \x01(\bR\brepeatedB\t\n" +
 	"\a_sloppy*v\n" +
 	"\bDelivery\x12\x18\n" +
 	"\x14DELIVERY_UNSPECIFIED\x10\x00\x12\x19\n" +
