@@ -142,7 +142,7 @@ const kindRepeat = "repeat"
 func (w *basket) add(ctx context.Context, s *Session, op history.Op, item string) {
 	key, fields, element := place(op.Key, item)
 	op.Kind, op.Value = "add", fmt.Sprint(w.next.Add(1), " ", item)
-	ask, level := s.strictUpdate(key, client.NewRequestID(), s.Rand.IntN(2) == 0,
+	ask, level := s.quorumUpdate(key, client.NewRequestID(), s.Rand.IntN(2) == 0,
 		&ringdv1.Change{Fields: fields, Change: &ringdv1.Change_Add{Add: element}})
 	op.Level = level
 	if s.update(ctx, op, ask).Outcome == history.OK && isOnce(op) {
@@ -164,7 +164,7 @@ func (w *basket) remove(ctx context.Context, s *Session, op history.Op, item str
 	if len(seen) == 0 {
 		op.Kind = removeBlind
 	}
-	ask, level := s.strictUpdate(key, client.NewRequestID(), len(seen) > 0 && s.Rand.IntN(2) == 0,
+	ask, level := s.quorumUpdate(key, client.NewRequestID(), len(seen) > 0 && s.Rand.IntN(2) == 0,
 		&ringdv1.Change{Fields: fields, Change: &ringdv1.Change_Remove{Remove: element}, Context: seen})
 	op.Level = level
 	s.update(ctx, op, ask)

@@ -8,7 +8,7 @@ import (
 
 func TestBaskets(t *testing.T) {
 	write := func(s *story, kind, value string) *history.Op {
-		return s.add(history.Op{Kind: kind, Write: true, Value: value, Level: once + strictWrite})
+		return s.add(history.Op{Kind: kind, Write: true, Value: value, Level: once + quorumWrite})
 	}
 	add := func(s *story, value string) *history.Op { return write(s, "add", value) }
 	remove := func(s *story, value string) *history.Op { return write(s, removeSeen, value) }
@@ -79,7 +79,7 @@ func TestBaskets(t *testing.T) {
 			s.read()
 		}, []string{isKept}},
 		{"an add that was tried twice at least once comes back", func(s *story) {
-			add(s, "1 a").Level = strictWrite
+			add(s, "1 a").Level = quorumWrite
 			s.read("a")
 			remove(s, "2 a")
 			s.read("a")

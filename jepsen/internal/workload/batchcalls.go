@@ -60,10 +60,10 @@ func checkResults(results, requests int) error {
 	return nil
 }
 
-// strictGets makes ops strict reads of the given kind, and returns their requests.
-func strictGets(kind string, ops []history.Op) (gets []*ringdv1.GetRequest) {
+// quorumGets makes ops reads without fallbacks of the given kind, and returns their requests.
+func quorumGets(kind string, ops []history.Op) (gets []*ringdv1.GetRequest) {
 	for i := range ops {
-		ops[i].Kind, ops[i].Level = kind, strictRead
+		ops[i].Kind, ops[i].Level = kind, quorumRead
 		gets = append(gets, &ringdv1.GetRequest{Key: at(ops[i].Key), R: count(2), Sloppy: off(), Timeout: durationpb.New(answerWithin)})
 	}
 	return gets
@@ -78,9 +78,9 @@ func batchTexts(key string, r *ringdv1.GetResponse) (texts []string) {
 	return texts
 }
 
-// batchGet reads the keys of ops strictly, in one batch. It updates ops, and returns their contexts.
+// batchGet reads the keys of ops without fallbacks, in one batch. It updates ops, and returns their contexts.
 func (s *Session) batchGet(ctx context.Context, ops []history.Op) (seen [][]byte) {
-	m, ask := s.any(), &ringdv1.BatchGetRequest{Requests: strictGets("batch-read", ops)}
+	m, ask := s.any(), &ringdv1.BatchGetRequest{Requests: quorumGets("batch-read", ops)}
 	seen = make([][]byte, len(ops))
 	s.doAll(ctx, m, ops, func(ctx context.Context, errs []error) error {
 		r, err := m.KV.BatchGet(ctx, ask, largeAnswers)
@@ -103,14 +103,14 @@ type batchedPut struct {
 	ifAbsent bool
 }
 
-// batchPut makes one or more strict writes in one batch, which it tries once.
+// batchPut makes one or more writes without fallbacks in one batch, which it tries once.
 func (s *Session) batchPut(ctx context.Context, puts []batchedPut) {
 	m, ask := s.any(), &ringdv1.BatchPutRequest{}
 	var ops []history.Op
 	for _, p := range puts {
 		op := p.op
 		put := &ringdv1.PutRequest{Key: at(op.Key), Value: batchValue(op.Key, op.Value), Context: p.seen, IfAbsent: p.ifAbsent, RequestId: s.requestID()}
-		put.Options, op.Level = s.strictly()
+		put.Options, op.Level = s.quorumOptions()
 		op.Kind, op.Write, op.Request = "batch-put", true, fmt.Sprintf("%x", put.RequestId)
 		ops, ask.Requests = append(ops, op), append(ask.Requests, put)
 	}
@@ -133,12 +133,12 @@ func (s *Session) batchPut(ctx context.Context, puts []batchedPut) {
 // slowPauses is the number of messages before which a slow reader pauses.
 const slowPauses = 2
 
-// getSlowly reads the keys of ops strictly, over one stream. It sends all requests at once, and pauses
+// getSlowly reads the keys of ops without fallbacks, over one stream. It sends all requests at once, and pauses
 // before it takes each of the first messages.
 func (s *Session) getSlowly(ctx context.Context, ops []history.Op, pause time.Duration) {
 	m, ask := s.any(), &ringdv1.PipelineRequests{}
 	waiting := make(map[uint64]bool)
-	for i, get := range strictGets("slow-read", ops) {
+	for i, get := range quorumGets("slow-read", ops) {
 		ask.Requests = append(ask.Requests, &ringdv1.PipelineRequest{Id: uint64(i), Request: &ringdv1.PipelineRequest_Get{Get: get}})
 		waiting[uint64(i)] = true
 	}

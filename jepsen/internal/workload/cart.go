@@ -33,7 +33,7 @@ const itemsMax = 30
 
 func (w *cart) Run(ctx context.Context, s *Session) {
 	for ctx.Err() == nil {
-		op, seen := s.get(ctx, history.Op{Key: cartKey(s.Rand.IntN(carts)), Level: strictRead})
+		op, seen := s.get(ctx, history.Op{Key: cartKey(s.Rand.IntN(carts)), Level: quorumRead})
 		if op.Outcome != history.OK {
 			continue
 		}
@@ -62,7 +62,7 @@ func (w *cart) Final(ctx context.Context, s *Session) error {
 	for i := range carts {
 		keys = append(keys, cartKey(i))
 	}
-	return s.getAll(ctx, strictRead, keys)
+	return s.getAll(ctx, quorumRead, keys)
 }
 
 // Check derives adds and removals from each write of a cart, by comparing it with what its context

@@ -40,7 +40,7 @@ func (w *claims) Run(ctx context.Context, s *Session) {
 		if s.Rand.IntN(3) > 0 {
 			continue
 		}
-		op, seen := s.get(ctx, history.Op{Key: claimKey(i), Level: strictRead})
+		op, seen := s.get(ctx, history.Op{Key: claimKey(i), Level: quorumRead})
 		next := history.Op{Key: op.Key, Replaces: op.Values}
 		switch {
 		case len(op.Values) == 0:
@@ -61,7 +61,7 @@ func (w *claims) claim(ctx context.Context, s *Session, op history.Op, seen []by
 		IfMatch: len(seen) > 0, IfAbsent: len(seen) == 0,
 	}
 	if s.Rand.IntN(2) == 0 {
-		ask.Options, op.Level = s.strictly()
+		ask.Options, op.Level = s.quorumOptions()
 	}
 	s.write(ctx, op, ask.Key, func(ctx context.Context, m Member) error {
 		_, err := m.KV.Put(ctx, ask)
@@ -74,17 +74,17 @@ func (w *claims) Final(ctx context.Context, s *Session) error {
 	for i := int64(0); i <= w.next.Load(); i += claimsPerKey {
 		keys = append(keys, claimKey(i))
 	}
-	return s.getAll(ctx, strictRead, keys)
+	return s.getAll(ctx, quorumRead, keys)
 }
 
-// Check has one rule of its own: in the final reads, sloppy claims have to be there like strict ones.
+// Check has one rule of its own: in the final reads, sloppy claims have to be there like all others.
 // So they count as if they had been acknowledged just before the first final read.
 func (*claims) Check(h history.History) []history.Anomaly {
 	ops := slices.Clone(h.Ops)
 	last := slices.IndexFunc(ops, func(op history.Op) bool { return op.Final })
 	for i := range max(last, 0) {
-		if op := &ops[i]; op.Write && !isStrict(op.Level) {
-			op.Level, op.End = strictWrite, ops[last].Begin-1
+		if op := &ops[i]; op.Write && !hasNoFallbacks(op.Level) {
+			op.Level, op.End = quorumWrite, ops[last].Begin-1
 		}
 	}
 	return judgeLineages(ops)

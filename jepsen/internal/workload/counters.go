@@ -110,7 +110,7 @@ func (w *counters) try(ctx context.Context, s *Session, i increment, final bool)
 	op := history.Op{Kind: "increment", Key: counterKey(i.by), Value: fmt.Sprint(i.by), Final: final}
 	change := &ringdv1.Change{Change: &ringdv1.Change_Increment{Increment: i.by}}
 	var ask *ringdv1.UpdateRequest
-	ask, op.Level = s.strictUpdate(atTyped(counterKind, op.Key), i.id, w.exactly, change)
+	ask, op.Level = s.quorumUpdate(atTyped(counterKind, op.Key), i.id, w.exactly, change)
 	if s.Rand.IntN(doubledEvery) == 0 {
 		op = s.twice(ctx, op, ask)
 	} else {
@@ -196,7 +196,7 @@ func (w *counters) Check(h history.History) (found []history.Anomaly) {
 	return found
 }
 
-// judge checks the reads of a counter. A strict read has to find at least the sum of the increments
+// judge checks the reads of a counter. A read without fallbacks has to find at least the sum of the increments
 // that were acknowledged before it began, and at most the sum of those that may have had an effect
 // before it ended. An attempt that failed had no effect, whatever happened to other attempts of the
 // same increment.

@@ -8,7 +8,7 @@ import (
 
 // increment adds an increment to the story. It was made at an owner.
 func (s *story) increment(by string) *history.Op {
-	return s.add(history.Op{Kind: "increment", Write: true, Value: by, Level: strictWrite, Once: true})
+	return s.add(history.Op{Kind: "increment", Write: true, Value: by, Level: quorumWrite, Once: true})
 }
 
 func TestCount(t *testing.T) {

@@ -74,12 +74,12 @@ func makeType(ctx context.Context, s *Session, kind ringdv1.DataKind) error {
 	}
 }
 
-// strictUpdate returns a request for a strict change and its level. Delivery is exactly once or at
+// quorumUpdate returns a request for a change without fallbacks and its level. Delivery is exactly once or at
 // least once.
-func (s *Session) strictUpdate(key *ringdv1.Key, id client.RequestID, exactly bool, change *ringdv1.Change) (*ringdv1.UpdateRequest, string) {
+func (s *Session) quorumUpdate(key *ringdv1.Key, id client.RequestID, exactly bool, change *ringdv1.Change) (*ringdv1.UpdateRequest, string) {
 	ask := &ringdv1.UpdateRequest{Key: key, Changes: []*ringdv1.Change{change}, RequestId: id[:]}
 	var level string
-	ask.Options, level = s.strictly()
+	ask.Options, level = s.quorumOptions()
 	if exactly {
 		ask.Options.Delivery, level = ringdv1.Delivery_DELIVERY_EXACTLY_ONCE, once+level
 	}
@@ -95,11 +95,11 @@ func (s *Session) update(ctx context.Context, op history.Op, ask *ringdv1.Update
 	})
 }
 
-// fetch makes a strict read of all pages that ask describes. value turns each entry into a value of
+// fetch makes a read, without fallbacks, of all pages that ask describes. value turns each entry into a value of
 // the operation.
 func (s *Session) fetch(ctx context.Context, op history.Op, ask *ringdv1.FetchRequest, value func(*ringdv1.Entry) string) history.Op {
 	m := s.any()
-	op.Level = strictRead
+	op.Level = quorumRead
 	ask.R, ask.Sloppy, ask.Timeout = count(2), off(), durationpb.New(answerWithin)
 	return s.Do(ctx, m, op, func(ctx context.Context, op *history.Op) error {
 		for {

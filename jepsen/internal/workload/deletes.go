@@ -41,10 +41,10 @@ func (w *deletes) Run(ctx context.Context, s *Session) {
 		generation := w.generation()
 		// Deleted values that come back may do so late, so earlier keys are read, too.
 		if generation > 0 && s.Rand.IntN(4) == 0 {
-			s.get(ctx, history.Op{Key: deletedKey(s.Rand.Int64N(generation), s.Rand.IntN(keysDeleted)), Level: strictRead})
+			s.get(ctx, history.Op{Key: deletedKey(s.Rand.Int64N(generation), s.Rand.IntN(keysDeleted)), Level: quorumRead})
 			continue
 		}
-		op, seen := s.get(ctx, history.Op{Key: deletedKey(generation, s.Rand.IntN(keysDeleted)), Level: strictRead})
+		op, seen := s.get(ctx, history.Op{Key: deletedKey(generation, s.Rand.IntN(keysDeleted)), Level: quorumRead})
 		if op.Outcome != history.OK {
 			continue
 		}
@@ -72,7 +72,7 @@ func (w *deletes) Final(ctx context.Context, s *Session) error {
 			keys = append(keys, deletedKey(g, i))
 		}
 	}
-	return s.getAll(ctx, strictRead, keys)
+	return s.getAll(ctx, quorumRead, keys)
 }
 
 func (*deletes) Check(h history.History) []history.Anomaly { return judgeLineages(h.Ops) }

@@ -17,11 +17,11 @@ const (
 	isHeld      = "owners hold what was acknowledged"
 )
 
-// judgeStrict does what judgeLineages does, and also checks the copies that Admin.Inspect showed.
+// judgeOwners does what judgeLineages does, and also checks the copies that Admin.Inspect showed.
 // Inspect asks each owner as a read would. If two of three owners lack an acknowledged write, some
-// strict read would miss it, even if no read happened to ask these two. If all owners had to
+// read without fallbacks would miss it, even if no read happened to ask these two. If all owners had to
 // acknowledge the write, none may lack it.
-func judgeStrict(ops []history.Op) (found []history.Anomaly) {
+func judgeOwners(ops []history.Op) (found []history.Anomaly) {
 	writes, values := make(map[string]history.Op), make(map[string]history.Op)
 	settled := make(map[string][]history.Op) // by key, in the order in which they ended
 	var clients, looks []history.Op
@@ -35,7 +35,7 @@ func judgeStrict(ops []history.Op) (found []history.Anomaly) {
 			continue
 		}
 		writes[op.Request], values[op.Key+"="+op.Value] = op, op
-		if op.Outcome == history.OK && isStrict(op.Level) {
+		if op.Outcome == history.OK && hasNoFallbacks(op.Level) {
 			settled[op.Key] = append(settled[op.Key], op)
 		}
 	}

@@ -26,7 +26,7 @@ func TestHolders(t *testing.T) {
 			s.ops[0].Level = allWrite
 		}
 	}
-	check(t, judgeStrict, []chapter{
+	check(t, judgeOwners, []chapter{
 		{"all had to acknowledge it, and have it", all(look(history.OK, has, has, replaced)), nil},
 		{"all had to acknowledge it, and one is behind", all(look(history.OK, has, second, behind)), []string{isHeld}},
 		{"one has it, one has what replaced it, one is behind", look(history.OK, has, replaced, behind), nil},

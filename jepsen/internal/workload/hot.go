@@ -24,7 +24,7 @@ func (*hot) Setup(context.Context, *Session) error { return nil }
 
 func (w *hot) Run(ctx context.Context, s *Session) {
 	for ctx.Err() == nil {
-		op, seen := s.get(ctx, history.Op{Key: hotKey, Level: strictRead})
+		op, seen := s.get(ctx, history.Op{Key: hotKey, Level: quorumRead})
 		if op.Outcome != history.OK {
 			continue
 		}
@@ -34,7 +34,7 @@ func (w *hot) Run(ctx context.Context, s *Session) {
 			IfMatch: len(op.Values) > 0, IfAbsent: len(op.Values) == 0,
 		}
 		next := history.Op{Kind: "put-if", Key: hotKey, Value: string(ask.Value), Replaces: op.Values}
-		ask.Options, next.Level = s.strictly()
+		ask.Options, next.Level = s.quorumOptions()
 		s.write(ctx, next, ask.Key, func(ctx context.Context, m Member) error {
 			_, err := m.KV.Put(ctx, ask)
 			return err
@@ -43,7 +43,7 @@ func (w *hot) Run(ctx context.Context, s *Session) {
 }
 
 func (*hot) Final(ctx context.Context, s *Session) error {
-	return s.getAll(ctx, strictRead, []string{hotKey})
+	return s.getAll(ctx, quorumRead, []string{hotKey})
 }
 
 // Check needs no rule of its own. A write that was refused counts as failed, and no read may show it.

@@ -37,7 +37,7 @@ type removal struct {
 
 // The properties of items.
 const (
-	// isKept: every later strict read finds an acknowledged add, until a removal that may have seen it.
+	// isKept: every later read without fallbacks finds an acknowledged add, until a removal that may have seen it.
 	// An item that one client removes while another adds it stays.
 	isKept = "what is added is there"
 	// isRemoved: an item is gone if its removal has seen all adds. Adds that may have been tried twice
@@ -68,7 +68,7 @@ func (x items) removed(key, name string, r removal) {
 	i.removals = append(i.removals, r)
 }
 
-// judge checks strict reads for the properties above, after all adds and removals were recorded.
+// judge checks reads without fallbacks for the properties above, after all adds and removals were recorded.
 // present returns the items that a read has found.
 func (x items) judge(reads []history.Op, present func(history.Op) []string) (found []history.Anomaly) {
 	for _, ofKey := range x {

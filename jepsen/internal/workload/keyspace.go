@@ -74,7 +74,7 @@ func (w *keyspace) Setup(ctx context.Context, s *Session) error {
 		for i := range keysPerBatch {
 			key := keyspaceKey(first + i)
 			put := &ringdv1.PutRequest{Key: at(key), Value: valueOf(key, firstValue), RequestId: s.requestID()}
-			put.Options, _ = s.strictly()
+			put.Options, _ = s.quorumOptions()
 			ask.Requests = append(ask.Requests, put)
 		}
 		for {
@@ -109,7 +109,7 @@ func (w *keyspace) Run(ctx context.Context, s *Session) {
 			inspect(ctx, s, history.Op{Kind: kindHolders, Key: key})
 			continue
 		}
-		op, seen := s.get(ctx, history.Op{Key: keyspaceKey(s.Rand.IntN(keys)), Level: strictRead})
+		op, seen := s.get(ctx, history.Op{Key: keyspaceKey(s.Rand.IntN(keys)), Level: quorumRead})
 		if op.Outcome != history.OK {
 			continue
 		}
@@ -125,7 +125,7 @@ func (w *keyspace) Final(ctx context.Context, s *Session) error {
 	for i := range keys {
 		all = append(all, keyspaceKey(i))
 	}
-	if err := s.getAll(ctx, strictRead, all); err != nil {
+	if err := s.getAll(ctx, quorumRead, all); err != nil {
 		return err
 	}
 	for {
@@ -170,7 +170,7 @@ const isListed = "every key is listed once"
 func (*keyspace) Check(h history.History) (found []history.Anomaly) {
 	var ops []history.Op
 	for i := range keys {
-		ops = append(ops, history.Op{ID: -1, Kind: "put", Write: true, Key: keyspaceKey(i), Value: firstValue, Begin: -2, End: -1, Level: strictWrite, Outcome: history.OK})
+		ops = append(ops, history.Op{ID: -1, Kind: "put", Write: true, Key: keyspaceKey(i), Value: firstValue, Begin: -2, End: -1, Level: quorumWrite, Outcome: history.OK})
 	}
 	for _, op := range h.Ops {
 		if op.Kind != list {
@@ -179,7 +179,7 @@ func (*keyspace) Check(h history.History) (found []history.Anomaly) {
 			found = append(found, judgeList(op)...)
 		}
 	}
-	return append(found, judgeStrict(ops)...)
+	return append(found, judgeOwners(ops)...)
 }
 
 // judgeList checks that every key is listed exactly once. No key is ever deleted.

@@ -16,29 +16,29 @@ import (
 	"github.com/ringd/ringd/jepsen/internal/history"
 )
 
-// The levels of strict requests. With these, the owners that acknowledge a write and the owners that
+// The levels of requests without fallbacks. With these, the owners that acknowledge a write and the owners that
 // answer a later read always share a member, as long as no fallback counts as an owner. ringd ensures
 // that in two places, one for sloppy=false and one for pr and pw, so requests use either way.
 const (
-	strict      = "sloppy=false"
-	strictWrite = "w=2 " + strict
-	allWrite    = "w=3 " + strict
-	strictRead  = "r=2 " + strict
+	noFallbacks = "sloppy=false"
+	quorumWrite = "w=2 " + noFallbacks
+	allWrite    = "w=3 " + noFallbacks
+	quorumRead  = "r=2 " + noFallbacks
 	// repairedRead makes ringd repair W owners before it answers.
-	repairedRead = "repair_blocking " + strictRead
-	// andOwners is added to the level of every other strict request.
+	repairedRead = "repair_blocking " + quorumRead
+	// andOwners is added to the level of every other request without fallbacks.
 	andOwners = "pr=2 pw=2 "
 )
 
-// isStrict reports whether the level is a strict one.
-func isStrict(level string) bool { return strings.HasSuffix(level, strict) }
+// hasNoFallbacks reports whether the level is that of a request without fallbacks.
+func hasNoFallbacks(level string) bool { return strings.HasSuffix(level, noFallbacks) }
 
 const (
 	// retriedEvery: one in so many writes is repeated if it has no answer. The others are tried once,
 	// so that a value which comes back can't be the effect of a retry.
 	retriedEvery = 3
 	attemptsMax  = 3
-	// answerWithin is the time limit of a strict request. With a longer one, clients would do little
+	// answerWithin is the time limit of a request without fallbacks. With a longer one, clients would do little
 	// else than wait for members that are cut off.
 	answerWithin = time.Second
 )
@@ -52,19 +52,19 @@ func count(n uint32) *ringdv1.Count {
 
 func off() *bool { return new(bool) }
 
-// strictly returns the options of a strict write, and its level. One in four writes asks for all
+// quorumOptions returns the options of a write without fallbacks, and its level. One in four writes asks for all
 // owners. After that, every owner has to hold the write, even if the owners change.
-func (s *Session) strictly() (*ringdv1.WriteOptions, string) {
+func (s *Session) quorumOptions() (*ringdv1.WriteOptions, string) {
 	o := &ringdv1.WriteOptions{W: count(2), Sloppy: off(), Timeout: durationpb.New(answerWithin)}
 	switch s.Rand.IntN(4) {
 	case 0:
 		o.W = count(3)
 		return o, allWrite
 	case 1:
-		return o, strictWrite
+		return o, quorumWrite
 	}
 	o.Pw = count(2)
-	return o, andOwners + strictWrite
+	return o, andOwners + quorumWrite
 }
 
 // any returns a random member.
@@ -82,7 +82,7 @@ func (s *Session) requestID() []byte {
 func (s *Session) get(ctx context.Context, op history.Op) (_ history.Op, seen []byte) {
 	m := s.any()
 	op.Kind = "read"
-	owners, blocking := isStrict(op.Level) && s.Rand.IntN(2) == 0, op.Level == repairedRead
+	owners, blocking := hasNoFallbacks(op.Level) && s.Rand.IntN(2) == 0, op.Level == repairedRead
 	if owners {
 		op.Level = andOwners + op.Level
 	}
@@ -126,11 +126,11 @@ func (s *Session) getAll(ctx context.Context, level string, keys []string) error
 	return nil
 }
 
-// put writes the operation's value strictly, with the context of a read. It may try several members as
+// put writes the operation's value without fallbacks, with the context of a read. It may try several members as
 // one operation.
 func (s *Session) put(ctx context.Context, op history.Op, seen []byte) history.Op {
 	ask := &ringdv1.PutRequest{Key: at(op.Key), Value: valueOf(op.Key, op.Value), Context: seen, RequestId: s.requestID()}
-	ask.Options, op.Level = s.strictly()
+	ask.Options, op.Level = s.quorumOptions()
 	op.Kind, op.Request = "put", fmt.Sprintf("%x", ask.RequestId)
 	return s.write(ctx, op, ask.Key, func(ctx context.Context, m Member) error {
 		_, err := m.KV.Put(ctx, ask)
@@ -138,11 +138,11 @@ func (s *Session) put(ctx context.Context, op history.Op, seen []byte) history.O
 	})
 }
 
-// del deletes strictly what the read that gave the context has found. Without a context, it deletes
+// del deletes, without fallbacks, what the read that gave the context has found. Without a context, it deletes
 // all values of the key.
 func (s *Session) del(ctx context.Context, op history.Op, seen []byte) history.Op {
 	ask := &ringdv1.DeleteRequest{Key: at(op.Key), Context: seen, RequestId: s.requestID()}
-	ask.Options, op.Level = s.strictly()
+	ask.Options, op.Level = s.quorumOptions()
 	op.Kind, op.Request = deleteSeen, fmt.Sprintf("%x", ask.RequestId)
 	if len(seen) == 0 {
 		op.Kind, op.Replaces = deleteBlind, nil
@@ -153,7 +153,7 @@ func (s *Session) del(ctx context.Context, op history.Op, seen []byte) history.O
 	})
 }
 
-// write makes a strict write of key, with one attempt or several, and records it as one operation.
+// write makes a write of key without fallbacks, with one attempt or several, and records it as one operation.
 func (s *Session) write(ctx context.Context, op history.Op, key *ringdv1.Key, attempt func(context.Context, Member) error) history.Op {
 	m := s.any()
 	op.Write = true

@@ -20,13 +20,13 @@ const (
 
 const never = time.Duration(math.MaxInt64)
 
-// The properties of keys that are written with contexts. A value is *settled* once a strict write of
+// The properties of keys that are written with contexts. A value is *settled* once a write without fallbacks of
 // it was acknowledged, or once a read with repair_blocking has found it.
 const (
 	// isKnown: a read returns only values that were written to that key, each value once, and none
 	// whose write failed.
 	isKnown = "only what was written"
-	// isThere: after a value is settled, each strict read finds it, or a value that replaced it
+	// isThere: after a value is settled, each read without fallbacks finds it, or a value that replaced it
 	// directly or indirectly, or it was deleted.
 	isThere = "what is settled is there"
 	// isGone: a value that a settled value replaced is not read any more, if its write was tried only
@@ -145,7 +145,7 @@ func (l *lineage) judge(ops []history.Op) {
 		if op.Outcome != history.OK {
 			continue
 		}
-		if (op.Write && isStrict(op.Level)) || strings.HasSuffix(op.Level, repairedRead) {
+		if (op.Write && hasNoFallbacks(op.Level)) || strings.HasSuffix(op.Level, repairedRead) {
 			events = append(events, event{at: op.End, op: op})
 		}
 		if !op.Write {
@@ -228,7 +228,7 @@ func (l *lineage) tell(property string, text string, ops ...history.Op) {
 }
 
 func (l *lineage) read(op history.Op) {
-	bound := op.Final || isStrict(op.Level)
+	bound := op.Final || hasNoFallbacks(op.Level)
 	for i, v := range op.Values {
 		w := l.writes[v]
 		switch {

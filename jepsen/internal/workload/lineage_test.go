@@ -33,19 +33,19 @@ func (s *story) add(op history.Op) *history.Op {
 }
 
 func (s *story) put(value string, replaces ...string) *history.Op {
-	return s.add(history.Op{Kind: "put", Write: true, Value: value, Replaces: replaces, Level: strictWrite, Once: true})
+	return s.add(history.Op{Kind: "put", Write: true, Value: value, Replaces: replaces, Level: quorumWrite, Once: true})
 }
 
 func (s *story) read(values ...string) *history.Op {
-	return s.add(history.Op{Kind: "read", Values: values, Level: strictRead})
+	return s.add(history.Op{Kind: "read", Values: values, Level: quorumRead})
 }
 
 func (s *story) del(replaces ...string) *history.Op {
-	return s.add(history.Op{Kind: deleteSeen, Write: true, Replaces: replaces, Level: strictWrite})
+	return s.add(history.Op{Kind: deleteSeen, Write: true, Replaces: replaces, Level: quorumWrite})
 }
 
 func (s *story) blind() *history.Op {
-	return s.add(history.Op{Kind: deleteBlind, Write: true, Level: strictWrite})
+	return s.add(history.Op{Kind: deleteBlind, Write: true, Level: quorumWrite})
 }
 
 // chapter is a story with the properties that the checker should report as broken, in order.

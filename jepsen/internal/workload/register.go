@@ -13,13 +13,13 @@ import (
 // sometimes by several clients at once.
 const registers = 60
 
-// register has all clients read a key strictly and replace what they found.
+// register has all clients read a key without fallbacks and replace what they found.
 type register struct{ next atomic.Int64 }
 
 func (*register) Name() string { return "register" }
 
 func (*register) Property() string {
-	return "strict reads find every strict write that was acknowledged before, or what replaced it, and nothing that was replaced"
+	return "without fallbacks, reads find every write that was acknowledged before, or what replaced it, and nothing that was replaced"
 }
 
 func (*register) Setup(context.Context, *Session) error { return nil }
@@ -40,10 +40,10 @@ func (w *register) Final(ctx context.Context, s *Session) error {
 	for i := range registers {
 		keys = append(keys, registerKey(i))
 	}
-	return s.getAll(ctx, strictRead, keys)
+	return s.getAll(ctx, quorumRead, keys)
 }
 
-// overwrite inspects the owners of a key, or reads the key strictly. After two reads in three it
+// overwrite inspects the owners of a key, or reads the key without fallbacks. After two reads in three it
 // replaces what it found by the next value, and checks at once whether the value is there. It can't
 // wait with that, because owners get what they lack within seconds.
 func overwrite(ctx context.Context, s *Session, next *atomic.Int64, key string) {
@@ -51,7 +51,7 @@ func overwrite(ctx context.Context, s *Session, next *atomic.Int64, key string) 
 		inspect(ctx, s, history.Op{Kind: kindHolders, Key: key})
 		return
 	}
-	op, seen := s.get(ctx, history.Op{Key: key, Level: strictRead})
+	op, seen := s.get(ctx, history.Op{Key: key, Level: quorumRead})
 	if op.Outcome != history.OK || s.Rand.IntN(3) == 0 {
 		return
 	}
@@ -59,7 +59,7 @@ func overwrite(ctx context.Context, s *Session, next *atomic.Int64, key string) 
 	switch {
 	case op.Outcome != history.OK:
 	case s.Rand.IntN(2) == 0:
-		s.get(ctx, history.Op{Key: key, Level: strictRead})
+		s.get(ctx, history.Op{Key: key, Level: quorumRead})
 	default:
 		inspect(ctx, s, history.Op{Kind: kindHolders, Key: key})
 	}
@@ -74,14 +74,14 @@ const (
 )
 
 func (w *register) putForeign(ctx context.Context, s *Session, key string) {
-	_, seen := s.get(ctx, history.Op{Key: key, Level: strictRead})
+	_, seen := s.get(ctx, history.Op{Key: key, Level: quorumRead})
 	other := registerKey(s.Rand.IntN(registers))
 	if other == key || len(seen) == 0 {
 		return
 	}
 	op := history.Op{Kind: foreign, Write: true, Key: other, Value: fmt.Sprint(w.next.Add(1))}
 	m := s.any()
-	options, level := s.strictly()
+	options, level := s.quorumOptions()
 	op.Level = level
 	s.Do(ctx, m, op, func(ctx context.Context, op *history.Op) error {
 		_, err := m.KV.Put(ctx, &ringdv1.PutRequest{Key: at(op.Key), Value: valueOf(op.Key, op.Value), Context: seen, Options: options})
@@ -90,7 +90,7 @@ func (w *register) putForeign(ctx context.Context, s *Session, key string) {
 }
 
 func (*register) Check(h history.History) []history.Anomaly {
-	found := judgeStrict(h.Ops)
+	found := judgeOwners(h.Ops)
 	for _, op := range h.Ops {
 		if op.Kind == foreign && op.Outcome == history.OK {
 			found = append(found, history.Anomaly{Property: isForeign, Key: op.Key, Ops: []int{op.ID}, Text: op.Value + " was accepted with the context of another key"})

@@ -79,7 +79,7 @@ func (w *replicas) Final(ctx context.Context, s *Session) error {
 	for i := range replicaKeys {
 		keys = append(keys, replicaKey(i))
 	}
-	err := s.getAll(ctx, strictRead, keys)
+	err := s.getAll(ctx, quorumRead, keys)
 	for _, key := range keys {
 		err = errors.Join(err, until(ctx, func() history.Op { return inspect(ctx, s, history.Op{Kind: kindInspect, Key: key, Final: true}) }))
 	}

@@ -53,7 +53,7 @@ func TestReplicas(t *testing.T) {
 		{"a tree is wrong", func(s *story) {
 			s.add(history.Op{Kind: kindTrees, Values: []string{"1"}, Final: true})
 		}, []string{isEqual}},
-		{"a strict write is lost", func(s *story) {
+		{"a write without fallbacks is lost", func(s *story) {
 			s.put("a")
 			s.read()
 		}, []string{isThere}},

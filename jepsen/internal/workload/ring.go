@@ -48,7 +48,7 @@ func (w *rings) Final(ctx context.Context, s *Session) (err error) {
 	for i := range ringKeys {
 		keys = append(keys, ringKey(i))
 	}
-	return errors.Join(err, s.getAll(ctx, strictRead, keys))
+	return errors.Join(err, s.getAll(ctx, quorumRead, keys))
 }
 
 // kindRing is the kind of operations that read a member's ring. Their value is a ringSeen in JSON.
@@ -133,7 +133,7 @@ func (*rings) Check(h history.History) []history.Anomaly {
 			clients = append(clients, op)
 		}
 	}
-	return slices.Concat(judgeRings(looks), judgeStrict(clients))
+	return slices.Concat(judgeRings(looks), judgeOwners(clients))
 }
 
 func judgeRings(ops []history.Op) (found []history.Anomaly) {

@@ -50,7 +50,7 @@ func TestRings(t *testing.T) {
 		{"too few owners", func(s *story) {
 			s.add(history.Op{Kind: kindRing, Values: []string{`{"Wrong":"partition 1 has the owners [m0 m1]"}`}})
 		}, []string{isOwned}},
-		{"a strict write is lost", func(s *story) {
+		{"a write without fallbacks is lost", func(s *story) {
 			s.put("a")
 			s.read()
 		}, []string{isThere}},

@@ -46,7 +46,7 @@ func (w *sessions) Run(ctx context.Context, s *Session) {
 // These are the written value or, if whole is set, all values that are there then.
 func (s *Session) putOn(ctx context.Context, op history.Op, seen []byte, whole bool) (_ history.Op, found []string, next []byte) {
 	ask := &ringdv1.PutRequest{Key: at(op.Key), Value: valueOf(op.Key, op.Value), Context: seen, RequestId: s.requestID()}
-	ask.Options, op.Level = s.strictly()
+	ask.Options, op.Level = s.quorumOptions()
 	if whole {
 		ask.Return = ringdv1.PutRequest_RETURN_BODY
 	}
