@@ -12,6 +12,12 @@ import (
 
 // restoreFrom runs a Restore at A, whose other owners give these answers. It returns what A is sent.
 func restoreFrom(t *testing.T, answers ...replica.Message) (restored []byte, err *replica.Error) {
+	return restoreBy(t, handoff.NewRestore, answers...)
+}
+
+type newRestore func(ring.MemberID, ring.PartitionID, replica.Key, []ring.MemberID) *handoff.Restore
+
+func restoreBy(t *testing.T, begin newRestore, answers ...replica.Message) (restored []byte, err *replica.Error) {
 	c := newCluster(t)
 	var owners []ring.MemberID
 	for _, h := range c.members[:len(answers)+1] {
@@ -24,7 +30,7 @@ func restoreFrom(t *testing.T, answers ...replica.Message) (restored []byte, err
 		}
 		return answers[slices.Index(owners, to.id)-1]
 	}
-	err = c.run(c.host("A"), handoff.NewRestore(owners[0], part, key("k"), owners))
+	err = c.run(c.host("A"), begin(owners[0], part, key("k"), owners))
 	return restored, err
 }
 
@@ -57,5 +63,24 @@ func TestRestoreNeedsEnoughOwners(t *testing.T) {
 				slices.Reverse(answers)
 			}
 		}
+	}
+}
+
+// A strict key is restored with the latest state and the highest promise, and only if all other owners answer.
+func TestRestoreOfAStrictKey(t *testing.T) {
+	const class = 5
+	state := func(b causal.Ballot) replica.Message {
+		s := causal.Sibling{Dot: b.Dot(class), Value: []byte{'0' + byte(b)}, ValueSize: 1, State: &causal.State{Version: b}}
+		o := causal.Object{Context: causal.Ballots{Accepted: b}.Vector(class), Siblings: []causal.Sibling{s}}
+		return replica.ReadAnswer{Object: causal.AppendObject(nil, o)}
+	}
+	promised := replica.ReadAnswer{Seen: causal.Ballots{Promised: 9}.Vector(class)}
+	encoded, _ := restoreBy(t, handoff.NewStrictRestore, state(1), state(3), promised, state(2))
+	got, err := causal.DecodeObject(encoded)
+	wantSame(t, "error, values, ballots", []any{err, valuesOf(got), got.Ballots()}, []any{nil, []string{"3"}, causal.Ballots{Accepted: 3, Promised: 9}})
+
+	away := replica.Failure{Err: replica.Errorf(replica.KindUnavailable, "away")}
+	if encoded, err := restoreBy(t, handoff.NewStrictRestore, state(1), state(3), away, state(2)); err == nil || encoded != nil {
+		t.Error("the record was restored without the promises of one owner")
 	}
 }

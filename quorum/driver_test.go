@@ -78,7 +78,9 @@ func (d *driver) answer(to string, m replica.Message) {
 func (d *driver) answerAt(i int, m replica.Message) {
 	d.t.Helper()
 	seq := d.open[i].Seq
-	if _, more := m.(replica.Prepared); !more {
+	switch m.(type) {
+	case replica.Prepared, replica.Campaign, replica.Proposed: // Committed follows
+	default:
 		d.open = slices.Delete(d.open, i, i+1)
 	}
 	if m == nil {
@@ -103,7 +105,7 @@ func wantSame(t *testing.T, what string, got, want any) {
 	}
 }
 
-// viewAt has the owners a, b and c, and the fallbacks d and e. Its quorums are strict majorities.
+// viewAt has the owners a, b and c, and the fallbacks d and e. Its quorums are majorities of the owners.
 func viewAt(self, down string) quorum.View {
 	var all []quorum.Candidate
 	for _, name := range strings.Split("abcde", "") {

@@ -82,7 +82,7 @@ func (b *bench) send(m replica.Message) replica.Message {
 	answers := b.step(b.address(m))["r"]
 	for _, a := range answers {
 		switch a.(type) {
-		case replica.Prepared, replica.Failure:
+		case replica.Prepared, replica.Campaign, replica.Proposed, replica.Failure:
 		default:
 			if len(b.open) > open {
 				b.t.Errorf("%T left before its batch was durable", a)
@@ -96,7 +96,8 @@ func (b *bench) send(m replica.Message) replica.Message {
 		b.t.Fatalf("%#v was not answered", m)
 	}
 	var rest []replica.Message
-	if _, ok := answers[0].(replica.Prepared); ok {
+	switch answers[0].(type) {
+	case replica.Prepared, replica.Campaign, replica.Proposed:
 		rest = append(rest, replica.Committed{})
 	}
 	if !slices.Equal(answers[1:], rest) {

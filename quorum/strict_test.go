@@ -1,0 +1,197 @@
+package quorum_test
+
+import (
+	"testing"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/register"
+	"github.com/ringd/ringd/replica"
+)
+
+func strictView(self, down string) quorum.View {
+	v := viewAt(self, down)
+	v.Quorums.Linearizable = true
+	return v
+}
+
+// registerAt returns a register with a value, for which its owner voted.
+func registerAt(b causal.Ballot) causal.Object {
+	s := causal.Sibling{Dot: b.Dot(3), Value: []byte{byte(b)}, ValueSize: 1, State: &causal.State{Version: b, Voted: true}}
+	return causal.Object{Context: causal.Ballots{Accepted: b}.Vector(3), Siblings: []causal.Sibling{s}}
+}
+
+func proposedAt(b causal.Ballot) replica.Proposed {
+	return replica.Proposed{Object: causal.AppendObject(nil, registerAt(b)), Ballot: b, Version: b}
+}
+
+func voteOf(o causal.Object) replica.ReadAnswer {
+	a := readOf(o)
+	a.Voted = o.HasVote()
+	return a
+}
+
+func strictPut(t *testing.T, v quorum.View) *driver {
+	return drive(t, quorum.NewWrite(v, replica.Write{Key: testKey, Request: causal.RequestID{1}}, false))
+}
+
+func (d *driver) wantVersion(want causal.Ballot) {
+	d.t.Helper()
+	if r := d.result; r == nil || r.Err != nil || register.Version(r.Context) != want {
+		d.t.Fatalf("got %+v, want version %d", r, want)
+	}
+}
+
+func (d *driver) wantNoResult() {
+	d.t.Helper()
+	if d.result != nil {
+		d.t.Fatalf("a result too early: %+v", d.result)
+	}
+}
+
+func TestLeaderWritesInOneRoundTrip(t *testing.T) {
+	d := strictPut(t, strictView("a", ""))
+	d.answer("a", proposedAt(7))
+	wantSame(t, "message to c", d.sent("c"), replica.Accept{Key: testKey, Object: proposedAt(7).Object})
+	d.answer("b", replica.Accepted{})
+	d.wantNoResult()
+	d.answer("a", replica.Committed{})
+	d.wantVersion(7)
+}
+
+func TestCampaignWaitsForTheOwnPromise(t *testing.T) {
+	d, campaign := strictPut(t, strictView("a", "")), replica.Campaign{Ballot: 16, Life: 3}
+	d.answer("a", campaign)
+	d.answer("b", replica.Promise{Object: proposedAt(9).Object})
+	d.answer("c", replica.Promise{Object: proposedAt(8).Object})
+	wantSame(t, "unanswered messages", len(d.open), 1)
+	d.answer("a", replica.Committed{})
+	m := d.sent("a").(replica.Propose)
+	wantSame(t, "won campaign, latest ballot", []any{m.Won, m.Latest.Ballots().Accepted}, []any{campaign, 9})
+}
+
+// The first refusal begins the next round, later ones begin it after a pause. Votes of earlier rounds don't count.
+func TestOutbidWriteTriesAgain(t *testing.T) {
+	d := strictPut(t, strictView("a", ""))
+	d.answer("a", proposedAt(7))
+	d.answer("a", replica.Committed{})
+	d.answer("b", replica.Outbid{Promised: 32})
+	m := d.sent("a").(replica.Propose)
+	wantSame(t, "since, above", []causal.Ballot{m.Since, m.Above}, []int{7, 32})
+	d.answer("a", proposedAt(49))
+	d.answer("a", replica.Committed{})
+	d.answer("c", replica.Accepted{})
+	d.wantNoResult()
+	d.answer("b", replica.Outbid{Promised: 64})
+	wantSame(t, "messages during the pause", len(d.last.Sends), 0)
+	d.tick()
+	m = d.sent("a").(replica.Propose)
+	wantSame(t, "since, above", []causal.Ballot{m.Since, m.Above}, []int{7, 64})
+	d.answer("a", refused(replica.KindNotOwner))
+	d.wantError(replica.KindUnavailable, true)
+}
+
+func TestFailedConditionNeedsAMajority(t *testing.T) {
+	failed := proposedAt(7)
+	failed.Version, failed.Refusal = 0, replica.Errorf(replica.KindPrecondition, "no")
+	for kind, fromC := range map[replica.Kind]replica.Message{replica.KindPrecondition: replica.Accepted{}, replica.KindUnavailable: nil} {
+		d := drive(t, quorum.NewWrite(strictView("a", ""), replica.Write{Key: testKey, IfAbsent: true}, true))
+		d.answer("a", failed)
+		d.answer("a", replica.Committed{})
+		d.answer("b", nil)
+		d.wantNoResult()
+		d.answer("c", fromC)
+		d.wantError(kind, false)
+	}
+}
+
+func TestStrictWriteSaysWhetherItMayBeApplied(t *testing.T) {
+	begin := func(down string) *driver {
+		return drive(t, quorum.NewWrite(strictView("a", down), replica.Write{Key: testKey}, true))
+	}
+	begin("bc").wantError(replica.KindUnavailable, false)
+	for maybe, own := range map[bool]replica.Message{false: replica.Campaign{Ballot: 16}, true: proposedAt(7)} {
+		d := begin("")
+		d.answer("a", own)
+		d.answer("b", nil)
+		d.tick()
+		d.wantError(replica.KindUnknown, maybe)
+	}
+	d := begin("")
+	d.tick() // the own vnode may still apply the write
+	d.wantError(replica.KindUnknown, true)
+}
+
+// A write that may have reached the first owner goes to the next only if it can't have a second effect.
+func TestStrictWriteIsForwardedInTheOrderOfSlots(t *testing.T) {
+	for _, w := range []replica.Write{{}, {IfAbsent: true}, {IfMatch: true}, {Once: true}} {
+		d := drive(t, quorum.NewWrite(strictView("d", "a"), w, false))
+		d.answer("b", nil)
+		if w.IfMatch || w.Once {
+			d.answer("c", replica.ForwardAnswer{Result: replica.WriteResult{Context: register.Context(7, 3)}})
+			d.wantVersion(7)
+		} else {
+			d.wantError(replica.KindUnavailable, true)
+		}
+	}
+	d := strictPut(t, strictView("b", ""))
+	d.answer("a", replica.Failure{Err: &replica.Error{Kind: replica.KindUnavailable, Needed: 2, Got: 1}})
+	if _, ok := d.sent("b").(replica.Propose); !ok {
+		t.Errorf("the first owner is cut off, and the second sends %+v", d.open)
+	}
+}
+
+func TestStrictRead(t *testing.T) {
+	old, latest, expired := voteOf(registerAt(6)), voteOf(registerAt(7)), registerAt(7)
+	expired.Siblings[0].Expiry = start.UnixMilli()
+	for name, c := range map[string]struct {
+		answers    []replica.Message // of a, b and c
+		asksLeader bool
+	}{
+		"a majority agrees":       {[]replica.Message{latest, latest}, false},
+		"an owner is behind":      {[]replica.Message{latest, old, latest}, false},
+		"an owner fails":          {[]replica.Message{nil, latest, latest}, false},
+		"the nearest is behind":   {[]replica.Message{old, latest, latest}, true},
+		"a write is under way":    {[]replica.Message{latest, old, nil}, true},
+		"the others only copied":  {[]replica.Message{latest, readOf(registerAt(7)), readOf(registerAt(7))}, true},
+		"the value has expired":   {[]replica.Message{voteOf(expired), latest}, true},
+		"one owner has the value": {[]replica.Message{latest, replica.ReadAnswer{}, nil}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := drive(t, quorum.NewRead(strictView("a", ""), testKey))
+			for i, m := range c.answers {
+				d.wantNoResult()
+				owner := "abc"[i : i+1]
+				if a, ok := m.(replica.ReadAnswer); ok && !d.sent(owner).(replica.Read).Full {
+					a.Object = nil
+					m = a
+				}
+				d.answer(owner, m)
+			}
+			if !c.asksLeader {
+				d.wantVersion(7)
+				return
+			}
+			wantSame(t, "confirms", d.sent("a").(replica.Propose).Write.Confirm, true)
+			d.answer("a", replica.Proposed{Object: proposedAt(8).Object, Ballot: 8})
+			d.answer("b", replica.Accepted{})
+			d.answer("c", replica.Accepted{})
+			d.wantVersion(8)
+		})
+	}
+}
+
+func TestStrictReadWithoutAMajority(t *testing.T) {
+	d := drive(t, quorum.NewRead(strictView("a", ""), testKey))
+	d.answer("a", voteOf(registerAt(7)))
+	d.answer("b", nil)
+	d.answer("c", refused(replica.KindStorage))
+	d.wantError(replica.KindUnavailable, false)
+}
+
+func TestStrictReadOfALargeValue(t *testing.T) {
+	d := drive(t, quorum.NewRead(strictView("a", ""), testKey))
+	d.answer("a", voteOf(registerAt(7).Header()))
+	d.answer("b", replica.ReadAnswer{Context: registerAt(7).Context, Voted: true})
+	wantSame(t, "unread bytes", d.result.Unread, 1)
+}

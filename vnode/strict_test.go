@@ -1,0 +1,184 @@
+package vnode_test
+
+import (
+	"testing"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/register"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode"
+)
+
+var strictKey = keyNamed("strict/k")
+
+// newStrictOwner returns the bench of an owner in a cluster with the strict bucket type "strict".
+func newStrictOwner(t *testing.T, owners ...ring.MemberID) *bench {
+	b := newCluster(t, owners...)
+	b.config.Types["strict"], b.config.Strict = len(owners), map[string]bool{"strict": true}
+	b.install()
+	return b
+}
+
+// proposal returns a write of strictKey. An empty value makes it a deletion.
+func proposal(value string) replica.Propose {
+	return replica.Propose{Write: replica.Write{Key: strictKey, Value: []byte(value), Delete: value == ""}}
+}
+
+// lead has the vnode apply a write. If it has to campaign, it wins.
+func (b *bench) lead(m replica.Propose) replica.Proposed {
+	b.t.Helper()
+	a := b.do(m)
+	if campaign, ok := a.(replica.Campaign); ok {
+		m.Won = campaign
+		a = b.do(m)
+	}
+	return a.(replica.Proposed)
+}
+
+// acceptOf returns the Accept for a write that the owner of the first slot has made.
+func acceptOf(t *testing.T, value string) replica.Accept {
+	return replica.Accept{Key: strictKey, Object: newStrictOwner(t, self, other, third).lead(proposal(value)).Object}
+}
+
+func TestPromisesAndVotesOutlastACrash(t *testing.T) {
+	b, accept := newStrictOwner(t, other, self, third), acceptOf(t, largeValue)
+	b.answers(accept, replica.Accepted{})
+	b.crash()
+	b.equal("vote", b.do(get("strict/k")).(replica.ReadAnswer).Voted, true)
+	promised, err := causal.DecodeObject(b.do(replica.Prepare{Key: strictKey, Ballot: 1 << 30}).(replica.Promise).Object)
+	b.equal("the value in the promise", []any{values(promised), err}, []any{"[" + largeValue + "]", nil})
+	b.crash()
+	b.answers(accept, replica.Outbid{Promised: 1 << 30})
+	b.answers(replica.Prepare{Key: strictKey, Ballot: 1 << 29}, replica.Outbid{Promised: 1 << 30})
+	b.refuses(replica.KindInvalid, replica.Accept{Key: strictKey, Object: replicated("k", "v", foreign(1)).Object})
+}
+
+// A repeated Prepare or Accept writes nothing, but has to wait for the sync of the first.
+func TestRepeatedPromiseAndVoteWaitForTheSync(t *testing.T) {
+	for _, m := range []replica.Message{replica.Prepare{Key: strictKey, Ballot: 1 << 30}, acceptOf(t, "v")} {
+		b := newStrictOwner(t, other, self, third)
+		b.step(b.address(m))
+		b.equal("answers before the sync", len(b.step(b.address(m))), 0)
+		b.equal("answers after it", len(b.sync()["r"]), 2)
+	}
+}
+
+func TestLeaderCampaignsAgainAfterAStart(t *testing.T) {
+	b := newStrictOwner(t, self, other, third)
+	b.lead(proposal("a"))
+	last := b.lead(proposal(largeValue))
+	b.noticed(vnode.NoticeCampaign, 1)
+	b.crash()
+	confirmed := b.lead(replica.Propose{Write: replica.Write{Key: strictKey, Confirm: true}})
+	b.equal("in a later term", confirmed.Ballot > register.TermEnd(last.Ballot), true)
+	b.shows(get("strict/k"), "["+largeValue+"]")
+	b.equal("records of values", len(b.valueRecords("strict/k")), 1)
+}
+
+func TestStrictKeysOnAFullDisk(t *testing.T) {
+	b := newStrictOwner(t, self, other, third)
+	b.lead(proposal("a"))
+	confirm := replica.Propose{Write: replica.Write{Key: strictKey, Confirm: true}}
+	b.step(vnode.Room{Level: vnode.RoomNone})
+	b.refuses(replica.KindOverloaded, proposal("b"), proposal(""))
+	b.lead(confirm) // the leader writes nothing for it
+	b.crash()
+	b.step(vnode.Room{Level: vnode.RoomReserve})
+	b.lead(confirm)
+	b.refuses(replica.KindOverloaded, proposal("b"))
+	b.lead(proposal(""))
+}
+
+func TestRebuiltOwnerVotesOnceTheRebuildIsFinished(t *testing.T) {
+	b := newStrictOwner(t, other, third, fourth)
+	votes := []replica.Message{proposal("v"), acceptOf(t, "v"), replica.Prepare{Key: strictKey, Ballot: 1 << 30}}
+	b.assign(0, self, 5)
+	b.plan(replica.Move{Number: 5, From: other, To: self, Rebuild: true, Sources: replica.AllSources})
+	b.do(replica.TakeSlot{Move: 5})
+	b.exchanged(nil, third, fourth)
+	b.refuses(replica.KindNotOwner, votes...)
+	b.config.Moves = nil
+	b.install()
+	for _, m := range votes {
+		b.do(m)
+	}
+}
+
+// With five owners, three others have every chosen state. But the fourth may count on a promise that was lost.
+func TestEmptiedOwnerVotesOnceItWasComparedWithAllOthers(t *testing.T) {
+	fifth, prepare := ring.MemberID{15: 5}, replica.Prepare{Key: strictKey, Ballot: 1 << 30}
+	b := newStrictOwner(t, self, other, third, fourth, fifth)
+	b.lose()
+	b.exchanged(nil, other, third, fourth)
+	b.refuses(replica.KindUnavailable, prepare, proposal("v"), get("strict/k"))
+	b.exchanged(nil, fifth)
+	b.do(prepare)
+}
+
+func (b *bench) seenBallots() causal.Ballots { return causal.BallotsOf(b.status().Seen, 3) }
+
+func TestDeletedStrictKeyIsForgotten(t *testing.T) {
+	b := newStrictOwner(t, self, other, third)
+	old := b.lead(proposal("old"))
+	end := register.TermEnd(b.lead(proposal("")).Ballot)
+	closed, merged := causal.Ballots{Promised: end}, causal.Ballots{Accepted: end, Promised: end}
+	for _, step := range []struct {
+		with   ring.MemberID
+		seen   causal.Ballots
+		want   causal.Ballots
+		reaped int
+	}{
+		{other, causal.Ballots{}, closed, 0},
+		{other, closed, closed, 0},
+		{third, closed, merged, 0},
+		{third, merged, merged, 0},
+		{other, merged, merged, 1},
+	} {
+		b.exchanged(step.seen.Vector(3), step.with)
+		a := b.reap()
+		b.equal("reaped, stuck, seen", []any{a.Reaped, a.Stuck, b.seenBallots()}, []any{step.reaped, 0, step.want})
+	}
+	b.crash()
+	b.answers(replica.Accept{Key: strictKey, Object: old.Object}, replica.Outbid{Promised: end})
+	b.do(replica.Transfer{Items: []replica.Item{{Key: strictKey, Object: old.Object}}})
+	b.shows(get("strict/k"), "none")
+	b.equal("the next version is higher", b.lead(proposal("new")).Version > end, true)
+}
+
+func TestTermsAreClosedRarely(t *testing.T) {
+	b := newStrictOwner(t, self, other, third)
+	b.lead(proposal(""))
+	b.reap()
+	first := b.seenBallots()
+	second := register.TermEnd(b.lead(proposal("")).Ballot)
+	b.reap()
+	b.equal("closed at once", b.seenBallots(), first)
+	b.now = b.now.Add(window / 8)
+	b.reap()
+	b.equal("closed later", b.seenBallots().Promised, second)
+}
+
+// A vnode that loses one record keeps the terms that it has closed. If it loses them, or a register that it can't
+// restore, it waits for the other owners.
+func TestDamageLosesNoPromise(t *testing.T) {
+	b := newStrictOwner(t, self, other, third)
+	b.lead(proposal(""))
+	b.reap()
+	closed := b.seenBallots()
+	b.do(set("k", "v"))
+	b.corrupt(diskKey(keyNamed("k")))
+	b.do(replica.Restore{Key: keyNamed("k")})
+	b.crash()
+	b.equal("closed terms", b.seenBallots(), closed)
+
+	b.tamper(func(changes *storage.Batch) { changes.Delete(diskKey(strictKey)) })
+	b.do(replica.CheckSums{Class: 3, Range: replica.LeafRange{To: b.leaves}})
+	b.refuses(replica.KindUnavailable, proposal("v"))
+	b.exchanged(nil, other, third)
+
+	b.corrupt(metaKey("seen"))
+	b.crash()
+	b.refuses(replica.KindUnavailable, proposal("v"))
+}
