@@ -24,7 +24,11 @@ func (s *Admin) CreateBucketType(ctx context.Context, r *ringdv1.CreateBucketTyp
 		n = agreed.Ring.Replicas()
 	}
 	made := replica.NewBucketType(r.GetBucketType().GetName(), n)
-	if r.GetBucketType().GetEverywhere() {
+	switch asked := r.GetBucketType(); {
+	case asked.GetStrict():
+		made = replica.NewStrictBucketType(made.Name, n)
+		made.Everywhere = asked.GetEverywhere() // so that the command is refused
+	case asked.GetEverywhere():
 		made = replica.NewBucketTypeEverywhere(made.Name, n)
 	}
 	made.Data = replica.DataType{Kind: crdt.Kind(r.GetBucketType().GetData()), Precision: int(r.GetBucketType().GetPrecision())}
@@ -32,8 +36,12 @@ func (s *Admin) CreateBucketType(ctx context.Context, r *ringdv1.CreateBucketTyp
 		made.Data.Precision = crdt.PrecisionDefault
 	}
 	t, err := updateType(made, r.BucketType)
-	if err == nil {
-		err = s.backend.Apply(ctx, state.Command{CreateBucketType: &t})
+	switch create := (state.Command{CreateBucketType: &t}); {
+	case err != nil:
+	case t.Linearizable:
+		err = s.backend.Change(ctx, func(agreed *state.State) (state.Command, error) { return triedOn(agreed, create) })
+	default:
+		err = s.backend.Apply(ctx, create)
 	}
 	if err != nil {
 		return nil, statusOf(err)
@@ -66,12 +74,20 @@ func (s *Admin) UpdateBucketType(ctx context.Context, r *ringdv1.UpdateBucketTyp
 			t.Data.Precision = int(precision)
 		}
 		t.Everywhere = t.Everywhere || r.GetBucketType().GetEverywhere()
-		return state.Command{UpdateBucketType: &t, TypeWas: &was}, nil
+		t.Linearizable = t.Linearizable || r.GetBucketType().GetStrict()
+		return triedOn(agreed, state.Command{UpdateBucketType: &t, TypeWas: &was})
 	})
 	if err != nil {
 		return nil, statusOf(err)
 	}
 	return &ringdv1.UpdateBucketTypeResponse{BucketType: typeTo(t)}, nil
+}
+
+// triedOn returns c, and the error with which agreed would refuse it. A refused command with a strict bucket type must
+// stay out of the log, because a member of an older release ends when it can't read a command.
+func triedOn(agreed *state.State, c state.Command) (state.Command, error) {
+	_, err := agreed.Apply(c)
+	return c, err
 }
 
 // ListBucketTypes implements ringdv1.AdminServer.
@@ -160,7 +176,7 @@ func typeTo(t replica.BucketType) *ringdv1.BucketType {
 	return &ringdv1.BucketType{
 		Name: t.Name, N: uint32(t.N), R: countTo(t.R), W: countTo(t.W), Pr: countTo(t.PR), Pw: countTo(t.PW), Dw: countTo(t.DW),
 		Sloppy: &sloppy, Timeout: durationpb.New(t.Time), RepairBlocking: &t.RepairBlocking, LastWriteWins: &t.LastWriteWins,
-		DefaultTtl: durationpb.New(t.DefaultTTL), Everywhere: t.Everywhere,
+		DefaultTtl: durationpb.New(t.DefaultTTL), Everywhere: t.Everywhere, Strict: t.Linearizable,
 		Data: ringdv1.DataKind(t.Data.Kind), Precision: uint32(t.Data.Precision), DisableWins: &t.Data.DisableWins, RequestRate: &rate,
 	}
 }

@@ -166,6 +166,7 @@ func (s *KV) writeFrom(ctx context.Context, r *ringdv1.PutRequest) (replica.Writ
 // putResponse returns the answer to a put. Wanted says how much of the object the answer contains.
 func (s *KV) putResponse(ctx context.Context, key replica.Key, wanted replica.Return, result quorum.Result) *ringdv1.PutResponse {
 	out := &ringdv1.PutResponse{Context: s.seal(key, result.Context), SiblingCount: uint32(result.Siblings)}
+	out.Version = uint64(causal.Object{Context: result.Context.Seen}.Ballots().Accepted) // a strict key's context names its version
 	if wanted != replica.ReturnNothing {
 		out.Siblings = siblingsTo(s.visible(key, result.Object), wanted != replica.ReturnBody)
 		out.SiblingCount = uint32(len(out.Siblings))
@@ -195,7 +196,7 @@ func (s *KV) delete(ctx context.Context, r *ringdv1.DeleteRequest) (*ringdv1.Del
 	if w.IfAbsent {
 		return s.deleteIfAbsent(ctx, w)
 	}
-	if w.Once && w.Context.Empty() {
+	if w.Once && w.Context.Empty() && !s.isStrict(key.Type) {
 		return nil, replica.Invalid("context", "is missing: an exactly-once deletion must say which values it deletes, or a retry could delete a newer value. Read the key, and pass the context of that read")
 	}
 	result, err := s.write(ctx, w, r.GetOptions().GetDelivery())
@@ -237,7 +238,14 @@ func (s *KV) completeWrite(w *replica.Write, sealed []byte, o *ringdv1.WriteOpti
 		// no value.
 		w.IfMatch, w.IfAbsent = false, true
 	}
+	w.Repeated = o.GetRepeated() && s.isStrict(w.Key.Type) // members of older releases may own other keys
 	return setDelivery(w, o.GetDelivery())
+}
+
+// isStrict reports whether a bucket type is strict. The caller has called checkPlain, which fetches an unknown type.
+func (s *KV) isStrict(bucketType string) bool {
+	t, _ := s.backend.State().BucketType(bucketType)
+	return t.Linearizable
 }
 
 // setDelivery checks the delivery d and sets the fields of w that it requires.
@@ -265,7 +273,12 @@ func (s *KV) write(ctx context.Context, w replica.Write, d ringdv1.Delivery) (qu
 
 // visible returns o as a client sees it: see causal.Fold. Whether a value has expired is decided by
 // clock.Wall: this member's clock, corrected if most members agree on another time.
+//
+// A strict key is shown as it is. Its owners agree on when its value has expired, and no member may decide that alone.
 func (s *KV) visible(k replica.Key, o causal.Object) causal.Object {
+	if o.IsRegister() {
+		return o.WithoutTombstones()
+	}
 	t, _ := s.backend.State().BucketType(k.Type)
 	return causal.Fold(o, causal.FoldOptions{LastWriteWins: t.LastWriteWins, Now: clock.Wall().UnixMilli()})
 }

@@ -214,13 +214,21 @@ func siblingsTo(o causal.Object, headOnly bool) []*ringdv1.Sibling {
 		out[i] = &ringdv1.Sibling{
 			ValueSize: uint64(s.ValueSize), ContentType: s.ContentType, Metadata: metaTo(s.Meta),
 			ModifiedUnixMs: s.Time.Time().UnixMilli(), Tombstone: s.Tombstone,
-			ExpiryUnixMs: s.Expiry,
+			ExpiryUnixMs: s.Expiry, Version: versionOf(&s),
 		}
 		if !headOnly {
 			out[i].Value = s.Value
 		}
 	}
 	return out
+}
+
+// versionOf returns the version of a strict key's value, or 0 if s belongs to another key.
+func versionOf(s *causal.Sibling) uint64 {
+	if s.State == nil {
+		return 0
+	}
+	return uint64(s.State.Version)
 }
 
 func metaTo(meta []causal.Meta) map[string]string {

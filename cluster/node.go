@@ -206,6 +206,9 @@ func (n *Node) Start(ctx context.Context) error {
 	if err := n.State().CheckFitsAccounts(n.member()); err != nil {
 		return err
 	}
+	if err := n.State().CheckFitsBucketTypes(n.member()); err != nil {
+		return err
+	}
 	known, err := n.config.Dir.peers()
 	if err != nil {
 		return err

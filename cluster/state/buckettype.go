@@ -9,6 +9,11 @@ func (s *State) createBucketType(t replica.BucketType) error {
 	if _, ok := s.BucketTypes[t.Name]; ok {
 		return replica.Errorf(replica.KindPrecondition, "bucket type %q exists already", t.Name)
 	}
+	if t.Linearizable {
+		if err := s.checkAllHaveStrict(); err != nil {
+			return err
+		}
+	}
 	s.BucketTypes[t.Name] = t
 	return nil
 }

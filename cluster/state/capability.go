@@ -35,7 +35,11 @@ func CapabilitiesOf(wireVersion uint32) Capabilities {
 	if wireVersion < shedSince {
 		return firstCapabilities
 	}
-	return firstCapabilities.With(CapabilityShed).With(CapabilityAccounts).With(CapabilityGossipKeys)
+	all := firstCapabilities.With(CapabilityShed).With(CapabilityAccounts).With(CapabilityGossipKeys)
+	if wireVersion < strictSince {
+		return all
+	}
+	return all.With(CapabilityStrict)
 }
 
 // Names returns the names one by one.

@@ -136,6 +136,9 @@ func (s *State) addMember(m Member) error {
 	if err := s.admitToAccounts(m); err != nil {
 		return err
 	}
+	if err := s.CheckFitsBucketTypes(m); err != nil {
+		return err
+	}
 	m.Starts, m.Nonce = 0, ""
 	m.Placed, m.Leaving, m.Gone = false, false, false
 	s.Members[m.ID] = m
@@ -197,6 +200,9 @@ func (s *State) startMember(c StartMember) error {
 		return err
 	}
 	if err := s.admitToAccounts(m); err != nil {
+		return err
+	}
+	if err := s.CheckFitsBucketTypes(m); err != nil {
 		return err
 	}
 	s.Members[c.ID] = m

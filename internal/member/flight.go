@@ -170,7 +170,7 @@ func (c *coordinator) ask(env replica.Envelope, seq uint32, then func(replica.Ev
 // a member answers clients.
 func isRequest(m replica.Message) bool {
 	switch m.(type) {
-	case replica.Read, replica.Store, replica.Forward, replica.List:
+	case replica.Read, replica.Store, replica.Forward, replica.List, replica.Prepare, replica.Accept:
 		return true
 	}
 	return false

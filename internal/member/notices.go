@@ -41,6 +41,8 @@ func (m *Member) notice(n vnode.Notice) {
 		m.keeper.notice(n)
 	case vnode.NoticeRepeated:
 		m.metrics.OnceRepeated.Inc()
+	case vnode.NoticeCampaign:
+		m.metrics.Campaigns.Inc()
 	case vnode.NoticeTwin:
 		m.metrics.OnceMerged.Inc()
 	case vnode.NoticeHintStored, vnode.NoticeHintRefused, vnode.NoticeHintDropped:

@@ -45,7 +45,7 @@ func decode(from *peerpb.Envelope, now time.Time) (replica.Envelope, error) {
 		out.Key, err = unpackKey(m.Read.GetKey())
 		env.Message = out
 	case *peerpb.Envelope_ReadAnswer:
-		out := replica.ReadAnswer{Object: some(m.ReadAnswer.GetObject()), Digest: m.ReadAnswer.GetDigest()}
+		out := replica.ReadAnswer{Object: some(m.ReadAnswer.GetObject()), Digest: m.ReadAnswer.GetDigest(), Voted: m.ReadAnswer.GetVoted()}
 		if out.Context, err = unpackVector(m.ReadAnswer.GetContext()); err == nil {
 			out.Seen, err = unpackVector(m.ReadAnswer.GetSeen())
 		}
@@ -85,6 +85,8 @@ func decode(from *peerpb.Envelope, now time.Time) (replica.Envelope, error) {
 		env.Message = out
 	case *peerpb.Envelope_PartsAnswer:
 		env.Message, err = unpackParts(m.PartsAnswer)
+	case *peerpb.Envelope_Prepare, *peerpb.Envelope_Promise, *peerpb.Envelope_Accept, *peerpb.Envelope_Accepted, *peerpb.Envelope_Outbid:
+		env.Message, err = decodeStrict(from)
 	case *peerpb.Envelope_Failure:
 		if m.Failure.GetError() == nil {
 			return env, fmt.Errorf("%w: a failure without an error", errMalformed)
@@ -196,6 +198,7 @@ func unpackWrite(f *peerpb.Forward) (replica.Write, error) {
 		return w, fmt.Errorf("%w: change %d of a part", errMalformed, f.GetChange())
 	}
 	w.Change, w.Once, w.HandedOver = crdt.Change(f.GetChange()), f.GetOnce(), f.GetHanded()
+	w.Confirm, w.Repeated = f.GetConfirm(), f.GetRepeated()
 	if w.Once && w.Request == (causal.RequestID{}) {
 		return w, fmt.Errorf("%w: a write that is to have its effect once, without a request id", errMalformed)
 	}

@@ -36,7 +36,7 @@ func encode(to *peerpb.Envelope, env *replica.Envelope, id uint64, now time.Time
 		if err != nil {
 			return err
 		}
-		to.Message = &peerpb.Envelope_ReadAnswer{ReadAnswer: &peerpb.ReadAnswer{Object: m.Object, Context: c, Digest: m.Digest, Seen: seen}}
+		to.Message = &peerpb.Envelope_ReadAnswer{ReadAnswer: &peerpb.ReadAnswer{Object: m.Object, Context: c, Digest: m.Digest, Seen: seen, Voted: m.Voted}}
 	case replica.Store:
 		if m.Slot < 0 || m.Slot > slotMax {
 			return fmt.Errorf("%w: a hint for slot %d", ErrUnsendable, m.Slot)
@@ -102,6 +102,8 @@ func encode(to *peerpb.Envelope, env *replica.Envelope, id uint64, now time.Time
 			out.Names[i] = []byte(name)
 		}
 		to.Message = &peerpb.Envelope_PartsAnswer{PartsAnswer: out}
+	case replica.Prepare, replica.Promise, replica.Accept, replica.Accepted, replica.Outbid:
+		return encodeStrict(to, m)
 	case replica.Failure:
 		if m.Err == nil {
 			return fmt.Errorf("%w: a failure without an error", ErrUnsendable)
@@ -171,7 +173,7 @@ func packWrite(w *replica.Write) (*peerpb.Forward, error) {
 			Sloppy: peerpb.Choice(w.Options.Sloppy), RepairBlocking: peerpb.Choice(w.Options.RepairBlocking),
 			TimeoutNs: int64(w.Options.Timeout),
 		},
-		Change: uint32(w.Change), Once: w.Once, Handed: w.HandedOver,
+		Change: uint32(w.Change), Once: w.Once, Handed: w.HandedOver, Confirm: w.Confirm, Repeated: w.Repeated,
 	}
 	for i := range w.Also {
 		part, err := packWrite(&w.Also[i])

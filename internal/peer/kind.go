@@ -16,6 +16,8 @@ const (
 	forwardRequest
 	listRequest
 	partsRequest
+	prepareRequest
+	acceptRequest
 	// The kinds below are requests of comparisons and moves.
 	statusRequest
 	sumsRequest
@@ -33,11 +35,31 @@ const (
 // omitsValuesSince is the version of the protocol in which objects may leave out values that the receiver has.
 const omitsValuesSince = 5
 
+// strictSince is the version of the protocol that has the messages of strict keys.
+const strictSince = 6
+
+// wireNeeded returns the first version of the protocol that has the request m.
+func wireNeeded(m replica.Message) uint32 {
+	switch m := m.(type) {
+	case replica.Store:
+		if m.OmitsValues {
+			return omitsValuesSince
+		}
+	case replica.Forward:
+		if m.Write.Confirm || m.Write.Repeated {
+			return strictSince
+		}
+	case replica.Prepare, replica.Accept:
+		return strictSince
+	}
+	return 0
+}
+
 // checkWire returns an error if a member that speaks the given version of the protocol would not understand the
 // request, or would misunderstand it. The error is ErrUnsendable.
 func checkWire(env *replica.Envelope, wire uint32) error {
-	if m, ok := env.Message.(replica.Store); ok && m.OmitsValues && wire < omitsValuesSince {
-		return fmt.Errorf("%w: the member speaks version %d of the protocol between members, and version %d is the first that has such a request: upgrade the member", ErrUnsendable, wire, omitsValuesSince)
+	if needed := wireNeeded(env.Message); wire < needed {
+		return fmt.Errorf("%w: the member speaks version %d of the protocol between members, and version %d is the first that has such a request: upgrade the member", ErrUnsendable, wire, needed)
 	}
 	return nil
 }
@@ -58,6 +80,10 @@ func kindOf(m replica.Message) requestKind {
 		return listRequest
 	case replica.Parts:
 		return partsRequest
+	case replica.Prepare:
+		return prepareRequest
+	case replica.Accept:
+		return acceptRequest
 	case replica.Status, replica.BeginExchange:
 		return statusRequest
 	case replica.Sums:
@@ -96,6 +122,12 @@ func (k requestKind) answeredBy(m replica.Message) bool {
 		return k == listRequest
 	case replica.PartsAnswer:
 		return k == partsRequest
+	case replica.Promise:
+		return k == prepareRequest
+	case replica.Accepted:
+		return k == acceptRequest
+	case replica.Outbid:
+		return k == prepareRequest || k == acceptRequest
 	case replica.StatusAnswer:
 		return k == statusRequest
 	case replica.SumsAnswer:

@@ -10,11 +10,14 @@ const (
 	// envelopeBytes covers an envelope, and the fields of its message that are not repeated.
 	envelopeBytes = 132
 	traceBytes    = 58 // of a traceparent
-	writeBytes    = 112
+	writeBytes    = 118
 	entryBytes    = 18 // of a vector
 	metaBytes     = 16
 	objectFields  = 32 // of an object without siblings
 	siblingBytes  = 96
+	stateBytes    = 49 // of a causal.State without its writes
+	recentBytes   = 18 // of a causal.RecentWrite
+	onceBytes     = 26 // of a causal.OnceWrite
 	nameBytes     = 32 // of a list
 	fieldBytes    = 6  // a tag and a length
 	keyParts      = 10 // the lengths within a key
@@ -50,6 +53,12 @@ func sizeOf(m replica.Message) int {
 		for i := range m.Names {
 			n += 2*fieldBytes + len(m.Names[i]) + len(m.Objects[i])
 		}
+	case replica.Prepare:
+		n += keyBytes(m.Key)
+	case replica.Promise:
+		n += len(m.Object)
+	case replica.Accept:
+		n += keyBytes(m.Key) + len(m.Object)
 	case replica.Failure:
 		n += nameBytes + len(m.State)
 		if m.Err != nil {
@@ -148,6 +157,9 @@ func objectBytes(o *causal.Object) int {
 	for i := range o.Siblings {
 		s := &o.Siblings[i]
 		n += siblingBytes + len(s.Value) + len(s.ContentType)
+		if s.State != nil {
+			n += stateBytes + recentBytes*len(s.State.Recent) + onceBytes*len(s.State.Once)
+		}
 		for _, e := range s.Meta {
 			n += metaBytes + len(e.Key) + len(e.Value)
 		}

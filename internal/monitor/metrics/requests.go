@@ -73,6 +73,8 @@ func requestFamilies() []*Family {
 				func(s *Set) *Counter { return &s.OnceRepeated }),
 			counted("once_merged_total", "Exactly-once writes that two members had carried out, and that were merged into one.",
 				func(s *Set) *Counter { return &s.OnceMerged }),
+			counted("strict_campaigns_total", "Times that a write to a strict key needed a further round trip, because this member did not lead the key.",
+				func(s *Set) *Counter { return &s.Campaigns }),
 		),
 		section("Clients", always,
 			labelled("connections", "listener,kind", "Connections that are open, by listener and by what they are used for.",

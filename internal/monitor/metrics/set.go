@@ -28,7 +28,7 @@ type Set struct {
 	ReadBytes, WrittenBytes                                Counter
 	Forwarded, HedgedReads, ReadRepairs                    Counter
 	FallbackMessages, MessagesLost                         Counter
-	OnceRepeated, OnceMerged                               Counter
+	OnceRepeated, OnceMerged, Campaigns                    Counter
 	MailboxRefusals, NewActors, OwnDots, ReadFailures      Counter
 	HintsStored, HintsRefused, HintsDropped                Counter
 	HintsDelivered, HintBytesDelivered                     Counter

@@ -545,6 +545,11 @@ type Envelope struct {
 	//	*Envelope_CompleteMoveAnswer
 	//	*Envelope_Parts
 	//	*Envelope_PartsAnswer
+	//	*Envelope_Prepare
+	//	*Envelope_Promise
+	//	*Envelope_Accept
+	//	*Envelope_Accepted
+	//	*Envelope_Outbid
 	Message       isEnvelope_Message `protobuf_oneof:"message"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -954,6 +959,51 @@ func (x *Envelope) GetPartsAnswer() *PartsAnswer {
 	return nil
 }
 
+func (x *Envelope) GetPrepare() *Prepare {
+	if x != nil {
+		if x, ok := x.Message.(*Envelope_Prepare); ok {
+			return x.Prepare
+		}
+	}
+	return nil
+}
+
+func (x *Envelope) GetPromise() *Promise {
+	if x != nil {
+		if x, ok := x.Message.(*Envelope_Promise); ok {
+			return x.Promise
+		}
+	}
+	return nil
+}
+
+func (x *Envelope) GetAccept() *Accept {
+	if x != nil {
+		if x, ok := x.Message.(*Envelope_Accept); ok {
+			return x.Accept
+		}
+	}
+	return nil
+}
+
+func (x *Envelope) GetAccepted() *Accepted {
+	if x != nil {
+		if x, ok := x.Message.(*Envelope_Accepted); ok {
+			return x.Accepted
+		}
+	}
+	return nil
+}
+
+func (x *Envelope) GetOutbid() *Outbid {
+	if x != nil {
+		if x, ok := x.Message.(*Envelope_Outbid); ok {
+			return x.Outbid
+		}
+	}
+	return nil
+}
+
 type isEnvelope_Message interface {
 	isEnvelope_Message()
 }
@@ -1093,6 +1143,27 @@ type Envelope_PartsAnswer struct {
 	PartsAnswer *PartsAnswer `protobuf:"bytes,39,opt,name=parts_answer,json=partsAnswer,proto3,oneof"`
 }
 
+type Envelope_Prepare struct {
+	// On the same streams as Read, since version 6:
+	Prepare *Prepare `protobuf:"bytes,40,opt,name=prepare,proto3,oneof"`
+}
+
+type Envelope_Promise struct {
+	Promise *Promise `protobuf:"bytes,41,opt,name=promise,proto3,oneof"`
+}
+
+type Envelope_Accept struct {
+	Accept *Accept `protobuf:"bytes,42,opt,name=accept,proto3,oneof"`
+}
+
+type Envelope_Accepted struct {
+	Accepted *Accepted `protobuf:"bytes,43,opt,name=accepted,proto3,oneof"`
+}
+
+type Envelope_Outbid struct {
+	Outbid *Outbid `protobuf:"bytes,44,opt,name=outbid,proto3,oneof"`
+}
+
 func (*Envelope_Read) isEnvelope_Message() {}
 
 func (*Envelope_ReadAnswer) isEnvelope_Message() {}
@@ -1158,6 +1229,16 @@ func (*Envelope_CompleteMoveAnswer) isEnvelope_Message() {}
 func (*Envelope_Parts) isEnvelope_Message() {}
 
 func (*Envelope_PartsAnswer) isEnvelope_Message() {}
+
+func (*Envelope_Prepare) isEnvelope_Message() {}
+
+func (*Envelope_Promise) isEnvelope_Message() {}
+
+func (*Envelope_Accept) isEnvelope_Message() {}
+
+func (*Envelope_Accepted) isEnvelope_Message() {}
+
+func (*Envelope_Outbid) isEnvelope_Message() {}
 
 type Read struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1226,7 +1307,9 @@ type ReadAnswer struct {
 	Context []byte                 `protobuf:"bytes,2,opt,name=context,proto3" json:"context,omitempty"`
 	Digest  uint64                 `protobuf:"fixed64,3,opt,name=digest,proto3" json:"digest,omitempty"`
 	// seen is a version vector.
-	Seen          []byte `protobuf:"bytes,4,opt,name=seen,proto3" json:"seen,omitempty"`
+	Seen []byte `protobuf:"bytes,4,opt,name=seen,proto3" json:"seen,omitempty"`
+	// voted: see replica.ReadAnswer. Since version 6.
+	Voted         bool `protobuf:"varint,5,opt,name=voted,proto3" json:"voted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1287,6 +1370,13 @@ func (x *ReadAnswer) GetSeen() []byte {
 		return x.Seen
 	}
 	return nil
+}
+
+func (x *ReadAnswer) GetVoted() bool {
+	if x != nil {
+		return x.Voted
+	}
+	return false
 }
 
 type Store struct {
@@ -1462,7 +1552,10 @@ type Forward struct {
 	Also   []*Forward `protobuf:"bytes,16,rep,name=also,proto3" json:"also,omitempty"`
 	// handed: see replica.Write. Members of older versions don't know this field, and coordinate every
 	// write that they are sent.
-	Handed        bool `protobuf:"varint,17,opt,name=handed,proto3" json:"handed,omitempty"`
+	Handed bool `protobuf:"varint,17,opt,name=handed,proto3" json:"handed,omitempty"`
+	// confirm and repeated are those of replica.Write. Since version 6.
+	Confirm       bool `protobuf:"varint,18,opt,name=confirm,proto3" json:"confirm,omitempty"`
+	Repeated      bool `protobuf:"varint,19,opt,name=repeated,proto3" json:"repeated,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1612,6 +1705,20 @@ func (x *Forward) GetAlso() []*Forward {
 func (x *Forward) GetHanded() bool {
 	if x != nil {
 		return x.Handed
+	}
+	return false
+}
+
+func (x *Forward) GetConfirm() bool {
+	if x != nil {
+		return x.Confirm
+	}
+	return false
+}
+
+func (x *Forward) GetRepeated() bool {
+	if x != nil {
+		return x.Repeated
 	}
 	return false
 }
@@ -3487,6 +3594,234 @@ func (x *PartsAnswer) GetDone() bool {
 	return false
 }
 
+type Prepare struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Ballot        uint64                 `protobuf:"varint,2,opt,name=ballot,proto3" json:"ballot,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Prepare) Reset() {
+	*x = Prepare{}
+	mi := &file_peerpb_peer_proto_msgTypes[42]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Prepare) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Prepare) ProtoMessage() {}
+
+func (x *Prepare) ProtoReflect() protoreflect.Message {
+	mi := &file_peerpb_peer_proto_msgTypes[42]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Prepare.ProtoReflect.Descriptor instead.
+func (*Prepare) Descriptor() ([]byte, []int) {
+	return file_peerpb_peer_proto_rawDescGZIP(), []int{42}
+}
+
+func (x *Prepare) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *Prepare) GetBallot() uint64 {
+	if x != nil {
+		return x.Ballot
+	}
+	return 0
+}
+
+type Promise struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Object        []byte                 `protobuf:"bytes,1,opt,name=object,proto3" json:"object,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Promise) Reset() {
+	*x = Promise{}
+	mi := &file_peerpb_peer_proto_msgTypes[43]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Promise) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Promise) ProtoMessage() {}
+
+func (x *Promise) ProtoReflect() protoreflect.Message {
+	mi := &file_peerpb_peer_proto_msgTypes[43]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Promise.ProtoReflect.Descriptor instead.
+func (*Promise) Descriptor() ([]byte, []int) {
+	return file_peerpb_peer_proto_rawDescGZIP(), []int{43}
+}
+
+func (x *Promise) GetObject() []byte {
+	if x != nil {
+		return x.Object
+	}
+	return nil
+}
+
+type Accept struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Object        []byte                 `protobuf:"bytes,2,opt,name=object,proto3" json:"object,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Accept) Reset() {
+	*x = Accept{}
+	mi := &file_peerpb_peer_proto_msgTypes[44]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Accept) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Accept) ProtoMessage() {}
+
+func (x *Accept) ProtoReflect() protoreflect.Message {
+	mi := &file_peerpb_peer_proto_msgTypes[44]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Accept.ProtoReflect.Descriptor instead.
+func (*Accept) Descriptor() ([]byte, []int) {
+	return file_peerpb_peer_proto_rawDescGZIP(), []int{44}
+}
+
+func (x *Accept) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *Accept) GetObject() []byte {
+	if x != nil {
+		return x.Object
+	}
+	return nil
+}
+
+type Accepted struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Accepted) Reset() {
+	*x = Accepted{}
+	mi := &file_peerpb_peer_proto_msgTypes[45]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Accepted) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Accepted) ProtoMessage() {}
+
+func (x *Accepted) ProtoReflect() protoreflect.Message {
+	mi := &file_peerpb_peer_proto_msgTypes[45]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Accepted.ProtoReflect.Descriptor instead.
+func (*Accepted) Descriptor() ([]byte, []int) {
+	return file_peerpb_peer_proto_rawDescGZIP(), []int{45}
+}
+
+type Outbid struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Promised      uint64                 `protobuf:"varint,1,opt,name=promised,proto3" json:"promised,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Outbid) Reset() {
+	*x = Outbid{}
+	mi := &file_peerpb_peer_proto_msgTypes[46]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Outbid) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Outbid) ProtoMessage() {}
+
+func (x *Outbid) ProtoReflect() protoreflect.Message {
+	mi := &file_peerpb_peer_proto_msgTypes[46]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Outbid.ProtoReflect.Descriptor instead.
+func (*Outbid) Descriptor() ([]byte, []int) {
+	return file_peerpb_peer_proto_rawDescGZIP(), []int{46}
+}
+
+func (x *Outbid) GetPromised() uint64 {
+	if x != nil {
+		return x.Promised
+	}
+	return 0
+}
+
 type ControlRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Hello         *Hello                 `protobuf:"bytes,1,opt,name=hello,proto3" json:"hello,omitempty"`
@@ -3498,7 +3833,7 @@ type ControlRequest struct {
 
 func (x *ControlRequest) Reset() {
 	*x = ControlRequest{}
-	mi := &file_peerpb_peer_proto_msgTypes[42]
+	mi := &file_peerpb_peer_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3510,7 +3845,7 @@ func (x *ControlRequest) String() string {
 func (*ControlRequest) ProtoMessage() {}
 
 func (x *ControlRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerpb_peer_proto_msgTypes[42]
+	mi := &file_peerpb_peer_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3523,7 +3858,7 @@ func (x *ControlRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ControlRequest.ProtoReflect.Descriptor instead.
 func (*ControlRequest) Descriptor() ([]byte, []int) {
-	return file_peerpb_peer_proto_rawDescGZIP(), []int{42}
+	return file_peerpb_peer_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ControlRequest) GetHello() *Hello {
@@ -3558,7 +3893,7 @@ type ControlResponse struct {
 
 func (x *ControlResponse) Reset() {
 	*x = ControlResponse{}
-	mi := &file_peerpb_peer_proto_msgTypes[43]
+	mi := &file_peerpb_peer_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3570,7 +3905,7 @@ func (x *ControlResponse) String() string {
 func (*ControlResponse) ProtoMessage() {}
 
 func (x *ControlResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerpb_peer_proto_msgTypes[43]
+	mi := &file_peerpb_peer_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3583,7 +3918,7 @@ func (x *ControlResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ControlResponse.ProtoReflect.Descriptor instead.
 func (*ControlResponse) Descriptor() ([]byte, []int) {
-	return file_peerpb_peer_proto_rawDescGZIP(), []int{43}
+	return file_peerpb_peer_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ControlResponse) GetBody() []byte {
@@ -3610,7 +3945,7 @@ type Bytes struct {
 
 func (x *Bytes) Reset() {
 	*x = Bytes{}
-	mi := &file_peerpb_peer_proto_msgTypes[44]
+	mi := &file_peerpb_peer_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3622,7 +3957,7 @@ func (x *Bytes) String() string {
 func (*Bytes) ProtoMessage() {}
 
 func (x *Bytes) ProtoReflect() protoreflect.Message {
-	mi := &file_peerpb_peer_proto_msgTypes[44]
+	mi := &file_peerpb_peer_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3635,7 +3970,7 @@ func (x *Bytes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Bytes.ProtoReflect.Descriptor instead.
 func (*Bytes) Descriptor() ([]byte, []int) {
-	return file_peerpb_peer_proto_rawDescGZIP(), []int{44}
+	return file_peerpb_peer_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Bytes) GetHello() *Hello {
@@ -3680,7 +4015,7 @@ const file_peerpb_peer_proto_rawDesc = "" +
 	"\x05piece\x18\x03 \x01(\v2\x14.ringd.peer.v1.PieceR\x05piece\"/\n" +
 	"\x05Piece\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12\x12\n" +
-	"\x04rest\x18\x02 \x01(\x04R\x04rest\"\x87\x12\n" +
+	"\x04rest\x18\x02 \x01(\x04R\x04rest\"\x88\x14\n" +
 	"\bEnvelope\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1c\n" +
 	"\tpartition\x18\x02 \x01(\rR\tpartition\x12\x1e\n" +
@@ -3732,18 +4067,24 @@ const file_peerpb_peer_proto_rawDesc = "" +
 	"\rcomplete_move\x18$ \x01(\v2\x1b.ringd.peer.v1.CompleteMoveH\x00R\fcompleteMove\x12U\n" +
 	"\x14complete_move_answer\x18% \x01(\v2!.ringd.peer.v1.CompleteMoveAnswerH\x00R\x12completeMoveAnswer\x12,\n" +
 	"\x05parts\x18& \x01(\v2\x14.ringd.peer.v1.PartsH\x00R\x05parts\x12?\n" +
-	"\fparts_answer\x18' \x01(\v2\x1a.ringd.peer.v1.PartsAnswerH\x00R\vpartsAnswerB\t\n" +
+	"\fparts_answer\x18' \x01(\v2\x1a.ringd.peer.v1.PartsAnswerH\x00R\vpartsAnswer\x122\n" +
+	"\aprepare\x18( \x01(\v2\x16.ringd.peer.v1.PrepareH\x00R\aprepare\x122\n" +
+	"\apromise\x18) \x01(\v2\x16.ringd.peer.v1.PromiseH\x00R\apromise\x12/\n" +
+	"\x06accept\x18* \x01(\v2\x15.ringd.peer.v1.AcceptH\x00R\x06accept\x125\n" +
+	"\baccepted\x18+ \x01(\v2\x17.ringd.peer.v1.AcceptedH\x00R\baccepted\x12/\n" +
+	"\x06outbid\x18, \x01(\v2\x15.ringd.peer.v1.OutbidH\x00R\x06outbidB\t\n" +
 	"\amessage\"I\n" +
 	"\x04Read\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x12\n" +
 	"\x04full\x18\x02 \x01(\bR\x04full\x12\x1b\n" +
-	"\tbytes_max\x18\x03 \x01(\x04R\bbytesMax\"j\n" +
+	"\tbytes_max\x18\x03 \x01(\x04R\bbytesMax\"\x80\x01\n" +
 	"\n" +
 	"ReadAnswer\x12\x16\n" +
 	"\x06object\x18\x01 \x01(\fR\x06object\x12\x18\n" +
 	"\acontext\x18\x02 \x01(\fR\acontext\x12\x16\n" +
 	"\x06digest\x18\x03 \x01(\x06R\x06digest\x12\x12\n" +
-	"\x04seen\x18\x04 \x01(\fR\x04seen\"\x99\x01\n" +
+	"\x04seen\x18\x04 \x01(\fR\x04seen\x12\x14\n" +
+	"\x05voted\x18\x05 \x01(\bR\x05voted\"\x99\x01\n" +
 	"\x05Store\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x16\n" +
 	"\x06object\x18\x02 \x01(\fR\x06object\x12\x12\n" +
@@ -3754,7 +4095,7 @@ const file_peerpb_peer_proto_rawDesc = "" +
 	"\vStoreAnswer\x12\x18\n" +
 	"\adurable\x18\x01 \x01(\bR\adurable\x12\x18\n" +
 	"\achanged\x18\x02 \x01(\bR\achanged\x12\x14\n" +
-	"\x05lacks\x18\x03 \x01(\bR\x05lacks\"\x81\x04\n" +
+	"\x05lacks\x18\x03 \x01(\bR\x05lacks\"\xb7\x04\n" +
 	"\aForward\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x16\n" +
 	"\x06delete\x18\x02 \x01(\bR\x06delete\x12\x18\n" +
@@ -3773,7 +4114,9 @@ const file_peerpb_peer_proto_rawDesc = "" +
 	"\x06change\x18\x0e \x01(\rR\x06change\x12\x12\n" +
 	"\x04once\x18\x0f \x01(\bR\x04once\x12*\n" +
 	"\x04also\x18\x10 \x03(\v2\x16.ringd.peer.v1.ForwardR\x04also\x12\x16\n" +
-	"\x06handed\x18\x11 \x01(\bR\x06handed\".\n" +
+	"\x06handed\x18\x11 \x01(\bR\x06handed\x12\x18\n" +
+	"\aconfirm\x18\x12 \x01(\bR\aconfirm\x12\x1a\n" +
+	"\brepeated\x18\x13 \x01(\bR\brepeated\".\n" +
 	"\x04Meta\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\"\xe3\x01\n" +
@@ -3900,7 +4243,19 @@ const file_peerpb_peer_proto_rawDesc = "" +
 	"\x05names\x18\x01 \x03(\fR\x05names\x12\x18\n" +
 	"\aobjects\x18\x02 \x03(\fR\aobjects\x12\x12\n" +
 	"\x04seen\x18\x03 \x01(\fR\x04seen\x12\x12\n" +
-	"\x04done\x18\x04 \x01(\bR\x04done\"d\n" +
+	"\x04done\x18\x04 \x01(\bR\x04done\"3\n" +
+	"\aPrepare\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\fR\x03key\x12\x16\n" +
+	"\x06ballot\x18\x02 \x01(\x04R\x06ballot\"!\n" +
+	"\aPromise\x12\x16\n" +
+	"\x06object\x18\x01 \x01(\fR\x06object\"2\n" +
+	"\x06Accept\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\fR\x03key\x12\x16\n" +
+	"\x06object\x18\x02 \x01(\fR\x06object\"\n" +
+	"\n" +
+	"\bAccepted\"$\n" +
+	"\x06Outbid\x12\x1a\n" +
+	"\bpromised\x18\x01 \x01(\x04R\bpromised\"d\n" +
 	"\x0eControlRequest\x12*\n" +
 	"\x05hello\x18\x01 \x01(\v2\x14.ringd.peer.v1.HelloR\x05hello\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x12\n" +
@@ -3956,7 +4311,7 @@ func file_peerpb_peer_proto_rawDescGZIP() []byte {
 }
 
 var file_peerpb_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_peerpb_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 45)
+var file_peerpb_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 50)
 var file_peerpb_peer_proto_goTypes = []any{
 	(Return)(0),                // 0: ringd.peer.v1.Return
 	(Choice)(0),                // 1: ringd.peer.v1.Choice
@@ -4003,9 +4358,14 @@ var file_peerpb_peer_proto_goTypes = []any{
 	(*CompleteMoveAnswer)(nil), // 42: ringd.peer.v1.CompleteMoveAnswer
 	(*Parts)(nil),              // 43: ringd.peer.v1.Parts
 	(*PartsAnswer)(nil),        // 44: ringd.peer.v1.PartsAnswer
-	(*ControlRequest)(nil),     // 45: ringd.peer.v1.ControlRequest
-	(*ControlResponse)(nil),    // 46: ringd.peer.v1.ControlResponse
-	(*Bytes)(nil),              // 47: ringd.peer.v1.Bytes
+	(*Prepare)(nil),            // 45: ringd.peer.v1.Prepare
+	(*Promise)(nil),            // 46: ringd.peer.v1.Promise
+	(*Accept)(nil),             // 47: ringd.peer.v1.Accept
+	(*Accepted)(nil),           // 48: ringd.peer.v1.Accepted
+	(*Outbid)(nil),             // 49: ringd.peer.v1.Outbid
+	(*ControlRequest)(nil),     // 50: ringd.peer.v1.ControlRequest
+	(*ControlResponse)(nil),    // 51: ringd.peer.v1.ControlResponse
+	(*Bytes)(nil),              // 52: ringd.peer.v1.Bytes
 }
 var file_peerpb_peer_proto_depIdxs = []int32{
 	4,  // 0: ringd.peer.v1.Hello.epoch:type_name -> ringd.peer.v1.Epoch
@@ -4045,29 +4405,34 @@ var file_peerpb_peer_proto_depIdxs = []int32{
 	42, // 34: ringd.peer.v1.Envelope.complete_move_answer:type_name -> ringd.peer.v1.CompleteMoveAnswer
 	43, // 35: ringd.peer.v1.Envelope.parts:type_name -> ringd.peer.v1.Parts
 	44, // 36: ringd.peer.v1.Envelope.parts_answer:type_name -> ringd.peer.v1.PartsAnswer
-	13, // 37: ringd.peer.v1.Forward.meta:type_name -> ringd.peer.v1.Meta
-	14, // 38: ringd.peer.v1.Forward.options:type_name -> ringd.peer.v1.Options
-	0,  // 39: ringd.peer.v1.Forward.return:type_name -> ringd.peer.v1.Return
-	12, // 40: ringd.peer.v1.Forward.also:type_name -> ringd.peer.v1.Forward
-	1,  // 41: ringd.peer.v1.Options.sloppy:type_name -> ringd.peer.v1.Choice
-	1,  // 42: ringd.peer.v1.Options.repair_blocking:type_name -> ringd.peer.v1.Choice
-	18, // 43: ringd.peer.v1.ListAnswer.entries:type_name -> ringd.peer.v1.ListEntry
-	2,  // 44: ringd.peer.v1.Error.kind:type_name -> ringd.peer.v1.Kind
-	19, // 45: ringd.peer.v1.Failure.error:type_name -> ringd.peer.v1.Error
-	3,  // 46: ringd.peer.v1.ControlRequest.hello:type_name -> ringd.peer.v1.Hello
-	19, // 47: ringd.peer.v1.ControlResponse.error:type_name -> ringd.peer.v1.Error
-	3,  // 48: ringd.peer.v1.Bytes.hello:type_name -> ringd.peer.v1.Hello
-	5,  // 49: ringd.peer.v1.Peer.Exchange:input_type -> ringd.peer.v1.Frame
-	45, // 50: ringd.peer.v1.Peer.Control:input_type -> ringd.peer.v1.ControlRequest
-	47, // 51: ringd.peer.v1.Peer.Raft:input_type -> ringd.peer.v1.Bytes
-	5,  // 52: ringd.peer.v1.Peer.Exchange:output_type -> ringd.peer.v1.Frame
-	46, // 53: ringd.peer.v1.Peer.Control:output_type -> ringd.peer.v1.ControlResponse
-	47, // 54: ringd.peer.v1.Peer.Raft:output_type -> ringd.peer.v1.Bytes
-	52, // [52:55] is the sub-list for method output_type
-	49, // [49:52] is the sub-list for method input_type
-	49, // [49:49] is the sub-list for extension type_name
-	49, // [49:49] is the sub-list for extension extendee
-	0,  // [0:49] is the sub-list for field type_name
+	45, // 37: ringd.peer.v1.Envelope.prepare:type_name -> ringd.peer.v1.Prepare
+	46, // 38: ringd.peer.v1.Envelope.promise:type_name -> ringd.peer.v1.Promise
+	47, // 39: ringd.peer.v1.Envelope.accept:type_name -> ringd.peer.v1.Accept
+	48, // 40: ringd.peer.v1.Envelope.accepted:type_name -> ringd.peer.v1.Accepted
+	49, // 41: ringd.peer.v1.Envelope.outbid:type_name -> ringd.peer.v1.Outbid
+	13, // 42: ringd.peer.v1.Forward.meta:type_name -> ringd.peer.v1.Meta
+	14, // 43: ringd.peer.v1.Forward.options:type_name -> ringd.peer.v1.Options
+	0,  // 44: ringd.peer.v1.Forward.return:type_name -> ringd.peer.v1.Return
+	12, // 45: ringd.peer.v1.Forward.also:type_name -> ringd.peer.v1.Forward
+	1,  // 46: ringd.peer.v1.Options.sloppy:type_name -> ringd.peer.v1.Choice
+	1,  // 47: ringd.peer.v1.Options.repair_blocking:type_name -> ringd.peer.v1.Choice
+	18, // 48: ringd.peer.v1.ListAnswer.entries:type_name -> ringd.peer.v1.ListEntry
+	2,  // 49: ringd.peer.v1.Error.kind:type_name -> ringd.peer.v1.Kind
+	19, // 50: ringd.peer.v1.Failure.error:type_name -> ringd.peer.v1.Error
+	3,  // 51: ringd.peer.v1.ControlRequest.hello:type_name -> ringd.peer.v1.Hello
+	19, // 52: ringd.peer.v1.ControlResponse.error:type_name -> ringd.peer.v1.Error
+	3,  // 53: ringd.peer.v1.Bytes.hello:type_name -> ringd.peer.v1.Hello
+	5,  // 54: ringd.peer.v1.Peer.Exchange:input_type -> ringd.peer.v1.Frame
+	50, // 55: ringd.peer.v1.Peer.Control:input_type -> ringd.peer.v1.ControlRequest
+	52, // 56: ringd.peer.v1.Peer.Raft:input_type -> ringd.peer.v1.Bytes
+	5,  // 57: ringd.peer.v1.Peer.Exchange:output_type -> ringd.peer.v1.Frame
+	51, // 58: ringd.peer.v1.Peer.Control:output_type -> ringd.peer.v1.ControlResponse
+	52, // 59: ringd.peer.v1.Peer.Raft:output_type -> ringd.peer.v1.Bytes
+	57, // [57:60] is the sub-list for method output_type
+	54, // [54:57] is the sub-list for method input_type
+	54, // [54:54] is the sub-list for extension type_name
+	54, // [54:54] is the sub-list for extension extendee
+	0,  // [0:54] is the sub-list for field type_name
 }
 
 func init() { file_peerpb_peer_proto_init() }
@@ -4109,6 +4474,11 @@ func file_peerpb_peer_proto_init() {
 		(*Envelope_CompleteMoveAnswer)(nil),
 		(*Envelope_Parts)(nil),
 		(*Envelope_PartsAnswer)(nil),
+		(*Envelope_Prepare)(nil),
+		(*Envelope_Promise)(nil),
+		(*Envelope_Accept)(nil),
+		(*Envelope_Accepted)(nil),
+		(*Envelope_Outbid)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -4116,7 +4486,7 @@ func file_peerpb_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peerpb_peer_proto_rawDesc), len(file_peerpb_peer_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   45,
+			NumMessages:   50,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

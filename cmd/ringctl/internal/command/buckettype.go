@@ -25,7 +25,8 @@ func (a *app) bucketType() *cobra.Command {
 owners keep each key, and holds the defaults for requests. The type "default" always
 exists.`,
 		Example: `  ringctl bucket-type list
-  ringctl bucket-type create strict --r all --no-sloppy`,
+  ringctl bucket-type create orders --r all --no-sloppy
+  ringctl bucket-type create locks --strict`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
@@ -111,6 +112,7 @@ func (a *app) bucketTypeCreate() *cobra.Command {
 		n, data   string
 		precision uint32
 		disable   bool
+		strict    bool
 	)
 	cmd := &cobra.Command{
 		Use:   "create NAME",
@@ -119,6 +121,12 @@ func (a *app) bucketTypeCreate() *cobra.Command {
 a quorum, pr and pw are none, requests are sloppy and time out after 5 s, and values
 never expire. n can't be changed later; "update" changes the rest. NAME consists of
 letters, digits, '-', '_' and '.'.
+
+With --strict, each key has one value, on which a majority of its owners agrees. A
+read sees every write that ended before it began. Of several puts with --if-absent,
+or with --if-match and the same context, at most one succeeds. There are no siblings:
+a put without a condition replaces the value. Requests fail while a majority of the
+key's owners can't be reached. Whether a type is strict can't be changed later.
 
 With --data, the type's objects are counters, sets (a gset is one that nothing is
 removed from), maps, registers, flags or HyperLogLogs. Those merge by themselves:
@@ -129,7 +137,8 @@ acknowledge writes as usual. The other members hold copies, which get every writ
 and are compared with the owners every anti_entropy_every. By default r is one, so a
 member answers from its own data. That is fast and works while the member is cut
 off, but the answer may be stale. Use r=quorum to ask the owners.`,
-		Example: `  ringctl bucket-type create strict --r quorum --w quorum --pw quorum --no-sloppy
+		Example: `  ringctl bucket-type create orders --r quorum --w quorum --pw quorum --no-sloppy
+  ringctl bucket-type create locks --strict
   ringctl bucket-type create cache --n 1 --ttl 1h
   ringctl bucket-type create flags --n all
   ringctl bucket-type create carts --data set
@@ -149,18 +158,23 @@ off, but the answer may be stale. Use r=quorum to ask the owners.`,
 			if t.Data, err = parseData(data); err != nil {
 				return err
 			}
-			t.Precision = precision
+			t.Precision, t.Strict = precision, strict
 			if disable {
 				t.DisableWins = &disable
 			}
 			return a.admin(cmd, func(ctx context.Context, admin ringdv1.AdminClient) error {
 				r, err := admin.CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: t})
+				if err == nil && strict && !r.GetBucketType().GetStrict() {
+					return exit.New(exit.Precondition, "upgrade all members, and make a type with another name",
+						"the member runs a release without strict bucket types, so it made %s as a type that is not strict", t.Name)
+				}
 				return a.bucketTypeAnswer(r.GetBucketType(), err)
 			})
 		},
 	}
 	flags.define(cmd)
 	cmd.Flags().StringVar(&n, "n", "", "owners that keep each key, or all for every member (default: the cluster's replicas)")
+	cmd.Flags().BoolVar(&strict, "strict", false, "a majority of the owners agrees on each key: no siblings, and conditions always hold")
 	cmd.Flags().StringVar(&data, "data", "value", "what the objects are: "+strings.Join(dataKinds, ", "))
 	cmd.Flags().Uint32Var(&precision, "precision", 0, "with --data hll, from 4 to 16: 14, the default, takes 16 KiB and is off by about 0.8%")
 	cmd.Flags().BoolVar(&disable, "disable-wins", false, "with --data flag or map: if a flag is enabled and disabled concurrently, it is disabled")
@@ -213,13 +227,16 @@ func (a *app) bucketTypeUpdate() *cobra.Command {
 		Short: "Change the defaults of a bucket type",
 		Long: `update changes the given defaults of a bucket type, for all later requests. Stored
 values keep their expiry. n is fixed when the type is made.`,
-		Example: `  ringctl bucket-type update strict --r all
+		Example: `  ringctl bucket-type update orders --r all
   ringctl bucket-type update sessions --last-write-wins=false --sloppy --ttl 30m`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: a.oneBucketType,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("n") {
 				return exit.New(exit.Usage, "make another bucket type", "--n: n is fixed when a bucket type is made")
+			}
+			if cmd.Flags().Changed("strict") {
+				return exit.New(exit.Usage, "make another bucket type", "--strict: whether a bucket type is strict is fixed when it is made")
 			}
 			t, err := flags.bucketType(cmd, args[0])
 			if err != nil {
@@ -232,9 +249,11 @@ values keep their expiry. n is fixed when the type is made.`,
 		},
 	}
 	flags.define(cmd)
-	// This flag only exists so that the error can say why n can't be changed.
+	// These flags only exist so that the error can say why they can't be changed.
 	cmd.Flags().Uint32("n", 0, "")
+	cmd.Flags().Bool("strict", false, "")
 	must(cmd.Flags().MarkHidden("n"))
+	must(cmd.Flags().MarkHidden("strict"))
 	return cmd
 }
 
@@ -269,7 +288,7 @@ func (a *app) bucketTypeDescribe() *cobra.Command {
 		Short: "Show one bucket type",
 		Long:  `describe prints the properties of a bucket type.`,
 		Example: `  ringctl bucket-type describe default
-  ringctl bucket-type describe strict -o json`,
+  ringctl bucket-type describe orders -o json`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: a.oneBucketType,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -307,10 +326,10 @@ func (a *app) printBucketTypes(all []*ringdv1.BucketType) {
 			t.GetName(), dataText(t), holders(t), countText(t.GetR()), countText(t.GetPr()), countText(t.GetW()), countText(t.GetPw()),
 			countText(t.GetDw()), strconv.FormatBool(t.GetSloppy()), fmt.Sprint(t.GetTimeout().AsDuration()),
 			strconv.FormatBool(t.GetRepairBlocking()), strconv.FormatBool(t.GetLastWriteWins()),
-			ttlText(t.GetDefaultTtl().AsDuration()), rateText(t.GetRequestRate()),
+			ttlText(t.GetDefaultTtl().AsDuration()), rateText(t.GetRequestRate()), strconv.FormatBool(t.GetStrict()),
 		})
 	}
-	printing.Table(a.Out, []string{"name", "data", "n>", "r", "pr", "w", "pw", "dw", "sloppy", "timeout", "repair blocking", "last write wins", "ttl", "requests/s>"}, rows)
+	printing.Table(a.Out, []string{"name", "data", "n>", "r", "pr", "w", "pw", "dw", "sloppy", "timeout", "repair blocking", "last write wins", "ttl", "requests/s>", "strict"}, rows)
 }
 
 func ttlText(d time.Duration) string {

@@ -65,7 +65,7 @@ They are printed as "keys" prints keys; with "-o json" an object a line:
 {"bucket":"..."} or {"bucket_b64":"..."}. All partitions are asked, which takes a
 while on a large cluster.`,
 		Example: `  ringctl buckets
-  ringctl buckets --bucket-type strict
+  ringctl buckets --bucket-type orders
   ringctl buckets -o json`,
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
