@@ -18,6 +18,7 @@ type attempt struct {
 	began    time.Duration // since the client's start
 	journey  journey
 	probed   time.Duration // when the client probed the member, or 0
+	repeated bool          // the request has the option of that name
 
 	id     uint64
 	index  int                // position in the endpoint's queue, or -1
@@ -112,6 +113,18 @@ func (e *endpoint) abandon(a *attempt) (sent bool) {
 			a.cancel()
 		}
 	}
+	return true
+}
+
+// withdraw takes the attempt a back if it has not been sent, and reports whether it did. No reply arrives then.
+func (e *endpoint) withdraw(a *attempt) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if a.index < 0 {
+		return false
+	}
+	e.unqueueLocked(a)
+	e.mu.bytes -= a.size
 	return true
 }
 

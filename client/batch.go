@@ -180,13 +180,17 @@ func (c *Client) parts(ops []operation) []*part {
 	now := c.now()
 	var all []*part
 	filling := make(map[*endpoint]*part)
+	var kind *typeState // all requests of a batch are for one bucket
 	for i, op := range ops {
 		h := op.head()
 		if h.wrong != nil {
 			all = append(all, &part{indexes: []int{i}}) // Client.do will refuse it
 			continue
 		}
-		e := v.pick(h.key, now, nil)
+		if kind == nil {
+			kind = c.typeState(h.key.bucketType)
+		}
+		e := v.pickFor(kind, h.key, now, nil)
 		p := filling[e]
 		if p == nil || len(p.indexes) == batchRequestsMax || p.bytes+h.size > batchBytesMax {
 			p = &part{to: e}
@@ -236,11 +240,13 @@ func (c *Client) callPart(ctx context.Context, p *part, ops []operation, results
 		p.to.health.heard(c.now())
 		c.progressed(nil)
 	}
+	kind := c.typeState(mine[0].head().key.bucketType)
 	for k, i := range p.indexes {
 		err := whole
 		if err == nil {
 			r := answer(&attempt{endpoint: p.to, request: mine[k].message(0)}, answers[k])
 			if err = r.err; err == nil {
+				kind.learnFrom(r.response)
 				results[i].response = r.response
 				continue
 			}
@@ -248,10 +254,11 @@ func (c *Client) callPart(ctx context.Context, p *part, ops []operation, results
 		h := mine[k].head()
 		t := h.tally()
 		t.inFlight = 1
-		over := t.ended(err) == stepEnd
+		// If a strict type is not found, it is new to this member. Client.do asks another.
+		over := t.ended(err) == stepEnd && (err.Code != CodeNotFound || !kind.isStrict())
 		if err.Code == CodeOverloaded && err.RetryAfter > 0 {
 			p.retryAfter = max(p.retryAfter, err.RetryAfter)
-			over = over || !c.overloadOf(h.key.bucketType).retries.refused() || c.now()+p.retryAfter >= c.deadline(ctx)
+			over = over || !kind.overload.retries.refused() || c.now()+p.retryAfter >= c.deadline(ctx)
 		}
 		// If the whole call failed, it may just have been too large, so its requests are retried. The exception is
 		// an at-most-once write that may have been applied.
@@ -262,7 +269,7 @@ func (c *Client) callPart(ctx context.Context, p *part, ops []operation, results
 			results[i].err = final
 			continue
 		}
-		h.doubt = t.doubt
+		h.doubt, h.batchErr = t.doubt, err
 		open = append(open, i)
 	}
 	return open

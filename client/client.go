@@ -13,14 +13,14 @@ import (
 // Client is a client of one cluster. It has to be closed. Goroutines may share a Client, and should: their
 // requests then share the connections.
 type Client struct {
-	config    Config
-	certs     *certs.Source // nil unless config.usesTLS
-	password  *password
-	began     time.Time
-	cluster   atomic.Pointer[string] // the id of the cluster, once known
-	budget    *budget
-	overloads sync.Map // of *overload by bucket type
-	flights   sync.Pool
+	config   Config
+	certs    *certs.Source // nil unless config.usesTLS
+	password *password
+	began    time.Time
+	cluster  atomic.Pointer[string] // the id of the cluster, once known
+	budget   *budget
+	types    sync.Map // of *typeState by name
+	flights  sync.Pool
 	// moved is when the client last saw progress: bytes of a request that moved over a slow link, or an answer
 	// to a request of a batch. It counts from the client's start.
 	moved    atomic.Int64

@@ -14,6 +14,8 @@ import (
 //
 // With Replaces, a nil context counts as none. The empty context that Get returns for a key that was never written
 // deletes nothing.
+//
+// A strict key is deleted whatever its value is, unless the delete has the option IfMatch.
 func (b *Bucket) Delete(ctx context.Context, key string, opts ...DeleteOption) (Written, error) {
 	d := &deleteOp{opHead: b.head("delete", key)}
 	d.write = true
@@ -24,17 +26,26 @@ func (b *Bucket) Delete(ctx context.Context, key string, opts ...DeleteOption) (
 	defer cancel()
 	if len(d.settings.context) == 0 && !d.settings.ifMatch {
 		if d.settings.context != nil {
-			// The context is that of a key that had never been written, so it covers nothing. A member would treat
-			// it as a missing context, and delete everything.
-			return Written{Context: d.settings.context}, nil
+			strict, err := b.Strict(ctx)
+			if err != nil {
+				return Written{}, err
+			}
+			if !strict {
+				// The context is that of a key that had never been written, so it covers nothing. A member would treat
+				// it as a missing context, and delete everything.
+				return Written{Context: d.settings.context}, nil
+			}
 		}
-		all, err := b.look(ctx, key, &d.settings)
-		if err != nil || len(all) == 0 {
-			return Written{}, err
+		// Members require a context for an exactly-once delete.
+		if !b.c.typeState(b.bucketType).isStrict() || d.settings.delivery == ExactlyOnce {
+			all, err := b.look(ctx, key, &d.settings)
+			if err != nil || len(all) == 0 {
+				return Written{}, err
+			}
+			d.settings.context = all
 		}
-		d.settings.context = all
 	}
-	d.id, d.atMostOnce = d.settings.requestID(), d.settings.delivery == AtMostOnce
+	d.setWrite(&d.settings)
 	d.size += len(d.settings.context)
 	d.protoKey = protoKey(d.key)
 	r, err := b.c.do(ctx, d)
@@ -53,7 +64,7 @@ type deleteOp struct {
 func (d *deleteOp) head() *opHead { return &d.opHead }
 
 func (d *deleteOp) message(timeout time.Duration) *ringdv1.PipelineRequest {
-	options := &ringdv1.WriteOptions{Timeout: durationpb.New(timeout)}
+	options := &ringdv1.WriteOptions{Timeout: durationpb.New(timeout), Repeated: d.repeated}
 	d.settings.fill(options)
 	return &ringdv1.PipelineRequest{Request: &ringdv1.PipelineRequest_Delete{Delete: &ringdv1.DeleteRequest{
 		Key:       d.protoKey,

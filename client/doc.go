@@ -46,6 +46,26 @@
 // again; now and then one request probes it. If a member is only slow, a bounded share of requests is sent
 // twice.
 //
+// # Strict keys
+//
+// The keys of a strict bucket type ([BucketType.CreateStrict]) are linearizable: reads, puts, deletes, [IfAbsent] and
+// [IfMatch] behave as if there were a single copy. There are no siblings, and every value has a Version. Each request
+// needs a majority of the key's owners. Package [github.com/ringd/ringd/client/coord] builds locks, elections, unique
+// names and counters on such keys.
+//
+// The client sends a request to the key's first owner. It turns to the next owner if the first one fails or is silent.
+// It waits four times Config.AttemptAfter for an owner that is only slow. If an attempt of a write may have been
+// applied, the next step depends on the write:
+//
+//   - A write with IfMatch and the context of a value is sent again. Success means that it was applied once, and
+//     [ErrPrecondition] means that it never will be. The error is [ErrUnknown] only if time runs out, or if the key was
+//     written more than 16 times in the meantime.
+//   - A write with [ExactlyOnce] is sent again.
+//   - Any other write ends with ErrUnknown, because a second attempt might overwrite a later value.
+//
+// A program need not tell the client which types are strict. Before the client first sends a write of some type again, it
+// asks the cluster.
+//
 // # Data types
 //
 // In buckets of a type whose objects are counters, sets, maps, registers, flags or HyperLogLogs,

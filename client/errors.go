@@ -101,7 +101,7 @@ type Error struct {
 	Lasting bool
 	// RequestID is the id of the write. If the outcome of an unconditional write is unknown, send it again soon
 	// with the same id ([WithRequestID]), so that members recognize it as a retry. [Delivery] says what that
-	// guarantees.
+	// guarantees. Repeat a write to a strict key only if it has [IfMatch] with a value's context, or is [ExactlyOnce].
 	RequestID RequestID
 	// Attempts is how many attempts were made, and Address is where the last one went.
 	Attempts int

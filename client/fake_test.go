@@ -35,6 +35,8 @@ type cluster struct {
 	advertise func(m *member) string
 	// editRing changes the ring before a member returns it.
 	editRing atomic.Pointer[func(*ringdv1.RingResponse)]
+	// describe answers DescribeBucketType; nil: the members don't have that method.
+	describe func(m *member) (strict bool, err error)
 
 	mu struct {
 		sync.Mutex
@@ -314,6 +316,15 @@ func (m *member) Ring(ctx context.Context, _ *ringdv1.RingRequest) (*ringdv1.Rin
 		(*edit)(r)
 	}
 	return r, ctx.Err()
+}
+
+func (m *member) DescribeBucketType(ctx context.Context, r *ringdv1.DescribeBucketTypeRequest) (*ringdv1.DescribeBucketTypeResponse, error) {
+	m.hear(ctx)
+	if m.c.describe == nil {
+		return m.UnimplementedAdminServer.DescribeBucketType(ctx, r)
+	}
+	strict, err := m.c.describe(m)
+	return &ringdv1.DescribeBucketTypeResponse{BucketType: &ringdv1.BucketType{Name: r.Name, Strict: strict}}, err
 }
 
 const fakeSeed = 42

@@ -49,6 +49,12 @@ type opHead struct {
 	// alone says that only one attempt may run at a time. It is set for a clear: an attempt that is still running
 	// after another has succeeded would remove later writes.
 	alone bool
+	// resend says whether the request may be sent again if its key is strict.
+	resend resendRule
+	// repeated says that the next attempt tells the member that an earlier one may have been applied.
+	repeated bool
+	// batchErr is how the request's attempt in a batch has failed; nil if there was none.
+	batchErr *Error
 }
 
 // flight is one request that is being carried out. Only the goroutine that runs it uses it.
@@ -57,8 +63,10 @@ type flight struct {
 	op    operation
 	head  *opHead
 	tally tally
-	// overload tracks how often members refuse requests of this bucket type as overloaded.
-	overload *overload
+	// kind is what the client knows about the key's bucket type.
+	kind *typeState
+	// lookup is closed when the lookup of the bucket type has ended. It is nil unless an attempt waits for that.
+	lookup <-chan struct{}
 	// replies has room for one reply from each attempt in flight.
 	replies  chan reply
 	timer    *time.Timer
@@ -93,7 +101,7 @@ func (c *Client) do(ctx context.Context, op operation) (*ringdv1.PipelineRespons
 	f.deadline = c.deadline(ctx)
 	_, given := ctx.Deadline()
 	f.patient = !given
-	f.overload = c.overloadOf(f.head.key.bucketType)
+	f.kind = c.typeState(f.head.key.bucketType)
 	c.budget.earn(f.head.size)
 	span := startSpan(ctx, f.head.name, f.head.key)
 	f.traceparent = traceparentOf(span)
@@ -159,7 +167,7 @@ func (f *flight) run(ctx context.Context) (*ringdv1.PipelineResponse, *Error) {
 		return nil, f.tally.verdict()
 	}
 	f.launch()
-	for {
+	for !f.isStuck() {
 		f.timer.Reset(f.next() - f.c.now())
 		select {
 		case r := <-f.replies:
@@ -182,12 +190,15 @@ func (f *flight) run(ctx context.Context) (*ringdv1.PipelineResponse, *Error) {
 			case f.hedgeAt > 0 && now >= f.hedgeAt:
 				f.hedge(now)
 			}
+		case <-f.lookup:
+			f.lookedUp()
 		case <-ctx.Done():
 			return f.last(context.Cause(ctx))
 		case <-f.c.ctx.Done():
 			return f.last(ErrClosed)
 		}
 	}
+	return nil, f.stuckVerdict()
 }
 
 // waitsForRoom reports whether the request could not be sent yet because too many bytes are in flight.
@@ -217,18 +228,21 @@ func (f *flight) next() time.Duration {
 
 // launch sends another attempt, to the best member that takes it.
 func (f *flight) launch() {
+	if !f.mayLaunch() {
+		return
+	}
 	v := f.c.topology.current.Load()
 	var refused *Error
 	for len(f.open) < parallelMax {
 		now := f.c.now()
-		e := v.pick(f.head.key, now, f.tried)
+		e := v.pickFor(f.kind, f.head.key, now, f.tried)
 		if e == nil && refused == nil {
 			// All members were tried. Begin again, with those that have no attempt in flight.
 			f.tried = f.tried[:0]
 			for _, a := range f.open {
 				f.tried = append(f.tried, a.endpoint)
 			}
-			e = v.pick(f.head.key, now, f.tried)
+			e = v.pickFor(f.kind, f.head.key, now, f.tried)
 		}
 		if e == nil {
 			break
@@ -239,7 +253,7 @@ func (f *flight) launch() {
 		}
 		left := f.deadline - now
 		timeout := max(left-max(left/20, answerSlack), time.Millisecond)
-		a := &attempt{request: f.op.message(timeout), size: f.head.size, replies: f.replies, began: now}
+		a := &attempt{request: f.op.message(timeout), size: f.head.size, replies: f.replies, began: now, repeated: f.head.repeated}
 		a.request.Traceparent = f.traceparent
 		if refused = e.start(a); refused != nil {
 			continue
@@ -264,18 +278,24 @@ func (f *flight) answered(r reply) (response *ringdv1.PipelineResponse, err *Err
 	i := slices.Index(f.open, r.attempt)
 	f.open = slices.Delete(f.open, i, i+1)
 	if r.err == nil {
-		f.overload.retries.answered()
-		f.overload.passes.answered()
+		f.kind.overload.retries.answered()
+		f.kind.overload.passes.answered()
 		if f.pass == passUnderWay {
-			f.overload.passes.helped()
+			f.kind.overload.passes.helped()
 		}
+		f.kind.learnFrom(r.response)
 		f.abandon()
 		return r.response, nil, true
 	}
 	if r.err.Code == CodeUnavailable || r.err.Code == CodeUnknown {
 		f.c.topology.kick()
 	}
-	next := f.tally.ended(r.err)
+	var next step
+	if f.kind.isStrict() {
+		next = f.tally.endedStrict(r.err, f.head.resend, r.attempt.repeated)
+	} else {
+		next = f.tally.ended(r.err)
+	}
 	if next == stepEnd {
 		f.abandon()
 		return nil, f.tally.verdict(), true
@@ -286,7 +306,7 @@ func (f *flight) answered(r reply) (response *ringdv1.PipelineResponse, err *Err
 			return nil, nil, false // a member that took the request may still answer
 		case f.passOn():
 			return nil, nil, false
-		case !f.overload.retries.refused():
+		case !f.kind.overload.retries.refused():
 			return nil, f.tally.verdict(), true
 		}
 	}
@@ -313,9 +333,9 @@ const (
 func (f *flight) passOn() bool {
 	if f.pass == passUnderWay {
 		f.pass = passOver
-		f.overload.passes.refused()
+		f.kind.overload.passes.refused()
 	}
-	if f.pass == passOver || len(f.tried) >= len(f.c.topology.current.Load().members) || !f.overload.passes.allows() {
+	if f.pass == passOver || len(f.tried) >= len(f.c.topology.current.Load().members) || !f.kind.overload.passes.allows() {
 		return false
 	}
 	f.pass, f.retryAt = passUnderWay, 0

@@ -89,6 +89,9 @@ func (g *getOp) result(r *ringdv1.GetResponse) (Object, error) {
 		g.blame(err)
 		return o, err
 	}
+	if len(o.Siblings) == 1 {
+		o.Version = o.Siblings[0].Version
+	}
 	return o, nil
 }
 

@@ -47,10 +47,11 @@ func (f *flight) hedge(now time.Duration) {
 	}
 	if silent {
 		f.c.topology.kick()
-	} else if !f.c.budget.spend(f.head.size) {
-		return
+		f.withdrawUnsent()
 	}
-	f.launch()
+	if f.mayLaunch() && (silent || f.isOverdue(now) && f.c.budget.spend(f.head.size)) {
+		f.launch()
+	}
 }
 
 // moves reports whether an attempt, or its answer, is on its way over a slow link. Another attempt would only

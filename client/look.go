@@ -40,6 +40,7 @@ func (b *Bucket) overwrite(ctx context.Context, puts ...*putOp) []error {
 		case !p.overwrite:
 		case p.ifAbsent || p.settings.ifMatch || len(p.settings.context) > 0:
 			errs[i] = invalid("options", "Overwrite says what is replaced, and so do Replaces, IfMatch and IfAbsent: use one of them")
+		case b.c.typeState(b.bucketType).isStrict(): // every put replaces the value
 		default:
 			looks, of = append(looks, b.lookOp(p.key.key, &p.settings)), append(of, i)
 		}

@@ -19,6 +19,8 @@ type Object struct {
 	Siblings []Sibling
 	// Context covers all siblings. A deleted key has a Context, but no siblings.
 	Context Context
+	// Version is that of the value of a strict key: see [Sibling]. It is 0 if there is no value, and for other keys.
+	Version uint64
 }
 
 // Sibling is one value of a key.
@@ -35,6 +37,9 @@ type Sibling struct {
 	Expiry time.Time
 	// Deleted says that this sibling is a deletion. The client that made it did not know of the other siblings.
 	Deleted bool
+	// Version numbers the values of a strict key. It grows with every write, also after the key was deleted, so it can
+	// serve as a fencing token. It has gaps, and is below 2^63. It is 0 if the bucket type is not strict.
+	Version uint64
 }
 
 // ErrSiblings says that a key has several siblings, where a single value was asked for.
@@ -65,6 +70,7 @@ func siblings(in []*ringdv1.Sibling) []Sibling {
 			Metadata:    s.GetMetadata(),
 			Modified:    time.UnixMilli(s.GetModifiedUnixMs()),
 			Deleted:     s.GetTombstone(),
+			Version:     s.GetVersion(),
 		}
 		if at := s.GetExpiryUnixMs(); at != 0 {
 			out[i].Expiry = time.UnixMilli(at)

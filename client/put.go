@@ -21,12 +21,14 @@ type Written struct {
 	// SiblingCount is how many siblings the key has after a put. It needs no option. If it is above 1, the key has
 	// other values that the put did not replace. It is 0 if the member can't tell.
 	SiblingCount int
+	// Version is the version that a put gave to a strict key: see [Sibling]. It is 0 after a delete, and for other keys.
+	Version uint64
 	// RequestID is the id of the write.
 	RequestID RequestID
 }
 
 // Put writes a value. The options [Replaces], [IfMatch] and [Overwrite] say what it replaces. Without them, it
-// becomes a sibling of the others.
+// becomes a sibling of the others. A strict key has no siblings: a put replaces its value.
 func (b *Bucket) Put(ctx context.Context, key string, value []byte, opts ...PutOption) (Written, error) {
 	p := b.put(key, value, opts)
 	if p.overwrite {
@@ -73,7 +75,7 @@ type putOp struct {
 
 // prepare sets the fields that all attempts share.
 func (p *putOp) prepare() {
-	p.id, p.atMostOnce = p.settings.requestID(), p.settings.delivery == AtMostOnce
+	p.setWrite(&p.settings)
 	p.body = p.answer == ringdv1.PutRequest_RETURN_BODY
 	p.protoKey = protoKey(p.key)
 	p.size += len(p.value) + len(p.contentType) + len(p.settings.context)
@@ -112,7 +114,7 @@ func (p *putOp) request(timeout time.Duration) *ringdv1.PutRequest {
 func (p *putOp) fill(m *putMessage, timeout time.Duration) {
 	setDuration(&m.timeout, timeout)
 	p.settings.fill(&m.options)
-	m.options.Timeout = &m.timeout
+	m.options.Timeout, m.options.Repeated = &m.timeout, p.repeated
 	r := &m.put
 	r.Key, r.Value, r.ContentType, r.Metadata = p.protoKey, p.value, p.contentType, p.metadata
 	r.Context, r.Options, r.Return = p.settings.context, &m.options, p.answer
@@ -123,6 +125,7 @@ func (p *putOp) fill(m *putMessage, timeout time.Duration) {
 func (p *putOp) result(r *ringdv1.PutResponse) Written {
 	return Written{
 		Context: r.GetContext(), Siblings: siblings(r.GetSiblings()), SiblingCount: int(r.GetSiblingCount()), RequestID: p.id,
+		Version: r.GetVersion(),
 	}
 }
 

@@ -6,7 +6,7 @@ package client
 // A write is known not to have been applied only if every attempt that was sent ended with an answer that says so.
 // If one attempt ended otherwise, the write may have been applied, and only an acknowledgement settles that. It
 // proves nothing if a later attempt is refused: the first attempt may have been applied, and may be the very reason
-// why a precondition no longer holds.
+// why a precondition no longer holds. Strict keys have further rules: see endedStrict.
 type tally struct {
 	write    bool
 	inFlight int
@@ -21,6 +21,10 @@ type tally struct {
 	silent bool
 	// rejections counts the attempts at which a member did not let the client in.
 	rejections int
+	// settled says that final holds for all attempts: none was applied, and none will be. Only a strict key can tell.
+	settled bool
+	// unknowns counts the repeated attempts whose outcome a strict key could not tell.
+	unknowns int
 	// final is an answer that another attempt would not change.
 	final *Error
 	// failed is the last failure after which another attempt may succeed.
@@ -87,6 +91,8 @@ func (t *tally) verdict() *Error {
 		last = t.failed
 	}
 	switch {
+	case t.settled:
+		return new(*last)
 	case last == nil && !t.silent && !t.doubt:
 		return &Error{Code: CodeUnavailable, Message: "no member took it in time"}
 	case last == nil:

@@ -11,18 +11,6 @@ type overload struct {
 	retries, passes throttle
 }
 
-// overloadOf returns the overload of a bucket type.
-func (c *Client) overloadOf(bucketType string) *overload {
-	if o, ok := c.overloads.Load(bucketType); ok {
-		return o.(*overload)
-	}
-	o := new(overload)
-	o.retries.add(throttleMax * 1000)
-	o.passes.add(throttleMax * 1000)
-	kept, _ := c.overloads.LoadOrStore(bucketType, o)
-	return kept.(*overload)
-}
-
 // throttle decides whether a request that was refused as overloaded is tried again. Each refusal costs a token, and
 // each answer earns a fraction of one. Retries stop while half of the tokens or more are gone, so that they don't
 // add to the overload. This is gRPC's retry throttling (gRFC A6). A throttle is safe for concurrent use.

@@ -151,6 +151,9 @@ func (t *topology) fetch(ctx context.Context, e *endpoint) *Error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.mu.ring == nil || epochOf(got).Compare(epochOf(t.mu.ring)) >= 0 {
+		if t.mu.ring != nil && epochOf(got).Generation != epochOf(t.mu.ring).Generation {
+			t.c.forgetTypes()
+		}
 		t.mu.ring = got
 	}
 	return nil

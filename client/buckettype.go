@@ -1,0 +1,198 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+)
+
+// CreateStrict creates the bucket type as a strict one, with the cluster's defaults. It succeeds if a strict type of
+// that name exists already. For other properties, use CreateBucketType of [Client.Admin].
+func (t *BucketType) CreateStrict(ctx context.Context) error {
+	request := &ringdv1.CreateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: t.name, Strict: true}}
+	created, err := t.c.Admin().CreateBucketType(ctx, request)
+	if err != nil {
+		if strict, _ := t.Strict(ctx); strict && !errors.Is(err, ErrDenied) {
+			return nil
+		}
+		return err
+	}
+	if !created.GetBucketType().GetStrict() {
+		return invalid("strict", "the member's release has no strict keys, and has created a type that is not strict: upgrade all members, and choose another name")
+	}
+	t.c.typeState(t.name).learn(true)
+	return nil
+}
+
+// Strict reports whether the bucket type is strict. The client asks the cluster once, and remembers the answer. If
+// there is no such type, the error is [ErrNotFound].
+func (t *BucketType) Strict(ctx context.Context) (bool, error) {
+	s := t.c.typeState(t.name)
+	if !s.isKnown() {
+		l := t.c.lookUp(s)
+		select {
+		case <-l.done:
+		case <-ctx.Done():
+			return false, &Error{Code: CodeUnavailable, Op: opDescribe, Message: "no member answered in time", cause: context.Cause(ctx)}
+		}
+		if l.err != nil {
+			return false, new(*l.err)
+		}
+	}
+	return s.isStrict(), nil
+}
+
+// Strict reports whether the bucket's type is strict, as [BucketType.Strict] does.
+func (b *Bucket) Strict(ctx context.Context) (bool, error) {
+	return b.c.BucketType(b.bucketType).Strict(ctx)
+}
+
+// typeState is what the client knows about one bucket type. It is safe for concurrent use.
+type typeState struct {
+	name     string
+	overload overload
+	// strictness is one of the constants below. The client learns it only when it needs to: see flight.mayLaunch.
+	strictness atomic.Int32
+	// lookup is the lookup that is under way, or nil.
+	lookup atomic.Pointer[lookup]
+}
+
+const (
+	strictnessUnknown = iota
+	strictnessOff
+	strictnessOn
+)
+
+// typeState returns the state of the bucket type with the given name.
+func (c *Client) typeState(name string) *typeState {
+	if s, ok := c.types.Load(name); ok {
+		return s.(*typeState)
+	}
+	s := &typeState{name: name}
+	s.overload.retries.add(throttleMax * 1000)
+	s.overload.passes.add(throttleMax * 1000)
+	s.forget()
+	kept, _ := c.types.LoadOrStore(name, s)
+	return kept.(*typeState)
+}
+
+func (s *typeState) isKnown() bool  { return s.strictness.Load() != strictnessUnknown }
+func (s *typeState) isStrict() bool { return s.strictness.Load() == strictnessOn }
+
+func (s *typeState) learn(strict bool) {
+	if strict {
+		s.strictness.Store(strictnessOn)
+	} else {
+		s.strictness.Store(strictnessOff)
+	}
+}
+
+// learnFrom notes that the type is strict if r has a version.
+func (s *typeState) learnFrom(r *ringdv1.PipelineResponse) {
+	found := r.GetGet().GetSiblings()
+	if (r.GetPut().GetVersion() != 0 || len(found) > 0 && found[0].GetVersion() != 0) && !s.isStrict() {
+		s.learn(true)
+	}
+}
+
+// forget makes the strictness unknown. The default type is never strict.
+func (s *typeState) forget() {
+	if s.name == defaultBucketType {
+		s.learn(false)
+	} else {
+		s.strictness.Store(strictnessUnknown)
+	}
+}
+
+// forgetTypes forgets which types are strict. A recovery may drop a type, and its name may then be given to another.
+func (c *Client) forgetTypes() {
+	for _, s := range c.types.Range {
+		s.(*typeState).forget()
+	}
+}
+
+// opDescribe is the Op in the errors of a lookup.
+const opDescribe = "DescribeBucketType"
+
+// lookup asks the members whether a bucket type is strict. All requests that need the answer share one lookup.
+type lookup struct {
+	done chan struct{}
+	err  *Error // set before done is closed
+}
+
+// lookUp returns the lookup that is under way for s, or starts one.
+func (c *Client) lookUp(s *typeState) *lookup {
+	c.topology.mu.Lock() // Close must not be waiting for c.wg when a goroutine is added
+	defer c.topology.mu.Unlock()
+	if l := s.lookup.Load(); l != nil {
+		return l
+	}
+	l := &lookup{done: make(chan struct{})}
+	if c.topology.mu.closed {
+		l.err = &Error{Code: CodeUnavailable, Op: opDescribe, cause: ErrClosed}
+		close(l.done)
+		return l
+	}
+	s.lookup.Store(l)
+	c.wg.Go(func() {
+		if l.err = c.describe(s); l.err != nil {
+			l.err.Op, l.err.MaybeApplied = opDescribe, false
+		}
+		s.lookup.Store(nil)
+		close(l.done)
+	})
+	return l
+}
+
+// describe asks one member after the other until one knows the type of s. It does not wait for a slow member before
+// it asks the next. A member may not have heard of a new type yet, so "not found" is no reason to stop.
+func (c *Client) describe(s *typeState) *Error {
+	ctx, cancel := context.WithTimeout(c.ctx, c.config.Timeout)
+	defer cancel()
+	members := failover{c: c}.members()
+	answers := make(chan *Error, len(members))
+	var last *Error
+	for asked, answered := 0, 0; answered < len(members); {
+		var slow <-chan time.Time
+		if asked < len(members) {
+			e := members[asked]
+			c.wg.Go(func() { answers <- c.describeAt(ctx, e, s) })
+			asked, slow = asked+1, time.After(c.config.AttemptAfter/4)
+		}
+		select {
+		case err := <-answers:
+			if err == nil {
+				return nil
+			}
+			if answered++; last == nil || !last.told || err.Code == CodeNotFound {
+				last = err
+			}
+		case <-slow:
+		}
+	}
+	last.cause = c.interruption(context.WithoutCancel(ctx))
+	return last
+}
+
+func (c *Client) describeAt(ctx context.Context, e *endpoint, s *typeState) *Error {
+	if wrong := checkTexts(textField{"bucket_type", s.name}); wrong != nil {
+		return wrong
+	}
+	cc, err := failover{c: c}.open(ctx, e, true)
+	if err != nil {
+		return err
+	}
+	got, failure := ringdv1.NewAdminClient(cc).DescribeBucketType(ctx, &ringdv1.DescribeBucketTypeRequest{Name: s.name})
+	if failure != nil {
+		// A server that has no bucket types to describe has no strict ones.
+		if err = fromStatus(failure); !err.unimplemented {
+			err.Address = e.address
+			return err
+		}
+	}
+	s.learn(got.GetBucketType().GetStrict())
+	return nil
+}

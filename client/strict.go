@@ -1,0 +1,154 @@
+package client
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/ring"
+)
+
+// resendRule says whether a write to a strict key may be sent again after an attempt that may have been applied. A
+// strict key remembers only its last few writes. If it applied a write twice, an overwritten value would come back.
+type resendRule uint8
+
+const (
+	// resendAlways is for requests that can't change a strict key: reads, and changes of data types.
+	resendAlways resendRule = iota
+	// resendNever is for unconditional writes, and for those that require that the key has no value.
+	resendNever
+	// resendOnce is for the exactly-once ones among these. The key remembers all their ids.
+	resendOnce
+	// resendMatch is for writes that require a version. A key never returns to a version, so at most one attempt is applied.
+	resendMatch
+)
+
+// setWrite sets the fields that all attempts of a put or a delete share.
+func (h *opHead) setWrite(s *writeSettings) {
+	h.id, h.atMostOnce = s.requestID(), s.delivery == AtMostOnce
+	switch {
+	case s.ifMatch && len(s.context) > 0:
+		// A caller that names the id may be repeating an earlier call. The key itself remembers exactly-once ids.
+		h.resend, h.repeated = resendMatch, s.id != RequestID{} && s.delivery != ExactlyOnce
+	case s.delivery == ExactlyOnce:
+		h.resend = resendOnce
+	default:
+		h.resend = resendNever
+	}
+}
+
+// mayBeApplied reports whether an attempt of a put or a delete may have been applied, or may still be.
+func (f *flight) mayBeApplied() bool {
+	return f.head.resend != resendAlways && (f.tally.doubt || len(f.open) > 0)
+}
+
+// mayLaunch reports whether another attempt may be sent now. If that depends on whether the bucket type is strict, and
+// the client does not know, mayLaunch starts a lookup. The flight then goes on with lookedUp.
+func (f *flight) mayLaunch() bool {
+	if !f.mayBeApplied() {
+		return true
+	}
+	switch f.kind.strictness.Load() {
+	case strictnessUnknown:
+		if f.lookup == nil {
+			f.lookup = f.c.lookUp(f.kind).done
+		}
+		return false
+	case strictnessOn:
+		f.head.repeated = f.head.resend == resendMatch
+		return f.head.resend != resendNever
+	}
+	return true
+}
+
+// lookedUp sends the attempt that has waited for a lookup. If the lookup has failed, the flight tries again later.
+func (f *flight) lookedUp() {
+	f.lookup = nil
+	switch {
+	case f.retryAt > 0:
+	case !f.kind.isKnown():
+		f.retry(stepRetry, &Error{})
+	case len(f.open) > 0:
+		f.hedge(f.c.now())
+	default:
+		f.launch()
+	}
+}
+
+// isStuck reports whether the request is a write to a strict key whose only attempt has ended without an outcome, and
+// which must not be sent again.
+func (f *flight) isStuck() bool {
+	return f.tally.doubt && len(f.open) == 0 && f.head.resend == resendNever && f.kind.isStrict()
+}
+
+// stuckVerdict returns the error of a request for which isStuck is true.
+func (f *flight) stuckVerdict() *Error {
+	if f.tally.failed == nil && f.head.batchErr != nil {
+		f.tally.failed, f.attempts = f.head.batchErr, 1
+	}
+	return f.tally.verdict()
+}
+
+// withdrawUnsent takes back the only attempt of a write that must not be sent twice, if the attempt still waits for a
+// connection. The write can then go to the next owner.
+func (f *flight) withdrawUnsent() {
+	if f.head.resend == resendNever && f.kind.isStrict() && len(f.open) == 1 && f.open[0].endpoint.withdraw(f.open[0]) {
+		f.open = f.open[:0]
+		f.tally.abandoned(false)
+	}
+}
+
+// strictPatience is how long a request about a strict key waits for a member that answers other requests, as a multiple
+// of the usual time. A second owner would compete with that member for the key. But the member may be cut off from the
+// other owners, so the request does not wait for ever.
+const strictPatience = 4
+
+// isOverdue reports whether the newest attempt has been in flight for long enough to pay for a hedge from the budget.
+func (f *flight) isOverdue(now time.Duration) bool {
+	return !f.kind.isStrict() || len(f.open) == 0 || now-f.open[len(f.open)-1].began >= strictPatience*f.patience()
+}
+
+// unknownsMax is how many repeated attempts of a write may get the answer that the outcome is unknown. If the key has
+// forgotten the write, every further attempt would get that answer too.
+const unknownsMax = 3
+
+// endedStrict does what ended does, for a request about a strict key. Repeated says that the attempt had the option
+// of that name.
+func (t *tally) endedStrict(err *Error, rule resendRule, repeated bool) step {
+	switch {
+	case err.Code == CodeNotFound && !t.atMostOnce:
+		// The type exists, but it is so new that this member has not heard of it.
+		err.Code = CodeUnavailable
+	case rule != resendMatch:
+	case err.Code == CodePrecondition && !err.MaybeApplied && repeated:
+		t.inFlight--
+		t.final, t.settled = err, true
+		return stepEnd
+	case err.Code == CodePrecondition && (t.doubt || t.inFlight > 1):
+		// The first attempt may have lost against a later one. Only a repeated attempt can tell.
+		t.inFlight--
+		t.failed = err
+		return stepRetry
+	case err.Code == CodeUnknown && err.told && err.Needed == 0 && repeated:
+		if t.unknowns++; t.unknowns >= unknownsMax {
+			t.final = err
+		}
+	}
+	return t.ended(err)
+}
+
+// pickFor does what pick does, for a key of the bucket type kind. A request about a strict key is never the one that
+// probes a suspected owner, because a write might then end with an unknown outcome. A separate probe is sent.
+func (v *view) pickFor(kind *typeState, key objectKey, now time.Duration, tried []*endpoint) *endpoint {
+	if kind.isStrict() && len(v.owners) > 0 {
+		for _, e := range v.owners[ring.HashKey(v.seed, key.bucketType, key.bucket, key.key, len(v.owners))] {
+			switch {
+			case slices.Contains(tried, e):
+			case e.health.until.Load() == 0:
+				return e
+			case e.health.usable(now):
+				e.probe()
+			}
+		}
+	}
+	return v.pick(key, now, tried)
+}
