@@ -1,0 +1,91 @@
+package coord
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/ringd/ringd/client"
+)
+
+var (
+	// ErrNotStrict means that the bucket's type is not strict, or does not exist. In the second case, the error is also
+	// [client.ErrNotFound].
+	ErrNotStrict = errors.New("a strict bucket type is needed")
+	// ErrWrongKind means that the key has a value of another kind, for example a counter where a lock was asked for.
+	ErrWrongKind = errors.New("the key is used for something else")
+)
+
+// requireStrict returns an error unless the type of b is strict.
+func requireStrict(ctx context.Context, b *client.Bucket) error {
+	strict, err := b.Strict(ctx)
+	switch {
+	case errors.Is(err, client.ErrNotFound):
+		return fmt.Errorf(`%w: bucket type %q was %w: create it with "ringctl bucket-type create %[2]s --strict"`, ErrNotStrict, b.Type(), client.ErrNotFound)
+	case err != nil:
+		return err
+	case !strict:
+		return fmt.Errorf(`%w: %q is not strict, and can't be made so: create another type with "ringctl bucket-type create NAME --strict"`, ErrNotStrict, b.Type())
+	}
+	return nil
+}
+
+// The content types name the kind of a key and the version of its format.
+const (
+	kindLock    = "application/vnd.ringd.lock.v1"
+	kindWaiters = "application/vnd.ringd.waiters.v1"
+	kindName    = "application/vnd.ringd.name.v1"
+	kindCounter = "application/vnd.ringd.counter.v1+json"
+)
+
+// key is a strict key whose values are of one kind.
+type key struct {
+	bucket     *client.Bucket
+	name, kind string
+}
+
+// state is what a key held at one moment. In the zero state, the key has no value.
+type state struct {
+	value    []byte
+	metadata map[string]string
+	version  uint64
+	context  client.Context
+}
+
+func (s state) exists() bool { return s.version != 0 }
+
+// read returns the key's current state.
+func (k key) read(ctx context.Context) (state, error) {
+	o, err := k.bucket.Get(ctx, k.name)
+	switch {
+	case errors.Is(err, client.ErrNotFound) && o.Context != nil:
+		return state{}, nil
+	case err != nil:
+		return state{}, err
+	case o.Version == 0:
+		return state{}, fmt.Errorf("%w: %q is no longer strict", ErrNotStrict, k.bucket.Type())
+	}
+	s := o.Siblings[0]
+	if s.ContentType != k.kind {
+		return state{}, fmt.Errorf("%w: %q in bucket %q has the content type %q, not %q: choose another name or bucket", ErrWrongKind, k.name, k.bucket.Name(), s.ContentType, k.kind)
+	}
+	return state{value: s.Value, metadata: s.Metadata, version: o.Version, context: o.Context}, nil
+}
+
+// replace writes a value if the key is still in the state old. It returns the new state.
+func (k key) replace(ctx context.Context, old state, value []byte, metadata map[string]string, expiry client.PutOption) (state, error) {
+	w, err := k.bucket.Put(ctx, k.name, value, client.IfMatch(old.context), client.ContentType(k.kind), client.Metadata(metadata), expiry)
+	if err != nil {
+		return state{}, err
+	}
+	if w.Version == 0 {
+		return state{}, fmt.Errorf("%w: %q is no longer strict", ErrNotStrict, k.bucket.Type())
+	}
+	return state{value: value, metadata: metadata, version: w.Version, context: w.Context}, nil
+}
+
+// remove deletes the key if it is still in the state old.
+func (k key) remove(ctx context.Context, old state) error {
+	_, err := k.bucket.Delete(ctx, k.name, client.IfMatch(old.context))
+	return err
+}

@@ -1,0 +1,194 @@
+package coord
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/ringd/ringd/client"
+)
+
+var (
+	// ErrLost means that a lease has ended before its holder released it. Another process may have the lock.
+	ErrLost = errors.New("the lease was lost")
+	// ErrReleased means that a lease has ended because its holder released it.
+	ErrReleased = errors.New("the lease was released")
+)
+
+// Lease is the right to hold a lock. A goroutine renews it every quarter of the TTL. The holder has to call
+// [Lease.Unlock], and has to stop its work when [Lease.Done] is closed. Goroutines may share a Lease.
+type Lease struct {
+	lock      *Lock
+	candidate *candidate
+	token     uint64
+
+	ctx    context.Context
+	cancel context.CancelCauseFunc
+	// renewed is closed when the renewing goroutine has returned. Until then, only that goroutine uses written.
+	renewed chan struct{}
+
+	// unlocking guards written and mayBeReleased once renewed is closed. It has an element while an Unlock runs.
+	unlocking chan struct{}
+	// written is the lock's state after the last write of this lease. It is zero if the key has to be read first.
+	written state
+	// mayBeReleased says that a deletion by this lease was applied, or may have been.
+	mayBeReleased bool
+
+	mu struct {
+		sync.Mutex
+		// ends is when the lease ends without a further renewal. The timer fires then.
+		ends  time.Time
+		timer *time.Timer
+		// failure is why the renewal that is under way has not succeeded yet, or nil.
+		failure error
+	}
+}
+
+// startLease returns the lease for the acquiring write that was sent at the given time and has led to s.
+func startLease(ctx context.Context, c *candidate, s state, sent time.Time) *Lease {
+	l := &Lease{lock: c.lock, candidate: c, token: s.version, written: s, renewed: make(chan struct{}), unlocking: make(chan struct{}, 1)}
+	l.ctx, l.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
+	l.mu.Lock()
+	l.mu.ends = sent.Add(l.trusted())
+	l.mu.timer = time.AfterFunc(time.Until(l.mu.ends), func() { _ = l.Err() })
+	l.mu.Unlock()
+	go l.keepRenewing(sent)
+	return l
+}
+
+// trusted returns for how long the holder relies on a write after sending it. The rest of the TTL is for the holder to stop
+// its work, and for clocks that differ.
+func (l *Lease) trusted() time.Duration { return l.lock.ttl - l.lock.ttl/5 }
+
+// Token returns the fencing token. It is higher than the token of every earlier holder of the lock, and below 2^63. It
+// does not change when the lease is renewed.
+func (l *Lease) Token() uint64 { return l.token }
+
+// Context returns a context that ends with the lease. If renewals fail, it ends a fifth of the TTL before the lease can
+// expire at the members. Its cause is what [Lease.Err] returns.
+func (l *Lease) Context() context.Context { return l.ctx }
+
+// Done returns a channel that is closed when [Lease.Context] ends.
+func (l *Lease) Done() <-chan struct{} { return l.ctx.Done() }
+
+// Err returns nil while the lease lasts, and then [ErrLost] or [ErrReleased]. It reads the clock, so it is right even just
+// after the process was paused, when Done may not be closed yet.
+func (l *Lease) Err() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.errLocked()
+}
+
+func (l *Lease) errLocked() error {
+	if l.ctx.Err() == nil && !time.Now().Before(l.mu.ends) {
+		err := fmt.Errorf("%w: no renewal succeeded for %v", ErrLost, l.trusted())
+		if l.mu.failure != nil {
+			err = fmt.Errorf("%w: %w", err, l.mu.failure)
+		}
+		l.cancel(err)
+	}
+	return context.Cause(l.ctx)
+}
+
+// keepRenewing renews the lease until it ends. Sent is when the acquiring write was sent.
+func (l *Lease) keepRenewing(sent time.Time) {
+	defer close(l.renewed)
+	defer l.mu.timer.Stop()
+	for sleep(l.ctx, time.Until(sent.Add(l.lock.ttl/4))) && l.Err() == nil {
+		err := retry(l.ctx, l.lock.attemptTimeout(), func(ctx context.Context) error {
+			sent = time.Now()
+			err := l.renew(ctx)
+			l.noteRenewal(sent, err)
+			return err
+		})
+		if err != nil && !errors.Is(err, ErrLost) {
+			err = fmt.Errorf("%w: %w", ErrLost, err)
+		}
+		if err != nil {
+			l.cancel(err)
+		}
+	}
+}
+
+// noteRenewal notes the outcome of a renewal that was sent at the given time. A lease that has ended stays so.
+func (l *Lease) noteRenewal(sent time.Time, err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.mu.failure = err; l.errLocked() == nil && err == nil {
+		l.mu.ends = sent.Add(l.trusted())
+		l.mu.timer.Reset(time.Until(l.mu.ends))
+	}
+}
+
+// renew writes the lock again, with a new expiry.
+func (l *Lease) renew(ctx context.Context) error {
+	s, err := l.takeState(ctx)
+	if err != nil {
+		return err
+	}
+	metadata := map[string]string{metaHolder: l.candidate.id, metaToken: strconv.FormatUint(l.token, 10)}
+	l.written, err = l.lock.key.replace(ctx, s, s.value, metadata, client.WithTTL(l.lock.ttl))
+	return err
+}
+
+// takeState returns the state that the next write has to match. After a write has failed, takeState reads the key, because
+// that write may have been applied. It returns ErrLost if the key no longer belongs to this lease.
+func (l *Lease) takeState(ctx context.Context) (state, error) {
+	s := l.written
+	if l.written = (state{}); s.exists() {
+		return s, nil
+	}
+	s, err := l.lock.key.read(ctx)
+	switch {
+	case err != nil:
+		return state{}, err
+	case !s.exists():
+		return state{}, fmt.Errorf("%w: the lock has expired or was deleted", ErrLost)
+	case !l.candidate.wrote(s) || holderOf(s).Token != l.token:
+		return state{}, fmt.Errorf("%w: %q holds the lock now", ErrLost, s.value)
+	}
+	return s, nil
+}
+
+// Unlock ends the lease, and then frees the lock. It never frees the lock of another holder. It returns [ErrLost] if the
+// lease had ended before: the work under the lock may then have overlapped with that of another holder.
+//
+// After any other error, the lock is freed when its TTL is over. You may also call Unlock again.
+func (l *Lease) Unlock(ctx context.Context) error {
+	_ = l.Err() // a lease that has run out counts as lost
+	l.cancel(ErrReleased)
+	<-l.renewed
+	ctx, cancel := bounded(ctx)
+	defer cancel()
+	if lost := l.Err(); errors.Is(lost, ErrLost) {
+		ctx, cancel := context.WithTimeout(ctx, cleanupTimeout)
+		defer cancel()
+		_ = l.release(ctx) // the lock is about to expire anyway
+		return lost
+	}
+	return l.release(ctx)
+}
+
+// release deletes the lock's key if it still belongs to this lease.
+func (l *Lease) release(ctx context.Context) error {
+	select {
+	case l.unlocking <- struct{}{}:
+		defer func() { <-l.unlocking }()
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	return retry(ctx, attemptTimeout, func(ctx context.Context) error {
+		s, err := l.takeState(ctx)
+		if errors.Is(err, ErrLost) && l.mayBeReleased {
+			return nil
+		}
+		if err == nil {
+			err = l.lock.key.remove(ctx, s)
+			l.mayBeReleased = l.mayBeReleased || err == nil || mayBeApplied(err)
+		}
+		return err
+	})
+}

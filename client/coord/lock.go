@@ -1,0 +1,177 @@
+package coord
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/ringd/ringd/client"
+)
+
+var (
+	// ErrLocked means that another process holds the lock.
+	ErrLocked = errors.New("the lock is held")
+	// ErrNoHolder means that nobody holds the lock, or that the election has no leader.
+	ErrNoHolder = errors.New("nobody holds it")
+
+	// errTooSlow says that the answer to an acquiring write came so late that most of the lease was over.
+	errTooSlow = errors.New("the cluster answers too slowly for this TTL")
+)
+
+const (
+	// DefaultTTL is a TTL that suits most locks. A lease with it outlasts the loss of a member.
+	DefaultTTL = 10 * time.Second
+	// MinTTL is the shortest TTL. A shorter lease would be lost whenever one request has to go to a second member.
+	MinTTL = time.Second
+)
+
+// Lock is a lock that processes share by its name. A Lock has no state of its own, so goroutines may share it, and
+// exclude each other with it. It is not reentrant.
+type Lock struct {
+	key, waiters key
+	ttl          time.Duration
+}
+
+// NewLock returns the lock with the given name. The ttl is how long the lock stays taken after its holder has died. A
+// holder that can't reach the cluster keeps its lease for at least half of the ttl. If in doubt, use [DefaultTTL].
+func NewLock(ctx context.Context, b *client.Bucket, name string, ttl time.Duration) (*Lock, error) {
+	switch {
+	case ttl < MinTTL:
+		return nil, fmt.Errorf("%w: the TTL is %v: it has to be at least %v", client.ErrInvalid, ttl, MinTTL)
+	case name == "" || strings.HasSuffix(name, waitersSuffix):
+		return nil, fmt.Errorf("%w: the name is %q: it must not be empty or end in %s", client.ErrInvalid, name, waitersSuffix)
+	}
+	if err := requireStrict(ctx, b); err != nil {
+		return nil, err
+	}
+	return &Lock{key: key{b, name, kindLock}, waiters: key{b, name + waitersSuffix, kindWaiters}, ttl: ttl}, nil
+}
+
+// Lock waits until it has the lock, or until ctx ends. Waiters get the lock in about the order in which they came. Lock
+// also waits while the cluster is unavailable. The context only bounds the waiting: the lease lasts until [Lease.Unlock].
+//
+// If Lock fails just as a write is under way, the lock may stay taken for one TTL.
+func (l *Lock) Lock(ctx context.Context) (*Lease, error) {
+	return l.newCandidate(processName()).wait(ctx)
+}
+
+// TryLock takes the lock if it is free, even if others are waiting for it. Otherwise the error is [ErrLocked].
+func (l *Lock) TryLock(ctx context.Context) (*Lease, error) {
+	ctx, cancel := bounded(ctx)
+	defer cancel()
+	c := l.newCandidate(processName())
+	var lease *Lease
+	err := retry(ctx, l.attemptTimeout(), func(ctx context.Context) error {
+		s, err := l.key.read(ctx)
+		switch {
+		case err != nil:
+			return err
+		case s.exists() && !c.wrote(s):
+			return fmt.Errorf("%w by %q", ErrLocked, s.value)
+		}
+		lease, err = c.acquire(ctx, s)
+		return err
+	})
+	if err != nil {
+		c.giveUp(ctx)
+	}
+	return lease, err
+}
+
+// Holder describes the process that holds a lock, or that leads an election.
+type Holder struct {
+	// Value is what the leader has campaigned with. For a lock, it names the holder's host and process id.
+	Value string
+	// Token is the holder's fencing token. It is never 0.
+	Token uint64
+}
+
+// Holder returns the lock's holder. If the lock is free, the error is [ErrNoHolder]. A holder that has died is returned
+// until its lease has expired.
+func (l *Lock) Holder(ctx context.Context) (Holder, error) {
+	var s state
+	err := retryBounded(ctx, func(ctx context.Context) (err error) {
+		s, err = l.key.read(ctx)
+		return err
+	})
+	if err == nil && !s.exists() {
+		err = fmt.Errorf("%q: %w", l.key.name, ErrNoHolder)
+	}
+	return holderOf(s), err
+}
+
+// attemptTimeout bounds one attempt to acquire or renew. It leaves time for a second renewal before the lease ends.
+func (l *Lock) attemptTimeout() time.Duration { return min(l.ttl/3, attemptTimeout) }
+
+// The metadata of a lock's key. The acquiring write has no token, because its own version is the token.
+const (
+	metaHolder = "holder"
+	metaToken  = "token"
+)
+
+func holderOf(s state) Holder {
+	token, err := strconv.ParseUint(s.metadata[metaToken], 10, 64)
+	if err != nil {
+		token = s.version
+	}
+	return Holder{Value: string(s.value), Token: token}
+}
+
+// processName describes this process to people who wonder who holds a lock.
+func processName() string {
+	host, _ := os.Hostname() // the process id alone still helps
+	return fmt.Sprintf("process %d on %s", os.Getpid(), host)
+}
+
+// candidate is one call that tries to acquire a lock.
+type candidate struct {
+	lock  *Lock
+	id    string // random; it marks the candidate's writes
+	value string
+	// mayHold says that an acquiring write may have been applied without giving the candidate a lease.
+	mayHold bool
+	place   place
+}
+
+func (l *Lock) newCandidate(value string) *candidate {
+	return &candidate{lock: l, id: rand.Text(), value: value}
+}
+
+// wrote reports whether s is a state that this candidate has written.
+func (c *candidate) wrote(s state) bool { return s.metadata[metaHolder] == c.id }
+
+// acquire writes the candidate into the lock, whose state is s: either free, or left by an attempt of this candidate whose
+// answer was lost. In the second case it writes again, so that the lease begins at a known time.
+func (c *candidate) acquire(ctx context.Context, s state) (*Lease, error) {
+	sent := time.Now()
+	s, err := c.lock.key.replace(ctx, s, []byte(c.value), map[string]string{metaHolder: c.id}, client.WithTTL(c.lock.ttl))
+	if err == nil && time.Since(sent) > c.lock.ttl/2 {
+		c.mayHold = true
+		return nil, errTooSlow
+	}
+	if err != nil {
+		c.mayHold = c.mayHold || mayBeApplied(err)
+		return nil, err
+	}
+	return startLease(ctx, c, s, sent), nil
+}
+
+// cleanupTimeout bounds the writes that only save others some waiting.
+const cleanupTimeout = time.Second
+
+// giveUp removes what the candidate may have written, as far as that is possible in a short time.
+func (c *candidate) giveUp(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
+	defer cancel()
+	if c.mayHold {
+		if s, err := c.lock.key.read(ctx); err == nil && c.wrote(s) {
+			_ = c.lock.key.remove(ctx, s) // otherwise it expires
+		}
+	}
+	c.leaveQueue(ctx, false)
+}

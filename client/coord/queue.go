@@ -1,0 +1,154 @@
+package coord
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ringd/ringd/client"
+)
+
+// The waiters of a lock list their ids in a second key, the queue. The queue only makes the lock fair. Whatever it says,
+// the lock's own key decides who holds the lock.
+const (
+	waitersSuffix = "#waiters"
+	// waitersMax bounds the queue to 7 KB. Further waiters enter it when there is room.
+	waitersMax = 256
+	// waitersTTL is when an unchanged queue expires. Waiters that are still alive then enter it again.
+	waitersTTL = 24 * time.Hour
+
+	// skipAfter is how long the first waiter may leave a free lock untaken. Then the others assume that it has died. Each
+	// place further back waits for skipStagger more, so that the first waiter that is alive goes next.
+	skipAfter   = time.Second
+	skipStagger = 20 * time.Millisecond
+
+	// A waiter polls more often the nearer to the front it is, and the more recently the queue has moved.
+	pollMin = 4 * time.Millisecond
+	pollMax = 250 * time.Millisecond
+)
+
+// place is what a candidate has last seen of the queue.
+type place struct {
+	// mayBeListed says that the queue may have the candidate's id.
+	mayBeListed bool
+	// ahead is how many waiters come before the candidate, and first is the id of the first one.
+	ahead int
+	first string
+	// moved is when first last changed.
+	moved time.Time
+	// free is since when the candidate has seen the lock free, with the same first waiter. It is zero if the lock is taken.
+	free time.Time
+}
+
+// see notes the state of queue and lock.
+func (p *place) see(now time.Time, id string, queue []string, isFree bool) {
+	if p.ahead = slices.Index(queue, id); p.ahead < 0 {
+		p.ahead = len(queue)
+	}
+	first := id
+	if len(queue) > 0 {
+		first = queue[0]
+	}
+	if first != p.first {
+		p.first, p.moved, p.free = first, now, time.Time{}
+	}
+	if !isFree {
+		p.free = time.Time{}
+	} else if p.free.IsZero() {
+		p.free = now
+	}
+}
+
+// isTurn reports whether the candidate should take the lock now.
+func (p *place) isTurn(now time.Time) bool {
+	return !p.free.IsZero() && (p.ahead == 0 || now.Sub(p.free) >= skipAfter+time.Duration(p.ahead)*skipStagger)
+}
+
+// pause returns how long to wait before the next look.
+func (p *place) pause(now time.Time) time.Duration {
+	return jittered(min(time.Duration(p.ahead+1)*pollMin+now.Sub(p.moved)/4, pollMax))
+}
+
+// wait polls until the candidate has the lock.
+func (c *candidate) wait(ctx context.Context) (*Lease, error) {
+	for {
+		var lease *Lease
+		err := retry(ctx, c.lock.attemptTimeout(), func(ctx context.Context) (err error) {
+			lease, err = c.poll(ctx)
+			return err
+		})
+		if lease != nil {
+			short, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(cleanupTimeout, c.lock.ttl/4))
+			c.leaveQueue(short, true)
+			cancel()
+			return lease, nil
+		}
+		if err == nil && !sleep(ctx, c.place.pause(time.Now())) {
+			err = fmt.Errorf("%w: %w", ErrLocked, context.Cause(ctx))
+		}
+		if err != nil {
+			c.giveUp(ctx)
+			return nil, err
+		}
+	}
+}
+
+// poll takes the lock if it is the candidate's turn. Otherwise it makes sure that the candidate is in the queue, and
+// returns no lease.
+func (c *candidate) poll(ctx context.Context) (*Lease, error) {
+	waiters, err := c.lock.waiters.read(ctx)
+	if err != nil {
+		return nil, err
+	}
+	s, err := c.lock.key.read(ctx)
+	if err != nil {
+		return nil, err
+	}
+	queue, now := strings.Fields(string(waiters.value)), time.Now()
+	c.place.see(now, c.id, queue, !s.exists())
+	if c.wrote(s) || c.place.isTurn(now) {
+		return c.acquire(ctx, s)
+	}
+	if slices.Contains(queue, c.id) || len(queue) >= waitersMax {
+		return nil, nil
+	}
+	c.place.mayBeListed = true
+	return nil, c.lock.setQueue(ctx, waiters, append(queue, c.id))
+}
+
+// leaveQueue removes the candidate from the queue. If the candidate has acquired the lock, it also removes the waiters that
+// it has skipped. If leaveQueue fails, the next waiter is delayed by skipAfter.
+func (c *candidate) leaveQueue(ctx context.Context, hasAcquired bool) {
+	hasSkipped := hasAcquired && c.place.ahead > 0
+	if !c.place.mayBeListed && !hasSkipped {
+		return
+	}
+	_ = retry(ctx, attemptTimeout, func(ctx context.Context) error {
+		waiters, err := c.lock.waiters.read(ctx)
+		if err != nil {
+			return err
+		}
+		queue := strings.Fields(string(waiters.value))
+		switch i := slices.Index(queue, c.id); {
+		case i >= 0 && hasAcquired:
+			queue = queue[i+1:]
+		case i >= 0:
+			queue = slices.Delete(queue, i, i+1)
+		case hasSkipped && len(queue) > 0 && queue[0] == c.place.first: // the queue was too full to enter
+			queue = queue[min(c.place.ahead, len(queue)):]
+		default:
+			return nil
+		}
+		return c.lock.setQueue(ctx, waiters, queue)
+	})
+}
+
+func (l *Lock) setQueue(ctx context.Context, old state, queue []string) error {
+	if len(queue) == 0 {
+		return l.waiters.remove(ctx, old)
+	}
+	_, err := l.waiters.replace(ctx, old, []byte(strings.Join(queue, "\n")), nil, client.WithTTL(waitersTTL))
+	return err
+}

@@ -1,0 +1,86 @@
+package coord
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/ringd/ringd/client"
+)
+
+const (
+	// callTimeout bounds a call whose context has no deadline. It leaves room for a few attempts.
+	callTimeout = 15 * time.Second
+	// attemptTimeout bounds one attempt, so that a silent member does not use up all the time of a call.
+	attemptTimeout = 4 * time.Second
+
+	// The pause after a failed attempt is random, up to a bound that doubles from backoffMin to backoffMax.
+	backoffMin = 2 * time.Millisecond
+	backoffMax = 128 * time.Millisecond
+)
+
+// bounded returns ctx, with callTimeout if it has no deadline.
+func bounded(ctx context.Context) (context.Context, context.CancelFunc) {
+	if _, ok := ctx.Deadline(); ok {
+		return ctx, func() {}
+	}
+	return context.WithTimeout(ctx, callTimeout)
+}
+
+// retry calls attempt until it succeeds, until it fails for good, or until ctx ends. Each attempt gets at most timeout.
+func retry(ctx context.Context, timeout time.Duration, attempt func(context.Context) error) error {
+	for bound := backoffMin; ; bound = min(2*bound, backoffMax) {
+		short, cancel := context.WithTimeout(ctx, timeout)
+		err := attempt(short)
+		cancel()
+		if !isTransient(err) {
+			return err
+		}
+		pause := rand.N(bound)
+		if e, ok := errors.AsType[*client.Error](err); ok {
+			pause += e.RetryAfter
+		}
+		if !sleep(ctx, pause) {
+			return fmt.Errorf("%w; the last attempt: %w", context.Cause(ctx), err)
+		}
+	}
+}
+
+// retryBounded does what retry does, for a call that does not wait for other processes.
+func retryBounded(ctx context.Context, attempt func(context.Context) error) error {
+	ctx, cancel := bounded(ctx)
+	defer cancel()
+	return retry(ctx, attemptTimeout, attempt)
+}
+
+// isTransient reports whether an attempt that begins with a new read may succeed after err.
+func isTransient(err error) bool {
+	e, ok := errors.AsType[*client.Error](err)
+	if !ok || e.Lasting || errors.Is(err, client.ErrClosed) {
+		return errors.Is(err, errTooSlow)
+	}
+	return e.Code != client.CodeInvalid && e.Code != client.CodeDenied && e.Code != client.CodeNotFound
+}
+
+// mayBeApplied reports whether err leaves open whether a write was applied.
+func mayBeApplied(err error) bool {
+	e, ok := errors.AsType[*client.Error](err)
+	return ok && e.MaybeApplied
+}
+
+// sleep waits for d. It returns false if ctx ends first.
+func sleep(ctx context.Context, d time.Duration) bool {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return ctx.Err() == nil
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// jittered returns a random time from half of d to d.
+func jittered(d time.Duration) time.Duration { return d/2 + rand.N(d/2+1) }
