@@ -13,22 +13,25 @@ BENCH ?= .
 BENCHTIME ?= 1s
 PKG ?= ./...
 
-# Further arguments for "make bench-peers" and "make bench-growth". To list them, run
-# "go run . peers --help" or "go run . growth --help" in bench/.
+# Further arguments for "make bench-peers", "make bench-growth" and "make bench-strict". To list them,
+# run "go run . peers --help" in bench/, or the same with growth or strict.
 ARGS ?=
 
 # The seed that decides what "make sim" and "make jepsen" run; 0 draws one.
 SEED ?= 0
 
 # The workload, faults and duration of "make jepsen" (see "go run ./jepsen list").
-# HOURS is the duration of "make soak".
+# HOURS is the duration of "make soak", and WORKLOADS limits it to some workloads, such as strict,locks.
 WORKLOAD ?= set
 NEMESIS ?= partition-halves,kill
 TIME ?= 60s
 HOURS ?= 1
+WORKLOADS ?=
 
 # How many runs "make sim" simulates. Their seeds are SEED, SEED+1, and so on.
 RUNS ?= 1000
+# Which keys the runs of "make sim" have: all, strict (only strict keys, which is much faster) or others.
+KEYS ?= all
 
 # What "make dist" builds: a commit or tag, and systems such as linux/amd64,linux/arm64 (empty is all).
 # MAINTAINER is written into the packages, as NAME <ADDRESS>.
@@ -65,7 +68,7 @@ PARALLEL := -parallel 8
 LONG := $(PARALLEL) -timeout 20m
 
 .DEFAULT_GOAL := help
-.PHONY: help run build test test-all race lint generate bench bench-test bench-peers bench-growth sim jepsen soak
+.PHONY: help run build test test-all race lint generate bench bench-test bench-peers bench-growth bench-strict sim jepsen soak
 .PHONY: install dist deploy-test example-test page-test check-dist check-package check-image check-go-install
 
 help: ## show this text
@@ -122,6 +125,9 @@ bench-peers: build ## ringd beside etcd, Redis, NATS and Olric, in turn; takes h
 bench-growth: build ## how ringd's costs grow, and its limits (ARGS="--tables keys,overload")
 	cd bench && $(GO) run . growth $(ARGS)
 
+bench-strict: build ## strict keys beside etcd: compare-and-set, reads, failing members; takes six minutes (ARGS)
+	cd bench && $(GO) run . strict $(ARGS)
+
 # deploy/ is a module of its own, too. Its tests run the programs in bin/.
 deploy-test: build ## lint and tests of deploy/: packaging, manifests, compose file
 	cd deploy && $(GO) vet ./... && $(GO) mod tidy -diff
@@ -146,11 +152,11 @@ check-image: ## build the image and run a member in it; needs root and buildah
 check-go-install: ## go install from this clone's git URL, and use the programs; needs root and curl
 	deploy/check/go-install.sh
 
-sim: ## simulated runs of the step machines, each decided by its seed (RUNS, SEED)
-	$(GO) test ./internal/sim -run '^TestRuns$$' -count=1 -timeout 0 -v -sim.runs $(RUNS) -sim.seed $(SEED) -sim.workers 2
+sim: ## simulated runs of the step machines, each decided by its seed (RUNS, SEED, KEYS)
+	$(GO) test ./internal/sim -run '^TestRuns$$' -count=1 -timeout 0 -v -sim.runs $(RUNS) -sim.seed $(SEED) -sim.workloads $(KEYS) -sim.workers 2
 
 jepsen: ## one run under faults (WORKLOAD, NEMESIS, TIME, SEED); network faults need root
 	$(GO) run ./jepsen run --workload $(WORKLOAD) --nemesis $(NEMESIS) --time $(TIME) --seed $(SEED)
 
-soak: ## runs under faults with fresh seeds, until one does not pass (HOURS)
-	$(GO) run ./jepsen soak --hours $(HOURS)
+soak: ## runs under faults with fresh seeds, until one does not pass (HOURS, WORKLOADS)
+	$(GO) run ./jepsen soak --hours $(HOURS) --workload "$(WORKLOADS)"

@@ -19,8 +19,8 @@ import (
 // error, and the sender asks the next member. A forwarded write is forwarded again only if the key would grow beyond
 // this owner's allowance (see large.go).
 //
-// A member that is not an owner coordinates a forwarded sloppy write as a fallback. It refuses a forwarded
-// strict write: such writes go only to owners, so the sender must have mistaken this member for one.
+// A member that is not an owner coordinates a forwarded sloppy write as a fallback. It refuses any other forwarded
+// write: such writes go only to owners, so the sender must have mistaken this member for one.
 func NewWrite(v View, w replica.Write, forwarded bool) Op {
 	owner := slices.ContainsFunc(v.Owners, func(c Candidate) bool { return c.ID == v.Self })
 	switch {

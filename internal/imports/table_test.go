@@ -263,9 +263,9 @@ var table = []row{
 		why: "the simulator steps the machines in one thread, so that a seed gives the same history every time",
 		within: []string{
 			"internal/sim/...", "ring/...", "causal/...", "crdt/...", "replica/...",
-			"vnode", "quorum", "handoff/...", "storage/...", "cluster/state",
+			"register", "vnode", "quorum", "handoff/...", "storage/...", "cluster/state",
 		},
-		outside: []string{xxhash},
+		outside: []string{xxhash, porcupine},
 		tests:   []string{"internal/plants"},
 	},
 	{

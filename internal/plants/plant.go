@@ -42,13 +42,15 @@ type Simulated struct {
 	// Seed is where the search begins, so that it usually takes one run. If a change of the simulation has outdated
 	// it, the search only takes longer.
 	Seed uint64
+	// Strict is true if the search uses runs with only strict keys. Otherwise it uses runs without strict keys.
+	Strict bool
 	// Violations are substrings of violation texts. The bug counts as found if any of them is reported.
 	Violations []string
 }
 
-// stale matches the violation for a strict read that misses an acknowledged strict write. Most bugs show up this
+// stale matches the violation for a majority read that misses an acknowledged majority write. Most bugs show up this
 // way first.
-const stale = "a strict read is stale"
+const stale = "a majority read is stale"
 
 // counted matches the violations of counters. Any bug that loses or repeats writes may show up there first.
 const counted = "increments acknowledged before"

@@ -34,7 +34,7 @@ var quorums = []Plant{
 	},
 	{
 		Name:    "strict-read-counts-a-fallback",
-		Mistake: "fallbacks are asked by strict reads too, and answer what they happen to keep",
+		Mistake: "fallbacks are asked by reads without fallbacks too, and answer what they happen to keep",
 		Edits: []Edit{{
 			File: "quorum/get.go",
 			Old: `	if v.Quorums.Sloppy {
@@ -48,7 +48,7 @@ var quorums = []Plant{
 	},
 	{
 		Name:    "strict-write-counts-a-hint",
-		Mistake: "a hint that a fallback keeps counts toward the W of a strict write: reads of R owners may miss it",
+		Mistake: "a hint that a fallback keeps counts toward the W of a write without fallbacks: reads of R owners may miss it",
 		Edits: []Edit{{
 			File: "quorum/share.go",
 			Old:  "(a != ackMemory && a != ackDurable) || (s.fallback && !p.view.Quorums.Sloppy) {",

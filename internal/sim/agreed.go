@@ -46,6 +46,9 @@ func newAgreedLog(w *world) (*agreedLog, error) {
 		BucketTypes: map[string]replica.BucketType{t.Name: t, counting.Name: counting, everywhere.Name: everywhere},
 		Settings:    w.limits.settings,
 	}
+	for _, k := range w.strictKeys {
+		first.BucketTypes[k.key.Type] = replica.NewStrictBucketType(k.key.Type, k.n)
+	}
 	first.Settings.OnceWindow = onceWindow
 	first.Settings.AntiEntropyEvery, first.Settings.HintEvery = 4*time.Second, 300*time.Millisecond
 	first.Settings.ReadAfter, first.Settings.SloppyAfter = 100*time.Millisecond, 50*time.Millisecond
@@ -83,6 +86,7 @@ func (l *agreedLog) install(next *state.State) {
 		l.w.after(l.w.upTo(logDelay), m.followLog)
 	}
 	if moved {
+		l.w.noteStrictOwners()
 		l.w.auditMoved()
 	}
 }
@@ -144,6 +148,7 @@ func (w *world) recover(m *member) {
 		w.reach("recovery that went back to former owners")
 	}
 	w.recovered = true
+	w.excuseStrictKeys(newest.Ring)
 	w.agreed.install(next)
 }
 
@@ -235,7 +240,7 @@ func (m *member) followLog() {
 
 // adopt takes over an agreed state, if it is a newer one.
 func (m *member) adopt(s *state.State) {
-	if !m.up || !s.NewerThan(m.state) {
+	if !m.up || !s.NewerThan(m.state) || m.w.now.Before(m.ignorantUntil) {
 		return
 	}
 	w := m.w

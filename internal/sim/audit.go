@@ -41,7 +41,7 @@ func (w *world) auditMoved() {
 }
 
 // audit reads key i from all owners, using the ring of a random member. It checks every pair of answers as if it
-// were a strict read. A client's read sees only one pair, so it would rarely hit the wrong one.
+// were a majority read. A client's read sees only one pair, so it would rarely hit the wrong one.
 func (w *world) audit(i int) {
 	serving := w.serving()
 	if len(serving) == 0 {
@@ -72,7 +72,7 @@ func (w *world) audit(i int) {
 				second, both := answers[b]
 				if ok && both {
 					w.reach("two owners audited")
-					w.check.strictly(k, valuesOf(w.together(k, a, b, first, second)), began)
+					w.check.majorityRead(k, valuesOf(w.together(k, a, b, first, second)), began)
 				}
 			}
 		}

@@ -46,12 +46,12 @@ type checker struct {
 	retried    map[string]bool     // values that more than one member may have coordinated
 	not        map[string]bool     // values that were certainly not written
 	twice      map[string]bool     // values whose write the network doubled
-	// strict records, by key and value, since when two owners have had the value. strictGone records since when two
+	// atTwo records, by key and value, since when two owners have had the value. goneAtTwo records since when two
 	// owners have known that it was replaced.
-	strict, strictGone map[string]map[string]time.Time
-	dots               map[causal.Dot]causal.RequestID // the request of each dot seen in a message
-	last               map[string]map[string]bool      // key -> values read in the end
-	given              map[string]causal.Vector        // key -> all contexts given out, joined
+	atTwo, goneAtTwo map[string]map[string]time.Time
+	dots             map[causal.Dot]causal.RequestID // the request of each dot seen in a message
+	last             map[string]map[string]bool      // key -> values read in the end
+	given            map[string]causal.Vector        // key -> all contexts given out, joined
 }
 
 // violationsMax keeps a broken run's report readable.
@@ -62,7 +62,7 @@ func newChecker(w *world) *checker {
 		w: w, loses: w.loses(), keys: make(map[string]bool),
 		written: make(map[string]string), bases: make(map[string][]string), owed: make(map[string]bool), told: make(map[string]bool), replaced: make(map[string]bool),
 		gone: make(map[string]bool), retried: make(map[string]bool), not: make(map[string]bool), twice: make(map[string]bool),
-		strict: make(map[string]map[string]time.Time), strictGone: make(map[string]map[string]time.Time),
+		atTwo: make(map[string]map[string]time.Time), goneAtTwo: make(map[string]map[string]time.Time),
 		dots: make(map[causal.Dot]causal.RequestID), last: make(map[string]map[string]bool),
 		given: make(map[string]causal.Vector),
 	}
@@ -92,7 +92,7 @@ func (c *checker) issued(op *operation) {
 	for _, v := range op.basis.values {
 		if v != op.value {
 			c.replaced[v] = true
-			delete(c.strict[op.key], v)
+			delete(c.atTwo[op.key], v)
 		}
 	}
 }
@@ -112,7 +112,7 @@ func (c *checker) acknowledged(op *operation) {
 			c.gone[v] = true
 		}
 	}
-	if !op.strictWrite() {
+	if !op.isMajorityWrite() {
 		return
 	}
 	if !op.write.Delete {
@@ -120,14 +120,14 @@ func (c *checker) acknowledged(op *operation) {
 	}
 	for _, v := range replaced {
 		if v != op.value {
-			note(c.strictGone, op.key, v, c.w.now)
+			note(c.goneAtTwo, op.key, v, c.w.now)
 		}
 	}
 }
 
 func (c *checker) knownToTwo(k, v string) {
 	if !c.replaced[v] {
-		note(c.strict, k, v, c.w.now)
+		note(c.atTwo, k, v, c.w.now)
 	}
 }
 
@@ -194,34 +194,34 @@ func (c *checker) read(key string, values []string) {
 	}
 }
 
-// readBy checks the result of op, if op is a strict read.
+// readBy checks the result of op, if op is a majority read.
 func (c *checker) readBy(op *operation, values []string) {
-	if !op.strictRead() {
+	if !op.isMajorityRead() {
 		return
 	}
-	c.strictly(op.key, values, op.began)
+	c.majorityRead(op.key, values, op.began)
 	if op.quorums.RepairBlocking && op.quorums.W >= 2 {
-		c.w.reach("strict read with blocking repair")
+		c.w.reach("majority read with blocking repair")
 		for _, v := range values {
 			c.knownToTwo(op.key, v)
 		}
 	}
-	c.w.reach("strict read")
+	c.w.reach("majority read")
 }
 
-// strictly checks that a read from two owners reflects all writes that two owners had before it began.
-func (c *checker) strictly(k string, values []string, began time.Time) {
+// majorityRead checks that a read from two owners reflects all writes that two owners had before it began.
+func (c *checker) majorityRead(k string, values []string, began time.Time) {
 	if c.w.recovered {
 		return
 	}
-	for _, v := range slices.Sorted(maps.Keys(c.strict[k])) {
-		if c.strict[k][v].Before(began) && !slices.Contains(values, v) {
-			c.violateKey(k, "a strict read is stale: it lacks %q, which two owners had", v)
+	for _, v := range slices.Sorted(maps.Keys(c.atTwo[k])) {
+		if c.atTwo[k][v].Before(began) && !slices.Contains(values, v) {
+			c.violateKey(k, "a majority read is stale: it lacks %q, which two owners had", v)
 		}
 	}
 	for _, v := range values {
-		if at, ok := c.strictGone[k][v]; ok && at.Before(began) && !c.retried[v] {
-			c.violateKey(k, "a strict read is stale: it has %q, which was replaced at two owners", v)
+		if at, ok := c.goneAtTwo[k][v]; ok && at.Before(began) && !c.retried[v] {
+			c.violateKey(k, "a majority read is stale: it has %q, which was replaced at two owners", v)
 		}
 	}
 }
@@ -256,6 +256,9 @@ func (c *checker) object(m replica.Message, encoded []byte) {
 	if err != nil {
 		c.violate("%T: %v", m, err)
 		return
+	}
+	if o.IsRegister() {
+		return // each strict key has ballots of its own (see strictKey.checkProposal)
 	}
 	for _, s := range o.Siblings {
 		request, ok := c.dots[s.Dot]

@@ -37,8 +37,8 @@ type client struct {
 type reading struct {
 	context []byte
 	values  []string
-	// sure lists the values that any write with this context replaces. ownWrites lists the client's strict writes that
-	// were stored beside siblings it has not seen (causal.Context.Own). A strict write replaces these too, but a
+	// sure lists the values that any write with this context replaces. ownWrites lists the client's majority writes that
+	// were stored beside siblings it has not seen (causal.Context.Own). A majority write replaces these too, but a
 	// sloppy write may miss them.
 	sure, ownWrites []string
 }
@@ -60,12 +60,12 @@ type operation struct {
 	maybe bool
 }
 
-// strictRead reports whether at least two owners must answer the read.
-func (op *operation) strictRead() bool {
+// isMajorityRead reports whether at least two owners must answer the read.
+func (op *operation) isMajorityRead() bool {
 	return op.quorums.PR >= 2 || (!op.quorums.Sloppy && op.quorums.R >= 2)
 }
 
-func (op *operation) strictWrite() bool {
+func (op *operation) isMajorityWrite() bool {
 	return op.quorums.PW >= 2 || (!op.quorums.Sloppy && op.quorums.W >= 2)
 }
 
@@ -268,7 +268,7 @@ func (c *client) answer(op *operation, r quorum.Result) {
 			read.values = append(read.values, op.value)
 			if len(r.Context.Own) == 0 {
 				read.sure = append(read.sure, op.value)
-			} else if op.strictWrite() {
+			} else if op.isMajorityWrite() {
 				read.ownWrites = append(read.ownWrites, op.value)
 			}
 		}

@@ -22,6 +22,8 @@ type flight struct {
 	done     func(quorum.Result)
 	// handedOver is the value of the write, once the op has handed it to the first owner.
 	handedOver string
+	// prepared has the requests for promises that the op has sent.
+	prepared []replica.Send
 }
 
 // launch begins op, which was made with v.
@@ -38,6 +40,9 @@ func (f *flight) step(e replica.Event) {
 		if stored, ok := a.Message.(replica.StoreAnswer); ok && stored.LacksValue {
 			f.m.reach("owner that lacked a value which was left out")
 		}
+	}
+	if f.view.Quorums.Linearizable {
+		f.observeStrict(e)
 	}
 	if f.handedOver != "" && leavesDoubt(e) {
 		f.m.w.check.retried[f.handedOver] = true // the next owner may apply it a second time
@@ -64,6 +69,9 @@ func (f *flight) step(e replica.Event) {
 	}
 	for _, s := range fx.Sends {
 		f.observe(s)
+		if _, ok := s.Message.(replica.Prepare); ok {
+			f.prepared = append(f.prepared, s)
+		}
 		f.m.ask(replica.Envelope{
 			ID: uint64(s.Seq), From: f.m.id, To: s.To, Epoch: f.view.Epoch, Partition: f.view.Partition, Fallback: s.Fallback,
 			Deadline: f.view.Deadline, Message: s.Message,
@@ -92,7 +100,16 @@ func (f *flight) observe(s replica.Send) {
 		}
 	case replica.Heads:
 		f.m.reach("owners asked how large a key is")
+	case replica.Propose:
+		if m.Write.Confirm && m.Write.Return == replica.ReturnBody && m.Above == 0 && m.Won.Ballot == 0 {
+			f.m.reach("strict: read confirmed by the leader")
+		}
+	case replica.Accept:
+		f.m.w.strictKey(m.Key).checkProposal(m.Object)
 	case replica.Forward:
+		if f.view.Quorums.Linearizable {
+			return
+		}
 		if m.Write.HandedOver {
 			f.m.reach("write to a large key handed over")
 			f.handedOver = string(m.Write.Value)
@@ -129,6 +146,9 @@ func (m *member) ask(env replica.Envelope, seq uint32, then func(replica.Event))
 	answers, arrived := 0, 0
 	w.net.carry(from, to, func() {
 		if arrived++; arrived > 1 {
+			if f, ok := env.Message.(replica.Forward); ok && w.strictKey(f.Write.Key) != nil {
+				return // the sender relies on its stream not to repeat a write that may be applied at most once
+			}
 			w.check.doubled(env.Message)
 		}
 		if !to.alive(life) || to.heardStarts[from] > starts {

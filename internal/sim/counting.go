@@ -114,7 +114,7 @@ func (in *increment) answered(err *replica.Error) {
 	}
 }
 
-// readCounter checks a strict read of counter i. The sum must include all increments acknowledged before the read
+// readCounter checks a majority read of counter i. The sum must include all increments acknowledged before the read
 // began, and can't exceed those begun before it ended.
 func (w *world) readCounter(i int) {
 	serving := w.serving()

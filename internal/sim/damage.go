@@ -52,6 +52,9 @@ func (w *world) records() []record {
 		k := key(keyName(i))
 		all = append(all, record{w.agreed.state.Ring.Partition(k.Type, k.Bucket, k.Key), k})
 	}
+	for _, k := range w.strictKeys {
+		all = append(all, record{k.partition(), k.key})
+	}
 	return all
 }
 

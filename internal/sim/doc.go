@@ -11,10 +11,12 @@
 //   - an operator who adds, removes and replaces members, and recovers a lost log (topology.go);
 //   - workloads: contended keys (client.go), counters (counting.go), values that expire (leases.go), and new bucket
 //     types of every n, with batches and slow readers (tables.go);
+//   - strict keys (strict.go), with faults that aim at their leaders (strictfaults.go);
 //   - limits that are small enough for these workloads to reach (limits.go).
 //
 // Checks compare what clients saw with what ringd promises (checker.go, audit.go). They also look at the disks:
-// whenever a member drops data (redundancy.go), and after the faults have ended (unattended.go).
+// whenever a member drops data (redundancy.go), and after the faults have ended (unattended.go). The history of
+// each strict key must be linearizable (stricthistory.go), and its owners must agree in the end (strictfinal.go).
 //
 // The simulation replaces the code that does I/O, so it can't find mistakes in these decisions of internal/member
 // and cluster:

@@ -42,6 +42,8 @@ const (
 	FaultWiped      Fault = "wiped"       // a directory is wiped: a new member takes its place
 	FaultRestored   Fault = "restored"    // a directory is an older copy
 	FaultRemoved    Fault = "removed"     // a member is removed that still runs
+	FaultDuel       Fault = "duel"        // two owners of a busy strict key can't reach each other, so both try to lead it
+	FaultVoter      Fault = "voter"       // during a duel, owners lose power just after a promise or a proposal, and are back at once
 	faultsMin             = 3
 	faultsMax             = 7
 	faultsWithin          = 50 * time.Second
@@ -71,6 +73,8 @@ type faults struct {
 	number int
 	// awaited is the entry of moments that triggers the next crash.
 	awaited string
+	// voterCrashes is the number of active FaultVoter faults.
+	voterCrashes int
 }
 
 // drawFaults chooses the kinds of fault that a run has.
@@ -96,6 +100,7 @@ func (w *world) drawFaults() {
 	if w.rng.IntN(100) < recoveryChance {
 		w.faults.kinds = append(w.faults.kinds, FaultRecovery)
 	}
+	w.drawStrictFaults()
 }
 
 // loses reports whether the run destroys a member's data.
@@ -189,9 +194,16 @@ func (w *world) strike(f Fault) {
 		m.lagUntil = w.now.Add(w.upTo(windowMax))
 	case FaultTopology:
 		w.changeTopology()
+		w.rushMovingKey()
+	case FaultDuel, FaultVoter:
+		w.strikeStrict(f)
 	case FaultRecovery:
 		w.loseLeaders(m)
 	case FaultEmptied, FaultDamaged, FaultWiped, FaultRestored, FaultRemoved:
+		if len(w.strictKeys) > 0 && w.chance(w.strictShare()) {
+			w.loseLeader(f)
+			return
+		}
 		if w.rng.IntN(2) == 0 {
 			w.loseData(f, m)
 			return

@@ -22,7 +22,7 @@ const (
 )
 
 // lease is a key with one writer. Each value is written exactly once, however often it is tried,
-// to a majority of the owners, so that a strict read has to show the last one until it expires, and
+// to a majority of the owners, so that a majority read has to show the last one until it expires, and
 // nothing afterwards.
 type lease struct {
 	w    *world
@@ -70,7 +70,7 @@ func (l *lease) renew() {
 	})
 }
 
-// read makes a strict read and checks it against the last value.
+// read makes a majority read and checks it against the last value.
 func (l *lease) read() {
 	w, turn, began := l.w, l.turn, l.w.now
 	if !l.sure {
@@ -91,13 +91,13 @@ func (l *lease) judge(o causal.Object, began time.Time) {
 	}
 	switch expired := !began.Before(l.expiry); {
 	case expired && len(shown) > 0:
-		l.w.check.violate("%s: a strict read is stale: it has %q, %v after the last value expired", l.key.Key, shown, l.w.now.Sub(l.expiry))
+		l.w.check.violate("%s: a majority read is stale: it has %q, %v after the last value expired", l.key.Key, shown, l.w.now.Sub(l.expiry))
 	case expired:
 		l.w.reach("lease that expired")
 		if len(o.Siblings) == 0 || !o.Live() {
 			l.w.reach("expired value swept")
 		}
 	case l.w.now.Before(l.expiry) && !slices.Equal(shown, []string{l.value}):
-		l.w.check.violate("%s: a strict read is stale: it has %q, and %q expires in %v only", l.key.Key, shown, l.value, l.expiry.Sub(l.w.now))
+		l.w.check.violate("%s: a majority read is stale: it has %q, and %q expires in %v only", l.key.Key, shown, l.value, l.expiry.Sub(l.w.now))
 	}
 }

@@ -43,9 +43,11 @@ type member struct {
 	executors   []*executor
 	pausedUntil time.Time
 	lagUntil    time.Time // until when it hears nothing of the log
-	slow        int       // faults that slow its disk down
-	room        vnode.RoomLevel
-	upkeep      *upkeep.Machine
+	// ignorantUntil is the time before which it installs no agreed state, not even one that comes with a refusal.
+	ignorantUntil time.Time
+	slow          int // faults that slow its disk down
+	room          vnode.RoomLevel
+	upkeep        *upkeep.Machine
 	// owned are the partitions of which it owned a slot since it dropped their data last.
 	owned map[ring.PartitionID]bool
 	// handing holds the partitions whose slots the member is handing over. handed holds the finished handovers, each
@@ -294,6 +296,8 @@ func (m *member) notice(n vnode.Notice) {
 		if _, ok := m.hintedAt[n.Partition]; !ok {
 			m.hintedAt[n.Partition] = m.state.Ring.Epoch()
 		}
+	case vnode.NoticeCampaign:
+		m.reach("strict: campaign")
 	case vnode.NoticeWhole:
 		m.reach("vnode that has its data again")
 	case vnode.NoticeDropped:

@@ -23,6 +23,11 @@ func (w *world) newRequestID() causal.RequestID {
 // request calls begin with a member that knows the bucket type. It calls done exactly once: with the result, or
 // with KindUnknown if none came in time.
 func (w *world) request(typeName string, begin func(m *member, deadline time.Time, answer func(quorum.Result)), done func(quorum.Result)) {
+	w.requestWithin(opTimeout, typeName, begin, done)
+}
+
+// requestWithin is request with another timeout.
+func (w *world) requestWithin(timeout time.Duration, typeName string, begin func(m *member, deadline time.Time, answer func(quorum.Result)), done func(quorum.Result)) {
 	heard := false
 	hear := func(r quorum.Result) {
 		if !heard {
@@ -30,7 +35,7 @@ func (w *world) request(typeName string, begin func(m *member, deadline time.Tim
 			done(r)
 		}
 	}
-	w.after(opTimeout+50*time.Millisecond, func() {
+	w.after(timeout+50*time.Millisecond, func() {
 		hear(quorum.Result{Err: &replica.Error{Kind: replica.KindUnknown, MaybeApplied: true}})
 	})
 	able := w.where(func(m *member) bool { return m.serving() && m.knows(typeName) })
@@ -40,7 +45,7 @@ func (w *world) request(typeName string, begin func(m *member, deadline time.Tim
 	m := able[w.rng.IntN(len(able))]
 	m.later(w.upTo(time.Millisecond), func() {
 		if m.knows(typeName) { // a recovery may have dropped it meanwhile
-			begin(m, w.now.Add(opTimeout), func(r quorum.Result) {
+			begin(m, w.now.Add(timeout), func(r quorum.Result) {
 				w.after(w.upTo(time.Millisecond), func() { hear(r) })
 			})
 		}

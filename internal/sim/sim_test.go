@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringd/ringd/internal/plants"
 	"github.com/ringd/ringd/internal/sim"
 )
 
@@ -20,11 +21,17 @@ var (
 	runs    = flag.Int("sim.runs", 40, "number of simulated runs, besides the seeds that found something once")
 	seed    = flag.Uint64("sim.seed", 1, "seed of the first run; each run's is one more; 0 draws it")
 	workers = flag.Int("sim.workers", 1, "runs side by side")
+	only    = flag.String("sim.workloads", "all", "all, strict (only strict keys: much faster) or others (no strict keys)")
 	history = flag.String("sim.history", "", "file for the history of the first run that fails, or of the only one")
 )
 
 // regressions are seeds that found something once. What that was, the log tells.
-var regressions = []uint64{3125, 3443, 10024, 50000312, 93000302, 1798188501002485, 1798188501002559, 1798203000000386, 1798225401003576}
+var regressions = []struct {
+	workloads sim.Workloads
+	seeds     []uint64
+}{
+	{sim.WithoutStrict, []uint64{3125, 3443, 10024, 50000312, 93000302, 1798188501002485, 1798188501002559, 1798203000000386, 1798225401003576}},
+}
 
 // wanted are states that every thousand runs get into; those of the first list, a
 // few runs do.
@@ -34,7 +41,7 @@ var (
 		"crash with unsynced batches", "deletion forgotten", "exchange that failed", "exchange that sent objects",
 		"hedged read", "hint stored", "hints delivered", "large read", "message lost", "move cut short",
 		"moves agreed on", "new actor", "proposal agreed on, and its answer lost", "read repair", "retry", "siblings read",
-		"slot handed over", "stale ring refused", "strict read", "topology: join", "topology: leave", "two owners audited",
+		"slot handed over", "stale ring refused", "majority read", "topology: join", "topology: leave", "two owners audited",
 		"batch of elements written", "bucket type changed", "expired value swept", "table listed by a slow reader",
 		"write to a large key handed over", "write with n=1", "write with n=2", "write with n=all",
 	}
@@ -49,6 +56,55 @@ var (
 		"batch that was not applied", "owners asked how large a key is", "recovery that went back to former owners", "slot given back",
 	}
 )
+
+// strictWantedSoon and strictWanted are the same for strict keys.
+var (
+	strictWantedSoon = []string{
+		"strict: campaign", "strict: outbid", "strict: read confirmed by the leader", "strict: large read", "strict: terms closed",
+		"strict: record forgotten", "strict: written again after being forgotten", "strict: owners changed", "strict: value expired",
+		"strict: repeated if_match succeeded", "strict: repeated if_match refused", "strict: exactly-once write repeated",
+		"strict: write with unknown outcome was applied", "strict: crash after a promise", "strict: crash after a proposal",
+		"strict: write with n=2", "strict: write with n=3",
+	}
+	strictWanted = []string{"strict: rebuilt", "strict: restored after corruption", "strict: excused by a recovery", "strict: write with n=1"}
+)
+
+// wantedStates returns the states that so many runs have to get into.
+func wantedStates(workloads sim.Workloads, runs int) []string {
+	var soon, later []string
+	if workloads != sim.OnlyStrict {
+		soon, later = wantedSoon, wanted
+	}
+	if workloads != sim.WithoutStrict {
+		soon, later = slices.Concat(soon, strictWantedSoon), slices.Concat(later, strictWanted)
+	}
+	if workloads == sim.OnlyStrict {
+		soon = append(soon, "strict: write with n=5")
+	}
+	switch {
+	case runs >= 1000:
+		return slices.Concat(soon, later)
+	case runs >= 40:
+		return soon
+	}
+	return nil
+}
+
+// chosenWorkloads returns the workloads that the flag names. A search for a planted bug has the workloads for which the
+// plant's seed was chosen.
+func chosenWorkloads(t *testing.T) sim.Workloads {
+	if p, err := plants.Named(os.Getenv("RINGD_PLANTED")); err == nil && p.Simulated != nil {
+		if p.Simulated.Strict {
+			return sim.OnlyStrict
+		}
+		return sim.WithoutStrict
+	}
+	workloads := sim.Workloads(*only)
+	if !slices.Contains([]sim.Workloads{sim.AllWorkloads, sim.OnlyStrict, sim.WithoutStrict}, workloads) {
+		t.Fatalf("-sim.workloads is %q: use all, strict or others", *only)
+	}
+	return workloads
+}
 
 // outcome is what many runs came to.
 type outcome struct {
@@ -69,27 +125,34 @@ func TestRuns(t *testing.T) {
 		first = uint64(time.Now().UnixNano())
 	}
 	t.Logf("%d runs, with seeds from %d", *runs, first)
-	var seeds []uint64
-	if !planted {
-		seeds = slices.Clone(regressions)
+	workloads := chosenWorkloads(t)
+	var configs []sim.Config
+	if !planted && *runs > 1 {
+		for _, r := range regressions {
+			if workloads == sim.AllWorkloads || workloads == r.workloads {
+				for _, s := range r.seeds {
+					configs = append(configs, sim.DefaultConfig(s, r.workloads))
+				}
+			}
+		}
 	}
 	for i := range uint64(*runs) {
-		seeds = append(seeds, first+i)
+		configs = append(configs, sim.DefaultConfig(first+i, workloads))
 	}
 	out := outcome{reached: make(map[string]int), in: make(map[string]int)}
-	next := make(chan uint64)
+	next := make(chan sim.Config)
 	var all sync.WaitGroup
 	for range *workers {
 		all.Go(func() {
-			for s := range next {
+			for c := range next {
 				if !out.hasFailed() {
-					out.run(t, s)
+					out.run(t, c)
 				}
 			}
 		})
 	}
-	for _, s := range seeds {
-		next <- s
+	for _, c := range configs {
+		next <- c
 	}
 	close(next)
 	all.Wait()
@@ -100,14 +163,7 @@ func TestRuns(t *testing.T) {
 	if t.Failed() {
 		return
 	}
-	want := wantedSoon
-	if out.runs >= 1000 {
-		want = append(slices.Clone(want), wanted...)
-	}
-	if out.runs < 40 {
-		want = nil
-	}
-	for _, state := range want {
+	for _, state := range wantedStates(workloads, *runs) {
 		if out.reached[state] == 0 {
 			t.Errorf("no run got into this state: %s", state)
 		}
@@ -121,8 +177,9 @@ func (o *outcome) hasFailed() bool {
 }
 
 // run carries out one run and adds it to the others.
-func (o *outcome) run(t *testing.T, s uint64) {
-	report, err := sim.Run(sim.DefaultConfig(s))
+func (o *outcome) run(t *testing.T, c sim.Config) {
+	s := c.Seed
+	report, err := sim.Run(c)
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if err != nil {
@@ -142,7 +199,7 @@ func (o *outcome) run(t *testing.T, s uint64) {
 	if o.failed {
 		return
 	}
-	if only := *runs == 1; *history != "" && (only || len(report.Violations) > 0) {
+	if *history != "" && (*runs == 1 || len(report.Violations) > 0) {
 		if err := os.WriteFile(*history, report.History, 0o644); err != nil {
 			t.Error(err)
 		}
@@ -157,7 +214,7 @@ func (o *outcome) run(t *testing.T, s uint64) {
 	for _, k := range report.Keys[:min(1, len(report.Keys))] {
 		t.Logf("the history of %s:\n%s", k, historyOf(report.History, k))
 	}
-	t.Logf("faults: %q\nreplay: go test ./internal/sim -run '^TestRuns$' -sim.runs 1 -sim.seed %d -sim.history /tmp/sim.history", report.Faults, s)
+	t.Logf("faults: %q\nreplay: go test ./internal/sim -run '^TestRuns$' -sim.runs 1 -sim.seed %d -sim.workloads %s -sim.history /tmp/sim.history", report.Faults, s, c.Workloads)
 }
 
 // historyLines bounds what is printed of a history: its end, which tells most.
@@ -180,11 +237,11 @@ func historyOf(all []byte, key string) string {
 // TestSameSeedSameHistory runs some seeds twice.
 func TestSameSeedSameHistory(t *testing.T) {
 	for i := range uint64(5) {
-		first, err := sim.Run(sim.DefaultConfig(*seed + i))
+		first, err := sim.Run(sim.DefaultConfig(*seed+i, sim.AllWorkloads))
 		if err != nil {
 			t.Fatal(err)
 		}
-		again, err := sim.Run(sim.DefaultConfig(*seed + i))
+		again, err := sim.Run(sim.DefaultConfig(*seed+i, sim.AllWorkloads))
 		if err != nil {
 			t.Fatal(err)
 		}

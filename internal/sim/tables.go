@@ -22,7 +22,7 @@ const (
 // table is the workload of a bucket type that is created, and then changed, while the run goes on. The seed chooses
 // the type's n, which may be "all", and whether the rows are keys or the elements of one set.
 //
-// A table has one writer, which reads a row before it replaces or deletes it. So a strict read has only one right
+// A table has one writer, which reads a row before it replaces or deletes it. So a majority read has only one right
 // answer. The writer changes the elements of a set in batches. A slow reader lists the rows (tablescan.go).
 type table struct {
 	w      *world
@@ -139,7 +139,7 @@ func (t *table) prepare(rows []*row, batch []replica.Write) {
 		}
 		values := valuesOf(found.Object)
 		if !t.w.recovered && !slices.Equal(values, r.values) {
-			t.w.check.violate("%q: a strict read is stale: it has %q instead of %q", r.key, values, r.values)
+			t.w.check.violate("%q: a majority read is stale: it has %q instead of %q", r.key, values, r.values)
 		}
 		t.writes++
 		write := replica.Write{Key: r.key, Context: found.Context, Delete: len(values) > 0 && t.w.chance(40)}

@@ -81,7 +81,7 @@ func (s *tableScan) judge() {
 	w.reach("table listed by a slow reader")
 	for _, r := range s.t.rows {
 		if n := s.listed[r.key.Key]; r.unchangedSince(s.began) && n != len(r.values) {
-			w.check.violate("%q: a strict read is stale: a listing has it %d times, and its values are %q", r.key, n, r.values)
+			w.check.violate("%q: a majority read is stale: a listing has it %d times, and its values are %q", r.key, n, r.values)
 		}
 	}
 }

@@ -10,10 +10,8 @@ import (
 )
 
 // membersMax and membersMin bound the members that a run has at a time.
-const (
-	membersMax = 7
-	membersMin = 4
-)
+func (w *world) membersMax() int { return w.config.Members + 2 }
+func (w *world) membersMin() int { return w.config.Replicas + 1 }
 
 // where returns the members that satisfy a predicate, oldest first.
 func (w *world) where(is func(*member) bool) []*member {
@@ -59,7 +57,7 @@ func (w *world) placed() []*member {
 func (w *world) changeTopology() {
 	s, placed := w.agreed.state, w.placed()
 	switch n := w.rng.IntN(10); {
-	case n < 3 && len(placed) < membersMax:
+	case n < 3 && len(placed) < w.membersMax():
 		m, err := w.join()
 		if err != nil {
 			w.check.violate("a member can't join: %v", err)
@@ -68,7 +66,7 @@ func (w *world) changeTopology() {
 		m.start()
 		w.reach("topology: join")
 		w.commit(map[ring.MemberID]state.Change{m.id: {Join: true}})
-	case n < 6 && len(placed) > membersMin:
+	case n < 6 && len(placed) > w.membersMin():
 		w.reach("topology: leave")
 		w.commit(map[ring.MemberID]state.Change{placed[w.rng.IntN(len(placed))].id: {Leave: true}})
 	case n < 8 && len(placed) > 0:
@@ -135,7 +133,7 @@ func (w *world) replace(m *member) {
 		return
 	}
 	changes := map[ring.MemberID]state.Change{m.id: {Remove: true}}
-	if len(w.placed()) <= membersMin {
+	if len(w.placed()) <= w.membersMin() {
 		next, err := w.join()
 		if err != nil {
 			w.check.violate("a member can't join: %v", err)

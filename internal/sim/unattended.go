@@ -23,6 +23,9 @@ func (w *world) awaitRepair() {
 				return fmt.Sprintf("partition %d is not repaired: %s", p, left)
 			}
 		}
+		if w.config.Workloads == OnlyStrict {
+			return w.strictLeftovers() // with other workloads, the wait would cost too much: finalStrict checks it
+		}
 		return ""
 	})
 }

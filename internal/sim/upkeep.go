@@ -26,6 +26,9 @@ func (m *member) upkeepConfig() upkeep.Config {
 		Moves: 300 * time.Millisecond, Former: 200 * time.Millisecond, GiveBack: 500 * time.Millisecond, Losses: 500 * time.Millisecond,
 		Refill: 200 * time.Millisecond, Stuck: time.Second, Restore: 300 * time.Millisecond, Reap: 5 * time.Second, Sweep: 2 * time.Second,
 	}
+	if m.w.config.Workloads == OnlyStrict {
+		c.Pace.Reap = 1500 * time.Millisecond // forgetting a strict key takes three turns
+	}
 	c.Pages = m.w.limits.pages
 	return c
 }
@@ -148,7 +151,7 @@ func (m *member) noteAnswer(p ring.PartitionID, a replica.Message) {
 func (m *member) noteTransfer(p ring.PartitionID, op handoff.Op, failure *replica.Error) {
 	delete(m.handing, p)
 	sent := op.Progress().Done > 0
-	switch op.(type) {
+	switch op := op.(type) {
 	case *handoff.Move:
 		if failure != nil {
 			m.reach("move cut short")
@@ -177,6 +180,9 @@ func (m *member) noteTransfer(p ring.PartitionID, op handoff.Op, failure *replic
 	case *handoff.Restore:
 		if failure == nil {
 			m.reach("damaged record restored")
+			if m.w.strictKey(op.Key()) != nil {
+				m.reach("strict: restored after corruption")
+			}
 		}
 	}
 }
@@ -192,6 +198,7 @@ func (m *member) noteRebuilt(c state.Command) {
 	for _, move := range m.state.Active() {
 		if move.Rebuild && c.FinishMoves != nil && slices.Contains(c.FinishMoves.Numbers, move.Number) {
 			m.reach("slot rebuilt")
+			m.w.noteStrictRebuilt(move)
 		}
 	}
 }

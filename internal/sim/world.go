@@ -28,14 +28,37 @@ type Config struct {
 	DelayMax   time.Duration // the longest delay of a message, without faults
 	// Faults lists the kinds of fault to inject. If it is empty, the seed chooses them.
 	Faults []Fault
+	// Workloads says which kinds of key the clients use.
+	Workloads Workloads
 }
 
-// DefaultConfig returns a run of one minute with five members, a few busy clients, and faults chosen by the seed.
-func DefaultConfig(seed uint64) Config {
-	return Config{
+// Workloads is a choice of the workloads of a run.
+type Workloads string
+
+// The choices of workloads.
+const (
+	AllWorkloads Workloads = "all"
+	// OnlyStrict has only strict keys, and more requests for them.
+	OnlyStrict Workloads = "strict"
+	// WithoutStrict has neither strict keys nor the faults that aim at them. So a change to these does not alter what a
+	// seed stands for.
+	WithoutStrict Workloads = "others"
+)
+
+// DefaultConfig returns a run of one minute with five members, a few busy clients, and faults chosen by the seed. With
+// OnlyStrict, every third seed has five replicas on six members. The checks of the other workloads assume three replicas.
+func DefaultConfig(seed uint64, workloads Workloads) Config {
+	c := Config{
 		Seed: seed, Members: 5, Replicas: 3, Partitions: 8, Keys: 6, Clients: 10, Operations: 1000,
-		Length: time.Minute, SyncMax: 25 * time.Millisecond, DelayMax: 10 * time.Millisecond,
+		Length: time.Minute, SyncMax: 25 * time.Millisecond, DelayMax: 10 * time.Millisecond, Workloads: workloads,
 	}
+	if workloads == OnlyStrict {
+		c.Keys, c.Clients, c.Operations = 0, 0, 0
+		if seed%3 == 0 {
+			c.Members, c.Replicas = 6, 5
+		}
+	}
+	return c
 }
 
 // Report is the outcome of a run.
@@ -78,10 +101,13 @@ type world struct {
 	counted []tallied
 	tables  []*table
 	limits  limits
+	// strictKeys is empty in a run without strict keys. strictClients counts the clients that were started for them.
+	strictKeys    []*strictKey
+	strictClients int
 	// reaped counts the deleted keys that each owner has reaped.
 	reaped map[ring.PartitionID]map[ring.MemberID]int
 	// recovered is true once a recovery has gone back to an earlier agreed state. The owners in that state may lack
-	// acknowledged writes, so strict reads may be stale until repair ends.
+	// acknowledged writes, so majority reads may be stale until repair ends.
 	recovered bool
 	// healed is true once faults have ended. settled is true once members begin no new work.
 	healed, settled bool
@@ -104,16 +130,20 @@ func Run(config Config) (Report, error) {
 	w.net = &network{w: w, links: make(map[[2]*member]*link), delayMax: config.DelayMax}
 	w.drawFaults()
 	w.drawLimits()
+	w.drawStrictKeys()
 	w.check = newChecker(w)
 	if err := w.build(); err != nil {
 		return Report{}, err
 	}
 	w.scheduleFaults()
-	w.startClients()
-	w.runAudits()
-	w.runCounting()
-	w.runLeases()
-	w.runTables()
+	if config.Workloads != OnlyStrict {
+		w.startClients()
+		w.runAudits()
+		w.runCounting()
+		w.runLeases()
+		w.runTables()
+	}
+	w.runStrict()
 	for w.clients > 0 || w.now.Before(begin.Add(config.Length)) {
 		w.drainUntil(w.now.Add(100 * time.Millisecond))
 	}
@@ -126,7 +156,9 @@ func Run(config Config) (Report, error) {
 	w.check.final()
 	w.finalCounts()
 	w.finalRows()
+	w.useStrictKeys()
 	w.forget()
+	w.finalStrict()
 	w.check.final()
 	w.finalCounts()
 	w.finalRows()
@@ -226,7 +258,7 @@ func (w *world) heal() {
 	}
 	w.agreed.outUntil = time.Time{}
 	for _, m := range w.members {
-		m.lagUntil, m.pausedUntil = time.Time{}, time.Time{}
+		m.lagUntil, m.ignorantUntil, m.pausedUntil = time.Time{}, time.Time{}, time.Time{}
 		m.disk.FailNextSync(nil)
 		m.disk.FailNextApply(nil)
 		if !m.restored {

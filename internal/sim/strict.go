@@ -1,0 +1,169 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+const (
+	// restMax is the longest time for which clients leave a deleted strict key alone, so that its owners forget it.
+	restMax = 40 * time.Second
+	// rushClients is how many clients contend for a strict key during a rush.
+	rushClients = 3
+)
+
+// strictKey is a key of a strict bucket type, and what the clients have seen of it.
+type strictKey struct {
+	w   *world
+	key replica.Key
+	n   int
+	// calls is the history of the key, in the order in which the calls began.
+	calls []*call
+	// proposals has, for each ballot, the state that was proposed with it.
+	proposals map[causal.Ballot]proposal
+	// isExcused is true from a recovery that went back to former owners of the key until the cluster has settled.
+	isExcused bool
+	// restsUntil is the time before which clients don't choose the key.
+	restsUntil time.Time
+	// isForgotten is true if an owner has removed the key's record since the last write.
+	isForgotten bool
+	// hasRecord has the owners that had a record of the key at the last look.
+	hasRecord map[*member]bool
+}
+
+// drawStrictKeys chooses the strict keys of the run, and their n.
+func (w *world) drawStrictKeys() {
+	if w.config.Workloads == WithoutStrict {
+		return
+	}
+	least := 1
+	if w.loses() {
+		least = 2 // one replica does not survive a lost disk
+	}
+	most := w.config.Replicas
+	for i, n := range []int{most, most, 3, least + w.rng.IntN(most-least)} {
+		w.strictKeys = append(w.strictKeys, &strictKey{
+			w: w, n: n, key: replica.Key{Type: fmt.Sprint("strict", n), Bucket: bucket, Key: fmt.Sprint("s", i)},
+			proposals: make(map[causal.Ballot]proposal), hasRecord: make(map[*member]bool),
+		})
+	}
+}
+
+// strictKey returns the strict key k, or nil if k is not strict.
+func (w *world) strictKey(k replica.Key) *strictKey {
+	if i := slices.IndexFunc(w.strictKeys, func(s *strictKey) bool { return s.key == k }); i >= 0 {
+		return w.strictKeys[i]
+	}
+	return nil
+}
+
+func (k *strictKey) partition() ring.PartitionID { return k.w.agreed.state.Partition(k.key) }
+
+// owners returns the owners of the key in the agreed ring.
+func (k *strictKey) owners() []*member {
+	var owners []*member
+	for _, id := range k.w.agreed.state.Ring.Owners(k.partition())[:k.n] {
+		owners = append(owners, k.w.byID[id])
+	}
+	return owners
+}
+
+// runStrict starts the clients of strict keys that work until faults end.
+func (w *world) runStrict() {
+	if len(w.strictKeys) == 0 {
+		return
+	}
+	clients := 2
+	if w.config.Workloads == OnlyStrict {
+		clients = 4
+	}
+	for range clients {
+		w.newStrictClient().work(w.awakeKey, 4*time.Second, begin.Add(w.config.Length))
+	}
+	w.watchStrictRecords()
+}
+
+// awakeKey draws a strict key that does not rest. The first key never rests.
+func (w *world) awakeKey() *strictKey {
+	if k := w.strictKeys[w.rng.IntN(len(w.strictKeys))]; !w.now.Before(k.restsUntil) {
+		return k
+	}
+	return w.strictKeys[0]
+}
+
+// mayRest sometimes lets a key rest that was just deleted.
+func (k *strictKey) mayRest() {
+	if w := k.w; k != w.strictKeys[0] && w.chance(25) {
+		k.restsUntil = w.now.Add(w.upTo(restMax))
+	}
+}
+
+// rush has further clients contend for the key for a while.
+func (k *strictKey) rush(length time.Duration) {
+	for range rushClients {
+		k.w.newStrictClient().work(func() *strictKey { return k }, 200*time.Millisecond, k.w.now.Add(length))
+	}
+}
+
+// watchStrictRecords looks at the owners' disks every second, to count the records that they forget.
+func (w *world) watchStrictRecords() {
+	if w.healed {
+		return
+	}
+	for _, k := range w.strictKeys {
+		had := k.hasRecord
+		k.hasRecord = make(map[*member]bool)
+		for _, m := range k.owners() {
+			k.hasRecord[m] = m.hasRecord(k)
+			if had[m] && !k.hasRecord[m] && w.now.Before(k.restsUntil) && !w.check.loses {
+				k.isForgotten = true
+				w.reach("strict: record forgotten")
+			}
+		}
+	}
+	w.after(time.Second, w.watchStrictRecords)
+}
+
+// noteStrictOwners counts the strict keys whose partitions got other owners with the present ring.
+func (w *world) noteStrictOwners() {
+	for _, k := range w.strictKeys {
+		if r := w.agreed.state.Ring; len(k.calls) > 0 && r.OwnersChanged(k.partition()) == r.Epoch() {
+			w.reach("strict: owners changed")
+		}
+	}
+}
+
+// noteStrictRebuilt counts the strict keys that a finished rebuild has brought to their new owner.
+func (w *world) noteStrictRebuilt(move replica.Move) {
+	for _, k := range w.strictKeys {
+		if k.partition() == move.Partition && slices.Contains(k.owners(), w.byID[move.To]) {
+			w.reach("strict: rebuilt")
+		}
+	}
+}
+
+// excuseStrictKeys is called before a recovery goes back to the ring known. If a later ring gave a strict key other owners,
+// the former owners lack the writes since then, and ringd promises nothing until these are given back. The history of such
+// a key is checked up to now, and begins anew once the cluster has settled. All other keys have to stay linearizable.
+func (w *world) excuseStrictKeys(known *ring.Ring) {
+	for _, k := range w.strictKeys {
+		differs := func(r *ring.Ring) bool {
+			p := k.partition()
+			return r.Epoch().Compare(known.Epoch()) > 0 && !slices.Equal(r.Owners(p)[:k.n], known.Owners(p)[:k.n])
+		}
+		isLost := differs(w.agreed.state.Ring)
+		for _, r := range w.agreed.rings {
+			isLost = isLost || differs(r)
+		}
+		if isLost {
+			w.reach("strict: excused by a recovery")
+			k.checkHistory()
+			k.isExcused = true
+		}
+	}
+}

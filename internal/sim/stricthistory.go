@@ -1,0 +1,181 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"github.com/anishathalye/porcupine"
+
+	"github.com/ringd/ringd/causal"
+)
+
+// modelState is a strict key as a single copy would keep it.
+type modelState struct {
+	value  string // "" if the key has none
+	expiry int64  // of the value, in Unix milliseconds; 0 is never
+	// version is the highest version so far, as far as clients have learned the versions.
+	version causal.Ballot
+}
+
+// modelCall is a call with what the whole history tells about it.
+type modelCall struct {
+	*call
+	outcome callOutcome
+	version causal.Ballot // of the value that the call wrote, or 0 if no client has learned it
+	// until is the time by which the call has had its effect, if any.
+	until time.Time
+}
+
+// step returns the states that the call can lead to from s. It returns none if the call's outcome is impossible in s.
+func (c modelCall) step(s modelState) []any {
+	var next []any
+	if s.expiry == 0 || c.began.UnixMilli() < s.expiry {
+		next = c.apply(next, s)
+	}
+	if s.expiry != 0 && c.until.UnixMilli() >= s.expiry {
+		next = c.apply(next, modelState{version: s.version})
+	}
+	return next
+}
+
+// apply is step for a value that does not expire during the call. It appends the states to next.
+func (c modelCall) apply(next []any, s modelState) []any {
+	w := &c.write
+	holds := (!w.IfAbsent || s.value == "") && (!w.IfMatch || s.value == c.expected)
+	switch {
+	case c.isGet && s.value == c.result.value, c.outcome == refused && !holds, c.outcome == unknown:
+		next = append(next, s)
+	}
+	if !c.isGet && c.outcome != refused && holds && (c.version == 0 || c.version > s.version) {
+		next = append(next, modelState{string(w.Value), w.Expiry, max(s.version, c.version)})
+	}
+	return next
+}
+
+// checkStepsMax bounds the search for an order of the calls. A timeout would make the result depend on the machine.
+const checkStepsMax = 2_000_000
+
+// checkHistory checks that the calls so far are linearizable, and that the versions grow in the same order.
+func (k *strictKey) checkHistory() {
+	if k.isExcused {
+		return
+	}
+	calls := k.modelCalls()
+	history := make([]porcupine.Operation, len(calls))
+	for i, c := range calls {
+		history[i] = porcupine.Operation{Input: c, Call: c.began.UnixNano(), Return: c.until.UnixNano()}
+	}
+	steps, furthest := 0, begin
+	model := porcupine.NondeterministicModel{
+		Init: func() []any { return []any{modelState{}} },
+		Step: func(state, input, _ any) []any {
+			if steps++; steps > checkStepsMax {
+				return nil
+			}
+			c := input.(modelCall)
+			furthest = latest(furthest, c.began)
+			return c.step(state.(modelState))
+		},
+		Equal: func(a, b any) bool { return a == b },
+	}
+	switch {
+	case porcupine.CheckOperations(model.ToModel(), history):
+	case steps > checkStepsMax:
+		k.violate("the history is probably not linearizable: %d steps found no order of the calls up to %v", checkStepsMax, furthest.Sub(begin))
+	default:
+		k.violate("the history is not linearizable: no order explains the calls up to %v", furthest.Sub(begin))
+	}
+}
+
+// modelCalls returns the calls that tell something about the key, or may have changed it.
+func (k *strictKey) modelCalls() []modelCall {
+	firstSeen := k.checkValues()
+	var calls []modelCall
+	for i, c := range k.calls {
+		m := modelCall{call: c, outcome: c.outcome, version: c.result.version, until: c.ended}
+		switch seen := firstSeen[string(c.write.Value)]; {
+		case c.isAnswered():
+		case c.isGet, c.outcome == failed && !c.ended.IsZero():
+			continue
+		case seen != nil:
+			m.outcome, m.version, m.until = succeeded, seen.result.version, seen.ended
+			k.w.reach("strict: write with unknown outcome was applied")
+		default:
+			m.outcome, m.until = unknown, k.settledBy(i)
+		}
+		calls = append(calls, m)
+	}
+	return calls
+}
+
+// settledBy returns the time after which the write calls[i], whose outcome is unknown, can't take effect any more. No leader
+// proposes a write after its deadline, and the next successful write includes or supersedes all earlier proposals. Without
+// this bound, the search would have to try each such write at every later point of the history.
+func (k *strictKey) settledBy(i int) time.Time {
+	if c := k.calls[i]; !c.ended.IsZero() {
+		for _, next := range k.calls[i+1:] {
+			if !next.isGet && next.outcome == succeeded && next.began.After(c.deadline) {
+				return next.ended
+			}
+		}
+	}
+	return k.w.now
+}
+
+// checkValues checks that each value that clients were given was written, and has one version. It returns, for each such
+// value, the call that ended first with it.
+func (k *strictKey) checkValues() map[string]*call {
+	writes, firstSeen := make(map[string]*call), make(map[string]*call)
+	for _, c := range k.calls {
+		writes[string(c.write.Value)] = c
+	}
+	given := slices.DeleteFunc(slices.Clone(k.calls), func(c *call) bool { return c.outcome != succeeded || c.result == versioned{} })
+	slices.SortStableFunc(given, func(a, b *call) int { return a.ended.Compare(b.ended) })
+	for _, c := range given {
+		value := c.result.value
+		if firstSeen[value] == nil {
+			firstSeen[value] = c
+		}
+		switch write, first := writes[value], firstSeen[value]; {
+		case value == "" || c.result.version == 0:
+			k.violate("%s got %s: a value needs a version, and a version a value", c.client, c.describeOutcome())
+		case write == nil:
+			k.violate("read %q, which was never written to it", value)
+		case write.outcome == refused, write.outcome == failed && !write.ended.IsZero():
+			k.violate("read %q, which was refused as certainly not applied", value)
+		case first.result != c.result:
+			k.violate("%q has two versions, %#x and %#x", value, first.result.version, c.result.version)
+		}
+	}
+	return firstSeen
+}
+
+// proposal identifies a state that a leader has proposed.
+type proposal struct {
+	value   string
+	version causal.Ballot
+	leader  uint64
+}
+
+// checkProposal checks that no ballot is used for two states. Encoded is a register that a leader sends to other owners.
+func (k *strictKey) checkProposal(encoded []byte) {
+	o, err := causal.DecodeObject(encoded)
+	if err != nil || o.State() == nil {
+		k.violate("a leader proposes no state: %v", err)
+		return
+	}
+	s, ballot := o.State(), o.Ballots().Accepted
+	p := proposal{string(s.Value), s.State.Version, s.State.Leader}
+	before, isUsed := k.proposals[ballot]
+	switch {
+	case isUsed && before != p && !k.isExcused:
+		k.violate("ballot %#x names two states, %q and %q", ballot, before.value, p.value)
+	case !isUsed && s.Tombstone && p.version == ballot && s.Request == (causal.RequestID{}):
+		k.w.reach("strict: value expired")
+	}
+	k.proposals[ballot] = p
+}
+
+func (k *strictKey) violate(format string, args ...any) {
+	k.w.check.violateKey(k.key.Key, format, args...)
+}
