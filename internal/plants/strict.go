@@ -1,0 +1,92 @@
+package plants
+
+// unordered matches the violations of a strict key that has two truths.
+var unordered = []string{"not linearizable", "names two states", "has two versions"}
+
+// The plants in this file break the agreement on strict keys (package register).
+var strict = []Plant{
+	{
+		Name:    "promise-not-synced",
+		Mistake: "an owner answers with its promise before that is durable: after a crash it accepts a lower ballot, and two leaders succeed",
+		Edits: []Edit{{
+			File: "vnode/strict.go",
+			Old:  "p.answerAfter(s.diskKey, replica.Promise{",
+			New:  "p.answerNow(replica.Promise{",
+		}},
+		Simulated: &Simulated{Soon: true, Strict: true, Seed: 1, Violations: unordered},
+	},
+	{
+		Name:    "vote-for-an-older-ring",
+		Mistake: "an owner promises and votes for a leader with an older ring, so a removed member and its successor both find a majority",
+		Edits: []Edit{{
+			File: "vnode/serve.go",
+			Old:  "	case RefusedStaleRing:\n",
+			New: `	case RefusedStaleRing:
+		_, isPrepare := env.Message.(replica.Prepare)
+		if _, isAccept := env.Message.(replica.Accept); isPrepare || isAccept {
+			break
+		}
+`,
+		}},
+		Simulated: &Simulated{Soon: true, Strict: true, Seed: 1, Violations: unordered},
+	},
+	{
+		Name:    "rebuilt-owner-votes-too-early",
+		Mistake: "an owner promises and votes before it has the lost registers of its slot back, so a majority can miss a chosen state",
+		Edits: []Edit{
+			{
+				File: "vnode/slotadmit.go",
+				Old:  "case isVote && r.Rebuilds():",
+				New:  "case isVote && r.Rebuilds() && isWrite:",
+			},
+			{
+				File: "vnode/strict.go",
+				Old:  "if err := p.checkComplete(); err != nil {",
+				New:  "if err := p.checkComplete(); err != nil && !p.role().Move.Rebuild {",
+			},
+		},
+		Simulated: &Simulated{Soon: true, Strict: true, Seed: 1, Violations: unordered},
+	},
+	{
+		Name:    "read-without-a-majority",
+		Mistake: "a read of a strict key answers with a state that a single owner voted for, which may be outdated or never be chosen",
+		Edits: []Edit{{
+			File: "quorum/strictread.go",
+			Old:  "register.Chosen(r.reports, majority)",
+			New:  "register.Chosen(r.reports, 1)",
+		}},
+		Simulated: &Simulated{Soon: true, Strict: true, Seed: 1, Violations: unordered},
+	},
+	{
+		Name:    "ballot-used-twice",
+		Mistake: "a leader goes on with its term after a crash, and uses a ballot again that it had sent and not yet synced",
+		Edits: []Edit{{
+			File: "register/leader.go",
+			Old:  "o.Object.State().State.Leader == life && ",
+			New:  "int(ballot>>sequenceBits)%(1<<slotBits) == slot && ",
+		}, {
+			File: "register/leader.go",
+			Old:  "leads(life uint64, ",
+			New:  "leads(slot int, ",
+		}, {
+			File: "register/leader.go",
+			Old:  "o.leads(p.Life, ",
+			New:  "o.leads(p.Slot, ",
+		}},
+		Simulated: &Simulated{Soon: true, Strict: true, Seed: 1, Violations: unordered},
+	},
+	{
+		Name:    "register-lost-in-a-move",
+		Mistake: "the new owner of a slot drops the registers that the move brings, so it and an owner that lags are a majority without the chosen state",
+		Edits: []Edit{{
+			File: "vnode/store.go",
+			Old:  "		s := stored{key: item.Key, diskKey: dataKey(p.id, item.Key)}\n",
+			New: `		if incoming.IsRegister() && p.role().Gets {
+			continue
+		}
+		s := stored{key: item.Key, diskKey: dataKey(p.id, item.Key)}
+`,
+		}},
+		Simulated: &Simulated{Soon: true, Strict: true, Seed: 1, Violations: unordered},
+	},
+}
