@@ -100,12 +100,13 @@ Exit codes ("go run" turns all but 0 into 1):
   jepsen run --workload set --nemesis partition-halves --time 60s
   jepsen run --workload set --nemesis kill,membership,loss --seed 7
   jepsen soak --hours 8
+  jepsen soak --workload strict,locks
   jepsen plants
   jepsen check jepsen-runs/DIR`,
 		Args:          cobra.NoArgs,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
-	cmd.AddCommand(runCommand(), soakCommand(), plantsCommand(), listCommand(), checkCommand(), insideCommand())
+	cmd.AddCommand(runCommand(), soakCommand(), plantsCommand(), listCommand(), checkCommand(), insideCommand(), holderCommand())
 	return cmd
 }

@@ -115,6 +115,14 @@ func TestRunFails(t *testing.T) {
 	}
 }
 
+func TestSoakRefusesUnknownWorkloadAtOnce(t *testing.T) {
+	cmd := root()
+	cmd.SetArgs([]string{"soak", "--loopback", "--ringd", os.Args[0], "--out", t.TempDir(), "--workload", "strict,none-such"})
+	if err := cmd.ExecuteContext(t.Context()); err == nil || !strings.Contains(err.Error(), `no workload "none-such"`) {
+		t.Errorf("soak ended with %v", err)
+	}
+}
+
 func TestRunRefuses(t *testing.T) {
 	for name, c := range map[string]struct {
 		args []string

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,7 +25,7 @@ func soakCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "soak",
 		Short: "Make runs with fresh seeds, until one does not pass",
-		Long: `soak makes runs of all workloads in turn, each with a seed and a mix of nemeses of
+		Long: `soak makes runs of the workloads in turn, each with a seed and a mix of nemeses of
 its own, until the time is over or a run does not pass. Its exit code is that of the
 last run (see "jepsen help"). --seed decides the seeds and mixes of all runs. If a
 run passes, only its verdict is kept, unless --keep is set.`,
@@ -32,6 +33,10 @@ run passes, only its verdict is kept, unless --keep is set.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if hours <= 0 {
 				return fmt.Errorf("--hours is %v: use a number above 0", hours)
+			}
+			names, err := workloadsNamed(o.Workload)
+			if err != nil {
+				return err
 			}
 			if o.Seed == 0 {
 				o.Seed = rand.Uint64N(seedMax)
@@ -41,19 +46,37 @@ run passes, only its verdict is kept, unless --keep is set.`,
 				return err
 			}
 			defer b.close()
-			return b.soak(cmd, o, time.Now().Add(time.Duration(hours*float64(time.Hour))))
+			return b.soak(cmd, o, names, time.Now().Add(time.Duration(hours*float64(time.Hour))))
 		},
 	}
 	f := cmd.Flags()
 	o.flags(f)
 	f.Float64Var(&hours, "hours", 1, "how long to go on")
-	f.StringVar(&o.Workload, "workload", "", "one workload only (default: all in turn)")
+	f.StringVar(&o.Workload, "workload", "", "only these workloads, separated by commas (default: all)")
 	f.StringVar(&o.Nemesis, "nemesis", "", "one mix only (default: drawn for each run)")
 	f.StringVar(&o.out, "out", runsDir, "directory of the runs' directories")
 	return cmd
 }
 
-func (b *bench) soak(cmd *cobra.Command, o options, until time.Time) error {
+// workloadsNamed returns the names in a list such as "a,b". An empty list stands for all workloads.
+func workloadsNamed(list string) ([]string, error) {
+	var all []string
+	for _, w := range workload.All() {
+		all = append(all, w.Name())
+	}
+	if list == "" {
+		return all, nil
+	}
+	names := strings.Split(list, ",")
+	for _, name := range names {
+		if !slices.Contains(all, name) {
+			return nil, fmt.Errorf("there is no workload %q: \"jepsen list\" names them", name)
+		}
+	}
+	return names, nil
+}
+
+func (b *bench) soak(cmd *cobra.Command, o options, workloads []string, until time.Time) error {
 	rng := rand.New(rand.NewPCG(o.Seed, 0))
 	fmt.Fprintf(b.out, "soaking until %s, seed %d\n", until.Format(time.DateTime), o.Seed)
 	passed := 0
@@ -64,9 +87,7 @@ func (b *bench) soak(cmd *cobra.Command, o options, until time.Time) error {
 		if c.Nemesis == "" {
 			c.Nemesis = mix
 		}
-		if all := workload.All(); c.Workload == "" {
-			c.Workload = all[passed%len(all)].Name()
-		}
+		c.Workload = workloads[passed%len(workloads)]
 		c.Dir = filepath.Join(o.out, dirName(c))
 		outcome, err := b.run(cmd.Context(), c)
 		if err != nil {

@@ -54,7 +54,8 @@ type Cluster struct {
 	// Order of locks: a member's mu comes before this one.
 	mu struct {
 		sync.Mutex
-		members []*Member // also those that were removed
+		members []*Member     // also those that were removed
+		clients []*hosts.Host // of clients that are processes
 		undo    []func() error
 		died    []string
 	}
@@ -213,6 +214,29 @@ func (c *Cluster) Clients() []workload.Member {
 		return all
 	}
 	return up
+}
+
+// AddClientHost adds a host for a client that is a process. It returns the beginning of a command line that runs a
+// program there, which is empty on loopback.
+func (c *Cluster) AddClientHost() ([]string, error) {
+	if c.config.Network == nil {
+		return nil, nil
+	}
+	h, err := c.config.Network.AddHost()
+	if err != nil {
+		return nil, err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.mu.clients = append(c.mu.clients, h)
+	return h.Enter(), nil
+}
+
+// ClientHosts returns the hosts that AddClientHost has added.
+func (c *Cluster) ClientHosts() []*hosts.Host {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Clone(c.mu.clients)
 }
 
 // Claim claims up to n random members that run and that no other fault has claimed. The caller

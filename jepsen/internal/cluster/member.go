@@ -226,7 +226,8 @@ func (m *Member) client() (workload.Member, bool) {
 		return workload.Member{}, false
 	}
 	return workload.Member{
-		Name: m.Name, KV: ringdv1.NewKVClient(m.mu.conn), DataTypes: ringdv1.NewDataTypesClient(m.mu.conn), Admin: ringdv1.NewAdminClient(m.mu.conn),
+		Name: m.Name, Addr: m.mu.at,
+		KV: ringdv1.NewKVClient(m.mu.conn), DataTypes: ringdv1.NewDataTypesClient(m.mu.conn), Admin: ringdv1.NewAdminClient(m.mu.conn),
 	}, true
 }
 

@@ -20,7 +20,7 @@ const (
 
 // Op is one operation of one client. Times count from the begin of the run.
 type Op struct {
-	ID     int    `json:"id"` // from 0, in the order in which operations began
+	ID     int    `json:"id"` // from 0, in the order in which operations began or were added
 	Client int    `json:"client"`
 	Member string `json:"member"` // the name of the member that was asked last
 	Kind   string `json:"kind"`   // as its workload names it: put, get, delete
@@ -37,6 +37,8 @@ type Op struct {
 	Replaces []string `json:"replaces,omitempty"`
 	// Values are the values that were read, sorted. Several values of a key are siblings.
 	Values []string `json:"values,omitempty"`
+	// Version is the version of the strict key that was written or read, or 0.
+	Version uint64 `json:"version,omitempty"`
 	// Level is what the request asked of the owners, such as "r=2 pr=2".
 	Level string `json:"level,omitempty"`
 	// Request is the id of the write. All its attempts share it.
@@ -70,6 +72,8 @@ type Anomaly struct {
 	Text     string `json:"text"`
 	// Cluster is set if the anomaly was seen in the state of the members. The history does not show it.
 	Cluster bool `json:"cluster,omitempty"`
+	// Undecided is set if the checker could not tell whether the property holds. The run then can't pass.
+	Undecided bool `json:"undecided,omitempty"`
 }
 
 // History is everything that a checker sees of a run.

@@ -95,6 +95,16 @@ func (r *Recorder) End(op Op) Op {
 	return op
 }
 
+// Add records an operation that another process has made and timed.
+func (r *Recorder) Add(op Op) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	op.ID = r.mu.ops
+	r.mu.ops++
+	r.mu.done = append(r.mu.done, op)
+	r.mu.err = errors.Join(r.mu.err, r.mu.encOps.Encode(op))
+}
+
 // Fault records a fault that was healed.
 func (r *Recorder) Fault(f Fault) {
 	r.mu.Lock()

@@ -113,7 +113,13 @@ func cut(name, does string, g grudge) *Nemesis {
 		Start: func(_ context.Context, c *cluster.Cluster, rng *rand.Rand) (*Active, error) {
 			members := c.Members()
 			pairs, detail := g(rng, len(members))
-			f, err := c.Network().Cut(pairsOf(pairs, members))
+			links := pairsOf(pairs, members)
+			if clients := c.ClientHosts(); len(clients) > 0 {
+				more, alone, beside := cutClients(rng, clients, hostsOf(rng.Perm(len(members)), members), links)
+				links = append(links, more...)
+				detail += fmt.Sprintf("; %d clients reach no member, %d only what one member reaches", alone, beside)
+			}
+			f, err := c.Network().Cut(links)
 			if err != nil {
 				return nil, err
 			}
@@ -123,6 +129,30 @@ func cut(name, does string, g grudge) *Nemesis {
 			}, nil
 		},
 	}
+}
+
+// cutClients returns the links that clients lose together with the members' links in cut. On average, a quarter of the
+// clients is alone: they reach no member. Another quarter is beside a random member, and loses the links that it loses.
+func cutClients(rng *rand.Rand, clients, members []*hosts.Host, cut []hosts.Pair) (links []hosts.Pair, alone, beside int) {
+	for _, client := range clients {
+		switch rng.IntN(4) {
+		case 0:
+			alone++
+			links = append(links, hosts.Between([]*hosts.Host{client}, members)...)
+		case 1:
+			beside++
+			member := members[rng.IntN(len(members))]
+			for _, p := range cut {
+				switch member {
+				case p.From:
+					links = append(links, hosts.Pair{From: client, To: p.To})
+				case p.To:
+					links = append(links, hosts.Pair{From: p.From, To: client})
+				}
+			}
+		}
+	}
+	return links, alone, beside
 }
 
 // flapping cuts links and heals them, faster than members can be certain that another one is gone.

@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/ringd/ringd/jepsen/internal/hosts"
 )
 
 // sees returns for each of n members which members it hears, itself included.
@@ -105,6 +107,29 @@ func TestGrudges(t *testing.T) {
 			return !mutual(hears) && count(hears, n) > 0 && count(hears, n) < n
 		})
 	})
+}
+
+func TestClientsAreCutOff(t *testing.T) {
+	members := []*hosts.Host{{}, {}, {}}
+	clients := make([]*hosts.Host, 64)
+	for i := range clients {
+		clients[i] = &hosts.Host{}
+	}
+	links, alone, beside := cutClients(rand.New(rand.NewPCG(1, 2)), clients, members, hosts.Between(members[:1], members[1:]))
+	// Each client is counted under the members that it can't reach.
+	got := make(map[string]int)
+	for _, c := range clients {
+		lost := ""
+		for i, m := range members {
+			if slices.Contains(links, hosts.Pair{From: c, To: m}) && slices.Contains(links, hosts.Pair{From: m, To: c}) {
+				lost += "abc"[i : i+1]
+			}
+		}
+		got[lost]++
+	}
+	if len(got) != 4 || got[""] == 0 || got["abc"] != alone || got["a"]+got["bc"] != beside {
+		t.Errorf("with a cut off from b and c, clients can't reach %v; %d are said to be alone, and %d beside a member", got, alone, beside)
+	}
 }
 
 func TestParse(t *testing.T) {

@@ -125,6 +125,10 @@ func (h *harness) run(ctx context.Context) (v Verdict, err error) {
 	h.cluster = cluster.New(c)
 	defer func() { err = errors.Join(err, h.cluster.Close()) }()
 
+	if w, ok := h.workload.(io.Closer); ok {
+		defer func() { err = errors.Join(err, w.Close()) }()
+	}
+
 	setup, cancel := context.WithTimeout(ctx, setupWithin)
 	defer cancel()
 	h.say("starting %d members", c.Members)
@@ -157,7 +161,16 @@ func (h *harness) run(ctx context.Context) (v Verdict, err error) {
 	v = judge(kept, seen, len(h.nemeses) > 0)
 	v.Property, v.Skipped = property, int(h.skipped.Load())
 	v.Repeated, v.Merged = repeats[0], repeats[1]
+	v.Summary = summary(h.workload, kept)
 	return v, nil
+}
+
+// summary returns the workload's figures, if it has any.
+func summary(w workload.Workload, h history.History) []string {
+	if s, ok := w.(workload.Summarizer); ok {
+		return s.Summarize(h)
+	}
+	return nil
 }
 
 // session returns the session of a client. -1 stands for the harness itself.
@@ -165,6 +178,10 @@ func (h *harness) session(client int) *workload.Session {
 	return &workload.Session{
 		Client: client, Rand: rand.New(rand.NewPCG(h.config.Seed, uint64(client))),
 		Members: h.cluster.Clients, Record: h.record, Timeout: opTimeout,
+		Processes: workload.Processes{
+			Count: h.config.Clients, AddHost: h.cluster.AddClientHost, Dir: filepath.Join(h.config.Dir, logsDir),
+			Began: time.Unix(0, h.began.Load()), Add: h.record.Add,
+		},
 	}
 }
 
@@ -297,6 +314,7 @@ func Check(dir string, page Page) (Result, error) {
 	v := judge(r.History, anomalies, r.Config.Nemesis != "none")
 	v.Property, v.Skipped, v.Took = w.Property(), r.Verdict.Skipped, r.Verdict.Took
 	v.Repeated, v.Merged = r.Verdict.Repeated, r.Verdict.Merged
+	v.Summary = summary(w, r.History)
 	r.Verdict = v
 	return r, r.write(page)
 }

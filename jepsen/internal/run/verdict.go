@@ -2,6 +2,7 @@ package run
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -50,6 +51,9 @@ type Verdict struct {
 	Repeated int `json:"repeated,omitempty"`
 	Merged   int `json:"merged,omitempty"`
 
+	// Summary has the figures that the workload reports, in words.
+	Summary []string `json:"summary,omitempty"`
+
 	Faults  int           `json:"faults"`
 	Skipped int           `json:"skipped,omitempty"` // faults that could not begin
 	Took    time.Duration `json:"took"`              // the whole run
@@ -83,9 +87,12 @@ func judge(h history.History, anomalies []history.Anomaly, broken bool) Verdict 
 	if v.Writes > 0 {
 		v.UnknownPercent = 100 * float64(v.Unknown) / float64(v.Writes)
 	}
+	breaches := slices.DeleteFunc(slices.Clone(anomalies), func(a history.Anomaly) bool { return a.Undecided })
 	switch {
+	case len(breaches) > 0:
+		v.Outcome, v.Why = Fail, fmt.Sprintf("%d anomalies, such as: %s", len(breaches), oneLine(breaches[0].Text))
 	case len(anomalies) > 0:
-		v.Outcome, v.Why = Fail, fmt.Sprintf("%d anomalies, such as: %s", len(anomalies), oneLine(anomalies[0].Text))
+		v.Outcome, v.Why = Inconclusive, oneLine(anomalies[0].Text)
 	case wrote == 0 || read == 0:
 		v.Outcome, v.Why = Inconclusive, fmt.Sprintf("%d writes and %d reads were answered", wrote, read)
 	case v.UnknownPercent > unknownPercentMax:
@@ -122,6 +129,9 @@ func (r Result) Text() string {
 	fmt.Fprintf(&b, "  %d faults; %d could not begin\n", v.Faults, v.Skipped)
 	if v.Repeated+v.Merged > 0 {
 		fmt.Fprintf(&b, "  attempts recognised as repeats: at least %d at once, and %d by merging what two members had done\n", v.Repeated, v.Merged)
+	}
+	for _, line := range v.Summary {
+		fmt.Fprintf(&b, "  %s\n", line)
 	}
 	for i, a := range v.Anomalies {
 		if i == anomaliesTold {

@@ -23,6 +23,7 @@ func ops(ok, failed, unknown, reads int) history.History {
 
 func TestJudge(t *testing.T) {
 	anomaly := []history.Anomaly{{Property: "set", Text: "lost"}}
+	undecided := []history.Anomaly{{Property: "set", Text: "out of time", Undecided: true}}
 	for name, c := range map[string]struct {
 		h         history.History
 		anomalies []history.Anomaly
@@ -33,6 +34,8 @@ func TestJudge(t *testing.T) {
 		"too many unknown":                 {ops(79, 0, 21, 10000), nil, Inconclusive, "21.0%"},
 		"an anomaly":                       {ops(100, 0, 0, 100), anomaly, Fail, "lost"},
 		"an anomaly, and too many unknown": {ops(1, 0, 99, 100), anomaly, Fail, "lost"},
+		"the checker gave up":              {ops(100, 0, 0, 100), undecided, Inconclusive, "out of time"},
+		"it gave up on one key only":       {ops(100, 0, 0, 100), append(undecided, anomaly...), Fail, "lost"},
 		"no write":                         {ops(0, 100, 0, 100), nil, Inconclusive, "0 writes"},
 		"no read":                          {ops(100, 0, 0, 0), nil, Inconclusive, "0 reads"},
 		"nothing was broken":               {history.History{Ops: ops(1, 0, 0, 1).Ops}, nil, Inconclusive, "nothing was broken"},

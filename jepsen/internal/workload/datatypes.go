@@ -59,16 +59,21 @@ func (q *queue[T]) take() (one T, ok bool) {
 	return one, true
 }
 
-// makeType creates the bucket type of a data type. It waits until all members support it.
+// makeType creates the bucket type of a data type.
 func makeType(ctx context.Context, s *Session, kind ringdv1.DataKind) error {
-	ask := &ringdv1.CreateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: typeOf(kind), Data: kind}}
+	return createType(ctx, s, &ringdv1.BucketType{Name: typeOf(kind), Data: kind})
+}
+
+// createType creates a bucket type. It waits until all members support it.
+func createType(ctx context.Context, s *Session, t *ringdv1.BucketType) error {
+	ask := &ringdv1.CreateBucketTypeRequest{BucketType: t}
 	for {
 		_, err := s.any().Admin.CreateBucketType(ctx, ask)
 		if err == nil || status.Code(err) == codes.FailedPrecondition && strings.Contains(err.Error(), "exists already") {
 			return nil
 		}
 		if ctx.Err() != nil {
-			return fmt.Errorf("making bucket type %s: %w", typeOf(kind), err)
+			return fmt.Errorf("making bucket type %s: %w", t.Name, err)
 		}
 		wait(ctx, s.Timeout/10)
 	}

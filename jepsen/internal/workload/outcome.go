@@ -1,12 +1,14 @@
 package workload
 
 import (
+	"errors"
 	"strings"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/jepsen/internal/history"
 )
 
@@ -15,12 +17,19 @@ import (
 const notDialled = `connection error: desc = "transport: Error while dialing`
 
 // outcome derives the outcome of an operation from its error. Only an answer of the member proves that
-// a write has no effect. An error of gRPC proves it only if the write was never sent.
+// a write has no effect. An error of gRPC proves it only if the write was never sent. The Go
+// client is taken at its word.
 func outcome(op history.Op, err error) history.Outcome {
 	if err == nil {
 		return history.OK
 	}
 	if !op.Write {
+		return history.Failed
+	}
+	if e := (*client.Error)(nil); errors.As(err, &e) {
+		if e.MaybeApplied {
+			return history.Unknown
+		}
 		return history.Failed
 	}
 	st := status.Convert(err)

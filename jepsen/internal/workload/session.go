@@ -12,6 +12,8 @@ import (
 // Member is a member as clients reach it. It may be dead, cut off or paused.
 type Member struct {
 	Name string
+	// Addr is the address of its gRPC services.
+	Addr string
 	KV   ringdv1.KVClient
 	// DataTypes updates and reads counters, sets and maps.
 	DataTypes ringdv1.DataTypesClient
@@ -36,6 +38,22 @@ type Session struct {
 	Record  Recorder
 	// Timeout of one operation.
 	Timeout time.Duration
+	// Processes is only needed by workloads whose clients are processes.
+	Processes Processes
+}
+
+// Processes is what a workload needs to run its clients as processes.
+type Processes struct {
+	// Count is the number of clients.
+	Count int
+	// AddHost adds a host. It returns the beginning of a command line that runs a program there.
+	AddHost func() ([]string, error)
+	// Dir is the directory of the run's logs.
+	Dir string
+	// Began is the moment from which the times of the history count.
+	Began time.Time
+	// Add records an operation with the times that it has.
+	Add func(history.Op)
 }
 
 // Do makes and records one operation at the member. call fills in what the client saw, and its error

@@ -9,7 +9,7 @@ import (
 )
 
 // Workload is one kind of work with a property that has to hold. Each client calls Run, and several
-// clients run at the same time.
+// clients run at the same time. If a workload is an io.Closer, it is closed at the end of the run.
 type Workload interface {
 	Name() string
 	// Property names in a sentence what Check verifies.
@@ -25,10 +25,16 @@ type Workload interface {
 	Check(h history.History) []history.Anomaly
 }
 
+// Summarizer is a workload that adds figures to the verdict.
+type Summarizer interface {
+	// Summarize returns lines of text. It uses nothing but the history.
+	Summarize(h history.History) []string
+}
+
 // All returns new values of all workloads. A value keeps the state of one run.
 func All() []Workload {
 	return []Workload{
 		&set{}, &register{}, &deletes{}, &sessions{}, &keyspace{}, &replicas{}, &rings{}, &cart{}, &hot{},
-		&topology{}, &claims{}, &counters{exactly: true}, &counters{}, &basket{}, &batches{},
+		&topology{}, &claims{}, &counters{exactly: true}, &counters{}, &basket{}, &batches{}, &strictKeys{}, &locks{},
 	}
 }

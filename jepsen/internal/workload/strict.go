@@ -1,0 +1,211 @@
+package workload
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/jepsen/internal/history"
+)
+
+// The workload has three kinds of keys.
+const (
+	// Clients compete for busyKeys keys at a time, and go on to new ones after about turnsPerBusyKey turns on each. That
+	// keeps the histories with the most concurrency short.
+	busyKeys        = 3
+	turnsPerBusyKey = 150
+	// lastingKeys keys stay for the whole run, so that they live through moves and rebuilds. They are deleted with if_match
+	// only. An unconditional delete without an answer would excuse a lost value at any later time.
+	lastingKeys = 16
+	// restingKeys keys are used one after the other, each for restingStep. Then the key is deleted and left alone until
+	// its next turn, which is long enough for its owners to forget it.
+	restingKeys = 32
+	restingStep = 500 * time.Millisecond
+)
+
+// strictType is the name of the strict bucket type.
+const strictType = "strict"
+
+// strictKeys has clients read, write and delete strict keys, with conditions and without.
+type strictKeys struct {
+	client *client.Client
+	// values counts the written values, turns what clients did to busy keys, and visits the turns of resting keys.
+	values, turns, visits atomic.Int64
+	// done are acknowledged exactly-once writes, which are sent again later.
+	done queue[strictWrite]
+}
+
+func (*strictKeys) Name() string { return "strict" }
+
+func (*strictKeys) Property() string {
+	return "reads, writes, deletes and conditions of strict keys are linearizable, and versions only grow"
+}
+
+// Setup shortens the times after which owners forget a deleted key.
+func (w *strictKeys) Setup(ctx context.Context, s *Session) error {
+	if err := makeStrictType(ctx, s); err != nil {
+		return err
+	}
+	_, err := s.any().Admin.UpdateSettings(ctx, &ringdv1.UpdateSettingsRequest{Values: map[string]string{
+		"once_window": "10s", "anti_entropy_every": "2s",
+	}})
+	if err != nil {
+		return err
+	}
+	w.client, err = client.Dial(ctx, s.addresses()...)
+	return err
+}
+
+func makeStrictType(ctx context.Context, s *Session) error {
+	return createType(ctx, s, &ringdv1.BucketType{Name: strictType, Strict: true})
+}
+
+// addresses returns the addresses of the members.
+func (s *Session) addresses() (list []string) {
+	for _, m := range s.Members() {
+		list = append(list, m.Addr)
+	}
+	return list
+}
+
+// Close closes the Go client.
+func (w *strictKeys) Close() error {
+	if w.client == nil {
+		return nil
+	}
+	return w.client.Close()
+}
+
+func busyKey(i int64) string    { return fmt.Sprintf("busy-%d", i) }
+func lastingKey(i int64) string { return fmt.Sprintf("lasting-%d", i) }
+func restingKey(i int64) string { return fmt.Sprintf("resting-%d", i%restingKeys) }
+
+// firstBusy returns the number of the first busy key that is in use.
+func (w *strictKeys) firstBusy() int64 {
+	return w.turns.Load() / (busyKeys * turnsPerBusyKey) * busyKeys
+}
+
+func (w *strictKeys) Run(ctx context.Context, s *Session) {
+	c := &strictClient{Session: s, shared: w, seen: make(map[string]observed)}
+	for began := time.Now(); ctx.Err() == nil; {
+		visits := w.visits.Load()
+		switch n := s.Rand.IntN(16); {
+		case visits < int64(time.Since(began)/restingStep) && w.visits.CompareAndSwap(visits, visits+1):
+			c.visit(ctx, visits+1)
+		case n == 0:
+			c.resend(ctx)
+		case n == 1:
+			c.read(ctx, history.Op{Key: busyKey(s.Rand.Int64N(w.firstBusy() + 1))})
+		case n == 2:
+			c.read(ctx, history.Op{Key: restingKey(s.Rand.Int64N(restingKeys))})
+		case n < 5:
+			c.turn(ctx, restingKey(visits))
+		case n < 9:
+			c.turn(ctx, lastingKey(s.Rand.Int64N(lastingKeys)))
+		default:
+			w.turns.Add(1)
+			c.turn(ctx, busyKey(w.firstBusy()+s.Rand.Int64N(busyKeys)))
+		}
+	}
+}
+
+// turn does one random thing to a key. Most writes with if_match follow a read. The others use what the client saw of the
+// key last, which may be from before the key was forgotten.
+func (c *strictClient) turn(ctx context.Context, key string) {
+	switch n := c.Rand.IntN(12); {
+	case n < 3:
+		c.read(ctx, history.Op{Key: key})
+	case n < 5:
+		c.change(ctx, key, kindPut, always)
+	case n == 5:
+		c.change(ctx, key, kindPut, ifAbsent)
+	case n == 6 && !strings.HasPrefix(key, "lasting"):
+		c.change(ctx, key, kindDelete, always)
+	default:
+		if c.Rand.IntN(4) > 0 {
+			c.read(ctx, history.Op{Key: key})
+		}
+		if n == 7 {
+			c.change(ctx, key, kindDelete, ifMatch)
+		} else {
+			c.change(ctx, key, kindPut, ifMatch)
+		}
+	}
+}
+
+// visit begins the i-th turn of a resting key. It records whether the owners have forgotten the key, and writes the key.
+// Then it deletes the key of the turn before the last, which other clients have left by now.
+func (c *strictClient) visit(ctx context.Context, i int64) {
+	m := c.any()
+	c.Do(ctx, m, history.Op{Kind: kindRecords, Key: restingKey(i)}, func(ctx context.Context, op *history.Op) error {
+		ctx, cancel := context.WithTimeout(ctx, restingStep)
+		defer cancel()
+		r, err := m.Admin.Inspect(ctx, &ringdv1.InspectRequest{Key: atStrict(op.Key)})
+		for _, held := range r.GetCopies() {
+			if held.Error != "" {
+				return errors.New(held.Error)
+			}
+			if len(held.Siblings) > 0 {
+				op.Values = append(op.Values, held.Member.GetName())
+			}
+		}
+		slices.Sort(op.Values)
+		return err
+	})
+	c.change(ctx, restingKey(i), kindPut, ifAbsent)
+	c.change(ctx, restingKey(i+restingKeys-2), kindDelete, always)
+}
+
+func (w *strictKeys) Final(ctx context.Context, s *Session) error {
+	c := &strictClient{Session: s, shared: w, seen: make(map[string]observed)}
+	var keys []string
+	for i := range w.firstBusy() + busyKeys {
+		keys = append(keys, busyKey(i))
+	}
+	for i := range int64(lastingKeys) {
+		keys = append(keys, lastingKey(i))
+	}
+	for i := range int64(restingKeys) {
+		keys = append(keys, restingKey(i))
+	}
+	for _, key := range keys {
+		if err := until(ctx, func() history.Op { return c.read(ctx, history.Op{Key: key, Final: true}) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (*strictKeys) Check(h history.History) []history.Anomaly {
+	return judgeStrict(h.Ops, strictWithin)
+}
+
+// Summarize says how often the run met the rarer cases.
+func (*strictKeys) Summarize(h history.History) []string {
+	written, forgotten := make(map[string]bool), make(map[string]bool)
+	var refusals, repeats, rewritten int
+	for _, op := range h.Ops {
+		switch {
+		case wasRefused(op):
+			refusals++
+		case op.Outcome != history.OK:
+		case op.Kind == kindResend:
+			repeats++
+		case op.Kind == kindRecords:
+			forgotten[op.Key] = written[op.Key] && len(op.Values) == 0
+		case op.Kind == kindPut:
+			if forgotten[op.Key] {
+				rewritten++
+			}
+			written[op.Key], forgotten[op.Key] = true, false
+		}
+	}
+	return []string{fmt.Sprintf("%d keys; %d conditions did not hold; %d acknowledged writes were repeated; %d keys were written after all owners had forgotten them",
+		len(written), refusals, repeats, rewritten)}
+}
