@@ -171,6 +171,12 @@ func receiveRegister(have Object, seen Vector, incoming Object) (Object, Outcome
 		}
 	}
 	out, outcome := mergeRegisters(have, incoming)
+	if closed := BallotsOf(seen, class).Promised; have.Live() && !out.Live() && out.State() != nil && ballots.Accepted <= closed {
+		// The deletion arrives after its term was closed here. It may be a late copy from an owner that has lost it since,
+		// so the other owners may have merged the term without it. A promise above the term keeps the record until
+		// all owners were compared again.
+		out.Context = out.Context.Join(Ballots{Promised: closed + 1}.Vector(class))
+	}
 	if outcome != Unchanged {
 		// An own vote goes too if the promise rises. The member may have cast it for another slot than it has now.
 		out = out.WithVote(false)

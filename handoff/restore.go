@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -11,6 +12,9 @@ import (
 // Restore replaces a corrupt record of this member's vnode by what the other owners have of the key. The owners that
 // answer must be so many that every majority includes one of them. Together they then have every write that a majority
 // acknowledged. For a strict key, all other owners must answer, because any of them may count on a promise in the record.
+//
+// A write that this member coordinates may count on a vote in the record too, while its Accept is still on its way to the
+// other owners. So for a strict key, Restore reads their ballots, has them end the highest term, and then reads again.
 type Restore struct {
 	self     ring.MemberID
 	key      replica.Key
@@ -20,6 +24,7 @@ type Restore struct {
 	need     int             // how many of them have to answer
 
 	isStrict bool
+	hasEnded bool          // the other owners were asked to end the term
 	got      int           // owners that have answered
 	asked    int           // owners that have not answered yet
 	merged   causal.Object // the merge of their objects; its context also covers their *seen*
@@ -66,7 +71,7 @@ func (r *Restore) Step(now time.Time, e replica.Event) Effects {
 		}
 		for _, id := range r.sources {
 			r.asked++
-			r.calls.send(&fx, replica.Send{To: id, Message: replica.Read{Key: r.key, Full: true}}, r.take)
+			r.read(id, &fx)
 		}
 	}
 	r.calls.take(now, e, &fx)
@@ -80,6 +85,25 @@ func (r *Restore) Step(now time.Time, e replica.Event) Effects {
 		fx.Finished, fx.Err = true, r.err
 	}
 	return fx
+}
+
+func (r *Restore) read(id ring.MemberID, fx *Effects) {
+	r.calls.send(fx, replica.Send{To: id, Message: replica.Read{Key: r.key, Full: true}}, r.take)
+}
+
+// endTerm has every other owner promise to accept nothing more in the term of b, and then reads that owner again.
+func (r *Restore) endTerm(b causal.Ballot, fx *Effects) {
+	r.hasEnded, r.got, r.asked = true, 0, len(r.sources)
+	prepare := replica.Prepare{Key: r.key, Ballot: register.TermEnd(b)}
+	for _, id := range r.sources {
+		r.calls.send(fx, replica.Send{To: id, Message: prepare}, func(_ time.Time, m replica.Message, fx *Effects) {
+			if _, hasFailed := m.(replica.Failure); hasFailed {
+				r.err = wrong(m)
+				return
+			}
+			r.read(id, fx) // also after Outbid, which shows that the term has ended there
+		})
+	}
 }
 
 // take merges what an owner has of the key.
@@ -112,6 +136,10 @@ func (r *Restore) take(_ time.Time, m replica.Message, _ *Effects) {
 func (r *Restore) restore(fx *Effects) {
 	if r.got < r.need {
 		r.err = replica.Errorf(replica.KindUnavailable, "%d of the %d owners that are needed answered", r.got, r.need)
+		return
+	}
+	if b := r.merged.Ballots(); r.isStrict && !r.hasEnded && b != (causal.Ballots{}) {
+		r.endTerm(max(b.Accepted, b.Promised), fx)
 		return
 	}
 	r.restored = true

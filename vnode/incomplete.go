@@ -76,9 +76,13 @@ func (p *partition) hasEnoughSources() bool {
 // hasAllVoters reports whether the vnode was compared with every other owner of the strict keys that it holds. One of
 // them may still count on a promise or a vote that this vnode has lost. That owner has the same promise or state itself,
 // so the comparison brings it back. A rebuild does not need this, because owners refuse messages of the ring before it.
+//
+// Comparisons from before the last change of owners don't count. A removed owner may count on the lost vote, and may have
+// got further votes since such a comparison.
 func (p *partition) hasAllVoters() bool {
 	for _, id := range p.ownersOf(p.strictOwners()) {
-		if _, isCompared := p.sources[id]; !isCompared && id != p.x.config.Self {
+		_, isCompared := p.sources[id]
+		if id != p.x.config.Self && (!isCompared || p.peers[id].owners != p.x.ring.OwnersChanged(p.id)) {
 			return false
 		}
 	}
@@ -116,7 +120,7 @@ func (p *partition) loss() replica.Loss {
 	if !p.incomplete {
 		return replica.LossNone
 	}
-	if p.slot.isCopy {
+	if p.slot.isCopy || !p.hasAllVoters() {
 		return replica.LossMending
 	}
 	for _, id := range p.x.ring.Owners(p.id) {

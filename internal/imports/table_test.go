@@ -141,7 +141,7 @@ var table = []row{
 	{
 		folder: "handoff", pure: true, std: pureBans,
 		why:    "handoff decides what moves and when, as a step machine: plans and messages are values",
-		within: []string{"ring/...", "causal/...", "crdt/...", "replica/..."},
+		within: []string{"ring/...", "causal/...", "crdt/...", "replica/...", "register"},
 		tests:  []string{"vnode", "storage", "storage/simstore", "quorum"},
 	},
 	{
@@ -218,7 +218,7 @@ var table = []row{
 		folder:  "cmd/ringctl/...",
 		why:     "ringctl is a client that prints: it gets all its information from a member",
 		within:  []string{"cmd/ringctl/...", "client/...", "api/ringd/v1", "internal/bytesize", "internal/certs", "internal/load/...", "internal/textfile", "internal/version"},
-		outside: []string{grpc, protobuf, cobra, pflag, goPretty, mpb, term, xtext, yaml},
+		outside: []string{grpc, protobuf, cobra, pflag, goPretty, mpb, term, xsys, xtext, yaml},
 	},
 	{
 		folder: "jepsen/...",
@@ -272,7 +272,7 @@ var table = []row{
 		folder: "internal/model/...", pure: true, std: pureBans,
 		why:    "the models explore the product's pure decisions, and need neither a store nor a driver",
 		within: []string{"causal", "handoff"},
-		tests:  []string{"replica", "ring", "vnode", "cluster/state"},
+		tests:  []string{"internal/model/explore", "replica", "ring", "register", "vnode", "quorum", "cluster/state"},
 	},
 	{
 		folder: "internal/admission", pure: true, std: pureBans,
