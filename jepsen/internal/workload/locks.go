@@ -27,6 +27,8 @@ const (
 
 // locks has processes on hosts of their own take turns with one lock. Each client is one process.
 type locks struct {
+	// enter has, for each client, the beginning of a command line that runs a program on its host.
+	enter [][]string
 	// failures are the errors of processes that could not start, or ended by themselves.
 	failures queue[error]
 }
@@ -37,16 +39,25 @@ func (*locks) Property() string {
 	return "no two processes hold a lock within their leases at the same time, and fencing tokens grow from turn to turn"
 }
 
-func (*locks) Setup(ctx context.Context, s *Session) error { return makeStrictType(ctx, s) }
+func (w *locks) Setup(ctx context.Context, s *Session) error {
+	for range s.Processes.Count {
+		enter, err := s.Processes.AddHost()
+		if err != nil {
+			return err
+		}
+		w.enter = append(w.enter, enter)
+	}
+	return makeStrictType(ctx, s)
+}
 
 func (w *locks) Run(ctx context.Context, s *Session) {
-	if err := runHolder(ctx, s); err != nil {
+	if err := runHolder(ctx, s, w.enter[s.Client]); err != nil {
 		w.failures.add(fmt.Errorf("the process of client %d: %w", s.Client, err))
 	}
 }
 
 // runHolder runs the client's process until ctx ends.
-func runHolder(ctx context.Context, s *Session) error {
+func runHolder(ctx context.Context, s *Session, enter []string) error {
 	self, err := os.Executable()
 	if err != nil {
 		return err
@@ -58,16 +69,12 @@ func runHolder(ctx context.Context, s *Session) error {
 	if err != nil {
 		return err
 	}
-	line, err := s.Processes.AddHost()
-	if err != nil {
-		return err
-	}
 	log, err := os.Create(filepath.Join(s.Processes.Dir, fmt.Sprintf("client%d.log", s.Client)))
 	if err != nil {
 		return err
 	}
 	defer log.Close()
-	line = append(line, self, HolderCommand, string(config))
+	line := slices.Concat(enter, []string{self, HolderCommand, string(config)})
 	cmd := exec.CommandContext(ctx, line[0], line[1:]...)
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
