@@ -73,6 +73,7 @@ func (p *place) pause(now time.Time) time.Duration {
 
 // wait polls until the candidate has the lock.
 func (c *candidate) wait(ctx context.Context) (*Lease, error) {
+	var polled time.Time // when a poll last succeeded
 	for {
 		var lease *Lease
 		err := retry(ctx, c.lock.attemptTimeout(), func(ctx context.Context) (err error) {
@@ -85,13 +86,17 @@ func (c *candidate) wait(ctx context.Context) (*Lease, error) {
 			cancel()
 			return lease, nil
 		}
-		if err == nil && !sleep(ctx, c.place.pause(time.Now())) {
+		if err == nil {
+			if polled = time.Now(); sleep(ctx, c.place.pause(polled)) {
+				continue
+			}
+		}
+		// If ctx has ended during a poll, its error is no sign of trouble in the cluster.
+		if err == nil || ctx.Err() != nil && time.Since(polled) < 4*pollMax {
 			err = fmt.Errorf("%w: %w", ErrLocked, context.Cause(ctx))
 		}
-		if err != nil {
-			c.giveUp(ctx)
-			return nil, err
-		}
+		c.giveUp(ctx)
+		return nil, err
 	}
 }
 

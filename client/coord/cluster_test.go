@@ -1,0 +1,181 @@
+package coord_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"log/slog"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/member"
+	"github.com/ringd/ringd/internal/proctest"
+)
+
+// address is that of one of the three members that the tests and examples share. They have the strict type "locks".
+var address string
+
+func TestMain(m *testing.M) {
+	dir, err := os.MkdirTemp("", "ringd-coord-")
+	orExit(err)
+	defer os.RemoveAll(dir)
+	ctx, cancel := context.WithTimeout(context.Background(), proctest.Within)
+	defer cancel()
+	var all []string
+	for i := range 3 {
+		c := member.DefaultConfig()
+		c.Name, c.Partitions, c.Logger = fmt.Sprint("m", i), 8, slog.New(slog.DiscardHandler)
+		c.DataDir, c.Listen, c.Gossip, c.HTTP = filepath.Join(dir, c.Name), "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0"
+		c.Bootstrap, c.Join = i == 0, all
+		started, err := member.Start(ctx, c)
+		orExit(err)
+		defer started.Close()
+		all = append(all, started.Endpoints().GRPC)
+	}
+	address = all[0]
+	for err := prepare(ctx, all); err != nil; err = prepare(ctx, all) {
+		if ctx.Err() != nil {
+			log.Fatal(err)
+		}
+		time.Sleep(20 * time.Millisecond)
+	}
+	m.Run()
+}
+
+// prepare commits the first ring and creates the bucket type. It succeeds once every member knows both.
+func prepare(ctx context.Context, all []string) error {
+	c, err := client.Dial(ctx, all...)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	s, err := c.Admin().Status(ctx, &ringdv1.StatusRequest{})
+	if err != nil || len(s.Members) < len(all) {
+		return errors.Join(errors.New("not all members have joined"), err)
+	}
+	if _, err := c.Admin().Commit(ctx, &ringdv1.CommitRequest{Epoch: s.Epoch}); err != nil {
+		return err
+	}
+	err = c.BucketType("locks").CreateStrict(ctx)
+	for _, m := range s.Members {
+		_, described := c.AdminOf(m.Id).DescribeBucketType(ctx, &ringdv1.DescribeBucketTypeRequest{Name: "locks"})
+		err = errors.Join(err, described)
+	}
+	return err
+}
+
+func orExit(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+// link is a client's way to the cluster. Its fault, if set, handles each get, put and delete, and calls send to pass it on.
+type link struct{ fault atomic.Pointer[fault] }
+
+type fault func(request any, send func() error) error
+
+var errBroken = status.Error(codes.Unavailable, "the test has broken the connection")
+
+func (l *link) set(f fault) { l.fault.Store(&f) }
+func (l *link) heal()       { l.fault.Store(nil) }
+func (l *link) cut()        { l.set(func(any, func() error) error { return errBroken }) }
+
+// loseAnswers loses the answers to one in n writes, and one in n requests of any kind.
+func (l *link) loseAnswers(n int) {
+	l.set(func(request any, send func() error) error {
+		if rand.N(n) == 0 {
+			return errBroken
+		}
+		if err := send(); isRead(request) || rand.N(n) != 0 {
+			return err
+		}
+		return errBroken
+	})
+}
+
+func isRead(request any) bool {
+	_, ok := request.(*ringdv1.GetRequest)
+	return ok
+}
+
+// runs keeps the buckets of repeated runs of a test apart.
+var runs atomic.Int32
+
+// site is the bucket of one test.
+type site struct {
+	*testing.T
+	ctx    context.Context
+	bucket string
+}
+
+func newSite(t *testing.T) site {
+	t.Parallel()
+	ctx, cancel := context.WithTimeout(context.Background(), proctest.Within)
+	t.Cleanup(cancel)
+	return site{t, ctx, fmt.Sprint(t.Name(), runs.Add(1))}
+}
+
+// dial returns the test's bucket through a new client, which makes one call for each request.
+func (s site) dial() (*client.Bucket, *link) {
+	l, config := new(link), client.DefaultConfig()
+	config.DialOptions = []grpc.DialOption{
+		grpc.WithStreamInterceptor(func(context.Context, *grpc.StreamDesc, *grpc.ClientConn, string, grpc.Streamer, ...grpc.CallOption) (grpc.ClientStream, error) {
+			return noPipeline{}, nil
+		}),
+		grpc.WithUnaryInterceptor(func(ctx context.Context, method string, request, reply any, cc *grpc.ClientConn, next grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+			if f := l.fault.Load(); f != nil && strings.HasPrefix(method, "/ringd.v1.KV/") {
+				return (*f)(request, func() error { return next(context.WithoutCancel(ctx), method, request, reply, cc, opts...) })
+			}
+			return next(ctx, method, request, reply, cc, opts...)
+		}),
+	}
+	c := get(client.DialConfig(s.ctx, config, address))(s)
+	s.Cleanup(func() { _ = c.Close() })
+	return c.BucketType("locks").Bucket(s.bucket), l
+}
+
+// noPipeline is the stream of a member that has no Pipeline.
+type noPipeline struct{ grpc.ClientStream }
+
+func (noPipeline) SendMsg(any) error { return nil }
+func (noPipeline) RecvMsg(any) error { return status.Error(codes.Unimplemented, "no pipeline") }
+
+// get returns a function that returns v, or ends the test if err is set.
+func get[T any](v T, err error) func(testing.TB) T {
+	return func(t testing.TB) T {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return v
+	}
+}
+
+func errOf[T any](_ T, err error) error { return err }
+
+func is(t testing.TB, err, want error) {
+	t.Helper()
+	if !errors.Is(err, want) {
+		t.Errorf("error %v, want %v", err, want)
+	}
+}
+
+func equal[T comparable](t testing.TB, what string, got, want T) {
+	t.Helper()
+	if got != want {
+		t.Errorf("%s is %v, want %v", what, got, want)
+	}
+}

@@ -1,0 +1,231 @@
+package coord_test
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/client/coord"
+	"github.com/ringd/ringd/internal/proctest"
+)
+
+func (s site) lock(ttl time.Duration) (*coord.Lock, *link) {
+	b, l := s.dial()
+	return get(coord.NewLock(s.ctx, b, "l", ttl))(s), l
+}
+
+// awaitWaiters waits until the queue of the lock "l" has n waiters.
+func awaitWaiters(s site, b *client.Bucket, n int) {
+	proctest.Wait(s, "the waiters", func(ctx context.Context) error {
+		o, _ := b.Get(ctx, "l#waiters")
+		if value, _ := o.Value(); len(strings.Fields(string(value))) != n {
+			return fmt.Errorf("they are %q", value)
+		}
+		return nil
+	})
+}
+
+func TestLockExcludesWhenAnswersAreLost(t *testing.T) {
+	s := newSite(t)
+	var inside atomic.Int32
+	var token atomic.Uint64
+	var all sync.WaitGroup
+	for range 4 {
+		lock, link := s.lock(coord.DefaultTTL)
+		link.loseAnswers(8)
+		all.Go(func() {
+			for range 5 {
+				lease, err := lock.Lock(s.ctx)
+				if err != nil {
+					t.Error(err)
+					return
+				}
+				equal(t, "the number of holders", inside.Add(1), 1)
+				if before := token.Swap(lease.Token()); before >= lease.Token() {
+					t.Errorf("token %d came after %d", lease.Token(), before)
+				}
+				holder, _ := lock.Holder(s.ctx)
+				equal(t, "the token that others see", holder.Token, lease.Token())
+				inside.Add(-1)
+				is(t, lease.Unlock(s.ctx), nil)
+			}
+		})
+	}
+	all.Wait()
+}
+
+func TestTryLockFindsItsOwnWrite(t *testing.T) {
+	s := newSite(t)
+	lock, link := s.lock(time.Hour)
+	link.set(func(request any, send func() error) error {
+		if err := send(); isRead(request) || err != nil {
+			return err
+		}
+		link.heal()
+		return errBroken
+	})
+	lease := get(lock.TryLock(s.ctx))(t)
+	is(t, errOf(lock.TryLock(s.ctx)), coord.ErrLocked)
+	is(t, lease.Unlock(s.ctx), nil)
+	is(t, lease.Unlock(s.ctx), nil)
+	is(t, lease.Err(), coord.ErrReleased)
+	is(t, errOf(lock.Holder(s.ctx)), coord.ErrNoHolder)
+}
+
+func TestWaitersTakeTurns(t *testing.T) {
+	s := newSite(t)
+	b, _ := s.dial()
+	lock, _ := s.lock(time.Hour)
+	lease := get(lock.Lock(s.ctx))(t)
+	order := make(chan int, 4)
+	wait := func(i int) {
+		lease, err := lock.Lock(s.ctx)
+		if order <- i; err == nil {
+			err = lease.Unlock(s.ctx)
+		}
+		is(t, err, nil)
+	}
+	var all sync.WaitGroup
+	for i := range 3 {
+		all.Go(func() { wait(i) })
+		awaitWaiters(s, b, i+1)
+	}
+	is(t, lease.Unlock(s.ctx), nil)
+	wait(3) // the old holder comes back at once
+	all.Wait()
+	for i := range 4 {
+		equal(t, "the next holder", <-order, i)
+	}
+	awaitWaiters(s, b, 0)
+}
+
+func TestWaitersThatLeaveOrDie(t *testing.T) {
+	s := newSite(t)
+	b, _ := s.dial()
+	lock, _ := s.lock(time.Hour)
+	lease := get(lock.Lock(s.ctx))(t)
+	for left := range 2 { // the first waiter leaves the queue, and the second can't
+		other, link := s.lock(time.Hour)
+		ctx, cancel := context.WithCancel(s.ctx)
+		failed := make(chan error)
+		go func() { failed <- errOf(other.Lock(ctx)) }()
+		awaitWaiters(s, b, 1)
+		if left == 1 {
+			link.cut()
+		}
+		cancel()
+		is(t, <-failed, context.Canceled)
+		awaitWaiters(s, b, left)
+	}
+	is(t, lease.Unlock(s.ctx), nil)
+	is(t, get(lock.Lock(s.ctx))(t).Unlock(s.ctx), nil)
+	awaitWaiters(s, b, 0)
+}
+
+func TestLeaseIsRenewedAndEndsBeforeTheNextBegins(t *testing.T) {
+	s := newSite(t)
+	const ttl = 2 * time.Second
+	lock, link := s.lock(ttl)
+	other, _ := s.lock(ttl)
+	lease := get(lock.Lock(s.ctx))(t)
+	var renewals atomic.Int32
+	outlived := make(chan struct{})
+	link.set(func(request any, send func() error) error {
+		err := send()
+		if !isRead(request) && renewals.Add(1) == 5 {
+			// This answer is slow. The lease must count from the request all the same.
+			close(outlived)
+			link.cut()
+			time.Sleep(ttl / 3 * 9 / 10)
+		}
+		return err
+	})
+	select {
+	case <-outlived:
+	case <-lease.Done():
+		t.Fatal(lease.Err())
+	}
+	equal(t, "the token after renewals", get(other.Holder(s.ctx))(t).Token, lease.Token())
+	next := get(other.Lock(s.ctx))(t)
+	is(t, context.Cause(lease.Context()), coord.ErrLost)
+	link.heal()
+	is(t, lease.Unlock(s.ctx), coord.ErrLost)
+	equal(t, "the token after the old holder's Unlock", get(other.Holder(s.ctx))(t).Token, next.Token())
+	is(t, next.Unlock(s.ctx), nil)
+}
+
+func TestLeaseOfADeletedLock(t *testing.T) {
+	s := newSite(t)
+	b, _ := s.dial()
+	lock, _ := s.lock(time.Hour)
+	lease := get(lock.Lock(s.ctx))(t)
+	get(b.Delete(s.ctx, "l"))(t)
+	next := get(lock.TryLock(s.ctx))(t)
+	is(t, lease.Unlock(s.ctx), coord.ErrLost)
+	is(t, next.Unlock(s.ctx), nil)
+}
+
+func TestElection(t *testing.T) {
+	s := newSite(t)
+	b, _ := s.dial()
+	e := get(coord.NewElection(s.ctx, b, "e", time.Hour))(t)
+	is(t, errOf(e.Leader(s.ctx)), coord.ErrNoHolder)
+	ctx, cancel := context.WithCancel(s.ctx)
+	defer cancel()
+	next, stop := iter.Pull2(e.Observe(ctx))
+	defer stop()
+	observed := func(want coord.Holder, wantErr error) {
+		t.Helper()
+		got, err, _ := next()
+		is(t, err, wantErr)
+		equal(t, "the observed leader", got, want)
+	}
+	observed(coord.Holder{}, nil)
+	for _, value := range []string{"a\xff", ""} {
+		l := get(e.Campaign(s.ctx, value))(t)
+		want := coord.Holder{Value: value, Token: l.Token()}
+		equal(t, "the leader", get(e.Leader(s.ctx))(t), want)
+		observed(want, nil)
+		is(t, l.Resign(s.ctx), nil)
+	}
+	observed(coord.Holder{}, nil)
+	cancel()
+	observed(coord.Holder{}, context.Canceled)
+}
+
+func TestWrongUse(t *testing.T) {
+	s := newSite(t)
+	c := get(client.Dial(s.ctx, address))(t)
+	defer c.Close()
+	get(c.Admin().CreateBucketType(s.ctx, &ringdv1.CreateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: strings.ToLower(s.bucket)}}))(t)
+	for _, name := range []string{"default", "missing", strings.ToLower(s.bucket)} {
+		b := c.BucketType(name).Bucket("b")
+		for _, err := range []error{
+			errOf(coord.NewLock(s.ctx, b, "n", time.Hour)), errOf(coord.NewElection(s.ctx, b, "n", time.Hour)),
+			errOf(coord.NewNames(s.ctx, b)), errOf(coord.NewCounter(s.ctx, b, "n")),
+		} {
+			if is(t, err, coord.ErrNotStrict); !strings.Contains(fmt.Sprint(err), "--strict") {
+				t.Errorf("type %s: %v", name, err)
+			}
+		}
+	}
+	is(t, c.BucketType("locks").CreateStrict(s.ctx), nil)
+	if c.BucketType(strings.ToLower(s.bucket)).CreateStrict(s.ctx) == nil {
+		t.Error("CreateStrict has accepted a type that is not strict")
+	}
+	b := c.BucketType("locks").Bucket(s.bucket)
+	is(t, errOf(coord.NewLock(s.ctx, b, "n", 10)), client.ErrInvalid)
+	is(t, errOf(coord.NewLock(s.ctx, b, "n#waiters", time.Hour)), client.ErrInvalid)
+	get(get(coord.NewCounter(s.ctx, b, "n"))(t).Next(s.ctx))(t)
+	lock := get(coord.NewLock(s.ctx, b, "n", time.Hour))(t)
+	is(t, errOf(lock.Lock(s.ctx)), coord.ErrWrongKind)
+	is(t, c.Close(), nil)
+	is(t, errOf(lock.Lock(s.ctx)), client.ErrClosed)
+}

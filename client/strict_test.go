@@ -1,0 +1,221 @@
+package client_test
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/ringd/ringd/client"
+)
+
+const (
+	lostAnswer   = `error{code:14 maybe_applied:true}`
+	precondition = `error{code:9}`
+)
+
+// withStrict runs body with the bucket "b" of the strict type "t". The client has not learnt that the type is strict.
+func withStrict(t *testing.T, body func(t *testing.T, f *cluster, b *client.Bucket)) {
+	t.Helper()
+	with(t, 3, func(t *testing.T, f *cluster) {
+		f.describe = func(*member) (bool, error) { return true, nil }
+		c := f.client(t, nil)
+		defer c.Close()
+		body(t, f, c.BucketType("t").Bucket("b"))
+	})
+}
+
+func TestStrictWritesAfterALostAnswer(t *testing.T) {
+	const match = `context:"c" if_match:true`
+	ifMatch, once := client.IfMatch(client.Context("c")), client.Deliver(client.ExactlyOnce)
+	put := func(opts ...client.PutOption) func(context.Context, *client.Bucket) error {
+		return func(ctx context.Context, b *client.Bucket) error { return errOf(b.Put(ctx, "k", nil, opts...)) }
+	}
+	remove := func(opts ...client.DeleteOption) func(context.Context, *client.Bucket) error {
+		return func(ctx context.Context, b *client.Bucket) error { return errOf(b.Delete(ctx, "k", opts...)) }
+	}
+	first, again := `put{`+match+` options{}}`, `put{`+match+` options{repeated:true}}`
+	for name, c := range map[string]struct {
+		call  func(context.Context, *client.Bucket) error
+		steps []string
+		want  error
+	}{
+		"unconditional":           {put(), []string{"*", lostAnswer}, client.ErrUnknown},
+		"if absent":               {put(client.IfAbsent()), []string{"*", lostAnswer}, client.ErrUnknown},
+		"if match without value":  {put(client.IfMatch(client.Context{})), []string{"*", lostAnswer}, client.ErrUnknown},
+		"delete":                  {remove(client.Replaces(client.Context("c"))), []string{"*", lostAnswer}, client.ErrUnknown},
+		"certainly not applied":   {put(), []string{"*", unavailable, "*", "put{}"}, nil},
+		"exactly once":            {put(once), []string{"*", lostAnswer, "*", "put{}"}, nil},
+		"exactly once, if absent": {put(once, client.IfAbsent()), []string{"*", lostAnswer, "*", precondition}, client.ErrUnknown},
+		"if match, applied":       {put(ifMatch), []string{first, lostAnswer, again, "put{}"}, nil},
+		"if match, refused":       {put(ifMatch), []string{first, lostAnswer, again, precondition}, client.ErrPrecondition},
+		"if match, no doubt":      {put(ifMatch), []string{first, unavailable, first, precondition}, client.ErrPrecondition},
+		"if match, forgotten":     {put(ifMatch), []string{first, lostAnswer, again, timedOut, again, timedOut, again, timedOut}, client.ErrUnknown},
+		"if match, caller's id":   {put(ifMatch, client.WithRequestID(client.NewRequestID())), []string{again, "put{}"}, nil},
+		"delete if match": {
+			remove(ifMatch),
+			[]string{`delete{` + match + ` options{}}`, lostAnswer, `delete{` + match + ` options{repeated:true}}`, precondition},
+			client.ErrPrecondition,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withStrict(t, func(t *testing.T, f *cluster, b *client.Bucket) {
+				s := &script{t: t}
+				f.setHook(s.answer)
+				s.expect(c.steps...)
+				began := time.Now()
+				is(t, c.call(t.Context(), b), c.want)
+				if len(slices.Compact(s.ids)) != 1 || time.Since(began) > time.Second {
+					t.Errorf("the call took %v, with the ids %v", time.Since(began), s.ids)
+				}
+				s.expect()
+			})
+		})
+	}
+}
+
+func TestStrictBatchAfterLostAnswers(t *testing.T) {
+	withStrict(t, func(t *testing.T, f *cluster, b *client.Bucket) {
+		var sent sync.Map
+		f.setHook(func(_ context.Context, _ *member, r *request) *response {
+			if _, again := sent.LoadOrStore(string(r.GetPut().Key.Key), true); !again {
+				return parse(new(response), lostAnswer)
+			}
+			if !r.GetPut().IfMatch || !r.GetPut().Options.Repeated {
+				t.Errorf("sent again: %v", r)
+			}
+			return parse(new(response), `put{version:7}`)
+		})
+		items := make([]client.PutItem, 26)
+		for i := range items {
+			if items[i].Key = string(rune('a' + i)); i%2 == 1 {
+				items[i].Options = []client.PutOption{client.IfMatch(client.Context("c"))}
+			}
+		}
+		for i, r := range b.BatchPut(t.Context(), items) {
+			if i%2 == 1 {
+				same(t, results(r.Written.Version, r.Err), uint64(7), nil)
+			} else if e := details(t, r.Err); e.Code != client.CodeUnknown || !e.MaybeApplied || e.Attempts != 1 {
+				t.Errorf("an unconditional put: %+v", e)
+			}
+		}
+	})
+}
+
+// firstOwner returns the member that gets the requests for the key "k".
+func firstOwner(t *testing.T, f *cluster, b *client.Bucket) *member {
+	is(t, errOf(b.Get(t.Context(), "k")), client.ErrNotFound)
+	return f.members[f.log()[len(f.log())-1].member]
+}
+
+func TestStrictKeyAtASilentOwner(t *testing.T) {
+	withStrict(t, func(t *testing.T, f *cluster, b *client.Bucket) {
+		firstOwner(t, f, b).pause()
+		is(t, errOf(b.Put(t.Context(), "k", nil)), client.ErrUnknown)
+		if n := len(f.log()); n != 2 {
+			t.Fatalf("the put was sent %d times", n-1)
+		}
+		for range 30 { // long enough for several suspicions to end
+			is(t, errOf(b.Put(t.Context(), "k", nil)), nil)
+			time.Sleep(time.Second)
+		}
+	})
+	t.Run("before the write was sent", func(t *testing.T) {
+		withStrict(t, func(t *testing.T, f *cluster, b *client.Bucket) {
+			c := f.client(t, nil)
+			defer c.Close()
+			firstOwner(t, f, b).pause()
+			began := time.Now()
+			is(t, errOf(c.BucketType("t").Bucket("b").Put(t.Context(), "k", nil)), nil)
+			if took := time.Since(began); took > time.Second {
+				t.Errorf("the put took %v", took)
+			}
+		})
+	})
+}
+
+func TestFirstAttemptLosesAgainstItsHedge(t *testing.T) {
+	withStrict(t, func(t *testing.T, f *cluster, b *client.Bucket) {
+		var attempts atomic.Int32
+		f.setHook(func(ctx context.Context, m *member, r *request) *response {
+			switch attempts.Add(1) {
+			case 1:
+				return after(300*time.Millisecond, precondition)(ctx, m, r)
+			case 2:
+				return after(time.Second, lostAnswer)(ctx, m, r)
+			}
+			return parse(new(response), `put{version:7}`)
+		})
+		w, err := b.Put(t.Context(), "k", nil, client.IfMatch(client.Context("c")))
+		same(t, results(w.Version, err), uint64(7), nil)
+	})
+}
+
+func TestStrictRequestsWaitForASlowOwner(t *testing.T) {
+	withStrict(t, func(t *testing.T, f *cluster, b *client.Bucket) {
+		f.setHook(after(0, `get{found:true siblings{version:7}}`))
+		o, err := b.Get(t.Context(), "k") // the version shows that the type is strict
+		same(t, results(o.Version, err), uint64(7), nil)
+		var puts atomic.Int32
+		f.setHook(func(ctx context.Context, m *member, r *request) *response {
+			if r.GetPut() == nil {
+				return nil
+			}
+			puts.Add(1)
+			return after(900*time.Millisecond, "put{}")(ctx, m, r)
+		})
+		time.AfterFunc(time.Millisecond, func() { _, _ = b.Get(t.Context(), "k") })
+		is(t, errOf(b.Put(t.Context(), "k", nil, client.IfMatch(client.Context("c")))), nil)
+		same(t, results(puts.Load()), int32(1))
+	})
+}
+
+func TestLookupOfABucketType(t *testing.T) {
+	withStrict(t, func(t *testing.T, f *cluster, b *client.Bucket) {
+		var lookups atomic.Int32
+		f.describe = func(*member) (bool, error) {
+			if lookups.Add(1) <= 4 {
+				return false, status.Error(codes.NotFound, "the type is new to this member")
+			}
+			return false, nil
+		}
+		s := &script{t: t}
+		f.setHook(s.answer)
+		s.expect("*", "put{}")
+		is(t, errOf(b.Put(t.Context(), "k", nil)), nil)
+		same(t, results(lookups.Load()), int32(0))
+		for range 2 {
+			s.expect("*", lostAnswer, "*", "put{}")
+			is(t, errOf(b.Put(t.Context(), "k", nil)), nil)
+			same(t, results(lookups.Load()), int32(5))
+		}
+	})
+	t.Run("after a recovery", func(t *testing.T) {
+		withStrict(t, func(t *testing.T, f *cluster, b *client.Bucket) {
+			var strict atomic.Bool
+			f.describe = func(*member) (bool, error) { return strict.Load(), nil }
+			same(t, results(b.Strict(t.Context())), false, nil)
+			strict.Store(true)
+			f.serveRing(2, 1, 0)
+			time.Sleep(time.Minute)
+			same(t, results(b.Strict(t.Context())), true, nil)
+		})
+	})
+}
+
+func TestStrictWritesNeedNoRead(t *testing.T) {
+	withStrict(t, func(t *testing.T, f *cluster, b *client.Bucket) {
+		s := &script{t: t}
+		f.setHook(s.answer)
+		s.expect("delete{options{}}", "delete{}")
+		is(t, errOf(b.Delete(t.Context(), "k", client.Replaces(client.Context{}))), nil)
+		s.expect("put{options{}}", `error{code:5}`, "put{options{}}", "put{}") // the first member has not heard of the type
+		is(t, errOf(b.Put(t.Context(), "k", nil, client.Overwrite())), nil)
+		s.expect()
+	})
+}

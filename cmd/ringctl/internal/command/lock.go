@@ -1,0 +1,165 @@
+package command
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os/exec"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/client/coord"
+	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
+)
+
+// lockFlags are the flags of "ringctl lock".
+type lockFlags struct {
+	bucketType, bucket string
+	ttl, wait          time.Duration
+	noWait             bool
+}
+
+func (a *app) lock() *cobra.Command {
+	var f lockFlags
+	cmd := &cobra.Command{
+		Use: "lock NAME -- COMMAND [ARGUMENT...]", SuggestFor: []string{"flock", "mutex"},
+		Short: "Run a command while holding a lock",
+		Long: `lock waits for the lock NAME, runs COMMAND, and frees the lock when COMMAND exits.
+Waiters take turns. The lock is a key of a strict bucket type. Create that type once:
+
+  ringctl bucket-type create locks --strict
+
+COMMAND gets ringctl's input, output and signals, and two environment variables:
+
+  RINGD_LOCK_NAME   the name of the lock
+  RINGD_LOCK_TOKEN  the fencing token, a number above that of every earlier holder
+
+ringctl renews the lock while COMMAND runs. If no renewal succeeds for 80% of --ttl,
+it sends SIGTERM to COMMAND, and at 90% SIGKILL. So COMMAND has ended before the lock
+can expire. If ringctl is killed, COMMAND is killed too, and the lock expires after
+--ttl. The processes that COMMAND has started are stopped with it. On a terminal they
+are not, and only Linux and Windows kill COMMAND when ringctl is killed.
+
+If ringctl is paused, or the members' clocks jump, two commands can still overlap. To
+be safe from that, have the protected resource refuse tokens below the highest seen.
+
+The exit code is that of COMMAND, or 128 plus the number of the signal that ended it.
+ringctl explains its own failures on stderr. It exits with 6 if --no-wait or --wait
+did not get the lock, and with 4 if the lock was lost while COMMAND ran.`,
+		Example: `  ringctl lock migrate -- ./migrate.sh --all
+  ringctl lock nightly-report --no-wait -- make report
+  ringctl lock deploy --wait 5m --ttl 30s -- sh -c 'deploy --token "$RINGD_LOCK_TOKEN"'`,
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := f.check(cmd, args); err != nil {
+				return err
+			}
+			child, err := findCommand(args[1:])
+			if err != nil {
+				return err
+			}
+			return a.withClient(cmd, func(ctx context.Context, c *client.Client) error {
+				lease, err := a.acquire(ctx, c, args[0], f)
+				if err != nil {
+					return err
+				}
+				return a.runLocked(ctx, lease, args[0], f.ttl, child)
+			})
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&f.bucketType, "bucket-type", "locks", "bucket type; it has to be strict")
+	must(cmd.RegisterFlagCompletionFunc("bucket-type", a.completeBucketTypes))
+	flags.StringVar(&f.bucket, "bucket", "locks", "bucket that has the lock's key")
+	flags.DurationVar(&f.ttl, "ttl", coord.DefaultTTL, "how long the lock stays taken after its holder has died")
+	flags.DurationVar(&f.wait, "wait", 0, "give up after waiting this long for the lock (default: wait for ever)")
+	flags.BoolVar(&f.noWait, "no-wait", false, "give up at once if the lock is held")
+	cmd.MarkFlagsMutuallyExclusive("wait", "no-wait")
+	return cmd
+}
+
+func (f *lockFlags) check(cmd *cobra.Command, args []string) error {
+	switch {
+	case cmd.ArgsLenAtDash() != 1 || len(args) < 2:
+		return exit.Usagef(`give one NAME, then --, then the command: "ringctl lock NAME -- COMMAND [ARGUMENT...]"`)
+	case args[0] == "" || f.bucket == "":
+		return exit.Usagef("NAME or --bucket is empty: each has at least 1 byte")
+	case f.ttl < coord.MinTTL:
+		return exit.Usagef("--ttl %v: it has to be at least %v", f.ttl, coord.MinTTL)
+	case cmd.Flags().Changed("wait") && f.wait <= 0:
+		return exit.Usagef("--wait %v: it has to be above 0; use --no-wait to give up at once", f.wait)
+	}
+	return nil
+}
+
+// findCommand looks for the program, so that a misspelled name is reported before any waiting.
+func findCommand(args []string) (*exec.Cmd, error) {
+	_, err := exec.LookPath(args[0])
+	switch {
+	case errors.Is(err, exec.ErrNotFound) || errors.Is(err, fs.ErrNotExist):
+		return nil, exit.New(exit.NotFound, "for a line of shell, use: -- sh -c 'LINE'", "there is no program %q", args[0])
+	case err != nil:
+		return nil, exit.Usagef("%v", err)
+	}
+	return exec.Command(args[0], args[1:]...), nil
+}
+
+// acquire takes the lock, and waits for it as the flags say.
+func (a *app) acquire(ctx context.Context, c *client.Client, name string, f lockFlags) (*coord.Lease, error) {
+	lock, err := coord.NewLock(ctx, c.BucketType(f.bucketType).Bucket(f.bucket), name, f.ttl)
+	if err != nil {
+		return nil, lockError(name, err)
+	}
+	take, limit := lock.Lock, f.wait
+	if f.noWait {
+		take, limit = lock.TryLock, a.timeout
+	} else if a.ErrTerminal {
+		a.sayWaiting(ctx, lock, name)
+	}
+	waiting := ctx
+	if limit > 0 {
+		var cancel context.CancelFunc
+		waiting, cancel = context.WithTimeoutCause(ctx, limit, fmt.Errorf("gave up after %v", limit))
+		defer cancel()
+	}
+	lease, err := take(waiting)
+	switch {
+	case err == nil:
+		return lease, nil
+	case ctx.Err() != nil:
+		return nil, exit.New(exit.Failed, "", "interrupted while waiting for lock %q", name)
+	}
+	return nil, lockError(name, err)
+}
+
+// sayWaiting tells a person at a terminal why the command does not start at once.
+func (a *app) sayWaiting(ctx context.Context, lock *coord.Lock, name string) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	switch holder, err := lock.Holder(ctx); {
+	case err == nil:
+		fmt.Fprintf(a.Err, "Waiting for lock %q, which %s holds.\n", name, holder.Value)
+	case errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrUnknown):
+		fmt.Fprintf(a.Err, "Waiting for the owners of lock %q to answer.\n", name)
+	}
+}
+
+// lockError gives an exit code to the errors of package coord.
+func lockError(name string, err error) error {
+	code, hint := exit.Usage, ""
+	switch {
+	case errors.Is(err, coord.ErrLocked):
+		code, hint = exit.Precondition, "the command was not run"
+	case errors.Is(err, coord.ErrNotStrict) && errors.Is(err, client.ErrNotFound):
+		code, hint = exit.NotFound, "or name another with --bucket-type"
+	case errors.Is(err, client.ErrUnknown):
+		code, hint = exit.Unavailable, "the command was not run" // exit.Unknown is for a command that has run
+	case errors.Is(err, coord.ErrNotStrict), errors.Is(err, coord.ErrWrongKind), errors.Is(err, client.ErrInvalid):
+	default:
+		return fmt.Errorf("lock %q: %w", name, err)
+	}
+	return exit.New(code, hint, "lock %q: %v", name, err)
+}

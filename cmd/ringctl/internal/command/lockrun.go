@@ -1,0 +1,91 @@
+package command
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	ossignal "os/signal"
+	"runtime"
+	"strconv"
+	"syscall"
+	"time"
+
+	"github.com/ringd/ringd/client/coord"
+	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
+)
+
+// runLocked runs child under the lease, and then frees the lock.
+func (a *app) runLocked(ctx context.Context, lease *coord.Lease, name string, ttl time.Duration, child *exec.Cmd) error {
+	errOut := a.Err.(*output)
+	child.Stdin, child.Stdout, child.Stderr = a.In, a.out.Screen(), errOut.Screen()
+	child.Env = append(os.Environ(), "RINGD_LOCK_NAME="+name, "RINGD_LOCK_TOKEN="+strconv.FormatUint(lease.Token(), 10))
+	a.out.answered.Store(true) // stdout belongs to the child
+
+	// The lease ends a fifth of the TTL before the lock can expire. The child gets half of that time to stop.
+	runErr := supervise(ctx, lease, child, ttl/10)
+
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), a.timeout)
+	defer cancel()
+	switch err := lease.Unlock(ctx); {
+	case errors.Is(err, coord.ErrLost):
+		return exit.New(exit.Unknown, "the command may have done only a part of its work", "lock %q: %v", name, err)
+	case err != nil:
+		fmt.Fprintf(a.Err, "ringctl: lock %q stays taken for up to %v: %v\n", name, ttl, err)
+	}
+	if ended, ok := errors.AsType[*exec.ExitError](runErr); ok {
+		// The child has said what went wrong. Main would add a line that explains the code as one of ringctl's own.
+		errOut.stream, errOut.text = io.Discard, nil
+		return exit.New(exitCodeOf(ended), "", "%v", ended)
+	}
+	return runErr
+}
+
+// exitCodeOf returns the code that a shell would report for a process that has ended.
+func exitCodeOf(ended *exec.ExitError) exit.Code {
+	if status, ok := ended.Sys().(syscall.WaitStatus); ok && status.Signaled() {
+		return exit.Code(128 + int(status.Signal()))
+	}
+	return exit.Code(ended.ExitCode())
+}
+
+// supervise runs child until it exits, and passes signals on to it. If the lease ends, supervise asks the child to stop, and
+// kills it after grace. The end of ctx only keeps the child from starting: after that, the child decides what a signal means.
+func supervise(ctx context.Context, lease *coord.Lease, child *exec.Cmd, grace time.Duration) error {
+	signals := make(chan os.Signal, len(passedSignals))
+	for _, s := range passedSignals {
+		if !ossignal.Ignored(s) { // under nohup, the child has to ignore it too
+			ossignal.Notify(signals, s)
+		}
+	}
+	defer ossignal.Stop(signals)
+	if ctx.Err() != nil || lease.Err() != nil {
+		return errors.New("interrupted before the command was started")
+	}
+
+	// Linux kills the child when the thread that started it ends, so that thread must outlive the child.
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	job, err := startJob(child)
+	if err != nil {
+		return fmt.Errorf("starting %s: %w", child.Path, err)
+	}
+	defer job.close()
+	exited := make(chan error, 1)
+	go func() { exited <- child.Wait() }()
+	for {
+		select {
+		case err := <-exited:
+			return err
+		case s := <-signals:
+			job.pass(s)
+		case <-lease.Done():
+			job.terminate()
+			time.Sleep(grace) // even if the child exits sooner: the processes that it has started may need the time
+			job.kill()
+			return <-exited
+		}
+	}
+}
