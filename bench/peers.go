@@ -21,6 +21,7 @@ import (
 // peersConfig configures a comparison.
 type peersConfig struct {
 	place
+	baseline string
 	only     []string
 	rounds   int
 	time     time.Duration
@@ -48,7 +49,8 @@ store is not installed, peers leaves it out and says what to install.`,
 	}
 	f := cmd.Flags()
 	c.flags(f)
-	f.StringSliceVar(&c.only, "only", nil, "measure only these: "+strings.Join(names(stores.Kinds("")), ", "))
+	f.StringVar(&c.baseline, "baseline", "", "another ringd, such as the last release, to measure as the store \"baseline\"")
+	f.StringSliceVar(&c.only, "only", nil, "measure only these: "+strings.Join(names(stores.Kinds("")), ", ")+", baseline")
 	f.IntVar(&c.rounds, "rounds", 5, "how often each store is measured")
 	f.DurationVar(&c.time, "time", 3*time.Second, "how long each turn is")
 	f.IntSliceVar(&c.workers, "workers", []int{64, 256}, "how many calls are in flight")
@@ -67,8 +69,26 @@ func names(kinds []stores.Kind) []string {
 	return all
 }
 
+// kinds returns the stores that can be measured.
+func (c *peersConfig) kinds() []stores.Kind {
+	all := stores.Kinds(c.ringd)
+	if c.baseline != "" {
+		other := stores.Ringd(stores.RingdConfig{Program: c.baseline, Members: 3})
+		other.Name, other.Setup = "baseline", c.baseline+", set up like ringd"
+		all = append(all, other)
+	}
+	return all
+}
+
 func (c *peersConfig) validate() error {
-	known := names(stores.Kinds(c.ringd))
+	if c.baseline != "" {
+		if _, err := os.Stat(c.baseline); err != nil {
+			return fmt.Errorf("--baseline: %w", err)
+		}
+	} else if slices.Contains(c.only, "baseline") {
+		return errors.New("--only names baseline: give its program with --baseline")
+	}
+	known := names(c.kinds())
 	for _, name := range c.only {
 		if !slices.Contains(known, name) {
 			return fmt.Errorf("--only: there is no %q: use %s", name, strings.Join(known, ", "))
@@ -186,7 +206,7 @@ func (c *peersConfig) run(ctx context.Context, progress io.Writer) (err error) {
 		idle   = make(waiting)
 	)
 	for i := range c.rounds {
-		one, err := c.round(ctx, all, idle, func(format string, args ...any) {
+		one, err := c.round(ctx, orderOfRound(i, all), idle, func(format string, args ...any) {
 			fmt.Fprintf(progress, "round %d of %d, %s\n", i+1, c.rounds, fmt.Sprintf(format, args...))
 		})
 		if err != nil && (ctx.Err() == nil || len(rounds) == 0) {
@@ -208,7 +228,7 @@ func (c *peersConfig) run(ctx context.Context, progress io.Writer) (err error) {
 // running, also if there is an error.
 func (c *peersConfig) start(ctx context.Context, dir string, progress io.Writer) ([]*contender, error) {
 	var all []*contender
-	for _, kind := range stores.Kinds(c.ringd) {
+	for _, kind := range c.kinds() {
 		if len(c.only) > 0 && !slices.Contains(c.only, kind.Name) {
 			continue
 		}
@@ -286,6 +306,16 @@ func (w waiting) during(others []*contender, do func() (sample, error)) (sample,
 	return s, nil
 }
 
+// orderOfRound returns the order in which stores take their turns in round i. Every second round is
+// reversed, because a store that has just had its turn may still be busy and slow down the next one.
+func orderOfRound[T any](i int, all []T) []T {
+	all = slices.Clone(all)
+	if i%2 == 1 {
+		slices.Reverse(all)
+	}
+	return all
+}
+
 // round has every store make all turns.
 func (c *peersConfig) round(ctx context.Context, all []*contender, idle waiting, say func(string, ...any)) (round, error) {
 	done := make(round)
@@ -324,7 +354,7 @@ func (c *peersConfig) profile(ctx context.Context, all []*contender, progress io
 	}
 	for _, one := range all {
 		ringd, ok := one.Cluster.(*stores.RingdCluster)
-		if !ok {
+		if !ok || one.Name != base {
 			continue
 		}
 		for _, t := range c.turns() {

@@ -85,7 +85,7 @@ func turns(rounds []round, names []string, least int) []turn {
 }
 
 // values returns a value of each round, for one store in one turn.
-func values(rounds []round, t turn, name string, of func(sample) float64) []float64 {
+func values[R ~map[T]map[string]sample, T comparable](rounds []R, t T, name string, of func(sample) float64) []float64 {
 	var all []float64
 	for _, r := range rounds {
 		if s, ok := r[t][name]; ok {
@@ -114,26 +114,29 @@ func absolute(names []string, rounds []round) string {
 	for _, at := range turns(rounds, names, 1) {
 		row := []string{figures.Bytes(at.size), fmt.Sprint(at.workers), at.name()}
 		for _, name := range names {
-			median := func(of func(sample) float64) float64 { return figures.Of(values(rounds, at, name, of)).Median }
-			rate := median(func(s sample) float64 { return s.perSecond })
-			cell := figures.Number(rate)
-			if used := median(func(s sample) float64 { return s.micros }); used > 0 {
-				cell += fmt.Sprintf(", %s µs", figures.Number(used))
-			}
-			if rate == 0 {
-				cell = "-"
-			} else {
-				cell += fmt.Sprintf(", %s ms", figures.Number(median(func(s sample) float64 { return s.p99 })))
-			}
-			row = append(row, cell)
+			row = append(row, medians(rounds, at, name))
 		}
 		t.Add(row...)
 	}
 	return t.String()
 }
 
+// medians returns a cell with the median rate, processor time and p99 of one store in one turn.
+func medians[R ~map[T]map[string]sample, T comparable](rounds []R, t T, name string) string {
+	median := func(of func(sample) float64) float64 { return figures.Of(values(rounds, t, name, of)).Median }
+	rate := median(func(s sample) float64 { return s.perSecond })
+	if rate == 0 {
+		return "-"
+	}
+	cell := figures.Number(rate)
+	if used := median(func(s sample) float64 { return s.micros }); used > 0 {
+		cell += fmt.Sprintf(", %s µs", figures.Number(used))
+	}
+	return cell + fmt.Sprintf(", %s ms", figures.Number(median(func(s sample) float64 { return s.p99 })))
+}
+
 // failures returns which stores had failed operations, how many, and why. None should have any.
-func failures(rounds []round) string {
+func failures[R ~map[T]map[string]sample, T comparable](rounds []R) string {
 	counts, why := make(map[string]int64), make(map[string]string)
 	for _, r := range rounds {
 		for _, did := range r {

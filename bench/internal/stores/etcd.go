@@ -9,46 +9,52 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/embed"
+	"go.uber.org/zap"
 
 	"github.com/ringd/ringd/internal/load"
 )
 
-func etcd() Kind {
+// Etcd returns etcd as a store.
+func Etcd() Kind {
 	return Kind{
 		Name:    "etcd",
 		Setup:   "etcd " + version("go.etcd.io/etcd/server/v3") + ", three members, defaults (a quota of 8 GiB): each put is synced by a majority, reads are linearizable",
 		Missing: installed,
-		Start: func(ctx context.Context, dir string) (Cluster, error) {
-			ports, err := freePorts(2 * members)
-			if err != nil {
-				return nil, err
-			}
-			c := &etcdCluster{}
-			for i := range members {
-				if err := c.serve(dir, "etcd", i, ports); err != nil {
-					_ = c.Close()
-					return nil, err
-				}
-				c.endpoints = append(c.endpoints, local(ports[2*i]))
-			}
-			if err := c.connect(ctx); err != nil {
-				_ = c.Close()
-				return nil, err
-			}
-			return c, nil
-		},
+		Start:   func(ctx context.Context, dir string) (Cluster, error) { return StartEtcd(ctx, dir) },
 	}
 }
 
-type etcdCluster struct {
+// StartEtcd starts three members with their data in dir.
+func StartEtcd(ctx context.Context, dir string) (*EtcdCluster, error) {
+	ports, err := freePorts(2 * members)
+	if err != nil {
+		return nil, err
+	}
+	c := &EtcdCluster{}
+	for i := range members {
+		if err := c.serve(dir, "etcd", i, ports); err != nil {
+			_ = c.Close()
+			return nil, err
+		}
+		c.endpoints = append(c.endpoints, local(ports[2*i]))
+	}
+	if err := c.connect(ctx); err != nil {
+		_ = c.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
+// EtcdCluster is a running cluster of etcd.
+type EtcdCluster struct {
 	servers
 	endpoints []string
 	clients   []*clientv3.Client
 }
 
-func (c *etcdCluster) connect(ctx context.Context) error {
+func (c *EtcdCluster) connect(ctx context.Context) error {
 	for range conns {
-		one, err := clientv3.New(clientv3.Config{Endpoints: c.endpoints})
+		one, err := clientv3.New(clientv3.Config{Endpoints: c.endpoints, Logger: zap.NewNop()})
 		if err != nil {
 			return err
 		}
@@ -61,7 +67,7 @@ func (c *etcdCluster) connect(ctx context.Context) error {
 }
 
 // Open implements Cluster.
-func (c *etcdCluster) Open(_ context.Context, space string) (load.Store, error) {
+func (c *EtcdCluster) Open(_ context.Context, space string) (load.Store, error) {
 	return calls{
 		get: func(ctx context.Context, key string) ([]byte, error) {
 			ctx, cancel := context.WithTimeout(ctx, callWithin)
@@ -85,7 +91,7 @@ func (c *etcdCluster) Open(_ context.Context, space string) (load.Store, error) 
 }
 
 // Close implements Cluster.
-func (c *etcdCluster) Close() error {
+func (c *EtcdCluster) Close() error {
 	for _, one := range c.clients {
 		_ = one.Close()
 	}

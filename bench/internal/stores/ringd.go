@@ -45,6 +45,7 @@ func Ringd(config RingdConfig) Kind {
 type RingdCluster struct {
 	Members []*process.Process
 	Client  *client.Client
+	logs    []*os.File // stay open, because a member that is started again writes to the same file
 }
 
 // lastWriteWins is the bucket type that Open uses.
@@ -69,7 +70,7 @@ func (c *RingdCluster) start(ctx context.Context, dir string, config RingdConfig
 		if err != nil {
 			return err
 		}
-		defer log.Close()
+		c.logs = append(c.logs, log)
 		m.Output = log
 		m.Args = []string{"--log-level", "warn"}
 		if config.Memory != "" {
@@ -90,12 +91,8 @@ func (c *RingdCluster) start(ctx context.Context, dir string, config RingdConfig
 			return err
 		}
 	}
-	var addrs []string
-	for _, m := range c.Members {
-		addrs = append(addrs, m.At.GRPC)
-	}
 	var err error
-	if c.Client, err = client.Dial(ctx, addrs...); err != nil {
+	if c.Client, err = client.Dial(ctx, c.addresses()...); err != nil {
 		return err
 	}
 	if err := Wait(ctx, c.commit); err != nil {
@@ -111,6 +108,15 @@ func (c *RingdCluster) start(ctx context.Context, dir string, config RingdConfig
 		return err
 	}
 	return Wait(ctx, func(ctx context.Context) error { return store.Put(ctx, "0", nil) })
+}
+
+// addresses returns the addresses at which the members serve clients.
+func (c *RingdCluster) addresses() []string {
+	var all []string
+	for _, m := range c.Members {
+		all = append(all, m.At.GRPC)
+	}
+	return all
 }
 
 // commit assigns the partitions. It returns nil once all members serve them.
@@ -156,6 +162,9 @@ func (c *RingdCluster) Close() error {
 	}
 	for _, m := range c.Members {
 		m.Kill()
+	}
+	for _, log := range c.logs {
+		_ = log.Close()
 	}
 	return nil
 }
@@ -238,10 +247,7 @@ func (b Bucket) Failure(err error) load.Failure {
 func (c *RingdCluster) Restart(ctx context.Context, m *process.Process, in Bucket, keys []string) (serves, answers time.Duration, err error) {
 	m.Kill()
 	began := time.Now()
-	if err := m.Begin("--listen", m.At.GRPC, "--gossip", m.At.Gossip, "--http", m.At.HTTP); err != nil {
-		return 0, 0, err
-	}
-	if err := m.Serving(ctx); err != nil {
+	if err := startAgain(ctx, m); err != nil {
 		return 0, 0, err
 	}
 	serves = time.Since(began)
@@ -258,6 +264,14 @@ func (c *RingdCluster) Restart(ctx context.Context, m *process.Process, in Bucke
 		}
 	}
 	return serves, time.Since(began), nil
+}
+
+// startAgain starts a member that has ended on its former addresses, and waits until it serves.
+func startAgain(ctx context.Context, m *process.Process) error {
+	if err := m.Begin("--listen", m.At.GRPC, "--gossip", m.At.Gossip, "--http", m.At.HTTP); err != nil {
+		return err
+	}
+	return m.Serving(ctx)
 }
 
 // Profile takes a processor profile of every member during d, and writes it to dir.

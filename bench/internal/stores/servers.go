@@ -27,24 +27,55 @@ type child struct {
 
 // start starts one more server, whose output goes to a file in dir.
 func (s *servers) start(dir, name, program string, args ...string) error {
-	log, err := os.Create(filepath.Join(dir, name+".log"))
+	one, err := startChild(filepath.Join(dir, name+".log"), program, args)
 	if err != nil {
-		return err
+		return fmt.Errorf("starting %s: %w", name, err)
+	}
+	s.all = append(s.all, one)
+	return nil
+}
+
+// startChild starts a program, and appends its output to the file at logPath.
+func startChild(logPath, program string, args []string) (*child, error) {
+	log, err := os.OpenFile(logPath, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
+	if err != nil {
+		return nil, err
 	}
 	defer log.Close()
 	cmd := exec.Command(program, args...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	cmd.Stdout, cmd.Stderr = log, log
 	if err := cmd.Start(); err != nil {
-		return fmt.Errorf("starting %s: %w", name, err)
+		return nil, err
 	}
 	one := &child{cmd: cmd, log: log.Name(), done: make(chan struct{})}
 	go func() {
 		_ = cmd.Wait()
 		close(one.done)
 	}()
-	s.all = append(s.all, one)
-	return nil
+	return one, nil
+}
+
+// kill kills the server, and returns when it has ended.
+func (c *child) kill() {
+	_ = c.cmd.Process.Kill()
+	<-c.done
+}
+
+// Signal implements StrictCluster.
+func (s *servers) Signal(member int, signal syscall.Signal) error {
+	return s.all[member].cmd.Process.Signal(signal)
+}
+
+// Revive implements StrictCluster.
+func (s *servers) Revive(_ context.Context, member int) error {
+	old := s.all[member]
+	old.kill()
+	one, err := startChild(old.log, old.cmd.Path, old.cmd.Args[1:])
+	if err == nil {
+		s.all[member] = one
+	}
+	return err
 }
 
 // serve starts a server that is part of this program.
@@ -72,8 +103,7 @@ func (s *servers) Pids() []int {
 // kill kills all servers. Their data is not needed any more.
 func (s *servers) kill() {
 	for _, one := range s.all {
-		_ = one.cmd.Process.Kill()
-		<-one.done
+		one.kill()
 	}
 }
 

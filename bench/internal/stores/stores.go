@@ -37,7 +37,7 @@ type Cluster interface {
 func Kinds(ringd string) []Kind {
 	return []Kind{
 		fsyncs(), pebbleCommits(), echoes(), streams(),
-		Ringd(RingdConfig{Program: ringd, Members: 3}), etcd(), redisReplicated(), natsKV(), olricMaps(),
+		Ringd(RingdConfig{Program: ringd, Members: 3}), Etcd(), redisReplicated(), natsKV(), olricMaps(),
 	}
 }
 
