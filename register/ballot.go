@@ -18,6 +18,21 @@ const (
 // Every slot fits into slotBits.
 const _ = uint(1<<slotBits - ring.ReplicasMax)
 
+// Each generation of the agreed state begins at a turn of its own, 2^32 turns after the generation before it. Versions stay
+// below 2^63, so generations above generationMax begin no higher than that one.
+const (
+	generationShift = 32 + slotBits + sequenceBits
+	generationMax   = 1 << 10
+)
+
+// generationStart returns the ballot above which the leaders of a generation campaign. It is 0 until the first recovery.
+//
+// A recovery may give a slot back to a former owner, which knows nothing of the terms of the owner after it. Without this
+// bound, the former owner could use the same ballots for other states, and give out versions that clients have had already.
+func generationStart(generation uint64) causal.Ballot {
+	return causal.Ballot(min(max(generation, 1), generationMax)-1) << generationShift
+}
+
 // termStart returns the ballot that was promised for the term of b.
 func termStart(b causal.Ballot) causal.Ballot { return b &^ sequenceMask }
 

@@ -51,7 +51,7 @@ func (p *partition) propose(m replica.Propose) error {
 	p.clock = p.clock.Next(now)
 	slot, _ := p.x.ring.SlotOf(p.id, p.x.config.Self)
 	proposer := register.Proposer{
-		Slot: slot, Life: p.life, Campaign: p.campaigns[s.key], Now: now, Time: p.clock,
+		Slot: slot, Generation: p.x.ring.Epoch().Generation, Life: p.life, Campaign: p.campaigns[s.key], Now: now, Time: p.clock,
 		OnceClosed: p.closedByAll(owner.Class), OnceMax: p.x.config.OnceIDsMax,
 	}
 	d := owner.Propose(proposer, m)

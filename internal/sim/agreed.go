@@ -99,6 +99,13 @@ func (w *world) loseLeaders(m *member) {
 	for _, o := range w.serving() {
 		behind[o] = behind[o] || w.rng.IntN(2) == 0
 	}
+	weightMin := 1
+	if len(w.strictKeys) > 0 && w.chance(w.strictShare()) {
+		// Few recoveries would go back to the former owners of a strict key, because refusals soon spread a newer ring. So
+		// many slots move, and m alone hears nothing at all.
+		later, weightMin = w.now.Add(lagAtRemoval), 4
+		behind, m.ignorantUntil = map[*member]bool{m: true}, later
+	}
 	for _, o := range w.members {
 		if behind[o] {
 			o.lagUntil = later
@@ -106,7 +113,7 @@ func (w *world) loseLeaders(m *member) {
 	}
 	// Slots move meanwhile, and the members that lag don't hear of it.
 	if placed := w.placed(); len(placed) > 0 {
-		w.commit(map[ring.MemberID]state.Change{placed[w.rng.IntN(len(placed))].id: {Weight: 1 + w.rng.IntN(3)}})
+		w.commit(map[ring.MemberID]state.Change{placed[w.rng.IntN(len(placed))].id: {Weight: weightMin + w.rng.IntN(3)}})
 	}
 	w.at(later, func() {
 		if w.healed {

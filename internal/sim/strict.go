@@ -148,8 +148,9 @@ func (w *world) noteStrictRebuilt(move replica.Move) {
 }
 
 // excuseStrictKeys is called before a recovery goes back to the ring known. If a later ring gave a strict key other owners,
-// the former owners lack the writes since then, and ringd promises nothing until these are given back. The history of such
-// a key is checked up to now, and begins anew once the cluster has settled. All other keys have to stay linearizable.
+// the former owners lack the writes since then, and may replace them. The history of such a key is checked up to now, and
+// begins anew once the cluster has settled. Its ballots must still be unique, and its owners must still agree in the end. All
+// other keys have to stay linearizable.
 func (w *world) excuseStrictKeys(known *ring.Ring) {
 	for _, k := range w.strictKeys {
 		differs := func(r *ring.Ring) bool {
@@ -164,6 +165,7 @@ func (w *world) excuseStrictKeys(known *ring.Ring) {
 			w.reach("strict: excused by a recovery")
 			k.checkHistory()
 			k.isExcused = true
+			k.rush(w.upTo(windowMax / 2))
 		}
 	}
 }

@@ -15,13 +15,20 @@ func (w *world) useStrictKeys() {
 	for i, k := range w.strictKeys {
 		c := w.newStrictClient()
 		k.compareOwners()
+		var highest causal.Ballot
+		for _, op := range k.calls {
+			highest = max(highest, op.result.version)
+		}
 		if k.isExcused {
 			k.isExcused, k.calls = false, nil
-			clear(k.proposals)
 		} else {
 			c.mustSucceed(k, &call{isGet: true})
 		}
-		c.mustSucceed(k, c.put(k))
+		put := c.put(k)
+		c.mustSucceed(k, put)
+		if put.outcome == succeeded && put.result.version <= highest {
+			k.violate("a write gets the version %#x after a client was given %#x", put.result.version, highest)
+		}
 		if i%2 == 0 {
 			c.mustSucceed(k, &call{write: replica.Write{Delete: true}})
 		}

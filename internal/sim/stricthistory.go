@@ -168,7 +168,7 @@ func (k *strictKey) checkProposal(encoded []byte) {
 	p := proposal{string(s.Value), s.State.Version, s.State.Leader}
 	before, isUsed := k.proposals[ballot]
 	switch {
-	case isUsed && before != p && !k.isExcused:
+	case isUsed && before != p:
 		k.violate("ballot %#x names two states, %q and %q", ballot, before.value, p.value)
 	case !isUsed && s.Tombstone && p.version == ballot && s.Request == (causal.RequestID{}):
 		k.w.reach("strict: value expired")
