@@ -53,7 +53,7 @@ PROTO_ROOTS := $(wildcard api internal/peer)
 # their tests only watch other processes.
 MODULE := github.com/ringd/ringd
 RACE_FREE := $(addprefix $(MODULE)/,ring causal replica sortkey crdt vnode quorum handoff cluster/state \
-	internal/model internal/model/moves internal/sim internal/imports internal/plants \
+	internal/model internal/model/moves internal/model/strict internal/sim internal/imports internal/plants \
 	jepsen jepsen/alarms jepsen/internal/clockshift jepsen/internal/report cmd/ringd)
 
 RACED = $$($(GO) list ./... | grep -vxF $(addprefix -e ,$(RACE_FREE)))

@@ -13,9 +13,9 @@ func TestWide(t *testing.T) {
 	for _, sc := range wide {
 		t.Run(sc.name, func(t *testing.T) {
 			got := newRun(&sc.scenario, allRules).explore(sc.depth + *deeper)
-			t.Logf("%d states in up to %d steps", got.states, got.depth)
-			if got.violation != nil {
-				t.Fatal(got.violation)
+			t.Logf("%d states in up to %d steps", got.States, got.Depth)
+			if got.Violation != nil {
+				t.Fatal(got.Violation)
 			}
 			runtime.GC()
 		})
@@ -54,10 +54,10 @@ func TestEveryRuleIsNeeded(t *testing.T) {
 			sc, ru := narrow[c.in], allRules
 			c.take(&ru)
 			got := newRun(&sc, ru).explore(0)
-			if got.violation == nil {
-				t.Fatalf("nothing is found without it, in %d states", got.states)
+			if got.Violation == nil {
+				t.Fatalf("nothing is found without it, in %d states", got.States)
 			}
-			t.Logf("found in %q after %d states: %v", c.in, got.states, got.violation)
+			t.Logf("found in %q after %d states: %v", c.in, got.States, got.Violation)
 			runtime.GC()
 		})
 	}
@@ -72,8 +72,8 @@ func TestWhatIsNotNeeded(t *testing.T) {
 			sc, ru := narrow[name], allRules
 			take(&ru)
 			sc.leftover = true
-			if got := newRun(&sc, ru).explore(0); got.violation != nil {
-				t.Errorf("%s: rule %d is needed: %v", name, i, got.violation)
+			if got := newRun(&sc, ru).explore(0); got.Violation != nil {
+				t.Errorf("%s: rule %d is needed: %v", name, i, got.Violation)
 			}
 		}
 	}
@@ -84,9 +84,9 @@ func TestNarrow(t *testing.T) {
 	for name, sc := range narrow {
 		t.Run(name, func(t *testing.T) {
 			got := newRun(&sc, allRules).explore(0)
-			t.Logf("%d states, all that there are, in up to %d steps", got.states, got.depth)
-			if got.violation != nil {
-				t.Fatal(got.violation)
+			t.Logf("%d states, all that there are, in up to %d steps", got.States, got.Depth)
+			if got.Violation != nil {
+				t.Fatal(got.Violation)
 			}
 			runtime.GC()
 		})

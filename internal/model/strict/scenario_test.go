@@ -1,0 +1,152 @@
+package strict_test
+
+import "slices"
+
+// scenario bounds what may happen.
+type scenario struct {
+	// n is the number of owners. The default is 3.
+	n int
+	// leader has put the first value. All owners but those in missed have voted for it.
+	leader uint8
+	missed set
+	// calls are the further calls, numbered from 1.
+	calls []call
+	// prefix has the labels of the steps that lead to the first state. They spend no budget.
+	prefix []string
+	change change
+	budget budget
+	// lazy are the members that sync in a step of their own. The others sync at once.
+	lazy set
+	// faulty are the members that may crash, lose their store, or find their record corrupt.
+	faulty set
+	// closers are the members that may begin to close a term. Reapers are the members that may note that they have merged
+	// the closed terms, and remove their record.
+	closers, reapers set
+	// pairs, if not empty, limits the exchanges to those in which one of these members takes part.
+	pairs set
+}
+
+const (
+	a, b, c = memberA, memberB, memberC
+	n       = memberN
+)
+
+// These prefixes take the steps by which a deleted key is forgotten.
+var (
+	allMerge = []string{
+		"A closes the term of its register", "A and B are compared", "A and C are compared", "A and B are compared", "A and C are compared",
+		"A notes that it has merged the closed terms", "A and B are compared", "A and C are compared",
+	}
+	allRemove = []string{
+		"A and B are compared", "A and C are compared", "B and C are compared", "A removes its record", "B removes its record", "C removes its record",
+	}
+)
+
+// small are the scenarios that are always explored.
+var small = map[string]scenario{
+	"two candidates":   {calls: []call{{cas, b, 0}, {cas, c, 0}}, budget: budget{campaigns: 3}},
+	"lost connection":  {calls: []call{{put, a, 0}, {put, b, 0}}, budget: budget{campaigns: 2, losses: 1}},
+	"former leader":    {calls: []call{{del, b, 0}, {create, a, 0}}, budget: budget{campaigns: 2}},
+	"read":             {missed: of(c), calls: []call{{put, a, 0}, {get, c, 0}}, budget: budget{campaigns: 1, losses: 1}},
+	"write taken over": {missed: of(c), calls: []call{{put, a, 0}, {get, b, 0}}, budget: budget{campaigns: 2}},
+	"retry":            {calls: []call{{cas, a, 0}, {casAgain, b, of(1)}, {put, a, of(1)}}, budget: budget{campaigns: 1}},
+	"copied state":     {calls: []call{{cas, a, 0}, {cas, b, 0}}, budget: budget{campaigns: 1, slows: 1}},
+	"crash of a voter": {calls: []call{{cas, a, 0}, {cas, c, 0}}, lazy: of(b), faulty: of(b), budget: budget{campaigns: 1, crashes: 1}},
+	"crash of a candidate": {
+		calls: []call{{cas, a, 0}, {cas, b, 0}}, lazy: of(b), faulty: of(b), budget: budget{campaigns: 1, crashes: 1},
+	},
+	"crash of the leader": {
+		calls: []call{{put, a, 0}, {put, a, of(1)}}, lazy: of(a), faulty: of(a), budget: budget{campaigns: 1, crashes: 1},
+	},
+	"crash and read": {
+		calls: []call{{put, a, 0}, {get, b, of(1)}}, lazy: of(a), faulty: of(a), budget: budget{campaigns: 1, crashes: 1},
+	},
+
+	"move of a voter":    {leader: b, calls: []call{{cas, b, 0}, {cas, c, 0}}, change: move, budget: budget{campaigns: 1}},
+	"move of the leader": {calls: []call{{cas, a, 0}, {cas, n, 0}}, change: move, budget: budget{campaigns: 1}},
+	"rebuild":            {calls: []call{{cas, a, 0}, {cas, n, 0}}, change: rebuild, budget: budget{campaigns: 1, exchanges: 2}},
+	"lost store":         {calls: []call{{cas, a, 0}, {cas, c, 0}}, faulty: of(a, b), budget: budget{campaigns: 1, wipes: 1, exchanges: 2}},
+	"corrupt record":     {calls: []call{{cas, a, 0}, {cas, c, 0}}, faulty: of(a, b), budget: budget{campaigns: 1, damages: 1}},
+	"five owners, lost store": {
+		n: 5, calls: []call{{put, a, 0}}, faulty: of(b), pairs: of(b), budget: budget{wipes: 1, exchanges: 4},
+	},
+	"five owners, lost store and rebuild": {
+		n: 5, calls: []call{{put, a, 0}}, change: rebuild, faulty: of(b), pairs: of(b), budget: budget{exchanges: unlimited},
+		prefix: []string{
+			"call 1 (put at A) begins", "Propose of call 1 to A arrives", "Accept 100002 of call 1 to B arrives", "B loses its store",
+			"B and D are compared", "B and E are compared",
+		},
+	},
+
+	"forgetting": {
+		missed: of(c), calls: []call{{del, a, 0}}, closers: of(a, b), reapers: of(a, b, c), budget: budget{closings: 1, exchanges: unlimited},
+	},
+	"forgetting and a put": {
+		calls: []call{{del, a, 0}, {put, a, 0}}, prefix: []string{"call 1 completes"}, closers: of(c), reapers: of(c),
+		budget: budget{campaigns: 1, closings: 1, exchanges: unlimited},
+	},
+	"forgetting and promises": {
+		calls: []call{{del, a, 0}, {create, a, 0}, {create, b, 0}}, reapers: of(c), budget: budget{campaigns: 2},
+		prefix: slices.Concat([]string{"call 1 completes"}, allMerge, allRemove[:3]),
+	},
+	"forgetting and a retry": {
+		calls: []call{{cas, a, 0}, {casAgain, b, 0}, {del, a, 0}}, reapers: of(a, b, c), budget: budget{campaigns: 1, exchanges: unlimited},
+		prefix: slices.Concat([]string{"call 1 completes", "call 3 completes"}, allMerge),
+	},
+	"forgetting and late values": {
+		calls: []call{{put, a, 0}, {del, a, 0}}, reapers: of(a, b, c), budget: budget{exchanges: unlimited},
+		prefix: slices.Concat([]string{
+			"call 1 (put at A) begins", "Propose of call 1 to A arrives", "A and B begin a slow exchange", "A and C begin a slow exchange",
+			"call 2 completes",
+		}, allMerge),
+	},
+	"forgetting and a late deletion": {
+		calls: []call{{del, a, 0}}, faulty: of(a), closers: of(b), reapers: of(c), budget: budget{closings: 2, exchanges: unlimited},
+		prefix: []string{"call 1 (delete at A) begins", "Propose of call 1 to A arrives", "A and C begin a slow exchange", "A loses its store"},
+	},
+	"forgetting and a move": {
+		leader: b, calls: []call{{del, b, 0}}, change: move, closers: of(b), reapers: of(c), budget: budget{closings: 1, exchanges: unlimited},
+	},
+	"forgetting and a rebuild": {
+		calls: []call{{del, a, 0}}, change: rebuild, closers: of(b), reapers: of(c), budget: budget{closings: 1, exchanges: unlimited},
+	},
+	"two moves of a forgotten key": {
+		calls: []call{{del, a, 0}, {put, n, 0}}, change: twoMoves, budget: budget{campaigns: 2},
+		prefix: slices.Concat([]string{"call 1 completes"}, allMerge, allRemove),
+	},
+}
+
+// large are the scenarios that are explored with -model.large.
+var large = map[string]scenario{
+	"three calls":                 {calls: []call{{cas, a, 0}, {put, b, 0}, {get, c, 0}}, budget: budget{campaigns: 2, losses: 1}},
+	"two writes at one candidate": {calls: []call{{put, b, 0}, {cas, b, 0}, {cas, a, 0}}, budget: budget{campaigns: 2}},
+	"crashes": {
+		calls: []call{{cas, a, 0}, {cas, b, 0}}, lazy: of(a, b, c), faulty: of(a, b, c), budget: budget{campaigns: 2, crashes: 2},
+	},
+	"move, crash and exchange": {
+		calls: []call{{cas, a, 0}, {cas, b, 0}}, change: move, lazy: of(a), faulty: of(a, b), budget: budget{campaigns: 1, crashes: 1, exchanges: 1},
+	},
+	"two moves": {calls: []call{{cas, a, 0}, {cas, c, 0}}, change: twoMoves, budget: budget{campaigns: 1, exchanges: 1}},
+	"rebuild and a read": {
+		calls: []call{{put, a, 0}, {put, n, 0}, {get, a, 0}}, change: rebuild, budget: budget{campaigns: 1, exchanges: 2},
+	},
+	"lost store and a slow exchange": {
+		calls: []call{{cas, a, 0}, {cas, c, 0}}, faulty: of(a, b), budget: budget{campaigns: 1, wipes: 1, exchanges: 2, slows: 1},
+	},
+	"five owners, any lost store and rebuild": {
+		n: 5, calls: []call{{put, a, 0}}, change: rebuild, faulty: of(b), pairs: of(b, n), budget: budget{wipes: 1, exchanges: unlimited},
+	},
+	"forgetting and a candidate": {
+		calls: []call{{del, a, 0}, {put, b, 0}}, closers: of(a), reapers: of(a), budget: budget{campaigns: 1, closings: 1, exchanges: unlimited},
+	},
+	"forgetting, a candidate and a slow exchange": {
+		calls: []call{{del, a, 0}, {cas, b, 0}}, closers: of(a), reapers: of(a), budget: budget{campaigns: 1, closings: 1, exchanges: unlimited, slows: 1},
+		prefix: []string{"call 1 (delete at A) begins", "Propose of call 1 to A arrives"},
+	},
+	"forgetting and a lost store": {
+		calls: []call{{del, a, 0}}, faulty: of(a, c), closers: of(b), reapers: of(c), budget: budget{closings: 1, wipes: 1, exchanges: unlimited, slows: 1},
+	},
+	"forgetting and a corrupt record": {
+		calls: []call{{del, a, 0}}, faulty: of(a, b, c), closers: of(b), reapers: of(c), budget: budget{closings: 1, damages: 1, exchanges: unlimited, slows: 1},
+	},
+}

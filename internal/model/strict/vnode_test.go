@@ -1,0 +1,197 @@
+package strict_test
+
+import (
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/register"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/vnode"
+)
+
+// This file stands in for vnode/strict.go: it asks packages vnode and register for their decisions, and carries them out.
+// The product has no switches for its rules. To take a rule out, the model passes a false argument, or changes a result.
+
+// holding is what a vnode has of the key.
+type holding struct {
+	object index
+	seen   uint8
+}
+
+func (d disk) holding() holding { return holding{d.object, d.seen} }
+
+func (r *run) known(h holding) causal.Known {
+	return causal.Known{Object: r.objects.at(h.object), Seen: r.seens.at(h.seen).Vector(r.n)}
+}
+
+// vnodeInput is all that the answer to an admitted request depends on.
+type vnodeInput struct {
+	holding
+	body                 index
+	campaign, slot, life uint8
+}
+
+type vnodeOutput struct {
+	object     index
+	campaign   uint8
+	isCampaign bool // the vnode has begun a new campaign
+	// now and afterSync are the answers, or 0.
+	now, afterSync index
+	// isEarly says that afterSync does not wait for the sync, because that rule is taken out.
+	isEarly bool
+}
+
+// admitEpoch decides about a message that was sent with the ring of the given agreed state.
+func (r *run) admitEpoch(s *state, m, view uint8) vnode.Admission {
+	if view == s.m[m].view {
+		return vnode.Admitted
+	}
+	a := vnode.AdmitEpoch(r.agreed[s.m[m].view].ring, part, r.agreed[view].ring.Epoch())
+	if a == vnode.RefusedStaleRing && !r.keeps(oldEpochRefused) {
+		return vnode.Admitted
+	}
+	return a
+}
+
+// admits reports whether the vnode of member m handles a request.
+func (r *run) admits(s *state, m, from, view uint8, request replica.Message) bool {
+	if r.admitEpoch(s, m, view) != vnode.Admitted {
+		return false
+	}
+	status := r.statuses.at(s.m[m].mem.status)
+	switch status.Admit(r.role(s, m), idOf[from], request) {
+	case vnode.RefusedFenced:
+		return !r.keeps(fence)
+	case vnode.RefusedRebuilding:
+		return !r.keeps(rebuiltOwnerWaits) || !r.keeps(rebuildEndsFirst)
+	case vnode.Admitted:
+		return true
+	}
+	return false
+}
+
+// serves reports whether the vnode of member m handles a request about the key.
+func (r *run) serves(s *state, m, view uint8, request replica.Message) bool {
+	waits := emptiedOwnerWaits
+	if m == memberN {
+		waits = rebuiltOwnerWaits
+	}
+	return !(s.m[m].mem.incomplete && r.keeps(waits)) && r.admits(s, m, memberB, view, request)
+}
+
+func (r *run) handle(s *state, m message) vnodeOutput {
+	v := &s.m[m.to]
+	if !r.serves(s, m.to, m.view, r.bodies.at(m.body)) {
+		return vnodeOutput{object: v.mem.object, campaign: v.campaign, now: r.handled.get(vnodeInput{}, r.refusal).now}
+	}
+	in := vnodeInput{v.mem.holding(), m.body, v.campaign, uint8(r.role(s, m.to).Slot), m.to<<4 + 1}
+	if r.keeps(leaderForOneLife) {
+		in.life += v.life
+	}
+	return r.handled.get(in, func() vnodeOutput { return r.decide(in) })
+}
+
+func (r *run) refusal() vnodeOutput { return vnodeOutput{now: r.bodies.add(refused)} }
+
+func (r *run) decide(in vnodeInput) vnodeOutput {
+	owner := register.Owner{Known: r.known(in.holding), Class: r.n}
+	if !r.keeps(closedTermRefused) {
+		owner.Seen = causal.Ballots{Accepted: r.seens.at(in.seen).Accepted}.Vector(r.n)
+	}
+	out := vnodeOutput{object: in.object, campaign: in.campaign}
+	answer := func(isDurable rule, m replica.Message) {
+		out.afterSync, out.isEarly = r.bodies.add(m), !r.keeps(isDurable)
+	}
+	outbid := vnodeOutput{object: in.object, campaign: in.campaign, now: r.bodies.add(replica.Outbid{Promised: owner.Promised()})}
+	switch m := r.bodies.at(in.body).(type) {
+	case replica.Read:
+		a := replica.ReadAnswer{Context: owner.Object.Context, Seen: owner.Seen, Voted: owner.Object.HasVote()}
+		if m.Full && len(a.Context) > 0 {
+			a.Object = encode(owner.Object)
+		}
+		answer(readIsDurable, a)
+	case replica.Prepare:
+		after, ok := owner.Promise(m.Ballot)
+		if !ok {
+			return outbid
+		}
+		out.object = r.store(after, owner.Seen)
+		answer(promiseIsDurable, replica.Promise{Object: encode(r.latest(causal.Known{Object: after, Seen: owner.Seen}))})
+	case replica.Accept:
+		after, ok := owner.Accept(decode(m.Object))
+		if !ok {
+			return outbid
+		}
+		out.object = r.store(after, owner.Seen)
+		answer(voteIsDurable, replica.Accepted{})
+	case replica.Propose:
+		return r.propose(in, owner, m)
+	}
+	return out
+}
+
+func (r *run) propose(in vnodeInput, owner register.Owner, m replica.Propose) vnodeOutput {
+	p := register.Proposer{Slot: int(in.slot), Life: uint64(in.life), Campaign: r.ballots.at(in.campaign), Now: now}
+	switch {
+	case !r.keeps(slotInTerm):
+		p.Slot = 0
+	case !r.keeps(writesAreRemembered) && m.Since != 0:
+		m.Write.Request[0], m.Since = 1, 0
+	case !r.keeps(forgottenWriteIsUnknown):
+		m.Since, m.Write.Repeated = 0, false
+	case !r.keeps(promiseHasMergedTerms):
+		owner.Seen = owner.Seen.Promises()
+	}
+	d := owner.Propose(p, m)
+	out := vnodeOutput{object: r.store(d.Register, owner.Seen), campaign: r.ballots.add(d.Campaign), afterSync: r.bodies.add(replica.Committed{})}
+	if d.Campaign != 0 {
+		out.isCampaign, out.now = d.Campaign != p.Campaign, r.bodies.add(replica.Campaign{Ballot: d.Campaign, Life: p.Life})
+		out.isEarly = !r.keeps(ownPromiseIsDurable)
+		return out
+	}
+	out.now = r.bodies.add(replica.Proposed{Object: encode(d.Register), Ballot: d.Register.Ballots().Accepted, Version: d.Version, Refusal: d.Refusal})
+	out.isEarly = !r.keeps(ownVoteIsDurable)
+	return out
+}
+
+// latest returns the register that a campaign takes over from the given owners.
+func (r *run) latest(all ...causal.Known) causal.Object {
+	if !r.keeps(promiseHasMergedTerms) {
+		for i := range all {
+			all[i].Seen = all[i].Seen.Promises()
+		}
+	}
+	return causal.LatestRegister(r.n, all...)
+}
+
+// store returns what a vnode has after it has saved o. Like the product, it keeps no record that says nothing.
+func (r *run) store(o causal.Object, seen causal.Vector) index {
+	if len(o.Siblings) == 0 && o.Forgettable(seen) {
+		return 0
+	}
+	return r.objects.add(decode(encode(o)))
+}
+
+// receive merges a copied object into what a vnode has.
+func (r *run) receive(d *disk, copied index) {
+	if copied == 0 {
+		return
+	}
+	d.object = r.received.get([2]holding{d.holding(), {object: copied}}, func() index {
+		have := r.known(d.holding())
+		seen := have.Seen
+		if !r.keeps(mergedTermsAreIgnored) {
+			seen = nil
+		}
+		after, outcome := causal.Receive(have.Object, seen, r.objects.at(copied))
+		if outcome == causal.Unchanged {
+			return d.object
+		}
+		if !r.keeps(lateDeletionIsKept) {
+			seen = causal.Ballots{Accepted: r.seens.at(d.seen).Accepted}.Vector(r.n)
+			after, _ = causal.Receive(have.Object, seen, r.objects.at(copied))
+		}
+		if !r.keeps(copyIsNoVote) {
+			after = after.WithVote(true)
+		}
+		return r.store(after, have.Seen)
+	})
+}
