@@ -33,7 +33,7 @@ var quorums = []Plant{
 		Simulated: &Simulated{Soon: true, Seed: 3443, Violations: []string{stale, counted}},
 	},
 	{
-		Name:    "strict-read-counts-a-fallback",
+		Name:    "majority-read-counts-a-fallback",
 		Mistake: "fallbacks are asked by reads without fallbacks too, and answer what they happen to keep",
 		Edits: []Edit{{
 			File: "quorum/get.go",
@@ -47,7 +47,7 @@ var quorums = []Plant{
 		Simulated: &Simulated{Soon: true, Seed: 10024, Violations: []string{stale, counted}},
 	},
 	{
-		Name:    "strict-write-counts-a-hint",
+		Name:    "majority-write-counts-a-hint",
 		Mistake: "a hint that a fallback keeps counts toward the W of a write without fallbacks: reads of R owners may miss it",
 		Edits: []Edit{{
 			File: "quorum/share.go",
