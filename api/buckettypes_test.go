@@ -2,6 +2,8 @@ package api
 
 import (
 	"fmt"
+	"maps"
+	"strings"
 	"testing"
 	"time"
 
@@ -118,4 +120,34 @@ func TestConcurrentUpdates(t *testing.T) {
 	settings.KeyBytesMax, settings.Elastic = 9, false
 	equal(t, "settings", a.state.Settings, settings)
 	equal(t, "value and default", r.Settings[0].Value+" "+r.Settings[0].DefaultValue, "9 1KiB")
+}
+
+// A strict bucket type refuses, by name, each option that contradicts it. No type can become strict later.
+func TestStrictBucketTypeOptions(t *testing.T) {
+	a := newAgreed(t)
+	a.state.Members = maps.Clone(a.state.Members)
+	for id, m := range a.state.Members {
+		m.Capabilities = m.Capabilities.With(state.CapabilityStrict)
+		a.state.Members[id] = m
+	}
+	isRefused := func(err error, field string) {
+		t.Helper()
+		if s := status.Convert(err); s.Code() != codes.InvalidArgument || !strings.HasPrefix(s.Message(), field) || !strings.Contains(s.Message(), "strict") {
+			t.Errorf("got %v, want a refusal of %s", err, field)
+		}
+	}
+	for option, field := range map[string]string{
+		"r{number:1}": "r", "w{symbol:ALL}": "w", "dw{symbol:NONE}": "dw", "pr{number:1}": "pr", "pw{symbol:ALL}": "pw", "sloppy:true": "sloppy",
+		"repair_blocking:true": "repair_blocking", "last_write_wins:true": "last_write_wins", "everywhere:true": "n", "data:DATA_KIND_SET": "data",
+	} {
+		_, err := createType(t, a, "strict:true "+option)
+		isRefused(err, field)
+	}
+	created := must(createType(t, a, "strict:true"))
+	equal(t, "created as strict", created.Strict, true)
+	equal(t, "strict after an update", must(changeType(t, a, "default_ttl{seconds:60}")).Strict, true)
+	_, err := changeType(t, a, "sloppy:true")
+	isRefused(err, "sloppy")
+	_, err = NewAdmin(a).UpdateBucketType(t.Context(), message[ringdv1.UpdateBucketTypeRequest](`bucket_type{name:"default" strict:true}`))
+	isRefused(err, "strict")
 }

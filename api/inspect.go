@@ -61,7 +61,7 @@ func inspectObject(row *ringdv1.InspectResponse_Copy, o causal.Object) {
 		row.Siblings = append(row.Siblings, &ringdv1.InspectResponse_Copy_Sibling{
 			Dot:       &ringdv1.InspectResponse_Dot{Actor: uint64(sib.Dot.Actor), Counter: sib.Dot.Counter},
 			Tombstone: sib.Tombstone, ValueSize: uint64(sib.ValueSize), ContentType: sib.ContentType, Metadata: metaTo(sib.Meta),
-			ModifiedUnixMs: sib.Time.Time().UnixMilli(), RequestId: sib.Request[:], ExpiryUnixMs: sib.Expiry,
+			ModifiedUnixMs: sib.Time.Time().UnixMilli(), RequestId: sib.Request[:], ExpiryUnixMs: sib.Expiry, Version: versionOf(&sib),
 		})
 	}
 }

@@ -3,6 +3,7 @@ package api
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
 	"encoding/binary"
 	"slices"
@@ -28,7 +29,7 @@ func (s *Records) restoreValues(ctx context.Context, r *ringdv1.Record, overwrit
 	if len(wanted) == 0 && !r.Deleted {
 		return ringdv1.RestoreResponse_EXPIRED, nil
 	}
-	if t.LastWriteWins && len(wanted) > 1 {
+	if (t.LastWriteWins || t.Linearizable) && len(wanted) > 1 {
 		wanted = wanted[len(wanted)-1:]
 	}
 	found, read, err := s.read(ctx, key)
@@ -42,10 +43,12 @@ func (s *Records) restoreValues(ctx context.Context, r *ringdv1.Record, overwrit
 	switch {
 	case len(missing) == 0 && (isBegun || len(present) == len(wanted) && len(r.PieceOf) == 0):
 		return ringdv1.RestoreResponse_EQUAL, nil
-	case isBegun:
+	case isBegun && !t.Linearizable:
 		wanted, w.Context = missing, causal.Context{}
-	case len(present) > 0 && !overwrite:
+	case !isBegun && len(present) > 0 && !overwrite:
 		return ringdv1.RestoreResponse_KEPT, nil
+	case t.Linearizable:
+		return s.restoreStrict(ctx, w, wanted, mark)
 	case r.Deleted:
 		w.Delete = true
 		return ringdv1.RestoreResponse_DELETED, s.write(ctx, w)
@@ -60,6 +63,23 @@ func (s *Records) restoreValues(ctx context.Context, r *ringdv1.Record, overwrit
 		}
 	}
 	return ringdv1.RestoreResponse_WRITTEN, nil
+}
+
+// restoreStrict gives a strict key the wanted value, or deletes the key if there is none. The write w has the context
+// of a read, and fails if the key was written since.
+func (s *Records) restoreStrict(ctx context.Context, w replica.Write, wanted []causal.Sibling, mark restoreMark) (restoreOutcome, error) {
+	w.IfAbsent, w.IfMatch = w.Context.Empty(), !w.Context.Empty()
+	// The id can't be derived from the context, which is empty after every deletion. The key would take a later restore
+	// for a retry of this one.
+	copy(w.Request[:], mark[:])
+	_, _ = rand.Read(w.Request[len(mark):]) // this never returns an error
+	if len(wanted) == 0 {
+		w.Delete = true
+		return ringdv1.RestoreResponse_DELETED, s.write(ctx, w)
+	}
+	v := wanted[0]
+	w.Value, w.ContentType, w.Meta, w.Expiry = v.Value, v.ContentType, v.Meta, v.Expiry
+	return ringdv1.RestoreResponse_WRITTEN, s.write(ctx, w)
 }
 
 // valuesFrom checks and translates a record of plain values.

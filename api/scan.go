@@ -90,9 +90,9 @@ func (p *scanPage) ownersUp(agreed *state.State) int {
 }
 
 // askOwners reads from all owners that are up or, if that fails, from a majority. A majority alone could miss a write
-// that was acknowledged with w=1, or by one owner and a fallback.
+// that was acknowledged with w=1, or by one owner and a fallback. A majority has every write to a strict key.
 func askOwners[T any](p *scanPage, read func(replica.Options) (T, error)) (T, error) {
-	if majority := replica.Quorum.Resolve(p.bucketType.N); p.owners > majority {
+	if majority := replica.Quorum.Resolve(p.bucketType.N); p.owners > majority && !p.bucketType.Linearizable {
 		found, err := read(replica.Options{R: replica.Count(p.owners), Sloppy: replica.Off, Timeout: everyOwnerWithin})
 		if err == nil {
 			return found, nil

@@ -222,6 +222,9 @@ func (s *salvage) give(ctx context.Context, p ring.PartitionID, slot int, items 
 
 // hint keeps an object as a hint for the owner of a slot. Changed is false if such a hint was already there.
 func (s *salvage) hint(ctx context.Context, p ring.PartitionID, slot int, item replica.Item) (changed bool, err *replica.Error) {
+	if t, _ := s.coord.node.State().BucketType(item.Key.Type); t.Linearizable {
+		return false, replica.Errorf(replica.KindUnavailable, "an owner of partition %d did not take keys of the strict bucket type %q, which can't be kept as hints: salvage again when all owners are up", p, t.Name)
+	}
 	answers := make(chan replica.Message, 1)
 	s.coord.local(replica.Envelope{
 		From: s.coord.self, To: s.coord.self, Epoch: s.coord.node.State().Ring.Epoch(), Partition: p, Fallback: true,

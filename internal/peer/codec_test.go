@@ -79,6 +79,7 @@ func genContext(t *rapid.T) causal.Context {
 func genWrite(t *rapid.T) replica.Write {
 	w := genPart(t)
 	w.HandedOver = rapid.Bool().Draw(t, "handed over")
+	w.Confirm, w.Repeated = rapid.Bool().Draw(t, "confirm"), rapid.Bool().Draw(t, "repeated")
 	w.Once = w.Request != causal.RequestID{} && rapid.Bool().Draw(t, "once")
 	for range rapid.IntRange(0, 2).Draw(t, "also") {
 		part := genPart(t)
@@ -110,11 +111,16 @@ func genPart(t *rapid.T) replica.Write {
 }
 
 func genMessage(t *rapid.T) replica.Message {
-	switch kind := rapid.IntRange(0, 11+exchangeKinds-1).Draw(t, "message"); kind {
+	switch kind := rapid.IntRange(-1, 11+exchangeKinds-1).Draw(t, "message"); kind {
+	case -1:
+		return genStrict(t)
 	case 0:
 		return replica.Read{Key: genKey(t), Full: rapid.Bool().Draw(t, "full"), BytesMax: rapid.IntMin(0).Draw(t, "bytes max")}
 	case 1:
-		return replica.ReadAnswer{Object: genBytes(t, "object"), Context: genVector(t), Digest: rapid.Uint64().Draw(t, "digest"), Seen: genVector(t)}
+		return replica.ReadAnswer{
+			Object: genBytes(t, "object"), Context: genVector(t), Digest: rapid.Uint64().Draw(t, "digest"), Seen: genVector(t),
+			Voted: rapid.Bool().Draw(t, "voted"),
+		}
 	case 2:
 		return replica.Store{Key: genKey(t), Object: genBytes(t, "object"), Slot: rapid.IntRange(0, slotMax).Draw(t, "slot"), Also: genList(t, genItem), Seen: genVector(t)}
 	case 3:
@@ -203,6 +209,13 @@ func TestUnsendable(t *testing.T) {
 		replica.Coordinate{},
 		replica.Prepared{},
 		replica.Committed{},
+		replica.Propose{},
+		replica.Campaign{Ballot: 1},
+		replica.Proposed{Ballot: 1},
+		replica.Prepare{},
+		replica.Promise{},
+		replica.Accept{},
+		replica.Outbid{},
 		nil,
 		replica.ReadAnswer{Context: bad},
 		replica.ReadAnswer{Seen: bad},
@@ -306,6 +319,7 @@ func TestGoldenFrames(t *testing.T) {
 	t.Run("v2", func(t *testing.T) { checkGolden(t, goldenFrame2(t), "testdata/frame.v2.hex") })
 	t.Run("v3", func(t *testing.T) { checkGolden(t, goldenFrame3(t), "testdata/frame.v3.hex") })
 	t.Run("v4", func(t *testing.T) { checkGolden(t, goldenFrame4(t), "testdata/frame.v4.hex") })
+	t.Run("v6", func(t *testing.T) { checkGolden(t, goldenFrame6(t), "testdata/frame.v6.hex") })
 }
 
 func checkGolden(t *testing.T, frame *peerpb.Frame, goldenFile string) {
@@ -360,7 +374,7 @@ func FuzzDecodeFrame(f *testing.F) {
 	}
 	f.Add(whole)
 	f.Add(whole[:len(whole)/2])
-	for _, e := range slices.Concat(goldenFrame(f).Envelopes, goldenFrame2(f).Envelopes, goldenFrame3(f).Envelopes) {
+	for _, e := range slices.Concat(goldenFrame(f).Envelopes, goldenFrame2(f).Envelopes, goldenFrame3(f).Envelopes, goldenFrame6(f).Envelopes) {
 		b, err := proto.Marshal(&peerpb.Frame{Envelopes: []*peerpb.Envelope{e}})
 		if err != nil {
 			f.Fatal(err)

@@ -78,6 +78,7 @@ func TestMalformedRequestsAndAnswers(t *testing.T) {
 		`forward{KEY request:"short"}`, `forward{KEY change:200}`, `forward{KEY once:true}`, `forward{KEY also{}}`,
 		`forward{KEY also{KEY also{KEY}}}`, `forward{KEY context:BAD}`, `forward{KEY own:BAD}`,
 		`forward_answer{object:BAD}`, `list_answer{entries{context:BAD}}`,
+		`prepare{ballot:1}`, `prepare{KEY}`, `promise{}`, `accept{object:"o"}`, `accept{KEY}`, `outbid{}`,
 	} {
 		wire := new(peerpb.Envelope)
 		if err := prototext.Unmarshal([]byte(strings.NewReplacer("KEY", `key:"\0\0"`, "BAD", `"\xff"`).Replace("id:1 "+text)), wire); err != nil {

@@ -1981,7 +1981,9 @@ type InspectResponse_Copy_Sibling struct {
 	RequestId      []byte                 `protobuf:"bytes,7,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// expiry_unix_ms is when the sibling expires. 0 is never. Expired siblings are here until the sweep deletes them. The
 	// tombstone that the sweep leaves has an expiry, too.
-	ExpiryUnixMs  int64 `protobuf:"varint,8,opt,name=expiry_unix_ms,json=expiryUnixMs,proto3" json:"expiry_unix_ms,omitempty"`
+	ExpiryUnixMs int64 `protobuf:"varint,8,opt,name=expiry_unix_ms,json=expiryUnixMs,proto3" json:"expiry_unix_ms,omitempty"`
+	// version is that of a strict key's value or deletion. It is 0 if the bucket type is not strict.
+	Version       uint64 `protobuf:"varint,9,opt,name=version,proto3" json:"version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2068,6 +2070,13 @@ func (x *InspectResponse_Copy_Sibling) GetRequestId() []byte {
 func (x *InspectResponse_Copy_Sibling) GetExpiryUnixMs() int64 {
 	if x != nil {
 		return x.ExpiryUnixMs
+	}
+	return 0
+}
+
+func (x *InspectResponse_Copy_Sibling) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
 	}
 	return 0
 }
@@ -2211,20 +2220,20 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\vbucket_type\x18\x01 \x01(\v2\x14.ringd.v1.BucketTypeR\n" +
 	"bucketType\"1\n" +
 	"\x0eInspectRequest\x12\x1f\n" +
-	"\x03key\x18\x01 \x01(\v2\r.ringd.v1.KeyR\x03key\"\xab\x06\n" +
+	"\x03key\x18\x01 \x01(\v2\r.ringd.v1.KeyR\x03key\"\xc5\x06\n" +
 	"\x0fInspectResponse\x12\x1c\n" +
 	"\tpartition\x18\x01 \x01(\rR\tpartition\x126\n" +
 	"\x06copies\x18\x02 \x03(\v2\x1e.ringd.v1.InspectResponse.CopyR\x06copies\x1a5\n" +
 	"\x03Dot\x12\x14\n" +
 	"\x05actor\x18\x01 \x01(\x04R\x05actor\x12\x18\n" +
-	"\acounter\x18\x02 \x01(\x04R\acounter\x1a\x8a\x05\n" +
+	"\acounter\x18\x02 \x01(\x04R\acounter\x1a\xa4\x05\n" +
 	"\x04Copy\x12(\n" +
 	"\x06member\x18\x01 \x01(\v2\x10.ringd.v1.MemberR\x06member\x12\x14\n" +
 	"\x05error\x18\x02 \x01(\tR\x05error\x127\n" +
 	"\acontext\x18\x03 \x03(\v2\x1d.ringd.v1.InspectResponse.DotR\acontext\x12B\n" +
 	"\bsiblings\x18\x04 \x03(\v2&.ringd.v1.InspectResponse.Copy.SiblingR\bsiblings\x12\x16\n" +
 	"\x06digest\x18\x05 \x01(\x04R\x06digest\x12\x12\n" +
-	"\x04size\x18\x06 \x01(\x04R\x04size\x1a\x98\x03\n" +
+	"\x04size\x18\x06 \x01(\x04R\x04size\x1a\xb2\x03\n" +
 	"\aSibling\x12/\n" +
 	"\x03dot\x18\x01 \x01(\v2\x1d.ringd.v1.InspectResponse.DotR\x03dot\x12\x1c\n" +
 	"\ttombstone\x18\x02 \x01(\bR\ttombstone\x12\x1d\n" +
@@ -2235,7 +2244,8 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\x10modified_unix_ms\x18\x06 \x01(\x03R\x0emodifiedUnixMs\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\a \x01(\fR\trequestId\x12$\n" +
-	"\x0eexpiry_unix_ms\x18\b \x01(\x03R\fexpiryUnixMs\x1a;\n" +
+	"\x0eexpiry_unix_ms\x18\b \x01(\x03R\fexpiryUnixMs\x12\x18\n" +
+	"\aversion\x18\t \x01(\x04R\aversion\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\":\n" +

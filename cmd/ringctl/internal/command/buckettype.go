@@ -15,6 +15,7 @@ import (
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
+	"github.com/ringd/ringd/cmd/ringctl/internal/records"
 )
 
 func (a *app) bucketType() *cobra.Command {
@@ -163,12 +164,7 @@ off, but the answer may be stale. Use r=quorum to ask the owners.`,
 				t.DisableWins = &disable
 			}
 			return a.admin(cmd, func(ctx context.Context, admin ringdv1.AdminClient) error {
-				r, err := admin.CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: t})
-				if err == nil && strict && !r.GetBucketType().GetStrict() {
-					return exit.New(exit.Precondition, "upgrade all members, and make a type with another name",
-						"the member runs a release without strict bucket types, so it made %s as a type that is not strict", t.Name)
-				}
-				return a.bucketTypeAnswer(r.GetBucketType(), err)
+				return a.bucketTypeAnswer(records.CreateBucketType(ctx, admin, t))
 			})
 		},
 	}

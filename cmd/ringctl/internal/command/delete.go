@@ -21,6 +21,8 @@ func (a *app) delete() *cobra.Command {
 only the values that were read with that context, and later writes stay. To delete a
 key that is not there is no error.
 
+In a strict bucket type, --context protects a later write only with --if-match.
+
 With "-o json" it prints an object: bucket_type, bucket, key, context, request_id.`,
 		Example: `  ringctl delete carts alice
   ringctl delete carts bob --context "$(ringctl get carts bob --context-only)" --if-match`,

@@ -41,7 +41,10 @@ the member that took it), value or value_b64 as "ringctl help format" says,
 content_type, metadata, and expiry if it has one, or "deleted": true. bucket and key
 that are no UTF-8 are bucket_b64 and key_b64. For a key without a value, the object
 has an "error", and the exit code is 3. It still has a context, for use with "put
---if-match". The context is empty if nothing is known of the key.`,
+--if-match". The context is empty if nothing is known of the key.
+
+The value of a strict key also has a version, which grows with every write of the
+key. --head and "-o json" show it.`,
 		Example: `  ringctl get carts alice
   ringctl get carts alice --r all
   ringctl get carts bob -o json

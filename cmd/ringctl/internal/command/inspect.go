@@ -24,7 +24,11 @@ are. An owner that does not answer has its error instead. What has expired is
 shown until it is swept; then "expired" stands for the deletion that is left.
 
 A dot, ACTOR:COUNTER, names one write. The actor, in hex, is a random number under
-which an owner counts its writes to a partition, until it crashes or loses data.`,
+which an owner counts its writes to a partition, until it crashes or loses data.
+
+A strict key has ballots instead. In its context, the actor that ends in f0NN has the
+ballot that the owner accepted, and the one that ends in f1NN has the ballot that it
+promised. NN is the bucket type's n. The value's version is shown beside its dot.`,
 		Example: `  ringctl inspect carts bob
   ringctl inspect carts bob -o json`,
 		Args:              cobra.ExactArgs(2),
@@ -84,8 +88,12 @@ func (a *app) printInspected(r *ringdv1.InspectResponse) {
 			case s.GetTombstone():
 				what, expiry = "deleted", ""
 			}
+			dot := dots(s.GetDot())
+			if version := s.GetVersion(); version != 0 {
+				dot += fmt.Sprintf(" (version %d)", version)
+			}
 			siblings = append(siblings, []string{
-				name, dots(s.GetDot()), what, s.GetContentType(), strconv.Itoa(len(s.GetMetadata())),
+				name, dot, what, s.GetContentType(), strconv.Itoa(len(s.GetMetadata())),
 				timeText(time.UnixMilli(s.GetModifiedUnixMs())), expiry, fmt.Sprintf("%x", s.GetRequestId()),
 			})
 		}

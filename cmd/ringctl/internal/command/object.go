@@ -32,8 +32,8 @@ func (o object) json() []byte {
 	out = strconv.AppendBool(out, len(o.found.Siblings) > 0)
 	out = append(out, `,"context":"`...)
 	out = base64.StdEncoding.AppendEncode(out, o.found.Context)
-	out = append(out, `",`...)
-	out = appendSiblings(out, o.found.Siblings, o.head)
+	out = appendVersion(append(out, '"'), o.found.Version)
+	out = appendSiblings(append(out, ','), o.found.Siblings, o.head)
 	if o.failure != nil {
 		out = append(append(out, `,"error":`...), encoded(o.failure.Document().Error)...)
 	}
@@ -62,6 +62,7 @@ func appendSiblings(out []byte, all []client.Sibling, head bool) []byte {
 		out = strconv.AppendInt(out, int64(s.Size), 10)
 		out = append(out, `,"modified":`...)
 		out = append(out, encoded(timeText(s.Modified))...)
+		out = appendVersion(out, s.Version)
 		if s.Deleted {
 			out = append(out, `,"deleted":true}`...)
 			continue
@@ -85,6 +86,14 @@ func appendSiblings(out []byte, all []client.Sibling, head bool) []byte {
 	return append(out, ']')
 }
 
+// appendVersion appends a comma and the field "version". Only strict keys have one.
+func appendVersion(out []byte, version uint64) []byte {
+	if version == 0 {
+		return out
+	}
+	return strconv.AppendUint(append(out, `,"version":`...), version, 10)
+}
+
 // encoded returns v in JSON.
 func encoded(v any) []byte {
 	out, err := json.Marshal(v)
@@ -105,7 +114,11 @@ func printSiblings(w io.Writer, all []client.Sibling) {
 		}
 		rows = append(rows, []string{strconv.Itoa(i + 1), strconv.Itoa(s.Size), timeText(s.Modified), expiry, s.ContentType, begin})
 	}
-	printing.Table(w, []string{"sibling>", "bytes>", "modified", "expires", "content type", "begins with"}, rows)
+	header := []string{"sibling>", "bytes>", "modified", "expires", "content type", "begins with"}
+	if len(all) == 1 && all[0].Version != 0 { // a strict key has no siblings to number
+		header[0], rows[0][0] = "version>", strconv.FormatUint(all[0].Version, 10)
+	}
+	printing.Table(w, header, rows)
 }
 
 // previewRunes is how many characters of a value are shown in a list, where they only serve to tell it from other

@@ -45,6 +45,9 @@ that a quorum of the key's owners has. With neither, the value becomes a sibling
 the key's values, and put says so: a write never silently overwrites what its writer
 has not seen. --if-absent refuses it if the key has a value.
 
+A key of a strict bucket type has no siblings: put replaces its value, and prints the
+new version. To replace only what was read, give both --context and --if-match.
+
 With --ttl the value expires that long after the put: then nobody sees it, and it is
 deleted. Without --ttl, the default of the bucket type applies, which is usually to
 never expire.
@@ -53,7 +56,8 @@ If the answer is lost (exit code 4), the value may have been stored or not.
 
 With "-o json" it prints an object: bucket_type, bucket, key, context (of what the
 key now has, as far as known), request_id, sibling_count (more than 1: the value stands
-beside others; left out if the member can't tell), and siblings as --return asked.`,
+beside others; left out if the member can't tell), version (of a strict key), and
+siblings as --return asked.`,
 		Example: `  ringctl put carts alice '{"milk":1}' --content-type application/json
   ringctl put photos cat.jpg --file cat.jpg --meta by=camera --meta day=3
   date | ringctl put logs last -
@@ -188,7 +192,11 @@ func metadataOf(pairs []string) (map[string]string, error) {
 // printWritten says that a write was acknowledged.
 func (a *app) printWritten(verb string, o object, w client.Written, withSiblings bool) error {
 	if !a.json() {
-		fmt.Fprintf(a.Out, "%s %s in %s\n", verb, printing.Name(o.key), printing.Name(o.bucket))
+		version := ""
+		if w.Version != 0 {
+			version = fmt.Sprintf(" as version %d", w.Version)
+		}
+		fmt.Fprintf(a.Out, "%s %s in %s%s\n", verb, printing.Name(o.key), printing.Name(o.bucket), version)
 		if withSiblings {
 			printSiblings(a.Out, o.found.Siblings)
 		}
@@ -201,6 +209,7 @@ func (a *app) printWritten(verb string, o object, w client.Written, withSiblings
 	out = append(out, `,"context":"`...)
 	out = base64.StdEncoding.AppendEncode(out, o.found.Context)
 	out = append(out, `","request_id":"`+w.RequestID.String()+`"`...)
+	out = appendVersion(out, w.Version)
 	if w.SiblingCount > 0 {
 		out = strconv.AppendInt(append(out, `,"sibling_count":`...), int64(w.SiblingCount), 10)
 	}

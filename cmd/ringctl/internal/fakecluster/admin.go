@@ -26,7 +26,7 @@ func (c *Cluster) members() []*ringdv1.Member {
 			Id: fmt.Sprintf("00000000-0000-0000-0000-%012d", i+1), Name: fmt.Sprintf("node%d", i),
 			GrpcAddress: address, GossipAddress: "127.0.0.1:1", HttpAddress: "127.0.0.1:2",
 			Zone: "z1", Weight: 1, Role: "storage", Liveness: ringdv1.Member_ALIVE, StartCount: 1, Raft: "voter", State: "joined",
-			WireVersion: 4,
+			WireVersion: 4, Capabilities: []string{"strict-keys"},
 		}
 		if i == 0 {
 			m.Raft, m.WireVersion = "leader", 3

@@ -177,6 +177,8 @@ func (c *Cluster) getLocked(r *ringdv1.GetRequest) *ringdv1.PipelineResponse {
 	out := &ringdv1.GetResponse{Context: o.context(at)}
 	if o.live() {
 		out.Found, out.Siblings = true, o.all(r.Head)
+	} else if c.mu.types[at.bucketType].Strict {
+		out.Context = nil
 	}
 	return &ringdv1.PipelineResponse{Response: &ringdv1.PipelineResponse_Get{Get: out}}
 }
@@ -195,6 +197,9 @@ func (c *Cluster) putLocked(r *ringdv1.PutRequest) *ringdv1.PipelineResponse {
 		return failed(invalid("context", "is not one of this key"))
 	}
 	o := c.atLocked(at)
+	if c.mu.types[at.bucketType].Strict {
+		return c.putStrictLocked(at, r, through)
+	}
 	absent := r.IfAbsent || r.IfMatch && len(r.Context) == 0
 	if absent && o.live() || !absent && r.IfMatch && o.newerThan(through) {
 		return failed(Refuse(codes.FailedPrecondition, "the key has changed"))
@@ -240,6 +245,9 @@ func (c *Cluster) deleteLocked(r *ringdv1.DeleteRequest) *ringdv1.PipelineRespon
 	}
 	if o.has(r.RequestId) {
 		return &ringdv1.PipelineResponse{Response: &ringdv1.PipelineResponse_Delete{Delete: &ringdv1.DeleteResponse{Context: o.context(at)}}}
+	}
+	if c.mu.types[at.bucketType].Strict {
+		return o.deleteStrict(r, through)
 	}
 	if r.IfMatch && o.newerThan(through) && (len(r.Context) > 0 || o.live()) {
 		return failed(Refuse(codes.FailedPrecondition, "the key has changed"))

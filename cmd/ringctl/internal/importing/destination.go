@@ -13,6 +13,8 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/records"
 )
 
+var errOtherValue = errors.New("it has another value already: --overwrite replaces that")
+
 // destination is the bucket that a line goes to.
 type destination struct {
 	*run
@@ -49,6 +51,8 @@ func (r *run) store(ctx context.Context, e lines.Entry) (bytes int, err error) {
 	case err != nil:
 	case e.Part != nil:
 		bytes, err = d.storePart(ctx, e.Key, e.Part)
+	case d.bucketType.Strict:
+		bytes, err = d.storeStrict(ctx, e)
 	default:
 		bytes, err = d.storeValues(ctx, e)
 	}
@@ -74,7 +78,7 @@ func (d destination) storePart(ctx context.Context, key string, p *lines.Part) (
 		return 0, err
 	}
 	if stored.Results[0].Outcome == ringdv1.RestoreResponse_KEPT {
-		return 0, errors.New("it has another value already: --overwrite replaces that")
+		return 0, errOtherValue
 	}
 	return int(records.ValueBytes(record)), stored.Results[0].Err
 }

@@ -157,17 +157,19 @@ func (d destination) renew(ctx context.Context, key string, values []lines.Value
 	if err != nil {
 		return nil, nil, err
 	}
-	same := func(s client.Sibling, v lines.Value) bool {
-		return string(s.Value) == string(v.Data) && s.ContentType == v.ContentType && maps.Equal(s.Metadata, v.Metadata)
-	}
 	ofOthers := func(s client.Sibling) bool {
-		return !s.Deleted && !slices.ContainsFunc(values, func(v lines.Value) bool { return same(s, v) })
+		return !s.Deleted && !slices.ContainsFunc(values, func(v lines.Value) bool { return isSameValue(s, v) })
 	}
 	if !slices.ContainsFunc(found.Siblings, ofOthers) {
 		return values, found.Context, nil
 	}
 	isThere := func(v lines.Value) bool {
-		return slices.ContainsFunc(found.Siblings, func(s client.Sibling) bool { return !s.Deleted && same(s, v) })
+		return slices.ContainsFunc(found.Siblings, func(s client.Sibling) bool { return !s.Deleted && isSameValue(s, v) })
 	}
 	return slices.DeleteFunc(values, isThere), nil, nil
+}
+
+// isSameValue reports whether s has the bytes, the content type and the metadata of v.
+func isSameValue(s client.Sibling, v lines.Value) bool {
+	return string(s.Value) == string(v.Data) && s.ContentType == v.ContentType && maps.Equal(s.Metadata, v.Metadata)
 }

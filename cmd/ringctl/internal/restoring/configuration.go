@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cmd/ringctl/internal/records"
 )
 
 // configure restores what the header of the backup has. If a bucket type can't take its data, it changes nothing.
@@ -23,6 +24,9 @@ func (r *run) configure(ctx context.Context) error {
 		present[t.Name] = t
 		if saved := r.types[t.Name]; saved != nil && (saved.Data != t.Data || saved.Precision != t.Precision) {
 			return fmt.Errorf("bucket type %s has another data type or precision than in the backup, and that can't be changed: restore the others with --bucket-type, or use another cluster", t.Name)
+		}
+		if saved := r.types[t.Name]; saved.GetStrict() && !t.Strict {
+			return fmt.Errorf("bucket type %s is strict in the backup but not in this cluster, and that can't be changed: restore the others with --bucket-type, or use another cluster", t.Name)
 		}
 	}
 	if r.isWhole() {
@@ -73,9 +77,16 @@ func (r *run) restoreSettings(ctx context.Context, admin ringdv1.AdminClient) er
 // restoreType creates a bucket type if present is nil. Otherwise it decides whose options count.
 func (r *run) restoreType(ctx context.Context, admin ringdv1.AdminClient, saved, present *ringdv1.BucketType) error {
 	wanted := r.fitted(saved, present)
+	if saved.Strict && r.isOtherCluster() {
+		r.notef("the keys of the strict bucket type %s get new versions, which may be lower than those in the cluster of the backup: reset whatever remembers their fencing tokens", saved.Name)
+	}
 	if present == nil {
-		_, err := admin.CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: wanted})
+		_, err := records.CreateBucketType(ctx, admin, wanted)
 		return err
+	}
+	if present.Strict && !saved.Strict {
+		r.notef("bucket type %s is strict in this cluster, so it keeps its options, and only the newest sibling of each key is restored", saved.Name)
+		return nil
 	}
 	differing := differences(wanted, present)
 	if len(differing) == 0 {
