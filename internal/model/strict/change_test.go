@@ -9,14 +9,13 @@ import (
 	"github.com/ringd/ringd/vnode"
 )
 
-// change says how the owners change. Package moves explores the steps of a change in detail. Here they are coarse, and
+// change says how the owners change, or is 0 if they don't. Package moves explores the steps of a change in detail. Here they are coarse, and
 // never fail.
 type change uint8
 
 const (
-	noChange change = iota
 	// move gives the slot of A to N.
-	move
+	move change = iota + 1
 	// twoMoves is move, after which the slot of B moves to D.
 	twoMoves
 	// rebuild gives the slot of A to N, and removes A. A goes on running, and never learns of that.
