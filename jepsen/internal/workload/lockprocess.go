@@ -17,10 +17,11 @@ const (
 	lockName = "lock"
 	// lockTTL is shorter than most faults, so that the lease of a holder that is cut off expires.
 	lockTTL = 4 * time.Second
-	// Most turns last up to shortTurn. One in longTurnEvery lasts up to lockTTL, so that the lease has to be renewed, and
-	// so that faults often begin during a turn.
+	// Most turns last up to shortTurn. One in longTurnEvery lasts up to longTurn, so that the lease has to be renewed, and
+	// so that a holder that is cut off goes on until its lease ends.
 	shortTurn     = 200 * time.Millisecond
-	longTurnEvery = 15
+	longTurn      = 2 * lockTTL
+	longTurnEvery = 25
 	// restPerProcess, times the number of processes, is the longest rest between two turns. Then about a third of the
 	// processes wait at any time. Waiters poll, so a longer queue would cost much processor time.
 	restPerProcess = 300 * time.Millisecond
@@ -74,6 +75,9 @@ func (h *holder) connectAndTakeTurns(ctx context.Context) error {
 		return err
 	}
 	defer c.Close()
+	if h.Final && isTakenForLong(ctx, c) {
+		return nil
+	}
 	lock, err := coord.NewLock(ctx, strictBucket(c), lockName, lockTTL)
 	for err == nil && ctx.Err() == nil {
 		if err = h.turn(ctx, lock); h.Final {
@@ -82,6 +86,13 @@ func (h *holder) connectAndTakeTurns(ctx context.Context) error {
 		wait(ctx, h.upTo(time.Duration(h.Clients)*restPerProcess))
 	}
 	return errors.Join(err, ctx.Err())
+}
+
+// isTakenForLong reports whether the lock expires later than its TTL allows. That happens if its holder could not give it
+// up, and the member that wrote it had a clock that was set forward.
+func isTakenForLong(ctx context.Context, c *client.Client) bool {
+	o, err := strictBucket(c).Get(ctx, lockName)
+	return err == nil && time.Until(o.Siblings[0].Expiry) > lockTTL
 }
 
 // turn waits for the lock, uses its token at the resource, holds the lock for a while, and gives it up.
@@ -93,8 +104,11 @@ func (h *holder) turn(ctx context.Context, lock *coord.Lock) error {
 		op.Outcome, op.Error = history.Failed, err.Error()
 		return errors.Join(err, h.resource.Encode(op))
 	}
-	// If Unlock fails, the lease expires.
-	defer func() { _ = lease.Unlock(ctx) }()
+	defer func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lockTTL)
+		defer cancel()
+		_ = lease.Unlock(ctx) // otherwise the lease expires
+	}()
 	op.Outcome, op.Version = history.OK, lease.Token()
 	if err := h.resource.Encode(op); err != nil {
 		return err
@@ -102,7 +116,7 @@ func (h *holder) turn(ctx context.Context, lock *coord.Lock) error {
 	op.Kind, op.Write, op.Begin = kindHold, false, op.End
 	until := op.Begin + h.upTo(shortTurn)
 	if h.rand.IntN(longTurnEvery) == 0 {
-		until = op.Begin + h.upTo(lockTTL)
+		until = op.Begin + h.upTo(longTurn)
 	}
 	for {
 		// The time is read first. If the lease lasts after that, it lasted at that time, however long the process is delayed.

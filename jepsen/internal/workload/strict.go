@@ -23,11 +23,15 @@ const (
 	// lastingKeys keys stay for the whole run, so that they live through moves and rebuilds. They are deleted with if_match
 	// only. An unconditional delete without an answer would excuse a lost value at any later time.
 	lastingKeys = 16
-	// restingKeys keys are used one after the other, each for restingStep. Then the key is deleted and left alone until
-	// its next turn, which is long enough for its owners to forget it.
-	restingKeys = 32
-	restingStep = 500 * time.Millisecond
+	// restingKeys keys are deleted, and only written again after their owners have forgotten them. Every restingStep, a
+	// client visits the next one. If it writes the key, it takes turnsPerVisit turns before it deletes the key again.
+	restingKeys   = 32
+	restingStep   = 500 * time.Millisecond
+	turnsPerVisit = 4
 )
+
+// ownersOfKey is how many owners a key has in the clusters of the harness.
+const ownersOfKey = 3
 
 // strictType is the name of the strict bucket type.
 const strictType = "strict"
@@ -35,8 +39,10 @@ const strictType = "strict"
 // strictKeys has clients read, write and delete strict keys, with conditions and without.
 type strictKeys struct {
 	client *client.Client
-	// values counts the written values, turns what clients did to busy keys, and visits the turns of resting keys.
+	// values counts the written values, turns what clients did to busy keys, and visits those to resting keys.
 	values, turns, visits atomic.Int64
+	// awake is the resting key that is being written, or nil.
+	awake atomic.Pointer[string]
 	// done are acknowledged exactly-once writes, which are sent again later.
 	done queue[strictWrite]
 }
@@ -94,7 +100,7 @@ func (w *strictKeys) firstBusy() int64 {
 func (w *strictKeys) Run(ctx context.Context, s *Session) {
 	c := &strictClient{Session: s, shared: w, seen: make(map[string]observed)}
 	for began := time.Now(); ctx.Err() == nil; {
-		visits := w.visits.Load()
+		visits, awake := w.visits.Load(), w.awake.Load()
 		switch n := s.Rand.IntN(16); {
 		case visits < int64(time.Since(began)/restingStep) && w.visits.CompareAndSwap(visits, visits+1):
 			c.visit(ctx, visits+1)
@@ -104,9 +110,9 @@ func (w *strictKeys) Run(ctx context.Context, s *Session) {
 			c.read(ctx, history.Op{Key: busyKey(s.Rand.Int64N(w.firstBusy() + 1))})
 		case n == 2:
 			c.read(ctx, history.Op{Key: restingKey(s.Rand.Int64N(restingKeys))})
-		case n < 5:
-			c.turn(ctx, restingKey(visits))
-		case n < 9:
+		case n < 5 && awake != nil:
+			c.turn(ctx, *awake)
+		case n < 8:
 			c.turn(ctx, lastingKey(s.Rand.Int64N(lastingKeys)))
 		default:
 			w.turns.Add(1)
@@ -139,27 +145,38 @@ func (c *strictClient) turn(ctx context.Context, key string) {
 	}
 }
 
-// visit begins the i-th turn of a resting key. It records whether the owners have forgotten the key, and writes the key.
-// Then it deletes the key of the turn before the last, which other clients have left by now.
+// visit looks at the owners' records of the i-th resting key. If there are none, it writes the key, lets all clients use it
+// for a few turns, and deletes it. If the key has a value, it only deletes it.
 func (c *strictClient) visit(ctx context.Context, i int64) {
-	m := c.any()
-	c.Do(ctx, m, history.Op{Kind: kindRecords, Key: restingKey(i)}, func(ctx context.Context, op *history.Op) error {
+	m, key, hasValue := c.any(), restingKey(i), false
+	records := c.Do(ctx, m, history.Op{Kind: kindRecords, Key: key}, func(ctx context.Context, op *history.Op) error {
 		ctx, cancel := context.WithTimeout(ctx, restingStep)
 		defer cancel()
-		r, err := m.Admin.Inspect(ctx, &ringdv1.InspectRequest{Key: atStrict(op.Key)})
+		r, err := m.Admin.Inspect(ctx, &ringdv1.InspectRequest{Key: atStrict(key)})
 		for _, held := range r.GetCopies() {
 			if held.Error != "" {
 				return errors.New(held.Error)
 			}
 			if len(held.Siblings) > 0 {
-				op.Values = append(op.Values, held.Member.GetName())
+				op.Values, hasValue = append(op.Values, held.Member.GetName()), hasValue || !held.Siblings[0].Tombstone
 			}
 		}
 		slices.Sort(op.Values)
 		return err
 	})
-	c.change(ctx, restingKey(i), kindPut, ifAbsent)
-	c.change(ctx, restingKey(i+restingKeys-2), kindDelete, always)
+	// Some keys are written while only a part of their owners has forgotten them.
+	switch {
+	case records.Outcome == history.OK && (len(records.Values) == 0 || len(records.Values) < ownersOfKey && c.Rand.IntN(2) == 0):
+		c.shared.awake.Store(&key)
+		c.change(ctx, key, kindPut, ifAbsent)
+		for range turnsPerVisit {
+			c.turn(ctx, key)
+		}
+		c.shared.awake.CompareAndSwap(&key, nil)
+	case !hasValue:
+		return
+	}
+	c.change(ctx, key, kindDelete, always)
 }
 
 func (w *strictKeys) Final(ctx context.Context, s *Session) error {
