@@ -13,7 +13,7 @@ var strict = []Plant{
 			Old:  "p.answerAfter(s.diskKey, replica.Promise{",
 			New:  "p.answerNow(replica.Promise{",
 		}},
-		Simulated: &Simulated{Soon: true, Strict: true, Seed: 1, Violations: unordered},
+		Simulated: &Simulated{Soon: true, Strict: true, Seed: 34, Violations: unordered},
 	},
 	{
 		Name:    "vote-for-an-older-ring",
@@ -28,7 +28,7 @@ var strict = []Plant{
 		}
 `,
 		}},
-		Simulated: &Simulated{Soon: true, Strict: true, Seed: 1, Violations: unordered},
+		Simulated: &Simulated{Soon: true, Strict: true, Seed: 7, Violations: unordered},
 	},
 	{
 		Name:    "rebuilt-owner-votes-too-early",
@@ -45,7 +45,7 @@ var strict = []Plant{
 				New:  "if err := p.checkComplete(); err != nil && !p.role().Move.Rebuild {",
 			},
 		},
-		Simulated: &Simulated{Soon: true, Strict: true, Seed: 1, Violations: unordered},
+		Simulated: &Simulated{Soon: true, Strict: true, Seed: 7, Violations: unordered},
 	},
 	{
 		Name:    "read-without-a-majority",
@@ -55,7 +55,7 @@ var strict = []Plant{
 			Old:  "register.Chosen(r.reports, majority)",
 			New:  "register.Chosen(r.reports, 1)",
 		}},
-		Simulated: &Simulated{Soon: true, Strict: true, Seed: 1, Violations: unordered},
+		Simulated: &Simulated{Soon: true, Strict: true, Seed: 7, Violations: unordered},
 	},
 	{
 		Name:    "ballot-used-twice",
@@ -73,7 +73,7 @@ var strict = []Plant{
 			Old:  "o.leads(p.Life, ",
 			New:  "o.leads(p.Slot, ",
 		}},
-		Simulated: &Simulated{Soon: true, Strict: true, Seed: 1, Violations: unordered},
+		Simulated: &Simulated{Soon: true, Strict: true, Seed: 8, Violations: unordered},
 	},
 	{
 		Name:    "register-lost-in-a-move",
@@ -87,6 +87,6 @@ var strict = []Plant{
 		s := stored{key: item.Key, diskKey: dataKey(p.id, item.Key)}
 `,
 		}},
-		Simulated: &Simulated{Soon: true, Strict: true, Seed: 1, Violations: unordered},
+		Simulated: &Simulated{Soon: true, Strict: true, Seed: 8, Violations: unordered},
 	},
 }

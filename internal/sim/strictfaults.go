@@ -37,7 +37,7 @@ func (w *world) drawStrictFaults() {
 // strikeStrict injects FaultDuel or FaultVoter.
 func (w *world) strikeStrict(f Fault) {
 	length := w.upTo(windowMax)
-	w.awakeKey().duel(length)
+	w.awakeKey().duel(length, false)
 	if f == FaultVoter {
 		w.faults.voterCrashes++
 		w.after(length, func() { w.faults.voterCrashes-- })
@@ -45,13 +45,21 @@ func (w *world) strikeStrict(f Fault) {
 }
 
 // duel cuts the first owner of the key off from the owners after it, but leaves it a bare majority. So these owners miss its
-// writes, and the second owner campaigns against it.
-func (k *strictKey) duel(length time.Duration) {
+// writes, and the second owner campaigns against it. With isSplit, that majority is cut off from all other members. The
+// other owners then stay behind, and a member that rebuilds a slot reaches only them.
+func (k *strictKey) duel(length time.Duration, isSplit bool) {
 	w, owners := k.w, k.owners()
 	w.log("a duel for %s at %s", k.key.Key, owners[0].name)
 	var mend []func()
-	for _, other := range owners[1 : 1+(k.n-1)/2] {
-		mend = append(mend, w.net.cut(owners[0], other), w.net.cut(other, owners[0]))
+	near, far := owners[:1], owners[1:1+(k.n-1)/2]
+	if isSplit {
+		near = slices.Concat(near, owners[1+len(far):])
+		far = w.where(func(m *member) bool { return !slices.Contains(near, m) })
+	}
+	for _, a := range near {
+		for _, b := range far {
+			mend = append(mend, w.net.cut(a, b), w.net.cut(b, a))
+		}
 	}
 	w.after(length, func() {
 		for _, do := range mend {
@@ -68,7 +76,7 @@ func (k *strictKey) duel(length time.Duration) {
 func (w *world) loseLeader(f Fault) {
 	k := w.awakeKey()
 	m := k.owners()[0]
-	k.duel(lagAtRemoval)
+	k.duel(lagAtRemoval, w.chance(50))
 	w.after(w.upTo(time.Second), func() {
 		if !m.up || w.healed {
 			return
@@ -85,7 +93,7 @@ func (w *world) rushMovingKey() {
 	for _, k := range w.strictKeys {
 		isMoving := slices.ContainsFunc(w.agreed.state.Active(), func(m replica.Move) bool { return m.Partition == k.partition() })
 		if isMoving && !w.now.Before(k.restsUntil) && w.chance(w.strictShare()/2) {
-			k.duel(w.upTo(windowMax / 2))
+			k.duel(w.upTo(windowMax/2), false)
 			return
 		}
 	}

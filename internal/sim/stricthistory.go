@@ -9,49 +9,6 @@ import (
 	"github.com/ringd/ringd/causal"
 )
 
-// modelState is a strict key as a single copy would keep it.
-type modelState struct {
-	value  string // "" if the key has none
-	expiry int64  // of the value, in Unix milliseconds; 0 is never
-	// version is the highest version so far, as far as clients have learned the versions.
-	version causal.Ballot
-}
-
-// modelCall is a call with what the whole history tells about it.
-type modelCall struct {
-	*call
-	outcome callOutcome
-	version causal.Ballot // of the value that the call wrote, or 0 if no client has learned it
-	// until is the time by which the call has had its effect, if any.
-	until time.Time
-}
-
-// step returns the states that the call can lead to from s. It returns none if the call's outcome is impossible in s.
-func (c modelCall) step(s modelState) []any {
-	var next []any
-	if s.expiry == 0 || c.began.UnixMilli() < s.expiry {
-		next = c.apply(next, s)
-	}
-	if s.expiry != 0 && c.until.UnixMilli() >= s.expiry {
-		next = c.apply(next, modelState{version: s.version})
-	}
-	return next
-}
-
-// apply is step for a value that does not expire during the call. It appends the states to next.
-func (c modelCall) apply(next []any, s modelState) []any {
-	w := &c.write
-	holds := (!w.IfAbsent || s.value == "") && (!w.IfMatch || s.value == c.expected)
-	switch {
-	case c.isGet && s.value == c.result.value, c.outcome == refused && !holds, c.outcome == unknown:
-		next = append(next, s)
-	}
-	if !c.isGet && c.outcome != refused && holds && (c.version == 0 || c.version > s.version) {
-		next = append(next, modelState{string(w.Value), w.Expiry, max(s.version, c.version)})
-	}
-	return next
-}
-
 // checkStepsMax bounds the search for an order of the calls. A timeout would make the result depend on the machine.
 const checkStepsMax = 2_000_000
 
@@ -60,10 +17,14 @@ func (k *strictKey) checkHistory() {
 	if k.isExcused {
 		return
 	}
-	calls := k.modelCalls()
-	history := make([]porcupine.Operation, len(calls))
-	for i, c := range calls {
-		history[i] = porcupine.Operation{Input: c, Call: c.began.UnixNano(), Return: c.until.UnixNano()}
+	var history []porcupine.Operation
+	var doubtful []modelCall
+	for _, c := range k.modelCalls() {
+		if c.outcome == unknown {
+			doubtful = append(doubtful, c)
+		} else {
+			history = append(history, porcupine.Operation{Input: c, Call: c.began.UnixNano(), Return: c.until.UnixNano()})
+		}
 	}
 	steps, furthest := 0, begin
 	model := porcupine.NondeterministicModel{
@@ -74,7 +35,7 @@ func (k *strictKey) checkHistory() {
 			}
 			c := input.(modelCall)
 			furthest = latest(furthest, c.began)
-			return c.step(state.(modelState))
+			return c.stepAmong(doubtful, state.(modelState))
 		},
 		Equal: func(a, b any) bool { return a == b },
 	}
@@ -109,8 +70,7 @@ func (k *strictKey) modelCalls() []modelCall {
 }
 
 // settledBy returns the time after which the write calls[i], whose outcome is unknown, can't take effect any more. No leader
-// proposes a write after its deadline, and the next successful write includes or supersedes all earlier proposals. Without
-// this bound, the search would have to try each such write at every later point of the history.
+// proposes a write after its deadline, and the next successful write includes or supersedes all earlier proposals.
 func (k *strictKey) settledBy(i int) time.Time {
 	if c := k.calls[i]; !c.ended.IsZero() {
 		for _, next := range k.calls[i+1:] {
