@@ -36,8 +36,7 @@ func (b *Bucket) Delete(ctx context.Context, key string, opts ...DeleteOption) (
 				return Written{Context: d.settings.context}, nil
 			}
 		}
-		// Members require a context for an exactly-once delete.
-		if !b.c.typeState(b.bucketType).isStrict() || d.settings.delivery == ExactlyOnce {
+		if !b.c.typeState(b.bucketType).isStrict() {
 			all, err := b.look(ctx, key, &d.settings)
 			if err != nil || len(all) == 0 {
 				return Written{}, err
