@@ -100,9 +100,10 @@ func (w *world) loseLeaders(m *member) {
 		behind[o] = behind[o] || w.rng.IntN(2) == 0
 	}
 	weightMin := 1
-	if len(w.strictKeys) > 0 && w.chance(w.strictShare()) {
+	if len(w.strictKeys) > 0 && !w.loses() && w.chance(w.strictShare()) {
 		// Few recoveries would go back to the former owners of a strict key, because refusals soon spread a newer ring. So
-		// many slots move, and m alone hears nothing at all.
+		// many slots move, and m alone hears nothing at all. The former owners have dropped their data by then. With a lost
+		// disk besides, a partition would have lost two replicas, which it is not promised to survive.
 		later, weightMin = w.now.Add(lagAtRemoval), 4
 		behind, m.ignorantUntil = map[*member]bool{m: true}, later
 	}
