@@ -22,8 +22,8 @@ type Records struct {
 // NewRecords returns the service. It uses the backend, the admission and the limits of kv.
 func NewRecords(kv *KV) *Records { return &Records{kv: kv} }
 
-// strictMajority has a request wait for a majority of the owners, whatever the defaults of the bucket type are.
-var strictMajority = replica.Options{
+// ownersMajority has a request wait for a majority of the owners, whatever the defaults of the bucket type are.
+var ownersMajority = replica.Options{
 	R: replica.Quorum, W: replica.Quorum, PR: replica.None, PW: replica.None,
 	Sloppy: replica.Off, Timeout: replica.DefaultTimeout,
 }

@@ -69,7 +69,7 @@ func checkRestore(r *ringdv1.RestoreRequest) error {
 // read reads the key that a record is about to be written to. It waits until a majority has what it found. Otherwise
 // a value that a failed attempt left at one owner would count as restored.
 func (s *Records) read(ctx context.Context, k replica.Key) (causal.Object, causal.Context, error) {
-	o := strictMajority
+	o := ownersMajority
 	o.RepairBlocking = replica.On
 	found, err := s.kv.backend.Get(ctx, replica.Get{Key: k, Options: o})
 	return found.Object, found.Context, err
@@ -78,7 +78,7 @@ func (s *Records) read(ctx context.Context, k replica.Key) (causal.Object, causa
 // write stores w at a majority of its owners. If w has a condition that no longer holds, the error asks the client to
 // try again, so that the key is read again.
 func (s *Records) write(ctx context.Context, w replica.Write) (err error) {
-	w.Options = strictMajority
+	w.Options = ownersMajority
 	if w.Request == (causal.RequestID{}) {
 		if w.Request, err = requestIDFrom(nil); err != nil {
 			return err

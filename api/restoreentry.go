@@ -139,7 +139,7 @@ func (e *entryRestore) readPresent(ctx context.Context, now int64) (err error) {
 	switch data := e.of.bucketType.Data; {
 	case data.Kind == crdt.Counter:
 		var read *quorum.CounterRead
-		if read, err = e.s.kv.pagerOf(e.of, strictMajority).readCounter(ctx); err != nil {
+		if read, err = e.s.kv.pagerOf(e.of, ownersMajority).readCounter(ctx); err != nil {
 			return err
 		}
 		e.once.Set(read.Records.Total())

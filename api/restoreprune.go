@@ -84,7 +84,7 @@ func newPruneRange(of whole, key *ringdv1.Key, r *ringdv1.RestoreRequest) (*prun
 
 // removeOthers removes the parts of a range that are not to stay, and counts them.
 func (s *Records) removeOthers(ctx context.Context, r *pruneRange, removed *atomic.Uint64) error {
-	pages := s.kv.pagerOf(r.of, strictMajority)
+	pages := s.kv.pagerOf(r.of, ownersMajority)
 	pages.ask.After, pages.ask.Limit = r.after, clearAtOnce
 	isBeyond := func(name string) bool { return r.more && name > r.stay[len(r.stay)-1] }
 	for {

@@ -99,7 +99,7 @@ func askOwners[T any](p *scanPage, read func(replica.Options) (T, error)) (T, er
 		}
 		p.owners = majority
 	}
-	return read(strictMajority)
+	return read(ownersMajority)
 }
 
 // readBucketsAfter reads the buckets that follow the given one, until the page is full. It returns nil at the end of

@@ -46,6 +46,9 @@ the backup knows gets the state that it had then. Other keys always stay.
 Missing bucket types are created. Settings and users are restored too, unless
 --bucket or --bucket-type is given.
 
+Strict keys are restored with new versions. In another cluster, these may be lower
+than the fencing tokens that the old cluster gave out.
+
 Restoring again is safe: it adds no siblings and counts nothing twice. --resume
 skips what an interrupted restore has done.
 
