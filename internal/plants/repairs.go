@@ -65,12 +65,12 @@ var repairs = []Plant{
 		Edits: []Edit{
 			{
 				File: "causal/receive.go",
-				Old:  "return !o.Live() && seen.Dominates(o.Context)",
+				Old:  "return !o.Live() && seen.Dominates(o.ToForget())",
 				New:  "return !o.Live()",
 			},
 			{
 				File: "vnode/reap.go",
-				Old:  " || !p.haveAllSeen(class, s.object.Context)",
+				Old:  " || !p.haveAllSeen(class, s.object.ToForget())",
 			},
 		},
 		Simulated: &Simulated{Soon: true, Seed: 10024, Violations: []string{"lost some of what clients were told", "is back", stale, counted}},
@@ -100,7 +100,7 @@ var repairs = []Plant{
 			},
 			{
 				File: "vnode/reap.go",
-				Old:  " || !p.haveAllSeen(class, s.object.Context)",
+				Old:  " || !p.haveAllSeen(class, s.object.ToForget())",
 			},
 		},
 		Simulated: &Simulated{Violations: []string{"lost some of what clients were told", "is back", counted}},

@@ -3,7 +3,8 @@ package plants
 // unordered matches the violations of a strict key that has two truths.
 var unordered = []string{"not linearizable", "names two states", "has two versions"}
 
-// The plants in this file break the agreement on strict keys (package register).
+// The plants in this file break the agreement on strict keys (package register). Many seeds find the last three, so
+// only the first three are tried by every test run.
 var strict = []Plant{
 	{
 		Name:    "promise-not-synced",
@@ -55,7 +56,7 @@ var strict = []Plant{
 			Old:  "register.Chosen(r.reports, majority)",
 			New:  "register.Chosen(r.reports, 1)",
 		}},
-		Simulated: &Simulated{Soon: true, Strict: true, Seed: 7, Violations: unordered},
+		Simulated: &Simulated{Strict: true, Seed: 7, Violations: unordered},
 	},
 	{
 		Name:    "ballot-used-twice",
@@ -73,7 +74,7 @@ var strict = []Plant{
 			Old:  "o.leads(p.Life, ",
 			New:  "o.leads(p.Slot, ",
 		}},
-		Simulated: &Simulated{Soon: true, Strict: true, Seed: 8, Violations: unordered},
+		Simulated: &Simulated{Strict: true, Seed: 8, Violations: unordered},
 	},
 	{
 		Name:    "register-lost-in-a-move",
@@ -87,6 +88,6 @@ var strict = []Plant{
 		s := stored{key: item.Key, diskKey: dataKey(p.id, item.Key)}
 `,
 		}},
-		Simulated: &Simulated{Soon: true, Strict: true, Seed: 8, Violations: unordered},
+		Simulated: &Simulated{Strict: true, Seed: 8, Violations: unordered},
 	},
 }
