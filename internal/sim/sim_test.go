@@ -67,7 +67,7 @@ var (
 		"strict: write with unknown outcome was applied", "strict: crash after a promise", "strict: crash after a proposal",
 		"strict: write with n=2", "strict: write with n=3",
 	}
-	strictWanted = []string{"strict: rebuilt", "strict: restored after corruption", "strict: excused by a recovery", "strict: write with n=1"}
+	strictWanted = []string{"strict: rebuilt", "strict: restored after corruption", "strict: write with n=1"}
 )
 
 // wantedStates returns the states that so many runs have to get into.
@@ -80,7 +80,7 @@ func wantedStates(workloads sim.Workloads, runs int) []string {
 		soon, later = slices.Concat(soon, strictWantedSoon), slices.Concat(later, strictWanted)
 	}
 	if workloads == sim.OnlyStrict {
-		soon = append(soon, "strict: write with n=5")
+		soon, later = append(soon, "strict: write with n=5"), append(later, "strict: excused by a recovery")
 	}
 	switch {
 	case runs >= 1000:
