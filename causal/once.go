@@ -53,9 +53,6 @@ func (o Object) MayHaveVoid() bool {
 // Remembers reports whether o has ids of exactly-once requests that were drawn after the given time. If o were
 // removed, another attempt of such a request would be applied again.
 func (o Object) Remembers(after time.Time) bool {
-	if s := o.State(); s != nil {
-		return slices.ContainsFunc(s.State.Once, func(w OnceWrite) bool { return w.Request.Time().After(after) })
-	}
 	return slices.ContainsFunc(o.Spent, func(r RequestID) bool { return r.Time().After(after) }) ||
 		slices.ContainsFunc(o.Siblings, func(s Sibling) bool { return s.Once && s.Request.Time().After(after) })
 }

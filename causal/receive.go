@@ -62,10 +62,10 @@ func isGone(have Object, seen Vector, d Dot) bool { return seen.Covers(d) && !ha
 // Vouch prepares o for sending to another vnode. It returns o with a context that makes the receiver drop its
 // outdated siblings. The arguments are the sender's vector and the receiver's object. A sibling at the receiver is
 // outdated if that vector covers it and o lacks it: the sender vouches that it was overwritten or deleted. If
-// neither side has a value, o stays as it is, since both sides will remove their tombstones. A register with a value
+// neither side has a value, o stays as it is, since both sides will remove their tombstones. A register that must be kept
 // stays as it is too, because only its own ballot counts.
 func (o Object) Vouch(seen Vector, other Object) Object {
-	if !o.Live() && !other.Live() || o.IsRegister() && o.Live() {
+	if !o.MustBeKept() && !other.MustBeKept() || o.IsRegister() && o.MustBeKept() {
 		return o
 	}
 	for _, s := range other.Siblings {
@@ -78,7 +78,7 @@ func (o Object) Vouch(seen Vector, other Object) Object {
 
 // Forgettable reports whether a vnode with the given seen could do without a record of o: o has no value, and
 // seen covers everything that was deleted. The ids in o.Spent are not considered.
-func (o Object) Forgettable(seen Vector) bool { return !o.Live() && seen.Dominates(o.ToForget()) }
+func (o Object) Forgettable(seen Vector) bool { return !o.MustBeKept() && seen.Dominates(o.ToForget()) }
 
 // WithValuesOf returns o with missing values filled in. If a sibling of o has its value kept apart, and other has
 // that value, the value is taken from other.

@@ -86,7 +86,9 @@ type OnceWrite struct {
 }
 
 // IsRegister reports whether o is a register with a state or a promise.
-func (o Object) IsRegister() bool { return len(o.Context) > 0 && o.Context[0].Actor&^0x1ff == acceptedActor }
+func (o Object) IsRegister() bool {
+	return len(o.Context) > 0 && o.Context[0].Actor&^0x1ff == acceptedActor
+}
 
 // class returns the class of a register.
 func (o Object) class() int { return int(uint8(o.Context[0].Actor)) }
@@ -105,6 +107,13 @@ func (o Object) State() *Sibling {
 		return nil
 	}
 	return &o.Siblings[0]
+}
+
+// MustBeKept reports whether o has something that a vnode's seen can't stand in for. That is a value, or a register's
+// list of exactly-once writes.
+func (o Object) MustBeKept() bool {
+	s := o.State()
+	return o.Live() || s != nil && len(s.State.Once) > 0
 }
 
 // HasVote reports whether o is a register whose owner voted for the ballot Ballots.Accepted.
@@ -147,7 +156,7 @@ func compareStates(a, b Object) int {
 		if len(o.Siblings) == 0 {
 			return 1, 0
 		}
-		if o.Siblings[0].Tombstone {
+		if !o.MustBeKept() {
 			isDeleted = 1
 		}
 		return isDeleted, o.Siblings[0].Dot.Counter
@@ -157,21 +166,21 @@ func compareStates(a, b Object) int {
 	return cmp.Or(cmp.Compare(a.Ballots().Accepted, b.Ballots().Accepted), cmp.Compare(deletedA, deletedB), cmp.Compare(dotA, dotB))
 }
 
-// receiveRegister is Receive for registers. A vnode that has no value counts as having accepted that with the ballot
-// that its seen has, so it ignores states up to that ballot. Seen says nothing about a key that has a value.
+// receiveRegister is Receive for registers. If a vnode has nothing of a key that must be kept, the key counts as deleted at
+// the accepted ballot of seen. The vnode then ignores states up to that ballot. Seen says nothing about other keys.
 func receiveRegister(have Object, seen Vector, incoming Object) (Object, Outcome) {
 	if !incoming.IsRegister() {
 		return have, Unchanged
 	}
 	class, ballots := incoming.class(), incoming.Ballots()
-	if !have.Live() && ballots.Accepted <= BallotsOf(seen, class).Accepted {
+	if !have.MustBeKept() && ballots.Accepted <= BallotsOf(seen, class).Accepted {
 		incoming = Object{Context: Ballots{Promised: ballots.Promised}.Vector(class)}
 		if len(incoming.Context) == 0 || incoming.Forgettable(seen) {
 			return have, Unchanged
 		}
 	}
 	out, outcome := mergeRegisters(have, incoming)
-	if closed := BallotsOf(seen, class).Promised; have.Live() && !out.Live() && out.State() != nil && ballots.Accepted <= closed {
+	if closed := BallotsOf(seen, class).Promised; have.MustBeKept() && !out.MustBeKept() && out.State() != nil && ballots.Accepted <= closed {
 		// The deletion arrives after its term was closed here. It may be a late copy from an owner that has lost it since,
 		// so the other owners may have merged the term without it. A promise above the term keeps the record until
 		// all owners were compared again.
@@ -199,7 +208,7 @@ func LatestRegister(class int, all ...Known) Object {
 		if !o.IsRegister() {
 			o = Object{}
 		}
-		if o.Live() {
+		if o.MustBeKept() {
 			floor.Accepted = 0
 		}
 		o.Context = o.Context.Join(floor.Vector(class))

@@ -64,15 +64,16 @@ func TestReceiveOfRegisters(t *testing.T) {
 		seen           causal.Ballot
 		want           causal.Object
 	}{
-		"a later state is copied, without the vote":     {stateAt(1, 0), stateAt(2, 0), 0, stateAt(2, 0).WithVote(false)},
-		"an earlier state changes nothing":              {stateAt(2, 0), stateAt(1, 0), 0, stateAt(2, 0)},
-		"a higher promise ends the vote":                {stateAt(2, 0), stateAt(0, 5), 0, stateAt(2, 5).WithVote(false)},
-		"a state is copied despite a promise":           {stateAt(1, 7), stateAt(2, 0), 0, stateAt(2, 7).WithVote(false)},
-		"a forgotten key stays forgotten":               {causal.Object{}, stateAt(2, 1), 4, causal.Object{}},
-		"a forgotten key takes a later promise":         {causal.Object{}, stateAt(2, 5), 4, stateAt(0, 5)},
-		"a forgotten key takes a later state":           {causal.Object{}, stateAt(5, 0), 4, stateAt(5, 0).WithVote(false)},
-		"a deletion ignores states that seen covers":    {stateAt(3, 0), stateAt(4, 0), 4, stateAt(3, 0)},
-		"a value does not ignore them, and is not lost": {stateAt(1, 0), stateAt(2, 0), 4, stateAt(2, 0).WithVote(false)},
+		"a later state is copied, without the vote":      {stateAt(1, 0), stateAt(2, 0), 0, stateAt(2, 0).WithVote(false)},
+		"an earlier state changes nothing":               {stateAt(2, 0), stateAt(1, 0), 0, stateAt(2, 0)},
+		"a higher promise ends the vote":                 {stateAt(2, 0), stateAt(0, 5), 0, stateAt(2, 5).WithVote(false)},
+		"a state is copied despite a promise":            {stateAt(1, 7), stateAt(2, 0), 0, stateAt(2, 7).WithVote(false)},
+		"a forgotten key stays forgotten":                {causal.Object{}, stateAt(2, 1), 4, causal.Object{}},
+		"a forgotten key takes a later promise":          {causal.Object{}, stateAt(2, 5), 4, stateAt(0, 5)},
+		"a forgotten key takes a later state":            {causal.Object{}, stateAt(5, 0), 4, stateAt(5, 0).WithVote(false)},
+		"a deletion ignores states that seen covers":     {stateAt(3, 0), stateAt(4, 0), 4, stateAt(3, 0)},
+		"a deletion of a closed term waits for the next": {stateAt(1, 0), stateAt(3, 0), 4, stateAt(3, 5).WithVote(false)},
+		"a value does not ignore them, and is not lost":  {stateAt(1, 0), stateAt(2, 0), 4, stateAt(2, 0).WithVote(false)},
 	} {
 		got, outcome := causal.Receive(c.have, mergedUpTo(c.seen), c.incoming)
 		if !reflect.DeepEqual(got, c.want) || (outcome == causal.Unchanged) != reflect.DeepEqual(got, c.have) {

@@ -23,8 +23,9 @@ type Proposer struct {
 	Now  time.Time
 	Time causal.HLC
 	// OnceClosed is the time up to which all owners refuse the ids of exactly-once requests, so that the key may forget
-	// them. The key remembers at most OnceMax others.
+	// them. That time follows the present by a little more than OnceWindow. The key remembers at most OnceMax other ids.
 	OnceClosed time.Time
+	OnceWindow time.Duration
 	OnceMax    int
 }
 

@@ -247,8 +247,37 @@ func TestExactlyOnce(t *testing.T) {
 	o.OnceClosed = time.UnixMilli(10)
 	o.write(once(put(0, "c"), 30))
 	o.wantValue("c")
-	if !o.Object.Remembers(time.UnixMilli(29)) || o.Object.Remembers(time.UnixMilli(30)) {
-		t.Errorf("the key remembers %+v", o.Object.State().State.Once)
+}
+
+// A deleted key that lists exactly-once writes can't be forgotten. The leader
+// drops the list when no attempt can arrive any more.
+func TestDeletedKeyKeepsItsExactlyOnceWrites(t *testing.T) {
+	o := newOwner(t, 0)
+	o.OnceWindow = time.Second
+	o.write(once(put(0, "a"), 10))
+	o.write(put(1, ""))
+	merged := causal.Ballots{Accepted: 1 << 40}.Vector(class)
+	for range 2 { // the second time, the owners are late in closing the request's time
+		if o.Object.Forgettable(merged) {
+			t.Fatal("the key is forgettable while an attempt may arrive")
+		}
+		o.Now = time.UnixMilli(o.Object.State().Expiry)
+		o.write(confirm)
+	}
+	o.OnceClosed, o.Now = time.UnixMilli(10), time.UnixMilli(o.Object.State().Expiry)
+	o.write(confirm)
+	if !o.Object.Forgettable(merged) || o.Object.State().Expiry != 0 {
+		t.Errorf("the key is kept for ever: %+v", o.Object.State().State)
+	}
+}
+
+func TestVersionsGrowAcrossARecovery(t *testing.T) {
+	before, after := newOwner(t, 2), newOwner(t, 0)
+	before.Generation, after.Generation = 1, 2
+	m := put(1, "a")
+	m.Above = 1 << 50
+	if was, is := before.write(m).Version, after.write(put(2, "b")).Version; is <= was {
+		t.Errorf("an owner that knows nothing of version %x gives out %x", was, is)
 	}
 }
 

@@ -19,10 +19,11 @@ func (p Proposer) apply(latest causal.Object, m replica.Propose, class int, ball
 	var d Decision
 	next := stateOf(latest)
 	state := next.State
-	hasExpired := !next.Tombstone && next.Expired(p.Now.UnixMilli())
+	hasExpired := next.Expired(p.Now.UnixMilli())
 	if hasExpired {
 		// Expiry is a write like any other. Otherwise a member with a slower clock could still show the value.
 		next, state.Version = causal.Sibling{Tombstone: true, Time: p.Time, State: state}, ballot
+		state.Once = p.stillNeeded(state.Once)
 	}
 	if !m.Write.Confirm {
 		d.Version, d.Refusal = p.judge(&next, m)
@@ -39,6 +40,10 @@ func (p Proposer) apply(latest causal.Object, m replica.Propose, class int, ball
 		d.Register = latest // only the first state of a term must be proposed even if nothing changes
 		return d
 	}
+	if next.Tombstone && next.Expiry == 0 && len(state.Once) > 0 {
+		// The key can't be forgotten while it lists exactly-once writes. The expiry makes the sweep come back for them.
+		next.Expiry = p.Now.Add(p.OnceWindow + p.OnceWindow/2).UnixMilli()
+	}
 	next.Dot, state.Leader, state.Voted = ballot.Dot(class), p.Life, true
 	d.Register = causal.Object{
 		Context:  causal.Ballots{Accepted: ballot, Promised: termStart(ballot)}.Vector(class),
@@ -54,7 +59,8 @@ func stateOf(o causal.Object) causal.Sibling {
 		s, state = *have, *have.State
 	}
 	if ballot := o.Ballots().Accepted; ballot > causal.Ballot(s.Dot.Counter) {
-		state.Forgotten = ballot // the records of later writes may have been removed
+		// Seen has taken this deletion's place. It may never have been chosen, and later ones may have been forgotten.
+		state.Recent, state.Forgotten = nil, ballot
 	}
 	s.State = &state
 	return s

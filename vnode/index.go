@@ -50,8 +50,11 @@ func needsNoRecord(o causal.Object, seen causal.Vector) bool {
 }
 
 // lastExpiry returns the time when the last value of an object expires, in Unix milliseconds. It returns 0 if there
-// is no value, or one that does not expire.
+// is no value, or one that does not expire. The deletion of a strict key may expire too.
 func lastExpiry(o causal.Object) int64 {
+	if s := o.State(); s != nil {
+		return s.Expiry
+	}
 	var last int64
 	for i := range o.Siblings {
 		s := &o.Siblings[i]

@@ -88,9 +88,11 @@ func (p *partition) reapKey(k replica.Key, answer *replica.ReapAnswer) error {
 			return err
 		}
 		answer.Kept++
-		if s.object.IsRegister() {
+		switch {
+		case s.object.MustBeKept():
+		case s.object.IsRegister():
 			p.toClose = p.toClose.Join(s.object.ToForget())
-		} else if p.isComparedSince(class, s.object) && !p.seenByAny(class).Dominates(s.object.Context) {
+		case p.isComparedSince(class, s.object) && !p.seenByAny(class).Dominates(s.object.Context):
 			answer.Stuck++
 		}
 		return nil

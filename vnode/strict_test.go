@@ -115,6 +115,28 @@ func TestEmptiedOwnerVotesOnceItWasComparedWithAllOthers(t *testing.T) {
 	b.refuses(replica.KindUnavailable, prepare, proposal("v"), get("strict/k"))
 	b.exchanged(nil, fifth)
 	b.do(prepare)
+
+	// A removed owner may have got further votes since the comparisons before its removal.
+	b.lose()
+	b.exchanged(nil, other, third, fourth)
+	sixth := ring.MemberID{15: 6}
+	b.assign(4, sixth, 7)
+	b.exchanged(nil, sixth)
+	b.refuses(replica.KindUnavailable, prepare)
+	b.answers(replica.LossStatus{}, replica.LossAnswer{Loss: replica.LossMending})
+	b.exchanged(nil, other, third, fourth)
+	b.do(prepare)
+}
+
+// The sweep has to come back for a deletion that lists exactly-once writes. Until then, the key stays in the hash tree, so
+// that an emptied owner gets the list back.
+func TestDeletionWithExactlyOnceWritesIsKept(t *testing.T) {
+	b, deletion := newStrictOwner(t, self, other, third), proposal("")
+	deletion.Write.Once, deletion.Write.Request = true, causal.NewRequestID(b.now, [10]byte{})
+	end := register.TermEnd(b.lead(deletion).Ballot)
+	b.exchanged(causal.Ballots{Accepted: end, Promised: end}.Vector(3), other, third)
+	b.equal("kept, trees", []int{b.reap().Kept, len(b.status().Roots)}, []int{1, 1})
+	b.equal("to be swept", b.do(replica.Expired{By: b.now.Add(2 * window), Limit: 9}).(replica.ExpiredAnswer).Keys, []replica.Key{strictKey})
 }
 
 func (b *bench) seenBallots() causal.Ballots { return causal.BallotsOf(b.status().Seen, 3) }

@@ -44,7 +44,7 @@ type Pace struct {
 	Stuck time.Duration
 	// Restore is the pause before another attempt to restore a corrupt record.
 	Restore time.Duration
-	// Reap is the time in which every partition is searched once for tombstones that can be removed.
+	// Reap is the longest time in which every partition is searched once for tombstones that can be removed.
 	Reap time.Duration
 	// Sweep is the average pause between two searches for expired values.
 	Sweep time.Duration

@@ -18,11 +18,16 @@ type reaping struct {
 	kept map[ring.PartitionID]replica.ReapAnswer
 }
 
-// startReaping searches one partition after the other, each once in Pace.Reap.
+// startReaping searches one partition after the other, each once in Pace.Reap. Tombstones wait for comparisons, so
+// if these are more frequent, the search is repeated after every second one.
 func (m *Machine) startReaping() {
 	r, n := &m.reaping, ring.PartitionID(m.ring().Partitions())
-	every := m.config.Pace.Reap / time.Duration(n)
-	if m.now.Sub(r.due) > m.config.Pace.Reap {
+	pass := m.config.Pace.Reap
+	if comparisons := m.agreed().Settings.AntiEntropyEvery; comparisons > 0 {
+		pass = min(pass, max(2*comparisons, time.Second))
+	}
+	every := pass / time.Duration(n)
+	if m.now.Sub(r.due) > pass {
 		r.due = m.now // searches that were missed are not made up for
 	}
 	for !r.running && !m.now.Before(r.due) {

@@ -65,7 +65,7 @@ var repairs = []Plant{
 		Edits: []Edit{
 			{
 				File: "causal/receive.go",
-				Old:  "return !o.Live() && seen.Dominates(o.ToForget())",
+				Old:  "return !o.MustBeKept() && seen.Dominates(o.ToForget())",
 				New:  "return !o.Live()",
 			},
 			{
