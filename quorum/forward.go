@@ -226,6 +226,8 @@ func final(err *replica.Error) bool {
 		return true
 	case replica.KindUnavailable:
 		return err.Needed > 0
+	case replica.KindOverloaded:
+		return err.Field != "" // the key has reached a limit
 	}
 	return false
 }

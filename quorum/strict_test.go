@@ -70,12 +70,45 @@ func TestCampaignWaitsForTheOwnPromise(t *testing.T) {
 	wantSame(t, "won campaign, latest ballot", []any{m.Won, m.Latest.Ballots().Accepted}, []any{campaign, 9})
 }
 
-// The first refusal begins the next round, later ones begin it after a pause. Votes of earlier rounds don't count.
+func TestOneRefusalDoesNotEndARound(t *testing.T) {
+	d := strictPut(t, strictView("a", ""))
+	d.answer("a", replica.Campaign{Ballot: 16})
+	d.answer("b", replica.Outbid{Promised: 32})
+	d.answer("a", replica.Committed{})
+	d.answer("c", replica.Promise{Object: proposedAt(9).Object})
+	wantSame(t, "the ballot to stay above", d.sent("a").(replica.Propose).Above, 0)
+	d.answer("a", proposedAt(17))
+	d.answer("b", replica.Outbid{Promised: 32})
+	d.answer("a", replica.Committed{})
+	d.answer("c", replica.Accepted{})
+	d.wantVersion(17)
+}
+
+func TestWriteThatIsOutbidAtItsOwnVnodePauses(t *testing.T) {
+	d := strictPut(t, strictView("a", ""))
+	d.answer("a", replica.Campaign{Ballot: 16})
+	d.answer("a", replica.Committed{})
+	d.answer("b", replica.Promise{Object: proposedAt(9).Object})
+	d.answer("a", replica.Campaign{Ballot: 48})
+	wantSame(t, "messages before the pause", len(d.last.Sends), 0)
+	d.tick()
+	wantSame(t, "the won campaign", d.last.Sends[0].Message.(replica.Propose).Won, replica.Campaign{})
+}
+
+func TestLimitOfAKeyIsNotTriedAtOtherOwners(t *testing.T) {
+	d := strictPut(t, strictView("d", ""))
+	d.answer("a", replica.Failure{Err: &replica.Error{Kind: replica.KindOverloaded, Field: "once_ids_max"}})
+	d.wantError(replica.KindOverloaded, false)
+}
+
+// A refused round ends when the last owner fails, or is silent for a while. The next round begins at once the first time,
+// and later after a pause. Votes of earlier rounds don't count.
 func TestOutbidWriteTriesAgain(t *testing.T) {
 	d := strictPut(t, strictView("a", ""))
 	d.answer("a", proposedAt(7))
 	d.answer("a", replica.Committed{})
 	d.answer("b", replica.Outbid{Promised: 32})
+	d.tick()
 	m := d.sent("a").(replica.Propose)
 	wantSame(t, "since, above", []causal.Ballot{m.Since, m.Above}, []int{7, 32})
 	d.answer("a", proposedAt(49))
@@ -83,6 +116,7 @@ func TestOutbidWriteTriesAgain(t *testing.T) {
 	d.answer("c", replica.Accepted{})
 	d.wantNoResult()
 	d.answer("b", replica.Outbid{Promised: 64})
+	d.answer("c", nil)
 	wantSame(t, "messages during the pause", len(d.last.Sends), 0)
 	d.tick()
 	m = d.sent("a").(replica.Propose)

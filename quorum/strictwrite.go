@@ -18,7 +18,7 @@ import (
 //   - With replica.Proposed, if the vnode leads the key. The write ends when a majority has accepted the state.
 //   - With replica.Campaign otherwise. When a majority has promised, the next round proposes.
 //
-// If an owner has promised a higher ballot, the next round campaigns above it. The winner of that ballot may have taken
+// If a round fails because an owner has promised a higher ballot, the next round campaigns above it. The winner of that ballot may have taken
 // over a state with this write. The vnode then finds the write in the state, and does not apply it again.
 type strictWrite struct {
 	view    View
@@ -30,8 +30,9 @@ type strictWrite struct {
 	answers  [ring.ReplicasMax]askState
 	latest   causal.Object // among the promises of this round
 	lastErr  *replica.Error
+	giveUpAt time.Time // of this round, once an owner has answered replica.Outbid
 
-	outbid  int       // how often the write was outbid
+	outbid  int       // how many rounds were given up
 	retryAt time.Time // when the next round begins; zero while one is under way
 	maybe   bool      // a state with the write was proposed
 	done    bool
@@ -43,6 +44,10 @@ const (
 	backoffMin = 4 * time.Millisecond
 	backoffMax = 256 * time.Millisecond
 )
+
+// outbidPatience is how long a round waits for the remaining owners after one of them has refused it. They often make a
+// majority, for example if only that one has closed the term. But they may also never answer.
+const outbidPatience = 50 * time.Millisecond
 
 // newStrictWrite returns the op that has this member coordinate a write to a strict key.
 func newStrictWrite(v View, w replica.Write) Op {
@@ -92,9 +97,9 @@ func (w *strictWrite) Step(now time.Time, e replica.Event) Effects {
 		}
 	}
 	if !w.done && w.retryAt.IsZero() {
-		w.decide(&fx)
+		w.decide(now, &fx)
 	}
-	fx.Tick, fx.Finished = earliest(w.view.Deadline, w.retryAt), w.done
+	fx.Tick, fx.Finished = earliest(w.view.Deadline, earliest(w.retryAt, w.giveUpAt)), w.done
 	return fx
 }
 
@@ -116,7 +121,8 @@ func (w *strictWrite) begin(fx *Effects) {
 // nextRound asks this member's vnode to propose. Answers to earlier rounds no longer count.
 func (w *strictWrite) nextRound(fx *Effects) {
 	w.round++
-	w.campaign, w.proposed, w.latest, w.retryAt = replica.Campaign{}, replica.Proposed{}, causal.Object{}, time.Time{}
+	w.campaign, w.proposed, w.latest = replica.Campaign{}, replica.Proposed{}, causal.Object{}
+	w.retryAt, w.giveUpAt = time.Time{}, time.Time{}
 	clear(w.answers[:])
 	w.send(w.ownSlot(), w.propose, fx)
 }
@@ -150,6 +156,12 @@ func (w *strictWrite) take(now time.Time, slot int, m replica.Message, fx *Effec
 	switch m := m.(type) {
 	case replica.Campaign:
 		w.campaign = m
+		if w.propose.Won.Ballot != 0 {
+			// Another owner has outbid the won campaign at this very vnode. Let that owner finish.
+			w.outbid = max(w.outbid, 1)
+			w.giveUpRound(now, fx)
+			return
+		}
 		w.sendOthers(replica.Prepare{Key: key, Ballot: m.Ballot}, fx)
 	case replica.Proposed:
 		w.proposed, w.maybe = m, w.maybe || m.Version != 0
@@ -167,7 +179,8 @@ func (w *strictWrite) take(now time.Time, slot int, m replica.Message, fx *Effec
 		}
 		w.answers[slot], w.latest = answered, causal.Merge(w.latest, o)
 	case replica.Outbid:
-		w.tryAbove(now, m.Promised, fx)
+		w.answers[slot], w.propose.Above = failed, max(w.propose.Above, m.Promised)
+		w.giveUpAt = earliest(w.giveUpAt, now.Add(outbidPatience))
 	case replica.Failure:
 		w.answers[slot], w.lastErr, w.maybe = failed, m.Err, w.maybe || m.Err.MaybeApplied && slot == w.ownSlot()
 	default:
@@ -175,10 +188,9 @@ func (w *strictWrite) take(now time.Time, slot int, m replica.Message, fx *Effec
 	}
 }
 
-// tryAbove gives up the round, because an owner has promised a higher ballot. It does not wait for the other owners,
-// which may never answer.
-func (w *strictWrite) tryAbove(now time.Time, promised causal.Ballot, fx *Effects) {
-	w.propose.Above, w.propose.Won, w.propose.Latest = max(w.propose.Above, promised), replica.Campaign{}, causal.Object{}
+// giveUpRound begins the next round after the write was outbid: at once the first time, and later after a pause.
+func (w *strictWrite) giveUpRound(now time.Time, fx *Effects) {
+	w.propose.Won, w.propose.Latest, w.giveUpAt = replica.Campaign{}, causal.Object{}, time.Time{}
 	if w.outbid++; w.outbid == 1 {
 		w.nextRound(fx)
 		return
@@ -202,8 +214,9 @@ func (w *strictWrite) count(s askState) int {
 }
 
 // decide ends the round once a majority has answered, or once too few owners are left that could.
-func (w *strictWrite) decide(fx *Effects) {
+func (w *strictWrite) decide(now time.Time, fx *Effects) {
 	majority, got, own := w.view.Quorums.W, w.count(answered), w.answers[w.ownSlot()]
+	isHopeless := len(w.view.Owners)-w.count(failed) < majority
 	switch {
 	case w.proposed.Ballot != 0 && got >= majority:
 		w.finish(fx, w.result())
@@ -211,9 +224,11 @@ func (w *strictWrite) decide(fx *Effects) {
 		w.finish(fx, Result{Err: w.ownFailure()})
 	case w.campaign.Ballot != 0 && got >= majority && own == answered:
 		// The own promise must be durable. Otherwise the vnode could campaign for the same ballot after a crash.
-		w.propose.Won, w.propose.Latest = w.campaign, w.latest
+		w.propose.Won, w.propose.Latest, w.propose.Above = w.campaign, w.latest, 0
 		w.nextRound(fx)
-	case len(w.view.Owners)-w.count(failed) < majority:
+	case !w.giveUpAt.IsZero() && (isHopeless || !now.Before(w.giveUpAt)):
+		w.giveUpRound(now, fx)
+	case isHopeless:
 		w.finish(fx, Result{Err: unavailable(majority, got, w.maybe, w.lastErr)})
 	}
 }

@@ -122,7 +122,7 @@ func (p Proposer) checkRoom(s *causal.State, w *replica.Write) *replica.Error {
 		return nil
 	}
 	e := replica.Errorf(replica.KindOverloaded, "the key remembers %d exactly-once requests, and no more (once_ids_max): they are forgotten after once_window", p.OnceMax)
-	e.RetryAfter = time.Minute
+	e.Field, e.RetryAfter = "once_ids_max", time.Minute
 	return e
 }
 

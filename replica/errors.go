@@ -47,7 +47,7 @@ func (k Kind) String() string {
 // Error is a failed request or message.
 type Error struct {
 	Kind    Kind
-	Field   string // for KindInvalid: the wrong field, or the limit that was exceeded
+	Field   string // the wrong field, or the limit that was exceeded
 	Message string
 	// Needed and Got are how many owners had to answer and how many did, for KindUnavailable and KindUnknown.
 	Needed, Got int
