@@ -3,20 +3,29 @@ package client
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 )
 
-// CreateStrict creates the bucket type as a strict one, with the cluster's defaults. It succeeds if a strict type of
-// that name exists already. For other properties, use CreateBucketType of [Client.Admin].
+// CreateStrict creates the bucket type as a strict one, with the cluster's defaults. If a strict type of that name
+// exists already, CreateStrict succeeds, and the caller need not be an administrator. It fails if the type exists and is
+// not strict, or if a member runs a release without strict keys. For other properties, use CreateBucketType of
+// [Client.Admin].
 func (t *BucketType) CreateStrict(ctx context.Context) error {
+	if err := t.requireStrict(ctx); !errors.Is(err, ErrNotFound) {
+		return err
+	}
+	if err := t.c.requireStrictMembers(ctx); err != nil {
+		return err
+	}
 	request := &ringdv1.CreateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: t.name, Strict: true}}
 	created, err := t.c.Admin().CreateBucketType(ctx, request)
 	if err != nil {
-		if strict, _ := t.Strict(ctx); strict && !errors.Is(err, ErrDenied) {
-			return nil
+		if _, unknown := t.Strict(ctx); unknown == nil {
+			return t.requireStrict(ctx) // the type was created meanwhile
 		}
 		return err
 	}
@@ -25,6 +34,30 @@ func (t *BucketType) CreateStrict(ctx context.Context) error {
 	}
 	t.c.typeState(t.name).learn(true)
 	return nil
+}
+
+// requireStrict returns an error unless the bucket type exists and is strict.
+func (t *BucketType) requireStrict(ctx context.Context) error {
+	strict, err := t.Strict(ctx)
+	if err == nil && !strict {
+		return invalid("strict", "bucket type "+t.name+" exists and is not strict, and that can't be changed: choose another name")
+	}
+	return err
+}
+
+// strictCapability is the capability of members that know strict bucket types.
+const strictCapability = "strict-keys"
+
+// requireStrictMembers returns an error if a member runs a release without strict keys. Such a member would create a
+// type that is not strict and can't be removed.
+func (c *Client) requireStrictMembers(ctx context.Context) error {
+	status, err := c.Admin().Status(ctx, &ringdv1.StatusRequest{})
+	for _, m := range status.GetMembers() {
+		if m.State != "gone" && !slices.Contains(m.Capabilities, strictCapability) {
+			return &Error{Code: CodePrecondition, Op: "CreateBucketType", Message: "member " + m.Name + " runs a release without strict bucket types: first upgrade all members"}
+		}
+	}
+	return err
 }
 
 // Strict reports whether the bucket type is strict. The client asks the cluster once, and remembers the answer. If

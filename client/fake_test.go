@@ -37,6 +37,8 @@ type cluster struct {
 	editRing atomic.Pointer[func(*ringdv1.RingResponse)]
 	// describe answers DescribeBucketType; nil: the members don't have that method.
 	describe func(m *member) (strict bool, err error)
+	// statusMembers are the members that Status lists.
+	statusMembers []*ringdv1.Member
 
 	mu struct {
 		sync.Mutex
@@ -292,7 +294,7 @@ func (m *member) breakStreams() {
 
 func (m *member) Status(ctx context.Context, _ *ringdv1.StatusRequest) (*ringdv1.StatusResponse, error) {
 	m.hear(ctx)
-	return &ringdv1.StatusResponse{ClusterId: m.c.id, Self: &ringdv1.Member{Id: m.id, GrpcAddress: m.address}}, ctx.Err()
+	return &ringdv1.StatusResponse{ClusterId: m.c.id, Members: m.c.statusMembers, Self: &ringdv1.Member{Id: m.id, GrpcAddress: m.address}}, ctx.Err()
 }
 
 func (m *member) Ring(ctx context.Context, _ *ringdv1.RingRequest) (*ringdv1.RingResponse, error) {
