@@ -13,9 +13,9 @@ import (
 // reads what a quorum of the owners knows, and deletes that. It is no error if the key has no value.
 //
 // With Replaces, a nil context counts as none. The empty context that Get returns for a key that was never written
-// deletes nothing.
+// deletes nothing, in any bucket type.
 //
-// A strict key is deleted whatever its value is, unless the delete has the option IfMatch.
+// Apart from that, a strict key is deleted whatever its value is, unless the delete has the option IfMatch.
 func (b *Bucket) Delete(ctx context.Context, key string, opts ...DeleteOption) (Written, error) {
 	d := &deleteOp{opHead: b.head("delete", key)}
 	d.write = true
@@ -26,15 +26,9 @@ func (b *Bucket) Delete(ctx context.Context, key string, opts ...DeleteOption) (
 	defer cancel()
 	if len(d.settings.context) == 0 && !d.settings.ifMatch {
 		if d.settings.context != nil {
-			strict, err := b.Strict(ctx)
-			if err != nil {
-				return Written{}, err
-			}
-			if !strict {
-				// The context is that of a key that had never been written, so it covers nothing. A member would treat
-				// it as a missing context, and delete everything.
-				return Written{Context: d.settings.context}, nil
-			}
+			// The context is that of a key that had no value, so it covers nothing. A member would treat it as a
+			// missing context, and delete everything.
+			return Written{Context: d.settings.context}, nil
 		}
 		if !b.c.typeState(b.bucketType).isStrict() {
 			all, err := b.look(ctx, key, &d.settings)
