@@ -262,7 +262,7 @@ func (f *flight) launch() {
 		f.attempts++
 		f.open = append(f.open, a)
 		f.address = e.address
-		f.hedgeAt = now + f.patience()
+		f.hedgeAt = f.nextHedge(now)
 		return
 	}
 	if refused != nil {

@@ -18,7 +18,7 @@ func (f *flight) patience() time.Duration {
 // hedge sends an additional attempt to another member while earlier attempts are still in flight. That is free if a
 // member has stopped answering altogether. If the members are only slow, the hedge is paid from the budget.
 func (f *flight) hedge(now time.Duration) {
-	f.hedgeAt = now + f.patience()
+	f.hedgeAt = f.nextHedge(now)
 	if f.moves() {
 		f.postpone(now)
 		return

@@ -104,7 +104,25 @@ const strictPatience = 4
 
 // isOverdue reports whether the newest attempt has been in flight for long enough to pay for a hedge from the budget.
 func (f *flight) isOverdue(now time.Duration) bool {
-	return !f.kind.isStrict() || len(f.open) == 0 || now-f.open[len(f.open)-1].began >= strictPatience*f.patience()
+	return now >= f.overdueAt()
+}
+
+// overdueAt returns when the newest attempt for a strict key is overdue, or 0 if there is no such attempt. At least
+// half of the time that the attempt had is left for the next owner.
+func (f *flight) overdueAt() time.Duration {
+	if !f.kind.isStrict() || len(f.open) == 0 {
+		return 0
+	}
+	began := f.open[len(f.open)-1].began
+	return began + min(strictPatience*f.patience(), (f.deadline-began)/2)
+}
+
+// nextHedge returns when the flight next considers a hedge.
+func (f *flight) nextHedge(now time.Duration) time.Duration {
+	if at := f.overdueAt(); at > now {
+		return min(at, now+f.patience())
+	}
+	return now + f.patience()
 }
 
 // unknownsMax is how many repeated attempts of a write may get the answer that the outcome is unknown. If the key has

@@ -212,10 +212,43 @@ func TestStrictWritesNeedNoRead(t *testing.T) {
 	withStrict(t, func(t *testing.T, f *cluster, b *client.Bucket) {
 		s := &script{t: t}
 		f.setHook(s.answer)
+		same(t, results(b.Strict(t.Context())), true, nil)
 		s.expect("delete{options{}}", "delete{}")
-		is(t, errOf(b.Delete(t.Context(), "k", client.Replaces(client.Context{}))), nil)
+		is(t, errOf(b.Delete(t.Context(), "k")), nil)
 		s.expect("put{options{}}", `error{code:5}`, "put{options{}}", "put{}") // the first member has not heard of the type
 		is(t, errOf(b.Put(t.Context(), "k", nil, client.Overwrite())), nil)
 		s.expect()
 	})
+}
+
+func TestDeleteOfAnEmptyContextAsksNobody(t *testing.T) {
+	withStrict(t, func(t *testing.T, f *cluster, b *client.Bucket) {
+		var lookups atomic.Int32
+		f.describe = func(*member) (bool, error) { lookups.Add(1); return true, nil }
+		for known := range int32(2) {
+			is(t, errOf(b.Delete(t.Context(), "k", client.Replaces(client.Context{}))), nil)
+			same(t, results(lookups.Load(), len(f.log())), known, 0)
+			same(t, results(b.Strict(t.Context())), true, nil)
+		}
+	})
+}
+
+func TestShortStrictRequestGetsPastACutOffOwner(t *testing.T) {
+	for _, timeout := range []time.Duration{250 * time.Millisecond, 750 * time.Millisecond, 1200 * time.Millisecond} {
+		withStrict(t, func(t *testing.T, f *cluster, b *client.Bucket) {
+			same(t, results(b.Strict(t.Context())), true, nil)
+			firstOwner(t, f, b).setHook(func(ctx context.Context, m *member, r *request) *response {
+				if r.GetPut() == nil {
+					return nil
+				}
+				return after(timeout, timedOut)(ctx, m, r)
+			})
+			time.AfterFunc(time.Millisecond, func() { _, _ = b.Get(t.Context(), "k") }) // the owner is not silent
+			ctx, cancel := context.WithTimeout(t.Context(), timeout)
+			defer cancel()
+			began := time.Now()
+			is(t, errOf(b.Put(ctx, "k", nil, client.IfMatch(client.Context("c")))), nil)
+			same(t, results(time.Since(began)), timeout/2)
+		})
+	}
 }
