@@ -172,6 +172,14 @@ func (l *Lease) Unlock(ctx context.Context) error {
 	return l.release(ctx)
 }
 
+// mayHaveExpired reports whether the lease would have ended by now without Unlock. If the key no longer belongs to the
+// lease before that time, somebody has deleted it. After that time, it may just have expired while Unlock was trying.
+func (l *Lease) mayHaveExpired() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return !time.Now().Before(l.mu.ends)
+}
+
 // release deletes the lock's key if it still belongs to this lease.
 func (l *Lease) release(ctx context.Context) error {
 	select {
@@ -182,7 +190,7 @@ func (l *Lease) release(ctx context.Context) error {
 	}
 	return retry(ctx, attemptTimeout, func(ctx context.Context) error {
 		s, err := l.takeState(ctx)
-		if errors.Is(err, ErrLost) && l.mayBeReleased {
+		if errors.Is(err, ErrLost) && (l.mayBeReleased || l.mayHaveExpired()) {
 			return nil
 		}
 		if err == nil {

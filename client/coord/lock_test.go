@@ -10,6 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/client/coord"
@@ -170,6 +173,22 @@ func TestLeaseOfADeletedLock(t *testing.T) {
 	next := get(lock.TryLock(s.ctx))(t)
 	is(t, lease.Unlock(s.ctx), coord.ErrLost)
 	is(t, next.Unlock(s.ctx), nil)
+}
+
+func TestUnlockOfALockThatExpiresMeanwhile(t *testing.T) {
+	s := newSite(t)
+	lock, link := s.lock(2 * time.Second)
+	other, _ := s.lock(time.Hour)
+	lease := get(lock.Lock(s.ctx))(t)
+	refusal := get(status.New(codes.Unavailable, "too few owners").WithDetails(&ringdv1.ErrorDetail{Code: int32(codes.Unavailable)}))(t)
+	link.set(func(request any, send func() error) error {
+		if _, ok := request.(*ringdv1.DeleteRequest); ok {
+			return refusal.Err()
+		}
+		return send()
+	})
+	is(t, lease.Unlock(s.ctx), nil)
+	is(t, get(other.TryLock(s.ctx))(t).Unlock(s.ctx), nil)
 }
 
 func TestElection(t *testing.T) {
