@@ -73,7 +73,8 @@ func (n *Names) Owner(ctx context.Context, name string) (string, error) {
 }
 
 // Release takes name from owner, so that anybody can claim it. It also succeeds if the name has no owner. If another owner
-// has the name, that owner keeps it, and the error is [ErrTaken].
+// has the name, that owner keeps it, and the error is [ErrTaken]. After Release has succeeded, an earlier Claim that
+// returned an error can no longer take effect.
 func (n *Names) Release(ctx context.Context, name, owner string) error {
 	k := key{n.bucket, name, kindName}
 	var claim uint64 // the version of the owner's claim, once it was read
@@ -82,8 +83,11 @@ func (n *Names) Release(ctx context.Context, name, owner string) error {
 		switch {
 		case err != nil:
 			return err
-		case len(s.value) == 0 || claim != 0 && s.version != claim:
+		case !s.exists() || claim != 0 && s.version != claim:
 			return nil
+		case len(s.value) == 0:
+			// A claim that is still in flight requires this placeholder. The Claim of another owner just tries again.
+			return k.remove(ctx, s)
 		case string(s.value) != owner:
 			return fmt.Errorf("%q: %w", name, ErrTaken)
 		}

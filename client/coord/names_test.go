@@ -1,11 +1,13 @@
 package coord_test
 
 import (
+	"context"
 	"fmt"
 	"sync"
 	"sync/atomic"
 	"testing"
 
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/client/coord"
 )
@@ -58,4 +60,28 @@ func TestLateWriteDoesNotClaimAReleasedName(t *testing.T) {
 	is(t, (<-late)(), nil)
 	is(t, errOf(names.Owner(s.ctx, "n")), coord.ErrUnclaimed)
 	is(t, names.Claim(s.ctx, "n", "b"), nil)
+}
+
+func TestReleaseStopsAClaimInFlight(t *testing.T) {
+	s := newSite(t)
+	b, link := s.dial()
+	names := get(coord.NewNames(s.ctx, b))(t)
+	ctx, giveUp := context.WithCancel(s.ctx)
+	defer giveUp()
+	late := make(chan func() error, 1)
+	link.set(func(request any, send func() error) error {
+		if put, _ := request.(*ringdv1.PutRequest); len(put.GetValue()) == 0 {
+			return send()
+		}
+		select {
+		case late <- send:
+		default:
+		}
+		giveUp()
+		return errBroken
+	})
+	is(t, names.Claim(ctx, "n", "a"), context.Canceled)
+	is(t, names.Release(s.ctx, "n", "a"), nil)
+	_ = (<-late)() // Owner shows whether it was applied
+	is(t, errOf(names.Owner(s.ctx, "n")), coord.ErrUnclaimed)
 }
