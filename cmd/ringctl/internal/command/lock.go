@@ -40,8 +40,9 @@ COMMAND gets ringctl's input, output and signals, and two environment variables:
 ringctl renews the lock while COMMAND runs. If no renewal succeeds for 80% of --ttl,
 it sends SIGTERM to COMMAND, and at 90% SIGKILL. So COMMAND has ended before the lock
 can expire. If ringctl is killed, COMMAND is killed too, and the lock expires after
---ttl. The processes that COMMAND has started are stopped with it, except on a Unix
-terminal. On a terminal of macOS or BSD, COMMAND itself outlives a killed ringctl.
+--ttl. The processes that COMMAND has started are stopped with it, unless ringctl
+starts in the foreground of a Unix terminal. In that case, on macOS or BSD, COMMAND
+itself outlives a killed ringctl.
 
 If ringctl is paused, or the members' clocks jump, two commands can still overlap. To
 be safe from that, have the protected resource refuse tokens below the highest seen.

@@ -6,18 +6,20 @@ import (
 	"os"
 	"os/exec"
 	"syscall"
+
+	"golang.org/x/sys/unix"
 )
 
 // passedSignals are the signals that ringctl passes on to the command.
 var passedSignals = []os.Signal{syscall.SIGHUP, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGTERM, syscall.SIGUSR1, syscall.SIGUSR2}
 
 // job is a command that runs under a lock, with the processes that it starts. They form a process group of their own,
-// except on a terminal: only the group that the shell has made may read from the terminal.
+// except in the foreground of a terminal: only the foreground group may read from the terminal.
 type job struct {
 	child *exec.Cmd
-	// group is the id of the job's process group, or 0 on a terminal.
+	// group is the id of the job's process group, or 0 in the foreground.
 	group int
-	// watchdog kills the group if ringctl dies. It is nil on a terminal, and on a system without a shell.
+	// watchdog kills the group if ringctl dies. It is nil in the foreground, and on a system without a shell.
 	watchdog *exec.Cmd
 }
 
@@ -25,7 +27,7 @@ func startJob(child *exec.Cmd) (*job, error) {
 	j := &job{child: child}
 	child.SysProcAttr = new(syscall.SysProcAttr)
 	dieWithParent(child.SysProcAttr)
-	if !hasTerminal() {
+	if !isInForeground() {
 		child.SysProcAttr.Setpgid = true
 		if j.watchdog = startWatchdog(); j.watchdog != nil {
 			child.SysProcAttr.Pgid = j.watchdog.Process.Pid
@@ -43,14 +45,20 @@ func startJob(child *exec.Cmd) (*job, error) {
 	return j, nil
 }
 
-// hasTerminal reports whether ringctl has a controlling terminal.
-func hasTerminal() bool {
+// isInForeground reports whether ringctl is in the foreground process group of a terminal.
+func isInForeground() bool {
 	tty, err := os.Open("/dev/tty")
-	if err == nil {
-		_ = tty.Close() // it was only opened for reading
+	if err != nil {
+		return false
 	}
-	return err == nil
+	defer tty.Close()
+	foreground, err := unix.IoctlGetInt(int(tty.Fd()), unix.TIOCGPGRP)
+	own, _ := unix.Getpgid(0) // can't fail for the caller's own process
+	return err == nil && foreground == own
 }
+
+// reachesSubprocesses reports whether signals to the job also reach the processes that the command starts.
+func (j *job) reachesSubprocesses() bool { return j.group != 0 }
 
 // watchdogScript says that it is ready, waits for the end of its input, and kills its own process group. The input is a pipe
 // that only ringctl has open, so it ends however ringctl dies.

@@ -54,6 +54,9 @@ func (j *job) setLimits(flags uint32) error {
 	return err
 }
 
+// reachesSubprocesses reports whether killing the job also kills the processes that the command starts.
+func (j *job) reachesSubprocesses() bool { return true }
+
 // pass does nothing: the console has sent Ctrl-C to the child already.
 func (j *job) pass(os.Signal) {}
 

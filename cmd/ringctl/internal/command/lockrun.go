@@ -25,13 +25,17 @@ func (a *app) runLocked(ctx context.Context, lease *coord.Lease, name string, tt
 	a.out.answered.Store(true) // stdout belongs to the child
 
 	// The lease ends a fifth of the TTL before the lock can expire. The child gets half of that time to stop.
-	runErr := supervise(ctx, lease, child, ttl/10)
+	strays, runErr := supervise(ctx, lease, child, ttl/10)
 
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), a.timeout)
 	defer cancel()
 	switch err := lease.Unlock(ctx); {
 	case errors.Is(err, coord.ErrLost):
-		return exit.New(exit.Unknown, "the command may have done only a part of its work", "lock %q: %v", name, err)
+		hint := "the command may have done only a part of its work"
+		if strays {
+			hint += ", and its subprocesses may still run"
+		}
+		return exit.New(exit.Unknown, hint, "lock %q: %v", name, err)
 	case err != nil:
 		fmt.Fprintf(a.Err, "ringctl: lock %q stays taken for up to %v: %v\n", name, ttl, err)
 	}
@@ -53,7 +57,8 @@ func exitCodeOf(ended *exec.ExitError) exit.Code {
 
 // supervise runs child until it exits, and passes signals on to it. If the lease ends, supervise asks the child to stop, and
 // kills it after grace. The end of ctx only keeps the child from starting: after that, the child decides what a signal means.
-func supervise(ctx context.Context, lease *coord.Lease, child *exec.Cmd, grace time.Duration) error {
+// Strays says that supervise could not signal the subprocesses of the child.
+func supervise(ctx context.Context, lease *coord.Lease, child *exec.Cmd, grace time.Duration) (strays bool, err error) {
 	signals := make(chan os.Signal, len(passedSignals))
 	for _, s := range passedSignals {
 		if !ossignal.Ignored(s) { // under nohup, the child has to ignore it too
@@ -62,7 +67,7 @@ func supervise(ctx context.Context, lease *coord.Lease, child *exec.Cmd, grace t
 	}
 	defer ossignal.Stop(signals)
 	if ctx.Err() != nil || lease.Err() != nil {
-		return errors.New("interrupted before the command was started")
+		return false, errors.New("interrupted before the command was started")
 	}
 
 	// Linux kills the child when the thread that started it ends, so that thread must outlive the child.
@@ -70,22 +75,23 @@ func supervise(ctx context.Context, lease *coord.Lease, child *exec.Cmd, grace t
 	defer runtime.UnlockOSThread()
 	job, err := startJob(child)
 	if err != nil {
-		return fmt.Errorf("starting %s: %w", child.Path, err)
+		return false, fmt.Errorf("starting %s: %w", child.Path, err)
 	}
 	defer job.close()
+	strays = !job.reachesSubprocesses()
 	exited := make(chan error, 1)
 	go func() { exited <- child.Wait() }()
 	for {
 		select {
 		case err := <-exited:
-			return err
+			return strays, err
 		case s := <-signals:
 			job.pass(s)
 		case <-lease.Done():
 			job.terminate()
 			time.Sleep(grace) // even if the child exits sooner: the processes that it has started may need the time
 			job.kill()
-			return <-exited
+			return strays, <-exited
 		}
 	}
 }
