@@ -11,19 +11,25 @@ import (
 // strictCapability is the capability of members that know strict bucket types.
 const strictCapability = "strict-keys"
 
-// CreateBucketType creates a bucket type. For a strict type, it first checks the releases of the members. A member of
-// an older release would ignore the field, and create a type that is not strict and can't be removed.
+// CheckMembers returns an error if t is strict and a member runs a release without strict bucket types. Such a member
+// would ignore the field, and create a type that is not strict and can't be removed.
+func CheckMembers(ctx context.Context, admin ringdv1.AdminClient, t *ringdv1.BucketType) error {
+	if !t.Strict {
+		return nil
+	}
+	status, err := admin.Status(ctx, &ringdv1.StatusRequest{})
+	for _, m := range status.GetMembers() {
+		if m.State != "gone" && !slices.Contains(m.Capabilities, strictCapability) {
+			return exit.New(exit.Precondition, "first upgrade all members", "member %s runs a release without strict bucket types", m.Name)
+		}
+	}
+	return err
+}
+
+// CreateBucketType creates a bucket type, if [CheckMembers] allows it.
 func CreateBucketType(ctx context.Context, admin ringdv1.AdminClient, t *ringdv1.BucketType) (*ringdv1.BucketType, error) {
-	if t.Strict {
-		status, err := admin.Status(ctx, &ringdv1.StatusRequest{})
-		if err != nil {
-			return nil, err
-		}
-		for _, m := range status.Members {
-			if m.State != "gone" && !slices.Contains(m.Capabilities, strictCapability) {
-				return nil, exit.New(exit.Precondition, "first upgrade all members", "member %s runs a release without strict bucket types", m.Name)
-			}
-		}
+	if err := CheckMembers(ctx, admin, t); err != nil {
+		return nil, err
 	}
 	r, err := admin.CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: t})
 	return r.GetBucketType(), err

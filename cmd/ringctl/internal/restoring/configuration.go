@@ -29,12 +29,21 @@ func (r *run) configure(ctx context.Context) error {
 			return fmt.Errorf("bucket type %s is strict in the backup but not in this cluster, and that can't be changed: restore the others with --bucket-type, or use another cluster", t.Name)
 		}
 	}
+	names := slices.Sorted(maps.Keys(r.types))
+	for _, name := range names {
+		if present[name] != nil {
+			continue
+		}
+		if err := records.CheckMembers(ctx, admin, r.types[name]); err != nil {
+			return fmt.Errorf("restoring bucket type %s: %w", name, err)
+		}
+	}
 	if r.isWhole() {
 		if err := r.restoreSettings(ctx, admin); err != nil {
 			return fmt.Errorf("restoring the settings: %w", err)
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(r.types)) {
+	for _, name := range names {
 		if err := r.restoreType(ctx, admin, r.types[name], present[name]); err != nil {
 			return fmt.Errorf("restoring bucket type %s: %w", name, err)
 		}
