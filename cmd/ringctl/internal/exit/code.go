@@ -34,6 +34,9 @@ const Help = `Every command exits with one of these:
   8  denied: a certificate or the login was refused, only one side uses TLS, or a
      grant is missing; the refused request was not applied
 
+"ringctl lock" is the exception: it passes on the exit code of the command that it
+runs, which may be any number. See "ringctl lock --help".
+
 What went wrong is said on stderr, in a line that begins with "ringctl:"; with
 "-o json" it is an object instead, which is on stdout, too, if there is no result:
 
