@@ -89,7 +89,10 @@ type Backend interface {
 	Recover(ctx context.Context, acceptDataLoss bool) (cluster.Recovered, error)
 	// Salvage reads the data directory of a removed member, which must be on this host, and gives everything in
 	// it to the present owners. What could not be merged is reported, but Salvage goes on and returns no error.
+	// It changes no strict key, and only counts those that the cluster has no value for.
 	Salvage(ctx context.Context, directory string, report func(SalvageProgress)) error
+	// SalvageWithStrictKeys is Salvage, but also writes the strict keys that the cluster has no value for.
+	SalvageWithStrictKeys(ctx context.Context, directory string, report func(SalvageProgress)) error
 }
 
 // stateOf returns the agreed state, or an error if there is none yet: a member takes connections before it has

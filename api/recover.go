@@ -20,9 +20,14 @@ type SalvageProgress struct {
 	// CopiesChanged counts, for each object, the owners that lacked some of it.
 	CopiesChanged int
 	// ObjectsHinted counts objects that are now kept as hints for owners that could not be reached. ObjectsLeft
-	// counts objects that an owner lacks and that could not be kept for it either.
+	// counts objects that an owner lacks and that could not be kept for it either, and strict keys that could
+	// not be read from the cluster or written to it.
 	ObjectsHinted, ObjectsLeft int
 	RecordsDamaged             int
+	// The next three count strict keys that have an unexpired value in the directory. StrictKeysMissing have no
+	// value in the cluster, and were left alone. StrictKeysWritten had none, and were written. StrictKeysDiffering
+	// have another value in the cluster, which stays.
+	StrictKeysMissing, StrictKeysWritten, StrictKeysDiffering int
 	// PartitionsLeft are the partitions of ObjectsLeft, and those that could not be read completely.
 	PartitionsLeft []ring.PartitionID
 	// LastError is the last reason why something is left or damaged, nil if nothing is.
@@ -57,11 +62,17 @@ func (s *Admin) Salvage(r *ringdv1.SalvageRequest, stream ringdv1.Admin_SalvageS
 	defer cancel()
 	out := progress[ringdv1.SalvageProgress]{send: stream.Send, cancel: cancel}
 	last := new(ringdv1.SalvageProgress)
-	err = s.backend.Salvage(ctx, r.Directory, func(p SalvageProgress) {
+	salvage := s.backend.Salvage
+	if r.StrictKeys {
+		salvage = s.backend.SalvageWithStrictKeys
+	}
+	err = salvage(ctx, r.Directory, func(p SalvageProgress) {
 		last = &ringdv1.SalvageProgress{
 			Member: p.Name, MemberId: p.Member.String(), PartitionsTotal: uint32(p.PartitionsTotal), PartitionsDone: uint32(p.PartitionsDone),
 			ObjectsRead: uint64(p.ObjectsRead), BytesRead: uint64(p.BytesRead), CopiesChanged: uint64(p.CopiesChanged),
 			ObjectsHinted: uint64(p.ObjectsHinted), ObjectsLeft: uint64(p.ObjectsLeft), RecordsDamaged: uint64(p.RecordsDamaged),
+			StrictKeysMissing: uint64(p.StrictKeysMissing), StrictKeysWritten: uint64(p.StrictKeysWritten),
+			StrictKeysDiffering: uint64(p.StrictKeysDiffering),
 		}
 		for _, partition := range p.PartitionsLeft {
 			last.PartitionsLeft = append(last.PartitionsLeft, uint32(partition))

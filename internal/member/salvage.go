@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/api"
+	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/internal/clock"
@@ -38,6 +39,8 @@ type salvage struct {
 	old    *cluster.SalvageDir
 	store  storage.Reader
 	report func(api.SalvageProgress)
+	// writesStrictKeys says that strict keys without a value in the cluster are written, and not only counted.
+	writesStrictKeys bool
 
 	mu struct {
 		sync.Mutex
@@ -47,6 +50,15 @@ type salvage struct {
 
 // Salvage implements api.Backend.
 func (m *Member) Salvage(ctx context.Context, directory string, report func(api.SalvageProgress)) error {
+	return m.salvage(ctx, directory, false, report)
+}
+
+// SalvageWithStrictKeys implements api.Backend.
+func (m *Member) SalvageWithStrictKeys(ctx context.Context, directory string, report func(api.SalvageProgress)) error {
+	return m.salvage(ctx, directory, true, report)
+}
+
+func (m *Member) salvage(ctx context.Context, directory string, writesStrictKeys bool, report func(api.SalvageProgress)) error {
 	if m.isGateway() {
 		return replica.Errorf(replica.KindPrecondition, "member %s is a gateway: salvage at a storage member", m.config.Name)
 	}
@@ -76,7 +88,7 @@ func (m *Member) Salvage(ctx context.Context, directory string, report func(api.
 	}
 	defer store.Close()
 	event.SalvageBegun.Report(m.config.Logger, "directory", directory, "member", old.Name(), "id", old.ID())
-	s := &salvage{keeper: k, coord: m.coord, old: old, store: store, report: report}
+	s := &salvage{keeper: k, coord: m.coord, old: old, store: store, report: report, writesStrictKeys: writesStrictKeys}
 	s.count(func(p *api.SalvageProgress) {
 		p.Member, p.Name, p.PartitionsTotal = old.ID(), old.Name(), len(partitions)
 	})
@@ -129,9 +141,11 @@ func (s *salvage) partition(ctx context.Context, p ring.PartitionID) {
 }
 
 // page sends each object of a page to its owners. The n of the object's bucket type says how many owners it has.
+// Strict keys are never sent this way: see strictKey.
 func (s *salvage) page(ctx context.Context, p ring.PartitionID, items []replica.Item) {
 	bytes := 0
 	byN := make(map[int][]replica.Item)
+	var strict []strictValue
 	for _, item := range items {
 		bytes += len(item.Object)
 		t, _, err := s.coord.bucketType(ctx, item.Key.Type)
@@ -139,8 +153,25 @@ func (s *salvage) page(ctx context.Context, p ring.PartitionID, items []replica.
 			s.reportLeft(p, 1, err)
 			continue
 		}
-		byN[t.N] = append(byN[t.N], item)
+		o, err := causal.DecodeObject(item.Object)
+		switch {
+		case err != nil:
+			s.reportLeft(p, 1, err)
+		case !t.Linearizable && !o.IsRegister():
+			byN[t.N] = append(byN[t.N], item)
+		case !o.LiveAt(clock.Now().Add(clock.Correction()).UnixMilli()):
+			// The key has no value to bring back.
+		case t.Linearizable && o.State() != nil:
+			strict = append(strict, strictValue{item.Key, o.State()})
+		default:
+			s.reportLeft(p, 1, fmt.Errorf("bucket type %q is strict in only one of the cluster and the directory, so its keys can't be salvaged", t.Name))
+		}
 	}
+	each(ctx, salvageStrictKeys, strict, func(v strictValue) {
+		if err := s.strictKey(ctx, v); err != nil {
+			s.reportLeft(p, 1, fmt.Errorf("partition %d: the strict key %q in bucket %q: %w", p, v.key.Key, v.key.Bucket, err))
+		}
+	})
 	for n, of := range byN {
 		var owners sync.WaitGroup
 		var mu sync.Mutex
@@ -222,9 +253,6 @@ func (s *salvage) give(ctx context.Context, p ring.PartitionID, slot int, items 
 
 // hint keeps an object as a hint for the owner of a slot. Changed is false if such a hint was already there.
 func (s *salvage) hint(ctx context.Context, p ring.PartitionID, slot int, item replica.Item) (changed bool, err *replica.Error) {
-	if t, _ := s.coord.node.State().BucketType(item.Key.Type); t.Linearizable {
-		return false, replica.Errorf(replica.KindUnavailable, "an owner of partition %d did not take keys of the strict bucket type %q, which can't be kept as hints: salvage again when all owners are up", p, t.Name)
-	}
 	answers := make(chan replica.Message, 1)
 	s.coord.local(replica.Envelope{
 		From: s.coord.self, To: s.coord.self, Epoch: s.coord.node.State().Ring.Epoch(), Partition: p, Fallback: true,

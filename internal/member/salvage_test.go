@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/api"
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/replica"
@@ -89,20 +88,6 @@ func TestSalvage(t *testing.T) {
 			})
 			run(t, fill(t, newKey()), api.SalvageProgress{ObjectsRead: 1, CopiesChanged: 2})
 		}
-	})
-	t.Run("a strict key", func(t *testing.T) {
-		c.create(t, replica.NewStrictBucketType("strict", 2))
-		k, ballot := keyIn(a, "strict", 3), causal.Ballot(1<<30+1)
-		store := fill(t)
-		setRecord(t, store, dataKey(3, k), causal.AppendObject(nil, causal.Object{
-			Context:  causal.Ballots{Accepted: ballot}.Vector(2),
-			Siblings: []causal.Sibling{{Dot: ballot.Dot(2), Value: []byte("v"), ValueSize: 1, State: &causal.State{Version: ballot, Voted: true}}},
-		}))
-		refuse[replica.Transfer](t, c.filters[b], replica.KindStorage, always)
-		run(t, store, api.SalvageProgress{ObjectsRead: 1, CopiesChanged: 1, ObjectsLeft: 1, PartitionsLeft: []ring.PartitionID{3}})
-		c.filters[b].clear()
-		run(t, store, api.SalvageProgress{ObjectsRead: 1, CopiesChanged: 1})
-		equal(t, "values", values(t, b, k), []string{"v"})
 	})
 	t.Run("an owner fails", func(t *testing.T) {
 		c.set(t, func(s *state.Settings) { s.HintEvery = time.Second })

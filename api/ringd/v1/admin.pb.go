@@ -1581,7 +1581,11 @@ type SalvageRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// directory is an absolute path on the host of the member asked: the data
 	// directory of a member that was removed from this cluster, or given up.
-	Directory     string `protobuf:"bytes,1,opt,name=directory,proto3" json:"directory,omitempty"`
+	Directory string `protobuf:"bytes,1,opt,name=directory,proto3" json:"directory,omitempty"`
+	// strict_keys has the member write each unexpired value of a strict key with if_absent. The value gets a new version, and
+	// keeps its content type, metadata and expiry. This can bring back a key that was deleted since.
+	// Without strict_keys, the member only counts the strict keys that the cluster has no value for.
+	StrictKeys    bool `protobuf:"varint,2,opt,name=strict_keys,json=strictKeys,proto3" json:"strict_keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1623,6 +1627,13 @@ func (x *SalvageRequest) GetDirectory() string {
 	return ""
 }
 
+func (x *SalvageRequest) GetStrictKeys() bool {
+	if x != nil {
+		return x.StrictKeys
+	}
+	return false
+}
+
 type SalvageProgress struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// member and member_id are the name and the id of the member whose directory is read.
@@ -1637,7 +1648,8 @@ type SalvageProgress struct {
 	CopiesChanged uint64 `protobuf:"varint,7,opt,name=copies_changed,json=copiesChanged,proto3" json:"copies_changed,omitempty"`
 	// objects_hinted counts objects that are now kept as hints for owners that could not be reached.
 	ObjectsHinted uint64 `protobuf:"varint,8,opt,name=objects_hinted,json=objectsHinted,proto3" json:"objects_hinted,omitempty"`
-	// objects_left counts objects that an owner lacks and that could not be kept for it either. Salvage has to be repeated.
+	// objects_left counts objects that an owner lacks and that could not be kept for it either. It also counts strict keys
+	// that could not be read from the cluster or written to it. Salvage has to be repeated.
 	ObjectsLeft uint64 `protobuf:"varint,9,opt,name=objects_left,json=objectsLeft,proto3" json:"objects_left,omitempty"`
 	// records_damaged counts records that could not be read.
 	RecordsDamaged uint64 `protobuf:"varint,10,opt,name=records_damaged,json=recordsDamaged,proto3" json:"records_damaged,omitempty"`
@@ -1645,8 +1657,16 @@ type SalvageProgress struct {
 	// partitions_left are the partitions of objects_left.
 	PartitionsLeft []uint32 `protobuf:"varint,12,rep,packed,name=partitions_left,json=partitionsLeft,proto3" json:"partitions_left,omitempty"`
 	Done           bool     `protobuf:"varint,13,opt,name=done,proto3" json:"done,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// strict_keys_missing counts strict keys that have an unexpired value in the directory and no value in the cluster. They
+	// were lost, or deleted since. It is 0 if the request had strict_keys.
+	StrictKeysMissing uint64 `protobuf:"varint,14,opt,name=strict_keys_missing,json=strictKeysMissing,proto3" json:"strict_keys_missing,omitempty"`
+	// strict_keys_written counts the strict keys that were written because the request had strict_keys.
+	StrictKeysWritten uint64 `protobuf:"varint,15,opt,name=strict_keys_written,json=strictKeysWritten,proto3" json:"strict_keys_written,omitempty"`
+	// strict_keys_differing counts strict keys that have an unexpired value in the directory and another value in the cluster.
+	// The cluster's value stays.
+	StrictKeysDiffering uint64 `protobuf:"varint,16,opt,name=strict_keys_differing,json=strictKeysDiffering,proto3" json:"strict_keys_differing,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *SalvageProgress) Reset() {
@@ -1768,6 +1788,27 @@ func (x *SalvageProgress) GetDone() bool {
 		return x.Done
 	}
 	return false
+}
+
+func (x *SalvageProgress) GetStrictKeysMissing() uint64 {
+	if x != nil {
+		return x.StrictKeysMissing
+	}
+	return 0
+}
+
+func (x *SalvageProgress) GetStrictKeysWritten() uint64 {
+	if x != nil {
+		return x.StrictKeysWritten
+	}
+	return 0
+}
+
+func (x *SalvageProgress) GetStrictKeysDiffering() uint64 {
+	if x != nil {
+		return x.StrictKeysDiffering
+	}
+	return 0
 }
 
 type RingResponse_Partition struct {
@@ -2255,9 +2296,11 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\x05epoch\x18\x01 \x01(\v2\x0f.ringd.v1.EpochR\x05epoch\x12\x16\n" +
 	"\x06member\x18\x02 \x01(\tR\x06member\x12\x18\n" +
 	"\areached\x18\x03 \x03(\tR\areached\x12'\n" +
-	"\x0fmoves_cancelled\x18\x04 \x01(\rR\x0emovesCancelled\".\n" +
+	"\x0fmoves_cancelled\x18\x04 \x01(\rR\x0emovesCancelled\"O\n" +
 	"\x0eSalvageRequest\x12\x1c\n" +
-	"\tdirectory\x18\x01 \x01(\tR\tdirectory\"\xd2\x03\n" +
+	"\tdirectory\x18\x01 \x01(\tR\tdirectory\x12\x1f\n" +
+	"\vstrict_keys\x18\x02 \x01(\bR\n" +
+	"strictKeys\"\xe6\x04\n" +
 	"\x0fSalvageProgress\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12\x1b\n" +
 	"\tmember_id\x18\x02 \x01(\tR\bmemberId\x12)\n" +
@@ -2274,7 +2317,10 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\n" +
 	"last_error\x18\v \x01(\tR\tlastError\x12'\n" +
 	"\x0fpartitions_left\x18\f \x03(\rR\x0epartitionsLeft\x12\x12\n" +
-	"\x04done\x18\r \x01(\bR\x04done2\xf5\x0e\n" +
+	"\x04done\x18\r \x01(\bR\x04done\x12.\n" +
+	"\x13strict_keys_missing\x18\x0e \x01(\x04R\x11strictKeysMissing\x12.\n" +
+	"\x13strict_keys_written\x18\x0f \x01(\x04R\x11strictKeysWritten\x122\n" +
+	"\x15strict_keys_differing\x18\x10 \x01(\x04R\x13strictKeysDiffering2\xf5\x0e\n" +
 	"\x05Admin\x12C\n" +
 	"\x06Status\x12\x17.ringd.v1.StatusRequest\x1a\x18.ringd.v1.StatusResponse\"\x06\x82\x90\x1c\x02\x18\x01\x12=\n" +
 	"\x04Ring\x12\x15.ringd.v1.RingRequest\x1a\x16.ringd.v1.RingResponse\"\x06\x82\x90\x1c\x02\x18\x01\x12F\n" +

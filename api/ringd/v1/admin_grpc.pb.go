@@ -94,7 +94,7 @@ type AdminClient interface {
 	// with the newest agreed state that it or any member that it can reach has. Ask one member only, and only once.
 	Recover(ctx context.Context, in *RecoverRequest, opts ...grpc.CallOption) (*RecoverResponse, error)
 	// Salvage reads a data directory on the host of the member that is asked, and gives everything in it to the present owners.
-	// It may be repeated.
+	// Strict keys are an exception: see SalvageRequest.strict_keys. Salvage may be repeated.
 	Salvage(ctx context.Context, in *SalvageRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[SalvageProgress], error)
 }
 
@@ -431,7 +431,7 @@ type AdminServer interface {
 	// with the newest agreed state that it or any member that it can reach has. Ask one member only, and only once.
 	Recover(context.Context, *RecoverRequest) (*RecoverResponse, error)
 	// Salvage reads a data directory on the host of the member that is asked, and gives everything in it to the present owners.
-	// It may be repeated.
+	// Strict keys are an exception: see SalvageRequest.strict_keys. Salvage may be repeated.
 	Salvage(*SalvageRequest, grpc.ServerStreamingServer[SalvageProgress]) error
 	mustEmbedUnimplementedAdminServer()
 }

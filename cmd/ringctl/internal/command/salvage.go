@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"strings"
 	"sync"
 
 	"github.com/spf13/cobra"
@@ -15,7 +16,8 @@ import (
 )
 
 func (a *app) salvage() *cobra.Command {
-	return &cobra.Command{
+	var strictKeys bool
+	cmd := &cobra.Command{
 		Use:   "salvage DIR",
 		Short: "Bring in what the disk of a removed member holds",
 		Long: `salvage recovers data from DIR, the data directory of a removed member. DIR must be
@@ -24,8 +26,15 @@ Values that the owners know change nothing, deleted values stay deleted, and
 concurrent values become siblings. An owner that can't be reached gets the data
 later, as a hint. DIR is only read.
 
+Strict keys are left alone: salvage only counts those that have a value in DIR and
+none in the cluster. With --strict-keys it writes each such value, unless it has
+expired. The value gets a new version, and keeps its content type, metadata and
+expiry. This can bring back a key that was deleted since, such as a released lock.
+A strict key that has a value in the cluster is never changed.
+
 The exit code is 1 if records are damaged or could not be delivered. Run the command
-again to deliver the rest. Salvaging twice does no harm.`,
+again to deliver the rest. It is also 1 if strict keys without a value in the cluster
+were left alone. Without --strict-keys, salvaging twice does no harm.`,
 		Example: `  ringctl --addr node4:7600 salvage /mnt/node2/ringd`,
 		Args:    cobra.ExactArgs(1),
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
@@ -36,9 +45,11 @@ again to deliver the rest. Salvaging twice does no harm.`,
 			if err != nil {
 				return exit.Usagef("DIR %q: %v", args[0], err)
 			}
-			return a.runSalvage(cmd.Context(), dir)
+			return a.runSalvage(cmd.Context(), &ringdv1.SalvageRequest{Directory: dir, StrictKeys: strictKeys})
 		},
 	}
+	cmd.Flags().BoolVar(&strictKeys, "strict-keys", false, "write strict keys that have no value in the cluster; this can bring back keys that were deleted since")
+	return cmd
 }
 
 // salvageTotals has the last numbers that a member reported about a salvage.
@@ -70,11 +81,15 @@ func (t *salvageTotals) position() (now, total int64) {
 }
 
 func salvageText(p *ringdv1.SalvageProgress) string {
-	return fmt.Sprintf("%d objects read (%s), %d copies changed, %d kept as hints",
+	text := fmt.Sprintf("%d objects read (%s), %d copies changed, %d kept as hints",
 		p.GetObjectsRead(), progress.Bytes(int64(p.GetBytesRead())), p.GetCopiesChanged(), p.GetObjectsHinted())
+	if missing, written, differing := p.GetStrictKeysMissing(), p.GetStrictKeysWritten(), p.GetStrictKeysDiffering(); missing+written+differing > 0 {
+		text += fmt.Sprintf("; strict keys: %d missing, %d written, %d keep another value", missing, written, differing)
+	}
+	return text
 }
 
-func (a *app) runSalvage(ctx context.Context, dir string) error {
+func (a *app) runSalvage(ctx context.Context, request *ringdv1.SalvageRequest) error {
 	c, self, err := a.connectOne(ctx)
 	if err != nil {
 		return err
@@ -82,7 +97,7 @@ func (a *app) runSalvage(ctx context.Context, dir string) error {
 	defer c.Close()
 	var totals salvageTotals
 	shown := progress.Show(a.Err, a.ErrTerminal, totals.text, totals.position)
-	stream, err := c.AdminOf(self).Salvage(ctx, &ringdv1.SalvageRequest{Directory: dir})
+	stream, err := c.AdminOf(self).Salvage(ctx, request)
 	err = receive(stream, err, totals.set)
 	shown.Close()
 	if err != nil {
@@ -97,12 +112,28 @@ func (a *app) runSalvage(ctx context.Context, dir string) error {
 	if err != nil {
 		return err
 	}
-	const again = "salvaging again does what is left"
+	return salvageFailure(p)
+}
+
+// salvageFailure returns an error that names everything which a salvage did not bring in. It is nil if there is nothing.
+func salvageFailure(p *ringdv1.SalvageProgress) error {
+	var problems, hints []string
+	if n := p.GetStrictKeysMissing(); n > 0 {
+		problems = append(problems, fmt.Sprintf("%d strict keys have a value in the directory and none in the cluster: they were lost, or deleted since", n))
+		hints = append(hints, "to write the strict keys, salvage again with --strict-keys, which also brings back those that were deleted since")
+	}
 	switch {
 	case p.GetObjectsLeft() > 0 || len(p.GetPartitionsLeft()) > 0:
-		return exit.New(exit.Failed, again, "%d objects are left, and %d records are damaged; the last: %s", p.GetObjectsLeft(), p.GetRecordsDamaged(), p.GetLastError())
+		problems = append(problems, fmt.Sprintf("%d objects are left, and %d records are damaged; the last: %s", p.GetObjectsLeft(), p.GetRecordsDamaged(), p.GetLastError()))
+		hints = append(hints, "salvaging again does what is left")
 	case p.GetRecordsDamaged() > 0:
-		return exit.New(exit.Failed, "what can be read of it was brought in", "%d records are damaged, the last: %s", p.GetRecordsDamaged(), p.GetLastError())
+		problems = append(problems, fmt.Sprintf("%d records are damaged, the last: %s", p.GetRecordsDamaged(), p.GetLastError()))
+		if len(hints) == 0 {
+			hints = append(hints, "what can be read of it was brought in")
+		}
 	}
-	return nil
+	if len(problems) == 0 {
+		return nil
+	}
+	return exit.New(exit.Failed, strings.Join(hints, "; "), "%s", strings.Join(problems, "; "))
 }

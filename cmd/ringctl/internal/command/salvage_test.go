@@ -1,0 +1,36 @@
+package command
+
+import (
+	"testing"
+
+	"google.golang.org/protobuf/proto"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
+	"github.com/ringd/ringd/cmd/ringctl/internal/fakecluster"
+)
+
+func TestSalvageStrictKeys(t *testing.T) {
+	s := start(t)
+	set := func(p *ringdv1.SalvageProgress) {
+		p.Member, p.ObjectsRead, p.BytesRead, p.Done = "node9", 12, 3000, true
+		s.cluster.SetRecoveries(fakecluster.Recoveries{Salvage: []*ringdv1.SalvageProgress{p}})
+	}
+	// Other problems don't hide the missing keys.
+	for _, p := range []*ringdv1.SalvageProgress{{}, {ObjectsLeft: 1}, {RecordsDamaged: 1}} {
+		p.StrictKeysMissing = 3
+		set(p)
+		s.fails(exit.Failed, "3 strict keys have a value in the directory and none in the cluster", "salvage", "/old")
+		s.fails(exit.Failed, "salvage again with --strict-keys", "salvage", "/old")
+	}
+
+	set(&ringdv1.SalvageProgress{StrictKeysWritten: 3, StrictKeysDiffering: 2})
+	before := len(s.cluster.Asked())
+	const want = "From node9: 12 objects read (3.0 kB), 0 copies changed, 0 kept as hints; strict keys: 0 missing, 3 written, 2 keep another value.\n"
+	if out := s.ok("salvage", "/old", "--strict-keys"); out != want {
+		t.Errorf("it printed %q", out)
+	}
+	if asked := s.cluster.Asked()[before]; !proto.Equal(asked, &ringdv1.SalvageRequest{Directory: "/old", StrictKeys: true}) {
+		t.Errorf("it asked %v", asked)
+	}
+}
