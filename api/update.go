@@ -203,7 +203,7 @@ func (u *update) increment(part crdt.Part, delta int64) error {
 
 // readContexts reads the contexts that the client did not send. Two kinds of changes need a context: a removal,
 // and a write of the flag value that loses conflicts. readContexts asks as many owners as the request's w says,
-// or a quorum if w is unset. For a strict update, fallbacks don't count.
+// or a quorum if w is unset. Fallbacks count only if the update is sloppy.
 func (s *KV) readContexts(ctx context.Context, u update) error {
 	o := replica.Options{R: u.options.Options.W, Sloppy: u.options.Options.Sloppy, Timeout: u.options.Options.Timeout}
 	if o.R == 0 {

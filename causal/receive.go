@@ -62,8 +62,10 @@ func isGone(have Object, seen Vector, d Dot) bool { return seen.Covers(d) && !ha
 // Vouch prepares o for sending to another vnode. It returns o with a context that makes the receiver drop its
 // outdated siblings. The arguments are the sender's vector and the receiver's object. A sibling at the receiver is
 // outdated if that vector covers it and o lacks it: the sender vouches that it was overwritten or deleted. If
-// neither side has a value, o stays as it is, since both sides will remove their tombstones. A register that must be kept
-// stays as it is too, because only its own ballot counts.
+// neither side has a value, o stays as it is, since both sides will remove their tombstones.
+//
+// If o is the object of a strict key and [Object.MustBeKept] is true, o stays as it is too. Only ballots decide
+// between such objects.
 func (o Object) Vouch(seen Vector, other Object) Object {
 	if !o.MustBeKept() && !other.MustBeKept() || o.IsRegister() && o.MustBeKept() {
 		return o

@@ -7,13 +7,14 @@ import (
 )
 
 // A register is the Object of a key in a strict bucket type. It has at most one sibling, its *state*. Its context has
-// two entries with reserved actors, whose counters are ballots. So hash trees, exchanges and moves treat a register like
-// any other object. This file says how registers merge. Package register says how owners agree on a state.
+// up to two entries with reserved actors, whose counters are ballots. So hash trees, exchanges and moves treat a
+// register like any other object. This file says how registers merge. Package register says how owners agree on a
+// state.
 
 // Ballot orders the states of a register: a higher ballot replaces a lower one. Zero is no ballot.
 type Ballot uint64
 
-// The reserved actors. As in every actor, the lowest byte is added for the class of the key. A vnode is as unlikely to draw
+// The reserved actors. As in every actor, the lowest byte holds the class of the key. A vnode is as unlikely to draw
 // one of them as to draw the actor of another vnode.
 const (
 	acceptedActor Actor = 0xffff_ffff_ffff_f000
@@ -63,11 +64,12 @@ type State struct {
 	// Leader is the life of the vnode that proposed the state.
 	Leader uint64
 	// Voted says that this owner accepted the state. It is false if the owner has only copied the state from another
-	// one, which it may do despite a higher promise. Voted is not part of the digest.
+	// one, which it may do despite a higher promise. Any merge that changes the register clears Voted. It is not part
+	// of the digest.
 	Voted bool
 	// Recent has the last writes, oldest first, except for those in Once.
 	Recent []RecentWrite
-	// Forgotten is the highest version that a write may have which is in neither list.
+	// Forgotten is an upper bound on the versions of the writes that are in neither list.
 	Forgotten Ballot
 	// Once has the exactly-once writes of which an attempt may still arrive, oldest first.
 	Once []OnceWrite
@@ -149,8 +151,8 @@ func mergeRegisters(a, b Object) (Object, Outcome) {
 	return out, Merged
 }
 
-// compareStates orders registers by their ballots. Two states have the same ballot only if Vouch or LatestRegister has
-// raised that of a deletion. The deletion is then the later one.
+// compareStates orders registers by their ballots. Two different states share a ballot only if Vouch or LatestRegister
+// has raised a deletion's ballot. The deletion then counts as later.
 func compareStates(a, b Object) int {
 	rank := func(o Object) (isDeleted int, dot uint64) {
 		if len(o.Siblings) == 0 {
@@ -167,7 +169,8 @@ func compareStates(a, b Object) int {
 }
 
 // receiveRegister is Receive for registers. If a vnode has nothing of a key that must be kept, the key counts as deleted at
-// the accepted ballot of seen. The vnode then ignores states up to that ballot. Seen says nothing about other keys.
+// the accepted ballot of seen. The vnode then ignores states up to that ballot. That ballot does not apply to a key
+// that must be kept.
 func receiveRegister(have Object, seen Vector, incoming Object) (Object, Outcome) {
 	if !incoming.IsRegister() {
 		return have, Unchanged
@@ -181,19 +184,19 @@ func receiveRegister(have Object, seen Vector, incoming Object) (Object, Outcome
 	}
 	out, outcome := mergeRegisters(have, incoming)
 	if closed := BallotsOf(seen, class).Promised; have.MustBeKept() && !out.MustBeKept() && out.State() != nil && ballots.Accepted <= closed {
-		// The deletion arrives after its term was closed here. It may be a late copy from an owner that has lost it since,
-		// so the other owners may have merged the term without it. A promise above the term keeps the record until
-		// all owners were compared again.
+		// The deletion arrives after its term was closed here. The sender may have lost the deletion after sending it.
+		// The other owners may then have merged the term without the deletion. A promise above the term keeps the
+		// record until all owners were compared again.
 		out.Context = out.Context.Join(Ballots{Promised: closed + 1}.Vector(class))
 	}
 	if outcome != Unchanged {
-		// An own vote goes too if the promise rises. The member may have cast it for another slot than it has now.
+		// Clear the vote even if only the promise rose. The member may have voted while it owned another slot.
 		out = out.WithVote(false)
 	}
 	return out, outcome
 }
 
-// Known is what a vnode has of a key, which may be nothing, and what it had seen by then.
+// Known is a vnode's object of a key, possibly empty, and the vnode's seen at the same moment.
 type Known struct {
 	Object Object
 	Seen   Vector
@@ -217,7 +220,7 @@ func LatestRegister(class int, all ...Known) Object {
 	return latest
 }
 
-// ToForget returns what a vnode must have seen before it can do without a record of o, which has no value. For a
+// ToForget returns the vector that seen must cover before a vnode may remove o, an object without a value. For a
 // register, that includes the states which may be proposed under its promise.
 func (o Object) ToForget() Vector {
 	if !o.IsRegister() {

@@ -203,7 +203,7 @@ func (f *Forward) failed(i int, err *replica.Error, fx *Effects) {
 	// A slow member that was asked earlier, and has not answered yet, may still apply the write.
 	maybe := f.maybe || f.fan.count(outstanding) > 0
 	f.maybe = f.maybe || err.MaybeApplied
-	// An owner of a strict key that reaches no majority may be the only one that is cut off.
+	// With a strict key, an owner may fail to reach a majority because it alone is cut off. So the next owner is asked.
 	isAlone := f.view.Quorums.Linearizable && err.Kind == replica.KindUnavailable && !err.MaybeApplied
 	if isAlone || !final(err) {
 		return

@@ -19,7 +19,7 @@ import (
 //     or at the deadline.
 //
 // If an owner is down, refuses, or has not acknowledged after SloppyAfter, the next fallback that is up keeps
-// the object for it as a hint. Hints don't count for a strict write.
+// the object for it as a hint. Hints count as acknowledgements only if the write is sloppy.
 //
 // If the coordinator is not an owner, it acts as a fallback. It keeps the object as a hint for every owner. Its
 // own acknowledgement is counted as that of one owner (see ownSlot).

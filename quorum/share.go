@@ -123,7 +123,7 @@ func (p *Put) late(now time.Time, fx *Effects) time.Time {
 }
 
 // count returns three numbers of slots: those for which any member has acknowledged the write, those whose owner has,
-// and those with a durable acknowledgement. A strict write counts owners only.
+// and those with a durable acknowledgement. If the write is not sloppy, only owners count.
 func (p *Put) count() (acks, ownerAcks, durable int) {
 	return p.countIf(func(s share) ack { return s.ack })
 }

@@ -21,8 +21,9 @@ func NewRead(v View, key replica.Key) Op {
 // ballots. If they show that this register is chosen, it is the answer, and nothing was written. If they differ, the read
 // asks the remaining owners that are up.
 //
-// If that does not help either, or the value has expired, the read has the key's leader confirm its state. That is a
-// write which changes no value, and it brings all owners up to date.
+// If that does not help either, or the value has expired, the read has the key's leader confirm its state. The leader
+// deletes the value if it has expired, sends its state to all owners, and answers once a majority has accepted the
+// state.
 type strictRead struct {
 	view View
 	key  replica.Key
@@ -37,7 +38,7 @@ type strictRead struct {
 	confirm *Forward // nil until the leader is asked
 }
 
-// confirmSeqs is added to the numbers of the Sends of strictRead.confirm. It is above those of the reads.
+// confirmSeqs is the offset that keeps the numbers of strictRead.confirm's Sends above those of the read's own Sends.
 const confirmSeqs = 1 << 10
 
 // Step implements Op.

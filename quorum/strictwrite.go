@@ -18,8 +18,9 @@ import (
 //   - With replica.Proposed, if the vnode leads the key. The write ends when a majority has accepted the state.
 //   - With replica.Campaign otherwise. When a majority has promised, the next round proposes.
 //
-// If a round fails because an owner has promised a higher ballot, the next round campaigns above it. The winner of that ballot may have taken
-// over a state with this write. The vnode then finds the write in the state, and does not apply it again.
+// If a round fails because an owner has promised a higher ballot, the next round campaigns above it. The winner of that
+// ballot may have continued from a state that includes this write. The vnode then finds the write in the state, and
+// does not apply it again.
 type strictWrite struct {
 	view    View
 	propose replica.Propose
@@ -38,15 +39,16 @@ type strictWrite struct {
 	done    bool
 }
 
-// The pause after being outbid for the second time is drawn from up to backoffMin. That bound doubles each further time,
-// up to backoffMax. Without a pause, two owners could outbid each other for ever.
+// After a write is outbid for the second time, it pauses for a random time of at most backoffMin. That bound doubles
+// each further time, up to backoffMax. Without a pause, two owners could outbid each other for ever.
 const (
 	backoffMin = 4 * time.Millisecond
 	backoffMax = 256 * time.Millisecond
 )
 
-// outbidPatience is how long a round waits for the remaining owners after one of them has refused it. They often make a
-// majority, for example if only that one has closed the term. But they may also never answer.
+// outbidPatience is how long a round waits for the remaining owners after one of them has refused it. The remaining
+// owners often form a majority, for example if only the refusing owner has closed the term. But they may also never
+// answer.
 const outbidPatience = 50 * time.Millisecond
 
 // newStrictWrite returns the op that has this member coordinate a write to a strict key.
@@ -54,9 +56,9 @@ func newStrictWrite(v View, w replica.Write) Op {
 	return &strictWrite{view: v, propose: replica.Propose{Write: w}}
 }
 
-// forwardStrict returns the op that has the first owner that is up coordinate a write to a strict key, because a key is
-// fastest while one owner leads it. If that owner fails, the next one is asked. If it may have applied the write, the
-// next one is only asked if a second attempt can't have a second effect.
+// forwardStrict returns the op that sends a write of a strict key to the first owner that is up. A key is fastest while
+// one owner leads it. If that owner fails, the next one is asked. If the first may have applied the write, the next one
+// is only asked if a second attempt can't have a second effect.
 func forwardStrict(v View, w replica.Write) *Forward {
 	if !w.Once && !w.IfMatch && !w.Confirm {
 		w.AtMostOnce = true
@@ -157,7 +159,8 @@ func (w *strictWrite) take(now time.Time, slot int, m replica.Message, fx *Effec
 	case replica.Campaign:
 		w.campaign = m
 		if w.propose.Won.Ballot != 0 {
-			// Another owner has outbid the won campaign at this very vnode. Let that owner finish.
+			// The write won its campaign, but the vnode has promised a higher ballot since. Pause, so that the other
+			// owner can finish.
 			w.outbid = max(w.outbid, 1)
 			w.giveUpRound(now, fx)
 			return

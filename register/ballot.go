@@ -18,8 +18,8 @@ const (
 // Every slot fits into slotBits.
 const _ = uint(1<<slotBits - ring.ReplicasMax)
 
-// Each generation of the agreed state begins at a turn of its own, 2^32 turns after the generation before it. Versions stay
-// below 2^63, so generations above generationMax begin no higher than that one.
+// Each generation of the agreed state begins at a turn of its own, 2^32 turns after the generation before it. To keep
+// versions below 2^63, all generations from generationMax on begin at the same turn.
 const (
 	generationShift = 32 + slotBits + sequenceBits
 	generationMax   = 1 << 10
@@ -39,7 +39,7 @@ func termStart(b causal.Ballot) causal.Ballot { return b &^ sequenceMask }
 // TermEnd returns a ballot that is above all states of the term of b, and below the next term. No state has it.
 func TermEnd(b causal.Ballot) causal.Ballot { return b | sequenceMask }
 
-// nextTerm returns the start of a term of the slot that is above b.
+// nextTerm returns the start of the slot's term in the turn after that of b.
 func nextTerm(b causal.Ballot, slot int) causal.Ballot {
 	turn := b>>(sequenceBits+slotBits) + 1
 	return (turn<<slotBits | causal.Ballot(slot)) << sequenceBits

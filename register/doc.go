@@ -3,7 +3,8 @@
 //
 // Any owner may become the leader of a key. It gets a promise from a majority to accept nothing below a new ballot, and
 // learns their latest state. From then on it applies each write to its own state, and has a majority accept the result.
-// It leads until another owner gets a higher promise. No timeout and no clock takes part in that.
+// It leads until another owner gets a higher promise, its vnode restarts or loses data, or its term is closed or used
+// up. No timeout and no clock takes part in that.
 //
 //   - ballot.go says how ballots are made.
 //   - acceptor.go has what every owner does: [Owner.Promise] and [Owner.Accept].

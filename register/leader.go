@@ -13,8 +13,8 @@ type Proposer struct {
 	Slot int
 	// Generation is that of the ring's epoch. It grows with each recovery.
 	Generation uint64
-	// Life is the life of the vnode. A vnode sends a state before that is durable, so after a crash it can't know which
-	// ballots it has used. It therefore leads a key only in the life in which it won the key.
+	// Life is the life of the vnode. A vnode sends a state before the state is on its disk, so after a crash it can't
+	// know which ballots it has used. It therefore leads a key only in the life in which it won the key.
 	Life uint64
 	// Campaign is the ballot for which this life is asking for promises, or 0. Writes that arrive meanwhile ask for the
 	// same ballot. Otherwise each of them would outbid the others.
@@ -23,7 +23,8 @@ type Proposer struct {
 	Now  time.Time
 	Time causal.HLC
 	// OnceClosed is the time up to which all owners refuse the ids of exactly-once requests, so that the key may forget
-	// them. That time follows the present by a little more than OnceWindow. The key remembers at most OnceMax other ids.
+	// them. It is normally a little more than OnceWindow in the past, and does not advance while an owner is away.
+	// OnceMax limits how many newer ids the key remembers.
 	OnceClosed time.Time
 	OnceWindow time.Duration
 	OnceMax    int

@@ -11,10 +11,11 @@ import (
 )
 
 // RecentMax is how many writes a key remembers besides the exactly-once ones. Each costs about ten bytes in every
-// message and record of the key. A retry within that many writes learns the outcome of its first attempt.
+// message and record of the key. A retry learns the outcome of its first attempt if fewer than RecentMax writes
+// followed that attempt.
 const RecentMax = 16
 
-// apply applies a write to the latest register of a key. If that leads to a new state, it has the given ballot.
+// apply applies a write to the latest register of a key. A new state gets the given ballot.
 func (p Proposer) apply(latest causal.Object, m replica.Propose, class int, ballot causal.Ballot) Decision {
 	var d Decision
 	next := stateOf(latest)
@@ -37,7 +38,7 @@ func (p Proposer) apply(latest causal.Object, m replica.Propose, class int, ball
 		d.Version, state.Version = ballot, ballot
 		p.remember(state, w)
 	case !hasExpired && ballot > termStart(ballot)+1:
-		d.Register = latest // only the first state of a term must be proposed even if nothing changes
+		d.Register = latest // nothing changed, so the leader resends its state; a new term would need a new ballot
 		return d
 	}
 	if next.Tombstone && next.Expiry == 0 && len(state.Once) > 0 {
@@ -52,14 +53,16 @@ func (p Proposer) apply(latest causal.Object, m replica.Propose, class int, ball
 	return d
 }
 
-// stateOf returns a copy of the register's sibling, with a State of its own. A register without one is deleted.
+// stateOf returns a copy of the register's sibling, with a State of its own. If there is no sibling, it returns a
+// tombstone.
 func stateOf(o causal.Object) causal.Sibling {
 	s, state := causal.Sibling{Tombstone: true}, causal.State{}
 	if have := o.State(); have != nil {
 		s, state = *have, *have.State
 	}
 	if ballot := o.Ballots().Accepted; ballot > causal.Ballot(s.Dot.Counter) {
-		// Seen has taken this deletion's place. It may never have been chosen, and later ones may have been forgotten.
+		// The ballot comes from seen, and is above the stored state. That state may never have been chosen, and later
+		// states may have been removed. So its list of writes can't be trusted.
 		state.Recent, state.Forgotten = nil, ballot
 	}
 	s.State = &state
@@ -126,7 +129,7 @@ func (p Proposer) checkRoom(s *causal.State, w *replica.Write) *replica.Error {
 	return e
 }
 
-// stillNeeded returns a copy of writes without those of which no attempt can arrive any more.
+// stillNeeded returns the writes that may still be retried, in a new slice.
 func (p Proposer) stillNeeded(writes []causal.OnceWrite) []causal.OnceWrite {
 	return slices.DeleteFunc(slices.Clone(writes), func(w causal.OnceWrite) bool { return !w.Request.Time().After(p.OnceClosed) })
 }

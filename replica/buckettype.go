@@ -87,7 +87,7 @@ type BucketType struct {
 	PR     Count         `json:"pr"`
 	PW     Count         `json:"pw"`
 	DW     Count         `json:"dw"`
-	Strict bool          `json:"strict"` // requests are not sloppy by default
+	Strict bool          `json:"strict"` // requests are not sloppy by default; for strict bucket types, see Linearizable
 	Time   time.Duration `json:"timeout"`
 	// Linearizable makes this a strict bucket type: a majority of the owners agrees on every state of a key. It never
 	// changes, and is stored only if it is set.

@@ -30,9 +30,10 @@ type Campaign struct {
 type Proposed struct {
 	Object []byte // causal encoding, with its value
 	Ballot causal.Ballot
-	// Version is the version that the write got, in this or an earlier attempt. It is 0 if the write was not applied.
+	// Version is the version that the write got, in this or an earlier attempt. It is 0 if no attempt is known to have
+	// been applied.
 	Version causal.Ballot
-	// Refusal says why the write was not applied.
+	// Refusal says why this attempt was not applied. If MaybeApplied is set, an earlier attempt may have been.
 	Refusal *Error
 }
 

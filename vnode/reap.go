@@ -8,10 +8,10 @@ import (
 // reap visits one page of the reap index (its entries are called graves; see graveKey).
 //
 // A tombstone goes in two steps. First its entry is removed from the hash tree, as soon as this vnode's own vector
-// "seen" covers the tombstone's context. Later the tombstone itself is removed from the disk. It stays there as long as
+// "seen" covers the tombstone's context. Later the tombstone itself is removed from the disk. The tombstone stays while
 //   - this vnode is incomplete,
-//   - it is not known that every other owner's durable vector covers that context too, or
-//   - it has ids of exactly-once requests of which an attempt may still arrive.
+//   - some other owner has not reported a durable "seen" that covers the context, or
+//   - the tombstone holds the id of an exactly-once request that may still be retried.
 //
 // A vnode that holds keys with n=all without being an owner keeps a tombstone only while it is incomplete, because
 // no owner relies on that vnode.

@@ -24,8 +24,8 @@ func (p *partition) loadRegister(k replica.Key) (stored, register.Owner, error) 
 	return s, register.Owner{Known: causal.Known{Object: s.object, Seen: p.asOwner.merged()}, Class: p.x.config.Types[k.Type]}, err
 }
 
-// saveRegister stores a register, unless it is the same as before. Encoded, if not nil, is the encoding of after. A new
-// value needs as much room on the disk as any write. Everything else needs as much as a deletion.
+// saveRegister stores a register, unless it is the same as before. Encoded, if not nil, is the encoding of after. On a
+// nearly full disk, a new value is refused like a put. Any other change is refused only when deletions are.
 func (p *partition) saveRegister(s stored, after causal.Object, encoded []byte) error {
 	if after.Context.Equal(s.object.Context) && after.HasVote() == s.object.HasVote() {
 		return nil
@@ -56,7 +56,7 @@ func (p *partition) propose(m replica.Propose) error {
 	}
 	d := owner.Propose(proposer, m)
 	if d.Campaign == 0 && hasApart(d.Register) {
-		// The stored value stays, and has to be sent.
+		// The proposal keeps the old value, which is stored in a record of its own. Load it, so that it can be sent.
 		if owner.Object, err = p.withValues(s.key, s.object); err != nil {
 			return err
 		}

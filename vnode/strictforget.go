@@ -13,8 +13,8 @@ import (
 //     It notes that in another entry of seen. From then on it ignores such states of keys that have no value here.
 //  3. When the seen of every owner has that entry, reap removes the record, like any tombstone.
 
-// closeTerms is step 1. The next write to a key whose term was closed needs a campaign. So a vnode closes terms no more
-// often than it closes times (see once.go).
+// closeTerms is step 1. The next write to a key whose term was closed needs a campaign. So a vnode closes terms at most
+// closingsPerWindow times in Installed.OnceWindow.
 func (p *partition) closeTerms() {
 	if p.x.now.Before(p.closeTermsAt) {
 		return
