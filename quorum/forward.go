@@ -11,8 +11,9 @@ import (
 // if its own vnode refuses the write, or if the key would grow beyond this owner's allowance (see large.go).
 //
 // If an owner refuses the write, can't be reached, or has not answered for ReadAfter, the next one is asked.
-// Two owners may then apply the write. Both results carry the same request id, so they count as one write until
-// another write replaces them. A write with AtMostOnce is not sent again if an owner may have applied it.
+// Two owners may then apply the write. Both results carry the same request id, so reads show them as one value. If a
+// later write replaces only one of them, the other appears beside the new value. A write with AtMostOnce is not sent
+// again if an owner may have applied it.
 //
 // If no owner takes a sloppy write, the fallbacks that are up are asked in order. If this member is the next
 // fallback, it coordinates the write itself, and asks nobody else meanwhile. Fallbacks are not asked if an

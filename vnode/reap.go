@@ -13,8 +13,7 @@ import (
 //   - some other owner has not reported a durable "seen" that covers the context, or
 //   - the tombstone holds the id of an exactly-once request that may still be retried.
 //
-// A vnode that holds keys with n=all without being an owner keeps a tombstone only while it is incomplete, because
-// no owner relies on that vnode.
+// No owner relies on a copy (n=all). So only the first of these conditions applies to a vnode that holds a copy.
 //
 // Reap also adds old exactly-once increments to the sums of their counters.
 //

@@ -1,7 +1,6 @@
 package member
 
 import (
-	"flag"
 	"fmt"
 	"slices"
 	"testing"
@@ -15,8 +14,6 @@ import (
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
-
-var forgetStrict = flag.Bool("forget-strict", false, "wait until the records of deleted strict keys are removed")
 
 // startSweeping starts three members that own all partitions, and that often look for expired values.
 func startSweeping(t *testing.T) []*Member {
@@ -74,9 +71,7 @@ func TestStrictKeysSurviveChangesOfOwners(t *testing.T) {
 
 // The record of a deleted or expired strict key is finally removed at all owners. The key's next version is still higher.
 func TestStrictKeysAreForgotten(t *testing.T) {
-	if !*forgetStrict {
-		t.Skip("it takes minutes: run it with -forget-strict")
-	}
+	proctest.Long(t)
 	t.Parallel()
 	members := startSweeping(t)
 	c, a := &testCluster{members: members}, members[0]
@@ -93,8 +88,7 @@ func TestStrictKeysAreForgotten(t *testing.T) {
 		must(t, err)
 		versions[replica.Key{Type: bucketType, Bucket: "b", Key: "expired"}] = expired.Version
 	}
-	// Removing a record takes several searches of its partition, each of which may be a minute after the last.
-	for giveUp, tick := time.Now().Add(8*time.Minute), time.Tick(100*time.Millisecond); len(versions) > 0; <-tick {
+	for giveUp, tick := time.Now().Add(3*time.Minute), time.Tick(100*time.Millisecond); len(versions) > 0; <-tick {
 		for k, before := range versions {
 			if slices.ContainsFunc(members, func(m *Member) bool { return holds(m, k) }) {
 				continue
