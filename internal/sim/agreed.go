@@ -71,12 +71,16 @@ func (l *agreedLog) apply(c state.Command) error {
 
 // install makes a state the agreed one. Members hear of it a little later.
 func (l *agreedLog) install(next *state.State) {
-	moved := next.Ring != l.state.Ring
+	moved, isRecovery := next.Ring != l.state.Ring, !next.SharesLog(l.state)
 	l.state = next
 	for i := range next.Ring.Partitions() {
 		p := ring.PartitionID(i)
 		for _, id := range next.Ring.Owners(p) {
-			l.w.byID[id].owned[p] = true
+			m := l.w.byID[id]
+			if isRecovery && !m.owned[p] {
+				m.givenBack[p] = true
+			}
+			m.owned[p] = !m.givenBack[p]
 		}
 	}
 	if err := next.Ring.Check(); err != nil {

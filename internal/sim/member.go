@@ -50,6 +50,9 @@ type member struct {
 	upkeep        *upkeep.Machine
 	// owned are the partitions of which it owned a slot since it dropped their data last.
 	owned map[ring.PartitionID]bool
+	// givenBack are the partitions of which a recovery gave it a slot whose data it had dropped. Until its vnode takes
+	// the slot, it has at most a copy, and does not count as having owned the data.
+	givenBack map[ring.PartitionID]bool
 	// handing holds the partitions whose slots the member is handing over. handed holds the finished handovers, each
 	// with the epoch of the member's ring at that time.
 	handing      map[ring.PartitionID]bool
@@ -73,7 +76,11 @@ type executor struct {
 }
 
 func newMember(w *world, id ring.MemberID, name string) *member {
-	return &member{w: w, id: id, name: name, disk: simstore.New(), state: w.agreed.state, owned: make(map[ring.PartitionID]bool), handed: make(map[ring.PartitionID]ring.Epoch), hintedAt: make(map[ring.PartitionID]ring.Epoch)}
+	return &member{
+		w: w, id: id, name: name, disk: simstore.New(), state: w.agreed.state,
+		owned: make(map[ring.PartitionID]bool), givenBack: make(map[ring.PartitionID]bool),
+		handed: make(map[ring.PartitionID]ring.Epoch), hintedAt: make(map[ring.PartitionID]ring.Epoch),
+	}
 }
 
 // cacheBytes is the size of an executor's cache. Only some of the records fit.

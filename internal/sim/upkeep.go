@@ -141,6 +141,9 @@ func (m *member) carryOut(a upkeep.Action) {
 
 // noteAnswer counts what vnodes answered to the member's upkeep.
 func (m *member) noteAnswer(p ring.PartitionID, a replica.Message) {
+	if _, hasTaken := a.(replica.BeginMoveAnswer); hasTaken && m.givenBack[p] {
+		m.givenBack[p], m.owned[p] = false, true
+	}
 	if r, ok := a.(replica.ReapAnswer); ok && r.Reaped > 0 {
 		m.w.reached["deletion forgotten"] += r.Reaped
 		m.w.noteReaped(p, m.id, r.Reaped)
