@@ -215,6 +215,7 @@ func (b *bench) goTest(ctx context.Context, p plants.Plant, in, test string, arg
 	}
 	cmd := exec.CommandContext(ctx, "go", append([]string{"test", "-overlay", overlay, "-run", "^" + test + "$", in}, args...)...)
 	cmd.Dir = root
+	cmd.Env = append(os.Environ(), "RINGD_PLANTED="+p.Name) // the simulation then uses the plant's workloads
 	raw, err := cmd.CombinedOutput()
 	var exit *exec.ExitError
 	if errors.As(err, &exit) {
