@@ -21,7 +21,7 @@ func (a *app) delete() *cobra.Command {
 only the values that were read with that context, and later writes stay. To delete a
 key that is not there is no error.
 
-In a strict bucket type, --context protects a later write only with --if-match.
+In a strict bucket type, --context is refused without --if-match.
 
 With "-o json" it prints an object: bucket_type, bucket, key, context, request_id.`,
 		Example: `  ringctl delete carts alice
@@ -40,9 +40,13 @@ With "-o json" it prints an object: bucket_type, bucket, key, context, request_i
 				options = append(options, o)
 			}
 			return a.withClient(cmd, func(ctx context.Context, c *client.Client) error {
-				w, err := c.BucketType(key.bucketType).Bucket(bucket).Delete(ctx, k, asDelete(options)...)
-				if err != nil {
+				b := c.BucketType(key.bucketType).Bucket(bucket)
+				if err := replaces.checkStrict(ctx, cmd, b); err != nil {
 					return err
+				}
+				w, err := b.Delete(ctx, k, asDelete(options)...)
+				if err != nil {
+					return withStrictAdvice(ctx, b, err, unknownDeleteAdvice)
 				}
 				o := object{bucketType: key.bucketType, bucket: bucket, key: k, found: client.Object{Context: w.Context}}
 				return a.printWritten("deleted", o, w, false)

@@ -111,9 +111,15 @@ siblings as --return asked.`,
 				return err
 			}
 			return a.withClient(cmd, func(ctx context.Context, c *client.Client) error {
-				w, err := c.BucketType(key.bucketType).Bucket(bucket).Put(ctx, k, value, options...)
+				b := c.BucketType(key.bucketType).Bucket(bucket)
+				if !ifAbsent { // with --if-absent, the put can't replace a value
+					if err := replaces.checkStrict(ctx, cmd, b); err != nil {
+						return err
+					}
+				}
+				w, err := b.Put(ctx, k, value, options...)
 				if err != nil {
-					return err
+					return withStrictAdvice(ctx, b, err, unknownPutAdvice)
 				}
 				o := object{
 					bucketType: key.bucketType, bucket: bucket, key: k,

@@ -1,0 +1,75 @@
+package command
+
+import (
+	"context"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
+	"github.com/ringd/ringd/cmd/ringctl/internal/fakecluster"
+)
+
+func TestContextOfAStrictKeyNeedsIfMatch(t *testing.T) {
+	s := start(t)
+	s.ok("bucket-type", "create", "locks", "--strict")
+	const strict = "--bucket-type=locks"
+	s.ok("put", "b", "k", "old", strict, "--context", "", "--if-absent")
+	stale := s.ok("get", "b", "k", strict, "--context-only")
+	s.ok("put", "b", "k", "new", strict, "--context", stale, "--if-match")
+	for _, seen := range []string{stale, ""} {
+		s.fails(exit.Usage, "add --if-match, or leave out --context", "put", "b", "k", "lost", strict, "--context", seen)
+		s.fails(exit.Usage, "add --if-match, or leave out --context", "delete", "b", "k", strict, "--context", seen)
+	}
+	if got := s.ok("get", "b", "k", strict); got != "new" {
+		t.Errorf("the value is %q", got)
+	}
+}
+
+func TestOnlyAContextWithoutIfMatchLooksUpTheType(t *testing.T) {
+	var lookups atomic.Int32
+	refuseLookups := func(ctx context.Context, r any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
+		if _, ok := r.(*ringdv1.DescribeBucketTypeRequest); ok {
+			lookups.Add(1)
+			return nil, status.Error(codes.PermissionDenied, "not for this user")
+		}
+		return handle(ctx, r)
+	}
+	s := &session{t: t, cluster: fakecluster.New(t, 3, grpc.ChainUnaryInterceptor(refuseLookups))}
+	s.ok("bucket-type", "create", "plain")
+	const plain = "--bucket-type=plain"
+	s.ok("put", "b", "k", "1")
+	s.ok("put", "b", "k", "2", "--context", s.ok("get", "b", "k", "--context-only"))
+	s.ok("put", "b", "k", "1", plain)
+	s.ok("put", "b", "k", "2", plain, "--context", s.ok("get", "b", "k", plain, "--context-only"), "--if-match")
+	if n := lookups.Load(); n != 0 {
+		t.Errorf("%d lookups, want none", n)
+	}
+	s.ok("put", "b", "k", "3", plain, "--context", s.ok("get", "b", "k", plain, "--context-only"))
+	if lookups.Load() == 0 {
+		t.Error("the type was not looked up")
+	}
+}
+
+func TestAdviceAfterAnUnknownOutcome(t *testing.T) {
+	s := start(t)
+	s.ok("bucket-type", "create", "locks", "--strict")
+	s.ok("put", "b", "k", "old", "--bucket-type=locks")
+	s.cluster.SetHook(func(r *ringdv1.PipelineRequest) *ringdv1.ErrorDetail {
+		if r.GetGet() != nil { // delete reads the key first
+			return nil
+		}
+		return fakecluster.Refuse(codes.DeadlineExceeded, "lost")
+	})
+	s.fails(exit.Unknown, "read the key to find out", "put", "b", "k", "v")
+	s.fails(exit.Unknown, "see whether the old value is gone", "delete", "b", "k", "--bucket-type=locks")
+	code, _, errOut := s.run("put", "b", "k", "v", "--bucket-type=locks")
+	if code != exit.Unknown || !strings.Contains(errOut, "read the key and see whether the value is your own") || strings.Contains(errOut, "--timeout") {
+		t.Errorf("exit code %d: %s", code, errOut)
+	}
+}
