@@ -22,13 +22,17 @@ type lockFlags struct {
 	noWait             bool
 }
 
+// lockUsage is the advice for a command line that lacks "--", or has it in the wrong place.
+const lockUsage = `give one NAME, then --, then the command: "ringctl lock NAME -- COMMAND ..."`
+
 func (a *app) lock() *cobra.Command {
 	var f lockFlags
 	cmd := &cobra.Command{
 		Use: "lock NAME -- COMMAND [ARGUMENT...]", SuggestFor: []string{"flock", "mutex"},
 		Short: "Run a command while holding a lock",
 		Long: `lock waits for the lock NAME, runs COMMAND, and frees the lock when COMMAND exits.
-Waiters take turns. The lock is a key of a strict bucket type. Create that type once:
+Waiters take turns. After a second of waiting, lock says on stderr why it waits.
+The lock is a key of a strict bucket type. Create that type once:
 
   ringctl bucket-type create locks --strict
 
@@ -85,7 +89,7 @@ did not get the lock, and with 4 if the lock was lost while COMMAND ran.`,
 func (f *lockFlags) check(cmd *cobra.Command, args []string) error {
 	switch {
 	case cmd.ArgsLenAtDash() != 1 || len(args) < 2:
-		return exit.Usagef(`give one NAME, then --, then the command: "ringctl lock NAME -- COMMAND [ARGUMENT...]"`)
+		return exit.Usagef("%s", lockUsage)
 	case args[0] == "" || f.bucket == "":
 		return exit.Usagef("NAME or --bucket is empty: each has at least 1 byte")
 	case f.ttl < coord.MinTTL:
@@ -108,56 +112,19 @@ func findCommand(args []string) (*exec.Cmd, error) {
 	return exec.Command(args[0], args[1:]...), nil
 }
 
-// acquire takes the lock, and waits for it as the flags say.
-func (a *app) acquire(ctx context.Context, c *client.Client, name string, f lockFlags) (*coord.Lease, error) {
-	lock, err := coord.NewLock(ctx, c.BucketType(f.bucketType).Bucket(f.bucket), name, f.ttl)
-	if err != nil {
-		return nil, lockError(name, err)
-	}
-	take, limit := lock.Lock, f.wait
-	if f.noWait {
-		take, limit = lock.TryLock, a.timeout
-	} else if a.ErrTerminal {
-		a.sayWaiting(ctx, lock, name)
-	}
-	waiting := ctx
-	if limit > 0 {
-		var cancel context.CancelFunc
-		waiting, cancel = context.WithTimeoutCause(ctx, limit, fmt.Errorf("gave up after %v", limit))
-		defer cancel()
-	}
-	lease, err := take(waiting)
-	switch {
-	case err == nil:
-		return lease, nil
-	case ctx.Err() != nil:
-		return nil, exit.New(exit.Failed, "", "interrupted while waiting for lock %q", name)
-	}
-	return nil, lockError(name, err)
-}
-
-// sayWaiting tells a person at a terminal why the command does not start at once.
-func (a *app) sayWaiting(ctx context.Context, lock *coord.Lock, name string) {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	switch holder, err := lock.Holder(ctx); {
-	case err == nil:
-		fmt.Fprintf(a.Err, "Waiting for lock %q, which %s holds.\n", name, holder.Value)
-	case errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrUnknown):
-		fmt.Fprintf(a.Err, "Waiting for the owners of lock %q to answer.\n", name)
-	}
-}
+// notRun is the hint of an error that came before the command was started.
+const notRun = "the command was not run"
 
 // lockError gives an exit code to the errors of package coord.
 func lockError(name string, err error) error {
 	code, hint := exit.Usage, ""
 	switch {
 	case errors.Is(err, coord.ErrLocked):
-		code, hint = exit.Precondition, "the command was not run"
+		code, hint = exit.Precondition, notRun
 	case errors.Is(err, coord.ErrNotStrict) && errors.Is(err, client.ErrNotFound):
 		code, hint = exit.NotFound, "or name another with --bucket-type"
 	case errors.Is(err, client.ErrUnknown):
-		code, hint = exit.Unavailable, "the command was not run" // exit.Unknown is for a command that has run
+		code, hint = exit.Unavailable, notRun // exit.Unknown is for a command that has run
 	case errors.Is(err, coord.ErrNotStrict), errors.Is(err, coord.ErrWrongKind), errors.Is(err, client.ErrInvalid):
 	default:
 		return fmt.Errorf("lock %q: %w", name, err)

@@ -15,6 +15,9 @@ import (
 	"syscall"
 	"testing"
 
+	"google.golang.org/grpc/codes"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/internal/member"
 	"github.com/ringd/ringd/internal/proctest"
@@ -105,6 +108,43 @@ func (h *lockHolder) ends(t *testing.T, code exit.Code, output string) {
 	}
 }
 
+// interruptWaiting interrupts "ringctl lock" when it has said why it waits. That line and the error have to contain why.
+func interruptWaiting(t *testing.T, s *session, name, why string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), proctest.Within)
+	defer cancel()
+	errOut := &interruptingBuffer{interrupt: cancel}
+	s.errOut = errOut
+	code, out, _ := s.runContext(ctx, "lock", name, "--", "echo", "ran")
+	waiting, last, _ := strings.Cut(strings.TrimSpace(errOut.String()), "\n")
+	if code != exit.Failed || out != "" || !strings.HasPrefix(waiting, "Waiting for lock") || !strings.Contains(waiting, why) ||
+		!strings.HasPrefix(last, "ringctl: interrupted") || !strings.Contains(last, why) {
+		t.Errorf("exit code %d, output %q, want %q in both lines of\n%s", code, out, why, errOut)
+	}
+}
+
+// interruptingBuffer is a buffer that calls interrupt when it is written to.
+type interruptingBuffer struct {
+	lockedBuffer
+	interrupt func()
+}
+
+func (b *interruptingBuffer) Write(p []byte) (int, error) {
+	defer b.interrupt()
+	return b.lockedBuffer.Write(p)
+}
+
+func TestLockNamesTheErrorOfTheCluster(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	s.ok("bucket-type", "create", "locks", "--strict")
+	s.cluster.SetHook(func(*ringdv1.PipelineRequest) *ringdv1.ErrorDetail {
+		return &ringdv1.ErrorDetail{Code: int32(codes.Unavailable), Message: "1 of 2 owners answered"}
+	})
+	s.fails(exit.Unavailable, "1 of 2 owners answered", "lock", "l", "--wait", "1s", "--", "true")
+	interruptWaiting(t, s, "l", "1 of 2 owners answered")
+}
+
 func TestLock(t *testing.T) {
 	address := startMember(t)
 	at := func(t *testing.T) *session {
@@ -142,6 +182,15 @@ func TestLock(t *testing.T) {
 		if first == 0 || second <= first {
 			t.Errorf("token %d came after %q", second, line)
 		}
+	})
+	t.Run("the holder is named", func(t *testing.T) {
+		t.Parallel()
+		h, _ := holdLock(t, address, `echo; cat`, "e", "--ttl", "1h")
+		holder := `held by "process ` + strconv.Itoa(h.Process.Pid)
+		interruptWaiting(t, at(t), "e", holder)
+		at(t).fails(exit.Precondition, "gave up after 2s: the lock is "+holder, "lock", "e", "--wait", "2s", "--", "true")
+		_ = h.in.Close()
+		h.ends(t, exit.OK, "")
 	})
 	t.Run("signals", func(t *testing.T) {
 		h, _ := holdLock(t, address, `echo; exec sleep 100`, "b", "--ttl", "1h")

@@ -32,6 +32,9 @@ func (a *app) flagError(cmd *cobra.Command, err error) error {
 	if !takesArguments {
 		return err
 	}
+	if cmd.Name() == "lock" { // the flag may belong to COMMAND, and "--" has to come before all of COMMAND
+		return fmt.Errorf("%w; %s", err, lockUsage)
+	}
 	return fmt.Errorf("%w; if %s is a value, put -- before it, after all flags%s", err, typed, a.withDashes(cmd, typed))
 }
 

@@ -18,6 +18,8 @@ func TestTypedWrong(t *testing.T) {
 		{"put carts alice --hello", ": ringctl put carts alice -- --hello"},
 		{"put carts alice -x --timeout 1s y", ": ringctl put carts alice --timeout 1s -- -x y"},
 		{"counter increment stats visits -3 --bucket-type=c --no-sloppy", ": ringctl counter increment stats visits --bucket-type=c --no-sloppy -- -3"},
+		{"lock a ls -l", `"ringctl lock NAME -- COMMAND ..."`},
+		{"lock a --wiat 1s -- ls", "the most similar is --wait"},
 		{"stauts", `unknown command "stauts" for "ringctl": the most similar is status`},
 		{"set memebrs carts alice", "the most similar is members"},
 		{"get carts alice --sibing 1", "the most similar is --sibling"},
