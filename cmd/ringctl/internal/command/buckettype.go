@@ -164,7 +164,11 @@ off, but the answer may be stale. Use r=quorum to ask the owners.`,
 				t.DisableWins = &disable
 			}
 			return a.admin(cmd, func(ctx context.Context, admin ringdv1.AdminClient) error {
-				return a.bucketTypeAnswer(records.CreateBucketType(ctx, admin, t))
+				created, err := records.CreateBucketType(ctx, admin, t)
+				if n := created.GetN(); created.GetStrict() && n < 3 {
+					fmt.Fprintf(a.Err, "note: with n = %d, a strict type serves no read or write of a key while one of its owners is away; n = 3 tolerates that\n", n)
+				}
+				return a.bucketTypeAnswer(created, err)
 			})
 		},
 	}
