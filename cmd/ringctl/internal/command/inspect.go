@@ -26,9 +26,11 @@ shown until it is swept; then "expired" stands for the deletion that is left.
 A dot, ACTOR:COUNTER, names one write. The actor, in hex, is a random number under
 which an owner counts its writes to a partition, until it crashes or loses data.
 
-A strict key has ballots instead. In its context, the actor that ends in f0NN has the
-ballot that the owner accepted, and the one that ends in f1NN has the ballot that it
-promised. NN is the bucket type's n. The value's version is shown beside its dot.`,
+For a strict key, the table shows each owner's value or deletion, its version, and
+two ballots. A ballot is a number that orders the proposals for a key. The owner holds
+the proposal that it "accepted", and refuses those below the ballot that it "promised".
+With "-o json", the ballots are the counters in the context: the actor of the accepted
+ballot begins with fffffffffffff0 in hex, and that of the promised with fffffffffffff1.`,
 		Example: `  ringctl inspect carts bob
   ringctl inspect carts bob -o json`,
 		Args:              cobra.ExactArgs(2),
@@ -59,15 +61,21 @@ promised. NN is the bucket type's n. The value's version is shown beside its dot
 
 func (a *app) printInspected(r *ringdv1.InspectResponse) {
 	fmt.Fprintf(a.Out, "partition %d\n", r.GetPartition())
+	strict, contextTitle, dotTitle := isStrictKey(r), "context", "dot"
+	if strict {
+		contextTitle, dotTitle = "ballots", "version>"
+	}
 	var owners, siblings [][]string
 	for _, c := range r.GetCopies() {
 		name := printing.Name(c.GetMember().GetName())
-		state := fmt.Sprintf("%d siblings", len(c.GetSiblings()))
+		state, known := fmt.Sprintf("%d siblings", len(c.GetSiblings())), dots(c.GetContext()...)
 		switch {
 		case c.GetError() != "":
 			state = "error: " + c.GetError()
 		case len(c.GetContext()) == 0 && len(c.GetSiblings()) == 0:
 			state = "nothing"
+		case strict:
+			state, known = describeStrict(c)
 		case len(c.GetSiblings()) == 1:
 			state = "1 sibling"
 		}
@@ -75,7 +83,7 @@ func (a *app) printInspected(r *ringdv1.InspectResponse) {
 		if c.GetDigest() != 0 {
 			digest = strconv.FormatUint(c.GetDigest(), 16)
 		}
-		owners = append(owners, []string{name, state, strconv.FormatUint(c.GetSize(), 10), digest, dots(c.GetContext()...)})
+		owners = append(owners, []string{name, state, strconv.FormatUint(c.GetSize(), 10), digest, known})
 		for _, s := range c.GetSiblings() {
 			expiry := "never"
 			if at := s.GetExpiryUnixMs(); at != 0 {
@@ -89,8 +97,8 @@ func (a *app) printInspected(r *ringdv1.InspectResponse) {
 				what, expiry = "deleted", ""
 			}
 			dot := dots(s.GetDot())
-			if version := s.GetVersion(); version != 0 {
-				dot += fmt.Sprintf(" (version %d)", version)
+			if strict {
+				dot = strconv.FormatUint(s.GetVersion(), 10)
 			}
 			siblings = append(siblings, []string{
 				name, dot, what, s.GetContentType(), strconv.Itoa(len(s.GetMetadata())),
@@ -98,9 +106,9 @@ func (a *app) printInspected(r *ringdv1.InspectResponse) {
 			})
 		}
 	}
-	printing.Table(a.Out, []string{"owner", "has", "bytes>", "digest", "context"}, owners)
+	printing.Table(a.Out, []string{"owner", "has", "bytes>", "digest", contextTitle}, owners)
 	if len(siblings) > 0 {
-		printing.Table(a.Out, []string{"owner", "dot", "value bytes>", "content type", "metadata>", "modified", "expires", "request id"}, siblings)
+		printing.Table(a.Out, []string{"owner", dotTitle, "value bytes>", "content type", "metadata>", "modified", "expires", "request id"}, siblings)
 	}
 }
 
