@@ -251,6 +251,11 @@ func (h *harness) end(ctx context.Context) (found []history.Anomaly) {
 	}
 	quiet, cancel := context.WithTimeout(ctx, h.config.Whole)
 	defer cancel()
+	if _, ok := h.workload.(workload.FinalWriter); ok {
+		if err := h.cluster.WaitWhole(quiet); err != nil {
+			bad("the cluster gets whole", err)
+		}
+	}
 	wrong, err := h.cluster.Quiet(quiet)
 	if err != nil {
 		bad("owners can be compared", err)

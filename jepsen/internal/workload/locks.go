@@ -98,6 +98,8 @@ func (w *locks) Final(ctx context.Context, s *Session) error {
 	return errors.Join(append(errs, readTurns(path, s.Processes.Add))...)
 }
 
+func (*locks) writesInFinal() {}
+
 func readTurns(path string, add func(history.Op)) error {
 	f, err := os.Open(path)
 	if err != nil {

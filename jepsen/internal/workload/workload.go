@@ -38,3 +38,10 @@ func All() []Workload {
 		&topology{}, &claims{}, &counters{exactly: true}, &counters{}, &basket{}, &batches{}, &strictKeys{}, &locks{},
 	}
 }
+
+// FinalWriter is a workload whose Final writes strict keys. Such a write may reach only a majority of the owners, and
+// leaves no hint. So the owners have to be compared again before they can be expected to agree.
+type FinalWriter interface {
+	Workload
+	writesInFinal()
+}
