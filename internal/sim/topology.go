@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -180,6 +181,26 @@ func (w *world) await(step time.Duration, missing func() string) {
 		if w.now.After(limit) {
 			w.check.violate("after %v without faults: %s", settleWithin, missing())
 			return
+		}
+		if w.recovered && limit.Sub(w.now) < settleWithin/2 {
+			w.acceptLosses()
+		}
+	}
+}
+
+// acceptLosses does what an operator does with "ringctl repair incomplete". A recovery may go back to two former owners
+// of a partition that have both dropped its data. They then wait for each other until a person decides. The later owners
+// give the data back, so all other checks still apply.
+func (w *world) acceptLosses() {
+	for _, m := range w.serving() {
+		for i := range w.config.Partitions {
+			p := ring.PartitionID(i)
+			m.askVnode(p, false, replica.AcceptLoss{}, func(a replica.Message) {
+				if a == (replica.LossAnswer{Loss: replica.LossStuck}) {
+					w.log("a person accepts that %s lacks data of partition %d", m.name, p)
+					w.reach("loss accepted after a recovery")
+				}
+			})
 		}
 	}
 }
