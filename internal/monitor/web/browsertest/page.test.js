@@ -40,8 +40,12 @@ function withoutAccounts() {
     await visitor.sees('#key-result', '3 of 3 owners answered');
     await visitor.checkLayout('key');
 
-    await visitor.goTo('events');
-    await visitor.sees('#events-list td', `key=${MARKUP}`);
+    await eventually(async () => { // n1 reports only 20 slow requests a minute, and earlier ones may have used that up
+      await visitor.readKey('default', MARKUP, MARKUP);
+      await visitor.sees('#key-result', '3 of 3 owners answered');
+      await visitor.goTo('events');
+      await visitor.page.locator('#events-list td').filter({ hasText: `key=${MARKUP}`, visible: true }).first().waitFor({ timeout: 3000 });
+    });
     await visitor.checkLayout('events');
 
     await visitor.goTo('top');
