@@ -2,6 +2,7 @@ package member
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"strconv"
 	"sync"
@@ -13,6 +14,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/causal"
 )
 
 // strictClient calls the KV service of one member for keys of one strict bucket type.
@@ -89,7 +91,19 @@ func (c strictClient) increment(ctx context.Context, name string) error {
 		if err != nil {
 			return err
 		}
-		_, err = c.Put(ctx, &ringdv1.PutRequest{Key: c.key(name), Value: fmt.Append(nil, n+1), Context: found.Context, IfMatch: true})
+		var random [10]byte
+		rand.Read(random[:])
+		id := causal.NewRequestID(time.Now(), random)
+		put := &ringdv1.PutRequest{
+			Key: c.key(name), Value: fmt.Append(nil, n+1), Context: found.Context, IfMatch: true, RequestId: id[:],
+			Options: &ringdv1.WriteOptions{Delivery: ringdv1.Delivery_DELIVERY_EXACTLY_ONCE},
+		}
+		// On a busy machine, a member may ask a second owner, and then not know the outcome. A retry finds it out.
+		for range 100 {
+			if _, err = c.Put(ctx, put); status.Code(err) != codes.DeadlineExceeded {
+				break
+			}
+		}
 		if status.Code(err) != codes.FailedPrecondition {
 			return err
 		}
