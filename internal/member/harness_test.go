@@ -3,10 +3,12 @@ package member
 import (
 	"context"
 	"errors"
+	"io"
 	"log/slog"
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -36,8 +38,31 @@ func configOf(t *testing.T, name string, join ...string) Config {
 	c.DataDir, c.Name, c.Partitions, c.StartWithin = t.TempDir(), name, 8, time.Minute
 	c.Listen, c.Gossip, c.HTTP = "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0"
 	c.Bootstrap, c.Join = len(join) == 0, join
-	c.Logger = slog.New(slog.NewTextHandler(t.Output(), nil)).With("member", name)
+	c.Logger = slog.New(slog.NewTextHandler(newTestLog(t), nil)).With("member", name)
 	return c
+}
+
+// testLog writes to the output of a test until the test ends. A probe of memberlist may still log after its member was
+// closed, and package testing would panic at that.
+type testLog struct {
+	mu sync.Mutex
+	to io.Writer
+}
+
+func newTestLog(t testing.TB) *testLog {
+	l := &testLog{to: t.Output()}
+	t.Cleanup(func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.to = io.Discard
+	})
+	return l
+}
+
+func (l *testLog) Write(line []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.to.Write(line)
 }
 
 func startConfig(t *testing.T, c Config) *Member {
