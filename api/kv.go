@@ -12,6 +12,7 @@ import (
 	"github.com/ringd/ringd/internal/admission"
 	"github.com/ringd/ringd/internal/clock"
 	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -166,7 +167,7 @@ func (s *KV) writeFrom(ctx context.Context, r *ringdv1.PutRequest) (replica.Writ
 // putResponse returns the answer to a put. Wanted says how much of the object the answer contains.
 func (s *KV) putResponse(ctx context.Context, key replica.Key, wanted replica.Return, result quorum.Result) *ringdv1.PutResponse {
 	out := &ringdv1.PutResponse{Context: s.seal(key, result.Context), SiblingCount: uint32(result.Siblings)}
-	out.Version = uint64(causal.Object{Context: result.Context.Seen}.Ballots().Accepted) // a strict key's context names its version
+	out.Version = uint64(register.Version(result.Context))
 	if wanted != replica.ReturnNothing {
 		out.Siblings = siblingsTo(s.visible(key, result.Object), wanted != replica.ReturnBody)
 		out.SiblingCount = uint32(len(out.Siblings))

@@ -33,6 +33,8 @@ type asked struct {
 	replaced bool
 	// empty says that a fallback answered that it has nothing.
 	empty bool
+	// repeated says that the member was sent a write with replica.Write.Repeated.
+	repeated bool
 }
 
 type askState uint8

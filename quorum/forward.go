@@ -138,9 +138,16 @@ func (f *Forward) wasTried() bool {
 	return f.write.AtMostOnce && (f.maybe || f.fan.count(outstanding) > 0)
 }
 
+// isDecisive reports whether one attempt of the write can tell the outcome of all attempts. That holds for a write that
+// requires a version of a strict key, because the key never returns to a version.
+func (f *Forward) isDecisive() bool { return f.view.Quorums.Linearizable && f.write.IfMatch }
+
 func (f *Forward) ask(now time.Time, i int, fx *Effects) {
 	a := &f.fan.order[i]
-	a.state, a.since = outstanding, now
+	if f.isDecisive() && (f.maybe || f.fan.count(outstanding) > 0) {
+		f.write.Repeated = true
+	}
+	a.state, a.since, a.repeated = outstanding, now, f.write.Repeated
 	if a.id == f.view.Self {
 		if f.view.Quorums.Linearizable {
 			f.own.put = newStrictWrite(f.view, f.write)
@@ -209,7 +216,13 @@ func (f *Forward) failed(i int, err *replica.Error, fx *Effects) {
 	if isAlone || !final(err) {
 		return
 	}
-	if maybe && !err.MaybeApplied {
+	switch {
+	case !maybe || err.MaybeApplied:
+	case f.isDecisive() && err.Kind == replica.KindPrecondition && f.fan.order[i].repeated:
+		// The owner has checked that no attempt was applied, and none can be any more.
+	case f.isDecisive() && err.Kind == replica.KindPrecondition && f.fan.count(outstanding) > 0:
+		return // this attempt may have lost against a later one, whose answer will tell
+	default:
 		// Another member may have applied the write before this one refused it.
 		e := *err
 		e.Kind, e.MaybeApplied = replica.KindUnknown, true

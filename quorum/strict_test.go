@@ -229,3 +229,25 @@ func TestStrictReadOfALargeValue(t *testing.T) {
 	d.answer("b", replica.ReadAnswer{Context: registerAt(7).Context, Voted: true})
 	wantSame(t, "unread bytes", d.result.Unread, 1)
 }
+
+func TestSecondOwnerDecidesAFailedMatch(t *testing.T) {
+	refused := replica.Failure{Err: replica.Errorf(replica.KindPrecondition, "if_match")}
+	whileFirstIsSlow := func() *driver {
+		d := drive(t, quorum.NewWrite(strictView("d", ""), replica.Write{IfMatch: true}, false))
+		d.tick()
+		if !d.sent("b").(replica.Forward).Write.Repeated {
+			t.Error("the second owner is not told of the first attempt")
+		}
+		return d
+	}
+	d := whileFirstIsSlow()
+	d.answer("b", refused)
+	d.wantError(replica.KindPrecondition, false)
+
+	// The first attempt may have lost against the second one.
+	d = whileFirstIsSlow()
+	d.answer("a", refused)
+	d.wantNoResult()
+	d.answer("b", replica.ForwardAnswer{Result: replica.WriteResult{Context: register.Context(7, 3)}})
+	d.wantVersion(7)
+}

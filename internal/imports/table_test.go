@@ -191,7 +191,7 @@ var table = []row{
 		folder: "api/...", clock: true,
 		why: "the services in api translate between the wire and the packages below, and nothing more",
 		within: []string{
-			"api/...", "ring/...", "causal/...", "crdt/...", "replica/...", "storage/...",
+			"api/...", "ring/...", "causal/...", "crdt/...", "replica/...", "register", "storage/...",
 			"vnode/...", "cluster/...", "quorum/...", "handoff/...", "internal/admission", "internal/clock", "internal/version",
 			"internal/audit", "internal/guard", "internal/password", "internal/bytesize",
 		},
