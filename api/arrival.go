@@ -28,7 +28,8 @@ func ArrivalOf(ctx context.Context) Arrival {
 	return a
 }
 
-func traceparentOf(ctx context.Context) string {
+// TraceparentOf returns the trace context in the metadata of a gRPC call, or "" if there is none.
+func TraceparentOf(ctx context.Context) string {
 	if values := metadata.ValueFromIncomingContext(ctx, "traceparent"); len(values) > 0 {
 		return values[0]
 	}

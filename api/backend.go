@@ -41,6 +41,8 @@ type Backend interface {
 	List(ctx context.Context, p ring.PartitionID, ask replica.List, o replica.Options) (quorum.List, error)
 	// Inspect returns what each owner of a key has, without merging it.
 	Inspect(ctx context.Context, k replica.Key) ([]Copy, error)
+	// Call has a member that runs the service carry out a call. The context has a deadline.
+	Call(ctx context.Context, call replica.Call) (replica.CallAnswer, error)
 
 	// Self describes this member.
 	Self() Self

@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"context"
+	"math/rand/v2"
 	"slices"
 
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -38,7 +39,7 @@ func (s *Admin) CreateBucketType(ctx context.Context, r *ringdv1.CreateBucketTyp
 	t, err := updateType(made, r.BucketType)
 	switch create := (state.Command{CreateBucketType: &t}); {
 	case err != nil:
-	case t.Linearizable:
+	case t.Linearizable || t.Feed.IsOn():
 		err = s.backend.Change(ctx, func(agreed *state.State) (state.Command, error) { return triedOn(agreed, create) })
 	default:
 		err = s.backend.Apply(ctx, create)
@@ -83,8 +84,8 @@ func (s *Admin) UpdateBucketType(ctx context.Context, r *ringdv1.UpdateBucketTyp
 	return &ringdv1.UpdateBucketTypeResponse{BucketType: typeTo(t)}, nil
 }
 
-// triedOn returns c, and the error with which agreed would refuse it. A refused command with a strict bucket type must
-// stay out of the log, because a member of an older release ends when it can't read a command.
+// triedOn returns c, and the error with which agreed would refuse it. A refused command with a strict bucket type or a
+// feed must stay out of the log, because a member of an older release ends when it can't read a command.
 func triedOn(agreed *state.State, c state.Command) (state.Command, error) {
 	_, err := agreed.Apply(c)
 	return c, err
@@ -168,6 +169,15 @@ func updateType(t replica.BucketType, r *ringdv1.BucketType) (replica.BucketType
 	if r.RequestRate != nil {
 		t.RequestRate = int(*r.RequestRate)
 	}
+	if r.FeedRetention != nil {
+		if !r.FeedRetention.IsValid() {
+			return t, replica.Invalid("feed_retention", "is no duration")
+		}
+		wasOn := t.Feed.IsOn()
+		if t.Feed.Retention = r.FeedRetention.AsDuration(); t.Feed.IsOn() && !wasOn {
+			t.Feed.ID = rand.Uint64() | 1
+		}
+	}
 	return t, nil
 }
 
@@ -178,5 +188,6 @@ func typeTo(t replica.BucketType) *ringdv1.BucketType {
 		Sloppy: &sloppy, Timeout: durationpb.New(t.Time), RepairBlocking: &t.RepairBlocking, LastWriteWins: &t.LastWriteWins,
 		DefaultTtl: durationpb.New(t.DefaultTTL), Everywhere: t.Everywhere, Strict: t.Linearizable,
 		Data: ringdv1.DataKind(t.Data.Kind), Precision: uint32(t.Data.Precision), DisableWins: &t.Data.DisableWins, RequestRate: &rate,
+		FeedRetention: durationpb.New(t.Feed.Retention),
 	}
 }

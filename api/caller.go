@@ -41,6 +41,8 @@ func checkPipelined(ctx context.Context, r *ringdv1.PipelineRequest) error {
 		return checkItem(ctx, ringdv1.DataTypes_Update_FullMethodName, q.Update)
 	case *ringdv1.PipelineRequest_Fetch:
 		return checkItem(ctx, ringdv1.DataTypes_Fetch_FullMethodName, q.Fetch)
+	case *ringdv1.PipelineRequest_Call:
+		return checkItem(ctx, ringdv1.Services_Call_FullMethodName, q.Call)
 	}
 	return errUnknownRequest
 }

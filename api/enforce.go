@@ -52,7 +52,7 @@ func (e Enforcer) Unary(ctx context.Context, message any, info *grpc.UnaryServer
 	if err != nil {
 		return nil, statusOf(err)
 	}
-	ctx, caller := e.withCaller(WithArrival(ctx, Arrival{Time: clock.Now(), Traceparent: traceparentOf(ctx)}))
+	ctx, caller := e.withCaller(WithArrival(ctx, Arrival{Time: clock.Now(), Traceparent: TraceparentOf(ctx)}))
 	request := rule.request(message)
 	if err := caller.Check(ctx, request); err != nil {
 		return nil, statusOf(err)
@@ -78,7 +78,7 @@ func (e Enforcer) stream(service any, stream grpc.ServerStream, info *grpc.Strea
 	}
 	ctx, caller := e.withCaller(stream.Context())
 	if !info.IsClientStream { // a stream of requests lasts too long to be part of one trace
-		ctx = WithArrival(ctx, Arrival{Traceparent: traceparentOf(ctx)})
+		ctx = WithArrival(ctx, Arrival{Traceparent: TraceparentOf(ctx)})
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

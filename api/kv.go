@@ -37,6 +37,9 @@ func NewKV(b Backend, a Admission) *KV {
 	return s
 }
 
+// Close ends the service's idle goroutines. Requests that are under way go on.
+func (s *KV) Close() { s.workers.close() }
+
 // Get implements ringdv1.KVServer.
 func (s *KV) Get(ctx context.Context, r *ringdv1.GetRequest) (*ringdv1.GetResponse, error) {
 	out, err := admitted(s, admission.Read, r.GetKey().GetBucketType(), func() (*ringdv1.GetResponse, error) { return s.get(ctx, r, answerBytesMax) })
@@ -251,16 +254,20 @@ func (s *KV) isStrict(bucketType string) bool {
 
 // setDelivery checks the delivery d and sets the fields of w that it requires.
 func setDelivery(w *replica.Write, d ringdv1.Delivery) error {
-	if d < 0 || d > ringdv1.Delivery_DELIVERY_EXACTLY_ONCE {
-		return replica.Invalid("delivery", "is %d: this member does not know it", d)
-	}
 	if d != ringdv1.Delivery_DELIVERY_EXACTLY_ONCE {
-		return nil
+		return checkDelivery(d)
 	}
 	if w.Options.Sloppy == replica.On {
 		return replica.Invalid("sloppy", "can't be true for an exactly-once write, because a fallback does not know whether the owners have applied an earlier attempt: leave sloppy unset")
 	}
 	w.Once, w.Options.Sloppy = true, replica.Off
+	return nil
+}
+
+func checkDelivery(d ringdv1.Delivery) error {
+	if d < 0 || d > ringdv1.Delivery_DELIVERY_EXACTLY_ONCE {
+		return replica.Invalid("delivery", "is %d: this member does not know it", d)
+	}
 	return nil
 }
 

@@ -120,10 +120,14 @@ func (p *pipeline) takeAll(requests []*ringdv1.PipelineRequest, came time.Time) 
 	p.admit(requests[from:], came)
 }
 
-// admit passes requests to admission. Those that need not wait begin together.
+// admit passes requests to admission, except for calls of services. Those that need not wait begin together.
 func (p *pipeline) admit(requests []*ringdv1.PipelineRequest, came time.Time) {
 	p.group.gather(func() {
 		for _, r := range requests {
+			if r.GetCall() != nil {
+				p.kv.workers.do(jobFunc((&pipelined{pipeline: p, request: r, came: came}).call))
+				continue
+			}
 			class, bucketType := classOf(r)
 			p.kv.admission.Admit(class, bucketType, &pipelined{pipeline: p, request: r, class: class, came: came})
 		}

@@ -83,6 +83,19 @@ func (r *pipelined) beginInWorker(ctx context.Context) {
 	}))
 }
 
+// call carries out a call of a service, which needs no admission.
+func (r *pipelined) call() {
+	ctx := WithArrival(r.ctx, Arrival{Traceparent: r.request.Traceparent})
+	if r.waiting.Load() > waitingBytesMax/2 {
+		r.kv.slowReaders.Add(1)
+		r.Refuse(errSlowReader)
+	} else if a, err := r.kv.call(ctx, r.request.GetCall()); err != nil {
+		r.end(r.keep(refusal(r.request, err)))
+	} else {
+		r.end(r.keep(&ringdv1.PipelineResponse{Id: r.request.Id, Response: &ringdv1.PipelineResponse_Call{Call: a}}))
+	}
+}
+
 // answer ends a request that was admitted. If err is not nil, it takes the place of the response. Answer does not block.
 func (r *pipelined) answer(response *ringdv1.PipelineResponse, err error) {
 	if r.cancel != nil {

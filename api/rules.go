@@ -85,6 +85,12 @@ func namedRange(message any) account.Range {
 		return bucketRange(m.BucketType, string(m.Bucket))
 	case *ringdv1.RestoreRequest:
 		return bucketRange(m.BucketType, string(m.Bucket))
+	case *ringdv1.ChangesRequest:
+		return bucketRange(m.BucketType, string(m.Bucket))
+	case *ringdv1.DeleteGroupRequest:
+		return bucketRange(m.BucketType, string(m.Bucket))
+	case *ringdv1.CallRequest:
+		return bucketRange(CallsType, m.Service)
 	case *ringdv1.ListBucketsRequest:
 		return bucketRange(m.BucketType, "")
 	case *ringdv1.UpdateBucketTypeRequest:
@@ -108,7 +114,7 @@ func revealingPart(message any) string {
 		if m.GetIfAbsent() || m.GetIfMatch() {
 			return "a condition"
 		}
-	case *ringdv1.ScanRequest:
+	case *ringdv1.ScanRequest, *ringdv1.ChangesRequest:
 		return "returned values"
 	case *ringdv1.RestoreRequest:
 		return "a comparison"

@@ -17,8 +17,9 @@ const (
 // job. Starting a goroutine for each request took a tenth of all processor time, because each stack has to grow
 // first.
 type workerPool struct {
-	next chan job
-	idle atomic.Int32 // workers that wait, or are about to; at most idleMax
+	next   chan job
+	closed chan struct{}
+	idle   atomic.Int32 // workers that wait, or are about to; at most idleMax
 }
 
 // job is something for a worker to do.
@@ -29,7 +30,12 @@ type jobFunc func()
 
 func (f jobFunc) run() { f() }
 
-func newWorkerPool() *workerPool { return &workerPool{next: make(chan job)} }
+func newWorkerPool() *workerPool {
+	return &workerPool{next: make(chan job), closed: make(chan struct{})}
+}
+
+// close makes workers end when they have no job.
+func (p *workerPool) close() { close(p.closed) }
 
 // do runs j in another goroutine at once. It does not block.
 func (p *workerPool) do(j job) {
@@ -51,10 +57,11 @@ func (p *workerPool) work(j job) {
 		case next := <-p.next:
 			p.idle.Add(-1)
 			next.run()
+			continue
 		case <-enough.C:
-			p.idle.Add(-1)
-			return
+		case <-p.closed:
 		}
+		break
 	}
 	p.idle.Add(-1)
 }

@@ -55,6 +55,8 @@ func writeBytes(r *ringdv1.PipelineRequest) int {
 		return len(q.Put.GetValue())
 	case *ringdv1.PipelineRequest_Update:
 		return proto.Size(q.Update)
+	case *ringdv1.PipelineRequest_Call:
+		return len(q.Call.GetBody())
 	}
 	return 0
 }

@@ -62,6 +62,7 @@ var adminReads = []string{
 type failover struct {
 	c    *Client
 	only string // if not empty, the id of the only member that may be asked
+	skip int    // how many of the first members are asked last instead
 }
 
 // Invoke implements grpc.ClientConnInterface.
@@ -161,6 +162,8 @@ func (f failover) members() []*endpoint {
 			all = append(all, e)
 		}
 	}
+	first := f.skip % len(all)
+	all = slices.Concat(all[first:], all[:first])
 	now := f.c.now()
 	suspect := func(e *endpoint) bool { return e.health.until.Load() > int64(now) }
 	return slices.Concat(

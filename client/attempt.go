@@ -228,6 +228,10 @@ func (e *endpoint) unary(ctx context.Context, a *attempt) (*ringdv1.PipelineResp
 		var got *ringdv1.FetchResponse
 		got, failure = dataTypes.Fetch(ctx, r.Fetch)
 		out.Response = &ringdv1.PipelineResponse_Fetch{Fetch: got}
+	case *ringdv1.PipelineRequest_Call:
+		var got *ringdv1.CallResponse
+		got, failure = ringdv1.NewServicesClient(cc).Call(ctx, r.Call)
+		out.Response = &ringdv1.PipelineResponse_Call{Call: got}
 	}
 	e.traffic.complete()
 	if failure != nil {

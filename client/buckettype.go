@@ -104,12 +104,16 @@ func (c *Client) typeState(name string) *typeState {
 	if s, ok := c.types.Load(name); ok {
 		return s.(*typeState)
 	}
+	kept, _ := c.types.LoadOrStore(name, newTypeState(name))
+	return kept.(*typeState)
+}
+
+func newTypeState(name string) *typeState {
 	s := &typeState{name: name}
 	s.overload.retries.add(throttleMax * 1000)
 	s.overload.passes.add(throttleMax * 1000)
 	s.forget()
-	kept, _ := c.types.LoadOrStore(name, s)
-	return kept.(*typeState)
+	return s
 }
 
 func (s *typeState) isKnown() bool  { return s.strictness.Load() != strictnessUnknown }

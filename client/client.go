@@ -20,6 +20,8 @@ type Client struct {
 	cluster  atomic.Pointer[string] // the id of the cluster, once known
 	budget   *budget
 	types    sync.Map // of *typeState by name
+	services sync.Map // of *typeState by the name of the service
+	local    Local    // nil unless the client is made by DialLocal
 	flights  sync.Pool
 	// moved is when the client last saw progress: bytes of a request that moved over a slow link, or an answer
 	// to a request of a batch. It counts from the client's start.
@@ -42,13 +44,17 @@ func Dial(ctx context.Context, addrs ...string) (*Client, error) {
 // DialConfig does what [Dial] does, with the given configuration. If the members refuse the client, it returns
 // [ErrDenied] without waiting for the deadline.
 func DialConfig(ctx context.Context, config Config, addrs ...string) (*Client, error) {
+	return dial(ctx, config, nil, addrs)
+}
+
+func dial(ctx context.Context, config Config, local Local, addrs []string) (*Client, error) {
 	if err := config.Validate(); err != nil {
 		return nil, err
 	}
 	if len(addrs) == 0 {
 		return nil, invalid("address", "name at least one member")
 	}
-	c := &Client{config: config, began: time.Now(), budget: newBudget(config.HedgeShare)}
+	c := &Client{config: config, local: local, began: time.Now(), budget: newBudget(config.HedgeShare)}
 	if err := c.loadSecrets(); err != nil {
 		return nil, err
 	}

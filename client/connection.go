@@ -16,12 +16,16 @@ import (
 // new connection, and closes the old one after its last call.
 type connection struct {
 	*grpc.ClientConn
+	local   Local // if not nil, it takes the unary calls
 	secrets secrets
 	calls   atomic.Int64 // under way, streams included
 }
 
 // Invoke implements grpc.ClientConnInterface.
 func (c *connection) Invoke(ctx context.Context, method string, args, reply any, opts ...grpc.CallOption) error {
+	if c.local != nil {
+		return c.local.Invoke(withTrace(ctx), method, args, reply)
+	}
 	c.calls.Add(1)
 	defer c.calls.Add(-1)
 	return c.ClientConn.Invoke(withTrace(ctx), method, args, reply, opts...)
@@ -63,11 +67,15 @@ func (e *endpoint) conn() (*connection, *Error) {
 		e.wakeWriter() // an idle stream would keep the old connection open
 	}
 	if e.mu.cc == nil {
-		cc, err := grpc.NewClient(e.address, append(e.credentials(newest), e.c.config.dialOptions()...)...)
+		target := e.address
+		if e.c.local != nil {
+			target = "passthrough:///local"
+		}
+		cc, err := grpc.NewClient(target, append(e.credentials(newest), e.c.config.dialOptions()...)...)
 		if err != nil {
 			return nil, invalid("address", fmt.Sprintf("%q: %v", e.address, err))
 		}
-		e.mu.cc, e.mu.ccBegan = &connection{ClientConn: cc, secrets: newest}, e.c.now()
+		e.mu.cc, e.mu.ccBegan = &connection{ClientConn: cc, local: e.c.local, secrets: newest}, e.c.now()
 	}
 	return e.mu.cc, nil
 }

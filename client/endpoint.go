@@ -58,7 +58,7 @@ type endpoint struct {
 		sync.Mutex
 		closed  bool
 		running bool // the writer was started
-		unary   bool // the member has no Pipeline
+		unary   bool // the member has no Pipeline, or is local
 		cc      *connection
 		ccBegan time.Duration // since the client's start
 		nextID  uint64
@@ -74,7 +74,7 @@ type endpoint struct {
 func newEndpoint(c *Client, address, want string) *endpoint {
 	e := &endpoint{c: c, address: address, want: want, wake: make(chan struct{}, 1)}
 	e.ctx, e.cancel = context.WithCancel(c.ctx)
-	e.mu.sent = make(map[uint64]*attempt)
+	e.mu.sent, e.mu.unary = make(map[uint64]*attempt), c.local != nil
 	return e
 }
 
@@ -117,6 +117,9 @@ func (e *endpoint) identify(ctx context.Context) *Error {
 // finds out that a member is unreachable before it sends a write. Afterwards, the outcome of the write would be
 // unknown.
 func (e *endpoint) identified(ctx context.Context) *Error {
+	if e.c.local != nil && e.who.Load() != nil {
+		return nil
+	}
 	if e.who.Load() != nil && e.stranger.Load() == nil && e.checked.Load() == e.traffic.newest.Load() {
 		if cc, err := e.conn(); err == nil && cc.GetState() == connectivity.Ready {
 			return nil

@@ -53,6 +53,10 @@ type opHead struct {
 	resend resendRule
 	// repeated says that the next attempt tells the member that an earlier one may have been applied.
 	repeated bool
+	// slow says that a healthy member may take long for the request. It is set for calls of services.
+	slow bool
+	// kind, if not nil, takes the place of what the client knows about the key's bucket type.
+	kind *typeState
 	// batchErr is how the request's attempt in a batch has failed; nil if there was none.
 	batchErr *Error
 }
@@ -101,7 +105,9 @@ func (c *Client) do(ctx context.Context, op operation) (*ringdv1.PipelineRespons
 	f.deadline = c.deadline(ctx)
 	_, given := ctx.Deadline()
 	f.patient = !given
-	f.kind = c.typeState(f.head.key.bucketType)
+	if f.kind = f.head.kind; f.kind == nil {
+		f.kind = c.typeState(f.head.key.bucketType)
+	}
 	c.budget.earn(f.head.size)
 	span := startSpan(ctx, f.head.name, f.head.key)
 	f.traceparent = traceparentOf(span)

@@ -79,20 +79,27 @@ func setDuration(d *durationpb.Duration, to time.Duration) {
 }
 
 func (g *getOp) result(r *ringdv1.GetResponse) (Object, error) {
-	o := Object{Siblings: siblings(r.GetSiblings()), Context: r.GetContext()}
 	if !r.GetFound() {
-		o.Siblings = nil
-		if o.Context == nil {
-			o.Context = Context{} // not nil: the read succeeded, and found that nothing is known of the key
-		}
 		err := &Error{Code: CodeNotFound, Message: "the key has no value"}
 		g.blame(err)
-		return o, err
+		return objectOf(nil, r.GetContext()), err
+	}
+	return objectOf(r.GetSiblings(), r.GetContext()), nil
+}
+
+// objectOf returns the object that a member has read.
+func objectOf(found []*ringdv1.Sibling, context []byte) Object {
+	o := Object{Context: context}
+	if o.Context == nil {
+		o.Context = Context{} // not nil: the read succeeded, and found that nothing is known of the key
+	}
+	if len(found) > 0 {
+		o.Siblings = siblings(found)
 	}
 	if len(o.Siblings) == 1 {
 		o.Version = o.Siblings[0].Version
 	}
-	return o, nil
+	return o
 }
 
 func protoKey(k objectKey) *ringdv1.Key {

@@ -27,8 +27,8 @@ func (f *flight) hedge(now time.Duration) {
 	for _, a := range f.open {
 		switch {
 		case now-a.began < f.patience() || a.endpoint.heardSince(a.began):
-		case f.head.size >= bulkBytes && (a.probed == 0 || now < a.probed+probePatience*f.c.config.AttemptAfter):
-			// A member that is busy with a large request still answers a probe.
+		case (f.head.slow || f.head.size >= bulkBytes) && (a.probed == 0 || now < a.probed+probePatience*f.c.config.AttemptAfter):
+			// A member that is busy with a large or slow request still answers a probe.
 			if a.probed == 0 {
 				a.probed = now
 				a.endpoint.probe()

@@ -231,6 +231,8 @@ func answer(a *attempt, r *ringdv1.PipelineResponse) reply {
 // answers reports whether r is the right kind of response for the request.
 func answers(r *ringdv1.PipelineResponse, to *ringdv1.PipelineRequest) bool {
 	switch to.GetRequest().(type) {
+	case *ringdv1.PipelineRequest_Call:
+		return r.GetCall() != nil
 	case *ringdv1.PipelineRequest_Get:
 		return r.GetGet() != nil
 	case *ringdv1.PipelineRequest_Put:

@@ -3,8 +3,6 @@ package client
 import (
 	"slices"
 	"time"
-
-	"github.com/ringd/ringd/ring"
 )
 
 // resendRule says whether a write to a strict key may be sent again after an attempt that may have been applied. A
@@ -157,8 +155,8 @@ func (t *tally) endedStrict(err *Error, rule resendRule, repeated bool) step {
 // pickFor does what pick does, for a key of the bucket type kind. A request about a strict key is never the one that
 // probes a suspected owner, because a write might then end with an unknown outcome. A separate probe is sent.
 func (v *view) pickFor(kind *typeState, key objectKey, now time.Duration, tried []*endpoint) *endpoint {
-	if kind.isStrict() && len(v.owners) > 0 {
-		for _, e := range v.owners[ring.HashKey(v.seed, key.bucketType, key.bucket, key.key, len(v.owners))] {
+	if kind.isStrict() {
+		for _, e := range v.ownersOf(key) {
 			switch {
 			case slices.Contains(tried, e):
 			case e.health.until.Load() == 0:

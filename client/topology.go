@@ -190,8 +190,13 @@ func (t *topology) rebuild() {
 		t.mu.Unlock()
 		return
 	}
+	if t.c.local != nil {
+		t.current.Store(t.localViewLocked())
+		t.mu.Unlock()
+		return
+	}
 	r := t.mu.ring
-	v := &view{seed: r.GetSeed(), byID: make(map[string]*endpoint)}
+	v := &view{seed: r.GetSeed(), byID: make(map[string]*endpoint), services: servicesOf(r.GetMembers())}
 	kept := make(map[string]*endpoint)
 	for _, m := range r.GetMembers() {
 		e := t.endpointLocked(m)

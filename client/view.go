@@ -17,15 +17,25 @@ type view struct {
 	members []*endpoint
 	// byID has the members of the ring by id.
 	byID map[string]*endpoint
+	// services has the bucket type of each service.
+	services map[string]string
+}
+
+// ownersOf returns the owners of a key, or none if the ring has no owners yet.
+func (v *view) ownersOf(key objectKey) []*endpoint {
+	switch {
+	case len(v.owners) == 0:
+		return nil
+	case key.partition != nil:
+		return v.owners[uint(*key.partition)%uint(len(v.owners))] // a member refuses a number that is out of range
+	}
+	return v.owners[ring.HashKey(v.seed, key.bucketType, key.bucket, key.key, len(v.owners))]
 }
 
 // pick returns the member for the next attempt, or nil if all members are in tried. The order of preference is:
 // owners of the key, other members, suspected owners, other suspected members.
 func (v *view) pick(key objectKey, now time.Duration, tried []*endpoint) *endpoint {
-	var owners []*endpoint
-	if len(v.owners) > 0 {
-		owners = v.owners[ring.HashKey(v.seed, key.bucketType, key.bucket, key.key, len(v.owners))]
-	}
+	owners := v.ownersOf(key)
 	for _, e := range owners {
 		if !slices.Contains(tried, e) && e.health.usable(now) {
 			return e
@@ -60,7 +70,11 @@ func (v *view) pick(key objectKey, now time.Duration, tried []*endpoint) *endpoi
 }
 
 // objectKey names an object: bucket type, bucket and key.
-type objectKey struct{ bucketType, bucket, key string }
+type objectKey struct {
+	bucketType, bucket, key string
+	// partition takes the place of key in a call of a whole partition. It is nil otherwise.
+	partition *int
+}
 
 // defaultBucketType is the type of buckets that name none.
 const defaultBucketType = "default"

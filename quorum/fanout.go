@@ -46,12 +46,14 @@ const (
 	failed
 )
 
-// newFanout orders the owners: first this member itself, then the members that are up, the fastest first. Members
+// newFanout orders the owners: View.Source, this member itself, then the members that are up, the fastest first. Members
 // that are down come last. They are not left out, because the connection to them may be back when their turn comes.
 func newFanout(v View, need int) fanout {
 	order := slices.Clone(v.Owners)
 	rank := func(c Candidate) int {
 		switch {
+		case c.ID == v.Source:
+			return -1
 		case c.ID == v.Self:
 			return 0
 		case c.Up:

@@ -95,7 +95,7 @@ func (g *Get) advance(now time.Time, fx *Effects) {
 		for i := g.fan.next(); i >= 0; i = g.fan.next() {
 			g.ask(now, i, !g.wholeComing(), fx)
 		}
-		if g.fan.hopeless() {
+		if g.fan.hopeless() || g.sourceIs(failed) {
 			g.finish(fx, Result{Err: unavailable(g.fan.need, g.fan.got(), false, g.fan.lastErr)})
 		}
 		g.tryComplete(now, fx)
@@ -111,6 +111,11 @@ func (g *Get) advance(now time.Time, fx *Effects) {
 	if !g.done && !g.complete {
 		fx.Tick = earliest(fx.Tick, earliest(g.fan.expire(now), g.hedgeAt))
 	}
+}
+
+// sourceIs reports whether the read has a View.Source, and that owner is in the given state.
+func (g *Get) sourceIs(s askState) bool {
+	return !g.view.Source.IsZero() && g.fan.order[0].state == s
 }
 
 func (g *Get) hedge(now time.Time, e replica.Tick, fx *Effects) {
@@ -226,7 +231,7 @@ func (g *Get) lost(seq uint32, err *replica.Error) {
 // tryComplete merges the answers once there are enough. Before that, it reads an owner in full if the owner knows a
 // write that the merged object does not cover, or may have seen the deletion of a merged sibling.
 func (g *Get) tryComplete(now time.Time, fx *Effects) {
-	if g.done || !g.fan.enough() {
+	if g.done || !g.fan.enough() || g.sourceIs(outstanding) {
 		return
 	}
 	merged := g.merge()

@@ -22,6 +22,7 @@ type Result struct {
 	Siblings int
 	List     List
 	Parts    Parts
+	Changes  *Changes
 	// Unread is set if a read ended because the key's values exceed View.ReadBytesMax. It is their size in bytes.
 	Unread int
 	Err    *replica.Error

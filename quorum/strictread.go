@@ -34,6 +34,8 @@ type strictRead struct {
 	// whole is the index in fan.order of the owner that was last asked for its register, or -1.
 	whole    int
 	register causal.Object // the last register that came
+	// ofSource is the accepted ballot of View.Source, or nil if that owner has not answered.
+	ofSource *causal.Ballot
 
 	confirm *Forward // nil until the leader is asked
 }
@@ -59,6 +61,9 @@ func (r *strictRead) Step(now time.Time, e replica.Event) Effects {
 	majority := r.view.Quorums.R
 	ballot, isChosen := register.Chosen(r.reports, majority)
 	switch s := r.register.State(); {
+	case isChosen && !r.view.Source.IsZero() && (r.ofSource == nil || *r.ofSource > ballot):
+		// The source may have a later state. After the leader's confirmation, that state is chosen or never will be.
+		return r.askLeader(now)
 	case isChosen && ballot == 0:
 		return ended(Result{})
 	case isChosen && ballot == r.register.Ballots().Accepted && s != nil:
@@ -136,6 +141,9 @@ func (r *strictRead) take(seq uint32, m replica.Message) {
 		r.reports = append(r.reports, register.Report{
 			Accepted: causal.BallotsOf(m.Context, class).Accepted, Voted: m.Voted, Merged: causal.BallotsOf(m.Seen, class).Accepted,
 		})
+		if r.fan.order[i].id == r.view.Source {
+			r.ofSource = new(r.reports[len(r.reports)-1].Accepted)
+		}
 	}
 }
 

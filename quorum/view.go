@@ -32,7 +32,9 @@ type View struct {
 	Fallbacks []Candidate
 	Quorums   replica.Quorums
 	// Copies are the members that hold a copy without being owners, with n=all.
-	Copies   []ring.MemberID
+	Copies []ring.MemberID
+	// Source, if not zero, is an owner whose object the result of a read has to include.
+	Source   ring.MemberID
 	Deadline time.Time
 	// ClockBehind is added to the time of a step to get the time of day, by which values expire.
 	ClockBehind time.Duration

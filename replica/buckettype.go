@@ -104,6 +104,8 @@ type BucketType struct {
 	// RequestRate is how many requests for the type's keys each member takes from clients per second. 0 is no limit.
 	// Like DefaultTTL, it is stored only if it is set.
 	RequestRate int `json:"request_rate,omitempty"`
+	// Feed is the type's change feed. It is stored only if the type has or had one.
+	Feed Feed `json:"feed,omitzero"`
 }
 
 // DataType is what the objects of a bucket type are.
@@ -219,6 +221,9 @@ func (t BucketType) Validate(replicas int) error {
 		return Invalid("request_rate", "is %d: use 0, which is no limit, to %d", t.RequestRate, RequestRateMax)
 	}
 	if err := t.Data.validate(t.LastWriteWins); err != nil {
+		return err
+	}
+	if err := t.Feed.validate(); err != nil {
 		return err
 	}
 	if t.Linearizable {

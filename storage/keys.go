@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"slices"
@@ -30,6 +31,11 @@ func appendHead(dst []byte, space byte, partition uint32) []byte {
 
 // IsDataKey reports whether key is the key of an object's record.
 func IsDataKey(key []byte) bool { return len(key) > 0 && key[0] == spaceData }
+
+// HasDataKeys reports whether the range [lower, upper) may have keys of objects' records.
+func HasDataKeys(lower, upper []byte) bool {
+	return bytes.Compare(lower, []byte{spaceData + 1}) < 0 && bytes.Compare(upper, []byte{spaceData}) > 0
+}
 
 // AppendDataKey appends the key of an object's record.
 func AppendDataKey(dst []byte, partition uint32, bucketType, bucket, key []byte) []byte {

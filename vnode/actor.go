@@ -170,6 +170,7 @@ func (p *partition) loadActor(h *history, class int) error {
 	if err != nil {
 		// The vnode takes a new actor, for which it needs no record.
 		p.notice(NoticeReadFailed, "actor record: "+err.Error())
+		p.dropChangeLogs()
 	}
 	p.clock = max(p.clock, r.clock)
 	if r.actor != 0 && h.isFallback {

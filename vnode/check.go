@@ -111,7 +111,7 @@ func (p *partition) checkObject(k replica.Key, o causal.Object, seen causal.Vect
 			p.batch.Set(key, nil)
 		}
 	}
-	before, after := entryState{hasEntry, version}, entryState{!o.Forgettable(seen) || hasEntry, o.Digest()}
+	before, after := entryState{hasEntry, version}, entryState{!p.isForgettable(k, o, seen) || hasEntry, o.Digest()}
 	if before == after || (!before.exists && !after.exists) {
 		return wrongGrave, nil
 	}

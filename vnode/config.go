@@ -40,6 +40,8 @@ type Config struct {
 	AnswerEntries, AnswerBytes int
 	// FoldedPerStep bounds the exactly-once increments that one step adds to the sum of a counter.
 	FoldedPerStep int
+	// ChangeLogBytes bounds the change log that a vnode keeps for one bucket type.
+	ChangeLogBytes int
 }
 
 // DefaultConfig returns the defaults.
@@ -57,6 +59,8 @@ func DefaultConfig() Config {
 		ContextEntries: 8,
 		// An answer or a step of this size takes some milliseconds.
 		AnswerEntries: 1000, AnswerBytes: 1 << 20, FoldedPerStep: 2000,
+		// That is some 60,000 changes with short keys. A reader that is further behind is served from the objects.
+		ChangeLogBytes: 4 << 20,
 		Installed: Installed{
 			// A share of what a member keeps by default.
 			HintBytesMax: 1 << 30,

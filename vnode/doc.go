@@ -15,5 +15,6 @@
 // merges objects that arrive from coordinators, exchanges and moves. Objects are read in read.go, for clients and
 // for moves. The file hint.go has what a fallback does, exchange.go the comparison with other owners,
 // and move.go the change of owners. An owner may still have keys that only its earlier slot held; surplus.go
-// removes them. Strict keys have strict.go and strictforget.go.
+// removes them. Strict keys have strict.go and strictforget.go, and change feeds have changelog.go, changes.go and
+// retain.go.
 package vnode

@@ -39,6 +39,8 @@ type Installed struct {
 	Strict map[string]bool
 	// LastWriteWins are the bucket types that show only the newest sibling of a key. This may change.
 	LastWriteWins map[string]bool
+	// Feeds has the change feeds of the bucket types that have or had one.
+	Feeds map[string]replica.Feed
 	// Sheds says that all members understand contexts from which entries were removed (causal.Shed).
 	Sheds bool
 	// HintBytesMax bounds the hints that this executor keeps.

@@ -10,7 +10,7 @@ import (
 // index changes the indexes of an object that changes from before to after: the hash tree, the reap index, the expiry
 // index, and the cached summaries of counters. Seen is what the vnode has merged.
 //
-// The tree has an entry for every object with a value, and for a deletion until seen covers it.
+// The tree has an entry for every object with a value, and for a deletion until seen covers it and no feed needs it.
 func (p *partition) index(k replica.Key, before, after causal.Object, seen causal.Vector) error {
 	class, ok := p.x.config.Types[k.Type]
 	if !ok {
@@ -24,7 +24,7 @@ func (p *partition) index(k replica.Key, before, after causal.Object, seen causa
 			return err
 		}
 	}
-	p.changeEntry(class, k, old, entryState{!after.Forgettable(seen), after.Digest()})
+	p.changeEntry(class, k, old, entryState{!p.isForgettable(k, after, seen), after.Digest()})
 	isKept := !needsNoRecord(after, seen)
 	p.updateCounter(k, before, after, len(before.Context) > 0, isKept)
 	hadGrave, hasGrave := p.needsReaping(k, before), p.needsReaping(k, after) && isKept

@@ -57,6 +57,13 @@ type partition struct {
 	toClose      causal.Vector
 	closeTermsAt time.Time
 
+	// changeLogs has the change logs that were used so far, by bucket type.
+	changeLogs map[string]*changeLog
+	// reapedSince has what retainedSince returned for a bucket type when reap last visited its tombstones. The present
+	// round of reap leaves out the types in unreaped.
+	reapedSince map[string]time.Time
+	unreaped    []string
+
 	trees *trees // nil until somebody asks for a sum
 	// treesSaved is set if the disk has a record of the sums. The next change of an entry has to delete it.
 	treesSaved bool
@@ -131,6 +138,8 @@ func (p *partition) handle(env replica.Envelope) error {
 		return p.list(m)
 	case replica.Parts:
 		return p.parts(m)
+	case replica.Changes:
+		return p.changes(m)
 	case replica.Transfer:
 		return p.transfer(env.From, m)
 	case replica.Status:

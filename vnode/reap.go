@@ -1,6 +1,8 @@
 package vnode
 
 import (
+	"slices"
+
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
 )
@@ -12,6 +14,8 @@ import (
 //   - this vnode is incomplete,
 //   - some other owner has not reported a durable "seen" that covers the context, or
 //   - the tombstone holds the id of an exactly-once request that may still be retried.
+//
+// Neither step happens while a change feed needs the tombstone (see retain.go).
 //
 // No owner relies on a copy (n=all). So only the first of these conditions applies to a vnode that holds a copy.
 //
@@ -26,6 +30,8 @@ func (p *partition) reap(m replica.Reap) error {
 	lower, upper := storage.GraveRange(uint32(p.id))
 	if m.Started {
 		lower = storage.Successor(graveKey(p.id, m.After))
+	} else if err := p.tendFeeds(); err != nil {
+		return err
 	}
 	answer := replica.ReapAnswer{Done: true}
 	var keys []replica.Key
@@ -34,8 +40,14 @@ func (p *partition) reap(m replica.Reap) error {
 			answer.Done = false
 			return false
 		}
-		if parsed, err := storage.ParseGraveKey(key); err == nil {
-			keys = append(keys, keyOf(parsed))
+		parsed, err := storage.ParseGraveKey(key)
+		switch k := keyOf(parsed); {
+		case err != nil:
+		case slices.Contains(p.unreaped, k.Type):
+			answer.Done, answer.Last = false, afterType(k.Type)
+			return false
+		default:
+			keys, answer.Last = append(keys, k), k
 		}
 		return true
 	}); err != nil {
@@ -46,7 +58,6 @@ func (p *partition) reap(m replica.Reap) error {
 		if err := p.reapKey(k, &answer); err != nil {
 			return err
 		}
-		answer.Last = k
 	}
 	if answer.Done {
 		p.closeTerms()
@@ -80,7 +91,7 @@ func (p *partition) reapKey(k replica.Key, answer *replica.ReapAnswer) error {
 		return err
 	}
 	seen := p.asOwner.merged()
-	if !s.object.Forgettable(seen) {
+	if !p.isForgettable(k, s.object, seen) {
 		// The tree must have the key's entry as long as seen does not cover the deletion. The entry is missing if the
 		// vnode removed it earlier, and then emptied seen because it lost data. checkObject puts it back.
 		if _, err := p.checkObject(k, s.object, seen); err != nil {
@@ -88,7 +99,7 @@ func (p *partition) reapKey(k replica.Key, answer *replica.ReapAnswer) error {
 		}
 		answer.Kept++
 		switch {
-		case s.object.MustBeKept():
+		case s.object.MustBeKept() || p.isRetained(k, s.object):
 		case s.object.IsRegister():
 			p.toClose = p.toClose.Join(s.object.ToForget())
 		case p.isComparedSince(class, s.object) && !p.seenByAny(class).Dominates(s.object.Context):

@@ -34,6 +34,7 @@ func (p *partition) loadSeen() error {
 		if err != nil {
 			// An empty vector is safe: the vnode then merges writes again that it had merged before.
 			p.notice(NoticeReadFailed, "seen: "+err.Error())
+			p.dropChangeLogs()
 			if !h.isFallback && p.strictOwners() > 1 {
 				p.becomeIncomplete() // but promises for strict keys must come back from the other owners
 			}
@@ -49,6 +50,9 @@ func (p *partition) loadSeen() error {
 // forgetSeen empties a history, in memory and on disk.
 func (p *partition) forgetSeen(h *history) {
 	*h = history{isFallback: h.isFallback}
+	if !h.isFallback {
+		p.dropChangeLogs()
+	}
 	p.saveSeen()
 	// Otherwise the next start would add the dots in these records to seen again.
 	for class := 1; class <= p.x.classes(); class++ {

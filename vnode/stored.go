@@ -159,6 +159,10 @@ func withValues(engine storage.Reader, id ring.PartitionID, k replica.Key, o cau
 // have a part of the changes.
 func (p *partition) save(s stored, after causal.Object, encoded []byte) error {
 	seen := p.asOwner.merged()
+	// The entry comes first. An entry without a change does no harm, should the index fail.
+	if err := p.logChange(s.key, s.object, after); err != nil {
+		return err
+	}
 	if err := p.index(s.key, s.object, after, seen); err != nil {
 		return err
 	}

@@ -14,6 +14,9 @@ func (s *State) createBucketType(t replica.BucketType) error {
 			return err
 		}
 	}
+	if err := s.prepareFeed(t); err != nil {
+		return err
+	}
 	s.BucketTypes[t.Name] = t
 	return nil
 }
@@ -38,6 +41,9 @@ func (s *State) updateBucketType(was *replica.BucketType, t replica.BucketType) 
 	}
 	if was != nil && *was != old {
 		return replica.Errorf(replica.KindAborted, "bucket type %q has been changed since: look at it and try again", t.Name)
+	}
+	if err := s.prepareFeed(t); err != nil {
+		return err
 	}
 	s.BucketTypes[t.Name] = t
 	return nil

@@ -36,10 +36,13 @@ func CapabilitiesOf(wireVersion uint32) Capabilities {
 		return firstCapabilities
 	}
 	all := firstCapabilities.With(CapabilityShed).With(CapabilityAccounts).With(CapabilityGossipKeys)
-	if wireVersion < strictSince {
-		return all
+	if wireVersion >= strictSince {
+		all = all.With(CapabilityStrict)
 	}
-	return all.With(CapabilityStrict)
+	if wireVersion >= feedsSince {
+		all = all.With(CapabilityFeeds)
+	}
+	return all
 }
 
 // Names returns the names one by one.
@@ -60,9 +63,9 @@ func (c Capabilities) With(more Capability) Capabilities {
 // Has reports whether c contains a capability.
 func (c Capabilities) Has(one Capability) bool { return slices.Contains(c.Names(), string(one)) }
 
-// validate returns an error of KindInvalid if c is too long or out of order. It accepts names that this release
+// Validate returns an error of KindInvalid if c is too long or out of order. It accepts names that this release
 // does not know, because later releases have more of them.
-func (c Capabilities) validate() error {
+func (c Capabilities) Validate() error {
 	if len(c) > capabilitiesBytesMax {
 		return replica.Invalid("capabilities", "have %d bytes: use at most %d", len(c), capabilitiesBytesMax)
 	}

@@ -127,7 +127,7 @@ func (s *State) addMember(m Member) error {
 		}
 		return nil // Its last start may have said something newer than m.
 	}
-	if err := m.Capabilities.validate(); err != nil {
+	if err := m.Capabilities.Validate(); err != nil {
 		return err
 	}
 	if err := s.shareGossipKeys(m); err != nil {
@@ -182,7 +182,7 @@ func (s *State) startMember(c StartMember) error {
 	default:
 		return oldDirectoryError(c.Before, m.Starts)
 	}
-	if err := c.Capabilities.validate(); err != nil {
+	if err := c.Capabilities.Validate(); err != nil {
 		return err
 	}
 	m.WireVersion, m.Capabilities = c.WireVersion, c.Capabilities

@@ -21,9 +21,12 @@ func (s *State) checkAllHaveStrict() error {
 	return nil
 }
 
-// CheckFitsBucketTypes returns an error of KindPrecondition if m must not run in this cluster, because the cluster has a
-// strict bucket type and m lacks CapabilityStrict. Such a member would treat strict keys like other keys.
+// CheckFitsBucketTypes returns an error of KindPrecondition if m must not run in this cluster, because it lacks a
+// capability that a bucket type needs. Without CapabilityStrict, it would treat strict keys like other keys.
 func (s *State) CheckFitsBucketTypes(m Member) error {
+	if err := s.checkFitsFeeds(m); err != nil {
+		return err
+	}
 	if m.Capabilities.Has(CapabilityStrict) {
 		return nil
 	}

@@ -9,12 +9,12 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/ringd/ringd/internal/member"
+	"github.com/ringd/ringd"
 )
 
 // defineFlags defines the flags, which set the fields of c. The values that c has before are the defaults.
 // Every setting is a flag; a file and the environment set the flags by their names.
-func defineFlags(flags *pflag.FlagSet, c *member.Config) {
+func defineFlags(flags *pflag.FlagSet, c *ringd.Config) {
 	flags.String("config", "", "YAML file with settings by the names of the flags")
 	flags.StringVar(&c.DataDir, "data-dir", "", "directory of this member's data; made if it is not there")
 	flags.StringVar(&c.Name, "name", "", "name of this member, unique in the cluster and kept for good (default: the host's name at the first start)")
@@ -57,7 +57,7 @@ func defineFlags(flags *pflag.FlagSet, c *member.Config) {
 
 // loadConfig completes config with the environment and the file. The flags of the command line have set their
 // fields already.
-func loadConfig(flags *pflag.FlagSet, config *member.Config, environ []string) error {
+func loadConfig(flags *pflag.FlagSet, config *ringd.Config, environ []string) error {
 	fromEnvironment, strangers, err := readEnvironment(flags, environ)
 	if err != nil {
 		return err

@@ -6,13 +6,13 @@ import (
 	"os/signal"
 	"syscall"
 
-	"github.com/ringd/ringd/internal/member"
+	"github.com/ringd/ringd"
 )
 
 // drain makes the member leave the cluster before it stops. The member serves in the meantime. drain returns
 // when the member has left, after config.DrainWithin, or at a second signal. The first signal has ended the
 // context stopped. If the member fails, drain returns its error.
-func drain(stopped context.Context, m *member.Member, config member.Config) error {
+func drain(stopped context.Context, m *ringd.Member, config ringd.Config) error {
 	again, stop := signal.NotifyContext(context.WithoutCancel(stopped), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	ctx, cancel := context.WithTimeout(again, config.DrainWithin)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringd/ringd/internal/member"
+	"github.com/ringd/ringd"
 	"github.com/ringd/ringd/internal/version"
 )
 
@@ -58,7 +58,7 @@ over the file.`,
 		SilenceErrors: true,
 	}
 	cmd.SetVersionTemplate("{{.Name}} {{.Version}}\n")
-	config := member.DefaultConfig()
+	config := ringd.DefaultConfig()
 	defineFlags(cmd.Flags(), &config)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := loadConfig(cmd.Flags(), &config, os.Environ()); err != nil {

@@ -8,8 +8,7 @@ import (
 	"runtime/debug"
 	"time"
 
-	"github.com/ringd/ringd/cluster"
-	"github.com/ringd/ringd/internal/member"
+	"github.com/ringd/ringd"
 	"github.com/ringd/ringd/internal/memory"
 )
 
@@ -17,11 +16,11 @@ import (
 const stopWithin = 10 * time.Second
 
 // serve runs a member until ctx ends or the member fails.
-func serve(ctx context.Context, config member.Config) error {
+func serve(ctx context.Context, config ringd.Config) error {
 	if os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(memory.Divide(config.Memory).Heap)
 	}
-	m, err := member.Start(ctx, config)
+	m, err := ringd.Start(ctx, config)
 	if err != nil {
 		return err
 	}
@@ -35,7 +34,7 @@ func serve(ctx context.Context, config member.Config) error {
 			}
 		}
 	case err := <-m.Failed():
-		if errors.Is(err, cluster.ErrLeft) {
+		if errors.Is(err, ringd.ErrLeft) {
 			config.Logger.Info("this member has left the cluster: nothing of the cluster is on it any more, and its data directory can be deleted", "name", config.Name, "data-dir", config.DataDir)
 			return stop(m)
 		}
@@ -45,7 +44,7 @@ func serve(ctx context.Context, config member.Config) error {
 	return stop(m)
 }
 
-func stop(m *member.Member) error {
+func stop(m *ringd.Member) error {
 	closed := make(chan error, 1)
 	go func() { closed <- m.Close() }()
 	select {

@@ -11,7 +11,11 @@ import (
 // Installed returns what the vnodes of a member need to know of an agreed state.
 func Installed(agreed *state.State, self ring.MemberID) vnode.Installed {
 	counters, lastWriteWins, strict := make(map[string]bool), make(map[string]bool), make(map[string]bool)
+	feeds := make(map[string]replica.Feed)
 	for name, t := range agreed.BucketTypes {
+		if t.Feed != (replica.Feed{}) {
+			feeds[name] = t.Feed
+		}
 		if t.Data.Kind == crdt.Counter {
 			counters[name] = true
 		}
@@ -26,7 +30,7 @@ func Installed(agreed *state.State, self ring.MemberID) vnode.Installed {
 	return vnode.Installed{
 		Ring: agreed.Ring, Moves: movesByPartition(agreed), Leaving: agreed.Members[self].Leaving,
 		Types: Classes(agreed), Counters: counters, Strict: strict, LastWriteWins: lastWriteWins, HintBytesMax: s.HintBytesMax,
-		Sheds:      agreed.Has(state.CapabilityShed),
+		Sheds: agreed.Has(state.CapabilityShed), Feeds: feeds,
 		OnceWindow: s.OnceWindow, OnceIDsMax: s.OnceIDsMax, OnceRecordsMax: s.OnceRecordsMax,
 	}
 }

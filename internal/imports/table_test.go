@@ -52,6 +52,8 @@ const (
 	raftBolt    = "github.com/hashicorp/raft-boltdb/v2"
 	term        = "golang.org/x/term"
 	uuid        = "github.com/google/uuid"
+	xnet        = "golang.org/x/net"
+	xsync       = "golang.org/x/sync"
 	xrate       = "golang.org/x/time/rate"
 	xsys        = "golang.org/x/sys"
 	xtext       = "golang.org/x/text"
@@ -108,7 +110,7 @@ var table = []row{
 	{
 		folder: "vnode", pure: true, std: pureBans,
 		why:     "vnode is a step machine that the simulator steps too: the world comes in as arguments, and it knows neither quorums nor peers",
-		within:  []string{"ring/...", "causal/...", "crdt/...", "replica/...", "register", "storage", "vnode/batch", "vnode/cache"},
+		within:  []string{"ring/...", "causal/...", "crdt/...", "replica/...", "register", "sortkey", "storage", "vnode/batch", "vnode/cache"},
 		outside: []string{xxhash},
 		tests:   []string{"storage/simstore"},
 	},
@@ -193,9 +195,9 @@ var table = []row{
 		within: []string{
 			"api/...", "ring/...", "causal/...", "crdt/...", "replica/...", "register", "storage/...",
 			"vnode/...", "cluster/...", "quorum/...", "handoff/...", "internal/admission", "internal/clock", "internal/version",
-			"internal/audit", "internal/guard", "internal/password", "internal/bytesize",
+			"internal/audit", "internal/guard", "internal/password", "internal/bytesize", "internal/feed", "internal/gate",
 		},
-		outside: []string{grpc, protobuf},
+		outside: []string{grpc, protobuf, xxhash},
 	},
 	{
 		folder:  "api/ringd/v1",
@@ -226,6 +228,51 @@ var table = []row{
 		within: []string{"jepsen/...", "client/...", "api/ringd/v1", "internal/plants", "internal/process"},
 		// These libraries reach members and hosts, or check histories.
 		outside: []string{grpc, protobuf, cobra, pflag, goFuse, porcupine, xsys},
+	},
+	{
+		folder: ".",
+		why:    "package ringd is the public face of a member, and decides nothing itself",
+		within: []string{"client", "cluster", "cluster/state", "internal/entity", "internal/member"},
+		tests:  []string{"service", "devcluster", "api/ringd/v1", prometheus, grpc, protobuf, otel, otlp},
+	},
+	{
+		folder: "service",
+		why:    "service gives Go's types to what internal/entity runs",
+		within: []string{"client", "internal/entity"},
+		tests:  []string{".", "devcluster", "api/ringd/v1", prometheus, grpc, protobuf, otel, otlp},
+	},
+	{
+		folder: "devcluster",
+		why:    "devcluster starts members as any program does",
+		within: []string{".", "api/ringd/v1", "internal/memory"},
+		tests:  []string{"client", "service"},
+	},
+	{
+		folder:  "examples/...",
+		why:     "an example uses only what other programs can import",
+		within:  []string{".", "examples/...", "client/...", "service", "devcluster", "api/ringd/v1"},
+		outside: []string{protobuf, xnet},
+	},
+	{
+		folder: "internal/entity", clock: true,
+		why: "entities reach their states through the client, like any program, and so need no protocol of their own",
+		within: []string{
+			"client", "api/ringd/v1", "causal", "replica", "ring", "cluster/state",
+			"internal/clock", "internal/event", "internal/gate", "internal/monitor/metrics", "internal/monitor/tracing",
+		},
+		outside: []string{xxhash, xsync},
+	},
+	{
+		folder: "internal/feed", clock: true,
+		why:     "feed drives the requests of a reader, and knows neither gRPC nor the owners' logs",
+		within:  []string{"causal", "replica", "ring", "quorum", "cluster/state", "internal/clock"},
+		outside: []string{xxhash, xsync},
+		tests:   []string{".", "client", "devcluster", "api/ringd/v1", grpc, protobuf},
+	},
+	{
+		folder: "jepsen/servicemember",
+		why:    "servicemember is the program under test in the runs with services: it is judged, and judges nothing",
+		within: []string{".", "service", "client", "internal/daemon"},
 	},
 	{
 		folder: "internal/member/...", clock: true,

@@ -2,6 +2,7 @@ package member
 
 import (
 	"cmp"
+	"context"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -9,6 +10,8 @@ import (
 	"net"
 	"strconv"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/bytesize"
@@ -70,13 +73,20 @@ type Config struct {
 	AuditLog string
 	// Insecure allows the member to listen on addresses that other hosts can reach, even without TLS or accounts.
 	Insecure bool
-	Logger   *slog.Logger
+	// Logger gets the member's log.
+	Logger *slog.Logger
+	// Registry, if not nil, gets the member's metrics while the member runs, except for those of the Go runtime and the
+	// process. The member also serves them itself.
+	Registry prometheus.Registerer
+	// DialMember, if not nil, makes the connections to the gRPC addresses of other members. Gossip does not use it.
+	DialMember func(ctx context.Context, addr string) (net.Conn, error)
 	// WireMax is the highest version of the protocol between members that this member speaks. It does without
 	// features of later versions.
 	WireMax int
 	// AutoCommit makes a new member stage, plan and commit its own join, if the setting elastic allows that.
 	AutoCommit bool
-	// Drain makes ringd leave the cluster before it stops. DrainWithin bounds the wait for that.
+	// Drain makes the program ringd leave the cluster before it stops. Other programs call Member.Drain.
+	// DrainWithin bounds the wait for that.
 	Drain       bool
 	DrainWithin time.Duration
 	// StartWithin is how long a starting member waits until the agreed state has counted this start. After
@@ -117,6 +127,8 @@ func (c *Config) Validate() error {
 	switch {
 	case c.DataDir == "":
 		return errors.New("--data-dir is missing: name a directory for this member's data")
+	case c.Logger == nil:
+		return errors.New("the configuration has no Logger: begin with DefaultConfig")
 	case len(c.Name) > NameBytesMax:
 		return fmt.Errorf("--name has %d bytes: use 1 to %d", len(c.Name), NameBytesMax)
 	case len(c.Zone) > NameBytesMax:

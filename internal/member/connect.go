@@ -26,8 +26,11 @@ import (
 func (m *Member) connect(ctx context.Context) error {
 	pc := peer.DefaultConfig()
 	wireMax := uint32(m.config.WireMax)
-	capabilities := m.config.capabilities()
-	pc.WireMax, pc.Capabilities = wireMax, capabilities.Names()
+	capabilities := m.services.announce(m.config.capabilities())
+	if capabilities.Validate() != nil {
+		return errors.New("the member has too many services: their names and those of their bucket types may have some 700 bytes in all")
+	}
+	pc.WireMax, pc.Capabilities, pc.Dial = wireMax, m.config.capabilities().Names(), m.config.DialMember
 	pc.Self, pc.Logger, pc.TLS = m.dir.ID(), m.config.Logger, m.peerTLS()
 	pc.ClusterID = func() string {
 		if s := m.node.State(); s != nil {
@@ -90,8 +93,9 @@ func (m *Member) connect(ctx context.Context) error {
 	healthpb.RegisterHealthServer(m.grpc, health)
 	m.kv = api.NewKV(m, m.admitter)
 	m.kv.LimitWriteBytes(m.memory.Writes)
+	m.feeds, m.local = api.NewFeeds(m.kv, m), newLocal()
 	page, pageServices := m.newPage()
-	m.registerServices(m.enforcer().LoginFirst(m.grpc), pageServices)
+	m.registerServices(m.enforcer().LoginFirst(m.grpc), pageServices, m.local)
 	reflection.Register(m.grpc)
 	m.http = newHTTP(m.registry, page, m.ready, m.guard, m.conns.admitHTTP)
 	return nil
@@ -105,6 +109,8 @@ func (m *Member) registerServices(servers ...grpc.ServiceRegistrar) {
 		ringdv1.RegisterKVServer(s, m.kv)
 		ringdv1.RegisterDataTypesServer(s, dataTypes)
 		ringdv1.RegisterRecordsServer(s, records)
+		ringdv1.RegisterFeedsServer(s, m.feeds)
+		ringdv1.RegisterServicesServer(s, api.NewServices(m.kv))
 		ringdv1.RegisterAdminServer(s, admin)
 		ringdv1.RegisterAccountsServer(s, accounts)
 		ringdv1.RegisterGossipKeysServer(s, gossipKeys)

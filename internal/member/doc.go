@@ -7,6 +7,7 @@
 //   - admitter decides whether a request begins, waits or is refused.
 //   - coordinator carries out a request. For each one, a flight drives an op of package quorum.
 //   - handler receives the messages of other members.
+//   - services passes calls to the members that run their services, and local lets a program reach its own member.
 //   - keeper drives the background work that package upkeep decides on.
 //   - transfers drives the ops of package handoff, and limits their rate.
 //

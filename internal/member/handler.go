@@ -9,6 +9,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/admission"
+	"github.com/ringd/ringd/internal/entity"
 	"github.com/ringd/ringd/internal/gate"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/replica"
@@ -36,6 +37,12 @@ func (h *handler) Control(ctx context.Context, kind string, body []byte) ([]byte
 func (h *handler) Receive(env replica.Envelope, back peer.Answerer) {
 	reply := func(answer replica.Envelope) { back.Answer(h.complete(answer)) }
 	c := h.coord.Load()
+	if call, ok := env.Message.(replica.Call); ok {
+		if !h.m.serving.Load() || !h.inFlight.Go(func() { reply(answerTo(env, h.m.runForwarded(env, call))) }) {
+			reply(answerTo(env, replica.Failure{Err: entity.ErrNotRunning}))
+		}
+		return
+	}
 	if c == nil || !h.m.serving.Load() {
 		reply(answerTo(env, replica.Failure{Err: errNotServing}))
 		return

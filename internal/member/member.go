@@ -3,6 +3,7 @@ package member
 import (
 	"context"
 	"net/http"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"google.golang.org/grpc/health"
 
 	"github.com/ringd/ringd/api"
+	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/internal/certs"
 	"github.com/ringd/ringd/internal/event"
@@ -40,6 +42,10 @@ type Member struct {
 	keeper    *keeper
 	disk      *disk
 	kv        *api.KV
+	feeds     *api.Feeds
+	services  services
+	local     *local
+	client    *client.Client // of local
 	admitter  *admitter
 	guard     *guard.Guard
 	files     files
@@ -53,9 +59,11 @@ type Member struct {
 	events   *event.Bus
 	metrics  *metrics.Set
 	registry *prometheus.Registry
-	hot      *hot.Sampler
-	tracer   *tracing.Tracer
-	monitor  *monitor.Monitor
+	// lent is what the member has registered with Config.Registry, or nil.
+	lent    prometheus.Collector
+	hot     *hot.Sampler
+	tracer  *tracing.Tracer
+	monitor *monitor.Monitor
 	// storeMetrics is what watchStore has last read.
 	storeMetrics atomic.Pointer[pebblestore.Metrics]
 
@@ -84,3 +92,18 @@ func (m *Member) Endpoints() Endpoints { return m.endpoints }
 
 // Name returns the name of the member.
 func (m *Member) Name() string { return m.config.Name }
+
+// Client returns the client that reaches the member directly. The member closes it.
+func (m *Member) Client() *client.Client { return m.client }
+
+// Reaches returns the names of the other members to which this one is connected, sorted.
+func (m *Member) Reaches() []string {
+	var names []string
+	for id, other := range m.node.State().Members {
+		if !other.Gone && m.peers.Connected(id) {
+			names = append(names, other.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}

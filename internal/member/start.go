@@ -1,18 +1,22 @@
 package member
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
 	"errors"
+	"fmt"
 
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 
+	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/handoff/upkeep"
 	"github.com/ringd/ringd/internal/admission"
 	"github.com/ringd/ringd/internal/bytesize"
 	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/internal/entity"
 	"github.com/ringd/ringd/internal/event"
 	"github.com/ringd/ringd/internal/gate"
 	"github.com/ringd/ringd/internal/memory"
@@ -26,16 +30,17 @@ import (
 	"github.com/ringd/ringd/vnode/executor"
 )
 
-// Start starts a member, and returns when it serves. If the member must not take part in the cluster, the
-// error says what to do.
-func Start(ctx context.Context, config Config) (*Member, error) {
-	if err := config.Validate(); err != nil {
+// Start starts a member that runs the given services, and returns when it serves. If the member must not take part in
+// the cluster, the error says what to do.
+func Start(ctx context.Context, config Config, services ...*entity.Definition) (*Member, error) {
+	if err := cmp.Or(config.Validate(), checkServices(services)); err != nil {
 		return nil, err
 	}
 	m := &Member{
 		config: config, began: clock.Now(), running: gate.New(), memory: memory.Divide(config.Memory),
 		failed: make(chan error, 1), unawaited: make(chan struct{}, unawaitedMax),
 	}
+	m.services.own = services
 	m.beginToObserve()
 	m.admitter = newAdmitter(admission.DefaultConfig(), m.metrics)
 	m.ctx, m.cancel = context.WithCancel(context.Background())
@@ -138,6 +143,9 @@ func (m *Member) start(ctx context.Context) error {
 	m.running.Go(func() { m.coord.adopt(m.ctx) })
 	m.running.Go(func() { m.admitter.run(m.ctx, m.coord.takeTurn) })
 	m.serving.Store(true)
+	if err := m.openToProgram(ctx); err != nil {
+		return err
+	}
 	m.running.Go(m.monitor.Start(m.ctx))
 	m.health.SetServingStatus("", healthpb.HealthCheckResponse_SERVING)
 	if m.config.AutoCommit {
@@ -149,6 +157,25 @@ func (m *Member) start(ctx context.Context) error {
 	at := m.endpoints
 	event.Serving.Report(m.config.Logger, "name", m.config.Name, "grpc", at.GRPC, "gossip", at.Gossip, "http", at.HTTP,
 		"memory", bytesize.Format(m.config.Memory), "version", version.String())
+	return nil
+}
+
+// openToProgram gives the program that embeds the member its client and its metrics, and starts its services.
+func (m *Member) openToProgram(ctx context.Context) (err error) {
+	m.running.Go(m.local.serve)
+	if m.client, err = client.DialLocal(ctx, m.local); err != nil {
+		return err
+	}
+	if m.config.Registry != nil {
+		all := m.metrics.Collector(m.monitor)
+		if err := m.config.Registry.Register(all); err != nil {
+			return fmt.Errorf("the member's metrics can't be registered; give each member of a process its own labels, with prometheus.WrapRegistererWith: %w", err)
+		}
+		m.lent = all
+	}
+	m.services.host.Store(entity.NewHost(entity.Config{
+		Services: m.services.own, Client: m.client, Router: m, Logger: m.config.Logger, Metrics: m.metrics, Tracer: m.tracer,
+	}))
 	return nil
 }
 

@@ -2,6 +2,7 @@ package member
 
 import (
 	"errors"
+	"sync"
 	"time"
 
 	"github.com/ringd/ringd/internal/event"
@@ -31,11 +32,12 @@ func (m *Member) Failed() <-chan error { return m.failed }
 // Close stops the member cleanly. It waits a short time for requests under way, and the vnodes note that they
 // were stopped cleanly.
 func (m *Member) Close() error {
-	if m.serving.Swap(false) {
+	if m.serving.Load() {
 		event.Stopping.Report(m.config.Logger)
 	}
+	errs := []error{m.closeToProgram()}
+	m.serving.Store(false)
 	m.cancel()
-	var errs []error
 	if m.health != nil {
 		m.health.Shutdown()
 	}
@@ -56,6 +58,11 @@ func (m *Member) Close() error {
 	}
 	if m.grpc != nil {
 		m.grpc.Stop()
+		m.local.server.Stop()
+		m.kv.Close()
+	}
+	if m.client != nil {
+		errs = append(errs, m.client.Close())
 	}
 	if m.http != nil {
 		errs = append(errs, m.http.Close())
@@ -72,6 +79,23 @@ func (m *Member) Close() error {
 	}
 	m.events.Close()
 	return errors.Join(errs...)
+}
+
+// closeToProgram ends the services and the readers of feeds. The member still serves meanwhile, because entities have to
+// store their states, and groups their positions.
+func (m *Member) closeToProgram() error {
+	if m.lent != nil {
+		m.config.Registry.Unregister(m.lent)
+	}
+	var feeds sync.WaitGroup
+	defer feeds.Wait()
+	if m.feeds != nil {
+		feeds.Go(m.feeds.Close)
+	}
+	if host := m.services.host.Swap(nil); host != nil {
+		return host.Close()
+	}
+	return nil
 }
 
 // stopWithin bounds waiting for requests that are under way at a clean stop.

@@ -87,6 +87,14 @@ func decode(from *peerpb.Envelope, now time.Time) (replica.Envelope, error) {
 		env.Message, err = unpackParts(m.PartsAnswer)
 	case *peerpb.Envelope_Prepare, *peerpb.Envelope_Promise, *peerpb.Envelope_Accept, *peerpb.Envelope_Accepted, *peerpb.Envelope_Outbid:
 		env.Message, err = decodeStrict(from)
+	case *peerpb.Envelope_Changes:
+		env.Message, err = unpackChanges(m.Changes)
+	case *peerpb.Envelope_ChangesAnswer:
+		env.Message, err = unpackChangesAnswer(m.ChangesAnswer)
+	case *peerpb.Envelope_Call:
+		env.Message, err = unpackCall(m.Call)
+	case *peerpb.Envelope_CallAnswer:
+		env.Message = replica.CallAnswer{Body: some(m.CallAnswer.GetBody()), Failed: m.CallAnswer.GetFailed(), Code: string(m.CallAnswer.GetCode())}
 	case *peerpb.Envelope_Failure:
 		if m.Failure.GetError() == nil {
 			return env, fmt.Errorf("%w: a failure without an error", errMalformed)

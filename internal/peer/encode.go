@@ -104,6 +104,14 @@ func encode(to *peerpb.Envelope, env *replica.Envelope, id uint64, now time.Time
 		to.Message = &peerpb.Envelope_PartsAnswer{PartsAnswer: out}
 	case replica.Prepare, replica.Promise, replica.Accept, replica.Accepted, replica.Outbid:
 		return encodeStrict(to, m)
+	case replica.Changes:
+		to.Message = &peerpb.Envelope_Changes{Changes: packChanges(m)}
+	case replica.ChangesAnswer:
+		to.Message = &peerpb.Envelope_ChangesAnswer{ChangesAnswer: packChangesAnswer(m)}
+	case replica.Call:
+		to.Message = &peerpb.Envelope_Call{Call: packCall(m)}
+	case replica.CallAnswer:
+		to.Message = &peerpb.Envelope_CallAnswer{CallAnswer: &peerpb.CallAnswer{Body: m.Body, Failed: m.Failed, Code: []byte(m.Code)}}
 	case replica.Failure:
 		if m.Err == nil {
 			return fmt.Errorf("%w: a failure without an error", ErrUnsendable)

@@ -18,6 +18,8 @@ const (
 	partsRequest
 	prepareRequest
 	acceptRequest
+	changesRequest
+	callRequest
 	// The kinds below are requests of comparisons and moves.
 	statusRequest
 	sumsRequest
@@ -38,6 +40,9 @@ const omitsValuesSince = 5
 // strictSince is the version of the protocol that has the messages of strict keys.
 const strictSince = 6
 
+// callsSince is the version of the protocol that has the messages of change feeds and of services.
+const callsSince = 6
+
 // wireNeeded returns the first version of the protocol that has the request m.
 func wireNeeded(m replica.Message) uint32 {
 	switch m := m.(type) {
@@ -51,6 +56,8 @@ func wireNeeded(m replica.Message) uint32 {
 		}
 	case replica.Prepare, replica.Accept:
 		return strictSince
+	case replica.Changes, replica.Call:
+		return callsSince
 	}
 	return 0
 }
@@ -84,6 +91,10 @@ func kindOf(m replica.Message) requestKind {
 		return prepareRequest
 	case replica.Accept:
 		return acceptRequest
+	case replica.Changes:
+		return changesRequest
+	case replica.Call:
+		return callRequest
 	case replica.Status, replica.BeginExchange:
 		return statusRequest
 	case replica.Sums:
@@ -128,6 +139,10 @@ func (k requestKind) answeredBy(m replica.Message) bool {
 		return k == acceptRequest
 	case replica.Outbid:
 		return k == prepareRequest || k == acceptRequest
+	case replica.ChangesAnswer:
+		return k == changesRequest
+	case replica.CallAnswer:
+		return k == callRequest
 	case replica.StatusAnswer:
 		return k == statusRequest
 	case replica.SumsAnswer:

@@ -11,6 +11,7 @@ const (
 	envelopeBytes = 132
 	traceBytes    = 58 // of a traceparent
 	writeBytes    = 118
+	callBytes     = 56
 	entryBytes    = 18 // of a vector
 	metaBytes     = 16
 	objectFields  = 32 // of an object without siblings
@@ -59,6 +60,14 @@ func sizeOf(m replica.Message) int {
 		n += len(m.Object)
 	case replica.Accept:
 		n += keyBytes(m.Key) + len(m.Object)
+	case replica.Changes:
+		n += nameBytes + len(m.Type) + len(m.Bucket) + positionBytes(&m.From)
+	case replica.ChangesAnswer:
+		n += keysBytes(m.Keys) + positionBytes(&m.Next)
+	case replica.Call:
+		n += traceBytes + callBytes + len(m.Service) + len(m.Key) + len(m.Method) + len(m.Body)
+	case replica.CallAnswer:
+		n += len(m.Body) + len(m.Code)
 	case replica.Failure:
 		n += nameBytes + len(m.State)
 		if m.Err != nil {

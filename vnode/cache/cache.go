@@ -60,7 +60,9 @@ func (c *Cache) Applied(b *storage.Batch) {
 	for _, op := range b.Ops() {
 		switch {
 		case op.Kind == storage.OpDeleteRange:
-			c.records.clear()
+			if storage.HasDataKeys(op.Key, op.Value) {
+				c.records.clear()
+			}
 		case !storage.IsDataKey(op.Key):
 		case op.Kind == storage.OpSet && !b.IsFilled(op.Key):
 			c.records.set(op.Key, op.Value)

@@ -857,7 +857,10 @@ type BucketType struct {
 	// strict makes reads, writes, deletions and conditions of the type's keys linearizable. The keys have no siblings, and
 	// every request needs a majority of the key's owners. It can't be changed later. A strict type can't have a data type,
 	// everywhere, last_write_wins, sloppy, repair_blocking, or counts other than a quorum.
-	Strict        bool `protobuf:"varint,18,opt,name=strict,proto3" json:"strict,omitempty"`
+	Strict bool `protobuf:"varint,18,opt,name=strict,proto3" json:"strict,omitempty"`
+	// feed_retention switches the type's change feed on (see Feeds), and says how long a reader may be behind. It is from
+	// one minute to a year. 0 is no feed. Switching a feed off ends all positions in it.
+	FeedRetention *durationpb.Duration `protobuf:"bytes,19,opt,name=feed_retention,json=feedRetention,proto3" json:"feed_retention,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1016,6 +1019,13 @@ func (x *BucketType) GetStrict() bool {
 		return x.Strict
 	}
 	return false
+}
+
+func (x *BucketType) GetFeedRetention() *durationpb.Duration {
+	if x != nil {
+		return x.FeedRetention
+	}
+	return nil
 }
 
 type CreateBucketTypeRequest struct {
@@ -2210,7 +2220,7 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\tfallbacks\x18\x03 \x03(\rR\tfallbacks\"\x10\n" +
 	"\x0eMembersRequest\"=\n" +
 	"\x0fMembersResponse\x12*\n" +
-	"\amembers\x18\x01 \x03(\v2\x10.ringd.v1.MemberR\amembers\"\xdb\x05\n" +
+	"\amembers\x18\x01 \x03(\v2\x10.ringd.v1.MemberR\amembers\"\x9d\x06\n" +
 	"\n" +
 	"BucketType\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\f\n" +
@@ -2234,7 +2244,8 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\tprecision\x18\x0f \x01(\rR\tprecision\x12&\n" +
 	"\fdisable_wins\x18\x10 \x01(\bH\x03R\vdisableWins\x88\x01\x01\x12&\n" +
 	"\frequest_rate\x18\x11 \x01(\rH\x04R\vrequestRate\x88\x01\x01\x12\x16\n" +
-	"\x06strict\x18\x12 \x01(\bR\x06strictB\t\n" +
+	"\x06strict\x18\x12 \x01(\bR\x06strict\x12@\n" +
+	"\x0efeed_retention\x18\x13 \x01(\v2\x19.google.protobuf.DurationR\rfeedRetentionB\t\n" +
 	"\a_sloppyB\x12\n" +
 	"\x10_repair_blockingB\x12\n" +
 	"\x10_last_write_winsB\x0f\n" +
@@ -2462,71 +2473,72 @@ var file_ringd_v1_admin_proto_depIdxs = []int32{
 	35, // 18: ringd.v1.BucketType.timeout:type_name -> google.protobuf.Duration
 	35, // 19: ringd.v1.BucketType.default_ttl:type_name -> google.protobuf.Duration
 	36, // 20: ringd.v1.BucketType.data:type_name -> ringd.v1.DataKind
-	10, // 21: ringd.v1.CreateBucketTypeRequest.bucket_type:type_name -> ringd.v1.BucketType
-	10, // 22: ringd.v1.CreateBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
-	10, // 23: ringd.v1.ListBucketTypesResponse.bucket_types:type_name -> ringd.v1.BucketType
-	10, // 24: ringd.v1.DescribeBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
-	10, // 25: ringd.v1.UpdateBucketTypeRequest.bucket_type:type_name -> ringd.v1.BucketType
-	10, // 26: ringd.v1.UpdateBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
-	33, // 27: ringd.v1.InspectRequest.key:type_name -> ringd.v1.Key
-	27, // 28: ringd.v1.InspectResponse.copies:type_name -> ringd.v1.InspectResponse.Copy
-	30, // 29: ringd.v1.RecoverResponse.epoch:type_name -> ringd.v1.Epoch
-	1,  // 30: ringd.v1.InspectResponse.Copy.member:type_name -> ringd.v1.Member
-	26, // 31: ringd.v1.InspectResponse.Copy.context:type_name -> ringd.v1.InspectResponse.Dot
-	28, // 32: ringd.v1.InspectResponse.Copy.siblings:type_name -> ringd.v1.InspectResponse.Copy.Sibling
-	26, // 33: ringd.v1.InspectResponse.Copy.Sibling.dot:type_name -> ringd.v1.InspectResponse.Dot
-	29, // 34: ringd.v1.InspectResponse.Copy.Sibling.metadata:type_name -> ringd.v1.InspectResponse.Copy.Sibling.MetadataEntry
-	4,  // 35: ringd.v1.Admin.Status:input_type -> ringd.v1.StatusRequest
-	6,  // 36: ringd.v1.Admin.Ring:input_type -> ringd.v1.RingRequest
-	8,  // 37: ringd.v1.Admin.Members:input_type -> ringd.v1.MembersRequest
-	37, // 38: ringd.v1.Admin.StageChange:input_type -> ringd.v1.StageChangeRequest
-	38, // 39: ringd.v1.Admin.Abort:input_type -> ringd.v1.AbortRequest
-	39, // 40: ringd.v1.Admin.Plan:input_type -> ringd.v1.PlanRequest
-	40, // 41: ringd.v1.Admin.Commit:input_type -> ringd.v1.CommitRequest
-	41, // 42: ringd.v1.Admin.Cancel:input_type -> ringd.v1.CancelRequest
-	42, // 43: ringd.v1.Admin.RemoveMember:input_type -> ringd.v1.RemoveMemberRequest
-	11, // 44: ringd.v1.Admin.CreateBucketType:input_type -> ringd.v1.CreateBucketTypeRequest
-	13, // 45: ringd.v1.Admin.ListBucketTypes:input_type -> ringd.v1.ListBucketTypesRequest
-	15, // 46: ringd.v1.Admin.DescribeBucketType:input_type -> ringd.v1.DescribeBucketTypeRequest
-	17, // 47: ringd.v1.Admin.UpdateBucketType:input_type -> ringd.v1.UpdateBucketTypeRequest
-	19, // 48: ringd.v1.Admin.Inspect:input_type -> ringd.v1.InspectRequest
-	43, // 49: ringd.v1.Admin.GetSettings:input_type -> ringd.v1.GetSettingsRequest
-	44, // 50: ringd.v1.Admin.UpdateSettings:input_type -> ringd.v1.UpdateSettingsRequest
-	45, // 51: ringd.v1.Admin.Repair:input_type -> ringd.v1.RepairRequest
-	46, // 52: ringd.v1.Admin.Transfers:input_type -> ringd.v1.TransfersRequest
-	47, // 53: ringd.v1.Admin.Verify:input_type -> ringd.v1.VerifyRequest
-	48, // 54: ringd.v1.Admin.CheckTrees:input_type -> ringd.v1.CheckTreesRequest
-	49, // 55: ringd.v1.Admin.RepairIncomplete:input_type -> ringd.v1.RepairIncompleteRequest
-	21, // 56: ringd.v1.Admin.Recover:input_type -> ringd.v1.RecoverRequest
-	23, // 57: ringd.v1.Admin.Salvage:input_type -> ringd.v1.SalvageRequest
-	5,  // 58: ringd.v1.Admin.Status:output_type -> ringd.v1.StatusResponse
-	7,  // 59: ringd.v1.Admin.Ring:output_type -> ringd.v1.RingResponse
-	9,  // 60: ringd.v1.Admin.Members:output_type -> ringd.v1.MembersResponse
-	50, // 61: ringd.v1.Admin.StageChange:output_type -> ringd.v1.StageChangeResponse
-	51, // 62: ringd.v1.Admin.Abort:output_type -> ringd.v1.AbortResponse
-	52, // 63: ringd.v1.Admin.Plan:output_type -> ringd.v1.PlanResponse
-	53, // 64: ringd.v1.Admin.Commit:output_type -> ringd.v1.CommitResponse
-	54, // 65: ringd.v1.Admin.Cancel:output_type -> ringd.v1.CancelResponse
-	55, // 66: ringd.v1.Admin.RemoveMember:output_type -> ringd.v1.RemoveMemberResponse
-	12, // 67: ringd.v1.Admin.CreateBucketType:output_type -> ringd.v1.CreateBucketTypeResponse
-	14, // 68: ringd.v1.Admin.ListBucketTypes:output_type -> ringd.v1.ListBucketTypesResponse
-	16, // 69: ringd.v1.Admin.DescribeBucketType:output_type -> ringd.v1.DescribeBucketTypeResponse
-	18, // 70: ringd.v1.Admin.UpdateBucketType:output_type -> ringd.v1.UpdateBucketTypeResponse
-	20, // 71: ringd.v1.Admin.Inspect:output_type -> ringd.v1.InspectResponse
-	56, // 72: ringd.v1.Admin.GetSettings:output_type -> ringd.v1.GetSettingsResponse
-	57, // 73: ringd.v1.Admin.UpdateSettings:output_type -> ringd.v1.UpdateSettingsResponse
-	58, // 74: ringd.v1.Admin.Repair:output_type -> ringd.v1.RepairProgress
-	59, // 75: ringd.v1.Admin.Transfers:output_type -> ringd.v1.TransfersResponse
-	60, // 76: ringd.v1.Admin.Verify:output_type -> ringd.v1.VerifyProgress
-	61, // 77: ringd.v1.Admin.CheckTrees:output_type -> ringd.v1.CheckTreesProgress
-	62, // 78: ringd.v1.Admin.RepairIncomplete:output_type -> ringd.v1.RepairIncompleteProgress
-	22, // 79: ringd.v1.Admin.Recover:output_type -> ringd.v1.RecoverResponse
-	24, // 80: ringd.v1.Admin.Salvage:output_type -> ringd.v1.SalvageProgress
-	58, // [58:81] is the sub-list for method output_type
-	35, // [35:58] is the sub-list for method input_type
-	35, // [35:35] is the sub-list for extension type_name
-	35, // [35:35] is the sub-list for extension extendee
-	0,  // [0:35] is the sub-list for field type_name
+	35, // 21: ringd.v1.BucketType.feed_retention:type_name -> google.protobuf.Duration
+	10, // 22: ringd.v1.CreateBucketTypeRequest.bucket_type:type_name -> ringd.v1.BucketType
+	10, // 23: ringd.v1.CreateBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
+	10, // 24: ringd.v1.ListBucketTypesResponse.bucket_types:type_name -> ringd.v1.BucketType
+	10, // 25: ringd.v1.DescribeBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
+	10, // 26: ringd.v1.UpdateBucketTypeRequest.bucket_type:type_name -> ringd.v1.BucketType
+	10, // 27: ringd.v1.UpdateBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
+	33, // 28: ringd.v1.InspectRequest.key:type_name -> ringd.v1.Key
+	27, // 29: ringd.v1.InspectResponse.copies:type_name -> ringd.v1.InspectResponse.Copy
+	30, // 30: ringd.v1.RecoverResponse.epoch:type_name -> ringd.v1.Epoch
+	1,  // 31: ringd.v1.InspectResponse.Copy.member:type_name -> ringd.v1.Member
+	26, // 32: ringd.v1.InspectResponse.Copy.context:type_name -> ringd.v1.InspectResponse.Dot
+	28, // 33: ringd.v1.InspectResponse.Copy.siblings:type_name -> ringd.v1.InspectResponse.Copy.Sibling
+	26, // 34: ringd.v1.InspectResponse.Copy.Sibling.dot:type_name -> ringd.v1.InspectResponse.Dot
+	29, // 35: ringd.v1.InspectResponse.Copy.Sibling.metadata:type_name -> ringd.v1.InspectResponse.Copy.Sibling.MetadataEntry
+	4,  // 36: ringd.v1.Admin.Status:input_type -> ringd.v1.StatusRequest
+	6,  // 37: ringd.v1.Admin.Ring:input_type -> ringd.v1.RingRequest
+	8,  // 38: ringd.v1.Admin.Members:input_type -> ringd.v1.MembersRequest
+	37, // 39: ringd.v1.Admin.StageChange:input_type -> ringd.v1.StageChangeRequest
+	38, // 40: ringd.v1.Admin.Abort:input_type -> ringd.v1.AbortRequest
+	39, // 41: ringd.v1.Admin.Plan:input_type -> ringd.v1.PlanRequest
+	40, // 42: ringd.v1.Admin.Commit:input_type -> ringd.v1.CommitRequest
+	41, // 43: ringd.v1.Admin.Cancel:input_type -> ringd.v1.CancelRequest
+	42, // 44: ringd.v1.Admin.RemoveMember:input_type -> ringd.v1.RemoveMemberRequest
+	11, // 45: ringd.v1.Admin.CreateBucketType:input_type -> ringd.v1.CreateBucketTypeRequest
+	13, // 46: ringd.v1.Admin.ListBucketTypes:input_type -> ringd.v1.ListBucketTypesRequest
+	15, // 47: ringd.v1.Admin.DescribeBucketType:input_type -> ringd.v1.DescribeBucketTypeRequest
+	17, // 48: ringd.v1.Admin.UpdateBucketType:input_type -> ringd.v1.UpdateBucketTypeRequest
+	19, // 49: ringd.v1.Admin.Inspect:input_type -> ringd.v1.InspectRequest
+	43, // 50: ringd.v1.Admin.GetSettings:input_type -> ringd.v1.GetSettingsRequest
+	44, // 51: ringd.v1.Admin.UpdateSettings:input_type -> ringd.v1.UpdateSettingsRequest
+	45, // 52: ringd.v1.Admin.Repair:input_type -> ringd.v1.RepairRequest
+	46, // 53: ringd.v1.Admin.Transfers:input_type -> ringd.v1.TransfersRequest
+	47, // 54: ringd.v1.Admin.Verify:input_type -> ringd.v1.VerifyRequest
+	48, // 55: ringd.v1.Admin.CheckTrees:input_type -> ringd.v1.CheckTreesRequest
+	49, // 56: ringd.v1.Admin.RepairIncomplete:input_type -> ringd.v1.RepairIncompleteRequest
+	21, // 57: ringd.v1.Admin.Recover:input_type -> ringd.v1.RecoverRequest
+	23, // 58: ringd.v1.Admin.Salvage:input_type -> ringd.v1.SalvageRequest
+	5,  // 59: ringd.v1.Admin.Status:output_type -> ringd.v1.StatusResponse
+	7,  // 60: ringd.v1.Admin.Ring:output_type -> ringd.v1.RingResponse
+	9,  // 61: ringd.v1.Admin.Members:output_type -> ringd.v1.MembersResponse
+	50, // 62: ringd.v1.Admin.StageChange:output_type -> ringd.v1.StageChangeResponse
+	51, // 63: ringd.v1.Admin.Abort:output_type -> ringd.v1.AbortResponse
+	52, // 64: ringd.v1.Admin.Plan:output_type -> ringd.v1.PlanResponse
+	53, // 65: ringd.v1.Admin.Commit:output_type -> ringd.v1.CommitResponse
+	54, // 66: ringd.v1.Admin.Cancel:output_type -> ringd.v1.CancelResponse
+	55, // 67: ringd.v1.Admin.RemoveMember:output_type -> ringd.v1.RemoveMemberResponse
+	12, // 68: ringd.v1.Admin.CreateBucketType:output_type -> ringd.v1.CreateBucketTypeResponse
+	14, // 69: ringd.v1.Admin.ListBucketTypes:output_type -> ringd.v1.ListBucketTypesResponse
+	16, // 70: ringd.v1.Admin.DescribeBucketType:output_type -> ringd.v1.DescribeBucketTypeResponse
+	18, // 71: ringd.v1.Admin.UpdateBucketType:output_type -> ringd.v1.UpdateBucketTypeResponse
+	20, // 72: ringd.v1.Admin.Inspect:output_type -> ringd.v1.InspectResponse
+	56, // 73: ringd.v1.Admin.GetSettings:output_type -> ringd.v1.GetSettingsResponse
+	57, // 74: ringd.v1.Admin.UpdateSettings:output_type -> ringd.v1.UpdateSettingsResponse
+	58, // 75: ringd.v1.Admin.Repair:output_type -> ringd.v1.RepairProgress
+	59, // 76: ringd.v1.Admin.Transfers:output_type -> ringd.v1.TransfersResponse
+	60, // 77: ringd.v1.Admin.Verify:output_type -> ringd.v1.VerifyProgress
+	61, // 78: ringd.v1.Admin.CheckTrees:output_type -> ringd.v1.CheckTreesProgress
+	62, // 79: ringd.v1.Admin.RepairIncomplete:output_type -> ringd.v1.RepairIncompleteProgress
+	22, // 80: ringd.v1.Admin.Recover:output_type -> ringd.v1.RecoverResponse
+	24, // 81: ringd.v1.Admin.Salvage:output_type -> ringd.v1.SalvageProgress
+	59, // [59:82] is the sub-list for method output_type
+	36, // [36:59] is the sub-list for method input_type
+	36, // [36:36] is the sub-list for extension type_name
+	36, // [36:36] is the sub-list for extension extendee
+	0,  // [0:36] is the sub-list for field type_name
 }
 
 func init() { file_ringd_v1_admin_proto_init() }

@@ -1118,6 +1118,7 @@ type PipelineRequest struct {
 	//	*PipelineRequest_Delete
 	//	*PipelineRequest_Update
 	//	*PipelineRequest_Fetch
+	//	*PipelineRequest_Call
 	Request isPipelineRequest_Request `protobuf_oneof:"request"`
 	// traceparent is the W3C trace context of this request, if it has one. Other calls send it in their metadata instead.
 	Traceparent   string `protobuf:"bytes,7,opt,name=traceparent,proto3" json:"traceparent,omitempty"`
@@ -1214,6 +1215,15 @@ func (x *PipelineRequest) GetFetch() *FetchRequest {
 	return nil
 }
 
+func (x *PipelineRequest) GetCall() *CallRequest {
+	if x != nil {
+		if x, ok := x.Request.(*PipelineRequest_Call); ok {
+			return x.Call
+		}
+	}
+	return nil
+}
+
 func (x *PipelineRequest) GetTraceparent() string {
 	if x != nil {
 		return x.Traceparent
@@ -1245,6 +1255,10 @@ type PipelineRequest_Fetch struct {
 	Fetch *FetchRequest `protobuf:"bytes,6,opt,name=fetch,proto3,oneof"`
 }
 
+type PipelineRequest_Call struct {
+	Call *CallRequest `protobuf:"bytes,8,opt,name=call,proto3,oneof"`
+}
+
 func (*PipelineRequest_Get) isPipelineRequest_Request() {}
 
 func (*PipelineRequest_Put) isPipelineRequest_Request() {}
@@ -1254,6 +1268,8 @@ func (*PipelineRequest_Delete) isPipelineRequest_Request() {}
 func (*PipelineRequest_Update) isPipelineRequest_Request() {}
 
 func (*PipelineRequest_Fetch) isPipelineRequest_Request() {}
+
+func (*PipelineRequest_Call) isPipelineRequest_Request() {}
 
 type PipelineRequests struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1310,6 +1326,7 @@ type PipelineResponse struct {
 	//	*PipelineResponse_Delete
 	//	*PipelineResponse_Update
 	//	*PipelineResponse_Fetch
+	//	*PipelineResponse_Call
 	Response      isPipelineResponse_Response `protobuf_oneof:"response"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1413,6 +1430,15 @@ func (x *PipelineResponse) GetFetch() *FetchResponse {
 	return nil
 }
 
+func (x *PipelineResponse) GetCall() *CallResponse {
+	if x != nil {
+		if x, ok := x.Response.(*PipelineResponse_Call); ok {
+			return x.Call
+		}
+	}
+	return nil
+}
+
 type isPipelineResponse_Response interface {
 	isPipelineResponse_Response()
 }
@@ -1441,6 +1467,10 @@ type PipelineResponse_Fetch struct {
 	Fetch *FetchResponse `protobuf:"bytes,7,opt,name=fetch,proto3,oneof"`
 }
 
+type PipelineResponse_Call struct {
+	Call *CallResponse `protobuf:"bytes,8,opt,name=call,proto3,oneof"`
+}
+
 func (*PipelineResponse_Error) isPipelineResponse_Response() {}
 
 func (*PipelineResponse_Get) isPipelineResponse_Response() {}
@@ -1452,6 +1482,8 @@ func (*PipelineResponse_Delete) isPipelineResponse_Response() {}
 func (*PipelineResponse_Update) isPipelineResponse_Response() {}
 
 func (*PipelineResponse_Fetch) isPipelineResponse_Response() {}
+
+func (*PipelineResponse_Call) isPipelineResponse_Response() {}
 
 type PipelineResponses struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1720,7 +1752,7 @@ var File_ringd_v1_kv_proto protoreflect.FileDescriptor
 
 const file_ringd_v1_kv_proto_rawDesc = "" +
 	"\n" +
-	"\x11ringd/v1/kv.proto\x12\bringd.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x18ringd/v1/datatypes.proto\x1a\x16ringd/v1/options.proto\x1a\x13ringd/v1/rule.proto\"\xe3\x02\n" +
+	"\x11ringd/v1/kv.proto\x12\bringd.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x18ringd/v1/datatypes.proto\x1a\x16ringd/v1/options.proto\x1a\x13ringd/v1/rule.proto\x1a\x17ringd/v1/services.proto\"\xe3\x02\n" +
 	"\aSibling\x12\x14\n" +
 	"\x05value\x18\x01 \x01(\fR\x05value\x12\x1d\n" +
 	"\n" +
@@ -1819,18 +1851,19 @@ const file_ringd_v1_kv_proto_rawDesc = "" +
 	"\atimeout\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\atimeout\"G\n" +
 	"\x13ListBucketsResponse\x12\x18\n" +
 	"\abuckets\x18\x01 \x03(\fR\abuckets\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\fR\x06cursor\"\xb8\x02\n" +
+	"\x06cursor\x18\x02 \x01(\fR\x06cursor\"\xe5\x02\n" +
 	"\x0fPipelineRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12(\n" +
 	"\x03get\x18\x02 \x01(\v2\x14.ringd.v1.GetRequestH\x00R\x03get\x12(\n" +
 	"\x03put\x18\x03 \x01(\v2\x14.ringd.v1.PutRequestH\x00R\x03put\x121\n" +
 	"\x06delete\x18\x04 \x01(\v2\x17.ringd.v1.DeleteRequestH\x00R\x06delete\x121\n" +
 	"\x06update\x18\x05 \x01(\v2\x17.ringd.v1.UpdateRequestH\x00R\x06update\x12.\n" +
-	"\x05fetch\x18\x06 \x01(\v2\x16.ringd.v1.FetchRequestH\x00R\x05fetch\x12 \n" +
+	"\x05fetch\x18\x06 \x01(\v2\x16.ringd.v1.FetchRequestH\x00R\x05fetch\x12+\n" +
+	"\x04call\x18\b \x01(\v2\x15.ringd.v1.CallRequestH\x00R\x04call\x12 \n" +
 	"\vtraceparent\x18\a \x01(\tR\vtraceparentB\t\n" +
 	"\arequest\"I\n" +
 	"\x10PipelineRequests\x125\n" +
-	"\brequests\x18\x01 \x03(\v2\x19.ringd.v1.PipelineRequestR\brequests\"\xcc\x02\n" +
+	"\brequests\x18\x01 \x03(\v2\x19.ringd.v1.PipelineRequestR\brequests\"\xfa\x02\n" +
 	"\x10PipelineResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12-\n" +
 	"\x05error\x18\x02 \x01(\v2\x15.ringd.v1.ErrorDetailH\x00R\x05error\x12)\n" +
@@ -1838,7 +1871,8 @@ const file_ringd_v1_kv_proto_rawDesc = "" +
 	"\x03put\x18\x04 \x01(\v2\x15.ringd.v1.PutResponseH\x00R\x03put\x122\n" +
 	"\x06delete\x18\x05 \x01(\v2\x18.ringd.v1.DeleteResponseH\x00R\x06delete\x122\n" +
 	"\x06update\x18\x06 \x01(\v2\x18.ringd.v1.UpdateResponseH\x00R\x06update\x12/\n" +
-	"\x05fetch\x18\a \x01(\v2\x17.ringd.v1.FetchResponseH\x00R\x05fetchB\n" +
+	"\x05fetch\x18\a \x01(\v2\x17.ringd.v1.FetchResponseH\x00R\x05fetch\x12,\n" +
+	"\x04call\x18\b \x01(\v2\x16.ringd.v1.CallResponseH\x00R\x04callB\n" +
 	"\n" +
 	"\bresponse\"M\n" +
 	"\x11PipelineResponses\x128\n" +
@@ -1912,8 +1946,10 @@ var file_ringd_v1_kv_proto_goTypes = []any{
 	(*WriteOptions)(nil),            // 28: ringd.v1.WriteOptions
 	(*UpdateRequest)(nil),           // 29: ringd.v1.UpdateRequest
 	(*FetchRequest)(nil),            // 30: ringd.v1.FetchRequest
-	(*UpdateResponse)(nil),          // 31: ringd.v1.UpdateResponse
-	(*FetchResponse)(nil),           // 32: ringd.v1.FetchResponse
+	(*CallRequest)(nil),             // 31: ringd.v1.CallRequest
+	(*UpdateResponse)(nil),          // 32: ringd.v1.UpdateResponse
+	(*FetchResponse)(nil),           // 33: ringd.v1.FetchResponse
+	(*CallResponse)(nil),            // 34: ringd.v1.CallResponse
 }
 var file_ringd_v1_kv_proto_depIdxs = []int32{
 	21, // 0: ringd.v1.Sibling.metadata:type_name -> ringd.v1.Sibling.MetadataEntry
@@ -1943,42 +1979,44 @@ var file_ringd_v1_kv_proto_depIdxs = []int32{
 	6,  // 24: ringd.v1.PipelineRequest.delete:type_name -> ringd.v1.DeleteRequest
 	29, // 25: ringd.v1.PipelineRequest.update:type_name -> ringd.v1.UpdateRequest
 	30, // 26: ringd.v1.PipelineRequest.fetch:type_name -> ringd.v1.FetchRequest
-	16, // 27: ringd.v1.PipelineRequests.requests:type_name -> ringd.v1.PipelineRequest
-	20, // 28: ringd.v1.PipelineResponse.error:type_name -> ringd.v1.ErrorDetail
-	3,  // 29: ringd.v1.PipelineResponse.get:type_name -> ringd.v1.GetResponse
-	5,  // 30: ringd.v1.PipelineResponse.put:type_name -> ringd.v1.PutResponse
-	7,  // 31: ringd.v1.PipelineResponse.delete:type_name -> ringd.v1.DeleteResponse
-	31, // 32: ringd.v1.PipelineResponse.update:type_name -> ringd.v1.UpdateResponse
-	32, // 33: ringd.v1.PipelineResponse.fetch:type_name -> ringd.v1.FetchResponse
-	18, // 34: ringd.v1.PipelineResponses.responses:type_name -> ringd.v1.PipelineResponse
-	27, // 35: ringd.v1.ErrorDetail.retry_after:type_name -> google.protobuf.Duration
-	3,  // 36: ringd.v1.BatchGetResponse.Result.response:type_name -> ringd.v1.GetResponse
-	20, // 37: ringd.v1.BatchGetResponse.Result.error:type_name -> ringd.v1.ErrorDetail
-	5,  // 38: ringd.v1.BatchPutResponse.Result.response:type_name -> ringd.v1.PutResponse
-	20, // 39: ringd.v1.BatchPutResponse.Result.error:type_name -> ringd.v1.ErrorDetail
-	2,  // 40: ringd.v1.KV.Get:input_type -> ringd.v1.GetRequest
-	2,  // 41: ringd.v1.KV.GetInParts:input_type -> ringd.v1.GetRequest
-	4,  // 42: ringd.v1.KV.Put:input_type -> ringd.v1.PutRequest
-	6,  // 43: ringd.v1.KV.Delete:input_type -> ringd.v1.DeleteRequest
-	8,  // 44: ringd.v1.KV.BatchGet:input_type -> ringd.v1.BatchGetRequest
-	10, // 45: ringd.v1.KV.BatchPut:input_type -> ringd.v1.BatchPutRequest
-	12, // 46: ringd.v1.KV.ListKeys:input_type -> ringd.v1.ListKeysRequest
-	14, // 47: ringd.v1.KV.ListBuckets:input_type -> ringd.v1.ListBucketsRequest
-	17, // 48: ringd.v1.KV.Pipeline:input_type -> ringd.v1.PipelineRequests
-	3,  // 49: ringd.v1.KV.Get:output_type -> ringd.v1.GetResponse
-	3,  // 50: ringd.v1.KV.GetInParts:output_type -> ringd.v1.GetResponse
-	5,  // 51: ringd.v1.KV.Put:output_type -> ringd.v1.PutResponse
-	7,  // 52: ringd.v1.KV.Delete:output_type -> ringd.v1.DeleteResponse
-	9,  // 53: ringd.v1.KV.BatchGet:output_type -> ringd.v1.BatchGetResponse
-	11, // 54: ringd.v1.KV.BatchPut:output_type -> ringd.v1.BatchPutResponse
-	13, // 55: ringd.v1.KV.ListKeys:output_type -> ringd.v1.ListKeysResponse
-	15, // 56: ringd.v1.KV.ListBuckets:output_type -> ringd.v1.ListBucketsResponse
-	19, // 57: ringd.v1.KV.Pipeline:output_type -> ringd.v1.PipelineResponses
-	49, // [49:58] is the sub-list for method output_type
-	40, // [40:49] is the sub-list for method input_type
-	40, // [40:40] is the sub-list for extension type_name
-	40, // [40:40] is the sub-list for extension extendee
-	0,  // [0:40] is the sub-list for field type_name
+	31, // 27: ringd.v1.PipelineRequest.call:type_name -> ringd.v1.CallRequest
+	16, // 28: ringd.v1.PipelineRequests.requests:type_name -> ringd.v1.PipelineRequest
+	20, // 29: ringd.v1.PipelineResponse.error:type_name -> ringd.v1.ErrorDetail
+	3,  // 30: ringd.v1.PipelineResponse.get:type_name -> ringd.v1.GetResponse
+	5,  // 31: ringd.v1.PipelineResponse.put:type_name -> ringd.v1.PutResponse
+	7,  // 32: ringd.v1.PipelineResponse.delete:type_name -> ringd.v1.DeleteResponse
+	32, // 33: ringd.v1.PipelineResponse.update:type_name -> ringd.v1.UpdateResponse
+	33, // 34: ringd.v1.PipelineResponse.fetch:type_name -> ringd.v1.FetchResponse
+	34, // 35: ringd.v1.PipelineResponse.call:type_name -> ringd.v1.CallResponse
+	18, // 36: ringd.v1.PipelineResponses.responses:type_name -> ringd.v1.PipelineResponse
+	27, // 37: ringd.v1.ErrorDetail.retry_after:type_name -> google.protobuf.Duration
+	3,  // 38: ringd.v1.BatchGetResponse.Result.response:type_name -> ringd.v1.GetResponse
+	20, // 39: ringd.v1.BatchGetResponse.Result.error:type_name -> ringd.v1.ErrorDetail
+	5,  // 40: ringd.v1.BatchPutResponse.Result.response:type_name -> ringd.v1.PutResponse
+	20, // 41: ringd.v1.BatchPutResponse.Result.error:type_name -> ringd.v1.ErrorDetail
+	2,  // 42: ringd.v1.KV.Get:input_type -> ringd.v1.GetRequest
+	2,  // 43: ringd.v1.KV.GetInParts:input_type -> ringd.v1.GetRequest
+	4,  // 44: ringd.v1.KV.Put:input_type -> ringd.v1.PutRequest
+	6,  // 45: ringd.v1.KV.Delete:input_type -> ringd.v1.DeleteRequest
+	8,  // 46: ringd.v1.KV.BatchGet:input_type -> ringd.v1.BatchGetRequest
+	10, // 47: ringd.v1.KV.BatchPut:input_type -> ringd.v1.BatchPutRequest
+	12, // 48: ringd.v1.KV.ListKeys:input_type -> ringd.v1.ListKeysRequest
+	14, // 49: ringd.v1.KV.ListBuckets:input_type -> ringd.v1.ListBucketsRequest
+	17, // 50: ringd.v1.KV.Pipeline:input_type -> ringd.v1.PipelineRequests
+	3,  // 51: ringd.v1.KV.Get:output_type -> ringd.v1.GetResponse
+	3,  // 52: ringd.v1.KV.GetInParts:output_type -> ringd.v1.GetResponse
+	5,  // 53: ringd.v1.KV.Put:output_type -> ringd.v1.PutResponse
+	7,  // 54: ringd.v1.KV.Delete:output_type -> ringd.v1.DeleteResponse
+	9,  // 55: ringd.v1.KV.BatchGet:output_type -> ringd.v1.BatchGetResponse
+	11, // 56: ringd.v1.KV.BatchPut:output_type -> ringd.v1.BatchPutResponse
+	13, // 57: ringd.v1.KV.ListKeys:output_type -> ringd.v1.ListKeysResponse
+	15, // 58: ringd.v1.KV.ListBuckets:output_type -> ringd.v1.ListBucketsResponse
+	19, // 59: ringd.v1.KV.Pipeline:output_type -> ringd.v1.PipelineResponses
+	51, // [51:60] is the sub-list for method output_type
+	42, // [42:51] is the sub-list for method input_type
+	42, // [42:42] is the sub-list for extension type_name
+	42, // [42:42] is the sub-list for extension extendee
+	0,  // [0:42] is the sub-list for field type_name
 }
 
 func init() { file_ringd_v1_kv_proto_init() }
@@ -1989,6 +2027,7 @@ func file_ringd_v1_kv_proto_init() {
 	file_ringd_v1_datatypes_proto_init()
 	file_ringd_v1_options_proto_init()
 	file_ringd_v1_rule_proto_init()
+	file_ringd_v1_services_proto_init()
 	file_ringd_v1_kv_proto_msgTypes[1].OneofWrappers = []any{}
 	file_ringd_v1_kv_proto_msgTypes[3].OneofWrappers = []any{}
 	file_ringd_v1_kv_proto_msgTypes[15].OneofWrappers = []any{
@@ -1997,6 +2036,7 @@ func file_ringd_v1_kv_proto_init() {
 		(*PipelineRequest_Delete)(nil),
 		(*PipelineRequest_Update)(nil),
 		(*PipelineRequest_Fetch)(nil),
+		(*PipelineRequest_Call)(nil),
 	}
 	file_ringd_v1_kv_proto_msgTypes[17].OneofWrappers = []any{
 		(*PipelineResponse_Error)(nil),
@@ -2005,6 +2045,7 @@ func file_ringd_v1_kv_proto_init() {
 		(*PipelineResponse_Delete)(nil),
 		(*PipelineResponse_Update)(nil),
 		(*PipelineResponse_Fetch)(nil),
+		(*PipelineResponse_Call)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

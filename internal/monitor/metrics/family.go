@@ -24,7 +24,7 @@ type Family struct {
 	desc *prometheus.Desc
 	// needs reports whether a reading has what series looks at.
 	needs func(*reading.Reading) bool
-	// series calls emit for each series. It is nil for a histogram.
+	// series calls emit for each series. It is nil if the family has a collector of its own, as histograms do.
 	series func(s *scrape, emit emit)
 }
 
@@ -46,7 +46,7 @@ type emit func(value float64, labels ...string)
 
 // Families returns all families whose names begin with "ringd_", in the order of the reference.
 var Families = sync.OnceValue(func() []*Family {
-	return slices.Concat(requestFamilies(), storageFamilies(), repairFamilies(), clusterFamilies(), processFamilies())
+	return slices.Concat(requestFamilies(), serviceFamilies(), storageFamilies(), repairFamilies(), clusterFamilies(), processFamilies())
 })
 
 // When the series of a family exist.

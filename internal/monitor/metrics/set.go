@@ -3,7 +3,8 @@
 // There are two sorts. The member adds to the counters and histograms of a [Set] as things happen. All other metrics are
 // computed from a reading.Reading at each scrape.
 //
-// Every label has a fixed set of values, except for "peer", which has one for each member. No label has the name of a
+// Every label has a fixed set of values, except for "peer" and "service", which have one for each member and service.
+// No label has the name of a
 // key, a bucket or a client.
 package metrics
 
@@ -36,13 +37,15 @@ type Set struct {
 	ObjectsSent, BytesSent, BytesCompared                  Counter
 	Reaped, Expired, RecordsCorrupt, RecordsRestored       Counter
 	MovesHandedOver, MovesFailed, MovedObjects, MovedBytes Counter
+	FeedChanges                                            Counter
 
 	histograms
+	services services
 }
 
 // NewSet returns a set in which nothing is counted yet.
 func NewSet() *Set {
-	s := new(Set)
+	s := &Set{services: newServices()}
 	s.histograms.init()
 	return s
 }
@@ -58,11 +61,30 @@ type Source interface {
 // Registry returns a registry with all metrics of the set, of the source, and of the Go runtime and the process.
 func (s *Set) Registry(source Source) *prometheus.Registry {
 	r := prometheus.NewRegistry()
-	r.MustRegister(
-		s.requests, s.waits, s.commits, s.siblings, collector{s, source},
-		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
-	)
+	r.MustRegister(s.Collector(source), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return r
+}
+
+// Collector returns one collector for all metrics of the set and of the source.
+func (s *Set) Collector(source Source) prometheus.Collector {
+	return several(append(s.services.collectors(), s.requests, s.waits, s.commits, s.siblings, collector{s, source}))
+}
+
+// several is a collector that consists of others.
+type several []prometheus.Collector
+
+// Describe implements prometheus.Collector.
+func (all several) Describe(to chan<- *prometheus.Desc) {
+	for _, c := range all {
+		c.Describe(to)
+	}
+}
+
+// Collect implements prometheus.Collector.
+func (all several) Collect(to chan<- prometheus.Metric) {
+	for _, c := range all {
+		c.Collect(to)
+	}
 }
 
 // collector computes the families that are not histograms.

@@ -56,6 +56,8 @@ type Reading struct {
 	Transfers Transfers
 	// Storage is nil at a gateway, too.
 	Storage *Storage
+	// FeedReaders is the number of streams of change feeds.
+	FeedReaders int
 }
 
 // Requests counts the requests of clients that the member has coordinated.

@@ -550,6 +550,10 @@ type Envelope struct {
 	//	*Envelope_Accept
 	//	*Envelope_Accepted
 	//	*Envelope_Outbid
+	//	*Envelope_Changes
+	//	*Envelope_ChangesAnswer
+	//	*Envelope_Call
+	//	*Envelope_CallAnswer
 	Message       isEnvelope_Message `protobuf_oneof:"message"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1004,6 +1008,42 @@ func (x *Envelope) GetOutbid() *Outbid {
 	return nil
 }
 
+func (x *Envelope) GetChanges() *Changes {
+	if x != nil {
+		if x, ok := x.Message.(*Envelope_Changes); ok {
+			return x.Changes
+		}
+	}
+	return nil
+}
+
+func (x *Envelope) GetChangesAnswer() *ChangesAnswer {
+	if x != nil {
+		if x, ok := x.Message.(*Envelope_ChangesAnswer); ok {
+			return x.ChangesAnswer
+		}
+	}
+	return nil
+}
+
+func (x *Envelope) GetCall() *Call {
+	if x != nil {
+		if x, ok := x.Message.(*Envelope_Call); ok {
+			return x.Call
+		}
+	}
+	return nil
+}
+
+func (x *Envelope) GetCallAnswer() *CallAnswer {
+	if x != nil {
+		if x, ok := x.Message.(*Envelope_CallAnswer); ok {
+			return x.CallAnswer
+		}
+	}
+	return nil
+}
+
 type isEnvelope_Message interface {
 	isEnvelope_Message()
 }
@@ -1164,6 +1204,22 @@ type Envelope_Outbid struct {
 	Outbid *Outbid `protobuf:"bytes,44,opt,name=outbid,proto3,oneof"`
 }
 
+type Envelope_Changes struct {
+	Changes *Changes `protobuf:"bytes,45,opt,name=changes,proto3,oneof"`
+}
+
+type Envelope_ChangesAnswer struct {
+	ChangesAnswer *ChangesAnswer `protobuf:"bytes,46,opt,name=changes_answer,json=changesAnswer,proto3,oneof"`
+}
+
+type Envelope_Call struct {
+	Call *Call `protobuf:"bytes,47,opt,name=call,proto3,oneof"`
+}
+
+type Envelope_CallAnswer struct {
+	CallAnswer *CallAnswer `protobuf:"bytes,48,opt,name=call_answer,json=callAnswer,proto3,oneof"`
+}
+
 func (*Envelope_Read) isEnvelope_Message() {}
 
 func (*Envelope_ReadAnswer) isEnvelope_Message() {}
@@ -1239,6 +1295,14 @@ func (*Envelope_Accept) isEnvelope_Message() {}
 func (*Envelope_Accepted) isEnvelope_Message() {}
 
 func (*Envelope_Outbid) isEnvelope_Message() {}
+
+func (*Envelope_Changes) isEnvelope_Message() {}
+
+func (*Envelope_ChangesAnswer) isEnvelope_Message() {}
+
+func (*Envelope_Call) isEnvelope_Message() {}
+
+func (*Envelope_CallAnswer) isEnvelope_Message() {}
 
 type Read struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3822,6 +3886,304 @@ func (x *Outbid) GetPromised() uint64 {
 	return 0
 }
 
+// Positions in the messages of change feeds are encoded by package replica.
+type Changes struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	BucketType    []byte                 `protobuf:"bytes,1,opt,name=bucket_type,json=bucketType,proto3" json:"bucket_type,omitempty"`
+	Bucket        []byte                 `protobuf:"bytes,2,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	Feed          uint64                 `protobuf:"fixed64,3,opt,name=feed,proto3" json:"feed,omitempty"`
+	From          []byte                 `protobuf:"bytes,4,opt,name=from,proto3" json:"from,omitempty"`
+	Now           bool                   `protobuf:"varint,5,opt,name=now,proto3" json:"now,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Changes) Reset() {
+	*x = Changes{}
+	mi := &file_peerpb_peer_proto_msgTypes[47]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Changes) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Changes) ProtoMessage() {}
+
+func (x *Changes) ProtoReflect() protoreflect.Message {
+	mi := &file_peerpb_peer_proto_msgTypes[47]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Changes.ProtoReflect.Descriptor instead.
+func (*Changes) Descriptor() ([]byte, []int) {
+	return file_peerpb_peer_proto_rawDescGZIP(), []int{47}
+}
+
+func (x *Changes) GetBucketType() []byte {
+	if x != nil {
+		return x.BucketType
+	}
+	return nil
+}
+
+func (x *Changes) GetBucket() []byte {
+	if x != nil {
+		return x.Bucket
+	}
+	return nil
+}
+
+func (x *Changes) GetFeed() uint64 {
+	if x != nil {
+		return x.Feed
+	}
+	return 0
+}
+
+func (x *Changes) GetFrom() []byte {
+	if x != nil {
+		return x.From
+	}
+	return nil
+}
+
+func (x *Changes) GetNow() bool {
+	if x != nil {
+		return x.Now
+	}
+	return false
+}
+
+type ChangesAnswer struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Keys          [][]byte               `protobuf:"bytes,1,rep,name=keys,proto3" json:"keys,omitempty"`
+	Next          []byte                 `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChangesAnswer) Reset() {
+	*x = ChangesAnswer{}
+	mi := &file_peerpb_peer_proto_msgTypes[48]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChangesAnswer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChangesAnswer) ProtoMessage() {}
+
+func (x *ChangesAnswer) ProtoReflect() protoreflect.Message {
+	mi := &file_peerpb_peer_proto_msgTypes[48]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChangesAnswer.ProtoReflect.Descriptor instead.
+func (*ChangesAnswer) Descriptor() ([]byte, []int) {
+	return file_peerpb_peer_proto_rawDescGZIP(), []int{48}
+}
+
+func (x *ChangesAnswer) GetKeys() [][]byte {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+func (x *ChangesAnswer) GetNext() []byte {
+	if x != nil {
+		return x.Next
+	}
+	return nil
+}
+
+type Call struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Service []byte                 `protobuf:"bytes,1,opt,name=service,proto3" json:"service,omitempty"`
+	// target is a replica.CallTarget.
+	Target        uint32 `protobuf:"varint,2,opt,name=target,proto3" json:"target,omitempty"`
+	Key           []byte `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
+	Partition     uint32 `protobuf:"varint,4,opt,name=partition,proto3" json:"partition,omitempty"`
+	Method        []byte `protobuf:"bytes,5,opt,name=method,proto3" json:"method,omitempty"`
+	Body          []byte `protobuf:"bytes,6,opt,name=body,proto3" json:"body,omitempty"`
+	Request       []byte `protobuf:"bytes,7,opt,name=request,proto3" json:"request,omitempty"`
+	Once          bool   `protobuf:"varint,8,opt,name=once,proto3" json:"once,omitempty"`
+	AtMostOnce    bool   `protobuf:"varint,9,opt,name=at_most_once,json=atMostOnce,proto3" json:"at_most_once,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Call) Reset() {
+	*x = Call{}
+	mi := &file_peerpb_peer_proto_msgTypes[49]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Call) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Call) ProtoMessage() {}
+
+func (x *Call) ProtoReflect() protoreflect.Message {
+	mi := &file_peerpb_peer_proto_msgTypes[49]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Call.ProtoReflect.Descriptor instead.
+func (*Call) Descriptor() ([]byte, []int) {
+	return file_peerpb_peer_proto_rawDescGZIP(), []int{49}
+}
+
+func (x *Call) GetService() []byte {
+	if x != nil {
+		return x.Service
+	}
+	return nil
+}
+
+func (x *Call) GetTarget() uint32 {
+	if x != nil {
+		return x.Target
+	}
+	return 0
+}
+
+func (x *Call) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *Call) GetPartition() uint32 {
+	if x != nil {
+		return x.Partition
+	}
+	return 0
+}
+
+func (x *Call) GetMethod() []byte {
+	if x != nil {
+		return x.Method
+	}
+	return nil
+}
+
+func (x *Call) GetBody() []byte {
+	if x != nil {
+		return x.Body
+	}
+	return nil
+}
+
+func (x *Call) GetRequest() []byte {
+	if x != nil {
+		return x.Request
+	}
+	return nil
+}
+
+func (x *Call) GetOnce() bool {
+	if x != nil {
+		return x.Once
+	}
+	return false
+}
+
+func (x *Call) GetAtMostOnce() bool {
+	if x != nil {
+		return x.AtMostOnce
+	}
+	return false
+}
+
+type CallAnswer struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Body          []byte                 `protobuf:"bytes,1,opt,name=body,proto3" json:"body,omitempty"`
+	Failed        bool                   `protobuf:"varint,2,opt,name=failed,proto3" json:"failed,omitempty"`
+	Code          []byte                 `protobuf:"bytes,3,opt,name=code,proto3" json:"code,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CallAnswer) Reset() {
+	*x = CallAnswer{}
+	mi := &file_peerpb_peer_proto_msgTypes[50]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CallAnswer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CallAnswer) ProtoMessage() {}
+
+func (x *CallAnswer) ProtoReflect() protoreflect.Message {
+	mi := &file_peerpb_peer_proto_msgTypes[50]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CallAnswer.ProtoReflect.Descriptor instead.
+func (*CallAnswer) Descriptor() ([]byte, []int) {
+	return file_peerpb_peer_proto_rawDescGZIP(), []int{50}
+}
+
+func (x *CallAnswer) GetBody() []byte {
+	if x != nil {
+		return x.Body
+	}
+	return nil
+}
+
+func (x *CallAnswer) GetFailed() bool {
+	if x != nil {
+		return x.Failed
+	}
+	return false
+}
+
+func (x *CallAnswer) GetCode() []byte {
+	if x != nil {
+		return x.Code
+	}
+	return nil
+}
+
 type ControlRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Hello         *Hello                 `protobuf:"bytes,1,opt,name=hello,proto3" json:"hello,omitempty"`
@@ -3833,7 +4195,7 @@ type ControlRequest struct {
 
 func (x *ControlRequest) Reset() {
 	*x = ControlRequest{}
-	mi := &file_peerpb_peer_proto_msgTypes[47]
+	mi := &file_peerpb_peer_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3845,7 +4207,7 @@ func (x *ControlRequest) String() string {
 func (*ControlRequest) ProtoMessage() {}
 
 func (x *ControlRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_peerpb_peer_proto_msgTypes[47]
+	mi := &file_peerpb_peer_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3858,7 +4220,7 @@ func (x *ControlRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ControlRequest.ProtoReflect.Descriptor instead.
 func (*ControlRequest) Descriptor() ([]byte, []int) {
-	return file_peerpb_peer_proto_rawDescGZIP(), []int{47}
+	return file_peerpb_peer_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ControlRequest) GetHello() *Hello {
@@ -3893,7 +4255,7 @@ type ControlResponse struct {
 
 func (x *ControlResponse) Reset() {
 	*x = ControlResponse{}
-	mi := &file_peerpb_peer_proto_msgTypes[48]
+	mi := &file_peerpb_peer_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3905,7 +4267,7 @@ func (x *ControlResponse) String() string {
 func (*ControlResponse) ProtoMessage() {}
 
 func (x *ControlResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_peerpb_peer_proto_msgTypes[48]
+	mi := &file_peerpb_peer_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3918,7 +4280,7 @@ func (x *ControlResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ControlResponse.ProtoReflect.Descriptor instead.
 func (*ControlResponse) Descriptor() ([]byte, []int) {
-	return file_peerpb_peer_proto_rawDescGZIP(), []int{48}
+	return file_peerpb_peer_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ControlResponse) GetBody() []byte {
@@ -3945,7 +4307,7 @@ type Bytes struct {
 
 func (x *Bytes) Reset() {
 	*x = Bytes{}
-	mi := &file_peerpb_peer_proto_msgTypes[49]
+	mi := &file_peerpb_peer_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3957,7 +4319,7 @@ func (x *Bytes) String() string {
 func (*Bytes) ProtoMessage() {}
 
 func (x *Bytes) ProtoReflect() protoreflect.Message {
-	mi := &file_peerpb_peer_proto_msgTypes[49]
+	mi := &file_peerpb_peer_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3970,7 +4332,7 @@ func (x *Bytes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Bytes.ProtoReflect.Descriptor instead.
 func (*Bytes) Descriptor() ([]byte, []int) {
-	return file_peerpb_peer_proto_rawDescGZIP(), []int{49}
+	return file_peerpb_peer_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Bytes) GetHello() *Hello {
@@ -4015,7 +4377,7 @@ const file_peerpb_peer_proto_rawDesc = "" +
 	"\x05piece\x18\x03 \x01(\v2\x14.ringd.peer.v1.PieceR\x05piece\"/\n" +
 	"\x05Piece\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12\x12\n" +
-	"\x04rest\x18\x02 \x01(\x04R\x04rest\"\x88\x14\n" +
+	"\x04rest\x18\x02 \x01(\x04R\x04rest\"\xec\x15\n" +
 	"\bEnvelope\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1c\n" +
 	"\tpartition\x18\x02 \x01(\rR\tpartition\x12\x1e\n" +
@@ -4072,7 +4434,12 @@ const file_peerpb_peer_proto_rawDesc = "" +
 	"\apromise\x18) \x01(\v2\x16.ringd.peer.v1.PromiseH\x00R\apromise\x12/\n" +
 	"\x06accept\x18* \x01(\v2\x15.ringd.peer.v1.AcceptH\x00R\x06accept\x125\n" +
 	"\baccepted\x18+ \x01(\v2\x17.ringd.peer.v1.AcceptedH\x00R\baccepted\x12/\n" +
-	"\x06outbid\x18, \x01(\v2\x15.ringd.peer.v1.OutbidH\x00R\x06outbidB\t\n" +
+	"\x06outbid\x18, \x01(\v2\x15.ringd.peer.v1.OutbidH\x00R\x06outbid\x122\n" +
+	"\achanges\x18- \x01(\v2\x16.ringd.peer.v1.ChangesH\x00R\achanges\x12E\n" +
+	"\x0echanges_answer\x18. \x01(\v2\x1c.ringd.peer.v1.ChangesAnswerH\x00R\rchangesAnswer\x12)\n" +
+	"\x04call\x18/ \x01(\v2\x13.ringd.peer.v1.CallH\x00R\x04call\x12<\n" +
+	"\vcall_answer\x180 \x01(\v2\x19.ringd.peer.v1.CallAnswerH\x00R\n" +
+	"callAnswerB\t\n" +
 	"\amessage\"I\n" +
 	"\x04Read\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x12\n" +
@@ -4255,7 +4622,33 @@ const file_peerpb_peer_proto_rawDesc = "" +
 	"\n" +
 	"\bAccepted\"$\n" +
 	"\x06Outbid\x12\x1a\n" +
-	"\bpromised\x18\x01 \x01(\x04R\bpromised\"d\n" +
+	"\bpromised\x18\x01 \x01(\x04R\bpromised\"|\n" +
+	"\aChanges\x12\x1f\n" +
+	"\vbucket_type\x18\x01 \x01(\fR\n" +
+	"bucketType\x12\x16\n" +
+	"\x06bucket\x18\x02 \x01(\fR\x06bucket\x12\x12\n" +
+	"\x04feed\x18\x03 \x01(\x06R\x04feed\x12\x12\n" +
+	"\x04from\x18\x04 \x01(\fR\x04from\x12\x10\n" +
+	"\x03now\x18\x05 \x01(\bR\x03now\"7\n" +
+	"\rChangesAnswer\x12\x12\n" +
+	"\x04keys\x18\x01 \x03(\fR\x04keys\x12\x12\n" +
+	"\x04next\x18\x02 \x01(\fR\x04next\"\xe4\x01\n" +
+	"\x04Call\x12\x18\n" +
+	"\aservice\x18\x01 \x01(\fR\aservice\x12\x16\n" +
+	"\x06target\x18\x02 \x01(\rR\x06target\x12\x10\n" +
+	"\x03key\x18\x03 \x01(\fR\x03key\x12\x1c\n" +
+	"\tpartition\x18\x04 \x01(\rR\tpartition\x12\x16\n" +
+	"\x06method\x18\x05 \x01(\fR\x06method\x12\x12\n" +
+	"\x04body\x18\x06 \x01(\fR\x04body\x12\x18\n" +
+	"\arequest\x18\a \x01(\fR\arequest\x12\x12\n" +
+	"\x04once\x18\b \x01(\bR\x04once\x12 \n" +
+	"\fat_most_once\x18\t \x01(\bR\n" +
+	"atMostOnce\"L\n" +
+	"\n" +
+	"CallAnswer\x12\x12\n" +
+	"\x04body\x18\x01 \x01(\fR\x04body\x12\x16\n" +
+	"\x06failed\x18\x02 \x01(\bR\x06failed\x12\x12\n" +
+	"\x04code\x18\x03 \x01(\fR\x04code\"d\n" +
 	"\x0eControlRequest\x12*\n" +
 	"\x05hello\x18\x01 \x01(\v2\x14.ringd.peer.v1.HelloR\x05hello\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x12\n" +
@@ -4311,7 +4704,7 @@ func file_peerpb_peer_proto_rawDescGZIP() []byte {
 }
 
 var file_peerpb_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_peerpb_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 50)
+var file_peerpb_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 54)
 var file_peerpb_peer_proto_goTypes = []any{
 	(Return)(0),                // 0: ringd.peer.v1.Return
 	(Choice)(0),                // 1: ringd.peer.v1.Choice
@@ -4363,9 +4756,13 @@ var file_peerpb_peer_proto_goTypes = []any{
 	(*Accept)(nil),             // 47: ringd.peer.v1.Accept
 	(*Accepted)(nil),           // 48: ringd.peer.v1.Accepted
 	(*Outbid)(nil),             // 49: ringd.peer.v1.Outbid
-	(*ControlRequest)(nil),     // 50: ringd.peer.v1.ControlRequest
-	(*ControlResponse)(nil),    // 51: ringd.peer.v1.ControlResponse
-	(*Bytes)(nil),              // 52: ringd.peer.v1.Bytes
+	(*Changes)(nil),            // 50: ringd.peer.v1.Changes
+	(*ChangesAnswer)(nil),      // 51: ringd.peer.v1.ChangesAnswer
+	(*Call)(nil),               // 52: ringd.peer.v1.Call
+	(*CallAnswer)(nil),         // 53: ringd.peer.v1.CallAnswer
+	(*ControlRequest)(nil),     // 54: ringd.peer.v1.ControlRequest
+	(*ControlResponse)(nil),    // 55: ringd.peer.v1.ControlResponse
+	(*Bytes)(nil),              // 56: ringd.peer.v1.Bytes
 }
 var file_peerpb_peer_proto_depIdxs = []int32{
 	4,  // 0: ringd.peer.v1.Hello.epoch:type_name -> ringd.peer.v1.Epoch
@@ -4410,29 +4807,33 @@ var file_peerpb_peer_proto_depIdxs = []int32{
 	47, // 39: ringd.peer.v1.Envelope.accept:type_name -> ringd.peer.v1.Accept
 	48, // 40: ringd.peer.v1.Envelope.accepted:type_name -> ringd.peer.v1.Accepted
 	49, // 41: ringd.peer.v1.Envelope.outbid:type_name -> ringd.peer.v1.Outbid
-	13, // 42: ringd.peer.v1.Forward.meta:type_name -> ringd.peer.v1.Meta
-	14, // 43: ringd.peer.v1.Forward.options:type_name -> ringd.peer.v1.Options
-	0,  // 44: ringd.peer.v1.Forward.return:type_name -> ringd.peer.v1.Return
-	12, // 45: ringd.peer.v1.Forward.also:type_name -> ringd.peer.v1.Forward
-	1,  // 46: ringd.peer.v1.Options.sloppy:type_name -> ringd.peer.v1.Choice
-	1,  // 47: ringd.peer.v1.Options.repair_blocking:type_name -> ringd.peer.v1.Choice
-	18, // 48: ringd.peer.v1.ListAnswer.entries:type_name -> ringd.peer.v1.ListEntry
-	2,  // 49: ringd.peer.v1.Error.kind:type_name -> ringd.peer.v1.Kind
-	19, // 50: ringd.peer.v1.Failure.error:type_name -> ringd.peer.v1.Error
-	3,  // 51: ringd.peer.v1.ControlRequest.hello:type_name -> ringd.peer.v1.Hello
-	19, // 52: ringd.peer.v1.ControlResponse.error:type_name -> ringd.peer.v1.Error
-	3,  // 53: ringd.peer.v1.Bytes.hello:type_name -> ringd.peer.v1.Hello
-	5,  // 54: ringd.peer.v1.Peer.Exchange:input_type -> ringd.peer.v1.Frame
-	50, // 55: ringd.peer.v1.Peer.Control:input_type -> ringd.peer.v1.ControlRequest
-	52, // 56: ringd.peer.v1.Peer.Raft:input_type -> ringd.peer.v1.Bytes
-	5,  // 57: ringd.peer.v1.Peer.Exchange:output_type -> ringd.peer.v1.Frame
-	51, // 58: ringd.peer.v1.Peer.Control:output_type -> ringd.peer.v1.ControlResponse
-	52, // 59: ringd.peer.v1.Peer.Raft:output_type -> ringd.peer.v1.Bytes
-	57, // [57:60] is the sub-list for method output_type
-	54, // [54:57] is the sub-list for method input_type
-	54, // [54:54] is the sub-list for extension type_name
-	54, // [54:54] is the sub-list for extension extendee
-	0,  // [0:54] is the sub-list for field type_name
+	50, // 42: ringd.peer.v1.Envelope.changes:type_name -> ringd.peer.v1.Changes
+	51, // 43: ringd.peer.v1.Envelope.changes_answer:type_name -> ringd.peer.v1.ChangesAnswer
+	52, // 44: ringd.peer.v1.Envelope.call:type_name -> ringd.peer.v1.Call
+	53, // 45: ringd.peer.v1.Envelope.call_answer:type_name -> ringd.peer.v1.CallAnswer
+	13, // 46: ringd.peer.v1.Forward.meta:type_name -> ringd.peer.v1.Meta
+	14, // 47: ringd.peer.v1.Forward.options:type_name -> ringd.peer.v1.Options
+	0,  // 48: ringd.peer.v1.Forward.return:type_name -> ringd.peer.v1.Return
+	12, // 49: ringd.peer.v1.Forward.also:type_name -> ringd.peer.v1.Forward
+	1,  // 50: ringd.peer.v1.Options.sloppy:type_name -> ringd.peer.v1.Choice
+	1,  // 51: ringd.peer.v1.Options.repair_blocking:type_name -> ringd.peer.v1.Choice
+	18, // 52: ringd.peer.v1.ListAnswer.entries:type_name -> ringd.peer.v1.ListEntry
+	2,  // 53: ringd.peer.v1.Error.kind:type_name -> ringd.peer.v1.Kind
+	19, // 54: ringd.peer.v1.Failure.error:type_name -> ringd.peer.v1.Error
+	3,  // 55: ringd.peer.v1.ControlRequest.hello:type_name -> ringd.peer.v1.Hello
+	19, // 56: ringd.peer.v1.ControlResponse.error:type_name -> ringd.peer.v1.Error
+	3,  // 57: ringd.peer.v1.Bytes.hello:type_name -> ringd.peer.v1.Hello
+	5,  // 58: ringd.peer.v1.Peer.Exchange:input_type -> ringd.peer.v1.Frame
+	54, // 59: ringd.peer.v1.Peer.Control:input_type -> ringd.peer.v1.ControlRequest
+	56, // 60: ringd.peer.v1.Peer.Raft:input_type -> ringd.peer.v1.Bytes
+	5,  // 61: ringd.peer.v1.Peer.Exchange:output_type -> ringd.peer.v1.Frame
+	55, // 62: ringd.peer.v1.Peer.Control:output_type -> ringd.peer.v1.ControlResponse
+	56, // 63: ringd.peer.v1.Peer.Raft:output_type -> ringd.peer.v1.Bytes
+	61, // [61:64] is the sub-list for method output_type
+	58, // [58:61] is the sub-list for method input_type
+	58, // [58:58] is the sub-list for extension type_name
+	58, // [58:58] is the sub-list for extension extendee
+	0,  // [0:58] is the sub-list for field type_name
 }
 
 func init() { file_peerpb_peer_proto_init() }
@@ -4479,6 +4880,10 @@ func file_peerpb_peer_proto_init() {
 		(*Envelope_Accept)(nil),
 		(*Envelope_Accepted)(nil),
 		(*Envelope_Outbid)(nil),
+		(*Envelope_Changes)(nil),
+		(*Envelope_ChangesAnswer)(nil),
+		(*Envelope_Call)(nil),
+		(*Envelope_CallAnswer)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -4486,7 +4891,7 @@ func file_peerpb_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_peerpb_peer_proto_rawDesc), len(file_peerpb_peer_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   50,
+			NumMessages:   54,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

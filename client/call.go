@@ -1,0 +1,128 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+)
+
+// Service is a service that members of the cluster run. Its calls take and return JSON. Package
+// [github.com/ringd/ringd/service] defines services, and calls them with Go's types.
+type Service struct {
+	c    *Client
+	name string
+}
+
+// Service returns the service with the given name.
+func (c *Client) Service(name string) *Service { return &Service{c, name} }
+
+// CallError is an error that the handler of a call has returned. Unlike an [Error], it says that the call was carried out.
+type CallError struct {
+	// Code tells the errors of a service apart. It is empty unless the handler's error was a CallError, or wrapped one.
+	Code    string
+	Message string
+}
+
+// Error returns the message.
+func (e *CallError) Error() string { return e.Message }
+
+// Is reports whether target is a CallError with the same code. So a service can declare its errors as variables, and its
+// callers can use errors.Is.
+func (e *CallError) Is(target error) bool {
+	other, ok := target.(*CallError)
+	return ok && e.Code != "" && e.Code == other.Code
+}
+
+// Call calls a method of the entity with the given key, and returns the result. The error is a [*CallError] or an [*Error].
+//
+// The options are [Deliver] and [WithRequestID]. A call is [AtLeastOnce] by default. With [AtMostOnce] it waits for its
+// result too, but is not sent again once it may have run.
+func (s *Service) Call(ctx context.Context, key, method string, body []byte, opts ...WriteOption) ([]byte, error) {
+	op := s.call(key, method, body, opts)
+	op.request.Target = &ringdv1.CallRequest_Key{Key: []byte(key)}
+	return s.do(ctx, op)
+}
+
+// CallPartition does what Call does, for a method that answers for all entities of a partition.
+func (s *Service) CallPartition(ctx context.Context, partition int, method string, body []byte, opts ...WriteOption) ([]byte, error) {
+	op := s.call("", method, body, opts)
+	op.key.partition, op.request.Target = new(partition), &ringdv1.CallRequest_Partition{Partition: uint32(partition)}
+	return s.do(ctx, op)
+}
+
+func (s *Service) do(ctx context.Context, op *callOp) ([]byte, error) {
+	r, err := s.c.do(ctx, op)
+	if err != nil {
+		return nil, err
+	}
+	if failed := r.GetCall().GetError(); failed != nil {
+		return nil, &CallError{Code: failed.Code, Message: failed.Message}
+	}
+	return r.GetCall().GetBody(), nil
+}
+
+type callOp struct {
+	opHead
+	request ringdv1.CallRequest // without the fields of one attempt
+}
+
+func (s *Service) call(key, method string, body []byte, opts []WriteOption) *callOp {
+	var settings writeSettings
+	for _, o := range opts {
+		o(&settings)
+	}
+	op := &callOp{opHead: opHead{
+		name: "call", write: true, slow: true, id: settings.requestID(), size: len(s.name) + len(key) + len(method) + len(body),
+		key:  objectKey{bucketType: s.c.topology.current.Load().services[s.name], bucket: s.name, key: key},
+		kind: s.c.serviceState(s.name), resend: resendOnce, wrong: checkTexts(textField{"service", s.name}, textField{"method", method}),
+	}}
+	if settings.delivery == AtMostOnce {
+		op.resend = resendNever
+	}
+	if settings.w != nil || settings.pw != nil || settings.dw != nil || settings.ifMatch || settings.context != nil {
+		op.wrong = cmp.Or(op.wrong, invalid("options", "a call takes only Deliver and WithRequestID"))
+	}
+	// Copy the body, because an abandoned attempt may still be sent after the call has returned.
+	op.request.Service, op.request.Method, op.request.Body = s.name, method, append([]byte(nil), body...)
+	op.request.Delivery = ringdv1.Delivery(settings.delivery)
+	return op
+}
+
+func (op *callOp) head() *opHead { return &op.opHead }
+
+func (op *callOp) message(timeout time.Duration) *ringdv1.PipelineRequest {
+	r := &op.request
+	return &ringdv1.PipelineRequest{Request: &ringdv1.PipelineRequest_Call{Call: &ringdv1.CallRequest{
+		Service: r.Service, Target: r.Target, Method: r.Method, Body: r.Body, Delivery: r.Delivery, RequestId: op.id[:], Timeout: durationpb.New(timeout),
+	}}}
+}
+
+// serviceState returns what takes the place of a bucket type for the calls of a service. They are sent like writes of
+// strict keys: to the first owner, and again only if their delivery allows it.
+func (c *Client) serviceState(name string) *typeState {
+	s, ok := c.services.Load(name)
+	if !ok {
+		made := newTypeState(name)
+		made.learn(true)
+		s, _ = c.services.LoadOrStore(name, made)
+	}
+	return s.(*typeState)
+}
+
+// servicesOf returns the bucket types of the services that the members have announced, by service.
+func servicesOf(members []*ringdv1.Member) map[string]string {
+	types := make(map[string]string)
+	for _, m := range members {
+		for _, capability := range m.GetCapabilities() {
+			if parts := strings.Split(capability, ":"); len(parts) == 3 && parts[0] == "service" {
+				types[parts[1]] = parts[2]
+			}
+		}
+	}
+	return types
+}

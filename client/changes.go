@@ -1,0 +1,209 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"io"
+	"iter"
+	"strings"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+)
+
+// Event states what a key has after a change.
+type Event struct {
+	Bucket, Key string
+	Kind        EventKind
+	// Object is what a read of the key would have returned. It has siblings only if Kind is KeyWritten.
+	Object
+}
+
+// EventKind says what has become of a key.
+type EventKind int32
+
+// The kinds of events.
+const (
+	KeyWritten = EventKind(ringdv1.KeyChange_WRITTEN)
+	KeyDeleted = EventKind(ringdv1.KeyChange_DELETED)
+	KeyExpired = EventKind(ringdv1.KeyChange_EXPIRED)
+	// KeyChanged leaves it to the reader to read the key. It is the kind of all events of data types, and of keys whose
+	// values have more than 16 MiB.
+	KeyChanged = EventKind(ringdv1.KeyChange_CHANGED)
+)
+
+// String returns "written", "deleted", "expired" or "changed".
+func (k EventKind) String() string { return strings.ToLower(ringdv1.KeyChange_Kind(k).String()) }
+
+// Events is what a reader of a change feed gets at one time. It may have no events, only a new position.
+type Events struct {
+	Events []Event
+	// Position is where the reader goes on once it has handled the events. It is zero for a reader in a group.
+	Position Position
+	// CaughtUp says that the reader has got everything that the owners which it follows had when it began.
+	CaughtUp bool
+}
+
+// ChangesOption is an option of [Client.Changes].
+type ChangesOption func(*changesOp)
+
+// FromNow makes a reader begin with the changes that follow. By default, it first gets every key. For a group, the option
+// counts only the first time.
+func FromNow() ChangesOption { return func(o *changesOp) { o.fromNow = true } }
+
+// From makes a reader go on at a position that it got for the same bucket.
+func From(p Position) ChangesOption { return func(o *changesOp) { o.at = p } }
+
+// InGroup makes the reader one of a group. The readers of a group share the partitions, and take over from each other. The
+// cluster keeps their positions. Events count as handled when the loop asks for the next ones, which it has to do within
+// five minutes. So the events of an iteration that ends with break are delivered again.
+func InGroup(name string) ChangesOption { return func(o *changesOp) { o.group = &name } }
+
+// Changes yields the changes of a bucket whose type keeps a feed, until ctx ends or the loop stops. If the bucket's name is
+// empty, it yields those of all buckets of the type.
+//
+// Every change is delivered at least once, and the changes of one key in order. An event has the key's latest value, so
+// changes that follow each other closely may come as one.
+//
+// The client goes on at another member if its member fails. If it can't read for a while, it yields [ErrUnavailable] or
+// [ErrOverloaded], and tries again if the loop continues. Any other error is the last. [ErrPrecondition] says that the
+// type keeps no feed, or that the position is no longer valid.
+func (c *Client) Changes(ctx context.Context, b *Bucket, opts ...ChangesOption) iter.Seq2[Events, error] {
+	return func(yield func(Events, error) bool) {
+		op := &changesOp{c: c, bucket: b, yield: yield}
+		for _, o := range opts {
+			o(op)
+		}
+		if op.group != nil && !op.at.IsZero() {
+			yield(Events{}, invalid("options", "From and InGroup exclude each other: the cluster keeps the positions of a group"))
+			return
+		}
+		op.run(ctx)
+	}
+}
+
+// DeleteGroup removes the positions of a group that reads a bucket, and reports whether it had any. It fails with
+// [ErrPrecondition] if the group has readers. If a reader has died with its member, finding that out takes ten seconds.
+func (c *Client) DeleteGroup(ctx context.Context, b *Bucket, group string) (found bool, err error) {
+	if _, ok := ctx.Deadline(); !ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, feedPatience+c.config.Timeout)
+		defer cancel()
+	}
+	r, err := ringdv1.NewFeedsClient(c.Conn()).DeleteGroup(ctx, &ringdv1.DeleteGroupRequest{BucketType: b.bucketType, Bucket: []byte(b.name), Group: group})
+	return r.GetFound(), err
+}
+
+const (
+	// feedPatience is how long streams may fail before the reader is told. Members notice within that time that another
+	// one is gone.
+	feedPatience = 15 * time.Second
+	// leaveWithin is how long a reader of a group waits for its member to store its positions, when its loop has stopped.
+	leaveWithin = 3 * time.Second
+)
+
+// changesOp is one loop over Client.Changes.
+type changesOp struct {
+	c       *Client
+	bucket  *Bucket
+	fromNow bool
+	group   *string // nil without one
+	at      Position
+	yield   func(Events, error) bool
+	// failingSince is when the first stream failed since the reader was last caught up or told of a failure; else zero.
+	failingSince time.Time
+}
+
+// errStopped says that the caller's loop has stopped.
+var errStopped = errors.New("stopped")
+
+// run opens one stream after the other, each at the next member.
+func (o *changesOp) run(ctx context.Context) {
+	for attempt := 0; ; attempt++ {
+		failure := o.stream(ctx, failover{c: o.c, skip: attempt})
+		if failure == errStopped {
+			return
+		}
+		err, ok := errors.AsType[*Error](failure)
+		if !ok { // the member has ended the stream without saying why
+			err = &Error{Code: CodeUnavailable, Message: failure.Error()}
+		}
+		if err.Op, err.Bucket, err.cause = "changes", o.bucket.name, o.c.interruption(ctx); err.unimplemented {
+			err.Message = "the member runs a release without change feeds"
+		}
+		if err.cause != nil || err.final() {
+			o.yield(Events{}, err)
+			return
+		}
+		if o.failingSince.IsZero() {
+			o.failingSince = time.Now()
+		}
+		if time.Since(o.failingSince) > feedPatience {
+			if o.failingSince = (time.Time{}); err.Code != CodeOverloaded {
+				err.Code = CodeUnavailable
+			}
+			if !o.yield(Events{}, err) {
+				return
+			}
+		}
+		pause(ctx, err.RetryAfter+jitter(attempt))
+	}
+}
+
+// stream yields the responses of one stream, and returns why it has ended.
+func (o *changesOp) stream(ctx context.Context, conn failover) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if o.group != nil {
+		return o.streamInGroup(ctx, cancel, conn)
+	}
+	stream, err := ringdv1.NewFeedsClient(conn).Changes(ctx, &ringdv1.ChangesRequest{
+		BucketType: o.bucket.bucketType, Bucket: []byte(o.bucket.name), Positions: o.at.partitions, FromNow: o.fromNow,
+	})
+	for err == nil {
+		var r *ringdv1.ChangesResponse
+		if r, err = stream.Recv(); err == nil {
+			err = o.deliver(r)
+		}
+	}
+	return err
+}
+
+func (o *changesOp) streamInGroup(ctx context.Context, cancel context.CancelFunc, conn failover) error {
+	stream, err := ringdv1.NewFeedsClient(conn).GroupChanges(ctx)
+	if err != nil {
+		return err
+	}
+	request := &ringdv1.GroupChangesRequest{Join: &ringdv1.GroupChangesRequest_Join{
+		BucketType: o.bucket.bucketType, Bucket: []byte(o.bucket.name), Group: *o.group, FromNow: o.fromNow,
+	}}
+	for ; err == nil; request = new(ringdv1.GroupChangesRequest) {
+		if err := stream.Send(request); err != nil && err != io.EOF { // after io.EOF, Recv has the error
+			return err
+		}
+		var r *ringdv1.ChangesResponse
+		if r, err = stream.Recv(); err == nil {
+			err = o.deliver(r)
+		}
+	}
+	if err == errStopped && stream.CloseSend() == nil {
+		defer time.AfterFunc(leaveWithin, cancel).Stop()
+		_, _ = stream.Recv() // it returns when the member has stored the positions
+	}
+	return err
+}
+
+func (o *changesOp) deliver(r *ringdv1.ChangesResponse) error {
+	o.at = o.at.with(r.Positions)
+	if r.CaughtUp {
+		o.failingSince = time.Time{}
+	}
+	out := Events{Events: make([]Event, len(r.Changes)), Position: o.at, CaughtUp: r.CaughtUp}
+	for i, c := range r.Changes {
+		out.Events[i] = Event{Bucket: string(c.Bucket), Key: string(c.Key), Kind: EventKind(c.Kind), Object: objectOf(c.Siblings, c.Context)}
+	}
+	if !o.yield(out, nil) {
+		return errStopped
+	}
+	return nil
+}

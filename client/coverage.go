@@ -1,0 +1,83 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+)
+
+// PartialError says which partitions have not answered a call of all partitions.
+type PartialError struct {
+	// Missing has the error of each such partition. It is not empty.
+	Missing map[int]error
+	// Partitions is the number of all partitions.
+	Partitions int
+}
+
+// Error says how many partitions are missing, and why the first of them is.
+func (e *PartialError) Error() string {
+	first := slices.Min(slices.Collect(maps.Keys(e.Missing)))
+	return fmt.Sprintf("%d of %d partitions have not answered; partition %d: %v", len(e.Missing), e.Partitions, first, e.Missing[first])
+}
+
+// Unwrap returns the errors of the missing partitions.
+func (e *PartialError) Unwrap() []error { return slices.Collect(maps.Values(e.Missing)) }
+
+// partitionsAtOnce bounds the calls that CallAll has under way. Partitions that can't be reached take their time, and must
+// leave room for the others.
+const partitionsAtOnce = 64
+
+// CallAll calls a method in every partition, and passes each result to take, one at a time and in any order. If partitions
+// fail, or take returns an error for them, CallAll goes on with the others and returns a [*PartialError].
+//
+// Without a deadline in ctx, each partition has Config.Timeout. With one, the partitions share the time.
+func (s *Service) CallAll(ctx context.Context, method string, body []byte, take func(partition int, result []byte) error) error {
+	partitions := len(s.c.topology.current.Load().owners)
+	if partitions == 0 { // the client's ring is from before the first plan
+		r, err := s.c.Admin().Ring(ctx, &ringdv1.RingRequest{})
+		if err != nil {
+			return err
+		}
+		partitions = int(r.Partitions)
+	}
+	missing := make(map[int]error)
+	var mu sync.Mutex
+	var next atomic.Int64
+	var callers sync.WaitGroup
+	for range min(partitions, partitionsAtOnce) {
+		callers.Go(func() {
+			for p := int(next.Add(1) - 1); p < partitions; p = int(next.Add(1) - 1) {
+				within, cancel := shareOf(ctx, 1+(partitions-1-p)/partitionsAtOnce)
+				result, err := s.CallPartition(within, p, method, body)
+				cancel()
+				mu.Lock()
+				if err == nil {
+					err = take(p, result)
+				}
+				if err != nil {
+					missing[p] = err
+				}
+				mu.Unlock()
+			}
+		})
+	}
+	callers.Wait()
+	if len(missing) > 0 {
+		return &PartialError{Missing: missing, Partitions: partitions}
+	}
+	return nil
+}
+
+// shareOf returns a context with the n-th part of the time that ctx has left, if it has a deadline.
+func shareOf(ctx context.Context, n int) (context.Context, context.CancelFunc) {
+	if deadline, ok := ctx.Deadline(); ok {
+		return context.WithTimeout(ctx, time.Until(deadline)/time.Duration(n))
+	}
+	return ctx, func() {}
+}

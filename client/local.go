@@ -1,0 +1,40 @@
+package client
+
+import (
+	"context"
+	"net"
+
+	"google.golang.org/grpc"
+)
+
+// Local is a member in the same process. Programs get its client from [github.com/ringd/ringd.Member.Client].
+type Local interface {
+	// Invoke carries out a unary gRPC call, without encoding it.
+	Invoke(ctx context.Context, method string, request, response any) error
+	// Dial returns a connection for streams.
+	Dial(ctx context.Context) (net.Conn, error)
+}
+
+// localAddress stands for a Local in errors.
+const localAddress = "the local member"
+
+// DialLocal returns a client that gives all requests to a member in the same process. That member coordinates them. The
+// client reaches no other member itself, so [Client.AdminOf] works only for the local one.
+func DialLocal(ctx context.Context, member Local) (*Client, error) {
+	config := DefaultConfig()
+	config.DialOptions = []grpc.DialOption{grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return member.Dial(ctx) })}
+	return dial(ctx, config, member, []string{localAddress})
+}
+
+// localViewLocked returns the view of a client whose only endpoint is a Local.
+func (t *topology) localViewLocked() *view {
+	self := t.mu.dialed[:1]
+	v := &view{members: self, owners: make([][]*endpoint, len(t.mu.ring.GetRows())), byID: make(map[string]*endpoint)}
+	for p := range v.owners {
+		v.owners[p] = self
+	}
+	if who := self[0].who.Load(); who != nil {
+		v.byID[who.member] = self[0]
+	}
+	return v
+}

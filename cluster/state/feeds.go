@@ -1,0 +1,46 @@
+package state
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/ringd/ringd/replica"
+)
+
+// CapabilityFeeds says that a member can read bucket types with a change feed, and keeps their logs.
+const CapabilityFeeds Capability = "feeds"
+
+// feedsSince is the version of the protocol between members that introduced CapabilityFeeds.
+const feedsSince = 6
+
+// FeedGroupsType is the strict bucket type that has the readers and positions of groups. It is created with the first feed.
+const FeedGroupsType = "feed-groups"
+
+// prepareFeed returns an error if the cluster can't keep the feed that t has or had. It creates FeedGroupsType if necessary.
+func (s *State) prepareFeed(t replica.BucketType) error {
+	if t.Feed == (replica.Feed{}) {
+		return nil
+	}
+	if old := s.membersWhere(CapabilityFeeds, false); old != "" {
+		return replica.Errorf(replica.KindPrecondition, "some members run a release without change feeds: first upgrade %s", old)
+	}
+	switch groups, exists := s.BucketTypes[FeedGroupsType]; {
+	case t.Name == FeedGroupsType:
+		return replica.Invalid("feed_retention", "bucket type %q has the positions of readers, and can't have a feed itself", t.Name)
+	case !exists:
+		s.BucketTypes[FeedGroupsType] = replica.NewStrictBucketType(FeedGroupsType, s.Ring.Replicas())
+	case !groups.Linearizable:
+		return replica.Errorf(replica.KindPrecondition, "change feeds need the name %q for a strict bucket type, and the cluster has another type of that name", FeedGroupsType)
+	}
+	return nil
+}
+
+// checkFitsFeeds returns an error of KindPrecondition if m lacks CapabilityFeeds, and a bucket type has or had a feed.
+func (s *State) checkFitsFeeds(m Member) error {
+	for _, name := range slices.Sorted(maps.Keys(s.BucketTypes)) {
+		if s.BucketTypes[name].Feed != (replica.Feed{}) && !m.Capabilities.Has(CapabilityFeeds) {
+			return replica.Errorf(replica.KindPrecondition, "bucket type %q has or had a change feed, and member %s runs a release without feeds: upgrade it", name, m.Name)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,239 @@
+// Package devcluster runs a whole cluster inside one process, on free ports of 127.0.0.1. It is for trying services out and
+// for testing them: members can be stopped and started again, and the network between them can be cut.
+package devcluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ringd/ringd"
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/memory"
+)
+
+// Config describes a cluster.
+type Config struct {
+	// Dir gets a data directory for each member. It should be empty: a cluster can't be started again as a whole, because its
+	// members would have other ports.
+	Dir string
+	// Members are the members. The first one must store data.
+	Members []Member
+	// Partitions is the number of partitions. The default is 16.
+	Partitions int
+	// Logger gets the logs of all members. By default, they are discarded.
+	Logger *slog.Logger
+	// Configure, if not nil, may change the configuration of a member before each of its starts.
+	Configure func(*ringd.Config)
+}
+
+// Member describes a member of a cluster.
+type Member struct {
+	Name     string
+	Services []ringd.Service
+	// Gateway says that the member stores nothing.
+	Gateway bool
+}
+
+// Alike returns n members that store data and run the given services. Their names are m1, m2, and so on.
+func Alike(n int, services ...ringd.Service) []Member {
+	members := make([]Member, n)
+	for i := range members {
+		members[i] = Member{Name: fmt.Sprint("m", i+1), Services: services}
+	}
+	return members
+}
+
+// Cluster is a running cluster. It keeps three replicas of each key, or fewer if it has fewer members that store data. It is
+// safe for concurrent use. Its methods panic for a name that Config does not have.
+type Cluster struct {
+	config  Config
+	network *network
+
+	mu struct {
+		sync.Mutex
+		running map[string]*ringd.Member
+	}
+}
+
+// Start starts a cluster, and returns when every member can reach all others and knows the owners of the partitions. The
+// caller has to call Close.
+func Start(ctx context.Context, config Config) (*Cluster, error) {
+	if config.Dir == "" || len(config.Members) == 0 {
+		return nil, errors.New("devcluster: the configuration needs Dir and Members")
+	}
+	c := &Cluster{config: config, network: newNetwork()}
+	c.mu.running = make(map[string]*ringd.Member)
+	for _, m := range config.Members {
+		if err := c.start(ctx, m); err != nil {
+			return nil, errors.Join(err, c.Close())
+		}
+	}
+	if err := c.awaitReady(ctx); err != nil {
+		return nil, errors.Join(err, c.Close())
+	}
+	return c, nil
+}
+
+func (c *Cluster) start(ctx context.Context, m Member) error {
+	config := ringd.DefaultConfig()
+	config.Name, config.DataDir, config.Listen, config.Memory = m.Name, filepath.Join(c.config.Dir, m.Name), "127.0.0.1:0", memory.Min
+	config.Logger = cmp.Or(c.config.Logger, slog.New(slog.DiscardHandler)).With("member", m.Name)
+	config.Partitions, config.Replicas = cmp.Or(c.config.Partitions, 16), min(config.Replicas, c.storing())
+	config.Join, config.DialMember = c.Addresses(), c.network.dialer(m.Name)
+	if config.Bootstrap = len(config.Join) == 0; m.Gateway {
+		config.Role = ringd.RoleGateway
+	}
+	if c.config.Configure != nil {
+		c.config.Configure(&config)
+	}
+	started, err := ringd.Start(ctx, config, m.Services...)
+	if err != nil {
+		return fmt.Errorf("member %s: %w", m.Name, err)
+	}
+	c.network.name(started.Endpoints().GRPC, m.Name)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.mu.running[m.Name] = started
+	return nil
+}
+
+// storing returns the number of members that store data.
+func (c *Cluster) storing() (n int) {
+	for _, m := range c.config.Members {
+		if !m.Gateway {
+			n++
+		}
+	}
+	return n
+}
+
+// awaitReady commits the first plan, and waits until all running members are ready.
+func (c *Cluster) awaitReady(ctx context.Context) error {
+	for {
+		var err error
+		for _, m := range c.members() {
+			err = cmp.Or(err, c.checkReady(ctx, m))
+		}
+		if err == nil {
+			return nil
+		}
+		select {
+		case <-time.After(20 * time.Millisecond):
+		case <-ctx.Done():
+			return fmt.Errorf("devcluster: the cluster is not ready: %w: %w", err, context.Cause(ctx))
+		}
+	}
+}
+
+func (c *Cluster) checkReady(ctx context.Context, m *ringd.Member) error {
+	admin := m.Client().Admin()
+	status, err := admin.Status(ctx, &ringdv1.StatusRequest{})
+	switch {
+	case err != nil:
+		return err
+	case len(status.Members) < len(c.config.Members):
+		return fmt.Errorf("%s knows of %d members", m.Name(), len(status.Members))
+	case !status.HasOwners:
+		_, err := admin.Commit(ctx, &ringdv1.CommitRequest{Epoch: status.Epoch})
+		return cmp.Or(err, fmt.Errorf("%s knows of no owners", m.Name()))
+	}
+	for _, other := range c.members() {
+		if other != m && !c.network.isCut(m.Name(), other.Name()) && !slices.Contains(m.Reaches(), other.Name()) {
+			return fmt.Errorf("%s does not reach %s", m.Name(), other.Name())
+		}
+	}
+	return nil
+}
+
+func (c *Cluster) described(name string) Member {
+	for _, m := range c.config.Members {
+		if m.Name == name {
+			return m
+		}
+	}
+	panic(fmt.Sprintf("devcluster: there is no member %q", name))
+}
+
+// members returns the running members, in the order of Config.Members.
+func (c *Cluster) members() []*ringd.Member {
+	var all []*ringd.Member
+	for _, m := range c.config.Members {
+		if running := c.Member(m.Name); running != nil {
+			all = append(all, running)
+		}
+	}
+	return all
+}
+
+// Member returns a member, or nil while it is stopped.
+func (c *Cluster) Member(name string) *ringd.Member {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.mu.running[c.described(name).Name]
+}
+
+// Addresses returns the gRPC addresses of the running members, for client.Dial and for ringctl --addr.
+func (c *Cluster) Addresses() []string {
+	var all []string
+	for _, m := range c.members() {
+		all = append(all, m.Endpoints().GRPC)
+	}
+	return all
+}
+
+// Stop stops a member, if it runs. Its entities come back at other members.
+func (c *Cluster) Stop(name string) error {
+	m := c.Member(name)
+	if m == nil {
+		return nil
+	}
+	c.mu.Lock()
+	delete(c.mu.running, name)
+	c.mu.Unlock()
+	return m.Close()
+}
+
+// Restart stops a member if it runs, and starts it again, on other ports. It returns when the running members reach each
+// other. Unless the cluster has a single member, another one has to be running.
+func (c *Cluster) Restart(ctx context.Context, name string) error {
+	if err := c.Stop(name); err != nil {
+		return err
+	}
+	if err := c.start(ctx, c.described(name)); err != nil {
+		return err
+	}
+	return c.awaitReady(ctx)
+}
+
+// Cut cuts the network between the named members and all others, in place of an earlier cut. The members notice at once.
+// Clients still reach every member, and so does gossip, which decides nothing about requests.
+func (c *Cluster) Cut(side ...string) {
+	for _, name := range side {
+		c.described(name)
+	}
+	c.network.cut(side)
+}
+
+// Heal ends a cut, and returns when the running members reach each other. They then bring each other up to date.
+func (c *Cluster) Heal(ctx context.Context) error {
+	c.network.cut(nil)
+	return c.awaitReady(ctx)
+}
+
+// Close stops all members. It leaves their data directories.
+func (c *Cluster) Close() error {
+	errs := make([]error, len(c.config.Members))
+	var all sync.WaitGroup
+	for i, m := range c.config.Members {
+		all.Go(func() { errs[i] = c.Stop(m.Name) })
+	}
+	all.Wait()
+	return errors.Join(errs...)
+}

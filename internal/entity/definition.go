@@ -1,0 +1,133 @@
+package entity
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"time"
+
+	"github.com/ringd/ringd/client"
+)
+
+// Kind says where the entities of a service keep their states.
+type Kind uint8
+
+// The kinds of service.
+const (
+	Strict Kind = iota
+	Merging
+	InMemory
+)
+
+// The bucket types that services use unless they name another one. A member creates them when it first needs them.
+const (
+	StrictType  = "services"
+	MergingType = "service-maps"
+	timersType  = "service-timers"
+)
+
+// Definition describes a service, without the types of its state and its arguments. It does not change once a member
+// has started with it.
+type Definition struct {
+	Name string
+	Kind Kind
+	// BucketType has the states, in the bucket Name. It is empty for InMemory.
+	BucketType string
+	Limits     Limits
+
+	// New returns what the handlers get for an entity, and a pointer to the empty state within it.
+	New func(*Handle) (entity, state any)
+	// SetMap gives a Merging state the stored value. TakeChanges returns the changes since then, and forgets them.
+	SetMap      func(state any, v *client.MapValue)
+	TakeChanges func(state any) []client.Change
+
+	// Methods and PartitionMethods are by name. They return a BadArgument if body can't be decoded.
+	Methods          map[string]func(ctx context.Context, entity any, body []byte) ([]byte, error)
+	PartitionMethods map[string]func(ctx context.Context, p *Partition, body []byte) ([]byte, error)
+	// OnTimer is nil if the service has no timers.
+	OnTimer func(ctx context.Context, entity any, timer string) error
+	// Mistake is the first mistake that the program has made in defining the service, or nil.
+	Mistake error
+}
+
+// Limits are those of service.Options, with the defaults filled in.
+type Limits struct {
+	Timeout, IdleAfter, OnceWindow  time.Duration
+	QueueMax, CallsMax, EntitiesMax int
+}
+
+// BadArgument is the error of a method whose argument can't be decoded.
+type BadArgument struct{ error }
+
+// NewBadArgument returns a BadArgument for the decoder's error.
+func NewBadArgument(err error) error { return BadArgument{err} }
+
+var nameForm = regexp.MustCompile(`^[A-Za-z0-9_.-]{1,64}$`)
+
+// Validate returns an error that says what is wrong with d.
+func (d *Definition) Validate() error {
+	if err := d.validate(); err != nil {
+		return fmt.Errorf("service %q: %w", d.Name, err)
+	}
+	return nil
+}
+
+func (d *Definition) validate() error {
+	const form = "use 1 to 64 letters, digits, '-', '_' and '.'"
+	switch l := d.Limits; {
+	case d.Mistake != nil:
+		return d.Mistake
+	case !nameForm.MatchString(d.Name):
+		return fmt.Errorf("that is no name for a service: %s", form)
+	case d.Kind == InMemory && d.BucketType != "":
+		return fmt.Errorf("BucketType is %q, but the service keeps its states only in memory", d.BucketType)
+	case d.Kind != InMemory && !nameForm.MatchString(d.BucketType):
+		return fmt.Errorf("BucketType is %q: %s", d.BucketType, form)
+	case len(d.Methods)+len(d.PartitionMethods) == 0:
+		return fmt.Errorf("it has no methods: add them with service.Handle before the member starts")
+	case d.OnTimer != nil && d.Kind != Strict:
+		return fmt.Errorf("timers need a strict state: define the service with service.Strict")
+	case l.Timeout < 0 || l.IdleAfter < 0 || l.QueueMax < 0 || l.CallsMax < 0 || l.EntitiesMax < 0:
+		return fmt.Errorf("an option is negative: %+v", l)
+	case l.OnceWindow < clockSkewMax:
+		return fmt.Errorf("OnceWindow is %v: use at least %v", l.OnceWindow, clockSkewMax)
+	}
+	return nil
+}
+
+// Handle is the part of an entity that handlers can reach, besides its state.
+type Handle struct {
+	Key    string
+	runner *runner
+	// timers has the timers as the running handler has left them, in Unix milliseconds.
+	timers    map[string]int64
+	isDeleted bool
+}
+
+// Client returns the client of the member that runs the entity.
+func (h *Handle) Client() *client.Client { return h.runner.host.client }
+
+// SetTimer sets a timer. It panics if the service has no handler for timers.
+func (h *Handle) SetTimer(name string, at time.Time) {
+	if h.runner.def.OnTimer == nil {
+		panic("SetTimer: the service has no handler for timers: add one with OnTimer")
+	}
+	if h.timers == nil {
+		h.timers = make(map[string]int64)
+	}
+	h.timers[name] = max(at.Add(time.Millisecond-1).UnixMilli(), 1) // rounded up, so that it never fires early
+}
+
+// Timer returns when a timer is due. It reports false if the timer is not set.
+func (h *Handle) Timer(name string) (time.Time, bool) {
+	if at, ok := h.timers[name]; ok {
+		return time.UnixMilli(at), true
+	}
+	return time.Time{}, false
+}
+
+// CancelTimer removes a timer, if it is set.
+func (h *Handle) CancelTimer(name string) { delete(h.timers, name) }
+
+// Delete has the entity's state and timers removed when the handler has returned.
+func (h *Handle) Delete() { h.isDeleted = true }

@@ -1,0 +1,136 @@
+package entity
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/gate"
+	"github.com/ringd/ringd/internal/monitor/metrics"
+	"github.com/ringd/ringd/internal/monitor/tracing"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// Config describes a Host.
+type Config struct {
+	Services []*Definition
+	// Client reads and writes the states.
+	Client  *client.Client
+	Router  Router
+	Logger  *slog.Logger
+	Metrics *metrics.Set
+	Tracer  *tracing.Tracer
+}
+
+// Router finds the member that runs an entity.
+type Router interface {
+	// Call has that member carry out a call.
+	Call(ctx context.Context, call replica.Call) (replica.CallAnswer, error)
+	// RunsHere reports whether this member is that member, as far as it knows.
+	RunsHere(service, key string) bool
+	// ReachesMajority reports whether this member is connected to a majority of the owners of a partition's keys of a type.
+	ReachesMajority(bucketType string, p ring.PartitionID) bool
+}
+
+// Host runs the services of one member. It is safe for concurrent use.
+type Host struct {
+	client  *client.Client
+	router  Router
+	log     *slog.Logger
+	tracer  *tracing.Tracer
+	runners map[string]*runner
+
+	// calls counts the goroutines that run handlers. Their contexts end with ctx.
+	calls  *gate.Gate
+	ctx    context.Context
+	cancel context.CancelFunc
+	// background counts the other goroutines, which stopBackground ends.
+	background     *gate.Gate
+	stopBackground context.CancelFunc
+}
+
+// NewHost starts the services, whose definitions must be valid. The caller has to call Close.
+func NewHost(c Config) *Host {
+	h := &Host{
+		client: c.Client, router: c.Router, log: c.Logger, tracer: c.Tracer, runners: make(map[string]*runner),
+		calls: gate.New(), background: gate.New(),
+	}
+	h.ctx, h.cancel = context.WithCancel(context.Background())
+	var background context.Context
+	background, h.stopBackground = context.WithCancel(h.ctx)
+	for _, def := range c.Services {
+		r := newRunner(h, def, c.Metrics.Service(def.Name))
+		h.runners[def.Name] = r
+		h.background.Go(func() { r.run(background) })
+	}
+	return h
+}
+
+// ErrNotRunning refuses a call at a member that is starting or stopping. Its kind makes the sender try the next member.
+var ErrNotRunning = replica.Errorf(replica.KindNotOwner, "the member that runs the service is starting, or stopping")
+
+// Call carries out a call at this member. P is the partition of the call's key. The context must have a deadline. If it
+// ends earlier than that, Call returns, but the call goes on. Errors are *replica.Error.
+func (h *Host) Call(ctx context.Context, p ring.PartitionID, call replica.Call, traceparent string) (replica.CallAnswer, error) {
+	r := h.runners[call.Service]
+	if r == nil {
+		return replica.CallAnswer{}, replica.Errorf(replica.KindNotOwner, "the member does not run service %q", call.Service)
+	}
+	return r.call(ctx, p, call, traceparent)
+}
+
+// closeWithin is how long Close lets handlers finish, and then how long it waits for them after it has ended their
+// contexts.
+const closeWithin = 2 * time.Second
+
+// Close refuses further calls, and waits for those under way. It returns an error if a handler ignores the end of its
+// context. Nothing that such a handler changes is stored.
+func (h *Host) Close() error {
+	h.stopBackground()
+	drained := h.calls.Close()
+	isDrained := closesWithin(drained, closeWithin)
+	h.cancel()
+	<-h.background.Close()
+	if !isDrained && !closesWithin(drained, closeWithin) {
+		return errors.New("a handler of a service has not returned, although its context has ended")
+	}
+	return nil
+}
+
+func closesWithin(c <-chan struct{}, d time.Duration) bool {
+	select {
+	case <-c:
+		return true
+	case <-time.After(d):
+		return false
+	}
+}
+
+// errorOf translates an error of the client, which was doing what is named. Writes says that it was storing the state.
+func errorOf(err error, doing string, writes bool) error {
+	e, ok := errors.AsType[*client.Error](err)
+	if !ok {
+		return err
+	}
+	out := &replica.Error{Kind: replica.KindUnavailable, Message: fmt.Sprintf("%s: %s", doing, e.Message), RetryAfter: e.RetryAfter, Lasting: e.Lasting}
+	switch {
+	case e.Code == client.CodeUnknown && writes:
+		out.Kind, out.MaybeApplied = replica.KindUnknown, true
+	case e.Code == client.CodeOverloaded:
+		out.Kind = replica.KindOverloaded
+	case e.Code == client.CodeInvalid:
+		out.Kind = replica.KindInvalid
+	}
+	return out
+}
+
+// lasting returns the error of a call that fails in the same way until the program or its data is corrected.
+func lasting(format string, args ...any) *replica.Error {
+	e := replica.Errorf(replica.KindInternal, format, args...)
+	e.Lasting = true
+	return e
+}

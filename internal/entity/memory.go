@@ -1,0 +1,49 @@
+package entity
+
+import (
+	"context"
+
+	"github.com/ringd/ringd/replica"
+)
+
+// takeInMemory carries out a turn of an InMemory entity. There is no other copy of the state to go back to, so the changes
+// of a handler that has failed stay.
+func (e *entity) takeInMemory(ctx context.Context, t *turn) (none replica.CallAnswer, err error) {
+	if t.visit != nil {
+		if e.typed == nil {
+			return none, nil
+		}
+		return none, e.runner.recovering(t.Method, func() error {
+			t.visit(e.state)
+			return nil
+		})
+	}
+	window := e.runner.def.Limits.OnceWindow
+	if t.Once {
+		if answer, found, err := e.record.find(t.Request, now(), window); found || err != nil {
+			return answer, err
+		}
+	}
+	if e.typed == nil {
+		e.typed, e.state = e.runner.def.New(&e.Handle)
+	}
+	answer, err := e.runMethod(ctx, t)
+	if e.isDeleted && err == nil && !answer.Failed {
+		e.typed, e.state = nil, nil
+	}
+	if !t.Once || replica.KindOf(err) == replica.KindInvalid {
+		return answer, err
+	}
+	// Whatever became of the handler, it may have changed the state. So it must not run again.
+	remembered := answer
+	if err != nil {
+		remembered = replica.CallAnswer{Failed: true, Body: []byte(err.Error())}
+	}
+	calls, tooLarge := e.record.with(t.Request, remembered)
+	if tooLarge != nil {
+		calls, _ = e.record.with(t.Request, replica.CallAnswer{Failed: true, Body: []byte(tooLarge.Error())})
+		err = tooLarge
+	}
+	e.record.onceCalls = calls.trimmed(now(), window)
+	return answer, err
+}

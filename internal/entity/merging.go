@@ -1,0 +1,48 @@
+package entity
+
+import (
+	"context"
+	"time"
+
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/replica"
+)
+
+// mergeEvery is how long a Merging entity goes by the state that it has read. It does not learn otherwise of what another
+// copy has changed.
+const mergeEvery = time.Second
+
+// takeMerging carries out a turn of a Merging entity. It stores the handler's changes, and not the whole state, so they
+// merge with those of another copy.
+func (e *entity) takeMerging(ctx context.Context, t *turn) (none replica.CallAnswer, err error) {
+	r, stored := e.runner, e.runner.bucket().Map(e.Key)
+	if now := clock.Now(); e.typed == nil || now.Sub(e.readAt) >= mergeEvery {
+		var owners []client.FetchOption
+		if !r.host.router.ReachesMajority(r.def.BucketType, e.partition) {
+			owners = append(owners, client.R(1)) // fallbacks don't stand in for the reads of a whole map
+		}
+		value, err := stored.Value(ctx, owners...)
+		if err != nil {
+			return none, errorOf(err, "the entity's state can't be read", false)
+		}
+		r.metrics.Loads.Inc()
+		e.typed, e.state = r.def.New(&e.Handle)
+		r.def.SetMap(e.state, value)
+		e.readAt = now
+	}
+	answer, err := e.runMethod(ctx, t)
+	if err != nil {
+		return none, err
+	}
+	switch changes := r.def.TakeChanges(e.state); {
+	case answer.Failed:
+		e.forget()
+	case e.isDeleted:
+		e.forget()
+		err = stored.Clear(ctx)
+	case len(changes) > 0:
+		err = stored.Update(ctx, changes)
+	}
+	return answer, errorOf(err, "the entity's changes can't be stored", true)
+}

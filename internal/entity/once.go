@@ -1,0 +1,124 @@
+package entity
+
+import (
+	"encoding/binary"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+)
+
+const (
+	// onceCallsMax and onceBytesMax bound the calls that an entity remembers. They are written with every change.
+	onceCallsMax = 1000
+	onceBytesMax = 256 << 10
+	// onceAnswerBytesMax bounds the answer to one exactly-once call.
+	onceAnswerBytesMax = 64 << 10
+	// clockSkewMax is how far ahead of the cluster's time the id of an exactly-once call may be.
+	clockSkewMax = time.Minute
+)
+
+// onceCalls has the answers to an entity's recent exactly-once calls. A request id begins with the time at which the
+// caller drew it.
+//
+// Invariant: every call that the entity has carried out is in Calls, or its id is not from after Forgotten.
+type onceCalls struct {
+	// Calls has, for each call, oldest first: the request id, one byte that is 1 if the handler has failed, the error's
+	// code, and the body. Code and body each follow their length, a varint.
+	Calls []byte `json:"calls,omitempty"`
+	// Forgotten is in Unix milliseconds.
+	Forgotten int64 `json:"forgotten,omitempty"`
+}
+
+// onceCall is a call in onceCalls.Calls. The slices are parts of that.
+type onceCall struct {
+	request    causal.RequestID
+	failed     bool
+	code, body []byte
+}
+
+// cutCall returns the first call in b, and the rest of b. It reports false if there is none, or if b is malformed.
+func cutCall(b []byte) (c onceCall, rest []byte, ok bool) {
+	if len(b) <= len(c.request) {
+		return c, b, false
+	}
+	rest = b[copy(c.request[:], b):]
+	c.failed, rest = rest[0] == 1, rest[1:]
+	for _, part := range [...]*[]byte{&c.code, &c.body} {
+		n, size := binary.Uvarint(rest)
+		if size <= 0 || n > uint64(len(rest)-size) {
+			return c, b, false
+		}
+		*part, rest = rest[size:size+int(n)], rest[size+int(n):]
+	}
+	return c, rest, true
+}
+
+// count returns the number of calls, and what follows the last one that is well-formed.
+func (o onceCalls) count() (n int, rest []byte) {
+	for rest = o.Calls; ; n++ {
+		var ok bool
+		if _, rest, ok = cutCall(rest); !ok {
+			return n, rest
+		}
+	}
+}
+
+func (o onceCalls) check() error {
+	if _, rest := o.count(); len(rest) > 0 {
+		return errors.New("the list of calls is malformed")
+	}
+	return nil
+}
+
+// find returns the answer that an earlier attempt of a call got. If it reports false without an error, the call was never
+// carried out. Now is in Unix milliseconds.
+func (o onceCalls) find(request causal.RequestID, now int64, window time.Duration) (replica.CallAnswer, bool, error) {
+	for c, rest, ok := cutCall(o.Calls); ok; c, rest, ok = cutCall(rest) {
+		if c.request == request {
+			return replica.CallAnswer{Failed: c.failed, Code: string(c.code), Body: slices.Clone(c.body)}, true, nil
+		}
+	}
+	switch drawn := request.Time().UnixMilli(); {
+	case drawn > now+clockSkewMax.Milliseconds():
+		return replica.CallAnswer{}, false, replica.Invalid("request_id", "was drawn in the future: correct the caller's clock, and begin each id with the time, as a UUID of version 7 does")
+	case drawn <= max(o.Forgotten, now-window.Milliseconds()): // the whole record is removed some time after a deletion
+		return replica.CallAnswer{}, false, &replica.Error{
+			Kind: replica.KindUnknown, MaybeApplied: true, Lasting: true,
+			Message: "the entity no longer remembers calls as old as this one, so it can't tell whether it has carried it out; if the call is new, the caller's clock is behind",
+		}
+	}
+	return replica.CallAnswer{}, false, nil
+}
+
+// with returns o with one more call. It returns an error if the answer is too large to be remembered.
+func (o onceCalls) with(request causal.RequestID, a replica.CallAnswer) (onceCalls, error) {
+	if len(a.Body) > onceAnswerBytesMax {
+		return o, lasting("the result has %d bytes, above the limit of %d for an exactly-once call", len(a.Body), onceAnswerBytesMax)
+	}
+	failed := byte(0)
+	if a.Failed {
+		failed = 1
+	}
+	call := append(request[:], failed)
+	call = append(binary.AppendUvarint(call, uint64(len(a.Code))), a.Code...)
+	call = append(binary.AppendUvarint(call, uint64(len(a.Body))), a.Body...)
+	o.Calls = slices.Concat(o.Calls, call)
+	return o, nil
+}
+
+// trimmed returns o without the oldest calls, as far as they are older than window or exceed the limits.
+func (o onceCalls) trimmed(now int64, window time.Duration) onceCalls {
+	for n, _ := o.count(); n > 0; n-- {
+		c, rest, _ := cutCall(o.Calls)
+		drawn := c.request.Time().UnixMilli()
+		if drawn > now-window.Milliseconds() && n <= onceCallsMax && len(o.Calls) <= onceBytesMax {
+			return o
+		}
+		o.Calls, o.Forgotten = rest, max(o.Forgotten, drawn)
+	}
+	o.Calls = nil
+	return o
+}

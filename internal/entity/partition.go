@@ -1,0 +1,140 @@
+package entity
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// Partition is what the handler of a coverage call gets.
+type Partition struct {
+	ID     ring.PartitionID
+	runner *runner
+}
+
+// beginInPartition begins a call with replica.TargetPartition. Such calls run side by side.
+func (r *runner) beginInPartition(t *turn) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if err := r.checkCallsLocked(); err != nil {
+		return err
+	}
+	if !r.host.calls.Go(func() {
+		answer, err := r.runTurn(t, func(ctx context.Context) (replica.CallAnswer, error) {
+			p := &Partition{ID: ring.PartitionID(t.Partition), runner: r}
+			return r.runHandler(ctx, t.Method, func() ([]byte, error) { return r.def.PartitionMethods[t.Method](ctx, p, t.Body) })
+		})
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.addCallsLocked(-1)
+		t.finish(answer, err)
+	}) {
+		return ErrNotRunning
+	}
+	r.addCallsLocked(1)
+	return nil
+}
+
+// Client returns the client of the member that runs the handler.
+func (p *Partition) Client() *client.Client { return p.runner.host.client }
+
+// Each calls visit with the key and the state of each entity of the partition, in the order of the keys. It stops at the
+// first error.
+func (p *Partition) Each(ctx context.Context, visit func(key string, state any) error) error {
+	r := p.runner
+	if r.def.Kind == InMemory {
+		return p.eachInMemory(ctx, visit)
+	}
+	request := &ringdv1.ScanRequest{BucketType: r.def.BucketType, Bucket: []byte(r.def.Name), Partition: uint32(p.ID)}
+	for last := ""; ; {
+		page, err := r.host.client.Scan(ctx, request)
+		if err != nil {
+			return err
+		}
+		for _, found := range page.Records {
+			key := string(found.Key.Key)
+			if key == last { // a map has a record for each of its entries
+				continue
+			}
+			last = key
+			state, err := r.stateOf(ctx, key, found)
+			if err == nil && state != nil {
+				err = visit(key, state)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		if request.Cursor = page.Cursor; page.Cursor == nil {
+			return nil
+		}
+	}
+}
+
+// stateOf returns the state of the entity that a scan has found, or nil if it has none.
+func (r *runner) stateOf(ctx context.Context, key string, found *ringdv1.Record) (any, error) {
+	_, state := r.def.New(&Handle{Key: key, runner: r})
+	if r.def.Kind == Merging {
+		value, err := r.bucket().Map(key).Value(ctx)
+		if err != nil {
+			return nil, err
+		}
+		r.def.SetMap(state, value)
+		return state, nil
+	}
+	stored, err := decodeRecord(found.Siblings[0].Value)
+	if err != nil {
+		return nil, lasting("key %q has a value that no entity has written: %v", key, err)
+	}
+	if stored.State == nil {
+		return nil, nil
+	}
+	return state, r.decodeState(stored.State, state)
+}
+
+// eachInMemory visits each entity in a turn of its own, so that no handler changes the state meanwhile.
+func (p *Partition) eachInMemory(ctx context.Context, visit func(key string, state any) error) error {
+	r := p.runner
+	r.mu.Lock()
+	keys := slices.Sorted(maps.Keys(r.mu.entities[p.ID]))
+	r.mu.Unlock()
+	for _, key := range keys {
+		if err := p.visitInMemory(ctx, key, visit); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// visitInMemory borrows the entity's state for the time of visit, which runs in the caller's goroutine.
+func (p *Partition) visitInMemory(ctx context.Context, key string, visit func(key string, state any) error) error {
+	lent, returned := make(chan any), make(chan struct{})
+	defer close(returned)
+	t := &turn{Call: replica.Call{Key: key, Method: "Each"}, done: make(chan struct{}), visit: func(state any) {
+		select {
+		case lent <- state:
+			<-returned
+		case <-returned:
+		}
+	}}
+	if t.deadline, _ = ctx.Deadline(); t.deadline.IsZero() {
+		t.deadline = clock.Now().Add(p.runner.def.Limits.Timeout)
+	}
+	if _, err := p.runner.enqueue(p.ID, t); err != nil {
+		return err
+	}
+	select {
+	case state := <-lent:
+		return visit(key, state)
+	case <-t.done:
+		return t.err
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}

@@ -1,0 +1,123 @@
+package entity
+
+import (
+	"cmp"
+	"encoding/binary"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// Placement says which members run which services, according to one agreed state. It is safe for concurrent use.
+type Placement struct {
+	Agreed *state.State
+	// services has, for each service, the bucket type that each of its members has announced.
+	services map[string]map[ring.MemberID]string
+	orders   sync.Map // of []ring.MemberID by orderKey
+}
+
+type orderKey struct {
+	service, bucketType string
+	partition           ring.PartitionID
+}
+
+// NewPlacement returns the placement for an agreed state. The member self runs the services own, whether or not the agreed
+// state has recorded that yet.
+func NewPlacement(agreed *state.State, self ring.MemberID, own []*Definition) *Placement {
+	pl := &Placement{Agreed: agreed, services: make(map[string]map[ring.MemberID]string)}
+	add := func(service, bucketType string, id ring.MemberID) {
+		if pl.services[service] == nil {
+			pl.services[service] = make(map[ring.MemberID]string)
+		}
+		pl.services[service][id] = bucketType
+	}
+	for id, m := range agreed.Members {
+		for _, name := range m.Capabilities.Names() {
+			if service, bucketType, ok := state.Capability(name).Service(); ok && id != self && !m.Gone {
+				add(service, bucketType, id)
+			}
+		}
+	}
+	for _, d := range own {
+		add(d.Name, d.BucketType, self)
+	}
+	return pl
+}
+
+// Has reports whether any member runs a service.
+func (pl *Placement) Has(service string) bool { return pl.services[service] != nil }
+
+// Members returns the partition of a call, and the members that run its service. The call goes to the first of them that
+// is up. Up reports whether a member can be reached. Errors are *replica.Error.
+func (pl *Placement) Members(call replica.Call, up func(ring.MemberID) bool) (ring.PartitionID, []ring.MemberID, error) {
+	bucketType, err := pl.bucketType(call.Service, up)
+	if err != nil {
+		return 0, nil, err
+	}
+	p := ring.PartitionID(call.Partition)
+	if call.Target != replica.TargetPartition {
+		p = pl.Agreed.Ring.Partition(bucketType, call.Service, call.Key)
+	}
+	key := orderKey{call.Service, bucketType, p}
+	order, ok := pl.orders.Load(key)
+	if !ok {
+		order, _ = pl.orders.LoadOrStore(key, pl.order(key))
+	}
+	return p, order.([]ring.MemberID), nil
+}
+
+// bucketType returns where the members that are up keep a service's states. If they differ, each would have a state of its
+// own for the same entity, so no call may run.
+func (pl *Placement) bucketType(service string, up func(ring.MemberID) bool) (string, error) {
+	if !pl.Has(service) {
+		return "", replica.Invalid("service", "no member runs a service %.64q; the cluster has: %s", service, namesOf(pl.services))
+	}
+	var first ring.MemberID
+	members := pl.services[service]
+	for id, bucketType := range members {
+		switch {
+		case !up(id):
+		case first.IsZero():
+			first = id
+		case bucketType != members[first]:
+			return "", lasting("members %s and %s keep the states of service %q in different bucket types: stop the members of one kind",
+				pl.Agreed.NameOf(first), pl.Agreed.NameOf(id), service)
+		}
+	}
+	if first.IsZero() {
+		var names []string
+		for id := range members {
+			names = append(names, pl.Agreed.NameOf(id))
+		}
+		slices.Sort(names)
+		return "", replica.Errorf(replica.KindUnavailable, "no member that runs service %q can be reached: %s", service, strings.Join(names, ", "))
+	}
+	return members[first], nil
+}
+
+// order returns the members that run a service: first the owners of the partition in the order of their slots, then the
+// others. These are in an order of their own for each partition, so that they share the partitions evenly.
+func (pl *Placement) order(k orderKey) []ring.MemberID {
+	members := slices.Collect(maps.Keys(pl.services[k.service]))
+	members = slices.DeleteFunc(members, func(id ring.MemberID) bool { return pl.services[k.service][id] != k.bucketType })
+	rank := func(id ring.MemberID) (slot int, draw uint64) {
+		slot, isOwner := pl.Agreed.Ring.SlotOf(k.partition, id)
+		if !isOwner {
+			slot = ring.ReplicasMax
+		}
+		return slot, xxhash.Sum64(binary.BigEndian.AppendUint32(id[:], uint32(k.partition)))
+	}
+	slices.SortFunc(members, func(a, b ring.MemberID) int {
+		slotA, drawA := rank(a)
+		slotB, drawB := rank(b)
+		return cmp.Or(cmp.Compare(slotA, slotB), cmp.Compare(drawA, drawB), a.Compare(b))
+	})
+	return members
+}

@@ -1,0 +1,48 @@
+package entity
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"maps"
+)
+
+// record is the value of a Strict entity's key, in JSON. One write replaces all of it, so the state, the timers and the
+// memory of exactly-once calls always fit together.
+type record struct {
+	Version int `json:"ringd_entity"`
+	// State is nil if the entity was deleted, or has never been changed.
+	State json.RawMessage `json:"state,omitempty"`
+	// Timers has the time of each timer in Unix milliseconds.
+	Timers map[string]int64 `json:"timers,omitempty"`
+	// Wake is the entry in the index of timers that the entity relies on. Invariant: if there are timers, the index has
+	// Wake, and Wake is not due later than any of them.
+	Wake wake `json:"wake,omitzero"`
+	onceCalls
+}
+
+const recordVersion = 1
+
+func (r record) encode() ([]byte, error) {
+	r.Version = recordVersion
+	return json.Marshal(r)
+}
+
+func decodeRecord(value []byte) (record, error) {
+	var r record
+	if err := json.Unmarshal(value, &r); err != nil {
+		return r, err
+	}
+	if r.Version != recordVersion {
+		return r, fmt.Errorf("the value has the format %d, and this release reads %d", r.Version, recordVersion)
+	}
+	return r, r.onceCalls.check()
+}
+
+// isEmpty reports whether the record has nothing but the memory of calls, which is needed only for a while.
+func (r record) isEmpty() bool { return r.State == nil && len(r.Timers) == 0 }
+
+// sameEntity reports whether two records have the same state and timers.
+func (r record) sameEntity(other record) bool {
+	return bytes.Equal(r.State, other.State) && maps.Equal(r.Timers, other.Timers)
+}

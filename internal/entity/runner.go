@@ -1,0 +1,254 @@
+package entity
+
+import (
+	"container/list"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/internal/monitor/metrics"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// runner runs one service at one member.
+type runner struct {
+	host    *Host
+	def     *Definition
+	metrics *metrics.Service
+	timers  *timers // nil if the service has none
+	// hasTypes is set once the service's bucket types are known to exist.
+	hasTypes atomic.Bool
+
+	mu struct {
+		sync.Mutex
+		entities map[ring.PartitionID]map[string]*entity
+		count    int // of the entities
+		// idle has the entities without calls, the one that was used longest ago first.
+		idle list.List
+		// calls counts the calls that wait or run.
+		calls int
+	}
+}
+
+// entity is an entity in memory. Only the goroutine that works off its queue uses the fields above the queue.
+type entity struct {
+	Handle
+	partition ring.PartitionID
+	// typed and state are what Definition.New returned. They are nil while the state is not loaded.
+	typed, state any
+	loaded
+
+	// These are guarded by runner.mu. Invariant: the entity is in runner.mu.idle exactly if queue is empty.
+	queue     []*turn // the first one is running
+	idleSince time.Time
+	idle      *list.Element
+}
+
+// turn is a call that waits or runs.
+type turn struct {
+	replica.Call
+	deadline    time.Time
+	traceparent string
+	// visit, if not nil, takes the place of a method. It is given the state.
+	visit func(state any)
+
+	done   chan struct{} // closed when answer and err are set
+	answer replica.CallAnswer
+	err    error
+}
+
+func (t *turn) finish(answer replica.CallAnswer, err error) {
+	t.answer, t.err = answer, err
+	close(t.done)
+}
+
+func newRunner(h *Host, def *Definition, m *metrics.Service) *runner {
+	r := &runner{host: h, def: def, metrics: m}
+	r.mu.entities = make(map[ring.PartitionID]map[string]*entity)
+	if def.OnTimer != nil {
+		r.timers = newTimers(r)
+	}
+	return r
+}
+
+// run does the service's background work until ctx ends.
+func (r *runner) run(ctx context.Context) {
+	var all sync.WaitGroup
+	all.Go(func() {
+		clock.Every(ctx, min(time.Second, max(r.def.Limits.IdleAfter, time.Millisecond)), r.unloadIdle)
+	})
+	if r.awaitTypes(ctx) && r.timers != nil {
+		r.timers.run(ctx)
+	}
+	all.Wait()
+}
+
+func (r *runner) call(ctx context.Context, p ring.PartitionID, call replica.Call, traceparent string) (answer replica.CallAnswer, err error) {
+	began := clock.Now()
+	defer func() { r.metrics.ObserveCall(time.Since(began), answer.Failed, err) }()
+	if err := r.check(call); err != nil {
+		return answer, err
+	}
+	t := &turn{Call: call, traceparent: traceparent, done: make(chan struct{})}
+	t.deadline, _ = ctx.Deadline()
+	if call.Target == replica.TargetPartition {
+		err = r.beginInPartition(t)
+	} else {
+		t, err = r.enqueue(p, t)
+	}
+	if err != nil {
+		return answer, err
+	}
+	select {
+	case <-t.done:
+		return t.answer, t.err
+	case <-ctx.Done():
+		return answer, &replica.Error{Kind: replica.KindUnknown, MaybeApplied: true, Message: "the call has not ended in time: " + context.Cause(ctx).Error()}
+	}
+}
+
+// check returns an error if the service can't carry out such a call.
+func (r *runner) check(call replica.Call) error {
+	d := r.def
+	switch {
+	case call.Target == replica.TargetTimers && r.timers == nil:
+		return replica.Errorf(replica.KindUnavailable, "service %q has no timers at this member", d.Name)
+	case call.Target == replica.TargetEntity && d.Methods[call.Method] == nil:
+		return replica.Invalid("method", "service %q has no method %.64q for entities; it has: %s", d.Name, call.Method, namesOf(d.Methods))
+	case call.Target == replica.TargetPartition && d.PartitionMethods[call.Method] == nil:
+		return replica.Invalid("method", "service %q has no method %.64q for all partitions; it has: %s", d.Name, call.Method, namesOf(d.PartitionMethods))
+	case call.Once && call.Target == replica.TargetPartition:
+		return replica.Invalid("delivery", "can't be exactly once for a call of a partition, which has no state that could remember the call")
+	case call.Once && d.Kind == Merging:
+		return replica.Invalid("delivery", "can't be exactly once for service %q: its state merges, so both sides of a cut network may carry out the call", d.Name)
+	}
+	return nil
+}
+
+func namesOf[V any](methods map[string]V) string {
+	if len(methods) == 0 {
+		return "none"
+	}
+	return strings.Join(slices.Sorted(maps.Keys(methods)), ", ")
+}
+
+// enqueue adds t to the queue of its entity, and returns t. If another attempt of the same call is in the queue already,
+// it returns that one instead. A client sends a second attempt when a handler is slow.
+func (r *runner) enqueue(p ring.PartitionID, t *turn) (*turn, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	e := r.mu.entities[p][t.Key]
+	if e != nil {
+		if i := slices.IndexFunc(e.queue, func(other *turn) bool { return other.Request == t.Request && other.visit == nil }); i >= 0 && t.visit == nil {
+			return e.queue[i], nil
+		}
+		if most := r.def.Limits.QueueMax; len(e.queue) > most {
+			return nil, r.overloaded("%d calls wait for the entity (QueueMax)", most)
+		}
+	}
+	if err := r.checkCallsLocked(); err != nil {
+		return nil, err
+	}
+	if e == nil {
+		var err error
+		if e, err = r.addEntityLocked(p, t.Key); err != nil {
+			return nil, err
+		}
+	}
+	if len(e.queue) == 0 {
+		if !r.host.calls.Go(func() { r.workOff(e) }) { // it begins with the lock, so it finds t
+			return nil, ErrNotRunning
+		}
+		r.mu.idle.Remove(e.idle)
+	}
+	e.queue = append(e.queue, t)
+	r.addCallsLocked(1)
+	return t, nil
+}
+
+func (r *runner) checkCallsLocked() error {
+	if most := r.def.Limits.CallsMax; r.mu.calls >= most {
+		return r.overloaded("%d calls are under way at the member (CallsMax)", most)
+	}
+	return nil
+}
+
+func (r *runner) addCallsLocked(n int) {
+	r.mu.calls += n
+	r.metrics.Calls.Set(float64(r.mu.calls))
+}
+
+func (r *runner) overloaded(format string, limit int) error {
+	e := replica.Errorf(replica.KindOverloaded, "service %q: "+format, r.def.Name, limit)
+	e.RetryAfter = 100 * time.Millisecond
+	return e
+}
+
+// addEntityLocked adds an idle entity. To make room, it unloads the one that was used longest ago.
+func (r *runner) addEntityLocked(p ring.PartitionID, key string) (*entity, error) {
+	if most := r.def.Limits.EntitiesMax; r.mu.count >= most {
+		if r.mu.idle.Len() == 0 {
+			return nil, r.overloaded("%d entities are busy at the member (EntitiesMax)", most)
+		}
+		r.unloadOldestLocked()
+	}
+	e := &entity{Handle: Handle{Key: key, runner: r}, partition: p}
+	e.idleSince, e.idle = clock.Now(), r.mu.idle.PushBack(e)
+	if r.mu.entities[p] == nil {
+		r.mu.entities[p] = make(map[string]*entity)
+	}
+	r.mu.entities[p][key] = e
+	r.mu.count++
+	r.metrics.Entities.Set(float64(r.mu.count))
+	return e, nil
+}
+
+func (r *runner) unloadOldestLocked() {
+	e := r.mu.idle.Remove(r.mu.idle.Front()).(*entity)
+	if delete(r.mu.entities[e.partition], e.Key); len(r.mu.entities[e.partition]) == 0 {
+		delete(r.mu.entities, e.partition) // a map never shrinks
+	}
+	r.mu.count--
+	r.metrics.Entities.Set(float64(r.mu.count))
+}
+
+// unloadIdle unloads the entities that have had no call for Limits.IdleAfter.
+func (r *runner) unloadIdle() {
+	since := clock.Now().Add(-r.def.Limits.IdleAfter)
+	for r.unloadIfIdleSince(since) {
+	}
+}
+
+func (r *runner) unloadIfIdleSince(t time.Time) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	oldest := r.mu.idle.Front()
+	if oldest == nil || oldest.Value.(*entity).idleSince.After(t) {
+		return false
+	}
+	r.unloadOldestLocked()
+	return true
+}
+
+// workOff runs the turns in an entity's queue, until the queue is empty.
+func (r *runner) workOff(e *entity) {
+	r.mu.Lock()
+	for len(e.queue) > 0 {
+		t := e.queue[0]
+		r.mu.Unlock()
+		answer, err := r.runTurn(t, func(ctx context.Context) (replica.CallAnswer, error) { return e.take(ctx, t) })
+		r.mu.Lock()
+		// The turn leaves the queue before its callers learn its outcome, so that a further attempt gets a turn of its own.
+		e.queue[0], e.queue = nil, e.queue[1:]
+		r.addCallsLocked(-1)
+		t.finish(answer, err)
+	}
+	e.queue, e.idleSince, e.idle = nil, clock.Now(), r.mu.idle.PushBack(e)
+	r.mu.Unlock()
+}

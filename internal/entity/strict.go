@@ -1,0 +1,198 @@
+package entity
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"math/rand/v2"
+	"time"
+
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/replica"
+)
+
+// errOvertaken says that another copy of the entity has changed the key since this one had read it.
+var errOvertaken = errors.New("another copy of the entity has changed its state")
+
+// After a copy was overtaken for the second time, it pauses for a random time of up to repeatPause for each further time.
+// Otherwise two busy copies could keep overtaking each other's slower calls.
+const repeatPause = 5 * time.Millisecond
+
+// takeStrict carries out a turn of a Strict entity. It repeats the turn until no other copy has come in between.
+func (e *entity) takeStrict(ctx context.Context, t *turn) (replica.CallAnswer, error) {
+	for lost := 0; ; lost++ {
+		answer, err := e.tryStrict(ctx, t)
+		if err != errOvertaken {
+			return answer, err
+		}
+		e.runner.metrics.Conflicts.Inc()
+		if t.AtMostOnce {
+			return answer, replica.Errorf(replica.KindAborted, "%v; the call is at most once, so it is not repeated, and its changes are discarded", err)
+		}
+		e.forget()
+		if !sleep(ctx, rand.N(time.Duration(lost)*repeatPause+1)) {
+			return answer, replica.Errorf(replica.KindUnavailable, "%v, and there is no time left to repeat the call", err)
+		}
+	}
+}
+
+// tryStrict runs the handler once. Its answer counts only if the state that it saw was the stored one at some moment of
+// the turn. A write proves that by its condition. Without a write, a read has to prove it.
+func (e *entity) tryStrict(ctx context.Context, t *turn) (none replica.CallAnswer, err error) {
+	isCurrent := e.typed == nil || t.AtMostOnce || t.Target == replica.TargetTimers
+	if isCurrent {
+		if _, err := e.load(ctx); err != nil {
+			return none, err
+		}
+	}
+	if t.Target == replica.TargetTimers {
+		return none, e.wakeUp(ctx, t)
+	}
+	if t.Once {
+		// An answer that is found here was stored, even if the record is old. If none is found, the write will tell.
+		switch answer, found, err := e.record.find(t.Request, now(), e.runner.def.Limits.OnceWindow); {
+		case found:
+			return answer, nil
+		case err != nil && !isCurrent:
+			return none, errOvertaken // the stored record may have the answer
+		case err != nil:
+			return none, err
+		}
+	}
+	answer, err := e.runMethod(ctx, t)
+	if err != nil {
+		return none, err
+	}
+	next, err := e.outcome(answer.Failed)
+	if err == nil && t.Once {
+		next.onceCalls, err = next.with(t.Request, answer)
+	}
+	switch {
+	case err != nil:
+	case t.Once || !next.sameEntity(e.record):
+		err = e.store(ctx, next)
+	case !isCurrent:
+		var hasChanged bool
+		if hasChanged, err = e.load(ctx); hasChanged {
+			err = errOvertaken
+		}
+	}
+	return answer, err
+}
+
+// load reads the entity's key. If the key has changed since the entity last read or wrote it, load replaces the state.
+func (e *entity) load(ctx context.Context) (hasChanged bool, err error) {
+	found, err := e.runner.bucket().Get(ctx, e.Key)
+	if found.Context == nil && err != nil {
+		return false, errorOf(err, "the entity's state can't be read", false)
+	}
+	if e.typed != nil && bytes.Equal(found.Context, e.context) {
+		return false, nil
+	}
+	e.runner.metrics.Loads.Inc()
+	e.loaded = loaded{context: found.Context}
+	if len(found.Siblings) > 0 {
+		if e.record, err = decodeRecord(found.Siblings[0].Value); err != nil {
+			return false, lasting("the entity's key has a value that no entity has written: %v", err)
+		}
+	}
+	return true, e.restore()
+}
+
+// restore gives the entity a new state, which is decoded from its record.
+func (e *entity) restore() error {
+	e.typed, e.state = e.runner.def.New(&e.Handle)
+	if e.record.State == nil {
+		return nil
+	}
+	if err := e.runner.decodeState(e.record.State, e.state); err != nil {
+		return err
+	}
+	// Another version of the program may have written the state. That alone must not make a call look like a change.
+	var err error
+	e.record.State, err = e.runner.encodeState(e.state)
+	return err
+}
+
+func (r *runner) decodeState(encoded []byte, state any) error {
+	if err := r.recovering("decoding a state", func() error { return json.Unmarshal(encoded, state) }); err != nil {
+		return lasting("the stored state does not fit the state of service %q: %v", r.def.Name, err)
+	}
+	return nil
+}
+
+func (r *runner) encodeState(state any) (encoded []byte, err error) {
+	if err := r.recovering("encoding a state", func() (err error) {
+		encoded, err = json.Marshal(state)
+		return err
+	}); err != nil {
+		return nil, lasting("the state of service %q can't be encoded: %v", r.def.Name, err)
+	}
+	return encoded, nil
+}
+
+// outcome returns the record after a handler. If the handler has failed, it takes the handler's changes back.
+func (e *entity) outcome(hasFailed bool) (record, error) {
+	next := e.record
+	switch {
+	case hasFailed:
+		return next, e.restore()
+	case e.isDeleted:
+		next.State, next.Timers = nil, nil
+		e.typed, e.state = e.runner.def.New(&e.Handle)
+		return next, nil
+	}
+	state, err := e.runner.encodeState(e.state)
+	if err != nil {
+		return next, err
+	}
+	if next.State, next.Timers = state, e.timers; e.record.State == nil {
+		// Looking at an entity that does not exist must not create it.
+		_, empty := e.runner.def.New(&e.Handle)
+		if untouched, _ := e.runner.encodeState(empty); bytes.Equal(state, untouched) {
+			next.State = nil
+		}
+	}
+	return next, nil
+}
+
+// store replaces the stored record, on the condition that it is still the one that the entity has read or written last.
+func (e *entity) store(ctx context.Context, next record) error {
+	r, window := e.runner, e.runner.def.Limits.OnceWindow
+	next.onceCalls = next.trimmed(now(), window)
+	if err := e.arm(ctx, &next); err != nil {
+		return err
+	}
+	value, err := next.encode()
+	if err != nil {
+		return lasting("the entity's record can't be encoded: %v", err)
+	}
+	var expiry time.Time
+	if next.isEmpty() {
+		expiry = clock.Wall().Add(2*window + clockSkewMax)
+	}
+	written, err := r.bucket().Put(ctx, e.Key, value, client.IfMatch(e.context), client.ContentType("application/json"), client.WithExpiry(expiry))
+	if errors.Is(err, client.ErrPrecondition) {
+		return errOvertaken
+	} else if err != nil {
+		return errorOf(err, "the entity's state can't be stored", true)
+	}
+	if old := e.record.Wake; old != next.Wake && old != (wake{}) && r.timers != nil {
+		r.timers.retire(e.Key, old)
+	}
+	e.record, e.context = next, written.Context
+	return nil
+}
+
+// sleep waits for d. It reports false if ctx ends first.
+func sleep(ctx context.Context, d time.Duration) bool {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}

@@ -1,0 +1,174 @@
+package entity
+
+import (
+	"context"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/replica"
+)
+
+const (
+	// timerShards is the number of sets in a service's index of timers. Stored data depends on it.
+	timerShards = 32
+	// pollEvery is how often each set is read. That is how late a timer may be if its member has died.
+	pollEvery = 3 * time.Second
+	// horizon is how far ahead wake-ups are kept in memory.
+	horizon = 2 * pollEvery
+	// overdueAfter is how long a wake-up is left to the member that has scheduled it.
+	overdueAfter = time.Second
+	// scheduledMax bounds the wake-ups in memory, and firingMax those that run. Further ones wait in the index.
+	scheduledMax = 8192
+	firingMax    = 256
+)
+
+// timers wakes up the entities of one service.
+//
+// The timers themselves are part of each entity's record. An index says when which entity has to be woken up: it consists
+// of timerShards sets, whose elements are wake-ups. Each set is read by one member, the one that would run an entity with
+// the set's key. A wake-up that is due soon is also scheduled by the member that adds it, so that it need not wait for that.
+type timers struct {
+	r *runner
+	// due has the elements whose time has come, and retired those that are to be removed from the index.
+	due, retired chan string
+
+	mu struct {
+		sync.Mutex
+		// scheduled has the elements that wait for their time, are in due, or are being fired.
+		scheduled map[string]*time.Timer
+	}
+}
+
+func newTimers(r *runner) *timers {
+	t := &timers{r: r, due: make(chan string, scheduledMax), retired: make(chan string, scheduledMax)}
+	t.mu.scheduled = make(map[string]*time.Timer)
+	return t
+}
+
+func (t *timers) shard(n uint64) *client.Set {
+	return t.r.host.client.BucketType(timersType).Bucket(t.r.def.Name).Set(strconv.FormatUint(n, 10))
+}
+
+func (t *timers) shardOf(key string) *client.Set {
+	return t.shard(xxhash.Sum64String(key) % timerShards)
+}
+
+// add adds a wake-up to the index.
+func (t *timers) add(ctx context.Context, key string, w wake) error {
+	if err := t.shardOf(key).Add(ctx, []string{w.element(key)}); err != nil {
+		return err
+	}
+	if w.isScheduled() {
+		t.schedule(w.element(key), w)
+	}
+	return nil
+}
+
+// retire has a wake-up removed from the index, which the entity's stored record no longer relies on. If that fails, the
+// wake-up fires without effect, and is retired again.
+func (t *timers) retire(key string, w wake) {
+	element := w.element(key)
+	t.mu.Lock()
+	if timer := t.mu.scheduled[element]; timer != nil && timer.Stop() {
+		delete(t.mu.scheduled, element)
+	}
+	t.mu.Unlock()
+	select {
+	case t.retired <- element:
+	default:
+	}
+}
+
+// schedule makes a wake-up fire at its time. It reports false if there is no room for it.
+func (t *timers) schedule(element string, w wake) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.mu.scheduled[element] == nil {
+		if t.mu.scheduled == nil || len(t.mu.scheduled) >= scheduledMax {
+			return false
+		}
+		t.mu.scheduled[element] = time.AfterFunc(time.Duration(max(w.Due-now(), 0))*time.Millisecond, func() { t.due <- element })
+	}
+	return true
+}
+
+// run reads the index and fires wake-ups until ctx ends.
+func (t *timers) run(ctx context.Context) {
+	var all sync.WaitGroup
+	all.Go(func() { workOff(ctx, t.due, t.fire) })
+	all.Go(func() { workOff(ctx, t.retired, t.remove) })
+	for n := range uint64(timerShards) {
+		all.Go(func() {
+			for sleep(ctx, t.poll(ctx, n)) {
+			}
+		})
+	}
+	all.Wait()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, timer := range t.mu.scheduled {
+		timer.Stop()
+	}
+	t.mu.scheduled = nil
+}
+
+// workOff calls do for each element of a channel, firingMax at a time, until ctx ends.
+func workOff(ctx context.Context, elements <-chan string, do func(context.Context, string)) {
+	var running errgroup.Group
+	running.SetLimit(firingMax)
+	for {
+		select {
+		case element := <-elements:
+			running.Go(func() error {
+				do(ctx, element)
+				return nil
+			})
+		case <-ctx.Done():
+			_ = running.Wait()
+			return
+		}
+	}
+}
+
+// poll schedules the wake-ups of set n that are within the horizon, if this member reads that set. It returns the pause
+// before the next poll.
+func (t *timers) poll(ctx context.Context, n uint64) time.Duration {
+	if !t.r.host.router.RunsHere(t.r.def.Name, strconv.FormatUint(n, 10)) {
+		return pollEvery / 3 // it may take the set over at any time
+	}
+	for element, err := range t.shard(n).All(ctx) {
+		w, _, ok := parseElement(element)
+		switch {
+		case err != nil:
+			return pollEvery / 3
+		case w.Due > now()+horizon.Milliseconds():
+			return pollEvery
+		case !ok || w.isScheduled() && w.Due > now()-overdueAfter.Milliseconds():
+		case !t.schedule(element, w):
+			return pollEvery / 10 // there is a backlog
+		}
+	}
+	return pollEvery
+}
+
+// fire wakes up an entity, wherever it runs. If that fails, a later poll finds the wake-up again.
+func (t *timers) fire(ctx context.Context, element string) {
+	ctx, cancel := context.WithTimeout(ctx, t.r.def.Limits.Timeout+replica.DefaultTimeout)
+	defer cancel()
+	call := replica.Call{Service: t.r.def.Name, Target: replica.TargetTimers, Key: element[wakeBytes:], Method: "OnTimer", Body: []byte(element)}
+	call.Request = causal.RequestID(client.NewRequestID())
+	_, _ = t.r.host.router.Call(ctx, call)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.mu.scheduled, element)
+}
+
+func (t *timers) remove(ctx context.Context, element string) {
+	_ = t.shardOf(element[wakeBytes:]).Remove(ctx, []string{element})
+}

@@ -1,0 +1,77 @@
+package entity
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/replica"
+)
+
+// bucket returns the bucket of the service's states.
+func (r *runner) bucket() *client.Bucket {
+	return r.host.client.BucketType(r.def.BucketType).Bucket(r.def.Name)
+}
+
+// awaitTypes calls ensureTypes until it succeeds, so that the first call need not wait for a leader. It reports false if
+// ctx ends first.
+func (r *runner) awaitTypes(ctx context.Context) bool {
+	for pause := 50 * time.Millisecond; ; pause = min(2*pause, 5*time.Second) {
+		err := r.ensureTypes(ctx)
+		if err == nil {
+			return true
+		}
+		if e, ok := errors.AsType[*replica.Error](err); ok && e.Lasting {
+			event.ServiceUnusable.Report(r.host.log, "service", r.def.Name, "error", err)
+		}
+		if !sleep(ctx, pause) {
+			return false
+		}
+	}
+}
+
+// ensureTypes creates the bucket types that the service needs, unless they exist.
+func (r *runner) ensureTypes(ctx context.Context) error {
+	if r.hasTypes.Load() {
+		return nil
+	}
+	var needed []*ringdv1.BucketType
+	switch r.def.Kind {
+	case Strict:
+		needed = append(needed, &ringdv1.BucketType{Name: r.def.BucketType, Strict: true})
+	case Merging:
+		needed = append(needed, &ringdv1.BucketType{Name: r.def.BucketType, Data: ringdv1.DataKind_DATA_KIND_MAP})
+	}
+	if r.timers != nil {
+		needed = append(needed, &ringdv1.BucketType{Name: timersType, Data: ringdv1.DataKind_DATA_KIND_SET})
+	}
+	for _, t := range needed {
+		if err := r.ensureType(ctx, t); err != nil {
+			return err
+		}
+	}
+	r.hasTypes.Store(true)
+	return nil
+}
+
+func (r *runner) ensureType(ctx context.Context, needed *ringdv1.BucketType) error {
+	admin, name := r.host.client.Admin(), &ringdv1.DescribeBucketTypeRequest{Name: needed.Name}
+	found, err := admin.DescribeBucketType(ctx, name)
+	if errors.Is(err, client.ErrNotFound) {
+		_, refusal := admin.CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: needed})
+		if found, err = admin.DescribeBucketType(ctx, name); err != nil && refusal != nil { // else another member was first
+			err = refusal
+		}
+	}
+	if err != nil {
+		return replica.Errorf(replica.KindUnavailable, "service %q needs the bucket type %q, which can't be created now: %v", r.def.Name, needed.Name, err)
+	}
+	if t := found.BucketType; t.Strict != needed.Strict || t.Data != needed.Data {
+		what := map[ringdv1.DataKind]string{ringdv1.DataKind_DATA_KIND_NONE: "--strict", ringdv1.DataKind_DATA_KIND_MAP: "--data map", ringdv1.DataKind_DATA_KIND_SET: "--data set"}
+		return lasting("service %q needs a bucket type that was created with %s, and %q is none: name another one in its options", r.def.Name, what[needed.Data], t.Name)
+	}
+	return nil
+}

@@ -1,0 +1,219 @@
+package feed
+
+import (
+	"context"
+	"crypto/rand"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+const (
+	// beatEvery is how often a reader takes a turn at the roster. Partitions pass to a new reader within two turns.
+	beatEvery = time.Second
+	// seatLease is how long a reader may take no turn before the others take its partitions. The reader itself gives up
+	// after half of that time.
+	seatLease = 10 * time.Second
+	// storeEvery is how often a reader's positions are stored. If its member dies, the changes of that time are repeated.
+	storeEvery = 5 * time.Second
+	// LeaveWithin bounds storing the last positions and leaving the roster, when a stream has ended.
+	LeaveWithin = 2 * time.Second
+)
+
+var errSeatLost = replica.Errorf(replica.KindUnavailable, "the reader has lost its place in the group, because this member could not renew it")
+
+// FollowInGroup makes a reader join a group, and sends it the changes of its share of the partitions. Sink.Send must not
+// return before the reader has handled the batch. FollowInGroup returns when ctx ends, or with an error.
+func FollowInGroup(ctx context.Context, b Backend, s Source, group string, sink Sink) error {
+	g := &groupReader{keys: newGroupKeys(b, s, group), id: rand.Text(), sink: sink, handled: make(map[ring.PartitionID]replica.Position)}
+	g.reader = newReader(b, s, g)
+	ctx, cancel := context.WithCancelCause(ctx)
+	joined := make(chan struct{})
+	var beating sync.WaitGroup
+	beating.Go(func() { cancel(g.beat(ctx, joined)) })
+	select {
+	case <-joined:
+	case <-ctx.Done():
+	}
+	err := g.run(ctx)
+	cancel(err)
+	beating.Wait()
+	g.leave(context.WithoutCancel(ctx))
+	return context.Cause(ctx)
+}
+
+// groupReader is one reader of a group. One goroutine reads (run), and another keeps the reader's seat (beat).
+type groupReader struct {
+	keys   groupKeys
+	id     string
+	sink   Sink
+	reader *reader
+	// handled has the positions that the reader has reached, and that are not stored yet. They are stored at storeAt.
+	handled map[ring.PartitionID]replica.Position
+	storeAt time.Time
+
+	mu struct {
+		sync.Mutex
+		// held are the reader's partitions, and share is how many it should have. Invariant: the roster gives all of them
+		// to this reader, unless the reader's seat was removed. Only beat adds to them, and only run removes any.
+		held  []ring.PartitionID
+		share int
+	}
+}
+
+// beat takes turns until ctx ends or the seat is lost. It closes joined after the first turn.
+func (g *groupReader) beat(ctx context.Context, joined chan<- struct{}) error {
+	var seen beats
+	for renewed, hasSeat := clock.Now(), false; ; {
+		began := clock.Now()
+		within, cancel := context.WithTimeout(ctx, seatLease/2-began.Sub(renewed))
+		err := g.turn(within, &seen, hasSeat)
+		isLate := within.Err() != nil
+		cancel()
+		switch {
+		case err == nil:
+			if renewed = began; !hasSeat {
+				hasSeat = true
+				close(joined)
+			}
+		case isLate && !hasSeat:
+			return replica.Errorf(replica.KindUnavailable, "the reader can't join its group: %v", err)
+		case isLate || err == error(errSeatLost):
+			return errSeatLost
+		}
+		pause := beatEvery
+		if err != nil {
+			pause /= 4
+		}
+		if err := sleep(ctx, pause); err != nil {
+			return err
+		}
+	}
+}
+
+// turn renews the reader's seat, removes the seats of silent readers, and takes free partitions.
+func (g *groupReader) turn(ctx context.Context, seen *beats, hasSeat bool) error {
+	g.mu.Lock()
+	held := slices.Clone(g.mu.held)
+	g.mu.Unlock()
+	var own seat
+	var share int
+	if err := g.keys.changeRoster(ctx, func(r roster) (roster, error) {
+		if hasSeat && r.indexOf(g.id) < 0 {
+			return r, errSeatLost
+		}
+		var silent []string
+		*seen, silent = seen.observe(r, clock.Now())
+		r, own, share = r.without(silent...).turn(g.id, held, g.reader.source.Partitions)
+		return r, nil
+	}); err != nil {
+		return err
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.mu.share = share
+	for _, p := range own.Partitions {
+		if !slices.Contains(held, p) {
+			g.mu.held = append(g.mu.held, p)
+		}
+	}
+	return nil
+}
+
+func (g *groupReader) run(ctx context.Context) error {
+	for ctx.Err() == nil {
+		if err := g.adjust(ctx); err != nil {
+			return err
+		}
+		if err := g.reader.round(ctx); err != nil {
+			return err
+		}
+		if !clock.Now().Before(g.storeAt) {
+			g.store(ctx)
+		}
+	}
+	return nil
+}
+
+// adjust makes the reader read the partitions that it has taken, and gives up those above its share.
+func (g *groupReader) adjust(ctx context.Context) error {
+	g.mu.Lock()
+	held, share := slices.Clone(g.mu.held), g.mu.share
+	g.mu.Unlock()
+	if len(held) > share {
+		g.store(ctx)
+		surplus := held[share:]
+		for _, p := range surplus {
+			delete(g.reader.cursors, p)
+			delete(g.handled, p)
+		}
+		g.mu.Lock()
+		g.mu.held = slices.DeleteFunc(g.mu.held, func(p ring.PartitionID) bool { return slices.Contains(surplus, p) })
+		g.mu.Unlock()
+		held = held[:share]
+	}
+	added := slices.DeleteFunc(held, func(p ring.PartitionID) bool { return g.reader.cursors[p] != nil })
+	if len(added) == 0 {
+		return nil
+	}
+	positions, err := g.firstPositions(ctx, added)
+	if err != nil {
+		return endOfStream(err, "the positions of the group can't be read")
+	}
+	for _, p := range added {
+		g.reader.add(p, positions[p])
+	}
+	return nil
+}
+
+// firstPositions returns where the reader begins in partitions that it has taken. If the group begins now, the positions
+// are stored at once. Otherwise the next reader would choose a later "now".
+func (g *groupReader) firstPositions(ctx context.Context, partitions []ring.PartitionID) (map[ring.PartitionID]replica.Position, error) {
+	positions, err := g.keys.loadPositions(ctx, partitions)
+	if err != nil {
+		return nil, err
+	}
+	present, err := g.reader.presentPositions(ctx, partitions, positions)
+	if err != nil {
+		return nil, err
+	}
+	maps.Copy(positions, present)
+	return positions, each(slices.Collect(maps.Keys(present)), func(p ring.PartitionID) error { return g.keys.storePosition(ctx, p, present[p]) })
+}
+
+// Send implements Sink.
+func (g *groupReader) Send(b Batch) error {
+	if err := g.sink.Send(b); err != nil {
+		return err
+	}
+	maps.Copy(g.handled, b.Positions)
+	return nil
+}
+
+// Check implements Sink.
+func (g *groupReader) Check() error { return g.sink.Check() }
+
+// store stores the positions in handled. Those that can't be stored stay there for the next time.
+func (g *groupReader) store(ctx context.Context) {
+	g.storeAt = clock.Now().Add(storeEvery)
+	partitions := slices.Sorted(maps.Keys(g.handled))
+	isStored := make([]bool, g.reader.source.Partitions)
+	_ = each(partitions, func(p ring.PartitionID) error {
+		isStored[p] = g.keys.storePosition(ctx, p, g.handled[p]) == nil
+		return nil
+	})
+	maps.DeleteFunc(g.handled, func(p ring.PartitionID, _ replica.Position) bool { return isStored[p] })
+}
+
+// leave lets the other readers take over at once. If it fails, they do so after seatLease, and repeat more changes.
+func (g *groupReader) leave(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, LeaveWithin)
+	defer cancel()
+	g.store(ctx)
+	_ = g.keys.changeRoster(ctx, func(r roster) (roster, error) { return r.without(g.id), nil })
+}

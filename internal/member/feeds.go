@@ -1,0 +1,42 @@
+package member
+
+import (
+	"context"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/monitor/metrics"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// FeedType implements feed.Backend.
+func (m *Member) FeedType(ctx context.Context, name string) (replica.BucketType, error) {
+	t, err := m.BucketType(ctx, name)
+	if err != nil || t.Feed.IsOn() {
+		return t, err
+	}
+	if err := m.node.Refresh(ctx); err != nil {
+		return t, replica.Errorf(replica.KindUnavailable, "bucket type %q keeps no change feed as far as is known here, and the leader could not be asked: %v", name, err)
+	}
+	return m.BucketType(ctx, name)
+}
+
+// Changes implements feed.Backend.
+func (m *Member) Changes(ctx context.Context, p ring.PartitionID, ask replica.Changes) (quorum.Changes, error) {
+	c, leave, err := m.enter()
+	if err != nil {
+		return quorum.Changes{}, err
+	}
+	defer leave()
+	v, err := c.viewOf(ctx, ask.Type, func(*state.State) ring.PartitionID { return p }, quorum.ChangesOptions)
+	if err != nil {
+		return quorum.Changes{}, err
+	}
+	r, err := c.read(ctx, quorum.NewChanges(v, ask), v, metrics.List, replica.Key{Type: ask.Type, Bucket: ask.Bucket})
+	if err != nil {
+		return quorum.Changes{}, err
+	}
+	m.metrics.FeedChanges.Add(int64(len(r.Changes.Changes)))
+	return *r.Changes, nil
+}

@@ -1,0 +1,104 @@
+package metrics
+
+import (
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/ringd/ringd/internal/monitor/reading"
+	"github.com/ringd/ringd/replica"
+)
+
+var (
+	callOpts = prometheus.HistogramOpts{
+		Name: "ringd_service_call_seconds", Buckets: reading.Bounds[:],
+		Help: "Time of the calls that this member has run, with their wait in the entity's queue. The outcome \"failed\" is an error of the handler.",
+	}
+	callsOpts     = prometheus.Opts{Name: "ringd_service_calls_under_way", Help: "Calls that wait or run at this member."}
+	entitiesOpts  = prometheus.Opts{Name: "ringd_service_entities", Help: "Entities in this member's memory."}
+	loadsOpts     = prometheus.Opts{Name: "ringd_service_loads_total", Help: "Times that an entity has taken its state from the store."}
+	conflictsOpts = prometheus.Opts{Name: "ringd_service_conflicts_total", Help: "Times that an entity has found that another copy of it had changed its state."}
+	panicsOpts    = prometheus.Opts{Name: "ringd_service_panics_total", Help: "Panics of handlers."}
+	timersOpts    = prometheus.Opts{Name: "ringd_service_timers_total", Help: "Timers that have fired, by whether their handler was ok or has failed."}
+)
+
+// serviceFamilies returns the families about services and feeds. A member has series only for the services that it runs.
+func serviceFamilies() []*Family {
+	direct := func(o prometheus.Opts, kind string, labels ...string) *Family {
+		return &Family{Name: o.Name, Type: kind, Help: o.Help, Labels: labels}
+	}
+	return section("Services and feeds", always,
+		histogram(callOpts, "service", "outcome"),
+		direct(callsOpts, typeGauge, "service"), direct(entitiesOpts, typeGauge, "service"),
+		direct(loadsOpts, typeCounter, "service"), direct(conflictsOpts, typeCounter, "service"),
+		direct(panicsOpts, typeCounter, "service"), direct(timersOpts, typeCounter, "service", "outcome"),
+		plain("feed_readers", "Streams of change feeds that this member serves.", func(s *scrape) int { return s.FeedReaders }),
+		counted("feed_changes_total", "Changes that this member has read for the readers of feeds.", func(s *Set) *Counter { return &s.FeedChanges }),
+	)
+}
+
+// services has the metrics of all services.
+type services struct {
+	callTimes                        *prometheus.HistogramVec
+	calls, entities                  *prometheus.GaugeVec
+	loads, conflicts, panics, timers *prometheus.CounterVec
+}
+
+func newServices() services {
+	byService, byOutcome := []string{"service"}, []string{"service", "outcome"}
+	return services{
+		callTimes: prometheus.NewHistogramVec(callOpts, byOutcome),
+		calls:     prometheus.NewGaugeVec(prometheus.GaugeOpts(callsOpts), byService),
+		entities:  prometheus.NewGaugeVec(prometheus.GaugeOpts(entitiesOpts), byService),
+		loads:     prometheus.NewCounterVec(prometheus.CounterOpts(loadsOpts), byService),
+		conflicts: prometheus.NewCounterVec(prometheus.CounterOpts(conflictsOpts), byService),
+		panics:    prometheus.NewCounterVec(prometheus.CounterOpts(panicsOpts), byService),
+		timers:    prometheus.NewCounterVec(prometheus.CounterOpts(timersOpts), byOutcome),
+	}
+}
+
+func (s services) collectors() []prometheus.Collector {
+	return []prometheus.Collector{s.callTimes, s.calls, s.entities, s.loads, s.conflicts, s.panics, s.timers}
+}
+
+// Service has the metrics of one service. The families say what each counts.
+type Service struct {
+	Calls, Entities          prometheus.Gauge
+	Loads, Conflicts, Panics prometheus.Counter
+
+	callTimes              prometheus.ObserverVec
+	succeeded              prometheus.Observer
+	timersOK, timersFailed prometheus.Counter
+}
+
+// Service returns the metrics of a service. Its series exist from then on.
+func (s *Set) Service(name string) *Service {
+	all := &s.services
+	return &Service{
+		Calls: all.calls.WithLabelValues(name), Entities: all.entities.WithLabelValues(name),
+		Loads: all.loads.WithLabelValues(name), Conflicts: all.conflicts.WithLabelValues(name), Panics: all.panics.WithLabelValues(name),
+		callTimes: all.callTimes.MustCurryWith(prometheus.Labels{"service": name}), succeeded: all.callTimes.WithLabelValues(name, "ok"),
+		timersOK: all.timers.WithLabelValues(name, "ok"), timersFailed: all.timers.WithLabelValues(name, "failed"),
+	}
+}
+
+// ObserveCall counts a call. Failed says that its handler has returned an error. Err is any other error.
+func (s *Service) ObserveCall(took time.Duration, failed bool, err error) {
+	switch {
+	case err != nil:
+		s.callTimes.WithLabelValues(replica.KindOf(err).String()).Observe(took.Seconds())
+	case failed:
+		s.callTimes.WithLabelValues("failed").Observe(took.Seconds())
+	default:
+		s.succeeded.Observe(took.Seconds())
+	}
+}
+
+// ObserveTimer counts a timer that has fired.
+func (s *Service) ObserveTimer(ok bool) {
+	if ok {
+		s.timersOK.Inc()
+	} else {
+		s.timersFailed.Inc()
+	}
+}

@@ -1,0 +1,164 @@
+package quorum
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// Changes is a page of the change feed of a partition.
+type Changes struct {
+	Changes []replica.Change
+	// Next is the reader's position after the page.
+	Next replica.Position
+}
+
+// ChangesOptions are the options for the View of [NewChanges]. With them, a key's state is only told once a majority of
+// the owners has it. So a reader is never told an older state after a newer one, whichever owner it follows.
+var ChangesOptions = replica.Options{
+	R: replica.Quorum, W: replica.Quorum, PR: replica.None, PW: replica.None, DW: replica.None,
+	Sloppy: replica.Off, RepairBlocking: replica.On, Timeout: 10 * time.Second,
+}
+
+// changeOwnerAfter is how long an owner may take to list changes before the next one is asked. It is long, because
+// another owner repeats changes.
+const changeOwnerAfter = 2 * time.Second
+
+// changesPage asks one owner, the *source*, which keys have changed. It then reads each of these keys from a majority
+// that includes the source.
+type changesPage struct {
+	view View
+	ask  replica.Changes
+	fan  fanout
+
+	page    Changes
+	reads   []keyRead // in the order of page.Changes; nil until the source has answered
+	missing int       // how many reads have no result
+}
+
+type keyRead struct {
+	op   Op // nil once it has its result
+	tick time.Time
+}
+
+// readSeqs is how many numbers each keyRead has for its Sends. The first block belongs to the requests for changes.
+const readSeqs = 1 << 22
+
+// NewChanges returns the op that reads a page of a change feed. The view has to be made with [ChangesOptions].
+func NewChanges(v View, ask replica.Changes) Op {
+	c := &changesPage{view: v, ask: ask, fan: fanout{need: 1, readAfter: changeOwnerAfter}}
+	for _, owner := range v.Owners {
+		switch {
+		case !owner.Up:
+		case owner.ID == ask.From.Owner:
+			c.fan.order = slices.Insert(c.fan.order, 0, asked{id: owner.ID})
+		default:
+			c.fan.order = append(c.fan.order, asked{id: owner.ID})
+		}
+	}
+	if up := len(c.fan.order); up < v.Quorums.R {
+		// An owner that is cut off from the others would report that nothing changes.
+		return refusal{unavailable(v.Quorums.R, up, false, nil)}
+	}
+	return c
+}
+
+// Step implements Op.
+func (c *changesPage) Step(now time.Time, e replica.Event) Effects {
+	var fx Effects
+	seq, isAnswer := seqOf(e)
+	switch i := int(seq/readSeqs) - 1; {
+	case c.reads == nil:
+		return c.askOwners(now, e)
+	case !isAnswer:
+		for i := range c.reads {
+			if tick := c.reads[i].tick; !tick.IsZero() && !now.Before(tick) {
+				c.stepRead(now, i, replica.Tick{}, &fx)
+			}
+		}
+	case i >= 0 && i < len(c.reads):
+		c.stepRead(now, i, e, &fx)
+	}
+	return c.conclude(fx)
+}
+
+// askOwners asks one owner after the other, until one lists the changes.
+func (c *changesPage) askOwners(now time.Time, e replica.Event) Effects {
+	if seq, ok := seqOf(e); ok && c.fan.bySeq(seq) >= 0 {
+		owner := &c.fan.order[c.fan.bySeq(seq)]
+		owner.state = failed
+		answer, _ := e.(replica.Answer)
+		switch m := answer.Message.(type) {
+		case replica.ChangesAnswer:
+			return c.readKeys(now, owner.id, m)
+		case replica.Failure:
+			if c.fan.lastErr = m.Err; m.Err.Field == replica.PositionField {
+				return ended(Result{Err: m.Err})
+			}
+		}
+	}
+	switch {
+	case !c.view.Deadline.IsZero() && !now.Before(c.view.Deadline):
+		return ended(Result{Err: unknown(1, 0, false)})
+	case c.fan.hopeless():
+		return ended(Result{Err: unavailable(1, 0, false, c.fan.lastErr)})
+	}
+	var fx Effects
+	c.fan.expire(now)
+	if i := c.fan.next(); i >= 0 {
+		a := &c.fan.order[i]
+		a.state, a.since, a.seq = outstanding, now, uint32(i+1)
+		fx.Sends = append(fx.Sends, replica.Send{Seq: a.seq, To: a.id, Message: c.ask})
+	}
+	fx.Tick = earliest(c.view.Deadline, c.fan.expire(now))
+	return fx
+}
+
+func (c *changesPage) readKeys(now time.Time, source ring.MemberID, m replica.ChangesAnswer) Effects {
+	if len(m.Keys) >= 1<<32/readSeqs {
+		return ended(Result{Err: replica.Errorf(replica.KindInternal, "an owner has listed %d changes in one answer", len(m.Keys))})
+	}
+	v := c.view
+	v.Source, v.HedgeAfter = source, 0
+	c.page = Changes{Changes: make([]replica.Change, len(m.Keys)), Next: m.Next}
+	c.reads, c.missing = make([]keyRead, len(m.Keys)), len(m.Keys)
+	var fx Effects
+	for i, k := range m.Keys {
+		c.page.Changes[i].Key, c.reads[i].op = k, NewRead(v, k)
+		c.stepRead(now, i, replica.Begin{}, &fx)
+	}
+	return c.conclude(fx)
+}
+
+// stepRead passes an event to read i. If the read fails, it sets fx.Result.
+func (c *changesPage) stepRead(now time.Time, i int, e replica.Event, fx *Effects) {
+	r, offset := &c.reads[i], seqOffset((i+1)*readSeqs)
+	if r.op == nil {
+		return
+	}
+	own := offset.addTo(r.op.Step(now, offset.subtractFrom(e)))
+	fx.Sends, fx.Repairs, r.tick = append(fx.Sends, own.Sends...), fx.Repairs+own.Repairs, own.Tick
+	if own.Result == nil {
+		return
+	}
+	*r = keyRead{}
+	if own.Result.Err != nil {
+		fx.Result = own.Result
+	}
+	c.page.Changes[i].Object = own.Result.Object
+	c.missing--
+}
+
+func (c *changesPage) conclude(fx Effects) Effects {
+	if fx.Result == nil && c.missing == 0 {
+		fx.Result = &Result{Changes: &c.page}
+	}
+	if fx.Finished = fx.Result != nil; !fx.Finished {
+		for i := range c.reads {
+			fx.Tick = earliest(fx.Tick, c.reads[i].tick)
+		}
+	}
+	return fx
+}

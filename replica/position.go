@@ -1,0 +1,106 @@
+package replica
+
+import (
+	"encoding/binary"
+	"errors"
+	"math"
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/ring"
+)
+
+// Position says how far a reader has come in the feed of one partition. It is valid at every owner of the partition. The
+// zero value is the start, where the reader has been told nothing. internal/feed/DESIGN.md explains the fields.
+type Position struct {
+	// Told is a vector like a vnode's seen. The reader has been told the effect of everything that it covers.
+	Told causal.Vector
+	// Until is when the position expires, in Unix milliseconds. At is when the reader had last caught up. Both are 0 at
+	// the start.
+	At, Until int64
+	// Owner is the member that the reader has followed last. The reader prefers it, because another one repeats changes.
+	Owner ring.MemberID
+	// Last is the last entry of a change log that the reader has passed. It is zero if Told covers it.
+	Last causal.Dot
+	Pass Pass
+}
+
+// Pass is a reader's way through everything that an owner had at one moment. It may take many answers. The zero value
+// says that no pass is under way.
+type Pass struct {
+	// Began is that moment, in Unix milliseconds. Goal is the owner's seen then, and Life the life of its vnode.
+	Began int64
+	Goal  causal.Vector
+	Life  uint64
+	// Scans says that the pass goes through the owner's objects, and not through its change log. Bucket and Key name the
+	// last object that it has passed. They are empty at first.
+	Scans       bool
+	Bucket, Key string
+}
+
+// IsUnderWay reports whether the pass has begun and not ended.
+func (p Pass) IsUnderWay() bool { return p.Began != 0 }
+
+// HasExpired reports whether the reader has been behind for longer than the feed's retention, as it is now or as it was
+// when the position was made. Owners may then have forgotten deletions that the reader has not been told.
+func (p Position) HasExpired(now time.Time, retention time.Duration) bool {
+	return p.At != 0 && now.UnixMilli() > min(p.Until, p.At+retention.Milliseconds())
+}
+
+const positionVersion = 1
+
+// AppendPosition appends the encoding of p. Readers store it, so later releases have to decode it.
+func AppendPosition(dst []byte, p Position) []byte {
+	scans := uint64(0)
+	if p.Pass.Scans {
+		scans = 1
+	}
+	dst = append(append(dst, positionVersion), p.Owner[:]...)
+	for _, n := range [...]uint64{uint64(p.At), uint64(p.Until), uint64(p.Last.Actor), p.Last.Counter, uint64(p.Pass.Began), p.Pass.Life, scans} {
+		dst = binary.AppendUvarint(dst, n)
+	}
+	for _, part := range [...][]byte{causal.AppendVector(nil, p.Told), causal.AppendVector(nil, p.Pass.Goal), []byte(p.Pass.Bucket), []byte(p.Pass.Key)} {
+		dst = append(binary.AppendUvarint(dst, uint64(len(part))), part...)
+	}
+	return dst
+}
+
+var errPosition = errors.New("not a position in a change feed")
+
+// DecodePosition is the inverse of AppendPosition.
+func DecodePosition(src []byte) (Position, error) {
+	var p Position
+	if len(src) <= len(p.Owner) || src[0] != positionVersion {
+		return Position{}, errPosition
+	}
+	src = src[1+copy(p.Owner[:], src[1:]):]
+	isShort := false
+	number := func(most uint64) uint64 {
+		n, size := binary.Uvarint(src)
+		if size <= 0 || n > most {
+			isShort = true
+			return 0
+		}
+		src = src[size:]
+		return n
+	}
+	part := func() (b []byte) {
+		if n := number(math.MaxInt); n > uint64(len(src)) {
+			isShort = true
+		} else {
+			b, src = src[:n], src[n:]
+		}
+		return b
+	}
+	const millisMax = 1 << 53
+	p.At, p.Until = int64(number(millisMax)), int64(number(millisMax))
+	p.Last = causal.Dot{Actor: causal.Actor(number(math.MaxUint64)), Counter: number(math.MaxInt64)}
+	p.Pass.Began, p.Pass.Life, p.Pass.Scans = int64(number(millisMax)), number(math.MaxUint64), number(1) == 1
+	told, toldErr := causal.DecodeVector(part())
+	goal, goalErr := causal.DecodeVector(part())
+	p.Told, p.Pass.Goal, p.Pass.Bucket, p.Pass.Key = told, goal, string(part()), string(part())
+	if isShort || len(src) > 0 || toldErr != nil || goalErr != nil {
+		return Position{}, errPosition
+	}
+	return p, nil
+}

@@ -1,0 +1,104 @@
+// Package ringd runs a member of a cluster inside a Go program. The program ringd is such a program, without services.
+//
+//	config := ringd.DefaultConfig()
+//	config.DataDir, config.Join = "/var/lib/shop", []string{"10.0.0.1:7600"}
+//	member, err := ringd.Start(ctx, config, carts, orders)
+//	if err != nil {
+//		return err
+//	}
+//	defer member.Close()
+//	_, err = member.Client().Bucket("pages").Put(ctx, "home", page, client.Overwrite())
+//
+// Package [github.com/ringd/ringd/service] defines services, and [github.com/ringd/ringd/devcluster] starts a whole cluster
+// in one process, for tests. The manual is docs/embedding.md in the repository.
+package ringd
+
+import (
+	"context"
+	"sync"
+
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/entity"
+	"github.com/ringd/ringd/internal/member"
+)
+
+// Config describes a member. It has a field for each flag of the program ringd, and Logger, Registry and DialMember. Errors
+// name a field by its flag. Begin with [DefaultConfig], and set at least DataDir.
+type Config = member.Config
+
+// DefaultConfig returns the defaults of the program ringd. The log goes to slog.Default.
+func DefaultConfig() Config { return member.DefaultConfig() }
+
+// The values of Config.Role.
+const (
+	// RoleStorage is for a member that owns partitions.
+	RoleStorage = state.RoleStorage
+	// RoleGateway is for a member that stores nothing. It takes requests, and may run services.
+	RoleGateway = state.RoleGateway
+)
+
+// Service is a service that was defined with package service.
+type Service interface {
+	Definition() *entity.Definition
+}
+
+// Endpoints has the addresses at which a member serves: GRPC, Gossip and HTTP.
+type Endpoints = member.Endpoints
+
+// Member is a running member. It is safe for concurrent use.
+type Member struct {
+	m     *member.Member
+	close func() error
+}
+
+// Start starts a member that runs the given services, and returns when it serves. The context bounds only the start. The
+// caller has to watch [Member.Failed], and to call [Member.Close].
+//
+// A member changes nothing about its process: it handles no signals, and sets no memory limit. The exception is a write
+// to the store's log that fails. The member then ends the process, because it can't know what is on its disk.
+func Start(ctx context.Context, config Config, services ...Service) (*Member, error) {
+	var definitions []*entity.Definition
+	for _, s := range services {
+		definitions = append(definitions, s.Definition())
+	}
+	m, err := member.Start(ctx, config, definitions...)
+	if err != nil {
+		return nil, err
+	}
+	return &Member{m, sync.OnceValue(m.Close)}, nil
+}
+
+// Client returns the client that hands requests to this member without a connection. The member reads and writes its own
+// replicas directly, and asks the other owners as it does for any client. Accounts don't apply. Don't close the client:
+// Close does.
+func (m *Member) Client() *client.Client { return m.m.Client() }
+
+// Name returns the name of the member.
+func (m *Member) Name() string { return m.m.Name() }
+
+// Endpoints returns the addresses at which the member serves. They have the real ports, if Config asked for free ones.
+func (m *Member) Endpoints() Endpoints { return m.m.Endpoints() }
+
+// Reaches returns the names of the other members to which this one is connected, sorted.
+func (m *Member) Reaches() []string { return m.m.Reaches() }
+
+// ErrLeft says that the member has left its cluster, as it was told to. Its data directory can be deleted.
+var ErrLeft = cluster.ErrLeft
+
+// Failed returns a channel that receives one error if the member can't go on, such as [ErrLeft]. The caller then has to
+// close the member.
+func (m *Member) Failed() <-chan error { return m.m.Failed() }
+
+// Drain makes the member hand over its partitions and leave the cluster, if the cluster's setting elastic allows that. The
+// member serves meanwhile. If ctx ends first, the error says what is left. Failed receives [ErrLeft] soon after Drain has
+// succeeded.
+func (m *Member) Drain(ctx context.Context) error { return m.m.Drain(ctx) }
+
+// Left reports whether the member has left its cluster, or was removed from it.
+func (m *Member) Left() bool { return m.m.Left() }
+
+// Close stops the member. Calls of services and requests that are under way get a few seconds to end. The member stays a
+// part of its cluster, and can be started again with the same data directory. Further calls return the same result.
+func (m *Member) Close() error { return m.close() }

@@ -1,0 +1,64 @@
+package service
+
+import (
+	"context"
+
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/entity"
+)
+
+// Coverage is a method that is called in every partition, and whose results are merged into one.
+type Coverage[A, R any] struct {
+	service, name string
+	merge         func(a, b R) R
+}
+
+// HandleAll adds a coverage method to a service, and returns it. The handler answers for one partition. Merge runs at the
+// caller, and combines two results. It gets them in any order.
+func HandleAll[S, A, R any](s *Service[S], name string, handler func(ctx context.Context, p *Partition[S], arg A) (R, error), merge func(a, b R) R) Coverage[A, R] {
+	s.checkNew(name)
+	s.def.PartitionMethods[name] = func(ctx context.Context, p *entity.Partition, body []byte) ([]byte, error) {
+		return inJSON(body, func(arg A) (R, error) { return handler(ctx, &Partition[S]{p}, arg) })
+	}
+	return Coverage[A, R]{s.def.Name, name, merge}
+}
+
+// Call calls the method in every partition, and returns the merged results. If partitions fail, it returns the merged
+// results of the others, and a [*client.PartialError] that names the missing ones. No partition counts twice.
+func (m Coverage[A, R]) Call(ctx context.Context, c *client.Client, arg A) (merged R, err error) {
+	body, err := encodeArgument(m.name, arg)
+	if err != nil {
+		return merged, err
+	}
+	isFirst := true
+	err = c.Service(m.service).CallAll(ctx, m.name, body, func(_ int, body []byte) error {
+		result, err := decodeResult[R](m.name, body)
+		if err != nil {
+			return err
+		}
+		if !isFirst {
+			result = m.merge(merged, result)
+		}
+		merged, isFirst = result, false
+		return nil
+	})
+	return merged, err
+}
+
+// Partition is what the handler of a coverage method works on.
+type Partition[S any] struct{ p *entity.Partition }
+
+// ID returns the number of the partition.
+func (p *Partition[S]) ID() int { return int(p.p.ID) }
+
+// Client returns the client of the member that runs the handler.
+func (p *Partition[S]) Client() *client.Client { return p.p.Client() }
+
+// Each calls visit for each entity of the partition that has a state, in the order of their keys. It stops at the first
+// error, and returns it. Visit must not change the state.
+//
+// Stored states are read from a majority of the owners, without loading their entities. They include every call that was
+// answered before, but they are no snapshot of one moment. An [InMemory] entity takes no call while it is visited.
+func (p *Partition[S]) Each(ctx context.Context, visit func(key string, state *S) error) error {
+	return p.p.Each(ctx, func(key string, state any) error { return visit(key, state.(*S)) })
+}

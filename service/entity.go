@@ -1,0 +1,37 @@
+package service
+
+import (
+	"time"
+
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/entity"
+)
+
+// Entity is what a handler works on. The handler must not use it after it has returned.
+type Entity[S any] struct {
+	// State is the zero value at first. Change it in place. If the handler returns an error, panics or takes too long, a
+	// stored state stays as it was.
+	State  S
+	handle *entity.Handle
+}
+
+// Key returns the key of the entity.
+func (e *Entity[S]) Key() string { return e.handle.Key }
+
+// Client returns the client of the member that runs the entity. Use it to call other entities, or to read and write keys.
+// What a handler does with it is not taken back if the handler fails or is repeated.
+func (e *Entity[S]) Client() *client.Client { return e.handle.Client() }
+
+// SetTimer has the service's [Service.OnTimer] handler called at the given time, or later. It replaces a timer of the same
+// name. Timers are stored with the state, so they fire even if the entity is not in memory, or its member has died.
+func (e *Entity[S]) SetTimer(name string, at time.Time) { e.handle.SetTimer(name, at) }
+
+// Timer returns when a timer is due. It reports false if the timer is not set.
+func (e *Entity[S]) Timer(name string) (at time.Time, isSet bool) { return e.handle.Timer(name) }
+
+// CancelTimer removes a timer, if it is set.
+func (e *Entity[S]) CancelTimer(name string) { e.handle.CancelTimer(name) }
+
+// Delete has the state and the timers removed when the handler returns, whatever else it changes. The next call finds the
+// zero state.
+func (e *Entity[S]) Delete() { e.handle.Delete() }

@@ -1,0 +1,81 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/entity"
+)
+
+// Method is a method of entities, with an argument of type A and a result of type R.
+type Method[A, R any] struct{ service, name string }
+
+// Handle adds a method to a service, and returns it. Use struct{} for a method without an argument or without a result.
+//
+// An error of the handler reaches the caller as a [*client.CallError].
+func Handle[S, A, R any](s *Service[S], name string, handler func(ctx context.Context, e *Entity[S], arg A) (R, error)) Method[A, R] {
+	s.checkNew(name)
+	s.def.Methods[name] = func(ctx context.Context, e any, body []byte) ([]byte, error) {
+		return inJSON(body, func(arg A) (R, error) { return handler(ctx, e.(*Entity[S]), arg) })
+	}
+	return NewMethod[A, R](s.def.Name, name)
+}
+
+// NewMethod returns a method by its names. It is for callers that don't have the service's code, and for handlers that
+// call their own service.
+func NewMethod[A, R any](service, name string) Method[A, R] { return Method[A, R]{service, name} }
+
+// Call calls the method of the entity with the given key. Options and errors are those of [client.Service.Call].
+func (m Method[A, R]) Call(ctx context.Context, c *client.Client, key string, arg A, opts ...client.WriteOption) (result R, err error) {
+	body, err := encodeArgument(m.name, arg)
+	if err == nil {
+		body, err = c.Service(m.service).Call(ctx, key, m.name, body, opts...)
+	}
+	if err != nil {
+		return result, err
+	}
+	return decodeResult[R](m.name, body)
+}
+
+// checkNew notes a mistake if name is no name for a further method. ringd.Start returns the mistake.
+func (s *Service[S]) checkNew(name string) {
+	if name == "" || s.def.Methods[name] != nil || s.def.PartitionMethods[name] != nil {
+		s.def.Mistake = cmp.Or(s.def.Mistake, fmt.Errorf("the name of method %q is empty, or another method has it too", name))
+	}
+}
+
+// inJSON calls a handler with the argument in body, and returns its encoded result. An empty body is the zero argument.
+func inJSON[A, R any](body []byte, handler func(A) (R, error)) ([]byte, error) {
+	var arg A
+	if len(body) > 0 {
+		if err := json.Unmarshal(body, &arg); err != nil {
+			return nil, entity.NewBadArgument(err)
+		}
+	}
+	result, err := handler(arg)
+	if err != nil {
+		return nil, err
+	}
+	if body, err = json.Marshal(result); err != nil {
+		return nil, fmt.Errorf("the result can't be encoded: %w", err)
+	}
+	return body, nil
+}
+
+func encodeArgument(method string, arg any) ([]byte, error) {
+	body, err := json.Marshal(arg)
+	if err != nil {
+		return nil, &client.Error{Code: client.CodeInvalid, Op: "call", Field: "body", Message: fmt.Sprintf("the argument of %s can't be encoded: %v", method, err)}
+	}
+	return body, nil
+}
+
+func decodeResult[R any](method string, body []byte) (result R, err error) {
+	if err := json.Unmarshal(body, &result); err != nil {
+		return result, fmt.Errorf("%s was carried out, but its result is no %T: %w", method, result, err)
+	}
+	return result, nil
+}

@@ -1,0 +1,31 @@
+package storage
+
+import (
+	"encoding/binary"
+
+	"github.com/ringd/ringd/sortkey"
+)
+
+// The change logs of a partition are part of the data of its vnode, under this name.
+const changeLogsName = "changes."
+
+// ChangeLogsRange returns the range of all change logs of a partition.
+func ChangeLogsRange(partition uint32) (lower, upper []byte) {
+	lower = AppendPartitionMetaKey(nil, partition, changeLogsName)
+	return lower, prefixEnd(lower)
+}
+
+// ChangeLogRange returns the range of the change log of a bucket type. The key lower has the log's header.
+func ChangeLogRange(partition uint32, bucketType []byte) (lower, upper []byte) {
+	lower = sortkey.Append(AppendPartitionMetaKey(nil, partition, changeLogsName), bucketType)
+	return lower, prefixEnd(lower)
+}
+
+// ChangeKey returns the key of the entry with a dot in the change log whose header has the key log.
+func ChangeKey(log []byte, actor, counter uint64) []byte {
+	key := append(make([]byte, 0, len(log)+16), log...)
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(key, actor), counter)
+}
+
+// CounterOfChange returns the counter in a key that ChangeKey wrote.
+func CounterOfChange(key []byte) uint64 { return binary.BigEndian.Uint64(key[len(key)-8:]) }

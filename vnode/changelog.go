@@ -1,0 +1,245 @@
+package vnode
+
+import (
+	"encoding/binary"
+	"math"
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/sortkey"
+	"github.com/ringd/ringd/storage"
+)
+
+// changeLog lists the keys of one bucket type in the order in which they changed at this vnode. Each entry is named by a
+// dot of the vnode's own actor, and is written in the batch of the change. See internal/feed/DESIGN.md.
+//
+// Invariant: every change that the vnode has stored after it gave out the dot floor has an entry.
+type changeLog struct {
+	key []byte // of the header; the keys of the entries begin with it
+	// feed is the replica.Feed.ID, and generation that of the ring, when the log began. Feed is 0 if there is no log.
+	feed, generation uint64
+	floor            causal.Dot
+	// segments are the parts of the log, oldest first. The log shrinks by whole segments.
+	segments []segment
+	// room is how many more bytes the last segment takes. It is not stored, so each start begins a new segment.
+	room int
+}
+
+// segment is a run of entries with one actor. It ends before the next segment begins.
+type segment struct {
+	first causal.Dot
+	began int64 // in Unix milliseconds
+}
+
+// segmentsMax is the number of segments into which Config.ChangeLogBytes is divided.
+const segmentsMax = 16
+
+// changeLog returns the log of a bucket type whose feed is on. It begins the log if necessary. It returns nil while the
+// vnode gets its data from other members: an entry for each of these keys would only push real changes out of the log.
+func (p *partition) changeLog(bucketType string) (*changeLog, error) {
+	l, err := p.loadChangeLog(bucketType)
+	if err != nil {
+		return nil, err
+	}
+	feed, generation := p.x.config.Feeds[bucketType].ID, p.x.ring.Epoch().Generation
+	if l.feed == feed && l.generation == generation {
+		return l, nil
+	}
+	p.dropChangeLog(bucketType, l)
+	if role := p.role(); p.incomplete || !role.IsOwner || !p.slot.Holds(&role) {
+		return nil, nil
+	}
+	l.feed, l.generation, l.floor = feed, generation, p.nextDot(&p.asOwner, p.x.config.Types[bucketType])
+	p.batch.Set(l.key, l.encode())
+	return l, nil
+}
+
+func (p *partition) loadChangeLog(bucketType string) (*changeLog, error) {
+	if l := p.changeLogs[bucketType]; l != nil {
+		return l, nil
+	}
+	key, end := storage.ChangeLogRange(uint32(p.id), []byte(bucketType))
+	header, found, err := p.get(key)
+	if err != nil {
+		return nil, err
+	}
+	l := &changeLog{key: key}
+	if found {
+		if err := l.decode(header); err != nil {
+			p.notice(NoticeReadFailed, "change log: "+err.Error())
+			p.batch.DeleteRange(key, end) // readers scan the objects instead
+		}
+	}
+	if p.changeLogs == nil {
+		p.changeLogs = make(map[string]*changeLog)
+	}
+	p.changeLogs[bucketType] = l
+	return l, nil
+}
+
+func (p *partition) dropChangeLog(bucketType string, l *changeLog) {
+	if l.feed != 0 {
+		p.batch.DeleteRange(storage.ChangeLogRange(uint32(p.id), []byte(bucketType)))
+		*l = changeLog{key: l.key}
+	}
+}
+
+// dropChangeLogs removes all logs. Call it when the vnode's seen may no longer cover their dots.
+func (p *partition) dropChangeLogs() {
+	if len(p.x.config.Feeds) > 0 {
+		p.batch.DeleteRange(storage.ChangeLogsRange(uint32(p.id)))
+		p.changeLogs = nil
+	}
+}
+
+// logChange adds an entry for a key whose object changes from before to after, if the key's type has a feed.
+func (p *partition) logChange(k replica.Key, before, after causal.Object) error {
+	feed := p.x.config.Feeds[k.Type]
+	if !feed.IsOn() || !isNews(before, after) {
+		return nil
+	}
+	l, err := p.changeLog(k.Type)
+	if l == nil {
+		return err
+	}
+	dot, now := p.nextDot(&p.asOwner, p.x.config.Types[k.Type]), p.x.timeOfDay().UnixMilli()
+	if l.room <= 0 || l.last().first.Actor != dot.Actor || now-l.last().began > feed.Retention.Milliseconds() {
+		if len(l.segments) == segmentsMax {
+			if err := p.dropSegment(l); err != nil {
+				return err
+			}
+		}
+		l.segments, l.room = append(l.segments, segment{dot, now}), p.x.config.ChangeLogBytes/segmentsMax
+		p.batch.Set(l.key, l.encode())
+	}
+	key, entry := l.keyOf(dot), encodeChange(k)
+	p.batch.Set(key, entry)
+	l.room -= len(key) + len(entry)
+	return nil
+}
+
+// isNews reports whether a reader of the feed could tell the two objects apart.
+func isNews(before, after causal.Object) bool {
+	if after.IsRegister() {
+		return versionOf(before) != versionOf(after)
+	}
+	if len(before.Siblings) != len(after.Siblings) {
+		return true
+	}
+	for i := range after.Siblings {
+		if before.Siblings[i].Dot != after.Siblings[i].Dot {
+			return true
+		}
+	}
+	return false
+}
+
+// versionOf returns the version of a register's state, or 0 if it has none.
+func versionOf(o causal.Object) causal.Ballot {
+	if s := o.State(); s != nil {
+		return s.State.Version
+	}
+	return 0
+}
+
+func (l *changeLog) last() segment { return l.segments[len(l.segments)-1] }
+
+func (l *changeLog) keyOf(d causal.Dot) []byte {
+	return storage.ChangeKey(l.key, uint64(d.Actor), d.Counter)
+}
+
+// endOf returns a counter that is above all entries of segment i, and not above an entry of a later segment.
+func (l *changeLog) endOf(i int) uint64 {
+	if i+1 < len(l.segments) && l.segments[i+1].first.Actor == l.segments[i].first.Actor {
+		return l.segments[i+1].first.Counter
+	}
+	return math.MaxUint64
+}
+
+// dropSegment removes the oldest segment. The caller has to store the header.
+func (p *partition) dropSegment(l *changeLog) error {
+	last := l.segments[0].first
+	lower, upper := l.keyOf(last), l.keyOf(causal.Dot{Actor: last.Actor, Counter: l.endOf(0)})
+	if err := p.batch.Scan(lower, upper, func(key, _ []byte) bool {
+		last.Counter = storage.CounterOfChange(key)
+		return true
+	}); err != nil {
+		return err
+	}
+	p.batch.DeleteRange(lower, upper)
+	l.floor, l.segments = last, l.segments[1:]
+	return nil
+}
+
+// trimChangeLog removes the segments that no valid position needs. If the feed is off, it removes the whole log.
+func (p *partition) trimChangeLog(bucketType string, feed replica.Feed) error {
+	l, err := p.loadChangeLog(bucketType)
+	if err != nil {
+		return err
+	}
+	if !feed.IsOn() {
+		p.dropChangeLog(bucketType, l)
+	}
+	// A segment takes entries for up to the retention, so its last entry is older than that too.
+	for len(l.segments) > 0 && time.UnixMilli(l.segments[0].began).Add(2*feed.Retention).Before(p.x.timeOfDay()) {
+		if err := p.dropSegment(l); err != nil {
+			return err
+		}
+		p.batch.Set(l.key, l.encode())
+	}
+	if len(l.segments) == 0 {
+		l.room = 0
+	}
+	return nil
+}
+
+// encode returns the header: version, feed, generation, floor, the first dot and the time of each segment, CRC-32C. All
+// numbers have 64 bits and are big-endian.
+func (l *changeLog) encode() []byte {
+	numbers := []uint64{l.feed, l.generation, uint64(l.floor.Actor), l.floor.Counter}
+	for _, s := range l.segments {
+		numbers = append(numbers, uint64(s.first.Actor), s.first.Counter, uint64(s.began))
+	}
+	b := []byte{recordVersion}
+	for _, n := range numbers {
+		b = binary.BigEndian.AppendUint64(b, n)
+	}
+	return seal(b)
+}
+
+// decode reads a header. After an error, l is unchanged.
+func (l *changeLog) decode(header []byte) error {
+	const fixedBytes, segmentBytes = 4 * 8, 3 * 8
+	b, err := unseal(header)
+	if err != nil {
+		return err
+	}
+	if len(b) < fixedBytes || (len(b)-fixedBytes)%segmentBytes != 0 {
+		return causal.ErrMalformed
+	}
+	next := func() (n uint64) {
+		n, b = binary.BigEndian.Uint64(b), b[8:]
+		return n
+	}
+	l.feed, l.generation, l.floor = next(), next(), causal.Dot{Actor: causal.Actor(next()), Counter: next()}
+	for len(b) > 0 {
+		l.segments = append(l.segments, segment{causal.Dot{Actor: causal.Actor(next()), Counter: next()}, int64(next())})
+	}
+	return nil
+}
+
+// encodeChange returns an entry: version, the bucket as a part of a sortkey, the key, CRC-32C.
+func encodeChange(k replica.Key) []byte {
+	b := append(make([]byte, 0, len(k.Bucket)+len(k.Key)+8), recordVersion)
+	return seal(append(sortkey.Append(b, []byte(k.Bucket)), k.Key...))
+}
+
+func decodeChange(bucketType string, entry []byte) (replica.Key, error) {
+	b, err := unseal(entry)
+	if err != nil {
+		return replica.Key{}, err
+	}
+	bucket, key, err := sortkey.Cut(b)
+	return replica.Key{Type: bucketType, Bucket: string(bucket), Key: string(key)}, err
+}

@@ -1,0 +1,224 @@
+package vnode
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/storage"
+)
+
+// changesMax bounds the keys in one replica.ChangesAnswer. The reader's member reads all of them at the same time.
+const changesMax = 64
+
+// changes answers with keys that have changed since a reader's position. It reads the change log if the log reaches back
+// to the position, and the objects otherwise.
+func (p *partition) changes(m replica.Changes) error {
+	if err := p.x.checkType(m.Type); err != nil {
+		return err
+	}
+	if err := p.checkComplete(); err != nil {
+		return err
+	}
+	feed, now := p.x.config.Feeds[m.Type], p.x.timeOfDay()
+	if !feed.IsOn() || feed.ID != m.Feed {
+		return replica.Errorf(replica.KindUnavailable, "member %v does not know this feed of bucket type %q", p.x.config.Self, m.Type)
+	}
+	if !m.Now && m.From.HasExpired(now, feed.Retention) {
+		return &replica.Error{
+			Kind: replica.KindPrecondition, Field: replica.PositionField,
+			Message: "the position has expired, because the reader has been behind for longer than the feed's retention: read from the start again",
+		}
+	}
+	l, err := p.changeLog(m.Type)
+	if err != nil {
+		return err
+	}
+	if l == nil {
+		return replica.Errorf(replica.KindNotOwner, "member %v owns no slot of partition %d", p.x.config.Self, p.id)
+	}
+	page := changePage{p: p, ask: m, left: p.x.config.AnswerEntries}
+	if !m.Now {
+		page.at = m.From
+	}
+	page.beginPass(l, feed)
+	isDone := m.Now
+	switch {
+	case isDone:
+	case page.at.Pass.Scans:
+		isDone, err = page.scanObjects()
+	default:
+		isDone, err = page.readLog(l)
+	}
+	if err != nil {
+		return err
+	}
+	if isDone {
+		page.endPass(feed)
+	}
+	p.answerAfterAll(replica.ChangesAnswer{Keys: page.keys, Next: page.at})
+	return nil
+}
+
+// changePage collects one replica.ChangesAnswer.
+type changePage struct {
+	p    *partition
+	ask  replica.Changes
+	at   replica.Position // after keys
+	keys []replica.Key
+	// left is how many more entries or objects the page may look at, and bytes is the size of the values of keys.
+	left, bytes int
+}
+
+// beginPass makes sure that a pass is under way which this vnode can finish.
+func (c *changePage) beginPass(l *changeLog, feed replica.Feed) {
+	p, at := c.p, &c.at
+	class := p.x.config.Types[c.ask.Type]
+	seen := slices.DeleteFunc(p.asOwner.merged().Clone(), func(e causal.Entry) bool { return replica.ClassOf(e.Actor) != class })
+	switch scans := !c.hasPassed(l.floor); {
+	case at.Pass.Scans && at.Pass.Life != p.life:
+		// Another vnode has supplied the first objects. The reader will have been told what both have seen.
+		at.Pass.Goal, at.Pass.Life = at.Pass.Goal.Meet(seen), p.life
+	case at.Pass.Scans:
+	case scans || !at.Pass.IsUnderWay() || at.Pass.Life != p.life:
+		at.Pass = replica.Pass{Began: p.x.timeOfDay().UnixMilli(), Goal: seen, Life: p.life, Scans: scans}
+	}
+	at.Owner = p.x.config.Self
+	if at.At == 0 {
+		at.At, at.Until = at.Pass.Began, at.Pass.Began+feed.Retention.Milliseconds()
+	}
+}
+
+func (c *changePage) endPass(feed replica.Feed) {
+	at := &c.at
+	at.Told = at.Told.Join(at.Pass.Goal)
+	at.At, at.Until = at.Pass.Began, at.Pass.Began+feed.Retention.Milliseconds()
+	at.Pass = replica.Pass{}
+	if at.Told.Covers(at.Last) {
+		at.Last = causal.Dot{}
+	}
+}
+
+// passed returns the counter up to which the reader needs no entries of an actor.
+func (c *changePage) passed(a causal.Actor) uint64 {
+	if c.at.Last.Actor == a {
+		return max(c.at.Last.Counter, c.at.Told.Get(a))
+	}
+	return c.at.Told.Get(a)
+}
+
+// hasPassed reports whether the reader has been told everything that this vnode had when it gave out the dot d.
+func (c *changePage) hasPassed(d causal.Dot) bool { return c.passed(d.Actor) >= d.Counter }
+
+// readLog adds the keys of the entries that the reader has not passed. It reports whether the pass has reached its goal.
+func (c *changePage) readLog(l *changeLog) (isDone bool, err error) {
+	i := len(l.segments) - 1
+	for i > 0 && !c.hasPassed(l.segments[i].first) {
+		i--
+	}
+	for i = max(i, 0); i < len(l.segments); i++ {
+		actor := l.segments[i].first.Actor
+		from := causal.Dot{Actor: actor, Counter: max(c.passed(actor)+1, l.segments[i].first.Counter)}
+		end := causal.Dot{Actor: actor, Counter: min(c.at.Pass.Goal.Get(actor)+1, l.endOf(i))}
+		if from.Counter >= end.Counter {
+			continue
+		}
+		if isDone, err := c.readEntries(l, from, end); !isDone {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// readEntries adds the keys of the entries in [from, end). It reports false if the page is full before that.
+func (c *changePage) readEntries(l *changeLog, from, end causal.Dot) (isDone bool, err error) {
+	type entry struct {
+		key     replica.Key
+		counter uint64
+	}
+	var entries []entry
+	var damage error
+	wanted, isDone := 0, true
+	if err := c.p.batch.Scan(l.keyOf(from), l.keyOf(end), func(key, value []byte) bool {
+		if isDone = len(entries) < c.left && wanted < changesMax; !isDone {
+			return false
+		}
+		var k replica.Key
+		k, damage = decodeChange(c.ask.Type, value)
+		entries = append(entries, entry{k, storage.CounterOfChange(key)})
+		if c.wants(k) {
+			wanted++
+		}
+		return damage == nil
+	}); err != nil {
+		return false, err
+	}
+	if damage != nil {
+		// The next request finds no log that reaches back to the position, and scans the objects.
+		c.p.notice(NoticeReadFailed, "change log: "+damage.Error())
+		c.p.dropChangeLog(c.ask.Type, l)
+		return false, nil
+	}
+	for _, e := range entries {
+		if c.isFull() {
+			return false, nil
+		}
+		if c.wants(e.key) && !slices.Contains(c.keys, e.key) {
+			s, err := c.p.load(e.key)
+			if err != nil {
+				return false, err
+			}
+			c.add(s)
+		}
+		c.at.Last = causal.Dot{Actor: from.Actor, Counter: e.counter}
+		c.left--
+	}
+	return isDone, nil
+}
+
+// scanObjects adds the objects after the pass's cursor. It reports whether it has reached the last one.
+func (c *changePage) scanObjects() (isDone bool, err error) {
+	p, pass := c.p, &c.at.Pass
+	lower, upper := storage.TypeRange(uint32(p.id), []byte(c.ask.Type))
+	if c.ask.Bucket != "" {
+		lower, upper = storage.BucketRange(uint32(p.id), []byte(c.ask.Type), []byte(c.ask.Bucket))
+	}
+	if after := (replica.Key{Type: c.ask.Type, Bucket: pass.Bucket, Key: pass.Key}); pass.Bucket != "" && c.wants(after) {
+		lower = storage.Successor(dataKey(p.id, after))
+	}
+	var damage error
+	isDone = true
+	if err := p.scanRange(lower, upper, func(k replica.Key, encoded []byte) bool {
+		if isDone = !c.isFull(); !isDone {
+			return false
+		}
+		var s stored
+		if s, damage = p.decode(k, bytes.Clone(encoded)); damage != nil {
+			return false
+		}
+		if !s.object.IsRegister() || versionOf(s.object) != 0 { // a promise alone is no change
+			c.add(s)
+		}
+		pass.Bucket, pass.Key = k.Bucket, k.Key
+		c.left--
+		return true
+	}); err != nil {
+		return false, err
+	}
+	return isDone, damage
+}
+
+func (c *changePage) wants(k replica.Key) bool { return c.ask.Bucket == "" || c.ask.Bucket == k.Bucket }
+
+func (c *changePage) isFull() bool {
+	return c.left == 0 || len(c.keys) == changesMax || c.bytes > c.p.x.config.AnswerBytes
+}
+
+// add adds a key, unless the reader has been told the effect of all writes that its object results from. That can't be
+// seen for a register, whose writes have no dots, nor for an object without siblings, which may lack the deletion's dot.
+func (c *changePage) add(s stored) {
+	if o := s.object; len(o.Siblings) == 0 || o.IsRegister() || !c.at.Told.Dominates(o.Context) {
+		c.keys, c.bytes = append(c.keys, s.key), c.bytes+replica.SizeOf(o).Bytes
+	}
+}

@@ -1,0 +1,66 @@
+package vnode
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+)
+
+// A reader of a change feed may go on at an owner that joined after a key was deleted. That owner has to know of the
+// deletion. So a vnode *retains* the tombstones of a type with a feed: it keeps them in the hash tree, like values, and
+// exchanges and moves bring them to every owner.
+
+// retainSteps is how often in a feed's retention the vnode lets go of tombstones.
+const retainSteps = 8
+
+// retainedSince returns the time from which on the tombstones of a type with a feed are retained. It is at least twice
+// the retention ago: a position may be as old as the retention, and the deletion may have reached the reader's owner
+// late. The time advances in steps, so that all owners change their hash trees at about the same time.
+func (x *Executor) retainedSince(feed replica.Feed) time.Time {
+	return x.timeOfDay().Truncate(feed.Retention / retainSteps).Add(-2 * feed.Retention)
+}
+
+// isForgettable reports whether the hash tree can do without an entry for the object of k.
+func (p *partition) isForgettable(k replica.Key, o causal.Object, seen causal.Vector) bool {
+	return o.Forgettable(seen) && !p.isRetained(k, o)
+}
+
+// isRetained reports whether o has a tombstone that the feed of k's type still needs.
+func (p *partition) isRetained(k replica.Key, o causal.Object) bool {
+	feed := p.x.config.Feeds[k.Type]
+	if !feed.IsOn() {
+		return false
+	}
+	since := p.x.retainedSince(feed)
+	return slices.ContainsFunc(o.Siblings, func(s causal.Sibling) bool { return s.Tombstone && !s.Time.Time().Before(since) })
+}
+
+// tendFeeds begins a round of reap. It trims the change logs, and finds the bucket types that the round can leave out,
+// because none of their tombstones has been let go since the last round. There may be very many of these tombstones.
+func (p *partition) tendFeeds() error {
+	p.unreaped = nil
+	for _, name := range slices.Sorted(maps.Keys(p.x.config.Feeds)) {
+		feed := p.x.config.Feeds[name]
+		if err := p.trimChangeLog(name, feed); err != nil {
+			return err
+		}
+		if !feed.IsOn() || p.x.config.Counters[name] { // reap also adds up the increments of counters
+			continue
+		}
+		since := p.x.retainedSince(feed)
+		if since.Equal(p.reapedSince[name]) {
+			p.unreaped = append(p.unreaped, name)
+		} else if p.reapedSince == nil {
+			p.reapedSince = map[string]time.Time{name: since}
+		} else {
+			p.reapedSince[name] = since
+		}
+	}
+	return nil
+}
+
+// afterType returns a key that sorts after all keys of a bucket type, and before those of the next type.
+func afterType(bucketType string) replica.Key { return replica.Key{Type: bucketType + "\x00"} }
