@@ -14,6 +14,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/daemon"
 	"github.com/ringd/ringd/internal/member"
 )
 
@@ -59,7 +60,7 @@ func (m *child) run(ctx context.Context) error {
 	}
 	cmd := exec.CommandContext(ctx, m.program, args...)
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
-	cmd.WaitDelay = stopWithin + time.Second
+	cmd.WaitDelay = daemon.StopWithin + time.Second
 	// The child has a process group of its own, so that Ctrl-C does not reach it. This process stops its
 	// children before it ends. If this process is killed, they are ended, too.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM}

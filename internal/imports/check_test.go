@@ -121,6 +121,9 @@ func matches(pattern, folder string) bool {
 // refusal returns the reason why folder may not import target, or "" if it may. R is the folder's row.
 func (r row) refusal(folder, target string, test bool) string {
 	inside, within := strings.CutPrefix(target, module+"/")
+	if target == module {
+		inside, within = ".", true
+	}
 	first, _, _ := strings.Cut(target, "/")
 	switch {
 	case target == "C":

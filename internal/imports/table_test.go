@@ -242,6 +242,12 @@ var table = []row{
 		tests:  []string{".", "devcluster", "api/ringd/v1", prometheus, grpc, protobuf, otel, otlp},
 	},
 	{
+		folder: "daemon",
+		why: "daemon is the command line around package ringd",
+		within: []string{".", "internal/bytesize", "internal/memory", "internal/textfile", "internal/version"},
+		outside: []string{cobra, pflag, yaml},
+	},
+	{
 		folder: "devcluster",
 		why:    "devcluster starts members as any program does",
 		within: []string{".", "api/ringd/v1", "internal/memory"},
@@ -272,7 +278,7 @@ var table = []row{
 	{
 		folder: "jepsen/servicemember",
 		why:    "servicemember is the program under test in the runs with services: it is judged, and judges nothing",
-		within: []string{".", "service", "client", "internal/daemon"},
+		within: []string{".", "service", "client", "daemon"},
 	},
 	{
 		folder: "internal/member/...", clock: true,

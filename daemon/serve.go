@@ -1,4 +1,4 @@
-package main
+package daemon
 
 import (
 	"context"
@@ -12,15 +12,15 @@ import (
 	"github.com/ringd/ringd/internal/memory"
 )
 
-// stopWithin bounds a clean stop, so that nobody has to send SIGKILL after SIGTERM.
-const stopWithin = 10 * time.Second
+// StopWithin bounds a clean stop, so that nobody has to send SIGKILL after SIGTERM.
+const StopWithin = 10 * time.Second
 
 // serve runs a member until ctx ends or the member fails.
-func serve(ctx context.Context, config ringd.Config) error {
+func serve(ctx context.Context, config ringd.Config, services []ringd.Service) error {
 	if os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(memory.Divide(config.Memory).Heap)
 	}
-	m, err := ringd.Start(ctx, config)
+	m, err := ringd.Start(ctx, config, services...)
 	if err != nil {
 		return err
 	}
@@ -53,7 +53,7 @@ func stop(m *ringd.Member) error {
 			return fmt.Errorf("stopping: %w", err)
 		}
 		return nil
-	case <-time.After(stopWithin):
-		return fmt.Errorf("stopping took more than %v: what was acknowledged is safe, vnodes begin new lives at the next start", stopWithin)
+	case <-time.After(StopWithin):
+		return fmt.Errorf("stopping took more than %v: what was acknowledged is safe, vnodes begin new lives at the next start", StopWithin)
 	}
 }

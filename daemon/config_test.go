@@ -1,4 +1,4 @@
-package main
+package daemon
 
 import (
 	"os"
@@ -11,17 +11,17 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/ringd/ringd/internal/member"
+	"github.com/ringd/ringd"
 )
 
 // configured is what ringd makes of a file, of variables, and of flags.
-func configured(t *testing.T, file string, environ []string, args ...string) (member.Config, error) {
+func configured(t *testing.T, file string, environ []string, args ...string) (ringd.Config, error) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "ringd.yaml")
 	if err := os.WriteFile(path, []byte(file), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	config := member.DefaultConfig()
+	config := ringd.DefaultConfig()
 	flags := pflag.NewFlagSet("ringd", pflag.ContinueOnError)
 	defineFlags(flags, &config)
 	if err := flags.Parse(append([]string{"--config", path, "--data-dir", "d"}, args...)); err != nil {
@@ -49,7 +49,7 @@ func TestConfigFileIsTakenAsWritten(t *testing.T) {
 		}
 	}
 	c, err := configured(t, "weight: 010\nbootstrap: True\nlisten: null\nzone: ~\ndrain-timeout: 90s\ngossip: &a 127.0.0.1:1\nhttp: *a\n", nil)
-	if err != nil || c.Weight != 10 || !c.Bootstrap || c.Listen != member.DefaultConfig().Listen || c.Zone != "" || c.DrainWithin.Seconds() != 90 || c.HTTP != "127.0.0.1:1" {
+	if err != nil || c.Weight != 10 || !c.Bootstrap || c.Listen != ringd.DefaultConfig().Listen || c.Zone != "" || c.DrainWithin.Seconds() != 90 || c.HTTP != "127.0.0.1:1" {
 		t.Errorf("%+v, %v", c, err)
 	}
 }
@@ -121,7 +121,7 @@ func TestEnvironment(t *testing.T) {
 func TestStrangeVariables(t *testing.T) {
 	t.Parallel()
 	flags := pflag.NewFlagSet("ringd", pflag.ContinueOnError)
-	config := member.DefaultConfig()
+	config := ringd.DefaultConfig()
 	defineFlags(flags, &config)
 	_, strangers, err := readEnvironment(flags, []string{"RINGD_HOME=/opt/ringd", "RINGD_PORT=tcp://10.96.0.12:7600", "HOME=/root"})
 	if err != nil || !reflect.DeepEqual(strangers, []string{"RINGD_HOME"}) {

@@ -1,0 +1,61 @@
+// Package daemon gives a program the command line of ringd: its flags, environment variables and configuration file, and its
+// handling of signals. With it, a program that only adds services is a few lines long:
+//
+//	func main() { daemon.Run(daemon.Command("shop", carts, orders)) }
+package daemon
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringd/ringd"
+	"github.com/ringd/ringd/internal/version"
+)
+
+// Command returns the command of a program with the given name, which runs a member with the given services. It also sets
+// the Go runtime's memory limit from --memory, unless GOMEMLIMIT is set.
+func Command(name string, services ...ringd.Service) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   name,
+		Short: "A member of a replicated key-value store",
+		Long: name + ` runs one member of a cluster: it stores its share of the keys and takes
+requests for all of them.
+
+Every setting can be given as a flag, as an environment variable (RINGD_ and the
+flag's name in capitals, with _ for -), or in a YAML file named by --config, under
+the flag's name. A flag takes precedence over the environment, and the environment
+over the file.`,
+		Version:       version.String(),
+		Args:          cobra.NoArgs,
+		SilenceUsage:  true,
+		SilenceErrors: true,
+	}
+	cmd.SetVersionTemplate("{{.Name}} {{.Version}}\n")
+	config := ringd.DefaultConfig()
+	defineFlags(cmd.Flags(), &config)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if err := loadConfig(cmd.Flags(), &config, os.Environ()); err != nil {
+			return err
+		}
+		return serve(cmd.Context(), config, services)
+	}
+	return cmd
+}
+
+// Run runs a command until it ends, or until SIGINT or SIGTERM. If the command fails, Run prints the error and ends the
+// process with the status 1.
+func Run(cmd *cobra.Command) {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	if err := cmd.ExecuteContext(ctx); err != nil && !errors.Is(err, context.Canceled) {
+		fmt.Fprintf(os.Stderr, "%s: %v\n", cmd.Name(), err)
+		stop()
+		os.Exit(1)
+	}
+}
