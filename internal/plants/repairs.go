@@ -92,7 +92,7 @@ var repairs = []Plant{
 			{
 				File: "vnode/reap.go",
 				Old: `	seen := p.asOwner.merged()
-	if !s.object.Forgettable(seen) {
+	if !p.isForgettable(k, s.object, seen) {
 `,
 				New: `	seen := p.asOwner.merged()
 	if len(s.object.Siblings) > 0 && p.x.now.Sub(s.object.Siblings[0].Time.Time()) < time.Second {
