@@ -59,6 +59,10 @@ func From(p Position) ChangesOption { return func(o *changesOp) { o.at = p } }
 // five minutes. So the events of an iteration that ends with break are delivered again.
 func InGroup(name string) ChangesOption { return func(o *changesOp) { o.group = &name } }
 
+// UntilCaughtUp ends the loop after the first events with CaughtUp. Unlike a break, it lets these events count as handled
+// in a group.
+func UntilCaughtUp() ChangesOption { return func(o *changesOp) { o.untilCaughtUp = true } }
+
 // Changes yields the changes of a bucket whose type keeps a feed, until ctx ends or the loop stops. If the bucket's name is
 // empty, it yields those of all buckets of the type.
 //
@@ -112,16 +116,21 @@ type changesOp struct {
 	yield   func(Events, error) bool
 	// failingSince is when the first stream failed since the reader was last caught up or told of a failure; else zero.
 	failingSince time.Time
+	// untilCaughtUp says that the loop ends once the reader has caught up.
+	untilCaughtUp bool
 }
 
 // errStopped says that the caller's loop has stopped.
 var errStopped = errors.New("stopped")
 
+// errCaughtUp says that a loop with UntilCaughtUp has handled its last events.
+var errCaughtUp = errors.New("caught up")
+
 // run opens one stream after the other, each at the next member.
 func (o *changesOp) run(ctx context.Context) {
 	for attempt := 0; ; attempt++ {
 		failure := o.stream(ctx, failover{c: o.c, skip: attempt})
-		if failure == errStopped {
+		if failure == errStopped || failure == errCaughtUp {
 			return
 		}
 		err, ok := errors.AsType[*Error](failure)
@@ -186,9 +195,14 @@ func (o *changesOp) streamInGroup(ctx context.Context, cancel context.CancelFunc
 			err = o.deliver(r)
 		}
 	}
-	if err == errStopped && stream.CloseSend() == nil {
+	if err == errCaughtUp {
+		_ = stream.Send(request) // if the member does not get it, the group gets the last events again
+	}
+	if (err == errStopped || err == errCaughtUp) && stream.CloseSend() == nil {
 		defer time.AfterFunc(leaveWithin, cancel).Stop()
-		_, _ = stream.Recv() // it returns when the member has stored the positions
+		for ended := error(nil); ended == nil; { // the stream ends when the member has stored the positions
+			_, ended = stream.Recv()
+		}
 	}
 	return err
 }
@@ -204,6 +218,9 @@ func (o *changesOp) deliver(r *ringdv1.ChangesResponse) error {
 	}
 	if !o.yield(out, nil) {
 		return errStopped
+	}
+	if r.CaughtUp && o.untilCaughtUp {
+		return errCaughtUp
 	}
 	return nil
 }
