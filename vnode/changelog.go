@@ -104,7 +104,8 @@ func (p *partition) logChange(k replica.Key, before, after causal.Object) error 
 		return err
 	}
 	dot, now := p.nextDot(&p.asOwner, p.x.config.Types[k.Type]), p.x.timeOfDay().UnixMilli()
-	if l.room <= 0 || l.last().first.Actor != dot.Actor || now-l.last().began > feed.Retention.Milliseconds() {
+	key, entry := l.keyOf(dot), encodeChange(k)
+	if l.room < len(key)+len(entry) || l.last().first.Actor != dot.Actor || now-l.last().began > feed.Retention.Milliseconds() {
 		if len(l.segments) == segmentsMax {
 			if err := p.dropSegment(l); err != nil {
 				return err
@@ -113,7 +114,6 @@ func (p *partition) logChange(k replica.Key, before, after causal.Object) error 
 		l.segments, l.room = append(l.segments, segment{dot, now}), p.x.config.ChangeLogBytes/segmentsMax
 		p.batch.Set(l.key, l.encode())
 	}
-	key, entry := l.keyOf(dot), encodeChange(k)
 	p.batch.Set(key, entry)
 	l.room -= len(key) + len(entry)
 	return nil
@@ -123,6 +123,9 @@ func (p *partition) logChange(k replica.Key, before, after causal.Object) error 
 func isNews(before, after causal.Object) bool {
 	if after.IsRegister() {
 		return versionOf(before) != versionOf(after)
+	}
+	if len(after.Siblings) == 0 && !before.IsRegister() {
+		return before.Live() // else another owner has only let go of the tombstone first
 	}
 	if len(before.Siblings) != len(after.Siblings) {
 		return true

@@ -28,7 +28,7 @@ func (p *partition) changes(m replica.Changes) error {
 	if !m.Now && m.From.HasExpired(now, feed.Retention) {
 		return &replica.Error{
 			Kind: replica.KindPrecondition, Field: replica.PositionField,
-			Message: "the position has expired, because the reader has been behind for longer than the feed's retention: read from the start again",
+			Message: "the position has expired, because the reader has been behind for longer than the feed's retention: read from the start again, or delete the group",
 		}
 	}
 	l, err := p.changeLog(m.Type)

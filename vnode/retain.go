@@ -48,6 +48,7 @@ func (p *partition) tendFeeds() error {
 			return err
 		}
 		if !feed.IsOn() || p.x.config.Counters[name] { // reap also adds up the increments of counters
+			delete(p.reapedSince, name)
 			continue
 		}
 		since := p.x.retainedSince(feed)
