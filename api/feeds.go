@@ -84,7 +84,7 @@ func (s *Feeds) serve(ctx context.Context, follow func(context.Context) error) e
 // Changes implements ringdv1.FeedsServer.
 func (s *Feeds) Changes(r *ringdv1.ChangesRequest, stream ringdv1.Feeds_ChangesServer) error {
 	return statusOf(s.serve(stream.Context(), func(ctx context.Context) error {
-		sink, err := s.newSink(ctx, r, stream.Send)
+		sink, err := s.newSink(ctx, r, func(_ context.Context, out *ringdv1.ChangesResponse) error { return stream.Send(out) })
 		if err != nil {
 			return err
 		}
@@ -112,7 +112,7 @@ func (s *Feeds) GroupChanges(stream ringdv1.Feeds_GroupChangesServer) error {
 		handled := make(chan struct{})
 		go func() { cancel(receiveAcks(ctx, stream, handled)) }() // Recv returns when this method has
 		r := &ringdv1.ChangesRequest{BucketType: join.BucketType, Bucket: join.Bucket, FromNow: join.FromNow}
-		sink, err := s.newSink(ctx, r, func(out *ringdv1.ChangesResponse) error {
+		sink, err := s.newSink(ctx, r, func(ctx context.Context, out *ringdv1.ChangesResponse) error {
 			defer time.AfterFunc(handleWithin, func() { cancel(errReaderSlow) }).Stop()
 			out.Positions = nil
 			if err := stream.Send(out); err != nil {

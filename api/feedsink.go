@@ -28,11 +28,11 @@ type feedSink struct {
 	request    *ringdv1.ChangesRequest
 	source     feed.Source
 	bucketType replica.BucketType
-	send       func(*ringdv1.ChangesResponse) error
+	send       func(context.Context, *ringdv1.ChangesResponse) error
 }
 
 // newSink checks a request, and returns the sink that passes its responses to send.
-func (s *Feeds) newSink(ctx context.Context, r *ringdv1.ChangesRequest, send func(*ringdv1.ChangesResponse) error) (*feedSink, error) {
+func (s *Feeds) newSink(ctx context.Context, r *ringdv1.ChangesRequest, send func(context.Context, *ringdv1.ChangesResponse) error) (*feedSink, error) {
 	if err := checkItem(ctx, ringdv1.Feeds_Changes_FullMethodName, r); err != nil {
 		return nil, err
 	}
@@ -67,7 +67,7 @@ func (s *feedSink) Check() error {
 }
 
 // Send implements feed.Sink.
-func (s *feedSink) Send(b feed.Batch) error {
+func (s *feedSink) Send(ctx context.Context, b feed.Batch) error {
 	out := &ringdv1.ChangesResponse{CaughtUp: b.CaughtUp}
 	named := make(map[replica.Key]bool) // the objects of a data type that have a change already
 	for _, c := range b.Changes {
@@ -84,7 +84,7 @@ func (s *feedSink) Send(b feed.Batch) error {
 		token := replica.AppendPosition(nil, b.Positions[p])
 		out.Positions = append(out.Positions, &ringdv1.FeedPosition{Partition: uint32(p), Token: binary.BigEndian.AppendUint32(token, tagOf(s.source, p, token))})
 	}
-	return s.send(out)
+	return s.send(ctx, out)
 }
 
 func (s *feedSink) changeTo(c replica.Change) *ringdv1.KeyChange {
@@ -107,10 +107,11 @@ func (s *feedSink) changeTo(c replica.Change) *ringdv1.KeyChange {
 }
 
 // hasExpired reports whether an object that shows no value has lost it by expiry, and not by a client's deletion. The
-// sweep's tombstones have an expiry. The leader of a strict key writes its tombstone without a request.
+// sweep's tombstones have an expiry. The leader of a strict key writes its tombstone without a request. A strict key
+// without a version never had a value.
 func hasExpired(o causal.Object) bool {
 	if s := o.State(); s != nil {
-		return s.Request == causal.RequestID{}
+		return s.Request == causal.RequestID{} && s.State.Version != 0
 	}
 	return len(o.Siblings) > 0 && !slices.ContainsFunc(o.Siblings, func(s causal.Sibling) bool { return s.Expiry == 0 })
 }

@@ -31,7 +31,10 @@ var errSeatLost = replica.Errorf(replica.KindUnavailable, "the reader has lost i
 // return before the reader has handled the batch. FollowInGroup returns when ctx ends, or with an error.
 func FollowInGroup(ctx context.Context, b Backend, s Source, group string, sink Sink) error {
 	g := &groupReader{keys: newGroupKeys(b, s, group), id: rand.Text(), sink: sink, handled: make(map[ring.PartitionID]replica.Position)}
-	g.reader = newReader(b, s, g)
+	g.reader = newReader(b, s, g, g.share)
+	if err := g.begin(ctx); err != nil {
+		return endOfStream(err, "the positions of the group can't be read")
+	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	joined := make(chan struct{})
 	var beating sync.WaitGroup
@@ -133,9 +136,7 @@ func (g *groupReader) run(ctx context.Context) error {
 		if err := g.reader.round(ctx); err != nil {
 			return err
 		}
-		if !clock.Now().Before(g.storeAt) {
-			g.store(ctx)
-		}
+		g.storeIfDue(ctx)
 	}
 	return nil
 }
@@ -161,7 +162,7 @@ func (g *groupReader) adjust(ctx context.Context) error {
 	if len(added) == 0 {
 		return nil
 	}
-	positions, err := g.firstPositions(ctx, added)
+	positions, err := g.keys.loadPositions(ctx, added)
 	if err != nil {
 		return endOfStream(err, "the positions of the group can't be read")
 	}
@@ -171,32 +172,50 @@ func (g *groupReader) adjust(ctx context.Context) error {
 	return nil
 }
 
-// firstPositions returns where the reader begins in partitions that it has taken. If the group begins now, the positions
-// are stored at once. Otherwise the next reader would choose a later "now".
-func (g *groupReader) firstPositions(ctx context.Context, partitions []ring.PartitionID) (map[ring.PartitionID]replica.Position, error) {
-	positions, err := g.keys.loadPositions(ctx, partitions)
+// begin gives the group a position in each partition in which it has none. So the group's first reader decides where the
+// group begins, also in the partitions that other readers will read.
+func (g *groupReader) begin(ctx context.Context) error {
+	all := g.reader.source.all()
+	stored, err := g.keys.loadPositions(ctx, all)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	present, err := g.reader.presentPositions(ctx, partitions, positions)
+	present, err := g.reader.presentPositions(ctx, all, stored)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	maps.Copy(positions, present)
-	return positions, each(slices.Collect(maps.Keys(present)), func(p ring.PartitionID) error { return g.keys.storePosition(ctx, p, present[p]) })
+	return each(all, func(p ring.PartitionID) error {
+		if _, ok := stored[p]; ok {
+			return nil
+		}
+		return g.keys.createPosition(ctx, p, present[p])
+	})
+}
+
+func (g *groupReader) share() int {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.mu.share
 }
 
 // Send implements Sink.
-func (g *groupReader) Send(b Batch) error {
-	if err := g.sink.Send(b); err != nil {
+func (g *groupReader) Send(ctx context.Context, b Batch) error {
+	if err := g.sink.Send(ctx, b); err != nil {
 		return err
 	}
 	maps.Copy(g.handled, b.Positions)
+	g.storeIfDue(ctx) // the round of a slow reader may take hours
 	return nil
 }
 
 // Check implements Sink.
 func (g *groupReader) Check() error { return g.sink.Check() }
+
+func (g *groupReader) storeIfDue(ctx context.Context) {
+	if !clock.Now().Before(g.storeAt) {
+		g.store(ctx)
+	}
+}
 
 // store stores the positions in handled. Those that can't be stored stay there for the next time.
 func (g *groupReader) store(ctx context.Context) {

@@ -99,6 +99,15 @@ func (g groupKeys) loadPositions(ctx context.Context, partitions []ring.Partitio
 	return found, err
 }
 
+// createPosition stores a position, unless the group has one for the partition.
+func (g groupKeys) createPosition(ctx context.Context, p ring.PartitionID, at replica.Position) error {
+	err := g.write(ctx, p, replica.Write{Value: replica.AppendPosition(nil, at), IfAbsent: true})
+	if replica.KindOf(err) == replica.KindPrecondition {
+		return nil
+	}
+	return err
+}
+
 // storePosition needs no condition. If it overwrites a later position of another reader, changes are only repeated.
 func (g groupKeys) storePosition(ctx context.Context, p ring.PartitionID, at replica.Position) error {
 	return g.write(ctx, p, replica.Write{Value: replica.AppendPosition(nil, at)})

@@ -59,7 +59,8 @@ type Batch struct {
 // Sink takes the batches of one reader.
 type Sink interface {
 	// Send passes a batch to the reader. It blocks while the reader is slow, and nothing more is read meanwhile.
-	Send(Batch) error
+	// If it waits for an answer of the reader, it returns when the context ends.
+	Send(context.Context, Batch) error
 	// Check is called before each round. It returns an error if the reader may not go on.
 	Check() error
 }
@@ -69,6 +70,9 @@ const (
 	pagesAtOnce = 16
 	// batchBytes bounds a batch that has more than one change.
 	batchBytes = 1 << 20
+	// batchChanges bounds the changes in a batch. A reader of a group has five minutes for a batch, so it may take a second
+	// for each change.
+	batchChanges = 256
 	// pauseMin is the pause after a round in which the reader has caught up with all partitions. It doubles up to pauseMax
 	// while nothing changes. So it bounds the delay of a change, and an idle reader costs four rounds a second.
 	pauseMin = 50 * time.Millisecond
@@ -82,13 +86,13 @@ const (
 // Follow sends the changes of all partitions to sink, beginning at the given positions. It returns when ctx ends, or with
 // an error.
 func Follow(ctx context.Context, b Backend, s Source, from map[ring.PartitionID]replica.Position, sink Sink) error {
-	r := newReader(b, s, sink)
+	r := newReader(b, s, sink, func() int { return s.Partitions })
 	present, err := r.presentPositions(ctx, s.all(), from)
 	if err != nil {
 		return endOfStream(err, "the present position can't be read")
 	}
 	if len(present) > 0 {
-		if err := sink.Send(Batch{Positions: present}); err != nil {
+		if err := sink.Send(ctx, Batch{Positions: present}); err != nil {
 			return err
 		}
 	}
@@ -112,6 +116,9 @@ type reader struct {
 	source  Source
 	sink    Sink
 	cursors map[ring.PartitionID]*cursor
+	// share returns how many partitions the reader should have. It has not caught up while it has fewer. If it has more, it
+	// ends its round early, so that it can give them up.
+	share func() int
 
 	batch      Batch // not sent yet
 	batchBytes int
@@ -131,8 +138,8 @@ type cursor struct {
 	failingSince time.Time
 }
 
-func newReader(b Backend, s Source, sink Sink) *reader {
-	return &reader{backend: b, source: s, sink: sink, cursors: make(map[ring.PartitionID]*cursor)}
+func newReader(b Backend, s Source, sink Sink, share func() int) *reader {
+	return &reader{backend: b, source: s, sink: sink, share: share, cursors: make(map[ring.PartitionID]*cursor)}
 }
 
 // add makes the reader read a partition.
@@ -206,15 +213,18 @@ func (r *reader) round(ctx context.Context) error {
 		}
 		next := <-pages
 		asked--
-		if err := r.take(next); err != nil {
+		if err := r.take(ctx, next); err != nil {
 			return err
 		}
+		if len(r.cursors) > r.share() {
+			waiting = nil
+		}
 	}
-	return r.send()
+	return r.send(ctx)
 }
 
 // take adds a page to the batch, and sends the batch if it is full.
-func (r *reader) take(p page) error {
+func (r *reader) take(ctx context.Context, p page) error {
 	c := r.cursors[p.partition]
 	if p.err != nil {
 		return r.failed(c, p)
@@ -231,8 +241,8 @@ func (r *reader) take(p page) error {
 	}
 	for _, change := range p.Changes.Changes {
 		size := sizeOf(change)
-		if r.batchBytes > 0 && r.batchBytes+size > batchBytes {
-			if err := r.flush(false); err != nil {
+		if n := len(r.batch.Changes); n == batchChanges || n > 0 && r.batchBytes+size > batchBytes {
+			if err := r.flush(ctx, false); err != nil {
 				return err
 			}
 		}
@@ -272,22 +282,22 @@ func (r *reader) failed(c *cursor, p page) error {
 }
 
 // send ends a round. It sends the batch if that tells the reader anything.
-func (r *reader) send() error {
-	caughtUp := true
+func (r *reader) send(ctx context.Context) error {
+	caughtUp := len(r.cursors) >= r.share()
 	for _, c := range r.cursors {
 		caughtUp = caughtUp && c.passesLeft == 0
 	}
 	if len(r.batch.Positions) == 0 && (r.saidCaughtUp || !caughtUp) {
 		return nil
 	}
-	return r.flush(caughtUp)
+	return r.flush(ctx, caughtUp)
 }
 
-func (r *reader) flush(caughtUp bool) error {
+func (r *reader) flush(ctx context.Context, caughtUp bool) error {
 	batch := r.batch
 	batch.CaughtUp, r.saidCaughtUp = caughtUp, caughtUp
 	r.batch, r.batchBytes = Batch{}, 0
-	return r.sink.Send(batch)
+	return r.sink.Send(ctx, batch)
 }
 
 // sleep waits for d. It returns an error if ctx ends first.
