@@ -22,6 +22,7 @@ type KV struct {
 	backend   Backend
 	admission Admission
 	writing   writeBudget
+	calling   writeBudget // of the arguments of calls
 	workers   *workerPool
 	inParts   chan struct{} // has an element for each key that is being read in parts
 	// inPartsWaiting counts the reads that wait for room in inParts.

@@ -22,10 +22,6 @@ func NewServices(kv *KV) *Services { return &Services{kv: kv} }
 
 // Call implements ringdv1.ServicesServer.
 func (s *Services) Call(ctx context.Context, r *ringdv1.CallRequest) (*ringdv1.CallResponse, error) {
-	if err := s.kv.writing.reserve(len(r.Body)); err != nil {
-		return nil, statusOf(err)
-	}
-	defer s.kv.writing.release(len(r.Body))
 	out, err := s.kv.call(ctx, r)
 	return out, statusOf(err)
 }
@@ -37,6 +33,10 @@ func (s *KV) call(ctx context.Context, r *ringdv1.CallRequest) (*ringdv1.CallRes
 	if err != nil {
 		return nil, err
 	}
+	if err := s.calling.reserve(len(r.Body)); err != nil {
+		return nil, err
+	}
+	defer s.calling.release(len(r.Body))
 	timeout, err := timeoutFrom(r.Timeout)
 	if err != nil {
 		return nil, err

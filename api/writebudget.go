@@ -19,11 +19,18 @@ const writeBytesPerSecond = 256 << 20
 
 // LimitWriteBytes bounds the bytes of all clients' writes that s carries out at the same time. Further writes are
 // refused as overloaded. Call it before s serves.
+//
+// The arguments of calls have a separate limit of the same size, because a call waits for the write of its entity.
 func (s *KV) LimitWriteBytes(most int64) {
 	s.writing.most = most
 	s.writing.refusal = &replica.Error{
 		Kind: replica.KindOverloaded, RetryAfter: max(time.Second/10, time.Duration(most*int64(time.Second)/writeBytesPerSecond)),
 		Message: fmt.Sprintf("the member has reached its limit of %d MiB of writes under way", most>>20),
+	}
+	s.calling.most = most
+	s.calling.refusal = &replica.Error{
+		Kind: replica.KindOverloaded, RetryAfter: time.Second / 10,
+		Message: fmt.Sprintf("the member has reached its limit of %d MiB of arguments of calls under way", most>>20),
 	}
 }
 
@@ -55,8 +62,6 @@ func writeBytes(r *ringdv1.PipelineRequest) int {
 		return len(q.Put.GetValue())
 	case *ringdv1.PipelineRequest_Update:
 		return proto.Size(q.Update)
-	case *ringdv1.PipelineRequest_Call:
-		return len(q.Call.GetBody())
 	}
 	return 0
 }

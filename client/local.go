@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"math"
 	"net"
 
 	"google.golang.org/grpc"
@@ -22,6 +23,9 @@ const localAddress = "the local member"
 // client reaches no other member itself, so [Client.AdminOf] works only for the local one.
 func DialLocal(ctx context.Context, member Local) (*Client, error) {
 	config := DefaultConfig()
+	// The member bounds the requests. If the client did, calls that wait for entities could leave no room for the reads and
+	// writes of these entities.
+	config.InFlightMax, config.InFlightBytesMax = math.MaxInt32, math.MaxInt32
 	config.DialOptions = []grpc.DialOption{grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return member.Dial(ctx) })}
 	return dial(ctx, config, member, []string{localAddress})
 }

@@ -65,23 +65,55 @@ type Cluster struct {
 // Start starts a cluster, and returns when every member can reach all others and knows the owners of the partitions. The
 // caller has to call Close.
 func Start(ctx context.Context, config Config) (*Cluster, error) {
-	if config.Dir == "" || len(config.Members) == 0 {
-		return nil, errors.New("devcluster: the configuration needs Dir and Members")
+	if err := config.validate(); err != nil {
+		return nil, err
 	}
 	c := &Cluster{config: config, network: newNetwork()}
 	c.mu.running = make(map[string]*ringd.Member)
-	for _, m := range config.Members {
-		if err := c.start(ctx, m); err != nil {
-			return nil, errors.Join(err, c.Close())
-		}
+	err := c.start(ctx, config.Members[0])
+	if err == nil {
+		err = c.start(ctx, config.Members[1:]...)
 	}
-	if err := c.awaitReady(ctx); err != nil {
+	if err == nil {
+		err = c.awaitReady(ctx)
+	}
+	if err != nil {
 		return nil, errors.Join(err, c.Close())
 	}
 	return c, nil
 }
 
-func (c *Cluster) start(ctx context.Context, m Member) error {
+func (c Config) validate() error {
+	switch {
+	case c.Dir == "" || len(c.Members) == 0:
+		return errors.New("devcluster: the configuration needs Dir and Members")
+	case c.Members[0].Gateway:
+		return errors.New("devcluster: the first member must store data")
+	}
+	for i, m := range c.Members {
+		if m.Name == "" || slices.ContainsFunc(c.Members[:i], func(other Member) bool { return other.Name == m.Name }) {
+			return fmt.Errorf("devcluster: the name %q is empty, or two members have it", m.Name)
+		}
+	}
+	return nil
+}
+
+// start starts members side by side. They join those that run already.
+func (c *Cluster) start(ctx context.Context, members ...Member) error {
+	configs := make([]ringd.Config, len(members))
+	for i, m := range members {
+		configs[i] = c.configOf(m)
+	}
+	errs := make([]error, len(members))
+	var all sync.WaitGroup
+	for i, m := range members {
+		all.Go(func() { errs[i] = c.startWith(ctx, m, configs[i]) })
+	}
+	all.Wait()
+	return errors.Join(errs...)
+}
+
+func (c *Cluster) configOf(m Member) ringd.Config {
 	config := ringd.DefaultConfig()
 	config.Name, config.DataDir, config.Listen, config.Memory = m.Name, filepath.Join(c.config.Dir, m.Name), "127.0.0.1:0", memory.Min
 	config.Logger = cmp.Or(c.config.Logger, slog.New(slog.DiscardHandler)).With("member", m.Name)
@@ -93,6 +125,10 @@ func (c *Cluster) start(ctx context.Context, m Member) error {
 	if c.config.Configure != nil {
 		c.config.Configure(&config)
 	}
+	return config
+}
+
+func (c *Cluster) startWith(ctx context.Context, m Member, config ringd.Config) error {
 	started, err := ringd.Start(ctx, config, m.Services...)
 	if err != nil {
 		return fmt.Errorf("member %s: %w", m.Name, err)

@@ -31,8 +31,8 @@ func change[V any](m *Map, fields *map[string]V, name string, c client.Change, v
 // Counter returns the value of a counter.
 func (m *Map) Counter(name string) int64 { return m.value.Counters[name] }
 
-// Increment adds n to a counter. The increments of two copies add up. If a call is sent again, its increment may count
-// twice.
+// Increment adds n to a counter. The increments of two copies add up. If a call is sent again, or the member
+// has to repeat its write, the increment may count twice.
 func (m *Map) Increment(name string, n int64) {
 	change(m, &m.value.Counters, name, client.Increment(n), m.Counter(name)+n)
 }

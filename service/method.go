@@ -29,7 +29,16 @@ func Handle[S, A, R any](s *Service[S], name string, handler func(ctx context.Co
 func NewMethod[A, R any](service, name string) Method[A, R] { return Method[A, R]{service, name} }
 
 // Call calls the method of the entity with the given key. Options and errors are those of [client.Service.Call].
+//
+// An entity handles one call at a time, so a handler can't wait for a call of its own entity. Call refuses that with
+// [client.ErrInvalid] if ctx stems from the handler. Entities that call each other in a circle wait until their time is over.
 func (m Method[A, R]) Call(ctx context.Context, c *client.Client, key string, arg A, opts ...client.WriteOption) (result R, err error) {
+	if entity.CallsItself(ctx, c, m.service, key) {
+		return result, &client.Error{
+			Code: client.CodeInvalid, Op: "call", Bucket: m.service, Key: key, Field: "key",
+			Message: "a handler can't call its own entity, because the call would wait for the handler: call a function, or set a timer",
+		}
+	}
 	body, err := encodeArgument(m.name, arg)
 	if err == nil {
 		body, err = c.Service(m.service).Call(ctx, key, m.name, body, opts...)

@@ -3,7 +3,12 @@ package service
 import (
 	"cmp"
 	"context"
+	"encoding"
+	"encoding/json"
+	"fmt"
 	"maps"
+	"reflect"
+	"slices"
 	"time"
 
 	"github.com/ringd/ringd/client"
@@ -44,7 +49,23 @@ type Options struct {
 // The exported fields of S are stored. A handler may run more than once for one call; only the last run counts.
 func Strict[S any](name string, o Options) *Service[S] {
 	o.BucketType = cmp.Or(o.BucketType, entity.StrictType)
-	return define[S](name, entity.Strict, o)
+	s := define[S](name, entity.Strict, o)
+	if t := reflect.TypeFor[S](); hidesAllFields(t) {
+		s.def.Mistake = fmt.Errorf("its state %v has no exported field, so nothing would be stored", t)
+	}
+	return s
+}
+
+// hidesAllFields reports whether t is a struct that has fields, none of which encoding/json would encode.
+func hidesAllFields(t reflect.Type) bool {
+	if t.Kind() != reflect.Struct || t.NumField() == 0 {
+		return false
+	}
+	switch reflect.New(t).Interface().(type) {
+	case json.Marshaler, encoding.TextMarshaler:
+		return false
+	}
+	return !slices.ContainsFunc(reflect.VisibleFields(t), reflect.StructField.IsExported)
 }
 
 // Merging returns a service whose states are maps of counters, sets, registers and flags. If there are two copies of an

@@ -73,8 +73,8 @@ func NewHost(c Config) *Host {
 // ErrNotRunning refuses a call at a member that is starting or stopping. Its kind makes the sender try the next member.
 var ErrNotRunning = replica.Errorf(replica.KindNotOwner, "the member that runs the service is starting, or stopping")
 
-// Call carries out a call at this member. P is the partition of the call's key. The context must have a deadline. If it
-// ends earlier than that, Call returns, but the call goes on. Errors are *replica.Error.
+// Call carries out a call at this member. P is the partition of the call's key. The context must have a deadline. When it
+// ends, Call returns. A call that has begun goes on until the deadline. Errors are *replica.Error.
 func (h *Host) Call(ctx context.Context, p ring.PartitionID, call replica.Call, traceparent string) (replica.CallAnswer, error) {
 	r := h.runners[call.Service]
 	if r == nil {

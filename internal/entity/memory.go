@@ -10,13 +10,10 @@ import (
 // of a handler that has failed stay.
 func (e *entity) takeInMemory(ctx context.Context, t *turn) (none replica.CallAnswer, err error) {
 	if t.visit != nil {
-		if e.typed == nil {
-			return none, nil
-		}
-		return none, e.runner.recovering(t.Method, func() error {
+		if e.typed != nil {
 			t.visit(e.state)
-			return nil
-		})
+		}
+		return none, nil
 	}
 	window := e.runner.def.Limits.OnceWindow
 	if t.Once {

@@ -28,7 +28,10 @@ func (r *runner) beginInPartition(t *turn) error {
 	if !r.host.calls.Go(func() {
 		answer, err := r.runTurn(t, func(ctx context.Context) (replica.CallAnswer, error) {
 			p := &Partition{ID: ring.PartitionID(t.Partition), runner: r}
-			return r.runHandler(ctx, t.Method, func() ([]byte, error) { return r.def.PartitionMethods[t.Method](ctx, p, t.Body) })
+			t.hasRun = true
+			return r.runHandler(ctx, t.Method, func(ctx context.Context) ([]byte, error) {
+				return r.def.PartitionMethods[t.Method](ctx, p, t.Body)
+			})
 		})
 		r.mu.Lock()
 		defer r.mu.Unlock()
@@ -44,6 +47,12 @@ func (r *runner) beginInPartition(t *turn) error {
 // Client returns the client of the member that runs the handler.
 func (p *Partition) Client() *client.Client { return p.runner.host.client }
 
+// unreadPartition is an error of Each that comes from the member, and not from the program. If the handler returns it, the
+// call counts as not carried out, so the client tries again.
+type unreadPartition struct{ error }
+
+func (u unreadPartition) Unwrap() error { return u.error }
+
 // Each calls visit with the key and the state of each entity of the partition, in the order of the keys. It stops at the
 // first error.
 func (p *Partition) Each(ctx context.Context, visit func(key string, state any) error) error {
@@ -55,7 +64,7 @@ func (p *Partition) Each(ctx context.Context, visit func(key string, state any) 
 	for last := ""; ; {
 		page, err := r.host.client.Scan(ctx, request)
 		if err != nil {
-			return err
+			return unreadPartition{err}
 		}
 		for _, found := range page.Records {
 			key := string(found.Key.Key)
@@ -83,10 +92,13 @@ func (r *runner) stateOf(ctx context.Context, key string, found *ringdv1.Record)
 	if r.def.Kind == Merging {
 		value, err := r.bucket().Map(key).Value(ctx)
 		if err != nil {
-			return nil, err
+			return nil, unreadPartition{err}
 		}
 		r.def.SetMap(state, value)
 		return state, nil
+	}
+	if len(found.Siblings) == 0 {
+		return nil, nil
 	}
 	stored, err := decodeRecord(found.Siblings[0].Value)
 	if err != nil {
@@ -126,15 +138,19 @@ func (p *Partition) visitInMemory(ctx context.Context, key string, visit func(ke
 	if t.deadline, _ = ctx.Deadline(); t.deadline.IsZero() {
 		t.deadline = clock.Now().Add(p.runner.def.Limits.Timeout)
 	}
-	if _, err := p.runner.enqueue(p.ID, t); err != nil {
-		return err
+	if err := p.runner.enqueueVisit(p.ID, t); err != nil {
+		return unreadPartition{err}
 	}
 	select {
 	case state := <-lent:
 		return visit(key, state)
 	case <-t.done:
-		return t.err
+		if t.err != nil {
+			return unreadPartition{t.err}
+		}
+		return nil
 	case <-ctx.Done():
+		p.runner.withdraw(p.ID, t)
 		return context.Cause(ctx)
 	}
 }

@@ -29,7 +29,7 @@ type runner struct {
 		sync.Mutex
 		entities map[ring.PartitionID]map[string]*entity
 		count    int // of the entities
-		// idle has the entities without calls, the one that was used longest ago first.
+		// idle has the entities without calls, the one that was used longest ago first. A visit does not count as a call.
 		idle list.List
 		// calls counts the calls that wait or run.
 		calls int
@@ -44,10 +44,12 @@ type entity struct {
 	typed, state any
 	loaded
 
-	// These are guarded by runner.mu. Invariant: the entity is in runner.mu.idle exactly if queue is empty.
+	// These are guarded by runner.mu.
 	queue     []*turn // the first one is running
 	idleSince time.Time
-	idle      *list.Element
+	// idle is the entity's element of runner.mu.idle. It is nil from the arrival of a call until the queue is empty, so an
+	// entity with calls is never unloaded.
+	idle *list.Element
 }
 
 // turn is a call that waits or runs.
@@ -57,6 +59,8 @@ type turn struct {
 	traceparent string
 	// visit, if not nil, takes the place of a method. It is given the state.
 	visit func(state any)
+	// hasRun says that the method has been called.
+	hasRun bool
 
 	done   chan struct{} // closed when answer and err are set
 	answer replica.CallAnswer
@@ -97,20 +101,24 @@ func (r *runner) call(ctx context.Context, p ring.PartitionID, call replica.Call
 	}
 	t := &turn{Call: call, traceparent: traceparent, done: make(chan struct{})}
 	t.deadline, _ = ctx.Deadline()
+	awaited := t
 	if call.Target == replica.TargetPartition {
 		err = r.beginInPartition(t)
 	} else {
-		t, err = r.enqueue(p, t)
+		awaited, err = r.enqueue(p, t)
 	}
 	if err != nil {
 		return answer, err
 	}
 	select {
-	case <-t.done:
-		return t.answer, t.err
+	case <-awaited.done:
+		return awaited.answer, awaited.err
 	case <-ctx.Done():
-		return answer, &replica.Error{Kind: replica.KindUnknown, MaybeApplied: true, Message: "the call has not ended in time: " + context.Cause(ctx).Error()}
 	}
+	if r.withdraw(p, t) {
+		return answer, errNotBegun
+	}
+	return answer, &replica.Error{Kind: replica.KindUnknown, MaybeApplied: true, Message: "the call has not ended in time: " + context.Cause(ctx).Error()}
 }
 
 // check returns an error if the service can't carry out such a call.
@@ -138,38 +146,75 @@ func namesOf[V any](methods map[string]V) string {
 	return strings.Join(slices.Sorted(maps.Keys(methods)), ", ")
 }
 
-// enqueue adds t to the queue of its entity, and returns t. If another attempt of the same call is in the queue already,
-// it returns that one instead. A client sends a second attempt when a handler is slow.
+// enqueue adds a call to the queue of its entity, and returns t. If another attempt of the same call is in the queue
+// already, it returns that one instead. A client sends a second attempt when a handler is slow.
 func (r *runner) enqueue(p ring.PartitionID, t *turn) (*turn, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	e := r.mu.entities[p][t.Key]
 	if e != nil {
-		if i := slices.IndexFunc(e.queue, func(other *turn) bool { return other.Request == t.Request && other.visit == nil }); i >= 0 && t.visit == nil {
+		if i := slices.IndexFunc(e.queue, func(other *turn) bool { return other.Request == t.Request && other.visit == nil }); i >= 0 {
 			return e.queue[i], nil
 		}
-		if most := r.def.Limits.QueueMax; len(e.queue) > most {
-			return nil, r.overloaded("%d calls wait for the entity (QueueMax)", most)
-		}
 	}
-	if err := r.checkCallsLocked(); err != nil {
+	err := r.checkCallsLocked()
+	if err == nil && e == nil {
+		e, err = r.addEntityLocked(p, t.Key)
+	}
+	if err == nil {
+		err = r.appendLocked(e, t)
+	}
+	if err != nil {
 		return nil, err
 	}
-	if e == nil {
-		var err error
-		if e, err = r.addEntityLocked(p, t.Key); err != nil {
-			return nil, err
-		}
-	}
-	if len(e.queue) == 0 {
-		if !r.host.calls.Go(func() { r.workOff(e) }) { // it begins with the lock, so it finds t
-			return nil, ErrNotRunning
-		}
+	if e.idle != nil {
 		r.mu.idle.Remove(e.idle)
+		e.idle = nil
+	}
+	return t, nil
+}
+
+// enqueueVisit adds a visit to the queue of its entity. A visit neither brings an entity into memory nor keeps it there. It
+// is part of a call that CallsMax has let in already.
+func (r *runner) enqueueVisit(p ring.PartitionID, t *turn) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if e := r.mu.entities[p][t.Key]; e != nil {
+		return r.appendLocked(e, t)
+	}
+	t.finish(replica.CallAnswer{}, nil)
+	return nil
+}
+
+func (r *runner) appendLocked(e *entity, t *turn) error {
+	if most := r.def.Limits.QueueMax; len(e.queue) > most {
+		return r.overloaded("%d calls wait for the entity (QueueMax)", most)
+	}
+	if len(e.queue) == 0 && !r.host.calls.Go(func() { r.workOff(e) }) { // it begins with the lock, so it finds t
+		return ErrNotRunning
 	}
 	e.queue = append(e.queue, t)
 	r.addCallsLocked(1)
-	return t, nil
+	return nil
+}
+
+// withdraw takes t out of its entity's queue if it still waits there, and reports whether it did. Otherwise the calls
+// behind a handler that hangs would use up CallsMax.
+func (r *runner) withdraw(p ring.PartitionID, t *turn) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	e := r.mu.entities[p][t.Key]
+	if e == nil {
+		return false
+	}
+	i := slices.Index(e.queue, t)
+	if i <= 0 {
+		return false
+	}
+	e.queue = slices.Delete(e.queue, i, i+1)
+	r.addCallsLocked(-1)
+	t.finish(replica.CallAnswer{}, errNotBegun)
+	return true
 }
 
 func (r *runner) checkCallsLocked() error {
@@ -249,6 +294,8 @@ func (r *runner) workOff(e *entity) {
 		r.addCallsLocked(-1)
 		t.finish(answer, err)
 	}
-	e.queue, e.idleSince, e.idle = nil, clock.Now(), r.mu.idle.PushBack(e)
+	if e.queue = nil; e.idle == nil {
+		e.idleSince, e.idle = clock.Now(), r.mu.idle.PushBack(e)
+	}
 	r.mu.Unlock()
 }

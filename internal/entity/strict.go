@@ -29,7 +29,7 @@ func (e *entity) takeStrict(ctx context.Context, t *turn) (replica.CallAnswer, e
 		}
 		e.runner.metrics.Conflicts.Inc()
 		if t.AtMostOnce {
-			return answer, replica.Errorf(replica.KindAborted, "%v; the call is at most once, so it is not repeated, and its changes are discarded", err)
+			return answer, errAborted(err)
 		}
 		e.forget()
 		if !sleep(ctx, rand.N(time.Duration(lost)*repeatPause+1)) {
@@ -50,36 +50,47 @@ func (e *entity) tryStrict(ctx context.Context, t *turn) (none replica.CallAnswe
 	if t.Target == replica.TargetTimers {
 		return none, e.wakeUp(ctx, t)
 	}
+	answer, isSettled, err := e.runStrict(ctx, t)
+	if isCurrent || isSettled || err != nil && !isFinal(err) {
+		return answer, err
+	}
+	// A panic or a refusal may be due to a stale state too, and the stored record may have the call's answer.
+	switch hasChanged, unread := e.load(ctx); {
+	case hasChanged:
+		return none, errOvertaken
+	case unread != nil:
+		return none, unread
+	}
+	return answer, err
+}
+
+// isFinal reports whether a client gives up a call that has failed with err.
+func isFinal(err error) bool {
+	e, ok := errors.AsType[*replica.Error](err)
+	return ok && (e.Lasting || e.Kind == replica.KindInvalid)
+}
+
+// runStrict runs the method on the state in memory, and stores the record if that is needed. IsSettled says that a write
+// has decided the outcome, in this turn or in an earlier attempt of the call.
+func (e *entity) runStrict(ctx context.Context, t *turn) (answer replica.CallAnswer, isSettled bool, err error) {
 	if t.Once {
 		// An answer that is found here was stored, even if the record is old. If none is found, the write will tell.
-		switch answer, found, err := e.record.find(t.Request, now(), e.runner.def.Limits.OnceWindow); {
-		case found:
-			return answer, nil
-		case err != nil && !isCurrent:
-			return none, errOvertaken // the stored record may have the answer
-		case err != nil:
-			return none, err
+		if answer, found, err := e.record.find(t.Request, now(), e.runner.def.Limits.OnceWindow); found || err != nil {
+			return answer, found, err
 		}
 	}
-	answer, err := e.runMethod(ctx, t)
-	if err != nil {
-		return none, err
+	if answer, err = e.runMethod(ctx, t); err != nil {
+		return answer, false, err
 	}
 	next, err := e.outcome(answer.Failed)
 	if err == nil && t.Once {
 		next.onceCalls, err = next.with(t.Request, answer)
 	}
-	switch {
-	case err != nil:
-	case t.Once || !next.sameEntity(e.record):
-		err = e.store(ctx, next)
-	case !isCurrent:
-		var hasChanged bool
-		if hasChanged, err = e.load(ctx); hasChanged {
-			err = errOvertaken
-		}
+	if err != nil || !t.Once && next.sameEntity(e.record) {
+		return answer, false, err
 	}
-	return answer, err
+	err = e.store(ctx, next)
+	return answer, err == nil || replica.KindOf(err) != replica.KindInvalid, err // an invalid write was never tried
 }
 
 // load reads the entity's key. If the key has changed since the entity last read or wrote it, load replaces the state.

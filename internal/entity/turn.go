@@ -27,12 +27,15 @@ type loaded struct {
 	readAt time.Time
 }
 
+// errNotBegun is the error of a turn that was given up before it began.
+var errNotBegun = replica.Errorf(replica.KindUnavailable, "the call has not begun: it has waited too long, or the member is stopping")
+
 // runTurn calls do with the context of a turn, unless the turn's time is over already.
 func (r *runner) runTurn(t *turn, do func(context.Context) (replica.CallAnswer, error)) (replica.CallAnswer, error) {
 	ctx, cancelForCaller := context.WithDeadline(r.host.ctx, t.deadline)
 	defer cancelForCaller()
 	if ctx.Err() != nil {
-		return replica.CallAnswer{}, replica.Errorf(replica.KindUnavailable, "the call has not begun: it has waited too long, or the member is stopping")
+		return replica.CallAnswer{}, errNotBegun
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.def.Limits.Timeout)
 	defer cancel()
@@ -41,6 +44,11 @@ func (r *runner) runTurn(t *turn, do func(context.Context) (replica.CallAnswer, 
 	err := r.ensureTypes(ctx)
 	if err == nil {
 		answer, err = do(ctx)
+	}
+	if t.AtMostOnce && t.hasRun && err != nil {
+		if kind := replica.KindOf(err); kind == replica.KindUnavailable || kind == replica.KindOverloaded {
+			err = errAborted(err) // the client would send the call again
+		}
 	}
 	end(answer.Failed, err)
 	return answer, err
@@ -63,70 +71,109 @@ func (e *entity) take(ctx context.Context, t *turn) (answer replica.CallAnswer, 
 	return answer, err
 }
 
+// errAborted returns the error of an at-most-once call whose handler has run, and whose changes were certainly not stored.
+func errAborted(cause error) error {
+	return replica.Errorf(replica.KindAborted, "%v; the call is at most once, so it is not repeated, and its changes are discarded", cause)
+}
+
 // forget drops everything that the entity has in memory.
 func (e *entity) forget() { e.typed, e.state, e.loaded = nil, nil, loaded{} }
 
 // runMethod runs the method that t names.
 func (e *entity) runMethod(ctx context.Context, t *turn) (replica.CallAnswer, error) {
-	return e.runHandler(ctx, t.Method, func() ([]byte, error) { return e.runner.def.Methods[t.Method](ctx, e.typed, t.Body) })
+	t.hasRun = true
+	return e.runHandler(ctx, t.Method, func(ctx context.Context) ([]byte, error) {
+		return e.runner.def.Methods[t.Method](ctx, e.typed, t.Body)
+	})
 }
 
 // runHandler runs a handler of the entity. Afterwards, the Handle has what the handler has done to it.
-func (e *entity) runHandler(ctx context.Context, name string, handler func() ([]byte, error)) (replica.CallAnswer, error) {
+func (e *entity) runHandler(ctx context.Context, name string, handler func(context.Context) ([]byte, error)) (replica.CallAnswer, error) {
 	e.timers, e.isDeleted = maps.Clone(e.record.Timers), false
-	return e.runner.runHandler(ctx, name, handler)
+	return e.runner.runHandler(context.WithValue(ctx, handleKey{}, &e.Handle), name, handler)
+}
+
+// handleKey is the key of the entity's *Handle in the context of a handler.
+type handleKey struct{}
+
+// CallsItself reports whether ctx is that of a handler of the very entity that a call names. The call would wait for the
+// handler, and the handler for the call.
+func CallsItself(ctx context.Context, c *client.Client, service, key string) bool {
+	h, ok := ctx.Value(handleKey{}).(*Handle)
+	return ok && h.Key == key && h.runner.def.Name == service && h.Client() == c
 }
 
 // runHandler runs code of the program. An error of the handler becomes an answer with Failed set. It returns an error if
 // the handler has no outcome that may count: it has panicked or taken too long, or its argument or result is unusable.
-func (r *runner) runHandler(ctx context.Context, name string, handler func() ([]byte, error)) (replica.CallAnswer, error) {
-	var result []byte
-	err := r.recovering(name, func() (err error) {
-		result, err = handler()
-		return err
-	})
-	if p, ok := err.(panicked); ok { // a handler's own error may wrap the panic of an entity that it has visited
-		return replica.CallAnswer{}, p.error
-	}
-	if bad, ok := err.(BadArgument); ok {
-		return replica.CallAnswer{}, replica.Invalid("body", "is no argument for %s of service %q: %v", name, r.def.Name, bad)
+func (r *runner) runHandler(ctx context.Context, name string, handler func(context.Context) ([]byte, error)) (none replica.CallAnswer, _ error) {
+	// The handler has a goroutine of its own, because it may end that with runtime.Goexit, as testing.T.Fatal does.
+	var answer replica.CallAnswer
+	var err error
+	hasReturned, ended := false, make(chan struct{})
+	go func() {
+		defer close(ended)
+		err = r.recovering(name, func() (err error) {
+			result, failure := handler(ctx)
+			answer, err = r.answerOf(name, result, failure) // the methods of failure are code of the program too
+			return err
+		})
+		hasReturned = true
+	}()
+	<-ended
+	if !hasReturned {
+		err = r.reportPanic(name, "runtime.Goexit")
 	}
 	switch {
+	case err != nil:
+		return none, err
 	case ctx.Err() != nil:
-		return replica.CallAnswer{}, &replica.Error{
+		return none, &replica.Error{
 			Kind: replica.KindUnknown, MaybeApplied: true,
 			Message: fmt.Sprintf("%s of service %q has not returned in time, or its member is stopping", name, r.def.Name),
 		}
+	}
+	return answer, nil
+}
+
+// answerOf translates what a handler has returned.
+func (r *runner) answerOf(name string, result []byte, failure error) (none replica.CallAnswer, _ error) {
+	if bad, ok := failure.(BadArgument); ok {
+		return none, replica.Invalid("body", "is no argument for %s of service %q: %v", name, r.def.Name, bad)
+	}
+	if unread, ok := errors.AsType[unreadPartition](failure); ok {
+		return none, errorOf(unread.error, "the partition can't be read", false)
+	}
+	switch {
 	case len(result) > resultBytesMax:
-		return replica.CallAnswer{}, lasting("the result of %s has %d bytes, above the limit of %d", name, len(result), resultBytesMax)
-	case err == nil:
+		return none, lasting("the result of %s has %d bytes, above the limit of %d", name, len(result), resultBytesMax)
+	case failure == nil:
 		return replica.CallAnswer{Body: result}, nil
 	}
 	const textBytesMax = 4 << 10
-	text := err.Error()
+	text := failure.Error()
 	answer := replica.CallAnswer{Failed: true, Body: []byte(text[:min(len(text), textBytesMax)])}
-	if own, ok := errors.AsType[*client.CallError](err); ok {
+	if own, ok := errors.AsType[*client.CallError](failure); ok {
 		answer.Code = own.Code[:min(len(own.Code), textBytesMax)]
 	}
 	return answer, nil
 }
 
-// panicked is the error of code that has panicked. It holds the error for the caller.
-type panicked struct{ error }
-
-func (p panicked) Unwrap() error { return p.error }
-
-// recovering calls code of the program. If that panics, recovering reports it and returns a panicked. The caller is not
-// told the panic's value, which may quote a state.
+// recovering calls code of the program. If that panics, recovering returns the error of reportPanic.
 func (r *runner) recovering(name string, do func() error) (err error) {
 	defer func() {
 		if value := recover(); value != nil {
-			r.metrics.Panics.Inc()
-			event.ServicePanicked.Report(r.host.log, "service", r.def.Name, "in", name, "panic", fmt.Sprint(value), "stack", string(debug.Stack()))
-			err = panicked{lasting("%s of service %q has panicked: see the member's log", name, r.def.Name)}
+			err = r.reportPanic(name, value)
 		}
 	}()
 	return do()
+}
+
+// reportPanic reports a panic, and returns the error for the caller. The caller is not told the panic's value, which may
+// quote a state.
+func (r *runner) reportPanic(name string, value any) error {
+	r.metrics.Panics.Inc()
+	event.ServicePanicked.Report(r.host.log, "service", r.def.Name, "in", name, "panic", fmt.Sprint(value), "stack", string(debug.Stack()))
+	return lasting("%s of service %q has panicked: see the member's log", name, r.def.Name)
 }
 
 // now returns the time of day in Unix milliseconds.

@@ -3,6 +3,7 @@ package entity
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -74,17 +75,30 @@ func (e *entity) wakeUp(ctx context.Context, t *turn) error {
 		e.runner.timers.retire(e.Key, w)
 		return nil
 	}
-	next := e.record
-	if name, isDue := next.firstDue(); isDue {
-		var err error
-		if next, err = e.fire(ctx, name); err != nil {
+	name, isDue := e.record.firstDue()
+	if !isDue {
+		return e.storeWoken(e.record)
+	}
+	next, failure := e.fire(ctx, name)
+	if failure == nil {
+		err := e.storeWoken(next)
+		if err == nil {
+			e.runner.metrics.ObserveTimer(true)
+		}
+		if err == nil || replica.KindOf(err) != replica.KindInvalid {
 			return err
 		}
+		failure = err // the state has become too large
 	}
-	next.Wake = wake{}
-	// The handler may have used up the turn's time. Its failure has to be stored anyway, or it would block later timers.
-	ctx, cancel := context.WithTimeout(e.runner.host.ctx, replica.DefaultTimeout)
+	return e.postpone(name, failure)
+}
+
+// storeWoken stores a record that no longer relies on the wake-up that has come. It has its own time, because a handler may
+// have used up that of the turn.
+func (e *entity) storeWoken(next record) error {
+	ctx, cancel := context.WithTimeout(e.runner.host.ctx, e.runner.def.Limits.Timeout+replica.DefaultTimeout)
 	defer cancel()
+	next.Wake = wake{}
 	return e.store(ctx, next)
 }
 
@@ -101,22 +115,30 @@ func (r record) firstDue() (name string, isDue bool) {
 
 // fire runs the handler of a timer, and returns the record after it.
 func (e *entity) fire(ctx context.Context, name string) (record, error) {
-	r := e.runner
-	answer, err := e.runHandler(ctx, "OnTimer", func() ([]byte, error) {
+	answer, err := e.runHandler(ctx, "OnTimer", func(ctx context.Context) ([]byte, error) {
 		e.CancelTimer(name)
-		return nil, r.def.OnTimer(ctx, e.typed, name)
+		return nil, e.runner.def.OnTimer(ctx, e.typed, name)
 	})
-	r.metrics.ObserveTimer(err == nil && !answer.Failed)
-	if err == nil && !answer.Failed {
-		return e.outcome(false)
+	switch {
+	case err != nil:
+		return record{}, err
+	case answer.Failed:
+		return record{}, errors.New(string(answer.Body))
 	}
-	reason := string(answer.Body)
-	if err != nil {
-		reason = err.Error()
-	}
-	event.TimerFailed.Report(r.host.log, "service", r.def.Name, "key", e.Key, "timer", name, "error", reason)
+	return e.outcome(false)
+}
+
+// postpone takes back the changes of a timer that has failed, and sets the timer again. If it stayed due, it would block
+// the entity's later timers.
+func (e *entity) postpone(name string, failure error) error {
+	r := e.runner
+	r.metrics.ObserveTimer(false)
+	event.TimerFailed.Report(r.host.log, "service", r.def.Name, "key", e.Key, "timer", name, "error", failure.Error())
 	next, err := e.outcome(true)
+	if err != nil {
+		return err
+	}
 	next.Timers = maps.Clone(next.Timers)
 	next.Timers[name] = now() + timerRetry.Milliseconds()
-	return next, err
+	return e.storeWoken(next)
 }

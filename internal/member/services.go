@@ -78,6 +78,9 @@ func (m *Member) RunsHere(service, key string) bool {
 func (m *Member) ReachesMajority(bucketType string, p ring.PartitionID) bool {
 	agreed, up := m.node.State(), 0
 	n := agreed.BucketTypes[bucketType].N
+	if n == 0 || !agreed.Ring.HasOwners() { // a member with a newer state has passed the call on
+		return false
+	}
 	for _, id := range agreed.Ring.Owners(p)[:n] {
 		if m.isUp(id) {
 			up++
