@@ -36,7 +36,7 @@ func (s *Accounts) checkRange(ctx context.Context, r *ringdv1.Range) error {
 	if err == nil && len(r.Bucket) > 0 {
 		_, err = bucketFrom(r.BucketType, r.Bucket, agreed.Settings)
 	}
-	if err == nil && r.BucketType != "" {
+	if err == nil && r.BucketType != "" && r.BucketType != CallsType { // grants for calls need no such type
 		_, err = s.backend.BucketType(ctx, r.BucketType)
 	}
 	return err

@@ -23,13 +23,16 @@ import (
 )
 
 // The callers of TestRights. Those named after an action have it on the bucket that the requests name. The callers
-// "bucket", "type" and "other" may administer that bucket, its type, and another bucket.
+// "bucket", "type" and "other" may administer that bucket, its type, and another bucket. The caller "call" may
+// call the service that the requests name, and "call-other" another service. The caller "follow" may list and read.
 const (
 	bucketOwners  = "bucket type admin"
-	bucketReaders = "read readwrite " + bucketOwners
+	bucketReaders = "read follow readwrite " + bucketOwners
 	bucketWriters = "write readwrite " + bucketOwners
-	bucketListers = "list readwrite " + bucketOwners
-	allUsers      = "no-grant read write list readwrite other " + bucketOwners
+	bucketListers = "list follow readwrite " + bucketOwners
+	allUsers      = "no-grant read write list follow readwrite other call call-other " + bucketOwners
+	feedReaders   = "follow readwrite " + bucketOwners
+	callers       = "call readwrite admin"
 	everybody     = "no-login " + allUsers
 )
 
@@ -42,7 +45,8 @@ var allowedCallers = map[string]string{
 	"KV.Pipeline get": bucketReaders, "KV.Pipeline fetch": bucketReaders,
 	"KV.Pipeline put": bucketWriters, "KV.Pipeline delete": bucketWriters, "KV.Pipeline update": bucketWriters,
 	"KV.ListKeys": bucketListers, "KV.ListBuckets": "other " + bucketListers,
-	"Records.Scan": "readwrite " + bucketOwners, "Records.Restore": "readwrite " + bucketOwners,
+	"Records.Scan": "follow readwrite " + bucketOwners, "Records.Restore": "readwrite " + bucketOwners,
+	"Feeds": feedReaders, "Services.Call": callers, "KV.Pipeline call": callers,
 
 	"Admin.Status": allUsers, "Admin.Ring": allUsers, "Admin.Members": allUsers, "Admin.GetSettings": allUsers,
 	"Admin.ListBucketTypes": allUsers, "Admin.DescribeBucketType": allUsers, "Accounts.WhoAmI": allUsers,
@@ -57,13 +61,16 @@ func TestRights(t *testing.T) {
 	must(t, errOf(s.accounts.CreateUser(t.Context(), &ringdv1.CreateUserRequest{Name: "readwrite", Roles: []string{"readwrite"}})))
 	conns := map[string]*grpc.ClientConn{
 		"no-login": s.as(t, ""), "readwrite": s.as(t, "readwrite"), "admin": s.admin,
-		"no-grant": s.newUser(t, "no-grant", nil),
-		"read":     s.newUser(t, "read", oneBucket("b"), toRead),
-		"write":    s.newUser(t, "write", oneBucket("b"), toWrite),
-		"list":     s.newUser(t, "list", oneBucket("b"), toList),
-		"other":    s.newUser(t, "other", oneBucket("b2"), toAdminister),
-		"bucket":   s.newUser(t, "bucket", oneBucket("b"), toAdminister),
-		"type":     s.newUser(t, "type", &ringdv1.Range{BucketType: "default"}, toAdminister),
+		"no-grant":   s.newUser(t, "no-grant", nil),
+		"read":       s.newUser(t, "read", oneBucket("b"), toRead),
+		"write":      s.newUser(t, "write", oneBucket("b"), toWrite),
+		"list":       s.newUser(t, "list", oneBucket("b"), toList),
+		"follow":     s.newUser(t, "follow", oneBucket("b"), toList, toRead),
+		"call":       s.newUser(t, "call", &ringdv1.Range{BucketType: "calls", Bucket: []byte("b")}, toWrite),
+		"call-other": s.newUser(t, "call-other", &ringdv1.Range{BucketType: "calls", Bucket: []byte("b2")}, toWrite),
+		"other":      s.newUser(t, "other", oneBucket("b2"), toAdminister),
+		"bucket":     s.newUser(t, "bucket", oneBucket("b"), toAdminister),
+		"type":       s.newUser(t, "type", &ringdv1.Range{BucketType: "default"}, toAdminister),
 	}
 	table := tabwriter.NewWriter(t.Output(), 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "RPC\t"+strings.ReplaceAll(everybody, " ", "\t"))
@@ -133,7 +140,7 @@ func newMessage(t *testing.T, d protoreflect.MessageDescriptor) proto.Message {
 	return kind.New().Interface()
 }
 
-// aimAtBucket makes a request name the bucket "b", if it can name a bucket.
+// aimAtBucket makes a request name the bucket "b", if it can name a bucket, or else the service "b".
 func aimAtBucket(m protoreflect.Message) {
 	fields := m.Descriptor().Fields()
 	for i := range fields.Len() {
@@ -143,6 +150,10 @@ func aimAtBucket(m protoreflect.Message) {
 		case f.IsList():
 		case f.Name() == "bucket":
 			m.Set(f, protoreflect.ValueOfBytes([]byte("b")))
+		case f.Name() == "join":
+			aimAtBucket(m.Mutable(f).Message())
+		case f.Name() == "group", f.Name() == "service" && m.Descriptor().Name() == "CallRequest":
+			m.Set(f, protoreflect.ValueOfString("b"))
 		case f.Message() != nil && f.Message().Name() == "Key":
 			m.Set(f, protoreflect.ValueOfMessage(keyInBucket("b").ProtoReflect()))
 		case f.Message() != nil && f.Message().Name() == "Range":
