@@ -50,7 +50,7 @@ func TestBucketTypeOptions(t *testing.T) {
 }
 
 var defaultOptions = fmt.Sprintf(` n:3 r{symbol:QUORUM} w{symbol:QUORUM} pr{symbol:NONE} pw{symbol:NONE} dw{symbol:QUORUM} sloppy:true
-	timeout{seconds:%v} default_ttl{} repair_blocking:false last_write_wins:false disable_wins:false request_rate:0`, replica.DefaultTimeout.Seconds())
+	timeout{seconds:%v} default_ttl{} repair_blocking:false last_write_wins:false disable_wins:false request_rate:0 feed_retention{}`, replica.DefaultTimeout.Seconds())
 
 // createType creates the bucket type "t" with the given fields.
 func createType(t *testing.T, a *agreed, fields string) (*ringdv1.BucketType, error) {
@@ -120,6 +120,31 @@ func TestConcurrentUpdates(t *testing.T) {
 	settings.KeyBytesMax, settings.Elastic = 9, false
 	equal(t, "settings", a.state.Settings, settings)
 	equal(t, "value and default", r.Settings[0].Value+" "+r.Settings[0].DefaultValue, "9 1KiB")
+}
+
+// A feed needs upgraded members. It keeps its id while it is on, and gets a new one when it is switched on again.
+func TestFeedRetention(t *testing.T) {
+	const hour, day = "feed_retention{seconds:3600}", "feed_retention{seconds:86400}"
+	a := newAgreed(t)
+	_, err := createType(t, a, hour)
+	equal(t, "a feed with older members", status.Code(err), codes.FailedPrecondition)
+	a.state.Members = maps.Clone(a.state.Members)
+	for id, m := range a.state.Members {
+		m.Capabilities = m.Capabilities.With(state.CapabilityStrict).With(state.CapabilityFeeds)
+		a.state.Members[id] = m
+	}
+	must(createType(t, a, hour))
+	first := a.state.BucketTypes["t"].Feed
+	equal(t, "after another update", must(changeType(t, a, "request_rate:9")).FeedRetention.AsDuration(), time.Hour)
+	must(changeType(t, a, day))
+	equal(t, "with a longer retention", a.state.BucketTypes["t"].Feed, replica.Feed{ID: first.ID, Retention: 24 * time.Hour})
+	for _, seconds := range []int{-60, 59, 367 * 86400} {
+		_, err = changeType(t, a, fmt.Sprintf("feed_retention{seconds:%d}", seconds))
+		equal(t, fmt.Sprint("the refused field for ", seconds), detailOf(err).GetField(), "feed_retention")
+	}
+	equal(t, "switched off", must(changeType(t, a, "feed_retention{}")).FeedRetention.AsDuration(), 0)
+	must(changeType(t, a, hour))
+	equal(t, "the id is new", a.state.BucketTypes["t"].Feed.ID != first.ID, true)
 }
 
 // A strict bucket type refuses, by name, each option that contradicts it. No type can become strict later.

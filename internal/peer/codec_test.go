@@ -111,7 +111,11 @@ func genPart(t *rapid.T) replica.Write {
 }
 
 func genMessage(t *rapid.T) replica.Message {
-	switch kind := rapid.IntRange(-1, 11+exchangeKinds-1).Draw(t, "message"); kind {
+	switch kind := rapid.IntRange(-3, 11+exchangeKinds-1).Draw(t, "message"); kind {
+	case -3:
+		return genCall(t)
+	case -2:
+		return genChanges(t)
 	case -1:
 		return genStrict(t)
 	case 0:
@@ -320,6 +324,7 @@ func TestGoldenFrames(t *testing.T) {
 	t.Run("v3", func(t *testing.T) { checkGolden(t, goldenFrame3(t), "testdata/frame.v3.hex") })
 	t.Run("v4", func(t *testing.T) { checkGolden(t, goldenFrame4(t), "testdata/frame.v4.hex") })
 	t.Run("v6", func(t *testing.T) { checkGolden(t, goldenFrame6(t), "testdata/frame.v6.hex") })
+	t.Run("v6 feeds and calls", func(t *testing.T) { checkGolden(t, goldenFrameOfCalls(t), "testdata/frame.v6-calls.hex") })
 }
 
 func checkGolden(t *testing.T, frame *peerpb.Frame, goldenFile string) {
@@ -374,7 +379,7 @@ func FuzzDecodeFrame(f *testing.F) {
 	}
 	f.Add(whole)
 	f.Add(whole[:len(whole)/2])
-	for _, e := range slices.Concat(goldenFrame(f).Envelopes, goldenFrame2(f).Envelopes, goldenFrame3(f).Envelopes, goldenFrame6(f).Envelopes) {
+	for _, e := range slices.Concat(goldenFrame(f).Envelopes, goldenFrame2(f).Envelopes, goldenFrame3(f).Envelopes, goldenFrame6(f).Envelopes, goldenFrameOfCalls(f).Envelopes) {
 		b, err := proto.Marshal(&peerpb.Frame{Envelopes: []*peerpb.Envelope{e}})
 		if err != nil {
 			f.Fatal(err)

@@ -14,7 +14,7 @@ import (
 
 // However large the numbers are, a message is taken for no less than it is.
 func TestSizeOfLargestNumbers(t *testing.T) {
-	for _, frame := range []*peerpb.Frame{goldenFrame(t), goldenFrame2(t), goldenFrame3(t), goldenFrame6(t)} {
+	for _, frame := range []*peerpb.Frame{goldenFrame(t), goldenFrame2(t), goldenFrame3(t), goldenFrame6(t), goldenFrameOfCalls(t)} {
 		envs, _, err := decodeFrame(nil, frame, epoch0)
 		if err != nil {
 			t.Fatal(err)
@@ -73,6 +73,8 @@ func TestSizeOfManyParts(t *testing.T) {
 		replica.FetchAnswer{Objects: make([][]byte, n)},
 		replica.Transfer{Items: items},
 		replica.AddSeen{From: id(1), Seen: v},
+		replica.Changes{From: replica.Position{Told: v, Pass: replica.Pass{Goal: v}}},
+		replica.ChangesAnswer{Keys: make([]replica.Key, n), Next: replica.Position{Told: v}},
 		replica.BeginMoveAnswer{Started: true, After: long},
 	} {
 		var out peerpb.Envelope

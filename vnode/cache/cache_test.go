@@ -233,3 +233,29 @@ func TestUsage(t *testing.T) {
 		t.Errorf("after three reads of a record of 100 bytes: %+v", u)
 	}
 }
+
+// TestRangeDeletions checks that trimming a change log leaves the records in memory, and that a range with records does not.
+func TestRangeDeletions(t *testing.T) {
+	logsFrom, logsTo := storage.ChangeLogsRange(0)
+	for name, r := range map[string]struct {
+		lower, upper []byte
+		keeps        bool
+	}{
+		"change logs": {logsFrom, logsTo, true},
+		"records":     {key(0, 1), key(0, 2), false},
+		"everything":  {[]byte{0}, []byte{0xff}, false},
+	} {
+		e := &engine{Store: simstore.New()}
+		c := cache.New(4000).Over(e)
+		written, deleted := new(storage.Batch), new(storage.Batch)
+		written.Set(key(0, 1), []byte("value"))
+		deleted.DeleteRange(r.lower, r.upper)
+		for _, b := range []*storage.Batch{written, deleted} {
+			apply(t, e, b)
+			c.Applied(b)
+		}
+		if _, err := c.Get(key(0, 1)); (err == nil) != r.keeps || (e.reads == 0) != r.keeps {
+			t.Errorf("after a deletion of %s: %v, and %d reads of the engine", name, err, e.reads)
+		}
+	}
+}
