@@ -13,8 +13,8 @@ BENCH ?= .
 BENCHTIME ?= 1s
 PKG ?= ./...
 
-# Further arguments for "make bench-peers", "make bench-growth" and "make bench-strict". To list them,
-# run "go run . peers --help" in bench/, or the same with growth or strict.
+# Further arguments for "make bench-peers", "make bench-growth", "make bench-strict" and "make bench-services".
+# To list them, run "go run . peers --help" in bench/, or the same with growth, strict or services.
 ARGS ?=
 
 # The seed that decides what "make sim" and "make jepsen" run; 0 draws one.
@@ -30,7 +30,7 @@ WORKLOADS ?=
 
 # How many runs "make sim" simulates. Their seeds are SEED, SEED+1, and so on.
 RUNS ?= 1000
-# Which keys the runs of "make sim" have: all, strict (only strict keys, which is much faster) or others.
+# Which keys the runs of "make sim" have: all, strict (only strict keys, which is much faster), others, or feeds (keys with change feeds).
 KEYS ?= all
 
 # What "make dist" builds: a commit or tag, and systems such as linux/amd64,linux/arm64 (empty is all).
@@ -68,7 +68,7 @@ PARALLEL := -parallel 8
 LONG := $(PARALLEL) -timeout 20m
 
 .DEFAULT_GOAL := help
-.PHONY: help run build test test-all race lint generate bench bench-test bench-peers bench-growth bench-strict sim jepsen soak
+.PHONY: help run build test test-all race lint generate bench bench-test bench-peers bench-growth bench-strict bench-services sim jepsen soak
 .PHONY: install dist deploy-test example-test page-test check-dist check-package check-image check-go-install
 
 help: ## show this text
@@ -127,6 +127,9 @@ bench-growth: build ## how ringd's costs grow, and its limits (ARGS="--tables ke
 
 bench-strict: build ## strict keys beside etcd: compare-and-set, reads, failing members; takes six minutes (ARGS)
 	cd bench && $(GO) run . strict $(ARGS)
+
+bench-services: ## calls beside proto.actor, the cost of a feed, a million entities; needs redis-server (ARGS="--tables calls,feed")
+	cd bench && $(GO) run . services $(ARGS)
 
 # deploy/ is a module of its own, too. Its tests run the programs in bin/.
 deploy-test: build ## lint and tests of deploy/: packaging, manifests, compose file

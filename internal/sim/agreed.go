@@ -7,7 +7,6 @@ import (
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/crdt"
-	"github.com/ringd/ringd/handoff/upkeep"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -48,6 +47,13 @@ func newAgreedLog(w *world) (*agreedLog, error) {
 	}
 	for _, k := range w.strictKeys {
 		first.BucketTypes[k.key.Type] = replica.NewStrictBucketType(k.key.Type, k.n)
+	}
+	for name, t := range first.BucketTypes {
+		t.Feed = w.feed()
+		first.BucketTypes[name] = t
+	}
+	for _, l := range w.feeds.ledgers {
+		first.BucketTypes[l.of.Name] = l.of
 	}
 	first.Settings.OnceWindow = onceWindow
 	first.Settings.AntiEntropyEvery, first.Settings.HintEvery = 4*time.Second, 300*time.Millisecond
@@ -268,7 +274,7 @@ func (m *member) adopt(s *state.State) {
 		return
 	}
 	for _, x := range m.executors {
-		x.mailbox = append(x.mailbox, upkeep.Installed(s, m.id))
+		x.mailbox = append(x.mailbox, m.installed())
 		m.wake(x)
 	}
 }

@@ -105,7 +105,9 @@ func (f *flight) observe(s replica.Send) {
 			f.m.reach("strict: read confirmed by the leader")
 		}
 	case replica.Accept:
-		f.m.w.strictKey(m.Key).checkProposal(m.Object)
+		if k := f.m.w.strictKey(m.Key); k != nil { // otherwise it is a key of a ledger
+			k.checkProposal(m.Object)
+		}
 	case replica.Forward:
 		if f.view.Quorums.Linearizable {
 			return
@@ -146,7 +148,7 @@ func (m *member) ask(env replica.Envelope, seq uint32, then func(replica.Event))
 	answers, arrived := 0, 0
 	w.net.carry(from, to, func() {
 		if arrived++; arrived > 1 {
-			if f, ok := env.Message.(replica.Forward); ok && w.strictKey(f.Write.Key) != nil {
+			if f, ok := env.Message.(replica.Forward); ok && w.agreed.state.BucketTypes[f.Write.Key.Type].Linearizable {
 				return // the sender relies on its stream not to repeat a write that may be applied at most once
 			}
 			w.check.doubled(env.Message)

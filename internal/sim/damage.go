@@ -38,11 +38,27 @@ func (m *member) damage() {
 			panic(err)
 		}
 	}
+	m.damageChangeLogs(b)
 	m.apply(b)
 	m.w.faults.readsFail[m] = true
 	m.w.log("%s has damaged records: %d", m.name, b.Len())
 	m.unverified = true
 	m.w.after(m.w.upTo(windowMax), m.verify)
+}
+
+// damageChangeLogs adds changes to b that flip bits in some headers and entries of the member's change logs.
+func (m *member) damageChangeLogs(b *storage.Batch) {
+	for p := range m.w.config.Partitions {
+		lower, upper := storage.ChangeLogsRange(uint32(p))
+		_ = m.disk.Scan(lower, upper, func(key, value []byte) bool { // a disk that fails is damaged enough
+			if m.w.chance(10) {
+				value = slices.Clone(value)
+				value[m.w.rng.IntN(len(value))] ^= 1 << m.w.rng.IntN(8)
+				b.Set(slices.Clone(key), value)
+			}
+			return true
+		})
+	}
 }
 
 // records returns a record for each key.
@@ -55,7 +71,7 @@ func (w *world) records() []record {
 	for _, k := range w.strictKeys {
 		all = append(all, record{k.partition(), k.key})
 	}
-	return all
+	return append(all, w.feeds.records...)
 }
 
 // verify reads the member's records, as an operator would, to uncover damage that no request has met yet.

@@ -12,11 +12,13 @@
 //   - workloads: contended keys (client.go), counters (counting.go), values that expire (leases.go), and new bucket
 //     types of every n, with batches and slow readers (tables.go);
 //   - strict keys (strict.go), with faults that aim at their leaders (strictfaults.go);
+//   - change feeds (feeds.go), with readers (feedreader.go) and keys that are written only a few times (feedledger.go);
 //   - limits that are small enough for these workloads to reach (limits.go).
 //
 // Checks compare what clients saw with what ringd promises (checker.go, audit.go). They also look at the disks:
 // whenever a member drops data (redundancy.go), and after the faults have ended (unattended.go). The history of
-// each strict key must be linearizable (stricthistory.go), and its owners must agree in the end (strictfinal.go).
+// each strict key must be linearizable (stricthistory.go), and its owners must agree in the end (strictfinal.go). The
+// reader of a feed must be told the states of each key in order, and its final state in the end.
 //
 // The simulation replaces the code that does I/O, so it can't find mistakes in these decisions of internal/member
 // and cluster:
@@ -25,5 +27,6 @@
 //   - which members a starting or recovering member asks;
 //   - how long a member waits for an answer, or for its start to be agreed on;
 //   - how a member notices that its store was emptied;
+//   - how the readers of a group share the partitions of a feed;
 //   - which requests are admitted, and in which order large reads take turns.
 package sim

@@ -44,6 +44,7 @@ const (
 	FaultRemoved    Fault = "removed"     // a member is removed that still runs
 	FaultDuel       Fault = "duel"        // two owners of a busy strict key can't reach each other, so both try to lead it
 	FaultVoter      Fault = "voter"       // during a duel, owners lose power just after a promise or a proposal, and are back at once
+	FaultStray      Fault = "stray"       // an owner of a ledger takes writes while it can't reach the other owners, and new readers begin
 	faultsMin             = 3
 	faultsMax             = 7
 	faultsWithin          = 50 * time.Second
@@ -54,6 +55,7 @@ const (
 	topologyChance        = 75
 	recoveryChance        = 15
 	momentChance          = 50
+	strayChance           = 70 // percent of runs with feeds
 )
 
 var (
@@ -101,6 +103,9 @@ func (w *world) drawFaults() {
 		w.faults.kinds = append(w.faults.kinds, FaultRecovery)
 	}
 	w.drawStrictFaults()
+	if w.hasFeeds() && w.chance(strayChance) {
+		w.faults.kinds = append(w.faults.kinds, FaultStray)
+	}
 }
 
 // loses reports whether the run destroys a member's data.
@@ -197,6 +202,8 @@ func (w *world) strike(f Fault) {
 		w.rushMovingKey()
 	case FaultDuel, FaultVoter:
 		w.strikeStrict(f)
+	case FaultStray:
+		w.feeds.ledgers[w.rng.IntN(3)/2].stray() // mostly the ledger that is not strict
 	case FaultRecovery:
 		w.loseLeaders(m)
 	case FaultEmptied, FaultDamaged, FaultWiped, FaultRestored, FaultRemoved:

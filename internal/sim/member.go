@@ -92,7 +92,7 @@ func (m *member) serve(proven bool) {
 	if m.restored {
 		m.w.check.violate("%s serves from a disk that is older than its last start", m.name)
 	}
-	at := upkeep.Installed(m.state, m.id)
+	at := m.installed()
 	for i := range executorsPerMember {
 		c := m.w.limits.vnode
 		c.ContextEntries = 0 // contexts lose every entry that they can do without

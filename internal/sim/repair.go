@@ -27,10 +27,17 @@ func (m *member) askVnode(p ring.PartitionID, fallback bool, q replica.Message, 
 	}, then)
 }
 
-func (m *member) reap(p ring.PartitionID) {
-	if m.state.Ring.IsOwner(p, m.w.config.Replicas, m.id) {
-		m.askVnode(p, false, replica.Reap{Limit: 100}, func(a replica.Message) { m.noteAnswer(p, a) })
+// reap has the member's vnode of p visit its tombstones after the key of ask. Only feeds retain more than a page of them.
+func (m *member) reap(p ring.PartitionID, ask replica.Reap) {
+	if !m.state.Ring.IsOwner(p, m.w.config.Replicas, m.id) {
+		return
 	}
+	m.askVnode(p, false, ask, func(a replica.Message) {
+		m.noteAnswer(p, a)
+		if page, ok := a.(replica.ReapAnswer); ok && !page.Done && m.w.hasFeeds() {
+			m.reap(p, replica.Reap{Limit: ask.Limit, Started: true, After: page.Last})
+		}
+	})
 }
 
 // noteReaped records that owner id reaped n deleted keys of partition p.
@@ -168,7 +175,7 @@ func (w *world) exchangeAll() int {
 func (w *world) reapAll() {
 	for _, m := range w.serving() {
 		for p := range w.config.Partitions {
-			m.reap(ring.PartitionID(p))
+			m.reap(ring.PartitionID(p), replica.Reap{Limit: 100})
 			w.drain()
 		}
 	}

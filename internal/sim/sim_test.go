@@ -21,7 +21,7 @@ var (
 	runs    = flag.Int("sim.runs", 40, "number of simulated runs, besides the seeds that found something once")
 	seed    = flag.Uint64("sim.seed", 1, "seed of the first run; each run's is one more; 0 draws it")
 	workers = flag.Int("sim.workers", 1, "runs side by side")
-	only    = flag.String("sim.workloads", "all", "all, strict (only strict keys: much faster) or others (no strict keys)")
+	only    = flag.String("sim.workloads", "all", "all, strict (only strict keys: much faster), others (no strict keys) or feeds (with change feeds)")
 	history = flag.String("sim.history", "", "file for the history of the first run that fails, or of the only one")
 )
 
@@ -71,6 +71,15 @@ var (
 	strictWanted = []string{"strict: rebuilt", "strict: restored after corruption", "strict: write with n=1"}
 )
 
+// feedsWanted are states that a few runs with change feeds get into.
+var feedsWanted = []string{
+	"feed: deletion told", "feed: position expired", "feed: read from now", "feed: reader that fell back to a scan",
+	"feed: reader that went back", "feed: source changed", "feed: source changed during a scan",
+}
+
+// feedsEvery says which of the seeds of all workloads also get a run with change feeds.
+const feedsEvery = 10
+
 // wantedStates returns the states that so many runs have to get into.
 func wantedStates(workloads sim.Workloads, runs int) []string {
 	var soon, later []string
@@ -82,6 +91,12 @@ func wantedStates(workloads sim.Workloads, runs int) []string {
 	}
 	if workloads == sim.OnlyStrict {
 		soon, later = append(soon, "strict: write with n=5"), append(later, "strict: excused by a recovery")
+	}
+	switch workloads {
+	case sim.AllWorkloads:
+		soon = slices.Concat(soon, feedsWanted)
+	case sim.WithFeeds:
+		soon, later = feedsWanted, []string{"feed: switched on later"}
 	}
 	switch {
 	case runs >= 1000:
@@ -96,14 +111,17 @@ func wantedStates(workloads sim.Workloads, runs int) []string {
 // plant's seed was chosen.
 func chosenWorkloads(t *testing.T) sim.Workloads {
 	if p, err := plants.Named(os.Getenv("RINGD_PLANTED")); err == nil && p.Simulated != nil {
-		if p.Simulated.Strict {
+		switch {
+		case p.Simulated.Strict:
 			return sim.OnlyStrict
+		case p.Simulated.Feeds:
+			return sim.WithFeeds
 		}
 		return sim.WithoutStrict
 	}
 	workloads := sim.Workloads(*only)
-	if !slices.Contains([]sim.Workloads{sim.AllWorkloads, sim.OnlyStrict, sim.WithoutStrict}, workloads) {
-		t.Fatalf("-sim.workloads is %q: use all, strict or others", *only)
+	if !slices.Contains([]sim.Workloads{sim.AllWorkloads, sim.OnlyStrict, sim.WithoutStrict, sim.WithFeeds}, workloads) {
+		t.Fatalf("-sim.workloads is %q: use all, strict, others or feeds", *only)
 	}
 	return workloads
 }
@@ -140,6 +158,9 @@ func TestRuns(t *testing.T) {
 	}
 	for i := range uint64(*runs) {
 		configs = append(configs, sim.DefaultConfig(first+i, workloads))
+		if workloads == sim.AllWorkloads && i%feedsEvery == feedsEvery-1 {
+			configs = append(configs, sim.DefaultConfig(first+i, sim.WithFeeds))
+		}
 	}
 	out := outcome{reached: make(map[string]int), in: make(map[string]int)}
 	next := make(chan sim.Config)

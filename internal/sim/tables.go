@@ -74,6 +74,7 @@ func (w *world) drawType(name string) replica.BucketType {
 	if w.chance(33) {
 		t.Data.Kind = crdt.Set
 	}
+	t.Feed = w.feed()
 	return t
 }
 

@@ -164,6 +164,7 @@ func (w *world) tryReplace(m *member, changes map[ring.MemberID]state.Change) {
 func (w *world) settle() {
 	w.await(100*time.Millisecond, w.unsettled)
 	w.awaitRepair()
+	w.awaitReaders()
 	w.await(100*time.Millisecond, w.unsettled)
 	w.settled = true
 	w.drain()

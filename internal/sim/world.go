@@ -43,6 +43,8 @@ const (
 	// WithoutStrict has neither strict keys nor the faults that aim at them. So a change to these does not alter what a
 	// seed stands for.
 	WithoutStrict Workloads = "others"
+	// WithFeeds has all workloads, with fewer requests. Their bucket types keep change feeds, and readers follow these.
+	WithFeeds Workloads = "feeds"
 )
 
 // DefaultConfig returns a run of one minute with five members, a few busy clients, and faults chosen by the seed. With
@@ -51,6 +53,9 @@ func DefaultConfig(seed uint64, workloads Workloads) Config {
 	c := Config{
 		Seed: seed, Members: 5, Replicas: 3, Partitions: 8, Keys: 6, Clients: 10, Operations: 1000,
 		Length: time.Minute, SyncMax: 25 * time.Millisecond, DelayMax: 10 * time.Millisecond, Workloads: workloads,
+	}
+	if workloads == WithFeeds {
+		c.Clients, c.Operations = 4, 300
 	}
 	if workloads == OnlyStrict {
 		c.Keys, c.Clients, c.Operations = 0, 0, 0
@@ -101,6 +106,7 @@ type world struct {
 	counted []tallied
 	tables  []*table
 	limits  limits
+	feeds   feeds
 	// strictKeys is empty in a run without strict keys. strictClients counts the clients that were started for them.
 	strictKeys    []*strictKey
 	strictClients int
@@ -131,6 +137,7 @@ func Run(config Config) (Report, error) {
 	w.drawFaults()
 	w.drawLimits()
 	w.drawStrictKeys()
+	w.drawFeeds()
 	w.check = newChecker(w)
 	if err := w.build(); err != nil {
 		return Report{}, err
@@ -144,6 +151,7 @@ func Run(config Config) (Report, error) {
 		w.runTables()
 	}
 	w.runStrict()
+	w.runFeeds()
 	for w.clients > 0 || w.now.Before(begin.Add(config.Length)) {
 		w.drainUntil(w.now.Add(100 * time.Millisecond))
 	}
@@ -157,7 +165,9 @@ func Run(config Config) (Report, error) {
 	w.finalCounts()
 	w.finalRows()
 	w.useStrictKeys()
+	w.outliveRetention()
 	w.forget()
+	w.finalFeeds()
 	w.finalStrict()
 	w.check.final()
 	w.finalCounts()

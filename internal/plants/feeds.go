@@ -1,0 +1,58 @@
+package plants
+
+// misled matches the violations of a change feed's reader.
+var misled = []string{"has missed a change", "is told an older state"}
+
+// The plants in this file make the reader of a change feed miss changes, or get them out of order.
+var feeds = []Plant{
+	{
+		Name:    "feed-forgets-deletions",
+		Mistake: "tombstones of a type with a feed go as early as others, so a reader that scans an owner's objects misses deletions",
+		Edits: []Edit{{
+			File: "vnode/retain.go",
+			Old:  "return o.Forgettable(seen) && !p.isRetained(k, o)",
+			New:  "return o.Forgettable(seen)",
+		}},
+		Simulated: &Simulated{Feeds: true, Seed: 1, Violations: misled},
+	},
+	{
+		Name:    "feed-ignores-the-floor",
+		Mistake: "an owner reads its change log for a reader that is behind the log's first entry, so the reader misses the dropped entries",
+		Edits: []Edit{{
+			File: "vnode/changes.go",
+			Old:  "!c.hasPassed(l.floor)",
+			New:  "len(at.Told) == 0",
+		}},
+		Simulated: &Simulated{Feeds: true, Seed: 1, Violations: misled},
+	},
+	{
+		Name:    "feed-read-leaves-out-the-source",
+		Mistake: "a changed key is read from any majority, which may lack the change that the source has listed",
+		Edits: []Edit{{
+			File: "quorum/changes.go",
+			Old:  "v.Source, v.HedgeAfter = source, 0",
+			New:  "v.HedgeAfter = 0",
+		}},
+		Simulated: &Simulated{Feeds: true, Seed: 1, Violations: misled},
+	},
+	{
+		Name:    "feed-scan-keeps-its-goal",
+		Mistake: "a scan that goes on at another owner keeps the first owner's goal, so the reader passes writes that the second owner lacked",
+		Edits: []Edit{{
+			File: "vnode/changes.go",
+			Old:  "at.Pass.Goal.Meet(seen)",
+			New:  "at.Pass.Goal",
+		}},
+		Simulated: &Simulated{Feeds: true, Seed: 1, Violations: misled},
+	},
+	{
+		Name:    "feed-tells-a-minority-state",
+		Mistake: "a reader is told a state before a majority has it, so the next owner that it follows can tell it an older one",
+		Edits: []Edit{{
+			File: "quorum/changes.go",
+			Old:  "RepairBlocking: replica.On",
+			New:  "RepairBlocking: replica.Off",
+		}},
+		Simulated: &Simulated{Feeds: true, Seed: 1, Violations: misled},
+	},
+}

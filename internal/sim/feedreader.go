@@ -1,0 +1,198 @@
+package sim
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+const (
+	// pageTimeout leaves a request for changes the time to ask a second owner.
+	pageTimeout = 3 * time.Second
+	// pollMax is the longest pause between two pages. napMax is the longest time for which a reader is away.
+	pollMax = 2 * time.Second
+	napMax  = 25 * time.Second
+)
+
+// feedReader follows the change feed of one partition, through any member. It checks that it is never told an older
+// state of a key after a newer one.
+type feedReader struct {
+	w                *world
+	name             string
+	typeName, bucket string // bucket is empty for all buckets
+	partition        ring.PartitionID
+	now              fromNow
+	// restless is the chance, in percent, that the reader asks for a random owner, as if its source seemed to be down.
+	restless int
+	// isBrief is true if the reader only asks now and then once it has caught up, and never goes back.
+	isBrief bool
+
+	checkpoint
+	// saved is an earlier checkpoint, to which the reader may go back.
+	saved *checkpoint
+	// newest has the newest state that the reader was ever told of each key, also before it went back. Its context is the
+	// join of all contexts that it was told.
+	newest map[replica.Key]causal.Object
+	// versions has the highest version that the reader was ever told of each strict key.
+	versions map[replica.Key]causal.Ballot
+}
+
+// checkpoint is a position, and what a reader knows when it is there.
+type checkpoint struct {
+	position replica.Position
+	view     map[replica.Key]string // see describeValues
+}
+
+// fromNow describes a reader that begins at the present position. It is zero for a reader that begins at the start.
+type fromNow struct {
+	// isWanted is true until the reader has got that position, which was at the time since.
+	isWanted bool
+	since    time.Time
+	// born has the time of each key's first write.
+	born map[replica.Key]time.Time
+}
+
+// follow starts a reader, at once or later.
+func (w *world) follow(r *feedReader) {
+	r.restless = []int{0, 10, 60}[w.rng.IntN(3)]
+	w.followAfter(w.upTo(faultsWithin>>w.rng.IntN(4)), r)
+}
+
+func (w *world) followAfter(delay time.Duration, r *feedReader) {
+	w.feeds.readers = append(w.feeds.readers, r)
+	r.w, r.name = w, fmt.Sprint("cr", len(w.feeds.readers))
+	r.view, r.newest, r.versions = make(map[replica.Key]string), make(map[replica.Key]causal.Object), make(map[replica.Key]causal.Ballot)
+	w.after(delay, r.next)
+}
+
+// isOwed reports whether the reader has to be told the final state of k.
+func (r *feedReader) isOwed(k replica.Key) bool {
+	return k.Type == r.typeName && (r.bucket == "" || r.bucket == k.Bucket) && (r.now.since.IsZero() || r.now.born[k].After(r.now.since))
+}
+
+// next asks for a page, until the cluster has settled.
+func (r *feedReader) next() {
+	w := r.w
+	if w.settled {
+		return
+	}
+	switch {
+	case r.now.isWanted, r.isBrief:
+	case w.chance(10):
+		r.saved = &checkpoint{r.position, maps.Clone(r.view)}
+	case r.saved != nil && w.chance(4):
+		w.reach("feed: reader that went back")
+		w.log("%s goes back", r.name)
+		r.checkpoint = checkpoint{r.saved.position, maps.Clone(r.saved.view)}
+	}
+	ask := replica.Changes{Type: r.typeName, Bucket: r.bucket, From: r.position, Now: r.now.isWanted}
+	if w.chance(r.restless) {
+		ask.From.Owner = w.agreed.state.Ring.Owners(r.partition)[w.rng.IntN(w.config.Replicas)]
+	}
+	w.requestWithin(pageTimeout, r.typeName, func(m *member, deadline time.Time, answer func(quorum.Result)) {
+		ask.Feed = w.feed().ID
+		v := m.viewOf(r.typeName, r.partition, quorum.ChangesOptions, deadline)
+		m.launch(quorum.NewChanges(v, ask), v, answer)
+	}, r.take)
+}
+
+func (r *feedReader) take(result quorum.Result) {
+	w, pause := r.w, pollMax
+	switch {
+	case result.Err == nil:
+		r.takePage(*result.Changes)
+		switch isBehind := r.position.Pass.IsUnderWay(); {
+		case isBehind && (r.isBrief || !w.chance(30)):
+			pause = 20 * time.Millisecond
+		case r.isBrief:
+			pause = napMax / 2
+		}
+	case result.Err.Field == replica.PositionField:
+		w.reach("feed: position expired")
+		w.log("%s begins again: %v", r.name, result.Err)
+		r.checkpoint, r.saved, r.now = checkpoint{view: make(map[replica.Key]string)}, nil, fromNow{}
+	default:
+		w.log("%s gets no page: %v", r.name, result.Err)
+	}
+	if w.chance(3) {
+		pause = napMax
+	}
+	w.after(w.upTo(pause), r.next)
+}
+
+func (r *feedReader) takePage(page quorum.Changes) {
+	w, before := r.w, r.position
+	var err error
+	if r.position, err = replica.DecodePosition(replica.AppendPosition(nil, page.Next)); err != nil {
+		w.check.violate("%s can't decode its position %+v: %v", r.name, page.Next, err)
+	}
+	if r.now.isWanted {
+		r.now.isWanted, r.now.since = false, w.now
+		w.reach("feed: read from now")
+	}
+	source := w.byID[page.Next.Owner].name
+	w.log("%s has %d changes from %s: told %x, last %v, pass %v", r.name, len(page.Changes), source, page.Next.Told, page.Next.Last, page.Next.Pass)
+	switch isNewSource := before.Owner != page.Next.Owner; {
+	case before.Pass.Scans && isNewSource:
+		w.reach("feed: source changed during a scan")
+	case before.At != 0 && !before.Pass.Scans && page.Next.Pass.Scans:
+		w.reach("feed: reader that fell back to a scan")
+	case before.At != 0 && isNewSource:
+		w.reach("feed: source changed")
+	}
+	for _, c := range page.Changes {
+		values := describeValues(c.Object)
+		w.log("%s is told %s by %s: [%s] %x", r.name, c.Key.Key, source, values, c.Object.Context)
+		if values == "" && r.view[c.Key] != "" {
+			w.reach("feed: deletion told")
+		}
+		r.checkOrder(c.Key, c.Object)
+		r.view[c.Key] = values
+	}
+}
+
+// checkOrder checks that o has no value that is older than a state which the reader was told before. If o lacks a value that
+// is still there, the check fails when the reader is told that value again.
+func (r *feedReader) checkOrder(k replica.Key, o causal.Object) {
+	newest, highest := r.newest[k], r.versions[k]
+	for _, s := range o.Siblings {
+		isOlder := newest.Context.Covers(s.Dot) && !newest.HasDot(s.Dot)
+		if s.State != nil {
+			isOlder = s.State.Version < highest || (s.State.Version == highest && !newest.Live())
+			r.versions[k] = max(highest, s.State.Version)
+		}
+		if isOlder && !s.Tombstone && !r.w.recovered {
+			r.w.check.violateKey(k.Key, "%s is told an older state after a newer one: [%s] after [%s]", r.name, describeValues(o), describeValues(newest))
+		}
+	}
+	o.Context = o.Context.Join(newest.Context)
+	r.newest[k] = o
+}
+
+// describeValues returns the values of o, each with its dot, or with its version if the key is strict.
+func describeValues(o causal.Object) string {
+	var values []string
+	for _, s := range o.Siblings {
+		switch {
+		case s.Tombstone:
+		case s.State != nil:
+			values = append(values, fmt.Sprintf("%q as %#x", s.Value, s.State.Version))
+		default:
+			values = append(values, fmt.Sprintf("%q as %v", s.Value, s.Dot))
+		}
+	}
+	slices.Sort(values)
+	return strings.Join(values, ", ")
+}
+
+func compareKeys(a, b replica.Key) int {
+	return cmp.Or(cmp.Compare(a.Type, b.Type), cmp.Compare(a.Bucket, b.Bucket), cmp.Compare(a.Key, b.Key))
+}

@@ -1,0 +1,165 @@
+package sim
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/handoff/upkeep"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/vnode"
+)
+
+// shortRetention is the retention in some runs. It is below replica.FeedRetentionMin, so that positions expire and
+// tombstones go while faults last.
+const shortRetention = 20 * time.Second
+
+// feeds is the state of a run with change feeds. It is zero in other runs.
+type feeds struct {
+	// retention is the retention that the vnodes are given for every feed.
+	retention time.Duration
+	ledgers   []*ledger
+	readers   []*feedReader
+	// records has the keys of the ledgers.
+	records []record
+}
+
+func (w *world) hasFeeds() bool { return w.config.Workloads == WithFeeds }
+
+// drawFeeds chooses the retention and the ledgers of the run, and limits that its readers reach.
+func (w *world) drawFeeds() {
+	if !w.hasFeeds() {
+		return
+	}
+	w.feeds.retention = replica.FeedRetentionMin
+	if w.chance(40) {
+		w.feeds.retention = shortRetention
+	}
+	if w.chance(60) {
+		w.limits.vnode.ChangeLogBytes = 16 << w.rng.IntN(8) // a segment has one entry, or a few
+	}
+	if w.chance(50) {
+		w.limits.vnode.AnswerEntries = 2 + w.rng.IntN(3)
+	}
+	w.feeds.ledgers = []*ledger{
+		w.newLedger(replica.NewBucketType("ledger", w.config.Replicas)),
+		w.newLedger(replica.NewStrictBucketType("strict-ledger", w.config.Replicas)),
+	}
+}
+
+// feed returns the feed that the bucket types of the run have.
+func (w *world) feed() replica.Feed {
+	if !w.hasFeeds() {
+		return replica.Feed{}
+	}
+	return replica.Feed{ID: 1, Retention: replica.FeedRetentionMin}
+}
+
+// installed returns what the member's vnodes know of its agreed state.
+func (m *member) installed() vnode.Installed {
+	at := upkeep.Installed(m.state, m.id)
+	at.Feeds = maps.Clone(at.Feeds)
+	for name, feed := range at.Feeds {
+		feed.Retention = m.w.feeds.retention
+		at.Feeds[name] = feed
+	}
+	return at
+}
+
+// runFeeds starts the writers of the ledgers, and readers for the keys of all workloads but counters.
+func (w *world) runFeeds() {
+	if !w.hasFeeds() {
+		return
+	}
+	for _, r := range w.records() {
+		w.follow(&feedReader{typeName: r.key.Type, partition: r.partition})
+	}
+	for _, l := range w.feeds.ledgers {
+		l.run()
+	}
+	for _, t := range w.tables {
+		for _, r := range t.rows[:2] {
+			w.follow(&feedReader{typeName: t.of.Name, partition: w.agreed.state.Partition(r.key)})
+		}
+	}
+}
+
+// switchFeedOn gives a bucket type its feed, and does so again if a recovery has dropped the change.
+func (w *world) switchFeedOn(name string) {
+	if t := w.agreed.state.BucketTypes[name]; !t.Feed.IsOn() {
+		t.Feed = w.feed()
+		w.log("an operator switches the feed of %s on", name)
+		w.reach("feed: switched on later")
+		if err := w.agreed.apply(state.Command{UpdateBucketType: &t}); err != nil {
+			w.check.violate("the feed of %s is refused: %v", name, err)
+		}
+	}
+	if !w.healed {
+		w.after(time.Second, func() { w.switchFeedOn(name) })
+	}
+}
+
+// awaitReaders checks that every reader comes to know the final state of its keys. The owners must have been repaired.
+func (w *world) awaitReaders() {
+	w.await(2*time.Second, func() string {
+		for _, r := range w.feeds.readers {
+			if missed := r.missed(); missed != "" {
+				return missed
+			}
+		}
+		return ""
+	})
+}
+
+// missed describes a key whose state at the first owner is not the one that the reader knows. It returns "" if there is none.
+func (r *feedReader) missed() string {
+	if r.now.isWanted {
+		return r.name + " has no position"
+	}
+	owner := r.w.byID[r.w.agreed.state.Ring.Owners(r.partition)[0]]
+	final := make(map[replica.Key]string)
+	for k, o := range owner.objects(r.partition) {
+		final[k] = describeValues(o)
+	}
+	keys := slices.AppendSeq(slices.Collect(maps.Keys(final)), maps.Keys(r.view))
+	slices.SortFunc(keys, compareKeys)
+	for _, k := range keys {
+		if r.isOwed(k) && r.view[k] != final[k] {
+			r.w.log("%s waits for %s", r.name, k.Key)
+			return fmt.Sprintf("%s has missed a change of %q: it knows [%s], and %s has [%s]", r.name, k, r.view[k], owner.name, final[k])
+		}
+	}
+	return ""
+}
+
+// outliveRetention lets so much time pass that no feed needs a tombstone any more.
+func (w *world) outliveRetention() { w.now = w.now.Add(3 * w.feeds.retention) }
+
+// finalFeeds checks that the owners have forgotten the deleted keys of the ledgers.
+func (w *world) finalFeeds() {
+	for _, l := range w.feeds.ledgers {
+		for _, p := range l.partitions {
+			w.checkForgotten(l.of.Name, p)
+		}
+	}
+}
+
+// checkForgotten allows only for stuck tombstones, whose context has a dot that the owner's seen never covers.
+func (w *world) checkForgotten(typeName string, p ring.PartitionID) {
+	for _, m := range w.serving() {
+		for k, o := range m.objects(p) {
+			if k.Type != typeName || o.Live() {
+				continue
+			}
+			m.askVnode(p, false, replica.Read{Key: k}, func(answer replica.Message) {
+				if a, ok := answer.(replica.ReadAnswer); !ok || o.IsRegister() || a.Seen.Dominates(o.Context) {
+					w.check.violateKey(k.Key, "%s has not forgotten the deletion, long after the feed's retention", m.name)
+				}
+			})
+		}
+	}
+	w.drain()
+}
