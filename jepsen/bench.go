@@ -51,8 +51,8 @@ func newBench(_ context.Context, o options, out io.Writer) (*bench, error) {
 
 func (b *bench) close() { _ = os.RemoveAll(b.dir) }
 
-// build returns the path of a ringd with the build tags that the nemeses need.
-func (b *bench) build(ctx context.Context, list []*nemesis.Nemesis) (string, error) {
+// build builds a program for members, with the build tags that the nemeses need, and returns its path.
+func (b *bench) build(ctx context.Context, program string, list []*nemesis.Nemesis) (string, error) {
 	if b.ringd != "" {
 		return filepath.Abs(b.ringd)
 	}
@@ -64,21 +64,25 @@ func (b *bench) build(ctx context.Context, list []*nemesis.Nemesis) (string, err
 	tags = slices.Compact(tags)
 	with := strings.Join(tags, ",")
 	// Tags contain no space, so the key is unique.
-	key := b.plant + " " + with
+	key := program + " " + b.plant + " " + with
 	if path, ok := b.built[key]; ok {
 		return path, nil
 	}
-	if b.plant != "" {
-		path, err := plants.Build(ctx, b.plant, b.dir, tags...)
-		if err == nil {
-			b.built[key] = path
-		}
-		return path, err
-	}
 	path := filepath.Join(b.dir, fmt.Sprintf("ringd%d", len(b.built)))
-	cmd := exec.CommandContext(ctx, "go", "build", "-tags", with, "-o", path, "github.com/ringd/ringd/cmd/ringd")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("building ringd: %w\n%s", err, out)
+	args := []string{"build", "-tags", with, "-o", path}
+	if b.plant != "" {
+		p, err := plants.Named(b.plant)
+		if err != nil {
+			return "", err
+		}
+		_, overlay, err := b.overlay(ctx, p)
+		if err != nil {
+			return "", err
+		}
+		args = append(args, "-overlay", overlay)
+	}
+	if out, err := exec.CommandContext(ctx, "go", append(args, program)...).CombinedOutput(); err != nil {
+		return "", fmt.Errorf("building %s: %w\n%s", program, err, out)
 	}
 	b.built[key] = path
 	return path, nil
@@ -102,7 +106,11 @@ func (b *bench) runValid(ctx context.Context, c run.Config) (run.Outcome, error)
 	if err != nil {
 		return run.Broken, err
 	}
-	if c.Ringd, err = b.build(ctx, list); err != nil {
+	program, err := c.Program()
+	if err != nil {
+		return run.Broken, err
+	}
+	if c.Ringd, err = b.build(ctx, program, list); err != nil {
 		return run.Broken, err
 	}
 	if b.ringd == "" {

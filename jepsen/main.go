@@ -99,6 +99,8 @@ Exit codes ("go run" turns all but 0 into 1):
 		Example: `  jepsen list
   jepsen run --workload set --nemesis partition-halves --time 60s
   jepsen run --workload set --nemesis kill,membership,loss --seed 7
+  jepsen run --workload entities --nemesis kill,partition-halves,membership --clients 32
+  jepsen run --workload feed --nemesis membership --time 5m
   jepsen soak --hours 8
   jepsen soak --workload strict,locks
   jepsen plants
@@ -107,6 +109,6 @@ Exit codes ("go run" turns all but 0 into 1):
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
-	cmd.AddCommand(runCommand(), soakCommand(), plantsCommand(), listCommand(), checkCommand(), insideCommand(), holderCommand())
+	cmd.AddCommand(runCommand(), soakCommand(), plantsCommand(), listCommand(), checkCommand(), insideCommand(), holderCommand(), readerCommand())
 	return cmd
 }

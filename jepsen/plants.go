@@ -199,17 +199,22 @@ func (b *bench) test(ctx context.Context, p plants.Plant) (string, error) {
 	return p.Tested.Test + ": " + found, nil
 }
 
-// goTest runs one test on source code that contains the bug.
-func (b *bench) goTest(ctx context.Context, p plants.Plant, in, test string, args ...string) (out string, failed bool, err error) {
-	root, err := plants.Root(ctx)
-	if err != nil {
-		return "", false, err
+// overlay returns the root of the source tree, and a file for the go command's -overlay that plants the bug there.
+func (b *bench) overlay(ctx context.Context, p plants.Plant) (root, overlay string, err error) {
+	if root, err = plants.Root(ctx); err != nil {
+		return "", "", err
 	}
 	dir, err := os.MkdirTemp(b.dir, "overlay-")
 	if err != nil {
-		return "", false, err
+		return "", "", err
 	}
-	overlay, err := p.Overlay(root, dir)
+	overlay, err = p.Overlay(root, dir)
+	return root, overlay, err
+}
+
+// goTest runs one test on source code that contains the bug.
+func (b *bench) goTest(ctx context.Context, p plants.Plant, in, test string, args ...string) (out string, failed bool, err error) {
+	root, overlay, err := b.overlay(ctx, p)
 	if err != nil {
 		return "", false, err
 	}

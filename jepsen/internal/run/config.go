@@ -84,6 +84,15 @@ func (c Config) Validate(loopback bool) error {
 	return nil
 }
 
+// Program returns the import path of the program that the members run.
+func (c Config) Program() (string, error) {
+	w, err := workloadNamed(c.Workload)
+	if err != nil {
+		return "", err
+	}
+	return workload.Program(w), nil
+}
+
 func workloadNamed(name string) (workload.Workload, error) {
 	all := workload.All()
 	i := slices.IndexFunc(all, func(w workload.Workload) bool { return w.Name() == name })

@@ -177,7 +177,7 @@ func summary(w workload.Workload, h history.History) []string {
 func (h *harness) session(client int) *workload.Session {
 	return &workload.Session{
 		Client: client, Rand: rand.New(rand.NewPCG(h.config.Seed, uint64(client))),
-		Members: h.cluster.Clients, Record: h.record, Timeout: opTimeout,
+		Members: h.cluster.Clients, Record: h.record, History: h.record.History, Timeout: opTimeout,
 		Processes: workload.Processes{
 			Count: h.config.Clients, AddHost: h.cluster.AddClientHost, Dir: filepath.Join(h.config.Dir, logsDir),
 			Began: time.Unix(0, h.began.Load()), Add: h.record.Add,

@@ -1,8 +1,10 @@
 package workload
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
+	"sync"
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -36,6 +38,8 @@ type Session struct {
 	// Members returns the members that a client may ask now. They change during a run.
 	Members func() []Member
 	Record  Recorder
+	// History returns the operations that have ended so far.
+	History func() history.History
 	// Timeout of one operation.
 	Timeout time.Duration
 	// Processes is only needed by workloads whose clients are processes.
@@ -65,6 +69,33 @@ func (s *Session) Do(ctx context.Context, m Member, op history.Op, call func(con
 	defer cancel()
 	err := call(ctx, &op)
 	return s.end(op, err)
+}
+
+// fork returns a session for another goroutine of the same client.
+func (s *Session) fork() *Session {
+	forked := *s
+	forked.Rand = rand.New(rand.NewPCG(s.Rand.Uint64(), 0))
+	return &forked
+}
+
+// finalReaders is how many keys forEach works on at a time. One after the other, thousands of keys would take too long.
+const finalReaders = 16
+
+// forEach calls do for each key, from several goroutines. A goroutine stops at its first error, and forEach returns one
+// of these errors.
+func (s *Session) forEach(keys []string, do func(s *Session, key string) error) error {
+	var all sync.WaitGroup
+	errs := make([]error, finalReaders)
+	for n := range errs {
+		s := s.fork()
+		all.Go(func() {
+			for i := n; i < len(keys) && errs[n] == nil; i += finalReaders {
+				errs[n] = do(s, keys[i])
+			}
+		})
+	}
+	all.Wait()
+	return cmp.Or(errs...)
 }
 
 // end records an operation with the outcome that its error stands for.

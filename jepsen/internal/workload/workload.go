@@ -36,7 +36,16 @@ func All() []Workload {
 	return []Workload{
 		&set{}, &register{}, &deletes{}, &sessions{}, &keyspace{}, &replicas{}, &rings{}, &cart{}, &hot{},
 		&topology{}, &claims{}, &counters{exactly: true}, &counters{}, &basket{}, &batches{}, &strictKeys{}, &locks{},
+		&entities{}, &entities{inMemory: true}, &feed{},
 	}
+}
+
+// Program returns the import path of the program that the members run for a workload.
+func Program(w Workload) string {
+	if _, ok := w.(interface{ needsServices() }); ok {
+		return "github.com/ringd/ringd/jepsen/servicemember"
+	}
+	return "github.com/ringd/ringd/cmd/ringd"
 }
 
 // FinalWriter is a workload whose Final writes strict keys. Such a write may reach only a majority of the owners, and
