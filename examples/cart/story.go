@@ -1,0 +1,174 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/devcluster"
+)
+
+func startCluster(ctx context.Context, dir string) (*devcluster.Cluster, error) {
+	return devcluster.Start(ctx, devcluster.Config{Dir: dir, Members: devcluster.Alike(4, carts, orders)})
+}
+
+// The keys of the story's two entities.
+const customer, checkout = "ada", "ada/checkout-1"
+
+// device is the customer's phone or laptop. Each talks to a member of its own.
+type device struct {
+	name string
+	c    *client.Client
+	// wish is what the device adds to the cart during the cut, and items is the cart as the device has seen it last.
+	wish  string
+	items []string
+	// request names one press of the button "Buy", however often the call is sent.
+	request client.RequestID
+}
+
+// buy tries to place the order.
+func (d *device) buy(ctx context.Context) (receipt, error) {
+	return placeOrder.Call(ctx, d.c, checkout, d.items, client.Deliver(client.ExactlyOnce), client.WithRequestID(d.request))
+}
+
+// play tells the story.
+func play(ctx context.Context, cluster *devcluster.Cluster, out io.Writer) (err error) {
+	phone := &device{name: "phone", c: cluster.Member("m1").Client(), wish: "tea"}
+	laptop := &device{name: "laptop", c: cluster.Member("m3").Client(), wish: "bread"}
+	devices := []*device{phone, laptop}
+
+	fmt.Fprintln(out, "\nAda fills her cart.")
+	for _, item := range []string{"apples", "milk"} {
+		if phone.items, err = addItem.Call(ctx, phone.c, customer, item); err != nil {
+			return err
+		}
+		fmt.Fprintf(out, "  the phone adds %s: %v\n", item, phone.items)
+	}
+
+	if err := awaitBucketTypes(ctx, cluster); err != nil {
+		return err
+	}
+	fmt.Fprintln(out, "\nThe network is cut. Her phone reaches m1 and m2, her laptop m3 and m4. The cart works on both sides.")
+	cluster.Cut("m1", "m2")
+	for _, d := range devices {
+		if d.items, err = addItem.Call(ctx, d.c, customer, d.wish); err != nil {
+			return err
+		}
+		fmt.Fprintf(out, "  the %s adds %s: %v\n", d.name, d.wish, d.items)
+	}
+	remover := laptop
+	if !slices.Contains(laptop.items, "milk") { // the cut came before the milk had reached the third replica
+		remover = phone
+	}
+	if remover.items, err = removeItem.Call(ctx, remover.c, customer, "milk"); err != nil {
+		return err
+	}
+	fmt.Fprintf(out, "  the %s removes milk: %v\n", remover.name, remover.items)
+
+	fmt.Fprintln(out, "\nShe presses Buy on both devices. The order has three owners, so only one side has a majority.")
+	winner, loser, placed, err := buyOnBothSides(ctx, phone, laptop, out)
+	if err != nil {
+		return err
+	}
+
+	fmt.Fprintln(out, "\nThe network heals, and the carts merge.")
+	if err := cluster.Heal(ctx); err != nil {
+		return err
+	}
+	for _, d := range devices {
+		if err := awaitItems(ctx, d, "apples", "bread", "tea"); err != nil {
+			return err
+		}
+	}
+	fmt.Fprintf(out, "  both devices see %v\n", phone.items)
+
+	fmt.Fprintln(out, "\nShe tries again and again. It stays one order.")
+	pressedAgain := *winner
+	pressedAgain.request = client.NewRequestID()
+	for _, try := range []struct {
+		*device
+		how string
+	}{{winner, "repeats its request"}, {&pressedAgain, "sends a new request"}, {loser, "repeats its refused request"}} {
+		r, err := try.buy(ctx)
+		if err != nil {
+			return err
+		}
+		fmt.Fprintf(out, "  the %s %s: %s\n", try.name, try.how, describe(r))
+		if r.Order.Code != placed.Code {
+			return errors.New("the order was placed twice")
+		}
+	}
+	return nil
+}
+
+// buyOnBothSides has both devices try at the same time, until one of them has placed the order.
+func buyOnBothSides(ctx context.Context, a, b *device, out io.Writer) (winner, loser *device, placed order, err error) {
+	a.request, b.request = client.NewRequestID(), client.NewRequestID()
+	devices := [2]*device{a, b}
+	for patience := time.Second; ctx.Err() == nil; patience *= 2 {
+		var receipts [2]receipt
+		var errs [2]error
+		var both sync.WaitGroup
+		for i, d := range devices {
+			both.Go(func() {
+				ctx, cancel := context.WithTimeout(ctx, patience)
+				defer cancel()
+				receipts[i], errs[i] = d.buy(ctx)
+			})
+		}
+		both.Wait()
+		switch won := slices.Index(errs[:], nil); {
+		case won < 0:
+			time.Sleep(100 * time.Millisecond)
+		case errs[1-won] == nil:
+			return nil, nil, placed, errors.New("both sides have accepted the order")
+		default:
+			fmt.Fprintf(out, "  the %s: %s\n", devices[won].name, describe(receipts[won]))
+			fmt.Fprintf(out, "  the %s gets an error: %v\n", devices[1-won].name, errs[1-won])
+			return devices[won], devices[1-won], receipts[won].Order, nil
+		}
+	}
+	return nil, nil, placed, context.Cause(ctx)
+}
+
+// awaitItems waits until a device sees the given items in the cart.
+func awaitItems(ctx context.Context, d *device, want ...string) error {
+	for !slices.Equal(d.items, want) {
+		time.Sleep(100 * time.Millisecond)
+		items, err := listItems.Call(ctx, d.c, customer, struct{}{})
+		if err != nil {
+			return fmt.Errorf("the %s still sees %v: %w", d.name, d.items, err)
+		}
+		d.items = items
+	}
+	return nil
+}
+
+// awaitBucketTypes waits until every member knows the bucket types of the services. A new cluster creates them in its first
+// moments, and needs a majority of its members for that.
+func awaitBucketTypes(ctx context.Context, cluster *devcluster.Cluster) error {
+	for _, member := range []string{"m1", "m2", "m3", "m4"} {
+		for _, name := range []string{"services", "service-maps"} {
+			t := cluster.Member(member).Client().BucketType(name)
+			for _, err := t.Strict(ctx); err != nil; _, err = t.Strict(ctx) {
+				if ctx.Err() != nil {
+					return err
+				}
+				time.Sleep(100 * time.Millisecond)
+			}
+		}
+	}
+	return nil
+}
+
+func describe(r receipt) string {
+	if r.IsNew {
+		return fmt.Sprintf("thank you for order %s of %v", r.Order.Code, r.Order.Items)
+	}
+	return fmt.Sprintf("order %s was placed before", r.Order.Code)
+}
