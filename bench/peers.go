@@ -94,17 +94,27 @@ func (c *peersConfig) validate() error {
 			return fmt.Errorf("--only: there is no %q: use %s", name, strings.Join(known, ", "))
 		}
 	}
+	if err := validateTurns(c.rounds, c.time, c.workers); err != nil {
+		return err
+	}
 	switch {
-	case c.rounds < 1:
-		return fmt.Errorf("--rounds is %d: use 1 or more", c.rounds)
-	case c.time < 100*time.Millisecond:
-		return fmt.Errorf("--time is %v: use 100ms or more", c.time)
-	case len(c.workers) == 0 || slices.Min(c.workers) < 1:
-		return fmt.Errorf("--workers is %v: use numbers of 1 or more", c.workers)
 	case len(c.sizes) == 0:
 		return fmt.Errorf("--sizes is empty")
 	case len(c.rates) > 0 && slices.Min(c.rates) < 1:
 		return fmt.Errorf("--rates is %v: use numbers of 1 or more", c.rates)
+	}
+	return nil
+}
+
+// validateTurns checks the flags --rounds, --time and --workers.
+func validateTurns(rounds int, each time.Duration, workers []int) error {
+	switch {
+	case rounds < 1:
+		return fmt.Errorf("--rounds is %d: use 1 or more", rounds)
+	case each < 100*time.Millisecond:
+		return fmt.Errorf("--time is %v: use 100ms or more", each)
+	case len(workers) == 0 || slices.Min(workers) < 1:
+		return fmt.Errorf("--workers is %v: use numbers of 1 or more", workers)
 	}
 	return nil
 }

@@ -75,15 +75,13 @@ func (c *strictConfig) validate() error {
 			return fmt.Errorf("--tables: there is no %q: use %s, %s", name, ratesTable, faultsTable)
 		}
 	}
-	switch {
-	case len(c.tables) == 0:
+	if len(c.tables) == 0 {
 		return fmt.Errorf("--tables is empty: use %s, %s", ratesTable, faultsTable)
-	case c.rounds < 1:
-		return fmt.Errorf("--rounds is %d: use 1 or more", c.rounds)
-	case c.time < 100*time.Millisecond:
-		return fmt.Errorf("--time is %v: use 100ms or more", c.time)
-	case len(c.workers) == 0 || slices.Min(c.workers) < 1:
-		return fmt.Errorf("--workers is %v: use numbers of 1 or more", c.workers)
+	}
+	if err := validateTurns(c.rounds, c.time, c.workers); err != nil {
+		return err
+	}
+	switch {
 	case c.keys < slices.Max(c.workers):
 		return fmt.Errorf("--keys is %d: use %d or more, so that each worker has a key", c.keys, slices.Max(c.workers))
 	case c.contenders < 1:
