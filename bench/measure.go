@@ -15,10 +15,10 @@ import (
 type sample struct {
 	perSecond float64
 	// micros is the servers' processor time for one operation, in microseconds.
-	micros float64
-	p99    float64 // in milliseconds, of the most frequent kind of operation
-	failed int64   // how many operations failed
-	why    string  // the most frequent failure
+	micros   float64
+	p50, p99 float64 // in milliseconds, of the most frequent kind of operation
+	failed   int64   // how many operations failed
+	why      string  // the most frequent failure
 }
 
 // perCPU returns how many operations were done for each second of the servers' processor time.
@@ -67,7 +67,7 @@ func summary(r load.Report, used time.Duration) sample {
 	most := int64(0)
 	for _, k := range r.Kinds {
 		if k.Operations > most {
-			most, s.p99 = k.Operations, k.P99
+			most, s.p50, s.p99 = k.Operations, k.P50, k.P99
 		}
 		s.failed += k.Refused + k.Unknown + k.Missing
 		if len(k.Errors) > 0 {

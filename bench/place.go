@@ -26,6 +26,11 @@ type place struct {
 
 func (p *place) flags(f *pflag.FlagSet) {
 	f.StringVar(&p.ringd, "ringd", "../bin/ringd", "the ringd to measure")
+	p.outputFlags(f)
+}
+
+// outputFlags defines the flags that say where the command writes.
+func (p *place) outputFlags(f *pflag.FlagSet) {
 	f.StringVar(&p.dir, "dir", ".", "a directory on the disk to measure; what is made in it is removed at the end")
 	f.StringVar(&p.out, "out", "", "file that the results are added to, as Markdown (default: they are printed)")
 }

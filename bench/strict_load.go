@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -138,83 +137,6 @@ func (s *strictStore) measure(ctx context.Context, t strictTurn, d time.Duration
 	return got, c.verify(ctx)
 }
 
-// callerTally is what one caller has measured.
-type callerTally struct {
-	latencies []time.Duration // of the operations that succeeded
-	failed    int64
-	lastErr   error
-}
-
-// leadInShare is by how much a turn's time is divided for its lead-in: the time in which the callers run before the
-// measurement begins. Without a lead-in, a store would pay for the operations that are under way at the end of a turn,
-// and gain none from its beginning. That would cost the slower store more.
-const leadInShare = 5
-
-// drive has each caller run one operation after the other, and measures the rate and the processor time during d. The
-// latencies are those of all operations, including the last ones, which may be the slowest.
 func (s *strictStore) drive(ctx context.Context, callers int, d time.Duration, operation func(caller, n int) error) (sample, error) {
-	var (
-		running       sync.WaitGroup
-		succeeded     atomic.Int64
-		tallies       = make([]callerTally, callers)
-		turn, endTurn = context.WithCancel(ctx)
-	)
-	defer endTurn()
-	for caller := range callers {
-		running.Go(func() {
-			t := &tallies[caller]
-			for n := 0; turn.Err() == nil; n++ {
-				from := time.Now()
-				err := operation(caller, n)
-				if err == nil {
-					t.latencies = append(t.latencies, time.Since(from))
-					succeeded.Add(1)
-					continue
-				}
-				t.failed, t.lastErr = t.failed+1, err
-				if errors.Is(err, errWrong) {
-					endTurn()
-				}
-			}
-		})
-	}
-	pause(turn, d/leadInShare)
-	early, began := succeeded.Load(), time.Now()
-	before, errBefore := cpu(s.pids)
-	pause(turn, d)
-	inTime, took := float64(succeeded.Load()-early), time.Since(began)
-	after, errAfter := cpu(s.pids)
-	endTurn()
-	running.Wait()
-	if err := cmp.Or(errBefore, errAfter); err != nil {
-		return sample{}, fmt.Errorf("a server ended: %w", err)
-	}
-	got := sample{perSecond: inTime / took.Seconds()}
-	if inTime > 0 {
-		got.micros = float64((after - before).Microseconds()) / inTime
-	}
-	var latencies []time.Duration
-	for _, t := range tallies {
-		if errors.Is(t.lastErr, errWrong) {
-			return sample{}, t.lastErr
-		}
-		if latencies = append(latencies, t.latencies...); t.failed > 0 {
-			got.failed, got.why = got.failed+t.failed, s.client.Failure(t.lastErr).Code
-		}
-	}
-	if len(latencies) > 0 {
-		slices.Sort(latencies)
-		got.p99 = milliseconds(latencies[(len(latencies)*99+99)/100-1])
-	}
-	return got, context.Cause(ctx)
+	return drive(ctx, s.pids, s.client.Failure, callers, d, operation)
 }
-
-// pause returns after d, or when ctx ends.
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-}
-
-func milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }

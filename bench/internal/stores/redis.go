@@ -40,20 +40,35 @@ func redisVersion() string {
 
 type redisCluster struct {
 	servers
+	port   int // of the primary
 	client *redis.Client
 }
 
 func startRedis(ctx context.Context, dir string) (Cluster, error) {
-	ports, err := freePorts(members)
+	c, err := startRedisServers(ctx, dir, "redis", members, "always")
 	if err != nil {
 		return nil, err
 	}
-	c := &redisCluster{client: redis.NewClient(&redis.Options{Addr: local(ports[0]), PoolSize: load.WorkersMax})}
+	return c, nil
+}
+
+func redisClient(port int) *redis.Client {
+	return redis.NewClient(&redis.Options{Addr: local(port), PoolSize: load.WorkersMax})
+}
+
+// startRedisServers starts a primary and count-1 replicas. The names of their files begin with prefix, and fsync is their
+// setting appendfsync.
+func startRedisServers(ctx context.Context, dir, prefix string, count int, fsync string) (*redisCluster, error) {
+	ports, err := freePorts(count)
+	if err != nil {
+		return nil, err
+	}
+	c := &redisCluster{port: ports[0], client: redisClient(ports[0])}
 	for i, port := range ports {
-		name := fmt.Sprintf("redis%d", i)
+		name := prefix + strconv.Itoa(i)
 		args := []string{
 			"--port", strconv.Itoa(port), "--bind", "127.0.0.1", "--dir", dir,
-			"--dbfilename", name + ".rdb", "--appenddirname", name + ".aof", "--appendonly", "yes", "--appendfsync", "always",
+			"--dbfilename", name + ".rdb", "--appenddirname", name + ".aof", "--appendonly", "yes", "--appendfsync", fsync,
 		}
 		if i > 0 {
 			args = append(args, "--replicaof", "127.0.0.1 "+strconv.Itoa(ports[0]))
@@ -65,7 +80,7 @@ func startRedis(ctx context.Context, dir string) (Cluster, error) {
 	}
 	err = c.ready(ctx, func(ctx context.Context) error {
 		info, err := c.client.Info(ctx, "replication").Result()
-		if n := strings.Count(info, "state=online"); err == nil && n < members-1 {
+		if n := strings.Count(info, "state=online"); err == nil && n < count-1 {
 			err = fmt.Errorf("%d replicas follow", n)
 		}
 		return err
@@ -88,18 +103,23 @@ func (c *redisCluster) Open(_ context.Context, space string) (load.Store, error)
 			return value, err
 		},
 		put: func(ctx context.Context, key string, value []byte) error {
-			both := c.client.Pipeline()
-			both.Set(ctx, space+key, value, 0)
-			copies := both.Do(ctx, "wait", 1, callWithin.Milliseconds())
-			if _, err := both.Exec(ctx); err != nil {
-				return err
-			}
-			if n, err := copies.Int(); err != nil || n < 1 {
-				return errors.New("no replica has it")
-			}
-			return nil
+			return setAndWait(ctx, c.client, space+key, value)
 		},
 	}, nil
+}
+
+// setAndWait writes a key, and waits in the same round trip until one replica has it.
+func setAndWait(ctx context.Context, client *redis.Client, key string, value any) error {
+	both := client.Pipeline()
+	both.Set(ctx, key, value, 0)
+	copies := both.Do(ctx, "wait", 1, callWithin.Milliseconds())
+	if _, err := both.Exec(ctx); err != nil {
+		return err
+	}
+	if n, err := copies.Int(); err != nil || n < 1 {
+		return errors.New("no replica has it")
+	}
+	return nil
 }
 
 // Close implements Cluster.

@@ -23,6 +23,8 @@ type RingdConfig struct {
 	Members    int
 	Partitions int    // 0 is ringd's default
 	Memory     string // as --memory takes it; empty is ringd's default
+
+	wrap []string // a command that gets Program as its last argument
 }
 
 // Ringd returns ringd as a store.
@@ -71,7 +73,7 @@ func (c *RingdCluster) start(ctx context.Context, dir string, config RingdConfig
 			return err
 		}
 		c.logs = append(c.logs, log)
-		m.Output = log
+		m.Output, m.Wrap = log, config.wrap
 		m.Args = []string{"--log-level", "warn"}
 		if config.Memory != "" {
 			m.Args = append(m.Args, "--memory", config.Memory)

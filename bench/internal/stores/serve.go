@@ -23,12 +23,15 @@ func (p place) forServers(i int) int { return p.ports[2*i+1] }
 func (p place) count() int { return len(p.ports) / 2 }
 
 var serves = map[string]func(context.Context, place) error{
-	"etcd": serveEtcd, "nats": serveNATS, "olric": serveOlric, "echo": serveEcho,
+	"etcd": serveEtcd, "nats": serveNATS, "olric": serveOlric, "echo": serveEcho, "actors": serveActors, "counter": serveCounter,
 }
 
 // Serve runs one server in a child of this program, until ctx ends. Its arguments come from the
 // parent.
 func Serve(ctx context.Context, args []string) error {
+	if len(args) > 0 && args[0] == memberWithServices {
+		return serveMember(ctx, args[1:])
+	}
 	if len(args) < 4 {
 		return fmt.Errorf("serve is for this program's own children")
 	}

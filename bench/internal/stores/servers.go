@@ -166,4 +166,13 @@ func freePorts(n int) ([]int, error) {
 	return ports, nil
 }
 
+// listens returns nil if a server accepts connections at port.
+func listens(ctx context.Context, port int) error {
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", local(port))
+	if err != nil {
+		return err
+	}
+	return conn.Close()
+}
+
 func local(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }

@@ -1,0 +1,174 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringd/ringd/bench/internal/figures"
+	"github.com/ringd/ringd/bench/internal/stores"
+)
+
+// servicesConfig configures the measurements of services and change feeds.
+type servicesConfig struct {
+	place
+	tables      []string
+	rounds      int
+	callTime    time.Duration
+	callers     []int
+	counters    int
+	feedTime    time.Duration
+	feedWriters []int
+	feedKeys    int
+	entities    int
+
+	progress io.Writer
+}
+
+// The tables that --tables can name.
+const (
+	callsTable   = "calls"
+	feedTable    = "feed"
+	millionTable = "million"
+)
+
+var servicesTables = []string{callsTable, feedTable, millionTable}
+
+func servicesCommand() *cobra.Command {
+	var c servicesConfig
+	cmd := &cobra.Command{
+		Use:   "services",
+		Short: "Measure calls of entities, change feeds, and a million entities",
+		Long: `services starts clusters of three members on this machine, new ones for each table.
+The members are processes of this program.
+
+The table "calls" compares calls of counters: in ringd, in proto.actor with Redis,
+and by plain gRPC. It needs redis-server, and takes about four minutes. The table
+"feed" compares puts with and without a change feed, in about three minutes. The
+table "million" has the memory of a million entities, and the time until they
+answer after a member was killed.
+
+The command fails if a counter has lost a call, if the reader of a feed misses the
+last write of a key, or if an entity answers with a wrong state.`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			c.progress = cmd.ErrOrStderr()
+			return c.run(cmd.Context())
+		},
+	}
+	f := cmd.Flags()
+	c.outputFlags(f)
+	f.StringSliceVar(&c.tables, "tables", servicesTables, "tables to measure")
+	f.IntVar(&c.rounds, "rounds", 5, "how often each rate is measured")
+	f.DurationVar(&c.callTime, "call-time", 1500*time.Millisecond, "calls: how long each turn is")
+	f.IntSliceVar(&c.callers, "callers", []int{1, 8, 256}, "calls: how many calls are in flight")
+	f.IntVar(&c.counters, "counters", 10_000, "calls: counters that the callers divide among themselves")
+	f.DurationVar(&c.feedTime, "feed-time", 2*time.Second, "feed: how long each turn is")
+	f.IntSliceVar(&c.feedWriters, "feed-writers", []int{8, 256}, "feed: how many puts are in flight")
+	f.IntVar(&c.feedKeys, "feed-keys", 20_000, "feed: keys that are overwritten")
+	f.IntVar(&c.entities, "entities", 1_000_000, "million: how many entities are created")
+	return cmd
+}
+
+func (c *servicesConfig) validate() error {
+	known := strings.Join(servicesTables, ", ")
+	for _, name := range c.tables {
+		if !slices.Contains(servicesTables, name) {
+			return fmt.Errorf("--tables: there is no %q: use %s", name, known)
+		}
+	}
+	switch {
+	case len(c.tables) == 0:
+		return fmt.Errorf("--tables is empty: use %s", known)
+	case c.rounds < 1:
+		return fmt.Errorf("--rounds is %d: use 1 or more", c.rounds)
+	case c.callTime < 100*time.Millisecond:
+		return fmt.Errorf("--call-time is %v: use 100ms or more", c.callTime)
+	case len(c.callers) == 0 || slices.Min(c.callers) < 1:
+		return fmt.Errorf("--callers is %v: use numbers of 1 or more", c.callers)
+	case c.counters < slices.Max(c.callers):
+		return fmt.Errorf("--counters is %d: use %d or more, so that each caller has a counter", c.counters, slices.Max(c.callers))
+	case c.feedTime < 100*time.Millisecond:
+		return fmt.Errorf("--feed-time is %v: use 100ms or more", c.feedTime)
+	case len(c.feedWriters) == 0 || slices.Min(c.feedWriters) < 1:
+		return fmt.Errorf("--feed-writers is %v: use numbers of 1 or more", c.feedWriters)
+	case c.feedKeys < slices.Max(c.feedWriters):
+		return fmt.Errorf("--feed-keys is %d: use %d or more, so that each writer has a key", c.feedKeys, slices.Max(c.feedWriters))
+	case c.entities < entitiesLeast || c.entities > stores.EntitiesMax:
+		return fmt.Errorf("--entities is %d: use %d to %d", c.entities, entitiesLeast, stores.EntitiesMax)
+	case slices.Contains(c.tables, callsTable):
+		return stores.ActorsMissing()
+	}
+	return nil
+}
+
+func (c *servicesConfig) run(ctx context.Context) (err error) {
+	if err := c.validate(); err != nil {
+		return err
+	}
+	dir, remove, err := c.temporary(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { remove(err) }()
+	// A table returns what was complete before an error, since it took time.
+	tables := map[string]func(ctx context.Context, dir string) (string, error){callsTable: c.calls, feedTable: c.feed, millionTable: c.million}
+	results := strings.TrimSuffix(heading("Services and change feeds"), "\n")
+	for _, name := range servicesTables {
+		if !slices.Contains(c.tables, name) {
+			continue
+		}
+		table, err := tables[name](ctx, dir)
+		if results += table; err != nil {
+			return errors.Join(fmt.Errorf("%s: %w", name, err), c.write(results))
+		}
+	}
+	return c.write(results)
+}
+
+// startMembers starts three members with services, in a new directory of the given name.
+func startMembers(ctx context.Context, dir, name string) (*stores.RingdCluster, error) {
+	dir = filepath.Join(dir, name)
+	if err := os.Mkdir(dir, 0o755); err != nil {
+		return nil, err
+	}
+	return stores.StartRingdWithServices(ctx, dir)
+}
+
+// numberedKey returns key number i, which has 16 bytes.
+func numberedKey(i int) string { return fmt.Sprintf("%016d", i) }
+
+// sampleHead names the columns of sampleCells, except for the first one.
+var sampleHead = []string{"µs", "p50, ms", "p99, ms"}
+
+// sampleCells returns the spread of the rate, and the medians of the processor time, p50 and p99.
+func sampleCells[R ~map[T]map[string]sample, T comparable](rounds []R, t T, name string) []string {
+	median := func(of func(sample) float64) string {
+		return figures.Number(figures.Of(values(rounds, t, name, of)).Median)
+	}
+	return []string{
+		figures.Of(values(rounds, t, name, sample.rate)).String(),
+		median(func(s sample) float64 { return s.micros }),
+		median(func(s sample) float64 { return s.p50 }),
+		median(func(s sample) float64 { return s.p99 }),
+	}
+}
+
+// ratioCells returns the operations of a as a multiple of those of b in the same round: per second, and per processor time.
+func ratioCells[R ~map[T]map[string]sample, T comparable](rounds []R, t T, a, b string) []string {
+	var cells []string
+	for _, of := range []func(sample) float64{sample.rate, sample.perCPU} {
+		cells = append(cells, figures.Ratios(values(rounds, t, a, of), values(rounds, t, b, of)).String())
+	}
+	return cells
+}
+
+func (s sample) rate() float64 { return s.perSecond }
