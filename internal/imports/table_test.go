@@ -221,6 +221,7 @@ var table = []row{
 		why:     "ringctl is a client that prints: it gets all its information from a member",
 		within:  []string{"cmd/ringctl/...", "client/...", "api/ringd/v1", "internal/bytesize", "internal/certs", "internal/load/...", "internal/textfile", "internal/version"},
 		outside: []string{grpc, protobuf, cobra, pflag, goPretty, mpb, term, xsys, xtext, yaml},
+		tests:   []string{"devcluster", "service"},
 	},
 	{
 		folder: "jepsen/...",

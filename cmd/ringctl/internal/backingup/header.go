@@ -9,6 +9,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/backupfile"
+	"github.com/ringd/ringd/cmd/ringctl/internal/records"
 )
 
 // NewHeader reads the cluster's configuration into the header of a first, full backup.
@@ -45,6 +46,11 @@ func readConfiguration(ctx context.Context, admin ringdv1.AdminClient, h *backup
 		return err
 	}
 	h.BucketTypes = types.BucketTypes
+	for _, t := range h.BucketTypes {
+		if !records.HasFeed(t) {
+			t.FeedRetention = nil // a ringctl of a release without feeds refuses a header with this field
+		}
+	}
 	settings, err := admin.GetSettings(ctx, &ringdv1.GetSettingsRequest{})
 	for _, s := range settings.GetSettings() {
 		if s.Value != s.DefaultValue {

@@ -57,7 +57,9 @@ func (r *backupRun) readHeader(ctx context.Context) (err error) {
 		}
 	}
 	r.header.Skipped = slices.Compact(slices.Sorted(slices.Values(r.flags.skipTypes)))
-	r.header.BucketTypes = slices.DeleteFunc(types, func(t *ringdv1.BucketType) bool { return slices.Contains(r.flags.skipTypes, t.Name) })
+	r.header.BucketTypes = slices.DeleteFunc(types, func(t *ringdv1.BucketType) bool {
+		return slices.Contains(r.flags.skipTypes, t.Name) || records.IsFeedGroups(t)
+	})
 	if len(r.header.BucketTypes) == 0 {
 		return exit.Usagef("--skip-bucket-type leaves no bucket type to back up")
 	}

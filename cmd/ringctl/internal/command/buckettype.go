@@ -44,6 +44,7 @@ type typeFlags struct {
 	lastWriteWins    bool
 	ttl              time.Duration
 	rate             uint32
+	feed             feedFlags
 }
 
 func (f *typeFlags) define(cmd *cobra.Command) {
@@ -58,6 +59,7 @@ func (f *typeFlags) define(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.lastWriteWins, "last-write-wins", false, "answer only the newest of several siblings, by the members' clocks")
 	cmd.Flags().DurationVar(&f.ttl, "ttl", 0, "lifetime of values whose put sets none, such as 90s or 720h; 0 is for ever")
 	cmd.Flags().Uint32Var(&f.rate, "request-rate", 0, "requests per second that each member takes for the type's keys; 0 is no limit")
+	f.feed.define(cmd)
 }
 
 // bucketType returns the bucket type that the given flags describe. Fields without a flag are not set.
@@ -90,7 +92,9 @@ func (f *typeFlags) bucketType(cmd *cobra.Command, name string) (*ringdv1.Bucket
 	if cmd.Flags().Changed("request-rate") {
 		t.RequestRate = &f.rate
 	}
-	return t, nil
+	var err error
+	t.FeedRetention, err = f.feed.message(cmd)
+	return t, err
 }
 
 // message returns nil if the flag was not given.
@@ -137,12 +141,17 @@ With --n all, every member that stores data holds the type's keys. The owners
 acknowledge writes as usual. The other members hold copies, which get every write
 and are compared with the owners every anti_entropy_every. By default r is one, so a
 member answers from its own data. That is fast and works while the member is cut
-off, but the answer may be stale. Use r=quorum to ask the owners.`,
+off, but the answer may be stale. Use r=quorum to ask the owners.
+
+With --feed, the type keeps a change feed: see "ringctl changes --help". A reader may
+be behind for as long as --feed-retention, 24h by default. The cluster keeps deleted
+keys for twice that time.`,
 		Example: `  ringctl bucket-type create orders --r quorum --w quorum --pw quorum --no-sloppy
   ringctl bucket-type create locks --strict
   ringctl bucket-type create cache --n 1 --ttl 1h
   ringctl bucket-type create flags --n all
   ringctl bucket-type create carts --data set
+  ringctl bucket-type create invoices --feed
   ringctl bucket-type create sessions --last-write-wins --request-timeout 1s`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: cobra.NoFileCompletions,
@@ -226,9 +235,14 @@ func (a *app) bucketTypeUpdate() *cobra.Command {
 		Use:   "update NAME",
 		Short: "Change the defaults of a bucket type",
 		Long: `update changes the given defaults of a bucket type, for all later requests. Stored
-values keep their expiry. n is fixed when the type is made.`,
+values keep their expiry. n is fixed when the type is made.
+
+--feed switches the change feed on. A feed that is on already keeps its retention,
+unless --feed-retention is given. --feed=false switches the feed off. That ends the
+positions of all its readers, even if it is switched on again.`,
 		Example: `  ringctl bucket-type update orders --r all
-  ringctl bucket-type update sessions --last-write-wins=false --sloppy --ttl 30m`,
+  ringctl bucket-type update sessions --last-write-wins=false --sloppy --ttl 30m
+  ringctl bucket-type update default --feed-retention 72h`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: a.oneBucketType,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -243,8 +257,10 @@ values keep their expiry. n is fixed when the type is made.`,
 				return err
 			}
 			return a.admin(cmd, func(ctx context.Context, admin ringdv1.AdminClient) error {
-				r, err := admin.UpdateBucketType(ctx, &ringdv1.UpdateBucketTypeRequest{BucketType: t})
-				return a.bucketTypeAnswer(r.GetBucketType(), err)
+				if err := flags.feed.keepRetention(ctx, admin, t); err != nil {
+					return err
+				}
+				return a.bucketTypeAnswer(records.UpdateBucketType(ctx, admin, t))
 			})
 		},
 	}
@@ -326,10 +342,10 @@ func (a *app) printBucketTypes(all []*ringdv1.BucketType) {
 			t.GetName(), dataText(t), holders(t), countText(t.GetR()), countText(t.GetPr()), countText(t.GetW()), countText(t.GetPw()),
 			countText(t.GetDw()), strconv.FormatBool(t.GetSloppy()), fmt.Sprint(t.GetTimeout().AsDuration()),
 			strconv.FormatBool(t.GetRepairBlocking()), strconv.FormatBool(t.GetLastWriteWins()),
-			ttlText(t.GetDefaultTtl().AsDuration()), rateText(t.GetRequestRate()), strconv.FormatBool(t.GetStrict()),
+			ttlText(t.GetDefaultTtl().AsDuration()), rateText(t.GetRequestRate()), strconv.FormatBool(t.GetStrict()), feedText(t),
 		})
 	}
-	printing.Table(a.Out, []string{"name", "data", "n>", "r", "pr", "w", "pw", "dw", "sloppy", "timeout", "repair blocking", "last write wins", "ttl", "requests/s>", "strict"}, rows)
+	printing.Table(a.Out, []string{"name", "data", "n>", "r", "pr", "w", "pw", "dw", "sloppy", "timeout", "repair blocking", "last write wins", "ttl", "requests/s>", "strict", "feed"}, rows)
 }
 
 func ttlText(d time.Duration) string {

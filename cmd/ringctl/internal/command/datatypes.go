@@ -88,8 +88,7 @@ func (a *app) dataAction(action dataCommand) *cobra.Command {
 		return cmd
 	}
 	write.define(cmd)
-	cmd.Flags().StringVar(&delivery, "delivery", "at-least-once", "at-most-once, at-least-once or exactly-once")
-	must(cmd.RegisterFlagCompletionFunc("delivery", cobra.FixedCompletions([]string{"at-most-once", "at-least-once", "exactly-once"}, cobra.ShellCompDirectiveNoFileComp)))
+	defineDelivery(cmd, &delivery)
 	return cmd
 }
 
@@ -105,11 +104,9 @@ func (f *readFlags) fetchOptions(cmd *cobra.Command) []client.FetchOption {
 }
 
 func updateOptions(common []writeOption, delivery string) ([]client.UpdateOption, error) {
-	d, ok := map[string]client.Delivery{
-		"at-most-once": client.AtMostOnce, "at-least-once": client.AtLeastOnce, "exactly-once": client.ExactlyOnce,
-	}[delivery]
-	if !ok {
-		return nil, exit.Usagef("--delivery %q: use at-most-once, at-least-once or exactly-once", delivery)
+	d, err := parseDelivery(delivery)
+	if err != nil {
+		return nil, err
 	}
 	all := []client.UpdateOption{client.Deliver(d)}
 	for _, o := range common {

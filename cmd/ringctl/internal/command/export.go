@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -45,7 +46,7 @@ and values again.
 An object of a data type takes a line for each element or field. With --all, each
 line names its bucket. Both kinds of export need a majority of each key's owners,
 and stop at a key that can't be read. "ringctl backup" also keeps bucket types,
-settings and users.
+settings and users. The bucket type feed-groups is exported only if it is named.
 
 It is no snapshot: each key is as it was when it was read. A key that is deleted
 meanwhile, or expires, is left out and counted.
@@ -172,6 +173,7 @@ func (a *app) exportScan(cmd *cobra.Command, f exportFlags, c *client.Client, t 
 	scan := &exporting.Scan{Cluster: a.recordsOf(c, f.workers, f.retryFor), Partitions: status.Partitions, BucketTypes: []*ringdv1.BucketType{t}, Bucket: f.bucket}
 	if f.bucketType == "" {
 		scan.BucketTypes, err = bucketTypesWith(cmd.Context(), c, t)
+		scan.BucketTypes = slices.DeleteFunc(scan.BucketTypes, records.IsFeedGroups)
 	}
 	return scan, err
 }

@@ -168,6 +168,21 @@ func (f *writeFlags) options(cmd *cobra.Command) []writeOption {
 	return all
 }
 
+func defineDelivery(cmd *cobra.Command, to *string) {
+	cmd.Flags().StringVar(to, "delivery", "at-least-once", "at-most-once, at-least-once or exactly-once")
+	must(cmd.RegisterFlagCompletionFunc("delivery", cobra.FixedCompletions([]string{"at-most-once", "at-least-once", "exactly-once"}, cobra.ShellCompDirectiveNoFileComp)))
+}
+
+func parseDelivery(name string) (client.Delivery, error) {
+	d, ok := map[string]client.Delivery{
+		"at-most-once": client.AtMostOnce, "at-least-once": client.AtLeastOnce, "exactly-once": client.ExactlyOnce,
+	}[name]
+	if !ok {
+		return d, exit.Usagef("--delivery %q: use at-most-once, at-least-once or exactly-once", name)
+	}
+	return d, nil
+}
+
 // contextFlags say what a write replaces.
 type contextFlags struct {
 	context string

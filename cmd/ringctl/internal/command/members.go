@@ -3,7 +3,10 @@ package command
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -17,7 +20,8 @@ func (a *app) members() *cobra.Command {
 		Use:   "members",
 		Short: "List the members with their ids and addresses",
 		Long: `members lists the members with their ids and all their addresses, and how often
-each was started. "status" shows their slots.`,
+each was started. "status" shows their slots. If members run services, a line for
+each service follows.`,
 		Example: `  ringctl members
   ringctl members -o json`,
 		Args:              cobra.NoArgs,
@@ -39,9 +43,31 @@ each was started. "status" shows their slots.`,
 					})
 				}
 				printing.Table(a.Out, []string{"name", "id", "grpc", "gossip", "http", "role", "state", "liveness", "starts>"}, rows)
+				a.printServices(r.GetMembers())
 				return nil
 			})
 		},
+	}
+}
+
+// printServices prints a line for each service, with the members that run it. A member announces a service with the
+// capability "service:NAME:TYPE", where TYPE is the bucket type of the states, if they are stored.
+func (a *app) printServices(all []*ringdv1.Member) {
+	runners := make(map[string][]string)
+	for _, m := range all {
+		for _, capability := range m.GetCapabilities() {
+			if service, ok := strings.CutPrefix(capability, "service:"); ok && m.GetState() != "gone" {
+				runners[service] = append(runners[service], printing.Name(m.GetName()))
+			}
+		}
+	}
+	for _, service := range slices.Sorted(maps.Keys(runners)) {
+		name, bucketType, _ := strings.Cut(service, ":")
+		states := "memory"
+		if bucketType != "" {
+			states = "bucket type " + printing.Name(bucketType)
+		}
+		fmt.Fprintf(a.Out, "%-11s %s on %s; states in %s\n", "service", printing.Name(name), strings.Join(runners[service], ", "), states)
 	}
 }
 

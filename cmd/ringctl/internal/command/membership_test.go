@@ -156,7 +156,7 @@ func TestWait(t *testing.T) {
 	s.cluster.SetRepairs(fakecluster.Repairs{Transfers: moving})
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	shown := newSignal("moves: 0 of 9 done, 1 under way; 9 transfers")
+	shown := newAnnouncer("moves: 0 of 9 done, 1 under way; 9 transfers")
 	s.errTerminal, s.errOut = true, shown
 	go func() {
 		<-shown.seen

@@ -55,10 +55,7 @@ func (w *watcher) run(ctx context.Context, pause time.Duration, ask func() error
 			return nil
 		case err == nil:
 		case patience.Transient(err), errors.Is(err, io.EOF), w.answered && lacksMonitor(err):
-			if !w.failing {
-				fmt.Fprintf(w.notes, "no answer (%s); asking again\n", oneLine(reason(err)))
-			}
-			w.failing = true
+			w.missed(err)
 		default:
 			return err
 		}
@@ -68,6 +65,14 @@ func (w *watcher) run(ctx context.Context, pause time.Duration, ask func() error
 			return nil
 		}
 	}
+}
+
+// missed notes a failure that waiting may cure. It tells the user only of the first in a row.
+func (w *watcher) missed(err error) {
+	if !w.failing {
+		fmt.Fprintf(w.notes, "no answer (%s); asking again\n", oneLine(reason(err)))
+	}
+	w.failing = true
 }
 
 func (w *watcher) heard() {

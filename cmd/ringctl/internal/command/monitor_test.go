@@ -77,7 +77,7 @@ func (s *session) until(text string, args ...string) (out, errOut string) {
 	s.t.Helper()
 	ctx, cancel := context.WithTimeout(s.t.Context(), time.Minute)
 	defer cancel()
-	printed := newSignal(text)
+	printed := newAnnouncer(text)
 	s.out = printed
 	defer func() { s.out = nil }()
 	go func() {

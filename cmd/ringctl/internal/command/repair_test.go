@@ -66,7 +66,7 @@ func TestRepairWatch(t *testing.T) {
 		Repair: []*ringdv1.RepairProgress{{SessionsTotal: 8, SessionsDone: 4, ObjectsSent: 1}}, Hold: held,
 	})
 	s.errTerminal = true
-	shown := newSignal("12 of 24 sessions, 0 keys differed, 3 objects sent")
+	shown := newAnnouncer("12 of 24 sessions, 0 keys differed, 3 objects sent")
 	s.errOut = shown
 	go func() {
 		<-shown.seen
@@ -79,7 +79,7 @@ func TestRepairWatch(t *testing.T) {
 	})
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	shown = newSignal("15 of 24 sessions")
+	shown = newAnnouncer("15 of 24 sessions")
 	s.errOut = shown
 	go func() {
 		<-shown.seen
@@ -123,16 +123,16 @@ func TestRepairVerify(t *testing.T) {
 	s.fails(exit.Failed, "1 of 3 members could not be asked", "repair", "verify")
 }
 
-// signal is a writer that tells when a text came.
-type signal struct {
+// announcer is a writer that tells when a text came.
+type announcer struct {
 	text string
 	seen chan struct{}
 	all  lockedBuffer
 }
 
-func newSignal(text string) *signal { return &signal{text: text, seen: make(chan struct{})} }
+func newAnnouncer(text string) *announcer { return &announcer{text: text, seen: make(chan struct{})} }
 
-func (s *signal) Write(p []byte) (int, error) {
+func (s *announcer) Write(p []byte) (int, error) {
 	s.all.Write(p)
 	select {
 	case <-s.seen:
@@ -144,7 +144,7 @@ func (s *signal) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func (s *signal) String() string { return s.all.String() }
+func (s *announcer) String() string { return s.all.String() }
 
 func TestRepairIncomplete(t *testing.T) {
 	s := start(t)

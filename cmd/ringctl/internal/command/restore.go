@@ -44,7 +44,8 @@ deleted comes back. Those that have a value keep it. With --overwrite, each key 
 the backup knows gets the state that it had then. Other keys always stay.
 
 Missing bucket types are created. Settings and users are restored too, unless
---bucket or --bucket-type is given.
+--bucket or --bucket-type is given. A restore never switches a change feed off.
+In another cluster, the readers of a feed have to begin anew.
 
 Strict keys are restored with new versions. In another cluster, these may be lower
 than the fencing tokens that the old cluster gave out.

@@ -25,9 +25,9 @@ code does not depend on them; that of "ringctl alarms" does.
 It then shows the cluster as the member asked sees it: the epoch of its ring, the
 leader that agrees on changes, the version of the protocol between members ("wire")
 that all of them speak, every member with its state and its slots (how many copies
-of partitions it holds) and first slots (for how many it is asked first), moves
-under way, staged changes, and warnings that a person should see. The other members
-that are up are asked for their disks, memory and warnings, too.
+of partitions it holds) and first slots (for how many it is asked first), services,
+moves under way, staged changes, and warnings that a person should see. The other
+members that are up are asked for their disks, memory and warnings, too.
 
 Slots are a share of partitions times replicas, first slots a share of
 partitions. Members without slots take requests and pass them on. States are "new"
@@ -125,6 +125,7 @@ func (a *app) printStatus(s *ringdv1.StatusResponse) {
 	}
 	fmt.Fprintf(a.Out, "%-11s %s\n", "members", summary(s.GetMembers()))
 	a.printMembers(s.GetMembers())
+	a.printServices(s.GetMembers())
 	if s.GetMoves().GetTotal() > 0 {
 		fmt.Fprintf(a.Out, "%-11s %s\n", "moves", movesText(s.GetMoves()))
 		a.printMoves(s.GetMoves())

@@ -55,7 +55,7 @@ func TestTransfersWatch(t *testing.T) {
 		s.cluster.SetRepairs(fakecluster.Repairs{Transfers: moving})
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		shown := newSignal(want)
+		shown := newAnnouncer(want)
 		s.outTerminal, s.out = terminal, shown
 		go func() {
 			<-shown.seen
@@ -76,7 +76,7 @@ func TestTransfersWatchOutlastsMembers(t *testing.T) {
 	s.cluster.SetRepairs(fakecluster.Repairs{Transfers: moving})
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	shown, alone := newSignal("9 transfers"), newSignal("asking again")
+	shown, alone := newAnnouncer("9 transfers"), newAnnouncer("asking again")
 	s.out = io.MultiWriter(shown, alone)
 	go func() {
 		<-shown.seen

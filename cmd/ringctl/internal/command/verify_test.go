@@ -99,7 +99,7 @@ func TestVerifyShowsABar(t *testing.T) {
 		Verify: []*ringdv1.VerifyProgress{{PartitionsTotal: 8, PartitionsDone: 2, KeysCompared: 40}}, Hold: held,
 	})
 	s.errTerminal = true
-	shown := newSignal("compared 40 keys of 2 of 8 partitions, 0 differ")
+	shown := newAnnouncer("compared 40 keys of 2 of 8 partitions, 0 differ")
 	s.errOut = shown
 	go func() {
 		<-shown.seen

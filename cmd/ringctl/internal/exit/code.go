@@ -42,7 +42,7 @@ What went wrong is said on stderr, in a line that begins with "ringctl:"; with
 
   {"error":{"code":"not_found","exit_code":3,"message":"..."}}
 
-with "field", "needed", "got" and "maybe_applied" where they apply.`
+with "field", "needed", "got", "maybe_applied" and "service_code" where they apply.`
 
 // names are the codes as JSON names them.
 var names = map[Code]string{

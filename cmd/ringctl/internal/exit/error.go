@@ -19,6 +19,8 @@ type Error struct {
 	// Needed is how many owners had to answer, and Got how many did.
 	Needed, Got  int
 	MaybeApplied bool
+	// ServiceCode is the code of an error that a method of a service has returned.
+	ServiceCode string
 
 	cause error
 }

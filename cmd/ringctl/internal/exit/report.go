@@ -17,6 +17,7 @@ type Document struct {
 		Needed       int    `json:"needed,omitempty"`
 		Got          int    `json:"got,omitempty"`
 		MaybeApplied bool   `json:"maybe_applied,omitempty"`
+		ServiceCode  string `json:"service_code,omitempty"`
 	} `json:"error"`
 }
 
@@ -25,6 +26,7 @@ func (e *Error) Document() Document {
 	var d Document
 	d.Error.Code, d.Error.ExitCode, d.Error.Message = e.Code.String(), e.Code, e.Error()
 	d.Error.Field, d.Error.Needed, d.Error.Got, d.Error.MaybeApplied = e.Field, e.Needed, e.Got, e.MaybeApplied
+	d.Error.ServiceCode = e.ServiceCode
 	return d
 }
 

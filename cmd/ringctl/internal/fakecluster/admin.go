@@ -26,7 +26,7 @@ func (c *Cluster) members() []*ringdv1.Member {
 			Id: fmt.Sprintf("00000000-0000-0000-0000-%012d", i+1), Name: fmt.Sprintf("node%d", i),
 			GrpcAddress: address, GossipAddress: "127.0.0.1:1", HttpAddress: "127.0.0.1:2",
 			Zone: "z1", Weight: 1, Role: "storage", Liveness: ringdv1.Member_ALIVE, StartCount: 1, Raft: "voter", State: "joined",
-			WireVersion: 4, Capabilities: []string{"strict-keys"},
+			WireVersion: 4, Capabilities: []string{"feeds", "strict-keys"},
 		}
 		if i == 0 {
 			m.Raft, m.WireVersion = "leader", 3
@@ -192,6 +192,9 @@ func (a *admin) UpdateBucketType(_ context.Context, r *ringdv1.UpdateBucketTypeR
 	proto.Merge(t, r.BucketType)
 	if ttl := r.BucketType.GetDefaultTtl(); ttl != nil {
 		t.DefaultTtl = ttl // Merge takes a zero for nothing
+	}
+	if retention := r.BucketType.GetFeedRetention(); retention != nil {
+		t.FeedRetention = retention
 	}
 	a.c.mu.types[t.Name] = t
 	return &ringdv1.UpdateBucketTypeResponse{BucketType: t}, nil

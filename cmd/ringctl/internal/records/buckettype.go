@@ -8,19 +8,33 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 )
 
-// strictCapability is the capability of members that know strict bucket types.
-const strictCapability = "strict-keys"
+// The capabilities of members that know strict bucket types, and change feeds.
+const (
+	strictCapability = "strict-keys"
+	feedsCapability  = "feeds"
+)
 
-// CheckMembers returns an error if t is strict and a member runs a release without strict bucket types. Such a member
-// would ignore the field, and create a type that is not strict and can't be removed.
+// HasFeed reports whether t keeps a change feed.
+func HasFeed(t *ringdv1.BucketType) bool { return t.GetFeedRetention().AsDuration() != 0 }
+
+// IsFeedGroups reports whether t is the bucket type in which a cluster keeps the positions of groups that read change
+// feeds. The cluster creates it with its first feed. The positions are of no use in another cluster.
+func IsFeedGroups(t *ringdv1.BucketType) bool { return t.Name == "feed-groups" && t.Strict }
+
+// CheckMembers returns an error if t is strict or has a feed, and a member runs a release without that feature. Such a
+// member would ignore the field. It would create a type that is not strict and can't be removed, or keep no feed.
 func CheckMembers(ctx context.Context, admin ringdv1.AdminClient, t *ringdv1.BucketType) error {
-	if !t.Strict {
+	if !t.Strict && !HasFeed(t) {
 		return nil
 	}
 	status, err := admin.Status(ctx, &ringdv1.StatusRequest{})
 	for _, m := range status.GetMembers() {
-		if m.State != "gone" && !slices.Contains(m.Capabilities, strictCapability) {
+		switch {
+		case m.State == "gone":
+		case t.Strict && !slices.Contains(m.Capabilities, strictCapability):
 			return exit.New(exit.Precondition, "first upgrade all members", "member %s runs a release without strict bucket types", m.Name)
+		case HasFeed(t) && !slices.Contains(m.Capabilities, feedsCapability):
+			return exit.New(exit.Precondition, "first upgrade all members", "member %s runs a release without change feeds", m.Name)
 		}
 	}
 	return err
@@ -32,5 +46,14 @@ func CreateBucketType(ctx context.Context, admin ringdv1.AdminClient, t *ringdv1
 		return nil, err
 	}
 	r, err := admin.CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: t})
+	return r.GetBucketType(), err
+}
+
+// UpdateBucketType changes the options that t has, if [CheckMembers] allows it.
+func UpdateBucketType(ctx context.Context, admin ringdv1.AdminClient, t *ringdv1.BucketType) (*ringdv1.BucketType, error) {
+	if err := CheckMembers(ctx, admin, t); err != nil {
+		return nil, err
+	}
+	r, err := admin.UpdateBucketType(ctx, &ringdv1.UpdateBucketTypeRequest{BucketType: t})
 	return r.GetBucketType(), err
 }

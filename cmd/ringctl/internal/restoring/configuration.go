@@ -31,7 +31,7 @@ func (r *run) configure(ctx context.Context) error {
 	}
 	names := slices.Sorted(maps.Keys(r.types))
 	for _, name := range names {
-		if present[name] != nil {
+		if present[name] != nil && !records.HasFeed(r.types[name]) {
 			continue
 		}
 		if err := records.CheckMembers(ctx, admin, r.types[name]); err != nil {
@@ -112,7 +112,7 @@ func (r *run) restoreType(ctx context.Context, admin ringdv1.AdminClient, saved,
 	}
 	if takes {
 		r.notef("bucket type %s gets these options from the backup: %v", saved.Name, differing)
-		_, err := admin.UpdateBucketType(ctx, &ringdv1.UpdateBucketTypeRequest{BucketType: wanted})
+		_, err := records.UpdateBucketType(ctx, admin, wanted)
 		return err
 	}
 	r.notef("bucket type %s keeps options that differ from the backup: %v", saved.Name, differing)
@@ -129,9 +129,13 @@ func (r *run) isDefaultTypeEmpty(ctx context.Context) (bool, error) {
 	return true, nil
 }
 
-// fitted returns the saved bucket type with an n that the cluster allows, and with no quorum above that n.
+// fitted returns the saved bucket type with an n that the cluster allows, and with no quorum above that n. If only
+// the present type has a feed, the result has it too, because switching it off would end the positions of its readers.
 func (r *run) fitted(saved, present *ringdv1.BucketType) *ringdv1.BucketType {
 	t := proto.CloneOf(saved)
+	if !records.HasFeed(saved) {
+		t.FeedRetention = present.GetFeedRetention()
+	}
 	if present != nil {
 		t.N, t.Everywhere = present.N, present.Everywhere
 	} else if t.Everywhere || t.N > r.status.Replicas {
