@@ -19,6 +19,9 @@ const twoDisks = "a disk that is lost between a move and the next delivery of hi
 // packageTest is the reason for bugs that a test of their package finds in seconds.
 const packageTest = "no run was tried: a test of the package finds it"
 
+// simulated is the reason for bugs that the simulation finds in seconds.
+const simulated = "no run was tried: the simulation finds it"
+
 // hunts has one entry for each planted bug, sorted by name.
 //
 // The workload "set" only reads at the end, after all owners were compared and have what they lacked.
@@ -49,6 +52,10 @@ var hunts = []hunt{
 	{plant: "entries-page-skips-rest-of-leaf", lacks: "a partition with more than a thousand keys in a leaf of its hash tree"},
 	{plant: "epoch-not-checked", workload: "keyspace", nemesis: "membership"},
 	{plant: "expired-requests-are-taken", workload: "basket", nemesis: "kill-one"},
+	{plant: "feed-forgets-deletions", lacks: simulated},
+	{plant: "feed-ignores-the-floor", lacks: simulated},
+	{plant: "feed-read-leaves-out-the-source", lacks: simulated},
+	{plant: "feed-scan-keeps-its-goal", lacks: simulated},
 	{plant: "fence-not-persisted", workload: "keyspace", nemesis: "membership,kill"},
 	{plant: "fenced-owner-takes-replicated-writes", workload: "keyspace", nemesis: "membership"},
 	{plant: "filled-objects-stay-unindexed", lacks: packageTest},
