@@ -102,6 +102,18 @@ func (w *world) switchFeedOn(name string) {
 	}
 }
 
+// verifyLedgers has members that may have damaged records read them all again, once no slot moves any more. A member can't
+// verify a partition that it is still getting, and forgets its findings in a crash. No later request would meet a damaged
+// record of a ledger.
+func (w *world) verifyLedgers() {
+	for _, m := range w.serving() {
+		if w.hasFeeds() && m.readsFail() {
+			m.unverified = true
+			m.verify()
+		}
+	}
+}
+
 // awaitReaders checks that every reader comes to know the final state of its keys. The owners must have been repaired.
 func (w *world) awaitReaders() {
 	w.await(2*time.Second, func() string {
@@ -128,7 +140,6 @@ func (r *feedReader) missed() string {
 	slices.SortFunc(keys, compareKeys)
 	for _, k := range keys {
 		if r.isOwed(k) && r.view[k] != final[k] {
-			r.w.log("%s waits for %s", r.name, k.Key)
 			return fmt.Sprintf("%s has missed a change of %q: it knows [%s], and %s has [%s]", r.name, k, r.view[k], owner.name, final[k])
 		}
 	}

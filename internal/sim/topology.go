@@ -163,6 +163,7 @@ func (w *world) tryReplace(m *member, changes map[ring.MemberID]state.Change) {
 // settle waits until all that was agreed on is carried out, and all members know.
 func (w *world) settle() {
 	w.await(100*time.Millisecond, w.unsettled)
+	w.verifyLedgers()
 	w.awaitRepair()
 	w.awaitReaders()
 	w.await(100*time.Millisecond, w.unsettled)
