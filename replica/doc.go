@@ -33,6 +33,8 @@
 //	Store            coordinator → owners that lacked something    StoreAnswer
 //	List             coordinator → owners                          ListAnswer
 //	Parts            coordinator → owners                          PartsAnswer
+//	Changes          coordinator → one owner                       ChangesAnswer
+//	Call             member → a member that runs the service       CallAnswer
 //
 //	Compare two vnodes (package handoff: Exchange)
 //	BeginExchange    member that compares → its own vnode, peer    StatusAnswer
