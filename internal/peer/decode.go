@@ -287,6 +287,6 @@ func unpackError(e *peerpb.Error) *replica.Error {
 	return &replica.Error{
 		Kind: replica.Kind(kind), Field: string(e.GetField()), Message: string(e.GetText()),
 		Needed: int(e.GetNeeded()), Got: int(e.GetGot()), MaybeApplied: e.GetMaybeApplied(),
-		RetryAfter: time.Duration(e.GetRetryAfterNs()),
+		RetryAfter: time.Duration(e.GetRetryAfterNs()), Lasting: e.GetLasting(),
 	}
 }

@@ -219,6 +219,6 @@ func packList(m replica.ListAnswer) (*peerpb.ListAnswer, error) {
 func packError(e *replica.Error) *peerpb.Error {
 	return &peerpb.Error{
 		Kind: peerpb.Kind(e.Kind), Field: []byte(e.Field), Text: []byte(e.Message),
-		Needed: uint32(e.Needed), Got: uint32(e.Got), MaybeApplied: e.MaybeApplied, RetryAfterNs: int64(e.RetryAfter),
+		Needed: uint32(e.Needed), Got: uint32(e.Got), MaybeApplied: e.MaybeApplied, RetryAfterNs: int64(e.RetryAfter), Lasting: e.Lasting,
 	}
 }

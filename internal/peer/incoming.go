@@ -236,10 +236,15 @@ func (in *incoming) refuseAnswer(it *item, err error) {
 	it.fail(replica.Errorf(replica.KindInternal, "member %v: the answer can't be sent: %v", in.t.config.Self, err))
 }
 
-// fail replaces an answer by a failure. If it was the answer to a write, the write was carried out, so the
+// fail replaces an answer by a failure. If it was the answer to a write or a call, that was carried out, so the
 // failure says that it may have been applied.
 func (it *item) fail(err *replica.Error) {
-	_, err.MaybeApplied = it.env.Message.(replica.ForwardAnswer)
+	switch it.env.Message.(type) {
+	case replica.ForwardAnswer, replica.CallAnswer:
+		err.MaybeApplied = true
+	default:
+		err.MaybeApplied = false
+	}
 	it.env.Message = replica.Failure{Err: err}
 	it.bytes = sizeOf(it.env.Message)
 }

@@ -2223,6 +2223,7 @@ type Error struct {
 	Got           uint32                 `protobuf:"varint,5,opt,name=got,proto3" json:"got,omitempty"`
 	MaybeApplied  bool                   `protobuf:"varint,6,opt,name=maybe_applied,json=maybeApplied,proto3" json:"maybe_applied,omitempty"`
 	RetryAfterNs  int64                  `protobuf:"varint,7,opt,name=retry_after_ns,json=retryAfterNs,proto3" json:"retry_after_ns,omitempty"`
+	Lasting       bool                   `protobuf:"varint,8,opt,name=lasting,proto3" json:"lasting,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2304,6 +2305,13 @@ func (x *Error) GetRetryAfterNs() int64 {
 		return x.RetryAfterNs
 	}
 	return 0
+}
+
+func (x *Error) GetLasting() bool {
+	if x != nil {
+		return x.Lasting
+	}
+	return false
 }
 
 type Failure struct {
@@ -4518,7 +4526,7 @@ const file_peerpb_peer_proto_rawDesc = "" +
 	"\tListEntry\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\fR\x04name\x12\x12\n" +
 	"\x04live\x18\x02 \x01(\bR\x04live\x12\x18\n" +
-	"\acontext\x18\x03 \x01(\fR\acontext\"\xcf\x01\n" +
+	"\acontext\x18\x03 \x01(\fR\acontext\"\xe9\x01\n" +
 	"\x05Error\x12'\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x13.ringd.peer.v1.KindR\x04kind\x12\x14\n" +
 	"\x05field\x18\x02 \x01(\fR\x05field\x12\x12\n" +
@@ -4526,7 +4534,8 @@ const file_peerpb_peer_proto_rawDesc = "" +
 	"\x06needed\x18\x04 \x01(\rR\x06needed\x12\x10\n" +
 	"\x03got\x18\x05 \x01(\rR\x03got\x12#\n" +
 	"\rmaybe_applied\x18\x06 \x01(\bR\fmaybeApplied\x12$\n" +
-	"\x0eretry_after_ns\x18\a \x01(\x03R\fretryAfterNs\"K\n" +
+	"\x0eretry_after_ns\x18\a \x01(\x03R\fretryAfterNs\x12\x18\n" +
+	"\alasting\x18\b \x01(\bR\alasting\"K\n" +
 	"\aFailure\x12*\n" +
 	"\x05error\x18\x01 \x01(\v2\x14.ringd.peer.v1.ErrorR\x05error\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\fR\x05state\"0\n" +
