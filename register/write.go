@@ -23,7 +23,11 @@ func (p Proposer) apply(latest causal.Object, m replica.Propose, class int, ball
 	hasExpired := next.Expired(p.Now.UnixMilli())
 	if hasExpired {
 		// Expiry is a write like any other. Otherwise a member with a slower clock could still show the value.
-		next, state.Version = causal.Sibling{Tombstone: true, Time: p.Time, State: state}, ballot
+		expired := causal.Sibling{Tombstone: true, Time: p.Time, State: state}
+		if next.Tombstone {
+			expired.Request = next.Request // a change feed tells a deletion from an expiry by that
+		}
+		next, state.Version = expired, ballot
 		state.Once = p.stillNeeded(state.Once)
 	}
 	if !m.Write.Confirm {
