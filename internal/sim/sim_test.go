@@ -71,11 +71,13 @@ var (
 	strictWanted = []string{"strict: rebuilt", "strict: restored after corruption", "strict: write with n=1"}
 )
 
-// feedsWanted are states that a few runs with change feeds get into.
-var feedsWanted = []string{
-	"feed: deletion told", "feed: position expired", "feed: read from now", "feed: reader that fell back to a scan",
-	"feed: reader that went back", "feed: source changed", "feed: source changed during a scan",
-}
+// feedsWantedSoon and feedsWanted are the same for change feeds.
+var (
+	feedsWantedSoon = []string{"feed: deletion told", "feed: read from now", "feed: reader that went back", "feed: source changed"}
+	feedsWanted     = []string{
+		"feed: position expired", "feed: reader that fell back to a scan", "feed: source changed during a scan", "feed: switched on later",
+	}
+)
 
 // feedsEvery says which of the seeds of all workloads also get a run with change feeds.
 const feedsEvery = 10
@@ -94,9 +96,9 @@ func wantedStates(workloads sim.Workloads, runs int) []string {
 	}
 	switch workloads {
 	case sim.AllWorkloads:
-		soon = slices.Concat(soon, feedsWanted)
+		soon, later = slices.Concat(soon, feedsWantedSoon), slices.Concat(later, feedsWanted)
 	case sim.WithFeeds:
-		soon, later = feedsWanted, []string{"feed: switched on later"}
+		soon, later = feedsWantedSoon, feedsWanted
 	}
 	switch {
 	case runs >= 1000:
