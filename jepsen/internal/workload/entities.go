@@ -208,7 +208,7 @@ func (w *entities) call(ctx context.Context, s *Session, op history.Op, method s
 		if err == nil {
 			return s.end(op, take(&op, result))
 		}
-		unsettled = worst(unsettled, err)
+		unsettled, op.Error = worst(unsettled, err), err.Error() // if a later attempt succeeds, this says why the call was slow
 		if time.Since(began) > callWithin || errors.Is(ctx.Err(), context.Canceled) {
 			return s.end(op, unsettled)
 		}
