@@ -56,6 +56,7 @@ var hunts = []hunt{
 	{plant: "feed-ignores-the-floor", lacks: simulated},
 	{plant: "feed-read-leaves-out-the-source", lacks: simulated},
 	{plant: "feed-scan-keeps-its-goal", lacks: simulated},
+	{plant: "feed-tells-what-one-owner-has", lacks: simulated},
 	{plant: "fence-not-persisted", workload: "keyspace", nemesis: "membership,kill"},
 	{plant: "fenced-owner-takes-replicated-writes", workload: "keyspace", nemesis: "membership"},
 	{plant: "filled-objects-stay-unindexed", lacks: packageTest},

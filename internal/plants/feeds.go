@@ -3,7 +3,7 @@ package plants
 // missed matches the violation for a reader of a change feed that does not know a key's final state.
 var missed = []string{"has missed a change"}
 
-// The plants in this file make the reader of a change feed miss changes.
+// The plants in this file make the reader of a change feed miss changes, or get them out of order.
 var feeds = []Plant{
 	{
 		Name:    "feed-forgets-deletions",
@@ -44,5 +44,18 @@ var feeds = []Plant{
 			New:  "at.Pass.Goal",
 		}},
 		Simulated: &Simulated{Feeds: true, Seed: 6, Violations: missed},
+	},
+	{
+		Name:    "feed-tells-what-one-owner-has",
+		Mistake: "a reader is told the source's own state of a key, so the next owner that it follows can tell it an older one",
+		Edits: []Edit{{
+			File: "quorum/changes.go",
+			Old:  "	c.page = Changes{",
+			New: `	if !v.Quorums.Linearizable {
+		v.Quorums.R, v.Quorums.RepairBlocking = 1, false
+	}
+	c.page = Changes{`,
+		}},
+		Simulated: &Simulated{Feeds: true, Seed: 1, Violations: []string{"is told an older state"}},
 	},
 }
