@@ -54,6 +54,7 @@ func TestMetricsTellWhatHappened(t *testing.T) {
 		equal(t, name+" is above 0", metric(t, m.registry, name) > 0, true)
 	}
 
+	m.metrics.Service("s") // a member has series only for the services that it runs
 	families, err := m.registry.Gather()
 	must(t, err)
 	problems, err := promlint.NewWithMetricFamilies(families).Lint()
