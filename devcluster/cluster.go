@@ -25,7 +25,7 @@ type Config struct {
 	Dir string
 	// Members are the members. The first one must store data.
 	Members []Member
-	// Partitions is the number of partitions. The default is 16.
+	// Partitions is the number of partitions, a power of two from 8. The default is 16.
 	Partitions int
 	// Logger gets the logs of all members. By default, they are discarded.
 	Logger *slog.Logger

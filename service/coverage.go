@@ -58,9 +58,9 @@ func (p *Partition[S]) Client() *client.Client { return p.p.Client() }
 // error, and returns it. Visit must not change the state. If the states can't be read now, and the handler returns that
 // error, the caller's client tries the partition again until its time is over.
 //
-// Stored states are read from a majority of the owners, without loading their entities. They include every call that was
-// answered before, but they are no snapshot of one moment. An [InMemory] entity takes no call while it is visited,
-// and a visit does not keep it in memory.
+// Stored states are read from a majority of the owners, without loading their entities. They are no snapshot of one
+// moment. [Strict] states include every call that was answered before, while [Merging] states may lack changes that
+// fallbacks still hold. An [InMemory] entity takes no call while it is visited, and a visit does not keep it in memory.
 func (p *Partition[S]) Each(ctx context.Context, visit func(key string, state *S) error) error {
 	return p.p.Each(ctx, func(key string, state any) error { return visit(key, state.(*S)) })
 }

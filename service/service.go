@@ -70,6 +70,8 @@ func hidesAllFields(t reflect.Type) bool {
 
 // Merging returns a service whose states are maps of counters, sets, registers and flags. If there are two copies of an
 // entity, both go on, and their changes merge. It has neither exactly-once calls nor timers.
+//
+// A change needs as many members as the bucket type's w, two by default. So a member that is cut off alone can't go on.
 func Merging(name string, o Options) *Service[Map] {
 	o.BucketType = cmp.Or(o.BucketType, entity.MergingType)
 	s := define[Map](name, entity.Merging, o)

@@ -1,0 +1,73 @@
+package service_test
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+)
+
+func awaitFired(t *testing.T, key string, want ...string) report {
+	t.Helper()
+	eventually(t, "the timers have fired", func() bool {
+		s := stored(t, key)
+		return s != nil && len(s.Fired) >= len(want)
+	})
+	r := accounts.read(t, remote, key)
+	if !slices.Equal(r.Fired, want) {
+		t.Errorf("the timers %q have fired, want %q", r.Fired, want)
+	}
+	return r
+}
+
+func TestTimersFireInOrderAndNotEarly(t *testing.T) {
+	t.Parallel()
+	key, began := newKey(), time.Now()
+	accounts.call(t, remote, key, script{Timers: map[string]time.Duration{"moved": time.Hour, "far": time.Hour}})
+	accounts.call(t, remote, key, script{
+		Timers: map[string]time.Duration{"past": -time.Hour, "cancelled": -time.Minute, "moved": 300 * time.Millisecond}, Cancel: "cancelled",
+	})
+	awaitFired(t, key, "past", "moved")
+	if took := time.Since(began); took < 300*time.Millisecond {
+		t.Errorf("the timer has fired after %v", took)
+	}
+}
+
+func TestATimerSetsItselfAgainAndLeavesNothingInTheIndex(t *testing.T) {
+	t.Parallel()
+	key := newKey()
+	accounts.call(t, remote, key, script{Timers: map[string]time.Duration{"again": 0}})
+	awaitFired(t, key, "again", "again", "again")
+	index := remote.BucketType("service-timers").Bucket("accounts")
+	eventually(t, "the index has no wake-up of the entity", func() bool {
+		for shard := range 32 {
+			for element, err := range index.Set(strconv.Itoa(shard)).All(patient(t)) {
+				if err != nil || strings.HasSuffix(element, key) {
+					return false
+				}
+			}
+		}
+		return true
+	})
+}
+
+func TestATimerThatFailsIsPostponedAndLetsOthersFire(t *testing.T) {
+	t.Parallel()
+	for name, failure := range map[string]int{"error": failsWithError, "panic": failsWithPanic, "large state": failsWithSize} {
+		t.Run(name, func(t *testing.T) {
+			key, began := newKey(), time.Now()
+			accounts.call(t, remote, key, script{Add: failure, Timers: map[string]time.Duration{"broken": -time.Minute, "next": 0}})
+			if r := awaitFired(t, key, "next"); r.Broken.Before(began.Add(9 * time.Second)) {
+				t.Errorf("the timer that has failed is due at %v, and was set at %v", r.Broken, began)
+			}
+			accounts.call(t, remote, key, script{Delete: true})
+		})
+	}
+}
+
+func TestSetTimerNeedsAHandler(t *testing.T) {
+	if _, err := census.do.Call(patient(t), remote, newKey(), script{Timers: map[string]time.Duration{"t": 0}}); err == nil {
+		t.Error("a service without OnTimer has set a timer")
+	}
+}
