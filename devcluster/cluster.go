@@ -62,7 +62,7 @@ type Cluster struct {
 	}
 }
 
-// Start starts a cluster, and returns when every member can reach all others and knows the owners of the partitions. The
+// Start starts a cluster, and returns when every member can reach all others and is ready for calls. The
 // caller has to call Close.
 func Start(ctx context.Context, config Config) (*Cluster, error) {
 	if err := config.validate(); err != nil {
@@ -180,9 +180,25 @@ func (c *Cluster) checkReady(ctx context.Context, m *ringd.Member) error {
 		_, err := admin.Commit(ctx, &ringdv1.CommitRequest{Epoch: status.Epoch})
 		return cmp.Or(err, fmt.Errorf("%s knows of no owners", m.Name()))
 	}
+	if err := c.checkBucketTypes(ctx, m); err != nil {
+		return err
+	}
 	for _, other := range c.members() {
 		if other != m && !c.network.isCut(m.Name(), other.Name()) && !slices.Contains(m.Reaches(), other.Name()) {
 			return fmt.Errorf("%s does not reach %s", m.Name(), other.Name())
+		}
+	}
+	return nil
+}
+
+// checkBucketTypes returns an error unless a member knows the bucket types of its services. Creating them needs a majority
+// of the members, so it must not be left until after a cut.
+func (c *Cluster) checkBucketTypes(ctx context.Context, m *ringd.Member) error {
+	for _, s := range c.described(m.Name()).Services {
+		for _, needed := range s.Definition().BucketTypes() {
+			if _, err := m.Client().Admin().DescribeBucketType(ctx, &ringdv1.DescribeBucketTypeRequest{Name: needed.Name}); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

@@ -50,9 +50,6 @@ func play(ctx context.Context, cluster *devcluster.Cluster, out io.Writer) (err 
 		fmt.Fprintf(out, "  the phone adds %s: %v\n", item, phone.items)
 	}
 
-	if err := awaitBucketTypes(ctx, cluster); err != nil {
-		return err
-	}
 	fmt.Fprintln(out, "\nThe network is cut. Her phone reaches m1 and m2, her laptop m3 and m4. The cart works on both sides.")
 	cluster.Cut("m1", "m2")
 	for _, d := range devices {
@@ -145,23 +142,6 @@ func awaitItems(ctx context.Context, d *device, want ...string) error {
 			return fmt.Errorf("the %s still sees %v: %w", d.name, d.items, err)
 		}
 		d.items = items
-	}
-	return nil
-}
-
-// awaitBucketTypes waits until every member knows the bucket types of the services. A new cluster creates them in its first
-// moments, and needs a majority of its members for that.
-func awaitBucketTypes(ctx context.Context, cluster *devcluster.Cluster) error {
-	for _, member := range []string{"m1", "m2", "m3", "m4"} {
-		for _, name := range []string{"services", "service-maps"} {
-			t := cluster.Member(member).Client().BucketType(name)
-			for _, err := t.Strict(ctx); err != nil; _, err = t.Strict(ctx) {
-				if ctx.Err() != nil {
-					return err
-				}
-				time.Sleep(100 * time.Millisecond)
-			}
-		}
 	}
 	return nil
 }

@@ -51,6 +51,9 @@ func NewPlacement(agreed *state.State, self ring.MemberID, own []*Definition) *P
 	return pl
 }
 
+// IsEmpty reports whether no member runs any service.
+func (pl *Placement) IsEmpty() bool { return len(pl.services) == 0 }
+
 // Has reports whether any member runs a service.
 func (pl *Placement) Has(service string) bool { return pl.services[service] != nil }
 

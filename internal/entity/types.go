@@ -33,22 +33,27 @@ func (r *runner) awaitTypes(ctx context.Context) bool {
 	}
 }
 
+// BucketTypes returns the bucket types that the service needs.
+func (d *Definition) BucketTypes() []*ringdv1.BucketType {
+	var needed []*ringdv1.BucketType
+	switch d.Kind {
+	case Strict:
+		needed = append(needed, &ringdv1.BucketType{Name: d.BucketType, Strict: true})
+	case Merging:
+		needed = append(needed, &ringdv1.BucketType{Name: d.BucketType, Data: ringdv1.DataKind_DATA_KIND_MAP})
+	}
+	if d.OnTimer != nil {
+		needed = append(needed, &ringdv1.BucketType{Name: timersType, Data: ringdv1.DataKind_DATA_KIND_SET})
+	}
+	return needed
+}
+
 // ensureTypes creates the bucket types that the service needs, unless they exist.
 func (r *runner) ensureTypes(ctx context.Context) error {
 	if r.hasTypes.Load() {
 		return nil
 	}
-	var needed []*ringdv1.BucketType
-	switch r.def.Kind {
-	case Strict:
-		needed = append(needed, &ringdv1.BucketType{Name: r.def.BucketType, Strict: true})
-	case Merging:
-		needed = append(needed, &ringdv1.BucketType{Name: r.def.BucketType, Data: ringdv1.DataKind_DATA_KIND_MAP})
-	}
-	if r.timers != nil {
-		needed = append(needed, &ringdv1.BucketType{Name: timersType, Data: ringdv1.DataKind_DATA_KIND_SET})
-	}
-	for _, t := range needed {
+	for _, t := range r.def.BucketTypes() {
 		if err := r.ensureType(ctx, t); err != nil {
 			return err
 		}

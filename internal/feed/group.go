@@ -59,6 +59,8 @@ type groupReader struct {
 	// handled has the positions that the reader has reached, and that are not stored yet. They are stored at storeAt.
 	handled map[ring.PartitionID]replica.Position
 	storeAt time.Time
+	// unloadedSince is when reading the positions of the reader's partitions began to fail. It is zero if it does not.
+	unloadedSince time.Time
 
 	mu struct {
 		sync.Mutex
@@ -162,19 +164,40 @@ func (g *groupReader) adjust(ctx context.Context) error {
 	if len(added) == 0 {
 		return nil
 	}
-	positions, err := g.keys.loadPositions(ctx, added)
-	if err != nil {
-		return endOfStream(err, "the positions of the group can't be read")
-	}
+	within, cancel := context.WithTimeout(ctx, beatEvery+failingFor(g.unloadedSince))
+	defer cancel()
+	positions, err := g.keys.loadPositions(within, added)
 	for _, p := range added {
-		g.reader.add(p, positions[p])
+		if at, ok := positions[p]; ok || err == nil {
+			g.reader.add(p, at)
+		}
+	}
+	// The partitions whose positions were read go on while the others are tried again.
+	switch {
+	case err == nil:
+		g.unloadedSince = time.Time{}
+	case replica.KindOf(err) == replica.KindPrecondition || failingFor(g.unloadedSince) > failingMax:
+		return endOfStream(err, "the positions of the group can't be read")
+	case g.unloadedSince.IsZero():
+		g.unloadedSince = clock.Now()
 	}
 	return nil
+}
+
+// failingFor returns how long ago t was, or 0 if t is zero.
+func failingFor(t time.Time) time.Duration {
+	if t.IsZero() {
+		return 0
+	}
+	return clock.Now().Sub(t)
 }
 
 // begin gives the group a position in each partition in which it has none. So the group's first reader decides where the
 // group begins, also in the partitions that other readers will read.
 func (g *groupReader) begin(ctx context.Context) error {
+	if roster, _, err := g.keys.get(ctx, "readers"); roster != nil || err != nil {
+		return err // a reader writes the roster only after all positions exist
+	}
 	all := g.reader.source.all()
 	stored, err := g.keys.loadPositions(ctx, all)
 	if err != nil {
@@ -222,6 +245,8 @@ func (g *groupReader) store(ctx context.Context) {
 	g.storeAt = clock.Now().Add(storeEvery)
 	partitions := slices.Sorted(maps.Keys(g.handled))
 	isStored := make([]bool, g.reader.source.Partitions)
+	ctx, cancel := context.WithTimeout(ctx, LeaveWithin) // an owner that is cut off must not hold up the reader
+	defer cancel()
 	_ = each(partitions, func(p ring.PartitionID) error {
 		isStored[p] = g.keys.storePosition(ctx, p, g.handled[p]) == nil
 		return nil

@@ -78,7 +78,8 @@ func (g groupKeys) changeRoster(ctx context.Context, change func(roster) (roster
 	}
 }
 
-// loadPositions returns the positions that the group has for the given partitions.
+// loadPositions returns the positions that the group has for the given partitions. After an error, it returns those that
+// could be read.
 func (g groupKeys) loadPositions(ctx context.Context, partitions []ring.PartitionID) (map[ring.PartitionID]replica.Position, error) {
 	var mu sync.Mutex
 	found := make(map[ring.PartitionID]replica.Position)
@@ -130,6 +131,10 @@ func DeleteGroup(ctx context.Context, b Backend, s Source, group string) (found 
 	if err := g.awaitNoReaders(ctx); err != nil {
 		return false, err
 	}
+	// The roster goes first. As long as it exists, readers rely on there being a position for every partition.
+	if err := g.write(ctx, "readers", replica.Write{Delete: true}); err != nil {
+		return false, err
+	}
 	has := make([]bool, s.Partitions)
 	if err := each(s.all(), func(p ring.PartitionID) error {
 		encoded, _, err := g.get(ctx, p)
@@ -140,7 +145,7 @@ func DeleteGroup(ctx context.Context, b Backend, s Source, group string) (found 
 	}); err != nil {
 		return false, err
 	}
-	return slices.Contains(has, true), g.write(ctx, "readers", replica.Write{Delete: true})
+	return slices.Contains(has, true), nil
 }
 
 func (g groupKeys) awaitNoReaders(ctx context.Context) error {

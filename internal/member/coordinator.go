@@ -29,6 +29,7 @@ type coordinator struct {
 	peers      *peer.Transport
 	pool       *executor.Pool // nil at a gateway
 	latency    *latencies
+	silence    *silence
 	hedges     *allowance
 	largeReads *largeReads
 	metrics    *metrics.Set
@@ -183,9 +184,11 @@ func (c *coordinator) withOwners(ctx context.Context, agreed *state.State) (*sta
 	return agreed, agreed.CheckOwners()
 }
 
-// Up implements quorum.Peers. It reports whether there is a connection to the member. Gossip does not count,
-// because it may not know yet of a member that is already connected.
-func (c *coordinator) Up(id ring.MemberID) bool { return c.peers.Connected(id) }
+// Up implements quorum.Peers. It reports whether there is a connection to the member, and the member is not silent.
+// Gossip does not count, because it may not know yet of a member that is already connected.
+func (c *coordinator) Up(id ring.MemberID) bool {
+	return c.peers.Connected(id) && !c.silence.isSilent(id)
+}
 
 // TakesOmittedValues implements quorum.Peers.
 func (c *coordinator) TakesOmittedValues(id ring.MemberID) bool {

@@ -2,9 +2,11 @@ package member
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/cluster/state"
@@ -23,6 +25,7 @@ type services struct {
 	placement atomic.Pointer[entity.Placement]
 	// forwarding counts the calls that wait for other members.
 	forwarding atomic.Int32
+	silence    silence
 }
 
 // forwardingMax bounds services.forwarding. Calls may take long, and must leave room in the streams between members for
@@ -62,7 +65,7 @@ func (m *Member) placement() *entity.Placement {
 	return pl
 }
 
-func (m *Member) isUp(id ring.MemberID) bool { return id == m.dir.ID() || m.peers.Connected(id) }
+func (m *Member) isUp(id ring.MemberID) bool { return id == m.dir.ID() || m.coord.Up(id) }
 
 // RunsHere implements entity.Router.
 func (m *Member) RunsHere(service, key string) bool {
@@ -152,10 +155,8 @@ func (m *Member) forward(ctx context.Context, to ring.MemberID, p ring.Partition
 		answer, lost = a.Message, err
 		close(answered)
 	})
-	select {
-	case <-answered:
-	case <-ctx.Done():
-		return none, m.errUnanswered(to, context.Cause(ctx))
+	if err := m.awaitAnswer(ctx, to, answered, call.AtMostOnce); err != nil {
+		return none, m.errUnanswered(to, err)
 	}
 	switch a := answer.(type) {
 	case replica.CallAnswer:
@@ -167,6 +168,23 @@ func (m *Member) forward(ctx context.Context, to ring.MemberID, p ring.Partition
 		return none, m.errUnanswered(to, lost)
 	}
 	return none, replica.Errorf(replica.KindNotOwner, "member %s can't be reached: %v", m.node.NameOf(to), lost)
+}
+
+// awaitAnswer waits until answered is closed. It gives up if the member falls silent, so that the client can send the call
+// again. A call at most once has nothing to gain from that.
+func (m *Member) awaitAnswer(ctx context.Context, from ring.MemberID, answered <-chan struct{}, atMostOnce bool) error {
+	look := time.NewTicker(probeEvery / 2)
+	defer look.Stop()
+	for atMostOnce || !m.services.silence.isSilent(from) {
+		select {
+		case <-answered:
+			return nil
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-look.C:
+		}
+	}
+	return errors.New("it has fallen silent")
 }
 
 func (m *Member) errUnanswered(by ring.MemberID, cause error) error {

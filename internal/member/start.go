@@ -140,6 +140,7 @@ func (m *Member) start(ctx context.Context) error {
 	m.node.OnChange(m.follow)
 	m.running.Go(m.watchNode)
 	m.running.Go(m.watchClocks)
+	m.running.Go(func() { clock.Every(m.ctx, probeEvery, m.probeMembers) })
 	m.running.Go(func() { m.coord.adopt(m.ctx) })
 	m.running.Go(func() { m.admitter.run(m.ctx, m.coord.takeTurn) })
 	m.serving.Store(true)
@@ -220,7 +221,7 @@ func (m *Member) open(ctx context.Context, proven bool) error {
 
 func (m *Member) newCoordinator() *coordinator {
 	return &coordinator{
-		self: m.dir.ID(), node: m.node, peers: m.peers, pool: m.pool, latency: newLatencies(),
+		self: m.dir.ID(), node: m.node, peers: m.peers, pool: m.pool, latency: newLatencies(), silence: &m.services.silence,
 		hedges: &allowance{share: hedgeShare, most: hedgeBurst}, metrics: m.metrics, tracer: m.tracer, log: m.config.Logger,
 		largeReads: newLargeReads(), catchUp: m.catchUp, newer: make(chan newerState, 1), full: m.admitter.full.Load,
 	}

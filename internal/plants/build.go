@@ -45,34 +45,3 @@ func (p Plant) Overlay(root, dir string) (string, error) {
 	overlay := filepath.Join(dir, "overlay.json")
 	return overlay, os.WriteFile(overlay, raw, 0o644)
 }
-
-// Build builds a ringd with the named plant, and with the build tags, if there are any,
-// and returns its path, which is below outDir.
-func Build(ctx context.Context, name, outDir string, tags ...string) (string, error) {
-	p, err := Named(name)
-	if err != nil {
-		return "", err
-	}
-	root, err := Root(ctx)
-	if err != nil {
-		return "", err
-	}
-	dir, err := filepath.Abs(filepath.Join(outDir, strings.Join(append([]string{p.Name}, tags...), "+")))
-	if err != nil {
-		return "", err
-	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return "", err
-	}
-	overlay, err := p.Overlay(root, dir)
-	if err != nil {
-		return "", err
-	}
-	binary := filepath.Join(dir, "ringd")
-	cmd := exec.CommandContext(ctx, "go", "build", "-overlay", overlay, "-tags", strings.Join(tags, ","), "-o", binary, "./cmd/ringd")
-	cmd.Dir = root
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("building ringd with plant %s: %w\n%s", p.Name, err, out)
-	}
-	return binary, nil
-}

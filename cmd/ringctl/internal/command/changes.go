@@ -48,8 +48,7 @@ file has a position already, the command goes on there, and --from does not coun
 
 Readers with the same --group share the partitions, and take over from each other. The
 cluster keeps their positions, so --from counts only the first time. Without --follow,
-a reader ends when it has caught up with its own share. That share may be empty if the
-group has other readers.
+a reader ends when it has caught up with its own share.
 
 An event counts as handled once it is written to stdout, even if the program at the
 other end of a pipe never reads it.`,

@@ -1,0 +1,56 @@
+package member
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringd/ringd/internal/clock"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// The connection to a member that is frozen or cut off stays open for up to fifteen seconds. Reads and writes ask further
+// owners meanwhile. A call can't, because its handler may be slow for good reasons. So in a cluster with services, members
+// probe each other, and count a member as down while it is *silent*: while it has not answered a probe for silentRounds
+// rounds. Rounds are counted, and not time, so that a pause of this member makes nobody look silent.
+const (
+	probeEvery   = 500 * time.Millisecond
+	silentRounds = 7
+	// probeWithin is longer than a dead connection stays open.
+	probeWithin = time.Minute
+)
+
+// silence knows which members are silent. It is safe for concurrent use.
+type silence struct {
+	// probes has, for each member with a probe to answer, an *atomic.Int32 with the rounds since the probe was sent.
+	probes sync.Map
+}
+
+// isSilent reports whether a member is silent. Nobody is if s is nil.
+func (s *silence) isSilent(id ring.MemberID) bool {
+	if s == nil {
+		return false
+	}
+	rounds, ok := s.probes.Load(id)
+	return ok && rounds.(*atomic.Int32).Load() >= silentRounds
+}
+
+// probeMembers is one round. It sends a probe to each member that has none to answer.
+func (m *Member) probeMembers() {
+	pl := m.placement()
+	if pl.IsEmpty() {
+		return
+	}
+	probes := &m.services.silence.probes
+	for id := range pl.Agreed.Members {
+		if rounds, ok := probes.Load(id); ok {
+			rounds.(*atomic.Int32).Add(1)
+		} else if m.peers.Connected(id) {
+			probes.Store(id, new(atomic.Int32))
+			// A call without a service is refused at once.
+			env := replica.Envelope{From: m.dir.ID(), To: id, Deadline: clock.Now().Add(probeWithin), Message: replica.Call{}}
+			m.peers.Send(env, func(replica.Envelope, error) { probes.Delete(id) })
+		}
+	}
+}
