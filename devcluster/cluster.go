@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"path/filepath"
 	"slices"
@@ -273,10 +274,29 @@ func (c *Cluster) Cut(side ...string) {
 	c.network.cut(side)
 }
 
-// Heal ends a cut, and returns when the running members reach each other. They then bring each other up to date.
+// Heal ends a cut, and returns when the running members reach each other. They bring each other up to date within a
+// minute, or at once with Repair.
 func (c *Cluster) Heal(ctx context.Context) error {
 	c.network.cut(nil)
 	return c.awaitReady(ctx)
+}
+
+// Repair has the owners of each partition compare their replicas now, as "ringctl repair" does. Owners that can't reach each
+// other are left out.
+func (c *Cluster) Repair(ctx context.Context) error {
+	for _, m := range c.members() {
+		if c.described(m.Name()).Gateway {
+			continue
+		}
+		progress, err := m.Client().Admin().Repair(ctx, &ringdv1.RepairRequest{})
+		for err == nil {
+			_, err = progress.Recv()
+		}
+		if err != io.EOF {
+			return fmt.Errorf("member %s: %w", m.Name(), err)
+		}
+	}
+	return nil
 }
 
 // Close stops all members. It leaves their data directories.

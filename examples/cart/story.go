@@ -77,6 +77,9 @@ func play(ctx context.Context, cluster *devcluster.Cluster, out io.Writer) (err 
 	if err := cluster.Heal(ctx); err != nil {
 		return err
 	}
+	if err := cluster.Repair(ctx); err != nil { // the members would do that by themselves within a minute
+		return err
+	}
 	for _, d := range devices {
 		if err := awaitItems(ctx, d, "apples", "bread", "tea"); err != nil {
 			return err
