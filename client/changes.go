@@ -103,7 +103,7 @@ const (
 	// one is gone.
 	feedPatience = 15 * time.Second
 	// leaveWithin is how long a reader of a group waits for its member to store its positions, when its loop has stopped.
-	leaveWithin = 3 * time.Second
+	leaveWithin = 5 * time.Second
 )
 
 // changesOp is one loop over Client.Changes.

@@ -17,12 +17,15 @@ const (
 	// beatEvery is how often a reader takes a turn at the roster. Partitions pass to a new reader within two turns.
 	beatEvery = time.Second
 	// seatLease is how long a reader may take no turn before the others take its partitions. The reader itself gives up
-	// after half of that time.
-	seatLease = 10 * time.Second
+	// earlier, after renewWithin.
+	seatLease   = 10 * time.Second
+	renewWithin = 8 * time.Second
 	// storeEvery is how often a reader's positions are stored. If its member dies, the changes of that time are repeated.
 	storeEvery = 5 * time.Second
+	// storeWithin bounds storing the positions, so that an owner that is cut off does not hold up the reader.
+	storeWithin = 2 * time.Second
 	// LeaveWithin bounds storing the last positions and leaving the roster, when a stream has ended.
-	LeaveWithin = 2 * time.Second
+	LeaveWithin = 2 * storeWithin
 )
 
 var errSeatLost = replica.Errorf(replica.KindUnavailable, "the reader has lost its place in the group, because this member could not renew it")
@@ -68,6 +71,8 @@ type groupReader struct {
 		// to this reader, unless the reader's seat was removed. Only beat adds to them, and only run removes any.
 		held  []ring.PartitionID
 		share int
+		// isShareSure says that all other readers were seen to be alive. Otherwise the share may still grow.
+		isShareSure bool
 	}
 }
 
@@ -76,7 +81,7 @@ func (g *groupReader) beat(ctx context.Context, joined chan<- struct{}) error {
 	var seen beats
 	for renewed, hasSeat := clock.Now(), false; ; {
 		began := clock.Now()
-		within, cancel := context.WithTimeout(ctx, seatLease/2-began.Sub(renewed))
+		within, cancel := context.WithTimeout(ctx, renewWithin-began.Sub(renewed))
 		err := g.turn(within, &seen, hasSeat)
 		isLate := within.Err() != nil
 		cancel()
@@ -91,9 +96,9 @@ func (g *groupReader) beat(ctx context.Context, joined chan<- struct{}) error {
 		case isLate || err == error(errSeatLost):
 			return errSeatLost
 		}
-		pause := beatEvery
+		pause := max(beatEvery-clock.Now().Sub(began), beatEvery/4)
 		if err != nil {
-			pause /= 4
+			pause = beatEvery / 4
 		}
 		if err := sleep(ctx, pause); err != nil {
 			return err
@@ -108,12 +113,14 @@ func (g *groupReader) turn(ctx context.Context, seen *beats, hasSeat bool) error
 	g.mu.Unlock()
 	var own seat
 	var share int
+	var isSure bool
 	if err := g.keys.changeRoster(ctx, func(r roster) (roster, error) {
 		if hasSeat && r.indexOf(g.id) < 0 {
 			return r, errSeatLost
 		}
 		var silent []string
 		*seen, silent = seen.observe(r, clock.Now())
+		isSure = seen.areAllAlive(append(silent, g.id)...)
 		r, own, share = r.without(silent...).turn(g.id, held, g.reader.source.Partitions)
 		return r, nil
 	}); err != nil {
@@ -121,7 +128,7 @@ func (g *groupReader) turn(ctx context.Context, seen *beats, hasSeat bool) error
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.mu.share = share
+	g.mu.share, g.mu.isShareSure = share, isSure
 	for _, p := range own.Partitions {
 		if !slices.Contains(held, p) {
 			g.mu.held = append(g.mu.held, p)
@@ -215,10 +222,10 @@ func (g *groupReader) begin(ctx context.Context) error {
 	})
 }
 
-func (g *groupReader) share() int {
+func (g *groupReader) share() (partitions int, isSure bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.mu.share
+	return g.mu.share, g.mu.isShareSure
 }
 
 // Send implements Sink.
@@ -245,7 +252,7 @@ func (g *groupReader) store(ctx context.Context) {
 	g.storeAt = clock.Now().Add(storeEvery)
 	partitions := slices.Sorted(maps.Keys(g.handled))
 	isStored := make([]bool, g.reader.source.Partitions)
-	ctx, cancel := context.WithTimeout(ctx, LeaveWithin) // an owner that is cut off must not hold up the reader
+	ctx, cancel := context.WithTimeout(ctx, storeWithin)
 	defer cancel()
 	_ = each(partitions, func(p ring.PartitionID) error {
 		isStored[p] = g.keys.storePosition(ctx, p, g.handled[p]) == nil

@@ -149,7 +149,6 @@ func DeleteGroup(ctx context.Context, b Backend, s Source, group string) (found 
 }
 
 func (g groupKeys) awaitNoReaders(ctx context.Context) error {
-	began := clock.Now()
 	for seen := beats(nil); ; {
 		encoded, _, err := g.get(ctx, "readers")
 		if err != nil {
@@ -157,14 +156,12 @@ func (g groupKeys) awaitNoReaders(ctx context.Context) error {
 		}
 		var r roster
 		_ = json.Unmarshal(encoded, &r) // without a roster, there are no readers
-		isFirstLook := seen == nil
-		now := clock.Now()
 		var silent []string
-		if seen, silent = seen.observe(r, now); len(silent) == len(r.Readers) {
+		if seen, silent = seen.observe(r, clock.Now()); len(silent) == len(r.Readers) {
 			return nil
 		}
 		for _, b := range seen {
-			if !isFirstLook && b.since.Equal(now) && now.Sub(began) > beatEvery {
+			if b.isAlive {
 				return replica.Errorf(replica.KindPrecondition, "group %q has readers: stop them first", g.group)
 			}
 		}

@@ -86,7 +86,7 @@ const (
 // Follow sends the changes of all partitions to sink, beginning at the given positions. It returns when ctx ends, or with
 // an error.
 func Follow(ctx context.Context, b Backend, s Source, from map[ring.PartitionID]replica.Position, sink Sink) error {
-	r := newReader(b, s, sink, func() int { return s.Partitions })
+	r := newReader(b, s, sink, func() (int, bool) { return s.Partitions, true })
 	present, err := r.presentPositions(ctx, s.all(), from)
 	if err != nil {
 		return endOfStream(err, "the present position can't be read")
@@ -116,9 +116,9 @@ type reader struct {
 	source  Source
 	sink    Sink
 	cursors map[ring.PartitionID]*cursor
-	// share returns how many partitions the reader should have. It has not caught up while it has fewer. If it has more, it
-	// ends its round early, so that it can give them up.
-	share func() int
+	// share returns how many partitions the reader should have. It has not caught up while it has fewer, or while that
+	// number is not sure. If it has more, it ends its round early, so that it can give them up.
+	share func() (partitions int, isSure bool)
 
 	batch      Batch // not sent yet
 	batchBytes int
@@ -138,7 +138,7 @@ type cursor struct {
 	failingSince time.Time
 }
 
-func newReader(b Backend, s Source, sink Sink, share func() int) *reader {
+func newReader(b Backend, s Source, sink Sink, share func() (int, bool)) *reader {
 	return &reader{backend: b, source: s, sink: sink, share: share, cursors: make(map[ring.PartitionID]*cursor)}
 }
 
@@ -216,7 +216,7 @@ func (r *reader) round(ctx context.Context) error {
 		if err := r.take(ctx, next); err != nil {
 			return err
 		}
-		if len(r.cursors) > r.share() {
+		if share, _ := r.share(); len(r.cursors) > share {
 			waiting = nil
 		}
 	}
@@ -283,7 +283,8 @@ func (r *reader) failed(c *cursor, p page) error {
 
 // send ends a round. It sends the batch if that tells the reader anything.
 func (r *reader) send(ctx context.Context) error {
-	caughtUp := len(r.cursors) >= r.share()
+	share, isSure := r.share()
+	caughtUp := isSure && len(r.cursors) >= share
 	for _, c := range r.cursors {
 		caughtUp = caughtUp && c.passesLeft == 0
 	}

@@ -65,6 +65,8 @@ type beats map[string]beat
 type beat struct {
 	number uint64
 	since  time.Time
+	// isAlive says that the reader has taken a turn since this member first looked at the roster.
+	isAlive bool
 }
 
 // observe returns the beats after a look at r, and the readers whose beats have not changed for seatLease.
@@ -73,11 +75,21 @@ func (b beats) observe(r roster, now time.Time) (next beats, silent []string) {
 	for _, s := range r.Readers {
 		last, ok := b[s.ID]
 		if !ok || last.number != s.Beat {
-			last = beat{s.Beat, now}
+			last = beat{number: s.Beat, since: now, isAlive: b != nil}
 		}
 		if next[s.ID] = last; now.Sub(last.since) > seatLease {
 			silent = append(silent, s.ID)
 		}
 	}
 	return next, silent
+}
+
+// areAllAlive reports whether every reader was seen to take a turn, apart from the given ones.
+func (b beats) areAllAlive(except ...string) bool {
+	for id, last := range b {
+		if !last.isAlive && !slices.Contains(except, id) {
+			return false
+		}
+	}
+	return true
 }

@@ -159,6 +159,7 @@ func (c *coordinator) ask(env replica.Envelope, seq uint32, then func(replica.Ev
 			then(replica.Lost{Seq: seq, Sent: peer.MayHaveArrived(err)}, replica.Spent{})
 			return
 		}
+		c.silence.heard(env.To)
 		if failure, ok := answer.Message.(replica.Failure); ok {
 			c.learn(env.To, answer.Epoch, failure)
 		}

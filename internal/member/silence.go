@@ -12,8 +12,9 @@ import (
 
 // The connection to a member that is frozen or cut off stays open for up to fifteen seconds. Reads and writes ask further
 // owners meanwhile. A call can't, because its handler may be slow for good reasons. So in a cluster with services, members
-// probe each other, and count a member as down while it is *silent*: while it has not answered a probe for silentRounds
-// rounds. Rounds are counted, and not time, so that a pause of this member makes nobody look silent.
+// probe each other, and count a member as down while it is *silent*: while it has a probe to answer, and has answered
+// nothing for silentRounds rounds.
+// Rounds are counted, and not time, so that a pause of this member makes nobody look silent.
 const (
 	probeEvery   = 500 * time.Millisecond
 	silentRounds = 7
@@ -34,6 +35,16 @@ func (s *silence) isSilent(id ring.MemberID) bool {
 	}
 	rounds, ok := s.probes.Load(id)
 	return ok && rounds.(*atomic.Int32).Load() >= silentRounds
+}
+
+// heard notes that a member has answered another message. Its probe may be stuck behind many others in a busy stream.
+func (s *silence) heard(id ring.MemberID) {
+	if s == nil {
+		return
+	}
+	if rounds, ok := s.probes.Load(id); ok {
+		rounds.(*atomic.Int32).Store(0)
+	}
 }
 
 // probeMembers is one round. It sends a probe to each member that has none to answer.
