@@ -25,7 +25,18 @@ import (
 )
 
 // Config describes a member. It has a field for each flag of the program ringd, and Logger, Registry and DialMember. Errors
-// name a field by its flag. Begin with [DefaultConfig], and set at least DataDir.
+// name a field by its flag. Begin with [DefaultConfig], and set at least DataDir. The fields that most programs set are:
+//
+//	DataDir, Name, Listen, Advertise string
+//	Join                             []string // addresses of other members
+//	BootstrapExpect, Replicas        int      // for a new cluster
+//	Role                                      // RoleStorage or RoleGateway
+//	Memory                           int64    // in bytes
+//	TLS.Dir, AdminPasswordFile       string
+//	Logger                           *slog.Logger
+//	Registry                         prometheus.Registerer
+//
+// "go doc github.com/ringd/ringd/internal/member.Config" describes all of them.
 type Config = member.Config
 
 // DefaultConfig returns the defaults of the program ringd. The log goes to slog.Default.

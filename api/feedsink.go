@@ -52,7 +52,7 @@ func (s *Feeds) newSink(ctx context.Context, r *ringdv1.ChangesRequest, send fun
 		return nil, err
 	}
 	if !t.Feed.IsOn() {
-		return nil, replica.Errorf(replica.KindPrecondition, "bucket type %q keeps no change feed: switch it on with ringctl bucket-type update %s --feed", name, name)
+		return nil, replica.Errorf(replica.KindPrecondition, "bucket type %q keeps no change feed: name another type, or switch the feed on with ringctl bucket-type update %s --feed", name, name)
 	}
 	source := feed.Source{Type: name, Bucket: string(r.Bucket), Feed: t.Feed, Partitions: agreed.Ring.Partitions(), FromNow: r.FromNow}
 	return &feedSink{kv: s.kv, ctx: ctx, request: r, source: source, bucketType: t, send: send}, s.kv.admitListing(name)

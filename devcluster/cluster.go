@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -28,7 +29,8 @@ type Config struct {
 	Members []Member
 	// Partitions is the number of partitions, a power of two from 8. The default is 16.
 	Partitions int
-	// Logger gets the logs of all members. By default, they are discarded.
+	// Logger gets the logs of all members. By default, errors such as the panics of handlers go to the standard error,
+	// and the rest is discarded.
 	Logger *slog.Logger
 	// Configure, if not nil, may change the configuration of a member before each of its starts.
 	Configure func(*ringd.Config)
@@ -117,7 +119,7 @@ func (c *Cluster) start(ctx context.Context, members ...Member) error {
 func (c *Cluster) configOf(m Member) ringd.Config {
 	config := ringd.DefaultConfig()
 	config.Name, config.DataDir, config.Listen, config.Memory = m.Name, filepath.Join(c.config.Dir, m.Name), "127.0.0.1:0", memory.Min
-	config.Logger = cmp.Or(c.config.Logger, slog.New(slog.DiscardHandler)).With("member", m.Name)
+	config.Logger = cmp.Or(c.config.Logger, slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelError}))).With("member", m.Name)
 	config.Partitions, config.Replicas = cmp.Or(c.config.Partitions, 16), min(config.Replicas, c.storing())
 	config.Join, config.DialMember = c.Addresses(), c.network.dialer(m.Name)
 	if config.Bootstrap = len(config.Join) == 0; m.Gateway {
@@ -241,7 +243,7 @@ func (c *Cluster) Addresses() []string {
 	return all
 }
 
-// Stop stops a member, if it runs. Its entities come back at other members.
+// Stop stops a member cleanly, if it runs. Its entities come back at other members.
 func (c *Cluster) Stop(name string) error {
 	m := c.Member(name)
 	if m == nil {

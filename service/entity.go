@@ -33,5 +33,5 @@ func (e *Entity[S]) Timer(name string) (at time.Time, isSet bool) { return e.han
 func (e *Entity[S]) CancelTimer(name string) { e.handle.CancelTimer(name) }
 
 // Delete has the state and the timers removed when the handler returns, whatever else it changes. The next call finds the
-// zero state.
+// zero state. The key of a Strict entity stays for about twice Options.OnceWindow, without a state.
 func (e *Entity[S]) Delete() { e.handle.Delete() }

@@ -90,7 +90,7 @@ func (pl *Placement) bucketType(service string, up func(ring.MemberID) bool) (st
 		case first.IsZero():
 			first = id
 		case bucketType != members[first]:
-			return "", lasting("members %s and %s keep the states of service %q in different bucket types: stop the members of one kind",
+			return "", lasting("members %s and %s keep the states of service %q in different bucket types: stop the members whose Options.BucketType is wrong",
 				pl.Agreed.NameOf(first), pl.Agreed.NameOf(id), service)
 		}
 	}

@@ -39,6 +39,12 @@ func decodeRecord(value []byte) (record, error) {
 	return r, r.onceCalls.check()
 }
 
+// StateIn returns the encoded state in the value of a Strict entity's key, or nil if the entity has none.
+func StateIn(value []byte) ([]byte, error) {
+	r, err := decodeRecord(value)
+	return r.State, err
+}
+
 // isEmpty reports whether the record has nothing but the memory of calls, which is needed only for a while.
 func (r record) isEmpty() bool { return r.State == nil && len(r.Timers) == 0 }
 

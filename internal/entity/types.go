@@ -76,7 +76,7 @@ func (r *runner) ensureType(ctx context.Context, needed *ringdv1.BucketType) err
 	}
 	if t := found.BucketType; t.Strict != needed.Strict || t.Data != needed.Data {
 		what := map[ringdv1.DataKind]string{ringdv1.DataKind_DATA_KIND_NONE: "--strict", ringdv1.DataKind_DATA_KIND_MAP: "--data map", ringdv1.DataKind_DATA_KIND_SET: "--data set"}
-		return lasting("service %q needs a bucket type that was created with %s, and %q is none: name another one in its options", r.def.Name, what[needed.Data], t.Name)
+		return lasting("service %q can't use bucket type %q, because that was not created with %s: name another one in Options.BucketType", r.def.Name, t.Name, what[needed.Data])
 	}
 	return nil
 }
