@@ -54,13 +54,18 @@ func stored(t *testing.T, key string) *state {
 
 func TestTheStateIsStoredBeforeTheAnswer(t *testing.T) {
 	for _, delivery := range []client.Delivery{client.AtLeastOnce, client.AtMostOnce, client.ExactlyOnce} {
-		key := newKey()
-		r, err := accounts.do.Call(patient(t), remote, key, script{Add: 5}, client.Deliver(delivery))
+		err := settle(t, func(key string) error {
+			r, err := accounts.do.Call(patient(t), remote, key, script{Add: 5}, client.Deliver(delivery))
+			if err != nil {
+				return err
+			}
+			if s := stored(t, key); r.N < 5 || s == nil || s.N < r.N {
+				t.Errorf("delivery %d: the answer is %d, and the store has %+v", delivery, r.N, s)
+			}
+			return nil
+		})
 		if err != nil {
 			t.Fatal(err)
-		}
-		if s := stored(t, key); r.N < 5 || s == nil || s.N < r.N {
-			t.Errorf("delivery %d: the answer is %d, and the store has %+v", delivery, r.N, s)
 		}
 	}
 }
@@ -88,10 +93,14 @@ func TestAFailedCallChangesNothing(t *testing.T) {
 		"large result":      {script{Padding: 65 << 10}, client.ErrInternal, "for an exactly-once call"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			key := newKey()
-			accounts.call(t, remote, key, script{Add: 1})
 			c.script.Add, c.script.Timers = 7, map[string]time.Duration{"broken": time.Hour}
-			_, err := accounts.do.Call(patient(t), clientOf(gateway), key, c.script, once)
+			var key string
+			err := settle(t, func(fresh string) error {
+				key = fresh
+				accounts.call(t, remote, key, script{Add: 1})
+				_, err := accounts.do.Call(patient(t), clientOf(gateway), key, c.script, once)
+				return err
+			})
 			if wantError(t, err, c.kind, c.text); err != nil && strings.Contains(err.Error(), "secret") {
 				t.Errorf("the caller is told the value of the panic: %v", err)
 			}
@@ -153,7 +162,10 @@ func TestExactlyOnce(t *testing.T) {
 
 			_, err := s.do.Call(patient(t), remote, key, script{Add: 1}, once, idFrom(time.Now().Add(-time.Hour)))
 			wantError(t, err, client.ErrUnknown, "no longer remembers")
-			_, err = s.do.Call(patient(t), remote, key, script{Add: 1}, once, idFrom(time.Now().Add(time.Hour)))
+			err = settle(t, func(string) error {
+				_, err := s.do.Call(patient(t), remote, key, script{Add: 1}, once, idFrom(time.Now().Add(time.Hour)))
+				return err
+			})
 			wantError(t, err, client.ErrInvalid, "in the future")
 			wantN(t, s.read(t, remote, key), 0)
 		})
@@ -211,7 +223,7 @@ func TestMistakesOfTheCallerAreNamed(t *testing.T) {
 		{service: "acounts", key: "k", method: "do", field: "service", text: "the cluster has: accounts, caches,"},
 		{service: "", key: "k", method: "do", field: "service", text: "is empty"},
 		{service: "accounts", key: "k", method: "od", field: "method", text: "it has: do"},
-		{service: "accounts", key: "k", method: "list", field: "method", text: "for entities"},
+		{service: "accounts", key: "k", method: "list", field: "method", text: "is for all partitions"},
 		{service: "accounts", key: "", method: "do", field: "key"},
 		{service: "accounts", key: "k", method: "do", body: `{"Add": "one"}`, field: "body", text: "is no argument for do"},
 		{service: "accounts", key: "k", method: "do", body: `{`, field: "body"},
@@ -222,7 +234,10 @@ func TestMistakesOfTheCallerAreNamed(t *testing.T) {
 	} {
 		for _, via := range []*client.Client{remote, clientOf(gateway)} {
 			opts := slices.DeleteFunc([]client.WriteOption{c.option}, func(o client.WriteOption) bool { return o == nil })
-			_, err := via.Service(c.service).Call(patient(t), c.key, c.method, []byte(c.body), opts...)
+			err := settle(t, func(string) error {
+				_, err := via.Service(c.service).Call(patient(t), c.key, c.method, []byte(c.body), opts...)
+				return err
+			})
 			wantError(t, err, client.ErrInvalid, c.text)
 			if e, ok := errors.AsType[*client.Error](err); ok && !strings.HasSuffix(e.Field, c.field) {
 				t.Errorf("%v blames the field %q, want %q", err, e.Field, c.field)
@@ -246,12 +261,16 @@ func TestAValueThatDoesNotFitIsLeftAlone(t *testing.T) {
 		`{"ringd_entity":2}`:                     "has the format 2",
 		`{"ringd_entity":1,"state":{"N":"one"}}`: "does not fit",
 	} {
-		key, states := newKey(), remote.BucketType("services").Bucket("accounts")
-		accounts.read(t, remote, newKey()) // the bucket type exists from then on
-		if _, err := states.Put(patient(t), key, []byte(value), client.IfAbsent(), once); err != nil {
-			t.Fatal(err)
-		}
-		_, err := accounts.do.Call(patient(t), remote, key, script{Add: 1})
+		var key string
+		states := remote.BucketType("services").Bucket("accounts")
+		err := settle(t, func(fresh string) error {
+			key = fresh
+			if _, err := states.Put(patient(t), key, []byte(value), client.IfAbsent(), once); err != nil {
+				return err
+			}
+			_, err := accounts.do.Call(patient(t), remote, key, script{Add: 1})
+			return err
+		})
 		wantError(t, err, client.ErrInternal, text)
 		if found, err := states.Get(patient(t), key); err != nil || string(found.Siblings[0].Value) != value {
 			t.Errorf("the key has %v, %v", found, err)
@@ -260,7 +279,10 @@ func TestAValueThatDoesNotFitIsLeftAlone(t *testing.T) {
 }
 
 func TestAServiceRefusesABucketTypeOfAnotherKind(t *testing.T) {
-	_, err := misfiled.do.Call(patient(t), remote, newKey(), script{})
+	err := settle(t, func(key string) error {
+		_, err := misfiled.do.Call(patient(t), remote, key, script{})
+		return err
+	})
 	wantError(t, err, client.ErrInternal, "created with --strict")
 }
 

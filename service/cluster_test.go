@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -15,6 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/ringd/ringd"
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/devcluster"
 	"github.com/ringd/ringd/service"
@@ -30,7 +32,7 @@ var (
 const (
 	partitions = 8
 	// patience bounds everything that a test waits for.
-	patience = time.Minute
+	patience = 3 * time.Minute
 	gateway  = "gateway"
 )
 
@@ -47,17 +49,36 @@ func (w withCluster) Run() int {
 	dir, err := os.MkdirTemp("", "service-test")
 	check(err)
 	defer os.RemoveAll(dir)
-	ctx, cancel := context.WithTimeout(context.Background(), 3*patience)
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	config := devcluster.Config{Dir: dir, Partitions: partitions, Members: devcluster.Alike(4, accounts, census, misfiled, carts, caches)}
-	config.Members = append(config.Members, devcluster.Member{Name: gateway, Gateway: true, Services: []ringd.Service{narrow, forgetful}})
+	config := devcluster.Config{Dir: dir, Partitions: partitions, Members: devcluster.Alike(4, accounts, census, misfiled, carts), Configure: wrapDialer}
+	config.Members = append(config.Members, devcluster.Member{Name: gateway, Gateway: true, Services: []ringd.Service{narrow, forgetful, caches, notes}})
 	cluster, err = devcluster.Start(ctx, config)
 	check(err)
 	defer func() { check(cluster.Close()) }()
+	check(switchSloppyOff(ctx, notesType))
 	remote, err = client.Dial(ctx, cluster.Addresses()...)
 	check(err)
 	defer remote.Close()
 	return w.m.Run()
+}
+
+// switchSloppyOff changes a bucket type through every member, so that each knows of the change when it returns.
+func switchSloppyOff(ctx context.Context, bucketType string) error {
+	request := &ringdv1.UpdateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: bucketType, Sloppy: new(false)}}
+	for _, member := range members {
+		for {
+			_, err := clientOf(member).Admin().UpdateBucketType(ctx, request)
+			if err == nil {
+				break
+			}
+			if ctx.Err() != nil {
+				return err
+			}
+			time.Sleep(25 * time.Millisecond)
+		}
+	}
+	return nil
 }
 
 func check(err error) {
@@ -71,11 +92,11 @@ var (
 	accounts = newScripted(service.Strict[state]("accounts", service.Options{Timeout: patience})).withTimers()
 	census   = newScripted(service.Strict[state]("census", service.Options{Timeout: patience}))
 	misfiled = newScripted(service.Strict[state]("misfiled", service.Options{BucketType: "default"}))
-	caches   = newScripted(service.InMemory[state]("caches", service.Options{Timeout: patience}))
 )
 
 // The services that only the gateway runs. Their entities never have two copies.
 var (
+	caches    = newScripted(service.InMemory[state]("caches", service.Options{Timeout: patience}))
 	narrow    = newScripted(service.InMemory[state]("narrow", service.Options{Timeout: patience, QueueMax: 1, CallsMax: 4, EntitiesMax: 3}))
 	forgetful = newScripted(service.Strict[state]("forgetful", service.Options{Timeout: patience, IdleAfter: time.Millisecond}))
 )
@@ -301,6 +322,21 @@ func eventually(t *testing.T, what string, holds func() bool) {
 	}
 }
 
+// settle calls try with fresh keys until the outcome says something about the service, and returns that outcome. On a slow
+// cluster, a call at most once may be aborted, and a lost attempt turns the error of a later one into ErrUnknown.
+func settle(t *testing.T, try func(key string) error) (err error) {
+	t.Helper()
+	eventually(t, "a call is neither aborted nor of unknown outcome", func() bool {
+		err = try(newKey())
+		if errors.Is(err, client.ErrUnknown) || errors.Is(err, client.ErrAborted) {
+			t.Logf("trying again after: %v", err)
+			return false
+		}
+		return true
+	})
+	return err
+}
+
 func clientOf(member string) *client.Client { return cluster.Member(member).Client() }
 
 func memberOf(c *client.Client) string {
@@ -323,6 +359,17 @@ func cut(t *testing.T, side ...string) (heal func()) {
 		}
 	}
 	t.Cleanup(heal)
+	// A call that begins before its member has noticed the cut may wait for a majority until the service's timeout.
+	eventually(t, "the members have noticed the cut", func() bool {
+		for _, member := range members {
+			for _, other := range cluster.Member(member).Reaches() {
+				if slices.Contains(side, member) != slices.Contains(side, other) {
+					return false
+				}
+			}
+		}
+		return true
+	})
 	return heal
 }
 

@@ -29,9 +29,11 @@ func TestCoverage(t *testing.T) {
 	for name, k := range map[string]kind{
 		"strict": of(census), "in memory": of(caches),
 		"merging": {
-			carts.Name(), listCarts,
-			func(t *testing.T, key string) { editCart(t, key, "add tea, add jam, increment 1, enable, assign a") },
-			func(t *testing.T, key string) { editCart(t, key, "delete") },
+			notes.Name(), listNotes,
+			func(t *testing.T, key string) {
+				editAt(t, gateway, editNote, key, "add tea, add jam, increment 1, enable, assign a")
+			},
+			func(t *testing.T, key string) { editAt(t, gateway, editNote, key, "delete") },
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -43,12 +45,6 @@ func TestCoverage(t *testing.T) {
 			}
 			k.create(t, prefix+"deleted")
 			k.delete(t, prefix+"deleted")
-			if name == "merging" { // a fallback may have taken a write in the place of a slow owner
-				eventually(t, "the owners have all writes", func() bool {
-					got, _ := k.list.Call(patient(t), remote, prefix)
-					return maps.Equal(got, want)
-				})
-			}
 			for _, via := range []*client.Client{remote, clientOf(gateway)} {
 				if got, err := k.list.Call(patient(t), via, prefix); err != nil || !maps.Equal(got, want) {
 					t.Errorf("the result is %v, %v, want %v", got, err, want)

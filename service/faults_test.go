@@ -10,13 +10,14 @@ import (
 	"github.com/ringd/ringd/client"
 )
 
-// keysAt returns keys of entities of accounts that are in the memory of a member. Their N is 1.
+// keysAt returns keys of entities of accounts that are in the memory of a member. Their N is 1. It calls
+// each entity in two ways, because a member also runs the entities of another one that it takes for silent.
 func keysAt(t *testing.T, member string, n int) (keys []string) {
 	t.Helper()
 	eventually(t, "enough entities run at "+member, func() bool {
 		for range 4 {
 			key, c := newKey(), clientOf(member)
-			if len(keys) < n && accounts.read(t, c, key).Member == member && accounts.call(t, c, key, script{Add: 1}).Member == member {
+			if len(keys) < n && accounts.read(t, remote, key).Member == member && accounts.call(t, c, key, script{Add: 1}).Member == member {
 				keys = append(keys, key)
 			}
 		}

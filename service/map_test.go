@@ -2,6 +2,7 @@ package service_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -12,59 +13,63 @@ import (
 	"github.com/ringd/ringd/service"
 )
 
+// notesType is the bucket type of notes. It is not sloppy, so a read finds every acknowledged write.
+const notesType = "notes"
+
 var (
-	carts = service.Merging("carts", service.Options{Timeout: patience})
-	// edit carries out steps such as "add tea" on the fields named "f", and describes these fields.
-	edit = service.Handle(carts, "edit", func(_ context.Context, e *service.Entity[service.Map], steps []string) (string, error) {
-		m := &e.State
-		for _, step := range steps {
-			switch verb, word, _ := strings.Cut(step, " "); verb {
-			case "increment":
-				n, _ := strconv.ParseInt(word, 10, 64)
-				m.Increment("f", n)
-			case "add":
-				m.Add("f", word)
-			case "remove":
-				m.Remove("f", word)
-			case "assign":
-				m.Assign("f", word)
-			case "enable", "disable":
-				m.Enable("f", verb == "enable")
-			case "delete":
-				e.Delete()
-			case "refuse":
-				return "", errRefused
-			}
-		}
-		if m.Contains("f", "tea") != slices.Contains(m.Set("f"), "tea") {
-			panic("Contains and Set differ")
-		}
-		return describe(m.Counter("f"), m.Set("f"), m.Register("f"), m.Flag("f")), nil
-	})
-	listCarts = handleList(carts, func(m *service.Map) int { return len(m.Set("f")) })
+	// The members with data run carts. Its bucket type is sloppy, so both sides of a cut can write.
+	carts    = service.Merging("carts", service.Options{Timeout: patience})
+	editCart = service.Handle(carts, "edit", edit)
+	// Only the gateway runs notes, so its entities never have two copies.
+	notes     = service.Merging("notes", service.Options{Timeout: patience, BucketType: notesType})
+	editNote  = service.Handle(notes, "edit", edit)
+	listNotes = handleList(notes, func(m *service.Map) int { return len(m.Set("f")) })
 )
+
+// edit carries out steps such as "add tea", which are separated by commas, on the fields named "f". It describes these fields.
+func edit(_ context.Context, e *service.Entity[service.Map], steps string) (string, error) {
+	m := &e.State
+	for step := range strings.SplitSeq(steps, ", ") {
+		switch verb, word, _ := strings.Cut(step, " "); verb {
+		case "increment":
+			n, _ := strconv.ParseInt(word, 10, 64)
+			m.Increment("f", n)
+		case "add":
+			m.Add("f", word)
+		case "remove":
+			m.Remove("f", word)
+		case "assign":
+			m.Assign("f", word)
+		case "enable", "disable":
+			m.Enable("f", verb == "enable")
+		case "delete":
+			e.Delete()
+		case "refuse":
+			return "", errRefused
+		}
+	}
+	if m.Contains("f", "tea") != slices.Contains(m.Set("f"), "tea") {
+		panic("Contains and Set differ")
+	}
+	return describe(m.Counter("f"), m.Set("f"), m.Register("f"), m.Flag("f")), nil
+}
 
 func describe(counter int64, set []string, register string, flag bool) string {
 	return fmt.Sprintf("%d %v %q %v", counter, set, register, flag)
 }
 
-// editCart carries out steps that are separated by commas. It goes through the gateway's client, which has no second member
-// to send the call to as well.
-func editCart(t *testing.T, key, steps string) string {
+// editAt calls a method through a member's own client, which has no second member to send the call to as well.
+func editAt(t *testing.T, member string, method service.Method[string, string], key, steps string) string {
 	t.Helper()
-	return editCartAt(t, gateway, key, steps)
-}
-
-func editCartAt(t *testing.T, member, key, steps string) string {
-	t.Helper()
-	got, err := edit.Call(patient(t), clientOf(member), key, strings.Split(steps, ", "))
+	got, err := method.Call(patient(t), clientOf(member), key, steps)
 	if err != nil {
 		t.Fatalf("%s: %v", steps, err)
 	}
 	return got
 }
 
-func awaitStoredCart(t *testing.T, key, want string) {
+// awaitStoredMap waits until the store has a map. It calls meanwhile whenever the map differs.
+func awaitStoredMap(t *testing.T, m *client.Map, want string, meanwhile func()) {
 	t.Helper()
 	var got string
 	defer func() {
@@ -73,59 +78,74 @@ func awaitStoredCart(t *testing.T, key, want string) {
 		}
 	}()
 	eventually(t, "the store has "+want, func() bool {
-		v, err := remote.BucketType("service-maps").Bucket("carts").Map(key).Value(patient(t))
-		got = describe(v.Counters["f"], v.Sets["f"], string(v.Registers["f"]), v.Flags["f"])
-		return err == nil && got == want
+		v, err := m.Value(patient(t))
+		if got = describe(v.Counters["f"], v.Sets["f"], string(v.Registers["f"]), v.Flags["f"]); err == nil && got == want {
+			return true
+		}
+		meanwhile()
+		return false
 	})
 }
 
 func TestTheStoreHasWhatTheHandlerOfAMapSaw(t *testing.T) {
-	key := newKey()
-	for _, c := range []struct{ steps, want string }{
-		{"", `0 [] "" false`},
-		{"increment 5, increment -2, add tea, add jam, add tea, assign a, assign b, disable, enable", `3 [jam tea] "b" true`},
-		{"remove tea, add tea, add egg, remove egg, remove oil, enable, disable", `3 [jam tea] "b" false`},
-		{"add jam, remove jam, remove tea, add oil, remove oil, add oil, assign ", `3 [oil] "" false`},
-		{"increment 1, increment -1, assign c, enable", `3 [oil] "c" true`},
-	} {
-		if got := editCart(t, key, c.steps); got != c.want {
-			t.Errorf("after %s, the handler sees %s, want %s", c.steps, got, c.want)
+	err := settle(t, func(key string) error {
+		for _, c := range []struct{ steps, want string }{
+			{"", `0 [] "" false`},
+			{"increment 5, increment -2, add tea, add jam, add tea, assign a, assign b, disable, enable", `3 [jam tea] "b" true`},
+			{"remove tea, add tea, add egg, remove egg, remove oil, enable, disable", `3 [jam tea] "b" false`},
+			{"add jam, remove jam, remove tea, add oil, remove oil, add oil, assign ", `3 [oil] "" false`},
+			{"increment 1, increment -1, assign c, enable", `3 [oil] "c" true`},
+			{"add ham, refuse", `3 [oil] "c" true`},
+			{"", `3 [oil] "c" true`},
+			{"add ham, delete", `0 [] "" false`},
+			{"increment 1", `1 [] "" false`},
+		} {
+			// The call is at most once, because a repeated one would increment twice.
+			got, err := editNote.Call(patient(t), clientOf(gateway), key, c.steps, client.Deliver(client.AtMostOnce))
+			switch refuses := strings.HasSuffix(c.steps, "refuse"); {
+			case err != nil && !(refuses && errors.Is(err, errRefused)):
+				return fmt.Errorf("%s: %w", c.steps, err)
+			case refuses:
+				wantError(t, err, errRefused, "")
+			case got != c.want && !strings.HasSuffix(c.steps, "delete"): // the deletion follows the handler
+				t.Errorf("after %s, the handler sees %s, want %s", c.steps, got, c.want)
+			}
+			awaitStoredMap(t, remote.BucketType(notesType).Bucket("notes").Map(key), c.want, func() {})
 		}
-		awaitStoredCart(t, key, c.want)
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
-
-	_, err := edit.Call(patient(t), remote, key, []string{"add ham", "refuse"})
-	wantError(t, err, errRefused, "")
-	if got := editCart(t, key, ""); got != `3 [oil] "c" true` {
-		t.Errorf("after a failed call, the handler sees %s", got)
-	}
-
-	editCart(t, key, "add ham, delete")
-	awaitStoredCart(t, key, `0 [] "" false`)
-	if got := editCart(t, key, "increment 1"); got != `1 [] "" false` {
-		t.Errorf("after a deletion, the handler sees %s", got)
-	}
-	awaitStoredCart(t, key, `1 [] "" false`)
 }
 
 func TestTwoCopiesOfAMergingEntityBothGoOn(t *testing.T) {
 	key := newKey()
-	editCart(t, key, "add jam, add tea")
+	// Without repair, an owner that has missed a write may need a minute to get it. A repair that fails is tried again.
+	repair := func() { _ = cluster.Repair(patient(t)) }
+	editAt(t, gateway, editCart, key, "add jam, add tea")
 	// Each side has to know of the elements that it removes.
 	eventually(t, "all owners have the elements", func() bool {
 		for _, member := range members[:4] {
 			v, err := clientOf(member).BucketType("service-maps").Bucket("carts").Map(key).Value(patient(t), client.R(1))
 			if err != nil || len(v.Sets["f"]) != 2 {
+				repair()
 				return false
 			}
 		}
 		return true
 	})
 	heal := cut(t, "m1", "m2")
-	editCartAt(t, "m1", key, "add egg, remove jam, remove tea")
-	editCartAt(t, "m3", key, "add oil, add tea, enable")
+	editAt(t, "m1", editCart, key, "add egg, remove jam, remove tea")
+	editAt(t, "m3", editCart, key, "add oil, add tea, enable")
 	heal()
 	const want = `0 [egg oil tea] "" true`
-	awaitStoredCart(t, key, want)
-	eventually(t, "the entity sees the changes of both copies", func() bool { return editCart(t, key, "") == want })
+	awaitStoredMap(t, remote.BucketType("service-maps").Bucket("carts").Map(key), want, repair)
+	eventually(t, "the entity sees the changes of both copies", func() bool {
+		if editAt(t, gateway, editCart, key, "") == want {
+			return true
+		}
+		repair()
+		return false
+	})
 }
