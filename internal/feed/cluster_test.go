@@ -67,7 +67,6 @@ func TestCluster(t *testing.T) {
 		tests := map[string]func(*testing.T){
 			"start, now and position": w.testBeginnings, "siblings": w.testSiblings, "data type": w.testDataType,
 			"whole type": w.testWholeType, "refusals": w.testRefusals, "switched off": w.testSwitchedOff,
-			"group shares": w.testGroupShares, "group keeps its positions": w.testGroupKeepsPositions,
 		}
 		for _, name := range []string{"plain", "strict", "single", "everywhere"} {
 			tests["kinds of events, "+name] = func(t *testing.T) { w.testKinds(t, name) }
@@ -78,6 +77,9 @@ func TestCluster(t *testing.T) {
 		}
 		all.Wait()
 	})
+	// These run alone. Under load, readers lose their seats and fail to store their positions, and changes are repeated.
+	t.Run("group shares", w.testGroupShares)
+	t.Run("group keeps its positions", w.testGroupKeepsPositions)
 	t.Run("a member stops", w.testMemberStops)
 }
 
@@ -88,19 +90,26 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// retry calls do until it succeeds.
+// retry calls do until it succeeds. It makes several attempts even if a slow one has used up the patience.
 func retry(t *testing.T, do func(context.Context) error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	for err := do(ctx); err != nil; err = do(ctx) {
-		select {
-		case <-time.After(20 * time.Millisecond):
-		case <-ctx.Done():
+	const attemptsMin = 4
+	for attempt, began := 1, time.Now(); ; attempt++ {
+		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		err := do(ctx)
+		cancel()
+		if err == nil {
+			return
+		}
+		if attempt >= attemptsMin && time.Since(began) > patience {
 			t.Fatal(err)
 		}
+		time.Sleep(20 * time.Millisecond)
 	}
 }
+
+// atOwners keeps a write from being acknowledged while only a fallback has it. Readers get changes from owners alone.
+var atOwners = client.Sloppy(false)
 
 func (w world) bucket(bucketType, name string) *client.Bucket {
 	return w.c.BucketType(bucketType).Bucket(name)
@@ -109,7 +118,7 @@ func (w world) bucket(bucketType, name string) *client.Bucket {
 // put replaces the values of a key. It does so exactly once, so that no late attempt undoes a later write.
 func put(t *testing.T, b *client.Bucket, key, value string, opts ...client.PutOption) {
 	t.Helper()
-	opts = append(opts, client.Overwrite(), client.Deliver(client.ExactlyOnce), client.WithRequestID(client.NewRequestID()))
+	opts = append(opts, atOwners, client.Overwrite(), client.Deliver(client.ExactlyOnce), client.WithRequestID(client.NewRequestID()))
 	retry(t, func(ctx context.Context) error {
 		_, err := b.Put(ctx, key, []byte(value), opts...)
 		return err
@@ -256,7 +265,7 @@ func (w world) testKinds(t *testing.T, bucketType string) {
 	put(t, b, "expires", "v", client.WithTTL(time.Second))
 	at := f.sees(t, states{"kinds/stays": "written v", "kinds/deleted": "written v"})
 	retry(t, func(ctx context.Context) error {
-		_, err := b.Delete(ctx, "deleted")
+		_, err := b.Delete(ctx, "deleted", atOwners)
 		return err
 	})
 	want := states{"kinds/deleted": "deleted", "kinds/expires": "expired"}
@@ -294,9 +303,9 @@ func (w world) testSiblings(t *testing.T) {
 func (w world) testDataType(t *testing.T) {
 	b := w.bucket("sets", "sets")
 	for _, change := range []func(context.Context, *client.Set) error{
-		func(ctx context.Context, s *client.Set) error { return s.Add(ctx, []string{"a", "b", "c"}) },
-		func(ctx context.Context, s *client.Set) error { return s.Remove(ctx, []string{"a"}) },
-		func(ctx context.Context, s *client.Set) error { return s.Clear(ctx) },
+		func(ctx context.Context, s *client.Set) error { return s.Add(ctx, []string{"a", "b", "c"}, atOwners) },
+		func(ctx context.Context, s *client.Set) error { return s.Remove(ctx, []string{"a"}, atOwners) },
+		func(ctx context.Context, s *client.Set) error { return s.Clear(ctx, atOwners) },
 	} {
 		f := follow(t, w.c, b, client.FromNow())
 		f.sees(t, nil)

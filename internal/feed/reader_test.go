@@ -54,11 +54,12 @@ type streamOf struct {
 	ended     chan error
 
 	// The store's mutex guards these.
-	isCut    bool                       // the member reaches no other
-	failure  map[ring.PartitionID]error // of the requests for pages
-	got      map[string]int
-	largest  int // batch
-	caughtUp bool
+	isCut      bool                       // the member reaches no other
+	failure    map[ring.PartitionID]error // of the requests for pages
+	unreadable replica.Key                // can't be read, if it is set
+	got        map[string]int
+	largest    int // batch
+	caughtUp   bool
 }
 
 // follow starts a reader. It is in a group unless group is empty. Prepare may change the reader first.
@@ -116,7 +117,7 @@ func (r *streamOf) Changes(_ context.Context, p ring.PartitionID, ask replica.Ch
 func (r *streamOf) Get(_ context.Context, g replica.Get) (result quorum.Result, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.isCut {
+	if r.isCut || g.Key == r.unreadable {
 		return result, errCut
 	}
 	if value := r.values[g.Key]; value != nil {
@@ -267,6 +268,57 @@ func TestReaderTakesOverFromOneWhoseMemberIsGone(t *testing.T) {
 		wantHandledOnce(t, 2*64, first, second)
 		if !second.hasCaughtUp() {
 			t.Error("the second reader has not caught up")
+		}
+	})
+}
+
+// The new reader gets its share at once. But that share is too small, because it counts the dead reader.
+func TestReaderHasNotCaughtUpWhileADeadOneHoldsPartitions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStore()
+		dead, leaving := s.follow(t, testSource, "g", nil), s.follow(t, testSource, "g", nil)
+		time.Sleep(5 * beatEvery)
+		dead.cut()
+		leaving.stop()
+		<-leaving.ended
+		s.change(1)
+		r := s.follow(t, testSource, "g", nil)
+		for began := time.Now(); time.Since(began) < seatLease; time.Sleep(pauseMin) {
+			if r.hasCaughtUp() {
+				t.Fatalf("the reader has caught up after %v", time.Since(began))
+			}
+		}
+		wantHandledOnce(t, 32, r)
+		time.Sleep(3 * beatEvery)
+		wantHandledOnce(t, 64, r)
+		if !r.hasCaughtUp() {
+			t.Error("the reader has not caught up after the lease")
+		}
+	})
+}
+
+func TestGroupGoesOnWhileOnePositionCannotBeRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStore()
+		s.change(1)
+		first := s.follow(t, testSource, "g", nil)
+		time.Sleep(time.Second)
+		first.stop()
+		<-first.ended
+		s.change(1)
+		second := s.follow(t, testSource, "g", func(r *streamOf) { r.unreadable = newGroupKeys(r, testSource, "g").key(5) })
+		time.Sleep(failingMax / 2)
+		wantHandledOnce(t, 63, second)
+		if second.hasCaughtUp() {
+			t.Error("the reader has caught up without one partition")
+		}
+		s.mu.Lock()
+		second.unreadable = replica.Key{}
+		s.mu.Unlock()
+		time.Sleep(time.Second)
+		wantHandledOnce(t, 2*64, first, second)
+		if !second.hasCaughtUp() {
+			t.Error("the reader has not caught up")
 		}
 	})
 }
