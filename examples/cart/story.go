@@ -49,6 +49,10 @@ func play(ctx context.Context, cluster *devcluster.Cluster, out io.Writer) (err 
 		}
 		fmt.Fprintf(out, "  the phone adds %s: %v\n", item, phone.items)
 	}
+	// A device can only remove what its side of the cut knows of, so all owners of the cart need the milk.
+	if err := cluster.Repair(ctx); err != nil {
+		return err
+	}
 
 	fmt.Fprintln(out, "\nThe network is cut. Her phone reaches m1 and m2, her laptop m3 and m4. The cart works on both sides.")
 	cluster.Cut("m1", "m2")
@@ -58,14 +62,10 @@ func play(ctx context.Context, cluster *devcluster.Cluster, out io.Writer) (err 
 		}
 		fmt.Fprintf(out, "  the %s adds %s: %v\n", d.name, d.wish, d.items)
 	}
-	remover := laptop
-	if !slices.Contains(laptop.items, "milk") { // the cut came before the milk had reached the third replica
-		remover = phone
-	}
-	if remover.items, err = removeItem.Call(ctx, remover.c, customer, "milk"); err != nil {
+	if laptop.items, err = removeItem.Call(ctx, laptop.c, customer, "milk"); err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "  the %s removes milk: %v\n", remover.name, remover.items)
+	fmt.Fprintf(out, "  the laptop removes milk: %v\n", laptop.items)
 
 	fmt.Fprintln(out, "\nShe presses Buy on both devices. The order has three owners, so only one side has a majority.")
 	winner, loser, placed, err := buyOnBothSides(ctx, phone, laptop, out)
