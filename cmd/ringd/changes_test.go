@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/proctest"
 )
 
@@ -38,7 +39,7 @@ func TestChangesWithRingctl(t *testing.T) {
 	await("second")
 	s.check(follower.Process.Signal(os.Interrupt), follower.Wait())
 
-	s.put(b, "third", "3")
+	s.put(b, "third", "3", client.W(client.All)) // a reader that does not follow asks one owner, and only once
 	reader, writer, err := os.Pipe()
 	s.check(err, reader.Close())
 	unheard := s.command(append(read, "--follow")...)

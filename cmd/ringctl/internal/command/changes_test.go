@@ -101,11 +101,18 @@ func TestChanges(t *testing.T) {
 		e := member.sub(t)
 		e.put("f", "k", "0")
 		// On a busy machine, a member may fail to store the positions in time. The group then gets the event again.
-		ctx, cancel := context.WithTimeout(t.Context(), patient)
-		defer cancel()
 		until := func(want string, args []string) {
 			t.Helper()
-			for code, out, errOut := e.run(args...); code != exit.OK || out != want; code, out, errOut = e.run(args...) {
+			ctx, cancel := context.WithTimeout(t.Context(), patient)
+			defer cancel()
+			for printed := ""; ; {
+				code, out, errOut := e.run(args...)
+				if out != "" || want == "" { // a run that fails may have used up the event
+					printed = strings.Join(slices.Compact(slices.Collect(strings.Lines(out))), "")
+				}
+				if code == exit.OK && printed == want {
+					return
+				}
 				select {
 				case <-ctx.Done():
 					t.Fatalf("ringctl %q: exit code %d, want %q\n%s%s", args, code, want, out, errOut)
