@@ -283,22 +283,36 @@ func (c *Cluster) Heal(ctx context.Context) error {
 	return c.awaitReady(ctx)
 }
 
-// Repair has the owners of each partition compare their replicas now, as "ringctl repair" does. Owners that can't reach each
-// other are left out.
+// Repair has the owners of each partition compare their replicas now, as "ringctl repair" does. Comparisons that fail are
+// repeated, unless a member is stopped or the network is cut.
 func (c *Cluster) Repair(ctx context.Context) error {
 	for _, m := range c.members() {
-		if c.described(m.Name()).Gateway {
-			continue
-		}
-		progress, err := m.Client().Admin().Repair(ctx, &ringdv1.RepairRequest{})
-		for err == nil {
-			_, err = progress.Recv()
-		}
-		if err != io.EOF {
-			return fmt.Errorf("member %s: %w", m.Name(), err)
+		for !c.described(m.Name()).Gateway {
+			failed, err := repairAt(ctx, m)
+			if err != nil {
+				return fmt.Errorf("member %s: %w", m.Name(), err)
+			}
+			if failed == 0 || len(m.Reaches()) < len(c.config.Members)-1 {
+				break
+			}
 		}
 	}
 	return nil
+}
+
+// repairAt runs the comparisons that one member is responsible for, and returns how many have failed.
+func repairAt(ctx context.Context, m *ringd.Member) (failed uint64, err error) {
+	stream, err := m.Client().Admin().Repair(ctx, &ringdv1.RepairRequest{})
+	for err == nil {
+		var progress *ringdv1.RepairProgress
+		if progress, err = stream.Recv(); err == nil {
+			failed = progress.SessionsFailed
+		}
+	}
+	if err == io.EOF {
+		err = nil
+	}
+	return failed, err
 }
 
 // Close stops all members. It leaves their data directories.

@@ -359,7 +359,6 @@ func cut(t *testing.T, side ...string) (heal func()) {
 		}
 	}
 	t.Cleanup(heal)
-	// A call that begins before its member has noticed the cut may wait for a majority until the service's timeout.
 	eventually(t, "the members have noticed the cut", func() bool {
 		for _, member := range members {
 			for _, other := range cluster.Member(member).Reaches() {

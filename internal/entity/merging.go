@@ -2,6 +2,7 @@ package entity
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/ringd/ringd/client"
@@ -18,11 +19,7 @@ const mergeEvery = time.Second
 func (e *entity) takeMerging(ctx context.Context, t *turn) (none replica.CallAnswer, err error) {
 	r, stored := e.runner, e.runner.bucket().Map(e.Key)
 	if now := clock.Now(); e.typed == nil || now.Sub(e.readAt) >= mergeEvery {
-		var owners []client.FetchOption
-		if !r.host.router.ReachesMajority(r.def.BucketType, e.partition) {
-			owners = append(owners, client.R(1)) // fallbacks don't stand in for the reads of a whole map
-		}
-		value, err := stored.Value(ctx, owners...)
+		value, err := e.readMap(ctx, stored)
 		if err != nil {
 			return none, errorOf(err, "the entity's state can't be read", false)
 		}
@@ -45,4 +42,27 @@ func (e *entity) takeMerging(ctx context.Context, t *turn) (none replica.CallAns
 		err = stored.Update(ctx, changes)
 	}
 	return answer, errorOf(err, "the entity's changes can't be stored", true)
+}
+
+// readMap reads the state from as many owners as the bucket type says. If the member reaches no majority of them, or loses
+// it during the read, one owner has to do: fallbacks don't stand in for the reads of a whole map.
+func (e *entity) readMap(ctx context.Context, stored *client.Map) (*client.MapValue, error) {
+	r, p := e.runner, e.partition
+	if r.host.router.ReachesMajority(r.def.BucketType, p) {
+		withMajority, cancel := context.WithCancel(ctx)
+		var watching sync.WaitGroup
+		watching.Go(func() {
+			for sleep(withMajority, mergeEvery/10) && r.host.router.ReachesMajority(r.def.BucketType, p) {
+			}
+			cancel()
+		})
+		value, err := stored.Value(withMajority)
+		isLost := withMajority.Err() != nil && ctx.Err() == nil
+		cancel()
+		watching.Wait()
+		if err == nil || !isLost {
+			return value, err
+		}
+	}
+	return stored.Value(ctx, client.R(1))
 }
