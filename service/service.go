@@ -38,7 +38,7 @@ type Options struct {
 	// CallsMax bounds the calls that wait or run. The default is 4,096.
 	CallsMax int
 	// EntitiesMax bounds the entities in memory. To make room, the one that was used longest ago is unloaded. The default is
-	// 100,000, which is some 70 MB with small states.
+	// 100,000, which is some 50 MB with small states.
 	EntitiesMax int
 }
 

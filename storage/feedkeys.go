@@ -21,9 +21,12 @@ func ChangeLogRange(partition uint32, bucketType []byte) (lower, upper []byte) {
 	return lower, prefixEnd(lower)
 }
 
+// ChangeDotBytes is how much longer the key of an entry is than that of its log's header.
+const ChangeDotBytes = 16
+
 // ChangeKey returns the key of the entry with a dot in the change log whose header has the key log.
 func ChangeKey(log []byte, actor, counter uint64) []byte {
-	key := append(make([]byte, 0, len(log)+16), log...)
+	key := append(make([]byte, 0, len(log)+ChangeDotBytes), log...)
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(key, actor), counter)
 }
 

@@ -98,6 +98,13 @@ func (p *partition) nextDot(h *history, class int) causal.Dot {
 		p.isUnsaved = true
 		p.x.unsaved = append(p.x.unsaved, p)
 	}
+	return h.advance(class)
+}
+
+// advance returns the next dot of an actor that exists. Unlike nextDot, it does not have the actor's counter stored. So it
+// must not be used for the dot of a write.
+func (h *history) advance(class int) causal.Dot {
+	a := h.actor(class)
 	a.counter++
 	h.all = nil
 	return causal.Dot{Actor: a.id, Counter: a.counter}

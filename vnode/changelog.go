@@ -71,6 +71,9 @@ func (p *partition) loadChangeLog(bucketType string) (*changeLog, error) {
 			p.batch.DeleteRange(key, end) // readers scan the objects instead
 		}
 	}
+	if err := p.recoverLastDot(l); err != nil {
+		return nil, err
+	}
 	if p.changeLogs == nil {
 		p.changeLogs = make(map[string]*changeLog)
 	}
@@ -103,20 +106,52 @@ func (p *partition) logChange(k replica.Key, before, after causal.Object) error 
 	if l == nil {
 		return err
 	}
-	dot, now := p.nextDot(&p.asOwner, p.x.config.Types[k.Type]), p.x.timeOfDay().UnixMilli()
-	key, entry := l.keyOf(dot), encodeChange(k)
-	if l.room < len(key)+len(entry) || l.last().first.Actor != dot.Actor || now-l.last().began > feed.Retention.Milliseconds() {
+	class, now, entry := p.x.config.Types[k.Type], p.x.timeOfDay().UnixMilli(), encodeChange(k)
+	size := len(l.key) + storage.ChangeDotBytes + len(entry)
+	var dot causal.Dot
+	if l.room >= size && l.last().first.Actor == p.asOwner.actor(class).id && now-l.last().began <= feed.Retention.Milliseconds() {
+		// Storing the actor's counter would cost as much as the entry. After a crash, recoverLastDot finds it in the log.
+		dot = p.asOwner.advance(class)
+	} else {
 		if len(l.segments) == segmentsMax {
 			if err := p.dropSegment(l); err != nil {
 				return err
 			}
 		}
+		dot = p.nextDot(&p.asOwner, class)
 		l.segments, l.room = append(l.segments, segment{dot, now}), p.x.config.ChangeLogBytes/segmentsMax
 		p.batch.Set(l.key, l.encode())
 	}
-	p.batch.Set(key, entry)
-	l.room -= len(key) + len(entry)
+	p.batch.Set(l.keyOf(dot), entry)
+	l.room -= size
 	return nil
+}
+
+// recoverLastDot makes the vnode's seen cover all entries of a log that was just loaded. Only the first dot of each segment
+// is stored with its actor, so seen may lack the others after a crash.
+func (p *partition) recoverLastDot(l *changeLog) error {
+	if len(l.segments) == 0 {
+		return nil
+	}
+	actor := l.last().first.Actor
+	known := p.asOwner.merged().Get(actor)
+	last, err := p.lastEntry(l, causal.Dot{Actor: actor, Counter: known}, math.MaxUint64)
+	if err == nil && last.Counter > known {
+		p.asOwner.addSeen(causal.Vector(nil).With(last))
+		p.saveSeen()
+	}
+	return err
+}
+
+// lastEntry returns the dot of the last entry from the dot from on, and below the counter end. It returns from if there is
+// no such entry.
+func (p *partition) lastEntry(l *changeLog, from causal.Dot, end uint64) (causal.Dot, error) {
+	last := from
+	err := p.batch.Scan(l.keyOf(from), l.keyOf(causal.Dot{Actor: from.Actor, Counter: end}), func(key, _ []byte) bool {
+		last.Counter = storage.CounterOfChange(key)
+		return true
+	})
+	return last, err
 }
 
 // isNews reports whether a reader of the feed could tell the two objects apart.
@@ -162,15 +197,12 @@ func (l *changeLog) endOf(i int) uint64 {
 
 // dropSegment removes the oldest segment. The caller has to store the header.
 func (p *partition) dropSegment(l *changeLog) error {
-	last := l.segments[0].first
-	lower, upper := l.keyOf(last), l.keyOf(causal.Dot{Actor: last.Actor, Counter: l.endOf(0)})
-	if err := p.batch.Scan(lower, upper, func(key, _ []byte) bool {
-		last.Counter = storage.CounterOfChange(key)
-		return true
-	}); err != nil {
+	first, end := l.segments[0].first, l.endOf(0)
+	last, err := p.lastEntry(l, first, end)
+	if err != nil {
 		return err
 	}
-	p.batch.DeleteRange(lower, upper)
+	p.batch.DeleteRange(l.keyOf(first), l.keyOf(causal.Dot{Actor: first.Actor, Counter: end}))
 	l.floor, l.segments = last, l.segments[1:]
 	return nil
 }

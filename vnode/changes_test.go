@@ -254,6 +254,20 @@ func TestLogOutlastsStarts(t *testing.T) {
 	late.wants(b, append(sorted(descending(20)), "x", "y", "z")...)
 }
 
+// The entries of other owners' writes don't store the counter of the vnode's actor.
+func TestEntriesOfMergedWritesOutlastACrash(t *testing.T) {
+	b := newFeedOwner(t)
+	r := b.readerFromNow("default")
+	for i, k := range []string{"z", "y", "x"} {
+		b.do(replicated(k, "v", foreign(replica.NewActor(uint64(1<<40+i), 3))))
+	}
+	b.crash()
+	r.wants(b, "z", "y", "x")
+	b.crash()
+	b.write("w")
+	r.wants(b, "w")
+}
+
 func TestDamagedLogIsReplacedByAScan(t *testing.T) {
 	for name, record := range map[string]func(log [][]byte) []byte{
 		"header": func(log [][]byte) []byte { return log[0] },

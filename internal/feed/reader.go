@@ -73,10 +73,9 @@ const (
 	// batchChanges bounds the changes in a batch. A reader of a group has five minutes for a batch, so it may take a second
 	// for each change.
 	batchChanges = 256
-	// pauseMin is the pause after a round in which the reader has caught up with all partitions. It doubles up to pauseMax
-	// while nothing changes. So it bounds the delay of a change, and an idle reader costs four rounds a second.
-	pauseMin = 50 * time.Millisecond
-	pauseMax = 250 * time.Millisecond
+	// pollEvery is the pause after a round in which the reader has caught up with all partitions. With a shorter one, the
+	// requests for changes would cost a lightly loaded cluster more than the changes themselves.
+	pollEvery = 200 * time.Millisecond
 	// failingMax is how long a partition may fail before the stream ends. The reader then tries another member.
 	failingMax = 10 * time.Second
 	// renewEvery bounds how long a position that only grows younger is held back.
@@ -202,7 +201,7 @@ func (r *reader) round(ctx context.Context) error {
 			<-pages
 		}
 	}()
-	r.pause = min(max(2*r.pause, pauseMin), pauseMax)
+	r.pause = pollEvery
 	for waiting := slices.Sorted(maps.Keys(r.cursors)); asked+len(waiting) > 0; {
 		for ; asked < pagesAtOnce && len(waiting) > 0; asked, waiting = asked+1, waiting[1:] {
 			p, ask := waiting[0], r.source.ask(r.cursors[waiting[0]].at)
@@ -247,7 +246,6 @@ func (r *reader) take(ctx context.Context, p page) error {
 			}
 		}
 		r.batch.Changes, r.batchBytes = append(r.batch.Changes, change), r.batchBytes+size
-		r.pause = min(r.pause, pauseMin)
 	}
 	if r.batch.Positions == nil {
 		r.batch.Positions = make(map[ring.PartitionID]replica.Position)

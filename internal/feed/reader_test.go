@@ -203,7 +203,7 @@ func TestIdleReaderPollsSlowly(t *testing.T) {
 			t.Errorf("%d rounds, caught up: %v", rounds, r.hasCaughtUp())
 		}
 		s.change(1)
-		time.Sleep(pauseMax + time.Millisecond)
+		time.Sleep(pollEvery + time.Millisecond)
 		wantHandledOnce(t, 64, r)
 	})
 }
@@ -283,7 +283,7 @@ func TestReaderHasNotCaughtUpWhileADeadOneHoldsPartitions(t *testing.T) {
 		<-leaving.ended
 		s.change(1)
 		r := s.follow(t, testSource, "g", nil)
-		for began := time.Now(); time.Since(began) < seatLease; time.Sleep(pauseMin) {
+		for began := time.Now(); time.Since(began) < seatLease; time.Sleep(pollEvery/4) {
 			if r.hasCaughtUp() {
 				t.Fatalf("the reader has caught up after %v", time.Since(began))
 			}
