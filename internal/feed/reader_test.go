@@ -283,7 +283,7 @@ func TestReaderHasNotCaughtUpWhileADeadOneHoldsPartitions(t *testing.T) {
 		<-leaving.ended
 		s.change(1)
 		r := s.follow(t, testSource, "g", nil)
-		for began := time.Now(); time.Since(began) < seatLease; time.Sleep(pollEvery/4) {
+		for began := time.Now(); time.Since(began) < seatLease; time.Sleep(pollEvery / 4) {
 			if r.hasCaughtUp() {
 				t.Fatalf("the reader has caught up after %v", time.Since(began))
 			}

@@ -243,9 +243,9 @@ var table = []row{
 		tests:  []string{".", "devcluster", "api/ringd/v1", prometheus, grpc, protobuf, otel, otlp},
 	},
 	{
-		folder: "daemon",
-		why: "daemon is the command line around package ringd",
-		within: []string{".", "internal/bytesize", "internal/memory", "internal/textfile", "internal/version"},
+		folder:  "daemon",
+		why:     "daemon is the command line around package ringd",
+		within:  []string{".", "internal/bytesize", "internal/memory", "internal/textfile", "internal/version"},
 		outside: []string{cobra, pflag, yaml},
 	},
 	{
