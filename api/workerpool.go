@@ -17,8 +17,10 @@ const (
 // job. Starting a goroutine for each request took a tenth of all processor time, because each stack has to grow
 // first.
 type workerPool struct {
-	next   chan job
+	next chan job
+	// closed is closed by close, which makes workers end when they have no job.
 	closed chan struct{}
+	close  func()
 	idle   atomic.Int32 // workers that wait, or are about to; at most idleMax
 }
 
@@ -31,11 +33,9 @@ type jobFunc func()
 func (f jobFunc) run() { f() }
 
 func newWorkerPool() *workerPool {
-	return &workerPool{next: make(chan job), closed: make(chan struct{})}
+	closed := make(chan struct{})
+	return &workerPool{next: make(chan job), closed: closed, close: sync.OnceFunc(func() { close(closed) })}
 }
-
-// close makes workers end when they have no job.
-func (p *workerPool) close() { close(p.closed) }
 
 // do runs j in another goroutine at once. It does not block.
 func (p *workerPool) do(j job) {

@@ -76,6 +76,8 @@ const (
 	// pollEvery is the pause after a round in which the reader has caught up with all partitions. With a shorter one, the
 	// requests for changes would cost a lightly loaded cluster more than the changes themselves.
 	pollEvery = 200 * time.Millisecond
+	// idlePollEvery is the pause after a round without changes.
+	idlePollEvery = 250 * time.Millisecond
 	// failingMax is how long a partition may fail before the stream ends. The reader then tries another member.
 	failingMax = 10 * time.Second
 	// renewEvery bounds how long a position that only grows younger is held back.
@@ -201,7 +203,7 @@ func (r *reader) round(ctx context.Context) error {
 			<-pages
 		}
 	}()
-	r.pause = pollEvery
+	r.pause = idlePollEvery
 	for waiting := slices.Sorted(maps.Keys(r.cursors)); asked+len(waiting) > 0; {
 		for ; asked < pagesAtOnce && len(waiting) > 0; asked, waiting = asked+1, waiting[1:] {
 			p, ask := waiting[0], r.source.ask(r.cursors[waiting[0]].at)
@@ -246,6 +248,7 @@ func (r *reader) take(ctx context.Context, p page) error {
 			}
 		}
 		r.batch.Changes, r.batchBytes = append(r.batch.Changes, change), r.batchBytes+size
+		r.pause = min(r.pause, pollEvery)
 	}
 	if r.batch.Positions == nil {
 		r.batch.Positions = make(map[ring.PartitionID]replica.Position)

@@ -203,7 +203,7 @@ func TestIdleReaderPollsSlowly(t *testing.T) {
 			t.Errorf("%d rounds, caught up: %v", rounds, r.hasCaughtUp())
 		}
 		s.change(1)
-		time.Sleep(pollEvery + time.Millisecond)
+		time.Sleep(idlePollEvery + time.Millisecond)
 		wantHandledOnce(t, 64, r)
 	})
 }
