@@ -14,8 +14,8 @@ export const PASSWORD = 'pässword: for tests';
 const BIN = resolve(process.env.RINGD_BIN ?? fileURLToPath(new URL('../../../../bin', import.meta.url)));
 
 /** eventually calls attempt until it succeeds. */
-export async function eventually(attempt) {
-  const end = performance.now() + WITHIN_MS;
+export async function eventually(attempt, withinMs = WITHIN_MS) {
+  const end = performance.now() + withinMs;
   for (;;) {
     try {
       return await attempt();
@@ -39,9 +39,10 @@ export class Cluster {
     const { grpc, http } = await this.add('n1', '--bootstrap', '--partitions=64', `--replicas=${size}`, '--zone=zone-1', '--slow-request=1ns');
     this.#env.RINGCTL_ADDR = grpc;
     this.url = `${secure ? 'https' : 'http'}://${http}/ui/`;
-    await Promise.all(Array.from({ length: size - 1 }, (_, i) => this.add(`n${i + 2}`, `--zone=zone-${i + 2}`)));
+    const others = await Promise.all(Array.from({ length: size - 1 }, (_, i) => this.add(`n${i + 2}`, `--zone=zone-${i + 2}`)));
     await eventually(() => this.ringctl('commit', '--yes'));
-    await eventually(() => this.ringctl('keys', 'none'));
+    // A listing is one request for each partition. At n1, it would use up the slow requests that are reported in a minute.
+    await eventually(() => this.ringctl('keys', 'none', `--addr=${others.at(-1)?.grpc ?? grpc}`));
   }
 
   async #secure() {

@@ -1,7 +1,7 @@
 // The web page in Chromium, against real members. The tests of a suite share a cluster, and build on each other.
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, it } from 'node:test';
-import { Cluster, PASSWORD, eventually } from './cluster.js';
+import { Cluster, PASSWORD, WITHIN_MS, eventually } from './cluster.js';
 import { Visitor, launchBrowser } from './visitor.js';
 
 const MARKUP = '<img src=x onerror=alert(1)>';
@@ -45,7 +45,7 @@ function withoutAccounts() {
       await visitor.sees('#key-result', '3 of 3 owners answered');
       await visitor.goTo('events');
       await visitor.page.locator('#events-list td').filter({ hasText: `key=${MARKUP}`, visible: true }).first().waitFor({ timeout: 3000 });
-    });
+    }, 60_000 + WITHIN_MS);
     await visitor.checkLayout('events');
 
     await visitor.goTo('top');
