@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/clock"
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/internal/monitor/tracing"
 	"github.com/ringd/ringd/replica"
@@ -42,7 +43,7 @@ func run(t *testing.T, change func(*Limits), test func(*testing.T, *fixture)) {
 		Methods: map[string]func(context.Context, any, []byte) ([]byte, error){
 			"add": func(ctx context.Context, e any, body []byte) ([]byte, error) {
 				d, _ := time.ParseDuration(string(body))
-				sleep(ctx, d)
+				clock.Sleep(ctx, d)
 				return add(e)
 			},
 			"hang": func(_ context.Context, e any, body []byte) ([]byte, error) {

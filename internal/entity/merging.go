@@ -52,7 +52,7 @@ func (e *entity) readMap(ctx context.Context, stored *client.Map) (*client.MapVa
 		withMajority, cancel := context.WithCancel(ctx)
 		var watching sync.WaitGroup
 		watching.Go(func() {
-			for sleep(withMajority, mergeEvery/10) && r.host.router.ReachesMajority(r.def.BucketType, p) {
+			for clock.Sleep(withMajority, mergeEvery/10) && r.host.router.ReachesMajority(r.def.BucketType, p) {
 			}
 			cancel()
 		})

@@ -32,7 +32,7 @@ func (e *entity) takeStrict(ctx context.Context, t *turn) (replica.CallAnswer, e
 			return answer, errAborted(err)
 		}
 		e.forget()
-		if !sleep(ctx, rand.N(time.Duration(lost)*repeatPause+1)) {
+		if !clock.Sleep(ctx, rand.N(time.Duration(lost)*repeatPause+1)) {
 			return answer, replica.Errorf(replica.KindUnavailable, "%v, and there is no time left to repeat the call", err)
 		}
 	}
@@ -195,15 +195,4 @@ func (e *entity) store(ctx context.Context, next record) error {
 	}
 	e.record, e.context = next, written.Context
 	return nil
-}
-
-// sleep waits for d. It reports false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/clock"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -105,7 +106,7 @@ func (t *timers) run(ctx context.Context) {
 	all.Go(func() { workOff(ctx, t.retired, t.remove) })
 	for n := range uint64(timerShards) {
 		all.Go(func() {
-			for sleep(ctx, t.poll(ctx, n)) {
+			for clock.Sleep(ctx, t.poll(ctx, n)) {
 			}
 		})
 	}

@@ -7,6 +7,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/clock"
 	"github.com/ringd/ringd/internal/event"
 	"github.com/ringd/ringd/replica"
 )
@@ -27,7 +28,7 @@ func (r *runner) awaitTypes(ctx context.Context) bool {
 		if e, ok := errors.AsType[*replica.Error](err); ok && e.Lasting {
 			event.ServiceUnusable.Report(r.host.log, "service", r.def.Name, "error", err)
 		}
-		if !sleep(ctx, pause) {
+		if !clock.Sleep(ctx, pause) {
 			return false
 		}
 	}

@@ -100,8 +100,8 @@ func (g *groupReader) beat(ctx context.Context, joined chan<- struct{}) error {
 		if err != nil {
 			pause = beatEvery / 4
 		}
-		if err := sleep(ctx, pause); err != nil {
-			return err
+		if !clock.Sleep(ctx, pause) {
+			return context.Cause(ctx)
 		}
 	}
 }

@@ -165,8 +165,8 @@ func (g groupKeys) awaitNoReaders(ctx context.Context) error {
 				return replica.Errorf(replica.KindPrecondition, "group %q has readers: stop them first", g.group)
 			}
 		}
-		if err := sleep(ctx, beatEvery/4); err != nil {
-			return err
+		if !clock.Sleep(ctx, beatEvery/4) {
+			return context.Cause(ctx)
 		}
 	}
 }

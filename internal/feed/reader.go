@@ -190,8 +190,8 @@ type page struct {
 
 // round pauses if the last round has left nothing to read, and then reads and sends one page of each partition.
 func (r *reader) round(ctx context.Context) error {
-	if err := sleep(ctx, r.pause); err != nil {
-		return err
+	if !clock.Sleep(ctx, r.pause) {
+		return context.Cause(ctx)
 	}
 	if err := r.sink.Check(); err != nil {
 		return err
@@ -300,15 +300,4 @@ func (r *reader) flush(ctx context.Context, caughtUp bool) error {
 	batch.CaughtUp, r.saidCaughtUp = caughtUp, caughtUp
 	r.batch, r.batchBytes = Batch{}, 0
 	return r.sink.Send(ctx, batch)
-}
-
-// sleep waits for d. It returns an error if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
-	return context.Cause(ctx)
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/clock"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -144,8 +145,8 @@ func (r *streamOf) Write(_ context.Context, w replica.Write) (quorum.Result, err
 func (r *streamOf) Check() error { return nil }
 
 func (r *streamOf) Send(ctx context.Context, b Batch) error {
-	if err := sleep(ctx, time.Duration(len(b.Changes))*r.perChange); err != nil {
-		return err
+	if !clock.Sleep(ctx, time.Duration(len(b.Changes))*r.perChange) {
+		return context.Cause(ctx)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

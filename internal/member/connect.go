@@ -26,11 +26,12 @@ import (
 func (m *Member) connect(ctx context.Context) error {
 	pc := peer.DefaultConfig()
 	wireMax := uint32(m.config.WireMax)
-	capabilities := m.services.announce(m.config.capabilities())
+	ofRelease := m.config.capabilities()
+	capabilities := m.services.announce(ofRelease)
 	if capabilities.Validate() != nil {
 		return errors.New("the member has too many services: their names and those of their bucket types may have some 700 bytes in all")
 	}
-	pc.WireMax, pc.Capabilities, pc.Dial = wireMax, m.config.capabilities().Names(), m.config.DialMember
+	pc.WireMax, pc.Capabilities, pc.Dial = wireMax, ofRelease.Names(), m.config.DialMember
 	pc.Self, pc.Logger, pc.TLS = m.dir.ID(), m.config.Logger, m.peerTLS()
 	pc.ClusterID = func() string {
 		if s := m.node.State(); s != nil {

@@ -113,7 +113,6 @@ func (m *Member) Call(ctx context.Context, call replica.Call) (none replica.Call
 		return none, err
 	}
 	traceparent := api.ArrivalOf(ctx).Traceparent
-	err = replica.Errorf(replica.KindUnavailable, "no member that runs service %q can be reached", call.Service)
 	for _, id := range members {
 		var answer replica.CallAnswer
 		switch {
@@ -127,6 +126,9 @@ func (m *Member) Call(ctx context.Context, call replica.Call) (none replica.Call
 		if replica.KindOf(err) != replica.KindNotOwner {
 			return answer, err
 		}
+	}
+	if err == nil { // the members have gone down since Members looked
+		err = replica.Errorf(replica.KindUnavailable, "no member that runs service %q can be reached", call.Service)
 	}
 	return none, err
 }
