@@ -7,6 +7,7 @@ import (
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/clock"
 )
 
 // batchRequestsMax and batchBytesMax limit one call of a batch. They are below the members' default limits (1,000
@@ -147,7 +148,7 @@ func (c *Client) batch(ctx context.Context, ops []operation, call batchCall) []o
 			open := c.callPart(ctx, part, ops, results, call)
 			<-calls
 			if part.retryAfter > 0 && len(open) > 0 {
-				pause(ctx, part.retryAfter+rand.N(part.retryAfter/2+1))
+				clock.Sleep(ctx, part.retryAfter+rand.N(part.retryAfter/2+1))
 			}
 			var rest sync.WaitGroup
 			for _, i := range open {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/clock"
 )
 
 // Event states what a key has after a change.
@@ -155,7 +156,7 @@ func (o *changesOp) run(ctx context.Context) {
 				return
 			}
 		}
-		pause(ctx, err.RetryAfter+jitter(attempt))
+		clock.Sleep(ctx, err.RetryAfter+jitter(attempt))
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/certs"
+	"github.com/ringd/ringd/internal/clock"
 )
 
 // Client is a client of one cluster. It has to be closed. Goroutines may share a Client, and should: their
@@ -101,7 +102,7 @@ func (c *Client) first(ctx context.Context) *Error {
 					told.Store(new(*err))
 				}
 				// Stop once another address has answered. Later refreshes try this address again.
-				if c.topology.current.Load() != nil || err.RetryAfter > time.Until(deadline) || !pause(bound, err.RetryAfter+jitter(retry)) {
+				if c.topology.current.Load() != nil || err.RetryAfter > time.Until(deadline) || !clock.Sleep(bound, err.RetryAfter+jitter(retry)) {
 					break
 				}
 				err = c.topology.fetch(bound, e)

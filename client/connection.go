@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/ringd/ringd/internal/clock"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
@@ -46,7 +47,7 @@ func (c *connection) NewStream(ctx context.Context, desc *grpc.StreamDesc, metho
 // obtained c may still begin a call.
 func (c *connection) retire(ctx context.Context) {
 	defer c.Close()
-	for pause(ctx, openTimeout) {
+	for clock.Sleep(ctx, openTimeout) {
 		if c.calls.Load() == 0 {
 			return
 		}

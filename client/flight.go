@@ -406,15 +406,3 @@ func (f *flight) abandon() {
 func jitter(retries int) time.Duration {
 	return 1 + rand.N(min(retryMin<<min(retries, 10), retryMax))
 }
-
-// pause waits for d. It returns false if ctx ends first.
-func pause(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}

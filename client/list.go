@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/clock"
 )
 
 // Cursor is a place in a listing. It is opaque, and only valid for that listing. Nil is the beginning.
@@ -149,7 +150,7 @@ func (l *listOp) pages(ctx context.Context) iter.Seq2[Page, error] {
 			if err.rejection != nil {
 				final = failures >= rejectionsMax
 			}
-			if cause == nil && !final && pause(ctx, err.RetryAfter+jitter(failures)) {
+			if cause == nil && !final && clock.Sleep(ctx, err.RetryAfter+jitter(failures)) {
 				continue
 			}
 			err.Op, err.Bucket, err.Attempts = l.op, l.bucket, attempts

@@ -60,7 +60,7 @@ func (n *Node) watchLogs() {
 	if h := n.config.heartbeat; h > 0 {
 		every = h
 	}
-	for sleep(n.ctx, clock.UntilTick(every)) {
+	for clock.Sleep(n.ctx, clock.UntilTick(every)) {
 		if l := n.raft.Load(); l != nil {
 			// A leader whose disk hangs can't commit anything, but raft would go on sending heartbeats.
 			l.streams.pause(l.entries.hangs(cmp.Or(n.config.hangsAfter, hangsAfter)))

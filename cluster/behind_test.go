@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/clock"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -72,7 +73,7 @@ func TestMemberThatDoesNotFollow(t *testing.T) {
 				if _, ok := behind[h.node.id]; len(behind) == want && ok == (want == 1) {
 					break
 				}
-				if !sleep(ctx, 10*time.Millisecond) {
+				if !clock.Sleep(ctx, 10*time.Millisecond) {
 					t.Fatalf("%s sees behind: %v", other.name, behind)
 				}
 			}
@@ -120,9 +121,9 @@ func TestBehindAfterAMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := idleHost(t).node
 		n.behind.Store(ptr(standstills{}.next(time.Now(), 5, map[ring.MemberID]uint64{memberID(1): 5, memberID(2): 6})))
-		sleep(t.Context(), time.Minute-1)
+		clock.Sleep(t.Context(), time.Minute-1)
 		wantEqual(t, "members behind", len(n.Behind()), 0)
-		sleep(t.Context(), 1)
+		clock.Sleep(t.Context(), 1)
 		wantEqual(t, "members behind", n.Behind(), map[ring.MemberID]time.Duration{memberID(1): time.Minute})
 	})
 }
@@ -136,7 +137,7 @@ func TestStandstillKeepsItsStart(t *testing.T) {
 	check(t, h.restore(firstState(t)))
 	n.running.Go(n.watchLogs)
 	next := func() standstills {
-		for before := n.behind.Load(); n.behind.Load() == before && sleep(ctx, time.Millisecond); {
+		for before := n.behind.Load(); n.behind.Load() == before && clock.Sleep(ctx, time.Millisecond); {
 		}
 		return *n.behind.Load()
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/clock"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -60,7 +61,7 @@ func mayRetry(ctx context.Context) bool {
 	if at, ok := ctx.Deadline(); ok && time.Until(at) < 2*retryEvery {
 		return false
 	}
-	return sleep(ctx, retryEvery)
+	return clock.Sleep(ctx, retryEvery)
 }
 
 // propose adds a command to the log. This member has to be the leader.

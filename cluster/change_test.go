@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/clock"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -64,7 +65,7 @@ func TestForwardedCommand(t *testing.T) {
 			wantEqual(t, "calls", calls.Load(), 1)
 		}
 		slow := func(ctx context.Context, kind string, q question) (answer, error) {
-			if !sleep(ctx, 2*askWithin) {
+			if !clock.Sleep(ctx, 2*askWithin) {
 				return answer{}, ctx.Err()
 			}
 			return leads(h.node.State())(ctx, kind, q)

@@ -23,7 +23,7 @@ var (
 // depart ends this member once it is out of the cluster and of the log.
 func (n *Node) depart() {
 	var since time.Time
-	for sleep(n.ctx, clock.UntilTick(updateServersEvery)) {
+	for clock.Sleep(n.ctx, clock.UntilTick(updateServersEvery)) {
 		s := n.State()
 		if s == nil {
 			continue

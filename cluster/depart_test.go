@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/clock"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -33,7 +34,7 @@ func mustAgree(t *testing.T, h *host, cs ...state.Command) {
 			if err == nil {
 				break
 			}
-			if kind != replica.KindUnknown && kind != replica.KindUnavailable || !sleep(ctx, retryEvery) {
+			if kind != replica.KindUnknown && kind != replica.KindUnavailable || !clock.Sleep(ctx, retryEvery) {
 				t.Fatal(err)
 			}
 		}
@@ -50,7 +51,7 @@ func mustCommit(t *testing.T, h *host) {
 			return
 		}
 		// As in mustAgree, the fate of an attempt may be unknown.
-		if kind := replica.KindOf(err); err == nil || kind != replica.KindUnknown && kind != replica.KindUnavailable || !sleep(ctx, retryEvery) {
+		if kind := replica.KindOf(err); err == nil || kind != replica.KindUnknown && kind != replica.KindUnavailable || !clock.Sleep(ctx, retryEvery) {
 			t.Fatalf("nothing was committed: %v", err)
 		}
 		_ = h.node.Refresh(ctx)
@@ -108,7 +109,7 @@ func awaitHost(t *testing.T, hosts []*host, leads bool) *host {
 				return h
 			}
 		}
-		if !sleep(ctx, retryEvery) {
+		if !clock.Sleep(ctx, retryEvery) {
 			t.Fatal("no member knows a leader")
 		}
 	}
@@ -119,7 +120,7 @@ func awaitHost(t *testing.T, hosts []*host, leads bool) *host {
 func rolesAre(h *host, what string, ok func(map[ring.MemberID]string) bool) {
 	h.t.Helper()
 	for ctx := within(h.t); !ok(h.node.Roles()); {
-		if !sleep(ctx, retryEvery) {
+		if !clock.Sleep(ctx, retryEvery) {
 			h.t.Fatalf("%s: never: %s; roles %v", h.name, what, h.node.Roles())
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/clock"
 )
 
 // fullLog is a log whose disk can be full. A write then takes a while to fail.
@@ -51,7 +52,7 @@ func (h *host) follows(version uint64) {
 		if s := h.node.logged.Load(); s != nil && s.Version >= version {
 			return
 		}
-		if !sleep(ctx, 10*time.Millisecond) {
+		if !clock.Sleep(ctx, 10*time.Millisecond) {
 			h.t.Fatalf("%s does not follow the log to version %d", h.name, version)
 		}
 	}
@@ -84,12 +85,12 @@ func TestFollowsAfterFailedWrites(t *testing.T) {
 	for range 20 {
 		before := refused.Load()
 		full.Store(true)
-		for refused.Load() == before && sleep(ctx, time.Millisecond) {
+		for refused.Load() == before && clock.Sleep(ctx, time.Millisecond) {
 		}
 		full.Store(false)
 		raft := h.node.raft.Load().raft
 		for last := hosts[0].node.raft.Load().raft.LastIndex(); raft.AppliedIndex() < last; {
-			if !sleep(ctx, time.Millisecond) {
+			if !clock.Sleep(ctx, time.Millisecond) {
 				t.Fatal("the follower gets no entries any more")
 			}
 		}
@@ -218,7 +219,7 @@ func TestLostLog(t *testing.T) {
 			h.started()
 			h.follows(version)
 			for ctx := within(t); !h.node.raft.Load().terms.mayVote(); {
-				if !sleep(ctx, 10*time.Millisecond) {
+				if !clock.Sleep(ctx, 10*time.Millisecond) {
 					t.Fatal("it never votes again")
 				}
 			}
@@ -342,7 +343,7 @@ func TestLeaderWhoseDiskHangs(t *testing.T) {
 		return ok && id != h.node.ID()
 	}
 	for ctx := within(t); !led(); {
-		if !sleep(ctx, 10*time.Millisecond) {
+		if !clock.Sleep(ctx, 10*time.Millisecond) {
 			hangs.Unlock()
 			t.Fatal("nobody else leads")
 		}

@@ -96,7 +96,7 @@ func (n *Node) becomeFounder(ctx context.Context) (bool, error) {
 			return false, fmt.Errorf("the member at %s began a cluster, or was chosen to begin one, and can't be joined within %v: see that it runs and can be reached from here; if it is gone for good, start one member with --bootstrap and without --join", p.rival, took.Round(time.Second))
 		}
 		n.waitFor(p.awaited(n.config.Dir.identity().Founder), p.silence())
-		if !sleep(ctx, pollPause(took)) {
+		if !clock.Sleep(ctx, pollPause(took)) {
 			return false, ctx.Err()
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/clock"
 	"github.com/ringd/ringd/internal/event"
 )
 
@@ -53,7 +54,7 @@ func (f *fsm) Apply(entry *raft.Log) any {
 func (n *Node) serveWhenDiskHasRoom(s *state.State) error {
 	for warned := false; ; warned = true {
 		err := n.serve(s)
-		if !errors.Is(err, syscall.ENOSPC) || n.closesLog() || !sleep(n.ctx, retryEvery) {
+		if !errors.Is(err, syscall.ENOSPC) || n.closesLog() || !clock.Sleep(n.ctx, retryEvery) {
 			return err
 		}
 		if !warned {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/clock"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -37,7 +38,7 @@ func (n *Node) follow() {
 			n.fail(err)
 			return
 		}
-		if !sleep(n.ctx, followEvery) {
+		if !clock.Sleep(n.ctx, followEvery) {
 			return
 		}
 	}

@@ -193,7 +193,7 @@ func (g *gossip) rejoin(ctx context.Context) {
 			})
 		}
 		all.Wait()
-		if !sleep(ctx, rejoinEvery/2+rand.N(rejoinEvery/2)) {
+		if !clock.Sleep(ctx, rejoinEvery/2+rand.N(rejoinEvery/2)) {
 			return
 		}
 	}

@@ -55,7 +55,7 @@ func isOnOneHost(s *state.State) bool {
 
 // keepGossipKeys runs until the node ends. While this member is the leader, it proposes what nextKeyStep decides.
 func (n *Node) keepGossipKeys() {
-	for sleep(n.ctx, clock.UntilTick(keyStageEvery)) {
+	for clock.Sleep(n.ctx, clock.UntilTick(keyStageEvery)) {
 		if leader, ok := n.leader(); !ok || leader != n.id {
 			continue
 		}
@@ -68,7 +68,7 @@ func (n *Node) keepGossipKeys() {
 		} else if keys := n.State().GossipKeys; !keys.Rotating() {
 			event.GossipKeyRotated.Report(n.log, "fingerprint", fingerprint(keys.Key))
 		}
-		sleep(n.ctx, keyStageEvery)
+		clock.Sleep(n.ctx, keyStageEvery)
 	}
 }
 

@@ -56,7 +56,7 @@ func (n *Node) join(ctx context.Context) error {
 			warned = true
 			event.JoinPending.Report(n.log, "until", began.Add(joinWithin).Format(time.TimeOnly), "error", last)
 		}
-		if !sleep(ctx, retryEvery) {
+		if !clock.Sleep(ctx, retryEvery) {
 			return fmt.Errorf("%w within %v: %w", errNotAdmitted, waited.Round(time.Second), last)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/clock"
 	"github.com/ringd/ringd/internal/event"
 	"github.com/ringd/ringd/replica"
 )
@@ -86,7 +87,7 @@ func (n *Node) writeFirstEntry(name string) bool {
 			n.fail(err)
 			return false
 		}
-		sleep(n.ctx, retryEvery)
+		clock.Sleep(n.ctx, retryEvery)
 	}
 	return false
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/clock"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -90,7 +91,7 @@ func TestUnfinishedRecovery(t *testing.T) {
 		time.AfterFunc(recoverAfter+time.Second, func() { h.adopt(winner) })
 		_, err := h.node.Recover(within(t), true)
 		wantKind(t, err, replica.KindAborted)
-		sleep(t.Context(), time.Second)
+		clock.Sleep(t.Context(), time.Second)
 		wantEqual(t, "log", h.node.raft.Load().name, winner.Log())
 		wantEqual(t, "servers of the other member's log", len(h.node.Roles()), 0)
 	})
@@ -106,7 +107,7 @@ func TestSwitchingLogs(t *testing.T) {
 			old, s := h.node.raft.Load(), recoveredBy(h.node.State(), 1)
 			check(t, h.restore(h.node.State()))
 			h.adopt(s)
-			sleep(t.Context(), time.Second)
+			clock.Sleep(t.Context(), time.Second)
 			wantEqual(t, "old log", old.raft.State(), raft.Shutdown)
 			wantEqual(t, "directories", must(filepath.Glob(h.dir.Path("raft*"))), []string{h.dir.Path("raft." + s.Log())})
 			wantEqual(t, "the new log counts as lost", h.node.LogLost(), false)

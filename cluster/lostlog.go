@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/ringd/ringd/internal/clock"
 	"github.com/ringd/ringd/internal/event"
 )
 
@@ -117,7 +118,7 @@ func (n *Node) regainVote(l *raftLog) {
 				return
 			}
 		}
-		if !sleep(n.ctx, updateServersEvery) {
+		if !clock.Sleep(n.ctx, updateServersEvery) {
 			return
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	"github.com/ringd/ringd/internal/clock"
 )
 
 // newSnapshots returns a store with snapshots of term 1 at some indexes.
@@ -92,7 +93,7 @@ func TestVoteReturnsWithTheLog(t *testing.T) {
 		defer n.raft.Store(nil)
 		n.running.Go(func() { n.regainVote(l) })
 		lost := func(when string, want bool) {
-			sleep(t.Context(), time.Minute)
+			clock.Sleep(t.Context(), time.Minute)
 			wantEqual(t, "the log is lost "+when, n.LogLost(), want)
 		}
 		check(t, h.restore(n.State()))
@@ -127,7 +128,7 @@ func TestEarlierWritesLeaveNoTrace(t *testing.T) {
 		e.LogStore = damagedLog{write: io.EOF, read: io.EOF}
 		wantEqual(t, "write", e.StoreLogs(nil), io.EOF)
 		wantEqual(t, "read while raft starts", e.GetLog(1, nil), io.EOF)
-		sleep(t.Context(), time.Minute)
+		clock.Sleep(t.Context(), time.Minute)
 		wantEqual(t, "hangs", e.hangs(time.Second), false)
 	})
 }

@@ -106,7 +106,7 @@ func (n *Node) findMembers() {
 		if len(n.Alive()) > 1 {
 			return
 		}
-		sleep(n.ctx, time.Second)
+		clock.Sleep(n.ctx, time.Second)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/clock"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -143,7 +144,7 @@ func TestClockOfAPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := &gossip{self: memberID(1)}
 		payload := g.AckPayload()
-		sleep(t.Context(), time.Minute)
+		clock.Sleep(t.Context(), time.Minute)
 		g.NotifyPingComplete(gossipNode(1, meta{}), 0, payload)
 		g.NotifyPingComplete(gossipNode(2, meta{}), 2*time.Second, payload)
 		g.NotifyPingComplete(gossipNode(3, meta{}), 0, nil)
@@ -177,7 +178,7 @@ func TestLoneFounderKeepsLooking(t *testing.T) {
 			return answer{Gossip: []string{"seed"}}, nil
 		})
 		h.node.running.Go(h.node.findMembers)
-		sleep(t.Context(), 5*time.Second)
+		clock.Sleep(t.Context(), 5*time.Second)
 		wantEqual(t, "seeds", h.node.seeds(), []string{"seed"})
 	})
 }

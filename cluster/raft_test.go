@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/clock"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -30,7 +31,7 @@ func TestChangesAreAnsweredWhenTheLogCloses(t *testing.T) {
 		before := log.raft.CommitIndex()
 		go func() { answers <- n.propose(state.Command{CreateBucketType: newBucketType(fmt.Sprint("t", i), 1)}) }()
 		for log.raft.CommitIndex() == before {
-			if !sleep(ctx, time.Millisecond) {
+			if !clock.Sleep(ctx, time.Millisecond) {
 				t.Fatal("a change is not agreed on")
 			}
 		}

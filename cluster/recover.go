@@ -74,7 +74,7 @@ func (n *Node) checkNoLeader(ctx context.Context) error {
 		if leader, ok := n.leader(); ok {
 			return errHasLeader(n.State(), leader)
 		}
-		if !sleep(ctx, retryEvery) {
+		if !clock.Sleep(ctx, retryEvery) {
 			return replica.Errorf(replica.KindUnavailable, "the caller left before it was sure that there is no leader")
 		}
 	}
@@ -139,7 +139,7 @@ func (n *Node) waitForLog(ctx context.Context, log string) error {
 		if leader, ok := n.leader(); ok && leader == n.id && n.raft.Load().name == log && !n.config.Dir.mustBegin(log) {
 			return nil
 		}
-		if n.ctx.Err() != nil || !sleep(ctx, retryEvery) {
+		if n.ctx.Err() != nil || !clock.Sleep(ctx, retryEvery) {
 			return &replica.Error{Kind: replica.KindUnknown, MaybeApplied: true, Message: "the new recovery generation is saved, and has no leader yet: ringctl status shows when it has; do not begin another"}
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/clock"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -33,7 +34,7 @@ func mustFollow(t *testing.T, h *host, s *state.State) {
 		if _, ok := h.node.leader(); ok && h.node.raft.Load().name == s.Log() {
 			break
 		}
-		if !sleep(ctx, retryEvery) {
+		if !clock.Sleep(ctx, retryEvery) {
 			t.Fatalf("%s: the log that was recovered has no leader", h.name)
 		}
 	}
@@ -50,7 +51,7 @@ func leaderless(t *testing.T, h *host) {
 		if _, ok := h.node.leader(); !ok {
 			return
 		}
-		if !sleep(ctx, retryEvery) {
+		if !clock.Sleep(ctx, retryEvery) {
 			t.Fatalf("%s: there is a leader", h.name)
 		}
 	}
@@ -65,7 +66,7 @@ func recoverAt(t *testing.T, h *host) Recovered {
 		if err == nil {
 			return got
 		}
-		if !strings.Contains(err.Error(), "the members have a leader") || !sleep(ctx, retryEvery) {
+		if !strings.Contains(err.Error(), "the members have a leader") || !clock.Sleep(ctx, retryEvery) {
 			t.Fatal(err)
 		}
 	}
@@ -80,7 +81,7 @@ func createType(t *testing.T, h *host, name string) {
 		if err == nil || replica.KindOf(err) == replica.KindPrecondition {
 			return // now, or by an attempt before
 		}
-		if replica.KindOf(err) != replica.KindUnknown || !sleep(ctx, retryEvery) {
+		if replica.KindOf(err) != replica.KindUnknown || !clock.Sleep(ctx, retryEvery) {
 			t.Fatal(err)
 		}
 	}
@@ -190,7 +191,7 @@ func TestRecoverBesideTheOldMajority(t *testing.T) {
 	// Give the leader time to check several times who may vote.
 	voting(left[0], 2)
 	for range 3 {
-		if !sleep(within(t), updateServersEvery) {
+		if !clock.Sleep(within(t), updateServersEvery) {
 			t.Fatal("no time")
 		}
 	}
@@ -381,7 +382,7 @@ func TestChangeThatAMemberCannotSave(t *testing.T) {
 		}
 		// A directory is in the place of the file that the state is written to.
 		err := os.Mkdir(filepath.Join(h.path, stateFile+".new"), 0o700)
-		for ctx := within(t); errors.Is(err, os.ErrExist) && sleep(ctx, retryEvery); { // it is being written
+		for ctx := within(t); errors.Is(err, os.ErrExist) && clock.Sleep(ctx, retryEvery); { // it is being written
 			err = os.Mkdir(filepath.Join(h.path, stateFile+".new"), 0o700)
 		}
 		if err != nil {

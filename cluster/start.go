@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/clock"
 	"github.com/ringd/ringd/internal/event"
 )
 
@@ -144,7 +145,7 @@ func (n *Node) commitStart() {
 			n.fail(err)
 			return
 		}
-		if n.config.Dir.starts().Pending() && !sleep(n.ctx, retryEvery) {
+		if n.config.Dir.starts().Pending() && !clock.Sleep(n.ctx, retryEvery) {
 			return
 		}
 	}

@@ -23,7 +23,7 @@ const (
 // keepServers has the leader add members to the log and remove them from it, until the node ends. A change
 // waits for a majority.
 func (n *Node) keepServers() {
-	for sleep(n.ctx, clock.UntilTick(updateServersEvery)) {
+	for clock.Sleep(n.ctx, clock.UntilTick(updateServersEvery)) {
 		s := n.State()
 		if s == nil {
 			continue

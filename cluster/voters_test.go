@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/clock"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -102,11 +103,11 @@ func TestRemovedVoterWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := logOf(t, 2)[0]
 		h.node.running.Go(h.node.depart)
-		sleep(t.Context(), time.Minute)
+		clock.Sleep(t.Context(), time.Minute)
 		check(t, h.node.Apply(within(t), removeMember(h.node.ID())))
-		sleep(t.Context(), 29*time.Second)
+		clock.Sleep(t.Context(), 29*time.Second)
 		check(t, h.failure())
-		sleep(t.Context(), 3*time.Second)
+		clock.Sleep(t.Context(), 3*time.Second)
 		wantEqual(t, "failure", h.failure(), ErrRemoved)
 	})
 }

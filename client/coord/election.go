@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/clock"
 )
 
 // Election chooses one leader among the processes that campaign under its name. It is a [Lock] whose holder publishes a
@@ -47,7 +48,7 @@ func (e *Election) Leader(ctx context.Context) (Holder, error) { return e.lock.H
 func (e *Election) Observe(ctx context.Context) iter.Seq2[Holder, error] {
 	return func(yield func(Holder, error) bool) {
 		var last Holder
-		for isFirst := true; isFirst || sleep(ctx, jittered(pollMax)); isFirst = false {
+		for isFirst := true; isFirst || clock.Sleep(ctx, jittered(pollMax)); isFirst = false {
 			var s state
 			err := retry(ctx, attemptTimeout, func(ctx context.Context) (err error) {
 				s, err = e.lock.key.read(ctx)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/clock"
 )
 
 var (
@@ -97,7 +98,7 @@ func (l *Lease) errLocked() error {
 func (l *Lease) keepRenewing(sent time.Time) {
 	defer close(l.renewed)
 	defer l.mu.timer.Stop()
-	for sleep(l.ctx, time.Until(sent.Add(l.lock.ttl/4))) && l.Err() == nil {
+	for clock.Sleep(l.ctx, time.Until(sent.Add(l.lock.ttl/4))) && l.Err() == nil {
 		err := retry(l.ctx, l.lock.attemptTimeout(), func(ctx context.Context) error {
 			sent = time.Now()
 			err := l.renew(ctx)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/clock"
 )
 
 // The waiters of a lock list their ids in a second key, the queue. The queue only makes the lock fair. Whatever it says,
@@ -87,7 +88,7 @@ func (c *candidate) wait(ctx context.Context) (*Lease, error) {
 			return lease, nil
 		}
 		if err == nil {
-			if polled = time.Now(); sleep(ctx, c.place.pause(polled)) {
+			if polled = time.Now(); clock.Sleep(ctx, c.place.pause(polled)) {
 				continue
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/clock"
 )
 
 const (
@@ -30,7 +31,11 @@ func bounded(ctx context.Context) (context.Context, context.CancelFunc) {
 }
 
 // retry calls attempt until it succeeds, until it fails for good, or until ctx ends. Each attempt gets at most timeout.
+//
+// The attempt during which ctx ends may have had only a moment, and then its error says nothing about the cluster. So retry
+// reports the error of the attempt before it, unless a write may have been applied.
 func retry(ctx context.Context, timeout time.Duration, attempt func(context.Context) error) error {
+	var failed error
 	for bound := backoffMin; ; bound = min(2*bound, backoffMax) {
 		short, cancel := context.WithTimeout(ctx, timeout)
 		err := attempt(short)
@@ -38,14 +43,23 @@ func retry(ctx context.Context, timeout time.Duration, attempt func(context.Cont
 		if !isTransient(err) {
 			return err
 		}
+		if failed == nil || mayBeApplied(err) || !hasEnded(ctx) {
+			failed = err
+		}
 		pause := rand.N(bound)
 		if e, ok := errors.AsType[*client.Error](err); ok {
 			pause += e.RetryAfter
 		}
-		if !sleep(ctx, pause) {
-			return fmt.Errorf("%w; the last attempt: %w", context.Cause(ctx), err)
+		if !clock.Sleep(ctx, pause) {
+			return fmt.Errorf("%w; the last attempt: %w", context.Cause(ctx), failed)
 		}
 	}
+}
+
+// hasEnded reports whether ctx has ended. It also looks at the deadline, because a request may notice that before ctx does.
+func hasEnded(ctx context.Context) bool {
+	deadline, ok := ctx.Deadline()
+	return ctx.Err() != nil || ok && !time.Now().Before(deadline)
 }
 
 // retryBounded does what retry does, for a call that does not wait for other processes.
@@ -68,18 +82,6 @@ func isTransient(err error) bool {
 func mayBeApplied(err error) bool {
 	e, ok := errors.AsType[*client.Error](err)
 	return ok && e.MaybeApplied
-}
-
-// sleep waits for d. It returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return ctx.Err() == nil
-	case <-ctx.Done():
-		return false
-	}
 }
 
 // jittered returns a random time from half of d to d.

@@ -207,7 +207,7 @@ var table = []row{
 	{
 		folder:  "client/...",
 		why:     "the client is imported by programs other than members: it brings nothing of the server with it",
-		within:  []string{"client/...", "api/ringd/v1", "internal/certs", "internal/textfile", "ring/...", "causal/..."},
+		within:  []string{"client/...", "api/ringd/v1", "internal/certs", "internal/clock", "internal/textfile", "ring/...", "causal/..."},
 		outside: []string{grpc, protobuf, xsys, otel + "/trace", otel + "/attribute", otel + "/codes"},
 	},
 	{
