@@ -405,7 +405,7 @@ func TestTombstoneIsRetainedForTwiceTheRetention(t *testing.T) {
 		t.Helper()
 		b.now = b.now.Add(d)
 		b.exchanged(b.status().Seen, other, third)
-		b.equal("reaped, hash trees", []int{b.reapAll(1), len(b.status().Roots)}, []int{reaped, trees})
+		b.equal("reaped, hash trees", []int{b.reapAll(1).Reaped, len(b.status().Roots)}, []int{reaped, trees})
 	}
 	wait(0, 0, 1)
 	wait(2*retention, 0, 1)
@@ -420,19 +420,19 @@ func TestTombstoneIsRetainedForTwiceTheRetention(t *testing.T) {
 	wait(0, 1, 0)
 }
 
-// reapAll does a round of reap, and returns how many tombstones it has removed.
-func (b *bench) reapAll(limit int) (reaped int) {
+// reapAll does a round of reap, and returns how many tombstones it has removed and kept.
+func (b *bench) reapAll(limit int) (total replica.ReapAnswer) {
 	b.t.Helper()
 	ask := replica.Reap{Limit: limit}
 	for range 100 {
 		a := b.do(ask).(replica.ReapAnswer)
-		if reaped += a.Reaped; a.Done {
-			return reaped
+		if total.Reaped, total.Kept = total.Reaped+a.Reaped, total.Kept+a.Kept; a.Done {
+			return total
 		}
 		ask.Started, ask.After = true, a.Last
 	}
 	b.t.Fatal("the round does not end")
-	return 0
+	return total
 }
 
 func TestReapPassesRetainedTombstones(t *testing.T) {
@@ -444,7 +444,17 @@ func TestReapPassesRetainedTombstones(t *testing.T) {
 		b.do(set(k, ""))
 	}
 	b.exchanged(b.status().Seen, other, third)
-	b.equal("reaped in fewer pages than there are tombstones", b.reapAll(1), 3)
+	b.equal("reaped in fewer pages than there are tombstones", b.reapAll(1).Reaped, 3)
+}
+
+func TestReapCountsTheTombstonesThatItPasses(t *testing.T) {
+	b := newFeedOwner(t)
+	for _, k := range descending(5) {
+		b.do(set(k, ""))
+	}
+	for _, round := range []string{"kept in the round that visits them", "kept in the next round"} {
+		b.equal(round, b.reapAll(2).Kept, 5)
+	}
 }
 
 func TestEarlierReleaseOfATombstoneIsNoChange(t *testing.T) {

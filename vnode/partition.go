@@ -59,10 +59,8 @@ type partition struct {
 
 	// changeLogs has the change logs that were used so far, by bucket type.
 	changeLogs map[string]*changeLog
-	// reapedSince has what retainedSince returned for a bucket type when reap last visited its tombstones. The present
-	// round of reap leaves out the types in unreaped.
-	reapedSince map[string]time.Time
-	unreaped    []string
+	// feedReaps has the bucket types whose tombstones are not visited by every round of reap.
+	feedReaps map[string]*feedReap
 
 	trees *trees // nil until somebody asks for a sum
 	// treesSaved is set if the disk has a record of the sums. The next change of an entry has to delete it.

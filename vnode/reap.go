@@ -1,8 +1,6 @@
 package vnode
 
 import (
-	"slices"
-
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
 )
@@ -41,22 +39,28 @@ func (p *partition) reap(m replica.Reap) error {
 			return false
 		}
 		parsed, err := storage.ParseGraveKey(key)
-		switch k := keyOf(parsed); {
-		case err != nil:
-		case slices.Contains(p.unreaped, k.Type):
-			answer.Done, answer.Last = false, afterType(k.Type)
-			return false
-		default:
-			keys, answer.Last = append(keys, k), k
+		if err != nil {
+			return true
 		}
+		k := keyOf(parsed)
+		if r := p.feedReaps[k.Type]; r != nil && r.isSkipped {
+			answer = replica.ReapAnswer{Kept: r.kept, Stuck: r.stuck, Last: afterType(k.Type)}
+			return false
+		}
+		keys, answer.Last = append(keys, k), k
 		return true
 	}); err != nil {
 		return err
 	}
 	p.noteMergedTerms()
 	for _, k := range keys {
+		before := answer
 		if err := p.reapKey(k, &answer); err != nil {
 			return err
+		}
+		if r := p.feedReaps[k.Type]; r != nil {
+			r.kept += answer.Kept - before.Kept
+			r.stuck += answer.Stuck - before.Stuck
 		}
 	}
 	if answer.Done {

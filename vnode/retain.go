@@ -38,26 +38,34 @@ func (p *partition) isRetained(k replica.Key, o causal.Object) bool {
 	return slices.ContainsFunc(o.Siblings, func(s causal.Sibling) bool { return s.Tombstone && !s.Time.Time().Before(since) })
 }
 
+// feedReap is what reap found when it last visited the tombstones of a bucket type with a feed.
+type feedReap struct {
+	// since is what retainedSince returned then.
+	since time.Time
+	// kept and stuck are counted as in replica.ReapAnswer. A round that skips the type reports them again.
+	kept, stuck int
+	// isSkipped says that the present round leaves the type out.
+	isSkipped bool
+}
+
 // tendFeeds begins a round of reap. It trims the change logs, and finds the bucket types that the round can leave out,
 // because none of their tombstones has been let go since the last round. There may be very many of these tombstones.
 func (p *partition) tendFeeds() error {
-	p.unreaped = nil
+	last := p.feedReaps
+	p.feedReaps = make(map[string]*feedReap)
 	for _, name := range slices.Sorted(maps.Keys(p.x.config.Feeds)) {
 		feed := p.x.config.Feeds[name]
 		if err := p.trimChangeLog(name, feed); err != nil {
 			return err
 		}
 		if !feed.IsOn() || p.x.config.Counters[name] { // reap also adds up the increments of counters
-			delete(p.reapedSince, name)
 			continue
 		}
 		since := p.x.retainedSince(feed)
-		if since.Equal(p.reapedSince[name]) {
-			p.unreaped = append(p.unreaped, name)
-		} else if p.reapedSince == nil {
-			p.reapedSince = map[string]time.Time{name: since}
+		if r := last[name]; r != nil && r.since.Equal(since) {
+			p.feedReaps[name], r.isSkipped = r, true
 		} else {
-			p.reapedSince[name] = since
+			p.feedReaps[name] = &feedReap{since: since}
 		}
 	}
 	return nil
