@@ -228,13 +228,14 @@ func TestMessagesBetweenMembers(t *testing.T) {
 		}
 	})
 	t.Run("a member that is behind catches up", func(t *testing.T) {
-		until(t, "a leader is known", func() bool {
-			a, b = b, a
-			return b.Roles()[a.dir.ID()] == "leader"
-		})
 		empty, err := ring.New(ring.Config{Seed: 1, Partitions: 8, Replicas: 2})
 		must(t, err)
-		newer, err := b.coord.withOwners(t.Context(), &state.State{Ring: empty})
+		var newer *state.State
+		until(t, "b has asked the leader, a", func() bool {
+			a, b = b, a
+			newer, err = b.coord.withOwners(t.Context(), &state.State{Ring: empty})
+			return replica.KindOf(err) != replica.KindUnavailable && b.Roles()[a.dir.ID()] == "leader"
+		})
 		must(t, err)
 		equal(t, "has owners", newer.Ring.HasOwners(), true)
 

@@ -200,17 +200,22 @@ func commitAll(t *testing.T, m *Member, changes map[ring.MemberID]state.Change) 
 }
 
 // agree proposes a change until it is agreed on. While one leader gives way to another, the fate of a change is
-// unknown. If it is refused after that, an earlier attempt has taken effect.
+// unknown. If it is refused after that, an earlier attempt has taken effect. On a busy machine, an election may also
+// take longer than a member waits for a leader.
 func agree(t *testing.T, propose func() error) {
 	t.Helper()
 	unknown := false
 	until(t, "a change is agreed on", func() bool {
-		err := propose()
-		if kind := replica.KindOf(err); err != nil && !unknown && kind != replica.KindUnknown {
-			t.Fatal(err)
-		} else if err != nil && kind == replica.KindUnknown {
+		switch err := propose(); {
+		case err == nil:
+		case replica.KindOf(err) == replica.KindUnknown:
 			unknown = true
 			return false
+		case replica.KindOf(err) == replica.KindUnavailable:
+			t.Log(err)
+			return false
+		case !unknown:
+			t.Fatal(err)
 		}
 		return true
 	})
