@@ -1,4 +1,5 @@
 // Real members for the tests. "make build" builds the programs; RINGD_BIN names another directory for them.
+import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -14,8 +15,8 @@ export const PASSWORD = 'pässword: for tests';
 const BIN = resolve(process.env.RINGD_BIN ?? fileURLToPath(new URL('../../../../bin', import.meta.url)));
 
 /** eventually calls attempt until it succeeds. */
-export async function eventually(attempt, withinMs = WITHIN_MS) {
-  const end = performance.now() + withinMs;
+export async function eventually(attempt) {
+  const end = performance.now() + WITHIN_MS;
   for (;;) {
     try {
       return await attempt();
@@ -41,8 +42,16 @@ export class Cluster {
     this.url = `${secure ? 'https' : 'http'}://${http}/ui/`;
     const others = await Promise.all(Array.from({ length: size - 1 }, (_, i) => this.add(`n${i + 2}`, `--zone=zone-${i + 2}`)));
     await eventually(() => this.ringctl('commit', '--yes'));
-    // A listing is one request for each partition. At n1, it would use up the slow requests that are reported in a minute.
-    await eventually(() => this.ringctl('keys', 'none', `--addr=${others.at(-1)?.grpc ?? grpc}`));
+    for (const address of [grpc, ...others.map((other) => other.grpc)]) await eventually(() => this.#checkReachesAll(address, size));
+  }
+
+  /**
+   * checkReachesAll fails unless all owners of a key answer a member. It must not read or list keys: ringctl may send such
+   * requests to n1 whatever --addr says, and n1 reports only 20 slow requests a minute.
+   */
+  async #checkReachesAll(address, size) {
+    const { stdout } = await this.ringctl('inspect', 'none', 'none', '--output=json', `--addr=${address}`);
+    assert.equal(JSON.parse(stdout).copies.filter((copy) => !copy.error).length, size, stdout);
   }
 
   async #secure() {

@@ -1,7 +1,7 @@
 // The web page in Chromium, against real members. The tests of a suite share a cluster, and build on each other.
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, it } from 'node:test';
-import { Cluster, PASSWORD, WITHIN_MS, eventually } from './cluster.js';
+import { Cluster, PASSWORD, eventually } from './cluster.js';
 import { Visitor, launchBrowser } from './visitor.js';
 
 const MARKUP = '<img src=x onerror=alert(1)>';
@@ -40,12 +40,8 @@ function withoutAccounts() {
     await visitor.sees('#key-result', '3 of 3 owners answered');
     await visitor.checkLayout('key');
 
-    await eventually(async () => { // n1 reports only 20 slow requests a minute, and earlier ones may have used that up
-      await visitor.readKey('default', MARKUP, MARKUP);
-      await visitor.sees('#key-result', '3 of 3 owners answered');
-      await visitor.goTo('events');
-      await visitor.page.locator('#events-list td').filter({ hasText: `key=${MARKUP}`, visible: true }).first().waitFor({ timeout: 3000 });
-    }, 60_000 + WITHIN_MS);
+    await visitor.goTo('events');
+    await visitor.sees('#events-list td', `key=${MARKUP}`); // n1 has reported the page's read as slow
     await visitor.checkLayout('events');
 
     await visitor.goTo('top');
