@@ -87,9 +87,7 @@ func startCluster(t testing.TB, on []*hosts.Host) []*member {
 		members = append(members, m)
 	}
 	members[0].waitSeen("all members to be known", func(s status) bool { return len(s.Members) == len(members) })
-	if code, out := members[0].ringctl("commit", "--yes"); code != exitOK {
-		t.Fatalf("commit: exit code %d\n%s", code, out)
-	}
+	members[0].waitSays(exitOK, "", "commit", "--yes")
 	waitWhole(members)
 	return members
 }

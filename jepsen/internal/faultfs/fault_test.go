@@ -119,11 +119,20 @@ func TestFailedSync(t *testing.T) {
 // TestSlowSync: an fsync takes as long as the fault says, and does not cover what is written
 // meanwhile.
 func TestSlowSync(t *testing.T) {
+	// On a busy machine, a short fsync may be over before the test has seen it.
+	for delay := 300 * time.Millisecond; !writeDuringSync(t, delay); delay *= 2 {
+		if delay > 10*time.Second {
+			t.Fatal("no fsync began")
+		}
+	}
+}
+
+// writeDuringSync does the work of TestSlowSync, and reports whether it has seen the fsync under way.
+func writeDuringSync(t *testing.T, delay time.Duration) bool {
 	f := mount(t)
 	script(t, f, "write a 1; sync a; sync .; append a 2")
-	const delay = 300 * time.Millisecond
 	inject(t, f, Fault{Ops: Sync, Delay: delay})
-	done := make(chan time.Duration)
+	done := make(chan time.Duration, 1)
 	go func() {
 		began := time.Now()
 		if err := do(f, []string{"sync", "a"}); err != nil {
@@ -131,7 +140,11 @@ func TestSlowSync(t *testing.T) {
 		}
 		done <- time.Since(began)
 	}()
-	awaitClosed(t, f)
+	for tick := time.Tick(time.Millisecond); !isSyncing(f); <-tick {
+		if len(done) > 0 {
+			return false
+		}
+	}
 	script(t, f, "append a 3")
 	if took := <-done; took < delay {
 		t.Errorf("it took %v, want %v or more", took, delay)
@@ -140,26 +153,23 @@ func TestSlowSync(t *testing.T) {
 	if got, want := list(t, f.Dir), "a=12"; got != want {
 		t.Errorf("left are %q, want %q", got, want)
 	}
+	return true
 }
 
-// awaitClosed waits until an fsync has begun.
-func awaitClosed(t *testing.T, f *FS) {
-	t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); time.Now().Before(deadline); {
-		f.files.Lock()
-		for _, x := range f.files.known {
-			x.mu.Lock()
-			n := len(x.mu.undo.layers)
-			under := n > 0 && x.mu.undo.layers[n-1].closed
-			x.mu.Unlock()
-			if under {
-				f.files.Unlock()
-				return
-			}
+// isSyncing reports whether an fsync is under way.
+func isSyncing(f *FS) bool {
+	f.files.Lock()
+	defer f.files.Unlock()
+	for _, x := range f.files.known {
+		x.mu.Lock()
+		n := len(x.mu.undo.layers)
+		under := n > 0 && x.mu.undo.layers[n-1].closed
+		x.mu.Unlock()
+		if under {
+			return true
 		}
-		f.files.Unlock()
 	}
-	t.Fatal("no fsync began")
+	return false
 }
 
 // TestFull: operations that need more room fail, statfs shows the limit, and removing something makes

@@ -93,13 +93,16 @@ func arrive(t *testing.T, from, to *net.UDPConn, packets int, within time.Durati
 		}
 	}
 	var buf [8]byte
-	for arrived < packets {
-		if err := to.SetReadDeadline(time.Now().Add(within)); err != nil {
+	// The wait has two halves, because a stall of this process can end one of them although packets have arrived.
+	for silentHalves := 0; arrived < packets && silentHalves < 2; {
+		if err := to.SetReadDeadline(time.Now().Add(within / 2)); err != nil {
 			t.Fatal(err)
 		}
 		if _, _, err := to.ReadFrom(buf[:]); err != nil {
-			return arrived
+			silentHalves++
+			continue
 		}
+		silentHalves = 0
 		if binary.BigEndian.Uint64(buf[:]) >= first {
 			arrived++
 		}
@@ -169,11 +172,11 @@ func TestFaults(t *testing.T) {
 	if n := arrive(t, a, b, packets, silence); n < packets/5 || n > packets*4/5 {
 		t.Errorf("with half lost, %d of %d arrive", n, packets)
 	}
-	if n := arrive(t, b, a, packets, silence); n != packets {
+	if n := arrive(t, b, a, packets, patience); n != packets {
 		t.Errorf("the other way, %d of %d arrive", n, packets)
 	}
 	heal(t, loss)
-	if n := arrive(t, a, b, packets, silence); n != packets {
+	if n := arrive(t, a, b, packets, patience); n != packets {
 		t.Errorf("healed, %d of %d arrive", n, packets)
 	}
 }

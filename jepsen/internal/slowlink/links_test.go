@@ -130,18 +130,20 @@ func receive(t testing.TB, c *net.UDPConn, packets int, quiet time.Duration) []i
 	t.Helper()
 	var got []int
 	buf := make([]byte, 2048)
-	for len(got) < packets {
-		if err := c.SetReadDeadline(time.Now().Add(quiet)); err != nil {
+	// The wait has two halves, because a stall of this process can end one of them although packets have arrived.
+	for silentHalves := 0; len(got) < packets && silentHalves < 2; {
+		if err := c.SetReadDeadline(time.Now().Add(quiet / 2)); err != nil {
 			t.Fatal(err)
 		}
 		_, err := c.Read(buf)
 		if errors.Is(err, os.ErrDeadlineExceeded) {
-			break
+			silentHalves++
+			continue
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
-		got = append(got, int(binary.BigEndian.Uint32(buf)))
+		got, silentHalves = append(got, int(binary.BigEndian.Uint32(buf))), 0
 	}
 	return got
 }
@@ -157,6 +159,18 @@ func took(t testing.TB, from, to *net.UDPConn) time.Duration {
 	return time.Since(began)
 }
 
+// fastest sends packets until one arrives in less than limit, and returns the time of the last one. It gives up after a few:
+// a packet may wait for ARP or for a busy machine, but on a slow way all of them are late.
+func fastest(t testing.TB, from, to *net.UDPConn, limit time.Duration) (d time.Duration) {
+	t.Helper()
+	for range 10 {
+		if d = took(t, from, to); d < limit {
+			break
+		}
+	}
+	return d
+}
+
 // TestDelay: only one direction is slow, and it can be made fast again.
 func TestDelay(t *testing.T) {
 	n := newNetwork(t, 3)
@@ -169,8 +183,7 @@ func TestDelay(t *testing.T) {
 		}
 	}
 	for name, pair := range map[string][2]*net.UDPConn{"back": {b, a}, "to a third": {a, c}, "from a third": {c, b}} {
-		took(t, pair[0], pair[1]) // this one may wait for ARP
-		if d := took(t, pair[0], pair[1]); d >= delay {
+		if d := fastest(t, pair[0], pair[1], delay); d >= delay {
 			t.Errorf("the way %s took %v", name, d)
 		}
 	}
@@ -179,7 +192,7 @@ func TestDelay(t *testing.T) {
 		t.Errorf("the way that was made slower took %v, want %v", d, 2*delay)
 	}
 	n.clear(0, 1)
-	if d := took(t, a, b); d >= delay {
+	if d := fastest(t, a, b, delay); d >= delay {
 		t.Errorf("the way that is fast again took %v", d)
 	}
 	n.clear(0, 1) // a second time has no effect

@@ -2,6 +2,7 @@ package workload
 
 import (
 	"fmt"
+	"syscall"
 	"testing"
 	"time"
 
@@ -133,11 +134,20 @@ func TestManyAgreements(t *testing.T) {
 		}
 	}
 	a.look(fmt.Sprint(settingFirst+9999), "m1 1").Final = true
-	began := time.Now()
+	began := processorTime(t)
 	if found := (&topology{}).Check(history.History{Ops: s.ops}); len(found) > 0 {
 		t.Errorf("found %v", found[0])
 	}
-	if took := time.Since(began); took > 5*time.Second {
-		t.Errorf("10,000 changes took %v", took)
+	if took := processorTime(t) - began; took > 5*time.Second {
+		t.Errorf("10,000 changes took %v of processor time", took)
 	}
+}
+
+// processorTime returns how long this process has computed. Unlike the clock, that does not depend on other processes.
+func processorTime(t *testing.T) time.Duration {
+	var usage syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
+		t.Fatal(err)
+	}
+	return time.Duration(usage.Utime.Nano())
 }
