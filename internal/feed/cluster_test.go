@@ -80,6 +80,7 @@ func TestCluster(t *testing.T) {
 	// These run alone. Under load, readers lose their seats and fail to store their positions, and changes are repeated.
 	t.Run("group shares", w.testGroupShares)
 	t.Run("group keeps its positions", w.testGroupKeepsPositions)
+	t.Run("limit of readers", w.testReaderLimit)
 	t.Run("a member stops", w.testMemberStops)
 }
 
@@ -439,45 +440,51 @@ func (w world) testGroupShares(t *testing.T) {
 func (w world) testGroupKeepsPositions(t *testing.T) {
 	b := w.bucket("single", "kept")
 	old := putMany(t, b, "old")
-	// readUntil reads in the group until a key comes, and returns the keys. It breaks out of the loop without handling that key.
-	readUntil := func(key string, whenCaughtUp func()) (keys []string) {
+	// readUntil reads in a group until a key has a value, and returns the keys. It writes that value once it has caught up,
+	// and breaks out of the loop without handling it.
+	readUntil := func(group, key, value string) (keys []string) {
 		ctx, cancel := context.WithTimeout(t.Context(), patience)
 		defer cancel()
+		write := sync.OnceFunc(func() { put(t, b, key, value) })
 		var last error
-		for events, err := range w.c.Changes(ctx, b, client.InGroup("g")) {
+		for events, err := range w.c.Changes(ctx, b, client.InGroup(group)) {
 			last = err
 			for _, e := range events.Events {
-				if keys = append(keys, e.Key); e.Key == key {
+				if keys = append(keys, e.Key); e.Key == key && string(e.Siblings[0].Value) == value {
 					return keys
 				}
 			}
 			if events.CaughtUp {
-				whenCaughtUp()
+				write()
 			}
 		}
 		t.Fatalf("the loop has ended with %v", last)
 		return nil
 	}
-	if keys := readUntil("unhandled", sync.OnceFunc(func() { put(t, b, "unhandled", "v") })); len(keys) <= len(old) {
-		t.Errorf("the first reader gets %v", keys)
-	}
-	// A member that is too slow stores no positions when a reader leaves. A later reader's member then does.
+	// A member gives up storing positions after two seconds, and the next reader then gets changes again. So the test may
+	// need several attempts. Each has a group of its own, because a write that was given up may still take effect.
+	var group string
+	attempt := 0
 	retry(t, func(context.Context) error {
-		f := follow(t, w.c, b, client.InGroup("g"))
-		f.sees(t, states{"kept/unhandled": "written v"})
+		attempt++
+		group = fmt.Sprint("g", attempt)
+		if keys := readUntil(group, "unhandled", group); len(keys) <= len(old) {
+			t.Errorf("the first reader gets %v", keys)
+		}
+		f := follow(t, w.c, b, client.InGroup(group))
+		f.sees(t, states{"kept/unhandled": "written " + group})
 		if f.stop(); len(f.has()) > len(old)/2 {
 			t.Logf("the next reader gets %d keys again", len(f.has()))
-			readUntil("unhandled", sync.OnceFunc(func() { put(t, b, "unhandled", "v") }))
 			return errors.New("the group keeps no positions")
 		}
 		return nil
 	})
 
 	retry(t, func(ctx context.Context) error {
-		_, err := w.c.DeleteGroup(ctx, b, "g")
+		_, err := w.c.DeleteGroup(ctx, b, group)
 		return err
 	})
-	follow(t, w.c, b, client.InGroup("g")).sees(t, old)
+	follow(t, w.c, b, client.InGroup(group)).sees(t, old)
 }
 
 // The readers are connected to the member that stops. Each key gets ever higher numbers, which must come in order.
