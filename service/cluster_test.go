@@ -46,13 +46,14 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(withCluster{m}) }
 type withCluster struct{ m *testing.M }
 
 func (w withCluster) Run() int {
+	defer awaitGoroutines()
 	dir, err := os.MkdirTemp("", "service-test")
 	check(err)
 	defer os.RemoveAll(dir)
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	config := devcluster.Config{Dir: dir, Partitions: partitions, Members: devcluster.Alike(4, accounts, census, misfiled, carts), Configure: wrapDialer}
-	config.Members = append(config.Members, devcluster.Member{Name: gateway, Gateway: true, Services: []ringd.Service{narrow, forgetful, caches, notes}})
+	config := devcluster.Config{Dir: dir, Partitions: partitions, Members: devcluster.Alike(4, accounts, census, misfiled, carts, disputed), Configure: wrapDialer}
+	config.Members = append(config.Members, devcluster.Member{Name: gateway, Gateway: true, Services: []ringd.Service{narrow, forgetful, caches, notes, disputedAtGateway}})
 	cluster, err = devcluster.Start(ctx, config)
 	check(err)
 	defer func() { check(cluster.Close()) }()
@@ -61,6 +62,13 @@ func (w withCluster) Run() int {
 	check(err)
 	defer remote.Close()
 	return w.m.Run()
+}
+
+// awaitGoroutines waits until the goroutines of the cluster have ended. A probe of gossip that is under way when its member
+// stops goes on for up to eight seconds, and goleak itself waits for less than one.
+func awaitGoroutines() {
+	for deadline := time.Now().Add(patience); goleak.Find() != nil && time.Now().Before(deadline); {
+	}
 }
 
 // switchSloppyOff changes a bucket type through every member, so that each knows of the change when it returns.

@@ -92,10 +92,18 @@ func TestCoverageNamesThePartitionsBehindACut(t *testing.T) {
 
 func TestMistakesInCallsOfPartitions(t *testing.T) {
 	s := remote.Service("census")
-	_, err := s.CallPartition(patient(t), partitions, "list", nil)
+	err := settle(t, func(string) error {
+		_, err := s.CallPartition(patient(t), partitions, "list", nil)
+		return err
+	})
 	wantError(t, err, client.ErrInvalid, "use 0 to 7")
-	_, err = s.CallPartition(patient(t), 0, "list", nil, once)
+	err = settle(t, func(string) error {
+		_, err := s.CallPartition(patient(t), 0, "list", nil, once)
+		return err
+	})
 	wantError(t, err, client.ErrInvalid, "can't be exactly once")
-	err = s.CallAll(patient(t), "do", nil, func(int, []byte) error { return nil })
+	err = settle(t, func(string) error {
+		return s.CallAll(patient(t), "do", nil, func(int, []byte) error { return nil })
+	})
 	wantError(t, err, client.ErrInvalid, "8 of 8 partitions")
 }
