@@ -23,12 +23,10 @@ func TestBucketTypes(t *testing.T) {
 	yes := true
 	for _, bt := range []*ringdv1.BucketType{
 		{Name: "single", N: 1},
-		{Name: "double", N: 2, R: number(1), Timeout: durationpb.New(3 * time.Second)},
+		{Name: "double", N: 2, R: number(1), Timeout: durationpb.New(30 * time.Second)},
 		{Name: "newest", LastWriteWins: &yes},
 	} {
-		if _, err := admin.CreateBucketType(within(t), &ringdv1.CreateBucketTypeRequest{BucketType: bt}); err != nil {
-			t.Fatalf("%s: %v", bt.Name, err)
-		}
+		createType(t, admin, bt)
 	}
 	t.Run("admin", func(t *testing.T) { describeTypes(t, cluster, admin) })
 	t.Run("refused", func(t *testing.T) { badTypes(t, admin) })
@@ -52,11 +50,9 @@ func describeTypes(t *testing.T, cluster *proctest.Cluster, admin ringdv1.AdminC
 	if got := strings.Join(names, " "); got != "default double newest single" {
 		t.Errorf("listed: %s", got)
 	}
-	updated, err := admin.UpdateBucketType(within(t), &ringdv1.UpdateBucketTypeRequest{
-		BucketType: &ringdv1.BucketType{Name: "double", W: symbol(ringdv1.Count_ALL)},
-	})
-	if err != nil || updated.BucketType.GetW().GetSymbol() != ringdv1.Count_ALL {
-		t.Fatalf("%v, %v", updated, err)
+	updated := updateType(t, admin, &ringdv1.BucketType{Name: "double", W: symbol(ringdv1.Count_ALL)})
+	if updated.GetW().GetSymbol() != ringdv1.Count_ALL {
+		t.Fatalf("the changed type is %v", updated)
 	}
 	for _, m := range cluster.Members {
 		proctest.Wait(t, m.Name+" to know of the change", func(ctx context.Context) error {
@@ -65,7 +61,7 @@ func describeTypes(t *testing.T, cluster *proctest.Cluster, admin ringdv1.AdminC
 				return err
 			}
 			bt := d.BucketType
-			if bt.N != 2 || bt.R.GetNumber() != 1 || bt.W.GetSymbol() != ringdv1.Count_ALL || bt.Timeout.AsDuration() != 3*time.Second {
+			if bt.N != 2 || bt.R.GetNumber() != 1 || bt.W.GetSymbol() != ringdv1.Count_ALL || bt.Timeout.AsDuration() != 30*time.Second {
 				return fmt.Errorf("%v", bt)
 			}
 			return nil
@@ -193,9 +189,7 @@ func newestOnly(t *testing.T, cluster *proctest.Cluster) {
 // created.
 func deletedLast(t *testing.T, cluster *proctest.Cluster, admin ringdv1.AdminClient) {
 	// Siblings are made while all are kept to see.
-	if _, err := admin.CreateBucketType(within(t), &ringdv1.CreateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: "later"}}); err != nil {
-		t.Fatal(err)
-	}
+	createType(t, admin, &ringdv1.BucketType{Name: "later"})
 	k, kv := keyIn("later", "b", "k"), proctest.KV(t, cluster.Members[0])
 	all := &ringdv1.WriteOptions{W: symbol(ringdv1.Count_ALL)}
 	mustPut(t, kv, &ringdv1.PutRequest{Key: k, Value: []byte("first"), Options: all})
@@ -207,9 +201,7 @@ func deletedLast(t *testing.T, cluster *proctest.Cluster, admin ringdv1.AdminCli
 	if keys, _ := listKeys(t, kv, ask); len(keys) != 1 {
 		t.Fatalf("beside a deletion there is a value, and listed are %q", keys)
 	}
-	if _, err := admin.UpdateBucketType(within(t), &ringdv1.UpdateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: "later", LastWriteWins: new(true)}}); err != nil {
-		t.Fatal(err)
-	}
+	updateType(t, admin, &ringdv1.BucketType{Name: "later", LastWriteWins: new(true)})
 	for _, m := range cluster.Members {
 		proctest.Wait(t, m.Name+" to show neither the value nor the key", func(context.Context) error {
 			r, err := proctest.KV(t, m).Get(within(t), &ringdv1.GetRequest{Key: k})

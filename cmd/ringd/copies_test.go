@@ -52,9 +52,7 @@ func TestEveryMemberAnswers(t *testing.T) {
 		t.Fatalf("%v: %v", made, err)
 	}
 	counted := &ringdv1.BucketType{Name: "counts", Everywhere: true, Data: ringdv1.DataKind_DATA_KIND_COUNTER}
-	if _, err := admin.CreateBucketType(within(t), &ringdv1.CreateBucketTypeRequest{BucketType: counted}); err != nil {
-		t.Fatal(err)
-	}
+	createType(t, admin, counted)
 	visits := &ringdv1.Key{BucketType: "counts", Bucket: []byte("b"), Key: []byte("visits")}
 	if _, err := dataTypes(t, c.Members[0]).Update(within(t), &ringdv1.UpdateRequest{
 		Key: visits, Changes: []*ringdv1.Change{{Change: &ringdv1.Change_Increment{Increment: 3}}},

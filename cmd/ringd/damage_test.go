@@ -22,11 +22,10 @@ func TestDamagedTable(t *testing.T) {
 	bucket := c.Client().Bucket("b")
 	const keys = 2000
 	key := func(i int) string { return fmt.Sprint("k", i) }
-	for i := range keys {
-		if _, err := bucket.Put(within(t), key(i), []byte(strings.Repeat(key(i), 100)), client.W(client.All)); err != nil {
-			t.Fatal(err)
-		}
-	}
+	every(t, 0, keys, func(ctx context.Context, key string) error {
+		_, err := bucket.Put(ctx, key, []byte(strings.Repeat(key, 100)), client.W(client.All))
+		return err
+	})
 	m := c.Members[0]
 	m.Stop()
 	m.Start() // which makes a table of the log
@@ -35,31 +34,34 @@ func TestDamagedTable(t *testing.T) {
 	if err := m.Begin(); err != nil {
 		t.Fatal(err)
 	}
-	read := func(ctx context.Context, strict ...client.GetOption) error {
-		for i := range keys {
-			o, err := bucket.Get(ctx, key(i), strict...)
-			if errors.Is(err, client.ErrNotFound) || err == nil && string(o.Siblings[0].Value) != strings.Repeat(key(i), 100) {
-				t.Fatalf("%s: %+v, %v", key(i), o, err)
-			}
-			if err != nil {
-				return err
-			}
+	read := func(ctx context.Context, i int, options ...client.GetOption) error {
+		o, err := bucket.Get(ctx, key(i), options...)
+		if errors.Is(err, client.ErrNotFound) || err == nil && string(o.Siblings[0].Value) != strings.Repeat(key(i), 100) {
+			t.Fatalf("%s: %+v, %v", key(i), o, err)
 		}
-		return nil
+		return err
 	}
 	all := []client.GetOption{client.R(client.All), client.Sloppy(false)}
+	// A busy machine needs several attempts to read all keys, so each attempt goes on where the last one has ended.
+	next := 0
 	proctest.Wait(t, "the damage to be found", func(ctx context.Context) error {
-		_ = read(ctx, all...)
-		if m.Running() {
-			return errors.New("the member runs")
+		for m.Running() {
+			if err := read(ctx, next%keys, all...); err != nil {
+				return fmt.Errorf("the member runs after %d reads: %w", next, err)
+			}
+			next++
 		}
 		return nil
 	})
-	if err := read(within(t)); err != nil {
-		t.Errorf("without the member: %v", err)
+	for i := range keys {
+		if err := read(within(t), i); err != nil {
+			t.Fatalf("without the member: %v", err)
+		}
 	}
 	m.Start()
-	proctest.Wait(t, "all owners to have all", func(ctx context.Context) error { return read(ctx, all...) })
+	for i := range keys {
+		proctest.Wait(t, "all owners to have "+key(i), func(ctx context.Context) error { return read(ctx, i, all...) })
+	}
 	if !m.Running() || !strings.Contains(m.Log(), "part of the store's data is gone") {
 		t.Errorf("the member says\n%s", m.Log())
 	}

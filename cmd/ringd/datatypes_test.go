@@ -17,11 +17,7 @@ import (
 // bucketOf makes a bucket type with a data type, and returns a bucket of it.
 func bucketOf(t *testing.T, c *proctest.Cluster, cl *client.Client, name string, data ringdv1.DataKind) *client.Bucket {
 	t.Helper()
-	if _, err := proctest.Admin(t, c.Members[0]).CreateBucketType(t.Context(), &ringdv1.CreateBucketTypeRequest{
-		BucketType: &ringdv1.BucketType{Name: name, Data: data},
-	}); err != nil {
-		t.Fatal(err)
-	}
+	createType(t, proctest.Admin(t, c.Members[0]), &ringdv1.BucketType{Name: name, Data: data})
 	return cl.BucketType(name).Bucket("b")
 }
 

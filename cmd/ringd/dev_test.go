@@ -114,7 +114,7 @@ func TestDev(t *testing.T) {
 		if err != nil {
 			t.Errorf("stopped with %v", err)
 		}
-	case <-time.After(15 * time.Second):
+	case <-time.After(proctest.Within):
 		t.Fatalf("it runs %v after it was told to stop", time.Since(began))
 	}
 	log.mu.Lock()

@@ -21,9 +21,7 @@ func TestExpiry(t *testing.T) {
 		// With one owner, most puts are forwarded.
 		{Name: "single", N: 1, DefaultTtl: durationpb.New(time.Hour)},
 	} {
-		if _, err := proctest.Admin(t, cluster.Members[0]).CreateBucketType(within(t), &ringdv1.CreateBucketTypeRequest{BucketType: bt}); err != nil {
-			t.Fatal(err)
-		}
+		createType(t, proctest.Admin(t, cluster.Members[0]), bt)
 	}
 	t.Run("when", func(t *testing.T) { expiresWhen(t, cluster) })
 	t.Run("gone everywhere", func(t *testing.T) { goneEverywhere(t, cluster) })
@@ -212,12 +210,9 @@ func defaultChanges(t *testing.T, cluster *proctest.Cluster) {
 		{nil, time.Minute},
 		{durationpb.New(0), 0},
 	} {
-		yes := true
-		u, err := admin.UpdateBucketType(within(t), &ringdv1.UpdateBucketTypeRequest{
-			BucketType: &ringdv1.BucketType{Name: "cache", DefaultTtl: c.ttl, RepairBlocking: &yes},
-		})
-		if err != nil || u.BucketType.DefaultTtl.AsDuration() != c.want {
-			t.Fatalf("%v: %v, %v", c.ttl, u, err)
+		u := updateType(t, admin, &ringdv1.BucketType{Name: "cache", DefaultTtl: c.ttl, RepairBlocking: new(true)})
+		if u.DefaultTtl.AsDuration() != c.want {
+			t.Fatalf("%v: %v", c.ttl, u)
 		}
 	}
 	for _, m := range cluster.Members {

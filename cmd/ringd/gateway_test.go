@@ -22,7 +22,7 @@ func newGateway(t *testing.T, name, dir string) *proctest.Process {
 // ctl runs ringctl against one member, and returns what it printed.
 func ctl(t *testing.T, p *proctest.Process, args ...string) string {
 	t.Helper()
-	out, err := exec.CommandContext(within(t), proctest.Binary(t, "ringctl"), append([]string{"--addr", p.At.GRPC}, args...)...).CombinedOutput()
+	out, err := exec.CommandContext(within(t), proctest.Binary(t, "ringctl"), append([]string{"--addr", p.At.GRPC, "--timeout", "30s"}, args...)...).CombinedOutput()
 	if err != nil {
 		t.Fatalf("ringctl %s: %v\n%s", strings.Join(args, " "), err, out)
 	}
@@ -158,17 +158,18 @@ func ctlThrough(t *testing.T, front *proctest.Process) {
 	if out := ctl(t, front, "ring", "--partition", "0"); strings.Contains(out, "front") {
 		t.Errorf("a gateway is a fallback:\n%s", out)
 	}
-	if out := ctl(t, front, "status"); strings.Contains(out, "warning:") {
-		t.Errorf("status warns:\n%s", out)
-	}
+	proctest.Wait(t, "a status without warnings", func(context.Context) error { // an election causes one for a while
+		if out := ctl(t, front, "status"); strings.Contains(out, "warning:") {
+			return fmt.Errorf("status warns:\n%s", out)
+		}
+		return nil
+	})
 	c, err := client.Dial(within(t), front.At.GRPC)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	if _, err := proctest.Admin(t, front).CreateBucketType(within(t), &ringdv1.CreateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: "by-gateway"}}); err != nil {
-		t.Fatal(err)
-	}
+	createType(t, proctest.Admin(t, front), &ringdv1.BucketType{Name: "by-gateway"})
 }
 
 func TestGatewayRefused(t *testing.T) {

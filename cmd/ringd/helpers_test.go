@@ -11,6 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/process"
 	"github.com/ringd/ringd/internal/proctest"
@@ -31,6 +35,32 @@ func within(t testing.TB) context.Context {
 	ctx, cancel := context.WithTimeout(context.Background(), proctest.Within)
 	t.Cleanup(cancel)
 	return ctx
+}
+
+// patient is the timeout of writes that a busy machine may not finish within the default.
+var patient = durationpb.New(proctest.Within)
+
+// createType creates a bucket type, also if an election leaves the outcome of an attempt unknown.
+func createType(t *testing.T, admin ringdv1.AdminClient, bucketType *ringdv1.BucketType) {
+	t.Helper()
+	mustChange(t, codes.FailedPrecondition, func(ctx context.Context) (any, error) {
+		return admin.CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: bucketType})
+	})
+	proctest.Wait(t, "the member to know the bucket type", func(ctx context.Context) error {
+		_, err := admin.DescribeBucketType(ctx, &ringdv1.DescribeBucketTypeRequest{Name: bucketType.Name})
+		return err
+	})
+}
+
+// updateType changes a bucket type, also across an election, and returns the changed type.
+func updateType(t *testing.T, admin ringdv1.AdminClient, change *ringdv1.BucketType) *ringdv1.BucketType {
+	t.Helper()
+	var updated *ringdv1.UpdateBucketTypeResponse
+	proctest.Wait(t, "the bucket type to be changed", func(ctx context.Context) (err error) {
+		updated, err = admin.UpdateBucketType(ctx, &ringdv1.UpdateBucketTypeRequest{BucketType: change})
+		return err
+	})
+	return updated.BucketType
 }
 
 // writers put keys until they are told to stop, and keep what was acknowledged.

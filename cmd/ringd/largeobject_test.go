@@ -26,7 +26,7 @@ func TestLimitsHoldForTheKey(t *testing.T) {
 		writers.Go(func() {
 			value := make([]byte, 1_000_000)
 			value[0] = byte(i)
-			_, err := kv.Put(within(t), &ringdv1.PutRequest{Key: key("k"), Value: value})
+			_, err := kv.Put(within(t), &ringdv1.PutRequest{Key: key("k"), Value: value, Options: &ringdv1.WriteOptions{Timeout: patient}})
 			acknowledged[i] = err == nil
 		})
 	}
@@ -57,11 +57,8 @@ func TestSidesOfACutFillAKey(t *testing.T) {
 	t.Parallel()
 	cluster := proctest.Start(t, 3)
 	const each, valueBytes = 3, 7_000_000
-	settings := map[string]string{"value_bytes_max": "8MB", "object_bytes_max": "21MB", "anti_entropy_every": "1s"}
-	if _, err := proctest.Admin(t, cluster.Members[0]).UpdateSettings(within(t), &ringdv1.UpdateSettingsRequest{Values: settings}); err != nil {
-		t.Fatal(err)
-	}
-	one := &ringdv1.WriteOptions{W: &ringdv1.Count{Count: &ringdv1.Count_Number{Number: 1}}}
+	set(t, cluster, map[string]string{"value_bytes_max": "8MB", "object_bytes_max": "21MB", "anti_entropy_every": "1s"})
+	one := &ringdv1.WriteOptions{W: number(1), Timeout: patient}
 	written := byte(0)
 	fill := func(m *proctest.Process) {
 		t.Helper()

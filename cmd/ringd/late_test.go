@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"sync"
@@ -24,7 +25,8 @@ func TestLateRemovals(t *testing.T) {
 	t.Parallel()
 	c := proctest.Start(t, 3)
 	cl := c.Client()
-	ctx := within(t)
+	ctx, cancel := context.WithTimeout(t.Context(), 5*proctest.Within) // for some hundred requests
+	defer cancel()
 	values := cl.Bucket("b")
 	sets := bucketOf(t, c, cl, "sets", ringdv1.DataKind_DATA_KIND_SET)
 	ok := func(err error) {
@@ -38,6 +40,7 @@ func TestLateRemovals(t *testing.T) {
 	var deletes []*ringdv1.DeleteRequest
 	var removals []*ringdv1.UpdateRequest
 	paused := proctest.KV(t, c.Members[0])
+	get(t, paused, "none") // makes the connection, which a paused member would not accept
 	pausedTypes := dataTypes(t, c.Members[0])
 	for i := range n {
 		key := fmt.Sprint(i)
@@ -50,7 +53,7 @@ func TestLateRemovals(t *testing.T) {
 			t.Fatal(found, err)
 		}
 		id, setID := client.NewRequestID(), client.NewRequestID()
-		options := &ringdv1.WriteOptions{Delivery: ringdv1.Delivery(deliveryOf(i))}
+		options := &ringdv1.WriteOptions{Delivery: ringdv1.Delivery(deliveryOf(i)), Timeout: patient}
 		deletes = append(deletes, &ringdv1.DeleteRequest{Key: keyIn("", "b", key), Context: old.Context, RequestId: id[:], Options: options})
 		removals = append(removals, &ringdv1.UpdateRequest{Key: setKey, RequestId: setID[:], Options: options, Changes: []*ringdv1.Change{
 			{Change: &ringdv1.Change_Remove{Remove: []byte("e")}, Context: found.Entries[0].Context},

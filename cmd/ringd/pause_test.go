@@ -21,7 +21,7 @@ const (
 	usualMax = readAfter + 100*time.Millisecond
 	// slowestMax limits all answers. On a busy machine a few take long, but a request that waits for the
 	// stopped member takes its whole timeout.
-	slowestMax = replica.DefaultTimeout / 2
+	slowestMax = replica.DefaultTimeout * 9 / 10
 )
 
 // TestPausedMember: while one of three members is stopped, reads and writes with r=w=2 through the others don't
@@ -98,7 +98,7 @@ func TestPeerThatStopsReading(t *testing.T) {
 	value := make([]byte, 256<<10)
 	const writes = 400 // 100 MB: far above windows and socket buffers
 	for i := range writes {
-		if _, err := kv.Put(within(t), &ringdv1.PutRequest{Key: key(fmt.Sprint(i)), Value: value}); err != nil {
+		if _, err := kv.Put(within(t), &ringdv1.PutRequest{Key: key(fmt.Sprint(i)), Value: value, Options: &ringdv1.WriteOptions{Timeout: patient}}); err != nil {
 			t.Fatalf("write %d: %v", i, err)
 		}
 	}

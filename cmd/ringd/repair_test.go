@@ -109,10 +109,27 @@ func totals(t *testing.T, c *proctest.Cluster) (hints *ringdv1.TransfersResponse
 	return hints, sent
 }
 
+// set changes settings, and waits until all running members know of the change.
 func set(t testing.TB, c *proctest.Cluster, values map[string]string) {
 	t.Helper()
-	if _, err := proctest.Admin(t, c.Members[0]).UpdateSettings(within(t), &ringdv1.UpdateSettingsRequest{Values: values}); err != nil {
-		t.Fatal(err)
+	var agreed *ringdv1.UpdateSettingsResponse
+	first := proctest.Admin(t, c.Members[0])
+	proctest.Wait(t, "the settings to be agreed on", func(ctx context.Context) (err error) {
+		agreed, err = first.UpdateSettings(ctx, &ringdv1.UpdateSettingsRequest{Values: values})
+		return err
+	})
+	for _, m := range c.Members {
+		if !m.Running() {
+			continue
+		}
+		admin := proctest.Admin(t, m)
+		proctest.Wait(t, m.Name+" to know the settings", func(ctx context.Context) error {
+			known, err := admin.GetSettings(ctx, &ringdv1.GetSettingsRequest{})
+			if err == nil && !slices.EqualFunc(known.Settings, agreed.Settings, func(a, b *ringdv1.Setting) bool { return a.Value == b.Value }) {
+				err = fmt.Errorf("it has %v", known.Settings)
+			}
+			return err
+		})
 	}
 }
 

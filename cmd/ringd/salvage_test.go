@@ -92,9 +92,7 @@ func TestSalvage(t *testing.T) {
 	proctest.Long(t)
 	t.Parallel()
 	c := proctest.Start(t, 4)
-	if _, err := proctest.Admin(t, c.Members[0]).CreateBucketType(within(t), &ringdv1.CreateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: "lone", N: 1}}); err != nil {
-		t.Fatal(err)
-	}
+	createType(t, proctest.Admin(t, c.Members[0]), &ringdv1.BucketType{Name: "lone", N: 1})
 	gone := c.Members[3]
 	own, others := ownedBy(t, gone, "lone", "b", 60)
 	if len(own) < 5 {

@@ -94,13 +94,7 @@ func TestSweep(t *testing.T) {
 	mustHold(t, kv, "later", "v")
 	mustHold(t, kv, "siblings", "stays")
 
-	yes := true
-	_, err := proctest.Admin(t, cluster.Members[0]).CreateBucketType(within(t), &ringdv1.CreateBucketTypeRequest{
-		BucketType: &ringdv1.BucketType{Name: "newest", LastWriteWins: &yes},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	createType(t, proctest.Admin(t, cluster.Members[0]), &ringdv1.BucketType{Name: "newest", LastWriteWins: new(true)})
 	for _, bucketType := range []string{"default", "newest"} {
 		t.Run("written meanwhile, type "+bucketType, func(t *testing.T) { writtenMeanwhile(t, cluster, bucketType) })
 	}
