@@ -19,7 +19,7 @@ const (
 
 var audiences = []string{alone, inGroup}
 
-// feedKey has what happened to one key of a feed.
+// feedKey is the history of one key of a feed.
 type feedKey struct {
 	// puts has the writes that may have taken effect, by their values.
 	puts map[string]history.Op
@@ -27,7 +27,7 @@ type feedKey struct {
 	replacedFrom map[string]time.Duration
 	// acknowledged is a write that was acknowledged, and final the read in the end. Either may be nil.
 	acknowledged, final *history.Op
-	// seen has what each of feedReaders has seen, in its order.
+	// seen has the sightings of each of feedReaders, the oldest first.
 	seen [][]history.Op
 }
 
@@ -87,11 +87,29 @@ func (k feedKey) lastSeen(audience string) (last []history.Op) {
 	return last
 }
 
-// judgeEnd checks that some reader of the audience saw the final state of the key last.
+// finalFrom returns the earliest time at which the key can have reached its final state. That is when the replacement of
+// each acknowledged value that the final state lacks had begun.
+func (k feedKey) finalFrom() (from time.Duration) {
+	if k.final == nil {
+		return 0
+	}
+	for v, replaced := range k.replacedFrom {
+		if k.puts[v].Outcome == history.OK && !slices.Contains(k.final.Values, v) {
+			from = max(from, replaced)
+		}
+	}
+	return from
+}
+
+// judgeEnd checks that some reader of the audience saw the final state of the key last. A sighting from before finalFrom
+// does not count. Otherwise an earlier deletion of the key would hide that the last one was missed.
 func (k feedKey) judgeEnd(audience string) []history.Anomaly {
 	var last [][]string
+	from := k.finalFrom()
 	for _, op := range k.lastSeen(audience) {
-		last = append(last, op.Values)
+		if op.End >= from {
+			last = append(last, op.Values)
+		}
 	}
 	has := func(values []string) bool {
 		return slices.ContainsFunc(last, func(seen []string) bool { return slices.Equal(seen, values) })
@@ -103,13 +121,15 @@ func (k feedKey) judgeEnd(audience string) []history.Anomaly {
 		}
 	case k.final == nil || has(k.final.Values):
 	case len(k.final.Values) > 0 || len(last) > 0 || k.acknowledged != nil: // otherwise the key may never have been written
-		return []history.Anomaly{breach(isFinalStateSeen, *k.final, "%s: the key has %v in the end, and the last that was seen is %v", audience, k.final.Values, last)}
+		return []history.Anomaly{breach(isFinalStateSeen, *k.final, "%s: the key has %v in the end, and the last that was seen since %v is %v", audience, k.final.Values, from, last)}
 	}
 	return nil
 }
 
-// judgeOrder checks what one reader saw of the key, over all its processes. The key has gone backwards if its version
-// falls, if a value is seen after its end or its replacement was, or if a value is gone before any write could replace it.
+// judgeOrder checks what one reader saw of the key, over all its processes. The key has gone backwards in three cases:
+//   - Its version falls.
+//   - The reader sees a value after it has seen that value disappear, or has seen the value that replaced it.
+//   - A value disappears before any write that could replace it has begun.
 func (k feedKey) judgeOrder(seen []history.Op) (found []history.Anomaly) {
 	gone := make(map[string]bool)
 	var before []string
