@@ -30,6 +30,8 @@ const (
 // clockFault is the name of the fault that sets the clocks of members.
 const clockFault = "clock-shift"
 
+func isClockFault(f history.Fault) bool { return f.Name == clockFault }
+
 // judgeLocks checks the turns with one lock. All times are of one machine's clock.
 //
 // Leases expire by the members' clocks. So once a fault has set these clocks, only the tokens are judged.
@@ -59,7 +61,7 @@ func judgeLocks(ops []history.Op, faults []history.Fault) (found []history.Anoma
 		}
 	})
 	holds := validHolds(ops)
-	if i := slices.IndexFunc(faults, func(f history.Fault) bool { return f.Name == clockFault }); i >= 0 {
+	if i := slices.IndexFunc(faults, isClockFault); i >= 0 {
 		holds = slices.DeleteFunc(holds, func(op history.Op) bool { return op.Begin >= faults[i].Begin })
 	}
 	last := 0 // the earlier hold that ends last

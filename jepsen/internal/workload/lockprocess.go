@@ -41,6 +41,8 @@ type HolderConfig struct {
 	File string
 	// Final makes the process take one turn only.
 	Final bool
+	// ClocksWereSet says that a fault has set the members' clocks. Only then may the final turn be left out.
+	ClocksWereSet bool
 }
 
 // Hold takes turns with the lock until ctx ends.
@@ -53,10 +55,11 @@ func Hold(ctx context.Context, config HolderConfig) (err error) {
 	h := holder{HolderConfig: config, rand: rand.New(rand.NewPCG(config.Seed, 0)), resource: json.NewEncoder(file)}
 	for {
 		err := h.connectAndTakeTurns(ctx)
+		isTemporary := errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrUnknown) || errors.Is(err, client.ErrNotFound)
 		switch {
 		case ctx.Err() != nil && !config.Final:
 			return nil
-		case ctx.Err() != nil || !errors.Is(err, client.ErrUnavailable) && !errors.Is(err, client.ErrUnknown) && !errors.Is(err, client.ErrNotFound):
+		case ctx.Err() != nil || !isTemporary:
 			return err
 		}
 		wait(ctx, untilPause) // the process has started during a fault
@@ -75,7 +78,7 @@ func (h *holder) connectAndTakeTurns(ctx context.Context) error {
 		return err
 	}
 	defer c.Close()
-	if h.Final && isTakenForLong(ctx, c) {
+	if h.Final && h.ClocksWereSet && isTakenForLong(ctx, c) {
 		return nil
 	}
 	lock, err := coord.NewLock(ctx, strictBucket(c), lockName, lockTTL)

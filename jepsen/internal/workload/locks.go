@@ -80,7 +80,7 @@ func runHolder(ctx context.Context, s *Session, enter []string) error {
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	cmd.WaitDelay = holderEndsWithin
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	// A process that is told to end just after its start has no handler for the signal yet.
+	// Death by the signal is no failure: a process that has just started has no handler for it yet.
 	if err := cmd.Run(); ctx.Err() == nil || cmd.ProcessState != nil && cmd.ProcessState.ExitCode() > 0 {
 		return fmt.Errorf("it ended with %v: see %s", err, log.Name())
 	}
@@ -94,10 +94,14 @@ func (w *locks) Final(ctx context.Context, s *Session) error {
 		errs = append(errs, err)
 	}
 	path := filepath.Join(s.Processes.Dir, turnsFile)
-	errs = append(errs, Hold(ctx, HolderConfig{Client: s.Client, Members: s.addresses(), Began: s.Processes.Began, File: path, Final: true}))
+	errs = append(errs, Hold(ctx, HolderConfig{
+		Client: s.Client, Members: s.addresses(), Began: s.Processes.Began, File: path,
+		Final: true, ClocksWereSet: slices.ContainsFunc(s.History().Faults, isClockFault),
+	}))
 	return errors.Join(append(errs, readTurns(path, s.Processes.Add))...)
 }
 
+// writesInFinal marks that Final takes the lock.
 func (*locks) writesInFinal() {}
 
 func readTurns(path string, add func(history.Op)) error {
@@ -118,7 +122,14 @@ func readTurns(path string, add func(history.Op)) error {
 	}
 }
 
-func (*locks) Check(h history.History) []history.Anomaly { return judgeLocks(h.Ops, h.Faults) }
+// Check leaves a run undecided if no client has held the lock. The turn in Final would otherwise be enough for a pass.
+func (*locks) Check(h history.History) []history.Anomaly {
+	found := judgeLocks(h.Ops, h.Faults)
+	if !slices.ContainsFunc(validHolds(h.Ops), func(op history.Op) bool { return !op.Final }) {
+		found = append(found, history.Anomaly{Property: isExclusive, Key: lockName, Undecided: true, Text: "no client has held the lock"})
+	}
+	return found
+}
 
 func (*locks) Summarize(h history.History) []string {
 	return summarizeLocks(slices.DeleteFunc(slices.Clone(h.Ops), func(op history.Op) bool { return op.Final }))
