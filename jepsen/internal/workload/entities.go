@@ -56,8 +56,10 @@ type entities struct {
 	// inMemory selects the service whose states are not stored. It has no timers, and is expected to lose calls.
 	inMemory bool
 	client   *client.Client
-	// names counts the additions, turns the calls that went to each entity in turn, and busyTurns the other calls.
-	names, turns, busyTurns atomic.Int64
+	// names counts the additions.
+	names atomic.Int64
+	// turns counts the calls that go round all entities, and busyTurns counts the calls of busy entities.
+	turns, busyTurns atomic.Int64
 }
 
 func (w *entities) Name() string {
@@ -128,7 +130,7 @@ type addition struct {
 	resendAt   time.Time
 }
 
-// Run makes one call after the other. It leaves a slow call to itself, because otherwise all clients would soon wait for
+// Run makes one call after the other, but waits for each only for slowAfter. Otherwise all clients would soon wait for
 // the entities that a fault has hit, and nobody would call the others.
 func (w *entities) Run(ctx context.Context, s *Session) {
 	var calls sync.WaitGroup

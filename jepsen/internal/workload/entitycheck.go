@@ -33,6 +33,7 @@ func byKey(ops []history.Op) (lists [][]history.Op) {
 	return lists
 }
 
+// breach returns the anomaly that op shows.
 func breach(property string, op history.Op, format string, args ...any) history.Anomaly {
 	return history.Anomaly{Property: property, Key: op.Key, Ops: []int{op.ID}, Text: fmt.Sprintf(format, args...)}
 }
@@ -64,7 +65,7 @@ func judgeState(ops []history.Op) (found []history.Anomaly) {
 	for i, name := range state.Values {
 		places[name] = append(places[name], uint64(i+1))
 	}
-	possible := make(map[string]bool)
+	possible := make(map[string]bool) // the names that the state may have
 	for _, op := range ops {
 		if !op.Write || op.Outcome == history.Failed {
 			continue
@@ -98,21 +99,13 @@ func judgeState(ops []history.Op) (found []history.Anomaly) {
 // An addition has to get more.
 func judgeCounts(ops []history.Op) (found []history.Anomaly) {
 	ops = slices.DeleteFunc(slices.Clone(ops), func(op history.Op) bool { return op.Outcome != history.OK || op.Kind == kindResend })
-	slices.SortFunc(ops, func(a, b history.Op) int { return cmp.Compare(a.Begin, b.Begin) })
-	ended := slices.SortedFunc(slices.Values(ops), func(a, b history.Op) int { return cmp.Compare(a.End, b.End) })
-	var highest history.Op
-	for _, op := range ops {
-		for ; len(ended) > 0 && ended[0].End < op.Begin; ended = ended[1:] {
-			if ended[0].Version > highest.Version {
-				highest = ended[0]
-			}
-		}
+	withHighestBefore(slices.Clone(ops), ops, func(highest, op history.Op) {
 		if op.Version < highest.Version || op.Write && op.Version == highest.Version {
 			a := breach(isCountGrowing, op, "%s got the count %d after another call had got %d", op.Kind, op.Version, highest.Version)
 			a.Ops = append(a.Ops, highest.ID)
 			found = append(found, a)
 		}
-	}
+	})
 	return found
 }
 

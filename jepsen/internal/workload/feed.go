@@ -28,8 +28,8 @@ var feedTypes = []string{plainFeed, strictFeed}
 const kindPublish = "publish"
 
 const (
-	// Clients overwrite and delete changingKeys keys of each type at a time, and go on by one key after changesPerKey
-	// changes. So keys come to rest all through the run, and no later change hides one that a reader has missed.
+	// Clients overwrite and delete a window of changingKeys keys of each type. The window moves on by one key after every
+	// changesPerKey changes. So keys come to rest all through the run, and no later change hides one that a reader has missed.
 	changingKeys  = 16
 	changesPerKey = 10
 	// feedRetention is longer than any run.

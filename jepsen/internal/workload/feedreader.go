@@ -133,7 +133,7 @@ type ReaderConfig struct {
 }
 
 // ReadFeeds reads the feeds of both bucket types until ctx ends or a feed fails for good. It handles an event by writing it
-// to out, as an operation in a line of JSON. It reports passing failures to log.
+// to out, as an operation in a line of JSON. It reports temporary failures to log.
 func ReadFeeds(ctx context.Context, config ReaderConfig, out, log io.Writer) error {
 	c, err := client.Dial(ctx, config.Members...)
 	for err != nil && ctx.Err() == nil { // the process has started during a fault

@@ -39,8 +39,10 @@ const strictType = "strict"
 // strictKeys has clients read, write and delete strict keys, with conditions and without.
 type strictKeys struct {
 	client *client.Client
-	// values counts the written values, turns what clients did to busy keys, and visits those to resting keys.
-	values, turns, visits atomic.Int64
+	// values counts the written values.
+	values atomic.Int64
+	// turns counts the turns on busy keys, and visits counts the visits to resting keys.
+	turns, visits atomic.Int64
 	// awake is the resting key that is being written, or nil.
 	awake atomic.Pointer[string]
 	// done are acknowledged exactly-once writes, which are sent again later.

@@ -3,7 +3,6 @@ package workload
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -29,18 +28,13 @@ const strictWithin = time.Minute
 
 // judgeStrict checks the history of each strict key. Keys for which it finds no answer in time are undecided.
 func judgeStrict(ops []history.Op, within time.Duration) (found []history.Anomaly) {
-	byKey := make(map[string][]history.Op)
-	for _, op := range ops {
-		if op.Kind != kindRecords {
-			byKey[op.Key] = append(byKey[op.Key], op)
-		}
-	}
+	ops = slices.DeleteFunc(slices.Clone(ops), func(op history.Op) bool { return op.Kind == kindRecords })
 	deadline := time.Now().Add(within)
-	for _, key := range slices.Sorted(maps.Keys(byKey)) {
+	for _, ops := range byKey(ops) {
 		// The search would fail for the same reasons as judgeAnswers, and say less about them.
-		wrong := judgeAnswers(byKey[key])
+		wrong := judgeAnswers(ops)
 		if len(wrong) == 0 {
-			wrong = judgeOrder(key, byKey[key], min(linearWithin, time.Until(deadline)))
+			wrong = judgeOrder(ops[0].Key, ops, min(linearWithin, time.Until(deadline)))
 		}
 		found = append(found, wrong...)
 	}
@@ -85,8 +79,8 @@ func judgeAnswers(ops []history.Op) (found []history.Anomaly) {
 	return found
 }
 
-// withHighestBefore calls visit for each of ops, and passes it the operation with the highest version among those of
-// earlier that ended before it began. It skips operations before which none ended. It sorts both lists.
+// withHighestBefore calls visit(highest, op) for each op of ops. Among the operations of earlier that ended before op began,
+// highest has the highest version. If there is none, op is skipped. Both lists get sorted, so they must not share an array.
 func withHighestBefore(earlier, ops []history.Op, visit func(highest, op history.Op)) {
 	slices.SortFunc(earlier, func(a, b history.Op) int { return cmp.Compare(a.End, b.End) })
 	slices.SortFunc(ops, func(a, b history.Op) int { return cmp.Compare(a.Begin, b.Begin) })
