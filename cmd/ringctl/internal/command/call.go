@@ -68,7 +68,7 @@ the field service_code.`,
 	flags := cmd.Flags()
 	flags.BoolVar(&f.all, "all", false, "call the method in every partition")
 	flags.BoolVar(&f.key.base64, "base64", false, "KEY is given in base64 (for bytes that a command line can't hold)")
-	flags.StringVar(&f.requestID, "request-id", "", "repeat the call that had this id: 32 hex digits, or a UUID of version 7 (default: a new id)")
+	flags.StringVar(&f.requestID, "request-id", "", "repeat the exactly-once call that had this id: 32 hex digits, or a UUID of version 7 (default: a new id)")
 	defineDelivery(cmd, &f.delivery)
 	for _, name := range []string{"base64", "delivery", "request-id"} {
 		cmd.MarkFlagsMutuallyExclusive("all", name)
@@ -113,6 +113,10 @@ func (a *app) callEntity(cmd *cobra.Command, f callFlags, args []string) error {
 	id, err := f.id(cmd)
 	if err != nil {
 		return err
+	}
+	if cmd.Flags().Changed("request-id") && delivery != client.ExactlyOnce {
+		return exit.New(exit.Usage, "an entity remembers only exactly-once calls, so any other call would have its effect again",
+			"--request-id needs --delivery exactly-once")
 	}
 	body, err := a.argument(args[3:])
 	if err != nil {
