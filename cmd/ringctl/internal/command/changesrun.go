@@ -92,7 +92,8 @@ func (r *changesRun) run(ctx context.Context, c *client.Client, b *client.Bucket
 	if errors.Is(err, syscall.EPIPE) {
 		return nil
 	}
-	r.app.out.answered.Store(false) // an error follows the events, and says that some are missing
+	// With "-o json", Main then prints an error on stdout too. It tells the consumer of the events that some are missing.
+	r.app.out.answered.Store(false)
 	return err
 }
 
@@ -110,7 +111,7 @@ func (r *changesRun) read(ctx context.Context, c *client.Client, b *client.Bucke
 			return nil
 		case ctx.Err() != nil:
 			return exit.New(exit.Failed, "", "interrupted before the reader had caught up")
-		case r.flags.follow && isPassing(err):
+		case r.flags.follow && isTemporary(err):
 			w.missed(err)
 		default:
 			return err
@@ -119,8 +120,8 @@ func (r *changesRun) read(ctx context.Context, c *client.Client, b *client.Bucke
 	return nil
 }
 
-// isPassing reports whether client.Changes goes on after err.
-func isPassing(err error) bool {
+// isTemporary reports whether client.Changes goes on after err.
+func isTemporary(err error) bool {
 	e, ok := errors.AsType[*client.Error](err)
 	return ok && !e.Lasting && (e.Code == client.CodeUnavailable || e.Code == client.CodeOverloaded)
 }

@@ -25,14 +25,16 @@ func (a *app) runLocked(ctx context.Context, lease *coord.Lease, name string, tt
 	a.out.answered.Store(true) // stdout belongs to the child
 
 	// The lease ends a fifth of the TTL before the lock can expire. The child gets half of that time to stop.
-	strays, runErr := supervise(ctx, lease, child, ttl/10)
+	mayHaveStrays, runErr := supervise(ctx, lease, child, ttl/10)
 
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), a.timeout)
 	defer cancel()
 	switch err := lease.Unlock(ctx); {
+	case errors.Is(err, coord.ErrLost) && child.Process == nil:
+		return exit.New(exit.Unavailable, notRun, "lock %q: %v", name, err) // exit.Unknown is for a command that has run
 	case errors.Is(err, coord.ErrLost):
 		hint := "the command may have done only a part of its work"
-		if strays {
+		if mayHaveStrays {
 			hint += ", and its subprocesses may still run"
 		}
 		return exit.New(exit.Unknown, hint, "lock %q: %v", name, err)
@@ -57,8 +59,8 @@ func exitCodeOf(ended *exec.ExitError) exit.Code {
 
 // supervise runs child until it exits, and passes signals on to it. If the lease ends, supervise asks the child to stop, and
 // kills it after grace. The end of ctx only keeps the child from starting: after that, the child decides what a signal means.
-// Strays says that supervise could not signal the subprocesses of the child.
-func supervise(ctx context.Context, lease *coord.Lease, child *exec.Cmd, grace time.Duration) (strays bool, err error) {
+// mayHaveStrays reports that signals could not reach the subprocesses of the child, which may therefore still run.
+func supervise(ctx context.Context, lease *coord.Lease, child *exec.Cmd, grace time.Duration) (mayHaveStrays bool, err error) {
 	signals := make(chan os.Signal, len(passedSignals))
 	for _, s := range passedSignals {
 		if !ossignal.Ignored(s) { // under nohup, the child has to ignore it too
@@ -78,20 +80,20 @@ func supervise(ctx context.Context, lease *coord.Lease, child *exec.Cmd, grace t
 		return false, fmt.Errorf("starting %s: %w", child.Path, err)
 	}
 	defer job.close()
-	strays = !job.reachesSubprocesses()
+	mayHaveStrays = !job.reachesSubprocesses()
 	exited := make(chan error, 1)
 	go func() { exited <- child.Wait() }()
 	for {
 		select {
 		case err := <-exited:
-			return strays, err
+			return mayHaveStrays, err
 		case s := <-signals:
 			job.pass(s)
 		case <-lease.Done():
 			job.terminate()
 			time.Sleep(grace) // even if the child exits sooner: the processes that it has started may need the time
 			job.kill()
-			return strays, <-exited
+			return mayHaveStrays, <-exited
 		}
 	}
 }

@@ -78,7 +78,7 @@ func whyWaiting(ctx context.Context, lock *coord.Lock) string {
 		return "the lock is free, but earlier waiters come first, or the cluster has not accepted the write"
 	}
 	if last, ok := errors.AsType[*client.Error](err); ok {
-		err = last // without the news that explainTimeout is over
+		err = last // only the cluster's error: that explainTimeout is over is of no interest
 	}
 	return "the lock can't be read: " + firstLine(err.Error())
 }
