@@ -78,16 +78,25 @@ last write of a key, or if an entity answers with a wrong state.`,
 	return cmd
 }
 
-func (c *servicesConfig) validate() error {
-	known := strings.Join(servicesTables, ", ")
-	for _, name := range c.tables {
-		if !slices.Contains(servicesTables, name) {
-			return fmt.Errorf("--tables: there is no %q: use %s", name, known)
+// validateTables checks the flag --tables.
+func validateTables(given, known []string) error {
+	choices := strings.Join(known, ", ")
+	if len(given) == 0 {
+		return fmt.Errorf("--tables is empty: use %s", choices)
+	}
+	for _, name := range given {
+		if !slices.Contains(known, name) {
+			return fmt.Errorf("--tables: there is no %q: use %s", name, choices)
 		}
 	}
+	return nil
+}
+
+func (c *servicesConfig) validate() error {
+	if err := validateTables(c.tables, servicesTables); err != nil {
+		return err
+	}
 	switch {
-	case len(c.tables) == 0:
-		return fmt.Errorf("--tables is empty: use %s", known)
 	case c.rounds < 1:
 		return fmt.Errorf("--rounds is %d: use 1 or more", c.rounds)
 	case c.callTime < 100*time.Millisecond:
@@ -119,7 +128,7 @@ func (c *servicesConfig) run(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { remove(err) }()
-	// A table returns what was complete before an error, since it took time.
+	// After an error, a table still returns its complete rounds, because they took minutes to measure.
 	tables := map[string]func(ctx context.Context, dir string) (string, error){callsTable: c.calls, feedTable: c.feed, millionTable: c.million}
 	results := strings.TrimSuffix(heading("Services and change feeds"), "\n")
 	for _, name := range servicesTables {
@@ -146,7 +155,7 @@ func startMembers(ctx context.Context, dir, name string) (*stores.RingdCluster, 
 // numberedKey returns key number i, which has 16 bytes.
 func numberedKey(i int) string { return fmt.Sprintf("%016d", i) }
 
-// sampleHead names the columns of sampleCells, except for the first one.
+// sampleHead names the columns of sampleCells that follow the rate.
 var sampleHead = []string{"µs", "p50, ms", "p99, ms"}
 
 // sampleCells returns the spread of the rate, and the medians of the processor time, p50 and p99.

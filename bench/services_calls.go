@@ -95,7 +95,7 @@ func (c *servicesConfig) compareCalls(ctx context.Context, ways []stores.Counter
 type talliedCounters struct {
 	stores.Counters
 	tallies []callTally // during a turn, only one caller uses each of them
-	made    int         // calls of earlier turns
+	made    int         // about how many calls the earlier turns have made
 }
 
 type callTally struct{ succeeded, failed int64 }

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// entitiesLeast is so high that each member gets entities.
+	// entitiesLeast is the lowest value of --entities. It is high enough for each member to get some.
 	entitiesLeast = 100
 	// entityCallers is how many calls the table "million" has in flight.
 	entityCallers = 256
@@ -160,7 +160,7 @@ func (p *population) memory(ctx context.Context) (map[string]stores.Memory, erro
 	return all, err
 }
 
-// memoryResults returns the members' memory as a table in Markdown. Empty is their memory at the start.
+// memoryResults returns the members' memory as a table in Markdown. The parameter empty has their memory at the start.
 func (p *population) memoryResults(empty, full map[string]stores.Memory) string {
 	t := figures.Table{Head: []string{"member", "entities", "resident at the start", "resident", "live heap at the start", "live heap", "heap for each entity"}}
 	for _, m := range p.cluster.Members {

@@ -37,6 +37,8 @@ const (
 	faultsTable = "faults"
 )
 
+var strictTables = []string{ratesTable, faultsTable}
+
 func strictCommand() *cobra.Command {
 	var c strictConfig
 	cmd := &cobra.Command{
@@ -58,7 +60,7 @@ The command fails if a key does not hold the number of its successful increments
 	}
 	f := cmd.Flags()
 	c.flags(f)
-	f.StringSliceVar(&c.tables, "tables", []string{ratesTable, faultsTable}, "tables to measure")
+	f.StringSliceVar(&c.tables, "tables", strictTables, "tables to measure")
 	f.IntVar(&c.rounds, "rounds", 5, "how often each rate is measured")
 	f.DurationVar(&c.time, "time", 1500*time.Millisecond, "how long each turn is")
 	f.IntSliceVar(&c.workers, "workers", []int{8, 256}, "how many calls are in flight without contention")
@@ -70,13 +72,8 @@ The command fails if a key does not hold the number of its successful increments
 }
 
 func (c *strictConfig) validate() error {
-	for _, name := range c.tables {
-		if name != ratesTable && name != faultsTable {
-			return fmt.Errorf("--tables: there is no %q: use %s, %s", name, ratesTable, faultsTable)
-		}
-	}
-	if len(c.tables) == 0 {
-		return fmt.Errorf("--tables is empty: use %s, %s", ratesTable, faultsTable)
+	if err := validateTables(c.tables, strictTables); err != nil {
+		return err
 	}
 	if err := validateTurns(c.rounds, c.time, c.workers); err != nil {
 		return err
@@ -122,7 +119,7 @@ func (c *strictConfig) run(ctx context.Context) (err error) {
 	}
 	defer etcd.Close()
 
-	// What was complete before an error is reported, since it took time.
+	// After an error, the complete rounds are still reported, because they took minutes to measure.
 	results := strictHeading()
 	if slices.Contains(c.tables, ratesTable) {
 		var rounds []strictRound

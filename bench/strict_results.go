@@ -26,15 +26,12 @@ func (c *strictConfig) ratesResults(rounds []strictRound, idle waiting) string {
 	for _, name := range rivals {
 		relative.Head = append(relative.Head, "rate: "+name, "per processor time: "+name)
 	}
-	rate := func(s sample) float64 { return s.perSecond }
 	for _, t := range c.turns() {
 		cells := []string{string(t.act), fmt.Sprint(t.callers), medians(rounds, t, base)}
 		ratios := []string{string(t.act), fmt.Sprint(t.callers)}
 		for _, name := range rivals {
 			cells = append(cells, medians(rounds, t, name))
-			for _, of := range []func(sample) float64{rate, sample.perCPU} {
-				ratios = append(ratios, figures.Ratios(values(rounds, t, base, of), values(rounds, t, name, of)).String())
-			}
+			ratios = append(ratios, ratioCells(rounds, t, base, name)...)
 		}
 		absolute.Add(cells...)
 		relative.Add(ratios...)
