@@ -46,7 +46,7 @@ func newFetcher(name string) *fetcher {
 	return f
 }
 
-// start has the fetcher work on its offers. Stop drops all work at once, as a crash would, and waits for the workers.
+// start has the fetcher work on its offers. The function stop drops all work, as a crash would, and waits for the workers.
 func (f *fetcher) start(ctx context.Context, c *client.Client) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var all sync.WaitGroup
@@ -69,7 +69,7 @@ func (f *fetcher) start(ctx context.Context, c *client.Client) (stop func()) {
 func (f *fetcher) work(ctx context.Context, c *client.Client, origin string) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
-	// If an answer is lost, the client sends the call again. Exactly once, it then gets the same lease, and not a refusal.
+	// If an answer is lost, the client sends the call again. With ExactlyOnce, it then gets the same lease, and not nil.
 	l, err := claim.Call(ctx, c, origin, struct{}{}, client.Deliver(client.ExactlyOnce))
 	if err != nil || l == nil {
 		return err

@@ -58,7 +58,7 @@ func (a api) mostWatched(w http.ResponseWriter, r *http.Request) {
 	top := chart{Titles: []chartEntry{}}
 	counts, err := countViewers.Call(r.Context(), a.c, struct{}{})
 	if partial, ok := errors.AsType[*client.PartialError](err); ok && len(partial.Missing) < partial.Partitions {
-		top.MissingPartitions, err = len(partial.Missing), nil // a chart of most viewers is better than none
+		top.MissingPartitions, err = len(partial.Missing), nil // a chart that lacks some viewers is better than none
 	}
 	for name, count := range counts {
 		top.Titles = append(top.Titles, chartEntry{name, count})
