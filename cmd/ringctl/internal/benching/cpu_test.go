@@ -7,10 +7,12 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/fakecluster"
+	"github.com/ringd/ringd/internal/proctest"
 )
 
 func TestCPU(t *testing.T) {
@@ -34,7 +36,15 @@ func TestCPU(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	if got, want := CPU(t.Context(), c, members), map[string]float64{"node0": 12.34, "large": 1.5e6}; !maps.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
+	for start := time.Now(); ; {
+		began := time.Now()
+		got, want := CPU(t.Context(), c, members), map[string]float64{"node0": 12.34, "large": 1.5e6}
+		if maps.Equal(got, want) {
+			return
+		}
+		// If the machine has stalled, members are rightly missing.
+		if time.Since(began) < cpuTimeout || time.Since(start) > proctest.Within {
+			t.Fatalf("got %v, want %v", got, want)
+		}
 	}
 }

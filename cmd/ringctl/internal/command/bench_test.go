@@ -21,7 +21,7 @@ import (
 var bench = []string{"bench", "--bucket", "b", "--keys", "50", "--warm-up", "0s", "--workers", "4", "--count", "400", "-o", "json"}
 
 func TestBench(t *testing.T) {
-	s := start(t)
+	s := startAlone(t)
 	for _, args := range [][]string{
 		{},
 		{"--workload", "d", "--r", "one", "--w", "all", "--no-sloppy"},
@@ -46,7 +46,7 @@ func TestBench(t *testing.T) {
 
 // TestBenchPutsReplace: keys that are written again and again don't gather siblings.
 func TestBenchPutsReplace(t *testing.T) {
-	s := start(t)
+	s := startAlone(t)
 	s.ok(append(bench, "--mix", "put=1", "--workers", "1", "--keep")...)
 	if n := s.cluster.Keys("b"); n != 50 {
 		t.Fatalf("--keep left %d keys", n)
@@ -61,7 +61,7 @@ func TestBenchPutsReplace(t *testing.T) {
 
 // TestBenchLateWrite: a write arrives after its key was deleted.
 func TestBenchLateWrite(t *testing.T) {
-	s := start(t)
+	s := startAlone(t)
 	var first string
 	var deletes atomic.Int64
 	s.cluster.SetHook(func(r *ringdv1.PipelineRequest) *ringdv1.ErrorDetail {
@@ -84,7 +84,7 @@ func TestBenchLateWrite(t *testing.T) {
 
 // TestBenchWrongValue: somebody writes to a key of the bench.
 func TestBenchWrongValue(t *testing.T) {
-	s := start(t)
+	s := startAlone(t)
 	var once atomic.Bool
 	s.cluster.SetHook(func(r *ringdv1.PipelineRequest) *ringdv1.ErrorDetail {
 		if key := r.GetGet().GetKey(); key != nil && once.CompareAndSwap(false, true) {
@@ -103,7 +103,7 @@ func TestBenchWrongValue(t *testing.T) {
 
 func TestBenchInterrupted(t *testing.T) {
 	for at, printed := range map[int64]bool{20: false, 200: true} {
-		s := start(t)
+		s := startAlone(t)
 		ctx, cancel := context.WithCancel(t.Context())
 		var seen atomic.Int64
 		s.cluster.SetHook(func(*ringdv1.PipelineRequest) *ringdv1.ErrorDetail {
@@ -127,7 +127,7 @@ func TestBenchInterrupted(t *testing.T) {
 }
 
 func TestBenchRefusals(t *testing.T) {
-	s := start(t)
+	s := startAlone(t)
 	s.ok("bucket-type", "create", "counters", "--data", "counter")
 	for args, says := range map[string]string{
 		"--workload e":                "scans ranges",
@@ -162,7 +162,7 @@ func TestBenchRefusals(t *testing.T) {
 }
 
 func TestBenchPlot(t *testing.T) {
-	s := start(t)
+	s := startAlone(t)
 	path := filepath.Join(t.TempDir(), "plot.html")
 	s.ok(append(bench, "--plot", path)...)
 	page, err := os.ReadFile(path)

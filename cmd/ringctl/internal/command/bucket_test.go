@@ -18,7 +18,7 @@ import (
 
 // filled starts a cluster whose bucket "b" has n keys, "k0000" and so on.
 func filled(t *testing.T, n int) *session {
-	s := start(t)
+	s := startAlone(t)
 	s.ok("import", write(t, filepath.Join(t.TempDir(), "b.jsonl"), numbered(n)))
 	return s
 }

@@ -106,11 +106,8 @@ func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
 func TestCompletion(t *testing.T) {
 	s := start(t)
 	s.ok("bucket-type", "create", "strict")
-	for _, args := range [][]string{{"get", "--bucket-type", "s"}, {"bucket-type", "describe", "s"}} {
-		if out := s.ok(append([]string{"__complete"}, args...)...); !strings.HasPrefix(out, "strict\n") {
-			t.Errorf("completing %q: %s", args, out)
-		}
-	}
+	s.completes("strict\n", "get", "--bucket-type", "s")
+	s.completes("strict\n", "bucket-type", "describe", "s")
 	for _, shell := range []string{"bash", "zsh", "fish", "powershell"} {
 		if out := s.ok("completion", shell); !strings.Contains(out, "ringctl") {
 			t.Errorf("completion %s: %.100s", shell, out)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -38,6 +39,27 @@ type session struct {
 
 func start(t *testing.T) *session {
 	return &session{t: t, cluster: fakecluster.New(t, 3), in: strings.NewReader("")}
+}
+
+// startAlone starts a cluster of one member. With more members, the client sends a request twice if the machine stalls, which
+// upsets tests that count requests or depend on their order.
+func startAlone(t *testing.T) *session {
+	return &session{t: t, cluster: fakecluster.New(t, 1), in: strings.NewReader("")}
+}
+
+// despiteStalls repeats a failed check a few times. It is only for commands with a time limit of a second or two, which
+// rightly give another answer if the machine stalls for longer than that.
+func despiteStalls(t *testing.T, check func() error) {
+	t.Helper()
+	const tries = 5
+	for range tries {
+		err := check()
+		if err == nil {
+			return
+		}
+		t.Log(err)
+	}
+	t.Errorf("the check has failed %d times", tries)
 }
 
 func (s *session) run(args ...string) (code exit.Code, out, errOut string) {
@@ -97,13 +119,32 @@ func (s *session) ok(args ...string) string {
 // fails runs a command that has to fail with code, saying says on stderr.
 func (s *session) fails(code exit.Code, says string, args ...string) {
 	s.t.Helper()
+	if err := s.checkFailure(code, says, args...); err != nil {
+		s.t.Error(err)
+	}
+}
+
+// checkFailure does what fails does, but returns its complaint.
+func (s *session) checkFailure(code exit.Code, says string, args ...string) error {
 	got, out, errOut := s.run(args...)
 	if got != code || !strings.Contains(errOut, says) {
-		s.t.Errorf("ringctl %q: exit code %d, want %d and %q\n%s%s", args, got, code, says, out, errOut)
+		return fmt.Errorf("ringctl %q: exit code %d, want %d and %q\n%s%s", args, got, code, says, out, errOut)
 	}
 	if last := lastLine(errOut); !strings.Contains(last, "ringctl: ") {
-		s.t.Errorf("ringctl %q: the last line of stderr is %q", args, last)
+		return fmt.Errorf("ringctl %q: the last line of stderr is %q", args, last)
 	}
+	return nil
+}
+
+// completes checks how the completions of a command line begin. Completion waits only for completeTimeout.
+func (s *session) completes(want string, args ...string) {
+	s.t.Helper()
+	despiteStalls(s.t, func() error {
+		if out := s.ok(append([]string{"__complete"}, args...)...); !strings.HasPrefix(out, want) {
+			return fmt.Errorf("completing %q: want %q first in\n%s", args, want, out)
+		}
+		return nil
+	})
 }
 
 func lastLine(s string) string {

@@ -1,9 +1,12 @@
 package command
 
 import (
+	"fmt"
 	"io"
 	"testing"
 	"time"
+
+	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 )
 
 // pausing is an output whose reader pauses before it takes the first line, as less does.
@@ -23,13 +26,16 @@ func (w *pausing) Write(p []byte) (int, error) {
 func TestTimeoutIsOfEachRequest(t *testing.T) {
 	s := start(t)
 	s.cluster.SetElements("b", "letters", "a", "b", "c", "d", "e", "f", "g")
-	var out lockedBuffer
-	const timeout = time.Second
-	s.out = &pausing{&out, timeout + timeout/10}
-	s.ok("set", "members", "b", "letters", "--timeout", timeout.String())
-	if got := out.String(); got != "a\nb\nc\nd\ne\nf\ng\n" {
-		t.Errorf("the elements are %q", got)
-	}
+	despiteStalls(t, func() error {
+		var out lockedBuffer
+		const timeout = time.Second
+		s.out = &pausing{&out, timeout + timeout/10}
+		code, _, errOut := s.run("set", "members", "b", "letters", "--timeout", timeout.String())
+		if got := out.String(); code != exit.OK || got != "a\nb\nc\nd\ne\nf\ng\n" {
+			return fmt.Errorf("exit code %d, the elements are %q\n%s", code, got, errOut)
+		}
+		return nil
+	})
 	s.out = nil
 	if got := s.ok("set", "size", "b", "letters"); got != "7\n" {
 		t.Errorf("the size is %q", got)

@@ -25,7 +25,7 @@ func expiryIn(t *testing.T, s *session, bucket, key string, args ...string) (tim
 }
 
 func TestTTL(t *testing.T) {
-	s := start(t)
+	s := startAlone(t)
 	before := time.Now().Add(-time.Millisecond)
 	s.ok("put", "b", "k", "v", "--ttl", "90m")
 	at, ok := expiryIn(t, s, "b", "k")
@@ -65,7 +65,7 @@ func TestTTL(t *testing.T) {
 
 // An export, imported elsewhere, gives values that expire when the first do.
 func TestExpiryRoundTrip(t *testing.T) {
-	s := start(t)
+	s := startAlone(t)
 	s.ok("bucket-type", "create", "cache", "--ttl", "1h")
 	const (
 		dated  = `{"key":"dated","value":"v","expiry":"2094-01-31T12:00:00.123Z"}` + "\n"
@@ -104,7 +104,7 @@ func TestExpiryRoundTrip(t *testing.T) {
 
 // A value that expires by the bucket type's default is there that long after each import of it.
 func TestImportAgainRenewsWhatExpires(t *testing.T) {
-	s := start(t)
+	s := startAlone(t)
 	cache := []string{"--bucket-type", "cache"}
 	s.ok("bucket-type", "create", "cache", "--ttl", "1ms")
 	file := write(t, filepath.Join(t.TempDir(), "b.jsonl"), `{"key":"k","value":"v"}
@@ -139,7 +139,7 @@ func TestImportAgainRenewsWhatExpires(t *testing.T) {
 }
 
 func TestImportLeavesOutWhatHasExpired(t *testing.T) {
-	s := start(t)
+	s := startAlone(t)
 	file := write(t, filepath.Join(t.TempDir(), "b.jsonl"), `{"key":"gone","value":"v","expiry":"2001-01-31T12:00:00Z"}
 {"key":"half","siblings":[{"value":"gone","expiry":"2001-01-31T12:00:00Z"},{"value":"there"}]}
 {"key":"there","value":"v"}

@@ -67,7 +67,7 @@ func gzipped(t *testing.T, text string) string {
 }
 
 func TestImportExportRoundTrip(t *testing.T) {
-	s := start(t)
+	s := startAlone(t)
 	dir := t.TempDir()
 	s.ok("import", write(t, filepath.Join(dir, "sample.jsonl"), sample))
 	exported := s.ok("export", "--bucket", "sample")
@@ -99,7 +99,7 @@ func TestImportExportRoundTrip(t *testing.T) {
 }
 
 func TestImportAgainChangesNothing(t *testing.T) {
-	s := start(t)
+	s := startAlone(t)
 	file := write(t, filepath.Join(t.TempDir(), "b.jsonl"), sample+sample)
 	s.ok("import", file)
 	before, puts := s.ok("export", "--bucket", "b"), s.cluster.Puts()
@@ -135,7 +135,7 @@ func TestImportAgainChangesNothing(t *testing.T) {
 }
 
 func TestImportDirectory(t *testing.T) {
-	s := start(t)
+	s := startAlone(t)
 	dir := filepath.Join(t.TempDir(), "tree.d")
 	write(t, filepath.Join(dir, "a.json"), `{ "a": 1 }`)
 	write(t, filepath.Join(dir, "sub", "b"), "\x00\xff")
@@ -158,7 +158,7 @@ func TestImportDirectory(t *testing.T) {
 }
 
 func TestImportBadLines(t *testing.T) {
-	s := start(t)
+	s := startAlone(t)
 	dir := t.TempDir()
 	text := "\ufeff" + strings.Join([]string{
 		`{"key":"good","value":1}`, `not JSON`, ``, `{"value":1}`, `{"key":"both","value":1,"value_b64":""}`, `{"key":"b64","value_b64":"*"}`,
@@ -197,7 +197,7 @@ func TestImportBadLines(t *testing.T) {
 }
 
 func TestImportOfDamagedFiles(t *testing.T) {
-	s := start(t)
+	s := startAlone(t)
 	dir := t.TempDir()
 	whole := gzipped(t, strings.Repeat("{\"key\":\"k\",\"value\":1}\n", 10))
 	for name, c := range map[string]struct{ data, says string }{
@@ -225,7 +225,7 @@ func numbered(n int) string {
 }
 
 func TestImportGoesOnAfterFailure(t *testing.T) {
-	s := start(t)
+	s := startAlone(t)
 	const n = 500
 	file := write(t, filepath.Join(t.TempDir(), "b.jsonl"), numbered(n))
 	s.cluster.SetHook(func(r *ringdv1.PipelineRequest) *ringdv1.ErrorDetail {
@@ -268,7 +268,7 @@ func TestImportGoesOnAfterFailure(t *testing.T) {
 }
 
 func TestImportInterrupted(t *testing.T) {
-	s := start(t)
+	s := startAlone(t)
 	const n = 300
 	file := write(t, filepath.Join(t.TempDir(), "b.jsonl"), numbered(n))
 	state := filepath.Join(t.TempDir(), "state")
@@ -295,7 +295,7 @@ func TestImportInterrupted(t *testing.T) {
 }
 
 func TestImportJournalOfSomethingElse(t *testing.T) {
-	s := start(t)
+	s := startAlone(t)
 	dir := t.TempDir()
 	file := write(t, filepath.Join(dir, "b.jsonl"), "x\n"+numbered(5))
 	s.fails(exit.Failed, "1 of 6 lines", "import", file)
@@ -312,7 +312,7 @@ func TestImportJournalOfSomethingElse(t *testing.T) {
 }
 
 func TestImportRetries(t *testing.T) {
-	s := start(t)
+	s := startAlone(t)
 	file := write(t, filepath.Join(t.TempDir(), "b.jsonl"), numbered(20))
 	var refused atomic.Int64
 	s.cluster.SetHook(func(r *ringdv1.PipelineRequest) *ringdv1.ErrorDetail {

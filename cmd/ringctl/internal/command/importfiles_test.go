@@ -25,7 +25,7 @@ const (
 )
 
 func TestImportOfOrdinaryFiles(t *testing.T) {
-	s := start(t)
+	s := startAlone(t)
 	dir := t.TempDir()
 	pretty := strings.NewReplacer(`{"key"`, "{\n  \"key\"", `,"value"`, ",\r\n\t\"value\"", "}}\n", "}\n}\n", "\"}\n", "\"\n}\n").Replace(twoLines)
 	for name, text := range map[string]string{
@@ -64,7 +64,7 @@ func TestImportOfOrdinaryFiles(t *testing.T) {
 }
 
 func TestImportRefusesFilesAsAWhole(t *testing.T) {
-	s := start(t)
+	s := startAlone(t)
 	dir := t.TempDir()
 	many := strings.Repeat(strings.TrimSuffix(twoInAll[1:], "]")+",\n", 5000)
 	whole := gzipped(t, many)
@@ -92,7 +92,7 @@ func TestImportRefusesFilesAsAWhole(t *testing.T) {
 }
 
 func TestImportOfWrongObjects(t *testing.T) {
-	s := start(t)
+	s := startAlone(t)
 	file := write(t, filepath.Join(t.TempDir(), "b.json"), `[
   {"key": "a", "value": nope},
   {"key": "good",

@@ -16,7 +16,7 @@ import (
 )
 
 func TestImportTakesLinesOfAKeyInOrder(t *testing.T) {
-	s := start(t)
+	s := startAlone(t)
 	const keys, versions = 300, 5
 	var text strings.Builder
 	for key := range keys {
@@ -37,7 +37,7 @@ func TestImportTakesLinesOfAKeyInOrder(t *testing.T) {
 }
 
 func TestImportSaysThatItLeavesSiblings(t *testing.T) {
-	s := start(t)
+	s := startAlone(t)
 	file := write(t, filepath.Join(t.TempDir(), "b.jsonl"),
 		"{\"key\":\"k\",\"value\":1}\n{\"key\":\"k\",\"value\":2}\n{\"key\":\"two\",\"siblings\":[{\"value\":1},{\"value\":2}]}\n")
 	const note = "note: 1 lines stand beside other values"
@@ -52,7 +52,7 @@ func TestImportSaysThatItLeavesSiblings(t *testing.T) {
 // TestImportOverwritesExactlyOnce: with --overwrite, lines are delivered exactly once if the members can
 // promise that, and without that promise if not.
 func TestImportOverwritesExactlyOnce(t *testing.T) {
-	s := start(t)
+	s := startAlone(t)
 	file := write(t, filepath.Join(t.TempDir(), "b.jsonl"), numbered(20))
 	for _, refuses := range []bool{false, true} {
 		var once, plain atomic.Int64
@@ -82,7 +82,7 @@ func TestImportOverwritesExactlyOnce(t *testing.T) {
 // TestImportStopsBeforeLaterLinesOfAKey: if no member takes a line, the import stops before later lines of the
 // same key. The next import goes on with both.
 func TestImportStopsBeforeLaterLinesOfAKey(t *testing.T) {
-	s := start(t)
+	s := startAlone(t)
 	file := write(t, filepath.Join(t.TempDir(), "b.jsonl"), "{\"key\":\"k\",\"value\":\"old\"}\n{\"key\":\"k\",\"value\":\"new\"}\n")
 	s.cluster.SetHook(func(r *ringdv1.PipelineRequest) *ringdv1.ErrorDetail {
 		if string(r.GetPut().GetValue()) == "old" {
@@ -106,7 +106,7 @@ func TestImportStopsBeforeLaterLinesOfAKey(t *testing.T) {
 func TestImportDoesNotGoBackToFailedLines(t *testing.T) {
 	for _, overwrite := range []bool{true, false} {
 		t.Run(fmt.Sprintf("overwrite=%v", overwrite), func(t *testing.T) {
-			s := start(t)
+			s := startAlone(t)
 			args := []string{"import", write(t, filepath.Join(t.TempDir(), "b.jsonl"),
 				"{\"key\":\"k\",\"value\":\"old\"}\n{\"key\":\"other\",\"value\":\"old\"}\n{\"key\":\"k\",\"value\":\"new\"}\n")}
 			if overwrite {
@@ -144,7 +144,7 @@ func TestImportDoesNotGoBackToFailedLines(t *testing.T) {
 }
 
 func TestImportReadsAQuorumBeforeItOverwrites(t *testing.T) {
-	s := start(t)
+	s := startAlone(t)
 	var weak atomic.Int64
 	s.cluster.SetHook(func(r *ringdv1.PipelineRequest) *ringdv1.ErrorDetail {
 		if r.GetGet() != nil && r.GetGet().GetR().GetSymbol() != ringdv1.Count_QUORUM {

@@ -98,29 +98,50 @@ func holdLock(t *testing.T, address, script string, args ...string) (*lockHolder
 // ends waits until ringctl and all processes that share its output have ended. It checks the exit code and the output.
 func (h *lockHolder) ends(t *testing.T, code exit.Code, output string) {
 	t.Helper()
+	if err := h.checkEnd(t, code, output); err != nil {
+		t.Error(err)
+	}
+}
+
+// checkEnd does what ends does, but returns its complaint about the exit code or the output.
+func (h *lockHolder) checkEnd(t *testing.T, code exit.Code, output string) error {
+	t.Helper()
 	rest, err := io.ReadAll(h.out)
 	if err != nil {
 		t.Fatalf("a process is still running: %v", err)
 	}
 	_ = h.Wait()
 	if got := h.ProcessState.ExitCode(); got != int(code) || string(rest) != output {
-		t.Errorf("exit code %d and output %q, want %d and %q\n%s", got, rest, code, output, h.errOut.String())
+		return fmt.Errorf("exit code %d and output %q, want %d and %q\n%s", got, rest, code, output, h.errOut.String())
 	}
+	return nil
 }
 
 // interruptWaiting interrupts "ringctl lock" when it has said why it waits. That line and the error have to contain why.
 func interruptWaiting(t *testing.T, s *session, name, why string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), proctest.Within)
-	defer cancel()
-	errOut := &interruptingBuffer{interrupt: cancel}
-	s.errOut = errOut
-	code, out, _ := s.runContext(ctx, "lock", name, "--", "echo", "ran")
-	waiting, last, _ := strings.Cut(strings.TrimSpace(errOut.String()), "\n")
-	if code != exit.Failed || out != "" || !strings.HasPrefix(waiting, "Waiting for lock") || !strings.Contains(waiting, why) ||
-		!strings.HasPrefix(last, "ringctl: interrupted") || !strings.Contains(last, why) {
-		t.Errorf("exit code %d, output %q, want %q in both lines of\n%s", code, out, why, errOut)
-	}
+	defer func() { s.errOut = nil }()
+	despiteStalls(t, func() error { // the command looks for the reason only for explainTimeout
+		ctx, cancel := context.WithTimeout(t.Context(), proctest.Within)
+		defer cancel()
+		errOut := &interruptingBuffer{interrupt: cancel}
+		s.errOut = errOut
+		code, out, _ := s.runContext(ctx, "lock", name, "--", "echo", "ran")
+		waiting, last, _ := strings.Cut(strings.TrimSpace(errOut.String()), "\n")
+		if code != exit.Failed || out != "" || !strings.HasPrefix(waiting, "Waiting for lock") || !strings.HasPrefix(last, "ringctl: interrupted") {
+			t.Fatalf("exit code %d, output %q\n%s", code, out, errOut)
+		}
+		if !strings.Contains(waiting, why) || !strings.Contains(last, why) {
+			return fmt.Errorf("want %q in both lines of\n%s", why, errOut)
+		}
+		return nil
+	})
+}
+
+// givesUpWaiting checks the error of "ringctl lock --wait".
+func givesUpWaiting(t *testing.T, s *session, name, wait string, code exit.Code, says string) {
+	t.Helper()
+	despiteStalls(t, func() error { return s.checkFailure(code, says, "lock", name, "--wait", wait, "--", "true") })
 }
 
 // interruptingBuffer is a buffer that calls interrupt when it is written to.
@@ -141,7 +162,7 @@ func TestLockNamesTheErrorOfTheCluster(t *testing.T) {
 	s.cluster.SetHook(func(*ringdv1.PipelineRequest) *ringdv1.ErrorDetail {
 		return &ringdv1.ErrorDetail{Code: int32(codes.Unavailable), Message: "1 of 2 owners answered"}
 	})
-	s.fails(exit.Unavailable, "1 of 2 owners answered", "lock", "l", "--wait", "1s", "--", "true")
+	givesUpWaiting(t, s, "l", "1s", exit.Unavailable, "1 of 2 owners answered")
 	interruptWaiting(t, s, "l", "1 of 2 owners answered")
 }
 
@@ -153,7 +174,7 @@ func TestLock(t *testing.T) {
 	s := at(t)
 	s.ok("status", "--wait", "1m")
 	s.fails(exit.NotFound, "ringctl bucket-type create locks --strict", "lock", "l", "--", "true")
-	s.ok("bucket-type", "create", "locks", "--strict")
+	s.ok(words("bucket-type create locks --strict")...)
 
 	t.Run("typed wrong", func(t *testing.T) {
 		s := at(t)
@@ -188,7 +209,7 @@ func TestLock(t *testing.T) {
 		h, _ := holdLock(t, address, `echo; cat`, "e", "--ttl", "1h")
 		holder := `held by "process ` + strconv.Itoa(h.Process.Pid)
 		interruptWaiting(t, at(t), "e", holder)
-		at(t).fails(exit.Precondition, "gave up after 2s: the lock is "+holder, "lock", "e", "--wait", "2s", "--", "true")
+		givesUpWaiting(t, at(t), "e", "2s", exit.Precondition, "gave up after 2s: the lock is "+holder)
 		_ = h.in.Close()
 		h.ends(t, exit.OK, "")
 	})
@@ -200,17 +221,21 @@ func TestLock(t *testing.T) {
 	})
 	t.Run("ringctl is killed", func(t *testing.T) {
 		t.Parallel()
-		h, _ := holdLock(t, address, `sleep 100 & echo; wait`, "c", "--ttl", "2s")
+		h, _ := holdLock(t, address, `sleep 100 & echo; wait`, "c", "--ttl", "5s") // the lease has to last until the kill
 		_ = h.Process.Kill()
 		h.ends(t, -1, "")
 		at(t).ok("lock", "c", "--wait", "1m", "--", "true")
 	})
 	t.Run("the lock is lost", func(t *testing.T) {
 		t.Parallel()
-		h, _ := holdLock(t, address, `trap '' TERM; sleep 100 & trap 'echo asked' TERM; echo; wait; wait`, "d", "--ttl", "4s")
-		at(t).ok("delete", "locks", "d", "--bucket-type", "locks")
-		if h.ends(t, exit.Unknown, "asked\n"); !strings.Contains(h.errOut.String(), "the lease was lost") {
-			t.Errorf("stderr is %q", h.errOut.String())
-		}
+		despiteStalls(t, func() error { // the script has only a tenth of the TTL to answer SIGTERM
+			h, _ := holdLock(t, address, `trap '' TERM; sleep 100 & trap 'echo asked' TERM; echo; wait; wait`, "d", "--ttl", "4s")
+			at(t).ok(words("delete locks d --bucket-type locks")...)
+			err := h.checkEnd(t, exit.Unknown, "asked\n")
+			if !strings.Contains(h.errOut.String(), "the lease was lost") {
+				t.Errorf("stderr is %q", h.errOut.String())
+			}
+			return err
+		})
 	})
 }

@@ -38,7 +38,7 @@ func TestLockIsLostOnATerminal(t *testing.T) {
 		return &session{t: t, in: strings.NewReader(""), env: map[string]string{addrVariable: address}}
 	}
 	at(t).ok("status", "--wait", "1m")
-	at(t).ok("bucket-type", "create", "locks", "--strict")
+	at(t).ok(words("bucket-type create locks --strict")...)
 	for name, c := range map[string]struct {
 		shell, script string
 		warns         bool
@@ -60,7 +60,7 @@ func TestLockIsLostOnATerminal(t *testing.T) {
 			if _, err := h.out.ReadString('\n'); err != nil {
 				t.Fatalf("%v: %v\n%s", err, h.Wait(), h.errOut.String())
 			}
-			at(t).ok("delete", "locks", name, "--bucket-type", "locks")
+			at(t).ok(words("delete --bucket-type locks locks", name)...)
 			if h.ends(t, exit.Unknown, ""); strings.Contains(h.errOut.String(), "may still run") != c.warns {
 				t.Errorf("stderr is %q", h.errOut.String())
 			}

@@ -56,9 +56,7 @@ func TestStaging(t *testing.T) {
 	s.fails(exit.Usage, "weight", "set-weight", "node1", "0")
 	s.fails(exit.Usage, "whole number", "set-weight", "node1", "heavy")
 	s.fails(exit.Usage, "accepts 2 arg(s)", "replace", "node1")
-	if out := s.ok("__complete", "replace", "node0", "node"); !strings.HasPrefix(out, "node0\tjoined\n") {
-		t.Errorf("completing:\n%s", out)
-	}
+	s.completes("node0\tjoined\n", "replace", "node0", "node")
 }
 
 func TestRemoveAtOnce(t *testing.T) {

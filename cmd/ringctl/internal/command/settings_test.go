@@ -44,8 +44,6 @@ func TestSettingsFail(t *testing.T) {
 func TestSettingsComplete(t *testing.T) {
 	s := start(t)
 	for args, want := range map[string]string{"set h": "hint_bytes_max\t", "reset a": "anti_entropy_every\t", "reset siblings_max h": "hint_bytes_max\t", "set siblings_max h": ":4"} {
-		if out := s.ok(append([]string{"__complete", "settings"}, strings.Fields(args)...)...); !strings.HasPrefix(out, want) {
-			t.Errorf("completing settings %s: %s", args, out)
-		}
+		s.completes(want, strings.Fields("settings "+args)...)
 	}
 }

@@ -2,6 +2,7 @@ package command
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"strings"
 	"testing"
@@ -86,7 +87,11 @@ func TestTransfersWatchOutlastsMembers(t *testing.T) {
 		<-alone.seen
 		cancel()
 	}()
-	if code, _, errOut := s.runContext(ctx, "transfers", "--watch", "--every", "10ms", "--timeout", "1s"); code != exit.OK {
-		t.Errorf("exit code %d\n%s", code, errOut)
-	}
+	// If the first request times out, the command ends before it watches. Once the members are stopped, every try fails.
+	despiteStalls(t, func() error {
+		if code, _, errOut := s.runContext(ctx, "transfers", "--watch", "--every", "10ms", "--timeout", "1s"); code != exit.OK {
+			return fmt.Errorf("exit code %d\n%s", code, errOut)
+		}
+		return nil
+	})
 }

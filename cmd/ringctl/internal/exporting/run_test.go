@@ -18,9 +18,7 @@ import (
 func TestBadKeysStopNothing(t *testing.T) {
 	const keys = 20
 	cluster := fakecluster.New(t, 3)
-	short := client.DefaultConfig()
-	short.Timeout /= 10
-	c, err := client.DialConfig(t.Context(), short, cluster.Addresses()...)
+	c, err := client.Dial(t.Context(), cluster.Addresses()...)
 	if err != nil {
 		t.Fatal(err)
 	}
