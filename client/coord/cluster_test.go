@@ -123,9 +123,34 @@ type site struct {
 
 func newSite(t *testing.T) site {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(context.Background(), proctest.Within)
+	// The tests with lost answers make thousands of contending requests, and slow down all others.
+	ctx, cancel := context.WithTimeout(context.Background(), 3*proctest.Within)
 	t.Cleanup(cancel)
 	return site{t, ctx, fmt.Sprint(t.Name(), runs.Add(1))}
+}
+
+// untilUndisturbed runs a scenario that depends on a time limit of package coord. The scenario returns false if it has seen
+// the machine exceed that limit. It is then run again, in a new bucket.
+func (s site) untilUndisturbed(scenario func(site) bool) {
+	for !scenario(s) {
+		if s.ctx.Err() != nil {
+			s.Fatal("every run was too slow")
+		}
+		s.Log("the run was too slow, and is repeated")
+		s.bucket = fmt.Sprint(s.Name(), runs.Add(1))
+	}
+}
+
+// settle repeats a write that does no harm twice, while its outcome is unknown.
+func (s site) settle(write func() error) {
+	s.Helper()
+	err := write()
+	for errors.Is(err, client.ErrUnknown) && s.ctx.Err() == nil {
+		err = write()
+	}
+	if err != nil {
+		s.Fatal(err)
+	}
 }
 
 // dial returns the test's bucket through a new client, which makes one call for each request.

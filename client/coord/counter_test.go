@@ -81,7 +81,9 @@ func TestCounterAfterAFailedCall(t *testing.T) {
 				takers += fmt.Sprintf(`,{"id":"%d","n":%[1]d}`, n)
 			}
 			value := fmt.Appendf(nil, `{"last":%d,"takers":[%s]}`, c.others, takers)
-			get(b.Put(s.ctx, "c", value, client.ContentType("application/vnd.ringd.counter.v1+json")))(t)
+			s.settle(func() error {
+				return errOf(b.Put(s.ctx, "c", value, client.ContentType("application/vnd.ringd.counter.v1+json")))
+			})
 			get(get(coord.NewCounter(s.ctx, b, "c"))(t).Next(s.ctx))(t)
 			n, err := counter.Next(s.ctx)
 			if is(t, err, c.want); err == nil {

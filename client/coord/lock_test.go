@@ -2,8 +2,10 @@ package coord_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"iter"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -24,12 +26,25 @@ func (s site) lock(ttl time.Duration) (*coord.Lock, *link) {
 	return get(coord.NewLock(s.ctx, b, "l", ttl))(s), l
 }
 
+// countWaiters returns how many waiters the queue of the lock "l" has.
+func countWaiters(s site, b *client.Bucket) (n int) {
+	proctest.Wait(s, "the queue", func(ctx context.Context) error {
+		o, err := b.Get(ctx, "l#waiters")
+		if errors.Is(err, client.ErrNotFound) {
+			return nil
+		}
+		value, _ := o.Value()
+		n = len(strings.Fields(string(value)))
+		return err
+	})
+	return n
+}
+
 // awaitWaiters waits until the queue of the lock "l" has n waiters.
 func awaitWaiters(s site, b *client.Bucket, n int) {
-	proctest.Wait(s, "the waiters", func(ctx context.Context) error {
-		o, _ := b.Get(ctx, "l#waiters")
-		if value, _ := o.Value(); len(strings.Fields(string(value))) != n {
-			return fmt.Errorf("they are %q", value)
+	proctest.Wait(s, "the waiters", func(context.Context) error {
+		if got := countWaiters(s, b); got != n {
+			return fmt.Errorf("there are %d, want %d", got, n)
 		}
 		return nil
 	})
@@ -82,38 +97,56 @@ func TestTryLockFindsItsOwnWrite(t *testing.T) {
 	is(t, errOf(lock.Holder(s.ctx)), coord.ErrNoHolder)
 }
 
-func TestWaitersTakeTurns(t *testing.T) {
-	s := newSite(t)
+// turnWithin is how long a waiter has to take a free lock before it is skipped, and how long it tries to leave the queue.
+const turnWithin = time.Second
+
+func TestWaitersTakeTurns(t *testing.T) { newSite(t).untilUndisturbed(waitersTakeTurns) }
+
+func waitersTakeTurns(s site) bool {
 	b, _ := s.dial()
 	lock, _ := s.lock(time.Hour)
-	lease := get(lock.Lock(s.ctx))(t)
-	order := make(chan int, 4)
+	lease := get(lock.Lock(s.ctx))(s)
+	type turn struct {
+		waiter int
+		at     time.Time
+	}
+	turns := make(chan turn, 4)
 	wait := func(i int) {
 		lease, err := lock.Lock(s.ctx)
-		if order <- i; err == nil {
+		if turns <- (turn{i, time.Now()}); err == nil {
 			err = lease.Unlock(s.ctx)
 		}
-		is(t, err, nil)
+		is(s, err, nil)
 	}
 	var all sync.WaitGroup
 	for i := range 3 {
 		all.Go(func() { wait(i) })
 		awaitWaiters(s, b, i+1)
 	}
-	is(t, lease.Unlock(s.ctx), nil)
+	last := time.Now()
+	is(s, lease.Unlock(s.ctx), nil)
 	wait(3) // the old holder comes back at once
 	all.Wait()
-	for i := range 4 {
-		equal(t, "the next holder", <-order, i)
+	var order []int
+	var slow bool
+	for range 4 {
+		next := <-turns
+		order, slow, last = append(order, next.waiter), slow || next.at.Sub(last) >= turnWithin, next.at
 	}
-	awaitWaiters(s, b, 0)
+	if slow && (!slices.IsSorted(order) || countWaiters(s, b) > 0) {
+		return false
+	}
+	equal(s, "the order of the holders", fmt.Sprint(order), "[0 1 2 3]")
+	equal(s, "the number of waiters", countWaiters(s, b), 0)
+	return true
 }
 
-func TestWaitersThatLeaveOrDie(t *testing.T) {
-	s := newSite(t)
+func TestWaitersThatLeaveOrDie(t *testing.T) { newSite(t).untilUndisturbed(waitersLeaveOrDie) }
+
+func waitersLeaveOrDie(s site) bool {
 	b, _ := s.dial()
-	lock, _ := s.lock(time.Hour)
-	lease := get(lock.Lock(s.ctx))(t)
+	lock, link := s.lock(time.Hour)
+	lease := get(lock.Lock(s.ctx))(s)
 	for left := range 2 { // the first waiter leaves the queue, and the second can't
 		other, link := s.lock(time.Hour)
 		ctx, cancel := context.WithCancel(s.ctx)
@@ -123,21 +156,43 @@ func TestWaitersThatLeaveOrDie(t *testing.T) {
 		if left == 1 {
 			link.cut()
 		}
+		began := time.Now()
 		cancel()
-		is(t, <-failed, context.Canceled)
-		awaitWaiters(s, b, left)
+		is(s, <-failed, context.Canceled)
+		if left == 0 && time.Since(began) >= turnWithin {
+			is(s, lease.Unlock(s.ctx), nil)
+			return false
+		}
+		equal(s, "the number of waiters", countWaiters(s, b), left)
 	}
-	is(t, lease.Unlock(s.ctx), nil)
-	is(t, get(lock.Lock(s.ctx))(t).Unlock(s.ctx), nil)
-	awaitWaiters(s, b, 0)
+	is(s, lease.Unlock(s.ctx), nil)
+	var acquired atomic.Pointer[time.Time] // when the last acquiring write was sent
+	link.set(func(request any, send func() error) error {
+		if put, _ := request.(*ringdv1.PutRequest); string(put.GetKey().GetKey()) == "l" {
+			acquired.Store(new(time.Now()))
+		}
+		return send()
+	})
+	lease = get(lock.Lock(s.ctx))(s)
+	slow := time.Since(*acquired.Load()) >= turnWithin
+	is(s, lease.Unlock(s.ctx), nil)
+	left := countWaiters(s, b)
+	if slow && left > 0 {
+		return false
+	}
+	equal(s, "the number of waiters", left, 0)
+	return true
 }
 
 func TestLeaseIsRenewedAndEndsBeforeTheNextBegins(t *testing.T) {
-	s := newSite(t)
+	newSite(t).untilUndisturbed(leaseIsRenewedAndEnds)
+}
+
+func leaseIsRenewedAndEnds(s site) bool {
 	const ttl = 2 * time.Second
 	lock, link := s.lock(ttl)
-	other, _ := s.lock(ttl)
-	lease := get(lock.Lock(s.ctx))(t)
+	other, _ := s.lock(time.Hour)
+	lease := get(lock.Lock(s.ctx))(s)
 	var renewals atomic.Int32
 	outlived := make(chan struct{})
 	link.set(func(request any, send func() error) error {
@@ -153,15 +208,23 @@ func TestLeaseIsRenewedAndEndsBeforeTheNextBegins(t *testing.T) {
 	select {
 	case <-outlived:
 	case <-lease.Done():
-		t.Fatal(lease.Err())
 	}
-	equal(t, "the token after renewals", get(other.Holder(s.ctx))(t).Token, lease.Token())
-	next := get(other.Lock(s.ctx))(t)
-	is(t, context.Cause(lease.Context()), coord.ErrLost)
+	holder, err := other.Holder(s.ctx)
+	lost := lease.Err()
+	if lost != nil && strings.Contains(lost.Error(), "no renewal succeeded") {
+		s.Log(lost)
+		is(s, lease.Unlock(s.ctx), coord.ErrLost)
+		return false
+	}
+	is(s, lost, nil)
+	equal(s, "the token after renewals", get(holder, err)(s).Token, lease.Token())
+	next := get(other.Lock(s.ctx))(s)
+	is(s, context.Cause(lease.Context()), coord.ErrLost)
 	link.heal()
-	is(t, lease.Unlock(s.ctx), coord.ErrLost)
-	equal(t, "the token after the old holder's Unlock", get(other.Holder(s.ctx))(t).Token, next.Token())
-	is(t, next.Unlock(s.ctx), nil)
+	is(s, lease.Unlock(s.ctx), coord.ErrLost)
+	equal(s, "the token after the old holder's Unlock", get(other.Holder(s.ctx))(s).Token, next.Token())
+	is(s, next.Unlock(s.ctx), nil)
+	return true
 }
 
 func TestLeaseOfADeletedLock(t *testing.T) {
@@ -169,7 +232,7 @@ func TestLeaseOfADeletedLock(t *testing.T) {
 	b, _ := s.dial()
 	lock, _ := s.lock(time.Hour)
 	lease := get(lock.Lock(s.ctx))(t)
-	get(b.Delete(s.ctx, "l"))(t)
+	s.settle(func() error { return errOf(b.Delete(s.ctx, "l")) })
 	next := get(lock.TryLock(s.ctx))(t)
 	is(t, lease.Unlock(s.ctx), coord.ErrLost)
 	is(t, next.Unlock(s.ctx), nil)
@@ -179,7 +242,6 @@ func TestUnlockOfALockThatExpiresMeanwhile(t *testing.T) {
 	s := newSite(t)
 	lock, link := s.lock(2 * time.Second)
 	other, _ := s.lock(time.Hour)
-	lease := get(lock.Lock(s.ctx))(t)
 	refusal := get(status.New(codes.Unavailable, "too few owners").WithDetails(&ringdv1.ErrorDetail{Code: int32(codes.Unavailable)}))(t)
 	link.set(func(request any, send func() error) error {
 		if _, ok := request.(*ringdv1.DeleteRequest); ok {
@@ -187,7 +249,7 @@ func TestUnlockOfALockThatExpiresMeanwhile(t *testing.T) {
 		}
 		return send()
 	})
-	is(t, lease.Unlock(s.ctx), nil)
+	is(t, get(lock.Lock(s.ctx))(t).Unlock(s.ctx), nil)
 	is(t, get(other.TryLock(s.ctx))(t).Unlock(s.ctx), nil)
 }
 
