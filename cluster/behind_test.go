@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -107,7 +108,11 @@ func TestCommitOfWhatNobodySaw(t *testing.T) {
 	seen := h.node.State()
 	full.Store(true)
 	stage(3)
-	if _, err := h.node.Commit(within(t), seen.Ring.Epoch(), seen.Revision, false); replica.KindOf(err) != replica.KindAborted {
+	commit := func(ctx context.Context) error {
+		_, err := h.node.Commit(ctx, seen.Ring.Epoch(), seen.Revision, false)
+		return err
+	}
+	if err := decided(t, commit); replica.KindOf(err) != replica.KindAborted {
 		t.Errorf("a commit of a plan that changed since: %v", err)
 	}
 	if s := hosts[0].node.State(); len(s.Staged) != 2 {

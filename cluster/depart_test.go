@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"log/slog"
 	"slices"
@@ -37,6 +38,15 @@ func mustAgree(t *testing.T, h *host, cs ...state.Command) {
 			if kind != replica.KindUnknown && kind != replica.KindUnavailable || !clock.Sleep(ctx, retryEvery) {
 				t.Fatal(err)
 			}
+		}
+	}
+}
+
+// decided repeats a change while an election leaves its fate unknown. It is for changes that have to be refused.
+func decided(t *testing.T, change func(context.Context) error) error {
+	for ctx := within(t); ; {
+		if err := change(ctx); replica.KindOf(err) != replica.KindUnknown || !clock.Sleep(ctx, retryEvery) {
+			return err
 		}
 	}
 }

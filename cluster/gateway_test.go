@@ -54,10 +54,11 @@ func TestGatewayFollows(t *testing.T) {
 	another.start(gateway, joining(front.addr))
 	another.started()
 
-	leader, ok := front.node.leader()
-	if !ok {
-		t.Fatal("it does not know who leads")
-	}
+	var leader ring.MemberID
+	front.until("it knows who leads", func() (ok bool) {
+		leader, ok = front.node.leader()
+		return ok
+	})
 	for _, h := range hosts {
 		if h.node.ID() == leader {
 			h.stop()

@@ -45,7 +45,8 @@ func TestJoinAndCommit(t *testing.T) {
 	if _, ok := other.node.State().BucketType("sessions"); !ok {
 		t.Error("a member does not see what it had agreed on")
 	}
-	if err := other.node.Apply(within(t), state.Command{CreateBucketType: &bt}); replica.KindOf(err) != replica.KindPrecondition {
+	again := func(ctx context.Context) error { return other.node.Apply(ctx, state.Command{CreateBucketType: &bt}) }
+	if err := decided(t, again); replica.KindOf(err) != replica.KindPrecondition {
 		t.Errorf("the second of a name: %v", err)
 	}
 

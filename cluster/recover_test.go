@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/clock"
@@ -351,9 +352,11 @@ func TestRecoverCutShort(t *testing.T) {
 
 // TestChangesSayThatThereIsNoLeader: a change without a leader fails before the caller's deadline, so that the
 // caller learns the reason.
-func TestChangesSayThatThereIsNoLeader(t *testing.T) {
-	hosts := newCluster(t, newFakeNet(), 3)
-	voting(hosts[0], 3)
+func TestChangesSayThatThereIsNoLeader(t *testing.T) { synctest.Test(t, testChangesWithoutALeader) }
+
+func testChangesWithoutALeader(t *testing.T) {
+	hosts := logOf(t, 3)
+	wantEqual(t, "roles", hosts[0].updateServers(hosts[0].node.State(), true)["voter"], 2)
 	for _, h := range hosts[1:] {
 		h.stop()
 	}
