@@ -81,6 +81,8 @@ func TestOrderAndCoalescing(t *testing.T) {
 			}
 		}
 	}
+	// A frame is counted after it was sent, which may be after its answers have come.
+	eventually(t, "all messages are counted", func() bool { return a.statsOf(2).MessagesSent >= requests })
 	if s := a.statsOf(2); s.Connected != 2 || s.MessagesSent != requests || s.FramesSent*4 > requests {
 		t.Errorf("%d messages in %d frames over %d streams", s.MessagesSent, s.FramesSent, s.Connected)
 	}
@@ -159,7 +161,7 @@ func TestQueueBytesFull(t *testing.T) {
 	var n network
 	// Nobody answers the hello: what is sent waits.
 	n.set(id(2), silentServer(t))
-	a := startMember(t, &n, 1, echo{}, func(c *Config) { c.Streams, c.QueueBytes, c.DialTimeout = 1, 1000, patience })
+	a := startMember(t, &n, 1, echo{}, func(c *Config) { c.Streams, c.QueueBytes = 1, 1000 })
 	first := a.ask(2, 0, store(5000), time.Time{}) // one is always let in
 	if o := get(t, a.ask(2, 0, store(1), time.Time{})); !errors.Is(o.err, ErrQueueFull) {
 		t.Errorf("the second: %v", o.err)

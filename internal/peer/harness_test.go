@@ -23,7 +23,7 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // patience bounds what a test waits for: only a failing test takes that long.
-const patience = 20 * time.Second
+const patience = time.Minute
 
 func id(n byte) ring.MemberID { return ring.MemberID{0: 0xaa, 15: n} }
 
@@ -142,6 +142,8 @@ func startMember(t testing.TB, n *network, self byte, h Handler, change func(*Co
 	c.BackoffMin, c.BackoffMax = time.Millisecond, 20*time.Millisecond
 	if n.memory != nil {
 		c.Dial = n.dial
+	} else {
+		c.DialTimeout, c.StallAfter = patience, patience // in real time, a busy machine may exceed the defaults
 	}
 	if change != nil {
 		change(&c)

@@ -14,10 +14,9 @@ import (
 )
 
 // tunnelPair returns the two ends of a raft connection.
-func tunnelPair(t *testing.T) (dialed, accepted net.Conn, a, b *member) {
+func tunnelPair(t *testing.T, n *network) (dialed, accepted net.Conn, a, b *member) {
 	t.Helper()
-	var n network
-	a, b = startMember(t, &n, 1, echo{}, nil), startMember(t, &n, 2, echo{}, nil)
+	a, b = startMember(t, n, 1, echo{}, nil), startMember(t, n, 2, echo{}, nil)
 	type result struct {
 		conn net.Conn
 		err  error
@@ -45,7 +44,7 @@ func tunnelPair(t *testing.T) (dialed, accepted net.Conn, a, b *member) {
 }
 
 func TestRaftConnCarriesBytesBothWays(t *testing.T) {
-	dialed, accepted, _, b := tunnelPair(t)
+	dialed, accepted, _, b := tunnelPair(t, new(network))
 	if got := dialed.RemoteAddr().String(); got != b.addr {
 		t.Errorf("remote address %s, want %s", got, b.addr)
 	}
@@ -69,9 +68,11 @@ func TestRaftConnCarriesBytesBothWays(t *testing.T) {
 
 // Who closes has delivered what was written before; the other side reads it, and
 // then the end.
-func TestRaftConnClose(t *testing.T) {
+func TestRaftConnClose(t *testing.T) { inMemory(t, testRaftConnClose) }
+
+func testRaftConnClose(t *testing.T, n *network) {
 	for _, byDialer := range []bool{true, false} {
-		dialed, accepted, _, _ := tunnelPair(t)
+		dialed, accepted, _, _ := tunnelPair(t, n)
 		closing, other := accepted, dialed
 		if byDialer {
 			closing, other = dialed, accepted
@@ -105,9 +106,10 @@ func TestRaftConnClose(t *testing.T) {
 	}
 }
 
-func TestRaftConnDeadlines(t *testing.T) {
-	t.Parallel()
-	dialed, accepted, _, _ := tunnelPair(t)
+func TestRaftConnDeadlines(t *testing.T) { inMemory(t, testRaftConnDeadlines) }
+
+func testRaftConnDeadlines(t *testing.T, n *network) {
+	dialed, accepted, _, _ := tunnelPair(t, n)
 	conns := map[string]net.Conn{"dialed": dialed, "accepted": accepted}
 	timedOut := func(what string, err error) {
 		t.Helper()
@@ -173,7 +175,7 @@ func TestRaftConnDeadlines(t *testing.T) {
 
 func TestRaftConnEndsWithTransport(t *testing.T) {
 	for _, closing := range []int{0, 1} {
-		dialed, accepted, a, b := tunnelPair(t)
+		dialed, accepted, a, b := tunnelPair(t, new(network))
 		[]*member{a, b}[closing].Close()
 		for _, c := range []net.Conn{dialed, accepted} {
 			if _, err := c.Read(make([]byte, 1)); err == nil {
@@ -269,7 +271,7 @@ func TestRaftOtherLog(t *testing.T) {
 
 // A later start ends the raft connections of the earlier one.
 func TestRaftConnEndsWithLaterStart(t *testing.T) {
-	dialed, accepted, _, b := tunnelPair(t)
+	dialed, accepted, _, b := tunnelPair(t, new(network))
 	b.hears(t, 1, 2)
 	if _, err := dialed.Read(make([]byte, 1)); err == nil {
 		t.Error("the dialed side goes on")

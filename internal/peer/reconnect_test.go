@@ -38,10 +38,11 @@ func TestComesBackAtAnotherAddress(t *testing.T) {
 	if o := get(t, a.ask(2, 0, store(1), time.Time{})); o.err != nil {
 		t.Error(o.err)
 	}
-	if s := a.statsOf(2); s.Connects < 4 || s.Problem != "" {
-		t.Errorf("stats: %+v", s)
-	}
 	eventually(t, "logged", func() bool { return a.log.count("connected to peer again") > 0 })
+	eventually(t, "the new connections are counted, and the problem is gone", func() bool {
+		s := a.statsOf(2)
+		return s.Connects >= 4 && s.Problem == ""
+	})
 }
 
 // A member that dials is dialed at once, whatever the backoff.
@@ -145,7 +146,8 @@ func TestOneOutcomeWhateverBreaks(t *testing.T) {
 				send(ring.PartitionID(i), deadline)
 				switch i % 100 {
 				case 40: // so that some get through between the breaks
-					for began := time.Now(); <-send(1, time.Now().Add(time.Second)) != nil; {
+					// While the stream is down, a request fails at once. The pause leaves the processor to the dialer.
+					for began := time.Now(); <-send(1, time.Now().Add(time.Second)) != nil; <-time.After(time.Millisecond) {
 						if time.Since(began) > patience {
 							t.Error("nothing gets through any more")
 							return

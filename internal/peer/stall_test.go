@@ -177,7 +177,7 @@ func TestPeerThatDoesNotReadAnswers(t *testing.T) {
 	b := startMember(t, &n, 2, echo{answer: func(replica.Envelope) replica.Message {
 		received.Add(1)
 		return replica.ReadAnswer{Object: make([]byte, 100_000)}
-	}}, func(c *Config) { c.QueueBytes = 1 << 20; c.StallAfter = patience })
+	}}, func(c *Config) { c.QueueBytes = 1 << 20 })
 	stream := rawExchange(t, b, 1, 2, 1)
 	ended := make(chan error, 1)
 	go func() {
