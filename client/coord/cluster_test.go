@@ -123,7 +123,11 @@ type site struct {
 
 func newSite(t *testing.T) site {
 	t.Parallel()
-	// The tests with lost answers make thousands of contending requests, and slow down all others.
+	return newLoneSite(t)
+}
+
+// newLoneSite is for a test that makes thousands of contending requests. The test runs alone, so that it slows down no other.
+func newLoneSite(t *testing.T) site {
 	ctx, cancel := context.WithTimeout(context.Background(), 3*proctest.Within)
 	t.Cleanup(cancel)
 	return site{t, ctx, fmt.Sprint(t.Name(), runs.Add(1))}

@@ -43,7 +43,7 @@ func countTogether(ctx context.Context, t *testing.T, counters []*coord.Counter,
 }
 
 func TestCounterWhenAnswersAreLost(t *testing.T) {
-	s := newSite(t)
+	s := newLoneSite(t)
 	b, link := s.dial()
 	link.loseAnswers(5)
 	var counters []*coord.Counter

@@ -227,15 +227,34 @@ func leaseIsRenewedAndEnds(s site) bool {
 	return true
 }
 
-func TestLeaseOfADeletedLock(t *testing.T) {
-	s := newSite(t)
+func TestLeaseOfADeletedLock(t *testing.T) { newSite(t).untilUndisturbed(leaseOfADeletedLock) }
+
+func leaseOfADeletedLock(s site) bool {
 	b, _ := s.dial()
-	lock, _ := s.lock(time.Hour)
-	lease := get(lock.Lock(s.ctx))(t)
+	lock, link := s.lock(time.Hour)
+	lease := get(lock.Lock(s.ctx))(s)
 	s.settle(func() error { return errOf(b.Delete(s.ctx, "l")) })
-	next := get(lock.TryLock(s.ctx))(t)
-	is(t, lease.Unlock(s.ctx), coord.ErrLost)
-	is(t, next.Unlock(s.ctx), nil)
+	next := get(lock.TryLock(s.ctx))(s)
+	// If a deletion is not plainly refused, the lease can't tell that it has not freed the lock itself.
+	var sent, refused atomic.Int32
+	link.set(func(request any, send func() error) error {
+		if isRead(request) {
+			return send()
+		}
+		sent.Add(1)
+		err := send()
+		if status.Code(err) == codes.FailedPrecondition {
+			refused.Add(1)
+		}
+		return err
+	})
+	err := lease.Unlock(s.ctx)
+	isPlain := sent.Load() == 1 && refused.Load() == 1
+	is(s, next.Unlock(s.ctx), nil)
+	if isPlain {
+		is(s, err, coord.ErrLost)
+	}
+	return isPlain
 }
 
 func TestUnlockOfALockThatExpiresMeanwhile(t *testing.T) {
