@@ -29,8 +29,10 @@ func exceededRate(t *trial) {
 		},
 		mend: func() {
 			raised := &ringdv1.BucketType{Name: "limited", RequestRate: proto.Uint32(1000)}
-			_, err := t.client.Admin().UpdateBucketType(within(t.T), &ringdv1.UpdateBucketTypeRequest{BucketType: raised})
-			check(t.T, err)
+			proctest.Wait(t.T, "the rate to be raised", func(ctx context.Context) error {
+				_, err := t.client.Admin().UpdateBucketType(ctx, &ringdv1.UpdateBucketTypeRequest{BucketType: raised})
+				return err
+			})
 		},
 		raises: []alarm{{"requests_refused", "m0", "the request_rate of a bucket type is used up"}},
 	})

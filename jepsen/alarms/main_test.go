@@ -7,6 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/proctest"
 )
@@ -30,8 +33,14 @@ func within(t *testing.T) context.Context {
 // createType creates a bucket type, and waits until all members know it.
 func createType(t *testing.T, c *proctest.Cluster, bucketType *ringdv1.BucketType) {
 	t.Helper()
-	_, err := proctest.Admin(t, c.Members[0]).CreateBucketType(within(t), &ringdv1.CreateBucketTypeRequest{BucketType: bucketType})
-	check(t, err)
+	first := proctest.Admin(t, c.Members[0])
+	proctest.Wait(t, "the bucket type to be created", func(ctx context.Context) error {
+		_, err := first.CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: bucketType})
+		if status.Code(err) == codes.FailedPrecondition { // an attempt during an election has taken effect
+			return nil
+		}
+		return err
+	})
 	for _, m := range c.Members {
 		admin := proctest.Admin(t, m)
 		proctest.Wait(t, m.Name+" to know the bucket type", func(ctx context.Context) error {
@@ -49,8 +58,11 @@ func join(t *testing.T, c *proctest.Cluster, options ...proctest.Option) *procte
 	c.Members = append(c.Members, m)
 	c.WaitServing()
 	change := &ringdv1.MemberChange{Member: m.Name, Action: ringdv1.MemberChange_JOIN}
-	_, err := proctest.Admin(t, c.Members[0]).StageChange(within(t), &ringdv1.StageChangeRequest{Changes: []*ringdv1.MemberChange{change}})
-	check(t, err)
+	admin := proctest.Admin(t, c.Members[0])
+	proctest.Wait(t, "the join to be staged", func(ctx context.Context) error {
+		_, err := admin.StageChange(ctx, &ringdv1.StageChangeRequest{Changes: []*ringdv1.MemberChange{change}})
+		return err
+	})
 	return m
 }
 
