@@ -11,14 +11,14 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
-	"go.uber.org/goleak"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/leaktest"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { leaktest.Main(m) }
 
 // host is a member across its restarts.
 type host struct {

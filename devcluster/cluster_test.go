@@ -7,29 +7,14 @@ import (
 	"testing"
 	"time"
 
-	"go.uber.org/goleak"
-
 	"github.com/ringd/ringd"
 	"github.com/ringd/ringd/devcluster"
+	"github.com/ringd/ringd/internal/leaktest"
 )
 
 // The tests of package service stop members and cut the network of a larger cluster.
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(lingering{m}) }
-
-// lingering runs the tests, and then gives goroutines more time to end than goleak does. A probe of memberlist that gets no
-// answer outlives its member by up to several seconds.
-type lingering struct{ m *testing.M }
-
-func (l lingering) Run() int {
-	code := l.m.Run()
-	for end := time.Now().Add(time.Minute); code == 0 && time.Now().Before(end); {
-		if goleak.Find() == nil { // it waits for a moment itself
-			break
-		}
-	}
-	return code
-}
+func TestMain(m *testing.M) { leaktest.Main(m) }
 
 func TestStartRefusesABadConfiguration(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -65,7 +65,7 @@ const (
 var testOutside = []string{"go.uber.org/goleak", "pgregory.net/rapid"}
 
 // Folders that tests may import besides what their row allows, if it isn't pure.
-var testWithin = []string{"internal/member", "internal/proctest"}
+var testWithin = []string{"internal/leaktest", "internal/member", "internal/proctest"}
 
 var table = []row{
 	{
@@ -390,6 +390,11 @@ var table = []row{
 		why:     "proctest starts real ringd processes and speaks to them as any client does",
 		within:  []string{"internal/proctest/...", "internal/certs", "internal/process", "client/...", "api/ringd/v1"},
 		outside: []string{grpc, otlp},
+	},
+	{
+		folder:  "internal/leaktest",
+		why:     "the tests of any package may use leaktest, so it can import none of them",
+		outside: []string{"go.uber.org/goleak"},
 	},
 	{
 		folder: "internal/plants",

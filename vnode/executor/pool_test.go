@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"go.uber.org/goleak"
 
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/leaktest"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
@@ -18,7 +18,7 @@ import (
 	"github.com/ringd/ringd/vnode/executor"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { leaktest.Main(m) }
 
 // TestCloseAnswersEverything: all accepted requests are answered, and the next start goes on with the actors.
 func TestCloseAnswersEverything(t *testing.T) {
