@@ -274,7 +274,7 @@ var table = []row{
 		why:     "feed drives the requests of a reader, and knows neither gRPC nor the owners' logs",
 		within:  []string{"causal", "replica", "ring", "quorum", "cluster/state", "internal/clock"},
 		outside: []string{xxhash, xsync},
-		tests:   []string{".", "client", "devcluster", "api/ringd/v1", grpc, protobuf},
+		tests:   []string{".", "client", "devcluster", "api", "api/ringd/v1", "internal/admission", grpc, protobuf},
 	},
 	{
 		folder: "jepsen/servicemember",
