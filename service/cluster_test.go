@@ -13,12 +13,11 @@ import (
 	"testing"
 	"time"
 
-	"go.uber.org/goleak"
-
 	"github.com/ringd/ringd"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/devcluster"
+	"github.com/ringd/ringd/internal/leaktest"
 	"github.com/ringd/ringd/service"
 )
 
@@ -41,12 +40,11 @@ var (
 	once    = client.Deliver(client.ExactlyOnce)
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(withCluster{m}) }
+func TestMain(m *testing.M) { leaktest.Main(withCluster{m}) }
 
 type withCluster struct{ m *testing.M }
 
 func (w withCluster) Run() int {
-	defer awaitGoroutines()
 	dir, err := os.MkdirTemp("", "service-test")
 	check(err)
 	defer os.RemoveAll(dir)
@@ -62,13 +60,6 @@ func (w withCluster) Run() int {
 	check(err)
 	defer remote.Close()
 	return w.m.Run()
-}
-
-// awaitGoroutines waits until the goroutines of the cluster have ended. A probe of gossip that is under way when its member
-// stops goes on for up to eight seconds, and goleak itself waits for less than one.
-func awaitGoroutines() {
-	for deadline := time.Now().Add(patience); goleak.Find() != nil && time.Now().Before(deadline); {
-	}
 }
 
 // switchSloppyOff changes a bucket type through every member, so that each knows of the change when it returns.
