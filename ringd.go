@@ -67,8 +67,8 @@ type Member struct {
 // Start starts a member that runs the given services, and returns when it serves. The context bounds only the start. The
 // caller has to watch [Member.Failed], and to call [Member.Close].
 //
-// A member changes nothing about its process: it handles no signals, and sets no memory limit. The exception is a write
-// to the store's log that fails. The member then ends the process, because it can't know what is on its disk.
+// A member changes nothing about its process: it handles no signals, and sets no memory limit. But it ends the process
+// if a write to the store's log fails, or if it finds a damaged table. The store can't go on after either.
 func Start(ctx context.Context, config Config, services ...Service) (*Member, error) {
 	var definitions []*entity.Definition
 	for _, s := range services {
