@@ -22,16 +22,7 @@ func warningsOf(p *proctest.Process) (lines []string) {
 
 func TestHealthyStartLogsNoWarningAndALostMemberOne(t *testing.T) {
 	t.Parallel()
-	// Members are right to warn when their machine stalls. So one of a few clusters has to show the behaviour.
-	const attempts = 4
-	for range attempts {
-		err := startAndLoseAMember(t)
-		if err == nil {
-			return
-		}
-		t.Log(err)
-	}
-	t.Errorf("all %d clusters have logged other warnings than they should", attempts)
+	proctest.DespiteStalls(t, func() error { return startAndLoseAMember(t) }) // members are right to warn of a stall
 }
 
 // startAndLoseAMember starts a cluster and kills a member. It returns an error unless the loss is the only warning of the others.

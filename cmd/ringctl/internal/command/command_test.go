@@ -17,6 +17,7 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/fakecluster"
 	"github.com/ringd/ringd/internal/leaktest"
+	"github.com/ringd/ringd/internal/proctest"
 )
 
 func TestMain(m *testing.M) { leaktest.Main(m) }
@@ -45,21 +46,6 @@ func start(t *testing.T) *session {
 // upsets tests that count requests or depend on their order.
 func startAlone(t *testing.T) *session {
 	return &session{t: t, cluster: fakecluster.New(t, 1), in: strings.NewReader("")}
-}
-
-// despiteStalls repeats a failed check a few times. It is only for commands with a time limit of a second or two, which
-// rightly give another answer if the machine stalls for longer than that.
-func despiteStalls(t *testing.T, check func() error) {
-	t.Helper()
-	const tries = 5
-	for range tries {
-		err := check()
-		if err == nil {
-			return
-		}
-		t.Log(err)
-	}
-	t.Errorf("the check has failed %d times", tries)
 }
 
 func (s *session) run(args ...string) (code exit.Code, out, errOut string) {
@@ -139,7 +125,7 @@ func (s *session) checkFailure(code exit.Code, says string, args ...string) erro
 // completes checks how the completions of a command line begin. Completion waits only for completeTimeout.
 func (s *session) completes(want string, args ...string) {
 	s.t.Helper()
-	despiteStalls(s.t, func() error {
+	proctest.DespiteStalls(s.t, func() error {
 		if out := s.ok(append([]string{"__complete"}, args...)...); !strings.HasPrefix(out, want) {
 			return fmt.Errorf("completing %q: want %q first in\n%s", args, want, out)
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
+	"github.com/ringd/ringd/internal/proctest"
 )
 
 // pausing is an output whose reader pauses before it takes the first line, as less does.
@@ -26,7 +27,7 @@ func (w *pausing) Write(p []byte) (int, error) {
 func TestTimeoutIsOfEachRequest(t *testing.T) {
 	s := start(t)
 	s.cluster.SetElements("b", "letters", "a", "b", "c", "d", "e", "f", "g")
-	despiteStalls(t, func() error {
+	proctest.DespiteStalls(t, func() error {
 		var out lockedBuffer
 		const timeout = time.Second
 		s.out = &pausing{&out, timeout + timeout/10}

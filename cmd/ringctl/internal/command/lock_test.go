@@ -121,7 +121,7 @@ func (h *lockHolder) checkEnd(t *testing.T, code exit.Code, output string) error
 func interruptWaiting(t *testing.T, s *session, name, why string) {
 	t.Helper()
 	defer func() { s.errOut = nil }()
-	despiteStalls(t, func() error { // the command looks for the reason only for explainTimeout
+	proctest.DespiteStalls(t, func() error { // the command looks for the reason only for explainTimeout
 		ctx, cancel := context.WithTimeout(t.Context(), proctest.Within)
 		defer cancel()
 		errOut := &interruptingBuffer{interrupt: cancel}
@@ -141,7 +141,7 @@ func interruptWaiting(t *testing.T, s *session, name, why string) {
 // givesUpWaiting checks the error of "ringctl lock --wait".
 func givesUpWaiting(t *testing.T, s *session, name, wait string, code exit.Code, says string) {
 	t.Helper()
-	despiteStalls(t, func() error { return s.checkFailure(code, says, "lock", name, "--wait", wait, "--", "true") })
+	proctest.DespiteStalls(t, func() error { return s.checkFailure(code, says, "lock", name, "--wait", wait, "--", "true") })
 }
 
 // interruptingBuffer is a buffer that calls interrupt when it is written to.
@@ -228,7 +228,7 @@ func TestLock(t *testing.T) {
 	})
 	t.Run("the lock is lost", func(t *testing.T) {
 		t.Parallel()
-		despiteStalls(t, func() error { // the script has only a tenth of the TTL to answer SIGTERM
+		proctest.DespiteStalls(t, func() error { // the script has only a tenth of the TTL to answer SIGTERM
 			h, _ := holdLock(t, address, `trap '' TERM; sleep 100 & trap 'echo asked' TERM; echo; wait; wait`, "d", "--ttl", "4s")
 			at(t).ok(words("delete locks d --bucket-type locks")...)
 			err := h.checkEnd(t, exit.Unknown, "asked\n")

@@ -10,6 +10,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/fakecluster"
+	"github.com/ringd/ringd/internal/proctest"
 )
 
 var moving = &ringdv1.TransfersResponse{
@@ -88,7 +89,7 @@ func TestTransfersWatchOutlastsMembers(t *testing.T) {
 		cancel()
 	}()
 	// If the first request times out, the command ends before it watches. Once the members are stopped, every try fails.
-	despiteStalls(t, func() error {
+	proctest.DespiteStalls(t, func() error {
 		if code, _, errOut := s.runContext(ctx, "transfers", "--watch", "--every", "10ms", "--timeout", "1s"); code != exit.OK {
 			return fmt.Errorf("exit code %d\n%s", code, errOut)
 		}
