@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -63,24 +62,12 @@ func (c accountsCluster) logIn(t *testing.T, user, password string, addrs ...str
 	return cl, err
 }
 
-// mustChange repeats a change until it is acknowledged, because an election can leave its outcome unknown. The code done
-// says that an earlier attempt has taken effect.
-func mustChange(t *testing.T, done codes.Code, change func(context.Context) (any, error)) {
-	t.Helper()
-	proctest.Wait(t, "a change to be agreed on", func(ctx context.Context) error {
-		if _, err := change(ctx); status.Code(err) != done {
-			return err
-		}
-		return nil
-	})
-}
-
 // newUser creates a user that may read and write, and logs in as that user.
 func (c accountsCluster) newUser(t *testing.T, name string) *client.Client {
-	mustChange(t, codes.FailedPrecondition, func(ctx context.Context) (any, error) {
+	proctest.MustChange(t, codes.FailedPrecondition, func(ctx context.Context) (any, error) {
 		return c.accounts.CreateUser(ctx, &ringdv1.CreateUserRequest{Name: name, Password: "secret of " + name})
 	})
-	mustChange(t, codes.OK, func(ctx context.Context) (any, error) {
+	proctest.MustChange(t, codes.OK, func(ctx context.Context) (any, error) {
 		return c.accounts.GrantRole(ctx, &ringdv1.GrantRoleRequest{User: name, Role: "readwrite"})
 	})
 	cl, err := c.logIn(t, name, "secret of "+name, c.Addrs()...)
@@ -122,7 +109,7 @@ func (c accountsCluster) testRemovedUser(t *testing.T) {
 		t.Fatal(err)
 	}
 	began := time.Now()
-	mustChange(t, codes.NotFound, func(ctx context.Context) (any, error) {
+	proctest.MustChange(t, codes.NotFound, func(ctx context.Context) (any, error) {
 		return c.accounts.RemoveUser(ctx, &ringdv1.RemoveUserRequest{Name: "leaver"})
 	})
 	served := -1
@@ -140,7 +127,7 @@ func (c accountsCluster) testPasswordReplaced(t *testing.T) {
 	defer load.end()
 	replace := func(keepOld time.Duration) {
 		load.until(t, 500)
-		mustChange(t, codes.OK, func(ctx context.Context) (any, error) {
+		proctest.MustChange(t, codes.OK, func(ctx context.Context) (any, error) {
 			return c.accounts.SetPassword(ctx, &ringdv1.SetPasswordRequest{Name: "app", Password: next, KeepOld: durationpb.New(keepOld)})
 		})
 		load.until(t, 500)

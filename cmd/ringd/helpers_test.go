@@ -43,7 +43,7 @@ var patient = durationpb.New(proctest.Within)
 // createType creates a bucket type, also if an election leaves the outcome of an attempt unknown.
 func createType(t *testing.T, admin ringdv1.AdminClient, bucketType *ringdv1.BucketType) {
 	t.Helper()
-	mustChange(t, codes.FailedPrecondition, func(ctx context.Context) (any, error) {
+	proctest.MustChange(t, codes.FailedPrecondition, func(ctx context.Context) (any, error) {
 		return admin.CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: bucketType})
 	})
 	proctest.Wait(t, "the member to know the bucket type", func(ctx context.Context) error {

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/proctest"
@@ -34,12 +33,8 @@ func within(t *testing.T) context.Context {
 func createType(t *testing.T, c *proctest.Cluster, bucketType *ringdv1.BucketType) {
 	t.Helper()
 	first := proctest.Admin(t, c.Members[0])
-	proctest.Wait(t, "the bucket type to be created", func(ctx context.Context) error {
-		_, err := first.CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: bucketType})
-		if status.Code(err) == codes.FailedPrecondition { // an attempt during an election has taken effect
-			return nil
-		}
-		return err
+	proctest.MustChange(t, codes.FailedPrecondition, func(ctx context.Context) (any, error) {
+		return first.CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: bucketType})
 	})
 	for _, m := range c.Members {
 		admin := proctest.Admin(t, m)
