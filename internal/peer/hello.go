@@ -10,10 +10,10 @@ import (
 
 // The versions of the protocol that this release speaks. Version 4 is that of the first release. In version 5,
 // large messages are sent in pieces, and a replica.Store may leave out values that the receiver has. Version 6 adds
-// the messages of strict keys, change feeds and services.
+// the messages of strict keys, change feeds and services. What version 7 adds is marked in peerpb/peer.proto.
 const (
 	WireMin = 4
-	WireMax = 6
+	WireMax = 7
 )
 
 // capabilitiesMax bounds the capabilities that are remembered of a peer.
