@@ -119,14 +119,20 @@ func genMessage(t *rapid.T) replica.Message {
 	case -1:
 		return genStrict(t)
 	case 0:
-		return replica.Read{Key: genKey(t), Full: rapid.Bool().Draw(t, "full"), BytesMax: rapid.IntMin(0).Draw(t, "bytes max")}
+		return replica.Read{
+			Key: genKey(t), Full: rapid.Bool().Draw(t, "full"), BytesMax: rapid.IntMin(0).Draw(t, "bytes max"),
+			MayOmitContext: rapid.Bool().Draw(t, "may omit context"),
+		}
 	case 1:
 		return replica.ReadAnswer{
 			Object: genBytes(t, "object"), Context: genVector(t), Digest: rapid.Uint64().Draw(t, "digest"), Seen: genVector(t),
-			Voted: rapid.Bool().Draw(t, "voted"),
+			Voted: rapid.Bool().Draw(t, "voted"), OmitsContext: rapid.Bool().Draw(t, "omits context"),
 		}
 	case 2:
-		return replica.Store{Key: genKey(t), Object: genBytes(t, "object"), Slot: rapid.IntRange(0, slotMax).Draw(t, "slot"), Also: genList(t, genItem), Seen: genVector(t)}
+		return replica.Store{
+			Key: genKey(t), Object: genBytes(t, "object"), Slot: rapid.IntRange(0, slotMax).Draw(t, "slot"), Also: genList(t, genItem), Seen: genVector(t),
+			Replaces: replica.Predecessor{Digest: rapid.Uint64().Draw(t, "replaced digest"), Expiry: rapid.Int64Min(0).Draw(t, "replaced expiry")},
+		}
 	case 3:
 		return replica.StoreAnswer{Durable: rapid.Bool().Draw(t, "durable"), Changed: rapid.Bool().Draw(t, "changed"), LacksValue: rapid.Bool().Draw(t, "lacks")}
 	case 4:

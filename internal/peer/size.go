@@ -32,6 +32,9 @@ func sizeOf(m replica.Message) int {
 		n += len(m.Object) + entryBytes*(len(m.Context)+len(m.Seen))
 	case replica.Store:
 		n += keyBytes(m.Key) + len(m.Object) + itemsBytes(m.Also) + entryBytes*len(m.Seen)
+		if m.Replaces != (replica.Predecessor{}) {
+			n += 2*fieldBytes + 2*sumBytes
+		}
 	case replica.Forward:
 		n += traceBytes + writtenBytes(&m.Write)
 	case replica.ForwardAnswer:
