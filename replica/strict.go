@@ -16,6 +16,10 @@ type Propose struct {
 	Won Campaign
 	// Latest is the latest register among the promises that won the campaign.
 	Latest causal.Object
+	// MajorityHasClosed says that the promises which won the campaign all had Promise.HasClosed.
+	MajorityHasClosed bool
+	// Closed is Outbid.Closed of the owner that refused the write's offer.
+	Closed causal.Ballot
 }
 
 // Campaign says that the vnode does not lead the key, and has promised Ballot to itself. The coordinator has to get the
@@ -35,6 +39,9 @@ type Proposed struct {
 	Version causal.Ballot
 	// Refusal says why this attempt was not applied. If MaybeApplied is set, an earlier attempt may have been.
 	Refusal *Error
+	// Offer, if not zero, says that the vnode has only promised this campaign, and has not stored the state. The
+	// coordinator may offer the state to one other owner. If that owner accepts it, the campaign is won.
+	Offer Campaign
 }
 
 // Prepare asks an owner to promise that it accepts no state of the key below Ballot. The answer is Promise or Outbid.
@@ -48,19 +55,28 @@ type Promise struct {
 	// Object is the owner's register, in the causal encoding with its value. Its ballots include those of the vnode's
 	// seen (see causal.LatestRegister).
 	Object []byte
+	// HasClosed says that the ballot is that of a shared term, and that the owner has durably closed all earlier terms.
+	HasClosed bool
 }
 
 // Accept asks an owner to accept a state of a strict key. The answer is Accepted or Outbid.
 type Accept struct {
 	Key    Key
 	Object []byte // causal encoding, with its value
+	// IsOffer says that the owner was not asked for a promise. It may accept the state only if it has no record of the key.
+	IsOffer bool
 }
 
 // Accepted says that the owner durably has the state, or a later one that was derived from it.
 type Accepted struct{}
 
-// Outbid refuses a Prepare or an Accept, because the owner has promised a higher ballot.
-type Outbid struct{ Promised causal.Ballot }
+// Outbid refuses a Prepare or an Accept, because the owner has promised a higher ballot. It also refuses an offer for a
+// key of which the owner has a record.
+type Outbid struct {
+	Promised causal.Ballot
+	// Closed is the ballot up to which the owner has closed the terms of the key's class. It is only set for an offer.
+	Closed causal.Ballot
+}
 
 func (Propose) message()  {}
 func (Campaign) message() {}

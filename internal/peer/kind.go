@@ -43,6 +43,9 @@ const strictSince = 6
 // callsSince is the version of the protocol that has the messages of change feeds and of services.
 const callsSince = 6
 
+// offersSince is the version that has Accept.IsOffer. An older member would accept the state without its condition.
+const offersSince = 7
+
 // wireNeeded returns the first version of the protocol that has the request m.
 func wireNeeded(m replica.Message) uint32 {
 	switch m := m.(type) {
@@ -54,7 +57,12 @@ func wireNeeded(m replica.Message) uint32 {
 		if m.Write.Confirm || m.Write.Repeated {
 			return strictSince
 		}
-	case replica.Prepare, replica.Accept:
+	case replica.Prepare:
+		return strictSince
+	case replica.Accept:
+		if m.IsOffer {
+			return offersSince
+		}
 		return strictSince
 	case replica.Changes, replica.Call:
 		return callsSince

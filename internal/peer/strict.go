@@ -18,13 +18,13 @@ func encodeStrict(to *peerpb.Envelope, m replica.Message) error {
 	case replica.Prepare:
 		to.Message = &peerpb.Envelope_Prepare{Prepare: &peerpb.Prepare{Key: packKey(m.Key), Ballot: uint64(m.Ballot)}}
 	case replica.Promise:
-		to.Message = &peerpb.Envelope_Promise{Promise: &peerpb.Promise{Object: m.Object}}
+		to.Message = &peerpb.Envelope_Promise{Promise: &peerpb.Promise{Object: m.Object, HasClosed: m.HasClosed}}
 	case replica.Accept:
-		to.Message = &peerpb.Envelope_Accept{Accept: &peerpb.Accept{Key: packKey(m.Key), Object: m.Object}}
+		to.Message = &peerpb.Envelope_Accept{Accept: &peerpb.Accept{Key: packKey(m.Key), Object: m.Object, IsOffer: m.IsOffer}}
 	case replica.Accepted:
 		to.Message = &peerpb.Envelope_Accepted{Accepted: new(peerpb.Accepted)}
 	case replica.Outbid:
-		to.Message = &peerpb.Envelope_Outbid{Outbid: &peerpb.Outbid{Promised: uint64(m.Promised)}}
+		to.Message = &peerpb.Envelope_Outbid{Outbid: &peerpb.Outbid{Promised: uint64(m.Promised), Closed: uint64(m.Closed)}}
 	}
 	return nil
 }
@@ -39,14 +39,14 @@ func decodeStrict(from *peerpb.Envelope) (replica.Message, error) {
 		key, err = unpackKey(m.Prepare.GetKey())
 		out = replica.Prepare{Key: key, Ballot: causal.Ballot(m.Prepare.GetBallot())}
 	case *peerpb.Envelope_Promise:
-		out = replica.Promise{Object: some(m.Promise.GetObject())}
+		out = replica.Promise{Object: some(m.Promise.GetObject()), HasClosed: m.Promise.GetHasClosed()}
 	case *peerpb.Envelope_Accept:
 		key, err = unpackKey(m.Accept.GetKey())
-		out = replica.Accept{Key: key, Object: some(m.Accept.GetObject())}
+		out = replica.Accept{Key: key, Object: some(m.Accept.GetObject()), IsOffer: m.Accept.GetIsOffer()}
 	case *peerpb.Envelope_Accepted:
 		out = replica.Accepted{}
 	case *peerpb.Envelope_Outbid:
-		out = replica.Outbid{Promised: causal.Ballot(m.Outbid.GetPromised())}
+		out = replica.Outbid{Promised: causal.Ballot(m.Outbid.GetPromised()), Closed: causal.Ballot(m.Outbid.GetClosed())}
 	}
 	if err != nil {
 		return nil, err

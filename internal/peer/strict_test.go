@@ -30,10 +30,10 @@ func genStrict(t *rapid.T) replica.Message {
 	register := registerWith(ballot, rapid.IntRange(0, 100).Draw(t, "writes"))
 	return rapid.SampledFrom([]replica.Message{
 		replica.Prepare{Key: genKey(t), Ballot: ballot},
-		replica.Promise{Object: causal.AppendObject(nil, register)},
-		replica.Accept{Key: genKey(t), Object: causal.AppendObject(nil, register)},
+		replica.Promise{Object: causal.AppendObject(nil, register), HasClosed: rapid.Bool().Draw(t, "has closed")},
+		replica.Accept{Key: genKey(t), Object: causal.AppendObject(nil, register), IsOffer: rapid.Bool().Draw(t, "is offer")},
 		replica.Accepted{},
-		replica.Outbid{Promised: ballot},
+		replica.Outbid{Promised: ballot, Closed: ballot / 2},
 		replica.ForwardAnswer{Result: replica.WriteResult{Object: register}},
 	}).Draw(t, "strict message")
 }
@@ -65,5 +65,13 @@ func TestStrictRequestsNeedVersion6(t *testing.T) {
 		if old, present := checkWire(env, 5), checkWire(env, 6); !errors.Is(old, ErrUnsendable) || present != nil {
 			t.Errorf("%+v: with version 5: %v; with version 6: %v", m, old, present)
 		}
+	}
+}
+
+// A member of version 6 would let an offer replace the state that it has.
+func TestOffersNeedVersion7(t *testing.T) {
+	env := &replica.Envelope{Message: replica.Accept{IsOffer: true}}
+	if old, present := checkWire(env, 6), checkWire(env, 7); !errors.Is(old, ErrUnsendable) || present != nil {
+		t.Errorf("with version 6: %v; with version 7: %v", old, present)
 	}
 }
