@@ -89,6 +89,9 @@ type typeState struct {
 	overload overload
 	// strictness is one of the constants below. The client learns it only when it needs to: see flight.mayLaunch.
 	strictness atomic.Int32
+	// routing is nil until a lookup has succeeded. unrouted counts the requests that needed it until then.
+	routing  atomic.Pointer[typeRouting]
+	unrouted atomic.Uint64
 	// lookup is the lookup that is under way, or nil.
 	lookup atomic.Pointer[lookup]
 }
@@ -135,8 +138,10 @@ func (s *typeState) learnFrom(r *ringdv1.PipelineResponse) {
 	}
 }
 
-// forget makes the strictness unknown. The default type is never strict.
+// forget makes the strictness and the routing unknown. The default type is never strict.
 func (s *typeState) forget() {
+	s.routing.Store(nil)
+	s.unrouted.Store(0)
 	if s.name == defaultBucketType {
 		s.learn(false)
 	} else {
@@ -154,7 +159,7 @@ func (c *Client) forgetTypes() {
 // opDescribe is the Op in the errors of a lookup.
 const opDescribe = "DescribeBucketType"
 
-// lookup asks the members whether a bucket type is strict. All requests that need the answer share one lookup.
+// lookup asks the members for the properties of a bucket type. All requests that need the answer share one lookup.
 type lookup struct {
 	done chan struct{}
 	err  *Error // set before done is closed
@@ -231,5 +236,6 @@ func (c *Client) describeAt(ctx context.Context, e *endpoint, s *typeState) *Err
 		}
 	}
 	s.learn(got.GetBucketType().GetStrict())
+	s.routing.Store(routingOf(got.GetBucketType()))
 	return nil
 }

@@ -21,6 +21,21 @@
 // Every refusal is an [ErrDenied]. If it is also [ErrTLS] or [ErrUnauthenticated], the client has tried a few members
 // first, because one bad certificate must not stop requests that other members can serve.
 //
+// # Which member gets a request
+//
+// Each client has its own random order of the members. A plain read, put or delete goes to the first member in that order
+// that owns the key. So the requests of one client share frames and disk syncs, and many clients load all members. While
+// the preferred member is slow, overloaded or silent, the client spreads its requests: each goes to the first owner of its
+// key. Config.FirstOwner makes it do so always.
+//
+// These always go to the first owner: conditional and exactly-once writes, puts above 16 KiB, batches, calls, and requests
+// about strict keys and data types. So do requests to a bucket type that has a request rate, or whose r and w together are
+// not above n.
+//
+// Two writes of one key may therefore be coordinated by different members. With last-write-wins, the clocks of these members
+// decide, unless the second member has the first write already. A read with [R] of 1 may miss an acknowledged write even
+// while all members are up.
+//
 // # Outcomes
 //
 // An error is an [*Error]; errors.Is tells its kind. Don't confuse two of them: after [ErrUnavailable] a write

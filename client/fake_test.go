@@ -37,6 +37,8 @@ type cluster struct {
 	editRing atomic.Pointer[func(*ringdv1.RingResponse)]
 	// describe answers DescribeBucketType; nil: the members don't have that method.
 	describe func(m *member) (strict bool, err error)
+	// bucketType, if not nil, answers DescribeBucketType in place of describe.
+	bucketType *ringdv1.BucketType
 	// statusMembers are the members that Status lists.
 	statusMembers []*ringdv1.Member
 
@@ -322,6 +324,9 @@ func (m *member) Ring(ctx context.Context, _ *ringdv1.RingRequest) (*ringdv1.Rin
 
 func (m *member) DescribeBucketType(ctx context.Context, r *ringdv1.DescribeBucketTypeRequest) (*ringdv1.DescribeBucketTypeResponse, error) {
 	m.hear(ctx)
+	if m.c.bucketType != nil {
+		return &ringdv1.DescribeBucketTypeResponse{BucketType: m.c.bucketType}, nil
+	}
 	if m.c.describe == nil {
 		return m.UnimplementedAdminServer.DescribeBucketType(ctx, r)
 	}

@@ -53,6 +53,8 @@ type opHead struct {
 	resend resendRule
 	// repeated says that the next attempt tells the member that an earlier one may have been applied.
 	repeated bool
+	// anyOwner says that the request does not rely on the first owner of its key; see flight.prefer.
+	anyOwner bool
 	// slow says that a healthy member may take long for the request. It is set for calls of services.
 	slow bool
 	// kind, if not nil, takes the place of what the client knows about the key's bucket type.
@@ -79,6 +81,7 @@ type flight struct {
 	attempts int
 	retries  int
 	pass     pass
+	choice   choice
 	address  string // of the last attempt
 	// traceparent is the trace context that each attempt carries. It is empty if the caller has none.
 	traceparent string
@@ -112,6 +115,7 @@ func (c *Client) do(ctx context.Context, op operation) (*ringdv1.PipelineRespons
 	span := startSpan(ctx, f.head.name, f.head.key)
 	f.traceparent = traceparentOf(span)
 	response, err := f.run(ctx)
+	f.judgePreferred(err)
 	endSpan(span, f.attempts, f.address, err)
 	f.timer.Stop()
 	if err != nil {
@@ -241,7 +245,13 @@ func (f *flight) launch() {
 	var refused *Error
 	for len(f.open) < parallelMax {
 		now := f.c.now()
-		e := v.pickFor(f.kind, f.head.key, now, f.tried)
+		var e *endpoint
+		if len(f.tried) == 0 {
+			e = f.prefer(v, now)
+		}
+		if e == nil {
+			e = v.pickFor(f.kind, f.head.key, now, f.tried)
+		}
 		if e == nil && refused == nil {
 			// All members were tried. Begin again, with those that have no attempt in flight.
 			f.tried = f.tried[:0]

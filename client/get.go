@@ -26,6 +26,7 @@ func (b *Bucket) Get(ctx context.Context, key string, opts ...GetOption) (Object
 
 func (b *Bucket) get(key string, opts []GetOption) *getOp {
 	g := &getOp{opHead: b.head("get", key)}
+	g.anyOwner = true
 	for _, o := range opts {
 		o.applyGet(g)
 	}

@@ -27,6 +27,7 @@ func DialLocal(ctx context.Context, member Local) (*Client, error) {
 	// The member bounds the requests. If the client did, calls that wait for entities could leave no room for the reads and
 	// writes of these entities.
 	config.InFlightMax, config.InFlightBytesMax = math.MaxInt32, math.MaxInt32
+	config.FirstOwner = true // there is no other member to prefer
 	config.DialOptions = []grpc.DialOption{grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return member.Dial(ctx) })}
 	return dial(ctx, config, member, []string{localAddress})
 }

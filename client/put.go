@@ -76,6 +76,7 @@ type putOp struct {
 // prepare sets the fields that all attempts share.
 func (p *putOp) prepare() {
 	p.setWrite(&p.settings)
+	p.anyOwner = p.anyOwner && !p.ifAbsent
 	p.body = p.answer == ringdv1.PutRequest_RETURN_BODY
 	p.protoKey = protoKey(p.key)
 	p.size += len(p.value) + len(p.contentType) + len(p.settings.context)

@@ -24,6 +24,7 @@ const (
 // setWrite sets the fields that all attempts of a put or a delete share.
 func (h *opHead) setWrite(s *writeSettings) {
 	h.id, h.atMostOnce = s.requestID(), s.delivery == AtMostOnce
+	h.anyOwner = !s.ifMatch && s.delivery != ExactlyOnce
 	switch {
 	case s.ifMatch && len(s.context) > 0:
 		// A caller that names the id may be repeating an earlier call. The key itself remembers exactly-once ids.

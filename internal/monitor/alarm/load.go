@@ -195,7 +195,7 @@ func hotPartition(f facts) []finding {
 	if !isHot(f, f.Hot.Partition) || isHot(f, f.Hot.Key) || f.Hot.PartitionID != f.before.Hot.PartitionID {
 		return nil
 	}
-	// Clients send each request to the first owner, so a member gets the requests of only some partitions.
+	// Clients send each request to an owner, so a member may get the requests of only some partitions.
 	fair := f.Hot.Total * float64(len(f.State.Ring.Members())) / float64(f.State.Ring.Partitions())
 	return f.own(f.Hot.Partition >= 4*fair,
 		"partition %d gets about %.0f of its %.0f requests per second", f.Hot.PartitionID, f.Hot.Partition, f.Hot.Total)

@@ -1,0 +1,228 @@
+package client
+
+import (
+	"math/bits"
+	"sync"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+)
+
+// This file chooses the member for the first attempt of a plain read, put or delete. Each client ranks the members at
+// random, and prefers the owner with the best rank. So its requests share frames and syncs, while different clients
+// prefer different members. Whenever the preferred owner is slow, busy or suspected, requests go to the first owners of
+// their keys, which spreads them over all members. DESIGN.md has the reasons.
+
+const (
+	// preferAfter is the number of requests to a bucket type after which the client looks the type up. Until it knows the
+	// type, it prefers no owner. A program that makes few requests would gain less than the lookup costs.
+	preferAfter = 64
+	// preferBytesMax is the size of the largest request for which an owner is preferred. A larger one gains nothing from
+	// a shared frame, and its coordinator has to send it on to each other owner.
+	preferBytesMax = 16 << 10
+	// Every sampleEvery-th request goes to another owner, to compare the two. The preferred owner is slow if its mean
+	// time is above slowFactor times that of samplesMin samples, plus slowMargin. The bound is wide, because a sample
+	// has no other requests of the client ahead of it.
+	sampleEvery = 256
+	samplesMin  = 8
+	slowFactor  = 3
+	slowMargin  = time.Millisecond
+	// A slow member is not preferred for avoidMin. If it is slow again soon, the time doubles, up to avoidMax.
+	avoidMin = time.Second
+	avoidMax = 8 * time.Second
+)
+
+// typeRouting says which owners of a bucket type's keys may be preferred.
+type typeRouting struct {
+	// owners is how many of a partition's owners hold the keys. It is 0 if requests have to go to the first owner.
+	owners int
+	// byClock says that timestamps order the writes. Such writes are never samples: two writes that follow each other
+	// are surest to keep their order if one member stamps both.
+	byClock bool
+}
+
+func routingOf(t *ringdv1.BucketType) *typeRouting {
+	n := int(t.GetN())
+	// If reads and writes need not overlap, a read sees the latest write only because both go to the first owner. A rate
+	// is a limit for each member, so one member would allow only a part of it.
+	overlap := ownersIn(t.GetR(), n)+ownersIn(t.GetW(), n) > n
+	if t.GetStrict() || t.GetData() != ringdv1.DataKind_DATA_KIND_NONE || t.GetRequestRate() > 0 || !overlap {
+		return &typeRouting{}
+	}
+	return &typeRouting{owners: n, byClock: t.GetLastWriteWins()}
+}
+
+// ownersIn returns how many of n owners count stands for.
+func ownersIn(count *ringdv1.Count, n int) int {
+	switch {
+	case count.GetNumber() > 0:
+		return int(count.GetNumber())
+	case count.GetSymbol() == ringdv1.Count_ALL:
+		return n
+	}
+	return n/2 + 1
+}
+
+// routing returns how requests to a bucket type are routed, or nil if that is not known yet. It starts a lookup at the
+// request number preferAfter, and again whenever the number has doubled.
+func (c *Client) routing(kind *typeState) *typeRouting {
+	r := kind.routing.Load()
+	if r == nil {
+		if n := kind.unrouted.Add(1); n >= preferAfter && bits.OnesCount64(n) == 1 {
+			c.lookUp(kind)
+		}
+	}
+	return r
+}
+
+// choice is what the client did with a request for which it has a preferred owner.
+type choice struct {
+	preferred *endpoint // nil if there is none
+	isSample  bool      // the request went to another owner
+	began     time.Duration
+}
+
+// prefer returns the member for the first attempt of f, or nil if the attempt goes to the first owner.
+func (f *flight) prefer(v *view, now time.Duration) *endpoint {
+	h := f.head
+	if !h.anyOwner || h.size > preferBytesMax || h.batchErr != nil || f.c.config.FirstOwner {
+		return nil
+	}
+	r := f.c.routing(f.kind)
+	if r == nil {
+		return nil
+	}
+	owners := v.ownersOf(h.key)
+	best, second := bestRanked(owners[:min(r.owners, len(owners))])
+	if second == nil || best.health.until.Load() != 0 || best.hasFullFrame() {
+		return nil
+	}
+	ok, sampleIsDue := best.pace.take(now, h.write)
+	if !ok {
+		return nil
+	}
+	f.choice = choice{preferred: best, began: now}
+	if sampleIsDue && !(h.write && r.byClock) && second.health.until.Load() == 0 {
+		f.choice.isSample = true
+		return second
+	}
+	return best
+}
+
+// bestRanked returns the two owners with the best ranks. Each is nil if there are too few.
+func bestRanked(owners []*endpoint) (best, second *endpoint) {
+	for _, e := range owners {
+		switch {
+		case best == nil || e.rank < best.rank:
+			best, second = e, best
+		case second == nil || e.rank < second.rank:
+			second = e
+		}
+	}
+	return best, second
+}
+
+// hasFullFrame reports whether so many requests are in flight to the member that more could not share a frame.
+func (e *endpoint) hasFullFrame() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return len(e.mu.queue)+len(e.mu.sent) >= frameRequestsMax
+}
+
+// judgePreferred tells the preferred owner's pace how the request has ended.
+func (f *flight) judgePreferred(err *Error) {
+	if f.choice.preferred == nil {
+		return
+	}
+	p, now := &f.choice.preferred.pace, f.c.now()
+	took := now - f.choice.began
+	switch troubled := f.attempts > 1 || took > f.c.config.AttemptAfter || err != nil && err.Code == CodeOverloaded; {
+	case troubled && !f.choice.isSample:
+		p.avoid(now)
+	case err == nil:
+		p.answered(now, took, f.head.write, f.choice.isSample)
+	}
+}
+
+// pace says whether a member answers quickly enough to be preferred. Times are since the client's start. Goroutines may
+// share it.
+type pace struct {
+	mu struct {
+		sync.Mutex
+		// avoidedUntil is when the member may be preferred again, and avoidedFor how long it was last avoided.
+		avoidedUntil, avoidedFor time.Duration
+		// Reads and writes are compared apart, because only writes wait for a disk.
+		reads, writes comparison
+	}
+}
+
+// comparison has the times of a member's answers, and of the samples that went to other owners in its place.
+type comparison struct {
+	taken        int
+	own, samples meanTime
+}
+
+type meanTime struct {
+	sum time.Duration
+	n   int
+}
+
+func (m *meanTime) add(d time.Duration) { m.sum, m.n = m.sum+d, m.n+1 }
+func (m *meanTime) mean() time.Duration { return m.sum / time.Duration(max(m.n, 1)) }
+
+func (p *pace) comparisonLocked(write bool) *comparison {
+	if write {
+		return &p.mu.writes
+	}
+	return &p.mu.reads
+}
+
+// take reports whether the member may be preferred for a request, and whether it is that request's turn to be a sample.
+func (p *pace) take(now time.Duration, write bool) (ok, sampleIsDue bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if now < p.mu.avoidedUntil {
+		return false, false
+	}
+	c := p.comparisonLocked(write)
+	c.taken++
+	return true, c.taken%sampleEvery == 0
+}
+
+// answered records the time of a request. Once there are enough samples, it compares the times and begins anew.
+func (p *pace) answered(now, took time.Duration, write, isSample bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	c := p.comparisonLocked(write)
+	if !isSample {
+		c.own.add(took)
+		return
+	}
+	if c.samples.add(took); c.samples.n < samplesMin {
+		return
+	}
+	if c.own.mean() > slowFactor*c.samples.mean()+slowMargin {
+		p.avoidLocked(now)
+	}
+	*c = comparison{}
+}
+
+// avoid stops the member from being preferred for a while.
+func (p *pace) avoid(now time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.avoidLocked(now)
+}
+
+func (p *pace) avoidLocked(now time.Duration) {
+	switch since := now - p.mu.avoidedUntil; {
+	case since < 0:
+		return // many requests are slow at once
+	case since > avoidMax:
+		p.mu.avoidedFor = avoidMin
+	default:
+		p.mu.avoidedFor = min(max(2*p.mu.avoidedFor, avoidMin), avoidMax)
+	}
+	p.mu.avoidedUntil = now + p.mu.avoidedFor
+	p.mu.reads, p.mu.writes = comparison{}, comparison{}
+}
