@@ -29,6 +29,7 @@ func defineFlags(flags *pflag.FlagSet, c *ringd.Config) {
 	flags.StringVar(&c.HTTPAPI, "http-api", c.HTTPAPI, "on, open or off; while accounts are off, on serves only callers on this host, and open serves all")
 	flags.StringSliceVar(&c.HTTPHosts, "http-hosts", nil, "names, besides localhost, by which callers may address the HTTP port while accounts are off")
 	flags.Var((*size)(&c.Memory), "memory", "memory that this member may use, such as 4GiB; at least 512MiB (default: a quarter of the machine's, or half of the cgroup's limit if that is less)")
+	flags.BoolVar(&c.BlockingSyncs, "blocking-syncs", false, "sync the write-ahead log with fdatasync, even where asynchronous syncs are possible; as durable, but takes more processor time")
 	flags.Var((*wholeNumber)(&c.ClientsMax), "clients-max", "most connections that clients may have over gRPC, and as many over HTTP; fewer if the process may open only few files (ulimit -n)")
 	flags.Var((*wholeNumber)(&c.ClientsPerAddress), "clients-per-address", "most connections that clients may have from one IP address of another host (default: half of all)")
 	flags.Var((*filePath)(&c.TLS.Dir), "tls-dir", "directory with ca.crt, tls.crt and tls.key: switches TLS on; changed files are used without a restart")

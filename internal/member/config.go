@@ -70,6 +70,8 @@ type Config struct {
 	BootstrapWait time.Duration
 	// Memory is how many bytes the member may use. Validate replaces 0 by a share of the machine's memory.
 	Memory int64
+	// BlockingSyncs makes the store sync its write-ahead log with fdatasync, even where asynchronous syncs are possible.
+	BlockingSyncs bool
 	// ClientsMax bounds the connections of gRPC clients, and separately those of the HTTP API. The bound is lower if the
 	// process may open only few files.
 	ClientsMax int

@@ -99,7 +99,7 @@ var table = []row{
 		folder:  "storage/...",
 		why:     "storage is bytes in, bytes out: only its callers know what the bytes mean",
 		within:  []string{"storage/...", "sortkey", "internal/base/gate", "internal/event"},
-		outside: []string{pebble, btree},
+		outside: []string{pebble, btree, xsys},
 	},
 	{
 		folder: "register", pure: true, std: pureBans,

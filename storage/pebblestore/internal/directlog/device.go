@@ -1,0 +1,31 @@
+package directlog
+
+import "io"
+
+// A device opens files for direct writes. The function probe returns one.
+type device interface {
+	open(name string) (blockFile, error)
+	io.Closer
+}
+
+// A blockFile is a file that is written in whole blocks. Each write is durable when it has returned nil. All offsets and
+// lengths are multiples of the size of a block.
+type blockFile interface {
+	blockBytes() int
+	// buffer returns bufferBytes of memory that is aligned as write needs it. It is valid until Close.
+	buffer() []byte
+	// write writes a beginning of the buffer.
+	write(p []byte, offset int64) error
+	// zero writes up to zeroBytesMax zeros. It may run at the same time as a write to other blocks.
+	zero(offset, length int64) error
+	io.Closer
+}
+
+const (
+	// bufferBytes is the most that one write carries. Writes of that size run at the full speed of a disk.
+	bufferBytes = 2 << 20
+	// blockBytesMax is the largest block that a file system of Linux has.
+	blockBytesMax = 64 << 10
+	// zeroBytesMax is the most zeros that are written at once. The file system may hold syncs up meanwhile.
+	zeroBytesMax = 1 << 20
+)

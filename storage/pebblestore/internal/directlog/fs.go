@@ -1,0 +1,118 @@
+package directlog
+
+import (
+	"io"
+	"strings"
+	"sync/atomic"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// FS is the file system of the operating system, except that write-ahead logs are written directly. It serves one store,
+// which writes one log at a time.
+type FS struct {
+	vfs.FS
+	dir string // of the store
+	// device is nil until a probe has succeeded. Only begin and Close use it, and Pebble begins one log at a time.
+	device  device
+	current atomic.Pointer[begun]
+}
+
+// begun describes the log that was begun last. Either it is written directly, or obstacle says why not.
+type begun struct {
+	name     string
+	direct   *file
+	obstacle error
+}
+
+// New returns the file system for the store in dir. The caller has to close it after the store.
+func New(dir string) *FS {
+	fs := &FS{FS: vfs.Default, dir: dir}
+	fs.current.Store(new(begun))
+	return fs
+}
+
+// Obstacle returns why the present log is an ordinary file, or nil if it is not.
+func (fs *FS) Obstacle() error { return fs.current.Load().obstacle }
+
+// Unwrap implements vfs.FS.
+func (fs *FS) Unwrap() vfs.FS { return fs.FS }
+
+// Create implements vfs.FS.
+func (fs *FS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	f, err := fs.FS.Create(name, category)
+	if err != nil || !fs.isLog(name) {
+		return f, err
+	}
+	return fs.begin(name, f), nil
+}
+
+// ReuseForWrite implements vfs.FS.
+func (fs *FS) ReuseForWrite(oldname, newname string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	f, err := fs.FS.ReuseForWrite(oldname, newname, category)
+	if err != nil || !fs.isLog(newname) {
+		return f, err
+	}
+	return fs.begin(newname, f), nil
+}
+
+// isLog reports whether name is a log of the store. The copies of logs in a checkpoint are not.
+func (fs *FS) isLog(name string) bool {
+	return strings.HasSuffix(name, ".log") && name == fs.PathJoin(fs.dir, fs.PathBase(name))
+}
+
+// begin returns the file through which the log is written. That is ordinary itself if the log can't be written directly.
+// Each log gets a new try, because an obstacle such as a full disk may have passed.
+func (fs *FS) begin(name string, ordinary vfs.File) vfs.File {
+	direct, err := fs.openDirect(name, ordinary)
+	fs.current.Store(&begun{name, direct, err})
+	if err != nil {
+		return ordinary
+	}
+	return direct
+}
+
+func (fs *FS) openDirect(name string, ordinary vfs.File) (_ *file, err error) {
+	if fs.device == nil {
+		if fs.device, err = probe(fs.dir); err != nil {
+			return nil, err
+		}
+	}
+	info, err := ordinary.Stat()
+	if err != nil {
+		return nil, err
+	}
+	blocks, err := fs.device.open(name)
+	if err != nil {
+		return nil, err
+	}
+	return newFile(ordinary, info.Size(), blocks), nil
+}
+
+// Open implements vfs.FS. Read returns only those bytes of the present log that are durable now. A checkpoint copies
+// that log while it grows. If it copied the zeros behind the last record, and then later records, the copy would look
+// damaged.
+func (fs *FS) Open(name string, options ...vfs.OpenOption) (vfs.File, error) {
+	f, err := fs.FS.Open(name, options...)
+	log := fs.current.Load()
+	if err != nil || log.direct == nil || log.name != name {
+		return f, err
+	}
+	return prefix{f, io.LimitReader(f, log.direct.durable.Load())}, nil
+}
+
+// prefix is a file of which Read returns only the beginning.
+type prefix struct {
+	vfs.File
+	limited io.Reader
+}
+
+func (p prefix) Read(b []byte) (int, error) { return p.limited.Read(b) }
+
+// Close releases what the file system holds in the kernel. All logs must have been closed.
+func (fs *FS) Close() error {
+	if fs.device == nil {
+		return nil
+	}
+	return fs.device.Close()
+}

@@ -1,0 +1,133 @@
+package directlog
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"syscall"
+	"time"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+// queue is a context of Linux's asynchronous I/O, with one write under way at most. The kernel signals the end of the write
+// on an eventfd, for which Go's poller waits.
+type queue struct {
+	context uintptr
+	ended   *os.File // the eventfd
+	poller  syscall.RawConn
+	// reap is the method value of takeResult, which is made once so that a write allocates nothing.
+	reap func(uintptr) bool
+
+	// The kernel reads requests, and writes result.
+	request  iocb
+	requests [1]*iocb
+	result   ioEvent
+	// errno says why no result could be taken.
+	errno syscall.Errno
+}
+
+// iocb is struct iocb of linux/aio_abi.h.
+type iocb struct {
+	_              [2]uint64 // data, key and rw_flags
+	opcode         uint16
+	_              int16 // priority
+	fd             uint32
+	buffer, length uint64
+	offset         int64
+	_              uint64
+	flags, eventFD uint32
+}
+
+// ioEvent is struct io_event of linux/aio_abi.h.
+type ioEvent struct {
+	_       [2]uint64 // data and obj
+	written int64     // or a negative errno
+	_       int64
+}
+
+const (
+	iocbCmdPwrite = 1
+	iocbFlagResFD = 1 // signal the end on eventFD
+)
+
+// errNotSubmitted says that the kernel has not begun a write.
+var errNotSubmitted = errors.New("io_submit")
+
+func newQueue() (*queue, error) {
+	fd, err := unix.Eventfd(0, unix.EFD_NONBLOCK|unix.EFD_CLOEXEC)
+	if err != nil {
+		return nil, os.NewSyscallError("eventfd", err)
+	}
+	q := &queue{ended: os.NewFile(uintptr(fd), "eventfd")}
+	q.request = iocb{opcode: iocbCmdPwrite, flags: iocbFlagResFD, eventFD: uint32(fd)}
+	q.requests[0], q.reap = &q.request, q.takeResult
+	// Only a file that the poller has accepted can have a deadline.
+	if err = q.ended.SetReadDeadline(time.Time{}); err == nil {
+		q.poller, err = q.ended.SyscallConn()
+	}
+	if err == nil {
+		err = q.setUp()
+	}
+	if err != nil {
+		return nil, errors.Join(err, q.ended.Close())
+	}
+	return q, nil
+}
+
+func (q *queue) setUp() error {
+	switch _, _, errno := unix.Syscall(unix.SYS_IO_SETUP, 1, uintptr(unsafe.Pointer(&q.context)), 0); errno {
+	case 0:
+		return nil
+	case unix.EAGAIN:
+		return errors.New("the host's limit of asynchronous requests is used up: raise the sysctl fs.aio-max-nr")
+	default:
+		return fmt.Errorf("the kernel or a sandbox refuses io_setup: %w", errno)
+	}
+}
+
+// write writes p to the file fd, and returns how many bytes the kernel has written. P must not be memory of Go.
+func (q *queue) write(fd int, p []byte, offset int64) (int, error) {
+	q.request.fd, q.request.offset = uint32(fd), offset
+	q.request.buffer, q.request.length = uint64(uintptr(unsafe.Pointer(&p[0]))), uint64(len(p))
+	// This call blocks if the file system is frozen or the disk's queue is full, so the scheduler has to know of it. A raw
+	// call would then stop the whole process at the next garbage collection.
+	if _, _, errno := unix.Syscall(unix.SYS_IO_SUBMIT, q.context, 1, uintptr(unsafe.Pointer(&q.requests))); errno != 0 {
+		return 0, fmt.Errorf("%w: %w", errNotSubmitted, errno)
+	}
+	switch err := q.poller.Read(q.reap); {
+	case err != nil:
+		return 0, err
+	case q.errno != 0:
+		return 0, os.NewSyscallError("io_getevents", q.errno)
+	case q.result.written < 0:
+		return 0, syscall.Errno(-q.result.written)
+	}
+	return int(q.result.written), nil
+}
+
+// takeResult reports whether the wait for the write is over. It never blocks.
+//
+// Nobody reads the eventfd. The poller is edge-triggered, so each signal wakes it whatever the counter holds, and 64 bits
+// don't overflow.
+func (q *queue) takeResult(uintptr) bool {
+	var atOnce unix.Timespec
+	for {
+		n, _, errno := unix.RawSyscall6(unix.SYS_IO_GETEVENTS, q.context, 0, 1,
+			uintptr(unsafe.Pointer(&q.result)), uintptr(unsafe.Pointer(&atOnce)), 0)
+		if errno != unix.EINTR {
+			q.errno = errno
+			return n == 1 || errno != 0
+		}
+	}
+}
+
+// Close releases the context.
+func (q *queue) Close() error {
+	var err error
+	if _, _, errno := unix.Syscall(unix.SYS_IO_DESTROY, q.context, 0, 0); errno != 0 {
+		err = os.NewSyscallError("io_destroy", errno)
+	}
+	return errors.Join(err, q.ended.Close())
+}
