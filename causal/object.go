@@ -90,10 +90,14 @@ func (o Object) Digest() uint64 {
 	var space [256]byte
 	b := AppendVector(space[:0], o.Context)
 	for _, s := range o.Siblings {
-		b = binary.BigEndian.AppendUint64(b, uint64(s.Dot.Actor))
-		b = binary.BigEndian.AppendUint64(b, s.Dot.Counter)
+		b = appendDigested(b, s.Dot)
 	}
 	return xxhash.Sum64(b)
+}
+
+// appendDigested appends a sibling's dot to the bytes of which a digest is the hash.
+func appendDigested(b []byte, d Dot) []byte {
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, uint64(d.Actor)), d.Counter)
 }
 
 // Check returns an error if the invariants of Object don't hold.

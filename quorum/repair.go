@@ -40,9 +40,9 @@ func (g *Get) startRepair(i int, fx *Effects) {
 			return
 		}
 		g.repair.got++
-	case g.merged.Context.Equal(r.context) && g.merged.Digest() == r.digest:
+	case r.describes(g.merged.Context, g.merged.Digest()):
 		g.repair.got++
-	case g.merged.Context.Dominates(r.context):
+	case r.bare || g.merged.Context.Dominates(r.context):
 		g.sendRepair(i, fx)
 	}
 	// Otherwise the owner knows more than the merged object. A later read will find that.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode/cache"
+	"github.com/ringd/ringd/vnode/internal/versions"
 )
 
 // Cache reads from an engine, and keeps records in memory.
@@ -24,7 +25,9 @@ func NewCache(engine storage.Reader, bytesMax int) *Cache {
 }
 
 // Follow updates the cache with what a step did, once the engine has applied the step's batch.
-func (c *Cache) Follow(fx Effects) { (&Executor{cache: c.records}).updateCache(fx) }
+func (c *Cache) Follow(fx Effects) {
+	(&Executor{cache: c.records, versions: versions.New(0, 0)}).updateMemory(fx)
+}
 
 // installDeprecated takes over what the deprecated fields of e say about bucket types.
 func (types bucketTypes) installDeprecated(e Installed) {

@@ -22,6 +22,7 @@ func (p *partition) loseData() {
 	p.asOwner.addSeen(promises)
 	p.saveSeen()
 	p.counters, p.campaigns = nil, nil
+	p.x.versions.Drop(uint32(p.id)) // it may have records that the disk has lost
 	if p.slot.isCopy {
 		p.becomeIncomplete()
 	}

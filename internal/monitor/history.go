@@ -106,7 +106,7 @@ func pointOf(before, now *reading.Reading) *ringdv1.Point {
 		if s.Executors.Unsynced >= readEvery { // a batch that hangs is in no histogram yet
 			p.CommitSeconds = max(p.CommitSeconds, s.Executors.Unsynced.Seconds())
 		}
-		p.CacheBytes, p.CacheMissesPerSecond = float64(s.Executors.Cache.Bytes), rate(float64(s.Executors.Cache.Misses-was.Executors.Cache.Misses))
+		p.CacheBytes, p.CacheMissesPerSecond = float64(s.Executors.Cache.Bytes+s.Executors.Versions.Bytes), rate(float64(s.Executors.Cache.Misses-was.Executors.Cache.Misses))
 		p.DiskFreeBytes, p.StoreBytes, p.DataBytes = float64(s.Disk.FreeBytes), float64(s.Store.DiskBytes), float64(s.Store.DataBytes)
 	}
 	return p

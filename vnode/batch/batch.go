@@ -104,6 +104,12 @@ func (b *Batcher[Answer]) Get(key []byte) ([]byte, error) {
 	return b.engine.Get(key)
 }
 
+// Changes reports whether the open batch sets or deletes key.
+func (b *Batcher[Answer]) Changes(key []byte) bool {
+	_, isChanged := b.changed[string(key)]
+	return isChanged || b.isDropped(key)
+}
+
 func (b *Batcher[Answer]) isDropped(key []byte) bool {
 	for _, r := range b.dropped {
 		if bytes.Compare(key, r.Lower) >= 0 && bytes.Compare(key, r.Upper) < 0 {

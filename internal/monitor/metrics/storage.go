@@ -42,12 +42,21 @@ func storageFamilies() []*Family {
 		section("Caches", withStorage,
 			plain("record_cache_hits_total", "Reads of records that were in memory.",
 				func(s *scrape) uint64 { return s.Storage.Executors.Cache.Hits }),
-			plain("record_cache_misses_total", "Reads of records that went to the store, including those of keys that do not exist.",
+			plain("record_cache_misses_total", "Reads of records that were not in memory, including those of keys that do not exist.",
 				func(s *scrape) uint64 { return s.Storage.Executors.Cache.Misses }),
 			plain("record_cache_bytes", "Size of the records in memory.",
 				func(s *scrape) int { return s.Storage.Executors.Cache.Bytes }),
-			plain("record_cache_limit_bytes", "Memory for the cache of records. A sixth of it is for the index.",
+			plain("record_cache_limit_bytes", "Memory for the cache of records and the tables of versions. A sixth of it is for the index.",
 				func(s *scrape) int64 { return s.Storage.CacheLimitBytes }),
+			plain("version_table_bytes", "Size of the tables of versions.",
+				func(s *scrape) int { return s.Storage.Executors.Versions.Bytes }),
+			plain("version_tables", "Vnodes whose table of versions has all their keys.",
+				func(s *scrape) int { return s.Storage.Executors.Versions.Complete }),
+			plain("version_table_hits_total", "Reads of the store that the tables of versions have spared.",
+				func(s *scrape) uint64 {
+					u := s.Storage.Executors.Versions
+					return u.Absent + u.Stores + u.Digests
+				}),
 			plain("store_cache_hits_total", "Blocks that the store found in its block cache.",
 				func(s *scrape) int64 { return s.Storage.Store.CacheHits }),
 			plain("store_cache_misses_total", "Blocks that the store had to read from its files.",

@@ -110,7 +110,7 @@ var table = []row{
 	{
 		folder: "vnode", pure: true, std: pureBans,
 		why:     "vnode is a step machine that the simulator steps too: the world comes in as arguments, and it knows neither quorums nor peers",
-		within:  []string{"ring/...", "causal/...", "crdt/...", "replica/...", "register", "sortkey", "storage", "vnode/batch", "vnode/cache"},
+		within:  []string{"ring/...", "causal/...", "crdt/...", "replica/...", "register", "sortkey", "storage", "vnode/batch", "vnode/cache", "vnode/internal/versions"},
 		outside: []string{xxhash},
 		tests:   []string{"storage/simstore"},
 	},
@@ -124,6 +124,13 @@ var table = []row{
 		folder: "vnode/cache", pure: true, std: pureBans,
 		why:     "cache keeps records in memory as bytes: what they mean is the business of vnodes",
 		within:  []string{"storage"},
+		outside: []string{xxhash},
+		tests:   []string{"storage/simstore"},
+	},
+	{
+		folder: "vnode/internal/versions", pure: true, std: pureBans,
+		why:     "the tables of versions follow from records and batches alone, so that no decision of a vnode can leave them behind",
+		within:  []string{"causal", "storage"},
 		outside: []string{xxhash},
 		tests:   []string{"storage/simstore"},
 	},

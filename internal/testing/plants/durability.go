@@ -92,9 +92,9 @@ var durability = []Plant{
 			Old: `	if err := p.checkComplete(); err != nil {
 		return err
 	}
-	s, err := p.load(m.Key)
+	if p.readUnread(&m) {
 `,
-			New: `	s, err := p.load(m.Key)
+			New: `	if p.readUnread(&m) {
 `,
 		}},
 		Simulated: &Simulated{Violations: []string{stale, counted}},

@@ -46,6 +46,7 @@ var (
 		"slot handed over", "stale ring refused", "majority read", "topology: join", "topology: leave", "two owners audited",
 		"batch of elements written", "bucket type changed", "expired value swept", "table listed by a slow reader",
 		"write to a large key handed over", "write with n=1", "write with n=2", "write with n=all",
+		"versions: key known to be new", "versions: stored without a read", "versions: answered with a digest", "versions: table dropped",
 	}
 	wanted = []string{
 		"crash between two syncs", "crash of a member that hands a slot over", "crash of a member that is to get a slot",

@@ -1,0 +1,67 @@
+package causal
+
+import (
+	"encoding/binary"
+	"hash/crc32"
+
+	"github.com/cespare/xxhash/v2"
+)
+
+// Summary is what [Peek] tells of an object.
+type Summary struct {
+	Digest uint64 // Object.Digest
+	// IsPlain says that the object has values and nothing else: no sibling is a tombstone, kept apart or exactly-once,
+	// and there are no spent requests.
+	IsPlain bool
+}
+
+// Peek summarizes an encoded object without decoding it, and allocates nothing for objects of the usual size. It reports
+// false for an object that has no siblings or is a register with a state, and for bytes that were changed after
+// AppendObject made them. Unlike DecodeObject, it does not check the object's invariants.
+func Peek(src []byte) (Summary, bool) {
+	if len(src) < 5 || (src[0] != objectVersion && src[0] != objectVersionOnce) {
+		return Summary{}, false
+	}
+	body := src[:len(src)-4]
+	if crc32.Checksum(body, castagnoli) != binary.BigEndian.Uint32(src[len(body):]) {
+		return Summary{}, false
+	}
+	d := decoder{src: body[1:]}
+	for range d.count(entryBytesMin) {
+		d.take(8)
+		d.number()
+	}
+	var space [256]byte
+	digested := append(space[:0], body[1:len(body)-len(d.src)]...)
+	siblings := d.count(siblingBytesMin)
+	isPlain := src[0] == objectVersion
+	for range siblings {
+		dot, flags := d.skipSibling()
+		digested = appendDigested(digested, dot)
+		isPlain = isPlain && flags == 0
+	}
+	if d.bad || siblings == 0 {
+		return Summary{}, false
+	}
+	return Summary{Digest: xxhash.Sum64(digested), IsPlain: isPlain}, true
+}
+
+// skipSibling reads past a sibling that has no state.
+func (d *decoder) skipSibling() (dot Dot, flags byte) {
+	if b := d.take(1); b != nil {
+		flags = b[0]
+	}
+	dot = Dot{Actor(d.fixed64()), d.number()}
+	size := d.number()
+	d.take(8)  // timestamp
+	d.number() // expiry
+	d.take(uint64(len(RequestID{})))
+	d.take(d.number()) // content type
+	for range 2 * d.count(metaBytesMin) {
+		d.take(d.number())
+	}
+	if flags&flagApart == 0 {
+		d.take(size)
+	}
+	return dot, flags
+}

@@ -1,0 +1,32 @@
+package cache
+
+import "bytes"
+
+// Has reports whether the cache has the record under key. It does not count as a read.
+func (c *Cache) Has(key []byte) bool {
+	e := c.records.find(hashOf(key))
+	return e != nil && bytes.Equal(e.key(), key)
+}
+
+// Lend leaves n bytes of the cache's memory to somebody else, in place of what it lent before, and evicts records to
+// free them. The cache always keeps its index and one chunk of records: together, at most three eighths of a tiny cache,
+// and a sixth of a large one.
+func (c *Cache) Lend(n int) { c.records.lend(n) }
+
+func (t *table) lend(n int) {
+	if t.chunkBytes == 0 {
+		return
+	}
+	t.chunksMax = max(1, (t.room-n)/t.chunkBytes)
+	for last := len(t.chunks) - 1; last >= t.chunksMax; last-- {
+		t.filling = last
+		for offset := 0; offset < len(t.chunks[last]); {
+			e := firstEntry(t.chunks[last][offset:])
+			if hash := hashOf(e.key()); t.index[hash] == t.positionOf(offset) {
+				t.remove(hash)
+			}
+			offset += len(e)
+		}
+		t.chunks[last], t.chunks, t.filling = nil, t.chunks[:last], last-1
+	}
+}

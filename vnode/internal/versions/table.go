@@ -1,0 +1,141 @@
+package versions
+
+import (
+	"time"
+
+	"github.com/ringd/ringd/causal"
+)
+
+// table has the versions of one vnode. It stores no keys, only a short hash of each, so several keys may share a slot.
+// The slot then describes the key that was written or scanned last.
+//
+// Invariants:
+//   - If the table is complete, the key of every record has a slot. Slots are never removed, because another key may
+//     share them.
+//   - A slot that is not of kind unknown describes the present record of one of its keys.
+type table struct {
+	partition uint32
+	// shards grow one by one, so that no step has to move all slots.
+	shards [shardCount]shard
+	// next is the key at which the scan of the records goes on. It is nil if the table is complete.
+	next []byte
+	// deletions counts the records that were deleted. Each may have left a slot that no key needs.
+	deletions int
+}
+
+const (
+	shardBits  = 4
+	shardCount = 1 << shardBits
+	kindBits   = 2
+	// hashBits is how many bits of a key's hash choose its slot: first those of the tag, then those of the shard.
+	hashBits = 32 - kindBits + shardBits
+
+	slotBytes = 12
+	// tableBytes is the size of a table without slots.
+	tableBytes = 64 + 32*shardCount
+
+	// pause is how long a vnode has no table after there was no room for it, or its records could not be read.
+	pause = 10 * time.Minute
+)
+
+// place is where in a table the slot of a key is.
+type place struct {
+	shard int
+	tag   uint32 // its lowest kindBits are 0
+}
+
+// kind says what a slot knows of its record.
+type kind uint32
+
+const (
+	free    kind = iota
+	unknown      // the record may be missing or corrupt, or causal.Peek has no summary of it
+	known        // the slot has the record's digest
+	plain        // as known, and the object is plain (causal.Summary)
+)
+
+// slot has a tag and a kind, and the two halves of a fingerprint. A field of 64 bits would pad it to 16 bytes.
+type slot struct{ head, low, high uint32 }
+
+// newSlot describes a record. The fingerprint is the digest XOR the key's whole hash. So if another key that shares the
+// slot is looked up, the result is a random number, and not the digest of an object.
+func newSlot(at place, hash uint64, record []byte) slot {
+	summary, ok := causal.Peek(record)
+	if !ok {
+		return slot{head: at.tag | uint32(unknown)}
+	}
+	k, fingerprint := known, summary.Digest^hash
+	if summary.IsPlain {
+		k = plain
+	}
+	return slot{at.tag | uint32(k), uint32(fingerprint), uint32(fingerprint >> 32)}
+}
+
+func (s slot) kind() kind          { return kind(s.head % (1 << kindBits)) }
+func (s slot) tag() uint32         { return s.head - uint32(s.kind()) }
+func (s slot) fingerprint() uint64 { return uint64(s.high)<<32 | uint64(s.low) }
+
+// shard is a hash table with linear probing. At most four fifths of its slots are used.
+type shard struct {
+	slots []slot
+	used  int
+}
+
+// probe returns the slot with the tag, or else the free slot that would take it. The shard must have slots.
+func (s *shard) probe(tag uint32) *slot {
+	i := int(uint64(tag) * uint64(len(s.slots)) >> 32)
+	for s.slots[i].kind() != free && s.slots[i].tag() != tag {
+		if i++; i == len(s.slots) {
+			i = 0
+		}
+	}
+	return &s.slots[i]
+}
+
+// growth returns how many more slots the shard needs before it can take another tag.
+func (s *shard) growth() int {
+	if 5*(s.used+1) <= 4*len(s.slots) {
+		return 0
+	}
+	return len(s.slots)/4 + 4
+}
+
+func (s *shard) grow(by int) {
+	old := s.slots
+	s.slots = make([]slot, len(old)+by)
+	for _, o := range old {
+		if o.kind() != free {
+			*s.probe(o.tag()) = o
+		}
+	}
+}
+
+// find returns the slot at a place, or nil if there is none.
+func (t *table) find(at place) *slot {
+	if s := &t.shards[at.shard]; s.used > 0 {
+		if found := s.probe(at.tag); found.kind() != free {
+			return found
+		}
+	}
+	return nil
+}
+
+func (t *table) isComplete() bool { return t.next == nil }
+
+// isWasteful reports whether a third of the slots may be left over from deleted records. A new scan then costs at most
+// three records for each deletion.
+func (t *table) isWasteful() bool {
+	used := 0
+	for i := range t.shards {
+		used += t.shards[i].used
+	}
+	return t.deletions > used/3+64
+}
+
+func (t *table) bytes() int {
+	n := tableBytes
+	for i := range t.shards {
+		n += slotBytes * len(t.shards[i].slots)
+	}
+	return n
+}
