@@ -144,6 +144,18 @@ func (f *fixture) record(ctx context.Context, call any) error {
 		f.t.Errorf("a %T runs although no request is admitted", call)
 	}
 	f.mu.Unlock()
+	var timeout time.Duration
+	switch call := call.(type) {
+	case replica.Get:
+		timeout = call.Options.Timeout
+	case replica.Write:
+		timeout = call.Options.Timeout
+	}
+	if timeout > 0 && timeout < f.latency { // a member keeps to the timeout, as it does to the context
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, timeout)
+		defer cancel()
+	}
 	// With the race detector, Go 1.26 may crash if goroutines of a bubble select on expired timers at the same time.
 	if f.latency > 0 {
 		select {

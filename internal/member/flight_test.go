@@ -47,7 +47,7 @@ func TestFlightTicks(t *testing.T) {
 				equal(t, "may hedge", tick.MayHedge, len(steps) == 3)
 			}
 			return effects[min(len(steps), len(effects))-1]
-		}), quorum.View{}, tracing.Request{}, func(r quorum.Result) { result <- r })
+		}), quorum.View{}, waiter{ctx: context.Background(), kind: metrics.Put, done: func(r quorum.Result, _ error) { result <- r }})
 		f.step(replica.Answer{}, replica.Spent{})
 		time.Sleep(time.Minute)
 		f.step(replica.Answer{}, replica.Spent{})
@@ -67,7 +67,7 @@ func sendOnce(c *coordinator, v quorum.View, s replica.Send) <-chan replica.Even
 		}
 		outcome <- e
 		return quorum.Effects{Finished: true}
-	}), v, tracing.Request{}, nil)
+	}), v, waiter{ctx: context.Background()})
 	return outcome
 }
 

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"google.golang.org/protobuf/proto"
+
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
@@ -22,11 +24,16 @@ func (c *Core) beginGet(in *call, r *ringdv1.GetRequest) bool {
 		in.end(nil, err)
 		return true
 	}
-	key := get.Key
-	c.member.BeginGet(in.ctx, get, func(result quorum.Result, err error) {
-		in.then(err, func() { in.end(c.getResponse(key, r.Head, result), nil) })
-	})
+	in.shorten(&get.Options)
+	c.member.BeginGet(in.ctx, get, in.expect(get.Key, (*Core).endGet))
 	return true
+}
+
+func (c *Core) endGet(in *call, r *round) (proto.Message, error) {
+	if r.err != nil {
+		return nil, r.err
+	}
+	return c.getResponse(r.key, in.request.(*ringdv1.GetRequest).Head, r.result), nil
 }
 
 func (c *Core) beginPut(in *call, r *ringdv1.PutRequest) bool {
@@ -38,11 +45,16 @@ func (c *Core) beginPut(in *call, r *ringdv1.PutRequest) bool {
 		in.end(nil, err)
 		return true
 	}
-	key := w.Key
-	c.member.BeginWrite(in.ctx, w, func(result quorum.Result, err error) {
-		in.then(err, func() { in.end(c.putResponse(in.ctx, key, replica.Return(r.Return), result), nil) })
-	})
+	in.shorten(&w.Options)
+	c.member.BeginWrite(in.ctx, w, in.expect(w.Key, (*Core).endPut))
 	return true
+}
+
+func (c *Core) endPut(in *call, r *round) (proto.Message, error) {
+	if r.err != nil {
+		return nil, r.err
+	}
+	return c.putResponse(in.ctx, r.key, replica.Return(in.request.(*ringdv1.PutRequest).Return), r.result), nil
 }
 
 func (c *Core) beginDelete(in *call, r *ringdv1.DeleteRequest) bool {
@@ -57,11 +69,16 @@ func (c *Core) beginDelete(in *call, r *ringdv1.DeleteRequest) bool {
 	if w.IfAbsent {
 		return false
 	}
-	key := w.Key
-	c.member.BeginWrite(in.ctx, w, func(result quorum.Result, err error) {
-		in.then(err, func() { in.end(&ringdv1.DeleteResponse{Context: c.seal(key, result.Context)}, nil) })
-	})
+	in.shorten(&w.Options)
+	c.member.BeginWrite(in.ctx, w, in.expect(w.Key, (*Core).endDelete))
 	return true
+}
+
+func (c *Core) endDelete(_ *call, r *round) (proto.Message, error) {
+	if r.err != nil {
+		return nil, r.err
+	}
+	return &ringdv1.DeleteResponse{Context: c.seal(r.key, r.result.Context)}, nil
 }
 
 func (c *Core) beginUpdate(in *call, r *ringdv1.UpdateRequest) bool {
@@ -83,19 +100,43 @@ func (c *Core) beginUpdate(in *call, r *ringdv1.UpdateRequest) bool {
 	if !ok {
 		return false
 	}
-	key := w.Key
-	c.member.BeginWrite(in.ctx, w, func(_ quorum.Result, err error) {
-		in.then(withoutValue(in.ctx, key, err), func() { in.end(new(ringdv1.UpdateResponse), nil) })
-	})
+	in.shorten(&w.Options)
+	c.member.BeginWrite(in.ctx, w, in.expect(w.Key, (*Core).endUpdate))
 	return true
 }
 
-// then makes the next step of a call in a group: answer, or the call's end if err is not nil.
-func (c *call) then(err error, answer func()) {
-	if err != nil {
-		answer = func() { c.end(nil, err) }
+func (*Core) endUpdate(in *call, r *round) (proto.Message, error) {
+	if r.err != nil {
+		return nil, withoutValue(in.ctx, r.key, r.err)
 	}
-	c.group.steps.do(jobFunc(answer))
+	return new(ringdv1.UpdateResponse), nil
+}
+
+// round is the one read or write for which a call in a group waits. It is a part of the call, so it needs no memory of
+// its own.
+type round struct {
+	call   *call
+	key    replica.Key
+	answer func(*Core, *call, *round) (proto.Message, error)
+	result quorum.Result
+	err    error
+}
+
+// expect returns the callback for the member's read or write of key. The callback makes answer the call's last step.
+func (c *call) expect(key replica.Key, answer func(*Core, *call, *round) (proto.Message, error)) func(quorum.Result, error) {
+	r := &c.round
+	r.call, r.key, r.answer = c, key, answer
+	return func(result quorum.Result, err error) {
+		r.result, r.err = result, err
+		r.call.group.steps.do(r)
+	}
+}
+
+// run implements job.
+func (r *round) run() {
+	answer, err := r.answer(r.call.core, r.call, r)
+	r.result = quorum.Result{} // a batch keeps its calls until all have ended
+	r.call.end(answer, err)
 }
 
 func isAtMostOnce(o *ringdv1.WriteOptions) bool {

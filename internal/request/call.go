@@ -37,11 +37,13 @@ type call struct {
 	reserved   int                // bytes of the budget of writes
 	isPlaced   bool               // Admission.Leave has to be called
 	hasWaited  bool               // for admission, longer than waitedMin
-	cancel     context.CancelFunc // nil unless the request has a deadline of its own
+	deadline   time.Time          // zero unless the request names a timeout and has waited
+	cancel     context.CancelFunc // nil unless ctx has that deadline
 
 	// A call in a group tells its receiver the outcome.
 	group    *Group
 	receiver Receiver
+	round    round
 	// Any other call waits for decided, which admission ends.
 	decided sync.WaitGroup
 	refusal error
@@ -72,7 +74,7 @@ func (c *call) do() (proto.Message, error) {
 		err = c.prepare()
 	}
 	if err == nil {
-		answer, err = c.op.run(c)
+		answer, err = c.operate()
 	}
 	o := c.finish(answer, err)
 	return o.Answer, o.Err
@@ -121,7 +123,7 @@ func (c *call) admit() {
 	c.core.admission.Admit(c.op.class.forAdmission(), c.bucketType, c)
 }
 
-// waitedMin is the shortest wait for admission that is subtracted from the timeout of a request. Subtracting costs a timer.
+// waitedMin is the shortest wait for admission that is subtracted from the timeout of a request, and shown in its trace.
 const waitedMin = time.Millisecond
 
 // Begin implements Applicant.
@@ -160,10 +162,13 @@ func (c *call) prepare() error {
 	if c.hasWaited {
 		c.countWait()
 	}
-	return c.ctx.Err()
+	if err := c.ctx.Err(); err != nil || c.deadline.IsZero() || clock.Now().Before(c.deadline) {
+		return err
+	}
+	return context.DeadlineExceeded
 }
 
-// countWait makes the wait for admission a part of the request's trace, and subtracts it from the request's timeout.
+// countWait makes the wait for admission a part of the request's trace, and of the request's timeout.
 func (c *call) countWait() {
 	if a := ArrivalOf(c.ctx); a.Time.IsZero() {
 		c.ctx = WithArrival(c.ctx, Arrival{Time: c.came, Traceparent: a.Traceparent})
@@ -171,9 +176,24 @@ func (c *call) countWait() {
 	if c.op.timeout == nil {
 		return
 	}
-	timeout := c.op.timeout(c.request).AsDuration()
-	if sooner, ok := c.ctx.Deadline(); timeout > 0 && (!ok || sooner.Sub(c.came) > timeout) {
-		c.ctx, c.cancel = context.WithDeadline(c.ctx, c.came.Add(timeout))
+	if timeout := c.op.timeout(c.request).AsDuration(); timeout > 0 {
+		c.deadline = c.came.Add(timeout)
+	}
+}
+
+// operate runs the operation, which may block. It may call the member several times, so the deadline goes into the context.
+func (c *call) operate() (proto.Message, error) {
+	if !c.deadline.IsZero() {
+		c.ctx, c.cancel = context.WithDeadline(c.ctx, c.deadline)
+	}
+	return c.op.run(c)
+}
+
+// shorten subtracts the wait for admission from the timeout in o. An operation that calls the member once needs no more
+// than that to keep its deadline, and so needs no timer.
+func (c *call) shorten(o *replica.Options) {
+	if !c.deadline.IsZero() {
+		o.Timeout = max(c.deadline.Sub(clock.Now()), time.Nanosecond) // 0 would be the default
 	}
 }
 
@@ -187,7 +207,7 @@ func (c *call) run() {
 	case err != nil:
 		c.end(nil, err)
 	case c.op.begin == nil || !c.op.begin(c):
-		c.core.workers.do(jobFunc(func() { c.end(c.op.run(c)) }))
+		c.core.workers.do(jobFunc(func() { c.end(c.operate()) }))
 	}
 }
 
