@@ -83,6 +83,9 @@ type flight struct {
 	pass     pass
 	choice   choice
 	address  string // of the last attempt
+	// isHeld says that the request pauses by overload.hold. answersSeen is what overload.answers was before.
+	isHeld      bool
+	answersSeen uint64
 	// traceparent is the trace context that each attempt carries. It is empty if the caller has none.
 	traceparent string
 
@@ -111,10 +114,12 @@ func (c *Client) do(ctx context.Context, op operation) (*ringdv1.PipelineRespons
 	if f.kind = f.head.kind; f.kind == nil {
 		f.kind = c.typeState(f.head.key.bucketType)
 	}
+	f.answersSeen = f.kind.overload.answers.Load()
 	c.budget.earn(f.head.size)
 	span := startSpan(ctx, f.head.name, f.head.key)
 	f.traceparent = traceparentOf(span)
 	response, err := f.run(ctx)
+	f.endHold()
 	f.judgePreferred(err)
 	endSpan(span, f.attempts, f.address, err)
 	f.timer.Stop()
@@ -195,6 +200,9 @@ func (f *flight) run(ctx context.Context) (*ringdv1.PipelineResponse, *Error) {
 			case now >= f.deadline:
 				return f.last(context.DeadlineExceeded)
 			case f.retryAt > 0 && now >= f.retryAt:
+				if !f.endHold() {
+					return nil, f.tally.verdict()
+				}
 				f.retryAt = 0
 				f.launch()
 			case f.hedgeAt > 0 && now >= f.hedgeAt:
@@ -294,8 +302,7 @@ func (f *flight) answered(r reply) (response *ringdv1.PipelineResponse, err *Err
 	i := slices.Index(f.open, r.attempt)
 	f.open = slices.Delete(f.open, i, i+1)
 	if r.err == nil {
-		f.kind.overload.retries.answered()
-		f.kind.overload.passes.answered()
+		f.kind.overload.answered()
 		if f.pass == passUnderWay {
 			f.kind.overload.passes.helped()
 		}
@@ -322,7 +329,7 @@ func (f *flight) answered(r reply) (response *ringdv1.PipelineResponse, err *Err
 			return nil, nil, false // a member that took the request may still answer
 		case f.passOn():
 			return nil, nil, false
-		case !f.kind.overload.retries.refused():
+		case !f.kind.overload.retries.refused() && !f.hold(r.err):
 			return nil, f.tally.verdict(), true
 		}
 	}
@@ -332,6 +339,26 @@ func (f *flight) answered(r reply) (response *ringdv1.PipelineResponse, err *Err
 		return nil, f.tally.verdict(), true
 	}
 	return nil, nil, false
+}
+
+// hold reports whether the request may pause after the refusal err, although the throttle allows no retry. A refusal that
+// names no time to wait would let the request come back too soon.
+func (f *flight) hold(err *Error) bool {
+	f.isHeld = f.isHeld || err.RetryAfter > 0 && f.kind.overload.hold(f.c.now())
+	return f.isHeld
+}
+
+// endHold ends the pause of a held request. It reports whether the request may be tried again: one that was held may
+// only if other requests were answered since its last pause, or since it began.
+func (f *flight) endHold() bool {
+	if !f.isHeld {
+		return true
+	}
+	f.isHeld = false
+	f.kind.overload.release(1)
+	before := f.answersSeen
+	f.answersSeen = f.kind.overload.answers.Load()
+	return f.answersSeen > before
 }
 
 // pass says whether a request that one member refused as overloaded was sent to another without a pause.

@@ -2,6 +2,7 @@ package client
 
 import (
 	"sync/atomic"
+	"time"
 )
 
 // overload tracks how often members refuse requests of one bucket type as overloaded. Each type has its own,
@@ -9,7 +10,46 @@ import (
 type overload struct {
 	// retries limits retries after a pause. passes limits immediate attempts at the next member (flight.passOn).
 	retries, passes throttle
+	// answers counts the requests that have succeeded.
+	answers atomic.Uint64
+	// held counts the requests that hold has accepted and release has not.
+	held atomic.Int64
+	// floodEnds is when requests may be held again, since the client's start.
+	floodEnds atomic.Int64
 }
+
+const (
+	// heldMax bounds the requests that are held. It is more than programs that wait for their answers have in flight.
+	heldMax = 2048
+	// floodFor is how long no request is held after heldMax was reached.
+	floodFor = 10 * time.Second
+)
+
+// answered records that a request succeeded.
+func (o *overload) answered() {
+	o.answers.Add(1)
+	o.retries.answered()
+	o.passes.answered()
+}
+
+// hold reports whether a refused request that the throttle does not let through may pause instead of failing. If so, the
+// caller calls release after the pause, and tries the request again only if answers has grown since the request began.
+//
+// So a caller that waits for its answers is slowed down. If callers don't wait, held requests pile up, and further
+// ones fail at once.
+func (o *overload) hold(now time.Duration) bool {
+	if now < time.Duration(o.floodEnds.Load()) {
+		return false
+	}
+	if o.held.Add(1) > heldMax {
+		o.release(1)
+		o.floodEnds.Store(int64(now + floodFor))
+		return false
+	}
+	return true
+}
+
+func (o *overload) release(requests int) { o.held.Add(-int64(requests)) }
 
 // throttle decides whether a request that was refused as overloaded is tried again. Each refusal costs a token, and
 // each answer earns a fraction of one. Retries stop while half of the tokens or more are gone, so that they don't

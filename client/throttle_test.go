@@ -122,3 +122,53 @@ func TestRetriesDontAddToOverload(t *testing.T) {
 		}
 	})
 }
+
+// takeEvery returns a hook that takes one request in each period d, and refuses the others.
+func takeEvery(d time.Duration) hook {
+	var mu sync.Mutex
+	var next time.Time
+	return func(context.Context, *member, *request) *response {
+		mu.Lock()
+		defer mu.Unlock()
+		if time.Now().Before(next) {
+			return refuse(codes.ResourceExhausted, retryAfter(100*time.Millisecond))
+		}
+		next = time.Now().Add(d)
+		return nil
+	}
+}
+
+// Callers that wait for their answers get them, although a member that still answers refuses most attempts.
+func TestWaitingCallersAreSlowedDown(t *testing.T) {
+	const n = 300
+	with(t, 1, func(t *testing.T, f *cluster) {
+		c := f.client(t, nil)
+		defer c.Close()
+		f.setHook(takeEvery(time.Millisecond))
+		is(t, together(n, func(i int) error { return errOf(c.Bucket("b").Put(t.Context(), fmt.Sprint(i), nil)) }), nil)
+		<-time.After(time.Second)
+		for i, r := range c.Bucket("b").BatchPut(t.Context(), slices.Repeat([]client.PutItem{{Key: "k"}}, n)) {
+			if r.Err != nil {
+				t.Fatalf("item %d: %v", i, r.Err)
+			}
+		}
+	})
+}
+
+// Once too many refused requests have piled up, further ones fail without a pause.
+func TestFloodIsRefusedAtOnce(t *testing.T) {
+	with(t, 1, func(t *testing.T, f *cluster) {
+		c := f.client(t, nil)
+		defer c.Close()
+		f.setHook(after(0, `error{code:8 retry_after{seconds:1}}`))
+		pauses := func() bool {
+			began := time.Now()
+			is(t, errOf(c.Bucket("b").Put(t.Context(), "k", nil)), client.ErrOverloaded)
+			return time.Since(began) > 0
+		}
+		c.Bucket("b").BatchPut(t.Context(), slices.Repeat([]client.PutItem{{Key: "k"}}, 2500))
+		same(t, results(pauses()), false)
+		<-time.After(10 * time.Second)
+		same(t, results(pauses()), true)
+	})
+}

@@ -45,7 +45,7 @@ func (v Verdict) String() string { return verdictNames[v] }
 // ratio of the highest allowed delay to the measured one, as in the Gradient limit of Netflix's
 // concurrency-limits.
 //
-// The time in the queue follows Maurer, "Fail at Scale", ACM Queue 13(8), 2015, which simplifies CoDel (Nichols
+// During a flood, the time in the queue follows Maurer, "Fail at Scale", ACM Queue 13(8), 2015, which simplifies CoDel (Nichols
 // and Jacobson, "Controlling Queue Delay", ACM Queue 10(5), 2012).
 type Gate[T any] struct {
 	config Config
@@ -57,6 +57,11 @@ type Gate[T any] struct {
 	queues   [Classes]queue[T]
 	turn     Class // the class whose request begins next if both have waiting requests
 	pressure pressure
+	// moved is when a request last began or ended. hasLeft says that one has ended since the last call of Next.
+	moved   time.Time
+	hasLeft bool
+	// floodEnds is when the gate no longer counts as flooded; see Config.FloodFor.
+	floodEnds time.Time
 }
 
 // NewGate returns a Gate without requests.
@@ -77,6 +82,7 @@ func (g *Gate[T]) Arrive(now time.Time, c Class, request T) Verdict {
 		g.begin(now, c)
 		return Begins
 	case q.len == q.max:
+		g.floodEnds = now.Add(g.config.FloodFor)
 		g.pressure.refused(now)
 		return RefusedFull
 	}
@@ -89,7 +95,10 @@ func (g *Gate[T]) Arrive(now time.Time, c Class, request T) Verdict {
 func (g *Gate[T]) Hold(c Class) { g.underWay[c]++ }
 
 // Leave is called at the end of a request that has begun. After it, the caller has to call Next.
-func (g *Gate[T]) Leave(c Class) { g.underWay[c]-- }
+func (g *Gate[T]) Leave(c Class) {
+	g.underWay[c]--
+	g.hasLeft = true
+}
 
 // Decision is the verdict about a request that was waiting.
 type Decision[T any] struct {
@@ -102,10 +111,16 @@ type Decision[T any] struct {
 // Next returns the decision about a waiting request, or false if there is none now. After Leave and Measure,
 // the caller has to call it until it returns false.
 func (g *Gate[T]) Next(now time.Time) (Decision[T], bool) {
+	if g.hasLeft {
+		g.moved, g.hasLeft = now, false
+	}
 	for c := range Classes {
 		q := &g.queues[c]
-		if q.len > 0 && now.Sub(q.first().since) > q.waitMax(now, &g.config) {
+		if q.len > 0 && now.Sub(q.first().since) > g.waitMax(now, q) {
 			w := q.pop()
+			if now.Sub(w.since) > g.config.WaitMoving {
+				g.floodEnds = now.Add(g.config.FloodFor)
+			}
 			g.pressure.refused(now)
 			return Decision[T]{w.request, c, RefusedWait, now.Sub(w.since)}, true
 		}
@@ -125,7 +140,20 @@ func (g *Gate[T]) Next(now time.Time) (Decision[T], bool) {
 	return Decision[T]{}, false
 }
 
+// waitMax returns how long a request may wait in q.
+func (g *Gate[T]) waitMax(now time.Time, q *queue[T]) time.Duration {
+	switch c := &g.config; {
+	case !now.Before(g.floodEnds) && now.Sub(g.moved) <= c.WaitMax:
+		return c.WaitMoving
+	case now.Sub(q.lastImmediate) > c.WaitMax:
+		return c.WaitBusy
+	default:
+		return c.WaitMax
+	}
+}
+
 func (g *Gate[T]) begin(now time.Time, c Class) {
+	g.moved = now
 	g.underWay[c]++
 	g.peak = max(g.peak, g.total())
 	g.pressure.taken(now)

@@ -35,6 +35,45 @@ func TestOverloadIsBounded(t *testing.T) {
 	}
 }
 
+// Callers that wait for their answers are slowed down and not refused, also some time after a flood.
+func TestWaitingCallersAreNotRefused(t *testing.T) {
+	const callers = 1500
+	c := DefaultConfig()
+	c.FloodFor = time.Second
+	m := newMember(c, 3)
+	m.run(4*capacity, c.FloodFor/2)
+	m.run(100, 100*time.Millisecond)
+	for range callers {
+		m.call()
+	}
+	m.callersWait = true
+	if s := m.run(1, 2*c.FloodFor); s.refused == 0 {
+		t.Error("just after the flood, none was refused")
+	}
+	s := m.run(1, time.Second)
+	if s.refused > 0 || float64(len(s.took)) < .95*capacity || s.p99() < c.WaitMax {
+		t.Errorf("%d were refused and %d answered, with a p99 of %v", s.refused, len(s.took), s.p99())
+	}
+}
+
+// A queue that moves too slowly is flooded, even if it never overflows.
+func TestSlowQueueIsAFlood(t *testing.T) {
+	c := testConfig()
+	c.WaitMoving = 200 * time.Millisecond
+	g := NewGate[int](c)
+	for i := range 6 { // two begin
+		g.Arrive(start, Read, i)
+	}
+	g.Leave(Read)
+	if s := decisions(g, at(150*time.Millisecond)); len(s) != 1 || s[0].Verdict != Begins {
+		t.Errorf("after 150 ms: %+v", s)
+	}
+	g.Arrive(at(150*time.Millisecond), Read, 6)
+	if s := decisions(g, at(201*time.Millisecond)); len(s) != 4 {
+		t.Errorf("after 201 ms: %+v, want all four refused", s)
+	}
+}
+
 // TestSlowDisksAreNoOverload: requests that wait for something else than a core are
 // let in, however many there are under way.
 func TestSlowDisksAreNoOverload(t *testing.T) {

@@ -16,6 +16,8 @@ type member struct {
 	// perSecond is how many requests arrive; pause is how long each waits between its steps.
 	perSecond float64
 	pause     time.Duration
+	// callersWait says that each request that ends is followed by another.
+	callersWait bool
 
 	events events
 	ready  []*request // for the core, in order
@@ -93,6 +95,10 @@ func (m *member) run(perSecond float64, d time.Duration) stats {
 
 func (m *member) arrive() {
 	m.after(time.Duration(m.rand.ExpFloat64()/m.perSecond*float64(time.Second)), m.arrive)
+	m.call()
+}
+
+func (m *member) call() {
 	m.arrived++
 	r := &request{class: Class(m.rand.IntN(int(Classes))), came: m.now, left: stepsOf}
 	m.settle(r, m.gate.Arrive(m.now, r.class, r))
@@ -139,11 +145,16 @@ func (m *member) work() {
 		m.busy = false
 		r.left--
 		switch {
+		case r.refusedNow && m.callersWait:
+			m.after(m.gate.RetryAfter(), m.call)
 		case r.refusedNow:
 		case r.left == 0:
 			m.took = append(m.took, m.now.Sub(r.came))
 			m.gate.Leave(r.class)
 			m.next()
+			if m.callersWait {
+				m.call()
+			}
 		default:
 			m.after(m.pause, func() { m.runnable(r) })
 		}

@@ -35,11 +35,3 @@ func (q *queue[T]) pop() waiting[T] {
 	q.len--
 	return w
 }
-
-// waitMax returns how long a request may wait in q.
-func (q *queue[T]) waitMax(now time.Time, c *Config) time.Duration {
-	if now.Sub(q.lastImmediate) > c.WaitMax {
-		return c.WaitBusy
-	}
-	return c.WaitMax
-}
