@@ -63,8 +63,8 @@ type Limiter struct {
 	}
 }
 
-// conn is an accepted connection. The server gets the *net.TCPConn itself and no wrapper, because gRPC keeps a
-// read buffer for each connection of another type.
+// conn is an accepted connection. The server gets the *net.TCPConn itself and no wrapper, because gRPC and package
+// rawsock leave connections of other types as they are.
 type conn struct {
 	*net.TCPConn
 	from    netip.AddrPort

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/access/certs"
+	"github.com/ringd/ringd/internal/base/rawsock"
 	"github.com/ringd/ringd/internal/event"
 )
 
@@ -46,15 +47,15 @@ var (
 // handshakeRecord is the first byte of TLS. No version of HTTP begins with it.
 const handshakeRecord = 0x16
 
-// accept returns a *tls.Conn after its handshake, or raw itself if the other side does not use TLS. Protocol is the
-// name of the application protocol. The caller sets a deadline on raw, and closes it after an error.
+// accept returns a *tls.Conn after its handshake, or a plain connection if the other side does not use TLS. Protocol is
+// the name of the application protocol. The caller sets a deadline on raw, and closes it after an error.
 func (a *Acceptor) accept(raw net.Conn, protocol string) (net.Conn, error) {
 	first, err := peek(raw)
 	if err != nil {
 		return nil, err
 	}
 	if first != handshakeRecord {
-		return raw, nil
+		return rawsock.Wrap(raw), nil
 	}
 	if a.config.Source == nil {
 		a.Refused(raw.RemoteAddr(), errNoTLS)
@@ -63,7 +64,7 @@ func (a *Acceptor) accept(raw net.Conn, protocol string) (net.Conn, error) {
 	}
 	config := a.config.Source.Current().ServerConfig()
 	config.NextProtos = []string{protocol}
-	tracked := &verifiedConn{Conn: raw, set: &a.verified}
+	tracked := &verifiedConn{Conn: rawsock.Wrap(raw), set: &a.verified}
 	conn := tls.Server(tracked, config)
 	if err := conn.Handshake(); err != nil {
 		a.handshakeFailed(raw, err)
@@ -98,8 +99,8 @@ func (a *Acceptor) checkPlain(from net.Addr) error {
 	return errPlain
 }
 
-// peek waits for the first byte of conn, and leaves it in the socket. Reading the byte would need a wrapper around
-// conn, and gRPC keeps a read buffer for each connection that is no *net.TCPConn.
+// peek waits for the first byte of conn, and leaves it in the socket. Reading the byte would need one more wrapper around
+// conn, and gRPC keeps a read buffer for each connection that hides its socket.
 func peek(conn net.Conn) (byte, error) {
 	socket, ok := conn.(syscall.Conn)
 	if !ok {

@@ -354,7 +354,7 @@ var table = []row{
 	{
 		folder: "internal/peer/...", clock: true,
 		why:     "peer carries messages between members and does not look into what they do to data",
-		within:  []string{"internal/peer/...", "internal/access/certs", "ring/...", "causal/...", "crdt/...", "replica/...", "internal/base/clock", "internal/event"},
+		within:  []string{"internal/peer/...", "internal/access/certs", "ring/...", "causal/...", "crdt/...", "replica/...", "internal/base/clock", "internal/base/rawsock", "internal/event"},
 		outside: []string{grpc, protobuf},
 	},
 	{
@@ -401,7 +401,7 @@ var table = []row{
 	{
 		folder:  "internal/access/tlsport",
 		why:     "tlsport carries out handshakes, and does not know what is said afterwards",
-		within:  []string{"internal/access/certs", "internal/event"},
+		within:  []string{"internal/access/certs", "internal/base/rawsock", "internal/event"},
 		outside: []string{grpc},
 	},
 	{
@@ -426,6 +426,11 @@ var table = []row{
 		why:     "memory divides a number of bytes: the parts that get them don't know of each other",
 		within:  []string{"internal/base/bytesize"},
 		outside: []string{memlimit},
+	},
+	{
+		folder:  "internal/base/rawsock",
+		why:     "rawsock makes the system calls of a socket, for members and clients alike, and does not know what the bytes mean",
+		outside: []string{grpc, xsys},
 	},
 	{
 		folder: "internal/base/gate",

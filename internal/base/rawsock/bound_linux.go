@@ -1,0 +1,33 @@
+package rawsock
+
+import (
+	"errors"
+	"net"
+	"os"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// Bound limits what the system holds for a connection whose other side takes nothing. Writes wait while unsentBytes
+// are not sent yet, and the connection breaks if bytes stay unacknowledged for the given time. Bound ignores a
+// connection that is no socket.
+func Bound(conn net.Conn, unsentBytes int, unacknowledged time.Duration) error {
+	socket, ok := conn.(syscall.Conn)
+	if !ok {
+		return nil
+	}
+	raw, err := socket.SyscallConn()
+	if err != nil {
+		return err
+	}
+	var refused error
+	err = raw.Control(func(fd uintptr) {
+		refused = errors.Join(
+			unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, unsentBytes),
+			unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(unacknowledged.Milliseconds())),
+		)
+	})
+	return errors.Join(err, os.NewSyscallError("setsockopt", refused))
+}

@@ -1,0 +1,17 @@
+//go:build !linux
+
+package rawsock
+
+import (
+	"net"
+	"time"
+)
+
+// Supported says that Wrap has an effect on this system.
+const Supported = false
+
+// Wrap returns conn.
+func Wrap(conn net.Conn) net.Conn { return conn }
+
+// Bound does nothing.
+func Bound(net.Conn, int, time.Duration) error { return nil }
