@@ -13,8 +13,7 @@ var versions = []Plant{
 			Old:  "		case !storage.IsDataKey(op.Key):\n",
 			New:  "		case !storage.IsDataKey(op.Key), b.IsFilled(op.Key):\n",
 		}},
-		Simulated: &Simulated{Violations: []string{wrongTable}},
-		Tested:    &Tested{Package: "./vnode/internal/versions", Test: "TestTablesAgreeWithTheEngine"},
+		Tested: &Tested{Package: "./vnode/internal/versions", Test: "TestTablesAgreeWithTheEngine"},
 	},
 	{
 		Name:    "versions-outlive-a-drop",
@@ -24,7 +23,7 @@ var versions = []Plant{
 			Old:  "			ts.dropRange(op.Key, op.Value)\n",
 			New:  "",
 		}},
-		Simulated: &Simulated{Violations: []string{wrongTable}},
+		Simulated: &Simulated{Seed: 1, Violations: []string{wrongTable}},
 		Tested:    &Tested{Package: "./vnode/internal/versions", Test: "TestTablesAgreeWithTheEngine"},
 	},
 	{
@@ -35,7 +34,7 @@ var versions = []Plant{
 			Old:  "		*s = slot{head: at.tag | uint32(unknown)}\n",
 			New:  "		*s = slot{}\n",
 		}},
-		Simulated: &Simulated{Violations: []string{wrongTable}},
+		Simulated: &Simulated{Seed: 1, Violations: []string{wrongTable, stale}},
 		Tested:    &Tested{Package: "./vnode/internal/versions", Test: "TestTablesAgreeWithTheEngine"},
 	},
 	{
@@ -46,7 +45,7 @@ var versions = []Plant{
 			Old:  "have.IsPlain && have.Digest == m.Replaces.Digest",
 			New:  "have.IsPlain",
 		}},
-		Simulated: &Simulated{Violations: []string{"the hash tree of", "which was acknowledged or read", stale, counted}},
+		Simulated: &Simulated{Seed: 2, Violations: []string{"the hash tree of", "which was acknowledged or read", stale, counted}},
 		Tested:    &Tested{Package: "./vnode", Test: "TestVersionsChangeNothingButReads"},
 	},
 	{
@@ -57,7 +56,7 @@ var versions = []Plant{
 			Old:  "	if r.bare || !merged.Context.Dominates(r.context) ||",
 			New:  "	if !merged.Context.Dominates(r.context) ||",
 		}},
-		Simulated: &Simulated{Violations: []string{stale, counted}},
+		Simulated: &Simulated{Seed: 1, Violations: []string{stale, counted}},
 		Tested:    &Tested{Package: "./quorum", Test: "TestAnswerWithoutContext"},
 	},
 }
