@@ -80,4 +80,7 @@ const (
 	NoticeDropped
 	// NoticeCampaign says that a write to a strict key needs a second round trip, because the vnode does not lead the key.
 	NoticeCampaign
+	// NoticeIncomplete says that the vnode lacks data, and answers no reads until it has got them from other owners. A vnode
+	// that was incomplete before the start does not say so again.
+	NoticeIncomplete
 )

@@ -31,6 +31,7 @@ func (p *partition) loseData() {
 func (p *partition) becomeIncomplete() {
 	p.incomplete, p.sources = true, make(map[ring.MemberID]bool)
 	p.batch.Set(partitionKey(p.id, recordIncomplete), []byte{recordVersion})
+	p.notice(NoticeIncomplete, "")
 }
 
 func (p *partition) becomeComplete() {

@@ -152,6 +152,7 @@ func TestLeftoversAreDropped(t *testing.T) {
 	b.servesNoClient()
 	b.do(replica.TakeSlot{})
 	b.refuses(replica.KindUnavailable, get("k"))
+	b.noticed(vnode.NoticeIncomplete, 1)
 }
 
 // TestRebuild checks when the new owner takes writes and when it answers reads.

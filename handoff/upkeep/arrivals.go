@@ -46,6 +46,6 @@ func (m *Machine) tellArrivals() {
 		})
 	}, func() {
 		m.arrivals.telling = false
-		m.losses.due = m.now
+		m.losses.due, m.losses.settled = m.now, false
 	})
 }

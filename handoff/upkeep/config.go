@@ -35,7 +35,7 @@ type Pace struct {
 	// GiveBack is the pause after a failed GiveBack action. Each such action reads the store's data of one partition,
 	// to give it to an owner.
 	GiveBack time.Duration
-	// Losses is how often the member's vnodes are asked whether they lack data.
+	// Losses is how often the member's vnodes are asked whether they lack data, while any of them may.
 	Losses time.Duration
 	// Refill is how long a vnode that lacks data waits after a failed comparison before it is compared with the same
 	// owner again. The pause is short, because such a vnode answers no reads.

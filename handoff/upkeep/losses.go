@@ -24,6 +24,10 @@ type losses struct {
 	asked  bool
 	asking bool
 	due    time.Time
+	// settled says that nothing has cast doubt on the vnodes since they were last asked, with the ring of the given epoch:
+	// each has answered that it lacks nothing, and none has sent a notice of a loss or a failure.
+	settled bool
+	epoch   ring.Epoch
 }
 
 // lack describes a vnode that lacks data.
@@ -33,14 +37,15 @@ type lack struct {
 	due map[ring.MemberID]time.Time
 }
 
-// findLosses asks the member's vnodes from time to time whether they lack data, and checks the hash trees of those
-// that do. The trees are checked even if the vnode has got its data in the meantime, from a comparison that
-// another owner began.
+// findLosses asks the member's vnodes whether they lack data, again and again until that is settled, and checks the hash
+// trees of those that do. The trees are checked even if the vnode has got its data in the meantime, from a comparison
+// that another owner began.
 func (m *Machine) findLosses() {
 	l := &m.losses
-	if l.asking || m.now.Before(l.due) {
+	if l.asking || m.now.Before(l.due) || l.settled && l.epoch == m.ring().Epoch() {
 		return
 	}
+	l.settled, l.epoch = true, m.ring().Epoch()
 	l.asking, l.due = true, m.now.Add(m.config.Pace.Losses)
 	each(1, partitions(m.ring()), func(p ring.PartitionID, done func()) {
 		m.askLoss(p, done)
@@ -55,7 +60,7 @@ func (m *Machine) findLosses() {
 	})
 }
 
-// askLoss asks the member's vnode of p whether it lacks data. If the vnode does not answer, nothing changes.
+// askLoss asks the member's vnode of p whether it lacks data. If the vnode does not answer, its last answer stands.
 func (m *Machine) askLoss(p ring.PartitionID, done func()) {
 	if _, owner := m.ring().SlotOf(p, m.config.Self); !owner {
 		delete(m.losses.lacking, p)
@@ -63,6 +68,9 @@ func (m *Machine) askLoss(p ring.PartitionID, done func()) {
 		return
 	}
 	askOwn(m, p, replica.LossStatus{}, func(a replica.LossAnswer, ok bool) {
+		if !ok || a.Loss != replica.LossNone {
+			m.losses.settled = false
+		}
 		switch lacks := m.losses.lacking[p]; {
 		case !ok:
 		case a.Loss == replica.LossNone:

@@ -86,6 +86,31 @@ func TestTreesAreCheckedBeforeComparisons(t *testing.T) {
 
 func (h *harness) setLoss(p ring.PartitionID, loss replica.Loss) {
 	always[replica.LossStatus](h, p, replica.LossAnswer{Loss: loss})
+	if loss != replica.LossNone {
+		h.step(Noticed{vnode.Notice{Kind: vnode.NoticeIncomplete, Partition: p}})
+	}
+}
+
+// Vnodes that lack nothing are left alone, until there is a reason to ask them again.
+func TestVnodesAreAskedForLossesOnlyWithAReason(t *testing.T) {
+	h := newQuiet(t, selfOwns)
+	wantRounds := func(after string, rounds int) {
+		t.Helper()
+		h.pass(10 * h.machine.config.Pace.Losses)
+		h.want("questions after "+after, len(askedOf[replica.LossStatus](h)), rounds*partitionsInTests)
+	}
+	wantRounds("the start", 1)
+	wantRounds("nothing", 0)
+	h.step(Noticed{vnode.Notice{Kind: vnode.NoticeVnodeFailed, Partition: 2}})
+	wantRounds("a failure", 1)
+	h.arrive(3, 1, memberC, 1)
+	wantRounds("a change of owners", 1)
+	h.setLoss(2, replica.LossMending)
+	wantRounds("a loss", 10)
+	always[replica.LossStatus](h, 2, nil)
+	wantRounds("no answer", 10)
+	h.setLoss(2, replica.LossNone)
+	wantRounds("the loss is mended", 1)
 }
 
 // The status follows what the vnodes say of their losses. A vnode that does not answer keeps its entry.

@@ -166,6 +166,9 @@ func (m *Machine) notice(n vnode.Notice) {
 		m.noteDamage(n.Partition, n.Key)
 	case vnode.NoticeDropped:
 		m.forgetDamage(n.Partition)
+	case vnode.NoticeIncomplete, vnode.NoticeVnodeFailed:
+		// A vnode that has failed needs a message to find out that it serves again.
+		m.losses.settled = false
 	case vnode.NoticeWhole, vnode.NoticeLossAccepted:
 		delete(m.losses.lacking, n.Partition)
 	}

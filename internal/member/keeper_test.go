@@ -186,7 +186,7 @@ func (silentOp) Step(time.Time, replica.Event) handoff.Effects { return handoff.
 
 // Each notice of a vnode reaches its metric, and the parts of the member that act on it.
 func TestNotices(t *testing.T) {
-	for kind := range vnode.NoticeDropped + 1 {
+	for kind := range vnode.NoticeIncomplete + 1 {
 		s := metrics.NewSet()
 		counters := map[vnode.NoticeKind]*metrics.Counter{
 			vnode.NoticeNewActor: &s.NewActors, vnode.NoticeOwnDots: &s.OwnDots,
@@ -198,6 +198,7 @@ func TestNotices(t *testing.T) {
 		m.data, m.keeper = &dataStore{disk: newDisk("", discard)}, &keeper{metrics: s}
 		m.notice(vnode.Notice{Kind: vnode.NoticeVnodeFailed, Partition: 1})
 		m.notice(vnode.Notice{Kind: vnode.NoticeVnodeFailed, Partition: 3})
+		m.keeper.mu.events = nil
 		n := vnode.Notice{Kind: kind, Partition: 3, Key: key("k")}
 		receive(t, "two notices", async(func() bool { m.notice(n); m.notice(n); return true }))
 		if c, ok := counters[kind]; ok {
@@ -206,7 +207,7 @@ func TestNotices(t *testing.T) {
 		var events []upkeep.Event
 		failedVnodes := 2
 		switch kind {
-		case vnode.NoticeDamaged, vnode.NoticeDropped, vnode.NoticeHintStored:
+		case vnode.NoticeDamaged, vnode.NoticeDropped, vnode.NoticeHintStored, vnode.NoticeIncomplete, vnode.NoticeVnodeFailed:
 			events = []upkeep.Event{upkeep.Noticed{Notice: n}, upkeep.Noticed{Notice: n}}
 		case vnode.NoticeVnodeServes:
 			failedVnodes = 1

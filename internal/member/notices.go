@@ -25,6 +25,7 @@ func (m *Member) notice(n vnode.Notice) {
 	case vnode.NoticeVnodeFailed:
 		event.VnodeFailed.Report(m.config.Logger, "partition", n.Partition, "error", n.Detail)
 		m.data.disk.notice(n)
+		m.keeper.notice(n)
 	case vnode.NoticeVnodeServes:
 		event.VnodeRetried.Report(m.config.Logger, "partition", n.Partition)
 		m.data.disk.notice(n)
@@ -45,7 +46,7 @@ func (m *Member) notice(n vnode.Notice) {
 		m.metrics.Campaigns.Inc()
 	case vnode.NoticeTwin:
 		m.metrics.OnceMerged.Inc()
-	case vnode.NoticeHintStored, vnode.NoticeHintRefused, vnode.NoticeHintDropped:
+	case vnode.NoticeIncomplete, vnode.NoticeHintStored, vnode.NoticeHintRefused, vnode.NoticeHintDropped:
 		m.keeper.notice(n)
 	}
 }
