@@ -27,16 +27,31 @@ func wrapDialer(config *ringd.Config) {
 	}
 }
 
-// swallowingConn drops the DATA frames of HTTP/2 while its address is swallowed. Pings still pass, so the connection stays
-// open however long the test takes, and only a probe can tell that the member does not answer.
+// swallowingConn drops the DATA frames of HTTP/2, and the frames of a direct connection, while its address is swallowed.
+// Pings and heartbeats still pass, so the connection stays open however long the test takes, and only a probe can tell
+// that the member does not answer.
 type swallowingConn struct {
 	net.Conn
 	address  string
-	hasBegun bool   // the preface has been sent
+	isDirect bool   // each write is a frame
+	hasBegun bool   // the preface of HTTP/2 has been sent
 	unsent   []byte // the beginning of a frame
 }
 
+func (c *swallowingConn) swallows() bool {
+	to := swallowed.Load()
+	return to != nil && *to == c.address
+}
+
 func (c *swallowingConn) Write(p []byte) (int, error) {
+	// The preface of HTTP/2 is longer than the first write of a direct connection.
+	if c.isDirect = c.isDirect || !c.hasBegun && len(p) == 1; c.isDirect {
+		if c.swallows() {
+			_, err := c.Conn.Write(make([]byte, 4)) // a heartbeat in its place
+			return len(p), err
+		}
+		return c.Conn.Write(p)
+	}
 	const prefaceBytes, headerBytes, typeData = 24, 9, 0
 	for c.unsent = append(c.unsent, p...); len(c.unsent) >= headerBytes; {
 		size, isData := prefaceBytes, false
@@ -46,7 +61,7 @@ func (c *swallowingConn) Write(p []byte) (int, error) {
 		if len(c.unsent) < size {
 			break
 		}
-		if to := swallowed.Load(); !isData || to == nil || *to != c.address {
+		if !isData || !c.swallows() {
 			if _, err := c.Conn.Write(c.unsent[:size]); err != nil {
 				return 0, err
 			}

@@ -91,6 +91,7 @@ type Config struct {
 	// process. The member also serves them itself.
 	Registry prometheus.Registerer
 	// DialMember, if not nil, makes the connections to the gRPC addresses of other members. Gossip does not use it.
+	// All requests of this member go through these connections, which costs a little more processor time.
 	DialMember func(ctx context.Context, addr string) (net.Conn, error)
 	// WireMax is the highest version of the protocol between members that this member speaks. It does without
 	// features of later versions.

@@ -12,12 +12,15 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/health"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+	grpcpeer "google.golang.org/grpc/peer"
 	"google.golang.org/grpc/reflection"
 
 	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/access/connlimit"
+	"github.com/ringd/ringd/internal/access/tlsport"
 	httpfront "github.com/ringd/ringd/internal/front/http"
+	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/internal/request"
 )
 
@@ -43,7 +46,8 @@ const grpcWorkers = 64
 func (s *servers) open(core *request.Core, forPeers []grpc.ServerOption, registry *prometheus.Registry, ready func() (string, error)) []grpc.ServiceRegistrar {
 	s.core, s.local = core, newLocal()
 	health := s.newHealth()
-	own := []grpc.ServerOption{grpc.Creds(s.access.acceptor.Credentials()), grpc.NumStreamWorkers(grpcWorkers)}
+	direct := tlsport.Protocol{Name: peer.DirectProtocol, FirstByte: peer.DirectFirstByte, Serve: s.serveDirect}
+	own := []grpc.ServerOption{grpc.Creds(s.access.acceptor.Credentials(direct)), grpc.NumStreamWorkers(grpcWorkers)}
 	s.grpc = grpc.NewServer(slices.Concat(forPeers, api.ServerOptions(), s.enforcer().ServerOptions(), s.conns.serverOptions(s.access.checkTLS), own)...)
 	s.peers.Register(s.grpc)
 	healthpb.RegisterHealthServer(s.grpc, health)
@@ -53,6 +57,17 @@ func (s *servers) open(core *request.Core, forPeers []grpc.ServerOption, registr
 	s.httpAPI = s.newHTTPAPI()
 	s.http.Handler = s.withHTTPAPI(s.http.Handler)
 	return []grpc.ServiceRegistrar{s.enforcer().LoginFirst(s.grpc), pageServices, s.local}
+}
+
+// serveDirect passes the direct connection of another member to the transport. The connection has to pass the same checks
+// and limits as a gRPC call of the members' service. The dialer has learned the reason for a refusal from such a call.
+func (s *servers) serveDirect(conn net.Conn, from *grpcpeer.Peer) {
+	caller := grpcpeer.NewContext(s.ctx, from)
+	if s.access.checkTLS(caller, peerMethods) != nil || s.conns.use(caller, connlimit.Member) != nil {
+		_ = conn.Close()
+		return
+	}
+	s.peers.ServeDirect(caller, conn)
 }
 
 // serve begins to accept connections. Requests of clients are refused until the member has started

@@ -2,42 +2,35 @@ package peer
 
 import (
 	"testing"
+	"time"
 
-	"google.golang.org/protobuf/proto"
-
-	"github.com/ringd/ringd/internal/peer/peerpb"
+	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
 )
 
-// TestAllocations holds what a message takes on its way from member to member to what it allocates:
-// that depends on no machine.
+// TestAllocations counts what a request and its answer allocate on their whole way, in both members. That depends on no
+// machine. Only the receiver of a message allocates: the message itself, and its key, object and context.
 func TestAllocations(t *testing.T) {
 	for _, c := range []struct {
-		name          string
-		m             replica.Message
-		encode, parse float64
+		request, answer replica.Message
+		most            float64
 	}{
-		{"store", store(100), 6, 10},
-		{"its answer", replica.StoreAnswer{Durable: true}, 5, 7},
-		{"read", replica.Read{Key: store(0).Key, Full: true}, 6, 9},
+		{store(100), replica.StoreAnswer{Durable: true, Changed: true}, 3},
+		{replica.Read{Key: store(0).Key, Full: true}, replica.ReadAnswer{Object: make([]byte, 100), Context: causal.Vector{{Actor: 1, Counter: 1}}}, 5},
 	} {
-		var frame *peerpb.Frame
-		encode := testing.AllocsPerRun(100, func() { frame = frameOf(t, []replica.Message{c.m}, false) })
-		raw, err := proto.Marshal(frame)
-		if err != nil {
-			t.Fatal(err)
-		}
-		parse := testing.AllocsPerRun(100, func() {
-			var frame peerpb.Frame
-			if err := proto.Unmarshal(raw, &frame); err != nil {
-				t.Fatal(err)
-			}
-			if _, _, err := decodeFrame(nil, &frame, epoch0); err != nil {
+		var n network
+		a := startMember(t, &n, 1, echo{}, nil)
+		startMember(t, &n, 2, answerWith(c.answer), nil)
+		done := make(chan error, 1)
+		onAnswer := func(_ replica.Envelope, err error) { done <- err }
+		got := testing.AllocsPerRun(300, func() {
+			a.Send(replica.Envelope{To: id(2), Deadline: time.Now().Add(patience), Message: c.request}, onAnswer)
+			if err := <-done; err != nil {
 				t.Fatal(err)
 			}
 		})
-		if encode > c.encode || parse > c.parse {
-			t.Errorf("%s: %v allocations to encode, %v to decode; it may have %v and %v", c.name, encode, parse, c.encode, c.parse)
+		if got > c.most {
+			t.Errorf("%T: %v allocations, and it may have %v", c.request, got, c.most)
 		}
 	}
 }

@@ -40,7 +40,7 @@ func TestBulkHoldsUpNoClient(t *testing.T) {
 	if o := get(t, fetched); o.err != nil || len(o.env.Message.(replica.FetchAnswer).Objects[0]) != 1<<20 {
 		t.Errorf("fetched: %v", o.err)
 	}
-	if s := a.statsOf(2); s.Connected != 2 || !s.Bulk {
+	if s := a.statsOf(2); s.Connected != 1 || !s.Bulk {
 		t.Errorf("stats: %+v", s)
 	}
 }
@@ -58,7 +58,7 @@ func TestBulkAloneIsNotConnected(t *testing.T) {
 		t.Errorf("stats: %+v", s)
 	}
 	a.SetPeers([]ring.MemberID{id(2)})
-	eventually(t, "connected", func() bool { return a.statsOf(2).Connected == 2 })
+	eventually(t, "connected", func() bool { return a.statsOf(2).Connected == 1 })
 	a.SetPeers(nil)
 	eventually(t, "let go", func() bool { s := a.statsOf(2); return s.Connected == 0 && !s.Bulk })
 	if a.link(id(2)).up.Load() != 0 {

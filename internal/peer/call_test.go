@@ -67,7 +67,7 @@ func goldenFrameOfCalls(t testing.TB) *peerpb.Frame {
 func TestFeedsAndCallsNeedVersion6(t *testing.T) {
 	for _, m := range []replica.Message{replica.Changes{}, replica.Call{}} {
 		env := &replica.Envelope{Message: m}
-		if old, present := checkWire(env, 5), checkWire(env, 6); !errors.Is(old, ErrUnsendable) || present != nil {
+		if old, present := describe(env.Message).checkWire(env.Message, 5), describe(env.Message).checkWire(env.Message, 6); !errors.Is(old, ErrUnsendable) || present != nil {
 			t.Errorf("%T: with version 5: %v; with version 6: %v", m, old, present)
 		}
 	}

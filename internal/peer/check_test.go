@@ -165,16 +165,16 @@ func TestAnswersOfExchange(t *testing.T) {
 		{replica.List{}, replica.ListAnswer{}},
 	}
 	for i, asked := range pairs {
-		if kind := kindOf(asked[0]); kind == noRequest || kind.isBulk() != (i < 11) || !kind.answeredBy(replica.Failure{}) {
-			t.Errorf("%T is of kind %d", asked[0], kind)
+		if d := describe(asked[0]); !d.isRequest() || d.bulk != (i < 11) || !d.answeredBy(replica.Failure{}) {
+			t.Errorf("%T is described as %+v", asked[0], d)
 		}
 		for j, answer := range pairs {
-			if got := kindOf(asked[0]).answeredBy(answer[1]); got != (i == j) {
+			if got := describe(asked[0]).answeredBy(answer[1]); got != (i == j) {
 				t.Errorf("%T answered by %T: %v", asked[0], answer[1], got)
 			}
 		}
-		if kind := kindOf(asked[1]); kind != noRequest {
-			t.Errorf("%T is a request of kind %d", asked[1], kind)
+		if describe(asked[1]).isRequest() {
+			t.Errorf("%T is a request", asked[1])
 		}
 	}
 }

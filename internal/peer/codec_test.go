@@ -358,11 +358,11 @@ func checkGolden(t *testing.T, frame *peerpb.Frame, goldenFile string) {
 	if err := proto.Unmarshal(golden, &read); err != nil {
 		t.Fatal(err)
 	}
-	got, _, err := decodeFrame(nil, &read, epoch0)
+	got, err := decodeFrame(&read)
 	if err != nil {
 		t.Fatal(err)
 	}
-	want, _, err := decodeFrame(nil, frame, epoch0)
+	want, err := decodeFrame(frame)
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("read %+v, want %+v, %v", got, want, err)
 	}
@@ -401,7 +401,7 @@ func FuzzDecodeFrame(f *testing.F) {
 			t.Fatal(err)
 		}
 		frame.Hello = nil
-		envs, _, err := decodeFrame(nil, &frame, epoch0)
+		envs, err := decodeFrame(&frame)
 		if err != nil && !errors.Is(err, errMalformed) {
 			t.Fatal(err)
 		}

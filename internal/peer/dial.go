@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/ringd/ringd/internal/access/certs"
+	"github.com/ringd/ringd/internal/base/rawsock"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -23,24 +24,39 @@ type outgoing struct {
 	config *Config
 	to     ring.MemberID // zero if any member may answer
 
-	plain   atomic.Bool              // the member has no TLS, and TLS.AllowPlain is set
+	plain   atomic.Bool              // this member has no TLS, or the other has none and TLS.AllowPlain is set
 	proof   atomic.Pointer[proof]    // nil unless a TLS handshake has succeeded
 	refusal atomic.Pointer[tlsError] // why TLS failed; gRPC passes on only a text
 }
 
-// proof is the result of a TLS handshake.
+// proof is the result of checking the other member's certificate.
 type proof struct {
 	bundle *certs.Bundle       // this member's files at that time
 	chain  []*x509.Certificate // of the other member
 	until  time.Time           // when chain expires
 }
 
+// prove checks that chain is a valid certificate of the member id for the given usage.
+func (c *TLS) prove(bundle *certs.Bundle, chain []*x509.Certificate, usage x509.ExtKeyUsage, id ring.MemberID) (*proof, error) {
+	until, err := bundle.ValidUntil(chain, usage)
+	if err == nil {
+		err = certs.NamedBy(chain[0]).CheckMember(c.NameOf(id))
+	}
+	return &proof{bundle, chain, until}, err
+}
+
+// outdated reports whether this member's files have changed, or the other member's certificate has expired. A
+// connection without TLS, whose proof is nil, is never outdated.
+func (p *proof) outdated(c *TLS) bool {
+	return p != nil && (p.bundle != c.Source.Current() || time.Until(p.until) < 0)
+}
+
 // connTo returns a connection to the member to at addr. It connects when it is first used.
 func (c *Config) connTo(to ring.MemberID, addr string, more ...grpc.DialOption) (conn *outgoing, err error) {
 	conn = &outgoing{config: c, to: to}
-	creds, options := insecure.NewCredentials(), append(c.dialOptions(), more...)
+	conn.plain.Store(c.TLS == nil)
+	creds, options := dialCredentials{insecure.NewCredentials(), conn}, append(c.dialOptions(), more...)
 	if c.TLS != nil {
-		creds = dialCredentials{creds, conn}
 		options = append(options, grpc.WithContextDialer(conn.dial))
 	}
 	conn.ClientConn, err = grpc.NewClient("passthrough:///"+addr, append(options, grpc.WithTransportCredentials(creds))...)
@@ -76,12 +92,9 @@ func (o *outgoing) tlsConfig(bundle *certs.Bundle) *tls.Config {
 	config := bundle.ClientConfig("")
 	config.NextProtos = []string{"h2"}
 	config.VerifyConnection = func(s tls.ConnectionState) error {
-		until, err := bundle.ValidUntil(s.PeerCertificates, x509.ExtKeyUsageServerAuth)
+		p, err := o.config.TLS.prove(bundle, s.PeerCertificates, x509.ExtKeyUsageServerAuth, o.to)
 		if err == nil {
-			err = certs.NamedBy(s.PeerCertificates[0]).CheckMember(o.config.TLS.NameOf(o.to))
-		}
-		if err == nil {
-			o.proof.Store(&proof{bundle, s.PeerCertificates, until})
+			o.proof.Store(p)
 		}
 		return err
 	}
@@ -103,18 +116,8 @@ func (o *outgoing) explain(err error) error {
 	return err
 }
 
-// outdated reports whether the connection is to be replaced, because this member's files have changed or the other
-// member's certificate has expired.
-func (o *outgoing) outdated() bool {
-	p := o.proof.Load()
-	return p != nil && (p.bundle != o.config.TLS.Source.Current() || time.Until(p.until) < 0)
-}
-
-// trusted reports whether the other member's certificate is still valid.
-func (o *outgoing) trusted() bool {
-	p := o.proof.Load()
-	return p != nil && o.config.TLS.Source.Current().VerifyServer(p.chain, "") == nil
-}
+// outdated reports whether the connection is to be replaced.
+func (o *outgoing) outdated() bool { return o.proof.Load().outdated(o.config.TLS) }
 
 // dialCredentials carries out the handshakes of one outgoing.
 type dialCredentials struct {
@@ -125,6 +128,7 @@ type dialCredentials struct {
 
 // ClientHandshake implements credentials.TransportCredentials.
 func (c dialCredentials) ClientHandshake(ctx context.Context, authority string, raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	raw = rawsock.Wrap(raw) // not in the dialer: gRPC sets its options only on a bare socket
 	if c.of.plain.Load() {
 		return c.TransportCredentials.ClientHandshake(ctx, authority, raw)
 	}

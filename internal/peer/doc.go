@@ -1,12 +1,12 @@
-// Package peer carries messages between the members of a cluster, over gRPC. A member has a few streams to each
-// other member for clients' requests, one more for comparisons and moves of vnodes, and connections for the
-// raft log. Rare requests, such as joining, are calls of their own.
+// Package peer carries messages between the members of a cluster. A member has a stream to each other member for
+// clients' requests, one more for comparisons and moves of vnodes, and connections for the raft log. Rare requests, such
+// as joining, are gRPC calls of their own.
 //
-// A member sends its requests on streams that it has dialed, and gets the answers on the same streams. Each
-// partition always uses the same stream. All messages that wait for a stream are sent in one frame. Every
-// stream has a TCP connection of its own, so that a large object or a lost packet on one stream does not delay
-// the others.
+// A stream is a TCP connection of its own. It is *direct*, without gRPC, unless a member is of an earlier release. Two
+// members share one stream for their clients' requests. All messages that wait for a stream are sent in one frame, and
+// small messages overtake large ones. DESIGN.md has the reasons.
 //
-// The caller creates its gRPC server with [Config.ServerOptions], and calls [Transport.Handle] before it
-// serves. Its callbacks must not block. After [Transport.Close], nothing of the transport runs any more.
+// The caller creates its gRPC server with [Config.ServerOptions], passes direct connections on that server's port to
+// [Transport.ServeDirect], and calls [Transport.Handle] before it serves. Its callbacks must not block. After
+// [Transport.Close], nothing of the transport runs any more.
 package peer

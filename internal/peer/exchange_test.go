@@ -48,7 +48,7 @@ func TestRequestAndAnswer(t *testing.T) {
 	}
 }
 
-// Partitions keep their stream and their order, and what waits shares frames.
+// Small requests keep their order, and what waits shares frames.
 func TestOrderAndCoalescing(t *testing.T) {
 	var n network
 	a := startMember(t, &n, 1, echo{}, nil)
@@ -83,7 +83,7 @@ func TestOrderAndCoalescing(t *testing.T) {
 	}
 	// A frame is counted after it was sent, which may be after its answers have come.
 	eventually(t, "all messages are counted", func() bool { return a.statsOf(2).MessagesSent >= requests })
-	if s := a.statsOf(2); s.Connected != 2 || s.MessagesSent != requests || s.FramesSent*4 > requests {
+	if s := a.statsOf(2); s.Connected != 1 || s.MessagesSent != requests || s.FramesSent*4 > requests {
 		t.Errorf("%d messages in %d frames over %d streams", s.MessagesSent, s.FramesSent, s.Connected)
 	}
 }
@@ -139,7 +139,7 @@ func TestQueueFull(t *testing.T) {
 	var n network
 	block := make(chan struct{})
 	defer close(block)
-	a := startMember(t, &n, 1, echo{}, func(c *Config) { c.Streams, c.QueueMessages = 1, 10 })
+	a := startMember(t, &n, 1, echo{}, func(c *Config) { c.QueueMessages = 10 })
 	startMember(t, &n, 2, echo{answer: func(replica.Envelope) replica.Message { return nil }}, nil)
 	for i := range 10 {
 		a.Send(replica.Envelope{To: id(2), Message: store(1)}, func(_ replica.Envelope, err error) {
@@ -161,7 +161,7 @@ func TestQueueBytesFull(t *testing.T) {
 	var n network
 	// Nobody answers the hello: what is sent waits.
 	n.set(id(2), silentServer(t))
-	a := startMember(t, &n, 1, echo{}, func(c *Config) { c.Streams, c.QueueBytes = 1, 1000 })
+	a := startMember(t, &n, 1, echo{}, func(c *Config) { c.QueueBytes = 1000 })
 	first := a.ask(2, 0, store(5000), time.Time{}) // one is always let in
 	if o := get(t, a.ask(2, 0, store(1), time.Time{})); !errors.Is(o.err, ErrQueueFull) {
 		t.Errorf("the second: %v", o.err)
@@ -178,7 +178,7 @@ func TestQueueBytesFull(t *testing.T) {
 func TestDeadlines(t *testing.T) {
 	var n network
 	late := make(chan func(), 1)
-	a := startMember(t, &n, 1, echo{}, func(c *Config) { c.Streams, c.SweepAfter = 1, 30*time.Millisecond })
+	a := startMember(t, &n, 1, echo{}, func(c *Config) { c.SweepAfter = 30 * time.Millisecond })
 	b := startMember(t, &n, 2, nil, nil)
 	var received atomic.Int64
 	b.Handle(holdBack{late, &received})

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/base/clock"
-	"github.com/ringd/ringd/internal/peer/peerpb"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -14,35 +13,39 @@ type flying struct {
 	onAnswer func(replica.Envelope, error)
 	id       uint64 // the Envelope.ID that the caller of Send chose
 	on       *session
-	asked    requestKind
+	asked    *descriptor
 	sent     time.Time
 	sweep    time.Time // when to give up; if zero, the request waits until the stream ends
 }
 
-// take moves as many requests as fit into a frame from the queue to those in flight.
-func (ln *lane) take(s *session, buf []item) []item {
+// take moves the requests for the next frame of s from the queue to those in flight, and appends them to buf. It drops
+// requests whose deadline has passed.
+func (ln *lane) take(s *session, buf []item, large bool) []item {
 	c := &ln.link.t.config
-	now := clock.Now()
 	var late []item
 	ln.mu.Lock()
-	for bytes := 0; ln.mu.session == s && ln.mu.queue.len() > 0 && bytes < c.FrameBytes; {
-		if next := &ln.mu.queue.items[ln.mu.queue.head]; bytes > 0 && bytes+next.bytes > c.FrameBytes {
+	for had := len(buf); len(buf) == had && ln.mu.session == s && ln.mu.queue.len() > 0; {
+		taken := ln.mu.queue.take(buf, c.FrameBytes, large)
+		if len(taken) == had {
 			break
 		}
-		it := ln.mu.queue.pop()
-		if it.expired(now) {
-			late = append(late, it)
-			continue
+		now := clock.Now()
+		buf = taken[:had]
+		for _, it := range taken[had:] {
+			if it.expired(now) {
+				late = append(late, it)
+				continue
+			}
+			ln.mu.lastID++
+			it.id = ln.mu.lastID
+			f := flying{onAnswer: it.onAnswer, id: it.env.ID, on: s, asked: it.is, sent: now}
+			if !it.env.Deadline.IsZero() {
+				f.sweep = it.env.Deadline.Add(c.SweepAfter)
+			}
+			ln.mu.flight[it.id] = f
+			buf = append(buf, it)
 		}
-		ln.mu.lastID++
-		it.id = ln.mu.lastID
-		f := flying{onAnswer: it.onAnswer, id: it.env.ID, on: s, asked: kindOf(it.env.Message), sent: now}
-		if !it.env.Deadline.IsZero() {
-			f.sweep = it.env.Deadline.Add(c.SweepAfter)
-		}
-		ln.mu.flight[it.id] = f
-		bytes += it.bytes
-		buf = append(buf, it)
+		clear(taken[len(buf):])
 	}
 	ln.mu.Unlock()
 	for i := range late {
@@ -62,9 +65,10 @@ func (ln *lane) reject(it item, err error) {
 	}
 }
 
-// sweep delivers errors for requests whose deadline passed long ago.
+// sweep delivers errors for requests whose deadline passed long ago. The caller has received the tick of ln.sweeps.
 func (ln *lane) sweep(now time.Time) {
 	var late []func(replica.Envelope, error)
+	ln.sweeps.disarm()
 	ln.mu.Lock()
 	expired := ln.mu.queue.drop(func(it *item) bool { return it.expired(now) })
 	for id, f := range ln.mu.flight {
@@ -72,6 +76,9 @@ func (ln *lane) sweep(now time.Time) {
 			late = append(late, f.onAnswer)
 			delete(ln.mu.flight, id)
 		}
+	}
+	if ln.mu.queue.len()+len(ln.mu.flight) > 0 {
+		ln.sweeps.arm()
 	}
 	ln.mu.Unlock()
 	for i := range expired {
@@ -82,60 +89,35 @@ func (ln *lane) sweep(now time.Time) {
 	}
 }
 
-// receive reads answers until the stream breaks, and returns why.
-func (ln *lane) receive(s *session) error {
-	for {
-		frame, err := s.stream.Recv()
-		if err != nil {
-			return fromStatus(err)
-		}
-		if frame, err = s.pieces.take(frame, s.t.config.MessageBytesMax+messageOverhead); err != nil {
-			return err
-		}
-		if frame == nil {
-			continue
-		}
-		if err := ln.deliver(s, frame, clock.Now()); err != nil {
-			return err
-		}
-	}
-}
-
-// deliver passes the answers of a frame to the callers.
-func (ln *lane) deliver(s *session, frame *peerpb.Frame, now time.Time) error {
-	envs, bytes, err := decodeFrame(s.envs[:0], frame, now)
-	s.envs, s.answered = envs, s.answered[:0]
+// deliver passes the answers that came in a frame of s to the callers. The error is errMalformed.
+func (ln *lane) deliver(s *session, answers []item, now time.Time) (err error) {
+	s.answered = s.answered[:0]
 	ln.mu.Lock()
-	if ln.mu.state != laneUp {
-		// The errors of its requests were delivered when the session ended.
-		ln.mu.Unlock()
-		return err
-	}
-	for i := range envs {
-		f, known := ln.mu.flight[envs[i].ID]
-		if !known {
-			if envs[i].ID > ln.mu.lastID {
-				err = fmt.Errorf("%w: an answer to request %d, and there were %d", errMalformed, envs[i].ID, ln.mu.lastID)
-			}
-		} else if !f.asked.answeredBy(envs[i].Message) {
-			err = fmt.Errorf("%w: a %T in answer to a request of another kind", errMalformed, envs[i].Message)
+	for i := range answers {
+		env := &answers[i].env
+		f := ln.mu.flight[env.ID]
+		switch {
+		case env.ID > ln.mu.lastID:
+			err = fmt.Errorf("%w: an answer to request %d, and there were %d", errMalformed, env.ID, ln.mu.lastID)
+		case f.on != s:
+			f.onAnswer = nil // the request has had its outcome
+		case !f.asked.answeredBy(env.Message):
+			err = fmt.Errorf("%w: a %T in answer to a request of another kind", errMalformed, env.Message)
 			f.onAnswer = nil // the request stays in flight until the stream ends
-		} else {
-			delete(ln.mu.flight, envs[i].ID)
+		default:
+			delete(ln.mu.flight, env.ID)
 			ln.mu.rtt += (now.Sub(f.sent) - ln.mu.rtt) / rttWeight
 		}
 		s.answered = append(s.answered, f)
 	}
 	ln.mu.Unlock()
-	for i := range envs {
-		if f := s.answered[i]; f.onAnswer != nil {
-			envs[i].From, envs[i].To, envs[i].ID = ln.link.id, ln.link.t.config.Self, f.id
-			f.onAnswer(envs[i], nil)
+	for i := range answers {
+		if f := &s.answered[i]; f.onAnswer != nil {
+			answers[i].env.ID = f.id
+			f.onAnswer(answers[i].env, nil)
 		}
 	}
 	clear(s.answered)
-	clear(s.envs)
-	ln.link.counters.received(len(envs), bytes)
 	return err
 }
 

@@ -3,7 +3,9 @@ package peer
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"sync"
@@ -13,6 +15,9 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
+	grpcpeer "google.golang.org/grpc/peer"
 	"google.golang.org/grpc/test/bufconn"
 
 	"github.com/ringd/ringd/internal/testing/leaktest"
@@ -108,7 +113,45 @@ type member struct {
 	server *grpc.Server
 	served chan struct{}
 	once   sync.Once
+	// onlyGRPC makes the member's port close direct connections.
+	onlyGRPC atomic.Bool
 }
+
+// port tells direct connections from those of gRPC, as package tlsport does for sockets.
+type port struct {
+	credentials.TransportCredentials
+	m *member
+}
+
+func (p port) ServerHandshake(conn net.Conn) (_ net.Conn, info credentials.AuthInfo, err error) {
+	if c := p.m.config.TLS; c != nil {
+		config := c.Source.Current().ServerConfig()
+		config.NextProtos = []string{"h2", DirectProtocol}
+		secure := tls.Server(conn, config)
+		if err := secure.Handshake(); err != nil {
+			return nil, nil, err
+		}
+		conn, info = secure, credentials.TLSInfo{State: secure.ConnectionState()}
+	}
+	first := make([]byte, 1)
+	if _, err := conn.Read(first); err != nil {
+		return nil, nil, err
+	}
+	conn = replay{conn, io.MultiReader(bytes.NewReader(first), conn)}
+	if first[0] != DirectFirstByte || p.m.onlyGRPC.Load() {
+		return conn, info, nil
+	}
+	p.m.ServeDirect(grpcpeer.NewContext(context.Background(), &grpcpeer.Peer{AuthInfo: info}), conn)
+	return nil, nil, credentials.ErrConnDispatched
+}
+
+// replay is a connection whose bytes are read from somewhere else.
+type replay struct {
+	net.Conn
+	from io.Reader
+}
+
+func (r replay) Read(p []byte) (int, error) { return r.from.Read(p) }
 
 type logBuffer struct {
 	mu  sync.Mutex
@@ -157,7 +200,7 @@ func startMember(t testing.TB, n *network, self byte, h Handler, change func(*Co
 	}
 	l, addr := n.listen(t)
 	m.addr = addr
-	m.server = grpc.NewServer(append(c.ServerOptions(), serverTLS(c.TLS)...)...)
+	m.server = grpc.NewServer(append(c.ServerOptions(), grpc.Creds(port{insecure.NewCredentials(), m}))...)
 	m.Register(m.server)
 	go func() {
 		defer close(m.served)

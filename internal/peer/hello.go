@@ -10,7 +10,7 @@ import (
 
 // The versions of the protocol that this release speaks. Version 4 is that of the first release. In version 5,
 // large messages are sent in pieces, and a replica.Store may leave out values that the receiver has. Version 6 adds
-// the messages of strict keys, change feeds and services. What version 7 adds is marked in peerpb/peer.proto.
+// the messages of strict keys, change feeds and services. Version 7 adds direct connections, which need no gRPC.
 const (
 	WireMin = 4
 	WireMax = 7
@@ -28,6 +28,7 @@ type hello struct {
 	wire         uint32 // the version to speak
 	capabilities []string
 	epoch        ring.Epoch
+	shared       bool
 	log          string // the name of the raft log; only set for raft connections
 }
 
@@ -60,7 +61,7 @@ func (t *Transport) parseHello(in *peerpb.Hello) (hello, error) {
 	h := hello{
 		cluster: in.GetClusterId(), start: in.GetStartCount(), capabilities: in.GetCapabilities(),
 		epoch: ring.Epoch{Generation: in.GetEpoch().GetGeneration(), Number: in.GetEpoch().GetNumber()},
-		log:   in.GetLog(),
+		log:   in.GetLog(), shared: in.GetShared(),
 	}
 	if copy(h.member[:], in.GetMember()) != len(in.GetMember()) || len(in.GetMember()) != len(h.member) || h.member.IsZero() {
 		return h, fmt.Errorf("%w: a hello from a member id of %d bytes", errMalformed, len(in.GetMember()))

@@ -138,7 +138,7 @@ func TestRequestSentWhileOthersFail(t *testing.T) {
 func TestBackoff(t *testing.T) {
 	inMemory(t, func(t *testing.T, n *network) {
 		n.set(id(2), "nowhere")
-		a := startMember(t, n, 1, echo{}, func(c *Config) { c.Streams, c.BackoffMax = 1, time.Second })
+		a := startMember(t, n, 1, echo{}, func(c *Config) { c.BackoffMax = time.Second })
 		a.Connected(id(2))
 		<-time.After(100 * time.Second)
 		if attempts := n.asked.Load(); attempts < 100 || attempts > 160 {

@@ -19,7 +19,7 @@ func TestLargeMessages(t *testing.T) {
 	for i := range object {
 		object[i] = byte(i / 1000)
 	}
-	a := startMember(t, &n, 1, echo{}, func(c *Config) { c.Streams = 1 })
+	a := startMember(t, &n, 1, echo{}, nil)
 	startMember(t, &n, 2, echo{answer: func(env replica.Envelope) replica.Message {
 		if _, ok := env.Message.(replica.Read); ok {
 			return replica.ReadAnswer{Object: object}
@@ -39,6 +39,26 @@ func TestLargeMessages(t *testing.T) {
 	if a, ok := get(t, read).env.Message.(replica.ReadAnswer); !ok || !bytes.Equal(a.Object, object) {
 		t.Errorf("a large answer: %v, %d bytes", ok, len(a.Object))
 	}
+}
+
+// Over gRPC, nothing comes between the pieces of a message.
+func TestPiecesOverGRPC(t *testing.T) {
+	inMemory(t, func(t *testing.T, n *network) {
+		a := startMember(t, n, 1, echo{}, nil)
+		startMember(t, n, 2, echo{answer: func(env replica.Envelope) replica.Message {
+			return replica.ReadAnswer{Object: make([]byte, len(env.Message.(replica.Read).Key.Key))}
+		}}, func(c *Config) { c.WireMax = directSince - 1 })
+		outs := make(map[int]<-chan outcome)
+		for i := range 6 {
+			size := i + i%2*6*pieceBytes
+			outs[size] = a.ask(2, 0, replica.Read{Key: replica.Key{Key: string(make([]byte, size))}}, time.Time{})
+		}
+		for size, out := range outs {
+			if o := get(t, out); o.err != nil || len(o.env.Message.(replica.ReadAnswer).Object) != size {
+				t.Errorf("%d bytes: %v", size, o.err)
+			}
+		}
+	})
 }
 
 // TestLargeMessageToEarlierRelease: a member that does not know pieces is sent only messages that it can take.
@@ -70,13 +90,13 @@ func TestMalformedPieces(t *testing.T) {
 		"more than can be said": {piece(1, -1)},
 		"no envelope":           {piece(3, 0)},
 	} {
-		var a assembly
+		p := parser{most: 100}
 		var err error
 		for _, f := range frames {
 			if err != nil {
 				t.Errorf("%s: refused before the last frame: %v", name, err)
 			}
-			_, err = a.take(f, 100)
+			_, err = p.parse(nil, marshal(f), epoch0)
 		}
 		if !errors.Is(err, errMalformed) {
 			t.Errorf("%s: %v", name, err)
@@ -86,7 +106,7 @@ func TestMalformedPieces(t *testing.T) {
 
 func TestAnnouncedPiecesTakeNoMemory(t *testing.T) {
 	var a assembly
-	_, err := a.take(&peerpb.Frame{Piece: &peerpb.Piece{Data: []byte{1}, Rest: 1 << 29}}, 1<<30)
+	_, err := a.take(marshal(&peerpb.Piece{Data: []byte{1}, Rest: 1 << 29}), 1<<30)
 	if err != nil || cap(a.data) > 2*aheadFactor {
 		t.Errorf("one byte has come, and %d are allocated: %v", cap(a.data), err)
 	}

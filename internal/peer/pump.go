@@ -1,130 +1,167 @@
 package peer
 
 import (
-	"context"
 	"runtime"
 	"sync/atomic"
 	"time"
 
 	"github.com/ringd/ringd/internal/base/clock"
-	"github.com/ringd/ringd/internal/peer/peerpb"
 )
-
-// frameSender is the sending side of a stream, of the dialer or of the member that was dialed.
-type frameSender interface {
-	Send(*peerpb.Frame) error
-}
 
 // stallRate is the slowest link that members are made for, in bytes per second. A frame may take as long as its
 // bytes need on such a link, and Config.StallAfter in addition.
 const stallRate = 1 << 20
 
-// epoch is the origin of the times in a pump. It is unrelated to the ring's epoch. Times since epoch use the
+// epoch is the origin of the times in a session. It is unrelated to the ring's epoch. Times since epoch use the
 // monotonic clock, so setting the wall clock can't make a frame look stalled.
 var epoch = clock.Now().Add(-time.Nanosecond)
 
-// pump writes the frames of one stream. Nothing else writes to it.
+// pump writes the frames of one session. After the hello, nothing else writes to its stream.
 type pump struct {
-	stream   frameSender
-	counters *counters
-	wire     uint32 // the version that is spoken
-	// take appends the messages that wait, as many as fit into a frame, to its argument.
-	take func([]item) []item
-	// reject is called with an item that can't be encoded.
-	reject func(item, error)
+	s    *session
+	wake signal // a message waits, a heartbeat is due, or the session has ended
+	// heartbeat asks for a frame even if no message waits.
+	heartbeat atomic.Bool
+	stalls    watchdog
 
-	// began is when the frame that is being written was handed over, in nanoseconds since epoch; 0 if none is.
-	// bytes is its size.
+	// began is when the last frame was handed to the stream, in nanoseconds since epoch. writing says that the stream
+	// has not taken it yet, and bytes is its size.
 	began, bytes atomic.Int64
+	writing      atomic.Bool
 	// before is the size of the last message, which the peer may still be working on.
 	before int
 
 	items []item
-	frame peerpb.Frame
-	slots []*peerpb.Envelope // reused: gRPC has encoded a frame when Send returns
+	frame []byte         // reused; it begins with headerBytes for the stream
+	large []largeMessage // at most a request and an answer; the first is being sent
 }
 
-// run writes the waiting messages whenever wake is signalled, until ctx ends or the stream breaks.
-func (p *pump) run(ctx context.Context, wake <-chan struct{}) error {
-	for {
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-wake:
-		}
-		for {
-			// Other goroutines that are about to queue a message get the chance to do so. A frame with sixteen
-			// messages costs hardly more than a frame with one.
+// largeMessage is an encoded envelope that is sent in pieces.
+type largeMessage struct {
+	rest  []byte // not sent yet
+	bytes int    // as item.bytes
+}
+
+// run writes the waiting messages whenever it is woken, until the session ends or the stream breaks.
+func (p *pump) run() error {
+	p.frame = make([]byte, headerBytes)
+	for p.s.ctx.Err() == nil {
+		if !p.s.direct {
+			// Other goroutines that are about to queue a message get the chance to do so. For gRPC, a frame with
+			// sixteen messages costs hardly more than a frame with one.
 			runtime.Gosched()
-			p.items = p.take(p.items[:0])
-			if len(p.items) == 0 {
-				break
-			}
-			if err := p.write(clock.Now()); err != nil {
-				return err
-			}
 		}
-	}
-}
-
-func (p *pump) write(now time.Time) error {
-	n, bytes := 0, 0
-	for i := range p.items {
-		it := &p.items[i]
-		if n == len(p.slots) {
-			p.slots = append(p.slots, new(peerpb.Envelope))
-		}
-		err := first(checkWire(&it.env, p.wire), fits(it.bytes, p.wire))
-		if err == nil {
-			err = encode(p.slots[n], &it.env, it.id, now)
+		p.items = p.s.take(p.items[:0], len(p.large) == 0)
+		var err error
+		switch {
+		case len(p.items) > 0 || len(p.large) > 0:
+			err = p.write()
+		case p.heartbeat.Swap(false):
+			err = p.send(p.frame[:headerBytes], clock.Now())
+		default:
+			if cap(p.frame) > 2*socketBytes {
+				p.frame = make([]byte, headerBytes)
+			}
+			<-p.wake
 		}
 		if err != nil {
-			p.reject(*it, err)
-			continue
+			return err
 		}
-		n++
-		bytes += it.bytes
+	}
+	return nil
+}
+
+// write sends the small items in one frame, and then a piece of a large message. If nothing may come between pieces, it
+// sends them all.
+func (p *pump) write() error {
+	now := clock.Now()
+	p.frame = p.frame[:headerBytes]
+	messages, bytes := 0, 0
+	for i := range p.items {
+		it := &p.items[i]
+		if err := p.encode(it, now); err != nil {
+			p.s.reject(*it, err)
+		} else if !it.isLarge() {
+			messages, bytes = messages+1, bytes+it.bytes
+		}
 	}
 	clear(p.items)
-	if n == 0 {
-		return nil
+	if messages > 0 {
+		if err := p.send(p.frame, now); err != nil {
+			return err
+		}
+		p.sent(messages, bytes)
 	}
-	frames, err := 1, error(nil)
-	if n == 1 && bytes > pieceBytes && p.wire >= piecesSince {
-		frames, err = sendPieces(p.stream, p.slots[0], func(bytes int) {
-			p.sending(clock.Now(), bytes)
-			p.before = 0
-		})
-	} else {
-		p.frame.Envelopes = p.slots[:n]
-		p.sending(now, bytes)
-		err = p.stream.Send(&p.frame)
+	for len(p.large) > 0 {
+		if err := p.writePiece(); err != nil || p.s.interleaves() {
+			return err
+		}
 	}
-	p.began.Store(0)
-	p.before = bytes
-	for _, slot := range p.slots[:n] {
-		slot.Message = nil // so that the memory of its values can be freed
+	return nil
+}
+
+// encode adds an item to the frame, or to the large messages.
+func (p *pump) encode(it *item, now time.Time) error {
+	err := first(it.is.checkWire(it.env.Message, p.s.wire), fits(it.bytes, p.s.wire))
+	if err != nil {
+		return err
 	}
+	if !it.isLarge() {
+		p.frame, err = appendToFrame(p.frame, it, now)
+		return err
+	}
+	encoded, err := appendEnvelope(make([]byte, 0, it.bytes), it, now)
 	if err == nil {
-		p.counters.framesSent.Add(uint64(frames))
-		p.counters.messagesSent.Add(uint64(n))
-		p.counters.bytesSent.Add(uint64(bytes))
+		p.large = append(p.large, largeMessage{encoded, it.bytes})
 	}
 	return err
 }
 
-// sending notes that a frame of so many bytes is being sent from now on.
-func (p *pump) sending(now time.Time, bytes int) {
-	p.bytes.Store(int64(p.before + bytes))
-	p.began.Store(int64(now.Sub(epoch)))
+func (p *pump) writePiece() error {
+	m := &p.large[0]
+	if p.s.wire < piecesSince {
+		p.frame, m.rest = appendBytes(p.frame[:headerBytes], frameEnvelope, m.rest), nil
+	} else {
+		n := min(len(m.rest), pieceBytes)
+		p.frame, m.rest = appendPiece(p.frame[:headerBytes], m.rest[:n], len(m.rest)-n), m.rest[n:]
+	}
+	if err := p.send(p.frame, clock.Now()); err != nil || len(m.rest) > 0 {
+		return err
+	}
+	p.sent(1, m.bytes)
+	p.large[0] = largeMessage{}
+	p.large = p.large[1:]
+	return nil
 }
 
-// stalled reports whether the peer has not taken a frame in time.
+// send hands a frame to the stream, under the eyes of the watchdog.
+func (p *pump) send(frame []byte, now time.Time) error {
+	p.bytes.Store(int64(p.before + len(frame)))
+	p.began.Store(int64(now.Sub(epoch)))
+	p.writing.Store(true)
+	p.stalls.arm()
+	err := p.s.stream.send(frame)
+	p.writing.Store(false)
+	p.before = 0
+	if err == nil && len(frame) > headerBytes {
+		p.s.link.counters.framesSent.Add(1)
+	}
+	return err
+}
+
+// sent counts messages that were sent whole.
+func (p *pump) sent(messages, bytes int) {
+	p.before = bytes
+	p.s.link.counters.messagesSent.Add(uint64(messages))
+	p.s.link.counters.bytesSent.Add(uint64(bytes))
+}
+
+// stalled reports whether the peer has not taken a frame in time. The caller has received the tick of p.stalls.
 func (p *pump) stalled(now time.Time, after time.Duration) bool {
-	began := p.began.Load()
-	if began == 0 {
+	if p.stalls.disarm(); !p.writing.Load() {
 		return false
 	}
+	p.stalls.arm()
 	allowed := after + time.Duration(p.bytes.Load())*(time.Second/stallRate)
-	return now.Sub(epoch)-time.Duration(began) > allowed
+	return now.Sub(epoch)-time.Duration(p.began.Load()) > allowed
 }

@@ -6,13 +6,21 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// item is a message that waits to be sent.
+// item is a message that waits to be sent, or that was received.
 type item struct {
 	env      replica.Envelope
-	id       uint64 // on the stream; a request gets it when it is written
-	bytes    int    // by sizeOf
-	onAnswer func(replica.Envelope, error)
+	is       *descriptor                   // nil if the message does not leave a member
+	id       uint64                        // on the stream; a request gets it when it is written
+	bytes    int                           // by descriptor.sizeOf
+	onAnswer func(replica.Envelope, error) // of a request to send
 }
+
+func newItem(env replica.Envelope) item {
+	d := describe(env.Message)
+	return item{env: env, is: d, bytes: d.sizeOf(env.Message)}
+}
+
+func (it *item) isLarge() bool { return it.bytes > pieceBytes }
 
 func (it *item) expired(now time.Time) bool {
 	return !it.env.Deadline.IsZero() && !now.Before(it.env.Deadline)
@@ -67,3 +75,37 @@ func (q *queue) drop(gone func(*item) bool) []item {
 }
 
 func all(*item) bool { return true }
+
+// backlog has the items that wait for one stream. Small ones overtake large ones, unless they are requests of comparisons
+// and moves, which keep their order.
+type backlog struct{ next, large queue }
+
+func (b *backlog) len() int   { return b.next.len() + b.large.len() }
+func (b *backlog) bytes() int { return b.next.bytes + b.large.bytes }
+
+func (b *backlog) push(it item) {
+	if it.isLarge() && !it.is.bulk {
+		b.large.push(it)
+	} else {
+		b.next.push(it)
+	}
+}
+
+// take appends the next item to buf, and as many more as fit into frameBytes. With large, it then appends a large item.
+func (b *backlog) take(buf []item, frameBytes int, large bool) []item {
+	for q, bytes := &b.next, 0; q.len() > 0; {
+		size := q.items[q.head].bytes
+		if bytes > 0 && bytes+size > frameBytes {
+			break
+		}
+		buf, bytes = append(buf, q.pop()), bytes+size
+	}
+	if large && b.large.len() > 0 {
+		buf = append(buf, b.large.pop())
+	}
+	return buf
+}
+
+func (b *backlog) drop(gone func(*item) bool) []item {
+	return append(b.next.drop(gone), b.large.drop(gone)...)
+}

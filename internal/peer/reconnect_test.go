@@ -18,7 +18,7 @@ func TestComesBackAtAnotherAddress(t *testing.T) {
 	a.SetPeers([]ring.MemberID{id(1), id(2)})
 	b := startMember(t, &n, 2, echo{answer: func(replica.Envelope) replica.Message { return nil }}, nil)
 	a.SetPeers([]ring.MemberID{id(1), id(2)})
-	eventually(t, "connected", func() bool { return a.statsOf(2).Connected == 2 })
+	eventually(t, "connected", func() bool { return a.statsOf(2).Connected == 1 })
 	out := a.ask(2, 0, store(1), time.Time{})
 	eventually(t, "in flight", func() bool { return a.statsOf(2).InFlight == 1 })
 	b.stop()
@@ -34,14 +34,14 @@ func TestComesBackAtAnotherAddress(t *testing.T) {
 	if b.addr == before {
 		t.Skip("the system gave the same port again")
 	}
-	eventually(t, "connected again", func() bool { return a.statsOf(2).Connected == 2 })
+	eventually(t, "connected again", func() bool { return a.statsOf(2).Connected == 1 })
 	if o := get(t, a.ask(2, 0, store(1), time.Time{})); o.err != nil {
 		t.Error(o.err)
 	}
 	eventually(t, "logged", func() bool { return a.log.count("connected to peer again") > 0 })
 	eventually(t, "the new connections are counted, and the problem is gone", func() bool {
 		s := a.statsOf(2)
-		return s.Connects >= 4 && s.Problem == ""
+		return s.Connects >= 2 && s.Problem == ""
 	})
 }
 
@@ -57,7 +57,7 @@ func TestDialedAtOnceWhenHeardOf(t *testing.T) {
 	}
 	b := startMember(t, &n, 2, echo{}, nil)
 	b.SetPeers([]ring.MemberID{id(1)})
-	eventually(t, "connected", func() bool { return a.statsOf(2).Connected == 2 })
+	eventually(t, "connected", func() bool { return a.statsOf(2).Connected == 1 })
 }
 
 func TestSetPeers(t *testing.T) {
@@ -78,7 +78,7 @@ func TestSetPeers(t *testing.T) {
 	}
 	for range 3 {
 		a.SetPeers([]ring.MemberID{id(2)})
-		eventually(t, "connected", func() bool { return a.statsOf(2).Connected == 2 })
+		eventually(t, "connected", func() bool { return a.statsOf(2).Connected == 1 })
 		a.SetPeers(nil)
 		eventually(t, "let go", idle)
 	}
@@ -87,7 +87,7 @@ func TestSetPeers(t *testing.T) {
 		a.SetPeers(nil)
 		a.SetPeers([]ring.MemberID{id(2)})
 	}
-	eventually(t, "connected after all", func() bool { return a.statsOf(2).Connected == 2 })
+	eventually(t, "connected after all", func() bool { return a.statsOf(2).Connected == 1 })
 	// Without an address nothing is tried, and nothing runs.
 	n.remove(id(2))
 	a.SetPeers(nil)
@@ -136,7 +136,7 @@ func TestOneOutcomeWhateverBreaks(t *testing.T) {
 		return first
 	}
 	var senders sync.WaitGroup
-	for w := range workers {
+	for range workers {
 		senders.Go(func() {
 			for i := range each {
 				var deadline time.Time
@@ -154,7 +154,7 @@ func TestOneOutcomeWhateverBreaks(t *testing.T) {
 						}
 					}
 				case 90:
-					ln := a.link(id(2)).lanes[w%2]
+					ln := a.link(id(2)).clients
 					ln.mu.Lock()
 					s := ln.mu.session
 					ln.mu.Unlock()

@@ -2,11 +2,13 @@ package peer
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"time"
 
 	"github.com/ringd/ringd/internal/access/certs"
+	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/event"
 	"github.com/ringd/ringd/replica"
 )
@@ -19,20 +21,39 @@ import (
 // retireEvery is how often a lane checks whether a replaced stream still owes answers.
 const retireEvery = 20 * time.Millisecond
 
-var errRenewed = errors.New("the connection was replaced after a change of certificates")
+var errReplaced = errors.New("the connection was replaced by another")
+
+// outdated reports whether the lane has to leave s. Only the dialer can replace a connection, so a session that the peer
+// has dialed is good as long as the peer's certificate is valid.
+func (s *session) outdated() bool {
+	return s.proof.outdated(s.t.config.TLS) && (!s.accepted || !s.trusted())
+}
+
+// trusted reports whether the peer's certificate is still valid.
+func (s *session) trusted() bool {
+	c, usage := s.t.config.TLS, x509.ExtKeyUsageServerAuth
+	if s.accepted {
+		usage = x509.ExtKeyUsageClientAuth
+	}
+	p, err := c.prove(c.Source.Current(), s.proof.chain, usage, s.link.id)
+	if err == nil && s.accepted {
+		s.proof = p
+	}
+	return err == nil
+}
 
 // renew returns a new session if s is outdated. If it can't connect, it returns nil. The lane then keeps s as long
 // as the other member's certificate is valid.
 func (ln *lane) renew(s *session, addr string, now time.Time) *session {
 	t := ln.link.t
-	if now.Before(s.renewAfter) || !s.conn.outdated() {
+	if now.Before(s.renewAfter) || !s.outdated() {
 		return nil
 	}
-	next, err := t.connect(ln.link, addr)
+	next, err := ln.connect(addr)
 	switch {
 	case err == nil:
 		return next
-	case !s.conn.trusted():
+	case !s.trusted():
 		s.end(err)
 	case s.renewAfter.IsZero() && t.ctx.Err() == nil:
 		event.PeerRenewalFailed.Report(t.config.Logger, "peer", ln.link.id, "addr", addr, "error", err)
@@ -41,18 +62,33 @@ func (ln *lane) renew(s *session, addr string, now time.Time) *session {
 	return nil
 }
 
-// retire closes a replaced session once its requests are answered, or after certs.Grace.
-func (ln *lane) retire(s *session) {
-	s.stopWriting()
-	ctx, cancel := context.WithTimeoutCause(s.ctx, certs.Grace, errRenewed)
-	defer cancel()
-	ticker := time.NewTicker(retireEvery)
-	defer ticker.Stop()
-	for ctx.Err() == nil && ln.owes(s) {
-		<-ticker.C
+// retryDirect returns a direct session, if s has had to do with gRPC and a new attempt succeeds.
+func (ln *lane) retryDirect(s *session, addr string, now time.Time) *session {
+	if s.directAfter.IsZero() || now.Before(s.directAfter) {
+		return nil
 	}
-	s.close()
-	s.running.Wait()
+	s.directAfter = now.Add(directAgainAfter)
+	next, err := ln.connect(addr)
+	if err == nil && !next.direct {
+		next.end(errReplaced)
+		return nil
+	}
+	return next
+}
+
+// retire gives up a session that the lane has left, once its requests are answered, or after certs.Grace. Only the dialer
+// closes it. If the peer may have requests on it too, the dialer waits for the whole time.
+func (ln *lane) retire(s *session) {
+	ctx, cancel := context.WithTimeoutCause(s.ctx, certs.Grace, errReplaced)
+	defer cancel()
+	if s.shared && !s.accepted {
+		<-ctx.Done()
+	}
+	for ln.owes(s) && clock.Sleep(ctx, retireEvery) {
+	}
+	if !s.accepted {
+		s.end(errReplaced)
+	}
 	for _, f := range ln.abandon(s) {
 		f.onAnswer(replica.Envelope{}, fmt.Errorf("%w: %w", ErrBroken, context.Cause(ctx)))
 	}
@@ -70,12 +106,12 @@ func (ln *lane) owes(s *session) bool {
 	return false
 }
 
-// abandon removes the requests that are in flight on s, and returns them.
+// abandon removes the requests that are in flight on s, and returns them. It leaves them if the lane has returned to s.
 func (ln *lane) abandon(s *session) (lost []flying) {
 	ln.mu.Lock()
 	defer ln.mu.Unlock()
 	for id, f := range ln.mu.flight {
-		if f.on == s {
+		if f.on == s && ln.mu.session != s {
 			lost = append(lost, f)
 			delete(ln.mu.flight, id)
 		}

@@ -4,9 +4,6 @@ import (
 	"errors"
 	"maps"
 	"sync"
-	"time"
-
-	"google.golang.org/grpc"
 
 	"github.com/ringd/ringd/internal/event"
 	"github.com/ringd/ringd/internal/peer/peerpb"
@@ -25,38 +22,6 @@ var (
 	errNotReading = errors.New("the member does not read its answers")
 	errNoHello    = errors.New("no hello in time")
 )
-
-// Exchange implements peerpb.PeerServer. It waits for the two goroutines of the stream. When it returns, gRPC
-// closes the stream.
-func (s *server) Exchange(stream grpc.BidiStreamingServer[peerpb.Frame, peerpb.Frame]) error {
-	t := s.t
-	if !t.enter() {
-		return toStatus(ErrClosed)
-	}
-	defer t.running.Done()
-	handler := t.handler.Load()
-	if handler == nil {
-		return toStatus(errNotServing)
-	}
-	in := newIncoming(t, *handler, stream)
-	if !t.spawn(func() {
-		in.end(in.receive())
-		in.leave()
-	}) {
-		return toStatus(ErrClosed)
-	}
-	timer := time.NewTimer(t.config.DialTimeout)
-	defer timer.Stop()
-	select {
-	case <-in.greeted:
-	case <-timer.C:
-		in.end(errNoHello)
-	case <-in.ended:
-	case <-t.ctx.Done():
-		in.end(ErrClosed)
-	}
-	return toStatus(in.watch())
-}
 
 // turnedMax bounds how many refused dialers are remembered.
 const turnedMax = 256

@@ -5,139 +5,196 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sync"
+	"sync/atomic"
 	"time"
 
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
-	"github.com/ringd/ringd/internal/peer/peerpb"
-	"github.com/ringd/ringd/replica"
-	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/internal/base/clock"
 )
 
-// session is one stream that this member has dialed, from its hello to its end.
+// session is one stream between two members, from the hellos to its end. It carries the dialer's requests and their
+// answers. A shared session also carries requests in the other direction.
 type session struct {
 	t      *Transport
-	peer   ring.MemberID
-	conn   *outgoing
-	stream grpc.BidiStreamingClient[peerpb.Frame, peerpb.Frame]
-	ctx    context.Context // of the stream; its cause is why it ended
+	ctx    context.Context // its cause is why the session ended
 	cancel context.CancelCauseFunc
-	pump   pump
 
-	running     sync.WaitGroup     // the reading and the writing goroutine
-	stopWriting context.CancelFunc // ends the writing goroutine, and leaves the stream open
-	renewAfter  time.Time          // set after a failed attempt to replace the session
+	// These fields don't change once the hellos are exchanged.
+	stream   stream
+	link     *link
+	lane     *lane  // the only lane that may send its requests here; nil if none may
+	wire     uint32 // the version that is spoken
+	direct   bool   // the stream is a direct connection
+	accepted bool   // the peer has dialed
+	shared   bool   // both members may send requests
 
-	// Only the reading goroutine uses these buffers.
-	pieces   assembly
-	envs     []replica.Envelope
-	answered []flying
+	pump    pump
+	answers answers
+	heard   atomic.Int64 // when the last frame arrived, in nanoseconds since epoch
+
+	// Only the goroutine of the lane uses these fields.
+	proof       *proof    // nil without TLS
+	renewAfter  time.Time // set after a failed attempt to replace the session
+	directAfter time.Time // when to try again for a direct connection; zero if there is no reason to
+
+	answered []flying // a buffer of the reading goroutine
+}
+
+func (t *Transport) newSession() *session {
+	s := &session{t: t}
+	s.ctx, s.cancel = context.WithCancelCause(t.ctx)
+	s.pump.s, s.pump.wake = s, newSignal()
+	s.pump.stalls.init(t.config.StallAfter / 4)
+	return s
 }
 
 // end breaks the stream. The first reason stays.
 func (s *session) end(err error) { s.cancel(err) }
 
-// close closes the connection. Reads and writes then fail soon.
-func (s *session) close() {
-	s.cancel(nil)
-	s.t.starts.leave(s.peer, s)
-	s.conn.Close()
+// cause returns why the session has ended.
+func (s *session) cause() error {
+	if s.t.ctx.Err() != nil {
+		return ErrClosed
+	}
+	return context.Cause(s.ctx)
 }
 
-// connect dials addr and exchanges hellos with the expected member.
-func (t *Transport) connect(l *link, addr string) (*session, error) {
-	conn, err := t.config.connTo(l.id, addr)
-	if err != nil {
-		return nil, err
+// close ends the session for the given reason, unless it has ended already, and releases its stream.
+func (s *session) close(err error) {
+	s.end(err)
+	s.pump.wake.ring()
+	s.answers.close()
+	if s.link != nil {
+		s.t.starts.leave(s.link.id, s)
 	}
-	s := &session{t: t, peer: l.id, conn: conn}
-	s.ctx, s.cancel = context.WithCancelCause(t.ctx)
-	timer := time.AfterFunc(t.config.DialTimeout, func() {
-		s.end(fmt.Errorf("no connection and hello within %v", t.config.DialTimeout))
-	})
-	h, err := s.greet()
-	if !timer.Stop() && err == nil {
-		err = context.Cause(s.ctx)
+	if s.stream != nil {
+		s.stream.close()
 	}
-	if err != nil {
-		if cause := context.Cause(s.ctx); cause != nil {
-			err = cause
+}
+
+// run reads, writes and watches the stream until the session ends. The caller closes the session afterwards.
+func (s *session) run() error {
+	now := int64(clock.Now().Sub(epoch))
+	s.heard.Store(now)
+	s.pump.began.Store(now)
+	// If the transport is closed and starts no goroutine, it also ends s.ctx.
+	s.t.spawn(func() { s.end(s.receive()) })
+	s.t.spawn(func() {
+		// A write to an ended gRPC stream only returns io.EOF. The reader gets the actual reason.
+		if err := s.pump.run(); !errors.Is(err, io.EOF) {
+			s.end(err)
 		}
-		s.close()
-		return nil, conn.explain(err)
-	}
-	l.met(h)
-	s.pump.stream, s.pump.counters, s.pump.wire = s.stream, &l.counters, h.wire
-	return s, nil
+	})
+	s.watch()
+	return s.cause()
 }
 
-func (s *session) greet() (hello, error) {
-	var err error
-	if s.stream, err = peerpb.NewPeerClient(s.conn).Exchange(s.ctx); err != nil {
-		return hello{}, fromStatus(err)
+// watch returns when the session ends. It ends the session if the peer stops reading, or falls silent.
+func (s *session) watch() {
+	after := s.t.config.StallAfter
+	keepalive := time.NewTimer(keepaliveAfter)
+	defer keepalive.Stop()
+	if !s.direct {
+		keepalive.Stop() // gRPC has its own pings
 	}
-	// If the stream is already broken, receiving returns the reason.
-	if err := s.stream.Send(&peerpb.Frame{Hello: s.t.ownHello(s.peer)}); err != nil && !errors.Is(err, io.EOF) {
-		return hello{}, fromStatus(err)
+	for {
+		select {
+		case <-s.ctx.Done():
+			return
+		case <-s.pump.stalls.timer.C:
+			if s.pump.stalled(clock.Now(), after) {
+				s.link.counters.stalls.Add(1)
+				s.end(fmt.Errorf("the member took nothing for %v", after))
+				return
+			}
+		case <-keepalive.C:
+			keepalive.Reset(s.keepAlive(clock.Now().Sub(epoch)))
+		}
 	}
-	first, err := s.stream.Recv()
-	if err != nil {
-		return hello{}, fromStatus(err)
-	}
-	h, err := s.t.parseHello(first.GetHello())
-	if err != nil {
-		return hello{}, err
-	}
-	if h.member != s.peer {
-		return hello{}, refuse("this is member %v, not %v: the address has moved", h.member, s.peer)
-	}
-	if err := s.t.checkMembers(h); err != nil {
-		return hello{}, err
-	}
-	return h, s.t.starts.admit(s.peer, h.start, s)
 }
 
-// fromStatus translates the error of a gRPC call. A refusal by the other side becomes an ErrRefused again.
-func fromStatus(err error) error {
-	if errors.Is(err, io.EOF) {
-		return errors.New("the member ended the stream")
+// keepAlive asks for a heartbeat if nothing was sent for long, and ends the session if the peer's heartbeat is overdue.
+// It returns how long until one of the two may be due.
+func (s *session) keepAlive(now time.Duration) time.Duration {
+	const silenceMax = keepaliveAfter + keepaliveTimeout
+	untilDead := time.Duration(s.heard.Load()) + silenceMax - now
+	if untilDead <= 0 {
+		s.end(fmt.Errorf("nothing came from the member for %v", silenceMax))
 	}
-	st, ok := status.FromError(err)
-	if !ok {
-		return err
+	untilBeat := time.Duration(s.pump.began.Load()) + keepaliveAfter - now
+	if untilBeat <= 0 {
+		s.pump.heartbeat.Store(true)
+		s.pump.wake.ring()
+		untilBeat = keepaliveAfter
 	}
-	switch st.Code() {
-	case codes.FailedPrecondition:
-		return &refusal{reason: st.Message()}
-	case codes.Aborted:
-		return &refusal{reason: st.Message(), otherLog: true}
-	case codes.Unauthenticated:
-		return tlsError{fmt.Errorf("the other side says: %s", st.Message())}
-	case codes.Unimplemented:
-		return refuse("no member of ringd answers there: %s", st.Message())
-	}
-	return fmt.Errorf("%s (%v)", st.Message(), st.Code())
+	return min(untilDead, untilBeat)
 }
 
-// toStatus translates an error to the gRPC status from which fromStatus restores it.
-func toStatus(err error) error {
-	var r *refusal
-	switch {
-	case err == nil:
+// interleaves reports whether the pump may send other messages between the pieces of a large one.
+func (s *session) interleaves() bool { return s.direct && (s.lane == nil || !s.lane.isBulk()) }
+
+// take appends the answers and the requests for the next frame to buf. With large, it also appends a large message of
+// each sort, if one waits.
+func (s *session) take(buf []item, large bool) []item {
+	buf = s.answers.take(buf, s.t.config.FrameBytes, large)
+	if s.lane != nil {
+		buf = s.lane.take(s, buf, large)
+	}
+	return buf
+}
+
+// reject deals with an item that can't be encoded.
+func (s *session) reject(it item, err error) {
+	if it.onAnswer != nil {
+		s.lane.reject(it, err)
+		return
+	}
+	// The peer gets a failure, so that it does not have to wait until its deadline.
+	s.refuseAnswer(&it, err)
+	s.Answer(it.env)
+}
+
+// receive reads frames until the stream breaks, and returns why.
+func (s *session) receive() error {
+	p := parser{most: s.t.config.MessageBytesMax + messageOverhead, interleaved: s.direct}
+	var items []item
+	for s.ctx.Err() == nil {
+		frame, err := s.stream.receive()
+		if err != nil {
+			return err
+		}
+		now := clock.Now()
+		s.heard.Store(int64(now.Sub(epoch)))
+		if len(frame) == 0 && s.direct {
+			continue // a heartbeat
+		}
+		items, err = p.parse(items[:0], frame, now)
+		if err := first(s.dispatch(items, now), err); err != nil {
+			return err
+		}
+		clear(items)
+	}
+	return nil
+}
+
+// dispatch passes the requests of a frame to the handler, and its answers to the lane.
+func (s *session) dispatch(items []item, now time.Time) error {
+	answers, bytes := items[:0], 0
+	for i := range items {
+		it := &items[i]
+		bytes += it.bytes
+		it.env.From, it.env.To = s.link.id, s.t.config.Self
+		switch isRequest := it.is.isRequest(); {
+		case isRequest && (s.accepted || s.shared):
+			(*s.t.handler.Load()).Receive(it.env, s)
+		case !isRequest && s.lane != nil:
+			answers = append(answers, *it)
+		default:
+			return fmt.Errorf("%w: a %T in the wrong direction", errMalformed, it.env.Message)
+		}
+	}
+	s.link.counters.received(len(items), bytes)
+	if len(answers) == 0 {
 		return nil
-	case errors.As(err, &r) && r.otherLog:
-		return status.Error(codes.Aborted, r.reason)
-	case errors.As(err, &r):
-		return status.Error(codes.FailedPrecondition, r.reason)
-	case errors.Is(err, ErrTLS):
-		return status.Error(codes.Unauthenticated, err.Error())
-	case errors.Is(err, errMalformed):
-		return status.Error(codes.InvalidArgument, err.Error())
-	case errors.Is(err, errNotReading):
-		return status.Error(codes.ResourceExhausted, err.Error())
 	}
-	return status.Error(codes.Unavailable, err.Error())
+	return s.lane.deliver(s, answers, now)
 }

@@ -15,7 +15,7 @@ import (
 // However large the numbers are, a message is taken for no less than it is.
 func TestSizeOfLargestNumbers(t *testing.T) {
 	for _, frame := range []*peerpb.Frame{goldenFrame(t), goldenFrame2(t), goldenFrame3(t), goldenFrame6(t), goldenFrameOfCalls(t)} {
-		envs, _, err := decodeFrame(nil, frame, epoch0)
+		envs, err := decodeFrame(frame)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -95,7 +95,7 @@ func TestPeerThatStopsReading(t *testing.T) {
 	n.set(id(2), l.Addr().String())
 
 	a := startMember(t, &n, 1, echo{}, func(c *Config) {
-		c.Streams, c.StallAfter = 1, 50*time.Millisecond
+		c.StallAfter = 50 * time.Millisecond
 		c.FrameBytes = 1 << 10 // whose transfer is allowed no time to speak of
 	})
 	eventually(t, "connected", func() bool { return a.Connected(id(2)) })

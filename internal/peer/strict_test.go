@@ -62,7 +62,7 @@ func TestStrictRequestsNeedVersion6(t *testing.T) {
 		replica.Forward{Write: replica.Write{Repeated: true}},
 	} {
 		env := &replica.Envelope{Message: m}
-		if old, present := checkWire(env, 5), checkWire(env, 6); !errors.Is(old, ErrUnsendable) || present != nil {
+		if old, present := describe(env.Message).checkWire(env.Message, 5), describe(env.Message).checkWire(env.Message, 6); !errors.Is(old, ErrUnsendable) || present != nil {
 			t.Errorf("%+v: with version 5: %v; with version 6: %v", m, old, present)
 		}
 	}
@@ -71,7 +71,7 @@ func TestStrictRequestsNeedVersion6(t *testing.T) {
 // A member of version 6 would let an offer replace the state that it has.
 func TestOffersNeedVersion7(t *testing.T) {
 	env := &replica.Envelope{Message: replica.Accept{IsOffer: true}}
-	if old, present := checkWire(env, 6), checkWire(env, 7); !errors.Is(old, ErrUnsendable) || present != nil {
+	if old, present := describe(env.Message).checkWire(env.Message, 6), describe(env.Message).checkWire(env.Message, 7); !errors.Is(old, ErrUnsendable) || present != nil {
 		t.Errorf("with version 6: %v; with version 7: %v", old, present)
 	}
 }

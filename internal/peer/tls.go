@@ -2,6 +2,7 @@ package peer
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 
 	"google.golang.org/grpc/credentials"
@@ -28,21 +29,34 @@ func (t *Transport) CheckCaller(ctx context.Context, name string) error {
 	if t.config.TLS == nil {
 		return nil
 	}
-	var info credentials.TLSInfo
-	var secure bool
-	if from, ok := peer.FromContext(ctx); ok {
-		info, secure = from.AuthInfo.(credentials.TLSInfo)
-	}
+	state, secure := tlsOf(ctx)
 	if !secure && t.config.TLS.AllowPlain {
 		return nil
 	}
-	if len(info.State.VerifiedChains) == 0 {
+	if len(state.VerifiedChains) == 0 {
 		return tlsError{errors.New("no certificate was presented: only members may use the service for members")}
 	}
-	if err := certs.Identify(info.State).CheckMember(name); err != nil {
+	if err := certs.Identify(state).CheckMember(name); err != nil {
 		return tlsError{err}
 	}
 	return nil
+}
+
+// proofOf returns the certificates of a caller, or nil if it has none. They count as not yet checked.
+func (t *Transport) proofOf(caller context.Context) *proof {
+	if state, _ := tlsOf(caller); t.config.TLS != nil && len(state.VerifiedChains) > 0 {
+		return &proof{chain: state.PeerCertificates}
+	}
+	return nil
+}
+
+// tlsOf returns the state of a caller's connection, and whether it has TLS.
+func tlsOf(caller context.Context) (_ tls.ConnectionState, secure bool) {
+	var info credentials.TLSInfo
+	if from, ok := peer.FromContext(caller); ok {
+		info, secure = from.AuthInfo.(credentials.TLSInfo)
+	}
+	return info.State, secure
 }
 
 // tlsError is an ErrTLS with its reason.

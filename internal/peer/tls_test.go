@@ -1,7 +1,6 @@
 package peer
 
 import (
-	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"strings"
@@ -9,23 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials"
-
 	"github.com/ringd/ringd/internal/access/certs"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
-
-// serverTLS returns the options for the server of a member with TLS.
-func serverTLS(c *TLS) []grpc.ServerOption {
-	if c == nil {
-		return nil
-	}
-	return []grpc.ServerOption{grpc.Creds(credentials.NewTLS(&tls.Config{
-		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return c.Source.Current().ServerConfig(), nil },
-	}))}
-}
 
 func newCA(t *testing.T) *certs.CA {
 	ca, err := certs.NewCA(certs.CALifetime)

@@ -47,33 +47,33 @@ var (
 // handshakeRecord is the first byte of TLS. No version of HTTP begins with it.
 const handshakeRecord = 0x16
 
-// accept returns a *tls.Conn after its handshake, or a plain connection if the other side does not use TLS. Protocol is
-// the name of the application protocol. The caller sets a deadline on raw, and closes it after an error.
-func (a *Acceptor) accept(raw net.Conn, protocol string) (net.Conn, error) {
-	first, err := peek(raw)
-	if err != nil {
-		return nil, err
+// accept returns a *tls.Conn after its handshake, or a plain connection if the other side does not use TLS. It also
+// returns the connection's first byte. Protocols are the names of the application protocols. The caller sets a deadline
+// on raw, and closes it after an error.
+func (a *Acceptor) accept(raw net.Conn, protocols ...string) (_ net.Conn, first byte, err error) {
+	if first, err = peek(raw); err != nil {
+		return nil, 0, err
 	}
 	if first != handshakeRecord {
-		return rawsock.Wrap(raw), nil
+		return rawsock.Wrap(raw), first, nil
 	}
 	if a.config.Source == nil {
 		a.Refused(raw.RemoteAddr(), errNoTLS)
 		answerPlain(raw, errNoTLS)
-		return nil, errNoTLS
+		return nil, 0, errNoTLS
 	}
 	config := a.config.Source.Current().ServerConfig()
-	config.NextProtos = []string{protocol}
+	config.NextProtos = protocols
 	tracked := &verifiedConn{Conn: rawsock.Wrap(raw), set: &a.verified}
 	conn := tls.Server(tracked, config)
 	if err := conn.Handshake(); err != nil {
 		a.handshakeFailed(raw, err)
-		return nil, err
+		return nil, 0, err
 	}
 	if tracked.chain = conn.ConnectionState().PeerCertificates; len(tracked.chain) > 0 {
 		a.verified.add(tracked)
 	}
-	return conn, nil
+	return conn, first, nil
 }
 
 func (a *Acceptor) handshakeFailed(raw net.Conn, err error) {

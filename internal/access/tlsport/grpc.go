@@ -11,33 +11,52 @@ import (
 	"google.golang.org/grpc/status"
 )
 
+// Protocol is a second protocol on the port of a gRPC server.
+type Protocol struct {
+	// Name marks the protocol's connections in a TLS handshake, and FirstByte marks those without TLS.
+	Name      string
+	FirstByte byte
+	// Serve takes over a connection, from which nothing was read but the handshake. It must not block. Like the handler
+	// of a gRPC call, it has to pass from to CheckCall.
+	Serve func(conn net.Conn, from *peer.Peer)
+}
+
 // Credentials returns the credentials for a gRPC server. Its option ConnectionTimeout bounds the handshake. Calls
-// over TLS have a credentials.TLSInfo in their peer.Peer.
+// over TLS have a credentials.TLSInfo in their peer.Peer. The server never sees connections of the other protocol.
 //
 // A plain connection always passes the handshake, because gRPC can give a client a reason only in answer to a call.
 // CheckCall refuses its calls.
-func (a *Acceptor) Credentials() credentials.TransportCredentials {
-	return serverCredentials{insecure.NewCredentials(), a}
+func (a *Acceptor) Credentials(other Protocol) credentials.TransportCredentials {
+	return serverCredentials{insecure.NewCredentials(), a, other}
 }
 
 type serverCredentials struct {
 	credentials.TransportCredentials // for plain connections
 
 	acceptor *Acceptor
+	other    Protocol
 }
 
 // ServerHandshake implements credentials.TransportCredentials.
 func (c serverCredentials) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	conn, err := c.acceptor.accept(raw, "h2")
+	conn, first, err := c.acceptor.accept(raw, "h2", c.other.Name)
 	if err != nil {
 		return nil, nil, err
 	}
-	secure, ok := conn.(*tls.Conn)
-	if !ok {
-		return c.TransportCredentials.ServerHandshake(conn)
+	var info credentials.AuthInfo
+	isOther := first == c.other.FirstByte
+	if secure, ok := conn.(*tls.Conn); ok {
+		state := secure.ConnectionState()
+		info = credentials.TLSInfo{State: state, CommonAuthInfo: credentials.CommonAuthInfo{SecurityLevel: credentials.PrivacyAndIntegrity}}
+		isOther = state.NegotiatedProtocol == c.other.Name
+	} else if conn, info, err = c.TransportCredentials.ServerHandshake(conn); err != nil {
+		return nil, nil, err
 	}
-	level := credentials.CommonAuthInfo{SecurityLevel: credentials.PrivacyAndIntegrity}
-	return secure, credentials.TLSInfo{State: secure.ConnectionState(), CommonAuthInfo: level}, nil
+	if isOther {
+		c.other.Serve(conn, &peer.Peer{Addr: conn.RemoteAddr(), LocalAddr: conn.LocalAddr(), AuthInfo: info})
+		return nil, nil, credentials.ErrConnDispatched // gRPC lifts the deadline, and leaves the connection open
+	}
+	return conn, info, nil
 }
 
 // Clone implements credentials.TransportCredentials.

@@ -61,7 +61,7 @@ func (l *httpListener) handshake(raw net.Conn) (net.Conn, error) {
 	defer context.AfterFunc(l.ctx, func() { _ = raw.Close() })()
 	// Setting a deadline fails only on a closed connection, and then so does the next read.
 	_ = raw.SetDeadline(time.Now().Add(l.within))
-	conn, err := l.acceptor.accept(raw, "http/1.1")
+	conn, _, err := l.acceptor.accept(raw, "http/1.1")
 	if err != nil {
 		return nil, err
 	}

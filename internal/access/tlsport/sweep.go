@@ -31,6 +31,9 @@ func (c *verifiedConn) Close() error {
 	return c.Conn.Close()
 }
 
+// NetConn returns the connection that c wraps.
+func (c *verifiedConn) NetConn() net.Conn { return c.Conn }
+
 // verifiedConns is a set of open connections.
 type verifiedConns struct {
 	mu struct {

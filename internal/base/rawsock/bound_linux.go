@@ -11,9 +11,12 @@ import (
 )
 
 // Bound limits what the system holds for a connection whose other side takes nothing. Writes wait while unsentBytes
-// are not sent yet, and the connection breaks if bytes stay unacknowledged for the given time. Bound ignores a
-// connection that is no socket.
+// are not sent yet, and the connection breaks if bytes stay unacknowledged for the given time. Bound looks through
+// wrappers that have a method NetConn, such as TLS, and ignores a connection that is no socket.
 func Bound(conn net.Conn, unsentBytes int, unacknowledged time.Duration) error {
+	if wrapper, ok := conn.(interface{ NetConn() net.Conn }); ok {
+		return Bound(wrapper.NetConn(), unsentBytes, unacknowledged)
+	}
 	socket, ok := conn.(syscall.Conn)
 	if !ok {
 		return nil

@@ -35,7 +35,7 @@ const (
 // Peer is served by every member to the others.
 type PeerClient interface {
 	// Exchange carries requests from the member that dialed to the other, and answers back, in any order. The first frame of
-	// each side has only its Hello.
+	// each side has only its Hello. Since version 7, members go on to a direct connection, which carries the same frames.
 	Exchange(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[Frame, Frame], error)
 	// Control is for rare calls that belong to no partition, such as joining or fetching the agreed state.
 	Control(ctx context.Context, in *ControlRequest, opts ...grpc.CallOption) (*ControlResponse, error)
@@ -94,7 +94,7 @@ type Peer_RaftClient = grpc.BidiStreamingClient[Bytes, Bytes]
 // Peer is served by every member to the others.
 type PeerServer interface {
 	// Exchange carries requests from the member that dialed to the other, and answers back, in any order. The first frame of
-	// each side has only its Hello.
+	// each side has only its Hello. Since version 7, members go on to a direct connection, which carries the same frames.
 	Exchange(grpc.BidiStreamingServer[Frame, Frame]) error
 	// Control is for rare calls that belong to no partition, such as joining or fetching the agreed state.
 	Control(context.Context, *ControlRequest) (*ControlResponse, error)

@@ -7,11 +7,15 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-func packCall(m replica.Call) *peerpb.Call {
+func sizeOfCall(m replica.Call) int {
+	return traceBytes + callBytes + len(m.Service) + len(m.Key) + len(m.Method) + len(m.Body)
+}
+
+func packCall(m replica.Call) (*peerpb.Call, error) {
 	return &peerpb.Call{
 		Service: []byte(m.Service), Target: uint32(m.Target), Key: []byte(m.Key), Partition: m.Partition, Method: []byte(m.Method),
 		Body: m.Body, Request: m.Request[:], Once: m.Once, AtMostOnce: m.AtMostOnce,
-	}
+	}, nil
 }
 
 func unpackCall(m *peerpb.Call) (replica.Call, error) {
@@ -24,4 +28,14 @@ func unpackCall(m *peerpb.Call) (replica.Call, error) {
 	}
 	copy(out.Request[:], m.GetRequest())
 	return out, nil
+}
+
+func sizeOfCallAnswer(m replica.CallAnswer) int { return len(m.Body) + len(m.Code) }
+
+func packCallAnswer(m replica.CallAnswer) (*peerpb.CallAnswer, error) {
+	return &peerpb.CallAnswer{Body: m.Body, Failed: m.Failed, Code: []byte(m.Code)}, nil
+}
+
+func unpackCallAnswer(m *peerpb.CallAnswer) (replica.CallAnswer, error) {
+	return replica.CallAnswer{Body: some(m.GetBody()), Failed: m.GetFailed(), Code: string(m.GetCode())}, nil
 }

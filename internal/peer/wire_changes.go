@@ -14,10 +14,14 @@ func positionBytes(p *replica.Position) int {
 	return positionFields + entryBytes*(len(p.Told)+len(p.Pass.Goal)) + len(p.Pass.Bucket) + len(p.Pass.Key)
 }
 
-func packChanges(m replica.Changes) *peerpb.Changes {
+func sizeOfChanges(m replica.Changes) int {
+	return nameBytes + len(m.Type) + len(m.Bucket) + positionBytes(&m.From)
+}
+
+func packChanges(m replica.Changes) (*peerpb.Changes, error) {
 	return &peerpb.Changes{
 		BucketType: []byte(m.Type), Bucket: []byte(m.Bucket), Feed: m.Feed, From: replica.AppendPosition(nil, m.From), Now: m.Now,
-	}
+	}, nil
 }
 
 func unpackChanges(m *peerpb.Changes) (replica.Changes, error) {
@@ -25,12 +29,16 @@ func unpackChanges(m *peerpb.Changes) (replica.Changes, error) {
 	return replica.Changes{Type: string(m.GetBucketType()), Bucket: string(m.GetBucket()), Feed: m.GetFeed(), From: from, Now: m.GetNow()}, err
 }
 
-func packChangesAnswer(m replica.ChangesAnswer) *peerpb.ChangesAnswer {
+func sizeOfChangesAnswer(m replica.ChangesAnswer) int {
+	return keysBytes(m.Keys) + positionBytes(&m.Next)
+}
+
+func packChangesAnswer(m replica.ChangesAnswer) (*peerpb.ChangesAnswer, error) {
 	out := &peerpb.ChangesAnswer{Next: replica.AppendPosition(nil, m.Next)}
 	for _, k := range m.Keys {
 		out.Keys = append(out.Keys, packKey(k))
 	}
-	return out
+	return out, nil
 }
 
 func unpackChangesAnswer(m *peerpb.ChangesAnswer) (out replica.ChangesAnswer, err error) {

@@ -1,0 +1,131 @@
+package peer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/ringd/ringd/internal/peer/peerpb"
+)
+
+// Exchange implements peerpb.PeerServer. When it returns, gRPC closes the stream.
+func (s *server) Exchange(call grpc.BidiStreamingServer[peerpb.Frame, peerpb.Frame]) error {
+	if !s.t.enter() {
+		return toStatus(ErrClosed)
+	}
+	defer s.t.running.Done()
+	return toStatus(s.t.serve(call.Context(), grpcStream{call: call}))
+}
+
+// ServeDirect takes over a connection that has one of the marks DirectProtocol and DirectFirstByte, and returns at once.
+// Nothing may have been read from conn yet. The context caller describes the other side, like that of a gRPC call.
+func (t *Transport) ServeDirect(caller context.Context, conn net.Conn) {
+	st := newDirectStream(conn)
+	if !t.spawn(func() {
+		if err := t.serve(caller, st); errors.Is(err, errMalformed) || errors.Is(err, errNotReading) {
+			// Unlike a gRPC stream, the connection does not tell the other side why it ends.
+			t.config.Logger.Debug("closed the direct connection of a peer", "addr", conn.RemoteAddr(), "error", err)
+		}
+	}) {
+		st.close()
+	}
+}
+
+// serve runs a stream that a peer has dialed, and returns why it ended.
+func (t *Transport) serve(caller context.Context, st stream) (err error) {
+	s := t.newSession()
+	s.stream, s.accepted = st, true
+	_, s.direct = st.(*directStream)
+	defer func() { s.close(err) }()
+	if t.handler.Load() == nil {
+		return errNotServing
+	}
+	first, err := s.awaitHello()
+	if err != nil {
+		return err
+	}
+	if err := s.admit(caller, first); err != nil {
+		return err
+	}
+	s.link.counters.incoming.Add(1)
+	defer s.link.counters.incoming.Add(-1)
+	own := t.ownHello(s.link.id)
+	own.Shared = s.shared
+	if err := sendHello(st, own); err != nil {
+		return err
+	}
+	if s.shared {
+		s.lane.offer(s)
+	}
+	s.link.heard()
+	return s.run()
+}
+
+// awaitHello returns the dialer's hello, unless that takes more than Config.DialTimeout.
+func (s *session) awaitHello() (*peerpb.Hello, error) {
+	came := make(chan *peerpb.Hello, 1)
+	s.t.spawn(func() {
+		if h, err := s.readHello(); err != nil {
+			s.end(err)
+		} else {
+			came <- h
+		}
+	})
+	timer := time.NewTimer(s.t.config.DialTimeout)
+	defer timer.Stop()
+	select {
+	case h := <-came:
+		return h, nil
+	case <-timer.C:
+		return nil, errNoHello
+	case <-s.ctx.Done():
+		return nil, s.cause()
+	}
+}
+
+func (s *session) readHello() (*peerpb.Hello, error) {
+	if direct, ok := s.stream.(*directStream); ok {
+		mark, err := direct.read(1)
+		if err != nil {
+			return nil, err
+		}
+		if mark[0] != DirectFirstByte {
+			return nil, fmt.Errorf("%w: the first byte is %#x", errMalformed, mark[0])
+		}
+	}
+	return receiveHello(s.stream)
+}
+
+// admit checks the dialer's hello, and completes the session from it.
+func (s *session) admit(caller context.Context, first *peerpb.Hello) error {
+	t := s.t
+	h, err := t.parseHello(first)
+	if err == nil && s.direct && h.wire < directSince {
+		err = fmt.Errorf("%w: a direct connection in version %d", errMalformed, h.wire)
+	}
+	if err == nil {
+		err = t.checkIncoming(caller, h)
+	}
+	if err == nil {
+		err = t.checkMembers(h)
+	}
+	if err == nil {
+		err = t.starts.admit(h.member, h.start, s)
+	}
+	if err != nil {
+		t.turnAway(h.member, err)
+		return err
+	}
+	t.turned.forget(h.member)
+	s.link, s.wire, s.proof = t.link(h.member), h.wire, t.proofOf(caller)
+	s.link.met(h)
+	// A member with TLS takes requests from a dialer without a certificate, if that is allowed, but sends it none.
+	if h.shared && s.direct && t.config.Share && h.member.Compare(t.config.Self) < 0 && (t.config.TLS == nil || s.proof != nil) {
+		s.shared, s.lane = true, s.link.clients
+	}
+	return nil
+}

@@ -1,0 +1,86 @@
+package peer
+
+import (
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/replica"
+)
+
+// answers holds the answers of a session until they are sent.
+type answers struct {
+	mu struct {
+		sync.Mutex
+		backlog backlog
+		closed  bool
+	}
+}
+
+// close drops the answers that wait, and all that come later.
+func (a *answers) close() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.mu.backlog, a.mu.closed = backlog{}, true
+}
+
+// take is backlog.take.
+func (a *answers) take(buf []item, frameBytes int, large bool) []item {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.mu.backlog.take(buf, frameBytes, large)
+}
+
+// Answer implements Answerer.
+func (s *session) Answer(env replica.Envelope) {
+	c, a := &s.t.config, &s.answers
+	it := newItem(env)
+	it.id, it.env.Deadline = env.ID, time.Time{} // the peer knows the deadline
+	if it.bytes > c.MessageBytesMax {
+		s.refuseAnswer(&it, tooLarge(it.bytes, c.MessageBytesMax))
+	}
+	a.mu.Lock()
+	if a.mu.closed {
+		a.mu.Unlock()
+		return
+	}
+	waiting := a.mu.backlog.len()
+	if bytes := a.mu.backlog.bytes(); it.bytes > c.FrameBytes && bytes >= c.QueueBytes {
+		// The peer asks for large objects faster than it reads the answers.
+		e := replica.Errorf(replica.KindOverloaded, "member %v has %d bytes of answers that wait to be sent", c.Self, bytes)
+		e.RetryAfter = time.Second
+		it.fail(e)
+	}
+	full := waiting >= c.QueueMessages
+	if !full {
+		a.mu.backlog.push(it)
+	}
+	a.mu.Unlock()
+	switch {
+	case full:
+		s.link.counters.queueFull.Add(1)
+		s.end(fmt.Errorf("%w: %d wait", errNotReading, waiting))
+	case waiting == 0:
+		s.pump.wake.ring()
+	}
+}
+
+func (s *session) refuseAnswer(it *item, err error) {
+	event.AnswerUnsendable.Report(s.t.config.Logger, "peer", s.link.id, "partition", it.env.Partition, "error", err)
+	it.fail(replica.Errorf(replica.KindInternal, "member %v: the answer can't be sent: %v", s.t.config.Self, err))
+}
+
+// fail replaces an answer by a failure. If it was the answer to a write or a call, that was carried out, so the
+// failure says that it may have been applied.
+func (it *item) fail(err *replica.Error) {
+	switch it.env.Message.(type) {
+	case replica.ForwardAnswer, replica.CallAnswer:
+		err.MaybeApplied = true
+	default:
+		err.MaybeApplied = false
+	}
+	it.env.Message = replica.Failure{Err: err}
+	it.is = describe(it.env.Message)
+	it.bytes = it.is.sizeOf(it.env.Message)
+}

@@ -1,0 +1,119 @@
+package peer
+
+import (
+	"bufio"
+	"context"
+	"crypto/tls"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+
+	"github.com/ringd/ringd/internal/base/rawsock"
+)
+
+// A direct connection carries frames without gRPC. It goes to the member's gRPC port, which tells it from gRPC by these
+// two marks.
+const (
+	// DirectProtocol is the name of the application protocol in a TLS handshake.
+	DirectProtocol = "ringd-peer"
+	// DirectFirstByte is the first byte that the dialer sends, inside TLS if there is TLS. Neither TLS nor HTTP begins
+	// with it.
+	DirectFirstByte = 0xd7
+)
+
+const (
+	// directSince is the version of the protocol that has direct connections.
+	directSince = 7
+	// headerBytes is the size of the length before each frame. The length is big-endian.
+	headerBytes = 4
+	// frameBytesMax bounds a frame. The largest that a member sends has pieceBytes of requests, and as many of answers.
+	frameBytesMax = 4 * pieceBytes
+	// unsentBytes bounds the bytes that wait in a socket. A small message can't overtake them, and a peer that has
+	// stopped reading is noticed only when they are full.
+	unsentBytes = 256 << 10
+)
+
+// directStream is a direct connection.
+type directStream struct {
+	conn  net.Conn
+	in    *bufio.Reader
+	begun bool // the hello has been received
+}
+
+func newDirectStream(conn net.Conn) *directStream {
+	// A system that refuses these bounds still has the heartbeats and the watch for stalls.
+	_ = rawsock.Bound(conn, unsentBytes, keepaliveTimeout)
+	return &directStream{conn: conn, in: bufio.NewReaderSize(conn, socketBytes)}
+}
+
+// dialDirect opens a direct connection to the member that o is connected to. It uses TLS if o does.
+func (o *outgoing) dialDirect(ctx context.Context, addr string) (stream, error) {
+	conn, err := o.connect(ctx, addr)
+	if err != nil {
+		return nil, err
+	}
+	conn = rawsock.Wrap(conn)
+	if !o.plain.Load() {
+		config := o.tlsConfig(o.config.TLS.Source.Current())
+		config.NextProtos = []string{DirectProtocol}
+		conn = tls.Client(conn, config)
+	}
+	s := newDirectStream(conn)
+	defer context.AfterFunc(ctx, s.close)()
+	// The first write carries out the TLS handshake.
+	if _, err := conn.Write([]byte{DirectFirstByte}); err != nil {
+		s.close()
+		return nil, err
+	}
+	return s, nil
+}
+
+func (s *directStream) send(b []byte) error {
+	binary.BigEndian.PutUint32(b, uint32(len(b)-headerBytes))
+	_, err := s.conn.Write(b)
+	return err
+}
+
+func (s *directStream) receive() ([]byte, error) {
+	header, err := s.read(headerBytes)
+	if err != nil {
+		return nil, err
+	}
+	size, most := binary.BigEndian.Uint32(header), uint32(frameBytesMax)
+	if !s.begun {
+		most = socketBytes // a stranger gets no more memory than the buffer
+	}
+	if size > most {
+		return nil, fmt.Errorf("%w: a frame of %d bytes, and the most is %d", errMalformed, size, most)
+	}
+	s.begun = true
+	return s.read(int(size))
+}
+
+// read returns the next n bytes. If they fit into the buffer, they are not copied.
+func (s *directStream) read(n int) (b []byte, err error) {
+	if n > socketBytes {
+		b = make([]byte, n)
+		_, err = io.ReadFull(s.in, b)
+	} else if b, err = s.in.Peek(n); err == nil {
+		_, err = s.in.Discard(n)
+	}
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+		return nil, errHungUp
+	}
+	return b, err
+}
+
+var errHungUp = errors.New("the member closed the connection")
+
+// close does without the last message of TLS, which could wait for a peer that does not read. The lengths of frames
+// already show where a connection was cut short.
+func (s *directStream) close() {
+	conn := s.conn
+	if secure, ok := conn.(*tls.Conn); ok {
+		conn = secure.NetConn()
+	}
+	_ = conn.Close()
+}

@@ -1,0 +1,439 @@
+package peer
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"io"
+	"net"
+	"reflect"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ringd/ringd/internal/access/certs"
+	"github.com/ringd/ringd/internal/peer/peerpb"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// wantAnswers checks that both members answer each other.
+func wantAnswers(t *testing.T, a, b *member) {
+	t.Helper()
+	if err := errors.Join(get(t, a.ask(2, 0, store(1), time.Time{})).err, get(t, b.ask(1, 0, store(1), time.Time{})).err); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// wantOneConnection checks that member 1 has dialed the only connection between the two.
+func wantOneConnection(t *testing.T, a, b *member) {
+	t.Helper()
+	time.Sleep(2 * certs.Grace) // virtual time
+	if x, y := a.statsOf(2), b.statsOf(1); !x.Shared || !y.Shared || x.Incoming != 0 || y.Incoming != 1 {
+		t.Errorf("the two have\n%+v and\n%+v", x, y)
+	}
+	wantAnswers(t, a, b)
+}
+
+// Whoever dials first, two members end up with one connection, and no request fails on the way there.
+func TestMembersShareOneConnection(t *testing.T) {
+	for _, lead := range []time.Duration{-300 * time.Millisecond, 0, 300 * time.Millisecond} {
+		inMemory(t, func(t *testing.T, n *network) {
+			a, b := startMember(t, n, 1, new(delayed), nil), startMember(t, n, 2, new(delayed), nil)
+			var fromA <-chan outcome
+			asked := make(chan struct{})
+			time.AfterFunc(time.Second+lead, func() { fromA = a.ask(2, 0, store(1), time.Time{}); close(asked) })
+			time.Sleep(time.Second) // virtual time
+			fromB := b.ask(1, 0, store(1), time.Time{})
+			<-asked
+			if err := errors.Join(get(t, fromA).err, get(t, fromB).err); err != nil {
+				t.Errorf("with a lead of %v: %v", lead, err)
+			}
+			wantOneConnection(t, a, b)
+			a.sessionTo(2).end(errors.New("broken by the test"))
+			wantOneConnection(t, a, b)
+		})
+	}
+}
+
+func (m *member) sessionTo(peer byte) *session {
+	ln := m.link(id(peer)).clients
+	ln.mu.Lock()
+	defer ln.mu.Unlock()
+	return ln.mu.session
+}
+
+func TestConnectionsThatAreNotShared(t *testing.T) {
+	for name, test := range map[string]struct {
+		change func(*Config)
+		direct bool
+	}{
+		"an earlier version": {func(c *Config) { c.WireMax = directSince - 1 }, false},
+		"sharing is off":     {func(c *Config) { c.Share = false }, true},
+	} {
+		for _, changes := range [][2]func(*Config){{test.change, nil}, {nil, test.change}} {
+			inMemory(t, func(t *testing.T, n *network) {
+				a, b := startMember(t, n, 1, echo{}, changes[0]), startMember(t, n, 2, echo{}, changes[1])
+				wantAnswers(t, a, b)
+				synctest.Wait()
+				for _, s := range []Stats{a.statsOf(2), b.statsOf(1)} {
+					if s.Direct != test.direct || s.Shared || s.Incoming != 1 {
+						t.Errorf("%s: %+v", name, s)
+					}
+				}
+			})
+		}
+	}
+}
+
+// A member that lets the other go does not break the other's requests on their connection.
+func TestLettingGoOfASharedConnection(t *testing.T) {
+	for _, leaves := range []byte{1, 2} {
+		inMemory(t, func(t *testing.T, n *network) {
+			members := map[byte]*member{1: startMember(t, n, 1, new(delayed), nil), 2: startMember(t, n, 2, new(delayed), nil)}
+			wantAnswers(t, members[1], members[2])
+			out := members[3-leaves].ask(leaves, 0, store(1), time.Time{})
+			synctest.Wait()
+			members[leaves].SetPeers(nil)
+			if err := get(t, out).err; err != nil || members[leaves].statsOf(3-leaves).Connected != 0 {
+				t.Errorf("member %d let go: %v, %+v", leaves, err, members[leaves].statsOf(3-leaves))
+			}
+		})
+	}
+}
+
+// Members whose direct connections are refused do with gRPC, and try again.
+func TestFallsBackOnGRPC(t *testing.T) {
+	inMemory(t, func(t *testing.T, n *network) {
+		a, b := startMember(t, n, 1, echo{}, nil), startMember(t, n, 2, echo{}, nil)
+		b.onlyGRPC.Store(true)
+		wantAnswers(t, a, b)
+		if s := a.statsOf(2); s.Direct || s.Problem != "" {
+			t.Errorf("stats: %+v", s)
+		}
+		b.onlyGRPC.Store(false)
+		time.Sleep(directAgainAfter) // virtual time
+		wantAnswers(t, a, b)
+		wantOneConnection(t, a, b)
+	})
+}
+
+// faulty is the dialer's side of a connection. It counts writes, and can delay or lose bytes.
+type faulty struct {
+	net.Conn
+	*faults
+}
+
+type faults struct {
+	loseOut, loseIn atomic.Bool
+	writes          atomic.Int64
+	perByte         time.Duration
+}
+
+func (f *faults) install(c *Config) {
+	dial := c.Dial
+	c.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+		conn, err := dial(ctx, addr)
+		return faulty{conn, f}, err
+	}
+}
+
+func (c faulty) Write(p []byte) (int, error) {
+	c.writes.Add(1)
+	if c.loseOut.Load() {
+		return len(p), nil
+	}
+	time.Sleep(time.Duration(len(p)) * c.perByte) // virtual time
+	return c.Conn.Write(p)
+}
+
+func (c faulty) Read(p []byte) (int, error) {
+	for {
+		n, err := c.Conn.Read(p)
+		if err != nil || !c.loseIn.Load() {
+			time.Sleep(time.Duration(n) * c.perByte) // virtual time
+			return n, err
+		}
+	}
+}
+
+// An idle connection stays open, with nothing but heartbeats. One that loses all bytes in one direction is closed.
+func TestHeartbeats(t *testing.T) {
+	for _, outwards := range []bool{true, false} {
+		inMemory(t, func(t *testing.T, n *network) {
+			var f faults
+			a, b := startMember(t, n, 1, echo{}, f.install), startMember(t, n, 2, echo{}, nil)
+			wantAnswers(t, a, b)
+			synctest.Wait()
+			before := f.writes.Load()
+			time.Sleep(10*keepaliveAfter + time.Second) // virtual time
+			s := a.sessionTo(2)
+			if writes := f.writes.Load() - before; writes != 10 || a.statsOf(2).Connects != 1 || s.pump.stalls.armed.Load() || s.lane.sweeps.armed.Load() {
+				t.Errorf("while idle: %d writes, or a watchdog runs: %+v", writes, a.statsOf(2))
+			}
+			f.loseOut.Store(outwards)
+			f.loseIn.Store(!outwards)
+			cut := time.Now()
+			for _, out := range []<-chan outcome{a.ask(2, 0, store(1), time.Time{}), b.ask(1, 0, store(1), time.Time{})} {
+				if err := get(t, out).err; !errors.Is(err, ErrBroken) || time.Since(cut) > keepaliveAfter+keepaliveTimeout {
+					t.Errorf("%v after the cut: %v", time.Since(cut), err)
+				}
+			}
+			f.loseOut.Store(false)
+			f.loseIn.Store(false)
+			wantOneConnection(t, a, b)
+		})
+	}
+}
+
+// On a slow link, a small request is answered long before a large request or a large answer that began earlier.
+func TestSmallMessagesOvertakeLargeOnes(t *testing.T) {
+	const size = 32 * pieceBytes
+	for _, m := range []replica.Message{store(size), replica.Read{}} {
+		inMemory(t, func(t *testing.T, n *network) {
+			f := faults{perByte: 100 * time.Nanosecond}
+			a := startMember(t, n, 1, echo{}, f.install)
+			startMember(t, n, 2, echo{answer: func(env replica.Envelope) replica.Message {
+				if _, ok := env.Message.(replica.Read); ok {
+					return replica.ReadAnswer{Object: make([]byte, size)}
+				}
+				return replica.StoreAnswer{}
+			}}, nil)
+			large := a.ask(2, 0, m, time.Time{})
+			time.Sleep(size / 4 * f.perByte) // virtual time
+			asked := time.Now()
+			if err := get(t, a.ask(2, 0, store(1), time.Time{})).err; err != nil || time.Since(asked) > 3*pieceBytes*f.perByte {
+				t.Errorf("behind a %T, after %v: %v", m, time.Since(asked), err)
+			}
+			if err := get(t, large).err; err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+// The last key of a transfer is the cursor of its move, so a small transfer must not overtake a large one.
+func TestTransfersKeepTheirOrder(t *testing.T) {
+	inMemory(t, func(t *testing.T, n *network) {
+		a := startMember(t, n, 1, echo{}, nil)
+		var arrived atomic.Int64
+		startMember(t, n, 2, echo{answer: func(replica.Envelope) replica.Message {
+			return replica.TransferAnswer{Changed: int(arrived.Add(1))}
+		}}, nil)
+		var outs []<-chan outcome
+		for _, size := range []int{3 * pieceBytes, 1, 2 * pieceBytes, 1} {
+			outs = append(outs, a.ask(2, 0, replica.Transfer{Items: []replica.Item{{Object: make([]byte, size)}}}, time.Time{}))
+		}
+		for i, out := range outs {
+			if o := get(t, out); o.env.Message != (replica.TransferAnswer{Changed: i + 1}) {
+				t.Errorf("transfer %d: %+v", i, o)
+			}
+		}
+	})
+}
+
+// A member stops sending its requests to a dialer whose CA it no longer trusts, as it would if it had dialed itself.
+func TestBorrowerLeavesAMemberWhoseCAWasRemoved(t *testing.T) {
+	inMemory(t, func(t *testing.T, n *network) {
+		ca, other := newCA(t), newCA(t)
+		dir := issue(t, t.TempDir(), ca, 2, time.Hour, other.Cert)
+		a := startMember(t, n, 1, echo{}, withTLS(t, issue(t, t.TempDir(), other, 1, time.Hour, ca.Cert)))
+		b := startMember(t, n, 2, echo{}, withTLS(t, dir))
+		wantAnswers(t, a, b)
+		wantOneConnection(t, a, b)
+		if err := certs.WriteTrusted(dir, ca.Cert); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(2 * certs.ReloadEvery) // virtual time
+		wantTLSError(t, get(t, b.ask(1, 0, store(1), time.Time{})).err, "not trusted here")
+	})
+}
+
+// A dialer with the certificate of another member is let in as long as its id has no name. It gets no requests once
+// the name is known.
+func TestBorrowerChecksTheName(t *testing.T) {
+	inMemory(t, func(t *testing.T, n *network) {
+		ca := newCA(t)
+		var known atomic.Bool
+		a := startMember(t, n, 1, echo{}, withTLS(t, issue(t, t.TempDir(), ca, 3, time.Hour)))
+		b := startMember(t, n, 2, echo{}, func(c *Config) {
+			withTLS(t, issue(t, t.TempDir(), ca, 2, time.Hour))(c)
+			c.TLS.NameOf = func(id ring.MemberID) string { return map[bool]string{true: id.String()}[known.Load()] }
+		})
+		if err := get(t, a.ask(2, 0, store(1), time.Time{})).err; err != nil {
+			t.Fatal(err)
+		}
+		known.Store(true)
+		wantTLSError(t, get(t, b.ask(1, 0, store(1), time.Time{})).err, "not member")
+	})
+}
+
+// The requests of both members are in flight on their connection while either gets a new certificate.
+func TestRenewalOfASharedConnection(t *testing.T) {
+	for _, renewed := range []byte{1, 2} {
+		inMemory(t, func(t *testing.T, n *network) {
+			ca := newCA(t)
+			dirs := map[byte]string{1: issue(t, t.TempDir(), ca, 1, time.Hour), 2: issue(t, t.TempDir(), ca, 2, time.Hour)}
+			issue(t, dirs[renewed], ca, renewed, 5*time.Second)
+			a, b := startMember(t, n, 1, new(delayed), withTLS(t, dirs[1])), startMember(t, n, 2, new(delayed), withTLS(t, dirs[2]))
+			var outcomes []<-chan outcome
+			for i := range 60 {
+				if i == 10 {
+					issue(t, dirs[renewed], ca, renewed, time.Hour)
+				}
+				outcomes = append(outcomes, a.ask(2, 0, store(1), time.Time{}), b.ask(1, 0, store(1), time.Time{}))
+				time.Sleep(200 * time.Millisecond) // virtual time
+			}
+			for i, o := range outcomes {
+				if err := get(t, o).err; err != nil {
+					t.Errorf("member %d renewed: request %d: %v", renewed, i, err)
+				}
+			}
+			wantOneConnection(t, a, b)
+		})
+	}
+}
+
+// framed returns frames as they travel on a direct connection.
+func framed(frames ...*peerpb.Frame) (b []byte) {
+	for _, f := range frames {
+		encoded := marshal(f)
+		b = append(binary.BigEndian.AppendUint32(b, uint32(len(encoded))), encoded...)
+	}
+	return b
+}
+
+// greeting returns what member 1 sends first on a direct connection to member 2.
+func greeting(change func(*peerpb.Hello)) []byte {
+	from, to := id(1), id(2)
+	h := &peerpb.Hello{ClusterId: "c1", Member: from[:], To: to[:], StartCount: 1, WireMin: WireMin, WireMax: directSince}
+	if change != nil {
+		change(h)
+	}
+	return append([]byte{DirectFirstByte}, framed(&peerpb.Frame{Hello: h})...)
+}
+
+// The bytes with which a direct connection begins don't change.
+func TestGoldenGreeting(t *testing.T) {
+	inMemory(t, func(t *testing.T, n *network) {
+		const member = "\x10\xaa\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00"
+		b := startMember(t, n, 2, echo{}, func(c *Config) { c.WireMax = 7 })
+		conn, err := n.dial(t.Context(), b.addr)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		io.WriteString(conn, "\xd7\x00\x00\x00\x20\x0a\x1e\x0a\x02c1\x12"+member+"\x01\x20\x01\x28\x04\x30\x07\x50\x01")
+		want := "\x00\x00\x00\x38\x0a\x36\x0a\x02c1\x12" + member + "\x02\x1a" + member + "\x01\x20\x01\x28\x04\x30\x07\x42\x04\x08\x01\x10\x07\x50\x01"
+		got := make([]byte, len(want))
+		if _, err := io.ReadFull(conn, got); err != nil || string(got) != want || DirectProtocol != "ringd-peer" {
+			t.Errorf("the answer is %x: %v", got, err)
+		}
+	})
+}
+
+// A direct connection that breaks the protocol is closed in time, and its requests reach no handler.
+func TestBadDirectConnections(t *testing.T) {
+	request := framed(frameOf(t, []replica.Message{store(1)}, false))
+	answer := framed(frameOf(t, []replica.Message{replica.StoreAnswer{}}, false))
+	good := greeting(nil)
+	for name, sent := range map[string][]byte{
+		"half a hello":          good[:len(good)/2],
+		"no hello":              slices.Concat(good[:1], request, request),
+		"a long hello":          {DirectFirstByte, 0, 1, 0, 1},
+		"another cluster":       append(greeting(func(h *peerpb.Hello) { h.ClusterId = "c2" }), request...),
+		"an earlier version":    append(greeting(func(h *peerpb.Hello) { h.WireMax = directSince - 1 }), request...),
+		"a long frame":          slices.Concat(good, []byte{0, 16, 0, 1}),
+		"no protobuf":           slices.Concat(good, []byte{0, 0, 0, 1, 0xff}, request),
+		"a second hello":        slices.Concat(good, good[1:], request),
+		"an answer":             slices.Concat(good, answer, request),
+		"an answer to no one's": slices.Concat(greeting(func(h *peerpb.Hello) { h.Shared = true }), answer, request),
+	} {
+		inMemory(t, func(t *testing.T, n *network) {
+			b := startMember(t, n, 2, echo{answer: func(replica.Envelope) replica.Message {
+				t.Errorf("%s: a request was taken", name)
+				return nil
+			}}, nil)
+			conn, err := n.dial(t.Context(), b.addr)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer conn.Close()
+			began := time.Now()
+			conn.Write(sent)
+			io.Copy(io.Discard, conn)
+			if took := time.Since(began); took > 0 && (name != "half a hello" || took > b.config.DialTimeout) {
+				t.Errorf("%s: closed after %v", name, took)
+			}
+		})
+	}
+}
+
+// A peer that stops reading a direct connection is left after Config.StallAfter.
+func TestDirectConnectionStalls(t *testing.T) {
+	inMemory(t, func(t *testing.T, n *network) {
+		a := startMember(t, n, 1, echo{}, nil)
+		startMember(t, n, 2, echo{answer: func(replica.Envelope) replica.Message { time.Sleep(10 * time.Second); return nil }}, nil)
+		a.ask(2, 0, store(1), time.Time{})
+		time.Sleep(time.Second) // virtual time, in which the watchdog goes to rest
+		began := time.Now()
+		err := get(t, a.ask(2, 0, store(pieceBytes/2), time.Time{})).err
+		if took := time.Since(began); !errors.Is(err, ErrBroken) || !strings.Contains(err.Error(), "took nothing") || took > 3*time.Second {
+			t.Errorf("after %v: %v", took, err)
+		}
+	})
+}
+
+// Whatever bytes come on a direct connection, they are refused as malformed, or are messages that generated code reads
+// too and that can be sent again.
+func FuzzDirectConnection(f *testing.F) {
+	for _, frame := range []*peerpb.Frame{goldenFrame(f), goldenFrame2(f), goldenFrame3(f), goldenFrame4(f), goldenFrame6(f), goldenFrameOfCalls(f)} {
+		for _, e := range frame.Envelopes {
+			whole, b := &peerpb.Frame{Envelopes: []*peerpb.Envelope{e}}, marshal(e)
+			f.Add(framed(whole))
+			f.Add(framed(&peerpb.Frame{Piece: &peerpb.Piece{Data: b[:3], Rest: uint64(len(b) - 3)}}, whole, &peerpb.Frame{Piece: &peerpb.Piece{Data: b[3:]}}))
+		}
+	}
+	f.Fuzz(func(t *testing.T, b []byte) {
+		st, p := newDirectStream(replay{from: strings.NewReader(string(b))}), parser{most: 1 << 20, interleaved: true}
+		var items []item
+		for {
+			frame, err := st.receive()
+			if err == nil {
+				items, err = p.parse(items, frame, epoch0)
+			}
+			if errors.Is(err, errHungUp) || errors.Is(err, errMalformed) {
+				break
+			} else if err != nil {
+				t.Fatal(err)
+			}
+		}
+		for _, it := range items {
+			var again peerpb.Envelope
+			if err := encode(&again, &it.env, it.env.ID, epoch0); err != nil {
+				t.Fatalf("%+v was decoded, but is not encoded: %v", it.env, err)
+			}
+			if got, err := decode(&again, epoch0); err != nil || !reflect.DeepEqual(got, it.env) {
+				t.Fatalf("got %+v, %v\nwant %+v", got, err, it.env)
+			}
+		}
+	})
+}
+
+// A received message keeps its bytes when the buffer of its frame is used again.
+func TestMessagesOutliveTheirFrame(t *testing.T) {
+	for _, frame := range []*peerpb.Frame{goldenFrame(t), goldenFrame4(t)} {
+		b := marshal(frame)
+		items, err := new(parser).parse(nil, b, epoch0)
+		clear(b)
+		want, _ := decodeFrame(frame)
+		for i := range want {
+			if err != nil || !reflect.DeepEqual(items[i].env, want[i]) {
+				t.Fatalf("got %+v, %v\nwant %+v", items, err, want[i])
+			}
+		}
+	}
+}

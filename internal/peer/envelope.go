@@ -1,0 +1,121 @@
+package peer
+
+import (
+	"fmt"
+	"math"
+	"time"
+	"unicode/utf8"
+
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/ringd/ringd/ring"
+)
+
+// The fields of peerpb.Envelope, without its message.
+const (
+	envelopeID         = 1<<3 | varint
+	envelopePartition  = 2<<3 | varint
+	envelopeGeneration = 3<<3 | varint
+	envelopeEpoch      = 4<<3 | varint
+	envelopeRemaining  = 5<<3 | varint
+	envelopeFallback   = 15<<3 | varint
+	envelopeTrace      = 100<<3 | delimited
+	envelopeQueue      = 101<<3 | varint
+	envelopeWork       = 102<<3 | varint
+	envelopeDisk       = 103<<3 | varint
+)
+
+// appendEnvelope appends the peerpb.Envelope of an item that is written at now. The error is ErrUnsendable.
+func appendEnvelope(b []byte, it *item, now time.Time) ([]byte, error) {
+	env := &it.env
+	if it.is == nil {
+		return b, fmt.Errorf("%w: %T does not leave a member", ErrUnsendable, env.Message)
+	}
+	if err := it.is.validate(env.Message, ErrUnsendable); err != nil {
+		return b, err
+	}
+	b = appendUint(b, envelopeID, it.id)
+	b = appendUint(b, envelopePartition, uint64(env.Partition))
+	b = appendUint(b, envelopeGeneration, env.Epoch.Generation)
+	b = appendUint(b, envelopeEpoch, env.Epoch.Number)
+	if !env.Deadline.IsZero() {
+		// 0 would mean that there is no deadline.
+		b = appendUint(b, envelopeRemaining, uint64(max(1, env.Deadline.Sub(now).Microseconds())))
+	}
+	b = appendBool(b, envelopeFallback, env.Fallback)
+	if utf8.ValidString(env.Trace) { // generated code refuses the whole frame otherwise
+		b = appendBytes(b, envelopeTrace, env.Trace)
+	}
+	b = appendUint(b, envelopeQueue, packMicros(env.Spent.Queue))
+	b = appendUint(b, envelopeWork, packMicros(env.Spent.Work))
+	b = appendUint(b, envelopeDisk, packMicros(env.Spent.Disk))
+	b, message := beginField(b, tag(it.is.field)<<3|delimited, it.bytes-envelopeBytes)
+	b, err := it.is.append(b, env.Message)
+	if err != nil {
+		return b, err
+	}
+	return message.end(b), nil
+}
+
+// parseEnvelope fills an empty item from a peerpb.Envelope that was received at now. The caller has to set From and To.
+// Objects are not checked here, since vnodes check them with their checksums. The error is errMalformed.
+func parseEnvelope(it *item, b []byte, now time.Time) error {
+	env := &it.env
+	var remaining uint64
+	var message []byte
+	f := fields{rest: b}
+	for f.next() {
+		switch f.tag {
+		case envelopeID:
+			env.ID = f.n
+		case envelopePartition:
+			env.Partition = ring.PartitionID(f.n)
+		case envelopeGeneration:
+			env.Epoch.Generation = f.n
+		case envelopeEpoch:
+			env.Epoch.Number = f.n
+		case envelopeRemaining:
+			remaining = f.n
+		case envelopeFallback:
+			env.Fallback = f.n != 0
+		case envelopeTrace:
+			env.Trace = string(f.bytes)
+		case envelopeQueue:
+			env.Spent.Queue = unpackMicros(f.n)
+		case envelopeWork:
+			env.Spent.Work = unpackMicros(f.n)
+		case envelopeDisk:
+			env.Spent.Disk = unpackMicros(f.n)
+		default:
+			if d := byField[protowire.Number(f.tag>>3)]; d != nil && f.tag&7 == delimited {
+				it.is, message = d, f.bytes
+			}
+		}
+	}
+	switch {
+	case f.err != nil:
+		return f.err
+	case env.ID == 0:
+		return fmt.Errorf("%w: an envelope without id", errMalformed)
+	case it.is == nil:
+		return fmt.Errorf("%w: an envelope without a message that is known here", errMalformed)
+	case !utf8.ValidString(env.Trace):
+		return fmt.Errorf("%w: a trace that is no text", errMalformed)
+	case remaining > math.MaxInt64/uint64(time.Microsecond):
+		return fmt.Errorf("%w: %d us remaining", errMalformed, remaining)
+	case remaining > 0:
+		env.Deadline = now.Add(time.Duration(remaining) * time.Microsecond)
+	}
+	var err error
+	if env.Message, err = it.is.parse(message); err != nil {
+		return err
+	}
+	it.is = describe(env.Message)
+	it.bytes = it.is.sizeOf(env.Message)
+	return it.is.validate(env.Message, errMalformed)
+}
+
+// packMicros returns d in microseconds. Times above 71 minutes are cut off.
+func packMicros(d time.Duration) uint64 { return uint64(min(max(0, d.Microseconds()), maxUint32)) }
+
+func unpackMicros(n uint64) time.Duration { return time.Duration(uint32(n)) * time.Microsecond }

@@ -1,0 +1,69 @@
+package peer
+
+import (
+	"github.com/ringd/ringd/internal/peer/peerpb"
+	"github.com/ringd/ringd/replica"
+)
+
+// The first versions of the protocol that have certain messages.
+const (
+	omitsValuesSince = 5 // objects may leave out values that the receiver has
+	strictSince      = 6 // strict keys
+	callsSince       = 6 // change feeds and services
+	offersSince      = 7 // Accept.IsOffer; an older member would accept the state without its condition
+)
+
+// descriptors has a row for each message that travels between members.
+var descriptors = []descriptor{
+	{codec: byHand[peerpb.Read](sizeOfRead, appendRead, parseRead), answers: oneOf(replica.ReadAnswer{})},
+	{codec: byHand[peerpb.ReadAnswer](sizeOfReadAnswer, appendReadAnswer, parseReadAnswer)},
+	{codec: byHand[peerpb.Store](sizeOfStore, appendStore, parseStore), answers: oneOf(replica.StoreAnswer{}), since: on(storeSince)},
+	{codec: byHand[peerpb.StoreAnswer](noBytes, appendStoreAnswer, parseStoreAnswer)},
+	{codec: generated(sizeOfForward, packForward, unpackForward), answers: oneOf(replica.ForwardAnswer{}), since: on(forwardSince)},
+	{codec: generated(sizeOfForwardAnswer, packForwardAnswer, unpackForwardAnswer)},
+	{codec: generated(sizeOfList, packList, unpackList), answers: oneOf(replica.ListAnswer{}), check: on(checkList)},
+	{codec: generated(sizeOfListAnswer, packListAnswer, unpackListAnswer)},
+	{codec: generated(sizeOfParts, packParts, unpackParts), answers: oneOf(replica.PartsAnswer{}), check: on(checkPartsLimit)},
+	{codec: generated(sizeOfPartsAnswer, packPartsAnswer, unpackPartsAnswer)},
+	{codec: generated(sizeOfFailure, packFailure, unpackFailure)},
+
+	// Strict keys.
+	{codec: generated(sizeOfPrepare, packPrepare, unpackPrepare), answers: oneOf(replica.Promise{}, replica.Outbid{}), since: version(strictSince), check: on(checkPrepare)},
+	{codec: generated(sizeOfPromise, packPromise, unpackPromise), check: on(checkPromise)},
+	{codec: generated(sizeOfAccept, packAccept, unpackAccept), answers: oneOf(replica.Accepted{}, replica.Outbid{}), since: on(acceptSince), check: on(checkAccept)},
+	{codec: empty[replica.Accepted, peerpb.Accepted]()},
+	{codec: generated(noBytes, packOutbid, unpackOutbid), check: on(checkOutbid)},
+
+	// Change feeds and services.
+	{codec: generated(sizeOfChanges, packChanges, unpackChanges), answers: oneOf(replica.ChangesAnswer{}), since: version(callsSince)},
+	{codec: generated(sizeOfChangesAnswer, packChangesAnswer, unpackChangesAnswer)},
+	{codec: generated(sizeOfCall, packCall, unpackCall), answers: oneOf(replica.CallAnswer{}), since: version(callsSince)},
+	{codec: generated(sizeOfCallAnswer, packCallAnswer, unpackCallAnswer)},
+
+	// Comparisons.
+	{codec: generated(noBytes, packStatus, unpackBeginExchange), answers: oneOf(replica.StatusAnswer{}), bulk: true},
+	{codec: generated(noBytes, packBeginExchange, unpackBeginExchange), answers: oneOf(replica.StatusAnswer{}), bulk: true},
+	{codec: generated(sizeOfStatusAnswer, packStatusAnswer, unpackStatusAnswer), check: on(checkStatusAnswer)},
+	{codec: generated(sizeOfSums, packSums, unpackSums), answers: oneOf(replica.SumsAnswer{}), bulk: true, check: on(checkSums)},
+	{codec: generated(sizeOfSumsAnswer, packSumsAnswer, unpackSumsAnswer)},
+	{codec: generated(sizeOfEntries, packEntries, unpackEntries), answers: oneOf(replica.EntriesAnswer{}), bulk: true, check: on(checkEntries)},
+	{codec: generated(sizeOfEntriesAnswer, packEntriesAnswer, unpackEntriesAnswer), check: on(checkEntriesAnswer)},
+	{codec: generated(sizeOfHeads, packHeads, unpackHeads), answers: oneOf(replica.HeadsAnswer{}), bulk: true, check: on(checkHeads)},
+	{codec: generated(sizeOfHeadsAnswer, packHeadsAnswer, unpackHeadsAnswer), check: on(checkHeadsAnswer)},
+	{codec: generated(sizeOfScanHeads, packScanHeads, unpackScanHeads), answers: oneOf(replica.ScanHeadsAnswer{}), bulk: true, check: on(checkScanHeads)},
+	{codec: generated(sizeOfScanHeadsAnswer, packScanHeadsAnswer, unpackScanHeadsAnswer), check: on(checkScanHeadsAnswer)},
+	{codec: generated(sizeOfAddSeen, packAddSeen, unpackAddSeen), answers: oneOf(replica.AddSeenAnswer{}), bulk: true, check: on(checkAddSeen)},
+	{codec: empty[replica.AddSeenAnswer, peerpb.AddSeenAnswer]()},
+	{codec: empty[replica.EndExchange, peerpb.EndExchange](), answers: oneOf(replica.EndExchangeAnswer{}), bulk: true},
+	{codec: empty[replica.EndExchangeAnswer, peerpb.EndExchangeAnswer]()},
+
+	// Objects on their way, and moves.
+	{codec: generated(sizeOfFetch, packFetch, unpackFetch), answers: oneOf(replica.FetchAnswer{}), bulk: true, check: on(checkFetch)},
+	{codec: generated(sizeOfFetchAnswer, packFetchAnswer, unpackFetchAnswer), check: on(checkFetchAnswer)},
+	{codec: generated(sizeOfTransfer, packTransfer, unpackTransfer), answers: oneOf(replica.TransferAnswer{}), bulk: true, check: on(checkTransfer)},
+	{codec: generated(noBytes, packTransferAnswer, unpackTransferAnswer), check: on(checkTransferAnswer)},
+	{codec: generated(noBytes, packBeginMove, unpackBeginMove), answers: oneOf(replica.BeginMoveAnswer{}), bulk: true, check: on(checkBeginMove)},
+	{codec: generated(sizeOfBeginMoveAnswer, packBeginMoveAnswer, unpackBeginMoveAnswer)},
+	{codec: generated(noBytes, packCompleteMove, unpackCompleteMove), answers: oneOf(replica.CompleteMoveAnswer{}), bulk: true, check: on(checkCompleteMove)},
+	{codec: empty[replica.CompleteMoveAnswer, peerpb.CompleteMoveAnswer]()},
+}

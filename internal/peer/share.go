@@ -1,0 +1,25 @@
+package peer
+
+// Two members use one direct connection for the requests of both, so that an answer and a request share a write. Either
+// member dials when it has no connection. The member with the lower id offers its connection in the hello. The other
+// member's lane borrows it, and retires its own if it has one. So it does not matter who dials first, or whether both
+// dial at once.
+
+// offer tells the lane of a shared session that the peer has dialed.
+func (ln *lane) offer(s *session) {
+	ln.mu.Lock()
+	ln.mu.offered = s
+	ln.mu.Unlock()
+	ln.changed.ring()
+}
+
+// borrow returns the session that the peer has offered last, or nil if that can't be used.
+func (ln *lane) borrow() *session {
+	ln.mu.Lock()
+	s := ln.mu.offered
+	ln.mu.Unlock()
+	if s == nil || s.ctx.Err() != nil || s.outdated() {
+		return nil
+	}
+	return s
+}

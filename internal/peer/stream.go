@@ -1,0 +1,118 @@
+package peer
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/emptypb"
+
+	"github.com/ringd/ringd/internal/peer/peerpb"
+)
+
+// stream carries encoded peerpb.Frames in both directions. It is a *directStream or a grpcStream. One goroutine may
+// send while another receives.
+type stream interface {
+	// send sends the frame that follows the first headerBytes of b. It may overwrite those bytes.
+	send(b []byte) error
+	// receive returns the next frame. The next call may overwrite a frame of up to socketBytes.
+	receive() ([]byte, error)
+	// close makes send and receive fail. It may be called more than once.
+	close()
+}
+
+func sendHello(st stream, h *peerpb.Hello) error {
+	b, err := proto.MarshalOptions{}.MarshalAppend(make([]byte, headerBytes), &peerpb.Frame{Hello: h})
+	if err != nil {
+		return err
+	}
+	return st.send(b)
+}
+
+// receiveHello returns the hello of the first frame, or nil if it has none.
+func receiveHello(st stream) (*peerpb.Hello, error) {
+	b, err := st.receive()
+	if err != nil {
+		return nil, err
+	}
+	var frame peerpb.Frame
+	if err := proto.Unmarshal(b, &frame); err != nil {
+		return nil, fmt.Errorf("%w: %w", errMalformed, err)
+	}
+	return frame.GetHello(), nil
+}
+
+// grpcStream is a call of Peer.Exchange. Frames pass through gRPC as the unknown fields of an empty message, so one codec
+// serves both kinds of stream.
+type grpcStream struct {
+	call interface {
+		SendMsg(any) error
+		RecvMsg(any) error
+	}
+	conn *outgoing // nil at the member that was dialed, where the call ends when its handler returns
+}
+
+func (s grpcStream) send(b []byte) error {
+	var frame emptypb.Empty
+	frame.ProtoReflect().SetUnknown(b[headerBytes:])
+	return s.call.SendMsg(&frame) // gRPC has copied the bytes when it returns
+}
+
+func (s grpcStream) receive() ([]byte, error) {
+	var frame emptypb.Empty
+	if err := s.call.RecvMsg(&frame); err != nil {
+		return nil, fromStatus(err)
+	}
+	return frame.ProtoReflect().GetUnknown(), nil
+}
+
+func (s grpcStream) close() {
+	if s.conn != nil {
+		s.conn.Close()
+	}
+}
+
+// fromStatus translates the error of a gRPC call. A refusal by the other side becomes an ErrRefused again.
+func fromStatus(err error) error {
+	if errors.Is(err, io.EOF) {
+		return errors.New("the member ended the stream")
+	}
+	st, ok := status.FromError(err)
+	if !ok {
+		return err
+	}
+	switch st.Code() {
+	case codes.FailedPrecondition:
+		return &refusal{reason: st.Message()}
+	case codes.Aborted:
+		return &refusal{reason: st.Message(), otherLog: true}
+	case codes.Unauthenticated:
+		return tlsError{fmt.Errorf("the other side says: %s", st.Message())}
+	case codes.Unimplemented:
+		return refuse("no member of ringd answers there: %s", st.Message())
+	}
+	return fmt.Errorf("%s (%v)", st.Message(), st.Code())
+}
+
+// toStatus translates an error to the gRPC status from which fromStatus restores it.
+func toStatus(err error) error {
+	var r *refusal
+	switch {
+	case err == nil:
+		return nil
+	case errors.As(err, &r) && r.otherLog:
+		return status.Error(codes.Aborted, r.reason)
+	case errors.As(err, &r):
+		return status.Error(codes.FailedPrecondition, r.reason)
+	case errors.Is(err, ErrTLS):
+		return status.Error(codes.Unauthenticated, err.Error())
+	case errors.Is(err, errMalformed):
+		return status.Error(codes.InvalidArgument, err.Error())
+	case errors.Is(err, errNotReading):
+		return status.Error(codes.ResourceExhausted, err.Error())
+	}
+	return status.Error(codes.Unavailable, err.Error())
+}

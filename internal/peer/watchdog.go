@@ -1,0 +1,40 @@
+package peer
+
+import (
+	"sync/atomic"
+	"time"
+)
+
+// watchdog is a timer that runs only while there is something to watch. The owner of some work first makes the work
+// visible, and then calls arm. The watcher receives from timer.C, calls disarm, looks at the work, and calls arm again if
+// some is left. So a busy member sets the timer once in each interval, and an idle one never.
+type watchdog struct {
+	every time.Duration
+	timer *time.Timer
+	armed atomic.Bool
+}
+
+func (w *watchdog) init(every time.Duration) {
+	w.every, w.timer = max(every, 1), time.NewTimer(time.Hour)
+	w.timer.Stop()
+}
+
+func (w *watchdog) arm() {
+	if !w.armed.Load() && w.armed.CompareAndSwap(false, true) {
+		w.timer.Reset(w.every)
+	}
+}
+
+func (w *watchdog) disarm() { w.armed.Store(false) }
+
+// signal wakes the goroutine that waits for it, now or at its next wait. Its capacity is 1.
+type signal chan struct{}
+
+func newSignal() signal { return make(signal, 1) }
+
+func (s signal) ring() {
+	select {
+	case s <- struct{}{}:
+	default:
+	}
+}

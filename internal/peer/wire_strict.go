@@ -1,0 +1,78 @@
+package peer
+
+import (
+	"errors"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/peer/peerpb"
+	"github.com/ringd/ringd/replica"
+)
+
+func checkPrepare(m replica.Prepare) error { return checkBallot(m.Ballot) }
+
+func sizeOfPrepare(m replica.Prepare) int { return keyBytes(m.Key) }
+
+func packPrepare(m replica.Prepare) (*peerpb.Prepare, error) {
+	return &peerpb.Prepare{Key: packKey(m.Key), Ballot: uint64(m.Ballot)}, nil
+}
+
+func unpackPrepare(m *peerpb.Prepare) (replica.Prepare, error) {
+	key, err := unpackKey(m.GetKey())
+	return replica.Prepare{Key: key, Ballot: causal.Ballot(m.GetBallot())}, err
+}
+
+func checkPromise(m replica.Promise) error { return checkRegister(m.Object) }
+
+func sizeOfPromise(m replica.Promise) int { return len(m.Object) }
+
+func packPromise(m replica.Promise) (*peerpb.Promise, error) {
+	return &peerpb.Promise{Object: m.Object, HasClosed: m.HasClosed}, nil
+}
+
+func unpackPromise(m *peerpb.Promise) (replica.Promise, error) {
+	return replica.Promise{Object: some(m.GetObject()), HasClosed: m.GetHasClosed()}, nil
+}
+
+func acceptSince(m replica.Accept) uint32 {
+	if m.IsOffer {
+		return offersSince
+	}
+	return strictSince
+}
+
+func checkAccept(m replica.Accept) error { return checkRegister(m.Object) }
+
+func sizeOfAccept(m replica.Accept) int { return keyBytes(m.Key) + len(m.Object) }
+
+func packAccept(m replica.Accept) (*peerpb.Accept, error) {
+	return &peerpb.Accept{Key: packKey(m.Key), Object: m.Object, IsOffer: m.IsOffer}, nil
+}
+
+func unpackAccept(m *peerpb.Accept) (replica.Accept, error) {
+	key, err := unpackKey(m.GetKey())
+	return replica.Accept{Key: key, Object: some(m.GetObject()), IsOffer: m.GetIsOffer()}, err
+}
+
+func checkOutbid(m replica.Outbid) error { return checkBallot(m.Promised) }
+
+func packOutbid(m replica.Outbid) (*peerpb.Outbid, error) {
+	return &peerpb.Outbid{Promised: uint64(m.Promised), Closed: uint64(m.Closed)}, nil
+}
+
+func unpackOutbid(m *peerpb.Outbid) (replica.Outbid, error) {
+	return replica.Outbid{Promised: causal.Ballot(m.GetPromised()), Closed: causal.Ballot(m.GetClosed())}, nil
+}
+
+func checkBallot(b causal.Ballot) error {
+	if b == 0 {
+		return errors.New("no ballot")
+	}
+	return nil
+}
+
+func checkRegister(encoded []byte) error {
+	if len(encoded) == 0 {
+		return errors.New("no object")
+	}
+	return nil
+}
