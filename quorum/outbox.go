@@ -1,0 +1,36 @@
+package quorum
+
+import (
+	"slices"
+
+	"github.com/ringd/ringd/replica"
+)
+
+// usualOwners is the number of owners for which an op has room in itself. With more, its lists are allocated as they grow.
+const usualOwners = 3
+
+// outbox has the memory for the Sends and the Result of an op, so that the usual request allocates none. No part of it is
+// handed out twice, because the caller may still carry out the effects of one step while another step runs.
+type outbox struct {
+	sends  [usualOwners]replica.Send
+	used   int // of sends
+	result Result
+}
+
+// begin returns the empty effects of a step.
+func (o *outbox) begin() Effects { return Effects{Sends: o.sends[o.used:o.used]} }
+
+// end returns the effects of a step, which begin has made.
+func (o *outbox) end(fx Effects) Effects {
+	o.used = min(o.used+len(fx.Sends), len(o.sends))
+	if fx.Sends = slices.Clip(fx.Sends); len(fx.Sends) == 0 {
+		fx.Sends = nil
+	}
+	return fx
+}
+
+// answer sets the Result of fx. An op calls it once.
+func (o *outbox) answer(fx *Effects, r Result) {
+	o.result = r
+	fx.Result = &o.result
+}
