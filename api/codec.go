@@ -16,9 +16,9 @@ func ServerOptions() []grpc.ServerOption {
 	return []grpc.ServerOption{grpc.ForceServerCodecV2(codec{encoding.GetCodecV2(proto.Name)})}
 }
 
-// codec is gRPC's codec of protobuf, with two differences. It refuses a message with too many items. And a request
-// that can't be decoded does no harm to the others in its frame. Clients in some languages send text that is not
-// UTF-8. Go refuses to decode that, and the error would end the stream.
+// codec is gRPC's codec of protobuf, with three differences. It refuses a message with too many items. It decodes
+// plain requests by itself (see plainrequest.go). And a request that can't be decoded does no harm to the others in its frame.
+// Clients in some languages send text that is not UTF-8. Go refuses to decode that, and the error would end the stream.
 type codec struct{ encoding.CodecV2 }
 
 // Unmarshal implements encoding.CodecV2.
@@ -26,16 +26,19 @@ func (c codec) Unmarshal(data mem.BufferSlice, v any) error {
 	if err := checkItems(data, v); err != nil {
 		return err
 	}
-	err := c.CodecV2.Unmarshal(data, v)
-	if frame, ok := v.(*ringdv1.PipelineRequests); ok && err != nil {
-		return decodeEach(data.Materialize(), frame)
+	frame, ok := v.(*ringdv1.PipelineRequests)
+	if !ok {
+		return c.CodecV2.Unmarshal(data, v)
 	}
-	return err
+	whole := data.MaterializeToBuffer(mem.DefaultBufferPool())
+	defer whole.Free()
+	return decodeEach(whole.ReadOnlyData(), frame)
 }
 
 // decodeEach decodes a frame request by request. A malformed request is replaced by one that has only its id.
 func decodeEach(data []byte, frame *ringdv1.PipelineRequests) error {
-	requests := frame.ProtoReflect().Descriptor().Fields().ByName("requests").Number()
+	const requests = 1 // the number of the frame's field
+	var plain plainDecoder
 	frame.Reset()
 	for len(data) > 0 {
 		number, kind, n := protowire.ConsumeTag(data)
@@ -48,14 +51,20 @@ func decodeEach(data []byte, frame *ringdv1.PipelineRequests) error {
 		}
 		if number == requests && kind == protowire.BytesType {
 			one, _ := protowire.ConsumeBytes(data)
-			r := new(ringdv1.PipelineRequest)
-			if protobuf.Unmarshal(one, r) != nil {
-				// The id is the first field, so it was decoded.
-				r = &ringdv1.PipelineRequest{Id: r.Id}
-			}
-			frame.Requests = append(frame.Requests, r)
+			frame.Requests = append(frame.Requests, decodeOne(one, &plain))
 		}
 		data = data[n:]
 	}
 	return nil
+}
+
+func decodeOne(data []byte, plain *plainDecoder) *ringdv1.PipelineRequest {
+	if r := plain.decode(data); r != nil {
+		return r
+	}
+	r := new(ringdv1.PipelineRequest)
+	if protobuf.Unmarshal(data, r) != nil {
+		return &ringdv1.PipelineRequest{Id: r.Id} // the id is the first field, so it was decoded
+	}
+	return r
 }
