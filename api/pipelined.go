@@ -13,6 +13,11 @@ type pipelined struct {
 	*pipeline
 	id          uint64
 	answerField protoreflect.FieldDescriptor // see unwrap
+
+	// The response, and its kinds for gets and puts, are here to need no allocations of their own.
+	response ringdv1.PipelineResponse
+	get      ringdv1.PipelineResponse_Get
+	put      ringdv1.PipelineResponse_Put
 }
 
 // Ready implements request.Receiver.
@@ -78,13 +83,14 @@ func unwrap(r *ringdv1.PipelineRequest) (_ proto.Message, answerField protorefle
 
 // wrap returns the response with the answer to r.
 func (r *pipelined) wrap(answer proto.Message) *ringdv1.PipelineResponse {
-	out := &ringdv1.PipelineResponse{Id: r.id}
+	out := &r.response
+	out.Id = r.id
 	if r.answerField != nil {
 		out.ProtoReflect().Set(r.answerField, protoreflect.ValueOfMessage(answer.ProtoReflect()))
 	} else if got, ok := answer.(*ringdv1.GetResponse); ok {
-		out.Response = &ringdv1.PipelineResponse_Get{Get: got}
+		out.Response, r.get.Get = &r.get, got
 	} else {
-		out.Response = &ringdv1.PipelineResponse_Put{Put: answer.(*ringdv1.PutResponse)}
+		out.Response, r.put.Put = &r.put, answer.(*ringdv1.PutResponse)
 	}
 	return out
 }

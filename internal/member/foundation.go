@@ -36,6 +36,7 @@ type foundation struct {
 	cancel   context.CancelFunc
 	running  *gate.Gate // the goroutines of all parts, for which Member.Close waits
 	inFlight *gate.Gate // the clients' requests and forwarded writes under way
+	leave    func()     // inFlight.Leave, bound once for all requests
 	failed   chan error // of capacity 1
 
 	// dirChecked is set once the member has checked with the reachable members that its data directory is no old
@@ -67,7 +68,7 @@ func (f *foundation) enter() (*coordinator, func(), error) {
 	if c == nil || !f.serving.Load() || !f.inFlight.Enter() {
 		return nil, nil, errNotServing
 	}
-	return c, f.inFlight.Leave, nil
+	return c, f.leave, nil
 }
 
 // stopWithin bounds waiting for requests that are under way at a clean stop.

@@ -56,6 +56,7 @@ func newMember(config Config, own []*entity.Definition) *Member {
 		unawaited: make(chan struct{}, unawaitedMax),
 	}
 	f := &m.foundation
+	f.leave = f.inFlight.Leave
 	f.ctx, f.cancel = context.WithCancel(context.Background())
 	m.crowded = &crowdedKeys{foundation: f}
 	m.observer = newObserver(f, m.crowded, m.read)

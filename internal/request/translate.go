@@ -20,7 +20,7 @@ func KeyFrom(k *ringdv1.Key, limits state.Settings) (replica.Key, error) {
 	if k == nil {
 		return replica.Key{}, replica.Invalid("key", "is missing")
 	}
-	bucket, err := BucketFrom(k.BucketType, k.Bucket, limits)
+	typeName, err := checkBucket(k.BucketType, k.Bucket, limits)
 	if err != nil {
 		return replica.Key{}, err
 	}
@@ -30,23 +30,32 @@ func KeyFrom(k *ringdv1.Key, limits state.Settings) (replica.Key, error) {
 	if len(k.Key) > limits.KeyBytesMax {
 		return replica.Key{}, replica.Invalid("key", "has %d bytes, above the limit of %d (key_bytes_max)", len(k.Key), limits.KeyBytesMax)
 	}
-	bucket.Key = string(k.Key)
-	return bucket, nil
+	names := string(k.Bucket) + string(k.Key) // one allocation for both
+	return replica.Key{Type: typeName, Bucket: names[:len(k.Bucket)], Key: names[len(k.Bucket):]}, nil
 }
 
 // BucketFrom checks the names of a bucket and its type, and returns them as a key without a name.
 func BucketFrom(typeName string, bucket []byte, limits state.Settings) (replica.Key, error) {
-	typeName, err := typeFrom(typeName)
+	typeName, err := checkBucket(typeName, bucket, limits)
 	if err != nil {
 		return replica.Key{}, err
 	}
+	return replica.Key{Type: typeName, Bucket: string(bucket)}, nil
+}
+
+// checkBucket checks the names of a bucket and its type. It returns the name of the type, which may be the default.
+func checkBucket(typeName string, bucket []byte, limits state.Settings) (string, error) {
+	typeName, err := typeFrom(typeName)
+	if err != nil {
+		return "", err
+	}
 	if len(bucket) == 0 {
-		return replica.Key{}, replica.Invalid("bucket", "is empty: use 1 to %d bytes", limits.KeyBytesMax)
+		return "", replica.Invalid("bucket", "is empty: use 1 to %d bytes", limits.KeyBytesMax)
 	}
 	if len(bucket) > limits.KeyBytesMax {
-		return replica.Key{}, replica.Invalid("bucket", "has %d bytes, above the limit of %d (key_bytes_max)", len(bucket), limits.KeyBytesMax)
+		return "", replica.Invalid("bucket", "has %d bytes, above the limit of %d (key_bytes_max)", len(bucket), limits.KeyBytesMax)
 	}
-	return replica.Key{Type: typeName, Bucket: string(bucket)}, nil
+	return typeName, nil
 }
 
 func typeFrom(name string) (string, error) {
