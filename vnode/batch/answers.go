@@ -15,10 +15,10 @@ type held[Answer any] struct {
 // key until the batch is durable.
 func (b *Batcher[Answer]) Touch(key []byte) {
 	b.openBatch()
-	k := string(key)
-	if b.unsynced[k] == b.last+1 {
+	if b.unsynced[string(key)] == b.last+1 {
 		return
 	}
+	k := string(key)
 	b.unsynced[k] = b.last + 1
 	b.touched = append(b.touched, k)
 }

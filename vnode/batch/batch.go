@@ -165,7 +165,15 @@ func (b *Batcher[Answer]) Set(key, value []byte) {
 	if value == nil {
 		value = []byte{} // nil stands for a deletion
 	}
-	b.changed[string(key)] = value
+	b.changed[b.stringOf(key)] = value
+}
+
+// stringOf returns key as a string. A key is mostly touched just before it is set, and then has a string already.
+func (b *Batcher[Answer]) stringOf(key []byte) string {
+	if n := len(b.touched); n > 0 && b.touched[n-1] == string(key) {
+		return b.touched[n-1]
+	}
+	return string(key)
 }
 
 // Fill declares that the ranges have no keys, and that this step sets some. The batch is then no longer atomic; see
