@@ -59,14 +59,15 @@ func (p *partition) answerAfterAll(m replica.Message) {
 }
 
 // refuse answers the current request with the error that its handler returned. A *replica.Error is sent as it is. With
-// errNewerState, the request gets no answer yet, and waits for the newer state. Errors of other types, except
-// errCrowded, come from the disk.
+// errNewerState, the request gets no answer yet, and waits for the newer state. With errFetching, it waits for
+// the disk. Errors of other types, except errCrowded, come from the disk.
 func (x *Executor) refuse(err error) {
 	r := &x.current
 	refusal, isRefusal := errors.AsType[*replica.Error](err)
 	switch {
 	case isRefusal:
 		x.fail(r, refusal)
+	case errors.Is(err, errFetching):
 	case errors.Is(err, errNewerState):
 		x.newerState = r.Envelope.From
 		x.wait(*r)

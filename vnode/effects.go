@@ -18,6 +18,9 @@ type Effects struct {
 	// NewerState, if not zero, is a member that has a newer agreed state. Fetch it, and send it as Installed.
 	NewerState ring.MemberID
 	Notices    []Notice
+	// Fetches are to be run once Batch is applied, in any goroutine, and then passed to Step. There are none unless
+	// Config.FetchesMax allows them.
+	Fetches []*Fetch
 }
 
 // BatchID numbers the batches of one executor in the order in which they are applied, from 1.

@@ -7,7 +7,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// Event is one of Request, Synced, Installed, Room, Clock and Stop.
+// Event is one of Request or *Request, *Fetch, Synced, Installed, Room, Clock and Stop.
 type Event interface{ event() }
 
 // Request is a message for a vnode. It gets one answer, or two if it is a

@@ -93,7 +93,7 @@ func (b *bench) write(p ring.PartitionID, n int) {
 
 // TestLimitsOfOneExecutor checks SyncsMax, MailboxMax and StepMax, and that a full executor holds up no other.
 func TestLimitsOfOneExecutor(t *testing.T) {
-	withPool(t, func(c *executor.Config) { c.SyncsMax, c.MailboxMax, c.StepMax = 2, 7, 3 }, func(b *bench) {
+	withPool(t, func(c *executor.Config) { c.SyncsMax, c.MailboxMax, c.StepMax, c.Readers = 2, 7, 3, 0 }, func(b *bench) {
 		b.write(0, 10)
 		b.Room(vnode.RoomEnough) // a step for another event takes no requests either
 		b.want(prepared, 2)

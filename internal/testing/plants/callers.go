@@ -127,6 +127,16 @@ var callers = []Plant{
 		Tested: &Tested{Package: "./internal/member", Test: "TestLargeReadsAreBounded"},
 	},
 	{
+		Name:    "stale-fetch-is-used",
+		Mistake: "a write goes on from a record that a reader fetched before a transfer changed it, and drops the transferred value",
+		Edits: []Edit{{
+			File: "vnode/executor.go",
+			Old:  "\t\tx.fetches.outdate(fx.Batch)\n",
+			New:  "",
+		}},
+		Tested: &Tested{Package: "./vnode/executor", Test: "TestStaleFetchIsNotUsed"},
+	},
+	{
 		Name:    "lone-clock-expires-values",
 		Mistake: "the number of compared clocks is taken to leave out the member's own, so a member that knows no other clock trusts its own",
 		Edits: []Edit{{
