@@ -252,22 +252,20 @@ func TestBorrowerLeavesAMemberWhoseCAWasRemoved(t *testing.T) {
 	})
 }
 
-// A dialer with the certificate of another member is let in as long as its id has no name. It gets no requests once
-// the name is known.
-func TestBorrowerChecksTheName(t *testing.T) {
+// A copy of a member that runs at another address gets no requests, although it offers its connection.
+func TestCopyOfAMemberGetsNoRequests(t *testing.T) {
 	inMemory(t, func(t *testing.T, n *network) {
-		ca := newCA(t)
-		var known atomic.Bool
-		a := startMember(t, n, 1, echo{}, withTLS(t, issue(t, t.TempDir(), ca, 3, time.Hour)))
-		b := startMember(t, n, 2, echo{}, func(c *Config) {
-			withTLS(t, issue(t, t.TempDir(), ca, 2, time.Hour))(c)
-			c.TLS.NameOf = func(id ring.MemberID) string { return map[bool]string{true: id.String()}[known.Load()] }
-		})
-		if err := get(t, a.ask(2, 0, store(1), time.Time{})).err; err != nil {
-			t.Fatal(err)
+		copied := startMember(t, n, 1, answerWith(replica.StoreAnswer{}), nil)
+		startMember(t, n, 1, answerWith(replica.StoreAnswer{Durable: true}), nil) // takes the address
+		b := startMember(t, n, 2, echo{}, nil)
+		for range 2 { // before b has a connection, and while it has one
+			copied.SetPeers([]ring.MemberID{id(2)})
+			time.Sleep(time.Second) // virtual time
+			if o := get(t, b.ask(1, 0, store(1), time.Time{})); o.env.Message != (replica.StoreAnswer{Durable: true}) || !copied.statsOf(2).Shared {
+				t.Errorf("%+v, and the copy has %+v", o, copied.statsOf(2))
+			}
+			copied.sessionTo(2).end(errors.New("broken by the test"))
 		}
-		known.Store(true)
-		wantTLSError(t, get(t, b.ask(1, 0, store(1), time.Time{})).err, "not member")
 	})
 }
 
@@ -321,13 +319,15 @@ func TestGoldenGreeting(t *testing.T) {
 	inMemory(t, func(t *testing.T, n *network) {
 		const member = "\x10\xaa\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00"
 		b := startMember(t, n, 2, echo{}, func(c *Config) { c.WireMax = 7 })
+		b.process = 0x0807060504030201
 		conn, err := n.dial(t.Context(), b.addr)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer conn.Close()
 		io.WriteString(conn, "\xd7\x00\x00\x00\x20\x0a\x1e\x0a\x02c1\x12"+member+"\x01\x20\x01\x28\x04\x30\x07\x50\x01")
-		want := "\x00\x00\x00\x38\x0a\x36\x0a\x02c1\x12" + member + "\x02\x1a" + member + "\x01\x20\x01\x28\x04\x30\x07\x42\x04\x08\x01\x10\x07\x50\x01"
+		want := "\x00\x00\x00\x41\x0a\x3f\x0a\x02c1\x12" + member + "\x02\x1a" + member + "\x01\x20\x01\x28\x04\x30\x07\x42\x04\x08\x01\x10\x07\x50\x01" +
+			"\x59\x01\x02\x03\x04\x05\x06\x07\x08"
 		got := make([]byte, len(want))
 		if _, err := io.ReadFull(conn, got); err != nil || string(got) != want || DirectProtocol != "ringd-peer" {
 			t.Errorf("the answer is %x: %v", got, err)

@@ -29,6 +29,7 @@ type hello struct {
 	capabilities []string
 	epoch        ring.Epoch
 	shared       bool
+	process      uint64
 	log          string // the name of the raft log; only set for raft connections
 }
 
@@ -37,7 +38,7 @@ func (t *Transport) ownHello(to ring.MemberID) *peerpb.Hello {
 	h := &peerpb.Hello{
 		ClusterId: t.config.ClusterID(), Member: t.config.Self[:], StartCount: t.config.StartCount(),
 		WireMin: WireMin, WireMax: t.config.WireMax, Capabilities: t.config.Capabilities,
-		Epoch: &peerpb.Epoch{Generation: epoch.Generation, Number: epoch.Number},
+		Epoch: &peerpb.Epoch{Generation: epoch.Generation, Number: epoch.Number}, Process: t.process,
 	}
 	if !to.IsZero() {
 		h.To = to[:]
@@ -61,7 +62,7 @@ func (t *Transport) parseHello(in *peerpb.Hello) (hello, error) {
 	h := hello{
 		cluster: in.GetClusterId(), start: in.GetStartCount(), capabilities: in.GetCapabilities(),
 		epoch: ring.Epoch{Generation: in.GetEpoch().GetGeneration(), Number: in.GetEpoch().GetNumber()},
-		log:   in.GetLog(), shared: in.GetShared(),
+		log:   in.GetLog(), shared: in.GetShared(), process: in.GetProcess(),
 	}
 	if copy(h.member[:], in.GetMember()) != len(in.GetMember()) || len(in.GetMember()) != len(h.member) || h.member.IsZero() {
 		return h, fmt.Errorf("%w: a hello from a member id of %d bytes", errMalformed, len(in.GetMember()))

@@ -23,6 +23,7 @@ type session struct {
 	link     *link
 	lane     *lane  // the only lane that may send its requests here; nil if none may
 	wire     uint32 // the version that is spoken
+	process  uint64 // of the peer, from its hello
 	direct   bool   // the stream is a direct connection
 	accepted bool   // the peer has dialed
 	shared   bool   // both members may send requests

@@ -13,12 +13,13 @@ func (ln *lane) offer(s *session) {
 	ln.changed.ring()
 }
 
-// borrow returns the session that the peer has offered last, or nil if that can't be used.
-func (ln *lane) borrow() *session {
+// borrow returns the session that the peer has offered last, or nil if that can't replace own. Both have to lead to the
+// same process, so that requests reach only the process that the lane has found at the member's address.
+func (ln *lane) borrow(own *session) *session {
 	ln.mu.Lock()
 	s := ln.mu.offered
 	ln.mu.Unlock()
-	if s == nil || s.ctx.Err() != nil || s.outdated() {
+	if s == nil || s.process != own.process || s.ctx.Err() != nil || s.outdated() {
 		return nil
 	}
 	return s
