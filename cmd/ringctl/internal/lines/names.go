@@ -2,6 +2,7 @@ package lines
 
 import (
 	"bytes"
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -13,7 +14,10 @@ func (e Entry) ID() string {
 	if e.Key == "" {
 		return ""
 	}
-	id := fmt.Appendf(nil, "%q%q%q", e.BucketType, e.Bucket, e.Key)
+	id := make([]byte, 0, 128)
+	for _, name := range [...]string{e.BucketType, e.Bucket, e.Key} {
+		id = append(binary.AppendUvarint(id, uint64(len(name))), name...)
+	}
 	if e.Part != nil {
 		for _, f := range e.Part.Entry.Fields {
 			id = fmt.Appendf(id, "%d%q", f.Kind, f.Name)

@@ -1,7 +1,6 @@
 package lines
 
 import (
-	"bytes"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -83,28 +82,25 @@ func object(src []byte) (map[string]json.RawMessage, error) {
 	if err := syntax(src); err != nil {
 		return nil, err
 	}
-	if trimmed := bytes.TrimLeft(src, " \t\r"); len(trimmed) == 0 || trimmed[0] != '{' {
+	if src = skipSpace(src); src[0] != '{' {
 		return nil, &Error{Message: "not a JSON object"}
 	}
-	d := json.NewDecoder(bytes.NewReader(src))
-	if _, err := d.Token(); err != nil {
-		return nil, &Error{Message: err.Error()}
-	}
 	fields := make(map[string]json.RawMessage, 4)
-	for d.More() {
-		name, err := d.Token()
+	for src = skipSpace(src[1:]); src[0] != '}'; {
+		var name, raw []byte
+		name, src = cutValue(src)
+		raw, src = cutValue(skipSpace(skipSpace(src)[1:])) // after the colon
+		field, err := text(name)
 		if err != nil {
 			return nil, &Error{Message: err.Error()}
 		}
-		var raw json.RawMessage
-		if err := d.Decode(&raw); err != nil {
-			return nil, &Error{Message: err.Error()}
-		}
-		field := name.(string) // in an object, every other token is one
 		if _, twice := fields[field]; twice {
 			return nil, &Error{field, "stands twice"}
 		}
 		fields[field] = raw
+		if src = skipSpace(src); src[0] == ',' {
+			src = skipSpace(src[1:])
+		}
 	}
 	return fields, nil
 }
@@ -180,11 +176,7 @@ func value(fields map[string]json.RawMessage, at string, others ...string) (Valu
 		}
 		v.Data = []byte(s)
 	default:
-		var compact bytes.Buffer
-		if err := json.Compact(&compact, plain); err != nil {
-			return v, &Error{at + "value", err.Error()}
-		}
-		v.Data = compact.Bytes()
+		v.Data = compact(plain)
 		if v.ContentType == "" {
 			v.ContentType = jsonType
 		}

@@ -11,17 +11,27 @@ import (
 // unquote reads a JSON string. It returns an error if the string has half a surrogate pair. The package
 // encoding/json would silently replace it, but nobody can know which bytes were meant.
 func unquote(raw json.RawMessage) (string, error) {
-	var s string
 	if len(raw) == 0 || raw[0] != '"' {
 		return "", errors.New("has to be a string")
 	}
-	if err := json.Unmarshal(raw, &s); err != nil {
+	s, err := text(raw)
+	if err != nil {
 		return "", errors.New("has to be a string")
 	}
 	if loneSurrogate(raw) {
 		return "", errors.New(`has half a surrogate pair (\ud800 to \udfff): give the bytes in base64`)
 	}
 	return s, nil
+}
+
+// text returns what a valid JSON string of UTF-8 stands for.
+func text(raw []byte) (string, error) {
+	if bytes.IndexByte(raw, '\\') < 0 {
+		return string(raw[1 : len(raw)-1]), nil
+	}
+	var s string
+	err := json.Unmarshal(raw, &s)
+	return s, err
 }
 
 // loneSurrogate reports whether a JSON string has half a surrogate pair. Raw has to be valid JSON.
