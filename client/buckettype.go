@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -115,6 +116,7 @@ func newTypeState(name string) *typeState {
 	s := &typeState{name: name}
 	s.overload.retries.add(throttleMax * 1000)
 	s.overload.passes.add(throttleMax * 1000)
+	s.overload.lastAnswer.Store(math.MinInt64)
 	s.forget()
 	return s
 }

@@ -83,9 +83,9 @@ type flight struct {
 	pass     pass
 	choice   choice
 	address  string // of the last attempt
-	// isHeld says that the request pauses by overload.hold. answersSeen is what overload.answers was before.
-	isHeld      bool
-	answersSeen uint64
+	// isHeld says that the request pauses by overload.hold, since heldAt.
+	isHeld bool
+	heldAt time.Duration
 	// traceparent is the trace context that each attempt carries. It is empty if the caller has none.
 	traceparent string
 
@@ -114,7 +114,6 @@ func (c *Client) do(ctx context.Context, op operation) (*ringdv1.PipelineRespons
 	if f.kind = f.head.kind; f.kind == nil {
 		f.kind = c.typeState(f.head.key.bucketType)
 	}
-	f.answersSeen = f.kind.overload.answers.Load()
 	c.budget.earn(f.head.size)
 	span := startSpan(ctx, f.head.name, f.head.key)
 	f.traceparent = traceparentOf(span)
@@ -302,7 +301,7 @@ func (f *flight) answered(r reply) (response *ringdv1.PipelineResponse, err *Err
 	i := slices.Index(f.open, r.attempt)
 	f.open = slices.Delete(f.open, i, i+1)
 	if r.err == nil {
-		f.kind.overload.answered()
+		f.kind.overload.answered(f.c.now())
 		if f.pass == passUnderWay {
 			f.kind.overload.passes.helped()
 		}
@@ -344,21 +343,19 @@ func (f *flight) answered(r reply) (response *ringdv1.PipelineResponse, err *Err
 // hold reports whether the request may pause after the refusal err, although the throttle allows no retry. A refusal that
 // names no time to wait would let the request come back too soon.
 func (f *flight) hold(err *Error) bool {
-	f.isHeld = f.isHeld || err.RetryAfter > 0 && f.kind.overload.hold(f.c.now())
+	f.heldAt = f.c.now()
+	f.isHeld = f.isHeld || err.RetryAfter > 0 && f.kind.overload.hold(f.heldAt)
 	return f.isHeld
 }
 
-// endHold ends the pause of a held request. It reports whether the request may be tried again: one that was held may
-// only if other requests were answered since its last pause, or since it began.
+// endHold ends the pause of a held request. It reports whether the request may be tried again.
 func (f *flight) endHold() bool {
 	if !f.isHeld {
 		return true
 	}
 	f.isHeld = false
 	f.kind.overload.release(1)
-	before := f.answersSeen
-	f.answersSeen = f.kind.overload.answers.Load()
-	return f.answersSeen > before
+	return f.kind.overload.isAnswering(f.heldAt, f.c.now())
 }
 
 // pass says whether a request that one member refused as overloaded was sent to another without a pause.

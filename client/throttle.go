@@ -10,8 +10,8 @@ import (
 type overload struct {
 	// retries limits retries after a pause. passes limits immediate attempts at the next member (flight.passOn).
 	retries, passes throttle
-	// answers counts the requests that have succeeded.
-	answers atomic.Uint64
+	// lastAnswer is when a request last succeeded, since the client's start.
+	lastAnswer atomic.Int64
 	// held counts the requests that hold has accepted and release has not.
 	held atomic.Int64
 	// floodEnds is when requests may be held again, since the client's start.
@@ -23,17 +23,19 @@ const (
 	heldMax = 2048
 	// floodFor is how long no request is held after heldMax was reached.
 	floodFor = 10 * time.Second
+	// stallMax is how long a busy cluster may answer nothing, and still count as answering.
+	stallMax = time.Second
 )
 
 // answered records that a request succeeded.
-func (o *overload) answered() {
-	o.answers.Add(1)
+func (o *overload) answered(now time.Duration) {
+	o.lastAnswer.Store(int64(now))
 	o.retries.answered()
 	o.passes.answered()
 }
 
 // hold reports whether a refused request that the throttle does not let through may pause instead of failing. If so, the
-// caller calls release after the pause, and tries the request again only if answers has grown since the request began.
+// caller calls release after the pause, and tries the request again only if isAnswering.
 //
 // So a caller that waits for its answers is slowed down. If callers don't wait, held requests pile up, and further
 // ones fail at once.
@@ -47,6 +49,11 @@ func (o *overload) hold(now time.Duration) bool {
 		return false
 	}
 	return true
+}
+
+// isAnswering reports whether a request has succeeded after since, or within the last stallMax.
+func (o *overload) isAnswering(since, now time.Duration) bool {
+	return time.Duration(o.lastAnswer.Load()) > min(since, now-stallMax)
 }
 
 func (o *overload) release(requests int) { o.held.Add(-int64(requests)) }
