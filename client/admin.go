@@ -63,6 +63,8 @@ type failover struct {
 	c    *Client
 	only string // if not empty, the id of the only member that may be asked
 	skip int    // how many of the first members are asked last instead
+	// first, if not nil, is asked before the others, unless it is suspected.
+	first *endpoint
 }
 
 // Invoke implements grpc.ClientConnInterface.
@@ -164,6 +166,9 @@ func (f failover) members() []*endpoint {
 	}
 	first := f.skip % len(all)
 	all = slices.Concat(all[first:], all[:first])
+	if i := slices.Index(all, f.first); i > 0 {
+		all = slices.Insert(slices.Delete(all, i, i+1), 0, f.first)
+	}
 	now := f.c.now()
 	suspect := func(e *endpoint) bool { return e.health.until.Load() > int64(now) }
 	return slices.Concat(

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -174,5 +175,36 @@ func TestSpreadsBeyondAFullFrame(t *testing.T) {
 		if slices.Min(byMember) < 40 || slices.Max(byMember) < 256 {
 			t.Errorf("the members got %v requests", byMember)
 		}
+	})
+}
+
+// The owners take turns at the batches of a restore, and a member that can't be reached is left out.
+func TestRestoreGoesToOwners(t *testing.T) {
+	with(t, 4, func(t *testing.T, f *cluster) {
+		var asked []string
+		c := f.client(t, func(c *client.Config) {
+			c.DialOptions = append(c.DialOptions, grpc.WithUnaryInterceptor(
+				func(ctx context.Context, method string, args, reply any, cc *grpc.ClientConn, next grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+					if out, ok := reply.(*ringdv1.RestoreResponse); ok {
+						asked, out.Results = append(asked, cc.Target()), []*ringdv1.RestoreResponse_Result{{}}
+						return nil
+					}
+					return next(ctx, method, args, reply, cc, opts...)
+				}))
+		})
+		defer c.Close()
+		restore := func(entry *ringdv1.Entry) []string {
+			asked = nil
+			for range 3 {
+				key := &ringdv1.Key{BucketType: "default", Bucket: []byte("b"), Key: []byte(f.keyAt(1))}
+				_, _, err := c.Restore(t.Context(), &ringdv1.RestoreRequest{Records: []*ringdv1.Record{{Key: key, Entry: entry}}})
+				is(t, err, nil)
+			}
+			slices.Sort(asked)
+			return slices.Compact(asked)
+		}
+		same(t, results(restore(nil), restore(new(ringdv1.Entry))), f.addresses()[1:], f.addresses()[1:2])
+		f.members[1].kill()
+		same(t, results(slices.Contains(restore(nil), f.members[1].address)), false)
 	})
 }

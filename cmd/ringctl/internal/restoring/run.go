@@ -14,6 +14,10 @@ import (
 // DefaultBucketType is the bucket type that every cluster has.
 const DefaultBucketType = "default"
 
+// DefaultWorkers is how many batches are on their way at once. A member works on only a part of each batch at a time, so
+// it takes several for each of three owners to fill their frames and syncs.
+const DefaultWorkers = 12
+
 // namedMax is how many failed records, and how many kept ones, are named in notes.
 const namedMax = 10
 

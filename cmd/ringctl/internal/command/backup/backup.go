@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
+	"github.com/ringd/ringd/cmd/ringctl/internal/records"
 )
 
 // backupFlags are the flags of "ringctl backup".
@@ -50,7 +51,7 @@ deleted, bytes, file. It goes to stderr if the backup goes to stdout.`,
 			return runBackup(cmd.Context(), ctl, f, args[0])
 		},
 	}
-	f.define(cmd)
+	f.define(cmd, records.DefaultWorkers)
 	cmd.Flags().BoolVar(&f.full, "full", false, "write a full backup, which needs no earlier one")
 	cmd.Flags().StringArrayVar(&f.since, "since", nil, "with -: write the changes since the backups in this directory, file or pipe (- is stdin); may be repeated")
 	cmd.Flags().StringSliceVar(&f.skipTypes, "skip-bucket-type", nil, "leave out this bucket type, such as a cache; may be repeated")

@@ -35,10 +35,10 @@ type copyFlags struct {
 	retryFor time.Duration
 }
 
-func (f *copyFlags) define(cmd *cobra.Command) {
+func (f *copyFlags) define(cmd *cobra.Command, workers int) {
 	f.sourceFlags.define(cmd)
 	cmd.Flags().BoolVar(&f.resume, "resume", false, "go on with a "+cmd.Name()+" that was interrupted")
-	cmd.Flags().IntVar(&f.workers, "workers", records.DefaultWorkers, "batches on their way at once; fewer leave more room for other clients")
+	cmd.Flags().IntVar(&f.workers, "workers", workers, "batches on their way at once; fewer leave more room for other clients")
 	cmd.Flags().DurationVar(&f.retryFor, "retry-for", patience.DefaultRetryFor, "how long to try while members are away")
 }
 

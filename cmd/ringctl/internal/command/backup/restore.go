@@ -70,7 +70,7 @@ deleted, derived, failed, resumed, seconds, complete.`,
 			return runRestore(cmd.Context(), ctl, f, paths)
 		},
 	}
-	f.define(cmd)
+	f.define(cmd, restoring.DefaultWorkers)
 	flags := cmd.Flags()
 	flags.StringVar(&f.choice.BucketType, "bucket-type", "", `restore only this bucket type (default: all, or "default" with --bucket)`)
 	flags.StringArrayVar(&f.choice.Buckets, "bucket", nil, "restore only this bucket; may be repeated")
