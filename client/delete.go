@@ -22,8 +22,6 @@ func (b *Bucket) Delete(ctx context.Context, key string, opts ...DeleteOption) (
 	for _, o := range opts {
 		o.applyDelete(d)
 	}
-	ctx, cancel := b.c.bounded(ctx)
-	defer cancel()
 	if len(d.settings.context) == 0 && !d.settings.ifMatch {
 		if d.settings.context != nil {
 			// The context is that of a key that had no value, so it covers nothing. A member would treat it as a
@@ -31,6 +29,9 @@ func (b *Bucket) Delete(ctx context.Context, key string, opts ...DeleteOption) (
 			return Written{Context: d.settings.context}, nil
 		}
 		if !b.c.typeState(b.bucketType).isStrict() {
+			var cancel context.CancelFunc
+			ctx, cancel = b.c.bounded(ctx)
+			defer cancel()
 			all, err := b.look(ctx, key, &d.settings)
 			if err != nil || len(all) == 0 {
 				return Written{}, err

@@ -76,6 +76,7 @@ type flight struct {
 	// replies has room for one reply from each attempt in flight.
 	replies  chan reply
 	timer    *time.Timer
+	first    attempt     // the memory of the first attempt
 	open     []*attempt  // in flight
 	tried    []*endpoint // members asked in this round; a new round begins when all were asked
 	attempts int
@@ -105,6 +106,7 @@ func (c *Client) do(ctx context.Context, op operation) (*ringdv1.PipelineRespons
 	f, _ := c.flights.Get().(*flight)
 	if f == nil {
 		f = &flight{c: c, replies: make(chan reply, parallelMax), timer: time.NewTimer(time.Hour)}
+		f.timer.Stop()
 	}
 	f.op, f.head = op, op.head()
 	f.tally = f.head.tally()
@@ -121,7 +123,6 @@ func (c *Client) do(ctx context.Context, op operation) (*ringdv1.PipelineRespons
 	f.endHold()
 	f.judgePreferred(err)
 	endSpan(span, f.attempts, f.address, err)
-	f.timer.Stop()
 	if err != nil {
 		f.head.blame(err)
 		err.Attempts = f.attempts
@@ -181,6 +182,12 @@ func (f *flight) run(ctx context.Context) (*ringdv1.PipelineResponse, *Error) {
 		return nil, f.tally.verdict()
 	}
 	f.launch()
+	if r, ok := f.awaitFirst(ctx); ok {
+		if response, err, over := f.answered(r); over {
+			return response, err
+		}
+	}
+	defer f.timer.Stop()
 	for !f.isStuck() {
 		f.timer.Reset(f.next() - f.c.now())
 		select {
@@ -276,7 +283,11 @@ func (f *flight) launch() {
 		}
 		left := f.deadline - now
 		timeout := max(left-max(left/20, answerSlack), time.Millisecond)
-		a := &attempt{request: f.op.message(timeout), size: f.head.size, replies: f.replies, began: now, repeated: f.head.repeated}
+		a := &f.first
+		if f.attempts > 0 {
+			a = new(attempt)
+		}
+		*a = attempt{request: f.op.message(timeout), size: f.head.size, replies: f.replies, began: now, repeated: f.head.repeated}
 		a.request.Traceparent = f.traceparent
 		if refused = e.start(a); refused != nil {
 			continue

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -103,6 +104,14 @@ func objectOf(found []*ringdv1.Sibling, context []byte) Object {
 	return o
 }
 
+// protoKey returns the message for k. Short names share its allocation.
 func protoKey(k objectKey) *ringdv1.Key {
-	return &ringdv1.Key{BucketType: k.bucketType, Bucket: []byte(k.bucket), Key: []byte(k.key)}
+	m := new(struct {
+		key   ringdv1.Key
+		names [56]byte
+	})
+	names := append(append(m.names[:0], k.bucket...), k.key...)
+	n := len(k.bucket)
+	m.key.BucketType, m.key.Bucket, m.key.Key = k.bucketType, names[:n:n], slices.Clip(names[n:])
+	return &m.key
 }

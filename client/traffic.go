@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 
 	"google.golang.org/grpc/credentials"
+
+	"github.com/ringd/ringd/internal/base/rawsock"
 )
 
 // traffic counts the bytes that go over the connections to one member. It lets the client tell a request that
@@ -103,7 +105,7 @@ type watched struct {
 
 // ClientHandshake implements credentials.TransportCredentials.
 func (w watched) ClientHandshake(ctx context.Context, authority string, conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	c := &watchedConn{conn, w.traffic}
+	c := &watchedConn{rawsock.Wrap(conn), w.traffic}
 	w.traffic.newest.Store(c)
 	return w.TransportCredentials.ClientHandshake(ctx, authority, c)
 }
