@@ -366,7 +366,7 @@ func (f *flight) endHold() bool {
 	}
 	f.isHeld = false
 	f.kind.overload.release(1)
-	return f.kind.overload.isAnswering(f.heldAt, f.c.now())
+	return f.c.isServed(f.kind, f.heldAt)
 }
 
 // pass says whether a request that one member refused as overloaded was sent to another without a pause.

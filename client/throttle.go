@@ -1,6 +1,7 @@
 package client
 
 import (
+	"slices"
 	"sync/atomic"
 	"time"
 )
@@ -35,7 +36,7 @@ func (o *overload) answered(now time.Duration) {
 }
 
 // hold reports whether a refused request that the throttle does not let through may pause instead of failing. If so, the
-// caller calls release after the pause, and tries the request again only if isAnswering.
+// caller calls release after the pause, and tries the request again only if Client.isServed.
 //
 // So a caller that waits for its answers is slowed down. If callers don't wait, held requests pile up, and further
 // ones fail at once.
@@ -51,12 +52,20 @@ func (o *overload) hold(now time.Duration) bool {
 	return true
 }
 
-// isAnswering reports whether a request has succeeded after since, or within the last stallMax.
-func (o *overload) isAnswering(since, now time.Duration) bool {
-	return time.Duration(o.lastAnswer.Load()) > min(since, now-stallMax)
-}
-
 func (o *overload) release(requests int) { o.held.Add(-int64(requests)) }
+
+// isServed reports whether the cluster serves this client at all: it has answered a request to the bucket type after since
+// or within the last stallMax, or it is working on a request now.
+func (c *Client) isServed(kind *typeState, since time.Duration) bool {
+	if time.Duration(kind.overload.lastAnswer.Load()) > min(since, c.now()-stallMax) {
+		return true
+	}
+	return slices.ContainsFunc(c.topology.current.Load().members, func(e *endpoint) bool {
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		return e.inFlightLocked() > 0
+	})
+}
 
 // throttle decides whether a request that was refused as overloaded is tried again. Each refusal costs a token, and
 // each answer earns a fraction of one. Retries stop while half of the tokens or more are gone, so that they don't

@@ -155,6 +155,25 @@ func TestWaitingCallersAreSlowedDown(t *testing.T) {
 	})
 }
 
+// A member that works on some requests and refuses the rest is waited for, even before it has answered any.
+func TestHeldUntilTheFirstAnswer(t *testing.T) {
+	with(t, 1, func(t *testing.T, f *cluster) {
+		c := f.client(t, nil)
+		defer c.Close()
+		began := time.Now()
+		f.setHook(func(ctx context.Context, m *member, r *request) *response {
+			switch {
+			case string(r.GetPut().GetKey().GetKey()) == "0":
+				return after(time.Second, `put{}`)(ctx, m, r)
+			case time.Since(began) < time.Second:
+				return refuse(codes.ResourceExhausted, retryAfter(400*time.Millisecond))
+			}
+			return nil
+		})
+		is(t, together(150, func(i int) error { return errOf(c.Bucket("b").Put(t.Context(), fmt.Sprint(i), nil)) }), nil)
+	})
+}
+
 // Once too many refused requests have piled up, further ones fail without a pause.
 func TestFloodIsRefusedAtOnce(t *testing.T) {
 	with(t, 1, func(t *testing.T, f *cluster) {
