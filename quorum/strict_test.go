@@ -251,3 +251,65 @@ func TestSecondOwnerDecidesAFailedMatch(t *testing.T) {
 	d.answer("b", replica.ForwardAnswer{Result: replica.WriteResult{Context: register.Context(7, 3)}})
 	d.wantVersion(7)
 }
+
+// offering returns a write whose vnode has answered with an offer of the state 17.
+func offering(t *testing.T, down string) *driver {
+	d, offer := strictPut(t, strictView("a", down)), proposedAt(17)
+	offer.Offer = replica.Campaign{Ballot: 16, Life: 3}
+	d.answer("a", offer)
+	d.answer("a", replica.Committed{})
+	wantSame(t, "unanswered messages", len(d.open), 1)
+	return d
+}
+
+func TestFirstWriteTakesOneRoundTrip(t *testing.T) {
+	for down, to := range map[string]string{"": "b", "b": "c"} {
+		d := offering(t, down)
+		wantSame(t, "offer", d.sent(to), replica.Accept{Key: testKey, Object: proposedAt(17).Object, IsOffer: true})
+		d.answer(to, replica.Accepted{})
+		m := d.sent("a").(replica.Propose)
+		wantSame(t, "won campaign, latest ballot", []causal.Ballot{m.Won.Ballot, m.Latest.Ballots().Accepted}, []int{16, 17})
+		d.answer("a", proposedAt(17))
+		wantSame(t, "messages for the third owner", len(d.last.Sends), 1)
+		d.wantNoResult()
+		d.answer("a", replica.Committed{})
+		d.wantVersion(17)
+	}
+}
+
+func TestVoteForAnOfferCountsForNoOtherState(t *testing.T) {
+	d := offering(t, "")
+	d.answer("b", replica.Accepted{})
+	d.answer("a", proposedAt(18))
+	d.answer("a", replica.Committed{})
+	d.wantNoResult()
+	d.answer("b", replica.Accepted{})
+	d.wantVersion(18)
+}
+
+func TestWriteCampaignsIfItsOfferFails(t *testing.T) {
+	for name, c := range map[string]struct {
+		fail          func(*driver)
+		above, closed causal.Ballot
+	}{
+		"refused": {func(d *driver) { d.answer("b", replica.Outbid{Promised: 32, Closed: 31}) }, 32, 31},
+		"lost":    {fail: func(d *driver) { d.answer("b", nil) }},
+		"overdue": {fail: func(d *driver) { d.tick() }},
+	} {
+		d := offering(t, "")
+		c.fail(d)
+		m := d.sent("a").(replica.Propose)
+		wantSame(t, name, []causal.Ballot{m.Won.Ballot, m.Since, m.Above, m.Closed}, []causal.Ballot{0, 17, c.above, c.closed})
+	}
+}
+
+// A member of an older release promises without closing.
+func TestSharedTermNeedsAnOwnerThatHasClosed(t *testing.T) {
+	for _, hasClosed := range []bool{false, true} {
+		d := strictPut(t, strictView("a", ""))
+		d.answer("a", replica.Campaign{Ballot: 16})
+		d.answer("a", replica.Committed{})
+		d.answer("b", replica.Promise{Object: proposedAt(9).Object, HasClosed: hasClosed})
+		wantSame(t, "a majority has closed", d.sent("a").(replica.Propose).MajorityHasClosed, hasClosed)
+	}
+}

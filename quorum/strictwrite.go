@@ -13,9 +13,11 @@ import (
 )
 
 // strictWrite is a write to a strict key at the owner that coordinates it. It works in rounds. Each round begins with
-// the coordinator's own vnode, which answers in one of two ways:
+// the coordinator's own vnode, which answers in one of three ways:
 //
 //   - With replica.Proposed, if the vnode leads the key. The write ends when a majority has accepted the state.
+//   - With an offer, if the key is new. The state goes to one other owner. If that owner accepts it, the next round has
+//     the vnode vote for it too. Otherwise the next round campaigns.
 //   - With replica.Campaign otherwise. When a majority has promised, the next round proposes.
 //
 // If a round fails because an owner has promised a higher ballot, the next round campaigns above it. The winner of that
@@ -30,8 +32,13 @@ type strictWrite struct {
 	proposed replica.Proposed // of this round, if the vnode leads
 	answers  [ring.ReplicasMax]askState
 	latest   causal.Object // among the promises of this round
+	closedBy int           // how many of these promises had HasClosed
 	lastErr  *replica.Error
-	giveUpAt time.Time // of this round, once an owner has answered replica.Outbid
+	giveUpAt time.Time // of this round, if it is an offer, or once an owner has answered replica.Outbid
+
+	// offer is the state that this round offers, or that the round before has had accepted. OfferedTo is the slot that got it.
+	offer     replica.Proposed
+	offeredTo int
 
 	outbid  int       // how many rounds were given up
 	retryAt time.Time // when the next round begins; zero while one is under way
@@ -50,6 +57,9 @@ const (
 // owners often form a majority, for example if only the refusing owner has closed the term. But they may also never
 // answer.
 const outbidPatience = 50 * time.Millisecond
+
+// offerPatience is how long a write waits for the one owner that got its offer, before it campaigns with all owners.
+const offerPatience = 50 * time.Millisecond
 
 // newStrictWrite returns the op that has this member coordinate a write to a strict key.
 func newStrictWrite(v View, w replica.Write) Op {
@@ -88,6 +98,9 @@ func (w *strictWrite) Step(now time.Time, e replica.Event) Effects {
 	case replica.Lost:
 		if slot, ok := w.slotOf(e.Seq); ok {
 			w.answers[slot] = failed
+			if w.isOffering() && slot == w.offeredTo && !e.Sent {
+				w.propose.Since, w.maybe = 0, false // no owner has the state
+			}
 		}
 	case replica.Tick:
 		switch {
@@ -124,7 +137,7 @@ func (w *strictWrite) begin(fx *Effects) {
 func (w *strictWrite) nextRound(fx *Effects) {
 	w.round++
 	w.campaign, w.proposed, w.latest = replica.Campaign{}, replica.Proposed{}, causal.Object{}
-	w.retryAt, w.giveUpAt = time.Time{}, time.Time{}
+	w.retryAt, w.giveUpAt, w.closedBy = time.Time{}, time.Time{}, 0
 	clear(w.answers[:])
 	w.send(w.ownSlot(), w.propose, fx)
 }
@@ -138,13 +151,39 @@ func (w *strictWrite) send(slot int, m replica.Message, fx *Effects) {
 	fx.Sends = append(fx.Sends, replica.Send{Seq: w.round*ring.ReplicasMax + uint32(slot), To: w.view.Owners[slot].ID, Message: m})
 }
 
-// sendOthers sends m to all other owners, also to those that are down: the connection may be back by now.
+// sendOthers sends m to all other owners whose answer the round lacks, also to those that are down: the connection may be
+// back by now.
 func (w *strictWrite) sendOthers(m replica.Message, fx *Effects) {
 	for slot, c := range w.view.Owners {
-		if c.ID != w.view.Self {
+		if c.ID != w.view.Self && w.answers[slot] != answered {
 			w.send(slot, m, fx)
 		}
 	}
+}
+
+func (w *strictWrite) isOffering() bool { return w.proposed.Offer.Ballot != 0 }
+
+// sendOffer offers the proposed state to the first other owner that is up. Two owners must not get it: they would be a
+// majority for a state that this member's vnode does not have.
+func (w *strictWrite) sendOffer(now time.Time, fx *Effects) {
+	w.offer, w.giveUpAt = w.proposed, now.Add(offerPatience)
+	w.offeredTo = slices.IndexFunc(w.view.Owners, func(c Candidate) bool { return c.ID != w.view.Self && c.Up })
+	w.send(w.offeredTo, replica.Accept{Key: w.propose.Write.Key, Object: w.offer.Object, IsOffer: true}, fx)
+}
+
+// decideOffer begins the next round once the offer is accepted, refused or overdue. The own promise need not be durable
+// for that, because no other life has the offer's term.
+func (w *strictWrite) decideOffer(now time.Time, fx *Effects) {
+	answer := w.answers[w.offeredTo]
+	if answer == outstanding && now.Before(w.giveUpAt) {
+		return
+	}
+	if o, err := causal.DecodeObject(w.offer.Object); answer == answered && err == nil {
+		w.propose.Won, w.propose.Latest = w.offer.Offer, o
+	} else {
+		w.offer = replica.Proposed{}
+	}
+	w.nextRound(fx)
 }
 
 // slotOf returns the slot that the Send with the number seq went to. It reports false unless the round waits for it.
@@ -171,6 +210,13 @@ func (w *strictWrite) take(now time.Time, slot int, m replica.Message, fx *Effec
 		if w.propose.Since == 0 {
 			w.propose.Since = m.Version
 		}
+		if w.isOffering() {
+			w.sendOffer(now, fx)
+			return
+		}
+		if m.Ballot == w.offer.Ballot {
+			w.answers[w.offeredTo] = answered // that owner has voted for this very state
+		}
 		w.sendOthers(replica.Accept{Key: key, Object: m.Object}, fx)
 	case replica.Committed, replica.Accepted:
 		w.answers[slot] = answered
@@ -181,8 +227,12 @@ func (w *strictWrite) take(now time.Time, slot int, m replica.Message, fx *Effec
 			return
 		}
 		w.answers[slot], w.latest = answered, causal.Merge(w.latest, o)
+		if m.HasClosed {
+			w.closedBy++
+		}
 	case replica.Outbid:
 		w.answers[slot], w.propose.Above = failed, max(w.propose.Above, m.Promised)
+		w.propose.Closed = max(w.propose.Closed, m.Closed)
 		w.giveUpAt = earliest(w.giveUpAt, now.Add(outbidPatience))
 	case replica.Failure:
 		w.answers[slot], w.lastErr, w.maybe = failed, m.Err, w.maybe || m.Err.MaybeApplied && slot == w.ownSlot()
@@ -194,6 +244,7 @@ func (w *strictWrite) take(now time.Time, slot int, m replica.Message, fx *Effec
 // giveUpRound begins the next round after the write was outbid: at once the first time, and later after a pause.
 func (w *strictWrite) giveUpRound(now time.Time, fx *Effects) {
 	w.propose.Won, w.propose.Latest, w.giveUpAt = replica.Campaign{}, causal.Object{}, time.Time{}
+	w.propose.MajorityHasClosed, w.offer = false, replica.Proposed{}
 	if w.outbid++; w.outbid == 1 {
 		w.nextRound(fx)
 		return
@@ -221,6 +272,8 @@ func (w *strictWrite) decide(now time.Time, fx *Effects) {
 	majority, got, own := w.view.Quorums.W, w.count(answered), w.answers[w.ownSlot()]
 	isHopeless := len(w.view.Owners)-w.count(failed) < majority
 	switch {
+	case w.isOffering():
+		w.decideOffer(now, fx)
 	case w.proposed.Ballot != 0 && got >= majority:
 		w.finish(fx, w.result())
 	case w.proposed.Ballot == 0 && own == failed:
@@ -228,6 +281,7 @@ func (w *strictWrite) decide(now time.Time, fx *Effects) {
 	case w.campaign.Ballot != 0 && got >= majority && own == answered:
 		// The own promise must be durable. Otherwise the vnode could campaign for the same ballot after a crash.
 		w.propose.Won, w.propose.Latest, w.propose.Above = w.campaign, w.latest, 0
+		w.propose.MajorityHasClosed = 1+w.closedBy >= majority
 		w.nextRound(fx)
 	case !w.giveUpAt.IsZero() && (isHopeless || !now.Before(w.giveUpAt)):
 		w.giveUpRound(now, fx)

@@ -13,10 +13,13 @@ const (
 	slotBits     = 4
 
 	sequenceMask = 1<<sequenceBits - 1
+
+	// sharedSlot takes the place of the slot in shared terms, so that no campaign for a single key arrives at such a term.
+	sharedSlot = 1<<slotBits - 1
 )
 
-// Every slot fits into slotBits.
-const _ = uint(1<<slotBits - ring.ReplicasMax)
+// Every slot fits into slotBits, and is below sharedSlot.
+const _ = uint(sharedSlot - ring.ReplicasMax)
 
 // Each generation of the agreed state begins at a turn of its own, 2^32 turns after the generation before it. To keep
 // versions below 2^63, all generations from generationMax on begin at the same turn.
@@ -35,6 +38,15 @@ func generationStart(generation uint64) causal.Ballot {
 
 // termStart returns the ballot that was promised for the term of b.
 func termStart(b causal.Ballot) causal.Ballot { return b &^ sequenceMask }
+
+// firstAfterCampaign returns the ballot of the first state that the winner of a campaign makes. In a shared term, the
+// sequence number 1 is left to the offer.
+func firstAfterCampaign(campaign causal.Ballot) causal.Ballot {
+	if IsShared(campaign) {
+		return campaign + 2
+	}
+	return campaign + 1
+}
 
 // TermEnd returns a ballot that is above all states of the term of b, and below the next term. No state has it.
 func TermEnd(b causal.Ballot) causal.Ballot { return b | sequenceMask }

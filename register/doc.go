@@ -9,6 +9,7 @@
 //   - ballot.go says how ballots are made.
 //   - acceptor.go has what every owner does: [Owner.Promise] and [Owner.Accept].
 //   - leader.go has what the leader does: [Owner.Propose]. write.go applies a write to a state.
+//   - offer.go saves the campaign at a key's first write: [Owner.ProposeOrOffer] and [Owner.AcceptOffer].
 //   - read.go says when a read can answer after one round trip: [Chosen].
 //
 // Everything here is a pure function. Package vnode stores the results, and must not answer before they are durable.

@@ -41,14 +41,24 @@ type Decision struct {
 	// Version and Refusal are as in replica.Proposed.
 	Version causal.Ballot
 	Refusal *replica.Error
+
+	// The further fields are set by [Owner.ProposeOrOffer] only.
+
+	// Offer, if not empty, is a state that may be offered to one other owner instead of campaigning.
+	Offer causal.Object
+	// Closed is the ballot up to which the owner has to close the terms of the class, or 0.
+	Closed causal.Ballot
 }
+
+// floor returns the ballot above which all leaders campaign.
+func (p Proposer) floor() causal.Ballot { return p.Floor + generationStart(p.Generation) }
 
 // Propose applies a write if the owner leads the key, or has just won it. Otherwise it campaigns for the key.
 //
 // A write that changes nothing needs a majority too, for example one whose condition fails. Only the other owners can
 // tell that the leader's state is still the latest.
 func (o Owner) Propose(p Proposer, m replica.Propose) Decision {
-	promised := max(o.Promised(), m.Above, p.Floor+generationStart(p.Generation))
+	promised := max(o.Promised(), m.Above, p.floor())
 	if o.leads(p.Life, promised) {
 		return p.apply(o.Object, m, o.Class, o.Object.Ballots().Accepted+1)
 	}
@@ -58,7 +68,7 @@ func (o Owner) Propose(p Proposer, m replica.Propose) Decision {
 	}
 	if m.Won == (replica.Campaign{Ballot: campaign, Life: p.Life}) && campaign == p.Campaign {
 		latest := causal.LatestRegister(o.Class, o.Known, causal.Known{Object: m.Latest})
-		return p.apply(latest, m, o.Class, campaign+1)
+		return p.apply(latest, m, o.Class, firstAfterCampaign(campaign))
 	}
 	after, _ := o.Promise(campaign)
 	return Decision{Register: after, Campaign: campaign}

@@ -26,7 +26,8 @@
 //	Forward          any member → first owner that is up           ForwardAnswer
 //	Propose          coordinator → its own vnode                   Campaign or Proposed, then Committed
 //	Prepare          coordinator → other owners, after Campaign    Promise or Outbid
-//	Accept           coordinator → other owners, after Proposed    Accepted or Outbid
+//	Accept           coordinator → other owners, after Proposed;   Accepted or Outbid
+//	                 an offer → one other owner
 //
 //	Get and list (package quorum)
 //	Read             coordinator → owners, fallbacks               ReadAnswer

@@ -33,6 +33,7 @@ func (p *partition) status() error {
 		// A newer agreed state may have lowered the number of owners that the rebuild needs data from.
 		p.completeIfPossible()
 	}
+	p.withdrawOffers()
 	p.answerAfterAll(replica.StatusAnswer{
 		Seen: p.asOwner.merged(), Life: p.life, Roots: tr.roots(), Incomplete: p.incomplete, Closed: max(0, p.closedUpTo.UnixMilli()),
 	})

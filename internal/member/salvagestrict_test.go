@@ -122,7 +122,7 @@ func TestSalvageStrictKeys(t *testing.T) {
 		run(t, false, counts{Left: 1})
 		c.filters[b].set(t, func(env replica.Envelope, back peer.Answerer) bool {
 			switch env.Message.(type) {
-			case replica.Prepare, replica.Forward: // b takes no part in a write, and coordinates none
+			case replica.Prepare, replica.Accept, replica.Forward: // b takes no part in a write, and coordinates none
 				back.Answer(answerTo(env, refusal(replica.KindStorage)))
 				return true
 			}

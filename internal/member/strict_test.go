@@ -40,13 +40,16 @@ func TestStrictKeys(t *testing.T) {
 			})
 		}
 	}
-	t.Run("one campaign", func(t *testing.T) {
-		k, leader := keyIn(front, "three", 2), c.owner(2, 0)
-		before := metric(t, leader.observer.registry, "strict_campaigns_total")
-		for _, m := range all {
-			strictClientOf(t, m, "three").put(k.Key, "v")
-		}
-		equal(t, "campaigns", metric(t, leader.observer.registry, "strict_campaigns_total")-before, 1)
+	t.Run("no campaign", func(t *testing.T) {
+		// The partition's first new key campaigns, and so does a write whose offer is overdue.
+		until(t, "a new key is written through all members without a campaign", func() bool {
+			k, leader := keyIn(front, "three", 2), c.owner(2, 0)
+			before := metric(t, leader.observer.registry, "strict_campaigns_total")
+			for _, m := range all {
+				strictClientOf(t, m, "three").put(k.Key, "v")
+			}
+			return metric(t, leader.observer.registry, "strict_campaigns_total") == before
+		})
 	})
 	t.Run("repair", func(t *testing.T) { strictRepair(t, c) })
 	t.Run("no majority", func(t *testing.T) { strictWithoutMajority(t, c) })

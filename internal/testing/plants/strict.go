@@ -3,8 +3,8 @@ package plants
 // unordered matches the violations of a strict key that has two truths.
 var unordered = []string{"not linearizable", "names two states", "has two versions"}
 
-// The plants in this file break the agreement on strict keys (package register). Many seeds find the last three, so
-// only the first three are tried by every test run.
+// The plants in this file break the agreement on strict keys (package register). Only the first three are tried in the
+// simulation by every test run.
 var strict = []Plant{
 	{
 		Name:    "promise-not-synced",
@@ -89,5 +89,75 @@ var strict = []Plant{
 `,
 		}},
 		Simulated: &Simulated{Strict: true, Seed: 8, Violations: unordered},
+	},
+	{
+		Name:    "offer-replaces-a-state",
+		Mistake: "an owner accepts an offer although it has a state of the key, so a first owner that missed the key creates it a second time",
+		Edits: []Edit{{
+			File: "register/offer.go",
+			Old:  "if o.Object.IsRegister() {",
+			New:  "if false {",
+		}},
+		Simulated: &Simulated{Strict: true, Seed: 1, Violations: unordered},
+	},
+	{
+		Name:    "offer-shares-its-ballot",
+		Mistake: "the winner of a campaign in a shared term uses the ballot of the offer, which another owner may have accepted for another state",
+		Edits: []Edit{{
+			File: "register/ballot.go",
+			Old:  "return campaign + 2",
+			New:  "return campaign + 1",
+		}},
+		Tested: &Tested{Package: "./vnode", Test: "TestCampaignLeavesOutTheBallotOfTheOffer"},
+	},
+	{
+		Name:    "shared-term-outlasts-a-life",
+		Mistake: "a vnode goes on with its shared term after it lost a record, and offers a second state with the same ballot",
+		Edits: []Edit{{
+			File: "register/offer.go",
+			Old:  "shared.Campaign.Life != p.Life || ",
+			New:  "",
+		}},
+		Tested: &Tested{Package: "./vnode", Test: "TestSharedTermEndsWithTheLife"},
+	},
+	{
+		Name:    "shared-term-known-to-one",
+		Mistake: "a shared term counts as won although no other owner has closed the terms before it, so an emptied owner uses it again",
+		Edits: []Edit{{
+			File: "quorum/strictwrite.go",
+			Old:  "1+w.closedBy >= majority",
+			New:  "true",
+		}},
+		Tested: &Tested{Package: "./quorum", Test: "TestSharedTermNeedsAnOwnerThatHasClosed"},
+	},
+	{
+		Name:    "offer-outlasts-a-comparison",
+		Mistake: "a write counts the vote for its offer although that owner was emptied and compared since, so only one owner has the write",
+		Edits: []Edit{{
+			File: "vnode/exchange.go",
+			Old:  "\tp.withdrawOffers()\n",
+			New:  "",
+		}},
+		Tested: &Tested{Package: "./vnode", Test: "TestComparisonWithdrawsOffers"},
+	},
+	{
+		Name:    "offer-to-all-owners",
+		Mistake: "an offer goes to both other owners, so a read can find a majority for a state that no comparison with the first owner brings back",
+		Edits: []Edit{{
+			File: "quorum/strictwrite.go",
+			Old:  "w.send(w.offeredTo, replica.Accept{",
+			New:  "w.sendOthers(replica.Accept{",
+		}},
+		Tested: &Tested{Package: "./quorum", Test: "TestFirstWriteTakesOneRoundTrip"},
+	},
+	{
+		Name:    "vote-for-an-offer-counts-for-more",
+		Mistake: "the vote for an offer is counted for a later state, which only the first owner has",
+		Edits: []Edit{{
+			File: "quorum/strictwrite.go",
+			Old:  "m.Ballot == w.offer.Ballot",
+			New:  "w.offer.Ballot != 0",
+		}},
+		Tested: &Tested{Package: "./quorum", Test: "TestVoteForAnOfferCountsForNoOtherState"},
 	},
 }

@@ -104,6 +104,9 @@ func (f *flight) observe(s replica.Send) {
 		if m.Write.Confirm && m.Write.Return == replica.ReturnBody && m.Above == 0 && m.Won.Ballot == 0 {
 			f.m.reach("strict: read confirmed by the leader")
 		}
+		if m.Won.Ballot != 0 && m.Latest.Ballots().Accepted == m.Won.Ballot+1 {
+			f.m.reach("strict: offer accepted")
+		}
 	case replica.Accept:
 		if k := f.m.w.strictKey(m.Key); k != nil { // otherwise it is a key of a ledger
 			k.checkProposal(m.Object)

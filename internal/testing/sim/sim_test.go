@@ -67,9 +67,11 @@ var (
 		"strict: record forgotten", "strict: written again after being forgotten", "strict: owners changed", "strict: value expired",
 		"strict: repeated if_match succeeded", "strict: repeated if_match refused", "strict: exactly-once write repeated",
 		"strict: write with unknown outcome was applied", "strict: crash after a promise", "strict: crash after a proposal",
-		"strict: write with n=2", "strict: write with n=3",
+		"strict: write with n=2", "strict: write with n=3", "strict: offer accepted",
 	}
-	strictWanted = []string{"strict: rebuilt", "strict: restored after corruption", "strict: write with n=1"}
+	strictWanted = []string{
+		"strict: rebuilt", "strict: restored after corruption", "strict: write with n=1", "strict: offer refused", "strict: crash after an offer",
+	}
 )
 
 // feedsWantedSoon and feedsWanted are the same for change feeds.

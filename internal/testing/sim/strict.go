@@ -15,6 +15,8 @@ const (
 	restMax = 40 * time.Second
 	// rushClients is how many clients contend for a strict key during a rush.
 	rushClients = 3
+	// lastingStrictKeys is how many strict keys are used throughout a run. Further ones are added for a few calls each.
+	lastingStrictKeys = 4
 )
 
 // strictKey is a key of a strict bucket type, and what the clients have seen of it.
@@ -46,10 +48,38 @@ func (w *world) drawStrictKeys() {
 		least = 2 // one replica does not survive a lost disk
 	}
 	most := w.config.Replicas
-	for i, n := range []int{most, most, 3, least + w.rng.IntN(most-least)} {
-		w.strictKeys = append(w.strictKeys, &strictKey{
-			w: w, n: n, key: replica.Key{Type: fmt.Sprint("strict", n), Bucket: bucket, Key: fmt.Sprint("s", i)},
-			proposals: make(map[causal.Ballot]proposal), hasRecord: make(map[*member]bool),
+	for i, n := range [lastingStrictKeys]int{most, most, 3, least + w.rng.IntN(most-least)} {
+		w.addStrictKey(replica.Key{Type: fmt.Sprint("strict", n), Bucket: bucket, Key: fmt.Sprint("s", i)}, n)
+	}
+}
+
+func (w *world) addStrictKey(key replica.Key, n int) *strictKey {
+	k := &strictKey{w: w, n: n, key: key, proposals: make(map[causal.Ballot]proposal), hasRecord: make(map[*member]bool)}
+	w.strictKeys = append(w.strictKeys, k)
+	return k
+}
+
+// addNeighbours adds three keys with the owners of k, one after the other within the given time. Clients contend for the
+// first write of each. One of these writes wins a shared term, so that the later ones are offered.
+func (k *strictKey) addNeighbours(within time.Duration) {
+	w, most := k.w, lastingStrictKeys+6
+	if w.config.Workloads == OnlyStrict {
+		most = lastingStrictKeys + 30
+	}
+	for range 3 {
+		w.after(w.upTo(within), func() {
+			if w.healed || len(w.strictKeys) >= most {
+				return
+			}
+			key := k.key
+			for i := 0; i == 0 || w.agreed.state.Partition(key) != k.partition(); i++ {
+				key.Key = fmt.Sprintf("s%d.%d", len(w.strictKeys), i)
+			}
+			added := w.addStrictKey(key, k.n)
+			added.isExcused = k.isExcused
+			for range rushClients {
+				w.newStrictClient().create(added)
+			}
 		})
 	}
 }
@@ -85,12 +115,13 @@ func (w *world) runStrict() {
 	for range clients {
 		w.newStrictClient().work(w.awakeKey, 4*time.Second, begin.Add(w.config.Length))
 	}
+	w.after(w.upTo(w.config.Length/2), func() { w.strictKeys[2].addNeighbours(time.Second) }) // that key has n=3
 	w.watchStrictRecords()
 }
 
 // awakeKey draws a strict key that does not rest. The first key never rests.
 func (w *world) awakeKey() *strictKey {
-	if k := w.strictKeys[w.rng.IntN(len(w.strictKeys))]; !w.now.Before(k.restsUntil) {
+	if k := w.strictKeys[w.rng.IntN(lastingStrictKeys)]; !w.now.Before(k.restsUntil) {
 		return k
 	}
 	return w.strictKeys[0]
@@ -103,8 +134,11 @@ func (k *strictKey) mayRest() {
 	}
 }
 
-// rush has further clients contend for the key for a while.
+// rush has further clients contend for the key for a while, and for new keys of the same owners.
 func (k *strictKey) rush(length time.Duration) {
+	if k.n == 2 || k.n == 3 {
+		k.addNeighbours(length)
+	}
 	for range rushClients {
 		k.w.newStrictClient().work(func() *strictKey { return k }, 200*time.Millisecond, k.w.now.Add(length))
 	}
@@ -152,7 +186,7 @@ func (w *world) noteStrictRebuilt(move replica.Move) {
 // begins anew once the cluster has settled. Its ballots must still be unique, and its owners must still agree in the end. All
 // other keys have to stay linearizable.
 func (w *world) excuseStrictKeys(known *ring.Ring) {
-	for _, k := range w.strictKeys {
+	for i, k := range w.strictKeys {
 		differs := func(r *ring.Ring) bool {
 			p := k.partition()
 			return r.Epoch().Compare(known.Epoch()) > 0 && !slices.Equal(r.Owners(p)[:k.n], known.Owners(p)[:k.n])
@@ -165,7 +199,9 @@ func (w *world) excuseStrictKeys(known *ring.Ring) {
 			w.reach("strict: excused by a recovery")
 			k.checkHistory()
 			k.isExcused = true
-			k.rush(w.upTo(windowMax / 2))
+			if i < lastingStrictKeys {
+				k.rush(w.upTo(windowMax / 2))
+			}
 		}
 	}
 }

@@ -47,6 +47,19 @@ func (c *strictClient) work(choose func() *strictKey, pauseMax time.Duration, un
 	})
 }
 
+// create tries to write the first value of k, and makes further calls for a moment.
+func (c *strictClient) create(k *strictKey) {
+	w, op := c.w, c.put(k)
+	op.write.IfAbsent, op.write.Once = w.chance(70), w.chance(20)
+	w.after(w.upTo(w.upTo(600*time.Millisecond)), func() {
+		if !w.healed {
+			c.do(k, op, func(*call) {
+				c.work(func() *strictKey { return k }, 200*time.Millisecond, w.now.Add(30*time.Millisecond))
+			})
+		}
+	})
+}
+
 // draw chooses the next call for k.
 func (c *strictClient) draw(k *strictKey) *call {
 	w, seen := c.w, c.seen[k]

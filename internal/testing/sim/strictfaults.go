@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -90,7 +91,7 @@ func (w *world) loseLeader(f Fault) {
 
 // rushMovingKey sometimes starts a duel for a strict key whose partition is about to get other owners.
 func (w *world) rushMovingKey() {
-	for _, k := range w.strictKeys {
+	for _, k := range w.strictKeys[:min(len(w.strictKeys), lastingStrictKeys)] {
 		isMoving := slices.ContainsFunc(w.agreed.state.Active(), func(m replica.Move) bool { return m.Partition == k.partition() })
 		if isMoving && !w.now.Before(k.restsUntil) && w.chance(w.strictShare()/2) {
 			k.duel(w.upTo(windowMax/2), false)
@@ -106,8 +107,11 @@ func (f *flight) observeStrict(e replica.Event) {
 	switch m := a.Message.(type) {
 	case replica.Outbid:
 		w.reach("strict: outbid")
+		if m.Closed != 0 {
+			w.reach("strict: offer refused")
+		}
 	case replica.ReadAnswer:
-		if causal.BallotsOf(m.Seen, len(f.view.Owners)).Promised != 0 {
+		if closed := causal.BallotsOf(m.Seen, len(f.view.Owners)).Promised; closed != 0 && !register.IsShared(closed+1) {
 			w.reach("strict: terms closed")
 		}
 	case replica.Promise:
@@ -119,7 +123,10 @@ func (f *flight) observeStrict(e replica.Event) {
 			w.byID[f.prepared[i].To].bounce(0)
 		}
 	case replica.Proposed:
-		if w.faults.voterCrashes > 0 && w.chance(5) {
+		if m.Offer.Ballot != 0 && w.faults.voterCrashes > 0 && w.chance(50) {
+			w.reach("strict: crash after an offer")
+			f.m.bounce(w.upTo(w.config.DelayMax))
+		} else if w.faults.voterCrashes > 0 && w.chance(5) {
 			// Other owners may have the state before the leader has synced it.
 			w.reach("strict: crash after a proposal")
 			f.m.bounce(w.upTo(w.config.DelayMax))

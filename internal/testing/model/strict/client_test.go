@@ -149,12 +149,25 @@ func (r *run) replay(in opInput) (out opOutput) {
 			out.outcome = r.outcomeOf(in.call, fx.Result)
 			return out
 		}
-		if !fx.Tick.IsZero() && fx.Tick.Before(now.Add(time.Second)) {
+		// An offer is never overdue here. A lost connection has the same effect, and the budget bounds that.
+		if !isOfferOpen(events) && !fx.Tick.IsZero() && fx.Tick.Before(now.Add(time.Second)) {
 			queue = append(queue, replica.Tick{}) // the pause after being outbid ends at once
 		}
 	}
 	out.op = r.ops.add(opState{fingerprint(op), events})
 	return out
+}
+
+// isOfferOpen reports whether an op with these events has got an offer from its vnode, and since then at most Committed.
+func isOfferOpen(events []replica.Event) bool {
+	for _, e := range slices.Backward(events) {
+		a, _ := e.(replica.Answer)
+		if _, ok := a.Message.(replica.Committed); !ok {
+			p, _ := a.Message.(replica.Proposed)
+			return p.Offer.Ballot != 0
+		}
+	}
+	return false
 }
 
 func isRefusal(m replica.Message) bool {
@@ -170,7 +183,7 @@ func (r *run) newOp(c, view uint8) quorum.Op {
 		Quorums: replica.Quorums{N: r.n, R: r.majority(), W: r.majority(), Linearizable: true},
 	}
 	for _, id := range known.Owners(part) {
-		v.Owners = append(v.Owners, quorum.Candidate{ID: id, Up: true})
+		v.Owners = append(v.Owners, quorum.Candidate{ID: id, Up: id != idOf[memberB] || !r.avoidB.has(c)})
 	}
 	if kind == get {
 		if !r.keeps(readNeedsMajority) {

@@ -3,7 +3,7 @@
 //
 // The scenarios combine puts, deletions, conditional writes, retries and reads with lost and late messages, crashes that
 // lose unsynced data, late copies from exchanges, moves, a rebuild while the removed owner still runs, lost stores, corrupt
-// records, and the forgetting of a deleted key.
+// records, the forgetting of a deleted key, and offers of a first state.
 //
 // # What is checked
 //
@@ -29,6 +29,7 @@
 //   - The handlers of a vnode, which store a decision and answer after a sync.
 //   - When an incomplete vnode is complete again.
 //   - When a vnode closes a term, notes that it has merged the term, and removes a record.
+//   - The campaigns of other keys for a shared term, which take one step here.
 //   - The steps of an exchange and of a move. Packages model and moves have finer steps.
 //
 // # What is left out

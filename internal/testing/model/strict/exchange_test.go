@@ -111,6 +111,7 @@ func (r *run) compare(s *state, a, b uint8) exchange {
 	})
 	x := exchange{view: max(s.m[a].view, s.m[b].view)}
 	for i, m := range [2]uint8{a, b} {
+		r.withdrawOffer(&s.m[m])
 		x.sides[i] = side{member: m, life: s.m[m].life, seen: s.m[m].mem.seen, isComplete: !s.m[m].mem.incomplete, lacks: lacks[i]}
 	}
 	return x

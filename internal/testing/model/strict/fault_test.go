@@ -42,7 +42,10 @@ func (r *run) stepFaults(s *state, emit emit) {
 // restart drops what a member has not synced, and ends its ops. Their requests to other members are still under way.
 func (r *run) restart(s *state, who uint8) {
 	v := &s.m[who]
-	v.mem, v.volatile = v.dur, volatile{}
+	shared := v.shared
+	if v.mem, v.volatile = v.dur, (volatile{}); !r.keeps(sharedTermForOneLife) {
+		v.shared = shared
+	}
 	v.life++
 	for c, call := range r.calls {
 		if call.at == who {

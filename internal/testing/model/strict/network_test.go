@@ -1,6 +1,7 @@
 package strict_test
 
 import (
+	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/vnode"
 )
@@ -57,7 +58,8 @@ func (r *run) deliver(s *state, i index) {
 		}
 		spend(&s.left.campaigns)
 	}
-	v.mem.object, v.campaign = out.object, out.campaign
+	v.mem.object, v.campaign, v.shared = out.object, out.campaign, out.shared
+	r.raiseSeen(&v.mem, causal.Ballots{Promised: out.closed})
 	if m.seq == 0 {
 		return
 	}
@@ -113,6 +115,11 @@ func (r *run) mayLose(s *state, m uint8) bool {
 }
 
 func (r *run) isOutbid(s *state, m message) bool {
-	_, ok := r.bodies.at(r.handle(s, m).now).(replica.Outbid)
+	// A refused offer that is not below the promise may be accepted once the owner has removed its record. That takes a
+	// closing of the promised term, which may be an earlier one than the offer's.
+	outbid, ok := r.bodies.at(r.handle(s, m).now).(replica.Outbid)
+	if a, isAccept := r.bodies.at(m.body).(replica.Accept); ok && isAccept && a.IsOffer {
+		return outbid.Promised > decode(a.Object).Ballots().Accepted
+	}
 	return ok
 }

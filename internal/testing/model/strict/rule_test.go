@@ -39,4 +39,10 @@ const (
 	promiseKeepsRecord
 	lateDeletionIsKept
 	forgottenWriteIsUnknown
+
+	offerNeedsNoRecord
+	offerHasItsOwnBallot
+	comparisonWithdrawsOffers
+	sharedTermForOneLife
+	majorityKnowsSharedTerm
 )

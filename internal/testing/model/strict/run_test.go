@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/testing/model/explore"
+	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/vnode"
 )
@@ -28,6 +29,8 @@ type run struct {
 	statuses  *table[vnode.SlotStatus, vnode.SlotStatus, uint8]
 	peers     *table[peer, peer, uint8]
 
+	sharedTerms *table[register.SharedTerm, register.SharedTerm, uint8]
+
 	handled  memo[vnodeInput, vnodeOutput]
 	stepped  memo[opInput, opOutput]
 	compared memo[[2]holding, [2]index]
@@ -43,6 +46,7 @@ func newRun(sc scenario, without rule) *run {
 		ops:     newTable[index](func(o opState) string { return o.fingerprint }),
 		ballots: newTable[uint8](itself[causal.Ballot]), seens: newTable[uint8](itself[causal.Ballots]),
 		statuses: newTable[uint8](itself[vnode.SlotStatus]), peers: newTable[uint8](itself[peer]),
+		sharedTerms: newTable[uint8](itself[register.SharedTerm]),
 	}
 	r.n = max(r.n, 3)
 	r.calls = append([]call{{put, r.leader, 0}}, sc.calls...)
@@ -58,14 +62,19 @@ func (r *run) explore() explore.Result {
 	return explore.Model[state, label]{Start: r.start(), Steps: r.steps, Check: r.check}.Explore(0)
 }
 
-// start returns the first state. Call 0 has put a value, and the steps of scenario.prefix were taken, with all rules.
+// start returns the first state. Call 0 has put a value unless the key is new, and the steps of scenario.prefix were taken,
+// with all rules.
 func (r *run) start() state {
 	sc, without := r.scenario, r.without
 	r.without, r.lazy, r.pairs = allRules, 0, 0
 	r.closers, r.reapers = everyone, everyone
-	s := state{left: budget{unlimited, unlimited, unlimited, unlimited, unlimited, unlimited, unlimited, unlimited}}
+	s := state{left: budget{unlimited, unlimited, unlimited, unlimited, unlimited, unlimited, unlimited, unlimited, unlimited}}
 	r.beginMove(&s)
-	r.complete(&s, 0)
+	if r.isNew {
+		s.history[0].status = notApplied
+	} else {
+		r.complete(&s, 0)
+	}
 	r.first = r.ballots.at(s.history[0].version)
 	for _, step := range r.prefix {
 		r.take(&s, step)
@@ -128,6 +137,7 @@ func (r *run) steps(s *state, yield func(label, *state)) {
 	r.stepFaults(s, emit)
 	r.stepExchanges(s, emit)
 	r.stepForgetting(s, emit)
+	r.stepSharing(s, emit)
 	r.stepChange(s, emit)
 }
 
@@ -167,6 +177,9 @@ func describeBody(m replica.Message) string {
 	case replica.Prepare:
 		return fmt.Sprintf("Prepare %x", m.Ballot)
 	case replica.Accept:
+		if m.IsOffer {
+			return fmt.Sprintf("Offer %x", decode(m.Object).Ballots().Accepted)
+		}
 		return fmt.Sprintf("Accept %x", decode(m.Object).Ballots().Accepted)
 	}
 	return strings.TrimPrefix(fmt.Sprintf("%T", m), "replica.")

@@ -9,8 +9,12 @@ type scenario struct {
 	// leader has put the first value. All owners but those in missed have voted for it.
 	leader uint8
 	missed set
+	// isNew says that there is no first value. IsShared says that the first owner uses shared terms, which isNew implies.
+	isNew, isShared bool
 	// calls are the further calls, numbered from 1.
 	calls []call
+	// avoidB are the calls whose coordinators take B to be down, and so send their offers to C.
+	avoidB set
 	// prefix has the labels of the steps that lead to the first state. They spend no budget.
 	prefix []string
 	change change
@@ -41,6 +45,9 @@ var (
 		"A and B are compared", "A and C are compared", "B and C are compared", "A removes its record", "B removes its record", "C removes its record",
 	}
 )
+
+// shared is the step after which A offers its first writes.
+const shared = "A wins a shared term with B"
 
 // small are the scenarios that are always explored.
 var small = map[string]scenario{
@@ -114,6 +121,42 @@ var small = map[string]scenario{
 		calls: []call{{del, a, 0}, {put, n, 0}}, change: twoMoves, budget: budget{campaigns: 2},
 		prefix: slices.Concat([]string{"call 1 completes"}, allMerge, allRemove),
 	},
+
+	"campaign for a shared term": {isNew: true, calls: []call{{create, a, 0}, {create, b, 0}}, budget: budget{campaigns: 2}},
+	"offer and a candidate": {
+		isNew: true, prefix: []string{shared}, calls: []call{{create, a, 0}, {create, c, 0}}, budget: budget{campaigns: 2, losses: 1},
+	},
+	"offer for a key that the first owner has missed": {
+		isNew: true, missed: of(a), prefix: []string{"call 1 completes", shared}, calls: []call{{put, b, 0}, {create, a, 0}}, budget: budget{campaigns: 1},
+	},
+	"offer and a second write": {
+		isNew: true, prefix: []string{shared}, calls: []call{{create, a, 0}, {create, a, 0}}, budget: budget{losses: 1},
+	},
+	"offer and a crash": {
+		isNew: true, prefix: []string{shared}, calls: []call{{put, a, 0}, {put, a, of(1)}}, avoidB: of(2), lazy: of(a), faulty: of(a),
+		budget: budget{crashes: 1, sharings: 1},
+	},
+	"offer and a lost vote": {
+		isNew: true, prefix: []string{shared}, calls: []call{{put, a, 0}}, faulty: of(b), budget: budget{campaigns: 1, wipes: 1, exchanges: 2},
+	},
+	"offer and a lost store": {
+		isNew: true, calls: []call{{put, a, 0}, {put, a, of(1)}}, avoidB: of(2), faulty: of(a), pairs: of(a),
+		budget: budget{wipes: 1, exchanges: 2, sharings: 2},
+	},
+	"offer and a corrupt record": {
+		isNew: true, prefix: []string{shared}, calls: []call{{put, a, 0}}, faulty: of(a, b), budget: budget{campaigns: 1, damages: 1},
+	},
+	"offer and a move": {
+		isNew: true, prefix: []string{shared}, calls: []call{{create, a, 0}, {create, n, 0}}, change: move, budget: budget{campaigns: 1, sharings: 1},
+	},
+	"offer and a rebuild": {
+		isNew: true, prefix: []string{shared}, calls: []call{{create, a, 0}, {create, n, 0}}, change: rebuild,
+		budget: budget{campaigns: 1, exchanges: 2, sharings: 1},
+	},
+	"offer of a forgotten key": {
+		calls: []call{{del, a, 0}, {create, a, 0}, {create, b, 0}}, reapers: of(b), isShared: true, budget: budget{campaigns: 1, sharings: 1},
+		prefix: slices.Concat([]string{"call 1 completes"}, allMerge, allRemove[:4]),
+	},
 }
 
 // large are the scenarios that are explored with -model.large.
@@ -145,6 +188,21 @@ var large = map[string]scenario{
 	},
 	"forgetting and a lost store": {
 		calls: []call{{del, a, 0}}, faulty: of(a, c), closers: of(b), reapers: of(c), budget: budget{closings: 1, wipes: 1, exchanges: unlimited, slows: 1},
+	},
+	"two offers and a corrupt record": {
+		isNew: true, prefix: []string{shared}, calls: []call{{put, a, 0}, {put, a, of(1)}}, avoidB: of(2), faulty: of(a, b),
+		budget: budget{campaigns: 1, damages: 1},
+	},
+	"offer, a lost vote and a read": {
+		isNew: true, prefix: []string{shared}, calls: []call{{put, a, 0}, {get, c, 0}}, faulty: of(b), budget: budget{wipes: 1, exchanges: 2},
+	},
+	"offer and crashes": {
+		isNew: true, calls: []call{{create, a, 0}, {create, a, of(1)}, {get, c, 0}}, lazy: of(a, b), faulty: of(a, b),
+		budget: budget{campaigns: 1, crashes: 1, sharings: 2},
+	},
+	"offer and forgetting": {
+		isNew: true, prefix: []string{shared}, calls: []call{{create, a, 0}, {del, b, 0}}, closers: of(b), reapers: of(b),
+		budget: budget{campaigns: 1, closings: 1, exchanges: unlimited},
 	},
 	"forgetting and a corrupt record": {
 		calls: []call{{del, a, 0}}, faulty: of(a, b, c), closers: of(b), reapers: of(c), budget: budget{closings: 1, damages: 1, exchanges: unlimited, slows: 1},

@@ -76,6 +76,7 @@ type disk struct {
 // volatile is what a vnode forgets when its member crashes.
 type volatile struct {
 	campaign uint8 // index into run.ballots
+	shared   uint8 // index into run.sharedTerms
 	// compared are the owners that an incomplete vnode was compared with. Sources are those of them that were complete.
 	compared, sources set
 	// peers has what the last exchange with each member showed, as indexes into run.peers.
@@ -96,6 +97,7 @@ type budget struct {
 	crashes, wipes, damages    uint8
 	losses                     uint8 // of messages, such that the coordinator learns of the loss
 	exchanges, slows, closings uint8
+	sharings                   uint8 // campaigns for a shared term that other keys win
 }
 
 // unlimited is a budget that is never used up.

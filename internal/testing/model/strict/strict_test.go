@@ -71,6 +71,12 @@ func TestEveryRuleIsNeeded(t *testing.T) {
 		{promiseKeepsRecord, "a record stays until the term of its promise is merged", "forgetting and promises"},
 		{lateDeletionIsKept, "a deletion that arrives in a closed term waits for the next closing", "forgetting and a late deletion"},
 		{forgottenWriteIsUnknown, "the outcome of a forgotten attempt is unknown", "forgetting and a retry"},
+
+		{offerNeedsNoRecord, "an owner with a record refuses an offer", "offer for a key that the first owner has missed"},
+		{offerHasItsOwnBallot, "a campaign leaves the ballot of the offer out", "offer and a second write"},
+		{comparisonWithdrawsOffers, "a comparison withdraws open offers", "offer and a lost vote"},
+		{sharedTermForOneLife, "a shared term is used in one life", "offer and a crash"},
+		{majorityKnowsSharedTerm, "a majority closes the terms before a shared one", "offer and a lost store"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got := newRun(small[c.in], c.rule).explore()

@@ -25,14 +25,16 @@ func (r *run) known(h holding) causal.Known {
 // vnodeInput is all that the answer to an admitted request depends on.
 type vnodeInput struct {
 	holding
-	body                 index
-	campaign, slot, life uint8
+	body                         index
+	campaign, shared, slot, life uint8
 }
 
 type vnodeOutput struct {
 	object     index
 	campaign   uint8
 	isCampaign bool // the vnode has begun a new campaign
+	shared     uint8
+	closed     causal.Ballot // up to which the vnode closes the terms
 	// now and afterSync are the answers, or 0.
 	now, afterSync index
 	// isEarly says that afterSync does not wait for the sync, because that rule is taken out.
@@ -80,13 +82,18 @@ func (r *run) serves(s *state, m, view uint8, request replica.Message) bool {
 func (r *run) handle(s *state, m message) vnodeOutput {
 	v := &s.m[m.to]
 	if !r.serves(s, m.to, m.view, r.bodies.at(m.body)) {
-		return vnodeOutput{object: v.mem.object, campaign: v.campaign, now: r.handled.get(vnodeInput{}, r.refusal).now}
+		return vnodeOutput{object: v.mem.object, campaign: v.campaign, shared: v.shared, now: r.handled.get(vnodeInput{}, r.refusal).now}
 	}
-	in := vnodeInput{v.mem.holding(), m.body, v.campaign, uint8(r.role(s, m.to).Slot), m.to<<4 + 1}
-	if r.keeps(leaderForOneLife) {
-		in.life += v.life
-	}
+	in := vnodeInput{v.mem.holding(), m.body, v.campaign, v.shared, uint8(r.role(s, m.to).Slot), r.lifeOf(s, m.to)}
 	return r.handled.get(in, func() vnodeOutput { return r.decide(in) })
+}
+
+// lifeOf returns the number that names the present life of member m.
+func (r *run) lifeOf(s *state, m uint8) uint8 {
+	if !r.keeps(leaderForOneLife) {
+		return m<<4 + 1
+	}
+	return m<<4 + 1 + s.m[m].life
 }
 
 func (r *run) refusal() vnodeOutput { return vnodeOutput{now: r.bodies.add(refused)} }
@@ -96,11 +103,14 @@ func (r *run) decide(in vnodeInput) vnodeOutput {
 	if !r.keeps(closedTermRefused) {
 		owner.Seen = causal.Ballots{Accepted: r.seens.at(in.seen).Accepted}.Vector(r.n)
 	}
-	out := vnodeOutput{object: in.object, campaign: in.campaign}
+	out := vnodeOutput{object: in.object, campaign: in.campaign, shared: in.shared}
 	answer := func(isDurable rule, m replica.Message) {
 		out.afterSync, out.isEarly = r.bodies.add(m), !r.keeps(isDurable)
 	}
-	outbid := vnodeOutput{object: in.object, campaign: in.campaign, now: r.bodies.add(replica.Outbid{Promised: owner.Promised()})}
+	outbid := func(closed causal.Ballot) vnodeOutput {
+		out.now = r.bodies.add(replica.Outbid{Promised: owner.Promised(), Closed: closed})
+		return out
+	}
 	switch m := r.bodies.at(in.body).(type) {
 	case replica.Read:
 		a := replica.ReadAnswer{Context: owner.Object.Context, Seen: owner.Seen, Voted: owner.Object.HasVote()}
@@ -111,14 +121,18 @@ func (r *run) decide(in vnodeInput) vnodeOutput {
 	case replica.Prepare:
 		after, ok := owner.Promise(m.Ballot)
 		if !ok {
-			return outbid
+			return outbid(0)
 		}
-		out.object = r.store(after, owner.Seen)
-		answer(promiseIsDurable, replica.Promise{Object: encode(r.latest(causal.Known{Object: after, Seen: owner.Seen}))})
+		out.object, out.closed = r.store(after, owner.Seen), register.ClosedBy(m.Ballot)
+		answer(promiseIsDurable, replica.Promise{Object: encode(r.latest(causal.Known{Object: after, Seen: owner.Seen})), HasClosed: out.closed != 0})
 	case replica.Accept:
-		after, ok := owner.Accept(decode(m.Object))
+		accept, closed := owner.Accept, causal.Ballot(0)
+		if m.IsOffer && r.keeps(offerNeedsNoRecord) {
+			accept, closed = owner.AcceptOffer, causal.BallotsOf(owner.Seen, r.n).Promised
+		}
+		after, ok := accept(decode(m.Object))
 		if !ok {
-			return outbid
+			return outbid(closed)
 		}
 		out.object = r.store(after, owner.Seen)
 		answer(voteIsDurable, replica.Accepted{})
@@ -140,8 +154,15 @@ func (r *run) propose(in vnodeInput, owner register.Owner, m replica.Propose) vn
 	case !r.keeps(promiseHasMergedTerms):
 		owner.Seen = owner.Seen.Promises()
 	}
-	d := owner.Propose(p, m)
-	out := vnodeOutput{object: r.store(d.Register, owner.Seen), campaign: r.ballots.add(d.Campaign), afterSync: r.bodies.add(replica.Committed{})}
+	d, shared := r.proposeOrOffer(owner, p, r.sharedTerms.at(in.shared), m)
+	out := vnodeOutput{
+		object: r.store(d.Register, owner.Seen), campaign: r.ballots.add(d.Campaign), shared: r.sharedTerms.add(shared), closed: d.Closed,
+		afterSync: r.bodies.add(replica.Committed{}),
+	}
+	if ballot := d.Offer.Ballots().Accepted; ballot != 0 {
+		out.now = r.bodies.add(replica.Proposed{Object: encode(d.Offer), Ballot: ballot, Version: ballot, Offer: replica.Campaign{Ballot: d.Campaign, Life: p.Life}})
+		return out
+	}
 	if d.Campaign != 0 {
 		out.isCampaign, out.now = d.Campaign != p.Campaign, r.bodies.add(replica.Campaign{Ballot: d.Campaign, Life: p.Life})
 		out.isEarly = !r.keeps(ownPromiseIsDurable)
