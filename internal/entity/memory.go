@@ -24,7 +24,7 @@ func (e *entity) takeInMemory(ctx context.Context, t *turn) (none replica.CallAn
 	if e.typed == nil {
 		e.typed, e.state = e.runner.def.New(&e.Handle)
 	}
-	answer, err := e.runMethod(ctx, t)
+	answer, err := e.runMethod(ctx, t, nil)
 	if e.isDeleted && err == nil && !answer.Failed {
 		e.typed, e.state = nil, nil
 	}

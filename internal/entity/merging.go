@@ -28,7 +28,7 @@ func (e *entity) takeMerging(ctx context.Context, t *turn) (none replica.CallAns
 		r.def.SetMap(e.state, value)
 		e.readAt = now
 	}
-	answer, err := e.runMethod(ctx, t)
+	answer, err := e.runMethod(ctx, t, nil)
 	if err != nil {
 		return none, err
 	}

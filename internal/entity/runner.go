@@ -45,7 +45,9 @@ type entity struct {
 	loaded
 
 	// These are guarded by runner.mu.
-	queue     []*turn // the first one is running
+	queue []*turn
+	// begun is how many turns at the front of the queue run, or wait for a shared write.
+	begun     int
 	idleSince time.Time
 	// idle is the entity's element of runner.mu.idle. It is nil from the arrival of a call until the queue is empty, so an
 	// entity with calls is never unloaded.
@@ -61,6 +63,8 @@ type turn struct {
 	visit func(state any)
 	// hasRun says that the method has been called.
 	hasRun bool
+	// isAlone says that the call needs a write of its own.
+	isAlone bool
 
 	done   chan struct{} // closed when answer and err are set
 	answer replica.CallAnswer
@@ -210,7 +214,7 @@ func (r *runner) withdraw(p ring.PartitionID, t *turn) bool {
 		return false
 	}
 	i := slices.Index(e.queue, t)
-	if i <= 0 {
+	if i < max(e.begun, 1) {
 		return false
 	}
 	e.queue = slices.Delete(e.queue, i, i+1)
@@ -287,17 +291,30 @@ func (r *runner) unloadIfIdleSince(t time.Time) bool {
 func (r *runner) workOff(e *entity) {
 	r.mu.Lock()
 	for len(e.queue) > 0 {
+		if e.begun = 0; e.mayShareLocked() {
+			r.mu.Unlock()
+			e.takeShared()
+			r.mu.Lock()
+			continue
+		}
 		t := e.queue[0]
+		e.begun = 1
 		r.mu.Unlock()
 		answer, err := r.runTurn(t, func(ctx context.Context) (replica.CallAnswer, error) { return e.take(ctx, t) })
 		r.mu.Lock()
-		// The turn leaves the queue before its callers learn its outcome, so that a further attempt gets a turn of its own.
-		e.queue[0], e.queue = nil, e.queue[1:]
-		r.addCallsLocked(-1)
-		t.finish(answer, err)
+		e.finishFirstLocked(answer, err)
 	}
 	if e.queue = nil; e.idle == nil {
 		e.idleSince, e.idle = clock.Now(), r.mu.idle.PushBack(e)
 	}
 	r.mu.Unlock()
+}
+
+// finishFirstLocked ends the first turn in the queue. The turn leaves the queue before its callers learn its outcome, so
+// that a further attempt gets a turn of its own.
+func (e *entity) finishFirstLocked(answer replica.CallAnswer, err error) {
+	t := e.queue[0]
+	e.queue[0], e.queue, e.begun = nil, e.queue[1:], e.begun-1
+	e.runner.addCallsLocked(-1)
+	t.finish(answer, err)
 }

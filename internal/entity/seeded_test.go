@@ -31,7 +31,7 @@ func TestEntitiesUnderFaults(t *testing.T) {
 			inWorld(t, func(w *world) {
 				s := &seeded{
 					world: w, seed: seed, calls: make(map[string]*seededCall), effects: make(map[string]int),
-					versions: make(map[place][]string), records: make(map[place]record),
+					versions: make(map[place][]string), records: make(map[place]record), deleted: make(map[string]bool),
 				}
 				s.run()
 			})
@@ -47,18 +47,29 @@ const (
 
 // seeded is one run. The store's lock guards its maps and isIndexLost.
 //
-// The state of an entity is one note, which names the last change: a call, such as "c7", or the timer of that call, "t7".
-// The answer to a call is the note that it has found.
+// The state of an entity lists its last changes, the latest first. Each has a note, which names a call, such as "c7", or the
+// timer of that call, "t7". The answer to a call is the latest note that it has found.
 type seeded struct {
 	*world
 	seed  uint64
 	calls map[string]*seededCall
 	// effects counts the changes by their notes, and versions has the notes that each key has had.
-	effects     map[string]int
-	versions    map[place][]string
-	records     map[place]record
+	effects  map[string]int
+	versions map[place][]string
+	records  map[place]record
+	// deleted has the notes that a handler has found and deleted.
+	deleted     map[string]bool
 	isIndexLost bool
 	isCalm      atomic.Bool
+}
+
+// changeNotes is how many notes describe a change: its own note, the note before, and the time.
+const changeNotes = 3
+
+// withChange returns the notes of a state after a further change. They reach further back than the calls of one write.
+func withChange(notes []string, note string) []string {
+	notes = append([]string{note, strings.Join(notes[:min(1, len(notes))], ""), fmt.Sprint(time.Now().UnixNano())}, notes...)
+	return notes[:min(len(notes), 12*changeNotes)]
 }
 
 type seededCall struct {
@@ -92,7 +103,7 @@ func (s *seeded) service(name string) *Definition {
 		if time.Sleep(p.Takes); p.Note == "" {
 			return []byte(found), nil
 		}
-		e.Notes = []string{p.Note, found, fmt.Sprint(time.Now().UnixNano())}
+		e.Notes = withChange(e.Notes, p.Note)
 		if p.Cancels {
 			clear(e.timers)
 		}
@@ -101,6 +112,7 @@ func (s *seeded) service(name string) *Definition {
 		}
 		if p.Deletes {
 			e.Delete()
+			s.locked(func() { s.deleted[found] = s.deleted[found] || !p.Fails })
 		}
 		if p.Fails {
 			return nil, fmt.Errorf("%s", found)
@@ -109,7 +121,7 @@ func (s *seeded) service(name string) *Definition {
 	}
 	d.OnTimer = func(_ context.Context, typed any, timer string) error {
 		e := typed.(*scripted)
-		e.Notes = []string{timer, strings.Join(e.Notes[:min(1, len(e.Notes))], ""), fmt.Sprint(time.Now().UnixNano())}
+		e.Notes = withChange(e.Notes, timer)
 		if !s.isCalm.Load() && s.draw("timer fails", timer, now())%10 == 0 {
 			return fmt.Errorf("timer %s fails", timer)
 		}
@@ -208,6 +220,9 @@ func (s *seeded) newSeededCall(rnd *rand.Rand, n int) *seededCall {
 	if oneIn(8) {
 		c.Takes = time.Duration(rnd.Int64N(int64(time.Second)))
 	}
+	if c.Deletes {
+		c.Takes += 2 * sharedWithin // so the changes before it are written, and checkPut sees them
+	}
 	s.locked(func() { s.calls[c.Note] = c })
 	if oneIn(4) && !c.Once {
 		c.Note = ""
@@ -264,31 +279,50 @@ func (s *seeded) checkPut(key place, before, after []byte) {
 			s.t.Errorf("the timers of %v change from %v to %v without an effect", key, old.Timers, next.Timers)
 		}
 	default:
-		note, c := is[0], s.calls["c"+is[0][1:]]
-		s.versions[key] = append(s.versions[key], note)
-		if s.effects[note]++; s.effects[note] > 1 || is[1] != was[0] || c.Service != key.bucket || c.Key != key.key {
-			s.t.Errorf("%v changes from %v to %v, which is effect %d of %s", key, was, is, s.effects[note], note)
+		changes := slices.Collect(slices.Chunk(is, changeNotes))
+		last, want := was[0], make(map[string]int64)
+		if i := slices.IndexFunc(changes, func(c []string) bool { return c[0] == last }); i >= 0 {
+			changes = changes[:i]
+			maps.Copy(want, old.Timers)
+		} else if last != "" && s.deleted[last] { // the write begins with a deletion
+			last, s.versions[key] = "", append(s.versions[key], "")
 		}
-		want := maps.Clone(old.Timers)
-		if ran, _ := strconv.ParseInt(is[2], 10, 64); note[0] == 't' {
-			if due, isSet := want[note]; !isSet || ran < due*1e6 {
-				s.t.Errorf("timer %s has fired at %d, and the timers were %v", note, ran, old.Timers)
-			}
-			delete(want, note)
-		} else {
-			if c.found = is[1]; c.Fails || !c.mayBeApplied {
-				s.t.Errorf("call %s has failed, and takes effect", note)
-			}
-			if c.Cancels || want == nil {
-				want = make(map[string]int64)
-			}
-			if c.SetsTimer {
-				want["t"+note[1:]] = time.Unix(0, ran).Add(c.After + time.Millisecond - 1).UnixMilli()
-			}
+		if len(changes) == 0 {
+			s.t.Errorf("%v changes from %v to %v without an effect", key, was, is)
+		}
+		for _, change := range slices.Backward(changes) {
+			s.checkChange(key, last, change, want)
+			last = change[0]
 		}
 		if !maps.Equal(next.Timers, want) {
-			s.t.Errorf("after %s, the timers are %v, want %v", note, next.Timers, want)
+			s.t.Errorf("after %s, the timers are %v, want %v", last, next.Timers, want)
 		}
+	}
+}
+
+// checkChange checks one of the changes that a write stores, which must follow the note last. It updates the timers.
+func (s *seeded) checkChange(key place, last string, change []string, timers map[string]int64) {
+	note, c := change[0], s.calls["c"+change[0][1:]]
+	s.versions[key] = append(s.versions[key], note)
+	if s.effects[note]++; s.effects[note] > 1 || change[1] != last || c.Service != key.bucket || c.Key != key.key {
+		s.t.Errorf("%v changes from %q to %v, which is effect %d of %s", key, last, change, s.effects[note], note)
+	}
+	ran, _ := strconv.ParseInt(change[2], 10, 64)
+	if note[0] == 't' {
+		if due, isSet := timers[note]; !isSet || ran < due*1e6 {
+			s.t.Errorf("timer %s has fired at %d, and the timers were %v", note, ran, timers)
+		}
+		delete(timers, note)
+		return
+	}
+	if c.found = change[1]; c.Fails || !c.mayBeApplied {
+		s.t.Errorf("call %s has failed, and takes effect", note)
+	}
+	if c.Cancels {
+		clear(timers)
+	}
+	if c.SetsTimer {
+		timers["t"+note[1:]] = time.Unix(0, ran).Add(c.After + time.Millisecond - 1).UnixMilli()
 	}
 }
 

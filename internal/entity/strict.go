@@ -72,31 +72,56 @@ func isFinal(err error) bool {
 // runStrict runs the method on the state in memory, and stores the record if that is needed. IsSettled says that a write
 // has decided the outcome, in this turn or in an earlier attempt of the call.
 func (e *entity) runStrict(ctx context.Context, t *turn) (answer replica.CallAnswer, isSettled bool, err error) {
-	if t.Once {
+	r, err := e.runOn(ctx, t, e.record)
+	if err != nil || !r.needsWrite {
+		return r.answer, r.isRemembered, err
+	}
+	err = e.store(ctx, r.next)
+	return r.answer, err == nil || replica.KindOf(err) != replica.KindInvalid, err // an invalid write was never tried
+}
+
+// result is what a call has done in memory.
+type result struct {
+	answer replica.CallAnswer
+	// next is the record after the call.
+	next       record
+	needsWrite bool
+	// isRemembered says that the answer is that of an earlier attempt, and that the method has not run.
+	isRemembered bool
+}
+
+// runOn runs the method on the state in memory, which must be that of the record before.
+func (e *entity) runOn(ctx context.Context, t *turn, before record) (r result, err error) {
+	if r.next = before; t.Once {
 		// An answer that is found here was stored, even if the record is old. If none is found, the write will tell.
-		if answer, found, err := e.record.find(t.Request, e.runner.host.latest(), e.runner.def.Limits.OnceWindow); found || err != nil {
-			return answer, found, err
+		if r.answer, r.isRemembered, err = before.find(t.Request, e.runner.host.latest(), e.runner.def.Limits.OnceWindow); r.isRemembered || err != nil {
+			return r, err
 		}
 	}
-	if answer, err = e.runMethod(ctx, t); err != nil {
-		return answer, false, err
+	if r.answer, err = e.runMethod(ctx, t, before.Timers); err != nil {
+		return r, err
 	}
-	next, err := e.outcome(answer.Failed)
-	if err == nil && t.Once {
-		next.onceCalls, err = next.with(t.Request, answer)
+	if r.next, err = e.outcome(before, r.answer.Failed); err == nil && t.Once {
+		r.next.onceCalls, err = r.next.with(t.Request, r.answer)
 	}
-	if err != nil || !t.Once && next.sameEntity(e.record) {
-		return answer, false, err
+	r.needsWrite = t.Once || !r.next.sameEntity(before)
+	return r, err
+}
+
+// read reads the entity's key. A key without a value is no error.
+func (e *entity) read(ctx context.Context) (client.Object, error) {
+	found, err := e.runner.bucket().Get(ctx, e.Key)
+	if found.Context == nil && err != nil {
+		return found, errorOf(err, "the entity's state can't be read", false)
 	}
-	err = e.store(ctx, next)
-	return answer, err == nil || replica.KindOf(err) != replica.KindInvalid, err // an invalid write was never tried
+	return found, nil
 }
 
 // load reads the entity's key. If the key has changed since the entity last read or wrote it, load replaces the state.
 func (e *entity) load(ctx context.Context) (hasChanged bool, err error) {
-	found, err := e.runner.bucket().Get(ctx, e.Key)
-	if found.Context == nil && err != nil {
-		return false, errorOf(err, "the entity's state can't be read", false)
+	found, err := e.read(ctx)
+	if err != nil {
+		return false, err
 	}
 	if e.typed != nil && bytes.Equal(found.Context, e.context) {
 		return false, nil
@@ -108,22 +133,21 @@ func (e *entity) load(ctx context.Context) (hasChanged bool, err error) {
 			return false, lasting("the entity's key has a value that no entity has written: %v", err)
 		}
 	}
-	return true, e.restore()
-}
-
-// restore gives the entity a new state, which is decoded from its record.
-func (e *entity) restore() error {
-	e.typed, e.state = e.runner.def.New(&e.Handle)
-	if e.record.State == nil {
-		return nil
-	}
-	if err := e.runner.decodeState(e.record.State, e.state); err != nil {
-		return err
+	if err := e.restore(e.record); err != nil || e.record.State == nil {
+		return true, err
 	}
 	// Another version of the program may have written the state. That alone must not make a call look like a change.
-	var err error
 	e.record.State, err = e.runner.encodeState(e.state)
-	return err
+	return true, err
+}
+
+// restore gives the entity a new state, which is decoded from a record.
+func (e *entity) restore(from record) error {
+	e.typed, e.state = e.runner.def.New(&e.Handle)
+	if from.State == nil {
+		return nil
+	}
+	return e.runner.decodeState(from.State, e.state)
 }
 
 func (r *runner) decodeState(encoded []byte, state any) error {
@@ -144,11 +168,11 @@ func (r *runner) encodeState(state any) (encoded []byte, err error) {
 }
 
 // outcome returns the record after a handler. If the handler has failed, it takes the handler's changes back.
-func (e *entity) outcome(hasFailed bool) (record, error) {
-	next := e.record
+func (e *entity) outcome(before record, hasFailed bool) (record, error) {
+	next := before
 	switch {
 	case hasFailed:
-		return next, e.restore()
+		return next, e.restore(before)
 	case e.isDeleted:
 		next.State, next.Timers = nil, nil
 		e.typed, e.state = e.runner.def.New(&e.Handle)
@@ -158,7 +182,7 @@ func (e *entity) outcome(hasFailed bool) (record, error) {
 	if err != nil {
 		return next, err
 	}
-	if next.State, next.Timers = state, e.timers; e.record.State == nil {
+	if next.State, next.Timers = state, e.timers; before.State == nil {
 		// Looking at an entity that does not exist must not create it.
 		_, empty := e.runner.def.New(&e.Handle)
 		if untouched, _ := e.runner.encodeState(empty); bytes.Equal(state, untouched) {

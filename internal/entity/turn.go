@@ -33,13 +33,11 @@ var errNotBegun = replica.Errorf(replica.KindUnavailable, "the call has not begu
 
 // runTurn calls do with the context of a turn, unless the turn's time is over already.
 func (r *runner) runTurn(t *turn, do func(context.Context) (replica.CallAnswer, error)) (replica.CallAnswer, error) {
-	ctx, cancelForCaller := context.WithDeadline(r.host.ctx, t.deadline)
-	defer cancelForCaller()
+	ctx, cancel := r.contextUntil(t.deadline)
+	defer cancel()
 	if ctx.Err() != nil {
 		return replica.CallAnswer{}, errNotBegun
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.def.Limits.Timeout)
-	defer cancel()
 	ctx, end := r.host.tracer.BeginCall(ctx, t.traceparent, r.def.Name, t.Method)
 	var answer replica.CallAnswer
 	err := r.ensureTypes(ctx)
@@ -53,6 +51,11 @@ func (r *runner) runTurn(t *turn, do func(context.Context) (replica.CallAnswer, 
 	}
 	end(answer.Failed, err)
 	return answer, err
+}
+
+// contextUntil returns a context that ends at a caller's deadline, or after Limits.Timeout.
+func (r *runner) contextUntil(deadline time.Time) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(r.host.ctx, min(time.Until(deadline), r.def.Limits.Timeout))
 }
 
 // take carries out one turn. After an error, the entity's state in memory may differ from the stored one, so the next
@@ -80,17 +83,17 @@ func errAborted(cause error) error {
 // forget drops everything that the entity has in memory.
 func (e *entity) forget() { e.typed, e.state, e.loaded = nil, nil, loaded{} }
 
-// runMethod runs the method that t names.
-func (e *entity) runMethod(ctx context.Context, t *turn) (replica.CallAnswer, error) {
+// runMethod runs the method that t names, with the given timers set.
+func (e *entity) runMethod(ctx context.Context, t *turn, timers map[string]int64) (replica.CallAnswer, error) {
 	t.hasRun = true
-	return e.runHandler(ctx, t.Method, func(ctx context.Context) ([]byte, error) {
+	return e.runHandler(ctx, t.Method, timers, func(ctx context.Context) ([]byte, error) {
 		return e.runner.def.Methods[t.Method](ctx, e.typed, t.Body)
 	})
 }
 
 // runHandler runs a handler of the entity. Afterwards, the Handle has what the handler has done to it.
-func (e *entity) runHandler(ctx context.Context, name string, handler func(context.Context) ([]byte, error)) (replica.CallAnswer, error) {
-	e.timers, e.isDeleted = maps.Clone(e.record.Timers), false
+func (e *entity) runHandler(ctx context.Context, name string, timers map[string]int64, handler func(context.Context) ([]byte, error)) (replica.CallAnswer, error) {
+	e.timers, e.isDeleted = maps.Clone(timers), false
 	return e.runner.runHandler(context.WithValue(ctx, handleKey{}, &e.Handle), name, handler)
 }
 

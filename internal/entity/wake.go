@@ -158,7 +158,7 @@ func (r record) firstDue(passed int64) (name string, isDue bool) {
 
 // fire runs the handler of a timer, and returns the record after it.
 func (e *entity) fire(ctx context.Context, name string) (record, error) {
-	answer, err := e.runHandler(ctx, "OnTimer", func(ctx context.Context) ([]byte, error) {
+	answer, err := e.runHandler(ctx, "OnTimer", e.record.Timers, func(ctx context.Context) ([]byte, error) {
 		e.CancelTimer(name)
 		return nil, e.runner.def.OnTimer(ctx, e.typed, name)
 	})
@@ -168,7 +168,7 @@ func (e *entity) fire(ctx context.Context, name string) (record, error) {
 	case answer.Failed:
 		return record{}, errors.New(string(answer.Body))
 	}
-	return e.outcome(false)
+	return e.outcome(e.record, false)
 }
 
 // postpone takes back the changes of a timer that has failed, and sets the timer again. If it stayed due, it would block
@@ -177,7 +177,7 @@ func (e *entity) postpone(name string, failure error) error {
 	r := e.runner
 	r.metrics.ObserveTimer(false)
 	event.TimerFailed.Report(r.host.log, "service", r.def.Name, "key", e.Key, "timer", name, "error", failure.Error())
-	next, err := e.outcome(true)
+	next, err := e.outcome(e.record, true)
 	if err != nil {
 		return err
 	}
