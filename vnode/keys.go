@@ -46,8 +46,10 @@ func (h *history) seenKey(id ring.PartitionID) []byte {
 }
 
 // dataKey is the key of an object.
-func dataKey(id ring.PartitionID, k replica.Key) []byte {
-	return storage.AppendDataKey(nil, uint32(id), []byte(k.Type), []byte(k.Bucket), []byte(k.Key))
+func dataKey(id ring.PartitionID, k replica.Key) []byte { return appendDataKey(nil, id, k) }
+
+func appendDataKey(dst []byte, id ring.PartitionID, k replica.Key) []byte {
+	return storage.AppendDataKey(dst, uint32(id), []byte(k.Type), []byte(k.Bucket), []byte(k.Key))
 }
 
 func parseDataKey(key []byte) (replica.Key, error) {

@@ -57,13 +57,22 @@ func (c *Core) getFrom(ctx context.Context, r *ringdv1.GetRequest, bytesMax int)
 
 // getResponse returns the answer to a get. With head, it has no values.
 func (c *Core) getResponse(key replica.Key, head bool, result quorum.Result) *ringdv1.GetResponse {
-	out := &ringdv1.GetResponse{Context: c.seal(key, result.Context)}
-	visible := c.visible(key, result.Object)
-	if visible.Live() {
-		out.Found = true
-		out.Siblings = siblingsTo(visible, head)
+	sealed, visible := c.seal(key, result.Context), c.visible(key, result.Object)
+	switch {
+	case !visible.Live():
+		return &ringdv1.GetResponse{Context: sealed}
+	case len(visible.Siblings) > 1:
+		return &ringdv1.GetResponse{Context: sealed, Found: true, Siblings: siblingsTo(visible, head)}
 	}
-	return out
+	// Most keys have one value. Their answer takes one allocation in place of three.
+	one := new(struct {
+		ringdv1.GetResponse
+		list    [1]*ringdv1.Sibling
+		sibling ringdv1.Sibling
+	})
+	setSibling(&one.sibling, &visible.Siblings[0], head)
+	one.Context, one.Found, one.Siblings, one.list[0] = sealed, true, one.list[:], &one.sibling
+	return &one.GetResponse
 }
 
 func (c *Core) put(ctx context.Context, r *ringdv1.PutRequest) (*ringdv1.PutResponse, error) {

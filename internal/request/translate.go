@@ -147,7 +147,12 @@ func TTLFrom(field string, d *durationpb.Duration) (time.Duration, error) {
 // countFields sets each count from its field of a request. The error names the field that is wrong.
 func countFields(fields ...countField) error {
 	for _, f := range fields {
-		c, err := CountFrom(f.name, f.from)
+		if f.from == nil {
+			*f.to = replica.Unset
+			continue
+		}
+		// If an error could refer to f.name itself, the compiler would move what f.to points to to the heap.
+		c, err := CountFrom(strings.Clone(f.name), f.from)
 		if err != nil {
 			return err
 		}
@@ -228,17 +233,21 @@ func metaFrom(m map[string]string, contentType string, limits state.Settings) ([
 // siblingsTo translates siblings for a client. If headOnly is set, it leaves out the values.
 func siblingsTo(o causal.Object, headOnly bool) []*ringdv1.Sibling {
 	out := make([]*ringdv1.Sibling, len(o.Siblings))
-	for i, s := range o.Siblings {
-		out[i] = &ringdv1.Sibling{
-			ValueSize: uint64(s.ValueSize), ContentType: s.ContentType, Metadata: MetaTo(s.Meta),
-			ModifiedUnixMs: s.Time.Time().UnixMilli(), Tombstone: s.Tombstone,
-			ExpiryUnixMs: s.Expiry, Version: VersionOf(&s),
-		}
-		if !headOnly {
-			out[i].Value = s.Value
-		}
+	for i := range o.Siblings {
+		out[i] = new(ringdv1.Sibling)
+		setSibling(out[i], &o.Siblings[i], headOnly)
 	}
 	return out
+}
+
+// setSibling translates s into the empty sibling to.
+func setSibling(to *ringdv1.Sibling, s *causal.Sibling, headOnly bool) {
+	to.ValueSize, to.ContentType, to.Metadata = uint64(s.ValueSize), s.ContentType, MetaTo(s.Meta)
+	to.ModifiedUnixMs, to.ExpiryUnixMs = s.Time.Time().UnixMilli(), s.Expiry
+	to.Tombstone, to.Version = s.Tombstone, VersionOf(s)
+	if !headOnly {
+		to.Value = s.Value
+	}
 }
 
 // VersionOf returns the version of a strict key's value, or 0 if s belongs to another key.
