@@ -237,6 +237,17 @@ func TestTailIsNotThroughput(t *testing.T) {
 	})
 }
 
+// TestLeadIn: 64 calls of 100 ms make 640 per second. Without a lead-in, only two of three end within a run of just under 300 ms.
+func TestLeadIn(t *testing.T) {
+	m := newMemory()
+	m.delay = 100 * time.Millisecond
+	run(t, m, Run{Workers: 64, LeadIn: 150 * time.Millisecond, Duration: 300*time.Millisecond - 1}, func(t *testing.T, r Report) {
+		if r.PerSecond != 640 || r.Operations != 5*64 || r.Kinds[0].Max != 100 {
+			t.Errorf("%+v", r)
+		}
+	})
+}
+
 // TestProgressDuringStall: what is told is of now, not of the last second in which something ended.
 func TestProgressDuringStall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -21,6 +21,9 @@ type Run struct {
 	// one has to be set.
 	Duration time.Duration
 	Count    int64
+	// LeadIn is how long a closed loop runs before Duration begins. The operations that end in it count in everything but
+	// the rates. Without it, a short run loses the operations that are in flight at its end, and gains none at its start.
+	LeadIn time.Duration
 	// Batch is how many keys one call has. If it is above 1, the store has to be a BatchStore, and Mix must not
 	// have Update. Latencies are those of calls.
 	Batch int
@@ -43,6 +46,8 @@ func (r *Run) validate(g *Generator) error {
 		return fmt.Errorf("a rate of %v: use 0 to 1e9 per second", r.Rate)
 	case r.Duration < 0 || r.Count < 0 || r.Duration == 0 && r.Count == 0:
 		return fmt.Errorf("the run has no end: give a duration or a count above 0")
+	case r.LeadIn < 0 || r.LeadIn > 0 && (r.Rate > 0 || r.Count > 0):
+		return fmt.Errorf("a lead-in of %v: it has to be above 0, in a run without a rate or a count", r.LeadIn)
 	case r.Batch > 1 && !many:
 		return fmt.Errorf("batches: the store has none")
 	case r.Batch > BatchMax:
@@ -66,9 +71,9 @@ type running struct {
 	Run
 	g       *Generator
 	choose  func(*rand.Rand) int64
-	calls   int64   // at most; 0 is no bound
-	every   float64 // nanoseconds from one call that is due to the next; 0 in a closed loop
-	began   time.Time
+	calls   int64     // at most; 0 is no bound
+	every   float64   // nanoseconds from one call that is due to the next; 0 in a closed loop
+	began   time.Time // the end of the lead-in
 	stopped <-chan struct{}
 	stop    context.CancelFunc
 	wrong   atomic.Pointer[WrongValue] // the last that was read
@@ -98,7 +103,7 @@ func (g *Generator) Run(ctx context.Context, config Run) (Report, error) {
 	for i := range workers {
 		workers[i] = newWorker(context.WithoutCancel(ctx), r)
 	}
-	r.began = time.Now()
+	r.began = time.Now().Add(r.LeadIn)
 	g.running.Store(r)
 	defer g.running.Store(nil)
 	forget := context.AfterFunc(bound, func() { r.halted.Store(int64(time.Since(r.began))) })

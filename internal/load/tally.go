@@ -17,7 +17,7 @@ type sample struct {
 	second uint32 // of the run, in which it ended
 	keys   uint16
 	kind   Kind
-	over   bool // it ended after the time that is measured
+	over   bool // it ended outside the time that is measured
 }
 
 // intervalsMax is how many parts a run is shown in over time: of a second each,
@@ -48,7 +48,7 @@ type measured struct {
 	latencies *hdrhistogram.Histogram
 	longest   int64 // microseconds
 	keys      int64
-	over      int64 // of keys: of calls that ended after the time that is measured
+	over      int64 // of keys: of calls that ended outside the time that is measured
 }
 
 // rate is how many keys per second calls were done with in the time that is measured.

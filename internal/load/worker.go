@@ -45,8 +45,8 @@ func (w *worker) run() {
 			continue
 		}
 		s := sample{
-			kind: kind, keys: uint16(keys), second: uint32(now / time.Second),
-			micros: uint32(min((now-from)/time.Microsecond, math.MaxUint32)), over: w.r.over(now),
+			kind: kind, keys: uint16(keys), second: uint32(max(now, 0) / time.Second),
+			micros: uint32(min((now-from)/time.Microsecond, math.MaxUint32)), over: now < 0 || w.r.over(now),
 		}
 		if len(w.samples) == cap(w.samples) || len(w.samples) > 0 && w.samples[0].second != s.second {
 			w.samples = w.r.tally.add(w.samples)
