@@ -20,11 +20,6 @@ type callerTally struct {
 	lastErr   error
 }
 
-// leadInShare is by how much a turn's time is divided for its lead-in: the time in which the callers run before the
-// measurement begins. Without a lead-in, a store would pay for the operations that are under way at the end of a turn,
-// and gain none from its beginning. That would cost the slower store more.
-const leadInShare = 5
-
 // drive has each caller run one operation after the other, and measures the rate and the processor time during d. The
 // latencies are those of all operations, including the last ones, which may be the slowest.
 func drive(ctx context.Context, pids []int, failure func(error) load.Failure, callers int, d time.Duration, operation func(caller, n int) error) (sample, error) {

@@ -6,9 +6,10 @@ import (
 	"fmt"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/ringd/ringd/bench/internal/figures"
 	"github.com/ringd/ringd/internal/load"
-	"github.com/ringd/ringd/internal/testing/process"
 )
 
 // sample is the result of one measurement.
@@ -19,7 +20,15 @@ type sample struct {
 	p50, p99 float64 // in milliseconds, of the most frequent kind of operation
 	failed   int64   // how many operations failed
 	why      string  // the most frequent failure
+	// delayP50 and delayP99 are the times until the reader of a feed had the writes, in milliseconds.
+	delayP50, delayP99 float64
 }
+
+func (s sample) rate() float64 { return s.perSecond }
+
+func (s sample) cost() float64 { return s.micros }
+
+func (s sample) tail() float64 { return s.p99 }
 
 // perCPU returns how many operations were done for each second of the servers' processor time.
 func (s sample) perCPU() float64 {
@@ -79,29 +88,36 @@ func summary(r load.Report, used time.Duration) sample {
 	return s
 }
 
-// cpu returns the total processor time of processes.
+// cpu returns the total processor time of processes, without that of their children. It reads their clocks, because /proc
+// counts in steps of 10 ms, which is too coarse for a turn.
 func cpu(pids []int) (used time.Duration, err error) {
 	for _, pid := range pids {
-		d, err := process.CPU(pid)
-		if err != nil {
-			return 0, err
+		var t unix.Timespec
+		if err := unix.ClockGettime(cpuClock(pid), &t); err != nil {
+			return 0, fmt.Errorf("processor time of process %d: %w", pid, err)
 		}
-		used += d
+		used += time.Duration(t.Nano())
 	}
 	return used, nil
 }
 
+// cpuClock returns the id of the clock that counts a process's processor time, as clock_getcpuclockid(3) does on Linux.
+func cpuClock(pid int) int32 {
+	const schedulerTime = 2 // CPUCLOCK_SCHED
+	return int32(^pid<<3 | schedulerTime)
+}
+
 const (
-	// settledShare is the share of a core that idle servers use at most.
-	settledShare = 0.15
-	// settleWithin limits settle, because large clusters are never that idle.
+	// settledShare is the share of a core that an idle server uses at most.
+	settledShare = 0.05
+	// settleWithin limits settle, because members with many partitions are never that idle.
 	settleWithin = time.Minute
 )
 
 // settle waits until servers are idle. After writes, a store reorganises its files for a while.
 func settle(ctx context.Context, pids []int) error {
 	for began := time.Now(); time.Since(began) < settleWithin; {
-		if share, err := idleShare(ctx, pids, time.Second); err != nil || share < settledShare {
+		if share, err := idleShare(ctx, pids, time.Second); err != nil || share < settledShare*float64(len(pids)) {
 			return err
 		}
 	}

@@ -13,51 +13,80 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringd/ringd/bench/internal/figures"
 	"github.com/ringd/ringd/bench/internal/stores"
-	"github.com/ringd/ringd/internal/load"
 )
 
 // peersConfig configures a comparison.
 type peersConfig struct {
 	place
-	baseline string
-	only     []string
-	rounds   int
-	time     time.Duration
-	workers  []int
-	sizes    []int
-	keys     int
-	rates    []int
-	profiles string
+	cluster    stores.RingdConfig // of ringd and the baseline, without the program
+	baseline   string
+	only       []string
+	tables     []string
+	operations []string
+	rounds     int
+	time       time.Duration
+	idleTime   time.Duration
+	workers    []int
+	sizes      []int
+	keys       int
+	rates      []int
+	profiles   string
+
+	progress io.Writer
 }
+
+// The tables that --tables can name, besides ratesTable.
+const (
+	idleTable        = "idle"
+	allocationsTable = "allocations"
+)
+
+// peersTables begins with the idle stores, because they have work left over after the turns.
+var peersTables = []string{idleTable, ratesTable, allocationsTable}
 
 func peersCommand() *cobra.Command {
 	var c peersConfig
 	cmd := &cobra.Command{
 		Use:   "peers",
-		Short: "Compare ringd with other replicated stores on this machine",
+		Short: "Compare ringd with other replicated stores, and with another build of itself",
 		Long: `peers runs ringd, etcd, Redis, NATS JetStream and Olric, three members each, on this
-machine. In each round it gives them the same load, one after the other, and it
-compares only figures of the same round. It also measures the machine's limits:
-fsync, one Pebble, and gRPC.
+machine. All of them run all the time. They get the same load in short turns, and only
+turns of the same round are compared. peers also measures the machine's limits: fsync,
+one Pebble, and gRPC.
 
-All clusters are up all the time. The results say how much the idle ones cost. If a
-store is not installed, peers leaves it out and says what to install.`,
+The table "rates" has rates, processor time, p99 and failed operations. "idle" has what
+the servers use without requests, and "allocations" what ringd allocates for a put and
+a get. The results always say how long it took to load the keys.
+
+If a store is not installed, peers leaves it out and says what to install.`,
+		Example: `  go run . peers --only ringd,baseline --baseline /path/to/ringd --operations put,get --sizes 100 --keys 20000
+  go run . peers --only ringd,etcd --tables rates --workers 64`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return c.run(cmd.Context(), cmd.ErrOrStderr()) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			c.progress = cmd.ErrOrStderr()
+			return c.run(cmd.Context())
+		},
 	}
 	f := cmd.Flags()
 	c.flags(f)
 	f.StringVar(&c.baseline, "baseline", "", "another ringd, such as the last release, to measure as the store \"baseline\"")
-	f.StringSliceVar(&c.only, "only", nil, "measure only these: "+strings.Join(names(stores.Kinds("")), ", ")+", baseline")
-	f.IntVar(&c.rounds, "rounds", 5, "how often each store is measured")
-	f.DurationVar(&c.time, "time", 3*time.Second, "how long each turn is")
-	f.IntSliceVar(&c.workers, "workers", []int{64, 256}, "how many calls are in flight")
+	f.StringSliceVar(&c.only, "only", nil, "measure only these: "+strings.Join(names(stores.Kinds(stores.RingdConfig{})), ", ")+", baseline")
+	f.StringSliceVar(&c.tables, "tables", peersTables, "tables to measure")
+	f.StringSliceVar(&c.operations, "operations", actNames(), "operations to measure; 95/5 has 95 gets for 5 puts")
+	f.IntVar(&c.rounds, "rounds", defaultRounds, "how many turns each store has in each row")
+	f.DurationVar(&c.time, "time", defaultTurn, "how long each turn is")
+	f.DurationVar(&c.idleTime, "idle-time", 10*time.Second, "how long the idle stores are measured")
+	f.IntSliceVar(&c.workers, "workers", []int{8, 256}, "how many calls are in flight")
 	f.IntSliceVar(&c.sizes, "sizes", []int{100, 1024}, "bytes of a value")
 	f.IntVar(&c.keys, "keys", 100_000, "keys of each size")
 	f.IntSliceVar(&c.rates, "rates", []int{2000}, "fixed rates, per second, at which all stores also get the 50/50 load")
 	f.StringVar(&c.profiles, "profiles", "", "directory for processor profiles of ringd's members, taken in turns of their own at the end")
+	f.IntVar(&c.cluster.Members, "members", 3, "ringd and baseline: how many members each has")
+	f.IntVar(&c.cluster.Clients, "clients", 1, "ringd and baseline: how many clients share the calls in flight")
+	f.StringVar(&c.cluster.Memory, "memory", "", "ringd and baseline: memory of each member (default: that of ringd)")
+	f.BoolVar(&c.cluster.TLS, "tls", false, "ringd and baseline: use TLS, between members and for clients")
+	f.BoolVar(&c.cluster.FirstOwner, "first-owner", false, "ringd: send each call to the first owner of its key, as the baseline's client always does")
 	return cmd
 }
 
@@ -71,10 +100,14 @@ func names(kinds []stores.Kind) []string {
 
 // kinds returns the stores that can be measured.
 func (c *peersConfig) kinds() []stores.Kind {
-	all := stores.Kinds(c.ringd)
+	config := c.cluster
+	config.Program = c.ringd
+	all := stores.Kinds(config)
 	if c.baseline != "" {
-		other := stores.Ringd(stores.RingdConfig{Program: c.baseline, Members: 3})
-		other.Name, other.Setup = "baseline", c.baseline+", set up like ringd"
+		// The clients of the releases prefer no owner, so the baseline must not gain from that either.
+		config.Program, config.FirstOwner = c.baseline, true
+		other := stores.Ringd(config)
+		other.Name, other.Setup = baseline, c.baseline+", set up like ringd; each call goes to the first owner of its key"
 		all = append(all, other)
 	}
 	return all
@@ -85,23 +118,45 @@ func (c *peersConfig) validate() error {
 		if _, err := os.Stat(c.baseline); err != nil {
 			return fmt.Errorf("--baseline: %w", err)
 		}
-	} else if slices.Contains(c.only, "baseline") {
+	} else if slices.Contains(c.only, baseline) {
 		return errors.New("--only names baseline: give its program with --baseline")
 	}
-	known := names(c.kinds())
-	for _, name := range c.only {
-		if !slices.Contains(known, name) {
-			return fmt.Errorf("--only: there is no %q: use %s", name, strings.Join(known, ", "))
+	if len(c.only) > 0 {
+		if err := validateChoice("--only", c.only, names(c.kinds())); err != nil {
+			return err
 		}
 	}
-	if err := validateTurns(c.rounds, c.time, c.workers); err != nil {
-		return err
-	}
+	err := errors.Join(validateChoice("--tables", c.tables, peersTables), validateChoice("--operations", c.operations, actNames()),
+		validateTurns(c.rounds, c.time, c.workers))
 	switch {
+	case err != nil:
+		return err
 	case len(c.sizes) == 0:
-		return fmt.Errorf("--sizes is empty")
+		return errors.New("--sizes is empty")
 	case len(c.rates) > 0 && slices.Min(c.rates) < 1:
 		return fmt.Errorf("--rates is %v: use numbers of 1 or more", c.rates)
+	case c.idleTime < 100*time.Millisecond:
+		return fmt.Errorf("--idle-time is %v: use 100ms or more", c.idleTime)
+	case c.cluster.Members < 3:
+		return fmt.Errorf("--members is %d: use 3 or more, because each key has three copies", c.cluster.Members)
+	case c.cluster.Clients < 1:
+		return fmt.Errorf("--clients is %d: use 1 or more", c.cluster.Clients)
+	case c.cluster.TLS && c.profiles != "":
+		return errors.New("--profiles can't be taken with --tls")
+	}
+	return nil
+}
+
+// validateChoice checks a flag that names some of the known choices.
+func validateChoice(flag string, given, known []string) error {
+	choices := strings.Join(known, ", ")
+	if len(given) == 0 {
+		return fmt.Errorf("%s is empty: use %s", flag, choices)
+	}
+	for _, name := range given {
+		if !slices.Contains(known, name) {
+			return fmt.Errorf("%s: there is no %q: use %s", flag, name, choices)
+		}
 	}
 	return nil
 }
@@ -119,81 +174,7 @@ func validateTurns(rounds int, each time.Duration, workers []int) error {
 	return nil
 }
 
-// act is a kind of load that all stores get in turn.
-type act struct {
-	name string
-	load.Mix
-	batch int
-}
-
-// halves is the act that is also measured at fixed rates.
-var halves = act{name: "50/50", Mix: load.Mix{load.Get: 50, load.Put: 50}}
-
-var acts = []act{
-	{name: "put", Mix: load.Mix{load.Put: 1}},
-	{name: "get", Mix: load.Mix{load.Get: 1}},
-	halves,
-	{name: "95/5", Mix: load.Mix{load.Get: 95, load.Put: 5}},
-	{name: "put, batches", Mix: load.Mix{load.Put: 1}, batch: 100},
-}
-
-// rateWorkers bounds the calls in flight at a fixed rate. A store that keeps up has far fewer.
-const rateWorkers = 256
-
-// batchShare is by how much the number of calls in flight is divided for batches of 100 keys.
-const batchShare = 16
-
-// contender is a running store that contains data.
-type contender struct {
-	stores.Kind
-	stores.Cluster
-	filled map[int]*load.Generator // one for each size of values
-	many   bool                    // whether the store has batches
-}
-
-// can reports whether the store supports a.
-func (c *contender) can(a act) bool {
-	if c.Limit {
-		return a.name == "put"
-	}
-	return a.batch == 0 || c.many
-}
-
-// turn is one measurement that all stores make: an act with values of one size and a number of
-// workers. If rate is above 0, so many operations are due in each second, and latency counts from then.
-type turn struct {
-	act                 act
-	size, workers, rate int
-}
-
-// name returns the turn's act and rate.
-func (t turn) name() string {
-	if t.rate > 0 {
-		return fmt.Sprintf("%s at %d/s", t.act.name, t.rate)
-	}
-	return t.act.name
-}
-
-// turns returns the turns of a round.
-func (c *peersConfig) turns() []turn {
-	var all []turn
-	for _, size := range c.sizes {
-		for _, workers := range c.workers {
-			for _, a := range acts {
-				all = append(all, turn{act: a, size: size, workers: workers})
-			}
-		}
-		for _, rate := range c.rates {
-			all = append(all, turn{act: halves, size: size, workers: rateWorkers, rate: rate})
-		}
-	}
-	return all
-}
-
-// round holds the results of all stores in all turns.
-type round map[turn]map[string]sample
-
-func (c *peersConfig) run(ctx context.Context, progress io.Writer) (err error) {
+func (c *peersConfig) run(ctx context.Context) (err error) {
 	if err := c.validate(); err != nil {
 		return err
 	}
@@ -202,7 +183,7 @@ func (c *peersConfig) run(ctx context.Context, progress io.Writer) (err error) {
 		return err
 	}
 	defer func() { remove(err) }()
-	all, err := c.start(ctx, dir, progress)
+	all, err := c.start(ctx, dir)
 	defer func() {
 		for _, one := range all {
 			_ = one.Close()
@@ -211,42 +192,39 @@ func (c *peersConfig) run(ctx context.Context, progress io.Writer) (err error) {
 	if err != nil {
 		return err
 	}
-	var (
-		rounds []round
-		idle   = make(waiting)
-	)
-	for i := range c.rounds {
-		one, err := c.round(ctx, orderOfRound(i, all), idle, func(format string, args ...any) {
-			fmt.Fprintf(progress, "round %d of %d, %s\n", i+1, c.rounds, fmt.Sprintf(format, args...))
-		})
-		if err != nil && (ctx.Err() == nil || len(rounds) == 0) {
-			return err
-		}
-		if err != nil {
-			fmt.Fprintln(progress, "stopped: the results are of the rounds that were completed")
-			break
-		}
-		rounds = append(rounds, one)
+	// After an error, what is complete is still reported, because it took minutes to measure.
+	tables := map[string]func(context.Context, []*contender) (string, error){
+		idleTable: c.idleTable, ratesTable: c.ratesTable, allocationsTable: c.allocationsTable,
 	}
-	if err := c.write(peersResults(all, rounds, idle)); err != nil {
+	results := c.peersHeading(all)
+	for _, name := range peersTables {
+		if !slices.Contains(c.tables, name) {
+			continue
+		}
+		table, err := tables[name](ctx, all)
+		if results += table; err != nil {
+			return errors.Join(fmt.Errorf("%s: %w", name, err), c.write(results))
+		}
+	}
+	if err := c.write(results); err != nil {
 		return err
 	}
-	return c.profile(ctx, all, progress)
+	return c.profile(ctx, all)
 }
 
 // start starts and fills all requested stores that are installed. The stores that it returns are
 // running, also if there is an error.
-func (c *peersConfig) start(ctx context.Context, dir string, progress io.Writer) ([]*contender, error) {
+func (c *peersConfig) start(ctx context.Context, dir string) ([]*contender, error) {
 	var all []*contender
 	for _, kind := range c.kinds() {
 		if len(c.only) > 0 && !slices.Contains(c.only, kind.Name) {
 			continue
 		}
 		if err := kind.Missing(); err != nil {
-			fmt.Fprintf(progress, "without %s: %v\n", kind.Name, err)
+			fmt.Fprintf(c.progress, "without %s: %v\n", kind.Name, err)
 			continue
 		}
-		fmt.Fprintf(progress, "starting %s\n", kind.Name)
+		fmt.Fprintf(c.progress, "starting and filling %s\n", kind.Name)
 		home := filepath.Join(dir, kind.Name)
 		if err := os.Mkdir(home, 0o755); err != nil {
 			return all, err
@@ -255,128 +233,11 @@ func (c *peersConfig) start(ctx context.Context, dir string, progress io.Writer)
 		if err != nil {
 			return all, fmt.Errorf("%s: %w", kind.Name, err)
 		}
-		one := &contender{Kind: kind, Cluster: cluster, filled: make(map[int]*load.Generator)}
+		one := &contender{Kind: kind, Cluster: cluster}
 		all = append(all, one)
 		if err := one.fill(ctx, c.sizes, c.keys); err != nil {
 			return all, fmt.Errorf("%s: %w", kind.Name, err)
 		}
 	}
 	return all, nil
-}
-
-// fillWorkers is how many calls are in flight while a store is filled.
-const fillWorkers = 64
-
-func (c *contender) fill(ctx context.Context, sizes []int, keys int) error {
-	for _, size := range sizes {
-		store, err := c.Open(ctx, fmt.Sprintf("size%d", size))
-		if err != nil {
-			return err
-		}
-		_, c.many = store.(load.BatchStore)
-		g, err := load.New(store, load.Data{Keys: keys, ValueMin: size, ValueMax: size})
-		if err != nil {
-			return err
-		}
-		c.filled[size] = g
-		if !c.Limit {
-			if err := g.Load(ctx, fillWorkers); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// waiting records, for each store, which share of a core it used during the turns of the others.
-type waiting map[string][]float64
-
-// during calls do, and records how much processor time the other stores use meanwhile.
-func (w waiting) during(others []*contender, do func() (sample, error)) (sample, error) {
-	before := make([]time.Duration, len(others))
-	var err error
-	for i, other := range others {
-		if before[i], err = cpu(other.Pids()); err != nil {
-			return sample{}, fmt.Errorf("%s: %w", other.Name, err)
-		}
-	}
-	began := time.Now()
-	s, err := do()
-	if err != nil {
-		return sample{}, err
-	}
-	took := time.Since(began)
-	for i, other := range others {
-		after, err := cpu(other.Pids())
-		if err != nil {
-			return sample{}, fmt.Errorf("%s: %w", other.Name, err)
-		}
-		w[other.Name] = append(w[other.Name], (after-before[i]).Seconds()/took.Seconds())
-	}
-	return s, nil
-}
-
-// orderOfRound returns the order in which stores take their turns in round i. Every second round is
-// reversed, because a store that has just had its turn may still be busy and slow down the next one.
-func orderOfRound[T any](i int, all []T) []T {
-	all = slices.Clone(all)
-	if i%2 == 1 {
-		slices.Reverse(all)
-	}
-	return all
-}
-
-// round has every store make all turns.
-func (c *peersConfig) round(ctx context.Context, all []*contender, idle waiting, say func(string, ...any)) (round, error) {
-	done := make(round)
-	for _, t := range c.turns() {
-		done[t] = make(map[string]sample)
-		for _, one := range all {
-			if !one.can(t.act) {
-				continue
-			}
-			others := slices.DeleteFunc(slices.Clone(all), func(other *contender) bool { return other == one || other.Limit })
-			s, err := idle.during(others, func() (sample, error) { return measure(ctx, one.Pids(), one.filled[t.size], c.load(t)) })
-			if err != nil {
-				return nil, fmt.Errorf("%s: %w", one.Name, err)
-			}
-			done[t][one.Name] = s
-			say("%s, %d workers, %s: %s %s/s", figures.Bytes(t.size), t.workers, t.name(), one.Name, figures.Number(s.perSecond))
-		}
-	}
-	return done, nil
-}
-
-func (c *peersConfig) load(t turn) load.Run {
-	if t.act.batch > 0 {
-		t.workers = max(1, t.workers/batchShare)
-	}
-	return load.Run{Mix: t.act.Mix, Choice: load.Uniform, Workers: t.workers, Rate: float64(t.rate), Duration: c.time, Batch: t.act.batch}
-}
-
-// profile has ringd make all turns once more, and takes profiles meanwhile.
-func (c *peersConfig) profile(ctx context.Context, all []*contender, progress io.Writer) error {
-	if c.profiles == "" {
-		return nil
-	}
-	if err := os.MkdirAll(c.profiles, 0o755); err != nil {
-		return fmt.Errorf("--profiles: %w", err)
-	}
-	for _, one := range all {
-		ringd, ok := one.Cluster.(*stores.RingdCluster)
-		if !ok || one.Name != base {
-			continue
-		}
-		for _, t := range c.turns() {
-			name := fmt.Sprintf("%s-%d-%d", strings.NewReplacer("/", "-", ", ", "-", " ", "-").Replace(t.name()), t.size, t.workers)
-			fmt.Fprintln(progress, "profiles of", name)
-			taken := make(chan error, 1)
-			go func() { taken <- ringd.Profile(ctx, c.profiles, name, c.time) }()
-			_, err := measure(ctx, nil, one.filled[t.size], c.load(t))
-			if err := errors.Join(err, <-taken); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
 }

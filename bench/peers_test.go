@@ -1,7 +1,11 @@
 package main
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"io"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -9,6 +13,7 @@ import (
 
 	"github.com/ringd/ringd/bench/internal/stores"
 	"github.com/ringd/ringd/internal/load"
+	"github.com/ringd/ringd/internal/testing/process"
 )
 
 func TestSummary(t *testing.T) {
@@ -26,38 +31,95 @@ func TestSummary(t *testing.T) {
 	}
 }
 
+// replay returns a player whose turns give the samples, one after the other.
+func replay(name string, samples ...sample) player {
+	return player{name: name, turn: func(context.Context) (sample, error) {
+		next := samples[0]
+		samples = samples[1:]
+		return next, nil
+	}}
+}
+
+// The first sample of each store warms it up: it is in no figure, but its failures count.
 func TestPeersResults(t *testing.T) {
 	all := []*contender{
-		{Kind: stores.Kind{Name: "fsync", Limit: true}}, {Kind: stores.Kind{Name: "ringd"}}, {Kind: stores.Kind{Name: "etcd"}},
+		{Kind: stores.Kind{Name: "fsync", Limit: true}}, {Kind: stores.Kind{Name: base}}, {Kind: stores.Kind{Name: "etcd"}}, {Kind: stores.Kind{Name: baseline}},
 	}
-	at := turn{act: acts[0], size: 100, workers: 64}
-	rounds := []round{
-		{at: {"ringd": {perSecond: 300, micros: 100}, "etcd": {perSecond: 100, micros: 250}, "fsync": {perSecond: 7}}},
-		{at: {"ringd": {perSecond: 100, micros: 100}, "etcd": {perSecond: 50, micros: 200, failed: 4, why: "Timeout"}, "fsync": {perSecond: 7}}},
+	measured := newTurns[peersRow](2, io.Discard)
+	err := measured.measure(t.Context(), peersRow{act: putAct, size: 100, workers: 64}, []player{
+		replay("fsync", sample{}, sample{perSecond: 7}, sample{perSecond: 7}),
+		replay(base, sample{perSecond: 1, micros: 1}, sample{perSecond: 300, micros: 100, p99: 1}, sample{perSecond: 100, micros: 100, p99: 3}),
+		replay("etcd", sample{perSecond: 1, micros: 1, failed: 1}, sample{perSecond: 100, micros: 250}, sample{perSecond: 50, micros: 200, failed: 4, why: "Timeout"}),
+		replay(baseline, sample{}, sample{perSecond: 150, micros: 400, p99: 2}, sample{perSecond: 50, micros: 400, p99: 6}),
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
-	got := peersResults(all, rounds, waiting{"ringd": {0.01, 0.03}, "etcd": {0.5}})
-	for _, want := range []string{
-		"| 100 B | 64      | put       | 2.5 (2 to 3) |",
-		"| 100 B | 64      | put       | 2.25 (2 to 2.5) |",
-		"turn: ringd 2% (at most 3%), etcd 50% (at most 50%).",
-		"etcd 4 (Timeout)",
-	} {
-		if !strings.Contains(got, want) {
-			t.Errorf("no %q in\n%s", want, got)
-		}
+	wantRows(t, new(peersConfig).ratesResults(all, measured),
+		"| 100 B | 64 | put | 0.25 | 2 | 0.5 |",
+		"| 100 B | 64 | put | 2.5 (2 to 3) |",
+		"| 100 B | 64 | put | 2.25 (2 to 2.5) |",
+		"| 100 B | 64 | put | 200, 100 µs, 2 ms |",
+		"| 100 B | 64 | put | 7, 0 ms |",
+		"| 100 B, 64 workers, put | etcd | 5 | Timeout |",
+	)
+}
+
+// Within twice as many rounds as there are players, each player has each place equally often.
+func TestOrderOfRound(t *testing.T) {
+	var got []string
+	for round := range 6 {
+		got = append(got, string(orderOfRound(round, []byte("abc"))))
+	}
+	if want := []string{"abc", "cba", "bca", "acb", "cab", "bac"}; !slices.Equal(got, want) {
+		t.Errorf("%q, want %q", got, want)
+	}
+}
+
+// The clock of a process agrees with /proc, which counts user and system time in steps of 10 ms each.
+func TestProcessorTime(t *testing.T) {
+	before, errBefore := cpu([]int{os.Getpid()})
+	coarse, errCoarse := process.CPU(os.Getpid())
+	after, errAfter := cpu([]int{os.Getpid()})
+	if err := errors.Join(errBefore, errCoarse, errAfter); err != nil {
+		t.Fatal(err)
+	}
+	if after <= 0 || coarse > after || coarse < before-20*time.Millisecond {
+		t.Errorf("the clock went from %v to %v, and /proc has %v", before, after, coarse)
 	}
 }
 
 // Each fixed rate is measured once for each size, whatever the numbers of workers are.
-func TestFixedRates(t *testing.T) {
-	c := peersConfig{sizes: []int{100}, workers: []int{8, 64}, rates: []int{2000}, time: time.Second}
+func TestPeersRows(t *testing.T) {
+	c := peersConfig{sizes: []int{100}, workers: []int{8, 64}, rates: []int{2000}, operations: []string{"50/50"}}
 	var got []string
-	for _, at := range c.turns() {
-		if run := c.load(at); run.Rate > 0 {
-			got = append(got, fmt.Sprint(at.name(), ": ", run.Rate, " ", run.Mix == halves.Mix))
-		}
+	for _, r := range c.rows() {
+		run := r.load(time.Second)
+		got = append(got, fmt.Sprint(r, ": ", run.Rate, " ", run.LeadIn))
 	}
-	if want := []string{"50/50 at 2000/s: 2000 true"}; !slices.Equal(got, want) {
+	want := []string{"100 B, 8 workers, 50/50: 0 200ms", "100 B, 64 workers, 50/50: 0 200ms", "100 B, 256 workers, 50/50 at 2000/s: 2000 0s"}
+	if !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
+	}
+}
+
+func TestPeersWrongFlags(t *testing.T) {
+	for _, args := range [][]string{
+		{"--only", "ring"},
+		{"--only", "baseline"},
+		{"--tables", "rate"},
+		{"--operations", "puts"},
+		{"--idle-time", "0"},
+		{"--members", "2"},
+		{"--clients", "0"},
+		{"--profiles", t.TempDir(), "--tls"},
+	} {
+		cmd := peersCommand()
+		cmd.SetArgs(args)
+		cmd.SetOut(io.Discard)
+		cmd.SetErr(io.Discard)
+		if err := cmd.Execute(); err == nil || !strings.HasPrefix(err.Error(), args[0]) {
+			t.Errorf("%q: %v, want an error that names the flag", args, err)
+		}
 	}
 }

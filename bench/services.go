@@ -13,7 +13,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringd/ringd/bench/internal/figures"
 	"github.com/ringd/ringd/bench/internal/stores"
 )
 
@@ -51,8 +50,8 @@ func servicesCommand() *cobra.Command {
 The members are processes of this program.
 
 The table "calls" compares calls of counters: in ringd, in proto.actor with Redis,
-and by plain gRPC. It needs redis-server, and takes about four minutes. The table
-"feed" compares puts with and without a change feed, in about three minutes. The
+and by plain gRPC. It needs redis-server, and takes about two minutes. The table
+"feed" compares puts with and without a change feed, in about seven minutes. The
 table "million" has the memory of a million entities, and the time until they
 answer after a member was killed.
 
@@ -67,33 +66,19 @@ last write of a key, or if an entity answers with a wrong state.`,
 	f := cmd.Flags()
 	c.outputFlags(f)
 	f.StringSliceVar(&c.tables, "tables", servicesTables, "tables to measure")
-	f.IntVar(&c.rounds, "rounds", 5, "how often each rate is measured")
-	f.DurationVar(&c.callTime, "call-time", 1500*time.Millisecond, "calls: how long each turn is")
+	f.IntVar(&c.rounds, "rounds", defaultRounds, "how many turns each cluster has in each row")
+	f.DurationVar(&c.callTime, "call-time", defaultTurn, "calls: how long each turn is")
 	f.IntSliceVar(&c.callers, "callers", []int{1, 8, 256}, "calls: how many calls are in flight")
 	f.IntVar(&c.counters, "counters", 10_000, "calls: counters that the callers divide among themselves")
-	f.DurationVar(&c.feedTime, "feed-time", 2*time.Second, "feed: how long each turn is")
+	f.DurationVar(&c.feedTime, "feed-time", 2*time.Second, "feed: how long each turn is; the reader works up to a second after the writes, so short turns miss its cost")
 	f.IntSliceVar(&c.feedWriters, "feed-writers", []int{8, 256}, "feed: how many puts are in flight")
 	f.IntVar(&c.feedKeys, "feed-keys", 20_000, "feed: keys that are overwritten")
 	f.IntVar(&c.entities, "entities", 1_000_000, "million: how many entities are created")
 	return cmd
 }
 
-// validateTables checks the flag --tables.
-func validateTables(given, known []string) error {
-	choices := strings.Join(known, ", ")
-	if len(given) == 0 {
-		return fmt.Errorf("--tables is empty: use %s", choices)
-	}
-	for _, name := range given {
-		if !slices.Contains(known, name) {
-			return fmt.Errorf("--tables: there is no %q: use %s", name, choices)
-		}
-	}
-	return nil
-}
-
 func (c *servicesConfig) validate() error {
-	if err := validateTables(c.tables, servicesTables); err != nil {
+	if err := validateChoice("--tables", c.tables, servicesTables); err != nil {
 		return err
 	}
 	switch {
@@ -128,7 +113,7 @@ func (c *servicesConfig) run(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { remove(err) }()
-	// After an error, a table still returns its complete rounds, because they took minutes to measure.
+	// After an error, a table still returns its complete rows, because they took minutes to measure.
 	tables := map[string]func(ctx context.Context, dir string) (string, error){callsTable: c.calls, feedTable: c.feed, millionTable: c.million}
 	results := strings.TrimSuffix(heading("Services and change feeds"), "\n")
 	for _, name := range servicesTables {
@@ -154,30 +139,3 @@ func startMembers(ctx context.Context, dir, name string) (*stores.RingdCluster, 
 
 // numberedKey returns key number i, which has 16 bytes.
 func numberedKey(i int) string { return fmt.Sprintf("%016d", i) }
-
-// sampleHead names the columns of sampleCells that follow the rate.
-var sampleHead = []string{"µs", "p50, ms", "p99, ms"}
-
-// sampleCells returns the spread of the rate, and the medians of the processor time, p50 and p99.
-func sampleCells[R ~map[T]map[string]sample, T comparable](rounds []R, t T, name string) []string {
-	median := func(of func(sample) float64) string {
-		return figures.Number(figures.Of(values(rounds, t, name, of)).Median)
-	}
-	return []string{
-		figures.Of(values(rounds, t, name, sample.rate)).String(),
-		median(func(s sample) float64 { return s.micros }),
-		median(func(s sample) float64 { return s.p50 }),
-		median(func(s sample) float64 { return s.p99 }),
-	}
-}
-
-// ratioCells returns the operations of a as a multiple of those of b in the same round: per second, and per processor time.
-func ratioCells[R ~map[T]map[string]sample, T comparable](rounds []R, t T, a, b string) []string {
-	var cells []string
-	for _, of := range []func(sample) float64{sample.rate, sample.perCPU} {
-		cells = append(cells, figures.Ratios(values(rounds, t, a, of), values(rounds, t, b, of)).String())
-	}
-	return cells
-}
-
-func (s sample) rate() float64 { return s.perSecond }

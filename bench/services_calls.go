@@ -13,8 +13,10 @@ import (
 	"github.com/ringd/ringd/bench/internal/stores"
 )
 
-// callsRound holds the results of one round, by the number of callers and the name of the counters.
-type callsRound map[int]map[string]sample
+// inFlight is a row of the table "calls": so many calls are in flight.
+type inFlight int
+
+func (n inFlight) String() string { return fmt.Sprintf("%d callers", int(n)) }
 
 // callPairs are the ways to count that the results compare with each other.
 var callPairs = [][2]string{
@@ -47,7 +49,7 @@ func (c *servicesConfig) calls(ctx context.Context, dir string) (string, error) 
 	return c.compareCalls(ctx, slices.Concat(ringd.Counters(), actors.Counters(), []stores.Counters{plain.Counters()}))
 }
 
-// compareCalls measures all rounds, and then checks the counters. It returns the complete rounds, also if there is an error.
+// compareCalls measures all rows, and then checks the counters. It returns the complete rows, also if there is an error.
 func (c *servicesConfig) compareCalls(ctx context.Context, ways []stores.Counters) (string, error) {
 	var all []*talliedCounters
 	for _, way := range ways {
@@ -58,23 +60,17 @@ func (c *servicesConfig) compareCalls(ctx context.Context, ways []stores.Counter
 		}
 		all = append(all, t)
 	}
-	var rounds []callsRound
-	for i := range c.rounds {
-		one := make(callsRound)
-		for _, callers := range c.callers {
-			one[callers] = make(map[string]sample)
-			for _, t := range orderOfRound(i, all) {
-				got, err := t.measure(ctx, callers, c.callTime)
-				if err != nil {
-					return c.callsResults(ways, rounds), fmt.Errorf("%s: %w", t.Name, err)
-				}
-				one[callers][t.Name] = got
-				fmt.Fprintf(c.progress, "round %d of %d, %d callers: %s %s/s\n", i+1, c.rounds, callers, t.Name, figures.Number(got.perSecond))
-			}
+	measured := newTurns[inFlight](c.rounds, c.progress)
+	for _, callers := range c.callers {
+		var players []player
+		for _, t := range all {
+			players = append(players, player{t.Name, t.Pids, func(ctx context.Context) (sample, error) { return t.measure(ctx, callers, c.callTime) }})
 		}
-		rounds = append(rounds, one)
+		if err := measured.measure(ctx, inFlight(callers), players); err != nil {
+			return c.callsResults(ways, measured), err
+		}
 	}
-	results := c.callsResults(ways, rounds)
+	results := c.callsResults(ways, measured)
 	var surpluses []string
 	for _, t := range all {
 		surplus, err := t.verify(ctx)
@@ -142,9 +138,9 @@ func (t *talliedCounters) verify(ctx context.Context) (int64, error) {
 	return surplus.Load(), err
 }
 
-// callsResults returns the results of rounds as Markdown.
-func (c *servicesConfig) callsResults(ways []stores.Counters, rounds []callsRound) string {
-	if len(rounds) == 0 {
+// callsResults returns the complete rows as Markdown.
+func (c *servicesConfig) callsResults(ways []stores.Counters, t *turns[inFlight]) string {
+	if len(t.rows) == 0 {
 		return ""
 	}
 	durability := figures.Table{Head: []string{"counters", "when a call is answered"}}
@@ -152,21 +148,21 @@ func (c *servicesConfig) callsResults(ways []stores.Counters, rounds []callsRoun
 		durability.Add(way.Name, way.Durability)
 	}
 	absolute := figures.Table{Head: append([]string{"in flight", "counters", "calls/s"}, sampleHead...)}
-	for _, callers := range c.callers {
+	for _, callers := range t.rows {
 		for _, way := range ways {
-			absolute.Add(append([]string{fmt.Sprint(callers), way.Name}, sampleCells(rounds, callers, way.Name)...)...)
+			absolute.Add(append([]string{strconv.Itoa(int(callers)), way.Name}, t.sampleCells(callers, way.Name)...)...)
 		}
 	}
 	relative := figures.Table{Head: []string{"calls of", "as a multiple of", "in flight", "per second", "per processor time"}}
 	for _, pair := range callPairs {
-		for _, callers := range c.callers {
-			relative.Add(append([]string{pair[0], pair[1], fmt.Sprint(callers)}, ratioCells(rounds, callers, pair[0], pair[1])...)...)
+		for _, callers := range t.rows {
+			relative.Add(append([]string{pair[0], pair[1], strconv.Itoa(int(callers))}, t.ratioCells(callers, pair[0], pair[1])...)...)
 		}
 	}
 	return fmt.Sprintf(`
 ### Calls
 A call adds one to one of %s counters, which are all in memory. No two calls in flight go to the same counter. The callers are in a process of their own.
-Rounds: %d, with turns of %v. Each figure is their median, with the lowest and the highest in brackets.
+%s
 
 - ringd: three members, defaults. The counters are entities of a strict service, except for those in memory. An exactly-once call costs more if its entity remembers more recent calls.
 - %s.
@@ -178,5 +174,5 @@ The column µs has the servers' processor time for one call. It includes Redis, 
 %s
 Ratios within each round:
 
-%s%s`, figures.Number(float64(c.counters)), len(rounds), c.callTime, stores.ActorsSetup(), durability.String(), absolute.String(), relative.String(), failures(rounds))
+%s%s`, figures.Number(float64(c.counters)), t.method(c.callTime), stores.ActorsSetup(), durability.String(), absolute.String(), relative.String(), t.remarks())
 }

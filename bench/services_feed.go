@@ -22,27 +22,23 @@ const (
 
 var feedNames = []string{withoutFeed, unreadFeed, readFeed}
 
-// readerDelay is the name under which a round holds the delays of the reader, as p50 and p99 of a sample.
-const readerDelay = "reader"
-
 // feedRetention is so long that nothing leaves a feed because of its age during a run.
 const feedRetention = time.Hour
 
-// feedTurn is one measurement that all buckets make.
-type feedTurn struct {
+// feedRow is a kind of puts with a number of writers.
+type feedRow struct {
 	newKeys bool // whether each put creates a key
 	writers int
 }
 
-func (t feedTurn) act() string {
-	if t.newKeys {
+func (r feedRow) act() string {
+	if r.newKeys {
 		return "new keys"
 	}
 	return "overwrites"
 }
 
-// feedRound holds the results of all buckets in all turns.
-type feedRound map[feedTurn]map[string]sample
+func (r feedRow) String() string { return fmt.Sprintf("%d writers, %s", r.writers, r.act()) }
 
 // feedBucket is a bucket in a cluster of its own. If the buckets shared a cluster, the puts without a feed would pay for
 // the compaction of the feeds.
@@ -73,28 +69,24 @@ func (c *servicesConfig) feed(ctx context.Context, dir string) (string, error) {
 	if err := settle(ctx, all[len(all)-1].cluster.Pids()); err != nil {
 		return "", err
 	}
-	var rounds []feedRound
-	for i := range c.rounds {
-		one := make(feedRound)
-		for _, t := range c.feedTurns() {
-			one[t] = make(map[string]sample)
-			for _, b := range orderOfRound(i, all) {
-				if err := b.measure(ctx, t, c.feedTime, one[t]); err != nil {
-					return c.feedResults(rounds), fmt.Errorf("%s, %s: %w", b.name, t.act(), err)
-				}
-				fmt.Fprintf(c.progress, "round %d of %d, %d writers, %s: %s %s/s\n", i+1, c.rounds, t.writers, t.act(), b.name, figures.Number(one[t][b.name].perSecond))
-			}
+	t := newTurns[feedRow](c.rounds, c.progress)
+	for _, r := range c.feedRows() {
+		var players []player
+		for _, b := range all {
+			players = append(players, player{b.name, b.cluster.Pids(), func(ctx context.Context) (sample, error) { return b.measure(ctx, r, c.feedTime) }})
 		}
-		rounds = append(rounds, one)
+		if err := t.measure(ctx, r, players); err != nil {
+			return c.feedResults(t), err
+		}
 	}
-	return c.feedResults(rounds), nil
+	return c.feedResults(t), nil
 }
 
-func (c *servicesConfig) feedTurns() []feedTurn {
-	var all []feedTurn
+func (c *servicesConfig) feedRows() []feedRow {
+	var all []feedRow
 	for _, newKeys := range []bool{false, true} {
 		for _, writers := range c.feedWriters {
-			all = append(all, feedTurn{newKeys, writers})
+			all = append(all, feedRow{newKeys, writers})
 		}
 	}
 	return all
@@ -131,19 +123,19 @@ func (b *feedBucket) put(ctx context.Context, key int) (write, error) {
 	return w, err
 }
 
-// measure makes one turn that lasts for d, and adds its results to into.
-func (b *feedBucket) measure(ctx context.Context, t feedTurn, d time.Duration, into map[string]sample) (err error) {
+// measure makes one turn that lasts for d.
+func (b *feedBucket) measure(ctx context.Context, r feedRow, d time.Duration) (got sample, err error) {
 	var reader *feedReader
 	if b.name == readFeed {
 		if reader, err = follow(ctx, b.cluster.Client, b.bucket); err != nil {
-			return err
+			return sample{}, err
 		}
 		defer reader.stop()
 	}
-	written := make([][]write, t.writers)
-	into[b.name], err = drive(ctx, b.cluster.Pids(), stores.Bucket{}.Failure, t.writers, d, func(writer, n int) error {
-		key := n%(b.keys/t.writers)*t.writers + writer
-		if t.newKeys {
+	written := make([][]write, r.writers)
+	got, err = drive(ctx, b.cluster.Pids(), stores.Bucket{}.Failure, r.writers, d, func(writer, n int) error {
+		key := n%(b.keys/r.writers)*r.writers + writer
+		if r.newKeys {
 			key = b.keys + int(b.created.Add(1))
 		}
 		w, err := b.put(ctx, key)
@@ -153,39 +145,39 @@ func (b *feedBucket) measure(ctx context.Context, t feedTurn, d time.Duration, i
 		return err
 	})
 	if err != nil || reader == nil {
-		return err
+		return got, err
 	}
 	if err := reader.await(slices.Concat(written...)); err != nil {
-		return err
+		return sample{}, err
 	}
-	into[readerDelay] = reader.delays()
-	return nil
+	got.delayP50, got.delayP99 = reader.delays()
+	return got, nil
 }
 
-// feedResults returns the results of rounds as Markdown.
-func (c *servicesConfig) feedResults(rounds []feedRound) string {
-	if len(rounds) == 0 {
+// feedResults returns the complete rows as Markdown.
+func (c *servicesConfig) feedResults(t *turns[feedRow]) string {
+	if len(t.rows) == 0 {
 		return ""
 	}
 	absolute := figures.Table{Head: append([]string{"puts", "in flight", "bucket type", "puts/s"}, sampleHead...)}
 	relative := figures.Table{Head: []string{"puts", "in flight", "bucket type", "per second", "per processor time"}}
 	delays := figures.Table{Head: []string{"puts", "in flight", "p50, ms", "p99, ms"}}
-	for _, t := range c.feedTurns() {
-		turn := []string{t.act(), fmt.Sprint(t.writers)}
+	for _, r := range t.rows {
+		cells := []string{r.act(), fmt.Sprint(r.writers)}
 		for _, name := range feedNames {
-			absolute.Add(slices.Concat(turn, []string{name}, sampleCells(rounds, t, name))...)
+			absolute.Add(slices.Concat(cells, []string{name}, t.sampleCells(r, name))...)
 			if name != withoutFeed {
-				relative.Add(slices.Concat(turn, []string{name}, ratioCells(rounds, t, name, withoutFeed))...)
+				relative.Add(slices.Concat(cells, []string{name}, t.ratioCells(r, name, withoutFeed))...)
 			}
 		}
-		delays.Add(append(turn,
-			figures.Of(values(rounds, t, readerDelay, func(s sample) float64 { return s.p50 })).String(),
-			figures.Of(values(rounds, t, readerDelay, func(s sample) float64 { return s.p99 })).String())...)
+		delays.Add(append(cells,
+			t.spread(r, readFeed, func(s sample) float64 { return s.delayP50 }).String(),
+			t.spread(r, readFeed, func(s sample) float64 { return s.delayP99 }).String())...)
 	}
 	return fmt.Sprintf(`
 ### Puts with a change feed
 Each bucket type has last_write_wins, and a cluster of three members of its own. Values have %d B. Overwrites go to %s keys. The retention is longer than the run.
-Rounds: %d, with turns of %v. Each figure is their median, with the lowest and the highest in brackets.
+%s
 The column µs has the members' processor time for one put. The reader shares a process with the writers, and its own processor time is left out.
 
 %s
@@ -194,5 +186,5 @@ Puts with a feed as a multiple of those without one, in the same round. The aim 
 %s
 The time from the beginning of a put until the reader has its event. After each turn, the reader had the last write of every key.
 
-%s%s`, strictValueBytes, figures.Number(float64(c.feedKeys)), len(rounds), c.feedTime, absolute.String(), relative.String(), delays.String(), failures(rounds))
+%s%s`, strictValueBytes, figures.Number(float64(c.feedKeys)), t.method(c.feedTime), absolute.String(), relative.String(), delays.String(), t.remarks())
 }

@@ -101,12 +101,11 @@ func (r *feedReader) await(writes []write) error {
 	})
 }
 
-// delays returns a sample with the p50 and the p99 of the reader's delays.
-func (r *feedReader) delays() (s sample) {
+// delays returns the p50 and the p99 of the reader's delays, in milliseconds.
+func (r *feedReader) delays() (p50, p99 float64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	s.p50, s.p99 = percentiles(r.mu.delays)
-	return s
+	return percentiles(r.mu.delays)
 }
 
 // stop ends the reader, and returns when it has ended.

@@ -12,7 +12,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringd/ringd/bench/internal/figures"
 	"github.com/ringd/ringd/bench/internal/stores"
 )
 
@@ -45,7 +44,7 @@ func strictCommand() *cobra.Command {
 		Use:   "strict",
 		Short: "Compare ringd's strict keys with etcd's transactions",
 		Long: `strict runs ringd and etcd on this machine, three members each, and measures them in
-turn. With the defaults, it takes about six minutes.
+short turns. With the defaults, it takes about five minutes.
 
 The table "rates" has compare-and-set, first writes, linearizable reads, and
 increments of one key by many callers. The table "faults" has the longest time
@@ -61,8 +60,8 @@ The command fails if a key does not hold the number of its successful increments
 	f := cmd.Flags()
 	c.flags(f)
 	f.StringSliceVar(&c.tables, "tables", strictTables, "tables to measure")
-	f.IntVar(&c.rounds, "rounds", 5, "how often each rate is measured")
-	f.DurationVar(&c.time, "time", 1500*time.Millisecond, "how long each turn is")
+	f.IntVar(&c.rounds, "rounds", defaultRounds, "how many turns each store has in each row")
+	f.DurationVar(&c.time, "time", defaultTurn, "how long each turn is")
 	f.IntSliceVar(&c.workers, "workers", []int{8, 256}, "how many calls are in flight without contention")
 	f.IntVar(&c.contenders, "contenders", 32, "how many callers increment the contended key")
 	f.IntVar(&c.keys, "keys", 1024, "keys that the workers divide among themselves")
@@ -72,7 +71,7 @@ The command fails if a key does not hold the number of its successful increments
 }
 
 func (c *strictConfig) validate() error {
-	if err := validateTables(c.tables, strictTables); err != nil {
+	if err := validateChoice("--tables", c.tables, strictTables); err != nil {
 		return err
 	}
 	if err := validateTurns(c.rounds, c.time, c.workers); err != nil {
@@ -119,13 +118,12 @@ func (c *strictConfig) run(ctx context.Context) (err error) {
 	}
 	defer etcd.Close()
 
-	// After an error, the complete rounds are still reported, because they took minutes to measure.
+	// After an error, the complete rows are still reported, because they took minutes to measure.
 	results := strictHeading()
 	if slices.Contains(c.tables, ratesTable) {
-		var rounds []strictRound
-		idle := make(waiting)
-		rounds, err = c.rates(ctx, ringd, etcd, idle)
-		results += c.ratesResults(rounds, idle)
+		var table string
+		table, err = c.rates(ctx, ringd, etcd)
+		results += table
 	}
 	if err == nil && slices.Contains(c.tables, faultsTable) {
 		var measured []outages
@@ -141,73 +139,55 @@ const (
 	etcdLeaderName = "etcd, leader only"
 )
 
-// strictRound holds the results of all stores in all turns.
-type strictRound map[strictTurn]map[string]sample
-
-// rates measures all rounds. It returns the complete rounds, also if there is an error.
-func (c *strictConfig) rates(ctx context.Context, ringd *stores.RingdCluster, etcd *stores.EtcdCluster, idle waiting) ([]strictRound, error) {
-	ringds := &contender{Kind: stores.Kind{Name: base}, Cluster: ringd}
-	etcds := &contender{Kind: stores.Kind{Name: etcdName}, Cluster: etcd}
-	all := []*strictStore{
-		{name: base, prefix: "r", pids: ringd.Pids(), connect: ringd.Connect, rival: etcds},
-		{name: etcdName, prefix: "e", pids: etcd.Pids(), connect: etcd.Connect, rival: ringds},
-		{name: etcdLeaderName, prefix: "l", pids: etcd.Pids(), connect: etcd.ConnectToLeader, rival: ringds},
-	}
+// rates measures the table "rates".
+func (c *strictConfig) rates(ctx context.Context, ringd *stores.RingdCluster, etcd *stores.EtcdCluster) (string, error) {
 	// Roles returns when every member of ringd knows the new bucket type.
 	if _, _, err := ringd.Roles(ctx, "0"); err != nil {
-		return nil, fmt.Errorf("ringd: %w", err)
+		return "", fmt.Errorf("ringd: %w", err)
 	}
-	var rounds []strictRound
-	for i := range c.rounds {
-		one, err := c.round(ctx, i, orderOfRound(i, all), idle)
-		if err != nil {
-			return rounds, err
-		}
-		rounds = append(rounds, one)
-	}
-	return rounds, nil
+	return c.compareRates(ctx, []*strictStore{
+		{name: base, prefix: "r", pids: ringd.Pids(), connect: ringd.Connect},
+		{name: etcdName, prefix: "e", pids: etcd.Pids(), connect: etcd.Connect},
+		{name: etcdLeaderName, prefix: "l", pids: etcd.Pids(), connect: etcd.ConnectToLeader},
+	})
 }
 
-// round has every store make all turns. Each round has new clients, since etcd's leader may have changed.
-func (c *strictConfig) round(ctx context.Context, i int, all []*strictStore, idle waiting) (_ strictRound, err error) {
+// compareRates measures all rows. It returns the complete ones, also if there is an error.
+func (c *strictConfig) compareRates(ctx context.Context, all []*strictStore) (string, error) {
+	t := newTurns[strictRow](c.rounds, c.progress)
+	for _, r := range c.rows() {
+		if err := c.measureRow(ctx, t, r, all); err != nil {
+			return c.ratesResults(t), err
+		}
+	}
+	return c.ratesResults(t), nil
+}
+
+// measureRow has the stores take their turns in one row. Each row has new clients, since etcd's leader may have changed.
+func (c *strictConfig) measureRow(ctx context.Context, t *turns[strictRow], r strictRow, all []*strictStore) (err error) {
+	var players []player
 	for _, s := range all {
 		if s.client, err = s.connect(ctx); err != nil {
-			return nil, fmt.Errorf("%s: %w", s.name, err)
+			return fmt.Errorf("%s: %w", s.name, err)
 		}
 		defer s.client.Close()
-		if i > 0 {
-			continue
-		}
-		if err := s.fill(ctx, c.keys); err != nil {
-			return nil, fmt.Errorf("%s: %w", s.name, err)
-		}
-		// The result of this turn is dropped. The turn only warms the servers up.
-		if _, err := s.measure(ctx, strictTurn{compareAndSet, slices.Max(c.workers)}, c.time); err != nil {
-			return nil, fmt.Errorf("%s: %w", s.name, err)
-		}
-	}
-	done := make(strictRound)
-	for _, t := range c.turns() {
-		done[t] = make(map[string]sample)
-		for _, s := range all {
-			got, err := idle.during([]*contender{s.rival}, func() (sample, error) { return s.measure(ctx, t, c.time) })
-			if err != nil {
-				return nil, fmt.Errorf("%s, %s: %w", s.name, t.act, err)
+		if s.keys == nil {
+			if err := s.fill(ctx, c.keys); err != nil {
+				return fmt.Errorf("%s: %w", s.name, err)
 			}
-			done[t][s.name] = got
-			fmt.Fprintf(c.progress, "round %d of %d, %d callers, %s: %s %s/s\n", i+1, c.rounds, t.callers, t.act, s.name, figures.Number(got.perSecond))
 		}
+		players = append(players, player{s.name, s.pids, func(ctx context.Context) (sample, error) { return s.measure(ctx, r, c.time) }})
 	}
-	return done, nil
+	return t.measure(ctx, r, players)
 }
 
-// turns returns the turns of a round.
-func (c *strictConfig) turns() []strictTurn {
-	var all []strictTurn
+// rows returns the rows of the table "rates".
+func (c *strictConfig) rows() []strictRow {
+	var all []strictRow
 	for _, a := range []strictAct{compareAndSet, firstWrite, read} {
 		for _, workers := range c.workers {
-			all = append(all, strictTurn{a, workers})
+			all = append(all, strictRow{a, workers})
 		}
 	}
-	return append(all, strictTurn{increment, c.contenders}, strictTurn{incrementReadingConflicts, c.contenders})
+	return append(all, strictRow{increment, c.contenders}, strictRow{incrementReadingConflicts, c.contenders})
 }

@@ -26,11 +26,13 @@ const (
 	incrementReadingConflicts strictAct = "increment one key, Else(Get)"
 )
 
-// strictTurn is one measurement that all stores make.
-type strictTurn struct {
+// strictRow is an act with a number of callers.
+type strictRow struct {
 	act     strictAct
 	callers int
 }
+
+func (r strictRow) String() string { return fmt.Sprintf("%d callers, %s", r.callers, r.act) }
 
 // strictValueBytes is the size of all values, except for those of counters.
 const strictValueBytes = 100
@@ -40,10 +42,9 @@ type strictStore struct {
 	name    string
 	prefix  string // of its keys, because two strictStores may share a cluster
 	pids    []int
-	rival   *contender // the cluster that is idle during this store's turns
 	connect func(context.Context) (stores.StrictClient, error)
 
-	client  stores.StrictClient // of the present round
+	client  stores.StrictClient // of the present row
 	keys    []ownedKey
 	newKeys atomic.Int64 // how many names newKey has returned
 }
@@ -112,25 +113,25 @@ func (s *strictStore) read(ctx context.Context, k *ownedKey) error {
 }
 
 // measure makes one turn that lasts for d.
-func (s *strictStore) measure(ctx context.Context, t strictTurn, d time.Duration) (sample, error) {
+func (s *strictStore) measure(ctx context.Context, r strictRow, d time.Duration) (sample, error) {
 	// ownKey returns the key for a caller's call number n. No two callers get the same key.
 	ownKey := func(caller, n int) *ownedKey {
-		each := len(s.keys) / t.callers
+		each := len(s.keys) / r.callers
 		return &s.keys[caller*each+n%each]
 	}
-	switch t.act {
+	switch r.act {
 	case compareAndSet:
-		return s.drive(ctx, t.callers, d, func(caller, n int) error { return s.write(ctx, ownKey(caller, n)) })
+		return s.drive(ctx, r.callers, d, func(caller, n int) error { return s.write(ctx, ownKey(caller, n)) })
 	case firstWrite:
-		return s.drive(ctx, t.callers, d, func(int, int) error { return s.write(ctx, &ownedKey{name: s.newKey()}) })
+		return s.drive(ctx, r.callers, d, func(int, int) error { return s.write(ctx, &ownedKey{name: s.newKey()}) })
 	case read:
-		return s.drive(ctx, t.callers, d, func(caller, n int) error { return s.read(ctx, ownKey(caller, n)) })
+		return s.drive(ctx, r.callers, d, func(caller, n int) error { return s.read(ctx, ownKey(caller, n)) })
 	}
 	c, err := newCounter(ctx, s.client, s.newKey())
 	if err != nil {
 		return sample{}, err
 	}
-	got, err := s.drive(ctx, t.callers, d, func(int, int) error { return c.increment(ctx, t.act == incrementReadingConflicts) })
+	got, err := s.drive(ctx, r.callers, d, func(int, int) error { return c.increment(ctx, r.act == incrementReadingConflicts) })
 	if err != nil {
 		return sample{}, err
 	}

@@ -15,9 +15,9 @@ func strictHeading() string {
 		"- etcd: " + stores.Etcd().Setup + ". Conditions are transactions that compare the mod revision.\n"
 }
 
-// ratesResults returns the results of rounds as Markdown.
-func (c *strictConfig) ratesResults(rounds []strictRound, idle waiting) string {
-	if len(rounds) == 0 {
+// ratesResults returns the complete rows as Markdown.
+func (c *strictConfig) ratesResults(t *turns[strictRow]) string {
+	if len(t.rows) == 0 {
 		return ""
 	}
 	rivals := []string{etcdName, etcdLeaderName}
@@ -26,31 +26,29 @@ func (c *strictConfig) ratesResults(rounds []strictRound, idle waiting) string {
 	for _, name := range rivals {
 		relative.Head = append(relative.Head, "rate: "+name, "per processor time: "+name)
 	}
-	for _, t := range c.turns() {
-		cells := []string{string(t.act), fmt.Sprint(t.callers), medians(rounds, t, base)}
-		ratios := []string{string(t.act), fmt.Sprint(t.callers)}
+	for _, r := range t.rows {
+		cells := []string{string(r.act), fmt.Sprint(r.callers), t.medians(r, base)}
+		ratios := []string{string(r.act), fmt.Sprint(r.callers)}
 		for _, name := range rivals {
-			cells = append(cells, medians(rounds, t, name))
-			ratios = append(ratios, ratioCells(rounds, t, base, name)...)
+			cells = append(cells, t.medians(r, name))
+			ratios = append(ratios, t.ratioCells(r, base, name)...)
 		}
 		absolute.Add(cells...)
 		relative.Add(ratios...)
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, `
-Rounds: %d, with turns of %v. Each figure is their median, with the lowest and the highest in brackets.
+%s
 
 - The client of "etcd" calls the members in turn, which is its default. The client of %q calls only the leader.
 - For compare-and-set and read, the callers divide %d keys with values of %d B among themselves. A caller compares with the version of its last write.
 - A first write creates a key on the condition that the key has no value.
 - An increment is a read and a compare-and-set, repeated without a pause until it succeeds. Its processor time and latency include the refused attempts. Each final count was verified.
 - With Else(Get), etcd's refused transaction returns the key, which saves the next read. ringd does the same work in both rows.
-`, len(rounds), c.time, etcdLeaderName, c.keys, strictValueBytes)
+`, t.method(c.time), etcdLeaderName, c.keys, strictValueBytes)
 	fmt.Fprintf(&b, "\nOperations per second, µs of the servers' processor time for each, and latency (p99):\n\n%s", absolute.String())
 	fmt.Fprintf(&b, "\nOperations of ringd as a multiple of etcd's in the same round, per second and per second of the servers' processor time:\n\n%s", relative.String())
-	fmt.Fprintf(&b, "\nDuring the other store's turns, ringd used %.0f%% of a core, and etcd %.0f%%.\n",
-		100*figures.Of(idle[base]).Median, 100*figures.Of(idle[etcdName]).Median)
-	return b.String() + failures(rounds)
+	return b.String() + t.remarks()
 }
 
 // faultsResults returns the results of the repetitions as Markdown.
@@ -72,7 +70,7 @@ func (c *strictConfig) faultsResults(all []outages) string {
 		t.Add(row...)
 	}
 	return fmt.Sprintf(`
-The longest time without a successful write on a key, in ms, while one member is away for at least %v. Repetitions: %d. Each figure is their median, with the lowest and the highest in brackets.
+The longest time without a successful write on a key, in ms, while one member is away for at least %v. Repetitions: %d. Each figure is their median, with the quartiles in brackets.
 A client begins an increment (a read and a compare-and-set) every %v, without waiting for earlier ones. Each final count was verified.
 In ringd, the leader is the key's first owner, and the follower is its second owner.
 

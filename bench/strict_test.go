@@ -105,16 +105,10 @@ func fakeRound(t *testing.T, newStore func() *fakeStore) (string, error) {
 	var all []*strictStore
 	for _, name := range []string{base, etcdName, etcdLeaderName} {
 		s := newStore()
-		all = append(all, &strictStore{name: name, connect: s.Connect, rival: &contender{Cluster: s}})
+		all = append(all, &strictStore{name: name, connect: s.Connect})
 	}
-	one, err := c.round(t.Context(), 0, all, make(waiting))
-	if err != nil {
-		return "", err
-	}
-	return c.ratesResults([]strictRound{one}, nil), nil
+	return c.compareRates(t.Context(), all)
 }
-
-func (s *fakeStore) Pids() []int { return nil }
 
 // wantRows checks that results has all rows, however wide its columns are.
 func wantRows(t *testing.T, results string, rows ...string) {

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// Spread is the median, the minimum and the maximum of repeated measurements.
-type Spread struct{ Median, Min, Max float64 }
+// Spread is the median of repeated measurements, and their first and third quartile.
+type Spread struct{ Median, Low, High float64 }
 
 // Of returns the spread of values. It does not change values. Without any, the result is zero.
 func Of(values []float64) Spread {
@@ -18,7 +18,8 @@ func Of(values []float64) Spread {
 	}
 	sorted := slices.Sorted(slices.Values(values))
 	n := len(sorted)
-	return Spread{(sorted[(n-1)/2] + sorted[n/2]) / 2, sorted[0], sorted[n-1]}
+	quarter := (n - 1) / 4
+	return Spread{(sorted[(n-1)/2] + sorted[n/2]) / 2, sorted[quarter], sorted[n-1-quarter]}
 }
 
 // Ratios returns the spread of a[i]/b[i]. It compares each round by itself, since the machine may have
@@ -33,9 +34,9 @@ func Ratios(a, b []float64) Spread {
 	return Of(ratios)
 }
 
-// String returns the median, and the bounds if they differ: "1.25 (1.1 to 1.4)".
+// String returns the median, and the quartiles if they differ: "1.25 (1.1 to 1.4)".
 func (s Spread) String() string {
-	median, low, high := Number(s.Median), Number(s.Min), Number(s.Max)
+	median, low, high := Number(s.Median), Number(s.Low), Number(s.High)
 	if s == (Spread{}) {
 		return "-"
 	}

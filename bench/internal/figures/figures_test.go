@@ -11,6 +11,7 @@ func TestOf(t *testing.T) {
 		{[]float64{3}, Spread{3, 3, 3}},
 		{[]float64{3, 1, 2}, Spread{2, 1, 3}},
 		{[]float64{4, 1, 2, 3}, Spread{2.5, 1, 4}},
+		{[]float64{900, 2, 3, 4, 5, 6, 7, 8, 9, 0}, Spread{5.5, 3, 8}},
 	} {
 		if got := Of(c.values); got != c.want {
 			t.Errorf("%v: %+v, want %+v", c.values, got, c.want)

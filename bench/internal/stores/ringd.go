@@ -23,16 +23,37 @@ type RingdConfig struct {
 	Members    int
 	Partitions int    // 0 is ringd's default
 	Memory     string // as --memory takes it; empty is ringd's default
+	TLS        bool   // whether members and clients use TLS; clients log in with a certificate
+	Clients    int    // how many clients share the calls of a store that Open returns; 0 is one
+	FirstOwner bool   // whether clients send each call to the first owner of its key, and prefer no member
 
 	wrap []string // a command that gets Program as its last argument
+}
+
+// setup describes the cluster and its clients to readers of the results.
+func (c RingdConfig) setup() string {
+	text := fmt.Sprintf("ringd, %d members, defaults: n=3, r=w=2, each acknowledgement after an fsync; "+
+		"a bucket type with last_write_wins, as that is what the others do", c.Members)
+	if c.Memory != "" {
+		text += "; --memory " + c.Memory
+	}
+	if c.TLS {
+		text += "; TLS"
+	}
+	if c.Clients > 1 {
+		text += fmt.Sprintf("; %d clients share the calls", c.Clients)
+	}
+	if c.FirstOwner {
+		text += "; each call goes to the first owner of its key"
+	}
+	return text
 }
 
 // Ringd returns ringd as a store.
 func Ringd(config RingdConfig) Kind {
 	return Kind{
-		Name: "ringd",
-		Setup: "ringd, three members, defaults: n=3, r=w=2, each acknowledgement after an fsync; " +
-			"a bucket type with last_write_wins, as that is what the others do",
+		Name:  "ringd",
+		Setup: config.setup(),
 		Missing: func() error {
 			if _, err := os.Stat(config.Program); err != nil {
 				return fmt.Errorf("--ringd: %w: make build makes it", err)
@@ -47,7 +68,10 @@ func Ringd(config RingdConfig) Kind {
 type RingdCluster struct {
 	Members []*process.Process
 	Client  *client.Client
-	logs    []*os.File // stay open, because a member that is started again writes to the same file
+
+	clientConfig client.Config
+	further      []*client.Client // share the calls of Open's stores with Client
+	logs         []*os.File       // stay open, because a member that is started again writes to the same file
 }
 
 // lastWriteWins is the bucket type that Open uses.
@@ -66,6 +90,19 @@ func StartRingd(ctx context.Context, dir string, config RingdConfig) (*RingdClus
 }
 
 func (c *RingdCluster) start(ctx context.Context, dir string, config RingdConfig) error {
+	c.clientConfig = client.DefaultConfig()
+	c.clientConfig.FirstOwner = config.FirstOwner
+	args := []string{"--log-level", "warn"}
+	if config.Memory != "" {
+		args = append(args, "--memory", config.Memory)
+	}
+	if config.TLS {
+		memberDir, adminDir, err := issueCertificates(dir)
+		if err != nil {
+			return err
+		}
+		args, c.clientConfig.TLSDir = append(args, "--tls-dir", memberDir), adminDir
+	}
 	for i := range config.Members {
 		m := &process.Process{Name: fmt.Sprintf("m%d", i), Dir: filepath.Join(dir, fmt.Sprintf("m%d", i)), Program: config.Program, Host: "127.0.0.1"}
 		log, err := os.Create(m.Dir + ".log")
@@ -73,11 +110,7 @@ func (c *RingdCluster) start(ctx context.Context, dir string, config RingdConfig
 			return err
 		}
 		c.logs = append(c.logs, log)
-		m.Output, m.Wrap = log, config.wrap
-		m.Args = []string{"--log-level", "warn"}
-		if config.Memory != "" {
-			m.Args = append(m.Args, "--memory", config.Memory)
-		}
+		m.Output, m.Wrap, m.Args = log, config.wrap, args
 		how := []string{"--bootstrap", "--replicas", strconv.Itoa(min(members, config.Members))}
 		if config.Partitions > 0 {
 			how = append(how, "--partitions", strconv.Itoa(config.Partitions))
@@ -93,8 +126,12 @@ func (c *RingdCluster) start(ctx context.Context, dir string, config RingdConfig
 			return err
 		}
 	}
-	var err error
-	if c.Client, err = client.Dial(ctx, c.addresses()...); err != nil {
+	// With TLS, a member refuses the login until it knows the cluster's users.
+	err := Wait(ctx, func(ctx context.Context) (err error) {
+		c.Client, err = c.dial(ctx)
+		return err
+	})
+	if err != nil {
 		return err
 	}
 	if err := Wait(ctx, c.commit); err != nil {
@@ -104,6 +141,13 @@ func (c *RingdCluster) start(ctx context.Context, dir string, config RingdConfig
 	_, err = c.Client.Admin().CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: lastWriteWins, LastWriteWins: &yes}})
 	if err != nil {
 		return err
+	}
+	for range config.Clients - 1 {
+		one, err := c.dial(ctx)
+		if err != nil {
+			return err
+		}
+		c.further = append(c.further, one)
 	}
 	store, err := c.Open(ctx, "ready")
 	if err != nil {
@@ -154,13 +198,24 @@ func (c *RingdCluster) Pids() []int {
 
 // Open implements Cluster.
 func (c *RingdCluster) Open(_ context.Context, space string) (load.Store, error) {
-	return Bucket{c.Client.BucketType(lastWriteWins).Bucket(space)}, nil
+	first := Bucket{c.Client.BucketType(lastWriteWins).Bucket(space)}
+	if len(c.further) == 0 {
+		return first, nil
+	}
+	shared := &sharedBucket{Bucket: first, all: []Bucket{first}}
+	for _, one := range c.further {
+		shared.all = append(shared.all, Bucket{one.BucketType(lastWriteWins).Bucket(space)})
+	}
+	return shared, nil
 }
 
 // Close implements Cluster.
 func (c *RingdCluster) Close() error {
 	if c.Client != nil {
 		_ = c.Client.Close()
+	}
+	for _, one := range c.further {
+		_ = one.Close()
 	}
 	for _, m := range c.Members {
 		m.Kill()
@@ -274,6 +329,23 @@ func startAgain(ctx context.Context, m *process.Process) error {
 		return err
 	}
 	return m.Serving(ctx)
+}
+
+// Allocated is an amount of allocations on Go's heap.
+type Allocated struct{ Objects, Bytes float64 }
+
+// Allocated returns what all members together have allocated since they started. The cluster must not use TLS.
+func (c *RingdCluster) Allocated(ctx context.Context) (Allocated, error) {
+	var sum Allocated
+	for _, m := range c.Members {
+		objects, errObjects := process.Metric(ctx, m.At.HTTP, "go_memstats_mallocs_total")
+		bytes, errBytes := process.Metric(ctx, m.At.HTTP, "go_memstats_alloc_bytes_total")
+		if err := errors.Join(errObjects, errBytes); err != nil {
+			return Allocated{}, err
+		}
+		sum = Allocated{sum.Objects + objects, sum.Bytes + bytes}
+	}
+	return sum, nil
 }
 
 // Profile takes a processor profile of every member during d, and writes it to dir.

@@ -96,7 +96,7 @@ func (c *RingdCluster) awaitServices(ctx context.Context) error {
 		return err
 	}
 	// A new client knows the services at once, and sends each call to the member that runs its entity.
-	informed, err := client.Dial(ctx, c.addresses()...)
+	informed, err := c.dial(ctx)
 	if err != nil {
 		return err
 	}

@@ -30,7 +30,7 @@ func (c *RingdCluster) CreateStrictType(ctx context.Context) error {
 
 // Connect implements StrictCluster.
 func (c *RingdCluster) Connect(ctx context.Context) (StrictClient, error) {
-	one, err := client.Dial(ctx, c.addresses()...)
+	one, err := c.dial(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -33,11 +33,11 @@ type Cluster interface {
 	Close() error
 }
 
-// Kinds returns all stores and limits, in the order in which they take turns.
-func Kinds(ringd string) []Kind {
+// Kinds returns all stores and limits, in the order of the results.
+func Kinds(ringd RingdConfig) []Kind {
 	return []Kind{
 		fsyncs(), pebbleCommits(), echoes(), streams(),
-		Ringd(RingdConfig{Program: ringd, Members: 3}), Etcd(), redisReplicated(), natsKV(), olricMaps(),
+		Ringd(ringd), Etcd(), redisReplicated(), natsKV(), olricMaps(),
 	}
 }
 

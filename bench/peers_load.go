@@ -1,0 +1,175 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/bench/internal/figures"
+	"github.com/ringd/ringd/bench/internal/stores"
+	"github.com/ringd/ringd/internal/load"
+)
+
+// act is a mix of operations that --operations can name.
+type act struct {
+	name string
+	load.Mix
+	batch int
+}
+
+var (
+	putAct = act{name: "put", Mix: load.Mix{load.Put: 1}}
+	getAct = act{name: "get", Mix: load.Mix{load.Get: 1}}
+	// halves is the act that is also measured at fixed rates.
+	halves = act{name: "50/50", Mix: load.Mix{load.Get: 50, load.Put: 50}}
+
+	acts = []act{
+		putAct, getAct, halves,
+		{name: "95/5", Mix: load.Mix{load.Get: 95, load.Put: 5}},
+		{name: "batches", Mix: load.Mix{load.Put: 1}, batch: 100},
+	}
+)
+
+func actNames() []string {
+	var all []string
+	for _, a := range acts {
+		all = append(all, a.name)
+	}
+	return all
+}
+
+const (
+	// rateWorkers bounds the calls in flight at a fixed rate. A store that keeps up has far fewer.
+	rateWorkers = 256
+	// batchShare is by how much the number of calls in flight is divided for batches.
+	batchShare = 16
+	// batchTurns is how many times as long a turn of batches is, because one batch can outlast a usual turn.
+	batchTurns = 4
+	// fillWorkers is how many calls are in flight while a store is filled.
+	fillWorkers = 64
+)
+
+// peersRow is an act with values of one size and a number of workers. If rate is above 0, so many operations are due in
+// each second, and latency counts from then.
+type peersRow struct {
+	act                 act
+	size, workers, rate int
+}
+
+// name returns the row's act and rate.
+func (r peersRow) name() string {
+	if r.rate > 0 {
+		return fmt.Sprintf("%s at %d/s", r.act.name, r.rate)
+	}
+	return r.act.name
+}
+
+func (r peersRow) String() string {
+	return fmt.Sprintf("%s, %d workers, %s", figures.Bytes(r.size), r.workers, r.name())
+}
+
+// peersRowHead names the columns of cells.
+var peersRowHead = []string{"value", "workers", "operation"}
+
+func (r peersRow) cells() []string {
+	return []string{figures.Bytes(r.size), fmt.Sprint(r.workers), r.name()}
+}
+
+// load returns the run of a turn that lasts for d.
+func (r peersRow) load(d time.Duration) load.Run {
+	run := load.Run{Mix: r.act.Mix, Choice: load.Uniform, Workers: r.workers, Rate: float64(r.rate), Duration: d, Batch: r.act.batch}
+	if run.Batch > 0 {
+		run.Workers, run.Duration = max(1, r.workers/batchShare), batchTurns*d
+	}
+	if r.rate == 0 {
+		run.LeadIn = run.Duration / leadInShare
+	}
+	return run
+}
+
+// rows returns the rows that the flags ask for.
+func (c *peersConfig) rows() []peersRow {
+	var all []peersRow
+	for _, size := range c.sizes {
+		for _, workers := range c.workers {
+			for _, a := range acts {
+				all = append(all, peersRow{act: a, size: size, workers: workers})
+			}
+		}
+		for _, rate := range c.rates {
+			all = append(all, peersRow{act: halves, size: size, workers: rateWorkers, rate: rate})
+		}
+	}
+	return slices.DeleteFunc(all, func(r peersRow) bool { return !slices.Contains(c.operations, r.act.name) })
+}
+
+// contender is a running store that contains data.
+type contender struct {
+	stores.Kind
+	stores.Cluster
+	filled  map[int]*load.Generator // one for each size of values
+	many    bool                    // whether the store has batches
+	loading usage                   // of fill
+}
+
+// can reports whether the store supports a.
+func (c *contender) can(a act) bool {
+	if c.Limit {
+		return a == putAct
+	}
+	return a.batch == 0 || c.many
+}
+
+// fill writes the keys of each size. It returns when the servers are idle again, so that they don't slow down the next store.
+func (c *contender) fill(ctx context.Context, sizes []int, keys int) error {
+	c.filled = make(map[int]*load.Generator)
+	for _, size := range sizes {
+		store, err := c.Open(ctx, fmt.Sprintf("size%d", size))
+		if err != nil {
+			return err
+		}
+		_, c.many = store.(load.BatchStore)
+		if c.filled[size], err = load.New(store, load.Data{Keys: keys, ValueMin: size, ValueMax: size}); err != nil {
+			return err
+		}
+	}
+	if c.Limit {
+		return nil
+	}
+	before, err := cpu(c.Pids())
+	if err != nil {
+		return err
+	}
+	began := time.Now()
+	for _, size := range sizes {
+		if err := c.filled[size].Load(ctx, fillWorkers); err != nil {
+			return err
+		}
+	}
+	after, err := cpu(c.Pids())
+	if err != nil {
+		return err
+	}
+	c.loading = usage{after - before, time.Since(began)}
+	return settle(ctx, c.Pids())
+}
+
+// ratesTable measures all rows. It returns the complete ones, also if there is an error.
+func (c *peersConfig) ratesTable(ctx context.Context, all []*contender) (string, error) {
+	t := newTurns[peersRow](c.rounds, c.progress)
+	for _, r := range c.rows() {
+		var players []player
+		for _, one := range all {
+			if one.can(r.act) {
+				players = append(players, player{one.Name, one.Pids(), func(ctx context.Context) (sample, error) {
+					return measure(ctx, one.Pids(), one.filled[r.size], r.load(c.time))
+				}})
+			}
+		}
+		if err := t.measure(ctx, r, players); err != nil {
+			return c.ratesResults(all, t), err
+		}
+	}
+	return c.ratesResults(all, t), nil
+}
