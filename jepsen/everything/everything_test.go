@@ -20,6 +20,12 @@ func TestEverything(t *testing.T) {
 	programs := build(t)
 	var results table
 	t.Cleanup(func() { t.Logf("\n%s", &results) })
+	for name, withTLS := range map[string]bool{"upgrade under load": false, "upgrade under load, TLS": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			upgradeUnderLoad(t, programs, withTLS)
+		})
+	}
 	for _, op := range operations {
 		t.Run(op.name, func(t *testing.T) {
 			t.Parallel()
