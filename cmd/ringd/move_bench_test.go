@@ -22,8 +22,9 @@ import (
 )
 
 var (
-	moveBytes = flag.Int64("ringd.movebytes", 1e9, "bytes of values that BenchmarkMove moves")
-	profiles  = flag.String("ringd.profiles", "", "directory for processor profiles of the members under BenchmarkCluster and BenchmarkMove")
+	moveBytes   = flag.Int64("ringd.movebytes", 1e9, "bytes of values that BenchmarkMove moves")
+	moveProgram = flag.String("ringd.moveprogram", "", "the ringd that BenchmarkMove runs, instead of one built from the present source")
+	profiles    = flag.String("ringd.profiles", "", "directory for processor profiles of the members under BenchmarkCluster and BenchmarkMove")
 )
 
 const (
@@ -59,19 +60,22 @@ func moveValue(i int64) []byte {
 // BenchmarkMove has one member hand over all it has to another: by default a
 // gigabyte, half in values of 1 KiB, half in values of 64 KiB. It compares the
 // rate with that of a plain copy of as many bytes between two processes, made
-// before and after, and looks at the memory of both members. Then the data move
+// before and after, and looks at the memory of both members. A light load shows the
+// clients' p99 before and during the move. Unless -ringd.pairs is 0, the data then move
 // on to a third at a tenth of that rate, and the throughput of clients (64
 // workers, half puts, half gets, of the small values) is compared, in pairs of
 // windows, with that while nothing moves.
 //
 // It takes minutes: give -timeout 60m.
 func BenchmarkMove(b *testing.B) {
-	c := proctest.Start(b, 1)
+	c := proctest.StartWith(b, 1, proctest.Program(*moveProgram))
 	keys := fillForMove(b, c)
 	set(b, c, map[string]string{"transfer_rate": "1TiB"})
-	rate := moveAll(b, c)
-	set(b, c, map[string]string{"transfer_rate": fmt.Sprint(int64(rate / 10))})
-	keptWhileMoving(b, c, keys, int64(rate/10))
+	rate := moveAll(b, c, keys)
+	if *pairs > 0 {
+		set(b, c, map[string]string{"transfer_rate": fmt.Sprint(int64(rate / 10))})
+		keptWhileMoving(b, c, keys, int64(rate/10))
+	}
 	b.ReportMetric(0, "ns/op")
 }
 
@@ -110,8 +114,11 @@ func fillForMove(b *testing.B, c *proctest.Cluster) (keys int64) {
 func oneMore(b *testing.B, c *proctest.Cluster) (from, to *proctest.Process) {
 	b.Helper()
 	from = c.Members[0]
-	joining(b, c, from.Name+"+")
-	return from, c.Members[1]
+	to = proctest.New(b, from.Name+"+", b.TempDir(), proctest.Program(*moveProgram))
+	to.Start("--join", from.At.GRPC)
+	c.Members = append(c.Members, to)
+	c.WaitServing()
+	return from, to
 }
 
 // beginMoves has all that a member has move to another. It ends by itself once it has
@@ -129,23 +136,28 @@ func beginMoves(b *testing.B, from, to *proctest.Process) {
 }
 
 // moveAll moves everything at full rate, and returns the bytes of values per second.
-func moveAll(b *testing.B, c *proctest.Cluster) (rate float64) {
+func moveAll(b *testing.B, c *proctest.Cluster, keys int64) (rate float64) {
 	from, to := oneMore(b, c)
 	calm(b, from, to)
+	bucket := c.Client().Bucket("b")
+	still := probe(b, bucket, keys, func() { <-time.After(*window) })
 	plain, plainCPU := plainCopy(b, *moveBytes)
 	source, target := observe(b, from), observe(b, to)
 	profiled := profile(b, "move", from, to)
 	admin := proctest.Admin(b, to)
-	began := time.Now()
-	beginMoves(b, from, to)
-	waitLong(b, func(ctx context.Context) bool {
-		s, err := admin.Status(ctx, &ringdv1.StatusRequest{})
-		if err != nil {
-			b.Fatal(err)
-		}
-		return slices.ContainsFunc(s.Members, func(m *ringdv1.Member) bool { return m.Name == to.Name && m.Slots == movePartitions })
+	var took time.Duration
+	moving := probe(b, bucket, keys, func() {
+		began := time.Now()
+		beginMoves(b, from, to)
+		waitLong(b, func(ctx context.Context) bool {
+			s, err := admin.Status(ctx, &ringdv1.StatusRequest{})
+			if err != nil {
+				b.Fatal(err)
+			}
+			return slices.ContainsFunc(s.Members, func(m *ringdv1.Member) bool { return m.Name == to.Name && m.Slots == movePartitions })
+		})
+		took = time.Since(began)
 	})
-	took := time.Since(began)
 	source.end()
 	target.end()
 	profiled()
@@ -162,6 +174,8 @@ func moveAll(b *testing.B, c *proctest.Cluster) (rate float64) {
 	b.ReportMetric(rate/1e6, "MB/s")
 	b.ReportMetric(float64(*moveBytes)/1e6/plain.Seconds(), "plain-MB/s")
 	b.ReportMetric(plain.Seconds()/took.Seconds(), "move/plain")
+	b.ReportMetric(still.Seconds()*1e3, "p99-ms-before")
+	b.ReportMetric(moving.Seconds()*1e3, "p99-ms-moving")
 	b.ReportMetric(cpu.Seconds()/gigabytes, "cpu-s/GB")
 	b.ReportMetric(plainCPU.Seconds()/gigabytes, "plain-cpu-s/GB")
 	b.ReportMetric(float64(target.written)/float64(*moveBytes), "written/moved")
@@ -173,6 +187,52 @@ func moveAll(b *testing.B, c *proctest.Cluster) (rate float64) {
 		b.ReportMetric(float64(side.most-side.before)/1e6, side.name+"-MB-more")
 	}
 	return rate
+}
+
+// probeEvery is the time between two requests of probe. So few take little processor time from a move.
+const probeEvery = 10 * time.Millisecond
+
+// probe calls do. Meanwhile it begins gets and puts of small values at a fixed rate, without waiting for earlier ones. It
+// returns their p99.
+func probe(b *testing.B, bucket *client.Bucket, keys int64, do func()) time.Duration {
+	var (
+		mu        sync.Mutex
+		latencies []time.Duration
+		running   sync.WaitGroup
+	)
+	request := func() {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+		defer cancel()
+		i := rand.Int64N(keys/largeEvery)*largeEvery + 1 + rand.Int64N(largeEvery-1)
+		began := time.Now()
+		var err error
+		if rand.IntN(2) == 0 {
+			_, err = bucket.Put(ctx, moveKey(i), moveValue(i))
+		} else {
+			_, err = bucket.Get(ctx, moveKey(i))
+		}
+		if err != nil {
+			b.Error(err)
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		latencies = append(latencies, time.Since(began))
+	}
+	ctx, stop := context.WithCancel(b.Context())
+	defer stop()
+	running.Go(request)
+	running.Go(func() {
+		tick := time.NewTicker(probeEvery)
+		defer tick.Stop()
+		for ; ctx.Err() == nil; <-tick.C {
+			running.Go(request)
+		}
+	})
+	do()
+	stop()
+	running.Wait()
+	slices.Sort(latencies)
+	return latencies[(len(latencies)*99+99)/100-1]
 }
 
 // keptWhileMoving compares the throughput of clients while all moves on at a rate
