@@ -15,9 +15,11 @@ import (
 	"github.com/ringd/ringd/internal/load"
 )
 
-// idleTable measures all stores at once, while none of them gets a request.
+// idleTable measures all stores at once, while none of them gets a request. It first waits for as long as it measures, because
+// a store that was started and filled just now still compares its replicas.
 func (c *peersConfig) idleTable(ctx context.Context, all []*contender) (string, error) {
 	all = slices.DeleteFunc(slices.Clone(all), func(one *contender) bool { return one.Limit })
+	pause(ctx, c.idleTime)
 	shares, errs := make([]float64, len(all)), make([]error, len(all))
 	var watching sync.WaitGroup
 	for i, one := range all {
