@@ -18,9 +18,12 @@ RUN ?= .
 COUNT ?= 20
 LOAD ?= $(shell echo $$((2 * $$(getconf _NPROCESSORS_ONLN))))
 
-# Further arguments for "make bench-peers", "make bench-growth", "make bench-strict" and "make bench-services".
+# Further arguments for "make bench-peers", "bench-baseline", "bench-growth", "bench-strict" and "bench-services".
 # To list them, run "go run . peers --help" in bench/, or the same with growth, strict or services.
 ARGS ?=
+
+# The ringd that "make bench-baseline" compares with.
+BASELINE ?=
 
 # The seed that decides what "make sim" and "make jepsen" run; 0 draws one.
 SEED ?= 0
@@ -88,7 +91,7 @@ define all-tests
 endef
 
 .DEFAULT_GOAL := help
-.PHONY: help run build test test-all test-rest race race-build stress everything generate bench bench-test bench-peers bench-growth bench-strict bench-services sim jepsen soak
+.PHONY: help run build test test-all test-rest race race-build stress everything generate bench bench-test bench-peers bench-baseline bench-growth bench-strict bench-services sim jepsen soak
 .PHONY: lint lint-root $(addprefix lint-,$(MODULES)) lint-tags compat
 .PHONY: install dist deploy-test example-test openapi-test page-test check-dist check-package check-image check-go-install
 
@@ -171,13 +174,19 @@ bench: ## benchmarks (BENCH=regexp, PKG=packages, BENCHTIME)
 bench-test: ## the tests of bench/
 	cd bench && $(GO) test ./...
 
-bench-peers: build ## ringd beside etcd, Redis, NATS and Olric, in turn; takes half an hour (ARGS)
+bench-peers: build ## ringd beside etcd, Redis, NATS and Olric, in short turns; takes some fifteen minutes (ARGS)
 	cd bench && $(GO) run . peers $(ARGS)
+
+bench-baseline: build ## ringd beside another build: as it is, with no preferred owner, with TLS, with six members (BASELINE=path, ARGS)
+	@test -n "$(BASELINE)" || { echo "name the other build, as in: make bench-baseline BASELINE=/usr/bin/ringd"; exit 2; }
+	cd bench && for arrangement in "" --first-owner --tls "--members 6 --clients 8"; do \
+		$(GO) run . peers --baseline $(abspath $(BASELINE)) --only ringd,baseline --operations put,get --sizes 100 --keys 20000 $$arrangement $(ARGS) || exit 1; \
+	done
 
 bench-growth: build ## how ringd's costs grow, and its limits (ARGS="--tables keys,overload")
 	cd bench && $(GO) run . growth $(ARGS)
 
-bench-strict: build ## strict keys beside etcd: compare-and-set, reads, failing members; takes six minutes (ARGS)
+bench-strict: build ## strict keys beside etcd: compare-and-set, reads, failing members; takes five minutes (ARGS)
 	cd bench && $(GO) run . strict $(ARGS)
 
 bench-services: ## calls beside proto.actor, the cost of a feed, a million entities; needs redis-server (ARGS="--tables calls,feed")
