@@ -47,6 +47,7 @@ func wantWarnings(t *testing.T, got []string, want ...string) {
 func TestStatusFields(t *testing.T) {
 	a := newAgreed(t)
 	a.self = Self{ID: idOf("b"), StartCommitted: true, Uptime: time.Minute, Memory: Memory{UsedBytes: 110, LimitBytes: 100}}
+	a.self.IO = IO{Syncs: Way{"blocking", "tmpfs"}, Sockets: Way{Name: "raw"}, Transport: Way{Name: "direct"}}
 	a.roles = map[ring.MemberID]string{idOf("a"): "leader", idOf("b"): "voter"}
 	a.disk, a.dead["d"] = Disk{FreeBytes: 3, ReserveBytes: 2, StoreBytes: 1}, true
 	a.setMember("b", func(m *state.Member) { m.Gossip, m.HTTP, m.Zone, m.Weight, m.Starts = "h:2", "h:3", "z", 4, 6 })
@@ -59,7 +60,7 @@ func TestStatusFields(t *testing.T) {
 		leader:"a" start_committed:true uptime_seconds:60
 		self{id:"%v" name:"b" grpc_address:"h:1" gossip_address:"h:2" http_address:"h:3" zone:"z" weight:4 role:%q wire_version:5
 			liveness:ALIVE start_count:6 slots:8 raft:"voter" state:"joined" disk{free_bytes:3 reserve_bytes:2 store_bytes:1 state:"ok"}
-			memory{used_bytes:110 limit_bytes:100}}`,
+			memory{used_bytes:110 limit_bytes:100} io{syncs{name:"blocking" reason:"tmpfs"} sockets{name:"raw"} transport{name:"direct"}}}`,
 		version.String(), idOf("b"), state.RoleStorage))
 	a.self.Memory = Memory{UsedBytes: 600 << 20, LimitBytes: 512 << 20}
 	wantWarnings(t, must(NewAdmin(a).Status(t.Context(), nil)).Warnings, "uses 600 MiB of memory, above its limit of 512 MiB")

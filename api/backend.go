@@ -154,4 +154,5 @@ type Self struct {
 	// Waiting says what the member waits for while it forms or joins a cluster; empty otherwise.
 	Waiting string
 	Memory  Memory
+	IO      IO
 }

@@ -20,6 +20,7 @@ func (m *Member) Self() api.Self {
 		Waiting:      m.node.Waiting(),
 		LogLost:      m.node.LogLost(),
 		Memory:       api.Memory{UsedBytes: int64(resident), LimitBytes: m.memory.Total},
+		IO:           m.ways(),
 		ClockWarning: clockWarning(m.node.Clocks()),
 	}
 }

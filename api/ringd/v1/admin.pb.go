@@ -106,7 +106,9 @@ type Member struct {
 	// went on; 0 if it follows.
 	LogBehindSeconds uint64 `protobuf:"varint,18,opt,name=log_behind_seconds,json=logBehindSeconds,proto3" json:"log_behind_seconds,omitempty"`
 	// memory is only set in StatusResponse.self, like disk.
-	Memory        *Memory `protobuf:"bytes,19,opt,name=memory,proto3" json:"memory,omitempty"`
+	Memory *Memory `protobuf:"bytes,19,opt,name=memory,proto3" json:"memory,omitempty"`
+	// io is only set in StatusResponse.self, like disk.
+	Io            *IO `protobuf:"bytes,20,opt,name=io,proto3" json:"io,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -274,6 +276,78 @@ func (x *Member) GetMemory() *Memory {
 	return nil
 }
 
+func (x *Member) GetIo() *IO {
+	if x != nil {
+		return x.Io
+	}
+	return nil
+}
+
+// IO says in which ways a member uses its disk and the network. The ways differ in processor time, not in what they promise.
+type IO struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// syncs is how the write-ahead log is synced: "asynchronous", or "blocking". A gateway has no log.
+	Syncs *IO_Way `protobuf:"bytes,1,opt,name=syncs,proto3" json:"syncs,omitempty"`
+	// sockets is the kind of system calls on sockets: "raw", or "ordinary".
+	Sockets *IO_Way `protobuf:"bytes,2,opt,name=sockets,proto3" json:"sockets,omitempty"`
+	// transport is what carries clients' requests to other members: "direct" connections, or "grpc" if that is so for any
+	// of them. It is not set while the member is connected to no other.
+	Transport     *IO_Way `protobuf:"bytes,3,opt,name=transport,proto3" json:"transport,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *IO) Reset() {
+	*x = IO{}
+	mi := &file_ringd_v1_admin_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *IO) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*IO) ProtoMessage() {}
+
+func (x *IO) ProtoReflect() protoreflect.Message {
+	mi := &file_ringd_v1_admin_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use IO.ProtoReflect.Descriptor instead.
+func (*IO) Descriptor() ([]byte, []int) {
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *IO) GetSyncs() *IO_Way {
+	if x != nil {
+		return x.Syncs
+	}
+	return nil
+}
+
+func (x *IO) GetSockets() *IO_Way {
+	if x != nil {
+		return x.Sockets
+	}
+	return nil
+}
+
+func (x *IO) GetTransport() *IO_Way {
+	if x != nil {
+		return x.Transport
+	}
+	return nil
+}
+
 // Memory is the memory of a member's process.
 type Memory struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -287,7 +361,7 @@ type Memory struct {
 
 func (x *Memory) Reset() {
 	*x = Memory{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[1]
+	mi := &file_ringd_v1_admin_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -299,7 +373,7 @@ func (x *Memory) String() string {
 func (*Memory) ProtoMessage() {}
 
 func (x *Memory) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[1]
+	mi := &file_ringd_v1_admin_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -312,7 +386,7 @@ func (x *Memory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Memory.ProtoReflect.Descriptor instead.
 func (*Memory) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{1}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *Memory) GetUsedBytes() uint64 {
@@ -347,7 +421,7 @@ type Disk struct {
 
 func (x *Disk) Reset() {
 	*x = Disk{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[2]
+	mi := &file_ringd_v1_admin_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -359,7 +433,7 @@ func (x *Disk) String() string {
 func (*Disk) ProtoMessage() {}
 
 func (x *Disk) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[2]
+	mi := &file_ringd_v1_admin_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -372,7 +446,7 @@ func (x *Disk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Disk.ProtoReflect.Descriptor instead.
 func (*Disk) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{2}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Disk) GetFreeBytes() uint64 {
@@ -418,7 +492,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[3]
+	mi := &file_ringd_v1_admin_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -430,7 +504,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[3]
+	mi := &file_ringd_v1_admin_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -443,7 +517,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{3}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{4}
 }
 
 type StatusResponse struct {
@@ -476,7 +550,7 @@ type StatusResponse struct {
 
 func (x *StatusResponse) Reset() {
 	*x = StatusResponse{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[4]
+	mi := &file_ringd_v1_admin_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -488,7 +562,7 @@ func (x *StatusResponse) String() string {
 func (*StatusResponse) ProtoMessage() {}
 
 func (x *StatusResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[4]
+	mi := &file_ringd_v1_admin_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -501,7 +575,7 @@ func (x *StatusResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusResponse.ProtoReflect.Descriptor instead.
 func (*StatusResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{4}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *StatusResponse) GetClusterId() string {
@@ -620,7 +694,7 @@ type RingRequest struct {
 
 func (x *RingRequest) Reset() {
 	*x = RingRequest{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[5]
+	mi := &file_ringd_v1_admin_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -632,7 +706,7 @@ func (x *RingRequest) String() string {
 func (*RingRequest) ProtoMessage() {}
 
 func (x *RingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[5]
+	mi := &file_ringd_v1_admin_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -645,7 +719,7 @@ func (x *RingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RingRequest.ProtoReflect.Descriptor instead.
 func (*RingRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{5}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *RingRequest) GetPartition() uint32 {
@@ -677,7 +751,7 @@ type RingResponse struct {
 
 func (x *RingResponse) Reset() {
 	*x = RingResponse{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[6]
+	mi := &file_ringd_v1_admin_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -689,7 +763,7 @@ func (x *RingResponse) String() string {
 func (*RingResponse) ProtoMessage() {}
 
 func (x *RingResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[6]
+	mi := &file_ringd_v1_admin_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -702,7 +776,7 @@ func (x *RingResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RingResponse.ProtoReflect.Descriptor instead.
 func (*RingResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{6}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *RingResponse) GetEpoch() *Epoch {
@@ -755,7 +829,7 @@ type MembersRequest struct {
 
 func (x *MembersRequest) Reset() {
 	*x = MembersRequest{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[7]
+	mi := &file_ringd_v1_admin_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -767,7 +841,7 @@ func (x *MembersRequest) String() string {
 func (*MembersRequest) ProtoMessage() {}
 
 func (x *MembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[7]
+	mi := &file_ringd_v1_admin_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -780,7 +854,7 @@ func (x *MembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersRequest.ProtoReflect.Descriptor instead.
 func (*MembersRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{7}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{8}
 }
 
 type MembersResponse struct {
@@ -792,7 +866,7 @@ type MembersResponse struct {
 
 func (x *MembersResponse) Reset() {
 	*x = MembersResponse{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[8]
+	mi := &file_ringd_v1_admin_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -804,7 +878,7 @@ func (x *MembersResponse) String() string {
 func (*MembersResponse) ProtoMessage() {}
 
 func (x *MembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[8]
+	mi := &file_ringd_v1_admin_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -817,7 +891,7 @@ func (x *MembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersResponse.ProtoReflect.Descriptor instead.
 func (*MembersResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{8}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *MembersResponse) GetMembers() []*Member {
@@ -867,7 +941,7 @@ type BucketType struct {
 
 func (x *BucketType) Reset() {
 	*x = BucketType{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[9]
+	mi := &file_ringd_v1_admin_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -879,7 +953,7 @@ func (x *BucketType) String() string {
 func (*BucketType) ProtoMessage() {}
 
 func (x *BucketType) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[9]
+	mi := &file_ringd_v1_admin_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -892,7 +966,7 @@ func (x *BucketType) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BucketType.ProtoReflect.Descriptor instead.
 func (*BucketType) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{9}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *BucketType) GetName() string {
@@ -1041,7 +1115,7 @@ type CreateBucketTypeRequest struct {
 
 func (x *CreateBucketTypeRequest) Reset() {
 	*x = CreateBucketTypeRequest{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[10]
+	mi := &file_ringd_v1_admin_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1053,7 +1127,7 @@ func (x *CreateBucketTypeRequest) String() string {
 func (*CreateBucketTypeRequest) ProtoMessage() {}
 
 func (x *CreateBucketTypeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[10]
+	mi := &file_ringd_v1_admin_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1066,7 +1140,7 @@ func (x *CreateBucketTypeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBucketTypeRequest.ProtoReflect.Descriptor instead.
 func (*CreateBucketTypeRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{10}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *CreateBucketTypeRequest) GetBucketType() *BucketType {
@@ -1092,7 +1166,7 @@ type CreateBucketTypeResponse struct {
 
 func (x *CreateBucketTypeResponse) Reset() {
 	*x = CreateBucketTypeResponse{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[11]
+	mi := &file_ringd_v1_admin_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1104,7 +1178,7 @@ func (x *CreateBucketTypeResponse) String() string {
 func (*CreateBucketTypeResponse) ProtoMessage() {}
 
 func (x *CreateBucketTypeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[11]
+	mi := &file_ringd_v1_admin_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1117,7 +1191,7 @@ func (x *CreateBucketTypeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateBucketTypeResponse.ProtoReflect.Descriptor instead.
 func (*CreateBucketTypeResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{11}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *CreateBucketTypeResponse) GetBucketType() *BucketType {
@@ -1135,7 +1209,7 @@ type ListBucketTypesRequest struct {
 
 func (x *ListBucketTypesRequest) Reset() {
 	*x = ListBucketTypesRequest{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[12]
+	mi := &file_ringd_v1_admin_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1147,7 +1221,7 @@ func (x *ListBucketTypesRequest) String() string {
 func (*ListBucketTypesRequest) ProtoMessage() {}
 
 func (x *ListBucketTypesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[12]
+	mi := &file_ringd_v1_admin_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1160,7 +1234,7 @@ func (x *ListBucketTypesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBucketTypesRequest.ProtoReflect.Descriptor instead.
 func (*ListBucketTypesRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{12}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{13}
 }
 
 type ListBucketTypesResponse struct {
@@ -1172,7 +1246,7 @@ type ListBucketTypesResponse struct {
 
 func (x *ListBucketTypesResponse) Reset() {
 	*x = ListBucketTypesResponse{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[13]
+	mi := &file_ringd_v1_admin_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1184,7 +1258,7 @@ func (x *ListBucketTypesResponse) String() string {
 func (*ListBucketTypesResponse) ProtoMessage() {}
 
 func (x *ListBucketTypesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[13]
+	mi := &file_ringd_v1_admin_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1197,7 +1271,7 @@ func (x *ListBucketTypesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBucketTypesResponse.ProtoReflect.Descriptor instead.
 func (*ListBucketTypesResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{13}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ListBucketTypesResponse) GetBucketTypes() []*BucketType {
@@ -1216,7 +1290,7 @@ type DescribeBucketTypeRequest struct {
 
 func (x *DescribeBucketTypeRequest) Reset() {
 	*x = DescribeBucketTypeRequest{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[14]
+	mi := &file_ringd_v1_admin_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1228,7 +1302,7 @@ func (x *DescribeBucketTypeRequest) String() string {
 func (*DescribeBucketTypeRequest) ProtoMessage() {}
 
 func (x *DescribeBucketTypeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[14]
+	mi := &file_ringd_v1_admin_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1241,7 +1315,7 @@ func (x *DescribeBucketTypeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeBucketTypeRequest.ProtoReflect.Descriptor instead.
 func (*DescribeBucketTypeRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{14}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *DescribeBucketTypeRequest) GetName() string {
@@ -1260,7 +1334,7 @@ type DescribeBucketTypeResponse struct {
 
 func (x *DescribeBucketTypeResponse) Reset() {
 	*x = DescribeBucketTypeResponse{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[15]
+	mi := &file_ringd_v1_admin_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1272,7 +1346,7 @@ func (x *DescribeBucketTypeResponse) String() string {
 func (*DescribeBucketTypeResponse) ProtoMessage() {}
 
 func (x *DescribeBucketTypeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[15]
+	mi := &file_ringd_v1_admin_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1285,7 +1359,7 @@ func (x *DescribeBucketTypeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeBucketTypeResponse.ProtoReflect.Descriptor instead.
 func (*DescribeBucketTypeResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{15}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *DescribeBucketTypeResponse) GetBucketType() *BucketType {
@@ -1305,7 +1379,7 @@ type UpdateBucketTypeRequest struct {
 
 func (x *UpdateBucketTypeRequest) Reset() {
 	*x = UpdateBucketTypeRequest{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[16]
+	mi := &file_ringd_v1_admin_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1317,7 +1391,7 @@ func (x *UpdateBucketTypeRequest) String() string {
 func (*UpdateBucketTypeRequest) ProtoMessage() {}
 
 func (x *UpdateBucketTypeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[16]
+	mi := &file_ringd_v1_admin_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1330,7 +1404,7 @@ func (x *UpdateBucketTypeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateBucketTypeRequest.ProtoReflect.Descriptor instead.
 func (*UpdateBucketTypeRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{16}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *UpdateBucketTypeRequest) GetBucketType() *BucketType {
@@ -1349,7 +1423,7 @@ type UpdateBucketTypeResponse struct {
 
 func (x *UpdateBucketTypeResponse) Reset() {
 	*x = UpdateBucketTypeResponse{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[17]
+	mi := &file_ringd_v1_admin_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1361,7 +1435,7 @@ func (x *UpdateBucketTypeResponse) String() string {
 func (*UpdateBucketTypeResponse) ProtoMessage() {}
 
 func (x *UpdateBucketTypeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[17]
+	mi := &file_ringd_v1_admin_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1374,7 +1448,7 @@ func (x *UpdateBucketTypeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateBucketTypeResponse.ProtoReflect.Descriptor instead.
 func (*UpdateBucketTypeResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{17}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *UpdateBucketTypeResponse) GetBucketType() *BucketType {
@@ -1393,7 +1467,7 @@ type InspectRequest struct {
 
 func (x *InspectRequest) Reset() {
 	*x = InspectRequest{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[18]
+	mi := &file_ringd_v1_admin_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1405,7 +1479,7 @@ func (x *InspectRequest) String() string {
 func (*InspectRequest) ProtoMessage() {}
 
 func (x *InspectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[18]
+	mi := &file_ringd_v1_admin_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1418,7 +1492,7 @@ func (x *InspectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InspectRequest.ProtoReflect.Descriptor instead.
 func (*InspectRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{18}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *InspectRequest) GetKey() *Key {
@@ -1438,7 +1512,7 @@ type InspectResponse struct {
 
 func (x *InspectResponse) Reset() {
 	*x = InspectResponse{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[19]
+	mi := &file_ringd_v1_admin_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1450,7 +1524,7 @@ func (x *InspectResponse) String() string {
 func (*InspectResponse) ProtoMessage() {}
 
 func (x *InspectResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[19]
+	mi := &file_ringd_v1_admin_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1463,7 +1537,7 @@ func (x *InspectResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InspectResponse.ProtoReflect.Descriptor instead.
 func (*InspectResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{19}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *InspectResponse) GetPartition() uint32 {
@@ -1490,7 +1564,7 @@ type RecoverRequest struct {
 
 func (x *RecoverRequest) Reset() {
 	*x = RecoverRequest{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[20]
+	mi := &file_ringd_v1_admin_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1502,7 +1576,7 @@ func (x *RecoverRequest) String() string {
 func (*RecoverRequest) ProtoMessage() {}
 
 func (x *RecoverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[20]
+	mi := &file_ringd_v1_admin_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1515,7 +1589,7 @@ func (x *RecoverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverRequest.ProtoReflect.Descriptor instead.
 func (*RecoverRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{20}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RecoverRequest) GetAcceptDataLoss() bool {
@@ -1541,7 +1615,7 @@ type RecoverResponse struct {
 
 func (x *RecoverResponse) Reset() {
 	*x = RecoverResponse{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[21]
+	mi := &file_ringd_v1_admin_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1553,7 +1627,7 @@ func (x *RecoverResponse) String() string {
 func (*RecoverResponse) ProtoMessage() {}
 
 func (x *RecoverResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[21]
+	mi := &file_ringd_v1_admin_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1566,7 +1640,7 @@ func (x *RecoverResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverResponse.ProtoReflect.Descriptor instead.
 func (*RecoverResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{21}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RecoverResponse) GetEpoch() *Epoch {
@@ -1612,7 +1686,7 @@ type SalvageRequest struct {
 
 func (x *SalvageRequest) Reset() {
 	*x = SalvageRequest{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[22]
+	mi := &file_ringd_v1_admin_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1624,7 +1698,7 @@ func (x *SalvageRequest) String() string {
 func (*SalvageRequest) ProtoMessage() {}
 
 func (x *SalvageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[22]
+	mi := &file_ringd_v1_admin_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1637,7 +1711,7 @@ func (x *SalvageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SalvageRequest.ProtoReflect.Descriptor instead.
 func (*SalvageRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{22}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *SalvageRequest) GetDirectory() string {
@@ -1691,7 +1765,7 @@ type SalvageProgress struct {
 
 func (x *SalvageProgress) Reset() {
 	*x = SalvageProgress{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[23]
+	mi := &file_ringd_v1_admin_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1703,7 +1777,7 @@ func (x *SalvageProgress) String() string {
 func (*SalvageProgress) ProtoMessage() {}
 
 func (x *SalvageProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[23]
+	mi := &file_ringd_v1_admin_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1716,7 +1790,7 @@ func (x *SalvageProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SalvageProgress.ProtoReflect.Descriptor instead.
 func (*SalvageProgress) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{23}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SalvageProgress) GetMember() string {
@@ -1831,6 +1905,59 @@ func (x *SalvageProgress) GetStrictKeysDiffering() uint64 {
 	return 0
 }
 
+type IO_Way struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// reason says why the member does not use the fastest way. It is empty if it does.
+	Reason        string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *IO_Way) Reset() {
+	*x = IO_Way{}
+	mi := &file_ringd_v1_admin_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *IO_Way) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*IO_Way) ProtoMessage() {}
+
+func (x *IO_Way) ProtoReflect() protoreflect.Message {
+	mi := &file_ringd_v1_admin_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use IO_Way.ProtoReflect.Descriptor instead.
+func (*IO_Way) Descriptor() ([]byte, []int) {
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{1, 0}
+}
+
+func (x *IO_Way) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *IO_Way) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
 type RingResponse_Partition struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    uint32                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -1844,7 +1971,7 @@ type RingResponse_Partition struct {
 
 func (x *RingResponse_Partition) Reset() {
 	*x = RingResponse_Partition{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[24]
+	mi := &file_ringd_v1_admin_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1856,7 +1983,7 @@ func (x *RingResponse_Partition) String() string {
 func (*RingResponse_Partition) ProtoMessage() {}
 
 func (x *RingResponse_Partition) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[24]
+	mi := &file_ringd_v1_admin_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1869,7 +1996,7 @@ func (x *RingResponse_Partition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RingResponse_Partition.ProtoReflect.Descriptor instead.
 func (*RingResponse_Partition) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{6, 0}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{7, 0}
 }
 
 func (x *RingResponse_Partition) GetId() uint32 {
@@ -1903,7 +2030,7 @@ type InspectResponse_Dot struct {
 
 func (x *InspectResponse_Dot) Reset() {
 	*x = InspectResponse_Dot{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[25]
+	mi := &file_ringd_v1_admin_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1915,7 +2042,7 @@ func (x *InspectResponse_Dot) String() string {
 func (*InspectResponse_Dot) ProtoMessage() {}
 
 func (x *InspectResponse_Dot) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[25]
+	mi := &file_ringd_v1_admin_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1928,7 +2055,7 @@ func (x *InspectResponse_Dot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InspectResponse_Dot.ProtoReflect.Descriptor instead.
 func (*InspectResponse_Dot) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{19, 0}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{20, 0}
 }
 
 func (x *InspectResponse_Dot) GetActor() uint64 {
@@ -1961,7 +2088,7 @@ type InspectResponse_Copy struct {
 
 func (x *InspectResponse_Copy) Reset() {
 	*x = InspectResponse_Copy{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[26]
+	mi := &file_ringd_v1_admin_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1973,7 +2100,7 @@ func (x *InspectResponse_Copy) String() string {
 func (*InspectResponse_Copy) ProtoMessage() {}
 
 func (x *InspectResponse_Copy) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[26]
+	mi := &file_ringd_v1_admin_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1986,7 +2113,7 @@ func (x *InspectResponse_Copy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InspectResponse_Copy.ProtoReflect.Descriptor instead.
 func (*InspectResponse_Copy) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{19, 1}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{20, 1}
 }
 
 func (x *InspectResponse_Copy) GetMember() *Member {
@@ -2051,7 +2178,7 @@ type InspectResponse_Copy_Sibling struct {
 
 func (x *InspectResponse_Copy_Sibling) Reset() {
 	*x = InspectResponse_Copy_Sibling{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[27]
+	mi := &file_ringd_v1_admin_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2063,7 +2190,7 @@ func (x *InspectResponse_Copy_Sibling) String() string {
 func (*InspectResponse_Copy_Sibling) ProtoMessage() {}
 
 func (x *InspectResponse_Copy_Sibling) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[27]
+	mi := &file_ringd_v1_admin_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2076,7 +2203,7 @@ func (x *InspectResponse_Copy_Sibling) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InspectResponse_Copy_Sibling.ProtoReflect.Descriptor instead.
 func (*InspectResponse_Copy_Sibling) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{19, 1, 0}
+	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{20, 1, 0}
 }
 
 func (x *InspectResponse_Copy_Sibling) GetDot() *InspectResponse_Dot {
@@ -2146,7 +2273,7 @@ var File_ringd_v1_admin_proto protoreflect.FileDescriptor
 
 const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\n" +
-	"\x14ringd/v1/admin.proto\x12\bringd.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x18ringd/v1/datatypes.proto\x1a\x19ringd/v1/membership.proto\x1a\x16ringd/v1/options.proto\x1a\x15ringd/v1/repair.proto\x1a\x13ringd/v1/rule.proto\x1a\x17ringd/v1/settings.proto\"\x9d\x05\n" +
+	"\x14ringd/v1/admin.proto\x12\bringd.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x18ringd/v1/datatypes.proto\x1a\x19ringd/v1/membership.proto\x1a\x16ringd/v1/options.proto\x1a\x15ringd/v1/repair.proto\x1a\x13ringd/v1/rule.proto\x1a\x17ringd/v1/settings.proto\"\xbb\x05\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12!\n" +
@@ -2169,12 +2296,20 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\x04disk\x18\x0e \x01(\v2\x0e.ringd.v1.DiskR\x04disk\x12\x14\n" +
 	"\x05state\x18\x11 \x01(\tR\x05state\x12,\n" +
 	"\x12log_behind_seconds\x18\x12 \x01(\x04R\x10logBehindSeconds\x12(\n" +
-	"\x06memory\x18\x13 \x01(\v2\x10.ringd.v1.MemoryR\x06memory\"F\n" +
+	"\x06memory\x18\x13 \x01(\v2\x10.ringd.v1.MemoryR\x06memory\x12\x1c\n" +
+	"\x02io\x18\x14 \x01(\v2\f.ringd.v1.IOR\x02io\"F\n" +
 	"\bLiveness\x12\x18\n" +
 	"\x14LIVENESS_UNSPECIFIED\x10\x00\x12\t\n" +
 	"\x05ALIVE\x10\x01\x12\v\n" +
 	"\aSUSPECT\x10\x02\x12\b\n" +
-	"\x04DEAD\x10\x03\"H\n" +
+	"\x04DEAD\x10\x03\"\xbb\x01\n" +
+	"\x02IO\x12&\n" +
+	"\x05syncs\x18\x01 \x01(\v2\x10.ringd.v1.IO.WayR\x05syncs\x12*\n" +
+	"\asockets\x18\x02 \x01(\v2\x10.ringd.v1.IO.WayR\asockets\x12.\n" +
+	"\ttransport\x18\x03 \x01(\v2\x10.ringd.v1.IO.WayR\ttransport\x1a1\n" +
+	"\x03Way\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\"H\n" +
 	"\x06Memory\x12\x1d\n" +
 	"\n" +
 	"used_bytes\x18\x01 \x01(\x04R\tusedBytes\x12\x1f\n" +
@@ -2396,160 +2531,166 @@ func file_ringd_v1_admin_proto_rawDescGZIP() []byte {
 }
 
 var file_ringd_v1_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_ringd_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
+var file_ringd_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
 var file_ringd_v1_admin_proto_goTypes = []any{
 	(Member_Liveness)(0),                 // 0: ringd.v1.Member.Liveness
 	(*Member)(nil),                       // 1: ringd.v1.Member
-	(*Memory)(nil),                       // 2: ringd.v1.Memory
-	(*Disk)(nil),                         // 3: ringd.v1.Disk
-	(*StatusRequest)(nil),                // 4: ringd.v1.StatusRequest
-	(*StatusResponse)(nil),               // 5: ringd.v1.StatusResponse
-	(*RingRequest)(nil),                  // 6: ringd.v1.RingRequest
-	(*RingResponse)(nil),                 // 7: ringd.v1.RingResponse
-	(*MembersRequest)(nil),               // 8: ringd.v1.MembersRequest
-	(*MembersResponse)(nil),              // 9: ringd.v1.MembersResponse
-	(*BucketType)(nil),                   // 10: ringd.v1.BucketType
-	(*CreateBucketTypeRequest)(nil),      // 11: ringd.v1.CreateBucketTypeRequest
-	(*CreateBucketTypeResponse)(nil),     // 12: ringd.v1.CreateBucketTypeResponse
-	(*ListBucketTypesRequest)(nil),       // 13: ringd.v1.ListBucketTypesRequest
-	(*ListBucketTypesResponse)(nil),      // 14: ringd.v1.ListBucketTypesResponse
-	(*DescribeBucketTypeRequest)(nil),    // 15: ringd.v1.DescribeBucketTypeRequest
-	(*DescribeBucketTypeResponse)(nil),   // 16: ringd.v1.DescribeBucketTypeResponse
-	(*UpdateBucketTypeRequest)(nil),      // 17: ringd.v1.UpdateBucketTypeRequest
-	(*UpdateBucketTypeResponse)(nil),     // 18: ringd.v1.UpdateBucketTypeResponse
-	(*InspectRequest)(nil),               // 19: ringd.v1.InspectRequest
-	(*InspectResponse)(nil),              // 20: ringd.v1.InspectResponse
-	(*RecoverRequest)(nil),               // 21: ringd.v1.RecoverRequest
-	(*RecoverResponse)(nil),              // 22: ringd.v1.RecoverResponse
-	(*SalvageRequest)(nil),               // 23: ringd.v1.SalvageRequest
-	(*SalvageProgress)(nil),              // 24: ringd.v1.SalvageProgress
-	(*RingResponse_Partition)(nil),       // 25: ringd.v1.RingResponse.Partition
-	(*InspectResponse_Dot)(nil),          // 26: ringd.v1.InspectResponse.Dot
-	(*InspectResponse_Copy)(nil),         // 27: ringd.v1.InspectResponse.Copy
-	(*InspectResponse_Copy_Sibling)(nil), // 28: ringd.v1.InspectResponse.Copy.Sibling
-	nil,                                  // 29: ringd.v1.InspectResponse.Copy.Sibling.MetadataEntry
-	(*Epoch)(nil),                        // 30: ringd.v1.Epoch
-	(*Moves)(nil),                        // 31: ringd.v1.Moves
-	(*MemberChange)(nil),                 // 32: ringd.v1.MemberChange
-	(*Key)(nil),                          // 33: ringd.v1.Key
-	(*Count)(nil),                        // 34: ringd.v1.Count
-	(*durationpb.Duration)(nil),          // 35: google.protobuf.Duration
-	(DataKind)(0),                        // 36: ringd.v1.DataKind
-	(*StageChangeRequest)(nil),           // 37: ringd.v1.StageChangeRequest
-	(*AbortRequest)(nil),                 // 38: ringd.v1.AbortRequest
-	(*PlanRequest)(nil),                  // 39: ringd.v1.PlanRequest
-	(*CommitRequest)(nil),                // 40: ringd.v1.CommitRequest
-	(*CancelRequest)(nil),                // 41: ringd.v1.CancelRequest
-	(*RemoveMemberRequest)(nil),          // 42: ringd.v1.RemoveMemberRequest
-	(*GetSettingsRequest)(nil),           // 43: ringd.v1.GetSettingsRequest
-	(*UpdateSettingsRequest)(nil),        // 44: ringd.v1.UpdateSettingsRequest
-	(*RepairRequest)(nil),                // 45: ringd.v1.RepairRequest
-	(*TransfersRequest)(nil),             // 46: ringd.v1.TransfersRequest
-	(*VerifyRequest)(nil),                // 47: ringd.v1.VerifyRequest
-	(*CheckTreesRequest)(nil),            // 48: ringd.v1.CheckTreesRequest
-	(*RepairIncompleteRequest)(nil),      // 49: ringd.v1.RepairIncompleteRequest
-	(*StageChangeResponse)(nil),          // 50: ringd.v1.StageChangeResponse
-	(*AbortResponse)(nil),                // 51: ringd.v1.AbortResponse
-	(*PlanResponse)(nil),                 // 52: ringd.v1.PlanResponse
-	(*CommitResponse)(nil),               // 53: ringd.v1.CommitResponse
-	(*CancelResponse)(nil),               // 54: ringd.v1.CancelResponse
-	(*RemoveMemberResponse)(nil),         // 55: ringd.v1.RemoveMemberResponse
-	(*GetSettingsResponse)(nil),          // 56: ringd.v1.GetSettingsResponse
-	(*UpdateSettingsResponse)(nil),       // 57: ringd.v1.UpdateSettingsResponse
-	(*RepairProgress)(nil),               // 58: ringd.v1.RepairProgress
-	(*TransfersResponse)(nil),            // 59: ringd.v1.TransfersResponse
-	(*VerifyProgress)(nil),               // 60: ringd.v1.VerifyProgress
-	(*CheckTreesProgress)(nil),           // 61: ringd.v1.CheckTreesProgress
-	(*RepairIncompleteProgress)(nil),     // 62: ringd.v1.RepairIncompleteProgress
+	(*IO)(nil),                           // 2: ringd.v1.IO
+	(*Memory)(nil),                       // 3: ringd.v1.Memory
+	(*Disk)(nil),                         // 4: ringd.v1.Disk
+	(*StatusRequest)(nil),                // 5: ringd.v1.StatusRequest
+	(*StatusResponse)(nil),               // 6: ringd.v1.StatusResponse
+	(*RingRequest)(nil),                  // 7: ringd.v1.RingRequest
+	(*RingResponse)(nil),                 // 8: ringd.v1.RingResponse
+	(*MembersRequest)(nil),               // 9: ringd.v1.MembersRequest
+	(*MembersResponse)(nil),              // 10: ringd.v1.MembersResponse
+	(*BucketType)(nil),                   // 11: ringd.v1.BucketType
+	(*CreateBucketTypeRequest)(nil),      // 12: ringd.v1.CreateBucketTypeRequest
+	(*CreateBucketTypeResponse)(nil),     // 13: ringd.v1.CreateBucketTypeResponse
+	(*ListBucketTypesRequest)(nil),       // 14: ringd.v1.ListBucketTypesRequest
+	(*ListBucketTypesResponse)(nil),      // 15: ringd.v1.ListBucketTypesResponse
+	(*DescribeBucketTypeRequest)(nil),    // 16: ringd.v1.DescribeBucketTypeRequest
+	(*DescribeBucketTypeResponse)(nil),   // 17: ringd.v1.DescribeBucketTypeResponse
+	(*UpdateBucketTypeRequest)(nil),      // 18: ringd.v1.UpdateBucketTypeRequest
+	(*UpdateBucketTypeResponse)(nil),     // 19: ringd.v1.UpdateBucketTypeResponse
+	(*InspectRequest)(nil),               // 20: ringd.v1.InspectRequest
+	(*InspectResponse)(nil),              // 21: ringd.v1.InspectResponse
+	(*RecoverRequest)(nil),               // 22: ringd.v1.RecoverRequest
+	(*RecoverResponse)(nil),              // 23: ringd.v1.RecoverResponse
+	(*SalvageRequest)(nil),               // 24: ringd.v1.SalvageRequest
+	(*SalvageProgress)(nil),              // 25: ringd.v1.SalvageProgress
+	(*IO_Way)(nil),                       // 26: ringd.v1.IO.Way
+	(*RingResponse_Partition)(nil),       // 27: ringd.v1.RingResponse.Partition
+	(*InspectResponse_Dot)(nil),          // 28: ringd.v1.InspectResponse.Dot
+	(*InspectResponse_Copy)(nil),         // 29: ringd.v1.InspectResponse.Copy
+	(*InspectResponse_Copy_Sibling)(nil), // 30: ringd.v1.InspectResponse.Copy.Sibling
+	nil,                                  // 31: ringd.v1.InspectResponse.Copy.Sibling.MetadataEntry
+	(*Epoch)(nil),                        // 32: ringd.v1.Epoch
+	(*Moves)(nil),                        // 33: ringd.v1.Moves
+	(*MemberChange)(nil),                 // 34: ringd.v1.MemberChange
+	(*Key)(nil),                          // 35: ringd.v1.Key
+	(*Count)(nil),                        // 36: ringd.v1.Count
+	(*durationpb.Duration)(nil),          // 37: google.protobuf.Duration
+	(DataKind)(0),                        // 38: ringd.v1.DataKind
+	(*StageChangeRequest)(nil),           // 39: ringd.v1.StageChangeRequest
+	(*AbortRequest)(nil),                 // 40: ringd.v1.AbortRequest
+	(*PlanRequest)(nil),                  // 41: ringd.v1.PlanRequest
+	(*CommitRequest)(nil),                // 42: ringd.v1.CommitRequest
+	(*CancelRequest)(nil),                // 43: ringd.v1.CancelRequest
+	(*RemoveMemberRequest)(nil),          // 44: ringd.v1.RemoveMemberRequest
+	(*GetSettingsRequest)(nil),           // 45: ringd.v1.GetSettingsRequest
+	(*UpdateSettingsRequest)(nil),        // 46: ringd.v1.UpdateSettingsRequest
+	(*RepairRequest)(nil),                // 47: ringd.v1.RepairRequest
+	(*TransfersRequest)(nil),             // 48: ringd.v1.TransfersRequest
+	(*VerifyRequest)(nil),                // 49: ringd.v1.VerifyRequest
+	(*CheckTreesRequest)(nil),            // 50: ringd.v1.CheckTreesRequest
+	(*RepairIncompleteRequest)(nil),      // 51: ringd.v1.RepairIncompleteRequest
+	(*StageChangeResponse)(nil),          // 52: ringd.v1.StageChangeResponse
+	(*AbortResponse)(nil),                // 53: ringd.v1.AbortResponse
+	(*PlanResponse)(nil),                 // 54: ringd.v1.PlanResponse
+	(*CommitResponse)(nil),               // 55: ringd.v1.CommitResponse
+	(*CancelResponse)(nil),               // 56: ringd.v1.CancelResponse
+	(*RemoveMemberResponse)(nil),         // 57: ringd.v1.RemoveMemberResponse
+	(*GetSettingsResponse)(nil),          // 58: ringd.v1.GetSettingsResponse
+	(*UpdateSettingsResponse)(nil),       // 59: ringd.v1.UpdateSettingsResponse
+	(*RepairProgress)(nil),               // 60: ringd.v1.RepairProgress
+	(*TransfersResponse)(nil),            // 61: ringd.v1.TransfersResponse
+	(*VerifyProgress)(nil),               // 62: ringd.v1.VerifyProgress
+	(*CheckTreesProgress)(nil),           // 63: ringd.v1.CheckTreesProgress
+	(*RepairIncompleteProgress)(nil),     // 64: ringd.v1.RepairIncompleteProgress
 }
 var file_ringd_v1_admin_proto_depIdxs = []int32{
 	0,  // 0: ringd.v1.Member.liveness:type_name -> ringd.v1.Member.Liveness
-	3,  // 1: ringd.v1.Member.disk:type_name -> ringd.v1.Disk
-	2,  // 2: ringd.v1.Member.memory:type_name -> ringd.v1.Memory
-	1,  // 3: ringd.v1.StatusResponse.self:type_name -> ringd.v1.Member
-	30, // 4: ringd.v1.StatusResponse.epoch:type_name -> ringd.v1.Epoch
-	1,  // 5: ringd.v1.StatusResponse.members:type_name -> ringd.v1.Member
-	31, // 6: ringd.v1.StatusResponse.moves:type_name -> ringd.v1.Moves
-	32, // 7: ringd.v1.StatusResponse.staged:type_name -> ringd.v1.MemberChange
-	33, // 8: ringd.v1.RingRequest.key:type_name -> ringd.v1.Key
-	30, // 9: ringd.v1.RingResponse.epoch:type_name -> ringd.v1.Epoch
-	1,  // 10: ringd.v1.RingResponse.members:type_name -> ringd.v1.Member
-	25, // 11: ringd.v1.RingResponse.rows:type_name -> ringd.v1.RingResponse.Partition
-	1,  // 12: ringd.v1.MembersResponse.members:type_name -> ringd.v1.Member
-	34, // 13: ringd.v1.BucketType.r:type_name -> ringd.v1.Count
-	34, // 14: ringd.v1.BucketType.w:type_name -> ringd.v1.Count
-	34, // 15: ringd.v1.BucketType.pr:type_name -> ringd.v1.Count
-	34, // 16: ringd.v1.BucketType.pw:type_name -> ringd.v1.Count
-	34, // 17: ringd.v1.BucketType.dw:type_name -> ringd.v1.Count
-	35, // 18: ringd.v1.BucketType.timeout:type_name -> google.protobuf.Duration
-	35, // 19: ringd.v1.BucketType.default_ttl:type_name -> google.protobuf.Duration
-	36, // 20: ringd.v1.BucketType.data:type_name -> ringd.v1.DataKind
-	35, // 21: ringd.v1.BucketType.feed_retention:type_name -> google.protobuf.Duration
-	10, // 22: ringd.v1.CreateBucketTypeRequest.bucket_type:type_name -> ringd.v1.BucketType
-	10, // 23: ringd.v1.CreateBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
-	10, // 24: ringd.v1.ListBucketTypesResponse.bucket_types:type_name -> ringd.v1.BucketType
-	10, // 25: ringd.v1.DescribeBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
-	10, // 26: ringd.v1.UpdateBucketTypeRequest.bucket_type:type_name -> ringd.v1.BucketType
-	10, // 27: ringd.v1.UpdateBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
-	33, // 28: ringd.v1.InspectRequest.key:type_name -> ringd.v1.Key
-	27, // 29: ringd.v1.InspectResponse.copies:type_name -> ringd.v1.InspectResponse.Copy
-	30, // 30: ringd.v1.RecoverResponse.epoch:type_name -> ringd.v1.Epoch
-	1,  // 31: ringd.v1.InspectResponse.Copy.member:type_name -> ringd.v1.Member
-	26, // 32: ringd.v1.InspectResponse.Copy.context:type_name -> ringd.v1.InspectResponse.Dot
-	28, // 33: ringd.v1.InspectResponse.Copy.siblings:type_name -> ringd.v1.InspectResponse.Copy.Sibling
-	26, // 34: ringd.v1.InspectResponse.Copy.Sibling.dot:type_name -> ringd.v1.InspectResponse.Dot
-	29, // 35: ringd.v1.InspectResponse.Copy.Sibling.metadata:type_name -> ringd.v1.InspectResponse.Copy.Sibling.MetadataEntry
-	4,  // 36: ringd.v1.Admin.Status:input_type -> ringd.v1.StatusRequest
-	6,  // 37: ringd.v1.Admin.Ring:input_type -> ringd.v1.RingRequest
-	8,  // 38: ringd.v1.Admin.Members:input_type -> ringd.v1.MembersRequest
-	37, // 39: ringd.v1.Admin.StageChange:input_type -> ringd.v1.StageChangeRequest
-	38, // 40: ringd.v1.Admin.Abort:input_type -> ringd.v1.AbortRequest
-	39, // 41: ringd.v1.Admin.Plan:input_type -> ringd.v1.PlanRequest
-	40, // 42: ringd.v1.Admin.Commit:input_type -> ringd.v1.CommitRequest
-	41, // 43: ringd.v1.Admin.Cancel:input_type -> ringd.v1.CancelRequest
-	42, // 44: ringd.v1.Admin.RemoveMember:input_type -> ringd.v1.RemoveMemberRequest
-	11, // 45: ringd.v1.Admin.CreateBucketType:input_type -> ringd.v1.CreateBucketTypeRequest
-	13, // 46: ringd.v1.Admin.ListBucketTypes:input_type -> ringd.v1.ListBucketTypesRequest
-	15, // 47: ringd.v1.Admin.DescribeBucketType:input_type -> ringd.v1.DescribeBucketTypeRequest
-	17, // 48: ringd.v1.Admin.UpdateBucketType:input_type -> ringd.v1.UpdateBucketTypeRequest
-	19, // 49: ringd.v1.Admin.Inspect:input_type -> ringd.v1.InspectRequest
-	43, // 50: ringd.v1.Admin.GetSettings:input_type -> ringd.v1.GetSettingsRequest
-	44, // 51: ringd.v1.Admin.UpdateSettings:input_type -> ringd.v1.UpdateSettingsRequest
-	45, // 52: ringd.v1.Admin.Repair:input_type -> ringd.v1.RepairRequest
-	46, // 53: ringd.v1.Admin.Transfers:input_type -> ringd.v1.TransfersRequest
-	47, // 54: ringd.v1.Admin.Verify:input_type -> ringd.v1.VerifyRequest
-	48, // 55: ringd.v1.Admin.CheckTrees:input_type -> ringd.v1.CheckTreesRequest
-	49, // 56: ringd.v1.Admin.RepairIncomplete:input_type -> ringd.v1.RepairIncompleteRequest
-	21, // 57: ringd.v1.Admin.Recover:input_type -> ringd.v1.RecoverRequest
-	23, // 58: ringd.v1.Admin.Salvage:input_type -> ringd.v1.SalvageRequest
-	5,  // 59: ringd.v1.Admin.Status:output_type -> ringd.v1.StatusResponse
-	7,  // 60: ringd.v1.Admin.Ring:output_type -> ringd.v1.RingResponse
-	9,  // 61: ringd.v1.Admin.Members:output_type -> ringd.v1.MembersResponse
-	50, // 62: ringd.v1.Admin.StageChange:output_type -> ringd.v1.StageChangeResponse
-	51, // 63: ringd.v1.Admin.Abort:output_type -> ringd.v1.AbortResponse
-	52, // 64: ringd.v1.Admin.Plan:output_type -> ringd.v1.PlanResponse
-	53, // 65: ringd.v1.Admin.Commit:output_type -> ringd.v1.CommitResponse
-	54, // 66: ringd.v1.Admin.Cancel:output_type -> ringd.v1.CancelResponse
-	55, // 67: ringd.v1.Admin.RemoveMember:output_type -> ringd.v1.RemoveMemberResponse
-	12, // 68: ringd.v1.Admin.CreateBucketType:output_type -> ringd.v1.CreateBucketTypeResponse
-	14, // 69: ringd.v1.Admin.ListBucketTypes:output_type -> ringd.v1.ListBucketTypesResponse
-	16, // 70: ringd.v1.Admin.DescribeBucketType:output_type -> ringd.v1.DescribeBucketTypeResponse
-	18, // 71: ringd.v1.Admin.UpdateBucketType:output_type -> ringd.v1.UpdateBucketTypeResponse
-	20, // 72: ringd.v1.Admin.Inspect:output_type -> ringd.v1.InspectResponse
-	56, // 73: ringd.v1.Admin.GetSettings:output_type -> ringd.v1.GetSettingsResponse
-	57, // 74: ringd.v1.Admin.UpdateSettings:output_type -> ringd.v1.UpdateSettingsResponse
-	58, // 75: ringd.v1.Admin.Repair:output_type -> ringd.v1.RepairProgress
-	59, // 76: ringd.v1.Admin.Transfers:output_type -> ringd.v1.TransfersResponse
-	60, // 77: ringd.v1.Admin.Verify:output_type -> ringd.v1.VerifyProgress
-	61, // 78: ringd.v1.Admin.CheckTrees:output_type -> ringd.v1.CheckTreesProgress
-	62, // 79: ringd.v1.Admin.RepairIncomplete:output_type -> ringd.v1.RepairIncompleteProgress
-	22, // 80: ringd.v1.Admin.Recover:output_type -> ringd.v1.RecoverResponse
-	24, // 81: ringd.v1.Admin.Salvage:output_type -> ringd.v1.SalvageProgress
-	59, // [59:82] is the sub-list for method output_type
-	36, // [36:59] is the sub-list for method input_type
-	36, // [36:36] is the sub-list for extension type_name
-	36, // [36:36] is the sub-list for extension extendee
-	0,  // [0:36] is the sub-list for field type_name
+	4,  // 1: ringd.v1.Member.disk:type_name -> ringd.v1.Disk
+	3,  // 2: ringd.v1.Member.memory:type_name -> ringd.v1.Memory
+	2,  // 3: ringd.v1.Member.io:type_name -> ringd.v1.IO
+	26, // 4: ringd.v1.IO.syncs:type_name -> ringd.v1.IO.Way
+	26, // 5: ringd.v1.IO.sockets:type_name -> ringd.v1.IO.Way
+	26, // 6: ringd.v1.IO.transport:type_name -> ringd.v1.IO.Way
+	1,  // 7: ringd.v1.StatusResponse.self:type_name -> ringd.v1.Member
+	32, // 8: ringd.v1.StatusResponse.epoch:type_name -> ringd.v1.Epoch
+	1,  // 9: ringd.v1.StatusResponse.members:type_name -> ringd.v1.Member
+	33, // 10: ringd.v1.StatusResponse.moves:type_name -> ringd.v1.Moves
+	34, // 11: ringd.v1.StatusResponse.staged:type_name -> ringd.v1.MemberChange
+	35, // 12: ringd.v1.RingRequest.key:type_name -> ringd.v1.Key
+	32, // 13: ringd.v1.RingResponse.epoch:type_name -> ringd.v1.Epoch
+	1,  // 14: ringd.v1.RingResponse.members:type_name -> ringd.v1.Member
+	27, // 15: ringd.v1.RingResponse.rows:type_name -> ringd.v1.RingResponse.Partition
+	1,  // 16: ringd.v1.MembersResponse.members:type_name -> ringd.v1.Member
+	36, // 17: ringd.v1.BucketType.r:type_name -> ringd.v1.Count
+	36, // 18: ringd.v1.BucketType.w:type_name -> ringd.v1.Count
+	36, // 19: ringd.v1.BucketType.pr:type_name -> ringd.v1.Count
+	36, // 20: ringd.v1.BucketType.pw:type_name -> ringd.v1.Count
+	36, // 21: ringd.v1.BucketType.dw:type_name -> ringd.v1.Count
+	37, // 22: ringd.v1.BucketType.timeout:type_name -> google.protobuf.Duration
+	37, // 23: ringd.v1.BucketType.default_ttl:type_name -> google.protobuf.Duration
+	38, // 24: ringd.v1.BucketType.data:type_name -> ringd.v1.DataKind
+	37, // 25: ringd.v1.BucketType.feed_retention:type_name -> google.protobuf.Duration
+	11, // 26: ringd.v1.CreateBucketTypeRequest.bucket_type:type_name -> ringd.v1.BucketType
+	11, // 27: ringd.v1.CreateBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
+	11, // 28: ringd.v1.ListBucketTypesResponse.bucket_types:type_name -> ringd.v1.BucketType
+	11, // 29: ringd.v1.DescribeBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
+	11, // 30: ringd.v1.UpdateBucketTypeRequest.bucket_type:type_name -> ringd.v1.BucketType
+	11, // 31: ringd.v1.UpdateBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
+	35, // 32: ringd.v1.InspectRequest.key:type_name -> ringd.v1.Key
+	29, // 33: ringd.v1.InspectResponse.copies:type_name -> ringd.v1.InspectResponse.Copy
+	32, // 34: ringd.v1.RecoverResponse.epoch:type_name -> ringd.v1.Epoch
+	1,  // 35: ringd.v1.InspectResponse.Copy.member:type_name -> ringd.v1.Member
+	28, // 36: ringd.v1.InspectResponse.Copy.context:type_name -> ringd.v1.InspectResponse.Dot
+	30, // 37: ringd.v1.InspectResponse.Copy.siblings:type_name -> ringd.v1.InspectResponse.Copy.Sibling
+	28, // 38: ringd.v1.InspectResponse.Copy.Sibling.dot:type_name -> ringd.v1.InspectResponse.Dot
+	31, // 39: ringd.v1.InspectResponse.Copy.Sibling.metadata:type_name -> ringd.v1.InspectResponse.Copy.Sibling.MetadataEntry
+	5,  // 40: ringd.v1.Admin.Status:input_type -> ringd.v1.StatusRequest
+	7,  // 41: ringd.v1.Admin.Ring:input_type -> ringd.v1.RingRequest
+	9,  // 42: ringd.v1.Admin.Members:input_type -> ringd.v1.MembersRequest
+	39, // 43: ringd.v1.Admin.StageChange:input_type -> ringd.v1.StageChangeRequest
+	40, // 44: ringd.v1.Admin.Abort:input_type -> ringd.v1.AbortRequest
+	41, // 45: ringd.v1.Admin.Plan:input_type -> ringd.v1.PlanRequest
+	42, // 46: ringd.v1.Admin.Commit:input_type -> ringd.v1.CommitRequest
+	43, // 47: ringd.v1.Admin.Cancel:input_type -> ringd.v1.CancelRequest
+	44, // 48: ringd.v1.Admin.RemoveMember:input_type -> ringd.v1.RemoveMemberRequest
+	12, // 49: ringd.v1.Admin.CreateBucketType:input_type -> ringd.v1.CreateBucketTypeRequest
+	14, // 50: ringd.v1.Admin.ListBucketTypes:input_type -> ringd.v1.ListBucketTypesRequest
+	16, // 51: ringd.v1.Admin.DescribeBucketType:input_type -> ringd.v1.DescribeBucketTypeRequest
+	18, // 52: ringd.v1.Admin.UpdateBucketType:input_type -> ringd.v1.UpdateBucketTypeRequest
+	20, // 53: ringd.v1.Admin.Inspect:input_type -> ringd.v1.InspectRequest
+	45, // 54: ringd.v1.Admin.GetSettings:input_type -> ringd.v1.GetSettingsRequest
+	46, // 55: ringd.v1.Admin.UpdateSettings:input_type -> ringd.v1.UpdateSettingsRequest
+	47, // 56: ringd.v1.Admin.Repair:input_type -> ringd.v1.RepairRequest
+	48, // 57: ringd.v1.Admin.Transfers:input_type -> ringd.v1.TransfersRequest
+	49, // 58: ringd.v1.Admin.Verify:input_type -> ringd.v1.VerifyRequest
+	50, // 59: ringd.v1.Admin.CheckTrees:input_type -> ringd.v1.CheckTreesRequest
+	51, // 60: ringd.v1.Admin.RepairIncomplete:input_type -> ringd.v1.RepairIncompleteRequest
+	22, // 61: ringd.v1.Admin.Recover:input_type -> ringd.v1.RecoverRequest
+	24, // 62: ringd.v1.Admin.Salvage:input_type -> ringd.v1.SalvageRequest
+	6,  // 63: ringd.v1.Admin.Status:output_type -> ringd.v1.StatusResponse
+	8,  // 64: ringd.v1.Admin.Ring:output_type -> ringd.v1.RingResponse
+	10, // 65: ringd.v1.Admin.Members:output_type -> ringd.v1.MembersResponse
+	52, // 66: ringd.v1.Admin.StageChange:output_type -> ringd.v1.StageChangeResponse
+	53, // 67: ringd.v1.Admin.Abort:output_type -> ringd.v1.AbortResponse
+	54, // 68: ringd.v1.Admin.Plan:output_type -> ringd.v1.PlanResponse
+	55, // 69: ringd.v1.Admin.Commit:output_type -> ringd.v1.CommitResponse
+	56, // 70: ringd.v1.Admin.Cancel:output_type -> ringd.v1.CancelResponse
+	57, // 71: ringd.v1.Admin.RemoveMember:output_type -> ringd.v1.RemoveMemberResponse
+	13, // 72: ringd.v1.Admin.CreateBucketType:output_type -> ringd.v1.CreateBucketTypeResponse
+	15, // 73: ringd.v1.Admin.ListBucketTypes:output_type -> ringd.v1.ListBucketTypesResponse
+	17, // 74: ringd.v1.Admin.DescribeBucketType:output_type -> ringd.v1.DescribeBucketTypeResponse
+	19, // 75: ringd.v1.Admin.UpdateBucketType:output_type -> ringd.v1.UpdateBucketTypeResponse
+	21, // 76: ringd.v1.Admin.Inspect:output_type -> ringd.v1.InspectResponse
+	58, // 77: ringd.v1.Admin.GetSettings:output_type -> ringd.v1.GetSettingsResponse
+	59, // 78: ringd.v1.Admin.UpdateSettings:output_type -> ringd.v1.UpdateSettingsResponse
+	60, // 79: ringd.v1.Admin.Repair:output_type -> ringd.v1.RepairProgress
+	61, // 80: ringd.v1.Admin.Transfers:output_type -> ringd.v1.TransfersResponse
+	62, // 81: ringd.v1.Admin.Verify:output_type -> ringd.v1.VerifyProgress
+	63, // 82: ringd.v1.Admin.CheckTrees:output_type -> ringd.v1.CheckTreesProgress
+	64, // 83: ringd.v1.Admin.RepairIncomplete:output_type -> ringd.v1.RepairIncompleteProgress
+	23, // 84: ringd.v1.Admin.Recover:output_type -> ringd.v1.RecoverResponse
+	25, // 85: ringd.v1.Admin.Salvage:output_type -> ringd.v1.SalvageProgress
+	63, // [63:86] is the sub-list for method output_type
+	40, // [40:63] is the sub-list for method input_type
+	40, // [40:40] is the sub-list for extension type_name
+	40, // [40:40] is the sub-list for extension extendee
+	0,  // [0:40] is the sub-list for field type_name
 }
 
 func init() { file_ringd_v1_admin_proto_init() }
@@ -2563,15 +2704,15 @@ func file_ringd_v1_admin_proto_init() {
 	file_ringd_v1_repair_proto_init()
 	file_ringd_v1_rule_proto_init()
 	file_ringd_v1_settings_proto_init()
-	file_ringd_v1_admin_proto_msgTypes[5].OneofWrappers = []any{}
-	file_ringd_v1_admin_proto_msgTypes[9].OneofWrappers = []any{}
+	file_ringd_v1_admin_proto_msgTypes[6].OneofWrappers = []any{}
+	file_ringd_v1_admin_proto_msgTypes[10].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_ringd_v1_admin_proto_rawDesc), len(file_ringd_v1_admin_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   29,
+			NumMessages:   31,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -108,6 +108,20 @@ func TestVerifyShowsABar(t *testing.T) {
 	s.ok("verify")
 }
 
+func TestStatusShowsWays(t *testing.T) {
+	s := start(t)
+	const want = `syncs       asynchronous at node0, node1
+syncs       blocking at node2: it has no disk
+sockets     raw at all members
+`
+	if out := s.ok("status"); !strings.Contains(out, want) || strings.Contains(out, "transport") {
+		t.Errorf("no\n%sin\n%s", want, out)
+	}
+	if out := s.ok("status", "-o", "json"); !strings.Contains(out, `"reason": "it has no disk"`) {
+		t.Errorf("as JSON:\n%s", out)
+	}
+}
+
 // TestStatusOfAll: a disk that is full, and what another member warns of, is seen
 // whichever member was asked.
 func TestStatusOfAll(t *testing.T) {

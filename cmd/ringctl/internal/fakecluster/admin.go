@@ -65,7 +65,9 @@ func (a *admin) Status(context.Context, *ringdv1.StatusRequest) (*ringdv1.Status
 	if a.self == len(all)-1 && answers.Disk != nil {
 		all[a.self].Disk = answers.Disk
 	}
+	all[a.self].Io = &ringdv1.IO{Syncs: &ringdv1.IO_Way{Name: "asynchronous"}, Sockets: &ringdv1.IO_Way{Name: "raw"}}
 	if a.self == len(all)-1 {
+		all[a.self].Io.Syncs = &ringdv1.IO_Way{Name: "blocking", Reason: "it has no disk"}
 		warnings = append(warnings, answers.Warnings...)
 	}
 	return &ringdv1.StatusResponse{

@@ -30,6 +30,9 @@ of partitions it holds) and first slots (for how many it is asked first), servic
 moves under way, staged changes, and warnings that a person should see. The other
 members that are up are asked for their disks, memory and warnings, too.
 
+The lines "syncs", "sockets" and "transport" say in which ways the members use their
+disks and the network. A member that can't use the fastest way says why.
+
 Slots are a share of partitions times replicas, first slots a share of
 partitions. Members without slots take requests and pass them on. States are "new"
 (no commit has brought it in yet), "joined", "leaving" (its slots move away) and
@@ -67,7 +70,7 @@ func askOthers(ctx context.Context, c *client.Client, s *ringdv1.StatusResponse)
 	for i, m := range s.GetMembers() {
 		switch {
 		case m.GetId() == s.GetSelf().GetId():
-			m.Disk, m.Memory = s.GetSelf().GetDisk(), s.GetSelf().GetMemory()
+			takeOwnReport(m, s.GetSelf())
 		case m.GetLiveness() == ringdv1.Member_ALIVE: // of others there is a warning
 			asked.Go(func() { others[i], errs[i] = c.AdminOf(m.GetId()).Status(ctx, &ringdv1.StatusRequest{}) })
 		}
@@ -80,7 +83,7 @@ func askOthers(ctx context.Context, c *client.Client, s *ringdv1.StatusResponse)
 		if others[i] == nil {
 			continue
 		}
-		m.Disk, m.Memory = others[i].GetSelf().GetDisk(), others[i].GetSelf().GetMemory()
+		takeOwnReport(m, others[i].GetSelf())
 		for _, w := range others[i].GetWarnings() {
 			if !slices.Contains(s.Warnings, w) {
 				s.Warnings = append(s.Warnings, fmt.Sprintf("%s says: %s", m.GetName(), w))
@@ -88,6 +91,11 @@ func askOthers(ctx context.Context, c *client.Client, s *ringdv1.StatusResponse)
 		}
 	}
 	return others
+}
+
+// takeOwnReport adds to m what only the member itself knows.
+func takeOwnReport(m, self *ringdv1.Member) {
+	m.Disk, m.Memory, m.Io = self.GetDisk(), self.GetMemory(), self.GetIo()
 }
 
 func printStatus(ctl *cli.Session, s *ringdv1.StatusResponse) {
@@ -112,6 +120,7 @@ func printStatus(ctl *cli.Session, s *ringdv1.StatusResponse) {
 	}
 	fmt.Fprintf(ctl.Out, "%-11s %s\n", "members", summary(s.GetMembers()))
 	printMembers(ctl, s.GetMembers())
+	printIO(ctl, s.GetMembers())
 	printServices(ctl, s.GetMembers())
 	if s.GetMoves().GetTotal() > 0 {
 		fmt.Fprintf(ctl.Out, "%-11s %s\n", "moves", movesText(s.GetMoves()))

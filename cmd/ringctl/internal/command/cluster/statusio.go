@@ -1,0 +1,44 @@
+package cluster
+
+import (
+	"fmt"
+	"strings"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
+	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
+)
+
+// printIO prints in which ways the members use their disks and the network. It leaves out members that have not told.
+func printIO(ctl *cli.Session, all []*ringdv1.Member) {
+	printWays(ctl, "syncs", all, (*ringdv1.IO).GetSyncs)
+	printWays(ctl, "sockets", all, (*ringdv1.IO).GetSockets)
+	printWays(ctl, "transport", all, (*ringdv1.IO).GetTransport)
+}
+
+// printWays prints a line for each way in which members do one thing.
+func printWays(ctl *cli.Session, title string, all []*ringdv1.Member, wayOf func(*ringdv1.IO) *ringdv1.IO_Way) {
+	type way struct{ name, reason string }
+	var ways []way
+	members := make(map[way][]string)
+	for _, m := range all {
+		w := way{wayOf(m.GetIo()).GetName(), wayOf(m.GetIo()).GetReason()}
+		if w.name == "" {
+			continue
+		}
+		if members[w] == nil {
+			ways = append(ways, w)
+		}
+		members[w] = append(members[w], printing.Name(m.GetName()))
+	}
+	for _, w := range ways {
+		line := w.name + " at " + strings.Join(members[w], ", ")
+		if len(members[w]) == len(all) {
+			line = w.name + " at all members"
+		}
+		if w.reason != "" {
+			line += ": " + w.reason
+		}
+		fmt.Fprintf(ctl.Out, "%-11s %s\n", title, printing.OneLine(line))
+	}
+}

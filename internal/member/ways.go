@@ -1,0 +1,57 @@
+package member
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/ringd/ringd/api"
+	"github.com/ringd/ringd/internal/base/rawsock"
+	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/ring"
+)
+
+// ways returns in which ways the member uses its disk and the network, for its status.
+func (m *Member) ways() api.IO {
+	if !m.serving.Load() {
+		return api.IO{}
+	}
+	return api.IO{Syncs: m.data.syncs(), Sockets: socketsWay(), Transport: transportWay(m.peers.Stats(), m.node.NameOf)}
+}
+
+// syncs returns how the store syncs its write-ahead log.
+func (d *dataStore) syncs() api.Way {
+	if d.store == nil {
+		return api.Way{}
+	}
+	if why, block := d.store.SyncsBlock(); block {
+		return api.Way{Name: "blocking", Reason: why}
+	}
+	return api.Way{Name: "asynchronous"}
+}
+
+func socketsWay() api.Way {
+	if !rawsock.Supported {
+		return api.Way{Name: "ordinary", Reason: "raw system calls need Linux"}
+	}
+	return api.Way{Name: "raw"}
+}
+
+// transportWay returns what carries clients' requests to the members that are connected.
+func transportWay(links []peer.Stats, nameOf func(ring.MemberID) string) api.Way {
+	var way api.Way
+	var indirect []string
+	for _, l := range links {
+		switch {
+		case l.Connected == 0:
+		case l.Direct:
+			way.Name = "direct"
+		default:
+			indirect = append(indirect, nameOf(l.Peer))
+		}
+	}
+	if len(indirect) == 0 {
+		return way
+	}
+	slices.Sort(indirect)
+	return api.Way{Name: "grpc", Reason: "no direct connection to " + strings.Join(indirect, ", ")}
+}
