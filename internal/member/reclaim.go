@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/event"
 )
 
@@ -40,7 +41,7 @@ func (r *reclaimer) run(ctx context.Context) {
 		}
 		switch full, end := r.disk.whileFull(ctx); {
 		case full == nil:
-			pause, waited = reclaimEvery, false
+			pause, waited = clock.UntilTick(reclaimEvery), false
 		case !waited:
 			end()
 			pause, waited = reclaimAfter, true
