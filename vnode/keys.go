@@ -48,6 +48,12 @@ func (h *history) seenKey(id ring.PartitionID) []byte {
 // dataKey is the key of an object.
 func dataKey(id ring.PartitionID, k replica.Key) []byte { return appendDataKey(nil, id, k) }
 
+// diskKey is dataKey for a key that is needed only until the open batch is durable.
+func (p *partition) diskKey(k replica.Key) []byte {
+	var space [128]byte // no allocation for most keys
+	return p.batch.Copy(appendDataKey(space[:0], p.id, k))
+}
+
 func appendDataKey(dst []byte, id ring.PartitionID, k replica.Key) []byte {
 	return storage.AppendDataKey(dst, uint32(id), []byte(k.Type), []byte(k.Bucket), []byte(k.Key))
 }

@@ -18,7 +18,7 @@ func (b *Batcher[Answer]) Touch(key []byte) {
 	if b.unsynced[string(key)] == b.last+1 {
 		return
 	}
-	k := string(key)
+	k := b.stringOf(key)
 	b.unsynced[k] = b.last + 1
 	b.touched = append(b.touched, k)
 }

@@ -3,6 +3,7 @@ package batch
 import (
 	"bytes"
 	"slices"
+	"strings"
 
 	"github.com/ringd/ringd/storage"
 )
@@ -30,6 +31,10 @@ type Batcher[Answer any] struct {
 	held     []held[Answer]
 	answers  []Answer // of this step
 	spare    []pending
+
+	// These are the pieces from which keys are cut: see keys.go.
+	freeBytes []byte
+	texts     strings.Builder
 }
 
 // pending is a batch that is not durable yet, with its touched keys.
@@ -168,14 +173,6 @@ func (b *Batcher[Answer]) Set(key, value []byte) {
 	b.changed[b.stringOf(key)] = value
 }
 
-// stringOf returns key as a string. A key is mostly touched just before it is set, and then has a string already.
-func (b *Batcher[Answer]) stringOf(key []byte) string {
-	if n := len(b.touched); n > 0 && b.touched[n-1] == string(key) {
-		return b.touched[n-1]
-	}
-	return string(key)
-}
-
 // Fill declares that the ranges have no keys, and that this step sets some. The batch is then no longer atomic; see
 // storage.Batch.Fill.
 func (b *Batcher[Answer]) Fill(ranges ...storage.Range) {
@@ -187,7 +184,7 @@ func (b *Batcher[Answer]) Fill(ranges ...storage.Range) {
 func (b *Batcher[Answer]) Delete(key []byte) {
 	b.openBatch()
 	b.open.Delete(key)
-	b.changed[string(key)] = nil
+	b.changed[b.stringOf(key)] = nil
 }
 
 // DeleteRange removes the keys in [lower, upper).
