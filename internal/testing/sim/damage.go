@@ -98,3 +98,12 @@ func (m *member) verify() {
 		}
 	})
 }
+
+// verifyAgain is called when the member's process ends. The process forgets the corrupt records that it has not restored
+// yet, and no request may ever meet them again.
+func (m *member) verifyAgain() {
+	if !m.unverified && m.upkeep != nil && m.upkeep.Status(m.w.now).Corrupt > 0 {
+		m.unverified = true
+		m.w.after(time.Second, m.verify)
+	}
+}

@@ -76,7 +76,7 @@ func (k *strictKey) addNeighbours(within time.Duration) {
 				key.Key = fmt.Sprintf("s%d.%d", len(w.strictKeys), i)
 			}
 			added := w.addStrictKey(key, k.n)
-			added.isExcused = k.isExcused
+			added.isExcused, added.restsUntil = k.isExcused, begin.Add(w.config.Length)
 			for range rushClients {
 				w.newStrictClient().create(added)
 			}
