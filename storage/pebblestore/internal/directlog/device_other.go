@@ -4,4 +4,11 @@ package directlog
 
 import "errors"
 
-func probe(string) (device, error) { return nil, errors.New("asynchronous syncs need Linux") }
+// device opens no file on this system.
+type device struct{ dir string }
+
+func (*device) open(string) (blockFile, error) {
+	return nil, errors.New("asynchronous syncs need Linux")
+}
+
+func (*device) close() error { return nil }

@@ -13,7 +13,7 @@ import (
 type FS struct {
 	vfs.FS
 	dir string // of the store
-	// device is nil until a probe has succeeded. Only begin and Close use it, and Pebble begins one log at a time.
+	// device needs no lock: only begin and Close use it, and Pebble begins one log at a time.
 	device  device
 	current atomic.Pointer[begun]
 }
@@ -27,7 +27,7 @@ type begun struct {
 
 // New returns the file system for the store in dir. The caller has to close it after the store.
 func New(dir string) *FS {
-	fs := &FS{FS: vfs.Default, dir: dir}
+	fs := &FS{FS: vfs.Default, dir: dir, device: device{dir: dir}}
 	fs.current.Store(new(begun))
 	return fs
 }
@@ -72,12 +72,7 @@ func (fs *FS) begin(name string, ordinary vfs.File) vfs.File {
 	return direct
 }
 
-func (fs *FS) openDirect(name string, ordinary vfs.File) (_ *file, err error) {
-	if fs.device == nil {
-		if fs.device, err = probe(fs.dir); err != nil {
-			return nil, err
-		}
-	}
+func (fs *FS) openDirect(name string, ordinary vfs.File) (*file, error) {
 	info, err := ordinary.Stat()
 	if err != nil {
 		return nil, err
@@ -110,9 +105,4 @@ type prefix struct {
 func (p prefix) Read(b []byte) (int, error) { return p.limited.Read(b) }
 
 // Close releases what the file system holds in the kernel. All logs must have been closed.
-func (fs *FS) Close() error {
-	if fs.device == nil {
-		return nil
-	}
-	return fs.device.Close()
-}
+func (fs *FS) Close() error { return fs.device.close() }

@@ -73,6 +73,14 @@ func mustFallBack(t *testing.T, dir, reason string) {
 	}
 	writeSynced(t, f, "record")
 	mustHold(t, name, "record")
+
+	queue := fs.device.queue
+	next, err := fs.Create(filepath.Join(dir, "000003.log"), vfs.WriteCategoryUnspecified)
+	must(t, err)
+	must(t, next.Close())
+	if fs.Obstacle() == nil || fs.device.queue != queue {
+		t.Errorf("the next log should fall back too, without a new queue: %v", fs.Obstacle())
+	}
 }
 
 func TestFallsBackInASandbox(t *testing.T) {

@@ -2,12 +2,6 @@ package directlog
 
 import "io"
 
-// A device opens files for direct writes. The function probe returns one.
-type device interface {
-	open(name string) (blockFile, error)
-	io.Closer
-}
-
 // A blockFile is a file that is written in whole blocks. Each write is durable when it has returned nil. All offsets and
 // lengths are multiples of the size of a block.
 type blockFile interface {
