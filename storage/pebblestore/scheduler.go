@@ -57,7 +57,9 @@ func (s *scheduler) TrySchedule() (bool, pebble.CompactionGrantHandle) {
 // UpdateGetAllowedWithoutPermission implements pebble.CompactionScheduler.
 func (s *scheduler) UpdateGetAllowedWithoutPermission() { s.timer.Reset(0) }
 
-func (s *scheduler) hasRoom() bool { return s.running.Load() < int64(s.db.GetAllowedWithoutPermission()) }
+func (s *scheduler) hasRoom() bool {
+	return s.running.Load() < int64(s.db.GetAllowedWithoutPermission())
+}
 
 // grant starts waiting compactions while there is room for them. Pebble does not call TrySchedule while one waits.
 func (s *scheduler) grant() {
