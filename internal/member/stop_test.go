@@ -14,6 +14,7 @@ import (
 func TestNoRequestBeginsAfterTheStop(t *testing.T) {
 	for range 500 {
 		m := &foundation{inFlight: gate.New()}
+		m.leave = m.inFlight.Leave
 		m.coordinating.Store(new(coordinator))
 		m.serving.Store(true)
 		var stopped atomic.Bool
