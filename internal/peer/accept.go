@@ -123,8 +123,7 @@ func (s *session) admit(caller context.Context, first *peerpb.Hello) error {
 	t.turned.forget(h.member)
 	s.link, s.wire, s.process, s.proof = t.link(h.member), h.wire, h.process, t.proofOf(caller)
 	s.link.met(h)
-	// A member with TLS takes requests from a dialer without a certificate, if that is allowed, but sends it none.
-	if h.shared && s.direct && t.config.Share && h.member.Compare(t.config.Self) < 0 && (t.config.TLS == nil || s.proof != nil) {
+	if h.shared && s.mayShare() && h.member.Compare(t.config.Self) < 0 {
 		s.shared, s.lane = true, s.link.clients
 	}
 	return nil

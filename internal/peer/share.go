@@ -5,6 +5,12 @@ package peer
 // member's lane borrows it, and retires its own if it has one. So it does not matter who dials first, or whether both
 // dial at once.
 
+// mayShare reports whether this member agrees to requests in both directions of s. A member with TLS may allow plain
+// connections, but it does not share them.
+func (s *session) mayShare() bool {
+	return s.direct && s.t.config.Share && (s.t.config.TLS == nil || s.proof != nil)
+}
+
 // offer tells the lane of a shared session that the peer has dialed.
 func (ln *lane) offer(s *session) {
 	ln.mu.Lock()
