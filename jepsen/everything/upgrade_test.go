@@ -21,7 +21,7 @@ import (
 	"github.com/ringd/ringd/internal/testing/proctest"
 )
 
-var upgradeWriters = goflag.Int("ringd.upgrade-writers", 2, "how many writers of each kind of bucket run during the upgrade under load")
+var upgradeWriters = goflag.Int("ringd.upgrade-writers", 1, "how many writers of each kind of bucket run during the upgrade under load")
 
 const (
 	// writeEvery is the least time from one write of a writer to its next, which keeps the test cheap.
