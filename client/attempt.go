@@ -157,7 +157,7 @@ func (e *endpoint) failAll(err *Error) {
 	clear(e.mu.queue)
 	e.mu.queue = e.mu.queue[:0]
 	for id, a := range e.mu.sent {
-		if a.cancel != nil && !e.mu.closed {
+		if a.cancel != nil {
 			continue // a unary call ends by itself
 		}
 		broken := *err
