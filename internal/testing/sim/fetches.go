@@ -1,0 +1,29 @@
+package sim
+
+import (
+	"time"
+
+	"github.com/ringd/ringd/vnode"
+)
+
+// fetchesMax returns how many fetches an executor may have under way. It changes with each start. With few, some requests
+// find no free reader, and the executor reads by itself.
+func (m *member) fetchesMax(executor int) int {
+	return [...]int{16, 1, 0, 2}[(m.w.config.Seed+m.dir.Count+uint64(executor))%4]
+}
+
+// fetch does what an executor's reader does. The executor takes further steps before the read, and between the read and
+// its report.
+func (m *member) fetch(x *executor, f *vnode.Fetch) {
+	m.later(m.w.upTo(time.Millisecond), func() {
+		f.Run(m.disk)
+		m.later(m.w.upTo(3*time.Millisecond), func() {
+			m.reach("request that waited for a reader")
+			if len(f.Parked()) > 1 {
+				m.reach("request that waited behind another for a reader")
+			}
+			x.mailbox = append(x.mailbox, f)
+			m.wake(x)
+		})
+	})
+}
