@@ -60,6 +60,7 @@ func (t *Transport) serve(caller context.Context, st stream) (err error) {
 	}
 	if s.shared {
 		s.lane.offer(s)
+		defer s.lane.withdraw(s)
 	}
 	s.link.heard()
 	return s.run()

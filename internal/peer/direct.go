@@ -30,9 +30,10 @@ const (
 	headerBytes = 4
 	// frameBytesMax bounds a frame. The largest that a member sends has pieceBytes of requests, and as many of answers.
 	frameBytesMax = 4 * pieceBytes
-	// unsentBytes bounds the bytes that wait in a socket. A small message can't overtake them, and a peer that has
-	// stopped reading is noticed only when they are full.
+	// unsentBytes bounds the bytes that wait in a socket. A small message can't overtake them.
 	unsentBytes = 256 << 10
+	// receiptBytes is how much a member reads before it sends a heartbeat, which shows the sender that it still reads.
+	receiptBytes = windowBytes / 2
 )
 
 // directStream is a direct connection.

@@ -189,6 +189,73 @@ func TestHeartbeats(t *testing.T) {
 	}
 }
 
+// A peer whose system takes all bytes has stalled if it does not confirm them. One that only answers late has not.
+func TestReceipts(t *testing.T) {
+	inMemory(t, func(t *testing.T, n *network) {
+		var f faults
+		a := startMember(t, n, 1, echo{}, f.install)
+		startMember(t, n, 2, answerWith(nil), nil)
+		send := func() (last <-chan outcome) {
+			for range 20 {
+				last = a.ask(2, 0, store(windowBytes/10), time.Time{})
+			}
+			return last
+		}
+		send()
+		time.Sleep(3 * a.config.StallAfter) // virtual time
+		if s := a.statsOf(2); s.Stalls != 0 || s.InFlight != 20 {
+			t.Fatalf("while the peer reads: %+v", s)
+		}
+		f.loseOut.Store(true)
+		frozen := time.Now()
+		if err := get(t, send()).err; !errors.Is(err, ErrBroken) || time.Since(frozen) > 2*a.config.StallAfter || a.statsOf(2).Stalls != 1 {
+			t.Errorf("%v after the peer froze: %v", time.Since(frozen), err)
+		}
+	})
+}
+
+// A request that takes long is answered on the connection that its lane has left for the peer's.
+func TestBorrowingBreaksNoSlowRequest(t *testing.T) {
+	inMemory(t, func(t *testing.T, n *network) {
+		a := startMember(t, n, 1, slow{after: 3 * certs.Grace}, nil)
+		b := startMember(t, n, 2, echo{}, nil)
+		n.remove(id(2))
+		out := b.ask(1, 0, store(1), time.Time{})
+		synctest.Wait()
+		n.set(id(2), b.addr)
+		if err := errors.Join(get(t, a.ask(2, 0, store(1), time.Time{})).err, get(t, out).err); err != nil || !b.statsOf(1).Shared {
+			t.Errorf("%v, %+v", err, b.statsOf(1))
+		}
+	})
+}
+
+// slow answers each request after some time.
+type slow struct {
+	echo
+	after time.Duration
+}
+
+func (s slow) Receive(env replica.Envelope, back Answerer) {
+	time.AfterFunc(s.after, func() { s.echo.Receive(env, back) })
+}
+
+// Large requests that fill their queue leave room for small ones.
+func TestLargeRequestsCrowdOutNoSmallOnes(t *testing.T) {
+	inMemory(t, func(t *testing.T, n *network) {
+		f := faults{perByte: 100 * time.Nanosecond}
+		a := startMember(t, n, 1, echo{}, func(c *Config) { f.install(c); c.QueueBytes = 2 * pieceBytes })
+		startMember(t, n, 2, echo{}, nil)
+		var last <-chan outcome
+		for range 4 {
+			last = a.ask(2, 0, store(4*pieceBytes), time.Time{})
+		}
+		small := a.ask(2, 0, store(1), time.Time{})
+		if large, small := get(t, last).err, get(t, small).err; !errors.Is(large, ErrQueueFull) || small != nil {
+			t.Errorf("the last large request: %v; the small one: %v", large, small)
+		}
+	})
+}
+
 // On a slow link, a small request is answered long before a large request or a large answer that began earlier.
 func TestSmallMessagesOvertakeLargeOnes(t *testing.T) {
 	const size = 32 * pieceBytes

@@ -30,6 +30,9 @@ type pump struct {
 	writing      atomic.Bool
 	// before is the size of the last message, which the peer may still be working on.
 	before int
+	// unheard counts the bytes that were sent on a direct connection since the peer's last frame. inWindow is when the last
+	// frame began that found it within windowBytes.
+	unheard, inWindow atomic.Int64
 
 	items []item
 	frame []byte         // reused; it begins with headerBytes for the stream
@@ -138,6 +141,12 @@ func (p *pump) writePiece() error {
 func (p *pump) send(frame []byte, now time.Time) error {
 	p.bytes.Store(int64(p.before + len(frame)))
 	p.began.Store(int64(now.Sub(epoch)))
+	if p.s.direct {
+		if p.unheard.Load() <= windowBytes {
+			p.inWindow.Store(p.began.Load())
+		}
+		p.unheard.Add(int64(len(frame)))
+	}
 	p.writing.Store(true)
 	p.stalls.arm()
 	err := p.s.stream.send(frame)
@@ -156,12 +165,25 @@ func (p *pump) sent(messages, bytes int) {
 	p.s.link.counters.bytesSent.Add(uint64(bytes))
 }
 
-// stalled reports whether the peer has not taken a frame in time. The caller has received the tick of p.stalls.
+// beat has the pump send a frame, even if no message waits.
+func (p *pump) beat() {
+	p.heartbeat.Store(true)
+	p.wake.ring()
+}
+
+// stalled reports whether the peer has not taken a frame in time. The kernel of a frozen peer goes on taking many
+// megabytes, so a peer that stays silent after a window of bytes has stalled too: see receiptBytes. The caller has
+// received the tick of p.stalls.
 func (p *pump) stalled(now time.Time, after time.Duration) bool {
-	if p.stalls.disarm(); !p.writing.Load() {
+	p.stalls.disarm()
+	isPastWindow := p.unheard.Load() > windowBytes
+	if !isPastWindow && !p.writing.Load() {
 		return false
 	}
 	p.stalls.arm()
-	allowed := after + time.Duration(p.bytes.Load())*(time.Second/stallRate)
-	return now.Sub(epoch)-time.Duration(p.began.Load()) > allowed
+	since, bytes := p.began.Load(), p.bytes.Load()
+	if isPastWindow {
+		since, bytes = p.inWindow.Load(), bytes+windowBytes
+	}
+	return now.Sub(epoch)-time.Duration(since) > after+time.Duration(bytes)*(time.Second/stallRate)
 }

@@ -83,13 +83,15 @@ type backlog struct{ next, large queue }
 func (b *backlog) len() int   { return b.next.len() + b.large.len() }
 func (b *backlog) bytes() int { return b.next.bytes + b.large.bytes }
 
-func (b *backlog) push(it item) {
+// queueFor returns the queue in which an item waits.
+func (b *backlog) queueFor(it *item) *queue {
 	if it.isLarge() && !it.is.bulk {
-		b.large.push(it)
-	} else {
-		b.next.push(it)
+		return &b.large
 	}
+	return &b.next
 }
+
+func (b *backlog) push(it item) { b.queueFor(&it).push(it) }
 
 // take appends the next item to buf, and as many more as fit into frameBytes. With large, it then appends a large item.
 func (b *backlog) take(buf []item, frameBytes int, large bool) []item {

@@ -76,13 +76,17 @@ func (ln *lane) retryDirect(s *session, addr string, now time.Time) *session {
 	return next
 }
 
-// retire gives up a session that the lane has left, once its requests are answered, or after certs.Grace. Only the dialer
-// closes it. If the peer may have requests on it too, the dialer waits for the whole time.
-func (ln *lane) retire(s *session) {
+// retire gives up a session that the lane has left, once its requests have their outcomes. It waits for certs.Grace at
+// most, unless the session is sound and the lane has only found a better one. Only the dialer closes the session. If the
+// peer may have requests on it too, the dialer waits for the whole of certs.Grace.
+func (ln *lane) retire(s *session, isSound bool) {
 	ctx, cancel := context.WithTimeoutCause(s.ctx, certs.Grace, errReplaced)
 	defer cancel()
 	if s.shared && !s.accepted {
 		<-ctx.Done()
+	}
+	if isSound {
+		ctx = s.ctx
 	}
 	for ln.owes(s) && clock.Sleep(ctx, retireEvery) {
 	}

@@ -123,8 +123,7 @@ func (s *session) keepAlive(now time.Duration) time.Duration {
 	}
 	untilBeat := time.Duration(s.pump.began.Load()) + keepaliveAfter - now
 	if untilBeat <= 0 {
-		s.pump.heartbeat.Store(true)
-		s.pump.wake.ring()
+		s.pump.beat()
 		untilBeat = keepaliveAfter
 	}
 	return min(untilDead, untilBeat)
@@ -158,6 +157,7 @@ func (s *session) reject(it item, err error) {
 func (s *session) receive() error {
 	p := parser{most: s.t.config.MessageBytesMax + messageOverhead, interleaved: s.direct}
 	var items []item
+	unconfirmed := 0 // bytes since the last receipt
 	for s.ctx.Err() == nil {
 		frame, err := s.stream.receive()
 		if err != nil {
@@ -165,8 +165,15 @@ func (s *session) receive() error {
 		}
 		now := clock.Now()
 		s.heard.Store(int64(now.Sub(epoch)))
-		if len(frame) == 0 && s.direct {
-			continue // a heartbeat
+		if s.direct {
+			s.pump.unheard.Store(0)
+			if unconfirmed += headerBytes + len(frame); unconfirmed >= receiptBytes {
+				unconfirmed = 0
+				s.pump.beat()
+			}
+			if len(frame) == 0 {
+				continue // a heartbeat
+			}
 		}
 		items, err = p.parse(items[:0], frame, now)
 		if err := first(s.dispatch(items, now), err); err != nil {

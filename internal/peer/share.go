@@ -19,6 +19,15 @@ func (ln *lane) offer(s *session) {
 	ln.changed.ring()
 }
 
+// withdraw makes the lane forget an offered session that has ended, so that its buffers are freed.
+func (ln *lane) withdraw(s *session) {
+	ln.mu.Lock()
+	defer ln.mu.Unlock()
+	if ln.mu.offered == s {
+		ln.mu.offered = nil
+	}
+}
+
 // borrow returns the session that the peer has offered last, or nil if that can't replace own. Both have to lead to the
 // same process, so that requests reach only the process that the lane has found at the member's address.
 func (ln *lane) borrow(own *session) *session {
