@@ -25,7 +25,7 @@ const (
 
 // partitionKey is the key of a record about a partition as a whole.
 func partitionKey(id ring.PartitionID, record string) []byte {
-	return storage.AppendPartitionMetaKey(nil, uint32(id), record)
+	return storage.AppendPartitionMetaKey(make([]byte, 0, 16), uint32(id), record)
 }
 
 // actorKey is the key of the record of h's actor for a class.
@@ -82,7 +82,11 @@ func hintsKey(id ring.PartitionID, k replica.Key) []byte { return hintKey(id, 25
 
 // treeKey is the key of an entry in the hash tree of a class.
 func treeKey(id ring.PartitionID, class int, leaf uint32, k replica.Key) []byte {
-	return storage.AppendTreeKey(nil, uint32(id), uint8(class), leaf, []byte(k.Type), []byte(k.Bucket), []byte(k.Key))
+	return appendTreeKey(nil, id, class, leaf, k)
+}
+
+func appendTreeKey(dst []byte, id ring.PartitionID, class int, leaf uint32, k replica.Key) []byte {
+	return storage.AppendTreeKey(dst, uint32(id), uint8(class), leaf, []byte(k.Type), []byte(k.Bucket), []byte(k.Key))
 }
 
 // graveKey is the key of k's entry in the reap index, which package storage calls a grave. The index lists the keys

@@ -6,7 +6,7 @@ package batch
 // pieceBytes is the size of a piece. It has room for about a hundred usual keys.
 const pieceBytes = 4 << 10
 
-// Copy returns a copy of key that is cheaper than an allocation. The caller should not keep it for long, because it keeps
+// Copy returns a copy of a key, or of a value as short, that is cheaper than an allocation. The caller should not keep it for long, because it keeps
 // other keys in memory.
 func (b *Batcher[Answer]) Copy(key []byte) []byte {
 	if len(key) > len(b.freeBytes) {
