@@ -303,6 +303,17 @@ func TestWriteCampaignsIfItsOfferFails(t *testing.T) {
 	}
 }
 
+// An offer is not sent to a member of an older release.
+func TestOfferThatWasNotSentLeavesNoDoubt(t *testing.T) {
+	d := offering(t, "")
+	d.step(replica.Lost{Seq: d.open[0].Seq})
+	wantSame(t, "the first attempt", d.sent("a").(replica.Propose).Since, 0)
+	d.answer("a", refused(replica.KindStorage))
+	if _, ok := d.last.Sends[0].Message.(replica.Forward); !ok {
+		t.Errorf("the write was not applied, and the member sends %+v instead of asking the next owner", d.last.Sends)
+	}
+}
+
 // A member of an older release promises without closing.
 func TestSharedTermNeedsAnOwnerThatHasClosed(t *testing.T) {
 	for _, hasClosed := range []bool{false, true} {

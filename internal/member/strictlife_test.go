@@ -125,3 +125,21 @@ func TestStrictTypeNeedsUpgradedMembers(t *testing.T) {
 	old.DataDir, old.Name = t.TempDir(), "joiner"
 	startIsRefused(t, old, `the strict bucket type "locks"`)
 }
+
+// A member of wire 6 takes no offers, and is needed for every majority here.
+func TestNewStrictKeysWithAnOlderOwner(t *testing.T) {
+	t.Parallel()
+	a := startMemberWith(t, "a", func(c *Config) { c.Replicas = 2 })
+	old := startMemberWith(t, "old", func(c *Config) { c.WireMax = 6 }, a.Endpoints().GRPC)
+	share(t, a, old)
+	commitAll(t, a, nil)
+	must(t, createStrict(t, a, "locks", 2))
+	connect(t, a, old)
+	for p := range ring.PartitionID(a.State().Ring.Partitions()) {
+		for range 3 {
+			kv, name := strictClientOf(t, a, "locks"), keyIn(a, "locks", p).Key
+			must(t, errOf(kv.Put(t.Context(), &ringdv1.PutRequest{Key: kv.key(name), Value: []byte("v"), IfAbsent: true})))
+			equal(t, "value", kv.value(name), "v")
+		}
+	}
+}

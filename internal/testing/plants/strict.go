@@ -98,7 +98,7 @@ var strict = []Plant{
 			Old:  "if o.Object.IsRegister() {",
 			New:  "if false {",
 		}},
-		Simulated: &Simulated{Strict: true, Seed: 1, Violations: unordered},
+		Tested: &Tested{Package: "./vnode", Test: "TestOtherOwnerTakesOffersOnlyForNewKeys"},
 	},
 	{
 		Name:    "offer-shares-its-ballot",
@@ -108,7 +108,8 @@ var strict = []Plant{
 			Old:  "return campaign + 2",
 			New:  "return campaign + 1",
 		}},
-		Tested: &Tested{Package: "./vnode", Test: "TestCampaignLeavesOutTheBallotOfTheOffer"},
+		Simulated: &Simulated{Strict: true, Seed: 7, Violations: unordered},
+		Tested:    &Tested{Package: "./vnode", Test: "TestCampaignLeavesOutTheBallotOfTheOffer"},
 	},
 	{
 		Name:    "shared-term-outlasts-a-life",

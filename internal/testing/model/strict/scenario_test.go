@@ -197,8 +197,8 @@ var large = map[string]scenario{
 		isNew: true, prefix: []string{shared}, calls: []call{{put, a, 0}, {get, c, 0}}, faulty: of(b), budget: budget{wipes: 1, exchanges: 2},
 	},
 	"offer and crashes": {
-		isNew: true, calls: []call{{create, a, 0}, {create, a, of(1)}, {get, c, 0}}, lazy: of(a, b), faulty: of(a, b),
-		budget: budget{campaigns: 1, crashes: 1, sharings: 2},
+		isNew: true, prefix: []string{shared}, calls: []call{{create, a, 0}, {create, c, 0}}, lazy: of(a, b), faulty: of(a, b),
+		budget: budget{campaigns: 1, crashes: 1},
 	},
 	"offer and forgetting": {
 		isNew: true, prefix: []string{shared}, calls: []call{{create, a, 0}, {del, b, 0}}, closers: of(b), reapers: of(b),
