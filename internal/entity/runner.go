@@ -46,6 +46,8 @@ type entity struct {
 
 	// These are guarded by runner.mu.
 	queue []*turn
+	// isWorking says that workOff runs. The queue may be empty meanwhile, because a shared write ends its calls by itself.
+	isWorking bool
 	// begun is how many turns at the front of the queue run, or wait for a shared write.
 	begun     int
 	idleSince time.Time
@@ -196,10 +198,10 @@ func (r *runner) appendLocked(e *entity, t *turn) error {
 	if most := r.def.Limits.QueueMax; len(e.queue) > most {
 		return r.overloaded("%d calls wait for the entity (QueueMax)", most)
 	}
-	if len(e.queue) == 0 && !r.host.calls.Go(func() { r.workOff(e) }) { // it begins with the lock, so it finds t
+	if !e.isWorking && !r.host.calls.Go(func() { r.workOff(e) }) { // it begins with the lock, so it finds t
 		return ErrNotRunning
 	}
-	e.queue = append(e.queue, t)
+	e.queue, e.isWorking = append(e.queue, t), true
 	r.addCallsLocked(1)
 	return nil
 }
@@ -304,7 +306,7 @@ func (r *runner) workOff(e *entity) {
 		r.mu.Lock()
 		e.finishFirstLocked(answer, err)
 	}
-	if e.queue = nil; e.idle == nil {
+	if e.queue, e.isWorking = nil, false; e.idle == nil {
 		e.idleSince, e.idle = clock.Now(), r.mu.idle.PushBack(e)
 	}
 	r.mu.Unlock()

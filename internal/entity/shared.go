@@ -50,8 +50,11 @@ func (e *entity) takeShared() {
 	for t := e.beginShared(); t != nil; t = e.beginShared() {
 		call, before := handled{turn: t}, w.next
 		next, needsWrite, isIntact := before, false, true
-		wait := w.settleIfSlow()
+		wait := func() bool { return true }
 		call.answer, call.err = e.runner.runTurn(t, func(ctx context.Context) (replica.CallAnswer, error) {
+			if len(w.calls) > 0 {
+				ctx, wait = w.settleIfSlow(ctx)
+			}
 			r, err := e.runOn(ctx, t, before)
 			if isIntact = err == nil; isIntact {
 				next, needsWrite = r.next, r.needsWrite
@@ -89,14 +92,22 @@ func (e *entity) beginShared() *turn {
 }
 
 // settleIfSlow has settle called in the background once sharedWithin is over. The returned function stops that, or waits
-// for it. It reports false if settle did.
-func (w *sharedWrite) settleIfSlow() (wait func() bool) {
-	if len(w.calls) == 0 {
-		return func() bool { return true }
-	}
+// for it. It reports false if settle did. The run of the next handler is then of no use, and earlier calls may wait to be
+// repeated, so the returned context ends.
+func (w *sharedWrite) settleIfSlow(ctx context.Context) (_ context.Context, wait func() bool) {
+	ctx, discard := context.WithCancel(ctx)
 	settled := make(chan bool, 1)
-	timer := time.AfterFunc(sharedWithin-time.Since(w.since), func() { settled <- w.settle() })
-	return func() bool { return timer.Stop() || <-settled }
+	timer := time.AfterFunc(sharedWithin-time.Since(w.since), func() {
+		isStored := w.settle()
+		if !isStored {
+			discard()
+		}
+		settled <- isStored
+	})
+	return ctx, func() bool {
+		defer discard()
+		return timer.Stop() || <-settled
+	}
 }
 
 // settle stores the record, and ends the calls or leaves them to be repeated. It reports whether the record is known to be

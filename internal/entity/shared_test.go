@@ -1,6 +1,7 @@
 package entity
 
 import (
+	"sync"
 	"testing"
 	"time"
 
@@ -97,5 +98,33 @@ func TestASlowHandlerRunsAgainIfTheWriteBeforeItFails(t *testing.T) {
 	withMember(t, func(w *world) {
 		w.queueUp(fault{end: refused}, "note b", "sleep 1s, note c")(kind(replica.KindUnavailable), "a c")
 		w.hasNotes("k", "a c")
+	})
+}
+
+func TestASlowHandlerHoldsUpNoCallThatIsRepeated(t *testing.T) {
+	withMember(t, func(w *world) {
+		began, want := time.Now(), w.queueUp(works, "sleep 1ms, note b", "sleep 3s, note c")
+		w.pass(time.Second + time.Microsecond)
+		w.plant("k", time.Hour)
+		if want("saved b"); time.Since(began) > 2*time.Second {
+			t.Errorf("the call is answered after %v", time.Since(began))
+		}
+		w.do("k", "look", "saved b c")
+	})
+}
+
+// A few callers let the queue run empty again and again, just as their next calls come.
+func TestCallsThatComeAsASharedWriteEndsRunOnce(t *testing.T) {
+	withMember(t, func(w *world) {
+		w.do("k", "note a", "a")
+		var callers sync.WaitGroup
+		for range 4 {
+			callers.Go(func() {
+				for range 2000 {
+					w.do("k", "look", "a")
+				}
+			})
+		}
+		callers.Wait()
 	})
 }
