@@ -237,7 +237,7 @@ func (c *Client) describeAt(ctx context.Context, e *endpoint, s *typeState) *Err
 			return err
 		}
 	}
+	s.routing.Store(routingOf(got.GetBucketType())) // first, because hedges wait only for the strictness
 	s.learn(got.GetBucketType().GetStrict())
-	s.routing.Store(routingOf(got.GetBucketType()))
 	return nil
 }

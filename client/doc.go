@@ -60,7 +60,7 @@
 // A member that has answered nothing for Config.AttemptAfter is suspect. The client sends the request to the
 // next member as well, and the first answer counts. Other requests avoid the suspect member until it answers
 // again; now and then one request probes it. If a member is only slow, a bounded share of requests is sent
-// twice.
+// twice. Writes with last-write-wins are not, because the slower attempt could replace a later write.
 //
 // # Strict keys
 //

@@ -47,7 +47,7 @@ func routingOf(t *ringdv1.BucketType) *typeRouting {
 	// is a limit for each member, so one member would allow only a part of it.
 	overlap := ownersIn(t.GetR(), n)+ownersIn(t.GetW(), n) > n
 	if t.GetStrict() || t.GetData() != ringdv1.DataKind_DATA_KIND_NONE || t.GetRequestRate() > 0 || !overlap {
-		return &typeRouting{}
+		n = 0
 	}
 	return &typeRouting{owners: n, byClock: t.GetLastWriteWins()}
 }

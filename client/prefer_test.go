@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -207,4 +208,38 @@ func TestRestoreGoesToOwners(t *testing.T) {
 		f.members[1].kill()
 		same(t, results(slices.Contains(restore(nil), f.members[1].address)), false)
 	})
+}
+
+// With last-write-wins, an attempt that a busy member begins late would replace the caller's next write.
+func TestWriteByTheClockWaitsForABusyMember(t *testing.T) {
+	for properties, attempts := range map[string]int{`n:3`: 2, `n:3 last_write_wins:true`: 1} {
+		with(t, 3, func(t *testing.T, f *cluster) {
+			c := f.informed(t, properties, nil)
+			defer c.Close()
+			late := after(600*time.Millisecond, `put{}`)
+			f.preferredBy(t, c).setHook(func(ctx context.Context, m *member, r *request) *response {
+				if r.GetPut() == nil {
+					return nil
+				}
+				return late(ctx, m, r)
+			})
+			before := len(f.log())
+			var put sync.WaitGroup
+			put.Go(func() { putter(t, c, 1)("slow") })
+			for range 10 {
+				<-time.After(50 * time.Millisecond)
+				getter(t, c)("other")
+			}
+			put.Wait()
+			got := 0
+			for _, r := range f.log()[before:] {
+				if r.key == "slow" {
+					got++
+				}
+			}
+			if got != attempts {
+				t.Errorf("%s: %d attempts, want %d", properties, got, attempts)
+			}
+		})
+	}
 }
