@@ -16,13 +16,13 @@ import (
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/prototext"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/access/certs"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/internal/peer/peerpb"
 	"github.com/ringd/ringd/internal/testing/proctest"
@@ -53,8 +53,7 @@ func callSample(conn *grpc.ClientConn, method string, messages ...proto.Message)
 		for err = stream.CloseSend(); err == nil; {
 			err = stream.RecvMsg(new(emptypb.Empty))
 		}
-		// A stream between members ends with the status "EOF" once the member has accepted all its frames.
-		if err == io.EOF || status.Convert(err).Message() == "EOF" {
+		if err == io.EOF {
 			return nil
 		}
 		return err
@@ -111,9 +110,25 @@ func (r *receiver) peerSamples() []sample {
 		samples = append(samples,
 			callSample(conn, peerpb.Peer_Exchange_FullMethodName, greeting, &peerpb.Frame{Envelopes: []*peerpb.Envelope{e}}),
 			callSample(conn, peerpb.Peer_Exchange_FullMethodName, greeting,
-				&peerpb.Frame{Piece: &peerpb.Piece{Data: whole[:1], Rest: uint64(len(whole) - 1)}}, &peerpb.Frame{Piece: &peerpb.Piece{Data: whole[1:]}}))
+				&peerpb.Frame{Piece: &peerpb.Piece{Data: whole[:1], Rest: uint64(len(whole) - 1)}}, &peerpb.Frame{Piece: &peerpb.Piece{Data: whole[1:]}}),
+			r.directSample(greeting, &peerpb.Frame{Envelopes: []*peerpb.Envelope{e}}))
 	}
 	return samples
+}
+
+// directSample returns all bytes of a direct connection of the absent member. The receiver accepts it with a hello.
+func (r *receiver) directSample(frames ...*peerpb.Frame) sample {
+	var config *tls.Config
+	if r.tls != nil {
+		config = surely(certs.Open(certs.Files{Dir: r.absentTLSDir}, nil)).Current().ClientConfig(r.Host)
+		config.NextProtos = []string{peer.DirectProtocol}
+	}
+	all := []byte{peer.DirectFirstByte}
+	for _, f := range frames {
+		b := surely(proto.Marshal(f))
+		all = append(binary.BigEndian.AppendUint32(all, uint32(len(b))), b...)
+	}
+	return bytesSample(r.At.GRPC, config, all, r.state.ClusterID)
 }
 
 // connectionSamples returns all bytes of a connection with one call. With TLS, it also returns the beginning of a

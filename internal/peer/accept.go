@@ -18,7 +18,10 @@ func (s *server) Exchange(call grpc.BidiStreamingServer[peerpb.Frame, peerpb.Fra
 		return toStatus(ErrClosed)
 	}
 	defer s.t.running.Done()
-	return toStatus(s.t.serve(call.Context(), grpcStream{call: call}))
+	if err := s.t.serve(call.Context(), grpcStream{call: call}); !errors.Is(err, errEnded) {
+		return toStatus(err)
+	}
+	return nil
 }
 
 // ServeDirect takes over a connection that has one of the marks DirectProtocol and DirectFirstByte, and returns at once.

@@ -75,10 +75,12 @@ func (s grpcStream) close() {
 	}
 }
 
+var errEnded = errors.New("the member ended the stream")
+
 // fromStatus translates the error of a gRPC call. A refusal by the other side becomes an ErrRefused again.
 func fromStatus(err error) error {
 	if errors.Is(err, io.EOF) {
-		return errors.New("the member ended the stream")
+		return errEnded
 	}
 	st, ok := status.FromError(err)
 	if !ok {
