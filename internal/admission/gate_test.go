@@ -284,7 +284,7 @@ func TestNobodyIsForgotten(t *testing.T) {
 				}
 			},
 		})
-		for now = now.Add(time.Second); len(underWay) > 0; underWay = underWay[1:] {
+		for now = now.Add(c.WaitMoving + 1); len(underWay) > 0; underWay = underWay[1:] {
 			g.Leave(underWay[0])
 		}
 		drain()
