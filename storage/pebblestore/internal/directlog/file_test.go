@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"math/rand/v2"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -32,6 +33,8 @@ type slowZeros struct {
 	zeroErr  error
 	// zeroed counts bytes, and grown the writes of the log that made the file longer.
 	zeroed, grown int
+	// mu guards disk until the log is closed.
+	mu *sync.Mutex
 }
 
 func (s *slowZeros) blockBytes() int { return s.block }
@@ -47,7 +50,8 @@ func (s *slowZeros) put(p []byte, offset int64) {
 }
 
 func (s *slowZeros) write(p []byte, offset int64) error {
-	synctest.Wait() // orders this write with the zeros, for the race detector
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	if int(offset)+len(p) > len(s.disk) {
 		s.grown++
 	}
@@ -57,16 +61,24 @@ func (s *slowZeros) write(p []byte, offset int64) error {
 
 func (s *slowZeros) zero(offset, length int64) error {
 	time.Sleep(time.Second)
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	s.zeroed += int(length)
 	s.put(make([]byte, length), offset)
 	return s.zeroErr
+}
+
+func (s *slowZeros) has(p []byte, offset int) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return bytes.HasPrefix(s.disk[offset:], p)
 }
 
 // newLog returns a log on the blocks, to which allocated bytes were allocated.
 func newLog(t *testing.T, blocks *slowZeros, allocated int64) *file {
 	ordinary, err := vfs.NewMem().Create("log", vfs.WriteCategoryUnspecified)
 	must(t, err)
-	blocks.t = t
+	blocks.t, blocks.mu = t, new(sync.Mutex)
 	f := newFile(ordinary, int64(len(blocks.disk)), blocks)
 	must(t, f.Preallocate(0, allocated))
 	return f
@@ -82,7 +94,7 @@ func writeRecords(t *testing.T, f *file, blocks *slowZeros, most, total int) {
 			t.Fatalf("Write of %d bytes: %d, %v", len(p), n, err)
 		}
 		must(t, f.SyncData())
-		if !bytes.HasPrefix(blocks.disk[len(want):], p) {
+		if !blocks.has(p, len(want)) {
 			t.Fatalf("the record at offset %d is not on the disk after its sync", len(want))
 		}
 		want = append(want, p...)
