@@ -4,12 +4,14 @@ package storage
 // which they were added, so a Set survives an earlier DeleteRange. The zero value is an empty batch. A Batch is
 // not safe for concurrent use.
 type Batch struct {
-	ops   []Op
-	fills []filledRange
+	ops    []Op
+	fills  []filledRange
+	tables []Table
 	// buf holds the keys and values of recent ops. When buf is full, a new buffer is allocated, and earlier ops keep
 	// the old one. Growing buf would copy large values again and again.
-	buf  []byte
-	size int
+	buf []byte
+	// size counts the bytes of keys and values that were copied, and shared those that were not.
+	size, shared int
 }
 
 // bufKeptMax bounds the memory that Reset keeps for the next use, in bytes.
@@ -73,7 +75,7 @@ func (b *Batch) Ops() []Op { return b.ops }
 func (b *Batch) Len() int { return len(b.ops) }
 
 // Size returns the bytes of all keys and values.
-func (b *Batch) Size() int { return b.size }
+func (b *Batch) Size() int { return b.size + b.shared }
 
 // SizeOf returns the bytes of the keys and values of ops.
 func SizeOf(ops []Op) int {
@@ -88,7 +90,7 @@ func SizeOf(ops []Op) int {
 // bufKeptMax.
 func (b *Batch) Reset() {
 	clear(b.ops)
-	b.fills = nil
+	b.fills, b.tables, b.shared = nil, nil, 0
 	switch {
 	case b.size > bufKeptMax || cap(b.buf) > bufKeptMax:
 		b.buf = nil

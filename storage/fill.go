@@ -37,7 +37,7 @@ func (b *Batch) IsFilled(key []byte) bool {
 // Applying filled and then rest has the same result as applying Ops. So Split separates nothing if ranges overlap,
 // or if a key in a range is deleted or set twice.
 func (b *Batch) Split(bytesMin int) (filled [][]Op, rest []Op) {
-	if len(b.fills) == 0 || b.size < bytesMin {
+	if len(b.fills) == 0 || b.Size() < bytesMin {
 		return nil, b.ops
 	}
 	ranges := slices.Clone(b.fills)

@@ -1,14 +1,17 @@
 package pebblestore
 
 import (
+	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/cockroachdb/pebble/v2/objstorage/objstorageprovider"
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -21,7 +24,9 @@ const (
 	ingestDir = "ingest"
 	// ingestBytesMin is the least size of the ranges that are ingested together. Each table costs a sync, and stays
 	// a file of its own until a compaction happens to include it. So smaller ranges are stored as usual.
-	ingestBytesMin = 1 << 20
+	ingestBytesMin = 512 << 10
+	// tableWriteBytes is how much of a table is written with one system call. Pebble's own buffer holds only one block.
+	tableWriteBytes = 256 << 10
 )
 
 // ingester stores the filled ranges of a batch (see storage.Batch.Fill) as finished tables. Their keys then
@@ -52,57 +57,99 @@ func newIngester(db *pebble.DB, dir string, o *pebble.Options, log *slog.Logger)
 	return in
 }
 
+var _ storage.Stager = (*Store)(nil)
+
+// Stage implements storage.Stager.
+func (s *Store) Stage(runs ...[]storage.Op) []storage.Table {
+	size := 0
+	for _, sets := range runs {
+		size += storage.SizeOf(sets)
+	}
+	if size < ingestBytesMin || !s.gate.Enter() {
+		return nil
+	}
+	defer s.gate.Leave()
+	tables, _ := s.ingest.write(runs, nil) // after an error, Apply tries again and reports it
+	return tables
+}
+
 // take ingests the filled ranges of b if they are large enough, and returns the changes that are left for the
 // write-ahead log. If the tables can't be written, all changes are left.
 func (in *ingester) take(b *storage.Batch) []storage.Op {
+	defer in.remove(b.Offered())
 	filled, rest := b.Split(ingestBytesMin)
 	if len(filled) == 0 {
 		return b.Ops()
 	}
-	if err := in.ingest(filled); err != nil {
+	if err := in.ingest(filled, b.Offered()); err != nil {
 		event.IngestFailed.Report(in.log, "error", err)
 		return b.Ops()
 	}
 	return rest
 }
 
-// ingest writes a table for each range, and adds all of them to the database in one durable step. All other
-// batches wait for that step. If a memtable has keys or deletions in the ranges, the batches may also wait until that
-// memtable is flushed.
-func (in *ingester) ingest(filled [][]storage.Op) (err error) {
-	if err := in.fs.MkdirAll(in.dir, 0o755); err != nil {
+// ingest adds a table for each run to the database, in one durable step. All other batches wait for that step. If a
+// memtable has keys or deletions in the ranges, the batches may also wait until that memtable is flushed.
+func (in *ingester) ingest(runs [][]storage.Op, offered []storage.Table) error {
+	tables, err := in.write(runs, offered)
+	if err != nil {
 		return err
 	}
-	var paths []string
-	defer func() {
-		if err == nil {
-			return // Pebble has removed them
-		}
-		for _, path := range paths {
-			_ = in.fs.Remove(path) // or else the next Open removes it
-		}
-	}()
-	for _, ops := range filled {
-		path := in.fs.PathJoin(in.dir, fmt.Sprintf("%d.sst", in.tables.Add(1)))
-		paths = append(paths, path)
-		if err := in.writeTable(path, ops); err != nil {
-			return err
-		}
-	}
+	defer in.remove(tables)
 	// The tables become durable without the write-ahead log, and must not overtake the batches in it.
 	if err := in.db.LogData(nil, pebble.Sync); err != nil {
 		return err
 	}
+	paths := make([]string, len(tables))
+	for i := range tables {
+		paths[i] = tables[i].Name
+	}
 	return in.db.Ingest(context.Background(), paths)
+}
+
+// write returns a table for each run that is not empty. It writes those that are not offered. After an error, none of
+// them is left.
+func (in *ingester) write(runs [][]storage.Op, offered []storage.Table) (tables []storage.Table, err error) {
+	for _, sets := range runs {
+		if i := slices.IndexFunc(offered, func(t storage.Table) bool { return slices.EqualFunc(t.Sets, sets, isSameSet) }); i >= 0 {
+			tables = append(tables, offered[i])
+		} else if len(sets) > 0 {
+			path := in.fs.PathJoin(in.dir, fmt.Sprintf("%d.sst", in.tables.Add(1)))
+			tables = append(tables, storage.Table{Sets: sets, Name: path})
+			if err := in.writeTable(path, sets); err != nil {
+				in.remove(tables)
+				return nil, err
+			}
+		}
+	}
+	return tables, nil
+}
+
+// isSameSet reads no bytes of ops that share their memory, as those of storage.Batch.Share do.
+func isSameSet(a, b storage.Op) bool {
+	return bytes.Equal(a.Key, b.Key) && bytes.Equal(a.Value, b.Value)
+}
+
+// remove removes the files of tables. Those that Pebble has taken are gone already.
+func (in *ingester) remove(tables []storage.Table) {
+	for _, t := range tables {
+		_ = in.fs.Remove(t.Name) // or else the next Open removes it
+	}
 }
 
 // writeTable writes ops, which are sorted by key and only set keys, to a new file and syncs it.
 func (in *ingester) writeTable(path string, ops []storage.Op) error {
+	if err := in.fs.MkdirAll(in.dir, 0o755); err != nil {
+		return err
+	}
 	f, err := in.fs.Create(path, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return err
 	}
-	w := sstable.NewWriter(objstorageprovider.NewFileWritable(f), in.options)
+	buffer := tableBuffers.Get().(*bufio.Writer)
+	defer tableBuffers.Put(buffer)
+	buffer.Reset(f)
+	w := sstable.NewWriter(tableFile{f, buffer}, in.options)
 	for _, op := range ops {
 		if err := w.Set(op.Key, op.Value); err != nil {
 			return errors.Join(err, w.Close())
@@ -110,3 +157,26 @@ func (in *ingester) writeTable(path string, ops []storage.Op) error {
 	}
 	return w.Close()
 }
+
+var tableBuffers = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, tableWriteBytes) }}
+
+// tableFile is an objstorage.Writable with a large buffer.
+type tableFile struct {
+	file   vfs.File
+	buffer *bufio.Writer
+}
+
+func (t tableFile) Write(p []byte) error {
+	_, err := t.buffer.Write(p)
+	return err
+}
+
+func (t tableFile) Finish() error {
+	err := t.buffer.Flush()
+	if err == nil {
+		err = t.file.Sync()
+	}
+	return errors.Join(err, t.file.Close())
+}
+
+func (t tableFile) Abort() { _ = t.file.Close() }

@@ -128,3 +128,44 @@ func TestFilledRangesTakeTheLogIfTablesFail(t *testing.T) {
 		})
 	}
 }
+
+// TestStagedTables offers tables with batches that fill their ranges in the same way, in another way, or not at all.
+func TestStagedTables(t *testing.T) {
+	for name, c := range map[string]struct {
+		change  func(b *storage.Batch)
+		want    string // the value of "v"
+		written uint64 // tables, of which two are staged
+	}{
+		"the same":      {func(*storage.Batch) {}, "value", 2},
+		"a further key": {func(b *storage.Batch) { b.Set([]byte("v2"), nil) }, "value", 3},
+		"another value": {func(b *storage.Batch) {
+			*b = *enginetest.Filling("d", enginetest.Between("v", "w"))
+			b.Set([]byte("v"), []byte("other"))
+		}, "other", 3},
+		"not filled": {func(b *storage.Batch) { b.Reset() }, "", 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			disk := vfs.NewMem()
+			s := openOn(t, disk)
+			defer s.Close()
+			runs, _ := twoFilled().Split(0)
+			tables := s.Stage(runs...)
+			if visible := has(s, "d00", "v"); len(tables) != 2 || len(visible) > 0 {
+				t.Fatalf("%d tables are staged, and a reader sees %q", len(tables), visible)
+			}
+			b := twoFilled()
+			c.change(b)
+			b.Offer(tables...)
+			mustApply(t, s, b)
+			if got, _ := s.Get([]byte("v")); string(got) != c.want {
+				t.Errorf("the value is %q, want %q", got, c.want)
+			}
+			if written, logged := s.ingest.tables.Load(), s.Usage().WALBytes; written != c.written || logged > ingestBytesMin {
+				t.Errorf("%d tables were written, want %d, and %d bytes of log", written, c.written, logged)
+			}
+			if left, _ := disk.List(disk.PathJoin(testDir, ingestDir)); len(left) > 0 {
+				t.Errorf("tables are left: %q", left)
+			}
+		})
+	}
+}
