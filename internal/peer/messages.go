@@ -60,7 +60,7 @@ var descriptors = []descriptor{
 	// Objects on their way, and moves.
 	{codec: generated(sizeOfFetch, packFetch, unpackFetch), answers: oneOf(replica.FetchAnswer{}), bulk: true, check: on(checkFetch)},
 	{codec: generated(sizeOfFetchAnswer, packFetchAnswer, unpackFetchAnswer), check: on(checkFetchAnswer)},
-	{codec: generated(sizeOfTransfer, packTransfer, unpackTransfer), answers: oneOf(replica.TransferAnswer{}), bulk: true, check: on(checkTransfer)},
+	{codec: byHand[peerpb.Transfer](sizeOfTransfer, appendTransfer, parseTransfer), answers: oneOf(replica.TransferAnswer{}), bulk: true, check: on(checkTransfer)},
 	{codec: generated(noBytes, packTransferAnswer, unpackTransferAnswer), check: on(checkTransferAnswer)},
 	{codec: generated(noBytes, packBeginMove, unpackBeginMove), answers: oneOf(replica.BeginMoveAnswer{}), bulk: true, check: on(checkBeginMove)},
 	{codec: generated(sizeOfBeginMoveAnswer, packBeginMoveAnswer, unpackBeginMoveAnswer)},

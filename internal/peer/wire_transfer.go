@@ -3,6 +3,7 @@ package peer
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/ringd/ringd/internal/peer/peerpb"
 	"github.com/ringd/ringd/replica"
@@ -57,17 +58,43 @@ func checkTransfer(m replica.Transfer) error {
 
 func sizeOfTransfer(m replica.Transfer) int { return itemsBytes(m.Items) }
 
-func packTransfer(m replica.Transfer) (*peerpb.Transfer, error) {
-	out := &peerpb.Transfer{Keys: make([][]byte, len(m.Items)), Objects: make([][]byte, len(m.Items)), Move: m.Move}
+// The fields of peerpb.Transfer.
+const (
+	transferKeys    = 1<<3 | delimited
+	transferObjects = 2<<3 | delimited
+	transferMove    = 3<<3 | varint
+)
+
+func appendTransfer(b []byte, m replica.Transfer) ([]byte, error) {
 	for i := range m.Items {
-		out.Keys[i], out.Objects[i] = packKey(m.Items[i].Key), m.Items[i].Object
+		b = appendKeyField(b, transferKeys, m.Items[i].Key)
 	}
-	return out, nil
+	for i := range m.Items {
+		b = appendElement(b, transferObjects, m.Items[i].Object)
+	}
+	return appendUint(b, transferMove, m.Move), nil
 }
 
-func unpackTransfer(m *peerpb.Transfer) (replica.Transfer, error) {
-	items, err := unpackItems(m.GetKeys(), m.GetObjects())
-	return replica.Transfer{Items: items, Move: m.GetMove()}, err
+// parseTransfer returns objects that share one piece of memory. A vnode keeps none of them after it has stored them.
+func parseTransfer(b []byte) (_ replica.Message, err error) {
+	var m replica.Transfer
+	var keys, objects [][]byte
+	f := fields{rest: keep(b)}
+	for len(keys)+len(objects) <= 2*partsMax && f.next() {
+		switch f.tag {
+		case transferKeys:
+			keys = append(keys, f.bytes)
+		case transferObjects:
+			objects = append(objects, slices.Clip(f.bytes))
+		case transferMove:
+			m.Move = f.n
+		}
+	}
+	if f.err != nil {
+		return nil, f.err
+	}
+	m.Items, err = unpackItems(keys, objects)
+	return m, err
 }
 
 func checkTransferAnswer(m replica.TransferAnswer) error { return checkLimit(m.Changed) }
