@@ -62,6 +62,8 @@ var hunts = []hunt{
 	{plant: "fence-not-persisted", workload: "keyspace", nemesis: "membership,kill"},
 	{plant: "fenced-owner-takes-replicated-writes", workload: "keyspace", nemesis: "membership"},
 	{plant: "filled-objects-stay-unindexed", lacks: packageTest},
+	{plant: "fills-over-objects", lacks: packageTest},
+	{plant: "fills-without-large-values", lacks: packageTest},
 	{plant: "former-owner-begins-with-nothing", lacks: twoDisks},
 	{plant: "former-owner-keeps-it-to-itself", lacks: twoDisks},
 	{plant: "former-owner-trusts-earlier-life", lacks: packageTest},

@@ -3,6 +3,7 @@ package vnode
 import (
 	"bytes"
 
+	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
 )
@@ -32,17 +33,53 @@ func (p *partition) advanceCursor(k replica.Key) {
 	}
 }
 
-// fill tells the engine that the batch fills the range from first to last, in which the vnode has no object. It does
-// so only for a range after the cursor of a move that began without objects, because indexFilled checks no others.
-func (p *partition) fill(first, last replica.Key) {
-	if !p.slot.isFilling() || !p.isAfterCursor(first) {
-		return
+// fill stores the objects of a move without merging them, and answers, if there is nothing to merge them with. It
+// reports whether it did. The first call for a request may return errFetching.
+func (p *partition) fill(m replica.Transfer) (bool, error) {
+	if m.Move == 0 || len(m.Items) == 0 || !p.mayFill(m.Items[0].Key) {
+		return false, nil
 	}
+	f, err := await(p, func() *filling { return &filling{id: p.id, inlineBytes: p.x.config.InlineBytes, items: m.Items} })
+	if err != nil || !f.isValid {
+		return false, err
+	}
+	first, last := m.Items[0].Key, m.Items[len(m.Items)-1].Key
 	records := storage.Range{Lower: dataKey(p.id, first), Upper: storage.Successor(dataKey(p.id, last))}
+	if found, err := p.hasRecords(records.Lower, records.Upper); found || err != nil {
+		return false, err
+	}
 	var values storage.Range
 	values.Lower, _ = valueRange(p.id, first)
 	_, values.Upper = valueRange(p.id, last)
 	p.batch.Fill(records, values)
+	if err := p.storeFilling(f); err != nil {
+		return false, err
+	}
+	p.advanceCursor(last)
+	p.answerAfterAll(replica.TransferAnswer{Changed: len(f.records)})
+	return true, nil
+}
+
+// mayFill reports whether the vnode may fill a range that begins with k. The range must lie after the cursor of a move
+// that began without objects, because indexFilled checks no others. Also, seen must be empty, or it might show that a
+// value was deleted. It is empty until the first comparison of the move.
+func (p *partition) mayFill(k replica.Key) bool {
+	return p.slot.isFilling() && p.isAfterCursor(k) && len(p.asOwner.merged()) == 0 && p.x.checkRoom(false) == nil
+}
+
+// storeFilling does what save does for each object of f. It logs no changes, because a vnode has no change log before it
+// has its slot.
+func (p *partition) storeFilling(f *filling) error {
+	for i, o := range f.objects {
+		p.checkDots(o.Context)
+		if err := p.index(f.keys[i], causal.Object{}, o, nil); err != nil {
+			return err
+		}
+		p.batch.Touch(f.records[i].Key)
+	}
+	p.batch.Share(f.records)
+	p.batch.Share(f.values)
+	return nil
 }
 
 // indexFilled gives the objects after the cursor their index entries. There are few of them: they came with

@@ -6,6 +6,10 @@ import "github.com/ringd/ringd/vnode"
 // record waits behind large values. Two keep a disk busy, because each read is long.
 const largeReaders = 2
 
+// backgroundReaders is how many goroutines of an executor work for moves. One computes while the other waits for the disk.
+// More would take the processor from clients.
+const backgroundReaders = 2
+
 // fetchedMax bounds the fetches that are done and wait for the executor, and so the memory that they hold.
 const fetchedMax = 64
 
@@ -20,13 +24,19 @@ func (r *runner) startReaders() {
 	for range largeReaders {
 		r.running.Go(func() { r.read(r.large) })
 	}
+	for range backgroundReaders {
+		r.running.Go(func() { r.read(r.background) })
+	}
 }
 
 // fetch hands f to a reader. It does not block, because each lane has room for all fetches that the machine may begin.
 func (r *runner) fetch(f *vnode.Fetch) {
-	if f.IsLarge {
+	switch {
+	case f.IsBackground:
+		r.background <- f
+	case f.IsLarge:
 		r.large <- f
-	} else {
+	default:
 		r.small <- f
 	}
 }

@@ -14,6 +14,26 @@ var moves = []Plant{
 		Tested: &Tested{Package: "./vnode", Test: "TestCrashWhileObjectsArrive"},
 	},
 	{
+		Name:    "fills-over-objects",
+		Mistake: "the new owner takes a range for empty without looking, so an object of the move replaces one that a comparison has brought",
+		Edits: []Edit{{
+			File: "vnode/fill.go",
+			Old:  "found, err := p.hasRecords(records.Lower, records.Upper); found || err != nil",
+			New:  "_, err := p.hasRecords(records.Lower, records.Upper); err != nil",
+		}},
+		Tested: &Tested{Package: "./vnode", Test: "TestVnodeChangesDuringFilling"},
+	},
+	{
+		Name:    "fills-without-large-values",
+		Mistake: "the new owner stores the records of a move, but not the values that belong apart from them",
+		Edits: []Edit{{
+			File: "vnode/fill.go",
+			Old:  "	p.batch.Share(f.values)\n",
+		}},
+		Simulated: &Simulated{Violations: []string{"is missing"}},
+		Tested:    &Tested{Package: "./vnode", Test: "TestFillingStoresWhatMergingDoes"},
+	},
+	{
 		Name:    "fence-not-persisted",
 		Mistake: "the former owner of a slot does not store its fence, so after a restart it accepts writes that never reach the new owner",
 		Edits: []Edit{{

@@ -87,6 +87,10 @@ var strict = []Plant{
 		}
 		s := stored{key: item.Key, diskKey: dataKey(p.id, item.Key)}
 `,
+		}, {
+			File: "vnode/filling.go",
+			Old:  "if outcome == causal.Unchanged ||",
+			New:  "if incoming.IsRegister() || outcome == causal.Unchanged ||",
 		}},
 		Simulated: &Simulated{Strict: true, Seed: 8, Violations: unordered},
 	},

@@ -18,9 +18,13 @@ func (m *member) fetch(x *executor, f *vnode.Fetch) {
 	m.later(m.w.upTo(time.Millisecond), func() {
 		f.Run(m.disk)
 		m.later(m.w.upTo(3*time.Millisecond), func() {
-			m.reach("request that waited for a reader")
-			if len(f.Parked()) > 1 {
+			switch {
+			case f.IsBackground:
+				m.reach("message of a move that waited for a reader")
+			case len(f.Parked()) > 1:
 				m.reach("request that waited behind another for a reader")
+			default:
+				m.reach("request that waited for a reader")
 			}
 			x.mailbox = append(x.mailbox, f)
 			m.wake(x)

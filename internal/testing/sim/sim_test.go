@@ -47,7 +47,7 @@ var (
 		"batch of elements written", "bucket type changed", "expired value swept", "table listed by a slow reader",
 		"write to a large key handed over", "write with n=1", "write with n=2", "write with n=all",
 		"versions: key known to be new", "versions: stored without a read", "versions: answered with a digest", "versions: table dropped",
-		"request that waited for a reader", "request that waited behind another for a reader",
+		"request that waited for a reader", "request that waited behind another for a reader", "message of a move that waited for a reader",
 	}
 	wanted = []string{
 		"crash between two syncs", "crash of a member that hands a slot over", "crash of a member that is to get a slot",

@@ -1,0 +1,62 @@
+package vnode
+
+import (
+	"bytes"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/storage"
+)
+
+// filling is the task that checks the objects of a message, and turns them into records. These are the records that merge
+// would write at a vnode which has none of the keys, and has seen no write.
+type filling struct {
+	id          ring.PartitionID
+	inlineBytes int
+	items       []replica.Item
+
+	// isValid says that all objects are well-formed and whole, and in the order of their keys. Only then are the fields
+	// below complete.
+	isValid bool
+	// keys, objects and records have an element for each object that needs a record.
+	keys    []replica.Key
+	objects []causal.Object
+	records []storage.Op
+	values  []storage.Op // that are stored apart
+}
+
+func (f *filling) run(engine storage.Reader) []storage.Table {
+	f.isValid = f.makeRecords()
+	if stager, ok := engine.(storage.Stager); ok && f.isValid {
+		return stager.Stage(f.records, f.values)
+	}
+	return nil
+}
+
+func (f *filling) makeRecords() bool {
+	n := len(f.items)
+	f.keys, f.objects, f.records = make([]replica.Key, 0, n), make([]causal.Object, 0, n), make([]storage.Op, 0, n)
+	setValue := func(key, value []byte) { f.values = append(f.values, storage.Op{Key: key, Value: value}) }
+	var last []byte
+	for _, item := range f.items {
+		diskKey := dataKey(f.id, item.Key)
+		incoming, err := causal.DecodeObject(item.Object)
+		if err != nil || hasApart(incoming) || bytes.Compare(last, diskKey) >= 0 {
+			return false
+		}
+		last = diskKey
+		after, outcome := causal.ReceiveWhole(causal.Object{}, nil, incoming)
+		if outcome == causal.Unchanged || needsNoRecord(after, nil) {
+			continue
+		}
+		record := item.Object
+		onDisk, isChanged := storeValuesApart(f.id, f.inlineBytes, stored{key: item.Key}, after, setValue)
+		if isChanged || outcome != causal.Replaced {
+			record = causal.AppendObject(nil, onDisk)
+		}
+		f.keys, f.objects = append(f.keys, item.Key), append(f.objects, after)
+		f.records = append(f.records, storage.Op{Key: diskKey, Value: record})
+	}
+	return true
+}

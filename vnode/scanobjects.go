@@ -1,0 +1,147 @@
+package vnode
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/storage"
+)
+
+// scanObjects returns whole objects in the order of their keys, for a move. It leaves out corrupt ones: the comparison at the
+// end of the move finds them. That comparison also finds what was written while the page was read.
+func (p *partition) scanObjects(m replica.ScanObjects) error {
+	page, err := await(p, func() *objectPage {
+		page := &objectPage{id: p.id, entriesMax: p.x.entriesMax(0), bytesMax: p.x.config.AnswerBytes}
+		page.lower, page.upper = p.recordsAfter(m.Started, m.After)
+		return page
+	})
+	if err != nil {
+		return err
+	}
+	if page.err != nil {
+		return page.err
+	}
+	answer := replica.ScanObjectsAnswer{Items: page.items[:0], Done: page.isLast}
+	surplus := p.surplusTypes()
+	for _, item := range page.items {
+		answer.Last = item.Key
+		if slices.Contains(surplus, item.Key.Type) {
+			continue
+		}
+		if item.Object == nil {
+			if item.Object, err = p.readAgain(item.Key); err != nil {
+				return err
+			}
+		}
+		if item.Object != nil {
+			answer.Items = append(answer.Items, item)
+		}
+	}
+	p.answerAfterAll(answer)
+	return nil
+}
+
+// readAgain returns the encoding of a whole object, or nil if there is none. If the object is corrupt, readAgain reports
+// that and returns nil too.
+func (p *partition) readAgain(k replica.Key) (encoded []byte, err error) {
+	p.x.cache.Forget(dataKey(p.id, k)) // a copy in memory would hide the damage
+	s, err := p.load(k)
+	if err == nil {
+		_, encoded, err = p.whole(s)
+	}
+	if isCorrupt(err) {
+		return nil, nil
+	}
+	return encoded, err
+}
+
+// objectPage is the task that reads the objects for one ScanObjects. It scans the records, and then the values that are
+// stored apart. A record that has all its values is sent as it is.
+type objectPage struct {
+	id                   ring.PartitionID
+	lower, upper         []byte
+	entriesMax, bytesMax int
+
+	// items has no Object for a key whose record or values are corrupt or missing. Only the executor can tell whether that
+	// is damage, because the key may have been written between the two scans.
+	items  []replica.Item
+	isLast bool
+	err    error
+}
+
+// apartValue is a value that an objectPage has to read.
+type apartValue struct {
+	key     []byte // of the engine
+	item    int    // index in objectPage.items
+	object  causal.Object
+	sibling *causal.Sibling // of object
+}
+
+func (page *objectPage) run(engine storage.Reader) []storage.Table {
+	apart, err := page.readRecords(engine)
+	if err == nil && len(apart) > 0 {
+		err = page.readValues(engine, apart)
+	}
+	page.err = err
+	return nil
+}
+
+// readRecords reads records up to the limits of the page. It returns the values that they lack, in the order of their keys.
+func (page *objectPage) readRecords(engine storage.Reader) (apart []apartValue, err error) {
+	size := 0
+	page.isLast = true
+	scanErr := engine.Scan(page.lower, page.upper, func(key, record []byte) bool {
+		if len(page.items) == page.entriesMax || size > page.bytesMax {
+			page.isLast = false
+			return false
+		}
+		var item replica.Item
+		if item.Key, err = parseDataKey(key); err != nil {
+			return false
+		}
+		size += len(record)
+		record = bytes.Clone(record)
+		o, damage := causal.DecodeObject(record)
+		if damage == nil && !hasApart(o) {
+			item.Object = record
+		}
+		for i := range o.Siblings {
+			if s := &o.Siblings[i]; s.Apart {
+				apart = append(apart, apartValue{valueKey(page.id, item.Key, s.Dot), len(page.items), o, s})
+				size += s.ValueSize
+			}
+		}
+		page.items = append(page.items, item)
+		return true
+	})
+	if scanErr != nil {
+		return nil, scanErr
+	}
+	return apart, err
+}
+
+// readValues reads the values, and gives each item its object once that has all of them.
+func (page *objectPage) readValues(engine storage.Reader, apart []apartValue) error {
+	return engine.Scan(apart[0].key, storage.Successor(apart[len(apart)-1].key), func(key, record []byte) bool {
+		for bytes.Compare(apart[0].key, key) < 0 {
+			apart = apart[1:] // it is missing
+		}
+		v := apart[0]
+		if !bytes.Equal(v.key, key) {
+			return true
+		}
+		apart = apart[1:]
+		if value, damage := unseal(record); damage == nil && len(value) == v.sibling.ValueSize {
+			v.sibling.Apart, v.sibling.Value = false, value
+			if hasApart(v.object) {
+				v.sibling.Value = bytes.Clone(value) // the scan reuses record
+			} else {
+				page.items[v.item].Object = causal.AppendObject(nil, v.object)
+			}
+		}
+		return len(apart) > 0
+	})
+}
