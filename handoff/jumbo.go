@@ -7,21 +7,21 @@ import (
 )
 
 // A jumbo message carries many times more objects than an ordinary message of a move. The new owner can store them as
-// finished tables, which halves its processor time for the move.
+// finished tables, which takes a fraction of the processor time.
 
 const (
-	// jumboBytesMax is the size at which a jumbo message is sent. A larger one would make the new owner's clients wait
-	// too long, because a vnode stores a message in one step.
+	// jumboBytesMax is the size at which a jumbo message is sent. The new owner's clients wait longer for their syncs
+	// while it syncs a table of that size.
 	jumboBytesMax = 4 << 20
+	// jumboObjects is the number of objects at which a jumbo message is sent, even if it is smaller. The new owner indexes
+	// them in one step, and its clients wait meanwhile.
+	jumboObjects = 8000
 	// jumboBytesMin is the least size that is worth a table. If jumboBytesTotal allows less, a move sends ordinary
 	// messages.
 	jumboBytesMin = 1 << 20
 	// jumboBytesTotal bounds the jumbo messages of all moves of a member together. It is half of what the queue to
 	// another member holds.
 	jumboBytesTotal = 32 << 20
-	// jumboObjectBytesMin is the least average size of the objects in a jumbo message. It bounds their number, and
-	// with that the time of the step.
-	jumboObjectBytesMin = 512
 	// jumboRateMin is the least rate, in bytes per second, at which the new owner must have acknowledged the move's
 	// data so far. A slower move sends ordinary messages. Jumbo messages would time out on a slow link, or pile up at a
 	// new owner that many members send to.
@@ -31,30 +31,47 @@ const (
 // jumboBytes returns the size of jumbo messages at a member that runs this number of transfers at once.
 func jumboBytes(transfers int) int { return min(jumboBytesMax, jumboBytesTotal/max(transfers, 1)) }
 
-// gatherer joins the pages of a move into jumbo messages, if the objects are large enough and the move is fast
-// enough.
+// gatherer joins the pages of a move into jumbo messages, if the move is fast enough.
 type gatherer struct {
-	bytes int            // the size at which a message is complete
-	began time.Time      // when the move began
-	items []replica.Item // read, and not offered to the sender yet
+	bytes int // the size at which a message is complete
+	// began is when the move began. Credit is how many bytes count as acknowledged at that time.
+	began  time.Time
+	credit int64
+	items  []replica.Item // read, and not offered to the sender yet
 }
+
+// newGatherer returns the gatherer of a move that begins now.
+func newGatherer(now time.Time, c MoveConfig) gatherer {
+	g := gatherer{bytes: jumboBytes(c.Transfers), began: now}
+	if c.IsFast {
+		g.credit = jumboBytesMax
+	}
+	return g
+}
+
+// acknowledged returns how much a move has sent, in bytes. A small object counts as its share of a full jumbo message,
+// because it is the number of such objects that bounds the message.
+func acknowledged(p *Progress) int64 { return max(p.Bytes, int64(p.Done)*(jumboBytesMax/jumboObjects)) }
 
 // add takes the next page, and offers what is ready to s. It reports whether the page is part of a jumbo message.
 func (g *gatherer) add(now time.Time, page []replica.Item, isLast bool, s *Sender) (isJumbo bool) {
 	g.items = append(g.items, page...)
-	isLarge := len(g.items) > 0 && objectBytes(g.items) >= jumboObjectBytesMin*len(g.items)
-	isFast := float64(s.progress.Bytes) > jumboRateMin*now.Sub(g.began).Seconds()
-	isJumbo = isLarge && isFast && g.bytes >= jumboBytesMin
+	isJumbo = len(g.items) > 0 && g.bytes >= jumboBytesMin && g.isFast(now, g.credit+acknowledged(s.progress))
 	switch {
 	case !isJumbo:
 		s.offer(g.items)
-	case isLast || messageBytes(g.items) >= g.bytes:
+	case isLast || len(g.items) >= jumboObjects || messageBytes(g.items) >= g.bytes:
 		s.offerWhole(g.items)
 	default:
 		return true
 	}
 	g.items = nil
 	return isJumbo
+}
+
+// isFast reports whether so many bytes since the beginning of the move allow jumbo messages.
+func (g *gatherer) isFast(now time.Time, bytes int64) bool {
+	return float64(bytes) > jumboRateMin*now.Sub(g.began).Seconds()
 }
 
 // messageBytes returns the size of the items' keys and objects.

@@ -18,13 +18,16 @@ func TestJumboMessages(t *testing.T) {
 		keys, valueBytes int
 		bytesPerSecond   int
 		transfers        int
+		isFast           bool    // the move before was
 		leastMB, belowMB float64 // of the largest message
 	}{
-		{"large objects", 300, 50 << 10, 100 << 20, 8, 4, 6},
-		{"many transfers", 150, 50 << 10, 100 << 20, 16, 2, 3.5},
-		{"very many transfers", 150, 50 << 10, 100 << 20, 128, 0, 0.3},
-		{"a slow link", 150, 50 << 10, 1 << 20, 8, 0, 0.3},
-		{"small objects", 5000, 100, 100 << 20, 8, 0, 0.1},
+		{"large objects", 300, 50 << 10, 100 << 20, 8, false, 4, 6},
+		{"many transfers", 150, 50 << 10, 100 << 20, 16, false, 2, 3.5},
+		{"very many transfers", 150, 50 << 10, 100 << 20, 128, false, 0, 0.3},
+		{"a slow link", 150, 50 << 10, 1 << 20, 8, false, 0, 0.3},
+		{"a link that has become slow", 150, 50 << 10, 1 << 20, 8, true, 4, 6},
+		{"small objects", 11000, 100, 100 << 20, 8, true, 1.1, 1.4},
+		{"small objects on a slow link", 3000, 100, 256 << 10, 8, false, 0, 0.1},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			c := newCluster(t)
@@ -48,9 +51,14 @@ func TestJumboMessages(t *testing.T) {
 			}
 			config := handoff.MoveConfig{
 				Move: c.beginMove(1, "A", "F", false), Replicas: 3, Leaves: replica.Leaves(partitions), Sending: sending, Transfers: test.transfers,
+				IsFast: test.isFast,
 			}
-			if err := c.run(c.host("A"), handoff.NewMove(config)); err != nil {
+			move := handoff.NewMove(config)
+			if err := c.run(c.host("A"), move); err != nil {
 				t.Fatal(err)
+			}
+			if want := test.bytesPerSecond > 2<<20; move.WasFast() != want {
+				t.Errorf("WasFast is %v", !want)
 			}
 			if largest := slices.Max(sizes); largest < test.leastMB || largest >= test.belowMB {
 				t.Errorf("the messages have %.2f MiB", sizes)

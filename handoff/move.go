@@ -25,6 +25,7 @@ type Move struct {
 	reading bool        // a page was asked for
 	read    bool        // the last page was read
 	isJumbo bool        // the most recent page is part of a jumbo message
+	wasFast bool        // see WasFast
 
 	exchange *Exchange // the comparison under way, or nil
 	rounds   int       // comparisons that were tried
@@ -44,6 +45,9 @@ type MoveConfig struct {
 	// Transfers is how many transfers the member runs at once, at most. The more there are, the smaller the jumbo
 	// messages.
 	Transfers int
+	// IsFast says that the last move to the same member was fast (see Move.WasFast). This one then begins with jumbo
+	// messages.
+	IsFast bool
 }
 
 const (
@@ -77,11 +81,14 @@ func NewMove(c MoveConfig) *Move {
 // Progress implements Op.
 func (m *Move) Progress() Progress { return m.progress }
 
+// WasFast reports whether the move has sent all its objects, and fast enough for jumbo messages.
+func (m *Move) WasFast() bool { return m.wasFast }
+
 // Step implements Op.
 func (m *Move) Step(now time.Time, e replica.Event) Effects {
 	var fx Effects
 	if _, ok := e.(replica.Begin); ok {
-		m.gatherer = gatherer{bytes: jumboBytes(m.config.Transfers), began: now}
+		m.gatherer = newGatherer(now, m.config)
 		m.enter(MoveBeginning, &fx)
 		return fx
 	}
@@ -156,6 +163,7 @@ func (m *Move) advance(now time.Time, fx *Effects) {
 		case !m.read && len(m.sender.waiting) <= ahead:
 			m.page(fx)
 		case m.read && m.sender.idle():
+			m.wasFast = m.gatherer.isFast(now, acknowledged(&m.progress))
 			m.enter(m.stage.Next(), fx)
 		}
 	}

@@ -18,12 +18,17 @@ type moves struct {
 	// finished has the moves whose data has arrived, and whose end is not in the agreed state yet.
 	finished map[uint64]bool
 	retryAt  map[uint64]time.Time
+	// isFast has the members to which the last move was fast.
+	isFast map[ring.MemberID]bool
 	// proposing says that the end of finished moves is being proposed.
 	proposing bool
 }
 
 func newMoves() moves {
-	return moves{working: make(map[uint64]bool), finished: make(map[uint64]bool), retryAt: make(map[uint64]time.Time)}
+	return moves{
+		working: make(map[uint64]bool), finished: make(map[uint64]bool), retryAt: make(map[uint64]time.Time),
+		isFast: make(map[ring.MemberID]bool),
+	}
 }
 
 // followMoves notes which moves there are, if the agreed state has changed since the last Look.
@@ -49,6 +54,9 @@ func (m *Machine) followMoves() {
 	}
 	maps.DeleteFunc(v.finished, func(number uint64, _ bool) bool { return !underway[number] })
 	maps.DeleteFunc(v.retryAt, func(number uint64, _ time.Time) bool { return !underway[number] })
+	if len(underway) == 0 {
+		clear(v.isFast) // the links may be others by the next plan
+	}
 }
 
 // missesMoves reports whether a move began and ended between two states of one log. The vnodes may have taken part
@@ -97,9 +105,12 @@ func (m *Machine) handOver(move replica.Move) {
 	op := handoff.NewMove(handoff.MoveConfig{
 		Move: move, Replicas: m.ring().Replicas(), Leaves: m.leaves(),
 		Whole: !m.agreed().Has(state.CapabilityShed), Sending: m.config.Sending,
-		Transfers: m.agreed().Settings.TransferConcurrency,
+		Transfers: m.agreed().Settings.TransferConcurrency, IsFast: m.moves.isFast[move.To],
 	})
-	m.transfer(move.Partition, op, func(err error) { m.endWork(move.Number, err == nil) })
+	m.transfer(move.Partition, op, func(err error) {
+		m.moves.isFast[move.To] = op.WasFast()
+		m.endWork(move.Number, err == nil)
+	})
 }
 
 // rebuild asks the vnode of a slot that is being rebuilt whether it has all of the slot's data. The data
