@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -24,6 +25,7 @@ import (
 var (
 	moveBytes   = flag.Int64("ringd.movebytes", 1e9, "bytes of values that BenchmarkMove moves")
 	moveProgram = flag.String("ringd.moveprogram", "", "the ringd that BenchmarkMove runs, instead of one built from the present source")
+	moveValues  = flag.Int("ringd.movevalues", 0, "size of all values in BenchmarkMove, instead of half in 1 KiB and half in 64 KiB")
 	profiles    = flag.String("ringd.profiles", "", "directory for processor profiles of the members under BenchmarkCluster and BenchmarkMove")
 )
 
@@ -53,6 +55,7 @@ func moveValue(i int64) []byte {
 	if i%largeEvery == 0 {
 		size = largeValue
 	}
+	size = cmp.Or(*moveValues, size)
 	at := int(i * 7919 % int64(len(noise)-largeValue))
 	return noise[at : at+size]
 }
@@ -83,6 +86,9 @@ func BenchmarkMove(b *testing.B) {
 func fillForMove(b *testing.B, c *proctest.Cluster) (keys int64) {
 	bucket := c.Client().Bucket("b")
 	keys = *moveBytes / (largeValue + (largeEvery-1)*smallValue) * largeEvery
+	if *moveValues > 0 {
+		keys = *moveBytes / int64(*moveValues)
+	}
 	began := time.Now()
 	var next atomic.Int64
 	var running sync.WaitGroup
@@ -123,16 +129,16 @@ func oneMore(b *testing.B, c *proctest.Cluster) (from, to *proctest.Process) {
 
 // beginMoves has all that a member has move to another. It ends by itself once it has
 // nothing any more.
-func beginMoves(b *testing.B, from, to *proctest.Process) {
-	b.Helper()
+func beginMoves(t testing.TB, from, to *proctest.Process) {
+	t.Helper()
 	changes := []*ringdv1.MemberChange{change(from.Name, ringdv1.MemberChange_LEAVE)}
-	for _, m := range proctest.Status(b, from).Members {
+	for _, m := range proctest.Status(t, from).Members {
 		if m.Name == to.Name && m.State == "new" {
 			changes = append(changes, change(to.Name, ringdv1.MemberChange_JOIN))
 		}
 	}
-	stage(b, from, changes...)
-	commit(b, from)
+	stage(t, from, changes...)
+	commit(t, from)
 }
 
 // moveAll moves everything at full rate, and returns the bytes of values per second.
