@@ -37,6 +37,8 @@ var hunts = []hunt{
 	{plant: "any-digest-confirms-a-read", lacks: simulated},
 	{plant: "ballot-used-twice", workload: "strict", nemesis: "disk-lose-unsynced,disk-slow"},
 	{plant: "batch-repeats-at-most-once", lacks: packageTest},
+	{plant: "bundle-asks-only-its-own-vnode", lacks: simulated},
+	{plant: "bundle-sends-its-first-key", lacks: simulated},
 	{plant: "cache-keeps-older-generation", lacks: packageTest},
 	{plant: "capability-ignores-leaving-members", lacks: packageTest},
 	{plant: "closed-times-forgotten-in-a-crash", lacks: "repeats of forgotten requests at an owner that has just started: basket under kill met none in 150s"},

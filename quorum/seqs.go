@@ -11,6 +11,7 @@ import "github.com/ringd/ringd/replica"
 //	ownersWrite  a Put, then a Forward
 //	Put          a Get before the write; a Forward if it hands the write over
 //	Forward      a Put or a strictWrite, when this member's turn comes
+//	newKeys      a Put, whose lowest numbers it uses itself
 //	strictRead   a Forward
 //	listCheck    a Get for each key
 //	changesPage  a Get or a strictRead for each key

@@ -21,6 +21,8 @@
 //	Store            coordinator → other owners, copies,           StoreAnswer
 //	                 fallbacks
 //	Heads            coordinator → other owners, after AskOthers   HeadsAnswer
+//	FindNew          coordinator → owners, for many puts with      FindNewAnswer
+//	                 IfAbsent
 //
 //	Put and delete a strict key (package quorum)
 //	Forward          any member → first owner that is up           ForwardAnswer

@@ -457,7 +457,7 @@ func TestDirectConnectionStalls(t *testing.T) {
 // Whatever bytes come on a direct connection, they are refused as malformed, or are messages that generated code reads
 // too and that can be sent again.
 func FuzzDirectConnection(f *testing.F) {
-	for _, frame := range []*peerpb.Frame{goldenFrame(f), goldenFrame2(f), goldenFrame3(f), goldenFrame4(f), goldenFrame6(f), goldenFrameOfCalls(f)} {
+	for _, frame := range []*peerpb.Frame{goldenFrame(f), goldenFrame2(f), goldenFrame3(f), goldenFrame4(f), goldenFrame6(f), goldenFrameOfCalls(f), goldenFrameOfNewKeys(f)} {
 		for _, e := range frame.Envelopes {
 			whole, b := &peerpb.Frame{Envelopes: []*peerpb.Envelope{e}}, marshal(e)
 			f.Add(framed(whole))

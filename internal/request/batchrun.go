@@ -11,7 +11,7 @@ import (
 )
 
 // batchRun carries out the requests of one batch as a group, up to eachParallel at a time. Each is checked and admitted by
-// itself.
+// itself, unless it goes into a bundle (see newkeys.go).
 type batchRun struct {
 	group    *Group
 	outcomes []Outcome
@@ -59,6 +59,7 @@ func runBatch[Q proto.Message](ctx context.Context, c *Core, requests []Q, size 
 		return nil, err
 	}
 	defer c.writing.release(bytes)
+	b.putNewKeys(c, agreed)
 	b.open.Add(len(b.waiting))
 	for range min(len(b.waiting), eachParallel) {
 		b.group.steps.do(b)

@@ -99,7 +99,15 @@ func (c *Core) restoreRecords(ctx context.Context, r *ringdv1.RestoreRequest) (o
 	if out.Pruned, err = c.prune(ctx, r); err != nil {
 		return nil, err
 	}
-	c.workers.each(len(r.Records), func(i int) {
+	c.restoreNewKeys(ctx, r.Records, out.Results)
+	var open []int
+	for i, result := range out.Results {
+		if result == nil {
+			open = append(open, i)
+		}
+	}
+	c.workers.each(len(open), func(n int) {
+		i := open[n]
 		var err error
 		if out.Results[i], err = As[*ringdv1.RestoreResponse_Result](c.part(ctx, recordRestore, restoredRecord{r.Records[i], r.Overwrite})); err != nil {
 			out.Results[i] = &ringdv1.RestoreResponse_Result{Error: Detail(err)}

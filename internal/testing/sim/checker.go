@@ -234,6 +234,9 @@ func (c *checker) message(m replica.Message) {
 		encoded = m.Object
 	case replica.Prepared:
 		encoded = m.Object
+		for i := 1; i < len(m.Taken); i++ {
+			c.object(m, m.Also[i-1].Object)
+		}
 	case replica.ReadAnswer:
 		encoded = m.Object
 	case replica.Transfer:
@@ -275,8 +278,11 @@ func (c *checker) object(m replica.Message, encoded []byte) {
 // owners are equal and whether something is missing.
 func (c *checker) final() {
 	w := c.w
+	keys := slices.Clone(w.loaded)
 	for i := range w.config.Keys {
-		k := keyName(i)
+		keys = append(keys, keyName(i))
+	}
+	for _, k := range keys {
 		o, ok := w.finalRead(k)
 		if !ok {
 			continue

@@ -107,6 +107,8 @@ type world struct {
 	tables  []*table
 	limits  limits
 	feeds   feeds
+	// loaded are the keys of the bundles so far.
+	loaded []string
 	// strictKeys is empty in a run without strict keys. strictClients counts the clients that were started for them.
 	strictKeys    []*strictKey
 	strictClients int
@@ -149,6 +151,7 @@ func Run(config Config) (Report, error) {
 		w.runCounting()
 		w.runLeases()
 		w.runTables()
+		w.runLoader()
 	}
 	w.runStrict()
 	w.runFeeds()

@@ -1,0 +1,53 @@
+package member
+
+import (
+	"context"
+
+	"github.com/ringd/ringd/internal/admission"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/monitor/metrics"
+	"github.com/ringd/ringd/internal/request"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+)
+
+var _ request.NewKeysWriter = (*Member)(nil)
+
+// newKeysPerPlace is how many new keys that are written together take one place at admission. They hold up the vnodes about as
+// long as a single put does.
+const newKeysPerPlace = 4
+
+// PutNewKeys implements request.NewKeysWriter. Each put that it does not leave out counts as a request in the metrics.
+func (m *Member) PutNewKeys(ctx context.Context, writes []replica.Write) ([]replica.WriteResult, error) {
+	c, leave, err := m.enter()
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
+	for range len(writes)/newKeysPerPlace - 1 { // the caller has one place
+		m.admitter.hold(admission.Write)
+		defer m.admitter.Leave(admission.Write)
+	}
+	began := clock.Now()
+	r, err := c.putNewKeys(ctx, writes)
+	if err != nil && quorum.LeavesAllOut(asError(err)) {
+		return make([]replica.WriteResult, len(writes)), nil
+	}
+	for i := range writes {
+		if w := &writes[i]; err != nil || !r.Written[i].Context.Empty() {
+			m.observer.observe(observed{ctx: ctx, op: metrics.Put, key: w.Key, bytes: len(w.Value), began: began}, new(quorum.Result), err)
+		}
+	}
+	return r.Written, err
+}
+
+func (c *coordinator) putNewKeys(ctx context.Context, writes []replica.Write) (quorum.Result, error) {
+	first := &writes[0]
+	v, err := c.view(ctx, first.Key, first.Options)
+	if err != nil {
+		return quorum.Result{}, err
+	}
+	return await(func(done func(quorum.Result, error)) {
+		c.launch(quorum.NewPutOfNewKeys(v, writes), v, waiter{ctx, metrics.Put, first.Key, done})
+	})
+}

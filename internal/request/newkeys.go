@@ -1,0 +1,186 @@
+package request
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+	"google.golang.org/protobuf/types/known/emptypb"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/cluster/account"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// A batch or a restore first offers its simple puts to the member in bundles. A bundle is some puts of one partition that share
+// their messages. The member writes those whose keys are new, and leaves the others out. All that no bundle has written then goes
+// its usual way, key by key. So a bundle only changes what a put costs.
+
+// NewKeysWriter is a Member that takes bundles.
+type NewKeysWriter interface {
+	// PutNewKeys does what quorum.NewPutOfNewKeys says, and returns Result.Written. An error is the outcome of all the puts.
+	PutNewKeys(ctx context.Context, writes []replica.Write) ([]replica.WriteResult, error)
+}
+
+const (
+	// bundleMin is the least number of puts that is worth a bundle. The other puts of the request have to wait for it.
+	bundleMin = 4
+	// bundleMax bounds the puts of a bundle, which holds up an executor for about half a millisecond. Larger bundles would
+	// save little more.
+	bundleMax = 64
+	// bundledBytesMax bounds a value in a bundle. The cost of a larger put is that of its bytes.
+	bundledBytesMax = 4 << 10
+)
+
+// offer is a put that may go into a bundle.
+type offer struct {
+	index     int // in its request
+	partition ring.PartitionID
+	write     *replica.Write
+}
+
+// offers collects the simple puts of a request.
+type offers struct {
+	agreed *state.State
+	all    []offer
+}
+
+// takesOffers reports whether a request of n puts could have a bundle.
+func (c *Core) takesOffers(n int) bool {
+	_, ok := c.member.(NewKeysWriter)
+	return ok && n >= bundleMin
+}
+
+// add offers the write of a plain value, if it is simple enough. The rate of a bucket type is counted put by put.
+func (o *offers) add(index int, w replica.Write) {
+	t, ok := o.agreed.BucketType(w.Key.Type)
+	if !ok || t.Linearizable || t.RequestRate > 0 {
+		return
+	}
+	if w.Context.Empty() && !w.IfMatch && !w.Once && w.Return == replica.ReturnNothing && len(w.Value) <= bundledBytesMax {
+		o.all = append(o.all, offer{index, o.agreed.Partition(w.Key), new(w)})
+	}
+}
+
+// bundles sorts the offers, and cuts them into bundles. The keys of a bundle are in the order of the store, which then finds
+// the place of each next to that of the one before.
+func (o *offers) bundles() (all [][]offer) {
+	slices.SortFunc(o.all, func(a, b offer) int {
+		if a.partition != b.partition {
+			return cmp.Compare(a.partition, b.partition)
+		}
+		k, l := &a.write.Key, &b.write.Key
+		return cmp.Or(strings.Compare(k.Type, l.Type), strings.Compare(k.Bucket, l.Bucket), strings.Compare(k.Key, l.Key), a.index-b.index)
+	})
+	for rest := o.all; len(rest) > 0; {
+		n := 1
+		for n < min(len(rest), bundleMax) && rest[0].goesWith(rest[n]) {
+			n++
+		}
+		if n >= bundleMin {
+			all = append(all, rest[:n])
+		}
+		rest = rest[n:]
+	}
+	return all
+}
+
+func (o offer) goesWith(other offer) bool {
+	a, b := o.write, other.write
+	return o.partition == other.partition && a.Key.Type == b.Key.Type && a.Options == b.Options && a.IfAbsent == b.IfAbsent
+}
+
+// putBundles carries out the bundles of o. It calls ended, from any goroutine, for each put that has its outcome.
+func (c *Core) putBundles(ctx context.Context, o *offers, ended func(offer, quorum.Result, error)) {
+	bundles := o.bundles()
+	c.workers.each(len(bundles), func(i int) {
+		b := &bundle{writes: make([]replica.Write, len(bundles[i]))}
+		for j, put := range bundles[i] {
+			b.writes[j] = *put.write
+		}
+		_, err := c.part(ctx, bundlePut, b)
+		for j, put := range bundles[i] {
+			if err != nil {
+				ended(put, quorum.Result{}, err)
+			} else if r := &b.written[j]; !r.Context.Empty() {
+				ended(put, quorum.Result{Context: r.Context, Siblings: r.Siblings}, nil)
+			}
+		}
+	})
+}
+
+// bundle is the puts of a bundle, as a request of its own.
+type bundle struct {
+	writes  []replica.Write
+	written []replica.WriteResult
+}
+
+// bundlePut is the part of a batch or restore that is admitted for a bundle.
+var bundlePut = row[*bundle, *emptypb.Empty]{
+	on:    func(b *bundle) account.Range { return bucketRange(b.writes[0].Key.Type, "") },
+	class: writes, timeout: func(b *bundle) *durationpb.Duration { return durationpb.New(b.writes[0].Options.Timeout) },
+	run: func(c *Core, ctx context.Context, b *bundle) (_ *emptypb.Empty, err error) {
+		b.written, err = c.member.(NewKeysWriter).PutNewKeys(ctx, b.writes)
+		return new(emptypb.Empty), err
+	},
+}.operation()
+
+// putNewKeys carries out the puts of a batch that go into bundles, and has them wait no longer. It blocks, so it is no step.
+func (b *batchRun) putNewKeys(c *Core, agreed *state.State) {
+	if !c.takesOffers(len(b.waiting)) {
+		return
+	}
+	ctx, o := b.group.ctx, &offers{agreed: agreed}
+	for i, item := range b.waiting {
+		if r, ok := item.call.request.(*ringdv1.PutRequest); ok && c.knowsOwners(r.GetKey()) && !isAtMostOnce(r.Options) {
+			if w, err := c.writeFrom(ctx, r); err == nil {
+				o.add(i, w)
+			}
+		}
+	}
+	c.putBundles(ctx, o, func(put offer, result quorum.Result, err error) {
+		item := b.waiting[put.index]
+		if b.waiting[put.index] = nil; err != nil {
+			b.outcomes[item.index] = item.call.finish(nil, err)
+			return
+		}
+		b.outcomes[item.index] = item.call.finish(c.putResponse(ctx, put.write.Key, replica.ReturnNothing, result), nil)
+	})
+	b.waiting = slices.DeleteFunc(b.waiting, func(item *batchItem) bool { return item == nil })
+}
+
+// restoreNewKeys restores the records of a request that go into bundles, and sets their results. It writes what restoreValues
+// would write after a read that has found nothing.
+func (c *Core) restoreNewKeys(ctx context.Context, records []*ringdv1.Record, results []*ringdv1.RestoreResponse_Result) {
+	if !c.takesOffers(len(records)) || !c.knowsOwners(records[0].Key) {
+		return
+	}
+	o, now := &offers{agreed: c.member.State()}, c.expiredBy()
+	for i, r := range records {
+		if r.Entry != nil || len(r.Siblings) != 1 || len(r.PieceOf) > 0 {
+			continue
+		}
+		key, values, err := c.valuesFrom(ctx, r)
+		if err != nil || values[0].Expired(now) {
+			continue
+		}
+		v := values[0]
+		o.add(i, replica.Write{
+			Key: key, Value: v.Value, ContentType: v.ContentType, Meta: v.Meta, Expiry: v.Expiry,
+			Request: markOf(nil, values).requestID(v, causal.Context{}), IfAbsent: true, Options: ownersMajority,
+		})
+	}
+	c.putBundles(ctx, o, func(put offer, _ quorum.Result, err error) {
+		if err != nil {
+			results[put.index] = &ringdv1.RestoreResponse_Result{Error: Detail(err)}
+			return
+		}
+		results[put.index] = &ringdv1.RestoreResponse_Result{Outcome: ringdv1.RestoreResponse_WRITTEN}
+	})
+}

@@ -1,0 +1,164 @@
+package quorum
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+)
+
+// newKeys carries out many puts of one partition as a single [Put], so that they share its messages and its work.
+//
+//  1. If the puts have the condition IfAbsent, a majority of the owners is asked which keys are new. A put goes on only if
+//     all of them find its key new. This takes the place of the read before a conditional write.
+//  2. The coordinator's vnode takes the puts whose keys are new to it. It gives each a dot of its own.
+//  3. The objects go to each other owner in one message. The owners merge them, as they merge the parts of a data type. Fallbacks,
+//     copies, and the counts of acknowledgements are those of any Put.
+//
+// A put that is left out has had no effect. The caller carries it out by itself.
+type newKeys struct {
+	view   View
+	writes []replica.Write
+
+	fan fanout // of step 1
+	// open has the indexes of the writes that are not left out so far.
+	open []int
+
+	put      *Put // nil in step 1
+	prepared replica.Prepared
+}
+
+// NewPutOfNewKeys returns the op that carries out those of some puts whose keys are new. Result.Written says which these
+// were. There is at least one put. All are plain values of one bucket type in v.Partition, with the options of v and the
+// same IfAbsent. None has a context, another condition, Once or Return.
+//
+// The op refuses all puts unless View.Self is an owner and the bucket type is not strict.
+func NewPutOfNewKeys(v View, writes []replica.Write) Op {
+	if v.Quorums.Linearizable || !v.isUp(v.Self) {
+		return refusal{replica.Errorf(replica.KindNotOwner, "member %v does not coordinate new keys of partition %d together", v.Self, v.Partition)}
+	}
+	n := &newKeys{view: v, writes: writes, open: make([]int, len(writes))}
+	for i := range n.open {
+		n.open[i] = i
+	}
+	if writes[0].IfAbsent {
+		n.fan = newFanout(v, max(v.Quorums.R, len(v.Owners)/2+1))
+	}
+	return n
+}
+
+// Step implements Op.
+func (n *newKeys) Step(now time.Time, e replica.Event) Effects {
+	if n.put != nil {
+		return n.stepPut(now, e)
+	}
+	if !n.view.Deadline.IsZero() && !now.Before(n.view.Deadline) {
+		return ended(Result{Err: unknown(n.fan.need, n.fan.got(), false)})
+	}
+	n.hear(e)
+	switch {
+	case len(n.open) == 0:
+		return ended(Result{Written: make([]replica.WriteResult, len(n.writes))})
+	case n.fan.enough():
+		n.beginPut()
+		return n.stepPut(now, replica.Begin{})
+	case n.fan.hopeless():
+		return ended(Result{Err: unavailable(n.fan.need, n.fan.got(), false, n.fan.lastErr)})
+	}
+	return n.ask(now)
+}
+
+// ask sends FindNew to as many owners as are needed.
+func (n *newKeys) ask(now time.Time) (fx Effects) {
+	n.fan.expire(now)
+	var question replica.FindNew
+	for i := n.fan.next(); i >= 0; i = n.fan.next() {
+		if question.Keys == nil {
+			question.Keys = make([]replica.Key, len(n.writes))
+			for j := range n.writes {
+				question.Keys[j] = n.writes[j].Key
+			}
+		}
+		a := &n.fan.order[i]
+		a.state, a.since, a.seq = outstanding, now, uint32(i+1)
+		fx.Sends = append(fx.Sends, replica.Send{Seq: a.seq, To: a.id, Message: question})
+	}
+	fx.Tick = earliest(n.view.Deadline, n.fan.expire(now))
+	return fx
+}
+
+// hear takes the outcome of a FindNew, if e is one.
+func (n *newKeys) hear(e replica.Event) {
+	seq, ok := seqOf(e)
+	i := n.fan.bySeq(seq)
+	if !ok || i < 0 {
+		return
+	}
+	n.fan.order[i].state = failed
+	answer, _ := e.(replica.Answer)
+	switch m := answer.Message.(type) {
+	case replica.FindNewAnswer:
+		if len(m.IsNew) == len(n.writes) {
+			n.fan.order[i].state = answered
+			n.open = slices.DeleteFunc(n.open, func(j int) bool { return !m.IsNew[j] })
+		}
+	case replica.Failure:
+		n.fan.lastErr = m.Err
+	}
+}
+
+// beginPut makes the Put of the writes that are still open.
+func (n *newKeys) beginPut() {
+	writes := n.writes
+	if len(n.open) < len(writes) {
+		writes = make([]replica.Write, len(n.open))
+		for i, j := range n.open {
+			writes[i] = n.writes[j]
+		}
+	}
+	// The Put has no condition of its own to read for. A vnode that has merged a write of a key since step 1 does not find
+	// the key new.
+	n.put = NewPut(n.view, replica.Write{Key: writes[0].Key})
+	n.put.coordinate.NewKeys = writes
+}
+
+// stepPut steps the Put, which ignores late answers of step 1.
+func (n *newKeys) stepPut(now time.Time, e replica.Event) Effects {
+	if a, ok := e.(replica.Answer); ok {
+		if m, ok := a.Message.(replica.Prepared); ok {
+			n.prepared = m
+			n.put.coordinate.Write.Key = n.writes[n.open[m.Taken[0]]].Key // that of m.Object
+		}
+	}
+	fx := n.put.Step(now, e)
+	if fx.Result != nil && fx.Result.Err == nil {
+		*fx.Result = n.result(now)
+	}
+	return fx
+}
+
+// result describes the puts that were acknowledged.
+func (n *newKeys) result(now time.Time) Result {
+	written := make([]replica.WriteResult, len(n.writes))
+	for i, taken := range n.prepared.Taken {
+		encoded := n.prepared.Object
+		if i > 0 {
+			encoded = n.prepared.Also[i-1].Object
+		}
+		o, err := causal.DecodeObject(encoded)
+		if err != nil {
+			failure := replica.Errorf(replica.KindInternal, "the coordinating vnode's object: %v", err)
+			failure.MaybeApplied = true
+			return Result{Err: failure}
+		}
+		written[n.open[taken]] = replica.WriteResult{Context: causal.Context{Seen: o.Context}, Siblings: len(n.view.shown(o, now).Siblings)}
+	}
+	return Result{Written: written}
+}
+
+// LeavesAllOut reports whether the op of [NewPutOfNewKeys] has failed with err before it wrote anything, and with time left.
+// Each put may then succeed by itself, for example at another owner.
+func LeavesAllOut(err *replica.Error) bool {
+	return !err.MaybeApplied && err.Kind != replica.KindUnknown
+}
