@@ -29,7 +29,15 @@ func (v *view) ownersOf(key objectKey) []*endpoint {
 	case key.partition != nil:
 		return v.owners[uint(*key.partition)%uint(len(v.owners))] // a member refuses a number that is out of range
 	}
-	return v.owners[ring.HashKey(v.seed, key.bucketType, key.bucket, key.key, len(v.owners))]
+	return v.owners[v.partitionOf(key)]
+}
+
+// partitionOf returns the partition of a key, or 0 if the ring has no owners yet.
+func (v *view) partitionOf(key objectKey) int {
+	if len(v.owners) == 0 {
+		return 0
+	}
+	return int(ring.HashKey(v.seed, key.bucketType, key.bucket, key.key, len(v.owners)))
 }
 
 // pick returns the member for the next attempt, or nil if all members are in tried. The order of preference is:
