@@ -56,10 +56,17 @@ func (r *run) store(ctx context.Context, e lines.Entry) (bytes int, err error) {
 	default:
 		bytes, err = d.storeValues(ctx, e)
 	}
-	if err == nil && (r.config.Overwrite || d.bucketType.GetLastWriteWins()) {
-		r.ledger.replace(e.ID())
+	if err == nil {
+		d.supersede(e)
 	}
 	return bytes, err
+}
+
+// supersede tells the ledger of a line that was stored, if the line has replaced the earlier ones of its key.
+func (d destination) supersede(e lines.Entry) {
+	if d.config.Overwrite || d.bucketType.GetLastWriteWins() {
+		d.ledger.replace(e.ID())
+	}
 }
 
 // storePart writes a part of an object of a data type, in the way of a restore.

@@ -120,7 +120,9 @@ func Run(ctx context.Context, s *Source, config Config) Report {
 	if config.Journal != nil {
 		checkpoints.Go(func() { r.checkpoints(ended) })
 	}
-	complete, failure := r.read(s, items)
+	batches := r.startBatches(window, items)
+	complete, failure := r.read(s, items, batches)
+	batches.finish()
 	close(items)
 	workers.Wait()
 	close(ended)
@@ -139,8 +141,8 @@ func Run(ctx context.Context, s *Source, config Config) Report {
 	return report
 }
 
-// read gives the items of s to the workers. Complete says that it gave them all.
-func (r *run) read(s *Source, items chan<- Item) (complete bool, err error) {
+// read gives the items of s to the workers, or to the batches. Complete says that it gave them all.
+func (r *run) read(s *Source, items chan<- Item, batches *batches) (complete bool, err error) {
 	for item, err := range s.Items(r.ledger.done) {
 		if err != nil {
 			return false, err
@@ -153,7 +155,7 @@ func (r *run) read(s *Source, items chan<- Item) (complete bool, err error) {
 			r.ledger.finish(item, true)
 			continue
 		}
-		if !r.order.begin(item) {
+		if !r.order.begin(item) || batches.take(item) {
 			continue
 		}
 		select {
@@ -177,13 +179,19 @@ func (r *run) item(item Item) {
 		r.ledger.finish(item, true)
 		return
 	}
+	bytes := 0
 	if err == nil {
-		var bytes int
-		if bytes, err = r.store(r.ctx, entry); err == nil {
-			r.stored(bytes)
-			r.ledger.finish(item, true)
-			return
-		}
+		bytes, err = r.store(r.ctx, entry)
+	}
+	r.end(item, bytes, err)
+}
+
+// end records the outcome of an item, whose values have so many bytes.
+func (r *run) end(item Item, bytes int, err error) {
+	if err == nil {
+		r.stored(bytes)
+		r.ledger.finish(item, true)
+		return
 	}
 	if patience.Transient(err) {
 		if r.ctx.Err() != nil {
@@ -195,7 +203,7 @@ func (r *run) item(item Item) {
 	if errors.Is(err, client.ErrDenied) {
 		r.stop(err) // grants cover whole buckets, so the next key would be denied too
 	}
-	r.failed(Failure{item.Number, item.Name, entry.Key, err})
+	r.failed(Failure{item.Number, item.Name, item.Entry.Key, err})
 	r.ledger.finish(item, false)
 }
 

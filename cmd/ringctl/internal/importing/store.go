@@ -72,7 +72,7 @@ func (d destination) storeValues(ctx context.Context, e lines.Entry) (bytes int,
 			return 0, err
 		}
 		replaces = found.Context
-	} else if d.bucketType.DefaultTtl.AsDuration() > 0 && slices.ContainsFunc(values, func(v lines.Value) bool { return v.Expiry == 0 }) {
+	} else if slices.ContainsFunc(values, d.expiresByDefault) {
 		if values, replaces, err = d.renew(ctx, e.Key, values); err != nil {
 			return 0, err
 		}
@@ -89,11 +89,7 @@ func (d destination) storeValues(ctx context.Context, e lines.Entry) (bytes int,
 			}
 		}
 		ids[id] = true
-		all := append(slices.Clone(d.config.Options), client.Replaces(replaces), client.WithRequestID(id),
-			client.ContentType(v.ContentType), client.Metadata(v.Metadata))
-		if v.Expiry != 0 {
-			all = append(all, client.WithExpiry(v.Expiry.Time()))
-		}
+		all := append(slices.Concat(d.config.Options, optionsOf(v, id)), client.Replaces(replaces))
 		if siblings, err = d.put(ctx, e.Key, v.Data, all); err != nil {
 			return 0, err
 		}
@@ -103,6 +99,26 @@ func (d destination) storeValues(ctx context.Context, e lines.Entry) (bytes int,
 		d.beside()
 	}
 	return bytes, nil
+}
+
+// optionsOf returns the options that write v under a request id.
+func optionsOf(v lines.Value, id client.RequestID) []client.PutOption {
+	options := []client.PutOption{client.WithRequestID(id)}
+	if v.ContentType != "" {
+		options = append(options, client.ContentType(v.ContentType))
+	}
+	if len(v.Metadata) > 0 {
+		options = append(options, client.Metadata(v.Metadata))
+	}
+	if v.Expiry != 0 {
+		options = append(options, client.WithExpiry(v.Expiry.Time()))
+	}
+	return options
+}
+
+// expiresByDefault reports whether v gets the default TTL of the bucket type.
+func (d destination) expiresByDefault(v lines.Value) bool {
+	return v.Expiry == 0 && d.bucketType.DefaultTtl.AsDuration() > 0
 }
 
 // put writes a value, and returns how many siblings the key then has.

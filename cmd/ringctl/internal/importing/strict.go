@@ -34,7 +34,7 @@ func (d destination) readAndPut(ctx context.Context, key string, v lines.Value) 
 	if v.Expiry != 0 {
 		options = append(options, client.WithExpiry(v.Expiry.Time()))
 	}
-	renews := v.Expiry == 0 && d.bucketType.DefaultTtl.AsDuration() > 0
+	renews := d.expiresByDefault(v)
 	switch found, err := d.bucket.Get(ctx, key, d.config.ReadOptions...); {
 	case errors.Is(err, client.ErrNotFound):
 		options = append(options, client.IfAbsent())

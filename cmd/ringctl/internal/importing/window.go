@@ -33,25 +33,36 @@ func newWindow(most int) *window {
 
 // do waits for room, and then calls store.
 func (w *window) do(store func()) {
-	w.mu.Lock()
-	for w.mu.underWay >= w.mu.limit {
-		w.room.Wait()
-	}
-	w.mu.underWay++
-	w.mu.Unlock()
-
+	w.enter(1)
 	began := time.Now()
 	store()
-	step := 1
-	if time.Since(began) > slowAfter {
-		step = -1
-	}
+	w.leave(1, time.Since(began))
+}
 
+// enter waits until n more items may be on their way. It takes their places one by one, as these become free. So n is at most
+// windowMin, and above 1 for only one caller at a time.
+func (w *window) enter(n int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.mu.underWay--
+	for range n {
+		for w.mu.underWay >= w.mu.limit {
+			w.room.Wait()
+		}
+		w.mu.underWay++
+	}
+}
+
+// leave frees the places of n items, which were on their way for the given time.
+func (w *window) leave(n int, took time.Duration) {
+	step := n
+	if took > slowAfter {
+		step = -n
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.mu.underWay -= n
 	w.mu.limit = max(min(w.mu.limit+step, w.most), windowMin)
-	// There is room for at most two more items.
-	w.room.Signal()
-	w.room.Signal()
+	for range 2 * n { // there is room for at most so many more items
+		w.room.Signal()
+	}
 }

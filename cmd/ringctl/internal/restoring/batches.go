@@ -23,6 +23,8 @@ var ErrNotInBackup = errors.New("not in the backup")
 type batch struct {
 	records.Batch
 	read int64 // how many values of the backup had been read when the batch was complete
+	// bytes is at least the size of the records.
+	bytes int
 }
 
 // batcher cuts the chosen records of a backup into batches.
@@ -33,6 +35,8 @@ type batcher struct {
 	// found says for each chosen bucket whether it had a value so far.
 	found map[string]bool
 	read  int64
+	// taken counts the records of all rounds so far.
+	taken int
 	// deletions counts the chosen records that were left out because they are deletions.
 	deletions int64
 	// last is the record that was taken last, and next the one after it. Each is nil if there is none.
@@ -108,7 +112,8 @@ func (b *batcher) take() (batch, error) {
 	if b.isInsideObject() {
 		prune.After = records.EntryName(b.last.Entry)
 	}
-	for size := 0; b.more() && len(out.Records) < batchRecords; {
+	size := 0
+	for b.more() && len(out.Records) < batchRecords {
 		size += proto.Size(b.next)
 		if len(out.Records) > 0 && (size > batchBytes || b.next.Key.BucketType != b.last.Key.BucketType) {
 			break
@@ -121,7 +126,7 @@ func (b *batcher) take() (batch, error) {
 	if prune.More = b.isInsideObject(); out.Overwrite {
 		out.Prune = prune
 	}
-	return batch{out, b.read}, nil
+	return batch{out, b.read, size}, nil
 }
 
 // isInsideObject reports whether the last and the next record are entries of one object.

@@ -153,16 +153,17 @@ func (r *run) restoreRecords(ctx context.Context, chain backupfile.Chain) error 
 		return err
 	}
 	var sent []*sentBatch
+	calls := make(chan struct{}, r.Cluster.Workers)
 	for ; batches.more() || len(sent) > 0; sent = sent[1:] {
-		for batches.more() && len(sent) < r.Cluster.Workers {
+		for batches.more() && r.hasRoom(sent) {
 			s := &sentBatch{done: make(chan struct{})}
-			if s.batch, err = batches.take(); err != nil {
+			if s.batch, err = batches.takeRound(); err != nil {
 				return err
 			}
 			sent = append(sent, s)
 			senders.Go(func() {
 				defer close(s.done)
-				s.stored, s.err = r.Cluster.Store(ctx, s.Batch)
+				s.stored, s.err = r.store(ctx, s.Batch, calls)
 			})
 		}
 		if err := r.await(sent[0]); err != nil {

@@ -1,0 +1,158 @@
+package importing
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/cmd/ringctl/internal/patience"
+	"github.com/ringd/ringd/cmd/ringctl/internal/records"
+)
+
+// batchedBytesMax bounds a value in a batch. Larger values fill frames by themselves.
+const batchedBytesMax = 4 << 10
+
+// batches stores the items that take a single put. It sorts those that wait by partition, and sends them in batches. It never
+// waits for more items, so those of a slow source go out at once.
+//
+// An item that has to be tried again goes to the workers, and so do the later items of its key.
+type batches struct {
+	*run
+	window  *window
+	workers chan<- Item
+	waiting chan batched
+	running sync.WaitGroup
+
+	// Only take uses these.
+	offered int
+	last    destination // of an item with the names below
+	names   [2]string
+}
+
+// batched is an item that waits for its batch.
+type batched struct {
+	*Item
+	to        destination
+	partition int
+}
+
+// startBatches starts the goroutine that sends batches. The caller calls finish.
+func (r *run) startBatches(w *window, workers chan<- Item) *batches {
+	b := &batches{run: r, window: w, workers: workers, waiting: make(chan batched, records.GatherMax)}
+	b.running.Go(b.gather)
+	return b
+}
+
+// finish returns when each item that was taken has its outcome, or is with the workers.
+func (b *batches) finish() {
+	close(b.waiting)
+	b.running.Wait()
+}
+
+// take reports whether an item goes into a batch. The first items of a run don't, nor any if there are fewer workers than a
+// batch has items.
+func (b *batches) take(item Item) bool {
+	e := &item.Entry
+	b.offered++
+	if records.Gather(b.offered) < records.GatherMin || b.config.Cluster.Workers < windowMin || b.config.Overwrite {
+		return false
+	}
+	if item.Err != nil || len(e.Values) != 1 || len(e.Values[0].Data) > batchedBytesMax || e.Values[0].Expiry.Past(time.Now()) {
+		return false
+	}
+	if names := [...]string{e.BucketType, e.Bucket}; b.last.bucket == nil || names != b.names {
+		d, err := b.destinationOf(*e)
+		if err != nil {
+			return false
+		}
+		b.last, b.names = d, names
+	}
+	if t := b.last.bucketType; t.Strict || t.GetRequestRate() > 0 || b.last.expiresByDefault(e.Values[0]) {
+		return false
+	}
+	b.waiting <- batched{&item, b.last, b.last.bucket.Partition(e.Key)}
+	return true
+}
+
+// gather sends the items that wait, round by round, until waiting is closed.
+func (b *batches) gather() {
+	gathered := 0
+	for first := range b.waiting {
+		round := make([]batched, 1+min(len(b.waiting), max(records.Gather(gathered), records.GatherMin)))
+		round[0] = first
+		for i := 1; i < len(round); i++ {
+			round[i] = <-b.waiting
+		}
+		gathered += len(round)
+		slices.SortFunc(round, func(x, y batched) int {
+			return cmp.Or(compareBuckets(x, y), x.partition-y.partition, cmp.Compare(x.Number, y.Number))
+		})
+		for len(round) > 0 {
+			batch := round[:batchLength(round)]
+			round = round[len(batch):]
+			b.window.enter(len(batch))
+			b.running.Go(func() { b.send(batch) })
+		}
+	}
+}
+
+func compareBuckets(x, y batched) int {
+	if x.to.bucket == y.to.bucket {
+		return 0
+	}
+	return cmp.Or(strings.Compare(x.to.bucket.Type(), y.to.bucket.Type()), strings.Compare(x.to.bucket.Name(), y.to.bucket.Name()))
+}
+
+// batchLength returns how many of the sorted items go into the next batch. All are of one bucket. A batch that is half full
+// begins no further partition.
+func batchLength(items []batched) int {
+	n := 1
+	for ; n < min(len(items), windowMin) && compareBuckets(items[0], items[n]) == 0; n++ {
+		if n >= windowMin/2 && items[n].partition != items[n-1].partition {
+			break
+		}
+	}
+	return n
+}
+
+// send stores a batch, whose items have their places in the window. It clears the batch, so that the rest of the round does not
+// keep its values in memory.
+func (b *batches) send(batch []batched) {
+	defer clear(batch)
+	began := time.Now()
+	var results []client.PutResult
+	if b.ctx.Err() == nil {
+		results = b.put(batch)
+	}
+	b.window.leave(len(batch), time.Since(began))
+	for i, item := range batch {
+		if results == nil || patience.Transient(results[i].Err) {
+			b.workers <- *item.Item
+			continue
+		}
+		if results[i].Err == nil {
+			item.to.supersede(item.Entry)
+		}
+		if results[i].Written.SiblingCount > 1 {
+			b.beside()
+		}
+		b.end(*item.Item, len(item.Entry.Values[0].Data), results[i].Err)
+		if next, ok := b.order.next(item.Entry.ID()); ok {
+			b.workers <- next
+		}
+	}
+}
+
+// put makes one attempt for each item. Like any attempt that has begun, it goes on when the import is stopped.
+func (b *batches) put(batch []batched) []client.PutResult {
+	bucket, puts := batch[0].to.bucket, make([]client.PutItem, len(batch))
+	for i, item := range batch {
+		key, v := item.Entry.Key, item.Entry.Values[0]
+		puts[i] = client.PutItem{Key: key, Value: v.Data, Options: optionsOf(v, requestID(bucket, key, v, 0, nil))}
+	}
+	return bucket.BatchPut(context.WithoutCancel(b.ctx), puts, b.config.Options...)
+}
