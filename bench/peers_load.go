@@ -48,6 +48,8 @@ const (
 	batchTurns = 4
 	// fillWorkers is how many calls are in flight while a store is filled.
 	fillWorkers = 64
+	// fillBatch is how many keys go into each BatchPut that fills ringd. The client's documentation advises so many.
+	fillBatch = 10_000
 )
 
 // peersRow is an act with values of one size and a number of workers. If rate is above 0, so many operations are due in
@@ -121,6 +123,14 @@ func (c *contender) can(a act) bool {
 	return a.batch == 0 || c.many
 }
 
+// loadBatch returns how many keys each batch has that fills the store. The releases gain nothing from large batches.
+func (c *contender) loadBatch() int {
+	if c.Name == base {
+		return fillBatch
+	}
+	return load.DefaultLoadBatch
+}
+
 // fill writes the keys of each size. It returns when the servers are idle again, so that they don't slow down the next store.
 func (c *contender) fill(ctx context.Context, sizes []int, keys int) error {
 	c.filled = make(map[int]*load.Generator)
@@ -130,7 +140,7 @@ func (c *contender) fill(ctx context.Context, sizes []int, keys int) error {
 			return err
 		}
 		_, c.many = store.(load.BatchStore)
-		if c.filled[size], err = load.New(store, load.Data{Keys: keys, ValueMin: size, ValueMax: size}); err != nil {
+		if c.filled[size], err = load.New(store, load.Data{Keys: keys, ValueMin: size, ValueMax: size, LoadBatch: c.loadBatch()}); err != nil {
 			return err
 		}
 	}

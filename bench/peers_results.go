@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/ringd/ringd/bench/internal/figures"
+	"github.com/ringd/ringd/internal/load"
 )
 
 const (
@@ -34,7 +35,8 @@ func (c *peersConfig) peersHeading(all []*contender) string {
 		loads.Add(one.Name, seconds(took), figures.Number(keys/took.Seconds()), figures.Number(float64(one.loading.used.Microseconds())/keys), multiple)
 	}
 	if len(loads.Rows) > 0 {
-		fmt.Fprintf(&b, "\nLoading %s keys, once, one store after the other. ringd gets them in batches:\n\n%s", figures.Number(keys), loads.String())
+		fmt.Fprintf(&b, "\nLoading %s keys, once, one store after the other. ringd gets them by BatchPut, up to %s in a call (a baseline: %d):\n\n%s",
+			figures.Number(keys), figures.Number(fillBatch), load.DefaultLoadBatch, loads.String())
 	}
 	return b.String()
 }

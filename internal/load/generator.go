@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -16,6 +17,8 @@ type Data struct {
 	// ValueMin and ValueMax bound the size of values in bytes. Sizes are distributed uniformly. Both are at
 	// least ValueBytesLeast.
 	ValueMin, ValueMax int
+	// LoadBatch is how many keys Load passes to each call of a BatchStore. Zero is DefaultLoadBatch.
+	LoadBatch int
 }
 
 // KeysMax bounds Data.Keys. Each key takes 16 bytes of memory.
@@ -51,10 +54,13 @@ func New(store Store, data Data) (*Generator, error) {
 	return g, nil
 }
 
-// Where the store has batches, keys are loaded in calls of loadBatch, or fewer if their values have more than
-// loadBytes, and at most loadCalls at once: what is in flight together must not take longer than a call may.
+// DefaultLoadBatch is a size of batches that suits any BatchStore.
+const DefaultLoadBatch = 100
+
+// Where the store has batches, keys are loaded in calls of Data.LoadBatch, or fewer if their values have more than
+// loadBytes, and at most loadCalls at once: what is in flight together must not take longer than a call may. For the same
+// reason, batches above DefaultLoadBatch go in fewer calls, but in at least two.
 const (
-	loadBatch = 100
 	loadBytes = 1 << 20
 	loadCalls = 8
 )
@@ -71,7 +77,8 @@ func (g *Generator) Load(ctx context.Context, workers int) error {
 	batch := 1
 	many, _ := g.store.(BatchStore)
 	if many != nil {
-		batch, workers = min(loadBatch, max(1, loadBytes/g.data.ValueMax)), min(workers, loadCalls)
+		batch = min(cmp.Or(g.data.LoadBatch, DefaultLoadBatch), max(1, loadBytes/g.data.ValueMax))
+		workers = min(workers, loadCalls, max(2, loadCalls*DefaultLoadBatch/batch))
 	}
 	var err error
 	g.loaded, err = g.each(ctx, workers, int64(g.data.Keys), int64(batch), func(ctx context.Context, w *writer, numbers []int64) ([]int64, error) {
