@@ -48,7 +48,6 @@ var (
 		"write to a large key handed over", "write with n=1", "write with n=2", "write with n=all",
 		"versions: key known to be new", "versions: stored without a read", "versions: answered with a digest", "versions: table dropped",
 		"request that waited for a reader", "request that waited behind another for a reader", "message of a move that waited for a reader",
-		"request that waited for a reader", "request that waited behind another for a reader",
 		"new key written in a bundle", "new key written in a bundle with if_absent", "put left out of a bundle",
 	}
 	wanted = []string{
