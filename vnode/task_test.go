@@ -89,6 +89,10 @@ func everyKind() []replica.Store {
 		return replica.Store{Key: keyNamed(key), Object: causal.AppendObject(nil, causal.Object{Context: context, Siblings: siblings})}
 	}
 	large, ballot := []byte(largeValue), causal.Ballot(1<<20)
+	strict := func(key string, value []byte) replica.Store {
+		state := causal.Sibling{Dot: ballot.Dot(3), Value: value, State: &causal.State{Version: ballot, Voted: true}}
+		return encoded(key, causal.Ballots{Accepted: ballot, Promised: ballot}.Vector(3), state)
+	}
 	return []replica.Store{
 		replicated("a plain value", "v", foreign(1)),
 		replicated("b large value", largeValue, foreign(2)),
@@ -98,8 +102,8 @@ func everyKind() []replica.Store {
 		encoded("f expiry", covering(foreign(5)), causal.Sibling{Dot: foreign(5), Value: large, Expiry: 12345}),
 		encoded("g siblings", covering(foreign(6), foreign(7), foreign(8)), causal.Sibling{Dot: foreign(6), Value: append([]byte("x"), large...)},
 			causal.Sibling{Dot: foreign(7), Value: []byte("v")}, causal.Sibling{Dot: foreign(8), Value: large}),
-		encoded("h strict", causal.Ballots{Accepted: ballot, Promised: ballot}.Vector(3),
-			causal.Sibling{Dot: ballot.Dot(3), Value: large, State: &causal.State{Version: ballot, Voted: true}}),
+		strict("h strict", []byte("v")),
+		strict("h strict and large", large),
 		encoded("i promise", causal.Ballots{Promised: ballot}.Vector(3)),
 		replicated("pair/j other class", "v", foreign(9)),
 	}

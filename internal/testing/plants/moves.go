@@ -30,7 +30,7 @@ var moves = []Plant{
 			File: "vnode/fill.go",
 			Old:  "	p.batch.Share(f.values)\n",
 		}},
-		Simulated: &Simulated{Violations: []string{"is missing"}},
+		Simulated: &Simulated{Seed: 2, Violations: []string{"is missing"}},
 		Tested:    &Tested{Package: "./vnode", Test: "TestFillingStoresWhatMergingDoes"},
 	},
 	{
