@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 
 	"github.com/ringd/ringd/internal/base/rawsock"
 )
@@ -40,7 +41,8 @@ const (
 type directStream struct {
 	conn  net.Conn
 	in    *bufio.Reader
-	begun bool // the hello has been received
+	begun bool   // the hello has been received
+	piece []byte // see roomFor
 }
 
 func newDirectStream(conn net.Conn) *directStream {
@@ -90,13 +92,16 @@ func (s *directStream) receive() ([]byte, error) {
 		return nil, fmt.Errorf("%w: a frame of %d bytes, and the most is %d", errMalformed, size, most)
 	}
 	s.begun = true
+	if size <= socketBytes {
+		s.piece = nil // an idle connection keeps no large buffer
+	}
 	return s.read(int(size))
 }
 
 // read returns the next n bytes. If they fit into the buffer, they are not copied.
 func (s *directStream) read(n int) (b []byte, err error) {
 	if n > socketBytes {
-		b = make([]byte, n)
+		b = s.roomFor(n)
 		_, err = io.ReadFull(s.in, b)
 	} else if b, err = s.in.Peek(n); err == nil {
 		_, err = s.in.Discard(n)
@@ -105,6 +110,15 @@ func (s *directStream) read(n int) (b []byte, err error) {
 		return nil, errHungUp
 	}
 	return b, err
+}
+
+// roomFor returns memory for the next frame, which has n bytes. The parser copies a piece, so pieces share one buffer.
+func (s *directStream) roomFor(n int) []byte {
+	if tag, err := s.in.Peek(1); err != nil || tag[0] != byte(framePiece) {
+		return make([]byte, n)
+	}
+	s.piece = slices.Grow(s.piece[:0], n)[:n]
+	return s.piece
 }
 
 var errHungUp = errors.New("the member closed the connection")

@@ -3,6 +3,7 @@ package peer
 import (
 	"fmt"
 	"slices"
+	"sync"
 )
 
 // A message above pieceBytes is *large*. It is encoded and sent in pieces, each in a frame of its own. So no frame is
@@ -18,7 +19,27 @@ const (
 	// aheadFactor bounds the memory for pieces that are announced, as a multiple of the bytes that have come. A key
 	// of the default object_bytes_max needs one allocation.
 	aheadFactor = 64
+	// roomKeptMax bounds a buffer that is used again. The messages of a move fit into it.
+	roomKeptMax = 8 << 20
 )
+
+// rooms has the buffers of large messages that were sent. New memory costs several times as much as the copy into it,
+// because the system has to map and clear each page.
+var rooms = sync.Pool{New: func() any { return new([]byte) }}
+
+// takeRoom returns an empty buffer with at least the given capacity.
+func takeRoom(bytes int) *[]byte {
+	room := rooms.Get().(*[]byte)
+	*room = slices.Grow(*room, bytes)
+	return room
+}
+
+// returnRoom takes back a buffer that nobody reads any more.
+func returnRoom(room *[]byte) {
+	if cap(*room) <= roomKeptMax {
+		rooms.Put(room)
+	}
+}
 
 // fits returns an error if a message of so many bytes is too large for a member that speaks the version wire of
 // the protocol.

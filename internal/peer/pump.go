@@ -41,8 +41,9 @@ type pump struct {
 
 // largeMessage is an encoded envelope that is sent in pieces.
 type largeMessage struct {
-	rest  []byte // not sent yet
-	bytes int    // as item.bytes
+	rest  []byte  // not sent yet
+	bytes int     // as item.bytes
+	room  *[]byte // that has the whole envelope; from takeRoom
 }
 
 // run writes the waiting messages whenever it is woken, until the session ends or the stream breaks.
@@ -113,9 +114,10 @@ func (p *pump) encode(it *item, now time.Time) error {
 		p.frame, err = appendToFrame(p.frame, it, now)
 		return err
 	}
-	encoded, err := appendEnvelope(make([]byte, 0, it.bytes), it, now)
+	room := takeRoom(it.bytes)
+	encoded, err := appendEnvelope(*room, it, now)
 	if err == nil {
-		p.large = append(p.large, largeMessage{encoded, it.bytes})
+		p.large = append(p.large, largeMessage{encoded, it.bytes, room})
 	}
 	return err
 }
@@ -132,6 +134,7 @@ func (p *pump) writePiece() error {
 		return err
 	}
 	p.sent(1, m.bytes)
+	returnRoom(m.room)
 	p.large[0] = largeMessage{}
 	p.large = p.large[1:]
 	return nil
