@@ -10,7 +10,7 @@ var newKeys = []Plant{
 			Old:  "newFanout(v, max(v.Quorums.R, len(v.Owners)/2+1))",
 			New:  "newFanout(v, 1)",
 		}},
-		Simulated: &Simulated{Seed: 1, Violations: []string{"if_absent has written"}},
+		Simulated: &Simulated{Seed: 1798188501002485, Violations: []string{"if_absent has written"}},
 		Tested:    &Tested{Package: "./quorum", Test: "TestNewKeysWithIfAbsentAskAMajority"},
 	},
 	{
@@ -21,7 +21,7 @@ var newKeys = []Plant{
 			Old:  "n.writes[n.open[m.Taken[0]]].Key",
 			New:  "n.writes[n.open[0]].Key",
 		}},
-		Simulated: &Simulated{Seed: 1, Violations: []string{"which was never written to it", stale}},
+		Simulated: &Simulated{Seed: 3125, Violations: []string{"which was never written to it", stale}},
 		Tested:    &Tested{Package: "./quorum", Test: "TestNewKeysShareOnePut"},
 	},
 }
