@@ -13,7 +13,8 @@ type ID uint64
 
 // Batcher makes batches and holds answers of type Answer. It is not safe for concurrent use.
 type Batcher[Answer any] struct {
-	engine storage.Reader // with all earlier batches applied
+	// journal is read in place of the engine, to which all earlier batches are applied.
+	journal journal
 
 	// open is the batch of this step, nil until something is written.
 	open *storage.Batch
@@ -60,7 +61,7 @@ func New[Answer any]() *Batcher[Answer] {
 // Begin begins a step. The caller must have applied all earlier batches to engine. Begin reuses the slice of answers
 // that the last End returned.
 func (b *Batcher[Answer]) Begin(engine storage.Reader) {
-	b.engine = engine
+	b.journal.Reader = engine
 	clear(b.answers)
 	b.answers = b.answers[:0]
 }
@@ -72,6 +73,7 @@ func (b *Batcher[Answer]) End() (*storage.Batch, ID, []Answer) {
 	if batch == nil {
 		return nil, 0, b.answers
 	}
+	b.journal.write(batch)
 	b.last++
 	b.pending = append(b.pending, pending{id: b.last, batch: batch, touched: b.touched})
 	b.open, b.touched, b.dropped = nil, nil, nil
@@ -106,7 +108,7 @@ func (b *Batcher[Answer]) Get(key []byte) ([]byte, error) {
 	if b.isDropped(key) {
 		return nil, storage.ErrNotFound
 	}
-	return b.engine.Get(key)
+	return b.journal.Get(key)
 }
 
 // Changes reports whether the open batch sets or deletes key.
@@ -134,7 +136,7 @@ func (b *Batcher[Answer]) Scan(lower, upper []byte, yield func(key, value []byte
 		}
 	}
 	if len(changed) == 0 && len(b.dropped) == 0 {
-		return b.engine.Scan(lower, upper, yield)
+		return b.journal.Scan(lower, upper, yield)
 	}
 	slices.Sort(changed)
 	more := true
@@ -147,7 +149,7 @@ func (b *Batcher[Answer]) Scan(lower, upper []byte, yield func(key, value []byte
 			changed = changed[1:]
 		}
 	}
-	err := b.engine.Scan(lower, upper, func(key, value []byte) bool {
+	err := b.journal.Scan(lower, upper, func(key, value []byte) bool {
 		yieldBelow(string(key))
 		if !more {
 			return false
@@ -167,10 +169,16 @@ func (b *Batcher[Answer]) Scan(lower, upper []byte, yield func(key, value []byte
 func (b *Batcher[Answer]) Set(key, value []byte) {
 	b.openBatch()
 	b.open.Set(key, value)
+	b.journal.forget(key)
+	b.noteSet(b.stringOf(key), value)
+}
+
+// noteSet makes reads see a value that the open batch sets.
+func (b *Batcher[Answer]) noteSet(key string, value []byte) {
 	if value == nil {
 		value = []byte{} // nil stands for a deletion
 	}
-	b.changed[b.stringOf(key)] = value
+	b.changed[key] = value
 }
 
 // Fill declares that the ranges have no keys, and that this step sets some. The batch is then no longer atomic; see
@@ -184,6 +192,7 @@ func (b *Batcher[Answer]) Fill(ranges ...storage.Range) {
 func (b *Batcher[Answer]) Delete(key []byte) {
 	b.openBatch()
 	b.open.Delete(key)
+	b.journal.forget(key)
 	b.changed[b.stringOf(key)] = nil
 }
 
@@ -191,6 +200,7 @@ func (b *Batcher[Answer]) Delete(key []byte) {
 func (b *Batcher[Answer]) DeleteRange(lower, upper []byte) {
 	b.openBatch()
 	b.open.DeleteRange(lower, upper)
+	b.journal.forgetRange(lower, upper)
 	for key := range b.changed {
 		if key >= string(lower) && key < string(upper) {
 			delete(b.changed, key)

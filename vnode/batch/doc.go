@@ -5,4 +5,6 @@
 // and ends the step. It then applies the returned batch to the engine before it
 // begins the next step, and reports when the batch is durable. Reads see the writes
 // of the open batch.
+//
+// Small records that nearly every batch overwrites can share one record of the engine: see [Batcher.SetOften].
 package batch

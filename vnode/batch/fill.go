@@ -7,6 +7,7 @@ func (b *Batcher[Answer]) Share(sets []storage.Op) {
 	b.openBatch()
 	b.open.Share(sets)
 	for _, op := range sets {
+		b.journal.forget(op.Key)
 		b.changed[b.stringOf(op.Key)] = op.Value
 	}
 }

@@ -1,0 +1,13 @@
+package storage
+
+import "encoding/binary"
+
+// AppendJournalKey appends the key of an entry in one of the journals of package vnode/batch.
+func AppendJournalKey(dst []byte, journal, position uint32) []byte {
+	return binary.BigEndian.AppendUint32(appendHead(dst, spaceJournal, journal), position)
+}
+
+// JournalsRange returns the range of the entries of all journals.
+func JournalsRange() Range {
+	return Range{Lower: []byte{spaceJournal}, Upper: []byte{spaceJournal + 1}}
+}

@@ -1,0 +1,82 @@
+package batch
+
+import (
+	"bytes"
+	"encoding/binary"
+	"hash/crc32"
+)
+
+// An entry of a journal is stored as: entryVersion, the three numbers of its head, any number of keys and values, and
+// a CRC-32C of all that. Numbers are varints, and each key and each value follows its length.
+const entryVersion = 1
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// entryHead says where an entry belongs.
+type entryHead struct {
+	journal, size uint64 // as passed to OpenJournal
+	number        uint64 // from 0
+}
+
+// keyValue is one value in an entry.
+type keyValue struct{ key, value []byte }
+
+func appendEntryHead(dst []byte, h entryHead) []byte {
+	dst = append(dst, entryVersion)
+	for _, n := range [...]uint64{h.journal, h.size, h.number} {
+		dst = binary.AppendUvarint(dst, n)
+	}
+	return dst
+}
+
+func appendEntryValue(dst []byte, key string, value []byte) []byte {
+	dst = append(binary.AppendUvarint(dst, uint64(len(key))), key...)
+	return append(binary.AppendUvarint(dst, uint64(len(value))), value...)
+}
+
+func sealEntry(entry []byte) []byte {
+	return binary.BigEndian.AppendUint32(entry, crc32.Checksum(entry, castagnoli))
+}
+
+// decodeEntry reports false if the entry is damaged. The values share memory with entry.
+func decodeEntry(entry []byte) (h entryHead, values []keyValue, ok bool) {
+	end := len(entry) - crc32.Size
+	if end < 1 || entry[0] != entryVersion || crc32.Checksum(entry[:end], castagnoli) != binary.BigEndian.Uint32(entry[end:]) {
+		return h, nil, false
+	}
+	rest, ok := entry[1:end], true
+	number := func() uint64 {
+		n, size := binary.Uvarint(rest)
+		ok = ok && size > 0
+		rest = rest[max(size, 0):]
+		return n
+	}
+	field := func() (f []byte) {
+		n := number()
+		if ok = ok && n <= uint64(len(rest)); ok {
+			f, rest = rest[:n], rest[n:]
+		}
+		return f
+	}
+	h = entryHead{journal: number(), size: number(), number: number()}
+	for ok && len(rest) > 0 {
+		values = append(values, keyValue{field(), field()})
+	}
+	return h, values, ok
+}
+
+// placeholderPrefix begins a placeholder. The number of an entry follows as a varint.
+const placeholderPrefix = "\x00journal"
+
+// placeholder returns what the engine has under a key whose value is in the entry first, or in a later one. Earlier
+// entries may have values that the key had before it was deleted.
+func placeholder(first uint64) []byte {
+	return binary.AppendUvarint([]byte(placeholderPrefix), first)
+}
+
+// decodePlaceholder reports false if value is no placeholder.
+func decodePlaceholder(value []byte) (first uint64, ok bool) {
+	rest, ok := bytes.CutPrefix(value, []byte(placeholderPrefix))
+	first, size := binary.Uvarint(rest)
+	return first, ok && size > 0
+}

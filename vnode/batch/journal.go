@@ -1,0 +1,169 @@
+package batch
+
+import (
+	"bytes"
+	"container/list"
+
+	"github.com/ringd/ringd/storage"
+)
+
+// An engine's work depends more on the number of records than on their size. So the values that one batch sets with
+// SetOften go into a single record, an entry of the journal. The entries are numbered, and take turns in a ring of keys.
+//
+// While the journal has a key's value, the engine has a placeholder under the key itself. An entry only counts for
+// keys that still have their placeholder. So whatever overwrites or deletes such a key wins over the journal, even if it
+// knows nothing of it. And if the journal is lost, the key has neither an outdated value nor none: it has the
+// placeholder, which its reader takes for a damaged record.
+
+// journal is the state of a Batcher's journal. As a storage.Reader, it shows the values in place of their placeholders.
+type journal struct {
+	storage.Reader // the engine
+
+	id, size uint32 // size is the number of keys in the ring, and 0 if the journal is closed
+	next     uint64 // the number of the next entry
+	// records has the keys whose values are in the journal. ByAge has the same records, in the order of record.entry.
+	// Invariant: between two steps, record.entry is one of the last size entries, so the ring has every value.
+	records map[string]*record
+	byAge   list.List
+	encoded []byte // memory for the next entry
+}
+
+// record is the newest value of a key in the journal.
+type record struct {
+	key   string
+	value []byte
+	entry uint64 // the last entry with the value; journal.next stands for that of the open batch
+	isNew bool   // the engine has no placeholder for the key yet
+	place *list.Element
+}
+
+// OpenJournal makes SetOften use a journal of size entries. It does nothing if a journal is open, or if size is 0.
+// The Batchers of one engine need different ids, and must not write each other's keys.
+//
+// Whoever opens an engine on which a journal may have been left open has to call [Recover] first.
+func (b *Batcher[Answer]) OpenJournal(id, size int) {
+	if j := &b.journal; j.size == 0 && size > 0 {
+		j.id, j.size, j.next, j.records = uint32(id), uint32(size), 0, make(map[string]*record)
+	}
+}
+
+// CloseJournal sets the keys in the journal to their values, and deletes the journal, both in the open batch.
+func (b *Batcher[Answer]) CloseJournal() {
+	j := &b.journal
+	for j.byAge.Len() > 0 {
+		r := recordAt(j.byAge.Front())
+		b.Set([]byte(r.key), r.value)
+	}
+	for position := range uint32(min(j.next, uint64(j.size))) {
+		b.Delete(storage.AppendJournalKey(nil, j.id, position))
+	}
+	j.size = 0
+}
+
+// SetOften does what Set does, and is cheaper for a small record that is overwritten all the time. It copies key and
+// value, and keeps them in memory until the key is set with Set or deleted.
+//
+// While the journal is open, only this Batcher can read the key. The engine itself has a placeholder there, whose first
+// byte is 0. The placeholder stays if the journal is damaged, so values need a checksum or a version.
+func (b *Batcher[Answer]) SetOften(key, value []byte) {
+	j := &b.journal
+	if j.size == 0 {
+		b.Set(key, b.Copy(value))
+		return
+	}
+	r := j.records[string(key)]
+	if r == nil {
+		r = &record{key: string(key), isNew: true}
+		r.place, j.records[r.key] = j.byAge.PushBack(r), r
+	}
+	r.value = append(r.value[:0], value...)
+	j.addToNext(r)
+	b.openBatch()
+	b.noteSet(r.key, b.Copy(value))
+}
+
+func recordAt(e *list.Element) *record {
+	if e == nil {
+		return nil
+	}
+	return e.Value.(*record)
+}
+
+func (j *journal) addToNext(r *record) {
+	r.entry = j.next
+	j.byAge.MoveToBack(r.place)
+}
+
+// isInNext reports whether r, which may be nil, goes into the next entry.
+func (j *journal) isInNext(r *record) bool { return r != nil && r.entry == j.next }
+
+// write adds the values that this step has set often to its batch.
+func (j *journal) write(batch *storage.Batch) {
+	last := recordAt(j.byAge.Back())
+	if !j.isInNext(last) {
+		return
+	}
+	if last.isNew && !j.isInNext(recordAt(last.place.Prev())) {
+		batch.Set([]byte(last.key), last.value) // one record instead of a placeholder and an entry
+		j.remove(last)
+		return
+	}
+	// The new entry overwrites the oldest, and so takes over the values that no other entry has.
+	for r := recordAt(j.byAge.Front()); r.entry+uint64(j.size) == j.next; r = recordAt(j.byAge.Front()) {
+		j.addToNext(r)
+	}
+	j.encoded = appendEntryHead(j.encoded[:0], entryHead{journal: uint64(j.id), size: uint64(j.size), number: j.next})
+	for r := recordAt(j.byAge.Back()); j.isInNext(r); r = recordAt(r.place.Prev()) {
+		j.encoded = appendEntryValue(j.encoded, r.key, r.value)
+		if r.isNew {
+			batch.Set([]byte(r.key), placeholder(j.next))
+			r.isNew = false
+		}
+	}
+	j.encoded = sealEntry(j.encoded)
+	var space [16]byte
+	batch.Set(storage.AppendJournalKey(space[:0], j.id, uint32(j.next%uint64(j.size))), j.encoded)
+	j.next++
+}
+
+// forget takes a key out of the journal, because the open batch overwrites or deletes it.
+func (j *journal) forget(key []byte) {
+	if r := j.records[string(key)]; r != nil {
+		j.remove(r)
+	}
+}
+
+// forgetRange is forget for the keys in [lower, upper).
+func (j *journal) forgetRange(lower, upper []byte) {
+	for key, r := range j.records {
+		if key >= string(lower) && key < string(upper) {
+			j.remove(r)
+		}
+	}
+}
+
+func (j *journal) remove(r *record) {
+	delete(j.records, r.key)
+	j.byAge.Remove(r.place)
+}
+
+// Get implements storage.Reader.
+func (j *journal) Get(key []byte) ([]byte, error) {
+	if r := j.records[string(key)]; r != nil {
+		return bytes.Clone(r.value), nil
+	}
+	return j.Reader.Get(key)
+}
+
+// Scan implements storage.Reader.
+func (j *journal) Scan(lower, upper []byte, yield func(key, value []byte) bool) error {
+	if len(j.records) == 0 {
+		return j.Reader.Scan(lower, upper, yield)
+	}
+	return j.Reader.Scan(lower, upper, func(key, value []byte) bool {
+		if r := j.records[string(key)]; r != nil {
+			value = r.value
+		}
+		return yield(key, value)
+	})
+}

@@ -1,0 +1,93 @@
+package batch
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/ringd/ringd/storage"
+)
+
+// Recover does what CloseJournal would have done for the journals that a crash has left in the engine. No Batcher may
+// use the engine meanwhile. If an entry is damaged or missing, any value may be outdated, so all placeholders stay.
+//
+// Recover applies one batch, or none if there is no journal. It does not wait for the sync: a crash that loses this
+// batch loses all later ones too, and brings the journals back.
+func Recover(engine storage.Engine) error {
+	if err := recoverJournals(engine); err != nil {
+		return fmt.Errorf("recovering the journals of the vnodes: %w", err)
+	}
+	return nil
+}
+
+func recoverJournals(engine storage.Engine) error {
+	b := new(storage.Batch)
+	found := recovery{newest: make(map[string]record), rings: make(map[uint64]ringCount)}
+	all := storage.JournalsRange()
+	err := engine.Scan(all.Lower, all.Upper, func(key, entry []byte) bool {
+		found.add(entry)
+		b.Delete(key)
+		return true
+	})
+	if err != nil || b.Len() == 0 {
+		return err
+	}
+	if found.isIntact() {
+		if err := found.replacePlaceholders(b, engine); err != nil {
+			return err
+		}
+	}
+	_, err = engine.Apply(b)
+	return err
+}
+
+// recovery collects the entries of all journals, in any order.
+type recovery struct {
+	newest    map[string]record    // by key; a key is only ever in one journal
+	rings     map[uint64]ringCount // by journal
+	isDamaged bool
+}
+
+// ringCount counts the entries of one journal. Expected follows from the highest number among them.
+type ringCount struct{ found, expected uint64 }
+
+func (rec *recovery) add(entry []byte) {
+	h, values, ok := decodeEntry(entry)
+	if !ok {
+		rec.isDamaged = true
+		return
+	}
+	c := rec.rings[h.journal]
+	rec.rings[h.journal] = ringCount{found: c.found + 1, expected: max(c.expected, min(h.number+1, h.size))}
+	for _, v := range values {
+		if r, ok := rec.newest[string(v.key)]; !ok || r.entry < h.number {
+			rec.newest[string(v.key)] = record{value: bytes.Clone(v.value), entry: h.number}
+		}
+	}
+}
+
+func (rec *recovery) isIntact() bool {
+	for _, c := range rec.rings {
+		if c.found != c.expected {
+			return false
+		}
+	}
+	return !rec.isDamaged
+}
+
+// replacePlaceholders adds changes to b that give each key with a placeholder its newest value.
+func (rec *recovery) replacePlaceholders(b *storage.Batch, engine storage.Reader) error {
+	for _, key := range slices.Sorted(maps.Keys(rec.newest)) {
+		stored, err := engine.Get([]byte(key))
+		if err != nil && !errors.Is(err, storage.ErrNotFound) {
+			return err
+		}
+		r := rec.newest[key]
+		if first, ok := decodePlaceholder(stored); ok && r.entry >= first {
+			b.Set([]byte(key), r.value)
+		}
+	}
+	return nil
+}
