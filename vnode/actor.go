@@ -150,7 +150,7 @@ func (p *partition) markCleanStop() {
 func (p *partition) saveActor(h *history, class int, isClean bool) {
 	a := h.actor(class)
 	a.isUnsaved = false
-	p.batch.Set(h.actorKey(p.id, class), actorRecord{
+	p.batch.SetOften(h.actorKey(p.id, class), actorRecord{
 		isClean: isClean, actor: a.id, counter: a.counter, clock: p.clock, startCount: p.x.config.StartCount,
 	}.encode())
 }

@@ -45,6 +45,9 @@ func identifyStore(store *pebblestore.Store, dir *cluster.Dir, agreed *state.Sta
 		}
 		event.StoreIncomplete.Report(log, "partitions", n, "damaged_tables", len(damaged))
 	}
+	if journals := storage.JournalsRange(); overlaps(damaged, []storage.Range{journals}) {
+		b.DeleteRange(journals.Lower, journals.Upper) // the entries that are left may be outdated
+	}
 	if !whole {
 		name = fmt.Sprintf("%016x", randomUint64())
 	}

@@ -69,6 +69,11 @@ func TestIdentifyStore(t *testing.T) {
 	lower, upper := storage.GraveRange(7)
 	damage(data(2), storage.Range{Lower: lower, Upper: upper})
 	check("damaged tables", 2, 7)
+	older, newer := storage.AppendJournalKey(nil, 0, 0), storage.AppendJournalKey(nil, 0, 1)
+	setRecord(t, store, older, []byte("entry"))
+	damage(storage.Range{Lower: newer, Upper: storage.Successor(newer)})
+	check("a damaged table with the end of a journal")
+	says(t, errOf(store.Get(older)), storage.ErrNotFound.Error())
 	onSentinel := storage.Range{Lower: sentinels[0], Upper: storage.Successor(sentinels[0])}
 	damage(data(0), onSentinel)
 	check("a damaged table with the name", 0)

@@ -137,7 +137,7 @@ var table = []row{
 	{
 		folder: "vnode/executor", std: driverBans, clock: true,
 		why:    "the executor's driver runs vnode's step machine on goroutines over a storage engine, and nothing else",
-		within: []string{"vnode", "vnode/cache", "ring/...", "causal/...", "crdt/...", "replica/...", "storage", "internal/base/clock"},
+		within: []string{"vnode", "vnode/batch", "vnode/cache", "ring/...", "causal/...", "crdt/...", "replica/...", "storage", "internal/base/clock"},
 		tests:  []string{"storage/simstore", "storage/pebblestore", pebble},
 	},
 	{
@@ -367,7 +367,7 @@ var table = []row{
 		why: "the simulator steps the machines in one thread, so that a seed gives the same history every time",
 		within: []string{
 			"internal/testing/sim/...", "ring/...", "causal/...", "crdt/...", "replica/...",
-			"register", "vnode", "quorum", "handoff/...", "storage/...", "cluster/state",
+			"register", "vnode", "vnode/batch", "quorum", "handoff/...", "storage/...", "cluster/state",
 		},
 		outside: []string{xxhash, porcupine},
 		tests:   []string{"internal/testing/plants"},

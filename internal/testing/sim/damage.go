@@ -39,6 +39,7 @@ func (m *member) damage() {
 		}
 	}
 	m.damageChangeLogs(b)
+	m.damageJournals(b)
 	m.apply(b)
 	m.w.faults.readsFail[m] = true
 	m.w.log("%s has damaged records: %d", m.name, b.Len())

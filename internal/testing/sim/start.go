@@ -34,6 +34,11 @@ func (m *member) start() {
 	m.heardStarts = make(map[*member]uint64)
 	m.peerStatuses = make(map[*member]peerStatus)
 	m.w.log("%s starts, %d starts before", m.name, m.dir.Count)
+	if !m.recoverJournals() {
+		m.crash()
+		m.w.restart(m)
+		return
+	}
 	m.later(m.w.upTo(5*time.Millisecond), func() {
 		if !m.askPeers() {
 			return
