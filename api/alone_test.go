@@ -19,6 +19,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/pipewire"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 )
@@ -155,7 +156,7 @@ func TestIdleStreamIsSmall(t *testing.T) {
 
 // The codec skips unknown fields of a frame that has a malformed request, but refuses a frame that is cut off.
 func TestDamagedFrames(t *testing.T) {
-	c := codec{encoding.GetCodecV2("proto")}
+	c := codec{pipewire.Codec()}
 	frame := message[ringdv1.PipelineRequests](`requests{id:1 get{}} requests{id:2 put{content_type:"caf?"}}`)
 	data := must(careless{c}.Marshal(frame)).Materialize()
 	decode := func(tail string) error {

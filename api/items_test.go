@@ -4,11 +4,11 @@ import (
 	"slices"
 	"testing"
 
-	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/pipewire"
 )
 
 func TestItemsAreCountedBeforeDecoding(t *testing.T) {
@@ -23,7 +23,7 @@ func TestItemsAreCountedBeforeDecoding(t *testing.T) {
 		one, err := proto.Marshal(&ringdv1.BatchPutRequest{Requests: []*ringdv1.PutRequest{c.request}})
 		equal(t, "error of encoding", err, nil)
 		var got ringdv1.BatchPutRequest
-		err = codec{encoding.GetCodecV2("proto")}.Unmarshal(mem.BufferSlice{mem.SliceBuffer(slices.Repeat(one, c.times))}, &got)
+		err = codec{pipewire.Codec()}.Unmarshal(mem.BufferSlice{mem.SliceBuffer(slices.Repeat(one, c.times))}, &got)
 		equal(t, name+": refused", err != nil, c.decoded == 0)
 		equal(t, name+": decoded", len(got.Requests), c.decoded)
 	}

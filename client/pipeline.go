@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/pipewire"
 )
 
 // A frame is one message on the stream. It holds at most frameRequestsMax requests and frameBytesMax bytes. Larger
@@ -82,7 +83,7 @@ func (e *endpoint) stream(ctx context.Context) (*pipelineStream, *Error) {
 	}
 	// If there were a limit, an answer above it would end the stream, and with it all other requests that wait
 	// for answers.
-	stream, failure := ringdv1.NewKVClient(cc).Pipeline(ctx, grpc.MaxCallRecvMsgSize(math.MaxInt32))
+	stream, failure := ringdv1.NewKVClient(cc).Pipeline(ctx, grpc.MaxCallRecvMsgSize(math.MaxInt32), grpc.ForceCodecV2(pipewire.Codec()))
 	if failure != nil {
 		return nil, e.refused(e.connectError(failure))
 	}

@@ -203,6 +203,7 @@ var table = []row{
 			"api/...", "ring/...", "causal/...", "crdt/...", "replica/...", "register", "storage/...",
 			"vnode/...", "cluster/...", "quorum/...", "handoff/...", "internal/admission", "internal/base/clock", "internal/base/version",
 			"internal/access/audit", "internal/access/guard", "internal/access/password", "internal/base/bytesize", "internal/base/duration", "internal/feed", "internal/request",
+			"internal/pipewire",
 		},
 		outside: []string{grpc, protobuf},
 		tests:   []string{"client"},
@@ -233,13 +234,19 @@ var table = []row{
 		outside: []string{grpc, protobuf},
 	},
 	{
+		folder:  "internal/pipewire",
+		why:     "pipewire is the encoding of a pipeline's frames, for clients and members alike",
+		within:  []string{"api/ringd/v1"},
+		outside: []string{grpc, protobuf},
+	},
+	{
 		folder: "internal/lockrecord", pure: true, std: pureBans,
 		why: "lockrecord is the format of a lock, for clients and members alike",
 	},
 	{
 		folder:  "client/...",
 		why:     "the client is imported by programs other than members: it brings nothing of the server with it",
-		within:  []string{"client/...", "api/ringd/v1", "internal/access/certs", "internal/base/clock", "internal/base/rawsock", "internal/feed/position", "internal/base/textfile", "internal/lockrecord", "ring/...", "causal/..."},
+		within:  []string{"client/...", "api/ringd/v1", "internal/access/certs", "internal/base/clock", "internal/base/rawsock", "internal/pipewire", "internal/feed/position", "internal/base/textfile", "internal/lockrecord", "ring/...", "causal/..."},
 		outside: []string{grpc, protobuf, xsys, otel + "/trace", otel + "/attribute", otel + "/codes"},
 	},
 	{

@@ -1,0 +1,88 @@
+package pipewire
+
+import (
+	"bytes"
+	"slices"
+	"sync"
+
+	"google.golang.org/grpc/encoding"
+	"google.golang.org/grpc/encoding/proto"
+	"google.golang.org/grpc/mem"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+)
+
+// elementField is the number of the only field of PipelineRequests, and of PipelineResponses.
+const elementField = 1
+
+// Codec returns a codec for gRPC. It passes all messages but the frames of a pipeline on to gRPC's codec of protobuf.
+func Codec() encoding.CodecV2 { return codec{encoding.GetCodecV2(proto.Name)} }
+
+type codec struct{ encoding.CodecV2 }
+
+// Marshal implements encoding.CodecV2.
+func (c codec) Marshal(v any) (mem.BufferSlice, error) {
+	switch frame := v.(type) {
+	case *ringdv1.PipelineRequests:
+		return encode(frame.Requests, appendRequest)
+	case *ringdv1.PipelineResponses:
+		return encode(frame.Responses, appendResponse)
+	}
+	return c.CodecV2.Marshal(v)
+}
+
+// Unmarshal implements encoding.CodecV2.
+func (c codec) Unmarshal(data mem.BufferSlice, v any) error {
+	switch frame := v.(type) {
+	case *ringdv1.PipelineRequests:
+		return decode(data, frame, decodeRequests)
+	case *ringdv1.PipelineResponses:
+		return decode(data, frame, decodeResponses)
+	}
+	return c.CodecV2.Unmarshal(data, v)
+}
+
+func encode[E element](elements []E, appendPlain func([]byte, E) ([]byte, bool)) (mem.BufferSlice, error) {
+	buf := buffers.Get(0)
+	var err error
+	if *buf, err = appendEach(*buf, elements, appendPlain); err != nil {
+		return nil, err
+	}
+	if mem.IsBelowBufferPoolingThreshold(len(*buf)) {
+		// Thousands of small frames may wait for a slow reader, and must not keep a large buffer each.
+		defer buffers.Put(buf)
+		return mem.BufferSlice{mem.SliceBuffer(bytes.Clone(*buf))}, nil
+	}
+	return mem.BufferSlice{mem.NewBuffer(buf, &buffers)}, nil
+}
+
+func decode[F any](data mem.BufferSlice, frame F, decodeFrame func([]byte, F) error) error {
+	whole := data.MaterializeToBuffer(&buffers)
+	defer whole.Free()
+	return decodeFrame(whole.ReadOnlyData(), frame)
+}
+
+// buffers has the memory for whole frames. The pool of gRPC needs to know a frame's size in advance, and clears a
+// megabyte for each frame above 32 KiB.
+var buffers bufferPool
+
+// pooledBytesMax bounds a buffer that is used again. Only a frame with one large value needs more.
+const pooledBytesMax = 1 << 20
+
+// bufferPool implements mem.BufferPool.
+type bufferPool struct{ spare sync.Pool }
+
+func (p *bufferPool) Get(length int) *[]byte {
+	buf, ok := p.spare.Get().(*[]byte)
+	if !ok {
+		buf = new([]byte)
+	}
+	*buf = slices.Grow((*buf)[:0], length)[:length]
+	return buf
+}
+
+func (p *bufferPool) Put(buf *[]byte) {
+	if cap(*buf) <= pooledBytesMax {
+		p.spare.Put(buf)
+	}
+}
