@@ -75,6 +75,16 @@ func TestOwnerStoresAndConfirmsWithoutReading(t *testing.T) {
 	b.equal("sums", b.status().Roots, from.status().Roots)
 }
 
+func TestCachedRecordIsConfirmedByItsDigest(t *testing.T) {
+	b := withVersions(t, 0)
+	b.config.CacheBytes = 1 << 20
+	b.crash()
+	b.do(get("none"))
+	b.do(set("k", "v"))
+	whole := b.do(get("k")).(replica.ReadAnswer)
+	b.answers(confirm("k"), replica.ReadAnswer{Digest: whole.Digest, Seen: whole.Seen, OmitsContext: true})
+}
+
 func TestConfirmationWaitsForTheSync(t *testing.T) {
 	from, b := newCoordinator(t, 1), withVersions(t, 0)
 	b.do(from.overwrite(set("k", "1")))
