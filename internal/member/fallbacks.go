@@ -11,13 +11,16 @@ import (
 // fallbackLists keeps the results of quorum.Fallbacks for one agreed state.
 type fallbackLists struct {
 	agreed *state.State
-	lists  sync.Map // slots to []ring.MemberID
+	// byN has, for each n that was asked for, the lists of all partitions.
+	byN [ring.ReplicasMax + 1]struct {
+		once  sync.Once
+		lists []fallbackList
+	}
 }
 
-// slots are the first n slots of a partition.
-type slots struct {
-	partition ring.PartitionID
-	n         int
+type fallbackList struct {
+	once    sync.Once
+	members []ring.MemberID
 }
 
 // fallbacks returns quorum.Fallbacks(agreed, p, n). It computes each list once, as long as the agreed state
@@ -28,11 +31,9 @@ func (c *coordinator) fallbacks(agreed *state.State, p ring.PartitionID, n int) 
 		kept = &fallbackLists{agreed: agreed}
 		c.kept.Store(kept)
 	}
-	key := slots{p, n}
-	if list, ok := kept.lists.Load(key); ok {
-		return list.([]ring.MemberID)
-	}
-	list := quorum.Fallbacks(agreed, p, n)
-	kept.lists.Store(key, list)
-	return list
+	all := &kept.byN[n]
+	all.once.Do(func() { all.lists = make([]fallbackList, agreed.Ring.Partitions()) })
+	list := &all.lists[p]
+	list.once.Do(func() { list.members = quorum.Fallbacks(agreed, p, n) })
+	return list.members
 }
