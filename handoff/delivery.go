@@ -55,7 +55,7 @@ func (d *Delivery) Progress() Progress { return d.progress }
 func (d *Delivery) Step(now time.Time, e replica.Event) Effects {
 	var fx Effects
 	if _, ok := e.(replica.Begin); ok {
-		d.calls.send(&fx, replica.Send{To: d.owner, Message: replica.Status{}}, func(_ time.Time, m replica.Message, fx *Effects) {
+		d.calls.insist(&fx, replica.Send{To: d.owner, Message: replica.Status{}}, func(_ time.Time, m replica.Message, fx *Effects) {
 			a, ok := m.(replica.StatusAnswer)
 			if !ok {
 				d.fail(wrong(m), fx)

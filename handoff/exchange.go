@@ -17,6 +17,9 @@ import (
 // Some keys differ only because a write is on its way to one of the owners. So Exchange pauses between the
 // comparison of the hashes and that of the keys. Most of these keys agree by then.
 //
+// A vnode may have to scan its partition to list all keys of a leaf. So Exchange first asks what the vnodes can list
+// without a scan, and for all keys only where that does not explain the difference (see exchange_tree.go).
+//
 // There are two special cases:
 //
 //   - The peer owns no slot, and holds a copy of the keys with n=all. Both sides get the values that they lack. But the
@@ -33,8 +36,14 @@ type Exchange struct {
 	ranges  []replica.LeafRange // the ranges whose sums (hashes) are compared next
 	leaves  []uint32            // leaves of the class under way that differ
 	lookAt  time.Time           // the end of the pause
-	stage   stage
-	chunk   chunk
+	// unexplained are the leaves of the class under way whose keys all have to be listed. The vnodes were told of the
+	// first ones, as many as announced says.
+	unexplained []uint32
+	announced   int
+	// hasSkipped says that a rehearsal has left out a leaf.
+	hasSkipped bool
+	stage      stage
+	chunk      chunk
 	// clean is true as long as everything that differed was compared and sent.
 	clean    bool
 	waiting  int  // answers that have not come yet
@@ -62,7 +71,10 @@ type ExchangeConfig struct {
 	Whole bool
 	// SecondLook is the pause between the comparison of the hashes and that of the keys.
 	SecondLook time.Duration
-	Sending    Sending
+	// Rehearsal says that another exchange will follow when the writes have stopped. This one may then leave out leaves
+	// that keep changing. If it does, neither side changes its *seen*.
+	Rehearsal bool
+	Sending   Sending
 }
 
 // SecondLook is the default of ExchangeConfig.SecondLook. A write takes much less time.
@@ -103,10 +115,14 @@ const (
 // chunk is the part of the differing leaves that is compared at present.
 type chunk struct {
 	leaves  []uint32
+	isQuick bool                      // see replica.Entries
+	looks   int                       // how often leaves were listed
 	entries [2]map[replica.Key]uint64 // the versions of each side's keys
-	keys    []replica.Key             // keys that differ, and whose heads were not compared yet
-	heads   [2]replica.HeadsAnswer
-	toSend  [2]outbound // what is to be sent to each side
+	// rests has the rests of both sides by leaf, and lastRests has those of the look before.
+	rests, lastRests map[uint32][2]uint64
+	keys             []replica.Key // keys that differ, and whose heads were not compared yet
+	heads            [2]replica.HeadsAnswer
+	toSend           [2]outbound // what is to be sent to each side
 }
 
 // NewExchange returns the op that compares self with peer.
@@ -160,7 +176,7 @@ func (x *Exchange) fail(err *replica.Error, _ *Effects) {
 // ask sends a message to one side. The callback gets the answer, and reports whether it is of the right type.
 func (x *Exchange) ask(i int, m replica.Message, fx *Effects, then func(m replica.Message) bool) {
 	x.waiting++
-	x.calls.send(fx, replica.Send{To: x.sides[i].id, Message: m}, func(_ time.Time, m replica.Message, fx *Effects) {
+	x.calls.insist(fx, replica.Send{To: x.sides[i].id, Message: m}, func(_ time.Time, m replica.Message, fx *Effects) {
 		x.waiting--
 		if !then(m) {
 			x.fail(wrong(m), fx)
@@ -250,8 +266,14 @@ func (x *Exchange) compare(fx *Effects) bool {
 		x.askEntries(fx)
 	case len(x.leaves) > 0:
 		n := min(len(x.leaves), leavesAtOnce)
-		*c = chunk{leaves: x.leaves[:n:n]}
+		*c = chunk{leaves: x.leaves[:n:n], isQuick: true}
 		x.leaves = x.leaves[n:]
+	case len(x.unexplained) > 0 && x.announced == 0:
+		x.announce(fx)
+	case len(x.unexplained) > 0:
+		n := min(x.announced, leavesAtOnce)
+		*c = chunk{leaves: x.unexplained[:n:n]}
+		x.unexplained, x.announced = x.unexplained[n:], x.announced-n
 	default:
 		x.classes = x.classes[1:]
 		x.ranges = []replica.LeafRange{{To: x.config.Leaves}}
@@ -264,7 +286,7 @@ func (x *Exchange) compare(fx *Effects) bool {
 // classes that both slots hold, because only those were compared.
 func (x *Exchange) adopt(fx *Effects) {
 	x.stage = adopting
-	if !x.Agreed() || x.config.Former {
+	if !x.Agreed() || x.config.Former || x.hasSkipped {
 		return
 	}
 	for i := range x.sides {

@@ -2,6 +2,7 @@ package handoff
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -9,6 +10,18 @@ import (
 )
 
 // This file has the steps in which an Exchange descends the hash trees to find the keys that differ.
+//
+// The leaves that differ are first listed *quickly*: each side names the keys that it can name without a scan, and sums up
+// the rest of each leaf. Where the two rests are equal, only the named keys can differ. That settles a leaf that differed
+// because of a write under way, or in its tombstones, or in what was written during a move. Of the other leaves, the
+// *unexplained* ones, all keys are listed.
+
+const (
+	// looksMax is how often a leaf is listed quickly while its rests change, and still differ.
+	looksMax = 4
+	// announcedMax is how many leaves one message may name.
+	announcedMax = 1 << 14
+)
 
 // beginClasses lists the classes that both slots hold and whose hash trees differ. A former owner counts as holding
 // every class of which it has keys, because it may have kept them from an earlier slot.
@@ -85,26 +98,46 @@ func (x *Exchange) differing(asked []replica.LeafRange) bool {
 	return true
 }
 
+// announce has both sides prepare the entries of the next unexplained leaves. Without it, each chunk would cost a scan.
+func (x *Exchange) announce(fx *Effects) {
+	x.announced = min(len(x.unexplained), announcedMax)
+	ask := replica.Entries{Class: x.classes[0], Leaves: x.unexplained[:x.announced:x.announced], Limit: 1}
+	for i := range x.sides {
+		x.ask(i, ask, fx, func(m replica.Message) bool {
+			_, ok := m.(replica.EntriesAnswer)
+			return ok
+		})
+	}
+}
+
 // askEntries lists the entries of the chunk's leaves on both sides, to find the keys that differ.
 func (x *Exchange) askEntries(fx *Effects) {
 	c := &x.chunk
+	c.looks++
+	c.rests, c.lastRests = make(map[uint32][2]uint64), c.rests
 	for i := range x.sides {
 		c.entries[i] = make(map[replica.Key]uint64)
-		x.askEntriesOf(i, replica.Entries{Class: x.classes[0], Leaves: c.leaves}, fx)
+		x.askEntriesOf(i, replica.Entries{Class: x.classes[0], Leaves: c.leaves, Quick: c.isQuick}, fx)
 	}
 	c.leaves = nil
 }
 
 func (x *Exchange) askEntriesOf(i int, ask replica.Entries, fx *Effects) {
 	x.waiting++
-	x.calls.send(fx, replica.Send{To: x.sides[i].id, Message: ask}, func(_ time.Time, m replica.Message, fx *Effects) {
+	x.calls.insist(fx, replica.Send{To: x.sides[i].id, Message: ask}, func(_ time.Time, m replica.Message, fx *Effects) {
 		x.waiting--
 		a, ok := m.(replica.EntriesAnswer)
-		if !ok {
+		if !ok || len(a.Rests) > 0 && (!ask.Quick || a.More || len(a.Rests) != len(ask.Leaves)) {
 			x.fail(wrong(m), fx)
 			return
 		}
 		c := &x.chunk
+		for j, rest := range a.Rests { // an answer without rests leaves nothing out
+			rests := c.rests[ask.Leaves[j]]
+			rests[i] = rest
+			c.rests[ask.Leaves[j]] = rests
+		}
+		x.progress.Read += int64(8 * len(a.Rests))
 		for _, e := range a.Entries {
 			c.entries[i][e.Key] = e.Version
 			x.progress.Read += keyBytes(e.Key) + 12
@@ -118,8 +151,27 @@ func (x *Exchange) askEntriesOf(i int, ask replica.Entries, fx *Effects) {
 		if x.waiting == 0 {
 			c.keys = differ(c.entries[0], c.entries[1])
 			c.entries = [2]map[replica.Key]uint64{}
+			x.judgeRests()
 		}
 	})
+}
+
+// judgeRests decides what becomes of the leaves whose rests differ. As long as the rests change, a leaf is listed
+// again once the keys that were named have been sent.
+func (x *Exchange) judgeRests() {
+	c := &x.chunk
+	for _, leaf := range slices.Sorted(maps.Keys(c.rests)) {
+		rests := c.rests[leaf]
+		switch isChanging := rests != c.lastRests[leaf]; {
+		case rests[0] == rests[1]:
+		case isChanging && c.looks < looksMax:
+			c.leaves = append(c.leaves, leaf)
+		case isChanging && x.config.Rehearsal:
+			x.hasSkipped = true
+		default:
+			x.unexplained = append(x.unexplained, leaf)
+		}
+	}
 }
 
 // differ returns, in order, the keys whose versions differ between a and b, or that only one of them has.

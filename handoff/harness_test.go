@@ -39,6 +39,8 @@ type cluster struct {
 	answerEntries int
 	// leaves is the size of the hash trees of members that start from now on.
 	leaves uint32
+	// sparse allows sparse hash trees to members that start from now on.
+	sparse bool
 }
 
 // host is a member: an executor on a disk.
@@ -134,6 +136,7 @@ func (h *host) start() {
 	}
 	config.HintBytesMax = h.c.hintBytesMax
 	config.Sheds, config.ContextEntries = !h.c.whole, 0 // contexts lose every entry that they can do without
+	config.SparseTrees = h.c.sparse
 	h.startedWith = config.Installed
 	h.machine, h.open, h.down = vnode.NewExecutor(config), nil, false
 }
@@ -477,7 +480,9 @@ func (c *cluster) checkTrees(name string) (keys []replica.Key, sums int) {
 		sums += a.Sums
 		return a
 	}
-	ask(replica.CheckTree{Limit: 100_000})
+	for a := ask(replica.CheckTree{Limit: 100_000}); !a.Done; {
+		a = ask(replica.CheckTree{Limit: 100_000, Started: true, After: a.Last})
+	}
 	for class := 1; class <= replica.CopyClass(3); class++ {
 		ask(replica.CheckSums{Class: class, Range: replica.LeafRange{To: replica.Leaves(partitions)}})
 	}

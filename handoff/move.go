@@ -198,6 +198,7 @@ func (m *Move) beginExchange(now time.Time, fx *Effects) {
 		Partition: m.config.Partition, Self: m.config.From, Peer: m.config.To,
 		SelfSlot: m.config.Slot, PeerSlot: m.config.Slot,
 		Replicas: m.config.Replicas, Leaves: m.config.Leaves, Whole: m.config.Whole, Sending: m.config.Sending,
+		Rehearsal: m.stage == MoveCatchingUp,
 	})
 	// Each comparison has its own range of message numbers. So a late answer to an earlier comparison is not mistaken
 	// for an answer to this one.

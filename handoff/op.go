@@ -82,6 +82,17 @@ func (c *calls) send(fx *Effects, s replica.Send, then func(now time.Time, m rep
 	fx.Sends = append(fx.Sends, s)
 }
 
+// insist is like send, but repeats the message for as long as the vnode answers with replica.AskAgain.
+func (c *calls) insist(fx *Effects, s replica.Send, then func(now time.Time, m replica.Message, fx *Effects)) {
+	c.send(fx, s, func(now time.Time, m replica.Message, fx *Effects) {
+		if f, ok := m.(replica.Failure); ok && f.Err != nil && f.Err.Kind == replica.KindOverloaded && f.Err.RetryAfter == replica.AskAgain {
+			c.insist(fx, s, then)
+			return
+		}
+		then(now, m, fx)
+	})
+}
+
 // take passes an answer to the function that waits for it. If the answer was lost, the function gets a
 // replica.Failure. Other events are ignored.
 func (c *calls) take(now time.Time, e replica.Event, fx *Effects) {

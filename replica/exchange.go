@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"time"
+
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/ring"
 )
@@ -64,7 +66,8 @@ func (r LeafRange) Part() uint32 { return (r.To - r.From + SumsFanout - 1) / Sum
 // SumsAnswer has the hashes of all parts of all ranges, in order.
 type SumsAnswer struct{ Sums []uint64 }
 
-// Entries asks which keys the given leaves of a class hold. They come in order, beginning after a cursor.
+// Entries asks which keys the given leaves of a class hold. They come in order, beginning after a cursor. A vnode may
+// first have to scan its objects (see [AskAgain]). One scan serves all leaves of the request, whatever its Limit.
 type Entries struct {
 	Class  int
 	Leaves []uint32
@@ -72,12 +75,22 @@ type Entries struct {
 	Started bool
 	After   Key
 	Limit   int
+	// Quick allows an answer that needs no scan: one with Rests. It does not go with a cursor.
+	Quick bool
 }
+
+// AskAgain is the RetryAfter of a KindOverloaded with which a vnode says that it has done a part of the work for a
+// request. It goes on when the request is repeated, which the sender may do at once.
+const AskAgain = time.Microsecond
 
 // EntriesAnswer has up to Limit entries.
 type EntriesAnswer struct {
 	Entries []Entry
 	More    bool // there are further entries
+	// Rests, if not empty, has for each leaf of the request the sum over the keys that are left out. If two vnodes have
+	// the same rest, they can differ only in the keys that they list. An entry with Version 0 is then a guess that its
+	// key may differ; the key still counts in the rest.
+	Rests []uint64
 }
 
 // Entry is a key in a hash tree.

@@ -86,4 +86,6 @@ const (
 	// NoticeIncomplete says that the vnode lacks data, and answers no reads until it has got them from other owners. A vnode
 	// that was incomplete before the start does not say so again.
 	NoticeIncomplete
+	// NoticeScanned says that the vnode has read all its records for its hash trees.
+	NoticeScanned
 )

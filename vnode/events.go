@@ -35,6 +35,9 @@ type Installed struct {
 	BucketTypes map[string]replica.BucketType
 	// Sheds says that all members understand contexts from which entries were removed (causal.Shed).
 	Sheds bool
+	// SparseTrees allows the vnodes to leave out entries of their hash trees. A release that does not know this would lose
+	// data on such a store. So the caller must have made sure, durably, that none starts on it before [MakeTreesDense] has run.
+	SparseTrees bool
 	// HintBytesMax bounds the hints that this executor keeps.
 	HintBytesMax int64
 	// OnceWindow is how long the ids of exactly-once requests are remembered. A key remembers at most

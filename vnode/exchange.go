@@ -6,7 +6,6 @@ import (
 
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
-	"github.com/ringd/ringd/storage"
 )
 
 // exchange is the comparison with another owner that is under way. A vnode takes part in one at a time.
@@ -25,7 +24,7 @@ const (
 
 // status says what the vnode has seen, and whether it is complete.
 func (p *partition) status() error {
-	tr, err := p.loadedTrees()
+	roots, err := p.currentRoots()
 	if err != nil {
 		return err
 	}
@@ -35,7 +34,7 @@ func (p *partition) status() error {
 	}
 	p.withdrawOffers()
 	p.answerAfterAll(replica.StatusAnswer{
-		Seen: p.asOwner.merged(), Life: p.life, Roots: tr.roots(), Incomplete: p.incomplete, Closed: max(0, p.closedUpTo.UnixMilli()),
+		Seen: p.asOwner.merged(), Life: p.life, Roots: roots, Incomplete: p.incomplete, Closed: max(0, p.closedUpTo.UnixMilli()),
 	})
 	return nil
 }
@@ -119,34 +118,6 @@ func (p *partition) sums(from ring.MemberID, m replica.Sums) error {
 		}
 		for from := r.From; from < r.To; from += r.Part() {
 			answer.Sums = append(answer.Sums, tr.sum(m.Class, replica.LeafRange{From: from, To: min(r.To, from+r.Part())}))
-		}
-	}
-	p.answerAfterAll(answer)
-	return nil
-}
-
-// entries returns entries of a hash tree.
-func (p *partition) entries(from ring.MemberID, m replica.Entries) error {
-	m.Limit = p.x.entriesMax(m.Limit)
-	p.extendExchange(from)
-	var answer replica.EntriesAnswer
-	for i, leaf := range m.Leaves {
-		lower, upper := storage.TreeRange(uint32(p.id), uint8(m.Class), leaf, leaf+1)
-		if m.Started && i == 0 {
-			lower = storage.Successor(treeKey(p.id, m.Class, leaf, m.After))
-		}
-		if err := p.scanEntries(lower, upper, func(k replica.Key, leaf uint32, version uint64) bool {
-			if len(answer.Entries) == m.Limit {
-				answer.More = true
-				return false
-			}
-			answer.Entries = append(answer.Entries, replica.Entry{Leaf: leaf, Key: k, Version: version})
-			return true
-		}); err != nil {
-			return err
-		}
-		if answer.More {
-			break
 		}
 	}
 	p.answerAfterAll(answer)

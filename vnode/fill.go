@@ -10,9 +10,9 @@ import (
 
 // A move brings its objects in the order of their keys, mostly into a range where the vnode has nothing. The vnode
 // tells the engine so (storage.Batch.Fill). A crash may then leave these objects without the rest of their batch:
-// their index entries, and the move's cursor (the last key received). No comparison would ever find an object that has
-// no entry in the hash tree. So a vnode only fills ranges after its cursor. When the vnode is loaded, it writes the
-// index entries of all objects after the cursor.
+// their index entries, the roots of the hash trees, and the move's cursor (the last key received). No comparison would
+// ever find an object that its tree does not count. So a vnode only fills ranges after its cursor. When the vnode is
+// loaded, it indexes all objects after the cursor.
 
 // afterCursor returns the range of the records after the last key that the move has brought so far.
 func (p *partition) afterCursor() (lower, upper []byte) {

@@ -43,9 +43,7 @@ func (p *partition) foldIncrement(class int, s stored) error {
 		if !p.asOwner.merged().Dominates(s.object.Context) || !p.haveAllSeen(class, both) {
 			return nil
 		}
-		if err := p.removeEntry(class, s.key); err != nil {
-			return err
-		}
+		p.changeEntry(class, s.key, liveEntry(s.object.Digest()), entryState{})
 		p.remove(s)
 		return nil
 	}

@@ -165,6 +165,10 @@ func Lose(b *storage.Batch, left storage.Reader, id ring.PartitionID, self ring.
 		b.Set(partitionKey(id, recordIncomplete), []byte{recordVersion})
 		b.Set(partitionKey(id, recordSlotStatus), slot.encode())
 	}
+	if agreed.SparseTrees {
+		b.Set(partitionKey(id, recordSparse), []byte{recordVersion})
+		b.Set(partitionKey(id, recordRoots), (&roots{isDoubted: true}).append(nil))
+	}
 	slots := agreed.Ring.Replicas()
 	hints := newHintTotals(slots)
 	hasHints := false

@@ -21,6 +21,8 @@ const (
 	recordClosed        = "closed"
 	recordHintTotals    = "hints"
 	recordTrees         = "trees"
+	recordSparse        = "sparse"
+	recordRoots         = "roots"
 )
 
 // partitionKey is the key of a record about a partition as a whole.

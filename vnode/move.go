@@ -168,8 +168,8 @@ func (p *partition) dropObjects() {
 			p.batch.DeleteRange(r.Lower, r.Upper)
 		}
 	}
-	p.batch.Delete(partitionKey(p.id, recordTrees))
-	p.trees, p.treesSaved, p.counters = nil, false, nil
+	p.emptyTrees()
+	p.counters = nil
 	p.resetOwner()
 }
 

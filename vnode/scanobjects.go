@@ -14,6 +14,7 @@ import (
 // end of the move finds them. That comparison also finds what was written while the page was read.
 func (p *partition) scanObjects(m replica.ScanObjects) error {
 	page, err := await(p, func() *objectPage {
+		p.noteRecent()
 		page := &objectPage{id: p.id, entriesMax: p.x.entriesMax(0), bytesMax: p.x.config.AnswerBytes}
 		page.lower, page.upper = p.recordsAfter(m.Started, m.After)
 		return page

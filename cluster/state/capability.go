@@ -16,6 +16,12 @@ type Capability string
 // key again.
 const CapabilityShed Capability = "shed"
 
+// CapabilitySparseTrees says that a member can compare hash trees that leave out entries (vnode.Installed.SparseTrees).
+const CapabilitySparseTrees Capability = "sparse-trees"
+
+// sparseTreesSince is the version of the protocol between members that introduced CapabilitySparseTrees.
+const sparseTreesSince = 7
+
 // firstCapabilities are the capabilities of the first release. Every member has them, but must still announce
 // them. Otherwise members of the first release would refuse to change moves, bucket types and settings.
 const firstCapabilities Capabilities = "compared,copies,data-types,moves,rates"
@@ -41,6 +47,9 @@ func CapabilitiesOf(wireVersion uint32) Capabilities {
 	}
 	if wireVersion >= feedsSince {
 		all = all.With(CapabilityFeeds).With(CapabilityGroups)
+	}
+	if wireVersion >= sparseTreesSince {
+		all = all.With(CapabilitySparseTrees)
 	}
 	return all
 }

@@ -33,6 +33,7 @@ func (m *Machine) checkRecords(c CheckTree, question replica.CheckTree, report T
 		}
 		report.Records += a.Checked
 		report.Wrong = append(report.Wrong, a.Keys...)
+		report.Sums += a.Sums
 		if !a.Done {
 			question.Started, question.After = true, a.Last
 			m.checkRecords(c, question, report)

@@ -70,13 +70,13 @@ func genExchange(t *rapid.T, kind int) replica.Message {
 	case 3:
 		return replica.SumsAnswer{Sums: genList(t, genNumber)}
 	case 4:
-		m := replica.Entries{Class: genClass(t), Leaves: genList(t, genLeaf), Limit: genLimit(t)}
+		m := replica.Entries{Class: genClass(t), Leaves: genList(t, genLeaf), Limit: genLimit(t), Quick: rapid.Bool().Draw(t, "quick")}
 		if len(m.Leaves) > 0 {
 			m.Started, m.After = genCursor(t)
 		}
 		return m
 	case 5:
-		return replica.EntriesAnswer{More: rapid.Bool().Draw(t, "more"), Entries: genList(t, func(t *rapid.T) replica.Entry {
+		return replica.EntriesAnswer{More: rapid.Bool().Draw(t, "more"), Rests: genList(t, genNumber), Entries: genList(t, func(t *rapid.T) replica.Entry {
 			return replica.Entry{Leaf: genLeaf(t), Key: genKey(t), Version: genNumber(t)}
 		})}
 	case 6:

@@ -80,12 +80,14 @@ func sizeOfEntries(m replica.Entries) int {
 }
 
 func packEntries(m replica.Entries) (*peerpb.Entries, error) {
-	return &peerpb.Entries{Class: uint32(m.Class), Leaves: m.Leaves, After: packCursor(m.Started, m.After), Limit: uint32(m.Limit)}, nil
+	return &peerpb.Entries{Class: uint32(m.Class), Leaves: m.Leaves, After: packCursor(m.Started, m.After), Limit: uint32(m.Limit), Quick: m.Quick}, nil
 }
 
 func unpackEntries(m *peerpb.Entries) (replica.Entries, error) {
 	started, after, err := unpackCursor(m.GetAfter())
-	return replica.Entries{Class: int(m.GetClass()), Leaves: m.GetLeaves(), Started: started, After: after, Limit: int(m.GetLimit())}, err
+	return replica.Entries{
+		Class: int(m.GetClass()), Leaves: m.GetLeaves(), Started: started, After: after, Limit: int(m.GetLimit()), Quick: m.GetQuick(),
+	}, err
 }
 
 func checkEntriesAnswer(m replica.EntriesAnswer) error {
@@ -94,20 +96,20 @@ func checkEntriesAnswer(m replica.EntriesAnswer) error {
 			return fmt.Errorf("leaf %d", m.Entries[i].Leaf)
 		}
 	}
-	return checkParts(len(m.Entries))
+	return first(checkParts(len(m.Entries)), checkParts(len(m.Rests)))
 }
 
 func sizeOfEntriesAnswer(m replica.EntriesAnswer) (n int) {
 	for i := range m.Entries {
 		n += fieldBytes + keyParts + keyBytes(m.Entries[i].Key) + leafBytes + sumBytes
 	}
-	return n
+	return n + sumBytes*len(m.Rests)
 }
 
 func packEntriesAnswer(m replica.EntriesAnswer) (*peerpb.EntriesAnswer, error) {
 	n := len(m.Entries)
 	out := &peerpb.EntriesAnswer{
-		Leaves: make([]uint32, n), Keys: make([][]byte, n), Versions: make([]uint64, n), More: m.More,
+		Leaves: make([]uint32, n), Keys: make([][]byte, n), Versions: make([]uint64, n), More: m.More, Rests: m.Rests,
 	}
 	for i := range m.Entries {
 		e := &m.Entries[i]
@@ -125,7 +127,7 @@ func unpackEntriesAnswer(a *peerpb.EntriesAnswer) (replica.Message, error) {
 	if len(leaves) != len(keys) || len(versions) != len(keys) {
 		return nil, fmt.Errorf("%w: %d keys in %d leaves with %d versions", errMalformed, len(keys), len(leaves), len(versions))
 	}
-	out := replica.EntriesAnswer{More: a.GetMore()}
+	out := replica.EntriesAnswer{More: a.GetMore(), Rests: a.GetRests()}
 	if len(keys) > 0 {
 		out.Entries = make([]replica.Entry, len(keys))
 	}

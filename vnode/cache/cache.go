@@ -75,3 +75,6 @@ func (c *Cache) Applied(b *storage.Batch) {
 // Forget drops a record from the cache. Call it when the engine's copy is damaged: the copy in memory would hide
 // the damage, and nobody would repair the record.
 func (c *Cache) Forget(key []byte) { c.records.remove(hashOf(key)) }
+
+// Clear drops all records. Call it when the engine has lost records, and it is not known which.
+func (c *Cache) Clear() { c.records.clear() }
