@@ -56,7 +56,11 @@ type startsOnDisk struct {
 	state.StartRecord
 }
 
-const dirFormat = 1
+const (
+	dirFormat = 1
+	// sparseFormat is the format of identityFile while the store may have sparse hash trees. The file is otherwise the same.
+	sparseFormat = 2
+)
 
 // The files and directories that this package keeps in a data directory.
 const (
@@ -172,7 +176,7 @@ func (d *Dir) refuseLeftovers() error {
 }
 
 func (d *Dir) checkFormat(name string, format int) error {
-	if format != dirFormat {
+	if format != dirFormat && (name != identityFile || format != sparseFormat) {
 		return fmt.Errorf("data directory: %s has format %d, and this ringd reads %d", d.Path(name), format, dirFormat)
 	}
 	return nil
@@ -290,6 +294,19 @@ func (d *Dir) Store() (string, error) {
 
 // SetStore sets the name of the store, durably.
 func (d *Dir) SetStore(name string) error { return d.write(storeFile, storeID{Store: name}) }
+
+// HasSparseTrees returns what SetSparseTrees has noted.
+func (d *Dir) HasSparseTrees() bool { return d.identity().Format == sparseFormat }
+
+// SetSparseTrees durably notes whether the store's hash trees may lack entries. While they may, releases that rely on
+// the entries refuse to open the directory.
+func (d *Dir) SetSparseTrees(isSparse bool) error {
+	return d.change(func(i *identity) {
+		if i.Format = dirFormat; isSparse {
+			i.Format = sparseFormat
+		}
+	})
+}
 
 // Reset turns the directory of a gateway that has left its cluster into that of a new member with the same name. No Node
 // may use the directory meanwhile.

@@ -59,7 +59,7 @@ func TestDamagedDirectory(t *testing.T) {
 	for _, name := range []string{identityFile, startsFile, peersFile, stateFile} {
 		path := h.dir.Path(name)
 		good := string(must(os.ReadFile(path)))
-		laterFormat := strings.NewReplacer(`"format": 1`, `"format": 2`, `"format":3`, `"format":4`).Replace(good)
+		laterFormat := strings.NewReplacer(`"format": 1`, `"format": 3`, `"format":3`, `"format":4`).Replace(good)
 		for _, bad := range []string{"", good[:len(good)/2], laterFormat, strings.Replace(good, "c0ffee", "decade", 1), strings.Replace(good, `"id"`, `"x"`, 1)} {
 			if bad != good {
 				check(t, os.WriteFile(path, []byte(bad), 0o600))
@@ -114,7 +114,7 @@ func TestSalvageDir(t *testing.T) {
 
 	check(t, os.Remove(d.Path(lockFile)))
 	check(t, must(OpenSalvageDir(h.path)).Close())
-	for _, bad := range []string{"{", `{"format":2}`} {
+	for _, bad := range []string{"{", `{"format":3}`} {
 		check(t, os.WriteFile(d.Path(identityFile), []byte(bad), 0o600))
 		refused(h.path, replica.KindPrecondition, identityFile)
 	}

@@ -38,7 +38,7 @@ func OpenSalvageDir(path string) (*SalvageDir, error) {
 	if err := json.Unmarshal(raw, &d.identity); err != nil {
 		return nil, replica.Errorf(replica.KindPrecondition, "%s: %v", d.Path(identityFile), err)
 	}
-	if d.identity.Format != dirFormat {
+	if f := d.identity.Format; f != dirFormat && f != sparseFormat {
 		return nil, replica.Errorf(replica.KindPrecondition, "%s has format %d, and this ringd reads %d", d.Path(identityFile), d.identity.Format, dirFormat)
 	}
 	if d.lock, err = os.Open(d.Path(lockFile)); errors.Is(err, fs.ErrNotExist) {

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/handoff/upkeep"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/monitor/reading"
 	"github.com/ringd/ringd/storage"
@@ -42,9 +41,12 @@ func (d *dataStore) open(ctx context.Context, filesMax int, proven bool, now *ti
 	d.watchStore()
 	d.disk = newDisk(d.config.DataDir, d.config.Logger)
 	c := executor.DefaultConfig()
-	c.Vnode.Self, c.Vnode.Installed = d.dir.ID(), upkeep.ForVnodes(agreed, d.dir.ID())
+	c.Vnode.Self, c.Vnode.Installed = d.dir.ID(), d.forVnodes(agreed)
 	c.Vnode.StartCount, c.Vnode.Proven, c.Vnode.Random = d.node.Starts(), proven, randomUint64
 	c.Vnode.Clock = now.forVnodes()
+	if err := d.prepareGoingBack(c.Vnode); err != nil {
+		return err
+	}
 	c.CacheBytes = int(d.memory.Records)
 	c.NewerState = d.catchUp
 	c.Notice, c.Durable = notice, d.metrics.ObserveCommit
@@ -77,7 +79,7 @@ func (d *dataStore) watchDisk() {
 // follow passes a new agreed state to the vnodes, if there are any.
 func (d *dataStore) follow(agreed *state.State) {
 	if d.pool != nil {
-		d.pool.Install(upkeep.ForVnodes(agreed, d.dir.ID()))
+		d.pool.Install(d.forVnodes(agreed))
 	}
 }
 

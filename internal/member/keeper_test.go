@@ -189,7 +189,7 @@ func TestNotices(t *testing.T) {
 	for kind := range vnode.NoticeIncomplete + 1 {
 		s := metrics.NewSet()
 		counters := map[vnode.NoticeKind]*metrics.Counter{
-			vnode.NoticeNewActor: &s.NewActors, vnode.NoticeOwnDots: &s.OwnDots,
+			vnode.NoticeNewActor: &s.NewActors, vnode.NoticeOwnDots: &s.OwnDots, vnode.NoticeScanned: &s.TreeScans,
 			vnode.NoticeReadFailed: &s.ReadFailures, vnode.NoticeDamaged: &s.ReadFailures,
 			vnode.NoticeRepeated: &s.OnceRepeated, vnode.NoticeTwin: &s.OnceMerged,
 			vnode.NoticeHintStored: &s.HintsStored, vnode.NoticeHintRefused: &s.HintsRefused, vnode.NoticeHintDropped: &s.HintsDropped,

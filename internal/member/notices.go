@@ -40,6 +40,8 @@ func (m *Member) notice(n vnode.Notice) {
 	case vnode.NoticeDropped:
 		m.config.Logger.Debug("data of a partition that other members own now were given up", "partition", n.Partition)
 		m.keeper.notice(n)
+	case vnode.NoticeScanned:
+		m.metrics.TreeScans.Inc()
 	case vnode.NoticeRepeated:
 		m.metrics.OnceRepeated.Inc()
 	case vnode.NoticeCampaign:

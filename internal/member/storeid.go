@@ -39,7 +39,7 @@ func identifyStore(store *pebblestore.Store, dir *cluster.Dir, agreed *state.Sta
 	b := new(storage.Batch)
 	if named {
 		lost := func(p ring.PartitionID) bool { return !whole || overlaps(damaged, storage.PartitionRanges(uint32(p))) }
-		n, err := markLost(b, store, dir.ID(), agreed, lost)
+		n, err := markLost(b, store, dir, agreed, lost)
 		if err != nil {
 			return err
 		}
@@ -67,8 +67,10 @@ func identifyStore(store *pebblestore.Store, dir *cluster.Dir, agreed *state.Sta
 
 // markLost adds changes to b that mark each partition for which lost is true. It returns the number of these
 // partitions.
-func markLost(b *storage.Batch, left storage.Reader, self ring.MemberID, agreed *state.State, lost func(ring.PartitionID) bool) (n int, err error) {
+func markLost(b *storage.Batch, left storage.Reader, dir *cluster.Dir, agreed *state.State, lost func(ring.PartitionID) bool) (n int, err error) {
+	self := dir.ID()
 	installed := upkeep.ForVnodes(agreed, self)
+	installed.SparseTrees = dir.HasSparseTrees()
 	for i := range agreed.Ring.Partitions() {
 		p := ring.PartitionID(i)
 		if !lost(p) {

@@ -65,6 +65,46 @@ func upgradeUnderLoad(t *testing.T, programs programs, withTLS bool) {
 		writes, slowest = writes+w.writes.Load(), max(slowest, w.slowest)
 	}
 	t.Logf("%d writes; the slowest read and write took %v together", writes, slowest)
+	if !withTLS {
+		goBack(t, programs, c, load)
+	}
+}
+
+// goBack takes an upgraded cluster back to the last release, as docs/upgrading.md says.
+func goBack(t *testing.T, programs programs, c *proctest.Cluster, load *steadyLoad) {
+	last, present := programs.last(t).program("shop"), programs.present.program("shop")
+	ports := func(m *proctest.Process, more ...string) []string {
+		return append(more, "--listen", m.At.GRPC, "--gossip", m.At.Gossip, "--http", m.At.HTTP)
+	}
+	for _, m := range c.Members {
+		args := ports(m, "--wire-max", "6")
+		m.Stop()
+		m.Program = last
+		if said := m.StartRefused(); !strings.Contains(said, "identity.json has format 2") {
+			t.Fatalf("the last release says on a store with sparse trees:\n%s", said)
+		}
+		m.Program = present
+		m.Start(args...)
+		c.WaitServing()
+	}
+	for _, m := range c.Members {
+		args := ports(m)
+		m.Stop()
+		m.Program = last
+		m.Start(args...)
+		c.WaitServing()
+	}
+	// The check fails if it finds an entry missing.
+	if said, err := run("", nil, programs.present.program("ringctl"), "--addr", strings.Join(c.Addrs(), ","), "repair", "verify"); err != nil {
+		t.Fatalf("the hash trees after going back: %v\n%s", err, said)
+	}
+	for _, w := range load.writers {
+		for key := range w.acknowledged {
+			if err := w.check(key); err != nil {
+				t.Fatalf("after going back: %v", err)
+			}
+		}
+	}
 }
 
 // steadyLoad is the writers of an upgrade.

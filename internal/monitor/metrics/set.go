@@ -25,18 +25,18 @@ func (c *Counter) Inc() { c.Add(1) }
 
 // Set has the counters and histograms of one member. The families say what each counts. It is safe for concurrent use.
 type Set struct {
-	ReadBytes, WrittenBytes                                Counter
-	Forwarded, HedgedReads, ReadRepairs                    Counter
-	FallbackMessages, MessagesLost                         Counter
-	OnceRepeated, OnceMerged, Campaigns                    Counter
-	MailboxRefusals, NewActors, OwnDots, ReadFailures      Counter
-	HintsStored, HintsRefused, HintsDropped                Counter
-	HintsDelivered, HintBytesDelivered                     Counter
-	Sessions, SessionsFailed, KeysDiffered                 Counter
-	ObjectsSent, BytesSent, BytesCompared                  Counter
-	Reaped, Expired, RecordsCorrupt, RecordsRestored       Counter
-	MovesHandedOver, MovesFailed, MovedObjects, MovedBytes Counter
-	FeedChanges                                            Counter
+	ReadBytes, WrittenBytes                                      Counter
+	Forwarded, HedgedReads, ReadRepairs                          Counter
+	FallbackMessages, MessagesLost                               Counter
+	OnceRepeated, OnceMerged, Campaigns                          Counter
+	MailboxRefusals, NewActors, OwnDots, ReadFailures, TreeScans Counter
+	HintsStored, HintsRefused, HintsDropped                      Counter
+	HintsDelivered, HintBytesDelivered                           Counter
+	Sessions, SessionsFailed, KeysDiffered                       Counter
+	ObjectsSent, BytesSent, BytesCompared                        Counter
+	Reaped, Expired, RecordsCorrupt, RecordsRestored             Counter
+	MovesHandedOver, MovesFailed, MovedObjects, MovedBytes       Counter
+	FeedChanges                                                  Counter
 
 	histograms
 	services services

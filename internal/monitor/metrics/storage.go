@@ -36,6 +36,8 @@ func storageFamilies() []*Family {
 				func(s *Set) *Counter { return &s.ReadFailures }),
 			counted("vnode_new_actors_total", "New actors that vnodes took because they could not prove that their counters were intact.",
 				func(s *Set) *Counter { return &s.NewActors }),
+			counted("vnode_tree_scans_total", "Times that a vnode has read all its records for its hash trees: to name the keys that differ, after a crash, or for a check.",
+				func(s *Set) *Counter { return &s.TreeScans }),
 			counted("vnode_own_dots_total", "Writes that a vnode received under its own actor, but does not remember making: its data went back in time.",
 				func(s *Set) *Counter { return &s.OwnDots }),
 		),
