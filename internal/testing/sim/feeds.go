@@ -61,6 +61,7 @@ func (w *world) feed() replica.Feed {
 // installed returns what the member's vnodes know of its agreed state.
 func (m *member) installed() vnode.Installed {
 	at := upkeep.ForVnodes(m.state, m.id)
+	at.SparseTrees = m.hasSparseTrees()
 	at.BucketTypes = maps.Clone(at.BucketTypes)
 	for name, t := range at.BucketTypes {
 		if t.Feed != (replica.Feed{}) {

@@ -81,6 +81,10 @@ func (t *transfer) step(e replica.Event) {
 			if a.Started {
 				t.m.reach("move that went on from its cursor")
 			}
+		case replica.Failure:
+			if a.Err.RetryAfter == replica.AskAgain {
+				t.m.reach("trees: scan of several pages")
+			}
 		case replica.DropHintsAnswer:
 			if a.Dropped == 0 {
 				t.m.reach("hint that changed while it was delivered")

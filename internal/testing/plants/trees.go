@@ -1,0 +1,60 @@
+package plants
+
+// wrongTree matches the violations for a hash tree that contradicts the disk.
+const wrongTree = "the hash tree of partition"
+
+// The plants in this file break sparse hash trees, which leave out the entries of most keys.
+var trees = []Plant{
+	{
+		Name:    "scan-misses-writes-behind-it",
+		Mistake: "a scan does not learn of writes to the keys that it has passed, so the vnode takes them for lost data",
+		Edits: []Edit{{
+			File: "vnode/tree.go",
+			Old:  "if t.scan != nil && t.scan.hasPassed(p, k) {",
+			New:  "if false {",
+		}},
+		Tested: &Tested{Package: "./handoff", Test: "TestWritesDuringAScan"},
+	},
+	{
+		Name:    "scan-trusts-what-it-finds",
+		Mistake: "a scan is not held against the roots, so a record that the disk has lost is deleted at the other owners",
+		Edits: []Edit{{
+			File: "vnode/treescan.go",
+			Old:  "	t.scan = nil\n	if s.roots.count() > 0 {",
+			New:  "	t.scan, t.roots = nil, s.roots\n	if s.roots.count() > 0 {",
+		}},
+		Tested: &Tested{Package: "./handoff", Test: "TestLostRecordOfASparseTree"},
+	},
+	{
+		Name:    "rests-are-not-compared",
+		Mistake: "an exchange takes a quick list for all keys of a leaf: it passes on seen, and a missed write is deleted everywhere",
+		Edits: []Edit{{
+			File: "handoff/exchange_tree.go",
+			Old:  "			x.judgeRests()\n",
+			New:  "",
+		}},
+		Simulated: &Simulated{Violations: []string{"which was acknowledged or read", "lost some of what clients were told", stale, counted}},
+		Tested:    &Tested{Package: "./handoff", Test: "TestOneScanServesAllLeaves"},
+	},
+	{
+		Name:    "indexed-leaf-misses-writes",
+		Mistake: "writes leave the entries of an indexed leaf as they are, so the leaf lists outdated versions",
+		Edits: []Edit{{
+			File: "vnode/tree.go",
+			Old:  " || p.keepsEntries(at)",
+			New:  " || p.sparse == nil",
+		}},
+		Simulated: &Simulated{Violations: []string{wrongTree}},
+		Tested:    &Tested{Package: "./handoff", Test: "TestOneScanServesAllLeaves"},
+	},
+	{
+		Name:    "roots-miss-filled-objects",
+		Mistake: "objects of a move that outlast a crash without their batch are in no tree, so no comparison finds them",
+		Edits: []Edit{{
+			File: "vnode/check.go",
+			Old:  "		p.doubtTrees()\n",
+			New:  "",
+		}},
+		Tested: &Tested{Package: "./vnode", Test: "TestCrashWhileObjectsFillASparseTree"},
+	},
+}

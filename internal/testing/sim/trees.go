@@ -1,0 +1,42 @@
+package sim
+
+import (
+	"time"
+
+	"github.com/ringd/ringd/vnode"
+)
+
+// hasSparseTrees reports whether the member's vnodes may leave out entries of their hash trees. In some runs none may. In
+// others, each member may from its second start on, so that sparse trees grow out of dense ones, and meet dense ones.
+func (m *member) hasSparseTrees() bool {
+	switch m.w.config.Seed / 2 % 6 {
+	case 4:
+		return false
+	case 5:
+		return m.dir.Count > 1
+	}
+	return true
+}
+
+// indexedFor returns how long the member's leaves stay indexed. That is often less than an exchange takes.
+func (m *member) indexedFor() time.Duration {
+	return [...]time.Duration{300 * time.Millisecond, 2 * time.Second, time.Minute}[(m.w.config.Seed+m.dir.Count)%3]
+}
+
+// checkSparseTrees compares an executor's hash trees with the disk after a step. The step's batch, if it has one, is applied.
+func (m *member) checkSparseTrees(x *executor, fx vnode.Effects) {
+	changed, isAll := changedPartitions(fx.Batch)
+	for _, n := range fx.Notices {
+		if n.Kind == vnode.NoticeScanned {
+			changed = append(changed, uint32(n.Partition))
+		}
+	}
+	if isAll {
+		changed = nil
+	} else if len(changed) == 0 {
+		return
+	}
+	if err := x.machine.CheckTrees(m.disk, changed...); err != nil {
+		m.w.check.violate("%s: %v", m.name, err)
+	}
+}
