@@ -7,12 +7,16 @@ import (
 
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/batch"
 )
 
 // MakeTreesDense gives every key in engine its entry in the hash trees, as releases without Installed.SparseTrees need
 // it. No executor may run on engine meanwhile. If it is interrupted, it can be called again.
 func MakeTreesDense(now time.Time, config Config, engine storage.Engine) error {
-	config.Index, config.Of = 0, 1
+	if err := batch.Recover(engine); err != nil {
+		return err
+	}
+	config.Index, config.Of, config.JournalEntries = 0, 1, 0
 	x := NewExecutor(config)
 	for id := range x.ids() {
 		for page := (&densePage{partition: id}); !page.isLast; {

@@ -75,7 +75,8 @@ func (x *Executor) saveRoots() {
 			p.batch.Set(partitionKey(p.id, recordSparse), []byte{recordVersion})
 		}
 		t.isMarked, t.isUnsaved = true, false
-		p.batch.Set(partitionKey(p.id, recordRoots), t.roots.append(nil))
+		x.encodedRoots = t.roots.append(x.encodedRoots[:0])
+		p.batch.SetOften(partitionKey(p.id, recordRoots), x.encodedRoots)
 	}
 	x.unsavedRoots = x.unsavedRoots[:0]
 }
@@ -93,14 +94,15 @@ func (p *partition) loadRoots() error {
 	if err != nil || !isSparse {
 		return err
 	}
-	encoded, _, err := p.get(partitionKey(p.id, recordRoots))
+	encoded, found, err := p.get(partitionKey(p.id, recordRoots))
 	if err != nil {
 		return err
 	}
 	t := &sparseTrees{isMarked: true}
 	p.sparse = t
 	if t.roots, err = decodeRoots(encoded); err != nil {
-		p.distrustTrees(true, "roots of the hash trees: "+err.Error())
+		// Where one record has vanished, others may have. A corrupt one says nothing about them.
+		p.distrustTrees(!found, "roots of the hash trees: "+err.Error())
 	}
 	if p.trees != nil && (t.roots.isDoubted || !slices.Equal(p.trees.roots(), t.roots.sums())) {
 		p.trees = nil

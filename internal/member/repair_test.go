@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/api"
+	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/replica"
@@ -101,14 +102,18 @@ func TestRepairRequests(t *testing.T) {
 	})
 	t.Run("trees", func(t *testing.T) {
 		unindexed := []replica.Key{keyIn(a, "default", p), keyIn(a, "default", q)}
-		setRecord(t, b.data.store, dataKey(p, unindexed[0]), object(1))
-		setRecord(t, b.data.store, dataKey(q, unindexed[1]), object(1))
+		// A deletion lacks its entry. A value has none anyway, and shows in the sums.
+		dot := causal.Dot{Actor: replica.NewActor(1<<20, 2), Counter: 1}
+		deletion := causal.AppendObject(nil, causal.Write(causal.Object{}, causal.Context{}, causal.Sibling{Dot: dot, Tombstone: true}))
+		setRecord(t, b.data.store, dataKey(p, unindexed[0]), deletion)
+		setRecord(t, b.data.store, dataKey(q, unindexed[1]), deletion)
+		setRecord(t, b.data.store, dataKey(q, keyIn(a, "default", q)), object(1))
 		var sum api.TreeProgress
 		must(t, b.CheckTrees(ctx, nil, func(p api.TreeProgress) {
 			p.Wrong = append(sum.Wrong, p.Wrong...)
 			sum = p
 		}))
-		equal(t, "progress", sum, api.TreeProgress{PartitionsTotal: 8, PartitionsDone: 8, KeysChecked: 7, EntriesWrong: 2, SumsWrong: sum.SumsWrong, Wrong: unindexed})
+		equal(t, "progress", sum, api.TreeProgress{PartitionsTotal: 8, PartitionsDone: 8, KeysChecked: 8, EntriesWrong: 2, SumsWrong: 1, Wrong: unindexed})
 	})
 	t.Run("Close ends a request", func(t *testing.T) {
 		held := hold[replica.BeginExchange](t, c.filters[b])
