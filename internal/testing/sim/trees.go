@@ -23,9 +23,16 @@ func (m *member) indexedFor() time.Duration {
 	return [...]time.Duration{300 * time.Millisecond, 2 * time.Second, time.Minute}[(m.w.config.Seed+m.dir.Count)%3]
 }
 
+// treeCheckEvery says how often trees are checked: after every change in one of so many runs, and after one of so many
+// changes in the others. The check decodes all records of a partition, and a wrong sum stays wrong.
+const treeCheckEvery = 13
+
 // checkSparseTrees compares an executor's hash trees with the disk after a step. The step's batch, if it has one, is applied.
 func (m *member) checkSparseTrees(x *executor, fx vnode.Effects) {
 	changed, isAll := changedPartitions(fx.Batch)
+	if m.w.config.Seed%treeCheckEvery != 0 && fx.ID%treeCheckEvery != 0 {
+		changed = nil
+	}
 	for _, n := range fx.Notices {
 		if n.Kind == vnode.NoticeScanned {
 			changed = append(changed, uint32(n.Partition))
