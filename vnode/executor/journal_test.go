@@ -48,7 +48,7 @@ func hasJournal(t *testing.T, engine storage.Reader) (found bool) {
 func TestCountersOutlastACrashInTheJournal(t *testing.T) {
 	const puts = 10 * partitions
 	c, engine := config(t, 1), newGated()
-	c.SyncsMax, c.StepMax = 1, 8
+	c.SyncsMax, c.StepMax, c.Vnode.SparseTrees = 1, 8, true
 	pool, err := executor.Open(c, engine)
 	if err != nil {
 		t.Fatal(err)
@@ -67,12 +67,29 @@ func TestCountersOutlastACrashInTheJournal(t *testing.T) {
 	if pool, err = executor.Open(c, crashed); err != nil {
 		t.Fatal(err)
 	}
-	for i := puts - partitions; i < puts; i++ {
+	for i := range partitions {
 		p, m := put(i)
 		answer, _ := ask(t, pool, p, replica.Read{Key: m.Write.Key, Full: true}, nil).(replica.ReadAnswer)
-		if answer.Seen.Get(dots[i].Actor) != dots[i].Counter {
-			t.Errorf("partition %d has seen %v, and its last write was %v", p, answer.Seen, dots[i])
+		if answer.Seen.Get(dots[i].Actor) != puts/partitions {
+			t.Errorf("partition %d has seen %v, want %d writes of actor %d", p, answer.Seen, puts/partitions, dots[i].Actor)
 		}
+	}
+	if err := pool.Close(); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// TestNoJournalWhileEarlierReleasesMayReturn: they could not read it after a crash.
+func TestNoJournalWhileEarlierReleasesMayReturn(t *testing.T) {
+	c, engine := config(t, 1), newGated()
+	c.SyncsMax = 1
+	pool, err := executor.Open(c, engine)
+	if err != nil {
+		t.Fatal(err)
+	}
+	putTogether(t, pool, engine, 10*partitions)
+	if hasJournal(t, engine) {
+		t.Error("there is a journal")
 	}
 	if err := pool.Close(); err != nil {
 		t.Fatal(err)
