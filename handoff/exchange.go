@@ -60,7 +60,9 @@ type ExchangeConfig struct {
 	Self, Peer         ring.MemberID
 	SelfSlot, PeerSlot int
 	// Former says that Self has given SelfSlot away, and only sends what Peer lacks.
-	Former   bool
+	Former bool
+	// Receipt is that of the move which took the slot away, if it is known. While it holds, nothing is compared.
+	Receipt  Receipt
 	Replicas int    // the slots of a partition
 	Leaves   uint32 // the leaves of its hash tree
 	// BucketType, if set, limits the exchange to the keys of one bucket type. Class is the class of that type.

@@ -26,6 +26,9 @@ const (
 // beginClasses lists the classes that both slots hold and whose hash trees differ. A former owner counts as holding
 // every class of which it has keys, because it may have kept them from an earlier slot.
 func (x *Exchange) beginClasses() {
+	if x.hasGivenAll() {
+		return
+	}
 	for class := x.config.PeerSlot + 1; class <= replica.CopyClass(x.config.Replicas); class++ {
 		selfHolds := class > x.config.SelfSlot || (x.config.Former && x.sides[0].roots[class] != 0)
 		if !selfHolds {

@@ -62,6 +62,55 @@ func TestFormerOwnerGivesWhatOneDiskHas(t *testing.T) {
 	}
 }
 
+// TestReceiptSparesTheNewOwner: a former owner is not compared with the new owner again, unless the move's result may no
+// longer hold.
+func TestReceiptSparesTheNewOwner(t *testing.T) {
+	for name, test := range map[string]struct{ getsObject, losesStore bool }{
+		"nothing":                      {},
+		"the old owner got an object":  {getsObject: true},
+		"the new owner lost its store": {losesStore: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t)
+			c.fill(20)
+			m := c.beginMove(1, "A", "F", false)
+			move := handoff.NewMove(handoff.MoveConfig{Move: m, Replicas: 3, Leaves: replica.Leaves(partitions), Sending: sending})
+			if err := c.run(c.host("A"), move); err != nil {
+				t.Fatal(err)
+			}
+			if a := c.host("A"); test.getsObject { // as from a hint that it kept for its own slot
+				late := replica.Item{Key: key("late"), Object: causal.AppendObject(nil, c.put("B", "late", "v", nil))}
+				a.ask(a, false, replica.Transfer{Items: []replica.Item{late}})
+			}
+			c.endMove(m, false)
+			if test.losesStore {
+				c.loseStore("F", "B", "C")
+			}
+			c.put("B", "k0001", "written since", nil, "C", "F")
+			sums := 0
+			c.intercept = func(_ *host, m replica.Message) replica.Message {
+				if _, ok := m.(replica.Sums); ok {
+					sums++
+				}
+				return nil
+			}
+			x := handoff.NewExchange(handoff.ExchangeConfig{
+				Partition: part, Self: m.From, Peer: m.To, SelfSlot: m.Slot, PeerSlot: m.Slot, Former: true, Receipt: move.Receipt(),
+				Replicas: 3, Leaves: replica.Leaves(partitions), Sending: sending,
+			})
+			if err := c.run(c.host("A"), x); err != nil || !x.Agreed() {
+				t.Fatalf("the exchange did not end in agreement: %v", err)
+			}
+			if (sums > 0) != (test.getsObject || test.losesStore) {
+				t.Errorf("the vnodes were asked for sums %d times", sums)
+			}
+			if test.getsObject && !c.hasRecord("F", "late") {
+				t.Error("the new owner lacks the object")
+			}
+		})
+	}
+}
+
 // loseStore empties the disk of a member, which then gets its data from the others.
 func (c *cluster) loseStore(name string, others ...string) {
 	c.t.Helper()

@@ -31,7 +31,7 @@ type Move struct {
 	rounds   int       // comparisons that were tried
 	again    time.Time // when the next one may be tried
 	busy     int       // comparisons that did not begin, because a vnode was busy
-	life     uint64    // of the new owner's vnode when the last comparison began
+	compared Receipt   // of the last comparison
 	err      *replica.Error
 }
 
@@ -122,7 +122,7 @@ func (m *Move) ask(fx *Effects, to ring.MemberID, message replica.Message, onAns
 // enter begins a stage, and sends its request if it has one.
 func (m *Move) enter(stage MoveStage, fx *Effects) {
 	m.stage = stage
-	if request, ok := stage.Request(m.config.Move, m.life); ok {
+	if request, ok := stage.Request(m.config.Move, m.compared.life); ok {
 		m.ask(fx, request.To, request.Message, m.answered)
 	}
 }
@@ -240,7 +240,7 @@ func (m *Move) stepExchange(now time.Time, e replica.Event, fx *Effects) {
 			m.fail(err)
 			return
 		}
-		m.life = x.sides[1].life
+		m.compared = x.receipt()
 		m.enter(next, fx)
 	}
 }

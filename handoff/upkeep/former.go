@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -19,6 +20,8 @@ type former struct {
 	states   uint64 // numbers the agreed states that the machine has seen
 	// returned says, by partition, which owners have the data already.
 	returned map[ring.PartitionID]*returned
+	// receipts has the receipt of the last move that took a slot of a partition away.
+	receipts map[ring.PartitionID]handoff.Receipt
 	// dropped has the partitions whose data was dropped, and whose disk space is not free yet.
 	dropped  map[ring.PartitionID]bool
 	clearing bool      // a search is under way
@@ -31,7 +34,7 @@ type Reclaim struct{ Partition ring.PartitionID }
 func newFormer() former {
 	return former{
 		suspects: make(map[ring.PartitionID]uint64), returned: make(map[ring.PartitionID]*returned),
-		dropped: make(map[ring.PartitionID]bool),
+		receipts: make(map[ring.PartitionID]handoff.Receipt), dropped: make(map[ring.PartitionID]bool),
 	}
 }
 
@@ -76,6 +79,7 @@ func (m *Machine) clearFormer() {
 // suspected if an agreed state with a number above "since" gave a new reason to suspect it.
 func (f *former) acquit(p ring.PartitionID, since uint64) {
 	delete(f.returned, p)
+	delete(f.receipts, p)
 	if f.suspects[p] == since {
 		delete(f.suspects, p)
 	}

@@ -111,7 +111,7 @@ func (m *Machine) giveTo(p ring.PartitionID, r *returned, slot int, owner ring.M
 		return
 	}
 	x := handoff.NewExchange(handoff.ExchangeConfig{
-		Partition: p, Self: m.config.Self, Peer: owner, SelfSlot: formerSlot, PeerSlot: slot, Former: true,
+		Partition: p, Self: m.config.Self, Peer: owner, SelfSlot: formerSlot, PeerSlot: slot, Former: true, Receipt: m.former.receipts[p],
 		Replicas: m.ring().Replicas(), Leaves: m.leaves(), Whole: !m.agreed().Has(state.CapabilityShed), Sending: m.config.Sending,
 	})
 	// This exchange does not count toward the limit of transfers, because the data may be nowhere else.

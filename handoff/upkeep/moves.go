@@ -108,7 +108,7 @@ func (m *Machine) handOver(move replica.Move) {
 		Transfers: m.agreed().Settings.TransferConcurrency, IsFast: m.moves.isFast[move.To],
 	})
 	m.transfer(move.Partition, op, func(err error) {
-		m.moves.isFast[move.To] = op.WasFast()
+		m.moves.isFast[move.To], m.former.receipts[move.Partition] = op.WasFast(), op.Receipt()
 		m.endWork(move.Number, err == nil)
 	})
 }
