@@ -10,11 +10,14 @@ import (
 )
 
 // NewRead returns the op that reads a key of any bucket type.
-func NewRead(v View, key replica.Key) Op {
+func NewRead(v View, key replica.Key) Op { return new(Workspace).NewRead(v, key) }
+
+// NewRead is [NewRead] with the memory of ws.
+func (ws *Workspace) NewRead(v View, key replica.Key) Op {
 	if v.Quorums.Linearizable {
 		return &strictRead{view: v, key: key, fan: newFanout(v, v.Quorums.R), whole: -1}
 	}
-	return NewGet(v, key)
+	return occupy(&ws.get, &ws.isReading).init(v, key)
 }
 
 // strictRead reads a strict key. It asks the nearest owner for its register, and the rest of a majority for their

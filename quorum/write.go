@@ -22,6 +22,11 @@ import (
 // A member that is not an owner coordinates a forwarded sloppy write as a fallback. It refuses any other forwarded
 // write: such writes go only to owners, so the sender must have mistaken this member for one.
 func NewWrite(v View, w replica.Write, forwarded bool) Op {
+	return new(Workspace).NewWrite(v, w, forwarded)
+}
+
+// NewWrite is [NewWrite] with the memory of ws.
+func (ws *Workspace) NewWrite(v View, w replica.Write, forwarded bool) Op {
 	owner := slices.ContainsFunc(v.Owners, func(c Candidate) bool { return c.ID == v.Self })
 	switch {
 	case v.Quorums.Linearizable && !forwarded:
@@ -29,7 +34,7 @@ func NewWrite(v View, w replica.Write, forwarded bool) Op {
 	case v.Quorums.Linearizable && owner:
 		return newStrictWrite(v, w)
 	case owner && !forwarded:
-		op := new(ownersWrite)
+		op := occupy(&ws.write, &ws.isWriting)
 		op.put.init(v, w)
 		return op
 	case owner, forwarded && v.Quorums.Sloppy, !forwarded && v.firstFallback():

@@ -78,7 +78,7 @@ func TestFlightOutlivesItsCaller(t *testing.T) {
 		equal(t, "told in time", time.Since(left) <= leftWithin+sweepGrain, true)
 		time.Sleep(time.Minute)
 		synctest.Wait()
-		equal(t, "the op has finished", f.mu.finished, true)
+		equal(t, "the op has finished", f.mu.op == nil, true)
 		equal(t, "further answers", len(errs), 0)
 	})
 }

@@ -137,6 +137,9 @@ func (r *round) run() {
 	answer, err := r.answer(r.call.core, r.call, r)
 	r.result = quorum.Result{} // a batch keeps its calls until all have ended
 	r.call.end(answer, err)
+	if r.call.isRecycled {
+		r.call.recycle()
+	}
 }
 
 func isAtMostOnce(o *ringdv1.WriteOptions) bool {

@@ -44,6 +44,8 @@ type call struct {
 	group    *Group
 	receiver Receiver
 	round    round
+	// isRecycled says that the call is recycled after its round. That of a batch is not, because it is a part of the batch.
+	isRecycled bool
 	// Any other call waits for decided, which admission ends.
 	decided sync.WaitGroup
 	refusal error

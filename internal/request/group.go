@@ -37,7 +37,8 @@ func (g *Group) Begin(r proto.Message, a Arrival, to Receiver) error {
 	if err != nil {
 		return err
 	}
-	c := new(call)
+	c := spareCalls.Get().(*call)
+	c.isRecycled = true
 	g.enroll(c, op, r, to)
 	c.came, c.traceparent = a.Time, a.Traceparent
 	if err := c.accept(); err != nil {

@@ -54,13 +54,18 @@ func (s Session) Do(ctx context.Context, r proto.Message) (proto.Message, error)
 	c := spareCalls.Get().(*call)
 	s.setUp(ctx, c, op, r)
 	answer, err := c.do()
-	*c = call{}
-	spareCalls.Put(c)
+	c.recycle()
 	return answer, err
 }
 
-// spareCalls has empty calls for Do. Nothing refers to a call with one answer once do has returned.
+// spareCalls has empty calls, for Do and for Group.Begin.
 var spareCalls = sync.Pool{New: func() any { return new(call) }}
+
+// recycle adds c to spareCalls. Nothing refers to a call with one answer once do has returned, or once its round has run.
+func (c *call) recycle() {
+	*c = call{}
+	spareCalls.Put(c)
+}
 
 // As returns the results of Session.Do, with the answer as its own type.
 func As[A proto.Message](answer proto.Message, err error) (A, error) {
