@@ -127,7 +127,14 @@ func generated[M, R replica.Message, P any, PP pointerTo[P]](size func(M) int, p
 
 // empty returns the codec of a message without fields.
 func empty[M replica.Message, P any, PP pointerTo[P]]() codec {
-	return generated(noBytes[M], func(M) (PP, error) { return new(P), nil }, func(PP) (none M, _ error) { return none, nil })
+	write := func(b []byte, _ M) ([]byte, error) { return b, nil }
+	return byHand[P, PP](noBytes[M], write, func(b []byte) (replica.Message, error) {
+		var none M
+		f := fields{rest: b}
+		for f.next() { // a later release may have added fields
+		}
+		return none, f.err
+	})
 }
 
 // fieldOf returns the number of the field of peerpb.Envelope that holds messages of the type of m.

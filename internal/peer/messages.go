@@ -33,7 +33,7 @@ var descriptors = []descriptor{
 	// Strict keys.
 	{codec: generated(sizeOfPrepare, packPrepare, unpackPrepare), answers: oneOf(replica.Promise{}, replica.Outbid{}), since: version(strictSince), check: on(checkPrepare)},
 	{codec: generated(sizeOfPromise, packPromise, unpackPromise), check: on(checkPromise)},
-	{codec: generated(sizeOfAccept, packAccept, unpackAccept), answers: oneOf(replica.Accepted{}, replica.Outbid{}), since: on(acceptSince), check: on(checkAccept)},
+	{codec: byHand[peerpb.Accept](sizeOfAccept, appendAccept, parseAccept), answers: oneOf(replica.Accepted{}, replica.Outbid{}), since: on(acceptSince), check: on(checkAccept)},
 	{codec: empty[replica.Accepted, peerpb.Accepted]()},
 	{codec: generated(noBytes, packOutbid, unpackOutbid), check: on(checkOutbid)},
 

@@ -44,13 +44,35 @@ func checkAccept(m replica.Accept) error { return checkRegister(m.Object) }
 
 func sizeOfAccept(m replica.Accept) int { return keyBytes(m.Key) + len(m.Object) }
 
-func packAccept(m replica.Accept) (*peerpb.Accept, error) {
-	return &peerpb.Accept{Key: packKey(m.Key), Object: m.Object, IsOffer: m.IsOffer}, nil
+// The fields of peerpb.Accept.
+const (
+	acceptKey     = 1<<3 | delimited
+	acceptObject  = 2<<3 | delimited
+	acceptIsOffer = 3<<3 | varint
+)
+
+func appendAccept(b []byte, m replica.Accept) ([]byte, error) {
+	b = appendKeyField(b, acceptKey, m.Key)
+	b = appendBytes(b, acceptObject, m.Object)
+	return appendBool(b, acceptIsOffer, m.IsOffer), nil
 }
 
-func unpackAccept(m *peerpb.Accept) (replica.Accept, error) {
-	key, err := unpackKey(m.GetKey())
-	return replica.Accept{Key: key, Object: some(m.GetObject()), IsOffer: m.GetIsOffer()}, err
+func parseAccept(b []byte) (_ replica.Message, err error) {
+	var m replica.Accept
+	var key []byte
+	f := fields{rest: b}
+	for f.next() {
+		switch f.tag {
+		case acceptKey:
+			key = f.bytes
+		case acceptObject:
+			m.Object = keep(f.bytes)
+		case acceptIsOffer:
+			m.IsOffer = f.n != 0
+		}
+	}
+	m.Key, err = unpackKey(key)
+	return m, first(f.err, err)
 }
 
 func checkOutbid(m replica.Outbid) error { return checkBallot(m.Promised) }
