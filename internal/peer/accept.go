@@ -51,6 +51,9 @@ func (t *Transport) serve(caller context.Context, st stream) (err error) {
 	if err != nil {
 		return err
 	}
+	if direct, ok := st.(*directStream); ok && first.GetDirectRaft() {
+		return t.serveDirectRaft(caller, direct, first)
+	}
 	if err := s.admit(caller, first); err != nil {
 		return err
 	}

@@ -125,10 +125,12 @@ var errHungUp = errors.New("the member closed the connection")
 
 // close does without the last message of TLS, which could wait for a peer that does not read. The lengths of frames
 // already show where a connection was cut short.
-func (s *directStream) close() {
-	conn := s.conn
-	if secure, ok := conn.(*tls.Conn); ok {
-		conn = secure.NetConn()
+func (s *directStream) close() { _ = s.socket().Close() }
+
+// socket returns the connection below TLS.
+func (s *directStream) socket() net.Conn {
+	if secure, ok := s.conn.(*tls.Conn); ok {
+		return secure.NetConn()
 	}
-	_ = conn.Close()
+	return s.conn
 }

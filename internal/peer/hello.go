@@ -31,6 +31,7 @@ type hello struct {
 	shared       bool
 	process      uint64
 	log          string // the name of the raft log; only set for raft connections
+	directRaft   bool
 }
 
 func (t *Transport) ownHello(to ring.MemberID) *peerpb.Hello {
@@ -47,9 +48,9 @@ func (t *Transport) ownHello(to ring.MemberID) *peerpb.Hello {
 }
 
 // logHello returns the hello for a connection of the raft log.
-func (t *Transport) logHello(to ring.MemberID, log string) *peerpb.Hello {
+func (t *Transport) logHello(to ring.MemberID, log string, direct bool) *peerpb.Hello {
 	h := t.ownHello(to)
-	h.Log = log
+	h.Log, h.DirectRaft = log, direct
 	return h
 }
 
@@ -74,6 +75,7 @@ func (t *Transport) parseHello(in *peerpb.Hello) (hello, error) {
 		return h, fmt.Errorf("%w: a hello with %d capabilities", errMalformed, len(h.capabilities))
 	}
 	h.wire = min(t.config.WireMax, in.GetWireMax())
+	h.directRaft = in.GetDirectRaft() && h.wire >= directSince
 	if h.wire < WireMin || h.wire < in.GetWireMin() {
 		return h, refuse("member %v speaks versions %d to %d of the protocol between members, and this one %d to %d: upgrade the older one first", h.member, in.GetWireMin(), in.GetWireMax(), WireMin, t.config.WireMax)
 	}

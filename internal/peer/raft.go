@@ -89,63 +89,117 @@ func (t *Transport) DialRaft(ctx context.Context, addr, log string) (net.Conn, e
 //
 // The connection has a TCP connection of its own. It lasts until either side, or the transport, is closed.
 func (t *Transport) DialRaftTo(ctx context.Context, to ring.MemberID, addr, log string) (net.Conn, error) {
-	conn, err := t.config.connTo(to, addr)
-	if err != nil {
-		return nil, err
+	target := raftTarget{to, addr, log}
+	c, err := t.dialRaft(ctx, target, t.config.WireMax >= directSince)
+	if errors.Is(err, errNoDirectRaft) {
+		// A proxy between the members may pass on nothing but HTTP/2.
+		t.config.Logger.Debug("raft goes over gRPC", "addr", addr, "error", err)
+		c, err = t.dialRaft(ctx, target, false)
 	}
-	streamCtx, cancel := context.WithCancel(t.ctx)
-	stop := context.AfterFunc(ctx, cancel)
-	stream, id, err := t.greetRaft(streamCtx, conn, to, log)
-	err = conn.explain(err)
-	if !stop() {
-		err = ctx.Err()
-	}
-	var c *tunnel
-	if err == nil {
-		c = newTunnel(stream, raftAddr(t.config.Self.String()), raftAddr(addr), func() { stream.CloseSend() })
-		done := &raftDialed{tunnel: c, cancel: cancel}
-		if err = t.starts.admit(id.member, id.start, done); err == nil {
-			if t.spawn(func() { t.keepDialed(streamCtx, done, conn, id.member) }) {
-				return c, nil
-			}
-			t.starts.leave(id.member, done)
-			err = ErrClosed
-		}
-	}
-	cancel()
-	conn.Close()
-	if t.ctx.Err() != nil {
+	switch {
+	case err == nil:
+		return c, nil
+	case t.ctx.Err() != nil:
 		return nil, ErrClosed
-	}
-	if errors.Is(err, ErrRefused) || ctx.Err() != nil {
+	case errors.Is(err, ErrRefused) || ctx.Err() != nil:
 		return nil, fmt.Errorf("raft to %s: %w", addr, err)
 	}
 	return nil, fmt.Errorf("raft to %s: %w: %w", addr, ErrUnreachable, err)
 }
 
-func (t *Transport) greetRaft(ctx context.Context, conn *outgoing, to ring.MemberID, log string) (grpc.BidiStreamingClient[peerpb.Bytes, peerpb.Bytes], hello, error) {
+// raftTarget has the arguments of DialRaftTo.
+type raftTarget struct {
+	member    ring.MemberID
+	addr, log string
+}
+
+var errNoDirectRaft = errors.New("no direct connection")
+
+// dialRaft greets a member over gRPC. It returns a direct connection if both members want one, and otherwise a tunnel
+// through the gRPC stream.
+func (t *Transport) dialRaft(ctx context.Context, to raftTarget, wantsDirect bool) (net.Conn, error) {
+	conn, err := t.config.connTo(to.member, to.addr)
+	if err != nil {
+		return nil, err
+	}
+	streamCtx, cancel := context.WithCancel(t.ctx)
+	stop := context.AfterFunc(ctx, cancel)
+	stream, id, err := t.greetRaft(streamCtx, conn, to, wantsDirect)
+	err = conn.explain(err)
+	if !stop() {
+		err = ctx.Err()
+	}
+	dialed := &raftDialed{cancel: cancel}
+	if err == nil {
+		err = t.starts.admit(id.member, id.start, dialed)
+	}
+	if err == nil && !id.directRaft {
+		dialed.tunnel = newTunnel(stream, raftAddr(t.config.Self.String()), raftAddr(to.addr), func() { stream.CloseSend() })
+		if t.spawn(func() { t.keepDialed(streamCtx, dialed, conn, id.member) }) {
+			return dialed.tunnel, nil
+		}
+		err = ErrClosed
+	}
+	t.starts.leave(id.member, dialed)
+	cancel()
+	conn.Close()
+	if err != nil {
+		return nil, err
+	}
+	c, err := t.dialDirectRaft(ctx, conn, to)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", errNoDirectRaft, err)
+	}
+	return c, nil
+}
+
+func (t *Transport) greetRaft(ctx context.Context, conn *outgoing, to raftTarget, wantsDirect bool) (grpc.BidiStreamingClient[peerpb.Bytes, peerpb.Bytes], hello, error) {
 	stream, err := peerpb.NewPeerClient(conn).Raft(ctx)
 	if err != nil {
 		return nil, hello{}, fromStatus(err)
 	}
-	if err := stream.Send(&peerpb.Bytes{Hello: t.logHello(to, log)}); err != nil && !errors.Is(err, io.EOF) {
+	if err := stream.Send(&peerpb.Bytes{Hello: t.logHello(to.member, to.log, wantsDirect)}); err != nil && !errors.Is(err, io.EOF) {
 		return nil, hello{}, fromStatus(err)
 	}
 	first, err := stream.Recv()
 	if err != nil {
 		return nil, hello{}, fromStatus(err)
 	}
-	h, err := t.parseHello(first.GetHello())
+	h, err := t.checkRaftAnswer(first.GetHello(), to)
+	return stream, h, err
+}
+
+// checkRaftAnswer checks the hello of the member that was dialed.
+func (t *Transport) checkRaftAnswer(answer *peerpb.Hello, to raftTarget) (hello, error) {
+	h, err := t.parseHello(answer)
 	if err == nil {
 		err = t.checkCluster(h)
 	}
-	if err == nil && !to.IsZero() && h.member != to {
-		err = refuse("this is member %v, not %v: the address has moved", h.member, to)
+	if err == nil && !to.member.IsZero() && h.member != to.member {
+		err = refuse("this is member %v, not %v: the address has moved", h.member, to.member)
+	}
+	if err == nil {
+		err = checkLog(to.log, h)
+	}
+	return h, err
+}
+
+// checkRaftDialer checks the hello of a member that has dialed a connection of the given log.
+func (t *Transport) checkRaftDialer(caller context.Context, first *peerpb.Hello, log string) (hello, error) {
+	h, err := t.parseHello(first)
+	if err == nil {
+		err = t.checkIncoming(caller, h)
+	}
+	if err == nil {
+		err = t.checkOther(h)
 	}
 	if err == nil {
 		err = checkLog(log, h)
 	}
-	return stream, h, err
+	if err != nil {
+		t.turnAway(h.member, err)
+	}
+	return h, err
 }
 
 // raftDialed lets starts end a raft connection that this member has dialed.
@@ -162,7 +216,10 @@ func (t *Transport) keepDialed(ctx context.Context, d *raftDialed, conn *outgoin
 	running.Go(func() { d.tunnel.finish(wrote(d.tunnel.receive(t.ctx.Done()))) })
 	running.Go(d.tunnel.send)
 	if t.config.TLS != nil {
-		running.Go(func() { d.endWhenOutdated(ctx, conn) })
+		running.Go(func() {
+			conn.awaitOutdated(ctx)
+			d.cancel()
+		})
 	}
 	d.tunnel.linger(ctx, d.tunnel.over)
 	d.cancel()
@@ -219,6 +276,9 @@ func (s *server) Raft(stream grpc.BidiStreamingServer[peerpb.Bytes, peerpb.Bytes
 		return toStatus(err)
 	}
 	defer t.starts.leave(id.member, in)
+	if id.directRaft {
+		return stream.Send(&peerpb.Bytes{Hello: t.logHello(id.member, l.log, true)})
+	}
 	select {
 	case l.conns <- c:
 	case <-l.closed:
@@ -226,7 +286,7 @@ func (s *server) Raft(stream grpc.BidiStreamingServer[peerpb.Bytes, peerpb.Bytes
 	case <-ctx.Done():
 		return toStatus(context.Cause(ctx))
 	}
-	if err := stream.Send(&peerpb.Bytes{Hello: t.logHello(id.member, l.log)}); err != nil {
+	if err := stream.Send(&peerpb.Bytes{Hello: t.logHello(id.member, l.log, false)}); err != nil {
 		c.finish(err)
 		return err
 	}
@@ -251,18 +311,8 @@ func (s *server) receiveRaft(stream grpc.BidiStreamingServer[peerpb.Bytes, peerp
 		cancel(err)
 		return
 	}
-	h, err := s.t.parseHello(first.GetHello())
-	if err == nil {
-		err = s.t.checkIncoming(stream.Context(), h)
-	}
-	if err == nil {
-		err = s.t.checkOther(h)
-	}
-	if err == nil {
-		err = checkLog(log, h)
-	}
+	h, err := s.t.checkRaftDialer(stream.Context(), first.GetHello(), log)
 	if err != nil {
-		s.t.turnAway(h.member, err)
 		cancel(err)
 		return
 	}

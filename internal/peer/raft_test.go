@@ -9,14 +9,39 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
 
-// tunnelPair returns the two ends of a raft connection.
-func tunnelPair(t *testing.T, n *network) (dialed, accepted net.Conn, a, b *member) {
+// raftWay is a reason for a raft connection to be direct, or a tunnel.
+type raftWay string
+
+const (
+	bothNew      raftWay = "direct"
+	olderDialer  raftWay = "older dialer"
+	olderDialed  raftWay = "older member dialed"
+	proxyBetween raftWay = "proxy for gRPC"
+)
+
+func eachRaftWay(t *testing.T, body func(*testing.T, raftWay)) {
+	for _, way := range []raftWay{bothNew, olderDialer, olderDialed, proxyBetween} {
+		t.Run(string(way), func(t *testing.T) { body(t, way) })
+	}
+}
+
+// raftPair returns the two ends of a raft connection.
+func raftPair(t *testing.T, n *network, way raftWay) (dialed, accepted net.Conn, a, b *member) {
 	t.Helper()
-	a, b = startMember(t, n, 1, echo{}, nil), startMember(t, n, 2, echo{}, nil)
+	olderIf := func(is bool) func(*Config) {
+		return func(c *Config) {
+			if is {
+				c.WireMax = directSince - 1
+			}
+		}
+	}
+	a, b = startMember(t, n, 1, echo{}, olderIf(way == olderDialer)), startMember(t, n, 2, echo{}, olderIf(way == olderDialed))
+	b.onlyGRPC.Store(way == proxyBetween)
 	type result struct {
 		conn net.Conn
 		err  error
@@ -40,11 +65,18 @@ func tunnelPair(t *testing.T, n *network) (dialed, accepted net.Conn, a, b *memb
 	if got.err != nil {
 		t.Fatal(got.err)
 	}
+	for _, c := range []net.Conn{dialed, got.conn} {
+		if _, isDirect := c.(*directRaft); isDirect != (way == bothNew) {
+			t.Fatalf("the connection is a %T", c)
+		}
+	}
 	return dialed, got.conn, a, b
 }
 
-func TestRaftConnCarriesBytesBothWays(t *testing.T) {
-	dialed, accepted, _, b := tunnelPair(t, new(network))
+func TestRaftConnCarriesBytesBothWays(t *testing.T) { eachRaftWay(t, testRaftConnCarriesBytesBothWays) }
+
+func testRaftConnCarriesBytesBothWays(t *testing.T, way raftWay) {
+	dialed, accepted, _, b := raftPair(t, new(network), way)
 	if got := dialed.RemoteAddr().String(); got != b.addr {
 		t.Errorf("remote address %s, want %s", got, b.addr)
 	}
@@ -72,7 +104,7 @@ func TestRaftConnClose(t *testing.T) { inMemory(t, testRaftConnClose) }
 
 func testRaftConnClose(t *testing.T, n *network) {
 	for _, byDialer := range []bool{true, false} {
-		dialed, accepted, _, _ := tunnelPair(t, n)
+		dialed, accepted, _, _ := raftPair(t, n, proxyBetween)
 		closing, other := accepted, dialed
 		if byDialer {
 			closing, other = dialed, accepted
@@ -109,7 +141,7 @@ func testRaftConnClose(t *testing.T, n *network) {
 func TestRaftConnDeadlines(t *testing.T) { inMemory(t, testRaftConnDeadlines) }
 
 func testRaftConnDeadlines(t *testing.T, n *network) {
-	dialed, accepted, _, _ := tunnelPair(t, n)
+	dialed, accepted, _, _ := raftPair(t, n, proxyBetween)
 	conns := map[string]net.Conn{"dialed": dialed, "accepted": accepted}
 	timedOut := func(what string, err error) {
 		t.Helper()
@@ -173,9 +205,11 @@ func testRaftConnDeadlines(t *testing.T, n *network) {
 	both.Wait()
 }
 
-func TestRaftConnEndsWithTransport(t *testing.T) {
+func TestRaftConnEndsWithTransport(t *testing.T) { eachRaftWay(t, testRaftConnEndsWithTransport) }
+
+func testRaftConnEndsWithTransport(t *testing.T, way raftWay) {
 	for _, closing := range []int{0, 1} {
-		dialed, accepted, a, b := tunnelPair(t, new(network))
+		dialed, accepted, a, b := raftPair(t, new(network), way)
 		[]*member{a, b}[closing].Close()
 		for _, c := range []net.Conn{dialed, accepted} {
 			if _, err := c.Read(make([]byte, 1)); err == nil {
@@ -270,8 +304,10 @@ func TestRaftOtherLog(t *testing.T) {
 }
 
 // A later start ends the raft connections of the earlier one.
-func TestRaftConnEndsWithLaterStart(t *testing.T) {
-	dialed, accepted, _, b := tunnelPair(t, new(network))
+func TestRaftConnEndsWithLaterStart(t *testing.T) { eachRaftWay(t, testRaftConnEndsWithLaterStart) }
+
+func testRaftConnEndsWithLaterStart(t *testing.T, way raftWay) {
+	dialed, accepted, _, b := raftPair(t, new(network), way)
 	b.hears(t, 1, 2)
 	if _, err := dialed.Read(make([]byte, 1)); err == nil {
 		t.Error("the dialed side goes on")
@@ -279,4 +315,87 @@ func TestRaftConnEndsWithLaterStart(t *testing.T) {
 	if _, err := accepted.Read(make([]byte, 1)); err == nil {
 		t.Error("the accepted side goes on")
 	}
+}
+
+// Closing one end of a direct connection delivers what was written, and releases both ends.
+func TestDirectRaftConnClose(t *testing.T) {
+	dialed, accepted, a, b := raftPair(t, new(network), bothNew)
+	if _, err := accepted.Write([]byte("last")); err != nil {
+		t.Fatal(err)
+	}
+	accepted.Close()
+	if got, err := io.ReadAll(dialed); err != nil || string(got) != "last" {
+		t.Errorf("read %q, %v", got, err)
+	}
+	dialed.Close()
+	for _, m := range []*member{a, b} {
+		eventually(t, "the member has no streams", func() bool {
+			m.starts.mu.Lock()
+			defer m.starts.mu.Unlock()
+			return len(m.starts.mu.streams) == 0
+		})
+	}
+}
+
+// A dialer may skip the greeting over gRPC, so the direct connection has to make all checks itself.
+func TestDirectRaftConnIsChecked(t *testing.T) {
+	var n network
+	b := startMember(t, &n, 2, echo{}, nil)
+	listener := b.RaftConns("")
+	go func() {
+		for _, err := listener.Accept(); err == nil; _, err = listener.Accept() {
+		}
+	}()
+	b.hears(t, 3, 7)
+	isAnswered := func(from *member, log string) bool {
+		conn := &outgoing{config: &from.config}
+		conn.plain.Store(true)
+		st, err := conn.dialDirect(t.Context(), b.addr)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer st.close()
+		if err := sendHello(st, from.logHello(id(2), log, true)); err != nil {
+			t.Fatal(err)
+		}
+		_, err = receiveHello(st)
+		return err == nil
+	}
+	a := startMember(t, &n, 1, echo{}, nil)
+	if !isAnswered(a, "") {
+		t.Error("a member of the log is refused")
+	}
+	if isAnswered(a, "2") {
+		t.Error("a member of another log is accepted")
+	}
+	if isAnswered(startMember(t, &n, 4, echo{}, func(c *Config) { c.ClusterID = func() string { return "c2" } }), "") {
+		t.Error("a member of another cluster is accepted")
+	}
+	if isAnswered(startMember(t, &n, 3, echo{}, nil), "") {
+		t.Error("an older start is accepted")
+	}
+}
+
+// A proxy may keep a direct connection open without passing it on. The tunnel then still comes within the caller's time.
+func TestRaftConnPastASilentProxy(t *testing.T) {
+	inMemory(t, func(t *testing.T, n *network) {
+		_, silent := n.listen(t)
+		var dials atomic.Int32
+		a := startMember(t, n, 1, echo{}, func(c *Config) {
+			c.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+				if dials.Add(1) == 2 {
+					addr = silent
+				}
+				return n.dial(ctx, addr)
+			}
+		})
+		b := startMember(t, n, 2, echo{}, nil)
+		go b.RaftConns("").Accept()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		c, err := a.DialRaft(ctx, b.addr, "")
+		if _, ok := c.(*tunnel); !ok {
+			t.Errorf("got a %T, %v", c, err)
+		}
+	})
 }

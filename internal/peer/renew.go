@@ -123,19 +123,11 @@ func (ln *lane) abandon(s *session) (lost []flying) {
 	return lost
 }
 
-// endWhenOutdated ends a raft connection once it is outdated, and returns when ctx ends. Raft then connects again and
-// repeats what was not answered.
-func (d *raftDialed) endWhenOutdated(ctx context.Context, conn *outgoing) {
-	ticker := time.NewTicker(certs.ReloadEvery)
-	defer ticker.Stop()
-	for !conn.outdated() {
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return
-		}
+// awaitOutdated returns when a raft connection is outdated, or ctx ends. The caller ends the connection. Raft then connects
+// again and repeats what was not answered.
+func (o *outgoing) awaitOutdated(ctx context.Context) {
+	for !o.outdated() && clock.Sleep(ctx, clock.UntilTick(certs.ReloadEvery)) {
 	}
-	d.cancel()
 }
 
 // getCurrent does what get does, but replaces an outdated connection. Calls under way finish on the old one.
