@@ -61,16 +61,19 @@ type Schedule struct {
 	every  time.Duration
 	random func() float64 // in [0, 1)
 	pairs  map[Pair]*due
-	order  []Pair
+	order  []*due
 	// next is the index in order at which the next search for a due pair begins. So every pair gets its turn.
 	next int
 }
 
 // due says when a pair is compared next.
 type due struct {
+	pair    Pair
 	at      time.Time
 	agreed  time.Time // when the last successful comparison ended or, without one, when the pair was added
 	running bool
+	// isRoutine says that the pair is due only because its interval has passed.
+	isRoutine bool
 }
 
 // retryAfter is about how long a pair waits after its comparison has failed.
@@ -99,28 +102,29 @@ func (s *Schedule) Set(now time.Time, every time.Duration, pairs []Pair) {
 		known = make(map[Pair]*due)
 	}
 	s.every = every
-	s.pairs, s.order = make(map[Pair]*due, len(pairs)), pairs
-	for _, pair := range pairs {
+	s.pairs, s.order = make(map[Pair]*due, len(pairs)), make([]*due, len(pairs))
+	for i, pair := range pairs {
 		d, ok := known[pair]
 		if !ok {
 			within := every
 			if pair.Copy {
 				within = min(every, soonWithin)
 			}
-			d = &due{at: now.Add(time.Duration(s.random() * float64(within))), agreed: now}
+			d = &due{pair: pair, at: now.Add(time.Duration(s.random() * float64(within))), agreed: now}
 		}
-		s.pairs[pair] = d
+		s.pairs[pair], s.order[i] = d, d
 	}
 }
 
 // Soon makes all pairs with a peer due within soonWithin.
 func (s *Schedule) Soon(now time.Time, peer ring.MemberID) {
-	for _, pair := range s.order {
-		if pair.Peer != peer {
+	for _, d := range s.order {
+		if d.pair.Peer != peer {
 			continue
 		}
-		if at := now.Add(time.Duration(s.random() * float64(soonWithin))); at.Before(s.pairs[pair].at) {
-			s.pairs[pair].at = at
+		d.isRoutine = false
+		if at := now.Add(time.Duration(s.random() * float64(soonWithin))); at.Before(d.at) {
+			d.at = at
 		}
 	}
 }
@@ -132,11 +136,10 @@ func (s *Schedule) Next(now time.Time) (Pair, bool) {
 		return Pair{}, false
 	}
 	for i := range s.order {
-		pair := s.order[(s.next+i)%len(s.order)]
-		if d := s.pairs[pair]; !d.running && !now.Before(d.at) {
+		if d := s.order[(s.next+i)%len(s.order)]; !d.running && !now.Before(d.at) {
 			d.running = true
 			s.next = (s.next + i + 1) % len(s.order)
-			return pair, true
+			return d.pair, true
 		}
 	}
 	return Pair{}, false
@@ -148,20 +151,27 @@ func (s *Schedule) Done(now time.Time, pair Pair, agreed bool) {
 	if !ok {
 		return
 	}
-	d.running = false
+	d.running, d.isRoutine = false, agreed
 	jitter := 0.9 + 0.2*s.random()
 	if !agreed {
 		d.at = now.Add(time.Duration(jitter * float64(min(retryAfter, s.every))))
 		return
 	}
 	d.agreed = now
-	d.at = now.Add(time.Duration(jitter * float64(s.every)))
+	d.at = RoundsOf(s.every).Nearest(now.Add(time.Duration(jitter * float64(s.every))))
 }
 
-// Busy notes that a pair's comparison did not begin, because one of the vnodes was in another.
+// Busy notes that a pair's comparison did not begin, because one of the vnodes was in another. A routine comparison
+// waits for the next round.
 func (s *Schedule) Busy(now time.Time, pair Pair) {
-	if d, ok := s.pairs[pair]; ok {
-		d.running = false
+	d, ok := s.pairs[pair]
+	if !ok {
+		return
+	}
+	d.running = false
+	if r := RoundsOf(s.every); d.isRoutine && r.Apart > 0 {
+		d.at = r.Nearest(now.Add(r.Apart))
+	} else {
 		d.at = now.Add(time.Duration((0.5 + s.random()) * float64(busyAfter)))
 	}
 }
@@ -169,7 +179,7 @@ func (s *Schedule) Busy(now time.Time, pair Pair) {
 // Oldest returns the longest time that any pair has gone without a successful comparison.
 func (s *Schedule) Oldest(now time.Time) time.Duration {
 	var oldest time.Duration
-	for _, d := range s.pairs {
+	for _, d := range s.order {
 		oldest = max(oldest, now.Sub(d.agreed))
 	}
 	return oldest

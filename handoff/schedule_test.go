@@ -43,6 +43,21 @@ func TestWhenAPairIsDue(t *testing.T) {
 		"agreed":                 {func(s *handoff.Schedule) { s.Done(now, pair, true) }, 60},
 		"failed":                 {func(s *handoff.Schedule) { s.Done(now, pair, false) }, 5},
 		"busy":                   {func(s *handoff.Schedule) { s.Busy(now, pair) }, 1},
+		"agreed after a round":   {func(s *handoff.Schedule) { s.Done(now.Add(2*time.Second), pair, true) }, 60},
+		"agreed before a round":  {func(s *handoff.Schedule) { s.Done(now.Add(3*time.Second), pair, true) }, 65},
+		"busy in a round": {func(s *handoff.Schedule) {
+			s.Done(now, pair, true)
+			s.Busy(now.Add(time.Minute), pair)
+		}, 65},
+		"busy after the peer came back": {func(s *handoff.Schedule) {
+			s.Done(now, pair, true)
+			s.Soon(now, pair.Peer)
+			s.Busy(now, pair)
+		}, 1},
+		"an interval too short for rounds": {func(s *handoff.Schedule) {
+			s.Set(now, 7*time.Second, []handoff.Pair{pair})
+			s.Done(now, pair, true)
+		}, 7},
 	} {
 		s := handoff.NewSchedule(0, func() float64 { return 0.5 })
 		s.Set(now, time.Minute, []handoff.Pair{pair})

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -30,7 +31,7 @@ func (m *Machine) startReaping() {
 	if m.now.Sub(r.due) > pass {
 		r.due = m.now // searches that were missed are not made up for
 	}
-	for !r.running && !m.now.Before(r.due) {
+	for !r.running && !m.now.Before(handoff.RoundsOf(pass).Nearest(r.due)) {
 		r.due = r.due.Add(every)
 		p := r.next % n
 		r.next = p + 1
