@@ -3,6 +3,7 @@ package gossipwire
 import (
 	"bytes"
 	"compress/lzw"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -115,6 +116,17 @@ func checkMembers(body io.Reader) error {
 		}
 	}
 	return nil
+}
+
+// compress returns a message of kindCompressed, as memberlist makes them.
+func compress(message []byte) []byte {
+	var packed bytes.Buffer
+	w := lzw.NewWriter(&packed, lzw.LSB, 8)
+	_, _ = w.Write(message) // a buffer takes everything
+	_ = w.Close()
+	// The record has two fields: the algorithm 0, and a string with a length of four bytes.
+	out := append([]byte{kindCompressed}, "\x82\xa4Algo\x00\xa3Buf\xdb"...)
+	return append(binary.BigEndian.AppendUint32(out, uint32(packed.Len())), packed.Bytes()...)
 }
 
 // decompress reads a message of kindCompressed, and returns the message in it.

@@ -85,16 +85,16 @@ func (s *stream) decrypt(r *bufio.Reader) (io.Reader, error) {
 
 // Write implements net.Conn. Memberlist writes a whole message with one call.
 func (s *stream) Write(message []byte) (int, error) {
-	keys := s.config.Keys()
-	if keys.sendsPlain() {
-		return s.Conn.Write(message)
+	out := compress(message)
+	if keys := s.config.Keys(); !keys.sendsPlain() {
+		header := encryptedHeader(len(out) + sealBytes)
+		sealed, err := keys.seal(out, slices.Concat(header, []byte(s.config.Label)))
+		if err != nil {
+			return 0, err
+		}
+		out = append(header, sealed...)
 	}
-	header := encryptedHeader(len(message) + sealBytes)
-	sealed, err := keys.seal(message, slices.Concat(header, []byte(s.config.Label)))
-	if err != nil {
-		return 0, err
-	}
-	if _, err := s.Conn.Write(append(header, sealed...)); err != nil {
+	if _, err := s.Conn.Write(out); err != nil {
 		return 0, err
 	}
 	return len(message), nil

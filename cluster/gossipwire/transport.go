@@ -32,7 +32,8 @@ func Wrap(m *memberlist.Config, c Config) {
 		closing: make(chan struct{}), closed: make(chan struct{}),
 	}
 	t.running.Go(t.run)
-	m.Transport, m.EnableCompression = t, true
+	// Memberlist would try to compress every ping, with 64 KiB of new memory for each. Streams compress by themselves.
+	m.Transport, m.EnableCompression = t, false
 	m.UDPBufferSize -= 2 + len(c.Label) + sealBytes // A kind and a length precede the label.
 }
 
