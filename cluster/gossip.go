@@ -39,6 +39,9 @@ const (
 	gossipDial = 5 * time.Second
 	// leaveWithin limits how long a member takes to tell the others that it stops.
 	leaveWithin = time.Second
+	// gossipEvery is how often memberlist passes on news, if it has any. Its ticker runs without news too, so it shares the
+	// ticks of the member's other loops (see clock.UntilTick).
+	gossipEvery = 250 * time.Millisecond
 )
 
 // gossip tracks which members are up. It wraps memberlist and implements memberlist's delegates.
@@ -124,7 +127,7 @@ func startGossip(c gossipConfig) (*gossip, error) {
 			return nil, fmt.Errorf("the address to advertise, %q: %w", c.advertise, err)
 		}
 	}
-	m.TCPTimeout = gossipDial
+	m.TCPTimeout, m.GossipInterval = gossipDial, gossipEvery
 	// With any time above 0, a dead member may come back at another address at once.
 	m.DeadNodeReclaimTime = time.Nanosecond
 	m.Delegate, m.Events, m.Ping, m.Alive = g, g, g, g
@@ -138,6 +141,7 @@ func startGossip(c gossipConfig) (*gossip, error) {
 		}
 	}
 	gossipwire.Wrap(m, gossipwire.Config{Label: c.clusterID, Keys: c.keys, Admit: c.admit, Refused: g.logRefusal})
+	time.Sleep(clock.UntilTick(min(m.GossipInterval, gossipEvery))) // memberlist's tickers count from its start
 	if g.list, err = memberlist.Create(m); err != nil {
 		_ = m.Transport.Shutdown()
 		return nil, fmt.Errorf("gossip on %s: %w", c.bind, err)
@@ -196,7 +200,7 @@ func (g *gossip) rejoin(ctx context.Context) {
 			})
 		}
 		all.Wait()
-		if !clock.Sleep(ctx, rejoinEvery/2+rand.N(rejoinEvery/2)) {
+		if !clock.Sleep(ctx, clock.UntilTick(rejoinEvery/2)+rand.N[time.Duration](2)*rejoinEvery/2) {
 			return
 		}
 	}

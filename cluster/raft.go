@@ -21,7 +21,7 @@ const (
 	// of the agreed state are not urgent, so slow elections do no harm.
 	raftHeartbeat = 1500 * time.Millisecond
 	raftElection  = 1500 * time.Millisecond
-	raftLease     = 1000 * time.Millisecond
+	raftLease     = 1200 * time.Millisecond
 	// raftCommit is how long a leader without new entries waits, at least, until it tells a follower again what is
 	// committed (see announceCommits). It waits as long before it repeats a failed message, so raftCommit must stay
 	// well below askWithin.
@@ -102,7 +102,8 @@ func startRaft(cs *consensus, name string, begin bool) (_ *raftLog, err error) {
 		logs = cs.config.wrapLogs(logs)
 	}
 	l.entries = &entries{LogStore: logs, snapshots: snapshots, log: cs.log, failed: cs.fail, running: &l.terms.running}
-	if l.raft, err = raft.NewRaft(c, (*fsm)(cs), l.entries, l.terms, snapshots, l.trans); err != nil {
+	trans := sharedHeartbeats{l.trans, l.streams.ctx, c.HeartbeatTimeout / ticksPerHeartbeatTimeout}
+	if l.raft, err = raft.NewRaft(c, (*fsm)(cs), l.entries, l.terms, snapshots, trans); err != nil {
 		return nil, err
 	}
 	l.terms.running.Store(true)
@@ -114,7 +115,7 @@ func raftConfig(cs *consensus, logger hclog.Logger) *raft.Config {
 	c.LocalID = raft.ServerID(cs.id.String())
 	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout, c.CommitTimeout = raftHeartbeat, raftElection, raftLease, raftCommit
 	if h := cs.config.heartbeat; h > 0 {
-		c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout, c.CommitTimeout = h, h, h/2, h/10
+		c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout, c.CommitTimeout = h, h, h*4/5, h/10
 	}
 	c.CommitTimeout = cmp.Or(cs.config.commitTimeout, c.CommitTimeout)
 	after := cmp.Or(cs.config.snapshotAfter, snapshotAfter)
