@@ -179,7 +179,9 @@ func (e *endpoint) startUnaryLocked(a *attempt) {
 	ctx, cancel := context.WithCancel(e.ctx)
 	a.cancel = cancel
 	e.mu.sent[a.id] = a
-	e.wg.Go(func() {
+	e.wg.Add(1)
+	e.c.workers.Do(func() {
+		defer e.wg.Done()
 		defer cancel()
 		response, err := e.unary(ctx, a)
 		e.mu.Lock()

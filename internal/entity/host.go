@@ -11,6 +11,7 @@ import (
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/gate"
+	"github.com/ringd/ringd/internal/base/workers"
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/internal/monitor/tracing"
 	"github.com/ringd/ringd/replica"
@@ -58,6 +59,8 @@ type Host struct {
 	calls  *gate.Gate
 	ctx    context.Context
 	cancel context.CancelFunc
+	// workers has the goroutines for the queues of entities, and for handlers.
+	workers *workers.Pool[func()]
 	// background counts the other goroutines, which stopBackground ends.
 	background     *gate.Gate
 	stopBackground context.CancelFunc
@@ -67,7 +70,7 @@ type Host struct {
 func NewHost(c Config) *Host {
 	h := &Host{
 		client: c.Client, router: c.Router, log: c.Logger, tracer: c.Tracer, time: c.Time, random: c.Random,
-		runners: make(map[string]*runner), calls: gate.New(), background: gate.New(),
+		runners: make(map[string]*runner), calls: gate.New(), background: gate.New(), workers: workers.ForFuncs(),
 	}
 	if h.random == nil {
 		h.random = rand.Uint64
@@ -106,6 +109,7 @@ const closeWithin = 2 * time.Second
 // Close refuses further calls, and waits for those under way. It returns an error if a handler ignores the end of its
 // context. Nothing that such a handler changes is stored.
 func (h *Host) Close() error {
+	defer h.workers.Close()
 	h.stopBackground()
 	drained := h.calls.Close()
 	isDrained := closesWithin(drained, closeWithin)

@@ -198,8 +198,14 @@ func (r *runner) appendLocked(e *entity, t *turn) error {
 	if most := r.def.Limits.QueueMax; len(e.queue) > most {
 		return r.overloaded("%d calls wait for the entity (QueueMax)", most)
 	}
-	if !e.isWorking && !r.host.calls.Go(func() { r.workOff(e) }) { // it begins with the lock, so it finds t
-		return ErrNotRunning
+	if !e.isWorking {
+		if !r.host.calls.Enter() {
+			return ErrNotRunning
+		}
+		r.host.workers.Do(func() {
+			defer r.host.calls.Leave()
+			r.workOff(e) // it begins with the lock, so it finds t
+		})
 	}
 	e.queue, e.isWorking = append(e.queue, t), true
 	r.addCallsLocked(1)

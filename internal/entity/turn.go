@@ -114,7 +114,7 @@ func (r *runner) runHandler(ctx context.Context, name string, handler func(conte
 	var answer replica.CallAnswer
 	var err error
 	hasReturned, ended := false, make(chan struct{})
-	go func() {
+	r.host.workers.Do(func() {
 		defer close(ended)
 		err = r.recovering(name, func() (err error) {
 			result, failure := handler(ctx)
@@ -122,7 +122,7 @@ func (r *runner) runHandler(ctx context.Context, name string, handler func(conte
 			return err
 		})
 		hasReturned = true
-	}()
+	})
 	<-ended
 	if !hasReturned {
 		err = r.reportPanic(name, "runtime.Goexit")

@@ -78,7 +78,7 @@ func New(m Member, a Admission) *Core {
 }
 
 // Close ends the core's idle goroutines. Requests that are under way go on.
-func (c *Core) Close() { c.workers.close() }
+func (c *Core) Close() { c.workers.pool.Close() }
 
 // StatusFunc describes a member and its cluster.
 type StatusFunc func(context.Context, *ringdv1.StatusRequest) (*ringdv1.StatusResponse, error)

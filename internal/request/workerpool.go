@@ -3,26 +3,12 @@ package request
 import (
 	"sync"
 	"sync/atomic"
-	"time"
+
+	"github.com/ringd/ringd/internal/base/workers"
 )
 
-// idleMax bounds how many workers wait for a job, and idleFor how long each of them waits. So a burst of
-// requests does not leave many goroutines behind.
-const (
-	idleMax = 1024
-	idleFor = 5 * time.Second
-)
-
-// workerPool runs jobs, such as clients' requests, in goroutines. A worker that has finished takes the next
-// job. Starting a goroutine for each request took a tenth of all processor time, because each stack has to grow
-// first.
-type workerPool struct {
-	next chan job
-	// closed is closed by close, which makes workers end when they have no job.
-	closed chan struct{}
-	close  func()
-	idle   atomic.Int32 // workers that wait, or are about to; at most idleMax
-}
+// workerPool runs jobs, such as clients' requests, in goroutines.
+type workerPool struct{ pool *workers.Pool[job] }
 
 // job is something for a worker to do.
 type job interface{ run() }
@@ -32,39 +18,10 @@ type jobFunc func()
 
 func (f jobFunc) run() { f() }
 
-func newWorkerPool() *workerPool {
-	closed := make(chan struct{})
-	return &workerPool{next: make(chan job), closed: closed, close: sync.OnceFunc(func() { close(closed) })}
-}
+func newWorkerPool() *workerPool { return &workerPool{workers.New(job.run)} }
 
 // do runs j in another goroutine at once. It does not block.
-func (p *workerPool) do(j job) {
-	select {
-	case p.next <- j:
-	default:
-		go p.work(j)
-	}
-}
-
-// work is a worker. It runs j, then the jobs that come while it waits.
-func (p *workerPool) work(j job) {
-	j.run()
-	enough := time.NewTimer(idleFor)
-	defer enough.Stop()
-	for p.idle.Add(1) <= idleMax {
-		enough.Reset(idleFor)
-		select {
-		case next := <-p.next:
-			p.idle.Add(-1)
-			next.run()
-			continue
-		case <-enough.C:
-		case <-p.closed:
-		}
-		break
-	}
-	p.idle.Add(-1)
-}
+func (p *workerPool) do(j job) { p.pool.Do(j) }
 
 // eachParallel bounds how many parts of one request run at the same time. It is enough to share syncs of the
 // disk. With more, one request could fill the queues of the vnodes.

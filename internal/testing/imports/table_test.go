@@ -214,7 +214,7 @@ var table = []row{
 		within: []string{
 			"api/ringd/v1", "ring", "causal", "crdt", "replica", "register", "quorum", "cluster/state", "cluster/account",
 			"internal/admission", "internal/access/audit", "internal/access/guard", "internal/feed", "internal/lockrecord",
-			"internal/base/clock", "internal/base/gate",
+			"internal/base/clock", "internal/base/gate", "internal/base/workers",
 		},
 		outside: []string{protobuf, xxhash},
 	},
@@ -246,7 +246,7 @@ var table = []row{
 	{
 		folder:  "client/...",
 		why:     "the client is imported by programs other than members: it brings nothing of the server with it",
-		within:  []string{"client/...", "api/ringd/v1", "internal/access/certs", "internal/base/clock", "internal/base/rawsock", "internal/pipewire", "internal/feed/position", "internal/base/textfile", "internal/lockrecord", "ring/...", "causal/..."},
+		within:  []string{"client/...", "api/ringd/v1", "internal/access/certs", "internal/base/clock", "internal/base/rawsock", "internal/pipewire", "internal/feed/position", "internal/base/textfile", "internal/base/workers", "internal/lockrecord", "ring/...", "causal/..."},
 		outside: []string{grpc, protobuf, xsys, otel + "/trace", otel + "/attribute", otel + "/codes"},
 	},
 	{
@@ -304,7 +304,7 @@ var table = []row{
 		why: "entities reach their states through the client, like any program, and so need no protocol of their own",
 		within: []string{
 			"client", "api/ringd/v1", "causal", "crdt", "replica", "ring", "cluster/state",
-			"internal/base/clock", "internal/event", "internal/base/gate", "internal/monitor/metrics", "internal/monitor/tracing",
+			"internal/base/clock", "internal/event", "internal/base/gate", "internal/base/workers", "internal/monitor/metrics", "internal/monitor/tracing",
 		},
 		outside: []string{xxhash, xsync},
 		tests:   []string{"internal/monitor/alarm", "internal/monitor/reading", grpc, protobuf},
@@ -438,6 +438,10 @@ var table = []row{
 		folder:  "internal/base/rawsock",
 		why:     "rawsock makes the system calls of a socket, for members and clients alike, and does not know what the bytes mean",
 		outside: []string{grpc, xsys},
+	},
+	{
+		folder: "internal/base/workers",
+		why:    "workers keeps goroutines, for members and clients alike, and does not know what their jobs do",
 	},
 	{
 		folder: "internal/base/gate",
