@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/ringd/ringd/api"
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/request"
 )
 
@@ -61,12 +62,20 @@ func (l *local) Invoke(ctx context.Context, method string, asked, response any) 
 	sent, _ := metadata.FromOutgoingContext(ctx)
 	ctx = metadata.NewIncomingContext(ctx, sent)
 	ctx = api.WithArrival(request.WithCaller(ctx, request.Program), api.Arrival{Traceparent: api.TraceparentOf(ctx)})
-	out, err := m.handler(m.service, ctx, func(into any) error {
-		proto.Merge(into.(proto.Message), asked.(proto.Message))
-		return nil
-	}, nil)
+	out, err := m.call(ctx, asked)
 	if err == nil {
 		proto.Merge(response.(proto.Message), out.(proto.Message))
 	}
 	return err
+}
+
+// call carries out a request on a copy of it. A put needs none, because the client has copied its value.
+func (m localMethod) call(ctx context.Context, asked any) (any, error) {
+	if put, ok := asked.(*ringdv1.PutRequest); ok {
+		return m.service.(ringdv1.KVServer).Put(ctx, put)
+	}
+	return m.handler(m.service, ctx, func(into any) error {
+		proto.Merge(into.(proto.Message), asked.(proto.Message))
+		return nil
+	}, nil)
 }
