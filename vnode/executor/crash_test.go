@@ -133,7 +133,9 @@ func TestCrashAtEverySync(t *testing.T) {
 		return nil
 	}))
 	store := open(t, fs)
-	pool, err := executor.Open(config(t, 1), store)
+	c := config(t, 1)
+	c.Vnode.SparseTrees = true // so that the crashes leave journals
+	pool, err := executor.Open(c, store)
 	if err != nil {
 		t.Fatal(err)
 	}
