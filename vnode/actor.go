@@ -178,6 +178,7 @@ func (p *partition) loadActor(h *history, class int) error {
 		// The vnode takes a new actor, for which it needs no record.
 		p.notice(NoticeReadFailed, "actor record: "+err.Error())
 		p.dropChangeLogs()
+		p.batch.Delete(h.actorKey(p.id, class))
 	}
 	p.clock = max(p.clock, r.clock)
 	if r.actor != 0 && h.isFallback {

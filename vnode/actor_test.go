@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode"
 )
 
@@ -58,6 +59,20 @@ func TestCleanMarkIsGoneWithTheFirstDot(t *testing.T) {
 	next := object(t, b.step(put("3", "i", "z", nil))["3"][0]).Siblings[0].Dot
 	if next.Actor == used.Actor {
 		t.Fatalf("dot %v after %v was lost", next, used)
+	}
+}
+
+// A vnode may never act as a fallback again, so no new record replaces the damaged one.
+func TestDamagedActorRecordIsReportedOnce(t *testing.T) {
+	b := newBench(t)
+	b.tamper(func(changes *storage.Batch) {
+		changes.Set(storage.AppendPartitionMetaKey(nil, uint32(partition), "lent.1"), []byte("damaged"))
+	})
+	for _, notices := range []int{1, 0} {
+		b.disk.Sync()
+		b.crash()
+		b.step(put("1", "k", "x", nil))
+		b.noticed(vnode.NoticeReadFailed, notices)
 	}
 }
 

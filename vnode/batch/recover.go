@@ -11,7 +11,8 @@ import (
 )
 
 // Recover does what CloseJournal would have done for the journals that a crash has left in the engine. No Batcher may
-// use the engine meanwhile. If an entry is damaged or missing, any value may be outdated, so all placeholders stay.
+// use the engine meanwhile. If an entry is damaged, or missing before a later one, any value may be outdated, so all
+// placeholders stay.
 //
 // Recover applies one batch, or none if there is no journal. It does not wait for the sync: a crash that loses this
 // batch loses all later ones too, and brings the journals back.
