@@ -8,8 +8,8 @@ var moves = []Plant{
 		Mistake: "objects of a move that outlast a crash without the rest of their batch get no index entries, so no comparison finds them",
 		Edits: []Edit{{
 			File: "vnode/partition.go",
-			Old:  "p.loadActors, p.indexFilled}",
-			New:  "p.loadActors}",
+			Old:  ", p.indexFilled}",
+			New:  "}",
 		}},
 		Tested: &Tested{Package: "./vnode", Test: "TestCrashWhileObjectsArrive"},
 	},
