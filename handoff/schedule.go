@@ -162,7 +162,7 @@ func (s *Schedule) Done(now time.Time, pair Pair, agreed bool) {
 }
 
 // Busy notes that a pair's comparison did not begin, because one of the vnodes was in another. A routine comparison
-// waits for the next round.
+// waits for the next round, but only once: a partition may have more pairs than an interval has rounds.
 func (s *Schedule) Busy(now time.Time, pair Pair) {
 	d, ok := s.pairs[pair]
 	if !ok {
@@ -170,7 +170,7 @@ func (s *Schedule) Busy(now time.Time, pair Pair) {
 	}
 	d.running = false
 	if r := RoundsOf(s.every); d.isRoutine && r.Apart > 0 {
-		d.at = r.Nearest(now.Add(r.Apart))
+		d.at, d.isRoutine = r.Nearest(now.Add(r.Apart)), false
 	} else {
 		d.at = now.Add(time.Duration((0.5 + s.random()) * float64(busyAfter)))
 	}

@@ -85,3 +85,27 @@ func TestPairsTakeTurns(t *testing.T) {
 	s.Set(now, time.Minute, pairs[1:])
 	wantSame(t, "oldest of the rest", s.Oldest(now), time.Hour)
 }
+
+// A vnode takes part in one comparison at a time. With n=all, it has more pairs than an interval has rounds.
+func TestNoPairOfAPartitionStarves(t *testing.T) {
+	now, pairs := time.Unix(1000, 0), make([]handoff.Pair, 20)
+	for i := range pairs {
+		pairs[i] = handoff.Pair{Peer: ring.MemberID{byte(i + 1)}, Copy: true}
+	}
+	s := handoff.NewSchedule(0, func() float64 { return 0.5 })
+	s.Set(now, time.Minute, pairs)
+	for range 600 {
+		now = now.Add(time.Second)
+		first, ok := s.Next(now)
+		if !ok {
+			continue
+		}
+		for other, ok := s.Next(now); ok; other, ok = s.Next(now) {
+			s.Busy(now, other)
+		}
+		s.Done(now, first, true)
+		if oldest := s.Oldest(now); oldest > 90*time.Second {
+			t.Fatalf("a pair has not been compared for %v", oldest)
+		}
+	}
+}
