@@ -52,7 +52,7 @@ func (l *local) serve() { _ = l.server.Serve(l.listener) }
 // Dial implements client.Local.
 func (l *local) Dial(ctx context.Context) (net.Conn, error) { return l.listener.DialContext(ctx) }
 
-// Invoke implements client.Local. It copies both messages, because the member shares the bytes of values with its caches.
+// Invoke implements client.Local. The caller and the member share no bytes, because the member keeps values in its caches.
 func (l *local) Invoke(ctx context.Context, method string, asked, response any) error {
 	m, ok := l.methods[method]
 	if !ok {
