@@ -3,7 +3,6 @@ package member
 import (
 	"context"
 
-	"github.com/ringd/ringd/internal/admission"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/internal/request"
@@ -13,11 +12,6 @@ import (
 
 var _ request.NewKeysWriter = (*Member)(nil)
 
-// newKeysPerPlace is how many new keys that are written together take one place at admission. With one place for a whole
-// bundle, even the lowest limit would let many clients fill the vnodes' queues. With a place for each key, the bundles of a single
-// client would wait for so long at a slow member that they were refused.
-const newKeysPerPlace = 16
-
 // PutNewKeys implements request.NewKeysWriter. Each put that it does not leave out counts as a request in the metrics.
 func (m *Member) PutNewKeys(ctx context.Context, writes []replica.Write) ([]replica.WriteResult, error) {
 	c, leave, err := m.enter()
@@ -25,10 +19,6 @@ func (m *Member) PutNewKeys(ctx context.Context, writes []replica.Write) ([]repl
 		return nil, err
 	}
 	defer leave()
-	for range (len(writes) - 1) / newKeysPerPlace { // the caller has one place
-		m.admitter.hold(admission.Write)
-		defer m.admitter.Leave(admission.Write)
-	}
 	began := clock.Now()
 	r, err := c.putNewKeys(ctx, writes)
 	if err != nil && quorum.LeavesAllOut(asError(err)) {

@@ -52,7 +52,6 @@ func TestNewKeysAreWrittenTogether(t *testing.T) {
 		must(t, err)
 		equal(t, "messages to an owner", stores.Load(), 3)
 		equal(t, "puts in the metrics", metric(t, m.observer.registry, "request_seconds", "put")-puts, len(keys)-1)
-		equal(t, "places at admission", m.admitter.load().Idle(), true)
 		equal(t, "siblings of the old key", out.Results[0].Response.GetSiblingCount(), 2)
 		equal(t, "field that is wrong", out.Results[1].Error.GetField(), "key")
 		equal(t, "siblings that were asked for", len(out.Results[2].Response.GetSiblings()), 1)

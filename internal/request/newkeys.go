@@ -105,6 +105,9 @@ func (c *Core) putBundles(ctx context.Context, o *offers, ended func(offer, quor
 			b.writes[j] = *put.write
 		}
 		_, err := c.part(ctx, bundlePut, b)
+		if !b.isAdmitted {
+			return // each put gets its own turn, so that one refusal does not count as many
+		}
 		for j, put := range bundles[i] {
 			if err != nil {
 				ended(put, quorum.Result{}, err)
@@ -117,8 +120,9 @@ func (c *Core) putBundles(ctx context.Context, o *offers, ended func(offer, quor
 
 // bundle is the puts of a bundle, as a request of its own.
 type bundle struct {
-	writes  []replica.Write
-	written []replica.WriteResult
+	writes     []replica.Write
+	isAdmitted bool
+	written    []replica.WriteResult
 }
 
 // bundlePut is the part of a batch or restore that is admitted for a bundle.
@@ -126,6 +130,7 @@ var bundlePut = row[*bundle, *emptypb.Empty]{
 	on:    func(b *bundle) account.Range { return bucketRange(b.writes[0].Key.Type, "") },
 	class: writes, timeout: func(b *bundle) *durationpb.Duration { return durationpb.New(b.writes[0].Options.Timeout) },
 	run: func(c *Core, ctx context.Context, b *bundle) (_ *emptypb.Empty, err error) {
+		b.isAdmitted = true
 		b.written, err = c.member.(NewKeysWriter).PutNewKeys(ctx, b.writes)
 		return new(emptypb.Empty), err
 	},
