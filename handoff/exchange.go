@@ -42,8 +42,10 @@ type Exchange struct {
 	announced   int
 	// hasSkipped says that a rehearsal has left out a leaf.
 	hasSkipped bool
-	stage      stage
-	chunk      chunk
+	// hasDescended says that sums were read after the beginning, and that the lives of the sides are not confirmed yet.
+	hasDescended bool
+	stage        stage
+	chunk        chunk
 	// clean is true as long as everything that differed was compared and sent.
 	clean    bool
 	waiting  int  // answers that have not come yet
@@ -284,11 +286,29 @@ func (x *Exchange) compare(fx *Effects) bool {
 	return true
 }
 
+// confirm fails the exchange if a side has lost data or started again since the beginning. Its sums may have changed to
+// leave out a lost write, which the seen that was noted still covers.
+func (x *Exchange) confirm(fx *Effects) {
+	x.hasDescended = false
+	for i := range x.sides {
+		x.ask(i, replica.Status{}, fx, func(m replica.Message) bool {
+			a, ok := m.(replica.StatusAnswer)
+			if ok && a.Life != x.sides[i].life {
+				x.fail(replica.Errorf(replica.KindAborted, "member %v lost data, or started again, while it was compared", x.sides[i].id), fx)
+			}
+			return ok
+		})
+	}
+}
+
+// mayAdopt reports whether the exchange has compared enough for the sides to change their seen.
+func (x *Exchange) mayAdopt() bool { return x.Agreed() && !x.config.Former && !x.hasSkipped }
+
 // adopt tells each side that it now has what the other side had seen at the beginning. This only covers
 // classes that both slots hold, because only those were compared.
 func (x *Exchange) adopt(fx *Effects) {
 	x.stage = adopting
-	if !x.Agreed() || x.config.Former || x.hasSkipped {
+	if !x.mayAdopt() {
 		return
 	}
 	for i := range x.sides {

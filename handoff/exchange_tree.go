@@ -47,9 +47,14 @@ func (x *Exchange) beginClasses() {
 // descend compares sums of the current class's hash trees until it has found all leaves that differ.
 func (x *Exchange) descend(now time.Time, fx *Effects) bool {
 	if len(x.classes) == 0 {
-		x.adopt(fx)
+		if x.hasDescended && x.mayAdopt() {
+			x.confirm(fx)
+		} else {
+			x.adopt(fx)
+		}
 		return true
 	}
+	x.hasDescended = true
 	if len(x.ranges) == 0 {
 		x.stage, x.lookAt = pausing, now.Add(x.config.SecondLook)
 		if len(x.leaves) == 0 {

@@ -177,8 +177,16 @@ func (h *host) wipe() {
 // step takes events and, unless batches are held, syncs what they made.
 func (h *host) step(events ...vnode.Event) []answered {
 	h.c.t.Helper()
-	fx := h.machine.Step(h.clock(), events, h.disk)
-	out := h.sort(fx)
+	out := h.take(h.machine.Step(h.clock(), events, h.disk))
+	if !h.held {
+		out = append(out, h.sync()...)
+	}
+	return out
+}
+
+// take carries out the effects of a step, and returns its answers.
+func (h *host) take(fx vnode.Effects) []answered {
+	h.c.t.Helper()
 	h.notices = append(h.notices, fx.Notices...)
 	if fx.Batch != nil {
 		if _, err := h.disk.Apply(fx.Batch); err != nil {
@@ -186,10 +194,7 @@ func (h *host) step(events ...vnode.Event) []answered {
 		}
 		h.open = append(h.open, fx.ID)
 	}
-	if !h.held {
-		out = append(out, h.sync()...)
-	}
-	return out
+	return h.sort(fx)
 }
 
 // sync makes all batches durable and returns what was answered thereupon.
@@ -201,7 +206,7 @@ func (h *host) sync() []answered {
 	h.disk.Sync()
 	last := h.open[len(h.open)-1]
 	h.open = nil
-	return h.sort(h.machine.Step(h.clock(), []vnode.Event{vnode.Synced{Batch: last}}, h.disk))
+	return h.take(h.machine.Step(h.clock(), []vnode.Event{vnode.Synced{Batch: last}}, h.disk))
 }
 
 func (h *host) clock() time.Time { return h.c.now.Add(h.ahead) }

@@ -187,16 +187,16 @@ func TestLostRecordOfASparseTree(t *testing.T) {
 	}
 }
 
-// Without its roots, or with an entry missing, a vnode trusts neither its entries nor its seen.
+// If a record of its trees is missing, a vnode trusts neither its entries nor its seen.
 func TestLostPartsOfASparseTree(t *testing.T) {
-	for _, lost := range []string{"roots", "entry"} {
+	for _, lost := range []string{"roots", "sparse", "entry"} {
 		c := sparseCluster(t, 50)
 		a := c.host("A")
 		c.overwrite("k0001", "first", "C")
 		c.agree("A", "B")
 		c.overwrite("k0001", "second", "C")
-		if lost == "roots" {
-			a.vanish(storage.AppendPartitionMetaKey(nil, uint32(part), "roots"))
+		if lost != "entry" {
+			a.vanish(storage.AppendPartitionMetaKey(nil, uint32(part), lost))
 			a.crash()
 		} else {
 			a.vanish(c.entryOf("A", "k0001"))
@@ -224,17 +224,75 @@ func TestCorruptRecordOfASparseTree(t *testing.T) {
 	wantSame(t, "moved object", moved.Object, good.Object)
 }
 
-// The records of a bucket type that a vnode does not know count again once it does.
+// The records of a bucket type that a vnode does not know don't look lost, and count again once it knows the type.
 func TestUnknownTypeInASparseTree(t *testing.T) {
 	c := sparseCluster(t, 20)
 	c.addType("other", 3)
 	c.write("A", replica.Write{Key: replica.Key{Type: "other", Bucket: "b", Key: "k"}, Value: []byte("v")})
+	c.write("A", replica.Write{Key: replica.Key{Type: "other", Bucket: "b", Key: "gone"}, Delete: true, Context: causal.Context{Seen: causal.Vector{{Actor: 3, Counter: 1}}}})
 	delete(c.types, "other")
 	c.host("A").restart()
-	c.checkTrees("A")
+	c.wantTreesRight("A")
 	wantSame(t, "sent without the type", c.agree("A", "B"), 0)
 	c.addType("other", 3)
-	wantSame(t, "sent with the type", c.agree("A", "B"), 1)
+	wantSame(t, "sent with the type", c.agree("A", "B"), 2)
+	wantSame(t, "losses reported", c.host("A").noticed(vnode.NoticeReadFailed), 0)
+}
+
+// A check finds a loss, and the trees are built again, between two requests of an exchange. The exchange then finds no
+// difference, but must not pass on the seen that it noted.
+func TestLossFoundDuringAnExchange(t *testing.T) {
+	c := sparseCluster(t, 20)
+	c.put("A", "lost", "v", nil, "C")
+	c.intercept = func(_ *host, m replica.Message) replica.Message {
+		if _, ok := m.(replica.Sums); ok {
+			c.intercept = nil
+			c.host("A").vanish(dataKeyOf(key("lost")))
+			c.checkTrees("A")
+			c.checkTrees("A")
+		}
+		return nil
+	}
+	_, err := c.exchange("A", "B")
+	wantSame(t, "error", err.Kind, replica.KindAborted)
+	c.agree("B", "C")
+	c.round()
+	c.wantAgreed("lost", "v")
+}
+
+// A check whose scan another check has begun anew catches up in short steps, and still finds a loss.
+func TestTwoChecksOfASparseTree(t *testing.T) {
+	c := sparseCluster(t, 200)
+	c.host("A").vanish(dataKeyOf(key("k0001")))
+	a := c.kept("A", replica.CheckTree{Limit: 16}).(replica.CheckAnswer)
+	for a.Last.Key < "k0170" {
+		a = c.kept("A", replica.CheckTree{Limit: 16, Started: true, After: a.Last}).(replica.CheckAnswer)
+	}
+	c.kept("A", replica.CheckTree{Limit: 16})
+	requests := 0
+	for ; !a.Done; requests++ {
+		a = c.kept("A", replica.CheckTree{Limit: 16, Started: true, After: a.Last}).(replica.CheckAnswer)
+	}
+	if requests < 5 || a.Sums != 1 {
+		t.Errorf("%d more requests found %d wrong sums", requests, a.Sums)
+	}
+}
+
+// When an earlier release joins, a vnode writes its entries by itself, so that it never has to say "ask again".
+func TestTreesBecomeDenseForAnEarlierRelease(t *testing.T) {
+	c := sparseCluster(t, 100)
+	a := c.host("A")
+	c.sparse = false
+	c.install()
+	c.put("A", "new", "v", nil)
+	for len(a.open) > 0 {
+		a.sync()
+	}
+	wantSame(t, "entries", a.entries(), 101)
+	a.crash()
+	_, isAnswered := c.kept("A", replica.Sums{Class: 3, Ranges: []replica.LeafRange{{To: c.leaves}}}).(replica.SumsAnswer)
+	wantSame(t, "sums at once after a crash", isAnswered, true)
+	c.wantTreesRight("A")
 }
 
 // Clients write and delete up to the fence, and one key all the time. Neither owner scans.
@@ -280,18 +338,21 @@ func TestTreesBecomeSparseAndDense(t *testing.T) {
 	wantSame(t, "entries", c.host("B").entries(), 40)
 
 	c.sparse = false
+	c.host("A").vanish(dataKeyOf(key("k0009")))
+	told := make(map[vnode.NoticeKind]int)
 	for _, name := range []string{"A", "B"} {
 		h := c.host(name)
 		h.disk = h.disk.Crash(0)
 		config := vnode.DefaultConfig()
 		config.Self, config.Installed, config.AnswerEntries = h.id, h.startedWith, 2
 		config.Random = func() uint64 { return 1 }
-		wantSame(t, "error", vnode.MakeTreesDense(c.now, config, h.disk), nil)
+		wantSame(t, "error", vnode.MakeTreesDense(c.now, config, h.disk, func(n vnode.Notice) { told[n.Kind]++ }), nil)
 		h.crash()
 		c.wantTreesRight(name)
 	}
 	wantSame(t, "entries of B", c.host("B").entries(), 41)
-	wantSame(t, "sent", c.round(), 1) // C is still sparse
+	wantSame(t, "losses reported", told[vnode.NoticeReadFailed], 1)
+	wantSame(t, "sent", c.round(), 2) // C is still sparse
 	c.wantAgreed("missed", "v")
 	wantSame(t, "scans of a dense tree", c.host("A").noticed(vnode.NoticeScanned), 0)
 }

@@ -3,6 +3,7 @@ package vnode
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/ringd/ringd/ring"
@@ -10,17 +11,48 @@ import (
 	"github.com/ringd/ringd/vnode/batch"
 )
 
+// Sparse trees become dense again when Installed.SparseTrees ends, because an earlier release has joined the cluster. Such
+// a member gives up its exchange when it is told to ask again, so it could never wait for a scan. Each vnode begins at its
+// next request. The executor then scans a page whenever a batch has become durable, and each page makes a batch.
+
+// queueForDense has the vnode's trees made dense, after those of the vnodes that wait already.
+func (p *partition) queueForDense() {
+	x := p.x
+	if !slices.Contains(x.toDense, p) {
+		x.toDense = append(x.toDense, p)
+		x.isDenseDue = x.isDenseDue || len(x.toDense) == 1
+	}
+}
+
+// continueDense scans the next page for the vnodes in the queue, if that is due.
+func (x *Executor) continueDense() {
+	if x.config.SparseTrees || x.stopped || x.hasFailed() || x.room != RoomEnough {
+		x.toDense = nil
+	}
+	for ; x.isDenseDue && len(x.toDense) > 0; x.toDense = x.toDense[1:] {
+		p := x.toDense[0]
+		if isDone, err := p.makeDense(1); err != nil {
+			p.notice(NoticeReadFailed, err.Error())
+		} else if !isDone {
+			p.rootsChanged() // so that there is a batch
+			break
+		}
+	}
+	x.isDenseDue = false
+}
+
 // MakeTreesDense gives every key in engine its entry in the hash trees, as releases without Installed.SparseTrees need
-// it. No executor may run on engine meanwhile. If it is interrupted, it can be called again.
-func MakeTreesDense(now time.Time, config Config, engine storage.Engine) error {
+// it. No executor may run on engine meanwhile. If it is interrupted, it can be called again. Notify
+// gets what the vnodes find meanwhile, such as lost records.
+func MakeTreesDense(now time.Time, config Config, engine storage.Engine, notify func(Notice)) error {
 	if err := batch.Recover(engine); err != nil {
 		return err
 	}
-	config.Index, config.Of, config.JournalEntries = 0, 1, 0
+	config.Index, config.Of, config.JournalEntries, config.SparseTrees = 0, 1, 0, false
 	x := NewExecutor(config)
 	for id := range x.ids() {
 		for page := (&densePage{partition: id}); !page.isLast; {
-			if err := x.stepDurably(now, page, engine); err != nil || page.err != nil {
+			if err := x.stepDurably(now, page, engine, notify); err != nil || page.err != nil {
 				return fmt.Errorf("the hash trees of partition %d: %w", id, cmp.Or(err, page.err))
 			}
 		}
@@ -29,8 +61,11 @@ func MakeTreesDense(now time.Time, config Config, engine storage.Engine) error {
 }
 
 // stepDurably handles one event, and waits until its batch is durable.
-func (x *Executor) stepDurably(now time.Time, e Event, engine storage.Engine) error {
+func (x *Executor) stepDurably(now time.Time, e Event, engine storage.Engine, notify func(Notice)) error {
 	fx := x.Step(now, []Event{e}, engine)
+	for _, n := range fx.Notices {
+		notify(n)
+	}
 	if fx.Batch == nil {
 		return nil
 	}
@@ -54,25 +89,31 @@ func (*densePage) event() {}
 // pagesPerSync is how many pages of a scan share a batch of MakeTreesDense.
 const pagesPerSync = 8
 
-// makeDense indexes the next records of a partition. After the last, it marks the trees as dense.
-func (x *Executor) makeDense(id ring.PartitionID) (isDone bool, err error) {
-	p, err := x.partition(id)
-	if err != nil || p.sparse == nil {
-		return true, err
+func (x *Executor) takeDensePage(e *densePage) {
+	var p *partition
+	if p, e.err = x.partition(e.partition); e.err == nil {
+		e.isLast, e.err = p.makeDense(pagesPerSync)
 	}
+}
+
+// makeDense scans up to so many pages. Once all leaves are indexed, it marks the trees as dense.
+func (p *partition) makeDense(pages int) (isDone bool, err error) {
 	t := p.sparse
-	if t.scan == nil {
-		p.beginScan(nil).indexesAll = true
+	if t == nil {
+		return true, nil
 	}
-	for i := 0; i < pagesPerSync && t.scan != nil; i++ {
+	for ; pages > 0 && !t.isAllIndexed; pages-- {
+		if t.scan == nil {
+			p.beginScan(nil)
+		}
 		if err := p.scanPage(); err != nil {
 			return false, err
 		}
 	}
-	if t.scan != nil || t.roots.isDoubted {
-		return false, nil
+	if t.isAllIndexed {
+		p.removeRoots()
+		p.outdateSavedTrees() // nothing could hold them against the roots any more
+		p.sparse = nil
 	}
-	p.removeRoots()
-	p.sparse = nil
-	return true, nil
+	return t.isAllIndexed, nil
 }

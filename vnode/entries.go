@@ -47,12 +47,12 @@ func (p *partition) indexLeaves(tr *trees, m replica.Entries) error {
 		t.needed.add(at)
 		if tr.leaf(m.Class, leaf) == 0 {
 			t.indexed.add(at) // an empty leaf lacks no entry
-		} else if !t.indexed.has(at) {
+		} else if !p.isIndexed(at) {
 			lacking.add(at)
 		}
 	}
 	return p.scanForExchange(func() bool {
-		return !slices.ContainsFunc(m.Leaves, func(leaf uint32) bool { return !t.indexed.has(p.x.leafID(m.Class, leaf)) })
+		return !slices.ContainsFunc(m.Leaves, func(leaf uint32) bool { return !p.isIndexed(p.x.leafID(m.Class, leaf)) })
 	}, lacking)
 }
 

@@ -37,6 +37,7 @@ type Installed struct {
 	Sheds bool
 	// SparseTrees allows the vnodes to leave out entries of their hash trees. A release that does not know this would lose
 	// data on such a store. So the caller must have made sure, durably, that none starts on it before [MakeTreesDense] has run.
+	// Without it, vnodes that get requests write the missing entries again.
 	SparseTrees bool
 	// HintBytesMax bounds the hints that this executor keeps.
 	HintBytesMax int64

@@ -25,7 +25,7 @@ type root struct {
 }
 
 // unknownClass stands for the class of a bucket type that the agreed state no longer has. Such records are in no tree.
-// Their root has only a count.
+// Their root sums up the live ones, so that the sum over all classes stays what it was.
 const unknownClass = 0
 
 func (rs *roots) of(class int) *root {
@@ -37,19 +37,19 @@ func (rs *roots) of(class int) *root {
 
 func (r *root) add(change root) { r.sum, r.count = r.sum^change.sum, r.count+change.count }
 
-// count returns the number of keys in all classes.
-func (rs *roots) count() (n int64) {
+// total adds up the roots of all classes.
+func (rs *roots) total() (all root) {
 	for _, r := range rs.classes {
-		n += r.count
+		all.add(r)
 	}
-	return n
+	return all
 }
 
 // sums returns the sums of the classes that have keys, as trees.roots does.
 func (rs *roots) sums() []replica.Root {
 	var sums []replica.Root
 	for class, r := range rs.classes {
-		if r.sum != 0 {
+		if r.sum != 0 && class != unknownClass {
 			sums = append(sums, replica.Root{Class: class, Sum: r.sum})
 		}
 	}
@@ -87,22 +87,23 @@ func (p *partition) removeRoots() {
 	p.batch.Delete(partitionKey(p.id, recordRoots))
 }
 
-// loadRoots finds out whether the vnode's trees are sparse, and loads their roots. A record of its own says that they
-// are sparse. Otherwise a vnode that has lost its roots would trust its entries.
+// loadRoots finds out whether the vnode's trees are sparse, and loads their roots. Two records say that they are, because
+// a vnode that has lost the only one would trust its entries.
 func (p *partition) loadRoots() error {
-	_, isSparse, err := p.get(partitionKey(p.id, recordSparse))
-	if err != nil || !isSparse {
-		return err
-	}
-	encoded, found, err := p.get(partitionKey(p.id, recordRoots))
+	_, isMarked, err := p.get(partitionKey(p.id, recordSparse))
 	if err != nil {
 		return err
 	}
-	t := &sparseTrees{isMarked: true}
+	encoded, hasRoots, err := p.get(partitionKey(p.id, recordRoots))
+	if err != nil || !isMarked && !hasRoots {
+		return err
+	}
+	t := &sparseTrees{isMarked: isMarked}
 	p.sparse = t
-	if t.roots, err = decodeRoots(encoded); err != nil {
-		// Where one record has vanished, others may have. A corrupt one says nothing about them.
-		p.distrustTrees(!found, "roots of the hash trees: "+err.Error())
+	if !isMarked || !hasRoots {
+		p.distrustTrees(true, "a record of the hash trees is missing") // other records may have vanished too
+	} else if t.roots, err = decodeRoots(encoded); err != nil {
+		p.distrustTrees(false, "roots of the hash trees: "+err.Error())
 	}
 	if p.trees != nil && (t.roots.isDoubted || !slices.Equal(p.trees.roots(), t.roots.sums())) {
 		p.trees = nil

@@ -31,7 +31,8 @@ type sparseTrees struct {
 	typesKnown int
 
 	// Invariant: an indexed leaf has the entries that it would have in a dense tree.
-	indexed leafSet
+	indexed      leafSet
+	isAllIndexed bool
 	// needed has the leaves that exchanges have asked for. At reviewAt, only they stay indexed.
 	needed   leafSet
 	reviewAt time.Time
@@ -54,16 +55,19 @@ func (p *partition) tendTrees() {
 		}
 		return
 	}
-	if !x.now.Before(t.reviewAt) {
+	if !x.config.SparseTrees {
+		p.queueForDense()
+	} else if !x.now.Before(t.reviewAt) {
 		t.indexed.keepOnly(t.needed)
-		t.needed, t.reviewAt = nil, x.now.Add(x.config.IndexedFor)
+		t.isAllIndexed, t.needed, t.reviewAt = false, nil, x.now.Add(x.config.IndexedFor)
 	}
 	if t.recent != nil && x.config.Moves[p.id].From != x.config.Self {
 		t.recent = nil
 	}
 	if t.typesKnown != len(x.types) {
 		t.typesKnown = len(x.types)
-		if t.roots.of(unknownClass).count > 0 {
+		if unknown := t.roots.of(unknownClass); unknown.count > 0 {
+			*unknown = root{}
 			p.doubtTrees() // records that no tree counts may have a class now
 		}
 	}
@@ -95,7 +99,9 @@ func (p *partition) becomeSparse() {
 }
 
 // isIndexed reports whether the entries of a leaf are complete.
-func (p *partition) isIndexed(at leafID) bool { return p.sparse == nil || p.sparse.indexed.has(at) }
+func (p *partition) isIndexed(at leafID) bool {
+	return p.sparse == nil || p.sparse.isAllIndexed || p.sparse.indexed.has(at)
+}
 
 // keepsEntries reports whether the live objects of a leaf get entries.
 func (p *partition) keepsEntries(at leafID) bool {
@@ -109,7 +115,8 @@ func (p *partition) doubtTrees() {
 	if t == nil {
 		return
 	}
-	t.roots.isDoubted, t.scan, t.indexed, p.trees = true, nil, nil, nil
+	t.roots.isDoubted, t.scan, p.trees = true, nil, nil
+	t.indexed, t.isAllIndexed = nil, false
 	p.outdateSavedTrees()
 	p.rootsChanged()
 }

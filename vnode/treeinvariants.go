@@ -78,8 +78,9 @@ func (p *partition) checkInvariants(objects map[replica.Key]causal.Object, entri
 		leaves[at] ^= share.sum
 	}
 	have := &p.sparse.roots
-	if isExact := !have.isDoubted && !have.isUncounted; have.count() > right.count() || isExact && have.count() < right.count() {
-		return fmt.Errorf("counts %d keys instead of %d", have.count(), right.count())
+	counted, keys := have.total().count, right.total().count
+	if isExact := !have.isDoubted && !have.isUncounted; counted > keys || isExact && counted < keys {
+		return fmt.Errorf("counts %d keys instead of %d", counted, keys)
 	}
 	if !have.isDoubted && !slices.Equal(have.sums(), right.sums()) {
 		return errors.New("has wrong roots")

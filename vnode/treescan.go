@@ -2,7 +2,6 @@ package vnode
 
 import (
 	"bytes"
-	"slices"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -46,9 +45,10 @@ func (s *treeScan) hasPassed(p *partition, k replica.Key) bool {
 	return bytes.Compare(appendDataKey(space[:0], p.id, k), s.next) < 0
 }
 
-// beginScan begins a scan that indexes the given leaves. It takes the place of a scan under way.
+// beginScan begins a scan that indexes the given leaves, or all if the trees are to become dense. It takes the place of a
+// scan under way.
 func (p *partition) beginScan(leaves leafSet) *treeScan {
-	s := &treeScan{sums: p.x.newTrees(), leaves: leaves, typesKnown: len(p.x.types)}
+	s := &treeScan{sums: p.x.newTrees(), leaves: leaves, indexesAll: !p.x.config.SparseTrees, typesKnown: len(p.x.types)}
 	s.next, _ = storage.DataRange(uint32(p.id))
 	p.sparse.scan = s
 	return s
@@ -125,8 +125,7 @@ func (p *partition) readPage(from []byte) (page []scanned, next []byte, err erro
 func (p *partition) countRecord(s *treeScan, r *scanned) error {
 	class := p.x.types[r.key.Type].class
 	if class == unknownClass {
-		s.roots.of(class).count++
-		return nil
+		return p.countUnknown(s, r)
 	}
 	e, err := p.stateOf(class, r)
 	if err != nil || !e.exists {
@@ -136,6 +135,32 @@ func (p *partition) countRecord(s *treeScan, r *scanned) error {
 	s.add(class, leaf, e.share(hash))
 	if e.isLive && s.indexes(p.x.leafID(class, leaf)) {
 		p.setEntry(class, leaf, r.key, e.version)
+	}
+	return nil
+}
+
+// countUnknown takes a record of an unknown bucket type out of the tree that may have counted it.
+func (p *partition) countUnknown(s *treeScan, r *scanned) error {
+	e := liveEntry(r.digest)
+	if r.encoded != nil {
+		if o, err := causal.DecodeObject(r.encoded); err != nil {
+			e = damagedEntry(r.encoded)
+		} else {
+			e = entryState{o.Live(), o.Digest(), o.Live()}
+		}
+	}
+	leaf, hash := p.x.leafOf(r.key)
+	s.roots.of(unknownClass).add(e.share(hash))
+	for class := 1; class <= p.x.classes(); class++ {
+		version, hasEntry, err := p.entry(class, r.key)
+		switch {
+		case err != nil && !isCorrupt(err):
+			return err
+		case hasEntry && e.isLive:
+			p.batch.Delete(p.entryKey(class, leaf, r.key))
+		case hasEntry:
+			p.changeEntry(class, r.key, entryState{exists: true, version: version}, entryState{})
+		}
 	}
 	return nil
 }
@@ -164,20 +189,22 @@ func damagedEntry(record []byte) entryState { return liveEntry(xxhash.Sum64(reco
 func (p *partition) endScan(s *treeScan) {
 	t := p.sparse
 	t.scan = nil
-	if s.roots.count() > 0 {
+	want, found := t.roots.total(), s.roots.total()
+	if found.count > 0 {
 		p.notice(NoticeScanned, "")
 	}
-	switch missing := t.roots.count() - s.roots.count(); {
+	switch missing := want.count - found.count; {
 	case missing > 0:
 		s.isRefuted = true
 		p.distrustTrees(true, missingRecords(missing))
-	case !t.roots.isDoubted && !slices.Equal(t.roots.sums(), s.roots.sums()):
+	case !t.roots.isDoubted && want.sum != found.sum:
 		s.isRefuted = true
 		p.distrustTrees(t.roots.isUncounted, "the records are not those that the hash tree sums up")
 	default:
 		isChanged := !bytes.Equal(t.roots.append(nil), s.roots.append(nil))
 		t.roots, t.typesKnown, p.trees = s.roots, s.typesKnown, s.sums
 		t.indexed.addAll(s.leaves)
+		t.isAllIndexed = t.isAllIndexed || s.indexesAll
 		if isChanged {
 			p.rootsChanged()
 			p.x.saveRoots() // now, so that the answer waits for them
@@ -217,11 +244,11 @@ func (p *partition) errDoubted() error {
 	return replica.Errorf(replica.KindAborted, "member %v has to build its hash trees of partition %d again", p.x.config.Self, p.id)
 }
 
-// checkAlong advances the scan of a replica.CheckTree up to the key last, or to its end if isDone. The first page of
-// a check begins the scan. With the last page, checkAlong reports whether the scan has contradicted the roots.
-func (p *partition) checkAlong(isFirst bool, last replica.Key, isDone bool) (isRefuted bool, err error) {
+// checkAlong advances the scan of a replica.CheckTree as far as the page in the answer goes. The first page of a check
+// begins the scan. The check is not done before the scan is, and its last page counts a contradiction as a wrong sum.
+func (p *partition) checkAlong(m replica.CheckTree, answer *replica.CheckAnswer) error {
 	t := p.sparse
-	if isFirst {
+	if !m.Started {
 		// A scan under way may have passed a record that was lost since. The new one does its work too.
 		var leaves leafSet
 		if t.scan != nil {
@@ -230,14 +257,21 @@ func (p *partition) checkAlong(isFirst bool, last replica.Key, isDone bool) (isR
 		t.check = p.beginScan(leaves)
 	}
 	s := t.check
-	for s != nil && t.scan == s && (isDone || !s.hasPassed(p, last)) {
+	if s == nil {
+		return nil
+	}
+	// The scan is far behind if another check has begun it anew. It then catches up over several requests.
+	pages := answer.Checked/p.x.entriesMax(scanRecords) + p.x.config.AnswerBytes/scanBytes + 2
+	for ; pages > 0 && t.scan == s && (answer.Done || !s.hasPassed(p, answer.Last)); pages-- {
 		if err := p.scanPage(); err != nil {
-			return false, err
+			return err
 		}
 	}
-	if !isDone || s == nil {
-		return false, nil
+	if answer.Checked == 0 && t.scan == s {
+		answer.Last = m.After
 	}
-	t.check = nil
-	return s.isRefuted, nil
+	if answer.Done = answer.Done && t.scan != s; answer.Done && s.isRefuted {
+		answer.Sums++
+	}
+	return nil
 }

@@ -44,7 +44,7 @@ func (d *dataStore) open(ctx context.Context, filesMax int, proven bool, now *ti
 	c.Vnode.Self, c.Vnode.Installed = d.dir.ID(), d.forVnodes(agreed)
 	c.Vnode.StartCount, c.Vnode.Proven, c.Vnode.Random = d.node.Starts(), proven, randomUint64
 	c.Vnode.Clock = now.forVnodes()
-	if err := d.prepareGoingBack(c.Vnode); err != nil {
+	if err := d.prepareGoingBack(c.Vnode, notice); err != nil {
 		return err
 	}
 	c.CacheBytes = int(d.memory.Records)

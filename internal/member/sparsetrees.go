@@ -32,11 +32,17 @@ func (d *dataStore) forVnodes(agreed *state.State) vnode.Installed {
 
 // prepareGoingBack makes the store fit for an earlier release, if the member runs as one (--wire-max). Call it before the
 // vnodes start.
-func (d *dataStore) prepareGoingBack(c vnode.Config) error {
+func (d *dataStore) prepareGoingBack(c vnode.Config, notice func(vnode.Notice)) error {
 	if !d.dir.HasSparseTrees() || d.knowsSparseTrees() {
 		return nil
 	}
-	if err := vnode.MakeTreesDense(clock.Now(), c, d.store); err != nil {
+	report := func(n vnode.Notice) {
+		// Nothing repairs yet. The running vnodes find corrupt records and incomplete data again, but not a loss.
+		if n.Kind == vnode.NoticeReadFailed {
+			notice(n)
+		}
+	}
+	if err := vnode.MakeTreesDense(clock.Now(), c, d.store, report); err != nil {
 		return fmt.Errorf("preparing the store for --wire-max %d: %w", d.config.WireMax, err)
 	}
 	return d.dir.SetSparseTrees(false)

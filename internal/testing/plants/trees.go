@@ -20,8 +20,8 @@ var trees = []Plant{
 		Mistake: "a scan is not held against the roots, so a record that the disk has lost is deleted at the other owners",
 		Edits: []Edit{{
 			File: "vnode/treescan.go",
-			Old:  "	t.scan = nil\n	if s.roots.count() > 0 {",
-			New:  "	t.scan, t.roots = nil, s.roots\n	if s.roots.count() > 0 {",
+			Old:  "want, found := t.roots.total(), s.roots.total()",
+			New:  "want, found := s.roots.total(), s.roots.total()",
 		}},
 		Tested: &Tested{Package: "./handoff", Test: "TestLostRecordOfASparseTree"},
 	},

@@ -7,13 +7,13 @@ import (
 )
 
 // hasSparseTrees reports whether the member's vnodes may leave out entries of their hash trees. In some runs none may. In
-// others, each member may from its second start on, so that sparse trees grow out of dense ones, and meet dense ones.
+// others, each member may after every other start, so that sparse and dense trees grow out of each other, and meet.
 func (m *member) hasSparseTrees() bool {
 	switch m.w.config.Seed / 2 % 6 {
 	case 4:
 		return false
 	case 5:
-		return m.dir.Count > 1
+		return m.dir.Count%2 == 0
 	}
 	return true
 }
