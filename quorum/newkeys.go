@@ -22,6 +22,8 @@ type newKeys struct {
 	writes []replica.Write
 
 	fan fanout // of step 1
+	// giveUpAt is when a sloppy step 1 has waited for every owner in turn. Single puts can then read from fallbacks. Zero is never.
+	giveUpAt time.Time
 	// open has the indexes of the writes that are not left out so far.
 	open []int
 
@@ -33,12 +35,14 @@ type newKeys struct {
 // were. There is at least one put. All are plain values of one bucket type in v.Partition, with the options of v and the
 // same IfAbsent. None has a context, another condition, Once or Return.
 //
-// The op refuses all puts unless View.Self is an owner and the bucket type is not strict.
+// The op leaves all puts out unless View.Self is an owner and the bucket type is not strict. It also does so if it fails before it
+// has written anything, and with time left. Each put may then succeed by itself, for example at another owner.
 func NewPutOfNewKeys(v View, writes []replica.Write) Op {
+	n := &newKeys{view: v, writes: writes}
 	if v.Quorums.Linearizable || !v.isUp(v.Self) {
-		return refusal{replica.Errorf(replica.KindNotOwner, "member %v does not coordinate new keys of partition %d together", v.Self, v.Partition)}
+		return n
 	}
-	n := &newKeys{view: v, writes: writes, open: make([]int, len(writes))}
+	n.open = make([]int, len(writes))
 	for i := range n.open {
 		n.open[i] = i
 	}
@@ -56,17 +60,24 @@ func (n *newKeys) Step(now time.Time, e replica.Event) Effects {
 	if !n.view.Deadline.IsZero() && !now.Before(n.view.Deadline) {
 		return ended(Result{Err: unknown(n.fan.need, n.fan.got(), false)})
 	}
+	if _, isFirst := e.(replica.Begin); isFirst && n.view.Quorums.Sloppy {
+		n.giveUpAt = now.Add(n.view.ReadAfter * time.Duration(len(n.view.Owners)-n.fan.need+1))
+	}
 	n.hear(e)
 	switch {
 	case len(n.open) == 0:
-		return ended(Result{Written: make([]replica.WriteResult, len(n.writes))})
+		return ended(n.noneWritten())
 	case n.fan.enough():
 		n.beginPut()
 		return n.stepPut(now, replica.Begin{})
-	case n.fan.hopeless():
-		return ended(Result{Err: unavailable(n.fan.need, n.fan.got(), false, n.fan.lastErr)})
+	case n.fan.hopeless(), !n.giveUpAt.IsZero() && !now.Before(n.giveUpAt):
+		return ended(n.noneWritten())
 	}
 	return n.ask(now)
+}
+
+func (n *newKeys) noneWritten() Result {
+	return Result{Written: make([]replica.WriteResult, len(n.writes))}
 }
 
 // ask sends FindNew to as many owners as are needed.
@@ -84,7 +95,7 @@ func (n *newKeys) ask(now time.Time) (fx Effects) {
 		a.state, a.since, a.seq = outstanding, now, uint32(i+1)
 		fx.Sends = append(fx.Sends, replica.Send{Seq: a.seq, To: a.id, Message: question})
 	}
-	fx.Tick = earliest(n.view.Deadline, n.fan.expire(now))
+	fx.Tick = earliest(earliest(n.view.Deadline, n.giveUpAt), n.fan.expire(now))
 	return fx
 }
 
@@ -97,14 +108,9 @@ func (n *newKeys) hear(e replica.Event) {
 	}
 	n.fan.order[i].state = failed
 	answer, _ := e.(replica.Answer)
-	switch m := answer.Message.(type) {
-	case replica.FindNewAnswer:
-		if len(m.IsNew) == len(n.writes) {
-			n.fan.order[i].state = answered
-			n.open = slices.DeleteFunc(n.open, func(j int) bool { return !m.IsNew[j] })
-		}
-	case replica.Failure:
-		n.fan.lastErr = m.Err
+	if m, ok := answer.Message.(replica.FindNewAnswer); ok && len(m.IsNew) == len(n.writes) {
+		n.fan.order[i].state = answered
+		n.open = slices.DeleteFunc(n.open, func(j int) bool { return !m.IsNew[j] })
 	}
 }
 
@@ -132,8 +138,12 @@ func (n *newKeys) stepPut(now time.Time, e replica.Event) Effects {
 		}
 	}
 	fx := n.put.Step(now, e)
-	if fx.Result != nil && fx.Result.Err == nil {
-		*fx.Result = n.result(now)
+	switch r := fx.Result; {
+	case r == nil:
+	case r.Err == nil:
+		*r = n.result(now)
+	case !r.Err.MaybeApplied && r.Err.Kind != replica.KindUnknown:
+		*r = n.noneWritten()
 	}
 	return fx
 }
@@ -155,10 +165,4 @@ func (n *newKeys) result(now time.Time) Result {
 		written[n.open[taken]] = replica.WriteResult{Context: causal.Context{Seen: o.Context}, Siblings: len(n.view.shown(o, now).Siblings)}
 	}
 	return Result{Written: written}
-}
-
-// LeavesAllOut reports whether the op of [NewPutOfNewKeys] has failed with err before it wrote anything, and with time left.
-// Each put may then succeed by itself, for example at another owner.
-func LeavesAllOut(err *replica.Error) bool {
-	return !err.MaybeApplied && err.Kind != replica.KindUnknown
 }

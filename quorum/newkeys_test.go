@@ -75,6 +75,13 @@ func TestNewKeysWithIfAbsentAskAMajority(t *testing.T) {
 func TestNewKeysThatFail(t *testing.T) {
 	strict := viewAt("a", "")
 	strict.Quorums.Linearizable = true
+	sloppy := viewAt("a", "")
+	sloppy.Quorums.Sloppy = true
+	wait := func(d *driver) {
+		for d.result == nil {
+			d.tick()
+		}
+	}
 	for name, c := range map[string]struct {
 		view                   quorum.View
 		ifAbsent, leavesAllOut bool
@@ -87,11 +94,8 @@ func TestNewKeysThatFail(t *testing.T) {
 			d.answer("b", nil)
 			d.answer("c", refused(replica.KindUnavailable))
 		}},
-		"no answer in time": {viewAt("a", ""), true, false, func(d *driver) {
-			for d.result == nil {
-				d.tick()
-			}
-		}},
+		"no answer in time":                    {viewAt("a", ""), true, false, wait},
+		"silent owners, where fallbacks count": {sloppy, true, true, wait},
 		"too few acknowledgements": {viewAt("a", "de"), false, false, func(d *driver) {
 			d.answer("a", taking(nil, 0))
 			d.answer("b", nil)
@@ -100,7 +104,9 @@ func TestNewKeysThatFail(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := drive(t, quorum.NewPutOfNewKeys(c.view, putsOf("xy", c.ifAbsent)))
-			if c.fail(d); d.result == nil || d.result.Err == nil || quorum.LeavesAllOut(d.result.Err) != c.leavesAllOut {
+			if c.fail(d); c.leavesAllOut {
+				d.wantCounters(0, 0)
+			} else if d.result == nil || d.result.Err == nil {
 				t.Errorf("the result is %+v", d.result)
 			}
 		})

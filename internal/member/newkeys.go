@@ -21,9 +21,6 @@ func (m *Member) PutNewKeys(ctx context.Context, writes []replica.Write) ([]repl
 	defer leave()
 	began := clock.Now()
 	r, err := c.putNewKeys(ctx, writes)
-	if err != nil && quorum.LeavesAllOut(asError(err)) {
-		return make([]replica.WriteResult, len(writes)), nil
-	}
 	for i := range writes {
 		if w := &writes[i]; err != nil || !r.Written[i].Context.Empty() {
 			m.observer.observe(observed{ctx: ctx, op: metrics.Put, key: w.Key, bytes: len(w.Value), began: began}, new(quorum.Result), err)
@@ -36,7 +33,8 @@ func (c *coordinator) putNewKeys(ctx context.Context, writes []replica.Write) (q
 	first := &writes[0]
 	v, err := c.view(ctx, first.Key, first.Options)
 	if err != nil {
-		return quorum.Result{}, err
+		// Each put gets this error when it comes by itself.
+		return quorum.Result{Written: make([]replica.WriteResult, len(writes))}, nil
 	}
 	return await(func(done func(quorum.Result, error)) {
 		c.launch(quorum.NewPutOfNewKeys(v, writes), v, waiter{ctx, metrics.Put, first.Key, done})

@@ -17,7 +17,7 @@ const (
 )
 
 // runLoader writes bundles of keys (quorum.NewPutOfNewKeys) until faults end, and reads what was acknowledged. Most keys are new.
-// The others were in an earlier bundle, which may have reached only some of their owners. No key is ever deleted.
+// The others were in an earlier bundle, which may have reached only some of their owners. Some were deleted since.
 func (w *world) runLoader() {
 	w.after(w.upTo(loadPause), func() {
 		if w.healed {
@@ -78,8 +78,8 @@ func (w *world) load(keys []string) {
 	}, func(r quorum.Result) {
 		for i, op := range ops {
 			switch {
-			case r.Err != nil && !quorum.LeavesAllOut(r.Err):
-			case r.Err != nil || r.Written[i].Context.Empty():
+			case r.Err != nil:
+			case r.Written[i].Context.Empty():
 				w.reach("put left out of a bundle")
 				w.check.refused(op)
 			default:
@@ -105,10 +105,30 @@ func (w *world) checkLoaded(op *operation, written replica.WriteResult) {
 	w.after(w.upTo(opTimeout), func() {
 		began := w.now
 		w.get(op.write.Key, func(r quorum.Result) {
-			if r.Err == nil {
-				w.check.read(op.key, valuesOf(r.Object))
-				w.check.majorityRead(op.key, valuesOf(r.Object), began)
+			if r.Err != nil {
+				return
+			}
+			w.check.read(op.key, valuesOf(r.Object))
+			w.check.majorityRead(op.key, valuesOf(r.Object), began)
+			if r.Object.Live() && w.chance(30) {
+				w.unload(op.key, r)
 			}
 		})
+	})
+}
+
+// unload deletes what a read has found of a loaded key.
+func (w *world) unload(k string, found quorum.Result) {
+	values := valuesOf(found.Object)
+	op := &operation{
+		key: k, basis: reading{values: values, sure: values}, quorums: replica.Quorums{W: 2},
+		write: replica.Write{Key: key(k), Delete: true, Context: found.Context, Request: w.newRequestID(), Options: majority},
+	}
+	w.check.issued(op)
+	w.attemptWrite(op.write, func(r quorum.Result) {
+		if r.Err == nil {
+			w.reach("loaded key deleted")
+			w.check.acknowledged(op)
+		}
 	})
 }

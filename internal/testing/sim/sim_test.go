@@ -49,7 +49,7 @@ var (
 		"versions: key known to be new", "versions: stored without a read", "versions: answered with a digest", "versions: table dropped",
 		"trees: scan", "trees: scan of several pages",
 		"request that waited for a reader", "request that waited behind another for a reader", "message of a move that waited for a reader",
-		"new key written in a bundle", "new key written in a bundle with if_absent", "put left out of a bundle",
+		"new key written in a bundle", "new key written in a bundle with if_absent", "put left out of a bundle", "loaded key deleted",
 	}
 	wanted = []string{
 		"crash between two syncs", "crash of a member that hands a slot over", "crash of a member that is to get a slot",
