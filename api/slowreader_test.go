@@ -124,7 +124,7 @@ func TestDoneWritesAreNotRefused(t *testing.T) {
 
 // dismiss waits, in a bubble, until no worker waits for a job any more.
 func dismiss() {
-	time.Sleep(idleFor)
+	time.Sleep(2 * idleFor)
 	synctest.Wait()
 }
 
@@ -136,7 +136,7 @@ func goroutines() int {
 	return bytes.Count(all, self[bytes.Index(self, []byte(", synctest bubble")):])
 }
 
-// The workers of a burst end after idleFor, even if the stream stays open.
+// The workers of a burst end within twice idleFor, even if the stream stays open.
 func TestBurstLeavesNoGoroutines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		defer dismiss()

@@ -10,10 +10,11 @@ import (
 	"github.com/ringd/ringd/internal/testing/proctest"
 )
 
-// warningsOf returns the lines of a member's log above the level info.
+// warningsOf returns the lines of a member's log above the level info. It leaves out the warning that the disk is nine tenths
+// full, because that depends on the machine.
 func warningsOf(p *proctest.Process) (lines []string) {
 	for l := range strings.Lines(p.Log()) {
-		if strings.Contains(l, " level=WARN ") || strings.Contains(l, " level=ERROR ") {
+		if strings.Contains(l, " level=WARN ") && !strings.Contains(l, " event=disk_space_low") || strings.Contains(l, " level=ERROR ") {
 			lines = append(lines, l)
 		}
 	}
