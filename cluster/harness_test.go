@@ -165,7 +165,10 @@ func newCluster(t *testing.T, f *fakeNet, n int, options ...func(*Config)) []*ho
 	for _, h := range hosts {
 		h.started()
 	}
-	voting(hosts[0], n)
+	// The leader counts a new voter before the others have heard of it. Until they have, they can't elect another leader.
+	for _, h := range hosts {
+		voting(h, n)
+	}
 	return hosts
 }
 
