@@ -14,7 +14,7 @@ var strict = []Plant{
 			Old:  "p.answerAfter(s.diskKey, replica.Promise{",
 			New:  "p.answerNow(replica.Promise{",
 		}},
-		Simulated: &Simulated{Soon: true, Strict: true, Seed: 34, Violations: unordered},
+		Simulated: &Simulated{Soon: true, Strict: true, Seed: 49, Violations: unordered},
 	},
 	{
 		Name:    "vote-for-an-older-ring",
@@ -46,7 +46,7 @@ var strict = []Plant{
 				New:  "if err := p.checkComplete(); err != nil && !p.role().Move.Rebuild {",
 			},
 		},
-		Simulated: &Simulated{Soon: true, Strict: true, Seed: 7, Violations: unordered},
+		Simulated: &Simulated{Soon: true, Strict: true, Seed: 26, Violations: unordered},
 	},
 	{
 		Name:    "read-without-a-majority",
