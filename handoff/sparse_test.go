@@ -224,7 +224,7 @@ func TestCorruptRecordOfASparseTree(t *testing.T) {
 	wantSame(t, "moved object", moved.Object, good.Object)
 }
 
-// The records of a bucket type that a vnode does not know don't look lost, and count again once it knows the type.
+// The records of a bucket type that a vnode does not know don't look lost, and no exchange overlooks them.
 func TestUnknownTypeInASparseTree(t *testing.T) {
 	c := sparseCluster(t, 20)
 	c.addType("other", 3)
@@ -233,9 +233,9 @@ func TestUnknownTypeInASparseTree(t *testing.T) {
 	delete(c.types, "other")
 	c.host("A").restart()
 	c.wantTreesRight("A")
-	wantSame(t, "sent without the type", c.agree("A", "B"), 0)
+	wantSame(t, "sent while only the receiver knows the type", c.agree("A", "B"), 2)
 	c.addType("other", 3)
-	wantSame(t, "sent with the type", c.agree("A", "B"), 2)
+	wantSame(t, "sent once both know it", c.agree("A", "B"), 0)
 	wantSame(t, "losses reported", c.host("A").noticed(vnode.NoticeReadFailed), 0)
 }
 

@@ -24,10 +24,6 @@ type root struct {
 	count int64
 }
 
-// unknownClass stands for the class of a bucket type that the agreed state no longer has. Such records are in no tree.
-// Their root sums up the live ones, so that the sum over all classes stays what it was.
-const unknownClass = 0
-
 func (rs *roots) of(class int) *root {
 	for len(rs.classes) <= class {
 		rs.classes = append(rs.classes, root{})
@@ -49,7 +45,7 @@ func (rs *roots) total() (all root) {
 func (rs *roots) sums() []replica.Root {
 	var sums []replica.Root
 	for class, r := range rs.classes {
-		if r.sum != 0 && class != unknownClass {
+		if r.sum != 0 {
 			sums = append(sums, replica.Root{Class: class, Sum: r.sum})
 		}
 	}

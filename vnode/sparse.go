@@ -27,8 +27,6 @@ type sparseTrees struct {
 	isMarked bool
 	// isUnsaved says that the open batch changes the roots, and does not have their record yet.
 	isUnsaved bool
-	// typesKnown is how many bucket types the vnode knew when it last counted its objects.
-	typesKnown int
 
 	// Invariant: an indexed leaf has the entries that it would have in a dense tree.
 	indexed      leafSet
@@ -63,13 +61,6 @@ func (p *partition) tendTrees() {
 	}
 	if t.recent != nil && x.config.Moves[p.id].From != x.config.Self {
 		t.recent = nil
-	}
-	if t.typesKnown != len(x.types) {
-		t.typesKnown = len(x.types)
-		if unknown := t.roots.of(unknownClass); unknown.count > 0 {
-			*unknown = root{}
-			p.doubtTrees() // records that no tree counts may have a class now
-		}
 	}
 }
 

@@ -42,7 +42,7 @@ func (x *Executor) readForCheck(engine storage.Reader, id ring.PartitionID) (map
 	err := engine.Scan(lower, upper, func(key, record []byte) bool {
 		k, keyErr := parseDataKey(key)
 		o, err := causal.DecodeObject(record)
-		objects[k], ok = o.Header(), keyErr == nil && err == nil && x.types[k.Type].class != unknownClass
+		objects[k], ok = o.Header(), keyErr == nil && err == nil && x.checkType(k.Type) == nil
 		return ok
 	})
 	for class := 1; class <= x.classes() && err == nil && ok; class++ {

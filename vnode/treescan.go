@@ -24,7 +24,6 @@ type treeScan struct {
 	// leaves are the leaves that the scan indexes, unless it indexes all.
 	leaves     leafSet
 	indexesAll bool
-	typesKnown int // when the scan began
 	// isRefuted is set at the end, if the result contradicts the roots.
 	isRefuted bool
 }
@@ -48,7 +47,7 @@ func (s *treeScan) hasPassed(p *partition, k replica.Key) bool {
 // beginScan begins a scan that indexes the given leaves, or all if the trees are to become dense. It takes the place of a
 // scan under way.
 func (p *partition) beginScan(leaves leafSet) *treeScan {
-	s := &treeScan{sums: p.x.newTrees(), leaves: leaves, indexesAll: !p.x.config.SparseTrees, typesKnown: len(p.x.types)}
+	s := &treeScan{sums: p.x.newTrees(), leaves: leaves, indexesAll: !p.x.config.SparseTrees}
 	s.next, _ = storage.DataRange(uint32(p.id))
 	p.sparse.scan = s
 	return s
@@ -74,7 +73,7 @@ func (p *partition) scanUntil(isReady func() bool, leaves leafSet) error {
 // scanned is a record that a scan has read.
 type scanned struct {
 	key replica.Key
-	// Digest is that of a plain object. Of any other record, encoded has the bytes.
+	// Digest is that of a plain object of a known bucket type. Of any other record, encoded has the bytes.
 	digest  uint64
 	encoded []byte
 }
@@ -111,7 +110,7 @@ func (p *partition) readPage(from []byte) (page []scanned, next []byte, err erro
 		if err != nil {
 			return true // no request can name it
 		}
-		if summary, ok := causal.Peek(record); ok && summary.IsPlain {
+		if summary, ok := causal.Peek(record); ok && summary.IsPlain && p.x.checkType(k.Type) == nil {
 			page = append(page, scanned{key: k, digest: summary.Digest})
 		} else {
 			page = append(page, scanned{key: k, encoded: append([]byte{}, record...)})
@@ -123,11 +122,7 @@ func (p *partition) readPage(from []byte) (page []scanned, next []byte, err erro
 
 // countRecord adds a record to the sums of a scan, and writes its entry if the scan indexes its leaf.
 func (p *partition) countRecord(s *treeScan, r *scanned) error {
-	class := p.x.types[r.key.Type].class
-	if class == unknownClass {
-		return p.countUnknown(s, r)
-	}
-	e, err := p.stateOf(class, r)
+	class, e, err := p.stateOf(r)
 	if err != nil || !e.exists {
 		return err
 	}
@@ -139,46 +134,43 @@ func (p *partition) countRecord(s *treeScan, r *scanned) error {
 	return nil
 }
 
-// countUnknown takes a record of an unknown bucket type out of the tree that may have counted it.
-func (p *partition) countUnknown(s *treeScan, r *scanned) error {
-	e := liveEntry(r.digest)
-	if r.encoded != nil {
-		if o, err := causal.DecodeObject(r.encoded); err != nil {
-			e = damagedEntry(r.encoded)
-		} else {
-			e = entryState{o.Live(), o.Digest(), o.Live()}
-		}
-	}
-	leaf, hash := p.x.leafOf(r.key)
-	s.roots.of(unknownClass).add(e.share(hash))
-	for class := 1; class <= p.x.classes(); class++ {
-		version, hasEntry, err := p.entry(class, r.key)
-		switch {
-		case err != nil && !isCorrupt(err):
-			return err
-		case hasEntry && e.isLive:
-			p.batch.Delete(p.entryKey(class, leaf, r.key))
-		case hasEntry:
-			p.changeEntry(class, r.key, entryState{exists: true, version: version}, entryState{})
-		}
-	}
-	return nil
-}
-
-// stateOf returns how a record counts in its tree. It restores the entry of a deletion that has to count.
-func (p *partition) stateOf(class int, r *scanned) (entryState, error) {
-	if r.encoded == nil {
-		return liveEntry(r.digest), nil
+// stateOf returns in which tree and how a record counts. It restores the entry of a deletion that has to count.
+func (p *partition) stateOf(r *scanned) (class int, e entryState, err error) {
+	t, isKnown := p.x.types[r.key.Type]
+	switch {
+	case !isKnown:
+		return p.stateOfUnknown(r)
+	case r.encoded == nil:
+		return t.class, liveEntry(r.digest), nil
 	}
 	s, err := p.decode(r.key, r.encoded)
 	if err != nil {
-		return damagedEntry(r.encoded), nil //nolint:nilerr // decode has reported the damage
+		return t.class, damagedEntry(r.encoded), nil //nolint:nilerr // decode has reported the damage
 	}
 	if s.object.Live() {
-		return liveEntry(s.object.Digest()), nil
+		return t.class, liveEntry(s.object.Digest()), nil
 	}
-	e, _, err := p.checkEntry(class, r.key, s.object, p.asOwner.merged())
-	return e, err
+	e, _, err = p.checkEntry(t.class, r.key, s.object, p.asOwner.merged())
+	return t.class, e, err
+}
+
+// stateOfUnknown is stateOf for a bucket type that a recovery has dropped from the agreed state. The record has to stay in
+// its tree: an exchange that overlooked it would pass on a seen that covers it, and it would be deleted when the type
+// is created again. A value's dot tells the class, and so does a deletion's entry. A corrupt record counts as lost.
+func (p *partition) stateOfUnknown(r *scanned) (class int, e entryState, err error) {
+	o, damage := causal.DecodeObject(r.encoded)
+	if damage != nil {
+		return 0, entryState{}, nil
+	}
+	if o.Live() {
+		return replica.ClassOf(o.Siblings[0].Dot.Actor), liveEntry(o.Digest()), nil
+	}
+	for class := 1; class <= p.x.classes(); class++ {
+		if e.version, e.exists, err = p.entry(class, r.key); e.exists && err == nil || err != nil && !isCorrupt(err) {
+			return class, e, err
+		}
+	}
+	return 0, entryState{}, nil
 }
 
 // damagedEntry is how a corrupt record counts: with a version that no other owner has. So every exchange comes upon the
@@ -202,7 +194,7 @@ func (p *partition) endScan(s *treeScan) {
 		p.distrustTrees(t.roots.isUncounted, "the records are not those that the hash tree sums up")
 	default:
 		isChanged := !bytes.Equal(t.roots.append(nil), s.roots.append(nil))
-		t.roots, t.typesKnown, p.trees = s.roots, s.typesKnown, s.sums
+		t.roots, p.trees = s.roots, s.sums
 		t.indexed.addAll(s.leaves)
 		t.isAllIndexed = t.isAllIndexed || s.indexesAll
 		if isChanged {

@@ -30,7 +30,7 @@ var regressions = []struct {
 	workloads sim.Workloads
 	seeds     []uint64
 }{
-	{sim.AllWorkloads, []uint64{1798500000000205, 1798500000002825}},
+	{sim.AllWorkloads, []uint64{1798500000000205, 1798500000002825, 1798375414248431455}},
 	{sim.OnlyStrict, []uint64{7, 8, 34}},
 	{sim.WithoutStrict, []uint64{3125, 3443, 10024, 50000312, 93000302, 1798188501002485, 1798188501002559, 1798203000000386, 1798225401003576}},
 }
