@@ -121,7 +121,7 @@ func (s *session) admit(caller context.Context, first *peerpb.Hello) error {
 		err = t.checkMembers(h)
 	}
 	if err == nil {
-		err = t.starts.admit(h.member, h.start, s)
+		err = t.starts.admit(h, s)
 	}
 	if err != nil {
 		t.turnAway(h.member, err)

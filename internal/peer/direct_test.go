@@ -229,6 +229,38 @@ func TestBorrowingBreaksNoSlowRequest(t *testing.T) {
 	})
 }
 
+// Other members connect to a starting member before its start is counted. The higher count breaks no request of either side.
+func TestCountingAStartBreaksNoConnection(t *testing.T) {
+	inMemory(t, func(t *testing.T, n *network) {
+		a, starting := startMember(t, n, 1, echo{}, nil), startMember(t, n, 2, slow{after: time.Second}, nil)
+		early := a.ask(2, 0, store(1), time.Time{})
+		synctest.Wait()
+		starting.start.Add(1)
+		if err := errors.Join(get(t, starting.ask(1, 0, store(1), time.Time{})).err, get(t, early).err); err != nil {
+			t.Error(err)
+		}
+		if got := a.LastStart(id(2)); got != 2 {
+			t.Errorf("the last start is %d, want 2", got)
+		}
+	})
+}
+
+// A process that still runs when its member has started anew loses its connection.
+func TestNewerStartEndsAnotherProcess(t *testing.T) {
+	inMemory(t, func(t *testing.T, n *network) {
+		a := startMember(t, n, 1, echo{}, nil)
+		startMember(t, n, 2, slow{after: time.Second}, nil)
+		early := a.ask(2, 0, store(1), time.Time{})
+		synctest.Wait()
+		newer := startMember(t, n, 2, echo{}, nil)
+		newer.start.Add(1)
+		newer.SetPeers([]ring.MemberID{id(1)})
+		if err := get(t, early).err; !errors.Is(err, ErrBroken) {
+			t.Errorf("the request to the older process: %v, want %v", err, ErrBroken)
+		}
+	})
+}
+
 // slow answers each request after some time.
 type slow struct {
 	echo

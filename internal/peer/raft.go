@@ -131,7 +131,7 @@ func (t *Transport) dialRaft(ctx context.Context, to raftTarget, wantsDirect boo
 	}
 	dialed := &raftDialed{cancel: cancel}
 	if err == nil {
-		err = t.starts.admit(id.member, id.start, dialed)
+		err = t.starts.admit(id, dialed)
 	}
 	if err == nil && !id.directRaft {
 		dialed.tunnel = newTunnel(stream, raftAddr(t.config.Self.String()), raftAddr(to.addr), func() { stream.CloseSend() })
@@ -271,7 +271,7 @@ func (s *server) Raft(stream grpc.BidiStreamingServer[peerpb.Bytes, peerpb.Bytes
 		return toStatus(context.Cause(ctx))
 	}
 	in := &raftAccepted{cancel: cancel}
-	if err := t.starts.admit(id.member, id.start, in); err != nil {
+	if err := t.starts.admit(id, in); err != nil {
 		t.turnAway(id.member, err)
 		return toStatus(err)
 	}

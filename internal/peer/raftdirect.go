@@ -70,7 +70,7 @@ func (t *Transport) dialDirectRaft(ctx context.Context, conn *outgoing, to raftT
 	c := t.newDirectRaft(st.(*directStream))
 	h, err := t.greetDirectRaft(ctx, st, to)
 	if err == nil {
-		err = t.starts.admit(h.member, h.start, c)
+		err = t.starts.admit(h, c)
 	}
 	release := func() {
 		_ = c.Close()
@@ -123,7 +123,7 @@ func (t *Transport) serveDirectRaft(caller context.Context, st *directStream, fi
 	}
 	c := t.newDirectRaft(st)
 	defer c.cancel()
-	if err := t.starts.admit(h.member, h.start, c); err != nil {
+	if err := t.starts.admit(h, c); err != nil {
 		return err
 	}
 	defer t.starts.leave(h.member, c)

@@ -10,22 +10,22 @@ import (
 // live is an open stream. It is ended when its peer turns out to have restarted.
 type live interface{ end(error) }
 
-// starts remembers the highest start count that each member has reported, and ends streams of earlier starts.
+// starts remembers the highest start count that each member has reported, and ends the streams of its earlier processes.
 // It has an entry for each member of the cluster that was ever met.
 type starts struct {
 	agreed func(ring.MemberID) uint64 // as Config.AgreedStarts
 	mu     struct {
 		sync.Mutex
 		last map[ring.MemberID]uint64
-		// streams has the open streams to and from each member, with the start count in the member's hello.
-		streams map[ring.MemberID]map[live]uint64
+		// streams has the open streams to and from each member, with the member's hello.
+		streams map[ring.MemberID]map[live]hello
 	}
 }
 
 func (s *starts) init(agreed func(ring.MemberID) uint64) {
 	s.agreed = agreed
 	s.mu.last = make(map[ring.MemberID]uint64)
-	s.mu.streams = make(map[ring.MemberID]map[live]uint64)
+	s.mu.streams = make(map[ring.MemberID]map[live]hello)
 }
 
 // checkLocked returns an error about a count below the last one that was seen or agreed on.
@@ -41,8 +41,9 @@ func (s *starts) checkLocked(id ring.MemberID, count, agreed uint64) error {
 }
 
 // admit checks and remembers the start count of a stream. Until leave is called for the stream, it is ended if
-// the member reports a higher count.
-func (s *starts) admit(id ring.MemberID, count uint64, stream live) error {
+// another process of the member reports a higher count.
+func (s *starts) admit(h hello, stream live) error {
+	id, count := h.member, h.start
 	agreed := s.agreed(id)
 	s.mu.Lock()
 	if err := s.checkLocked(id, count, agreed); err != nil {
@@ -50,10 +51,10 @@ func (s *starts) admit(id ring.MemberID, count uint64, stream live) error {
 		return err
 	}
 	if s.mu.streams[id] == nil {
-		s.mu.streams[id] = make(map[live]uint64)
+		s.mu.streams[id] = make(map[live]hello)
 	}
-	s.mu.streams[id][stream] = count
-	older := s.sawLocked(id, count)
+	s.mu.streams[id][stream] = h
+	older := s.sawLocked(h)
 	s.mu.Unlock()
 	endOlder(older, id, count)
 	return nil
@@ -68,15 +69,19 @@ func (s *starts) leave(id ring.MemberID, stream live) {
 	}
 }
 
-// sawLocked records a member's start count, and returns the streams of its earlier starts.
-func (s *starts) sawLocked(id ring.MemberID, count uint64) []live {
-	if count <= s.mu.last[id] {
+// sawLocked records a member's start count, and returns the streams of its earlier processes.
+//
+// A process takes connections before its start is counted, so its own streams may have a lower count. They stay, because
+// requests are under way on them. Members before wire version 7 don't name their process.
+func (s *starts) sawLocked(h hello) []live {
+	if h.start <= s.mu.last[h.member] {
 		return nil
 	}
-	s.mu.last[id] = count
+	s.mu.last[h.member] = h.start
 	var older []live
-	for stream, c := range s.mu.streams[id] {
-		if c < count {
+	for stream, earlier := range s.mu.streams[h.member] {
+		isSameProcess := h.process != 0 && earlier.process == h.process
+		if earlier.start < h.start && !isSameProcess {
 			older = append(older, stream)
 		}
 	}
