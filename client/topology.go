@@ -52,6 +52,9 @@ func (t *topology) run(ctx context.Context) {
 	for {
 		// The time is random, so that many clients don't ask at the same moment.
 		every := t.c.config.RingRefresh
+		if len(t.current.Load().owners) == 0 {
+			every = min(every, refreshMin) // the cluster is forming, and no failure will tell of its first plan
+		}
 		timer.Reset(every*4/5 + rand.N(every*2/5+1))
 		select {
 		case <-timer.C:

@@ -67,6 +67,19 @@ func TestWhichRingIsFollowed(t *testing.T) {
 	})
 }
 
+// A client that connects before the partitions have owners learns of them soon, although no request fails.
+func TestFirstOwnersAreLearnedSoon(t *testing.T) {
+	with(t, 2, func(t *testing.T, f *cluster) {
+		f.serveRing(0, 0, 0, func(r *ringdv1.RingResponse) { r.Rows, r.Members = nil, nil })
+		c := f.client(t, nil, f.members[0].address)
+		defer c.Close()
+		<-time.After(5 * time.Second)
+		f.serveRing(1, 1, 1)
+		<-time.After(3 * time.Second)
+		same(t, results(f.taker(t, c)), 1)
+	})
+}
+
 // A failure makes the client fetch the ring soon, but many failures don't make it fetch the ring often.
 func TestFailuresRefreshTheRing(t *testing.T) {
 	for _, failure := range []string{unavailable, timedOut} {
