@@ -182,6 +182,7 @@ func updateType(t replica.BucketType, r *ringdv1.BucketType) (replica.BucketType
 	if r.DisableWins != nil {
 		t.Data.DisableWins = *r.DisableWins
 	}
+	t.Separator = cmp.Or(r.Separator, t.Separator)
 	if r.RequestRate != nil {
 		t.RequestRate = int(*r.RequestRate)
 	}
@@ -204,6 +205,17 @@ func typeTo(t replica.BucketType) *ringdv1.BucketType {
 		Sloppy: &sloppy, Timeout: durationpb.New(t.Time), RepairBlocking: &t.RepairBlocking, LastWriteWins: &t.LastWriteWins,
 		DefaultTtl: durationpb.New(t.DefaultTTL), Everywhere: t.Everywhere, Strict: t.Linearizable,
 		Data: ringdv1.DataKind(t.Data.Kind), Precision: uint32(t.Data.Precision), DisableWins: &t.Data.DisableWins, RequestRate: &rate,
-		FeedRetention: durationpb.New(t.Feed.Retention),
+		FeedRetention: durationpb.New(t.Feed.Retention), Separator: t.Separator,
 	}
+}
+
+// separatorsOf returns the separators of the bucket types that have one.
+func separatorsOf(agreed *state.State) map[string]string {
+	separators := make(map[string]string)
+	for name, t := range agreed.BucketTypes {
+		if t.Separator != "" {
+			separators[name] = t.Separator
+		}
+	}
+	return separators
 }

@@ -20,7 +20,7 @@ func (s *Admin) Inspect(ctx context.Context, r *ringdv1.InspectRequest) (*ringdv
 	if err != nil {
 		return nil, statusOf(err)
 	}
-	partition := agreed.Ring.Partition(k.Type, k.Bucket, k.Key)
+	partition := agreed.ObjectPartition(k)
 	t, err := s.backend.BucketType(ctx, k.Type)
 	if err != nil {
 		return nil, statusOf(err)

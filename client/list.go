@@ -84,13 +84,18 @@ func (c *Client) Buckets(ctx context.Context, opts ...ListOption) iter.Seq2[stri
 }
 
 func names(pages iter.Seq2[Page, error]) iter.Seq2[string, error] {
-	return func(yield func(string, error) bool) {
+	return flatten(pages, func(p Page) []string { return p.Names })
+}
+
+// flatten yields the items of all pages, up to the first error.
+func flatten[P, T any](pages iter.Seq2[P, error], items func(P) []T) iter.Seq2[T, error] {
+	return func(yield func(T, error) bool) {
 		for p, err := range pages {
 			if err != nil {
-				yield("", err)
+				yield(*new(T), err)
 				return
 			}
-			for _, n := range p.Names {
+			for _, n := range items(p) {
 				if !yield(n, nil) {
 					return
 				}

@@ -19,6 +19,9 @@ type view struct {
 	byID map[string]*endpoint
 	// services has the bucket type of each service.
 	services map[string]string
+	// separators has the separator of each bucket type that had one when the ring was fetched. Until the next refresh, the
+	// requests of a newer type may go to members that forward them.
+	separators map[string]string
 }
 
 // ownersOf returns the owners of a key, or none if the ring has no owners yet.
@@ -37,7 +40,7 @@ func (v *view) partitionOf(key objectKey) int {
 	if len(v.owners) == 0 {
 		return 0
 	}
-	return int(ring.HashKey(v.seed, key.bucketType, key.bucket, key.key, len(v.owners)))
+	return int(ring.HashKey(v.seed, key.bucketType, key.bucket, ring.Collection(key.key, v.separators[key.bucketType]), len(v.owners)))
 }
 
 // pick returns the member for the next attempt, or nil if all members are in tried. The order of preference is:

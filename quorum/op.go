@@ -23,6 +23,8 @@ type Result struct {
 	List     List
 	Parts    Parts
 	Changes  *Changes
+	// Ranges has a page for each view of [NewRangesRead].
+	Ranges []Parts
 	// Written has an element for each put of [NewPutOfNewKeys]. Its Context is empty if the put was left out.
 	Written []replica.WriteResult
 	// Unread is set if a read ended because the key's values exceed View.ReadBytesMax. It is their size in bytes.

@@ -1,83 +1,117 @@
 package quorum
 
 import (
+	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
 )
 
-// Part is one part of a data type's object, such as an element of a set. It always has a value: deleted parts are
-// not returned.
+// Part is one part of a data type's object, such as an element of a set, or a key of a range. Unless it is Unconfirmed, it
+// has a value: deleted parts are not returned.
 type Part struct {
 	Name   string
 	Object causal.Object
+	// Unconfirmed says that the owners' answers don't show the state of a strict key, so that Object is only a guess. Only
+	// [NewRangesRead] sets it.
+	Unconfirmed bool
 }
 
 // Parts is a merged page of parts, in the order of their names. It has all parts up to Through that have a value.
-// Done says that there are no parts after Through.
+// Done says that there are no parts after Through. The names of a reverse range descend.
 type Parts struct {
 	Parts   []Part
 	Through string
 	Done    bool
+	// First is the first name that an owner has sent, even if that part is deleted.
+	First string
 }
 
 // NewPartsPage returns the op that reads the page of parts that ask describes. It does not ask fallbacks, and
 // repairs nothing: that is left to anti-entropy.
 func NewPartsPage(v View, ask replica.Parts) *Page {
 	return newPage(v, ask, func(answers []replica.Message) (Result, Op) {
-		merge := mergeKnown
+		judge := mergedPart
 		if v.Quorums.Linearizable {
-			merge = func(all []causal.Known) causal.Object { return causal.LatestRegister(len(v.Owners), all...) }
+			judge = func(all []causal.Known) Part { return Part{Object: causal.LatestRegister(len(v.Owners), all...)} }
 		}
-		parts, err := mergeParts(answers, merge)
+		parts, err := mergeParts(answers, false, judge)
 		return Result{Parts: parts, Err: err}, nil
 	})
 }
 
-func mergeParts(answers []replica.Message, merge func([]causal.Known) causal.Object) (Parts, *replica.Error) {
-	out := Parts{Done: true}
-	var limit reach
-	byName := make(map[string][]causal.Known)
+func mergedPart(all []causal.Known) Part { return Part{Object: mergeKnown(all)} }
+
+// mergeParts merges the owners' pages, from their last names if reverse is set. Judge gets what each owner knows of a name.
+// The result ends where the first unfinished page does.
+func mergeParts(answers []replica.Message, reverse bool, judge func([]causal.Known) Part) (Parts, *replica.Error) {
+	pages, all := make([]ownerPage, len(answers)), make([]causal.Known, len(answers))
 	for i := range answers {
-		a := answers[i].(replica.PartsAnswer)
-		out.Done = out.Done && a.Done
-		if n := len(a.Names); n > 0 {
-			limit.upTo(a.Names[n-1], a.Done)
-		}
-		for _, name := range a.Names {
-			byName[name] = make([]causal.Known, len(answers))
-		}
+		pages[i] = ownerPage{PartsAnswer: answers[i].(replica.PartsAnswer), reverse: reverse}
 	}
-	for i := range answers {
-		a := answers[i].(replica.PartsAnswer)
-		for _, all := range byName {
-			all[i].Seen = a.Seen // also for parts that this owner does not have
+	var out Parts
+	for !slices.ContainsFunc(pages, ownerPage.isCut) {
+		name, ok := firstName(pages)
+		if !ok {
+			out.Done = true
+			break
 		}
-		for j, name := range a.Names {
-			o, err := causal.DecodeObject(a.Objects[j])
-			if err != nil {
+		for i := range pages {
+			var err error
+			if all[i], err = pages[i].take(name); err != nil {
 				return out, replica.Errorf(replica.KindCorrupt, "an owner's answer: %v", err)
 			}
-			byName[name][i].Object = o
+		}
+		out.First, out.Through = cmp.Or(out.First, name), name
+		if part := judge(all); part.Unconfirmed || part.Object.Live() {
+			part.Name = name
+			out.Parts = append(out.Parts, part)
 		}
 	}
-	for name, all := range byName {
-		if !limit.covers(name) {
-			continue
-		}
-		out.Through = max(out.Through, name)
-		merged := merge(all)
-		if merged.Live() {
-			out.Parts = append(out.Parts, Part{name, merged})
-		}
-	}
-	slices.SortFunc(out.Parts, func(a, b Part) int { return strings.Compare(a.Name, b.Name) })
-	if limit.bounded {
-		out.Through = limit.through
+	if !out.Done && out.Through == "" {
+		return out, replica.Errorf(replica.KindCorrupt, "an owner's answer is empty, but not its last")
 	}
 	return out, nil
+}
+
+// ownerPage is an owner's answer while it is merged.
+type ownerPage struct {
+	replica.PartsAnswer
+	reverse bool
+	taken   int
+}
+
+// isCut reports whether all names are taken, although the owner has more.
+func (p ownerPage) isCut() bool { return p.taken == len(p.Names) && !p.Done }
+
+// next returns the index of the first name that is not taken.
+func (p *ownerPage) next() (i int, ok bool) {
+	if i = p.taken; p.reverse {
+		i = len(p.Names) - 1 - p.taken
+	}
+	return i, p.taken < len(p.Names)
+}
+
+// take returns what the owner knows of a name. Its seen also counts for a name that it does not have.
+func (p *ownerPage) take(name string) (k causal.Known, err error) {
+	k.Seen = p.Seen
+	if i, ok := p.next(); ok && p.Names[i] == name {
+		k.Object, err = causal.DecodeObject(p.Objects[i])
+		p.taken++
+	}
+	return k, err
+}
+
+// firstName returns the first name that is not taken, of all pages.
+func firstName(pages []ownerPage) (name string, found bool) {
+	for j := range pages {
+		p := &pages[j]
+		if i, ok := p.next(); ok && (!found || (p.Names[i] < name) != p.reverse) {
+			name, found = p.Names[i], true
+		}
+	}
+	return name, found
 }
 
 // mergeKnown merges what several vnodes know of a key. A sibling that one of them has seen, and no longer has, is

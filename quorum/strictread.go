@@ -136,15 +136,17 @@ func (r *strictRead) take(seq uint32, m replica.Message) {
 			}
 			r.register = o
 		}
-		class := len(r.view.Owners)
 		r.fan.order[i].state = answered
-		r.reports = append(r.reports, register.Report{
-			Accepted: causal.BallotsOf(m.Context, class).Accepted, Voted: m.Voted, Merged: causal.BallotsOf(m.Seen, class).Accepted,
-		})
+		r.reports = append(r.reports, reportOf(m.Context, m.Voted, m.Seen, len(r.view.Owners)))
 		if r.fan.order[i].id == r.view.Source {
 			r.ofSource = new(r.reports[len(r.reports)-1].Accepted)
 		}
 	}
+}
+
+// reportOf returns what an owner's answer says of a strict key.
+func reportOf(context causal.Vector, voted bool, seen causal.Vector, class int) register.Report {
+	return register.Report{Accepted: causal.BallotsOf(context, class).Accepted, Voted: voted, Merged: causal.BallotsOf(seen, class).Accepted}
 }
 
 func (r *strictRead) askLeader(now time.Time) Effects {

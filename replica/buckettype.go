@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/ringd/ringd/crdt"
 )
@@ -110,6 +111,9 @@ type BucketType struct {
 	RequestRate int `json:"request_rate,omitempty"`
 	// Feed is the type's change feed. It is stored only if the type has or had one.
 	Feed Feed `json:"feed,omitzero"`
+	// Separator divides the keys into collections: keys that agree up to its first occurrence are in one partition. It
+	// never changes, and is stored only if it is set.
+	Separator string `json:"separator,omitempty"`
 }
 
 // DataType is what the objects of a bucket type are.
@@ -121,8 +125,8 @@ type DataType struct {
 	DisableWins bool `json:"disable_wins,omitempty"`
 }
 
-// Object returns the part of k.Key that decides the partition. All parts of an object of a data type have it in
-// common, and so are in one partition.
+// Object returns the key that a client knows k by. All parts of an object of a data type have it in common, and so are
+// in one partition.
 func (t BucketType) Object(k Key) string {
 	if t.Data.Kind == crdt.None {
 		return k.Key
@@ -205,6 +209,9 @@ func (t BucketType) Class() int {
 // MaxTypeNameBytes bounds the name of a bucket type, which is part of every stored key.
 const MaxTypeNameBytes = 64
 
+// separatorBytesMax bounds BucketType.Separator.
+const separatorBytesMax = 8
+
 // Validate checks t for a cluster with the given number of replicas. The error is of KindInvalid and names the
 // field.
 func (t BucketType) Validate(replicas int) error {
@@ -230,6 +237,9 @@ func (t BucketType) Validate(replicas int) error {
 	}
 	if t.RequestRate < 0 || t.RequestRate > RequestRateMax {
 		return Invalid("request_rate", "is %d: use 0, which is no limit, to %d", t.RequestRate, RequestRateMax)
+	}
+	if len(t.Separator) > separatorBytesMax || !utf8.ValidString(t.Separator) {
+		return Invalid("separator", "is %.20q: use a text of up to %d bytes, such as /", t.Separator, separatorBytesMax)
 	}
 	if err := t.Data.validate(t.LastWriteWins); err != nil {
 		return err

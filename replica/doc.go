@@ -36,6 +36,8 @@
 //	Store            coordinator → owners that lacked something    StoreAnswer
 //	List             coordinator → owners                          ListAnswer
 //	Parts            coordinator → owners                          PartsAnswer
+//	Ranges           coordinator → members that own partitions     RangesAnswer
+//	Range            member that has got Ranges → its own vnodes   PartsAnswer
 //	Changes          coordinator → one owner                       ChangesAnswer
 //	Call             member → a member that runs the service       CallAnswer
 //

@@ -31,6 +31,12 @@ type Reader interface {
 	Scan(lower, upper []byte, yield func(key, value []byte) bool) error
 }
 
+// ReverseScanner is an Engine that can also scan backwards.
+type ReverseScanner interface {
+	// ScanReverse is Reader.Scan in descending order.
+	ScanReverse(lower, upper []byte, yield func(key, value []byte) bool) error
+}
+
 // Engine is an ordered key-value store. Applied batches are visible at once, and durable after their Commit. An
 // Engine is safe for concurrent use.
 type Engine interface {

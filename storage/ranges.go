@@ -47,6 +47,16 @@ func ObjectsRange(partition uint32, bucketType, bucket, prefix []byte) (lower, u
 	return lower, prefixEnd(lower)
 }
 
+// KeysRange returns the range of the objects of a bucket whose keys are in [from, to). An empty to is no bound.
+func KeysRange(partition uint32, bucketType, bucket, from, to []byte) (lower, upper []byte) {
+	if len(to) == 0 {
+		_, upper = BucketRange(partition, bucketType, bucket)
+	} else {
+		upper = AppendDataKey(nil, partition, bucketType, bucket, to)
+	}
+	return AppendDataKey(nil, partition, bucketType, bucket, from), upper
+}
+
 // ValueRange returns the range of the values that are kept apart from one object.
 func ValueRange(partition uint32, bucketType, bucket, key []byte) (lower, upper []byte) {
 	lower = appendObjectKey(nil, spaceValues, partition, bucketType, bucket, key)

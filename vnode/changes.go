@@ -190,7 +190,7 @@ func (c *changePage) scanObjects() (isDone bool, err error) {
 	}
 	var damage error
 	isDone = true
-	if err := p.scanRange(lower, upper, func(k replica.Key, encoded []byte) bool {
+	if err := scanRange(p.batch.Scan, lower, upper, func(k replica.Key, encoded []byte) bool {
 		if isDone = !c.isFull(); !isDone {
 			return false
 		}

@@ -128,7 +128,7 @@ func (p *partition) scanIncrements(counter replica.Key, yield func(name string, 
 	lower := storage.Successor(dataKey(p.id, foldedKey(counter)))
 	_, upper := storage.ObjectsRange(uint32(p.id), []byte(counter.Type), []byte(counter.Bucket), append([]byte(counter.Key), crdt.RecordPrefix...))
 	var bad error
-	err := p.scanRange(lower, upper, func(k replica.Key, encoded []byte) bool {
+	err := scanRange(p.batch.Scan, lower, upper, func(k replica.Key, encoded []byte) bool {
 		_, name, err := crdt.CutObject(k.Key)
 		var o causal.Object
 		if err == nil {

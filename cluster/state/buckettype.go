@@ -14,6 +14,11 @@ func (s *State) createBucketType(t replica.BucketType) error {
 			return err
 		}
 	}
+	if t.Separator != "" {
+		if err := s.CheckAllHaveRanges(); err != nil {
+			return err
+		}
+	}
 	if err := s.prepareFeed(t); err != nil {
 		return err
 	}
@@ -32,6 +37,9 @@ func (s *State) updateBucketType(was *replica.BucketType, t replica.BucketType) 
 	}
 	if t.Linearizable != old.Linearizable {
 		return replica.Invalid("strict", "whether bucket type %q is strict is fixed: make another type", t.Name)
+	}
+	if t.Separator != old.Separator {
+		return replica.Invalid("separator", "the separator of bucket type %q is fixed: make another type", t.Name)
 	}
 	if t.N != old.N || t.Everywhere != old.Everywhere {
 		return replica.Invalid("n", "n of bucket type %q is %s and fixed: make another type", t.Name, old.Holders())

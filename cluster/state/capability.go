@@ -51,6 +51,9 @@ func CapabilitiesOf(wireVersion uint32) Capabilities {
 	if wireVersion >= sparseTreesSince {
 		all = all.With(CapabilitySparseTrees)
 	}
+	if wireVersion >= rangesSince {
+		all = all.With(CapabilityRanges)
+	}
 	return all
 }
 

@@ -11,7 +11,9 @@ function varint(n) {
 function partitionOf(ring, { bucketType, bucket, key }) {
   const type = Buffer.from(bucketType);
   const lengths = Buffer.from([...varint(type.length), ...varint(bucket.length)]);
-  const hash = h64Raw(Buffer.concat([lengths, type, bucket, key]), BigInt(ring.seed));
+  // If the type has a separator, only the part of the key before it is hashed.
+  const end = Object.hasOwn(ring.separators ?? {}, bucketType) ? key.indexOf(ring.separators[bucketType]) : -1;
+  const hash = h64Raw(Buffer.concat([lengths, type, bucket, end < 0 ? key : key.subarray(0, end)]), BigInt(ring.seed));
   return Number(hash % BigInt(ring.partitions));
 }
 

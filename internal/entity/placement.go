@@ -67,7 +67,7 @@ func (pl *Placement) Members(call replica.Call, up func(ring.MemberID) bool) (ri
 	}
 	p := ring.PartitionID(call.Partition)
 	if call.Target != replica.TargetPartition {
-		p = pl.Agreed.Ring.Partition(bucketType, call.Service, call.Key)
+		p = pl.Agreed.ObjectPartition(replica.Key{Type: bucketType, Bucket: call.Service, Key: call.Key})
 	}
 	key := orderKey{call.Service, bucketType, p}
 	order, ok := pl.orders.Load(key)

@@ -48,7 +48,10 @@ func (t *timeOfDay) checked(r quorum.Result, err error) (quorum.Result, error) {
 	isInDoubt := func(o causal.Object) bool {
 		return slices.ContainsFunc(o.Siblings, func(s causal.Sibling) bool { return !s.Tombstone && s.Expired(now.Latest.UnixMilli()) })
 	}
-	if isInDoubt(r.Object) || slices.ContainsFunc(r.Parts.Parts, func(p quorum.Part) bool { return isInDoubt(p.Object) }) {
+	hasDoubt := func(page quorum.Parts) bool {
+		return slices.ContainsFunc(page.Parts, func(p quorum.Part) bool { return isInDoubt(p.Object) })
+	}
+	if isInDoubt(r.Object) || hasDoubt(r.Parts) || slices.ContainsFunc(r.Ranges, hasDoubt) {
 		return quorum.Result{}, replica.TimeUnknown("whether the value has expired")
 	}
 	return r, nil

@@ -44,6 +44,7 @@ var allowedCallers = map[string]string{
 	"KV.Get": bucketReaders, "DataTypes.Fetch": bucketReaders,
 	"KV.Put": bucketWriters, "KV.Delete": bucketWriters, "DataTypes.Update": bucketWriters,
 	"KV.ListKeys": bucketListers, "KV.ListBuckets": "other " + bucketListers,
+	"Ranges":       bucketListers,
 	"Records.Scan": "follow readwrite " + bucketOwners, "Records.Restore": "readwrite " + bucketOwners,
 	"Feeds": feedReaders, "Services.Call": callers,
 

@@ -29,6 +29,8 @@ var httpRequests = map[string]httpRequest{
 	"KV.Put":             {method: "PUT", path: bucketPath + "/keys/k", hasContext: true},
 	"KV.Delete":          {method: "DELETE", path: bucketPath + "/keys/k"},
 	"KV.ListKeys":        {method: "GET", path: bucketPath + "/keys"},
+	"Ranges.ListRange":   {method: "GET", path: bucketPath + "/range"},
+	"Ranges.CountKeys":   {method: "GET", path: bucketPath + "/count"},
 	"KV.ListBuckets":     {method: "GET", path: "/v1/buckets"},
 	"Values.Overwrite":   {method: "PUT", path: bucketPath + "/keys/k"},
 	"Values.Expire":      {method: "PATCH", path: bucketPath + "/keys/k?ttl=1h"},

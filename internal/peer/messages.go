@@ -12,6 +12,7 @@ const (
 	callsSince       = 6 // change feeds and services
 	offersSince      = 7 // Accept.IsOffer; an older member would accept the state without its condition
 	findNewSince     = 7
+	rangesSince      = 7
 )
 
 // descriptors has a row for each message that travels between members.
@@ -26,6 +27,8 @@ var descriptors = []descriptor{
 	{codec: generated(sizeOfListAnswer, packListAnswer, unpackListAnswer)},
 	{codec: generated(sizeOfParts, packParts, unpackParts), answers: oneOf(replica.PartsAnswer{}), check: on(checkPartsLimit)},
 	{codec: generated(sizeOfPartsAnswer, packPartsAnswer, unpackPartsAnswer)},
+	{codec: generated(sizeOfKeyRanges, packKeyRanges, unpackKeyRanges), answers: oneOf(replica.RangesAnswer{}), since: version(rangesSince), check: on(checkKeyRanges)},
+	{codec: generated(sizeOfKeyRangesAnswer, packKeyRangesAnswer, unpackKeyRangesAnswer)},
 	{codec: generated(sizeOfFailure, packFailure, unpackFailure)},
 	{codec: generated(sizeOfFindNew, packFindNew, unpackFindNew), answers: oneOf(replica.FindNewAnswer{}), since: version(findNewSince), check: on(checkFindNew)},
 	{codec: generated(sizeOfFindNewAnswer, packFindNewAnswer, unpackFindNewAnswer), check: on(checkFindNewAnswer)},

@@ -12,7 +12,7 @@ import (
 // cursor is the position of a listing. It is encoded as the version (1 byte), the partition (4), a hash of the
 // bucket type and bucket (8), the flag started (1), and the name after which the listing continues.
 type cursor struct {
-	of        replica.Key // bucket type and bucket
+	of        replica.Key // bucket type and bucket; Key describes the range, if the listing has one
 	partition ring.PartitionID
 	after     string
 	started   bool
@@ -33,12 +33,13 @@ func (c *cursor) advance(page quorum.List) {
 	c.after, c.started = page.Through, true
 }
 
-// check returns the hash that ties the cursor to its bucket type and bucket.
+// check returns the hash that ties the cursor to its listing.
 func (c *cursor) check() uint64 {
 	d := fnv.New64a()
 	_, _ = d.Write([]byte(c.of.Type))
 	_, _ = d.Write([]byte{0})
 	_, _ = d.Write([]byte(c.of.Bucket))
+	_, _ = d.Write([]byte(c.of.Key))
 	return d.Sum64()
 }
 
@@ -62,7 +63,7 @@ func (c *cursor) parse(src []byte, partitions int) error {
 		return replica.Invalid("cursor", "is malformed: use one that a listing gave")
 	}
 	if binary.BigEndian.Uint64(src[5:]) != c.check() {
-		return replica.Invalid("cursor", "was given for another bucket")
+		return replica.Invalid("cursor", "was given for another bucket, range or order")
 	}
 	c.partition = ring.PartitionID(binary.BigEndian.Uint32(src[1:]))
 	if int(c.partition) > partitions {

@@ -160,3 +160,10 @@ func operationOf(r proto.Message) (*operation, error) {
 
 // Methods returns the full names of the RPCs that have a row, sorted.
 func Methods() []string { return slices.Sorted(maps.Keys(byMethod)) }
+
+// checkReveals does what the column reveals does, where the request alone does not tell that its answer reveals something.
+func checkReveals(ctx context.Context, r proto.Message, revealed string) error {
+	asked := byType[reflect.TypeOf(r)].Needs(r)
+	asked.Reveals = revealed
+	return CallerOf(ctx).Check(ctx, asked)
+}

@@ -57,6 +57,16 @@ func table() []*operation {
 			class: listing, stream: (*Core).listBuckets,
 		}.operation(),
 
+		// Ranges. Each answer is one page.
+		row[*ringdv1.ListRangeRequest, *ringdv1.ListRangeResponse]{
+			method: ringdv1.Ranges_ListRange_FullMethodName, on: namedBucket[*ringdv1.ListRangeRequest], reveals: rangeReveals,
+			class: reads, timeout: ownTimeout[*ringdv1.ListRangeRequest], run: (*Core).listRange,
+		}.operation(),
+		row[*ringdv1.CountKeysRequest, *ringdv1.CountKeysResponse]{
+			method: ringdv1.Ranges_CountKeys_FullMethodName, on: namedBucket[*ringdv1.CountKeysRequest],
+			class: reads, timeout: ownTimeout[*ringdv1.CountKeysRequest], run: (*Core).countKeys,
+		}.operation(),
+
 		// Data types.
 		row[*ringdv1.UpdateRequest, *ringdv1.UpdateResponse]{
 			method: ringdv1.DataTypes_Update_FullMethodName, on: bucketOfKey[*ringdv1.UpdateRequest], reveals: updateReveals,

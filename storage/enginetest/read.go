@@ -92,6 +92,25 @@ func testScanOrder(t *testing.T, s Subject) {
 	}
 }
 
+func testScanReverse(t *testing.T, s Subject) {
+	e := open(t, s)
+	reverse, ok := e.(storage.ReverseScanner)
+	if !ok {
+		t.Skip("the engine is no storage.ReverseScanner")
+	}
+	apply(t, e, set("a", "", "b", "", "c", "", "d", "", "e", ""))
+	for bounds, want := range map[string]string{"bd": "cb", "az": "edc", "cc": "", "db": ""} {
+		got := ""
+		err := reverse.ScanReverse([]byte(bounds[:1]), []byte(bounds[1:]), func(key, _ []byte) bool {
+			got += string(key)
+			return len(got) < 3
+		})
+		if got != want || err != nil {
+			t.Errorf("between %q: got %q, want %q (%v)", bounds, got, want, err)
+		}
+	}
+}
+
 func testScanStops(t *testing.T, s Subject) {
 	e := open(t, s)
 	apply(t, e, set("a", "1", "b", "2", "c", "3"))

@@ -34,6 +34,7 @@ func Run(t *testing.T, s Subject) {
 		{"get copies", testGetCopies},
 		{"batches are used again", testBatchReuse},
 		{"scan in order", testScanOrder},
+		{"scan backwards", testScanReverse},
 		{"scan stops", testScanStops},
 		{"scan sees one state", testScanIsStable},
 		{"scan without a range", testScanEmpty},

@@ -26,7 +26,16 @@ func (s *Store) Scan(lower, upper []byte, yield func(key, value []byte) bool) er
 		return storage.ErrClosed
 	}
 	defer s.gate.Leave()
-	return scan(s.db, lower, upper, yield)
+	return scan(s.db, forwards, lower, upper, yield)
+}
+
+// ScanReverse implements storage.ReverseScanner.
+func (s *Store) ScanReverse(lower, upper []byte, yield func(key, value []byte) bool) error {
+	if !s.gate.Enter() {
+		return storage.ErrClosed
+	}
+	defer s.gate.Leave()
+	return scan(s.db, backwards, lower, upper, yield)
 }
 
 // get uses an iterator, because Pebble's Get ignores the Bloom filters of the last level, which holds most of the data.
@@ -54,7 +63,15 @@ func get(r pebble.Reader, key []byte) ([]byte, error) {
 	return out, nil
 }
 
-func scan(r pebble.Reader, lower, upper []byte, yield func(key, value []byte) bool) error {
+// direction is how a scan moves its iterator.
+type direction struct{ first, next func(*pebble.Iterator) bool }
+
+var (
+	forwards  = direction{(*pebble.Iterator).First, (*pebble.Iterator).Next}
+	backwards = direction{(*pebble.Iterator).Last, (*pebble.Iterator).Prev}
+)
+
+func scan(r pebble.Reader, d direction, lower, upper []byte, yield func(key, value []byte) bool) error {
 	if bytes.Compare(lower, upper) >= 0 {
 		return nil
 	}
@@ -62,7 +79,7 @@ func scan(r pebble.Reader, lower, upper []byte, yield func(key, value []byte) bo
 	if err != nil {
 		return readError("scan", err)
 	}
-	for ok := it.First(); ok; ok = it.Next() {
+	for ok := d.first(it); ok; ok = d.next(it) {
 		value, err := it.ValueAndErr()
 		if err != nil {
 			return readError("scan", errors.Join(err, it.Close()))

@@ -57,7 +57,7 @@ func (sn *snapshot) Scan(lower, upper []byte, yield func(key, value []byte) bool
 		return storage.ErrClosed
 	}
 	defer sn.gate.Leave()
-	return scan(sn.snap, lower, upper, yield)
+	return scan(sn.snap, forwards, lower, upper, yield)
 }
 
 // Close implements storage.Snapshot. It waits for reads that have begun.

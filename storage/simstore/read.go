@@ -1,6 +1,8 @@
 package simstore
 
 import (
+	"bytes"
+
 	"github.com/google/btree"
 
 	"github.com/ringd/ringd/storage"
@@ -15,10 +17,24 @@ func (s *Store) Get(key []byte) ([]byte, error) {
 
 // Scan implements storage.Reader.
 func (s *Store) Scan(lower, upper []byte, yield func(key, value []byte) bool) error {
+	return s.scan(s.cloneVisible().AscendRange, lower, upper, yield)
+}
+
+// ScanReverse implements storage.ReverseScanner.
+func (s *Store) ScanReverse(lower, upper []byte, yield func(key, value []byte) bool) error {
+	// The tree's DescendRange would include upper, and leave out lower.
+	descend := func(lower, upper item, visit btree.ItemIteratorG[item]) {
+		s.cloneVisible().DescendLessOrEqual(upper, func(i item) bool {
+			return bytes.Equal(i.key, upper.key) || bytes.Compare(i.key, lower.key) >= 0 && visit(i)
+		})
+	}
+	return s.scan(descend, lower, upper, yield)
+}
+
+func (s *Store) cloneVisible() *btree.BTreeG[item] {
 	s.mu.Lock()
-	tree := s.mu.visible.Clone()
-	s.mu.Unlock()
-	return s.scan(tree, lower, upper, yield)
+	defer s.mu.Unlock()
+	return s.mu.visible.Clone()
 }
 
 func (s *Store) getLocked(tree *btree.BTreeG[item], key []byte) ([]byte, error) {
@@ -35,8 +51,8 @@ func (s *Store) getLocked(tree *btree.BTreeG[item], key []byte) ([]byte, error) 
 	return append([]byte{}, found.value...), nil
 }
 
-// scan yields what is in tree, which nobody changes.
-func (s *Store) scan(tree *btree.BTreeG[item], lower, upper []byte, yield func(key, value []byte) bool) error {
+// scan yields what walk finds in a tree that nobody changes.
+func (s *Store) scan(walk func(lower, upper item, visit btree.ItemIteratorG[item]), lower, upper []byte, yield func(key, value []byte) bool) error {
 	s.mu.Lock()
 	closed, fails, readErr := s.mu.closed, s.mu.failRead, s.mu.readErr
 	s.mu.Unlock()
@@ -49,7 +65,7 @@ func (s *Store) scan(tree *btree.BTreeG[item], lower, upper []byte, yield func(k
 	// The buffers are reused on purpose, to expose callers that keep a yielded slice.
 	var key, value []byte
 	var err error
-	tree.AscendRange(item{key: lower}, item{key: upper}, func(i item) bool {
+	walk(item{key: lower}, item{key: upper}, func(i item) bool {
 		if fails != nil && fails(i.key) {
 			err = readErr
 			return false
@@ -97,7 +113,7 @@ func (sn *snapshot) Scan(lower, upper []byte, yield func(key, value []byte) bool
 	if closed {
 		return storage.ErrClosed
 	}
-	return s.scan(sn.tree, lower, upper, yield)
+	return s.scan(sn.tree.AscendRange, lower, upper, yield)
 }
 
 // Close implements storage.Snapshot.

@@ -2,7 +2,6 @@ package batch
 
 import (
 	"bytes"
-	"slices"
 	"strings"
 
 	"github.com/ringd/ringd/storage"
@@ -61,7 +60,7 @@ func New[Answer any]() *Batcher[Answer] {
 // Begin begins a step. The caller must have applied all earlier batches to engine. Begin reuses the slice of answers
 // that the last End returned.
 func (b *Batcher[Answer]) Begin(engine storage.Reader) {
-	b.journal.Reader = engine
+	b.journal.engine = engine
 	clear(b.answers)
 	b.answers = b.answers[:0]
 }
@@ -124,45 +123,6 @@ func (b *Batcher[Answer]) isDropped(key []byte) bool {
 		}
 	}
 	return false
-}
-
-// Scan calls yield for the keys in [lower, upper), in order, until yield returns false. The slices are valid
-// during the call only.
-func (b *Batcher[Answer]) Scan(lower, upper []byte, yield func(key, value []byte) bool) error {
-	var changed []string
-	for key := range b.changed {
-		if key >= string(lower) && key < string(upper) {
-			changed = append(changed, key)
-		}
-	}
-	if len(changed) == 0 && len(b.dropped) == 0 {
-		return b.journal.Scan(lower, upper, yield)
-	}
-	slices.Sort(changed)
-	more := true
-	// yieldBelow yields what the open batch sets below key.
-	yieldBelow := func(key string) {
-		for more && len(changed) > 0 && changed[0] < key {
-			if value := b.changed[changed[0]]; value != nil {
-				more = yield([]byte(changed[0]), value)
-			}
-			changed = changed[1:]
-		}
-	}
-	err := b.journal.Scan(lower, upper, func(key, value []byte) bool {
-		yieldBelow(string(key))
-		if !more {
-			return false
-		}
-		if _, isChanged := b.changed[string(key)]; !isChanged && !b.isDropped(key) {
-			more = yield(key, value)
-		}
-		return more
-	})
-	if err == nil && more {
-		yieldBelow(string(upper))
-	}
-	return err
 }
 
 // Set sets key to value. The caller must not change either afterwards.

@@ -75,13 +75,20 @@ func TestReadsSeeTheOpenBatch(t *testing.T) {
 		case n < 90:
 			most := 1 + rng.IntN(30)
 			var got, expected []string
-			if err := b.Scan([]byte(lower), []byte(upper), func(key, value []byte) bool {
+			scan, order := b.Scan, slices.Sorted(maps.Keys(want))
+			if n%2 == 0 {
+				scan = func(lower, upper []byte, yield func(key, value []byte) bool) error {
+					return b.ScanReverse(b.engine, lower, upper, yield)
+				}
+				slices.Reverse(order)
+			}
+			if err := scan([]byte(lower), []byte(upper), func(key, value []byte) bool {
 				got = append(got, string(key)+"="+string(value))
 				return len(got) < most
 			}); err != nil {
 				t.Fatal(err)
 			}
-			for _, k := range slices.Sorted(maps.Keys(want)) {
+			for _, k := range order {
 				if k >= lower && k < upper && len(expected) < most {
 					expected = append(expected, k+"="+want[k])
 				}

@@ -15,9 +15,9 @@ import (
 // knows nothing of it. And if the journal is lost, the key has neither an outdated value nor none: it has the
 // placeholder, which its reader takes for a damaged record.
 
-// journal is the state of a Batcher's journal. As a storage.Reader, it shows the values in place of their placeholders.
+// journal is the state of a Batcher's journal. Get and valueOr show the values in place of their placeholders.
 type journal struct {
-	storage.Reader // the engine
+	engine storage.Reader
 
 	id, size uint32 // size is the number of keys in the ring, and 0 if the journal is closed
 	next     uint64 // the number of the next entry
@@ -147,23 +147,18 @@ func (j *journal) remove(r *record) {
 	j.byAge.Remove(r.place)
 }
 
-// Get implements storage.Reader.
+// Get is storage.Reader.Get.
 func (j *journal) Get(key []byte) ([]byte, error) {
 	if r := j.records[string(key)]; r != nil {
 		return bytes.Clone(r.value), nil
 	}
-	return j.Reader.Get(key)
+	return j.engine.Get(key)
 }
 
-// Scan implements storage.Reader.
-func (j *journal) Scan(lower, upper []byte, yield func(key, value []byte) bool) error {
-	if len(j.records) == 0 {
-		return j.Reader.Scan(lower, upper, yield)
+// valueOr returns the journal's value of a key. If it has none, it returns stored, which is the engine's.
+func (j *journal) valueOr(key, stored []byte) []byte {
+	if r := j.records[string(key)]; r != nil {
+		return r.value
 	}
-	return j.Reader.Scan(lower, upper, func(key, value []byte) bool {
-		if r := j.records[string(key)]; r != nil {
-			value = r.value
-		}
-		return yield(key, value)
-	})
+	return stored
 }

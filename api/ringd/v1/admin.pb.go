@@ -742,9 +742,11 @@ type RingResponse struct {
 	Partitions uint32                 `protobuf:"varint,2,opt,name=partitions,proto3" json:"partitions,omitempty"`
 	Replicas   uint32                 `protobuf:"varint,3,opt,name=replicas,proto3" json:"replicas,omitempty"`
 	// seed is that of the hash that assigns keys to partitions.
-	Seed          uint64                    `protobuf:"varint,4,opt,name=seed,proto3" json:"seed,omitempty"`
-	Members       []*Member                 `protobuf:"bytes,5,rep,name=members,proto3" json:"members,omitempty"`
-	Rows          []*RingResponse_Partition `protobuf:"bytes,6,rep,name=rows,proto3" json:"rows,omitempty"`
+	Seed    uint64                    `protobuf:"varint,4,opt,name=seed,proto3" json:"seed,omitempty"`
+	Members []*Member                 `protobuf:"bytes,5,rep,name=members,proto3" json:"members,omitempty"`
+	Rows    []*RingResponse_Partition `protobuf:"bytes,6,rep,name=rows,proto3" json:"rows,omitempty"`
+	// separators has the separator of each bucket type that has one. Only the part of a key before it is hashed.
+	Separators    map[string]string `protobuf:"bytes,7,rep,name=separators,proto3" json:"separators,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -817,6 +819,13 @@ func (x *RingResponse) GetMembers() []*Member {
 func (x *RingResponse) GetRows() []*RingResponse_Partition {
 	if x != nil {
 		return x.Rows
+	}
+	return nil
+}
+
+func (x *RingResponse) GetSeparators() map[string]string {
+	if x != nil {
+		return x.Separators
 	}
 	return nil
 }
@@ -935,6 +944,9 @@ type BucketType struct {
 	// feed_retention switches the type's change feed on (see Feeds), and says how long a reader may be behind. It is from
 	// one minute to a year. 0 is no feed. Switching a feed off ends all positions in it.
 	FeedRetention *durationpb.Duration `protobuf:"bytes,19,opt,name=feed_retention,json=feedRetention,proto3" json:"feed_retention,omitempty"`
+	// separator divides the type's keys into collections. Keys that agree up to its first occurrence are in one partition, so
+	// a range of them is cheap (see Ranges). It has up to 8 bytes, and can't be changed later.
+	Separator     string `protobuf:"bytes,20,opt,name=separator,proto3" json:"separator,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1100,6 +1112,13 @@ func (x *BucketType) GetFeedRetention() *durationpb.Duration {
 		return x.FeedRetention
 	}
 	return nil
+}
+
+func (x *BucketType) GetSeparator() string {
+	if x != nil {
+		return x.Separator
+	}
+	return ""
 }
 
 type CreateBucketTypeRequest struct {
@@ -2030,7 +2049,7 @@ type InspectResponse_Dot struct {
 
 func (x *InspectResponse_Dot) Reset() {
 	*x = InspectResponse_Dot{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[27]
+	mi := &file_ringd_v1_admin_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2042,7 +2061,7 @@ func (x *InspectResponse_Dot) String() string {
 func (*InspectResponse_Dot) ProtoMessage() {}
 
 func (x *InspectResponse_Dot) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[27]
+	mi := &file_ringd_v1_admin_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2088,7 +2107,7 @@ type InspectResponse_Copy struct {
 
 func (x *InspectResponse_Copy) Reset() {
 	*x = InspectResponse_Copy{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[28]
+	mi := &file_ringd_v1_admin_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2100,7 +2119,7 @@ func (x *InspectResponse_Copy) String() string {
 func (*InspectResponse_Copy) ProtoMessage() {}
 
 func (x *InspectResponse_Copy) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[28]
+	mi := &file_ringd_v1_admin_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2178,7 +2197,7 @@ type InspectResponse_Copy_Sibling struct {
 
 func (x *InspectResponse_Copy_Sibling) Reset() {
 	*x = InspectResponse_Copy_Sibling{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[29]
+	mi := &file_ringd_v1_admin_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2190,7 +2209,7 @@ func (x *InspectResponse_Copy_Sibling) String() string {
 func (*InspectResponse_Copy_Sibling) ProtoMessage() {}
 
 func (x *InspectResponse_Copy_Sibling) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[29]
+	mi := &file_ringd_v1_admin_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2349,7 +2368,7 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\tpartition\x18\x01 \x01(\rH\x00R\tpartition\x88\x01\x01\x12\x1f\n" +
 	"\x03key\x18\x02 \x01(\v2\r.ringd.v1.KeyR\x03keyB\f\n" +
 	"\n" +
-	"_partition\"\xba\x02\n" +
+	"_partition\"\xc1\x03\n" +
 	"\fRingResponse\x12%\n" +
 	"\x05epoch\x18\x01 \x01(\v2\x0f.ringd.v1.EpochR\x05epoch\x12\x1e\n" +
 	"\n" +
@@ -2358,14 +2377,20 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\breplicas\x18\x03 \x01(\rR\breplicas\x12\x12\n" +
 	"\x04seed\x18\x04 \x01(\x04R\x04seed\x12*\n" +
 	"\amembers\x18\x05 \x03(\v2\x10.ringd.v1.MemberR\amembers\x124\n" +
-	"\x04rows\x18\x06 \x03(\v2 .ringd.v1.RingResponse.PartitionR\x04rows\x1aQ\n" +
+	"\x04rows\x18\x06 \x03(\v2 .ringd.v1.RingResponse.PartitionR\x04rows\x12F\n" +
+	"\n" +
+	"separators\x18\a \x03(\v2&.ringd.v1.RingResponse.SeparatorsEntryR\n" +
+	"separators\x1aQ\n" +
 	"\tPartition\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x16\n" +
 	"\x06owners\x18\x02 \x03(\rR\x06owners\x12\x1c\n" +
-	"\tfallbacks\x18\x03 \x03(\rR\tfallbacks\"\x10\n" +
+	"\tfallbacks\x18\x03 \x03(\rR\tfallbacks\x1a=\n" +
+	"\x0fSeparatorsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x10\n" +
 	"\x0eMembersRequest\"=\n" +
 	"\x0fMembersResponse\x12*\n" +
-	"\amembers\x18\x01 \x03(\v2\x10.ringd.v1.MemberR\amembers\"\x9d\x06\n" +
+	"\amembers\x18\x01 \x03(\v2\x10.ringd.v1.MemberR\amembers\"\xbb\x06\n" +
 	"\n" +
 	"BucketType\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\f\n" +
@@ -2390,7 +2415,8 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\fdisable_wins\x18\x10 \x01(\bH\x03R\vdisableWins\x88\x01\x01\x12&\n" +
 	"\frequest_rate\x18\x11 \x01(\rH\x04R\vrequestRate\x88\x01\x01\x12\x16\n" +
 	"\x06strict\x18\x12 \x01(\bR\x06strict\x12@\n" +
-	"\x0efeed_retention\x18\x13 \x01(\v2\x19.google.protobuf.DurationR\rfeedRetentionB\t\n" +
+	"\x0efeed_retention\x18\x13 \x01(\v2\x19.google.protobuf.DurationR\rfeedRetention\x12\x1c\n" +
+	"\tseparator\x18\x14 \x01(\tR\tseparatorB\t\n" +
 	"\a_sloppyB\x12\n" +
 	"\x10_repair_blockingB\x12\n" +
 	"\x10_last_write_winsB\x0f\n" +
@@ -2531,7 +2557,7 @@ func file_ringd_v1_admin_proto_rawDescGZIP() []byte {
 }
 
 var file_ringd_v1_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_ringd_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
+var file_ringd_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
 var file_ringd_v1_admin_proto_goTypes = []any{
 	(Member_Liveness)(0),                 // 0: ringd.v1.Member.Liveness
 	(*Member)(nil),                       // 1: ringd.v1.Member
@@ -2561,43 +2587,44 @@ var file_ringd_v1_admin_proto_goTypes = []any{
 	(*SalvageProgress)(nil),              // 25: ringd.v1.SalvageProgress
 	(*IO_Way)(nil),                       // 26: ringd.v1.IO.Way
 	(*RingResponse_Partition)(nil),       // 27: ringd.v1.RingResponse.Partition
-	(*InspectResponse_Dot)(nil),          // 28: ringd.v1.InspectResponse.Dot
-	(*InspectResponse_Copy)(nil),         // 29: ringd.v1.InspectResponse.Copy
-	(*InspectResponse_Copy_Sibling)(nil), // 30: ringd.v1.InspectResponse.Copy.Sibling
-	nil,                                  // 31: ringd.v1.InspectResponse.Copy.Sibling.MetadataEntry
-	(*Epoch)(nil),                        // 32: ringd.v1.Epoch
-	(*Moves)(nil),                        // 33: ringd.v1.Moves
-	(*MemberChange)(nil),                 // 34: ringd.v1.MemberChange
-	(*Key)(nil),                          // 35: ringd.v1.Key
-	(*Count)(nil),                        // 36: ringd.v1.Count
-	(*durationpb.Duration)(nil),          // 37: google.protobuf.Duration
-	(DataKind)(0),                        // 38: ringd.v1.DataKind
-	(*StageChangeRequest)(nil),           // 39: ringd.v1.StageChangeRequest
-	(*AbortRequest)(nil),                 // 40: ringd.v1.AbortRequest
-	(*PlanRequest)(nil),                  // 41: ringd.v1.PlanRequest
-	(*CommitRequest)(nil),                // 42: ringd.v1.CommitRequest
-	(*CancelRequest)(nil),                // 43: ringd.v1.CancelRequest
-	(*RemoveMemberRequest)(nil),          // 44: ringd.v1.RemoveMemberRequest
-	(*GetSettingsRequest)(nil),           // 45: ringd.v1.GetSettingsRequest
-	(*UpdateSettingsRequest)(nil),        // 46: ringd.v1.UpdateSettingsRequest
-	(*RepairRequest)(nil),                // 47: ringd.v1.RepairRequest
-	(*TransfersRequest)(nil),             // 48: ringd.v1.TransfersRequest
-	(*VerifyRequest)(nil),                // 49: ringd.v1.VerifyRequest
-	(*CheckTreesRequest)(nil),            // 50: ringd.v1.CheckTreesRequest
-	(*RepairIncompleteRequest)(nil),      // 51: ringd.v1.RepairIncompleteRequest
-	(*StageChangeResponse)(nil),          // 52: ringd.v1.StageChangeResponse
-	(*AbortResponse)(nil),                // 53: ringd.v1.AbortResponse
-	(*PlanResponse)(nil),                 // 54: ringd.v1.PlanResponse
-	(*CommitResponse)(nil),               // 55: ringd.v1.CommitResponse
-	(*CancelResponse)(nil),               // 56: ringd.v1.CancelResponse
-	(*RemoveMemberResponse)(nil),         // 57: ringd.v1.RemoveMemberResponse
-	(*GetSettingsResponse)(nil),          // 58: ringd.v1.GetSettingsResponse
-	(*UpdateSettingsResponse)(nil),       // 59: ringd.v1.UpdateSettingsResponse
-	(*RepairProgress)(nil),               // 60: ringd.v1.RepairProgress
-	(*TransfersResponse)(nil),            // 61: ringd.v1.TransfersResponse
-	(*VerifyProgress)(nil),               // 62: ringd.v1.VerifyProgress
-	(*CheckTreesProgress)(nil),           // 63: ringd.v1.CheckTreesProgress
-	(*RepairIncompleteProgress)(nil),     // 64: ringd.v1.RepairIncompleteProgress
+	nil,                                  // 28: ringd.v1.RingResponse.SeparatorsEntry
+	(*InspectResponse_Dot)(nil),          // 29: ringd.v1.InspectResponse.Dot
+	(*InspectResponse_Copy)(nil),         // 30: ringd.v1.InspectResponse.Copy
+	(*InspectResponse_Copy_Sibling)(nil), // 31: ringd.v1.InspectResponse.Copy.Sibling
+	nil,                                  // 32: ringd.v1.InspectResponse.Copy.Sibling.MetadataEntry
+	(*Epoch)(nil),                        // 33: ringd.v1.Epoch
+	(*Moves)(nil),                        // 34: ringd.v1.Moves
+	(*MemberChange)(nil),                 // 35: ringd.v1.MemberChange
+	(*Key)(nil),                          // 36: ringd.v1.Key
+	(*Count)(nil),                        // 37: ringd.v1.Count
+	(*durationpb.Duration)(nil),          // 38: google.protobuf.Duration
+	(DataKind)(0),                        // 39: ringd.v1.DataKind
+	(*StageChangeRequest)(nil),           // 40: ringd.v1.StageChangeRequest
+	(*AbortRequest)(nil),                 // 41: ringd.v1.AbortRequest
+	(*PlanRequest)(nil),                  // 42: ringd.v1.PlanRequest
+	(*CommitRequest)(nil),                // 43: ringd.v1.CommitRequest
+	(*CancelRequest)(nil),                // 44: ringd.v1.CancelRequest
+	(*RemoveMemberRequest)(nil),          // 45: ringd.v1.RemoveMemberRequest
+	(*GetSettingsRequest)(nil),           // 46: ringd.v1.GetSettingsRequest
+	(*UpdateSettingsRequest)(nil),        // 47: ringd.v1.UpdateSettingsRequest
+	(*RepairRequest)(nil),                // 48: ringd.v1.RepairRequest
+	(*TransfersRequest)(nil),             // 49: ringd.v1.TransfersRequest
+	(*VerifyRequest)(nil),                // 50: ringd.v1.VerifyRequest
+	(*CheckTreesRequest)(nil),            // 51: ringd.v1.CheckTreesRequest
+	(*RepairIncompleteRequest)(nil),      // 52: ringd.v1.RepairIncompleteRequest
+	(*StageChangeResponse)(nil),          // 53: ringd.v1.StageChangeResponse
+	(*AbortResponse)(nil),                // 54: ringd.v1.AbortResponse
+	(*PlanResponse)(nil),                 // 55: ringd.v1.PlanResponse
+	(*CommitResponse)(nil),               // 56: ringd.v1.CommitResponse
+	(*CancelResponse)(nil),               // 57: ringd.v1.CancelResponse
+	(*RemoveMemberResponse)(nil),         // 58: ringd.v1.RemoveMemberResponse
+	(*GetSettingsResponse)(nil),          // 59: ringd.v1.GetSettingsResponse
+	(*UpdateSettingsResponse)(nil),       // 60: ringd.v1.UpdateSettingsResponse
+	(*RepairProgress)(nil),               // 61: ringd.v1.RepairProgress
+	(*TransfersResponse)(nil),            // 62: ringd.v1.TransfersResponse
+	(*VerifyProgress)(nil),               // 63: ringd.v1.VerifyProgress
+	(*CheckTreesProgress)(nil),           // 64: ringd.v1.CheckTreesProgress
+	(*RepairIncompleteProgress)(nil),     // 65: ringd.v1.RepairIncompleteProgress
 }
 var file_ringd_v1_admin_proto_depIdxs = []int32{
 	0,  // 0: ringd.v1.Member.liveness:type_name -> ringd.v1.Member.Liveness
@@ -2608,89 +2635,90 @@ var file_ringd_v1_admin_proto_depIdxs = []int32{
 	26, // 5: ringd.v1.IO.sockets:type_name -> ringd.v1.IO.Way
 	26, // 6: ringd.v1.IO.transport:type_name -> ringd.v1.IO.Way
 	1,  // 7: ringd.v1.StatusResponse.self:type_name -> ringd.v1.Member
-	32, // 8: ringd.v1.StatusResponse.epoch:type_name -> ringd.v1.Epoch
+	33, // 8: ringd.v1.StatusResponse.epoch:type_name -> ringd.v1.Epoch
 	1,  // 9: ringd.v1.StatusResponse.members:type_name -> ringd.v1.Member
-	33, // 10: ringd.v1.StatusResponse.moves:type_name -> ringd.v1.Moves
-	34, // 11: ringd.v1.StatusResponse.staged:type_name -> ringd.v1.MemberChange
-	35, // 12: ringd.v1.RingRequest.key:type_name -> ringd.v1.Key
-	32, // 13: ringd.v1.RingResponse.epoch:type_name -> ringd.v1.Epoch
+	34, // 10: ringd.v1.StatusResponse.moves:type_name -> ringd.v1.Moves
+	35, // 11: ringd.v1.StatusResponse.staged:type_name -> ringd.v1.MemberChange
+	36, // 12: ringd.v1.RingRequest.key:type_name -> ringd.v1.Key
+	33, // 13: ringd.v1.RingResponse.epoch:type_name -> ringd.v1.Epoch
 	1,  // 14: ringd.v1.RingResponse.members:type_name -> ringd.v1.Member
 	27, // 15: ringd.v1.RingResponse.rows:type_name -> ringd.v1.RingResponse.Partition
-	1,  // 16: ringd.v1.MembersResponse.members:type_name -> ringd.v1.Member
-	36, // 17: ringd.v1.BucketType.r:type_name -> ringd.v1.Count
-	36, // 18: ringd.v1.BucketType.w:type_name -> ringd.v1.Count
-	36, // 19: ringd.v1.BucketType.pr:type_name -> ringd.v1.Count
-	36, // 20: ringd.v1.BucketType.pw:type_name -> ringd.v1.Count
-	36, // 21: ringd.v1.BucketType.dw:type_name -> ringd.v1.Count
-	37, // 22: ringd.v1.BucketType.timeout:type_name -> google.protobuf.Duration
-	37, // 23: ringd.v1.BucketType.default_ttl:type_name -> google.protobuf.Duration
-	38, // 24: ringd.v1.BucketType.data:type_name -> ringd.v1.DataKind
-	37, // 25: ringd.v1.BucketType.feed_retention:type_name -> google.protobuf.Duration
-	11, // 26: ringd.v1.CreateBucketTypeRequest.bucket_type:type_name -> ringd.v1.BucketType
-	11, // 27: ringd.v1.CreateBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
-	11, // 28: ringd.v1.ListBucketTypesResponse.bucket_types:type_name -> ringd.v1.BucketType
-	11, // 29: ringd.v1.DescribeBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
-	11, // 30: ringd.v1.UpdateBucketTypeRequest.bucket_type:type_name -> ringd.v1.BucketType
-	11, // 31: ringd.v1.UpdateBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
-	35, // 32: ringd.v1.InspectRequest.key:type_name -> ringd.v1.Key
-	29, // 33: ringd.v1.InspectResponse.copies:type_name -> ringd.v1.InspectResponse.Copy
-	32, // 34: ringd.v1.RecoverResponse.epoch:type_name -> ringd.v1.Epoch
-	1,  // 35: ringd.v1.InspectResponse.Copy.member:type_name -> ringd.v1.Member
-	28, // 36: ringd.v1.InspectResponse.Copy.context:type_name -> ringd.v1.InspectResponse.Dot
-	30, // 37: ringd.v1.InspectResponse.Copy.siblings:type_name -> ringd.v1.InspectResponse.Copy.Sibling
-	28, // 38: ringd.v1.InspectResponse.Copy.Sibling.dot:type_name -> ringd.v1.InspectResponse.Dot
-	31, // 39: ringd.v1.InspectResponse.Copy.Sibling.metadata:type_name -> ringd.v1.InspectResponse.Copy.Sibling.MetadataEntry
-	5,  // 40: ringd.v1.Admin.Status:input_type -> ringd.v1.StatusRequest
-	7,  // 41: ringd.v1.Admin.Ring:input_type -> ringd.v1.RingRequest
-	9,  // 42: ringd.v1.Admin.Members:input_type -> ringd.v1.MembersRequest
-	39, // 43: ringd.v1.Admin.StageChange:input_type -> ringd.v1.StageChangeRequest
-	40, // 44: ringd.v1.Admin.Abort:input_type -> ringd.v1.AbortRequest
-	41, // 45: ringd.v1.Admin.Plan:input_type -> ringd.v1.PlanRequest
-	42, // 46: ringd.v1.Admin.Commit:input_type -> ringd.v1.CommitRequest
-	43, // 47: ringd.v1.Admin.Cancel:input_type -> ringd.v1.CancelRequest
-	44, // 48: ringd.v1.Admin.RemoveMember:input_type -> ringd.v1.RemoveMemberRequest
-	12, // 49: ringd.v1.Admin.CreateBucketType:input_type -> ringd.v1.CreateBucketTypeRequest
-	14, // 50: ringd.v1.Admin.ListBucketTypes:input_type -> ringd.v1.ListBucketTypesRequest
-	16, // 51: ringd.v1.Admin.DescribeBucketType:input_type -> ringd.v1.DescribeBucketTypeRequest
-	18, // 52: ringd.v1.Admin.UpdateBucketType:input_type -> ringd.v1.UpdateBucketTypeRequest
-	20, // 53: ringd.v1.Admin.Inspect:input_type -> ringd.v1.InspectRequest
-	45, // 54: ringd.v1.Admin.GetSettings:input_type -> ringd.v1.GetSettingsRequest
-	46, // 55: ringd.v1.Admin.UpdateSettings:input_type -> ringd.v1.UpdateSettingsRequest
-	47, // 56: ringd.v1.Admin.Repair:input_type -> ringd.v1.RepairRequest
-	48, // 57: ringd.v1.Admin.Transfers:input_type -> ringd.v1.TransfersRequest
-	49, // 58: ringd.v1.Admin.Verify:input_type -> ringd.v1.VerifyRequest
-	50, // 59: ringd.v1.Admin.CheckTrees:input_type -> ringd.v1.CheckTreesRequest
-	51, // 60: ringd.v1.Admin.RepairIncomplete:input_type -> ringd.v1.RepairIncompleteRequest
-	22, // 61: ringd.v1.Admin.Recover:input_type -> ringd.v1.RecoverRequest
-	24, // 62: ringd.v1.Admin.Salvage:input_type -> ringd.v1.SalvageRequest
-	6,  // 63: ringd.v1.Admin.Status:output_type -> ringd.v1.StatusResponse
-	8,  // 64: ringd.v1.Admin.Ring:output_type -> ringd.v1.RingResponse
-	10, // 65: ringd.v1.Admin.Members:output_type -> ringd.v1.MembersResponse
-	52, // 66: ringd.v1.Admin.StageChange:output_type -> ringd.v1.StageChangeResponse
-	53, // 67: ringd.v1.Admin.Abort:output_type -> ringd.v1.AbortResponse
-	54, // 68: ringd.v1.Admin.Plan:output_type -> ringd.v1.PlanResponse
-	55, // 69: ringd.v1.Admin.Commit:output_type -> ringd.v1.CommitResponse
-	56, // 70: ringd.v1.Admin.Cancel:output_type -> ringd.v1.CancelResponse
-	57, // 71: ringd.v1.Admin.RemoveMember:output_type -> ringd.v1.RemoveMemberResponse
-	13, // 72: ringd.v1.Admin.CreateBucketType:output_type -> ringd.v1.CreateBucketTypeResponse
-	15, // 73: ringd.v1.Admin.ListBucketTypes:output_type -> ringd.v1.ListBucketTypesResponse
-	17, // 74: ringd.v1.Admin.DescribeBucketType:output_type -> ringd.v1.DescribeBucketTypeResponse
-	19, // 75: ringd.v1.Admin.UpdateBucketType:output_type -> ringd.v1.UpdateBucketTypeResponse
-	21, // 76: ringd.v1.Admin.Inspect:output_type -> ringd.v1.InspectResponse
-	58, // 77: ringd.v1.Admin.GetSettings:output_type -> ringd.v1.GetSettingsResponse
-	59, // 78: ringd.v1.Admin.UpdateSettings:output_type -> ringd.v1.UpdateSettingsResponse
-	60, // 79: ringd.v1.Admin.Repair:output_type -> ringd.v1.RepairProgress
-	61, // 80: ringd.v1.Admin.Transfers:output_type -> ringd.v1.TransfersResponse
-	62, // 81: ringd.v1.Admin.Verify:output_type -> ringd.v1.VerifyProgress
-	63, // 82: ringd.v1.Admin.CheckTrees:output_type -> ringd.v1.CheckTreesProgress
-	64, // 83: ringd.v1.Admin.RepairIncomplete:output_type -> ringd.v1.RepairIncompleteProgress
-	23, // 84: ringd.v1.Admin.Recover:output_type -> ringd.v1.RecoverResponse
-	25, // 85: ringd.v1.Admin.Salvage:output_type -> ringd.v1.SalvageProgress
-	63, // [63:86] is the sub-list for method output_type
-	40, // [40:63] is the sub-list for method input_type
-	40, // [40:40] is the sub-list for extension type_name
-	40, // [40:40] is the sub-list for extension extendee
-	0,  // [0:40] is the sub-list for field type_name
+	28, // 16: ringd.v1.RingResponse.separators:type_name -> ringd.v1.RingResponse.SeparatorsEntry
+	1,  // 17: ringd.v1.MembersResponse.members:type_name -> ringd.v1.Member
+	37, // 18: ringd.v1.BucketType.r:type_name -> ringd.v1.Count
+	37, // 19: ringd.v1.BucketType.w:type_name -> ringd.v1.Count
+	37, // 20: ringd.v1.BucketType.pr:type_name -> ringd.v1.Count
+	37, // 21: ringd.v1.BucketType.pw:type_name -> ringd.v1.Count
+	37, // 22: ringd.v1.BucketType.dw:type_name -> ringd.v1.Count
+	38, // 23: ringd.v1.BucketType.timeout:type_name -> google.protobuf.Duration
+	38, // 24: ringd.v1.BucketType.default_ttl:type_name -> google.protobuf.Duration
+	39, // 25: ringd.v1.BucketType.data:type_name -> ringd.v1.DataKind
+	38, // 26: ringd.v1.BucketType.feed_retention:type_name -> google.protobuf.Duration
+	11, // 27: ringd.v1.CreateBucketTypeRequest.bucket_type:type_name -> ringd.v1.BucketType
+	11, // 28: ringd.v1.CreateBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
+	11, // 29: ringd.v1.ListBucketTypesResponse.bucket_types:type_name -> ringd.v1.BucketType
+	11, // 30: ringd.v1.DescribeBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
+	11, // 31: ringd.v1.UpdateBucketTypeRequest.bucket_type:type_name -> ringd.v1.BucketType
+	11, // 32: ringd.v1.UpdateBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
+	36, // 33: ringd.v1.InspectRequest.key:type_name -> ringd.v1.Key
+	30, // 34: ringd.v1.InspectResponse.copies:type_name -> ringd.v1.InspectResponse.Copy
+	33, // 35: ringd.v1.RecoverResponse.epoch:type_name -> ringd.v1.Epoch
+	1,  // 36: ringd.v1.InspectResponse.Copy.member:type_name -> ringd.v1.Member
+	29, // 37: ringd.v1.InspectResponse.Copy.context:type_name -> ringd.v1.InspectResponse.Dot
+	31, // 38: ringd.v1.InspectResponse.Copy.siblings:type_name -> ringd.v1.InspectResponse.Copy.Sibling
+	29, // 39: ringd.v1.InspectResponse.Copy.Sibling.dot:type_name -> ringd.v1.InspectResponse.Dot
+	32, // 40: ringd.v1.InspectResponse.Copy.Sibling.metadata:type_name -> ringd.v1.InspectResponse.Copy.Sibling.MetadataEntry
+	5,  // 41: ringd.v1.Admin.Status:input_type -> ringd.v1.StatusRequest
+	7,  // 42: ringd.v1.Admin.Ring:input_type -> ringd.v1.RingRequest
+	9,  // 43: ringd.v1.Admin.Members:input_type -> ringd.v1.MembersRequest
+	40, // 44: ringd.v1.Admin.StageChange:input_type -> ringd.v1.StageChangeRequest
+	41, // 45: ringd.v1.Admin.Abort:input_type -> ringd.v1.AbortRequest
+	42, // 46: ringd.v1.Admin.Plan:input_type -> ringd.v1.PlanRequest
+	43, // 47: ringd.v1.Admin.Commit:input_type -> ringd.v1.CommitRequest
+	44, // 48: ringd.v1.Admin.Cancel:input_type -> ringd.v1.CancelRequest
+	45, // 49: ringd.v1.Admin.RemoveMember:input_type -> ringd.v1.RemoveMemberRequest
+	12, // 50: ringd.v1.Admin.CreateBucketType:input_type -> ringd.v1.CreateBucketTypeRequest
+	14, // 51: ringd.v1.Admin.ListBucketTypes:input_type -> ringd.v1.ListBucketTypesRequest
+	16, // 52: ringd.v1.Admin.DescribeBucketType:input_type -> ringd.v1.DescribeBucketTypeRequest
+	18, // 53: ringd.v1.Admin.UpdateBucketType:input_type -> ringd.v1.UpdateBucketTypeRequest
+	20, // 54: ringd.v1.Admin.Inspect:input_type -> ringd.v1.InspectRequest
+	46, // 55: ringd.v1.Admin.GetSettings:input_type -> ringd.v1.GetSettingsRequest
+	47, // 56: ringd.v1.Admin.UpdateSettings:input_type -> ringd.v1.UpdateSettingsRequest
+	48, // 57: ringd.v1.Admin.Repair:input_type -> ringd.v1.RepairRequest
+	49, // 58: ringd.v1.Admin.Transfers:input_type -> ringd.v1.TransfersRequest
+	50, // 59: ringd.v1.Admin.Verify:input_type -> ringd.v1.VerifyRequest
+	51, // 60: ringd.v1.Admin.CheckTrees:input_type -> ringd.v1.CheckTreesRequest
+	52, // 61: ringd.v1.Admin.RepairIncomplete:input_type -> ringd.v1.RepairIncompleteRequest
+	22, // 62: ringd.v1.Admin.Recover:input_type -> ringd.v1.RecoverRequest
+	24, // 63: ringd.v1.Admin.Salvage:input_type -> ringd.v1.SalvageRequest
+	6,  // 64: ringd.v1.Admin.Status:output_type -> ringd.v1.StatusResponse
+	8,  // 65: ringd.v1.Admin.Ring:output_type -> ringd.v1.RingResponse
+	10, // 66: ringd.v1.Admin.Members:output_type -> ringd.v1.MembersResponse
+	53, // 67: ringd.v1.Admin.StageChange:output_type -> ringd.v1.StageChangeResponse
+	54, // 68: ringd.v1.Admin.Abort:output_type -> ringd.v1.AbortResponse
+	55, // 69: ringd.v1.Admin.Plan:output_type -> ringd.v1.PlanResponse
+	56, // 70: ringd.v1.Admin.Commit:output_type -> ringd.v1.CommitResponse
+	57, // 71: ringd.v1.Admin.Cancel:output_type -> ringd.v1.CancelResponse
+	58, // 72: ringd.v1.Admin.RemoveMember:output_type -> ringd.v1.RemoveMemberResponse
+	13, // 73: ringd.v1.Admin.CreateBucketType:output_type -> ringd.v1.CreateBucketTypeResponse
+	15, // 74: ringd.v1.Admin.ListBucketTypes:output_type -> ringd.v1.ListBucketTypesResponse
+	17, // 75: ringd.v1.Admin.DescribeBucketType:output_type -> ringd.v1.DescribeBucketTypeResponse
+	19, // 76: ringd.v1.Admin.UpdateBucketType:output_type -> ringd.v1.UpdateBucketTypeResponse
+	21, // 77: ringd.v1.Admin.Inspect:output_type -> ringd.v1.InspectResponse
+	59, // 78: ringd.v1.Admin.GetSettings:output_type -> ringd.v1.GetSettingsResponse
+	60, // 79: ringd.v1.Admin.UpdateSettings:output_type -> ringd.v1.UpdateSettingsResponse
+	61, // 80: ringd.v1.Admin.Repair:output_type -> ringd.v1.RepairProgress
+	62, // 81: ringd.v1.Admin.Transfers:output_type -> ringd.v1.TransfersResponse
+	63, // 82: ringd.v1.Admin.Verify:output_type -> ringd.v1.VerifyProgress
+	64, // 83: ringd.v1.Admin.CheckTrees:output_type -> ringd.v1.CheckTreesProgress
+	65, // 84: ringd.v1.Admin.RepairIncomplete:output_type -> ringd.v1.RepairIncompleteProgress
+	23, // 85: ringd.v1.Admin.Recover:output_type -> ringd.v1.RecoverResponse
+	25, // 86: ringd.v1.Admin.Salvage:output_type -> ringd.v1.SalvageProgress
+	64, // [64:87] is the sub-list for method output_type
+	41, // [41:64] is the sub-list for method input_type
+	41, // [41:41] is the sub-list for extension type_name
+	41, // [41:41] is the sub-list for extension extendee
+	0,  // [0:41] is the sub-list for field type_name
 }
 
 func init() { file_ringd_v1_admin_proto_init() }
@@ -2712,7 +2740,7 @@ func file_ringd_v1_admin_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_ringd_v1_admin_proto_rawDesc), len(file_ringd_v1_admin_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   31,
+			NumMessages:   32,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -64,7 +64,7 @@ func takes(names []string) string {
 func operationIDs() []string {
 	ids := strings.Fields("callEntity callPartition getStatus getDescription")
 	for id := range strings.FieldsSeq(`getKey headKey putKey deleteKey expireKey batchGet batchPut listKeys listBuckets fetchData updateData
-		increment acquireLock renewLock releaseLock getLock followBucket resumeBucket followAllBuckets resumeAllBuckets`) {
+		increment acquireLock renewLock releaseLock getLock followBucket resumeBucket followAllBuckets resumeAllBuckets listRange countKeys`) {
 		ids = append(ids, id, id+"OfType")
 	}
 	slices.Sort(ids)

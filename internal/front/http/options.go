@@ -33,6 +33,9 @@ type options struct {
 	limit           uint32
 	by              *int64
 
+	prefix, start, end        []byte
+	reverse, values, estimate bool
+
 	leaseID string
 	token   uint64
 
@@ -140,6 +143,31 @@ var (
 			}
 			return nil
 		},
+	}
+
+	paramPrefix = &param{
+		name: "prefix", schema: text, doc: "Only keys that begin with this.",
+		set: func(o *options, v string) error { o.prefix = []byte(v); return nil },
+	}
+	paramStart = &param{
+		name: "start", schema: text, doc: "Only keys that are not below this.",
+		set: func(o *options, v string) error { o.start = []byte(v); return nil },
+	}
+	paramEnd = &param{
+		name: "end", schema: text, doc: "Only keys that are below this.",
+		set: func(o *options, v string) error { o.end = []byte(v); return nil },
+	}
+	paramReverse = &param{
+		name: "reverse", schema: boolean, doc: "The highest key comes first.",
+		set: func(o *options, v string) (err error) { o.reverse, err = parseBool(v); return err },
+	}
+	paramValues = &param{
+		name: "values", schema: boolean, doc: "The answer has the siblings and the context of each key.",
+		set: func(o *options, v string) (err error) { o.values, err = parseBool(v); return err },
+	}
+	paramEstimate = &param{
+		name: "estimate", schema: boolean, doc: "The member may count only some partitions, and multiply.",
+		set: func(o *options, v string) (err error) { o.estimate, err = parseBool(v); return err },
 	}
 
 	paramLeaseID = &param{

@@ -134,6 +134,16 @@ var routes = []route{
 		params: listParams, serve: listKeys, answers: listing,
 	},
 	{
+		id: "listRange", summary: "List keys in order", method: http.MethodGet, path: "buckets/{bucket}/range", typed: true,
+		params: with(listParams, paramPrefix, paramStart, paramEnd, paramReverse, paramLimit, paramValues), serve: listRange,
+		answers: []answer{{status: http.StatusOK, doc: "A page of the range.", content: rangePage{}}},
+	},
+	{
+		id: "countKeys", summary: "Count keys and their bytes", method: http.MethodGet, path: "buckets/{bucket}/count", typed: true,
+		params: []*param{paramR, paramTimeout, paramPrefix, paramEstimate}, serve: countKeys,
+		answers: []answer{{status: http.StatusOK, doc: "The count.", content: keyCount{}}},
+	},
+	{
 		id: "listBuckets", summary: "List the buckets that have keys", method: http.MethodGet, path: "buckets", typed: true,
 		params: listParams, serve: listBuckets, answers: listing,
 	},

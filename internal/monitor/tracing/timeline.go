@@ -156,7 +156,7 @@ func verbOf(m replica.Message) string {
 		return "store"
 	case replica.Forward:
 		return "forward"
-	case replica.List:
+	case replica.List, replica.Ranges:
 		return "list"
 	case replica.Parts:
 		return "parts"

@@ -148,6 +148,11 @@ var table = []row{
 		tests:   []string{datadriven},
 	},
 	{
+		folder: "internal/ordered", pure: true, std: pureBans,
+		why:    "ordered merges the partitions' pages, for members and for the simulation",
+		within: []string{"ring", "causal", "crdt", "replica", "quorum"},
+	},
+	{
 		folder: "handoff", pure: true, std: pureBans,
 		why:    "handoff decides what moves and when, as a step machine: plans and messages are values",
 		within: []string{"ring/...", "causal/...", "crdt/...", "replica/...", "register"},
@@ -213,7 +218,7 @@ var table = []row{
 		why: "request carries out the requests of every front end, and so knows neither gRPC nor the member's wiring",
 		within: []string{
 			"api/ringd/v1", "ring", "causal", "crdt", "replica", "register", "quorum", "cluster/state", "cluster/account",
-			"internal/admission", "internal/access/audit", "internal/access/guard", "internal/feed", "internal/lockrecord",
+			"internal/admission", "internal/access/audit", "internal/access/guard", "internal/feed", "internal/lockrecord", "internal/ordered",
 			"internal/base/clock", "internal/base/gate", "internal/base/workers",
 		},
 		outside: []string{protobuf, xxhash},
@@ -374,7 +379,7 @@ var table = []row{
 		why: "the simulator steps the machines in one thread, so that a seed gives the same history every time",
 		within: []string{
 			"internal/testing/sim/...", "ring/...", "causal/...", "crdt/...", "replica/...",
-			"register", "vnode", "vnode/batch", "quorum", "handoff/...", "storage/...", "cluster/state",
+			"register", "vnode", "vnode/batch", "quorum", "handoff/...", "storage/...", "cluster/state", "internal/ordered",
 		},
 		outside: []string{xxhash, porcupine},
 		tests:   []string{"internal/testing/plants"},

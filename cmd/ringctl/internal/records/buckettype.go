@@ -8,10 +8,11 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 )
 
-// The capabilities of members that know strict bucket types, and change feeds.
+// The capabilities of members that know strict bucket types, change feeds, and separators.
 const (
 	strictCapability = "strict-keys"
 	feedsCapability  = "feeds"
+	rangesCapability = "ranges"
 )
 
 // HasFeed reports whether t keeps a change feed.
@@ -21,10 +22,10 @@ func HasFeed(t *ringdv1.BucketType) bool { return t.GetFeedRetention().AsDuratio
 // feeds. The cluster creates it with its first feed. The positions are of no use in another cluster.
 func IsFeedGroups(t *ringdv1.BucketType) bool { return t.Name == "feed-groups" && t.Strict }
 
-// CheckMembers returns an error if t is strict or has a feed, and a member runs a release without that feature. Such a
-// member would ignore the field. It would create a type that is not strict and can't be removed, or keep no feed.
+// CheckMembers returns an error if t is strict or has a feed or a separator, and a member runs a release without that
+// feature. Such a member would ignore the field, and create a type that lacks the feature and can't be removed.
 func CheckMembers(ctx context.Context, admin ringdv1.AdminClient, t *ringdv1.BucketType) error {
-	if !t.Strict && !HasFeed(t) {
+	if !t.Strict && !HasFeed(t) && t.Separator == "" {
 		return nil
 	}
 	status, err := admin.Status(ctx, &ringdv1.StatusRequest{})
@@ -35,6 +36,8 @@ func CheckMembers(ctx context.Context, admin ringdv1.AdminClient, t *ringdv1.Buc
 			return exit.New(exit.Precondition, "first upgrade all members", "member %s runs a release without strict bucket types", m.Name)
 		case HasFeed(t) && !slices.Contains(m.Capabilities, feedsCapability):
 			return exit.New(exit.Precondition, "first upgrade all members", "member %s runs a release without change feeds", m.Name)
+		case t.Separator != "" && !slices.Contains(m.Capabilities, rangesCapability):
+			return exit.New(exit.Precondition, "first upgrade all members", "member %s runs a release without collections", m.Name)
 		}
 	}
 	return err

@@ -106,6 +106,10 @@ func (r *run) restoreType(ctx context.Context, admin ringdv1.AdminClient, saved,
 		_, err := records.CreateBucketType(ctx, admin, &ringdv1.CreateBucketTypeRequest{BucketType: wanted, Restored: true})
 		return err
 	}
+	if present.Separator != saved.Separator {
+		r.notef("bucket type %s keeps its separator %q; the backup has %q", saved.Name, present.Separator, saved.Separator)
+		wanted.Separator = present.Separator
+	}
 	if present.Strict && !saved.Strict {
 		r.notef("bucket type %s is strict in this cluster, so it keeps its options, and only the newest sibling of each key is restored", saved.Name)
 		return nil

@@ -17,22 +17,28 @@ import (
 
 func keysCommand(ctl *cli.Session) *cobra.Command {
 	var (
-		key cli.KeyFlags
-		r   cli.Count
-		raw bool
+		key     cli.KeyFlags
+		r       cli.Count
+		raw     bool
+		ordered rangeFlags
 	)
 	cmd := &cobra.Command{
-		Use: "keys BUCKET", SuggestFor: []string{"list", "ls", "scan"},
+		Use: "keys BUCKET", SuggestFor: []string{"list", "ls", "scan", "range"},
 		Short: "List the keys of a bucket",
 		Long: `keys prints the keys of a bucket that have a value, one a line: partition by
 partition, in the order of their bytes within each. It is no snapshot: keys that
 come or go meanwhile may be printed or not.
 
+With --sorted, all keys come in the order of their bytes. --prefix, --start, --end,
+--reverse, --limit and --values imply that. --values prints a line for each value:
+the key, a tab and the value. With "-o json", it prints each key as "get" does.
+
 A key that is no readable UTF-8, or begins with a double quote, is printed quoted
 as in Go; with --null all are printed as they are, each with a zero byte after
 it. With "-o json" it prints an object a line: {"key":"..."} or {"key_b64":"..."}.`,
 		Example: `  ringctl keys carts
-  ringctl keys carts | wc -l
+  ringctl keys go --prefix http/ --limit 20
+  ringctl keys orders --prefix alice/ --reverse --limit 10 --values
   ringctl keys go --null | xargs -0 -n1 ringctl inspect go
   ringctl keys carts -o json`,
 		Args:              cobra.ExactArgs(1),
@@ -42,13 +48,18 @@ it. With "-o json" it prints an object a line: {"key":"..."} or {"key_b64":"..."
 			if err != nil {
 				return err
 			}
-			return listing(ctl, cmd, "key", raw, func(c *client.Client) iter.Seq2[string, error] {
+			if ordered.given(cmd) {
+				return ordered.list(ctl, cmd, key, bucket, r, raw)
+			}
+			return listing(ctl, cmd, nameLine(ctl, "key", raw), func(c *client.Client) iter.Seq2[string, error] {
 				return c.BucketType(key.BucketType).Bucket(bucket).Keys(cmd.Context(), listOptions(r)...)
 			})
 		},
 	}
 	key.Define(ctl, cmd)
 	cmd.Flags().BoolVar(&raw, "null", false, "print the keys as they are, each with a zero byte after it")
+	ordered.define(cmd)
+	cmd.MarkFlagsMutuallyExclusive("null", "values")
 	cli.DefineCount(cmd, &r, "r", "owners of each partition to hear: a number, one, quorum or all")
 	return cmd
 }
@@ -74,7 +85,7 @@ while on a large cluster.`,
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return listing(ctl, cmd, "bucket", raw, func(c *client.Client) iter.Seq2[string, error] {
+			return listing(ctl, cmd, nameLine(ctl, "bucket", raw), func(c *client.Client) iter.Seq2[string, error] {
 				noteHiddenBuckets(cmd.Context(), ctl, c, bucketType)
 				return c.BucketType(bucketType).Buckets(cmd.Context(), listOptions(r)...)
 			})
@@ -107,30 +118,35 @@ func listOptions(r cli.Count) []client.ListOption {
 	return []client.ListOption{client.R(r.Value)}
 }
 
-// listing prints names as they arrive. --timeout applies to each page of names, not to the whole list.
-func listing(ctl *cli.Session, cmd *cobra.Command, field string, raw bool, names func(*client.Client) iter.Seq2[string, error]) error {
+// nameLine returns the function that formats the name of a key or a bucket. Field names it in JSON.
+func nameLine(ctl *cli.Session, field string, raw bool) func(string) string {
+	return func(name string) string {
+		switch {
+		case ctl.JSON():
+			return string(lines.AppendKey([]byte("{"), field, []byte(name))) + "}\n"
+		case raw:
+			return name + "\x00"
+		}
+		return printing.Name(name) + "\n"
+	}
+}
+
+// listing prints items as they arrive. --timeout applies to each page of items, not to the whole list.
+func listing[T any](ctl *cli.Session, cmd *cobra.Command, line func(T) string, items func(*client.Client) iter.Seq2[T, error]) error {
 	c, err := ctl.Connect(cmd.Context())
 	if err != nil {
 		return err
 	}
 	defer c.Close()
 	out := bufio.NewWriter(ctl.Out)
-	for name, err := range names(c) {
+	for item, err := range items(c) {
 		if err != nil {
-			// Print the names that came before the error. The error says that some are missing.
+			// Print the items that came before the error. The error says that some are missing.
 			_ = out.Flush()
 			ctl.SetAnswered(false)
 			return err
 		}
-		switch {
-		case ctl.JSON():
-			_, err = out.Write(append(lines.AppendKey([]byte("{"), field, []byte(name)), "}\n"...))
-		case raw:
-			_, err = out.WriteString(name + "\x00")
-		default:
-			_, err = out.WriteString(printing.Name(name) + "\n")
-		}
-		if err != nil {
+		if _, err := out.WriteString(line(item)); err != nil {
 			return err
 		}
 	}

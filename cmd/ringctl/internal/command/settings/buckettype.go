@@ -104,6 +104,7 @@ func bucketTypeCreateCommand(ctl *cli.Session) *cobra.Command {
 		precision uint32
 		disable   bool
 		strict    bool
+		separator string
 	)
 	cmd := &cobra.Command{
 		Use:   "create NAME",
@@ -129,6 +130,11 @@ and are compared with the owners every anti_entropy_every. By default r is one, 
 member answers from its own data. That is fast and works while the member is cut
 off, but the answer may be stale. Use r=quorum to ask the owners.
 
+With --separator, keys that agree up to the first separator form a collection, such
+as alice/0001 and alice/0002. A collection is in one partition, so "keys --prefix
+alice/" is one read. It is never split, so it must fit on one member. The separator
+can't be changed later.
+
 With --feed, the type keeps a change feed: see "ringctl changes --help". A reader may
 be behind for as long as --feed-retention, 24h by default. The cluster keeps deleted
 keys for twice that time.`,
@@ -137,6 +143,7 @@ keys for twice that time.`,
   ringctl bucket-type create cache --n 1 --ttl 1h
   ringctl bucket-type create flags --n all
   ringctl bucket-type create carts --data set
+  ringctl bucket-type create history --separator /
   ringctl bucket-type create invoices --feed
   ringctl bucket-type create sessions --last-write-wins --request-timeout 1s`,
 		Args:              cobra.ExactArgs(1),
@@ -154,7 +161,10 @@ keys for twice that time.`,
 			if t.Data, err = parseData(data); err != nil {
 				return err
 			}
-			t.Precision, t.Strict = precision, strict
+			if cmd.Flags().Changed("separator") && separator == "" {
+				return exit.Usagef("--separator is empty: use a text such as /")
+			}
+			t.Precision, t.Strict, t.Separator = precision, strict, separator
 			if disable {
 				t.DisableWins = &disable
 			}
@@ -170,6 +180,7 @@ keys for twice that time.`,
 	flags.define(cmd)
 	cmd.Flags().StringVar(&n, "n", "", "owners that keep each key, or all for every member (default: the cluster's replicas)")
 	cmd.Flags().BoolVar(&strict, "strict", false, "a majority of the owners agrees on each key: no siblings, and conditions always hold")
+	cmd.Flags().StringVar(&separator, "separator", "", "keys that agree up to this text are kept together, in order")
 	cmd.Flags().StringVar(&data, "data", "value", "what the objects are: "+strings.Join(printing.DataKinds, ", "))
 	cmd.Flags().Uint32Var(&precision, "precision", 0, "with --data hll, from 4 to 16: 14, the default, takes 16 KiB and is off by about 0.8%")
 	cmd.Flags().BoolVar(&disable, "disable-wins", false, "with --data flag or map: if a flag is enabled and disabled concurrently, it is disabled")
@@ -225,6 +236,9 @@ positions of all its readers, even if it is switched on again.`,
 			if cmd.Flags().Changed("n") {
 				return exit.New(exit.Usage, "make another bucket type", "--n: n is fixed when a bucket type is made")
 			}
+			if cmd.Flags().Changed("separator") {
+				return exit.New(exit.Usage, "make another bucket type", "--separator: the separator is fixed when a bucket type is made")
+			}
 			if cmd.Flags().Changed("strict") {
 				return exit.New(exit.Usage, "make another bucket type", "--strict: whether a bucket type is strict is fixed when it is made")
 			}
@@ -245,6 +259,8 @@ positions of all its readers, even if it is switched on again.`,
 	// These flags only exist so that the error can say why they can't be changed.
 	cmd.Flags().Uint32("n", 0, "")
 	cmd.Flags().Bool("strict", false, "")
+	cmd.Flags().String("separator", "", "")
+	cli.Must(cmd.Flags().MarkHidden("separator"))
 	cli.Must(cmd.Flags().MarkHidden("n"))
 	cli.Must(cmd.Flags().MarkHidden("strict"))
 	return cmd
@@ -322,9 +338,10 @@ func printBucketTypes(ctl *cli.Session, all []*ringdv1.BucketType) {
 			countText(t.GetDw()), strconv.FormatBool(t.GetSloppy()), fmt.Sprint(t.GetTimeout().AsDuration()),
 			strconv.FormatBool(t.GetRepairBlocking()), strconv.FormatBool(t.GetLastWriteWins()),
 			ttlText(t.GetDefaultTtl().AsDuration()), rateText(t.GetRequestRate()), strconv.FormatBool(t.GetStrict()), feedText(t),
+			separatorText(t.GetSeparator()),
 		})
 	}
-	printing.Table(ctl.Out, []string{"name", "data", "n>", "r", "pr", "w", "pw", "dw", "sloppy", "timeout", "repair blocking", "last write wins", "ttl", "requests/s>", "strict", "feed"}, rows)
+	printing.Table(ctl.Out, []string{"name", "data", "n>", "r", "pr", "w", "pw", "dw", "sloppy", "timeout", "repair blocking", "last write wins", "ttl", "requests/s>", "strict", "feed", "separator"}, rows)
 }
 
 func ttlText(d time.Duration) string {
@@ -332,6 +349,13 @@ func ttlText(d time.Duration) string {
 		return "for ever"
 	}
 	return d.String()
+}
+
+func separatorText(separator string) string {
+	if separator == "" {
+		return "none"
+	}
+	return strconv.Quote(separator)
 }
 
 func rateText(perSecond uint32) string {

@@ -1,0 +1,149 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"iter"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/base/clock"
+)
+
+// Range says which keys [Bucket.Range] lists. The zero value is all keys in ascending order, without their values.
+type Range struct {
+	// The keys begin with Prefix, are not below Start, and are below End. Each may be empty.
+	Prefix, Start, End string
+	// Reverse lists the same keys from the highest down.
+	Reverse bool
+	// Limit is the most keys that are listed. 0 is no limit.
+	Limit int
+	// Values reads each key as [Bucket.Get] does. It is not for data types.
+	Values bool
+}
+
+// RangeItem is a key of a range. Its Object is empty unless [Range.Values] is set.
+type RangeItem struct {
+	Key string
+	Object
+}
+
+// RangePage is a part of a range.
+type RangePage struct {
+	// Items may be empty, for example where many keys were deleted.
+	Items []RangeItem
+	// Cursor continues the same range after this page, with [After]. It is nil at the end of the range.
+	Cursor Cursor
+}
+
+// rangePageMax is the highest limit that a member takes for a page.
+const rangePageMax = 1000
+
+// Range lists keys that have a value, in the order of their bytes. A range within a collection reads one partition, and any
+// other range reads all. If the listing fails, it yields an error and ends. Like [Bucket.Keys], it is no snapshot.
+func (b *Bucket) Range(ctx context.Context, r Range, opts ...ListOption) iter.Seq2[RangeItem, error] {
+	return flatten(b.RangePages(ctx, r, opts...), func(p RangePage) []RangeItem { return p.Items })
+}
+
+// RangePages lists the same as [Bucket.Range], in pages that have a cursor. [Range.Limit] applies to all pages together.
+func (b *Bucket) RangePages(ctx context.Context, r Range, opts ...ListOption) iter.Seq2[RangePage, error] {
+	var l listOp
+	for _, o := range opts {
+		o.applyList(&l)
+	}
+	return func(yield func(RangePage, error) bool) {
+		if r.Limit < 0 {
+			yield(RangePage{}, invalid("limit", "is negative: 0 is no limit"))
+			return
+		}
+		request := &ringdv1.ListRangeRequest{
+			BucketType: b.bucketType, Bucket: []byte(b.name), Prefix: []byte(r.Prefix), Start: []byte(r.Start), End: []byte(r.End),
+			Reverse: r.Reverse, Values: r.Values, Cursor: l.cursor, R: l.settings.r,
+		}
+		for listed := 0; r.Limit == 0 || listed < r.Limit; {
+			request.Limit = uint32(min(max(r.Limit-listed, 0), rangePageMax))
+			got := new(ringdv1.ListRangeResponse)
+			if err := b.askRanges(ctx, max(r.Prefix, r.Start), ringdv1.Ranges_ListRange_FullMethodName, request, got); err != nil {
+				yield(RangePage{}, err)
+				return
+			}
+			if !yield(rangePageOf(got), nil) || len(got.Cursor) == 0 {
+				return
+			}
+			request.Cursor, listed = got.Cursor, listed+len(got.Items)
+		}
+	}
+}
+
+func rangePageOf(r *ringdv1.ListRangeResponse) RangePage {
+	page := RangePage{Items: make([]RangeItem, len(r.Items)), Cursor: r.Cursor}
+	for i, item := range r.Items {
+		page.Items[i].Key = string(item.Key)
+		if len(item.Siblings) > 0 {
+			page.Items[i].Object = objectOf(item.Siblings, item.Context)
+		}
+	}
+	return page
+}
+
+// KeyCount is the size of a bucket, or of its keys with a prefix.
+type KeyCount struct {
+	Keys int64
+	// ValueBytes is the size of the values, with all siblings and without replicas. It is -1 for data types, and for a user
+	// without a grant to read.
+	ValueBytes int64
+	// Estimated says that only some partitions were counted.
+	Estimated bool
+}
+
+// CountKeys counts the keys that begin with prefix and have a value. The members read all these keys, so without a deadline
+// it may take any time.
+func (b *Bucket) CountKeys(ctx context.Context, prefix string, opts ...ReadOption) (KeyCount, error) {
+	return b.countKeys(ctx, prefix, false, opts)
+}
+
+// EstimateKeys is a quicker [Bucket.CountKeys]. The members count whole partitions until they have 10,000 keys, and multiply.
+// A type with a separator is always counted exactly.
+func (b *Bucket) EstimateKeys(ctx context.Context, prefix string, opts ...ReadOption) (KeyCount, error) {
+	return b.countKeys(ctx, prefix, true, opts)
+}
+
+func (b *Bucket) countKeys(ctx context.Context, prefix string, estimate bool, opts []ReadOption) (KeyCount, error) {
+	var s readSettings
+	for _, o := range opts {
+		o(&s)
+	}
+	request := &ringdv1.CountKeysRequest{BucketType: b.bucketType, Bucket: []byte(b.name), Prefix: []byte(prefix), Estimate: estimate, R: s.r}
+	for {
+		got := new(ringdv1.CountKeysResponse)
+		if err := b.askRanges(ctx, prefix, ringdv1.Ranges_CountKeys_FullMethodName, request, got); err != nil {
+			return KeyCount{}, err
+		}
+		if t := got.Total; t != nil {
+			count := KeyCount{Keys: int64(t.Keys), ValueBytes: -1, Estimated: t.Estimated}
+			if t.ValueBytes != nil {
+				count.ValueBytes = int64(*t.ValueBytes)
+			}
+			return count, nil
+		}
+		request.Cursor = got.Cursor
+	}
+}
+
+// askRanges makes a call of the service Ranges, and repeats it until Config.Timeout is over. It first asks an owner of the
+// key lowest, which holds the whole range if that is within a collection.
+func (b *Bucket) askRanges(ctx context.Context, lowest, method string, request, answer any) error {
+	ctx, cancel := context.WithTimeout(ctx, b.c.config.Timeout)
+	defer cancel()
+	for failures := 1; ; failures++ {
+		first := b.c.topology.current.Load().pick(objectKey{bucketType: b.bucketType, bucket: b.name, key: lowest}, b.c.now(), nil)
+		err := failover{c: b.c, first: first}.Invoke(ctx, method, request, answer)
+		e, failed := errors.AsType[*Error](err)
+		if !failed {
+			return err
+		}
+		if e.final() || e.rejection != nil || failures == listFailuresMax || !clock.Sleep(ctx, e.RetryAfter+jitter(failures)) {
+			e.Bucket = b.name
+			return e
+		}
+	}
+}

@@ -1,0 +1,73 @@
+package keys
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
+	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
+	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
+)
+
+// rangeFlags are the flags of "keys" that ask for the order of the keys.
+type rangeFlags struct{ client.Range }
+
+func (f *rangeFlags) define(cmd *cobra.Command) {
+	cmd.Flags().Bool("sorted", false, "print the keys in the order of their bytes")
+	cmd.Flags().StringVar(&f.Prefix, "prefix", "", "only keys that begin with this")
+	cmd.Flags().StringVar(&f.Start, "start", "", "only keys that are not below this")
+	cmd.Flags().StringVar(&f.End, "end", "", "only keys that are below this")
+	cmd.Flags().BoolVar(&f.Reverse, "reverse", false, "begin with the highest key")
+	cmd.Flags().IntVar(&f.Limit, "limit", 0, "print at most this many keys")
+	cmd.Flags().BoolVar(&f.Values, "values", false, "print the values too")
+}
+
+func (*rangeFlags) given(cmd *cobra.Command) bool {
+	return slices.ContainsFunc([]string{"sorted", "prefix", "start", "end", "reverse", "limit", "values"}, cmd.Flags().Changed)
+}
+
+// list prints the range of a bucket.
+func (f *rangeFlags) list(ctl *cli.Session, cmd *cobra.Command, key cli.KeyFlags, bucket string, r cli.Count, raw bool) error {
+	if cmd.Flags().Changed("limit") && f.Limit < 1 {
+		return exit.Usagef("--limit %d: it has to be above 0", f.Limit)
+	}
+	if err := cmp.Or(readBound(key, "--prefix", &f.Prefix), readBound(key, "--start", &f.Start), readBound(key, "--end", &f.End)); err != nil {
+		return err
+	}
+	line := func(item client.RangeItem) string {
+		switch {
+		case !f.Values:
+			return nameLine(ctl, "key", raw)(item.Key)
+		case ctl.JSON():
+			return string(printing.Object{BucketType: key.BucketType, Bucket: bucket, Key: item.Key, Found: item.Object}.JSON()) + "\n"
+		}
+		return valueLines(item)
+	}
+	return listing(ctl, cmd, line, func(c *client.Client) iter.Seq2[client.RangeItem, error] {
+		return c.BucketType(key.BucketType).Bucket(bucket).Range(cmd.Context(), f.Range, listOptions(r)...)
+	})
+}
+
+// readBound decodes the value of a flag that is a key, or the beginning of one.
+func readBound(key cli.KeyFlags, flag string, value *string) (err error) {
+	if *value != "" {
+		*value, err = key.Name(flag, *value)
+	}
+	return err
+}
+
+// valueLines returns a line for each value of a key.
+func valueLines(item client.RangeItem) string {
+	var out strings.Builder
+	for _, s := range item.Siblings {
+		if !s.Deleted {
+			out.WriteString(printing.Name(item.Key) + "\t" + printing.Name(string(s.Value)) + "\n")
+		}
+	}
+	return out.String()
+}

@@ -1,0 +1,67 @@
+package http
+
+import (
+	"net/http"
+
+	"google.golang.org/protobuf/proto"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+)
+
+type rangePage struct {
+	Items  []rangeItem `json:"items" doc:"There may be fewer than the limit, or none, although more follow."`
+	Cursor string      `json:"cursor,omitempty" doc:"Where the next page begins. Only the last page has none."`
+}
+
+type rangeItem struct {
+	Key      *string   `json:"key,omitempty"`
+	KeyB64   []byte    `json:"key_b64,omitempty"`
+	Context  string    `json:"context,omitempty" doc:"A write with this context replaces all these siblings."`
+	Siblings []sibling `json:"siblings,omitempty"`
+}
+
+func listRange(x *exchange) error {
+	o := &x.options
+	got, err := do[*ringdv1.ListRangeResponse](x, &ringdv1.ListRangeRequest{
+		BucketType: x.names.bucketType, Bucket: []byte(x.names.bucket), Prefix: o.prefix, Start: o.start, End: o.end,
+		Reverse: o.reverse, Limit: o.limit, Values: o.values, Cursor: o.cursor, R: o.r, Timeout: o.timeout,
+	})
+	if err != nil {
+		return err
+	}
+	if err := x.reserveAnswer(proto.Size(got)); err != nil {
+		return err
+	}
+	out := rangePage{Items: make([]rangeItem, len(got.Items)), Cursor: cursorText(got.Cursor)}
+	for i, item := range got.Items {
+		if o.values {
+			out.Items[i] = rangeItem{Context: contextText(item.Context), Siblings: siblingsOf(item.Siblings)}
+		}
+		out.Items[i].Key, out.Items[i].KeyB64 = textOrBytes(item.Key)
+	}
+	return x.sendJSON(http.StatusOK, out)
+}
+
+type keyCount struct {
+	Keys       uint64  `json:"keys"`
+	ValueBytes *uint64 `json:"value_bytes,omitempty" doc:"Missing for data types, and without a grant to read."`
+	Estimated  bool    `json:"estimated" doc:"Only some partitions were counted."`
+}
+
+// countKeys counts to the end, or until the client leaves. The timeout applies to each step.
+func countKeys(x *exchange) error {
+	o := &x.options
+	request := &ringdv1.CountKeysRequest{
+		BucketType: x.names.bucketType, Bucket: []byte(x.names.bucket), Prefix: o.prefix, Estimate: o.estimate, R: o.r, Timeout: o.timeout,
+	}
+	for {
+		got, err := do[*ringdv1.CountKeysResponse](x, request)
+		if err != nil {
+			return err
+		}
+		if t := got.Total; t != nil {
+			return x.sendJSON(http.StatusOK, keyCount{Keys: t.Keys, ValueBytes: t.ValueBytes, Estimated: t.Estimated})
+		}
+		request.Cursor = got.Cursor
+	}
+}

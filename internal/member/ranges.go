@@ -1,0 +1,82 @@
+package member
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/monitor/metrics"
+	"github.com/ringd/ringd/internal/ordered"
+	"github.com/ringd/ringd/internal/request"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/vnode/executor"
+)
+
+var _ request.RangeReader = (*Member)(nil)
+
+// ReadRanges implements request.RangeReader.
+func (m *Member) ReadRanges(ctx context.Context, partitions []ring.PartitionID, ask replica.Range, o replica.Options) ([]quorum.Parts, error) {
+	c, leave, err := m.enter()
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
+	began := clock.Now()
+	r, err := c.time.checked(c.readRanges(ctx, partitions, ask, o))
+	m.metrics.ObserveRequest(ctx, metrics.List, time.Since(began), err)
+	return r.Ranges, err
+}
+
+func (c *coordinator) readRanges(ctx context.Context, partitions []ring.PartitionID, ask replica.Range, o replica.Options) (quorum.Result, error) {
+	config, err := c.viewConfig(ctx, ask.Type)
+	if err != nil {
+		return quorum.Result{}, err
+	}
+	views := make([]quorum.View, len(partitions))
+	for i, p := range partitions {
+		config.Partition = p
+		if views[i], err = quorum.NewView(config, o); err != nil {
+			return quorum.Result{}, err
+		}
+	}
+	return c.read(ctx, quorum.NewRangesRead(views, ask), views[0], metrics.List, replica.Key{Type: ask.Type, Bucket: ask.Bucket})
+}
+
+// gathering drives an ordered.Gather. The vnodes' answers come from several executors.
+type gathering struct {
+	c     *coordinator
+	reply executor.Reply
+	mu    struct {
+		sync.Mutex
+		gather *ordered.Gather
+	}
+}
+
+// gather answers env, whose message is m, from this member's own vnodes.
+func (c *coordinator) gather(env replica.Envelope, m replica.Ranges, reply executor.Reply) {
+	g := &gathering{c: c, reply: reply}
+	var first []ordered.Ask
+	g.mu.gather, first = ordered.NewGather(env, m)
+	g.ask(first)
+}
+
+func (g *gathering) ask(asks []ordered.Ask) {
+	for i := range asks {
+		index := asks[i].Index
+		g.c.local(asks[i].Envelope, func(answer replica.Envelope) { g.take(index, answer) })
+	}
+}
+
+func (g *gathering) take(index int, answer replica.Envelope) {
+	g.mu.Lock()
+	more, whole := g.mu.gather.Take(index, answer.Message)
+	g.mu.Unlock()
+	g.ask(more)
+	if whole != nil {
+		answer.Message = whole
+		g.reply(answer)
+	}
+}

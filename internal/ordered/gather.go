@@ -1,0 +1,54 @@
+package ordered
+
+import "github.com/ringd/ringd/replica"
+
+// gatherWindow is how many vnodes a Gather asks at once. Other requests wait behind no more scans than that, and one
+// message can't fill the mailbox of an executor.
+const gatherWindow = 64
+
+// Gather answers a replica.Ranges at the member that has got it. It is not safe for concurrent use.
+type Gather struct {
+	request  replica.Envelope
+	ranges   replica.Ranges
+	answers  []replica.Message
+	asked    int
+	answered int
+	// stale is a refusal of the sender's ring, or nil. It stands for the whole answer, so that the sender gets the newer ring.
+	stale replica.Message
+}
+
+// Ask is a request to one of the member's own vnodes.
+type Ask struct {
+	Index    int // for Gather.Take
+	Envelope replica.Envelope
+}
+
+// NewGather returns the Gather for a request whose message is m, and its first requests.
+func NewGather(request replica.Envelope, m replica.Ranges) (*Gather, []Ask) {
+	request.Message = m.Range
+	g := &Gather{request: request, ranges: m, answers: make([]replica.Message, len(m.Partitions))}
+	return g, g.fillWindow()
+}
+
+// Take takes the answer to an Ask. It returns further requests, or the answer for the sender once all vnodes have answered.
+func (g *Gather) Take(index int, answer replica.Message) (more []Ask, whole replica.Message) {
+	g.answers[index] = answer
+	if f, ok := answer.(replica.Failure); ok && f.Err.Kind == replica.KindStaleRing {
+		g.stale = f
+	}
+	switch g.answered++; {
+	case g.answered < len(g.answers):
+		return g.fillWindow(), nil
+	case g.stale != nil:
+		return nil, g.stale
+	}
+	return nil, replica.RangesAnswer{Answers: g.answers}
+}
+
+func (g *Gather) fillWindow() (asks []Ask) {
+	for ; g.asked < min(len(g.answers), g.answered+gatherWindow); g.asked++ {
+		g.request.Partition = g.ranges.Partitions[g.asked]
+		asks = append(asks, Ask{g.asked, g.request})
+	}
+	return asks
+}

@@ -1,0 +1,175 @@
+package ordered
+
+import (
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+const (
+	// partitionRecordsMax is the most records that a round asks of one partition. A vnode answers with no more.
+	partitionRecordsMax = 1000
+	// roundRecordsMax and roundBytesMax bound what a round asks of all partitions together. Each answers with at least
+	// one record, however large.
+	roundRecordsMax = 16_000
+	roundBytesMax   = 4 << 20
+	// recordsMax is the number of records after which a Listing is spent. It bounds the time and the memory of a page
+	// among many deleted keys.
+	recordsMax = 50_000
+)
+
+// Listing merges the records of several partitions into one list of keys. Its caller repeats a round: it reads what Ask
+// returns, passes the pages to Add, and calls Next until that has no key.
+type Listing struct {
+	query   Query
+	sources []source
+	// rest has the names of the records that are still to be listed. It only shrinks.
+	rest replica.KeyRange
+	// ready has the records up to reach, in order. Reach is the nearest Through of the sources that have further
+	// records. It is empty if none has.
+	ready []quorum.Part
+	reach string
+
+	rounds, asked int // so far; asked counts records
+}
+
+// source is a partition, with the records of its last page that lie beyond Listing.reach.
+type source struct {
+	partition ring.PartitionID
+	page      quorum.Parts
+}
+
+// isDry reports whether a partition has to be read in the next round. A page of deleted keys that lies wholly beyond the
+// reach would only be read again.
+func (l *Listing) isDry(s *source) bool {
+	return len(s.page.Parts) == 0 && !s.page.Done && l.compare(s.page.First, l.reach) <= 0
+}
+
+// Entry is a key of a Listing.
+type Entry struct {
+	Key string
+	// Object is what the owners have of the key, or of one part of it. It may lack the values unless the query asks for them.
+	Object causal.Object
+	// MustRead says that the caller has to read the key by itself, and to leave it out if it has no value.
+	MustRead bool
+}
+
+// NewListing returns the listing of q in the given partitions. The position is empty, or the Position of an earlier one.
+func NewListing(q Query, partitions []ring.PartitionID, position string) *Listing {
+	l := &Listing{query: q, sources: make([]source, len(partitions)), rest: q.records()}
+	for i, p := range partitions {
+		l.sources[i].partition = p
+	}
+	l.pass(replica.KeyRange{From: position, To: position})
+	return l
+}
+
+// Position returns where a new Listing has to begin, to have the keys that Next has not returned.
+func (l *Listing) Position() string {
+	if l.query.Reverse {
+		return l.rest.To
+	}
+	return l.rest.From
+}
+
+// IsDone reports whether Next is known to have returned the last key.
+func (l *Listing) IsDone() bool { return l.rounds > 0 && l.reach == "" && len(l.ready) == 0 }
+
+// IsSpent reports whether the Listing has read as many records as one page may cost.
+func (l *Listing) IsSpent() bool { return l.asked >= recordsMax }
+
+// pass moves the position beyond the given names.
+func (l *Listing) pass(names replica.KeyRange) {
+	if l.query.Reverse {
+		l.rest = l.rest.Intersect(replica.KeyRange{To: names.From})
+	} else {
+		l.rest = l.rest.Intersect(replica.KeyRange{From: names.To})
+	}
+}
+
+// Ask returns what to read in which partitions, if the caller wants so many more keys. The Listing must not be done.
+func (l *Listing) Ask(wanted int) (partitions []ring.PartitionID, _ replica.Range) {
+	for i := range l.sources {
+		if l.isDry(&l.sources[i]) {
+			partitions = append(partitions, l.sources[i].partition)
+		}
+	}
+	// Few partitions have more of the wanted keys than the mean and two standard deviations. Each further round asks for
+	// twice as much, because it may be among deleted keys.
+	mean := float64(wanted) / float64(len(l.sources))
+	share := math.Ldexp(min(float64(wanted), math.Ceil(mean+2*math.Sqrt(mean))+1), l.rounds)
+	limit := max(1, min(int(min(share, partitionRecordsMax)), roundRecordsMax/len(partitions)))
+	l.asked += limit * len(partitions)
+	return partitions, replica.Range{
+		Type: l.query.Type.Name, Bucket: l.query.Bucket, Keys: l.rest, Reverse: l.query.Reverse,
+		Limit: limit, BytesMax: roundBytesMax / len(partitions),
+		// Of the records of many partitions, most come after the wanted keys. Their values would be sent in vain.
+		Heads: !l.query.Values || len(l.sources) > 1,
+	}
+}
+
+// Add takes a page for each of the partitions that Ask has returned.
+func (l *Listing) Add(pages []quorum.Parts) {
+	l.rounds++
+	reach := ""
+	for i := range l.sources {
+		s := &l.sources[i]
+		if l.isDry(s) {
+			s.page, pages = pages[0], pages[1:]
+		}
+		if !s.page.Done && (reach == "" || l.compare(s.page.Through, reach) < 0) {
+			reach = s.page.Through
+		}
+	}
+	l.reach = reach
+	for i := range l.sources {
+		page := &l.sources[i].page
+		for len(page.Parts) > 0 && (l.reach == "" || l.compare(page.Parts[0].Name, l.reach) <= 0) {
+			l.ready, page.Parts = append(l.ready, page.Parts[0]), page.Parts[1:]
+		}
+	}
+	slices.SortFunc(l.ready, func(a, b quorum.Part) int { return l.compare(a.Name, b.Name) })
+}
+
+func (l *Listing) compare(a, b string) int {
+	if l.query.Reverse {
+		a, b = b, a
+	}
+	return strings.Compare(a, b)
+}
+
+// Next returns the next key. It reports false if the Listing is done, or needs another round. Values expire by now, which is
+// in Unix milliseconds.
+func (l *Listing) Next(now int64) (Entry, bool) {
+	for len(l.ready) > 0 {
+		part := l.ready[0]
+		l.ready = l.ready[1:]
+		if e, ok := l.entryOf(part, now); ok && l.rest.Contains(part.Name) {
+			l.pass(l.query.recordsOf(e.Key))
+			return e, true
+		}
+	}
+	if l.reach != "" {
+		l.pass(only(l.reach))
+	}
+	return Entry{}, false
+}
+
+// entryOf returns the entry for a record. It reports false if the record is known to have no value.
+func (l *Listing) entryOf(part quorum.Part, now int64) (Entry, bool) {
+	t := &l.query.Type
+	e := Entry{Key: t.Object(replica.Key{Key: part.Name}), Object: part.Object}
+	shown := causal.Fold(part.Object, causal.FoldOptions{LastWriteWins: t.LastWriteWins, Now: now})
+	if part.Unconfirmed || !shown.Live() {
+		// The owners of a strict key also have to agree that its value has expired.
+		e.MustRead = t.Linearizable
+		return e, e.MustRead
+	}
+	e.MustRead = l.query.Values && slices.ContainsFunc(shown.Siblings, func(s causal.Sibling) bool { return s.Apart })
+	return e, true
+}

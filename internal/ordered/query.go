@@ -1,0 +1,50 @@
+package ordered
+
+import (
+	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// Query says which keys a Listing has.
+type Query struct {
+	Type    replica.BucketType
+	Bucket  string
+	Keys    replica.KeyRange
+	Reverse bool
+	// Values says that the caller wants the values too. It is for types without a data type.
+	Values bool
+}
+
+// Partitions returns the partitions that may have keys of q, in ascending order.
+func Partitions(r *ring.Ring, q Query) []ring.PartitionID {
+	collection := ring.Collection(q.Keys.From, q.Type.Separator)
+	if collection != q.Keys.From && replica.PrefixRange(collection+q.Type.Separator).Intersect(q.Keys) == q.Keys {
+		return []ring.PartitionID{r.Partition(q.Type.Name, q.Bucket, collection)}
+	}
+	all := make([]ring.PartitionID, r.Partitions())
+	for i := range all {
+		all[i] = ring.PartitionID(i)
+	}
+	return all
+}
+
+// recordsOf returns the range of the names of a key's records. An object of a data type has a record for each part.
+func (q *Query) recordsOf(key string) replica.KeyRange {
+	if q.Type.Data.Kind == crdt.None {
+		return only(key)
+	}
+	return replica.PrefixRange(string(crdt.AppendObject(nil, key)))
+}
+
+// records returns the range of the names of all records of q.
+func (q *Query) records() replica.KeyRange {
+	names := replica.KeyRange{From: q.recordsOf(q.Keys.From).From}
+	if q.Keys.To != "" {
+		names.To = q.recordsOf(q.Keys.To).From
+	}
+	return names
+}
+
+// only returns the range that has one name.
+func only(name string) replica.KeyRange { return replica.KeyRange{From: name, To: name + "\x00"} }

@@ -1,0 +1,182 @@
+package request
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/ordered"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/register"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// RangeReader is a Member that reads ranges of keys.
+type RangeReader interface {
+	// ReadRanges returns a page for each of the partitions.
+	ReadRanges(ctx context.Context, partitions []ring.PartitionID, ask replica.Range, o replica.Options) ([]quorum.Parts, error)
+}
+
+// walkTime is the time after which a walk begins no further read. A quarter of the request's timeout counts if that is less.
+const walkTime = 500 * time.Millisecond
+
+// walk reads the keys of a range in order, for one request that lists or counts them.
+type walk struct {
+	core       *Core
+	reader     RangeReader
+	query      ordered.Query
+	partitions []ring.PartitionID
+	options    replica.Options
+	until      time.Time
+}
+
+// walkRequest is what the requests that walk have in common.
+type walkRequest interface {
+	proto.Message
+	inBucket
+	GetR() *ringdv1.Count
+	GetTimeout() *durationpb.Duration
+}
+
+// newWalk checks a request. It completes q by the request's bucket.
+func (c *Core) newWalk(ctx context.Context, r walkRequest, q ordered.Query) (*walk, error) {
+	reader, ok := c.member.(RangeReader)
+	if !ok {
+		return nil, ErrUnknown
+	}
+	agreed, err := c.state()
+	if err != nil {
+		return nil, err
+	}
+	bucket, err := BucketFrom(r.GetBucketType(), r.GetBucket(), agreed.Settings)
+	if err != nil {
+		return nil, err
+	}
+	if n := max(len(q.Keys.From), len(q.Keys.To)); n > agreed.Settings.KeyBytesMax {
+		return nil, replica.Invalid("range", "has a prefix or a bound of %d bytes, and key_bytes_max is %d", n, agreed.Settings.KeyBytesMax)
+	}
+	o := replica.Options{Sloppy: replica.Off}
+	o.Timeout, err = TimeoutFrom(r.GetTimeout())
+	if err := cmp.Or(err, countFields(countField{"r", r.GetR(), &o.R})); err != nil {
+		return nil, err
+	}
+	if q.Type, err = c.member.BucketType(ctx, bucket.Type); err != nil {
+		return nil, err
+	}
+	if err := c.member.State().CheckAllHaveRanges(); err != nil { // BucketType may have fetched a newer state
+		return nil, err
+	}
+	if q.Type.Data.Kind != crdt.None {
+		// A cursor may hold a removed element of a set.
+		if err := checkReveals(ctx, r, "a range of a data type"); err != nil {
+			return nil, err
+		}
+	}
+	q.Bucket, o.Timeout = bucket.Bucket, cmp.Or(o.Timeout, q.Type.Time)
+	left := o.Timeout
+	if deadline, ok := ctx.Deadline(); ok {
+		left = min(left, time.Until(deadline))
+	}
+	return &walk{
+		core: c, reader: reader, query: q, partitions: ordered.Partitions(agreed.Ring, q), options: o,
+		until: clock.Now().Add(min(walkTime, left/4)),
+	}, nil
+}
+
+func (w *walk) isOverdue() bool { return clock.Now().After(w.until) }
+
+func (w *walk) key(name string) replica.Key {
+	return replica.Key{Type: w.query.Type.Name, Bucket: w.query.Bucket, Key: name}
+}
+
+// cursor parses a cursor that only the same operation on the same range takes.
+func (w *walk) cursor(operation string, encoded []byte) (cursor, error) {
+	at := cursor{of: w.key(fmt.Sprintf("\x00%s %q %t", operation, w.query.Keys, w.query.Reverse))}
+	err := at.parse(encoded, len(w.partitions)-1)
+	return at, err
+}
+
+// foundKey is a key of a walk, with what a read of it would return. The values may be missing, unless the query asks for them.
+type foundKey struct {
+	key replica.Key
+	quorum.Result
+}
+
+// step returns the next keys of l, up to wanted. There may be none, but the position of l always moves on. If the query asks
+// for values, step stops once they reach bytesMax.
+func (w *walk) step(ctx context.Context, l *ordered.Listing, wanted, bytesMax int) ([]foundKey, error) {
+	entries := w.take(l, wanted, bytesMax)
+	if len(entries) == 0 && !l.IsDone() {
+		partitions, ask := l.Ask(wanted)
+		pages, err := w.reader.ReadRanges(ctx, partitions, ask, w.options)
+		if err != nil {
+			return nil, err
+		}
+		l.Add(pages)
+		entries = w.take(l, wanted, bytesMax)
+	}
+	return w.complete(ctx, entries)
+}
+
+// take returns entries that l has ready. It takes no more that must be read singly than are read at the same time.
+func (w *walk) take(l *ordered.Listing, wanted, bytesMax int) (entries []ordered.Entry) {
+	for now, reads := w.core.expiredBy(), 0; len(entries) < wanted && bytesMax > 0 && reads < eachParallel; {
+		e, ok := l.Next(now)
+		if !ok {
+			break
+		}
+		entries = append(entries, e)
+		if e.MustRead {
+			reads++
+		}
+		if w.query.Values {
+			bytesMax -= answerBytes(e.Object)
+		}
+	}
+	return entries
+}
+
+// answerBytes returns about how much of an answer the siblings of o take.
+func answerBytes(o causal.Object) (n int) {
+	for i := range o.Siblings {
+		s := &o.Siblings[i]
+		n += s.ValueSize + len(s.ContentType)
+		for _, m := range s.Meta {
+			n += len(m.Key) + len(m.Value)
+		}
+	}
+	return n
+}
+
+// complete reads the entries that must be read singly, and leaves out the keys without a value.
+func (w *walk) complete(ctx context.Context, entries []ordered.Entry) ([]foundKey, error) {
+	found := make([]foundKey, len(entries))
+	var unread []*foundKey
+	for i, e := range entries {
+		f := &found[i]
+		f.key, f.Object, f.Context.Seen = w.key(e.Key), e.Object, e.Object.Context
+		if e.MustRead {
+			unread = append(unread, f)
+		} else if w.query.Type.Linearizable {
+			f.Context = register.ContextOf(e.Object, w.query.Type.N)
+		}
+	}
+	errs := make([]error, len(unread))
+	w.core.workers.each(len(unread), func(i int) {
+		unread[i].Result, errs[i] = w.core.member.Get(ctx, replica.Get{Key: unread[i].key, Options: w.options, BytesMax: AnswerBytesMax})
+	})
+	for i := range found {
+		found[i].Object = w.core.visible(found[i].key, found[i].Object)
+	}
+	return slices.DeleteFunc(found, func(f foundKey) bool { return !f.Object.Live() }), cmp.Or(errs...)
+}

@@ -1,0 +1,133 @@
+package quorum
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/register"
+	"github.com/ringd/ringd/replica"
+)
+
+// rangesRead reads the same range of keys in several partitions. Each partition has a Page of its own, which chooses its
+// owners and counts their answers. What the pages send to one member in a step travels as one replica.Ranges.
+type rangesRead struct {
+	ask   replica.Range
+	pages []*Page
+	ticks []time.Time // that the pages have asked for
+	found []Parts
+	open  int // pages without a result
+	err   *replica.Error
+	// joined has the pages' Sends that each Send of this op stands for, by its Seq less one.
+	joined [][]pageSend
+}
+
+// pageSend is a Send of the page with the given index.
+type pageSend struct {
+	page int
+	replica.Send
+}
+
+// NewRangesRead returns the op that reads ask in the partition of each view. The views have the same Epoch, and there is at
+// least one. The op's result is Result.Ranges. It fails if any partition lacks its quorum, and asks no fallbacks.
+func NewRangesRead(views []View, ask replica.Range) Op {
+	r := &rangesRead{ask: ask, ticks: make([]time.Time, len(views)), found: make([]Parts, len(views)), open: len(views)}
+	judge := mergedPart
+	if v := &views[0]; v.Quorums.Linearizable {
+		judge = func(all []causal.Known) Part { return chosenPart(all, len(v.Owners), v.Quorums.R) }
+	}
+	merge := func(answers []replica.Message) (Result, Op) {
+		parts, err := mergeParts(answers, ask.Reverse, judge)
+		return Result{Parts: parts, Err: err}, nil
+	}
+	message := replica.Message(ask)
+	for i := range views {
+		r.pages = append(r.pages, newPage(views[i], message, merge))
+	}
+	return r
+}
+
+// chosenPart returns the state of a strict key, by the rule of a strictRead.
+func chosenPart(all []causal.Known, class, majority int) Part {
+	reports := make([]register.Report, len(all))
+	for i, k := range all {
+		reports[i] = reportOf(k.Object.Context, k.Object.HasVote(), k.Seen, class)
+	}
+	ballot, isChosen := register.Chosen(reports, majority)
+	if !isChosen {
+		return Part{Object: causal.LatestRegister(class, all...), Unconfirmed: true}
+	}
+	return Part{Object: all[slices.IndexFunc(reports, func(r register.Report) bool { return r.Accepted == ballot })].Object}
+}
+
+// Step implements Op.
+func (r *rangesRead) Step(now time.Time, e replica.Event) Effects {
+	var sends []pageSend
+	if seq, isOutcome := seqOf(e); !isOutcome {
+		for i := range r.pages {
+			sends = r.stepPage(now, i, e, sends)
+		}
+	} else if seq > 0 && int(seq) <= len(r.joined) {
+		asked := r.joined[seq-1]
+		for i, s := range asked {
+			sends = r.stepPage(now, s.page, shareOf(e, i, asked), sends)
+		}
+	}
+	switch {
+	case r.err != nil:
+		return ended(Result{Err: r.err})
+	case r.open == 0:
+		return ended(Result{Ranges: r.found})
+	}
+	fx := Effects{Sends: r.join(sends)}
+	for _, tick := range r.ticks {
+		fx.Tick = earliest(fx.Tick, tick)
+	}
+	return fx
+}
+
+// shareOf returns what e, the outcome of a replica.Ranges, means for asked[i].
+func shareOf(e replica.Event, i int, asked []pageSend) replica.Event {
+	answer, _ := e.(replica.Answer)
+	switch m := answer.Message.(type) {
+	case replica.Failure:
+		return replica.Answer{Seq: asked[i].Seq, Message: m}
+	case replica.RangesAnswer:
+		if len(m.Answers) == len(asked) {
+			return replica.Answer{Seq: asked[i].Seq, Message: m.Answers[i]}
+		}
+	}
+	return replica.Lost{Seq: asked[i].Seq}
+}
+
+// stepPage steps page i, and appends its Sends to sends.
+func (r *rangesRead) stepPage(now time.Time, i int, e replica.Event, sends []pageSend) []pageSend {
+	fx := r.pages[i].Step(now, e)
+	if fx.Result != nil {
+		r.found[i], r.ticks[i] = fx.Result.Parts, time.Time{}
+		r.open--
+		if r.err == nil {
+			r.err = fx.Result.Err
+		}
+		return sends
+	}
+	r.ticks[i] = fx.Tick
+	for _, s := range fx.Sends {
+		sends = append(sends, pageSend{i, s})
+	}
+	return sends
+}
+
+// join returns one Send for each member that the pages send to.
+func (r *rangesRead) join(sends []pageSend) (out []replica.Send) {
+	slices.SortStableFunc(sends, func(a, b pageSend) int { return a.To.Compare(b.To) })
+	for len(sends) > 0 {
+		to, m, n := sends[0].To, replica.Ranges{Range: r.ask}, 0
+		for ; n < len(sends) && sends[n].To == to; n++ {
+			m.Partitions = append(m.Partitions, r.pages[sends[n].page].view.Partition)
+		}
+		r.joined, sends = append(r.joined, sends[:n]), sends[n:]
+		out = append(out, replica.Send{Seq: uint32(len(r.joined)), To: to, Message: m})
+	}
+	return out
+}

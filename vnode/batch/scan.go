@@ -1,0 +1,48 @@
+package batch
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/ringd/ringd/storage"
+)
+
+// Scan calls yield for the keys in [lower, upper), in order, until yield returns false. The slices are valid
+// during the call only.
+func (b *Batcher[Answer]) Scan(lower, upper []byte, yield func(key, value []byte) bool) error {
+	return b.scanOver(b.journal.engine.Scan, strings.Compare, lower, upper, yield)
+}
+
+// ScanReverse is Scan in descending order. The engine must have what the reader has that was passed to Begin.
+func (b *Batcher[Answer]) ScanReverse(engine storage.ReverseScanner, lower, upper []byte, yield func(key, value []byte) bool) error {
+	return b.scanOver(engine.ScanReverse, func(x, y string) int { return strings.Compare(y, x) }, lower, upper, yield)
+}
+
+// scanOver lays the journal and the open batch over a scan of the engine, which yields its keys in the given order.
+func (b *Batcher[Answer]) scanOver(
+	scan func(lower, upper []byte, yield func(key, value []byte) bool) error, order func(x, y string) int,
+	lower, upper []byte, yield func(key, value []byte) bool,
+) error {
+	var set []string // by the open batch, and not yielded yet
+	for key, value := range b.changed {
+		if value != nil && key >= string(lower) && key < string(upper) {
+			set = append(set, key)
+		}
+	}
+	slices.SortFunc(set, order)
+	more := true
+	yieldSet := func() { more, set = yield([]byte(set[0]), b.changed[set[0]]), set[1:] }
+	err := scan(lower, upper, func(key, value []byte) bool {
+		for more && len(set) > 0 && order(set[0], string(key)) < 0 {
+			yieldSet()
+		}
+		if more && !b.Changes(key) {
+			more = yield(key, b.journal.valueOr(key, value))
+		}
+		return more
+	})
+	for err == nil && more && len(set) > 0 {
+		yieldSet()
+	}
+	return err
+}
