@@ -55,7 +55,9 @@ func (w *world) all(step func(usage, context.Context) error) []error {
 	errs := make([]error, len(features))
 	var running sync.WaitGroup
 	for i, u := range w.usages {
-		running.Go(func() { errs[i] = step(u, ctx) })
+		if u != nil {
+			running.Go(func() { errs[i] = step(u, ctx) })
+		}
 	}
 	running.Wait()
 	return errs

@@ -17,7 +17,9 @@ type feature struct {
 	create string
 	// grantType is the bucket type that grants for the feature name, if that is not bucketType.
 	grantType string
-	use       func(*place) usage
+	// isNew says that the last release lacks the feature. In an upgrade, its use begins after the last member.
+	isNew bool
+	use   func(*place) usage
 }
 
 // Most features have the same names for their buckets and keys, so that the test notices if they are mixed up.
@@ -39,6 +41,8 @@ var features = []feature{
 	{name: "position", bucketType: "invoices", bucket: "shop", create: "--feed --sloppy=false", use: useFeed("")},
 	{name: "timers", bucketType: "services", bucket: "accounts", grantType: "calls", use: useAccounts},
 	{name: "merging", bucketType: "service-maps", bucket: "carts", grantType: "calls", use: useCarts},
+	{name: "collections", bucketType: "history", bucket: "shop", create: "--separator / --feed --sloppy=false", isNew: true, use: useCollections},
+	{name: "strict collections", bucketType: "ledgers", bucket: "shop", create: "--separator / --strict", isNew: true, use: useCollections},
 	{name: "users", bucketType: "default", bucket: usersBucket, use: useUsers},
 }
 

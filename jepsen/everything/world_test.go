@@ -34,7 +34,7 @@ type world struct {
 	clocks           map[string]*clockshift.Clock // by the member's name
 	admin, app       *client.Client
 
-	// places and usages are in the order of features.
+	// places and usages are in the order of features. They are nil for a feature that is not set up yet.
 	places []*place
 	usages []usage
 	// bucketSuffix follows the name of each feature's bucket.
@@ -53,16 +53,25 @@ func newWorld(t *testing.T, first, present release) *world {
 	w.agree("user", "create", appUser, "--no-password", "--role", appRole)
 	w.agree("user", "create", clerk, "--new-password-file", w.passwordFile)
 	w.agree("grant", "--action", "read", "--prefix", usersBucket, "--to", clerk)
-	for _, f := range features {
-		if f.create != "" {
-			w.agree(append([]string{"bucket-type", "create", f.bucketType}, strings.Fields(f.create)...)...)
+	w.places, w.usages = make([]*place, len(features)), make([]usage, len(features))
+	for i, f := range features {
+		if !f.isNew || first == present {
+			w.setUp(i)
 		}
-		w.agree(append([]string{"grant", "--to-role", appRole}, f.grant()...)...)
-		p := &place{w: w, feature: f}
-		w.places, w.usages = append(w.places, p), append(w.usages, f.use(p))
 	}
 	w.connect()
 	return w
+}
+
+// setUp creates the bucket type and the grant of features[i].
+func (w *world) setUp(i int) {
+	f := features[i]
+	if f.create != "" {
+		w.agree(append([]string{"bucket-type", "create", f.bucketType}, strings.Fields(f.create)...)...)
+	}
+	w.agree(append([]string{"grant", "--to-role", appRole}, f.grant()...)...)
+	w.places[i] = &place{w: w, feature: f}
+	w.usages[i] = f.use(w.places[i])
 }
 
 func (w *world) must(err error) {

@@ -200,6 +200,10 @@ func (m *member) receive(env replica.Envelope, reply func(replica.Message)) {
 		reply(replica.Failure{Err: replica.Errorf(replica.KindUnavailable, "the member is starting")})
 		return
 	}
+	if ranges, ok := env.Message.(replica.Ranges); ok {
+		m.gather(env, ranges, reply)
+		return
+	}
 	forward, ok := env.Message.(replica.Forward)
 	if !ok {
 		m.submit(env.Partition, vnode.Request{Envelope: env, Reply: reply})

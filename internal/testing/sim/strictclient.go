@@ -125,7 +125,11 @@ func (c *strictClient) attempt(k *strictKey, op *call, attempt int, done func())
 	w.requestWithin(timeout, k.key.Type, func(m *member, deadline time.Time, answer func(quorum.Result)) {
 		op.deadline = latest(op.deadline, deadline) // a paused member begins late
 		if op.isGet {
-			m.readStrict(k.key, deadline, answer)
+			read := m.readStrict
+			if w.hasRanges() && w.chance(70) {
+				read = m.readStrictAsRange
+			}
+			read(k.key, deadline, answer)
 			return
 		}
 		m.write(write, deadline, false, func(r quorum.Result) {

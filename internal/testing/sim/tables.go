@@ -15,6 +15,7 @@ const (
 	tables       = 3
 	rowsPerTable = 12
 	setName      = "s"
+	separator    = "/"
 	// tablePause is the longest pause between two writes to a table, and between two pages of its reader.
 	tablePause = 800 * time.Millisecond
 )
@@ -50,6 +51,9 @@ func (w *world) runTables() {
 		t := &table{w: w, of: w.drawType(fmt.Sprint("t", i))}
 		for j := range rowsPerTable {
 			k := replica.Key{Type: t.of.Name, Bucket: bucket, Key: fmt.Sprint("r", j)}
+			if w.hasRanges() {
+				k.Key = fmt.Sprint("c", j%3, separator, k.Key)
+			}
 			if t.isSet() {
 				k.Key = crdt.Part{Member: &crdt.Member{Name: k.Key}}.Name(setName)
 			}
@@ -60,6 +64,9 @@ func (w *world) runTables() {
 			t.administer()
 			t.write()
 			t.scan()
+			if w.hasRanges() && !t.isSet() {
+				t.scanRanges()
+			}
 		})
 	}
 }
@@ -73,6 +80,9 @@ func (w *world) drawType(name string) replica.BucketType {
 	}
 	if w.chance(33) {
 		t.Data.Kind = crdt.Set
+	}
+	if w.hasRanges() && w.chance(50) {
+		t.Separator = separator
 	}
 	t.Feed = w.feed()
 	return t

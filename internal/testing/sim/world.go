@@ -45,6 +45,8 @@ const (
 	WithoutStrict Workloads = "others"
 	// WithFeeds has all workloads, with fewer requests. Their bucket types keep change feeds, and readers follow these.
 	WithFeeds Workloads = "feeds"
+	// WithRanges has all workloads, with fewer requests. Some tables have collections, and readers list ranges of keys.
+	WithRanges Workloads = "ranges"
 )
 
 // DefaultConfig returns a run of one minute with five members, a few busy clients, and faults chosen by the seed. With
@@ -54,7 +56,7 @@ func DefaultConfig(seed uint64, workloads Workloads) Config {
 		Seed: seed, Members: 5, Replicas: 3, Partitions: 8, Keys: 6, Clients: 10, Operations: 1000,
 		Length: time.Minute, SyncMax: 25 * time.Millisecond, DelayMax: 10 * time.Millisecond, Workloads: workloads,
 	}
-	if workloads == WithFeeds {
+	if workloads == WithFeeds || workloads == WithRanges {
 		c.Clients, c.Operations = 4, 300
 	}
 	if workloads == OnlyStrict {

@@ -17,6 +17,7 @@ type Member struct {
 	// Addr is the address of its gRPC services, and HTTPAddr that of its HTTP API.
 	Addr, HTTPAddr string
 	KV             ringdv1.KVClient
+	Ranges         ringdv1.RangesClient
 	// DataTypes updates and reads counters, sets and maps.
 	DataTypes ringdv1.DataTypesClient
 	// Admin is used to set things up and to read the ring. Faults are made by nemeses only.

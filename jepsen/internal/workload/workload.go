@@ -36,7 +36,7 @@ func All() []Workload {
 	return []Workload{
 		&set{}, &register{}, &deletes{}, &sessions{}, &keyspace{}, &replicas{}, &rings{}, &cart{}, &hot{},
 		&topology{}, &claims{}, &counters{exactly: true}, &counters{}, &basket{}, &batches{}, &strictKeys{}, &locks{},
-		&entities{}, &entities{inMemory: true}, &feed{}, throughHTTP(&set{}), throughHTTP(&register{}),
+		&entities{}, &entities{inMemory: true}, &feed{}, throughHTTP(&set{}), throughHTTP(&register{}), &ranges{},
 	}
 }
 

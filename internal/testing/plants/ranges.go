@@ -1,0 +1,47 @@
+package plants
+
+// wrongRange matches the violations of listings in key order.
+var wrongRange = []string{"the range "}
+
+var ranges = []Plant{
+	{
+		Name:    "range-asks-one-owner",
+		Mistake: "a range reads one owner of each partition, which may lack acknowledged writes and deletions",
+		Edits: []Edit{{
+			File: "quorum/ranges.go",
+			Old:  "r.pages = append(r.pages,",
+			New:  "views[i].Quorums.R = 1\n\t\tr.pages = append(r.pages,",
+		}},
+		Simulated: &Simulated{Ranges: true, Violations: wrongRange},
+	},
+	{
+		Name:    "range-goes-beyond-a-full-page",
+		Mistake: "a range goes on to the farthest end of the partitions' pages, and skips the keys that the others have not sent",
+		Edits: []Edit{{
+			File: "internal/ordered/listing.go",
+			Old:  "l.compare(s.page.Through, reach) < 0",
+			New:  "l.compare(s.page.Through, reach) > 0",
+		}},
+		Simulated: &Simulated{Ranges: true, Violations: wrongRange},
+	},
+	{
+		Name:    "range-stays-in-its-first-collection",
+		Mistake: "a range that begins in a collection reads only that partition, although it ends in another collection",
+		Edits: []Edit{{
+			File: "internal/ordered/query.go",
+			Old:  ".Intersect(q.Keys) == q.Keys",
+			New:  ".Contains(q.Keys.From)",
+		}},
+		Simulated: &Simulated{Ranges: true, Violations: wrongRange},
+	},
+	{
+		Name:    "range-shows-an-unchosen-state",
+		Mistake: "a range shows the latest state of a strict key, which a majority may never accept",
+		Edits: []Edit{{
+			File: "quorum/ranges.go",
+			Old:  "Unconfirmed: true",
+			New:  "Unconfirmed: false",
+		}},
+		Simulated: &Simulated{Ranges: true, Violations: unordered},
+	},
+}

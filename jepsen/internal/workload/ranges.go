@@ -1,0 +1,167 @@
+package workload
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/jepsen/internal/history"
+)
+
+const (
+	rangesType = "collected"
+	// Each shelf has shelfKeys keys in shelfCollections collections.
+	shelfKeys, shelfCollections = 40, 3
+	// listRange is the kind of the operation that lists the prefix in its Key. Its values are the keys, from the lowest.
+	listRange = "range"
+)
+
+// ranges has each client fill one shelf after the other. A shelf is the keys SHELF.COLLECTION/NUMBER. Each key is written
+// once, and some are deleted. Clients list a collection or a whole shelf, in small pages through different members.
+type ranges struct{ shelves atomic.Int64 }
+
+func (*ranges) Name() string { return "ranges" }
+
+func (*ranges) Property() string {
+	return "a range has every acknowledged key and no acknowledged deletion, in order"
+}
+
+func (*ranges) Setup(ctx context.Context, s *Session) error {
+	return createType(ctx, s, &ringdv1.BucketType{Name: rangesType, Separator: "/"})
+}
+
+func (w *ranges) Run(ctx context.Context, s *Session) {
+	for ctx.Err() == nil {
+		shelf := w.shelves.Add(1)
+		for i := 0; i < shelfKeys && ctx.Err() == nil; i++ {
+			shelve(ctx, s, fmt.Sprintf("%d.%d/%d", shelf, i%shelfCollections, i))
+			prefix := fmt.Sprintf("%d.", []int64{shelf, 1 + s.Rand.Int64N(shelf)}[s.Rand.IntN(2)])
+			if s.Rand.IntN(2) == 0 {
+				prefix += fmt.Sprintf("%d/", s.Rand.IntN(shelfCollections))
+			}
+			listPrefix(ctx, s, history.Op{Key: prefix})
+		}
+	}
+}
+
+// shelve writes a key, and deletes every third again. The put is exactly once, so that no second attempt brings the key back.
+func shelve(ctx context.Context, s *Session, name string) {
+	key, id := at(name), client.NewRequestID()
+	key.BucketType = rangesType
+	options, level := s.quorumOptions()
+	options.Delivery = ringdv1.Delivery_DELIVERY_EXACTLY_ONCE
+	var written *ringdv1.PutResponse
+	put := s.write(ctx, history.Op{Kind: "put", Key: name, Level: once + level}, key, func(ctx context.Context, m Member) (err error) {
+		written, err = m.KV.Put(ctx, &ringdv1.PutRequest{Key: key, Options: options, RequestId: id[:]})
+		return err
+	})
+	if put.Outcome != history.OK || s.Rand.IntN(3) > 0 {
+		return
+	}
+	options, level = s.quorumOptions()
+	s.write(ctx, history.Op{Kind: deleteSeen, Key: name, Level: level}, key, func(ctx context.Context, m Member) error {
+		_, err := m.KV.Delete(ctx, &ringdv1.DeleteRequest{Key: key, Context: written.Context, Options: options})
+		return err
+	})
+}
+
+func listPrefix(ctx context.Context, s *Session, op history.Op) history.Op {
+	m := s.any()
+	op.Kind, op.Level = listRange, quorumRead
+	ask := &ringdv1.ListRangeRequest{
+		BucketType: rangesType, Bucket: at("").Bucket, Prefix: []byte(op.Key), Reverse: s.Rand.IntN(2) == 0, Limit: 5 + s.Rand.Uint32N(shelfKeys),
+		R: count(2), Timeout: durationpb.New(answerWithin),
+	}
+	return s.Do(ctx, m, op, func(ctx context.Context, op *history.Op) error {
+		for more := true; more; m = s.any() {
+			page, err := m.Ranges.ListRange(ctx, ask)
+			if err != nil {
+				return err
+			}
+			for _, item := range page.Items {
+				op.Values = append(op.Values, string(item.Key))
+			}
+			ask.Cursor, more = page.Cursor, len(page.Cursor) > 0
+		}
+		if ask.Reverse {
+			slices.Reverse(op.Values)
+		}
+		return nil
+	})
+}
+
+func (w *ranges) Final(ctx context.Context, s *Session) error {
+	for shelf := int64(1); shelf <= w.shelves.Load(); {
+		if op := listPrefix(ctx, s, history.Op{Key: fmt.Sprintf("%d.", shelf), Final: true}); op.Outcome == history.OK {
+			shelf++
+		} else if ctx.Err() != nil {
+			return fmt.Errorf("listing %s in the end: %s", op.Key, op.Error)
+		}
+	}
+	return nil
+}
+
+const (
+	inOrder     = "a range is in order"
+	hasWritten  = "a range has every acknowledged key"
+	onlyWritten = "a range has no key that is deleted or was never written"
+)
+
+// shelved are the writes of a key that may have had an effect. A missing one has no Kind.
+type shelved struct{ put, deletion history.Op }
+
+func (*ranges) Check(h history.History) (found []history.Anomaly) {
+	shelfOf := func(op history.Op) string { shelf, _, _ := strings.Cut(op.Key, "."); return shelf }
+	shelves := make(map[string]map[string]shelved)
+	for _, op := range h.Ops {
+		if !op.Write || op.Outcome == history.Failed {
+			continue
+		}
+		if shelves[shelfOf(op)] == nil {
+			shelves[shelfOf(op)] = make(map[string]shelved)
+		}
+		writes := shelves[shelfOf(op)][op.Key]
+		if op.Kind == deleteSeen {
+			writes.deletion = op
+		} else {
+			writes.put = op
+		}
+		shelves[shelfOf(op)][op.Key] = writes
+	}
+	for _, op := range h.Ops {
+		if op.Kind == listRange && op.Outcome == history.OK {
+			found = append(found, judgeRange(op, shelves[shelfOf(op)])...)
+		}
+	}
+	return found
+}
+
+func judgeRange(op history.Op, shelf map[string]shelved) (found []history.Anomaly) {
+	tell := func(property, key, text string) {
+		found = append(found, history.Anomaly{Property: property, Key: key, Ops: []int{op.ID}, Text: text})
+	}
+	mayCount := func(write history.Op) bool { return write.Kind != "" && write.Begin <= op.End }
+	counts := func(write history.Op) bool {
+		return mayCount(write) && write.Outcome == history.OK && write.End < op.Begin
+	}
+	for i, key := range op.Values {
+		if i > 0 && op.Values[i-1] >= key || !strings.HasPrefix(key, op.Key) {
+			tell(inOrder, key, "it is out of place")
+		}
+		if !mayCount(shelf[key].put) || counts(shelf[key].deletion) {
+			tell(onlyWritten, key, "it is listed")
+		}
+	}
+	for key, writes := range shelf {
+		if strings.HasPrefix(key, op.Key) && counts(writes.put) && !mayCount(writes.deletion) && !slices.Contains(op.Values, key) {
+			tell(hasWritten, key, "it is missing")
+		}
+	}
+	return found
+}
