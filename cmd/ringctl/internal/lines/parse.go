@@ -1,6 +1,7 @@
 package lines
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -79,30 +80,39 @@ func dropNulls(fields map[string]json.RawMessage) {
 // object splits a JSON object into its fields. It returns an error if a field occurs twice, because nobody can know
 // which of the two was meant.
 func object(src []byte) (map[string]json.RawMessage, error) {
+	fields := make(map[string]json.RawMessage, 4)
+	var twice error
+	err := eachField(src, func(name string, raw []byte) {
+		if twice == nil && fields[name] != nil {
+			twice = &Error{name, "stands twice"}
+		}
+		fields[name] = raw
+	})
+	return fields, cmp.Or(err, twice)
+}
+
+// eachField calls take for the fields of a JSON object, in their order.
+func eachField(src []byte, take func(name string, raw []byte)) error {
 	if err := syntax(src); err != nil {
-		return nil, err
+		return err
 	}
 	if src = skipSpace(src); src[0] != '{' {
-		return nil, &Error{Message: "not a JSON object"}
+		return &Error{Message: "not a JSON object"}
 	}
-	fields := make(map[string]json.RawMessage, 4)
 	for src = skipSpace(src[1:]); src[0] != '}'; {
 		var name, raw []byte
 		name, src = cutValue(src)
 		raw, src = cutValue(skipSpace(skipSpace(src)[1:])) // after the colon
 		field, err := text(name)
 		if err != nil {
-			return nil, &Error{Message: err.Error()}
+			return &Error{Message: err.Error()}
 		}
-		if _, twice := fields[field]; twice {
-			return nil, &Error{field, "stands twice"}
-		}
-		fields[field] = raw
+		take(field, raw)
 		if src = skipSpace(src); src[0] == ',' {
 			src = skipSpace(src[1:])
 		}
 	}
-	return fields, nil
+	return nil
 }
 
 // syntax returns an error that says why src is not valid JSON.

@@ -1,0 +1,139 @@
+package table
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"unicode"
+
+	"github.com/ringd/ringd/cmd/ringctl/internal/lines"
+)
+
+// kind is the type of a column.
+type kind string
+
+const (
+	kindText    kind = "text"
+	kindNumber  kind = "number"
+	kindBoolean kind = "boolean"
+	// kindJSON holds any JSON values. A string needs its quotes only if it looks like JSON.
+	kindJSON kind = "json"
+	// kindString is like kindJSON, but holds only strings. So the key 17 needs no quotes. Users can't choose it.
+	kindString kind = "string"
+)
+
+// keyColumn is the first column of an exported table.
+const keyColumn = "$key"
+
+// lineColumns are the columns that stand for a field of a line, and not of its value.
+var lineColumns = map[string]kind{
+	keyColumn: kindString, "$key_b64": kindString, "$bucket": kindString, "$bucket_b64": kindString, "$bucket_type": kindString,
+	"$value": kindJSON, "$value_b64": kindString, "$content_type": kindString, "$metadata": kindJSON, "$expiry": kindJSON,
+	"$element": kindString, "$element_b64": kindString, "$register": kindString, "$register_b64": kindString,
+	"$counter": kindJSON, "$flag": kindBoolean, "$hll_b64": kindString, "$fields": kindJSON, "$fields_b64": kindJSON,
+}
+
+// column says how cells and JSON values stand for each other.
+type column struct {
+	name string
+	// ofLine says that the column is one of lineColumns.
+	ofLine bool
+	kind   kind
+	// chosen says that the header or a flag has named the kind. Otherwise the kind follows from the evidence.
+	chosen   bool
+	evidence evidence
+}
+
+// columnID tells columns apart. A field may have the same name as one of lineColumns.
+type columnID struct {
+	name   string
+	ofLine bool
+}
+
+// parseColumn reads NAME or NAME:TYPE. A name with a type is never one of lineColumns.
+func parseColumn(heading string) column {
+	heading = trim(heading)
+	if name := strings.ToLower(heading); lineColumns[name] != "" {
+		return column{name: name, ofLine: true, kind: lineColumns[name], chosen: true}
+	}
+	if i := strings.LastIndexByte(heading, ':'); i > 0 {
+		switch k := kind(strings.ToLower(heading[i+1:])); k {
+		case kindText, kindNumber, kindBoolean, kindJSON:
+			return column{name: trim(heading[:i]), kind: k, chosen: true}
+		}
+	}
+	return column{name: heading}
+}
+
+// trim removes the blanks around a text, including those without a width.
+func trim(text string) string {
+	return strings.TrimFunc(text, func(r rune) bool { return unicode.IsSpace(r) || r == '\ufeff' || r == '\u200b' })
+}
+
+// content returns the part of a cell that counts.
+func (c *column) content(cell string) string {
+	if c.chosen && c.kind == kindText {
+		return cell
+	}
+	return trim(cell)
+}
+
+// decode returns the JSON value for the content of a cell, which is not empty.
+func (c *column) decode(cell string) ([]byte, error) {
+	switch {
+	case c.kind == kindNumber:
+		if number, ok := c.evidence.notations[0].number(c.unpadded(cell)); ok {
+			return []byte(number), nil
+		}
+		return nil, fmt.Errorf("%.40q is no number (--decimal says how numbers are written)", cell)
+	case c.kind == kindBoolean:
+		if isBoolean(cell) {
+			return []byte(strings.ToLower(cell)), nil
+		}
+		return nil, fmt.Errorf("%.40q is neither true nor false", cell)
+	case c.readsAsJSON(cell):
+		var out bytes.Buffer
+		if err := json.Compact(&out, []byte(cell)); err != nil {
+			return nil, fmt.Errorf("%.40q is not JSON: %w", cell, err)
+		}
+		return out.Bytes(), nil
+	}
+	return lines.Quote(cell), nil
+}
+
+// encode returns the cell for a JSON value. It is the reverse of decode.
+func (c *column) encode(value []byte) string {
+	text, ok := plainText(value)
+	// The key "$key" keeps its quotes, or its row might pass for a repeated header.
+	if !ok || c.content(text) != text || c.readsAsJSON(text) || c.ofLine && text == keyColumn {
+		return string(value)
+	}
+	return text
+}
+
+// unpadded removes a plus sign and leading zeros, if the user has said that the column has numbers.
+func (c *column) unpadded(cell string) string {
+	if !c.chosen {
+		return cell
+	}
+	return padded.ReplaceAllString(cell, "$1$2")
+}
+
+func (c *column) readsAsJSON(cell string) bool {
+	if c.kind == kindJSON {
+		return strings.ContainsAny(cell[:1], `"{[`) || json.Valid([]byte(cell))
+	}
+	return c.kind == kindString && cell[0] == '"'
+}
+
+func isBoolean(cell string) bool {
+	return len(cell) <= len("false") && (strings.EqualFold(cell, "true") || strings.EqualFold(cell, "false"))
+}
+
+// plainText returns the text of a JSON string. Ok is false for other values, and for texts that a cell can't hold: the
+// empty one, and those with control characters other than tabs and line feeds.
+func plainText(value []byte) (text string, ok bool) {
+	text, ok = lines.Unquote(value)
+	return text, ok && text != "" && !strings.ContainsFunc(text, func(r rune) bool { return r < ' ' && r != '\t' && r != '\n' })
+}

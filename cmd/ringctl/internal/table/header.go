@@ -1,0 +1,155 @@
+package table
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+)
+
+// header is the row that names the columns, or a row that may be it.
+type header struct {
+	line      int64
+	delimiter byte
+	cells     []string
+}
+
+// IsExported reports whether a text begins like a table that Write has written.
+func IsExported(head []byte) bool {
+	return bytes.HasPrefix(bytes.TrimPrefix(head, []byte(`"`)), []byte(keyColumn))
+}
+
+// findHeader returns the first row that has the key's column, with the delimiter that gives it the most cells.
+func findHeader(f *feed, o Options) (header, error) {
+	head, err := readHead(f)
+	if err != nil {
+		return header{}, err
+	}
+	key := cmp.Or(trim(o.Key), keyColumn)
+	isKey := func(cell string) bool { return strings.EqualFold(parseColumn(cell).name, key) }
+	var widest, found header
+	above := make(map[byte]int) // how many cells the previous line has, by delimiter
+	for line := int64(1); len(head) > 0 && line <= headLinesMax; line++ {
+		widths := make(map[byte]int)
+		for _, d := range []byte(o.delimiters()) {
+			cells, begins, _ := newRecords(newFeed(bytes.NewReader(head), nil, d)).next() // a title need not be valid CSV
+			if begins != 1 {
+				continue // the line is empty
+			}
+			if widths[d] = filled(cells); widths[d] > filled(widest.cells) {
+				widest = header{line, d, cells}
+			}
+			if len(cells) > len(found.cells) && slices.ContainsFunc(cells, isKey) {
+				found = header{line, d, cells}
+			}
+		}
+		if d := found.delimiter; found.line > 0 {
+			if above[d] > 1 && above[d] == widths[d] {
+				return header{}, errorAt(line, "this row has %q, but the line above it looks like a row too: check --key, or put an empty line above the header", key)
+			}
+			return found, nil
+		}
+		_, head, _ = bytes.Cut(head, []byte("\n"))
+		above = widths
+	}
+	return header{}, noHeader(o.Key, widest)
+}
+
+// readHead returns the lines in which the header is looked for.
+func readHead(f *feed) (head []byte, err error) {
+	for f.number < headLinesMax && len(head) < headBytesMax {
+		if err := f.nextLine(); errors.Is(err, io.EOF) {
+			break
+		} else if err != nil {
+			return nil, err
+		}
+		head = append(head, f.line[:min(len(f.line), headBytesMax-len(head))]...)
+	}
+	return head, nil
+}
+
+// noHeader returns the error for a text without the key's column. Widest is the row that is most likely its header.
+func noHeader(key string, widest header) error {
+	has := ""
+	if widest.line > 0 {
+		has = fmt.Sprintf("; line %d has %.300s", widest.line, fmt.Sprintf("%.60q", widest.cells))
+	}
+	if key == "" {
+		return fmt.Errorf("it is not JSON. If it is a table (CSV), name the column of the keys with --key%s", has)
+	}
+	if filled(widest.cells) <= 1 {
+		has += fmt.Sprintf(" (--delimiter says what separates the cells, of which there may be %d)", cellsMax)
+	}
+	return fmt.Errorf("no header with the column %q is in the first %d lines%s", key, headLinesMax, has)
+}
+
+// columns returns the columns that the header and the options describe, and the index of the one that --key names.
+// That index is -1 if the keys are in keyColumn.
+func (h header) columns(o Options) (columns []column, key int, err error) {
+	for _, cell := range h.cells {
+		c := parseColumn(cell)
+		c.evidence.notations = o.notations(h.delimiter)
+		columns = append(columns, c)
+	}
+	// pandas and R write the numbers of the rows into a first column without a name.
+	columns[0].name = cmp.Or(columns[0].name, "column1")
+	for columns[len(columns)-1].name == "" {
+		columns = columns[:len(columns)-1]
+	}
+	if err := h.checkNames(columns); err != nil {
+		return nil, 0, err
+	}
+	key = -1
+	if o.Key != "" && !strings.EqualFold(o.Key, keyColumn) {
+		if key, err = h.choose(columns, column{name: trim(o.Key)}); err != nil {
+			return nil, 0, err
+		}
+	}
+	for _, flag := range o.Columns {
+		if _, err := h.choose(columns, parseColumn(flag)); err != nil {
+			return nil, 0, err
+		}
+	}
+	return columns, key, nil
+}
+
+func (h header) checkNames(columns []column) error {
+	seen := make(map[columnID]int)
+	for i, c := range columns {
+		id := columnID{c.name, c.ofLine}
+		if first, ok := seen[id]; ok && c.name != "" {
+			return errorAt(h.line, "columns %d and %d are both named %.60q: rename one", first+1, i+1, c.name)
+		}
+		seen[id] = i
+	}
+	return nil
+}
+
+// choose finds the column that a flag names, and gives it the flag's spelling and kind.
+func (h header) choose(columns []column, flag column) (int, error) {
+	var matches []int
+	for i, c := range columns {
+		if c.ofLine || !strings.EqualFold(c.name, flag.name) {
+			continue
+		}
+		if c.name == flag.name {
+			matches = []int{i}
+			break
+		}
+		matches = append(matches, i)
+	}
+	if len(matches) == 0 {
+		return 0, errorAt(h.line, "the header has no column %q (the types are text, number, boolean and json)", flag.name)
+	}
+	c := &columns[matches[0]]
+	if len(matches) > 1 {
+		return 0, errorAt(h.line, "%q may mean the column %q or %q: spell it as the header does", flag.name, c.name, columns[matches[1]].name)
+	}
+	if c.name = flag.name; flag.chosen {
+		c.kind, c.chosen = flag.kind, true
+	}
+	return matches[0], nil
+}

@@ -1,0 +1,165 @@
+package table
+
+import (
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/ringd/ringd/cmd/ringctl/internal/lines"
+)
+
+// layout has the columns of a table that is written.
+type layout struct {
+	// columns are in the order in which they were first needed.
+	columns []*outColumn
+	byID    map[columnID]*outColumn
+	// fields counts the columns that are not among lineColumns.
+	fields int
+}
+
+// outColumn is a column that is written.
+type outColumn struct {
+	column
+	// after has the columns whose fields stand directly before this one in some object.
+	after []*outColumn
+}
+
+// cell is a JSON value in its column.
+type cell struct {
+	column *outColumn
+	value  []byte
+}
+
+func newLayout() *layout {
+	l := &layout{byID: make(map[columnID]*outColumn)}
+	l.column(columnID{keyColumn, true})
+	return l
+}
+
+// column returns a column, and adds it if it is new.
+func (l *layout) column(id columnID) *outColumn {
+	c := l.byID[id]
+	if c != nil {
+		return c
+	}
+	c = &outColumn{column: column{name: id.name, ofLine: id.ofLine}}
+	if id.ofLine {
+		c.kind = lineColumns[id.name]
+	} else {
+		c.evidence.notations = Options{}.notations(',')
+		l.fields++
+	}
+	l.columns, l.byID[id] = append(l.columns, c), c
+	return c
+}
+
+// cells returns the row for an entry that has at most one value.
+func (l *layout) cells(e lines.Entry) (row []cell) {
+	if e.Part == nil {
+		v := e.Values[0]
+		if fields := lines.Fields(v.Data); len(fields) > 0 && l.hasRoom(fields) {
+			for _, f := range fields {
+				row = append(row, cell{l.column(columnID{f.Name, false}), f.JSON})
+			}
+			if v.ContentType == "" {
+				row = append(row, cell{l.column(columnID{"$content_type", true}), lines.Quote("")})
+			}
+			v.Data = []byte("{}") // with a compact object, the line leaves out the content type of JSON
+			e.Values = []lines.Value{v}
+		}
+	}
+	spread := len(row) > 0
+	for _, f := range lines.Fields(e.Append(nil)) {
+		if !spread || f.Name != "value" {
+			row = append(row, cell{l.column(columnID{"$" + f.Name, true}), f.JSON})
+		}
+	}
+	return row
+}
+
+// hasRoom reports whether each field can have a column. Columns are never removed, so the answer is the same when an
+// object is read for the second time.
+func (l *layout) hasRoom(fields []lines.Field) bool {
+	needed := l.fields
+	for _, f := range fields {
+		if l.byID[columnID{f.Name, false}] != nil {
+			continue
+		}
+		odd := strings.ContainsFunc(f.Name, func(r rune) bool { return r < ' ' || r == utf8.RuneError })
+		if needed++; needed > fieldsMax || odd || f.Name == "" || f.Name != trim(f.Name) || len(f.Name) > nameBytesMax {
+			return false
+		}
+	}
+	return true
+}
+
+// observe records the kinds and the order of the fields of a row.
+func observe(row []cell) {
+	for i, cell := range row {
+		c := cell.column
+		if c.ofLine {
+			return // the fields come first
+		}
+		if i > 0 && !slices.Contains(c.after, row[i-1].column) {
+			c.after = append(c.after, row[i-1].column)
+		}
+		k, text := kindOf(cell.value)
+		if c.kind != "" && c.kind != k {
+			k = kindJSON
+		}
+		if c.kind = k; k == kindJSON || text != trim(text) {
+			c.chosen = true
+		} else {
+			c.evidence.add(1, text)
+		}
+	}
+}
+
+// kindOf returns the narrowest kind that holds a JSON value, and the value's cell.
+func kindOf(value []byte) (kind, string) {
+	if text, ok := plainText(value); ok {
+		return kindText, text
+	}
+	switch text := string(value); {
+	case isNumber(text):
+		return kindNumber, text
+	case isBoolean(text):
+		return kindBoolean, text
+	default:
+		return kindJSON, text
+	}
+}
+
+// heading returns the name of a column, with its kind if an import would not get both right without that.
+func (c *outColumn) heading() string {
+	if !c.ofLine && (c.chosen || c.evidence.kind() != c.kind || parseColumn(c.name).chosen) {
+		return c.name + ":" + string(c.kind)
+	}
+	return c.name
+}
+
+// ordered returns the key's column, then the fields, and then the rest. If the objects agree on the order of their
+// fields, the columns have that order too, so that an import stores the same bytes.
+func (l *layout) ordered() (columns []*outColumn) {
+	seen := make(map[*outColumn]bool)
+	var place func(c *outColumn)
+	place = func(c *outColumn) {
+		if seen[c] {
+			return
+		}
+		seen[c] = true
+		for _, before := range c.after {
+			place(before)
+		}
+		columns = append(columns, c)
+	}
+	for _, c := range l.columns {
+		if !c.ofLine || c.name == keyColumn {
+			place(c)
+		}
+	}
+	for _, c := range l.columns {
+		place(c)
+	}
+	return columns
+}
