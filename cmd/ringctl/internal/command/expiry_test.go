@@ -153,7 +153,7 @@ func TestImportLeavesOutWhatHasExpired(t *testing.T) {
 		t.Errorf("%d values were written; half is %q", n, got)
 	}
 	s.in = strings.NewReader(`{"key":"gone","value":"v","expiry":"2001-01-31T12:00:00Z"}`)
-	doc := parse(t, s.ok("import", "-", "--bucket", "b", "-o", "json"))
+	doc := parse(t, s.ok("import", "-", "--bucket", "b", "--allow-empty", "-o", "json"))
 	if doc["lines"] != 1.0 || doc["expired"] != 1.0 || doc["stored"] != 0.0 {
 		t.Errorf("in JSON: %v", doc)
 	}

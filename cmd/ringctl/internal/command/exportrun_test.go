@@ -129,3 +129,27 @@ func readFile(t *testing.T, path string) string {
 	}
 	return string(src)
 }
+
+// A table can't get its name after all keys were read. The resumed export still has each key once.
+func TestExportOfTableResumes(t *testing.T) {
+	s, config := exportOfNumbered(t, 50)
+	path := filepath.Join(t.TempDir(), "b.csv.gz")
+	run := func(resume bool) exporting.Report {
+		o := openExport(t, path, exporting.Target{}, resume)
+		o.AsTable(',')
+		return exporting.Run(t.Context(), o, config)
+	}
+	write(t, filepath.Join(path, "in the way"), "")
+	if r := run(false); r.Stopped == nil {
+		t.Fatalf("it did not stop: %+v", r)
+	}
+	if err := os.RemoveAll(path); err != nil {
+		t.Fatal(err)
+	}
+	if r := run(true); r.Stopped != nil || r.Resumed == 0 {
+		t.Fatalf("going on: %+v", r)
+	}
+	if got := gunzip(t, path); got != "\ufeff"+s.ok("export", "--bucket", "b", "--format", "csv") {
+		t.Errorf("the file has\n%s", got)
+	}
+}

@@ -69,7 +69,7 @@ func TestImportRefusesFilesAsAWhole(t *testing.T) {
 	many := strings.Repeat(strings.TrimSuffix(twoInAll[1:], "]")+",\n", 5000)
 	whole := gzipped(t, many)
 	for name, c := range map[string]struct{ text, says string }{
-		"table.csv":      {"key,value\na,1\nb,2\n", "how to convert a table (CSV)"},
+		"table.csv":      {"key,value\na,1\nb,2\n", "name the column of the keys with --key"},
 		"excel.csv":      {"\ufeffkey;value\r\na;1\r\n", "is not JSON"},
 		"header.csv":     {"key,value", "is not JSON"},
 		"sheet.xlsx":     {"PK\x03\x04\x14\x00\x06\x00", "save the sheet as text"},

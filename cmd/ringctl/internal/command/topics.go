@@ -9,6 +9,7 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/lines"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
+	"github.com/ringd/ringd/cmd/ringctl/internal/table"
 )
 
 // exitCodes and format are topics of "ringctl help", not commands to run.
@@ -17,7 +18,7 @@ func exitCodes() *cobra.Command {
 }
 
 func format() *cobra.Command {
-	return &cobra.Command{Use: "format", Short: "The format of import and export", Long: lines.Help}
+	return &cobra.Command{Use: "format", Short: "The format of import and export", Long: lines.Help + "\n\n" + table.Help}
 }
 
 func versionCommand(ctl *cli.Session, version string) *cobra.Command {

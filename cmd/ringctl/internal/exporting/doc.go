@@ -1,4 +1,4 @@
-// Package exporting writes the keys of one bucket, or of all, and their values as lines.
+// Package exporting writes the keys of one bucket, or of all, and their values as lines or as a table.
 //
 // Keys are listed page by page and read in parallel; lines stand in the order of the listing. From time to time
 // the place in the listing is recorded, with the length of the file up to there, so that a later run can go on.
@@ -58,7 +58,9 @@ type Report struct {
 	Counts
 	// Resumed is how many of the Keys earlier runs have written.
 	Resumed int64
-	Elapsed time.Duration
+	// SeveralRows is how many keys have several rows in a table, because they have siblings.
+	SeveralRows int64
+	Elapsed     time.Duration
 	// Failures has the failures of this run, up to failuresShownMax.
 	Failures []Failure
 	// Stopped says why the export is not complete. It is nil if the export is complete.

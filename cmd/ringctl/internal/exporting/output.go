@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/cmd/ringctl/internal/spool"
 	"github.com/ringd/ringd/cmd/ringctl/internal/statefile"
 )
 
@@ -21,6 +22,10 @@ type Output struct {
 	lines *bufio.Writer // what writes lines into zip, or into out
 	zip   *gzip.Writer  // nil if not compressed
 	out   io.Writer
+
+	// delimiter is 0 unless the output is a table. If the table is no file, gathered has the lines until the end.
+	delimiter byte
+	gathered  *spool.File
 
 	// Nil and empty if not a file.
 	file                  *os.File
@@ -85,7 +90,7 @@ func File(path string, t Target, resume bool) (o *Output, note string, err error
 	}
 	if there && resume {
 		o.state, o.saved = found, true
-	} else if err := os.Remove(o.statePath); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	} else if err := o.removeState(); err != nil {
 		return nil, "", err
 	}
 	if o.file, err = os.OpenFile(o.part, os.O_RDWR|os.O_CREATE, 0o666); err != nil {
@@ -186,6 +191,10 @@ func (o *Output) Finish() error {
 	if err := os.Rename(o.part, o.path); err != nil {
 		return err
 	}
+	return o.removeState()
+}
+
+func (o *Output) removeState() error {
 	if err := os.Remove(o.statePath); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -194,6 +203,9 @@ func (o *Output) Finish() error {
 
 // Abandon ends an export that isn't complete. It keeps the files that a later run needs to resume.
 func (o *Output) Abandon() error {
+	if o.gathered != nil {
+		return o.gathered.Close()
+	}
 	if o.file == nil {
 		return o.lines.Flush()
 	}

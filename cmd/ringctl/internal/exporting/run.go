@@ -60,12 +60,23 @@ func Run(ctx context.Context, o *Output, config Config) Report {
 		stopped = ErrInterrupted
 	}
 	if stopped == nil {
-		stopped = o.Finish()
+		stopped = r.finish(ctx)
 	} else if err := o.Abandon(); err != nil {
 		stopped = errors.Join(stopped, err)
 	}
 	r.report.Stopped, r.report.Elapsed = stopped, time.Since(began)
 	return r.report
+}
+
+// finish ends an export that has read all keys.
+func (r *run) finish(ctx context.Context) (err error) {
+	if r.out.delimiter == 0 {
+		return r.out.Finish()
+	}
+	if r.report.SeveralRows, err = r.out.finishTable(ctx); errors.Is(err, context.Canceled) {
+		return ErrInterrupted
+	}
+	return err
 }
 
 // readKeys lists the keys of a bucket of plain values, and reads each one.

@@ -41,11 +41,11 @@ func openDir(root string) (*Source, error) {
 	}
 	s.Identity = fmt.Sprintf("directory %s, %d files, %x", absolute(root), files, sum.Sum(nil)[:8])
 	s.Items = func(skip func(int64) bool) iter.Seq2[Item, error] { return s.walk(root, skip) }
-	s.Note = func() string {
+	s.Notes = func() []string {
 		if left == 0 {
-			return ""
+			return nil
 		}
-		return fmt.Sprintf("%d entries of %s are no regular files (links, sockets, devices) and were left out", left, root)
+		return []string{fmt.Sprintf("%d entries of %s are no regular files (links, sockets, devices) and were left out", left, root)}
 	}
 	return s, nil
 }

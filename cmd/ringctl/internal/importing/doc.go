@@ -1,4 +1,4 @@
-// Package importing stores the JSON objects of a file, or the files of a directory,
+// Package importing stores the JSON objects or the rows of a file, or the files of a directory,
 // as keys.
 //
 // The values of one key are stored in the order of the source. Different keys are stored in no order, many at
@@ -12,6 +12,7 @@
 package importing
 
 import (
+	"context"
 	"iter"
 	"sync/atomic"
 
@@ -40,7 +41,7 @@ const (
 // as well as in batches.
 const DefaultWorkers = 1024
 
-// Item is a line, an object, or a file of a directory.
+// Item is a line, an object, a row, or a file of a directory.
 type Item struct {
 	// Number counts the items from 1, in the order of the source.
 	Number int64
@@ -72,8 +73,11 @@ type Source struct {
 	// because the source can't be read any further. If the source has an Identity, Items may be called again, and
 	// begins anew.
 	Items func(skip func(number int64) bool) iter.Seq2[Item, error]
-	// Note says in words what was left out. It is empty if nothing was. It may be called once Items has ended.
-	Note func() string
+	// Notes says in words what was left out, and how a table was read. It may be called after Check.
+	Notes func() []string
 	// Close releases the source.
 	Close func() error
+
+	// examine finds the format of a text. It is nil for a directory.
+	examine func(context.Context) (checked bool, err error)
 }

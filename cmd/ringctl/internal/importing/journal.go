@@ -7,6 +7,7 @@ import (
 	"os"
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/statefile"
+	"github.com/ringd/ringd/cmd/ringctl/internal/table"
 )
 
 // Target is where an import goes.
@@ -15,6 +16,8 @@ type Target struct {
 	BucketType string `json:"bucket_type"`
 	Bucket     []byte `json:"bucket"`
 	Overwrite  bool   `json:"overwrite"`
+	// Rows is part of the target because other options make other keys and values of the same source.
+	Rows table.Options `json:"rows,omitzero"`
 }
 
 // Journal records the progress of an import in a file. It belongs to one source and one target. Any other

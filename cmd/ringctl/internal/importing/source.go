@@ -7,21 +7,25 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"iter"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
+
+	"github.com/ringd/ringd/cmd/ringctl/internal/table"
 )
 
-// Open returns the source at path: a directory, or a file of JSON objects. The
-// caller closes it.
-func Open(path string) (*Source, error) {
+// Open returns the source at path: a directory, or a file of JSON objects or with a table. The
+// caller checks it before Run, and closes it.
+func Open(path string, o table.Options) (*Source, error) {
 	info, err := os.Stat(path)
 	if err != nil {
 		return nil, err
 	}
 	if info.IsDir() {
+		if o.Key != "" || o.OnlyForTables() {
+			return nil, fmt.Errorf("%s is a directory, whose files are stored whole: --key and the flags for tables need a file", path)
+		}
 		return openDir(path)
 	}
 	if info.Mode().IsRegular() && info.Size() == 0 && strings.EqualFold(filepath.Ext(path), ".gz") {
@@ -31,35 +35,34 @@ func Open(path string) (*Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Source{Name: path, Position: new(atomic.Int64), Note: nothing, Close: f.Close}
+	s := &Source{Name: path, Position: new(atomic.Int64)}
 	if !info.Mode().IsRegular() {
-		s.Items = func(skip func(int64) bool) iter.Seq2[Item, error] {
-			return readText(&counter{f, s.Position}, path, skip)
-		}
-		return s, nil
+		return s.withText(o, func() io.Reader { return &counter{f, s.Position} }, f.Close), nil
 	}
 	s.Bytes = info.Size()
 	s.Identity = fmt.Sprintf("file %s, %d bytes, of %d", absolute(path), info.Size(), info.ModTime().UnixNano())
-	s.Items = func(skip func(int64) bool) iter.Seq2[Item, error] {
+	fromStart := func() io.Reader {
 		s.Position.Store(0)
-		return readText(&counter{io.NewSectionReader(f, 0, info.Size()), s.Position}, path, skip)
+		return &counter{io.NewSectionReader(f, 0, info.Size()), s.Position}
 	}
-	return s, nil
+	return s.withText(o, fromStart, f.Close), nil
 }
 
-// Stdin returns a source of the JSON objects in r. Nobody closes r.
-func Stdin(r io.Reader) *Source {
-	s := &Source{Name: "stdin", Position: new(atomic.Int64), Note: nothing, Close: func() error { return nil }}
-	s.Items = func(skip func(int64) bool) iter.Seq2[Item, error] {
-		return readText(&counter{r, s.Position}, s.Name, skip)
-	}
-	return s
+// Stdin is like Open for the text in r. Nobody closes r.
+func Stdin(r io.Reader, o table.Options) *Source {
+	s := &Source{Name: "stdin", Position: new(atomic.Int64)}
+	return s.withText(o, func() io.Reader { return &counter{r, s.Position} }, func() error { return nil })
 }
 
 // Check reads a file to its end before anything of it is stored. So nothing is stored of a file that is damaged
-// or of another kind. Check ignores errors in single objects: they concern only these objects. A source that
+// or of another kind. Check ignores errors in single objects: they concern only these objects. JSON that
 // can be read only once is not checked.
 func (s *Source) Check(ctx context.Context) error {
+	if s.examine != nil {
+		if checked, err := s.examine(ctx); checked || err != nil {
+			return err
+		}
+	}
 	if s.Identity == "" {
 		return nil
 	}
@@ -73,8 +76,6 @@ func (s *Source) Check(ctx context.Context) error {
 	}
 	return nil
 }
-
-func nothing() string { return "" }
 
 func absolute(path string) string {
 	if abs, err := filepath.Abs(path); err == nil {

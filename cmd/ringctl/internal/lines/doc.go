@@ -7,7 +7,7 @@ package lines
 
 import "time"
 
-// Help is the text of "ringctl help format".
+// Help is the part of "ringctl help format" that is about JSON.
 const Help = `import reads and export writes JSON lines: one object for each key, in UTF-8.
 For import the objects may also stand in an array, or take several lines each, and
 the file may be in UTF-16, as Windows saves it, or compressed with gzip.
@@ -54,18 +54,8 @@ With --all, each line also has bucket (or bucket_b64) and bucket_type.
 
   {"bucket_type":"default","bucket":"carts","key":"alice","value":"milk"}
 
-Other data has to be converted. This imports each row of a table (CSV) as a value,
-with the column "id" as its key (if Excel saved the table, the delimiter is often
-";"):
-
-  python3 -c 'import csv, json; [
-      print(json.dumps({"key": row["id"], "value": row})) for row in csv.DictReader(
-      open("table.csv", encoding="utf-8-sig", newline=""), delimiter=",")]' |
-      ringctl import - --bucket b
-
-This imports an array of other objects:
-
-  jq -c '.[] | {key: .id, value: .}' rows.json | ringctl import - --bucket b`
+With --key, import takes any JSON objects, and stores each one whole. --key id names
+the field that has the key, and --key user.id a field of a nested object.`
 
 // Entry is one line: a key and its values.
 type Entry struct {

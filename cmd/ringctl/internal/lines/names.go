@@ -33,7 +33,7 @@ func (e *Entry) parseNames(fields map[string]json.RawMessage) (err error) {
 		return err
 	}
 	if e.Key == "" {
-		return &Error{"key", `is missing: give key or key_b64 ("ringctl help format" shows how to convert other data)`}
+		return &Error{"key", "is missing: give key or key_b64, or name the field that has the key with --key"}
 	}
 	if e.Bucket, err = parseName(fields, "bucket"); err != nil {
 		return err

@@ -26,6 +26,7 @@ import (
 // exportFlags are the flags of "ringctl export".
 type exportFlags struct {
 	bucketType, bucket string
+	format             string
 	read               cli.ReadFlags
 	all, resume        bool
 	workers            int
@@ -37,11 +38,15 @@ func exportCommand(ctl *cli.Session) *cobra.Command {
 	var f exportFlags
 	cmd := &cobra.Command{
 		Use:   "export {--bucket BUCKET | --all} [FILE | -]",
-		Short: "Write the keys and values of a bucket, or of all, as lines",
+		Short: "Write the keys and values of a bucket, or of all, as lines or a table",
 		Long: `export writes all keys of a bucket with their values, a line each, to a file or
 (by default, and for -) to stdout; "ringctl help format" says what a line looks
 like. A file whose name ends in .gz is compressed. "import" gives the same keys
 and values again.
+
+A file whose name ends in .csv or .tsv gets a table, unless --format says otherwise.
+Each field of a JSON object has a column, and each sibling a row. The table is
+written once all keys are read. Until then they take room beside FILE, or in TMPDIR.
 
 An object of a data type takes a line for each element or field. With --all, each
 line names its bucket. Both kinds of export need a majority of each key's owners,
@@ -61,6 +66,7 @@ bytes, seconds, per_second, complete, failures. It goes to stdout, or to stderr
 where the lines go to stdout.`,
 		Example: `  ringctl export --bucket debian debian.jsonl.gz
   ringctl export --bucket debian debian.jsonl.gz --resume
+  ringctl export --bucket people people.csv
   ringctl export --all everything.jsonl.gz
   ringctl export --bucket carts | head -3
   ringctl export --bucket carts --r all carts.jsonl -o json`,
@@ -78,6 +84,7 @@ where the lines go to stdout.`,
 	flags.StringVar(&f.bucket, "bucket", "", "bucket to export")
 	flags.BoolVar(&f.all, "all", false, "export all buckets, of all types unless --bucket-type is given")
 	cmd.MarkFlagsMutuallyExclusive("all", "bucket")
+	flags.StringVar(&f.format, "format", "", "jsonl, csv or tsv (default: as the name of FILE says, or else jsonl)")
 	f.read.Define(cmd)
 	flags.BoolVar(&f.resume, "resume", false, "go on with an export to FILE that was interrupted")
 	flags.IntVar(&f.workers, "workers", exporting.DefaultWorkers, "keys read at once, each of which may take 16 MiB of memory")
@@ -102,6 +109,10 @@ func runExport(ctl *cli.Session, cmd *cobra.Command, f exportFlags, path string)
 		return exit.Usagef("--resume needs FILE: what was written to stdout can't be gone on with")
 	case path != "-" && backupfile.IsBackup(path):
 		return exit.New(exit.Precondition, "export to another file", "%s is a backup, which the export would overwrite", path)
+	}
+	delimiter, err := exportDelimiter(f.format, path)
+	if err != nil {
+		return err
 	}
 	ctx := cmd.Context()
 	c, err := ctl.Connect(ctx)
@@ -134,6 +145,9 @@ func runExport(ctl *cli.Session, cmd *cobra.Command, f exportFlags, path string)
 			fmt.Fprintln(ctl.Err, "note:", note)
 		}
 	}
+	if delimiter != 0 {
+		out.AsTable(delimiter)
+	}
 	config := exporting.Config{
 		Scan: scan, Bucket: c.BucketType(f.bucketType).Bucket(f.bucket), ReadOptions: f.read.Options(cmd),
 		Workers: f.workers, Patience: patience.Patience{RetryFor: f.retryFor}, Checkpoint: exporting.DefaultCheckpoint,
@@ -150,6 +164,9 @@ func runExport(ctl *cli.Session, cmd *cobra.Command, f exportFlags, path string)
 	config.Progress.Close()
 	if !f.all && report.Stopped == nil && report.Counts == (exporting.Counts{}) {
 		ctl.Note(fmt.Sprintf("bucket %q of type %s has no keys: check --bucket and --bucket-type", f.bucket, bucketType.GetName()))
+	}
+	if n := report.SeveralRows; n > 0 {
+		fmt.Fprintf(ctl.Err, "note: %d keys have siblings, and a row for each: import --overwrite would keep only the last row\n", n)
 	}
 	unit := "keys"
 	if scan != nil {

@@ -21,13 +21,16 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/patience"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
+	"github.com/ringd/ringd/cmd/ringctl/internal/table"
 )
 
 // importFlags are the flags of "ringctl import".
 type importFlags struct {
 	bucketType, bucket string
 	write              cli.WriteFlags
+	rows               table.Options
 	all, overwrite     bool
+	allowEmpty         bool
 	workers            int
 	retryFor           time.Duration
 	state              string
@@ -47,12 +50,15 @@ func importCommand(ctl *cli.Session) *cobra.Command {
 	var f importFlags
 	cmd := &cobra.Command{
 		Use:   "import FILE | DIR | -",
-		Short: "Store the lines of a file, or the files of a directory",
+		Short: "Store the lines or rows of a file, or the files of a directory",
 		Long: `import stores each line of a file as a key; "ringctl help format" says what a line
 looks like, and what else it reads. If a file is damaged or in another format,
-nothing is stored. Stdin (-) can't be checked in advance, so the lines before the
-damage are stored. Given a directory, import stores each regular file: the key is
-its relative path, with / as the separator, and the value is its content.
+nothing is stored. JSON on stdin (-) can't be checked in advance, so the lines before
+the damage are stored. Given a directory, import stores each regular file: the key
+is its relative path, with / as the separator, and the value is its content.
+
+With --key, import stores each row of a table (CSV, TSV) as a JSON object, or each
+object of a JSON file as it is. What is said of lines below holds for these too.
 
 Importing again is safe: the same value for the same key is the same write, which
 members take once. A different value becomes a sibling of the key's values.
@@ -78,10 +84,14 @@ each line is tried for --retry-for; then the import stops. How far it came is
 recorded in FILE` + journalSuffix + ` (or in --state): the same command goes on there,
 and tries again what failed. The record is gone when all is stored.
 
+An import that finds nothing to store fails, unless --allow-empty is given. Lines
+that an earlier import has stored count as stored.
+
 A line whose values have all expired is left out and counted. A line or file has at
 most 32 MiB. With "-o json" the outcome is an object: bucket, lines, stored,
 expired, failed, resumed, bytes, seconds, per_second, complete, failures.`,
 		Example: `  ringctl import packages.jsonl.gz --bucket debian
+  ringctl import people.csv --bucket people --key id
   ringctl import "$(go env GOROOT)/src/net" --bucket go
   ringctl import everything.jsonl.gz --all
   zcat old.jsonl.gz | ringctl import - --bucket carts --overwrite
@@ -94,6 +104,8 @@ expired, failed, resumed, bytes, seconds, per_second, complete, failures.`,
 	flags.StringVar(&f.bucket, "bucket", "", "bucket to store in (default: the name of FILE up to its first dot, or of DIR)")
 	flags.BoolVar(&f.all, "all", false, "store each line in the bucket that it names, as written by export --all")
 	cmd.MarkFlagsMutuallyExclusive("all", "bucket")
+	defineRowFlags(cmd, &f.rows)
+	flags.BoolVar(&f.allowEmpty, "allow-empty", false, "succeed even if there is nothing to store")
 	f.write.Define(cmd)
 	flags.BoolVar(&f.overwrite, "overwrite", false, "replace what a key has, instead of adding a sibling")
 	flags.IntVar(&f.workers, "workers", importing.DefaultWorkers, "most keys to store at once; above 64 only while the cluster answers quickly")
@@ -107,6 +119,9 @@ expired, failed, resumed, bytes, seconds, per_second, complete, failures.`,
 
 func runImport(ctl *cli.Session, cmd *cobra.Command, f importFlags, path string) error {
 	if err := cli.CheckWorkers(f.workers, f.retryFor); err != nil {
+		return err
+	}
+	if err := checkRowFlags(cmd, f.rows); err != nil {
 		return err
 	}
 	if path != "-" && (backupfile.IsBackup(path) || backupfile.HasBackups(path)) {
@@ -128,7 +143,7 @@ func runImport(ctl *cli.Session, cmd *cobra.Command, f importFlags, path string)
 	if err != nil {
 		return err
 	}
-	source, err := openSource(ctl, path)
+	source, err := openSource(ctl, path, f.rows)
 	if err != nil {
 		return err
 	}
@@ -166,12 +181,27 @@ func runImport(ctl *cli.Session, cmd *cobra.Command, f importFlags, path string)
 	}
 	report := importing.Run(ctx, source, config)
 	config.Progress.Close()
-	for _, note := range []string{source.Note(), besideNote(report.Beside, f.overwrite), report.Note} {
+	for _, note := range append(source.Notes(), besideNote(report.Beside, f.overwrite), report.Note) {
 		if note != "" {
 			fmt.Fprintln(ctl.Err, "note:", note)
 		}
 	}
-	return reportImport(ctl, f.bucket, report)
+	if err := reportImport(ctl, f.bucket, report); err != nil || f.allowEmpty {
+		return err
+	}
+	return checkStored(source.Name, report)
+}
+
+// checkStored returns an error if an import without failures has stored nothing, and continues no earlier run.
+func checkStored(source string, r importing.Report) error {
+	const advice = "give --allow-empty if that is expected"
+	switch {
+	case r.Stored > 0 || r.Resumed > 0:
+		return nil
+	case r.Expired > 0:
+		return exit.New(exit.Failed, advice, "nothing was stored: all lines of %s have expired", source)
+	}
+	return exit.New(exit.Failed, advice, "nothing was stored: %s has no lines, rows or files with data", source)
 }
 
 // besideNote returns a note about lines that were stored beside other values of their keys; empty if there are
@@ -214,11 +244,11 @@ func bucketOf(path string) (string, error) {
 	return "", exit.Usagef("--bucket is missing: %s has no name to take it from (--all is for lines that name their buckets)", path)
 }
 
-func openSource(ctl *cli.Session, path string) (*importing.Source, error) {
+func openSource(ctl *cli.Session, path string, rows table.Options) (*importing.Source, error) {
 	if path == "-" {
-		return importing.Stdin(ctl.In), nil
+		return importing.Stdin(ctl.In, rows), nil
 	}
-	return importing.Open(path)
+	return importing.Open(path, rows)
 }
 
 // checkSource reads the whole source, to find errors before anything of it is stored.
@@ -243,7 +273,7 @@ func openJournal(ctl *cli.Session, f importFlags, path string, s *importing.Sour
 		}
 		at = abs + journalSuffix
 	}
-	target := importing.Target{Cluster: cluster, BucketType: f.bucketType, Bucket: []byte(f.bucket), Overwrite: f.overwrite}
+	target := importing.Target{Cluster: cluster, BucketType: f.bucketType, Bucket: []byte(f.bucket), Overwrite: f.overwrite, Rows: f.rows}
 	j, note, err := importing.OpenJournal(at, s, target, f.fromStart)
 	if err != nil {
 		return nil, err
@@ -252,7 +282,7 @@ func openJournal(ctl *cli.Session, f importFlags, path string, s *importing.Sour
 		fmt.Fprintln(ctl.Err, "note:", note)
 	}
 	if n := j.Through(); n > 0 {
-		fmt.Fprintf(ctl.Err, "note: going on after line, object or file %d, as %s says (--from-start begins anew)\n", n, at)
+		fmt.Fprintf(ctl.Err, "note: going on after line, row, object or file %d, as %s says (--from-start begins anew)\n", n, at)
 	}
 	return j, nil
 }

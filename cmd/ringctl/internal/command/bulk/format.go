@@ -1,0 +1,45 @@
+package bulk
+
+import (
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
+	"github.com/ringd/ringd/cmd/ringctl/internal/table"
+)
+
+// defineRowFlags defines the flags that say how an import reads rows.
+func defineRowFlags(cmd *cobra.Command, o *table.Options) {
+	flags := cmd.Flags()
+	flags.StringVar(&o.Key, "key", "", "store each row of a table, or each JSON object, under the key in this column or field")
+	flags.StringArrayVar(&o.Columns, "column", nil, "spelling and type of a column, as `NAME[:TYPE]` with text, number, boolean or json; may be repeated")
+	flags.StringVar(&o.Delimiter, "delimiter", "", "character between the cells of a table, or tab (default: as in the header)")
+	flags.StringVar(&o.Decimal, "decimal", "", "how a table writes numbers: point (1,234.5) or comma (1.234,5)")
+	flags.StringVar(&o.Encoding, "encoding", "", "encoding of a table that is not in UTF-8 or UTF-16, such as windows-1252")
+	cmd.MarkFlagsMutuallyExclusive("all", "key")
+}
+
+func checkRowFlags(cmd *cobra.Command, o table.Options) error {
+	if cmd.Flags().Changed("key") && strings.TrimSpace(o.Key) == "" {
+		return exit.Usagef("--key is empty: name a column or a field")
+	}
+	if err := o.Validate(); err != nil {
+		return exit.Usagef("%v", err)
+	}
+	return nil
+}
+
+// exportDelimiter returns the delimiter of the table that --format or the file's name asks for, or 0 for JSON lines.
+func exportDelimiter(format, path string) (byte, error) {
+	delimiters := map[string]byte{".jsonl": 0, ".csv": ',', ".tsv": '\t'}
+	if format == "" {
+		return delimiters[filepath.Ext(strings.TrimSuffix(strings.ToLower(path), ".gz"))], nil
+	}
+	delimiter, ok := delimiters["."+strings.ToLower(format)]
+	if !ok {
+		return 0, exit.Usagef("--format %q: give jsonl, csv or tsv", format)
+	}
+	return delimiter, nil
+}

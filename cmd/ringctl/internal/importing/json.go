@@ -1,0 +1,84 @@
+package importing
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/ringd/ringd/cmd/ringctl/internal/lines"
+)
+
+// readLines yields an item for each line, numbered as an editor shows them. A damaged line becomes an item that
+// failed, and does no harm to the next one.
+func (t *text) readLines(b *bufio.Reader, skip func(int64) bool, yield func(Item, error) bool) {
+	for number := int64(1); ; number++ {
+		line, long, err := readLine(b)
+		if err != nil && !errors.Is(err, io.EOF) {
+			yield(Item{}, damaged(t.name, number, err))
+			return
+		}
+		last := err != nil
+		if last && len(line) == 0 && !long {
+			return
+		}
+		if !skip(number) && !yield(t.itemOf(number, fmt.Sprintf("%s:%d", t.name, number), "line", line, long), nil) || last {
+			return
+		}
+	}
+}
+
+// readObjects yields an item for each object, wherever it begins and ends.
+func (t *text) readObjects(b *bufio.Reader, skip func(int64) bool, yield func(Item, error) bool) {
+	s := newSplitter(b)
+	for number := int64(1); ; number++ {
+		object, long, err := s.next()
+		if errors.Is(err, io.EOF) {
+			return
+		} else if err != nil {
+			yield(Item{}, damaged(t.name, s.began, err))
+			return
+		}
+		if !skip(number) && !yield(t.itemOf(number, fmt.Sprintf("%s:%d, object %d", t.name, s.began, number), "object", object, long), nil) {
+			return
+		}
+	}
+}
+
+// itemOf parses a line or an object; kind says which of the two it is. Long says that it was skipped because it
+// is larger than LineBytesMax.
+func (t *text) itemOf(number int64, name, kind string, object []byte, long bool) Item {
+	item := Item{Number: number, Name: name, Size: len(object)}
+	// Files that were joined have byte-order marks between them.
+	object = bytes.TrimSpace(bytes.TrimPrefix(object, []byte(byteOrderMark)))
+	switch {
+	case long:
+		item.Err = &lines.Error{Message: fmt.Sprintf("the %s is longer than %d bytes, the limit of an import", kind, LineBytesMax)}
+	case len(object) == 0:
+		item.Blank = true
+	case t.options.Key != "":
+		item.Entry, item.Err = lines.ParseRow(object, t.options.Key)
+	default:
+		item.Entry, item.Err = lines.Parse(object)
+	}
+	return item
+}
+
+// readLine returns a copy of the next line without its line break. Long says that the line was skipped because it
+// is larger than LineBytesMax. With the last line, the error is io.EOF.
+func readLine(b *bufio.Reader) (line []byte, long bool, err error) {
+	for {
+		part, err := b.ReadSlice('\n')
+		if !long {
+			line = append(line, part...)
+		}
+		if len(line) > LineBytesMax+1 {
+			line, long = nil, true
+		}
+		if errors.Is(err, bufio.ErrBufferFull) {
+			continue
+		}
+		return bytes.TrimSuffix(line, []byte("\n")), long, err
+	}
+}

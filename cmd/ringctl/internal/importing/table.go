@@ -1,0 +1,72 @@
+package importing
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+
+	"github.com/ringd/ringd/cmd/ringctl/internal/lines"
+	"github.com/ringd/ringd/cmd/ringctl/internal/table"
+)
+
+// beginsAsJSON matches the beginning of an object, of an array, or of a text that has only blanks so far. It does not
+// match a title such as [Report]. As in layoutOfHead, one other line may stand before the first object.
+var beginsAsJSON = regexp.MustCompile(`^[\s\x{feff}\[]*([{\]]|$)|^\s*.*\s*\n\{\s*"`)
+
+// isTable reports whether the text in b is to be read as a table.
+func isTable(b *bufio.Reader, l layout, o table.Options) bool {
+	head, _ := b.Peek(b.Buffered())
+	return l == noObjects || o.Delimiter != "" || table.IsExported(head) || o.Key != "" && !beginsAsJSON.Match(head)
+}
+
+// survey reads the text as a table. A pipe is copied to a temporary file meanwhile, because it is read again later.
+func (t *text) survey(ctx context.Context) (err error) {
+	open := func() (io.Reader, error) {
+		if t.pipe != nil {
+			return io.MultiReader(t.copy.Reader(), io.TeeReader(t.pipe, &t.copy)), nil
+		}
+		return t.open()
+	}
+	t.table, err = table.Survey(ctx, open, t.options)
+	switch {
+	case ctx.Err() != nil:
+		return ErrInterrupted
+	case err != nil:
+		return t.tableError(err)
+	case t.pipe != nil:
+		t.pipe.Reset(io.MultiReader()) // a terminal would wait for a second end of its input
+	}
+	return nil
+}
+
+// readRows yields an item for each row of the table.
+func (t *text) readRows(skip func(int64) bool, yield func(Item, error) bool) {
+	number := int64(0)
+	for row, err := range t.table.Rows() {
+		if err != nil {
+			yield(Item{}, t.tableError(err))
+			return
+		}
+		if number++; skip(number) {
+			continue
+		}
+		line, err := t.table.Line(row)
+		item := Item{Number: number, Name: fmt.Sprintf("%s:%d", t.name, row.Line), Size: len(line), Err: err}
+		if err == nil {
+			item.Entry, item.Err = lines.Parse(line)
+		}
+		if !yield(item, nil) {
+			return
+		}
+	}
+}
+
+func (t *text) tableError(err error) error {
+	if at, ok := errors.AsType[*table.Error](err); ok {
+		return damaged(t.name, at.Line, at.Err)
+	}
+	return fmt.Errorf("%s: %w", t.name, err)
+}
