@@ -36,6 +36,7 @@ func TestEverything(t *testing.T) {
 			w := newWorld(t, first, programs.present)
 			w.mustAll("storing", usage.store)
 			op.run(w)
+			w.beginNewFeatures()
 			for i, err := range w.all(usage.check) {
 				cell := cmp.Or(w.places[i].remark, "ok")
 				if err != nil {

@@ -17,7 +17,7 @@ type feature struct {
 	create string
 	// grantType is the bucket type that grants for the feature name, if that is not bucketType.
 	grantType string
-	// isNew says that the last release lacks the feature. In an upgrade, its use begins after the last member.
+	// isNew says that the last release lacks the feature. If an operation begins there, the use begins after it.
 	isNew bool
 	use   func(*place) usage
 }

@@ -208,13 +208,6 @@ func upgrade(w *world) {
 		m.Program = w.present.program("shop")
 		w.restart(m)
 	}
-	for i, f := range features {
-		if f.isNew {
-			w.setUp(i)
-			w.connect()
-			w.must(w.usages[i].store(w.t.Context()))
-		}
-	}
 }
 
 // wrongClock starts a member with a wrong clock. At first only one other member runs, so that no majority of the clocks

@@ -74,6 +74,17 @@ func (w *world) setUp(i int) {
 	w.usages[i] = f.use(w.places[i])
 }
 
+// beginNewFeatures sets up the features that the first release has lacked, and stores their data.
+func (w *world) beginNewFeatures() {
+	for i := range features {
+		if w.usages[i] == nil {
+			w.setUp(i)
+			w.connect()
+			w.must(w.usages[i].store(w.t.Context()))
+		}
+	}
+}
+
 func (w *world) must(err error) {
 	w.t.Helper()
 	if err != nil {
