@@ -39,7 +39,7 @@ var once = []Plant{
 			Old:  "case drawn.After(p.closedUpTo):",
 			New:  "case drawn.After(p.closedUpTo), !drawn.After(now.Add(-window)):",
 		}},
-		Simulated: &Simulated{Violations: []string{counted}},
+		Simulated: &Simulated{Seed: 19, Violations: []string{counted, "increments were acknowledged"}},
 		Tested:    &Tested{Package: "./vnode", Test: "TestClosedTimesOutlastACrash"},
 	},
 	{

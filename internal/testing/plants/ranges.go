@@ -42,6 +42,6 @@ var ranges = []Plant{
 			Old:  "Unconfirmed: true",
 			New:  "Unconfirmed: false",
 		}},
-		Simulated: &Simulated{Ranges: true, Violations: unordered},
+		Simulated: &Simulated{Ranges: true, Seed: 29, Violations: unordered},
 	},
 }
