@@ -203,7 +203,7 @@ func TestRangesInRingctl(t *testing.T) {
 		ctl(t, m, "put", "orders", key, value, "--bucket-type", "history")
 	}
 	for command, want := range map[string]string{
-		"keys orders --sorted": "al/1\nal/2\nal/3\nbo/1\n",
+		"keys orders --sorted --r quorum":                       "al/1\nal/2\nal/3\nbo/1\n",
 		"keys orders --prefix al/ --reverse --limit 2 --values": "al/3\t\"two\\nlines\"\nal/2\ttea\n",
 		"keys orders --start al/3 --end bo/1 -o json":           `{"key":"al/3"}` + "\n",
 		"keys b3JkZXJz --base64 --prefix Ym8v --null":           "bo/1\x00",
