@@ -340,8 +340,10 @@ func TestEmptiedStoreIsRefilled(t *testing.T) {
 	if n := metric(t, m, "ringd_vnode_new_actors_total"); n != 0 {
 		t.Logf("%v new actors before any write", n)
 	}
+	// The Go client prefers one owner, so it might send none of the puts to this member.
+	kv := ringdv1.NewKVClient(proctest.Conn(t, m))
 	every(t, 0, 200, func(ctx context.Context, key string) error {
-		_, err := b.Put(ctx, key+"new", []byte("v"))
+		_, err := kv.Put(ctx, &ringdv1.PutRequest{Key: &ringdv1.Key{Bucket: []byte("b"), Key: []byte(key + "new")}, Value: []byte("v")})
 		return err
 	})
 	if metric(t, m, "ringd_vnode_new_actors_total") == 0 {
