@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"errors"
 	"slices"
 	"time"
 
@@ -87,7 +88,7 @@ func (m *member) verify() {
 		}
 		m.askVnode(r.partition, false, replica.Read{Key: r.key, Full: true}, func(a replica.Message) {
 			f, failed := a.(replica.Failure)
-			sound = sound && (!failed || f.Err.Kind == replica.KindCorrupt || f.Err.Kind == replica.KindNotOwner)
+			sound = sound && (!failed || f.Err.Kind == replica.KindCorrupt || f.Err.Kind == replica.KindNotOwner && !m.mayHave(r))
 			if left--; left == 0 && sound {
 				m.unverified = false
 			}
@@ -98,6 +99,13 @@ func (m *member) verify() {
 			m.verify()
 		}
 	})
+}
+
+// mayHave reports whether r may be on the member's disk. A former owner keeps its records for a while, and has them again if
+// the slot comes back.
+func (m *member) mayHave(r record) bool {
+	_, err := m.disk.Get(storage.AppendDataKey(nil, uint32(r.partition), []byte(r.key.Type), []byte(r.key.Bucket), []byte(r.key.Key)))
+	return !errors.Is(err, storage.ErrNotFound)
 }
 
 // verifyAgain is called when the member's process ends. The process forgets the corrupt records that it has not restored
