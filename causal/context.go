@@ -40,23 +40,29 @@ type Context struct {
 	Seen Vector
 	// Own has writes of the client that Seen can't cover. When these writes were made, the key had siblings that the
 	// client has not seen. Such a sibling may have the same actor and a smaller counter. So each entry of Own stands
-	// for one dot only, and not for the actor's earlier dots.
+	// for one dot only, and not for the actor's earlier dots. Further dots of one actor have aliases: see own.go.
 	Own Vector
 }
 
 // OwnMax bounds Context.Own. The list grows by one for each coordinator that had not merged the client's last
-// write, which is rare. If the list is full, the dot of one write is left out. That write is then not replaced, and
-// stays as a sibling.
+// write, and for each write in a row that no majority has acknowledged. If the list is full, the dot of one write is
+// left out. That write may then stay as a sibling.
 const OwnMax = 8
 
 // Empty reports whether c covers nothing.
 func (c Context) Empty() bool { return len(c.Seen) == 0 && len(c.Own) == 0 }
 
 // Covers reports whether the client has seen the write with the dot d.
-func (c Context) Covers(d Dot) bool { return c.Seen.Covers(d) || c.Own.Get(d.Actor) == d.Counter }
+func (c Context) Covers(d Dot) bool { return c.Seen.Covers(d) || c.lists(d) || c.lists(alias(d)) }
 
 // Dots returns a vector that covers everything that c covers, and perhaps more.
-func (c Context) Dots() Vector { return c.Seen.Join(c.Own) }
+func (c Context) Dots() Vector {
+	all := c.Seen
+	for _, d := range c.ownDots() {
+		all = all.With(d)
+	}
+	return all
+}
 
 // Wrote returns the context that a client gets for a write. The client sent the write with the context c. The write
 // has the given dot and request id, and resulted in the object o.
@@ -78,8 +84,7 @@ func (c Context) Wrote(o Object, dot Dot, request RequestID) Context {
 			out.Own = out.Own.With(s.Dot)
 		}
 	}
-	for _, e := range c.Own {
-		d := Dot(e)
+	for _, d := range c.ownDots() {
 		if len(out.Own) < OwnMax && !o.Context.Covers(d) && out.Own.Get(d.Actor) == 0 {
 			out.Own = out.Own.With(d)
 		}
@@ -89,15 +94,7 @@ func (c Context) Wrote(o Object, dot Dot, request RequestID) Context {
 
 // Read returns the context of a client that knew c and has now read o. It keeps the client's own writes that o
 // lacks, so that the next write replaces them wherever they appear.
-func (c Context) Read(o Object) Context {
-	out := Context{Seen: o.Context}
-	for _, e := range c.Own {
-		if !o.Context.Covers(Dot(e)) {
-			out.Own = append(out.Own, e)
-		}
-	}
-	return out
-}
+func (c Context) Read(o Object) Context { return Context{Seen: o.Context}.WithOwnOf(c) }
 
 // Versions of sealed contexts. A context without Own is sealed in the first version.
 const (

@@ -205,3 +205,26 @@ func TestContextAfterAWrite(t *testing.T) {
 		t.Errorf("a retry without a sibling covers %v", got)
 	}
 }
+
+// TestContextKeepsEarlierOwnWrites: a client writes again and again at one actor, beside the unread sibling (2, 4).
+func TestContextKeepsEarlierOwnWrites(t *testing.T) {
+	const first, last = 5, 4 + causal.OwnMax
+	var c causal.Context
+	for counter := uint64(first); counter <= last; counter++ {
+		c = causal.Context{Own: vector(2, counter)}.WithOwnOf(c)
+	}
+	for counter := uint64(1); counter <= last+1; counter++ {
+		if got, want := c.Covers(causal.Dot{Actor: 2, Counter: counter}), counter >= first && counter <= last; got != want {
+			t.Errorf("covers counter %d: %t, want %t", counter, got, want)
+		}
+	}
+	if err := c.Own.Check(); err != nil || !c.Dots().Equal(vector(2, last)) {
+		t.Errorf("dots %v: %v", c.Dots(), err)
+	}
+	if more := (causal.Context{Own: vector(2, last+1)}).WithOwnOf(c); len(more.Own) != causal.OwnMax {
+		t.Errorf("%d own writes", len(more.Own))
+	}
+	if read := c.Read(causal.Object{Context: vector(2, last)}); len(read.Own) != 0 {
+		t.Errorf("own writes after a read that covers them: %v", read.Own)
+	}
+}

@@ -178,9 +178,9 @@ var callers = []Plant{
 		Name:    "own-write-covers-earlier-ones",
 		Mistake: "a client's own write in a context also covers all earlier writes of the same coordinator, which the client may not have seen",
 		Edits: []Edit{{
-			File: "causal/context.go",
-			Old:  "func (c Context) Covers(d Dot) bool { return c.Seen.Covers(d) || c.Own.Get(d.Actor) == d.Counter }",
-			New:  "func (c Context) Covers(d Dot) bool { return c.Seen.Covers(d) || c.Own.Covers(d) }",
+			File: "causal/own.go",
+			Old:  "{ return c.Own.Get(d.Actor) == d.Counter }",
+			New:  "{ return c.Own.Covers(d) }",
 		}},
 		Tested: &Tested{Package: "./vnode", Test: "TestOwnWriteThatIsElsewhereIsReplaced"},
 	},

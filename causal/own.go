@@ -1,0 +1,52 @@
+package causal
+
+import "slices"
+
+// Context.Own is a Vector, in sealed contexts and between members, and a Vector has one entry for each actor. So further own
+// dots of an actor are listed by their *aliases*. A release that knows no aliases takes one for a write that it lacks.
+//
+// Invariant: an alias is listed only beside an entry of its real actor. That is how it is recognised.
+
+// alias returns d with a made-up actor that depends on the counter. The alias of an alias is d.
+func alias(d Dot) Dot {
+	const odd = 0x9e3779b97f4a7c15
+	return Dot{Actor: d.Actor ^ Actor(d.Counter*odd), Counter: d.Counter}
+}
+
+// lists reports whether d is an entry of c.Own.
+func (c Context) lists(d Dot) bool { return c.Own.Get(d.Actor) == d.Counter }
+
+// ownDots returns the dots that c.Own stands for. Of one actor, the latest comes first.
+func (c Context) ownDots() (dots []Dot) {
+	for _, e := range c.Own {
+		d := Dot(e)
+		if c.Own.Get(alias(d).Actor) != 0 {
+			d = alias(d)
+		}
+		dots = append(dots, d)
+	}
+	slices.SortFunc(dots, func(a, b Dot) int {
+		a.Counter, b.Counter = b.Counter, a.Counter
+		return a.Compare(b)
+	})
+	return dots
+}
+
+// WithOwnOf returns c with the own dots of an earlier context, as far as OwnMax allows.
+//
+// The result of Wrote needs that if fewer than a majority of the owners have the write. The client's next write may reach
+// none of them, and then has to replace the earlier values once more.
+func (c Context) WithOwnOf(earlier Context) Context {
+	for _, d := range earlier.ownDots() {
+		if c.Covers(d) {
+			continue
+		}
+		if c.Own.Get(d.Actor) != 0 {
+			d = alias(d)
+		}
+		if len(c.Own) < OwnMax && d.Actor != 0 {
+			c.Own = c.Own.With(d)
+		}
+	}
+	return c
+}
