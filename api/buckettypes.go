@@ -15,8 +15,8 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// bucketTypesMax bounds the bucket types, because members save and send the agreed state as a whole, and no type can be
-// removed. A restore may exceed it, since a cluster of an earlier release may have had more.
+// bucketTypesMax bounds the bucket types, because members save and send the agreed state as a whole.
+// A restore may exceed it, since a cluster of an earlier release may have had more.
 const bucketTypesMax = 1000
 
 // CreateBucketType implements ringdv1.AdminServer.
@@ -71,7 +71,10 @@ func (s *Admin) UpdateBucketType(ctx context.Context, r *ringdv1.UpdateBucketTyp
 		if err != nil {
 			return state.Command{}, err
 		}
-		if t, err = updateType(was, r.BucketType); err != nil {
+		if t, err = withoutIndexes(was, r.RemoveIndexes); err != nil {
+			return state.Command{}, err
+		}
+		if t, err = updateType(t, r.BucketType); err != nil {
 			return state.Command{}, err
 		}
 		// The following fields can't be changed. They are copied so that the command is refused if they differ.
@@ -195,7 +198,19 @@ func updateType(t replica.BucketType, r *ringdv1.BucketType) (replica.BucketType
 			t.Feed.ID = rand.Uint64() | 1
 		}
 	}
-	return t, nil
+	t.Indexes, err = replica.NewIndexes(append(t.Indexes.Names(), r.Indexes...)...)
+	return t, err
+}
+
+// withoutIndexes returns t without the named indexes, which it must have.
+func withoutIndexes(t replica.BucketType, names []string) (_ replica.BucketType, err error) {
+	for _, name := range names {
+		if err := t.CheckIndex(name); err != nil {
+			return t, err
+		}
+	}
+	t.Indexes, err = replica.NewIndexes(slices.DeleteFunc(t.Indexes.Names(), func(name string) bool { return slices.Contains(names, name) })...)
+	return t, err
 }
 
 func typeTo(t replica.BucketType) *ringdv1.BucketType {
@@ -205,7 +220,7 @@ func typeTo(t replica.BucketType) *ringdv1.BucketType {
 		Sloppy: &sloppy, Timeout: durationpb.New(t.Time), RepairBlocking: &t.RepairBlocking, LastWriteWins: &t.LastWriteWins,
 		DefaultTtl: durationpb.New(t.DefaultTTL), Everywhere: t.Everywhere, Strict: t.Linearizable,
 		Data: ringdv1.DataKind(t.Data.Kind), Precision: uint32(t.Data.Precision), DisableWins: &t.Data.DisableWins, RequestRate: &rate,
-		FeedRetention: durationpb.New(t.Feed.Retention), Separator: t.Separator,
+		FeedRetention: durationpb.New(t.Feed.Retention), Separator: t.Separator, Indexes: t.Indexes.Names(),
 	}
 }
 

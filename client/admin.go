@@ -55,6 +55,7 @@ var adminReads = []string{
 	ringdv1.Accounts_ListRoles_FullMethodName, ringdv1.Accounts_DescribeRole_FullMethodName,
 	ringdv1.Records_Scan_FullMethodName, ringdv1.Groups_ListGroups_FullMethodName,
 	ringdv1.Ranges_ListRange_FullMethodName, ringdv1.Ranges_CountKeys_FullMethodName,
+	ringdv1.Indexes_Query_FullMethodName, ringdv1.Indexes_IndexProgress_FullMethodName,
 	ringdv1.Monitor_Health_FullMethodName, ringdv1.Monitor_Overview_FullMethodName, ringdv1.Monitor_Runbook_FullMethodName,
 	ringdv1.Monitor_Events_FullMethodName, ringdv1.Monitor_Top_FullMethodName,
 }

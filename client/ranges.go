@@ -46,43 +46,54 @@ func (b *Bucket) Range(ctx context.Context, r Range, opts ...ListOption) iter.Se
 
 // RangePages lists the same as [Bucket.Range], in pages that have a cursor. [Range.Limit] applies to all pages together.
 func (b *Bucket) RangePages(ctx context.Context, r Range, opts ...ListOption) iter.Seq2[RangePage, error] {
-	var l listOp
-	for _, o := range opts {
-		o.applyList(&l)
+	return pagesUpTo[RangePage](r.Limit, opts, func(l listOp, limit uint32) (items []RangeItem, _ Cursor, _ error) {
+		got := new(ringdv1.ListRangeResponse)
+		err := b.askRanges(ctx, max(r.Prefix, r.Start), ringdv1.Ranges_ListRange_FullMethodName, &ringdv1.ListRangeRequest{
+			BucketType: b.bucketType, Bucket: []byte(b.name), Prefix: []byte(r.Prefix), Start: []byte(r.Start), End: []byte(r.End),
+			Reverse: r.Reverse, Limit: limit, Values: r.Values, Cursor: l.cursor, R: l.settings.r,
+		}, got)
+		for _, item := range got.Items {
+			items = append(items, rangeItemOf(item.Key, item.Siblings, item.Context))
+		}
+		return items, got.Cursor, err
+	})
+}
+
+// itemPage is RangePage or QueryPage.
+type itemPage[Item any] interface {
+	~struct {
+		Items  []Item
+		Cursor Cursor
 	}
-	return func(yield func(RangePage, error) bool) {
-		if r.Limit < 0 {
-			yield(RangePage{}, invalid("limit", "is negative: 0 is no limit"))
+}
+
+// pagesUpTo follows the cursors that fetch returns, until the pages have limit items together. A limit of 0 is none.
+func pagesUpTo[P itemPage[Item], Item any](limit int, opts []ListOption, fetch func(l listOp, limit uint32) ([]Item, Cursor, error)) iter.Seq2[P, error] {
+	return func(yield func(P, error) bool) {
+		if limit < 0 {
+			yield(P{}, invalid("limit", "is negative: 0 is no limit"))
 			return
 		}
-		request := &ringdv1.ListRangeRequest{
-			BucketType: b.bucketType, Bucket: []byte(b.name), Prefix: []byte(r.Prefix), Start: []byte(r.Start), End: []byte(r.End),
-			Reverse: r.Reverse, Values: r.Values, Cursor: l.cursor, R: l.settings.r,
+		var l listOp
+		for _, o := range opts {
+			o.applyList(&l)
 		}
-		for listed := 0; r.Limit == 0 || listed < r.Limit; {
-			request.Limit = uint32(min(max(r.Limit-listed, 0), rangePageMax))
-			got := new(ringdv1.ListRangeResponse)
-			if err := b.askRanges(ctx, max(r.Prefix, r.Start), ringdv1.Ranges_ListRange_FullMethodName, request, got); err != nil {
-				yield(RangePage{}, err)
+		for listed := 0; limit == 0 || listed < limit; {
+			items, next, err := fetch(l, uint32(min(max(limit-listed, 0), rangePageMax)))
+			if !yield(P{Items: items, Cursor: next}, err) || err != nil || len(next) == 0 {
 				return
 			}
-			if !yield(rangePageOf(got), nil) || len(got.Cursor) == 0 {
-				return
-			}
-			request.Cursor, listed = got.Cursor, listed+len(got.Items)
+			l.cursor, listed = next, listed+len(items)
 		}
 	}
 }
 
-func rangePageOf(r *ringdv1.ListRangeResponse) RangePage {
-	page := RangePage{Items: make([]RangeItem, len(r.Items)), Cursor: r.Cursor}
-	for i, item := range r.Items {
-		page.Items[i].Key = string(item.Key)
-		if len(item.Siblings) > 0 {
-			page.Items[i].Object = objectOf(item.Siblings, item.Context)
-		}
+func rangeItemOf(key []byte, siblings []*ringdv1.Sibling, sealed []byte) RangeItem {
+	item := RangeItem{Key: string(key)}
+	if len(siblings) > 0 {
+		item.Object = objectOf(siblings, sealed)
 	}
-	return page
+	return item
 }
 
 // KeyCount is the size of a bucket, or of its keys with a prefix.
@@ -129,7 +140,7 @@ func (b *Bucket) countKeys(ctx context.Context, prefix string, estimate bool, op
 	}
 }
 
-// askRanges makes a call of the service Ranges, and repeats it until Config.Timeout is over. It first asks an owner of the
+// askRanges makes a call about many keys, and repeats it until Config.Timeout is over. It first asks an owner of the
 // key lowest, which holds the whole range if that is within a collection.
 func (b *Bucket) askRanges(ctx context.Context, lowest, method string, request, answer any) error {
 	ctx, cancel := context.WithTimeout(ctx, b.c.config.Timeout)

@@ -40,6 +40,7 @@ const (
 	KindRestore     Kind = "restore"
 	KindMove        Kind = "move"
 	KindSalvage     Kind = "salvage"
+	KindDrop        Kind = "drop"
 )
 
 // Progress describes an op, and says how far it has come.

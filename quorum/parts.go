@@ -13,8 +13,8 @@ import (
 type Part struct {
 	Name   string
 	Object causal.Object
-	// Unconfirmed says that the owners' answers don't show the state of a strict key, so that Object is only a guess. Only
-	// [NewRangesRead] sets it.
+	// Unconfirmed says that the owners' answers don't show the state of a strict key, or of a key that an index lists. Object is
+	// then only a guess. Only [NewRangesRead] sets it.
 	Unconfirmed bool
 }
 

@@ -36,6 +36,9 @@ func NewRangesRead(views []View, ask replica.Range) Op {
 	if v := &views[0]; v.Quorums.Linearizable {
 		judge = func(all []causal.Known) Part { return chosenPart(all, len(v.Owners), v.Quorums.R) }
 	}
+	if ask.Index != "" {
+		judge = ifOwnersAgree(judge)
+	}
 	merge := func(answers []replica.Message) (Result, Op) {
 		parts, err := mergeParts(answers, ask.Reverse, judge)
 		return Result{Parts: parts, Err: err}, nil
@@ -45,6 +48,18 @@ func NewRangesRead(views []View, ask replica.Range) Op {
 		r.pages = append(r.pages, newPage(views[i], message, merge))
 	}
 	return r
+}
+
+// ifOwnersAgree returns the judge for the entries of an index. An owner without an entry says nothing of its key: it may lack
+// the write, or have a newer value with another term. So an entry is Unconfirmed unless all owners list the same object.
+func ifOwnersAgree(judge func([]causal.Known) Part) func([]causal.Known) Part {
+	return func(all []causal.Known) Part {
+		listed := all[max(0, slices.IndexFunc(all, func(k causal.Known) bool { return k.Object.Live() }))].Object
+		if slices.ContainsFunc(all, func(k causal.Known) bool { return k.Object.Digest() != listed.Digest() }) {
+			return Part{Object: listed, Unconfirmed: true}
+		}
+		return judge(all)
+	}
 }
 
 // chosenPart returns the state of a strict key, by the rule of a strictRead.

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -114,6 +115,8 @@ type BucketType struct {
 	// Separator divides the keys into collections: keys that agree up to its first occurrence are in one partition. It
 	// never changes, and is stored only if it is set.
 	Separator string `json:"separator,omitempty"`
+	// Indexes are the type's secondary indexes. They are stored only if there are some.
+	Indexes Indexes `json:"indexes,omitempty"`
 }
 
 // DataType is what the objects of a bucket type are.
@@ -244,7 +247,7 @@ func (t BucketType) Validate(replicas int) error {
 	if err := t.Data.validate(t.LastWriteWins); err != nil {
 		return err
 	}
-	if err := t.Feed.validate(); err != nil {
+	if err := cmp.Or(t.Feed.validate(), t.validateIndexes()); err != nil {
 		return err
 	}
 	if t.Linearizable {

@@ -89,9 +89,12 @@
 //	Check replicas and indexes
 //	ScanHeads        member that verifies → owners, copies         ScanHeadsAnswer
 //	CheckTree        owner → its own vnode                         CheckAnswer
+//	BuildIndexes     any member → its own vnode                    WorkAnswer
 //	CheckSums        owner → its own vnode                         CheckAnswer
 //
 //	Remove what is no longer needed
+//	DropBucket       member that drops a bucket → owners           DropBucketAnswer
+//	ClearType        any member → its own vnode                    WorkAnswer
 //	Expired          owner → its own vnode                         ExpiredAnswer
 //	Reap             owner → its own vnode                         ReapAnswer
 package replica

@@ -32,7 +32,10 @@ func (r KeyRange) Intersect(other KeyRange) KeyRange {
 // names ascend in both cases. It never has values that are stored apart from their records.
 type Range struct {
 	Type, Bucket string
-	Keys         KeyRange
+	// Index, if not empty, names a secondary index. The range and the names are then those of its entries, and each comes
+	// with the record that it lists.
+	Index string
+	Keys  KeyRange
 	// Reverse asks for the last records.
 	Reverse bool
 	// Limit bounds the records, those of deleted keys included.

@@ -22,11 +22,11 @@ func TypeRange(partition uint32, bucketType []byte) (lower, upper []byte) {
 	return lower, prefixEnd(lower)
 }
 
-// TypeRanges returns the ranges of a bucket type's objects, values and graves in a partition. The other indexes are
-// not ordered by bucket type.
+// TypeRanges returns the ranges of a bucket type's objects, values, graves and secondary indexes in a partition. The other
+// indexes are not ordered by bucket type.
 func TypeRanges(partition uint32, bucketType []byte) []Range {
 	var out []Range
-	for _, space := range []byte{spaceData, spaceGraves, spaceValues} {
+	for _, space := range []byte{spaceData, spaceGraves, spaceTerms, spaceValues} {
 		lower := sortkey.Append(appendHead(nil, space, partition), bucketType)
 		out = append(out, Range{lower, prefixEnd(lower)})
 	}
@@ -38,6 +38,20 @@ func TypeRanges(partition uint32, bucketType []byte) []Range {
 func BucketRange(partition uint32, bucketType, bucket []byte) (lower, upper []byte) {
 	lower = sortkey.Append(sortkey.Append(appendHead(nil, spaceData, partition), bucketType), bucket)
 	return lower, prefixEnd(lower)
+}
+
+// BucketRanges returns the ranges of a bucket's objects, values and graves in a partition, and of its entries in the given
+// secondary indexes.
+func BucketRanges(partition uint32, bucketType, bucket string, indexes []string) (out []Range) {
+	for _, space := range []byte{spaceData, spaceGraves, spaceValues} {
+		lower := sortkey.Append(sortkey.Append(appendHead(nil, space, partition), []byte(bucketType)), []byte(bucket))
+		out = append(out, Range{lower, prefixEnd(lower)})
+	}
+	for _, index := range indexes {
+		lower, upper := TermsRange(partition, bucketType, index, bucket)
+		out = append(out, Range{lower, upper})
+	}
+	return out
 }
 
 // ObjectsRange returns the range of the objects of a bucket whose keys begin with prefix.
@@ -92,18 +106,18 @@ func ExpiryRange(partition uint32, millis int64) (lower, upper []byte) {
 type Range struct{ Lower, Upper []byte }
 
 // partitionSpaces are the keyspaces that are divided by partition.
-var partitionSpaces = []byte{spaceData, spaceExpiry, spaceGraves, spaceHints, spacePartition, spaceTree, spaceValues}
+var partitionSpaces = []byte{spaceData, spaceExpiry, spaceGraves, spaceHints, spaceTerms, spacePartition, spaceTree, spaceValues}
 
 // DerivedRanges returns the ranges of everything in a partition except objects and hints: the indexes, and the
 // data of the whole vnode.
 func DerivedRanges(partition uint32) []Range {
-	return rangesOf(partition, []byte{spaceExpiry, spaceGraves, spacePartition, spaceTree})
+	return rangesOf(partition, []byte{spaceExpiry, spaceGraves, spaceTerms, spacePartition, spaceTree})
 }
 
 // HeldRanges returns the ranges of a partition's objects and of their indexes. Hints, and the data of the whole
 // vnode, are not among them.
 func HeldRanges(partition uint32) []Range {
-	return rangesOf(partition, []byte{spaceData, spaceExpiry, spaceGraves, spaceTree, spaceValues})
+	return rangesOf(partition, []byte{spaceData, spaceExpiry, spaceGraves, spaceTerms, spaceTree, spaceValues})
 }
 
 // PartitionRanges returns the ranges of everything that belongs to a partition, the data of the whole vnode
@@ -144,7 +158,9 @@ const noPartition = 1<<32 - 1
 func SentinelKeys() [][]byte {
 	var keys [][]byte
 	for _, space := range partitionSpaces {
-		keys = append(keys, appendHead(nil, space, noPartition))
+		if space != spaceTerms { // the stores of earlier releases would lack its key, and count as damaged
+			keys = append(keys, appendHead(nil, space, noPartition))
+		}
 	}
 	return keys
 }

@@ -1,6 +1,7 @@
 package vnode
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/ringd/ringd/crdt"
@@ -14,6 +15,7 @@ type bucketType struct {
 	isStrict      bool
 	lastWriteWins bool
 	feed          replica.Feed // zero if the type never had one
+	indexes       []string
 }
 
 // bucketTypes are the bucket types that an executor has learned of, by name.
@@ -30,10 +32,32 @@ func (types bucketTypes) install(e Installed) {
 	for name, t := range e.BucketTypes {
 		types[name] = bucketType{
 			class: t.Class(), isCounter: t.Data.Kind == crdt.Counter, isStrict: t.Linearizable,
-			lastWriteWins: t.LastWriteWins, feed: t.Feed,
+			lastWriteWins: t.LastWriteWins, feed: t.Feed, indexes: t.Indexes.Names(),
 		}
 	}
 	types.installDeprecated(e)
+}
+
+// installTypes takes over the bucket types of a newer agreed state, and notes whether their indexes have changed.
+func (x *Executor) installTypes(e Installed) {
+	x.types.install(e)
+	for name, deleted := range e.DeletedTypes {
+		if slices.Contains(deleted.Holders, x.config.Self) {
+			x.types[name] = bucketType{class: deleted.Class} // the hash trees count its keys until they are removed
+		} else if _, isReused := e.BucketTypes[name]; !isReused {
+			delete(x.types, name)
+		}
+	}
+	var indexes []indexID
+	for _, bucketType := range slices.Sorted(maps.Keys(x.types)) {
+		for _, name := range x.types[bucketType].indexes {
+			indexes = append(indexes, indexID{bucketType, name})
+		}
+	}
+	if !slices.Equal(indexes, x.indexes) {
+		x.indexes = indexes
+		x.indexChanges++
+	}
 }
 
 // withFeeds returns the names of the types that have or had a change feed, in order.

@@ -36,7 +36,7 @@ type Answer struct {
 type Notice struct {
 	Kind      NoticeKind
 	Partition ring.PartitionID
-	Key       replica.Key // of NoticeDamaged
+	Key       replica.Key // of NoticeDamaged and NoticeEmptied
 	Detail    string
 }
 
@@ -88,4 +88,8 @@ const (
 	NoticeIncomplete
 	// NoticeScanned says that the vnode has read all its records for its hash trees.
 	NoticeScanned
+	// NoticeUnindexed says that the vnode has begun a secondary index, and needs replica.BuildIndexes.
+	NoticeUnindexed
+	// NoticeEmptied says that the vnode has removed many values from the bucket of Key, whose disk space can be freed.
+	NoticeEmptied
 )

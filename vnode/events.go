@@ -33,6 +33,8 @@ type Installed struct {
 	Leaving bool
 	// BucketTypes are the bucket types, by name. A request for another type waits for a newer state.
 	BucketTypes map[string]replica.BucketType
+	// DeletedTypes has the bucket types that were deleted. Those that are also in BucketTypes were created again.
+	DeletedTypes map[string]replica.DeletedType
 	// Sheds says that all members understand contexts from which entries were removed (causal.Shed).
 	Sheds bool
 	// SparseTrees allows the vnodes to leave out entries of their hash trees. A release that does not know this would lose

@@ -23,6 +23,7 @@ func (p *partition) loseData() {
 	p.saveSeen()
 	p.counters, p.campaigns = nil, nil
 	p.x.versions.Drop(uint32(p.id)) // it may have records that the disk has lost
+	p.resetIndexes()
 	if p.slot.isCopy {
 		p.becomeIncomplete()
 	}

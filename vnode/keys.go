@@ -22,6 +22,8 @@ const (
 	recordHintTotals    = "hints"
 	recordTrees         = "trees"
 	recordSparse        = "sparse"
+	recordIndexes       = "indexes"
+	recordCleared       = "cleared." // and the bucket type
 	recordRoots         = "roots"
 )
 

@@ -163,10 +163,7 @@ func (p *partition) dropLeftovers(m replica.DropLeftovers) error {
 // dropObjects removes all objects, and resets what the vnode knows as an owner. Hints stay.
 func (p *partition) dropObjects() {
 	for _, r := range storage.HeldRanges(uint32(p.id)) {
-		// An empty range is not deleted, because a deletion makes it more expensive to fill the range afterwards.
-		if found, err := p.hasRecords(r.Lower, r.Upper); found || err != nil {
-			p.batch.DeleteRange(r.Lower, r.Upper)
-		}
+		p.clearRange(r.Lower, r.Upper)
 	}
 	p.emptyTrees()
 	p.counters = nil

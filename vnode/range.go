@@ -20,29 +20,26 @@ func (p *partition) readRange(m replica.Range) error {
 	if err != nil {
 		return err
 	}
-	lower, upper := storage.KeysRange(uint32(p.id), []byte(m.Type), []byte(m.Bucket), []byte(m.Keys.From), []byte(m.Keys.To))
+	scanNames := p.scanKeys
+	if m.Index != "" {
+		scanNames = p.scanIndex
+	}
 	answer := replica.PartsAnswer{Seen: p.asOwner.merged(), Done: true}
 	limit, room := p.x.entriesMax(m.Limit), min(m.BytesMax, p.x.config.AnswerBytes)
-	var damage error
-	err = scanRange(scan, lower, upper, func(k replica.Key, encoded []byte) bool {
+	if err := scanNames(&m, scan, func(name string, s stored) bool {
 		if len(answer.Names) == limit || room < 0 {
 			answer.Done = false
 			return false
 		}
-		var s stored
-		if s, damage = p.decode(k, encoded); damage != nil {
-			return false
-		}
 		if m.Heads {
-			encoded = causal.AppendObject(nil, s.object.Header())
+			s.encoded = causal.AppendObject(nil, s.object.Header())
 		} else {
-			encoded = bytes.Clone(encoded)
+			s.encoded = bytes.Clone(s.encoded)
 		}
-		answer.Names, answer.Objects = append(answer.Names, k.Key), append(answer.Objects, encoded)
-		room -= len(k.Key) + len(encoded)
+		answer.Names, answer.Objects = append(answer.Names, name), append(answer.Objects, s.encoded)
+		room -= len(name) + len(s.encoded)
 		return true
-	})
-	if err := cmp.Or(err, damage); err != nil {
+	}); err != nil {
 		return err
 	}
 	if m.Reverse {
@@ -51,6 +48,18 @@ func (p *partition) readRange(m replica.Range) error {
 	}
 	p.answerAfterAll(answer)
 	return nil
+}
+
+// scanKeys calls yield for the records in the range of m, until yield returns false. A record is valid during the call only.
+func (p *partition) scanKeys(m *replica.Range, scan scanner, yield func(name string, s stored) bool) error {
+	lower, upper := storage.KeysRange(uint32(p.id), []byte(m.Type), []byte(m.Bucket), []byte(m.Keys.From), []byte(m.Keys.To))
+	var damage error
+	err := scanRange(scan, lower, upper, func(k replica.Key, encoded []byte) bool {
+		var s stored
+		s, damage = p.decode(k, encoded)
+		return damage == nil && yield(k.Key, s)
+	})
+	return cmp.Or(err, damage)
 }
 
 // scanner is storage.Reader.Scan, in either direction.

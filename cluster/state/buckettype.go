@@ -1,6 +1,10 @@
 package state
 
-import "github.com/ringd/ringd/replica"
+import (
+	"cmp"
+
+	"github.com/ringd/ringd/replica"
+)
 
 func (s *State) createBucketType(t replica.BucketType) error {
 	if err := t.Validate(s.Ring.Replicas()); err != nil {
@@ -19,11 +23,11 @@ func (s *State) createBucketType(t replica.BucketType) error {
 			return err
 		}
 	}
-	if err := s.prepareFeed(t); err != nil {
+	if err := cmp.Or(s.checkCanIndex(t), s.prepareFeed(t)); err != nil {
 		return err
 	}
 	s.BucketTypes[t.Name] = t
-	return nil
+	return s.claimTypeName(t.Name)
 }
 
 // updateBucketType replaces a bucket type by t. If was is not nil, the current bucket type must equal it.
@@ -50,7 +54,7 @@ func (s *State) updateBucketType(was *replica.BucketType, t replica.BucketType) 
 	if was != nil && *was != old {
 		return replica.Errorf(replica.KindAborted, "bucket type %q has been changed since: look at it and try again", t.Name)
 	}
-	if err := s.prepareFeed(t); err != nil {
+	if err := cmp.Or(s.checkCanIndex(t), s.prepareFeed(t)); err != nil {
 		return err
 	}
 	s.BucketTypes[t.Name] = t

@@ -52,7 +52,7 @@ func CapabilitiesOf(wireVersion uint32) Capabilities {
 		all = all.With(CapabilitySparseTrees)
 	}
 	if wireVersion >= rangesSince {
-		all = all.With(CapabilityRanges)
+		all = all.With(CapabilityRanges).With(CapabilityIndexes).With(CapabilityDrop)
 	}
 	return all
 }

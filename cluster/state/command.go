@@ -23,6 +23,8 @@ type Command struct {
 	CancelMoves      *CancelMoves        `json:"cancel_moves,omitempty"`
 	CreateBucketType *replica.BucketType `json:"create_bucket_type,omitempty"`
 	UpdateBucketType *replica.BucketType `json:"update_bucket_type,omitempty"`
+	DeleteBucketType *DeleteBucketType   `json:"delete_bucket_type,omitempty"`
+	TypeCleared      *TypeCleared        `json:"type_cleared,omitempty"`
 	ChangeAccounts   *account.Change     `json:"change_accounts,omitempty"`
 	StepGossipKeys   *StepGossipKeys     `json:"step_gossip_keys,omitempty"`
 	UpdateSettings   *Settings           `json:"update_settings,omitempty"`
@@ -106,6 +108,10 @@ func (s *State) carryOut(c Command) error {
 		return s.createBucketType(*c.CreateBucketType)
 	case c.UpdateBucketType != nil:
 		return s.updateBucketType(c.TypeWas, *c.UpdateBucketType)
+	case c.DeleteBucketType != nil:
+		return s.deleteBucketType(c.DeleteBucketType.Name)
+	case c.TypeCleared != nil:
+		return s.typeCleared(*c.TypeCleared)
 	case c.ChangeAccounts != nil:
 		return s.changeAccounts(*c.ChangeAccounts)
 	case c.StepGossipKeys != nil:

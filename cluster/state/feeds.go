@@ -32,6 +32,7 @@ func (s *State) prepareFeed(t replica.BucketType) error {
 		return replica.Invalid("feed_retention", "bucket type %q has the positions of readers, and can't have a feed itself", t.Name)
 	case !exists:
 		s.BucketTypes[FeedGroupsType] = replica.NewStrictBucketType(FeedGroupsType, s.Ring.Replicas())
+		return s.claimTypeName(FeedGroupsType)
 	case !groups.Linearizable:
 		return replica.Errorf(replica.KindPrecondition, "change feeds need the name %q for a strict bucket type, and the cluster has another type of that name", FeedGroupsType)
 	}

@@ -30,6 +30,8 @@ type State struct {
 	Left        map[ring.MemberID]bool        `json:"left,omitempty"`
 	BucketTypes map[string]replica.BucketType `json:"bucket_types"`
 	Settings    Settings                      `json:"settings"`
+	// DeletedTypes has the last deletion of each name. Once it has one, all members have CapabilityDrop.
+	DeletedTypes map[string]replica.DeletedType `json:"deleted_types,omitempty"`
 	// Accounts is nil until the first user or role is created. From then on, all members have CapabilityAccounts.
 	Accounts *account.Set `json:"accounts,omitempty"`
 	// GossipKeys is zero until the cluster makes a key. From then on, all members have CapabilityGossipKeys.
@@ -197,7 +199,7 @@ func (s *State) NewerThan(other *State) bool {
 func (s *State) clone() *State {
 	next := *s
 	next.Members = maps.Clone(s.Members)
-	next.BucketTypes = maps.Clone(s.BucketTypes)
+	next.BucketTypes, next.DeletedTypes = maps.Clone(s.BucketTypes), maps.Clone(s.DeletedTypes)
 	next.Removed, next.Left = maps.Clone(s.Removed), maps.Clone(s.Left)
 	next.Staged = maps.Clone(s.Staged)
 	next.Moves = slices.Clone(s.Moves)

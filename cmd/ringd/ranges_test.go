@@ -145,12 +145,12 @@ func TestRanges(t *testing.T) {
 	}
 }
 
-// fillRange stores n keys with the same value.
-func fillRange(t testing.TB, b *client.Bucket, n int, key func(int) string, value []byte) {
+// fillRange stores n keys.
+func fillRange(t testing.TB, b *client.Bucket, n int, key func(int) string, value func(int) []byte) {
 	for from := 0; from < n; from += 10_000 {
 		var items []client.PutItem
 		for i := from; i < min(n, from+10_000); i++ {
-			items = append(items, client.PutItem{Key: key(i), Value: value})
+			items = append(items, client.PutItem{Key: key(i), Value: value(i)})
 		}
 		for _, r := range b.BatchPut(within(t), items) {
 			if r.Err != nil {
@@ -165,7 +165,7 @@ func TestLargeRanges(t *testing.T) {
 	cluster := proctest.StartPartitioned(t, 1, 8)
 	c, ranges := cluster.Client(), ringdv1.NewRangesClient(proctest.Conn(t, cluster.Members[0]))
 	const keys = 20_000
-	fillRange(t, c.Bucket("many"), keys, strconv.Itoa, []byte("abc"))
+	fillRange(t, c.Bucket("many"), keys, strconv.Itoa, func(int) []byte { return []byte("abc") })
 	// The standard error is 0.7%.
 	if got, err := c.Bucket("many").EstimateKeys(within(t), ""); err != nil || !got.Estimated || got.Keys < keys*0.94 || got.Keys > keys*1.06 {
 		t.Errorf("the estimate is %+v (%v)", got, err)
@@ -186,7 +186,7 @@ func TestLargeRanges(t *testing.T) {
 		}
 	}
 
-	fillRange(t, c.Bucket("large"), 10, strconv.Itoa, make([]byte, 600<<10))
+	fillRange(t, c.Bucket("large"), 10, strconv.Itoa, func(int) []byte { return make([]byte, 600<<10) })
 	page, err := ranges.ListRange(within(t), &ringdv1.ListRangeRequest{Bucket: []byte("large"), Values: true})
 	if err != nil || len(page.Items) != 2 || page.Cursor == nil {
 		t.Errorf("a page has %d large values (%v)", len(page.GetItems()), err)

@@ -29,7 +29,11 @@ type former struct {
 }
 
 // Reclaim is an action: the store frees the disk space of the deleted data of a partition.
-type Reclaim struct{ Partition ring.PartitionID }
+type Reclaim struct {
+	Partition ring.PartitionID
+	// Bucket, if not zero, names the only bucket that has such data.
+	Bucket replica.Key
+}
 
 func newFormer() former {
 	return former{

@@ -13,8 +13,8 @@ func ForVnodes(agreed *state.State, self ring.MemberID) vnode.Installed {
 	return vnode.Installed{
 		Ring: agreed.Ring, Moves: movesByPartition(agreed), Leaving: agreed.Members[self].Leaving,
 		BucketTypes: agreed.BucketTypes, Sheds: agreed.Has(state.CapabilityShed), HintBytesMax: s.HintBytesMax,
-		SparseTrees: agreed.Has(state.CapabilitySparseTrees),
-		OnceWindow:  s.OnceWindow, OnceIDsMax: s.OnceIDsMax, OnceRecordsMax: s.OnceRecordsMax, VersionFloor: uint64(s.VersionFloor),
+		SparseTrees: agreed.Has(state.CapabilitySparseTrees), DeletedTypes: agreed.DeletedTypes,
+		OnceWindow: s.OnceWindow, OnceIDsMax: s.OnceIDsMax, OnceRecordsMax: s.OnceRecordsMax, VersionFloor: uint64(s.VersionFloor),
 	}
 }
 

@@ -1,6 +1,7 @@
 package upkeep
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
@@ -34,6 +35,9 @@ type Machine struct {
 	damage   damage
 	reaping  reaping
 	sweeping sweeping
+	indexing indexing
+	clearing clearing
+	emptied  emptied
 	leaving  leaving
 }
 
@@ -48,6 +52,8 @@ func New(c Config) *Machine {
 	m.hints = newHints()
 	m.damage.records = make(map[record]*restore)
 	m.reaping.kept = make(map[ring.PartitionID]replica.ReapAnswer)
+	m.indexing.pending = make(map[ring.PartitionID]bool)
+	m.emptied.buckets = make(map[record]bool)
 	return m
 }
 
@@ -153,6 +159,9 @@ func (m *Machine) lookFor(l Look) {
 	m.startRestores()
 	m.startReaping()
 	m.startSweep()
+	m.startIndexing()
+	m.startClearing()
+	m.startReclaimingBuckets()
 	m.clearFormer()
 	m.leave()
 }
@@ -164,6 +173,10 @@ func (m *Machine) notice(n vnode.Notice) {
 		m.hints.noted[n.Partition] = true
 	case vnode.NoticeDamaged:
 		m.noteDamage(n.Partition, n.Key)
+	case vnode.NoticeUnindexed:
+		m.indexing.pending[n.Partition] = true
+	case vnode.NoticeEmptied:
+		m.noteEmptied(n.Partition, n.Key)
 	case vnode.NoticeDropped:
 		m.forgetDamage(n.Partition)
 	case vnode.NoticeIncomplete, vnode.NoticeVnodeFailed:
@@ -182,12 +195,9 @@ func (m *Machine) ring() *ring.Ring { return m.look.State.Ring }
 // reaches reports whether a member can be reached, this one included.
 func (m *Machine) reaches(id ring.MemberID) bool { return id == m.config.Self || m.look.Up(id) }
 
-func (m *Machine) leaves() uint32 {
-	if m.config.Leaves > 0 {
-		return m.config.Leaves
-	}
-	return replica.Leaves(m.ring().Partitions())
-}
+func (m *Machine) leaves() uint32 { return m.config.leaves(m.ring()) }
+
+func (c *Config) leaves(r *ring.Ring) uint32 { return cmp.Or(c.Leaves, replica.Leaves(r.Partitions())) }
 
 // do adds an action to those that Step returns. The callback runs when the action has ended.
 func (m *Machine) do(what any, then func(Done)) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/cluster/state"
 )
 
 // Kind says where the entities of a service keep their states.
@@ -23,7 +24,7 @@ const (
 const (
 	StrictType  = "services"
 	MergingType = "service-maps"
-	timersType  = "service-timers"
+	timersType  = state.TimersType
 )
 
 // Definition describes a service, without the types of its state and its arguments. It does not change once a member

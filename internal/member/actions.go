@@ -29,7 +29,11 @@ func (k *keeper) do(ctx context.Context, a upkeep.Action) {
 	case upkeep.GiveBack:
 		run(func() error { return k.giveBack(ctx, do) })
 	case upkeep.Reclaim:
-		run(func() error { return k.reclaim(ctx, do.Partition) })
+		if do.Bucket == (replica.Key{}) {
+			run(func() error { return k.reclaim(ctx, do.Partition) })
+		} else {
+			run(func() error { return k.reclaimBucket(ctx, do) })
+		}
 	case upkeep.Delete:
 		run(func() error { return k.deleteExpired(ctx, do.Write) })
 	case upkeep.Propose:
@@ -96,7 +100,7 @@ func (k *keeper) warn(kind *event.Kind, failure *replica.Error, fields ...any) {
 	}
 }
 
-// reclaim carries out an upkeep.Reclaim.
+// reclaim carries out an upkeep.Reclaim of a whole partition.
 func (k *keeper) reclaim(ctx context.Context, p ring.PartitionID) error {
 	for _, r := range storage.HeldRanges(uint32(p)) {
 		if err := k.store.Reclaim(ctx, r.Lower, r.Upper); err != nil {
@@ -107,6 +111,23 @@ func (k *keeper) reclaim(ctx context.Context, p ring.PartitionID) error {
 		}
 	}
 	event.PartitionSpaceFreed.Report(k.log, "partition", p)
+	return nil
+}
+
+// reclaimBucket carries out an upkeep.Reclaim of one bucket.
+func (k *keeper) reclaimBucket(ctx context.Context, do upkeep.Reclaim) error {
+	ranges := storage.TypeRanges(uint32(do.Partition), []byte(do.Bucket.Type))
+	if t, exists := k.coord.node.State().BucketType(do.Bucket.Type); exists {
+		ranges = storage.BucketRanges(uint32(do.Partition), t.Name, do.Bucket.Bucket, t.Indexes.Names())
+	}
+	for _, r := range ranges {
+		if err := k.store.Reclaim(ctx, r.Lower, r.Upper); err != nil {
+			if ctx.Err() == nil {
+				event.ReclaimFailed.Report(k.log, "partition", do.Partition, "error", err)
+			}
+			return err
+		}
+	}
 	return nil
 }
 
@@ -132,7 +153,7 @@ func (k *keeper) propose(ctx context.Context, p upkeep.Propose) error {
 	if err != nil && ctx.Err() == nil && replica.KindOf(err) != replica.KindPrecondition {
 		if p.Command.RemoveMember != nil {
 			event.LeaveUnagreed.Report(k.log, "error", err)
-		} else {
+		} else if p.Command.TypeCleared == nil { // that one is repeated, and holds up only a name
 			event.MovesUnagreed.Report(k.log, "error", err)
 		}
 	}

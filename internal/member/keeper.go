@@ -19,6 +19,7 @@ import (
 // keeper runs the step machine of package upkeep for this member: it passes events to the machine, and
 // carries out the machine's actions.
 type keeper struct {
+	config    upkeep.Config
 	coord     *coordinator
 	transfers *transfers
 	store     keeperStore // nil at a gateway
@@ -68,7 +69,7 @@ func (m *Member) newKeeper(store keeperStore) *keeper {
 	c := upkeep.DefaultConfig()
 	c.Self, c.Random, c.Sending = m.coord.self, rand.Float64, handoff.Sending{Throttle: k.transfers}
 	c.Pace.Sweep = m.config.SweepEvery
-	k.machine.Machine = upkeep.New(c)
+	k.config, k.machine.Machine = c, upkeep.New(c)
 	return k
 }
 

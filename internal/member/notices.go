@@ -48,7 +48,7 @@ func (m *Member) notice(n vnode.Notice) {
 		m.metrics.Campaigns.Inc()
 	case vnode.NoticeTwin:
 		m.metrics.OnceMerged.Inc()
-	case vnode.NoticeIncomplete, vnode.NoticeHintStored, vnode.NoticeHintRefused, vnode.NoticeHintDropped:
+	case vnode.NoticeIncomplete, vnode.NoticeUnindexed, vnode.NoticeEmptied, vnode.NoticeHintStored, vnode.NoticeHintRefused, vnode.NoticeHintDropped:
 		m.keeper.notice(n)
 	}
 }

@@ -32,6 +32,9 @@ func (m *Member) ReadRanges(ctx context.Context, partitions []ring.PartitionID, 
 
 func (c *coordinator) readRanges(ctx context.Context, partitions []ring.PartitionID, ask replica.Range, o replica.Options) (quorum.Result, error) {
 	config, err := c.viewConfig(ctx, ask.Type)
+	if err == nil && ask.Index != "" && config.Type.CheckIndex(ask.Index) != nil {
+		err = c.findIndex(ctx, ask)
+	}
 	if err != nil {
 		return quorum.Result{}, err
 	}
@@ -43,6 +46,18 @@ func (c *coordinator) readRanges(ctx context.Context, partitions []ring.Partitio
 		}
 	}
 	return c.read(ctx, quorum.NewRangesRead(views, ask), views[0], metrics.List, replica.Key{Type: ask.Type, Bucket: ask.Bucket})
+}
+
+// findIndex returns an error unless the leader knows the index of ask.
+func (c *coordinator) findIndex(ctx context.Context, ask replica.Range) error {
+	if err := c.node.Refresh(ctx); err != nil {
+		return replica.Errorf(replica.KindUnavailable, "the index %.200q is not known here, and nobody could be asked: %v", ask.Index, err)
+	}
+	t, _, err := c.bucketType(ctx, ask.Type)
+	if err != nil {
+		return err
+	}
+	return t.CheckIndex(ask.Index)
 }
 
 // gathering drives an ordered.Gather. The vnodes' answers come from several executors.

@@ -21,7 +21,11 @@ func TestCollectionsNeedUpgradedMembers(t *testing.T) {
 	stop(t, startConfig(t, old))
 	admin := a.Client().Admin()
 	create := &ringdv1.CreateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: "orders", Separator: "/"}}
-	for _, err := range []error{errOf(admin.CreateBucketType(t.Context(), create)), errOf(a.Client().Bucket("b").CountKeys(t.Context(), ""))} {
+	index := &ringdv1.UpdateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: "default", Indexes: []string{"city"}}}
+	for _, err := range []error{
+		errOf(admin.CreateBucketType(t.Context(), create)), errOf(a.Client().Bucket("b").CountKeys(t.Context(), "")),
+		errOf(admin.UpdateBucketType(t.Context(), index)), a.Client().Bucket("b").Drop(t.Context()), errOf(a.Client().BucketType("default").Delete(t.Context())),
+	} {
 		if !errors.Is(err, client.ErrPrecondition) || !strings.Contains(err.Error(), "first upgrade old") {
 			t.Errorf("beside an older member: %v", err)
 		}
@@ -36,6 +40,8 @@ func TestCollectionsNeedUpgradedMembers(t *testing.T) {
 	startIsRefused(t, old, `the bucket type "orders" has a separator`)
 	_, err := admin.UpdateBucketType(t.Context(), &ringdv1.UpdateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: "orders", Separator: ":"}})
 	equal(t, "another separator is invalid", errors.Is(err, client.ErrInvalid), true)
+	must(t, errOf(a.Client().BucketType("orders").Delete(t.Context())))
+	startIsRefused(t, old, "a bucket type was deleted")
 }
 
 // A user who may only list learns neither values, nor their sizes, nor anything within the objects of a data type.

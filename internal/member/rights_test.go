@@ -44,7 +44,9 @@ var allowedCallers = map[string]string{
 	"KV.Get": bucketReaders, "DataTypes.Fetch": bucketReaders,
 	"KV.Put": bucketWriters, "KV.Delete": bucketWriters, "DataTypes.Update": bucketWriters,
 	"KV.ListKeys": bucketListers, "KV.ListBuckets": "other " + bucketListers,
-	"Ranges":       bucketListers,
+	"Ranges":        bucketListers,
+	"Indexes.Query": "follow readwrite " + bucketOwners, "Indexes.IndexProgress": "other " + bucketListers,
+	"Drops.DropBucket": bucketOwners, "Drops.DeleteBucketType": "admin",
 	"Records.Scan": "follow readwrite " + bucketOwners, "Records.Restore": "readwrite " + bucketOwners,
 	"Feeds": feedReaders, "Services.Call": callers,
 

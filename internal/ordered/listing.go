@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -48,15 +47,6 @@ type source struct {
 // reach would only be read again.
 func (l *Listing) isDry(s *source) bool {
 	return len(s.page.Parts) == 0 && !s.page.Done && l.compare(s.page.First, l.reach) <= 0
-}
-
-// Entry is a key of a Listing.
-type Entry struct {
-	Key string
-	// Object is what the owners have of the key, or of one part of it. It may lack the values unless the query asks for them.
-	Object causal.Object
-	// MustRead says that the caller has to read the key by itself, and to leave it out if it has no value.
-	MustRead bool
 }
 
 // NewListing returns the listing of q in the given partitions. The position is empty, or the Position of an earlier one.
@@ -106,7 +96,7 @@ func (l *Listing) Ask(wanted int) (partitions []ring.PartitionID, _ replica.Rang
 	limit := max(1, min(int(min(share, partitionRecordsMax)), roundRecordsMax/len(partitions)))
 	l.asked += limit * len(partitions)
 	return partitions, replica.Range{
-		Type: l.query.Type.Name, Bucket: l.query.Bucket, Keys: l.rest, Reverse: l.query.Reverse,
+		Type: l.query.Type.Name, Bucket: l.query.Bucket, Index: l.query.Index, Keys: l.rest, Reverse: l.query.Reverse,
 		Limit: limit, BytesMax: roundBytesMax / len(partitions),
 		// Of the records of many partitions, most come after the wanted keys. Their values would be sent in vain.
 		Heads: !l.query.Values || len(l.sources) > 1,
@@ -149,8 +139,8 @@ func (l *Listing) Next(now int64) (Entry, bool) {
 	for len(l.ready) > 0 {
 		part := l.ready[0]
 		l.ready = l.ready[1:]
-		if e, ok := l.entryOf(part, now); ok && l.rest.Contains(part.Name) {
-			l.pass(l.query.recordsOf(e.Key))
+		if e, ok := l.query.entryOf(part, now); ok && l.rest.Contains(part.Name) {
+			l.pass(l.query.recordsOf(e.name))
 			return e, true
 		}
 	}
@@ -158,18 +148,4 @@ func (l *Listing) Next(now int64) (Entry, bool) {
 		l.pass(only(l.reach))
 	}
 	return Entry{}, false
-}
-
-// entryOf returns the entry for a record. It reports false if the record is known to have no value.
-func (l *Listing) entryOf(part quorum.Part, now int64) (Entry, bool) {
-	t := &l.query.Type
-	e := Entry{Key: t.Object(replica.Key{Key: part.Name}), Object: part.Object}
-	shown := causal.Fold(part.Object, causal.FoldOptions{LastWriteWins: t.LastWriteWins, Now: now})
-	if part.Unconfirmed || !shown.Live() {
-		// The owners of a strict key also have to agree that its value has expired.
-		e.MustRead = t.Linearizable
-		return e, e.MustRead
-	}
-	e.MustRead = l.query.Values && slices.ContainsFunc(shown.Siblings, func(s causal.Sibling) bool { return s.Apart })
-	return e, true
 }

@@ -2,15 +2,19 @@ package ordered
 
 import (
 	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/internal/term"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
 
 // Query says which keys a Listing has.
 type Query struct {
-	Type    replica.BucketType
-	Bucket  string
-	Keys    replica.KeyRange
+	Type   replica.BucketType
+	Bucket string
+	Keys   replica.KeyRange
+	// Index, if not empty, names a secondary index. The Listing then has the entries that Where wants, in their order.
+	Index   string
+	Where   term.Condition
 	Reverse bool
 	// Values says that the caller wants the values too. It is for types without a data type.
 	Values bool
@@ -39,6 +43,9 @@ func (q *Query) recordsOf(key string) replica.KeyRange {
 
 // records returns the range of the names of all records of q.
 func (q *Query) records() replica.KeyRange {
+	if q.Index != "" {
+		return q.Where.Entries()
+	}
 	names := replica.KeyRange{From: q.recordsOf(q.Keys.From).From}
 	if q.Keys.To != "" {
 		names.To = q.recordsOf(q.Keys.To).From

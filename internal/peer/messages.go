@@ -12,6 +12,7 @@ const (
 	callsSince       = 6 // change feeds and services
 	offersSince      = 7 // Accept.IsOffer; an older member would accept the state without its condition
 	findNewSince     = 7
+	dropSince        = 7
 	rangesSince      = 7
 )
 
@@ -56,6 +57,8 @@ var descriptors = []descriptor{
 	{codec: generated(sizeOfEntriesAnswer, packEntriesAnswer, unpackEntriesAnswer), check: on(checkEntriesAnswer)},
 	{codec: generated(sizeOfHeads, packHeads, unpackHeads), answers: oneOf(replica.HeadsAnswer{}), bulk: true, check: on(checkHeads)},
 	{codec: generated(sizeOfHeadsAnswer, packHeadsAnswer, unpackHeadsAnswer), check: on(checkHeadsAnswer)},
+	{codec: generated(sizeOfDropBucket, packDropBucket, unpackDropBucket), answers: oneOf(replica.DropBucketAnswer{}), bulk: true, since: version(dropSince)},
+	{codec: generated(sizeOfDropBucketAnswer, packDropBucketAnswer, unpackDropBucketAnswer)},
 	{codec: generated(sizeOfScanHeads, packScanHeads, unpackScanHeads), answers: oneOf(replica.ScanHeadsAnswer{}), bulk: true, check: on(checkScanHeads)},
 	{codec: generated(sizeOfScanHeadsAnswer, packScanHeadsAnswer, unpackScanHeadsAnswer), check: on(checkScanHeadsAnswer)},
 	{codec: generated(sizeOfAddSeen, packAddSeen, unpackAddSeen), answers: oneOf(replica.AddSeenAnswer{}), bulk: true, check: on(checkAddSeen)},

@@ -23,7 +23,7 @@ func genRanges(t *rapid.T) replica.Message {
 		Range: replica.Range{
 			Type: genText(t, "type"), Bucket: genText(t, "bucket"), Keys: replica.KeyRange{From: genText(t, "from"), To: genText(t, "to")},
 			Reverse: rapid.Bool().Draw(t, "reverse"), Limit: rapid.IntRange(0, maxUint32).Draw(t, "limit"), Heads: rapid.Bool().Draw(t, "heads"),
-			BytesMax: rapid.IntRange(0, maxUint32).Draw(t, "bytes"),
+			BytesMax: rapid.IntRange(0, maxUint32).Draw(t, "bytes"), Index: genText(t, "index"),
 		},
 		Partitions: rapid.SliceOfN(rapid.Make[ring.PartitionID](), 1, 5).Draw(t, "partitions"),
 	}

@@ -104,6 +104,9 @@ func (c *Core) writeFrom(ctx context.Context, r *ringdv1.PutRequest) (replica.Wr
 	if err := checkValue(r.Value, limits); err != nil {
 		return replica.Write{}, err
 	}
+	if err := checkTerms(r.Value, agreed.BucketTypes[key.Type].Indexes); err != nil {
+		return replica.Write{}, err
+	}
 	w := replica.Write{
 		Key: key, Value: r.Value, ContentType: r.ContentType,
 		IfAbsent: r.IfAbsent, IfMatch: r.IfMatch, Return: replica.Return(r.Return),

@@ -23,44 +23,58 @@ func (c *Core) listRange(ctx context.Context, r *ringdv1.ListRangeRequest) (*rin
 	if err != nil {
 		return nil, err
 	}
-	at, err := w.cursor("list", r.Cursor)
+	out := new(ringdv1.ListRangeResponse)
+	out.Items, out.Cursor, err = pageOf(ctx, w, r.Limit, r.Cursor, func(f *foundKey) *ringdv1.ListRangeResponse_Item {
+		item := &ringdv1.ListRangeResponse_Item{Key: []byte(f.key.Key)}
+		item.Siblings, item.Context = w.valuesOf(f)
+		return item
+	})
+	return out, err
+}
+
+// pageOf returns the page of a walk that follows a cursor, and the next cursor.
+func pageOf[Item proto.Message](ctx context.Context, w *walk, limit uint32, after []byte, itemOf func(*foundKey) Item) (items []Item, next []byte, _ error) {
+	if limit > fetchMax {
+		return nil, nil, replica.Invalid("limit", "is %d: use at most %d, and the cursor for more", limit, fetchMax)
+	}
+	at, err := w.cursor("list", after)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, w.options.Timeout)
 	defer cancel()
-	out, l := new(ringdv1.ListRangeResponse), ordered.NewListing(w.query, w.partitions, at.after)
-	for limit, bytes := int(cmp.Or(r.Limit, fetchMax)), 0; ; {
-		found, err := w.step(ctx, l, limit-len(out.Items), fetchBytes-bytes)
+	l := ordered.NewListing(w.query, w.partitions, at.after)
+	for wanted, bytes := int(cmp.Or(limit, fetchMax)), 0; ; {
+		found, err := w.step(ctx, l, wanted-len(items), fetchBytes-bytes)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		for i := range found {
-			f := &found[i]
-			item := &ringdv1.ListRangeResponse_Item{Key: []byte(f.key.Key)}
-			if r.Values {
-				item.Siblings, item.Context = siblingsTo(f.Object, false), c.seal(f.key, f.Context)
-			}
-			out.Items, bytes = append(out.Items, item), bytes+proto.Size(item)
+			item := itemOf(&found[i])
+			items, bytes = append(items, item), bytes+proto.Size(item)
 		}
 		if l.IsDone() {
-			return out, nil
+			return items, nil, nil
 		}
-		if len(out.Items) == limit || bytes >= fetchBytes || l.IsSpent() || w.isOverdue() {
+		if len(items) == wanted || bytes >= fetchBytes || l.IsSpent() || w.isOverdue() {
 			at.after = l.Position()
-			out.Cursor = at.append(nil)
-			return out, nil
+			return items, at.append(nil), nil
 		}
 	}
+}
+
+// valuesOf returns the siblings and the context of a key, if the request asks for them.
+func (w *walk) valuesOf(f *foundKey) ([]*ringdv1.Sibling, []byte) {
+	if !w.query.Values {
+		return nil, nil
+	}
+	return siblingsTo(f.Object, false), w.core.seal(f.key, f.Context)
 }
 
 // rangeFrom checks a request and translates it.
 func (c *Core) rangeFrom(ctx context.Context, r *ringdv1.ListRangeRequest) (*walk, error) {
 	keys := replica.KeyRange{From: string(r.Start), To: string(r.End)}
-	switch {
-	case r.Limit > fetchMax:
-		return nil, replica.Invalid("limit", "is %d: use at most %d, and the cursor for more", r.Limit, fetchMax)
-	case keys.To != "" && keys.To < keys.From:
+	if keys.To != "" && keys.To < keys.From {
 		return nil, replica.Invalid("end", "is below start: start is the lower bound, also in reverse")
 	}
 	w, err := c.newWalk(ctx, r, ordered.Query{Keys: keys.Intersect(replica.PrefixRange(string(r.Prefix))), Reverse: r.Reverse, Values: r.Values})

@@ -66,6 +66,23 @@ func table() []*operation {
 			method: ringdv1.Ranges_CountKeys_FullMethodName, on: namedBucket[*ringdv1.CountKeysRequest],
 			class: reads, timeout: ownTimeout[*ringdv1.CountKeysRequest], run: (*Core).countKeys,
 		}.operation(),
+		row[*ringdv1.QueryRequest, *ringdv1.QueryResponse]{
+			method: ringdv1.Indexes_Query_FullMethodName, on: namedBucket[*ringdv1.QueryRequest], reveals: queryReveals,
+			class: reads, timeout: ownTimeout[*ringdv1.QueryRequest], run: (*Core).query,
+		}.operation(),
+		row[*ringdv1.IndexProgressRequest, *ringdv1.IndexProgressResponse]{
+			method: ringdv1.Indexes_IndexProgress_FullMethodName, on: namedType[*ringdv1.IndexProgressRequest],
+			class: reads, run: (*Core).indexProgress,
+		}.operation(),
+
+		// Drops. They take long, and bound their own share of the members.
+		row[*ringdv1.DropBucketRequest, *ringdv1.DropBucketResponse]{
+			method: ringdv1.Drops_DropBucket_FullMethodName, on: namedBucket[*ringdv1.DropBucketRequest],
+			class: unadmitted, run: (*Core).dropBucket,
+		}.operation(),
+		row[*ringdv1.DeleteBucketTypeRequest, *ringdv1.DeleteBucketTypeResponse]{
+			method: ringdv1.Drops_DeleteBucketType_FullMethodName, class: unadmitted, run: (*Core).deleteBucketType,
+		}.operation(),
 
 		// Data types.
 		row[*ringdv1.UpdateRequest, *ringdv1.UpdateResponse]{

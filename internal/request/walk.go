@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -15,6 +14,7 @@ import (
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/ordered"
+	"github.com/ringd/ringd/internal/term"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"
@@ -101,19 +101,20 @@ func (w *walk) key(name string) replica.Key {
 
 // cursor parses a cursor that only the same operation on the same range takes.
 func (w *walk) cursor(operation string, encoded []byte) (cursor, error) {
-	at := cursor{of: w.key(fmt.Sprintf("\x00%s %q %t", operation, w.query.Keys, w.query.Reverse))}
+	at := cursor{of: w.key(fmt.Sprintf("\x00%s %q %q %q %t", operation, w.query.Keys, w.query.Index, w.query.Where, w.query.Reverse))}
 	err := at.parse(encoded, len(w.partitions)-1)
 	return at, err
 }
 
 // foundKey is a key of a walk, with what a read of it would return. The values may be missing, unless the query asks for them.
 type foundKey struct {
-	key replica.Key
+	key  replica.Key
+	term term.Term
 	quorum.Result
 }
 
-// step returns the next keys of l, up to wanted. There may be none, but the position of l always moves on. If the query asks
-// for values, step stops once they reach bytesMax.
+// step returns the next keys of l, up to wanted. There may be none, but the position of l always moves on. It stops once
+// the values that have to be read reach bytesMax.
 func (w *walk) step(ctx context.Context, l *ordered.Listing, wanted, bytesMax int) ([]foundKey, error) {
 	entries := w.take(l, wanted, bytesMax)
 	if len(entries) == 0 && !l.IsDone() {
@@ -139,7 +140,7 @@ func (w *walk) take(l *ordered.Listing, wanted, bytesMax int) (entries []ordered
 		if e.MustRead {
 			reads++
 		}
-		if w.query.Values {
+		if w.query.Values || e.MustRead {
 			bytesMax -= answerBytes(e.Object)
 		}
 	}
@@ -158,7 +159,7 @@ func answerBytes(o causal.Object) (n int) {
 	return n
 }
 
-// complete reads the entries that must be read singly, and leaves out the keys without a value.
+// complete reads the entries that must be read singly, and leaves out those that the read does not confirm.
 func (w *walk) complete(ctx context.Context, entries []ordered.Entry) ([]foundKey, error) {
 	found := make([]foundKey, len(entries))
 	var unread []*foundKey
@@ -175,8 +176,13 @@ func (w *walk) complete(ctx context.Context, entries []ordered.Entry) ([]foundKe
 	w.core.workers.each(len(unread), func(i int) {
 		unread[i].Result, errs[i] = w.core.member.Get(ctx, replica.Get{Key: unread[i].key, Options: w.options, BytesMax: AnswerBytesMax})
 	})
+	confirmed := found[:0]
 	for i := range found {
-		found[i].Object = w.core.visible(found[i].key, found[i].Object)
+		f := &found[i]
+		if f.Object = w.core.visible(f.key, f.Object); w.query.Confirm(&entries[i], f.Object) {
+			f.term = entries[i].Term
+			confirmed = append(confirmed, *f)
+		}
 	}
-	return slices.DeleteFunc(found, func(f foundKey) bool { return !f.Object.Live() }), cmp.Or(errs...)
+	return confirmed, cmp.Or(errs...)
 }

@@ -28,9 +28,12 @@ func (p *workerPool) do(j job) { p.pool.Do(j) }
 const eachParallel = 64
 
 // each calls do with 0 to n-1, in up to eachParallel goroutines, and returns when all calls have.
-func (p *workerPool) each(n int, do func(int)) {
+func (p *workerPool) each(n int, do func(int)) { p.eachUpTo(eachParallel, n, do) }
+
+// eachUpTo is each with another bound of the goroutines.
+func (p *workerPool) eachUpTo(parallel, n int, do func(int)) {
 	l := &loop{n: int64(n), do: do}
-	parallel := max(min(n, eachParallel), 1)
+	parallel = max(min(n, parallel), 1)
 	l.running.Add(parallel)
 	for range parallel - 1 {
 		p.do(l)

@@ -43,6 +43,8 @@ var features = []feature{
 	{name: "merging", bucketType: "service-maps", bucket: "carts", grantType: "calls", use: useCarts},
 	{name: "collections", bucketType: "history", bucket: "shop", create: "--separator / --feed --sloppy=false", isNew: true, use: useCollections},
 	{name: "strict collections", bucketType: "ledgers", bucket: "shop", create: "--separator / --strict", isNew: true, use: useCollections},
+	{name: "indexes", bucketType: "people", bucket: "shop", create: "--index city --sloppy=false", isNew: true, use: useIndexes},
+	{name: "strict indexes", bucketType: "citizens", bucket: "shop", create: "--index city --strict", isNew: true, use: useIndexes},
 	{name: "users", bucketType: "default", bucket: usersBucket, use: useUsers},
 }
 

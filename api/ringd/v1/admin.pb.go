@@ -946,7 +946,10 @@ type BucketType struct {
 	FeedRetention *durationpb.Duration `protobuf:"bytes,19,opt,name=feed_retention,json=feedRetention,proto3" json:"feed_retention,omitempty"`
 	// separator divides the type's keys into collections. Keys that agree up to its first occurrence are in one partition, so
 	// a range of them is cheap (see Ranges). It has up to 8 bytes, and can't be changed later.
-	Separator     string `protobuf:"bytes,20,opt,name=separator,proto3" json:"separator,omitempty"`
+	Separator string `protobuf:"bytes,20,opt,name=separator,proto3" json:"separator,omitempty"`
+	// indexes are the type's secondary indexes, up to 16 (see Indexes). Each is the path of a field in JSON values, such as
+	// "address.zip", or "meta:" and the name of an entry of the metadata. An update adds to the indexes that the type has.
+	Indexes       []string `protobuf:"bytes,21,rep,name=indexes,proto3" json:"indexes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1119,6 +1122,13 @@ func (x *BucketType) GetSeparator() string {
 		return x.Separator
 	}
 	return ""
+}
+
+func (x *BucketType) GetIndexes() []string {
+	if x != nil {
+		return x.Indexes
+	}
+	return nil
 }
 
 type CreateBucketTypeRequest struct {
@@ -1391,7 +1401,9 @@ func (x *DescribeBucketTypeResponse) GetBucketType() *BucketType {
 type UpdateBucketTypeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Only the fields of bucket_type that are set change. n can't be changed.
-	BucketType    *BucketType `protobuf:"bytes,1,opt,name=bucket_type,json=bucketType,proto3" json:"bucket_type,omitempty"`
+	BucketType *BucketType `protobuf:"bytes,1,opt,name=bucket_type,json=bucketType,proto3" json:"bucket_type,omitempty"`
+	// remove_indexes are indexes that the type has, and is to lose.
+	RemoveIndexes []string `protobuf:"bytes,2,rep,name=remove_indexes,json=removeIndexes,proto3" json:"remove_indexes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1429,6 +1441,13 @@ func (*UpdateBucketTypeRequest) Descriptor() ([]byte, []int) {
 func (x *UpdateBucketTypeRequest) GetBucketType() *BucketType {
 	if x != nil {
 		return x.BucketType
+	}
+	return nil
+}
+
+func (x *UpdateBucketTypeRequest) GetRemoveIndexes() []string {
+	if x != nil {
+		return x.RemoveIndexes
 	}
 	return nil
 }
@@ -2390,7 +2409,7 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x10\n" +
 	"\x0eMembersRequest\"=\n" +
 	"\x0fMembersResponse\x12*\n" +
-	"\amembers\x18\x01 \x03(\v2\x10.ringd.v1.MemberR\amembers\"\xbb\x06\n" +
+	"\amembers\x18\x01 \x03(\v2\x10.ringd.v1.MemberR\amembers\"\xd5\x06\n" +
 	"\n" +
 	"BucketType\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\f\n" +
@@ -2416,7 +2435,8 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\frequest_rate\x18\x11 \x01(\rH\x04R\vrequestRate\x88\x01\x01\x12\x16\n" +
 	"\x06strict\x18\x12 \x01(\bR\x06strict\x12@\n" +
 	"\x0efeed_retention\x18\x13 \x01(\v2\x19.google.protobuf.DurationR\rfeedRetention\x12\x1c\n" +
-	"\tseparator\x18\x14 \x01(\tR\tseparatorB\t\n" +
+	"\tseparator\x18\x14 \x01(\tR\tseparator\x12\x18\n" +
+	"\aindexes\x18\x15 \x03(\tR\aindexesB\t\n" +
 	"\a_sloppyB\x12\n" +
 	"\x10_repair_blockingB\x12\n" +
 	"\x10_last_write_winsB\x0f\n" +
@@ -2436,10 +2456,11 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"S\n" +
 	"\x1aDescribeBucketTypeResponse\x125\n" +
 	"\vbucket_type\x18\x01 \x01(\v2\x14.ringd.v1.BucketTypeR\n" +
-	"bucketType\"P\n" +
+	"bucketType\"w\n" +
 	"\x17UpdateBucketTypeRequest\x125\n" +
 	"\vbucket_type\x18\x01 \x01(\v2\x14.ringd.v1.BucketTypeR\n" +
-	"bucketType\"Q\n" +
+	"bucketType\x12%\n" +
+	"\x0eremove_indexes\x18\x02 \x03(\tR\rremoveIndexes\"Q\n" +
 	"\x18UpdateBucketTypeResponse\x125\n" +
 	"\vbucket_type\x18\x01 \x01(\v2\x14.ringd.v1.BucketTypeR\n" +
 	"bucketType\"1\n" +

@@ -70,6 +70,7 @@ func (w withMember) Run() int {
 		{Name: "maps", Data: ringdv1.DataKind_DATA_KIND_MAP},
 		{Name: "hlls", Data: ringdv1.DataKind_DATA_KIND_HYPER_LOG_LOG},
 		{Name: "listed"},
+		{Name: "indexed", Indexes: []string{"n"}},
 	} {
 		_, err := grpc.Admin().CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: t})
 		check(err)

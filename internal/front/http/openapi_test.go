@@ -64,7 +64,8 @@ func takes(names []string) string {
 func operationIDs() []string {
 	ids := strings.Fields("callEntity callPartition getStatus getDescription")
 	for id := range strings.FieldsSeq(`getKey headKey putKey deleteKey expireKey batchGet batchPut listKeys listBuckets fetchData updateData
-		increment acquireLock renewLock releaseLock getLock followBucket resumeBucket followAllBuckets resumeAllBuckets listRange countKeys`) {
+		increment acquireLock renewLock releaseLock getLock followBucket resumeBucket followAllBuckets resumeAllBuckets listRange countKeys
+		query getIndexProgress dropBucket deleteBucketType`) {
 		ids = append(ids, id, id+"OfType")
 	}
 	slices.Sort(ids)

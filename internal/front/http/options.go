@@ -36,6 +36,10 @@ type options struct {
 	prefix, start, end        []byte
 	reverse, values, estimate bool
 
+	index            string
+	equal, keyPrefix []byte
+	asText, withKeys bool
+
 	leaseID string
 	token   uint64
 

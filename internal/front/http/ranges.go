@@ -20,6 +20,14 @@ type rangeItem struct {
 	Siblings []sibling `json:"siblings,omitempty"`
 }
 
+func rangeItemOf(key []byte, siblings []*ringdv1.Sibling, context []byte) (item rangeItem) {
+	if len(siblings) > 0 {
+		item.Context, item.Siblings = contextText(context), siblingsOf(siblings)
+	}
+	item.Key, item.KeyB64 = textOrBytes(key)
+	return item
+}
+
 func listRange(x *exchange) error {
 	o := &x.options
 	got, err := do[*ringdv1.ListRangeResponse](x, &ringdv1.ListRangeRequest{
@@ -34,10 +42,7 @@ func listRange(x *exchange) error {
 	}
 	out := rangePage{Items: make([]rangeItem, len(got.Items)), Cursor: cursorText(got.Cursor)}
 	for i, item := range got.Items {
-		if o.values {
-			out.Items[i] = rangeItem{Context: contextText(item.Context), Siblings: siblingsOf(item.Siblings)}
-		}
-		out.Items[i].Key, out.Items[i].KeyB64 = textOrBytes(item.Key)
+		out.Items[i] = rangeItemOf(item.Key, item.Siblings, item.Context)
 	}
 	return x.sendJSON(http.StatusOK, out)
 }

@@ -144,6 +144,25 @@ var routes = []route{
 		answers: []answer{{status: http.StatusOK, doc: "The count.", content: keyCount{}}},
 	},
 	{
+		id: "query", summary: "Find keys by an index", method: http.MethodGet, path: "buckets/{bucket}/query", typed: true,
+		params: with(with(listParams, paramIndex, paramReverse, paramLimit, paramValues), conditionParams...), serve: queryIndex,
+		answers: []answer{{status: http.StatusOK, doc: "A page of the matches.", content: queryPage{}}},
+	},
+	{
+		id: "getIndexProgress", summary: "Tell how far an index is built", method: http.MethodGet, path: "index-progress", typed: true,
+		params: []*param{paramIndex}, serve: getIndexProgress,
+		answers: []answer{{status: http.StatusOK, doc: "The progress.", content: indexProgress{}}},
+	},
+	{
+		id: "dropBucket", summary: "Remove all keys of a bucket", method: http.MethodPost, path: "buckets/{bucket}/drop", typed: true, writes: true,
+		serve: dropBucket, answers: []answer{{status: http.StatusNoContent, doc: "The keys are gone."}},
+	},
+	{
+		id: "deleteBucketType", summary: "Delete a bucket type", method: http.MethodPost, path: "delete", typed: true, writes: true,
+		params: []*param{paramWithKeys}, serve: deleteBucketType,
+		answers: []answer{{status: http.StatusOK, doc: "The type is deleted.", content: deletedType{}}},
+	},
+	{
 		id: "listBuckets", summary: "List the buckets that have keys", method: http.MethodGet, path: "buckets", typed: true,
 		params: listParams, serve: listBuckets, answers: listing,
 	},

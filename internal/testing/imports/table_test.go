@@ -31,6 +31,7 @@ const (
 	cobra       = "github.com/spf13/cobra"
 	consistent  = "github.com/buraksezer/consistent"
 	datadriven  = "github.com/cockroachdb/datadriven"
+	gjson       = "github.com/tidwall/gjson"
 	goFuse      = "github.com/hanwen/go-fuse/v2"
 	goPretty    = "github.com/jedib0t/go-pretty/v6"
 	grpc        = "google.golang.org/grpc"
@@ -110,7 +111,7 @@ var table = []row{
 	{
 		folder: "vnode", pure: true, std: pureBans,
 		why:     "vnode is a step machine that the simulator steps too: the world comes in as arguments, and it knows neither quorums nor peers",
-		within:  []string{"ring/...", "causal/...", "crdt/...", "replica/...", "register", "sortkey", "storage", "vnode/batch", "vnode/cache", "vnode/internal/versions"},
+		within:  []string{"ring/...", "causal/...", "crdt/...", "replica/...", "register", "sortkey", "storage", "vnode/batch", "vnode/cache", "vnode/internal/versions", "internal/term"},
 		outside: []string{xxhash},
 		tests:   []string{"storage/simstore"},
 	},
@@ -150,7 +151,13 @@ var table = []row{
 	{
 		folder: "internal/ordered", pure: true, std: pureBans,
 		why:    "ordered merges the partitions' pages, for members and for the simulation",
-		within: []string{"ring", "causal", "crdt", "replica", "quorum"},
+		within: []string{"ring", "causal", "crdt", "replica", "quorum", "internal/term"},
+	},
+	{
+		folder: "internal/term", pure: true, std: pureBans,
+		why:     "term derives the entries of indexes from values, in the same way for vnodes and for queries",
+		within:  []string{"causal", "replica", "sortkey"},
+		outside: []string{gjson},
 	},
 	{
 		folder: "handoff", pure: true, std: pureBans,
@@ -218,7 +225,7 @@ var table = []row{
 		why: "request carries out the requests of every front end, and so knows neither gRPC nor the member's wiring",
 		within: []string{
 			"api/ringd/v1", "ring", "causal", "crdt", "replica", "register", "quorum", "cluster/state", "cluster/account",
-			"internal/admission", "internal/access/audit", "internal/access/guard", "internal/feed", "internal/lockrecord", "internal/ordered",
+			"internal/admission", "internal/access/audit", "internal/access/guard", "internal/feed", "internal/lockrecord", "internal/ordered", "internal/term",
 			"internal/base/clock", "internal/base/gate", "internal/base/workers",
 		},
 		outside: []string{protobuf, xxhash},
@@ -379,7 +386,7 @@ var table = []row{
 		why: "the simulator steps the machines in one thread, so that a seed gives the same history every time",
 		within: []string{
 			"internal/testing/sim/...", "ring/...", "causal/...", "crdt/...", "replica/...",
-			"register", "vnode", "vnode/batch", "quorum", "handoff/...", "storage/...", "cluster/state", "internal/ordered",
+			"register", "vnode", "vnode/batch", "quorum", "handoff/...", "storage/...", "cluster/state", "internal/ordered", "internal/term",
 		},
 		outside: []string{xxhash, porcupine},
 		tests:   []string{"internal/testing/plants"},

@@ -39,8 +39,8 @@ var ranges = []Plant{
 		Mistake: "a range shows the latest state of a strict key, which a majority may never accept",
 		Edits: []Edit{{
 			File: "quorum/ranges.go",
-			Old:  "Unconfirmed: true",
-			New:  "Unconfirmed: false",
+			Old:  "all...), Unconfirmed: true",
+			New:  "all...)",
 		}},
 		Simulated: &Simulated{Ranges: true, Seed: 29, Violations: unordered},
 	},

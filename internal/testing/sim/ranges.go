@@ -12,7 +12,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-func (w *world) hasRanges() bool { return w.config.Workloads == WithRanges }
+func (w *world) hasRanges() bool { return w.config.Workloads == WithRanges || w.hasIndexes() }
 
 // gather answers a replica.Ranges from the member's own vnodes.
 func (m *member) gather(env replica.Envelope, ranges replica.Ranges, reply func(replica.Message)) {
@@ -73,6 +73,8 @@ type rangeScan struct {
 	partitions []ring.PartitionID
 	listing    *ordered.Listing
 	listed     []ordered.Entry
+	// lowest and highest are the terms that a query asks for.
+	lowest, highest string
 }
 
 // scanRanges lists ranges that the seed chooses, until faults end.
@@ -86,7 +88,10 @@ func (t *table) scanRanges() {
 		q.Keys = replica.KeyRange{From: min(a, b), To: max(a, b)}
 	}
 	s := &rangeScan{t: t, began: w.now, query: q, partitions: ordered.Partitions(w.agreed.state.Ring, q)}
-	s.listing = ordered.NewListing(q, s.partitions, "")
+	if w.hasIndexes() {
+		s.makeQuery()
+	}
+	s.listing = ordered.NewListing(s.query, s.partitions, "")
 	s.next()
 }
 
@@ -117,6 +122,13 @@ func (s *rangeScan) take(r quorum.Result) {
 			break
 		}
 		s.listed = append(s.listed, e)
+	}
+	if s.listing.IsDone() && w.hasIndexes() {
+		s.confirm(0, func() {
+			s.judgeQuery()
+			s.t.scanRanges()
+		})
+		return
 	}
 	if s.listing.IsDone() {
 		s.judge()

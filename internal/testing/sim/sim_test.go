@@ -21,7 +21,7 @@ var (
 	runs    = flag.Int("sim.runs", 40, "number of simulated runs, besides the seeds that found something once")
 	seed    = flag.Uint64("sim.seed", 1, "seed of the first run; each run's is one more; 0 draws it")
 	workers = flag.Int("sim.workers", 1, "runs side by side")
-	only    = flag.String("sim.workloads", "all", "all, strict (only strict keys: much faster), others (no strict keys), feeds (with change feeds) or ranges (with listings in key order)")
+	only    = flag.String("sim.workloads", "all", "all, strict (only strict keys: much faster), others (no strict keys), feeds (with change feeds), ranges (with listings in key order) or indexes (with queries and drops)")
 	history = flag.String("sim.history", "", "file for the history of the first run that fails, or of the only one")
 )
 
@@ -89,7 +89,12 @@ var (
 // rangesWanted is the same for ranges of keys.
 var rangesWanted = []string{"range: listed within a collection", "range: listed across partitions", "range: strict key listed", "range: strict key read singly"}
 
-// feedsEvery says which of the seeds of all workloads also get a run with change feeds, and one with ranges.
+// indexesWanted is the same for queries and drops.
+var indexesWanted = []string{
+	"query: answered", "query: match confirmed by a read", "query: match refuted by a read", "drop: bucket dropped", "drop: name of a deleted type used again",
+}
+
+// feedsEvery says which of the seeds of all workloads also get a run with change feeds, one with ranges, and one with indexes.
 const feedsEvery = 10
 
 // wantedStates returns the states that so many runs have to get into.
@@ -106,7 +111,9 @@ func wantedStates(workloads sim.Workloads, runs int) []string {
 	}
 	switch workloads {
 	case sim.AllWorkloads:
-		soon, later = slices.Concat(soon, feedsWantedSoon), slices.Concat(later, feedsWanted, rangesWanted)
+		soon, later = slices.Concat(soon, feedsWantedSoon), slices.Concat(later, feedsWanted, rangesWanted, indexesWanted)
+	case sim.WithIndexes:
+		soon, later = indexesWanted, nil
 	case sim.WithRanges:
 		soon, later = rangesWanted, nil
 	case sim.WithFeeds:
@@ -128,6 +135,8 @@ func chosenWorkloads(t *testing.T) sim.Workloads {
 		switch {
 		case p.Simulated.Strict:
 			return sim.OnlyStrict
+		case p.Simulated.Indexes:
+			return sim.WithIndexes
 		case p.Simulated.Ranges:
 			return sim.WithRanges
 		case p.Simulated.Feeds:
@@ -136,8 +145,8 @@ func chosenWorkloads(t *testing.T) sim.Workloads {
 		return sim.WithoutStrict
 	}
 	workloads := sim.Workloads(*only)
-	if !slices.Contains([]sim.Workloads{sim.AllWorkloads, sim.OnlyStrict, sim.WithoutStrict, sim.WithFeeds, sim.WithRanges}, workloads) {
-		t.Fatalf("-sim.workloads is %q: use all, strict, others, feeds or ranges", *only)
+	if !slices.Contains([]sim.Workloads{sim.AllWorkloads, sim.OnlyStrict, sim.WithoutStrict, sim.WithFeeds, sim.WithRanges, sim.WithIndexes}, workloads) {
+		t.Fatalf("-sim.workloads is %q: use all, strict, others, feeds, ranges or indexes", *only)
 	}
 	return workloads
 }
@@ -175,7 +184,7 @@ func TestRuns(t *testing.T) {
 	for i := range uint64(*runs) {
 		configs = append(configs, sim.DefaultConfig(first+i, workloads))
 		if workloads == sim.AllWorkloads && i%feedsEvery == feedsEvery-1 {
-			configs = append(configs, sim.DefaultConfig(first+i, sim.WithFeeds), sim.DefaultConfig(first+i, sim.WithRanges))
+			configs = append(configs, sim.DefaultConfig(first+i, sim.WithFeeds), sim.DefaultConfig(first+i, sim.WithRanges), sim.DefaultConfig(first+i, sim.WithIndexes))
 		}
 	}
 	out := outcome{reached: make(map[string]int), in: make(map[string]int)}

@@ -101,6 +101,9 @@ func (t *table) administer() {
 	w := t.w
 	t.of.SetSloppy(!w.chance(50))
 	t.of.RepairBlocking, t.of.LastWriteWins = w.chance(30), w.chance(30) && !t.isSet()
+	if w.hasIndexes() && !t.isSet() {
+		t.of.Indexes = w.drawIndexes()
+	}
 	c := state.Command{CreateBucketType: new(t.of)}
 	if _, exists := w.agreed.state.BucketTypes[t.of.Name]; exists {
 		if w.healed {
@@ -159,6 +162,9 @@ func (t *table) prepare(rows []*row, batch []replica.Write) {
 			write.Change = crdt.Assign
 		} else if !write.Delete {
 			write.Value = fmt.Appendf(nil, "%s-%s-%d", t.of.Name, r.key.Key, t.writes)
+			if t.w.hasIndexes() {
+				write.Value = t.w.withTerm(write.Value)
+			}
 		}
 		t.prepare(rows, append(batch, write))
 	})
@@ -207,5 +213,6 @@ func (w *world) finalRows() {
 			})
 		}
 	}
+	w.finalScratches()
 	w.drain()
 }

@@ -218,6 +218,9 @@ func (w *world) unsettled() string {
 			return "bucket type " + t.of.Name + " is not created"
 		}
 	}
+	if slices.ContainsFunc(w.scratches, func(s *scratch) bool { return s.isEmptying }) {
+		return "a drop has not ended"
+	}
 	for _, m := range w.members {
 		known, in := s.Members[m.id]
 		switch {

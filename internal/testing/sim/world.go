@@ -47,6 +47,8 @@ const (
 	WithFeeds Workloads = "feeds"
 	// WithRanges has all workloads, with fewer requests. Some tables have collections, and readers list ranges of keys.
 	WithRanges Workloads = "ranges"
+	// WithIndexes adds secondary indexes with their queries, dropped buckets and deleted bucket types.
+	WithIndexes Workloads = "indexes"
 )
 
 // DefaultConfig returns a run of one minute with five members, a few busy clients, and faults chosen by the seed. With
@@ -56,7 +58,7 @@ func DefaultConfig(seed uint64, workloads Workloads) Config {
 		Seed: seed, Members: 5, Replicas: 3, Partitions: 8, Keys: 6, Clients: 10, Operations: 1000,
 		Length: time.Minute, SyncMax: 25 * time.Millisecond, DelayMax: 10 * time.Millisecond, Workloads: workloads,
 	}
-	if workloads == WithFeeds || workloads == WithRanges {
+	if workloads == WithFeeds || workloads == WithRanges || workloads == WithIndexes {
 		c.Clients, c.Operations = 4, 300
 	}
 	if workloads == OnlyStrict {
@@ -105,10 +107,11 @@ type world struct {
 	check   *checker
 	reached map[string]int
 	// counted are the increments of each counter.
-	counted []tallied
-	tables  []*table
-	limits  limits
-	feeds   feeds
+	counted   []tallied
+	tables    []*table
+	scratches []*scratch
+	limits    limits
+	feeds     feeds
 	// loaded are the keys of the bundles so far.
 	loaded []string
 	// strictKeys is empty in a run without strict keys. strictClients counts the clients that were started for them.
@@ -153,6 +156,7 @@ func Run(config Config) (Report, error) {
 		w.runCounting()
 		w.runLeases()
 		w.runTables()
+		w.runScratches()
 		w.runLoader()
 	}
 	w.runStrict()

@@ -16,6 +16,7 @@ import (
 
 const (
 	rangesType = "collected"
+	shelfIndex = "name"
 	// Each shelf has shelfKeys keys in shelfCollections collections.
 	shelfKeys, shelfCollections = 40, 3
 	// listRange is the kind of the operation that lists the prefix in its Key. Its values are the keys, from the lowest.
@@ -24,54 +25,74 @@ const (
 
 // ranges has each client fill one shelf after the other. A shelf is the keys SHELF.COLLECTION/NUMBER. Each key is written
 // once, and some are deleted. Clients list a collection or a whole shelf, in small pages through different members.
-type ranges struct{ shelves atomic.Int64 }
-
-func (*ranges) Name() string { return "ranges" }
-
-func (*ranges) Property() string {
-	return "a range has every acknowledged key and no acknowledged deletion, in order"
+//
+// With byIndex, each value names its key in an indexed field, and the clients query that field. Some keys then leave the answers
+// by getting another value.
+type ranges struct {
+	byIndex bool
+	shelves atomic.Int64
 }
 
-func (*ranges) Setup(ctx context.Context, s *Session) error {
-	return createType(ctx, s, &ringdv1.BucketType{Name: rangesType, Separator: "/"})
+func (w *ranges) Name() string {
+	if w.byIndex {
+		return "queries"
+	}
+	return "ranges"
+}
+
+func (w *ranges) Property() string {
+	return w.Name() + " have every acknowledged match and no acknowledged deletion, in order"
+}
+
+func (w *ranges) Setup(ctx context.Context, s *Session) error {
+	t := &ringdv1.BucketType{Name: rangesType, Separator: "/"}
+	if w.byIndex {
+		t.Indexes = []string{shelfIndex}
+	}
+	return createType(ctx, s, t)
 }
 
 func (w *ranges) Run(ctx context.Context, s *Session) {
 	for ctx.Err() == nil {
 		shelf := w.shelves.Add(1)
 		for i := 0; i < shelfKeys && ctx.Err() == nil; i++ {
-			shelve(ctx, s, fmt.Sprintf("%d.%d/%d", shelf, i%shelfCollections, i))
+			w.shelve(ctx, s, fmt.Sprintf("%d.%d/%d", shelf, i%shelfCollections, i))
 			prefix := fmt.Sprintf("%d.", []int64{shelf, 1 + s.Rand.Int64N(shelf)}[s.Rand.IntN(2)])
 			if s.Rand.IntN(2) == 0 {
 				prefix += fmt.Sprintf("%d/", s.Rand.IntN(shelfCollections))
 			}
-			listPrefix(ctx, s, history.Op{Key: prefix})
+			w.listPrefix(ctx, s, history.Op{Key: prefix})
 		}
 	}
 }
 
 // shelve writes a key, and deletes every third again. The put is exactly once, so that no second attempt brings the key back.
-func shelve(ctx context.Context, s *Session, name string) {
+func (w *ranges) shelve(ctx context.Context, s *Session, name string) {
 	key, id := at(name), client.NewRequestID()
 	key.BucketType = rangesType
 	options, level := s.quorumOptions()
 	options.Delivery = ringdv1.Delivery_DELIVERY_EXACTLY_ONCE
 	var written *ringdv1.PutResponse
 	put := s.write(ctx, history.Op{Kind: "put", Key: name, Level: once + level}, key, func(ctx context.Context, m Member) (err error) {
-		written, err = m.KV.Put(ctx, &ringdv1.PutRequest{Key: key, Options: options, RequestId: id[:]})
+		written, err = m.KV.Put(ctx, &ringdv1.PutRequest{Key: key, Value: fmt.Appendf(nil, "{%q:%q}", shelfIndex, name), Options: options, RequestId: id[:]})
 		return err
 	})
 	if put.Outcome != history.OK || s.Rand.IntN(3) > 0 {
 		return
 	}
 	options, level = s.quorumOptions()
-	s.write(ctx, history.Op{Kind: deleteSeen, Key: name, Level: level}, key, func(ctx context.Context, m Member) error {
-		_, err := m.KV.Delete(ctx, &ringdv1.DeleteRequest{Key: key, Context: written.Context, Options: options})
+	overwrites := w.byIndex && s.Rand.IntN(2) == 0
+	s.write(ctx, history.Op{Kind: deleteSeen, Key: name, Level: level}, key, func(ctx context.Context, m Member) (err error) {
+		if overwrites {
+			_, err = m.KV.Put(ctx, &ringdv1.PutRequest{Key: key, Value: fmt.Appendf(nil, `{%q:"none"}`, shelfIndex), Context: written.Context, Options: options})
+		} else {
+			_, err = m.KV.Delete(ctx, &ringdv1.DeleteRequest{Key: key, Context: written.Context, Options: options})
+		}
 		return err
 	})
 }
 
-func listPrefix(ctx context.Context, s *Session, op history.Op) history.Op {
+func (w *ranges) listPrefix(ctx context.Context, s *Session, op history.Op) history.Op {
 	m := s.any()
 	op.Kind, op.Level = listRange, quorumRead
 	ask := &ringdv1.ListRangeRequest{
@@ -80,14 +101,11 @@ func listPrefix(ctx context.Context, s *Session, op history.Op) history.Op {
 	}
 	return s.Do(ctx, m, op, func(ctx context.Context, op *history.Op) error {
 		for more := true; more; m = s.any() {
-			page, err := m.Ranges.ListRange(ctx, ask)
+			keys, cursor, err := w.page(ctx, m, ask)
 			if err != nil {
 				return err
 			}
-			for _, item := range page.Items {
-				op.Values = append(op.Values, string(item.Key))
-			}
-			ask.Cursor, more = page.Cursor, len(page.Cursor) > 0
+			op.Values, ask.Cursor, more = append(op.Values, keys...), cursor, len(cursor) > 0
 		}
 		if ask.Reverse {
 			slices.Reverse(op.Values)
@@ -96,9 +114,29 @@ func listPrefix(ctx context.Context, s *Session, op history.Op) history.Op {
 	})
 }
 
+// page reads a page of a range, or of the query that has the same keys.
+func (w *ranges) page(ctx context.Context, m Member, ask *ringdv1.ListRangeRequest) (keys []string, cursor []byte, _ error) {
+	if !w.byIndex {
+		page, err := m.Ranges.ListRange(ctx, ask)
+		return keysOfItems(page.GetItems()), page.GetCursor(), err
+	}
+	page, err := m.Indexes.Query(ctx, &ringdv1.QueryRequest{
+		BucketType: ask.BucketType, Bucket: ask.Bucket, Index: shelfIndex, Prefix: ask.Prefix, KeyPrefix: ask.Prefix,
+		Reverse: ask.Reverse, Limit: ask.Limit, Cursor: ask.Cursor, R: ask.R, Timeout: ask.Timeout,
+	})
+	return keysOfItems(page.GetItems()), page.GetCursor(), err
+}
+
+func keysOfItems[Item interface{ GetKey() []byte }](items []Item) (keys []string) {
+	for _, item := range items {
+		keys = append(keys, string(item.GetKey()))
+	}
+	return keys
+}
+
 func (w *ranges) Final(ctx context.Context, s *Session) error {
 	for shelf := int64(1); shelf <= w.shelves.Load(); {
-		if op := listPrefix(ctx, s, history.Op{Key: fmt.Sprintf("%d.", shelf), Final: true}); op.Outcome == history.OK {
+		if op := w.listPrefix(ctx, s, history.Op{Key: fmt.Sprintf("%d.", shelf), Final: true}); op.Outcome == history.OK {
 			shelf++
 		} else if ctx.Err() != nil {
 			return fmt.Errorf("listing %s in the end: %s", op.Key, op.Error)

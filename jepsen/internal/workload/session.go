@@ -18,6 +18,7 @@ type Member struct {
 	Addr, HTTPAddr string
 	KV             ringdv1.KVClient
 	Ranges         ringdv1.RangesClient
+	Indexes        ringdv1.IndexesClient
 	// DataTypes updates and reads counters, sets and maps.
 	DataTypes ringdv1.DataTypesClient
 	// Admin is used to set things up and to read the ring. Faults are made by nemeses only.

@@ -8,11 +8,12 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 )
 
-// The capabilities of members that know strict bucket types, change feeds, and separators.
+// The capabilities of members that know strict bucket types, change feeds, separators, and indexes.
 const (
-	strictCapability = "strict-keys"
-	feedsCapability  = "feeds"
-	rangesCapability = "ranges"
+	strictCapability  = "strict-keys"
+	feedsCapability   = "feeds"
+	rangesCapability  = "ranges"
+	indexesCapability = "indexes"
 )
 
 // HasFeed reports whether t keeps a change feed.
@@ -22,10 +23,10 @@ func HasFeed(t *ringdv1.BucketType) bool { return t.GetFeedRetention().AsDuratio
 // feeds. The cluster creates it with its first feed. The positions are of no use in another cluster.
 func IsFeedGroups(t *ringdv1.BucketType) bool { return t.Name == "feed-groups" && t.Strict }
 
-// CheckMembers returns an error if t is strict or has a feed or a separator, and a member runs a release without that
-// feature. Such a member would ignore the field, and create a type that lacks the feature and can't be removed.
+// CheckMembers returns an error if t is strict or has a feed, a separator or indexes, and a member runs a release without that
+// feature. Such a member would ignore the field, and create a type that lacks the feature.
 func CheckMembers(ctx context.Context, admin ringdv1.AdminClient, t *ringdv1.BucketType) error {
-	if !t.Strict && !HasFeed(t) && t.Separator == "" {
+	if !t.Strict && !HasFeed(t) && t.Separator == "" && len(t.Indexes) == 0 {
 		return nil
 	}
 	status, err := admin.Status(ctx, &ringdv1.StatusRequest{})
@@ -38,6 +39,8 @@ func CheckMembers(ctx context.Context, admin ringdv1.AdminClient, t *ringdv1.Buc
 			return exit.New(exit.Precondition, "first upgrade all members", "member %s runs a release without change feeds", m.Name)
 		case t.Separator != "" && !slices.Contains(m.Capabilities, rangesCapability):
 			return exit.New(exit.Precondition, "first upgrade all members", "member %s runs a release without collections", m.Name)
+		case len(t.Indexes) > 0 && !slices.Contains(m.Capabilities, indexesCapability):
+			return exit.New(exit.Precondition, "first upgrade all members", "member %s runs a release without indexes", m.Name)
 		}
 	}
 	return err
@@ -53,10 +56,10 @@ func CreateBucketType(ctx context.Context, admin ringdv1.AdminClient, request *r
 }
 
 // UpdateBucketType changes the options that t has, if [CheckMembers] allows it.
-func UpdateBucketType(ctx context.Context, admin ringdv1.AdminClient, t *ringdv1.BucketType) (*ringdv1.BucketType, error) {
+func UpdateBucketType(ctx context.Context, admin ringdv1.AdminClient, t *ringdv1.BucketType, removeIndexes ...string) (*ringdv1.BucketType, error) {
 	if err := CheckMembers(ctx, admin, t); err != nil {
 		return nil, err
 	}
-	r, err := admin.UpdateBucketType(ctx, &ringdv1.UpdateBucketTypeRequest{BucketType: t})
+	r, err := admin.UpdateBucketType(ctx, &ringdv1.UpdateBucketTypeRequest{BucketType: t, RemoveIndexes: removeIndexes})
 	return r.GetBucketType(), err
 }

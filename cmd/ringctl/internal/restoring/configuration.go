@@ -155,6 +155,7 @@ func (r *run) fitted(saved, present *ringdv1.BucketType) *ringdv1.BucketType {
 	}
 	if present != nil {
 		t.N, t.Everywhere = present.N, present.Everywhere
+		t.Indexes = slices.Compact(slices.Sorted(slices.Values(append(t.Indexes, present.Indexes...)))) // a restore removes none
 	} else if t.Everywhere || t.N > r.status.Replicas {
 		t.N = r.status.Replicas
 	}

@@ -1,6 +1,7 @@
 package bulk
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/deleting"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
@@ -23,11 +25,11 @@ func bucketCommand(ctl *cli.Session) *cobra.Command {
 		Short: "Delete all keys of a bucket",
 		Long: `A bucket is a namespace of keys. It exists as long as it holds a key, and need not
 be created. "ringctl buckets" lists the buckets.`,
-		Example: `  ringctl bucket delete carts`,
+		Example: `  ringctl bucket drop carts`,
 		Args:    cobra.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(bucketDeleteCommand(ctl))
+	cmd.AddCommand(bucketDropCommand(ctl), bucketDeleteCommand(ctl))
 	return cmd
 }
 
@@ -44,13 +46,14 @@ func bucketDeleteCommand(ctl *cli.Session) *cobra.Command {
 	var f bucketDeleteFlags
 	cmd := &cobra.Command{
 		Use:   "delete BUCKET",
-		Short: "Delete all keys of a bucket",
+		Short: "Delete the keys of a bucket one by one",
 		Long: `delete asks whether to go on, lists the keys of a bucket, and deletes each as it was
 when it was read. A key that is written in the meantime is kept and counted. If the
 write is concurrent with the deletion, both become siblings (with last-write-wins,
 the later one wins). Counters, sets and other data types are cleared, and concurrent
 changes stay. Keys that are created in the meantime may be deleted or not. Values
-come back only from a backup: see "ringctl backup" and "ringctl restore".
+come back only from a backup: see "ringctl backup" and "ringctl restore". If
+nobody writes to the bucket, "ringctl bucket drop" is much faster.
 
 It may be interrupted: the same command goes on with the keys that are left. It
 stops by itself when members have been away for --retry-for. If a key can't be
@@ -91,23 +94,9 @@ func runBucketDelete(ctl *cli.Session, cmd *cobra.Command, f bucketDeleteFlags, 
 		return err
 	}
 	defer c.Close()
-	cluster, bucketType, err := cli.Target(ctx, c, f.key.BucketType)
+	bucketType, err := confirmBucket(ctx, ctl, c, f.key.BucketType, bucket, f.yes)
 	if err != nil {
 		return err
-	}
-	what := fmt.Sprintf("all keys of bucket %s (bucket type %s) in cluster %s", printing.Name(bucket), f.key.BucketType, cluster)
-	switch {
-	case f.yes:
-	case !ctl.InTerminal:
-		return exit.New(exit.Usage, "give --yes to delete "+what, "the input is no terminal, so that delete can't ask")
-	default:
-		ok, err := ctl.Ask(ctx, "Delete "+what+"?")
-		if err != nil {
-			return err
-		}
-		if !ok {
-			return exit.New(exit.Failed, "", "nothing was deleted, as you said")
-		}
 	}
 	config := deleting.Config{
 		Bucket: c.BucketType(f.key.BucketType).Bucket(bucket), Clear: bucketType.GetData() != ringdv1.DataKind_DATA_KIND_NONE, Workers: f.workers,
@@ -119,6 +108,15 @@ func runBucketDelete(ctl *cli.Session, cmd *cobra.Command, f bucketDeleteFlags, 
 	report := deleting.Run(ctx, config)
 	config.Progress.Close()
 	return reportDeleted(ctl, bucket, report)
+}
+
+// confirmBucket asks whether to delete all keys of a bucket, and returns its type.
+func confirmBucket(ctx context.Context, ctl *cli.Session, c *client.Client, bucketType, bucket string, yes bool) (*ringdv1.BucketType, error) {
+	cluster, t, err := cli.Target(ctx, c, bucketType)
+	if err != nil {
+		return nil, err
+	}
+	return t, ctl.ConfirmDeletion(ctx, fmt.Sprintf("all keys of bucket %s (bucket type %s) in cluster %s", printing.Name(bucket), bucketType, cluster), yes)
 }
 
 // reportDeleted prints the outcome. The error says what is to be done about it.

@@ -46,7 +46,7 @@ func (f *rangeFlags) list(ctl *cli.Session, cmd *cobra.Command, key cli.KeyFlags
 		case ctl.JSON():
 			return string(printing.Object{BucketType: key.BucketType, Bucket: bucket, Key: item.Key, Found: item.Object}.JSON()) + "\n"
 		}
-		return valueLines(item)
+		return valueLines(printing.Name(item.Key), item.Object)
 	}
 	return listing(ctl, cmd, line, func(c *client.Client) iter.Seq2[client.RangeItem, error] {
 		return c.BucketType(key.BucketType).Bucket(bucket).Range(cmd.Context(), f.Range, listOptions(r)...)
@@ -61,12 +61,12 @@ func readBound(key cli.KeyFlags, flag string, value *string) (err error) {
 	return err
 }
 
-// valueLines returns a line for each value of a key.
-func valueLines(item client.RangeItem) string {
+// valueLines returns a line for each value of a key. Each begins with head.
+func valueLines(head string, o client.Object) string {
 	var out strings.Builder
-	for _, s := range item.Siblings {
+	for _, s := range o.Siblings {
 		if !s.Deleted {
-			out.WriteString(printing.Name(item.Key) + "\t" + printing.Name(string(s.Value)) + "\n")
+			out.WriteString(head + "\t" + printing.Name(string(s.Value)) + "\n")
 		}
 	}
 	return out.String()

@@ -21,7 +21,7 @@ import (
 func bucketTypeCommand(ctl *cli.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "bucket-type",
-		Short: "Make, show and change bucket types",
+		Short: "Make, show, change and delete bucket types",
 		Long: `Every key is in a bucket, and every bucket has a bucket type. The type says how many
 owners keep each key, and holds the defaults for requests. The type "default" always
 exists.`,
@@ -31,7 +31,7 @@ exists.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(bucketTypeCreateCommand(ctl), bucketTypeListCommand(ctl), bucketTypeDescribeCommand(ctl), bucketTypeUpdateCommand(ctl))
+	cmd.AddCommand(bucketTypeCreateCommand(ctl), bucketTypeListCommand(ctl), bucketTypeDescribeCommand(ctl), bucketTypeUpdateCommand(ctl), bucketTypeDeleteCommand(ctl))
 	return cmd
 }
 
@@ -45,6 +45,7 @@ type typeFlags struct {
 	ttl              time.Duration
 	rate             uint32
 	feed             feedFlags
+	indexes          []string
 }
 
 func (f *typeFlags) define(cmd *cobra.Command) {
@@ -59,6 +60,7 @@ func (f *typeFlags) define(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.lastWriteWins, "last-write-wins", false, "answer only the newest of several siblings, by the members' clocks")
 	cmd.Flags().DurationVar(&f.ttl, "ttl", 0, "lifetime of values whose put sets none, such as 90s or 720h; 0 is for ever")
 	cmd.Flags().Uint32Var(&f.rate, "request-rate", 0, "requests per second that each member takes for the type's keys; 0 is no limit")
+	cmd.Flags().StringArrayVar(&f.indexes, "index", nil, "index a `field` of JSON values, such as address.zip, or meta:NAME; may be repeated")
 	f.feed.define(cmd)
 }
 
@@ -66,7 +68,7 @@ func (f *typeFlags) define(cmd *cobra.Command) {
 func (f *typeFlags) bucketType(cmd *cobra.Command, name string) (*ringdv1.BucketType, error) {
 	t := &ringdv1.BucketType{
 		Name: name, R: f.r.Message(), Pr: f.pr.Message(),
-		W: f.w.Message(), Pw: f.pw.Message(), Dw: f.dw.Message(),
+		W: f.w.Message(), Pw: f.pw.Message(), Dw: f.dw.Message(), Indexes: f.indexes,
 	}
 	if o := f.sloppy.Option(cmd); o != nil {
 		t.Sloppy = (*bool)(o)
@@ -135,6 +137,9 @@ as alice/0001 and alice/0002. A collection is in one partition, so "keys --prefi
 alice/" is one read. It is never split, so it must fit on one member. The separator
 can't be changed later.
 
+With --index, "ringctl query" finds keys by a field of their JSON values, or by an
+entry of their metadata. Indexes can also be added and removed later.
+
 With --feed, the type keeps a change feed: see "ringctl changes --help". A reader may
 be behind for as long as --feed-retention, 24h by default. The cluster keeps deleted
 keys for twice that time.`,
@@ -144,6 +149,7 @@ keys for twice that time.`,
   ringctl bucket-type create flags --n all
   ringctl bucket-type create carts --data set
   ringctl bucket-type create history --separator /
+  ringctl bucket-type create people --index city --index address.zip
   ringctl bucket-type create invoices --feed
   ringctl bucket-type create sessions --last-write-wins --request-timeout 1s`,
 		Args:              cobra.ExactArgs(1),
@@ -217,18 +223,26 @@ func holders(t *ringdv1.BucketType) string {
 }
 
 func bucketTypeUpdateCommand(ctl *cli.Session) *cobra.Command {
-	var flags typeFlags
+	var (
+		flags  typeFlags
+		remove []string
+		noWait bool
+	)
 	cmd := &cobra.Command{
 		Use:   "update NAME",
 		Short: "Change the defaults of a bucket type",
 		Long: `update changes the given defaults of a bucket type, for all later requests. Stored
 values keep their expiry. n is fixed when the type is made.
 
+--index adds an index, and shows its progress until the stored keys are indexed. The
+members go on if you interrupt that, and the same command shows it again.
+
 --feed switches the change feed on. A feed that is on already keeps its retention,
 unless --feed-retention is given. --feed=false switches the feed off. That ends the
 positions of all its readers, even if it is switched on again.`,
 		Example: `  ringctl bucket-type update orders --r all
   ringctl bucket-type update sessions --last-write-wins=false --sloppy --ttl 30m
+  ringctl bucket-type update people --index age --remove-index city
   ringctl bucket-type update default --feed-retention 72h`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: oneBucketType(ctl),
@@ -246,16 +260,22 @@ positions of all its readers, even if it is switched on again.`,
 			if err != nil {
 				return err
 			}
-			return ctl.WithAdmin(cmd, func(ctx context.Context, admin ringdv1.AdminClient) error {
+			err = ctl.WithAdmin(cmd, func(ctx context.Context, admin ringdv1.AdminClient) error {
 				if err := flags.feed.keepRetention(ctx, admin, t); err != nil {
 					return err
 				}
-				updated, err := records.UpdateBucketType(ctx, admin, t)
+				updated, err := records.UpdateBucketType(ctx, admin, t, remove...)
 				return bucketTypeAnswer(ctl, updated, err)
 			})
+			if err != nil || noWait || len(t.Indexes) == 0 {
+				return err
+			}
+			return awaitIndexes(cmd.Context(), ctl, t.Name, t.Indexes)
 		},
 	}
 	flags.define(cmd)
+	cmd.Flags().StringArrayVar(&remove, "remove-index", nil, "remove the index of a `field`; may be repeated")
+	cmd.Flags().BoolVar(&noWait, "no-wait", false, "don't wait until new indexes are built")
 	// These flags only exist so that the error can say why they can't be changed.
 	cmd.Flags().Uint32("n", 0, "")
 	cmd.Flags().Bool("strict", false, "")
@@ -338,10 +358,10 @@ func printBucketTypes(ctl *cli.Session, all []*ringdv1.BucketType) {
 			countText(t.GetDw()), strconv.FormatBool(t.GetSloppy()), fmt.Sprint(t.GetTimeout().AsDuration()),
 			strconv.FormatBool(t.GetRepairBlocking()), strconv.FormatBool(t.GetLastWriteWins()),
 			ttlText(t.GetDefaultTtl().AsDuration()), rateText(t.GetRequestRate()), strconv.FormatBool(t.GetStrict()), feedText(t),
-			separatorText(t.GetSeparator()),
+			separatorText(t.GetSeparator()), indexesText(t.GetIndexes()),
 		})
 	}
-	printing.Table(ctl.Out, []string{"name", "data", "n>", "r", "pr", "w", "pw", "dw", "sloppy", "timeout", "repair blocking", "last write wins", "ttl", "requests/s>", "strict", "feed", "separator"}, rows)
+	printing.Table(ctl.Out, []string{"name", "data", "n>", "r", "pr", "w", "pw", "dw", "sloppy", "timeout", "repair blocking", "last write wins", "ttl", "requests/s>", "strict", "feed", "separator", "indexes"}, rows)
 }
 
 func ttlText(d time.Duration) string {

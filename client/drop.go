@@ -1,0 +1,38 @@
+package client
+
+import (
+	"context"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+)
+
+// dropWithin takes the place of Config.Timeout for a drop, whose time grows with the bucket.
+const dropWithin = 24 * time.Hour
+
+// Drop removes all keys of the bucket. It needs a majority of the owners of every partition, and the grant to administer the
+// bucket. Keys that are written meanwhile may stay or go. After [ErrUnknown], some keys may be gone: call it again.
+func (b *Bucket) Drop(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, dropWithin)
+	defer cancel()
+	_, err := ringdv1.NewDropsClient(b.c.Conn()).DropBucket(ctx, &ringdv1.DropBucketRequest{BucketType: b.bucketType, Bucket: []byte(b.name)})
+	return err
+}
+
+// Delete deletes the bucket type. It returns [ErrPrecondition] if the type has keys.
+//
+// The name can be used again once every member has confirmed. WaitsFor names those that have not within a few seconds. Call
+// Delete again to see how far they are.
+func (t *BucketType) Delete(ctx context.Context) (waitsFor []string, _ error) {
+	return t.delete(ctx, false)
+}
+
+// DeleteWithKeys is [BucketType.Delete] for a type whose keys are to go with it.
+func (t *BucketType) DeleteWithKeys(ctx context.Context) (waitsFor []string, _ error) {
+	return t.delete(ctx, true)
+}
+
+func (t *BucketType) delete(ctx context.Context, withKeys bool) ([]string, error) {
+	got, err := ringdv1.NewDropsClient(t.c.Conn()).DeleteBucketType(ctx, &ringdv1.DeleteBucketTypeRequest{BucketType: t.name, WithKeys: withKeys})
+	return got.GetWaitsFor(), err
+}

@@ -1,0 +1,130 @@
+package state
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// A bucket type is deleted in three steps:
+//
+//  1. DeleteBucketType moves it from State.BucketTypes to State.DeletedTypes. A vnode that knows this refuses the type's keys.
+//  2. Each member removes what it stores of the type, and proposes TypeCleared. The name is part of every stored key, so it
+//     is reserved until all have done so.
+//  3. If the name is used again, the ring gets a new epoch. Every message has the epoch at which its request or transfer began,
+//     so a vnode can tell a late message of the deleted type from one of the new type.
+
+// CapabilityDrop says that a member drops buckets, and removes the keys of deleted bucket types.
+const CapabilityDrop Capability = "drop"
+
+// DeleteBucketType deletes a bucket type with all its keys.
+type DeleteBucketType struct {
+	Name string `json:"name"`
+}
+
+// TypeCleared says that a member stores nothing of a deleted bucket type any more.
+type TypeCleared struct {
+	Name   string        `json:"name"`
+	Number uint64        `json:"number"` // replica.DeletedType.Number
+	By     ring.MemberID `json:"by"`
+}
+
+// CheckAllCanDrop returns an error of KindPrecondition that names the members without CapabilityDrop.
+func (s *State) CheckAllCanDrop() error {
+	if old := s.membersWhere(CapabilityDrop, false); old != "" {
+		return replica.Errorf(replica.KindPrecondition, "some members run a release that can't drop buckets or delete bucket types: first upgrade %s", old)
+	}
+	return nil
+}
+
+func (s *State) deleteBucketType(name string) error {
+	t, ok := s.BucketTypes[name]
+	if !ok {
+		return replica.Errorf(replica.KindNotFound, "there is no bucket type %q", name)
+	}
+	if err := s.CheckAllCanDrop(); err != nil {
+		return err
+	}
+	if err := s.checkUnneeded(name); err != nil {
+		return err
+	}
+	const versionBits = 40 // a recovery may use a version again, but not a generation
+	deleted := replica.DeletedType{Number: uint64(s.Ring.Epoch().Generation)<<versionBits + s.Version, Class: t.Class()}
+	for _, id := range slices.SortedFunc(maps.Keys(s.Members), ring.MemberID.Compare) {
+		if s.Members[id].Role == RoleStorage && s.Ring.HasOwners() {
+			deleted.Holders = append(deleted.Holders, id)
+		}
+	}
+	if s.DeletedTypes == nil {
+		s.DeletedTypes = make(map[string]replica.DeletedType)
+	}
+	s.DeletedTypes[name] = deleted
+	delete(s.BucketTypes, name)
+	return nil
+}
+
+// checkUnneeded returns an error if the cluster itself needs a bucket type.
+func (s *State) checkUnneeded(name string) error {
+	if name == replica.DefaultBucketType || name == FeedGroupsType && s.BucketTypes[name].Linearizable {
+		return replica.Errorf(replica.KindPrecondition, "bucket type %q is the cluster's own, and can't be deleted: drop its buckets instead", name)
+	}
+	for _, id := range slices.SortedFunc(maps.Keys(s.Members), ring.MemberID.Compare) {
+		m := s.Members[id]
+		for _, c := range m.Capabilities.Names() {
+			if service, bucketType, ok := Capability(c).Service(); ok && !m.Gone && (name == bucketType || name == TimersType) {
+				return replica.Errorf(replica.KindPrecondition, "member %s runs the service %q, which needs bucket type %q", m.Name, service, name)
+			}
+		}
+	}
+	return nil
+}
+
+func (s *State) typeCleared(c TypeCleared) error {
+	deleted := s.DeletedTypes[c.Name]
+	i := slices.Index(deleted.Holders, c.By)
+	if i < 0 || deleted.Number != c.Number {
+		return replica.Errorf(replica.KindPrecondition, "the deletion of bucket type %q does not wait for member %v", c.Name, c.By)
+	}
+	deleted.Holders = slices.Concat(deleted.Holders[:i], deleted.Holders[i+1:])
+	s.DeletedTypes[c.Name] = deleted
+	return nil
+}
+
+// HoldersOfDeleted returns the names of the members that have yet to remove the keys of a deleted bucket type, in order.
+func (s *State) HoldersOfDeleted(name string) (names []string) {
+	for _, id := range s.DeletedTypes[name].Holders {
+		if m, ok := s.Members[id]; ok && !m.Gone {
+			names = append(names, m.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// claimTypeName prepares a name for a new bucket type.
+func (s *State) claimTypeName(name string) (err error) {
+	deleted, ok := s.DeletedTypes[name]
+	if !ok || !s.Ring.HasOwners() {
+		return nil
+	}
+	if holders := s.HoldersOfDeleted(name); len(holders) > 0 {
+		return replica.Errorf(replica.KindPrecondition, "bucket type %q was deleted, and its name is free once these members have removed its keys: %s", name, strings.Join(holders, ", "))
+	}
+	deleted.Holders, deleted.ReusedIn = nil, s.nextEpoch()
+	s.DeletedTypes[name] = deleted
+	if s.Ring, err = s.Ring.WithArrivals(deleted.ReusedIn, nil); err != nil {
+		return replica.Errorf(replica.KindInternal, "%v", err)
+	}
+	return nil
+}
+
+// checkFitsDeletedTypes returns an error if m could not read the state.
+func (s *State) checkFitsDeletedTypes(m Member) error {
+	if len(s.DeletedTypes) > 0 && !m.Capabilities.Has(CapabilityDrop) {
+		return replica.Errorf(replica.KindPrecondition, "a bucket type was deleted in this cluster, and member %s runs a release that can't do that: upgrade it", m.Name)
+	}
+	return nil
+}

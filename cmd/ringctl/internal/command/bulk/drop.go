@@ -1,0 +1,62 @@
+package bulk
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
+	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
+)
+
+func bucketDropCommand(ctl *cli.Session) *cobra.Command {
+	var (
+		key cli.KeyFlags
+		yes bool
+	)
+	cmd := &cobra.Command{
+		Use: "drop BUCKET", SuggestFor: []string{"truncate", "flush", "clear"},
+		Short: "Remove all keys of a bucket quickly",
+		Long: `drop asks whether to go on, and has the owners remove all keys of a bucket. Their
+disk space comes back, and the bucket can be used again at once. Keys that are written
+meanwhile may stay or go; "ringctl bucket delete" is slower, and keeps them.
+
+It needs a majority of the owners of every partition. A member that is away removes
+its keys when it is back. Strict types, counters, maps, and types with a feed or with
+n=all take longer, because each of their keys is deleted by itself.
+
+--timeout does not limit it. If it fails or is interrupted, some keys may be gone: run
+it again. Where it can't ask, because the input is no terminal, it needs --yes.`,
+		Example: `  ringctl bucket drop carts
+  ringctl bucket drop sessions --bucket-type cache --yes`,
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			bucket, _, err := key.Read(args)
+			if err != nil {
+				return err
+			}
+			c, err := ctl.Connect(cmd.Context())
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			if _, err := confirmBucket(cmd.Context(), ctl, c, key.BucketType, bucket, yes); err != nil {
+				return err
+			}
+			began := time.Now()
+			if err := c.BucketType(key.BucketType).Bucket(bucket).Drop(cmd.Context()); err != nil {
+				return err
+			}
+			if ctl.JSON() {
+				return printing.JSON(ctl.Out, map[string]any{"bucket": bucket, "seconds": printing.Seconds(time.Since(began))})
+			}
+			_, err = fmt.Fprintf(ctl.Out, "bucket %s of type %s has no keys now; that took %.1f s\n", printing.Name(bucket), key.BucketType, time.Since(began).Seconds())
+			return err
+		},
+	}
+	key.Define(ctl, cmd)
+	cmd.Flags().BoolVar(&yes, "yes", false, "don't ask")
+	return cmd
+}

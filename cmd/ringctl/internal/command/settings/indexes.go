@@ -1,0 +1,61 @@
+package settings
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
+	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
+	"github.com/ringd/ringd/internal/base/clock"
+)
+
+const (
+	progressEvery = 500 * time.Millisecond
+	// stalledAfter is how long a build may stand still before the reason is shown.
+	stalledAfter = 10 * time.Second
+)
+
+// awaitIndexes shows the progress of indexes until they are built.
+func awaitIndexes(ctx context.Context, ctl *cli.Session, bucketType string, indexes []string) error {
+	c, err := ctl.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	for _, index := range indexes {
+		if err := awaitIndex(ctx, ctl, c.BucketType(bucketType), index); err != nil {
+			return fmt.Errorf("the index is added, and the members go on building it: %w", err)
+		}
+	}
+	return nil
+}
+
+func awaitIndex(ctx context.Context, ctl *cli.Session, t *client.BucketType, index string) error {
+	for ready, shown := -1, time.Now(); ; {
+		p, err := t.IndexProgress(ctx, index)
+		if err != nil {
+			return err
+		}
+		if p.Ready != ready || time.Since(shown) > stalledAfter {
+			line := fmt.Sprintf("index %s: %d of %d partitions are ready", printing.Name(index), p.Ready, p.Partitions)
+			if p.Ready == ready {
+				line += "; " + printing.OneLine(p.WaitsFor)
+			}
+			fmt.Fprintln(ctl.Err, line)
+			ready, shown = p.Ready, time.Now()
+		}
+		if p.Ready == p.Partitions || !clock.Sleep(ctx, progressEvery) {
+			return ctx.Err()
+		}
+	}
+}
+
+func indexesText(indexes []string) string {
+	if len(indexes) == 0 {
+		return "none"
+	}
+	return printing.Name(strings.Join(indexes, ","))
+}

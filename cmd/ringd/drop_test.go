@@ -1,0 +1,135 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/testing/proctest"
+)
+
+// wantCount waits until all owners answer a count. The first answer must be right.
+func wantCount(t testing.TB, b *client.Bucket, want int64) {
+	t.Helper()
+	var got client.KeyCount
+	proctest.Wait(t, "a count", func(ctx context.Context) (err error) {
+		got, err = b.CountKeys(ctx, "", client.R(client.All))
+		return err
+	})
+	if got.Keys != want {
+		t.Errorf("%s/%s has %d keys, want %d", b.Type(), b.Name(), got.Keys, want)
+	}
+}
+
+// fillAnyKind stores the keys from 0 to n-1 in a bucket of the given data type.
+func fillAnyKind(t *testing.T, b *client.Bucket, kind ringdv1.DataKind, n int) {
+	for i := range n {
+		proctest.Wait(t, "a write", func(ctx context.Context) (err error) {
+			switch key := strconv.Itoa(i); kind {
+			case ringdv1.DataKind_DATA_KIND_SET:
+				err = b.Set(key).Add(ctx, []string{"eggs", "milk"})
+			case ringdv1.DataKind_DATA_KIND_COUNTER:
+				err = b.Update(ctx, key, []client.Change{client.Increment(1)})
+			default:
+				_, err = b.Put(ctx, key, fmt.Appendf(nil, `{"n":%d,"pad":"%*s"}`, i, i%2*5000, ""), client.WithTTL(time.Hour))
+			}
+			return err
+		})
+	}
+}
+
+func typesOfEachKind() []*ringdv1.BucketType {
+	return []*ringdv1.BucketType{
+		{Name: "plain", Indexes: []string{"n"}},
+		{Name: "sets", Data: ringdv1.DataKind_DATA_KIND_SET},
+		{Name: "counters", Data: ringdv1.DataKind_DATA_KIND_COUNTER},
+		{Name: "agreed", Strict: true},
+		{Name: "followed", FeedRetention: durationpb.New(time.Hour)},
+	}
+}
+
+// A member is away while buckets are dropped and used again.
+func TestDropBucket(t *testing.T) {
+	t.Parallel()
+	cluster := proctest.Start(t, 3)
+	c := cluster.Client()
+	for _, of := range typesOfEachKind() {
+		fillAnyKind(t, rangedBucket(t, cluster, of), of.Data, 40)
+		fillAnyKind(t, c.BucketType(of.Name).Bucket("b2"), of.Data, 3)
+	}
+	cluster.Members[2].Stop()
+	for _, of := range typesOfEachKind() {
+		ctl(t, cluster.Members[0], "bucket", "drop", "b", "--bucket-type", of.Name, "--yes")
+		fillAnyKind(t, c.BucketType(of.Name).Bucket("b"), of.Data, 2)
+	}
+	cluster.Members[2].Start()
+	cluster.WaitServing()
+	for range 2 {
+		for _, of := range typesOfEachKind() {
+			wantCount(t, c.BucketType(of.Name).Bucket("b"), 2)
+			wantCount(t, c.BucketType(of.Name).Bucket("b2"), 3)
+		}
+		wantMatches(t, c.BucketType("plain").Bucket("b"), client.Query{Index: "n"}, "0 0", "1 1")
+		repair(t, cluster)
+	}
+	if n := differing(t, cluster.Members[2]); n > 0 {
+		t.Errorf("%d keys differ", n)
+	}
+}
+
+// A member is away while types are deleted. Their names are then used for types of other kinds.
+func TestDeleteBucketType(t *testing.T) {
+	t.Parallel()
+	cluster := proctest.Start(t, 3)
+	c, types, away := cluster.Client(), typesOfEachKind(), cluster.Members[2]
+	fillAnyKind(t, c.Bucket("b"), 0, 10)
+	for _, of := range types {
+		fillAnyKind(t, rangedBucket(t, cluster, of), of.Data, 40)
+	}
+	for _, name := range []string{"plain", "default", "feed-groups"} {
+		if _, err := c.BucketType(name).Delete(within(t)); !errors.Is(err, client.ErrPrecondition) {
+			t.Errorf("deleting %s: %v", name, err)
+		}
+	}
+	away.Stop()
+	deleteAll := func(waitsFor ...string) {
+		for _, of := range types {
+			proctest.Wait(t, "the deletion", func(ctx context.Context) error {
+				if got, err := c.BucketType(of.Name).DeleteWithKeys(ctx); err != nil || !slices.Equal(got, waitsFor) {
+					return errors.Join(err, fmt.Errorf("it waits for %q", got))
+				}
+				return nil
+			})
+		}
+	}
+	deleteAll(away.Name)
+	_, err := c.Admin().CreateBucketType(within(t), &ringdv1.CreateBucketTypeRequest{BucketType: types[0]})
+	if !errors.Is(err, client.ErrPrecondition) || !strings.Contains(err.Error(), away.Name) {
+		t.Errorf("using the name too early: %v", err)
+	}
+	away.Start()
+	cluster.WaitServing()
+	deleteAll()
+	for i, of := range typesOfEachKind() {
+		of.Name = types[(i+1)%len(types)].Name
+		b := rangedBucket(t, cluster, of)
+		fillAnyKind(t, b, of.Data, 2)
+		wantCount(t, b, 2)
+	}
+	repair(t, cluster)
+	wantCount(t, c.Bucket("b"), 10)
+	for _, m := range cluster.Members {
+		if strings.Contains(m.Log(), "level=ERROR") {
+			t.Errorf("%s has logged an error", m.Name)
+		}
+	}
+}

@@ -1,0 +1,180 @@
+package handoff
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// Drop removes the keys of a bucket from one partition, without tombstones. Any member can run it.
+//
+//  1. It asks the owners what they have *seen*. Those that answer take part, and have to be a majority.
+//  2. They are compared with each other. Each of them then has every write that any majority had acknowledged.
+//  3. Each removes the siblings that one of them had seen. If values are left, it removes these in a second pass.
+//
+// A vnode takes a write that it has seen, and does not hold, for deleted. So every majority now has an owner that refutes
+// the old values in a read, and exchanges remove them at the owners that did not take part.
+type Drop struct {
+	config DropConfig
+	calls  calls
+	// slots are those whose owners take part, and cut covers what they had seen.
+	slots []int
+	cut   causal.Vector
+	// empty counts the owners without a value of the bucket.
+	empty   int
+	refusal *replica.Error
+
+	stage    dropStage
+	waiting  int       // owners that have not finished the stage
+	peers    []int     // the slots that are still to be compared with the first one
+	exchange *Exchange // under way, or nil
+	tick     time.Time // that the exchange has asked for
+	err      *replica.Error
+}
+
+// DropConfig says what a Drop removes, and where.
+type DropConfig struct {
+	Type, Bucket string
+	// Owners are those of the bucket's keys, by slot. Up reports whether one of them can be reached.
+	Owners []ring.MemberID
+	Up     func(ring.MemberID) bool
+	// Exchange configures the comparisons, except for their members and slots.
+	Exchange ExchangeConfig
+}
+
+type dropStage uint8
+
+const (
+	dropAsking dropStage = iota
+	dropComparing
+	dropRemoving
+)
+
+// NewDrop returns the op that drops a bucket in the partition c.Exchange.Partition. If it fails, some keys may be gone.
+func NewDrop(c DropConfig) *Drop { return &Drop{config: c} }
+
+// Progress implements Op.
+func (d *Drop) Progress() Progress {
+	first := d.config.Owners[0]
+	return Progress{Kind: KindDrop, Partition: d.config.Exchange.Partition, From: first, To: first}
+}
+
+// Step implements Op.
+func (d *Drop) Step(now time.Time, e replica.Event) (fx Effects) {
+	switch e.(type) {
+	case replica.Begin:
+		d.askOwners(&fx)
+	case replica.Tick:
+		d.stepExchange(now, d.exchange, e, &fx)
+	default:
+		d.calls.take(now, e, &fx)
+	}
+	for d.err == nil && d.waiting == 0 && d.exchange == nil && !fx.Finished {
+		d.advance(now, &fx)
+	}
+	fx.Tick, fx.Err, fx.Finished = d.tick, d.err, fx.Finished || d.err != nil
+	return fx
+}
+
+// advance begins what comes next, when nothing is under way.
+func (d *Drop) advance(now time.Time, fx *Effects) {
+	switch n := len(d.config.Owners); {
+	case d.stage == dropRemoving || d.empty == n:
+		fx.Finished = true
+	case len(d.slots) <= n/2:
+		d.fail(replica.Errorf(replica.KindUnavailable, "%d of %d owners can take part, and it needs a majority: %v", len(d.slots), n, d.refusal))
+	case d.stage == dropAsking:
+		// The first owner collects from all others, and then passes that on to all but the last.
+		slices.Sort(d.slots)
+		d.stage, d.peers = dropComparing, slices.Concat(d.slots[1:], d.slots[1:max(1, len(d.slots)-1)])
+	case len(d.peers) > 0:
+		c := d.config.Exchange
+		c.SelfSlot, c.PeerSlot, d.peers = d.slots[0], d.peers[0], d.peers[1:]
+		c.Self, c.Peer = d.config.Owners[c.SelfSlot], d.config.Owners[c.PeerSlot]
+		d.exchange = NewExchange(c)
+		d.stepExchange(now, d.exchange, replica.Begin{}, fx)
+	default:
+		d.stage, d.waiting = dropRemoving, len(d.slots)
+		for _, slot := range d.slots {
+			d.remove(dropPass{slot: slot, cut: d.cut}, fx)
+		}
+	}
+}
+
+func (d *Drop) fail(err *replica.Error) { d.err = describe(d.config.Exchange.Partition, "drop", err) }
+
+// dropPass is a pass over the bucket at one owner.
+type dropPass struct {
+	slot      int
+	from      string
+	cut, kept causal.Vector
+	isLast    bool
+}
+
+func (d *Drop) nextPage(p dropPass) replica.Send {
+	from := replica.Key{Type: d.config.Type, Bucket: d.config.Bucket, Key: p.from}
+	return replica.Send{To: d.config.Owners[p.slot], Message: replica.DropBucket{From: from, Cut: p.cut}}
+}
+
+// askOwners sends each owner a first page with an empty cut, which removes nothing.
+func (d *Drop) askOwners(fx *Effects) {
+	for slot, id := range d.config.Owners {
+		if !d.config.Up(id) {
+			d.refusal = replica.Errorf(replica.KindUnavailable, "member %v can't be reached", id)
+			continue
+		}
+		d.waiting++
+		d.calls.send(fx, d.nextPage(dropPass{slot: slot}), func(_ time.Time, m replica.Message, _ *Effects) {
+			d.waiting--
+			a, ok := m.(replica.DropBucketAnswer)
+			if !ok {
+				d.refusal = wrong(m)
+				return
+			}
+			d.slots, d.cut = append(d.slots, slot), d.cut.Join(a.Seen)
+			if a.Next == "" && len(a.Kept) == 0 {
+				d.empty++
+			}
+		})
+	}
+}
+
+// stepExchange passes an event to x, unless that has ended.
+func (d *Drop) stepExchange(now time.Time, x *Exchange, e replica.Event, fx *Effects) {
+	if x == nil || x != d.exchange {
+		return
+	}
+	inner := x.Step(now, e)
+	for _, s := range inner.Sends {
+		d.calls.send(fx, s, func(now time.Time, m replica.Message, fx *Effects) {
+			d.stepExchange(now, x, replica.Answer{Seq: s.Seq, Message: m}, fx)
+		})
+	}
+	if d.tick = inner.Tick; !inner.Finished {
+		return
+	}
+	d.exchange, d.tick, d.err = nil, time.Time{}, inner.Err
+	if d.err == nil && !x.Agreed() {
+		d.fail(replica.Errorf(replica.KindUnavailable, "an owner has a damaged record that is not restored yet"))
+	}
+}
+
+// remove goes on with a pass.
+func (d *Drop) remove(p dropPass, fx *Effects) {
+	d.calls.send(fx, d.nextPage(p), func(_ time.Time, m replica.Message, fx *Effects) {
+		a, ok := m.(replica.DropBucketAnswer)
+		switch p.from, p.kept = a.Next, p.kept.Join(a.Kept); {
+		case !ok:
+			d.fail(wrong(m))
+		case p.from != "":
+			d.remove(p, fx)
+		case len(p.kept) > 0 && !p.isLast:
+			d.remove(dropPass{slot: p.slot, cut: p.kept, isLast: true}, fx)
+		default:
+			d.waiting--
+		}
+	})
+}

@@ -1,0 +1,102 @@
+package upkeep
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/handoff"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// NewDrop returns the op that drops a bucket in partition p. The bucket's type must exist in agreed.
+func NewDrop(c Config, agreed *state.State, p ring.PartitionID, bucket replica.Key, up func(ring.MemberID) bool) *handoff.Drop {
+	return handoff.NewDrop(handoff.DropConfig{
+		Type: bucket.Type, Bucket: bucket.Bucket, Owners: agreed.Ring.Owners(p)[:agreed.BucketTypes[bucket.Type].N],
+		Up: func(id ring.MemberID) bool { return id == c.Self || up(id) },
+		Exchange: handoff.ExchangeConfig{
+			Partition: p, Replicas: agreed.Ring.Replicas(), Leaves: c.leaves(agreed.Ring), Sending: c.Sending,
+			SecondLook: c.SecondLook / 10, // somebody waits, and under load each partition has several such pauses
+		},
+	})
+}
+
+// clearing removes what this member stores of deleted bucket types, and then tells the cluster.
+type clearing struct {
+	// settled is an agreed state that waits for nothing from this member.
+	settled *state.State
+	running bool
+	due     time.Time
+}
+
+// clearsAtOnce is how many vnodes remove keys at a time, and so share a sync.
+const clearsAtOnce = 4
+
+func (m *Machine) startClearing() {
+	c, agreed := &m.clearing, m.agreed()
+	if c.running || c.settled == agreed || m.now.Before(c.due) {
+		return
+	}
+	var held []replica.ClearType
+	for _, name := range slices.Sorted(maps.Keys(agreed.DeletedTypes)) {
+		if deleted := agreed.DeletedTypes[name]; slices.Contains(deleted.Holders, m.config.Self) {
+			held = append(held, replica.ClearType{Name: name, Number: deleted.Number})
+		}
+	}
+	if len(held) == 0 {
+		c.settled = agreed
+		return
+	}
+	c.running = true
+	each(1, held, m.clearType, func() { c.running, c.due = false, m.now.Add(m.config.Pace.Refill) })
+}
+
+// clearType asks the vnodes of all partitions, because any of them may have hints or the objects of a former slot.
+func (m *Machine) clearType(page replica.ClearType, then func()) {
+	isClear := true
+	each(clearsAtOnce, partitions(m.ring()), func(p ring.PartitionID, done func()) {
+		m.work(p, page, func(ok bool) {
+			isClear = isClear && ok
+			done()
+		})
+	}, func() {
+		if !isClear {
+			then()
+			return
+		}
+		maps.DeleteFunc(m.damage.records, func(r record, _ *restore) bool { return r.key.Type == page.Name })
+		cleared := state.TypeCleared{Name: page.Name, Number: page.Number, By: m.config.Self}
+		m.propose(state.Command{TypeCleared: &cleared}, func(error) { then() })
+	})
+}
+
+// emptied frees the disk space of the buckets from which the vnodes have removed much.
+type emptied struct {
+	buckets map[record]bool // their keys name no key
+	running bool
+	// due is a while after the last removal, so that a drop is not slowed down, and each table is written once.
+	due time.Time
+}
+
+// emptiedMax bounds emptied.buckets. The space of further buckets comes back with ordinary compactions.
+const emptiedMax = 1 << 16
+
+func (m *Machine) noteEmptied(p ring.PartitionID, k replica.Key) {
+	if e := &m.emptied; len(e.buckets) < emptiedMax {
+		e.buckets[record{p, replica.Key{Type: k.Type, Bucket: k.Bucket}}], e.due = true, m.now.Add(m.config.Pace.Refill)
+	}
+}
+
+func (m *Machine) startReclaimingBuckets() {
+	e := &m.emptied
+	if e.running || len(e.buckets) == 0 || m.now.Before(e.due) {
+		return
+	}
+	e.running = true
+	each(1, slices.SortedFunc(maps.Keys(e.buckets), record.compare), func(b record, done func()) {
+		delete(e.buckets, b)
+		m.do(Reclaim{Partition: b.partition, Bucket: b.key}, func(Done) { done() })
+	}, func() { e.running = false })
+}

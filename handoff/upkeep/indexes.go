@@ -1,0 +1,72 @@
+package upkeep
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// indexing has this member's vnodes build their secondary indexes, one after the other. All members go through the
+// partitions in the same order, so the number of those that can answer a query grows evenly.
+type indexing struct {
+	// indexes has the indexes of each bucket type that has some, in the agreed state of.
+	indexes map[string]replica.Indexes
+	of      *state.State
+	// pending has the partitions whose vnodes may have an index to build or to remove.
+	pending map[ring.PartitionID]bool
+	running bool
+	due     time.Time
+}
+
+// startIndexing visits the pending partitions. All are pending when the indexes have changed.
+func (m *Machine) startIndexing() {
+	x := &m.indexing
+	if x.follow(m.agreed()) {
+		for _, p := range partitions(m.ring()) {
+			x.pending[p] = true
+		}
+	}
+	if x.running || len(x.pending) == 0 || m.now.Before(x.due) {
+		return
+	}
+	x.running = true
+	each(1, slices.Sorted(maps.Keys(x.pending)), func(p ring.PartitionID, done func()) {
+		delete(x.pending, p)
+		m.work(p, replica.BuildIndexes{}, func(ok bool) {
+			if !ok {
+				x.pending[p], x.due = true, m.now.Add(m.config.Pace.Restore)
+			}
+			done()
+		})
+	}, func() { x.running = false })
+}
+
+// follow notes the indexes of an agreed state, and reports whether they have changed.
+func (x *indexing) follow(agreed *state.State) bool {
+	if x.of == agreed {
+		return false
+	}
+	before := x.indexes
+	x.of, x.indexes = agreed, make(map[string]replica.Indexes)
+	for name, t := range agreed.BucketTypes {
+		if t.Indexes != "" {
+			x.indexes[name] = t.Indexes
+		}
+	}
+	return !maps.Equal(before, x.indexes)
+}
+
+// work sends a message to this member's vnode of p until that is done, or fails.
+func (m *Machine) work(p ring.PartitionID, page replica.Message, then func(ok bool)) {
+	askOwn(m, p, page, func(a replica.WorkAnswer, ok bool) {
+		if ok && !a.Done {
+			m.work(p, page, then)
+		} else {
+			then(ok)
+		}
+	})
+}

@@ -1,0 +1,33 @@
+package http
+
+import (
+	"net/http"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+)
+
+var paramWithKeys = &param{
+	name: "with_keys", schema: boolean, doc: "Deletes the type even if it has keys.",
+	set: func(o *options, v string) (err error) { o.withKeys, err = parseBool(v); return err },
+}
+
+// dropBucket has a path of its own. As a DELETE of the bucket, it would be what a client sends for the key "..".
+func dropBucket(x *exchange) error {
+	_, err := do[*ringdv1.DropBucketResponse](x, &ringdv1.DropBucketRequest{BucketType: x.names.bucketType, Bucket: []byte(x.names.bucket)})
+	if err == nil {
+		x.sendStatus(http.StatusNoContent)
+	}
+	return err
+}
+
+type deletedType struct {
+	WaitsFor []string `json:"waits_for,omitempty" doc:"The members that still have keys to remove. Once there is none, the name can be used again."`
+}
+
+func deleteBucketType(x *exchange) error {
+	got, err := do[*ringdv1.DeleteBucketTypeResponse](x, &ringdv1.DeleteBucketTypeRequest{BucketType: x.names.bucketType, WithKeys: x.options.withKeys})
+	if err != nil {
+		return err
+	}
+	return x.sendJSON(http.StatusOK, deletedType{got.WaitsFor})
+}

@@ -1,0 +1,91 @@
+package http
+
+import (
+	"encoding/json"
+	"net/http"
+
+	"google.golang.org/protobuf/proto"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+)
+
+var (
+	paramIndex = &param{
+		name: "index", schema: text, doc: "The name of an index of the bucket type.",
+		set: func(o *options, v string) error { o.index = v; return needText(v) },
+	}
+	// conditionParams say which entries of an index match.
+	conditionParams = []*param{
+		{
+			name: "equal", schema: text, doc: "Matches this text, and numbers of the same value.",
+			set: func(o *options, v string) error { o.equal = []byte(v); return nil },
+		},
+		{
+			name: "prefix", schema: text, doc: "Matches the texts that begin with this.",
+			set: func(o *options, v string) error { o.prefix = []byte(v); return nil },
+		},
+		{
+			name: "from", schema: text, doc: "The lowest term that matches.",
+			set: func(o *options, v string) error { o.start = []byte(v); return nil },
+		},
+		{
+			name: "to", schema: text, doc: "The highest term that matches.",
+			set: func(o *options, v string) error { o.end = []byte(v); return nil },
+		},
+		{
+			name: "as_text", schema: boolean, doc: "Compares from and to as texts, even if they read as numbers.",
+			set: func(o *options, v string) (err error) { o.asText, err = parseBool(v); return err },
+		},
+		{
+			name: "key_prefix", schema: text, doc: "Only keys that begin with this.",
+			set: func(o *options, v string) error { o.keyPrefix = []byte(v); return nil },
+		},
+	}
+)
+
+type queryPage struct {
+	Items  []queryItem `json:"items" doc:"There may be fewer than the limit, or none, although more follow."`
+	Cursor string      `json:"cursor,omitempty" doc:"Where the next page begins. Only the last page has none."`
+}
+
+type queryItem struct {
+	rangeItem
+	Term any `json:"term" doc:"A text or a number. A key comes once for each term that matches."`
+}
+
+func queryIndex(x *exchange) error {
+	o := &x.options
+	got, err := do[*ringdv1.QueryResponse](x, &ringdv1.QueryRequest{
+		BucketType: x.names.bucketType, Bucket: []byte(x.names.bucket), Index: o.index,
+		Equal: o.equal, Prefix: o.prefix, From: o.start, To: o.end, AsText: o.asText, KeyPrefix: o.keyPrefix,
+		Reverse: o.reverse, Limit: o.limit, Values: o.values, Cursor: o.cursor, R: o.r, Timeout: o.timeout,
+	})
+	if err != nil {
+		return err
+	}
+	if err := x.reserveAnswer(proto.Size(got)); err != nil {
+		return err
+	}
+	out := queryPage{Items: make([]queryItem, len(got.Items)), Cursor: cursorText(got.Cursor)}
+	for i, item := range got.Items {
+		out.Items[i] = queryItem{rangeItemOf(item.Key, item.Siblings, item.Context), string(item.Term)}
+		if item.IsNumber {
+			out.Items[i].Term = json.Number(item.Term)
+		}
+	}
+	return x.sendJSON(http.StatusOK, out)
+}
+
+type indexProgress struct {
+	Ready      uint32 `json:"ready" doc:"How many of the partitions can answer a query."`
+	Partitions uint32 `json:"partitions"`
+	WaitsFor   string `json:"waits_for,omitempty" doc:"Why one of the others can't."`
+}
+
+func getIndexProgress(x *exchange) error {
+	got, err := do[*ringdv1.IndexProgressResponse](x, &ringdv1.IndexProgressRequest{BucketType: x.names.bucketType, Index: x.options.index})
+	if err != nil {
+		return err
+	}
+	return x.sendJSON(http.StatusOK, indexProgress{got.Ready, got.Partitions, got.WaitsFor})
+}

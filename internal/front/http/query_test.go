@@ -1,0 +1,28 @@
+package http_test
+
+import "testing"
+
+func TestQueriesAndDrops(t *testing.T) {
+	bucket := "/v1/types/indexed/buckets/" + fresh()
+	query := "GET " + bucket + "/query?index=n"
+	for key, value := range map[string]string{"a": `{"n":10}`, "b": `{"n":"9"}`, "c": `{"n":""}`} {
+		send(t, "PUT "+bucket+"/keys/"+key, value).is(204)
+	}
+	send(t, query+"&from=9&to=10", "").isExactly(200, `{"items":[{"key":"b","term":"9"},{"key":"a","term":10}]}`)
+	send(t, query+"&equal=", "").isExactly(200, `{"items":[{"key":"c","term":""}]}`)
+	first := send(t, query+"&from=0&limit=1&values=true", "").is(200, `"siblings"`)
+	send(t, query+"&from=0&cursor="+first.field("cursor"), "").isExactly(200, `{"items":[{"key":"a","term":10}]}`)
+	progress := send(t, "GET /v1/types/indexed/index-progress?index=n", "").is(200)
+	equal(t, "the partitions that are ready", progress.field("ready"), progress.field("partitions"))
+
+	send(t, query+"&from=1&cursor="+first.field("cursor"), "").is(400, "another bucket, range or order")
+	send(t, query+"&from=10&to=9", "").is(400, "from is the lower bound")
+	send(t, query+"&equal=1&to=9", "").is(400, "can't be combined")
+	send(t, query+"ame", "").is(400, "has no index")
+	send(t, "GET "+bucket+"/query", "").is(400, "is missing")
+
+	send(t, "POST /v1/types/indexed/delete", "").is(412, "with_keys")
+	send(t, "POST /v1/types/missing/delete?with_keys=true", "").is(404)
+	send(t, "POST "+bucket+"/drop", "").is(204)
+	send(t, query, "").isExactly(200, `{"items":[]}`)
+}

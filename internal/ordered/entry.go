@@ -1,0 +1,61 @@
+package ordered
+
+import (
+	"slices"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/term"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+)
+
+// Entry is a key of a Listing.
+type Entry struct {
+	Key string
+	// Term is the term under which an index lists the key.
+	Term term.Term
+	// Object is what the owners have of the key, or of one part of it. It may lack the values unless the query asks for them.
+	Object causal.Object
+	// MustRead says that the caller has to read the key by itself, and to pass the result to [Query.Confirm].
+	MustRead bool
+
+	name string // Key, or the name of the entry in the index
+	code term.Code
+}
+
+// entryOf returns the entry for a record. It reports false if the record is known not to belong in the listing.
+func (q *Query) entryOf(part quorum.Part, now int64) (Entry, bool) {
+	t := &q.Type
+	name := t.Object(replica.Key{Key: part.Name})
+	e := Entry{Key: name, Object: part.Object, name: name}
+	if q.Index != "" && !q.mayMatch(&e) {
+		return e, false
+	}
+	shown := causal.Fold(part.Object, causal.FoldOptions{LastWriteWins: t.LastWriteWins, Now: now})
+	if part.Unconfirmed || !shown.Live() {
+		// The owners of a strict key also have to agree that its value has expired.
+		e.MustRead = part.Unconfirmed || t.Linearizable
+		return e, e.MustRead
+	}
+	e.MustRead = e.MustRead || q.Values && slices.ContainsFunc(shown.Siblings, func(s causal.Sibling) bool { return s.Apart })
+	return e, true
+}
+
+// mayMatch completes an entry of an index from its name, and reports whether the query may want it.
+func (q *Query) mayMatch(e *Entry) bool {
+	var isWhole bool
+	e.code, e.Key, _ = term.CutEntry(e.name) // the owner has parsed it too
+	e.Term, isWhole = e.code.Term()
+	// Among several siblings, the one with the term may be expired, or hidden by a newer one.
+	e.MustRead = !isWhole || len(e.Object.Siblings) > 1
+	return q.Keys.Contains(e.Key) && (!isWhole || q.Where.Wants(e.Term, e.code))
+}
+
+// Confirm reports whether an entry belongs in the listing, given what a client would see of its key. It completes the Term.
+func (q *Query) Confirm(e *Entry, shown causal.Object) (ok bool) {
+	if q.Index == "" || !e.MustRead {
+		return shown.Live()
+	}
+	e.Term, ok = q.Where.Find(term.ValuesOf(shown.Siblings).Terms(q.Index), e.code)
+	return ok
+}

@@ -1,0 +1,156 @@
+package request
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// Dropper is a Member that drops buckets and deletes bucket types.
+type Dropper interface {
+	// DropBucket removes the keys that a bucket has in one partition, without tombstones.
+	DropBucket(ctx context.Context, p ring.PartitionID, bucket replica.Key) error
+	// Change applies the command that change makes of the newest agreed state.
+	Change(ctx context.Context, change func(*state.State) (state.Command, error)) error
+}
+
+const (
+	// dropParallel is how many steps of a drop run at a time. Other requests wait behind a page of each.
+	dropParallel = 16
+	// A step of a drop is repeated for dropPatience, which outlasts an exchange whose other member has failed.
+	dropPatience = 20 * time.Second
+	dropPause    = 100 * time.Millisecond
+	// clearedWithin is how long the deletion of a bucket type waits for the members.
+	clearedWithin = 3 * time.Second
+)
+
+func (c *Core) dropBucket(ctx context.Context, r *ringdv1.DropBucketRequest) (*ringdv1.DropBucketResponse, error) {
+	dropper, ok := c.member.(Dropper)
+	if !ok {
+		return nil, ErrUnknown
+	}
+	agreed, err := c.state()
+	if err != nil {
+		return nil, err
+	}
+	bucket, err := BucketFrom(r.BucketType, r.Bucket, agreed.Settings)
+	if err != nil {
+		return nil, err
+	}
+	t, err := c.member.BucketType(ctx, bucket.Type)
+	if err := cmp.Or(err, agreed.CheckAllCanDrop()); err != nil {
+		return nil, err
+	}
+	if t.NeedsTombstones() {
+		err = c.deleteEachKey(ctx, t, r.Bucket)
+	} else {
+		err = c.insistOnEach(ctx, agreed.Ring.Partitions(), func(ctx context.Context, p int) error {
+			return dropper.DropBucket(ctx, ring.PartitionID(p), bucket)
+		})
+	}
+	if err != nil {
+		e := replica.Errorf(replica.KindUnavailable, "the drop has not ended, so some keys may be gone and others not: %v", err)
+		e.MaybeApplied = true
+		return nil, e
+	}
+	return new(ringdv1.DropBucketResponse), nil
+}
+
+// insistOnEach takes n steps side by side, and repeats those that fail. It ends when one has failed for dropPatience.
+func (c *Core) insistOnEach(ctx context.Context, n int, step func(ctx context.Context, i int) error) error {
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	c.workers.eachUpTo(dropParallel, n, func(i int) {
+		for began := clock.Now(); ctx.Err() == nil; clock.Sleep(ctx, dropPause) {
+			err := step(ctx, i)
+			if err == nil {
+				return
+			}
+			if state.IsRefusal(err) || time.Since(began) > dropPatience {
+				stop(err)
+			}
+		}
+	})
+	return context.Cause(ctx)
+}
+
+// deleteEachKey drops a bucket as a client could, but at majorities of the owners whatever the type's defaults are.
+func (c *Core) deleteEachKey(ctx context.Context, t replica.BucketType, bucket []byte) error {
+	list := &ringdv1.ListKeysRequest{BucketType: t.Name, Bucket: bucket, R: CountTo(replica.Quorum)}
+	options := &ringdv1.WriteOptions{W: CountTo(replica.Quorum), Sloppy: new(false)}
+	return c.listKeys(ctx, list, func(ctx context.Context, page *ringdv1.ListKeysResponse) error {
+		return c.insistOnEach(ctx, len(page.Keys), func(ctx context.Context, i int) error {
+			key := &ringdv1.Key{BucketType: t.Name, Bucket: bucket, Key: page.Keys[i]}
+			if t.Data.Kind != crdt.None {
+				return c.clearWhole(ctx, key, options)
+			}
+			_, err := c.delete(ctx, &ringdv1.DeleteRequest{Key: key, Options: options})
+			return err
+		})
+	})
+}
+
+// clearWhole clears an object of a data type, of any size.
+func (c *Core) clearWhole(ctx context.Context, key *ringdv1.Key, options *ringdv1.WriteOptions) error {
+	r := &ringdv1.UpdateRequest{Key: key, Options: options, Cursor: []byte{}, Changes: []*ringdv1.Change{{Change: &ringdv1.Change_Clear{Clear: true}}}}
+	for {
+		done, err := c.update(ctx, r)
+		if r.Cursor = done.GetCursor(); len(r.Cursor) == 0 {
+			return err
+		}
+	}
+}
+
+func (c *Core) deleteBucketType(ctx context.Context, r *ringdv1.DeleteBucketTypeRequest) (*ringdv1.DeleteBucketTypeResponse, error) {
+	dropper, ok := c.member.(Dropper)
+	if !ok {
+		return nil, ErrUnknown
+	}
+	if _, err := c.state(); err != nil {
+		return nil, err
+	}
+	name, err := typeFrom(r.BucketType)
+	if err != nil {
+		return nil, err
+	}
+	command := state.Command{DeleteBucketType: &state.DeleteBucketType{Name: name}}
+	if err := dropper.Change(ctx, func(agreed *state.State) (state.Command, error) {
+		// A refused command must stay out of the log, because a member of an older release ends when it can't read one.
+		_, err := agreed.Apply(command)
+		if _, wasDeleted := agreed.DeletedTypes[name]; wasDeleted && replica.KindOf(err) == replica.KindNotFound {
+			return state.Command{}, nil
+		}
+		if err == nil && !r.WithKeys && agreed.Ring.HasOwners() {
+			err = c.checkNoKeys(ctx, name)
+		}
+		return command, err
+	}); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, clearedWithin)
+	defer cancel()
+	for {
+		if holders := c.member.State().HoldersOfDeleted(name); len(holders) == 0 || !clock.Sleep(ctx, dropPause) {
+			return &ringdv1.DeleteBucketTypeResponse{WaitsFor: holders}, nil
+		}
+	}
+}
+
+func (c *Core) checkNoKeys(ctx context.Context, bucketType string) error {
+	list := &ringdv1.ListBucketsRequest{BucketType: bucketType, R: CountTo(replica.Quorum)}
+	return c.listBuckets(ctx, list, func(_ context.Context, page *ringdv1.ListBucketsResponse) error {
+		if len(page.Buckets) == 0 {
+			return nil
+		}
+		e := replica.Errorf(replica.KindPrecondition, "bucket type %q has keys, such as in bucket %q: set with_keys to delete them too", bucketType, page.Buckets[0])
+		e.Field = "with_keys"
+		return e
+	})
+}

@@ -1,0 +1,53 @@
+package term
+
+import (
+	"encoding/binary"
+	"strconv"
+	"strings"
+)
+
+// numberBytesMax is the length of the longest text that counts as a number.
+const numberBytesMax = 100
+
+// numberCode returns what all codes of one number begin with. It reports false unless text is a number as JSON writes it,
+// with an exponent that fits into 16 bits.
+func numberCode(text string) (Code, bool) {
+	digits, isNegative := strings.CutPrefix(text, "-")
+	if digits == "" || len(text) > numberBytesMax || !isDigits(digits[:1]) {
+		return "", false
+	}
+	var exponent int64
+	if i := strings.IndexAny(digits, "eE"); i >= 0 {
+		var err error
+		if exponent, err = strconv.ParseInt(digits[i+1:], 10, 16); err != nil {
+			return "", false
+		}
+		digits = digits[:i]
+	}
+	whole, fraction, hasPoint := strings.Cut(digits, ".")
+	if !isDigits(whole) || hasPoint && !isDigits(fraction) || len(whole) > 1 && whole[0] == '0' {
+		return "", false
+	}
+	digits = strings.TrimLeft(whole+fraction, "0")
+	exponent += int64(len(digits) - len(fraction))
+	var space [32]byte // no allocation for most numbers
+	return Code(appendNumber(append(space[:0], kindNumber...), isNegative, strings.TrimRight(digits, "0"), exponent)), true
+}
+
+func isDigits(s string) bool { return s != "" && strings.Trim(s, "0123456789") == "" }
+
+// appendNumber appends the number 0.digits × 10^exponent: its sign, its exponent (4), its digits and an end, all inverted if
+// it is negative. No digit is lost, as it would be in a float64, so ids of 64 bits stay apart.
+func appendNumber(dst []byte, isNegative bool, digits string, exponent int64) []byte {
+	const zero, positive, bias, end = 0x80, 0x81, 0x80808080, 0x01
+	if digits == "" {
+		return append(dst, zero)
+	}
+	from := len(dst)
+	dst = binary.BigEndian.AppendUint32(append(dst, positive), uint32(bias+exponent))
+	dst = append(append(dst, digits...), end)
+	for i := from; isNegative && i < len(dst); i++ {
+		dst[i] = ^dst[i]
+	}
+	return dst
+}

@@ -1,0 +1,62 @@
+package term
+
+import (
+	"strings"
+
+	"github.com/ringd/ringd/sortkey"
+)
+
+// Term is a text or a number under which an index lists a key.
+type Term struct {
+	// Text is the text, or the number as it was written.
+	Text     string
+	IsNumber bool
+}
+
+// Code is the place of a term in an index. Codes sort by their bytes: first numbers by their value, then texts. A text that
+// reads as a number has a place among both, because metadata and the cells of a table have no other way to hold a number.
+//
+//	'n', the number (see appendNumber), 'n' or 't' for the kind of the term, its Text
+//	't', the first textBytesMax bytes of the text
+type Code string
+
+const (
+	kindNumber = "n"
+	kindText   = "t"
+	// textBytesMax keeps entries small. Longer texts share a code if they begin alike, and a query reads their values.
+	textBytesMax = 256
+)
+
+// appendCodes appends the places of t.
+func (t Term) appendCodes(dst []Code) []Code {
+	kind := kindNumber
+	if !t.IsNumber {
+		kind, dst = kindText, append(dst, textCode(t.Text))
+	}
+	if n, ok := numberCode(t.Text); ok {
+		dst = append(dst, n+Code(kind)+Code(t.Text))
+	}
+	return dst
+}
+
+func textCode(text string) Code { return Code(kindText + text[:min(len(text), textBytesMax)]) }
+
+func (c Code) isAmongNumbers() bool { return strings.HasPrefix(string(c), kindNumber) }
+
+// Term returns the term that has the code c. It reports false if only the value can tell, because c may be cut short.
+func (c Code) Term() (Term, bool) {
+	if text, ok := strings.CutPrefix(string(c), kindText); ok {
+		return Term{Text: text}, len(text) < textBytesMax
+	}
+	i := strings.LastIndexAny(string(c), kindNumber+kindText) // no number is written with these letters
+	return Term{Text: string(c[i+1:]), IsNumber: i > 0 && c[i:i+1] == kindNumber}, i > 0
+}
+
+// Entry returns the name of the entry that lists key at c. Names sort by code, and then by key.
+func (c Code) Entry(key string) string { return string(sortkey.Append(nil, []byte(c))) + key }
+
+// CutEntry is the inverse of [Code.Entry].
+func CutEntry(name string) (_ Code, key string, _ error) {
+	code, rest, err := sortkey.Cut([]byte(name))
+	return Code(code), string(rest), err
+}

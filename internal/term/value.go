@@ -1,0 +1,92 @@
+package term
+
+import (
+	"bytes"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"github.com/tidwall/gjson"
+
+	"github.com/ringd/ringd/causal"
+)
+
+// metaPrefix begins the name of an index of a metadata entry. Any other name is the path of a field in JSON.
+const metaPrefix = "meta:"
+
+// Values are the values of an object, prepared for looking up their terms.
+type Values []value
+
+type value struct {
+	meta []causal.Meta
+	json gjson.Result // zero if the value is no JSON
+}
+
+// ValuesOf returns the values among the siblings, none of which may be apart.
+func ValuesOf(siblings []causal.Sibling) (values Values) {
+	for i := range siblings {
+		s := &siblings[i]
+		if s.Tombstone {
+			continue
+		}
+		v := value{meta: s.Meta}
+		// gjson takes malformed texts too, and its own check has no limit of depth.
+		if text := bytes.TrimPrefix(s.Value, []byte("\ufeff")); json.Valid(text) {
+			v.json = gjson.ParseBytes(text)
+		}
+		values = append(values, v)
+	}
+	return values
+}
+
+// Terms returns the terms that the values have for an index.
+func (values Values) Terms(index string) (terms []Term) {
+	name, isMeta := strings.CutPrefix(index, metaPrefix)
+	for i := range values {
+		if !isMeta {
+			terms = appendField(terms, values[i].json, index)
+			continue
+		}
+		for _, m := range values[i].meta {
+			if strings.EqualFold(m.Key, name) { // HTTP does not keep the case of a header's name
+				terms = append(terms, Term{Text: m.Value})
+			}
+		}
+	}
+	return terms
+}
+
+// Codes returns the places of the terms, in order and without repeats.
+func Codes(terms []Term) (codes []Code) {
+	for _, t := range terms {
+		codes = t.appendCodes(codes)
+	}
+	slices.Sort(codes)
+	return slices.Compact(codes)
+}
+
+// appendField appends the terms at a path below v. An array stands for each of its elements. A dot in the path leads into an
+// object, or is part of a field's name.
+func appendField(terms []Term, v gjson.Result, path string) []Term {
+	switch {
+	case v.IsArray():
+		for _, element := range v.ForEach {
+			if !element.IsArray() { // each level would read all levels below it again
+				terms = appendField(terms, element, path)
+			}
+		}
+	case v.IsObject() && path != "":
+		for name, field := range v.ForEach {
+			if rest, ok := strings.CutPrefix(path, name.Str); ok && (rest == "" || rest[0] == '.' && rest != ".") {
+				terms = appendField(terms, field, strings.TrimPrefix(rest, "."))
+			}
+		}
+	case path != "":
+	case v.Type == gjson.String:
+		terms = append(terms, Term{Text: v.Str})
+	case v.Type == gjson.Number || v.IsBool():
+		_, isNumber := numberCode(v.Raw)
+		terms = append(terms, Term{Text: v.Raw, IsNumber: isNumber})
+	}
+	return terms
+}

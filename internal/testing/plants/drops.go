@@ -1,0 +1,47 @@
+package plants
+
+// backAfterDrop matches the violations of drops.
+var backAfterDrop = []string{"was dropped, and is back"}
+
+var drops = []Plant{
+	{
+		Name:    "drop-without-a-majority",
+		Mistake: "a drop is content with one owner",
+		Edits: []Edit{{
+			File: "handoff/drop.go",
+			Old:  "len(d.slots) <= n/2",
+			New:  "len(d.slots) == 0",
+		}},
+		Simulated: &Simulated{Indexes: true, Violations: backAfterDrop},
+	},
+	{
+		Name:    "drop-keeps-unseen-values",
+		Mistake: "a drop leaves the values that no owner's seen covers",
+		Edits: []Edit{{
+			File: "handoff/drop.go",
+			Old:  "len(p.kept) > 0 && !p.isLast",
+			New:  "false",
+		}},
+		Simulated: &Simulated{Indexes: true, Violations: backAfterDrop},
+	},
+	{
+		Name:    "deleted-type-keeps-its-hints",
+		Mistake: "a member confirms the deletion of a bucket type, and still has hints of it",
+		Edits: []Edit{{
+			File: "vnode/deletedtypes.go",
+			Old:  "slot < p.x.ring.Replicas()",
+			New:  "false",
+		}},
+		Simulated: &Simulated{Indexes: true, Violations: append([]string{"has work left"}, backAfterDrop...)},
+	},
+	{
+		Name:    "deleted-name-is-free-at-once",
+		Mistake: "the name of a deleted bucket type is used again while members still have its keys",
+		Edits: []Edit{{
+			File: "cluster/state/deletedtypes.go",
+			Old:  "ok && !m.Gone {\n\t\t\tnames",
+			New:  "ok && m.Gone {\n\t\t\tnames",
+		}},
+		Simulated: &Simulated{Indexes: true, Violations: backAfterDrop},
+	},
+}

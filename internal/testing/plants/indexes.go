@@ -1,0 +1,67 @@
+package plants
+
+// wrongQuery and wrongIndex match the violations of queries, and of the indexes on disk.
+var wrongQuery, wrongIndex = []string{"the query of "}, []string{"differ from those built anew"}
+
+var indexes = []Plant{
+	{
+		Name:    "query-believes-one-owner",
+		Mistake: "a query takes an entry that only one owner has, although another has a newer value",
+		Edits: []Edit{{
+			File: "quorum/ranges.go",
+			Old:  "Part{Object: listed, Unconfirmed: true}",
+			New:  "Part{Object: listed}",
+		}},
+		Simulated: &Simulated{Indexes: true, Violations: wrongQuery},
+	},
+	{
+		Name:    "query-needs-all-owners",
+		Mistake: "a query leaves out an entry that one of the owners lacks",
+		Edits: []Edit{{
+			File: "quorum/ranges.go",
+			Old:  "Part{Object: listed, Unconfirmed: true}",
+			New:  "Part{}",
+		}},
+		Simulated: &Simulated{Indexes: true, Violations: wrongQuery},
+	},
+	{
+		Name:    "query-of-a-half-built-index",
+		Mistake: "a vnode answers queries before it has indexed its older objects",
+		Edits: []Edit{{
+			File: "vnode/termstatus.go",
+			Old:  "if p.indexes[i].isBuilding() {",
+			New:  "if false {",
+		}},
+		Simulated: &Simulated{Indexes: true, Violations: wrongQuery},
+	},
+	{
+		Name:    "index-misses-unread-stores",
+		Mistake: "an owner overwrites an indexed object without reading it, and leaves its entries as they are",
+		Edits: []Edit{{
+			File: "vnode/unread.go",
+			Old:  " || len(t.indexes) > 0",
+			New:  "",
+		}},
+		Simulated: &Simulated{Indexes: true, Violations: wrongIndex},
+	},
+	{
+		Name:    "index-misses-filled-objects",
+		Mistake: "objects of a move that outlive their batch in a crash get no entries",
+		Edits: []Edit{{
+			File: "vnode/check.go",
+			Old:  "p.changeTerms(k, t.indexes, causal.Object{}, o)",
+			New:  "nil",
+		}},
+		Simulated: &Simulated{Indexes: true, Violations: wrongIndex},
+	},
+	{
+		Name:    "index-is-built-after-a-restart",
+		Mistake: "a vnode that starts takes a half-built index for built",
+		Edits: []Edit{{
+			File: "vnode/termstatus.go",
+			Old:  "bytes.Clone(parts[2])",
+			New:  "nil",
+		}},
+		Simulated: &Simulated{Indexes: true, Violations: wrongIndex},
+	},
+}

@@ -1,0 +1,184 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/handoff/upkeep"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+const (
+	scratchKeys  = 8
+	scratchPause = 200 * time.Millisecond
+)
+
+// scratch is the workload of a bucket that is emptied again and again: by a drop, or by deleting its type and creating it anew. It
+// does one thing at a time, and each value is written once. No value that was acknowledged before may be read afterwards.
+type scratch struct {
+	w           *world
+	of          replica.BucketType
+	deletesType bool
+	writes      int
+	// acknowledged has all such values in order. The first of them, as many as gone says, were dropped.
+	acknowledged []string
+	gone         int
+	// last has the value that each key must have, if that is known.
+	last map[replica.Key]string
+	// isEmptying is set from the beginning of a drop until its end.
+	isEmptying bool
+}
+
+// runScratches begins one workload of each kind. A recovery may undo a deletion, so runs with one have neither.
+func (w *world) runScratches() {
+	if !w.hasIndexes() || slices.Contains(w.faults.kinds, FaultRecovery) {
+		return
+	}
+	for i := range 2 {
+		s := &scratch{w: w, of: replica.BucketType{Name: fmt.Sprint("d", i)}, deletesType: i == 1, last: make(map[replica.Key]string)}
+		w.scratches = append(w.scratches, s)
+		s.create()
+	}
+}
+
+func (s *scratch) key(i int) replica.Key {
+	return replica.Key{Type: s.of.Name, Bucket: bucket, Key: fmt.Sprint("k", i)}
+}
+
+func (s *scratch) soon(do func()) { s.w.after(s.w.upTo(scratchPause), do) }
+
+// create creates the type as soon as its name is free.
+func (s *scratch) create() {
+	w := s.w
+	s.of = replica.NewBucketType(s.of.Name, w.config.Replicas)
+	if s.of.Indexes = w.drawIndexes(); w.chance(30) {
+		s.of.N = 2
+	}
+	if len(w.agreed.state.HoldersOfDeleted(s.of.Name)) > 0 {
+		s.soon(s.create)
+		return
+	}
+	if err := w.agreed.apply(state.Command{CreateBucketType: new(s.of)}); err != nil {
+		w.check.violate("bucket type %s is refused: %v", s.of.Name, err)
+	}
+	if len(s.acknowledged) > 0 {
+		w.reach("drop: name of a deleted type used again")
+	}
+	s.emptied()
+}
+
+func (s *scratch) emptied() {
+	s.w.log("the bucket of %s is empty", s.of.Name)
+	s.gone, s.isEmptying = len(s.acknowledged), false
+	clear(s.last)
+	s.soon(s.step)
+}
+
+func (s *scratch) step() {
+	w := s.w
+	switch {
+	case w.healed:
+	case !w.chance(4):
+		k := s.key(w.rng.IntN(scratchKeys))
+		s.read(k, func(found quorum.Result) {
+			if found.Err == nil && w.chance(50) {
+				s.write(replica.Write{Key: k, Context: found.Context, Request: w.newRequestID()})
+			} else {
+				s.soon(s.step)
+			}
+		})
+	case s.deletesType:
+		s.isEmptying = w.agreed.apply(state.Command{DeleteBucketType: &state.DeleteBucketType{Name: s.of.Name}}) == nil
+		s.create()
+	default:
+		s.isEmptying = true
+		s.drop(0)
+	}
+}
+
+// read reads a key from a majority, and judges the values.
+func (s *scratch) read(k replica.Key, then func(quorum.Result)) {
+	s.w.get(k, func(found quorum.Result) {
+		values := valuesOf(found.Object)
+		if last, ok := s.last[k]; ok && found.Err == nil && !slices.Contains(values, last) {
+			s.w.check.violate("%q: lost %s, which was written after the drop: it has %q", k, last, values)
+		}
+		for _, v := range values {
+			if slices.Contains(s.acknowledged[:s.gone], v) {
+				s.w.check.violate("%q of partition %d: %s was dropped, and is back", k, s.w.agreed.state.Partition(k), v)
+			}
+		}
+		then(found)
+	})
+}
+
+// write has an owner coordinate a write. A forwarded write could be applied once more after the drop.
+func (s *scratch) write(write replica.Write) {
+	s.writes++
+	write.Value, write.Options = fmt.Appendf(nil, "%s%d}", beforeTerm, s.writes), majority
+	delete(s.last, write.Key)
+	s.w.request(s.of.Name, func(m *member, deadline time.Time, answer func(quorum.Result)) {
+		if v := m.view(write.Key, majority, deadline); m.state.Ring.IsOwner(v.Partition, len(v.Owners), m.id) {
+			m.launch(quorum.NewPut(v, write), v, answer)
+		} else {
+			answer(quorum.Result{Err: &replica.Error{Kind: replica.KindNotOwner}})
+		}
+	}, func(r quorum.Result) {
+		if r.Err == nil {
+			s.w.log("%q is set to %s", write.Key, write.Value)
+			s.last[write.Key], s.acknowledged = string(write.Value), append(s.acknowledged, string(write.Value))
+		}
+		s.soon(s.step)
+	})
+}
+
+// drop drops the bucket in the partitions from p on. An attempt is repeated once it has failed, or its member has crashed.
+func (s *scratch) drop(p ring.PartitionID) {
+	w := s.w
+	if int(p) == w.config.Partitions {
+		w.reach("drop: bucket dropped")
+		s.emptied()
+		return
+	}
+	able := w.where(func(m *member) bool { return m.serving() && m.knows(s.of.Name) })
+	if len(able) == 0 {
+		s.soon(func() { s.drop(p) })
+		return
+	}
+	m := able[w.rng.IntN(len(able))]
+	life, hasEnded, next := m.life, false, p
+	m.later(0, func() {
+		m.transfer(p, upkeep.NewDrop(m.upkeepConfig(), m.state, p, s.key(0), m.Up), func(failure *replica.Error) {
+			w.log("%s drops the bucket in partition %d: %v", m.name, p, failure)
+			if hasEnded = true; failure == nil {
+				next++
+			}
+		})
+	})
+	var await func()
+	await = func() {
+		if hasEnded || !m.alive(life) {
+			s.drop(next)
+		} else {
+			w.after(scratchPause/4, await)
+		}
+	}
+	await()
+}
+
+// finalScratches reads every key once more.
+func (w *world) finalScratches() {
+	for _, s := range w.scratches {
+		for i := range scratchKeys {
+			s.read(s.key(i), func(found quorum.Result) {
+				if found.Err != nil {
+					w.check.violate("%q can't be read in the end: %v", s.key(i), found.Err)
+				}
+			})
+		}
+	}
+}

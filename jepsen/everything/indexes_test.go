@@ -1,0 +1,62 @@
+package everything
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
+)
+
+// indexed checks that queries find the keys of a bucket, and none from before the bucket was dropped or its type deleted.
+type indexed struct{ values }
+
+func useIndexes(p *place) usage { return indexed{values{p}} }
+
+func (x indexed) store(ctx context.Context) error {
+	lives := func(key, city string) error { return x.put(ctx, key, fmt.Sprintf(`{"city":%q}`, city)) }
+	return errors.Join(
+		lives("deleted", "Bern"), x.renewType(ctx), x.finds(ctx), lives("dropped", "Bern"), x.spoil(ctx),
+		lives("alice", "Oslo"), lives("bob", "Rome"), lives(kept, "Bern"),
+	)
+}
+
+// renewType deletes the bucket type, and creates it again.
+func (x indexed) renewType(ctx context.Context) error {
+	name, admin := x.feature.bucketType, x.w.admin
+	described, err := admin.Admin().DescribeBucketType(ctx, &ringdv1.DescribeBucketTypeRequest{Name: name})
+	for waitsFor := []string{"all"}; err == nil && len(waitsFor) > 0; {
+		waitsFor, err = admin.BucketType(name).DeleteWithKeys(ctx)
+	}
+	if err == nil {
+		_, err = admin.Admin().CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: described.BucketType})
+	}
+	return err
+}
+
+func (x indexed) spoil(ctx context.Context) error {
+	return x.w.admin.BucketType(x.feature.bucketType).Bucket(x.feature.bucket).Drop(ctx)
+}
+
+func (x indexed) find(ctx context.Context) (keys []string, _ error) {
+	for m, err := range x.bucket().Query(ctx, client.Query{Index: "city", Terms: client.Between("Bern", "Oslo")}) {
+		if err != nil {
+			return nil, err
+		}
+		keys = append(keys, m.Key)
+	}
+	return keys, nil
+}
+
+func (x indexed) look(ctx context.Context) error {
+	_, err := x.find(ctx)
+	return err
+}
+
+func (x indexed) check(ctx context.Context) error { return x.finds(ctx, kept, "alice") }
+
+func (x indexed) finds(ctx context.Context, want ...string) error {
+	keys, err := x.find(ctx)
+	return errors.Join(err, same("the matches", keys, want))
+}

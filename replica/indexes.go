@@ -1,0 +1,82 @@
+package replica
+
+import (
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/ringd/ringd/crdt"
+)
+
+// Indexes are the names of a bucket type's secondary indexes, in order, with commas between them. A name is the path of a
+// field in JSON values, such as "address.zip", or "meta:" and the name of an entry of the metadata.
+type Indexes string
+
+const (
+	// indexesMax bounds the indexes of a bucket type, because each adds to the cost of every put.
+	indexesMax = 16
+	// indexNameBytesMax bounds the name of an index, which is part of each of its entries.
+	indexNameBytesMax = 128
+)
+
+// NewIndexes returns the indexes with the given names. The error is of KindInvalid.
+func NewIndexes(names ...string) (Indexes, error) {
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	if len(names) > indexesMax {
+		return "", Invalid("indexes", "are %d: a bucket type has at most %d", len(names), indexesMax)
+	}
+	for _, name := range names {
+		switch {
+		case name == "" || name == "meta:" || len(name) > indexNameBytesMax:
+			return "", Invalid("indexes", "%.40q is no name: use up to %d bytes, such as city, address.zip or meta:owner", name, indexNameBytesMax)
+		case strings.Contains(name, ",") || strings.ContainsFunc(name, unicode.IsControl) || !utf8.ValidString(name):
+			return "", Invalid("indexes", "%q has a comma, or is no plain text: name each index by itself", name)
+		case strings.HasPrefix(name, ".") || strings.HasPrefix(name, "$.") || strings.Contains(name, "[]") || name != strings.TrimSpace(name):
+			return "", Invalid("indexes", "%q is no path: write only the names of the fields, such as address.zip, also for arrays", name)
+		}
+	}
+	return Indexes(strings.Join(names, ",")), nil
+}
+
+// Names returns the names one by one.
+func (x Indexes) Names() []string {
+	if x == "" {
+		return nil
+	}
+	return strings.Split(string(x), ",")
+}
+
+// CheckIndex returns an error of KindInvalid if t has no index of that name.
+func (t BucketType) CheckIndex(name string) error {
+	if slices.Contains(t.Indexes.Names(), name) {
+		return nil
+	}
+	if t.Indexes == "" {
+		return Invalid("index", "bucket type %q has no indexes", t.Name)
+	}
+	return Invalid("index", "bucket type %q has no index %.200q, only %q", t.Name, name, t.Indexes.Names())
+}
+
+func (t BucketType) validateIndexes() error {
+	sorted, err := NewIndexes(t.Indexes.Names()...)
+	switch {
+	case err != nil:
+		return err
+	case sorted != t.Indexes:
+		return Invalid("indexes", "are %q: use names in order, with commas between them", t.Indexes)
+	case t.Indexes != "" && t.Data.Kind != crdt.None:
+		return Invalid("indexes", "apply only to plain values, not to a %v", t.Data.Kind)
+	}
+	return nil
+}
+
+// BuildIndexes asks a vnode to index one more page of the objects that it had before an index was added. The answer is a
+// WorkAnswer.
+type BuildIndexes struct{}
+
+// WorkAnswer says whether a vnode has finished the work that its member has it do page by page.
+type WorkAnswer struct{ Done bool }
+
+func (BuildIndexes) message() {}
+func (WorkAnswer) message()   {}

@@ -1,0 +1,19 @@
+package storage
+
+import "github.com/ringd/ringd/sortkey"
+
+// AppendTermKey appends the key of an entry of a secondary index. Its name consists of a term and an object's key. The entry
+// has no value.
+func AppendTermKey(dst []byte, partition uint32, bucketType, index, bucket, name []byte) []byte {
+	return append(appendParts(appendHead(dst, spaceTerms, partition), bucketType, index, bucket), name...)
+}
+
+// TermsRange returns a range of a partition's secondary indexes. Within narrows it, as far as given, to a bucket type, one of
+// its indexes, and a bucket.
+func TermsRange(partition uint32, within ...string) (lower, upper []byte) {
+	lower = appendHead(nil, spaceTerms, partition)
+	for _, part := range within {
+		lower = sortkey.Append(lower, []byte(part))
+	}
+	return lower, prefixEnd(lower)
+}

@@ -1,0 +1,155 @@
+package vnode
+
+import (
+	"bytes"
+	"maps"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/storage"
+)
+
+// checkNotDeleted returns an error if a request is about keys of a deleted bucket type.
+//
+// A transfer is refused too, and succeeds once its sender has removed these keys. To skip them would be wrong: this vnode may
+// not know yet that the name is used again, and its seen would come to cover writes that it lacks.
+func (x *Executor) checkNotDeleted(env *replica.Envelope) error {
+	if len(x.config.DeletedTypes) == 0 {
+		return nil
+	}
+	transfer, _ := env.Message.(replica.Transfer)
+	for _, item := range transfer.Items {
+		if err := x.checkExists(item.Key.Type, env.Epoch); err != nil {
+			return err
+		}
+	}
+	return x.checkExists(typeOf(env.Message), env.Epoch)
+}
+
+// checkExists returns an error if a name stands for a deleted bucket type in a message of the given epoch.
+func (x *Executor) checkExists(name string, sent ring.Epoch) error {
+	deleted, wasDeleted := x.config.DeletedTypes[name]
+	if !wasDeleted {
+		return nil
+	}
+	if _, isReused := x.config.BucketTypes[name]; !isReused || sent.Compare(deleted.ReusedIn) < 0 {
+		return replica.Errorf(replica.KindUnavailable, "bucket type %q was deleted", name)
+	}
+	return nil
+}
+
+// typeOf returns the bucket type whose keys a message writes, or reads for a client. It returns "" for other messages.
+func typeOf(m replica.Message) string {
+	switch m := m.(type) {
+	case replica.Read:
+		return m.Key.Type
+	case replica.Store:
+		return m.Key.Type
+	case replica.Coordinate:
+		return m.Write.Key.Type
+	case replica.Propose:
+		return m.Write.Key.Type
+	case replica.Prepare:
+		return m.Key.Type
+	case replica.Accept:
+		return m.Key.Type
+	case replica.Restore:
+		return m.Key.Type
+	case replica.List:
+		return m.Type
+	case replica.Parts:
+		return m.Key.Type
+	case replica.Range:
+		return m.Type
+	case replica.Changes:
+		return m.Type
+	case replica.DropBucket:
+		return m.From.Type
+	}
+	return ""
+}
+
+// clearType removes a page of a deleted type's objects, and then of its hints. They go one by one, because the hash trees
+// and the totals of hints have to follow.
+func (p *partition) clearType(m replica.ClearType) error {
+	if _, isReused := p.x.config.BucketTypes[m.Name]; isReused || p.x.config.DeletedTypes[m.Name].Number != m.Number {
+		return replica.Errorf(replica.KindAborted, "bucket type %q is not being deleted here", m.Name)
+	}
+	// The agreed state can go back: after a recovery, or if the member could not save it. The vnode may hold keys of a
+	// new type by then, so it carries out no deletion twice.
+	mark, number := partitionKey(p.id, recordCleared+m.Name), encodeVersion(m.Number)
+	cleared, _, err := p.get(mark)
+	if err != nil {
+		return err
+	}
+	if bytes.Compare(cleared, number) >= 0 {
+		p.answerAfterAll(replica.WorkAnswer{Done: true})
+		return nil
+	}
+	// Without a cursor, each page would pass over the deletions of all earlier ones.
+	from := p.clearedUpTo
+	last, err := p.clearObjects(m.Name, from)
+	for slot := 0; slot < p.x.ring.Replicas() && last == nil && err == nil; slot++ {
+		last, err = p.clearHints(m.Name, slot, from)
+	}
+	if err != nil {
+		return err
+	}
+	p.clearedUpTo = last
+	isDone := from == nil && last == nil
+	if isDone {
+		p.forgetType(m.Name)
+		p.batch.Set(mark, number)
+	}
+	p.answerAfterAll(replica.WorkAnswer{Done: isDone})
+	return nil
+}
+
+// clearObjects removes a page of a type's objects whose keys of storage are not below from. It returns the last of these keys,
+// or nil if there was none.
+func (p *partition) clearObjects(name string, from []byte) (last []byte, _ error) {
+	lower, upper := storage.TypeRange(uint32(p.id), []byte(name))
+	page, _, err := p.collect(within(from, lower, upper), upper, p.x.entriesMax(scanRecords), false)
+	for i := 0; i < len(page) && err == nil; i++ {
+		f := &page[i]
+		f.diskKey = dataKey(p.id, f.key)
+		if last = f.diskKey; f.err == nil {
+			err = p.save(f.stored, causal.Object{}, nil)
+		} else {
+			err = p.removeDamaged(f.key)
+		}
+	}
+	return last, err
+}
+
+// clearHints is clearObjects for the hints for a slot.
+func (p *partition) clearHints(name string, slot int, from []byte) (last []byte, _ error) {
+	lower, upper := hintKey(p.id, slot, replica.Key{Type: name}), hintKey(p.id, slot, afterType(name))
+	var keys [][]byte
+	var sizes []int
+	err := p.batch.Scan(within(from, lower, upper), upper, func(key, value []byte) bool {
+		keys, sizes = append(keys, bytes.Clone(key)), append(sizes, len(key)+len(value))
+		return len(keys) < p.x.entriesMax(scanRecords)
+	})
+	for i := 0; i < len(keys) && err == nil; i++ {
+		last, err = keys[i], p.removeHint(slot, keys[i], sizes[i])
+	}
+	return last, err
+}
+
+// within returns the key from lower to upper that is nearest to key.
+func within(key, lower, upper []byte) []byte {
+	return []byte(min(max(string(key), string(lower)), string(upper)))
+}
+
+// forgetType removes what is left of a type without objects.
+func (p *partition) forgetType(name string) {
+	for _, r := range storage.TypeRanges(uint32(p.id), []byte(name)) {
+		p.clearRange(r.Lower, r.Upper)
+	}
+	p.clearRange(storage.ChangeLogRange(uint32(p.id), []byte(name)))
+	delete(p.changeLogs, name)
+	maps.DeleteFunc(p.campaigns, func(k replica.Key, _ causal.Ballot) bool { return k.Type == name })
+	p.counters, p.asOwner.pasts = nil, nil
+}
