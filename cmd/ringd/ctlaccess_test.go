@@ -41,6 +41,7 @@ func TestRingctlWithAccounts(t *testing.T) {
 		{expired, "put carts a 1", denied, "expired certificate"},
 		{admin, "user create shop --new-password-file first", 0, "created user shop"},
 		{shop, "put carts a 1 -o json", denied, `"code":"denied"`},
+		{shop, "buckets --all-types", denied, "denied"},
 
 		{admin, "role create buyer", 0, "created role buyer"},
 		{admin, "grant --action read,write --bucket carts --to-role buyer", 0, "to role buyer"},
@@ -64,6 +65,8 @@ func TestRingctlWithAccounts(t *testing.T) {
 		{shop, "get carts alice", 0, "milk"},
 		{shop, "keys carts", 0, "alice"},
 		{shop, "buckets", 0, "carts"},
+		{admin, "bucket-type create closed", 0, ""},
+		{shop, "buckets --all-types", 0, "default\tcarts"},
 		{shop, "inspect carts alice", denied, `administer bucket "carts"`},
 		{shop, "ring --key carts alice", 0, m.Name},
 		{shop, "import lines --bucket payroll", denied, "the import stopped"},

@@ -2,13 +2,10 @@ package keys
 
 import (
 	"bufio"
-	"context"
 	"iter"
-	"slices"
 
 	"github.com/spf13/cobra"
 
-	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/lines"
@@ -62,53 +59,6 @@ it. With "-o json" it prints an object a line: {"key":"..."} or {"key_b64":"..."
 	cmd.MarkFlagsMutuallyExclusive("null", "values")
 	cli.DefineCount(cmd, &r, "r", "owners of each partition to hear: a number, one, quorum or all")
 	return cmd
-}
-
-func bucketsCommand(ctl *cli.Session) *cobra.Command {
-	var (
-		bucketType string
-		r          cli.Count
-		raw        bool
-	)
-	cmd := &cobra.Command{
-		Use:   "buckets",
-		Short: "List the buckets that hold a key",
-		Long: `buckets prints the buckets of a bucket type that hold a key, one a line, in the
-order of their bytes. Buckets need not be made: the first key makes one.
-
-They are printed as "keys" prints keys; with "-o json" an object a line:
-{"bucket":"..."} or {"bucket_b64":"..."}. All partitions are asked, which takes a
-while on a large cluster.`,
-		Example: `  ringctl buckets
-  ringctl buckets --bucket-type orders
-  ringctl buckets -o json`,
-		Args:              cobra.NoArgs,
-		ValidArgsFunction: cobra.NoFileCompletions,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return listing(ctl, cmd, nameLine(ctl, "bucket", raw), func(c *client.Client) iter.Seq2[string, error] {
-				noteHiddenBuckets(cmd.Context(), ctl, c, bucketType)
-				return c.BucketType(bucketType).Buckets(cmd.Context(), listOptions(r)...)
-			})
-		},
-	}
-	ctl.BucketTypeFlag(cmd, &bucketType)
-	cmd.Flags().BoolVar(&raw, "null", false, "print the names as they are, each with a zero byte after it")
-	cli.DefineCount(cmd, &r, "r", "owners of each partition to hear: a number, one, quorum or all")
-	return cmd
-}
-
-// noteHiddenBuckets tells a user who may list only some buckets of a type that members leave the others out.
-func noteHiddenBuckets(ctx context.Context, ctl *cli.Session, c *client.Client, bucketType string) {
-	who, err := c.Accounts().WhoAmI(ctx, &ringdv1.WhoAmIRequest{})
-	if err != nil || !who.GetEnabled() { // a member without accounts hides nothing, and the listing reports other errors
-		return
-	}
-	if !slices.ContainsFunc(who.GetGrants(), func(g *ringdv1.Grant) bool {
-		lists, r := g.GetAction() == ringdv1.Action_ACTION_LIST || g.GetAction() == ringdv1.Action_ACTION_ADMINISTER, g.GetRange()
-		return lists && (r.GetBucketType() == "" || r.GetBucketType() == bucketType && len(r.GetBucket()) == 0)
-	}) {
-		ctl.Note("buckets that you may not list are left out")
-	}
 }
 
 func listOptions(r cli.Count) []client.ListOption {

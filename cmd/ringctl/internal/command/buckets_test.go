@@ -1,0 +1,28 @@
+package command
+
+import (
+	"testing"
+
+	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
+	"github.com/ringd/ringd/devcluster"
+)
+
+func TestBucketsOfAllTypes(t *testing.T) {
+	t.Parallel()
+	e := startEmbedded(t, devcluster.Alike(1))
+	e.ok(words("bucket-type create logs")...)
+	e.ok(words("bucket-type create empty")...)
+	e.ok(words("put carts k v")...)
+	e.ok(words("put --bucket-type logs", "a\tb", "k", "v")...)
+
+	e.prints("carts\n", "buckets")
+	e.prints("default\tcarts\nlogs\t\"a\\tb\"\n", "buckets --all-types")
+	e.prints(`{"bucket_type":"default","bucket":"carts"}`+"\n"+`{"bucket_type":"logs","bucket":"a\tb"}`+"\n", "buckets --all-types -o json")
+	e.fails(exit.Usage, "all-types", words("buckets --all-types --bucket-type logs")...)
+	e.fails(exit.Usage, "bucket type default", words("buckets --all-types --r 5")...)
+
+	e.outTerminal = true
+	e.prints("default  carts\nlogs     \"a\\tb\"\n", "buckets")
+	e.prints("carts\n", "buckets --bucket-type default")
+	e.prints(`{"bucket":"carts"}`+"\n", "buckets -o json")
+}
