@@ -55,6 +55,7 @@ func defineFlags(flags *pflag.FlagSet, c *ringd.Config) {
 	flags.Var((*wholeNumber)(&c.WireMax), "wire-max", "speak at most this version of the protocol between members, as an earlier release does; to try an upgrade")
 	flags.StringVar(&c.Alarms.Webhook, "alarm-webhook", "", "URL to which alarms are posted as JSON when they are raised and cleared; the same for all members")
 	flags.Float64Var(&c.Alarms.Patience, "alarm-patience", c.Alarms.Patience, "factor for the times that alarms wait before they are raised or cleared")
+	flags.Var((*size)(&c.Alarms.CollectionBytes), "alarm-collection-size", "size on disk at which a collection raises an alarm; with 0, collections are not measured")
 	flags.DurationVar(&c.Traces.SlowAfter, "slow-request", c.Traces.SlowAfter, "log requests that take longer than this, and where their time went; 0 logs none")
 	flags.StringVar(&c.Traces.Endpoint, "trace-endpoint", "", "URL of an OpenTelemetry collector (OTLP/gRPC), such as http://127.0.0.1:4317: switches traces on")
 	flags.Float64Var(&c.Traces.Share, "trace-share", c.Traces.Share, "with --trace-endpoint: share of the requests without a trace context that are traced, 0 to 1")

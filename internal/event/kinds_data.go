@@ -2,6 +2,7 @@ package event
 
 // Events about the disk, the store, vnodes and transfers.
 var (
+	CollectionsUnmeasured = warning("collections_unmeasured", "the sizes of the collections could not be measured: the last ones still count").perMinute(1)
 	CompactionFailed      = failure("compaction_failed", "a flush or compaction failed: it is tried again").perMinute(6)
 	CompactionWithoutRoom = failure("compaction_without_room", "the disk is full: this goes on once there is room").perMinute(2)
 	DamageUnnoted         = failure("damage_unnoted", "what is damaged could not be noted")

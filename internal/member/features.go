@@ -36,6 +36,7 @@ func (m *Member) features() []feature {
 		{start: m.observer.startMonitor},
 		{start: func(context.Context) error { m.updateHealth(); return nil }, run: m.watchHealth},
 		{run: m.watchGroups},
+		{run: m.large.watch},
 		{run: m.elastic.joinByItself},
 	}
 }

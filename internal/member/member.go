@@ -28,6 +28,7 @@ type Member struct {
 	data     *dataStore
 	services *services
 	crowded  *crowdedKeys
+	large    *largeCollections
 	elastic  *elastic
 	groups   feed.Watcher
 	keeper   *keeper
@@ -63,6 +64,7 @@ func newMember(config Config, own []*entity.Definition) *Member {
 	m.access = &access{foundation: f}
 	m.servers = &servers{foundation: f, access: m.access}
 	m.data = &dataStore{foundation: f}
+	m.large = &largeCollections{foundation: f, data: m.data}
 	m.time = &timeOfDay{foundation: f, tellVnodes: m.data.setClock}
 	m.services = &services{foundation: f, own: own}
 	m.elastic = newElastic(f)

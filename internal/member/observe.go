@@ -69,8 +69,10 @@ func (ob *observer) observe(o observed, r *quorum.Result, err error) {
 	}
 	if weight := ob.hot.Draw(bytes, siblings); weight > 0 {
 		agreed := ob.node.State()
+		t := agreed.BucketTypes[o.key.Type]
+		object := t.Object(o.key)
 		ob.hot.Add(clock.Now(), hot.Request{
-			Type: o.key.Type, Bucket: o.key.Bucket, Key: agreed.BucketTypes[o.key.Type].Object(o.key),
+			Type: o.key.Type, Bucket: o.key.Bucket, Key: object, PrefixBytes: len(collectionPrefix(object, t.Separator)),
 			Partition: agreed.Partition(o.key), Client: api.ClientOf(o.ctx), Bytes: bytes, Siblings: siblings,
 		}, weight)
 	}

@@ -34,7 +34,7 @@ func (m *Member) read() *reading.Reading {
 	r.Links, r.Upkeep, r.Transfers = m.peers.Stats(), m.keeper.status(), m.keeper.readTransfers()
 	r.Peers, r.Crowded = peersOf(r, m.node.Alive()), m.crowded.read()
 	if !m.isGateway() {
-		r.Storage = m.data.read()
+		r.Storage, r.Collections = m.data.read(), m.large.read()
 	}
 	return r
 }

@@ -58,7 +58,9 @@ func (m *Monitor) Answer(encoded []byte) ([]byte, error) {
 		return answerWith(q, new(ringdv1.EventsRequest), func(r *ringdv1.EventsRequest) *ringdv1.EventsResponse { return m.ownEvents(now.Name(), r) })
 	case queryTop:
 		return answerWith(q, new(ringdv1.TopRequest), func(r *ringdv1.TopRequest) *ringdv1.TopResponse {
-			return m.member.Hot.Top(clock.Now(), r.By, int(r.Limit))
+			top := m.member.Hot.Top(clock.Now(), r.By, int(r.Limit))
+			top.LargeCollections = collectionsTo(now.Collections)
+			return top
 		})
 	}
 	return nil, replica.Invalid("query", "%q is no query that this member knows", q.Kind)

@@ -16,7 +16,8 @@ func TestWrongFlagsAreNamed(t *testing.T) {
 			tracing.DefaultConfig(),
 			tracing.Config{Endpoint: "https://collector.example:4317", Share: 1},
 		},
-		"--alarm-patience": {Config{}, Config{Patience: math.NaN()}, Config{Patience: 101}},
+		"--alarm-patience":        {Config{}, Config{Patience: math.NaN()}, Config{Patience: 101}},
+		"--alarm-collection-size": {Config{Patience: 1, CollectionBytes: 10}},
 		"--alarm-webhook": {
 			Config{Patience: 1, Webhook: "chat.example/secret"},
 			Config{Patience: 1, Webhook: "http:///secret"},

@@ -137,6 +137,6 @@ func (s *Service) Top(ctx context.Context, r *ringdv1.TopRequest) (*ringdv1.TopR
 		return nil, api.StatusOf(err)
 	}
 	out := hot.Merge(answers, r.By, int(limit))
-	out.Unanswered = unanswered
+	out.LargeCollections, out.Unanswered = mergeCollections(answers, int(limit)), unanswered
 	return out, nil
 }

@@ -33,6 +33,7 @@ var scenarios = []scenario{
 	{"unreadable_disk", unreadableDisk, []string{"disk_failing"}},
 	{"stalled_group", stalledGroup, []string{"group_behind"}},
 	{"blind_writes", blindWrites, []string{"siblings_growing"}},
+	{"growing_collection", growingCollection, []string{"collection_large"}},
 	{"wrong_clock", wrongClock, []string{"clock_skew"}},
 	{"wrong_gossip_key", wrongGossipKey, []string{"gossip_broken"}},
 	{"unread_answers", unreadAnswers, []string{"memory_high"}},

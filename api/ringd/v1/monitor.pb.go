@@ -1358,8 +1358,12 @@ type TopResponse struct {
 	// requests_per_second is the total of all requests for keys.
 	RequestsPerSecond float64       `protobuf:"fixed64,5,opt,name=requests_per_second,json=requestsPerSecond,proto3" json:"requests_per_second,omitempty"`
 	Unanswered        []*Unanswered `protobuf:"bytes,6,rep,name=unanswered,proto3" json:"unanswered,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// collections has the busiest collections. Its rows are like those of keys, with the collection's prefix as the key.
+	Collections []*TopResponse_Row `protobuf:"bytes,7,rep,name=collections,proto3" json:"collections,omitempty"`
+	// large_collections has those above a quarter of --alarm-collection-size, busy or not. The largest comes first.
+	LargeCollections []*TopResponse_LargeCollection `protobuf:"bytes,8,rep,name=large_collections,json=largeCollections,proto3" json:"large_collections,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *TopResponse) Reset() {
@@ -1430,6 +1434,20 @@ func (x *TopResponse) GetRequestsPerSecond() float64 {
 func (x *TopResponse) GetUnanswered() []*Unanswered {
 	if x != nil {
 		return x.Unanswered
+	}
+	return nil
+}
+
+func (x *TopResponse) GetCollections() []*TopResponse_Row {
+	if x != nil {
+		return x.Collections
+	}
+	return nil
+}
+
+func (x *TopResponse) GetLargeCollections() []*TopResponse_LargeCollection {
+	if x != nil {
+		return x.LargeCollections
 	}
 	return nil
 }
@@ -1750,6 +1768,68 @@ func (x *TopResponse_Row) GetId() uint64 {
 	return 0
 }
 
+type TopResponse_LargeCollection struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// key has the prefix that the collection's keys share, with the separator.
+	Key       *Key   `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Partition uint32 `protobuf:"varint,2,opt,name=partition,proto3" json:"partition,omitempty"`
+	// disk_bytes estimates the room that the largest copy takes on its owner's disk.
+	DiskBytes     uint64 `protobuf:"varint,3,opt,name=disk_bytes,json=diskBytes,proto3" json:"disk_bytes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TopResponse_LargeCollection) Reset() {
+	*x = TopResponse_LargeCollection{}
+	mi := &file_ringd_v1_monitor_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TopResponse_LargeCollection) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TopResponse_LargeCollection) ProtoMessage() {}
+
+func (x *TopResponse_LargeCollection) ProtoReflect() protoreflect.Message {
+	mi := &file_ringd_v1_monitor_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TopResponse_LargeCollection.ProtoReflect.Descriptor instead.
+func (*TopResponse_LargeCollection) Descriptor() ([]byte, []int) {
+	return file_ringd_v1_monitor_proto_rawDescGZIP(), []int{15, 1}
+}
+
+func (x *TopResponse_LargeCollection) GetKey() *Key {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *TopResponse_LargeCollection) GetPartition() uint32 {
+	if x != nil {
+		return x.Partition
+	}
+	return 0
+}
+
+func (x *TopResponse_LargeCollection) GetDiskBytes() uint64 {
+	if x != nil {
+		return x.DiskBytes
+	}
+	return 0
+}
+
 var File_ringd_v1_monitor_proto protoreflect.FileDescriptor
 
 const file_ringd_v1_monitor_proto_rawDesc = "" +
@@ -1882,7 +1962,7 @@ const file_ringd_v1_monitor_proto_rawDesc = "" +
 	"\x11ORDER_UNSPECIFIED\x10\x00\x12\f\n" +
 	"\bREQUESTS\x10\x01\x12\t\n" +
 	"\x05BYTES\x10\x02\x12\f\n" +
-	"\bSIBLINGS\x10\x03\"\xef\x04\n" +
+	"\bSIBLINGS\x10\x03\"\xf1\x06\n" +
 	"\vTopResponse\x12-\n" +
 	"\x04keys\x18\x01 \x03(\v2\x19.ringd.v1.TopResponse.RowR\x04keys\x123\n" +
 	"\abuckets\x18\x02 \x03(\v2\x19.ringd.v1.TopResponse.RowR\abuckets\x123\n" +
@@ -1893,7 +1973,9 @@ const file_ringd_v1_monitor_proto_rawDesc = "" +
 	"\x13requests_per_second\x18\x05 \x01(\x01R\x11requestsPerSecond\x124\n" +
 	"\n" +
 	"unanswered\x18\x06 \x03(\v2\x14.ringd.v1.UnansweredR\n" +
-	"unanswered\x1a\xa5\x02\n" +
+	"unanswered\x12;\n" +
+	"\vcollections\x18\a \x03(\v2\x19.ringd.v1.TopResponse.RowR\vcollections\x12R\n" +
+	"\x11large_collections\x18\b \x03(\v2%.ringd.v1.TopResponse.LargeCollectionR\x10largeCollections\x1a\xa5\x02\n" +
 	"\x03Row\x12\x1f\n" +
 	"\x03key\x18\x01 \x01(\v2\r.ringd.v1.KeyR\x03key\x12\x1c\n" +
 	"\tshortened\x18\x02 \x01(\bR\tshortened\x12\x16\n" +
@@ -1903,7 +1985,12 @@ const file_ringd_v1_monitor_proto_rawDesc = "" +
 	"\x10bytes_per_second\x18\x06 \x01(\x01R\x0ebytesPerSecond\x12\x1a\n" +
 	"\bsiblings\x18\a \x01(\rR\bsiblings\x12#\n" +
 	"\rlargest_bytes\x18\b \x01(\x04R\flargestBytes\x12\x0e\n" +
-	"\x02id\x18\t \x01(\x04R\x02id*Q\n" +
+	"\x02id\x18\t \x01(\x04R\x02id\x1ao\n" +
+	"\x0fLargeCollection\x12\x1f\n" +
+	"\x03key\x18\x01 \x01(\v2\r.ringd.v1.KeyR\x03key\x12\x1c\n" +
+	"\tpartition\x18\x02 \x01(\rR\tpartition\x12\x1d\n" +
+	"\n" +
+	"disk_bytes\x18\x03 \x01(\x04R\tdiskBytes*Q\n" +
 	"\bSeverity\x12\x18\n" +
 	"\x14SEVERITY_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10SEVERITY_WARNING\x10\x01\x12\x15\n" +
@@ -1935,34 +2022,35 @@ func file_ringd_v1_monitor_proto_rawDescGZIP() []byte {
 }
 
 var file_ringd_v1_monitor_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_ringd_v1_monitor_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
+var file_ringd_v1_monitor_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
 var file_ringd_v1_monitor_proto_goTypes = []any{
-	(Severity)(0),                 // 0: ringd.v1.Severity
-	(Level)(0),                    // 1: ringd.v1.Level
-	(TopRequest_Order)(0),         // 2: ringd.v1.TopRequest.Order
-	(*Unanswered)(nil),            // 3: ringd.v1.Unanswered
-	(*Alarm)(nil),                 // 4: ringd.v1.Alarm
-	(*HealthRequest)(nil),         // 5: ringd.v1.HealthRequest
-	(*HealthResponse)(nil),        // 6: ringd.v1.HealthResponse
-	(*OverviewRequest)(nil),       // 7: ringd.v1.OverviewRequest
-	(*OverviewResponse)(nil),      // 8: ringd.v1.OverviewResponse
-	(*MemberReport)(nil),          // 9: ringd.v1.MemberReport
-	(*MoveProgress)(nil),          // 10: ringd.v1.MoveProgress
-	(*Point)(nil),                 // 11: ringd.v1.Point
-	(*RunbookRequest)(nil),        // 12: ringd.v1.RunbookRequest
-	(*RunbookResponse)(nil),       // 13: ringd.v1.RunbookResponse
-	(*Event)(nil),                 // 14: ringd.v1.Event
-	(*EventsRequest)(nil),         // 15: ringd.v1.EventsRequest
-	(*EventsResponse)(nil),        // 16: ringd.v1.EventsResponse
-	(*TopRequest)(nil),            // 17: ringd.v1.TopRequest
-	(*TopResponse)(nil),           // 18: ringd.v1.TopResponse
-	(*RunbookResponse_Entry)(nil), // 19: ringd.v1.RunbookResponse.Entry
-	(*RunbookResponse_Step)(nil),  // 20: ringd.v1.RunbookResponse.Step
-	(*Event_Field)(nil),           // 21: ringd.v1.Event.Field
-	nil,                           // 22: ringd.v1.EventsRequest.CursorsEntry
-	nil,                           // 23: ringd.v1.EventsResponse.CursorsEntry
-	(*TopResponse_Row)(nil),       // 24: ringd.v1.TopResponse.Row
-	(*Key)(nil),                   // 25: ringd.v1.Key
+	(Severity)(0),                       // 0: ringd.v1.Severity
+	(Level)(0),                          // 1: ringd.v1.Level
+	(TopRequest_Order)(0),               // 2: ringd.v1.TopRequest.Order
+	(*Unanswered)(nil),                  // 3: ringd.v1.Unanswered
+	(*Alarm)(nil),                       // 4: ringd.v1.Alarm
+	(*HealthRequest)(nil),               // 5: ringd.v1.HealthRequest
+	(*HealthResponse)(nil),              // 6: ringd.v1.HealthResponse
+	(*OverviewRequest)(nil),             // 7: ringd.v1.OverviewRequest
+	(*OverviewResponse)(nil),            // 8: ringd.v1.OverviewResponse
+	(*MemberReport)(nil),                // 9: ringd.v1.MemberReport
+	(*MoveProgress)(nil),                // 10: ringd.v1.MoveProgress
+	(*Point)(nil),                       // 11: ringd.v1.Point
+	(*RunbookRequest)(nil),              // 12: ringd.v1.RunbookRequest
+	(*RunbookResponse)(nil),             // 13: ringd.v1.RunbookResponse
+	(*Event)(nil),                       // 14: ringd.v1.Event
+	(*EventsRequest)(nil),               // 15: ringd.v1.EventsRequest
+	(*EventsResponse)(nil),              // 16: ringd.v1.EventsResponse
+	(*TopRequest)(nil),                  // 17: ringd.v1.TopRequest
+	(*TopResponse)(nil),                 // 18: ringd.v1.TopResponse
+	(*RunbookResponse_Entry)(nil),       // 19: ringd.v1.RunbookResponse.Entry
+	(*RunbookResponse_Step)(nil),        // 20: ringd.v1.RunbookResponse.Step
+	(*Event_Field)(nil),                 // 21: ringd.v1.Event.Field
+	nil,                                 // 22: ringd.v1.EventsRequest.CursorsEntry
+	nil,                                 // 23: ringd.v1.EventsResponse.CursorsEntry
+	(*TopResponse_Row)(nil),             // 24: ringd.v1.TopResponse.Row
+	(*TopResponse_LargeCollection)(nil), // 25: ringd.v1.TopResponse.LargeCollection
+	(*Key)(nil),                         // 26: ringd.v1.Key
 }
 var file_ringd_v1_monitor_proto_depIdxs = []int32{
 	0,  // 0: ringd.v1.Alarm.severity:type_name -> ringd.v1.Severity
@@ -1987,26 +2075,29 @@ var file_ringd_v1_monitor_proto_depIdxs = []int32{
 	24, // 19: ringd.v1.TopResponse.clients:type_name -> ringd.v1.TopResponse.Row
 	24, // 20: ringd.v1.TopResponse.partitions:type_name -> ringd.v1.TopResponse.Row
 	3,  // 21: ringd.v1.TopResponse.unanswered:type_name -> ringd.v1.Unanswered
-	0,  // 22: ringd.v1.RunbookResponse.Entry.severity:type_name -> ringd.v1.Severity
-	20, // 23: ringd.v1.RunbookResponse.Entry.steps:type_name -> ringd.v1.RunbookResponse.Step
-	25, // 24: ringd.v1.TopResponse.Row.key:type_name -> ringd.v1.Key
-	5,  // 25: ringd.v1.Monitor.Health:input_type -> ringd.v1.HealthRequest
-	7,  // 26: ringd.v1.Monitor.Overview:input_type -> ringd.v1.OverviewRequest
-	12, // 27: ringd.v1.Monitor.Runbook:input_type -> ringd.v1.RunbookRequest
-	15, // 28: ringd.v1.Monitor.Events:input_type -> ringd.v1.EventsRequest
-	15, // 29: ringd.v1.Monitor.FollowEvents:input_type -> ringd.v1.EventsRequest
-	17, // 30: ringd.v1.Monitor.Top:input_type -> ringd.v1.TopRequest
-	6,  // 31: ringd.v1.Monitor.Health:output_type -> ringd.v1.HealthResponse
-	8,  // 32: ringd.v1.Monitor.Overview:output_type -> ringd.v1.OverviewResponse
-	13, // 33: ringd.v1.Monitor.Runbook:output_type -> ringd.v1.RunbookResponse
-	16, // 34: ringd.v1.Monitor.Events:output_type -> ringd.v1.EventsResponse
-	16, // 35: ringd.v1.Monitor.FollowEvents:output_type -> ringd.v1.EventsResponse
-	18, // 36: ringd.v1.Monitor.Top:output_type -> ringd.v1.TopResponse
-	31, // [31:37] is the sub-list for method output_type
-	25, // [25:31] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	24, // 22: ringd.v1.TopResponse.collections:type_name -> ringd.v1.TopResponse.Row
+	25, // 23: ringd.v1.TopResponse.large_collections:type_name -> ringd.v1.TopResponse.LargeCollection
+	0,  // 24: ringd.v1.RunbookResponse.Entry.severity:type_name -> ringd.v1.Severity
+	20, // 25: ringd.v1.RunbookResponse.Entry.steps:type_name -> ringd.v1.RunbookResponse.Step
+	26, // 26: ringd.v1.TopResponse.Row.key:type_name -> ringd.v1.Key
+	26, // 27: ringd.v1.TopResponse.LargeCollection.key:type_name -> ringd.v1.Key
+	5,  // 28: ringd.v1.Monitor.Health:input_type -> ringd.v1.HealthRequest
+	7,  // 29: ringd.v1.Monitor.Overview:input_type -> ringd.v1.OverviewRequest
+	12, // 30: ringd.v1.Monitor.Runbook:input_type -> ringd.v1.RunbookRequest
+	15, // 31: ringd.v1.Monitor.Events:input_type -> ringd.v1.EventsRequest
+	15, // 32: ringd.v1.Monitor.FollowEvents:input_type -> ringd.v1.EventsRequest
+	17, // 33: ringd.v1.Monitor.Top:input_type -> ringd.v1.TopRequest
+	6,  // 34: ringd.v1.Monitor.Health:output_type -> ringd.v1.HealthResponse
+	8,  // 35: ringd.v1.Monitor.Overview:output_type -> ringd.v1.OverviewResponse
+	13, // 36: ringd.v1.Monitor.Runbook:output_type -> ringd.v1.RunbookResponse
+	16, // 37: ringd.v1.Monitor.Events:output_type -> ringd.v1.EventsResponse
+	16, // 38: ringd.v1.Monitor.FollowEvents:output_type -> ringd.v1.EventsResponse
+	18, // 39: ringd.v1.Monitor.Top:output_type -> ringd.v1.TopResponse
+	34, // [34:40] is the sub-list for method output_type
+	28, // [28:34] is the sub-list for method input_type
+	28, // [28:28] is the sub-list for extension type_name
+	28, // [28:28] is the sub-list for extension extendee
+	0,  // [0:28] is the sub-list for field type_name
 }
 
 func init() { file_ringd_v1_monitor_proto_init() }
@@ -2022,7 +2113,7 @@ func file_ringd_v1_monitor_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_ringd_v1_monitor_proto_rawDesc), len(file_ringd_v1_monitor_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   22,
+			NumMessages:   23,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -88,8 +88,8 @@ var loadRules = []*Rule{
 		Until:   "the busiest partition stays below 800 requests per second or below 40% of the requests", RaiseAfter: time.Minute, Unbroken: true, ClearAfter: 30 * time.Second,
 		Action: "Find the keys with `ringctl top`, and rename or cache some.",
 		Steps: []Step{
-			{"`ringctl top` lists the busiest keys with their partitions. If there are no busy keys, a restore or an import works through a large partition, and the alarm ends with it.", "ringd_hot_partition_ratio"},
-			{"Give some of them other names, which puts them into other partitions, or cache them in the clients.", "ringd_vnode_busy_seconds_total"},
+			{"`ringctl top` lists the busiest keys and collections with their partitions. If none is busy, a restore or an import works through a large partition, and the alarm ends with it.", "ringd_hot_partition_ratio"},
+			{"Give some of them other names, which puts them into other partitions, or cache them in the clients. In a collection, the part before the separator has to change.", "ringd_vnode_busy_seconds_total"},
 		},
 		More: "monitoring.md#hot-and-large-keys",
 	},

@@ -1,4 +1,4 @@
-// Package hot finds the busiest keys, buckets, clients and partitions of a member, from samples of its requests.
+// Package hot finds the busiest keys, collections, buckets, clients and partitions of a member, from samples of its requests.
 //
 // The sampler takes about the same number of samples each second, whatever the load. At a low load, it takes every
 // request. A large request is more likely to be taken than a small one, so that a rare large value is found, too. Each
@@ -39,6 +39,8 @@ type Request struct {
 	Partition         ring.PartitionID
 	Client            string
 	Bytes, Siblings   int
+	// PrefixBytes is the length of the part of Key that names its collection, or 0 if there is none.
+	PrefixBytes int
 }
 
 type sample struct {
@@ -46,8 +48,8 @@ type sample struct {
 	at        time.Time
 	weight    float64 // how many requests the sample stands for
 	shortened bool
-	// bucketID and keyID are hashes of the whole names.
-	bucketID, keyID uint64
+	// bucketID, collectionID and keyID are hashes of the whole names.
+	bucketID, collectionID, keyID uint64
 }
 
 // Sampler keeps samples of requests. It is safe for concurrent use.
@@ -94,6 +96,9 @@ func (s *Sampler) Add(now time.Time, r Request, weight float64) {
 	x := sample{Request: r, at: now, weight: weight, shortened: max(len(r.Bucket), len(r.Key)) > NameBytesMax}
 	x.bucketID = chain(chain(0, r.Type), r.Bucket)
 	x.keyID = chain(x.bucketID, r.Key)
+	if r.PrefixBytes > 0 {
+		x.collectionID = chain(x.bucketID, r.Key[:r.PrefixBytes])
+	}
 	x.Bucket, x.Key = shorten(r.Bucket), shorten(r.Key)
 
 	s.mu.Lock()

@@ -14,7 +14,7 @@ type row = ringdv1.TopResponse_Row
 // Top returns the first rows of each list for the last Window, in the order by.
 func (s *Sampler) Top(now time.Time, by ringdv1.TopRequest_Order, limit int) *ringdv1.TopResponse {
 	samples, seconds := s.recent(now, Window)
-	keys, buckets, clients, partitions := make(table), make(table), make(table), make(table)
+	keys, collections, buckets, clients, partitions := make(table), make(table), make(table), make(table), make(table)
 	out := new(ringdv1.TopResponse)
 	for i := range samples {
 		x := &samples[i]
@@ -27,6 +27,12 @@ func (s *Sampler) Top(now time.Time, by ringdv1.TopRequest_Order, limit int) *ri
 			key := &ringdv1.Key{BucketType: x.Type, Bucket: []byte(x.Bucket), Key: []byte(x.Key)}
 			return &row{Key: key, Shortened: x.shortened, Partition: uint32(x.Partition)}
 		})
+		if x.PrefixBytes > 0 {
+			collections.add(x.collectionID, counted, func() *row {
+				key := &ringdv1.Key{BucketType: x.Type, Bucket: []byte(x.Bucket), Key: []byte(x.Key[:min(x.PrefixBytes, NameBytesMax)])}
+				return &row{Key: key, Shortened: x.shortened && max(len(x.Bucket), x.PrefixBytes) >= NameBytesMax, Partition: uint32(x.Partition)}
+			})
+		}
 		buckets.add(x.bucketID, counted, func() *row {
 			key := &ringdv1.Key{BucketType: x.Type, Bucket: []byte(x.Bucket)}
 			return &row{Key: key, Shortened: x.shortened && len(x.Bucket) == NameBytesMax}
@@ -34,7 +40,7 @@ func (s *Sampler) Top(now time.Time, by ringdv1.TopRequest_Order, limit int) *ri
 		clients.add(chain(0, x.Client), counted, func() *row { return &row{Client: x.Client} })
 		partitions.add(uint64(x.Partition), counted, func() *row { return &row{Partition: uint32(x.Partition)} })
 	}
-	out.Keys, out.Buckets = keys.first(by, limit), buckets.first(by, limit)
+	out.Keys, out.Collections, out.Buckets = keys.first(by, limit), collections.first(by, limit), buckets.first(by, limit)
 	out.Clients, out.Partitions = clients.first(by, limit), partitions.first(by, limit)
 	return out
 }
@@ -57,6 +63,7 @@ func Merge(all []*ringdv1.TopResponse, by ringdv1.TopRequest_Order, limit int) *
 	out := &ringdv1.TopResponse{
 		Keys: merge((*ringdv1.TopResponse).GetKeys), Buckets: merge((*ringdv1.TopResponse).GetBuckets),
 		Clients: merge((*ringdv1.TopResponse).GetClients), Partitions: merge((*ringdv1.TopResponse).GetPartitions),
+		Collections: merge((*ringdv1.TopResponse).GetCollections),
 	}
 	for _, one := range all {
 		out.RequestsPerSecond += one.RequestsPerSecond

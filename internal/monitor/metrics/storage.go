@@ -110,6 +110,8 @@ func storageFamilies() []*Family {
 				func(s *scrape) float64 { return s.Storage.Store.WALSyncTime.Seconds() }),
 		),
 		section("The disk", withStorage,
+			plain("collection_largest_bytes", "Estimated size on disk of the member's largest collection. It is 0 if none is above a quarter of --alarm-collection-size.",
+				func(s *scrape) int64 { return s.Collections.LargestBytes() }),
 			plain("disk_free_bytes", "Free space on the file system of the data directory.",
 				func(s *scrape) int64 { return s.Storage.Disk.FreeBytes }),
 			plain("disk_reserve_bytes", "The setting disk_reserve_bytes: writes are refused while less is free.",

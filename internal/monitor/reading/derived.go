@@ -96,3 +96,11 @@ func (r *Reading) Releases() map[string][]string {
 	}
 	return out
 }
+
+// LargestBytes returns the size of the largest collection, or 0 if none is known.
+func (c Collections) LargestBytes() int64 {
+	if len(c.Largest) == 0 {
+		return 0
+	}
+	return c.Largest[0].Bytes
+}

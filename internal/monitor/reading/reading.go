@@ -56,6 +56,8 @@ type Reading struct {
 	Upkeep    upkeep.Status
 	Transfers Transfers
 	Crowded   Crowded
+	// Collections has none until the member has searched its store.
+	Collections Collections
 	// Storage is nil at a gateway, too.
 	Storage *Storage
 	// FeedReaders is the number of streams of change feeds.
@@ -76,6 +78,22 @@ type Requests struct {
 type Crowded struct {
 	// Keys counts them. Siblings is how many the oldest of them had when it was last read.
 	Keys, Siblings int
+}
+
+// Collections describes the largest collections in the member's store.
+type Collections struct {
+	// Largest has the largest first. Collections far below LimitBytes are missing.
+	Largest []Collection
+	// LimitBytes is the setting --alarm-collection-size.
+	LimitBytes int64
+}
+
+// Collection is the member's copy of the keys of a bucket that begin with Prefix.
+type Collection struct {
+	Type, Bucket, Prefix string
+	Partition            ring.PartitionID
+	// Bytes estimates the room that the copy takes on disk.
+	Bytes int64
 }
 
 // Admission describes the member's admission control.

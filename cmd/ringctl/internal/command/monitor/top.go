@@ -31,10 +31,13 @@ func topCommand(ctl *cli.Session) *cobra.Command {
 	orders := []string{"requests", "bytes", "siblings"}
 	cmd := &cobra.Command{
 		Use:   "top",
-		Short: "Show the busiest keys, buckets and clients",
+		Short: "Show the busiest keys, buckets and clients, and the largest collections",
 		Long: `top shows the keys, buckets and clients with the most requests, bytes or siblings. The
 figures are estimates from samples of the last minute, so a key with few requests may be
 missing. "siblings" and "largest" are the most that one request has seen.
+
+For bucket types with a separator, top also shows the busiest collections, and those
+that take more than a quarter of the members' --alarm-collection-size on disk.
 
 --watch prints the lists again and again until Ctrl-C; with -o json, one line each time.
 In JSON, buckets and keys are in base64.`,
@@ -110,13 +113,32 @@ func printTop(ctl *cli.Session, r *ringdv1.TopResponse) {
 	bucket := func(row *ringdv1.TopResponse_Row) []string {
 		return []string{printing.Name(row.GetKey().GetBucketType()), printing.Short(string(row.GetKey().GetBucket()))}
 	}
-	printTopRows(ctl, r.GetKeys(), []string{"type", "bucket", "key", "partition>"}, func(row *ringdv1.TopResponse_Row) []string {
+	key := func(row *ringdv1.TopResponse_Row) []string {
 		return append(bucket(row), printing.Short(string(row.GetKey().GetKey())), printing.Number(row.GetPartition()))
-	})
+	}
+	printTopRows(ctl, r.GetKeys(), []string{"type", "bucket", "key", "partition>"}, key)
+	printTopRows(ctl, r.GetCollections(), []string{"type", "bucket", "collection", "partition>"}, key)
 	printTopRows(ctl, r.GetBuckets(), []string{"type", "bucket"}, bucket)
 	printTopRows(ctl, r.GetClients(), []string{"client"}, func(row *ringdv1.TopResponse_Row) []string {
 		return []string{printing.Name(row.GetClient())}
 	})
+	printLargeCollections(ctl, r.GetLargeCollections())
+}
+
+func printLargeCollections(ctl *cli.Session, list []*ringdv1.TopResponse_LargeCollection) {
+	if len(list) == 0 {
+		return
+	}
+	var rows [][]string
+	for _, c := range list {
+		k := c.GetKey()
+		rows = append(rows, []string{
+			printing.Name(k.GetBucketType()), printing.Short(string(k.GetBucket())), printing.Short(string(k.GetKey())),
+			printing.Number(c.GetPartition()), progress.Bytes(int64(c.GetDiskBytes())),
+		})
+	}
+	fmt.Fprintln(ctl.Out, "The largest collections, with the estimated size of one copy:")
+	printing.Table(ctl.Out, []string{"type", "bucket", "collection", "partition>", "on disk>"}, rows)
 }
 
 // printTopRows prints one list. Header and names give the columns before the figures.

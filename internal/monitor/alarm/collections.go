@@ -1,0 +1,31 @@
+package alarm
+
+import "time"
+
+// collectionRules are about the collections of bucket types with a separator.
+var collectionRules = []*Rule{
+	{
+		Name: "collection_large", Severity: Warning, check: collectionLarge,
+		Meaning: "A collection is never split, so more members won't spread it. Its owners' disks fill sooner than the others, and its partition takes longer to move and to repair. No write is refused because of its size.",
+		When:    "a member finds a collection that takes `--alarm-collection-size` (1 GiB by default) of its disk",
+		Until:   "its largest collection is below 90% of that size", ClearAfter: 10 * time.Second,
+		Action: "Find the collection with `ringctl top`, and delete old keys or divide it.",
+		Steps: []Step{
+			{"`ringctl top` lists the largest collections. `ringctl count BUCKET --bucket-type TYPE --prefix COLLECTION` counts the keys of one.", "ringd_collection_largest_bytes"},
+			{"Delete the keys that are no longer needed, or let them expire. The member may take some minutes to measure again.", "ringd_collection_largest_bytes"},
+			{"If all keys are needed, put more of each key before the separator, such as the month in `alice-05/0001`.", "ringd_collection_largest_bytes"},
+			{"If the size is intended and the owners have the room, raise `--alarm-collection-size` at all members.", "ringd_disk_free_bytes"},
+		},
+		More: "monitoring.md#large-collections",
+	},
+}
+
+// collectionLarge names neither the bucket nor the collection, because every user may read alarms.
+func collectionLarge(f facts) []finding {
+	if len(f.Collections.Largest) == 0 {
+		return nil
+	}
+	c, limit := f.Collections.Largest[0], f.Collections.LimitBytes
+	return f.own(share(c.Bytes, limit) >= f.limit(1, 0.9),
+		"a collection of bucket type %s takes about %s in partition %d; --alarm-collection-size is %s", c.Type, size(c.Bytes), c.Partition, size(limit))
+}
