@@ -2,7 +2,7 @@
 //
 // The page has no API of its own. A call is POST rpc/SERVICE/METHOD with the request of that RPC in JSON. It runs the
 // very handler and the very check of rights that gRPC runs. Only the methods in the table methods can be called, and none
-// of them changes anything.
+// of them changes anything. For listings, counts and queries, the scripts use the HTTP API below /v1/.
 package web
 
 import (

@@ -187,6 +187,88 @@ function withoutAccounts() {
   });
 }
 
+function withData() {
+  const { cluster, visitor } = setUp({ size: 1 });
+  const seesKeys = (want) => eventually(async () => assert.deepEqual(await visitor.page.locator('#data-keys .choice').allTextContents(), want));
+  const numbered = (prefix, from, to) => Array.from({ length: to - from }, (_, i) => prefix + `${from + i}`.padStart(2, '0'));
+  const next = (list) => visitor.press(`#data-${list} .pages button:nth-child(2)`);
+  const put = (type, bucket, items) => eventually(async () => {
+    const url = new URL(`/v1/types/${type}/buckets/${bucket}/batch/put`, cluster.url);
+    const { results } = await (await fetch(url, { method: 'POST', body: JSON.stringify({ items }) })).json();
+    assert.deepEqual(results.filter(({ error }) => error), []);
+  });
+  const fill = (type, bucket, keys) => put(type, bucket, keys.map((key) => ({ key, value: `of ${key}` })));
+
+  it('lists buckets with their sizes, and keys in pages', async () => {
+    await cluster.ringctl('bucket-type', 'create', 'history', '--separator', '/');
+    await fill('history', 'orders', [...numbered('ann/', 0, 25), ...numbered('bob/', 0, 25)]);
+    await visitor.browse('history');
+    await visitor.sees('#data-buckets td', /^50 keys, 450 B$/);
+    await visitor.choose('buckets', 'orders');
+    await seesKeys(numbered('ann/', 0, 20));
+    await visitor.find({ prefix: 'bob/' });
+    await seesKeys(numbered('bob/', 0, 20));
+    await next('keys');
+    await seesKeys(numbered('bob/', 20, 25));
+    await visitor.sees('#data-keys [aria-disabled]:focus', 'Next');
+    await visitor.press('#data-keys .pages button');
+    await visitor.choose('keys', 'bob/01');
+    await visitor.sees('#data-value pre', 'of bob/01');
+    await visitor.checkLayout('data');
+    await visitor.find({ prefix: 'carl' });
+    await visitor.sees('#data-keys', 'No key matches');
+  });
+
+  it('does not take empty pages for the end', async () => {
+    const empty = { json: { items: [], cursor: 'more' } }; // a member answers so among many deleted keys
+    await visitor.page.route('**/range?*', (route) => route.fulfill(empty));
+    await visitor.find({ prefix: '' });
+    await visitor.sees('#data-keys button', 'Search on');
+    await visitor.page.unrouteAll();
+  });
+
+  it('shows busy collections', async () => {
+    await visitor.goTo('top');
+    await fill('history', 'orders', numbered('ann/', 0, 25));
+    await visitor.sees('td[data-label=Collection]', /^ann\/$/);
+  });
+
+  it('browses names of any bytes, and shows them as text', async () => {
+    await cluster.ringctl('bucket-type', 'create', 'odd');
+    await put('odd', `${encodeURIComponent(`${MARKUP}/?#%`)}%ff`, [{ key: MARKUP, value: MARKUP }, { key_b64: btoa('\xff+&'), value: 'binary' }]);
+    await cluster.ringctl('put', '..', 'k', 'v', '--bucket-type', 'odd');
+    await visitor.browse('odd');
+    await visitor.sees('#data-buckets [role=alert]', 'the name ".."');
+    await visitor.choose('buckets', `${MARKUP}/?#%\\xff`);
+    await visitor.choose('keys', MARKUP);
+    await visitor.sees('#data-value pre', MARKUP);
+    assert.equal(await visitor.page.locator('main img').count(), 0);
+    await visitor.checkLayout('data-names');
+    await visitor.find({ prefix: '\\xff+&' });
+    await seesKeys(['\\xff+&']);
+  });
+
+  it('pages through buckets, and says which size is an estimate', async () => {
+    await cluster.ringctl('bucket-type', 'create', 'many');
+    await Promise.all(numbered('b', 0, 20).map((bucket) => fill('many', bucket, ['k'])));
+    for (const prefix of numbered('', 0, 11)) await fill('many', 'large', numbered(prefix, 0, 1000));
+    await visitor.browse('many');
+    await next('buckets');
+    await visitor.sees('#data-buckets tr', /large1\d,\d{3} keys, .* \(estimated\)/);
+  });
+
+  it('shows the values of a plot under the pointer', async () => {
+    const { page } = visitor;
+    await visitor.goTo('overview');
+    const plot = page.locator('figure', { hasText: 'Memory' });
+    await plot.waitFor();
+    await plot.hover({ position: { x: (await plot.boundingBox()).width - 5, y: 50 } });
+    await visitor.sees('[role=tooltip]', /n1[\d.,]+ MiB/);
+    await page.hover('h1');
+    await page.getByRole('tooltip').waitFor({ state: 'detached' });
+  });
+}
+
 function withAccounts() {
   const { cluster, visitor } = setUp({ size: 1, secure: true });
 
@@ -212,9 +294,27 @@ function withAccounts() {
     await visitor.page.waitForRequest('**/Overview');
     assert.equal(calls, 1);
   });
+
+  it('browses only what the grants allow, and says why not more', async () => {
+    await cluster.ringctl('bucket-type', 'create', 'closed');
+    await cluster.ringctl('user', 'create', 'lister', '--new-password-file', 'password');
+    await cluster.ringctl('grant', '--action', 'list', '--bucket', 'carts', '--to', 'lister');
+    for (const bucket of ['carts', 'payroll']) await cluster.ringctl('put', bucket, 'alice', 'secret');
+    await visitor.page.reload();
+    await visitor.logIn('lister', PASSWORD);
+    await visitor.goTo('data');
+    await visitor.sees('#data-buckets tbody', /^carts1 key$/);
+    await visitor.choose('buckets', 'carts');
+    await visitor.choose('keys', 'alice');
+    await visitor.sees('#data-value [role=alert]', /lister.*read/);
+    await visitor.choose('types', 'closed');
+    await visitor.sees('#data-buckets [role=alert]', /lister.*list/);
+    await visitor.checkLayout('data-denied');
+  });
 }
 
 describe('the page', { concurrency: true }, () => {
   describe('without accounts', { concurrency: 1 }, withoutAccounts);
+  describe('with data', { concurrency: 1 }, withData);
   describe('with accounts', { concurrency: 1 }, withAccounts);
 });

@@ -22,7 +22,7 @@ export class Visitor {
       dialog.dismiss();
     });
     page.on('console', (message) => {
-      const isFailedCall = message.location().url.includes('/rpc/');
+      const isFailedCall = /\/(rpc|v1)\//.test(message.location().url);
       if (message.type() === 'error' && !isFailedCall) this.problems.push(message.text());
     });
     page.on('request', (request) => {
@@ -78,6 +78,25 @@ export class Visitor {
     await this.goTo('key');
     for (const [name, text] of Object.entries({ type, bucket, key })) await this.type(`[name=${name}]`, text);
     await this.press('#key-form button');
+  }
+
+  /** choose picks a name in a list of the data view: types, buckets or keys. */
+  choose(list, name) {
+    return this.press(`#data-${list} >> role=button[name=${JSON.stringify(name)}s]`);
+  }
+
+  /** browse picks a bucket type in the data view, which it reloads if the type is new. */
+  async browse(type) {
+    await this.goTo('data');
+    await this.sees('#data-types', 'default');
+    if (await this.page.locator(`#data-types [value=${type}]`).count() === 0) await this.press('#data-reload');
+    await this.choose('types', type);
+  }
+
+  /** find fills in fields of the data view, and searches. */
+  async find(fields) {
+    for (const [name, text] of Object.entries(fields)) await this.type(`#data-search [name=${name}]`, text);
+    await this.press('#data-search button');
   }
 
   async logIn(user, password) {

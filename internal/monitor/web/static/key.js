@@ -8,31 +8,42 @@ import { parseName, storedName, storedText, storedValue } from './stored.js';
 const UNASKED_BYTES_MAX = 256 << 10; // larger values are loaded only after a click
 const ENTRIES_MAX = 200;
 
-let latest; // the last read that was begun; the results of earlier ones are dropped
-
 export function startKeyView() {
+  const reader = new KeyReader(byId('key-result'), { withOwners: true });
   byId('key-form').addEventListener('submit', (event) => {
     event.preventDefault();
     const { type, bucket, key } = Object.fromEntries(new FormData(event.target));
-    read({ bucketType: type, bucket: parseName(bucket), key: parseName(key) }, UNASKED_BYTES_MAX);
-  });
-  byId('key-result').addEventListener('click', ({ target }) => {
-    if (!target.closest('button')) return;
-    byId('key-result').focus(); // the button is about to go
-    read(latest.key, Infinity);
+    reader.read({ bucketType: type, bucket: parseName(bucket), key: parseName(key) });
   });
 }
 
-async function read(key, bytesMax) {
-  const mine = { key };
-  latest = mine;
-  render(byId('key-result'), note('Reading…'));
-  // A user may be allowed to read but not to inspect, and inspecting works without a quorum. So each part fails alone.
-  const [content, owners] = await Promise.all([readContent(key, bytesMax).catch(problem), inspect(key).catch(problem)]);
-  if (latest !== mine) return;
-  render(byId('key-result'),
-    html('h3', {}, storedName(key.bucket), ' / ', storedName(key.key)), content,
-    html('h3', {}, 'What each owner holds'), owners);
+/** KeyReader shows one key at a time in an element. */
+export class KeyReader {
+  #element;
+  #withOwners;
+  #latest; // the last read that was begun; the results of earlier ones are dropped
+
+  constructor(element, { withOwners = false } = {}) {
+    this.#element = element;
+    this.#withOwners = withOwners;
+    element.addEventListener('click', ({ target }) => {
+      if (!target.closest('button')) return;
+      element.focus(); // the button is about to go
+      this.read(this.#latest.key, Infinity);
+    });
+  }
+
+  async read(key, bytesMax = UNASKED_BYTES_MAX) {
+    const mine = { key };
+    this.#latest = mine;
+    render(this.#element, note('Reading…'));
+    // A user may be allowed to read but not to inspect, and inspecting works without a quorum. So each part fails alone.
+    const [content, owners] = await Promise.all([readContent(key, bytesMax).catch(problem), this.#withOwners && inspect(key).catch(problem)]);
+    if (this.#latest !== mine) return;
+    render(this.#element,
+      html('h3', {}, storedName(key.bucket), ' / ', storedName(key.key)), content,
+      owners && [html('h3', {}, 'What each owner holds'), owners]);
+  }
 }
 
 async function readContent(key, bytesMax) {

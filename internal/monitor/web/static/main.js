@@ -1,6 +1,7 @@
 // Starts the page, shows the view that the address names, and keeps it up to date.
 import { showAlarms } from './alarms.js';
 import { Cluster } from './cluster.js';
+import { showDataView, startDataView } from './data.js';
 import { byId } from './dom.js';
 import { refreshEvents } from './events.js';
 import { showHealth } from './health.js';
@@ -8,7 +9,7 @@ import { startKeyView } from './key.js';
 import { needsLogin, startLogin } from './login.js';
 import { showMembers } from './members.js';
 import { showMoves } from './moves.js';
-import { showPlots } from './plots.js';
+import { showPlots, startPlots } from './plots.js';
 import { Poller } from './poller.js';
 import { RingView } from './ring.js';
 import { loadRunbook } from './runbook.js';
@@ -21,7 +22,7 @@ const poller = new Poller(refresh);
 const live = { paused: false, error: null };
 
 // The function that updates each view. It runs only while its view is shown.
-const VIEWS = { overview: showOverview, top: refreshTop, events: refreshEvents, key() {}, runbook() {} };
+const VIEWS = { overview: showOverview, top: refreshTop, events: refreshEvents, data: showDataView, key() {}, runbook() {} };
 let view;
 let viewChanged = false; // a person's choice takes effect even while the page is paused
 
@@ -70,6 +71,8 @@ function togglePause() {
 }
 
 startTheme();
+startPlots();
+startDataView();
 startKeyView();
 startLogin(() => poller.now());
 byId('pause').addEventListener('click', togglePause);

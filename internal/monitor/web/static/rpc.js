@@ -16,35 +16,41 @@ export function useLogin(user, password) {
   authorization = `Basic ${textToBase64(`${user}:${password}`)}`;
 }
 
-/** call runs a method such as "Admin/Status". If the member refuses, the error has the HTTP status. */
-export async function call(method, request = {}) {
+/** call runs a method such as "Admin/Status". */
+export const call = (method, request = {}) =>
+  send(`rpc/ringd.v1.${method}`, { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(request) });
+
+/** send makes a request with the options of fetch, and reads the answer. If the member refuses, the error has the HTTP status. */
+export async function send(url, options, read = (response) => response.json()) {
   if (running < CALLS_MAX) running++;
   else await new Promise((resolve) => waiting.push(resolve));
   try {
-    return await post(method, request);
+    return await exchange(url, options, read);
   } finally {
     if (waiting.length > 0) waiting.shift()();
     else running--;
   }
 }
 
-async function post(method, request) {
+async function exchange(url, { headers, signal, ...options }, read) {
+  const timeout = AbortSignal.timeout(TIMEOUT_MS);
   let response, body;
   try {
-    response = await fetch(`rpc/ringd.v1.${method}`, {
-      method: 'POST',
-      headers: { 'Content-Type': 'application/json', ...(authorization && { Authorization: authorization }) },
-      body: JSON.stringify(request),
-      signal: AbortSignal.timeout(TIMEOUT_MS),
+    response = await fetch(url, {
+      ...options,
+      headers: { ...headers, ...(authorization && { Authorization: authorization }) },
+      // If the HTTP API rejects the password, the browser must not ask for another one: it would keep that after a logout.
+      credentials: authorization && !url.startsWith('rpc/') ? 'omit' : 'same-origin',
+      signal: signal ? AbortSignal.any([signal, timeout]) : timeout,
     });
-    body = await response.json();
+    body = await (response.ok ? read(response) : response.json());
   } catch (cause) {
-    throw new Error(cause.name === 'TimeoutError' ? 'The member took too long to answer.' : 'The member could not be reached.', { cause });
+    throw new Error(timeout.aborted ? 'The member took too long to answer.' : 'The member could not be reached.', { cause });
   }
   if (response.ok) return body;
   if (response.status === 401) {
     authorization = null;
     session.dispatchEvent(new Event('unauthenticated'));
   }
-  throw Object.assign(new Error(body.message), { status: response.status });
+  throw Object.assign(new Error((body.error ?? body).message), { status: response.status });
 }

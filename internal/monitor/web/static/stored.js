@@ -13,6 +13,9 @@ const toBase64 = (bytes) => btoa(bytes.map((byte) => String.fromCharCode(byte)).
 
 export const textToBase64 = (text) => toBase64(utf8(text));
 
+/** percentEncode returns bytes as a part of a URL. */
+export const percentEncode = (base64) => atob(base64).replace(/[^\w-]/g, (c) => `%${hex(c.charCodeAt(0))}`);
+
 /** decode returns the text of some bytes, or null if they are not UTF-8. */
 function decode(bytes) {
   try {

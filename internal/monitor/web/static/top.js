@@ -1,4 +1,4 @@
-// The busiest keys, buckets, clients and partitions.
+// The busiest keys, collections, buckets, clients and partitions, and the largest collections.
 import { byId, html, render } from './dom.js';
 import * as format from './format.js';
 import { note, problem, table, unanswered } from './parts.js';
@@ -12,6 +12,7 @@ const BUCKET = {
 };
 const KEY = { Key: ({ key, shortened }) => [storedName(key.key), shortened && html('small', {}, 'shortened')] };
 const PARTITION = { Partition: (row) => row.partition ?? 0 };
+const COLLECTION = { ...BUCKET, Collection: KEY.Key, ...PARTITION };
 const LOAD = {
   Requests: (row) => format.rate(row.requestsPerSecond),
   Traffic: (row) => `${format.bytes(row.bytesPerSecond)}/s`,
@@ -28,9 +29,12 @@ export async function refreshTop() {
     render(byId('top-lists'),
       note(`Estimated from samples. All keys together get ${atLeast(top.unanswered, format.number(top.requestsPerSecond))} requests per second.`),
       list('Keys', top.keys, { ...BUCKET, ...KEY, ...PARTITION }),
+      top.collections && list('Collections', top.collections, COLLECTION),
       list('Buckets', top.buckets, BUCKET),
       list('Clients', top.clients, { Client: (row) => storedText(row.client) }),
       list('Partitions', top.partitions, PARTITION),
+      top.largeCollections && html('div', {}, html('h3', {}, 'Largest collections'),
+        table(top.largeCollections, { ...COLLECTION, 'One copy on disk': (row) => `about ${format.bytes(row.diskBytes)}` }, identity)),
       unanswered(top.unanswered));
   } catch (error) {
     denied = error.status === 403;

@@ -1,0 +1,84 @@
+import { html, render } from './dom.js';
+import * as format from './format.js';
+import { note, problem } from './parts.js';
+
+const PAGE_ITEMS = 20;
+const REQUESTS_MAX = 10; // for one click; where many keys were deleted, many answers in a row are empty
+
+/** Pager shows a listing in an element, one page at a time. It keeps the items that it has read, to turn back. */
+export class Pager {
+  #element;
+  #turn = new AbortController(); // ends the work for the page that is shown
+  #listing;
+
+  constructor(element) {
+    this.#element = element;
+    element.addEventListener('click', ({ target }) => {
+      const button = target.closest('button[data-start]');
+      if (button && button.ariaDisabled !== 'true') this.#turnTo(Number(button.dataset.start));
+    });
+  }
+
+  /**
+   * open shows the first page of a source, which has:
+   *  - read({cursor, limit}, signal), which returns {items, cursor}. Only the last answer has no cursor.
+   *  - show(items), which returns the elements of a page, and empty, the words for a listing without items.
+   *  - optionally complete(item, signal), which adds to an item of the page. It runs for one item at a time.
+   */
+  open(source) {
+    this.#listing = { source, items: [], cursor: undefined, hasMore: true, start: 0 };
+    this.#turnTo(0);
+  }
+
+  close() {
+    this.#turn.abort();
+    render(this.#element);
+  }
+
+  async #turnTo(start) {
+    this.#turn.abort();
+    this.#turn = new AbortController();
+    const { signal } = this.#turn;
+    const listing = Object.assign(this.#listing, { start, isReading: true, error: null });
+    this.show();
+    const error = await fill(listing, signal).catch((failure) => failure);
+    if (signal.aborted) return;
+    Object.assign(listing, { isReading: false, error });
+    this.show();
+    for (const item of listing.source.complete ? pageOf(listing) : []) {
+      await listing.source.complete(item, signal);
+      if (signal.aborted) return;
+      this.show();
+    }
+  }
+
+  /** show draws the present page again. */
+  show() {
+    const { source, items, hasMore, start, isReading, error } = this.#listing;
+    const page = pageOf(this.#listing);
+    const end = start + page.length;
+    const isUnfinished = hasMore && !isReading && page.length < PAGE_ITEMS;
+    // A button that is disabled would lose the focus.
+    const button = (words, to, enabled) => html('button', { 'data-start': to, 'aria-disabled': !enabled && 'true' }, words);
+    render(this.#element,
+      (start > 0 || end < items.length || (hasMore && !isReading)) && html('div', { class: 'controls pages' },
+        button('Previous', start - PAGE_ITEMS, start > 0),
+        isUnfinished ? button(error ? 'Try again' : 'Search on', start, true) : button('Next', end, !isReading && (hasMore || end < items.length)),
+        page.length > 0 && html('span', { class: 'muted' }, `${format.number(start + 1)} to ${format.number(end)}`)),
+      page.length > 0 && source.show(page),
+      isReading && note('Reading…'),
+      isUnfinished && (error ? problem(error) : note('The search has not reached the end yet.')),
+      !hasMore && page.length === 0 && note(start > 0 ? 'There are no more.' : source.empty));
+  }
+}
+
+const pageOf = ({ items, start }) => items.slice(start, start + PAGE_ITEMS);
+
+/** fill reads on until the present page is full. */
+async function fill(listing, signal) {
+  for (let i = 0; i < REQUESTS_MAX && listing.hasMore && pageOf(listing).length < PAGE_ITEMS; i++) {
+    const { items, cursor } = await listing.source.read({ cursor: listing.cursor, limit: PAGE_ITEMS }, signal);
+    signal.throwIfAborted();
+    Object.assign(listing, { items: listing.items.concat(items), cursor, hasMore: Boolean(cursor) });
+  }
+}
