@@ -257,6 +257,27 @@ function withData() {
     await visitor.sees('#data-buckets tr', /large1\d,\d{3} keys, .* \(estimated\)/);
   });
 
+  it('finds keys by an index', async () => {
+    await cluster.ringctl('bucket-type', 'create', 'people', '--index', 'age', '--index', 'city');
+    await put('people', 'staff', numbered('p', 0, 30).map((key, age) => ({ key, value: JSON.stringify({ age, city: age < 5 ? 'Berlin' : MARKUP }) })));
+    await visitor.browse('people');
+    await visitor.choose('buckets', 'staff');
+    await visitor.page.selectOption('[name=index]', 'city');
+    await visitor.find({ equal: MARKUP });
+    await seesKeys(numbered('p', 5, 25));
+    await next('keys');
+    await seesKeys(numbered('p', 25, 30));
+    await visitor.sees('td[data-label=Term]', MARKUP);
+
+    await visitor.page.selectOption('[name=index]', 'age');
+    await visitor.page.selectOption('[name=match]', 'range');
+    await visitor.find({ from: '28' });
+    await seesKeys(['p28', 'p29']);
+    await visitor.find({ from: '9', to: '11' });
+    await seesKeys(['p09', 'p10', 'p11']);
+    await visitor.checkLayout('data-query');
+  });
+
   it('shows the values of a plot under the pointer', async () => {
     const { page } = visitor;
     await visitor.goTo('overview');
