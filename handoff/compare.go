@@ -37,8 +37,10 @@ func compareBy(receive receiver, a, b Side) (toA, toB bool) {
 // difference.
 func lacks(receive receiver, to, from Side) bool {
 	to.Object.Spent, from.Object.Spent = nil, nil
-	_, outcome := receive(to.Object, to.Seen, from.Object.Vouch(from.Seen, to.Object))
-	return outcome != causal.Unchanged
+	sent := from.Object.Vouch(from.Seen, to.Object)
+	_, outcome := receive(to.Object, to.Seen, sent)
+	// The empty object is never sent. It would only shorten a context that a drop has left, and that waits to be reaped.
+	return outcome != causal.Unchanged && len(sent.Context) > 0
 }
 
 // vouched returns the dots of values that the receiver (to) has, and that the sender (from) knows to be replaced

@@ -113,17 +113,18 @@ func choose(names []string) ([]plants.Plant, error) {
 func (b *bench) hunt(ctx context.Context, p plants.Plant, o options, runs int, simulate bool) (hunted, error) {
 	h := hunted{plant: p}
 	fmt.Fprintf(b.out, "--- %s: %s\n", p.Name, p.Mistake)
-	if simulate && p.Simulated != nil {
-		var err error
-		h.asked = true
-		if h.simulation, err = b.simulate(ctx, p); err != nil {
-			return h, err
-		}
-	}
 	if simulate && p.Tested != nil {
 		var err error
 		h.isTested = true
 		if h.tested, err = b.test(ctx, p); err != nil {
+			return h, err
+		}
+	}
+	// A bug has a test of its own if the simulation needs long to find it.
+	if simulate && p.Simulated != nil && h.tested == "" {
+		var err error
+		h.asked = true
+		if h.simulation, err = b.simulate(ctx, p); err != nil {
 			return h, err
 		}
 	}

@@ -1,7 +1,7 @@
 package vnode
 
 import (
-	"maps"
+	"reflect"
 	"testing"
 
 	"github.com/ringd/ringd/crdt"
@@ -46,7 +46,7 @@ func TestDeprecatedMapsDescribeBucketTypes(t *testing.T) {
 		"locks":    {N: 3, Linearizable: true, Feed: feed},
 		"newest":   {N: 3, Everywhere: true, LastWriteWins: true},
 	}})
-	if !maps.Equal(got, want) {
+	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

@@ -22,7 +22,9 @@ func wantCount(t testing.TB, b *client.Bucket, want int64) {
 	t.Helper()
 	var got client.KeyCount
 	proctest.Wait(t, "a count", func(ctx context.Context) (err error) {
-		got, err = b.CountKeys(ctx, "", client.R(client.All))
+		if got, err = b.CountKeys(ctx, "", client.R(client.All)); errors.Is(err, client.ErrInvalid) {
+			got, err = b.CountKeys(ctx, "") // a strict type takes no r
+		}
 		return err
 	})
 	if got.Keys != want {

@@ -48,7 +48,7 @@ func wantMatches(t *testing.T, b *client.Bucket, q client.Query, want ...string)
 func TestQueriesWithAStaleOwner(t *testing.T) {
 	t.Parallel()
 	cluster := proctest.Start(t, 3)
-	ctl(t, cluster.Members[0], "settings", "set", "anti_entropy_every=0")
+	ctl(t, cluster.Members[0], "settings", "set", "anti_entropy_every", "0")
 	buckets := []*client.Bucket{
 		rangedBucket(t, cluster, &ringdv1.BucketType{Name: "plain"}),
 		rangedBucket(t, cluster, &ringdv1.BucketType{Name: "agreed", Strict: true, Separator: "/"}),

@@ -80,6 +80,12 @@ type emptied struct {
 	due time.Time
 }
 
+// ReclaimBucket is an action: like Reclaim, for one bucket.
+type ReclaimBucket struct {
+	Partition ring.PartitionID
+	Bucket    replica.Key
+}
+
 // emptiedMax bounds emptied.buckets. The space of further buckets comes back with ordinary compactions.
 const emptiedMax = 1 << 16
 
@@ -97,6 +103,6 @@ func (m *Machine) startReclaimingBuckets() {
 	e.running = true
 	each(1, slices.SortedFunc(maps.Keys(e.buckets), record.compare), func(b record, done func()) {
 		delete(e.buckets, b)
-		m.do(Reclaim{Partition: b.partition, Bucket: b.key}, func(Done) { done() })
+		m.do(ReclaimBucket{Partition: b.partition, Bucket: b.key}, func(Done) { done() })
 	}, func() { e.running = false })
 }

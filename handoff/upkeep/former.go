@@ -29,11 +29,7 @@ type former struct {
 }
 
 // Reclaim is an action: the store frees the disk space of the deleted data of a partition.
-type Reclaim struct {
-	Partition ring.PartitionID
-	// Bucket, if not zero, names the only bucket that has such data.
-	Bucket replica.Key
-}
+type Reclaim struct{ Partition ring.PartitionID }
 
 func newFormer() former {
 	return former{

@@ -95,7 +95,7 @@ func (CheckTree) event() {}
 // Action is what the caller of Step has to do. When it has ended, the caller sends a Done with the same ID.
 type Action struct {
 	ID uint64
-	// Do is an Ask, Transfer, GiveBack, Reclaim, Delete or Propose.
+	// Do is an Ask, Transfer, GiveBack, Reclaim, ReclaimBucket, Delete or Propose.
 	Do any
 }
 

@@ -29,11 +29,9 @@ func (k *keeper) do(ctx context.Context, a upkeep.Action) {
 	case upkeep.GiveBack:
 		run(func() error { return k.giveBack(ctx, do) })
 	case upkeep.Reclaim:
-		if do.Bucket == (replica.Key{}) {
-			run(func() error { return k.reclaim(ctx, do.Partition) })
-		} else {
-			run(func() error { return k.reclaimBucket(ctx, do) })
-		}
+		run(func() error { return k.reclaim(ctx, do.Partition) })
+	case upkeep.ReclaimBucket:
+		run(func() error { return k.reclaimBucket(ctx, do) })
 	case upkeep.Delete:
 		run(func() error { return k.deleteExpired(ctx, do.Write) })
 	case upkeep.Propose:
@@ -100,7 +98,7 @@ func (k *keeper) warn(kind *event.Kind, failure *replica.Error, fields ...any) {
 	}
 }
 
-// reclaim carries out an upkeep.Reclaim of a whole partition.
+// reclaim carries out an upkeep.Reclaim.
 func (k *keeper) reclaim(ctx context.Context, p ring.PartitionID) error {
 	for _, r := range storage.HeldRanges(uint32(p)) {
 		if err := k.store.Reclaim(ctx, r.Lower, r.Upper); err != nil {
@@ -114,8 +112,8 @@ func (k *keeper) reclaim(ctx context.Context, p ring.PartitionID) error {
 	return nil
 }
 
-// reclaimBucket carries out an upkeep.Reclaim of one bucket.
-func (k *keeper) reclaimBucket(ctx context.Context, do upkeep.Reclaim) error {
+// reclaimBucket carries out an upkeep.ReclaimBucket.
+func (k *keeper) reclaimBucket(ctx context.Context, do upkeep.ReclaimBucket) error {
 	ranges := storage.TypeRanges(uint32(do.Partition), []byte(do.Bucket.Type))
 	if t, exists := k.coord.node.State().BucketType(do.Bucket.Type); exists {
 		ranges = storage.BucketRanges(uint32(do.Partition), t.Name, do.Bucket.Bucket, t.Indexes.Names())

@@ -120,7 +120,7 @@ func (m *member) carryOut(a upkeep.Action) {
 			}
 			ended(selection.Err)
 		})
-	case upkeep.Reclaim:
+	case upkeep.Reclaim, upkeep.ReclaimBucket:
 		ended(nil)
 	case upkeep.Delete:
 		m.write(do.Write, m.w.now.Add(answerWithin), false, func(r quorum.Result) { failed(r.Err) })

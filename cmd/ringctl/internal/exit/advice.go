@@ -27,7 +27,7 @@ var allAdvice = []advice{
 	{says: "and inspect shows one object", text: "ringctl verify tells which differ"},
 	{says: "is for all partitions, and takes no key", text: "use ringctl call --all"},
 	{says: "have its feed switched on", text: "ringctl bucket-type update NAME --feed switches it on", name: regexp.MustCompile(`bucket type "([\w.-]+)" keeps no`)},
-	{says: `" has no index`, text: "ringctl bucket-type update NAME --index FIELD adds one", name: regexp.MustCompile(`bucket type "([\w.-]+)" has no index`)},
+	{says: "has no index", text: "ringctl bucket-type update NAME --index FIELD adds one", name: regexp.MustCompile(`bucket type "([\w.-]+)" has no index`)},
 	{says: "does not say which groups are new", text: "ringctl groups admit-new admits them all"},
 
 	{says: "commit the first plan", text: `see with "ringctl plan" who would own what, and carry it out with "ringctl commit"`},

@@ -9,7 +9,6 @@ import (
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
-	"github.com/ringd/ringd/internal/base/clock"
 )
 
 const (
@@ -47,7 +46,12 @@ func awaitIndex(ctx context.Context, ctl *cli.Session, t *client.BucketType, ind
 			fmt.Fprintln(ctl.Err, line)
 			ready, shown = p.Ready, time.Now()
 		}
-		if p.Ready == p.Partitions || !clock.Sleep(ctx, progressEvery) {
+		if p.Ready == p.Partitions {
+			return nil
+		}
+		select {
+		case <-time.After(progressEvery):
+		case <-ctx.Done():
 			return ctx.Err()
 		}
 	}
