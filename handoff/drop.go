@@ -13,7 +13,8 @@ import (
 //
 //  1. It asks the owners what they have *seen*. Those that answer take part, and have to be a majority.
 //  2. They are compared with each other. Each of them then has every write that any majority had acknowledged.
-//  3. Each removes the siblings that one of them had seen. If values are left, it removes these in a second pass.
+//  3. Each removes the siblings that one of them had seen, page by page. If values are left in a page, the owner is asked
+//     once more, for these too.
 //
 // A vnode takes a write that it has seen, and does not hold, for deleted. So every majority now has an owner that refutes
 // the old values in a read, and exchanges remove them at the owners that did not take part.
@@ -108,10 +109,11 @@ func (d *Drop) fail(err *replica.Error) { d.err = describe(d.config.Exchange.Par
 
 // dropPass is a pass over the bucket at one owner.
 type dropPass struct {
-	slot      int
-	from      string
-	cut, kept causal.Vector
-	isLast    bool
+	slot int
+	from string
+	cut  causal.Vector
+	// again is where the page ends that is being asked for a second time, or nil.
+	again *string
 }
 
 func (d *Drop) nextPage(p dropPass) replica.Send {
@@ -166,15 +168,24 @@ func (d *Drop) stepExchange(now time.Time, x *Exchange, e replica.Event, fx *Eff
 func (d *Drop) remove(p dropPass, fx *Effects) {
 	d.calls.send(fx, d.nextPage(p), func(_ time.Time, m replica.Message, fx *Effects) {
 		a, ok := m.(replica.DropBucketAnswer)
-		switch p.from, p.kept = a.Next, p.kept.Join(a.Kept); {
-		case !ok:
+		if !ok {
 			d.fail(wrong(m))
-		case p.from != "":
-			d.remove(p, fx)
-		case len(p.kept) > 0 && !p.isLast:
-			d.remove(dropPass{slot: p.slot, cut: p.kept, isLast: true}, fx)
+			return
+		}
+		switch {
+		case p.again == nil && len(a.Kept) > 0:
+			p.cut, p.again = p.cut.Join(a.Kept), &a.Next
+		case p.again == nil:
+			p.from = a.Next
+		case a.Next != "" && (*p.again == "" || a.Next < *p.again):
+			p.from = a.Next // new keys have made the page longer
 		default:
+			p.from, p.again = *p.again, nil
+		}
+		if p.from == "" && p.again == nil {
 			d.waiting--
+		} else {
+			d.remove(p, fx)
 		}
 	})
 }

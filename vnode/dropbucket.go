@@ -13,7 +13,12 @@ func (p *partition) dropBucket(m replica.DropBucket) error {
 		return err
 	}
 	lower, upper := storage.KeysRange(uint32(p.id), []byte(m.From.Type), []byte(m.From.Bucket), []byte(m.From.Key), nil)
-	page, isAll, err := p.collect(lower, upper, p.x.entriesMax(scanRecords), len(p.indexes) > 0)
+	limit := p.x.entriesMax(scanRecords)
+	if len(m.Cut) == 0 { // a drop begins, and only asks
+		limit = 1
+		p.lookForEntries(m.From)
+	}
+	page, isAll, err := p.collect(lower, upper, limit, len(p.indexes) > 0)
 	if err != nil {
 		return err
 	}
@@ -22,7 +27,11 @@ func (p *partition) dropBucket(m replica.DropBucket) error {
 		if f.err != nil {
 			return f.err
 		}
-		after, outcome := causal.MergeOutcome(f.object, causal.Object{Context: f.object.Context.Meet(m.Cut)})
+		covered := f.object.Context
+		if !m.Cut.Dominates(covered) {
+			covered = covered.Meet(m.Cut)
+		}
+		after, outcome := causal.MergeOutcome(f.object, causal.Object{Context: covered})
 		if after.Live() {
 			answer.Kept = answer.Kept.Join(after.Context)
 		}
@@ -39,6 +48,28 @@ func (p *partition) dropBucket(m replica.DropBucket) error {
 	p.answerAfterAll(answer)
 	return nil
 }
+
+// entriesSearched bounds the entries of a hash tree that lookForEntries reads.
+const entriesSearched = 4096
+
+// lookForEntries sets sparseTrees.unlisted to the bucket of k, if none of its keys has an entry. That spares a drop half of
+// its deletions.
+func (p *partition) lookForEntries(k replica.Key) {
+	if p.sparse == nil {
+		return
+	}
+	lower, upper := storage.TreeRange(uint32(p.id), uint8(p.x.types[k.Type].class), 0, p.x.leaves())
+	read, mayHave := 0, false
+	if err := p.scanEntries(lower, upper, func(listed replica.Key, _ uint32, _ uint64) bool {
+		read++
+		mayHave = read > entriesSearched || bucketOf(listed) == bucketOf(k)
+		return !mayHave
+	}); err == nil && !mayHave {
+		p.sparse.unlisted = bucketOf(k)
+	}
+}
+
+func bucketOf(k replica.Key) replica.Key { return replica.Key{Type: k.Type, Bucket: k.Bucket} }
 
 func (p *partition) checkMayDrop(bucketType string) error {
 	switch t, ok := p.x.config.BucketTypes[bucketType]; {

@@ -3,6 +3,7 @@ package vnode
 import (
 	"time"
 
+	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
 )
 
@@ -34,6 +35,9 @@ type sparseTrees struct {
 	// needed has the leaves that exchanges have asked for. At reviewAt, only they stay indexed.
 	needed   leafSet
 	reviewAt time.Time
+
+	// unlisted is zero, or a bucket none of whose live objects has an entry, not even an outdated one.
+	unlisted replica.Key
 
 	// scan is the scan under way, or nil. Check is the scan that the last replica.CheckTree began.
 	scan, check *treeScan

@@ -129,7 +129,7 @@ func (p *partition) countRecord(s *treeScan, r *scanned) error {
 	leaf, hash := p.x.leafOf(r.key)
 	s.add(class, leaf, e.share(hash))
 	if e.isLive && s.indexes(p.x.leafID(class, leaf)) {
-		p.setEntry(class, leaf, r.key, e.version)
+		p.setEntry(class, leaf, r.key, e)
 	}
 	return nil
 }

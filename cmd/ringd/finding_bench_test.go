@@ -1,6 +1,7 @@
 package main
 
 import (
+	"flag"
 	"fmt"
 	"io/fs"
 	"math/rand/v2"
@@ -76,11 +77,16 @@ func tableMegabytes(m *proctest.Process) (size float64) {
 	return size
 }
 
+var isCompared = flag.Bool("ringd.compared", true, "in BenchmarkDrop, the members are compared before one dies, as they are every minute")
+
 // BenchmarkDrop drops a bucket while one of three members is dead, and then brings that member back.
 func BenchmarkDrop(b *testing.B) {
 	cluster := proctest.StartPartitioned(b, 3, *rangePartitions)
 	bucket, away := cluster.Client().Bucket("b"), cluster.Members[2]
 	fillRange(b, bucket, *rangeKeys, strconv.Itoa, document)
+	if *isCompared {
+		repair(b, cluster)
+	}
 	calm(b, cluster.Members...)
 	before := tableMegabytes(away)
 	away.Kill()
@@ -91,7 +97,7 @@ func BenchmarkDrop(b *testing.B) {
 	b.ReportMetric(time.Since(began).Seconds(), "drop-s")
 	away.Start()
 	began = time.Now()
-	for tick := time.Tick(time.Second); time.Since(began) < 5*time.Minute; <-tick {
+	for tick := time.Tick(time.Second); time.Since(began) < 2*time.Minute; <-tick {
 		if !slices.ContainsFunc(cluster.Members, func(m *proctest.Process) bool { return tableMegabytes(m) > before/10 }) {
 			break
 		}

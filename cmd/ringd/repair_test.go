@@ -28,7 +28,7 @@ import (
 )
 
 // last reads a stream of progress to its end.
-func last[T any](t *testing.T, s grpc.ServerStreamingClient[T], err error) *T {
+func last[T any](t testing.TB, s grpc.ServerStreamingClient[T], err error) *T {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
@@ -74,7 +74,7 @@ func differing(t *testing.T, p *proctest.Process) (keys uint64) {
 
 // repair runs a round of anti-entropy at every member, and returns the objects
 // that were sent.
-func repair(t *testing.T, c *proctest.Cluster) (sent uint64) {
+func repair(t testing.TB, c *proctest.Cluster) (sent uint64) {
 	t.Helper()
 	for _, m := range c.Members {
 		s, err := proctest.Admin(t, m).Repair(within(t), &ringdv1.RepairRequest{})

@@ -19,7 +19,7 @@ var drops = []Plant{
 		Mistake: "a drop leaves the values that no owner's seen covers",
 		Edits: []Edit{{
 			File: "handoff/drop.go",
-			Old:  "len(p.kept) > 0 && !p.isLast",
+			Old:  "p.again == nil && len(a.Kept) > 0",
 			New:  "false",
 		}},
 		Simulated: &Simulated{Indexes: true, Violations: backAfterDrop},
