@@ -234,3 +234,11 @@ func separatorsOf(agreed *state.State) map[string]string {
 	}
 	return separators
 }
+
+// lastDeletion returns the number of the last deletion of a bucket type, or 0.
+func lastDeletion(agreed *state.State) (number uint64) {
+	for _, deleted := range agreed.DeletedTypes {
+		number = max(number, deleted.Number)
+	}
+	return number
+}

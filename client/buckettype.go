@@ -50,7 +50,7 @@ func (t *BucketType) requireStrict(ctx context.Context) error {
 const strictCapability = "strict-keys"
 
 // requireStrictMembers returns an error if a member runs a release without strict keys. Such a member would create a
-// type that is not strict and can't be removed.
+// type that is not strict.
 func (c *Client) requireStrictMembers(ctx context.Context) error {
 	status, err := c.Admin().Status(ctx, &ringdv1.StatusRequest{})
 	for _, m := range status.GetMembers() {
@@ -151,7 +151,7 @@ func (s *typeState) forget() {
 	}
 }
 
-// forgetTypes forgets which types are strict. A recovery may drop a type, and its name may then be given to another.
+// forgetTypes forgets which types are strict. A deletion or a recovery may drop a type, and its name may then be given to another.
 func (c *Client) forgetTypes() {
 	for _, s := range c.types.Range {
 		s.(*typeState).forget()

@@ -21,8 +21,8 @@ func (b *Bucket) Drop(ctx context.Context) error {
 
 // Delete deletes the bucket type. It returns [ErrPrecondition] if the type has keys.
 //
-// The name can be used again once every member has confirmed. WaitsFor names those that have not within a few seconds. Call
-// Delete again to see how far they are.
+// The name can be used again once every member has confirmed. WaitsFor names those that have not within a few seconds. Until
+// they have, creating the type fails with [ErrPrecondition].
 func (t *BucketType) Delete(ctx context.Context) (waitsFor []string, _ error) {
 	return t.delete(ctx, false)
 }
@@ -34,5 +34,6 @@ func (t *BucketType) DeleteWithKeys(ctx context.Context) (waitsFor []string, _ e
 
 func (t *BucketType) delete(ctx context.Context, withKeys bool) ([]string, error) {
 	got, err := ringdv1.NewDropsClient(t.c.Conn()).DeleteBucketType(ctx, &ringdv1.DeleteBucketTypeRequest{BucketType: t.name, WithKeys: withKeys})
+	t.c.typeState(t.name).forget()
 	return got.GetWaitsFor(), err
 }

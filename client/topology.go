@@ -154,7 +154,7 @@ func (t *topology) fetch(ctx context.Context, e *endpoint, within time.Duration)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.mu.ring == nil || epochOf(got).Compare(epochOf(t.mu.ring)) >= 0 {
-		if t.mu.ring != nil && epochOf(got).Generation != epochOf(t.mu.ring).Generation {
+		if old := t.mu.ring; old != nil && (epochOf(got).Generation != epochOf(old).Generation || got.LastTypeDeletion != old.LastTypeDeletion) {
 			t.c.forgetTypes()
 		}
 		t.mu.ring = got

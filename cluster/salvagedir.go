@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 
 	"github.com/ringd/ringd/cluster/state"
@@ -20,6 +21,8 @@ type SalvageDir struct {
 	path     string
 	lock     *os.File // nil if the directory has no lock file
 	identity identity
+	// state returns the last agreed state that the member knew.
+	state func() (*state.State, error)
 }
 
 // OpenSalvageDir opens a data directory. Errors are of KindInvalid or KindPrecondition.
@@ -28,6 +31,13 @@ func OpenSalvageDir(path string) (*SalvageDir, error) {
 		return nil, replica.Invalid("directory", "%q is no absolute path: name one on the host of the member that is asked", path)
 	}
 	d := &SalvageDir{path: filepath.Clean(path)}
+	d.state = sync.OnceValues(func() (*state.State, error) {
+		encoded, err := os.ReadFile(d.Path(stateFile))
+		if err != nil {
+			return nil, err
+		}
+		return state.Decode(encoded)
+	})
 	raw, err := os.ReadFile(d.Path(identityFile))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -68,6 +78,20 @@ func (d *SalvageDir) Check(s *state.State) error {
 		return replica.Errorf(replica.KindPrecondition, "the data directory %s is that of member %s, which was not removed: start it, and it brings in what it holds by itself; or, if it can't be started, remove it first", d.path, m.Name)
 	}
 	return nil
+}
+
+// HasDeletedType reports whether the directory's keys of a bucket type belong to one that was deleted in s.
+func (d *SalvageDir) HasDeletedType(s *state.State, name string) (bool, error) {
+	deleted, wasDeleted := s.DeletedTypes[name]
+	if _, isReused := s.BucketTypes[name]; !wasDeleted || !isReused {
+		return wasDeleted, nil
+	}
+	then, err := d.state()
+	if err != nil {
+		return false, replica.Errorf(replica.KindPrecondition, "bucket type %q was deleted and created again, and the directory does not tell which one it has: %v", name, err)
+	}
+	_, knewOne := then.BucketTypes[name]
+	return !knewOne || then.DeletedTypes[name].Number < deleted.Number, nil
 }
 
 // ID returns the id of the member.

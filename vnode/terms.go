@@ -71,24 +71,26 @@ func (p *partition) scanIndex(m *replica.Range, scan scanner, yield func(name st
 	}); err != nil {
 		return err
 	}
+	checked := make(map[string]bool) // one entry of each key, because a check costs as much as all its terms
 	for _, name := range names {
-		if s, err := p.loadListed(m, name); err != nil || !yield(name, s) {
+		code, key, malformed := term.CutEntry(name)
+		s, err := p.load(replica.Key{Type: m.Type, Bucket: m.Bucket, Key: key})
+		if err != nil {
 			return err
+		}
+		if malformed != nil || !checked[key] && !mayHaveTerm(s.object, m.Index, code) {
+			p.notice(NoticeReadFailed, "a secondary index lists a value that is not stored")
+			p.resetIndexes()
+			return p.errBuilding(indexID{m.Type, m.Index})
+		}
+		if checked[key] = true; !yield(name, s) {
+			break
 		}
 	}
 	return nil
 }
 
-// loadListed returns the object that an entry lists. If the record shows that the entry is wrong, the indexes are built anew.
-func (p *partition) loadListed(m *replica.Range, name string) (s stored, err error) {
-	code, key, malformed := term.CutEntry(name)
-	if s, err = p.load(replica.Key{Type: m.Type, Bucket: m.Bucket, Key: key}); err != nil {
-		return s, err
-	}
-	if malformed != nil || !hasApart(s.object) && !slices.Contains(term.Codes(term.ValuesOf(s.object.Siblings).Terms(m.Index)), code) {
-		p.notice(NoticeReadFailed, "a secondary index lists a value that is not stored")
-		p.resetIndexes()
-		return s, p.errBuilding(indexID{m.Type, m.Index})
-	}
-	return s, nil
+// mayHaveTerm reports false if a record shows that it has no term with the given code.
+func mayHaveTerm(o causal.Object, index string, code term.Code) bool {
+	return hasApart(o) || slices.Contains(term.Codes(term.ValuesOf(o.Siblings).Terms(index)), code)
 }

@@ -87,6 +87,9 @@ func (p *partition) buildIndexes() error {
 	return nil
 }
 
+// buildBytes is the size of the values after which a page of a build ends. An array may have a term for every few bytes.
+const buildBytes = 128 << 10
+
 // buildPage indexes a page of objects, for all indexes that have come as far as at. A damaged record holds them up until it is
 // restored, because it may match any query.
 func (p *partition) buildPage(at indexStatus) error {
@@ -104,7 +107,13 @@ func (p *partition) buildPage(at indexStatus) error {
 			names = append(names, s.name)
 		}
 	}
-	for _, f := range page {
+	size := 0
+	for i, f := range page {
+		if size > buildBytes {
+			page, isAll = page[:i], false
+			break
+		}
+		size += replica.SizeOf(f.object).Bytes
 		if f.err == nil {
 			f.object, f.err = p.withValues(f.key, f.object)
 		}

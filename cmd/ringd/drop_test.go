@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -61,6 +62,7 @@ func typesOfEachKind() []*ringdv1.BucketType {
 
 // A member is away while buckets are dropped and used again.
 func TestDropBucket(t *testing.T) {
+	proctest.Long(t)
 	t.Parallel()
 	cluster := proctest.Start(t, 3)
 	c := cluster.Client()
@@ -88,8 +90,19 @@ func TestDropBucket(t *testing.T) {
 	}
 }
 
+// deleteType deletes a type, and waits until only the given members have its keys.
+func deleteType(t *testing.T, of *client.BucketType, waitsFor ...string) {
+	proctest.Wait(t, "the deletion", func(ctx context.Context) error {
+		if got, err := of.DeleteWithKeys(ctx); err != nil || !slices.Equal(got, waitsFor) {
+			return errors.Join(err, fmt.Errorf("it waits for %q", got))
+		}
+		return nil
+	})
+}
+
 // A member is away while types are deleted. Their names are then used for types of other kinds.
 func TestDeleteBucketType(t *testing.T) {
+	proctest.Long(t)
 	t.Parallel()
 	cluster := proctest.Start(t, 3)
 	c, types, away := cluster.Client(), typesOfEachKind(), cluster.Members[2]
@@ -105,12 +118,7 @@ func TestDeleteBucketType(t *testing.T) {
 	away.Stop()
 	deleteAll := func(waitsFor ...string) {
 		for _, of := range types {
-			proctest.Wait(t, "the deletion", func(ctx context.Context) error {
-				if got, err := c.BucketType(of.Name).DeleteWithKeys(ctx); err != nil || !slices.Equal(got, waitsFor) {
-					return errors.Join(err, fmt.Errorf("it waits for %q", got))
-				}
-				return nil
-			})
+			deleteType(t, c.BucketType(of.Name), waitsFor...)
 		}
 	}
 	deleteAll(away.Name)
@@ -133,5 +141,40 @@ func TestDeleteBucketType(t *testing.T) {
 		if strings.Contains(m.Log(), "level=ERROR") {
 			t.Errorf("%s has logged an error", m.Name)
 		}
+	}
+}
+
+// What a client has of a deleted type does not count for the next one of that name.
+func TestDeletedTypeLeavesNoTrace(t *testing.T) {
+	t.Parallel()
+	cluster := proctest.Start(t, 1)
+	m, locks, backup := cluster.Members[0], cluster.Client().BucketType("locks"), filepath.Join(t.TempDir(), "backup")
+	put := func() client.Written {
+		if err := locks.CreateStrict(within(t)); err != nil {
+			t.Fatal(err)
+		}
+		written, err := locks.Bucket("b").Put(within(t), "k", nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return written
+	}
+	old := put()
+	ctl(t, m, "bucket-type", "update", "locks", "--feed")
+	ctl(t, m, "backup", backup)
+	deleteType(t, locks)
+	if _, err := ringdv1.NewFeedsClient(proctest.Conn(t, m)).DeleteGroup(within(t), &ringdv1.DeleteGroupRequest{BucketType: "locks", Group: "g"}); err != nil {
+		t.Errorf("deleting a group of the deleted type: %v", err)
+	}
+	put()
+	if _, err := locks.Bucket("b").Put(within(t), "k", nil, client.IfMatch(old.Context)); !errors.Is(err, client.ErrInvalid) {
+		t.Errorf("a put with a context of the deleted type: %v", err)
+	}
+	put()
+	old = put()
+	deleteType(t, locks)
+	ctl(t, m, "restore", backup)
+	if next := put(); next.Version <= old.Version {
+		t.Errorf("after the restore, version %d follows %d", next.Version, old.Version)
 	}
 }

@@ -42,7 +42,7 @@ func (m *Machine) followMoves() {
 	anew := v.agreed == nil || !v.agreed.SharesLog(agreed)
 	// A bucket type that a recovery dropped may be created again. Only then does the member know which slots hold the
 	// type's keys, so it searches all partitions again.
-	typeMayBeBack := !anew && agreed.Recovery != nil && len(agreed.BucketTypes) > len(v.agreed.BucketTypes)
+	typeMayBeBack := !anew && agreed.Recovery != nil && hasNewType(v.agreed, agreed)
 	m.former.followMoves(m, anew || typeMayBeBack || missesMoves(v.agreed, agreed))
 	v.agreed = agreed
 	if anew {
@@ -57,6 +57,15 @@ func (m *Machine) followMoves() {
 	if len(underway) == 0 {
 		clear(v.isFast) // the links may be others by the next plan
 	}
+}
+
+func hasNewType(before, after *state.State) bool {
+	for name := range after.BucketTypes {
+		if _, ok := before.BucketTypes[name]; !ok {
+			return true
+		}
+	}
+	return false
 }
 
 // missesMoves reports whether a move began and ended between two states of one log. The vnodes may have taken part

@@ -120,6 +120,12 @@ func (s *salvage) partition(ctx context.Context, p ring.PartitionID) {
 	agreed := s.coord.node.State()
 	sound := func(f vnode.Found) bool {
 		k := f.Item.Key
+		if isDeleted, err := s.old.HasDeletedType(agreed, k.Type); err != nil {
+			s.reportLeft(p, 1, err)
+			return false
+		} else if isDeleted {
+			return false
+		}
 		// The partition of a key depends on its bucket type. An unknown type is reported by page.
 		if _, isKnown := agreed.BucketType(k.Type); isKnown && f.Err == nil && agreed.Partition(k) != p {
 			f.Err = errors.New("it is not of this partition")

@@ -70,6 +70,20 @@ func TestSalvage(t *testing.T) {
 		setRecord(t, store, dataKey(3, newKey()), []byte("damaged"))
 		run(t, store, api.SalvageProgress{ObjectsRead: 3, CopiesChanged: 2, ObjectsLeft: 2, RecordsDamaged: 2, PartitionsLeft: []ring.PartitionID{3}})
 	})
+	t.Run("a deleted type", func(t *testing.T) {
+		create := func() error {
+			return a.Apply(t.Context(), state.Command{CreateBucketType: new(replica.NewBucketType("again", 1))})
+		}
+		agree(t, create)
+		agree(t, func() error {
+			return a.Apply(t.Context(), state.Command{DeleteBucketType: &state.DeleteBucketType{Name: "again"}})
+		})
+		run(t, fill(t, keyIn(a, "again", 3), newKey()), api.SalvageProgress{ObjectsRead: 1, CopiesChanged: 2})
+		until(t, "the name is free", func() bool { return len(a.State().HoldersOfDeleted("again")) == 0 })
+		agree(t, create)
+		share(t, a, b)
+		run(t, fill(t, keyIn(a, "again", 3), newKey()), api.SalvageProgress{ObjectsRead: 1, CopiesChanged: 2})
+	})
 	t.Run("a disk error", func(t *testing.T) {
 		s := &salvage{keeper: a.keeper, coord: a.coord, store: &faultyStore{Engine: fill(t), err: errDisk}, report: func(api.SalvageProgress) {}}
 		s.partition(t.Context(), 3)

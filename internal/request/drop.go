@@ -13,12 +13,10 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// Dropper is a Member that drops buckets and deletes bucket types.
+// Dropper is a Member that drops buckets.
 type Dropper interface {
 	// DropBucket removes the keys that a bucket has in one partition, without tombstones.
 	DropBucket(ctx context.Context, p ring.PartitionID, bucket replica.Key) error
-	// Change applies the command that change makes of the newest agreed state.
-	Change(ctx context.Context, change func(*state.State) (state.Command, error)) error
 }
 
 const (
@@ -109,10 +107,6 @@ func (c *Core) clearWhole(ctx context.Context, key *ringdv1.Key, options *ringdv
 }
 
 func (c *Core) deleteBucketType(ctx context.Context, r *ringdv1.DeleteBucketTypeRequest) (*ringdv1.DeleteBucketTypeResponse, error) {
-	dropper, ok := c.member.(Dropper)
-	if !ok {
-		return nil, ErrUnknown
-	}
 	if _, err := c.state(); err != nil {
 		return nil, err
 	}
@@ -121,7 +115,7 @@ func (c *Core) deleteBucketType(ctx context.Context, r *ringdv1.DeleteBucketType
 		return nil, err
 	}
 	command := state.Command{DeleteBucketType: &state.DeleteBucketType{Name: name}}
-	if err := dropper.Change(ctx, func(agreed *state.State) (state.Command, error) {
+	if err := c.member.Change(ctx, func(agreed *state.State) (state.Command, error) {
 		// A refused command must stay out of the log, because a member of an older release ends when it can't read one.
 		_, err := agreed.Apply(command)
 		if _, wasDeleted := agreed.DeletedTypes[name]; wasDeleted && replica.KindOf(err) == replica.KindNotFound {

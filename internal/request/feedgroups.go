@@ -126,14 +126,18 @@ func (c *Core) deleteUnknownGroup(ctx context.Context, r *ringdv1.DeleteUnknownG
 	return &ringdv1.DeleteUnknownGroupResponse{Found: found}, nil
 }
 
-// typeWithFeed returns the name of a bucket type that has or had a feed.
+// typeWithFeed returns the name of a bucket type that has or had a feed, or of a deleted one, whose groups stay.
 func (c *Core) typeWithFeed(ctx context.Context, given string) (string, error) {
-	if _, err := c.state(); err != nil {
+	agreed, err := c.state()
+	if err != nil {
 		return "", err
 	}
 	name, err := typeFrom(given)
 	if err != nil {
 		return "", err
+	}
+	if _, wasDeleted := agreed.DeletedTypes[name]; wasDeleted {
+		return name, nil
 	}
 	t, err := c.feeds.backend.FeedType(ctx, name)
 	if err == nil && t.Feed == (replica.Feed{}) {

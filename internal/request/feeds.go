@@ -104,14 +104,14 @@ func (c *Core) deleteGroup(ctx context.Context, r *ringdv1.DeleteGroupRequest) (
 	if err := checkGroup(r.Group); err != nil {
 		return nil, err
 	}
-	t, err := c.feedType(ctx, r)
+	name, err := c.typeWithFeed(ctx, r.BucketType)
+	if err == nil && len(r.Bucket) > 0 {
+		_, err = BucketFrom(name, r.Bucket, c.member.State().Settings)
+	}
 	if err != nil {
 		return nil, err
 	}
-	if t.Feed == (replica.Feed{}) { // the groups of a feed that is off can be deleted
-		return nil, noFeed(t.Name)
-	}
-	found, err := c.feeds.groups.Delete(ctx, feed.GroupID{Type: t.Name, Bucket: string(r.Bucket), Name: r.Group}, groupUser(ctx, t.Name))
+	found, err := c.feeds.groups.Delete(ctx, feed.GroupID{Type: name, Bucket: string(r.Bucket), Name: r.Group}, groupUser(ctx, name))
 	return &ringdv1.DeleteGroupResponse{Found: found}, err
 }
 

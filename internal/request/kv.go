@@ -2,6 +2,7 @@ package request
 
 import (
 	"context"
+	"strconv"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
@@ -276,12 +277,21 @@ func (c *Core) seal(k replica.Key, seen causal.Context) []byte {
 	if seen.Empty() {
 		return nil
 	}
-	return causal.Seal(c.member.ContextKey(), k.Type, k.Bucket, k.Key, seen)
+	return causal.Seal(c.member.ContextKey(), c.sealedName(k.Type), k.Bucket, k.Key, seen)
+}
+
+// sealedName returns the name under which the contexts of a bucket type are sealed. It differs from that of a deleted type with
+// the same name, whose versions may occur again.
+func (c *Core) sealedName(bucketType string) string {
+	if agreed := c.member.State(); agreed != nil && agreed.DeletedTypes[bucketType].Number != 0 {
+		return bucketType + "/" + strconv.FormatUint(agreed.DeletedTypes[bucketType].Number, 10)
+	}
+	return bucketType
 }
 
 // open decodes a context that seal made for the key k.
 func (c *Core) open(k replica.Key, sealed []byte) (causal.Context, error) {
-	seen, err := causal.Open(c.member.ContextKey(), k.Type, k.Bucket, k.Key, sealed)
+	seen, err := causal.Open(c.member.ContextKey(), c.sealedName(k.Type), k.Bucket, k.Key, sealed)
 	if err != nil {
 		return causal.Context{}, replica.Invalid("context", "%v: use the context that a read of this very key gave", err)
 	}

@@ -76,10 +76,11 @@ func (c Condition) Wants(t Term, at Code) bool {
 	switch {
 	case c.comparesNumbers():
 		return c.numbers.Contains(string(at)) && (t.IsNumber || c.spelling == "" || t.Text == c.spelling)
-	case at.isAmongNumbers():
-		return t.IsNumber && c == Condition{}
+	case c == Condition{}:
+		_, readsAsNumber := numberCode(t.Text)
+		return at.isAmongNumbers() == readsAsNumber
 	}
-	return c.texts.Contains(t.Text)
+	return !at.isAmongNumbers() && c.texts.Contains(t.Text)
 }
 
 // Find returns one of the terms that has the given place, and that c wants there.

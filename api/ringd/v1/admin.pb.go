@@ -746,9 +746,11 @@ type RingResponse struct {
 	Members []*Member                 `protobuf:"bytes,5,rep,name=members,proto3" json:"members,omitempty"`
 	Rows    []*RingResponse_Partition `protobuf:"bytes,6,rep,name=rows,proto3" json:"rows,omitempty"`
 	// separators has the separator of each bucket type that has one. Only the part of a key before it is hashed.
-	Separators    map[string]string `protobuf:"bytes,7,rep,name=separators,proto3" json:"separators,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Separators map[string]string `protobuf:"bytes,7,rep,name=separators,proto3" json:"separators,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// last_type_deletion changes whenever a bucket type is deleted. A client then has to forget what it knows of the types.
+	LastTypeDeletion uint64 `protobuf:"varint,8,opt,name=last_type_deletion,json=lastTypeDeletion,proto3" json:"last_type_deletion,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *RingResponse) Reset() {
@@ -828,6 +830,13 @@ func (x *RingResponse) GetSeparators() map[string]string {
 		return x.Separators
 	}
 	return nil
+}
+
+func (x *RingResponse) GetLastTypeDeletion() uint64 {
+	if x != nil {
+		return x.LastTypeDeletion
+	}
+	return 0
 }
 
 type MembersRequest struct {
@@ -2387,7 +2396,7 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\tpartition\x18\x01 \x01(\rH\x00R\tpartition\x88\x01\x01\x12\x1f\n" +
 	"\x03key\x18\x02 \x01(\v2\r.ringd.v1.KeyR\x03keyB\f\n" +
 	"\n" +
-	"_partition\"\xc1\x03\n" +
+	"_partition\"\xef\x03\n" +
 	"\fRingResponse\x12%\n" +
 	"\x05epoch\x18\x01 \x01(\v2\x0f.ringd.v1.EpochR\x05epoch\x12\x1e\n" +
 	"\n" +
@@ -2399,7 +2408,8 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\x04rows\x18\x06 \x03(\v2 .ringd.v1.RingResponse.PartitionR\x04rows\x12F\n" +
 	"\n" +
 	"separators\x18\a \x03(\v2&.ringd.v1.RingResponse.SeparatorsEntryR\n" +
-	"separators\x1aQ\n" +
+	"separators\x12,\n" +
+	"\x12last_type_deletion\x18\b \x01(\x04R\x10lastTypeDeletion\x1aQ\n" +
 	"\tPartition\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x16\n" +
 	"\x06owners\x18\x02 \x03(\rR\x06owners\x12\x1c\n" +

@@ -33,7 +33,7 @@ type DropsClient interface {
 	// partition. Keys that are written meanwhile may stay or go. After an error, some keys may be gone: call it again.
 	DropBucket(ctx context.Context, in *DropBucketRequest, opts ...grpc.CallOption) (*DropBucketResponse, error)
 	// DeleteBucketType deletes a bucket type at once. The members remove its keys in the background, and the call waits a few
-	// seconds for that. Call it again to see how far they are.
+	// seconds for that. Until they are done, Admin.CreateBucketType refuses the name.
 	DeleteBucketType(ctx context.Context, in *DeleteBucketTypeRequest, opts ...grpc.CallOption) (*DeleteBucketTypeResponse, error)
 }
 
@@ -75,7 +75,7 @@ type DropsServer interface {
 	// partition. Keys that are written meanwhile may stay or go. After an error, some keys may be gone: call it again.
 	DropBucket(context.Context, *DropBucketRequest) (*DropBucketResponse, error)
 	// DeleteBucketType deletes a bucket type at once. The members remove its keys in the background, and the call waits a few
-	// seconds for that. Call it again to see how far they are.
+	// seconds for that. Until they are done, Admin.CreateBucketType refuses the name.
 	DeleteBucketType(context.Context, *DeleteBucketTypeRequest) (*DeleteBucketTypeResponse, error)
 	mustEmbedUnimplementedDropsServer()
 }

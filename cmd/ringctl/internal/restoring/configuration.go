@@ -38,7 +38,7 @@ func (r *run) configure(ctx context.Context) error {
 			return fmt.Errorf("restoring bucket type %s: %w", name, err)
 		}
 	}
-	if err := r.raiseVersionFloor(ctx, admin); err != nil {
+	if err := r.raiseVersionFloor(ctx, admin, present); err != nil {
 		return fmt.Errorf("raising the versions of strict keys: %w", err)
 	}
 	if r.isWhole() {

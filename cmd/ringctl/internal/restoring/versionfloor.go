@@ -28,9 +28,11 @@ const (
 	floorAgeMax  = 10 * 365 * 24 * time.Hour
 )
 
-// raiseVersionFloor makes the versions of strict keys higher than all that the cluster of the backup has given out.
-func (r *run) raiseVersionFloor(ctx context.Context, admin ringdv1.AdminClient) error {
-	if !r.isOtherCluster() || !slices.ContainsFunc(slices.Collect(maps.Values(r.types)), (*ringdv1.BucketType).GetStrict) {
+// raiseVersionFloor makes the versions of strict keys higher than all that the cluster of the backup has given out. That
+// cluster itself needs this only for a type that is no longer present.
+func (r *run) raiseVersionFloor(ctx context.Context, admin ringdv1.AdminClient, present map[string]*ringdv1.BucketType) error {
+	beginsAnew := func(t *ringdv1.BucketType) bool { return t.Strict && (r.isOtherCluster() || present[t.Name] == nil) }
+	if !slices.ContainsFunc(slices.Collect(maps.Values(r.types)), beginsAnew) {
 		return nil
 	}
 	saved, err := strconv.ParseUint(cmp.Or(r.backup.Settings[versionFloorSetting], "0"), 10, 63)

@@ -22,8 +22,8 @@ func bucketTypeDeleteCommand(ctl *cli.Session) *cobra.Command {
 Requests for the type fail from then on, and the members remove its keys in the
 background. Only a backup brings them back. Grants that name the type stay.
 
-The name can be used again once every member has removed its keys. delete names the
-members that have not: run it again to see how far they are.`,
+The name can be used again once every member has removed its keys. Until then,
+"create" is refused, and names the members that have not.`,
 		Example: `  ringctl bucket-type delete ordres
   ringctl bucket-type delete cache --yes`,
 		Args:              cobra.ExactArgs(1),
