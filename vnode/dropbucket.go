@@ -17,6 +17,8 @@ func (p *partition) dropBucket(m replica.DropBucket) error {
 	if len(m.Cut) == 0 { // a drop begins, and only asks
 		limit = 1
 		p.lookForEntries(m.From)
+	} else {
+		p.markDrop(p.x.types[m.From.Type].class)
 	}
 	page, isAll, err := p.collect(lower, upper, limit, len(p.indexes) > 0)
 	if err != nil {

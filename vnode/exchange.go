@@ -96,6 +96,7 @@ func (p *partition) addSeen(m replica.AddSeen) error {
 		seen: m.Seen, closedUpTo: closed, comparedAt: p.x.now,
 		isComplete: m.Complete, life: p.life, owners: p.x.ring.OwnersChanged(p.id),
 	}
+	p.settleDrops()
 	if p.incomplete {
 		p.sources[m.From] = p.sources[m.From] || m.Complete
 		p.completeIfPossible()

@@ -17,6 +17,8 @@ import (
 func (p *partition) loseData() {
 	p.retireActors()
 	promises := p.asOwner.merged().Promises()
+	_, isOwner := p.x.ring.SlotOf(p.id, p.x.config.Self)
+	refutedDropped := isOwner && len(p.unsettledDrops()) > 0
 	p.life, p.exchange = p.x.config.Random(), exchange{}
 	p.forgetSeen(&p.asOwner)
 	p.asOwner.addSeen(promises)
@@ -24,7 +26,7 @@ func (p *partition) loseData() {
 	p.counters, p.campaigns = nil, nil
 	p.x.versions.Drop(uint32(p.id)) // it may have records that the disk has lost
 	p.resetIndexes()
-	if p.slot.isCopy {
+	if p.slot.isCopy || refutedDropped {
 		p.becomeIncomplete()
 	}
 }

@@ -55,7 +55,8 @@ func (p *partition) termKey(k replica.Key, index string, code term.Code) []byte 
 	return p.batch.Copy(storage.AppendTermKey(space[:0], uint32(p.id), []byte(k.Type), []byte(index), []byte(k.Bucket), []byte(code.Entry(k.Key))))
 }
 
-// scanIndex calls yield for the entries in the range of m, each with its object, until yield returns false.
+// scanIndex calls yield for the entries in the range of m, each with its object, until yield returns false. If a record
+// shows that an entry is wrong, the indexes are built anew.
 func (p *partition) scanIndex(m *replica.Range, scan scanner, yield func(name string, s stored) bool) error {
 	if err := p.checkBuilt(indexID{m.Type, m.Index}); err != nil {
 		return err
@@ -71,26 +72,24 @@ func (p *partition) scanIndex(m *replica.Range, scan scanner, yield func(name st
 	}); err != nil {
 		return err
 	}
-	checked := make(map[string]bool) // one entry of each key, because a check costs as much as all its terms
+	codes := make(map[string][]term.Code) // of the keys whose values are in their records
 	for _, name := range names {
 		code, key, malformed := term.CutEntry(name)
 		s, err := p.load(replica.Key{Type: m.Type, Bucket: m.Bucket, Key: key})
 		if err != nil {
 			return err
 		}
-		if malformed != nil || !checked[key] && !mayHaveTerm(s.object, m.Index, code) {
+		if codes[key] == nil && !hasApart(s.object) {
+			codes[key] = term.Codes(term.ValuesOf(s.object.Siblings).Terms(m.Index))
+		}
+		if _, isRight := slices.BinarySearch(codes[key], code); malformed != nil || !isRight && !hasApart(s.object) {
 			p.notice(NoticeReadFailed, "a secondary index lists a value that is not stored")
 			p.resetIndexes()
 			return p.errBuilding(indexID{m.Type, m.Index})
 		}
-		if checked[key] = true; !yield(name, s) {
+		if !yield(name, s) {
 			break
 		}
 	}
 	return nil
-}
-
-// mayHaveTerm reports false if a record shows that it has no term with the given code.
-func mayHaveTerm(o causal.Object, index string, code term.Code) bool {
-	return hasApart(o) || slices.Contains(term.Codes(term.ValuesOf(o.Siblings).Terms(index)), code)
 }

@@ -5,6 +5,16 @@ var backAfterDrop = []string{"was dropped, and is back"}
 
 var drops = []Plant{
 	{
+		Name:    "drop-is-forgotten-with-seen",
+		Mistake: "an owner that empties its seen goes on answering reads, although another owner has missed a drop",
+		Edits: []Edit{{
+			File: "vnode/incomplete.go",
+			Old:  "len(p.unsettledDrops()) > 0",
+			New:  "false",
+		}},
+		Simulated: &Simulated{Indexes: true, Seed: 1798407613281412531, Violations: backAfterDrop},
+	},
+	{
 		Name:    "drop-without-a-majority",
 		Mistake: "a drop is content with one owner",
 		Edits: []Edit{{

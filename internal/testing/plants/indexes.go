@@ -52,7 +52,7 @@ var indexes = []Plant{
 			Old:  "p.changeTerms(k, t.indexes, causal.Object{}, o)",
 			New:  "nil",
 		}},
-		Simulated: &Simulated{Indexes: true, Violations: wrongIndex},
+		Tested: &Tested{Package: "./vnode", Test: "TestCrashWhileIndexedObjectsArrive"},
 	},
 	{
 		Name:    "index-is-built-after-a-restart",

@@ -1,0 +1,40 @@
+package vnode_test
+
+import (
+	"testing"
+
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/storage"
+)
+
+// The keys of a new type are safe from late messages of the deleted one, and from an agreed state that goes back.
+func TestNameOfADeletedTypeIsUsedAgain(t *testing.T) {
+	b := newOwner(t).withIndex()
+	objects := func() int {
+		keys, _ := b.records(storage.DataRange(uint32(partition)))
+		return len(keys)
+	}
+	deleteType := func() {
+		delete(b.config.BucketTypes, "people")
+		b.config.DeletedTypes = map[string]replica.DeletedType{"people": {Number: 7, Class: 3, Holders: []ring.MemberID{self}}}
+		b.restart()
+		for isDone := false; !isDone; {
+			isDone = b.do(replica.ClearType{Name: "people", Number: 7}).(replica.WorkAnswer).Done
+		}
+	}
+	reuseIn := func(epoch ring.Epoch) {
+		b.config.DeletedTypes = map[string]replica.DeletedType{"people": {Number: 7, Class: 3, ReusedIn: epoch}}
+		b.withIndex()
+	}
+	old, sent := replicated("people/old", "v", foreign(1)), b.config.Ring.Epoch()
+	b.do(old)
+	deleteType()
+	b.equal("objects after the deletion", objects(), 0)
+	reuseIn(ring.Epoch{Generation: sent.Generation, Number: sent.Number + 1})
+	b.refuses(replica.KindUnavailable, old, transferOf(0, old))
+	reuseIn(sent)
+	b.do(replicated("people/new", "v", foreign(2)))
+	deleteType()
+	b.equal("objects after the same deletion", objects(), 1)
+}

@@ -1,0 +1,47 @@
+package vnode_test
+
+import (
+	"testing"
+
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/storage"
+)
+
+// withIndex gives the bench the bucket type "people", with the index "city".
+func (b *bench) withIndex() *bench {
+	b.config.BucketTypes["people"] = replica.BucketType{N: 3, Indexes: "city"}
+	b.restart()
+	return b
+}
+
+func TestCrashWhileIndexedObjectsArrive(t *testing.T) {
+	b := newOutsider(t).withIndex()
+	b.plan(replica.Move{Number: 5, From: other, To: self})
+	b.do(sentBy{other, replica.BeginMove{Move: 5}})
+	b.crashWithin(sentBy{other, transferOf(5, replicated("people/a", `{"city":"Bern"}`, foreign(1)))}, 1)
+	b.do(sentBy{other, replica.Status{}})
+	entries, _ := b.records(storage.TermsRange(uint32(partition)))
+	b.equal("entries", len(entries), 1)
+}
+
+// An index with a wrong entry, or with a damaged status, answers no query until it is built anew.
+func TestIndexHeals(t *testing.T) {
+	k, id := keyNamed("people/a"), uint32(partition)
+	for name, harm := range map[string]func(*bench){
+		"wrong entry": func(b *bench) {
+			b.tamper(func(changes *storage.Batch) {
+				changes.Set(storage.AppendTermKey(nil, id, []byte(k.Type), []byte("city"), []byte(k.Bucket), []byte("tOslo\x00\x01a")), nil)
+			})
+		},
+		"damaged status": func(b *bench) { b.corrupt(storage.AppendPartitionMetaKey(nil, id, "indexes")) },
+	} {
+		b := newOwner(t).withIndex()
+		b.do(replicated("people/a", `{"city":"Bern"}`, foreign(1)))
+		harm(b)
+		b.restart()
+		query := replica.Range{Type: k.Type, Bucket: k.Bucket, Index: "city", Limit: 9, BytesMax: 1 << 10}
+		b.refuses(replica.KindUnavailable, query)
+		b.equal(name+": built", b.do(replica.BuildIndexes{}), replica.WorkAnswer{Done: true})
+		b.equal(name+": entries", b.do(query).(replica.PartsAnswer).Names, []string{"tBern\x00\x01a"})
+	}
+}
