@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"syscall"
 
 	"github.com/ringd/ringd/cluster/state"
@@ -21,8 +20,9 @@ type SalvageDir struct {
 	path     string
 	lock     *os.File // nil if the directory has no lock file
 	identity identity
-	// state returns the last agreed state that the member knew.
-	state func() (*state.State, error)
+	// state is the last agreed state that the member knew, unless stateErr is set. Most salvages do without it.
+	state    *state.State
+	stateErr error
 }
 
 // OpenSalvageDir opens a data directory. Errors are of KindInvalid or KindPrecondition.
@@ -31,13 +31,7 @@ func OpenSalvageDir(path string) (*SalvageDir, error) {
 		return nil, replica.Invalid("directory", "%q is no absolute path: name one on the host of the member that is asked", path)
 	}
 	d := &SalvageDir{path: filepath.Clean(path)}
-	d.state = sync.OnceValues(func() (*state.State, error) {
-		encoded, err := os.ReadFile(d.Path(stateFile))
-		if err != nil {
-			return nil, err
-		}
-		return state.Decode(encoded)
-	})
+	d.state, d.stateErr = d.readState()
 	raw, err := os.ReadFile(d.Path(identityFile))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -68,6 +62,14 @@ func OpenSalvageDir(path string) (*SalvageDir, error) {
 	return nil, replica.Errorf(replica.KindPrecondition, "the data directory %s: %v", path, err)
 }
 
+func (d *SalvageDir) readState() (*state.State, error) {
+	encoded, err := os.ReadFile(d.Path(stateFile))
+	if err != nil {
+		return nil, err
+	}
+	return state.Decode(encoded)
+}
+
 // Check returns an error if the objects in the directory do not belong into the cluster with the state s.
 func (d *SalvageDir) Check(s *state.State) error {
 	m, in := s.Members[d.identity.ID]
@@ -86,12 +88,11 @@ func (d *SalvageDir) HasDeletedType(s *state.State, name string) (bool, error) {
 	if _, isReused := s.BucketTypes[name]; !wasDeleted || !isReused {
 		return wasDeleted, nil
 	}
-	then, err := d.state()
-	if err != nil {
-		return false, replica.Errorf(replica.KindPrecondition, "bucket type %q was deleted and created again, and the directory does not tell which one it has: %v", name, err)
+	if d.stateErr != nil {
+		return false, replica.Errorf(replica.KindPrecondition, "bucket type %q was deleted and created again, and the directory does not tell which one it has: %v", name, d.stateErr)
 	}
-	_, knewOne := then.BucketTypes[name]
-	return !knewOne || then.DeletedTypes[name].Number < deleted.Number, nil
+	_, knewOne := d.state.BucketTypes[name]
+	return !knewOne || d.state.DeletedTypes[name].Number < deleted.Number, nil
 }
 
 // ID returns the id of the member.
