@@ -55,7 +55,7 @@ var hunts = []hunt{
 	{plant: "delivery-claims-later-hints", lacks: packageTest},
 	{plant: "denies-write-on-its-way-to-disk", workload: "register", nemesis: "restart-rolling,disk-slow"},
 	{plant: "done-write-reported-as-refused", lacks: packageTest},
-	{plant: "drop-is-forgotten-with-seen", lacks: simulated},
+	{plant: "drop-is-forgotten-with-seen", lacks: packageTest},
 	{plant: "drop-keeps-unseen-values", lacks: simulated},
 	{plant: "drop-without-a-majority", lacks: simulated},
 	{plant: "entries-page-skips-rest-of-leaf", lacks: "a partition with more than a thousand keys in a leaf of its hash tree"},

@@ -12,7 +12,7 @@ var drops = []Plant{
 			Old:  "len(p.unsettledDrops()) > 0",
 			New:  "false",
 		}},
-		Simulated: &Simulated{Indexes: true, Seed: 1798407613281412531, Violations: backAfterDrop},
+		Tested: &Tested{Package: "./vnode", Test: "TestDamageAfterADrop"},
 	},
 	{
 		Name:    "drop-without-a-majority",
