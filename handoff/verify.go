@@ -217,12 +217,25 @@ func (v *Verify) agree(copies []Copy, class int) bool {
 			return false
 		}
 		for j := range copies[:i] {
+			if awaitRemoval(copies[i].Side, copies[j].Side) {
+				continue
+			}
 			if toA, toB := compare(copies[i].Side, copies[j].Side, v.config.Whole || class > len(v.config.Owners)); toA || toB {
 				return false
 			}
 		}
 	}
 	return true
+}
+
+// awaitRemoval reports whether two vnodes have only the remains of deletions that both have seen. Such remains leave the hash
+// trees, so no exchange makes them equal. They may stay for long, because of the ids of exactly-once requests.
+func awaitRemoval(a, b Side) bool {
+	if a.Object.MustBeKept() || b.Object.MustBeKept() {
+		return false
+	}
+	seen := a.Seen.Meet(b.Seen)
+	return a.Object.Forgettable(seen) && b.Object.Forgettable(seen)
 }
 
 // lookAgain reads the keys in v.again from all members.

@@ -62,3 +62,22 @@ func TestVerifyLooksTwice(t *testing.T) {
 	d := c.wantVerified(c.verifyConfig(), 2, 1)[0]
 	wantSame(t, "the difference", []any{d.Key, len(d.Copies), d.Copies[0].Owner, d.Copies[0].Bad}, []any{lone, 1, c.host("A").id, true})
 }
+
+// Two attempts of an exactly-once put reach different owners, and the key is deleted. The contexts of the tombstones differ
+// until they are removed.
+func TestVerifyAcceptsTombstonesThatAllHaveSeen(t *testing.T) {
+	c := newCluster(t)
+	put := replica.Write{Key: key("k"), Value: []byte("v"), Once: true, Request: causal.NewRequestID(c.now, [10]byte{1})}
+	late := c.write("A", put)
+	deleted := c.delete("B", "k", c.write("B", put).Context, "A")
+	c.store("C", key("k"), causal.AppendObject(nil, causal.Merge(late, deleted)))
+	c.wantVerified(c.verifyConfig(), 1, 1)
+	seen := c.context("C", "k")
+	for _, name := range []string{"A", "B", "C"} {
+		c.kept(name, replica.AddSeen{Life: c.kept(name, replica.Status{}).(replica.StatusAnswer).Life, Seen: seen})
+	}
+	if seen.Equal(c.context("B", "k")) {
+		t.Fatal("the contexts are equal, so the test shows nothing")
+	}
+	c.wantVerified(c.verifyConfig(), 1, 0)
+}
