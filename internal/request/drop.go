@@ -89,10 +89,27 @@ func (c *Core) deleteEachKey(ctx context.Context, t replica.BucketType, bucket [
 			if t.Data.Kind != crdt.None {
 				return c.clearWhole(ctx, key, options)
 			}
-			_, err := c.delete(ctx, &ringdv1.DeleteRequest{Key: key, Options: options})
-			return err
+			return c.deleteAsRead(ctx, key)
 		})
 	})
+}
+
+// deleteAsRead reads a key, and deletes only the values that it has read. A deletion without a context could be delayed until the drop
+// has ended, and would then delete a later write.
+func (c *Core) deleteAsRead(ctx context.Context, key *ringdv1.Key) error {
+	k, err := c.plainKeyFrom(ctx, key, replica.Options{W: replica.Quorum})
+	if err != nil {
+		return err
+	}
+	found, _, err := k.read(ctx)
+	if err != nil || found.Context.Empty() {
+		return err
+	}
+	w := replica.Write{Key: k.key, Delete: true, Context: found.Context, IfMatch: k.bucketType.Linearizable, Request: newRequestID(), Options: k.options}
+	if _, err = c.member.Write(ctx, w); replica.KindOf(err) == replica.KindPrecondition {
+		return nil
+	}
+	return err
 }
 
 // clearWhole clears an object of a data type, of any size.
