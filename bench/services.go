@@ -27,6 +27,8 @@ type servicesConfig struct {
 	feedTime    time.Duration
 	feedWriters []int
 	feedKeys    int
+	readers     int
+	idleTime    time.Duration
 	entities    int
 
 	progress io.Writer
@@ -34,12 +36,14 @@ type servicesConfig struct {
 
 // The tables that --tables can name.
 const (
-	callsTable   = "calls"
-	feedTable    = "feed"
-	millionTable = "million"
+	callsTable      = "calls"
+	feedTable       = "feed"
+	readersTable    = "readers"
+	idleReaderTable = "idle"
+	millionTable    = "million"
 )
 
-var servicesTables = []string{callsTable, feedTable, millionTable}
+var servicesTables = []string{callsTable, feedTable, readersTable, idleReaderTable, millionTable}
 
 func servicesCommand() *cobra.Command {
 	var c servicesConfig
@@ -52,6 +56,8 @@ The members are processes of this program.
 The table "calls" compares calls of counters: in ringd, in proto.actor with Redis,
 and by plain gRPC. It needs redis-server, and takes about two minutes. The table
 "feed" compares puts with and without a change feed, in about seven minutes. The
+table "readers" has the delay of events for one reader and for many, and "idle"
+the messages of a reader while nothing changes, in five minutes. The
 table "million" has the memory of a million entities, and the time until they
 answer after a member was killed.
 
@@ -70,9 +76,11 @@ last write of a key, or if an entity answers with a wrong state.`,
 	f.DurationVar(&c.callTime, "call-time", defaultTurn, "calls: how long each turn is")
 	f.IntSliceVar(&c.callers, "callers", []int{1, 8, 256}, "calls: how many calls are in flight")
 	f.IntVar(&c.counters, "counters", 10_000, "calls: counters that the callers divide among themselves")
-	f.DurationVar(&c.feedTime, "feed-time", 2*time.Second, "feed: how long each turn is; the reader works up to a second after the writes, so short turns miss its cost")
+	f.DurationVar(&c.feedTime, "feed-time", 2*time.Second, "feed, readers: how long each turn is; the reader works up to a second after the writes, so short turns miss its cost")
 	f.IntSliceVar(&c.feedWriters, "feed-writers", []int{8, 256}, "feed: how many puts are in flight")
 	f.IntVar(&c.feedKeys, "feed-keys", 20_000, "feed: keys that are overwritten")
+	f.IntVar(&c.readers, "readers", 1000, "readers: how many are at one member")
+	f.DurationVar(&c.idleTime, "idle-time", 4*time.Minute, "idle: how long messages are counted; a reader renews its positions every four minutes")
 	f.IntVar(&c.entities, "entities", 1_000_000, "million: how many entities are created")
 	return cmd
 }
@@ -96,6 +104,10 @@ func (c *servicesConfig) validate() error {
 		return fmt.Errorf("--feed-writers is %v: use numbers of 1 or more", c.feedWriters)
 	case c.feedKeys < slices.Max(c.feedWriters):
 		return fmt.Errorf("--feed-keys is %d: use %d or more, so that each writer has a key", c.feedKeys, slices.Max(c.feedWriters))
+	case c.readers < 1:
+		return fmt.Errorf("--readers is %d: use 1 or more", c.readers)
+	case c.idleTime < time.Second:
+		return fmt.Errorf("--idle-time is %v: use 1s or more", c.idleTime)
 	case c.entities < entitiesLeast || c.entities > stores.EntitiesMax:
 		return fmt.Errorf("--entities is %d: use %d to %d", c.entities, entitiesLeast, stores.EntitiesMax)
 	case slices.Contains(c.tables, callsTable):
@@ -114,7 +126,9 @@ func (c *servicesConfig) run(ctx context.Context) (err error) {
 	}
 	defer func() { remove(err) }()
 	// After an error, a table still returns its complete rows, because they took minutes to measure.
-	tables := map[string]func(ctx context.Context, dir string) (string, error){callsTable: c.calls, feedTable: c.feed, millionTable: c.million}
+	tables := map[string]func(ctx context.Context, dir string) (string, error){
+		callsTable: c.calls, feedTable: c.feed, readersTable: c.waitingReaders, idleReaderTable: c.idleReader, millionTable: c.million,
+	}
 	results := strings.TrimSuffix(heading("Services and change feeds"), "\n")
 	for _, name := range servicesTables {
 		if !slices.Contains(c.tables, name) {

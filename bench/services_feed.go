@@ -23,7 +23,7 @@ const (
 var feedNames = []string{withoutFeed, unreadFeed, readFeed}
 
 // feedRetention is so long that nothing leaves a feed because of its age during a run.
-const feedRetention = time.Hour
+const feedRetention = 24 * time.Hour
 
 // feedRow is a kind of puts with a number of writers.
 type feedRow struct {
@@ -98,11 +98,11 @@ func (b *feedBucket) fill(ctx context.Context) (err error) {
 	if b.name == withoutFeed {
 		retention = 0
 	}
-	if b.bucket, err = b.cluster.CreateBucket(ctx, retention); err != nil {
+	if b.bucket, err = b.cluster.CreateBucket(ctx, retention, ""); err != nil {
 		return err
 	}
 	return forEach(ctx, b.keys, fillWorkers, func(ctx context.Context, i int) error {
-		_, err := b.put(ctx, i)
+		_, err := b.put(ctx, numberedKey(i))
 		return err
 	})
 }
@@ -116,8 +116,8 @@ type write struct {
 	stamp time.Duration
 }
 
-func (b *feedBucket) put(ctx context.Context, key int) (write, error) {
-	w, value := write{numberedKey(key), time.Since(started)}, randomValue()
+func (b *feedBucket) put(ctx context.Context, key string) (write, error) {
+	w, value := write{key, time.Since(started)}, randomValue()
 	binary.BigEndian.PutUint64(value, uint64(w.stamp))
 	_, err := b.bucket.Put(ctx, w.key, value)
 	return w, err
@@ -138,7 +138,7 @@ func (b *feedBucket) measure(ctx context.Context, r feedRow, d time.Duration) (g
 		if r.newKeys {
 			key = b.keys + int(b.created.Add(1))
 		}
-		w, err := b.put(ctx, key)
+		w, err := b.put(ctx, numberedKey(key))
 		if err == nil {
 			written[writer] = append(written[writer], w)
 		}
@@ -150,7 +150,7 @@ func (b *feedBucket) measure(ctx context.Context, r feedRow, d time.Duration) (g
 	if err := reader.await(slices.Concat(written...)); err != nil {
 		return sample{}, err
 	}
-	got.delayP50, got.delayP99 = reader.delays()
+	got.delayP50, got.delayP99 = percentiles(reader.delays())
 	return got, nil
 }
 

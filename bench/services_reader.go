@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -31,13 +32,13 @@ type feedReader struct {
 }
 
 // follow starts a reader at the end of a bucket's feed, and returns when it has caught up.
-func follow(ctx context.Context, c *client.Client, b *client.Bucket) (*feedReader, error) {
+func follow(ctx context.Context, c *client.Client, b *client.Bucket, opts ...client.ChangesOption) (*feedReader, error) {
 	r := &feedReader{since: time.Since(started), ended: make(chan struct{})}
 	r.mu.latest = make(map[string]time.Duration)
 	r.running, r.cancel = context.WithCancelCause(ctx)
 	go func() {
 		defer close(r.ended)
-		for events, err := range c.Changes(r.running, b, client.FromNow()) {
+		for events, err := range c.Changes(r.running, b, append(opts, client.FromNow())...) {
 			if err != nil {
 				r.cancel(err)
 				return
@@ -101,11 +102,11 @@ func (r *feedReader) await(writes []write) error {
 	})
 }
 
-// delays returns the p50 and the p99 of the reader's delays, in milliseconds.
-func (r *feedReader) delays() (p50, p99 float64) {
+// delays returns the delay of each event so far.
+func (r *feedReader) delays() []time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return percentiles(r.mu.delays)
+	return slices.Clone(r.mu.delays)
 }
 
 // stop ends the reader, and returns when it has ended.

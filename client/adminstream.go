@@ -3,12 +3,17 @@ package client
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"path"
 	"sync/atomic"
 
 	"google.golang.org/grpc"
 )
+
+// streamsMax bounds the streams of failover to one member, such as those of readers of feeds. A member allows a connection
+// 512 calls at a time. Streams that took them all would block the client's requests, which need up to 257.
+const streamsMax = 250
 
 // NewStream implements grpc.ClientConnInterface. The stream goes to the first member that can be reached, and
 // ends if that member is lost.
@@ -17,10 +22,16 @@ func (f failover) NewStream(ctx context.Context, desc *grpc.StreamDesc, method s
 	attempts := 0
 	for _, e := range f.members() {
 		attempts++
+		if e.streams.Add(1) > streamsMax && f.c.local == nil {
+			e.streams.Add(-1)
+			last = &Error{Code: CodeOverloaded, Message: fmt.Sprintf("this client has %d streams to the member, its limit: dial another client", streamsMax)}
+			continue
+		}
 		cc, err := f.open(ctx, e, false) // a new check costs little compared with a stream
 		if err == nil {
 			return e.adminStream(ctx, cc, desc, method, opts)
 		}
+		e.streams.Add(-1)
 		if last = err; ctx.Err() != nil {
 			break
 		}
@@ -45,6 +56,7 @@ type adminStream struct {
 func (e *endpoint) adminStream(ctx context.Context, cc *connection, desc *grpc.StreamDesc, method string, opts []grpc.CallOption) (grpc.ClientStream, error) {
 	s := &adminStream{e: e, caller: ctx, op: path.Base(method)}
 	s.ctx, s.cancel = context.WithCancel(ctx)
+	context.AfterFunc(s.ctx, func() { e.streams.Add(-1) })
 	inner, err := cc.NewStream(s.ctx, desc, method, opts...)
 	if err != nil {
 		return nil, s.failed(err)

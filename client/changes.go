@@ -52,13 +52,20 @@ type ChangesOption func(*changesOp)
 // counts only the first time.
 func FromNow() ChangesOption { return func(o *changesOp) { o.fromNow = true } }
 
-// From makes a reader go on at a position that it got for the same bucket.
+// From makes a reader go on at a position that it got for the same bucket and collection.
 func From(p Position) ChangesOption { return func(o *changesOp) { o.at = p } }
 
 // InGroup makes the reader one of a group. The readers of a group share the partitions, and take over from each other. The
 // cluster keeps their positions. Events count as handled when the loop asks for the next ones, which it has to do within
 // five minutes. So the events of an iteration that ends with break are delivered again.
 func InGroup(name string) ChangesOption { return func(o *changesOp) { o.group = &name } }
+
+// OfCollection limits the reader to one collection of the bucket, whose type must have a separator. The name is the part of
+// the keys before the separator, and may end with it. Such a reader follows one partition, so it costs far less than one of
+// the whole bucket, and has a short position. It can't be in a group.
+func OfCollection(name string) ChangesOption {
+	return func(o *changesOp) { o.collection = []byte(name) }
+}
 
 // UntilCaughtUp ends the loop after the first events with CaughtUp. Unlike a break, it lets these events count as handled
 // in a group.
@@ -79,11 +86,16 @@ func (c *Client) Changes(ctx context.Context, b *Bucket, opts ...ChangesOption) 
 		for _, o := range opts {
 			o(op)
 		}
-		if op.group != nil && !op.at.IsZero() {
+		switch {
+		case op.group != nil && !op.at.IsZero():
 			yield(Events{}, invalid("options", "From and InGroup exclude each other: the cluster keeps the positions of a group"))
-			return
+		case op.group != nil && op.collection != nil:
+			yield(Events{}, invalid("options", "OfCollection and InGroup exclude each other: a group shares partitions, and a collection is in one"))
+		case op.collection != nil && len(op.collection) == 0:
+			yield(Events{}, invalid("collection", "is empty"))
+		default:
+			op.run(ctx)
 		}
-		op.run(ctx)
 	}
 }
 
@@ -110,12 +122,13 @@ const (
 
 // changesOp is one loop over Client.Changes.
 type changesOp struct {
-	c       *Client
-	bucket  *Bucket
-	fromNow bool
-	group   *string // nil without one
-	at      Position
-	yield   func(Events, error) bool
+	c          *Client
+	bucket     *Bucket
+	fromNow    bool
+	group      *string // nil without one
+	collection []byte  // nil without one
+	at         Position
+	yield      func(Events, error) bool
 	// failingSince is when the first stream failed since the reader was last caught up or told of a failure; else zero.
 	failingSince time.Time
 	// hasRead says that the reader has got a response.
@@ -171,7 +184,7 @@ func (o *changesOp) stream(ctx context.Context, conn failover) error {
 		return o.streamInGroup(ctx, cancel, conn)
 	}
 	stream, err := ringdv1.NewFeedsClient(conn).Changes(ctx, &ringdv1.ChangesRequest{
-		BucketType: o.bucket.bucketType, Bucket: []byte(o.bucket.name), Positions: o.at.partitions, FromNow: o.fromNow,
+		BucketType: o.bucket.bucketType, Bucket: []byte(o.bucket.name), Collection: o.collection, Positions: o.at.partitions, FromNow: o.fromNow,
 	})
 	for err == nil {
 		var r *ringdv1.ChangesResponse
@@ -212,6 +225,9 @@ func (o *changesOp) streamInGroup(ctx context.Context, cancel context.CancelFunc
 }
 
 func (o *changesOp) deliver(r *ringdv1.ChangesResponse) error {
+	if o.collection != nil && !r.OfCollection {
+		return &Error{Code: CodePrecondition, Message: "the member runs a release without collections"}
+	}
 	o.at, o.hasRead = o.at.with(r.Positions), true
 	if r.CaughtUp {
 		o.failingSince = time.Time{}

@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -27,7 +28,7 @@ var ChangesOptions = replica.Options{
 const changeOwnerAfter = 2 * time.Second
 
 // changesPage asks one owner, the *source*, which keys have changed. It then reads each of these keys from a majority
-// that includes the source.
+// that includes the source, unless a confirmation shows that a majority has the source's object.
 type changesPage struct {
 	view View
 	ask  replica.Changes
@@ -35,21 +36,25 @@ type changesPage struct {
 
 	page    Changes
 	reads   []keyRead // in the order of page.Changes; nil until the source has answered
-	missing int       // how many reads have no result
+	missing int       // how many changes are neither read nor confirmed
+
+	confirmation confirmation
 }
 
 type keyRead struct {
-	op   Op // nil once it has its result
-	tick time.Time
+	hasBegun bool
+	op       Op // nil once it has its result
+	tick     time.Time
 }
 
 // NewChanges returns the op that reads a page of a change feed. The view has to be made with [ChangesOptions].
 func NewChanges(v View, ask replica.Changes) Op {
+	ask.WithObjects = !v.Quorums.Linearizable
 	c := &changesPage{view: v, ask: ask, fan: fanout{need: 1, readAfter: changeOwnerAfter}}
 	for _, owner := range v.Owners {
 		switch {
 		case !owner.Up:
-		case owner.ID == ask.From.Owner:
+		case owner.ID == cmp.Or(ask.From.Owner, v.Self): // a new reader takes the source that costs no messages
 			c.fan.order = slices.Insert(c.fan.order, 0, asked{id: owner.ID})
 		default:
 			c.fan.order = append(c.fan.order, asked{id: owner.ID})
@@ -70,12 +75,21 @@ func (c *changesPage) Step(now time.Time, e replica.Event) Effects {
 	case c.reads == nil:
 		return c.askOwners(now, e)
 	case !isAnswer:
+		if !now.Before(c.confirmation.until) {
+			for owner := range c.confirmation.open {
+				c.takeDigests(now, owner, nil, &fx)
+			}
+		}
 		for i := range c.reads {
 			if tick := c.reads[i].tick; !tick.IsZero() && !now.Before(tick) {
 				c.stepRead(now, i, replica.Tick{}, &fx)
 			}
 		}
-	case i >= 0 && i < len(c.reads):
+	case i < 0:
+		answer, _ := e.(replica.Answer)
+		m, _ := answer.Message.(replica.DigestsAnswer)
+		c.takeDigests(now, int(seq)-digestSeqs, m.Digests, &fx)
+	case i < len(c.reads):
 		c.stepRead(now, i, e, &fx)
 	}
 	return c.conclude(fx)
@@ -117,16 +131,18 @@ func (c *changesPage) readKeys(now time.Time, source ring.MemberID, m replica.Ch
 	if len(m.Keys) >= 1<<32/readSeqs {
 		return ended(Result{Err: replica.Errorf(replica.KindInternal, "an owner has listed %d changes in one answer", len(m.Keys))})
 	}
-	v := c.view
+	v := &c.view
 	v.Source, v.HedgeAfter = source, 0
 	c.page = Changes{Changes: make([]replica.Change, len(m.Keys)), Next: m.Next}
 	c.reads, c.missing = make([]keyRead, len(m.Keys)), len(m.Keys)
 	var fx Effects
-	for i, k := range m.Keys {
-		c.page.Changes[i].Key, c.reads[i].op = k, NewRead(v, k)
-		c.stepRead(now, i, replica.Begin{}, &fx)
-	}
+	c.confirm(now, m, &fx)
 	return c.conclude(fx)
+}
+
+func (c *changesPage) beginRead(now time.Time, i int, fx *Effects) {
+	c.reads[i] = keyRead{hasBegun: true, op: NewRead(c.view, c.page.Changes[i].Key)}
+	c.stepRead(now, i, replica.Begin{}, fx)
 }
 
 // stepRead passes an event to read i. If the read fails, it sets fx.Result.
@@ -140,7 +156,7 @@ func (c *changesPage) stepRead(now time.Time, i int, e replica.Event, fx *Effect
 	if own.Result == nil {
 		return
 	}
-	*r = keyRead{}
+	*r = keyRead{hasBegun: true}
 	if own.Result.Err != nil {
 		fx.Result = own.Result
 	}
@@ -153,6 +169,7 @@ func (c *changesPage) conclude(fx Effects) Effects {
 		fx.Result = &Result{Changes: &c.page}
 	}
 	if fx.Finished = fx.Result != nil; !fx.Finished {
+		fx.Tick = c.confirmation.until
 		for i := range c.reads {
 			fx.Tick = earliest(fx.Tick, c.reads[i].tick)
 		}

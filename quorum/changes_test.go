@@ -154,3 +154,33 @@ func TestStrictChangeIsNotOlderThanTheSource(t *testing.T) {
 		})
 	}
 }
+
+func TestObjectOfTheSourceIsConfirmedOrRead(t *testing.T) {
+	old, latest := written(1, 1), written(1, 2)
+	begin := func() *driver {
+		d, list := changesFrom(t, viewAt("a", ""), "c"), listing(testKey)
+		list.Objects = [][]byte{causal.AppendObject(nil, latest)}
+		d.answer("c", list)
+		d.wantNoResult()
+		return d
+	}
+	d := begin()
+	d.answer("a", replica.DigestsAnswer{Digests: []uint64{latest.Digest()}})
+	d.wantChanges(latest)
+	wantSame(t, "further messages", len(d.open), 0)
+
+	for _, answer := range []replica.Message{
+		replica.DigestsAnswer{Digests: []uint64{old.Digest()}}, replica.DigestsAnswer{}, refused(replica.KindCorrupt), nil,
+	} {
+		if d = begin(); answer == nil {
+			d.tick()
+			answer = replica.DigestsAnswer{Digests: []uint64{latest.Digest()}} // too late
+		}
+		d.answer("a", answer)
+		d.answer("c", readOf(latest))
+		d.answer("a", readOf(old))
+		d.wantNoResult()
+		d.answer("a", replica.StoreAnswer{Durable: true})
+		d.wantChanges(latest)
+	}
+}

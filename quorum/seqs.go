@@ -38,6 +38,9 @@ const ownSeqs seqOffset = 1 << 20
 // The range of strictRead.confirm. The lower numbers are those of the reads.
 const confirmSeqs seqOffset = 1 << 10
 
+// The range of the confirmation of a changesPage. The lower numbers are those of the requests that list the keys.
+const digestSeqs = 1 << 10
+
 // These are the sizes of ranges, in ops that read many keys. The read of key i has range i+1. Range 0 belongs to the
 // requests that list the keys.
 const (

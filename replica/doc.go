@@ -39,6 +39,8 @@
 //	Ranges           coordinator → members that own partitions     RangesAnswer
 //	Range            member that has got Ranges → its own vnodes   PartsAnswer
 //	Changes          coordinator → one owner                       ChangesAnswer
+//	Digests          coordinator → other owners, after Changes     DigestsAnswer
+//	AwaitChanges     member with readers → their sources           AwaitChangesAnswer
 //	Call             member → a member that runs the service       CallAnswer
 //
 //	Compare two vnodes (package handoff: Exchange)

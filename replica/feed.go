@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/ring"
 )
 
 // Feed describes the change feed of a bucket type. The zero value says that the type never had one.
@@ -43,6 +44,12 @@ type Changes struct {
 	From Position
 	// Now asks for the present position, and for no keys. From is then ignored.
 	Now bool
+	// Collection, if not empty, limits the list to one collection of Bucket. It is the collection's name and the separator.
+	Collection string
+	// WithObjects asks for ChangesAnswer.Objects. BytesMax, if not 0, ends the list once the values of its keys have more
+	// bytes. Earlier releases ignore both.
+	WithObjects bool
+	BytesMax    int
 }
 
 // ChangesAnswer lists keys that have changed, each once. Next is the reader's position after it has been told the states
@@ -50,6 +57,24 @@ type Changes struct {
 type ChangesAnswer struct {
 	Keys []Key
 	Next Position
+	// Objects is empty, or has the owner's durable object for each key, in the causal encoding. An element is empty if the
+	// object has no siblings, or values that are stored apart.
+	Objects [][]byte
+}
+
+// Digests asks an owner for the causal.Object.Digest of what it has durably stored of each key.
+type Digests struct{ Keys []Key }
+
+// DigestsAnswer is in the order of the keys. If a digest is that of an object of its key, the owner has that object. Any
+// other digest means nothing.
+type DigestsAnswer struct{ Digests []uint64 }
+
+// Touched tells a vnode's member that readers should ask for changes: the vnode has changed a key of a type with a feed, or
+// has refused a write that other owners may have taken.
+type Touched struct {
+	Partition ring.PartitionID
+	// Collection is as in Changes. It is empty if the type has no separator.
+	Type, Bucket, Collection string
 }
 
 // Change is a key's state, as a reader of a feed is told it.
@@ -61,3 +86,5 @@ type Change struct {
 
 func (Changes) message()       {}
 func (ChangesAnswer) message() {}
+func (Digests) message()       {}
+func (DigestsAnswer) message() {}

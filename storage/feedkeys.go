@@ -26,7 +26,12 @@ const ChangeDotBytes = 16
 
 // ChangeKey returns the key of the entry with a dot in the change log whose header has the key log.
 func ChangeKey(log []byte, actor, counter uint64) []byte {
-	key := append(make([]byte, 0, len(log)+ChangeDotBytes), log...)
+	return AppendChangeKey(make([]byte, 0, len(log)+ChangeDotBytes), log, actor, counter)
+}
+
+// AppendChangeKey appends what ChangeKey returns.
+func AppendChangeKey(dst, log []byte, actor, counter uint64) []byte {
+	key := append(dst, log...)
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(key, actor), counter)
 }
 

@@ -42,6 +42,7 @@ func (x *Executor) answerTo(r *Request, m replica.Message) Answer {
 
 // fail answers a request with an error, at once.
 func (x *Executor) fail(r *Request, err *replica.Error) {
+	x.touchRefused(&r.Envelope)
 	x.batch.Answer(x.answerTo(r, replica.Failure{Err: err}))
 }
 

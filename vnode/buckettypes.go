@@ -12,6 +12,8 @@ import (
 type bucketType struct {
 	class         int
 	isCounter     bool
+	hasParts      bool // it has a data type; only set together with a separator
+	separator     string
 	isStrict      bool
 	lastWriteWins bool
 	feed          replica.Feed // zero if the type never had one
@@ -33,6 +35,7 @@ func (types bucketTypes) install(e Installed) {
 		types[name] = bucketType{
 			class: t.Class(), isCounter: t.Data.Kind == crdt.Counter, isStrict: t.Linearizable,
 			lastWriteWins: t.LastWriteWins, feed: t.Feed, indexes: t.Indexes.Names(),
+			hasParts: t.Separator != "" && t.Data.Kind != crdt.None, separator: t.Separator,
 		}
 	}
 	types.installDeprecated(e)

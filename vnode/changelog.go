@@ -24,6 +24,7 @@ type changeLog struct {
 	segments []segment
 	// room is how many more bytes the last segment takes. It is not stored, so each start begins a new segment.
 	room int
+	tail changeTail
 }
 
 // segment is a run of entries with one actor. It ends before the next segment begins.
@@ -98,15 +99,25 @@ func (p *partition) dropChangeLogs() {
 
 // logChange adds an entry for a key whose object changes from before to after, if the key's type has a feed.
 func (p *partition) logChange(k replica.Key, before, after causal.Object) error {
-	feed := p.x.types[k.Type].feed
-	if !feed.IsOn() || !isNews(before, after) {
+	if !isNews(before, after) {
 		return nil
 	}
+	return p.logNews(k)
+}
+
+// logNews is logChange for a change that a reader could notice.
+func (p *partition) logNews(k replica.Key) error {
+	feed := p.x.types[k.Type].feed
+	if !feed.IsOn() {
+		return nil
+	}
+	p.x.touch(p.id, k) // also without a log: the readers then find that they need another source
 	l, err := p.changeLog(k.Type)
 	if l == nil {
 		return err
 	}
-	class, now, entry := p.x.types[k.Type].class, p.x.timeOfDay().UnixMilli(), encodeChange(k)
+	space := &p.x.changeSpace
+	class, now, entry := p.x.types[k.Type].class, p.x.timeOfDay().UnixMilli(), p.batch.Copy(appendChange(space[:0], k))
 	size := len(l.key) + storage.ChangeDotBytes + len(entry)
 	var dot causal.Dot
 	if l.room >= size && l.last().first.Actor == p.asOwner.actor(class).id && now-l.last().began <= feed.Retention.Milliseconds() {
@@ -122,7 +133,8 @@ func (p *partition) logChange(k replica.Key, before, after causal.Object) error 
 		l.segments, l.room = append(l.segments, segment{dot, now}), p.x.config.ChangeLogBytes/segmentsMax
 		p.batch.Set(l.key, l.encode())
 	}
-	p.batch.Set(l.keyOf(dot), entry)
+	p.batch.Set(p.batch.Copy(storage.AppendChangeKey(space[:0], l.key, uint64(dot.Actor), dot.Counter)), entry)
+	l.tail.add(dot, entry)
 	l.room -= size
 	return nil
 }
@@ -264,9 +276,9 @@ func (l *changeLog) decode(header []byte) error {
 	return nil
 }
 
-// encodeChange returns an entry: version, the bucket as a part of a sortkey, the key, CRC-32C.
-func encodeChange(k replica.Key) []byte {
-	b := append(make([]byte, 0, len(k.Bucket)+len(k.Key)+8), recordVersion)
+// appendChange appends an entry to the empty slice b: version, the bucket as a part of a sortkey, the key, CRC-32C.
+func appendChange(b []byte, k replica.Key) []byte {
+	b = append(b, recordVersion)
 	return seal(append(sortkey.Append(b, []byte(k.Bucket)), k.Key...))
 }
 

@@ -58,7 +58,28 @@ func (p *partition) changes(m replica.Changes) error {
 	if isDone {
 		page.endPass(feed)
 	}
-	p.answerAfterAll(replica.ChangesAnswer{Keys: page.keys, Next: page.at})
+	p.answerAfterAll(replica.ChangesAnswer{Keys: page.keys, Next: page.at, Objects: page.objects})
+	return nil
+}
+
+// digests tells a reader's member whether this owner has the objects that the reader's source has listed.
+func (p *partition) digests(m replica.Digests) error {
+	if err := p.checkComplete(); err != nil {
+		return err
+	}
+	digests := make([]uint64, len(m.Keys))
+	for i, k := range m.Keys {
+		if have, ok := p.version(p.diskKey(k)); ok {
+			digests[i] = have.Digest
+			continue
+		}
+		s, err := p.load(k)
+		if err != nil {
+			return err
+		}
+		digests[i] = s.object.Digest()
+	}
+	p.answerAfterAll(replica.DigestsAnswer{Digests: digests})
 	return nil
 }
 
@@ -68,6 +89,8 @@ type changePage struct {
 	ask  replica.Changes
 	at   replica.Position // after keys
 	keys []replica.Key
+	// objects is as in replica.ChangesAnswer.
+	objects [][]byte
 	// left is how many more entries or objects the page may look at, and bytes is the size of the values of keys.
 	left, bytes int
 }
@@ -141,13 +164,13 @@ func (c *changePage) readEntries(l *changeLog, from, end causal.Dot) (isDone boo
 	var entries []entry
 	var damage error
 	wanted, isDone := 0, true
-	if err := c.p.batch.Scan(l.keyOf(from), l.keyOf(end), func(key, value []byte) bool {
+	if err := c.p.scanLog(l, from, end, func(counter uint64, value []byte) bool {
 		if isDone = len(entries) < c.left && wanted < changesMax; !isDone {
 			return false
 		}
 		var k replica.Key
 		k, damage = decodeChange(c.ask.Type, value)
-		entries = append(entries, entry{k, storage.CounterOfChange(key)})
+		entries = append(entries, entry{k, counter})
 		if c.wants(k) {
 			wanted++
 		}
@@ -183,10 +206,11 @@ func (c *changePage) scanObjects() (isDone bool, err error) {
 	p, pass := c.p, &c.at.Pass
 	lower, upper := storage.TypeRange(uint32(p.id), []byte(c.ask.Type))
 	if c.ask.Bucket != "" {
-		lower, upper = storage.BucketRange(uint32(p.id), []byte(c.ask.Type), []byte(c.ask.Bucket))
+		lower, upper = storage.ObjectsRange(uint32(p.id), []byte(c.ask.Type), []byte(c.ask.Bucket), p.x.types[c.ask.Type].prefixOf(c.ask.Collection))
 	}
-	if after := (replica.Key{Type: c.ask.Type, Bucket: pass.Bucket, Key: pass.Key}); pass.Bucket != "" && c.wants(after) {
-		lower = storage.Successor(dataKey(p.id, after))
+	after := dataKey(p.id, replica.Key{Type: c.ask.Type, Bucket: pass.Bucket, Key: pass.Key})
+	if pass.Bucket != "" && bytes.Compare(lower, after) <= 0 && bytes.Compare(after, upper) < 0 {
+		lower = storage.Successor(after)
 	}
 	var damage error
 	isDone = true
@@ -198,7 +222,7 @@ func (c *changePage) scanObjects() (isDone bool, err error) {
 		if s, damage = p.decode(k, bytes.Clone(encoded)); damage != nil {
 			return false
 		}
-		if !s.object.IsRegister() || versionOf(s.object) != 0 { // a promise alone is no change
+		if c.wants(k) && (!s.object.IsRegister() || versionOf(s.object) != 0) { // a promise alone is no change
 			c.add(s)
 		}
 		pass.Bucket, pass.Key = k.Bucket, k.Key
@@ -210,16 +234,28 @@ func (c *changePage) scanObjects() (isDone bool, err error) {
 	return isDone, damage
 }
 
-func (c *changePage) wants(k replica.Key) bool { return c.ask.Bucket == "" || c.ask.Bucket == k.Bucket }
+func (c *changePage) wants(k replica.Key) bool {
+	return (c.ask.Bucket == "" || c.ask.Bucket == k.Bucket) &&
+		(c.ask.Collection == "" || c.ask.Collection == c.p.x.types[k.Type].collectionOf(k.Key))
+}
 
 func (c *changePage) isFull() bool {
-	return c.left == 0 || len(c.keys) == changesMax || c.bytes > c.p.x.config.AnswerBytes
+	return c.left == 0 || len(c.keys) == changesMax || c.bytes > c.p.x.config.AnswerBytes || c.ask.BytesMax > 0 && c.bytes > c.ask.BytesMax
 }
 
 // add adds a key, unless the reader has been told the effect of all writes that its object results from. That can't be
 // seen for a register, whose writes have no dots, nor for an object without siblings, which may lack the deletion's dot.
 func (c *changePage) add(s stored) {
-	if o := s.object; len(o.Siblings) == 0 || o.IsRegister() || !c.at.Told.Dominates(o.Context) {
-		c.keys, c.bytes = append(c.keys, s.key), c.bytes+replica.SizeOf(o).Bytes
+	o := s.object
+	if len(o.Siblings) > 0 && !o.IsRegister() && c.at.Told.Dominates(o.Context) {
+		return
+	}
+	c.keys, c.bytes = append(c.keys, s.key), c.bytes+replica.SizeOf(o).Bytes
+	switch {
+	case !c.ask.WithObjects:
+	case len(o.Siblings) == 0 || hasApart(o):
+		c.objects = append(c.objects, nil)
+	default:
+		c.objects = append(c.objects, s.encoded)
 	}
 }

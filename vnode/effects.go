@@ -21,6 +21,8 @@ type Effects struct {
 	// Fetches are to be run once Batch is applied, in any goroutine, and then passed to Step. There are none unless
 	// Config.FetchesMax allows them.
 	Fetches []*Fetch
+	// Touched says which readers of change feeds to wake. The next Step reuses the slice.
+	Touched []replica.Touched
 }
 
 // BatchID numbers the batches of one executor in the order in which they are applied, from 1.

@@ -49,8 +49,12 @@ func TestReaderBeginsWhereItIsTold(t *testing.T) {
 func TestReaderHasNotCaughtUpWhenAnOldPassEnds(t *testing.T) {
 	onBench(t, "", func(b bench) {
 		b.change(1)
-		r, _ := b.alone(false, map[ring.PartitionID]replica.Position{3: {Pass: replica.Pass{Began: 1}}})
-		if r.hasCaughtUp() {
+		var caughtUp []bool
+		r := b.join(named(""), false, func(r *streamOf) {
+			r.from = map[ring.PartitionID]replica.Position{3: {Pass: replica.Pass{Began: 1}}}
+			r.onBatch = func(batch Batch) { caughtUp = append(caughtUp, batch.CaughtUp) }
+		})
+		if caughtUp[0] {
 			b.Error("the reader has caught up after one round")
 		}
 		b.must(r.finish(b.T))
@@ -93,7 +97,7 @@ func TestBatchesAreBoundedInBytes(t *testing.T) {
 }
 
 func TestIdleReaderGetsYoungerPositionsNowAndThen(t *testing.T) {
-	for retention, every := range map[time.Duration]time.Duration{24 * time.Hour: time.Minute, 64 * time.Second: 4 * time.Second} {
+	for retention, every := range map[time.Duration]time.Duration{24 * time.Hour: 4 * time.Minute, 64 * time.Second: 4 * time.Second} {
 		onBench(t, retention.String(), func(b bench) {
 			b.setFeed("t", replica.Feed{ID: 1, Retention: retention})
 			r, positions := b.alone(false, nil)
@@ -143,6 +147,7 @@ func TestFailuresAreForgottenAfterASuccess(t *testing.T) {
 			other := b.join(shop, true)
 			time.Sleep(2 * failingMax)
 			b.locked(func() { isFailing = true })
+			b.change(1)
 			other.stop()
 			time.Sleep(failingMax / 2)
 			b.locked(func() { isFailing = false })

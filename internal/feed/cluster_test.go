@@ -50,6 +50,8 @@ func TestCluster(t *testing.T) {
 		{Name: "single", N: 1},
 		{Name: "everywhere", Everywhere: true},
 		{Name: "whole"},
+		{Name: "history", N: 1, Separator: "::"},
+		{Name: "tags", Separator: "/", Data: ringdv1.DataKind_DATA_KIND_SET},
 		{Name: "switched"},
 	}
 	for name, d := range dataTypes {
@@ -70,6 +72,7 @@ func TestCluster(t *testing.T) {
 		tests := map[string]func(*testing.T){
 			"start, now and position": w.testBeginnings, "siblings": w.testSiblings, "same names": w.testSameNames,
 			"whole type": w.testWholeType, "refusals": w.testRefusals, "switched off": w.testSwitchedOff,
+			"collection": w.testCollection, "collection of sets": w.testCollectionOfSets,
 		}
 		for _, name := range []string{"plain", "strict", "single", "everywhere"} {
 			tests["kinds of events, "+name] = func(t *testing.T) { w.testKinds(t, name) }
@@ -86,6 +89,7 @@ func TestCluster(t *testing.T) {
 	// These run alone. Under load, readers lose their seats and fail to store their positions, and changes are repeated.
 	t.Run("group shares", w.testGroupShares)
 	t.Run("group keeps its positions", w.testGroupKeepsPositions)
+	t.Run("many readers of one client", w.testManyReadersOfOneClient)
 	t.Run("limit of readers", w.testReaderLimit)
 	t.Run("a member stops", w.testMemberStops)
 }

@@ -16,6 +16,8 @@ import (
 const (
 	// beatEvery is how often a reader takes a turn at the roster. Partitions pass to a new reader within two turns.
 	beatEvery = time.Second
+	// adjustEvery is how often an idle reader looks whether it has to take up or give up partitions.
+	adjustEvery = beatEvery / 4
 	// seatLease is how long a reader may take no turn before the others take its partitions. The reader itself gives up
 	// earlier, after renewWithin.
 	seatLease   = 10 * time.Second
@@ -48,7 +50,8 @@ func (g Groups) Follow(ctx context.Context, j Join, sink Sink) error {
 	}
 	r := &groupReader{keys: keys, id: rand.Text(), sink: sink, handled: make(map[ring.PartitionID]replica.Position)}
 	r.reader = newReader(g.Backend, j.Source, r, r.share)
-	r.reader.changesMax = 1
+	defer r.reader.close()
+	r.reader.changesMax, r.reader.checkEvery = 1, adjustEvery
 	ctx, cancel := context.WithCancelCause(ctx)
 	joined := make(chan struct{})
 	var background sync.WaitGroup
@@ -193,7 +196,7 @@ func (g *groupReader) adjust(ctx context.Context) error {
 		g.store(ctx)
 		surplus := held[share:]
 		for _, p := range surplus {
-			delete(g.reader.cursors, p)
+			g.reader.remove(p)
 			delete(g.handled, p)
 		}
 		g.mu.Lock()

@@ -13,12 +13,12 @@ import (
 )
 
 // readersMax is the limit that docs/feeds.md states.
-const readersMax = 64
+const readersMax = 2048
 
 // openReader opens a stream, and waits for its first response. The stream stays open until ctx ends. Client.Changes would
 // hide a refusal for fifteen seconds.
 func openReader(ctx context.Context, c *client.Client) error {
-	r := &ringdv1.ChangesRequest{BucketType: "single", Bucket: []byte("limit"), FromNow: true}
+	r := &ringdv1.ChangesRequest{BucketType: "history", Bucket: []byte("limit"), Collection: []byte("c"), FromNow: true}
 	stream, err := ringdv1.NewFeedsClient(c.Conn()).Changes(ctx, r)
 	if err == nil {
 		_, err = stream.Recv()
@@ -49,13 +49,16 @@ func (w world) testReaderLimit(t *testing.T) {
 		opening.Go(func() { errs[0] = openReader(ofFirst, full) })
 		for i := 1; i < readersMax; i++ {
 			opening.Go(func() { errs[i] = openReader(ctx, full) })
+			if i%64 == 0 {
+				opening.Wait() // admission might refuse more at once
+			}
 		}
 		opening.Wait()
 		if err := errors.Join(errs...); err != nil {
 			return fmt.Errorf("within the limit: %w", err)
 		}
 		wantRefusal := func(who string, err error) error {
-			if !errors.Is(err, client.ErrOverloaded) || !strings.Contains(err.Error(), "the member serves 64 readers of change feeds, its limit") {
+			if !errors.Is(err, client.ErrOverloaded) || !strings.Contains(err.Error(), "the member serves 2048 readers of change feeds, its limit") {
 				return fmt.Errorf("%s gets %v; want a refusal that names the limit", who, err)
 			}
 			return nil

@@ -3,13 +3,12 @@ package feed
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/feed/wake"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -34,9 +33,15 @@ type Source struct {
 	Partitions   int
 	// FromNow says that partitions without a position are read from now on, and not from the start.
 	FromNow bool
+	// Collection, if not empty, is as in replica.Changes, and Partition is the one partition that has its keys.
+	Collection string
+	Partition  ring.PartitionID
 }
 
 func (s Source) all() []ring.PartitionID {
+	if s.Collection != "" {
+		return []ring.PartitionID{s.Partition}
+	}
 	partitions := make([]ring.PartitionID, s.Partitions)
 	for i := range partitions {
 		partitions[i] = ring.PartitionID(i)
@@ -45,7 +50,7 @@ func (s Source) all() []ring.PartitionID {
 }
 
 func (s Source) ask(from replica.Position) replica.Changes {
-	return replica.Changes{Type: s.Type, Bucket: s.Bucket, Feed: s.Feed.ID, From: from}
+	return replica.Changes{Type: s.Type, Bucket: s.Bucket, Collection: s.Collection, Feed: s.Feed.ID, From: from}
 }
 
 // presentPosition returns the position of a reader that has been told everything that a partition has now.
@@ -75,27 +80,21 @@ type Sink interface {
 }
 
 const (
-	// pagesAtOnce is how many partitions one reader reads at the same time. Each page has about 1 MiB at most.
-	pagesAtOnce = 16
-	// batchBytes bounds a batch that has more than one change.
-	batchBytes = 1 << 20
 	// batchChanges bounds the changes in a batch.
 	batchChanges = 256
-	// pollEvery is the pause after a round in which the reader has caught up with all partitions. With a shorter one, the
-	// requests for changes would cost a lightly loaded cluster more than the changes themselves.
-	pollEvery = 200 * time.Millisecond
-	// idlePollEvery is the pause after a round without changes.
-	idlePollEvery = 250 * time.Millisecond
 	// failingMax is how long a partition may fail before the stream ends. The reader then tries another member.
 	failingMax = 10 * time.Second
-	// renewEvery bounds how long a position that only grows younger is held back.
-	renewEvery = time.Minute
 )
 
-// Follow sends the changes of all partitions to sink, beginning at the given positions. It returns when ctx ends, or with
+// Follow sends the changes of s to sink, beginning at the given positions. It returns when ctx ends, or with
 // an error.
 func Follow(ctx context.Context, b Backend, s Source, from map[ring.PartitionID]replica.Position, sink Sink) error {
-	r := newReader(b, s, sink, func() (int, bool) { return s.Partitions, true })
+	all := s.all()
+	r := newReader(b, s, sink, func() (int, bool) { return len(all), true })
+	defer r.close()
+	if len(all) > 1 {
+		r.renewEvery = renewAllEvery
+	}
 	present, err := r.presentPositions(ctx, from)
 	if err != nil {
 		return endOfStream(err, "the present position can't be read")
@@ -105,7 +104,7 @@ func Follow(ctx context.Context, b Backend, s Source, from map[ring.PartitionID]
 			return err
 		}
 	}
-	for _, p := range s.all() {
+	for _, p := range all {
 		at, ok := from[p]
 		if !ok {
 			at = present[p]
@@ -125,6 +124,8 @@ type reader struct {
 	source  Source
 	sink    Sink
 	cursors map[ring.PartitionID]*cursor
+	// passesLeft has the partitions in which the reader has not caught up, and how many passes have to end until then.
+	passesLeft map[ring.PartitionID]int
 	// share returns how many partitions the reader should have. It has not caught up while it has fewer, or while that
 	// number is not sure. If it has more, it ends its round early, so that it can give them up.
 	share func() (partitions int, isSure bool)
@@ -135,31 +136,59 @@ type reader struct {
 	changesMax int
 	// saidCaughtUp is the value of CaughtUp in the last batch.
 	saidCaughtUp bool
-	pause        time.Duration // before the next round
+
+	waits *Waits
+	// follower may be used only within waits.atHub. It sends to woken when a partition is due.
+	follower *wake.Follower
+	woken    chan struct{}
+	limits   roundLimits
+	// checkEvery bounds how long a round waits.
+	checkEvery time.Duration
+	// retries are the partitions whose pages have failed. They are due again at retryAt.
+	retries []ring.PartitionID
+	retryAt time.Time
+	// renewedAt is when all partitions were last made due, which happens once in renewEvery.
+	renewedAt  time.Time
+	renewEvery time.Duration
 }
 
 // cursor is a reader's progress in one partition.
 type cursor struct {
 	at replica.Position
-	// passesLeft is how many passes have to end until the reader has caught up.
-	passesLeft int
 	// sentAt is Position.At of the last position that was put into a batch.
 	sentAt int64
 	// failingSince is when the requests for the partition began to fail. It is zero if the last one succeeded.
 	failingSince time.Time
 }
 
+// newReader returns a reader without partitions. The caller has to close it.
 func newReader(b Backend, s Source, sink Sink, share func() (int, bool)) *reader {
-	return &reader{backend: b, source: s, sink: sink, share: share, changesMax: batchChanges, cursors: make(map[ring.PartitionID]*cursor)}
+	w := waitsOf(b)
+	r := &reader{
+		backend: inTurns{b, w.pages}, source: s, sink: sink, share: share, changesMax: batchChanges,
+		cursors: make(map[ring.PartitionID]*cursor), passesLeft: make(map[ring.PartitionID]int),
+		waits: w, woken: make(chan struct{}, 1), renewedAt: clock.Now(), renewEvery: renewEvery, checkEvery: checkEvery,
+	}
+	w.atHub(func() { r.follower = w.hub.machine.Follow(wake.SubjectOf(s.Type, s.Bucket, s.Collection), r.wake) })
+	return r
 }
+
+func (r *reader) close() { r.waits.atHub(r.follower.Leave) }
 
 // add makes the reader read a partition.
 func (r *reader) add(p ring.PartitionID, at replica.Position) {
-	c := &cursor{at: at, passesLeft: 1, sentAt: at.At}
+	r.cursors[p], r.passesLeft[p] = &cursor{at: at, sentAt: at.At}, 1
 	if at.Pass.IsUnderWay() {
-		c.passesLeft++ // that pass ends at what the owner had earlier
+		r.passesLeft[p]++ // that pass ends at what the owner had earlier
 	}
-	r.cursors[p], r.pause = c, 0
+	r.waits.atHub(func() { r.follower.Add(p, at) })
+}
+
+// remove makes the reader stop reading a partition.
+func (r *reader) remove(p ring.PartitionID) {
+	delete(r.cursors, p)
+	delete(r.passesLeft, p)
+	r.waits.atHub(func() { r.follower.Remove(p) })
 }
 
 // presentPositions returns the present positions of the partitions that are not in known. It returns none if the reader
@@ -196,25 +225,32 @@ type page struct {
 	err error
 }
 
-// round pauses if the last round has left nothing to read, and then reads and sends one page of each partition.
+// round waits a limited time for partitions that are due, and then reads and sends one page of each.
 func (r *reader) round(ctx context.Context) error {
-	if !clock.Sleep(ctx, r.pause) {
+	due := r.awaitDue(ctx)
+	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
 	if err := r.sink.Check(); err != nil {
 		return err
 	}
+	if len(due) == 0 {
+		return r.send(ctx)
+	}
+	limits, end := r.waits.beginRound()
+	defer end()
+	r.limits = limits
 	ctx, cancel := context.WithCancel(ctx)
-	pages, asked := make(chan page, pagesAtOnce), 0
+	pages, asked := make(chan page, min(limits.pages, len(due))), 0
 	defer func() {
 		for cancel(); asked > 0; asked-- {
 			<-pages
 		}
 	}()
-	r.pause = idlePollEvery
-	for waiting := slices.Sorted(maps.Keys(r.cursors)); asked+len(waiting) > 0; {
-		for ; asked < pagesAtOnce && len(waiting) > 0; asked, waiting = asked+1, waiting[1:] {
+	for waiting := due; asked+len(waiting) > 0; {
+		for ; asked < limits.pages && len(waiting) > 0; asked, waiting = asked+1, waiting[1:] {
 			p, ask := waiting[0], r.source.ask(r.cursors[waiting[0]].at)
+			ask.BytesMax = limits.bytes
 			go func() {
 				changes, err := r.backend.Changes(ctx, p, ask)
 				pages <- page{p, changes, err}
@@ -226,6 +262,7 @@ func (r *reader) round(ctx context.Context) error {
 			return err
 		}
 		if share, _ := r.share(); len(r.cursors) > share {
+			r.makeDue(waiting)
 			waiting = nil
 		}
 	}
@@ -239,24 +276,23 @@ func (r *reader) take(ctx context.Context, p page) error {
 		return r.failed(c, p)
 	}
 	c.at, c.failingSince = p.Next, time.Time{}
-	if c.at.Pass.IsUnderWay() {
-		r.pause = 0
-	} else {
-		c.passesLeft = max(c.passesLeft-1, 0)
+	r.waits.atHub(func() { r.follower.Read(p.partition, c.at) })
+	if !c.at.Pass.IsUnderWay() {
+		if r.passesLeft[p.partition]--; r.passesLeft[p.partition] <= 0 {
+			delete(r.passesLeft, p.partition)
+		}
 	}
-	renewAfter := min(renewEvery, r.source.Feed.Retention/16)
-	if len(p.Changes.Changes) == 0 && c.at.At-c.sentAt < renewAfter.Milliseconds() {
+	if len(p.Changes.Changes) == 0 && c.at.At-c.sentAt < r.renewAfter().Milliseconds() {
 		return nil
 	}
 	for _, change := range p.Changes.Changes {
 		size := len(change.Key.Bucket) + len(change.Key.Key) + causal.SizeBound(change.Object)
-		if n := len(r.batch.Changes); n >= r.changesMax || n > 0 && r.batchBytes+size > batchBytes {
+		if n := len(r.batch.Changes); n >= r.changesMax || n > 0 && r.batchBytes+size > r.limits.bytes {
 			if err := r.flush(ctx, false); err != nil {
 				return err
 			}
 		}
 		r.batch.Changes, r.batchBytes = append(r.batch.Changes, change), r.batchBytes+size
-		r.pause = min(r.pause, pollEvery)
 	}
 	if r.batch.Positions == nil {
 		r.batch.Positions = make(map[ring.PartitionID]replica.Position)
@@ -272,6 +308,7 @@ func (r *reader) failed(c *cursor, p page) error {
 		c.failingSince = now
 	}
 	if replica.KindOf(p.err) != replica.KindPrecondition && now.Sub(c.failingSince) <= failingMax {
+		r.retryLater(now, p.partition)
 		return nil
 	}
 	return endOfStream(p.err, fmt.Sprintf("the changes of partition %d can't be read", p.partition))
@@ -280,10 +317,7 @@ func (r *reader) failed(c *cursor, p page) error {
 // send ends a round. It sends the batch if that tells the reader anything.
 func (r *reader) send(ctx context.Context) error {
 	share, isSure := r.share()
-	caughtUp := isSure && len(r.cursors) >= share
-	for _, c := range r.cursors {
-		caughtUp = caughtUp && c.passesLeft == 0
-	}
+	caughtUp := isSure && len(r.cursors) >= share && len(r.passesLeft) == 0
 	if len(r.batch.Positions) == 0 && (r.saidCaughtUp || !caughtUp) {
 		return nil
 	}

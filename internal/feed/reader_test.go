@@ -21,20 +21,6 @@ func TestStuckReaderCostsABoundedNumberOfPages(t *testing.T) {
 	})
 }
 
-func TestIdleReaderPollsSlowly(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newStore()
-		r := s.follow(t, testSource, "", nil)
-		time.Sleep(10 * time.Second)
-		if rounds := s.pagesAsked() / testSource.Partitions; rounds > 45 || !r.hasCaughtUp() {
-			t.Errorf("%d rounds, caught up: %v", rounds, r.hasCaughtUp())
-		}
-		s.change(1)
-		time.Sleep(idlePollEvery + time.Millisecond)
-		wantHandledOnce(t, 64, r)
-	})
-}
-
 func TestFailingPartitionEndsTheStream(t *testing.T) {
 	for kind, after := range map[replica.Kind]time.Duration{replica.KindUnavailable: failingMax, replica.KindPrecondition: 0} {
 		synctest.Test(t, func(t *testing.T) {
@@ -110,7 +96,7 @@ func TestReaderHasNotCaughtUpWhileADeadOneHoldsPartitions(t *testing.T) {
 		<-leaving.ended
 		s.change(1)
 		r := s.follow(t, testSource, "g", nil)
-		for began := time.Now(); time.Since(began) < seatLease; time.Sleep(pollEvery / 4) {
+		for began := time.Now(); time.Since(began) < seatLease; time.Sleep(lookEvery / 4) {
 			if r.hasCaughtUp() {
 				t.Fatalf("the reader has caught up after %v", time.Since(began))
 			}

@@ -27,6 +27,9 @@ var (
 	smallSource = Source{Type: "t", Bucket: "shop", Feed: testSource.Feed, Partitions: 8}
 )
 
+// lookEvery is how often a test looks at a reader.
+const lookEvery = 200 * time.Millisecond
+
 // likeShop is a bucket with the same hashedTag as "shop".
 const likeShop = "x0363458IaFgvQLm"
 
@@ -39,6 +42,9 @@ type store struct {
 	version map[replica.Key]uint64
 	written []uint64 // by partition
 	pages   int      // how many were asked for
+	// atOwner holds the requests of the readers' members, which members counts.
+	atOwner *Waits
+	members int
 	// pageSize bounds the keys in a page of List or Scan. Deleted keys count, as they do at an owner.
 	pageSize int
 	// object is that of every change.
@@ -60,6 +66,7 @@ func newStoreFor(source Source) *store {
 			state.FeedGroupsType: replica.NewStrictBucketType(state.FeedGroupsType, 1),
 		}},
 		values: make(map[replica.Key][]byte), version: make(map[replica.Key]uint64), written: make([]uint64, source.Partitions), pageSize: 2,
+		atOwner: NewWaits(nil),
 	}
 	s.setFeed("t", source.Feed)
 	s.setFeed("u", source.Feed)
@@ -106,6 +113,13 @@ func (s *store) change(n uint64) {
 			s.written[p] += n
 		}
 	})
+	var touched []replica.Touched
+	for p := range ring.PartitionID(len(s.written)) {
+		for _, bucket := range []string{"shop", likeShop} {
+			touched = append(touched, replica.Touched{Partition: p, Type: "t", Bucket: bucket}, replica.Touched{Partition: p, Type: "u", Bucket: bucket})
+		}
+	}
+	s.atOwner.Note(touched)
 }
 
 func (s *store) pagesAsked() (n int) {
@@ -145,6 +159,7 @@ func (s *store) keysOf(t *testing.T, group string) groupKeys {
 // streamOf is a reader with a member of its own. It implements Backend, Cluster and Sink.
 type streamOf struct {
 	*store
+	waits     *Waits // nil gives each stream a member of its own
 	user      User
 	resumes   bool
 	from      map[ring.PartitionID]replica.Position
@@ -196,6 +211,14 @@ func (s *store) follow(t *testing.T, source Source, group string, prepare func(*
 }
 
 func (r *streamOf) groups() Groups { return Groups{Backend: r, Cluster: r} }
+
+func (r *streamOf) FeedWaits() *Waits {
+	if r.waits != nil {
+		return r.waits
+	}
+	_, waits := r.newMember()
+	return waits
+}
 
 var errCut = replica.Errorf(replica.KindUnavailable, "cut off")
 
@@ -251,7 +274,7 @@ func (r *streamOf) Changes(ctx context.Context, p ring.PartitionID, ask replica.
 		for ; at < r.written[p] && len(page.Changes) < 64; at++ {
 			page.Changes = append(page.Changes, replica.Change{Key: replica.Key{Bucket: ask.Bucket, Key: fmt.Sprint(p, "/", at)}, Object: r.object})
 		}
-		page.Next = replica.Position{At: time.Now().UnixMilli(), Until: time.Now().Add(feed.Retention).UnixMilli(), Last: causal.Dot{Counter: at}}
+		page.Next = replica.Position{Owner: owner, At: time.Now().UnixMilli(), Until: time.Now().Add(feed.Retention).UnixMilli(), Last: causal.Dot{Counter: at}}
 		if at < r.written[p] {
 			page.Next.Pass.Began = page.Next.At
 		}
@@ -364,7 +387,7 @@ func (r *streamOf) hasCaughtUp() (has bool) {
 // by itself before that.
 func (r *streamOf) finish(t *testing.T) error {
 	t.Helper()
-	for began := time.Now(); !r.hasCaughtUp(); time.Sleep(pollEvery) {
+	for began := time.Now(); !r.hasCaughtUp(); time.Sleep(lookEvery) {
 		if len(r.ended) > 0 {
 			return <-r.ended
 		}

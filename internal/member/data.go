@@ -11,6 +11,7 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/monitor/reading"
+	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/storage/pebblestore"
 	"github.com/ringd/ringd/vnode"
@@ -24,6 +25,8 @@ type dataStore struct {
 	store *pebblestore.Store
 	pool  *executor.Pool
 	disk  *disk
+	// touched wakes the readers of change feeds.
+	touched func([]replica.Touched)
 	// storeMetrics is what watchStore has last read.
 	storeMetrics atomic.Pointer[pebblestore.Metrics]
 }
@@ -48,7 +51,7 @@ func (d *dataStore) open(ctx context.Context, filesMax int, proven bool, now *ti
 		return err
 	}
 	c.CacheBytes = int(d.memory.Records)
-	c.NewerState = d.catchUp
+	c.NewerState, c.Touched = d.catchUp, d.touched
 	c.Notice, c.Durable = notice, d.metrics.ObserveCommit
 	d.pool, err = executor.Open(c, d.store)
 	return err

@@ -5,6 +5,7 @@ import (
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/feed"
+	"github.com/ringd/ringd/internal/feed/wake"
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
@@ -40,6 +41,37 @@ func (m *Member) Changes(ctx context.Context, p ring.PartitionID, ask replica.Ch
 	}
 	m.metrics.FeedChanges.Add(int64(len(r.Changes.Changes)))
 	return *r.Changes, nil
+}
+
+// FeedWaits implements feed.Waiter.
+func (m *Member) FeedWaits() *feed.Waits { return m.waits }
+
+// awaitChanges holds the request of another member. The request takes no place in admission, and no goroutine.
+func (h *handler) awaitChanges(env replica.Envelope, wait replica.AwaitChanges, reply func(replica.Envelope)) {
+	h.waits.Await(env.From, wait, func(answer replica.Message) { reply(answerTo(env, answer)) })
+}
+
+// feedPeers implements feed.Peers.
+type feedPeers struct{ m *Member }
+
+func (f feedPeers) Owners(p ring.PartitionID) ([]ring.MemberID, ring.Epoch) {
+	r := f.m.node.State().Ring
+	return r.Owners(p), r.OwnersChanged(p)
+}
+
+func (f feedPeers) Up(id ring.MemberID) bool {
+	c := f.m.coordinating.Load()
+	return c != nil && (id == c.self || c.Up(id))
+}
+
+func (f feedPeers) Send(r wake.Request, done func(replica.Message)) {
+	self := f.m.dir.ID()
+	if r.To == self {
+		f.m.waits.Await(self, r.Message, done)
+		return
+	}
+	env := replica.Envelope{From: self, To: r.To, Deadline: r.Deadline, Message: r.Message}
+	f.m.peers.Send(env, func(answer replica.Envelope, _ error) { done(answer.Message) })
 }
 
 // watchGroups keeps m.groups up to date until the member stops.

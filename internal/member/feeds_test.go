@@ -74,13 +74,33 @@ func TestFeedsUnderGrants(t *testing.T) {
 		must(t, begins(s.admin, "a", "h"))
 		must(t, begins(ann, "a", "h"))
 	})
+	must(t, errOf(ringdv1.NewAdminClient(s.admin).CreateBucketType(t.Context(), &ringdv1.CreateBucketTypeRequest{
+		BucketType: &ringdv1.BucketType{Name: "history", Separator: "/", FeedRetention: durationpb.New(time.Hour)},
+	})))
+	for user, bucket := range map[string]string{"ann": "a", "bob": "b"} {
+		on := oneBucket(bucket)
+		on.BucketType = "history"
+		must(t, errOf(s.accounts.Grant(t.Context(), &ringdv1.GrantRequest{User: user, Actions: []ringdv1.Action{toList, toRead}, Range: on})))
+	}
+	ofCollection := func(bucket string) *ringdv1.ChangesRequest {
+		return &ringdv1.ChangesRequest{BucketType: "history", Bucket: []byte(bucket), Collection: []byte("a"), FromNow: true}
+	}
+	t.Run("a collection needs the grants of its bucket", func(t *testing.T) {
+		stream, err := ringdv1.NewFeedsClient(ann).Changes(t.Context(), ofCollection("b"))
+		must(t, err)
+		refusedWith(t, errOf(stream.Recv()), codes.PermissionDenied, "no grant")
+	})
 	t.Run("a user can't take all streams", func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		until(t, "earlier readers have left", func() bool { return s.core.FeedReaders() == 0 })
-		takeAll := func(conn *grpc.ClientConn, bucket string) (n int, err error) {
-			for ; n <= 64; n++ {
-				stream, err := ringdv1.NewFeedsClient(conn).Changes(ctx, &ringdv1.ChangesRequest{Bucket: []byte(bucket), FromNow: true})
+		takeAll := func(user, bucket string) (n int, err error) {
+			var conn *grpc.ClientConn
+			for ; n <= 2048; n++ {
+				if n%streamsMax == 0 {
+					conn = s.as(t, user)
+				}
+				stream, err := ringdv1.NewFeedsClient(conn).Changes(ctx, ofCollection(bucket))
 				must(t, err)
 				if _, err := stream.Recv(); err != nil {
 					return n, err
@@ -88,11 +108,11 @@ func TestFeedsUnderGrants(t *testing.T) {
 			}
 			return n, nil
 		}
-		n, err := takeAll(ann, "a")
-		if n == 32 { // on a very busy machine, a stream may fail earlier
+		n, err := takeAll("ann", "a")
+		if n == 1024 { // on a very busy machine, a stream may fail earlier
 			refusedWith(t, err, codes.ResourceExhausted, "kept for other users")
 		}
-		if others, _ := takeAll(bob, "b"); s.core.FeedReaders() > 48 || others == 0 {
+		if others, _ := takeAll("bob", "b"); s.core.FeedReaders() > 1024+512 || others == 0 {
 			t.Errorf("one user has got %d streams, and another one %d", n, others)
 		}
 	})

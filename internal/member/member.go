@@ -31,6 +31,7 @@ type Member struct {
 	large    *largeCollections
 	elastic  *elastic
 	groups   feed.Watcher
+	waits    *feed.Waits
 	keeper   *keeper
 
 	// These carry out requests, and the messages of other members.
@@ -63,13 +64,14 @@ func newMember(config Config, own []*entity.Definition) *Member {
 	m.observer = newObserver(f, m.crowded, m.read)
 	m.access = &access{foundation: f}
 	m.servers = &servers{foundation: f, access: m.access}
-	m.data = &dataStore{foundation: f}
+	m.waits = feed.NewWaits(feedPeers{m})
+	m.data = &dataStore{foundation: f, touched: m.waits.Note}
 	m.large = &largeCollections{foundation: f, data: m.data}
 	m.time = &timeOfDay{foundation: f, tellVnodes: m.data.setClock}
 	m.services = &services{foundation: f, own: own}
 	m.elastic = newElastic(f)
 	m.admitter = newAdmitter(admission.DefaultConfig(), f.metrics)
-	m.handler = &handler{foundation: f, admitter: m.admitter, services: m.services}
+	m.handler = &handler{foundation: f, admitter: m.admitter, services: m.services, waits: m.waits}
 	return m
 }
 

@@ -3,13 +3,16 @@ package peer
 import (
 	"errors"
 	"math"
+	"slices"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/peer/peerpb"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
 )
 
 func genPosition(t *rapid.T) replica.Position {
@@ -25,12 +28,29 @@ func genPosition(t *rapid.T) replica.Position {
 }
 
 func genChanges(t *rapid.T) replica.Message {
-	if rapid.Bool().Draw(t, "answer") {
-		return replica.ChangesAnswer{Keys: genList(t, genKey), Next: genPosition(t)}
+	number := func(t *rapid.T) uint64 { return rapid.Uint64().Draw(t, "number") }
+	subject := func(t *rapid.T) replica.FeedSubject { return replica.FeedSubject(number(t)) }
+	stamp := replica.FeedStamp{Life: number(t), Serial: number(t)}
+	switch rapid.IntRange(0, 5).Draw(t, "kind") {
+	case 0:
+		objects := genList(t, func(t *rapid.T) []byte { return append(genBytes(t, "object"), 1) })
+		return replica.ChangesAnswer{Keys: genList(t, genKey), Next: genPosition(t), Objects: objects}
+	case 1:
+		return replica.Digests{Keys: genList(t, genKey)}
+	case 2:
+		return replica.DigestsAnswer{Digests: genList(t, number)}
+	case 3:
+		subjects := slices.Compact(slices.Sorted(slices.Values(genList(t, subject))))
+		return replica.AwaitChanges{Subjects: subjects, Heard: stamp, Hold: time.Duration(uint32(number(t))) * time.Millisecond}
+	case 4:
+		return replica.AwaitChangesAnswer{Stamp: stamp, Marks: genList(t, func(t *rapid.T) replica.FeedMark {
+			return replica.FeedMark{Subject: subject(t), Partition: ring.PartitionID(number(t))}
+		})}
 	}
 	return replica.Changes{
 		Type: genText(t, "type"), Bucket: genText(t, "bucket"), Feed: rapid.Uint64().Draw(t, "feed"),
 		From: genPosition(t), Now: rapid.Bool().Draw(t, "now"),
+		Collection: genText(t, "collection"), WithObjects: rapid.Bool().Draw(t, "objects"), BytesMax: int(number(t) >> 33),
 	}
 }
 
@@ -69,6 +89,27 @@ func TestFeedsAndCallsNeedVersion6(t *testing.T) {
 		env := &replica.Envelope{Message: m}
 		if old, present := describe(env.Message).checkWire(env.Message, 5), describe(env.Message).checkWire(env.Message, 6); !errors.Is(old, ErrUnsendable) || present != nil {
 			t.Errorf("%T: with version 5: %v; with version 6: %v", m, old, present)
+		}
+	}
+}
+
+// goldenFrameOfWaits has what version 7 adds to change feeds.
+func goldenFrameOfWaits(t testing.TB) *peerpb.Frame {
+	keys, stamp := []replica.Key{{Type: "orders", Bucket: "b\xff", Key: "k\x00"}}, replica.FeedStamp{Life: math.MaxUint64, Serial: 300}
+	return frameOf(t, []replica.Message{
+		replica.Changes{Type: "orders", Bucket: "b", Collection: "c\xff/", WithObjects: true, BytesMax: 1 << 20},
+		replica.ChangesAnswer{Keys: keys, Objects: [][]byte{{1, 2}}},
+		replica.Digests{Keys: keys},
+		replica.DigestsAnswer{Digests: []uint64{0x0102030405060708}},
+		replica.AwaitChanges{Subjects: []replica.FeedSubject{1, 0xf1020304}, Heard: stamp, Hold: time.Second},
+		replica.AwaitChangesAnswer{Marks: []replica.FeedMark{{Subject: 1, Partition: 255}, {Subject: 2, Partition: replica.AnyPartition}}, Stamp: stamp},
+	}, false)
+}
+
+func TestWaitsAndCollectionsNeedVersion7(t *testing.T) {
+	for _, m := range []replica.Message{replica.Changes{Collection: "c/"}, replica.Digests{}, replica.AwaitChanges{}} {
+		if old, present := describe(m).checkWire(m, 6), describe(m).checkWire(m, 7); !errors.Is(old, ErrUnsendable) || present != nil {
+			t.Errorf("%T: with version 6: %v; with version 7: %v", m, old, present)
 		}
 	}
 }

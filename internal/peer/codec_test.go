@@ -337,6 +337,7 @@ func TestGoldenFrames(t *testing.T) {
 	t.Run("v4", func(t *testing.T) { checkGolden(t, goldenFrame4(t), "testdata/frame.v4.hex") })
 	t.Run("v6", func(t *testing.T) { checkGolden(t, goldenFrame6(t), "testdata/frame.v6.hex") })
 	t.Run("v6 feeds and calls", func(t *testing.T) { checkGolden(t, goldenFrameOfCalls(t), "testdata/frame.v6-calls.hex") })
+	t.Run("v7 waits", func(t *testing.T) { checkGolden(t, goldenFrameOfWaits(t), "testdata/frame.v7-waits.hex") })
 	t.Run("v7 drops", func(t *testing.T) { checkGolden(t, goldenFrameOfDrops(t), "testdata/frame.v7-drops.hex") })
 	t.Run("v7 ranges", func(t *testing.T) { checkGolden(t, goldenFrameOfRanges(t), "testdata/frame.v7-ranges.hex") })
 	t.Run("v7 new keys", func(t *testing.T) { checkGolden(t, goldenFrameOfNewKeys(t), "testdata/frame.v7-new-keys.hex") })

@@ -20,6 +20,8 @@ type descriptor struct {
 	// bulk says that the request belongs to a comparison or a move. Such requests have a lane of their own, for
 	// which no client waits.
 	bulk bool
+	// held says that the receiver delays its answer on purpose, so the time says nothing about the receiver's speed.
+	held bool
 	// since returns the first version of the protocol that has the request. If it is nil, all versions have.
 	since func(replica.Message) uint32
 	// check, if set, returns an error if the message breaks a limit or an invariant. Both the sender and the

@@ -106,7 +106,9 @@ func (ln *lane) deliver(s *session, answers []item, now time.Time) (err error) {
 			f.onAnswer = nil // the request stays in flight until the stream ends
 		default:
 			delete(ln.mu.flight, env.ID)
-			ln.mu.rtt += (now.Sub(f.sent) - ln.mu.rtt) / rttWeight
+			if !f.asked.held {
+				ln.mu.rtt += (now.Sub(f.sent) - ln.mu.rtt) / rttWeight
+			}
 		}
 		s.answered = append(s.answered, f)
 	}

@@ -14,6 +14,7 @@ const (
 	findNewSince     = 7
 	dropSince        = 7
 	rangesSince      = 7
+	awaitSince       = 7 // feeds that wait, confirm by digests, or follow a collection
 )
 
 // descriptors has a row for each message that travels between members.
@@ -42,8 +43,12 @@ var descriptors = []descriptor{
 	{codec: generated(noBytes, packOutbid, unpackOutbid), check: on(checkOutbid)},
 
 	// Change feeds and services.
-	{codec: generated(sizeOfChanges, packChanges, unpackChanges), answers: oneOf(replica.ChangesAnswer{}), since: version(callsSince)},
+	{codec: generated(sizeOfChanges, packChanges, unpackChanges), answers: oneOf(replica.ChangesAnswer{}), since: on(changesSince)},
 	{codec: generated(sizeOfChangesAnswer, packChangesAnswer, unpackChangesAnswer)},
+	{codec: generated(sizeOfDigests, packDigests, unpackDigests), answers: oneOf(replica.DigestsAnswer{}), since: version(awaitSince), check: on(checkDigests)},
+	{codec: generated(sizeOfDigestsAnswer, packDigestsAnswer, unpackDigestsAnswer)},
+	{codec: generated(sizeOfAwaitChanges, packAwaitChanges, unpackAwaitChanges), answers: oneOf(replica.AwaitChangesAnswer{}), since: version(awaitSince), check: on(checkAwaitChanges), held: true},
+	{codec: generated(sizeOfAwaitChangesAnswer, packAwaitChangesAnswer, unpackAwaitChangesAnswer), check: on(checkAwaitChangesAnswer)},
 	{codec: generated(sizeOfCall, packCall, unpackCall), answers: oneOf(replica.CallAnswer{}), since: version(callsSince)},
 	{codec: generated(sizeOfCallAnswer, packCallAnswer, unpackCallAnswer)},
 

@@ -8,9 +8,9 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// readersMax bounds the streams of changes at one member. Each holds up to some 20 MiB of pages, or as many of the
-// largest objects as it reads partitions at once.
-const readersMax = 64
+// readersMax bounds the streams of changes at one member. Package feed bounds the pages that they hold. It must not
+// exceed replica.FeedSubjectsMax.
+const readersMax = 2048
 
 // feedReaders shares the streams of a member among users. A user gets another stream only while more are free than the
 // user has. So the first user may take half of them, the next one half of the rest, and so on.

@@ -20,11 +20,11 @@ func TestUsersShareTheStreamsOfFeeds(t *testing.T) {
 		}
 	}
 	got := []int{takeAll("ann"), takeAll("bob"), takeAll("ann")}
-	for range 32 {
+	for range 1024 {
 		readers.leave("ann")
 	}
 	got = append(got, takeAll("ann"), takeAll(""), takeAll("eve"), readers.count())
-	if want := []int{32, 16, 0, 24, 24, 0, 64}; !slices.Equal(got, want) {
+	if want := []int{1024, 512, 0, 768, 768, 0, 2048}; !slices.Equal(got, want) {
 		t.Errorf("the users get %v streams, want %v", got, want)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -42,7 +43,29 @@ func (c *Core) newSink(ctx context.Context, r *ringdv1.ChangesRequest, send send
 		return nil, noFeed(t.Name)
 	}
 	source := feed.Source{Type: t.Name, Bucket: string(r.Bucket), Feed: t.Feed, Partitions: c.member.State().Ring.Partitions(), FromNow: r.FromNow}
+	if len(r.Collection) > 0 {
+		if source.Collection, source.Partition, err = c.collectionFrom(t, r); err != nil {
+			return nil, err
+		}
+	}
 	return &feedSink{core: c, ctx: ctx, needs: byMethod[ringdv1.Feeds_Changes_FullMethodName].Needs(r), source: source, bucketType: t, send: send}, nil
+}
+
+// collectionFrom checks the collection in a request. It returns it with the separator, and its partition.
+func (c *Core) collectionFrom(t replica.BucketType, r *ringdv1.ChangesRequest) (_ string, _ ring.PartitionID, err error) {
+	agreed := c.member.State()
+	name, rest, _ := strings.Cut(string(r.Collection), t.Separator)
+	switch {
+	case len(r.Bucket) == 0:
+		err = replica.Invalid("collection", "needs a bucket")
+	case t.Separator == "":
+		err = replica.Invalid("collection", "bucket type %q has no separator, and so no collections", t.Name)
+	case len(name) > agreed.Settings.KeyBytesMax:
+		err = replica.Invalid("collection", "has %d bytes, above the limit of %d (key_bytes_max)", len(name), agreed.Settings.KeyBytesMax)
+	case rest != "":
+		err = replica.Invalid("collection", "goes on after the separator %q: use %.100q", t.Separator, name+t.Separator)
+	}
+	return name + t.Separator, agreed.ObjectPartition(replica.Key{Type: t.Name, Bucket: string(r.Bucket), Key: name}), err
 }
 
 // feedType checks the names in a request about a feed, and returns the bucket type.
@@ -78,7 +101,7 @@ func (s *feedSink) Check() error {
 
 // Send implements feed.Sink.
 func (s *feedSink) Send(ctx context.Context, b feed.Batch) error {
-	out := &ringdv1.ChangesResponse{CaughtUp: b.CaughtUp}
+	out := &ringdv1.ChangesResponse{CaughtUp: b.CaughtUp, OfCollection: s.source.Collection != ""}
 	named := make(map[replica.Key]bool) // the objects of a data type that have a change already
 	for _, c := range b.Changes {
 		if s.bucketType.Data.Kind == crdt.None {
@@ -126,10 +149,14 @@ func hasExpired(o causal.Object) bool {
 	return len(o.Siblings) > 0 && !slices.ContainsFunc(o.Siblings, func(s causal.Sibling) bool { return s.Expiry == 0 })
 }
 
-// tagOf returns the checksum that ends the token of a position. It ties the position to its feed, bucket and partition.
-// With any others, the position would make the reader miss changes.
+// tagOf returns the checksum that ends the token of a position. It ties the position to its feed, bucket, collection and
+// partition. With any others, the position would make the reader miss changes.
 func tagOf(s feed.Source, p ring.PartitionID, encoded []byte) uint32 {
-	return uint32(xxhash.Sum64(fmt.Appendf(nil, "%x/%x/%q/%s", s.Feed.ID, p, s.Bucket, encoded)))
+	tagged := fmt.Appendf(make([]byte, 0, 256), "%x/%x/%q/", s.Feed.ID, p, s.Bucket)
+	if s.Collection != "" {
+		tagged = fmt.Appendf(tagged, "%q/", s.Collection)
+	}
+	return uint32(xxhash.Sum64(append(tagged, encoded...)))
 }
 
 func positionsFrom(s feed.Source, given []*ringdv1.FeedPosition) (map[ring.PartitionID]replica.Position, error) {
@@ -139,7 +166,7 @@ func positionsFrom(s feed.Source, given []*ringdv1.FeedPosition) (map[ring.Parti
 		at, err := replica.DecodePosition(g.GetToken()[:end])
 		if err != nil || binary.BigEndian.Uint32(g.Token[end:]) != tagOf(s, p, g.Token[:end]) {
 			return nil, replica.ReasonPositionRefused.Errorf(
-				"the position is damaged, or it is from another bucket, another cluster, or a feed that was switched off since: read from the start again")
+				"the position is damaged, or it is from another bucket or collection, another cluster, or a feed that was switched off since: read from the start again")
 		}
 		positions[p] = at
 	}

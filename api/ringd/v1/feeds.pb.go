@@ -86,11 +86,15 @@ type ChangesRequest struct {
 	BucketType string                 `protobuf:"bytes,1,opt,name=bucket_type,json=bucketType,proto3" json:"bucket_type,omitempty"`
 	// bucket limits the feed to one bucket. If it is empty, the reader gets the changes of all buckets of the type.
 	Bucket []byte `protobuf:"bytes,2,opt,name=bucket,proto3" json:"bucket,omitempty"`
-	// positions has the last position that the reader got for each partition, from a stream with the same type and bucket.
+	// positions has the last position that the reader got for each partition, from a stream with the same type, bucket
+	// and collection.
 	Positions []*FeedPosition `protobuf:"bytes,3,rep,name=positions,proto3" json:"positions,omitempty"`
 	// from_now is for partitions without a position. If it is set, the first response has their present positions, and the
 	// reader gets only later changes. Otherwise it gets every key first.
-	FromNow       bool `protobuf:"varint,4,opt,name=from_now,json=fromNow,proto3" json:"from_now,omitempty"`
+	FromNow bool `protobuf:"varint,4,opt,name=from_now,json=fromNow,proto3" json:"from_now,omitempty"`
+	// collection limits the feed to one collection of the bucket, whose type must have a separator. It is the part of the
+	// keys before the separator, and may end with the separator. Such a reader follows only one partition.
+	Collection    []byte `protobuf:"bytes,5,opt,name=collection,proto3" json:"collection,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -151,6 +155,13 @@ func (x *ChangesRequest) GetFromNow() bool {
 		return x.FromNow
 	}
 	return false
+}
+
+func (x *ChangesRequest) GetCollection() []byte {
+	if x != nil {
+		return x.Collection
+	}
+	return nil
 }
 
 // FeedPosition says how far a reader has come in one partition.
@@ -257,7 +268,10 @@ type ChangesResponse struct {
 	// positions has the partitions whose positions have advanced. They are valid once the reader has handled the changes.
 	Positions []*FeedPosition `protobuf:"bytes,2,rep,name=positions,proto3" json:"positions,omitempty"`
 	// caught_up says that the reader has got everything that its partitions' owners had when it began to read them.
-	CaughtUp      bool `protobuf:"varint,3,opt,name=caught_up,json=caughtUp,proto3" json:"caught_up,omitempty"`
+	CaughtUp bool `protobuf:"varint,3,opt,name=caught_up,json=caughtUp,proto3" json:"caught_up,omitempty"`
+	// of_collection confirms ChangesRequest.collection. A member of an older release ignores that field, and sends the
+	// changes of the whole bucket.
+	OfCollection  bool `protobuf:"varint,4,opt,name=of_collection,json=ofCollection,proto3" json:"of_collection,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -309,6 +323,13 @@ func (x *ChangesResponse) GetPositions() []*FeedPosition {
 func (x *ChangesResponse) GetCaughtUp() bool {
 	if x != nil {
 		return x.CaughtUp
+	}
+	return false
+}
+
+func (x *ChangesResponse) GetOfCollection() bool {
+	if x != nil {
+		return x.OfCollection
 	}
 	return false
 }
@@ -624,22 +645,26 @@ var File_ringd_v1_feeds_proto protoreflect.FileDescriptor
 
 const file_ringd_v1_feeds_proto_rawDesc = "" +
 	"\n" +
-	"\x14ringd/v1/feeds.proto\x12\bringd.v1\x1a\x11ringd/v1/kv.proto\x1a\x13ringd/v1/rule.proto\"\x9a\x01\n" +
+	"\x14ringd/v1/feeds.proto\x12\bringd.v1\x1a\x11ringd/v1/kv.proto\x1a\x13ringd/v1/rule.proto\"\xba\x01\n" +
 	"\x0eChangesRequest\x12\x1f\n" +
 	"\vbucket_type\x18\x01 \x01(\tR\n" +
 	"bucketType\x12\x16\n" +
 	"\x06bucket\x18\x02 \x01(\fR\x06bucket\x124\n" +
 	"\tpositions\x18\x03 \x03(\v2\x16.ringd.v1.FeedPositionR\tpositions\x12\x19\n" +
-	"\bfrom_now\x18\x04 \x01(\bR\afromNow\"B\n" +
+	"\bfrom_now\x18\x04 \x01(\bR\afromNow\x12\x1e\n" +
+	"\n" +
+	"collection\x18\x05 \x01(\fR\n" +
+	"collection\"B\n" +
 	"\fFeedPosition\x12\x1c\n" +
 	"\tpartition\x18\x01 \x01(\rR\tpartition\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\fR\x05token\"E\n" +
 	"\rFeedPositions\x124\n" +
-	"\tpositions\x18\x01 \x03(\v2\x16.ringd.v1.FeedPositionR\tpositions\"\x93\x01\n" +
+	"\tpositions\x18\x01 \x03(\v2\x16.ringd.v1.FeedPositionR\tpositions\"\xb8\x01\n" +
 	"\x0fChangesResponse\x12-\n" +
 	"\achanges\x18\x01 \x03(\v2\x13.ringd.v1.KeyChangeR\achanges\x124\n" +
 	"\tpositions\x18\x02 \x03(\v2\x16.ringd.v1.FeedPositionR\tpositions\x12\x1b\n" +
-	"\tcaught_up\x18\x03 \x01(\bR\bcaughtUp\"\xfe\x01\n" +
+	"\tcaught_up\x18\x03 \x01(\bR\bcaughtUp\x12#\n" +
+	"\rof_collection\x18\x04 \x01(\bR\fofCollection\"\xfe\x01\n" +
 	"\tKeyChange\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\fR\x06bucket\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12,\n" +

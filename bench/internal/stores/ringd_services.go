@@ -169,11 +169,11 @@ func MemoryOf(ctx context.Context, m *process.Process) (Memory, error) {
 }
 
 // CreateBucket returns an empty bucket in which the last write wins. Its type keeps a feed if retention is above zero.
-// It can be called once for a cluster.
-func (c *RingdCluster) CreateBucket(ctx context.Context, retention time.Duration) (*client.Bucket, error) {
+// The separator may be empty. CreateBucket can be called once for a cluster.
+func (c *RingdCluster) CreateBucket(ctx context.Context, retention time.Duration, separator string) (*client.Bucket, error) {
 	ctx, cancel := context.WithTimeout(ctx, startWithin)
 	defer cancel()
-	kind := &ringdv1.BucketType{Name: "written", LastWriteWins: new(true)}
+	kind := &ringdv1.BucketType{Name: "written", LastWriteWins: new(true), Separator: separator}
 	if retention > 0 {
 		kind.FeedRetention = durationpb.New(retention)
 	}

@@ -21,10 +21,16 @@ func Merge(old, newer []*ringdv1.FeedPosition) []*ringdv1.FeedPosition {
 	if len(newer) == 0 {
 		return old
 	}
-	all := slices.Concat(old, newer)
-	slices.Reverse(all) // CompactFunc keeps the first of each partition, which has to be the newest
-	slices.SortStableFunc(all, func(a, b *ringdv1.FeedPosition) int { return cmp.Compare(a.Partition, b.Partition) })
-	return slices.CompactFunc(all, func(a, b *ringdv1.FeedPosition) bool { return a.Partition == b.Partition })
+	all := slices.Clone(old)
+	for _, n := range newer {
+		i, found := slices.BinarySearchFunc(all, n.Partition, func(a *ringdv1.FeedPosition, p uint32) int { return cmp.Compare(a.Partition, p) })
+		if found {
+			all[i] = n
+		} else {
+			all = slices.Insert(all, i, n)
+		}
+	}
+	return all
 }
 
 // prefix begins every text. So the text is never empty, and never looks like a flag.

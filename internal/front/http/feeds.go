@@ -2,6 +2,7 @@ package http
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"time"
 
@@ -18,6 +19,16 @@ const (
 	// positionBytesMax has room for the largest ring.
 	positionBytesMax = 8 << 20
 )
+
+var paramCollection = &param{
+	name: "collection", schema: text, doc: "Only the keys of this collection, in a bucket type with a separator.",
+	set: func(o *options, v string) error {
+		if o.collection = []byte(v); v == "" {
+			return errors.New("use the part of the keys before the separator")
+		}
+		return nil
+	},
+}
 
 func positionLimit(request.Limits) (int, string) { return positionBytesMax, "for a position" }
 
@@ -50,7 +61,9 @@ func resume(x *exchange) error {
 func follow(x *exchange) error {
 	ctx, cancel := context.WithCancel(x.streamContext())
 	f := follower{x: x, at: x.options.positions}
-	changes := &ringdv1.ChangesRequest{BucketType: x.names.bucketType, Bucket: []byte(x.names.bucket), Positions: f.at, FromNow: x.options.fromNow}
+	changes := &ringdv1.ChangesRequest{
+		BucketType: x.names.bucketType, Bucket: []byte(x.names.bucket), Collection: x.options.collection, Positions: f.at, FromNow: x.options.fromNow,
+	}
 	batches, sent := make(chan *ringdv1.ChangesResponse), make(chan struct{}, 1)
 	var ended error // set before batches is closed
 	go func() {

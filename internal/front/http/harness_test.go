@@ -64,7 +64,7 @@ func (w withMember) Run() int {
 	defer web.CloseIdleConnections()
 	for _, t := range []*ringdv1.BucketType{
 		{Name: "strict", Strict: true},
-		{Name: "fed", FeedRetention: durationpb.New(time.Hour)},
+		{Name: "fed", Separator: ":", FeedRetention: durationpb.New(time.Hour)},
 		{Name: "counters", Data: ringdv1.DataKind_DATA_KIND_COUNTER},
 		{Name: "sets", Data: ringdv1.DataKind_DATA_KIND_SET},
 		{Name: "maps", Data: ringdv1.DataKind_DATA_KIND_MAP},

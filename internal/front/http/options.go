@@ -43,8 +43,9 @@ type options struct {
 	leaseID string
 	token   uint64
 
-	fromNow   bool
-	positions []*ringdv1.FeedPosition
+	fromNow    bool
+	positions  []*ringdv1.FeedPosition
+	collection []byte
 }
 
 var (

@@ -209,11 +209,11 @@ var routes = []route{
 	},
 	{
 		id: "followBucket", summary: "Follow the changes of a bucket", method: http.MethodGet, path: "buckets/{bucket}/changes", typed: true,
-		params: []*param{paramFrom, paramLastEventID}, serve: follow, answers: feed,
+		params: []*param{paramCollection, paramFrom, paramLastEventID}, serve: follow, answers: feed,
 	},
 	{
 		id: "resumeBucket", summary: "Follow the changes of a bucket from the position in the body", method: http.MethodPost, path: "buckets/{bucket}/changes", typed: true,
-		body: body{plainText, positionLimit}, serve: resume, answers: feed,
+		params: []*param{paramCollection}, body: body{plainText, positionLimit}, serve: resume, answers: feed,
 	},
 	{
 		id: "followAllBuckets", summary: "Follow the changes of all buckets", method: http.MethodGet, path: "changes", typed: true,

@@ -127,6 +127,18 @@ func TestAFeedGoesOnFromItsPosition(t *testing.T) {
 	send(t, "POST /v1/types/fed/buckets/other/changes", at).is(412, "position")
 }
 
+func TestAFeedOfACollection(t *testing.T) {
+	bucket := "/v1/types/fed/buckets/" + fresh()
+	live := eventsOf(t, begin(t, "GET "+bucket+"/changes?collection=ann&from=now", ""))
+	at, _ := live.next("position")
+	send(t, "PUT "+bucket+"/keys/bob:1", "v").is(204)
+	send(t, "PUT "+bucket+"/keys/ann:1", "v").is(204)
+	live.nextChangeHas(`"key":"ann:1"`)
+	eventsOf(t, begin(t, "POST "+bucket+"/changes?collection=ann", at)).nextChangeHas(`"key":"ann:1"`)
+	send(t, "POST "+bucket+"/changes", at).is(412, "collection")
+	send(t, "GET "+bucket+"/changes?collection=", "").is(400, "collection")
+}
+
 func TestAFeedThatFailsSaysWhy(t *testing.T) {
 	bucketType := &ringdv1.BucketType{Name: fresh(), FeedRetention: durationpb.New(time.Hour)}
 	_, err := grpc.Admin().CreateBucketType(t.Context(), &ringdv1.CreateBucketTypeRequest{BucketType: bucketType})

@@ -328,9 +328,15 @@ var table = []row{
 		outside: []string{protobuf},
 	},
 	{
+		folder: "internal/feed/wake", pure: true, std: pureBans,
+		why:     "wake decides when readers ask for changes, and the simulation drives it",
+		within:  []string{"replica", "ring"},
+		outside: []string{xxhash},
+	},
+	{
 		folder: "internal/feed", clock: true,
 		why:     "feed drives the requests of a reader, and knows neither gRPC nor the owners' logs",
-		within:  []string{"causal", "replica", "ring", "quorum", "cluster/state", "internal/base/clock"},
+		within:  []string{"internal/feed/wake", "causal", "replica", "ring", "quorum", "cluster/state", "internal/base/clock"},
 		outside: []string{xxhash, xsync},
 		tests:   []string{".", "client", "devcluster", "api", "api/ringd/v1", "internal/admission", grpc, protobuf},
 	},
@@ -365,7 +371,7 @@ var table = []row{
 		why: "the monitor reads what the parts of a member tell about themselves, and none of them knows the monitor",
 		within: []string{
 			"internal/monitor/...", "api/...", "cluster", "cluster/state", "handoff/...", "replica", "ring", "storage/pebblestore",
-			"vnode/executor", "internal/admission", "internal/base/clock", "internal/event", "internal/feed", "internal/peer", "internal/base/version",
+			"vnode/executor", "internal/admission", "internal/base/clock", "internal/event", "internal/feed", "internal/feed/wake", "internal/peer", "internal/base/version",
 		},
 		outside: []string{grpc, protobuf, otel, prometheus, xxhash},
 		tests:   []string{"internal/access/origin"},
@@ -385,7 +391,7 @@ var table = []row{
 		folder: "internal/testing/sim/...", pure: true, std: pureBans,
 		why: "the simulator steps the machines in one thread, so that a seed gives the same history every time",
 		within: []string{
-			"internal/testing/sim/...", "ring/...", "causal/...", "crdt/...", "replica/...",
+			"internal/testing/sim/...", "internal/feed/wake", "ring/...", "causal/...", "crdt/...", "replica/...",
 			"register", "vnode", "vnode/batch", "quorum", "handoff/...", "storage/...", "cluster/state", "internal/ordered", "internal/term",
 		},
 		outside: []string{xxhash, porcupine},

@@ -3,6 +3,9 @@ package plants
 // missed matches the violation for a reader of a change feed that does not know a key's final state.
 var missed = []string{"has missed a change"}
 
+// asleep matches the violation for a reader that was not woken.
+var asleep = []string{"sleeps through a change"}
+
 // The plants in this file make the reader of a change feed miss changes, or get them out of order.
 var feeds = []Plant{
 	{
@@ -55,6 +58,36 @@ var feeds = []Plant{
 		v.Quorums.R, v.Quorums.RepairBlocking = 1, false
 	}
 	c.page = Changes{`,
+		}},
+		Simulated: &Simulated{Feeds: true, Seed: 1, Violations: []string{"is told an older state"}},
+	},
+	{
+		Name:    "feed-sleeps-after-a-long-pass",
+		Mistake: "a reader sleeps when a pass of several pages ends, although the source has changed since the pass began",
+		Edits: []Edit{{
+			File: "internal/feed/wake/follower.go",
+			Old:  "wasInPass := g.isInPass",
+			New:  "wasInPass := false",
+		}},
+		Simulated: &Simulated{Feeds: true, Seed: 1, Violations: asleep},
+	},
+	{
+		Name:    "feed-wakes-only-for-later-changes",
+		Mistake: "a source does not mark a subject that is new to it, so a change just before the request wakes nobody",
+		Edits: []Edit{{
+			File: "internal/feed/wake/board.go",
+			Old:  "b.mark(a, s, replica.AnyPartition)",
+			New:  "",
+		}},
+		Simulated: &Simulated{Feeds: true, Seed: 1, Violations: asleep},
+	},
+	{
+		Name:    "feed-takes-any-digest",
+		Mistake: "the source's object counts as confirmed by an owner that has another one",
+		Edits: []Edit{{
+			File: "quorum/changesconfirm.go",
+			Old:  " || digests[j] != c.page.Changes[i].Object.Digest()",
+			New:  " || j < 0",
 		}},
 		Simulated: &Simulated{Feeds: true, Seed: 1, Violations: []string{"is told an older state"}},
 	},

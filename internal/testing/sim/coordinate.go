@@ -204,6 +204,10 @@ func (m *member) receive(env replica.Envelope, reply func(replica.Message)) {
 		m.gather(env, ranges, reply)
 		return
 	}
+	if wait, ok := env.Message.(replica.AwaitChanges); ok {
+		m.waits().await(env.From, wait, reply)
+		return
+	}
 	forward, ok := env.Message.(replica.Forward)
 	if !ok {
 		m.submit(env.Partition, vnode.Request{Envelope: env, Reply: reply})

@@ -33,11 +33,14 @@ type ledger struct {
 	// born has the time of each key's first write.
 	born   map[replica.Key]time.Time
 	writes int
+	// followed has a key of each partition whose collection has a reader, and gets further keys.
+	followed map[ring.PartitionID]replica.Key
 }
 
 // newLedger returns a ledger of type t. Some ledgers get their feed only while the run goes on.
 func (w *world) newLedger(t replica.BucketType) *ledger {
-	l := &ledger{w: w, of: t, born: make(map[replica.Key]time.Time)}
+	l := &ledger{w: w, of: t, born: make(map[replica.Key]time.Time), followed: make(map[ring.PartitionID]replica.Key)}
+	l.of.Separator = separator
 	if w.chance(75) {
 		l.of.Feed = w.feed()
 	}
@@ -47,7 +50,7 @@ func (w *world) newLedger(t replica.BucketType) *ledger {
 	return l
 }
 
-// run starts the writer, and three readers for each partition.
+// run starts the writer, and four readers for each partition.
 func (l *ledger) run() {
 	w := l.w
 	w.after(w.upTo(faultsWithin/2), func() { w.switchFeedOn(l.of.Name) })
@@ -56,6 +59,10 @@ func (l *ledger) run() {
 		w.follow(&feedReader{typeName: l.of.Name, partition: p})
 		w.follow(&feedReader{typeName: l.of.Name, partition: p, bucket: ledgerBuckets[w.rng.IntN(len(ledgerBuckets))]})
 		w.follow(&feedReader{typeName: l.of.Name, partition: p, now: fromNow{isWanted: true, born: l.born}})
+		k := l.newKey(p)
+		l.followed[p] = k
+		l.write(k, causal.Context{}, nil)
+		w.follow(&feedReader{typeName: l.of.Name, partition: p, bucket: k.Bucket, collection: k.Key + separator, waits: true})
 	}
 }
 
@@ -99,6 +106,10 @@ func (l *ledger) newKey(p ring.PartitionID) replica.Key {
 	k := replica.Key{Type: l.of.Name, Bucket: ledgerBuckets[w.rng.IntN(len(ledgerBuckets))]}
 	for k.Key == "" || !l.born[k].IsZero() || w.agreed.state.Partition(k) != p {
 		k.Key = fmt.Sprintf("e%05d", w.rng.IntN(100_000))
+		if near, ok := l.followed[p]; ok && w.chance(10) {
+			// The key is in that collection, or in one whose name begins alike.
+			k.Bucket, k.Key = near.Bucket, near.Key+[]string{separator, ""}[w.rng.IntN(2)]+k.Key
+		}
 	}
 	l.born[k] = w.now
 	w.feeds.records = append(w.feeds.records, record{p, k})

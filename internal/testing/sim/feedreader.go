@@ -28,12 +28,16 @@ type feedReader struct {
 	w                *world
 	name             string
 	typeName, bucket string // bucket is empty for all buckets
+	collection       string // as in replica.Changes
 	partition        ring.PartitionID
 	now              fromNow
 	// restless is the chance, in percent, that the reader asks for a random owner, as if its source seemed to be down.
 	restless int
 	// isBrief is true if the reader only asks now and then once it has caught up, and never goes back.
 	isBrief bool
+	// waits is true if the reader is woken by a hub. Other readers ask at random times, through any member.
+	waits bool
+	waiting
 
 	checkpoint
 	// saved is an earlier checkpoint, to which the reader may go back.
@@ -62,6 +66,7 @@ type fromNow struct {
 
 // follow starts a reader, at once or later.
 func (w *world) follow(r *feedReader) {
+	r.waits = r.waits || w.chance(30)
 	r.restless = []int{0, 10, 60}[w.rng.IntN(3)]
 	w.followAfter(w.upTo(faultsWithin>>w.rng.IntN(4)), r)
 }
@@ -70,12 +75,24 @@ func (w *world) followAfter(delay time.Duration, r *feedReader) {
 	w.feeds.readers = append(w.feeds.readers, r)
 	r.w, r.name = w, fmt.Sprint("cr", len(w.feeds.readers))
 	r.view, r.newest, r.versions = make(map[replica.Key]string), make(map[replica.Key]causal.Object), make(map[replica.Key]causal.Ballot)
-	w.after(delay, r.next)
+	if r.waits {
+		w.after(delay, r.keepStream)
+	} else {
+		w.after(delay, r.next)
+	}
+}
+
+func (r *feedReader) follows(typeName, bucket, collection string) bool {
+	return typeName == r.typeName && (r.bucket == "" || r.bucket == bucket) && (r.collection == "" || r.collection == collection)
+}
+
+func (r *feedReader) followsKey(k replica.Key) bool {
+	return r.follows(k.Type, k.Bucket, ring.Collection(k.Key, separator)+separator)
 }
 
 // isOwed reports whether the reader has to be told the final state of k.
 func (r *feedReader) isOwed(k replica.Key) bool {
-	return k.Type == r.typeName && (r.bucket == "" || r.bucket == k.Bucket) && (r.now.since.IsZero() || r.now.born[k].After(r.now.since))
+	return r.followsKey(k) && (r.now.since.IsZero() || r.now.born[k].After(r.now.since))
 }
 
 // next asks for a page, until the cluster has settled.
@@ -93,28 +110,43 @@ func (r *feedReader) next() {
 		w.log("%s goes back", r.name)
 		r.checkpoint = checkpoint{r.saved.position, maps.Clone(r.saved.view)}
 	}
-	ask := replica.Changes{Type: r.typeName, Bucket: r.bucket, From: r.position, Now: r.now.isWanted}
-	if w.chance(r.restless) {
-		ask.From.Owner = w.agreed.state.Ring.Owners(r.partition)[w.rng.IntN(w.config.Replicas)]
-	}
+	ask := r.ask()
 	w.requestWithin(pageTimeout, r.typeName, func(m *member, deadline time.Time, answer func(quorum.Result)) {
-		ask.Feed = w.feed().ID
 		v := m.viewOf(r.typeName, r.partition, quorum.ChangesOptions, deadline)
 		m.launch(quorum.NewChanges(v, ask), v, answer)
 	}, r.take)
 }
 
+func (r *feedReader) ask() replica.Changes {
+	w := r.w
+	ask := replica.Changes{Type: r.typeName, Bucket: r.bucket, Collection: r.collection, Feed: w.feed().ID, From: r.position, Now: r.now.isWanted}
+	if w.chance(r.restless) {
+		owners := w.agreed.state.Ring.Owners(r.partition)
+		ask.From.Owner = owners[w.rng.IntN(len(owners))]
+	}
+	return ask
+}
+
+// take takes the result of next, and pauses.
 func (r *feedReader) take(result quorum.Result) {
 	w, pause := r.w, pollMax
-	switch {
+	r.takeResult(result)
+	switch isBehind := r.position.Pass.IsUnderWay(); {
+	case w.chance(3):
+		pause = napMax
+	case result.Err != nil:
+	case isBehind && (r.isBrief || !w.chance(30)):
+		pause = 20 * time.Millisecond
+	case r.isBrief:
+		pause = napMax / 2
+	}
+	w.after(w.upTo(pause), r.next)
+}
+
+func (r *feedReader) takeResult(result quorum.Result) {
+	switch w := r.w; {
 	case result.Err == nil:
 		r.takePage(*result.Changes)
-		switch isBehind := r.position.Pass.IsUnderWay(); {
-		case isBehind && (r.isBrief || !w.chance(30)):
-			pause = 20 * time.Millisecond
-		case r.isBrief:
-			pause = napMax / 2
-		}
 	case replica.ReasonOf(result.Err) == replica.ReasonPositionRefused:
 		w.reach("feed: position expired")
 		w.log("%s begins again: %v", r.name, result.Err)
@@ -122,10 +154,6 @@ func (r *feedReader) take(result quorum.Result) {
 	default:
 		w.log("%s gets no page: %v", r.name, result.Err)
 	}
-	if w.chance(3) {
-		pause = napMax
-	}
-	w.after(w.upTo(pause), r.next)
 }
 
 func (r *feedReader) takePage(page quorum.Changes) {
@@ -153,6 +181,11 @@ func (r *feedReader) takePage(page quorum.Changes) {
 		w.log("%s is told %s by %s: [%s] %x", r.name, c.Key.Key, source, values, c.Object.Context)
 		if values == "" && r.view[c.Key] != "" {
 			w.reach("feed: deletion told")
+		}
+		if !r.followsKey(c.Key) {
+			w.check.violate("%s is told %q, which it does not follow", r.name, c.Key)
+		} else if r.collection != "" {
+			w.reach("feed: change of a collection told")
 		}
 		r.checkOrder(c.Key, c.Object)
 		r.view[c.Key] = values

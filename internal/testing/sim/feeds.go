@@ -23,6 +23,7 @@ type feeds struct {
 	retention time.Duration
 	ledgers   []*ledger
 	readers   []*feedReader
+	waits     map[*member]*feedWaits
 	// records has the keys of the ledgers.
 	records []record
 }
@@ -34,6 +35,7 @@ func (w *world) drawFeeds() {
 	if !w.hasFeeds() {
 		return
 	}
+	w.feeds.waits = make(map[*member]*feedWaits)
 	w.feeds.retention = replica.FeedRetentionMin
 	if w.chance(40) {
 		w.feeds.retention = shortRetention

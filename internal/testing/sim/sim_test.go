@@ -80,9 +80,13 @@ var (
 
 // feedsWantedSoon and feedsWanted are the same for change feeds.
 var (
-	feedsWantedSoon = []string{"feed: deletion told", "feed: read from now", "feed: reader that went back", "feed: source changed"}
-	feedsWanted     = []string{
+	feedsWantedSoon = []string{
+		"feed: deletion told", "feed: read from now", "feed: reader that went back", "feed: source changed",
+		"feed: reader woken", "feed: change of a collection told",
+	}
+	feedsWanted = []string{
 		"feed: position expired", "feed: reader that fell back to a scan", "feed: source changed during a scan", "feed: switched on later",
+		"feed: source that is polled",
 	}
 )
 

@@ -36,7 +36,7 @@ func TestChanges(t *testing.T) {
 	const changes = "changes --bucket-type feed "
 	member := startEmbedded(t, devcluster.Alike(1))
 	member.fails(exit.Precondition, "ringctl bucket-type update default --feed", words("changes b")...)
-	member.ok(words("bucket-type create feed --strict --feed")...)
+	member.ok(words("bucket-type create feed --strict --feed --separator /")...)
 
 	t.Run("lines", func(t *testing.T) {
 		e := member.sub(t)
@@ -50,6 +50,16 @@ func TestChanges(t *testing.T) {
 			t.Errorf("the event is %v", event)
 		}
 		e.ok(words("put --bucket-type feed --if-match a", "k\t1", "v", "--context", event["context"].(string))...)
+	})
+	t.Run("collection", func(t *testing.T) {
+		e := member.sub(t)
+		e.put("o", "ann/1", "v")
+		e.put("o", "bob/1", "v")
+		e.reads(changes+"o --collection ann", "written\to\tann/1\tv")
+		e.reads(changes+"bw== --base64 --collection Ym9i", "written\to\tbob/1\tv")
+		e.fails(exit.Usage, "needs a BUCKET", words(changes+"--collection ann")...)
+		e.fails(exit.Usage, "before the separator", words(changes+"o --collection=")...)
+		e.fails(exit.Usage, "--position-file", words(changes+"o --collection ann --group g")...)
 	})
 	t.Run("position file", func(t *testing.T) {
 		e, file := member.sub(t), filepath.Join(t.TempDir(), "position")

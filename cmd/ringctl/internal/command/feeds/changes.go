@@ -18,6 +18,7 @@ type changesFlags struct {
 	from          string
 	positionFile  string
 	printPosition bool
+	collection    string
 	group         string
 	deleteGroup   bool
 }
@@ -46,6 +47,9 @@ file has a position already, the command goes on there, and --from does not coun
 --print-position prints it as the last line: "position", a tab and the word, or
 {"position":"..."}.
 
+In a bucket type with a separator, --collection reads only the keys of one collection,
+such as alice/0001 and alice/0002. Its position is short, and valid for it alone.
+
 Readers with the same --group share the partitions, and take over from each other. The
 cluster keeps their positions, so --from counts only the first time. Without --follow,
 a reader ends when it has caught up with its own share. A group that may have missed
@@ -56,6 +60,7 @@ other end of a pipe never reads it.`,
 		Example: `  ringctl changes carts
   ringctl changes carts --follow --from now
   ringctl changes --bucket-type orders --position-file orders.position -o json >> orders.jsonl
+  ringctl changes orders --bucket-type history --collection alice --follow
   ringctl changes carts --follow --group indexer
   ringctl changes carts --group indexer --delete-group`,
 		Args:              cobra.MaximumNArgs(1),
@@ -69,6 +74,11 @@ other end of a pipe never reads it.`,
 			}
 			if err := f.check(cmd); err != nil {
 				return err
+			}
+			if f.collection != "" {
+				if f.collection, err = f.key.Name("--collection", f.collection); err != nil {
+					return err
+				}
 			}
 			run, err := newChangesRun(ctl, f)
 			if err != nil {
@@ -85,12 +95,13 @@ other end of a pipe never reads it.`,
 	}
 	f.key.Define(ctl, cmd)
 	flags := cmd.Flags()
-	flags.Lookup("base64").Usage = "BUCKET is given in base64 (for bytes that a command line can't hold)"
+	flags.Lookup("base64").Usage = "BUCKET and --collection are given in base64 (for bytes that a command line can't hold)"
 	flags.BoolVarP(&f.follow, "follow", "f", false, "go on printing new changes until Ctrl-C")
 	flags.SetNormalizeFunc(cli.Alias("watch", "follow"))
 	flags.StringVar(&f.from, "from", "start", "where to begin: start, now, or a position")
 	flags.StringVar(&f.positionFile, "position-file", "", "go on at the position in this file, and keep it up to date")
 	flags.BoolVar(&f.printPosition, "print-position", false, "print the position as the last line")
+	flags.StringVar(&f.collection, "collection", "", "only the keys of this collection of BUCKET")
 	flags.StringVar(&f.group, "group", "", "read as one of this group")
 	flags.BoolVar(&f.deleteGroup, "delete-group", false, "read nothing, and remove the positions of --group, which must have no readers")
 	cli.Must(cmd.RegisterFlagCompletionFunc("from", cobra.FixedCompletions([]string{"start", "now"}, cobra.ShellCompDirectiveNoFileComp)))
@@ -103,6 +114,10 @@ func (f *changesFlags) check(cmd *cobra.Command) error {
 	switch {
 	case given("group") && f.group == "", given("position-file") && f.positionFile == "":
 		return exit.Usagef("--group and --position-file can't be empty")
+	case given("collection") && (f.collection == "" || cmd.Flags().NArg() == 0):
+		return exit.Usagef("--collection needs a BUCKET, and the part of the keys before the separator")
+	case f.collection != "" && f.group != "":
+		return exit.New(exit.Usage, "keep the position with --position-file", "--group shares partitions among readers, and a --collection is in one")
 	case f.deleteGroup && f.group == "":
 		return exit.Usagef("--delete-group needs --group")
 	case f.deleteGroup && (f.follow || given("from")):

@@ -75,6 +75,9 @@ func (r *changesRun) options() []client.ChangesOption {
 	if r.flags.group != "" {
 		all = append(all, client.InGroup(r.flags.group))
 	}
+	if r.flags.collection != "" {
+		all = append(all, client.OfCollection(r.flags.collection))
+	}
 	if !r.flags.follow {
 		all = append(all, client.UntilCaughtUp())
 	}

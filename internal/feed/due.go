@@ -1,0 +1,79 @@
+package feed
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/feed/wake"
+	"github.com/ringd/ringd/ring"
+)
+
+const (
+	// checkEvery is how often an idle reader has an empty round, in which it checks its grants.
+	checkEvery = time.Second
+	// renewEvery is how often a reader asks for pages although nothing has woken it, and passes on their positions. That
+	// keeps the positions from expiring, and bounds the delay if a wake-up is ever lost.
+	renewEvery = time.Minute
+	// renewAllEvery takes its place for a reader that has all partitions and no group, whose lag nobody watches. With 256
+	// partitions, it costs two messages a second.
+	renewAllEvery = 4 * time.Minute
+)
+
+func (r *reader) renewAfter() time.Duration { return min(r.renewEvery, r.source.Feed.Retention/16) }
+
+// wake ends the waiting of the present round, or of the next one. Any goroutine may call it.
+func (r *reader) wake() {
+	select {
+	case r.woken <- struct{}{}:
+	default:
+	}
+}
+
+// awaitDue waits until the reader is woken, or for about r.checkEvery. It returns the partitions to read, which may be none.
+func (r *reader) awaitDue(ctx context.Context) (due []ring.PartitionID) {
+	pause := clock.UntilTick(r.checkEvery)
+	if len(r.retries) > 0 {
+		pause = min(pause, r.retryAt.Sub(clock.Now()))
+	}
+	timer := time.NewTimer(pause)
+	defer timer.Stop()
+	select {
+	case <-r.woken:
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+	now := clock.Now()
+	if len(r.retries) > 0 && !now.Before(r.retryAt) {
+		r.makeDue(r.retries)
+		r.retries = nil
+	}
+	if now.Sub(r.renewedAt) >= r.renewAfter() {
+		r.renewedAt = now
+		for _, c := range r.cursors {
+			c.sentAt = 0
+		}
+		r.makeDue(slices.Collect(maps.Keys(r.cursors)))
+	}
+	r.waits.atHub(func() { due = r.follower.Take() })
+	// A page can fail by a repair that its source refuses, and that refusal wakes the reader.
+	return slices.DeleteFunc(due, func(p ring.PartitionID) bool { return slices.Contains(r.retries, p) })
+}
+
+func (r *reader) makeDue(partitions []ring.PartitionID) {
+	r.waits.atHub(func() {
+		for _, p := range partitions {
+			r.follower.MakeDue(p)
+		}
+	})
+}
+
+// retryLater makes a partition due after a pause.
+func (r *reader) retryLater(now time.Time, p ring.PartitionID) {
+	if len(r.retries) == 0 {
+		r.retryAt = now.Add(wake.PollEvery)
+	}
+	r.retries = append(r.retries, p)
+}

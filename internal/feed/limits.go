@@ -1,0 +1,56 @@
+package feed
+
+import (
+	"context"
+
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+const (
+	// pagesAtOnce is how many partitions one reader reads at the same time.
+	pagesAtOnce = 16
+	// batchBytes bounds a page, and a batch that has more than one change.
+	batchBytes = 1 << 20
+	// wideRoundsMax is how many readers of a member may use these two limits at the same time. The others go on with
+	// narrowRound, so readers that are stuck take little memory however many they are, and stop nobody.
+	wideRoundsMax = 64
+	// pagesMax bounds the pages that all readers of a member wait for. More could fill the mailboxes of the vnodes.
+	pagesMax = 256
+)
+
+// roundLimits bound the memory of one round.
+type roundLimits struct{ pages, bytes int }
+
+var (
+	wideRound   = roundLimits{pagesAtOnce, batchBytes}
+	narrowRound = roundLimits{1, 64 << 10}
+)
+
+// beginRound returns the limits of a round. The caller has to call end when it has sent the round's pages.
+func (w *Waits) beginRound() (_ roundLimits, end func()) {
+	select {
+	case w.wide <- struct{}{}:
+		return wideRound, func() { <-w.wide }
+	default:
+		return narrowRound, func() {}
+	}
+}
+
+// inTurns is a Backend that keeps to pagesMax.
+type inTurns struct {
+	Backend
+	pages chan struct{}
+}
+
+// Changes implements Backend.
+func (b inTurns) Changes(ctx context.Context, p ring.PartitionID, ask replica.Changes) (quorum.Changes, error) {
+	select {
+	case b.pages <- struct{}{}:
+		defer func() { <-b.pages }()
+		return b.Backend.Changes(ctx, p, ask)
+	case <-ctx.Done():
+		return quorum.Changes{}, replica.Errorf(replica.KindUnavailable, "%v", context.Cause(ctx))
+	}
+}

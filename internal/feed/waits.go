@@ -1,0 +1,121 @@
+package feed
+
+import (
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/feed/wake"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// Peers is how Waits reaches the members, its own included.
+type Peers interface {
+	wake.Cluster
+	// Send must not block. It passes the answer to done, or nil if none will come. It may do so before it returns.
+	Send(r wake.Request, done func(replica.Message))
+}
+
+// Waits drives the wake.Hub and the wake.Board of one member, and has the limits that the member's readers share. It is
+// safe for concurrent use, and its methods don't block.
+type Waits struct {
+	peers Peers
+	hub   driven[*wake.Hub]
+	board driven[*wake.Board]
+	// wide has an element for each round with wideRound, and pages one for each page that is being read.
+	wide, pages chan struct{}
+}
+
+// Waiter is a Backend whose readers wait for changes. The readers of other backends poll.
+type Waiter interface{ FeedWaits() *Waits }
+
+// driven is a step machine with its lock and its timer.
+type driven[Machine any] struct {
+	sync.Mutex
+	machine Machine
+	timer   *time.Timer
+	firesAt time.Time // zero unless the timer runs
+}
+
+// callAtLocked has step called at the time next, or earlier. The zero time is never.
+func (d *driven[Machine]) callAtLocked(now, next time.Time, step func()) {
+	if next.IsZero() || !d.firesAt.IsZero() && !next.Before(d.firesAt) {
+		return
+	}
+	if d.firesAt = next; d.timer != nil {
+		d.timer.Reset(next.Sub(now))
+		return
+	}
+	d.timer = time.AfterFunc(next.Sub(now), func() {
+		d.Lock()
+		d.firesAt = time.Time{}
+		d.Unlock()
+		step()
+	})
+}
+
+// NewWaits returns the Waits of a member. It needs no closing: its timers run out once there are no readers and no requests.
+func NewWaits(p Peers) *Waits {
+	w := &Waits{peers: p, wide: make(chan struct{}, wideRoundsMax), pages: make(chan struct{}, pagesMax)}
+	w.hub.machine, w.board.machine = wake.NewHub(p), wake.NewBoard(rand.Uint64())
+	return w
+}
+
+// Await holds the request of a member until there are changes for it. Reply must not block.
+func (w *Waits) Await(from ring.MemberID, m replica.AwaitChanges, reply func(replica.Message)) {
+	w.atBoard(func(now time.Time) { w.board.machine.Await(now, from, m, reply) })
+}
+
+// Note takes the changes that the member's vnodes report.
+func (w *Waits) Note(touched []replica.Touched) {
+	w.atBoard(func(time.Time) {
+		for _, t := range touched {
+			w.board.machine.Note(t)
+		}
+	})
+}
+
+// atBoard calls do with the board's lock held, and then sends the answers that are due.
+func (w *Waits) atBoard(do func(now time.Time)) {
+	w.board.Lock()
+	now := clock.Now()
+	do(now)
+	answers, next := w.board.machine.Step(now)
+	w.board.callAtLocked(now, next, func() { w.atBoard(func(time.Time) {}) })
+	w.board.Unlock()
+	for _, a := range answers {
+		a.Reply(a.Message)
+	}
+}
+
+// atHub calls do with the hub's lock held, and then sends the requests that are due.
+func (w *Waits) atHub(do func()) {
+	w.hub.Lock()
+	do()
+	now := clock.Now()
+	requests, next := w.hub.machine.Step(now)
+	w.hub.callAtLocked(now, next, func() { w.atHub(func() {}) })
+	w.hub.Unlock()
+	for _, r := range requests {
+		w.peers.Send(r, func(answer replica.Message) {
+			w.atHub(func() { w.hub.machine.Ended(clock.Now(), r, answer) })
+		})
+	}
+}
+
+// waitsOf returns the Waits for a reader of b.
+func waitsOf(b Backend) *Waits {
+	if w, ok := b.(Waiter); ok {
+		return w.FeedWaits()
+	}
+	return NewWaits(polled{})
+}
+
+// polled are the Peers of a Backend that is no Waiter. Like members of an older release, they hold no requests.
+type polled struct{}
+
+func (polled) Owners(ring.PartitionID) ([]ring.MemberID, ring.Epoch) { return nil, ring.Epoch{} }
+func (polled) Up(ring.MemberID) bool                                 { return true }
+func (polled) Send(_ wake.Request, done func(replica.Message))       { done(nil) }

@@ -1,0 +1,150 @@
+package wake
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// forgetAfter is how long a board collects marks for a member that has no request there.
+const forgetAfter = 10 * time.Second
+
+// Board holds the requests that wait at one member, at most one of each member.
+type Board struct {
+	stamp     replica.FeedStamp
+	askers    []*asker
+	bySubject map[replica.FeedSubject][]*asker
+	answers   []Answer // for the next Step
+}
+
+// asker is a member that waits for changes.
+type asker struct {
+	id       ring.MemberID
+	subjects []replica.FeedSubject
+	// marks has the serial number of each mark that the member has not confirmed. There are at most replica.FeedMarksMax.
+	marks map[replica.FeedMark]uint64
+	// reply answers the request that waits. It is nil if there is none.
+	reply func(replica.Message)
+	// until is when the request is answered without marks. Without a request, the member is forgotten then.
+	until time.Time
+}
+
+// Answer is a message that the caller of [Board.Step] has to pass to Reply.
+type Answer struct {
+	Reply   func(replica.Message)
+	Message replica.AwaitChangesAnswer
+}
+
+// NewBoard returns an empty board. Life has to be random.
+func NewBoard(life uint64) *Board {
+	return &Board{stamp: replica.FeedStamp{Life: life}, bySubject: make(map[replica.FeedSubject][]*asker)}
+}
+
+// Await takes a request. Call Step afterwards.
+func (b *Board) Await(now time.Time, from ring.MemberID, m replica.AwaitChanges, reply func(replica.Message)) {
+	i := slices.IndexFunc(b.askers, func(a *asker) bool { return a.id == from })
+	if i < 0 {
+		i, b.askers = len(b.askers), append(b.askers, &asker{id: from, marks: make(map[replica.FeedMark]uint64)})
+	}
+	a := b.askers[i]
+	if a.reply != nil {
+		b.answer(now, a)
+	}
+	if m.Heard.Life == b.stamp.Life {
+		maps.DeleteFunc(a.marks, func(_ replica.FeedMark, serial uint64) bool { return serial <= m.Heard.Serial })
+	}
+	b.setSubjects(a, m.Subjects)
+	a.reply, a.until = reply, now.Add(min(m.Hold, replica.FeedHoldMax))
+}
+
+func (b *Board) setSubjects(a *asker, subjects []replica.FeedSubject) {
+	old := a.subjects
+	if slices.Equal(old, subjects) {
+		return
+	}
+	a.subjects = subjects
+	for _, s := range old {
+		if _, stays := slices.BinarySearch(subjects, s); !stays {
+			remove(b.bySubject, s, a)
+		}
+	}
+	for _, s := range subjects {
+		if _, isKnown := slices.BinarySearch(old, s); !isKnown {
+			b.bySubject[s] = append(b.bySubject[s], a)
+			b.mark(a, s, replica.AnyPartition) // the board has not noted the subject's earlier changes
+		}
+	}
+}
+
+// remove takes an element out of the list of a subject.
+func remove[T comparable](lists map[replica.FeedSubject][]T, s replica.FeedSubject, element T) {
+	if lists[s] = slices.DeleteFunc(lists[s], func(e T) bool { return e == element }); len(lists[s]) == 0 {
+		delete(lists, s)
+	}
+}
+
+// Note takes a change that a vnode has reported. Call Step afterwards.
+func (b *Board) Note(c replica.Touched) {
+	if len(b.askers) == 0 {
+		return
+	}
+	note := func(s replica.FeedSubject) {
+		for _, a := range b.bySubject[s] {
+			b.mark(a, s, c.Partition)
+		}
+	}
+	note(SubjectOf(c.Type, "", ""))
+	note(SubjectOf(c.Type, c.Bucket, ""))
+	if c.Collection != "" {
+		note(SubjectOf(c.Type, c.Bucket, c.Collection))
+	}
+}
+
+func (b *Board) mark(a *asker, s replica.FeedSubject, p ring.PartitionID) {
+	b.stamp.Serial++
+	a.marks[replica.FeedMark{Subject: s, Partition: p}] = b.stamp.Serial
+	if len(a.marks) > replica.FeedMarksMax {
+		clear(a.marks)
+		for _, s := range a.subjects {
+			a.marks[replica.FeedMark{Subject: s, Partition: replica.AnyPartition}] = b.stamp.Serial
+		}
+	}
+}
+
+// Step returns the answers that are due, and when it has to be called again. The zero time is never.
+func (b *Board) Step(now time.Time) (answers []Answer, next time.Time) {
+	b.askers = slices.DeleteFunc(b.askers, func(a *asker) bool {
+		switch isLate := !now.Before(a.until); {
+		case a.reply != nil && (isLate || len(a.marks) > 0):
+			b.answer(now, a)
+		case isLate:
+			b.setSubjects(a, nil)
+			return true
+		}
+		next = earliest(next, a.until)
+		return false
+	})
+	answers, b.answers = b.answers, nil
+	return answers, next
+}
+
+// answer ends a request. Its marks stay until they are confirmed, because the answer may be lost.
+func (b *Board) answer(now time.Time, a *asker) {
+	marks := slices.SortedFunc(maps.Keys(a.marks), func(x, y replica.FeedMark) int {
+		return cmp.Or(cmp.Compare(x.Subject, y.Subject), cmp.Compare(x.Partition, y.Partition))
+	})
+	b.answers = append(b.answers, Answer{a.reply, replica.AwaitChangesAnswer{Marks: marks, Stamp: b.stamp}})
+	a.reply, a.until = nil, now.Add(forgetAfter)
+}
+
+// earliest returns the earlier time. If a is zero, it returns b.
+func earliest(a, b time.Time) time.Time {
+	if a.IsZero() || b.Before(a) {
+		return b
+	}
+	return a
+}

@@ -1,0 +1,158 @@
+package wake
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+const (
+	// PollEvery is the pause after a request that has failed. Each failure wakes the source's readers, so they poll a
+	// member that can't hold requests, such as one of an older release.
+	PollEvery = 250 * time.Millisecond
+	// askEvery is the least time between two requests to one source. A busy source collects marks meanwhile.
+	askEvery = 4 * time.Millisecond
+	// holdPerSource is how long a source holds a request, for each source that the hub has. So an idle hub sends one request
+	// a second, until the time reaches replica.FeedHoldMax.
+	holdPerSource = time.Second
+	// answerWithin is how late an answer may be before the request counts as failed.
+	answerWithin = time.Second
+)
+
+// Hub combines the waiting of all readers at one member.
+type Hub struct {
+	cluster   Cluster
+	followers []*Follower
+	bySubject map[replica.FeedSubject][]*Follower
+	sources   []*source
+	requests  uint64 // how many were made
+	// followed has the partitions that have followers. Their owners are looked at again at lookAt.
+	followed map[ring.PartitionID]*followed
+	lookAt   time.Time
+}
+
+// source is a member at which the hub waits.
+type source struct {
+	id ring.MemberID
+	// uses counts the partitions of followers that have this source, by subject. Subjects has its keys in order, or is nil.
+	uses     map[replica.FeedSubject]int
+	subjects []replica.FeedSubject
+	heard    replica.FeedStamp
+	// request is the number of the last request, or 0 if that has ended. It counts as failed at failsAt.
+	request uint64
+	failsAt time.Time
+	// hasNewSubject says that the last request lacks a subject.
+	hasNewSubject bool
+	askAt         time.Time // the earliest time for the next request
+}
+
+// Request is a message that the caller of [Hub.Step] has to send. Its outcome goes to [Hub.Ended].
+type Request struct {
+	To       ring.MemberID
+	Message  replica.AwaitChanges
+	Deadline time.Time
+	number   uint64
+}
+
+// NewHub returns a hub without followers.
+func NewHub(c Cluster) *Hub {
+	return &Hub{cluster: c, bySubject: make(map[replica.FeedSubject][]*Follower), followed: make(map[ring.PartitionID]*followed)}
+}
+
+// Step returns the requests that are due, and when it has to be called again. The zero time is never. Call it also after
+// Ended, and after the methods of a Follower.
+func (h *Hub) Step(now time.Time) (requests []Request, next time.Time) {
+	next = h.lookAtOwners(now)
+	h.sources = slices.DeleteFunc(h.sources, func(s *source) bool { return len(s.uses) == 0 })
+	for _, s := range h.sources {
+		if s.request != 0 && !now.Before(s.failsAt) {
+			h.fail(now, s)
+		}
+		if s.request == 0 || s.hasNewSubject {
+			if now.Before(s.askAt) {
+				next = earliest(next, s.askAt)
+				continue
+			}
+			requests = append(requests, h.ask(now, s))
+		}
+		next = earliest(next, s.failsAt)
+	}
+	return requests, next
+}
+
+func (h *Hub) ask(now time.Time, s *source) Request {
+	if s.subjects == nil {
+		s.subjects = slices.Sorted(maps.Keys(s.uses))
+	}
+	hold := min(time.Duration(len(h.sources))*holdPerSource, replica.FeedHoldMax)
+	deadline := now.Add(hold + answerWithin)
+	if s.request == 0 { // otherwise readers that keep coming would hide that the source is silent
+		s.failsAt = deadline
+	}
+	h.requests++
+	s.request, s.hasNewSubject, s.askAt = h.requests, false, now.Add(askEvery)
+	return Request{s.id, replica.AwaitChanges{Subjects: s.subjects, Heard: s.heard, Hold: hold}, deadline, s.request}
+}
+
+// Ended takes the outcome of a request. The answer is nil if none will come.
+func (h *Hub) Ended(now time.Time, r Request, answer replica.Message) {
+	s := h.source(r.To)
+	if s == nil {
+		return
+	}
+	m, ok := answer.(replica.AwaitChangesAnswer)
+	if !ok {
+		if r.number == s.request {
+			h.fail(now, s)
+		}
+		return
+	}
+	for _, mark := range m.Marks {
+		for _, f := range h.bySubject[mark.Subject] {
+			f.marked(s.id, mark.Partition)
+		}
+	}
+	s.heard, s.failsAt = m.Stamp, now.Add(r.Message.Hold+answerWithin)
+	if r.number == s.request {
+		s.request = 0
+	}
+}
+
+// fail wakes the readers of a source. Their requests for pages go on to another owner if this one does not answer.
+func (h *Hub) fail(now time.Time, s *source) {
+	s.request, s.askAt = 0, now.Add(PollEvery)
+	for _, f := range h.followers {
+		f.marked(s.id, replica.AnyPartition)
+	}
+}
+
+// source returns nil if the hub does not wait at the member.
+func (h *Hub) source(id ring.MemberID) *source {
+	if i := slices.IndexFunc(h.sources, func(s *source) bool { return s.id == id }); i >= 0 {
+		return h.sources[i]
+	}
+	return nil
+}
+
+// use counts one more partition that a follower of the subject reads from a member, and release one less.
+func (h *Hub) use(id ring.MemberID, subject replica.FeedSubject) {
+	s := h.source(id)
+	if s == nil {
+		s = &source{id: id, uses: make(map[replica.FeedSubject]int)}
+		h.sources = append(h.sources, s)
+	}
+	if s.uses[subject]++; s.uses[subject] == 1 {
+		s.subjects, s.hasNewSubject = nil, true
+	}
+}
+
+func (h *Hub) release(id ring.MemberID, subject replica.FeedSubject) {
+	s := h.source(id)
+	if s.uses[subject]--; s.uses[subject] == 0 {
+		delete(s.uses, subject)
+		s.subjects = nil
+	}
+}

@@ -1,0 +1,74 @@
+package quorum
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+)
+
+// confirmation asks other owners whether they have the objects that the source has sent with its list of keys. It takes one
+// message for each owner, where reads would take two for each key. If a majority has the very same object, a read would
+// return it and repair nothing.
+type confirmation struct {
+	// changes are indexes into the page's changes, in the order of the keys that the owners were asked for.
+	changes []int
+	// open says which owners have not answered, by their numbers from digestSeqs on.
+	open  []bool
+	until time.Time
+}
+
+// confirm begins the confirmation of the objects in m, and the reads of all other keys.
+func (c *changesPage) confirm(now time.Time, m replica.ChangesAnswer, fx *Effects) {
+	f, keys := &c.confirmation, make([]replica.Key, 0, len(m.Objects))
+	for i, k := range m.Keys {
+		c.page.Changes[i].Key = k
+		if i < len(m.Objects) && len(m.Objects[i]) > 0 && c.ask.WithObjects {
+			if o, err := causal.DecodeObject(m.Objects[i]); err == nil {
+				c.page.Changes[i].Object, f.changes, keys = o, append(f.changes, i), append(keys, k)
+				continue
+			}
+		}
+		c.beginRead(now, i, fx)
+	}
+	if len(keys) == 0 {
+		return
+	}
+	need := c.view.Quorums.R
+	for i, other := range newFanout(c.view, need).order[1:need] {
+		f.open = append(f.open, true)
+		fx.Sends = append(fx.Sends, replica.Send{Seq: digestSeqs + uint32(i), To: other.id, Message: replica.Digests{Keys: keys}})
+	}
+	f.until = earliest(c.view.Deadline, now.Add(c.view.ReadAfter))
+	c.endConfirmation()
+}
+
+// takeDigests takes the answer of an owner, and reads the keys for which that owner has another object. Digests is nil if the
+// owner has failed, is late, or runs an older release.
+func (c *changesPage) takeDigests(now time.Time, owner int, digests []uint64, fx *Effects) {
+	f := &c.confirmation
+	if owner < 0 || owner >= len(f.open) || !f.open[owner] {
+		return
+	}
+	f.open[owner] = false
+	for j, i := range f.changes {
+		if !c.reads[i].hasBegun && (len(digests) != len(f.changes) || digests[j] != c.page.Changes[i].Object.Digest()) {
+			c.beginRead(now, i, fx)
+		}
+	}
+	c.endConfirmation()
+}
+
+// endConfirmation counts the objects that no owner has contradicted, once all owners have answered.
+func (c *changesPage) endConfirmation() {
+	if slices.Contains(c.confirmation.open, true) {
+		return
+	}
+	for _, i := range c.confirmation.changes {
+		if !c.reads[i].hasBegun {
+			c.missing--
+		}
+	}
+	c.confirmation = confirmation{}
+}
