@@ -49,6 +49,7 @@ func Register(server grpc.ServiceRegistrar, core *request.Core) {
 		&ringdv1.Feeds_ServiceDesc:     &Feeds{entrance: e},
 		&ringdv1.Groups_ServiceDesc:    &Groups{entrance: e},
 		&ringdv1.Services_ServiceDesc:  &Services{entrance: e},
+		&ringdv1.Topics_ServiceDesc:    &topics{entrance: e},
 	}
 	others := servicesOfTable()
 	for desc, service := range byHand {

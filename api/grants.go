@@ -36,7 +36,7 @@ func (s *Accounts) checkRange(ctx context.Context, r *ringdv1.Range) error {
 	if err == nil && len(r.Bucket) > 0 {
 		_, err = request.BucketFrom(r.BucketType, r.Bucket, agreed.Settings)
 	}
-	if err == nil && r.BucketType != "" && r.BucketType != CallsType { // grants for calls need no such type
+	if err == nil && r.BucketType != "" && r.BucketType != CallsType && r.BucketType != account.TopicsType { // these types need not exist
 		_, err = s.backend.BucketType(ctx, r.BucketType)
 	}
 	return err

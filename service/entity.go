@@ -22,6 +22,13 @@ func (e *Entity[S]) Key() string { return e.handle.Key }
 // What a handler does with it is not taken back if the handler fails or is repeated.
 func (e *Entity[S]) Client() *client.Client { return e.handle.Client() }
 
+// Publish has a message sent to the subscribers of a topic, after the handler's changes are stored and before the call is
+// answered. Nothing is sent if the handler fails, or for a run that is discarded and repeated. If the outcome of the call
+// is unknown, the changes may be stored without the message. An error says that the topic or the message exceeds a limit.
+func (e *Entity[S]) Publish(topic string, message []byte) error {
+	return e.handle.Publish(topic, message)
+}
+
 // Now returns the time of day by the clocks of the cluster. While they leave it in doubt, it is the latest time that it may
 // be, so a later result may be earlier. Count timers from it: [time.Now] is wrong if this member's clock is wrong.
 func (e *Entity[S]) Now() time.Time { return e.handle.Now() }

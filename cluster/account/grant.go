@@ -19,6 +19,9 @@ const (
 	Administer Action = "administer"
 )
 
+// TopicsType is the Type of a Range of topics, which take the place of buckets. No bucket type can have this name.
+const TopicsType = "$topics"
+
 // Range is a set of buckets. The zero value is everything: all buckets, and the cluster itself.
 type Range struct {
 	// Type is a bucket type. Without Bucket, the range is the type itself and all its buckets.
@@ -46,6 +49,12 @@ func (r Range) String() string {
 	switch {
 	case r.Type == "":
 		return "everything"
+	case r.Type == TopicsType && r.Bucket == "":
+		return "all topics"
+	case r.Type == TopicsType && r.Prefix:
+		return fmt.Sprintf("the topics that begin with %.200q", r.Bucket)
+	case r.Type == TopicsType:
+		return fmt.Sprintf("topic %.200q", r.Bucket)
 	case r.Bucket == "":
 		return fmt.Sprintf("bucket type %.100q", r.Type)
 	case r.Prefix:

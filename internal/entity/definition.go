@@ -103,6 +103,7 @@ type Handle struct {
 	// timers has the timers as the running handler has left them, in Unix milliseconds.
 	timers    map[string]int64
 	isDeleted bool
+	outbox    outbox
 }
 
 // Client returns the client of the member that runs the entity.

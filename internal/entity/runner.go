@@ -67,6 +67,8 @@ type turn struct {
 	hasRun bool
 	// isAlone says that the call needs a write of its own.
 	isAlone bool
+	// outbox has the messages of the method's last run, if that has succeeded.
+	outbox outbox
 
 	done   chan struct{} // closed when answer and err are set
 	answer replica.CallAnswer
@@ -309,6 +311,9 @@ func (r *runner) workOff(e *entity) {
 		e.begun = 1
 		r.mu.Unlock()
 		answer, err := r.runTurn(t, func(ctx context.Context) (replica.CallAnswer, error) { return e.take(ctx, t) })
+		if err == nil {
+			r.publish(t.outbox)
+		}
 		r.mu.Lock()
 		e.finishFirstLocked(answer, err)
 	}

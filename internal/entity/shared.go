@@ -118,6 +118,11 @@ func (w *sharedWrite) settle() bool {
 	if err == errOvertaken {
 		r.metrics.Conflicts.Inc()
 	}
+	for _, c := range calls {
+		if err == nil && c.err == nil {
+			r.publish(c.outbox)
+		}
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, c := range calls {

@@ -92,6 +92,7 @@ type result struct {
 
 // runOn runs the method on the state in memory, which must be that of the record before.
 func (e *entity) runOn(ctx context.Context, t *turn, before record) (r result, err error) {
+	t.outbox = outbox{} // an earlier run was not stored
 	if r.next = before; t.Once {
 		// An answer that is found here was stored, even if the record is old. If none is found, the write will tell.
 		if r.answer, r.isRemembered, err = before.find(t.Request, e.runner.host.latest(), e.runner.def.Limits.OnceWindow); r.isRemembered || err != nil {

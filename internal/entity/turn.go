@@ -86,14 +86,18 @@ func (e *entity) forget() { e.typed, e.state, e.loaded = nil, nil, loaded{} }
 // runMethod runs the method that t names, with the given timers set.
 func (e *entity) runMethod(ctx context.Context, t *turn, timers map[string]int64) (replica.CallAnswer, error) {
 	t.hasRun = true
-	return e.runHandler(ctx, t.Method, timers, func(ctx context.Context) ([]byte, error) {
+	answer, err := e.runHandler(ctx, t.Method, timers, func(ctx context.Context) ([]byte, error) {
 		return e.runner.def.Methods[t.Method](ctx, e.typed, t.Body)
 	})
+	if o := e.takeOutbox(); err == nil && !answer.Failed {
+		t.outbox = o
+	}
+	return answer, err
 }
 
 // runHandler runs a handler of the entity. Afterwards, the Handle has what the handler has done to it.
 func (e *entity) runHandler(ctx context.Context, name string, timers map[string]int64, handler func(context.Context) ([]byte, error)) (replica.CallAnswer, error) {
-	e.timers, e.isDeleted = maps.Clone(timers), false
+	e.timers, e.isDeleted, e.outbox = maps.Clone(timers), false, outbox{}
 	return e.runner.runHandler(context.WithValue(ctx, handleKey{}, &e.Handle), name, handler)
 }
 

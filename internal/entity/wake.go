@@ -96,10 +96,12 @@ func (e *entity) wakeUp(ctx context.Context, t *turn) error {
 		return e.storeWoken(e.record)
 	}
 	next, failure := e.fire(ctx, name)
+	messages := e.takeOutbox()
 	if failure == nil {
 		err := e.storeWoken(next)
 		if err == nil {
 			e.runner.metrics.ObserveTimer(true)
+			e.runner.publish(messages)
 		}
 		if err == nil || replica.KindOf(err) != replica.KindInvalid {
 			return err

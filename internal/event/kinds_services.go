@@ -9,3 +9,9 @@ var (
 	TimerIndexFailed = warning("timer_index_failed", "the index of a service's timers can't be read or checked: timers may be late").perMinute(1)
 	TimersRepaired   = info("timers_repaired", "timers that the index lacked were entered into it").perMinute(10)
 )
+
+// Events about topics.
+var (
+	TopicsFull          = warning("topics_full", "the members subscribe to more topics than fit into this member's --memory: some subscribers miss what is published here").perMinute(1)
+	MessagesUnpublished = warning("messages_unpublished", "the messages of a service's handler could not be published").perMinute(1)
+)

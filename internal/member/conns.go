@@ -98,7 +98,7 @@ func (c conns) serverOptions(checks ...func(ctx context.Context, method string) 
 }
 
 var (
-	peerMethods   = "/" + peerpb.Peer_ServiceDesc.ServiceName + "/"
+	peerMethods   = "/" + string(peerpb.File_peerpb_peer_proto.Package()) + "." // all services for members
 	healthMethods = "/" + healthpb.Health_ServiceDesc.ServiceName + "/"
 )
 

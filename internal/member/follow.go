@@ -15,6 +15,7 @@ func (m *Member) follow() {
 	m.admitter.follow(agreed)
 	m.data.follow(agreed)
 	m.keeper.rouse()
+	m.topics.follow()
 	ids := make([]ring.MemberID, 0, len(agreed.Members))
 	for id, other := range agreed.Members {
 		if !other.Gone {

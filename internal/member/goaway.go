@@ -34,6 +34,7 @@ func (s *servers) sendClientsAway() {
 	// GracefulStop also waits for the streams of other members, so it returns only when Close has stopped the server.
 	s.running.Go(s.grpc.GracefulStop)
 	s.running.Go(s.core.CloseFeeds) // Readers would keep their connections. stopFeatures waits for the last of them.
+	s.topics.hub.Close()            // so would subscribers
 	for began := clock.Now(); !s.broken.Load() && clock.Now().Sub(began) < goAwayWithin; time.Sleep(goneEvery) {
 		if clock.Now().Sub(began) >= unusedWithin {
 			s.conns.grpc.CloseAll(connlimit.Unused) // gRPC sends no GOAWAY at all while one connection is in its handshake

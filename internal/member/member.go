@@ -27,6 +27,7 @@ type Member struct {
 	time     *timeOfDay
 	data     *dataStore
 	services *services
+	topics   *topics
 	crowded  *crowdedKeys
 	large    *largeCollections
 	elastic  *elastic
@@ -63,7 +64,8 @@ func newMember(config Config, own []*entity.Definition) *Member {
 	m.crowded = &crowdedKeys{foundation: f}
 	m.observer = newObserver(f, m.crowded, m.read)
 	m.access = &access{foundation: f}
-	m.servers = &servers{foundation: f, access: m.access}
+	m.topics = newTopics(f)
+	m.servers = &servers{foundation: f, access: m.access, topics: m.topics}
 	m.waits = feed.NewWaits(feedPeers{m})
 	m.data = &dataStore{foundation: f, touched: m.waits.Note}
 	m.large = &largeCollections{foundation: f, data: m.data}

@@ -25,7 +25,7 @@ func (m *Member) read() *reading.Reading {
 		Time: clock.Now(), Uptime: time.Since(m.began), Self: m.dir.ID(),
 		Requests: m.metrics.CountRequests(), Admission: m.admitter.read(), Limits: api.Load(m.core.Load()), Connections: m.servers.conns.read(),
 		Access:  m.access.read(),
-		Process: m.readProcess(), FeedReaders: m.core.FeedReaders(), Groups: m.groups.Groups(),
+		Process: m.readProcess(), FeedReaders: m.core.FeedReaders(), Groups: m.groups.Groups(), Topics: m.topics.hub.Stats(),
 	}
 	if !m.serving.Load() {
 		return r

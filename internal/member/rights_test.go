@@ -24,13 +24,14 @@ import (
 // The callers of TestRights. Those named after an action have it on the bucket that the requests name. The callers
 // "bucket", "type" and "other" may administer that bucket, its type, and another bucket. The caller "call" may
 // call the service that the requests name, and "call-other" another service. The caller "follow" may list and read.
+// The callers "publish" and "subscribe" may do that with the topic that the requests name.
 const (
 	bucketOwners  = "bucket type admin"
 	bucketReaders = "read follow readwrite " + bucketOwners
 	bucketWriters = "write readwrite " + bucketOwners
 	bucketEditors = "readwrite " + bucketOwners
 	bucketListers = "list follow readwrite " + bucketOwners
-	allUsers      = "no-grant read write list follow readwrite other call call-other " + bucketOwners
+	allUsers      = "no-grant read write list follow readwrite other call call-other publish subscribe " + bucketOwners
 	feedReaders   = "follow readwrite " + bucketOwners
 	callers       = "call readwrite admin"
 	everybody     = "no-login " + allUsers
@@ -39,7 +40,7 @@ const (
 // allowedCallers says who may ask for an operation, or for any operation of a service, on whichever route. Each operation on data
 // must be here. All others are for "admin" alone.
 var allowedCallers = map[string]string{
-	"Health": everybody, "ServerReflection": allUsers, "Peer": "none",
+	"Health": everybody, "ServerReflection": allUsers, "Peer": "none", "PeerTopics": "none",
 
 	"KV.Get": bucketReaders, "DataTypes.Fetch": bucketReaders,
 	"KV.Put": bucketWriters, "KV.Delete": bucketWriters, "DataTypes.Update": bucketWriters,
@@ -49,6 +50,7 @@ var allowedCallers = map[string]string{
 	"Drops.DropBucket": bucketOwners, "Drops.DeleteBucketType": "admin",
 	"Records.Scan": "follow readwrite " + bucketOwners, "Records.Restore": "readwrite " + bucketOwners,
 	"Feeds": feedReaders, "Services.Call": callers,
+	"Topics.Publish": "publish readwrite admin", "Topics.Subscribe": "subscribe readwrite admin",
 
 	"Values.Overwrite": bucketWriters, "Values.Expire": bucketEditors, "Counters.Increment": bucketEditors,
 	"Locks": bucketEditors, "Locks.Holder": bucketReaders,
@@ -73,6 +75,8 @@ func TestRights(t *testing.T) {
 	s.newUser(t, "follow", oneBucket("b"), toList, toRead)
 	s.newUser(t, "call", &ringdv1.Range{BucketType: "calls", Bucket: []byte("b")}, toWrite)
 	s.newUser(t, "call-other", &ringdv1.Range{BucketType: "calls", Bucket: []byte("b2")}, toWrite)
+	s.newUser(t, "publish", &ringdv1.Range{BucketType: "$topics", Bucket: []byte("b")}, toWrite)
+	s.newUser(t, "subscribe", &ringdv1.Range{BucketType: "$topics", Bucket: []byte("b")}, toRead)
 	s.newUser(t, "other", oneBucket("b2"), toAdminister)
 	s.newUser(t, "bucket", oneBucket("b"), toAdminister)
 	s.newUser(t, "type", &ringdv1.Range{BucketType: "default"}, toAdminister)
@@ -150,7 +154,7 @@ func (op operation) tryAll(t *testing.T, r clientRoute, visitors map[string]*vis
 		want := codes.PermissionDenied
 		if r.isTrusted || slices.Contains(op.allowed, caller) {
 			want = codes.OK
-		} else if caller == "no-login" || op.method.Parent().Name() == "Peer" {
+		} else if caller == "no-login" || strings.HasPrefix(op.name, "Peer") {
 			want = codes.Unauthenticated
 		}
 		err := r.send(t, visitors[caller], op)
@@ -184,7 +188,7 @@ func aimAtBucket(m protoreflect.Message) {
 	for i := range fields.Len() {
 		switch f := fields.Get(i); {
 		case f.IsList():
-		case f.Name() == "bucket":
+		case f.Name() == "bucket", f.Name() == "topic", f.Name() == "pattern":
 			m.Set(f, protoreflect.ValueOfBytes([]byte("b")))
 		case f.Name() == "join":
 			aimAtBucket(m.Mutable(f).Message())

@@ -47,6 +47,8 @@ var httpRequests = map[string]httpRequest{
 	"Locks.Holder":           {method: "GET", path: bucketPath + "/locks/k"},
 	"Services.Call":          {method: "POST", path: "/v1/services/b/m/keys/k"},
 	"Feeds.Changes":          {method: "GET", path: bucketPath + "/changes"},
+	"Topics.Publish":         {method: "POST", path: "/v1/topics/b"},
+	"Topics.Subscribe":       {method: "GET", path: "/v1/topics/b"},
 	"Admin.Status":           {method: "GET", path: "/v1/status"},
 
 	"Records.Scan": {}, "Records.Restore": {}, "Feeds.GroupChanges": {}, "Feeds.DeleteGroup": {},
@@ -80,6 +82,9 @@ func overHTTP(requests map[string]httpRequest) func(*testing.T, *visitor, operat
 		response, err := v.http.Do(r)
 		must(t, err)
 		defer response.Body.Close()
+		if response.Header.Get("Content-Type") == "text/event-stream" {
+			return nil // the stream has no end
+		}
 		body, err := io.ReadAll(response.Body)
 		must(t, err)
 		return refusalIn(response.StatusCode, body)

@@ -56,7 +56,7 @@ var clientRoutes = []clientRoute{
 }
 
 // carriers are the RPCs that are routes, and no operations.
-var carriers = []string{"KV.Pipeline", "KV.BatchGet", "KV.BatchPut", "KV.GetInParts"}
+var carriers = []string{"KV.Pipeline", "KV.BatchGet", "KV.BatchPut", "KV.GetInParts", "Topics.BatchPublish"}
 
 // visitor is one caller, with a connection for each route.
 type visitor struct {
@@ -121,6 +121,12 @@ func inBatch(t *testing.T, v *visitor, op operation) error {
 	switch r := op.request.(type) {
 	case *ringdv1.GetRequest:
 		response, err := kv.BatchGet(t.Context(), &ringdv1.BatchGetRequest{Requests: []*ringdv1.GetRequest{r}})
+		if err != nil {
+			return err
+		}
+		return errorOf(response.Results[0].Error)
+	case *ringdv1.PublishRequest:
+		response, err := ringdv1.NewTopicsClient(v.conn).BatchPublish(t.Context(), &ringdv1.BatchPublishRequest{Requests: []*ringdv1.PublishRequest{r}})
 		if err != nil {
 			return err
 		}

@@ -28,6 +28,7 @@ import (
 type servers struct {
 	*foundation
 	access *access
+	topics *topics
 	core   *request.Core
 	conns  conns
 
@@ -50,6 +51,7 @@ func (s *servers) open(core *request.Core, forPeers []grpc.ServerOption, registr
 	own := []grpc.ServerOption{grpc.Creds(s.access.acceptor.Credentials(direct)), grpc.NumStreamWorkers(grpcWorkers)}
 	s.grpc = grpc.NewServer(slices.Concat(forPeers, api.ServerOptions(), s.enforcer().ServerOptions(), s.conns.serverOptions(s.access.checkTLS), own)...)
 	s.peers.Register(s.grpc)
+	s.peers.RegisterTopics(s.grpc, s.topics.serveLink)
 	healthpb.RegisterHealthServer(s.grpc, health)
 	reflection.Register(s.grpc)
 	page, pageServices := s.newPage()

@@ -15,7 +15,7 @@ import (
 // elementField is the number of the only field of PipelineRequests, and of PipelineResponses.
 const elementField = 1
 
-// Codec returns a codec for gRPC. It passes all messages but the frames of a pipeline on to gRPC's codec of protobuf.
+// Codec returns a codec for gRPC. It passes all messages but those of pipelines and topics on to gRPC's codec of protobuf.
 func Codec() encoding.CodecV2 { return codec{encoding.GetCodecV2(proto.Name)} }
 
 type codec struct{ encoding.CodecV2 }
@@ -27,6 +27,12 @@ func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 		return encode(frame.Requests, appendRequest)
 	case *ringdv1.PipelineResponses:
 		return encode(frame.Responses, appendResponse)
+	case *ringdv1.BatchPublishRequest:
+		return encodePooled(frame)
+	case *ringdv1.SubscribeResponse:
+		if shared := encodeShared(frame); shared != nil {
+			return shared, nil
+		}
 	}
 	return c.CodecV2.Marshal(v)
 }
@@ -38,6 +44,8 @@ func (c codec) Unmarshal(data mem.BufferSlice, v any) error {
 		return decode(data, frame, decodeRequests)
 	case *ringdv1.PipelineResponses:
 		return decode(data, frame, decodeResponses)
+	case *ringdv1.BatchPublishRequest:
+		return decodePooled(data, frame)
 	}
 	return c.CodecV2.Unmarshal(data, v)
 }
@@ -48,12 +56,17 @@ func encode[E element](elements []E, appendPlain func([]byte, E) ([]byte, bool))
 	if *buf, err = appendEach(*buf, elements, appendPlain); err != nil {
 		return nil, err
 	}
+	return handOver(buf), nil
+}
+
+// handOver gives one of buffers to gRPC.
+func handOver(buf *[]byte) mem.BufferSlice {
 	if mem.IsBelowBufferPoolingThreshold(len(*buf)) {
 		// Thousands of small frames may wait for a slow reader, and must not keep a large buffer each.
 		defer buffers.Put(buf)
-		return mem.BufferSlice{mem.SliceBuffer(bytes.Clone(*buf))}, nil
+		return mem.BufferSlice{mem.SliceBuffer(bytes.Clone(*buf))}
 	}
-	return mem.BufferSlice{mem.NewBuffer(buf, &buffers)}, nil
+	return mem.BufferSlice{mem.NewBuffer(buf, &buffers)}
 }
 
 func decode[F any](data mem.BufferSlice, frame F, decodeFrame func([]byte, F) error) error {

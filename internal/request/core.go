@@ -8,6 +8,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/topic"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -56,6 +57,7 @@ type Core struct {
 	feeds  *feeds       // nil without WithFeeds
 	rules  RestoreRules // nil if there are none
 	report StatusFunc   // nil without WithStatus
+	hub    func() (*topic.Hub, error)
 }
 
 // shared is what the copies of a Core have in common.
@@ -72,7 +74,7 @@ type shared struct {
 
 // New returns the core of the member m. Each request must pass a before it goes to m.
 func New(m Member, a Admission) *Core {
-	c := &Core{member: m, admission: a, shared: &shared{workers: newWorkerPool(), inParts: make(chan struct{}, inPartsMax)}}
+	c := &Core{member: m, admission: a, hub: noHub, shared: &shared{workers: newWorkerPool(), inParts: make(chan struct{}, inPartsMax)}}
 	c.LimitWriteBytes(writeBytesMax)
 	return c
 }

@@ -80,13 +80,11 @@ func (r *Rule) Needs(message any) guard.Request { return r.needs(message, r.rang
 func (r *Rule) needs(message any, on account.Range) guard.Request {
 	out := guard.Request{Action: r.Name, AnyUser: r.AnyUser || r.EachItem, Need: account.Need{Action: ActionFrom(r.Action)}}
 	switch r.On {
-	case ringdv1.Rule_NAMED_RANGE:
-		out.Need.Range = on
+	case ringdv1.Rule_NAMED_RANGE, ringdv1.Rule_SOME_BUCKET:
+		out.Need.Range, out.Need.AnyPart = on, r.On == ringdv1.Rule_SOME_BUCKET
 		if r.reveals != nil {
 			out.Reveals = r.reveals(message)
 		}
-	case ringdv1.Rule_SOME_BUCKET:
-		out.Need.Range, out.Need.AnyPart = on, true
 	case ringdv1.Rule_OTHER_USER:
 		if named, ok := message.(interface{ GetName() string }); ok {
 			out.Owner = named.GetName()

@@ -126,6 +126,18 @@ func table() []*operation {
 			class:  unadmitted, run: (*Core).callService,
 		}.operation(),
 
+		// Topics. They use neither vnodes nor disks, so admission has nothing to protect. The hub bounds their memory.
+		row[*ringdv1.PublishRequest, *ringdv1.PublishResponse]{
+			method: ringdv1.Topics_Publish_FullMethodName, on: publishedTopic, class: unadmitted, boundsItself: true, run: (*Core).publish,
+		}.operation(),
+		row[*ringdv1.BatchPublishRequest, *ringdv1.BatchPublishResponse]{
+			method: ringdv1.Topics_BatchPublish_FullMethodName, class: unadmitted, boundsItself: true, run: (*Core).batchPublish,
+		}.operation(),
+		row[*ringdv1.SubscribeRequest, *ringdv1.SubscribeResponse]{
+			method: ringdv1.Topics_Subscribe_FullMethodName, on: subscribedTopics, reveals: queueReveals,
+			class: unadmitted, stream: (*Core).subscribe,
+		}.operation(),
+
 		// Backups. A page of a scan has at least one key, however large. Each record of a restore is admitted by itself.
 		row[*ringdv1.ScanRequest, *ringdv1.ScanResponse]{
 			method: ringdv1.Records_Scan_FullMethodName, on: namedBucket[*ringdv1.ScanRequest], reveals: always[*ringdv1.ScanRequest](returnedValues),

@@ -40,7 +40,7 @@ func TestRowsAreComplete(t *testing.T) {
 			equal(t, op.method+" says what a request names", op.on != nil, true)
 		}
 		if op.reveals != nil {
-			equal(t, op.method+" has a rule under which reveals counts", op.On, ringdv1.Rule_NAMED_RANGE)
+			equal(t, op.method+" has a rule under which reveals counts", op.On == ringdv1.Rule_NAMED_RANGE || op.On == ringdv1.Rule_SOME_BUCKET, true)
 		}
 	}
 }

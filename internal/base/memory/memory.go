@@ -35,6 +35,8 @@ type Budget struct {
 	Writes int64
 	// HTTP bounds the large bodies of HTTP requests that are on their way, and separately the large answers.
 	HTTP int64
+	// Topics bounds the messages that wait, and the patterns of all members' subscribers.
+	Topics int64
 	// Heap is the limit for Go's garbage collector, as GOMEMLIMIT would set it.
 	Heap int64
 }
@@ -49,6 +51,8 @@ func Divide(total int64) Budget {
 		Writes: min(total/32, 256<<20),
 		// A slow client holds its bytes for longer than a disk does.
 		HTTP: min(total/16, 512<<20),
+		// A subscriber that is further behind is better told of a gap.
+		Topics: min(total/16, 1<<30),
 	}
 	// One memtable takes writes, one is being flushed, and Pebble keeps one for the next use.
 	memtables := 3 * b.Memtable

@@ -46,6 +46,9 @@ type options struct {
 	fromNow    bool
 	positions  []*ringdv1.FeedPosition
 	collection []byte
+
+	queue        string
+	resubscribes bool
 }
 
 var (

@@ -21,7 +21,7 @@ func Claims(urlPath string) bool {
 
 // names are the variable parts of a path.
 type names struct {
-	bucketType, bucket, key    string
+	bucketType, bucket, key    string // a topic or a pattern is in key
 	service, method, partition string
 }
 
@@ -82,7 +82,7 @@ func (x *exchange) findRoute() error {
 func (n *names) match(form, path string) bool {
 	for {
 		want, moreForm, formGoesOn := strings.Cut(form, "/")
-		if want == "{key}" {
+		if want == "{key}" || want == "{topic}" {
 			n.key = path
 			return true
 		}

@@ -12,7 +12,7 @@ type route struct {
 	// id and summary name the operation in the OpenAPI description. The audit log has the id of a request whose login failed.
 	id, summary string
 	method      string
-	// path follows prefix. A last segment {key} stands for the whole rest of the path.
+	// path follows prefix. A last segment {key} or {topic} stands for the whole rest of the path.
 	path string
 	// typed says that "types/{type}/" may precede path.
 	typed  bool
@@ -222,6 +222,16 @@ var routes = []route{
 	{
 		id: "resumeAllBuckets", summary: "Follow the changes of all buckets from the position in the body", method: http.MethodPost, path: "changes", typed: true,
 		body: body{plainText, positionLimit}, serve: resume, answers: feed,
+	},
+	{
+		id: "publish", summary: "Send a message to the subscribers of a topic", method: http.MethodPost, path: "topics/{topic}", writes: true,
+		body: body{anyBytes, messageLimit}, serve: publish,
+		answers: []answer{{status: http.StatusOK, doc: "The member has taken the message.", content: published{}}},
+	},
+	{
+		id: "subscribe", summary: "Receive the messages of a topic, or of a pattern with *", method: http.MethodGet, path: "topics/{topic}",
+		params: []*param{paramQueue, paramResubscribes}, serve: subscribe,
+		answers: []answer{{status: http.StatusOK, doc: "The events subscribed, message, gap and error.", content: events}},
 	},
 	{
 		id: "getStatus", summary: "Show the cluster as this member sees it", method: http.MethodGet, path: "status", serve: getStatus,

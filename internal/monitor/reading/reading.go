@@ -18,6 +18,7 @@ import (
 	"github.com/ringd/ringd/internal/feed"
 	"github.com/ringd/ringd/internal/monitor/hot"
 	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/internal/topic"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage/pebblestore"
 	"github.com/ringd/ringd/vnode/executor"
@@ -62,6 +63,7 @@ type Reading struct {
 	Storage *Storage
 	// FeedReaders is the number of streams of change feeds.
 	FeedReaders int
+	Topics      topic.Stats
 	// Groups has the groups that read change feeds, if this member is the one that watches them.
 	Groups []feed.Group
 }

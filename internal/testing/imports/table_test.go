@@ -225,7 +225,7 @@ var table = []row{
 		why: "request carries out the requests of every front end, and so knows neither gRPC nor the member's wiring",
 		within: []string{
 			"api/ringd/v1", "ring", "causal", "crdt", "replica", "register", "quorum", "cluster/state", "cluster/account",
-			"internal/admission", "internal/access/audit", "internal/access/guard", "internal/feed", "internal/lockrecord", "internal/ordered", "internal/term",
+			"internal/admission", "internal/access/audit", "internal/access/guard", "internal/feed", "internal/lockrecord", "internal/ordered", "internal/term", "internal/topic",
 			"internal/base/clock", "internal/base/gate", "internal/base/workers",
 		},
 		outside: []string{protobuf, xxhash},
@@ -258,7 +258,7 @@ var table = []row{
 	{
 		folder:  "client/...",
 		why:     "the client is imported by programs other than members: it brings nothing of the server with it",
-		within:  []string{"client/...", "api/ringd/v1", "internal/access/certs", "internal/base/clock", "internal/base/rawsock", "internal/pipewire", "internal/feed/position", "internal/base/textfile", "internal/base/workers", "internal/lockrecord", "ring/...", "causal/..."},
+		within:  []string{"client/...", "api/ringd/v1", "internal/access/certs", "internal/base/clock", "internal/base/gate", "internal/base/rawsock", "internal/pipewire", "internal/feed/position", "internal/base/textfile", "internal/base/workers", "internal/lockrecord", "ring/...", "causal/..."},
 		outside: []string{grpc, protobuf, xsys, otel + "/trace", otel + "/attribute", otel + "/codes"},
 	},
 	{
@@ -316,7 +316,7 @@ var table = []row{
 		why: "entities reach their states through the client, like any program, and so need no protocol of their own",
 		within: []string{
 			"client", "api/ringd/v1", "causal", "crdt", "replica", "ring", "cluster/state",
-			"internal/base/clock", "internal/event", "internal/base/gate", "internal/base/workers", "internal/monitor/metrics", "internal/monitor/tracing",
+			"internal/base/clock", "internal/event", "internal/base/gate", "internal/base/workers", "internal/monitor/metrics", "internal/monitor/tracing", "internal/topic",
 		},
 		outside: []string{xxhash, xsync},
 		tests:   []string{"internal/monitor/alarm", "internal/monitor/reading", grpc, protobuf},
@@ -339,6 +339,11 @@ var table = []row{
 		within:  []string{"internal/feed/wake", "causal", "replica", "ring", "quorum", "cluster/state", "internal/base/clock"},
 		outside: []string{xxhash, xsync},
 		tests:   []string{".", "client", "devcluster", "api", "api/ringd/v1", "internal/admission", grpc, protobuf},
+	},
+	{
+		folder: "internal/topic", clock: true,
+		why:    "topic routes messages over links that it is handed, and knows neither grants, connections nor stored data",
+		within: []string{"replica", "ring", "internal/base/clock", "internal/event", "internal/peer/peerpb"},
 	},
 	{
 		folder: "jepsen/servicemember",
@@ -371,7 +376,7 @@ var table = []row{
 		why: "the monitor reads what the parts of a member tell about themselves, and none of them knows the monitor",
 		within: []string{
 			"internal/monitor/...", "api/...", "cluster", "cluster/state", "handoff/...", "replica", "ring", "storage/pebblestore",
-			"vnode/executor", "internal/admission", "internal/base/clock", "internal/event", "internal/feed", "internal/feed/wake", "internal/peer", "internal/base/version",
+			"vnode/executor", "internal/admission", "internal/base/clock", "internal/event", "internal/feed", "internal/feed/wake", "internal/peer", "internal/topic", "internal/base/version",
 		},
 		outside: []string{grpc, protobuf, otel, prometheus, xxhash},
 		tests:   []string{"internal/access/origin"},

@@ -23,6 +23,7 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/command/keys"
 	"github.com/ringd/ringd/cmd/ringctl/internal/command/lock"
 	"github.com/ringd/ringd/cmd/ringctl/internal/command/monitor"
+	"github.com/ringd/ringd/cmd/ringctl/internal/command/pubsub"
 	"github.com/ringd/ringd/cmd/ringctl/internal/command/repair"
 	"github.com/ringd/ringd/cmd/ringctl/internal/command/settings"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
@@ -38,7 +39,7 @@ var sections = []struct {
 	families  []family
 }{
 	{"cluster", "The cluster:", []family{cluster.Commands, monitor.Commands, repair.Commands, settings.Commands, bench.Commands}},
-	{"data", "Keys and values:", []family{keys.Commands, bulk.Commands, backup.Commands, lock.Commands, feeds.Commands, call.Commands}},
+	{"data", "Keys and values:", []family{keys.Commands, bulk.Commands, backup.Commands, lock.Commands, feeds.Commands, pubsub.Commands, call.Commands}},
 	{"types", "Data types:", []family{datatypes.Commands}},
 	{"access", "Access:", []family{cert.Commands, config.Commands, accounts.Commands}},
 }

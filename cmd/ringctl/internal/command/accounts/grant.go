@@ -29,10 +29,14 @@ allows is denied. The actions are:
   administer  all of these, and granting them; on everything, managing the cluster
 
 The range is --bucket, --prefix, a whole --bucket-type, or --everything. A bucket or
-prefix is of the type "default", unless --bucket-type names another.`,
+prefix is of the type "default", unless --bucket-type names another.
+
+With --topic, read allows subscribing and write allows publishing. A * at its end
+stands for all topics that begin so.`,
 		Example: `  ringctl grant --action read,write --bucket carts --to shop
   ringctl grant --action read,list --prefix logs- --to-role support
   ringctl grant --action administer --bucket-type sessions --to bob
+  ringctl grant --action read --topic 'carts.*' --to shop
   ringctl grant --role readonly --to alice
   ringctl grant list`,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -89,6 +93,7 @@ type grantFlags struct {
 	role                       string
 	actions                    []string
 	bucketType, bucket, prefix string
+	topic                      string
 	everything                 bool
 }
 
@@ -102,8 +107,9 @@ func (f *grantFlags) define(ctl *cli.Session, cmd *cobra.Command) *cobra.Command
 	flags.StringVar(&f.bucket, "bucket", "", "range: this bucket")
 	flags.StringVar(&f.prefix, "prefix", "", "range: all buckets whose names begin with this")
 	flags.StringVar(&f.bucketType, "bucket-type", "", "range: all buckets of this type; or the type of --bucket and --prefix")
+	flags.StringVar(&f.topic, "topic", "", "range: this topic; with * at its end, all topics that begin so")
 	flags.BoolVar(&f.everything, "everything", false, "range: the whole cluster")
-	for _, name := range []string{f.preposition, f.preposition + "-role", "role", "bucket", "prefix", "bucket-type"} {
+	for _, name := range []string{f.preposition, f.preposition + "-role", "role", "bucket", "prefix", "bucket-type", "topic"} {
 		flag := flags.Lookup(name)
 		flag.Value = singleValue{flag.Value}
 	}
@@ -130,7 +136,7 @@ func (v singleValue) Set(text string) error {
 
 // read checks the flags, and returns their actions and range. With --role, there are none.
 func (f *grantFlags) read(args []string) (g rangeGrants, err error) {
-	hasRange := f.everything || cmp.Or(f.bucketType, f.bucket, f.prefix) != ""
+	hasRange := f.everything || cmp.Or(f.bucketType, f.bucket, f.prefix, f.topic) != ""
 	switch {
 	case len(args) > 0:
 		return g, exit.Usagef("%q is neither list nor show: use flags, such as --action read --bucket carts --%s alice", args[0], f.preposition)
@@ -158,12 +164,25 @@ func (f *grantFlags) readRange() (*ringdv1.Range, error) {
 	bucket := cmp.Or(f.bucket, f.prefix)
 	named := bucket != "" || f.bucketType != ""
 	switch {
-	case named == f.everything || f.bucket != "" && f.prefix != "":
-		return nil, exit.Usagef("give one range: --bucket, --prefix, --bucket-type or --everything")
+	case f.topic != "" && !named && !f.everything:
+		return topicRange(f.topic)
+	case f.topic != "" || named == f.everything || f.bucket != "" && f.prefix != "":
+		return nil, exit.Usagef("give one range: --bucket, --prefix, --bucket-type, --topic or --everything")
 	case f.everything:
 		return &ringdv1.Range{}, nil
 	}
 	return &ringdv1.Range{BucketType: cmp.Or(f.bucketType, "default"), Bucket: []byte(bucket), Prefix: f.prefix != ""}, nil
+}
+
+// topicsType is the bucket type in a range of topics.
+const topicsType = "$topics"
+
+func topicRange(flag string) (*ringdv1.Range, error) {
+	name, isPrefix := strings.CutSuffix(flag, "*")
+	if strings.Contains(name, "*") {
+		return nil, exit.Usagef("--topic %q: a grant can have * only at its end", flag)
+	}
+	return &ringdv1.Range{BucketType: topicsType, Bucket: []byte(name), Prefix: isPrefix && name != ""}, nil
 }
 
 // withRoleHint names the flag for roles if err says that the user does not exist.

@@ -122,6 +122,10 @@ func rangeText(r *ringdv1.Range) string {
 	switch {
 	case r.GetBucketType() == "":
 		return "everything"
+	case r.GetBucketType() == topicsType && (r.GetPrefix() || len(r.GetBucket()) == 0):
+		return fmt.Sprintf("topics %q", string(r.GetBucket())+"*")
+	case r.GetBucketType() == topicsType:
+		return fmt.Sprintf("topic %q", r.GetBucket())
 	case len(r.GetBucket()) == 0:
 		return "bucket type " + bucketType
 	case r.GetPrefix():

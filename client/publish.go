@@ -1,0 +1,166 @@
+package client
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"math/rand/v2"
+	"sync"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+)
+
+// A parcel is full at so many messages, which is the members' limit, or at so many bytes. A message that is too large for
+// the members thus travels alone, and fails alone.
+const parcelMessagesMax, parcelBytesMax = 4096, 256 << 10
+
+// Publish sends a message to those who are subscribed to a topic now, at any member. It returns their number, in which a
+// queue counts as one. It waits until a member has taken the message, but for no subscriber.
+//
+// The messages of one client arrive in the order of its calls, and at most once. Calls at the same time share a request.
+// After [ErrUnknown], the message may be lost without a gap, or arrive late.
+func (c *Client) Publish(ctx context.Context, topic string, message []byte) (receivers int, _ error) {
+	in, place, err := c.publisher.add(ctx, topic, message)
+	if err == nil {
+		err = in.wait(ctx)
+	}
+	if err == nil {
+		err = in.errorAt(place)
+	}
+	if err != nil {
+		return 0, err
+	}
+	return int(in.results[place].Receivers), nil
+}
+
+// Publisher publishes without waiting for each message, so that one goroutine can send many. Its messages arrive in order.
+// Goroutines may share it. It needs no closing, but call Flush before the client is closed.
+type Publisher struct {
+	route publishRoute // used by one goroutine at a time: see isSending
+	mu    struct {
+		sync.Mutex
+		// next takes messages while another parcel is under way, and last is the latest parcel that has no outcome yet.
+		next, last *parcel
+		isSending  bool
+		failure    *Error // the first since the last Flush
+	}
+}
+
+// NewPublisher returns a publisher.
+func (c *Client) NewPublisher() *Publisher {
+	return &Publisher{route: publishRoute{c: c, publisher: rand.Uint64() | 1}}
+}
+
+// Send copies a message, and has it sent at once or after the request that is under way. It waits only while 256 KiB or
+// 4,096 messages wait already. Whether a member has taken the message, only Flush tells.
+func (p *Publisher) Send(ctx context.Context, topic string, message []byte) error {
+	if _, _, err := p.add(ctx, topic, message); err != nil {
+		return err
+	}
+	return nil
+}
+
+// Flush waits for the outcome of all earlier messages. It returns the first error since the last Flush. Messages that
+// have failed are not sent again, and subscribers get no gap for them.
+func (p *Publisher) Flush(ctx context.Context) error {
+	p.mu.Lock()
+	last := p.mu.last
+	p.mu.Unlock()
+	if last != nil {
+		if err := last.wait(ctx); err != nil {
+			return err
+		}
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if err := p.mu.failure; err != nil {
+		p.mu.failure = nil
+		return err
+	}
+	return nil
+}
+
+// parcel is the messages of one request.
+type parcel struct {
+	requests        []*ringdv1.PublishRequest
+	messages, bytes int
+	// left is closed when the parcel takes no more messages, and done when either results or err is set.
+	left, done chan struct{}
+	results    []*ringdv1.BatchPublishResponse_Result
+	err        *Error
+}
+
+func (in *parcel) wait(ctx context.Context) *Error {
+	select {
+	case <-in.done:
+		return nil
+	case <-ctx.Done():
+		return &Error{Code: CodeUnknown, Op: "publish", MaybeApplied: true, cause: context.Cause(ctx)}
+	}
+}
+
+// errorAt returns the error of one of the requests, or nil.
+func (in *parcel) errorAt(place int) (err *Error) {
+	switch {
+	case in.err != nil:
+		err = new(*in.err)
+	case in.results[place].Error != nil:
+		err = fromDetail(in.results[place].Error)
+	default:
+		return nil
+	}
+	err.Op, err.Key = "publish", string(in.requests[place].Topic)
+	return err
+}
+
+// add puts a message into the next parcel, and returns the place of its request there.
+func (p *Publisher) add(ctx context.Context, topic string, message []byte) (_ *parcel, place int, _ *Error) {
+	c, size := p.route.c, len(topic)+len(message)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for in := p.mu.next; in != nil && ctx.Err() == nil && (in.messages == parcelMessagesMax || in.bytes+size > parcelBytesMax); in = p.mu.next {
+		p.mu.Unlock()
+		select {
+		case <-in.left:
+		case <-ctx.Done():
+		}
+		p.mu.Lock()
+	}
+	if ctx.Err() != nil || c.ctx.Err() != nil || !p.mu.isSending && !c.forTopics.Enter() {
+		return nil, 0, &Error{Code: CodeUnavailable, Op: "publish", Key: topic, cause: c.interruption(ctx)}
+	}
+	if !p.mu.isSending {
+		p.mu.isSending = true
+		c.workers.Do(p.sendAll)
+	}
+	if p.mu.next == nil {
+		p.mu.next = &parcel{left: make(chan struct{}), done: make(chan struct{})}
+		p.mu.last = p.mu.next
+	}
+	in := p.mu.next
+	if place = len(in.requests) - 1; place < 0 || string(in.requests[place].Topic) != topic {
+		in.requests, place = append(in.requests, &ringdv1.PublishRequest{Topic: []byte(topic)}), place+1
+	}
+	in.requests[place].Messages = append(in.requests[place].Messages, bytes.Clone(message))
+	in.messages, in.bytes = in.messages+1, in.bytes+size
+	return in, place, nil
+}
+
+// sendAll sends one parcel after the other, which keeps their order, until none waits.
+func (p *Publisher) sendAll() {
+	defer p.route.c.forTopics.Leave()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for in := p.mu.next; in != nil; in = p.mu.next {
+		p.mu.next = nil
+		p.mu.Unlock()
+		close(in.left)
+		in.results, in.err = p.route.send(in.requests)
+		p.mu.Lock()
+		for place := range in.requests {
+			p.mu.failure = cmp.Or(p.mu.failure, in.errorAt(place))
+		}
+		close(in.done)
+	}
+	p.mu.isSending, p.mu.last = false, nil
+}

@@ -1,0 +1,159 @@
+package client
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/base/clock"
+)
+
+// Message is a message of a topic, or a gap.
+type Message struct {
+	Topic string
+	Data  []byte
+	// Gap is nil for a message. Otherwise the other fields are empty.
+	Gap *Gap
+}
+
+// Gap says that a subscriber may have missed messages. A program then reads again whatever the messages keep up to date.
+type Gap struct {
+	// Reason is a text for people.
+	Reason string
+	// Ongoing says that a member can't be reached. Messages may be missed until a gap comes that is not ongoing.
+	Ongoing bool
+}
+
+// SubscribeOption is an option of [Client.Subscribe].
+type SubscribeOption func(*Subscription)
+
+// InQueue makes the subscriber share the messages with the others that name this queue. Each message goes to one of them.
+func InQueue(name string) SubscribeOption { return func(s *Subscription) { s.request.Queue = name } }
+
+var topicQuoter = strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`)
+
+// QuoteTopic returns the pattern that matches only the given topic. Use it for names that come from users.
+func QuoteTopic(topic string) string { return topicQuoter.Replace(topic) }
+
+// Subscription receives messages. It has to be closed.
+type Subscription struct {
+	c       *Client
+	request *ringdv1.SubscribeRequest
+	ctx     context.Context // ends with Close
+	cancel  context.CancelFunc
+	// responses is closed when the subscription has ended. Err is set before.
+	responses chan *ringdv1.SubscribeResponse
+	err       *Error
+
+	// These have the rest of the response that Next is reading.
+	topic    string
+	messages [][]byte
+	topics   []*ringdv1.TopicMessages
+}
+
+// Subscribe subscribes to the topics that match a pattern, in which * stands for any bytes. A message that is published
+// after it has returned arrives, or else a gap does. Ctx bounds only this call.
+//
+// If its member fails, the subscription reports an ongoing gap, goes to another member, and reports a gap again.
+func (c *Client) Subscribe(ctx context.Context, pattern string, opts ...SubscribeOption) (*Subscription, error) {
+	s := &Subscription{c: c, request: &ringdv1.SubscribeRequest{Pattern: []byte(pattern)}, responses: make(chan *ringdv1.SubscribeResponse)}
+	for _, o := range opts {
+		o(s)
+	}
+	if err := checkMessage(s.request); err != nil {
+		return nil, s.blame(ctx, err)
+	}
+	if !c.forTopics.Enter() {
+		return nil, s.blame(ctx, &Error{Code: CodeUnavailable})
+	}
+	s.ctx, s.cancel = context.WithCancel(c.ctx)
+	ctx, cancel := c.bounded(ctx)
+	defer cancel()
+	opening, abort := context.WithCancel(ctx)
+	defer abort()
+	defer context.AfterFunc(c.ctx, abort)()
+	stream, first, err := s.open(opening)
+	if err != nil {
+		s.cancel()
+		c.forTopics.Leave()
+		return nil, s.blame(ctx, err)
+	}
+	go func() {
+		defer c.forTopics.Leave()
+		defer close(s.responses)
+		s.err = s.run(stream, first)
+	}()
+	return s, nil
+}
+
+func (s *Subscription) blame(ctx context.Context, err *Error) *Error {
+	err.Op, err.Key, err.cause = "subscribe", string(s.request.Pattern), s.c.interruption(ctx)
+	return err
+}
+
+// Next waits for the next message or gap. If ctx ends first, the subscription goes on. Any other error is the last, such
+// as [ErrDenied] or [ErrClosed]. Only one goroutine may call Next at a time.
+func (s *Subscription) Next(ctx context.Context) (Message, error) {
+	for len(s.messages) == 0 {
+		if len(s.topics) > 0 {
+			s.topic, s.messages, s.topics = string(s.topics[0].Topic), s.topics[0].Messages, s.topics[1:]
+			continue
+		}
+		select {
+		case r, ok := <-s.responses:
+			if !ok {
+				return Message{}, s.err
+			}
+			if s.topics = r.Topics; r.Gap != nil {
+				return Message{Gap: &Gap{Reason: r.Gap.Reason, Ongoing: r.Gap.Ongoing}}, nil
+			}
+		case <-ctx.Done():
+			return Message{}, s.blame(ctx, &Error{Code: CodeUnavailable, Message: "no message has come"})
+		}
+	}
+	m := Message{Topic: s.topic, Data: s.messages[0]}
+	s.messages = s.messages[1:]
+	return m, nil
+}
+
+// Close ends the subscription. It may be called from any goroutine, and again.
+func (s *Subscription) Close() { s.cancel() }
+
+// resubscribeAfter keeps a member that ends each stream at once from being asked without a pause.
+const resubscribeAfter = 20 * time.Millisecond
+
+// run passes on the responses of one stream after the other, and returns why the subscription has ended.
+func (s *Subscription) run(stream *topicStream, r *ringdv1.SubscribeResponse) (err *Error) {
+	for err == nil {
+		for err == nil && s.pass(r) {
+			r, err = stream.receive()
+		}
+		stream.close()
+		if err == nil || err.final() && err.rejection == nil {
+			break
+		}
+		s.pass(&ringdv1.SubscribeResponse{Gap: &ringdv1.TopicGap{Reason: "the subscription has lost its member: " + err.Error(), Ongoing: true}})
+		if !clock.Sleep(s.ctx, resubscribeAfter) {
+			break
+		}
+		if stream, r, err = s.open(s.ctx); err == nil && r.Gap == nil {
+			r.Gap = &ringdv1.TopicGap{Reason: "the subscription had no member until now"}
+		}
+	}
+	if s.ctx.Err() != nil {
+		return &Error{Code: CodeUnavailable, Op: "subscribe", Key: string(s.request.Pattern), cause: ErrClosed}
+	}
+	return s.blame(s.ctx, err)
+}
+
+// pass waits until Next takes r. It returns false if the subscription is closed.
+func (s *Subscription) pass(r *ringdv1.SubscribeResponse) bool {
+	if s.ctx.Err() == nil && (r.Gap != nil || len(r.Topics) > 0) {
+		select {
+		case s.responses <- r:
+		case <-s.ctx.Done():
+		}
+	}
+	return s.ctx.Err() == nil
+}

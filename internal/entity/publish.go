@@ -1,0 +1,52 @@
+package entity
+
+import (
+	"bytes"
+
+	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/topic"
+	"github.com/ringd/ringd/replica"
+)
+
+// outboxBytesMax bounds the messages of one handler, which wait in memory until its changes are stored.
+const outboxBytesMax = 4 << 20
+
+// outbox has the messages of one run of a handler.
+type outbox struct {
+	messages []message
+	bytes    int
+}
+
+type message struct {
+	topic string
+	data  []byte
+}
+
+// Publish has a message published once the handler's changes are stored.
+func (h *Handle) Publish(name string, data []byte) error {
+	if err := topic.Check([]byte(name), data); err != nil {
+		return err
+	}
+	size := h.outbox.bytes + len(name) + len(data)
+	if size > outboxBytesMax || len(h.outbox.messages) == topic.MessagesMax {
+		return replica.Invalid("message", "is beyond the limit of %d messages or %d bytes for one handler", topic.MessagesMax, outboxBytesMax)
+	}
+	h.outbox = outbox{append(h.outbox.messages, message{name, bytes.Clone(data)}), size}
+	return nil
+}
+
+// takeOutbox returns the messages of the handler that has just run.
+func (h *Handle) takeOutbox() (o outbox) {
+	o, h.outbox = h.outbox, outbox{}
+	return o
+}
+
+// publish sends the messages of a handler whose outcome stands. A failure can't fail the call any more.
+func (r *runner) publish(o outbox) {
+	for _, m := range o.messages {
+		if _, err := r.host.client.Publish(r.host.ctx, m.topic, m.data); err != nil {
+			event.MessagesUnpublished.Report(r.host.log, "service", r.def.Name, "error", err)
+			return
+		}
+	}
+}

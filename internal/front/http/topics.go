@@ -1,0 +1,119 @@
+package http
+
+import (
+	"encoding/base64"
+	"net/http"
+	"unicode/utf8"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/request"
+)
+
+var (
+	paramQueue = &param{
+		name: "queue", schema: text, doc: "The name of a queue, whose subscribers share the messages.",
+		set: func(o *options, v string) error { o.queue = v; return needText(v) },
+	}
+	paramResubscribes = &param{
+		name: paramLastEventID.name, isHeader: true, schema: text, doc: "With any value, the events begin with a gap. EventSource sends it when it connects again.",
+		set: func(o *options, v string) error { o.resubscribes = v != ""; return nil },
+	}
+)
+
+func messageLimit(request.Limits) (int, string) { return request.MessageBytesMax, "for a message" }
+
+// published is the answer to a message.
+type published struct {
+	Receivers uint32 `json:"receivers"`
+}
+
+// topicGap is the data of the event gap.
+type topicGap struct {
+	Reason  string `json:"reason"`
+	Ongoing bool   `json:"ongoing"`
+}
+
+func publish(x *exchange) error {
+	got, err := do[*ringdv1.PublishResponse](x, &ringdv1.PublishRequest{Topic: []byte(x.names.key), Messages: [][]byte{x.body}})
+	if err == nil {
+		x.send(http.StatusOK, anyJSON, appendJSON(nil, published{got.Receivers}))
+	}
+	return err
+}
+
+func subscribe(x *exchange) error {
+	asked := &ringdv1.SubscribeRequest{Pattern: []byte(x.names.key), Queue: x.options.queue}
+	err := x.session.Subscribe(x.streamContext(), asked, x.sendMessages)
+	if !x.streaming {
+		return err
+	}
+	_ = x.stream(events, appendEvent(nil, "error", "", failure{x.problemOf(err)})) // the subscriber may be gone
+	return nil
+}
+
+func (x *exchange) sendMessages(r *ringdv1.SubscribeResponse) error {
+	w, gap := messageWriter{x: x}, r.Gap
+	if !x.streaming {
+		w.out = appendEvent(w.out, "subscribed", "1", struct{}{}) // the id makes EventSource send paramResubscribes
+		if x.options.resubscribes && gap == nil {
+			gap = &ringdv1.TopicGap{Reason: "the subscription had no member until now"}
+		}
+	}
+	if gap != nil {
+		w.out = appendEvent(w.out, "gap", "", topicGap{gap.Reason, gap.Ongoing})
+	}
+	for _, t := range r.Topics {
+		for _, message := range t.Messages {
+			w.field("event: message\ndata: {", "topic", t.Topic)
+			w.field(",", "data", message)
+			w.out = append(w.out, "}\n\n"...)
+		}
+	}
+	if len(w.out) == 0 {
+		w.out = []byte(":\n\n") // a comment
+	}
+	w.flush()
+	return w.err
+}
+
+// messageWriter encodes messages piece by piece. So a large message needs no copy for each of its subscribers.
+type messageWriter struct {
+	x   *exchange
+	out []byte
+	err error
+}
+
+// encodedAtOnce is a multiple of three, so that pieces of base64 have no padding between them.
+const encodedAtOnce = 3 << 10
+
+// field writes lead, and a field of a JSON object. A value that is not text is in base64, under the name with _b64.
+func (w *messageWriter) field(lead, name string, value []byte) {
+	isText := utf8.Valid(value)
+	if !isText {
+		name += "_b64"
+	}
+	w.out = append(w.out, lead+`"`+name+`":"`...)
+	for len(value) > 0 && w.err == nil {
+		n := min(len(value), encodedAtOnce)
+		if isText {
+			for n < len(value) && !utf8.RuneStart(value[n]) {
+				n--
+			}
+			quoted := appendJSON(nil, string(value[:n]))
+			w.out = append(w.out, quoted[1:len(quoted)-len("\"\n")]...)
+		} else {
+			w.out = base64.StdEncoding.AppendEncode(w.out, value[:n])
+		}
+		if value = value[n:]; len(w.out) >= smallBytes {
+			w.flush()
+		}
+	}
+	w.out = append(w.out, '"')
+}
+
+func (w *messageWriter) flush() {
+	if w.err == nil {
+		w.err = w.x.stream(events, w.out)
+	}
+	w.out = w.out[:0]
+}

@@ -1,0 +1,143 @@
+package peer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/ringd/ringd/internal/peer/peerpb"
+	"github.com/ringd/ringd/ring"
+)
+
+// TopicsSince is the version of the protocol that has links for topics.
+const TopicsSince = 7
+
+// topicLink lets starts end a link for topics.
+type topicLink struct{ cancel context.CancelCauseFunc }
+
+func (l *topicLink) end(err error) { l.cancel(err) }
+
+// DialTopics opens a link for topics to a member, and exchanges hellos. The link has a connection of its own, so its bytes
+// never wait in front of a request. It breaks when certificates change. The caller has to end ctx, which closes it.
+func (t *Transport) DialTopics(ctx context.Context, to ring.MemberID) (peerpb.PeerTopics_LinkClient, error) {
+	addr, ok := t.config.Resolve(to)
+	if !ok {
+		return nil, fmt.Errorf("%w: its address is not known", ErrUnreachable)
+	}
+	conn, err := t.config.connTo(to, addr)
+	if err != nil {
+		return nil, err
+	}
+	l := new(topicLink)
+	ctx, l.cancel = context.WithCancelCause(ctx)
+	unwatch := context.AfterFunc(t.ctx, func() { l.end(ErrClosed) })
+	release := func() {
+		unwatch()
+		l.end(errReplaced)
+		t.starts.leave(to, l)
+		conn.Close()
+	}
+	stream, err := t.greetTopics(ctx, conn, l)
+	if err == nil && !t.spawn(func() {
+		defer release()
+		if t.config.TLS == nil {
+			<-ctx.Done()
+		} else {
+			conn.awaitOutdated(ctx)
+		}
+	}) {
+		err = ErrClosed
+	}
+	if err != nil {
+		release()
+		return nil, conn.explain(err)
+	}
+	return stream, nil
+}
+
+func (t *Transport) greetTopics(ctx context.Context, conn *outgoing, l *topicLink) (peerpb.PeerTopics_LinkClient, error) {
+	defer time.AfterFunc(t.config.DialTimeout, func() { l.end(errNoHello) }).Stop()
+	stream, err := peerpb.NewPeerTopicsClient(conn).Link(ctx)
+	if err != nil {
+		return nil, fromStatus(err)
+	}
+	if err := stream.Send(&peerpb.Interests{Hello: t.ownHello(conn.to)}); err != nil && !errors.Is(err, io.EOF) {
+		return nil, fromStatus(err)
+	}
+	first, err := stream.Recv()
+	if err != nil {
+		return nil, fromStatus(err)
+	}
+	h, err := t.parseHello(first.GetHello())
+	if err != nil {
+		return nil, err
+	}
+	if h.member != conn.to {
+		return nil, refuse("this is member %v, not %v: the address has moved", h.member, conn.to)
+	}
+	return stream, t.admitTopics(h, l)
+}
+
+// admitTopics has the checks that both ends of a link make.
+func (t *Transport) admitTopics(h hello, l *topicLink) error {
+	if err := t.checkMembers(h); err != nil {
+		return err
+	}
+	return t.starts.admit(h, l)
+}
+
+// TopicsHandler runs a link that a member has dialed, after the hellos. HangUp breaks the link, and ends ctx.
+type TopicsHandler func(ctx context.Context, link peerpb.PeerTopics_LinkServer, hangUp context.CancelCauseFunc)
+
+// RegisterTopics adds the service for links to the server that Register was given.
+func (t *Transport) RegisterTopics(r grpc.ServiceRegistrar, handle TopicsHandler) {
+	peerpb.RegisterPeerTopicsServer(r, &topicsServer{t: t, handle: handle})
+}
+
+type topicsServer struct {
+	peerpb.UnimplementedPeerTopicsServer
+	t      *Transport
+	handle TopicsHandler
+}
+
+// Link implements peerpb.PeerTopicsServer. Only its return interrupts a Send or a Recv, so these run in other goroutines.
+func (s *topicsServer) Link(stream peerpb.PeerTopics_LinkServer) error {
+	ctx, cancel := context.WithCancelCause(stream.Context())
+	defer cancel(nil)
+	defer context.AfterFunc(s.t.ctx, func() { cancel(ErrClosed) })()
+	if !s.t.spawn(func() { cancel(s.serve(ctx, stream, &topicLink{cancel})) }) {
+		return toStatus(ErrClosed)
+	}
+	<-ctx.Done()
+	return toStatus(context.Cause(ctx))
+}
+
+func (s *topicsServer) serve(ctx context.Context, stream peerpb.PeerTopics_LinkServer, l *topicLink) error {
+	t := s.t
+	timer := time.AfterFunc(t.config.DialTimeout, func() { l.end(errNoHello) })
+	first, err := stream.Recv()
+	if timer.Stop(); err != nil {
+		return err
+	}
+	h, err := t.parseHello(first.GetHello())
+	if err == nil {
+		err = t.checkIncoming(ctx, h)
+	}
+	if err == nil {
+		err = t.admitTopics(h, l)
+	}
+	if err != nil {
+		t.turnAway(h.member, err)
+		return err
+	}
+	defer t.starts.leave(h.member, l)
+	if err := stream.Send(&peerpb.Deliveries{Hello: t.ownHello(h.member)}); err != nil {
+		return err
+	}
+	s.handle(ctx, stream, l.cancel)
+	return nil
+}

@@ -1,0 +1,44 @@
+package pipewire
+
+import (
+	"google.golang.org/grpc/mem"
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+)
+
+// The numbers of SubscribeResponse.topics, and of the fields of TopicMessages.
+const topicsField, topicField, messagesField = 2, 1, 2
+
+// sharedBytesMin is the size from which a message is not copied for each subscriber.
+const sharedBytesMin = 16 << 10
+
+// encodeShared encodes a response that has nothing but one large message. The result points to that message, since a copy
+// for each of thousands of subscribers would exceed a member's memory. For any other response, it returns nil.
+func encodeShared(r *ringdv1.SubscribeResponse) mem.BufferSlice {
+	if r.Gap != nil || len(r.Topics) != 1 || len(r.Topics[0].GetMessages()) != 1 || len(r.Topics[0].Messages[0]) < sharedBytesMin {
+		return nil
+	}
+	begin := func(to []byte, field protowire.Number, size int) []byte {
+		return protowire.AppendVarint(protowire.AppendTag(to, field, protowire.BytesType), uint64(size))
+	}
+	topic, message := r.Topics[0].Topic, r.Topics[0].Messages[0]
+	inner := begin(append(begin(nil, topicField, len(topic)), topic...), messagesField, len(message))
+	return mem.BufferSlice{mem.SliceBuffer(append(begin(nil, topicsField, len(inner)+len(message)), inner...)), mem.SliceBuffer(message)}
+}
+
+// encodePooled encodes with generated code, into one of buffers.
+func encodePooled(m proto.Message) (mem.BufferSlice, error) {
+	buf := buffers.Get(0)
+	var err error
+	if *buf, err = (proto.MarshalOptions{}).MarshalAppend(*buf, m); err != nil {
+		return nil, err
+	}
+	return handOver(buf), nil
+}
+
+// decodePooled decodes with generated code, from one of buffers.
+func decodePooled(data mem.BufferSlice, m proto.Message) error {
+	return decode(data, m, proto.Unmarshal)
+}

@@ -1,0 +1,187 @@
+package topic
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ringd/ringd/internal/peer/peerpb"
+	"github.com/ringd/ringd/ring"
+)
+
+// world has hubs that are linked in memory.
+type world struct {
+	t       testing.TB
+	hubs    []*node
+	serving sync.WaitGroup
+	// links counts the open links, and crossed the messages that were sent on any.
+	links, crossed atomic.Int64
+}
+
+// node is a hub. Its faults hit the links that others have dialed to it.
+type node struct {
+	*Hub
+	w  *world
+	mu sync.Mutex
+	// reachable ends with cut, and thawed is closed unless the links stand still.
+	reachable context.Context
+	cut       context.CancelFunc
+	thawed    chan struct{}
+}
+
+const testBytes = 32 << 20
+
+func newWorld(t testing.TB, members, bytes int) *world {
+	w := &world{t: t}
+	t.Cleanup(w.serving.Wait)
+	for range members {
+		n := &node{w: w, thawed: make(chan struct{}), Hub: NewHub(Config{Bytes: bytes, Dial: w.dial, Logger: slog.New(slog.DiscardHandler)})}
+		n.reachable, n.cut = context.WithCancel(t.Context())
+		close(n.thawed)
+		w.hubs = append(w.hubs, n)
+		t.Cleanup(n.Close)
+	}
+	w.setMembers(members)
+	return w
+}
+
+func withThree(t *testing.T, test func(t *testing.T, a, b, c *node)) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 3, testBytes)
+		test(t, w.hubs[0], w.hubs[1], w.hubs[2])
+	})
+}
+
+// setMembers makes the first n hubs the cluster.
+func (w *world) setMembers(n int) {
+	for self, h := range w.hubs {
+		names := make(map[ring.MemberID]string)
+		for i := range n {
+			names[ring.MemberID{byte(i)}] = fmt.Sprint("m", i)
+		}
+		delete(names, ring.MemberID{byte(self)})
+		h.SetMembers(names)
+	}
+}
+
+func (w *world) dial(ctx context.Context, to ring.MemberID) (DialedLink, error) {
+	n := w.hubs[to[0]]
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.reachable.Err() != nil {
+		return nil, errors.New("cut off")
+	}
+	ctx, hangUp := context.WithCancelCause(ctx)
+	context.AfterFunc(n.reachable, func() { hangUp(nil) })
+	up, down := make(chan *peerpb.Interests), make(chan *peerpb.Deliveries)
+	w.serving.Go(func() {
+		w.links.Add(1)
+		defer w.links.Add(-1)
+		n.Serve(ctx, end[peerpb.Deliveries, peerpb.Interests]{ctx, n, down, up}, hangUp)
+	})
+	return end[peerpb.Interests, peerpb.Deliveries]{ctx, n, up, down}, nil
+}
+
+type end[Out, In any] struct {
+	ctx context.Context
+	at  *node
+	out chan *Out
+	in  chan *In
+}
+
+func (e end[Out, In]) Send(frame *Out) error {
+	if f, ok := any(frame).(*peerpb.Deliveries); ok {
+		for _, d := range f.Deliveries {
+			e.at.w.crossed.Add(int64(len(d.Messages)))
+		}
+	}
+	e.at.mu.Lock()
+	thawed := e.at.thawed
+	e.at.mu.Unlock()
+	select {
+	case <-thawed:
+	case <-e.ctx.Done():
+		return e.ctx.Err()
+	}
+	select {
+	case e.out <- frame:
+	case <-e.ctx.Done():
+	}
+	return e.ctx.Err()
+}
+
+func (e end[Out, In]) Recv() (*In, error) {
+	select {
+	case frame := <-e.in:
+		return frame, nil
+	case <-e.ctx.Done():
+		return nil, e.ctx.Err()
+	}
+}
+
+// heal ends a cut, and lets the bubble's time pass until the others have dialed again.
+func (n *node) heal() {
+	n.mu.Lock()
+	n.reachable, n.cut = context.WithCancel(n.w.t.Context())
+	n.mu.Unlock()
+	time.Sleep(redialMax)
+}
+
+func (n *node) freeze() (thaw func()) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.thawed = make(chan struct{})
+	return func() { close(n.thawed) }
+}
+
+func (n *node) subscribe(text, queue string) *Subscription {
+	n.w.t.Helper()
+	pattern, err := ParsePattern(text)
+	equal(n.w.t, "the error of the pattern", err, nil)
+	s, err := n.Subscribe(n.w.t.Context(), pattern, queue, "")
+	equal(n.w.t, "the error of Subscribe", err, nil)
+	return s
+}
+
+func (n *node) publish(topic string, messages ...string) (receivers int) {
+	n.w.t.Helper()
+	b := Batch{Topic: []byte(topic)}
+	for _, m := range messages {
+		b.Messages = append(b.Messages, []byte(m))
+	}
+	receivers, err := n.Publish(b)
+	equal(n.w.t, "the error of Publish", err, nil)
+	return receivers
+}
+
+// drain returns what has come. An ongoing gap is "(", and any other ")". Messages lose their trailing spaces.
+func drain(s *Subscription) string {
+	synctest.Wait()
+	var all []string
+	for p := s.Take(); p.Gap != nil || len(p.Batches) > 0; p = s.Take() {
+		if p.Gap != nil {
+			all = append(all, map[bool]string{true: "(", false: ")"}[p.Gap.IsOngoing])
+		}
+		for _, b := range p.Batches {
+			for _, m := range b.Messages {
+				word, _, _ := strings.Cut(string(m), " ")
+				all = append(all, word)
+			}
+		}
+	}
+	return strings.Join(all, " ")
+}
+
+func equal[T comparable](t testing.TB, what string, got, want T) {
+	t.Helper()
+	if got != want {
+		t.Fatalf("%s: got %v, want %v", what, got, want)
+	}
+}

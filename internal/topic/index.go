@@ -1,0 +1,99 @@
+package topic
+
+import (
+	"maps"
+	"slices"
+)
+
+// interestKey is what subscribers name.
+type interestKey struct{ pattern, queue string }
+
+// bytes estimates the memory of an interest. BenchmarkInterests measures it.
+func (k interestKey) bytes() int { return 320 + 2*len(k.pattern) + len(k.queue) }
+
+// interest stands for the subscribers of one member that have the same pattern and queue.
+type interest struct {
+	pattern Pattern
+	queue   string
+	// outlet leads to that member. If it is nil, the member is this one, and subscriptions has the subscribers.
+	outlet        *outlet
+	subscriptions []*Subscription
+	subscribers   int
+	// wasChosen says that a message which was published here may have gone to one of these subscribers of a queue.
+	wasChosen bool
+	// places says where the interest is in the lists of the index.
+	places [2]int
+}
+
+func (in *interest) key() interestKey { return interestKey{in.pattern.text, in.queue} }
+
+// index finds the interests that match a topic. It tries only the patterns whose prefix the topic has.
+type index struct {
+	byTopic, byPrefix, byQueue interestsBy
+	// perLength counts the interests of byPrefix by the length of their prefixes, and lengths has its keys in order.
+	perLength    map[int]int
+	lengths      []int
+	count, bytes int
+}
+
+type interestsBy map[string][]*interest
+
+// The lists that an interest is in.
+const ofPattern, ofQueue = 0, 1
+
+// change adds an interest to a list if by is 1, and removes it if by is -1.
+func (m interestsBy) change(name string, in *interest, list, by int) {
+	all := m[name]
+	switch last, at := len(all)-1, in.places[list]; {
+	case by > 0:
+		m[name], in.places[list] = append(all, in), len(all)
+	case last == 0:
+		delete(m, name)
+	default:
+		all[at], all[last].places[list] = all[last], at
+		m[name] = slices.Delete(all, last, last+1)
+	}
+}
+
+func newIndex() index {
+	return index{byTopic: make(interestsBy), byPrefix: make(interestsBy), byQueue: make(interestsBy), perLength: make(map[int]int)}
+}
+
+func (x *index) add(in *interest)    { x.change(in, 1) }
+func (x *index) remove(in *interest) { x.change(in, -1) }
+
+func (x *index) change(in *interest, by int) {
+	x.count += by
+	x.bytes += by * in.key().bytes()
+	if in.queue != "" {
+		x.byQueue.change(in.queue, in, ofQueue, by)
+	}
+	prefix := in.pattern.Prefix()
+	if !in.pattern.HasStar() {
+		x.byTopic.change(prefix, in, ofPattern, by)
+		return
+	}
+	x.byPrefix.change(prefix, in, ofPattern, by)
+	if x.perLength[len(prefix)] += by; x.perLength[len(prefix)] == 0 {
+		delete(x.perLength, len(prefix))
+	}
+	if len(x.lengths) != len(x.perLength) {
+		x.lengths = slices.Sorted(maps.Keys(x.perLength))
+	}
+}
+
+// appendMatches appends the interests that match a topic.
+func (x *index) appendMatches(to []*interest, topic string) []*interest {
+	to = append(to, x.byTopic[topic]...)
+	for _, n := range x.lengths {
+		if n > len(topic) {
+			break
+		}
+		for _, in := range x.byPrefix[topic[:n]] {
+			if in.pattern.matches(topic) {
+				to = append(to, in)
+			}
+		}
+	}
+	return to
+}

@@ -1,0 +1,120 @@
+package topic
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+
+	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/peer/peerpb"
+)
+
+// outlet is a link that another member has dialed. The hub's lock guards it.
+type outlet struct {
+	mailbox   *mailbox
+	interests map[interestKey]*interest
+}
+
+var errTooManyInterests = errors.New("the members subscribe to more topics and patterns than fit into this member's --memory")
+
+// Serve sends another member the messages that it asks for, until the link breaks. HangUp has to break the link, and
+// end ctx.
+func (h *Hub) Serve(ctx context.Context, link AcceptedLink, hangUp context.CancelCauseFunc) {
+	h.mu.Lock()
+	o := &outlet{mailbox: h.openMailboxLocked(), interests: make(map[interestKey]*interest)}
+	h.mu.Unlock()
+	var sending sync.WaitGroup
+	sending.Go(func() { hangUp(h.sendDeliveries(ctx, o, link)) })
+	var err error
+	for err == nil {
+		var frame *peerpb.Interests
+		if frame, err = link.Recv(); err == nil {
+			err = h.applyInterests(o, frame)
+		}
+	}
+	if err == errTooManyInterests {
+		event.TopicsFull.Report(h.config.Logger, "patterns", h.Stats().Interests)
+	}
+	hangUp(err)
+	sending.Wait()
+	h.closeOutlet(o)
+}
+
+func (h *Hub) sendDeliveries(ctx context.Context, o *outlet, link AcceptedLink) error {
+	for {
+		select {
+		case <-o.mailbox.ready:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		frame := new(peerpb.Deliveries)
+		h.mu.Lock()
+		first := h.takeLocked(o.mailbox, func(it item) {
+			r := it.run
+			frame.Deliveries = append(frame.Deliveries, &peerpb.Delivery{Topic: r.Topic, Messages: r.Messages, Publisher: r.Publisher, Epoch: r.Epoch, Queues: it.queues})
+		})
+		h.mu.Unlock()
+		frame.Confirmed, frame.HasDropped, frame.ShrunkQueue = first.confirmed, first.gap != nil, first.shrunkQueue
+		if err := link.Send(frame); err != nil {
+			return err
+		}
+	}
+}
+
+func (h *Hub) applyInterests(o *outlet, frame *peerpb.Interests) error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, change := range frame.Changes {
+		if err := h.applyLocked(o, change); err != nil {
+			return err
+		}
+	}
+	if frame.Serial != 0 {
+		h.postLocked(o.mailbox, item{notice: &notice{confirmed: frame.Serial}})
+	}
+	return nil
+}
+
+func (h *Hub) applyLocked(o *outlet, change *peerpb.Interest) error {
+	key := interestKey{string(change.Pattern), change.Queue}
+	in := o.interests[key]
+	if in == nil {
+		pattern, err := ParsePattern(key.pattern)
+		if err := cmp.Or(err, checkQueue(key.queue)); err != nil {
+			return err
+		}
+		if h.mu.index.bytes+key.bytes() > h.limits.interestBytes {
+			return errTooManyInterests
+		}
+		// A subscriber that has just joined a queue may have been given messages that were sent for another one.
+		isInUse := slices.ContainsFunc(h.mu.index.byQueue[key.queue], func(other *interest) bool { return other.outlet == o && other.wasChosen })
+		in = &interest{pattern: pattern, queue: key.queue, outlet: o, wasChosen: isInUse}
+		o.interests[key] = in
+		h.mu.index.add(in)
+	}
+	if in.subscribers = int(change.Subscribers); in.subscribers == 0 {
+		delete(o.interests, key)
+		h.mu.index.remove(in)
+	}
+	if change.HasShrunk {
+		h.shrinkLocked(in)
+	}
+	return nil
+}
+
+func (h *Hub) closeOutlet(o *outlet) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	chosen := make(map[string]*interest) // one of each queue
+	for _, in := range o.interests {
+		if h.mu.index.remove(in); in.wasChosen {
+			chosen[in.queue] = in
+		}
+	}
+	h.closeMailboxLocked(o.mailbox)
+	for _, in := range chosen {
+		h.shrinkLocked(in)
+	}
+}

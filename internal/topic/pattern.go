@@ -1,0 +1,66 @@
+package topic
+
+import (
+	"strings"
+
+	"github.com/ringd/ringd/replica"
+)
+
+// Pattern is a set of topics.
+type Pattern struct {
+	text string
+	// parts are the bytes before, between and after the stars. There is at least one part.
+	parts []string
+}
+
+// ParsePattern reads a pattern. A star stands for any bytes, and a backslash makes the next byte stand for itself. The
+// other wildcards of globs are refused, so that they can get their usual meaning without changing any subscription.
+func ParsePattern(text string) (Pattern, error) {
+	if text == "" || len(text) > patternBytesMax {
+		return Pattern{}, replica.Invalid("pattern", "has %d bytes: use 1 to %d; * stands for all topics", len(text), patternBytesMax)
+	}
+	if !strings.ContainsAny(text, `*\?[`) {
+		return Pattern{text, []string{text}}, nil
+	}
+	p := Pattern{text: text}
+	var part []byte
+	for i := 0; i < len(text); i++ {
+		switch c := text[i]; {
+		case c == '*':
+			p.parts, part = append(p.parts, string(part)), part[:0]
+		case c == '\\' && i+1 < len(text):
+			i++
+			part = append(part, text[i])
+		case c == '\\' || c == '?' || c == '[':
+			return Pattern{}, replica.Invalid("pattern", `has %c, and the only wildcard is *: write \%[1]c for the character itself`, c)
+		default:
+			part = append(part, c)
+		}
+	}
+	if len(p.parts) > starsMax {
+		return Pattern{}, replica.Invalid("pattern", "has %d stars: use at most %d", len(p.parts), starsMax)
+	}
+	p.parts = append(p.parts, string(part))
+	return p, nil
+}
+
+// Prefix returns the bytes with which all topics of p begin.
+func (p Pattern) Prefix() string { return p.parts[0] }
+
+// HasStar reports whether p has other topics than its prefix.
+func (p Pattern) HasStar() bool { return len(p.parts) > 1 }
+
+// matches needs no backtracking: the first place where a part fits leaves the most room for the following parts.
+func (p Pattern) matches(topic string) bool {
+	rest, ok := strings.CutPrefix(topic, p.Prefix())
+	if !ok || !p.HasStar() {
+		return ok && rest == ""
+	}
+	last := len(p.parts) - 1
+	for _, part := range p.parts[1:last] {
+		if _, rest, ok = strings.Cut(rest, part); !ok {
+			return false
+		}
+	}
+	return strings.HasSuffix(rest, p.parts[last])
+}

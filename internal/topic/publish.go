@@ -1,0 +1,127 @@
+package topic
+
+import (
+	"math"
+	"math/rand/v2"
+	"slices"
+)
+
+// Batch has consecutive messages of one publisher to one topic. Nobody may change its bytes once it is published.
+type Batch struct {
+	Topic    []byte
+	Messages [][]byte
+	// Publisher and Epoch are those of ringdv1.PublishRequest.
+	Publisher, Epoch uint64
+}
+
+// Publish passes messages on, and returns the number of subscriptions that match. A queue counts as one. It never waits
+// for a subscriber or a member.
+func (h *Hub) Publish(b Batch) (receivers int, _ error) {
+	if err := Check(b.Topic, b.Messages...); err != nil {
+		return 0, err
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.mu.stats.Published += len(b.Messages)
+	matches := h.mu.index.appendMatches(make([]*interest, 0, 8), string(b.Topic))
+	queues, perRun := queuesOf(matches), MessagesMax
+	if len(queues) > 0 {
+		perRun = 1 // each message goes its own way
+	}
+	for len(matches) > 0 && len(b.Messages) > 0 {
+		r := firstRun(b, perRun)
+		b.Messages = b.Messages[len(r.Messages):]
+		h.routeLocked(r, matches, queues)
+	}
+	for _, in := range matches {
+		if in.queue == "" {
+			receivers += in.subscribers
+		}
+	}
+	return receivers + len(queues), nil
+}
+
+// routeLocked posts a run that was published here to this member's subscribers, and once to each other member that
+// needs it.
+func (h *Hub) routeLocked(r *run, matches []*interest, queues map[string][]*interest) {
+	// The key nil stands for this member.
+	targets := make(map[*outlet][]string)
+	for _, in := range matches {
+		if in.queue == "" {
+			targets[in.outlet] = nil
+		}
+	}
+	for name, candidates := range queues {
+		in, _ := choose(candidates)
+		for _, c := range candidates { // the chosen member chooses again among its own
+			c.wasChosen = c.wasChosen || c.outlet == in.outlet
+		}
+		targets[in.outlet] = append(targets[in.outlet], name)
+	}
+	for o, chosenFor := range targets {
+		if o == nil {
+			h.deliverLocked(r, chosenFor, math.MaxUint64)
+		} else {
+			h.postLocked(o.mailbox, item{run: r, queues: chosenFor})
+		}
+	}
+}
+
+// deliverLocked posts a run to this member's subscribers without a queue, and to one subscriber of each given queue.
+// Subscriptions with a number above confirmed are younger than the run. They don't get it, because their clients may have
+// had it, or later messages, from an earlier subscription.
+func (h *Hub) deliverLocked(r *run, queues []string, confirmed uint64) {
+	matches := h.mu.index.appendMatches(make([]*interest, 0, 8), string(r.Topic))
+	matches = slices.DeleteFunc(matches, func(in *interest) bool { return in.outlet != nil })
+	post := func(s *Subscription) { h.postLocked(s.mailbox, item{run: r}) }
+	if h.mu.epochs.isLate(r.Batch) {
+		gap := h.gapLocked("a publisher has changed its member, and messages came out of order")
+		h.mu.stats.Dropped += len(r.Messages)
+		post = func(s *Subscription) { s.tellLocked(gap) }
+	}
+	for _, in := range matches {
+		if in.queue != "" {
+			continue
+		}
+		for _, s := range in.subscriptions {
+			if s.serial <= confirmed {
+				post(s)
+			}
+		}
+	}
+	byQueue := queuesOf(matches)
+	for _, name := range queues {
+		// If the queue's last subscriber here has just left, the publisher's member tells the others: see shrinkLocked.
+		if candidates := byQueue[name]; candidates != nil {
+			in, i := choose(candidates)
+			post(in.subscriptions[i])
+		}
+	}
+}
+
+// queuesOf groups the interests that have a queue.
+func queuesOf(all []*interest) (queues map[string][]*interest) {
+	for _, in := range all {
+		if in.queue == "" {
+			continue
+		}
+		if queues == nil {
+			queues = make(map[string][]*interest)
+		}
+		queues[in.queue] = append(queues[in.queue], in)
+	}
+	return queues
+}
+
+// choose picks one of the candidates' subscribers at random. It returns its interest, and its place there.
+func choose(candidates []*interest) (*interest, int) {
+	total := 0
+	for _, in := range candidates {
+		total += in.subscribers
+	}
+	i := rand.IntN(total)
+	for i >= candidates[0].subscribers {
+		i, candidates = i-candidates[0].subscribers, candidates[1:]
+	}
+	return candidates[0], i
+}

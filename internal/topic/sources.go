@@ -1,0 +1,168 @@
+package topic
+
+import (
+	"context"
+	"time"
+
+	"github.com/ringd/ringd/ring"
+)
+
+// lingerFor is how long the links stay after the last subscription. Without it, a program that subscribes for one answer
+// at a time would make its member dial all others each time.
+const lingerFor = 30 * time.Second
+
+// source is another member, from which this one gets messages. The hub's lock guards the fields below the channels.
+type source struct {
+	hub    *Hub
+	id     ring.MemberID
+	name   string
+	cancel context.CancelFunc
+	// changed wakes the sender of interests, and redial ends the pause after a failure.
+	changed, redial chan struct{}
+
+	// unsent has the interests that the member has to be told of, and whether each has shrunk. It is nil without a link.
+	unsent map[interestKey]bool
+	// confirmed is the number of the latest subscription that the member has confirmed on the present link.
+	confirmed uint64
+	// isSilent says that subscriptions don't wait for the member. Its next confirmation ends that. Owed is the number of
+	// the last subscription that has not waited.
+	isSilent bool
+	owed     uint64
+	// isMissing says that some subscription may not get the member's messages. It holds from when the member is silent
+	// until confirmed reaches owed. Each change is a gap for all subscribers.
+	isMissing bool
+}
+
+// SetMembers tells the hub the names of the other members at which messages can be published. It keeps the map. Call it
+// also when a member has come up, to have it dialed at once.
+func (h *Hub) SetMembers(names map[ring.MemberID]string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.mu.members = names; h.mu.sources == nil {
+		return
+	}
+	for _, src := range h.mu.sources {
+		signal(src.redial)
+	}
+	for id := range names {
+		if h.mu.sources[id] == nil {
+			h.addSourceLocked(id).loseLocked() // it may have taken messages already
+		}
+	}
+}
+
+func (h *Hub) openSourcesLocked() {
+	h.stopLingeringLocked()
+	if h.mu.sources == nil {
+		h.mu.sources = make(map[ring.MemberID]*source)
+		for id := range h.mu.members {
+			h.addSourceLocked(id)
+		}
+	}
+}
+
+func (h *Hub) addSourceLocked(id ring.MemberID) *source {
+	ctx, cancel := context.WithCancel(context.Background())
+	src := &source{hub: h, id: id, name: h.mu.members[id], cancel: cancel, changed: make(chan struct{}, 1), redial: make(chan struct{}, 1)}
+	h.mu.sources[id] = src
+	h.running.Go(func() { src.keepLinked(ctx) })
+	return src
+}
+
+func (h *Hub) lingerLocked() {
+	last := h.mu.serial
+	h.mu.linger = time.AfterFunc(lingerFor, func() {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		if h.mu.serial == last {
+			h.closeSourcesLocked()
+		}
+	})
+}
+
+func (h *Hub) stopLingeringLocked() {
+	if h.mu.linger != nil {
+		h.mu.linger.Stop()
+	}
+}
+
+func (h *Hub) closeSourcesLocked() {
+	h.stopLingeringLocked()
+	for _, src := range h.mu.sources {
+		src.cancel()
+	}
+	h.mu.sources, h.mu.stats.MissingMembers = nil, 0
+}
+
+// releaseConfirmedLocked ends the wait of the subscriptions that all members have confirmed, except for silent ones.
+func (h *Hub) releaseConfirmedLocked() {
+	byAll := h.mu.serial
+	for _, src := range h.mu.sources {
+		if !src.isSilent {
+			byAll = min(byAll, src.confirmed)
+		}
+	}
+	for len(h.mu.unconfirmed) > 0 && h.mu.unconfirmed[0].serial <= byAll {
+		close(h.mu.unconfirmed[0].confirmed)
+		h.mu.unconfirmed[0], h.mu.unconfirmed = nil, h.mu.unconfirmed[1:]
+	}
+}
+
+// giveUpOnSilent stops waiting for the members that have not confirmed a subscription. Their links stay.
+func (h *Hub) giveUpOnSilent(serial uint64) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, src := range h.mu.sources {
+		if src.confirmed < serial {
+			src.loseLocked()
+		}
+	}
+}
+
+func (src *source) missingText() string { return "member " + src.name + " is not connected" }
+
+// loseLocked makes the member silent and missing.
+func (src *source) loseLocked() {
+	h := src.hub
+	if src.isSilent = true; !src.isMissing {
+		src.isMissing = true
+		h.mu.stats.MissingMembers++
+		h.tellAllLocked(src.missingText())
+	}
+	h.releaseConfirmedLocked()
+}
+
+// confirmLocked notes that the member knows all subscriptions up to a number.
+func (src *source) confirmLocked(serial uint64) {
+	if src.confirmed = serial; src.isSilent {
+		src.isSilent, src.owed = false, src.hub.mu.serial
+	}
+	if src.isMissing && serial >= src.owed {
+		src.endGapLocked("was not connected until now")
+	}
+	src.hub.releaseConfirmedLocked()
+}
+
+func (src *source) endGapLocked(how string) {
+	src.isMissing = false
+	src.hub.mu.stats.MissingMembers--
+	src.hub.tellAllLocked("member " + src.name + " " + how)
+}
+
+// unlink notes that there is no link, and reports whether to dial again. A member that has left the cluster is given up
+// only here, because it takes messages until it has learned that itself.
+func (src *source) unlink() (again bool) {
+	h := src.hub
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.mu.sources[src.id] != src {
+		return false
+	}
+	src.unsent, src.confirmed = nil, 0
+	src.loseLocked()
+	if _, again = h.mu.members[src.id]; !again {
+		delete(h.mu.sources, src.id)
+		src.endGapLocked("has left the cluster")
+	}
+	return again
+}

@@ -1,0 +1,154 @@
+package topic
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/replica"
+)
+
+// confirmWithin is how long a new subscription waits for a silent member. It is less than the default timeout of clients.
+const confirmWithin = 3 * time.Second
+
+var errStopping = replica.Errorf(replica.KindUnavailable, "the member is stopping")
+
+// Subscription is one subscriber's place at the hub.
+type Subscription struct {
+	hub       *Hub
+	user      string
+	serial    uint64
+	interest  *interest
+	mailbox   *mailbox
+	confirmed chan struct{} // closed when the subscription waits for no member any more
+}
+
+// Page is what a subscriber gets at one time. The gap may be nil, and comes first.
+type Page struct {
+	Gap     *Gap
+	Batches []Batch
+}
+
+// Subscribe returns when every other member knows of the subscription, or is missing. The queue and the user may be
+// empty. The caller has to close the subscription.
+func (h *Hub) Subscribe(ctx context.Context, pattern Pattern, queue, user string) (*Subscription, error) {
+	if err := checkQueue(queue); err != nil {
+		return nil, err
+	}
+	s, err := h.add(pattern, queue, user)
+	if err != nil {
+		return nil, err
+	}
+	defer time.AfterFunc(confirmWithin, func() { h.giveUpOnSilent(s.serial) }).Stop()
+	select {
+	case <-s.confirmed:
+		return s, nil
+	case <-h.closed:
+		err = errStopping
+	case <-ctx.Done():
+		err = context.Cause(ctx)
+	}
+	s.Close()
+	return nil, err
+}
+
+func (h *Hub) add(pattern Pattern, queue, user string) (*Subscription, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	key := interestKey{pattern.text, queue}
+	if err := h.checkRoomLocked(key, user); err != nil {
+		return nil, err
+	}
+	in := h.mu.own[key]
+	if in == nil {
+		in = &interest{pattern: pattern, queue: queue}
+		h.mu.own[key] = in
+		h.mu.index.add(in)
+	}
+	h.mu.serial++
+	s := &Subscription{hub: h, user: user, serial: h.mu.serial, interest: in, mailbox: h.openMailboxLocked(), confirmed: make(chan struct{})}
+	in.subscriptions = append(in.subscriptions, s)
+	in.subscribers++
+	h.mu.stats.Subscriptions++
+	h.mu.perUser[user]++
+	h.mu.unconfirmed = append(h.mu.unconfirmed, s)
+
+	h.openSourcesLocked()
+	for _, src := range h.mu.sources {
+		src.noteChangeLocked(key, false)
+		if src.isMissing {
+			s.tellLocked(h.gapLocked(src.missingText()))
+		}
+	}
+	h.releaseConfirmedLocked()
+	return s, nil
+}
+
+// checkRoomLocked returns why there is no room for a subscription. A user gets another one only while more are free than
+// the user has, so nobody can take them all.
+func (h *Hub) checkRoomLocked(key interestKey, user string) error {
+	switch free := h.limits.subscriptions - h.mu.stats.Subscriptions; {
+	case h.mu.isClosed:
+		return errStopping
+	case free == 0:
+		return overloaded("the member has %d subscriptions, the limit for its --memory", h.limits.subscriptions)
+	case user != "" && h.mu.perUser[user] >= free:
+		return overloaded("user %q has %d subscriptions at this member, and the room for %d more is kept for other users", user, h.mu.perUser[user], free)
+	case h.mu.own[key] == nil && h.mu.index.bytes+key.bytes() > h.limits.interestBytes/2:
+		return overloaded("the members subscribe to %d topics and patterns, the limit for this member's --memory", h.mu.index.count)
+	}
+	return nil
+}
+
+// Close ends the subscription. Call it once.
+func (s *Subscription) Close() {
+	h, in := s.hub, s.interest
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.closeMailboxLocked(s.mailbox)
+	h.mu.unconfirmed = slices.DeleteFunc(h.mu.unconfirmed, func(other *Subscription) bool { return other == s })
+	in.subscriptions = slices.DeleteFunc(in.subscriptions, func(other *Subscription) bool { return other == s })
+	if in.subscribers--; in.subscribers == 0 {
+		delete(h.mu.own, in.key())
+		h.mu.index.remove(in)
+	}
+	h.shrinkLocked(in)
+	for _, src := range h.mu.sources {
+		src.noteChangeLocked(in.key(), true)
+	}
+	if h.mu.perUser[s.user]--; h.mu.perUser[s.user] == 0 {
+		delete(h.mu.perUser, s.user)
+	}
+	if h.mu.stats.Subscriptions--; h.mu.stats.Subscriptions == 0 && !h.mu.isClosed {
+		h.lingerLocked()
+	}
+}
+
+// Wait returns when Take may have something, or at a tick. It returns an error when ctx ends or the hub is closed.
+func (s *Subscription) Wait(ctx context.Context, tick <-chan time.Time) (isTick bool, _ error) {
+	select {
+	case <-s.mailbox.ready:
+		return false, nil
+	case <-tick:
+		return true, nil
+	case <-s.hub.closed:
+		return false, errStopping
+	case <-ctx.Done():
+		return false, context.Cause(ctx)
+	}
+}
+
+// Take returns the next page, which is empty if nothing waits.
+func (s *Subscription) Take() (p Page) {
+	h := s.hub
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	first := h.takeLocked(s.mailbox, func(it item) {
+		p.Batches = append(p.Batches, it.run.Batch)
+		h.mu.stats.Delivered += len(it.run.Messages)
+	})
+	if p.Gap = first.gap; p.Gap != nil {
+		h.mu.stats.Gaps++
+	}
+	return p
+}
