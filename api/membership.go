@@ -55,7 +55,7 @@ func (s *Admin) StageChange(ctx context.Context, r *ringdv1.StageChangeRequest) 
 	if err != nil {
 		return nil, err
 	}
-	c := state.Stage{Changes: make(map[ring.MemberID]state.Change)}
+	c := state.Stage{Changes: make(map[ring.MemberID]state.Change), Replicas: int(r.Replicas)}
 	for _, change := range r.Changes {
 		m, err := memberOf(agreed, change.GetMember())
 		if err != nil {
@@ -68,10 +68,16 @@ func (s *Admin) StageChange(ctx context.Context, r *ringdv1.StageChangeRequest) 
 			return nil, statusOf(err)
 		}
 	}
-	if err := s.backend.Apply(ctx, state.Command{Stage: &c}); err != nil {
+	if c.Replicas == 0 {
+		err = s.backend.Apply(ctx, state.Command{Stage: &c})
+	} else {
+		err = s.backend.Change(ctx, func(agreed *state.State) (state.Command, error) { return triedOn(agreed, state.Command{Stage: &c}) })
+	}
+	if err != nil {
 		return nil, statusOf(err)
 	}
-	return &ringdv1.StageChangeResponse{Staged: stagedTo(s.backend.State())}, nil
+	agreed = s.backend.State()
+	return &ringdv1.StageChangeResponse{Staged: stagedTo(agreed), StagedReplicas: uint32(agreed.StagedReplicas)}, nil
 }
 
 func changeFrom(c *ringdv1.MemberChange) (state.Change, error) {
@@ -169,7 +175,7 @@ func movesTo(agreed *state.State) *ringdv1.Moves {
 	for _, m := range agreed.Active() {
 		out.Active = append(out.Active, &ringdv1.Move{
 			Number: m.Number, Partition: uint32(m.Partition), Slot: uint32(m.Slot),
-			From: nameOf(agreed, m.From), To: nameOf(agreed, m.To), Rebuild: m.Rebuild,
+			From: nameOf(agreed, m.From), To: nameOf(agreed, m.To), Rebuild: m.Rebuild, Adds: m.Adds,
 		})
 	}
 	return out

@@ -33,6 +33,7 @@ func (s *Admin) Plan(context.Context, *ringdv1.PlanRequest) (*ringdv1.PlanRespon
 	}
 	out.Rows = s.planRows(agreed, planned, placement)
 	out.Warnings = planWarnings(agreed, planned, placement, s.backend.Alive())
+	addRaiseToPlan(agreed, planned, placement, out)
 	return out, nil
 }
 
@@ -53,7 +54,7 @@ func tryCommit(agreed *state.State, placement ring.Placement, out *ringdv1.PlanR
 		next, out.DataLoss = accepted, withNames(agreed, err.Error())[0]
 	}
 	for _, m := range next.Moves {
-		if m.Rebuild && m.Number > agreed.LastMove {
+		if m.Rebuild && !m.Adds && m.Number > agreed.LastMove {
 			out.Rebuilds++
 		}
 	}
@@ -87,6 +88,9 @@ func (s *Admin) planRows(agreed, planned *state.State, placement ring.Placement)
 	}
 	return out
 }
+
+// slotsPerMemberMin is the number of slots below which one slot more or less is over a tenth of the load of a member.
+const slotsPerMemberMin = 10
 
 // planWarnings returns what an operator should know before a commit.
 func planWarnings(agreed, planned *state.State, placement ring.Placement, alive map[ring.MemberID]bool) []string {
@@ -128,7 +132,13 @@ func planWarnings(agreed, planned *state.State, placement ring.Placement, alive 
 		}
 	}
 	if few > 0 {
-		out = append(out, fmt.Sprintf("%d partitions would have fewer than %d owners that are up", few, agreed.Ring.Replicas()))
+		out = append(out, fmt.Sprintf("%d partitions would have fewer than %d owners that are up", few, planned.Ring.Replicas()))
+	}
+	if members := len(planned.Candidates()); members > planned.Ring.Replicas() {
+		if each := planned.Ring.Partitions() * planned.Ring.Replicas() / members; each < slotsPerMemberMin {
+			out = append(out, fmt.Sprintf("%d partitions are few for %d members: each has about %d slots, and with fewer than %d their loads may differ by more than a tenth; see docs/sizing.md",
+				planned.Ring.Partitions(), members, each, slotsPerMemberMin))
+		}
 	}
 	return out
 }

@@ -142,7 +142,7 @@ func (n *Node) Commit(ctx context.Context, epoch ring.Epoch, revision uint64, ac
 		if now := s.Ring.Epoch(); now.Generation != epoch.Generation || s.Revision != revision {
 			return false, replica.Errorf(replica.KindAborted, "the ring is at epoch %v and revision %d, the plan that was seen at %v and %d: look at the plan again", now, s.Revision, epoch, revision)
 		}
-		if len(p.Moves) == 0 && len(s.Staged) == 0 {
+		if len(p.Moves) == 0 && !s.HasStaged() {
 			return false, nil
 		}
 		c := s.CommitOf(p, acceptDataLoss)

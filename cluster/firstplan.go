@@ -58,7 +58,7 @@ func missingForFirstPlan(s *state.State, roles map[ring.MemberID]string, expect 
 		return fmt.Sprintf("%d storage members before the partitions are assigned: %d joined", expect, started)
 	case voters < min(expect, votersMax):
 		return "the members to get their votes before the partitions are assigned"
-	case len(s.Staged) > 0:
+	case s.HasStaged():
 		return "a decision on the staged changes: ringctl commit, or ringctl abort"
 	}
 	return ""

@@ -1,6 +1,7 @@
 package handoff
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/ringd/ringd/causal"
@@ -67,6 +68,8 @@ type ExchangeConfig struct {
 	Receipt  Receipt
 	Replicas int    // the slots of a partition
 	Leaves   uint32 // the leaves of its hash tree
+	// FirstReplicas is the number of replicas that the cluster began with. Zero stands for Replicas.
+	FirstReplicas int
 	// BucketType, if set, limits the exchange to the keys of one bucket type. Class is the class of that type.
 	BucketType string
 	Class      int
@@ -79,6 +82,10 @@ type ExchangeConfig struct {
 	// that keep changing. If it does, neither side changes its *seen*.
 	Rehearsal bool
 	Sending   Sending
+}
+
+func (c *ExchangeConfig) classes() replica.Classes {
+	return replica.Classes{First: cmp.Or(c.FirstReplicas, c.Replicas), Replicas: c.Replicas}
 }
 
 // SecondLook is the default of ExchangeConfig.SecondLook. A write takes much less time.
@@ -316,7 +323,7 @@ func (x *Exchange) adopt(fx *Effects) {
 			continue
 		}
 		to, from := &x.sides[i], &x.sides[1-i]
-		m := replica.AddSeen{From: from.id, Life: to.life, Seen: replica.SeenFrom(from.seen, max(x.config.SelfSlot, x.config.PeerSlot)+1), Complete: !from.incomplete, Closed: from.closed}
+		m := replica.AddSeen{From: from.id, Life: to.life, Seen: x.config.classes().SeenAt(max(x.config.SelfSlot, x.config.PeerSlot), from.seen), Complete: !from.incomplete, Closed: from.closed}
 		x.ask(i, m, fx, func(m replica.Message) bool {
 			_, ok := m.(replica.AddSeenAnswer)
 			return ok

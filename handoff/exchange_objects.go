@@ -71,7 +71,7 @@ func (x *Exchange) judge(keys []replica.Key) {
 			continue
 		}
 		sides := [2]Side{{a.Object, c.heads[0].Seen}, {b.Object, c.heads[1].Seen}}
-		toA, toB := compare(sides[0], sides[1], x.config.Whole || x.classes[0] == replica.CopyClass(x.config.Replicas))
+		toA, toB := compare(sides[0], sides[1], x.config.Whole || x.classes[0] == x.config.classes().Copies())
 		toA = toA && !x.config.Former
 		if toA || toB {
 			x.progress.Differed++

@@ -29,9 +29,10 @@ func (x *Exchange) beginClasses() {
 	if x.hasGivenAll() {
 		return
 	}
-	for class := x.config.PeerSlot + 1; class <= replica.CopyClass(x.config.Replicas); class++ {
-		selfHolds := class > x.config.SelfSlot || (x.config.Former && x.sides[0].roots[class] != 0)
-		if !selfHolds {
+	classes := x.config.classes()
+	for class := 1; class <= classes.Count(); class++ {
+		selfHolds := classes.Holds(x.config.SelfSlot, class) || (x.config.Former && x.sides[0].roots[class] != 0)
+		if !selfHolds || !classes.Holds(x.config.PeerSlot, class) {
 			continue
 		}
 		if x.config.BucketType != "" && class != x.config.Class {

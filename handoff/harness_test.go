@@ -505,7 +505,7 @@ func wantValues(t *testing.T, got []string, want ...string) {
 func (c *cluster) bucketTypes() map[string]replica.BucketType {
 	types := make(map[string]replica.BucketType)
 	for name, class := range c.types {
-		types[name] = replica.BucketType{N: class}
+		types[name] = replica.BucketType{N: class, Everywhere: class == replica.CopyClass(3)}
 	}
 	return types
 }

@@ -35,13 +35,13 @@ type Move struct {
 	err      *replica.Error
 }
 
-// MoveConfig says what is moved. Replicas, Leaves and Whole are as in ExchangeConfig.
+// MoveConfig says what is moved. Replicas, FirstReplicas, Leaves and Whole are as in ExchangeConfig.
 type MoveConfig struct {
 	replica.Move
-	Replicas int
-	Leaves   uint32
-	Whole    bool
-	Sending  Sending
+	Replicas, FirstReplicas int
+	Leaves                  uint32
+	Whole                   bool
+	Sending                 Sending
 	// Transfers is how many transfers the member runs at once, at most. The more there are, the smaller the jumbo
 	// messages.
 	Transfers int
@@ -197,7 +197,7 @@ func (m *Move) beginExchange(now time.Time, fx *Effects) {
 	m.exchange = NewExchange(ExchangeConfig{
 		Partition: m.config.Partition, Self: m.config.From, Peer: m.config.To,
 		SelfSlot: m.config.Slot, PeerSlot: m.config.Slot,
-		Replicas: m.config.Replicas, Leaves: m.config.Leaves, Whole: m.config.Whole, Sending: m.config.Sending,
+		Replicas: m.config.Replicas, FirstReplicas: m.config.FirstReplicas, Leaves: m.config.Leaves, Whole: m.config.Whole, Sending: m.config.Sending,
 		Rehearsal: m.stage == MoveCatchingUp,
 	})
 	// Each comparison has its own range of message numbers. So a late answer to an earlier comparison is not mistaken

@@ -34,7 +34,8 @@ type VerifyConfig struct {
 	Partition ring.PartitionID
 	Owners    []ring.MemberID // by slot
 	Copies    []ring.MemberID // members that own no slot, and hold a copy
-	// Types has the class of each bucket type. Keys of other bucket types are left out.
+	// Types says for each bucket type how many of the Owners hold it: one more than there are stands for n=all.
+	// Keys of other bucket types are left out.
 	Types map[string]int
 	// BucketType, if set, limits the comparison to one bucket type.
 	BucketType string

@@ -116,6 +116,11 @@ func (b *bench) mix(rng *rand.Rand) string {
 			names = append(names, n.Name)
 		}
 	}
-	rng.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
-	return strings.Join(names[:min(len(names), 1+rng.IntN(mixMax))], ",")
+	for {
+		rng.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
+		mix := strings.Join(names[:min(len(names), 1+rng.IntN(mixMax))], ",")
+		if _, err := nemesis.Parse(mix); err == nil {
+			return mix
+		}
+	}
 }

@@ -34,7 +34,7 @@ func NewPartsPage(v View, ask replica.Parts) *Page {
 	return newPage(v, ask, func(answers []replica.Message) (Result, Op) {
 		judge := mergedPart
 		if v.Quorums.Linearizable {
-			judge = func(all []causal.Known) Part { return Part{Object: causal.LatestRegister(len(v.Owners), all...)} }
+			judge = func(all []causal.Known) Part { return Part{Object: causal.LatestRegister(v.class(), all...)} }
 		}
 		parts, err := mergeParts(answers, false, judge)
 		return Result{Parts: parts, Err: err}, nil

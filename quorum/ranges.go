@@ -34,7 +34,7 @@ func NewRangesRead(views []View, ask replica.Range) Op {
 	r := &rangesRead{ask: ask, ticks: make([]time.Time, len(views)), found: make([]Parts, len(views)), open: len(views)}
 	judge := mergedPart
 	if v := &views[0]; v.Quorums.Linearizable {
-		judge = func(all []causal.Known) Part { return chosenPart(all, len(v.Owners), v.Quorums.R) }
+		judge = func(all []causal.Known) Part { return chosenPart(all, v.class(), v.Quorums.R) }
 	}
 	if ask.Index != "" {
 		judge = ifOwnersAgree(judge)

@@ -137,7 +137,7 @@ func (r *strictRead) take(seq uint32, m replica.Message) {
 			r.register = o
 		}
 		r.fan.order[i].state = answered
-		r.reports = append(r.reports, reportOf(m.Context, m.Voted, m.Seen, len(r.view.Owners)))
+		r.reports = append(r.reports, reportOf(m.Context, m.Voted, m.Seen, r.view.class()))
 		if r.fan.order[i].id == r.view.Source {
 			r.ofSource = new(r.reports[len(r.reports)-1].Accepted)
 		}
@@ -173,5 +173,5 @@ func (r *strictRead) stepConfirm(now time.Time, e replica.Event) Effects {
 }
 
 func (r *strictRead) result(o causal.Object) Result {
-	return Result{Object: o, Context: register.ContextOf(o, len(r.view.Owners))}
+	return Result{Object: o, Context: register.ContextOf(o, r.view.class())}
 }

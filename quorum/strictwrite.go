@@ -303,7 +303,7 @@ func (w *strictWrite) result() Result {
 		return Result{Err: w.proposed.Refusal}
 	}
 	var r Result
-	write, class := &w.propose.Write, len(w.view.Owners)
+	write, class := &w.propose.Write, w.view.class()
 	if !write.Delete {
 		r.Context, r.Siblings = register.Context(w.proposed.Version, class), 1
 	}

@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -25,8 +26,11 @@ type View struct {
 	Partition ring.PartitionID
 	// Epoch is the epoch of the ring that Owners was taken from.
 	Epoch ring.Epoch
-	// Owners are in the order of their slots. There are n of them, as the bucket type says.
+	// Owners are in the order of their slots. There are n of them, as the bucket type says, or fewer while the
+	// partition waits for new slots.
 	Owners []Candidate
+	// Class is the class of the bucket type. Zero stands for the number of Owners.
+	Class int
 	// Fallbacks are in the order of the preference list. If the request is not sloppy, fallbacks are still given
 	// hints, but their answers don't count.
 	Fallbacks []Candidate
@@ -58,6 +62,8 @@ type View struct {
 	// SiblingsMax and ObjectBytesMax are as in replica.Coordinate. ValueBytesMax bounds each value.
 	SiblingsMax, ObjectBytesMax, ValueBytesMax int
 }
+
+func (v *View) class() int { return cmp.Or(v.Class, len(v.Owners)) }
 
 // shown returns what a client would see of o, without expired values. The time now is the one passed to Step.
 func (v *View) shown(o causal.Object, now time.Time) causal.Object {
@@ -112,19 +118,22 @@ const hedgeAfterMin = time.Millisecond
 // NewView returns what an op needs to know to carry out a request with options o. It returns an error if the
 // bucket type does not allow the options.
 func NewView(c ViewConfig, o replica.Options) (View, error) {
+	owners := c.Agreed.Ring.FirstOwners(c.Partition, c.Type.N)
 	q, err := replica.Resolve(c.Type, o)
+	if err == nil && len(owners) < c.Type.N {
+		q, err = resolveFor(len(owners), c.Type, o)
+	}
 	if err != nil {
 		return View{}, err
 	}
 	settings := &c.Agreed.Settings
 	v := View{
-		Self: c.Self, Partition: c.Partition, Epoch: c.Agreed.Ring.Epoch(),
+		Self: c.Self, Partition: c.Partition, Epoch: c.Agreed.Ring.Epoch(), Class: replica.ClassesOf(c.Agreed.Ring).Of(c.Type),
 		Quorums: q, Deadline: earliest(c.Now.Add(q.Timeout), c.Deadline), ClockBehind: c.ClockBehind, began: c.Now,
 		ReadAfter: settings.ReadAfter, SloppyAfter: settings.SloppyAfter,
 		SiblingsMax: settings.SiblingsMax, ObjectBytesMax: settings.ObjectBytesMax, ValueBytesMax: settings.ValueBytesMax,
 		OmitValues: true,
 	}
-	owners := c.Agreed.Ring.Owners(c.Partition)[:q.N]
 	v.Owners = make([]Candidate, len(owners))
 	for i, id := range owners {
 		if id == c.Self {
@@ -148,6 +157,18 @@ func NewView(c ViewConfig, o replica.Options) (View, error) {
 		v.Copies = c.Fallbacks
 	}
 	return v, nil
+}
+
+// resolveFor returns the quorums in a partition that has fewer owners than t is to have, because its new slots have not
+// arrived yet.
+func resolveFor(owners int, t replica.BucketType, o replica.Options) (replica.Quorums, error) {
+	n := t.N
+	t.N = owners
+	q, err := replica.Resolve(t, o)
+	if err != nil {
+		return q, replica.Errorf(replica.KindUnavailable, "the key has %d of its %d owners so far, and the request asks for more: use quorum, or wait until all replicas are added", owners, n)
+	}
+	return q, nil
 }
 
 // Fallbacks returns the members that stand in for the owners of p's first n slots, in order. With n=all, these

@@ -6,8 +6,10 @@ import "github.com/ringd/ringd/causal"
 type Owner struct {
 	// Known has the stored register and the seen of the vnode.
 	causal.Known
-	// Class is the n of the key's bucket type.
+	// Class is the class of the key's bucket type.
 	Class int
+	// Owners is how many owners the key has. Zero stands for Class.
+	Owners int
 }
 
 // Promised returns the ballot below which the owner accepts nothing. Accepting a state counts as a promise for its term.

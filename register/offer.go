@@ -1,12 +1,14 @@
 package register
 
 import (
+	"cmp"
+
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
 )
 
-// offerClassMax is the highest n for which the first owner and any one other owner are a majority.
-const offerClassMax = 3
+// offerOwnersMax is the highest n for which the first owner and any one other owner are a majority.
+const offerOwnersMax = 3
 
 // SharedTerm is the term in which one life of the first owner begins all new keys of a class in its partition.
 type SharedTerm struct {
@@ -61,7 +63,8 @@ func (o Owner) isFirstWrite(p Proposer, m replica.Propose) bool {
 	w := &m.Write
 	isCreation := !w.Confirm && !w.Delete && !w.IfMatch && w.Request != causal.RequestID{}
 	isFirstTry := m.Since == 0 && m.Above == 0 && m.Won == replica.Campaign{}
-	return p.Slot == 0 && o.Class > 1 && o.Class <= offerClassMax && !o.Object.IsRegister() && isCreation && isFirstTry
+	owners := cmp.Or(o.Owners, o.Class)
+	return p.Slot == 0 && owners > 1 && owners <= offerOwnersMax && !o.Object.IsRegister() && isCreation && isFirstTry
 }
 
 // AcceptOffer is [Owner.Accept] for a state that is offered. The state continues no earlier one, so the owner refuses it if

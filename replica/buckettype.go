@@ -77,7 +77,8 @@ func ParseCount(s string) (Count, error) {
 // BucketType holds the properties that all buckets of one type share.
 type BucketType struct {
 	Name string `json:"name"`
-	// N is how many owners hold each key. It never changes.
+	// N is how many owners hold each key. If it is the cluster's number of replicas, it grows with that. Otherwise it
+	// never changes.
 	N int `json:"n"`
 	// Everywhere is n=all. N is then the number of replicas that the cluster keeps. Besides these owners, all
 	// other members that store data hold copies. Copies count toward no quorum, but they answer reads at r=1 by
@@ -199,14 +200,6 @@ func (t BucketType) Holders() string {
 		return "all"
 	}
 	return fmt.Sprint(t.N)
-}
-
-// Class returns the class of the type's keys: N, or CopyClass with n=all.
-func (t BucketType) Class() int {
-	if t.Everywhere {
-		return CopyClass(t.N)
-	}
-	return t.N
 }
 
 // MaxTypeNameBytes bounds the name of a bucket type, which is part of every stored key.

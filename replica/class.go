@@ -1,8 +1,11 @@
 package replica
 
-import "github.com/ringd/ringd/causal"
+import (
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/ring"
+)
 
-// The class of a key is the n of its bucket type: the owners of the first n slots hold the key.
+// A class consists of the keys of all bucket types with the same n: the owners of the first n slots hold them.
 //
 // Two owners of a partition may hold different classes. So one owner's seen is valid for the other only for the
 // classes that both hold. To make it possible to split seen by class, every actor gives dots to keys of one class
@@ -14,18 +17,70 @@ func NewActor(random uint64, class int) causal.Actor {
 	return causal.Actor(random<<8 | uint64(uint8(class)))
 }
 
-// CopyClass returns the class of keys with n=all in a cluster with the given number of replicas. All members hold
-// these keys. It is the highest class, as if the members without a slot shared an extra slot after the last.
+// CopyClass returns the class of keys with n=all in a cluster that began with the given number of replicas.
 func CopyClass(replicas int) int { return replicas + 1 }
 
 // ClassOf returns the class of the keys that an actor gives dots to.
 func ClassOf(a causal.Actor) int { return int(uint8(a)) }
 
-// SeenFrom returns the entries of seen for keys of the given class and of higher ones.
-func SeenFrom(seen causal.Vector, class int) causal.Vector {
+// Classes numbers the classes of a cluster, from 1 to Replicas+1. The numbers are stored in actors, hash trees and ballots,
+// so a class keeps its number when the cluster gets more replicas:
+//
+//	n below First                class n
+//	n = Replicas                 class First, which grows with the cluster
+//	n = all                      class First+1
+//	n from First to Replicas-1   class n+2, for bucket types that were created after a raise
+type Classes struct {
+	// First is the number of replicas that the cluster began with, and Replicas is the present number.
+	First, Replicas int
+}
+
+// ClassesOf returns the classes of a cluster with the ring r.
+func ClassesOf(r *ring.Ring) Classes { return Classes{r.FirstReplicas(), r.Replicas()} }
+
+// Count returns the number of classes, which is also the highest one.
+func (c Classes) Count() int { return c.Replicas + 1 }
+
+// Copies returns the class of the bucket types with n=all.
+func (c Classes) Copies() int { return CopyClass(c.First) }
+
+// Of returns the class of a bucket type, which has to be from the same agreed state as c.
+func (c Classes) Of(t BucketType) int {
+	switch {
+	case t.Everywhere:
+		return c.Copies()
+	case t.N == c.Replicas:
+		return c.First
+	case t.N < c.First:
+		return t.N
+	}
+	return t.N + 2
+}
+
+// Slots returns how many of the first slots hold a class, or 0 if there is no such class. The members with copies of n=all
+// count as one slot after the last.
+func (c Classes) Slots(class int) int {
+	switch {
+	case class < c.First:
+		return class
+	case class == c.First:
+		return c.Replicas
+	case class == c.Copies():
+		return c.Replicas + 1
+	case class <= c.Count():
+		return class - 2
+	}
+	return 0
+}
+
+// Holds reports whether the slot with the given index holds a class.
+func (c Classes) Holds(slot, class int) bool { return slot < c.Slots(class) }
+
+// SeenAt returns the entries of seen for the classes that a slot holds.
+func (c Classes) SeenAt(slot int, seen causal.Vector) causal.Vector {
 	var out causal.Vector
 	for _, d := range seen {
-		if ClassOf(d.Actor) >= class {
+		if c.Holds(slot, ClassOf(d.Actor)) {
 			out = append(out, d)
 		}
 	}

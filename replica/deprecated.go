@@ -1,5 +1,7 @@
 package replica
 
+import "github.com/ringd/ringd/causal"
+
 // These are former names of messages.
 //
 // Deprecated: Use the name on the right.
@@ -32,3 +34,26 @@ const (
 	AnswerField   = "answer"
 	PositionField = "position"
 )
+
+// SeenFrom returns the entries of seen for keys of the given class and of higher ones.
+//
+// Deprecated: Use [Classes.SeenAt], which is also right after the number of replicas was raised.
+func SeenFrom(seen causal.Vector, class int) causal.Vector {
+	var out causal.Vector
+	for _, d := range seen {
+		if ClassOf(d.Actor) >= class {
+			out = append(out, d)
+		}
+	}
+	return out
+}
+
+// Class returns the class of the type's keys: N, or CopyClass with n=all.
+//
+// Deprecated: Use [Classes.Of], which is also right after the number of replicas was raised.
+func (t BucketType) Class() int {
+	if t.Everywhere {
+		return CopyClass(t.N)
+	}
+	return t.N
+}

@@ -17,6 +17,10 @@ type Move struct {
 	// to the number of owners that are left, and thereby accepts that these owners may not have every acknowledged
 	// write. AllSources is no limit.
 	Sources int `json:"sources,omitempty"`
+	// Adds says that the slot is new, because the number of replicas was raised. From is then the owner of the slot
+	// before it. From sends its data as in any move, and serves its own slot again afterwards. If Rebuild is set too, this
+	// is the second step for such a slot: To, which is also From, gets from the other owners what the first step has missed.
+	Adds bool `json:"adds,omitempty"`
 }
 
 // AllSources is above any number of owners.

@@ -6,7 +6,7 @@ import (
 	"github.com/ringd/ringd/causal"
 )
 
-// ScanHeads asks for the heads of all keys of the classes from Class on. They come in the order in which they
+// ScanHeads asks for the heads of all keys that at least Class slots hold. They come in the order in which they
 // are stored, beginning after a cursor. The vnode reads the data and not its hash trees, so that the answer can be
 // used to check the trees.
 type ScanHeads struct {

@@ -21,6 +21,7 @@ type ringJSON struct {
 	Seed       uint64     `json:"seed"`
 	Partitions int        `json:"partitions"`
 	Replicas   int        `json:"replicas"`
+	RaisedFrom int        `json:"raised_from,omitempty"`
 	Epoch      Epoch      `json:"epoch"`
 	Members    []MemberID `json:"members,omitempty"`
 	// Slots[p] are the owners of partition p, as indexes into Members.
@@ -40,7 +41,7 @@ func (r *Ring) MarshalJSON() ([]byte, error) { return json.Marshal(r.encoded()) 
 func (r *Ring) encoded() ringJSON {
 	out := ringJSON{
 		Version: ringVersion, Seed: r.config.Seed, Partitions: r.config.Partitions, Replicas: r.config.Replicas,
-		Epoch: r.epoch, Members: r.Members(),
+		RaisedFrom: r.raisedFrom, Epoch: r.epoch, Members: r.Members(),
 	}
 	for p, owners := range r.slots {
 		row := make([]int, len(owners))
@@ -80,7 +81,7 @@ func (r *Ring) UnmarshalJSON(src []byte) error {
 	if in.Version != ringVersion && in.Version != ringVersionArrivals {
 		return fmt.Errorf("ring: version %d is not known", in.Version)
 	}
-	next := Ring{config: Config{in.Seed, in.Partitions, in.Replicas}, epoch: in.Epoch}
+	next := Ring{config: Config{in.Seed, in.Partitions, in.Replicas}, raisedFrom: in.RaisedFrom, epoch: in.Epoch}
 	if len(in.Changed) != len(in.Slots) {
 		return fmt.Errorf("ring: slots of %d partitions, and epochs of %d", len(in.Slots), len(in.Changed))
 	}

@@ -32,7 +32,7 @@ type Placement struct {
 	// Moves lead from the present ring to Slots. They are sorted by partition. The moves of one partition may
 	// be made in the given order, one after the other: the owners are distinct at any time. The order also keeps the
 	// owners spread over zones, if any order can: they never cover fewer zones than before the first move or after
-	// the last, whichever is less.
+	// the last, whichever is less. A new slot comes after the slots before it have owners among the members.
 	Moves []Move
 	// Least is the least number of moves that any placement needs to keep the rules of Plan. It equals len(Moves).
 	Least int
@@ -113,9 +113,9 @@ func (pr *problem) placement(r *Ring, slots [][]int) Placement {
 			out.Slots[p][slot] = pr.members[m].ID
 		}
 		now := r.Owners(PartitionID(p))
-		for _, slot := range pr.order(pr.was[p], owners) {
+		for _, slot := range pr.order(pr.was[p], owners, len(now)) {
 			var from MemberID
-			if now != nil {
+			if slot < len(now) {
 				from = now[slot]
 			}
 			out.Moves = append(out.Moves, Move{PartitionID(p), slot, from, out.Slots[p][slot]})

@@ -142,8 +142,8 @@ func (e *evening) pass(m int) bool {
 const orderSetsMax = 1 << 10
 
 // order returns the slots of a partition whose owner changes. If they change one after the other in this order,
-// the owners cover as many zones as possible at any time.
-func (pr *problem) order(was, next []int) []int {
+// the owners cover as many zones as possible at any time. Width is the number of slots that the partition has now.
+func (pr *problem) order(was, next []int, width int) []int {
 	var changes []int
 	for slot, m := range next {
 		if was[slot] != m {
@@ -152,7 +152,7 @@ func (pr *problem) order(was, next []int) []int {
 	}
 	for least := min(pr.cover(was), pr.cover(next)); least > 0; least-- {
 		seen := make(map[int]bool)
-		if out, ok := pr.orderFrom(slices.Clone(was), next, changes, least, 0, seen); ok {
+		if out, ok := pr.orderFrom(slices.Clone(was), next, changes, width, least, 0, seen); ok {
 			return out
 		}
 	}
@@ -162,7 +162,7 @@ func (pr *problem) order(was, next []int) []int {
 // orderFrom searches for an order of the changes that are not in done. In that order, the number of zones that the
 // owners cover must never fall below least. Done is a set of slots, as bits. Seen has the sets that the search has
 // visited.
-func (pr *problem) orderFrom(now, next, changes []int, least, done int, seen map[int]bool) ([]int, bool) {
+func (pr *problem) orderFrom(now, next, changes []int, width, least, done int, seen map[int]bool) ([]int, bool) {
 	if seen[done] || len(seen) > orderSetsMax {
 		return nil, false
 	}
@@ -173,10 +173,13 @@ func (pr *problem) orderFrom(now, next, changes []int, least, done int, seen map
 			continue
 		}
 		finished = false
+		if slot >= width && slices.Contains(now[:slot], -1) {
+			continue // a new slot gets its data from the slots before it
+		}
 		before := now[slot]
 		now[slot] = next[slot]
 		if pr.cover(now) >= least {
-			if rest, ok := pr.orderFrom(now, next, changes, least, done|1<<slot, seen); ok {
+			if rest, ok := pr.orderFrom(now, next, changes, width, least, done|1<<slot, seen); ok {
 				return append([]int{slot}, rest...), true
 			}
 		}

@@ -24,9 +24,7 @@ type Preference struct {
 // The order of members does not matter, and members may contain duplicates. If p has no owners, the list is
 // empty.
 func (r *Ring) Preference(p PartitionID, n int, members []MemberID) Preference {
-	owners := r.Owners(p)
-	n = min(n, len(owners))
-	owners = owners[:n:n] // appending to it must not change the ring
+	owners := r.FirstOwners(p, n)
 	pref := Preference{Owners: owners}
 	if len(members) == 0 || len(owners) == 0 {
 		return pref

@@ -19,7 +19,7 @@ const (
 	ReplicasMax = 15
 )
 
-// Config holds what never changes in the life of a cluster.
+// Config is the shape of a ring. Only Replicas can change in the life of a cluster: see [Ring.WithReplicas].
 type Config struct {
 	Seed       uint64 // of the hash that assigns keys to partitions
 	Partitions int    // Q, a power of two
@@ -41,8 +41,11 @@ func (c Config) Validate() error {
 // new one.
 type Ring struct {
 	config Config
-	epoch  Epoch
-	// slots has the N owners of each partition, which are distinct. It is nil if there are no owners yet.
+	// raisedFrom is the N that the cluster began with, or 0 if N was never raised.
+	raisedFrom int
+	epoch      Epoch
+	// slots has the N owners of each partition, which are distinct. It is nil if there are no owners yet. After N was
+	// raised, a partition has fewer owners until its new slots have arrived.
 	slots [][]MemberID
 	// changed has, for each partition, the epoch at which its owners last changed. None is after epoch.
 	changed []Epoch
@@ -71,7 +74,7 @@ func (r *Ring) Epoch() Epoch { return r.epoch }
 // Partitions returns Q, the number of partitions.
 func (r *Ring) Partitions() int { return r.config.Partitions }
 
-// Replicas returns N, the number of slots of each partition.
+// Replicas returns N, the number of slots of each partition. While N is being raised, some partitions have fewer.
 func (r *Ring) Replicas() int { return r.config.Replicas }
 
 // Seed returns the seed of the hash that assigns keys to partitions.
@@ -89,10 +92,16 @@ func (r *Ring) Owners(p PartitionID) []MemberID {
 	return r.slots[p]
 }
 
+// FirstOwners returns the owners of the first n slots of p, or all owners if p has fewer. The caller must not change the
+// result.
+func (r *Ring) FirstOwners(p PartitionID, n int) []MemberID {
+	owners := r.Owners(p)
+	return slices.Clip(owners[:min(n, len(owners))])
+}
+
 // IsOwner reports whether id owns one of the first n slots of p.
 func (r *Ring) IsOwner(p PartitionID, n int, id MemberID) bool {
-	owners := r.Owners(p)
-	return slices.Contains(owners[:min(n, len(owners))], id)
+	return slices.Contains(r.FirstOwners(p, n), id)
 }
 
 // OwnersChanged returns the epoch at which the owners of p last changed.
@@ -166,7 +175,7 @@ func (r *Ring) WithSlots(epoch Epoch, slots [][]MemberID) (*Ring, error) {
 	if epoch.Compare(r.epoch) <= 0 {
 		return nil, fmt.Errorf("ring: epoch %v does not follow %v", epoch, r.epoch)
 	}
-	next := &Ring{config: r.config, epoch: epoch, slots: make([][]MemberID, len(slots)), changed: make([]Epoch, len(slots))}
+	next := &Ring{config: r.config, raisedFrom: r.raisedFrom, epoch: epoch, slots: make([][]MemberID, len(slots)), changed: make([]Epoch, len(slots))}
 	for p, owners := range slots {
 		next.slots[p] = slices.Clone(owners)
 	}
@@ -191,8 +200,8 @@ type Arrived struct {
 	Number uint64 // the number of the move, above 0
 }
 
-// WithArrivals returns a ring of a later epoch in which the slots have their new owners. The error says which
-// invariant the new ring would break.
+// WithArrivals returns a ring of a later epoch in which the slots have their new owners. A slot that follows the
+// last one of its partition is added. The error says which invariant the new ring would break.
 func (r *Ring) WithArrivals(epoch Epoch, arrived []Arrived) (*Ring, error) {
 	slots := slices.Clone(r.slots)
 	arrivals := maps.Clone(r.arrivals)
@@ -202,13 +211,13 @@ func (r *Ring) WithArrivals(epoch Epoch, arrived []Arrived) (*Ring, error) {
 	copied := make(map[PartitionID]bool)
 	for _, a := range arrived {
 		p := a.Slot.Partition
-		if int(p) >= len(slots) || a.Slot.Index < 0 || a.Slot.Index >= len(slots[p]) || a.Number == 0 {
+		if int(p) >= len(slots) || a.Slot.Index < 0 || a.Slot.Index > min(len(slots[p]), r.Replicas()-1) || a.Number == 0 {
 			return nil, fmt.Errorf("ring: nothing arrives at slot %d of partition %d by move %d", a.Slot.Index, p, a.Number)
 		}
 		if !copied[p] {
 			slots[p], copied[p] = slices.Clone(slots[p]), true
 		}
-		slots[p][a.Slot.Index] = a.Owner
+		slots[p] = Assign(slots[p], a.Slot.Index, a.Owner)
 		arrivals[a.Slot] = a.Number
 	}
 	next, err := r.WithSlots(epoch, slots)
@@ -238,6 +247,9 @@ func (r *Ring) Check() error {
 	if err := r.config.Validate(); err != nil {
 		return fmt.Errorf("ring: %w", err)
 	}
+	if r.raisedFrom < 0 || r.raisedFrom >= r.config.Replicas {
+		return fmt.Errorf("ring: %d replicas, raised from %d", r.config.Replicas, r.raisedFrom)
+	}
 	if r.slots == nil {
 		if r.epoch != (Epoch{}) || r.changed != nil {
 			return errors.New("ring: without owners, but with an epoch")
@@ -248,7 +260,7 @@ func (r *Ring) Check() error {
 		return fmt.Errorf("ring: owners of %d partitions, epochs of %d, instead of %d", len(r.slots), len(r.changed), r.config.Partitions)
 	}
 	for p, owners := range r.slots {
-		if len(owners) != r.config.Replicas {
+		if len(owners) < r.FirstReplicas() || len(owners) > r.config.Replicas {
 			return fmt.Errorf("ring: partition %d has %d slots instead of %d", p, len(owners), r.config.Replicas)
 		}
 		for i, id := range owners {
@@ -267,7 +279,7 @@ func (r *Ring) Check() error {
 		}
 	}
 	for s, number := range r.arrivals {
-		if int(s.Partition) >= len(r.slots) || s.Index < 0 || s.Index >= r.config.Replicas || number == 0 {
+		if int(s.Partition) >= len(r.slots) || s.Index < 0 || s.Index >= len(r.slots[s.Partition]) || number == 0 {
 			return fmt.Errorf("ring: slot %d of partition %d has an arrival by move %d", s.Index, s.Partition, number)
 		}
 	}

@@ -156,7 +156,7 @@ func (p *partition) saveActor(h *history, class int, isClean bool) {
 }
 
 func (p *partition) loadActors() error {
-	for class := 1; class <= p.x.classes(); class++ {
+	for class := 1; class <= p.x.classesStored(); class++ {
 		for _, h := range p.histories() {
 			if err := p.loadActor(h, class); err != nil {
 				return err

@@ -33,7 +33,7 @@ func (types bucketTypes) install(e Installed) {
 	}
 	for name, t := range e.BucketTypes {
 		types[name] = bucketType{
-			class: t.Class(), isCounter: t.Data.Kind == crdt.Counter, isStrict: t.Linearizable,
+			class: replica.ClassesOf(e.Ring).Of(t), isCounter: t.Data.Kind == crdt.Counter, isStrict: t.Linearizable,
 			lastWriteWins: t.LastWriteWins, feed: t.Feed, indexes: t.Indexes.Names(),
 			hasParts: t.Separator != "" && t.Data.Kind != crdt.None, separator: t.Separator,
 		}

@@ -6,8 +6,8 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// A member without a slot of a partition may hold a *copy*: the keys of bucket types with n=all, which are the highest
-// class. A copy is sent every write, and is compared with the owner of slot 0 as if it owned the slot after the last.
+// A member without a slot of a partition may hold a *copy*: the keys of bucket types with n=all, which are a class of
+// their own. A copy is sent every write, and is compared with the owner of slot 0 as if it owned the slot after the last.
 // It answers reads once it is complete. A copy gives no dots, and owners never conclude from its seen that a write was
 // deleted.
 

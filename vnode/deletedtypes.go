@@ -90,7 +90,7 @@ func (p *partition) clearType(m replica.ClearType) error {
 	// Without a cursor, each page would pass over the deletions of all earlier ones.
 	from := p.clearedUpTo
 	last, err := p.clearObjects(m.Name, from)
-	for slot := 0; slot < p.x.ring.Replicas() && last == nil && err == nil; slot++ {
+	for slot := 0; slot < slotsStored(p.x.ring) && last == nil && err == nil; slot++ {
 		last, err = p.clearHints(m.Name, slot, from)
 	}
 	if err != nil {

@@ -59,6 +59,9 @@ func (d *deliveries) has(a causal.Actor, slots int) bool {
 // mergedAtOwner returns the vector that the owner of a slot may add to its seen after it has stored all present hints.
 // The vector covers only writes that this fallback coordinated. Life is the owner's present life.
 func (p *partition) mergedAtOwner(slot int, life uint64) causal.Vector {
+	if slot >= p.x.ring.FirstReplicas() {
+		return nil // writes from before the slot was added have left no hints for it, so it learns of them in exchanges
+	}
 	var merged causal.Vector
 	for _, d := range p.asFallback.merged() {
 		earlier, wasTaken := p.delivered.takenBy[taken{slot, d.Actor}]
@@ -87,7 +90,7 @@ func (p *partition) noteDelivered(slot int, life uint64, context causal.Vector) 
 	}
 	p.asFallback.retire()
 	p.saveSeen()
-	for class := 1; class <= p.x.classes(); class++ {
+	for class := 1; class <= p.x.classesStored(); class++ {
 		p.batch.Set(p.asFallback.actorKey(p.id, class), actorRecord{clock: p.clock, startCount: p.x.config.StartCount}.encode())
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
 )
 
@@ -41,7 +42,11 @@ func TestDeprecatedMapsDescribeBucketTypes(t *testing.T) {
 		Counters: map[string]bool{"counters": true}, Strict: map[string]bool{"locks": true},
 		LastWriteWins: map[string]bool{"newest": true}, Feeds: map[string]replica.Feed{"locks": feed},
 	})
-	want.install(Installed{BucketTypes: map[string]replica.BucketType{
+	r, err := ring.New(ring.Config{Partitions: 8, Replicas: 3})
+	if err != nil {
+		t.Fatal(err)
+	}
+	want.install(Installed{Ring: r, BucketTypes: map[string]replica.BucketType{
 		"counters": {N: 2, Data: replica.DataType{Kind: crdt.Counter}},
 		"locks":    {N: 3, Linearizable: true, Feed: feed},
 		"newest":   {N: 3, Everywhere: true, LastWriteWins: true},

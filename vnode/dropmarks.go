@@ -12,13 +12,13 @@ const (
 	droppedActor causal.Actor = 0xffff_ffff_ffff_e000
 	// settledActor has the count that all owners are known to have reached.
 	settledActor causal.Actor = 0xffff_ffff_ffff_e100
-	// missableClass is the lowest class in which a majority leaves out an owner.
-	missableClass = 3
+	// missableOwners is the lowest number of owners of which a majority leaves one out.
+	missableOwners = 3
 )
 
 // markDrop notes that the open batch drops a page of keys.
 func (p *partition) markDrop(class int) {
-	if a := droppedActor | causal.Actor(class); class >= missableClass {
+	if a := droppedActor | causal.Actor(class); len(p.ownersOf(class)) >= missableOwners {
 		p.asOwner.addSeen(causal.Vector{{Actor: a, Counter: p.asOwner.seen.Get(a) + 1}})
 		p.saveSeen()
 	}
@@ -26,7 +26,7 @@ func (p *partition) markDrop(class int) {
 
 // unsettledDrops returns the entries of droppedActor that some owner may not have reached.
 func (p *partition) unsettledDrops() (marks causal.Vector) {
-	for class := causal.Actor(missableClass); int(class) <= p.x.ring.Replicas(); class++ {
+	for class := causal.Actor(1); int(class) <= p.x.classes().Count(); class++ {
 		if n := p.asOwner.seen.Get(droppedActor | class); n > p.asOwner.seen.Get(settledActor|class) {
 			marks = append(marks, causal.Entry{Actor: droppedActor | class, Counter: n})
 		}

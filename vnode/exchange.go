@@ -156,7 +156,7 @@ func (p *partition) scanHeads(m replica.ScanHeads) error {
 	answer := replica.ScanHeadsAnswer{Seen: p.asOwner.merged(), Done: true}
 	size := 0
 	if err := p.scanAfter(m.Started, m.After, func(k replica.Key, encoded []byte) bool {
-		if p.x.types[k.Type].class < m.Class {
+		if p.x.classes().Slots(p.x.types[k.Type].class) < m.Class {
 			return true
 		}
 		if len(answer.Keys) == m.Limit || size > p.x.config.AnswerBytes {

@@ -28,7 +28,7 @@ func newCluster(t *testing.T, owners ...ring.MemberID) *bench {
 
 // addType adds a bucket type to b.config.
 func (b *bench) addType(name string, class int) {
-	b.config.BucketTypes[name] = replica.BucketType{N: class}
+	b.config.BucketTypes[name] = replica.BucketType{N: class, Everywhere: class == replica.CopyClass(3)}
 }
 
 // newOwner returns the bench of the first of three owners.

@@ -19,14 +19,13 @@ func (p *partition) coordinateHint(m replica.Coordinate) error {
 	if err := p.x.checkTakesHints(); err != nil {
 		return err
 	}
-	class := m.Slots
-	if m.Everywhere {
-		class = p.x.copyClass()
+	class, err := p.classOfHint(m)
+	if err != nil {
+		return err
 	}
 	parts := make([]hintedPart, m.Write.Parts())
 	growth := 0
 	for i := range parts {
-		var err error
 		if parts[i], err = p.loadHintedPart(m.Slots, m.Part(i)); err != nil {
 			return err
 		}
@@ -61,6 +60,15 @@ func (p *partition) coordinateHint(m replica.Coordinate) error {
 		p.answerAfter(hintsKey(p.id, m.Write.Key), replica.Committed{})
 	}
 	return nil
+}
+
+// classOfHint returns the class of a write. The vnode need not know the bucket type, unless the partition waits for new slots:
+// the write then has fewer slots than its type.
+func (p *partition) classOfHint(m replica.Coordinate) (int, error) {
+	if len(p.x.ring.Owners(p.id)) < p.x.ring.Replicas() {
+		return p.x.types[m.Write.Key.Type].class, p.x.checkType(m.Write.Key.Type)
+	}
+	return p.x.classes().Of(replica.BucketType{N: m.Slots, Everywhere: m.Everywhere}), nil
 }
 
 // hintedPart is the write of one key at a fallback, with the hints that the key has so far.

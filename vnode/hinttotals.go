@@ -17,12 +17,21 @@ func newHintTotals(slots int) *hintTotals {
 	return &hintTotals{count: make([]int64, slots), bytes: make([]int64, slots)}
 }
 
+// add changes the totals of a slot, which may have been added since they were made.
+func (h *hintTotals) add(slot int, count, bytes int64) {
+	for len(h.count) <= slot {
+		h.count, h.bytes = append(h.count, 0), append(h.bytes, 0)
+	}
+	h.count[slot] += count
+	h.bytes[slot] += bytes
+}
+
 // hintTotals returns the totals, and loads them when they are first used.
 func (p *partition) hintTotals() (*hintTotals, error) {
 	if p.hints != nil {
 		return p.hints, nil
 	}
-	h := newHintTotals(p.x.ring.Replicas())
+	h := newHintTotals(p.x.ring.FirstReplicas())
 	encoded, found, err := p.get(partitionKey(p.id, recordHintTotals))
 	if found {
 		err = h.decode(encoded)
@@ -40,8 +49,7 @@ func (p *partition) countHints(slot, count, bytes int) error {
 	if err != nil {
 		return err
 	}
-	h.count[slot] += int64(count)
-	h.bytes[slot] += int64(bytes)
+	h.add(slot, int64(count), int64(bytes))
 	if p.x.hintBytes >= 0 {
 		p.x.hintBytes += int64(bytes)
 	}
@@ -110,13 +118,14 @@ func (h *hintTotals) encode() []byte {
 	return b
 }
 
+// decode reads a record into empty totals. The record has at least as many slots as they do.
 func (h *hintTotals) decode(record []byte) error {
-	if len(record) != 1+16*len(h.count) || record[0] != recordVersion {
+	slots := len(record) / 16
+	if len(record) != 1+16*slots || slots < len(h.count) || record[0] != recordVersion {
 		return fmt.Errorf("totals of hints of %d bytes: %w", len(record), causal.ErrMalformed)
 	}
-	for i := range h.count {
-		h.count[i] = int64(binary.BigEndian.Uint64(record[1+16*i:]))
-		h.bytes[i] = int64(binary.BigEndian.Uint64(record[9+16*i:]))
+	for i := range slots {
+		h.add(i, int64(binary.BigEndian.Uint64(record[1+16*i:])), int64(binary.BigEndian.Uint64(record[9+16*i:])))
 	}
 	return nil
 }

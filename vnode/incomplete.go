@@ -85,7 +85,7 @@ func (p *partition) hasEnoughSources() bool {
 // Comparisons from before the last change of owners don't count. A removed owner may count on the lost vote, and may have
 // got further votes since such a comparison.
 func (p *partition) hasAllVoters() bool {
-	for _, id := range p.ownersOf(p.strictOwners()) {
+	for _, id := range p.x.ring.FirstOwners(p.id, p.strictOwners()) {
 		_, isCompared := p.sources[id]
 		if id != p.x.config.Self && (!isCompared || p.peers[id].owners != p.x.ring.OwnersChanged(p.id)) {
 			return false
@@ -172,14 +172,12 @@ func Lose(b *storage.Batch, left storage.Reader, id ring.PartitionID, self ring.
 		b.Set(partitionKey(id, recordSparse), []byte{recordVersion})
 		b.Set(partitionKey(id, recordRoots), (&roots{isDoubted: true}).append(nil))
 	}
-	slots := agreed.Ring.Replicas()
-	hints := newHintTotals(slots)
+	hints := newHintTotals(agreed.Ring.FirstReplicas())
 	hasHints := false
-	for slot := range slots {
+	for slot := range slotsStored(agreed.Ring) {
 		lower, upper := storage.HintRange(uint32(id), uint8(slot))
 		if err := left.Scan(lower, upper, func(key, value []byte) bool {
-			hints.count[slot]++
-			hints.bytes[slot] += int64(len(key) + len(value))
+			hints.add(slot, 1, int64(len(key)+len(value)))
 			hasHints = true
 			return true
 		}); err != nil {

@@ -55,15 +55,14 @@ func (p *partition) forgetSeen(h *history) {
 	}
 	p.saveSeen()
 	// Otherwise the next start would add the dots in these records to seen again.
-	for class := 1; class <= p.x.classes(); class++ {
+	for class := 1; class <= p.x.classesStored(); class++ {
 		p.batch.Delete(h.actorKey(p.id, class))
 	}
 }
 
 // ownersOf returns the owners that hold the keys of a class.
 func (p *partition) ownersOf(class int) []ring.MemberID {
-	owners := p.x.ring.Owners(p.id)
-	return owners[:min(class, len(owners))]
+	return p.x.ring.FirstOwners(p.id, p.x.classes().Slots(class))
 }
 
 // haveAllSeen reports whether each other owner of the class has durably merged all writes that the given context
@@ -112,8 +111,19 @@ func (p *partition) isComparedSince(class int, o causal.Object) bool {
 	return true
 }
 
-// classes returns the number of classes. They are numbered from 1.
-func (x *Executor) classes() int { return x.copyClass() }
+// classes returns the classes of the cluster.
+func (x *Executor) classes() replica.Classes { return replica.ClassesOf(x.ring) }
 
-// copyClass returns the class of the bucket types with n=all. It is the highest class.
-func (x *Executor) copyClass() int { return replica.CopyClass(x.ring.Replicas()) }
+// copyClass returns the class of the bucket types with n=all.
+func (x *Executor) copyClass() int { return x.classes().Copies() }
+
+// slotsStored returns how many slots the records of a vnode may refer to. A recovery may have gone back to fewer replicas.
+func slotsStored(r *ring.Ring) int {
+	if r.Epoch().Generation > 1 {
+		return ring.ReplicasMax
+	}
+	return r.Replicas()
+}
+
+// classesStored is like slotsStored for classes, which are numbered from 1.
+func (x *Executor) classesStored() int { return slotsStored(x.ring) + 1 }

@@ -54,7 +54,7 @@ func TestBucketTypesAfterARecovery(t *testing.T) {
 	install := func(classes map[string]int) {
 		types := make(map[string]replica.BucketType)
 		for name, class := range classes {
-			types[name] = replica.BucketType{N: class}
+			types[name] = replica.BucketType{N: class, Everywhere: class == replica.CopyClass(3)}
 		}
 		b.step(vnode.Installed{Ring: testRing(t, b.owners), BucketTypes: types, HintBytesMax: 1 << 20})
 	}

@@ -126,7 +126,7 @@ func (p *partition) distrustTrees(mayLackVotes bool, detail string) {
 	}
 	p.x.cache.Clear() // it would hide from an exchange that a record is gone
 	// The entry of a lost record would hide that too. The next scan gives the deletions their entries again.
-	for class := 1; class <= p.x.classes(); class++ {
+	for class := 1; class <= p.x.classesStored(); class++ {
 		p.batch.DeleteRange(storage.TreeRange(uint32(p.id), uint8(class), 0, p.x.leaves()))
 	}
 	p.sparse.roots = roots{}

@@ -19,7 +19,7 @@ func (p *partition) closeTerms() {
 	if p.x.now.Before(p.closeTermsAt) {
 		return
 	}
-	for class := 1; class <= p.x.ring.Replicas(); class++ {
+	for class := 1; class <= p.x.classes().Count(); class++ {
 		ballot := causal.BallotsOf(p.toClose, class).Accepted
 		if ballot != 0 && p.raiseSeen(causal.Ballots{Promised: register.TermEnd(ballot)}, class) {
 			p.closeTermsAt = p.x.now.Add(p.x.config.OnceWindow / closingsPerWindow)
@@ -35,7 +35,10 @@ func (p *partition) noteMergedTerms() {
 		return
 	}
 	owners := p.x.ring.OwnersChanged(p.id)
-	for class := role.Slot + 1; class <= p.x.ring.Replicas(); class++ {
+	for class := 1; class <= p.x.classes().Count(); class++ {
+		if !p.x.classes().Holds(role.Slot, class) {
+			continue
+		}
 		closed := causal.BallotsOf(p.asOwner.merged(), class).Promised
 		for _, id := range p.ownersOf(class) {
 			other := p.peers[id]
@@ -66,8 +69,8 @@ func (p *partition) raiseSeen(b causal.Ballots, class int) bool {
 func (p *partition) strictOwners() int {
 	role, most := p.role(), 0
 	for _, t := range p.x.types {
-		if t.isStrict && role.IsOwner && t.class > role.Slot {
-			most = max(most, t.class)
+		if n := len(p.ownersOf(t.class)); t.isStrict && role.IsOwner && n > role.Slot {
+			most = max(most, n)
 		}
 	}
 	return most

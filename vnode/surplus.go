@@ -8,7 +8,7 @@ import (
 	"github.com/ringd/ringd/storage"
 )
 
-// Class n is held by slots 0 to n-1. So a member that had one slot of a partition and gets a slot with a higher number
+// A bucket type is held by slots 0 to n-1. So a member that had one slot of a partition and gets a slot with a higher number
 // may have keys that its new slot does not hold. These keys are its *surplus*. The member gives them to their owners
 // (package upkeep), and then has the vnode drop them.
 
@@ -17,7 +17,7 @@ import (
 func (p *partition) surplusTypes() []string {
 	role, types := p.role(), p.x.types
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(types)), func(name string) bool {
-		return !role.IsOwner || types[name].class > role.Slot
+		return !role.IsOwner || p.x.classes().Holds(role.Slot, types[name].class)
 	})
 }
 
@@ -59,13 +59,15 @@ func (p *partition) dropSurplus(m replica.DropSurplus) error {
 			p.batch.DeleteRange(r.Lower, r.Upper)
 		}
 	}
-	firstHeld := p.role().Slot + 1
-	for class := 1; class < firstHeld; class++ {
-		p.dropTree(class)
+	slot, classes := p.role().Slot, p.x.classes()
+	for class := 1; class <= classes.Count(); class++ {
+		if !classes.Holds(slot, class) {
+			p.dropTree(class)
+		}
 	}
 	p.counters = nil
 	// If seen covered the dropped writes, they would look deleted when a recovery returns the earlier slot.
-	seen := replica.SeenFrom(p.asOwner.merged(), firstHeld)
+	seen := classes.SeenAt(slot, p.asOwner.merged())
 	p.forgetSeen(&p.asOwner)
 	p.asOwner.addSeen(seen)
 	p.saveSeen()

@@ -45,7 +45,7 @@ func (x *Executor) readForCheck(engine storage.Reader, id ring.PartitionID) (map
 		objects[k], ok = o.Header(), keyErr == nil && err == nil && x.checkType(k.Type) == nil
 		return ok
 	})
-	for class := 1; class <= x.classes() && err == nil && ok; class++ {
+	for class := 1; class <= x.classesStored() && err == nil && ok; class++ {
 		lower, upper = storage.TreeRange(uint32(id), uint8(class), 0, x.leaves())
 		err = engine.Scan(lower, upper, func(key, record []byte) bool {
 			k, _, _, keyErr := storage.ParseTreeKey(key)

@@ -165,7 +165,7 @@ func (p *partition) stateOfUnknown(r *scanned) (class int, e entryState, err err
 	if o.Live() {
 		return replica.ClassOf(o.Siblings[0].Dot.Actor), liveEntry(o.Digest()), nil
 	}
-	for class := 1; class <= p.x.classes(); class++ {
+	for class := 1; class <= p.x.classesStored(); class++ {
 		if e.version, e.exists, err = p.entry(class, r.key); e.exists && err == nil || err != nil && !isCorrupt(err) {
 			return class, e, err
 		}

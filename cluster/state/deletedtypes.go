@@ -52,7 +52,7 @@ func (s *State) deleteBucketType(name string) error {
 		return err
 	}
 	const versionBits = 40 // a recovery may use a version again, but not a generation
-	deleted := replica.DeletedType{Number: uint64(s.Ring.Epoch().Generation)<<versionBits + s.Version, Class: t.Class()}
+	deleted := replica.DeletedType{Number: uint64(s.Ring.Epoch().Generation)<<versionBits + s.Version, Class: replica.ClassesOf(s.Ring).Of(t)}
 	for _, id := range slices.SortedFunc(maps.Keys(s.Members), ring.MemberID.Compare) {
 		if s.Members[id].Role == RoleStorage && s.Ring.HasOwners() {
 			deleted.Holders = append(deleted.Holders, id)

@@ -41,7 +41,7 @@ func TestGolden(t *testing.T) {
 	for name, v := range map[string]interface{ Encode() ([]byte, error) }{
 		"state":              full,
 		"state-moving":       moving,
-		"stage":              Command{Stage: &Stage{map[ring.MemberID]Change{memberID(2): {Join: true, Weight: 2, Zone: &zone}, memberID(3): {Leave: true}, memberID(4): {Remove: true}}}},
+		"stage":              Command{Stage: &Stage{Changes: map[ring.MemberID]Change{memberID(2): {Join: true, Weight: 2, Zone: &zone}, memberID(3): {Leave: true}, memberID(4): {Remove: true}}}},
 		"unstage":            Command{Unstage: &Unstage{}},
 		"commit-moves":       movesOf(moving, true, PlannedMove{Partition: 1, Slot: 2, From: memberID(3), To: memberID(4)}),
 		"finish-moves":       Command{FinishMoves: &FinishMoves{[]uint64{1, 7}}},

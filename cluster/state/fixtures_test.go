@@ -106,7 +106,7 @@ func ownedState(t testing.TB, n byte) *State {
 }
 
 func change(n byte, c Change) Command {
-	return Command{Stage: &Stage{map[ring.MemberID]Change{memberID(n): c}}}
+	return Command{Stage: &Stage{Changes: map[ring.MemberID]Change{memberID(n): c}}}
 }
 
 func movesOf(s *State, accept bool, moves ...PlannedMove) Command {

@@ -16,7 +16,8 @@ type FinishMoves struct {
 }
 
 // CancelMoves drops unfinished moves, so that their slots stay where they are. Two kinds of move remain: rebuilds,
-// whose slots have lost their former owner, and the moves that a rebuild depends on.
+// whose slots have lost their former owner, and the moves that a rebuild depends on. If slots were being added, some
+// partitions keep fewer than N owners until the next plan is committed.
 type CancelMoves struct{}
 
 // Active returns the moves that are under way: the first one of each partition.
@@ -40,7 +41,7 @@ func (s *State) Target() [][]ring.MemberID {
 	}
 	slots := s.owners()
 	for _, m := range s.Moves {
-		slots[m.Partition][m.Slot] = m.To
+		slots[m.Partition] = ring.Assign(slots[m.Partition], m.Slot, m.To)
 	}
 	return slots
 }
@@ -154,15 +155,16 @@ func (s *State) cancelMoves() error {
 func (s *State) movesWithoutCancelled() []replica.Move {
 	// keepBelow has, for a partition, the number below which all moves are kept.
 	keepBelow := make(map[ring.PartitionID]uint64)
+	isNeeded := func(m replica.Move) bool { return m.Rebuild && (!m.Adds || s.rebuilding(m)) }
 	for {
-		out := s.possible(func(m replica.Move) bool { return m.Rebuild || m.Number < keepBelow[m.Partition] })
+		out := s.possible(func(m replica.Move) bool { return isNeeded(m) || m.Number < keepBelow[m.Partition] })
 		kept := make(map[uint64]bool)
 		for _, m := range out {
 			kept[m.Number] = true
 		}
 		complete := true
 		for _, m := range s.Moves {
-			if m.Rebuild && !kept[m.Number] && m.Number > keepBelow[m.Partition] {
+			if isNeeded(m) && !kept[m.Number] && m.Number > keepBelow[m.Partition] {
 				keepBelow[m.Partition], complete = m.Number, false
 			}
 		}
@@ -184,13 +186,25 @@ func (s *State) possible(keep func(replica.Move) bool) []replica.Move {
 	at := s.owners()
 	var out []replica.Move
 	for _, m := range s.Moves {
-		owners := at[m.Partition]
-		if keep(m) && (s.rebuilding(m) || (owners[m.Slot] == m.From && !slices.Contains(owners, m.To))) {
-			owners[m.Slot] = m.To
+		if keep(m) && (s.rebuilding(m) || s.canBegin(m, at[m.Partition])) {
+			at[m.Partition] = ring.Assign(at[m.Partition], m.Slot, m.To)
 			out = append(out, m)
 		}
 	}
 	return out
+}
+
+// canBegin reports whether m can begin when its partition has the given owners.
+func (s *State) canBegin(m replica.Move, owners []ring.MemberID) bool {
+	switch {
+	case m.Adds && m.Rebuild:
+		return m.Slot < len(owners) && owners[m.Slot] == m.To
+	case slices.Contains(owners, m.To):
+		return false
+	case m.Adds:
+		return s.canAdd(m.Slot, owners) && owners[m.Slot-1] == m.From
+	}
+	return m.Slot < len(owners) && owners[m.Slot] == m.From
 }
 
 // checkMoves returns an error if an invariant of the moves does not hold.

@@ -34,6 +34,9 @@ type PlannedMove struct {
 func (s *State) Planned() (*State, error) {
 	next := s.clone()
 	next.applyStaged()
+	if err := next.raiseReplicas(); err != nil {
+		return nil, err
+	}
 	if !next.Ring.HasOwners() {
 		return next, nil
 	}
@@ -77,6 +80,9 @@ func (s *State) commitPlan(c CommitPlan) error {
 		return replica.Errorf(replica.KindPrecondition, "the partitions have owners: slots are not given again, but moved")
 	}
 	s.applyStaged()
+	if err := s.raiseReplicas(); err != nil {
+		return err
+	}
 	s.Revision++
 	if !s.Ring.HasOwners() {
 		return s.firstCommit(c)
@@ -118,19 +124,23 @@ func (s *State) addMoves(moves []PlannedMove) error {
 	target := s.Target()
 	for _, move := range moves {
 		p := int(move.Partition)
-		if p >= len(target) || move.Slot < 0 || move.Slot >= len(target[p]) || target[p][move.Slot] != move.From {
+		isNew := p < len(target) && move.From.IsZero() && s.canAdd(move.Slot, target[p])
+		if !isNew && (p >= len(target) || move.Slot < 0 || move.Slot >= len(target[p]) || target[p][move.Slot] != move.From) {
 			return replica.Errorf(replica.KindInvalid, "the plan moves slot %d of partition %d from %v, which does not own it", move.Slot, move.Partition, move.From)
 		}
 		if to, ok := s.Members[move.To]; !ok || !to.takesSlots() || slices.Contains(target[p], move.To) {
 			return replica.Errorf(replica.KindInvalid, "the plan moves slot %d of partition %d to %v, which can't take it", move.Slot, move.Partition, move.To)
 		}
-		target[p][move.Slot] = move.To
-		s.LastMove++
-		m := replica.Move{Number: s.LastMove, Partition: move.Partition, Slot: move.Slot, From: move.From, To: move.To}
+		m := replica.Move{Partition: move.Partition, Slot: move.Slot, From: move.From, To: move.To}
 		if s.Members[move.From].Gone {
 			m.Rebuild, m.Sources = true, replica.AllSources
 		}
-		s.Moves = append(s.Moves, m)
+		if isNew {
+			s.addSlot(move.Partition, target[p], move.To)
+		} else {
+			s.appendMove(m)
+		}
+		target[p] = ring.Assign(target[p], move.Slot, move.To)
 	}
 	for p, owners := range target {
 		for _, id := range owners {
@@ -140,6 +150,13 @@ func (s *State) addMoves(moves []PlannedMove) error {
 		}
 	}
 	return nil
+}
+
+// appendMove gives m the next number, and appends it to s.Moves.
+func (s *State) appendMove(m replica.Move) {
+	s.LastMove++
+	m.Number = s.LastMove
+	s.Moves = append(s.Moves, m)
 }
 
 // CheckOwners returns an error of KindUnavailable if the partitions have no owners yet, because no plan was

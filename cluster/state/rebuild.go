@@ -19,7 +19,7 @@ func (s *State) rebuilding(m replica.Move) bool {
 // for.
 func (s *State) checkSources(acceptDataLoss bool) error {
 	for i, m := range s.Moves {
-		if !m.Rebuild {
+		if !m.Rebuild || m.Adds && !s.rebuilding(m) {
 			continue
 		}
 		short := s.findShortage(m)
@@ -59,6 +59,7 @@ func (s *State) findShortage(m replica.Move) *shortage {
 	}
 	var out *shortage
 	for _, n := range s.classes() {
+		n = min(n, len(whole))
 		if complete := count(whole[:n]); n > m.Slot && complete < n-n/2 {
 			out = &shortage{n: n, complete: complete, sources: count(whole)}
 		}
@@ -79,6 +80,7 @@ func (e *shortage) error(s *State, m replica.Move) error {
 // true if the owner of slot i is in the set. A bucket type with n replicas uses only the first n slots.
 func (s *State) HaveMajorities(slots []bool) bool {
 	for _, n := range s.classes() {
+		n = min(n, len(slots))
 		if count(slots[:n]) <= n/2 {
 			return false
 		}

@@ -68,7 +68,7 @@ func (s *State) Recover(by ring.MemberID, at time.Time) (*State, error) {
 	if len(next.Moves) == 0 {
 		next.MovesTotal = 0
 	}
-	next.Staged = nil
+	next.Staged, next.StagedReplicas = nil, 0
 	next.Version++
 	next.Revision++
 	next.LastMove += lostMovesMax

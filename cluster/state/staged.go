@@ -28,6 +28,8 @@ type Change struct {
 // Stage adds changes to those that the next commit carries out.
 type Stage struct {
 	Changes map[ring.MemberID]Change `json:"changes"`
+	// Replicas, if not 0, is the number of replicas that the cluster is to keep.
+	Replicas int `json:"replicas,omitempty"`
 }
 
 // Unstage drops all staged changes.
@@ -35,10 +37,14 @@ type Unstage struct{}
 
 // stage stages the changes of all members in c, or returns an error.
 func (s *State) stage(c Stage) error {
-	if len(c.Changes) == 0 {
+	if c.Replicas != 0 {
+		if err := s.stageReplicas(c.Replicas); err != nil {
+			return err
+		}
+	} else if len(c.Changes) == 0 {
 		return replica.Invalid("changes", "there are none")
 	}
-	if s.Staged == nil {
+	if s.Staged == nil && len(c.Changes) > 0 {
 		s.Staged = make(map[ring.MemberID]Change)
 	}
 	for _, id := range slices.SortedFunc(maps.Keys(c.Changes), ring.MemberID.Compare) {
@@ -92,10 +98,10 @@ func (c Change) with(m Member, more Change) (Change, error) {
 }
 
 func (s *State) unstage() error {
-	if len(s.Staged) == 0 {
+	if !s.HasStaged() {
 		return replica.Errorf(replica.KindPrecondition, "nothing is staged")
 	}
-	s.Staged = nil
+	s.Staged, s.StagedReplicas = nil, 0
 	s.Revision++
 	return nil
 }

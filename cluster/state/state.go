@@ -38,6 +38,8 @@ type State struct {
 	GossipKeys GossipKeys `json:"gossip_keys,omitzero"`
 	// Staged has the changes that the next commit carries out, by member.
 	Staged map[ring.MemberID]Change `json:"staged,omitempty"`
+	// StagedReplicas is the number of replicas to which the next commit raises the cluster, or 0.
+	StagedReplicas int `json:"staged_replicas,omitempty"`
 	// Revision grows with every change that can lead to a different plan, except changes of the ring, which the ring's
 	// epoch counts. A commit names the revision that its plan was made from.
 	Revision uint64 `json:"revision,omitempty"`

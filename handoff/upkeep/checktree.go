@@ -46,7 +46,7 @@ func (m *Machine) checkRecords(c CheckTree, question replica.CheckTree, report T
 // checkSums checks the sums of the trees against their entries: one class after the other, some leaves at a
 // time.
 func (m *Machine) checkSums(c CheckTree, class int, from uint32, report TreeReport) {
-	if class > replica.CopyClass(m.ring().Replicas()) {
+	if class > replica.ClassesOf(m.ring()).Count() {
 		c.Then(report, nil)
 		return
 	}

@@ -117,8 +117,8 @@ func (m *Machine) compare(c Compare) {
 	x := handoff.NewExchange(handoff.ExchangeConfig{
 		Partition: pair.Partition, Self: m.config.Self, Peer: pair.Peer,
 		SelfSlot: slotOf(agreed.Ring, pair.Partition, m.config.Self), PeerSlot: slotOf(agreed.Ring, pair.Partition, pair.Peer),
-		Replicas: agreed.Ring.Replicas(), Leaves: m.leaves(),
-		BucketType: c.BucketType, Class: agreed.BucketTypes[c.BucketType].Class(), Whole: !agreed.Has(state.CapabilityShed),
+		Replicas: agreed.Ring.Replicas(), FirstReplicas: agreed.Ring.FirstReplicas(), Leaves: m.leaves(),
+		BucketType: c.BucketType, Class: replica.ClassesOf(agreed.Ring).Of(agreed.BucketTypes[c.BucketType]), Whole: !agreed.Has(state.CapabilityShed),
 		SecondLook: secondLook, Sending: m.config.Sending,
 	})
 	m.compares.underway[pair.Partition] = true

@@ -65,13 +65,11 @@ func (m *Machine) startRestores() {
 }
 
 func (m *Machine) restore(r record, at *restore) {
-	owners := m.ring().Owners(r.partition)
 	t, newRestore := m.agreed().BucketTypes[r.key.Type], handoff.NewRestore
 	if t.Linearizable {
 		newRestore = handoff.NewStrictRestore
 	}
-	n := min(t.N, len(owners))
-	m.transfer(r.partition, newRestore(m.config.Self, r.partition, r.key, owners[:n]), func(err error) {
+	m.transfer(r.partition, newRestore(m.config.Self, r.partition, r.key, m.ring().FirstOwners(r.partition, t.N)), func(err error) {
 		if at.running = false; err != nil {
 			at.due = m.now.Add(m.config.Pace.Restore)
 			return

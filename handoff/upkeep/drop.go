@@ -14,10 +14,10 @@ import (
 // NewDrop returns the op that drops a bucket in partition p. The bucket's type must exist in agreed.
 func NewDrop(c Config, agreed *state.State, p ring.PartitionID, bucket replica.Key, up func(ring.MemberID) bool) *handoff.Drop {
 	return handoff.NewDrop(handoff.DropConfig{
-		Type: bucket.Type, Bucket: bucket.Bucket, Owners: agreed.Ring.Owners(p)[:agreed.BucketTypes[bucket.Type].N],
+		Type: bucket.Type, Bucket: bucket.Bucket, Owners: agreed.Ring.FirstOwners(p, agreed.BucketTypes[bucket.Type].N),
 		Up: func(id ring.MemberID) bool { return id == c.Self || up(id) },
 		Exchange: handoff.ExchangeConfig{
-			Partition: p, Replicas: agreed.Ring.Replicas(), Leaves: c.leaves(agreed.Ring), Sending: c.Sending,
+			Partition: p, Replicas: agreed.Ring.Replicas(), FirstReplicas: agreed.Ring.FirstReplicas(), Leaves: c.leaves(agreed.Ring), Sending: c.Sending,
 			SecondLook: c.SecondLook / 10, // somebody waits, and under load each partition has several such pauses
 		},
 	})

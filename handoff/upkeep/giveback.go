@@ -62,7 +62,7 @@ func (m *Machine) giveToOwners(p ring.PartitionID, data formerData, then func(en
 		then(false)
 		return
 	}
-	has := make([]bool, m.ring().Replicas())
+	has := make([]bool, len(m.ring().Owners(p)))
 	var slots []int
 	for slot := range has {
 		if slot < cmp.Or(data.upToN, len(has)) {
@@ -72,7 +72,7 @@ func (m *Machine) giveToOwners(p ring.PartitionID, data formerData, then func(en
 		}
 	}
 	each(1, slots, func(slot int, done func()) {
-		owner := m.ring().Owners(p)[slot]
+		owner := m.ownerFor(ring.Slot{Partition: p, Index: slot})
 		ask(m, owner, p, replica.Status{}, func(a replica.StatusAnswer, ok bool) {
 			if !ok {
 				done()
@@ -112,7 +112,8 @@ func (m *Machine) giveTo(p ring.PartitionID, r *returned, slot int, owner ring.M
 	}
 	x := handoff.NewExchange(handoff.ExchangeConfig{
 		Partition: p, Self: m.config.Self, Peer: owner, SelfSlot: formerSlot, PeerSlot: slot, Former: true, Receipt: m.former.receipts[p],
-		Replicas: m.ring().Replicas(), Leaves: m.leaves(), Whole: !m.agreed().Has(state.CapabilityShed), Sending: m.config.Sending,
+		Replicas: m.ring().Replicas(), FirstReplicas: m.ring().FirstReplicas(), Leaves: m.leaves(),
+		Whole: !m.agreed().Has(state.CapabilityShed), Sending: m.config.Sending,
 	})
 	// This exchange does not count toward the limit of transfers, because the data may be nowhere else.
 	m.do(Transfer{Partition: p, Op: x}, func(d Done) { then(d.Err == nil && x.Agreed()) })

@@ -334,6 +334,7 @@ func configOf[C any](op handoff.Op) string {
 func (h *harness) wantExchange(x *handoff.Exchange, c handoff.ExchangeConfig) {
 	h.t.Helper()
 	c.Self, c.Replicas, c.Leaves, c.Sending = self, 3, replica.Leaves(partitionsInTests), h.machine.config.Sending
+	c.FirstReplicas = c.Replicas
 	h.want("the exchange", configOf[handoff.ExchangeConfig](x), configOf[handoff.ExchangeConfig](handoff.NewExchange(c)))
 }
 

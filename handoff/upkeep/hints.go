@@ -70,7 +70,7 @@ func (m *Machine) startDeliveries() {
 		slot := h.ready[0]
 		h.ready = h.ready[1:]
 		delete(h.isReady, slot)
-		if owner := m.ring().Owners(slot.Partition)[slot.Index]; !h.delivering[slot] && m.reaches(owner) {
+		if owner := m.ownerFor(slot); !h.delivering[slot] && m.reaches(owner) {
 			m.deliver(slot, owner)
 		}
 	}
@@ -89,7 +89,7 @@ func (m *Machine) recount(p ring.PartitionID, then func([]ring.Slot)) {
 		}
 		var found []ring.Slot
 		for index, n := range a.Count {
-			if n > 0 && index < m.ring().Replicas() {
+			if n > 0 {
 				found = append(found, ring.Slot{Partition: p, Index: index})
 			}
 		}

@@ -113,10 +113,10 @@ func TestHintsGoToTheOwnerOfTheirSlot(t *testing.T) {
 // The slots of one partition are served independently of each other.
 func TestHintsOfAllSlotsAreDelivered(t *testing.T) {
 	h := newQuiet(t, othersOwn)
-	h.keepHints(5, 1, 1, 1, 1) // the ring has no fourth slot
+	h.keepHints(5, 1, 1, 1, 1) // a recovery has taken the fourth slot back
 	h.hold = is[Transfer]
 	h.pass(time.Second)
-	h.want("deliveries", len(h.held), 3)
+	h.want("deliveries", len(h.held), 4)
 }
 
 // A slot waits for its delivery once, however often its hints are counted while there is no room for a transfer.

@@ -22,9 +22,20 @@ func ForVnodes(agreed *state.State, self ring.MemberID) vnode.Installed {
 func Classes(agreed *state.State) map[string]int {
 	classes := make(map[string]int, len(agreed.BucketTypes))
 	for name, t := range agreed.BucketTypes {
-		classes[name] = t.Class()
+		classes[name] = replica.ClassesOf(agreed.Ring).Of(t)
 	}
 	return classes
+}
+
+// Holders returns what handoff.VerifyConfig.Types has to say for partition p.
+func Holders(agreed *state.State, p ring.PartitionID) map[string]int {
+	holders := make(map[string]int, len(agreed.BucketTypes))
+	for name, t := range agreed.BucketTypes {
+		if holders[name] = len(agreed.Ring.FirstOwners(p, t.N)); t.Everywhere {
+			holders[name]++
+		}
+	}
+	return holders
 }
 
 // movesByPartition returns the moves that can be carried out now. There is at most one for each partition.

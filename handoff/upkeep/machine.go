@@ -114,6 +114,9 @@ type Ask struct {
 type Transfer struct {
 	Partition ring.PartitionID
 	Op        handoff.Op
+	// Epoch is that of the ring which Op was made for. Its messages have to carry it, even if the member has a newer ring by
+	// now. Zero stands for the member's ring.
+	Epoch ring.Epoch
 }
 
 // Propose is an action: propose a command to the raft log, and wait until it is decided.
@@ -192,6 +195,16 @@ func (m *Machine) agreed() *state.State { return m.look.State }
 
 func (m *Machine) ring() *ring.Ring { return m.look.State.Ring }
 
+// ownerFor returns the member that takes the data for a slot. If a recovery has gone back to a ring without the slot, that is
+// the first owner, which holds all keys.
+func (m *Machine) ownerFor(s ring.Slot) ring.MemberID {
+	owners := m.ring().Owners(s.Partition)
+	if s.Index >= len(owners) {
+		return owners[0]
+	}
+	return owners[s.Index]
+}
+
 // reaches reports whether a member can be reached, this one included.
 func (m *Machine) reaches(id ring.MemberID) bool { return id == m.config.Self || m.look.Up(id) }
 
@@ -230,7 +243,7 @@ func (m *Machine) hasRoom() bool {
 // that there is room for it.
 func (m *Machine) transfer(p ring.PartitionID, op handoff.Op, then func(error)) {
 	m.transfers++
-	m.do(Transfer{Partition: p, Op: op}, func(d Done) {
+	m.do(Transfer{Partition: p, Op: op, Epoch: m.ring().Epoch()}, func(d Done) {
 		m.transfers--
 		then(d.Err)
 	})

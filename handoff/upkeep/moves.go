@@ -2,6 +2,7 @@ package upkeep
 
 import (
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
@@ -84,7 +85,13 @@ func missesMoves(before, after *state.State) bool {
 // workOnMoves begins the moves that this member has to carry out: moves of its slots to other members, and rebuilds in
 // which it is the new owner.
 func (m *Machine) workOnMoves() {
-	for _, move := range m.agreed().Active() {
+	active, rebuilds := m.agreed().Active(), make(map[ring.MemberID]int)
+	for _, move := range active {
+		if move.Rebuild {
+			rebuilds[move.To]++
+		}
+	}
+	for _, move := range active {
 		if m.moves.working[move.Number] || m.moves.finished[move.Number] || m.now.Before(m.moves.retryAt[move.Number]) {
 			continue
 		}
@@ -92,11 +99,21 @@ func (m *Machine) workOnMoves() {
 		case move.Rebuild && move.To == m.config.Self:
 			m.moves.working[move.Number] = true
 			m.rebuild(move)
-		case !move.Rebuild && move.From == m.config.Self && m.reaches(move.To) && m.hasRoom():
+		case !move.Rebuild && move.From == m.config.Self && m.reaches(move.To) && m.hasRoom() && !m.delaysAddition(move, rebuilds):
 			m.moves.working[move.Number] = true
 			m.handOver(move)
 		}
 	}
+}
+
+// delaysAddition reports whether a new slot has to wait. It enlarges the quorums before its owner has caught up, so the
+// partition needs its other owners, and the catching up must not queue behind many others. Rebuilds counts by new owner.
+func (m *Machine) delaysAddition(move replica.Move, rebuilds map[ring.MemberID]int) bool {
+	if _, wasTried := m.moves.retryAt[move.Number]; !move.Adds || wasTried { // an earlier attempt may have left this member fenced
+		return false
+	}
+	return max(rebuilds[move.From], rebuilds[move.To]) >= m.agreed().Settings.TransferConcurrency ||
+		slices.ContainsFunc(m.ring().Owners(move.Partition), func(id ring.MemberID) bool { return !m.reaches(id) })
 }
 
 // endWork notes that the work on a move has ended. If the move is not finished, it is tried again later.
@@ -112,7 +129,7 @@ func (m *Machine) endWork(number uint64, finished bool) {
 // handOver sends the data of a slot to its new owner.
 func (m *Machine) handOver(move replica.Move) {
 	op := handoff.NewMove(handoff.MoveConfig{
-		Move: move, Replicas: m.ring().Replicas(), Leaves: m.leaves(),
+		Move: move, Replicas: m.ring().Replicas(), FirstReplicas: m.ring().FirstReplicas(), Leaves: m.leaves(),
 		Whole: !m.agreed().Has(state.CapabilityShed), Sending: m.config.Sending,
 		Transfers: m.agreed().Settings.TransferConcurrency, IsFast: m.moves.isFast[move.To],
 	})

@@ -65,7 +65,7 @@ func (k *keeper) askSelf(ctx context.Context, p ring.PartitionID, m replica.Mess
 
 // transfer carries out an upkeep.Transfer, and logs how it ended.
 func (k *keeper) transfer(ctx context.Context, t upkeep.Transfer) error {
-	failure := k.transfers.run(ctx, t.Partition, t.Op)
+	failure := k.transfers.runAt(ctx, t.Epoch, t.Partition, t.Op)
 	k.count(t.Op, failure)
 	restore, _ := t.Op.(*handoff.Restore)
 	exchange, _ := t.Op.(*handoff.Exchange)

@@ -25,7 +25,7 @@ func (m *Member) DropBucket(ctx context.Context, p ring.PartitionID, bucket repl
 	if err != nil {
 		return err
 	}
-	if failure := k.transfers.run(ctx, p, upkeep.NewDrop(k.config, agreed, p, bucket, k.coord.Up)); failure != nil {
+	if failure := k.transfers.runAt(ctx, agreed.Ring.Epoch(), p, upkeep.NewDrop(k.config, agreed, p, bucket, k.coord.Up)); failure != nil {
 		return failure
 	}
 	return nil

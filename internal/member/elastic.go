@@ -68,6 +68,9 @@ func nextElastic(s *state.State, self ring.MemberID, want state.Change) (elastic
 			others = append(others, s.Members[id].Name)
 		}
 	}
+	if s.StagedReplicas != 0 {
+		others = append(others, "the number of replicas")
+	}
 	if len(others) > 0 {
 		slices.Sort(others)
 		return elasticWait, fmt.Sprintf("a person has staged changes of %s: ringctl commit, or ringctl abort", strings.Join(others, ", "))

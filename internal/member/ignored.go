@@ -14,7 +14,11 @@ import (
 // from them.
 func (a *access) warnOfIgnoredSettings() {
 	agreed, log := a.node.State(), a.config.Logger
-	if r := agreed.Ring; a.config.asksForOtherShape(ring.Config{Partitions: r.Partitions(), Replicas: r.Replicas()}) {
+	r := agreed.Ring
+	differs := func(replicas int) bool {
+		return a.config.asksForOtherShape(ring.Config{Partitions: r.Partitions(), Replicas: replicas})
+	}
+	if differs(r.Replicas()) && differs(r.FirstReplicas()) {
 		event.RingFlagsIgnored.Report(log, "partitions", r.Partitions(), "replicas", r.Replicas())
 	}
 	switch accounts := agreed.AccountSet(); {

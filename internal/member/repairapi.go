@@ -159,7 +159,7 @@ func (m *Member) Verify(ctx context.Context, what api.RepairScope, list bool, re
 			copies = m.coord.fallbacks(agreed, p, agreed.Ring.Replicas())
 		}
 		v := handoff.NewVerify(handoff.VerifyConfig{
-			Partition: p, Owners: agreed.Ring.Owners(p), Copies: copies, Types: upkeep.Classes(agreed), BucketType: what.BucketType,
+			Partition: p, Owners: agreed.Ring.Owners(p), Copies: copies, Types: upkeep.Holders(agreed, p), BucketType: what.BucketType,
 			Whole: !agreed.Has(state.CapabilityShed), SecondLook: handoff.SecondLook, DifferencesMax: most,
 		})
 		rerr := k.transfers.run(ctx, p, v)

@@ -138,7 +138,7 @@ func (s *salvage) partition(ctx context.Context, p ring.PartitionID) {
 		}
 		return f.Err == nil
 	}
-	if err := pages(ctx, s.store, p, agreed.Ring.Replicas(), sound, func(items []replica.Item) bool {
+	if err := pages(ctx, s.store, p, ring.ReplicasMax, sound, func(items []replica.Item) bool {
 		s.page(ctx, p, items)
 		return true
 	}); err != nil {
@@ -183,7 +183,7 @@ func (s *salvage) page(ctx context.Context, p ring.PartitionID, items []replica.
 		var owners sync.WaitGroup
 		var mu sync.Mutex
 		left := make(map[int]bool) // indexes in of
-		for slot := range n {
+		for slot := range s.coord.node.State().Ring.FirstOwners(p, n) {
 			owners.Go(func() {
 				for _, i := range s.give(ctx, p, slot, of) {
 					mu.Lock()
@@ -208,7 +208,8 @@ func (s *salvage) page(ctx context.Context, p ring.PartitionID, items []replica.
 func (s *salvage) give(ctx context.Context, p ring.PartitionID, slot int, items []replica.Item) []int {
 	var last *replica.Error
 	for range salvageTries {
-		owner := s.coord.node.State().Ring.Owners(p)[slot]
+		owners := s.coord.node.State().Ring.FirstOwners(p, slot+1)
+		owner := owners[len(owners)-1] // of the slot, unless a recovery has just taken that away
 		if owner != s.coord.self && !s.coord.Up(owner) {
 			break
 		}

@@ -122,12 +122,13 @@ func (s *services) ReachesMajority(bucketType string, p ring.PartitionID) bool {
 	if n == 0 || !agreed.Ring.HasOwners() { // a member with a newer state has passed the call on
 		return false
 	}
-	for _, id := range agreed.Ring.Owners(p)[:n] {
+	owners := agreed.Ring.FirstOwners(p, n)
+	for _, id := range owners {
 		if s.isUp(id) {
 			up++
 		}
 	}
-	return up >= replica.Quorum.Resolve(n)
+	return up >= replica.Quorum.Resolve(len(owners))
 }
 
 // Call implements api.Backend.

@@ -1,6 +1,7 @@
 package member
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -76,6 +77,11 @@ func (t *transfers) Take(now time.Time, bytes int) time.Duration {
 
 // run runs an op until it has finished or ctx ends.
 func (t *transfers) run(ctx context.Context, p ring.PartitionID, op handoff.Op) *replica.Error {
+	return t.runAt(ctx, ring.Epoch{}, p, op)
+}
+
+// runAt is run for an op that was made for the ring of an epoch. Zero stands for the present ring.
+func (t *transfers) runAt(ctx context.Context, epoch ring.Epoch, p ring.PartitionID, op handoff.Op) *replica.Error {
 	tr := &transfer{op: op, began: clock.Now()}
 	t.mu.Lock()
 	t.mu.running[tr] = struct{}{}
@@ -86,7 +92,7 @@ func (t *transfers) run(ctx context.Context, p ring.PartitionID, op handoff.Op) 
 		t.mu.Unlock()
 	}()
 
-	epoch := t.coord.node.State().Ring.Epoch()
+	epoch = cmp.Or(epoch, t.coord.node.State().Ring.Epoch())
 	events := make(chan replica.Event, eventsMax)
 	gone := make(chan struct{})
 	defer close(gone)

@@ -123,7 +123,7 @@ func (s *feedSink) Send(ctx context.Context, b feed.Batch) error {
 func (s *feedSink) changeTo(c replica.Change) *ringdv1.KeyChange {
 	seen := causal.Context{Seen: c.Object.Context}
 	if s.bucketType.Linearizable {
-		seen = register.ContextOf(c.Object, s.bucketType.N)
+		seen = register.ContextFor(c.Object)
 	}
 	out := &ringdv1.KeyChange{Bucket: []byte(c.Key.Bucket), Key: []byte(c.Key.Key), Context: s.core.seal(c.Key, seen)}
 	switch visible := s.core.visible(c.Key, c.Object); {

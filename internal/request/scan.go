@@ -8,7 +8,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/quorum"
@@ -50,7 +49,8 @@ type scanPage struct {
 	core       *Core
 	bucketType replica.BucketType
 	partition  ring.PartitionID
-	owners     int   // how many owners are asked
+	owners     int // how many owners are asked
+	majority   int
 	now        int64 // in Unix milliseconds
 
 	records []*ringdv1.Record
@@ -74,29 +74,25 @@ func (c *Core) newScanPage(ctx context.Context, r *ringdv1.ScanRequest) (*scanPa
 	if page.bucketType, err = c.member.BucketType(ctx, name); err != nil {
 		return nil, err
 	}
-	page.owners = page.ownersUp(agreed)
-	return page, nil
-}
-
-func (p *scanPage) ownersUp(agreed *state.State) int {
-	alive, up := p.core.member.Alive(), 0
-	for slot, owner := range agreed.Ring.Owners(p.partition) {
-		if slot < p.bucketType.N && alive[owner] {
-			up++
+	owners, alive := agreed.Ring.FirstOwners(page.partition, page.bucketType.N), c.member.Alive()
+	for _, owner := range owners {
+		if alive[owner] {
+			page.owners++
 		}
 	}
-	return up
+	page.majority = replica.Quorum.Resolve(len(owners))
+	return page, nil
 }
 
 // askOwners reads from all owners that are up or, if that fails, from a majority. A majority alone could miss a write
 // that was acknowledged with w=1, or by one owner and a fallback. A majority has every write to a strict key.
 func askOwners[T any](p *scanPage, read func(replica.Options) (T, error)) (T, error) {
-	if majority := replica.Quorum.Resolve(p.bucketType.N); p.owners > majority && !p.bucketType.Linearizable {
+	if p.owners > p.majority && !p.bucketType.Linearizable {
 		found, err := read(replica.Options{R: replica.Count(p.owners), Sloppy: replica.Off, Timeout: everyOwnerWithin})
 		if err == nil {
 			return found, nil
 		}
-		p.owners = majority
+		p.owners = p.majority
 	}
 	return read(ownersMajority)
 }

@@ -169,7 +169,7 @@ func (w *walk) complete(ctx context.Context, entries []ordered.Entry) ([]foundKe
 		if e.MustRead {
 			unread = append(unread, f)
 		} else if w.query.Type.Linearizable {
-			f.Context = register.ContextOf(e.Object, w.query.Type.N)
+			f.Context = register.ContextFor(e.Object)
 		}
 	}
 	errs := make([]error, len(unread))

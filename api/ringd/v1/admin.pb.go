@@ -543,9 +543,13 @@ type StatusResponse struct {
 	UptimeSeconds  uint64 `protobuf:"varint,13,opt,name=uptime_seconds,json=uptimeSeconds,proto3" json:"uptime_seconds,omitempty"`
 	Moves          *Moves `protobuf:"bytes,14,opt,name=moves,proto3" json:"moves,omitempty"`
 	// staged has the changes that wait for a commit.
-	Staged        []*MemberChange `protobuf:"bytes,15,rep,name=staged,proto3" json:"staged,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Staged []*MemberChange `protobuf:"bytes,15,rep,name=staged,proto3" json:"staged,omitempty"`
+	// staged_replicas is the number of replicas that waits for a commit, or 0.
+	StagedReplicas uint32 `protobuf:"varint,16,opt,name=staged_replicas,json=stagedReplicas,proto3" json:"staged_replicas,omitempty"`
+	// short_partitions is how many partitions have fewer owners than replicas says, because that number was raised.
+	ShortPartitions uint32 `protobuf:"varint,17,opt,name=short_partitions,json=shortPartitions,proto3" json:"short_partitions,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *StatusResponse) Reset() {
@@ -683,6 +687,20 @@ func (x *StatusResponse) GetStaged() []*MemberChange {
 	return nil
 }
 
+func (x *StatusResponse) GetStagedReplicas() uint32 {
+	if x != nil {
+		return x.StagedReplicas
+	}
+	return 0
+}
+
+func (x *StatusResponse) GetShortPartitions() uint32 {
+	if x != nil {
+		return x.ShortPartitions
+	}
+	return 0
+}
+
 type RingRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// partition or key selects one partition. If neither is set, the response has all.
@@ -749,8 +767,10 @@ type RingResponse struct {
 	Separators map[string]string `protobuf:"bytes,7,rep,name=separators,proto3" json:"separators,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// last_type_deletion changes whenever a bucket type is deleted. A client then has to forget what it knows of the types.
 	LastTypeDeletion uint64 `protobuf:"varint,8,opt,name=last_type_deletion,json=lastTypeDeletion,proto3" json:"last_type_deletion,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// short_partitions is as in StatusResponse.
+	ShortPartitions uint32 `protobuf:"varint,9,opt,name=short_partitions,json=shortPartitions,proto3" json:"short_partitions,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *RingResponse) Reset() {
@@ -835,6 +855,13 @@ func (x *RingResponse) GetSeparators() map[string]string {
 func (x *RingResponse) GetLastTypeDeletion() uint64 {
 	if x != nil {
 		return x.LastTypeDeletion
+	}
+	return 0
+}
+
+func (x *RingResponse) GetShortPartitions() uint32 {
+	if x != nil {
+		return x.ShortPartitions
 	}
 	return 0
 }
@@ -2370,7 +2397,7 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\rvnodes_failed\x18\x04 \x01(\rR\fvnodesFailed\x12\x1f\n" +
 	"\vstore_bytes\x18\x05 \x01(\x04R\n" +
 	"storeBytes\"\x0f\n" +
-	"\rStatusRequest\"\x9b\x04\n" +
+	"\rStatusRequest\"\xef\x04\n" +
 	"\x0eStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12$\n" +
@@ -2391,12 +2418,14 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\x0fstart_committed\x18\f \x01(\bR\x0estartCommitted\x12%\n" +
 	"\x0euptime_seconds\x18\r \x01(\x04R\ruptimeSeconds\x12%\n" +
 	"\x05moves\x18\x0e \x01(\v2\x0f.ringd.v1.MovesR\x05moves\x12.\n" +
-	"\x06staged\x18\x0f \x03(\v2\x16.ringd.v1.MemberChangeR\x06staged\"_\n" +
+	"\x06staged\x18\x0f \x03(\v2\x16.ringd.v1.MemberChangeR\x06staged\x12'\n" +
+	"\x0fstaged_replicas\x18\x10 \x01(\rR\x0estagedReplicas\x12)\n" +
+	"\x10short_partitions\x18\x11 \x01(\rR\x0fshortPartitions\"_\n" +
 	"\vRingRequest\x12!\n" +
 	"\tpartition\x18\x01 \x01(\rH\x00R\tpartition\x88\x01\x01\x12\x1f\n" +
 	"\x03key\x18\x02 \x01(\v2\r.ringd.v1.KeyR\x03keyB\f\n" +
 	"\n" +
-	"_partition\"\xef\x03\n" +
+	"_partition\"\x9a\x04\n" +
 	"\fRingResponse\x12%\n" +
 	"\x05epoch\x18\x01 \x01(\v2\x0f.ringd.v1.EpochR\x05epoch\x12\x1e\n" +
 	"\n" +
@@ -2409,7 +2438,8 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\n" +
 	"separators\x18\a \x03(\v2&.ringd.v1.RingResponse.SeparatorsEntryR\n" +
 	"separators\x12,\n" +
-	"\x12last_type_deletion\x18\b \x01(\x04R\x10lastTypeDeletion\x1aQ\n" +
+	"\x12last_type_deletion\x18\b \x01(\x04R\x10lastTypeDeletion\x12)\n" +
+	"\x10short_partitions\x18\t \x01(\rR\x0fshortPartitions\x1aQ\n" +
 	"\tPartition\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x16\n" +
 	"\x06owners\x18\x02 \x03(\rR\x06owners\x12\x1c\n" +

@@ -201,8 +201,10 @@ func (x *MemberChange) GetZone() string {
 }
 
 type StageChangeRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Changes       []*MemberChange        `protobuf:"bytes,1,rep,name=changes,proto3" json:"changes,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Changes []*MemberChange        `protobuf:"bytes,1,rep,name=changes,proto3" json:"changes,omitempty"`
+	// replicas, if not 0, stages a higher number of replicas for the cluster. The present number takes that back.
+	Replicas      uint32 `protobuf:"varint,2,opt,name=replicas,proto3" json:"replicas,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -244,12 +246,21 @@ func (x *StageChangeRequest) GetChanges() []*MemberChange {
 	return nil
 }
 
+func (x *StageChangeRequest) GetReplicas() uint32 {
+	if x != nil {
+		return x.Replicas
+	}
+	return 0
+}
+
 type StageChangeResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// staged has all staged changes, sorted by the names of the members.
-	Staged        []*MemberChange `protobuf:"bytes,1,rep,name=staged,proto3" json:"staged,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Staged []*MemberChange `protobuf:"bytes,1,rep,name=staged,proto3" json:"staged,omitempty"`
+	// staged_replicas is the number of replicas that is staged, or 0.
+	StagedReplicas uint32 `protobuf:"varint,2,opt,name=staged_replicas,json=stagedReplicas,proto3" json:"staged_replicas,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *StageChangeResponse) Reset() {
@@ -287,6 +298,13 @@ func (x *StageChangeResponse) GetStaged() []*MemberChange {
 		return x.Staged
 	}
 	return nil
+}
+
+func (x *StageChangeResponse) GetStagedReplicas() uint32 {
+	if x != nil {
+		return x.StagedReplicas
+	}
+	return 0
 }
 
 type AbortRequest struct {
@@ -591,7 +609,13 @@ type PlanResponse struct {
 	// accept_data_loss.
 	DataLoss string `protobuf:"bytes,12,opt,name=data_loss,json=dataLoss,proto3" json:"data_loss,omitempty"`
 	// warnings are sentences for an operator to read before the commit.
-	Warnings      []string `protobuf:"bytes,13,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	Warnings []string `protobuf:"bytes,13,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// staged_replicas is the number of replicas to which the commit raises the cluster, or 0.
+	StagedReplicas uint32 `protobuf:"varint,14,opt,name=staged_replicas,json=stagedReplicas,proto3" json:"staged_replicas,omitempty"`
+	// widened_types has the bucket types whose n is raised with it.
+	WidenedTypes []string `protobuf:"bytes,15,rep,name=widened_types,json=widenedTypes,proto3" json:"widened_types,omitempty"`
+	// new_slots is how many of the moves add a slot.
+	NewSlots      uint32 `protobuf:"varint,16,opt,name=new_slots,json=newSlots,proto3" json:"new_slots,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -715,6 +739,27 @@ func (x *PlanResponse) GetWarnings() []string {
 		return x.Warnings
 	}
 	return nil
+}
+
+func (x *PlanResponse) GetStagedReplicas() uint32 {
+	if x != nil {
+		return x.StagedReplicas
+	}
+	return 0
+}
+
+func (x *PlanResponse) GetWidenedTypes() []string {
+	if x != nil {
+		return x.WidenedTypes
+	}
+	return nil
+}
+
+func (x *PlanResponse) GetNewSlots() uint32 {
+	if x != nil {
+		return x.NewSlots
+	}
+	return 0
 }
 
 type CommitRequest struct {
@@ -913,7 +958,9 @@ type Move struct {
 	From string `protobuf:"bytes,4,opt,name=from,proto3" json:"from,omitempty"`
 	To   string `protobuf:"bytes,5,opt,name=to,proto3" json:"to,omitempty"`
 	// rebuild says that from is gone for good, and that the data comes from the other owners.
-	Rebuild       bool `protobuf:"varint,6,opt,name=rebuild,proto3" json:"rebuild,omitempty"`
+	Rebuild bool `protobuf:"varint,6,opt,name=rebuild,proto3" json:"rebuild,omitempty"`
+	// adds says that the slot is new, and that from keeps its own. With rebuild, the new owner catches up with the others.
+	Adds          bool `protobuf:"varint,7,opt,name=adds,proto3" json:"adds,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -986,6 +1033,13 @@ func (x *Move) GetTo() string {
 func (x *Move) GetRebuild() bool {
 	if x != nil {
 		return x.Rebuild
+	}
+	return false
+}
+
+func (x *Move) GetAdds() bool {
+	if x != nil {
+		return x.Adds
 	}
 	return false
 }
@@ -1140,11 +1194,13 @@ const file_ringd_v1_membership_proto_rawDesc = "" +
 	"\n" +
 	"\x06REMOVE\x10\x03B\t\n" +
 	"\a_weightB\a\n" +
-	"\x05_zone\"F\n" +
+	"\x05_zone\"b\n" +
 	"\x12StageChangeRequest\x120\n" +
-	"\achanges\x18\x01 \x03(\v2\x16.ringd.v1.MemberChangeR\achanges\"E\n" +
+	"\achanges\x18\x01 \x03(\v2\x16.ringd.v1.MemberChangeR\achanges\x12\x1a\n" +
+	"\breplicas\x18\x02 \x01(\rR\breplicas\"n\n" +
 	"\x13StageChangeResponse\x12.\n" +
-	"\x06staged\x18\x01 \x03(\v2\x16.ringd.v1.MemberChangeR\x06staged\"\x0e\n" +
+	"\x06staged\x18\x01 \x03(\v2\x16.ringd.v1.MemberChangeR\x06staged\x12'\n" +
+	"\x0fstaged_replicas\x18\x02 \x01(\rR\x0estagedReplicas\"\x0e\n" +
 	"\fAbortRequest\"\x0f\n" +
 	"\rAbortResponse\"\x0f\n" +
 	"\rCancelRequest\"B\n" +
@@ -1154,7 +1210,7 @@ const file_ringd_v1_membership_proto_rawDesc = "" +
 	"\x13RemoveMemberRequest\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\"\x16\n" +
 	"\x14RemoveMemberResponse\"\r\n" +
-	"\vPlanRequest\"\xe3\x05\n" +
+	"\vPlanRequest\"\xce\x06\n" +
 	"\fPlanResponse\x12%\n" +
 	"\x05epoch\x18\x01 \x01(\v2\x0f.ringd.v1.EpochR\x05epoch\x12.\n" +
 	"\x04rows\x18\x02 \x03(\v2\x1a.ringd.v1.PlanResponse.RowR\x04rows\x12\x14\n" +
@@ -1170,7 +1226,10 @@ const file_ringd_v1_membership_proto_rawDesc = "" +
 	"\n" +
 	"zones_next\x18\v \x01(\rR\tzonesNext\x12\x1b\n" +
 	"\tdata_loss\x18\f \x01(\tR\bdataLoss\x12\x1a\n" +
-	"\bwarnings\x18\r \x03(\tR\bwarnings\x1a\xc2\x02\n" +
+	"\bwarnings\x18\r \x03(\tR\bwarnings\x12'\n" +
+	"\x0fstaged_replicas\x18\x0e \x01(\rR\x0estagedReplicas\x12#\n" +
+	"\rwidened_types\x18\x0f \x03(\tR\fwidenedTypes\x12\x1b\n" +
+	"\tnew_slots\x18\x10 \x01(\rR\bnewSlots\x1a\xc2\x02\n" +
 	"\x03Row\x12\x1b\n" +
 	"\tmember_id\x18\x01 \x01(\tR\bmemberId\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1b\n" +
@@ -1198,14 +1257,15 @@ const file_ringd_v1_membership_proto_rawDesc = "" +
 	"\x05Moves\x12\x14\n" +
 	"\x05total\x18\x01 \x01(\rR\x05total\x12\x12\n" +
 	"\x04done\x18\x02 \x01(\rR\x04done\x12&\n" +
-	"\x06active\x18\x03 \x03(\v2\x0e.ringd.v1.MoveR\x06active\"\x8e\x01\n" +
+	"\x06active\x18\x03 \x03(\v2\x0e.ringd.v1.MoveR\x06active\"\xa2\x01\n" +
 	"\x04Move\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x1c\n" +
 	"\tpartition\x18\x02 \x01(\rR\tpartition\x12\x12\n" +
 	"\x04slot\x18\x03 \x01(\rR\x04slot\x12\x12\n" +
 	"\x04from\x18\x04 \x01(\tR\x04from\x12\x0e\n" +
 	"\x02to\x18\x05 \x01(\tR\x02to\x12\x18\n" +
-	"\arebuild\x18\x06 \x01(\bR\arebuildB-Z+github.com/ringd/ringd/api/ringd/v1;ringdv1b\x06proto3"
+	"\arebuild\x18\x06 \x01(\bR\arebuild\x12\x12\n" +
+	"\x04adds\x18\a \x01(\bR\x04addsB-Z+github.com/ringd/ringd/api/ringd/v1;ringdv1b\x06proto3"
 
 var (
 	file_ringd_v1_membership_proto_rawDescOnce sync.Once

@@ -107,6 +107,8 @@ func whyStalled(f facts, m replica.Move) string {
 	parties := []ring.MemberID{m.From, m.To}
 	if m.Rebuild {
 		parties = f.State.Ring.Owners(m.Partition)
+	} else if m.Adds {
+		parties = append(parties, f.State.Ring.Owners(m.Partition)...)
 	}
 	if i := slices.IndexFunc(parties, func(id ring.MemberID) bool { return !f.Reaches(id) }); i >= 0 {
 		return f.State.Members[parties[i]].Name + " can't be reached"

@@ -23,7 +23,7 @@ func clusterFamilies() []*Family {
 			plain("slots_owned", "Slots that this member owns.",
 				slotsOwned),
 			plain("staged_changes", "Changes of members that wait for a commit.",
-				func(s *scrape) int { return len(s.State.Staged) }),
+				func(s *scrape) int { return len(s.State.Staged) + min(1, s.State.StagedReplicas) }),
 			plain("wire_version", "Highest version of the protocol between members that this member speaks.",
 				func(s *scrape) uint32 { return s.State.Members[s.Self].WireVersion }),
 		),

@@ -54,7 +54,8 @@ func (r *Reading) Copies() Copies {
 		return c
 	}
 	if len(r.State.Moves) == 0 && len(r.Unreachable()) == 0 { // as usual: no need to look at each slot
-		return Copies{All: r.State.Ring.Partitions()}
+		short := r.State.Ring.Short()
+		return Copies{All: r.State.Ring.Partitions() - short, Majority: short}
 	}
 	up := map[ring.MemberID]bool{r.Self: true}
 	for _, p := range r.Peers {
@@ -74,7 +75,7 @@ func (r *Reading) Copies() Copies {
 			}
 		}
 		switch {
-		case n == len(owners):
+		case n == r.State.Ring.Replicas():
 			c.All++
 		case 2*n > len(owners):
 			c.Majority++

@@ -164,6 +164,7 @@ var callers = []Plant{
 			File: "cluster/state/rebuild.go",
 			Old: `func (s *State) HaveMajorities(slots []bool) bool {
 	for _, n := range s.classes() {
+		n = min(n, len(slots))
 		if count(slots[:n]) <= n/2 {
 			return false
 		}

@@ -39,7 +39,7 @@ var drops = []Plant{
 		Mistake: "a member confirms the deletion of a bucket type, and still has hints of it",
 		Edits: []Edit{{
 			File: "vnode/deletedtypes.go",
-			Old:  "slot < p.x.ring.Replicas()",
+			Old:  "slot < slotsStored(p.x.ring)",
 			New:  "false",
 		}},
 		Simulated: &Simulated{Indexes: true, Violations: append([]string{"has work left"}, backAfterDrop...)},

@@ -45,6 +45,9 @@ func newAgreedLog(w *world) (*agreedLog, error) {
 		BucketTypes: map[string]replica.BucketType{t.Name: t, counting.Name: counting, everywhere.Name: everywhere},
 		Settings:    w.limits.settings,
 	}
+	if w.config.Workloads == ManyMembers {
+		delete(first.BucketTypes, everywhere.Name)
+	}
 	for _, k := range w.strictKeys {
 		first.BucketTypes[k.key.Type] = replica.NewStrictBucketType(k.key.Type, k.n)
 	}
@@ -78,6 +81,7 @@ func (l *agreedLog) apply(c state.Command) error {
 // install makes a state the agreed one. Members hear of it a little later.
 func (l *agreedLog) install(next *state.State) {
 	moved, isRecovery := next.Ring != l.state.Ring, !next.SharesLog(l.state)
+	l.w.noteAdded(l.state.Ring, next.Ring)
 	l.state = next
 	for i := range next.Ring.Partitions() {
 		p := ring.PartitionID(i)

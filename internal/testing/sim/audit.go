@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"math/bits"
 	"time"
 
 	"github.com/ringd/ringd/causal"
@@ -40,8 +41,8 @@ func (w *world) auditMoved() {
 	}
 }
 
-// audit reads key i from all owners, using the ring of a random member. It checks every pair of answers as if it
-// were a majority read. A client's read sees only one pair, so it would rarely hit the wrong one.
+// audit reads key i from all owners, using the ring of a random member. It checks the answers of every majority as if
+// they were a read. A client's read sees only one majority, so it would rarely hit the wrong one.
 func (w *world) audit(i int) {
 	serving := w.serving()
 	if len(serving) == 0 {
@@ -66,39 +67,35 @@ func (w *world) audit(i int) {
 		})
 	}
 	w.after(auditWithin, func() {
-		for n, a := range owners {
-			for _, b := range owners[n+1:] {
-				first, ok := answers[a]
-				second, both := answers[b]
-				if ok && both {
-					w.reach("two owners audited")
-					w.check.majorityRead(k, valuesOf(w.together(k, a, b, first, second)), began)
+		for chosen := range uint(1) << len(owners) {
+			var majority []quorum.Candidate
+			for slot, id := range owners {
+				if _, ok := answers[id]; ok && chosen>>slot&1 == 1 {
+					majority = append(majority, quorum.Candidate{ID: id, Up: true})
 				}
+			}
+			if n := len(majority); n == bits.OnesCount(chosen) && n == replica.Quorum.Resolve(len(owners)) {
+				w.reach("a majority audited")
+				w.check.majorityRead(k, valuesOf(w.together(k, majority, answers)), began)
 			}
 		}
 	})
 }
 
-// together returns the result of a read that gets these answers from the owners a and b.
-func (w *world) together(k string, a, b ring.MemberID, first, second replica.ReadAnswer) causal.Object {
+// together returns the result of a read that gets the answers of the given owners.
+func (w *world) together(k string, owners []quorum.Candidate, answers map[ring.MemberID]replica.ReadAnswer) causal.Object {
 	get := quorum.NewGet(quorum.View{
-		Owners:   []quorum.Candidate{{ID: a, Up: true}, {ID: b, Up: true}},
-		Quorums:  replica.Quorums{R: 2, PR: 2},
-		Deadline: w.now.Add(time.Minute),
+		Owners: owners, Quorums: replica.Quorums{R: len(owners), PR: len(owners)}, Deadline: w.now.Add(time.Minute),
 	}, key(k))
 	fx := get.Step(w.now, replica.Begin{})
 	for len(fx.Sends) > 0 && fx.Result == nil {
 		s := fx.Sends[0]
 		rest := fx.Sends[1:]
-		answer := first
-		if s.To == b {
-			answer = second
-		}
-		fx = get.Step(w.now, replica.Answer{Seq: s.Seq, Message: answer})
+		fx = get.Step(w.now, replica.Answer{Seq: s.Seq, Message: answers[s.To]})
 		fx.Sends = append(rest, fx.Sends...)
 	}
 	if fx.Result == nil || fx.Result.Err != nil {
-		w.check.violateKey(k, "two answers are no read: %+v", fx.Result)
+		w.check.violateKey(k, "the answers of a majority are no read: %+v", fx.Result)
 		return causal.Object{}
 	}
 	return fx.Result.Object
@@ -126,7 +123,7 @@ func (w *world) search(i int) {
 			continue
 		}
 		sound := true
-		err := vnode.Find(m.disk, p, w.config.Replicas, func(f vnode.Found) bool {
+		err := vnode.Find(m.disk, p, w.replicasMax(), func(f vnode.Found) bool {
 			if f.Err != nil {
 				sound = false
 			}

@@ -28,6 +28,8 @@ import (
 //   - After the final repair, all owners of a key store the same bytes, also once tombstones are reaped. Their hash
 //     trees match their data.
 //
+// With another number of replicas than three, "two owners" stands for a majority.
+//
 // If a run destroys a member's data, only values that two replicas acknowledged have to survive.
 type checker struct {
 	w *world

@@ -102,10 +102,7 @@ func (c *client) next() {
 	op.options = c.options()
 	op.kind = c.choose(op)
 	op.write.Options = op.options
-	var err error
-	if op.quorums, err = replica.Resolve(replica.NewBucketType(bucketType, c.w.config.Replicas), op.options); err != nil {
-		panic(err)
-	}
+	op.quorums = c.w.quorumsOf(op.options)
 	c.w.check.operations++
 	if !c.openContext(op) {
 		c.finished(op, "refused")
@@ -126,7 +123,7 @@ func (c *client) options() replica.Options {
 	case 0:
 		o.Sloppy = replica.Off
 	case 1:
-		o.R, o.W, o.PR, o.PW = replica.Unset, replica.Unset, 2, 2
+		o.R, o.W, o.PR, o.PW = replica.Unset, replica.Unset, replica.Quorum, replica.Quorum
 	}
 	if rng.IntN(8) == 0 {
 		o.RepairBlocking = replica.On

@@ -54,15 +54,16 @@ func (s *scratch) soon(do func()) { s.w.after(s.w.upTo(scratchPause), do) }
 // create creates the type as soon as its name is free.
 func (s *scratch) create() {
 	w := s.w
-	s.of = replica.NewBucketType(s.of.Name, w.config.Replicas)
+	s.of = replica.NewBucketType(s.of.Name, w.replicasMax())
 	if s.of.Indexes = w.drawIndexes(); w.chance(30) {
 		s.of.N = 2
 	}
-	if len(w.agreed.state.HoldersOfDeleted(s.of.Name)) > 0 {
+	of, isPossible := w.withPresentN(s.of)
+	if !isPossible || len(w.agreed.state.HoldersOfDeleted(s.of.Name)) > 0 {
 		s.soon(s.create)
 		return
 	}
-	if err := w.agreed.apply(state.Command{CreateBucketType: new(s.of)}); err != nil {
+	if err := w.agreed.apply(state.Command{CreateBucketType: &of}); err != nil {
 		w.check.violate("bucket type %s is refused: %v", s.of.Name, err)
 	}
 	if len(s.acknowledged) > 0 {

@@ -99,7 +99,8 @@ func (w *world) drawFaults() {
 	if w.rng.IntN(100) < losesDiskChance {
 		w.faults.kinds = append(w.faults.kinds, losesDisk[w.rng.IntN(len(losesDisk))])
 	}
-	if w.rng.IntN(100) < recoveryChance {
+	// A recovery may go back to a single replica, which does not survive a lost disk.
+	if w.rng.IntN(100) < recoveryChance && (w.config.Replicas > 1 || !w.loses()) {
 		w.faults.kinds = append(w.faults.kinds, FaultRecovery)
 	}
 	w.drawStrictFaults()
@@ -124,11 +125,7 @@ func (w *world) scheduleFaults() {
 			times = 1
 		}
 		for range times {
-			w.after(w.upTo(faultsWithin), func() {
-				if !w.healed {
-					w.strike(f)
-				}
-			})
+			w.after(w.upTo(faultsWithin), func() { w.strikeUnlessHealed(f) })
 		}
 	}
 }
@@ -151,6 +148,11 @@ func (w *world) close(number int) {
 // strike injects fault f at a random running member.
 func (w *world) strike(f Fault) {
 	up := w.where(func(m *member) bool { return m.up })
+	if w.config.Workloads == ManyMembers { // most members own none of the busy keys
+		s := w.agreed.state
+		p := s.Partition(key(keyName(w.rng.IntN(w.config.Keys))))
+		up = slices.DeleteFunc(up, func(m *member) bool { return !s.Ring.IsOwner(p, w.replicas(), m.id) })
+	}
 	if len(up) == 0 {
 		return
 	}

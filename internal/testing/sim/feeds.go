@@ -28,7 +28,9 @@ type feeds struct {
 	records []record
 }
 
-func (w *world) hasFeeds() bool { return w.config.Workloads == WithFeeds }
+func (w *world) hasFeeds() bool {
+	return w.config.Workloads == WithFeeds || w.config.Workloads == WithRaise && w.config.Seed%3 == 1
+}
 
 // drawFeeds chooses the retention and the ledgers of the run, and limits that its readers reach.
 func (w *world) drawFeeds() {

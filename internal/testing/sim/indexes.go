@@ -21,7 +21,9 @@ const (
 	termsUsed  = 5
 )
 
-func (w *world) hasIndexes() bool { return w.config.Workloads == WithIndexes }
+func (w *world) hasIndexes() bool {
+	return w.config.Workloads == WithIndexes || w.config.Workloads == WithRaise && w.config.Seed%3 == 2
+}
 
 // withTerm returns a value that has a term. Half of these values have the text too, and are so long that they are stored apart.
 func (w *world) withTerm(text []byte) []byte {

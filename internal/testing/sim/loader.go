@@ -55,10 +55,7 @@ func (w *world) drawBundle() (keys []string) {
 // load sends one bundle to some owner. It is not tried again.
 func (w *world) load(keys []string) {
 	options, ifAbsent, began := (&client{w: w}).options(), w.chance(50), w.now
-	quorums, err := replica.Resolve(replica.NewBucketType(bucketType, w.config.Replicas), options)
-	if err != nil {
-		panic(err)
-	}
+	quorums := w.quorumsOf(options)
 	ops, writes := make([]*operation, len(keys)), make([]replica.Write, len(keys))
 	for i, k := range keys {
 		id := w.newRequestID()

@@ -59,7 +59,7 @@ func (m *member) readStrictAsRange(k replica.Key, deadline time.Time, done func(
 			m.readStrict(k, deadline, done)
 		default:
 			m.reach("range: strict key listed")
-			done(quorum.Result{Object: e.Object, Context: register.ContextOf(e.Object, q.Type.N)})
+			done(quorum.Result{Object: e.Object, Context: register.ContextFor(e.Object)})
 		}
 	})
 }

@@ -49,15 +49,16 @@ func (w *world) checkDropped(m *member, p ring.PartitionID, prefix []byte) {
 				continue
 			}
 			w.reach("value dropped that owners have")
-			least := n/2 + 1
+			// A slot may just have been added, whose owner is still catching up.
+			least := min(len(agreed.Ring.FirstOwners(p, n)), len(m.state.Ring.FirstOwners(p, n)))/2 + 1
 			if !owned {
 				least = 1 // m has a copy for n=all, or the data of a move that was cancelled
 			}
-			has := m.othersStoring(agreed.Ring.Owners(p)[:n], p, k, s.Value)
+			has := m.othersStoring(agreed.Ring.FirstOwners(p, n), p, k, s.Value)
 			if known := m.state.Ring; known.Epoch().Generation < agreed.Ring.Epoch().Generation {
 				// A recovery may have gone back to earlier owners, and m has not heard of it. The result is the same
 				// as if m had dropped its data just before the recovery.
-				has = max(has, m.othersStoring(known.Owners(p)[:n], p, k, s.Value))
+				has = max(has, m.othersStoring(known.FirstOwners(p, n), p, k, s.Value))
 			}
 			if has < least {
 				w.check.violateKey(k.Key, "%s drops %q of type %s, which %d of %d owners have", m.name, s.Value, k.Type, has, n)
@@ -70,7 +71,7 @@ func (w *world) checkDropped(m *member, p ring.PartitionID, prefix []byte) {
 func (w *world) owedTo(k replica.Key, s causal.Sibling) int {
 	v := string(s.Value)
 	if w.check.owed[v] && !w.check.replaced[v] {
-		return w.config.Replicas
+		return w.replicasMax()
 	}
 	for _, t := range w.tables {
 		for _, r := range t.rows {

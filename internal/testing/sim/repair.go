@@ -29,7 +29,7 @@ func (m *member) askVnode(p ring.PartitionID, fallback bool, q replica.Message, 
 
 // reap has the member's vnode of p visit its tombstones after the key of ask. Only feeds retain more than a page of them.
 func (m *member) reap(p ring.PartitionID, ask replica.Reap) {
-	if !m.state.Ring.IsOwner(p, m.w.config.Replicas, m.id) {
+	if !m.state.Ring.IsOwner(p, m.w.replicasMax(), m.id) {
 		return
 	}
 	m.askVnode(p, false, ask, func(a replica.Message) {
@@ -145,7 +145,10 @@ func (w *world) converge() {
 func (w *world) deliverAll() {
 	for _, m := range w.serving() {
 		for p := range w.config.Partitions {
-			for slot := range w.config.Replicas {
+			if w.config.Workloads == ManyMembers && !m.hasHints(ring.PartitionID(p)) {
+				continue // empty deliveries would take most of the run's time
+			}
+			for slot := range w.replicasMax() {
 				d := handoff.NewDelivery(m.id, ring.PartitionID(p), slot, m.state.Ring.Owners(ring.PartitionID(p))[slot], w.limits.sending)
 				m.transfer(ring.PartitionID(p), d, func(err *replica.Error) {
 					if err != nil {
@@ -204,7 +207,7 @@ func (w *world) forget() {
 func (w *world) checkTrees() {
 	for _, m := range w.serving() {
 		for p := range w.config.Partitions {
-			if !m.state.Ring.IsOwner(ring.PartitionID(p), w.config.Replicas, m.id) {
+			if !m.state.Ring.IsOwner(ring.PartitionID(p), w.replicasMax(), m.id) {
 				continue
 			}
 			ask := func(q replica.Message) {
@@ -219,7 +222,7 @@ func (w *world) checkTrees() {
 				w.drain()
 			}
 			ask(replica.CheckTree{Limit: 1000})
-			for class := 1; class <= w.config.Replicas+1; class++ {
+			for class := 1; class <= w.replicasMax()+1; class++ {
 				ask(replica.CheckSums{Class: class, Range: replica.LeafRange{To: leaves}})
 			}
 		}

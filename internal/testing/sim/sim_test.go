@@ -21,7 +21,7 @@ var (
 	runs    = flag.Int("sim.runs", 40, "number of simulated runs, besides the seeds that found something once")
 	seed    = flag.Uint64("sim.seed", 1, "seed of the first run; each run's is one more; 0 draws it")
 	workers = flag.Int("sim.workers", 1, "runs side by side")
-	only    = flag.String("sim.workloads", "all", "all, strict (only strict keys: much faster), others (no strict keys), feeds (with change feeds), ranges (with listings in key order) or indexes (with queries and drops)")
+	only    = flag.String("sim.workloads", "all", "all, strict (only strict keys: much faster), others (no strict keys), feeds (with change feeds), ranges (with listings in key order), indexes (with queries and drops), raise (with more and more replicas) or many (300 members)")
 	history = flag.String("sim.history", "", "file for the history of the first run that fails, or of the only one")
 )
 
@@ -43,7 +43,7 @@ var (
 		"crash with unsynced batches", "deletion forgotten", "exchange that failed", "exchange that sent objects",
 		"hedged read", "hint stored", "hints delivered", "large read", "message lost", "move cut short",
 		"moves agreed on", "new actor", "proposal agreed on, and its answer lost", "read repair", "retry", "siblings read",
-		"slot handed over", "stale ring refused", "majority read", "topology: join", "topology: leave", "two owners audited",
+		"slot handed over", "stale ring refused", "majority read", "topology: join", "topology: leave", "a majority audited",
 		"batch of elements written", "bucket type changed", "expired value swept", "table listed by a slow reader",
 		"write to a large key handed over", "write with n=1", "write with n=2", "write with n=all",
 		"versions: key known to be new", "versions: stored without a read", "versions: answered with a digest", "versions: table dropped",
@@ -98,7 +98,12 @@ var indexesWanted = []string{
 	"query: answered", "query: match confirmed by a read", "query: match refuted by a read", "drop: bucket dropped", "drop: name of a deleted type used again",
 }
 
-// feedsEvery says which of the seeds of all workloads also get a run with change feeds, one with ranges, and one with indexes.
+// raiseWanted is the same for a raise of the number of replicas.
+var raiseWanted = []string{
+	"raise: from 1 owners to 2", "raise: from 2 owners to 3", "raise: from 3 owners to 4", "raise: from 4 owners to 5", "raise: resumed",
+}
+
+// feedsEvery says which of the seeds of all workloads also get a run with change feeds, with ranges, with indexes, and with a raise.
 const feedsEvery = 10
 
 // wantedStates returns the states that so many runs have to get into.
@@ -115,7 +120,11 @@ func wantedStates(workloads sim.Workloads, runs int) []string {
 	}
 	switch workloads {
 	case sim.AllWorkloads:
-		soon, later = slices.Concat(soon, feedsWantedSoon), slices.Concat(later, feedsWanted, rangesWanted, indexesWanted)
+		soon, later = slices.Concat(soon, feedsWantedSoon), slices.Concat(later, feedsWanted, rangesWanted, indexesWanted, raiseWanted)
+	case sim.WithRaise:
+		soon, later = raiseWanted, nil
+	case sim.ManyMembers:
+		return nil
 	case sim.WithIndexes:
 		soon, later = indexesWanted, nil
 	case sim.WithRanges:
@@ -139,6 +148,8 @@ func chosenWorkloads(t *testing.T) sim.Workloads {
 		switch {
 		case p.Simulated.Strict:
 			return sim.OnlyStrict
+		case p.Simulated.Raise:
+			return sim.WithRaise
 		case p.Simulated.Indexes:
 			return sim.WithIndexes
 		case p.Simulated.Ranges:
@@ -149,8 +160,8 @@ func chosenWorkloads(t *testing.T) sim.Workloads {
 		return sim.WithoutStrict
 	}
 	workloads := sim.Workloads(*only)
-	if !slices.Contains([]sim.Workloads{sim.AllWorkloads, sim.OnlyStrict, sim.WithoutStrict, sim.WithFeeds, sim.WithRanges, sim.WithIndexes}, workloads) {
-		t.Fatalf("-sim.workloads is %q: use all, strict, others, feeds, ranges or indexes", *only)
+	if !slices.Contains([]sim.Workloads{sim.AllWorkloads, sim.OnlyStrict, sim.WithoutStrict, sim.WithFeeds, sim.WithRanges, sim.WithIndexes, sim.WithRaise, sim.ManyMembers}, workloads) {
+		t.Fatalf("-sim.workloads is %q: use all, strict, others, feeds, ranges, indexes, raise or many", *only)
 	}
 	return workloads
 }
@@ -189,6 +200,7 @@ func TestRuns(t *testing.T) {
 		configs = append(configs, sim.DefaultConfig(first+i, workloads))
 		if workloads == sim.AllWorkloads && i%feedsEvery == feedsEvery-1 {
 			configs = append(configs, sim.DefaultConfig(first+i, sim.WithFeeds), sim.DefaultConfig(first+i, sim.WithRanges), sim.DefaultConfig(first+i, sim.WithIndexes))
+			configs = append(configs, sim.DefaultConfig(first+i/feedsEvery, sim.WithRaise)) // its seed chooses the replicas
 		}
 	}
 	out := outcome{reached: make(map[string]int), in: make(map[string]int)}

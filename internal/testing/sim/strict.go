@@ -23,7 +23,7 @@ const (
 type strictKey struct {
 	w   *world
 	key replica.Key
-	n   int
+	n   int // at the beginning, which is also the class
 	// calls is the history of the key, in the order in which the calls began.
 	calls []*call
 	// proposals has, for each ballot, the state that was proposed with it.
@@ -48,7 +48,8 @@ func (w *world) drawStrictKeys() {
 		least = 2 // one replica does not survive a lost disk
 	}
 	most := w.config.Replicas
-	for i, n := range [lastingStrictKeys]int{most, most, 3, least + w.rng.IntN(most-least)} {
+	for i, n := range [lastingStrictKeys]int{most, most, 3, least + w.rng.IntN(max(1, most-least))} {
+		n = min(n, most)
 		w.addStrictKey(replica.Key{Type: fmt.Sprint("strict", n), Bucket: bucket, Key: fmt.Sprint("s", i)}, n)
 	}
 }
@@ -97,10 +98,15 @@ func (k *strictKey) partition() ring.PartitionID { return k.w.agreed.state.Parti
 // owners returns the owners of the key in the agreed ring.
 func (k *strictKey) owners() []*member {
 	var owners []*member
-	for _, id := range k.w.agreed.state.Ring.Owners(k.partition())[:k.n] {
+	for _, id := range k.ownersIn(k.w.agreed.state.Ring) {
 		owners = append(owners, k.w.byID[id])
 	}
 	return owners
+}
+
+// ownersIn returns the owners of the key in a ring.
+func (k *strictKey) ownersIn(r *ring.Ring) []ring.MemberID {
+	return r.FirstOwners(k.partition(), replica.ClassesOf(r).Slots(k.n))
 }
 
 // runStrict starts the clients of strict keys that work until faults end.
@@ -136,7 +142,7 @@ func (k *strictKey) mayRest() {
 
 // rush has further clients contend for the key for a while, and for new keys of the same owners.
 func (k *strictKey) rush(length time.Duration) {
-	if k.n == 2 || k.n == 3 {
+	if k.n == 2 || k.n == 3 || k.w.config.RaiseTo > 0 {
 		k.addNeighbours(length)
 	}
 	for range rushClients {
@@ -188,8 +194,7 @@ func (w *world) noteStrictRebuilt(move replica.Move) {
 func (w *world) excuseStrictKeys(known *ring.Ring) {
 	for i, k := range w.strictKeys {
 		differs := func(r *ring.Ring) bool {
-			p := k.partition()
-			return r.Epoch().Compare(known.Epoch()) > 0 && !slices.Equal(r.Owners(p)[:k.n], known.Owners(p)[:k.n])
+			return r.Epoch().Compare(known.Epoch()) > 0 && !slices.Equal(k.ownersIn(r), k.ownersIn(known))
 		}
 		isLost := differs(w.agreed.state.Ring)
 		for _, r := range w.agreed.rings {

@@ -52,7 +52,7 @@ func (k *strictKey) duel(length time.Duration, isSplit bool) {
 	w, owners := k.w, k.owners()
 	w.log("a duel for %s at %s", k.key.Key, owners[0].name)
 	var mend []func()
-	near, far := owners[:1], owners[1:1+(k.n-1)/2]
+	near, far := owners[:1], owners[1:1+(len(owners)-1)/2]
 	if isSplit {
 		near = slices.Concat(near, owners[1+len(far):])
 		far = w.where(func(m *member) bool { return !slices.Contains(near, m) })
@@ -111,7 +111,7 @@ func (f *flight) observeStrict(e replica.Event) {
 			w.reach("strict: offer refused")
 		}
 	case replica.ReadAnswer:
-		if closed := causal.BallotsOf(m.Seen, len(f.view.Owners)).Promised; closed != 0 && !register.IsShared(closed+1) {
+		if closed := causal.BallotsOf(m.Seen, f.view.Class).Promised; closed != 0 && !register.IsShared(closed+1) {
 			w.reach("strict: terms closed")
 		}
 	case replica.Promise:

@@ -73,10 +73,11 @@ func (w *world) runTables() {
 
 // drawType chooses the bucket type of a table.
 func (w *world) drawType(name string) replica.BucketType {
-	n := 1 + w.rng.IntN(w.config.Replicas+1)
+	n := 1 + w.rng.IntN(w.replicasMax()+1)
 	t := replica.NewBucketType(name, n)
-	if n > w.config.Replicas || (n == 1 && w.loses()) { // one replica does not survive a lost disk
-		t = replica.NewBucketTypeEverywhere(name, w.config.Replicas)
+	if n > w.replicasMax() || (n == 1 && w.loses()) { // one replica does not survive a lost disk
+		t = replica.NewBucketTypeEverywhere(name, w.replicasMax())
+		t.Everywhere = w.config.Workloads != ManyMembers
 	}
 	if w.chance(33) {
 		t.Data.Kind = crdt.Set
@@ -99,17 +100,22 @@ func (t *table) set() replica.Key {
 // type, administer creates it again, as the members' logs tell an operator to.
 func (t *table) administer() {
 	w := t.w
+	if _, isPossible := w.withPresentN(t.of); !isPossible {
+		w.after(w.upTo(time.Second), t.administer)
+		return
+	}
 	t.of.SetSloppy(!w.chance(50))
 	t.of.RepairBlocking, t.of.LastWriteWins = w.chance(30), w.chance(30) && !t.isSet()
 	if w.hasIndexes() && !t.isSet() {
 		t.of.Indexes = w.drawIndexes()
 	}
-	c := state.Command{CreateBucketType: new(t.of)}
+	of, _ := w.withPresentN(t.of)
+	c := state.Command{CreateBucketType: &of}
 	if _, exists := w.agreed.state.BucketTypes[t.of.Name]; exists {
 		if w.healed {
 			return
 		}
-		c = state.Command{UpdateBucketType: new(t.of)}
+		c = state.Command{UpdateBucketType: &of}
 		w.reach("bucket type changed")
 	}
 	w.log("an operator sets the bucket type %+v", t.of)

@@ -11,8 +11,8 @@ import (
 )
 
 // membersMax and membersMin bound the members that a run has at a time.
-func (w *world) membersMax() int { return w.config.Members + 2 }
-func (w *world) membersMin() int { return w.config.Replicas + 1 }
+func (w *world) membersMax() int { return max(w.config.Members, w.config.RaiseTo) + 2 }
+func (w *world) membersMin() int { return w.replicas() + 1 }
 
 // where returns the members that satisfy a predicate, oldest first.
 func (w *world) where(is func(*member) bool) []*member {
@@ -31,7 +31,7 @@ func (w *world) serving() []*member { return w.where((*member).serving) }
 // join begins a new member, without slots.
 func (w *world) join() (*member, error) {
 	w.named++
-	m := newMember(w, ring.MemberID{15: byte(w.named)}, fmt.Sprintf("m%d", w.named))
+	m := newMember(w, ring.MemberID{14: byte(w.named >> 8), 15: byte(w.named)}, fmt.Sprintf("m%d", w.named))
 	if err := w.agreed.apply(state.Command{AddMember: &state.AddMember{
 		Member: state.Member{
 			ID: m.id, Name: m.name, GRPC: m.name, Weight: 1, Role: state.RoleStorage,
@@ -98,7 +98,14 @@ func (w *world) cancel() {
 
 // commit stages changes and carries them out; it reports whether that was agreed on.
 func (w *world) commit(changes map[ring.MemberID]state.Change) bool {
-	err := w.agreed.apply(state.Command{Stage: &state.Stage{Changes: changes}})
+	return w.commitStaged(state.Stage{Changes: changes})
+}
+
+func (w *world) commitStaged(stage state.Stage) bool {
+	var err error
+	if len(stage.Changes) > 0 || stage.Replicas > 0 {
+		err = w.agreed.apply(state.Command{Stage: &stage})
+	}
 	var planned *state.State
 	var placement ring.Placement
 	if err == nil {
@@ -111,7 +118,7 @@ func (w *world) commit(changes map[ring.MemberID]state.Change) bool {
 		c := w.agreed.state.CommitOf(placement, false)
 		err = w.agreed.apply(state.Command{CommitPlan: &c})
 	}
-	w.log("a person commits %v: %d moves, %v", changes, len(w.agreed.state.Moves), err)
+	w.log("a person commits %v: %d moves, %v", stage, len(w.agreed.state.Moves), err)
 	if err != nil {
 		w.reach("commit refused")
 		_ = w.agreed.apply(state.Command{Unstage: &state.Unstage{}}) // there may be nothing
@@ -147,6 +154,10 @@ func (w *world) replace(m *member) {
 }
 
 func (w *world) tryReplace(m *member, changes map[ring.MemberID]state.Change) {
+	if w.config.RaiseTo > 0 { // the raise may have taken the new member, or need more
+		changes = w.joinsFor(w.replicas() + 1)
+		changes[m.id] = state.Change{Remove: true}
+	}
 	if w.commit(changes) {
 		if len(changes) > 1 {
 			w.reach("topology: replaced")
@@ -213,6 +224,9 @@ func (w *world) unsettled() string {
 	if len(s.Moves) > 0 {
 		return fmt.Sprintf("moves are under way: %+v", s.Moves)
 	}
+	if !w.isRaised() {
+		return "the number of replicas is not raised"
+	}
 	for _, t := range w.tables {
 		if _, ok := s.BucketTypes[t.of.Name]; !ok {
 			return "bucket type " + t.of.Name + " is not created"
@@ -240,11 +254,9 @@ func (w *world) unsettled() string {
 		case m.hasWork():
 			return fmt.Sprintf("%s has work left: %+v", m.name, m.upkeep.Status(w.now))
 		}
-		for _, p := range s.Ring.Members() {
-			if !slices.ContainsFunc(w.members, func(o *member) bool { return o.id == p && o.serving() }) {
-				return "an owner does not serve"
-			}
-		}
+	}
+	if slices.ContainsFunc(s.Ring.Members(), func(id ring.MemberID) bool { return !w.byID[id].serving() }) {
+		return "an owner does not serve"
 	}
 	return ""
 }

@@ -75,7 +75,7 @@ func (w *world) holders(p ring.PartitionID, typeName string) []string {
 // hasHints reports whether the member's disk has a hint for some owner of p.
 func (m *member) hasHints(p ring.PartitionID) bool {
 	found := false
-	for slot := range m.w.config.Replicas {
+	for slot := range m.w.replicasMax() {
 		lower, upper := storage.HintRange(uint32(p), uint8(slot))
 		if err := m.disk.Scan(lower, upper, func(_, _ []byte) bool { found = true; return false }); err != nil {
 			panic(err) // faults have ended

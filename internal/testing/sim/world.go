@@ -18,7 +18,8 @@ import (
 type Config struct {
 	Seed       uint64
 	Members    int // at the beginning
-	Replicas   int
+	Replicas   int // at the beginning
+	RaiseTo    int // the number of replicas in the end; 0 for no change
 	Partitions int
 	Keys       int // few, so that clients contend for them
 	Clients    int
@@ -49,10 +50,15 @@ const (
 	WithRanges Workloads = "ranges"
 	// WithIndexes adds secondary indexes with their queries, dropped buckets and deleted bucket types.
 	WithIndexes Workloads = "indexes"
+	// WithRaise raises the number of replicas from 1 to 3, from 3 to 5, or from 1 to 5. The seed also chooses whether the run
+	// has feeds or indexes.
+	WithRaise Workloads = "raise"
+	// ManyMembers has 300 members, and no bucket types with n=all. A run takes about a minute.
+	ManyMembers Workloads = "many"
 )
 
 // DefaultConfig returns a run of one minute with five members, a few busy clients, and faults chosen by the seed. With
-// OnlyStrict, every third seed has five replicas on six members. The checks of the other workloads assume three replicas.
+// OnlyStrict, every third seed has five replicas on six members.
 func DefaultConfig(seed uint64, workloads Workloads) Config {
 	c := Config{
 		Seed: seed, Members: 5, Replicas: 3, Partitions: 8, Keys: 6, Clients: 10, Operations: 1000,
@@ -60,6 +66,14 @@ func DefaultConfig(seed uint64, workloads Workloads) Config {
 	}
 	if workloads == WithFeeds || workloads == WithRanges || workloads == WithIndexes {
 		c.Clients, c.Operations = 4, 300
+	}
+	if workloads == WithRaise {
+		shapes := [...][3]int{{1, 1, 3}, {3, 3, 5}, {4, 1, 3}, {6, 3, 5}, {2, 1, 5}}
+		shape := shapes[seed%uint64(len(shapes))]
+		c.Members, c.Replicas, c.RaiseTo, c.Clients, c.Operations = shape[0], shape[1], shape[2], 6, 600
+	}
+	if workloads == ManyMembers {
+		c.Members, c.Partitions = 300, 256
 	}
 	if workloads == OnlyStrict {
 		c.Keys, c.Clients, c.Operations = 0, 0, 0
@@ -150,6 +164,7 @@ func Run(config Config) (Report, error) {
 		return Report{}, err
 	}
 	w.scheduleFaults()
+	w.runRaise()
 	if config.Workloads != OnlyStrict {
 		w.startClients()
 		w.runAudits()

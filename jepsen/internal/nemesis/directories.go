@@ -23,15 +23,15 @@ func directories() []*Nemesis {
 	return []*Nemesis{
 		{
 			Name: "restore-older-copy", Does: "a member is started on a copy of its directory from before its last start: it has to refuse",
-			Start: restoreOlder,
+			Start: restoreOlder, Reshapes: true,
 		},
 		{
 			Name: "wipe-store", Does: "a member loses all it stored while it is down, but not its identity, and has to get it back",
-			Start: wipeStore,
+			Start: wipeStore, Reshapes: true,
 		},
 		{
 			Name: "wipe-rejoin", Does: "a member loses its directory, is refused under its old name, and is replaced by a new one",
-			Start: wipeRejoin,
+			Start: wipeRejoin, Reshapes: true,
 		},
 	}
 }

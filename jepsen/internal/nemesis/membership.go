@@ -31,11 +31,11 @@ func memberships() []*Nemesis {
 	return []*Nemesis{
 		{
 			Name: "membership", Does: "members join, leave, are replaced, and are removed while they run on, for clients too",
-			Start: membership,
+			Start: membership, Reshapes: true,
 		},
 		{
 			Name: "remove-running", Does: "a member is removed while it runs on, for clients too; with a network, every other one cut off",
-			Start: removeRunning,
+			Start: removeRunning, Reshapes: true,
 		},
 	}
 }

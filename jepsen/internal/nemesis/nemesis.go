@@ -49,6 +49,11 @@ type Nemesis struct {
 	// Unfair is set if the fault breaks something that ringd relies on, so that acknowledged writes are
 	// lost. If a run with it passes, the harness finds nothing. Random mixes leave it out.
 	Unfair bool
+	// Replicas, if not 0, is the number of replicas that the cluster has to begin with. The fault then can't be mixed with
+	// others that have Reshapes set: these count on three replicas, and on their moves not being cancelled.
+	Replicas int
+	// Reshapes is set if the fault changes the ring, or destroys a member's data.
+	Reshapes bool
 	// Start breaks something and returns once that has taken effect. If it returns an error, it has
 	// undone what it did.
 	Start func(ctx context.Context, c *cluster.Cluster, rng *rand.Rand) (*Active, error)
@@ -64,7 +69,7 @@ type Active struct {
 
 // All returns new values of all nemeses. A value keeps the state of one run.
 func All() []*Nemesis {
-	return slices.Concat(partitions(), processes(), directories(), memberships(), plugged())
+	return slices.Concat(partitions(), processes(), directories(), memberships(), raises(), plugged())
 }
 
 // Parse returns the nemeses of a mix such as "a,b,c". "none" stands for no nemesis.
@@ -81,6 +86,11 @@ func Parse(mix string) ([]*Nemesis, error) {
 		}
 		if slices.Contains(list, all[i]) {
 			return nil, fmt.Errorf("nemesis %q is named twice", name)
+		}
+		for _, other := range list {
+			if other.Reshapes && all[i].Reshapes && other.Replicas+all[i].Replicas > 0 {
+				return nil, fmt.Errorf("the nemeses %s and %s can't be mixed: the simulation covers that", other.Name, name)
+			}
 		}
 		list = append(list, all[i])
 	}

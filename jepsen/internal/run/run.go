@@ -114,6 +114,9 @@ func (h *harness) run(ctx context.Context) (v Verdict, err error) {
 	c.Program, c.Members, c.Since = h.config.Ringd, h.config.Members, h.since
 	c.Data, c.Logs = filepath.Join(h.config.Dir, dataDir), filepath.Join(h.config.Dir, logsDir)
 	for _, n := range h.nemeses {
+		if n.Replicas != 0 {
+			c.Replicas = n.Replicas
+		}
 		if n.Prepare != nil {
 			c.Hooks = append(c.Hooks, n.Prepare)
 		}

@@ -64,7 +64,7 @@ func checkResults(results, requests int) error {
 func quorumGets(kind string, ops []history.Op) (gets []*ringdv1.GetRequest) {
 	for i := range ops {
 		ops[i].Kind, ops[i].Level = kind, quorumRead
-		gets = append(gets, &ringdv1.GetRequest{Key: at(ops[i].Key), R: count(2), Sloppy: off(), Timeout: durationpb.New(answerWithin)})
+		gets = append(gets, &ringdv1.GetRequest{Key: at(ops[i].Key), R: majority(), Sloppy: off(), Timeout: durationpb.New(answerWithin)})
 	}
 	return gets
 }

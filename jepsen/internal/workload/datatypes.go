@@ -105,7 +105,7 @@ func (s *Session) update(ctx context.Context, op history.Op, ask *ringdv1.Update
 func (s *Session) fetch(ctx context.Context, op history.Op, ask *ringdv1.FetchRequest, value func(*ringdv1.Entry) string) history.Op {
 	m := s.any()
 	op.Level = quorumRead
-	ask.R, ask.Sloppy, ask.Timeout = count(2), off(), durationpb.New(answerWithin)
+	ask.R, ask.Sloppy, ask.Timeout = majority(), off(), durationpb.New(answerWithin)
 	return s.Do(ctx, m, op, func(ctx context.Context, op *history.Op) error {
 		for {
 			r, err := m.DataTypes.Fetch(ctx, ask)

@@ -129,7 +129,7 @@ func queryOf(counts map[string]*ringdv1.Count, sloppy *bool, timeout *durationpb
 	query := url.Values{}
 	for name, c := range counts {
 		if c != nil {
-			query.Set(name, fmt.Sprint(c.GetNumber()))
+			query.Set(name, strings.ToLower(c.GetSymbol().String()))
 		}
 	}
 	if sloppy != nil {

@@ -145,7 +145,7 @@ const list = "list"
 func (w *keyspace) list(ctx context.Context, s *Session) history.Op {
 	m := s.any()
 	return s.Do(ctx, m, history.Op{Kind: list, Final: true}, func(ctx context.Context, op *history.Op) error {
-		stream, err := m.KV.ListKeys(ctx, &ringdv1.ListKeysRequest{Bucket: at("").Bucket, R: count(2)})
+		stream, err := m.KV.ListKeys(ctx, &ringdv1.ListKeysRequest{Bucket: at("").Bucket, R: majority()})
 		if err != nil {
 			return err
 		}

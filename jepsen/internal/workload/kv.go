@@ -21,13 +21,13 @@ import (
 // that in two places, one for sloppy=false and one for pr and pw, so requests use either way.
 const (
 	noFallbacks = "sloppy=false"
-	quorumWrite = "w=2 " + noFallbacks
-	allWrite    = "w=3 " + noFallbacks
-	quorumRead  = "r=2 " + noFallbacks
+	quorumWrite = "w=quorum " + noFallbacks
+	allWrite    = "w=all " + noFallbacks
+	quorumRead  = "r=quorum " + noFallbacks
 	// repairedRead makes ringd repair W owners before it answers.
 	repairedRead = "repair_blocking " + quorumRead
 	// andOwners is added to the level of every other request without fallbacks.
-	andOwners = "pr=2 pw=2 "
+	andOwners = "pr=quorum pw=quorum "
 )
 
 // hasNoFallbacks reports whether the level is that of a request without fallbacks.
@@ -46,8 +46,8 @@ const (
 // at returns a key of the bucket that all workloads write to.
 func at(key string) *ringdv1.Key { return &ringdv1.Key{Bucket: []byte("jepsen"), Key: []byte(key)} }
 
-func count(n uint32) *ringdv1.Count {
-	return &ringdv1.Count{Count: &ringdv1.Count_Number{Number: n}}
+func majority() *ringdv1.Count {
+	return &ringdv1.Count{Count: &ringdv1.Count_Symbol_{Symbol: ringdv1.Count_QUORUM}}
 }
 
 func off() *bool { return new(bool) }
@@ -55,15 +55,15 @@ func off() *bool { return new(bool) }
 // quorumOptions returns the options of a write without fallbacks, and its level. One in four writes asks for all
 // owners. After that, every owner has to hold the write, even if the owners change.
 func (s *Session) quorumOptions() (*ringdv1.WriteOptions, string) {
-	o := &ringdv1.WriteOptions{W: count(2), Sloppy: off(), Timeout: durationpb.New(answerWithin)}
+	o := &ringdv1.WriteOptions{W: majority(), Sloppy: off(), Timeout: durationpb.New(answerWithin)}
 	switch s.Rand.IntN(4) {
 	case 0:
-		o.W = count(3)
+		o.W = &ringdv1.Count{Count: &ringdv1.Count_Symbol_{Symbol: ringdv1.Count_ALL}}
 		return o, allWrite
 	case 1:
 		return o, quorumWrite
 	}
-	o.Pw = count(2)
+	o.Pw = majority()
 	return o, andOwners + quorumWrite
 }
 
@@ -89,10 +89,10 @@ func (s *Session) get(ctx context.Context, op history.Op) (_ history.Op, seen []
 	op = s.Do(ctx, m, op, func(ctx context.Context, op *history.Op) error {
 		ask := &ringdv1.GetRequest{Key: at(op.Key)}
 		if op.Level != "" {
-			ask.R, ask.Sloppy, ask.RepairBlocking, ask.Timeout = count(2), off(), &blocking, durationpb.New(answerWithin)
+			ask.R, ask.Sloppy, ask.RepairBlocking, ask.Timeout = majority(), off(), &blocking, durationpb.New(answerWithin)
 		}
 		if owners {
-			ask.Pr = count(2)
+			ask.Pr = majority()
 		}
 		r, err := m.KV.Get(ctx, ask)
 		if err != nil {

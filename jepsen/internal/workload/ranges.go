@@ -97,7 +97,7 @@ func (w *ranges) listPrefix(ctx context.Context, s *Session, op history.Op) hist
 	op.Kind, op.Level = listRange, quorumRead
 	ask := &ringdv1.ListRangeRequest{
 		BucketType: rangesType, Bucket: at("").Bucket, Prefix: []byte(op.Key), Reverse: s.Rand.IntN(2) == 0, Limit: 5 + s.Rand.Uint32N(shelfKeys),
-		R: count(2), Timeout: durationpb.New(answerWithin),
+		R: majority(), Timeout: durationpb.New(answerWithin),
 	}
 	return s.Do(ctx, m, op, func(ctx context.Context, op *history.Op) error {
 		for more := true; more; m = s.any() {

@@ -94,7 +94,7 @@ func lifeOf(r *ringdv1.StatusResponse) string {
 
 func seenOf(r *ringdv1.RingResponse) ringSeen {
 	seen := ringSeen{Generation: r.Epoch.GetGeneration(), Number: r.Epoch.GetNumber()}
-	digest := sha256.New()
+	digest, mayBeShort := sha256.New(), r.ShortPartitions
 	for _, row := range r.Rows {
 		var ids []string
 		for _, i := range row.Owners {
@@ -106,7 +106,11 @@ func seenOf(r *ringdv1.RingResponse) ringSeen {
 		}
 		fmt.Fprintln(digest, row.Id, ids)
 		slices.Sort(ids)
-		if distinct := slices.Compact(ids); len(distinct) != int(r.Replicas) {
+		want := int(r.Replicas)
+		if len(ids) > 0 && len(ids) < want && mayBeShort > 0 { // the number of replicas is being raised
+			want, mayBeShort = len(ids), mayBeShort-1
+		}
+		if distinct := slices.Compact(ids); len(distinct) != want {
 			seen.Wrong = fmt.Sprintf("partition %d has the owners %v, of %d replicas", row.Id, distinct, r.Replicas)
 		}
 	}

@@ -36,12 +36,17 @@ func printMoves(ctl *cli.Session, m *ringdv1.Moves) {
 	}
 	var rows [][]string
 	for _, move := range m.GetActive()[:min(movesShown, len(m.GetActive()))] {
-		kind := "move"
-		if move.GetRebuild() {
+		kind, from := "move", name(move.GetFrom())
+		switch {
+		case move.GetAdds() && move.GetRebuild():
+			kind, from = "catch-up", "owners"
+		case move.GetAdds():
+			kind = "new slot"
+		case move.GetRebuild():
 			kind = "rebuild"
 		}
 		rows = append(rows, []string{
-			fmt.Sprint(move.GetNumber()), kind, printing.Number(move.GetPartition()), printing.Number(move.GetSlot()), name(move.GetFrom()) + " > " + name(move.GetTo()),
+			fmt.Sprint(move.GetNumber()), kind, printing.Number(move.GetPartition()), printing.Number(move.GetSlot()), from + " > " + name(move.GetTo()),
 		})
 	}
 	printing.Table(ctl.Out, []string{"move>", "kind", "partition>", "slot>", "from > to"}, rows)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -72,7 +73,7 @@ func printPlan(w io.Writer, p *ringdv1.PlanResponse) {
 		}
 		return fmt.Sprintf("%d -> %d", now, next)
 	}
-	printStaged(w, p.GetStaged())
+	printStaged(w, p.GetStaged(), p.GetStagedReplicas())
 	var rows [][]string
 	for _, r := range p.GetRows() {
 		rows = append(rows, []string{
@@ -89,6 +90,12 @@ func printPlan(w io.Writer, p *ringdv1.PlanResponse) {
 	}
 	if n := p.GetRebuilds(); n > 0 {
 		fmt.Fprintf(w, "%d of them are rebuilt from the owners that are left.\n", n)
+	}
+	if n := p.GetNewSlots(); n > 0 {
+		fmt.Fprintf(w, "%d of them are new, and get a copy of the data.\n", n)
+	}
+	if types := p.GetWidenedTypes(); len(types) > 0 {
+		fmt.Fprintf(w, "These bucket types get %d replicas: %s.\n", p.GetStagedReplicas(), strings.Join(types, ", "))
 	}
 	if max(p.GetZonesNow(), p.GetZonesNext()) > 1 {
 		fmt.Fprintf(w, "The owners of each partition are in at least %d zones; now %d.\n", p.GetZonesNext(), p.GetZonesNow())
@@ -133,5 +140,5 @@ func leastText(p *ringdv1.PlanResponse) string {
 }
 
 func nothingToDo(p *ringdv1.PlanResponse) bool {
-	return p.GetMoves() == 0 && len(p.GetStaged()) == 0 && p.GetBlocked() == ""
+	return p.GetMoves() == 0 && len(p.GetStaged()) == 0 && p.GetStagedReplicas() == 0 && p.GetBlocked() == ""
 }

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strconv"
@@ -9,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
@@ -117,22 +119,56 @@ of a partition are in as many zones as there are. Once a member has joined, its 
 	}
 }
 
+func setReplicasCommand(ctl *cli.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "set-replicas N",
+		Short: "Stage more replicas for the cluster",
+		Long: `set-replicas stages a higher number of replicas. The cluster needs at least that
+many members, and their joins may be staged with it. Bucket types that use all
+replicas follow; "ringctl plan" names them. The cluster serves while the data is
+copied. Once it is committed, the number can't be lowered.`,
+		Example: `  ringctl join node2
+  ringctl join node3
+  ringctl set-replicas 3
+  ringctl commit --wait`,
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			n, err := strconv.ParseUint(args[0], 10, 31)
+			if err != nil || n == 0 {
+				return exit.Usagef("N %q: use a whole number from 1, such as 3", args[0])
+			}
+			return stage(ctl, cmd, &ringdv1.StageChangeRequest{Replicas: uint32(n)})
+		},
+	}
+}
+
 func stageChanges(ctl *cli.Session, cmd *cobra.Command, changes ...*ringdv1.MemberChange) error {
+	return stage(ctl, cmd, &ringdv1.StageChangeRequest{Changes: changes})
+}
+
+func stage(ctl *cli.Session, cmd *cobra.Command, request *ringdv1.StageChangeRequest) error {
 	return ctl.WithAdmin(cmd, func(ctx context.Context, admin ringdv1.AdminClient) error {
-		r, err := admin.StageChange(ctx, &ringdv1.StageChangeRequest{Changes: changes})
+		r, err := admin.StageChange(ctx, request)
+		if e, ok := errors.AsType[*client.Error](err); ok && e.Field == "changes" && request.Replicas != 0 {
+			return exit.New(exit.Precondition, "upgrade all members first", "the member runs a release with a fixed number of replicas")
+		}
 		if err != nil {
 			return err
 		}
 		if ctl.JSON() {
 			return printing.Proto(ctl.Out, r)
 		}
-		printStaged(ctl.Out, r.GetStaged())
+		printStaged(ctl.Out, r.GetStaged(), r.GetStagedReplicas())
 		fmt.Fprintln(ctl.Out, `"ringctl plan" shows what that would do, "ringctl commit" does it.`)
 		return nil
 	})
 }
 
-func printStaged(w io.Writer, staged []*ringdv1.MemberChange) {
+func printStaged(w io.Writer, staged []*ringdv1.MemberChange, replicas uint32) {
+	if replicas != 0 {
+		fmt.Fprintf(w, "staged: %d replicas\n", replicas)
+	}
 	for _, c := range staged {
 		fmt.Fprintln(w, "staged:", printing.MemberChange(c))
 	}
@@ -170,7 +206,8 @@ func cancelCommand(ctl *cli.Session) *cobra.Command {
 		Long: `cancel turns back the moves that have not come to their end. Slots that moved stay
 where they are now, the others where they were: the ring is as safe as before. A
 member that was leaving and still has slots stays; a joining member that has got no
-slots has to join again. Rebuilds go on: the former owner of their slots is gone.`,
+slots has to join again. Rebuilds go on: the former owner of their slots is gone.
+If replicas were being added, the next commit adds the rest.`,
 		Example:           `  ringctl cancel`,
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,

@@ -106,6 +106,8 @@ func printStatus(ctl *cli.Session, s *ringdv1.StatusResponse) {
 	owners := ""
 	if !s.GetHasOwners() {
 		owners = ", without owners: nothing can be stored yet"
+	} else if short := s.GetShortPartitions(); short > 0 {
+		owners = fmt.Sprintf(", which %d partitions don't have yet", short)
 	}
 	self := s.GetSelf()
 	for _, row := range [][2]string{
@@ -126,7 +128,7 @@ func printStatus(ctl *cli.Session, s *ringdv1.StatusResponse) {
 		fmt.Fprintf(ctl.Out, "%-11s %s\n", "moves", movesText(s.GetMoves()))
 		printMoves(ctl, s.GetMoves())
 	}
-	printStaged(ctl.Out, s.GetStaged())
+	printStaged(ctl.Out, s.GetStaged(), s.GetStagedReplicas())
 	for _, w := range s.GetWarnings() {
 		fmt.Fprintln(ctl.Out, "warning:", w)
 	}

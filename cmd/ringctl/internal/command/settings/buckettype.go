@@ -232,7 +232,7 @@ func bucketTypeUpdateCommand(ctl *cli.Session) *cobra.Command {
 		Use:   "update NAME",
 		Short: "Change the defaults of a bucket type",
 		Long: `update changes the given defaults of a bucket type, for all later requests. Stored
-values keep their expiry. n is fixed when the type is made.
+values keep their expiry. n changes only with "ringctl set-replicas".
 
 --index adds an index, and shows its progress until the stored keys are indexed. The
 members go on if you interrupt that, and the same command shows it again.

@@ -1,0 +1,61 @@
+package api
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// addRaiseToStatus says in a status how far the cluster has come with a higher number of replicas.
+func addRaiseToStatus(agreed *state.State, out *ringdv1.StatusResponse) {
+	out.StagedReplicas, out.ShortPartitions = uint32(agreed.StagedReplicas), uint32(agreed.Ring.Short())
+	if out.ShortPartitions > 0 && len(agreed.Moves) == 0 {
+		out.Warnings = append(out.Warnings, fmt.Sprintf("%d partitions have fewer than %d replicas, and their moves were cancelled: \"ringctl commit\" adds the rest", out.ShortPartitions, out.Replicas))
+	}
+}
+
+// addRaiseToPlan says in a plan what a higher number of replicas does to the slots and to the bucket types.
+func addRaiseToPlan(agreed, planned *state.State, placement ring.Placement, out *ringdv1.PlanResponse) {
+	for _, m := range placement.Moves {
+		if m.From.IsZero() && agreed.Ring.HasOwners() {
+			out.NewSlots++
+		}
+	}
+	if out.StagedReplicas = uint32(agreed.StagedReplicas); out.StagedReplicas == 0 {
+		return
+	}
+	for _, name := range slices.Sorted(maps.Keys(agreed.BucketTypes)) {
+		before, after := agreed.BucketTypes[name], planned.BucketTypes[name]
+		if before.N == after.N {
+			out.Notes = append(out.Notes, fmt.Sprintf("bucket type %s keeps n=%d", name, before.N))
+			continue
+		}
+		out.WidenedTypes = append(out.WidenedTypes, name)
+		if changes := changedCounts(before, after); changes != "" {
+			out.Notes = append(out.Notes, fmt.Sprintf("bucket type %s gets %s, so that its reads still see its writes", name, changes))
+		}
+	}
+	out.Warnings = append(out.Warnings, "the number of replicas can't be lowered again",
+		fmt.Sprintf("requests that give r and w as numbers may miss writes unless the two add up to more than %d: use quorum", out.StagedReplicas))
+	if out.StagedReplicas%2 == 0 {
+		out.Warnings = append(out.Warnings, fmt.Sprintf("a majority of %d replicas outlasts no more failures than one of %d", out.StagedReplicas, out.StagedReplicas-1))
+	}
+}
+
+// changedCounts describes the defaults for requests that differ between two versions of a bucket type.
+func changedCounts(before, after replica.BucketType) string {
+	counts := func(t replica.BucketType) [5]replica.Count { return [...]replica.Count{t.R, t.W, t.PR, t.PW, t.DW} }
+	var changes []string
+	for i, name := range [...]string{"r", "w", "pr", "pw", "dw"} {
+		if was, is := counts(before)[i], counts(after)[i]; was != is {
+			changes = append(changes, fmt.Sprintf("%s=%v instead of %v", name, is, was))
+		}
+	}
+	return strings.Join(changes, ", ")
+}

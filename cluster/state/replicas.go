@@ -1,0 +1,78 @@
+package state
+
+import (
+	"slices"
+
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// A commit that raises the number of replicas changes the ring's N and the bucket types at once. The partitions then get
+// their new slots one by one, each in a move. handoff/DESIGN.md says why that is safe.
+
+// CapabilityRaise says that a member can run in a cluster whose number of replicas was raised. It shares the name of a
+// capability that came with the same release.
+const CapabilityRaise = CapabilityDrop
+
+// HasStaged reports whether any change waits for a commit.
+func (s *State) HasStaged() bool { return len(s.Staged) > 0 || s.StagedReplicas != 0 }
+
+// stageReplicas stages another number of replicas. The present number takes back one that was staged.
+func (s *State) stageReplicas(n int) error {
+	switch have := s.Ring.Replicas(); {
+	case n < 1 || n > ring.ReplicasMax:
+		return replica.Invalid("replicas", "is %d: use %d to %d", n, have, ring.ReplicasMax)
+	case n < have:
+		return replica.Errorf(replica.KindPrecondition, "the cluster keeps %d replicas, and that can't be lowered: create a bucket type with n=%d, or restore a backup into a new cluster", have, n)
+	case n == have && s.StagedReplicas == 0:
+		return replica.Errorf(replica.KindPrecondition, "the number of replicas is %d already", have)
+	case n == have:
+		n = 0
+	}
+	if old := s.membersWhere(CapabilityRaise, false); old != "" {
+		return replica.Errorf(replica.KindPrecondition, "some members run a release with a fixed number of replicas: first upgrade %s", old)
+	}
+	s.StagedReplicas = n
+	return nil
+}
+
+// checkFitsReplicas returns an error if more replicas are staged or were committed, and m can't read such a state.
+func (s *State) checkFitsReplicas(m Member) error {
+	if (s.StagedReplicas != 0 || s.Ring.FirstReplicas() != s.Ring.Replicas()) && !m.Capabilities.Has(CapabilityRaise) {
+		return replica.Errorf(replica.KindPrecondition, "the number of replicas was raised in this cluster, and member %s runs a release that can't do that: upgrade it", m.Name)
+	}
+	return nil
+}
+
+// raiseReplicas gives the staged number of replicas to the ring, and to the bucket types that have used all replicas so far.
+func (s *State) raiseReplicas() error {
+	if s.StagedReplicas == 0 {
+		return nil
+	}
+	raised, err := s.Ring.WithReplicas(s.nextEpoch(), s.StagedReplicas)
+	if err != nil {
+		return replica.Invalid("replicas", "%v", err)
+	}
+	for name, t := range s.BucketTypes {
+		if t.N == s.Ring.Replicas() {
+			s.BucketTypes[name] = t.Widened(raised.Replicas())
+		}
+	}
+	s.Ring, s.StagedReplicas = raised, 0
+	return nil
+}
+
+// canAdd reports whether a slot can be added to a partition with the given owners. The slots of members that are gone have to
+// be rebuilt first: the new owner may need their data, and a rebuild would wait behind the addition.
+func (s *State) canAdd(slot int, owners []ring.MemberID) bool {
+	return slot == len(owners) && slot < s.Ring.Replicas() && !slices.ContainsFunc(owners, func(id ring.MemberID) bool { return s.Members[id].Gone })
+}
+
+// addSlot appends the moves that add a slot after those of the given owners.
+func (s *State) addSlot(p ring.PartitionID, owners []ring.MemberID, to ring.MemberID) {
+	n := len(owners)
+	s.appendMove(replica.Move{Partition: p, Slot: n, From: owners[n-1], To: to, Adds: true})
+	if replica.Quorum.Resolve(n) < n { // a majority may have left out the owner that sends its data
+		s.appendMove(replica.Move{Partition: p, Slot: n, From: to, To: to, Adds: true, Rebuild: true, Sources: replica.AllSources})
+	}
+}

@@ -1,0 +1,45 @@
+package ring
+
+import (
+	"cmp"
+	"fmt"
+)
+
+// FirstReplicas returns the N that the cluster began with.
+func (r *Ring) FirstReplicas() int { return cmp.Or(r.raisedFrom, r.config.Replicas) }
+
+// WithReplicas returns a ring with the same owners and a higher N. [Plan] finds owners for the new slots, and
+// [Ring.WithArrivals] adds them one by one. If the ring has owners, it gets the later epoch as by [Ring.WithEpoch].
+func (r *Ring) WithReplicas(epoch Epoch, n int) (*Ring, error) {
+	if n <= r.Replicas() {
+		return nil, fmt.Errorf("ring: %d replicas are no more than %d", n, r.Replicas())
+	}
+	next := *r
+	if next.config.Replicas = n; !r.HasOwners() {
+		return &next, next.Check()
+	}
+	next.raisedFrom = r.FirstReplicas()
+	return next.WithEpoch(epoch)
+}
+
+// Short returns how many partitions have fewer than N owners, because N was raised and their new slots have not all arrived.
+func (r *Ring) Short() (partitions int) {
+	if r.raisedFrom == 0 {
+		return 0
+	}
+	for _, owners := range r.slots {
+		if len(owners) < r.Replicas() {
+			partitions++
+		}
+	}
+	return partitions
+}
+
+// Assign gives a slot to id, and returns the changed owners. The slot may be the one after the last.
+func Assign(owners []MemberID, slot int, id MemberID) []MemberID {
+	if slot == len(owners) {
+		return append(owners, id)
+	}
+	owners[slot] = id
+	return owners
+}
