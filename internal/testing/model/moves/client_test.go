@@ -1,5 +1,27 @@
 package moves_test
 
+// slots returns how many slots the given members stand for.
+func (r *run) slots(owners set) int {
+	if r.raisedFrom == 0 && owners.has(memberD) {
+		owners &^= of(memberA) // the two have the same slot
+	}
+	return owners.size()
+}
+
+func (r *run) isMajority(s *state, epoch uint8, owners set) bool {
+	return 2*r.slots(owners) > r.ownersAt(s, epoch).size()
+}
+
+// acknowledged returns the writes that a read must not miss.
+func (r *run) acknowledged(s *state) (out set) {
+	for i, w := range s.w {
+		if w.epoch > 0 && r.isMajority(s, w.epoch, w.acks) {
+			out |= of(uint8(i))
+		}
+	}
+	return out
+}
+
 // serves reports whether a member answers a read that was sent with the ring of an epoch.
 func (r *run) serves(s *state, m, epoch uint8) bool {
 	ok, _ := r.epoch(s, m, epoch)
@@ -43,7 +65,7 @@ func (r *run) stepClients(s *state, emit emit) {
 			}
 		}
 	}
-	must := s.acknowledged()
+	must := r.acknowledged(s)
 	if !r.reads || s.read.epoch > 0 || must == 0 {
 		return
 	}
@@ -52,7 +74,7 @@ func (r *run) stepClients(s *state, emit emit) {
 			if r.asked(s, epoch).has(m) && r.serves(s, m, epoch) {
 				emit("read at %[1]s with ring %[2]d", m, epoch, func(n *state) {
 					d := n.m[m].dur
-					n.read = reading{epoch: epoch, from: m, must: must, object: d.object, seen: d.seen}
+					n.read = reading{epoch: epoch, from: of(m), must: must, object: d.object, seen: d.seen}
 				})
 			}
 		}

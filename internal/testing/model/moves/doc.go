@@ -1,5 +1,6 @@
 // Package moves explores exhaustively what can happen to one key while its slot moves from member A to member D, or
-// is rebuilt at D. X and Y own the other two slots. The package has only tests.
+// is rebuilt at D. X and Y own the other two slots. Further scenarios raise the number of replicas from 1 to 3 and from
+// 3 to 5. The package has only tests.
 //
 // The scenarios combine writes and reads with old and new rings, members that learn of decisions late, crashes that
 // lose unsynced data, lost stores, late messages, proposals that are decided late or never, cancelled moves, and a
@@ -27,11 +28,11 @@
 //     Package model, one folder up, has finer steps.
 //   - Package upkeep. The model says when a member may begin a move, propose its end, take a slot, compare with the
 //     other owners, and drop its leftovers.
-//   - Package quorum. A read or a write needs the owners of two slots.
+//   - Package quorum. A read or a write needs the owners of a majority of the slots.
 //
 // # What is left out
 //
 // A move skips its stream, because the comparisons bring the same data. With one key, it compares only once before
 // the fence. A move that is begun again forgets its last attempt, except for one message that may arrive late. There
-// are no hints, no recoveries, and no bucket types with an n other than 3.
+// are no hints, no recoveries, and no bucket types with fewer owners than the partition has.
 package moves

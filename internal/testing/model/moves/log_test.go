@@ -13,7 +13,9 @@ import (
 // part is the partition of the model's key. Its slot 0 moves.
 const part = ring.PartitionID(0)
 
-var idOf = [members]ring.MemberID{{15: 1}, {15: 2}, {15: 3}, {15: 4}}
+var idOf = [members]ring.MemberID{{15: 1}, {15: 2}, {15: 3}, {15: 4}, {15: 5}}
+
+func memberOf(id ring.MemberID) uint8 { return uint8(slices.Index(idOf[:], id)) }
 
 // entry is the index of an agreed state in agreedStates.
 type entry uint8
@@ -21,7 +23,8 @@ type entry uint8
 // agreedState is a state of package cluster/state, with the facts that the model reads from it at every step.
 type agreedState struct {
 	*agreed.State
-	owner   uint8 // of the slot
+	owner   uint8 // of slot 0
+	owners  set
 	epoch   uint8
 	arrival uint8 // the move by which the owner got the slot
 	move    uint8 // the move under way; 0 for none
@@ -52,7 +55,7 @@ type agreedStates []*agreedState
 func (all *agreedStates) add(s *agreed.State) entry {
 	a := &agreedState{
 		State:   s,
-		owner:   uint8(slices.Index(idOf[:], s.Ring.Owners(part)[0])),
+		owner:   memberOf(s.Ring.Owners(part)[0]),
 		epoch:   uint8(s.Ring.Epoch().Number),
 		arrival: uint8(s.Ring.Arrival(ring.Slot{Partition: part})),
 		after:   make(map[command]entry),
@@ -63,7 +66,9 @@ func (all *agreedStates) add(s *agreed.State) entry {
 		}
 	}
 	for m, id := range idOf {
-		a.roles[m] = vnode.RoleOf(part, id, s.Ring, a.active)
+		if a.roles[m] = vnode.RoleOf(part, id, s.Ring, a.active); a.roles[m].IsOwner {
+			a.owners |= of(uint8(m))
+		}
 	}
 	*all = append(*all, a)
 	return entry(len(*all) - 1)
@@ -79,7 +84,7 @@ func (r *run) at(s *state, m uint8) *agreedState { return r.agreed[s.log[s.m[m].
 func (r *run) ownersAt(s *state, epoch uint8) set {
 	for _, e := range s.log[:s.n] {
 		if a := r.agreed[e]; a.epoch == epoch {
-			return others | of(a.owner)
+			return a.owners
 		}
 	}
 	return 0
@@ -140,6 +145,9 @@ func (r *run) apply(s *state, c command) (*agreed.State, error) {
 	last := *r.last(s).State
 	switch c.kind {
 	case beginCommand:
+		if r.raisedFrom > 0 {
+			return r.commitRaise(&last), nil
+		}
 		return commitMove(&last, c.number, r.moves[c.number]), nil
 	case cancelCommand:
 		return last.Apply(agreed.Command{CancelMoves: &agreed.CancelMoves{}})
@@ -152,18 +160,18 @@ func (r *run) apply(s *state, c command) (*agreed.State, error) {
 	return last.Apply(agreed.Command{FinishMoves: &agreed.FinishMoves{Numbers: []uint64{uint64(c.number)}}})
 }
 
-// firstAgreedState returns a cluster of the four members, in which A, X and Y own every partition.
-func firstAgreedState() *agreed.State {
+// firstAgreedState returns a cluster of all members, in which the given ones own every partition.
+func firstAgreedState(owners []ring.MemberID) *agreed.State {
 	member := func(m uint8) agreed.Member {
-		return agreed.Member{ID: idOf[m], Name: names[m], GRPC: names[m], Weight: 1, Role: agreed.RoleStorage}
+		return agreed.Member{ID: idOf[m], Name: names[m], GRPC: names[m], Weight: 1, Role: agreed.RoleStorage, Capabilities: agreed.Capabilities(agreed.CapabilityRaise)}
 	}
-	s := mustState(agreed.New("model", make([]byte, agreed.SecretBytes), 1, 8, 3, member(memberA)))
-	for _, m := range []uint8{memberD, memberX, memberY} {
+	s := mustState(agreed.New("model", make([]byte, agreed.SecretBytes), 1, 8, len(owners), member(memberA)))
+	for _, m := range []uint8{memberD, memberX, memberY, memberE} {
 		s = mustState(s.Apply(agreed.Command{AddMember: &agreed.AddMember{Member: member(m)}}))
 	}
 	plan := agreed.CommitPlan{Epoch: s.Ring.Epoch(), Revision: s.Revision}
 	for range s.Ring.Partitions() {
-		plan.Slots = append(plan.Slots, []ring.MemberID{idOf[memberA], idOf[memberX], idOf[memberY]})
+		plan.Slots = append(plan.Slots, owners)
 	}
 	return mustState(s.Apply(agreed.Command{CommitPlan: &plan}))
 }

@@ -49,6 +49,11 @@ func TestEveryRuleIsNeeded(t *testing.T) {
 		{"rebuild: also after a restart", "rebuild", func(r *rules) { r.epochDurable = false }},
 		{"rebuild: no writes before the others know of it", "rebuild", func(r *rules) { r.informed = false }},
 		{"rebuild: no reads before enough sources", "rebuild", func(r *rules) { r.sources = false }},
+		{"raise: the fence", "1 to 3", func(r *rules) { r.fence = false }},
+		{"raise: the comparison after the fence", "1 to 3", func(r *rules) { r.closing = false }},
+		{"raise: a fourth owner catches up with the others", "3 to 5", func(r *rules) { r.catchUp = false }},
+		{"raise: it needs enough sources", "3 to 5", func(r *rules) { r.sources = false }},
+		{"raise: others refuse messages of older rings", "3 to 5", func(r *rules) { r.epochCheck = false }},
 	} {
 		t.Run(c.rule, func(t *testing.T) {
 			sc, ru := narrow[c.in], allRules

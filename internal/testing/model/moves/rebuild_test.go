@@ -8,9 +8,9 @@ import (
 // stepRebuild lets an owner that lacks its slot's data get it from the other owners, and propose the end of a
 // rebuild.
 func (r *run) stepRebuild(s *state, emit emit) {
-	for m := range memberX {
+	for m := range members {
 		e, v := r.at(s, m), &s.m[m].mem
-		if e.owner != m {
+		if !(e.owners &^ others).has(m) {
 			continue
 		}
 		status, role := r.slot(s, m)
@@ -23,9 +23,9 @@ func (r *run) stepRebuild(s *state, emit emit) {
 		if rebuild && r.admit(s, m, reads, m) && s.m[m].synced() && !s.proposed.has(e.move) {
 			emit("%[1]s proposes rebuild %[2]d", m, e.move, func(n *state) { n.proposed |= of(e.move) })
 		}
-		for from := memberX; from < members; from++ {
+		for from := range members {
 			ok, _ := r.epoch(s, from, e.epoch)
-			if !ok {
+			if !ok || from == m || !e.owners.has(from) || !r.admit(s, from, compares, m) || s.m[from].mem.incomplete {
 				continue
 			}
 			if rebuild && !s.m[m].informed.has(from) && r.admit(s, m, replica.OldRingRefused{}, m) {
@@ -52,7 +52,7 @@ func (r *run) restore(s *state, m, from uint8) {
 	s.m[from].mem.seen |= a.seen
 	s.sync(from)
 	s.m[m].sources |= of(from)
-	if isEnough(s.m[m].sources) || !r.sources {
+	if r.isEnough(s, m, s.m[m].sources) || !r.sources {
 		s.m[m].mem.incomplete = false
 	}
 }

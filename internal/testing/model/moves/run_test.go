@@ -18,23 +18,28 @@ type run struct {
 
 func newRun(sc *scenario, ru rules) *run {
 	r := &run{scenario: sc, rules: ru, statuses: []vnode.SlotStatus{{}}}
-	r.agreed.add(firstAgreedState())
+	r.agreed.add(firstAgreedState(sc.firstOwners()))
+	if sc.raisedFrom == 0 {
+		r.prompt |= of(memberE) // it takes no part
+	}
 	return r
 }
 
-// start returns the first state. A and X have acknowledged a write, which Y never got.
+// start returns the first state. A and X have acknowledged a write, which Y never got. In a raise, all owners but A
+// have the write, unless A is the only one.
 func (r *run) start() state {
 	sc := r.scenario
 	var s state
 	s.append(0)
 	e, _ := r.decide(&s, command{beginCommand, 1})
 	s.append(e)
-	first := write{epoch: 1, object: written[0][0], acks: of(memberA) | of(memberX)}
-	s.w[0] = first
-	for _, m := range []uint8{memberA, memberX} {
-		s.m[m].mem.object = first.object
+	holders := map[int][]uint8{0: {memberA, memberX}, 1: {memberA}, 3: {memberX, memberY}}[sc.raisedFrom]
+	first := write{epoch: 1, object: written[0][0]}
+	for _, m := range holders {
+		s.m[m].mem.object, first.acks = first.object, first.acks|of(m)
 	}
-	s.m[memberA].mem.seen = of(0) // it coordinated the write
+	s.w[0] = first
+	s.m[holders[0]].mem.seen = of(0) // it coordinated the write
 	if sc.leftover {
 		s.m[memberD].mem.object, s.m[memberD].mem.seen = first.object, of(0)
 	}
@@ -72,6 +77,9 @@ func (r *run) steps(s *state, yield func(w label, next *state)) {
 			if r.prompt.has(m) {
 				next.m[m].view = next.n - 1
 			}
+			if r.raisedFrom > 0 {
+				r.simplify(&next, m)
+			}
 			if !r.lazy.has(m) {
 				next.sync(m)
 			}
@@ -96,7 +104,7 @@ type label struct {
 	who, number uint8
 }
 
-var names = [...]string{"A", "D", "X", "Y"}
+var names = [...]string{"A", "D", "X", "Y", "E"}
 
 func (w label) String() string {
 	if strings.Contains(w.kind, "%") {

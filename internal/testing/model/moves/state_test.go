@@ -1,11 +1,13 @@
 package moves_test
 
-// The members. A and D are the old and the new owner of the slot. X and Y own the other two slots.
+// The members. A and D are the old and the new owner of the slot. X and Y own the other two slots. If the number of
+// replicas is raised, D and then E get new slots.
 const (
 	memberA uint8 = iota
 	memberD
 	memberX
 	memberY
+	memberE
 	members
 )
 
@@ -35,11 +37,12 @@ type rules struct {
 	epochDurable    bool // the other owners remember their ring after a restart
 	informed        bool // a rebuilt owner takes writes only once the other owners know of the rebuild
 	sources         bool // a rebuilt owner answers reads only once it has the data of enough other owners
+	catchUp         bool // the owner of a fourth or fifth slot gets the data of the other owners too
 }
 
 var allRules = rules{
 	true, true, true, true, true, true, true, true, true, true, true, true,
-	true, true, true, true, true, true, true, true, true, true,
+	true, true, true, true, true, true, true, true, true, true, true,
 }
 
 // disk is the stored state of a vnode.
@@ -64,7 +67,7 @@ type member struct {
 func (m *member) synced() bool { return m.mem == m.dur }
 
 // entries is the greatest length of the log.
-const entries = 5
+const entries = 6
 
 // write is a client's write. Its object goes to the owners in the ring of its epoch.
 type write struct {
@@ -76,21 +79,10 @@ type write struct {
 	acks    set
 }
 
-// strict reports whether the owners of two slots have acknowledged the write.
-func (w *write) strict() bool {
-	n := 0
-	for _, slot := range []set{1<<memberA | 1<<memberD, 1 << memberX, 1 << memberY} {
-		if w.acks&slot != 0 {
-			n++
-		}
-	}
-	return n >= 2
-}
-
-// reading is a client's read of two owners, after the first answer.
+// reading is a client's read of a majority, after the first answer.
 type reading struct {
 	epoch  uint8 // 0: none
-	from   uint8
+	from   set
 	must   set // the writes that were acknowledged before the read began
 	object object
 	seen   set
@@ -122,17 +114,6 @@ func (s *state) sync(m uint8) {
 		}
 	}
 	v.taken = 0
-}
-
-// acknowledged returns the writes that a read must not miss.
-func (s *state) acknowledged() set {
-	var out set
-	for w := range s.w {
-		if s.w[w].epoch > 0 && s.w[w].strict() {
-			out |= of(uint8(w))
-		}
-	}
-	return out
 }
 
 func (s *state) receive(m uint8, o object) {

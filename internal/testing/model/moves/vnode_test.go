@@ -60,7 +60,7 @@ func (r *run) admit(s *state, m uint8, request replica.Message, from uint8) bool
 	case !r.arrivalNumber && a == vnode.RefusedNoData:
 		return hasTaken(status, 1) || hasTaken(status, 2)
 	case a == vnode.AdmittedIfInformed:
-		return isEnough(s.m[m].informed) || !r.informed
+		return r.isEnough(s, m, s.m[m].informed) || !r.informed
 	}
 	return a == vnode.Admitted
 }
@@ -70,8 +70,12 @@ func hasTaken(status *vnode.SlotStatus, move uint64) bool {
 	return status.Holds(&vnode.Role{IsOwner: true, Arrival: move})
 }
 
-// isEnough reports whether every majority of the three owners includes one of these other owners.
-func isEnough(owners set) bool { return bits.OnesCount8(uint8(owners)) >= replica.SourcesNeeded(3) }
+// isEnough reports whether every majority of the owners that m knows includes one of these other owners.
+func (r *run) isEnough(s *state, m uint8, owners set) bool {
+	return owners.size() >= replica.SourcesNeeded(r.at(s, m).owners.size())
+}
+
+func (s set) size() int { return bits.OnesCount8(uint8(s)) }
 
 // take hands a message of a move to its receiver, and reports whether the receiver accepts it.
 func (r *run) take(s *state, m message) bool {

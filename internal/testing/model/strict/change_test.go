@@ -20,6 +20,8 @@ const (
 	twoMoves
 	// rebuild gives the slot of A to N, and removes A. A goes on running, and never learns of that.
 	rebuild
+	// raise adds two slots, for the two members after the owners.
+	raise
 )
 
 // part is the partition of the key.
@@ -43,7 +45,8 @@ type agreedState struct {
 func (r *run) role(s *state, m uint8) *vnode.Role { return &r.agreed[s.m[m].view].roles[m] }
 
 // agreedStates returns the agreed states that a change goes through.
-func agreedStates(n int, c change) []agreedState {
+func (r *run) agreedStates() []agreedState {
+	n, c := r.n, r.change
 	known := must(ring.New(ring.Config{Partitions: 8, Replicas: n}))
 	known = must(known.WithSlots(ring.Epoch{Generation: 1, Number: 1}, slices.Repeat([][]ring.MemberID{idOf[:n]}, 8)))
 	var all []agreedState
@@ -58,7 +61,7 @@ func agreedStates(n int, c change) []agreedState {
 	}
 	arrive := func(m replica.Move) {
 		arrived := ring.Arrived{Slot: ring.Slot{Partition: part, Index: m.Slot}, Owner: m.To, Number: m.Number}
-		known = must(known.WithArrivals(ring.Epoch{Generation: 1, Number: m.Number + 1}, []ring.Arrived{arrived}))
+		known = must(known.WithArrivals(ring.Epoch{Generation: 1, Number: known.Epoch().Number + 1}, []ring.Arrived{arrived}))
 	}
 	first := replica.Move{Number: 1, From: idOf[memberA], To: idOf[memberN], Rebuild: c == rebuild, Sources: replica.AllSources}
 	second := replica.Move{Number: 2, Slot: 1, From: idOf[memberB], To: idOf[memberD]}
@@ -73,15 +76,29 @@ func agreedStates(n int, c change) []agreedState {
 		add(replica.Move{})
 		arrive(first)
 		add(first)
+	case raise:
+		known = must(known.WithReplicas(ring.Epoch{Generation: 1, Number: 2}, n+2))
+		for slot := n; slot < n+2; slot++ {
+			m := replica.Move{Number: uint64(2 * slot), Slot: slot, From: idOf[slot-1], To: idOf[slot], Adds: true}
+			add(m)
+			if arrive(m); slot >= 3 && r.keeps(addedOwnerCatchesUp) {
+				m.Number, m.From, m.Rebuild, m.Sources = m.Number+1, m.To, true, replica.AllSources
+				arrive(m)
+				add(m)
+			}
+		}
 	}
 	add(replica.Move{})
 	return all
 }
 
 func (r *run) stepChange(s *state, emit emit) {
-	if r.change == rebuild {
+	switch m := r.agreed[s.log].move; {
+	case r.change == rebuild:
 		r.stepRebuild(s, emit)
-	} else if r.agreed[s.log].move.Number != 0 {
+	case m.Rebuild:
+		r.stepCatchUp(s, memberOf(m.To), emit)
+	case m.Number != 0:
 		r.stepMove(s, emit)
 	}
 	for m := range members {
@@ -163,8 +180,22 @@ func (r *run) beginMove(s *state) {
 	}
 	r.learn(s, memberOf(m.To))
 	r.changeSlot(s, memberOf(m.To), func(status *vnode.SlotStatus, role *vnode.Role) (vnode.SlotChange, bool) {
+		if m.Rebuild {
+			return status.TakeSlot(role, m.To, replica.TakeSlot{Move: m.Number})
+		}
 		return status.BeginMove(role, m.From, replica.BeginMove{Move: m.Number})
 	})
+}
+
+// stepCatchUp ends the second step for a slot that was added, once its owner is complete.
+func (r *run) stepCatchUp(s *state, owner uint8, emit emit) {
+	if !s.m[owner].mem.incomplete {
+		emit(label{text: "the log notes that $1 has caught up", who: owner}, func(n *state) {
+			n.log++
+			n.m[owner].view = n.log
+			r.beginMove(n)
+		})
+	}
 }
 
 func (r *run) stepRebuild(s *state, emit emit) {
@@ -192,6 +223,9 @@ func (r *run) changeSlot(s *state, m uint8, decide func(*vnode.SlotStatus, *vnod
 	}
 	if c.KeepsObjects {
 		c.NothingToKeep()
+	}
+	if c.Resets {
+		d.seen, s.m[m].peers = 0, [members]uint8{}
 	}
 	d.status, d.incomplete = r.statuses.add(c.Next), d.incomplete || c.LacksData
 	r.sync(s, m)

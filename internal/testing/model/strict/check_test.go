@@ -2,7 +2,6 @@ package strict_test
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/register"
@@ -14,7 +13,7 @@ type checkInput struct {
 	history  history
 	holdings [members]holding
 	// readable and voting have, for each agreed state, the owners that answer reads, and that give promises.
-	readable, voting [3]set
+	readable, voting [5]set
 }
 
 // check returns an error if the history is not linearizable, or if two further reads could make it so. The first of these
@@ -46,18 +45,17 @@ func (r *run) checkReads(in *checkInput) error {
 	}
 	chosen, latest := map[outcome]set{}, map[outcome]set{}
 	for quorum := range set(1 << members) {
-		includes := func(s set) bool { return quorum&^s == 0 }
-		if quorum.size() != r.majority() || !slices.ContainsFunc(in.readable[:], includes) {
+		if !r.isMajorityOf(quorum, &in.readable) {
 			continue
 		}
 		// Any of the owners may answer first. That matters only if two states have the same ballot.
 		all := r.knownBy(in, quorum)
 		for range all {
 			all = append(all[1:], all[0])
-			if o, ok := r.chosen(all); ok && slices.ContainsFunc(in.readable[:], includes) {
+			if o, ok := r.chosen(all); ok {
 				chosen[r.found(o)] = quorum
 			}
-			if slices.ContainsFunc(in.voting[:], includes) {
+			if r.isMajorityOf(quorum, &in.voting) {
 				latest[r.found(r.latest(all...))] = quorum
 			}
 		}
@@ -80,6 +78,16 @@ func (r *run) checkReads(in *checkInput) error {
 	return nil
 }
 
+// isMajorityOf reports whether quorum is a bare majority in some agreed state, and among the able owners of that state.
+func (r *run) isMajorityOf(quorum set, able *[5]set) bool {
+	for view := range uint8(len(r.agreed)) {
+		if quorum&^able[view] == 0 && quorum.size() == r.majority(view) {
+			return true
+		}
+	}
+	return false
+}
+
 func (r *run) knownBy(in *checkInput, quorum set) (all []causal.Known) {
 	for m := range members {
 		if quorum.has(m) {
@@ -97,7 +105,7 @@ func (r *run) chosen(all []causal.Known) (causal.Object, bool) {
 			Accepted: k.Object.Ballots().Accepted, Voted: k.Object.HasVote(), Merged: causal.BallotsOf(k.Seen, r.n).Accepted,
 		})
 	}
-	if ballot, ok := register.Chosen(reports, r.majority()); !ok || ballot == 0 {
+	if ballot, ok := register.Chosen(reports, len(all)); !ok || ballot == 0 {
 		return causal.Object{}, ok
 	}
 	return all[0].Object, true

@@ -180,7 +180,7 @@ func (r *run) newOp(c, view uint8) quorum.Op {
 	known, kind := r.agreed[view].ring, r.calls[c].kind
 	v := quorum.View{
 		Self: idOf[r.calls[c].at], Epoch: known.Epoch(), ReadAfter: time.Hour,
-		Quorums: replica.Quorums{N: r.n, R: r.majority(), W: r.majority(), Linearizable: true},
+		Class: r.n, Quorums: replica.Quorums{N: r.owners(view), R: r.majority(view), W: r.majority(view), Linearizable: true},
 	}
 	for _, id := range known.Owners(part) {
 		v.Owners = append(v.Owners, quorum.Candidate{ID: id, Up: id != idOf[memberB] || !r.avoidB.has(c)})

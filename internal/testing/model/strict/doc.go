@@ -3,7 +3,7 @@
 //
 // The scenarios combine puts, deletions, conditional writes, retries and reads with lost and late messages, crashes that
 // lose unsynced data, late copies from exchanges, moves, a rebuild while the removed owner still runs, lost stores, corrupt
-// records, the forgetting of a deleted key, and offers of a first state.
+// records, the forgetting of a deleted key, offers of a first state, and raises from one owner to three and from three to five.
 //
 // # What is checked
 //

@@ -147,7 +147,7 @@ func (r *run) addSeen(s *state, to, from side) {
 // completeIfPossible stands in for the method of that name in package vnode.
 func (r *run) completeIfPossible(v *member, role *vnode.Role) {
 	others := r.agreed[v.view].owners &^ of(memberOf(role.Self))
-	needed := replica.SourcesNeeded(r.n)
+	needed := replica.SourcesNeeded(r.owners(v.view))
 	if !r.keeps(enoughSources) {
 		needed--
 	}

@@ -33,10 +33,10 @@ func (r *run) stepSharing(s *state, emit emit) {
 		if role := r.role(s, m); !role.IsOwner || role.Slot != 0 || !r.serves(s, m, v.view, replica.Propose{}) {
 			continue
 		}
-		otherKey := register.Owner{Known: r.known(holding{seen: v.mem.seen}), Class: r.n}
+		otherKey := register.Owner{Known: r.known(holding{seen: v.mem.seen}), Class: r.n, Owners: r.ownersForOffers(v.view)}
 		write := replica.Propose{Write: replica.Write{Request: causal.RequestID{1}}}
 		d, shared := otherKey.ProposeOrOffer(register.Proposer{Life: uint64(r.lifeOf(s, m))}, r.sharedTerms.at(v.shared), write)
-		if shared.IsWon {
+		if shared.IsWon || !register.IsShared(d.Campaign) {
 			continue
 		}
 		shared.IsWon = true
@@ -65,4 +65,12 @@ func (r *run) withdrawOffer(v *member) {
 	if register.IsShared(r.ballots.at(v.campaign)) && r.keeps(comparisonWithdrawsOffers) {
 		v.campaign = 0
 	}
+}
+
+// ownersForOffers returns the number of owners by which a vnode decides whether it may offer a state.
+func (r *run) ownersForOffers(view uint8) int {
+	if !r.keeps(offersEndWithFourOwners) {
+		return r.n
+	}
+	return r.owners(view)
 }

@@ -45,4 +45,7 @@ const (
 	comparisonWithdrawsOffers
 	sharedTermForOneLife
 	majorityKnowsSharedTerm
+
+	addedOwnerCatchesUp
+	offersEndWithFourOwners
 )

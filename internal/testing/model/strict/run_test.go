@@ -1,6 +1,7 @@
 package strict_test
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -48,15 +49,17 @@ func newRun(sc scenario, without rule) *run {
 		statuses: newTable[uint8](itself[vnode.SlotStatus]), peers: newTable[uint8](itself[peer]),
 		sharedTerms: newTable[uint8](itself[register.SharedTerm]),
 	}
-	r.n = max(r.n, 3)
+	r.n = cmp.Or(r.n, 3)
 	r.calls = append([]call{{put, r.leader, 0}}, sc.calls...)
-	r.agreed = agreedStates(r.n, r.change)
+	r.agreed = r.agreedStates()
 	return r
 }
 
 func (r *run) keeps(ru rule) bool { return r.without != ru }
 
-func (r *run) majority() int { return r.n/2 + 1 }
+// owners and majority count the owners in an agreed state.
+func (r *run) owners(view uint8) int   { return r.agreed[view].owners.size() }
+func (r *run) majority(view uint8) int { return r.owners(view)/2 + 1 }
 
 func (r *run) explore() explore.Result {
 	return explore.Model[state, label]{Start: r.start(), Steps: r.steps, Check: r.check}.Explore(0)

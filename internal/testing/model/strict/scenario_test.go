@@ -4,7 +4,7 @@ import "slices"
 
 // scenario bounds what may happen.
 type scenario struct {
-	// n is the number of owners. The default is 3.
+	// n is the number of owners at the start, and so the class. The default is 3.
 	n int
 	// leader has put the first value. All owners but those in missed have voted for it.
 	leader uint8
@@ -46,6 +46,20 @@ var (
 	}
 )
 
+// toFour and toFive take the steps by which three owners become four, and four become five.
+var (
+	toFour = []string{
+		"C fences itself", "C and D are compared, and the log finishes the move",
+		"A learns of the new ring", "B learns of the new ring", "C learns of the new ring",
+		"B and D are compared", "C and D are compared", "the log notes that D has caught up",
+	}
+	toFive = []string{
+		"D fences itself", "D and E are compared, and the log finishes the move",
+		"A learns of the new ring", "B learns of the new ring", "C learns of the new ring", "D learns of the new ring",
+		"B and E are compared", "C and E are compared", "D and E are compared", "the log notes that E has caught up",
+	}
+)
+
 // shared is the step after which A offers its first writes.
 const shared = "A wins a shared term with B"
 
@@ -83,6 +97,22 @@ var small = map[string]scenario{
 			"call 1 (put at A) begins", "Propose of call 1 to A arrives", "Accept 100002 of call 1 to B arrives", "B loses its store",
 			"B and D are compared", "B and E are compared",
 		},
+	},
+
+	"1 to 3": {n: 1, calls: []call{{cas, a, 0}, {cas, c, 0}}, change: raise, budget: budget{campaigns: 1}},
+	"1 to 3, crash and read": {
+		n: 1, calls: []call{{put, a, 0}, {get, b, 0}}, change: raise, lazy: of(a), faulty: of(a), budget: budget{campaigns: 1, crashes: 1},
+	},
+	"1 to 3 and forgetting": {
+		n: 1, calls: []call{{del, a, 0}}, change: raise, closers: of(a), reapers: of(a, b), budget: budget{closings: 1, exchanges: unlimited},
+	},
+	"1 to 3 and an offer": {
+		n: 1, isNew: true, calls: []call{{create, a, 0}, {create, c, 0}}, change: raise, budget: budget{campaigns: 1, sharings: 1},
+	},
+	"3 to 5": {calls: []call{{put, a, 0}}, change: raise, pairs: of(memberD, memberE), budget: budget{exchanges: 5}},
+	"3 to 5 and an offer": {
+		isNew: true, missed: of(a, b), calls: []call{{put, c, 0}, {create, a, 0}}, change: raise, budget: budget{campaigns: 2, sharings: 1},
+		prefix: slices.Concat(toFour, toFive, []string{"call 1 completes"}),
 	},
 
 	"forgetting": {
@@ -168,6 +198,9 @@ var large = map[string]scenario{
 	},
 	"move, crash and exchange": {
 		calls: []call{{cas, a, 0}, {cas, b, 0}}, change: move, lazy: of(a), faulty: of(a, b), budget: budget{campaigns: 1, crashes: 1, exchanges: 1},
+	},
+	"3 to 5 and a candidate": {
+		calls: []call{{cas, a, 0}, {cas, c, 0}}, change: raise, pairs: of(memberD, memberE), budget: budget{campaigns: 1, exchanges: 2},
 	},
 	"two moves": {calls: []call{{cas, a, 0}, {cas, c, 0}}, change: twoMoves, budget: budget{campaigns: 1, exchanges: 1}},
 	"rebuild and a read": {

@@ -77,6 +77,10 @@ func TestEveryRuleIsNeeded(t *testing.T) {
 		{comparisonWithdrawsOffers, "a comparison withdraws open offers", "offer and a lost vote"},
 		{sharedTermForOneLife, "a shared term is used in one life", "offer and a crash"},
 		{majorityKnowsSharedTerm, "a majority closes the terms before a shared one", "offer and a lost store"},
+
+		{fence, "the owner that fills a new slot is fenced", "1 to 3"},
+		{addedOwnerCatchesUp, "a fourth owner catches up with the others", "3 to 5"},
+		{offersEndWithFourOwners, "no offers are made among more than three owners", "3 to 5 and an offer"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got := newRun(small[c.in], c.rule).explore()

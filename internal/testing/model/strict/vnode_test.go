@@ -25,8 +25,8 @@ func (r *run) known(h holding) causal.Known {
 // vnodeInput is all that the answer to an admitted request depends on.
 type vnodeInput struct {
 	holding
-	body                         index
-	campaign, shared, slot, life uint8
+	body                                 index
+	campaign, shared, slot, life, owners uint8
 }
 
 type vnodeOutput struct {
@@ -84,7 +84,7 @@ func (r *run) handle(s *state, m message) vnodeOutput {
 	if !r.serves(s, m.to, m.view, r.bodies.at(m.body)) {
 		return vnodeOutput{object: v.mem.object, campaign: v.campaign, shared: v.shared, now: r.handled.get(vnodeInput{}, r.refusal).now}
 	}
-	in := vnodeInput{v.mem.holding(), m.body, v.campaign, v.shared, uint8(r.role(s, m.to).Slot), r.lifeOf(s, m.to)}
+	in := vnodeInput{v.mem.holding(), m.body, v.campaign, v.shared, uint8(r.role(s, m.to).Slot), r.lifeOf(s, m.to), uint8(r.ownersForOffers(v.view))}
 	return r.handled.get(in, func() vnodeOutput { return r.decide(in) })
 }
 
@@ -99,7 +99,7 @@ func (r *run) lifeOf(s *state, m uint8) uint8 {
 func (r *run) refusal() vnodeOutput { return vnodeOutput{now: r.bodies.add(refused)} }
 
 func (r *run) decide(in vnodeInput) vnodeOutput {
-	owner := register.Owner{Known: r.known(in.holding), Class: r.n}
+	owner := register.Owner{Known: r.known(in.holding), Class: r.n, Owners: int(in.owners)}
 	if !r.keeps(closedTermRefused) {
 		owner.Seen = causal.Ballots{Accepted: r.seens.at(in.seen).Accepted}.Vector(r.n)
 	}
