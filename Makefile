@@ -91,7 +91,7 @@ define all-tests
 endef
 
 .DEFAULT_GOAL := help
-.PHONY: help run build test test-all test-rest race race-build stress everything generate bench bench-test bench-peers bench-baseline bench-growth bench-strict bench-services sim jepsen soak
+.PHONY: help run build test test-all test-rest race race-build stress everything generate bench bench-test bench-peers bench-baseline bench-growth bench-strict bench-services bench-topics sim jepsen soak
 .PHONY: lint lint-root $(addprefix lint-,$(MODULES)) lint-tags compat
 .PHONY: install dist deploy-test example-test openapi-test page-test check-dist check-package check-image check-go-install
 
@@ -191,6 +191,9 @@ bench-strict: build ## strict keys beside etcd: compare-and-set, reads, failing 
 
 bench-services: ## calls beside proto.actor, the cost of a feed, a million entities; needs redis-server (ARGS="--tables calls,feed")
 	cd bench && $(GO) run . services $(ARGS)
+
+bench-topics: build ## topics beside NATS, and subscribers that stop reading; takes two minutes (ARGS)
+	cd bench && $(GO) run . topics $(ARGS)
 
 # deploy/ is a module of its own, too. Its tests run the programs in bin/.
 deploy-test: build ## the tests of deploy/: packaging, manifests, compose file

@@ -154,6 +154,7 @@ var hunts = []hunt{
 	{plant: "sweeps-without-condition", lacks: "a workload with values that expire"},
 	{plant: "sync-releases-later-writes", lacks: packageTest},
 	{plant: "tombstone-reaped-by-age", workload: "deletes", nemesis: "partition-halves,kill"},
+	{plant: "topic-link-breaks-in-silence", workload: "topics", nemesis: "kill-one,partition-halves"},
 	{plant: "two-attempts-of-an-increment-add-up", lacks: summingUp},
 	{plant: "union-merge-without-causality", workload: "register", nemesis: "partition-halves"},
 	{plant: "versions-miss-moved-records", lacks: packageTest},

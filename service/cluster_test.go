@@ -116,6 +116,8 @@ type script struct {
 	PanicAt int
 	Add     int
 	Ballast int
+	// Publish sends N to the topic that is named as the key.
+	Publish bool
 	// Timers are set to fire after their durations.
 	Timers map[string]time.Duration
 	Cancel string
@@ -165,6 +167,9 @@ func (s script) run(ctx context.Context, name string, e *service.Entity[state]) 
 	e.State.N = n + s.Add
 	e.State.runs++
 	e.State.Ballast += strings.Repeat("b", s.Ballast)
+	if s.Publish {
+		check(e.Publish(e.Key(), fmt.Append(nil, e.State.N)))
+	}
 	for timer, after := range s.Timers {
 		e.SetTimer(timer, time.Now().Add(after))
 	}
@@ -199,6 +204,8 @@ func (s scripted) withTimers() scripted {
 		switch {
 		case timer == "again" && len(e.State.Fired) < 3:
 			e.SetTimer(timer, time.Now())
+		case timer == "publish":
+			return e.Publish(e.Key(), []byte("timer"))
 		case timer != "broken":
 		case e.State.N == failsWithError:
 			return errRefused

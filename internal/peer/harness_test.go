@@ -202,6 +202,7 @@ func startMember(t testing.TB, n *network, self byte, h Handler, change func(*Co
 	m.addr = addr
 	m.server = grpc.NewServer(append(c.ServerOptions(), grpc.Creds(port{insecure.NewCredentials(), m}))...)
 	m.Register(m.server)
+	m.RegisterTopics(m.server, confirmAll)
 	go func() {
 		defer close(m.served)
 		m.server.Serve(l)

@@ -53,7 +53,7 @@ func (t *Transport) DialTopics(ctx context.Context, to ring.MemberID) (peerpb.Pe
 		err = ErrClosed
 	}
 	if err != nil {
-		release()
+		defer release()
 		return nil, conn.explain(err)
 	}
 	return stream, nil

@@ -59,12 +59,18 @@ func (c *Core) publish(_ context.Context, r *ringdv1.PublishRequest) (*ringdv1.P
 	if err != nil {
 		return nil, err
 	}
+	receivers, err := publishTo(hub, r)
+	return &ringdv1.PublishResponse{Receivers: receivers}, err
+}
+
+func publishTo(hub *topic.Hub, r *ringdv1.PublishRequest) (uint32, error) {
 	receivers, err := hub.Publish(topic.Batch{Topic: r.Topic, Messages: r.Messages, Publisher: r.Publisher, Epoch: r.Epoch})
-	return &ringdv1.PublishResponse{Receivers: uint32(receivers)}, err
+	return uint32(receivers), err
 }
 
 func (c *Core) batchPublish(ctx context.Context, r *ringdv1.BatchPublishRequest) (*ringdv1.BatchPublishResponse, error) {
-	if _, err := c.hub(); err != nil {
+	hub, err := c.hub()
+	if err != nil {
 		return nil, err
 	}
 	messages := 0
@@ -74,10 +80,18 @@ func (c *Core) batchPublish(ctx context.Context, r *ringdv1.BatchPublishRequest)
 	if messages > topic.MessagesMax {
 		return nil, replica.Invalid("requests", "have %d messages: send at most %d at once", messages, topic.MessagesMax)
 	}
-	session, results := c.Open(CallerOf(ctx)), make([]*ringdv1.BatchPublishResponse_Result, len(r.Requests))
+	results, memory := make([]*ringdv1.BatchPublishResponse_Result, len(r.Requests)), make([]ringdv1.BatchPublishResponse_Result, len(r.Requests))
+	// Of the stages of a request, only the check of the grant applies to publishing.
+	caller, op, writesAll := CallerOf(ctx), byMethod[ringdv1.Topics_Publish_FullMethodName], may(ctx, account.Write, account.TopicsType, "")
 	for i, one := range r.Requests {
-		answer, err := As[*ringdv1.PublishResponse](session.Do(ctx, one))
-		if results[i] = (&ringdv1.BatchPublishResponse_Result{Receivers: answer.GetReceivers()}); err != nil {
+		var err error
+		if results[i] = &memory[i]; !writesAll {
+			err = caller.Check(ctx, op.Needs(one))
+		}
+		if err == nil {
+			results[i].Receivers, err = publishTo(hub, one)
+		}
+		if err != nil {
 			results[i].Error = Detail(err)
 		}
 	}
@@ -113,13 +127,16 @@ func (c *Core) subscribe(ctx context.Context, r *ringdv1.SubscribeRequest, send 
 
 // readablePart translates a page, without the topics that the caller may not read.
 func readablePart(ctx context.Context, p topic.Page) *ringdv1.SubscribeResponse {
-	out, caller := new(ringdv1.SubscribeResponse), CallerOf(ctx)
+	out, readsAll := new(ringdv1.SubscribeResponse), may(ctx, account.Read, account.TopicsType, "")
 	if p.Gap != nil {
 		out.Gap = &ringdv1.TopicGap{Reason: p.Gap.Reason, Ongoing: p.Gap.IsOngoing}
 	}
-	for _, b := range p.Batches {
-		if caller.May(account.Need{Action: account.Read, Range: bucketRange(account.TopicsType, string(b.Topic))}) {
-			out.Topics = append(out.Topics, &ringdv1.TopicMessages{Topic: b.Topic, Messages: b.Messages})
+	memory := make([]ringdv1.TopicMessages, len(p.Batches))
+	out.Topics = make([]*ringdv1.TopicMessages, 0, len(p.Batches))
+	for i, b := range p.Batches {
+		if readsAll || may(ctx, account.Read, account.TopicsType, string(b.Topic)) {
+			memory[i].Topic, memory[i].Messages = b.Topic, b.Messages
+			out.Topics = append(out.Topics, &memory[i])
 		}
 	}
 	return out

@@ -34,7 +34,7 @@ func BenchmarkInterests(b *testing.B) {
 					if got, _ := h.Publish(Batch{Topic: fmt.Appendf(nil, "users.%07d.inbox", i*7919%n), Messages: messages}); got != 1 {
 						b.Fatalf("%d receivers", got)
 					}
-					h.takeLocked(o.mailbox, func(item) {})
+					h.takeLocked(o.mailbox, func([]item) {})
 				}
 				began = time.Now()
 				h.closeOutlet(o)

@@ -139,9 +139,7 @@ func (src *source) receive(frame *peerpb.Deliveries) error {
 			return err
 		}
 		for b := (Batch{d.Topic, d.Messages, d.Publisher, d.Epoch}); len(b.Messages) > 0; {
-			r := firstRun(b, MessagesMax)
-			b.Messages = b.Messages[len(r.Messages):]
-			h.deliverLocked(r, d.Queues, src.confirmed)
+			h.deliverLocked(b.cutRun(MessagesMax), d.Queues, src.confirmed)
 		}
 	}
 	return nil

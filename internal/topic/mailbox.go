@@ -12,26 +12,31 @@ const (
 	pageBytes = 31 << 10
 	// These estimate the memory of a run, a message and an item, without the bytes of topics and messages.
 	runOverhead, messageOverhead, itemOverhead = 128, 32, 80
+	// These are about what the encoding of a run and of a message adds.
+	runFraming, messageFraming = 24, 4
+	// spareItemsMax bounds the room that an empty mailbox keeps.
+	spareItemsMax = 320
 )
 
 // run is a Batch of at most one page. The mailboxes share it, so its memory counts once.
 type run struct {
 	Batch
-	bytes   int
-	holders int // the mailboxes that have it
+	bytes, encodedBytes int
+	holders             int       // the mailboxes that have it
+	one                 [1][]byte // saves a single message an allocation
 }
 
-// firstRun returns as many of b's first messages as fit into a page, but at most so many.
-func firstRun(b Batch, most int) *run {
-	r := &run{Batch: b, bytes: runOverhead + len(b.Topic)}
-	for i, m := range b.Messages {
-		if i == most || i > 0 && r.bytes+messageOverhead+len(m) > pageBytes {
-			r.Messages = b.Messages[:i]
+// cutRun takes as many of b's first messages as fit into a page, but at most so many.
+func (b *Batch) cutRun(most int) *run {
+	r, n := &run{Batch: *b, bytes: runOverhead + len(b.Topic), encodedBytes: runFraming + len(b.Topic)}, 0
+	for _, m := range b.Messages {
+		if n == most || n > 0 && r.encodedBytes+messageFraming+len(m) > pageBytes {
 			break
 		}
-		r.bytes += messageOverhead + len(m)
+		n, r.bytes, r.encodedBytes = n+1, r.bytes+messageOverhead+len(m), r.encodedBytes+messageFraming+len(m)
 	}
-	r.Messages = slices.Clone(r.Messages) // a part of the slice would keep all messages of b in memory
+	// A part of b's slice would keep all its messages in memory.
+	r.Messages, b.Messages = append(r.one[:0], b.Messages[:n]...), b.Messages[n:]
 	return r
 }
 
@@ -64,7 +69,9 @@ func (it item) bytes() int {
 // mailbox has what waits for one subscriber, or for one other member. The hub's lock guards it.
 type mailbox struct {
 	items []item
-	bytes int
+	// isAdvanced says that items begins inside its array, which may be larger than its capacity tells.
+	isAdvanced bool
+	bytes      int
 	// ready has an element if there may be items.
 	ready chan struct{}
 }
@@ -123,8 +130,13 @@ func (h *Hub) removeFirstLocked(m *mailbox, n int) {
 		}
 	}
 	clear(m.items[:n])
-	if m.items = m.items[n:]; len(m.items) == 0 {
-		m.items = nil // an idle mailbox keeps no memory
+	switch {
+	case n < len(m.items):
+		m.items, m.isAdvanced = m.items[n:], true
+	case !m.isAdvanced && cap(m.items) <= spareItemsMax:
+		m.items = m.items[:0]
+	default:
+		m.items, m.isAdvanced = nil, false
 	}
 }
 
@@ -152,20 +164,20 @@ func (h *Hub) dropFullestLocked() {
 	}
 }
 
-// takeLocked removes a page from a mailbox: perhaps a notice, which it returns, and then runs, which it passes to each.
-func (h *Hub) takeLocked(m *mailbox, each func(item)) (first notice) {
-	n, bytes := 0, 0
-	for _, it := range m.items {
-		if bytes += it.bytes(); n > 0 && (it.run == nil || bytes > pageBytes) {
-			signal(m.ready)
+// takeLocked removes a page from a mailbox: perhaps a notice, which it returns, and then runs, which it lends to use.
+func (h *Hub) takeLocked(m *mailbox, use func(runs []item)) (first notice) {
+	from, to, bytes := 0, 0, 0
+	if len(m.items) > 0 && m.items[0].run == nil {
+		first, from, to = *m.items[0].notice, 1, 1
+	}
+	for ; to < len(m.items) && m.items[to].run != nil; to++ {
+		if bytes += m.items[to].run.encodedBytes; to > 0 && bytes > pageBytes {
 			break
 		}
-		if n++; it.run == nil {
-			first = *it.notice
-		} else {
-			each(it)
-		}
 	}
-	h.removeFirstLocked(m, n)
+	use(m.items[from:to])
+	if h.removeFirstLocked(m, to); len(m.items) > 0 {
+		signal(m.ready)
+	}
 	return first
 }

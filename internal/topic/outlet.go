@@ -51,16 +51,23 @@ func (h *Hub) sendDeliveries(ctx context.Context, o *outlet, link AcceptedLink) 
 		}
 		frame := new(peerpb.Deliveries)
 		h.mu.Lock()
-		first := h.takeLocked(o.mailbox, func(it item) {
-			r := it.run
-			frame.Deliveries = append(frame.Deliveries, &peerpb.Delivery{Topic: r.Topic, Messages: r.Messages, Publisher: r.Publisher, Epoch: r.Epoch, Queues: it.queues})
-		})
+		first := h.takeLocked(o.mailbox, func(runs []item) { frame.Deliveries = deliveriesOf(runs) })
 		h.mu.Unlock()
 		frame.Confirmed, frame.HasDropped, frame.ShrunkQueue = first.confirmed, first.gap != nil, first.shrunkQueue
 		if err := link.Send(frame); err != nil {
 			return err
 		}
 	}
+}
+
+func deliveriesOf(runs []item) []*peerpb.Delivery {
+	all, memory := make([]*peerpb.Delivery, len(runs)), make([]peerpb.Delivery, len(runs))
+	for i, it := range runs {
+		r := it.run
+		memory[i] = peerpb.Delivery{Topic: r.Topic, Messages: r.Messages, Publisher: r.Publisher, Epoch: r.Epoch, Queues: it.queues}
+		all[i] = &memory[i]
+	}
+	return all
 }
 
 func (h *Hub) applyInterests(o *outlet, frame *peerpb.Interests) error {

@@ -29,9 +29,7 @@ func (h *Hub) Publish(b Batch) (receivers int, _ error) {
 		perRun = 1 // each message goes its own way
 	}
 	for len(matches) > 0 && len(b.Messages) > 0 {
-		r := firstRun(b, perRun)
-		b.Messages = b.Messages[len(r.Messages):]
-		h.routeLocked(r, matches, queues)
+		h.routeLocked(b.cutRun(perRun), matches, queues)
 	}
 	for _, in := range matches {
 		if in.queue == "" {
@@ -44,27 +42,42 @@ func (h *Hub) Publish(b Batch) (receivers int, _ error) {
 // routeLocked posts a run that was published here to this member's subscribers, and once to each other member that
 // needs it.
 func (h *Hub) routeLocked(r *run, matches []*interest, queues map[string][]*interest) {
-	// The key nil stands for this member.
-	targets := make(map[*outlet][]string)
+	// The outlet nil stands for this member.
+	targets := make([]*outlet, 0, 8)
 	for _, in := range matches {
-		if in.queue == "" {
-			targets[in.outlet] = nil
+		if in.queue == "" && !slices.Contains(targets, in.outlet) {
+			targets = append(targets, in.outlet)
 		}
 	}
+	chosenFor := chooseMembers(queues)
+	for o := range chosenFor {
+		if !slices.Contains(targets, o) {
+			targets = append(targets, o)
+		}
+	}
+	for _, o := range targets {
+		if o == nil {
+			h.deliverLocked(r, chosenFor[o], math.MaxUint64)
+		} else {
+			h.postLocked(o.mailbox, item{run: r, queues: chosenFor[o]})
+		}
+	}
+}
+
+// chooseMembers chooses a member for each queue, and returns the queues of each member.
+func chooseMembers(queues map[string][]*interest) map[*outlet][]string {
+	if len(queues) == 0 {
+		return nil
+	}
+	chosenFor := make(map[*outlet][]string)
 	for name, candidates := range queues {
 		in, _ := choose(candidates)
 		for _, c := range candidates { // the chosen member chooses again among its own
 			c.wasChosen = c.wasChosen || c.outlet == in.outlet
 		}
-		targets[in.outlet] = append(targets[in.outlet], name)
+		chosenFor[in.outlet] = append(chosenFor[in.outlet], name)
 	}
-	for o, chosenFor := range targets {
-		if o == nil {
-			h.deliverLocked(r, chosenFor, math.MaxUint64)
-		} else {
-			h.postLocked(o.mailbox, item{run: r, queues: chosenFor})
-		}
-	}
+	return chosenFor
 }
 
 // deliverLocked posts a run to this member's subscribers without a queue, and to one subscriber of each given queue.

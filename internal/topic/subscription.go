@@ -26,7 +26,7 @@ type Subscription struct {
 // Page is what a subscriber gets at one time. The gap may be nil, and comes first.
 type Page struct {
 	Gap     *Gap
-	Batches []Batch
+	Batches []*Batch
 }
 
 // Subscribe returns when every other member knows of the subscription, or is missing. The queue and the user may be
@@ -143,9 +143,12 @@ func (s *Subscription) Take() (p Page) {
 	h := s.hub
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	first := h.takeLocked(s.mailbox, func(it item) {
-		p.Batches = append(p.Batches, it.run.Batch)
-		h.mu.stats.Delivered += len(it.run.Messages)
+	first := h.takeLocked(s.mailbox, func(runs []item) {
+		p.Batches = make([]*Batch, len(runs))
+		for i, it := range runs {
+			p.Batches[i] = &it.run.Batch
+			h.mu.stats.Delivered += len(it.run.Messages)
+		}
 	})
 	if p.Gap = first.gap; p.Gap != nil {
 		h.mu.stats.Gaps++

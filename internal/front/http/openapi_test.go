@@ -62,7 +62,7 @@ func takes(names []string) string {
 
 // operationIDs returns the ids in order. Generated clients name their methods by them, so none may change.
 func operationIDs() []string {
-	ids := strings.Fields("callEntity callPartition getStatus getDescription")
+	ids := strings.Fields("callEntity callPartition getStatus getDescription publish subscribe")
 	for id := range strings.FieldsSeq(`getKey headKey putKey deleteKey expireKey batchGet batchPut listKeys listBuckets fetchData updateData
 		increment acquireLock renewLock releaseLock getLock followBucket resumeBucket followAllBuckets resumeAllBuckets listRange countKeys
 		query getIndexProgress dropBucket deleteBucketType`) {

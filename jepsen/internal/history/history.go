@@ -64,6 +64,9 @@ type Fault struct {
 	End     time.Duration `json:"end"` // 0 if it lasted to the end of the run
 }
 
+// RemovedRunning begins the Detail of a Fault whose first member is removed from the cluster, but not stopped.
+const RemovedRunning = "removed, and runs on"
+
 // Anomaly is one breach of a property.
 type Anomaly struct {
 	Property string `json:"property"` // the checker's name for what was promised

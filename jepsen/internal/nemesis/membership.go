@@ -147,7 +147,7 @@ func removeRunning(ctx context.Context, c *cluster.Cluster, rng *rand.Rand) (*Ac
 	if err != nil {
 		return nil, err
 	}
-	a := &Active{Fault: history.Fault{Members: []string{m.Name}, Detail: "removed, and runs on"}}
+	a := &Active{Fault: history.Fault{Members: []string{m.Name}, Detail: history.RemovedRunning}}
 	cut := func() error { return nil }
 	if c.Network() != nil && rng.IntN(2) == 0 {
 		a.Detail += ", cut off"

@@ -19,6 +19,7 @@ type Member struct {
 	KV             ringdv1.KVClient
 	Ranges         ringdv1.RangesClient
 	Indexes        ringdv1.IndexesClient
+	Topics         ringdv1.TopicsClient
 	// DataTypes updates and reads counters, sets and maps.
 	DataTypes ringdv1.DataTypesClient
 	// Admin is used to set things up and to read the ring. Faults are made by nemeses only.

@@ -37,7 +37,7 @@ func All() []Workload {
 		&set{}, &register{}, &deletes{}, &sessions{}, &keyspace{}, &replicas{}, &rings{}, &cart{}, &hot{},
 		&topology{}, &claims{}, &counters{exactly: true}, &counters{}, &basket{}, &batches{}, &strictKeys{}, &locks{},
 		&entities{}, &entities{inMemory: true}, &feed{}, throughHTTP(&set{}), throughHTTP(&register{}), &ranges{},
-		&ranges{byIndex: true},
+		&ranges{byIndex: true}, &topics{},
 	}
 }
 

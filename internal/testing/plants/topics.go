@@ -1,0 +1,13 @@
+package plants
+
+var topics = []Plant{
+	{
+		Name:    "topic-link-breaks-in-silence",
+		Mistake: "a member dials a broken link for topics again without telling its subscribers, who miss what was published meanwhile",
+		Edits: []Edit{{
+			File: "internal/topic/sources.go",
+			Old:  "nil, 0\n\tsrc.loseLocked()\n",
+			New:  "nil, 0\n",
+		}},
+	},
+}

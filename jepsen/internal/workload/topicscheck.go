@@ -1,0 +1,161 @@
+package workload
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"sort"
+	"strings"
+	"time"
+
+	"github.com/ringd/ringd/jepsen/internal/history"
+)
+
+// The properties of topics.
+const (
+	isMessagePublished = "a message was published"
+	isMessageOnce      = "a message comes at most once"
+	isMessageInOrder   = "messages keep their order"
+	isLossReported     = "a gap covers each missing message"
+)
+
+// gapWithin is how long after a loss its gap may come, where the order of messages says nothing. A member and then a client
+// may each need 15 s to notice a silent connection.
+const gapWithin = 45 * time.Second
+
+// inbox is what a subscriber has recorded. The IDs give the order.
+type inbox struct{ messages, gaps []history.Op }
+
+func inboxesOf(ops []history.Op) map[string]inbox {
+	all := make(map[string]inbox)
+	for _, op := range ops {
+		switch in := all[op.Level]; op.Kind {
+		case kindReceive:
+			all[op.Level] = inbox{append(in.messages, op), in.gaps}
+		case kindGap:
+			all[op.Level] = inbox{in.messages, append(in.gaps, op)}
+		}
+	}
+	return all
+}
+
+// covers reports whether the last gap before some point covers a lost message. The gap has to be ongoing, or to follow both
+// the publication and the operation with the ID after.
+func (in inbox) covers(lost history.Op, after int, isTooLate func(gap history.Op) bool) bool {
+	n := sort.Search(len(in.gaps), func(i int) bool { return isTooLate(in.gaps[i]) })
+	return n > 0 && (in.gaps[n-1].Value == gapOngoing || in.gaps[n-1].ID > after && in.gaps[n-1].End >= lost.Begin)
+}
+
+func (in inbox) coversInTime(lost history.Op) bool {
+	return in.covers(lost, -1, func(gap history.Op) bool { return gap.End > lost.End+gapWithin })
+}
+
+type messageID struct{ topic, value string }
+
+func messageOf(op history.Op) messageID { return messageID{op.Key, op.Value} }
+
+// topicsJudge checks one history.
+type topicsJudge struct {
+	faults    []history.Fault
+	published map[messageID]history.Op
+	// owed has the acknowledged messages, in order.
+	owed []history.Op
+
+	anomalies                        []history.Anomaly
+	received, gaps, covered, outside int
+}
+
+func judgeTopics(h history.History) *topicsJudge {
+	j := &topicsJudge{faults: h.Faults, published: make(map[messageID]history.Op)}
+	for _, op := range h.Ops {
+		if op.Kind != kindPublish {
+			continue
+		}
+		if j.published[messageOf(op)] = op; op.Outcome == history.OK && !op.Final {
+			j.owed = append(j.owed, op)
+		}
+	}
+	inboxes, byQueue := inboxesOf(h.Ops), make(map[messageID]int)
+	var queue []inbox
+	for _, name := range topicSubscribers {
+		in := inboxes[name]
+		j.received, j.gaps = j.received+len(in.messages), j.gaps+len(in.gaps)
+		if strings.HasPrefix(name, topicQueue) {
+			queue = append(queue, in)
+			j.collect(in, byQueue)
+		} else {
+			j.checkSubscriber(name, in)
+		}
+	}
+	for _, op := range j.owed {
+		if _, ok := byQueue[messageOf(op)]; !ok {
+			j.missing(topicQueue, op, slices.ContainsFunc(queue, func(in inbox) bool { return in.coversInTime(op) }))
+		}
+	}
+	return j
+}
+
+func (j *topicsJudge) report(property, subscriber string, op history.Op, what string) {
+	j.anomalies = append(j.anomalies, history.Anomaly{
+		Property: property, Key: op.Key, Ops: []int{op.ID}, Text: fmt.Sprintf("subscriber %s: message %s of %s %s", subscriber, op.Value, op.Key, what),
+	})
+}
+
+// collect notes the ID of the operation that has received each message.
+func (j *topicsJudge) collect(in inbox, got map[messageID]int) {
+	for _, op := range in.messages {
+		if sent, ok := j.published[messageOf(op)]; !ok || sent.Outcome == history.Failed {
+			j.report(isMessagePublished, op.Level, op, "was refused, or never sent")
+		}
+		if _, ok := got[messageOf(op)]; ok {
+			j.report(isMessageOnce, op.Level, op, "has come twice")
+		}
+		got[messageOf(op)] = op.ID
+	}
+}
+
+// checkSubscriber checks a subscriber without a queue. In a pinned topic, a gap has to stand between the neighbours of a
+// lost message.
+func (j *topicsJudge) checkSubscriber(name string, in inbox) {
+	got := make(map[messageID]int)
+	j.collect(in, got)
+	following, nextOfTopic := make([]int, len(j.owed)), make(map[string]int)
+	for i, op := range slices.Backward(j.owed) {
+		next, ok := nextOfTopic[op.Key]
+		if following[i] = next; !ok {
+			following[i] = math.MaxInt
+		}
+		if at, ok := got[messageOf(op)]; ok {
+			nextOfTopic[op.Key] = at
+		}
+	}
+	previous := make(map[string]int)
+	for i, op := range j.owed {
+		switch at, ok := got[messageOf(op)]; {
+		case ok && at > following[i]:
+			j.report(isMessageInOrder, name, op, "has come after a later one")
+		case ok:
+			previous[op.Key] = at
+		case strings.HasPrefix(op.Key, pinnedTopics):
+			j.missing(name, op, in.covers(op, previous[op.Key], func(gap history.Op) bool { return gap.ID > following[i] }))
+		default:
+			j.missing(name, op, in.coversInTime(op))
+		}
+	}
+}
+
+// missing judges a lost message. A member that was removed while it runs is outside the cluster, and so are its messages.
+func (j *topicsJudge) missing(subscriber string, op history.Op, isCovered bool) {
+	mayBeOutside := func(f history.Fault) bool {
+		return strings.HasPrefix(f.Detail, history.RemovedRunning) && op.End >= f.Begin &&
+			(op.Member == f.Members[0] || op.Member == "" && (f.End == 0 || op.Begin <= f.End))
+	}
+	switch {
+	case isCovered:
+		j.covered++
+	case slices.ContainsFunc(j.faults, mayBeOutside):
+		j.outside++
+	default:
+		j.report(isLossReported, subscriber, op, "is missing, and no gap says so")
+	}
+}
