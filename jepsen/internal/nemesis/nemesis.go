@@ -54,6 +54,8 @@ type Nemesis struct {
 	Replicas int
 	// Reshapes is set if the fault changes the ring, or destroys a member's data.
 	Reshapes bool
+	// Once is set if the fault can only happen once in a run.
+	Once bool
 	// Start breaks something and returns once that has taken effect. If it returns an error, it has
 	// undone what it did.
 	Start func(ctx context.Context, c *cluster.Cluster, rng *rand.Rand) (*Active, error)

@@ -21,15 +21,13 @@ func raises() []*Nemesis { return []*Nemesis{raise(1, 3), raise(3, 5)} }
 
 // raise returns the nemesis that raises the number of replicas, once in a run.
 func raise(from, to int) *Nemesis {
-	hasBegun := false
 	return &Nemesis{
-		Name: fmt.Sprintf("replicas-%d-to-%d", from, to), Replicas: from, Reshapes: true,
+		Name: fmt.Sprintf("replicas-%d-to-%d", from, to), Replicas: from, Reshapes: true, Once: true,
 		Does: "the number of replicas is raised, and its moves are cancelled and committed again several times",
 		Start: func(_ context.Context, c *cluster.Cluster, rng *rand.Rand) (*Active, error) {
-			if hasBegun || len(c.Members()) < to {
-				return nil, fmt.Errorf("the replicas are raised once, and only with %d members", to)
+			if len(c.Members()) < to {
+				return nil, fmt.Errorf("it needs %d members", to)
 			}
-			hasBegun = true
 			a := &Active{Fault: history.Fault{Detail: "partitions that lacked replicas at each pause:"}}
 			a.Heal = func(ctx context.Context) error {
 				for range raisePauses {

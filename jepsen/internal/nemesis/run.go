@@ -42,6 +42,9 @@ func Run(ctx context.Context, c *cluster.Cluster, list []*Nemesis, seed uint64, 
 					return
 				}
 				errs[i] = errors.Join(errs[i], n.once(ctx, c, s, since, log))
+				if n.Once {
+					return
+				}
 			}
 		})
 	}
