@@ -101,7 +101,7 @@ var hunts = []hunt{
 	{plant: "majority-write-counts-a-hint", workload: "register", nemesis: "partition-halves"},
 	{plant: "moved-without-a-fence", workload: "keyspace", nemesis: "membership"},
 	{plant: "new-owner-serves-unsettled", workload: "keyspace", nemesis: "membership"},
-	{plant: "new-slot-is-told-of-old-hints", lacks: simulated},
+	{plant: "new-slot-is-told-of-old-hints", lacks: packageTest},
 	{plant: "not-found-on-read-error", workload: "set", nemesis: "disk-error,kill"},
 	{plant: "offer-outlasts-a-comparison", lacks: packageTest},
 	{plant: "offer-replaces-a-state", lacks: packageTest},

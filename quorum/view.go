@@ -147,6 +147,10 @@ func NewView(c ViewConfig, o replica.Options) (View, error) {
 			v.HedgeAfter = max(v.HedgeAfter, p95, hedgeAfterMin)
 		}
 	}
+	if len(owners) < c.Type.N && replica.Quorum.Resolve(len(owners)) == len(owners) && !slices.ContainsFunc(v.Owners, isDown) {
+		// An owner is about to be fenced for a new slot. If a fallback stood in for it, reads would miss writes without any fault.
+		v.Quorums.Sloppy = false
+	}
 	if len(c.Fallbacks) > 0 {
 		v.Fallbacks = make([]Candidate, len(c.Fallbacks))
 	}
@@ -158,6 +162,8 @@ func NewView(c ViewConfig, o replica.Options) (View, error) {
 	}
 	return v, nil
 }
+
+func isDown(c Candidate) bool { return !c.Up }
 
 // resolveFor returns the quorums in a partition that has fewer owners than t is to have, because its new slots have not
 // arrived yet.

@@ -166,3 +166,23 @@ func TestViewHasTheSettings(t *testing.T) {
 	}, replica.Options{})
 	wantSame(t, "the view", []any{v.ReadAfter, v.SloppyAfter, v.SiblingsMax, v.ObjectBytesMax, v.ValueBytesMax, v.ClockBehind, v.Owners[1].Latency}, "[1ns 2ns 3 4 5 6ns 1ms]")
 }
+
+// A partition with one owner waits for two more.
+func TestViewDuringARaise(t *testing.T) {
+	r, _ := ring.New(ring.Config{Partitions: 8, Replicas: 1})
+	r, _ = r.WithSlots(ring.Epoch{Generation: 1, Number: 1}, slices.Repeat([][]ring.MemberID{{idOf("a")}}, 8))
+	r, _ = r.WithReplicas(ring.Epoch{Generation: 1, Number: 2}, 3)
+	var config *quorum.ViewConfig
+	raised := func(c *quorum.ViewConfig) { c.Agreed.Ring, config = r, c }
+	for _, down := range []string{"", "a"} {
+		v := viewFrom(t, "d", peers{down: down}, raised, replica.Options{W: replica.All})
+		if q := v.Quorums; q.R != 1 || q.W != 1 || v.Class != 1 || q.Sloppy != (down == "a") {
+			t.Errorf("with %q down: class %d, %+v", down, v.Class, q)
+		}
+	}
+	for count, want := range map[replica.Count]replica.Kind{2: replica.KindUnavailable, 4: replica.KindInvalid} {
+		if _, err := quorum.NewView(*config, replica.Options{R: count}); replica.KindOf(err) != want {
+			t.Errorf("r=%v: got %v, want %v", count, err, want)
+		}
+	}
+}

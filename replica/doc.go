@@ -59,6 +59,7 @@
 //	Transfer         old owner → new owner                         TransferAnswer
 //	(all messages of a comparison, several times)
 //	Fence            old owner → its own vnode                     FenceAnswer
+//	FenceStatus      old owner → its own vnode                     FenceStatusAnswer
 //	CompleteMove     old owner → new owner                         CompleteMoveAnswer
 //
 //	Take over and give up a slot (package handoff/upkeep)

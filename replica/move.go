@@ -87,6 +87,12 @@ type Fence struct{ Move uint64 }
 // FenceAnswer says that the fence is durable.
 type FenceAnswer struct{}
 
+// FenceStatus asks a vnode whether it is fenced for the move under way.
+type FenceStatus struct{}
+
+// FenceStatusAnswer answers FenceStatus.
+type FenceStatusAnswer struct{ IsFenced bool }
+
 // OldRingRefused tells a vnode that is being rebuilt that another owner, By, now refuses messages whose ring is older
 // than the rebuild.
 type OldRingRefused struct{ By ring.MemberID }
@@ -144,6 +150,8 @@ func (ScanObjects) message()          {}
 func (ScanObjectsAnswer) message()    {}
 func (Fence) message()                {}
 func (FenceAnswer) message()          {}
+func (FenceStatus) message()          {}
+func (FenceStatusAnswer) message()    {}
 func (OldRingRefused) message()       {}
 func (OldRingRefusedAnswer) message() {}
 func (Leftovers) message()            {}

@@ -6,30 +6,36 @@ package replica
 // between. Counts that would be too low for that become quorum or all. The exception is r=1 of a type with n=all, whose
 // purpose is that any member answers by itself.
 func (t BucketType) Widened(n int) BucketType {
-	if !t.Everywhere || t.R != 1 {
-		keepOverlap(&t.R, &t.W, t.N, n)
+	from := t.quorumsWith(t.N)
+	majority := Quorum.Resolve(t.N)
+	// Whatever overlaps with n owners also does with fewer.
+	if to := t.quorumsWith(n); from.PR+from.PW > t.N && to.PR+to.PW <= n {
+		t.PR, t.PW = overlapping(t.PR, t.PW, from.PR < majority, from.PW < majority)
 	}
-	keepOverlap(&t.PR, &t.PW, t.N, n)
-	if durable := int(t.DW); durable >= Quorum.Resolve(t.N) && durable < Quorum.Resolve(n) && t.W < Unset {
+	if to := t.quorumsWith(n); from.R+from.W > t.N && to.R+to.W <= n && (!t.Everywhere || from.R > 1) {
+		t.R, t.W = overlapping(t.R, t.W, from.R < majority, from.W < majority)
+	}
+	if to := t.quorumsWith(n); from.DW >= majority && to.DW < Quorum.Resolve(n) && to.W >= Quorum.Resolve(n) {
 		t.DW = Quorum
 	}
 	t.N = n
 	return t
 }
 
-// keepOverlap changes the counts of reads and writes if they overlap with "from" owners, but not all the way up to "to".
-func keepOverlap(read, write *Count, from, to int) {
-	overlap := func(n int) bool { return read.Resolve(n)+write.Resolve(n) > n }
-	// Whatever overlaps with n owners also does with fewer.
-	if !overlap(from) || overlap(to) {
-		return
+// quorumsWith returns the default quorums that t would have with n owners.
+func (t BucketType) quorumsWith(n int) Quorums {
+	t.N = n
+	q, _ := Resolve(t, Options{}) // what is valid stays so with more owners
+	return q
+}
+
+// overlapping returns counts for reads and writes that overlap with any number of owners.
+func overlapping(read, write Count, readsMinority, writesMinority bool) (Count, Count) {
+	switch {
+	case readsMinority:
+		return read, All
+	case writesMinority:
+		return All, write
 	}
-	switch majority := Quorum.Resolve(from); {
-	case read.Resolve(from) < majority:
-		*write = All
-	case write.Resolve(from) < majority:
-		*read = All // earlier writes are at a minority only
-	default:
-		*read, *write = Quorum, Quorum
-	}
+	return Quorum, Quorum
 }

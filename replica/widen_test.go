@@ -3,29 +3,29 @@ package replica
 import (
 	"testing"
 
+	"pgregory.net/rapid"
+
 	"github.com/ringd/ringd/ring"
 )
 
 // Whatever the counts are, reads that overlapped the writes still do, with every number of owners on the way.
 func TestWidenedKeepsOverlaps(t *testing.T) {
-	counts := []Count{Quorum, All, 1, 2, 3, 4, 5}
-	for from := 1; from <= 5; from++ {
-		for _, r := range counts[:2+from] {
-			for _, w := range counts[:2+from] {
-				before := NewBucketType("t", from)
-				before.R, before.W = r, w
-				after, overlapped := before.Widened(from+3), r.Resolve(from)+w.Resolve(from) > from
-				if (!overlapped || r < Unset && w < Unset) && (after.R != r || after.W != w) {
-					t.Errorf("n=%d r=%v w=%v needlessly became r=%v w=%v", from, r, w, after.R, after.W)
-				}
-				for n := from; overlapped && n <= after.N; n++ {
-					if after.R.Resolve(n)+after.W.Resolve(n) <= n || after.R.Resolve(from)+w.Resolve(from) <= from {
-						t.Errorf("n=%d r=%v w=%v became r=%v w=%v, which misses writes with %d owners", from, r, w, after.R, after.W, n)
-					}
-				}
+	rapid.Check(t, func(rt *rapid.T) {
+		before := NewBucketType("t", rapid.IntRange(1, 5).Draw(rt, "n"))
+		counts := []Count{None, Quorum, All, 1, 2, 3, 4, 5}[:3+before.N]
+		needed, optional := rapid.SampledFrom(counts[1:]), rapid.SampledFrom(counts)
+		before.R, before.W = needed.Draw(rt, "r"), needed.Draw(rt, "w")
+		before.PR, before.PW, before.DW = optional.Draw(rt, "pr"), optional.Draw(rt, "pw"), optional.Draw(rt, "dw")
+		after, was := before.Widened(before.N+3), before.quorumsWith(before.N)
+		if was.R+was.W <= was.N && (after.R != before.R || after.W != before.W) {
+			rt.Fatalf("needlessly changed to %+v", after)
+		}
+		for n := before.N; n <= after.N; n++ {
+			if is := after.quorumsWith(n); was.R+was.W > was.N && is.R+is.W <= n || was.PR+was.PW > was.N && is.PR+is.PW <= n {
+				rt.Fatalf("reads miss writes with %+v", is)
 			}
 		}
-	}
+	})
 }
 
 // Each n has a class of its own, and keeps it through further raises.

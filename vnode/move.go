@@ -99,6 +99,12 @@ func (p *partition) fence(m replica.Fence) error {
 	return nil
 }
 
+func (p *partition) fenceStatus() error {
+	role := p.role()
+	p.answerNow(replica.FenceStatusAnswer{IsFenced: p.slot.IsFenced(&role)})
+	return nil
+}
+
 // oldRingRefused notes that another owner refuses messages of rings from before a rebuild.
 func (p *partition) oldRingRefused(m replica.OldRingRefused) error {
 	if p.informed == nil {

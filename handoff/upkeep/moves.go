@@ -19,6 +19,8 @@ type moves struct {
 	// finished has the moves whose data has arrived, and whose end is not in the agreed state yet.
 	finished map[uint64]bool
 	retryAt  map[uint64]time.Time
+	// isFenced has the answers of vnodes whose moves would have to wait (see delaysAddition).
+	isFenced map[uint64]bool
 	// isFast has the members to which the last move was fast.
 	isFast map[ring.MemberID]bool
 	// proposing says that the end of finished moves is being proposed.
@@ -28,7 +30,7 @@ type moves struct {
 func newMoves() moves {
 	return moves{
 		working: make(map[uint64]bool), finished: make(map[uint64]bool), retryAt: make(map[uint64]time.Time),
-		isFast: make(map[ring.MemberID]bool),
+		isFenced: make(map[uint64]bool), isFast: make(map[ring.MemberID]bool),
 	}
 }
 
@@ -54,6 +56,7 @@ func (m *Machine) followMoves() {
 		underway[move.Number] = true
 	}
 	maps.DeleteFunc(v.finished, func(number uint64, _ bool) bool { return !underway[number] })
+	maps.DeleteFunc(v.isFenced, func(number uint64, _ bool) bool { return !underway[number] })
 	maps.DeleteFunc(v.retryAt, func(number uint64, _ time.Time) bool { return !underway[number] })
 	if len(underway) == 0 {
 		clear(v.isFast) // the links may be others by the next plan
@@ -108,17 +111,33 @@ func (m *Machine) workOnMoves() {
 
 // delaysAddition reports whether a new slot has to wait. It enlarges the quorums before its owner has caught up, so the
 // partition needs its other owners, and the catching up must not queue behind many others. Rebuilds counts by new owner.
+//
+// A move never waits if an earlier attempt has left its vnode fenced. delaysAddition asks the vnode, for the next Look.
 func (m *Machine) delaysAddition(move replica.Move, rebuilds map[ring.MemberID]int) bool {
-	if _, wasTried := m.moves.retryAt[move.Number]; !move.Adds || wasTried { // an earlier attempt may have left this member fenced
+	isDown := func(id ring.MemberID) bool { return !m.reaches(id) }
+	isBusy := max(rebuilds[move.From], rebuilds[move.To]) >= m.agreed().Settings.TransferConcurrency
+	if !move.Adds || !isBusy && !slices.ContainsFunc(m.ring().Owners(move.Partition), isDown) {
 		return false
 	}
-	return max(rebuilds[move.From], rebuilds[move.To]) >= m.agreed().Settings.TransferConcurrency ||
-		slices.ContainsFunc(m.ring().Owners(move.Partition), func(id ring.MemberID) bool { return !m.reaches(id) })
+	isFenced, isKnown := m.moves.isFenced[move.Number]
+	if !isKnown {
+		m.moves.working[move.Number] = true
+		askOwn(m, move.Partition, replica.FenceStatus{}, func(a replica.FenceStatusAnswer, ok bool) {
+			if !ok {
+				m.endWork(move.Number, false)
+				return
+			}
+			delete(m.moves.working, move.Number)
+			m.moves.isFenced[move.Number] = a.IsFenced
+		})
+	}
+	return !isFenced
 }
 
 // endWork notes that the work on a move has ended. If the move is not finished, it is tried again later.
 func (m *Machine) endWork(number uint64, finished bool) {
 	delete(m.moves.working, number)
+	delete(m.moves.isFenced, number)
 	if finished {
 		m.moves.finished[number] = true
 	} else {

@@ -179,3 +179,18 @@ func TestArrivalsAreToldUntilConfirmed(t *testing.T) {
 	h.want("with a second move before the answer", taken[replica.TakeSlot](h), "[{Move:4} {Move:9}]")
 	h.want("asked for losses", slices.Compact(askedOf[replica.LossStatus](h)), "[5]")
 }
+
+// While an owner is down, a slot is only added if its source is fenced already, as it may be after a restart.
+func TestNewSlotWaitsForAllOwners(t *testing.T) {
+	for isFenced, want := range map[bool]int{false: 0, true: 1} {
+		h := newQuiet(t, selfOwns)
+		always[replica.FenceStatus](h, 3, replica.FenceStatusAnswer{IsFenced: isFenced})
+		h.down[memberA], h.hold = true, is[*handoff.Move]
+		h.setMoves(replica.Move{Number: 4, Partition: 3, Slot: 3, From: self, To: memberC, Adds: true})
+		h.pass(3 * time.Second)
+		h.want("moves while an owner is down", len(h.held), want)
+		h.down[memberA] = false
+		h.pass(3 * time.Second)
+		h.want("moves once it is back", len(h.held), 1)
+	}
+}

@@ -43,6 +43,9 @@ func (m *Member) checkReach(agreed *state.State) error {
 		}
 	}
 	t := agreed.BucketTypes[replica.DefaultBucketType]
+	if agreed.Ring.Short() > 0 {
+		t.N = agreed.Ring.FirstReplicas() // the new replicas are not needed everywhere yet
+	}
 	needed := max(1, min(t.R.Resolve(t.N), t.W.Resolve(t.N)))
 	if !m.node.Committed() && !m.isGateway() {
 		// Until it has met another member, this one does not even know whether its directory is an old copy.

@@ -1,7 +1,7 @@
 package plants
 
 // raised matches the violations by which bugs in a raise of the replicas show.
-var raised = []string{stale, counted, "lost ", "not linearizable"}
+var raised = []string{stale, counted, "which was acknowledged or read", "not linearizable"}
 
 var raises = []Plant{
 	{
@@ -52,6 +52,6 @@ var raises = []Plant{
 			Old:  "slot >= p.x.ring.FirstReplicas()",
 			New:  "false",
 		}},
-		Simulated: &Simulated{Raise: true, Violations: raised},
+		Tested: &Tested{Package: "./vnode", Test: "TestHintsAcrossARaise"},
 	},
 }

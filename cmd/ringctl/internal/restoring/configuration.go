@@ -162,7 +162,12 @@ func (r *run) fitted(saved, present *ringdv1.BucketType) *ringdv1.BucketType {
 	if holders(t) != holders(saved) {
 		r.notef("bucket type %s has n=%s in this cluster; the backup has n=%s", t.Name, holders(t), holders(saved))
 	}
-	for _, count := range []*ringdv1.Count{t.R, t.W, t.Pr, t.Pw, t.Dw} {
+	counts := []*ringdv1.Count{t.R, t.W, t.Pr, t.Pw, t.Dw}
+	if present.GetN() > saved.N && slices.ContainsFunc(counts, func(c *ringdv1.Count) bool { return c.GetNumber() > 0 }) {
+		r.notef("bucket type %s keeps its quorums: the numbers in the backup are meant for fewer replicas", t.Name)
+		t.R, t.W, t.Pr, t.Pw, t.Dw = present.R, present.W, present.Pr, present.Pw, present.Dw
+	}
+	for _, count := range counts {
 		if count.GetNumber() > t.N {
 			count.Count = &ringdv1.Count_Number{Number: t.N}
 		}

@@ -12,7 +12,8 @@ export class Copies {
     this.hintsIncomplete = members.some(({ report, role, state }) => !report && role !== 'gateway' && state !== 'gone');
     this.missing = new Set();
     for (const { id = 0, owners = [] } of ring.rows) {
-      if (owners.some((owner, slot) => this.whyMissing(id, slot, ring.members[owner]?.name))) this.missing.add(id);
+      const isShort = owners.length > 0 && owners.length < ring.replicas;
+      if (isShort || owners.some((owner, slot) => this.whyMissing(id, slot, ring.members[owner]?.name))) this.missing.add(id);
     }
   }
 

@@ -48,9 +48,10 @@ function figures({ members, status, moves }) {
     figure('Seen from', status.self.name));
 }
 
-function remarks({ warnings = [], staged = [] }) {
+function remarks({ warnings = [], staged = [], stagedReplicas }) {
   const lines = [...warnings];
-  if (staged.length > 0) lines.push(`Staged: ${staged.map(describeChange).join('; ')}. \`ringctl plan\` shows what a commit would do.`);
+  const changes = [...staged.map(describeChange), ...(stagedReplicas ? [`${stagedReplicas} replicas`] : [])];
+  if (changes.length > 0) lines.push(`Staged: ${changes.join('; ')}. \`ringctl plan\` shows what a commit would do.`);
   return lines.length > 0 && html('ul', {}, lines.map((line) => html('li', {}, prose(line))));
 }
 

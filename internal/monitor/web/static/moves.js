@@ -23,8 +23,13 @@ export function showMoves({ status, members, moves }) {
     html('progress', { value: done, max: total, 'aria-label': 'Finished moves' }),
     table(runningFirst.slice(0, ROWS_MAX), {
       Partition: place,
-      Move: ({ from, to, rebuild }) => `${from} → ${to}${rebuild ? ' (rebuild)' : ''}`,
+      Move: describe,
       Arrived: arrived,
     }, ({ number }) => number),
     moves.length > ROWS_MAX && note(`and ${format.number(moves.length - ROWS_MAX)} more`));
+}
+
+function describe({ from, to, rebuild, adds }) {
+  if (adds) return rebuild ? `${to} catches up` : `${from} → ${to} (new slot)`;
+  return `${from} → ${to}${rebuild ? ' (rebuild)' : ''}`;
 }
