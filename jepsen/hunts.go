@@ -33,7 +33,7 @@ var hunts = []hunt{
 	{plant: "acknowledges-repeat-before-sync", workload: "set", nemesis: "disk-lose-unsynced,disk-slow"},
 	{plant: "actor-kept-over-a-crash", workload: "set", nemesis: "disk-lose-unsynced,disk-slow"},
 	{plant: "actor-survives-unclean-start", lacks: packageTest},
-	{plant: "added-owner-does-not-catch-up", lacks: simulated},
+	{plant: "added-owner-does-not-catch-up", lacks: packageTest},
 	{plant: "anti-entropy-one-way", workload: "set", nemesis: "partition-halves"},
 	{plant: "any-digest-confirms-a-read", lacks: simulated},
 	{plant: "ballot-used-twice", workload: "strict", nemesis: "disk-lose-unsynced,disk-slow"},

@@ -12,7 +12,7 @@ var raises = []Plant{
 			Old:  "replica.Quorum.Resolve(n) < n {",
 			New:  "false {",
 		}},
-		Simulated: &Simulated{Raise: true, Violations: raised},
+		Tested: &Tested{Package: "./internal/testing/model/moves", Test: "TestNarrow"},
 	},
 	{
 		Name:    "source-of-a-new-slot-serves-on",
