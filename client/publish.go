@@ -15,7 +15,8 @@ import (
 const parcelMessagesMax, parcelBytesMax = 4096, 256 << 10
 
 // Publish sends a message to those who are subscribed to a topic now, at any member. It returns their number, in which a
-// queue counts as one. It waits until a member has taken the message, but for no subscriber.
+// queue counts as one. It waits until a member has taken the message, but for no subscriber. A request takes
+// Config.Timeout at most.
 //
 // The messages of one client arrive in the order of its calls, and at most once. Calls at the same time share a request.
 // After [ErrUnknown], the message may be lost without a gap, or arrive late.

@@ -44,6 +44,9 @@ func (s *Subscription) open(ctx context.Context) (stream *topicStream, first *ri
 func (t *topicStream) begin(r *ringdv1.SubscribeRequest) (*ringdv1.SubscribeResponse, *Error) {
 	cc, err := failover{c: t.member.c}.open(t.ctx, t.line.endpoint, true)
 	if err != nil {
+		if t.ctx.Err() == nil {
+			err = t.member.refused(err) // so the next subscription asks another member first
+		}
 		return nil, err
 	}
 	call, failure := ringdv1.NewTopicsClient(cc).Subscribe(t.ctx, r)

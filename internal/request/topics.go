@@ -6,6 +6,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/account"
+	"github.com/ringd/ringd/internal/access/guard"
 	"github.com/ringd/ringd/internal/topic"
 	"github.com/ringd/ringd/replica"
 )
@@ -115,18 +116,20 @@ func (c *Core) subscribe(ctx context.Context, r *ringdv1.SubscribeRequest, send 
 	heartbeat := time.NewTicker(heartbeatEvery)
 	defer heartbeat.Stop()
 	for isDue := true; err == nil; isDue, err = s.Wait(ctx, heartbeat.C) {
+		out, err := readablePart(ctx, s.Take())
 		// An empty response at any other time would tell when a topic that the caller may not read has messages.
-		if out := readablePart(ctx, s.Take()); isDue || out.Gap != nil || len(out.Topics) > 0 {
-			if err := send(ctx, out); err != nil {
-				return err
-			}
+		if err == nil && (isDue || out.Gap != nil || len(out.Topics) > 0) {
+			err = send(ctx, out)
+		}
+		if err != nil {
+			return err
 		}
 	}
 	return err
 }
 
 // readablePart translates a page, without the topics that the caller may not read.
-func readablePart(ctx context.Context, p topic.Page) *ringdv1.SubscribeResponse {
+func readablePart(ctx context.Context, p topic.Page) (*ringdv1.SubscribeResponse, error) {
 	out, readsAll := new(ringdv1.SubscribeResponse), may(ctx, account.Read, account.TopicsType, "")
 	if p.Gap != nil {
 		out.Gap = &ringdv1.TopicGap{Reason: p.Gap.Reason, Ongoing: p.Gap.IsOngoing}
@@ -134,10 +137,18 @@ func readablePart(ctx context.Context, p topic.Page) *ringdv1.SubscribeResponse 
 	memory := make([]ringdv1.TopicMessages, len(p.Batches))
 	out.Topics = make([]*ringdv1.TopicMessages, 0, len(p.Batches))
 	for i, b := range p.Batches {
-		if readsAll || may(ctx, account.Read, account.TopicsType, string(b.Topic)) {
+		mayRead := func() bool { return readsAll || may(ctx, account.Read, account.TopicsType, string(b.Topic)) }
+		isReadable := mayRead()
+		if !isReadable { // Perhaps the login has to be renewed, as after a change of the password. That must lose no message.
+			if err := CallerOf(ctx).Check(ctx, guard.Request{Action: "Topics.Subscribe", AnyUser: true}); err != nil {
+				return nil, err
+			}
+			isReadable = mayRead()
+		}
+		if isReadable {
 			memory[i].Topic, memory[i].Messages = b.Topic, b.Messages
 			out.Topics = append(out.Topics, &memory[i])
 		}
 	}
-	return out
+	return out, nil
 }
