@@ -27,14 +27,14 @@ func (m *member) askVnode(p ring.PartitionID, fallback bool, q replica.Message, 
 	}, then)
 }
 
-// reap has the member's vnode of p visit its tombstones after the key of ask. Only feeds retain more than a page of them.
+// reap has the member's vnode of p visit its tombstones after the key of ask.
 func (m *member) reap(p ring.PartitionID, ask replica.Reap) {
 	if !m.state.Ring.IsOwner(p, m.w.replicasMax(), m.id) {
 		return
 	}
 	m.askVnode(p, false, ask, func(a replica.Message) {
 		m.noteAnswer(p, a)
-		if page, ok := a.(replica.ReapAnswer); ok && !page.Done && m.w.hasFeeds() {
+		if page, ok := a.(replica.ReapAnswer); ok && !page.Done {
 			m.reap(p, replica.Reap{Limit: ask.Limit, Started: true, After: page.Last})
 		}
 	})
