@@ -255,7 +255,7 @@ func describe(c state.Command) string {
 
 // followLog installs the present agreed state, unless the member is cut off from the log.
 func (m *member) followLog() {
-	if m.up && !m.w.now.Before(m.pausedUntil) && !m.w.now.Before(m.lagUntil) && m.w.agreed.reaches(m) {
+	if m.up && m.state != m.w.agreed.state && !m.w.now.Before(m.pausedUntil) && !m.w.now.Before(m.lagUntil) && m.w.agreed.reaches(m) {
 		m.adopt(m.w.agreed.state)
 	}
 }

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/ringd/ringd/handoff"
@@ -67,7 +68,12 @@ type transfer struct {
 }
 
 func (m *member) transfer(p ring.PartitionID, op handoff.Op, done func(*replica.Error)) {
-	t := &transfer{m: m, life: m.life, op: op, p: p, epoch: m.state.Ring.Epoch(), done: done}
+	m.transferAt(ring.Epoch{}, p, op, done)
+}
+
+// transferAt is transfer with the epoch of upkeep.Transfer.
+func (m *member) transferAt(epoch ring.Epoch, p ring.PartitionID, op handoff.Op, done func(*replica.Error)) {
+	t := &transfer{m: m, life: m.life, op: op, p: p, epoch: cmp.Or(epoch, m.state.Ring.Epoch()), done: done}
 	t.step(replica.Begin{})
 }
 

@@ -37,6 +37,10 @@ func (m *member) upkeepConfig() upkeep.Config {
 func (m *member) runUpkeep() {
 	m.upkeep = upkeep.New(m.upkeepConfig())
 	m.handing = make(map[ring.PartitionID]bool)
+	every := lookEvery
+	if m.w.config.Workloads == ManyMembers {
+		every *= 6 // each look asks about every other member
+	}
 	var look func()
 	look = func() {
 		if m.w.settled {
@@ -50,7 +54,7 @@ func (m *member) runUpkeep() {
 			State: m.state, Up: m.Up, Overloaded: m.w.chance(10),
 			ExpiredBy: func() (time.Time, bool) { return m.w.now, true },
 		})
-		m.later(lookEvery/2+m.w.upTo(lookEvery), look)
+		m.later(every/2+m.w.upTo(every), look)
 	}
 	m.later(m.w.upTo(lookEvery), look)
 }
@@ -96,7 +100,7 @@ func (m *member) carryOut(a upkeep.Action) {
 		if _, ok := do.Op.(*handoff.Move); ok {
 			m.handing[do.Partition] = true
 		}
-		m.transfer(do.Partition, do.Op, func(failure *replica.Error) {
+		m.transferAt(do.Epoch, do.Partition, do.Op, func(failure *replica.Error) {
 			m.noteTransfer(do.Partition, do.Op, failure)
 			failed(failure)
 		})
