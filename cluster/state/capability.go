@@ -73,7 +73,14 @@ func (c Capabilities) With(more Capability) Capabilities {
 }
 
 // Has reports whether c contains a capability.
-func (c Capabilities) Has(one Capability) bool { return slices.Contains(c.Names(), string(one)) }
+func (c Capabilities) Has(one Capability) bool {
+	for name := range strings.SplitSeq(string(c), ",") { // State.Has asks every member, so this allocates nothing
+		if name == string(one) {
+			return one != ""
+		}
+	}
+	return false
+}
 
 // Validate returns an error of KindInvalid if c is too long or out of order. It accepts names that this release
 // does not know, because later releases have more of them.
