@@ -84,6 +84,9 @@ func (t *Transport) greetTopics(ctx context.Context, conn *outgoing, l *topicLin
 
 // admitTopics has the checks that both ends of a link make.
 func (t *Transport) admitTopics(h hello, l *topicLink) error {
+	if h.wire < TopicsSince {
+		return fmt.Errorf("%w: a link for topics in version %d", errMalformed, h.wire)
+	}
 	if err := t.checkMembers(h); err != nil {
 		return err
 	}
