@@ -65,6 +65,9 @@ func (s standstills) next(now time.Time, served uint64, versions map[ring.Member
 
 // watchLogs runs until the node ends. It gossips the version that this member's log has reached, records which
 // members lag, and disconnects raft while a write to the log hangs.
+//
+// A member without a vote gossips its version only while it finds its own log stuck. Otherwise each change of the state would
+// make every member send news to every other.
 func (w *lagWatch) watchLogs() {
 	g := w.peers.gossip.Load()
 	var reported *uint64
@@ -79,16 +82,22 @@ func (w *lagWatch) watchLogs() {
 			l.streams.pause(l.entries.hangs(cmp.Or(w.config.hangsAfter, hangsAfter)))
 		}
 		versions := g.versions()
-		if own, takesPart := w.consensus.logVersion(); takesPart {
+		own, takesPart := w.consensus.logVersion()
+		if takesPart {
 			versions[w.id] = own
-			if reported == nil || *reported != own {
-				reported = &own
-				g.update(func(m *meta) { m.Version = reported })
-			}
 		}
 		next := behind.next(clock.Now(), w.State().Version, versions)
 		w.behind.Store(&next)
+		last, lagged := behind[w.id]
 		behind = next
+		var report *uint64
+		if takesPart && (lagged && next[w.id] == last || votes(w.consensus.roles()[w.id])) {
+			report = &own
+		}
+		if (report == nil) != (reported == nil) || report != nil && *report != *reported {
+			reported = report
+			g.update(func(m *meta) { m.Version = report })
+		}
 	}
 }
 

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -94,9 +93,6 @@ func (n *Node) clocksToAsk() []ring.MemberID {
 			unseen = append(unseen, id)
 		}
 	}
-	for _, ids := range [][]ring.MemberID{seen, unseen} {
-		rand.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
-	}
-	all := append(seen, unseen...)
+	all := append(sample(seen, clocksAsked), sample(unseen, clocksAsked)...)
 	return all[:min(len(all), clocksAsked)]
 }

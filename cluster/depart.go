@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"errors"
+	"math/rand/v2"
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
@@ -37,7 +38,7 @@ func (d *departure) depart() {
 			continue
 		}
 		if !s.IsOut(d.id) {
-			if _, ok := d.consensus.leader(); !ok {
+			if _, ok := d.consensus.leader(); !ok && hasTurn(len(s.Members)) {
 				d.askAnother(s)
 			}
 			continue
@@ -60,6 +61,10 @@ func (d *departure) depart() {
 		return
 	}
 }
+
+// hasTurn reports whether one of so many members may call askAnother in this round. In a large cluster about two may, so that an
+// election is not held up by all of them exchanging states.
+func hasTurn(members int) bool { return members <= askedMax || rand.N(members) < 2 }
 
 // askAnother exchanges states with one of the other members. A member that was removed from the log while the
 // network was cut does not learn that from the log.

@@ -22,31 +22,63 @@ type applied struct{ err error }
 // Apply implements raft.FSM. Its response is of type applied. Once an entry can't be decoded, or its state can't
 // be saved, Apply rejects all later entries, and Snapshot fails. The entry therefore stays in the log, where a
 // later release can apply it.
-func (f *fsm) Apply(entry *raft.Log) any {
+func (f *fsm) Apply(entry *raft.Log) any { return f.ApplyBatch([]*raft.Log{entry})[0] }
+
+// ApplyBatch implements raft.BatchingFSM. It saves only the last of the states, so a member that has fallen behind while many
+// others join or finish moves catches up.
+func (f *fsm) ApplyBatch(entries []*raft.Log) []any {
 	cs := (*consensus)(f)
+	responses := make([]any, len(entries))
+	var accepted []int
+	for i, entry := range entries {
+		if entry.Type != raft.LogCommand {
+			continue
+		}
+		if err := cs.applyEntry(entry); err != nil {
+			responses[i] = applied{err: err}
+		} else {
+			accepted = append(accepted, i)
+		}
+	}
+	if len(accepted) > 0 {
+		err := cs.serveLogged()
+		for _, i := range accepted {
+			responses[i] = applied{err: err}
+		}
+	}
+	return responses
+}
+
+// applyEntry advances cs.logged by one command.
+func (cs *consensus) applyEntry(entry *raft.Log) error {
 	if cs.cannotFollow != nil {
-		return applied{err: notFollowed(cs.cannotFollow)}
+		return notFollowed(cs.cannotFollow)
 	}
 	c, err := state.DecodeCommand(entry.Data)
 	if err != nil {
 		cs.stopFollowing(fmt.Errorf("this ringd can't follow the cluster any more, start a later release: %w", err))
-		return applied{err: notFollowed(cs.cannotFollow)}
+		return notFollowed(cs.cannotFollow)
 	}
 	next, err := cs.logged.Load().Apply(c)
-	if err != nil {
-		return applied{err: err}
+	if err == nil {
+		cs.logged.Store(next)
 	}
-	cs.logged.Store(next)
+	return err
+}
+
+// serveLogged saves and serves cs.logged.
+func (cs *consensus) serveLogged() error {
+	next := cs.logged.Load()
 	if err := cs.serveWhenDiskHasRoom(next); err != nil {
 		if !cs.closesLog() {
 			cs.stopFollowing(err)
 		}
-		return applied{err: notFollowed(err)}
+		return notFollowed(err)
 	}
 	if !cs.State().SharesLog(next) {
-		return applied{err: errNoLeader} // A recovery has begun another log, so this one does not count any more.
+		return errNoLeader // A recovery has begun another log, so this one does not count any more.
 	}
-	return applied{}
+	return nil
 }
 
 // serveWhenDiskHasRoom calls serve, and calls it again for as long as the disk is full. Meanwhile, the member

@@ -32,8 +32,7 @@ const (
 	// rejoinEvery is how often a member looks for others that it does not see. After the network was cut, the
 	// two sides of memberlist don't find each other again by themselves.
 	rejoinEvery = 2 * time.Second
-	// rejoinAtOnce is how many addresses it tries at the same time, so that one which does not answer does not
-	// delay the others.
+	// rejoinAtOnce is how many addresses it tries each time. Any member that answers tells of all that it sees.
 	rejoinAtOnce = 8
 	// gossipDial limits connecting to one of them, and the exchange that follows.
 	gossipDial = 5 * time.Second
@@ -63,6 +62,7 @@ type gossip struct {
 		sync.Mutex
 		local meta
 		peers map[ring.MemberID]Peer // all members that were ever seen
+		alive map[ring.MemberID]bool // those that are seen now, with this one
 		dirty bool                   // peers has changed since the last call of changedPeers
 		// versions holds the log version that each other member has last gossiped.
 		versions map[ring.MemberID]uint64
@@ -77,6 +77,7 @@ type gossip struct {
 type gossipConfig struct {
 	self      ring.MemberID
 	clusterID string
+	members   int    // in the agreed state
 	bind      string // host:port
 	advertise string // the host that others use; if empty, that of bind
 	keys      func() gossipwire.Keyring
@@ -115,7 +116,7 @@ func startGossip(c gossipConfig) (*gossip, error) {
 		g.mu.peers = make(map[ring.MemberID]Peer)
 	}
 	g.mu.versions, g.mu.strangers = make(map[ring.MemberID]uint64), make(map[ring.MemberID]bool)
-	g.mu.releases = make(map[ring.MemberID]string)
+	g.mu.releases, g.mu.alive = make(map[ring.MemberID]string), make(map[ring.MemberID]bool)
 	m := memberlist.DefaultLANConfig()
 	m.Name = c.self.String()
 	m.BindPort, m.AdvertisePort = int(port), int(port)
@@ -128,6 +129,9 @@ func startGossip(c gossipConfig) (*gossip, error) {
 		}
 	}
 	m.TCPTimeout, m.GossipInterval = gossipDial, gossipEvery
+	if c.members > pacedAbove {
+		slowDown(m)
+	}
 	// With any time above 0, a dead member may come back at another address at once.
 	m.DeadNodeReclaimTime = time.Nanosecond
 	m.Delegate, m.Events, m.Ping, m.Alive = g, g, g, g
@@ -149,6 +153,14 @@ func startGossip(c gossipConfig) (*gossip, error) {
 	// This is read only once, because the library changes its node under a lock that is not exported.
 	g.at = g.list.LocalNode().Address()
 	return g, nil
+}
+
+// slowDown makes gossip patient and quiet enough for a large cluster. Each member that answers late is suspected, and all others
+// hear of the suspicion and of its refutation. Among many busy members, that work makes further answers late. Memberlist's settings
+// are fixed, so a member goes by the size of the cluster at its start.
+func slowDown(m *memberlist.Config) {
+	m.ProbeInterval, m.ProbeTimeout = 3*time.Second, 2*time.Second
+	m.GossipInterval, m.GossipNodes, m.RetransmitMult = 2*gossipEvery, 2, 3
 }
 
 // ipOf returns the address of a host, because the library does not take names. An empty host stands for all
@@ -186,11 +198,8 @@ func (g *gossip) update(change func(*meta)) {
 func (g *gossip) rejoin(ctx context.Context) {
 	for {
 		var all sync.WaitGroup
-		slots := make(chan struct{}, rejoinAtOnce)
-		for _, addr := range g.unseen() {
-			slots <- struct{}{}
+		for _, addr := range g.toRejoin() {
 			all.Go(func() {
-				defer func() { <-slots }()
 				if ctx.Err() != nil {
 					return
 				}
@@ -204,6 +213,18 @@ func (g *gossip) rejoin(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// toRejoin returns the addresses to try now. Many members that see each other share the search, because each exchange carries
+// the list of all members.
+func (g *gossip) toRejoin() []string {
+	switch seen := g.list.NumMembers(); {
+	case seen <= askedMax:
+		return sample(g.unseen(), rejoinAtOnce)
+	case rand.N(seen) < rejoinAtOnce:
+		return sample(g.unseen(), 1)
+	}
+	return nil
 }
 
 // unseen returns addresses where there may be members that are not seen.
@@ -233,13 +254,16 @@ func (g *gossip) unseen() []string {
 // alive returns the members that gossip sees, with this one. The library counts a member that does not answer
 // as alive until it takes it for dead.
 func (g *gossip) alive() map[ring.MemberID]bool {
-	out := make(map[ring.MemberID]bool)
-	for _, n := range g.list.Members() {
-		if id, err := ring.ParseMemberID(n.Name); err == nil {
-			out[id] = true
-		}
-	}
-	return out
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return maps.Clone(g.mu.alive)
+}
+
+// sees reports whether a member is among those that alive returns.
+func (g *gossip) sees(id ring.MemberID) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.mu.alive[id]
 }
 
 // peer returns where a member was last seen.

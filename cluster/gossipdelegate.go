@@ -19,7 +19,7 @@ type meta struct {
 	HTTP   string `json:"h"`
 	Starts uint64 `json:"s"`
 	// Version is the version of the agreed state that the member's log has reached. Members of the first
-	// release, and gateways, don't say it.
+	// release, and gateways, don't say it. For members without a vote, see lagWatch.watchLogs.
 	Version *uint64 `json:"v,omitempty"`
 	// Release is the version of the member's program. Earlier releases don't say it.
 	Release string `json:"r,omitempty"`
@@ -66,6 +66,22 @@ func (g *gossip) record(n *memberlist.Node) (changed bool) {
 // NotifyJoin implements memberlist.EventDelegate.
 func (g *gossip) NotifyJoin(n *memberlist.Node) {
 	g.record(n)
+	g.setAlive(n, true)
+}
+
+// setAlive notes that a node has come or gone.
+func (g *gossip) setAlive(n *memberlist.Node, isAlive bool) {
+	id, err := ring.ParseMemberID(n.Name)
+	if err != nil {
+		return
+	}
+	g.mu.Lock()
+	if isAlive {
+		g.mu.alive[id] = true
+	} else {
+		delete(g.mu.alive, id)
+	}
+	g.mu.Unlock()
 	g.changed()
 }
 
@@ -77,7 +93,7 @@ func (g *gossip) NotifyUpdate(n *memberlist.Node) {
 }
 
 // NotifyLeave implements memberlist.EventDelegate.
-func (g *gossip) NotifyLeave(*memberlist.Node) { g.changed() }
+func (g *gossip) NotifyLeave(n *memberlist.Node) { g.setAlive(n, false) }
 
 // NodeMeta implements memberlist.Delegate.
 func (g *gossip) NodeMeta(limit int) []byte {

@@ -10,7 +10,7 @@ import (
 )
 
 // leadsMax limits the leads of a member. Further ones are ignored; the addresses of --join are asked in any case.
-const leadsMax = 64
+const leadsMax = 512
 
 // leadSet holds leads: addresses that a member with --bootstrap-expect hears of while it has no cluster. Members pass
 // them on, so that all find each other even if DNS tells each of them only a part. The zero value is ready to use.

@@ -21,7 +21,9 @@ type peerSet struct {
 	*nodeBase
 	// gossip is set by open. Calls of other members may come before.
 	gossip atomic.Pointer[gossip]
-	mu     struct {
+	// savePaused is set while a member of a large cluster puts off the next save.
+	savePaused atomic.Bool
+	mu         struct {
 		sync.Mutex
 		named []string // gossip addresses that other members named
 	}
@@ -37,7 +39,7 @@ func (ps *peerSet) open(starts uint64) error {
 		self: ps.id, clusterID: ps.config.Dir.ClusterID(), bind: ps.config.Gossip, advertise: ps.config.GossipAdvertise,
 		keys: ps.keyring, countsClock: ps.countsClockOf, isMember: ps.isMember, admit: ps.config.GossipConn, known: known, log: ps.log, changed: ps.notify, seeds: ps.seeds,
 		local: meta{Format: metaFormat, GRPC: ps.config.GRPC, HTTP: ps.config.HTTP, Starts: starts, Release: ps.release()},
-		tune:  ps.config.tuneGossip,
+		tune:  ps.config.tuneGossip, members: len(ps.State().Members),
 	})
 	if err != nil {
 		return err
@@ -62,13 +64,31 @@ func (ps *peerSet) stop() {
 
 // save writes where the other members are into the data directory, if that has changed.
 func (ps *peerSet) save() {
+	if ps.savePaused.Load() {
+		return
+	}
 	g := ps.gossip.Load()
 	if peers := g.changedPeers(); peers != nil {
+		if len(peers) > askedMax {
+			ps.pauseSaving()
+		}
 		if err := ps.config.Dir.setPeers(peers); err != nil {
 			event.AddressesUnsaved.Report(ps.log, "error", err)
 			g.setPeersChanged()
 		}
 	}
+}
+
+// pauseSaving puts off the next save, so that a member does not write the file for each of many that start. Some outdated
+// addresses among many do no harm.
+func (ps *peerSet) pauseSaving() {
+	const pause = 15 * time.Second
+	ps.savePaused.Store(true)
+	ps.running.Go(func() {
+		clock.Sleep(ps.ctx, pause)
+		ps.savePaused.Store(false)
+		ps.notify()
+	})
 }
 
 // Resolve returns the address of a member's gRPC listener. Gossip knows the present address of every member
@@ -80,7 +100,7 @@ func (ps *peerSet) resolve(id ring.MemberID) (string, bool) {
 	var seen Peer
 	if g := ps.gossip.Load(); g != nil {
 		seen, _ = g.peer(id)
-		if seen.GRPC != "" && g.alive()[id] {
+		if seen.GRPC != "" && g.sees(id) {
 			return seen.GRPC, true
 		}
 	}
@@ -153,7 +173,7 @@ func (ps *peerSet) joinAddrs(ctx context.Context) []string {
 func (ps *peerSet) findMembers() {
 	warned := false
 	for len(ps.config.Join) > 0 && ps.ctx.Err() == nil {
-		var q question
+		q := question{Known: ptr(stampOf(ps.State()))}
 		alone := len(ps.State().Members) == 1
 		if alone {
 			q.Founder = &claim{GRPC: ps.config.GRPC}

@@ -78,6 +78,7 @@ func TestLiveAndDeadPeers(t *testing.T) {
 	g := h.withGossip()
 	live, dead := meet(t, g, 1), gossipNode(2, meta{Format: metaFormat, Version: ptr[uint64](3)})
 	g.NotifyJoin(dead)
+	g.NotifyLeave(dead)
 	start := startMember(memberID(3), 0, "m3:1")
 	start.StartMember.Gossip = "agreed"
 	h.adopt(after(h.node.State(), start))
@@ -99,6 +100,7 @@ func TestChangesAreReportedAndSaved(t *testing.T) {
 		n := h.node
 		g := &gossip{log: n.log, changed: n.notify}
 		g.mu.peers, g.mu.releases = make(map[ring.MemberID]Peer), make(map[ring.MemberID]string)
+		g.mu.alive = make(map[ring.MemberID]bool)
 		n.peers.gossip.Store(g)
 		defer n.peers.gossip.Store(nil)
 		n.running.Go(func() { n.watchChanges(n.peers.save) })

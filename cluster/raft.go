@@ -102,7 +102,8 @@ func startRaft(cs *consensus, name string, begin bool) (_ *raftLog, err error) {
 		logs = cs.config.wrapLogs(logs)
 	}
 	l.entries = &entries{LogStore: logs, snapshots: snapshots, log: cs.log, failed: cs.fail, running: &l.terms.running}
-	trans := sharedHeartbeats{l.trans, l.streams.ctx, c.HeartbeatTimeout / ticksPerHeartbeatTimeout}
+	heartbeats := sharedHeartbeats{l.trans, l.streams.ctx, c.HeartbeatTimeout / ticksPerHeartbeatTimeout}
+	trans := pacedAppends{heartbeats, cs.servers, c.MaxAppendEntries}
 	if l.raft, err = raft.NewRaft(c, (*fsm)(cs), l.entries, l.terms, snapshots, trans); err != nil {
 		return nil, err
 	}

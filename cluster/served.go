@@ -74,17 +74,29 @@ func (b *nodeBase) Adopt(encoded []byte) error {
 	return b.serve(s)
 }
 
+// adoptFrom adopts the state of an answer, unless the answer has left it out because this member knows it.
+func (b *nodeBase) adoptFrom(a answer) error {
+	if len(a.State) == 0 {
+		return nil
+	}
+	return b.Adopt(a.State)
+}
+
 // Fetch asks a member for its state and adopts it.
 func (n *Node) Fetch(ctx context.Context, id ring.MemberID) error {
 	addr, ok := n.peers.resolve(id)
 	if !ok {
 		return replica.Errorf(replica.KindUnavailable, "the address of member %v is not known", id)
 	}
-	a, err := n.ask(ctx, addr, callState, question{})
+	var q question
+	if s := n.State(); s != nil {
+		q.Known = ptr(stampOf(s))
+	}
+	a, err := n.ask(ctx, addr, callState, q)
 	if err != nil {
 		return err
 	}
-	return n.Adopt(a.State)
+	return n.adoptFrom(a)
 }
 
 // Refresh adopts the state of the leader. Afterwards, this member knows every change that was made before the call.
@@ -111,8 +123,8 @@ func (b *nodeBase) exchangeStates(addr string) {
 		return
 	}
 	a, err := b.ask(b.ctx, addr, callRecovered, question{State: encoded, Known: ptr(stampOf(s))})
-	if err == nil && len(a.State) > 0 {
-		err = b.Adopt(a.State)
+	if err == nil {
+		err = b.adoptFrom(a)
 	}
 	switch {
 	case err == nil:

@@ -18,7 +18,7 @@ import (
 // This file has the log count each start of the member. state.StartRecord describes the protocol and makes its
 // decisions.
 
-// countWithin limits one attempt to have a start counted. After a failed attempt, the member asks all others
+// countWithin limits one attempt to have a start counted. After a failed attempt, the member asks others
 // again what they know.
 const countWithin = 2 * time.Second
 
@@ -48,7 +48,7 @@ type reply struct {
 	err    error
 }
 
-// returnToCluster checks with all reachable members that this directory is not an old copy, and that the member
+// returnToCluster checks with other members that this directory is not an old copy, and that the member
 // has not been removed.
 func (sc *startCounter) returnToCluster(ctx context.Context) error {
 	if s := sc.State(); s != nil {
@@ -57,7 +57,7 @@ func (sc *startCounter) returnToCluster(ctx context.Context) error {
 			return err
 		}
 	}
-	replies, err := sc.askAll(ctx)
+	replies, err := sc.askOthers(ctx, true)
 	if err != nil {
 		return err
 	}
@@ -71,8 +71,9 @@ func (sc *startCounter) returnToCluster(ctx context.Context) error {
 	return sc.learn(replies)
 }
 
-// askAll sends callReturn to every known address of another member, and returns the replies.
-func (sc *startCounter) askAll(ctx context.Context) ([]reply, error) {
+// askOthers sends callReturn to up to askedMax of the known addresses of other members, and returns the replies. With
+// insist, it asks all if none of those answers, or if they have to learn a new address of this member.
+func (sc *startCounter) askOthers(ctx context.Context, insist bool) ([]reply, error) {
 	known, err := sc.config.Dir.peers()
 	if err != nil {
 		return nil, err
@@ -89,16 +90,34 @@ func (sc *startCounter) askAll(ctx context.Context) ([]reply, error) {
 	}
 	slices.Sort(addrs)
 	addrs = slices.DeleteFunc(slices.Compact(addrs), func(a string) bool { return a == "" || a == sc.config.GRPC })
+	addrs = sample(addrs, len(addrs))
+	first := min(len(addrs), askedMax)
+	if s := sc.State(); insist && s != nil && s.Members[sc.id].GRPC != sc.config.GRPC {
+		first = len(addrs)
+	}
+	replies := sc.askAt(ctx, addrs[:first], named)
+	if insist && !slices.ContainsFunc(replies, func(r reply) bool { return r.err == nil }) {
+		replies = append(replies, sc.askAt(ctx, addrs[first:], named)...)
+	}
+	return replies, ctx.Err()
+}
+
+// askAt sends callReturn to all addrs at once. Named has the addresses of --join.
+func (sc *startCounter) askAt(ctx context.Context, addrs, named []string) []reply {
+	q := question{GRPC: sc.config.GRPC, Starts: sc.config.Dir.starts().Count}
+	if s := sc.State(); s != nil {
+		q.Known = ptr(stampOf(s))
+	}
 	replies := make([]reply, len(addrs))
 	var all sync.WaitGroup
 	for i, addr := range addrs {
 		all.Go(func() {
-			a, err := sc.ask(ctx, addr, callReturn, question{GRPC: sc.config.GRPC, Starts: sc.config.Dir.starts().Count})
+			a, err := sc.ask(ctx, addr, callReturn, q)
 			replies[i] = reply{addr: addr, named: slices.Contains(named, addr), answer: a, err: err}
 		})
 	}
 	all.Wait()
-	return replies, ctx.Err()
+	return replies
 }
 
 // learn takes over what other members answered. It returns an error if one of them knows of a start that this
@@ -112,7 +131,7 @@ func (sc *startCounter) learn(replies []reply) error {
 	}
 	for _, r := range replies {
 		sc.peers.addSeeds(r.answer.Gossip)
-		if err := sc.Adopt(r.answer.State); err != nil {
+		if err := sc.adoptFrom(r.answer); err != nil {
 			event.StateRefused.Report(sc.log, "from", r.addr, "error", err)
 		}
 	}
@@ -195,7 +214,7 @@ func (sc *startCounter) proposeStart(record state.StartRecord) error {
 	}
 	sc.log.Debug("this start is not agreed on yet", "error", result)
 	// Members that came up in the meantime may know more than the directory does.
-	replies, err := sc.askAll(sc.ctx)
+	replies, err := sc.askOthers(sc.ctx, false)
 	if err != nil {
 		return err
 	}

@@ -78,6 +78,7 @@ func (s *streams) Dial(address raft.ServerAddress, timeout time.Duration) (net.C
 	if err != nil {
 		return nil, err
 	}
+	s.of.awaitTurnToDial(s.ctx, id)
 	addr, ok := s.of.peers.resolve(id)
 	if !ok {
 		return nil, fmt.Errorf("raft: the address of member %v is not known", id)

@@ -69,6 +69,7 @@ func (cs *consensus) isFollower(id ring.MemberID) bool {
 //     majorities.
 //   - A member gets a vote once it has started and isFollower holds for it, as long as there are fewer than
 //     votersMax.
+//   - Votes are spread over the zones: see spreadVotes.
 //   - Members that are out of the cluster are removed from the log. If the leader itself is out, another member
 //     becomes the leader and removes it. A member that is leaving keeps its vote until it is out.
 func (l *raftLog) updateServers(s *state.State, isFollower func(ring.MemberID) bool) (bool, error) {
@@ -124,7 +125,10 @@ func (l *raftLog) updateServers(s *state.State, isFollower func(ring.MemberID) b
 			return changed, fmt.Errorf("raft: leaving the lead to another: %w", err)
 		}
 	}
-	return changed, nil
+	if changed || s.IsOut(l.self) {
+		return changed, nil
+	}
+	return l.spreadVotes(s, suffrage, isFollower)
 }
 
 // roleLeader is the role of the member that leads the log.

@@ -1,0 +1,71 @@
+package cluster
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/ring"
+)
+
+const (
+	// pacedAbove is the largest log whose leader sends each entry to all followers at once.
+	pacedAbove = 20
+	// pacePerServer lets a leader send about 200 messages with entries a second, however many followers it has.
+	pacePerServer = 5 * time.Millisecond
+	paceMax       = time.Second
+)
+
+// pacedAppends is a transport that pauses after it has brought entries to a non-voter of a large cluster. When many members join
+// or finish moves, the next message then has many entries, and the follower syncs and saves once for all of them. No commit
+// waits for a non-voter, and a member that needs a newer state fetches it.
+type pacedAppends struct {
+	sharedHeartbeats
+	servers    func() []raft.Server
+	entriesMax int // in one message
+}
+
+// AppendEntries implements raft.Transport.
+func (t pacedAppends) AppendEntries(id raft.ServerID, target raft.ServerAddress, request *raft.AppendEntriesRequest, response *raft.AppendEntriesResponse) error {
+	err := t.sharedHeartbeats.AppendEntries(id, target, request, response)
+	if n := len(request.Entries); err == nil && response.Success && n > 0 && n < t.entriesMax {
+		if pause := paceOf(t.servers(), id); pause > 0 {
+			clock.Sleep(t.ctx, pause)
+		}
+	}
+	return err
+}
+
+// paceOf returns the pause after a message with entries to the server id.
+func paceOf(servers []raft.Server, id raft.ServerID) time.Duration {
+	if len(servers) <= pacedAbove || slices.ContainsFunc(servers, func(s raft.Server) bool { return s.ID == id && s.Suffrage == raft.Voter }) {
+		return 0
+	}
+	return min(time.Duration(len(servers))*pacePerServer, paceMax)
+}
+
+// awaitTurnToDial delays the dialing of a non-voter in a large cluster. A new leader has to reach the voters before its lease
+// ends, and should not spend its time on members that gossip takes for dead.
+func (cs *consensus) awaitTurnToDial(ctx context.Context, id ring.MemberID) {
+	const spreadPauses, unseenPauses = 4, 30
+	pause := paceOf(cs.servers(), raft.ServerID(id.String()))
+	if pause == 0 {
+		return
+	}
+	clock.Sleep(ctx, rand.N(spreadPauses*pause))
+	for i := 0; i < unseenPauses && !cs.peers.gossip.Load().sees(id); i++ {
+		clock.Sleep(ctx, clock.UntilTick(pause))
+	}
+}
+
+// servers returns the servers of the log, or nil if it is not open.
+func (cs *consensus) servers() []raft.Server {
+	if l := cs.raft.Load(); l != nil {
+		return l.raft.GetConfiguration().Configuration().Servers
+	}
+	return nil
+}

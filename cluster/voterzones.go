@@ -1,0 +1,57 @@
+package cluster
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/ring"
+)
+
+// spreadVotes takes one step toward equal votes for all zones, so that the loss of one zone of three leaves a
+// majority. It reports whether it has changed the log's servers.
+//
+// A vote moves in two steps: a member of a zone with few votes gets one, and then a member of the zone with most loses its
+// own. A vote begins to move only while all voters follow, so that neither step endangers the majority.
+func (l *raftLog) spreadVotes(s *state.State, suffrage map[ring.MemberID]raft.ServerSuffrage, isFollower func(ring.MemberID) bool) (bool, error) {
+	var voters, others []ring.MemberID // without the leader, which keeps its vote
+	inZone := map[string]int{s.Members[l.self].Zone: 1}
+	for id, has := range suffrage {
+		switch m := s.Members[id]; {
+		case id == l.self:
+		case has == raft.Voter:
+			voters = append(voters, id)
+			inZone[m.Zone]++
+		case m.Starts > 0 && !m.Leaving:
+			others = append(others, id)
+		}
+	}
+	if 1+len(voters) < votersMax {
+		return false, nil
+	}
+	votesAround := func(id ring.MemberID) int { return inZone[s.Members[id].Zone] }
+	isAway := func(id ring.MemberID) bool { return !isFollower(id) }
+	giver := slices.MaxFunc(voters, func(a, b ring.MemberID) int { return cmp.Compare(votesAround(a), votesAround(b)) })
+	if 1+len(voters) > votersMax {
+		if i := slices.IndexFunc(voters, isAway); i >= 0 {
+			giver = voters[i]
+		}
+		if err := l.ask(func() raft.Future { return l.raft.DemoteVoter(raft.ServerID(giver.String()), 0, raftDial) }); err != nil {
+			return false, fmt.Errorf("raft: taking the vote of %s: %w", s.NameOf(giver), err)
+		}
+		return true, nil
+	}
+	// The order of a map is random, so the next call tries another member.
+	i := slices.IndexFunc(others, func(id ring.MemberID) bool { return votesAround(id)+1 < votesAround(giver) })
+	if i < 0 || isAway(others[i]) || slices.ContainsFunc(voters, isAway) {
+		return false, nil
+	}
+	name := others[i].String()
+	if err := l.ask(func() raft.Future { return l.raft.AddVoter(raft.ServerID(name), raft.ServerAddress(name), 0, raftDial) }); err != nil {
+		return false, fmt.Errorf("raft: giving a vote to %s: %w", s.NameOf(others[i]), err)
+	}
+	return true, nil
+}
