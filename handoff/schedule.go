@@ -74,7 +74,13 @@ type due struct {
 	running bool
 	// isRoutine says that the pair is due only because its interval has passed.
 	isRoutine bool
+	// intervals is how many intervals lie between two routine comparisons: see copiesPerInterval.
+	intervals int
 }
+
+// copiesPerInterval is how many copies of one partition are compared as a routine in each interval. If there are more, they
+// take turns. So the comparisons of a large cluster don't grow with its members.
+const copiesPerInterval = 10
 
 // retryAfter is about how long a pair waits after its comparison has failed.
 const retryAfter = 5 * time.Second
@@ -103,6 +109,12 @@ func (s *Schedule) Set(now time.Time, every time.Duration, pairs []Pair) {
 	}
 	s.every = every
 	s.pairs, s.order = make(map[Pair]*due, len(pairs)), make([]*due, len(pairs))
+	copies := make(map[ring.PartitionID]int)
+	for _, pair := range pairs {
+		if pair.Copy {
+			copies[pair.Partition]++
+		}
+	}
 	for i, pair := range pairs {
 		d, ok := known[pair]
 		if !ok {
@@ -111,6 +123,9 @@ func (s *Schedule) Set(now time.Time, every time.Duration, pairs []Pair) {
 				within = min(every, soonWithin)
 			}
 			d = &due{pair: pair, at: now.Add(time.Duration(s.random() * float64(within))), agreed: now}
+		}
+		if d.intervals = 1; pair.Copy {
+			d.intervals = (copies[pair.Partition] + copiesPerInterval - 1) / copiesPerInterval
 		}
 		s.pairs[pair], s.order[i] = d, d
 	}
@@ -151,6 +166,7 @@ func (s *Schedule) Done(now time.Time, pair Pair, agreed bool) {
 	if !ok {
 		return
 	}
+	wasRoutine := d.isRoutine
 	d.running, d.isRoutine = false, agreed
 	jitter := 0.9 + 0.2*s.random()
 	if !agreed {
@@ -158,7 +174,11 @@ func (s *Schedule) Done(now time.Time, pair Pair, agreed bool) {
 		return
 	}
 	d.agreed = now
-	d.at = RoundsOf(s.every).Nearest(now.Add(time.Duration(jitter * float64(s.every))))
+	skipped := float64(d.intervals - 1)
+	if skipped > 0 && !wasRoutine {
+		skipped *= s.random() // copies that were compared together get different turns
+	}
+	d.at = RoundsOf(s.every).Nearest(now.Add(time.Duration((skipped + jitter) * float64(s.every))))
 }
 
 // Busy notes that a pair's comparison did not begin, because one of the vnodes was in another. A routine comparison
@@ -176,11 +196,12 @@ func (s *Schedule) Busy(now time.Time, pair Pair) {
 	}
 }
 
-// Oldest returns the longest time that any pair has gone without a successful comparison.
+// Oldest returns the longest time that any pair has gone without a successful comparison. The intervals in which a copy
+// waits for its turn don't count.
 func (s *Schedule) Oldest(now time.Time) time.Duration {
 	var oldest time.Duration
 	for _, d := range s.order {
-		oldest = max(oldest, now.Sub(d.agreed))
+		oldest = max(oldest, now.Sub(d.agreed)-time.Duration(d.intervals-1)*s.every)
 	}
 	return oldest
 }
