@@ -1,6 +1,7 @@
 package command
 
 import (
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -34,4 +35,20 @@ func TestStatusWaitsForAllReports(t *testing.T) {
 	hasAll(t, startMonitored(t, alarmed("disk_low")).ok("status", "--wait", "1m"), "disk_low")
 	old := &ringdv1.HealthResponse{Unanswered: []*ringdv1.Unanswered{{Member: "node2", Reason: "it runs an earlier release, which does not report how it is doing"}}}
 	hasAll(t, startMonitored(t, old).ok("status", "--wait", "1m"), "earlier release")
+}
+
+func TestStatusOfALargeCluster(t *testing.T) {
+	s := &session{t: t, cluster: fakecluster.New(t, 36), in: strings.NewReader("")}
+	s.cluster.SetMembership(fakecluster.Membership{Change: func(all []*ringdv1.Member) {
+		for i, m := range all {
+			m.Zone, m.State = "east", "joined"
+			if i >= 24 {
+				m.Zone, m.Liveness = "west", ringdv1.Member_DEAD
+			}
+		}
+	}})
+	hasAll(t, s.ok("status"), "24: 24 alive", "12: 0 alive, 12 dead", "26 members, of which 2 need attention")
+	if brief, all := strings.Count(s.ok("status"), "joined"), strings.Count(s.ok("status", "--all"), "joined"); brief != 10 || all != 36 {
+		t.Errorf("%d members are listed, and %d with --all", brief, all)
+	}
 }

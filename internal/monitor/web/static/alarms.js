@@ -6,7 +6,16 @@ import { runbookEntry } from './runbook.js';
 
 export function showAlarms({ health: { alarms = [] } }) {
   byId('alarms').hidden = alarms.length === 0;
-  render(byId('alarms'), html('h2', {}, 'Alarms'), alarms.map(describe));
+  render(byId('alarms'), html('h2', {}, 'Alarms'), [...Map.groupBy(alarms, ({ name }) => name).values()].flatMap(merged).map(describe));
+}
+
+const ALIKE_MAX = 3;
+
+/** merged returns the alarms of one kind, or one that stands for them if they are many. */
+function merged(alike) {
+  if (alike.length <= ALIKE_MAX) return alike;
+  const example = alike.find(({ clearing }) => !clearing) ?? alike[0];
+  return { ...example, member: format.names(alike.map(({ member }) => member)), detail: `${example.member}: ${example.detail}` };
 }
 
 const describe = (alarm) =>
@@ -14,7 +23,7 @@ const describe = (alarm) =>
     html('div', { class: 'heading' },
       html('b', {}, severity(alarm.severity), ` ${alarm.name}: ${alarm.member ?? 'the cluster'}`),
       html('span', { class: 'muted' },
-        `for ${format.duration(alarm.raisedSeconds)}, seen by ${alarm.seenBy?.join(', ')}`,
+        `for ${format.duration(alarm.raisedSeconds)}, seen by ${format.names(alarm.seenBy)}`,
         alarm.clearing && '; the cause is gone, and the alarm is clearing')),
     facts([['Measured', prose(alarm.detail)], ['Do first', prose(alarm.action)]]),
     runbookEntry(alarm.name));

@@ -3,6 +3,12 @@ import { call } from './rpc.js';
 
 const HISTORY_SECONDS = 900;
 const OVERLAP_SECONDS = 18; // a few points, so that none is missed between two calls
+const POINTS_MAX = 4000; // in one answer, of all members; a point covers five seconds
+
+/** SMALL_MAX is the largest cluster in which each member has its own colour and row. */
+export const SMALL_MAX = 20;
+
+export const zoneOf = (member) => member.zone ?? 'no zone';
 
 /** Cluster is what the page knows about the cluster. */
 export class Cluster {
@@ -16,11 +22,14 @@ export class Cluster {
    * and otherwise the reason for its silence. Its lastReport is the last one that the page has got.
    */
   members = [];
+  /** colours maps the names of the members to their colours or, in a large cluster, the names of the zones. */
+  colours = new Map();
   #ringVersion;
 
   async refresh() {
-    const historySeconds = this.#missingSeconds();
-    const [status, overview] = await Promise.all([call('Admin/Status'), call('Monitor/Overview', { historySeconds })]);
+    const status = await call('Admin/Status');
+    const historySeconds = Math.min(this.#missingSeconds(), Math.floor((5 * POINTS_MAX) / (status.members?.length ?? 1)));
+    const overview = await call('Monitor/Overview', { historySeconds });
     const now = Date.now();
     const ringVersion = JSON.stringify([status.clusterId, status.epoch, status.moves?.done]);
     if (ringVersion !== this.#ringVersion) {
@@ -30,9 +39,14 @@ export class Cluster {
     this.status = status;
     this.health = overview.health ?? {};
     this.updatedAt = now;
-    this.members = (status.members ?? [])
-      .toSorted((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }))
-      .map((member, index) => ({ ...member, colour: colour(index), ...this.#observe(member.name, overview) }));
+    const sorted = (status.members ?? []).toSorted((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
+    const groupOf = this.isLarge ? zoneOf : ({ name }) => name;
+    this.colours = new Map([...new Set(sorted.map(groupOf))].map((group, index) => [group, colour(index)]));
+    this.members = sorted.map((member) => ({ ...member, colour: this.colours.get(groupOf(member)), ...this.#observe(member.name, overview) }));
+  }
+
+  get isLarge() {
+    return this.status.members?.length > SMALL_MAX;
   }
 
   member(name) {

@@ -23,3 +23,6 @@ export function duration(seconds = 0) {
 
 /** time shows a moment in the browser's time zone, as 2026-01-31 23:59:00. */
 export const time = (unixMs) => new Date(Number(unixMs)).toLocaleString('sv');
+
+/** names joins a list of names, and cuts a long one short. */
+export const names = (all = []) => (all.length > 6 ? `${all.slice(0, 5).join(', ')} and ${all.length - 5} more` : all.join(', '));

@@ -76,6 +76,7 @@ startDataView();
 startKeyView();
 startLogin(() => poller.now());
 byId('pause').addEventListener('click', togglePause);
+byId('members-sought').addEventListener('input', () => showMembers(cluster));
 byId('top-order').addEventListener('change', changeView);
 byId('events-level').addEventListener('change', changeView);
 document.addEventListener('visibilitychange', () => {

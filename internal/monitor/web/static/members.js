@@ -1,7 +1,8 @@
 // The table of the members.
+import { SMALL_MAX, zoneOf } from './cluster.js';
 import { byId, html, render } from './dom.js';
 import * as format from './format.js';
-import { state, swatch, table } from './parts.js';
+import { note, state, swatch, table } from './parts.js';
 
 const lines = (first, second) => [first, html('small', {}, second)];
 
@@ -17,7 +18,7 @@ function condition(member) {
     const critical = member.alarms.some(({ severity }) => severity === 'SEVERITY_CRITICAL');
     return lines(state(critical ? 'critical' : 'warning', member.state), member.alarms.map(({ name }) => name).join(', '));
   }
-  if (unreachable) return lines(state('warning', member.state), `can't reach ${unreachable.join(', ')}`);
+  if (unreachable) return lines(state('warning', member.state), `can't reach ${format.names(unreachable)}`);
   return lines(state(member.state === 'joined' ? 'well' : 'unknown', member.state), `up ${format.duration(uptimeSeconds)}`);
 }
 
@@ -39,7 +40,17 @@ const COLUMNS = {
   Hints: measured((now) => format.bytes(now.hintBytes)),
 };
 
-export function showMembers({ members, health }) {
+/** urgency is higher for a member that needs attention sooner. */
+const urgency = ({ report, alarms, state, role }) => [state !== 'joined' && role !== 'gateway', !report, report && alarms.length > 0].findLastIndex(Boolean);
+
+export function showMembers({ members, health, isLarge }) {
   const rows = members.map((member) => ({ ...member, alarms: (health?.alarms ?? []).filter((alarm) => alarm.member === member.name) }));
-  render(byId('members'), table(rows, COLUMNS, ({ name }) => name));
+  byId('members-search').hidden = !isLarge;
+  const sought = byId('members-sought').value.trim().toLowerCase();
+  const isSought = (row) => [row.name, zoneOf(row)].some((text) => text.toLowerCase().includes(sought));
+  const found = isLarge ? rows.filter(isSought).sort((a, b) => urgency(b) - urgency(a)) : rows;
+  const shown = sought ? found : found.slice(0, SMALL_MAX);
+  render(byId('members'),
+    table(shown, COLUMNS, ({ name }) => name),
+    isLarge && note(`${shown.length} of ${rows.length} members. Those that need attention come first.`));
 }

@@ -1,5 +1,6 @@
 // The small parts that several views use.
 import { html, svg } from './dom.js';
+import { names } from './format.js';
 import { visible } from './stored.js';
 
 // The palette has no red, because red marks problems.
@@ -20,8 +21,12 @@ export const note = (...words) => html('p', { class: 'muted' }, words);
 
 export const problem = (error) => html('p', { role: 'alert' }, state('critical', visible(error.message)));
 
-export const unanswered = (members = []) =>
-  members.map(({ member, reason }) => html('p', {}, state('warning', `${member} did not answer: ${reason}`)));
+export function unanswered(members = []) {
+  const lines = members.length > 3
+    ? [`${names(members.map(({ member }) => member))} did not answer`]
+    : members.map(({ member, reason }) => `${member} did not answer: ${reason}`);
+  return lines.map((line) => html('p', {}, state('warning', line)));
+}
 
 /** prose shows a sentence that has commands between backquotes. */
 export const prose = (text = '') => text.split('`').map((part, i) => (i % 2 ? html('code', {}, part) : part));

@@ -1,4 +1,5 @@
 // The plots of the members' history, with a line for each member.
+import { SMALL_MAX } from './cluster.js';
 import { byId, html, render, svg } from './dom.js';
 import * as format from './format.js';
 import { facts, swatch } from './parts.js';
@@ -25,6 +26,7 @@ const PLOTS = [
 const WIDTH = 250;
 const [LEFT, RIGHT, TOP, BOTTOM] = [52, 248, 8, 94];
 const SPANS_MINUTES = [1, 3, 6, 15]; // the plots of a young cluster cover less time
+const HIGHEST_SHOWN = 8;
 const GAP_MS = 3000; // a line breaks where no point covers this much time
 
 let shown; // what the plots were last drawn from: members, now and spanMs
@@ -50,18 +52,18 @@ function movePointer(to) {
   }
 }
 
-export function showPlots({ members, updatedAt }) {
+export function showPlots({ members, colours, updatedAt }) {
   const oldest = Math.min(updatedAt, ...members.map(({ history }) => history[0]?.at ?? updatedAt));
   const minutes = SPANS_MINUTES.find((span) => span * 60_000 >= updatedAt - oldest) ?? SPANS_MINUTES.at(-1);
   render(byId('plot-span'), minutes === 1 ? 'Last minute' : `Last ${minutes} minutes`);
-  render(byId('plot-legend'), members.map(({ name, colour }) => html('span', {}, swatch(colour), name)));
+  render(byId('plot-legend'), [...colours].map(([name, colour]) => html('span', {}, swatch(colour), name)));
   shown = { members, now: updatedAt, spanMs: minutes * 60_000 };
   render(byId('plots'), PLOTS.map((definition) => html('figure', { 'data-key': definition[0] }, plot(definition, shown))));
 }
 
 function plot([title, unit, ...fields], { members, now, spanMs }) {
   const value = (point) => fields.reduce((sum, field) => sum + (point[field] ?? 0), 0);
-  const highest = Math.max(0, ...members.flatMap(({ history }) => history.map(value)));
+  const highest = Math.max(0, ...members.map(({ history }) => Math.max(0, ...history.map(value))));
   const limit = roundUp(Math.max(highest, unit.least), unit.binary);
   const x = (at) => (RIGHT - ((now - at) / spanMs) * (RIGHT - LEFT)).toFixed(1);
   const y = (amount) => (BOTTOM - (amount / limit) * (BOTTOM - TOP)).toFixed(1);
@@ -69,7 +71,7 @@ function plot([title, unit, ...fields], { members, now, spanMs }) {
     const continues = i > 0 && point.at - point.seconds * 1000 - history[i - 1].at < GAP_MS;
     return `${continues ? 'L' : 'M'}${x(point.at)} ${y(value(point))}${continues ? '' : 'h0'}`; // h0 draws a lone point
   }).join('');
-  const pointed = pointer?.title === title && pointsAt(members, now - ((RIGHT - pointer.x) / (RIGHT - LEFT)) * spanMs);
+  const pointed = pointer?.title === title && pointsAt(members, now - ((RIGHT - pointer.x) / (RIGHT - LEFT)) * spanMs, value);
 
   return [
     html('figcaption', {}, title),
@@ -87,16 +89,18 @@ function plot([title, unit, ...fields], { members, now, spanMs }) {
         pointed.rows.map(({ colour, point }) => point && svg('circle', { cx: x(point.at), cy: y(value(point)), r: 2.5, fill: colour })),
       ]),
     pointed && html('div', { class: 'readout', role: 'tooltip' },
-      html('small', {}, format.time(pointed.at)),
+      html('small', {}, format.time(pointed.at), pointed.rows.length < members.length && `, the highest ${pointed.rows.length}`),
       facts(pointed.rows.map(({ name, colour, point }) => [[swatch(colour), name], point ? unit.label(value(point)) : 'no data']))),
   ];
 }
 
-/** pointsAt finds each member's nearest point to a time. A member has none where its line is broken. */
-function pointsAt(members, at) {
+/** pointsAt finds each member's nearest point to a time. A member has none where its line is broken. Of many, it keeps the highest. */
+function pointsAt(members, at, value) {
   const distance = (point) => Math.abs(point.at - at);
   const nearest = (history) => history.filter((point) => distance(point) < point.seconds * 1000 + GAP_MS).sort((a, b) => distance(a) - distance(b))[0];
-  return { at, rows: members.map(({ name, colour, history }) => ({ name, colour, point: nearest(history) })) };
+  const rows = members.map(({ name, colour, history }) => ({ name, colour, point: nearest(history) }));
+  if (rows.length <= SMALL_MAX) return { at, rows };
+  return { at, rows: rows.filter(({ point }) => point).sort((a, b) => value(b.point) - value(a.point)).slice(0, HIGHEST_SHOWN) };
 }
 
 /** roundUp returns a round number for the top of an axis. */

@@ -1,5 +1,6 @@
 // The picture of the ring, its legend, and the owners of the chosen partition.
 import { markPath, outlinePath, partitionAt, slotPath, slotWidth, stride } from './arcs.js';
+import { zoneOf } from './cluster.js';
 import { Copies } from './copies.js';
 import { byId, html, render, svg } from './dom.js';
 import * as format from './format.js';
@@ -40,6 +41,7 @@ export class RingView {
       render(byId('ring-owners'), note(prose('The partitions have no owners yet. `ringctl commit` assigns them.')));
       return;
     }
+    if (!this.#drawn.ring && this.#cluster.isLarge) byId('ring-colour').value = 'zone';
     const input = byId('ring-partition');
     input.max = ring.partitions - 1;
     const chosen = Math.min(Math.max(Math.floor(input.value), 0), ring.partitions - 1);
@@ -59,7 +61,7 @@ export class RingView {
   /** #groups returns what has a colour of its own: each member, or each zone. */
   #groups() {
     const byZone = byId('ring-colour').value === 'zone';
-    const grouped = Map.groupBy(this.#cluster.members, (member) => (byZone ? member.zone ?? 'no zone' : member.name));
+    const grouped = Map.groupBy(this.#cluster.members, (member) => (byZone ? zoneOf(member) : member.name));
     return [...grouped].map(([name, members], i) => ({ name, colour: colour(i), members: members.map((member) => member.name) }));
   }
 
@@ -116,5 +118,5 @@ function showOwners(ring, copies, partition) {
       Owner: ({ name, zone }) => [name, zone && html('span', { class: 'muted' }, ` in ${zone}`)],
       Copy: condition,
     }),
-    keepers.length > 0 && note(`Hints wait at ${keepers.join(', ')}.`));
+    keepers.length > 0 && note(`Hints wait at ${format.names(keepers)}.`));
 }

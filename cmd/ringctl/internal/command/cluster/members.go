@@ -44,7 +44,7 @@ each service follows.`,
 					})
 				}
 				printing.Table(ctl.Out, []string{"name", "id", "grpc", "gossip", "http", "role", "state", "liveness", "starts>"}, rows)
-				printServices(ctl, r.GetMembers())
+				printServices(ctl, r.GetMembers(), false)
 				return nil
 			})
 		},
@@ -53,7 +53,7 @@ each service follows.`,
 
 // printServices prints a line for each service, with the members that run it. A member announces a service with the
 // capability "service:NAME:TYPE", where TYPE is the bucket type of the states, if they are stored.
-func printServices(ctl *cli.Session, all []*ringdv1.Member) {
+func printServices(ctl *cli.Session, all []*ringdv1.Member, brief brevity) {
 	runners := make(map[string][]string)
 	for _, m := range all {
 		for _, capability := range m.GetCapabilities() {
@@ -68,7 +68,7 @@ func printServices(ctl *cli.Session, all []*ringdv1.Member) {
 		if bucketType != "" {
 			states = "bucket type " + printing.Name(bucketType)
 		}
-		fmt.Fprintf(ctl.Out, "%-11s %s on %s; states in %s\n", "service", printing.Name(name), strings.Join(runners[service], ", "), states)
+		fmt.Fprintf(ctl.Out, "%-11s %s on %s; states in %s\n", "service", printing.Name(name), brief.join(runners[service]), states)
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 
 func statusCommand(ctl *cli.Session) *cobra.Command {
 	var wait time.Duration
+	var all bool
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show the cluster's health, its members and their warnings",
@@ -29,6 +30,9 @@ that all of them speak, every member with its state and its slots (how many copi
 of partitions it holds) and first slots (for how many it is asked first), services,
 moves under way, staged changes, and warnings that a person should see. The other
 members that are up are asked for their disks, memory and warnings, too.
+
+Above 20 members, it shows a row for each zone, lists only members that need attention,
+and cuts long lists short. --all and -o json show everything.
 
 The lines "syncs", "sockets" and "transport" say in which ways the members use their
 disks and the network. A member that can't use the fastest way says why.
@@ -52,12 +56,14 @@ partitions. Members without slots take requests and pass them on. States are "ne
 			if ctl.JSON() {
 				return statusJSON(ctl, s, h)
 			}
-			printHealth(ctl, h)
-			printStatus(ctl, s)
+			brief := brevity(!all && len(s.GetMembers()) > fullStatusMax)
+			printHealth(ctl, h, brief)
+			printStatus(ctl, s, brief)
 			return nil
 		},
 	}
 	cmd.Flags().DurationVar(&wait, "wait", 0, "first wait up to this long until partitions have owners, there is a leader, and all members are alive and have reported")
+	cmd.Flags().BoolVar(&all, "all", false, "list every member, alarm and warning of a large cluster")
 	return cmd
 }
 
@@ -98,7 +104,7 @@ func takeOwnReport(m, self *ringdv1.Member) {
 	m.Disk, m.Memory, m.Io = self.GetDisk(), self.GetMemory(), self.GetIo()
 }
 
-func printStatus(ctl *cli.Session, s *ringdv1.StatusResponse) {
+func printStatus(ctl *cli.Session, s *ringdv1.StatusResponse, brief brevity) {
 	leader := s.GetLeader()
 	if leader == "" {
 		leader = "none known: members and bucket types can't be changed; keys are served where enough owners are up"
@@ -121,17 +127,19 @@ func printStatus(ctl *cli.Session, s *ringdv1.StatusResponse) {
 		fmt.Fprintf(ctl.Out, "%-11s %s\n", row[0], row[1])
 	}
 	fmt.Fprintf(ctl.Out, "%-11s %s\n", "members", summary(s.GetMembers()))
-	printMembers(ctl, s.GetMembers())
-	printIO(ctl, s.GetMembers())
-	printServices(ctl, s.GetMembers())
+	if brief {
+		printZones(ctl, s.GetMembers())
+	} else {
+		printMembers(ctl, s.GetMembers())
+	}
+	printIO(ctl, s.GetMembers(), brief)
+	printServices(ctl, s.GetMembers(), brief)
 	if s.GetMoves().GetTotal() > 0 {
 		fmt.Fprintf(ctl.Out, "%-11s %s\n", "moves", movesText(s.GetMoves()))
 		printMoves(ctl, s.GetMoves())
 	}
 	printStaged(ctl.Out, s.GetStaged(), s.GetStagedReplicas())
-	for _, w := range s.GetWarnings() {
-		fmt.Fprintln(ctl.Out, "warning:", w)
-	}
+	brief.printLines(ctl, "warning:", s.GetWarnings(), briefRows)
 }
 
 // highestWire returns a note if some members speak a higher version of the protocol than all of them do.

@@ -31,14 +31,21 @@ func countWarnings(h *ringdv1.HealthResponse, s *ringdv1.StatusResponse) {
 	}
 }
 
-func printHealth(ctl *cli.Session, h *ringdv1.HealthResponse) {
+func printHealth(ctl *cli.Session, h *ringdv1.HealthResponse, brief brevity) {
 	fmt.Fprintf(ctl.Out, "%-11s %s\n", "health", printing.OneLine(h.GetSummary()))
-	for _, alarm := range h.GetAlarms() {
-		fmt.Fprintf(ctl.Out, "%-11s %s for %s: %s\n", "alarm", printing.AlarmTitle(alarm), printing.Span(alarm.GetRaisedSeconds()), printing.OneLine(alarm.GetDetail()))
+	var alike []string
+	for i, alarm := range h.GetAlarms() {
+		alike = append(alike, fmt.Sprintf("%s for %s: %s", printing.AlarmTitle(alarm), printing.Span(alarm.GetRaisedSeconds()), printing.OneLine(alarm.GetDetail())))
+		if i+1 == len(h.Alarms) || h.Alarms[i+1].GetName() != alarm.GetName() {
+			brief.printLines(ctl, fmt.Sprintf("%-11s", "alarm"), alike, briefAlike)
+			alike = nil
+		}
 	}
+	var silent []string
 	for _, u := range h.GetUnanswered() {
-		fmt.Fprintf(ctl.Out, "%-11s %s: %s\n", "no report", printing.Name(u.GetMember()), printing.OneLine(u.GetReason()))
+		silent = append(silent, printing.Name(u.GetMember())+": "+printing.OneLine(u.GetReason()))
 	}
+	brief.printLines(ctl, fmt.Sprintf("%-11s", "no report"), silent, briefAlike)
 }
 
 func statusJSON(ctl *cli.Session, s *ringdv1.StatusResponse, h *ringdv1.HealthResponse) error {

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"fmt"
-	"strings"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
@@ -10,14 +9,14 @@ import (
 )
 
 // printIO prints in which ways the members use their disks and the network. It leaves out members that have not told.
-func printIO(ctl *cli.Session, all []*ringdv1.Member) {
-	printWays(ctl, "syncs", all, (*ringdv1.IO).GetSyncs)
-	printWays(ctl, "sockets", all, (*ringdv1.IO).GetSockets)
-	printWays(ctl, "transport", all, (*ringdv1.IO).GetTransport)
+func printIO(ctl *cli.Session, all []*ringdv1.Member, brief brevity) {
+	printWays(ctl, "syncs", all, brief, (*ringdv1.IO).GetSyncs)
+	printWays(ctl, "sockets", all, brief, (*ringdv1.IO).GetSockets)
+	printWays(ctl, "transport", all, brief, (*ringdv1.IO).GetTransport)
 }
 
 // printWays prints a line for each way in which members do one thing.
-func printWays(ctl *cli.Session, title string, all []*ringdv1.Member, wayOf func(*ringdv1.IO) *ringdv1.IO_Way) {
+func printWays(ctl *cli.Session, title string, all []*ringdv1.Member, brief brevity, wayOf func(*ringdv1.IO) *ringdv1.IO_Way) {
 	type way struct{ name, reason string }
 	var ways []way
 	members := make(map[way][]string)
@@ -31,14 +30,16 @@ func printWays(ctl *cli.Session, title string, all []*ringdv1.Member, wayOf func
 		}
 		members[w] = append(members[w], printing.Name(m.GetName()))
 	}
+	var lines []string
 	for _, w := range ways {
-		line := w.name + " at " + strings.Join(members[w], ", ")
+		line := w.name + " at " + brief.join(members[w])
 		if len(members[w]) == len(all) {
 			line = w.name + " at all members"
 		}
 		if w.reason != "" {
 			line += ": " + w.reason
 		}
-		fmt.Fprintf(ctl.Out, "%-11s %s\n", title, printing.OneLine(line))
+		lines = append(lines, printing.OneLine(line))
 	}
+	brief.printLines(ctl, fmt.Sprintf("%-11s", title), lines, briefAlike)
 }
