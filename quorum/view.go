@@ -151,12 +151,7 @@ func NewView(c ViewConfig, o replica.Options) (View, error) {
 		// An owner is about to be fenced for a new slot. If a fallback stood in for it, reads would miss writes without any fault.
 		v.Quorums.Sloppy = false
 	}
-	if len(c.Fallbacks) > 0 {
-		v.Fallbacks = make([]Candidate, len(c.Fallbacks))
-	}
-	for i, id := range c.Fallbacks {
-		v.Fallbacks[i] = Candidate{ID: id, Up: id == c.Self || c.Peers.Up(id)}
-	}
+	v.Fallbacks = c.firstFallbacks(len(owners) + spareFallbacks)
 	if c.Type.Everywhere {
 		v.Copies = c.Fallbacks
 	}
@@ -175,6 +170,27 @@ func resolveFor(owners int, t replica.BucketType, o replica.Options) (replica.Qu
 		return q, replica.Errorf(replica.KindUnavailable, "the key has %d of its %d owners so far, and the request asks for more: use quorum, or wait until all replicas are added", owners, n)
 	}
 	return q, nil
+}
+
+// spareFallbacks is how many fallbacks may fail in a request that needs one for each owner.
+const spareFallbacks = 5
+
+// firstFallbacks returns the fallbacks in order, until so many of them are up. So a request costs no more in a large cluster.
+func (c *ViewConfig) firstFallbacks(up int) []Candidate {
+	if len(c.Fallbacks) == 0 {
+		return nil
+	}
+	out := make([]Candidate, 0, min(up, len(c.Fallbacks)))
+	for _, id := range c.Fallbacks {
+		next := Candidate{ID: id, Up: id == c.Self || c.Peers.Up(id)}
+		if out = append(out, next); next.Up {
+			up--
+		}
+		if up == 0 {
+			break
+		}
+	}
+	return out
 }
 
 // Fallbacks returns the members that stand in for the owners of p's first n slots, in order. With n=all, these

@@ -186,3 +186,14 @@ func TestViewDuringARaise(t *testing.T) {
 		}
 	}
 }
+
+func TestViewOfALargeClusterHasTheFirstFallbacks(t *testing.T) {
+	c := quorum.ViewConfig{Self: idOf("a"), Agreed: agreedState(t), Type: replica.NewBucketType("default", 3), Peers: peers{down: "ABD"}, Now: start}
+	for name := 'A'; name <= 'Z'; name++ {
+		c.Fallbacks = append(c.Fallbacks, idOf(string(name)))
+	}
+	v, err := quorum.NewView(c, replica.Options{})
+	if got := names(ids(v.Fallbacks, up)); err != nil || got != "CEFGHIJK" {
+		t.Errorf("got %s, %v", got, err)
+	}
+}

@@ -22,6 +22,7 @@ func (m *Member) connect(ctx context.Context) error {
 	pc := peer.DefaultConfig()
 	pc.WireMax, pc.Capabilities, pc.Dial = uint32(m.config.WireMax), m.config.capabilities().Names(), m.config.DialMember
 	pc.Self, pc.Logger, pc.TLS = m.dir.ID(), m.config.Logger, m.access.peerTLS()
+	pc.QueueBytesTotal = m.memory.Peers
 	pc.Share = m.config.DialMember == nil // a program that makes the connections expects the member's requests on them
 	pc.ClusterID = func() string {
 		if s := m.node.State(); s != nil {
@@ -36,6 +37,7 @@ func (m *Member) connect(ctx context.Context) error {
 		}
 		return 0
 	}
+	pc.AgreedWire = func(id ring.MemberID) uint32 { return m.node.State().Members[id].WireVersion } // asked only after SetPeers
 	pc.Epoch = func() ring.Epoch {
 		if s := m.node.State(); s != nil {
 			return s.Ring.Epoch()

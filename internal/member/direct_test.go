@@ -49,7 +49,7 @@ func TestDirectConnectionsWithTLS(t *testing.T) {
 	a := startMemberWith(t, "a", secure)
 	b := startMemberWith(t, "b", secure, a.Endpoints().GRPC)
 	until(t, "the members share a direct connection", func() bool {
-		return a.peers.Connected(b.dir.ID()) && b.peers.Connected(a.dir.ID()) && a.peers.Stats()[0].Shared && b.peers.Stats()[0].Shared
+		return a.peers.Reachable(b.dir.ID()) && b.peers.Reachable(a.dir.ID()) && a.peers.Stats()[0].Shared && b.peers.Stats()[0].Shared
 	})
 	for what, dir := range map[string]string{
 		"no TLS": "", "no certificate": ca.Trusted(t.TempDir()), "a user's certificate": ca.ClientDir("b"), "another member's certificate": ca.MemberDir("c"),

@@ -38,8 +38,8 @@ const (
 func shareFiles(limit, most int) files {
 	share := func(part, least, most int) int { return min(max(limit/part, least), most) }
 	f := files{store: share(4, filesStoreMin, 1000), gossip: share(32, 8, 64)}
-	// A member opens about as many connections to others as it accepts from them.
-	members := share(8, 32, 1000)
+	// A member opens about as many connections to others as it accepts from them: up to three for each peer.
+	members := share(8, 32, 2000)
 	f.grpc[connlimit.Member] = members
 	f.grpc[connlimit.Unused] = share(16, 16, 256)
 	// Clients of the HTTP API open a connection for each request under way, often hundreds at once.

@@ -15,22 +15,33 @@ func (m *Member) follow() {
 	m.admitter.follow(agreed)
 	m.data.follow(agreed)
 	m.keeper.rouse()
+	m.followMembers()
 	m.topics.follow()
+}
+
+// followMembers tells the transport who the members are, and which of them gossip sees.
+func (f *foundation) followMembers() {
+	agreed := f.node.State()
 	ids := make([]ring.MemberID, 0, len(agreed.Members))
 	for id, other := range agreed.Members {
 		if !other.Gone {
 			ids = append(ids, id)
 		}
 	}
-	m.peers.SetPeers(ids)
+	f.peers.SetPeers(ids)
+	f.peers.SetSeen(f.node.Alive())
 }
 
 // catchUpWithin bounds one attempt to fetch the agreed state of another member.
 const catchUpWithin = 2 * time.Second
 
-// catchUp fetches the agreed state of a member that has a newer ring. It does not block.
+// catchUp fetches the agreed state of a member that has a newer ring, unless that is under way. It does not block.
 func (f *foundation) catchUp(from ring.MemberID) {
+	if _, isUnderWay := f.fetching.LoadOrStore(from, true); isUnderWay {
+		return
+	}
 	f.running.Go(func() {
+		defer f.fetching.Delete(from)
 		ctx, cancel := context.WithTimeout(f.ctx, catchUpWithin)
 		defer cancel()
 		if err := f.node.Fetch(ctx, from); err != nil {

@@ -3,6 +3,7 @@ package member
 import (
 	"context"
 	"errors"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -38,6 +39,9 @@ type foundation struct {
 	inFlight *gate.Gate // the clients' requests and forwarded writes under way
 	leave    func()     // inFlight.Leave, bound once for all requests
 	failed   chan error // of capacity 1
+
+	// fetching has the ids of the members that catchUp is asking.
+	fetching sync.Map
 
 	// dirChecked is set once the member has checked with the reachable members that its data directory is no old
 	// copy.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/ringd/ringd/handoff/upkeep"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/monitor/metrics"
+	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode"
@@ -50,7 +52,7 @@ type keeperStore interface {
 }
 
 const (
-	// lookSoon is the time until the next upkeep.Look after any other event, and while slots move. It is short,
+	// lookSoon is the time until the next upkeep.Look after any other event, and while slots of the member move. It is short,
 	// because each step of a move may wait for a Look, even if there is little data to move.
 	lookSoon = 50 * time.Millisecond
 	// lookIdle is the time between two Looks otherwise. Work that fell due meanwhile begins together, and so shares
@@ -85,7 +87,7 @@ func (k *keeper) run(ctx context.Context) {
 			return
 		case <-timer.C:
 			k.look(ctx)
-			if isSoon = len(k.coord.node.State().Moves) > 0; isSoon {
+			if isSoon = k.hasMoves(); isSoon {
 				timer.Reset(lookSoon)
 			} else {
 				timer.Reset(clock.UntilTick(lookIdle))
@@ -104,6 +106,14 @@ func (k *keeper) run(ctx context.Context) {
 			}
 		}
 	}
+}
+
+// hasMoves reports whether a slot moves in a partition that this member owns, or is to own.
+func (k *keeper) hasMoves() bool {
+	agreed, self := k.coord.node.State(), k.coord.self
+	return slices.ContainsFunc(agreed.Moves, func(m replica.Move) bool {
+		return m.To == self || slices.Contains(agreed.Ring.Owners(m.Partition), self)
+	})
 }
 
 // look makes the machine search for work that is due.

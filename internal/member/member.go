@@ -86,11 +86,11 @@ func (m *Member) Name() string { return m.config.Name }
 // Client returns the client that reaches the member directly. The member closes it.
 func (m *Member) Client() *client.Client { return m.servers.client }
 
-// Reaches returns the names of the other members to which this one is connected, sorted.
+// Reaches returns the names of the other members that this one can reach, sorted.
 func (m *Member) Reaches() []string {
 	var names []string
 	for id, other := range m.node.State().Members {
-		if !other.Gone && m.peers.Connected(id) {
+		if !other.Gone && m.peers.Reachable(id) {
 			names = append(names, other.Name)
 		}
 	}

@@ -40,7 +40,7 @@ func (m *Member) read() *reading.Reading {
 }
 
 func peersOf(r *reading.Reading, alive map[ring.MemberID]bool) []reading.Peer {
-	var peers []reading.Peer
+	peers := make([]reading.Peer, 0, len(r.State.Members))
 	for id, other := range r.State.Members {
 		if id == r.Self || other.Gone {
 			continue

@@ -33,6 +33,11 @@ func (m *Member) ready() (string, error) {
 // checkReach returns an error unless the member reaches enough storage members for a read or a write of the default bucket
 // type. Any storage members will do, because fallbacks stand in for owners.
 func (m *Member) checkReach(agreed *state.State) error {
+	t := agreed.BucketTypes[replica.DefaultBucketType]
+	if agreed.Ring.Short() > 0 {
+		t.N = agreed.Ring.FirstReplicas() // the new replicas are not needed everywhere yet
+	}
+	needed := max(1, min(t.R.Resolve(t.N), t.W.Resolve(t.N)))
 	reached, all := 0, 0
 	for id, other := range agreed.Members {
 		if other.Role == state.RoleStorage && !other.Gone {
@@ -40,13 +45,11 @@ func (m *Member) checkReach(agreed *state.State) error {
 			if m.services.isUp(id) {
 				reached++
 			}
+			if reached > needed {
+				return nil
+			}
 		}
 	}
-	t := agreed.BucketTypes[replica.DefaultBucketType]
-	if agreed.Ring.Short() > 0 {
-		t.N = agreed.Ring.FirstReplicas() // the new replicas are not needed everywhere yet
-	}
-	needed := max(1, min(t.R.Resolve(t.N), t.W.Resolve(t.N)))
 	if !m.node.Committed() && !m.isGateway() {
 		// Until it has met another member, this one does not even know whether its directory is an old copy.
 		needed = max(needed, min(2, all))

@@ -216,8 +216,10 @@ func (s *services) awaitAnswer(ctx context.Context, from ring.MemberID, answered
 		case <-answered:
 			return nil
 		case <-ctx.Done():
+			s.silence.awaited.Store(from, true)
 			return context.Cause(ctx)
 		case <-look.C:
+			s.silence.awaited.Store(from, true)
 		}
 	}
 	return errors.New("it has fallen silent")

@@ -142,6 +142,7 @@ func (m *Member) enterCluster(ctx context.Context) (proven bool, _ error) {
 // A gateway has no store and no vnodes, and begins no repairs by itself. It has a keeper only so that a person can compare
 // other members through it (ringctl verify).
 func (m *Member) openToRequests(ctx context.Context, proven bool) error {
+	m.followMembers() // before the keeper asks who is up
 	if m.isGateway() {
 		m.coord = m.newCoordinator()
 		m.keeper = m.newKeeper(nil)

@@ -17,13 +17,13 @@ type probe struct {
 	silent  bool // the last query got no answer
 }
 
-// probe asks each peer that needs a probe, unless an earlier query is still under way.
+// probe asks each neighbour that needs a probe, unless an earlier query is still under way.
 func (m *Monitor) probe(ctx context.Context, peers []reading.Peer) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	needed := make(map[ring.MemberID]*probe)
 	for _, peer := range peers {
-		if peer.Alive || peer.Link.Connected == 0 {
+		if peer.Alive || peer.Link.Distant || peer.Link.Connected == 0 {
 			continue
 		}
 		p := m.mu.probes[peer.ID]

@@ -29,9 +29,17 @@ func (s *Service) Health(ctx context.Context, _ *ringdv1.HealthRequest) (*ringdv
 	return out.GetHealth(), err
 }
 
+// overviewPointsMax bounds the coarse points of all members in one answer, so that it fits into a message. A large cluster
+// reports a shorter history.
+const overviewPointsMax = 60_000
+
 // Overview implements ringdv1.MonitorServer.
 func (s *Service) Overview(ctx context.Context, r *ringdv1.OverviewRequest) (*ringdv1.OverviewResponse, error) {
-	answers, unanswered, err := gather[ringdv1.OverviewResponse](ctx, s.m, queryOverview, &ringdv1.OverviewRequest{HistorySeconds: r.HistorySeconds})
+	seconds := r.HistorySeconds
+	if now := s.m.latest(); now != nil {
+		seconds = min(seconds, uint32(coarseEvery.Seconds())*uint32(overviewPointsMax/(len(now.Peers)+1)))
+	}
+	answers, unanswered, err := gather[ringdv1.OverviewResponse](ctx, s.m, queryOverview, &ringdv1.OverviewRequest{HistorySeconds: seconds})
 	if err != nil {
 		return nil, api.StatusOf(err)
 	}

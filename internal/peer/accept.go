@@ -82,7 +82,7 @@ func (s *session) awaitHello() (*peerpb.Hello, error) {
 			came <- h
 		}
 	})
-	timer := time.NewTimer(s.t.config.DialTimeout)
+	timer := time.NewTimer(s.t.dialing().DialTimeout)
 	defer timer.Stop()
 	select {
 	case h := <-came:
@@ -128,7 +128,8 @@ func (s *session) admit(caller context.Context, first *peerpb.Hello) error {
 		return err
 	}
 	t.turned.forget(h.member)
-	s.link, s.wire, s.process, s.proof = t.link(h.member), h.wire, h.process, t.proofOf(caller)
+	s.belongTo(t.link(h.member))
+	s.wire, s.process, s.proof = h.wire, h.process, t.proofOf(caller)
 	s.link.met(h)
 	if h.shared && s.mayShare() && h.member.Compare(t.config.Self) < 0 {
 		s.shared, s.lane = true, s.link.clients

@@ -22,7 +22,8 @@ type answers struct {
 func (a *answers) close() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.mu.backlog, a.mu.closed = backlog{}, true
+	a.mu.backlog.drop(all)
+	a.mu.closed = true
 }
 
 // take is backlog.take.
@@ -46,7 +47,7 @@ func (s *session) Answer(env replica.Envelope) {
 		return
 	}
 	waiting := a.mu.backlog.len()
-	if bytes := a.mu.backlog.bytes(); it.bytes > c.FrameBytes && bytes >= c.QueueBytes {
+	if bytes := a.mu.backlog.bytes(); s.isTooMuch(&it, bytes) {
 		// The peer asks for large objects faster than it reads the answers.
 		e := replica.Errorf(replica.KindOverloaded, "member %v has %d bytes of answers that wait to be sent", c.Self, bytes)
 		e.RetryAfter = time.Second
@@ -64,6 +65,17 @@ func (s *session) Answer(env replica.Envelope) {
 	case waiting == 0:
 		s.pump.wake.ring()
 	}
+}
+
+// isTooMuch reports whether an answer has to be refused because so many bytes are waiting before it. The answer to a write
+// is small, and is never refused.
+func (s *session) isTooMuch(it *item, waiting int) bool {
+	const smallBytes = 1 << 10 // a refusal would save little
+	if it.bytes > s.t.config.FrameBytes {
+		return waiting >= s.t.config.QueueBytes || !s.link.quota.admits(waiting, it.bytes)
+	}
+	_, isRead := it.env.Message.(replica.ReadAnswer)
+	return isRead && it.bytes > smallBytes && !s.link.quota.admits(waiting, it.bytes)
 }
 
 func (s *session) refuseAnswer(it *item, err error) {

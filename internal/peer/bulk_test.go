@@ -54,14 +54,14 @@ func TestBulkAloneIsNotConnected(t *testing.T) {
 	if o := get(t, a.ask(2, 0, replica.EndExchange{}, time.Time{})); o.err != nil {
 		t.Fatal(o.err)
 	}
-	if s := a.statsOf(2); s.Connected != 0 || !s.Bulk || s.RTT != 0 || a.link(id(2)).up.Load() != 0 {
+	if s := a.statsOf(2); s.Connected != 0 || !s.Bulk || s.RTT != 0 || a.linksUp.Load() != 0 {
 		t.Errorf("stats: %+v", s)
 	}
 	a.SetPeers([]ring.MemberID{id(2)})
 	eventually(t, "connected", func() bool { return a.statsOf(2).Connected == 1 })
 	a.SetPeers(nil)
 	eventually(t, "let go", func() bool { s := a.statsOf(2); return s.Connected == 0 && !s.Bulk })
-	if a.link(id(2)).up.Load() != 0 {
+	if a.linksUp.Load() != 0 {
 		t.Error("counted as up")
 	}
 	eventually(t, "an answer again", func() bool { return get(t, a.ask(2, 0, replica.EndExchange{}, time.Time{})).err == nil })

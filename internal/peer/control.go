@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -17,9 +16,9 @@ import (
 )
 
 const (
-	// controlConnsMax limits the connections that are kept for calls. A member rarely calls more addresses than
-	// this in a minute.
-	controlConnsMax = 64
+	// controlConnsMax limits the connections that are kept for calls. A member that is asked for the cluster's health
+	// calls all others, so the limit is above the size of any cluster.
+	controlConnsMax = 1024
 	// controlIdle is how long an unused connection is kept open.
 	controlIdle = time.Minute
 )
@@ -35,8 +34,9 @@ type controlConns struct {
 
 type controlConn struct {
 	conn  *outgoing
-	calls int  // under way; guarded by controlConns.mu
-	stale bool // the connection is to be closed when its last call ends
+	calls int         // under way; guarded by controlConns.mu
+	stale bool        // the connection is to be closed when its last call ends
+	idle  *time.Timer // runs from the end of the last call
 }
 
 func (c *controlConns) init() { c.mu.byAddr = make(map[string]*controlConn) }
@@ -54,11 +54,12 @@ func (c *controlConns) get(config *Config, addr string) (*controlConn, error) {
 	if len(c.mu.byAddr) >= controlConnsMax {
 		c.clearLocked()
 	}
-	conn, err := config.connTo(ring.MemberID{}, addr, grpc.WithIdleTimeout(controlIdle))
+	conn, err := config.connTo(ring.MemberID{}, addr)
 	if err != nil {
 		return nil, err
 	}
 	cc := &controlConn{conn: conn, calls: 1}
+	cc.idle = time.AfterFunc(controlIdle, func() { c.expire(addr, cc) })
 	c.mu.byAddr[addr] = cc
 	return cc, nil
 }
@@ -67,15 +68,33 @@ func (c *controlConns) put(cc *controlConn) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if cc.calls--; cc.calls == 0 && cc.stale {
-		cc.conn.Close()
+		cc.close()
+	} else {
+		cc.idle.Reset(controlIdle)
 	}
+}
+
+// expire closes a connection, unless a call uses it.
+func (c *controlConns) expire(addr string, cc *controlConn) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if cc.calls == 0 && !cc.stale {
+		cc.stale = true
+		delete(c.mu.byAddr, addr)
+		cc.close()
+	}
+}
+
+func (cc *controlConn) close() {
+	cc.idle.Stop()
+	cc.conn.Close()
 }
 
 func (c *controlConns) clearLocked() {
 	for addr, cc := range c.mu.byAddr {
 		cc.stale = true
 		if cc.calls == 0 {
-			cc.conn.Close()
+			cc.close()
 		}
 		delete(c.mu.byAddr, addr)
 	}

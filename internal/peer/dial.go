@@ -52,10 +52,10 @@ func (p *proof) outdated(c *TLS) bool {
 }
 
 // connTo returns a connection to the member to at addr. It connects when it is first used.
-func (c *Config) connTo(to ring.MemberID, addr string, more ...grpc.DialOption) (conn *outgoing, err error) {
+func (c *Config) connTo(to ring.MemberID, addr string) (conn *outgoing, err error) {
 	conn = &outgoing{config: c, to: to}
 	conn.plain.Store(c.TLS == nil)
-	creds, options := dialCredentials{insecure.NewCredentials(), conn}, append(c.dialOptions(), more...)
+	creds, options := dialCredentials{insecure.NewCredentials(), conn}, c.dialOptions()
 	if c.TLS != nil {
 		options = append(options, grpc.WithContextDialer(conn.dial))
 	}

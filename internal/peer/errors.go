@@ -39,6 +39,9 @@ var errMalformed = errors.New("malformed frame")
 // errLetGo says that the member no longer belongs to the cluster.
 var errLetGo = errors.New("the member was let go")
 
+// errUnused says that a lane has given up its connection, because it had no requests for long.
+var errUnused = errors.New("the connection was not used")
+
 // errExpired is the error for a request whose deadline passed before it was sent.
 var errExpired = fmt.Errorf("%w: the deadline passed before it was sent", ErrNoAnswer)
 

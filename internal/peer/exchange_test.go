@@ -99,7 +99,7 @@ func TestUnreachable(t *testing.T) {
 		if !errors.Is(o.err, ErrUnreachable) || MayHaveArrived(o.err) {
 			t.Errorf("at %q: %v", at, o.err)
 		}
-		if a.Connected(id(2)) {
+		if a.Reachable(id(2)) {
 			t.Errorf("at %q: connected", at)
 		}
 	}

@@ -218,9 +218,12 @@ func startMember(t testing.TB, n *network, self byte, h Handler, change func(*Co
 // checkReleased checks that a closed transport counts no streams and no requests.
 func (m *member) checkReleased(t testing.TB) {
 	for _, s := range m.Stats() {
-		if up := m.link(s.Peer).up.Load(); up != 0 || s.Bulk || [5]int{s.Connected, s.Incoming, s.Queued, s.QueuedBytes, s.InFlight} != [5]int{} {
+		if up := m.linksUp.Load(); up != 0 || s.Bulk || [5]int{s.Connected, s.Incoming, s.Queued, s.QueuedBytes, s.InFlight} != [5]int{} {
 			t.Errorf("after Close, %d lanes are up: %+v", up, s)
 		}
+	}
+	if n := m.queued.Load(); n != 0 {
+		t.Errorf("after Close, %d bytes count as queued", n)
 	}
 	if n := len(m.starts.mu.streams); n > 0 {
 		t.Errorf("after Close, streams of %d members are registered", n)

@@ -139,7 +139,7 @@ func TestBackoff(t *testing.T) {
 	inMemory(t, func(t *testing.T, n *network) {
 		n.set(id(2), "nowhere")
 		a := startMember(t, n, 1, echo{}, func(c *Config) { c.BackoffMax = time.Second })
-		a.Connected(id(2))
+		a.Reachable(id(2))
 		<-time.After(100 * time.Second)
 		if attempts := n.asked.Load(); attempts < 100 || attempts > 160 {
 			t.Errorf("%d attempts in 100 s", attempts)
@@ -149,7 +149,7 @@ func TestBackoff(t *testing.T) {
 		startMember(t, n, 2, echo{}, nil)
 		b.stop()
 		<-time.After(10 * time.Millisecond)
-		if !a.Connected(id(2)) {
+		if !a.Reachable(id(2)) {
 			t.Error("the first attempt after a lasting connection was delayed")
 		}
 	})
@@ -164,7 +164,7 @@ func TestTakesOmittedValues(t *testing.T) {
 		}
 		for _, wire := range []uint32{4, 5, 4} {
 			b := startMember(t, n, 2, echo{}, func(c *Config) { c.WireMax = wire })
-			a.Connected(id(2))
+			a.Reachable(id(2))
 			<-time.After(time.Second)
 			if got := a.TakesOmittedValues(id(2)); got != (wire == 5) {
 				t.Errorf("%v for version %d", got, wire)

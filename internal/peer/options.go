@@ -19,7 +19,7 @@ const (
 	socketBytes = 64 << 10
 	// A host that vanishes does not close its connections. So the transport pings the other side after
 	// keepaliveAfter without a message, and closes the connection if no answer comes. gRPC does not allow a shorter
-	// interval. On a direct connection, each side sends a heartbeat after keepaliveAfter without sending.
+	// interval. On a direct connection, each side sends a heartbeat once in keepaliveAfter.
 	keepaliveAfter   = 10 * time.Second
 	keepaliveTimeout = 5 * time.Second
 	// idleMax is how long a connection may be open without a call. Clients connect again when they need to.

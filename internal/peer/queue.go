@@ -53,8 +53,17 @@ func (q *queue) pop() item {
 	q.bytes -= it.bytes
 	if q.head == len(q.items) {
 		q.items, q.head = q.items[:0], 0
+		q.shrink()
 	}
 	return it
+}
+
+// shrink frees the room that a burst has left in an empty queue.
+func (q *queue) shrink() {
+	const itemsKept = 1024
+	if len(q.items) == 0 && cap(q.items) > itemsKept {
+		q.items = nil
+	}
 }
 
 // drop removes the items for which gone returns true, and returns them.
@@ -71,6 +80,7 @@ func (q *queue) drop(gone func(*item) bool) []item {
 	}
 	clear(q.items[len(kept):])
 	q.items, q.head = kept, 0
+	q.shrink()
 	return out
 }
 
@@ -78,7 +88,10 @@ func all(*item) bool { return true }
 
 // backlog has the items that wait for one stream. Small ones overtake large ones, unless they are requests of comparisons
 // and moves, which keep their order.
-type backlog struct{ next, large queue }
+type backlog struct {
+	next, large queue
+	quota       *quota // counts their bytes
+}
 
 func (b *backlog) len() int   { return b.next.len() + b.large.len() }
 func (b *backlog) bytes() int { return b.next.bytes + b.large.bytes }
@@ -91,10 +104,14 @@ func (b *backlog) queueFor(it *item) *queue {
 	return &b.next
 }
 
-func (b *backlog) push(it item) { b.queueFor(&it).push(it) }
+func (b *backlog) push(it item) {
+	b.queueFor(&it).push(it)
+	b.quota.add(it.bytes)
+}
 
 // take appends the next item to buf, and as many more as fit into frameBytes. With large, it then appends a large item.
 func (b *backlog) take(buf []item, frameBytes int, large bool) []item {
+	before := b.bytes()
 	for q, bytes := &b.next, 0; q.len() > 0; {
 		size := q.items[q.head].bytes
 		if bytes > 0 && bytes+size > frameBytes {
@@ -105,9 +122,13 @@ func (b *backlog) take(buf []item, frameBytes int, large bool) []item {
 	if large && b.large.len() > 0 {
 		buf = append(buf, b.large.pop())
 	}
+	b.quota.add(b.bytes() - before)
 	return buf
 }
 
 func (b *backlog) drop(gone func(*item) bool) []item {
-	return append(b.next.drop(gone), b.large.drop(gone)...)
+	before := b.bytes()
+	dropped := append(b.next.drop(gone), b.large.drop(gone)...)
+	b.quota.add(b.bytes() - before)
+	return dropped
 }

@@ -92,7 +92,7 @@ func TestSetPeers(t *testing.T) {
 	n.remove(id(2))
 	a.SetPeers(nil)
 	eventually(t, "let go", idle)
-	if a.Connected(id(2)) || !idle() {
+	if a.Reachable(id(2)) || !idle() {
 		t.Error("connecting to a member without an address")
 	}
 }

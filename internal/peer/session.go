@@ -48,6 +48,9 @@ func (t *Transport) newSession() *session {
 	return s
 }
 
+// belongTo says to which peer the session leads.
+func (s *session) belongTo(l *link) { s.link, s.answers.mu.backlog.quota = l, &l.quota }
+
 // end breaks the stream. The first reason stays.
 func (s *session) end(err error) { s.cancel(err) }
 
@@ -92,7 +95,7 @@ func (s *session) run() error {
 // watch returns when the session ends. It ends the session if the peer stops reading, or falls silent.
 func (s *session) watch() {
 	after := s.t.config.StallAfter
-	keepalive := time.NewTimer(keepaliveAfter)
+	keepalive := time.NewTimer(untilBeat(clock.Now()))
 	defer keepalive.Stop()
 	if !s.direct {
 		keepalive.Stop() // gRPC has its own pings
@@ -108,25 +111,32 @@ func (s *session) watch() {
 				return
 			}
 		case <-keepalive.C:
-			keepalive.Reset(s.keepAlive(clock.Now().Sub(epoch)))
+			keepalive.Reset(s.keepAlive(clock.Now()))
 		}
 	}
 }
 
-// keepAlive asks for a heartbeat if nothing was sent for long, and ends the session if the peer's heartbeat is overdue.
-// It returns how long until one of the two may be due.
-func (s *session) keepAlive(now time.Duration) time.Duration {
+// keepAlive asks for a heartbeat if the next one would come too late, and ends the session if the peer's is overdue. It
+// returns how long until one of the two may be due again.
+func (s *session) keepAlive(now time.Time) time.Duration {
 	const silenceMax = keepaliveAfter + keepaliveTimeout
-	untilDead := time.Duration(s.heard.Load()) + silenceMax - now
+	untilDead := time.Duration(s.heard.Load()) + silenceMax - now.Sub(epoch)
 	if untilDead <= 0 {
 		s.end(fmt.Errorf("nothing came from the member for %v", silenceMax))
 	}
-	untilBeat := time.Duration(s.pump.began.Load()) + keepaliveAfter - now
-	if untilBeat <= 0 {
+	if idle := now.Sub(epoch) - time.Duration(s.pump.began.Load()); idle+untilBeat(now) > keepaliveAfter+beatSlack {
 		s.pump.beat()
-		untilBeat = keepaliveAfter
 	}
-	return min(untilDead, untilBeat)
+	return min(untilDead, untilBeat(now))
+}
+
+// beatSlack is how long a frame stands in for a heartbeat.
+const beatSlack = 100 * time.Millisecond
+
+// untilBeat returns the time until the next heartbeats. All connections send theirs at the same moment, so that a member with
+// many of them wakes no more often than one with few.
+func untilBeat(now time.Time) time.Duration {
+	return keepaliveAfter - now.Sub(now.Truncate(keepaliveAfter))
 }
 
 // interleaves reports whether the pump may send other messages between the pieces of a large one.

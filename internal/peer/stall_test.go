@@ -98,7 +98,7 @@ func TestPeerThatStopsReading(t *testing.T) {
 		c.StallAfter = 50 * time.Millisecond
 		c.FrameBytes = 1 << 10 // whose transfer is allowed no time to speak of
 	})
-	eventually(t, "connected", func() bool { return a.Connected(id(2)) })
+	eventually(t, "connected", func() bool { return a.Reachable(id(2)) })
 	// More than the windows and buffers between the two take in.
 	const requests = 1000
 	outcomes := make(chan error, 2*requests)

@@ -3,11 +3,14 @@ package peer
 import (
 	"sync/atomic"
 	"time"
+
+	"github.com/ringd/ringd/internal/base/clock"
 )
 
 // watchdog is a timer that runs only while there is something to watch. The owner of some work first makes the work
 // visible, and then calls arm. The watcher receives from timer.C, calls disarm, looks at the work, and calls arm again if
-// some is left. So a busy member sets the timer once in each interval, and an idle one never.
+// some is left. So a busy member sets the timer once in each interval, and an idle one never. The watchdogs of all
+// peers fire together, and so wake the member once.
 type watchdog struct {
 	every time.Duration
 	timer *time.Timer
@@ -21,7 +24,7 @@ func (w *watchdog) init(every time.Duration) {
 
 func (w *watchdog) arm() {
 	if !w.armed.Load() && w.armed.CompareAndSwap(false, true) {
-		w.timer.Reset(w.every)
+		w.timer.Reset(clock.UntilTick(w.every))
 	}
 }
 

@@ -3,6 +3,7 @@ package metrics
 import (
 	"slices"
 
+	"github.com/ringd/ringd/internal/monitor/reading"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/ring"
 )
@@ -28,45 +29,53 @@ func clusterFamilies() []*Family {
 				func(s *scrape) uint32 { return s.State.Members[s.Self].WireVersion }),
 		),
 		section("Other members", whileServing,
-			labelled("peer_up", "peer", "1 if this member can reach the peer.",
+			plain("peers_unreachable", "Other members that this member can't reach.",
+				func(s *scrape) int { return len(s.Unreachable()) }),
+			plain("peers_connected", "Other members to which this member has a connection for clients' requests.",
+				func(s *scrape) uint64 { return overLinks(s, func(l *peer.Stats) uint64 { return uint64(l.Connected) }) }),
+			plain("peers_queued_bytes", "Bytes of the requests and answers that wait to be sent to other members.",
+				func(s *scrape) uint64 {
+					return overLinks(s, func(l *peer.Stats) uint64 { return uint64(l.QueuedBytes) })
+				}),
+			labelled("peer_up", "peer", "1 if this member can reach the peer. Above 13 members, the label peer names only the member's 12 neighbours, and up to 12 other peers that are in trouble.",
 				func(s *scrape, emit emit) {
-					for _, p := range s.Peers {
+					for _, p := range listedPeers(s.Peers) {
 						emit(oneIf(p.Reachable()), p.Name)
 					}
 				}),
 			labelled("peer_rtt_seconds", "peer", "Time until the peer answers a message of a client's request, as a moving average. It includes the peer's disk.",
 				func(s *scrape, emit emit) {
-					for _, p := range s.Peers {
+					for _, p := range listedPeers(s.Peers) {
 						emit(p.Link.RTT.Seconds(), p.Name)
 					}
 				}),
 			labelled("peer_queued_messages", "peer", "Messages that wait to be sent to the peer.",
 				func(s *scrape, emit emit) {
-					for _, p := range s.Peers {
+					for _, p := range listedPeers(s.Peers) {
 						emit(float64(p.Link.Queued), p.Name)
 					}
 				}),
 			labelled("peer_unanswered_messages", "peer", "Messages that wait for the peer's answer.",
 				func(s *scrape, emit emit) {
-					for _, p := range s.Peers {
+					for _, p := range listedPeers(s.Peers) {
 						emit(float64(p.Link.InFlight), p.Name)
 					}
 				}),
 			labelled("peer_queue_refusals_total", "peer", "Messages that did not fit into the queue to the peer.",
 				func(s *scrape, emit emit) {
-					for _, p := range s.Peers {
+					for _, p := range listedPeers(s.Peers) {
 						emit(float64(p.Link.QueueFull), p.Name)
 					}
 				}),
 			labelled("peer_connects_total", "peer", "Streams that were opened to the peer. It rises by three when the peer restarts.",
 				func(s *scrape, emit emit) {
-					for _, p := range s.Peers {
+					for _, p := range listedPeers(s.Peers) {
 						emit(float64(p.Link.Connects), p.Name)
 					}
 				}),
 			labelled("peer_stalls_total", "peer", "Streams that were closed because the peer did not read.",
 				func(s *scrape, emit emit) {
-					for _, p := range s.Peers {
+					for _, p := range listedPeers(s.Peers) {
 						emit(float64(p.Link.Stalls), p.Name)
 					}
 				}),
@@ -80,7 +89,7 @@ func clusterFamilies() []*Family {
 		section("Gossip and raft", whileServing,
 			labelled("peer_gossip_alive", "peer", "1 if gossip sees the peer.",
 				func(s *scrape, emit emit) {
-					for _, p := range s.Peers {
+					for _, p := range listedPeers(s.Peers) {
 						emit(oneIf(p.Alive), p.Name)
 					}
 				}),
@@ -102,6 +111,24 @@ func clusterFamilies() []*Family {
 				func(s *scrape) uint64 { return s.Cluster.Applied }),
 		),
 	)
+}
+
+// listedPeers returns the peers that have series of their own: the neighbours, and as many others that are in trouble. So the
+// series of a cluster grow only in proportion to its members, and each member is reported by its neighbours.
+func listedPeers(all []reading.Peer) []*reading.Peer {
+	var near, away, refusing []*reading.Peer
+	for i := range all {
+		switch p := &all[i]; {
+		case !p.Link.Distant:
+			near = append(near, p)
+		case !p.Reachable() || !p.Alive:
+			away = append(away, p)
+		case p.Link.Stalls+p.Link.QueueFull > 0:
+			refusing = append(refusing, p)
+		}
+	}
+	listed := slices.Concat(near, away, refusing)
+	return listed[:min(len(listed), 2*peer.NeighboursMax)]
 }
 
 func slotsOwned(s *scrape) (n int) {

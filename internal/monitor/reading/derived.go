@@ -86,13 +86,12 @@ func (r *Reading) Copies() Copies {
 	return c
 }
 
-// Releases returns the versions of the members that gossip sees, each with the sorted names of the members that run it.
+// Releases returns the versions of the members that gossip sees, each with the names of the members that run it.
 func (r *Reading) Releases() map[string][]string {
 	out := make(map[string][]string)
 	for id, release := range r.Cluster.Releases {
 		if m, ok := r.State.Members[id]; ok && !m.Gone {
 			out[release] = append(out[release], m.Name)
-			slices.Sort(out[release])
 		}
 	}
 	return out

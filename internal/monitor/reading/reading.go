@@ -145,12 +145,17 @@ type Peer struct {
 
 // Reachable reports whether requests can reach the peer. A connection alone does not prove that: a process that hangs
 // keeps its connections open.
-func (p Peer) Reachable() bool { return p.Link.Connected > 0 && (p.Alive || !p.Silent) }
+func (p Peer) Reachable() bool {
+	return p.Link.Presumed || p.Link.Connected > 0 && (p.Alive || !p.Silent)
+}
 
 // Problem says why a peer is not reachable.
 func (p Peer) Problem() string {
 	if p.Link.Connected > 0 {
 		return "it is connected, but does not answer"
+	}
+	if p.Link.Distant && !p.Alive && p.Link.Problem == "" {
+		return "gossip does not see it"
 	}
 	return "there is no connection: " + Cause(cmp.Or(p.Link.Problem, "none was made yet"))
 }

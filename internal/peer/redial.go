@@ -1,0 +1,57 @@
+package peer
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/ringd/ringd/internal/base/clock"
+)
+
+// When a large cluster loses a zone, each member loses dozens of connections, and needs as many new ones to fallbacks. If it
+// dialed as eagerly as in a small cluster, handshakes would time out on busy members, and be repeated without end.
+const (
+	// largePatience is the factor for Config.DialTimeout in a large cluster.
+	largePatience = 5
+	// redialEvery is how often a member dials one of the distant peers that are down although gossip sees them.
+	redialEvery = 500 * time.Millisecond
+	// unseenBackoff is the pause for a distant peer that gossip does not see either. It ends when gossip does.
+	unseenBackoff = time.Minute
+)
+
+func (t *Transport) isLarge() bool { return t.peers.Load() > NeighboursMax }
+
+// dialing returns the configuration for the handshakes of streams.
+func (t *Transport) dialing() *Config {
+	if !t.isLarge() {
+		return &t.config
+	}
+	patient := t.config
+	patient.DialTimeout *= largePatience
+	return &patient
+}
+
+// backoff returns the pause before the lane's next attempt to connect.
+func (ln *lane) backoff(failures int) time.Duration {
+	t := ln.link.t
+	halfRandom := func(d time.Duration) time.Duration { return d/2 + rand.N(d/2+1) }
+	switch {
+	case !ln.link.distant.Load():
+		return halfRandom(min(t.config.BackoffMax, t.config.BackoffMin<<min(failures, 20)))
+	case ln.isBulk(): // it then waits for a request
+		return t.config.BackoffMax
+	case !ln.link.seen.Load():
+		return halfRandom(unseenBackoff)
+	}
+	return t.untilRedial()
+}
+
+// untilRedial reserves the next free turn to dial a distant peer, and returns the time until then.
+func (t *Transport) untilRedial() time.Duration {
+	for {
+		now, last := clock.Now().Sub(epoch), t.lastRedial.Load()
+		turn := min(max(now, time.Duration(last))+redialEvery, now+unseenBackoff)
+		if t.lastRedial.CompareAndSwap(last, int64(turn)) {
+			return turn - now
+		}
+	}
+}
