@@ -91,7 +91,7 @@ define all-tests
 endef
 
 .DEFAULT_GOAL := help
-.PHONY: help run build test test-all test-rest race race-build stress everything generate bench bench-test bench-peers bench-baseline bench-growth bench-strict bench-services bench-topics sim jepsen soak
+.PHONY: help run build test test-all test-rest race race-build stress everything generate bench bench-test bench-peers bench-baseline bench-growth bench-members bench-strict bench-services bench-topics sim jepsen soak
 .PHONY: lint lint-root $(addprefix lint-,$(MODULES)) lint-tags compat
 .PHONY: install dist deploy-test example-test openapi-test page-test check-dist check-package check-image check-go-install
 
@@ -185,6 +185,9 @@ bench-baseline: build ## ringd beside another build: as it is, with no preferred
 
 bench-growth: build ## how ringd's costs grow, and its limits (ARGS="--tables keys,overload")
 	cd bench && $(GO) run . growth $(ARGS)
+
+bench-members: build ## clusters of 3 to 100 members, and the loss of a zone (ARGS="--records FILE")
+	cd bench && $(GO) run . members $(ARGS)
 
 bench-strict: build ## strict keys beside etcd: compare-and-set, reads, failing members; takes five minutes (ARGS)
 	cd bench && $(GO) run . strict $(ARGS)

@@ -110,6 +110,8 @@ func cpuClock(pid int) int32 {
 const (
 	// settledShare is the share of a core that an idle server uses at most.
 	settledShare = 0.05
+	// settledCores is what many idle servers use together at most.
+	settledCores = 1.2
 	// settleWithin limits settle, because members with many partitions are never that idle.
 	settleWithin = time.Minute
 )
@@ -117,7 +119,7 @@ const (
 // settle waits until servers are idle. After writes, a store reorganises its files for a while.
 func settle(ctx context.Context, pids []int) error {
 	for began := time.Now(); time.Since(began) < settleWithin; {
-		if share, err := idleShare(ctx, pids, time.Second); err != nil || share < settledShare*float64(len(pids)) {
+		if share, err := idleShare(ctx, pids, time.Second); err != nil || share < min(settledShare*float64(len(pids)), settledCores) {
 			return err
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"strconv"
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -22,12 +21,13 @@ type RingdConfig struct {
 	Program    string // path of ringd
 	Members    int
 	Partitions int    // 0 is ringd's default
+	Zones      int    // over how many zones the members are spread in turn; 0 names none
 	Memory     string // as --memory takes it; empty is ringd's default
 	TLS        bool   // whether members and clients use TLS; clients log in with a certificate
 	Clients    int    // how many clients share the calls of a store that Open returns; 0 is one
 	FirstOwner bool   // whether clients send each call to the first owner of its key, and prefer no member
 
-	wrap []string // a command that gets Program as its last argument
+	Wrap []string // a command that gets Program as its last argument
 }
 
 // setup describes the cluster and its clients to readers of the results.
@@ -69,6 +69,9 @@ type RingdCluster struct {
 	Members []*process.Process
 	Client  *client.Client
 
+	dir          string
+	config       RingdConfig
+	args         []string // of every member
 	clientConfig client.Config
 	further      []*client.Client // share the calls of Open's stores with Client
 	logs         []*os.File       // stay open, because a member that is started again writes to the same file
@@ -79,7 +82,7 @@ const lastWriteWins = "lww"
 
 // StartRingd starts members with their data in dir, and assigns the partitions.
 func StartRingd(ctx context.Context, dir string, config RingdConfig) (*RingdCluster, error) {
-	ctx, cancel := context.WithTimeout(ctx, startWithin)
+	ctx, cancel := context.WithTimeout(ctx, startWithin+time.Duration(config.Members)*time.Second)
 	defer cancel()
 	c := &RingdCluster{}
 	if err := c.start(ctx, dir, config); err != nil {
@@ -103,28 +106,9 @@ func (c *RingdCluster) start(ctx context.Context, dir string, config RingdConfig
 		}
 		args, c.clientConfig.TLSDir = append(args, "--tls-dir", memberDir), adminDir
 	}
-	for i := range config.Members {
-		m := &process.Process{Name: fmt.Sprintf("m%d", i), Dir: filepath.Join(dir, fmt.Sprintf("m%d", i)), Program: config.Program, Host: "127.0.0.1"}
-		log, err := os.Create(m.Dir + ".log")
-		if err != nil {
-			return err
-		}
-		c.logs = append(c.logs, log)
-		m.Output, m.Wrap, m.Args = log, config.wrap, args
-		how := []string{"--bootstrap", "--replicas", strconv.Itoa(min(members, config.Members))}
-		if config.Partitions > 0 {
-			how = append(how, "--partitions", strconv.Itoa(config.Partitions))
-		}
-		if i > 0 {
-			how = []string{"--join", c.Members[0].At.GRPC}
-		}
-		if err := m.Begin(how...); err != nil {
-			return err
-		}
-		c.Members = append(c.Members, m)
-		if err := m.Serving(ctx); err != nil {
-			return err
-		}
+	c.dir, c.config, c.args = dir, config, args
+	if err := c.Add(ctx, config.Members); err != nil {
+		return err
 	}
 	// With TLS, a member refuses the login until it knows the cluster's users.
 	err := Wait(ctx, func(ctx context.Context) (err error) {
@@ -134,12 +118,12 @@ func (c *RingdCluster) start(ctx context.Context, dir string, config RingdConfig
 	if err != nil {
 		return err
 	}
-	if err := Wait(ctx, c.commit); err != nil {
-		return err
-	}
 	yes := true
 	_, err = c.Client.Admin().CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: lastWriteWins, LastWriteWins: &yes}})
 	if err != nil {
+		return err
+	}
+	if err := Wait(ctx, c.commit); err != nil {
 		return err
 	}
 	// The first client has a ring without owners, and would send its first calls to random members.
@@ -203,9 +187,14 @@ func (c *RingdCluster) Pids() []int {
 	return pids
 }
 
+// Bucket returns a bucket in which the last write wins.
+func (c *RingdCluster) Bucket(name string) *client.Bucket {
+	return c.Client.BucketType(lastWriteWins).Bucket(name)
+}
+
 // Open implements Cluster.
 func (c *RingdCluster) Open(_ context.Context, space string) (load.Store, error) {
-	first := Bucket{c.Client.BucketType(lastWriteWins).Bucket(space)}
+	first := Bucket{c.Bucket(space)}
 	if len(c.further) == 0 {
 		return first, nil
 	}
@@ -224,9 +213,7 @@ func (c *RingdCluster) Close() error {
 	for _, one := range c.further {
 		_ = one.Close()
 	}
-	for _, m := range c.Members {
-		m.Kill()
-	}
+	Kill(c.Members...)
 	for _, log := range c.logs {
 		_ = log.Close()
 	}
@@ -311,7 +298,7 @@ func (b Bucket) Failure(err error) load.Failure {
 func (c *RingdCluster) Restart(ctx context.Context, m *process.Process, in Bucket, keys []string) (serves, answers time.Duration, err error) {
 	m.Kill()
 	began := time.Now()
-	if err := startAgain(ctx, m); err != nil {
+	if err := StartAgain(ctx, m); err != nil {
 		return 0, 0, err
 	}
 	serves = time.Since(began)
@@ -328,14 +315,6 @@ func (c *RingdCluster) Restart(ctx context.Context, m *process.Process, in Bucke
 		}
 	}
 	return serves, time.Since(began), nil
-}
-
-// startAgain starts a member that has ended on its former addresses, and waits until it serves.
-func startAgain(ctx context.Context, m *process.Process) error {
-	if err := m.Begin("--listen", m.At.GRPC, "--gossip", m.At.Gossip, "--http", m.At.HTTP); err != nil {
-		return err
-	}
-	return m.Serving(ctx)
 }
 
 // Allocated is an amount of allocations on Go's heap.

@@ -66,7 +66,7 @@ func StartRingdWithServices(ctx context.Context, dir string) (*RingdCluster, err
 	if err != nil {
 		return nil, err
 	}
-	c, err := StartRingd(ctx, dir, RingdConfig{wrap: []string{self, "serve"}, Program: memberWithServices, Members: members})
+	c, err := StartRingd(ctx, dir, RingdConfig{Wrap: []string{self, "serve"}, Program: memberWithServices, Members: members})
 	if err != nil {
 		return nil, err
 	}

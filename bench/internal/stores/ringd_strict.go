@@ -92,7 +92,7 @@ func (c *RingdCluster) Revive(ctx context.Context, member int) error {
 	ctx, cancel := context.WithTimeout(ctx, startWithin)
 	defer cancel()
 	c.Members[member].Kill()
-	return startAgain(ctx, c.Members[member])
+	return StartAgain(ctx, c.Members[member])
 }
 
 // ringdStrict implements StrictClient with the client's default timeout and retries.
