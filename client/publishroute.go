@@ -97,7 +97,8 @@ func (c *Client) tryForTopics(ctx context.Context, try func(*endpoint) *Error) (
 		if passing != nil && last.unimplemented {
 			last = passing
 		}
-		if passing == nil || !clock.Sleep(ctx, passing.RetryAfter+jitter(round)) {
+		// A local member without topics has none later either, and a call of an entity may be waiting.
+		if passing == nil || c.local != nil && passing.told && passing.RetryAfter == 0 || !clock.Sleep(ctx, passing.RetryAfter+jitter(round)) {
 			return last
 		}
 	}

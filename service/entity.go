@@ -23,8 +23,9 @@ func (e *Entity[S]) Key() string { return e.handle.Key }
 func (e *Entity[S]) Client() *client.Client { return e.handle.Client() }
 
 // Publish has a message sent to the subscribers of a topic, after the handler's changes are stored and before the call is
-// answered. Nothing is sent if the handler fails, or for a run that is discarded and repeated. If the outcome of the call
-// is unknown, the changes may be stored without the message. An error says that the topic or the message exceeds a limit.
+// answered. Nothing is sent if the handler fails, or for a run that is discarded and repeated. If a member fails
+// while they are being stored, the changes may take effect without the message, even if a repeated call succeeds.
+// An error says that the topic or the message exceeds a limit.
 func (e *Entity[S]) Publish(topic string, message []byte) error {
 	return e.handle.Publish(topic, message)
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/ringd/ringd/client"
 )
 
-// readersMax is the limit that docs/feeds.md states.
-const readersMax = 2048
+// readersMax is the limit that docs/feeds.md states for 512 MiB.
+const readersMax = 1024
 
 // openReader opens a stream, and waits for its first response. The stream stays open until ctx ends. Client.Changes would
 // hide a refusal for fifteen seconds.
@@ -58,7 +58,7 @@ func (w world) testReaderLimit(t *testing.T) {
 			return fmt.Errorf("within the limit: %w", err)
 		}
 		wantRefusal := func(who string, err error) error {
-			if !errors.Is(err, client.ErrOverloaded) || !strings.Contains(err.Error(), "the member serves 2048 readers of change feeds, its limit") {
+			if !errors.Is(err, client.ErrOverloaded) || !strings.Contains(err.Error(), "the member serves 1024 readers of change feeds, its limit") {
 				return fmt.Errorf("%s gets %v; want a refusal that names the limit", who, err)
 			}
 			return nil

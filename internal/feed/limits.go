@@ -2,6 +2,7 @@ package feed
 
 import (
 	"context"
+	"sync"
 
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
@@ -18,6 +19,8 @@ const (
 	wideRoundsMax = 64
 	// pagesMax bounds the pages that all readers of a member wait for. More could fill the mailboxes of the vnodes.
 	pagesMax = 256
+	// partitionPagesMax is the share of one partition, so that the readers of a partition that is stuck stop no others.
+	partitionPagesMax = 32
 )
 
 // roundLimits bound the memory of one round.
@@ -38,19 +41,35 @@ func (w *Waits) beginRound() (_ roundLimits, end func()) {
 	}
 }
 
-// inTurns is a Backend that keeps to pagesMax.
+// turns keeps the readers of a member to pagesMax and partitionPagesMax.
+type turns struct {
+	all         chan struct{}
+	byPartition sync.Map // of chan struct{}
+}
+
+func (t *turns) of(p ring.PartitionID) chan struct{} {
+	places, ok := t.byPartition.Load(p)
+	if !ok {
+		places, _ = t.byPartition.LoadOrStore(p, make(chan struct{}, partitionPagesMax))
+	}
+	return places.(chan struct{})
+}
+
+// inTurns is a Backend that waits for its turns.
 type inTurns struct {
 	Backend
-	pages chan struct{}
+	turns *turns
 }
 
 // Changes implements Backend.
 func (b inTurns) Changes(ctx context.Context, p ring.PartitionID, ask replica.Changes) (quorum.Changes, error) {
-	select {
-	case b.pages <- struct{}{}:
-		defer func() { <-b.pages }()
-		return b.Backend.Changes(ctx, p, ask)
-	case <-ctx.Done():
-		return quorum.Changes{}, replica.Errorf(replica.KindUnavailable, "%v", context.Cause(ctx))
+	for _, places := range [...]chan struct{}{b.turns.of(p), b.turns.all} {
+		select {
+		case places <- struct{}{}:
+			defer func() { <-places }()
+		case <-ctx.Done():
+			return quorum.Changes{}, replica.Errorf(replica.KindUnavailable, "%v", context.Cause(ctx))
+		}
 	}
+	return b.Backend.Changes(ctx, p, ask)
 }

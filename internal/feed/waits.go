@@ -25,7 +25,8 @@ type Waits struct {
 	hub   driven[*wake.Hub]
 	board driven[*wake.Board]
 	// wide has an element for each round with wideRound, and pages one for each page that is being read.
-	wide, pages chan struct{}
+	wide  chan struct{}
+	pages *turns
 }
 
 // Waiter is a Backend whose readers wait for changes. The readers of other backends poll.
@@ -58,7 +59,7 @@ func (d *driven[Machine]) callAtLocked(now, next time.Time, step func()) {
 
 // NewWaits returns the Waits of a member. It needs no closing: its timers run out once there are no readers and no requests.
 func NewWaits(p Peers) *Waits {
-	w := &Waits{peers: p, wide: make(chan struct{}, wideRoundsMax), pages: make(chan struct{}, pagesMax)}
+	w := &Waits{peers: p, wide: make(chan struct{}, wideRoundsMax), pages: &turns{all: make(chan struct{}, pagesMax)}}
 	w.hub.machine, w.board.machine = wake.NewHub(p), wake.NewBoard(rand.Uint64())
 	return w
 }

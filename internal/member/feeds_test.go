@@ -94,9 +94,10 @@ func TestFeedsUnderGrants(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		until(t, "earlier readers have left", func() bool { return s.core.FeedReaders() == 0 })
+		limit := int(min(2048, s.memory.Total>>19)) // two for each MiB
 		takeAll := func(user, bucket string) (n int, err error) {
 			var conn *grpc.ClientConn
-			for ; n <= 2048; n++ {
+			for ; n <= limit; n++ {
 				if n%streamsMax == 0 {
 					conn = s.as(t, user)
 				}
@@ -109,10 +110,10 @@ func TestFeedsUnderGrants(t *testing.T) {
 			return n, nil
 		}
 		n, err := takeAll("ann", "a")
-		if n == 1024 { // on a very busy machine, a stream may fail earlier
+		if n == limit/2 { // on a very busy machine, a stream may fail earlier
 			refusedWith(t, err, codes.ResourceExhausted, "kept for other users")
 		}
-		if others, _ := takeAll("bob", "b"); s.core.FeedReaders() > 1024+512 || others == 0 {
+		if others, _ := takeAll("bob", "b"); s.core.FeedReaders() > limit/4*3+1 || others == 0 {
 			t.Errorf("one user has got %d streams, and another one %d", n, others)
 		}
 	})

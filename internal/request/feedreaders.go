@@ -1,6 +1,7 @@
 package request
 
 import (
+	"cmp"
 	"fmt"
 	"sync"
 	"time"
@@ -12,22 +13,32 @@ import (
 // exceed replica.FeedSubjectsMax.
 const readersMax = 2048
 
+// readerBytes is how much of a member's memory there has to be for each stream. A stalled stream holds about half of that.
+const readerBytes = 512 << 10
+
+// LimitFeedReaders lowers the number of streams of changes to what a member with so much memory can hold. Call it before
+// the core serves.
+func (c *Core) LimitFeedReaders(memoryBytes int64) {
+	c.feeds.readers.limit = int(min(readersMax, memoryBytes/readerBytes))
+}
+
 // feedReaders shares the streams of a member among users. A user gets another stream only while more are free than the
 // user has. So the first user may take half of them, the next one half of the rest, and so on.
 type feedReaders struct {
+	limit  int // 0 stands for readersMax
 	mu     sync.Mutex
 	all    int
 	byUser map[string]int
 }
 
-// enter counts a stream, or returns why there is no room. Without a user, only readersMax applies.
+// enter counts a stream, or returns why there is no room. Without a user, only the limit applies.
 func (r *feedReaders) enter(user string) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	full := &replica.Error{Kind: replica.KindOverloaded, RetryAfter: time.Second}
-	switch free, own := readersMax-r.all, r.byUser[user]; {
+	switch free, own := cmp.Or(r.limit, readersMax)-r.all, r.byUser[user]; {
 	case free == 0:
-		full.Message = fmt.Sprintf("the member serves %d readers of change feeds, its limit", readersMax)
+		full.Message = fmt.Sprintf("the member serves %d readers of change feeds, its limit", r.all)
 		return full
 	case user != "" && own >= free:
 		full.Message = fmt.Sprintf("user %q has %d readers of change feeds at this member, and the room for %d more is kept for other users", user, own, free)

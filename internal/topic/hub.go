@@ -59,7 +59,8 @@ type Hub struct {
 		serial uint64
 		// unconfirmed has the subscriptions that wait for other members, in the order of their numbers.
 		unconfirmed []*Subscription
-		perUser     map[string]int
+		// perUser counts the subscriptions of each user, and bytesPerUser adds up their patterns.
+		perUser, bytesPerUser map[string]int
 
 		// members has the names of the other members.
 		members map[ring.MemberID]string
@@ -75,7 +76,7 @@ type Hub struct {
 func NewHub(config Config) *Hub {
 	h := &Hub{config: config, limits: limitsFor(config.Bytes), closed: make(chan struct{})}
 	h.mu.index, h.mu.mailboxes = newIndex(), make(map[*mailbox]struct{})
-	h.mu.own, h.mu.perUser = make(map[interestKey]*interest), make(map[string]int)
+	h.mu.own, h.mu.perUser, h.mu.bytesPerUser = make(map[interestKey]*interest), make(map[string]int), make(map[string]int)
 	return h
 }
 

@@ -1,6 +1,7 @@
 package topic
 
 import (
+	"context"
 	"fmt"
 	"regexp"
 	"slices"
@@ -234,6 +235,31 @@ func TestLimitsOfSubscriptions(t *testing.T) {
 		equal(t, "the first user", fill(w.hubs[0], "ann", same), 8)
 		equal(t, "the second user", fill(w.hubs[0], "bob", same), 4)
 		equal(t, "without a user", fill(w.hubs[0], "", same), 4)
-		equal(t, "long patterns", fill(w.hubs[1], "", func(n int) string { return fmt.Sprintf("%2000d", n) }), 7)
+		equal(t, "long patterns of a user", fill(w.hubs[1], "ann", func(n int) string { return fmt.Sprintf("%-2000d", n) }), 4)
+		equal(t, "further ones", fill(w.hubs[1], "", func(n int) string { return fmt.Sprintf("%2000d", n) }), 3)
+	})
+}
+
+func TestAQueueCostsOtherSubscribersNoMessages(t *testing.T) {
+	withThree(t, func(t *testing.T, a, _, _ *node) {
+		for range 100 {
+			a.subscribe("t", "")
+		}
+		a.subscribe("t", "q")
+		a.publish("t", slices.Repeat([]string{"m"}, MessagesMax)...)
+		equal(t, "dropped", a.Stats().Dropped, 0)
+	})
+}
+
+func TestAnImpatientSubscriberGetsPastASilentMember(t *testing.T) {
+	withThree(t, func(t *testing.T, a, b, _ *node) {
+		a.freeze()
+		pattern, _ := ParsePattern("t")
+		for _, want := range []error{context.DeadlineExceeded, nil} {
+			ctx, cancel := context.WithTimeout(t.Context(), confirmWithin*2/3)
+			_, err := b.Subscribe(ctx, pattern, "", "")
+			cancel()
+			equal(t, "the error", err, want)
+		}
 	})
 }

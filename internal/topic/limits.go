@@ -9,6 +9,9 @@ import (
 const (
 	// MessagesMax bounds the messages of one request, and so the time for which it holds the hub's lock.
 	MessagesMax = 4096
+	// postsMax is about how many items a request may add to mailboxes for the sake of queues. More would hold the lock for long,
+	// and fill the memory before anybody can read.
+	postsMax = 16 << 10
 	// MessageBytesMax lets several messages fit into a mailbox of the smallest member.
 	MessageBytesMax = 1 << 20
 	topicBytesMax   = 1 << 10

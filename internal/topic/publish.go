@@ -25,18 +25,19 @@ func (h *Hub) Publish(b Batch) (receivers int, _ error) {
 	h.mu.stats.Published += len(b.Messages)
 	matches := h.mu.index.appendMatches(make([]*interest, 0, 8), string(b.Topic))
 	queues, perRun := queuesOf(matches), MessagesMax
-	if len(queues) > 0 {
-		perRun = 1 // each message goes its own way
-	}
-	for len(matches) > 0 && len(b.Messages) > 0 {
-		h.routeLocked(b.cutRun(perRun), matches, queues)
-	}
+	receivers = len(queues)
 	for _, in := range matches {
 		if in.queue == "" {
 			receivers += in.subscribers
 		}
 	}
-	return receivers + len(queues), nil
+	if len(queues) > 0 { // each message goes its own way, unless that takes too many posts
+		perRun = 1 + len(b.Messages)*max(receivers, len(matches))/postsMax
+	}
+	for len(matches) > 0 && len(b.Messages) > 0 {
+		h.routeLocked(b.cutRun(perRun), matches, queues)
+	}
+	return receivers, nil
 }
 
 // routeLocked posts a run that was published here to this member's subscribers, and once to each other member that

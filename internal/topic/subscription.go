@@ -39,11 +39,14 @@ func (h *Hub) Subscribe(ctx context.Context, pattern Pattern, queue, user string
 	if err != nil {
 		return nil, err
 	}
-	defer time.AfterFunc(confirmWithin, func() { h.giveUpOnSilent(s.serial) }).Stop()
+	// The timer outlasts a caller that gives up earlier, so that its next attempt does not wait for the same member.
+	patience := time.AfterFunc(confirmWithin, func() { h.giveUpOnSilent(s.serial) })
 	select {
 	case <-s.confirmed:
+		patience.Stop()
 		return s, nil
 	case <-h.closed:
+		patience.Stop()
 		err = errStopping
 	case <-ctx.Done():
 		err = context.Cause(ctx)
@@ -71,6 +74,7 @@ func (h *Hub) add(pattern Pattern, queue, user string) (*Subscription, error) {
 	in.subscribers++
 	h.mu.stats.Subscriptions++
 	h.mu.perUser[user]++
+	h.mu.bytesPerUser[user] += key.bytes()
 	h.mu.unconfirmed = append(h.mu.unconfirmed, s)
 
 	h.openSourcesLocked()
@@ -96,6 +100,8 @@ func (h *Hub) checkRoomLocked(key interestKey, user string) error {
 		return overloaded("user %q has %d subscriptions at this member, and the room for %d more is kept for other users", user, h.mu.perUser[user], free)
 	case h.mu.own[key] == nil && h.mu.index.bytes+key.bytes() > h.limits.interestBytes/2:
 		return overloaded("the members subscribe to %d topics and patterns, the limit for this member's --memory", h.mu.index.count)
+	case user != "" && h.mu.own[key] == nil && h.mu.bytesPerUser[user] >= h.limits.interestBytes/2-h.mu.index.bytes:
+		return overloaded("the room for further topics and patterns is kept for other users than %q", user)
 	}
 	return nil
 }
@@ -116,8 +122,10 @@ func (s *Subscription) Close() {
 	for _, src := range h.mu.sources {
 		src.noteChangeLocked(in.key(), true)
 	}
+	h.mu.bytesPerUser[s.user] -= in.key().bytes()
 	if h.mu.perUser[s.user]--; h.mu.perUser[s.user] == 0 {
 		delete(h.mu.perUser, s.user)
+		delete(h.mu.bytesPerUser, s.user)
 	}
 	if h.mu.stats.Subscriptions--; h.mu.stats.Subscriptions == 0 && !h.mu.isClosed {
 		h.lingerLocked()
