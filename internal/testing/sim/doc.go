@@ -8,7 +8,8 @@
 //     reorders messages (faults.go, net.go);
 //   - a stand-in for raft: commands take effect in order, members hear of them late, and a proposer may never learn
 //     the outcome (agreed.go);
-//   - an operator who adds, removes and replaces members, and recovers a lost log (topology.go);
+//   - an operator who adds, removes and replaces members, recovers a lost log (topology.go), and raises the number of
+//     replicas (raise.go);
 //   - workloads: contended keys (client.go), counters (counting.go), values that expire (leases.go), and new bucket
 //     types of every n, with batches and slow readers (tables.go);
 //   - strict keys (strict.go), with faults that aim at their leaders (strictfaults.go);
