@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/ring"
@@ -16,6 +17,8 @@ type consensus struct {
 	peers *peerSet
 	// waitStarted is Node.WaitStarted.
 	waitStarted func(context.Context) bool
+	// stuck is Node.Behind.
+	stuck func() map[ring.MemberID]time.Duration
 
 	// raft is set by start. Calls of other members may come before.
 	raft atomic.Pointer[raftLog]

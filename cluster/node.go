@@ -124,6 +124,7 @@ func New(config Config, transport Transport) (*Node, error) {
 	}
 	n := &Node{nodeBase: b, peers: &peerSet{nodeBase: b}}
 	n.consensus = newConsensus(b, n.peers, n.WaitStarted)
+	n.consensus.stuck = n.Behind
 	n.founding = &founding{nodeBase: b, peers: n.peers, consensus: n.consensus}
 	n.starts = newStartCounter(b, n.peers, n.consensus)
 	n.follower = &gatewayFollower{b, n.peers, n.consensus}

@@ -91,6 +91,8 @@ func (sc *startCounter) askOthers(ctx context.Context, insist bool) ([]reply, er
 	slices.Sort(addrs)
 	addrs = slices.DeleteFunc(slices.Compact(addrs), func(a string) bool { return a == "" || a == sc.config.GRPC })
 	addrs = sample(addrs, len(addrs))
+	// The addresses of --join come first, so that one of another cluster is always noticed.
+	slices.SortStableFunc(addrs, func(a, b string) int { return min(0, slices.Index(named, b)) - min(0, slices.Index(named, a)) })
 	first := min(len(addrs), askedMax)
 	if s := sc.State(); insist && s != nil && s.Members[sc.id].GRPC != sc.config.GRPC {
 		first = len(addrs)

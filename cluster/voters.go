@@ -46,7 +46,7 @@ func (cs *consensus) isFollower(id ring.MemberID) bool {
 		return true
 	}
 	addr, ok := cs.peers.resolve(id)
-	if !ok || !cs.peers.alive()[id] {
+	if !ok || !cs.peers.alive()[id] || cs.stuck()[id] > 0 {
 		return false
 	}
 	a, err := cs.ask(cs.ctx, addr, callState, question{Known: ptr(stampOf(cs.State()))})

@@ -23,10 +23,15 @@ type compares struct {
 	every   time.Duration
 	holders []ring.MemberID
 	up      map[ring.MemberID]bool
+	// starts has the number of starts of each member. Without a connection to a member, only this shows that it was away.
+	starts map[ring.MemberID]uint64
 }
 
 func newCompares(random func() float64) compares {
-	return compares{schedule: handoff.NewSchedule(0, random), underway: make(map[ring.PartitionID]bool), up: make(map[ring.MemberID]bool)}
+	return compares{
+		schedule: handoff.NewSchedule(0, random), underway: make(map[ring.PartitionID]bool),
+		up: make(map[ring.MemberID]bool), starts: make(map[ring.MemberID]uint64),
+	}
 }
 
 // followOwners makes a new schedule if the owners have changed. It also notices members that can be reached
@@ -39,10 +44,11 @@ func (m *Machine) followOwners() {
 	for _, id := range membersOf(agreed) {
 		up := m.reaches(id)
 		changed = changed || up != c.up[id]
-		if up && !c.up[id] {
+		starts := agreed.Members[id].Starts
+		if up && (!c.up[id] || starts != c.starts[id]) {
 			back = append(back, id)
 		}
-		c.up[id] = up
+		c.up[id], c.starts[id] = up, starts
 	}
 	// Whether a member can be reached only matters for copies: the first owner that is up compares them.
 	changed = changed && len(holders) > 0

@@ -47,7 +47,7 @@ func (s *session) Answer(env replica.Envelope) {
 		return
 	}
 	waiting := a.mu.backlog.len()
-	if bytes := a.mu.backlog.bytes(); s.isTooMuch(&it, bytes) {
+	if bytes := a.mu.backlog.bytes(); s.isTooMuch(&it, bytes, a.mu.backlog.queueFor(&it).bytes) {
 		// The peer asks for large objects faster than it reads the answers.
 		e := replica.Errorf(replica.KindOverloaded, "member %v has %d bytes of answers that wait to be sent", c.Self, bytes)
 		e.RetryAfter = time.Second
@@ -67,15 +67,15 @@ func (s *session) Answer(env replica.Envelope) {
 	}
 }
 
-// isTooMuch reports whether an answer has to be refused because so many bytes are waiting before it. The answer to a write
-// is small, and is never refused.
-func (s *session) isTooMuch(it *item, waiting int) bool {
+// isTooMuch reports whether an answer has to be refused because so many bytes are waiting, in all and in its own queue.
+// The answer to a write is small, and is never refused.
+func (s *session) isTooMuch(it *item, waiting, inQueue int) bool {
 	const smallBytes = 1 << 10 // a refusal would save little
 	if it.bytes > s.t.config.FrameBytes {
 		return waiting >= s.t.config.QueueBytes || !s.link.quota.admits(waiting, it.bytes)
 	}
 	_, isRead := it.env.Message.(replica.ReadAnswer)
-	return isRead && it.bytes > smallBytes && !s.link.quota.admits(waiting, it.bytes)
+	return isRead && it.bytes > smallBytes && !s.link.quota.admits(inQueue, it.bytes)
 }
 
 func (s *session) refuseAnswer(it *item, err error) {

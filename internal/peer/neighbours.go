@@ -84,7 +84,7 @@ func (l *link) reachable() bool {
 		}
 		return true
 	}
-	if l.distant.Load() {
+	if l.distant.Load() && l.counters.incoming.Load() == 0 { // a peer that has dialed this member is worth a try
 		now := int64(clock.Now().Sub(epoch))
 		l.doubted.CompareAndSwap(0, now)
 		if since := l.doubted.Load(); state != laneIdle || since == 0 || time.Duration(now-since) < doubtFor {

@@ -30,8 +30,8 @@ func (t *Transport) dialing() *Config {
 	return &patient
 }
 
-// backoff returns the pause before the lane's next attempt to connect.
-func (ln *lane) backoff(failures int) time.Duration {
+// backoff returns the pause before the lane's next attempt to connect. HasWorked says that a working connection has just ended.
+func (ln *lane) backoff(failures int, hasWorked bool) time.Duration {
 	t := ln.link.t
 	halfRandom := func(d time.Duration) time.Duration { return d/2 + rand.N(d/2+1) }
 	switch {
@@ -39,6 +39,8 @@ func (ln *lane) backoff(failures int) time.Duration {
 		return halfRandom(min(t.config.BackoffMax, t.config.BackoffMin<<min(failures, 20)))
 	case ln.isBulk(): // it then waits for a request
 		return t.config.BackoffMax
+	case hasWorked: // the peer may be well, and must not wait behind the dead ones
+		return halfRandom(t.config.BackoffMax)
 	case !ln.link.seen.Load():
 		return halfRandom(unseenBackoff)
 	}
