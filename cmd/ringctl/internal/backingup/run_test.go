@@ -51,7 +51,8 @@ func (m *model) serve(_ context.Context, request any) (any, error) {
 	m.Lock()
 	defer m.Unlock()
 	section, begin := records.Section{BucketType: r.BucketType, Partition: r.Partition}, len(r.Cursor.GetAfter())
-	rest := slices.DeleteFunc(slices.Clone(m.records), func(r *ringdv1.Record) bool { return records.SectionOf(r) != section })[begin:]
+	rest := slices.DeleteFunc(slices.Clone(m.records), func(r *ringdv1.Record) bool { return records.SectionOf(r) != section })
+	rest = rest[min(begin, len(rest)):] // a request of a backup that has failed may come after the records have changed
 	switch {
 	case len(rest) >= m.pageMax: // After a page that is exactly full comes an empty one.
 		return &ringdv1.ScanResponse{Records: rest[:m.pageMax], Cursor: &ringdv1.ScanCursor{After: make([]byte, begin+m.pageMax)}}, nil
