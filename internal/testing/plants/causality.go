@@ -100,6 +100,6 @@ var causality = []Plant{
 			Old:  "shown = withoutEqual(distinct(shown))",
 			New:  "shown = distinct(shown)",
 		}},
-		Simulated: &Simulated{Soon: true, Seed: 3125, Violations: []string{"a retry counts as a write of its own", counted}},
+		Simulated: &Simulated{Soon: true, Seed: 3125, Violations: []string{"a retry counts as a write of its own", counted, stale}},
 	},
 }

@@ -55,7 +55,7 @@ var repairs = []Plant{
 		}
 `,
 		}},
-		Simulated: &Simulated{Soon: true, Seed: 3125, Violations: []string{"which was acknowledged or read", stale, counted}},
+		Simulated: &Simulated{Soon: true, Seed: 3125, Violations: []string{"which was acknowledged or read", stale, counted, "differs after repair"}},
 	},
 	{
 		Name:    "deletion-forgotten-unseen",
