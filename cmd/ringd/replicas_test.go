@@ -70,8 +70,8 @@ func TestSetReplicas(t *testing.T) {
 	wantAll()
 
 	// The members that came last are now a majority, without the one that had the data first.
-	cluster.Members[0].Stop()
-	cluster.Members[1].Stop()
+	cluster.Members[0].Kill()
+	cluster.Members[1].Kill()
 	for _, b := range followers {
 		b = proctest.Of(t, cluster.Members[2:]...).Client().BucketType(b.Type()).Bucket("b")
 		var got client.KeyCount
