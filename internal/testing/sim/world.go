@@ -53,7 +53,7 @@ const (
 	// WithRaise raises the number of replicas from 1 to 3, from 3 to 5, or from 1 to 5. The seed also chooses whether the run
 	// has feeds or indexes.
 	WithRaise Workloads = "raise"
-	// ManyMembers has 300 members, and no bucket types with n=all. A run takes about a minute.
+	// ManyMembers has 300 members, and no bucket types with n=all. A run takes a minute or two.
 	ManyMembers Workloads = "many"
 )
 
