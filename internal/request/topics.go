@@ -41,7 +41,7 @@ func publishedTopic(r *ringdv1.PublishRequest) account.Range {
 func subscribedTopics(r *ringdv1.SubscribeRequest) account.Range {
 	on := account.Range{Type: account.TopicsType}
 	if p, err := topic.ParsePattern(string(r.GetPattern())); err == nil && p.Prefix() != "" {
-		on.Bucket, on.Prefix = account.Bucket(p.Prefix()), p.HasStar()
+		on.Bucket, on.Prefix = account.Bucket(p.Prefix()), p.HasWildcard()
 	}
 	return on
 }

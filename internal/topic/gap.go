@@ -13,6 +13,9 @@ func (h *Hub) gapLocked(reason string) *notice {
 
 // tellLocked posts a gap. It replaces a gap that no message follows.
 func (s *Subscription) tellLocked(gap *notice) {
+	if s.isOfListener && !s.isConfirmed() {
+		return
+	}
 	if items := s.mailbox.items; len(items) > 0 && items[len(items)-1].run == nil {
 		items[len(items)-1].notice = gap
 		return

@@ -32,7 +32,7 @@ func TestTheIndexAgreesWithRegularExpressions(t *testing.T) {
 		}
 		for _, topic := range rapid.SliceOfN(rapid.StringMatching(`[ab*]{1,5}`), 10, 10).Draw(t, "topics") {
 			for in, re := range all {
-				if got := slices.Contains(x.appendMatches(nil, topic), in); got != (re != nil && re.MatchString(topic)) {
+				if got := slices.Contains(x.appendMatches(nil, &Batch{Topic: []byte(topic)}), in); got != (re != nil && re.MatchString(topic)) {
 					t.Fatalf("%q matches %q: %v", in.pattern.text, topic, got)
 				}
 			}

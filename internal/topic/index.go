@@ -6,10 +6,13 @@ import (
 )
 
 // interestKey is what subscribers name.
-type interestKey struct{ pattern, queue string }
+type interestKey struct {
+	kind           Kind
+	pattern, queue string
+}
 
 // bytes estimates the memory of an interest. BenchmarkInterests measures it.
-func (k interestKey) bytes() int { return 320 + 2*len(k.pattern) + len(k.queue) }
+func (k interestKey) bytes() int { return 360 + 2*len(k.pattern) + len(k.queue) }
 
 // interest stands for the subscribers of one member that have the same pattern and queue.
 type interest struct {
@@ -25,7 +28,7 @@ type interest struct {
 	places [2]int
 }
 
-func (in *interest) key() interestKey { return interestKey{in.pattern.text, in.queue} }
+func (in *interest) key() interestKey { return in.pattern.key(in.queue) }
 
 // index finds the interests that match a topic. It tries only the patterns whose prefix the topic has.
 type index struct {
@@ -69,7 +72,7 @@ func (x *index) change(in *interest, by int) {
 		x.byQueue.change(in.queue, in, ofQueue, by)
 	}
 	prefix := in.pattern.Prefix()
-	if !in.pattern.HasStar() {
+	if !in.pattern.HasWildcard() {
 		x.byTopic.change(prefix, in, ofPattern, by)
 		return
 	}
@@ -82,9 +85,17 @@ func (x *index) change(in *interest, by int) {
 	}
 }
 
-// appendMatches appends the interests that match a topic.
-func (x *index) appendMatches(to []*interest, topic string) []*interest {
-	to = append(to, x.byTopic[topic]...)
+// appendMatches appends the interests that match a batch.
+func (x *index) appendMatches(to []*interest, b *Batch) []*interest {
+	topic := string(b.Topic)
+	for _, in := range x.byTopic[topic] {
+		if b.IsSharded == (in.pattern.kind == ShardChannel) {
+			to = append(to, in)
+		}
+	}
+	if b.IsSharded {
+		return to
+	}
 	for _, n := range x.lengths {
 		if n > len(topic) {
 			break

@@ -99,7 +99,7 @@ func (src *source) takeChanges() (changes []*peerpb.Interest, serial uint64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	add := func(key interestKey, hasShrunk bool) {
-		change := &peerpb.Interest{Pattern: []byte(key.pattern), Queue: key.queue, HasShrunk: hasShrunk}
+		change := &peerpb.Interest{Kind: uint32(key.kind), Pattern: []byte(key.pattern), Queue: key.queue, HasShrunk: hasShrunk}
 		if in := h.mu.own[key]; in != nil {
 			change.Subscribers = uint32(in.subscribers)
 		}
@@ -138,7 +138,7 @@ func (src *source) receive(frame *peerpb.Deliveries) error {
 		if err := Check(d.Topic, d.Messages...); err != nil {
 			return err
 		}
-		for b := (Batch{d.Topic, d.Messages, d.Publisher, d.Epoch}); len(b.Messages) > 0; {
+		for b := (Batch{d.Topic, d.Messages, d.Publisher, d.Epoch, d.IsSharded}); len(b.Messages) > 0; {
 			h.deliverLocked(b.cutRun(MessagesMax), d.Queues, src.confirmed)
 		}
 	}

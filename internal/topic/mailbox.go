@@ -43,6 +43,8 @@ func (b *Batch) cutRun(most int) *run {
 // item is a run or a notice.
 type item struct {
 	run *run
+	// to is the subscription that gets the run. It is nil in the mailbox of an outlet.
+	to *Subscription
 	// queues are those for which the member of an outlet was chosen.
 	queues []string
 	notice *notice

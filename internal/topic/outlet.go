@@ -64,7 +64,7 @@ func deliveriesOf(runs []item) []*peerpb.Delivery {
 	all, memory := make([]*peerpb.Delivery, len(runs)), make([]peerpb.Delivery, len(runs))
 	for i, it := range runs {
 		r := it.run
-		memory[i] = peerpb.Delivery{Topic: r.Topic, Messages: r.Messages, Publisher: r.Publisher, Epoch: r.Epoch, Queues: it.queues}
+		memory[i] = peerpb.Delivery{Topic: r.Topic, Messages: r.Messages, Publisher: r.Publisher, Epoch: r.Epoch, Queues: it.queues, IsSharded: r.IsSharded}
 		all[i] = &memory[i]
 	}
 	return all
@@ -85,10 +85,10 @@ func (h *Hub) applyInterests(o *outlet, frame *peerpb.Interests) error {
 }
 
 func (h *Hub) applyLocked(o *outlet, change *peerpb.Interest) error {
-	key := interestKey{string(change.Pattern), change.Queue}
+	key := interestKey{Kind(change.Kind), string(change.Pattern), change.Queue}
 	in := o.interests[key]
 	if in == nil {
-		pattern, err := ParsePattern(key.pattern)
+		pattern, err := key.kind.Parse(key.pattern)
 		if err := cmp.Or(err, checkQueue(key.queue)); err != nil {
 			return err
 		}

@@ -3,14 +3,18 @@ package topic
 import (
 	"strings"
 
+	"github.com/ringd/ringd/internal/base/glob"
 	"github.com/ringd/ringd/replica"
 )
 
 // Pattern is a set of topics.
 type Pattern struct {
+	kind Kind
 	text string
 	// parts are the bytes before, between and after the stars. There is at least one part.
 	parts []string
+	// wild is a Glob from its first wildcard on. The only part of a Glob is its prefix.
+	wild string
 }
 
 // ParsePattern reads a pattern. A star stands for any bytes, and a backslash makes the next byte stand for itself. The
@@ -20,7 +24,7 @@ func ParsePattern(text string) (Pattern, error) {
 		return Pattern{}, replica.Invalid("pattern", "has %d bytes: use 1 to %d; * stands for all topics", len(text), patternBytesMax)
 	}
 	if !strings.ContainsAny(text, `*\?[`) {
-		return Pattern{text, []string{text}}, nil
+		return Pattern{text: text, parts: []string{text}}, nil
 	}
 	p := Pattern{text: text}
 	var part []byte
@@ -44,17 +48,28 @@ func ParsePattern(text string) (Pattern, error) {
 	return p, nil
 }
 
+// Kind says how the text of p is read.
+func (p Pattern) Kind() Kind { return p.kind }
+
+// String returns the text of p.
+func (p Pattern) String() string { return p.text }
+
+func (p Pattern) key(queue string) interestKey { return interestKey{p.kind, p.text, queue} }
+
 // Prefix returns the bytes with which all topics of p begin.
 func (p Pattern) Prefix() string { return p.parts[0] }
 
-// HasStar reports whether p has other topics than its prefix.
-func (p Pattern) HasStar() bool { return len(p.parts) > 1 }
+// HasWildcard reports whether p has other topics than its prefix.
+func (p Pattern) HasWildcard() bool { return len(p.parts) > 1 || p.wild != "" }
 
 // matches needs no backtracking: the first place where a part fits leaves the most room for the following parts.
 func (p Pattern) matches(topic string) bool {
 	rest, ok := strings.CutPrefix(topic, p.Prefix())
-	if !ok || !p.HasStar() {
+	if !ok || !p.HasWildcard() {
 		return ok && rest == ""
+	}
+	if p.kind == Glob {
+		return glob.Match(p.wild, rest)
 	}
 	last := len(p.parts) - 1
 	for _, part := range p.parts[1:last] {

@@ -12,6 +12,8 @@ type Batch struct {
 	Messages [][]byte
 	// Publisher and Epoch are those of ringdv1.PublishRequest.
 	Publisher, Epoch uint64
+	// IsSharded says that the messages are for patterns of the kind ShardChannel.
+	IsSharded bool
 }
 
 // Publish passes messages on, and returns the number of subscriptions that match. A queue counts as one. It never waits
@@ -23,7 +25,7 @@ func (h *Hub) Publish(b Batch) (receivers int, _ error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.mu.stats.Published += len(b.Messages)
-	matches := h.mu.index.appendMatches(make([]*interest, 0, 8), string(b.Topic))
+	matches := h.mu.index.appendMatches(make([]*interest, 0, 8), &b)
 	queues, perRun := queuesOf(matches), MessagesMax
 	receivers = len(queues)
 	for _, in := range matches {
@@ -85,9 +87,9 @@ func chooseMembers(queues map[string][]*interest) map[*outlet][]string {
 // Subscriptions with a number above confirmed are younger than the run. They don't get it, because their clients may have
 // had it, or later messages, from an earlier subscription.
 func (h *Hub) deliverLocked(r *run, queues []string, confirmed uint64) {
-	matches := h.mu.index.appendMatches(make([]*interest, 0, 8), string(r.Topic))
+	matches := h.mu.index.appendMatches(make([]*interest, 0, 8), &r.Batch)
 	matches = slices.DeleteFunc(matches, func(in *interest) bool { return in.outlet != nil })
-	post := func(s *Subscription) { h.postLocked(s.mailbox, item{run: r}) }
+	post := func(s *Subscription) { h.postLocked(s.mailbox, item{run: r, to: s}) }
 	if h.mu.epochs.isLate(r.Batch) {
 		gap := h.gapLocked("a publisher has changed its member, and messages came out of order")
 		h.mu.stats.Dropped += len(r.Messages)

@@ -21,6 +21,8 @@ type Subscription struct {
 	interest  *interest
 	mailbox   *mailbox
 	confirmed chan struct{} // closed when the subscription waits for no member any more
+	// isOfListener says that the mailbox belongs to a Listener.
+	isOfListener bool
 }
 
 // Page is what a subscriber gets at one time. The gap may be nil, and comes first.
@@ -35,30 +37,47 @@ func (h *Hub) Subscribe(ctx context.Context, pattern Pattern, queue, user string
 	if err := checkQueue(queue); err != nil {
 		return nil, err
 	}
-	s, err := h.add(pattern, queue, user)
+	s, err := h.add(pattern, queue, user, nil)
 	if err != nil {
 		return nil, err
 	}
+	if err := s.awaitConfirmation(ctx); err != nil {
+		s.Close()
+		return nil, err
+	}
+	return s, nil
+}
+
+func (s *Subscription) awaitConfirmation(ctx context.Context) error {
+	h := s.hub
 	// The timer outlasts a caller that gives up earlier, so that its next attempt does not wait for the same member.
 	patience := time.AfterFunc(confirmWithin, func() { h.giveUpOnSilent(s.serial) })
 	select {
 	case <-s.confirmed:
 		patience.Stop()
-		return s, nil
+		return nil
 	case <-h.closed:
 		patience.Stop()
-		err = errStopping
+		return errStopping
 	case <-ctx.Done():
-		err = context.Cause(ctx)
+		return context.Cause(ctx)
 	}
-	s.Close()
-	return nil, err
 }
 
-func (h *Hub) add(pattern Pattern, queue, user string) (*Subscription, error) {
+func (s *Subscription) isConfirmed() bool {
+	select {
+	case <-s.confirmed:
+		return true
+	default:
+		return false
+	}
+}
+
+// add makes a subscription. It gets a mailbox of its own if shared is nil.
+func (h *Hub) add(pattern Pattern, queue, user string, shared *mailbox) (*Subscription, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	key := interestKey{pattern.text, queue}
+	key := pattern.key(queue)
 	if err := h.checkRoomLocked(key, user); err != nil {
 		return nil, err
 	}
@@ -69,7 +88,10 @@ func (h *Hub) add(pattern Pattern, queue, user string) (*Subscription, error) {
 		h.mu.index.add(in)
 	}
 	h.mu.serial++
-	s := &Subscription{hub: h, user: user, serial: h.mu.serial, interest: in, mailbox: h.openMailboxLocked(), confirmed: make(chan struct{})}
+	s := &Subscription{hub: h, user: user, serial: h.mu.serial, interest: in, mailbox: shared, confirmed: make(chan struct{})}
+	if s.isOfListener = shared != nil; !s.isOfListener {
+		s.mailbox = h.openMailboxLocked()
+	}
 	in.subscriptions = append(in.subscriptions, s)
 	in.subscribers++
 	h.mu.stats.Subscriptions++
@@ -111,7 +133,9 @@ func (s *Subscription) Close() {
 	h, in := s.hub, s.interest
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.closeMailboxLocked(s.mailbox)
+	if !s.isOfListener {
+		h.closeMailboxLocked(s.mailbox)
+	}
 	h.mu.unconfirmed = slices.DeleteFunc(h.mu.unconfirmed, func(other *Subscription) bool { return other == s })
 	in.subscriptions = slices.DeleteFunc(in.subscriptions, func(other *Subscription) bool { return other == s })
 	if in.subscribers--; in.subscribers == 0 {
@@ -134,12 +158,16 @@ func (s *Subscription) Close() {
 
 // Wait returns when Take may have something, or at a tick. It returns an error when ctx ends or the hub is closed.
 func (s *Subscription) Wait(ctx context.Context, tick <-chan time.Time) (isTick bool, _ error) {
+	return s.hub.wait(ctx, s.mailbox, tick)
+}
+
+func (h *Hub) wait(ctx context.Context, m *mailbox, tick <-chan time.Time) (isTick bool, _ error) {
 	select {
-	case <-s.mailbox.ready:
+	case <-m.ready:
 		return false, nil
 	case <-tick:
 		return true, nil
-	case <-s.hub.closed:
+	case <-h.closed:
 		return false, errStopping
 	case <-ctx.Done():
 		return false, context.Cause(ctx)
@@ -148,18 +176,27 @@ func (s *Subscription) Wait(ctx context.Context, tick <-chan time.Time) (isTick 
 
 // Take returns the next page, which is empty if nothing waits.
 func (s *Subscription) Take() (p Page) {
-	h := s.hub
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	first := h.takeLocked(s.mailbox, func(runs []item) {
+	p.Gap = s.hub.take(s.mailbox, func(runs []item) {
 		p.Batches = make([]*Batch, len(runs))
 		for i, it := range runs {
 			p.Batches[i] = &it.run.Batch
-			h.mu.stats.Delivered += len(it.run.Messages)
 		}
 	})
-	if p.Gap = first.gap; p.Gap != nil {
+	return p
+}
+
+// take lends the next page of a subscriber's mailbox to use, and returns the gap before it.
+func (h *Hub) take(m *mailbox, use func(runs []item)) *Gap {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	first := h.takeLocked(m, func(runs []item) {
+		for _, it := range runs {
+			h.mu.stats.Delivered += len(it.run.Messages)
+		}
+		use(runs)
+	})
+	if first.gap != nil {
 		h.mu.stats.Gaps++
 	}
-	return p
+	return first.gap
 }

@@ -90,7 +90,9 @@ type Interest struct {
 	Queue       string                 `protobuf:"bytes,2,opt,name=queue,proto3" json:"queue,omitempty"`
 	Subscribers uint32                 `protobuf:"varint,3,opt,name=subscribers,proto3" json:"subscribers,omitempty"`
 	// has_shrunk says that a subscriber has left since the last change, even if another one has come.
-	HasShrunk     bool `protobuf:"varint,4,opt,name=has_shrunk,json=hasShrunk,proto3" json:"has_shrunk,omitempty"`
+	HasShrunk bool `protobuf:"varint,4,opt,name=has_shrunk,json=hasShrunk,proto3" json:"has_shrunk,omitempty"`
+	// kind is a topic.Kind, and says how the pattern is read.
+	Kind          uint32 `protobuf:"varint,5,opt,name=kind,proto3" json:"kind,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -151,6 +153,13 @@ func (x *Interest) GetHasShrunk() bool {
 		return x.HasShrunk
 	}
 	return false
+}
+
+func (x *Interest) GetKind() uint32 {
+	if x != nil {
+		return x.Kind
+	}
+	return 0
 }
 
 // Deliveries has messages that were published at the dialed member. The other fields take effect before these.
@@ -236,12 +245,14 @@ func (x *Deliveries) GetDeliveries() []*Delivery {
 // Delivery has consecutive messages of one publisher and topic. They are for all matching subscribers without a queue,
 // and for one subscriber of each of the queues.
 type Delivery struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Topic         []byte                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
-	Messages      [][]byte               `protobuf:"bytes,2,rep,name=messages,proto3" json:"messages,omitempty"`
-	Publisher     uint64                 `protobuf:"fixed64,3,opt,name=publisher,proto3" json:"publisher,omitempty"`
-	Epoch         uint64                 `protobuf:"varint,4,opt,name=epoch,proto3" json:"epoch,omitempty"`
-	Queues        []string               `protobuf:"bytes,5,rep,name=queues,proto3" json:"queues,omitempty"`
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Topic     []byte                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
+	Messages  [][]byte               `protobuf:"bytes,2,rep,name=messages,proto3" json:"messages,omitempty"`
+	Publisher uint64                 `protobuf:"fixed64,3,opt,name=publisher,proto3" json:"publisher,omitempty"`
+	Epoch     uint64                 `protobuf:"varint,4,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	Queues    []string               `protobuf:"bytes,5,rep,name=queues,proto3" json:"queues,omitempty"`
+	// is_sharded says that the messages are for the subscribers of a shard channel of Redis, and for no others.
+	IsSharded     bool `protobuf:"varint,6,opt,name=is_sharded,json=isSharded,proto3" json:"is_sharded,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -311,6 +322,13 @@ func (x *Delivery) GetQueues() []string {
 	return nil
 }
 
+func (x *Delivery) GetIsSharded() bool {
+	if x != nil {
+		return x.IsSharded
+	}
+	return false
+}
+
 var File_peerpb_topics_proto protoreflect.FileDescriptor
 
 const file_peerpb_topics_proto_rawDesc = "" +
@@ -319,13 +337,14 @@ const file_peerpb_topics_proto_rawDesc = "" +
 	"\tInterests\x12*\n" +
 	"\x05hello\x18\x01 \x01(\v2\x14.ringd.peer.v1.HelloR\x05hello\x121\n" +
 	"\achanges\x18\x02 \x03(\v2\x17.ringd.peer.v1.InterestR\achanges\x12\x16\n" +
-	"\x06serial\x18\x03 \x01(\x04R\x06serial\"{\n" +
+	"\x06serial\x18\x03 \x01(\x04R\x06serial\"\x8f\x01\n" +
 	"\bInterest\x12\x18\n" +
 	"\apattern\x18\x01 \x01(\fR\apattern\x12\x14\n" +
 	"\x05queue\x18\x02 \x01(\tR\x05queue\x12 \n" +
 	"\vsubscribers\x18\x03 \x01(\rR\vsubscribers\x12\x1d\n" +
 	"\n" +
-	"has_shrunk\x18\x04 \x01(\bR\thasShrunk\"\xd3\x01\n" +
+	"has_shrunk\x18\x04 \x01(\bR\thasShrunk\x12\x12\n" +
+	"\x04kind\x18\x05 \x01(\rR\x04kind\"\xd3\x01\n" +
 	"\n" +
 	"Deliveries\x12*\n" +
 	"\x05hello\x18\x01 \x01(\v2\x14.ringd.peer.v1.HelloR\x05hello\x12\x1c\n" +
@@ -335,13 +354,15 @@ const file_peerpb_topics_proto_rawDesc = "" +
 	"\fshrunk_queue\x18\x04 \x01(\tR\vshrunkQueue\x127\n" +
 	"\n" +
 	"deliveries\x18\x05 \x03(\v2\x17.ringd.peer.v1.DeliveryR\n" +
-	"deliveries\"\x88\x01\n" +
+	"deliveries\"\xa7\x01\n" +
 	"\bDelivery\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\fR\x05topic\x12\x1a\n" +
 	"\bmessages\x18\x02 \x03(\fR\bmessages\x12\x1c\n" +
 	"\tpublisher\x18\x03 \x01(\x06R\tpublisher\x12\x14\n" +
 	"\x05epoch\x18\x04 \x01(\x04R\x05epoch\x12\x16\n" +
-	"\x06queues\x18\x05 \x03(\tR\x06queues2M\n" +
+	"\x06queues\x18\x05 \x03(\tR\x06queues\x12\x1d\n" +
+	"\n" +
+	"is_sharded\x18\x06 \x01(\bR\tisSharded2M\n" +
 	"\n" +
 	"PeerTopics\x12?\n" +
 	"\x04Link\x12\x18.ringd.peer.v1.Interests\x1a\x19.ringd.peer.v1.Deliveries(\x010\x01B-Z+github.com/ringd/ringd/internal/peer/peerpbb\x06proto3"

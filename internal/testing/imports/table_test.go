@@ -343,7 +343,7 @@ var table = []row{
 	{
 		folder: "internal/topic", clock: true,
 		why:    "topic routes messages over links that it is handed, and knows neither grants, connections nor stored data",
-		within: []string{"replica", "ring", "internal/base/clock", "internal/event", "internal/peer/peerpb"},
+		within: []string{"replica", "ring", "internal/base/clock", "internal/base/glob", "internal/event", "internal/peer/peerpb"},
 	},
 	{
 		folder: "jepsen/servicemember",
@@ -442,6 +442,10 @@ var table = []row{
 		folder:  "internal/base/duration",
 		why:     "duration reads what people type, for ringd, ringctl and the shared settings alike",
 		outside: []string{pflag},
+	},
+	{
+		folder: "internal/base/glob",
+		why:    "glob matches bytes, for keys and topics alike",
 	},
 	{
 		folder: "internal/base/homedir",

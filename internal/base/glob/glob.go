@@ -1,0 +1,81 @@
+// Package glob matches bytes against the patterns that Redis has for keys and channels.
+//
+// A star stands for any bytes, and a question mark for one. Brackets stand for one byte of a class, such as [abc], [a-c] or
+// [^a]. A backslash makes the next byte stand for itself. No pattern is malformed.
+package glob
+
+// Match reports whether all of text fits the pattern. Its time is at most the product of the two lengths.
+func Match(pattern, text string) bool {
+	// After a mismatch, only the latest star takes another byte: an earlier one could not lead any further.
+	var afterStar, notTaken string
+	hasStar := false
+	for {
+		if pattern != "" && pattern[0] == '*' {
+			if pattern = pattern[1:]; pattern == "" {
+				return true
+			}
+			hasStar, afterStar, notTaken = true, pattern, text
+			continue
+		}
+		if text == "" {
+			return pattern == ""
+		}
+		if rest, ok := cutByte(pattern, text[0]); ok {
+			pattern, text = rest, text[1:]
+			continue
+		}
+		if !hasStar {
+			return false
+		}
+		notTaken = notTaken[1:]
+		pattern, text = afterStar, notTaken
+	}
+}
+
+// cutByte reports whether b fits the first element of a pattern, and returns the elements after it.
+func cutByte(pattern string, b byte) (rest string, ok bool) {
+	switch {
+	case pattern == "":
+		return "", false
+	case pattern[0] == '?':
+		return pattern[1:], true
+	case pattern[0] == '[':
+		return cutClass(pattern[1:], b)
+	case pattern[0] == '\\' && len(pattern) > 1:
+		return pattern[2:], pattern[1] == b
+	}
+	return pattern[1:], pattern[0] == b
+}
+
+// cutClass is cutByte behind an opening bracket. The end of the pattern closes a class, too.
+func cutClass(class string, b byte) (rest string, ok bool) {
+	isNegated := class != "" && class[0] == '^'
+	if isNegated {
+		class = class[1:]
+	}
+	for class != "" {
+		switch {
+		case class[0] == ']':
+			return class[1:], ok != isNegated
+		case class[0] == '\\' && len(class) > 1:
+			class, ok = class[2:], ok || class[1] == b
+		case len(class) > 2 && class[1] == '-':
+			class, ok = class[3:], ok || min(class[0], class[2]) <= b && b <= max(class[0], class[2])
+		default:
+			class, ok = class[1:], ok || class[0] == b
+		}
+	}
+	return "", ok != isNegated
+}
+
+// CutPrefix returns the bytes with which all matching texts begin, and the pattern for their rest.
+func CutPrefix(pattern string) (prefix, rest string) {
+	var literal []byte
+	for ; pattern != "" && pattern[0] != '*' && pattern[0] != '?' && pattern[0] != '['; pattern = pattern[1:] {
+		if pattern[0] == '\\' && len(pattern) > 1 {
+			pattern = pattern[1:]
+		}
+		literal = append(literal, pattern[0])
+	}
+	return string(literal), pattern
+}

@@ -1,0 +1,40 @@
+package topic
+
+// countsAs returns the kind under which Redis' clients are told of p.
+func (p Pattern) countsAs() Kind {
+	switch {
+	case p.kind != Stars:
+		return p.kind
+	case p.HasWildcard():
+		return Glob
+	}
+	return Channel
+}
+
+// Subscribers returns how many subscribers of all members name a Channel or a ShardChannel. It counts no queues.
+func (h *Hub) Subscribers(kind Kind, topic string) (n int) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, in := range h.mu.index.byTopic[topic] {
+		if in.queue == "" && in.pattern.countsAs() == kind {
+			n += in.subscribers
+		}
+	}
+	return n
+}
+
+// Patterns returns the patterns of a kind that have subscribers outside of queues, once for each member that has some.
+func (h *Hub) Patterns(kind Kind) (all []Pattern) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, lists := range []interestsBy{h.mu.index.byTopic, h.mu.index.byPrefix} {
+		for _, list := range lists {
+			for _, in := range list {
+				if in.queue == "" && in.pattern.countsAs() == kind {
+					all = append(all, in.pattern)
+				}
+			}
+		}
+	}
+	return all
+}
