@@ -55,7 +55,7 @@ type Service interface {
 	Definition() *entity.Definition
 }
 
-// Endpoints has the addresses at which a member serves: GRPC, Gossip and HTTP.
+// Endpoints has the addresses at which a member serves: GRPC, Gossip, HTTP, Redis and RedisSentinel.
 type Endpoints = member.Endpoints
 
 // Member is a running member. It is safe for concurrent use.

@@ -26,6 +26,8 @@ type Peer struct {
 	Gossip string        `json:"gossip"`
 	// Starts is the member's start count at that time. If two sources disagree on an address, the higher count wins.
 	Starts uint64 `json:"starts"`
+	// Sentinel is the member's Config.Sentinel.
+	Sentinel string `json:"sentinel,omitempty"`
 }
 
 const (

@@ -23,6 +23,8 @@ type meta struct {
 	Version *uint64 `json:"v,omitempty"`
 	// Release is the version of the member's program. Earlier releases don't say it.
 	Release string `json:"r,omitempty"`
+	// Sentinel is Config.Sentinel. It is left out if the rest leaves no room for it.
+	Sentinel string `json:"n,omitempty"`
 }
 
 const metaFormat = 1
@@ -54,7 +56,7 @@ func (g *gossip) record(n *memberlist.Node) (changed bool) {
 	if m.Version != nil {
 		g.mu.versions[id] = *m.Version
 	}
-	p := Peer{ID: id, GRPC: m.GRPC, Gossip: n.Address(), Starts: m.Starts}
+	p := Peer{ID: id, GRPC: m.GRPC, Gossip: n.Address(), Starts: m.Starts, Sentinel: m.Sentinel}
 	if g.mu.peers[id] == p {
 		return false
 	}
@@ -100,6 +102,10 @@ func (g *gossip) NodeMeta(limit int) []byte {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	b, err := json.Marshal(g.mu.local)
+	if len(b) > limit {
+		g.mu.local.Sentinel = ""
+		b, err = json.Marshal(g.mu.local)
+	}
 	if err != nil || len(b) > limit {
 		event.GossipAddressesTooLong.Report(g.log, "bytes", len(b), "limit", limit)
 		return nil

@@ -40,6 +40,8 @@ type Config struct {
 	// GRPC and HTTP are the addresses at which others reach this member. Gossip is the address to listen on.
 	// GossipAdvertise is the host that gossip tells the others. If it is empty, that is the host of Gossip.
 	GRPC, HTTP, Gossip, GossipAdvertise string
+	// Sentinel is the address at which Redis' clients ask this member for a server. It may be empty.
+	Sentinel string
 	// CheckCaller, if set, gets the context of HandleCall. It returns an error unless the caller has proven to be the
 	// member with the given name, or some member if name is empty.
 	CheckCaller func(ctx context.Context, name string) error

@@ -38,7 +38,7 @@ func (ps *peerSet) open(starts uint64) error {
 	g, err := startGossip(gossipConfig{
 		self: ps.id, clusterID: ps.config.Dir.ClusterID(), bind: ps.config.Gossip, advertise: ps.config.GossipAdvertise,
 		keys: ps.keyring, countsClock: ps.countsClockOf, isMember: ps.isMember, admit: ps.config.GossipConn, known: known, log: ps.log, changed: ps.notify, seeds: ps.seeds,
-		local: meta{Format: metaFormat, GRPC: ps.config.GRPC, HTTP: ps.config.HTTP, Starts: starts, Release: ps.release()},
+		local: meta{Format: metaFormat, GRPC: ps.config.GRPC, HTTP: ps.config.HTTP, Starts: starts, Release: ps.release(), Sentinel: ps.config.Sentinel},
 		tune:  ps.config.tuneGossip, members: len(ps.State().Members),
 	})
 	if err != nil {

@@ -38,7 +38,7 @@ const (
 	// because all share the machine's cores.
 	devReadyWithin = 2 * time.Minute
 	devReadyEach   = 15 * time.Second
-	// portsPerMember: gRPC, gossip, HTTP, and room.
+	// portsPerMember: gRPC, gossip, HTTP, Redis, Sentinel, and room.
 	portsPerMember = 10
 )
 
@@ -50,7 +50,8 @@ func dev() *cobra.Command {
 		Long: `dev starts members as child processes on 127.0.0.1, joins them, gives them the
 partitions, and prints a line that begins with "ready" and then their addresses.
 Member i, from 0, listens on base-port + 10*i for gRPC, one above for gossip, two
-above for HTTP; base-port 0 takes free ports. What they store is kept in --dir
+above for HTTP, three above for Redis' clients, and four above for those of Redis
+Sentinel; base-port 0 takes free ports. What they store is kept in --dir
 and is there again at the next run; members that are new then own nothing until
 ringctl join and commit. A member that dies is started again after a second, but
 if the first start fails, all end. Ctrl-C stops all. The members share the memory
@@ -184,6 +185,7 @@ func newChild(program string, c devConfig, i int, logs *lineWriter) *child {
 	dir := filepath.Join(c.dir, name)
 	args := []string{
 		"--data-dir", dir, "--name", name, "--listen", c.address(i, 0), "--gossip", c.address(i, 1), "--http", c.address(i, 2),
+		"--redis", c.address(i, 3), "--redis-sentinel", c.address(i, 4),
 	}
 	args = append(args, c.tls.args()...)
 	if os.Getenv("RINGD_MEMORY") == "" {

@@ -21,8 +21,8 @@ const auditFile = "audit.log"
 
 // exposed reports whether the member may only run while accounts are on: other hosts can reach it, and Insecure is not set.
 func (c *Config) exposed() bool {
-	for _, addr := range []string{c.Listen, c.Gossip, c.HTTP} {
-		if host, _, _ := net.SplitHostPort(addr); !loopback(host) {
+	for _, a := range c.listened() {
+		if host, _, _ := net.SplitHostPort(a.addr); !loopback(host) {
 			return !c.Insecure
 		}
 	}

@@ -45,6 +45,10 @@ type Config struct {
 	HTTPAPI string
 	// HTTPHosts are the names, besides localhost, by which callers may address the HTTP port while accounts are off.
 	HTTPHosts []string
+	// Redis is the address for Redis' clients. If it is empty, the member serves none.
+	Redis string
+	// RedisSentinel is the address at which such clients ask for a server, as they would ask Redis Sentinel. It may be empty.
+	RedisSentinel string
 	// TLS names the member's certificate, its key and the trusted CAs. If it is zero, the member has no TLS.
 	TLS certs.Files
 	// TLSTransition allows connections without TLS too, while a running cluster switches to TLS.
@@ -72,8 +76,8 @@ type Config struct {
 	Memory int64
 	// BlockingSyncs makes the store sync its write-ahead log with fdatasync, even where asynchronous syncs are possible.
 	BlockingSyncs bool
-	// ClientsMax bounds the connections of gRPC clients, and separately those of the HTTP API. The bound is lower if the
-	// process may open only few files.
+	// ClientsMax bounds the connections of gRPC clients, and separately those of the HTTP API and of Redis' clients. The
+	// bound is lower if the process may open only few files.
 	ClientsMax int
 	// ClientsPerAddress bounds the connections of clients from one IP address, except for the member's own. With 0,
 	// it is half of all.
@@ -150,6 +154,8 @@ func (c *Config) Validate() error {
 		return errors.New("--tls-transition without certificates: name them with --tls-dir")
 	case c.AdminPasswordFile != "" && !c.RequiresTLS():
 		return errors.New("--admin-password-file switches accounts on, and they need TLS: use --tls-dir, without --tls-transition")
+	case c.RedisSentinel != "" && c.Redis == "":
+		return errors.New("--redis-sentinel without --redis: it leads clients to that address, so name both")
 	case c.Weight < 1:
 		return fmt.Errorf("--weight is %d: use 1 or more", c.Weight)
 	case c.ClientsMax < 1:
@@ -192,7 +198,7 @@ func (c *Config) Validate() error {
 	if c.HTTP, err = defaultAddress(c.Listen, c.HTTP, 2); err != nil {
 		return fmt.Errorf("--listen %s: %w", c.Listen, err)
 	}
-	for _, a := range []struct{ flag, addr string }{{"listen", c.Listen}, {"gossip", c.Gossip}, {"http", c.HTTP}} {
+	for _, a := range c.listened() {
 		host, _, err := net.SplitHostPort(a.addr)
 		if err != nil {
 			return fmt.Errorf("--%s %q: use host:port", a.flag, a.addr)
@@ -212,6 +218,20 @@ func (c *Config) Validate() error {
 		}
 	}
 	return nil
+}
+
+// flagAddress is an address, and the flag that sets it.
+type flagAddress struct{ flag, addr string }
+
+// listened returns the addresses on which the member listens.
+func (c *Config) listened() []flagAddress {
+	all := []flagAddress{{"listen", c.Listen}, {"gossip", c.Gossip}, {"http", c.HTTP}}
+	for _, optional := range []flagAddress{{"redis", c.Redis}, {"redis-sentinel", c.RedisSentinel}} {
+		if optional.addr != "" {
+			all = append(all, optional)
+		}
+	}
+	return all
 }
 
 // checkExpect returns an error if BootstrapExpect does not fit the other settings.

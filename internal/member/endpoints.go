@@ -15,6 +15,9 @@ type Endpoints struct {
 	GRPC   string `json:"grpc"`
 	Gossip string `json:"gossip"`
 	HTTP   string `json:"http"`
+	// Redis and RedisSentinel are empty unless the member's configuration asks for them.
+	Redis         string `json:"redis,omitempty"`
+	RedisSentinel string `json:"redis_sentinel,omitempty"`
 }
 
 const endpointsFile = "endpoints.json"
