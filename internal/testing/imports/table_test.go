@@ -33,6 +33,7 @@ const (
 	datadriven  = "github.com/cockroachdb/datadriven"
 	gjson       = "github.com/tidwall/gjson"
 	goFuse      = "github.com/hanwen/go-fuse/v2"
+	gopherLua   = "github.com/yuin/gopher-lua"
 	goPretty    = "github.com/jedib0t/go-pretty/v6"
 	grpc        = "google.golang.org/grpc"
 	hyperloglog = "github.com/axiomhq/hyperloglog"
@@ -250,6 +251,25 @@ var table = []row{
 		why:     "pipewire is the encoding of a pipeline's frames, for clients and members alike",
 		within:  []string{"api/ringd/v1"},
 		outside: []string{grpc, protobuf},
+	},
+	{
+		folder: "internal/redis/resp", pure: true, std: pureBans,
+		why: "resp is the wire format of Redis, for members and ringctl alike",
+	},
+	{
+		folder: "internal/redis/value", pure: true, std: pureBans,
+		why: "value is what a Redis key holds, and knows no commands",
+	},
+	{
+		folder: "internal/redis/command", pure: true, std: pureBans,
+		why:    "a command is a function of keys, arguments, a time and a seed, so that it can be executed again",
+		within: []string{"internal/redis/resp", "internal/redis/value"},
+	},
+	{
+		folder: "internal/redis/script/...", std: driverBans,
+		why:     "a script reaches nothing but the commands of its execution",
+		within:  []string{"internal/redis/script/...", "internal/redis/command", "internal/redis/resp"},
+		outside: []string{gopherLua, lru},
 	},
 	{
 		folder: "internal/lockrecord", pure: true, std: pureBans,

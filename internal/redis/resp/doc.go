@@ -1,0 +1,7 @@
+// Package resp reads and writes RESP, the protocol of Redis, in its versions 2 and 3.
+//
+// A [Reply] says what an answer means. Its form on the wire is chosen only when it is written, so the code that
+// executes commands need not know the version that a connection speaks.
+//
+// A [Reader] takes memory as bytes arrive, and never for a length that was only announced.
+package resp

@@ -1,0 +1,131 @@
+package resp
+
+import (
+	"errors"
+	"math"
+)
+
+// Limits bound a request.
+type Limits struct {
+	// ArgumentsMax is the highest number of arguments, with the command's name.
+	ArgumentsMax int
+	// BytesMax is the highest sum of the lengths of the arguments.
+	BytesMax int
+	// NoSkip makes an array above the limits a ProtocolError. It is for clients that have not logged in.
+	NoSkip bool
+}
+
+// ErrTooLarge says that a request was above the limits. It has been skipped, so the next one can be read.
+var ErrTooLarge = errors.New("the request is too large")
+
+// argumentOverhead is the memory of an empty argument, in bytes.
+const argumentOverhead = 16
+
+// Command reads the next request, which is an array of strings or a line of words. It skips empty requests.
+func (r *Reader) Command(limits Limits) ([]string, error) {
+	for {
+		first, err := r.in.Peek(1)
+		if err != nil {
+			return nil, err
+		}
+		var args []string
+		if first[0] == '*' {
+			args, err = r.arrayCommand(limits)
+		} else {
+			args, err = r.inlineCommand(limits)
+		}
+		if err != nil || len(args) > 0 {
+			return args, err
+		}
+	}
+}
+
+func (r *Reader) arrayCommand(limits Limits) ([]string, error) {
+	line, err := r.line(lineBytesMax, "too big mbulk count string")
+	if err != nil {
+		return nil, err
+	}
+	count, ok := ParseInteger(string(line[1:]))
+	var refusal error
+	switch {
+	case !ok || count > math.MaxInt32:
+		return nil, ProtocolError("invalid multibulk length")
+	case count <= int64(limits.ArgumentsMax):
+	case limits.NoSkip:
+		return nil, ProtocolError("unauthenticated multibulk length")
+	default:
+		refusal = ErrTooLarge
+	}
+
+	args := make([]string, 0, max(0, min(count, 64)))
+	room := limits.BytesMax
+	for range count {
+		length, err := r.argumentLength()
+		switch {
+		case err != nil:
+			return nil, err
+		case refusal != nil:
+		case length <= room:
+			room -= length
+			refusal = r.reserve(length + argumentOverhead)
+		case limits.NoSkip:
+			return nil, ProtocolError("unauthenticated bulk length")
+		default:
+			refusal = ErrTooLarge
+		}
+		if refusal == nil {
+			var arg string
+			arg, err = r.bulk(length)
+			args = append(args, arg)
+		} else {
+			args = nil
+			_, err = r.in.Discard(length + len("\r\n"))
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return args, refusal
+}
+
+func (r *Reader) argumentLength() (int, error) {
+	line, err := r.line(lineBytesMax, "too big bulk count string")
+	switch {
+	case err != nil:
+		return 0, err
+	case len(line) == 0:
+		return 0, ProtocolError("expected '$', got ' '")
+	case line[0] != '$':
+		return 0, ProtocolError("expected '$', got '" + string(line[:1]) + "'")
+	}
+	length, ok := ParseInteger(string(line[1:]))
+	if !ok || length < 0 || length > bulkBytesMax {
+		return 0, ProtocolError("invalid bulk length")
+	}
+	return int(length), nil
+}
+
+func (r *Reader) inlineCommand(limits Limits) ([]string, error) {
+	line, err := r.line(lineBytesMax, "too big inline request")
+	if err != nil {
+		return nil, err
+	}
+	args, err := SplitWords(string(line))
+	switch {
+	case len(args) == 0:
+		return nil, err
+	case len(args) > limits.ArgumentsMax || len(line) > limits.BytesMax:
+		return nil, ErrTooLarge
+	}
+	if err := r.reserve(len(line) + len(args)*argumentOverhead); err != nil {
+		return nil, err
+	}
+	return args, nil
+}
+
+func (r *Reader) reserve(bytes int) error {
+	if r.Reserve == nil {
+		return nil
+	}
+	return r.Reserve(bytes)
+}

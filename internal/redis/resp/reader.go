@@ -1,0 +1,81 @@
+package resp
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"io"
+	"strings"
+)
+
+const (
+	// lineBytesMax bounds an inline command, and the line that announces a length. Redis has the same bound.
+	lineBytesMax = 64 << 10
+	// bulkBytesMax is the longest string of the protocol.
+	bulkBytesMax = 512 << 20
+)
+
+// A ProtocolError says that bytes were not RESP. Nothing more can be read from their stream.
+type ProtocolError string
+
+func (e ProtocolError) Error() string { return "Protocol error: " + string(e) }
+
+// Reply returns the last words for the client that caused e.
+func (e ProtocolError) Reply() Reply { return Error("ERR " + e.Error()) }
+
+// A Reader reads commands or replies from a stream.
+type Reader struct {
+	// Reserve, if set, is called with the size of each argument of a command, before the argument is read. If it returns
+	// an error, Command skips the rest of the request and returns that error.
+	Reserve func(bytes int) error
+
+	in *bufio.Reader
+}
+
+// NewReader returns a Reader with a buffer of 4 KiB, or with the buffer of in if that is a larger bufio.Reader.
+func NewReader(in io.Reader) *Reader { return &Reader{in: bufio.NewReader(in)} }
+
+// Buffered returns the number of bytes that have arrived and were not read yet.
+func (r *Reader) Buffered() int { return r.in.Buffered() }
+
+// Wait blocks until there is a byte to read.
+func (r *Reader) Wait() error {
+	_, err := r.in.Peek(1)
+	return err
+}
+
+// line returns the next line without its end. The line is valid until the next read.
+func (r *Reader) line(bytesMax int, tooLong ProtocolError) ([]byte, error) {
+	var long []byte
+	for {
+		part, err := r.in.ReadSlice('\n')
+		switch {
+		case len(long)+len(part) > bytesMax:
+			return nil, tooLong
+		case errors.Is(err, bufio.ErrBufferFull):
+			long = append(long, part...)
+			continue
+		case err != nil:
+			return nil, err
+		case long != nil:
+			part = append(long, part...)
+		}
+		return bytes.TrimSuffix(part[:len(part)-1], []byte{'\r'}), nil
+	}
+}
+
+// bulk reads a string of a known length, and skips the line end after it.
+func (r *Reader) bulk(length int) (string, error) {
+	var text strings.Builder
+	for text.Len() < length {
+		part, err := r.in.Peek(min(length-text.Len(), r.in.Size()))
+		if err != nil {
+			return "", err
+		}
+		text.Grow(len(part)) // doubles the room, where Write would add only a quarter
+		text.Write(part)
+		_, _ = r.in.Discard(len(part)) // these bytes are buffered
+	}
+	_, err := r.in.Discard(len("\r\n"))
+	return text.String(), err
+}

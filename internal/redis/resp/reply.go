@@ -1,0 +1,120 @@
+package resp
+
+import (
+	"fmt"
+	"strconv"
+)
+
+// A Kind is the type of a reply.
+type Kind uint8
+
+// The kinds of replies. The functions that make them say how they look in RESP2.
+const (
+	KindNull Kind = iota
+	KindNullArray
+	KindStatus
+	KindError
+	KindInteger
+	KindBoolean
+	KindDouble
+	KindBigNumber
+	KindBulk
+	KindVerbatim
+	KindArray
+	KindSet
+	KindPush
+	KindMap
+	KindPairs
+)
+
+// A Reply is an answer to a command. The zero value is [Null].
+type Reply struct {
+	Kind     Kind
+	Text     string  // of a status, an error, a big number, a bulk string or a verbatim string with its format
+	Integer  int64   // of an integer, or 0 or 1 for a boolean
+	Double   float64 // of a double
+	Elements []Reply // of an aggregate; in a map and in pairs, keys and values alternate
+}
+
+// Null returns the reply for a missing string.
+func Null() Reply { return Reply{} }
+
+// NullArray returns the reply for a missing array. Only RESP2 tells it from [Null].
+func NullArray() Reply { return Reply{Kind: KindNullArray} }
+
+// OK returns the status OK.
+func OK() Reply { return Status("OK") }
+
+// Status returns a simple string. Line breaks in it are written as spaces.
+func Status(text string) Reply { return Reply{Kind: KindStatus, Text: text} }
+
+// Error returns an error, whose text begins with a code such as ERR. Line breaks in it are written as spaces.
+func Error(text string) Reply { return Reply{Kind: KindError, Text: text} }
+
+// Errorf is like [Error], with a format.
+func Errorf(format string, args ...any) Reply { return Error(fmt.Sprintf(format, args...)) }
+
+// Integer returns an integer.
+func Integer[N int | int64](n N) Reply { return Reply{Kind: KindInteger, Integer: int64(n)} }
+
+// Boolean returns a truth value, which is 0 or 1 in RESP2.
+func Boolean(b bool) Reply {
+	if b {
+		return Reply{Kind: KindBoolean, Integer: 1}
+	}
+	return Reply{Kind: KindBoolean}
+}
+
+// Double returns a floating-point number, which is a bulk string in RESP2.
+func Double(f float64) Reply { return Reply{Kind: KindDouble, Double: f} }
+
+// Bulk returns a string of any bytes.
+func Bulk(text string) Reply { return Reply{Kind: KindBulk, Text: text} }
+
+// Bulks returns an array of bulk strings.
+func Bulks(texts []string) Reply {
+	elements := make([]Reply, len(texts))
+	for i, text := range texts {
+		elements[i] = Bulk(text)
+	}
+	return Array(elements...)
+}
+
+// plainText is the format with which a verbatim string begins. All formats have the same length.
+const plainText = "txt:"
+
+// Verbatim returns a text for people to read, which is a bulk string in RESP2.
+func Verbatim(text string) Reply { return Reply{Kind: KindVerbatim, Text: plainText + text} }
+
+// Array returns a list of replies.
+func Array(elements ...Reply) Reply { return Reply{Kind: KindArray, Elements: elements} }
+
+// Set returns replies without an order, which are an array in RESP2.
+func Set(elements ...Reply) Reply { return Reply{Kind: KindSet, Elements: elements} }
+
+// Push returns a message that answers no command, which is an array in RESP2.
+func Push(elements ...Reply) Reply { return Reply{Kind: KindPush, Elements: elements} }
+
+// Map returns keys and values, which alternate in elements. It is a flat array in RESP2.
+func Map(elements ...Reply) Reply { return Reply{Kind: KindMap, Elements: elements} }
+
+// Pairs returns what is an array of arrays of two in RESP3, and a flat array in RESP2, such as members with scores.
+func Pairs(elements ...Reply) Reply { return Reply{Kind: KindPairs, Elements: elements} }
+
+// IsError reports whether r is an error.
+func (r Reply) IsError() bool { return r.Kind == KindError }
+
+// ReplyOverhead is the memory of a Reply without its text and its elements, in bytes.
+const ReplyOverhead = 64
+
+// Size returns the bytes that r takes in memory. It takes no more on the wire.
+func (r Reply) Size() int {
+	size := ReplyOverhead + len(r.Text)
+	for _, element := range r.Elements {
+		size += element.Size()
+	}
+	return size
+}
+
+// String returns the quoted [Neutral] form of r.
+func (r Reply) String() string { return strconv.Quote(string(r.Append(nil, Neutral))) }

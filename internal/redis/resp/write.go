@@ -1,0 +1,126 @@
+package resp
+
+import (
+	"slices"
+	"strconv"
+)
+
+// A Version is a form in which replies are written.
+type Version uint8
+
+// The forms of replies.
+const (
+	// Neutral keeps all that a Reply says, for replies that are stored or passed on. It is RESP3, with the null array
+	// of RESP2 and a mark of its own for pairs. No client can read it.
+	Neutral Version = 1
+	// Version2 is RESP2, with which a connection begins.
+	Version2 Version = 2
+	// Version3 is RESP3, which a client asks for with HELLO.
+	Version3 Version = 3
+)
+
+// marks has the first byte of each kind on the wire.
+var marks = [...]byte{
+	KindNull: '_', KindStatus: '+', KindError: '-', KindInteger: ':', KindBoolean: '#', KindDouble: ',',
+	KindBigNumber: '(', KindBulk: '$', KindVerbatim: '=', KindArray: '*', KindSet: '~', KindPush: '>', KindMap: '%',
+	KindPairs: '&',
+}
+
+// In returns r as a kind that the version has. It does not convert the elements of r.
+func (r Reply) In(version Version) Reply {
+	switch {
+	case version == Version2:
+		return r.inVersion2()
+	case version == Version3 && r.Kind == KindNullArray:
+		return Null()
+	case version == Version3 && r.Kind == KindPairs:
+		pairs := make([]Reply, 0, len(r.Elements)/2)
+		for pair := range slices.Chunk(r.Elements, 2) {
+			pairs = append(pairs, Array(pair...))
+		}
+		return Array(pairs...)
+	}
+	return r
+}
+
+func (r Reply) inVersion2() Reply {
+	switch r.Kind {
+	case KindBoolean:
+		return Integer(r.Integer)
+	case KindDouble:
+		return Bulk(FormatDouble(r.Double))
+	case KindBigNumber:
+		return Bulk(r.Text)
+	case KindVerbatim:
+		return Bulk(r.Text[len(plainText):])
+	case KindSet, KindPush, KindMap, KindPairs:
+		return Array(r.Elements...)
+	default:
+		return r
+	}
+}
+
+// Append appends r to buf, in the form of a version.
+func (r Reply) Append(buf []byte, version Version) []byte {
+	r = r.In(version)
+	mark := marks[r.Kind]
+	switch r.Kind {
+	case KindNull:
+		if version == Version2 {
+			return appendNumber(buf, '$', -1)
+		}
+		return appendLine(buf, mark, "")
+	case KindNullArray:
+		return appendNumber(buf, '*', -1)
+	case KindStatus, KindError, KindBigNumber:
+		return appendLine(buf, mark, r.Text)
+	case KindInteger:
+		return appendNumber(buf, mark, r.Integer)
+	case KindBoolean:
+		if r.Integer == 0 {
+			return appendLine(buf, mark, "f")
+		}
+		return appendLine(buf, mark, "t")
+	case KindDouble:
+		return appendLine(buf, mark, FormatDouble(r.Double))
+	case KindBulk, KindVerbatim:
+		return appendBulk(buf, mark, r.Text)
+	case KindMap, KindPairs:
+		buf = appendNumber(buf, mark, len(r.Elements)/2)
+	case KindArray, KindSet, KindPush:
+		buf = appendNumber(buf, mark, len(r.Elements))
+	}
+	for _, element := range r.Elements {
+		buf = element.Append(buf, version)
+	}
+	return buf
+}
+
+// AppendCommand appends a request to buf.
+func AppendCommand(buf []byte, args ...string) []byte {
+	buf = appendNumber(buf, '*', len(args))
+	for _, arg := range args {
+		buf = appendBulk(buf, '$', arg)
+	}
+	return buf
+}
+
+func appendNumber[N int | int64](buf []byte, mark byte, n N) []byte {
+	return append(strconv.AppendInt(append(buf, mark), int64(n), 10), "\r\n"...)
+}
+
+func appendBulk(buf []byte, mark byte, text string) []byte {
+	return append(append(appendNumber(buf, mark, len(text)), text...), "\r\n"...)
+}
+
+// appendLine replaces line breaks, so that an error that quotes a client's words can't forge a further reply.
+func appendLine(buf []byte, mark byte, text string) []byte {
+	buf = append(buf, mark)
+	for _, b := range []byte(text) {
+		if b == '\r' || b == '\n' {
+			b = ' '
+		}
+		buf = append(buf, b)
+	}
+	return append(buf, "\r\n"...)
+}

@@ -1,0 +1,6 @@
+// Package value has what a Redis key can hold, and the form in which it is stored.
+//
+// Values never change. A method that changes a collection returns a new one, which shares most of its memory with the
+// old one, and takes logarithmic time. So a caller undoes a command by keeping the old value, and goroutines may share
+// values. The zero value of each type is empty.
+package value
