@@ -2,9 +2,11 @@ package api
 
 import (
 	"context"
+	"slices"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/account"
+	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/request"
 	"github.com/ringd/ringd/replica"
 )
@@ -30,13 +32,16 @@ func (s *Accounts) Revoke(ctx context.Context, r *ringdv1.RevokeRequest) (*ringd
 	return &ringdv1.RevokeResponse{}, s.apply(ctx, account.Change{Revoke: &account.Grants{User: r.User, Role: r.Role, Grants: grants}})
 }
 
+// typesThatNeedNotExist are the types that a grant may name although the cluster has no such bucket type.
+var typesThatNeedNotExist = []string{"", CallsType, account.TopicsType, account.ScriptsType, state.RedisType}
+
 // checkRange returns an error if no bucket can be in the range, which is most likely a typing mistake.
 func (s *Accounts) checkRange(ctx context.Context, r *ringdv1.Range) error {
 	agreed, err := stateOf(s.backend)
 	if err == nil && len(r.Bucket) > 0 {
 		_, err = request.BucketFrom(r.BucketType, r.Bucket, agreed.Settings)
 	}
-	if err == nil && r.BucketType != "" && r.BucketType != CallsType && r.BucketType != account.TopicsType { // these types need not exist
+	if err == nil && !slices.Contains(typesThatNeedNotExist, r.BucketType) {
 		_, err = s.backend.BucketType(ctx, r.BucketType)
 	}
 	return err

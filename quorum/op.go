@@ -77,6 +77,9 @@ func unavailable(needed, got int, maybe bool, last *replica.Error) *replica.Erro
 		e.RetryAfter = last.RetryAfter
 		if last.Kind == replica.KindOverloaded && !maybe {
 			e.Kind = replica.KindOverloaded
+			if replica.ReasonOf(last) == replica.ReasonDiskFull {
+				e.Field = last.Field
+			}
 		}
 	}
 	return e

@@ -42,6 +42,7 @@
 //	Digests          coordinator → other owners, after Changes     DigestsAnswer
 //	AwaitChanges     member with readers → their sources           AwaitChangesAnswer
 //	Call             member → a member that runs the service       CallAnswer
+//	RedisBatch       member → first owner that answers             RedisAnswer
 //
 //	Compare two vnodes (package handoff: Exchange)
 //	BeginExchange    member that compares → its own vnode, peer    StatusAnswer

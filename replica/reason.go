@@ -20,6 +20,7 @@ const (
 	ReasonFailedTLS                     // two members don't accept each other's certificates, or only one has TLS
 	ReasonLeft                          // the member gave its slots to others, and has left the cluster
 	ReasonRemoved                       // the member was removed from the cluster
+	ReasonDiskFull                      // an owner has no more free space than disk_reserve_bytes
 )
 
 // reasonForm is the form of the errors that have a reason.
@@ -40,6 +41,7 @@ var reasonForms = [...]reasonForm{
 	ReasonFailedTLS:       {KindUnavailable, "tls"},
 	ReasonLeft:            {KindPrecondition, "left"},
 	ReasonRemoved:         {KindPrecondition, "removed"},
+	ReasonDiskFull:        {KindOverloaded, "disk_full"},
 }
 
 // Errorf returns an error with this reason, and with the kind that belongs to it.

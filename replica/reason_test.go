@@ -19,6 +19,7 @@ func TestReasonsKeepTheirForm(t *testing.T) {
 		ReasonFailedTLS:       {Kind: KindUnavailable, Field: "tls", Message: "m"},
 		ReasonLeft:            {Kind: KindPrecondition, Field: "left", Message: "m"},
 		ReasonRemoved:         {Kind: KindPrecondition, Field: "removed", Message: "m"},
+		ReasonDiskFull:        {Kind: KindOverloaded, Field: "disk_full", Message: "m"},
 	}
 	for r := range Reason(len(reasonForms)) {
 		want := sent[r]

@@ -22,6 +22,9 @@ const (
 // TopicsType is the Type of a Range of topics, which take the place of buckets. No bucket type can have this name.
 const TopicsType = "$topics"
 
+// ScriptsType is the Type of the Range on which a user needs Write to run Redis' scripts. No bucket type can have this name.
+const ScriptsType = "$scripts"
+
 // Range is a set of buckets. The zero value is everything: all buckets, and the cluster itself.
 type Range struct {
 	// Type is a bucket type. Without Bucket, the range is the type itself and all its buckets.
@@ -55,6 +58,8 @@ func (r Range) String() string {
 		return fmt.Sprintf("the topics that begin with %.200q", r.Bucket)
 	case r.Type == TopicsType:
 		return fmt.Sprintf("topic %.200q", r.Bucket)
+	case r.Type == ScriptsType:
+		return "scripts (" + ScriptsType + ")"
 	case r.Bucket == "":
 		return fmt.Sprintf("bucket type %.100q", r.Type)
 	case r.Prefix:

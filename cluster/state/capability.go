@@ -54,6 +54,9 @@ func CapabilitiesOf(wireVersion uint32) Capabilities {
 	if wireVersion >= rangesSince {
 		all = all.With(CapabilityRanges).With(CapabilityIndexes).With(CapabilityDrop)
 	}
+	if wireVersion >= redisSince {
+		all = all.With(CapabilityRedis)
+	}
 	return all
 }
 

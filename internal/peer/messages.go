@@ -14,6 +14,7 @@ const (
 	findNewSince     = 7
 	dropSince        = 7
 	rangesSince      = 7
+	redisSince       = 7
 	awaitSince       = 7 // feeds that wait, confirm by digests, or follow a collection
 )
 
@@ -51,6 +52,10 @@ var descriptors = []descriptor{
 	{codec: generated(sizeOfAwaitChangesAnswer, packAwaitChangesAnswer, unpackAwaitChangesAnswer), check: on(checkAwaitChangesAnswer)},
 	{codec: generated(sizeOfCall, packCall, unpackCall), answers: oneOf(replica.CallAnswer{}), since: version(callsSince)},
 	{codec: generated(sizeOfCallAnswer, packCallAnswer, unpackCallAnswer)},
+
+	// Redis' commands.
+	{codec: generated(sizeOfRedisBatch, packRedisBatch, unpackRedisBatch), answers: oneOf(replica.RedisAnswer{}), since: version(redisSince)},
+	{codec: generated(sizeOfRedisAnswer, packRedisAnswer, unpackRedisAnswer)},
 
 	// Comparisons.
 	{codec: generated(noBytes, packStatus, unpackBeginExchange), answers: oneOf(replica.StatusAnswer{}), bulk: true},

@@ -1,0 +1,23 @@
+package state
+
+import "github.com/ringd/ringd/replica"
+
+// CapabilityRedis says that a member carries out Redis' commands for the keys that it owns.
+const CapabilityRedis Capability = "redis"
+
+// redisSince is the version of the protocol between members that introduced CapabilityRedis.
+const redisSince = 7
+
+// RedisType is the strict bucket type that has the data of Redis' clients. It is created for their first command.
+const RedisType = "redis"
+
+// CheckRedis returns an error if the cluster can't keep the data of Redis' clients. RedisType need not exist yet.
+func (s *State) CheckRedis() error {
+	if old := s.membersWhere(CapabilityRedis, false); old != "" {
+		return replica.Errorf(replica.KindPrecondition, "some members run a release that lacks Redis' commands: first upgrade %s", old)
+	}
+	if t, exists := s.BucketTypes[RedisType]; exists && (!t.Linearizable || t.Separator != "") {
+		return replica.Errorf(replica.KindPrecondition, "Redis' commands need the name %q for a strict bucket type without a separator, and the cluster has another type of that name: move its keys, and delete it", RedisType)
+	}
+	return nil
+}

@@ -1,0 +1,15 @@
+package replica
+
+// RedisBatch asks an owner of a strict key to carry out Redis' commands on that key. Package internal/redis/group encodes the
+// batch and its answer.
+type RedisBatch struct{ Body []byte }
+
+// RedisAnswer has the results of a RedisBatch.
+type RedisAnswer struct{ Body []byte }
+
+// RemainderType is the content type of a strict key's value from which a write has only removed something. A nearly full
+// disk takes such a value for as long as it takes deletions.
+const RemainderType = "ringd/remainder"
+
+func (RedisBatch) message()  {}
+func (RedisAnswer) message() {}
