@@ -263,7 +263,7 @@ var table = []row{
 	{
 		folder: "internal/redis/command", pure: true, std: pureBans,
 		why:    "a command is a function of keys, arguments, a time and a seed, so that it can be executed again",
-		within: []string{"internal/redis/resp", "internal/redis/value"},
+		within: []string{"internal/redis/resp", "internal/redis/value", "internal/base/glob"},
 	},
 	{
 		folder: "internal/redis/script/...", std: driverBans,

@@ -1,0 +1,138 @@
+package command
+
+import (
+	"iter"
+	"math"
+	"slices"
+
+	"github.com/ringd/ringd/internal/redis/value"
+)
+
+// An operation makes one set out of several. The commands of sets and of sorted sets share it.
+type operation uint8
+
+const (
+	union operation = iota
+	intersection
+	difference
+)
+
+// combinedMembersMax bounds the time of an operation, by the number of members that it looks at.
+const combinedMembersMax = 1 << 22
+
+// scored is a sorted set, or a set that stands in for one.
+type scored interface {
+	Len() int
+	All() iter.Seq[value.Member]
+	Score(name string) (score float64, found bool)
+}
+
+// unscored is a set whose members all have the score 1.
+type unscored struct{ value.Set }
+
+func (s unscored) Score(name string) (float64, bool) { return 1, s.Has(name) }
+
+func (s unscored) All() iter.Seq[value.Member] {
+	return func(yield func(value.Member) bool) {
+		s.Set.All()(func(name string) bool { return yield(value.Member{Name: name, Score: 1}) })
+	}
+}
+
+// An operand is an input of an operation, with the factor for its scores.
+type operand struct {
+	scored
+	weight float64
+}
+
+// An aggregate merges a further score of a member, which may be NaN, into its total.
+type aggregate func(total, score float64) float64
+
+func addScores(total, score float64) float64 { return storable(total + score) }
+
+func lowestScore(total, score float64) float64 {
+	if score < total {
+		return storable(score)
+	}
+	return total
+}
+
+func highestScore(total, score float64) float64 { return storable(-lowestScore(-total, -score)) }
+
+// storable returns 0 for NaN and for -0, and any other score as it is.
+func storable(score float64) float64 {
+	if math.IsNaN(score) || score == 0 {
+		return 0
+	}
+	return score
+}
+
+// combine returns the members of the result of an operation, in no order.
+func (c *call) combine(op operation, operands []operand, merge aggregate) []value.Member {
+	if c.failed() {
+		return nil
+	}
+	if op != difference {
+		// Redis begins with the smallest operand too, so sums are rounded alike.
+		slices.SortStableFunc(operands, func(a, b operand) int { return a.Len() - b.Len() })
+	}
+	work := 0
+	for _, o := range operands {
+		if op != union {
+			o = operands[0] // each of its members is looked up in every operand
+		}
+		if work += o.Len(); work > combinedMembersMax {
+			c.fail(Refusal("ERR the sets are too large to combine: name fewer keys at a time"))
+			return nil
+		}
+	}
+	switch op {
+	case union:
+		return unite(operands, merge)
+	case intersection:
+		return intersect(operands, merge)
+	default:
+		return subtract(operands)
+	}
+}
+
+func unite(operands []operand, merge aggregate) (members []value.Member) {
+	positions := map[string]int{}
+	for _, o := range operands {
+		for member := range o.All() {
+			member.Score = storable(member.Score * o.weight)
+			if i, found := positions[member.Name]; found {
+				members[i].Score = merge(members[i].Score, member.Score)
+			} else {
+				positions[member.Name] = len(members)
+				members = append(members, member)
+			}
+		}
+	}
+	return members
+}
+
+func intersect(operands []operand, merge aggregate) []value.Member {
+	members := unite(operands[:1], merge)
+	for _, o := range operands[1:] {
+		kept := members[:0]
+		for _, member := range members {
+			if score, found := o.Score(member.Name); found {
+				member.Score = merge(member.Score, score*o.weight)
+				kept = append(kept, member)
+			}
+		}
+		members = kept
+	}
+	return members
+}
+
+func subtract(operands []operand) []value.Member {
+	members := slices.Collect(operands[0].All())
+	for _, o := range operands[1:] {
+		members = slices.DeleteFunc(members, func(member value.Member) bool {
+			_, found := o.Score(member.Name)
+			return found
+		})
+	}
+	return members
+}

@@ -1,0 +1,129 @@
+package command
+
+import (
+	"cmp"
+
+	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/redis/value"
+)
+
+// A call is one command while it is executed.
+//
+// A call keeps its first error. A method that fails returns a harmless value, such as 0 or an empty list, and the
+// command's function just goes on: its reply and its changes are dropped at the end. So the functions need no checks
+// between their steps. They take the steps in the same order as Redis, which decides the error that a client sees.
+type call struct {
+	*Execution
+	row   *Row
+	args  []string // args[0] is the name; there are as many as the row's arity demands
+	draft Draft
+	err   error
+}
+
+// A function executes a command.
+type function func(c *call) resp.Reply
+
+func (c *call) run() (resp.Reply, error) {
+	if c.checkRights(c.DB); c.failed() {
+		return resp.Reply{}, c.err
+	}
+	reply := c.row.function(c)
+	// A script has committed by now, so it must not be refused. It has a smaller limit of its own.
+	c.require(c.row.Is(Scripted) || c.repliesBytes+reply.Size() <= repliesBytesMax, errReplySize)
+	if c.failed() {
+		return resp.Reply{}, c.err
+	}
+	return reply, c.draft.Commit()
+}
+
+// fail notes an error, unless it is nil or the call has failed before. It returns a reply for the function to end with.
+func (c *call) fail(err error) resp.Reply {
+	if c.err == nil {
+		c.err = err
+	}
+	return resp.Reply{}
+}
+
+func (c *call) failed() bool { return c.err != nil }
+
+// require fails the call unless a condition holds.
+func (c *call) require(condition bool, otherwise Refusal) {
+	if !condition {
+		c.fail(otherwise)
+	}
+}
+
+func (c *call) requireArity(condition bool) {
+	if !condition {
+		c.fail(errArity(c.row.Name))
+	}
+}
+
+func (c *call) checkRights(db int) {
+	switch need := c.row.Rights; {
+	case need == 0 || c.Allowed == nil:
+	case need == PublishRight:
+		c.require(c.Allowed(db, need, c.args[1]), "NOPERM No permissions to access a channel")
+	case !c.Allowed(db, need, ""):
+		c.fail(refusalf("NOPERM User %s has no permissions to run the '%s' command", cmp.Or(c.User, "default"), c.row.Name))
+	}
+}
+
+// key returns argument i as a key of the current database.
+func (c *call) key(i int) Key { return Key{c.DB, c.args[i]} }
+
+// entry returns what a key holds. To a call that has failed, all keys are missing.
+func (c *call) entry(key Key) Entry {
+	if c.failed() {
+		return Entry{}
+	}
+	entry, err := c.draft.Get(key)
+	if err != nil {
+		c.fail(err)
+		return Entry{}
+	}
+	return entry
+}
+
+// exists reports whether the key in argument i exists.
+func (c *call) exists(i int) bool { return c.entry(c.key(i)).exists() }
+
+// load returns the value of the key in argument i, which is empty if the key is missing.
+func load[V value.Value](c *call, i int) (v V, found bool) {
+	entry := c.entry(c.key(i))
+	v, found = entry.Value.(V)
+	c.require(found || !entry.exists(), errWrongType)
+	return v, found
+}
+
+// put gives a key an entry. An empty collection or an expiry in the past deletes the key.
+func (c *call) put(key Key, entry Entry) {
+	if entry.Expired(c.Now) || entry.exists() && entry.Value.Len() == 0 && entry.Value.Type() != value.TypeString {
+		entry = Entry{}
+	}
+	if c.entry(key).exists() || entry.exists() {
+		c.draft.add(Change{key, entry})
+	}
+}
+
+// update changes the value of the key in argument i, and keeps its expiry.
+func (c *call) update(i int, v value.Value) { c.put(c.key(i), Entry{v, c.entry(c.key(i)).ExpiresAt}) }
+
+// resize is like update, but does nothing if the collection has kept its length. It replies with the number of
+// elements that were added or removed.
+func (c *call) resize(i int, before, after value.Value) resp.Reply {
+	growth := after.Len() - before.Len()
+	if growth != 0 {
+		c.update(i, after)
+	}
+	return resp.Integer(max(growth, -growth))
+}
+
+// overwrite gives the key in argument i a value without an expiry. It replies with the value's length.
+func (c *call) overwrite(i int, v value.Value) resp.Reply {
+	c.put(c.key(i), Entry{Value: v})
+	return resp.Integer(v.Len())
+}
+
+// remove deletes the key in argument i.
+func (c *call) remove(i int) { c.put(c.key(i), Entry{}) }

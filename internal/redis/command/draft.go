@@ -1,0 +1,66 @@
+package command
+
+// A Draft is a [Keyspace] that keeps its changes to itself until they are committed.
+type Draft struct {
+	// Base has the keys that the draft has not changed.
+	Base Keyspace
+
+	changes   []Change
+	positions map[Key]int // in changes, but for the first: most commands change one key, and so need no map
+	bytes     int
+}
+
+// Get implements [Keyspace].
+func (d *Draft) Get(key Key) (Entry, error) {
+	if i, found := d.find(key); found {
+		return d.changes[i].Entry, nil
+	}
+	return d.Base.Get(key)
+}
+
+// Apply implements [Keyspace].
+func (d *Draft) Apply(changes []Change) error {
+	for _, change := range changes {
+		d.add(change)
+	}
+	return nil
+}
+
+// Size returns the bytes of the changed keys and their values.
+func (d *Draft) Size() int { return d.bytes }
+
+// Commit applies all changes to the base, in one call.
+func (d *Draft) Commit() error {
+	if len(d.changes) == 0 {
+		return nil
+	}
+	return d.Base.Apply(d.changes)
+}
+
+func (d *Draft) find(key Key) (position int, found bool) {
+	position = d.positions[key]
+	return position, len(d.changes) > 0 && d.changes[position].Key == key
+}
+
+func (d *Draft) add(change Change) {
+	d.bytes += change.size()
+	if i, found := d.find(change.Key); found {
+		d.bytes -= d.changes[i].size()
+		d.changes[i] = change
+		return
+	}
+	if len(d.changes) > 0 {
+		if d.positions == nil {
+			d.positions = map[Key]int{}
+		}
+		d.positions[change.Key] = len(d.changes)
+	}
+	d.changes = append(d.changes, change)
+}
+
+func (c Change) size() int {
+	if !c.exists() {
+		return len(c.Name)
+	}
+	return len(c.Name) + c.Value.Size()
+}

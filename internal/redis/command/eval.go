@@ -1,0 +1,43 @@
+package command
+
+import "github.com/ringd/ringd/internal/redis/resp"
+
+// A Script is what EVAL or EVAL_RO asks to run.
+type Script struct {
+	Source     string
+	Keys, Args []string
+	ReadOnly   bool
+}
+
+func (c *call) script() Script {
+	count, rest := c.integer(2), c.args[3:]
+	c.require(count <= int64(len(rest)), errTooFewKeys)
+	c.require(count >= 0, "ERR Number of keys can't be negative")
+	if c.failed() {
+		return Script{}
+	}
+	return Script{Source: c.args[1], Keys: rest[:count], Args: rest[count:], ReadOnly: !c.row.Is(Write)}
+}
+
+func eval(c *call) resp.Reply {
+	script := c.script()
+	c.require(c.Eval != nil, "ERR scripts are not available here")
+	c.require(c.repliesBytes < repliesBytesMax, errReplySize)
+	if c.failed() {
+		return resp.Reply{}
+	}
+	reply, err := c.Eval(c.Execution, script)
+	c.fail(err)
+	return reply
+}
+
+// digestLength is the length of a SHA-1 in hexadecimal digits.
+const digestLength = 40
+
+// evalUnknown is EVALSHA of a script that is not stored. For a stored one, the caller runs EVAL with its source.
+func evalUnknown(c *call) resp.Reply {
+	if len(c.args[1]) == digestLength {
+		c.script()
+	}
+	return c.fail(ErrNoScript)
+}

@@ -1,0 +1,82 @@
+package command
+
+import (
+	"errors"
+	"math/rand/v2"
+	"time"
+
+	"github.com/ringd/ringd/internal/redis/resp"
+)
+
+const (
+	// repliesBytesMax bounds the memory of the replies of an execution. A short request can name a large value many
+	// times.
+	repliesBytesMax = 128 << 20
+	// defaultBytesMax is the default of Execution.BytesMax.
+	defaultBytesMax = 64 << 20
+)
+
+// An Execution runs one command, or the commands of one MULTI, at one moment.
+type Execution struct {
+	// Keyspace holds the keys.
+	Keyspace Keyspace
+	// DB is the current database. SELECT changes it.
+	DB int
+	// Now is the time of all commands.
+	Now time.Time
+	// Seed decides all random choices.
+	Seed uint64
+	// Allowed reports whether the caller has rights to a database, or with PublishRight to a channel. Nil allows all.
+	Allowed func(db int, need Rights, channel string) bool
+	// User is the caller's name, for errors.
+	User string
+	// Eval runs a script. Its errors mean what those of a Keyspace do. Nil refuses scripts.
+	Eval func(x *Execution, script Script) (resp.Reply, error)
+	// BytesMax is the length to which SETRANGE and APPEND may extend a string. Zero means 64 MiB.
+	BytesMax int
+
+	// Messages are what the commands have published. The caller sends them once the changes are stored.
+	Messages []Message
+
+	random       *rand.Rand
+	repliesBytes int
+}
+
+// A Message is what PUBLISH or SPUBLISH sends.
+type Message struct {
+	Channel, Payload string
+	Sharded          bool
+}
+
+// Run executes a command. A command that is refused has an error as its reply. Run itself returns an error only if the
+// keyspace aborts the execution; the caller then discards the changes and messages of all its commands.
+func (x *Execution) Run(args []string) (resp.Reply, error) {
+	row, refusal := Find(args)
+	if row == nil {
+		return refusal, nil
+	}
+	reply, err := x.RunRow(row, args)
+	x.repliesBytes += reply.Size()
+	return reply, err
+}
+
+// RunRow is like Run, for a row that [Find] has returned, and a reply that the caller won't keep. Scripts use it.
+func (x *Execution) RunRow(row *Row, args []string) (resp.Reply, error) {
+	if !row.Executable() {
+		return resp.Errorf("ERR ringd does not support '%s' inside a transaction or a script", row.Name), nil
+	}
+	c := call{Execution: x, row: row, args: args, draft: Draft{Base: x.Keyspace}}
+	reply, err := c.run()
+	if refusal, ok := errors.AsType[Refusal](err); ok {
+		return refusal.Reply(), nil
+	}
+	return reply, err
+}
+
+// Random returns the source of the execution's random choices.
+func (x *Execution) Random() *rand.Rand {
+	if x.random == nil {
+		x.random = rand.New(rand.NewPCG(x.Seed, 0))
+	}
+	return x.random
+}

@@ -1,0 +1,128 @@
+package command
+
+import (
+	"cmp"
+	"math"
+	"time"
+
+	"github.com/ringd/ringd/internal/redis/resp"
+)
+
+// A timeForm is a way in which a command takes or tells an expiry.
+type timeForm struct {
+	unit     int64 // in milliseconds
+	absolute bool  // counted from 1970, and not from now
+}
+
+var (
+	inSeconds      = timeForm{1000, false}
+	inMilliseconds = timeForm{1, false}
+	atSecond       = timeForm{1000, true}
+	atMillisecond  = timeForm{1, true}
+
+	// timeForms has the forms by the options of SET and GETEX.
+	timeForms = map[string]timeForm{"ex": inSeconds, "px": inMilliseconds, "exat": atSecond, "pxat": atMillisecond}
+)
+
+// origin returns the millisecond from which the form counts.
+func (f timeForm) origin(now time.Time) int64 {
+	if f.absolute {
+		return 0
+	}
+	return now.UnixMilli()
+}
+
+// expiry returns argument i, which must not be below lowest, as a millisecond of Unix time.
+func (c *call) expiry(i int, form timeForm, lowest int64) int64 {
+	n, origin := c.integer(i), form.origin(c.Now)
+	if n < lowest || n > (math.MaxInt64-origin)/form.unit {
+		c.fail(refusalf("ERR invalid expire time in '%s' command", c.row.Name))
+	}
+	return origin + n*form.unit
+}
+
+func (c *call) positiveExpiry(i int, form timeForm) int64 { return c.expiry(i, form, 1) }
+
+// expireAt gives the command's key, which exists, an expiry.
+func (c *call) expireAt(at int64) {
+	if at <= c.Now.UnixMilli() {
+		c.remove(1)
+		return
+	}
+	c.put(c.key(1), Entry{c.entry(c.key(1)).Value, at})
+}
+
+// conditions are the options that EXPIRE and ZADD share: only if new, only if present, only upwards, only downwards.
+type conditions struct{ nx, xx, gt, lt bool }
+
+// add notes an option, and reports whether the word is one.
+func (o *conditions) add(word string) bool {
+	switch word {
+	case "nx":
+		o.nx = true
+	case "xx":
+		o.xx = true
+	case "gt":
+		o.gt = true
+	case "lt":
+		o.lt = true
+	default:
+		return false
+	}
+	return true
+}
+
+// admit reports whether the conditions allow to set something that is present, or is not.
+func (o *conditions) admit(present bool) bool { return present && !o.nx || !present && !o.xx }
+
+// admitChange reports whether the conditions allow a change in a direction, as cmp.Compare returns it.
+func (o *conditions) admitChange(direction int) bool {
+	return (!o.gt || direction > 0) && (!o.lt || direction < 0)
+}
+
+func expire(form timeForm) function {
+	return func(c *call) resp.Reply {
+		var only conditions
+		for i := 3; c.has(i); i++ {
+			if !only.add(c.word(i)) {
+				return c.fail(refusalf("ERR Unsupported option %s", excerpt(c.args[i], quotedBytesMax)))
+			}
+		}
+		c.require(!only.nx || only == conditions{nx: true}, "ERR NX and XX, GT or LT options at the same time are not compatible")
+		c.require(!only.gt || !only.lt, "ERR GT and LT options at the same time are not compatible")
+		at := c.expiry(2, form, math.MinInt64/form.unit)
+
+		old := c.entry(c.key(1))
+		direction := -1 // any time is earlier than never
+		if old.ExpiresAt != 0 {
+			direction = cmp.Compare(at, old.ExpiresAt)
+		}
+		if !old.exists() || !only.admit(old.ExpiresAt != 0) || !only.admitChange(direction) {
+			return resp.Integer(0)
+		}
+		c.expireAt(at)
+		return resp.Integer(1)
+	}
+}
+
+func tellExpiry(form timeForm) function {
+	return func(c *call) resp.Reply {
+		entry := c.entry(c.key(1))
+		switch {
+		case !entry.exists():
+			return resp.Integer(-2)
+		case entry.ExpiresAt == 0:
+			return resp.Integer(-1)
+		}
+		left, unit := uint64(max(0, entry.ExpiresAt-form.origin(c.Now))), uint64(form.unit)
+		return resp.Integer(int64((left + unit/2) / unit))
+	}
+}
+
+func persist(c *call) resp.Reply {
+	entry := c.entry(c.key(1))
+	if entry.ExpiresAt != 0 {
+		c.overwrite(1, entry.Value)
+	}
+	return oneIf(entry.ExpiresAt != 0)
+}

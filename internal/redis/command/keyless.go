@@ -1,0 +1,39 @@
+package command
+
+import (
+	"strconv"
+
+	"github.com/ringd/ringd/internal/redis/resp"
+)
+
+// The commands in this file need no keys. They have functions because MULTI and scripts may contain them.
+
+func ping(c *call) resp.Reply {
+	c.requireArity(!c.has(2))
+	if c.has(1) {
+		return echo(c)
+	}
+	return resp.Status("PONG")
+}
+
+func echo(c *call) resp.Reply { return resp.Bulk(c.args[1]) }
+
+func tellTime(c *call) resp.Reply {
+	return resp.Bulks([]string{strconv.FormatInt(c.Now.Unix(), 10), strconv.Itoa(c.Now.Nanosecond() / 1000)})
+}
+
+func selectDatabase(c *call) resp.Reply {
+	if db := c.database(1); !c.failed() {
+		c.DB = db
+	}
+	return resp.OK()
+}
+
+// unwatch has nothing to do inside MULTI: EXEC has checked the watched keys before, and forgets them afterwards.
+func unwatch(*call) resp.Reply { return resp.OK() }
+
+// publish replies that nobody got the message, because it is sent only after the commit.
+func publish(c *call) resp.Reply {
+	c.Messages = append(c.Messages, Message{Channel: c.args[1], Payload: c.args[2], Sharded: c.row.Name == "spublish"})
+	return resp.Integer(0)
+}

@@ -1,0 +1,66 @@
+package command
+
+import (
+	"time"
+
+	"github.com/ringd/ringd/internal/redis/value"
+)
+
+// Databases is the number of databases. They count from 0.
+const Databases = 16
+
+// A Key is a name in a database.
+type Key struct {
+	DB   int
+	Name string
+}
+
+// An Entry is what a key holds. The zero value stands for a missing key.
+type Entry struct {
+	Value     value.Value // never an empty collection
+	ExpiresAt int64       // the last millisecond of Unix time in which the key exists, or 0 for no expiry
+}
+
+// Expired reports whether the entry's time is over.
+func (e Entry) Expired(now time.Time) bool { return e.ExpiresAt != 0 && e.ExpiresAt < now.UnixMilli() }
+
+func (e Entry) exists() bool { return e.Value != nil }
+
+// A Change gives a key a new entry. The zero entry deletes the key.
+type Change struct {
+	Key
+	Entry
+}
+
+// A Keyspace holds the keys on which commands are executed.
+//
+// If a method returns a [Refusal], that is the command's reply. Any other error, such as one that says that a key is
+// not loaded, aborts the execution.
+type Keyspace interface {
+	// Get returns the entry of a key, or the zero entry if the key is missing or has expired.
+	Get(key Key) (Entry, error)
+	// Apply makes all changes of one command, or none. The keys are distinct, and each was passed to Get before. A key
+	// is among them exactly if a client that watches it has to notice, even if its entry is the same as before.
+	Apply(changes []Change) error
+}
+
+// Memory is a [Keyspace] in a map, in which nothing expires.
+type Memory map[Key]Entry
+
+// NewMemory returns an empty Memory.
+func NewMemory() Memory { return Memory{} }
+
+// Get implements [Keyspace].
+func (m Memory) Get(key Key) (Entry, error) { return m[key], nil }
+
+// Apply implements [Keyspace].
+func (m Memory) Apply(changes []Change) error {
+	for _, change := range changes {
+		if change.exists() {
+			m[change.Key] = change.Entry
+		} else {
+			delete(m, change.Key)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,132 @@
+package command
+
+import (
+	"slices"
+
+	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/redis/value"
+)
+
+// list returns the list at the key in argument i.
+func (c *call) list(i int) value.List {
+	list, _ := load[value.List](c, i)
+	return list
+}
+
+// pushElements adds elements to the list at the key in argument i, and replies with its length.
+func (c *call) pushElements(i int, to end, elements []string) resp.Reply {
+	list := c.list(i)
+	for _, element := range elements {
+		list = list.Insert(to.position(0, list.Len()+1), element)
+	}
+	c.update(i, list)
+	return resp.Integer(list.Len())
+}
+
+// popElements removes up to count elements from the list at the key in argument i.
+func (c *call) popElements(i int, from end, count int64) []string {
+	old := c.list(i)
+	rest, popped := old, make([]string, atMost(count, old.Len()))
+	for n := range popped {
+		at := from.position(0, rest.Len())
+		popped[n], rest = rest.At(at), rest.Remove(at)
+	}
+	c.resize(i, old, rest)
+	return popped
+}
+
+func push(to end) function {
+	return func(c *call) resp.Reply { return c.pushElements(1, to, c.args[2:]) }
+}
+
+func pushIfExists(to end) function {
+	return func(c *call) resp.Reply {
+		if !c.exists(1) {
+			return resp.Integer(0)
+		}
+		return c.pushElements(1, to, c.args[2:])
+	}
+}
+
+func pop(from end) function {
+	return func(c *call) resp.Reply {
+		c.requireArity(!c.has(3))
+		count := c.popCount()
+		if !c.exists(1) {
+			return c.oneUnlessCounted(resp.NullArray())
+		}
+		return c.oneUnlessCounted(resp.Bulks(c.popElements(1, from, count)))
+	}
+}
+
+func lmpop(c *call) resp.Reply {
+	keys, from, count := c.multiPop("left", "right")
+	for i := 2; i < 2+keys; i++ {
+		if c.exists(i) {
+			return resp.Array(resp.Bulk(c.args[i]), resp.Bulks(c.popElements(i, from, count)))
+		}
+	}
+	return resp.NullArray()
+}
+
+func lmove(c *call) resp.Reply {
+	return c.moveElement(c.end(3, "left", "right"), c.end(4, "left", "right"))
+}
+func rpopLpush(c *call) resp.Reply { return c.moveElement(back, front) }
+
+func (c *call) moveElement(from, to end) resp.Reply {
+	source := c.list(1)
+	if source.Len() == 0 {
+		return resp.Null()
+	}
+	element := source.At(from.position(0, source.Len()))
+	// The push comes first, so that a list that is rotated is never empty, and keeps its expiry.
+	c.pushElements(2, to, []string{element})
+	c.popElements(1, from, 1)
+	return resp.Bulk(element)
+}
+
+// index returns the position in list that argument 2 names, and whether the list has it.
+func (c *call) index(list value.List) (position int, found bool) {
+	n := c.integer(2)
+	from, to := span(n, n, list.Len())
+	return from, from < to
+}
+
+func lindex(c *call) resp.Reply {
+	if list := c.list(1); list.Len() > 0 {
+		if i, found := c.index(list); found {
+			return resp.Bulk(list.At(i))
+		}
+	}
+	return resp.Null()
+}
+
+func lset(c *call) resp.Reply {
+	list := c.list(1)
+	c.require(list.Len() > 0, errNoKey)
+	i, found := c.index(list)
+	if !found {
+		return c.fail(Refusal("ERR index out of range"))
+	}
+	c.update(1, list.Remove(i).Insert(i, c.args[3]))
+	return resp.OK()
+}
+
+func lrange(c *call) resp.Reply {
+	first, last, list := c.integer(2), c.integer(3), c.list(1)
+	return resp.Bulks(slices.Collect(list.Between(span(first, last, list.Len()))))
+}
+
+func ltrim(c *call) resp.Reply {
+	first, last, list := c.integer(2), c.integer(3), c.list(1)
+	from, to := span(first, last, list.Len())
+	for list.Len() > to {
+		list = list.Remove(to)
+	}
+	for range from {
+		list = list.Remove(0)
+	}
+	c.update(1, list)
+	return resp.OK()
+}

@@ -1,0 +1,84 @@
+package command
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/redis/value"
+)
+
+// occurrences returns the positions of an element among the first depth elements from one end of a list. It stops
+// after count of them. A count or a depth of 0 is no limit.
+func occurrences(list value.List, element string, from end, count, depth int64) (positions []int) {
+	for n := range atMost(cmp.Or(depth, math.MaxInt64), list.Len()) {
+		if at := from.position(n, list.Len()); list.At(at) == element {
+			if positions = append(positions, at); int64(len(positions)) == count {
+				break
+			}
+		}
+	}
+	return positions
+}
+
+// directed splits a number that counts from the back if it is negative.
+func directed(n int64) (from end, distance int64) { return n < 0, max(n, -n) }
+
+func linsert(c *call) resp.Reply {
+	side, list := c.end(2, "before", "after"), c.list(1)
+	if list.Len() == 0 {
+		return resp.Integer(0)
+	}
+	pivots := occurrences(list, c.args[3], front, 1, 0)
+	if len(pivots) == 0 {
+		return resp.Integer(-1)
+	}
+	at := pivots[0]
+	if side == back {
+		at++
+	}
+	c.update(1, list.Insert(at, c.args[4]))
+	return resp.Integer(list.Len() + 1)
+}
+
+func lrem(c *call) resp.Reply {
+	from, count := directed(c.integer(2))
+	old := c.list(1)
+	rest, positions := old, occurrences(old, c.args[3], from, count, 0)
+	slices.Sort(positions)
+	for _, at := range slices.Backward(positions) {
+		rest = rest.Remove(at)
+	}
+	return c.resize(1, old, rest)
+}
+
+const errZeroRank Refusal = "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... " +
+	"or use negative to start from the end of the list"
+
+func lpos(c *call) resp.Reply {
+	var rank, count, depth int64 = 1, 1, 0
+	from, counted := front, false
+	for i := 3; c.has(i); i += 2 {
+		switch word := c.word(i); {
+		case word == "rank" && c.has(i+1):
+			from, rank = directed(c.negatable(i + 1))
+			c.require(rank != 0, errZeroRank)
+		case word == "count" && c.has(i+1):
+			count, counted = c.atLeast(i+1, 0, "ERR COUNT can't be negative"), true
+		case word == "maxlen" && c.has(i+1):
+			depth = c.atLeast(i+1, 0, "ERR MAXLEN can't be negative")
+		default:
+			c.fail(ErrSyntax)
+		}
+	}
+	positions := occurrences(c.list(1), c.args[2], from, 0, depth)
+	positions = positions[atMost(max(0, rank-1), len(positions)):]
+	switch {
+	case counted:
+		return arrayOf(positions[:atMost(cmp.Or(count, math.MaxInt64), len(positions))], resp.Integer[int])
+	case len(positions) == 0:
+		return resp.Null()
+	}
+	return resp.Integer(positions[0])
+}

@@ -1,0 +1,100 @@
+package command
+
+import (
+	"errors"
+	"math"
+	"math/big"
+	"strconv"
+	"strings"
+
+	"github.com/ringd/ringd/internal/redis/resp"
+)
+
+// goSyntax rewrites a number as C's strtod reads it, so that Go reads it alike.
+func goSyntax(text string) string {
+	switch {
+	case strings.Contains(text, "_"):
+		return ""
+	case strings.ContainsAny(text, "xX") && !strings.ContainsAny(text, "pP"):
+		return text + "p0"
+	}
+	return text
+}
+
+// parseRounded reads any number but NaN. One that is out of range becomes infinite or 0, and inRange is false.
+func parseRounded(text string) (f float64, inRange, ok bool) {
+	f, err := strconv.ParseFloat(goSyntax(text), 64)
+	if errors.Is(err, strconv.ErrSyntax) || math.IsNaN(f) {
+		return 0, false, false
+	}
+	if exponent := strings.IndexAny(text, "eEpP"); exponent >= 0 {
+		text = text[:exponent]
+	}
+	underflow := f == 0 && strings.ContainsAny(text, "123456789")
+	return f, err == nil && !underflow, true
+}
+
+func parseDouble(text string) (float64, bool) {
+	f, inRange, _ := parseRounded(text)
+	return f, inRange
+}
+
+// Redis computes INCRBYFLOAT and HINCRBYFLOAT with the long double of x86, and prints fewer digits than that has. This
+// is why 0.1 and 0.2 add up to 0.3 there.
+const (
+	longPrecision   = 64 // bits
+	longExponentMax = 16384
+	longExponentMin = -16444
+	longDecimals    = 17
+	longBytesMax    = 5<<10 - 1
+)
+
+// longDouble reads a number with extended precision.
+func (c *call) longDouble(text string, otherwise Refusal) *big.Float {
+	f, inRange, ok := parseRounded(text)
+	switch {
+	case !ok || len(text) > longBytesMax:
+	case inRange && (f == 0 || math.IsInf(f, 0)):
+		return big.NewFloat(f)
+	default:
+		long, _, err := big.ParseFloat(goSyntax(text), 0, longPrecision, big.ToNearestEven)
+		if err == nil && long.Sign() != 0 && !overflows(long) && long.MantExp(nil) >= longExponentMin {
+			return long
+		}
+	}
+	c.fail(otherwise)
+	return new(big.Float)
+}
+
+func overflows(f *big.Float) bool { return f.IsInf() || f.MantExp(nil) > longExponentMax }
+
+// addLongDoubles returns the text of a sum.
+func (c *call) addLongDoubles(a, b *big.Float) string {
+	sum := new(big.Float).SetPrec(longPrecision)
+	if a.IsInf() || b.IsInf() || overflows(sum.Add(a, b)) {
+		c.fail(Refusal("ERR increment would produce NaN or Infinity"))
+		return ""
+	}
+	text := strings.TrimSuffix(strings.TrimRight(sum.Text('f', longDecimals), "0"), ".")
+	if text == "-0" {
+		return "0"
+	}
+	return text
+}
+
+// addIntegers returns the sum of a stored counter and an increment.
+func (c *call) addIntegers(counter string, increment int64, notInteger Refusal) int64 {
+	n, ok := resp.ParseInteger(counter)
+	c.require(ok, notInteger)
+	sum := n + increment
+	c.require((sum > n) == (increment > 0), "ERR increment or decrement would overflow")
+	return sum
+}
+
+// orZero returns the text of a counter, which starts at 0.
+func orZero[S ~string](counter S, found bool) string {
+	if !found {
+		return "0"
+	}
+	return string(counter)
+}

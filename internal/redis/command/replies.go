@@ -1,0 +1,36 @@
+package command
+
+import "github.com/ringd/ringd/internal/redis/resp"
+
+// oneIf returns 1 or 0. Commands use these integers for truth, also in RESP3.
+func oneIf(condition bool) resp.Reply {
+	if condition {
+		return resp.Integer(1)
+	}
+	return resp.Integer(0)
+}
+
+func bulkOrNull[S ~string](text S, found bool) resp.Reply {
+	if !found {
+		return resp.Null()
+	}
+	return resp.Bulk(string(text))
+}
+
+func doubleOrNull(f float64, found bool) resp.Reply {
+	if !found {
+		return resp.Null()
+	}
+	return resp.Double(f)
+}
+
+// arrayOf returns an array with a reply for each item.
+func arrayOf[T any](items []T, reply func(T) resp.Reply) resp.Reply {
+	elements := make([]resp.Reply, len(items))
+	for i, item := range items {
+		elements[i] = reply(item)
+	}
+	return resp.Array(elements...)
+}
+
+func setOf(members []string) resp.Reply { return resp.Set(resp.Bulks(members).Elements...) }

@@ -1,0 +1,102 @@
+package command
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/redis/value"
+)
+
+// set returns the set at the key in argument i.
+func (c *call) set(i int) value.Set {
+	members, _ := load[value.Set](c, i)
+	return members
+}
+
+// numericSetMax is the size up to which Redis lists a set of integers in numerical order.
+const numericSetMax = 512
+
+// listed returns the members of a set for a reply. Sets have no order, but programs rely on that of small integer sets.
+func listed(members value.Set) []string {
+	names := slices.Collect(members.All())
+	if len(names) <= numericSetMax {
+		slices.SortStableFunc(names, func(a, b string) int {
+			x, _ := resp.ParseInteger(a)
+			y, _ := resp.ParseInteger(b)
+			return cmp.Compare(x, y)
+		})
+	}
+	return names
+}
+
+func sadd(c *call) resp.Reply {
+	old := c.set(1)
+	members := old
+	for _, member := range c.args[2:] {
+		members = members.With(member)
+	}
+	return c.resize(1, old, members)
+}
+
+func smembers(c *call) resp.Reply  { return setOf(listed(c.set(1))) }
+func sisMember(c *call) resp.Reply { return oneIf(c.set(1).Has(c.args[2])) }
+
+func smisMember(c *call) resp.Reply {
+	members := c.set(1)
+	return arrayOf(c.args[2:], func(member string) resp.Reply { return oneIf(members.Has(member)) })
+}
+
+func smove(c *call) resp.Reply {
+	if !c.exists(1) {
+		return resp.Integer(0)
+	}
+	source, target, member := c.set(1), c.set(2), c.args[3]
+	if source.Has(member) && c.key(1) != c.key(2) {
+		c.update(1, source.Without(member))
+		c.resize(2, target, target.With(member))
+	}
+	return oneIf(source.Has(member))
+}
+
+// combineSets combines the sets at the keys in the arguments from one up to, but without, another.
+func (c *call) combineSets(op operation, from, to int) value.Set {
+	var operands []operand
+	for i := from; i < to; i++ {
+		operands = append(operands, operand{unscored{c.set(i)}, 1})
+	}
+	var names []string
+	for _, member := range c.combine(op, operands, addScores) {
+		names = append(names, member.Name)
+	}
+	return value.SetOf(names)
+}
+
+// scombine is SUNION, SINTER and SDIFF.
+func scombine(op operation) function {
+	return func(c *call) resp.Reply { return setOf(listed(c.combineSets(op, 1, len(c.args)))) }
+}
+
+func scombineStore(op operation) function {
+	return func(c *call) resp.Reply { return c.overwrite(1, c.combineSets(op, 2, len(c.args))) }
+}
+
+func sinterCard(c *call) resp.Reply {
+	keys := c.atLeast(1, 1, errNoKeyCount)
+	if keys > int64(len(c.args)-2) {
+		return c.fail(errTooFewKeys)
+	}
+	options := 2 + int(keys)
+	limit := c.cardinalityLimit(options)
+	return resp.Integer(atMost(limit, c.combineSets(intersection, 2, options).Len()))
+}
+
+// cardinalityLimit reads the options of SINTERCARD or ZINTERCARD from argument i on.
+func (c *call) cardinalityLimit(i int) (limit int64) {
+	for ; c.word(i) == "limit" && c.has(i+1); i += 2 {
+		limit = c.atLeast(i+1, 0, errNegativeLimit)
+	}
+	c.require(!c.has(i), ErrSyntax)
+	return cmp.Or(limit, math.MaxInt64)
+}

@@ -1,0 +1,159 @@
+package command
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/redis/value"
+)
+
+// A measure is what the bounds of a range of a sorted set refer to.
+type measure uint8
+
+const (
+	byOption measure = iota // an option of the command decides, and the default is byRank
+	byRank
+	byScore
+	byName
+)
+
+// A rankRange finds a range in a sorted set, as the bounds of a slice of its ranks.
+type rankRange func(value.SortedSet) (from, to int)
+
+// A bound reports whether a member comes after one end of a range.
+type bound func(value.Member) bool
+
+// rankRange reads the range in arguments i and i+1, which a client gives as seen from one end.
+func (c *call) rankRange(i int, by measure, start end) rankRange {
+	if by == byRank {
+		first, last := c.integer(i), c.integer(i+1)
+		return func(sorted value.SortedSet) (int, int) {
+			from, to := span(first, last, sorted.Len())
+			if start == back {
+				return sorted.Len() - to, sorted.Len() - from
+			}
+			return from, to
+		}
+	}
+	read := c.scoreBound
+	if by == byName {
+		read = c.nameBound
+	}
+	lowest, highest := c.args[i], c.args[i+1]
+	if start == back {
+		lowest, highest = highest, lowest
+	}
+	lower, upper := read(lowest, front), read(highest, back)
+	return func(sorted value.SortedSet) (int, int) {
+		from := sorted.Search(lower)
+		return from, max(from, sorted.Search(upper))
+	}
+}
+
+// after reports whether something that compares so with a bound comes after that side of the range.
+func after(comparison int, side end, exclusive bool) bool {
+	return comparison > 0 || comparison == 0 && exclusive == (side == back)
+}
+
+func (c *call) scoreBound(text string, side end) bound {
+	text, exclusive := strings.CutPrefix(text, "(")
+	score, _, ok := parseRounded(strings.TrimLeft(cmp.Or(text, "0"), " \t\r\n\v\f"))
+	c.require(ok, "ERR min or max is not a float")
+	return func(m value.Member) bool { return after(cmp.Compare(m.Score, score), side, exclusive) }
+}
+
+func (c *call) nameBound(text string, side end) bound {
+	if strings.HasPrefix(text, "(") || strings.HasPrefix(text, "[") {
+		return func(m value.Member) bool { return after(strings.Compare(m.Name, text[1:]), side, text[0] == '(') }
+	}
+	c.require(text == "-" || text == "+", "ERR min or max not valid string range item")
+	return func(value.Member) bool { return text == "-" }
+}
+
+// A rangeQuery is the options of ZRANGE and its relatives.
+type rangeQuery struct {
+	by            measure
+	start         end
+	withScores    bool
+	offset, limit int64 // a negative limit is none
+}
+
+// rangeQuery reads the options from argument i on.
+func (c *call) rangeQuery(i int, by measure, start end) rangeQuery {
+	q := rangeQuery{by: by, start: start, limit: -1}
+	for ; c.has(i); i++ {
+		switch word := c.word(i); {
+		case word == "withscores" && !c.row.Is(Write):
+			q.withScores = true
+		case word == "limit" && c.has(i+2):
+			q.offset, q.limit = c.integer(i+1), c.integer(i+2)
+			i += 2
+		case word == "rev" && by == byOption && q.start == front:
+			q.start = back
+		case word == "byscore" && q.by == byOption:
+			q.by = byScore
+		case word == "bylex" && q.by == byOption:
+			q.by = byName
+		default:
+			c.fail(ErrSyntax)
+		}
+	}
+	if q.by = cmp.Or(q.by, byRank); q.by == byRank {
+		c.require(q.limit == -1, ErrSyntax+", LIMIT is only supported in combination with either BYSCORE or BYLEX")
+		q.offset = 0
+	}
+	c.require(!q.withScores || q.by != byName, ErrSyntax+", WITHSCORES not supported in combination with BYLEX")
+	return q
+}
+
+// query returns the members that q finds at the key in argument i. The range follows the key.
+func (c *call) query(i int, q rangeQuery) []value.Member {
+	find, sorted := c.rankRange(i+1, q.by, q.start), c.sortedSet(i)
+	if q.offset < 0 {
+		return nil
+	}
+	from, to := find(sorted)
+	skipped := atMost(q.offset, to-from)
+	count := to - from - skipped
+	if q.limit >= 0 {
+		count = atMost(q.limit, count)
+	}
+	if q.start == front {
+		return slices.Collect(sorted.Between(from+skipped, from+skipped+count))
+	}
+	members := slices.Collect(sorted.Between(to-skipped-count, to-skipped))
+	slices.Reverse(members)
+	return members
+}
+
+func zrange(by measure, start end) function {
+	return func(c *call) resp.Reply {
+		q := c.rangeQuery(4, by, start)
+		return membersReply(c.query(1, q), q.withScores)
+	}
+}
+
+func zrangeStore(c *call) resp.Reply {
+	return c.overwrite(1, value.SortedSetOf(c.query(2, c.rangeQuery(5, byOption, front))))
+}
+
+func zcount(by measure) function {
+	return func(c *call) resp.Reply {
+		find := c.rankRange(2, by, front)
+		from, to := find(c.sortedSet(1))
+		return resp.Integer(to - from)
+	}
+}
+
+func zremRange(by measure) function {
+	return func(c *call) resp.Reply {
+		find, old := c.rankRange(2, by, front), c.sortedSet(1)
+		rest := old
+		for member := range old.Between(find(old)) {
+			rest = rest.Without(member.Name)
+		}
+		return c.resize(1, old, rest)
+	}
+}

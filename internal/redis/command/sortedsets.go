@@ -1,0 +1,150 @@
+package command
+
+import (
+	"cmp"
+	"math"
+
+	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/redis/value"
+)
+
+// sortedSet returns the sorted set at the key in argument i.
+func (c *call) sortedSet(i int) value.SortedSet {
+	sorted, _ := load[value.SortedSet](c, i)
+	return sorted
+}
+
+func membersReply(members []value.Member, withScores bool) resp.Reply {
+	if !withScores {
+		return arrayOf(members, func(m value.Member) resp.Reply { return resp.Bulk(m.Name) })
+	}
+	elements := make([]resp.Reply, 0, 2*len(members))
+	for _, member := range members {
+		elements = append(elements, resp.Bulk(member.Name), resp.Double(member.Score))
+	}
+	return resp.Pairs(elements...)
+}
+
+// An addition is the arguments of ZADD or ZINCRBY.
+type addition struct {
+	conditions
+	increment    bool
+	countChanged bool
+	members      []value.Member
+}
+
+func (c *call) addition(increment bool) addition {
+	a := addition{increment: increment}
+	i := 2
+	for word := c.word(i); a.add(word) || word == "ch" || word == "incr"; word = c.word(i) {
+		a.countChanged = a.countChanged || word == "ch"
+		a.increment = a.increment || word == "incr"
+		i++
+	}
+	c.require(c.has(i) && len(c.args[i:])%2 == 0, ErrSyntax)
+	c.require(!a.nx || !a.xx, "ERR XX and NX options at the same time are not compatible")
+	if a.gt && a.lt || a.nx && (a.gt || a.lt) {
+		c.fail(Refusal("ERR GT, LT, and/or NX options at the same time are not compatible"))
+	}
+	c.require(!a.increment || !c.has(i+2), "ERR INCR option supports a single increment-element pair")
+	for ; c.has(i + 1); i += 2 {
+		a.members = append(a.members, value.Member{Name: c.args[i+1], Score: c.double(i, errNotFloat)})
+	}
+	return a
+}
+
+func zadd(c *call) resp.Reply    { return c.addMembers(c.addition(false)) }
+func zincrBy(c *call) resp.Reply { return c.addMembers(c.addition(true)) }
+
+func (c *call) addMembers(a addition) resp.Reply {
+	old := c.sortedSet(1)
+	sorted, changed, newScore := old, 0, resp.Null()
+	for _, member := range a.members {
+		score, found := sorted.Score(member.Name)
+		if !a.admit(found) {
+			continue
+		}
+		if found && a.increment {
+			member.Score += score
+			c.require(!math.IsNaN(member.Score), "ERR resulting score is not a number (NaN)")
+		}
+		if found && !a.admitChange(cmp.Compare(member.Score, score)) {
+			continue
+		}
+		newScore = resp.Double(member.Score)
+		if !found || member.Score != score {
+			sorted = sorted.With(value.Member{Name: member.Name, Score: storable(member.Score)})
+			changed++
+		}
+	}
+	if changed > 0 {
+		c.update(1, sorted)
+	}
+	switch {
+	case a.increment:
+		return newScore
+	case a.countChanged:
+		return resp.Integer(changed)
+	}
+	return resp.Integer(sorted.Len() - old.Len())
+}
+
+func zscore(c *call) resp.Reply { return doubleOrNull(c.sortedSet(1).Score(c.args[2])) }
+
+func zmscore(c *call) resp.Reply {
+	sorted := c.sortedSet(1)
+	return arrayOf(c.args[2:], func(name string) resp.Reply { return doubleOrNull(sorted.Score(name)) })
+}
+
+func zrank(from end) function {
+	return func(c *call) resp.Reply {
+		c.requireArity(!c.has(4))
+		withScore := c.has(3)
+		c.require(!withScore || c.word(3) == "withscore", ErrSyntax)
+		sorted := c.sortedSet(1)
+		score, found := sorted.Score(c.args[2])
+		rank := resp.Integer(from.position(sorted.Rank(value.Member{Name: c.args[2], Score: score}), sorted.Len()))
+		switch {
+		case found && withScore:
+			return resp.Array(rank, resp.Double(score))
+		case found:
+			return rank
+		case withScore:
+			return resp.NullArray()
+		}
+		return resp.Null()
+	}
+}
+
+// popMembers removes up to count members from the sorted set at the key in argument i, and replies with them as pairs.
+func (c *call) popMembers(i int, from end, count int64) resp.Reply {
+	old := c.sortedSet(i)
+	rest, popped := old, make([]value.Member, atMost(count, old.Len()))
+	for n := range popped {
+		popped[n] = old.At(from.position(n, old.Len()))
+		rest = rest.Without(popped[n].Name)
+	}
+	c.resize(i, old, rest)
+	return membersReply(popped, true)
+}
+
+func zpop(from end) function {
+	return func(c *call) resp.Reply {
+		pairs := c.popMembers(1, from, c.popCount())
+		if !c.has(2) {
+			return resp.Array(pairs.Elements...)
+		}
+		return pairs
+	}
+}
+
+func zmpop(c *call) resp.Reply {
+	keys, from, count := c.multiPop("min", "max")
+	for i := 2; i < 2+keys; i++ {
+		if c.exists(i) {
+			// These pairs are nested in RESP2 too.
+			return resp.Array(resp.Bulk(c.args[i]), c.popMembers(i, from, count).In(resp.Version3))
+		}
+	}
+	return resp.NullArray()
+}

@@ -1,0 +1,244 @@
+package command
+
+import "github.com/ringd/ringd/internal/redis/value"
+
+// table has every supported command, once.
+var table = []struct {
+	name string
+	rows []*Row
+}{
+	{"strings", []*Row{
+		writes("append", 3, oneKey, appendText),
+		writes("decr", 2, oneKey, decr),
+		writes("decrby", 3, oneKey, decrBy),
+		reads("get", 2, oneKey, get),
+		writes("getdel", 2, oneKey, getDel),
+		writes("getex", -2, oneKey, getEx),
+		reads("getrange", 4, oneKey, getRange),
+		writes("getset", 3, oneKey, getSet),
+		writes("incr", 2, oneKey, incr),
+		writes("incrby", 3, oneKey, incrBy),
+		writes("incrbyfloat", 3, oneKey, incrByFloat),
+		reads("lcs", -3, twoKeys, lcs),
+		reads("mget", -2, allKeys, mget).with(Splittable),
+		writes("mset", -3, keysAndValues, mset).with(Splittable),
+		writes("msetnx", -3, keysAndValues, setNew),
+		writes("psetex", 4, oneKey, setExpiring(inMilliseconds)),
+		writes("set", -3, oneKey, set),
+		writes("setex", 4, oneKey, setExpiring(inSeconds)),
+		writes("setnx", 3, oneKey, setNew),
+		writes("setrange", 4, oneKey, setRange),
+		reads("strlen", 2, oneKey, length[value.String]),
+		reads("substr", 4, oneKey, getRange),
+	}},
+	{"hashes", []*Row{
+		writes("hdel", -3, oneKey, removeNamed[value.Hash]),
+		reads("hexists", 3, oneKey, hexists),
+		reads("hget", 3, oneKey, hget),
+		reads("hgetall", 2, oneKey, hgetAll),
+		writes("hincrby", 4, oneKey, hincrBy),
+		writes("hincrbyfloat", 4, oneKey, hincrByFloat),
+		reads("hkeys", 2, oneKey, hkeys),
+		reads("hlen", 2, oneKey, length[value.Hash]),
+		reads("hmget", -3, oneKey, hmget),
+		writes("hmset", -4, oneKey, hmset),
+		reads("hrandfield", -2, oneKey, hrandField),
+		reads("hscan", -3, oneKey, scanCollection(hashElements)),
+		writes("hset", -4, oneKey, hset),
+		writes("hsetnx", 4, oneKey, hsetNX),
+		reads("hstrlen", 3, oneKey, hstrlen),
+		reads("hvals", 2, oneKey, hvals),
+	}},
+	{"sets", []*Row{
+		writes("sadd", -3, oneKey, sadd),
+		reads("scard", 2, oneKey, length[value.Set]),
+		reads("sdiff", -2, allKeys, scombine(difference)),
+		writes("sdiffstore", -3, allKeys, scombineStore(difference)),
+		reads("sinter", -2, allKeys, scombine(intersection)),
+		reads("sintercard", -3, countedKeys, sinterCard),
+		writes("sinterstore", -3, allKeys, scombineStore(intersection)),
+		reads("sismember", 3, oneKey, sisMember),
+		reads("smembers", 2, oneKey, smembers),
+		reads("smismember", -3, oneKey, smisMember),
+		writes("smove", 4, twoKeys, smove),
+		writes("spop", -2, oneKey, spop),
+		reads("srandmember", -2, oneKey, srandMember),
+		writes("srem", -3, oneKey, removeNamed[value.Set]),
+		reads("sscan", -3, oneKey, scanCollection(setElements)),
+		reads("sunion", -2, allKeys, scombine(union)),
+		writes("sunionstore", -3, allKeys, scombineStore(union)),
+	}},
+	{"lists", []*Row{
+		reads("lindex", 3, oneKey, lindex),
+		writes("linsert", 5, oneKey, linsert).with(Ordered),
+		reads("llen", 2, oneKey, length[value.List]),
+		writes("lmove", 5, twoKeys, lmove).with(Ordered),
+		writes("lmpop", -4, countedKeys, lmpop),
+		writes("lpop", -2, oneKey, pop(front)),
+		reads("lpos", -3, oneKey, lpos),
+		writes("lpush", -3, oneKey, push(front)).with(Ordered),
+		writes("lpushx", -3, oneKey, pushIfExists(front)).with(Ordered),
+		reads("lrange", 4, oneKey, lrange),
+		writes("lrem", 4, oneKey, lrem),
+		writes("lset", 4, oneKey, lset),
+		writes("ltrim", 4, oneKey, ltrim),
+		writes("rpop", -2, oneKey, pop(back)),
+		writes("rpoplpush", 3, twoKeys, rpopLpush).with(Ordered),
+		writes("rpush", -3, oneKey, push(back)).with(Ordered),
+		writes("rpushx", -3, oneKey, pushIfExists(back)).with(Ordered),
+	}},
+	{"sorted sets", []*Row{
+		writes("zadd", -4, oneKey, zadd),
+		reads("zcard", 2, oneKey, length[value.SortedSet]),
+		reads("zcount", 4, oneKey, zcount(byScore)),
+		reads("zdiff", -3, countedKeys, zcombine(difference)),
+		writes("zdiffstore", -4, targetAndCountedKeys, zcombineStore(difference)),
+		writes("zincrby", 4, oneKey, zincrBy),
+		reads("zinter", -3, countedKeys, zcombine(intersection)),
+		reads("zintercard", -3, countedKeys, zinterCard),
+		writes("zinterstore", -4, targetAndCountedKeys, zcombineStore(intersection)),
+		reads("zlexcount", 4, oneKey, zcount(byName)),
+		writes("zmpop", -4, countedKeys, zmpop),
+		reads("zmscore", -3, oneKey, zmscore),
+		writes("zpopmax", -2, oneKey, zpop(back)),
+		writes("zpopmin", -2, oneKey, zpop(front)),
+		reads("zrandmember", -2, oneKey, zrandMember),
+		reads("zrange", -4, oneKey, zrange(byOption, front)),
+		reads("zrangebylex", -4, oneKey, zrange(byName, front)),
+		reads("zrangebyscore", -4, oneKey, zrange(byScore, front)),
+		writes("zrangestore", -5, twoKeys, zrangeStore),
+		reads("zrank", -3, oneKey, zrank(front)),
+		writes("zrem", -3, oneKey, removeNamed[value.SortedSet]),
+		writes("zremrangebylex", 4, oneKey, zremRange(byName)),
+		writes("zremrangebyrank", 4, oneKey, zremRange(byRank)),
+		writes("zremrangebyscore", 4, oneKey, zremRange(byScore)),
+		reads("zrevrange", -4, oneKey, zrange(byRank, back)),
+		reads("zrevrangebylex", -4, oneKey, zrange(byName, back)),
+		reads("zrevrangebyscore", -4, oneKey, zrange(byScore, back)),
+		reads("zrevrank", -3, oneKey, zrank(back)),
+		reads("zscan", -3, oneKey, scanCollection(sortedSetElements)),
+		reads("zscore", 3, oneKey, zscore),
+		reads("zunion", -3, countedKeys, zcombine(union)),
+		writes("zunionstore", -4, targetAndCountedKeys, zcombineStore(union)),
+	}},
+	{"keys", []*Row{
+		writes("copy", -3, twoKeys, copyKey),
+		writes("del", -2, allKeys, del).with(Splittable),
+		reads("exists", -2, allKeys, exists).with(Splittable),
+		writes("move", 3, oneKey, move),
+		writes("rename", 3, twoKeys, rename),
+		writes("renamenx", 3, twoKeys, renameNX),
+		reads("touch", -2, allKeys, exists).with(Splittable),
+		reads("type", 2, oneKey, typeOf),
+		writes("unlink", -2, allKeys, del).with(Splittable),
+	}},
+	{"expiry", []*Row{
+		writes("expire", -3, oneKey, expire(inSeconds)),
+		writes("expireat", -3, oneKey, expire(atSecond)),
+		reads("expiretime", 2, oneKey, tellExpiry(atSecond)),
+		writes("persist", 2, oneKey, persist),
+		writes("pexpire", -3, oneKey, expire(inMilliseconds)),
+		writes("pexpireat", -3, oneKey, expire(atMillisecond)),
+		reads("pexpiretime", 2, oneKey, tellExpiry(atMillisecond)),
+		reads("pttl", 2, oneKey, tellExpiry(inMilliseconds)),
+		reads("ttl", 2, oneKey, tellExpiry(inSeconds)),
+	}},
+	{"whole databases", []*Row{
+		lists("dbsize", 1),
+		lists("flushall", -1).with(Write).needs(WriteRight),
+		lists("flushdb", -1).with(Write).needs(WriteRight),
+		lists("keys", 2),
+		lists("randomkey", 1),
+		lists("scan", -2),
+	}},
+	{"transactions", []*Row{
+		connection("discard", 1),
+		connection("exec", 1),
+		connection("multi", 1),
+		keyless("unwatch", 1, unwatch),
+		{Name: "watch", Arity: -2, Place: Connection, Rights: ReadRight, KeyPositions: allKeys},
+	}},
+	{"scripts", []*Row{
+		evaluates("eval", eval).with(Write),
+		evaluates("eval_ro", eval),
+		evaluates("evalsha", evalUnknown).with(Write),
+		evaluates("evalsha_ro", evalUnknown),
+		connection("script", -2).needs(ScriptRight),
+	}},
+	{"pub/sub", []*Row{
+		connection("psubscribe", -2).with(WhileSubscribed).needs(SubscribeRight),
+		keyless("publish", 3, publish).with(Ordered).needs(PublishRight),
+		connection("pubsub", -2),
+		connection("punsubscribe", -1).with(WhileSubscribed),
+		keyless("spublish", 3, publish).with(Ordered).needs(PublishRight),
+		connection("ssubscribe", -2).with(WhileSubscribed).needs(SubscribeRight),
+		connection("subscribe", -2).with(WhileSubscribed).needs(SubscribeRight),
+		connection("sunsubscribe", -1).with(WhileSubscribed),
+		connection("unsubscribe", -1).with(WhileSubscribed),
+	}},
+	{"connections", []*Row{
+		connection("auth", -2).with(BeforeLogin),
+		connection("client", -2),
+		keyless("echo", 2, echo),
+		connection("hello", -1).with(BeforeLogin),
+		keyless("ping", -1, ping).with(WhileSubscribed),
+		connection("quit", -1).with(BeforeLogin | WhileSubscribed),
+		connection("reset", 1).with(BeforeLogin | WhileSubscribed),
+		keyless("select", 2, selectDatabase),
+	}},
+	{"the server", []*Row{
+		connection("acl", -2),
+		connection("cluster", -2),
+		connection("command", -1),
+		connection("config", -2),
+		connection("info", -1),
+		connection("readonly", 1),
+		connection("readwrite", 1),
+		connection("role", 1),
+		keyless("time", 1, tellTime),
+		connection("wait", 3),
+		connection("waitaof", 4),
+	}},
+}
+
+var (
+	oneKey               = KeyPositions{First: 1, Last: 1, Step: 1}
+	twoKeys              = KeyPositions{First: 1, Last: 2, Step: 1}
+	allKeys              = KeyPositions{First: 1, Last: -1, Step: 1}
+	keysAndValues        = KeyPositions{First: 1, Last: -1, Step: 2}
+	countedKeys          = KeyPositions{counter: 1}
+	targetAndCountedKeys = KeyPositions{First: 1, Last: 1, Step: 1, counter: 2}
+)
+
+func reads(name string, arity int, keys KeyPositions, f function) *Row {
+	return &Row{Name: name, Arity: arity, Rights: ReadRight, KeyPositions: keys, function: f}
+}
+
+// writes needs the right to read too, because the reply to nearly every write tells something about the key.
+func writes(name string, arity int, keys KeyPositions, f function) *Row {
+	return reads(name, arity, keys, f).with(Write).needs(WriteRight)
+}
+
+func evaluates(name string, f function) *Row {
+	return &Row{Name: name, Arity: -3, Flags: Scripted, Rights: ScriptRight, KeyPositions: KeyPositions{counter: 2}, function: f}
+}
+
+func lists(name string, arity int) *Row {
+	return &Row{Name: name, Arity: arity, Place: Listing, Rights: ListRight}
+}
+
+func connection(name string, arity int) *Row { return keyless(name, arity, nil) }
+
+func keyless(name string, arity int, f function) *Row {
+	return &Row{Name: name, Arity: arity, Place: Connection, function: f}
+}
+
+func (r *Row) with(flags Flags) *Row {
+	r.Flags |= flags
+	return r
+}
+
+func (r *Row) needs(rights Rights) *Row {
+	r.Rights |= rights
+	return r
+}

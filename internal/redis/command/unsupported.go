@@ -1,0 +1,37 @@
+package command
+
+import "strings"
+
+// unsupported has the commands of Redis 7.2 that ringd refuses, by what they are for.
+var unsupported = []struct{ feature, names string }{
+	{"blocking pops", "blmove blmpop blpop brpop brpoplpush bzmpop bzpopmax bzpopmin"},
+	{"streams", "xack xadd xautoclaim xclaim xdel xgroup xinfo xlen xpending xrange xread xreadgroup xrevrange xsetid xtrim"},
+	{"bitmaps", "bitcount bitfield bitfield_ro bitop bitpos getbit setbit"},
+	{"HyperLogLog", "pfadd pfcount pfdebug pfmerge pfselftest"},
+	{"geospatial indexes", "geoadd geodist geohash geopos georadius georadius_ro georadiusbymember georadiusbymember_ro geosearch geosearchstore"},
+	{"sorting", "sort sort_ro"},
+	{"functions and modules", "fcall fcall_ro function module"},
+	{"Redis's dump format", "dump migrate restore restore-asking"},
+	{"Redis's replication", "asking failover psync replconf replicaof slaveof sync"},
+	{"Redis's administration", "bgrewriteaof bgsave debug lastsave latency lolwut memory monitor object save shutdown slowlog swapdb"},
+}
+
+var missingFeatures = func() map[string]string {
+	features := map[string]string{}
+	for _, u := range unsupported {
+		for name := range strings.FieldsSeq(u.names) {
+			features[name] = u.feature
+		}
+	}
+	return features
+}()
+
+// Unsupported returns the refusal of a command that Redis has and ringd lacks, and whether the name is of such a
+// command. The refusal begins like that of an unknown command, because libraries then fall back on other commands.
+func Unsupported(name string) (Refusal, bool) {
+	feature, ok := missingFeatures[lower(name[:min(len(name), nameBytesMax)])]
+	if !ok {
+		return "", false
+	}
+	return refusalf("ERR unknown command '%s': ringd does not support %s", name, feature), true
+}
