@@ -23,11 +23,11 @@ type call struct {
 // A function executes a command.
 type function func(c *call) resp.Reply
 
-func (c *call) run() (resp.Reply, error) {
+func (c *call) run(f function) (resp.Reply, error) {
 	if c.checkRights(c.DB); c.failed() {
 		return resp.Reply{}, c.err
 	}
-	reply := c.row.function(c)
+	reply := f(c)
 	// A script has committed by now, so it must not be refused. It has a smaller limit of its own.
 	c.require(c.row.Is(Scripted) || c.repliesBytes+reply.Size() <= repliesBytesMax, errReplySize)
 	if c.failed() {

@@ -16,6 +16,9 @@ const (
 	defaultBytesMax = 64 << 20
 )
 
+// ErrSlow says that a script took longer than the Patience of its execution.
+var ErrSlow = errors.New("the script is slow")
+
 // An Execution runs one command, or the commands of one MULTI, at one moment.
 type Execution struct {
 	// Keyspace holds the keys.
@@ -32,6 +35,10 @@ type Execution struct {
 	User string
 	// Eval runs a script. Its errors mean what those of a Keyspace do. Nil refuses scripts.
 	Eval func(x *Execution, script Script) (resp.Reply, error)
+	// Patience, unless it is zero, is the time after which a script aborts the execution with ErrSlow.
+	Patience time.Duration
+	// List serves the commands of the place Listing. Its errors mean what those of a Keyspace do. Nil refuses them.
+	List func(args []string) (resp.Reply, error)
 	// BytesMax is the length to which SETRANGE and APPEND may extend a string. Zero means 64 MiB.
 	BytesMax int
 
@@ -49,7 +56,7 @@ type Message struct {
 }
 
 // Run executes a command. A command that is refused has an error as its reply. Run itself returns an error only if the
-// keyspace aborts the execution; the caller then discards the changes and messages of all its commands.
+// execution is aborted; the caller then discards the changes and messages of all its commands.
 func (x *Execution) Run(args []string) (resp.Reply, error) {
 	row, refusal := Find(args)
 	if row == nil {
@@ -62,11 +69,15 @@ func (x *Execution) Run(args []string) (resp.Reply, error) {
 
 // RunRow is like Run, for a row that [Find] has returned, and a reply that the caller won't keep. Scripts use it.
 func (x *Execution) RunRow(row *Row, args []string) (resp.Reply, error) {
-	if !row.Executable() {
+	f := row.function
+	if row.Place == Listing && x.List != nil {
+		f = listKeys
+	}
+	if f == nil {
 		return resp.Errorf("ERR ringd does not support '%s' inside a transaction or a script", row.Name), nil
 	}
 	c := call{Execution: x, row: row, args: args, draft: Draft{Base: x.Keyspace}}
-	reply, err := c.run()
+	reply, err := c.run(f)
 	if refusal, ok := errors.AsType[Refusal](err); ok {
 		return refusal.Reply(), nil
 	}

@@ -37,3 +37,9 @@ func publish(c *call) resp.Reply {
 	c.Messages = append(c.Messages, Message{Channel: c.args[1], Payload: c.args[2], Sharded: c.row.Name == "spublish"})
 	return resp.Integer(0)
 }
+
+func listKeys(c *call) resp.Reply {
+	reply, err := c.List(c.args)
+	c.fail(err)
+	return reply
+}
