@@ -1,12 +1,20 @@
 package handoff
 
-import "github.com/ringd/ringd/causal"
+import (
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+)
 
 // Side is what one vnode has of a key. Both fields were read in one step of the vnode.
 type Side struct {
 	// Object has no values (see causal.Object.Header). It is empty if the vnode has no record of the key.
 	Object causal.Object
 	Seen   causal.Vector
+}
+
+// sideOf returns what an answer says of its key number i.
+func sideOf(a replica.HeadsAnswer, i int) Side {
+	return Side{Object: a.Heads[i].Object, Seen: a.Seen.Join(a.Heads[i].Imported)}
 }
 
 // Compare reports which of two owners lacks something of a key. If toA is true, b has something that a lacks.

@@ -96,9 +96,10 @@ type side struct {
 	id         ring.MemberID
 	captured   bool          // the fields from seen to roots are set: the vnode has begun the exchange
 	seen       causal.Vector // what the vnode had durably seen at the beginning
-	life       uint64        // of the vnode at the beginning
-	incomplete bool          // the vnode lacks data
-	closed     int64         // as in replica.StatusAnswer
+	imported   replica.Imports
+	life       uint64 // of the vnode at the beginning
+	incomplete bool   // the vnode lacks data
+	closed     int64  // as in replica.StatusAnswer
 	roots      map[int]uint64
 	sums       []uint64 // the last answer to replica.Sums
 	sender     Sender   // sends objects of the other side to this one
@@ -205,7 +206,7 @@ func (x *Exchange) capture(i int, fx *Effects) {
 		}
 		s := &x.sides[i]
 		s.seen, s.life, s.incomplete, s.closed, s.captured = a.Seen, a.Life, a.Incomplete, a.Closed, true
-		s.roots = make(map[int]uint64)
+		s.imported, s.roots = a.Imported, make(map[int]uint64)
 		for _, r := range a.Roots {
 			s.roots[r.Class] = r.Sum
 		}
@@ -324,6 +325,7 @@ func (x *Exchange) adopt(fx *Effects) {
 		}
 		to, from := &x.sides[i], &x.sides[1-i]
 		m := replica.AddSeen{From: from.id, Life: to.life, Seen: x.config.classes().SeenAt(max(x.config.SelfSlot, x.config.PeerSlot), from.seen), Complete: !from.incomplete, Closed: from.closed}
+		m.Imported = x.config.classes().ImportsAt(max(x.config.SelfSlot, x.config.PeerSlot), from.imported)
 		x.ask(i, m, fx, func(m replica.Message) bool {
 			_, ok := m.(replica.AddSeenAnswer)
 			return ok

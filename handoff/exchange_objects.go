@@ -70,7 +70,7 @@ func (x *Exchange) judge(keys []replica.Key) {
 			x.clean = false
 			continue
 		}
-		sides := [2]Side{{a.Object, c.heads[0].Seen}, {b.Object, c.heads[1].Seen}}
+		sides := [2]Side{sideOf(c.heads[0], j), sideOf(c.heads[1], j)}
 		toA, toB := compare(sides[0], sides[1], x.config.Whole || x.classes[0] == x.config.classes().Copies())
 		toA = toA && !x.config.Former
 		if toA || toB {

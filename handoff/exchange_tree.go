@@ -1,7 +1,6 @@
 package handoff
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -196,10 +195,6 @@ func differ(a, b map[replica.Key]uint64) []replica.Key {
 			keys = append(keys, k)
 		}
 	}
-	slices.SortFunc(keys, compareKeys)
+	slices.SortFunc(keys, replica.Key.Compare)
 	return keys
-}
-
-func compareKeys(a, b replica.Key) int {
-	return cmp.Or(cmp.Compare(a.Type, b.Type), cmp.Compare(a.Bucket, b.Bucket), cmp.Compare(a.Key, b.Key))
 }

@@ -187,7 +187,7 @@ func (v *Verify) mergeNext() {
 	var least replica.Key
 	found := false
 	for i := range v.owners {
-		if o := &v.owners[i]; len(o.keys) > 0 && (!found || compareKeys(o.keys[0], least) < 0) {
+		if o := &v.owners[i]; len(o.keys) > 0 && (!found || o.keys[0].Compare(least) < 0) {
 			least, found = o.keys[0], true
 		}
 	}
@@ -264,7 +264,7 @@ func (v *Verify) judge() {
 		copies := make([]Copy, v.holders(class))
 		for i := range copies {
 			head := v.heads[i].Heads[j]
-			copies[i] = Copy{Owner: v.owners[i].id, Side: Side{head.Object, v.heads[i].Seen}, Bad: head.Bad}
+			copies[i] = Copy{Owner: v.owners[i].id, Side: sideOf(v.heads[i], j), Bad: head.Bad}
 		}
 		if v.agree(copies, class) {
 			continue

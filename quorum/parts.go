@@ -36,7 +36,7 @@ func NewPartsPage(v View, ask replica.Parts) *Page {
 		if v.Quorums.Linearizable {
 			judge = func(all []causal.Known) Part { return Part{Object: causal.LatestRegister(v.class(), all...)} }
 		}
-		parts, err := mergeParts(answers, false, judge)
+		parts, err := mergeParts(answers, false, nil, judge)
 		return Result{Parts: parts, Err: err}, nil
 	})
 }
@@ -44,8 +44,9 @@ func NewPartsPage(v View, ask replica.Parts) *Page {
 func mergedPart(all []causal.Known) Part { return Part{Object: mergeKnown(all)} }
 
 // mergeParts merges the owners' pages, from their last names if reverse is set. Judge gets what each owner knows of a name.
-// The result ends where the first unfinished page does.
-func mergeParts(answers []replica.Message, reverse bool, judge func([]causal.Known) Part) (Parts, *replica.Error) {
+// The result ends where the first unfinished page does. ShareOfName chooses among the vectors of PartsAnswer.Imported; if it
+// is nil, they are ignored.
+func mergeParts(answers []replica.Message, reverse bool, shareOfName func(string) int, judge func([]causal.Known) Part) (Parts, *replica.Error) {
 	pages, all := make([]ownerPage, len(answers)), make([]causal.Known, len(answers))
 	for i := range answers {
 		pages[i] = ownerPage{PartsAnswer: answers[i].(replica.PartsAnswer), reverse: reverse}
@@ -61,6 +62,9 @@ func mergeParts(answers []replica.Message, reverse bool, judge func([]causal.Kno
 			var err error
 			if all[i], err = pages[i].take(name); err != nil {
 				return out, replica.Errorf(replica.KindCorrupt, "an owner's answer: %v", err)
+			}
+			if imported := pages[i].Imported; len(imported) > 0 && shareOfName != nil {
+				all[i].Seen = all[i].Seen.Join(imported.At(shareOfName(name)))
 			}
 		}
 		out.First, out.Through = cmp.Or(out.First, name), name

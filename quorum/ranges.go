@@ -7,6 +7,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
 )
 
 // rangesRead reads the same range of keys in several partitions. Each partition has a Page of its own, which chooses its
@@ -30,17 +31,21 @@ type pageSend struct {
 
 // NewRangesRead returns the op that reads ask in the partition of each view. The views have the same Epoch, and there is at
 // least one. The op's result is Result.Ranges. It fails if any partition lacks its quorum, and asks no fallbacks.
-func NewRangesRead(views []View, ask replica.Range) Op {
+// The views were made of placement and t.
+func NewRangesRead(placement *ring.Ring, t replica.BucketType, views []View, ask replica.Range) Op {
 	r := &rangesRead{ask: ask, ticks: make([]time.Time, len(views)), found: make([]Parts, len(views)), open: len(views)}
 	judge := mergedPart
 	if v := &views[0]; v.Quorums.Linearizable {
 		judge = func(all []causal.Known) Part { return chosenPart(all, v.class(), v.Quorums.R) }
 	}
+	shareOfName := func(name string) int {
+		return t.Hash(placement, ask.Bucket, t.Object(replica.Key{Key: name})) / placement.Partitions()
+	}
 	if ask.Index != "" {
-		judge = ifOwnersAgree(judge)
+		judge, shareOfName = ifOwnersAgree(judge), nil
 	}
 	merge := func(answers []replica.Message) (Result, Op) {
-		parts, err := mergeParts(answers, ask.Reverse, judge)
+		parts, err := mergeParts(answers, ask.Reverse, shareOfName, judge)
 		return Result{Parts: parts, Err: err}, nil
 	}
 	message := replica.Message(ask)

@@ -24,7 +24,7 @@ func TestRangesAskEachMemberOnce(t *testing.T) {
 	}
 	none, fenced := replica.PartsAnswer{Done: true}, replica.Failure{Err: replica.Errorf(replica.KindNotOwner, "fenced")}
 	for i, last := range []replica.Event{answer(3, none), answer(3, fenced), answer(3), answer(3, replica.PartsAnswer{}), replica.Lost{Seq: 3}} {
-		op := quorum.NewRangesRead(views, replica.Range{})
+		op := quorum.NewRangesRead(nil, replica.BucketType{}, views, replica.Range{})
 		var sent []string
 		var fx quorum.Effects
 		for _, e := range []replica.Event{replica.Begin{}, answer(1, none, none, none), answer(2, none, fenced, none), last} {

@@ -118,6 +118,8 @@ type BucketType struct {
 	Separator string `json:"separator,omitempty"`
 	// Indexes are the type's secondary indexes. They are stored only if there are some.
 	Indexes Indexes `json:"indexes,omitempty"`
+	// Sharing is set by the type's first link to another site, and stored only then.
+	Sharing Sharing `json:"sharing,omitzero"`
 }
 
 // DataType is what the objects of a bucket type are.
@@ -240,7 +242,7 @@ func (t BucketType) Validate(replicas int) error {
 	if err := t.Data.validate(t.LastWriteWins); err != nil {
 		return err
 	}
-	if err := cmp.Or(t.Feed.validate(), t.validateIndexes()); err != nil {
+	if err := cmp.Or(t.Feed.validate(), t.validateIndexes(), t.validateSharing()); err != nil {
 		return err
 	}
 	if t.Linearizable {

@@ -90,6 +90,13 @@
 //	LossStatus       owner → its own vnode                         LossAnswer
 //	AcceptLoss       owner → its own vnode                         LossAnswer
 //
+//	Copy a cell to another site (internal/site)
+//	ExportLog        member at one end of a link → source          ExportAnswer
+//	ExportRange      member at one end of a link → source          ExportAnswer
+//	ListCell         member at either end → source or reader       ListCellAnswer
+//	Import           member at the other end → owners              TransferAnswer
+//	AdoptGoal        member at the other end → reader              AdoptGoalAnswer
+//
 //	Check replicas and indexes
 //	ScanHeads        member that verifies → owners, copies         ScanHeadsAnswer
 //	CheckTree        owner → its own vnode                         CheckAnswer

@@ -39,6 +39,8 @@ type DeletedType struct {
 	Holders []ring.MemberID `json:"holders,omitempty"`
 	// ReusedIn is the epoch that the ring got when the name was used again. Messages of earlier epochs mean the deleted type.
 	ReusedIn ring.Epoch `json:"reused_in,omitzero"`
+	// SharedAs has the Sharing.ID of each shared type of this name that the cluster has deleted.
+	SharedAs []uint64 `json:"shared_as,omitempty"`
 }
 
 // ClearType asks a vnode to remove one more page of the objects and hints of a deleted bucket type. The answer is a

@@ -32,6 +32,8 @@ type StatusAnswer struct {
 	// Closed is a time in Unix milliseconds. From now on, the vnode refuses exactly-once requests whose ids
 	// were drawn up to that time.
 	Closed int64
+	// Imported is what the vnode has durably got from other sites.
+	Imported Imports
 }
 
 // Root is the hash over all keys of one class. There is none for a class without keys.
@@ -114,6 +116,8 @@ type Head struct {
 	Object causal.Object
 	// Bad says that the record is corrupt. Then the answer says nothing about the key.
 	Bad bool
+	// Imported covers the key's writes that the vnode has got from other sites. Only a HeadsAnswer has it.
+	Imported causal.Vector
 }
 
 // Fetch asks for whole objects.
@@ -152,6 +156,8 @@ type AddSeen struct {
 	Complete bool
 	// Closed is what From reported in its StatusAnswer.
 	Closed int64
+	// Imported is to the writes of other sites what Seen is to those of this one.
+	Imported Imports
 }
 
 // AddSeenAnswer says that the vnode's new seen is durable.

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/ringd/ringd/ring"
@@ -12,6 +13,16 @@ type Key struct {
 	Type   string // bucket type
 	Bucket string // any bytes
 	Key    string // any bytes; in a bucket type with a data type, a crdt.Part's name
+}
+
+// Compare orders keys as vnodes store them.
+func (k Key) Compare(other Key) int {
+	return cmp.Or(cmp.Compare(k.Type, other.Type), cmp.Compare(k.Bucket, other.Bucket), cmp.Compare(k.Key, other.Key))
+}
+
+// IsBetween reports whether k is in [from, to). The zero Key is no bound.
+func (k Key) IsBetween(from, to Key) bool {
+	return k.Compare(from) >= 0 && (to == Key{} || k.Compare(to) < 0)
 }
 
 // Envelope carries one message from a member to a vnode of another member, or of its own.

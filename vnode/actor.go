@@ -18,6 +18,8 @@ type history struct {
 	// the disk before those writes, and it is emptied when data is lost. The "seen" of docs/design.md also covers the
 	// present actors; the method merged returns that larger vector.
 	seen causal.Vector
+	// imported covers the merged writes of other sites, with the same invariant (see imported.go).
+	imported replica.Imports
 	// all caches the result of merged. It is nil if the result has to be computed again.
 	all causal.Vector
 	// pasts has earlier states of keys with long contexts. Each stays until all owners have merged it; see

@@ -16,6 +16,8 @@ type bucketType struct {
 	separator     string
 	isStrict      bool
 	lastWriteWins bool
+	isShared      bool
+	homeElsewhere bool
 	feed          replica.Feed // zero if the type never had one
 	indexes       []string
 }
@@ -36,6 +38,7 @@ func (types bucketTypes) install(e Installed) {
 			class: replica.ClassesOf(e.Ring).Of(t), isCounter: t.Data.Kind == crdt.Counter, isStrict: t.Linearizable,
 			lastWriteWins: t.LastWriteWins, feed: t.Feed, indexes: t.Indexes.Names(),
 			hasParts: t.Separator != "" && t.Data.Kind != crdt.None, separator: t.Separator,
+			isShared: t.IsShared(), homeElsewhere: t.Sharing.HomeElsewhere,
 		}
 	}
 	types.installDeprecated(e)

@@ -32,14 +32,12 @@ func (p *partition) changes(m replica.Changes) error {
 	if !m.Now && m.From.HasExpired(now, feed.Retention) {
 		return replica.ReasonPositionRefused.Errorf("the position has expired, because the reader has been behind for longer than the feed's retention: read from the start again, or delete the group")
 	}
-	l, err := p.changeLog(m.Type)
+	l, err := p.ownChangeLog(m.Type)
 	if err != nil {
 		return err
 	}
-	if l == nil {
-		return replica.Errorf(replica.KindNotOwner, "member %v owns no slot of partition %d", p.x.config.Self, p.id)
-	}
 	page := changePage{p: p, ask: m, left: p.x.config.AnswerEntries}
+	page.isWanted, page.take = page.isAskedFor, page.takeForFeed
 	if !m.Now {
 		page.at = m.From
 	}
@@ -60,6 +58,15 @@ func (p *partition) changes(m replica.Changes) error {
 	}
 	p.answerAfterAll(replica.ChangesAnswer{Keys: page.keys, Next: page.at, Objects: page.objects})
 	return nil
+}
+
+// ownChangeLog is changeLog for a reader, to whom a vnode without a log is of no use.
+func (p *partition) ownChangeLog(bucketType string) (*changeLog, error) {
+	l, err := p.changeLog(bucketType)
+	if l == nil && err == nil {
+		err = replica.Errorf(replica.KindNotOwner, "member %v owns no slot of partition %d", p.x.config.Self, p.id)
+	}
+	return l, err
 }
 
 // digests tells a reader's member whether this owner has the objects that the reader's source has listed.
@@ -83,7 +90,7 @@ func (p *partition) digests(m replica.Digests) error {
 	return nil
 }
 
-// changePage collects one replica.ChangesAnswer.
+// changePage collects changed keys, for the reader of a feed or for another site.
 type changePage struct {
 	p    *partition
 	ask  replica.Changes
@@ -93,6 +100,9 @@ type changePage struct {
 	objects [][]byte
 	// left is how many more entries or objects the page may look at, and bytes is the size of the values of keys.
 	left, bytes int
+	// isWanted chooses the keys whose objects are read. take gets each of these, and reports whether it is for the page.
+	isWanted func(replica.Key) bool
+	take     func(stored) bool
 }
 
 // beginPass makes sure that a pass is under way which this vnode can finish.
@@ -171,7 +181,7 @@ func (c *changePage) readEntries(l *changeLog, from, end causal.Dot) (isDone boo
 		var k replica.Key
 		k, damage = decodeChange(c.ask.Type, value)
 		entries = append(entries, entry{k, counter})
-		if c.wants(k) {
+		if c.isWanted(k) {
 			wanted++
 		}
 		return damage == nil
@@ -188,7 +198,7 @@ func (c *changePage) readEntries(l *changeLog, from, end causal.Dot) (isDone boo
 		if c.isFull() {
 			return false, nil
 		}
-		if c.wants(e.key) && !slices.Contains(c.keys, e.key) {
+		if c.isWanted(e.key) && !slices.Contains(c.keys, e.key) {
 			s, err := c.p.load(e.key)
 			if err != nil {
 				return false, err
@@ -222,7 +232,7 @@ func (c *changePage) scanObjects() (isDone bool, err error) {
 		if s, damage = p.decode(k, bytes.Clone(encoded)); damage != nil {
 			return false
 		}
-		if c.wants(k) && (!s.object.IsRegister() || versionOf(s.object) != 0) { // a promise alone is no change
+		if c.isWanted(k) && (!s.object.IsRegister() || versionOf(s.object) != 0) { // a promise alone is no change
 			c.add(s)
 		}
 		pass.Bucket, pass.Key = k.Bucket, k.Key
@@ -234,7 +244,7 @@ func (c *changePage) scanObjects() (isDone bool, err error) {
 	return isDone, damage
 }
 
-func (c *changePage) wants(k replica.Key) bool {
+func (c *changePage) isAskedFor(k replica.Key) bool {
 	return (c.ask.Bucket == "" || c.ask.Bucket == k.Bucket) &&
 		(c.ask.Collection == "" || c.ask.Collection == c.p.x.types[k.Type].collectionOf(k.Key))
 }
@@ -243,14 +253,25 @@ func (c *changePage) isFull() bool {
 	return c.left == 0 || len(c.keys) == changesMax || c.bytes > c.p.x.config.AnswerBytes || c.ask.BytesMax > 0 && c.bytes > c.ask.BytesMax
 }
 
-// add adds a key, unless the reader has been told the effect of all writes that its object results from. That can't be
-// seen for a register, whose writes have no dots, nor for an object without siblings, which may lack the deletion's dot.
 func (c *changePage) add(s stored) {
-	o := s.object
-	if len(o.Siblings) > 0 && !o.IsRegister() && c.at.Told.Dominates(o.Context) {
-		return
+	if c.take(s) {
+		c.keys, c.bytes = append(c.keys, s.key), c.bytes+replica.SizeOf(s.object).Bytes
 	}
-	c.keys, c.bytes = append(c.keys, s.key), c.bytes+replica.SizeOf(o).Bytes
+}
+
+// isTold reports whether a reader has been told the effect of all writes that o results from. That can't be seen for a
+// register, whose writes have no dots, nor for an object without siblings, which may lack the deletion's dot.
+func isTold(told causal.Vector, o causal.Object) bool {
+	return len(o.Siblings) > 0 && !o.IsRegister() && told.Dominates(o.Context)
+}
+
+// takeForFeed takes the objects that the reader has not been told. It takes all of a shared type, because another site can
+// remove a sibling without leaving a dot.
+func (c *changePage) takeForFeed(s stored) bool {
+	o := s.object
+	if isTold(c.at.Told, o) && !c.p.x.types[c.ask.Type].isShared {
+		return false
+	}
 	switch {
 	case !c.ask.WithObjects:
 	case len(o.Siblings) == 0 || hasApart(o):
@@ -258,4 +279,5 @@ func (c *changePage) add(s stored) {
 	default:
 		c.objects = append(c.objects, s.encoded)
 	}
+	return true
 }

@@ -33,6 +33,9 @@ func (p *partition) shortenContext(class int, k replica.Key, before, after causa
 	if p.incomplete || !p.x.shortensContexts(class) || len(after.Context) <= p.x.config.ContextEntries {
 		return after
 	}
+	if p.x.types[k.Type].isShared {
+		return after // other sites may still need every entry
+	}
 	known, h := p.seenByAll(class), &p.asOwner
 	now := past{causal.PastOf(before, known), p.x.now}
 	then, isRemembered := h.pasts[k]

@@ -66,6 +66,8 @@ func typeOf(m replica.Message) string {
 		return m.Type
 	case replica.DropBucket:
 		return m.From.Type
+	case replica.Import:
+		return m.Cell.Type
 	}
 	return ""
 }
@@ -150,6 +152,7 @@ func (p *partition) forgetType(name string) {
 	}
 	p.clearRange(storage.ChangeLogRange(uint32(p.id), []byte(name)))
 	delete(p.changeLogs, name)
+	p.forgetImported(func(in replica.Imported) bool { return in.Type == name })
 	maps.DeleteFunc(p.campaigns, func(k replica.Key, _ causal.Ballot) bool { return k.Type == name })
 	p.counters, p.asOwner.pasts = nil, nil
 }

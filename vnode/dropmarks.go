@@ -1,6 +1,9 @@
 package vnode
 
-import "github.com/ringd/ringd/causal"
+import (
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+)
 
 // A tombstone stays until every owner has it, but a drop leaves nothing. Until the owners that missed a drop are compared, only
 // seen refutes their values. A vnode that has to empty its seen meanwhile must therefore stop answering reads.
@@ -37,7 +40,7 @@ func (p *partition) unsettledDrops() (marks causal.Vector) {
 // settleDrops notes the drops that all owners have by now.
 func (p *partition) settleDrops() {
 	for _, mark := range p.unsettledDrops() {
-		if class := mark.Actor - droppedActor; p.haveAllSeen(int(class), causal.Vector{mark}) {
+		if class := mark.Actor - droppedActor; p.haveAllSeen(int(class), replica.Key{}, causal.Vector{mark}) {
 			p.asOwner.addSeen(causal.Vector{{Actor: settledActor | class, Counter: mark.Counter}})
 			p.saveSeen()
 		}

@@ -35,6 +35,7 @@ func (p *partition) status() error {
 	p.withdrawOffers()
 	p.answerAfterAll(replica.StatusAnswer{
 		Seen: p.asOwner.merged(), Life: p.life, Roots: roots, Incomplete: p.incomplete, Closed: max(0, p.closedUpTo.UnixMilli()),
+		Imported: p.asOwner.imported,
 	})
 	return nil
 }
@@ -77,6 +78,7 @@ func (p *partition) addSeen(m replica.AddSeen) error {
 		p.asOwner.addSeen(m.Seen)
 		p.saveSeen()
 	}
+	p.addImported(m.Imported...)
 	if m.Closed == 0 && !m.Complete {
 		// Hints were delivered. A delivery does not count as an exchange: even if the sender is an owner, it has sent
 		// only its hints.
@@ -93,7 +95,7 @@ func (p *partition) addSeen(m replica.AddSeen) error {
 		p.closeUpTo(closed)
 	}
 	p.peers[m.From] = peer{
-		seen: m.Seen, closedUpTo: closed, comparedAt: p.x.now,
+		seen: m.Seen, imported: m.Imported, closedUpTo: closed, comparedAt: p.x.now,
 		isComplete: m.Complete, life: p.life, owners: p.x.ring.OwnersChanged(p.id),
 	}
 	p.settleDrops()
@@ -141,7 +143,7 @@ func (p *partition) heads(from ring.MemberID, m replica.Heads) error {
 		if err != nil {
 			return err
 		}
-		answer.Heads[i].Object = s.object.Header()
+		answer.Heads[i] = replica.Head{Object: s.object.Header(), Imported: p.withImported(nil, p.asOwner.imported, k)}
 	}
 	p.answerAfterAll(answer)
 	return nil

@@ -64,7 +64,7 @@ func (p *partition) fill(m replica.Transfer) (bool, error) {
 // that began without objects, because indexFilled checks no others. Also, seen must be empty, or it might show that a
 // value was deleted. It is empty until the first comparison of the move.
 func (p *partition) mayFill(k replica.Key) bool {
-	return p.slot.isFilling() && p.isAfterCursor(k) && len(p.asOwner.merged()) == 0 && p.x.checkRoom(false) == nil
+	return p.slot.isFilling() && p.isAfterCursor(k) && len(p.asOwner.merged())+len(p.asOwner.imported) == 0 && p.x.checkRoom(false) == nil
 }
 
 // storeFilling does what save does for each object of f. It logs no changes, because a vnode has no change log before it

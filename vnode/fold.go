@@ -40,12 +40,15 @@ func (p *partition) foldIncrement(class int, s stored) error {
 	}
 	if !drawn.After(sum.UpTo) {
 		both := folded.object.Context.Join(s.object.Context)
-		if !p.asOwner.merged().Dominates(s.object.Context) || !p.haveAllSeen(class, both) {
+		if !p.known(s.key).Dominates(s.object.Context) || !p.haveAllSeen(class, s.key, both) {
 			return nil
 		}
 		p.changeEntry(class, s.key, liveEntry(s.object.Digest()), entryState{})
 		p.remove(s)
 		return nil
+	}
+	if p.x.types[s.key.Type].homeElsewhere {
+		return nil // this site may still lack increments, and a sum without them would replace them
 	}
 	if slot, isOwner := p.x.ring.SlotOf(p.id, p.x.config.Self); !isOwner || slot != 0 {
 		return nil

@@ -13,6 +13,7 @@ import (
 // them, so they never change.
 const (
 	recordSeen          = "seen"
+	recordImported      = "imported"
 	recordFallbackSeen  = "lent"
 	recordActor         = "actor." // and the class
 	recordFallbackActor = "lent."  // and the class

@@ -27,6 +27,8 @@ func (p *partition) checkNotExpired(w replica.Write) error {
 	}
 	drawn, now, window := w.Request.Time(), p.x.timeOfDay(), p.x.config.OnceWindow
 	switch {
+	case p.x.types[w.Key.Type].homeElsewhere && p.isIncrement(w.Key):
+		return replica.Invalid("delivery", "only the home site of bucket type %q takes increments that count exactly once: send the request there, or ask for at-least-once or at-most-once delivery", w.Key.Type)
 	case p.incomplete:
 		return replica.Errorf(replica.KindStorage, "member %v lost its data of partition %d, and can't tell yet whether the request was carried out", p.x.config.Self, p.id)
 	case drawn.After(now.Add(p.x.config.MaxSkew)):

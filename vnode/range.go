@@ -24,7 +24,7 @@ func (p *partition) readRange(m replica.Range) error {
 	if m.Index != "" {
 		scanNames = p.scanIndex
 	}
-	answer := replica.PartsAnswer{Seen: p.asOwner.merged(), Done: true}
+	answer := replica.PartsAnswer{Seen: p.asOwner.merged(), Imported: p.asOwner.imported.Of(m.Type).Writes, Done: true}
 	limit, room := p.x.entriesMax(m.Limit), min(m.BytesMax, p.x.config.AnswerBytes)
 	if err := scanNames(&m, scan, func(name string, s stored) bool {
 		if len(answer.Names) == limit || room < 0 {

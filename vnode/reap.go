@@ -94,7 +94,7 @@ func (p *partition) reapKey(k replica.Key, answer *replica.ReapAnswer) error {
 		}
 		return err
 	}
-	seen := p.asOwner.merged()
+	seen := p.known(k)
 	if !p.isForgettable(k, s.object, seen) {
 		// The tree must have the key's entry as long as seen does not cover the deletion. The entry is missing if the
 		// vnode removed it earlier, and then emptied seen because it lost data. checkObject puts it back.
@@ -106,7 +106,7 @@ func (p *partition) reapKey(k replica.Key, answer *replica.ReapAnswer) error {
 		case s.object.MustBeKept() || p.isRetained(k, s.object):
 		case s.object.IsRegister():
 			p.toClose = p.toClose.Join(s.object.ToForget())
-		case p.isComparedSince(t.class, s.object) && !p.seenByAny(t.class).Dominates(s.object.Context):
+		case p.isComparedSince(t.class, s.object) && !p.seenByAny(t.class, k).Dominates(s.object.Context):
 			answer.Stuck++
 		}
 		return nil
@@ -117,7 +117,7 @@ func (p *partition) reapKey(k replica.Key, answer *replica.ReapAnswer) error {
 	isNeeded := p.incomplete
 	if !p.slot.isCopy {
 		// The tombstone also stays while it has ids of exactly-once requests of which an attempt may still arrive.
-		isNeeded = isNeeded || s.object.Remembers(p.closedByAll(t.class)) || !p.haveAllSeen(t.class, s.object.ToForget())
+		isNeeded = isNeeded || s.object.Remembers(p.closedByAll(t.class)) || !p.haveAllSeen(t.class, k, s.object.ToForget())
 	}
 	if isNeeded {
 		answer.Kept++

@@ -27,9 +27,15 @@ func (p *partition) isForgettable(k replica.Key, o causal.Object, seen causal.Ve
 	return o.Forgettable(seen) && !p.isRetained(k, o)
 }
 
-// isRetained reports whether o has a tombstone that the feed of k's type still needs.
+// isRetained reports whether o has a tombstone that the feed of k's type still needs, or that another site may need.
 func (p *partition) isRetained(k replica.Key, o causal.Object) bool {
-	feed := p.x.types[k.Type].feed
+	t := p.x.types[k.Type]
+	// A counter's tombstone says how much was removed. A site that was away may send that amount again, at any time, as a
+	// part of a concurrent increment.
+	if t.isShared && slices.ContainsFunc(o.Siblings, func(s causal.Sibling) bool { return s.Tombstone && s.ValueSize > 0 }) {
+		return true
+	}
+	feed := t.feed
 	if !feed.IsOn() {
 		return false
 	}

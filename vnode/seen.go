@@ -49,8 +49,9 @@ func (p *partition) loadSeen() error {
 
 // forgetSeen empties a history, in memory and on disk.
 func (p *partition) forgetSeen(h *history) {
-	*h = history{isFallback: h.isFallback}
+	*h = history{isFallback: h.isFallback, imported: h.imported}
 	if !h.isFallback {
+		p.forgetImported(func(replica.Imported) bool { return true })
 		p.dropChangeLogs()
 	}
 	p.saveSeen()
@@ -65,15 +66,20 @@ func (p *partition) ownersOf(class int) []ring.MemberID {
 	return p.x.ring.FirstOwners(p.id, p.x.classes().Slots(class))
 }
 
-// haveAllSeen reports whether each other owner of the class has durably merged all writes that the given context
+// haveAllSeen reports whether each other owner of the class has durably merged all writes of k that the given context
 // covers. It goes by the vector that the owner reported in its last comparison with this vnode.
-func (p *partition) haveAllSeen(class int, context causal.Vector) bool {
+func (p *partition) haveAllSeen(class int, k replica.Key, context causal.Vector) bool {
 	for _, id := range p.ownersOf(class) {
-		if id != p.x.config.Self && !p.peers[id].seen.Dominates(context) {
+		if id != p.x.config.Self && !p.knownBy(id, k).Dominates(context) {
 			return false
 		}
 	}
 	return true
+}
+
+// knownBy returns the known of k that another owner reported in its last comparison with this vnode.
+func (p *partition) knownBy(id ring.MemberID, k replica.Key) causal.Vector {
+	return p.withImported(p.peers[id].seen, p.peers[id].imported, k)
 }
 
 // seenByAll returns the writes that every owner of the class has durably seen, as far as this vnode knows.
@@ -87,11 +93,11 @@ func (p *partition) seenByAll(class int) causal.Vector {
 	return seen
 }
 
-// seenByAny returns the writes that at least one owner of the class has seen, as far as this vnode knows.
-func (p *partition) seenByAny(class int) causal.Vector {
-	seen := p.asOwner.merged()
+// seenByAny returns the writes of k that at least one owner of the class has seen, as far as this vnode knows.
+func (p *partition) seenByAny(class int, k replica.Key) causal.Vector {
+	seen := p.known(k)
 	for _, id := range p.ownersOf(class) {
-		seen = seen.Join(p.peers[id].seen)
+		seen = seen.Join(p.knownBy(id, k))
 	}
 	return seen
 }

@@ -68,9 +68,11 @@ func (p *partition) dropSurplus(m replica.DropSurplus) error {
 	p.counters = nil
 	// If seen covered the dropped writes, they would look deleted when a recovery returns the earlier slot.
 	seen := classes.SeenAt(slot, p.asOwner.merged())
+	imported := classes.ImportsAt(slot, p.asOwner.imported)
 	p.forgetSeen(&p.asOwner)
 	p.asOwner.addSeen(seen)
 	p.saveSeen()
+	p.addImported(imported...)
 	p.answerAfterAll(replica.DropSurplusAnswer{})
 	return nil
 }

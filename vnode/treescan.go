@@ -2,6 +2,7 @@ package vnode
 
 import (
 	"bytes"
+	"cmp"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -150,7 +151,7 @@ func (p *partition) stateOf(r *scanned) (class int, e entryState, err error) {
 	if s.object.Live() {
 		return t.class, liveEntry(s.object.Digest()), nil
 	}
-	e, _, err = p.checkEntry(t.class, r.key, s.object, p.asOwner.merged())
+	e, _, err = p.checkEntry(t.class, r.key, s.object, p.known(r.key))
 	return t.class, e, err
 }
 
@@ -163,7 +164,9 @@ func (p *partition) stateOfUnknown(r *scanned) (class int, e entryState, err err
 		return 0, entryState{}, nil
 	}
 	if o.Live() {
-		return replica.ClassOf(o.Siblings[0].Dot.Actor), liveEntry(o.Digest()), nil
+		// The dot of another site has that site's class.
+		class = cmp.Or(p.asOwner.imported.Of(r.key.Type).Class, replica.ClassOf(o.Siblings[0].Dot.Actor))
+		return class, liveEntry(o.Digest()), nil
 	}
 	for class := 1; class <= p.x.classesStored(); class++ {
 		if e.version, e.exists, err = p.entry(class, r.key); e.exists && err == nil || err != nil && !isCorrupt(err) {

@@ -7,6 +7,11 @@ import (
 )
 
 func (s *State) createBucketType(t replica.BucketType) error {
+	t.Sharing = replica.Sharing{} // only ShareType sets it
+	return s.addBucketType(t)
+}
+
+func (s *State) addBucketType(t replica.BucketType) error {
 	if err := t.Validate(s.Ring.Replicas()); err != nil {
 		return err
 	}
@@ -47,6 +52,9 @@ func (s *State) updateBucketType(was *replica.BucketType, t replica.BucketType) 
 	}
 	if t.N != old.N || t.Everywhere != old.Everywhere {
 		return replica.Invalid("n", "n of bucket type %q is %s and fixed: make another type", t.Name, old.Holders())
+	}
+	if err := keepSharing(old, &t); err != nil {
+		return err
 	}
 	if err := t.Validate(s.Ring.Replicas()); err != nil {
 		return err

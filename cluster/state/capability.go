@@ -57,6 +57,9 @@ func CapabilitiesOf(wireVersion uint32) Capabilities {
 	if wireVersion >= redisSince {
 		all = all.With(CapabilityRedis)
 	}
+	if wireVersion >= sitesSince {
+		all = all.With(CapabilitySites)
+	}
 	return all
 }
 

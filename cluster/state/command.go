@@ -25,6 +25,8 @@ type Command struct {
 	UpdateBucketType *replica.BucketType `json:"update_bucket_type,omitempty"`
 	DeleteBucketType *DeleteBucketType   `json:"delete_bucket_type,omitempty"`
 	TypeCleared      *TypeCleared        `json:"type_cleared,omitempty"`
+	ShareType        *ShareType          `json:"share_type,omitempty"`
+	MoveHome         *MoveHome           `json:"move_home,omitempty"`
 	ChangeAccounts   *account.Change     `json:"change_accounts,omitempty"`
 	StepGossipKeys   *StepGossipKeys     `json:"step_gossip_keys,omitempty"`
 	UpdateSettings   *Settings           `json:"update_settings,omitempty"`
@@ -112,6 +114,10 @@ func (s *State) carryOut(c Command) error {
 		return s.deleteBucketType(c.DeleteBucketType.Name)
 	case c.TypeCleared != nil:
 		return s.typeCleared(*c.TypeCleared)
+	case c.ShareType != nil:
+		return s.shareType(c.ShareType.Type)
+	case c.MoveHome != nil:
+		return s.moveHome(*c.MoveHome)
 	case c.ChangeAccounts != nil:
 		return s.changeAccounts(*c.ChangeAccounts)
 	case c.StepGossipKeys != nil:

@@ -53,6 +53,10 @@ func (s *State) deleteBucketType(name string) error {
 	}
 	const versionBits = 40 // a recovery may use a version again, but not a generation
 	deleted := replica.DeletedType{Number: uint64(s.Ring.Epoch().Generation)<<versionBits + s.Version, Class: replica.ClassesOf(s.Ring).Of(t)}
+	deleted.SharedAs = s.DeletedTypes[name].SharedAs
+	if t.IsShared() {
+		deleted.SharedAs = append(slices.Clone(deleted.SharedAs), t.Sharing.ID)
+	}
 	for _, id := range slices.SortedFunc(maps.Keys(s.Members), ring.MemberID.Compare) {
 		if s.Members[id].Role == RoleStorage && s.Ring.HasOwners() {
 			deleted.Holders = append(deleted.Holders, id)

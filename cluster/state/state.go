@@ -178,12 +178,15 @@ func (s *State) BucketType(name string) (replica.BucketType, bool) {
 // Partition returns the partition of a key. A part of an object is in the partition of the object.
 func (s *State) Partition(k replica.Key) ring.PartitionID {
 	t := s.BucketTypes[k.Type]
-	return s.Ring.Partition(k.Type, k.Bucket, ring.Collection(t.Object(k), t.Separator))
+	t.Name = k.Type // the type may be unknown
+	return t.Partition(s.Ring, k.Bucket, t.Object(k))
 }
 
 // ObjectPartition is Partition for a key as a client names it: k is a whole object, even of a data type.
 func (s *State) ObjectPartition(k replica.Key) ring.PartitionID {
-	return s.Ring.Partition(k.Type, k.Bucket, ring.Collection(k.Key, s.BucketTypes[k.Type].Separator))
+	t := s.BucketTypes[k.Type]
+	t.Name = k.Type
+	return t.Partition(s.Ring, k.Bucket, k.Key)
 }
 
 // NewerThan reports whether a member that knows both states must prefer s to other. Every state is newer than nil.

@@ -24,7 +24,7 @@ type Query struct {
 func Partitions(r *ring.Ring, q Query) []ring.PartitionID {
 	collection := ring.Collection(q.Keys.From, q.Type.Separator)
 	if collection != q.Keys.From && replica.PrefixRange(collection+q.Type.Separator).Intersect(q.Keys) == q.Keys {
-		return []ring.PartitionID{r.Partition(q.Type.Name, q.Bucket, collection)}
+		return []ring.PartitionID{q.Type.Partition(r, q.Bucket, q.Keys.From)}
 	}
 	all := make([]ring.PartitionID, r.Partitions())
 	for i := range all {

@@ -348,6 +348,12 @@ var table = []row{
 		outside: []string{protobuf},
 	},
 	{
+		folder: "internal/site/pass", pure: true, std: pureBans,
+		why:     "pass decides what one site sends to another, and the simulation drives it",
+		within:  []string{"causal", "replica", "ring"},
+		outside: []string{xxhash},
+	},
+	{
 		folder: "internal/feed/wake", pure: true, std: pureBans,
 		why:     "wake decides when readers ask for changes, and the simulation drives it",
 		within:  []string{"replica", "ring"},
@@ -416,7 +422,7 @@ var table = []row{
 		folder: "internal/testing/sim/...", pure: true, std: pureBans,
 		why: "the simulator steps the machines in one thread, so that a seed gives the same history every time",
 		within: []string{
-			"internal/testing/sim/...", "internal/feed/wake", "ring/...", "causal/...", "crdt/...", "replica/...",
+			"internal/testing/sim/...", "internal/feed/wake", "internal/site/pass", "ring/...", "causal/...", "crdt/...", "replica/...",
 			"register", "vnode", "vnode/batch", "quorum", "handoff/...", "storage/...", "cluster/state", "internal/ordered", "internal/term",
 		},
 		outside: []string{xxhash, porcupine},

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -224,8 +223,4 @@ func describeValues(o causal.Object) string {
 	}
 	slices.Sort(values)
 	return strings.Join(values, ", ")
-}
-
-func compareKeys(a, b replica.Key) int {
-	return cmp.Or(cmp.Compare(a.Type, b.Type), cmp.Compare(a.Bucket, b.Bucket), cmp.Compare(a.Key, b.Key))
 }

@@ -144,7 +144,7 @@ func (r *feedReader) missed() string {
 		final[k] = describeValues(o)
 	}
 	keys := slices.AppendSeq(slices.Collect(maps.Keys(final)), maps.Keys(r.view))
-	slices.SortFunc(keys, compareKeys)
+	slices.SortFunc(keys, replica.Key.Compare)
 	for _, k := range keys {
 		if r.isOwed(k) && r.view[k] != final[k] {
 			return fmt.Sprintf("%s has missed a change of %q: it knows [%s], and %s has [%s]", r.name, k, r.view[k], owner.name, final[k])

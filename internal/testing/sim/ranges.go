@@ -38,7 +38,7 @@ func (m *member) readRound(l *ordered.Listing, wanted int, deadline time.Time, d
 	for i, p := range partitions {
 		views[i] = m.viewOf(ask.Type, p, majority, deadline)
 	}
-	m.launch(quorum.NewRangesRead(views, ask), views[0], done)
+	m.launch(quorum.NewRangesRead(m.state.Ring, m.state.BucketTypes[ask.Type], views, ask), views[0], done)
 }
 
 // readStrictAsRange reads a strict key through a range that has only that key. The history counts it as a get.

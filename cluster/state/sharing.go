@@ -1,0 +1,137 @@
+package state
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/ringd/ringd/replica"
+)
+
+// CapabilitySites says that a member can hold bucket types that are shared with other sites.
+const CapabilitySites Capability = "sites"
+
+// sitesSince is the version of the protocol between members that introduced CapabilitySites.
+const sitesSince = 7
+
+// ShareType prepares a bucket type for links to other sites. Repeating it changes nothing.
+type ShareType struct {
+	// Type is created if the cluster has no type of its name. An existing type has to fit. It takes over only the Sharing
+	// and the Feed, and only if it has none.
+	Type replica.BucketType `json:"type"`
+}
+
+// MoveHome makes this site the home of a shared type, or ends that.
+type MoveHome struct {
+	Name      string `json:"name"`
+	Elsewhere bool   `json:"elsewhere"`
+}
+
+func (s *State) shareType(wanted replica.BucketType) (err error) {
+	if err := s.checkMayShare(wanted); err != nil {
+		return err
+	}
+	t, exists := s.BucketTypes[wanted.Name]
+	if !exists {
+		return s.addBucketType(wanted)
+	}
+	if err := s.checkSameType(t, wanted); err != nil {
+		return err
+	}
+	if !t.Feed.IsOn() {
+		t.Feed = wanted.Feed
+	}
+	t.Sharing = cmp.Or(t.Sharing, wanted.Sharing)
+	if err := cmp.Or(t.Validate(s.Ring.Replicas()), s.prepareFeed(t)); err != nil || t == s.BucketTypes[t.Name] {
+		return err
+	}
+	s.BucketTypes[t.Name] = t
+	if !s.Ring.HasOwners() {
+		return nil
+	}
+	// With a new epoch, a vnode learns that the type is shared before it handles a message of a member that knows.
+	if s.Ring, err = s.Ring.WithArrivals(s.nextEpoch(), nil); err != nil {
+		return replica.Errorf(replica.KindInternal, "%v", err)
+	}
+	return nil
+}
+
+func (s *State) checkMayShare(t replica.BucketType) error {
+	switch old := s.membersWhere(CapabilitySites, false); {
+	case old != "":
+		return replica.Errorf(replica.KindPrecondition, "some members run a release without sites: first upgrade %s", old)
+	case !t.IsShared():
+		return replica.Invalid("sharing", "has no id")
+	case t.Name == FeedGroupsType || t.Name == TimersType:
+		return replica.Errorf(replica.KindPrecondition, "bucket type %q is the cluster's own, and means nothing at another site", t.Name)
+	case slices.Contains(s.DeletedTypes[t.Name].SharedAs, t.Sharing.ID) && !t.Linearizable:
+		// The vnodes' seen still covers the writes that this site made to the type.
+		return replica.Errorf(replica.KindPrecondition,
+			"this cluster has deleted its copy of bucket type %q, and a new link would delete its former writes at every site: link a new cluster instead, or export the keys and import them into a type of another name", t.Name)
+	}
+	return nil
+}
+
+// checkSameType returns an error if the keys of t, a type of this cluster, don't mean what those of the other type do.
+func (s *State) checkSameType(t, other replica.BucketType) error {
+	var reason string
+	switch {
+	case t.Linearizable != other.Linearizable:
+		reason = "is strict at only one of the sites"
+	case t.Data != other.Data:
+		reason = "has another data type at each site"
+	case t.Separator != other.Separator:
+		reason = "has another separator at each site"
+	case t.LastWriteWins != other.LastWriteWins:
+		return replica.Errorf(replica.KindPrecondition, "bucket type %q has last_write_wins at only one of the sites: update one of them", t.Name)
+	case t.IsShared() && t.Sharing.ID != other.Sharing.ID:
+		reason = "was shared with other sites before, separately at each end"
+	case t.IsShared() && t.Sharing.Seed == other.Sharing.Seed:
+		return nil
+	case t.IsShared() || s.Ring.Seed() != other.Sharing.Seed:
+		reason = "was created separately at each site, so its keys are in unrelated partitions"
+	case t.NeedsHome() && other.Sharing.HomeElsewhere:
+		reason = "can have only one home, and may have been written at both sites"
+	default:
+		return nil
+	}
+	if t.Name == replica.DefaultBucketType {
+		return replica.Errorf(replica.KindPrecondition,
+			"bucket type %q %s: found the joining cluster anew with --hash-seed %d, or share a type of another name", t.Name, reason, other.Sharing.Seed)
+	}
+	return replica.Errorf(replica.KindPrecondition,
+		"bucket type %q %s: export its keys at one site, delete the type there, link the sites, and import the keys", t.Name, reason)
+}
+
+// keepSharing gives the updated type t the Sharing that it had. It returns an error if the update would make a key mean
+// something else than at the other sites.
+func keepSharing(old replica.BucketType, t *replica.BucketType) error {
+	t.Sharing = old.Sharing
+	if old.IsShared() && (t.LastWriteWins != old.LastWriteWins || t.Data != old.Data) {
+		return replica.Errorf(replica.KindPrecondition, "bucket type %q is shared with other sites, so how it resolves concurrent writes is fixed", t.Name)
+	}
+	return nil
+}
+
+func (s *State) moveHome(c MoveHome) error {
+	t, ok := s.BucketTypes[c.Name]
+	switch {
+	case !ok:
+		return replica.Errorf(replica.KindNotFound, "there is no bucket type %q", c.Name)
+	case !t.IsShared() || !t.NeedsHome():
+		return replica.Errorf(replica.KindPrecondition, "bucket type %q has no home site: only shared types of strict keys or counters do", c.Name)
+	}
+	t.Sharing.HomeElsewhere = c.Elsewhere
+	s.BucketTypes[c.Name] = t
+	return nil
+}
+
+// checkFitsSharing returns an error if m could not read the state.
+func (s *State) checkFitsSharing(m Member) error {
+	for _, name := range slices.Sorted(maps.Keys(s.BucketTypes)) {
+		if s.BucketTypes[name].IsShared() && !m.Capabilities.Has(CapabilitySites) {
+			return replica.Errorf(replica.KindPrecondition, "bucket type %q is shared with other sites, and member %s runs a release without sites: upgrade it", name, m.Name)
+		}
+	}
+	return nil
+}

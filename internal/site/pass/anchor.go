@@ -1,0 +1,66 @@
+package pass
+
+import (
+	"slices"
+
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// partition is a partition of the session's own site.
+type partition struct {
+	s     *Session
+	id    ring.PartitionID
+	cells []*cell
+	// anchor is zero before the first request. It stays until it fails, because a change ends the passes under way.
+	anchor    ring.MemberID
+	hasFailed bool
+}
+
+// ownersNeeded returns how many of n owners a session has to reach. That many share an owner with every majority.
+func ownersNeeded(n int) int { return (n + 1) / 2 }
+
+// reachable returns the owners that are up, and makes sure that the anchor is one of them. With too few, the member may be
+// cut off from its site, and must not pass for having caught up.
+func (p *partition) reachable() (up []ring.MemberID, needed int, _ *replica.Error) {
+	config := &p.s.config
+	owners := config.Cluster.Owners(p.id)
+	up = slices.DeleteFunc(slices.Clone(owners), func(id ring.MemberID) bool { return id != config.Self && !config.Cluster.Up(id) })
+	if needed = max(1, ownersNeeded(len(owners))); len(up) < needed {
+		return nil, 0, replica.Errorf(replica.KindUnavailable, "%d of the %d owners of partition %d can be reached", len(up), len(owners), p.id)
+	}
+	i := slices.Index(up, p.anchor)
+	switch {
+	case i < 0:
+		i = max(0, slices.Index(up, config.Self))
+	case p.hasFailed:
+		i = (i + 1) % len(up)
+	}
+	if p.hasFailed = false; up[i] != p.anchor {
+		p.anchor = up[i]
+		p.s.fx.Anchors = append(p.s.fx.Anchors, Anchor{Partition: p.id, Owner: p.anchor})
+	}
+	return up, needed, nil
+}
+
+// askAnchor sends a request to the anchor.
+func (p *partition) askAnchor(m replica.Message, then func(replica.Message)) {
+	if _, _, err := p.reachable(); err != nil {
+		then(replica.Failure{Err: err})
+		return
+	}
+	p.ask(p.anchor, m, then)
+}
+
+func (p *partition) ask(to ring.MemberID, m replica.Message, then func(replica.Message)) {
+	s := p.s
+	s.lastID++
+	s.asked[s.lastID] = func(answer replica.Message) {
+		// An anchor that has only begun a new life is as good as any other.
+		if f, ok := answer.(replica.Failure); ok && to == p.anchor && (f.Err == nil || f.Err.Kind != replica.KindAborted) {
+			p.hasFailed = true
+		}
+		then(answer)
+	}
+	s.fx.Asks = append(s.fx.Asks, Ask{ID: s.lastID, To: to, Partition: p.id, Message: m})
+}

@@ -1,0 +1,80 @@
+package pass
+
+import (
+	"github.com/ringd/ringd/replica"
+)
+
+// comparison goes through all keys of a cell at both ends, page by page. Equal pages cost the line one digest.
+type comparison struct {
+	*cell
+	readerLife uint64
+	valuesOnly bool
+	// differs is called for a page whose digests differ. It has to call goOn or end.
+	differs func(ours, theirs replica.ListCellAnswer)
+	// isWanted reports whether the comparison is still of use.
+	isWanted func() bool
+	// ended gets nil if the comparison has passed the last key.
+	ended func(*replica.Error)
+
+	// goal and sourceLife are those of the source when it read the first page.
+	goal       replica.CellVectors
+	sourceLife uint64
+	// from is the first key of the page under way, and equalKeys counts the keys of equal pages.
+	from      replica.Key
+	equalKeys int
+}
+
+func (c *comparison) begin() {
+	c.s.comparisons++
+	c.comparePage()
+}
+
+func (c *comparison) end(err *replica.Error) {
+	c.s.comparisons--
+	c.ended(err)
+}
+
+func (c *comparison) endThere(err *replica.Error) { c.end(there(err)) }
+
+// giveUp ends the comparison if it is no longer wanted, and reports whether it did.
+func (c *comparison) giveUp() bool {
+	if c.isWanted() {
+		return false
+	}
+	c.end(replica.Errorf(replica.KindAborted, "the comparison was given up"))
+	return true
+}
+
+func (c *comparison) comparePage() {
+	if c.giveUp() {
+		return
+	}
+	ask := replica.ListCell{Cell: c.id, Life: c.sourceLife, From: c.from, Limit: c.s.config.PageKeys, ValuesOnly: c.valuesOnly}
+	c.p.askAnchor(ask, expect(c.end, func(ours replica.ListCellAnswer) {
+		if c.sourceLife == 0 {
+			c.goal, c.sourceLife = ours.Known, ours.Life
+		}
+		ask.Life, ask.Unless = c.readerLife, ours.Digest
+		c.s.send(ask, expect(c.endThere, func(theirs replica.ListCellAnswer) {
+			if theirs.Digest != ours.Digest {
+				c.differs(ours, theirs)
+				return
+			}
+			c.equalKeys += len(ours.Entries)
+			c.goOn(ours.Next)
+		}))
+	}))
+}
+
+// goOn says that all keys before next are dealt with.
+func (c *comparison) goOn(next replica.Key) {
+	switch {
+	case next == replica.Key{}:
+		c.end(nil)
+	case next.Type != c.id.Type || next.Compare(c.from) <= 0:
+		c.end(replica.Errorf(replica.KindInternal, "a page of cell %d does not lead to further keys", c.id.Index))
+	default:
+		c.from = next
+		c.comparePage()
+	}
+}

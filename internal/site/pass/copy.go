@@ -1,0 +1,61 @@
+package pass
+
+import (
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+)
+
+// compare begins a comparing pass, which sends the reader what differs. The first copy of a cell is such a pass. If the log
+// reaches back, the flow goes on following it meanwhile.
+func (f *flow) compare() {
+	c := &comparison{cell: f.cell, readerLife: f.life, isWanted: func() bool { return !f.hasEnded() }}
+	c.differs = func(_, theirs replica.ListCellAnswer) { f.copyRange(c, c.from, theirs) }
+	c.ended = func(err *replica.Error) {
+		if err != nil {
+			f.fail(err)
+			return
+		}
+		f.adoptCompared(c.goal)
+	}
+	f.isComparing, f.s.toCompare = true, append(f.s.toCompare, c)
+}
+
+// copyRange sends the objects that differ, from a key up to the end of the reader's page. The page of an empty reader reaches
+// to the end of the cell.
+func (f *flow) copyRange(c *comparison, from replica.Key, theirs replica.ListCellAnswer) {
+	if c.giveUp() {
+		return
+	}
+	config := &f.s.config
+	ask := replica.ExportRange{Cell: f.id, Life: c.sourceLife, From: from, To: theirs.Next, Theirs: theirs.Entries, BytesMax: config.PageBytes}
+	f.p.askAnchor(ask, expect(c.end, func(a replica.ExportAnswer) {
+		var wait time.Duration
+		if config.Throttle != nil {
+			wait = config.Throttle(f.s.now, sizeOf(a.Items))
+		}
+		f.s.after(wait, func() {
+			f.sendPage(a, expect(c.endThere, func(replica.TransferAnswer) {
+				if a.Done {
+					c.goOn(theirs.Next)
+				} else {
+					f.copyRange(c, a.Next, theirs)
+				}
+			}))
+		})
+	}))
+}
+
+// adoptCompared ends a comparing pass.
+func (f *flow) adoptCompared(goal replica.CellVectors) {
+	s := f.s
+	compared := causal.Vector{{Actor: s.site, Counter: uint64(max(1, s.now.Unix()))}}
+	s.send(replica.AdoptGoal{Cell: f.id, Life: f.life, Goal: goal, Compared: compared}, expect(f.failThere, func(a replica.AdoptGoalAnswer) {
+		s.totals.Comparisons++
+		f.isComparing, f.lacksLog = false, false
+		f.comparedAt, f.compareAt = s.now, s.now.Add(s.config.CompareEvery)
+		f.confirm(a)
+		f.makeDue(s.now)
+	}))
+}

@@ -1,0 +1,16 @@
+// Package pass copies the objects of a shared bucket type between two sites. A [Session] is the step machine at one end of
+// a connection, the *line*. It does no I/O: a member drives it, and so does the simulation.
+//
+// Both ends run the same code, whichever of them has dialled. A write reaches the other site this way:
+//
+//  1. The driver reports that a partition has changed at the session's *anchor*, the one owner that it reads from.
+//  2. The session reads a page of the anchor's change log, and sends it as a replica.Import (follow.go).
+//  3. The other session gives the page to all owners at its site, and answers when it is durable (receive.go).
+//  4. Now and then, the sender names a goal that the acknowledged pages have reached. The other end's anchor adds the goal
+//     to its *known*, from where any later session goes on.
+//
+// If the log does not reach back, the session compares all keys of the cell instead (compare.go). ../DESIGN.md says why
+// no write is lost and no deleted value returns.
+//
+// The driver owes one Answered for each Ask, even if the vnode is silent. It ends the session if the line loses a message.
+package pass

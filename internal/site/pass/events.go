@@ -1,0 +1,55 @@
+package pass
+
+import (
+	"time"
+
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// Event is the input of a Session: Changed, Answered, or a Message of the other end.
+type Event interface{ event() }
+
+// Changed says that the anchor of a partition may have changed a key of the type, or may have stopped serving.
+type Changed struct{ Partition ring.PartitionID }
+
+// Answered has the answer to an Ask. It is a replica.Failure if no answer will come.
+type Answered struct {
+	ID      uint64
+	Message replica.Message
+}
+
+// Message travels on the line. The Body of a request is a replica.Import, AdoptGoal or ListCell. An answer has its request's ID.
+type Message struct {
+	ID       uint64
+	IsAnswer bool
+	Body     replica.Message
+}
+
+func (Changed) event()  {}
+func (Answered) event() {}
+func (Message) event()  {}
+
+// Effects is what the caller of Step has to do.
+type Effects struct {
+	Asks  []Ask
+	Sends []Message
+	// Anchors are those that were chosen in this step. If the session sends, it needs their Changed from now on.
+	Anchors []Anchor
+	// Tick is when Step has to be called again, with or without events.
+	Tick time.Time
+}
+
+// Ask is a request to a vnode of the session's own site.
+type Ask struct {
+	ID        uint64
+	To        ring.MemberID
+	Partition ring.PartitionID
+	Message   replica.Message
+}
+
+// Anchor is the owner that is a session's source and reader in a partition.
+type Anchor struct {
+	Partition ring.PartitionID
+	Owner     ring.MemberID
+}

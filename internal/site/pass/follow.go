@@ -1,0 +1,158 @@
+package pass
+
+import (
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+)
+
+// flow sends a cell to one life of one reader. Any failure ends it, and the next flow goes on from what the reader knows.
+type flow struct {
+	*cell
+	// life is the reader's. It is 0 until the reader has answered the probe.
+	life uint64
+
+	// Invariant: told covers reached, and reached covers known.
+	//
+	// known is what the reader has confirmed. reached adds the goals of the pages that it has acknowledged, and told those
+	// of the pages under way.
+	known, reached, told replica.CellVectors
+	// last is the last entry of the log that was read.
+	last causal.Dot
+	// pages are being read or sent, in the order of the log.
+	pages     []*page
+	isReading bool
+
+	mayAdopt  bool
+	adoptedAt time.Time
+	// compareAt is when the next comparing pass is due. lacksLog says that the flow can't go on without one.
+	compareAt             time.Time
+	isComparing, lacksLog bool
+}
+
+// page is a page of the log.
+type page struct {
+	since time.Time // as cell.dueSince
+	// goal is set if the page reaches the end of the log. It is reached once this page and all earlier ones are stored.
+	goal     replica.CellVectors
+	isStored bool
+}
+
+func (f *flow) hasEnded() bool { return f.cell.flow != f }
+
+func (f *flow) fail(err *replica.Error) {
+	if !f.hasEnded() {
+		f.rest(err)
+	}
+}
+
+// failThere is fail for an error of the other end.
+func (f *flow) failThere(err *replica.Error) { f.fail(there(err)) }
+
+func there(err *replica.Error) *replica.Error {
+	return replica.Errorf(err.Kind, "at the receiving site: %s", err.Message)
+}
+
+// probe asks what the reader knows.
+func (f *flow) probe() {
+	s := f.s
+	s.send(replica.AdoptGoal{Cell: f.id}, expect(f.failThere, func(a replica.AdoptGoalAnswer) {
+		f.life, f.mayAdopt, f.comparedAt = a.Life, true, time.Time{}
+		// A time in the future is from a wrong clock, and counts as never.
+		if seconds := a.Compared.Get(s.site); seconds != 0 && seconds <= uint64(s.now.Add(time.Minute).Unix()) {
+			f.comparedAt = time.Unix(int64(seconds), 0)
+		}
+		// The reader may have been away for so long that this site has forgotten a deletion which its log never had.
+		if s.now.Sub(f.comparedAt) < s.config.Retention {
+			f.compareAt = f.comparedAt.Add(s.config.CompareEvery)
+		}
+		f.confirm(a)
+	}))
+}
+
+func (f *flow) confirm(a replica.AdoptGoalAnswer) {
+	f.known, f.reached, f.told = f.known.Join(a.Known), f.reached.Join(a.Known), f.told.Join(a.Known)
+	f.adoptedAt = f.s.now
+	f.wake()
+}
+
+func (f *flow) advance() {
+	if f.life == 0 {
+		return
+	}
+	if f.mayAdopt && (!f.known.Dominates(f.reached) || f.s.now.Sub(f.adoptedAt) >= f.s.config.ProbeEvery) {
+		f.mayAdopt = false
+		f.s.send(replica.AdoptGoal{Cell: f.id, Life: f.life, Goal: f.reached}, expect(f.failThere, f.confirm))
+	}
+	if !f.dueSince.IsZero() && !f.isReading && !f.lacksLog && len(f.pages) < cellPagesMax {
+		f.readLog()
+	}
+}
+
+func (f *flow) readLog() {
+	s, next := f.s, &page{since: f.dueSince}
+	f.pages, f.dueSince, f.isReading = append(f.pages, next), time.Time{}, true
+	s.reads++
+	then := expect(f.fail, func(a replica.ExportAnswer) { f.sendLog(next, a) })
+	f.p.askAnchor(replica.ExportLog{Cell: f.id, Told: f.told, Last: f.last, BytesMax: s.config.PageBytes}, func(m replica.Message) {
+		s.reads--
+		if f.isReading = false; !f.hasEnded() {
+			then(m)
+		}
+	})
+}
+
+func (f *flow) sendLog(p *page, a replica.ExportAnswer) {
+	f.last, f.lacksLog = a.Last, a.LogTooShort
+	if a.Done {
+		p.goal, f.told = a.Known, f.told.Join(a.Known)
+	} else {
+		f.makeDue(p.since)
+	}
+	if !f.isComparing && (f.lacksLog || !f.s.now.Before(f.compareAt)) {
+		f.compare()
+	}
+	a.Items = f.echoes.without(f.life, a.Items)
+	f.sendPage(a, expect(f.failThere, func(replica.TransferAnswer) { f.stored(p) }))
+	f.wake()
+}
+
+// sendPage has the reader merge a page.
+func (f *flow) sendPage(a replica.ExportAnswer, then func(replica.Message)) {
+	s, keys, size := f.s, len(a.Items), sizeOf(a.Items)
+	if keys == 0 {
+		then(replica.TransferAnswer{})
+		return
+	}
+	s.windowKeys, s.windowBytes = s.windowKeys+keys, s.windowBytes+size
+	s.send(replica.Import{Cell: f.id, Life: f.life, Items: a.Items, Known: a.Known, SourceLife: a.Life}, func(m replica.Message) {
+		s.windowKeys, s.windowBytes = s.windowKeys-keys, s.windowBytes-size
+		if _, ok := m.(replica.TransferAnswer); ok {
+			s.totals.SentKeys += int64(keys)
+			s.totals.SentBytes += int64(size)
+		}
+		then(m)
+	})
+}
+
+// stored notes that the reader has a page of the log.
+func (f *flow) stored(p *page) {
+	p.isStored = true
+	for !f.hasEnded() && len(f.pages) > 0 && f.pages[0].isStored {
+		if goal := shift(&f.pages).goal; goal != nil {
+			f.reached, f.hasCaughtUp = f.reached.Join(goal), true
+			if !f.isComparing {
+				f.err, f.pause = nil, 0
+			}
+		}
+	}
+	f.wake()
+}
+
+func sizeOf(items []replica.Item) (size int) {
+	for _, item := range items {
+		size += len(item.Key.Bucket) + len(item.Key.Key) + len(item.Object)
+	}
+	return size
+}

@@ -1,0 +1,86 @@
+package pass
+
+import (
+	"cmp"
+
+	"github.com/ringd/ringd/replica"
+)
+
+// receive carries out a request of the other end.
+func (s *Session) receive(m Message) {
+	s.received++
+	reply := func(answer replica.Message) {
+		s.received--
+		if f, ok := answer.(replica.Failure); ok {
+			answer = replica.Failure{Err: f.Err} // without the agreed state, which has this cluster's secrets
+		}
+		s.fx.Sends = append(s.fx.Sends, Message{ID: m.ID, IsAnswer: true, Body: answer})
+	}
+	c, err := s.admit(m.Body)
+	if err != nil {
+		reply(replica.Failure{Err: err})
+	} else if page, ok := m.Body.(replica.Import); ok {
+		c.store(page, reply)
+	} else {
+		c.p.askAnchor(m.Body, reply)
+	}
+}
+
+// admit returns the cell of a request, or why the other end may not make the request.
+func (s *Session) admit(m replica.Message) (*cell, *replica.Error) {
+	var id replica.Cell
+	isAllowed := false
+	switch m := m.(type) {
+	case replica.Import:
+		id, isAllowed = m.Cell, s.config.Receives
+	case replica.AdoptGoal:
+		id, isAllowed = m.Cell, s.config.Receives
+	case replica.ListCell:
+		id, isAllowed = m.Cell, true
+	}
+	switch c := s.byIndex[id.Index]; {
+	case !isAllowed || c == nil || c.id != id:
+		return nil, replica.Errorf(replica.KindInvalid, "the line does not carry %T for cell %d", m, id.Index)
+	case s.received > receivedMax:
+		return nil, replica.Errorf(replica.KindOverloaded, "more than %d requests of the other site are under way", receivedMax)
+	default:
+		return c, nil
+	}
+}
+
+// store gives a page to all owners that are up. It answers once the anchor and enough others have the page. Exchanges bring
+// it to the rest.
+func (c *cell) store(page replica.Import, reply func(replica.Message)) {
+	up, needed, refusal := c.p.reachable()
+	if refusal != nil {
+		reply(replica.Failure{Err: refusal})
+		return
+	}
+	c.echoes.add(page.SourceLife, page.Items)
+	waiting, hasAnchor, isAnswered := len(up), false, false
+	decide := func() {
+		switch waiting--; {
+		case isAnswered:
+		case hasAnchor && needed <= 0:
+			isAnswered = true
+			c.s.totals.ReceivedKeys += int64(len(page.Items))
+			reply(replica.TransferAnswer{})
+		case waiting == 0:
+			reply(replica.Failure{Err: refusal})
+		}
+	}
+	refused := func(err *replica.Error) {
+		refusal = cmp.Or(refusal, err)
+		decide()
+	}
+	for _, id := range up {
+		m, isAnchor := page, id == c.p.anchor
+		if !isAnchor {
+			m.Life = 0 // only the anchor adopts goals
+		}
+		c.p.ask(id, m, expect(refused, func(replica.TransferAnswer) {
+			needed, hasAnchor = needed-1, hasAnchor || isAnchor
+			decide()
+		}))
+	}
+}

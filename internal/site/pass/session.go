@@ -1,0 +1,161 @@
+package pass
+
+import (
+	"slices"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// Session is one end of a line. It is not safe for concurrent use.
+type Session struct {
+	config Config
+	// site stands for this site in replica.Imported.Compared.
+	site       causal.Actor
+	cells      []*cell
+	byIndex    map[int]*cell
+	partitions map[ring.PartitionID]*partition
+
+	// asked and sent have the functions that wait for the answers of vnodes and of the other end.
+	asked, sent map[uint64]func(replica.Message)
+	lastID      uint64
+	timers      []timer // in order of time
+
+	// ready are the cells that wait for room to go on, and toCompare the comparisons that do.
+	ready     []*cell
+	toCompare []*comparison
+	// These count what is under way.
+	reads, comparisons, received, windowBytes, windowKeys int
+
+	totals  Totals
+	verdict Verdict
+
+	// Of the current step:
+	now time.Time
+	fx  Effects
+}
+
+type timer struct {
+	at time.Time
+	do func()
+}
+
+// NewSession returns a session that begins with its first Step.
+func NewSession(now time.Time, config Config) *Session {
+	s := &Session{
+		config: config, site: causal.Actor(max(1, xxhash.Sum64String(config.ClusterID))), now: now,
+		byIndex: make(map[int]*cell), partitions: make(map[ring.PartitionID]*partition),
+		asked: make(map[uint64]func(replica.Message)), sent: make(map[uint64]func(replica.Message)),
+	}
+	for _, index := range config.Cells {
+		id := ring.PartitionID(index % config.Partitions)
+		if s.partitions[id] == nil {
+			s.partitions[id] = &partition{s: s, id: id}
+		}
+		c := &cell{s: s, p: s.partitions[id], id: replica.Cell{Type: config.Type, Index: index, Count: config.CellCount}}
+		s.cells, s.byIndex[index], c.p.cells = append(s.cells, c), c, append(c.p.cells, c)
+	}
+	switch {
+	case config.Verifies:
+		s.verify()
+	case config.Sends:
+		s.refresh()
+	}
+	return s
+}
+
+// Step handles events in order, and does what has become due.
+func (s *Session) Step(now time.Time, events ...Event) Effects {
+	s.now, s.fx = now, Effects{}
+	for _, e := range events {
+		s.take(e)
+	}
+	for len(s.timers) > 0 && !now.Before(s.timers[0].at) {
+		shift(&s.timers).do()
+	}
+	for len(s.ready) > 0 && s.reads < readsMax && len(s.sent) < requestsMax && s.windowBytes < s.config.WindowBytes {
+		shift(&s.ready).advance()
+	}
+	for len(s.toCompare) > 0 && s.comparisons < comparisonsMax {
+		shift(&s.toCompare).begin()
+	}
+	if len(s.timers) > 0 {
+		s.fx.Tick = s.timers[0].at
+	}
+	return s.fx
+}
+
+func (s *Session) take(e Event) {
+	switch e := e.(type) {
+	case Changed:
+		if p := s.partitions[e.Partition]; p != nil && s.config.Sends {
+			for _, c := range p.cells {
+				c.makeDue(s.now)
+			}
+		}
+	case Answered:
+		deliver(s.asked, e.ID, e.Message)
+	case Message:
+		if e.IsAnswer {
+			deliver(s.sent, e.ID, e.Body)
+		} else {
+			s.receive(e)
+		}
+	}
+}
+
+// refresh has every cell read its log, because exchanges raise the goal without changing a key.
+func (s *Session) refresh() {
+	for _, c := range s.cells {
+		c.makeDue(s.now)
+		if c.flow != nil {
+			c.flow.mayAdopt = true
+		}
+	}
+	s.after(s.config.AdoptEvery, s.refresh)
+}
+
+func (s *Session) after(d time.Duration, do func()) {
+	at := s.now.Add(d)
+	i, _ := slices.BinarySearchFunc(s.timers, at.Add(1), func(t timer, at time.Time) int { return t.at.Compare(at) })
+	s.timers = slices.Insert(s.timers, i, timer{at, do})
+}
+
+// send sends a request to the other end.
+func (s *Session) send(body replica.Message, then func(replica.Message)) {
+	s.lastID++
+	s.sent[s.lastID] = then
+	s.fx.Sends = append(s.fx.Sends, Message{ID: s.lastID, Body: body})
+}
+
+func deliver(waiting map[uint64]func(replica.Message), id uint64, answer replica.Message) {
+	if then, ok := waiting[id]; ok {
+		delete(waiting, id)
+		then(answer)
+	}
+}
+
+// expect returns a function that passes an answer of type T to then, and anything else to fail.
+func expect[T replica.Message](fail func(*replica.Error), then func(T)) func(replica.Message) {
+	return func(m replica.Message) {
+		if answer, ok := m.(T); ok {
+			then(answer)
+		} else if f, ok := m.(replica.Failure); ok && f.Err != nil {
+			fail(f.Err)
+		} else {
+			fail(replica.Errorf(replica.KindInternal, "%T is not the answer that was expected", m))
+		}
+	}
+}
+
+// shift removes the first element of a queue, and returns it.
+func shift[T any](queue *[]T) T {
+	first := (*queue)[0]
+	clear((*queue)[:1])
+	*queue = (*queue)[1:]
+	return first
+}

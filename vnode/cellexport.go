@@ -1,0 +1,90 @@
+package vnode
+
+import (
+	"github.com/ringd/ringd/replica"
+)
+
+// exportLog answers with the objects of a cell that have changed since a reader's position.
+func (p *partition) exportLog(m replica.ExportLog) error {
+	c, err := p.openComplete(m.Cell, 0)
+	if err != nil {
+		return err
+	}
+	if !p.x.types[c.Type].feed.IsOn() {
+		return replica.Errorf(replica.KindUnavailable, "bucket type %q keeps no change feed, which a link needs", c.Type)
+	}
+	l, err := p.ownChangeLog(c.Type)
+	if err != nil {
+		return err
+	}
+	var changed []stored
+	page := changePage{
+		p: p, ask: replica.Changes{Type: c.Type, BytesMax: m.BytesMax}, left: p.x.config.AnswerEntries, isWanted: c.has,
+		at: replica.Position{Told: m.Told.Common(), Last: m.Last, Pass: replica.Pass{Goal: p.asOwner.merged()}},
+		take: func(s stored) bool {
+			if isTold(c.vectorOf(m.Told, s.key), s.object) {
+				return false
+			}
+			changed = append(changed, s)
+			return true
+		},
+	}
+	if !page.hasPassed(l.floor) {
+		return c.export(nil, replica.ExportAnswer{LogTooShort: true})
+	}
+	isDone, err := page.readLog(l)
+	if err != nil {
+		return err
+	}
+	return c.export(changed, replica.ExportAnswer{Done: isDone, Last: page.at.Last})
+}
+
+// exportRange answers with the objects in a range of a cell that differ from the reader's.
+func (p *partition) exportRange(m replica.ExportRange) error {
+	c, err := p.openComplete(m.Cell, m.Life)
+	if err != nil {
+		return err
+	}
+	equal := make(map[replica.Entry]bool, len(m.Theirs))
+	for _, e := range m.Theirs {
+		equal[e] = true
+	}
+	var differing []stored
+	held := make(map[replica.Key]bool)
+	room := max(0, min(m.BytesMax, p.x.config.AnswerBytes))
+	next, err := c.scan(m.From, m.To, func(s stored) bool {
+		if room < 0 || len(differing) == p.x.config.AnswerEntries {
+			return false
+		}
+		held[s.key] = true
+		if !equal[replica.Entry{Key: s.key, Version: siblingsVersion(s.object, false)}] {
+			differing = append(differing, s)
+			room -= len(s.key.Key) + max(len(s.encoded), replica.SizeOf(s.object).Bytes)
+		}
+		return true
+	})
+	if err != nil {
+		return err
+	}
+	for _, e := range m.Theirs {
+		if !held[e.Key] && e.Key.IsBetween(m.From, next) {
+			differing = append(differing, stored{key: e.Key})
+		}
+	}
+	return c.export(differing, replica.ExportAnswer{Done: next == m.To, Next: next})
+}
+
+// export completes an answer with the given objects, and sends it. The objects and known have to be read in one step: a
+// later known would cover writes that the objects lack, and the reader would drop these as replaced.
+func (c cell) export(objects []stored, answer replica.ExportAnswer) error {
+	for _, s := range objects {
+		_, encoded, err := c.p.whole(s)
+		if err != nil {
+			return err
+		}
+		answer.Items = append(answer.Items, replica.Item{Key: s.key, Object: encoded})
+	}
+	answer.Known, answer.Life = c.known(), c.p.life
+	c.p.answerAfterAll(answer)
+	return nil
+}

@@ -1,0 +1,107 @@
+package vnode
+
+import (
+	"slices"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+)
+
+// importPage merges objects of another site. It does not advance imported: a dot of another site says nothing about that
+// actor's earlier writes.
+func (p *partition) importPage(m replica.Import) error {
+	c, err := p.openCell(m.Cell, m.Life)
+	if err != nil {
+		return err
+	}
+	if err := c.checkVectors(m.Known); err != nil {
+		return err
+	}
+	var answer replica.TransferAnswer
+	for _, item := range m.Items {
+		isChanged, err := c.importItem(item, c.vectorOf(m.Known, item.Key))
+		if err != nil {
+			return err
+		}
+		if isChanged {
+			answer.Changed++
+		}
+	}
+	p.answerAfterAll(answer)
+	return nil
+}
+
+// importItem merges one object. It also drops the siblings that the source knows and no longer has. So a site learns of a
+// deletion whose tombstone is long gone.
+func (c cell) importItem(item replica.Item, sourceKnown causal.Vector) (isChanged bool, _ error) {
+	p := c.p
+	incoming, err := c.decodeItem(item)
+	if err != nil {
+		return false, err
+	}
+	if err := p.x.checkRoom(!incoming.Live()); err != nil {
+		return false, err
+	}
+	s, err := p.load(item.Key)
+	if err != nil {
+		return false, err
+	}
+	if vouched := incoming.Vouch(sourceKnown, s.object); !vouched.Context.Equal(incoming.Context) {
+		incoming, item.Object = vouched, nil
+	}
+	if len(incoming.Context) == 0 {
+		return false, nil
+	}
+	if len(incoming.Siblings) == 0 && s.object.Live() {
+		p.markDrop(p.x.types[c.Type].class) // as in a drop, a value may go without a tombstone
+	}
+	return p.merge(s, incoming, item.Object)
+}
+
+// decodeItem returns the object of an item, or an error if the cell can't have it.
+func (c cell) decodeItem(item replica.Item) (o causal.Object, err error) {
+	if k := item.Key; k.Type != c.Type || k.Bucket == "" || !c.Has(c.p.x.hash(k)) {
+		return o, replica.Invalid("items", "the other site has sent a key that is not in cell %d of bucket type %q", c.Index, c.Type)
+	}
+	if len(item.Object) == 0 {
+		return o, nil
+	}
+	if o, err = decodeSent(item.Object); err == nil && (hasApart(o) || slices.ContainsFunc(o.Context, isReserved)) {
+		err = replica.Invalid("items", "the other site has sent a strict key, or an object without its values")
+	}
+	return o, err
+}
+
+// checkVectors returns an error if another site's vectors can't be valid for the cell.
+func (c cell) checkVectors(vectors replica.CellVectors) error {
+	hasReserved := func(v causal.Vector) bool { return slices.ContainsFunc(v, isReserved) }
+	if !vectors.FitsInto(c.Count) || slices.ContainsFunc(vectors, hasReserved) {
+		return replica.Invalid("known", "the other site has sent vectors that don't fit cell %d of %d", c.Index, c.Count)
+	}
+	return nil
+}
+
+// adopt advances imported by the goal of a completed pass, for the keys of that pass only.
+func (p *partition) adopt(m replica.AdoptGoal) error {
+	c, err := p.openComplete(m.Cell, m.Life)
+	if err != nil {
+		return err
+	}
+	if err := c.checkVectors(m.Goal); err != nil {
+		return err
+	}
+	if m.Life != 0 {
+		for _, goal := range m.Goal {
+			p.checkDots(goal)
+		}
+		var none replica.CellVectors
+		p.addImported(replica.Imported{
+			Type: c.Type, Class: p.x.types[c.Type].class,
+			Writes:   none.JoinPart(c.part, c.parts, m.Goal),
+			Compared: none.JoinPart(c.part, c.parts, replica.CellVectors{m.Compared}),
+		})
+	}
+	compared := p.asOwner.imported.Of(c.Type).Compared.Part(c.part, c.parts).Common()
+	p.answerAfterAll(replica.AdoptGoalAnswer{Known: c.known(), Life: p.life, Compared: compared})
+	return nil
+}
