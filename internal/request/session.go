@@ -30,6 +30,9 @@ func (s Session) LogIn(ctx context.Context, action string) error {
 	return s.caller.Check(ctx, guard.Request{Action: action, AnyUser: true})
 }
 
+// User returns the name with which the caller has logged in. It is empty while accounts are off.
+func (s Session) User() string { return s.caller.User() }
+
 // Limits has the settings of the cluster that bound the size of a request.
 type Limits struct {
 	KeyBytesMax, ValueBytesMax, MetadataBytesMax, BatchMax, BatchBytesMax int

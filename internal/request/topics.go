@@ -37,10 +37,18 @@ func publishedTopic(r *ringdv1.PublishRequest) account.Range {
 	return bucketRange(account.TopicsType, string(r.GetTopic()))
 }
 
-// subscribedTopics returns the smallest range that has all topics of a pattern.
 func subscribedTopics(r *ringdv1.SubscribeRequest) account.Range {
+	p, err := topic.ParsePattern(string(r.GetPattern()))
+	if err != nil {
+		return account.Range{Type: account.TopicsType}
+	}
+	return topicsOf(p)
+}
+
+// topicsOf returns the smallest range that has all topics of a pattern.
+func topicsOf(p topic.Pattern) account.Range {
 	on := account.Range{Type: account.TopicsType}
-	if p, err := topic.ParsePattern(string(r.GetPattern())); err == nil && p.Prefix() != "" {
+	if p.Prefix() != "" {
 		on.Bucket, on.Prefix = account.Bucket(p.Prefix()), p.HasWildcard()
 	}
 	return on

@@ -1,0 +1,124 @@
+package request
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/account"
+	"github.com/ringd/ringd/internal/topic"
+	"github.com/ringd/ringd/replica"
+)
+
+// Listener has the subscriptions of one of Redis' clients. Wait may be called beside the other methods, which must be called one
+// at a time.
+type Listener struct {
+	session   Session
+	inner     *topic.Listener
+	heartbeat *time.Ticker
+	// isCheckDue makes the next Take check the grants of all subscriptions, also of those without messages.
+	isCheckDue atomic.Bool
+}
+
+// ChannelMessage is a message, and the subscription that it matches. Nobody may change its bytes.
+type ChannelMessage struct {
+	Kind             ChannelKind
+	Pattern          string
+	Channel, Payload []byte
+}
+
+// Listen returns a listener without subscriptions. The caller has to close it.
+func (s Session) Listen() (*Listener, error) {
+	hub, err := s.core.hub()
+	if err != nil {
+		return nil, err
+	}
+	return &Listener{session: s, inner: hub.Listen(), heartbeat: time.NewTicker(heartbeatEvery)}, nil
+}
+
+// Close ends the subscriptions. Call it once.
+func (l *Listener) Close() {
+	l.heartbeat.Stop()
+	l.inner.Close()
+}
+
+// MoveTo makes the grants of another session apply.
+func (l *Listener) MoveTo(s Session) { l.session = s }
+
+// Add subscribes to all the names or to none. It returns when the other members know of them.
+func (l *Listener) Add(ctx context.Context, kind ChannelKind, names []string) error {
+	var patterns []topic.Pattern
+	for _, name := range names {
+		p, err := kind.Parse(name)
+		if err == nil {
+			err = l.check(ctx, p)
+		}
+		if err != nil {
+			return err
+		}
+		patterns = append(patterns, p)
+	}
+	return l.inner.Add(ctx, l.session.User(), patterns...)
+}
+
+// Remove ends those of the subscriptions that l has.
+func (l *Listener) Remove(kind ChannelKind, names []string) {
+	for _, name := range names {
+		l.inner.Remove(kind, name)
+	}
+}
+
+// Wait returns when Take has to be called. It returns an error when ctx ends or the member stops.
+func (l *Listener) Wait(ctx context.Context) error {
+	isTick, err := l.inner.Wait(ctx, l.heartbeat.C)
+	if isTick {
+		l.isCheckDue.Store(true)
+	}
+	return err
+}
+
+// Take passes a page of messages to send, without those that the caller may not read. It returns an error if messages may have
+// been missed, or if the caller has lost the grant for a subscription.
+func (l *Listener) Take(ctx context.Context, send func(ChannelMessage) error) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	if l.isCheckDue.Swap(false) {
+		for p := range l.inner.Patterns() {
+			if err := l.check(ctx, p); err != nil {
+				return err
+			}
+		}
+	}
+	gap, page := l.inner.Take()
+	if gap != nil {
+		return replica.Errorf(replica.KindUnavailable, "messages may have been missed: %s", gap.Reason)
+	}
+	for _, heard := range page {
+		if err := l.pass(ctx, heard, send); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (l *Listener) pass(ctx context.Context, heard topic.Heard, send func(ChannelMessage) error) error {
+	if err := l.check(ctx, *heard.Pattern); err != nil {
+		return err
+	}
+	if !l.session.caller.May(account.Need{Action: account.Read, Range: bucketRange(account.TopicsType, string(heard.Topic))}) {
+		return nil
+	}
+	for _, payload := range heard.Messages {
+		if err := send(ChannelMessage{heard.Pattern.Kind(), heard.Pattern.String(), heard.Topic, payload}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (l *Listener) check(ctx context.Context, p topic.Pattern) error {
+	_, err := l.session.hubFor(ctx, ringdv1.Topics_Subscribe_FullMethodName, topicsOf(p))
+	return err
+}
