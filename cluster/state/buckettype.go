@@ -53,6 +53,9 @@ func (s *State) updateBucketType(was *replica.BucketType, t replica.BucketType) 
 	if t.N != old.N || t.Everywhere != old.Everywhere {
 		return replica.Invalid("n", "n of bucket type %q is %s and fixed: make another type", t.Name, old.Holders())
 	}
+	if err := s.checkUnlinked(t.Name, "it needs its feed"); err != nil && !t.Feed.IsOn() {
+		return err
+	}
 	if err := keepSharing(old, &t); err != nil {
 		return err
 	}

@@ -27,6 +27,9 @@ type Command struct {
 	TypeCleared      *TypeCleared        `json:"type_cleared,omitempty"`
 	ShareType        *ShareType          `json:"share_type,omitempty"`
 	MoveHome         *MoveHome           `json:"move_home,omitempty"`
+	SetLink          *SetLink            `json:"set_link,omitempty"`
+	Unlink           *Unlink             `json:"unlink,omitempty"`
+	NoteProgress     *[]NoteProgress     `json:"note_progress,omitempty"`
 	ChangeAccounts   *account.Change     `json:"change_accounts,omitempty"`
 	StepGossipKeys   *StepGossipKeys     `json:"step_gossip_keys,omitempty"`
 	UpdateSettings   *Settings           `json:"update_settings,omitempty"`
@@ -118,6 +121,12 @@ func (s *State) carryOut(c Command) error {
 		return s.shareType(c.ShareType.Type)
 	case c.MoveHome != nil:
 		return s.moveHome(*c.MoveHome)
+	case c.SetLink != nil:
+		return s.setLink(*c.SetLink)
+	case c.Unlink != nil:
+		return s.unlink(*c.Unlink)
+	case c.NoteProgress != nil:
+		return s.noteProgress(*c.NoteProgress)
 	case c.ChangeAccounts != nil:
 		return s.changeAccounts(*c.ChangeAccounts)
 	case c.StepGossipKeys != nil:

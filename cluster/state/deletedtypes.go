@@ -83,7 +83,7 @@ func (s *State) checkUnneeded(name string) error {
 			}
 		}
 	}
-	return nil
+	return s.checkUnlinked(name, "it can't be deleted")
 }
 
 func (s *State) typeCleared(c TypeCleared) error {

@@ -36,6 +36,8 @@ type State struct {
 	Accounts *account.Set `json:"accounts,omitempty"`
 	// GossipKeys is zero until the cluster makes a key. From then on, all members have CapabilityGossipKeys.
 	GossipKeys GossipKeys `json:"gossip_keys,omitzero"`
+	// Links has the links with other sites, by their names.
+	Links map[string]Link `json:"links,omitempty"`
 	// Staged has the changes that the next commit carries out, by member.
 	Staged map[ring.MemberID]Change `json:"staged,omitempty"`
 	// StagedReplicas is the number of replicas to which the next commit raises the cluster, or 0.
@@ -206,7 +208,7 @@ func (s *State) clone() *State {
 	next.Members = maps.Clone(s.Members)
 	next.BucketTypes, next.DeletedTypes = maps.Clone(s.BucketTypes), maps.Clone(s.DeletedTypes)
 	next.Removed, next.Left = maps.Clone(s.Removed), maps.Clone(s.Left)
-	next.Staged = maps.Clone(s.Staged)
+	next.Staged, next.Links = maps.Clone(s.Staged), maps.Clone(s.Links)
 	next.Moves = slices.Clone(s.Moves)
 	return &next
 }

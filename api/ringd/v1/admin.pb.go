@@ -985,7 +985,11 @@ type BucketType struct {
 	Separator string `protobuf:"bytes,20,opt,name=separator,proto3" json:"separator,omitempty"`
 	// indexes are the type's secondary indexes, up to 16 (see Indexes). Each is the path of a field in JSON values, such as
 	// "address.zip", or "meta:" and the name of an entry of the metadata. An update adds to the indexes that the type has.
-	Indexes       []string `protobuf:"bytes,21,rep,name=indexes,proto3" json:"indexes,omitempty"`
+	Indexes []string `protobuf:"bytes,21,rep,name=indexes,proto3" json:"indexes,omitempty"`
+	// shared says that the type has or had a link to another site (see Sites). home_elsewhere says that its strict keys, or
+	// its increments that count exactly once, are written at another site. Requests can't set either.
+	Shared        bool `protobuf:"varint,22,opt,name=shared,proto3" json:"shared,omitempty"`
+	HomeElsewhere bool `protobuf:"varint,23,opt,name=home_elsewhere,json=homeElsewhere,proto3" json:"home_elsewhere,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1165,6 +1169,20 @@ func (x *BucketType) GetIndexes() []string {
 		return x.Indexes
 	}
 	return nil
+}
+
+func (x *BucketType) GetShared() bool {
+	if x != nil {
+		return x.Shared
+	}
+	return false
+}
+
+func (x *BucketType) GetHomeElsewhere() bool {
+	if x != nil {
+		return x.HomeElsewhere
+	}
+	return false
 }
 
 type CreateBucketTypeRequest struct {
@@ -2449,7 +2467,7 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x10\n" +
 	"\x0eMembersRequest\"=\n" +
 	"\x0fMembersResponse\x12*\n" +
-	"\amembers\x18\x01 \x03(\v2\x10.ringd.v1.MemberR\amembers\"\xd5\x06\n" +
+	"\amembers\x18\x01 \x03(\v2\x10.ringd.v1.MemberR\amembers\"\x94\a\n" +
 	"\n" +
 	"BucketType\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\f\n" +
@@ -2476,7 +2494,9 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\x06strict\x18\x12 \x01(\bR\x06strict\x12@\n" +
 	"\x0efeed_retention\x18\x13 \x01(\v2\x19.google.protobuf.DurationR\rfeedRetention\x12\x1c\n" +
 	"\tseparator\x18\x14 \x01(\tR\tseparator\x12\x18\n" +
-	"\aindexes\x18\x15 \x03(\tR\aindexesB\t\n" +
+	"\aindexes\x18\x15 \x03(\tR\aindexes\x12\x16\n" +
+	"\x06shared\x18\x16 \x01(\bR\x06shared\x12%\n" +
+	"\x0ehome_elsewhere\x18\x17 \x01(\bR\rhomeElsewhereB\t\n" +
 	"\a_sloppyB\x12\n" +
 	"\x10_repair_blockingB\x12\n" +
 	"\x10_last_write_winsB\x0f\n" +

@@ -1,0 +1,120 @@
+package state
+
+import (
+	"maps"
+	"net"
+	"regexp"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/ringd/ringd/replica"
+)
+
+// Link connects the cluster with another site. Both sites have one, and exactly one of them dials.
+type Link struct {
+	// Site is this cluster's name for the other one. ClusterID and Partitions are those of the other one.
+	Site       string `json:"site"`
+	ClusterID  string `json:"cluster_id"`
+	Partitions int    `json:"partitions"`
+	// OwnName is the other site's name for this one. It and Addresses are empty at the site that is dialled, and Login has only
+	// the user there.
+	OwnName   string    `json:"own_name,omitempty"`
+	Addresses []string  `json:"addresses,omitempty"`
+	Login     LinkLogin `json:"login,omitzero"`
+	// CopyRate bounds the comparing passes of each type and direction, in bytes a second. 0 is no limit.
+	CopyRate uint64 `json:"copy_rate,omitempty"`
+	// Types is never empty. Each of them exists, is shared, and has a feed.
+	Types map[string]LinkedType `json:"types"`
+}
+
+// LinkLogin says how a link connects. CA, Certificate and Key are in PEM.
+type LinkLogin struct {
+	TLS         bool   `json:"tls,omitempty"`
+	CA          string `json:"ca,omitempty"`
+	ServerName  string `json:"server_name,omitempty"`
+	User        string `json:"user,omitempty"`
+	Password    string `json:"password,omitempty"`
+	Certificate string `json:"certificate,omitempty"`
+	Key         string `json:"key,omitempty"`
+}
+
+// String returns only the user, so that a printed Link shows no secret.
+func (l LinkLogin) String() string { return l.User }
+
+// LinkedType is one bucket type of a link.
+type LinkedType struct {
+	Direction Direction `json:"direction"`
+	// Since is when the type was linked.
+	Since time.Time `json:"since"`
+	// Progress is noted now and then, so the link may have got further.
+	Progress LinkProgress `json:"progress,omitzero"`
+}
+
+// Direction says which ways writes may travel, as one site sees it.
+type Direction struct {
+	Sends    bool `json:"sends,omitempty"`
+	Receives bool `json:"receives,omitempty"`
+}
+
+// Reversed returns the direction as the other site sees it.
+func (d Direction) Reversed() Direction { return Direction{Sends: d.Receives, Receives: d.Sends} }
+
+// LinkProgress says how far a linked type has got in each direction.
+type LinkProgress struct {
+	Outgoing FlowProgress `json:"outgoing,omitzero"`
+	Incoming FlowProgress `json:"incoming,omitzero"`
+}
+
+// FlowProgress says how far one site has got the writes of another. A zero time is never.
+type FlowProgress struct {
+	// CaughtUp is a time before which all writes have arrived, and Compared one since which all keys were compared.
+	CaughtUp time.Time `json:"caught_up,omitzero"`
+	Compared time.Time `json:"compared,omitzero"`
+}
+
+// Members save and send the agreed state as a whole, so links are bounded.
+const (
+	linksMax          = 256
+	linkAddressesMax  = 64
+	addressBytesMax   = 260
+	linkLoginBytesMax = 32 << 10
+	// LinkedTypesMax bounds the bucket types of one link.
+	LinkedTypesMax = 64
+	// copyRateMin catches a rate that was meant in another unit.
+	copyRateMin = 1 << 10
+)
+
+var siteName = regexp.MustCompile(`^[\w.-]{1,64}$`)
+
+// Dials reports whether this cluster dials the other site.
+func (l Link) Dials() bool { return len(l.Addresses) > 0 }
+
+// TypeNames returns the names of the link's bucket types, in order.
+func (l Link) TypeNames() []string { return slices.Sorted(maps.Keys(l.Types)) }
+
+// Validate checks the fields that an operator chooses.
+func (l Link) Validate() error {
+	const nameRule = "a site's name has 1 to 64 letters, digits, '-', '_' and '.', not %.80q"
+	switch in := l.Login; {
+	case !siteName.MatchString(l.Site):
+		return replica.Invalid("site", nameRule, l.Site)
+	case l.Dials() && !siteName.MatchString(l.OwnName):
+		return replica.Invalid("own_name", nameRule, l.OwnName)
+	case len(l.Types) == 0 || len(l.Types) > LinkedTypesMax:
+		return replica.Invalid("bucket_types", "a link has 1 to %d bucket types, not %d", LinkedTypesMax, len(l.Types))
+	case len(l.Addresses) > linkAddressesMax:
+		return replica.Invalid("addresses", "are %d, and the limit is %d", len(l.Addresses), linkAddressesMax)
+	case l.CopyRate != 0 && l.CopyRate < copyRateMin:
+		return replica.Invalid("copy_rate", "is %d bytes a second: use at least %d, or 0 for no limit", l.CopyRate, copyRateMin)
+	case len(in.CA)+len(in.ServerName)+len(in.User)+len(in.Password)+len(in.Certificate)+len(in.Key) > linkLoginBytesMax:
+		return replica.Invalid("login", "has more than %d bytes: give only the CA of the other site", linkLoginBytesMax)
+	}
+	for _, address := range l.Addresses {
+		host, port, _ := net.SplitHostPort(address) // both are empty after an error
+		if _, err := strconv.ParseUint(port, 10, 16); err != nil || host == "" || len(address) > addressBytesMax {
+			return replica.Invalid("addresses", "%.80q is not of the form host:port", address)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,169 @@
+package state
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/ringd/ringd/replica"
+)
+
+// SetLink makes a link, or replaces the one of the same name.
+type SetLink struct {
+	Link Link `json:"link"`
+	// Share has the link's types, each as in ShareType.
+	Share []replica.BucketType `json:"share"`
+}
+
+// Unlink takes bucket types out of a link, or all if it names none. The link ends with its last type.
+type Unlink struct {
+	Site  string   `json:"site"`
+	Types []string `json:"types,omitempty"`
+}
+
+// NoteProgress sets LinkedType.Progress, if the type is still linked.
+type NoteProgress struct {
+	ClusterID string       `json:"cluster_id"`
+	Type      string       `json:"type"`
+	Progress  LinkProgress `json:"progress"`
+}
+
+// partitionsRatioMax bounds the cells of one partition. A vnode keeps a vector for each, and reads its log once for each.
+const partitionsRatioMax = 64
+
+// Link returns the link with a site, or an error of KindNotFound.
+func (s *State) Link(site string) (Link, error) {
+	l, ok := s.Links[site]
+	if !ok {
+		known := cmp.Or(strings.Join(slices.Sorted(maps.Keys(s.Links)), ", "), "none")
+		return l, replica.Errorf(replica.KindNotFound, "there is no link with a site %.80q (linked sites: %s)", site, known)
+	}
+	return l, nil
+}
+
+// LinkWith returns the link with the cluster that has an id.
+func (s *State) LinkWith(clusterID string) (Link, bool) {
+	for _, l := range s.Links {
+		if l.ClusterID == clusterID {
+			return l, true
+		}
+	}
+	return Link{}, false
+}
+
+// SitesOf returns the names of the sites with which a bucket type is linked, in order.
+func (s *State) SitesOf(bucketType string) (sites []string) {
+	for _, l := range s.Links {
+		if _, ok := l.Types[bucketType]; ok {
+			sites = append(sites, l.Site)
+		}
+	}
+	slices.Sort(sites)
+	return sites
+}
+
+// CheckHas returns an error of KindNotFound if the link lacks a bucket type.
+func (l Link) CheckHas(bucketType string) error {
+	if _, ok := l.Types[bucketType]; !ok {
+		return replica.Errorf(replica.KindNotFound, "the link with site %q has no bucket type %.80q, only %s", l.Site, bucketType, strings.Join(l.TypeNames(), ", "))
+	}
+	return nil
+}
+
+func (s *State) setLink(c SetLink) error {
+	l := c.Link
+	if err := cmp.Or(l.Validate(), s.checkOtherSite(l), s.checkReplaces(l)); err != nil {
+		return err
+	}
+	for _, t := range c.Share {
+		if err := s.shareType(t); err != nil {
+			return err
+		}
+	}
+	for _, name := range l.TypeNames() {
+		if t := s.BucketTypes[name]; !t.IsShared() || !t.Feed.IsOn() {
+			return replica.Invalid("bucket_types", "%.80q is not shared, or has no feed", name)
+		}
+	}
+	if s.Links == nil {
+		s.Links = make(map[string]Link)
+	}
+	if old, ok := s.LinkWith(l.ClusterID); ok {
+		delete(s.Links, old.Site) // a site that dials has changed its own name
+	}
+	s.Links[l.Site] = l
+	return nil
+}
+
+// checkOtherSite returns an error if the cluster can't share any type with the link's site.
+func (s *State) checkOtherSite(l Link) error {
+	switch own := s.Ring.Partitions(); {
+	case !siteName.MatchString(l.ClusterID) || !(replica.Cell{Count: l.Partitions}).IsValid():
+		return replica.Invalid("from", "is not the id and the number of partitions of a cluster")
+	case l.ClusterID == s.ClusterID:
+		return replica.Errorf(replica.KindPrecondition,
+			"both ends have the cluster id %s, so they are one cluster, or copies of its data directories: link a cluster that was founded by itself", s.ClusterID)
+	case max(own, l.Partitions) > partitionsRatioMax*min(own, l.Partitions):
+		return replica.Errorf(replica.KindPrecondition,
+			"the sites have %d and %d partitions: found one of them anew, so that neither has more than %d times as many as the other", l.Partitions, own, partitionsRatioMax)
+	}
+	return nil
+}
+
+// checkReplaces returns an error if l conflicts with the links that the cluster has.
+func (s *State) checkReplaces(l Link) error {
+	same, isLinked := s.LinkWith(l.ClusterID)
+	namesake, isTaken := s.Links[l.Site]
+	switch {
+	case isLinked && same.Dials() != l.Dials():
+		return replica.Errorf(replica.KindPrecondition,
+			"the sites have a link already (%q), which can carry both directions: change it at the site that dials, or unlink it first", same.Site)
+	case isLinked && l.Dials() && same.Site != l.Site:
+		return replica.Errorf(replica.KindPrecondition, "that cluster is linked already, as site %q: use this name", same.Site)
+	case isTaken && namesake.Dials() != l.Dials():
+		return replica.Errorf(replica.KindPrecondition, "another cluster is linked as site %q: unlink it first, or choose another name", l.Site)
+	case !isLinked && !isTaken && len(s.Links) >= linksMax:
+		return replica.Errorf(replica.KindPrecondition, "the cluster has %d links, which is the limit: link further sites to one of its neighbours", linksMax)
+	}
+	return nil
+}
+
+func (s *State) unlink(c Unlink) error {
+	l, err := s.Link(c.Site)
+	if err != nil {
+		return err
+	}
+	left := maps.Clone(l.Types)
+	for _, name := range c.Types {
+		if err := l.CheckHas(name); err != nil {
+			return err
+		}
+		delete(left, name)
+	}
+	if l.Types = left; len(c.Types) == 0 || len(left) == 0 {
+		delete(s.Links, l.Site)
+	} else {
+		s.Links[l.Site] = l
+	}
+	return nil
+}
+
+func (s *State) noteProgress(notes []NoteProgress) error {
+	for _, note := range notes {
+		l, _ := s.LinkWith(note.ClusterID)
+		if t, ok := l.Types[note.Type]; ok {
+			t.Progress, l.Types = note.Progress, maps.Clone(l.Types)
+			l.Types[note.Type], s.Links[l.Site] = t, l
+		}
+	}
+	return nil
+}
+
+// checkUnlinked returns an error if a bucket type has links. The consequence completes its sentence.
+func (s *State) checkUnlinked(bucketType, consequence string) error {
+	if sites := s.SitesOf(bucketType); len(sites) > 0 {
+		return replica.Errorf(replica.KindPrecondition, "bucket type %q is linked with other sites, so %s: first unlink %s", bucketType, consequence, strings.Join(sites, ", "))
+	}
+	return nil
+}
