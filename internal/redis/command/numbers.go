@@ -10,20 +10,9 @@ import (
 	"github.com/ringd/ringd/internal/redis/resp"
 )
 
-// goSyntax rewrites a number as C's strtod reads it, so that Go reads it alike.
-func goSyntax(text string) string {
-	switch {
-	case strings.Contains(text, "_"):
-		return ""
-	case strings.ContainsAny(text, "xX") && !strings.ContainsAny(text, "pP"):
-		return text + "p0"
-	}
-	return text
-}
-
 // parseRounded reads any number but NaN. One that is out of range becomes infinite or 0, and inRange is false.
 func parseRounded(text string) (f float64, inRange, ok bool) {
-	f, err := strconv.ParseFloat(goSyntax(text), 64)
+	f, err := resp.ParseDouble(text)
 	if errors.Is(err, strconv.ErrSyntax) || math.IsNaN(f) {
 		return 0, false, false
 	}
@@ -57,7 +46,7 @@ func (c *call) longDouble(text string, otherwise Refusal) *big.Float {
 	case inRange && (f == 0 || math.IsInf(f, 0)):
 		return big.NewFloat(f)
 	default:
-		long, _, err := big.ParseFloat(goSyntax(text), 0, longPrecision, big.ToNearestEven)
+		long, _, err := big.ParseFloat(text, 0, longPrecision, big.ToNearestEven)
 		if err == nil && long.Sign() != 0 && !overflows(long) && long.MantExp(nil) >= longExponentMin {
 			return long
 		}

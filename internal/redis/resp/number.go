@@ -23,6 +23,17 @@ func ParseInteger(text string) (int64, bool) {
 	return n, true
 }
 
+// ParseDouble is like [strconv.ParseFloat], with the syntax of C's strtod.
+func ParseDouble(text string) (float64, error) {
+	switch {
+	case strings.Contains(text, "_"):
+		return 0, strconv.ErrSyntax
+	case strings.ContainsAny(text, "xX") && !strings.ContainsAny(text, "pP"):
+		text += "p0"
+	}
+	return strconv.ParseFloat(text, 64)
+}
+
 // FormatDouble returns the fewest digits that identify f, with an exponent where Redis 7.2 writes one.
 func FormatDouble(f float64) string {
 	switch {

@@ -269,7 +269,7 @@ var table = []row{
 		folder: "internal/redis/script/...", std: driverBans,
 		why:     "a script reaches nothing but the commands of its execution",
 		within:  []string{"internal/redis/script/...", "internal/redis/command", "internal/redis/resp"},
-		outside: []string{gopherLua, lru},
+		outside: []string{gopherLua},
 	},
 	{
 		folder: "internal/lockrecord", pure: true, std: pureBans,

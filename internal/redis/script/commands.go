@@ -1,0 +1,102 @@
+package script
+
+import (
+	"cmp"
+	"strings"
+
+	lua "github.com/yuin/gopher-lua"
+
+	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/redis/script/sandbox"
+)
+
+// call is redis.call, which raises the error of a command.
+func (in *interpreter) call(c sandbox.Call) int {
+	reply := in.execute(c)
+	if reply.IsError() {
+		return c.Raise(in.toLua(c, reply))
+	}
+	return c.Return(in.toLua(c, reply))
+}
+
+// pcall is redis.pcall, which returns the error of a command.
+func (in *interpreter) pcall(c sandbox.Call) int { return c.Return(in.toLua(c, in.execute(c))) }
+
+func (in *interpreter) execute(c sandbox.Call) resp.Reply {
+	args, refusal := commandArguments(c)
+	if refusal != "" {
+		return refusal.Reply()
+	}
+	row := command.Named(args[0])
+	if refusal := in.check(row, args); refusal != "" {
+		return refusal.Reply()
+	}
+	before := in.draft.Size()
+	reply, err := in.execution.RunRow(row, args)
+	c.Abort(err)
+	c.Allocate(max(0, in.draft.Size()-before))
+	if reason, denied := strings.CutPrefix(reply.Text, "NOPERM "); denied && reply.IsError() {
+		return resp.Error("ERR ACL failure in script: " + reason)
+	}
+	return reply
+}
+
+func commandArguments(c sandbox.Call) ([]string, command.Refusal) {
+	if c.GetTop() == 0 {
+		return nil, "ERR Please specify at least one argument for this redis lib call"
+	}
+	args := make([]string, c.GetTop())
+	for i := range args {
+		switch v := c.Get(i + 1).(type) {
+		case lua.LString:
+			args[i] = string(v)
+		case lua.LNumber:
+			args[i] = "0" // also for -0, which is no integer to a command
+			if v != 0 {
+				args[i] = resp.FormatDouble(float64(v))
+			}
+		default:
+			return nil, "ERR Lua redis lib command arguments must be strings or integers"
+		}
+		c.Allocate(resp.ReplyOverhead + len(args[i])) // the argument may stay, as an element or a message
+	}
+	return args, ""
+}
+
+// check returns why the script may not call a command, whose row may be nil, or "" if it may.
+func (in *interpreter) check(row *command.Row, args []string) command.Refusal {
+	switch {
+	case row == nil:
+		refusal, _ := command.Unsupported(args[0])
+		return cmp.Or(refusal, "ERR Unknown Redis command called from script")
+	case !row.Takes(len(args)):
+		return "ERR Wrong number of args calling Redis command from script"
+	case !isCallable(row):
+		return "ERR This Redis command is not allowed from script"
+	case in.readOnly && row.Rights&(command.WriteRight|command.PublishRight) != 0:
+		return "ERR Write commands are not allowed from read-only scripts."
+	}
+	return ""
+}
+
+func isCallable(row *command.Row) bool {
+	if row.Place == command.Listing {
+		return !row.Is(command.Write) // a flush could not be taken back
+	}
+	return row.Executable() && !row.Is(command.Scripted) && row.Name != "unwatch"
+}
+
+// mayCall is redis.acl_check_cmd.
+func (in *interpreter) mayCall(c sandbox.Call) int {
+	args, refusal := commandArguments(c)
+	require(c, refusal == "", refusal)
+	row := command.Named(args[0])
+	require(c, row != nil, "ERR Invalid command passed to redis.acl_check_cmd()")
+	var channel string
+	if row.Rights == command.PublishRight && len(args) > 1 {
+		channel = args[1]
+	}
+	x := in.execution
+	return c.Return(lua.LBool(row.Rights == 0 || x.Allowed == nil || x.Allowed(x.DB, row.Rights, channel)))
+}

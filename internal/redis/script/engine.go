@@ -1,0 +1,78 @@
+package script
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+
+	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/redis/script/sandbox"
+)
+
+// An Engine runs scripts. It is safe for concurrent use.
+type Engine struct {
+	limits       Limits
+	errTime      error
+	cache        cache
+	interpreters sync.Pool
+	sharedBytes  atomic.Int64
+}
+
+// NewEngine returns an engine.
+func NewEngine(limits Limits) *Engine {
+	limits.MemoryBytes = min(limits.MemoryBytes, sandbox.MemoryBytesMax)
+	return &Engine{
+		limits:       limits,
+		errTime:      errLimit(limits.Time.String() + " of time"),
+		interpreters: sync.Pool{New: func() any { return newInterpreter() }},
+	}
+}
+
+// Check returns a [command.Refusal] if a script can't be compiled.
+func (e *Engine) Check(source string) error {
+	_, err := e.load(source)
+	return err
+}
+
+func (e *Engine) load(source string) (*compiled, error) {
+	if len(source) > e.limits.SourceBytes {
+		return nil, command.Refusal(fmt.Sprintf("ERR the script is longer than the limit of %d bytes", e.limits.SourceBytes))
+	}
+	return e.cache.load(source)
+}
+
+// Eval runs a script. It is meant for [command.Execution.Eval].
+func (e *Engine) Eval(x *command.Execution, request command.Script) (resp.Reply, error) {
+	code, err := e.load(request.Source)
+	if err != nil {
+		return resp.Reply{}, err
+	}
+	if request.ReadOnly && code.hasShebang && !code.noWrites {
+		return resp.Error("ERR Can not execute a script with write flag using *_ro command."), nil
+	}
+
+	limit, errTime := e.limits.Time, e.errTime
+	if 0 < x.Patience && x.Patience < limit {
+		limit, errTime = x.Patience, command.ErrSlow
+	}
+	ctx, cancel := context.WithTimeoutCause(context.Background(), limit, errTime)
+	defer cancel()
+
+	in, _ := e.interpreters.Get().(*interpreter)
+	in.run = run{
+		budget:    budget{limit: e.limits.MemoryBytes, shared: &e.sharedBytes},
+		execution: x,
+		draft:     command.Draft{Base: x.Keyspace},
+		readOnly:  request.ReadOnly || code.noWrites,
+		version:   resp.Version2,
+	}
+	reply, err := in.transact(ctx, code, request)
+	// The stacks of a machine may still refer to values of the script, so it is kept only if those are small.
+	if in.release(); in.excess() == 0 {
+		in.run = run{}
+		e.interpreters.Put(in)
+	}
+	return reply, err
+}

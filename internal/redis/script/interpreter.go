@@ -1,0 +1,90 @@
+package script
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	lua "github.com/yuin/gopher-lua"
+
+	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/redis/script/sandbox"
+)
+
+// An interpreter is a machine with the library redis. It runs one script after another.
+type interpreter struct {
+	machine *sandbox.Machine
+	run
+}
+
+// A run is the state of the script that an interpreter is running.
+type run struct {
+	budget
+	execution *command.Execution
+	draft     command.Draft
+	readOnly  bool
+	version   resp.Version // in which the script sees the replies of its commands
+}
+
+// Random implements [sandbox.Host].
+func (r *run) Random() uint64 { return r.execution.Random().Uint64() }
+
+func newInterpreter() *interpreter {
+	in := &interpreter{machine: sandbox.NewMachine()}
+	in.addRedisLibrary()
+	return in
+}
+
+// transact runs a script on the draft, and commits its changes unless the script was stopped.
+func (in *interpreter) transact(ctx context.Context, code *compiled, request command.Script) (resp.Reply, error) {
+	x := in.execution
+	db, messages := x.DB, x.Messages
+	x.Keyspace = &in.draft
+	reply, err := in.evaluate(ctx, code, request)
+	x.Keyspace, x.DB = in.draft.Base, db
+	if err == nil {
+		err = in.draft.Commit()
+	}
+	if err != nil {
+		x.Messages = messages
+	}
+	return reply, err
+}
+
+func (in *interpreter) evaluate(ctx context.Context, code *compiled, request command.Script) (resp.Reply, error) {
+	if err := cmp.Or(in.defineList("KEYS", request.Keys), in.defineList("ARGV", request.Args)); err != nil {
+		return resp.Reply{}, err
+	}
+	result, err := in.machine.Run(ctx, code.program, &in.run)
+	if failure, ok := errors.AsType[*sandbox.Failure](err); ok {
+		return resp.Errorf("%s script: %s, on @%s:%d.", failureText(failure), code.digest, sandbox.ProgramName, failure.Line), nil
+	}
+	if err != nil {
+		return resp.Reply{}, err
+	}
+	return in.toReply(ctx, result, 1)
+}
+
+func (in *interpreter) defineList(name string, texts []string) error {
+	list := in.machine.NewTable(len(texts), 0)
+	for _, text := range texts {
+		if err := in.Allocate(sandbox.EntryBytes + len(text)); err != nil {
+			return err
+		}
+		list.Append(lua.LString(text))
+	}
+	in.machine.Define(name, list)
+	return nil
+}
+
+func failureText(failure *sandbox.Failure) string {
+	table, ok := failure.Value.(*lua.LTable)
+	if !ok {
+		return "ERR " + failure.Error()
+	}
+	if text, ok := sandbox.ToText(table.RawGetString("err")); ok {
+		return text
+	}
+	return "ERR unknown error"
+}

@@ -1,0 +1,95 @@
+package pattern
+
+import "strings"
+
+// A class is the part of a pattern that stands for one byte, such as x, ., %d or [^a-z].
+type class string
+
+// cutClass splits off the class at the start of rest. If that is malformed, it fails the match.
+func (m *Matcher) cutClass(rest string) (class, string) {
+	length := 1
+	switch rest[0] {
+	case '%':
+		if length = 2; len(rest) < length {
+			m.fail("malformed pattern (ends with '%')")
+			return "", ""
+		}
+	case '[':
+		if length = setLength(rest); len(rest) < length {
+			m.fail("malformed pattern (missing ']')")
+			return "", ""
+		}
+	}
+	return class(rest[:length]), rest[length:]
+}
+
+// setLength returns the length of the set at the start of rest, which is beyond rest if the set is not closed.
+func setLength(rest string) int {
+	first := 1 // a bracket here is an element
+	if strings.HasPrefix(rest, "[^") {
+		first++
+	}
+	i := first
+	for ; i < len(rest) && (i == first || rest[i] != ']'); i++ {
+		if rest[i] == '%' {
+			i++
+		}
+	}
+	return i + 1
+}
+
+func (c class) has(b byte) bool {
+	switch c[0] {
+	case '.':
+		return true
+	case '%':
+		return escapeHas(c[1], b)
+	case '[':
+		elements, negated := strings.CutPrefix(string(c[1:len(c)-1]), "^")
+		return setHas(elements, b) != negated
+	}
+	return c[0] == b
+}
+
+func setHas(elements string, b byte) (found bool) {
+	for elements != "" && !found {
+		switch {
+		case len(elements) > 1 && elements[0] == '%':
+			found, elements = escapeHas(elements[1], b), elements[2:]
+		case len(elements) > 2 && elements[1] == '-':
+			found, elements = elements[0] <= b && b <= elements[2], elements[3:]
+		default:
+			found, elements = elements[0] == b, elements[1:]
+		}
+	}
+	return found
+}
+
+// escapeHas reports whether % followed by name stands for a byte.
+func escapeHas(name, b byte) bool {
+	switch {
+	case isLower(name) && named[name] != nil:
+		return named[name](b)
+	case isUpper(name) && named[name-'A'+'a'] != nil:
+		return !named[name-'A'+'a'](b)
+	}
+	return name == b
+}
+
+var named = [...]func(byte) bool{
+	'a': isLetter,
+	'c': func(b byte) bool { return b < ' ' || b == 0x7f },
+	'd': isDigit,
+	'l': isLower,
+	'p': func(b byte) bool { return '!' <= b && b <= '~' && !isLetter(b) && !isDigit(b) },
+	's': func(b byte) bool { return b == ' ' || '\t' <= b && b <= '\r' },
+	'u': isUpper,
+	'w': func(b byte) bool { return isLetter(b) || isDigit(b) },
+	'x': func(b byte) bool { return isDigit(b) || 'a' <= b && b <= 'f' || 'A' <= b && b <= 'F' },
+	'z': func(b byte) bool { return b == 0 },
+}
+
+func isDigit(b byte) bool  { return '0' <= b && b <= '9' }
+func isLower(b byte) bool  { return 'a' <= b && b <= 'z' }
+func isUpper(b byte) bool  { return 'A' <= b && b <= 'Z' }
+func isLetter(b byte) bool { return isLower(b) || isUpper(b) }

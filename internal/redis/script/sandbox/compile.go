@@ -1,0 +1,64 @@
+package sandbox
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	lua "github.com/yuin/gopher-lua"
+	"github.com/yuin/gopher-lua/parse"
+)
+
+// ProgramName is what errors call a program.
+const ProgramName = "user_script"
+
+// A Program is compiled source. Several machines may run it at once.
+type Program struct {
+	code *lua.FunctionProto
+	size int
+}
+
+// These are estimates of the memory of a program, for each of its functions and each byte of its source.
+const (
+	functionBytes      = 20 << 10
+	bytesPerSourceByte = 8
+)
+
+// Size returns an estimate of the program's memory, in bytes.
+func (p *Program) Size() int { return p.size }
+
+// Compile turns source into a program. The caller bounds the length of the source.
+func Compile(source string) (program *Program, err error) {
+	defer func() {
+		// The source comes from a client, so a fault of the compiler must not end the process.
+		if raised := recover(); raised != nil {
+			err = fmt.Errorf("%s: %v", ProgramName, raised)
+		}
+	}()
+	statements, err := parse.Parse(strings.NewReader(source), ProgramName)
+	if err != nil {
+		return nil, syntaxError(err, source)
+	}
+	r := rewriter{constants: map[string]bool{}}
+	if statements = r.block(statements); r.err != nil {
+		return nil, r.err
+	}
+	code, err := lua.Compile(statements, ProgramName)
+	if err != nil {
+		return nil, err
+	}
+	return &Program{code, (1+r.functions)*functionBytes + len(source)*bytesPerSourceByte}, nil
+}
+
+// syntaxError words an error of the parser as Lua does.
+func syntaxError(err error, source string) error {
+	e, ok := errors.AsType[*parse.Error](err)
+	if !ok {
+		return err
+	}
+	line, token := e.Pos.Line, e.Token
+	if line == parse.EOF {
+		line, token = 1+strings.Count(source, "\n"), "<eof>"
+	}
+	return fmt.Errorf("%s:%d: %s near '%.80s'", ProgramName, line, e.Message, token)
+}

@@ -1,0 +1,115 @@
+package sandbox
+
+import (
+	"strings"
+
+	lua "github.com/yuin/gopher-lua"
+)
+
+// The hooks are the global functions that a rewritten program calls. No variable can have their names.
+const (
+	hookAssign = "(assign)"
+	hookBound  = "(bound)"
+	hookConcat = "(concat)"
+	hookKey    = "(key)"
+	hookMade   = "(made)"
+	hookTable  = "(table)"
+)
+
+var hooks = Functions{
+	hookAssign: assign,
+	hookBound:  loopBound,
+	hookConcat: concatenate,
+	hookKey:    constructorKey,
+	hookMade:   made,
+	hookTable:  func(c Call) int { return c.Return(c.newTable()) },
+}
+
+// assign is object[key] = v.
+func assign(c Call) int {
+	object, key, v := c.Get(1), c.Get(2), c.Get(3)
+	for range lua.MaxTableGetLoop {
+		table, ok := object.(*lua.LTable)
+		if !ok {
+			return c.failf("attempt to index a %s value", object.Type())
+		}
+		switch object = c.GetMetaField(table, "__newindex"); {
+		case object == lua.LNil || table.RawGet(key) != lua.LNil:
+			c.store(table, key, v)
+			return 0
+		case object.Type() == lua.LTFunction:
+			c.invoke(object, table, key, v)
+			return 0
+		}
+	}
+	return c.failf("loop in settable")
+}
+
+// loopBound lets a numeric loop take strings, as in "for i = 1, ARGV[1]".
+func loopBound(c Call) int {
+	if f, ok := ToNumber(c.Get(1)); ok {
+		return c.Return(lua.LNumber(f))
+	}
+	return c.failf("'for' %s must be a number", c.Get(2))
+}
+
+// concatenate is a .. b .. c, which groups from the right.
+func concatenate(c Call) int {
+	operands := c.from(1)
+	for last := len(operands) - 1; last > 0; last = len(operands) - 1 {
+		first := len(operands) // of the strings and numbers at the end
+		for first > 0 && lua.LVCanConvToString(operands[first-1]) {
+			first--
+		}
+		if first < last {
+			operands = append(operands[:first], c.join(operands[first:]))
+		} else {
+			operands = append(operands[:last-1], c.concatenateObjects(operands[last-1], operands[last]))
+		}
+	}
+	return c.Return(operands...)
+}
+
+func (c Call) join(operands []lua.LValue) lua.LString {
+	texts := make([]string, len(operands))
+	for i, operand := range operands {
+		texts[i] = describe(operand)
+		c.Allocate(len(texts[i]))
+	}
+	return lua.LString(strings.Join(texts, ""))
+}
+
+func (c Call) concatenateObjects(left, right lua.LValue) lua.LValue {
+	for _, operand := range []lua.LValue{left, right} {
+		if method := c.GetMetaField(operand, "__concat"); method != lua.LNil {
+			return c.invoke(method, left, right)
+		}
+	}
+	if lua.LVCanConvToString(left) {
+		left = right
+	}
+	c.failf("attempt to concatenate a %s value", left.Type())
+	return lua.LNil
+}
+
+// constructorKey accounts for the key in {[key] = v}, and returns it.
+func constructorKey(c Call) int {
+	c.allocateHoles(c.Get(1), 0)
+	return c.Return(c.Get(1))
+}
+
+// made accounts for a new closure, or for a new table with a number of keyed fields, and returns it.
+func made(c Call) int {
+	entries := max(0, c.integerOr(2, 0))
+	switch v := c.Get(1).(type) {
+	case *lua.LTable:
+		for i := 1; v.RawGetInt(i) != lua.LNil; i++ {
+			entries++
+		}
+		c.Allocate(v.Len() * holeBytes)
+	case *lua.LFunction:
+		entries = len(v.Upvalues)
+	}
+	c.Allocate(TableBytes + entries*EntryBytes)
+	return c.Return(c.Get(1))
+}

@@ -1,0 +1,180 @@
+package sandbox
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"math/rand/v2"
+	"slices"
+
+	lua "github.com/yuin/gopher-lua"
+)
+
+const (
+	// framesMax bounds recursion within one protected call, and protectedCallsMax the nesting of those.
+	framesMax         = 2000
+	protectedCallsMax = 32
+	// resultsMax is the number of values that a function of a library may return, as in Lua.
+	resultsMax = 8000
+	// registersMax bounds the stack of one protected call to 1 MiB.
+	registersMax = 64 << 10
+)
+
+// A Host is what a running program draws on.
+type Host interface {
+	// Allocate is told of memory that the program is about to take. An error ends the program.
+	Allocate(bytes int) error
+	// Random returns the seed for math.random.
+	Random() uint64
+}
+
+// A Machine runs one program at a time. Making one takes far longer than a short program, so it is worth keeping.
+type Machine struct {
+	root    *lua.LState // runs nothing itself
+	globals *lua.LTable // programs see them through an empty table, which catches every assignment
+	frozen  map[*lua.LTable]bool
+	idle    []*lua.LState
+	null    lua.LValue // cjson.null
+
+	// These fields belong to the running program.
+	host   Host
+	depth  int // of protected calls
+	random *rand.Rand
+}
+
+// NewMachine returns a machine with the standard libraries.
+func NewMachine() *Machine {
+	root := lua.NewState(lua.Options{
+		SkipOpenLibs: true, MinimizeStackMemory: true, CallStackSize: framesMax,
+		RegistrySize: 256, RegistryGrowStep: 2048, RegistryMaxSize: registersMax,
+	})
+	m := &Machine{root: root, frozen: map[*lua.LTable]bool{root.G.Global: true}, null: root.NewUserData()}
+
+	m.globals = m.newLibrary(baseFunctions, hooks)
+	m.globals.Metatable = m.newLibrary(Functions{"__index": missingGlobal})
+	root.G.Global.Metatable = m.newMetatable(m.globals, Functions{"__newindex": refuseChange})
+	m.Define("_G", root.G.Global)
+	m.Define("_VERSION", lua.LString(lua.LuaVersion))
+
+	root.SetMetatable(lua.LString(""), m.newMetatable(m.AddLibrary("string", stringFunctions), stringArithmetic))
+	m.AddLibrary("table", tableFunctions)
+	m.AddLibrary("bit", bitFunctions)
+	m.AddLibrary("cjson", Functions{"encode": encodeJSON, "decode": decodeJSON}).RawSetString("null", m.null)
+	constants := m.AddLibrary("math", mathFunctions)
+	constants.RawSetString("pi", lua.LNumber(math.Pi))
+	constants.RawSetString("huge", lua.LNumber(math.Inf(1)))
+	return m
+}
+
+// Define sets a global variable.
+func (m *Machine) Define(name string, v lua.LValue) { m.globals.RawSetString(name, v) }
+
+// AddLibrary defines a global table of functions, which programs can't change, and returns it.
+func (m *Machine) AddLibrary(name string, functions Functions) *lua.LTable {
+	library := m.newLibrary(functions)
+	m.Define(name, library)
+	return library
+}
+
+// NewTable returns an empty table with room for that many elements and named fields.
+func (m *Machine) NewTable(elements, fields int) *lua.LTable {
+	return m.root.CreateTable(elements, fields)
+}
+
+func (m *Machine) newLibrary(parts ...Functions) *lua.LTable {
+	library := m.root.NewTable()
+	for _, functions := range parts {
+		for _, name := range slices.Sorted(maps.Keys(functions)) {
+			library.RawSetString(name, m.newFunction(name, functions[name]))
+		}
+	}
+	m.frozen[library] = true
+	return library
+}
+
+func (m *Machine) newMetatable(index *lua.LTable, functions Functions) *lua.LTable {
+	metatable := m.newLibrary(functions)
+	metatable.RawSetString("__index", index)
+	return metatable
+}
+
+func (m *Machine) newFunction(name string, f Function) *lua.LFunction {
+	return m.root.NewFunction(func(state *lua.LState) int { return f(Call{state, m, name}) })
+}
+
+// A Failure is an error that a program raised and did not catch.
+type Failure struct {
+	Value lua.LValue
+	Line  int
+}
+
+func (f *Failure) Error() string { return describe(f.Value) }
+
+// Run returns the first result of a program. The error is a *Failure, the cause of the end of ctx, or what the host or
+// a function has aborted the program with.
+func (m *Machine) Run(ctx context.Context, program *Program, host Host) (lua.LValue, error) {
+	m.host, m.random = host, nil
+	results, err := m.protect(ctx, m.root.NewFunctionFromProto(program.code), nil)
+	m.host = nil
+	if len(results) == 0 {
+		return lua.LNil, err
+	}
+	return results[0], nil
+}
+
+// An abortion is the panic that ends a program. Gopher-lua raises the errors of Lua by panics too.
+type abortion struct{ err error }
+
+// protect calls a function, and catches its errors. The function gets a stack of its own: at an error, gopher-lua
+// detaches all closures on the stack from their variables, including the closures of callers that go on.
+func (m *Machine) protect(ctx context.Context, f lua.LValue, args []lua.LValue) (results []lua.LValue, err error) {
+	stack := m.takeStack()
+	stack.SetContext(ctx)
+	m.depth++
+	defer func() {
+		m.depth--
+		switch raised := recover().(type) {
+		case nil:
+			stack.SetTop(0)
+			m.idle = append(m.idle, stack)
+		case abortion:
+			err = raised.err
+		case lua.LValue:
+			err = cmp.Or[error](context.Cause(ctx), &Failure{raised, lineAt(stack, 0)})
+		default: // such as an overflow of the stack
+			err = &Failure{Value: lua.LString(fmt.Sprint(raised))}
+		}
+	}()
+	stack.Push(f)
+	for _, arg := range args {
+		stack.Push(arg)
+	}
+	stack.Call(len(args), lua.MultRet)
+	return Call{LState: stack}.from(1), nil
+}
+
+func (m *Machine) takeStack() (stack *lua.LState) {
+	if last := len(m.idle) - 1; last >= 0 {
+		stack, m.idle = m.idle[last], m.idle[:last]
+		return stack
+	}
+	stack, _ = m.root.NewThread() // there is nothing to cancel, because the root has no context
+	stack.Panic = func(s *lua.LState) { panic(s.Get(-1)) }
+	return stack
+}
+
+// lineAt returns the line of the innermost function of the program, from a level of the stack outwards, or 0.
+func lineAt(stack *lua.LState, level int) int {
+	for ; level < framesMax; level++ {
+		frame, ok := stack.GetStack(level)
+		if !ok {
+			break
+		}
+		if _, err := stack.GetInfo("l", frame, lua.LNil); err == nil && frame.CurrentLine > 0 {
+			return frame.CurrentLine
+		}
+	}
+	return 0
+}

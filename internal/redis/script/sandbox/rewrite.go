@@ -1,0 +1,204 @@
+package sandbox
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+
+	lua "github.com/yuin/gopher-lua"
+	"github.com/yuin/gopher-lua/ast"
+)
+
+const (
+	// syntaxDepthMax bounds the recursion of the compiler. Each elseif, and each operator of a chain, is one level.
+	syntaxDepthMax = 500
+	// compileStepsMax bounds the time of the compiler, which searches through all constants at each use of one.
+	compileStepsMax = 1 << 25
+	// functionsMax bounds the memory of a program.
+	functionsMax = 500
+)
+
+// A rewriter changes a syntax tree, so that whatever takes memory or changes a table calls one of the hooks.
+type rewriter struct {
+	depth     int
+	constants map[string]bool
+	steps     int
+	functions int
+	err       error
+}
+
+// enter goes one level down, and reports whether the program is still within the bounds. The caller defers leave.
+func (r *rewriter) enter(node ast.PositionHolder) bool {
+	switch r.depth++; {
+	case r.depth > syntaxDepthMax:
+		r.fail(node, "chunk has too many syntax levels")
+	case r.steps > compileStepsMax:
+		r.fail(node, "chunk has too many constants")
+	}
+	return r.err == nil
+}
+
+func (r *rewriter) leave() { r.depth-- }
+
+func (r *rewriter) fail(node ast.PositionHolder, problem string) {
+	if r.err == nil {
+		r.err = fmt.Errorf("%s:%d: %s", ProgramName, node.Line(), problem)
+	}
+}
+
+func (r *rewriter) constant(text string) {
+	r.constants[text] = true
+	r.steps += len(r.constants)
+}
+
+func (r *rewriter) block(statements []ast.Stmt) (rewritten []ast.Stmt) {
+	for _, statement := range statements {
+		rewritten = append(rewritten, r.statement(statement)...)
+	}
+	return rewritten
+}
+
+func (r *rewriter) statement(statement ast.Stmt) []ast.Stmt {
+	defer r.leave()
+	if !r.enter(statement) {
+		return nil
+	}
+	switch s := statement.(type) {
+	case *ast.AssignStmt:
+		statement = assignment(r.expressions(s.Lhs), r.expressions(s.Rhs))
+	case *ast.FuncDefStmt:
+		target := r.expression(definedName(s))
+		statement = assignOne(at(s, target), r.expression(s.Func))
+	case *ast.LocalAssignStmt:
+		return r.local(s)
+	case *ast.FuncCallStmt:
+		s.Expr = r.expression(s.Expr)
+	case *ast.ReturnStmt:
+		r.expressions(s.Exprs)
+	case *ast.DoBlockStmt:
+		s.Stmts = r.block(s.Stmts)
+	case *ast.IfStmt:
+		s.Condition, s.Then, s.Else = r.expression(s.Condition), r.block(s.Then), r.block(s.Else)
+	case *ast.WhileStmt:
+		s.Condition, s.Stmts = r.expression(s.Condition), r.block(s.Stmts)
+	case *ast.RepeatStmt:
+		s.Condition, s.Stmts = r.expression(s.Condition), r.block(s.Stmts)
+	case *ast.GenericForStmt:
+		s.Exprs, s.Stmts = r.expressions(s.Exprs), r.block(s.Stmts)
+	case *ast.NumberForStmt:
+		s.Init, s.Limit, s.Step = r.bound(s.Init, "initial value"), r.bound(s.Limit, "limit"), r.bound(s.Step, "step")
+		s.Stmts = r.block(s.Stmts)
+	case *ast.GotoStmt, *ast.LabelStmt:
+		r.fail(s, "Lua 5.1 has no goto")
+	}
+	return []ast.Stmt{statement}
+}
+
+func (r *rewriter) local(s *ast.LocalAssignStmt) []ast.Stmt {
+	if len(s.Exprs) == 1 {
+		// A local function sees its own name only if nothing is wrapped around it.
+		if function, ok := s.Exprs[0].(*ast.FunctionExpr); ok {
+			r.function(function)
+			return []ast.Stmt{s, hookStatement(s, hookMade, variable(s, s.Names[0]))}
+		}
+	}
+	r.expressions(s.Exprs)
+	return []ast.Stmt{s}
+}
+
+func (r *rewriter) function(f *ast.FunctionExpr) {
+	if r.functions++; r.functions > functionsMax {
+		r.fail(f, "chunk has too many functions")
+	}
+	f.Stmts = r.block(f.Stmts)
+	if f.ParList.HasVargs { // each call may make the table arg
+		f.Stmts = slices.Insert(f.Stmts, 0, hookStatement(f, hookMade, variable(f, "arg")))
+	}
+}
+
+func (r *rewriter) bound(e ast.Expr, role string) ast.Expr {
+	if e == nil {
+		return nil
+	}
+	return hookCall(e, hookBound, r.expression(e), at(e, &ast.StringExpr{Value: role}))
+}
+
+// expressions rewrites a list in place, and returns it.
+func (r *rewriter) expressions(list []ast.Expr) []ast.Expr {
+	for i, e := range list {
+		list[i] = r.expression(e)
+	}
+	return list
+}
+
+func (r *rewriter) expression(expression ast.Expr) ast.Expr {
+	if expression == nil {
+		return nil
+	}
+	defer r.leave()
+	if !r.enter(expression) {
+		return expression
+	}
+	switch e := expression.(type) {
+	case *ast.StringConcatOpExpr:
+		return hookCall(e, hookConcat, r.expressions(chain(e))...)
+	case *ast.TableExpr:
+		return r.constructor(e)
+	case *ast.FunctionExpr:
+		r.function(e)
+		return hookCall(e, hookMade, e)
+	case *ast.NumberExpr:
+		r.number(e)
+	case *ast.StringExpr:
+		r.constant(e.Value)
+	case *ast.IdentExpr:
+		r.constant(e.Value)
+	case *ast.FuncCallExpr:
+		r.constant(e.Method)
+		e.Func, e.Receiver, e.Args = r.expression(e.Func), r.expression(e.Receiver), r.expressions(e.Args)
+	case *ast.AttrGetExpr:
+		e.Object, e.Key = r.expression(e.Object), r.expression(e.Key)
+	case *ast.LogicalOpExpr:
+		e.Lhs, e.Rhs = r.expression(e.Lhs), r.expression(e.Rhs)
+	case *ast.RelationalOpExpr:
+		e.Lhs, e.Rhs = r.expression(e.Lhs), r.expression(e.Rhs)
+	case *ast.ArithmeticOpExpr:
+		e.Lhs, e.Rhs = r.expression(e.Lhs), r.expression(e.Rhs)
+	case *ast.UnaryMinusOpExpr:
+		e.Expr = r.expression(e.Expr)
+	case *ast.UnaryNotOpExpr:
+		e.Expr = r.expression(e.Expr)
+	case *ast.UnaryLenOpExpr:
+		e.Expr = r.expression(e.Expr)
+	}
+	return expression
+}
+
+// number spells a literal so that gopher-lua reads it as Lua does. It would take 010 for 8, and 1e999 for NaN.
+func (r *rewriter) number(e *ast.NumberExpr) {
+	r.constant(e.Value)
+	f, ok := ToNumber(lua.LString(e.Value))
+	if !ok {
+		r.fail(e, "malformed number")
+	}
+	e.Value = strconv.FormatFloat(f, 'e', -1, 64)
+}
+
+func (r *rewriter) constructor(e *ast.TableExpr) ast.Expr {
+	if len(e.Fields) == 0 {
+		return hookCall(e, hookTable)
+	}
+	keyed := 0
+	for _, field := range e.Fields {
+		field.Key, field.Value = r.expression(field.Key), r.expression(field.Value)
+		if field.Key == nil {
+			continue
+		}
+		keyed++
+		single(field.Value)
+		if _, named := field.Key.(*ast.StringExpr); !named {
+			field.Key = hookCall(e, hookKey, field.Key)
+		}
+	}
+	return hookCall(e, hookMade, e, at(e, &ast.NumberExpr{Value: strconv.Itoa(keyed)}))
+}

@@ -1,0 +1,91 @@
+package sandbox
+
+import (
+	"math"
+	"slices"
+	"strings"
+
+	lua "github.com/yuin/gopher-lua"
+)
+
+var stringFunctions = Functions{
+	"byte":    toBytes,
+	"char":    fromBytes,
+	"find":    find,
+	"format":  format,
+	"gfind":   matchAll,
+	"gmatch":  matchAll,
+	"gsub":    substitute,
+	"len":     func(c Call) int { return c.Return(lua.LNumber(len(c.text(1)))) },
+	"lower":   transform(changeCase('A', 'a')),
+	"match":   matchFirst,
+	"rep":     repeat,
+	"reverse": transform(slices.Reverse[[]byte]),
+	"sub":     func(c Call) int { return c.Return(lua.LString(substring(c.text(1), c.integer(2), c.integerOr(3, -1)))) },
+	"upper":   transform(changeCase('a', 'A')),
+}
+
+// absolute turns a position that counts from the end if it is negative into one that counts from 1.
+func absolute(position int, text string) int {
+	if position < 0 {
+		return position + len(text) + 1
+	}
+	return position
+}
+
+func substring(text string, first, last int) string {
+	first, last = max(absolute(first, text), 1), min(absolute(last, text), len(text))
+	if first > last {
+		return ""
+	}
+	return text[first-1 : last]
+}
+
+func toBytes(c Call) int {
+	first := c.integerOr(2, 1)
+	text := substring(c.text(1), first, c.integerOr(3, first))
+	if len(text) > resultsMax {
+		c.failf("stack overflow (string slice too long)")
+	}
+	for _, b := range []byte(text) {
+		c.Push(lua.LNumber(b))
+	}
+	return len(text)
+}
+
+func fromBytes(c Call) int {
+	c.Allocate(c.GetTop())
+	text := make([]byte, c.GetTop())
+	for i := range text {
+		n := c.integer(i + 1)
+		c.require(0 <= n && n <= math.MaxUint8, i+1, "invalid value")
+		text[i] = byte(n)
+	}
+	return c.Return(lua.LString(text))
+}
+
+func repeat(c Call) int {
+	text, count := c.text(1), max(0, c.integer(2))
+	c.Allocate(len(text) * count)
+	return c.Return(lua.LString(strings.Repeat(text, count)))
+}
+
+func transform(change func([]byte)) Function {
+	return func(c Call) int {
+		c.Allocate(len(c.text(1)))
+		text := []byte(c.text(1))
+		change(text)
+		return c.Return(lua.LString(text))
+	}
+}
+
+// changeCase maps the letters of ASCII from the alphabet that begins at one byte to that which begins at another.
+func changeCase(from, to byte) func([]byte) {
+	return func(text []byte) {
+		for i, b := range text {
+			if b-from <= 'z'-'a' {
+				text[i] = b - from + to
+			}
+		}
+	}
+}

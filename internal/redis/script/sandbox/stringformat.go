@@ -1,0 +1,83 @@
+package sandbox
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/ringd/ringd/internal/redis/resp"
+)
+
+// A directive is what follows a percent sign in a format of C.
+type directive struct {
+	flags, width string
+	precision    string // with its dot
+	verb         string
+}
+
+var directiveSyntax = regexp.MustCompile(`(?s)^([-+ #0]{0,5})(\d{0,2})(\.\d{0,2})?(.?)`)
+
+var luaQuoting = strings.NewReplacer(`"`, `\"`, `\`, `\\`, "\n", "\\\n", "\r", `\r`, "\x00", `\000`)
+
+func format(c Call) int {
+	out := builder{call: c}
+	for template, argument := c.text(1), 1; ; {
+		plain, rest, found := strings.Cut(template, "%")
+		if out.add(plain); !found {
+			return c.Return(out.result())
+		}
+		parts := directiveSyntax.FindStringSubmatch(rest)
+		if template = rest[len(parts[0]):]; parts[0] == "%" {
+			out.add("%")
+			continue
+		}
+		argument++
+		c.require(argument <= c.GetTop(), argument, "no value")
+		out.add(directive{parts[1], parts[2], parts[3], parts[4]}.apply(c, argument))
+	}
+}
+
+func (d directive) apply(c Call, i int) string {
+	switch d.verb {
+	case "d", "i":
+		return d.print("d", Truncate(c.number(i)))
+	case "o", "u", "x", "X":
+		return d.print(strings.Replace(d.verb, "u", "d", 1), uint64(Truncate(c.number(i))))
+	case "e", "E", "f", "g", "G":
+		if !isFinite(c.number(i)) {
+			return d.pad(resp.FormatDouble(c.number(i)))
+		}
+		d.precision = cmp.Or(d.precision, ".6")
+		return d.print(d.verb, c.number(i))
+	case "c":
+		return d.pad(string([]byte{byte(c.integer(i))}))
+	case "q":
+		c.Allocate(len(`\000`) * len(c.text(i)))
+		return `"` + luaQuoting.Replace(c.text(i)) + `"`
+	case "s":
+		text := c.text(i)
+		if d.precision != "" {
+			length, _ := strconv.Atoi(d.precision[1:]) // no digits mean 0
+			text = text[:min(len(text), length)]
+		}
+		return d.pad(text)
+	}
+	c.failf("invalid option '%%%s' to 'format'", d.verb)
+	return ""
+}
+
+func (d directive) print(verb string, number any) string {
+	return fmt.Sprintf("%"+d.flags+d.width+d.precision+verb, number)
+}
+
+// pad counts bytes, where fmt would count characters.
+func (d directive) pad(text string) string {
+	width, _ := strconv.Atoi(d.width) // no digits mean 0
+	padding := strings.Repeat(" ", max(0, width-len(text)))
+	if strings.Contains(d.flags, "-") {
+		return text + padding
+	}
+	return padding + text
+}

@@ -1,0 +1,96 @@
+package sandbox
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/yuin/gopher-lua/ast"
+)
+
+// at gives a new node the lines of the node that it stands for.
+func at[N ast.PositionHolder](origin ast.PositionHolder, node N) N {
+	node.SetLine(origin.Line())
+	node.SetLastLine(origin.LastLine())
+	return node
+}
+
+func variable(origin ast.PositionHolder, name string) ast.Expr {
+	return at(origin, &ast.IdentExpr{Value: name})
+}
+
+// single makes an expression yield exactly one value, as parentheses do.
+func single(e ast.Expr) {
+	switch e := e.(type) {
+	case *ast.FuncCallExpr:
+		e.AdjustRet = true
+	case *ast.Comma3Expr:
+		e.AdjustRet = true
+	}
+}
+
+func hookCall(origin ast.PositionHolder, hook string, args ...ast.Expr) ast.Expr {
+	for _, arg := range args {
+		single(arg)
+	}
+	return at(origin, &ast.FuncCallExpr{Func: variable(origin, hook), Args: args, AdjustRet: true})
+}
+
+func hookStatement(origin ast.PositionHolder, hook string, args ...ast.Expr) ast.Stmt {
+	return at(origin, &ast.FuncCallStmt{Expr: hookCall(origin, hook, args...)})
+}
+
+// chain returns the operands of a .. b .. c.
+func chain(e ast.Expr) (operands []ast.Expr) {
+	for {
+		link, ok := e.(*ast.StringConcatOpExpr)
+		if !ok {
+			return append(operands, e)
+		}
+		operands, e = append(operands, link.Lhs), link.Rhs
+	}
+}
+
+// definedName returns the target of "function a.b()" or "function a:b()". It gives a method its parameter self.
+func definedName(s *ast.FuncDefStmt) ast.Expr {
+	if s.Name.Func != nil {
+		return s.Name.Func
+	}
+	s.Func.ParList.Names = slices.Insert(s.Func.ParList.Names, 0, "self")
+	return &ast.AttrGetExpr{Object: s.Name.Receiver, Key: at(s, &ast.StringExpr{Value: s.Name.Method})}
+}
+
+func assignOne(target, source ast.Expr) ast.Stmt {
+	if field, ok := target.(*ast.AttrGetExpr); ok {
+		return hookStatement(target, hookAssign, field.Object, field.Key, source)
+	}
+	return at(target, &ast.AssignStmt{Lhs: []ast.Expr{target}, Rhs: []ast.Expr{source}})
+}
+
+// assignment returns a statement that evaluates all tables, keys and sources first, and then assigns one by one:
+//
+//	t[k], x = f()   becomes   do local a, b, c, d = t, k, f(); x = d; (assign)(a, b, c) end
+func assignment(targets, sources []ast.Expr) ast.Stmt {
+	origin := targets[0]
+	if len(targets) == 1 && len(sources) == 1 {
+		return assignOne(origin, sources[0])
+	}
+	locals := at(origin, &ast.LocalAssignStmt{})
+	newLocal := func() ast.Expr {
+		name := fmt.Sprintf("(%d)", len(locals.Names))
+		locals.Names = append(locals.Names, name)
+		return variable(origin, name)
+	}
+	for _, target := range targets {
+		if field, ok := target.(*ast.AttrGetExpr); ok {
+			locals.Exprs = append(locals.Exprs, field.Object, field.Key)
+			field.Object, field.Key = newLocal(), newLocal()
+		}
+	}
+	locals.Exprs = append(locals.Exprs, sources...)
+	steps := []ast.Stmt{locals}
+	for _, target := range targets {
+		steps = append(steps, assignOne(target, newLocal()))
+	}
+	slices.Reverse(steps[1:])
+	return at(origin, &ast.DoBlockStmt{Stmts: steps})
+}

@@ -1,0 +1,73 @@
+package script
+
+import (
+	"crypto/sha1"
+	"encoding/hex"
+	"strings"
+
+	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/redis/script/sandbox"
+)
+
+// Digest returns the name under which EVALSHA knows a script.
+func Digest(source string) string {
+	sum := sha1.Sum([]byte(source))
+	return hex.EncodeToString(sum[:])
+}
+
+// A compiled script is ready to run.
+type compiled struct {
+	program    *sandbox.Program
+	digest     string
+	hasShebang bool
+	noWrites   bool
+}
+
+func compile(source string) (*compiled, error) {
+	code := &compiled{digest: Digest(source), hasShebang: strings.HasPrefix(source, "#!")}
+	if code.hasShebang {
+		end := strings.IndexByte(source, '\n')
+		if end < 0 {
+			return nil, command.Refusal("ERR Invalid script shebang")
+		}
+		if err := code.readShebang(source[:end]); err != nil {
+			return nil, err
+		}
+		source = source[end:] // with the line break, so that the lines keep their numbers
+	}
+	var err error
+	if code.program, err = sandbox.Compile(source); err != nil {
+		return nil, command.Refusal("ERR Error compiling script (new function): " + err.Error())
+	}
+	return code, nil
+}
+
+func (c *compiled) readShebang(line string) error {
+	words, err := resp.SplitWords(line)
+	switch {
+	case err != nil:
+		return command.Refusal("ERR Invalid engine in script shebang")
+	case words[0] != "#!lua":
+		return command.Refusal("ERR Unexpected engine in script shebang: " + words[0])
+	}
+	for _, option := range words[1:] {
+		flags, ok := strings.CutPrefix(option, "flags=")
+		if !ok {
+			return command.Refusal("ERR Unknown lua shebang option: " + option)
+		}
+		if flags == "" {
+			continue
+		}
+		for name := range strings.SplitSeq(flags, ",") {
+			switch name {
+			case "no-writes":
+				c.noWrites = true
+			case "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys": // ringd is never in these states
+			default:
+				return command.Refusal("ERR Unexpected flag in script shebang: " + name)
+			}
+		}
+	}
+	return nil
+}
