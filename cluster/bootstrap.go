@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/binary"
 
@@ -15,7 +16,7 @@ func (f *founding) bootstrap() error {
 	secret := make([]byte, state.SecretBytes)
 	_, _ = rand.Read(seed[:]) // never fails: it ends the process instead
 	_, _ = rand.Read(secret)
-	s, err := state.New(uuid.NewString(), secret, binary.BigEndian.Uint64(seed[:]), f.config.Partitions, f.config.Replicas, f.member())
+	s, err := state.New(uuid.NewString(), secret, cmp.Or(f.config.HashSeed, binary.BigEndian.Uint64(seed[:])), f.config.Partitions, f.config.Replicas, f.member())
 	if err != nil {
 		return err
 	}

@@ -19,6 +19,8 @@ type claim struct {
 	Name   string `json:"name,omitempty"`
 	// Accounts is true if the claimant would begin the cluster with accounts.
 	Accounts bool `json:"accounts,omitempty"`
+	// HashSeed is the claimant's Config.HashSeed.
+	HashSeed uint64 `json:"hash_seed,omitempty"`
 }
 
 func (c claim) isNone() bool { return c == claim{} }
@@ -129,6 +131,8 @@ func (f *founding) checkClaim(c claim) error {
 	case c.Partitions != own.Partitions || c.Replicas != own.Replicas:
 		return replica.Errorf(replica.KindPrecondition, "the members that are to begin a cluster disagree on its shape: %d partitions with %d replicas at %s, %d with %d at %s; start them with the same --partitions and --replicas",
 			c.Partitions, c.Replicas, c.GRPC, own.Partitions, own.Replicas, own.GRPC)
+	case c.HashSeed != own.HashSeed:
+		return replica.Errorf(replica.KindPrecondition, "the members at %s and %s differ in --hash-seed: give the same to all members that are to begin a cluster", c.GRPC, own.GRPC)
 	case c.Accounts != (own.Accounts != nil):
 		return replica.Errorf(replica.KindPrecondition, "only one of the members at %s and %s has --admin-password-file: give it to all members that are to begin a cluster", c.GRPC, own.GRPC)
 	case c.Expect != own.Expect:
@@ -141,7 +145,7 @@ func (f *founding) checkClaim(c claim) error {
 // ownClaim returns the latest claim of this member, as it is sent to others.
 func (f *founding) ownClaim() claim {
 	c := claim{Number: f.config.Dir.identity().Claims, GRPC: f.config.GRPC, Partitions: f.config.Partitions, Replicas: f.config.Replicas}
-	c.Accounts = f.config.Accounts != nil
+	c.Accounts, c.HashSeed = f.config.Accounts != nil, f.config.HashSeed
 	if f.config.Expect > 0 {
 		c.Expect, c.Name = f.config.Expect, f.config.Name
 	}

@@ -272,6 +272,8 @@ func TestFoundersDisagree(t *testing.T) {
 	}
 	err := other.try(bootstrapOrJoin(waiting.addr), func(c *Config) { c.Replicas = 2 })
 	mustSay(t, err, "16 partitions with 2 replicas at other:1, 16 with 3 at waiting:1")
+	err = newHost(t, f, "seeded").try(bootstrapOrJoin(waiting.addr), func(c *Config) { c.HashSeed = 7 })
+	mustSay(t, err, "differ in --hash-seed")
 }
 
 // TestSaysThatThereAreTwoClusters: a member began a cluster while it could not reach the others. It logs that

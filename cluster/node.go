@@ -66,6 +66,8 @@ type Config struct {
 	// cluster and Join leads to none.
 	Bootstrap            bool
 	Partitions, Replicas int
+	// HashSeed is the seed of the ring of a cluster that this member begins. If it is 0, a random one is drawn.
+	HashSeed uint64
 	// Expect is how many storage members have to meet before one of them begins a cluster. If it is above 0, it
 	// takes the place of Bootstrap, and the member waits for its cluster without a time limit.
 	Expect int

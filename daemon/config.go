@@ -47,6 +47,7 @@ func defineFlags(flags *pflag.FlagSet, c *ringd.Config) {
 	flags.DurationVar(&c.BootstrapWait, "bootstrap-wait", c.BootstrapWait, "how long to wait for silent addresses of --join before beginning a cluster without them")
 	flags.Var((*wholeNumber)(&c.Partitions), "partitions", "for a new cluster: number of partitions, a power of two; fixed for good")
 	flags.Var((*wholeNumber)(&c.Replicas), "replicas", "for a new cluster: number of members that hold each partition; \"ringctl set-replicas\" raises it later")
+	flags.Var((*hashSeed)(&c.HashSeed), "hash-seed", "for a new cluster that is to share the default bucket type with another site: what \"ringctl site seed\" prints there (default: random)")
 	flags.StringSliceVar(&c.Join, "join", nil, "addresses (--listen) of members of the cluster to join, or a DNS name for several; after joining, they only help to find the others")
 	flags.BoolVar(&c.AutoCommit, "auto-commit", false, "take a share of the partitions at once, if the cluster's setting elastic allows it")
 	flags.BoolVar(&c.Drain, "drain", false, "hand over all partitions and leave the cluster before stopping on SIGTERM, if the setting elastic allows it; a gateway needs no setting")

@@ -59,3 +59,22 @@ func (n *size) String() string { return bytesize.Format(int64(*n)) }
 
 // Type implements pflag.Value.
 func (n *size) Type() string { return "size" }
+
+// hashSeed is a flag with the seed of a ring.
+type hashSeed uint64
+
+// Set implements pflag.Value. It refuses 0, with which two sites would each draw a seed of their own.
+func (s *hashSeed) Set(text string) error {
+	n, err := strconv.ParseUint(text, 10, 64)
+	if err != nil || n == 0 {
+		return errors.New(`not a seed: use the number that "ringctl site seed" prints, or any from 1 to 2^64-1 for the first site`)
+	}
+	*s = hashSeed(n)
+	return nil
+}
+
+// String implements pflag.Value.
+func (s *hashSeed) String() string { return strconv.FormatUint(uint64(*s), 10) }
+
+// Type implements pflag.Value.
+func (s *hashSeed) Type() string { return "number" }

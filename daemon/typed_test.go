@@ -97,6 +97,18 @@ func TestDefaultThatWasTypedCountsAsChosen(t *testing.T) {
 	}
 }
 
+func TestHashSeedKeepsAllDigits(t *testing.T) {
+	t.Parallel()
+	if c, err := configured(t, "hash-seed: 18446744073709551615", nil); err != nil || c.HashSeed != 1<<64-1 {
+		t.Errorf("%d, %v", c.HashSeed, err)
+	}
+	for _, typed := range []string{"", "0", "-1", "1e19", "18446744073709551616"} {
+		if _, err := loaded(nil, "--hash-seed="+typed); err == nil || !strings.Contains(err.Error(), "ringctl site seed") {
+			t.Errorf("%q: %v", typed, err)
+		}
+	}
+}
+
 func TestCheckConfig(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -29,6 +29,8 @@ type Config struct {
 	Members []Member
 	// Partitions is the number of partitions, a power of two from 8. The default is 16.
 	Partitions int
+	// HashSeed has to be the same for clusters that are to share the default bucket type. The default is a random one.
+	HashSeed uint64
 	// Logger gets the logs of all members. By default, errors such as the panics of handlers go to the standard error,
 	// and the rest is discarded.
 	Logger *slog.Logger
@@ -121,6 +123,7 @@ func (c *Cluster) configOf(m Member) ringd.Config {
 	config.Name, config.DataDir, config.Listen, config.Memory = m.Name, filepath.Join(c.config.Dir, m.Name), "127.0.0.1:0", memory.Min
 	config.Logger = cmp.Or(c.config.Logger, slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelError}))).With("member", m.Name)
 	config.Partitions, config.Replicas = cmp.Or(c.config.Partitions, 16), min(config.Replicas, c.storing())
+	config.HashSeed = c.config.HashSeed
 	config.Join, config.DialMember = c.Addresses(), c.network.dialer(m.Name)
 	if config.Bootstrap = len(config.Join) == 0; m.Gateway {
 		config.Role = ringd.RoleGateway

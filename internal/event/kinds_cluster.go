@@ -15,6 +15,7 @@ var (
 	GossipAddressesTooLong = failure("gossip_addresses_too_long", "gossip: this member's addresses don't fit")
 	GossipError            = warning("gossip_error", "gossip reports a problem").perMinute(6)
 	GossipStranger         = warning("gossip_stranger", "gossip: a node that is no ringd of a known release").perMinute(6)
+	HashSeedIgnored        = warning("hash_seed_ignored", "--hash-seed is ignored: the cluster was created with another seed, and keeps it")
 	JoinPending            = warning("join_pending", "no member of --join has admitted this member yet: still trying")
 	LeaderElected          = info("leader_elected", "this member is now the leader")
 	LeaveUnagreed          = warning("leave_unagreed", "this member holds nothing any more, and could not leave yet").perMinute(2)

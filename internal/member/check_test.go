@@ -80,6 +80,7 @@ func TestSettingsOfTheFirstStartAreNotIgnoredSilently(t *testing.T) {
 		{"replicas of a founder", "--replicas are ignored", func(c *Config) { c.Replicas = 3 }},
 		{"chosen default", "--replicas are ignored", func(c *Config) { c.Bootstrap, c.Replicas, c.ReplicasGiven = false, 3, true }},
 		{"password", "has another password", func(c *Config) { c.AdminPasswordFile = other }},
+		{"hash seed", "--hash-seed is ignored", func(c *Config) { c.HashSeed = 7 }},
 	} {
 		var log strings.Builder
 		c := first

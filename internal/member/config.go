@@ -64,6 +64,9 @@ type Config struct {
 	// PartitionsGiven and ReplicasGiven say that the value was chosen, even if it is the default. The member warns if
 	// its cluster has another value than a chosen one.
 	PartitionsGiven, ReplicasGiven bool
+	// HashSeed is the seed of the hash that assigns the keys of a new cluster to partitions. Sites that share the default
+	// bucket type need the same one. If it is 0, a random one is drawn.
+	HashSeed uint64
 	// BootstrapExpect is how many storage members form a new cluster together. They assign its partitions, too.
 	// It is an alternative to Bootstrap; 0 turns it off.
 	BootstrapExpect int

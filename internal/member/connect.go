@@ -89,7 +89,8 @@ func (m *Member) clusterConfig() (none cluster.Config, err error) {
 	return cluster.Config{
 		Dir: m.dir, Name: m.config.Name, GRPC: m.endpoints.GRPC, HTTP: m.endpoints.HTTP, Sentinel: m.endpoints.RedisSentinel,
 		GossipKey: key, Zone: m.config.Zone, Weight: m.config.Weight, Role: m.config.Role, Bootstrap: m.config.Bootstrap,
-		Partitions: m.config.Partitions, Replicas: m.config.Replicas, Join: m.config.Join, Logger: m.config.Logger, BootstrapWait: m.config.BootstrapWait,
+		Partitions: m.config.Partitions, Replicas: m.config.Replicas, HashSeed: m.config.HashSeed,
+		Join: m.config.Join, Logger: m.config.Logger, BootstrapWait: m.config.BootstrapWait,
 		Expect: m.config.BootstrapExpect, WireVersion: uint32(m.config.WireMax), Capabilities: capabilities,
 		Accounts: accounts, Release: version.String(),
 	}, nil

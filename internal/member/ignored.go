@@ -21,6 +21,9 @@ func (a *access) warnOfIgnoredSettings() {
 	if differs(r.Replicas()) && differs(r.FirstReplicas()) {
 		event.RingFlagsIgnored.Report(log, "partitions", r.Partitions(), "replicas", r.Replicas())
 	}
+	if seed := a.config.HashSeed; seed != 0 && seed != r.Seed() {
+		event.HashSeedIgnored.Report(log, "given", seed, "hash_seed", r.Seed())
+	}
 	switch accounts := agreed.AccountSet(); {
 	case a.config.AdminPasswordFile == "":
 	case !accounts.Enabled:
