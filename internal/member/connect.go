@@ -66,6 +66,7 @@ func (m *Member) connect(ctx context.Context) error {
 	}
 	m.peers.Handle(m.handler)
 	m.core = request.New(m, m.admitter).WithFeeds(m).WithTopics(m.topics.forClients).WithRestoreRules(&m.services.restores).WithStatus(api.NewAdmin(m).Status)
+	m.core = m.core.WithRedis(m.redisKeys.forClients)
 	m.core.LimitFeedReaders(m.memory.Total)
 	m.core.LimitWriteBytes(m.memory.Writes)
 	m.registerServices(m.servers.open(m.core, pc.ServerOptions(), m.observer.registry, m.ready)...)

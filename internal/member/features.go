@@ -25,6 +25,7 @@ func (m *Member) features() []feature {
 		{run: m.crowded.watch},
 		{run: m.time.watch},
 		{run: m.services.probe},
+		{run: m.redisKeys.sweep, stop: m.redisKeys.stop},
 		{stop: m.topics.stop},
 		{run: func() { m.coord.adopt(m.ctx) }},
 		{run: func() { m.admitter.run(m.ctx, m.coord.takeTurn) }},

@@ -21,19 +21,20 @@ type Member struct {
 	foundation
 	files files
 
-	observer *observer
-	access   *access
-	servers  *servers
-	time     *timeOfDay
-	data     *dataStore
-	services *services
-	topics   *topics
-	crowded  *crowdedKeys
-	large    *largeCollections
-	elastic  *elastic
-	groups   feed.Watcher
-	waits    *feed.Waits
-	keeper   *keeper
+	observer  *observer
+	access    *access
+	servers   *servers
+	time      *timeOfDay
+	data      *dataStore
+	services  *services
+	topics    *topics
+	redisKeys *redisStore
+	crowded   *crowdedKeys
+	large     *largeCollections
+	elastic   *elastic
+	groups    feed.Watcher
+	waits     *feed.Waits
+	keeper    *keeper
 
 	// These carry out requests, and the messages of other members.
 	core     *request.Core
@@ -73,7 +74,8 @@ func newMember(config Config, own []*entity.Definition) *Member {
 	m.services = &services{foundation: f, own: own}
 	m.elastic = newElastic(f)
 	m.admitter = newAdmitter(admission.DefaultConfig(), f.metrics)
-	m.handler = &handler{foundation: f, admitter: m.admitter, services: m.services, waits: m.waits}
+	m.redisKeys = newRedisStore(m)
+	m.handler = &handler{foundation: f, admitter: m.admitter, services: m.services, waits: m.waits, redisKeys: m.redisKeys}
 	return m
 }
 

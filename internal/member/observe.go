@@ -18,7 +18,7 @@ type observed struct {
 	ctx   context.Context
 	op    metrics.Op
 	key   replica.Key
-	bytes int // of the values that it writes
+	bytes int // of the values that it writes, or that it has read besides those in its result
 	began time.Time
 }
 
@@ -60,7 +60,7 @@ func (ob *observer) observe(o observed, r *quorum.Result, err error) {
 	if o.op.IsWrite() {
 		ob.metrics.WrittenBytes.Add(int64(bytes))
 	} else {
-		bytes = bytesOf(r)
+		bytes += bytesOf(r)
 		ob.metrics.ReadBytes.Add(int64(bytes))
 	}
 	siblings := max(r.Siblings, len(r.Object.Siblings))

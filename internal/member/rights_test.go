@@ -49,7 +49,7 @@ var allowedCallers = map[string]string{
 	"Indexes.Query": "follow readwrite " + bucketOwners, "Indexes.IndexProgress": "other " + bucketListers,
 	"Drops.DropBucket": bucketOwners, "Drops.DeleteBucketType": "admin",
 	"Records.Scan": "follow readwrite " + bucketOwners, "Records.Restore": "readwrite " + bucketOwners,
-	"Feeds": feedReaders, "Services.Call": callers,
+	"Feeds": feedReaders, "Services.Call": callers, "Redis.Execute": "readwrite admin",
 	"Topics.Publish": "publish readwrite admin", "Topics.Subscribe": "subscribe readwrite admin",
 
 	"Values.Overwrite": bucketWriters, "Values.Expire": bucketEditors, "Counters.Increment": bucketEditors,

@@ -51,7 +51,7 @@ var httpRequests = map[string]httpRequest{
 	"Topics.Subscribe":       {method: "GET", path: "/v1/topics/b"},
 	"Admin.Status":           {method: "GET", path: "/v1/status"},
 
-	"Records.Scan": {}, "Records.Restore": {}, "Feeds.GroupChanges": {}, "Feeds.DeleteGroup": {},
+	"Records.Scan": {}, "Records.Restore": {}, "Feeds.GroupChanges": {}, "Feeds.DeleteGroup": {}, "Redis.Execute": {},
 	"Groups.ListGroups": {}, "Groups.RefuseRestoredGroups": {}, "Groups.AdmitNewGroups": {}, "Groups.DeleteUnknownGroup": {},
 }
 

@@ -106,7 +106,11 @@ func (c *call) authorize() error {
 		return nil
 	}
 	asked := c.op.needs(c.request, on)
-	if err := c.caller.Check(c.ctx, asked); err != nil || !c.op.Audit {
+	err := c.caller.Check(c.ctx, asked)
+	if err == nil && c.op.alsoNeeds != nil {
+		err = c.op.alsoNeeds(c)
+	}
+	if err != nil || !c.op.Audit {
 		return err
 	}
 	c.act = new(asked)

@@ -8,6 +8,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/redis/store"
 	"github.com/ringd/ringd/internal/topic"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
@@ -58,6 +59,7 @@ type Core struct {
 	rules  RestoreRules // nil if there are none
 	report StatusFunc   // nil without WithStatus
 	hub    func() (*topic.Hub, error)
+	redis  func() (*store.Store, error)
 }
 
 // shared is what the copies of a Core have in common.
@@ -74,7 +76,7 @@ type shared struct {
 
 // New returns the core of the member m. Each request must pass a before it goes to m.
 func New(m Member, a Admission) *Core {
-	c := &Core{member: m, admission: a, hub: noHub, shared: &shared{workers: newWorkerPool(), inParts: make(chan struct{}, inPartsMax)}}
+	c := &Core{member: m, admission: a, hub: noHub, redis: noRedis, shared: &shared{workers: newWorkerPool(), inParts: make(chan struct{}, inPartsMax)}}
 	c.LimitWriteBytes(writeBytesMax)
 	return c
 }

@@ -37,6 +37,10 @@ func (g *Group) Begin(r proto.Message, a Arrival, to Receiver) error {
 	if err != nil {
 		return err
 	}
+	return g.begin(op, r, a, to)
+}
+
+func (g *Group) begin(op *operation, r any, a Arrival, to Receiver) error {
 	c := spareCalls.Get().(*call)
 	c.isRecycled = true
 	g.enroll(c, op, r, to)

@@ -28,7 +28,9 @@ type row[Q any, A proto.Message] struct {
 	// reveals names the part of a request that would tell its sender something about stored values, or returns "". Such a
 	// request also needs the grant to read. It may be nil.
 	reveals func(Q) string
-	class   class
+	// alsoNeeds checks further grants, for a request whose parts need different ones. It may be nil.
+	alsoNeeds func(context.Context, Caller, Q) error
+	class     class
 	// bytes returns what a request counts against the budget of writes. It may be nil.
 	bytes func(Q) int
 	// timeout returns the timeout that a request names, from which the wait for admission is subtracted. Beyond that, the
@@ -73,6 +75,7 @@ type operation struct {
 	bytes        func(any) int
 	timeout      func(any) *durationpb.Duration
 	boundsItself bool
+	alsoNeeds    func(*call) error
 	run          func(*call) (proto.Message, error)
 	begin        func(*call) bool
 }
@@ -90,6 +93,9 @@ func (r row[Q, A]) operation() *operation {
 		class: r.class, bytes: untyped(r.bytes), timeout: untyped(r.timeout), boundsItself: r.boundsItself,
 	}
 	op.on, op.reveals = untyped(r.on), untyped(r.reveals)
+	if r.alsoNeeds != nil {
+		op.alsoNeeds = func(c *call) error { return r.alsoNeeds(c.ctx, c.caller, c.request.(Q)) }
+	}
 	if r.begin != nil {
 		op.begin = func(c *call) bool { return r.begin(c.core, c, c.request.(Q)) }
 	}

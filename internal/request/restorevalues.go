@@ -31,6 +31,9 @@ func (c *Core) restoreValues(ctx context.Context, r *ringdv1.Record, overwrite b
 	if (t.LastWriteWins || t.Linearizable) && len(wanted) > 1 {
 		wanted = wanted[len(wanted)-1:]
 	}
+	if outcome, isGroup, err := c.restoreGroup(t, key, wanted, overwrite); isGroup {
+		return outcome, err
+	}
 	found, read, err := c.readRestored(ctx, key)
 	if err != nil {
 		return 0, err

@@ -128,7 +128,7 @@ func (p *scanPage) readBucket(ctx context.Context, bucket, after string) (*ringd
 	found.Parts = slices.DeleteFunc(found.Parts, func(part quorum.Part) bool { return !part.Object.LiveAt(p.now) })
 	switch p.bucketType.Data.Kind {
 	case crdt.None:
-		p.addValues(bucket, found.Parts)
+		err = p.addValues(bucket, found.Parts)
 	case crdt.Counter:
 		found.Through, err = p.addCounters(ctx, bucket, found)
 	default:
@@ -140,12 +140,18 @@ func (p *scanPage) readBucket(ctx context.Context, bucket, after string) (*ringd
 	return &ringdv1.ScanCursor{Bucket: []byte(bucket), After: []byte(found.Through)}, err
 }
 
-func (p *scanPage) addValues(bucket string, objects []quorum.Part) {
+func (p *scanPage) addValues(bucket string, objects []quorum.Part) error {
 	for _, o := range objects {
-		if values := shownValues(p.bucketType, o.Object, p.now); len(values) > 0 {
+		key := replica.Key{Type: p.bucketType.Name, Bucket: bucket, Key: o.Name}
+		values, err := p.core.savedValues(p.bucketType, key, shownValues(p.bucketType, o.Object, p.now))
+		if err != nil {
+			return err
+		}
+		if len(values) > 0 {
 			p.add(bucket, o.Name, valuesRecord(values))
 		}
 	}
+	return nil
 }
 
 func (p *scanPage) addEntries(bucket string, parts []quorum.Part) error {

@@ -138,6 +138,13 @@ func table() []*operation {
 			class: unadmitted, stream: (*Core).subscribe,
 		}.operation(),
 
+		// Redis' commands. Each transaction is checked and admitted by itself, like one from the Redis port: see redis.go.
+		row[*ringdv1.RedisRequest, *ringdv1.RedisResponse]{
+			method: ringdv1.Redis_Execute_FullMethodName,
+			on:     func(r *ringdv1.RedisRequest) account.Range { return databaseRange(int(r.GetDatabase())) },
+			class:  unadmitted, run: (*Core).executeRedis,
+		}.operation(),
+
 		// Backups. A page of a scan has at least one key, however large. Each record of a restore is admitted by itself.
 		row[*ringdv1.ScanRequest, *ringdv1.ScanResponse]{
 			method: ringdv1.Records_Scan_FullMethodName, on: namedBucket[*ringdv1.ScanRequest], reveals: always[*ringdv1.ScanRequest](returnedValues),

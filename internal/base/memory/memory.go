@@ -37,6 +37,8 @@ type Budget struct {
 	HTTP int64
 	// Topics bounds the messages that wait, and the patterns of all members' subscribers.
 	Topics int64
+	// RedisKeys bounds the keys on which Redis' commands are being executed as their owner, and separately those of transactions.
+	RedisKeys int64
 	// Peers bounds the messages that wait to be sent to other members, all together.
 	Peers int64
 	// Heap is the limit for Go's garbage collector, as GOMEMLIMIT would set it.
@@ -55,6 +57,8 @@ func Divide(total int64) Budget {
 		HTTP: min(total/16, 512<<20),
 		// A subscriber that is further behind is better told of a gap.
 		Topics: min(total/16, 1<<30),
+		// The least has room for the largest transaction.
+		RedisKeys: min(total/16, 512<<20),
 		// The least is a part of baseBytes.
 		Peers: min(max(total/16, 128<<20), 1<<30),
 	}

@@ -37,6 +37,8 @@ type Set struct {
 	Reaped, Expired, RecordsCorrupt, RecordsRestored             Counter
 	MovesHandedOver, MovesFailed, MovedObjects, MovedBytes       Counter
 	FeedChanges                                                  Counter
+	RedisWrites, RedisRepeats, RedisTransactions                 Counter
+	RedisWaits, RedisSettled                                     Counter
 
 	histograms
 	services services

@@ -227,6 +227,7 @@ var table = []row{
 		within: []string{
 			"api/ringd/v1", "ring", "causal", "crdt", "replica", "register", "quorum", "cluster/state", "cluster/account",
 			"internal/admission", "internal/access/audit", "internal/access/guard", "internal/feed", "internal/lockrecord", "internal/ordered", "internal/term", "internal/topic",
+			"internal/redis/command", "internal/redis/group", "internal/redis/resp", "internal/redis/store",
 			"internal/base/clock", "internal/base/gate", "internal/base/workers",
 		},
 		outside: []string{protobuf, xxhash},
@@ -270,6 +271,20 @@ var table = []row{
 		why:     "a script reaches nothing but the commands of its execution",
 		within:  []string{"internal/redis/script/...", "internal/redis/command", "internal/redis/resp"},
 		outside: []string{gopherLua},
+	},
+	{
+		folder: "internal/redis/group", pure: true, std: pureBans,
+		why:     "group decides about receipts and locks: runners store what it decides, and the model explores it",
+		within:  []string{"internal/redis/command", "internal/redis/resp", "internal/redis/value", "replica"},
+		outside: []string{xxhash},
+	},
+	{
+		folder: "internal/redis/store", std: driverBans, clock: true,
+		why: "store drives groups over the strict keys of the member that it is given, and knows neither connections nor grants",
+		within: []string{
+			"internal/redis/...", "causal", "replica", "register", "ring", "quorum", "cluster/state",
+			"internal/base/clock", "internal/base/gate", "internal/base/workers",
+		},
 	},
 	{
 		folder: "internal/lockrecord", pure: true, std: pureBans,
@@ -432,7 +447,7 @@ var table = []row{
 		folder: "internal/testing/model/...", pure: true, std: pureBans,
 		why:    "the models explore the product's pure decisions, and need neither a store nor a driver",
 		within: []string{"causal", "handoff"},
-		tests:  []string{"internal/testing/model/explore", "replica", "ring", "register", "vnode", "quorum", "cluster/state"},
+		tests:  []string{"internal/testing/model/explore", "replica", "ring", "register", "vnode", "quorum", "cluster/state", "internal/redis/..."},
 	},
 	{
 		folder: "internal/admission", pure: true, std: pureBans,

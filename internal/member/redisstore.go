@@ -1,0 +1,125 @@
+package member
+
+import (
+	"context"
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/monitor/metrics"
+	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/internal/redis/store"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// redisStore is the part of a member that carries out Redis' commands: those of its own clients, and those that other members
+// forward for its keys. So every member has it, also without --redis.
+type redisStore struct {
+	*foundation
+	store *store.Store
+}
+
+func newRedisStore(m *Member) *redisStore {
+	set := m.metrics
+	return &redisStore{foundation: &m.foundation, store: store.New(redisHost{m}, store.Counters{
+		Writes: &set.RedisWrites.Int64, Repeats: &set.RedisRepeats.Int64, Transactions: &set.RedisTransactions.Int64,
+		Waits: &set.RedisWaits.Int64, Settled: &set.RedisSettled.Int64,
+	}, m.memory.RedisKeys)}
+}
+
+// forClients returns the store, or why clients can't use it.
+func (r *redisStore) forClients() (*store.Store, error) {
+	if !r.serving.Load() {
+		return nil, errNotServing
+	}
+	return r.store, nil
+}
+
+// receive answers the batch of another member.
+func (r *redisStore) receive(env replica.Envelope, batch replica.RedisBatch, reply func(replica.Envelope)) {
+	r.store.Receive(batch, func(answer replica.RedisAnswer, err error) {
+		if err != nil {
+			reply(answerTo(env, replica.Failure{Err: asError(err)}))
+			return
+		}
+		reply(answerTo(env, answer))
+	})
+}
+
+func (r *redisStore) sweep() { r.store.KeepSweeping(r.ctx) }
+
+func (r *redisStore) stop() error {
+	r.store.Close()
+	return nil
+}
+
+// redisHost is a member as a store.Member. The store is closed while the member still serves.
+type redisHost struct{ *Member }
+
+func (h redisHost) ID() ring.MemberID { return h.coord.self }
+
+func (h redisHost) IsUp(id ring.MemberID) bool { return id == h.coord.self || h.coord.Up(id) }
+
+func (h redisHost) Read(g replica.Get) (quorum.Result, error) {
+	return await(func(done func(quorum.Result, error)) { h.coord.BeginGet(h.ctx, g, done) })
+}
+
+func (h redisHost) Peek(k replica.Key, deadline time.Time) (causal.Object, error) {
+	agreed, answers := h.node.State(), make(chan replica.Message, 1)
+	h.coord.local(replica.Envelope{
+		From: h.ID(), To: h.ID(), Epoch: agreed.Ring.Epoch(), Partition: agreed.Partition(k), Deadline: deadline, Message: replica.Read{Key: k, Full: true},
+	}, func(answer replica.Envelope) { answers <- answer.Message })
+	late := time.NewTimer(time.Until(deadline))
+	defer late.Stop()
+	select {
+	case m := <-answers:
+		if f, ok := m.(replica.Failure); ok {
+			return causal.Object{}, f.Err
+		}
+		if found := m.(replica.ReadAnswer).Object; len(found) > 0 {
+			return causal.DecodeObject(found)
+		}
+		return causal.Object{}, nil
+	case <-late.C:
+		return causal.Object{}, replica.Errorf(replica.KindUnavailable, "the disk of member %s does not answer", h.config.Name)
+	}
+}
+
+func (h redisHost) Lead(w replica.Write, deadline time.Time) (quorum.Result, error) {
+	v, err := h.coord.view(h.ctx, w.Key, w.Options)
+	if err != nil {
+		return quorum.Result{}, err
+	}
+	v.Deadline = deadline // a timeout would begin anew if the process were frozen just before
+	return await(func(done func(quorum.Result, error)) {
+		ws := workspaces.Get().(*quorum.Workspace)
+		h.coord.launchIn(ws, ws.NewWrite(v, w, true), v, waiter{h.ctx, metrics.Put, w.Key, done})
+	})
+}
+
+func (h redisHost) Forward(to ring.MemberID, m replica.RedisBatch, deadline time.Time, done func(replica.RedisAnswer, error)) {
+	h.metrics.Forwarded.Inc()
+	env := replica.Envelope{From: h.ID(), To: to, Epoch: h.node.State().Ring.Epoch(), Deadline: deadline, Message: m}
+	h.peers.Send(env, func(answer replica.Envelope, lost error) {
+		switch a := answer.Message.(type) {
+		case replica.RedisAnswer:
+			done(a, nil)
+		case replica.Failure:
+			h.coord.learn(to, answer.Epoch, a)
+			done(replica.RedisAnswer{}, a.Err)
+		default:
+			e := replica.Errorf(replica.KindNotOwner, "member %s can't be reached: %v", h.node.NameOf(to), lost)
+			e.MaybeApplied = lost == nil || peer.MayHaveArrived(lost)
+			done(replica.RedisAnswer{}, e)
+		}
+	})
+}
+
+func (h redisHost) Observe(ctx context.Context, o store.Observation) {
+	seen := observed{ctx: ctx, op: metrics.Get, key: o.Key, bytes: o.Bytes, began: o.Began}
+	if o.IsWrite {
+		seen.op = metrics.Put
+	}
+	h.observer.observe(seen, new(quorum.Result), o.Err)
+}

@@ -1,0 +1,160 @@
+package group
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/redis/value"
+)
+
+// World is what commands depend on, besides their keys.
+type World struct {
+	// Keys expire by Earliest, and a TTL counts from Latest. The true time lies between the two.
+	Earliest, Latest time.Time
+	// Seed is a random number.
+	Seed uint64
+	// BytesMax bounds the entries of a group.
+	BytesMax int
+	// Eval runs scripts.
+	Eval func(*command.Execution, command.Script) (resp.Reply, error)
+}
+
+// Groups is where a Draft finds keys.
+type Groups interface {
+	// Find returns the group of a key, or nil if the commands can't have that key.
+	Find(command.Key) *Group
+}
+
+// Only returns Groups that have one group.
+func Only(id ID, g *Group) Groups { return only{id, g} }
+
+type only struct {
+	id    ID
+	group *Group
+}
+
+func (o only) Find(key command.Key) *Group {
+	if o.id.Has(key) {
+		return o.group
+	}
+	return nil
+}
+
+// A Draft is the command.Keyspace over groups. It changes them in place, and can take that back.
+type Draft struct {
+	World
+	Groups Groups
+
+	undo    []overwritten
+	blocker *Intent // that has refused the last access
+	isSlow  bool    // a script has taken too long for Try
+}
+
+// overwritten is an entry as it was before a write.
+type overwritten struct {
+	db     int
+	group  *Group
+	before Entry
+}
+
+// errOutOfReach stops commands at a key that is in another group, is locked, or has to be removed first because it has expired.
+var errOutOfReach = errors.New("the commands need a key that is out of reach")
+
+// draw returns a number that nobody has drawn before.
+func (d *Draft) draw() uint64 {
+	d.Seed++
+	return d.Seed
+}
+
+// read returns the entry of a key, or nil if it has none.
+func (d *Draft) read(key command.Key) (*Entry, error) {
+	g := d.Groups.Find(key)
+	if g == nil {
+		return nil, errOutOfReach
+	}
+	i, exists := search(g.entries, key.Name)
+	if holder := g.holderOf(key.Name); exists && g.entries[i].hasExpired(d.Earliest.UnixMilli()) || holder != nil && holder.writes(key.Name) {
+		d.blocker = holder
+		return nil, errOutOfReach
+	}
+	if !exists {
+		return nil, nil
+	}
+	return &g.entries[i], nil
+}
+
+// Get implements command.Keyspace.
+func (d *Draft) Get(key command.Key) (command.Entry, error) {
+	e, err := d.read(key)
+	if e == nil || !e.HasValue() {
+		return command.Entry{}, err
+	}
+	if e.decoded == nil {
+		if e.decoded, err = value.Decode(e.encoded); err != nil {
+			return command.Entry{}, command.Refusal("ERR " + err.Error())
+		}
+	}
+	return command.Entry{Value: e.decoded, ExpiresAt: e.ExpiresAt}, nil
+}
+
+// Apply implements command.Keyspace.
+func (d *Draft) Apply(changes []command.Change) error {
+	first, bytesBefore := len(d.undo), make(map[*Group]int)
+	for _, c := range changes {
+		g := d.Groups.Find(c.Key)
+		if g == nil {
+			return errOutOfReach
+		}
+		if d.blocker = g.holderOf(c.Name); d.blocker != nil {
+			return errOutOfReach
+		}
+		if _, ok := bytesBefore[g]; !ok {
+			bytesBefore[g] = g.bytes
+		}
+		after := Entry{Name: c.Name}
+		if c.Value != nil {
+			after.Stamp, after.ExpiresAt, after.decoded = d.draw(), c.ExpiresAt, c.Value
+		}
+		d.undo = append(d.undo, overwritten{c.DB, g, g.Entry(c.Name)})
+		g.Put(after)
+	}
+	for _, u := range d.undo[first:] {
+		if g := u.group; g.promisedBytes() > d.BytesMax && g.bytes > bytesBefore[g] {
+			d.undoFrom(first)
+			return command.Refusal("ERR " + TooLargeText(d.BytesMax))
+		}
+	}
+	return nil
+}
+
+// TooLargeText says that a group would outgrow its limit.
+func TooLargeText(bytesMax int) string {
+	return fmt.Sprintf("a key, or all keys with the same {tag} together, would have more than %d bytes (value_bytes_max)", bytesMax)
+}
+
+// Undo takes back all changes.
+func (d *Draft) Undo() { d.undoFrom(0) }
+
+func (d *Draft) undoFrom(first int) {
+	for _, u := range slices.Backward(d.undo[first:]) {
+		u.group.Put(u.before)
+	}
+	d.undo = d.undo[:first]
+}
+
+// Writes returns what has become of the keys that were written, sorted by name in each group.
+func (d *Draft) Writes() map[ID][]Entry {
+	writes := make(map[ID][]Entry)
+	for _, u := range d.undo {
+		name := u.before.Name
+		id := Of(command.Key{DB: u.db, Name: name})
+		if i, has := search(writes[id], name); !has {
+			writes[id] = slices.Insert(writes[id], i, u.group.Entry(name))
+		}
+	}
+	return writes
+}

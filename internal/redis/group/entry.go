@@ -1,0 +1,77 @@
+package group
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/ringd/ringd/internal/redis/value"
+)
+
+// An Entry is one Redis key. An entry without a value is a placeholder, which gives a watched key a stamp while it is missing. If it
+// has no expiry either, it stands for a key that is missing or is to be removed, and is not among a group's entries.
+type Entry struct {
+	Name string
+	// Stamp is a random number that changes with each write of the key. WATCH compares it.
+	Stamp uint64
+	// ExpiresAt is in Unix milliseconds. 0 is never.
+	ExpiresAt int64
+
+	// The value is decoded when a command first needs it, and encoded when the group is.
+	encoded []byte
+	decoded value.Value
+}
+
+// entryOverhead is more than an entry takes besides its name and its value, even together with the header of a group. So a saved
+// group is within the same limit as its entries.
+const entryOverhead = 32
+
+// HasValue reports whether the key exists, unless it has expired.
+func (e Entry) HasValue() bool { return e.decoded != nil || len(e.encoded) > 0 }
+
+// Type returns the type of the value.
+func (e Entry) Type() value.Type {
+	if e.decoded != nil {
+		return e.decoded.Type()
+	}
+	return value.TypeOf(e.encoded)
+}
+
+func (e Entry) isMissing() bool { return !e.HasValue() && e.ExpiresAt == 0 }
+
+// hasExpired follows Redis, where a key still exists in the millisecond of its expiry.
+func (e Entry) hasExpired(now int64) bool { return e.ExpiresAt != 0 && e.ExpiresAt < now }
+
+func (e Entry) valueBytes() int {
+	if e.decoded != nil {
+		return e.decoded.Size()
+	}
+	return len(e.encoded)
+}
+
+func (e Entry) appendValue(buf []byte) []byte {
+	if len(e.encoded) == 0 && e.decoded != nil {
+		return value.Append(buf, e.decoded)
+	}
+	return append(buf, e.encoded...)
+}
+
+// size returns what the entry counts against the limit of its group.
+func (e Entry) size() int {
+	if e.isMissing() {
+		return 0
+	}
+	return entryOverhead + len(e.Name) + e.valueBytes()
+}
+
+// SizeOf returns about how many bytes the entries take.
+func SizeOf(entries []Entry) (bytes int) {
+	for _, e := range entries {
+		bytes += e.size()
+	}
+	return bytes
+}
+
+// search finds a name among entries that are sorted by their names.
+func search(entries []Entry, name string) (int, bool) {
+	return slices.BinarySearchFunc(entries, name, func(e Entry, name string) int { return strings.Compare(e.Name, name) })
+}

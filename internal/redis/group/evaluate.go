@@ -1,0 +1,71 @@
+package group
+
+import (
+	"errors"
+	"time"
+
+	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/redis/resp"
+)
+
+// scriptPatience is how long a script may hold up the other commands of its group. It is far below the time after which a sender
+// asks the next runner, so an endless script does not occupy all owners.
+const scriptPatience = 50 * time.Millisecond
+
+// ErrTooMuch stops commands whose replies are too large.
+var ErrTooMuch = errors.New("the replies are too large")
+
+// Execution returns an execution on the draft that begins in a database.
+func (d *Draft) Execution(db int) *command.Execution {
+	return &command.Execution{Keyspace: d, DB: db, Now: d.Latest, Seed: d.draw(), Eval: d.Eval, BytesMax: d.BytesMax}
+}
+
+// Evaluate takes a StepRun, and passes each of its commands to run. After an error, the caller has to call Undo.
+func (d *Draft) Evaluate(s *Step, replyBytesMax int, run func(args []string) (resp.Reply, error)) (_ Result, err error) {
+	for _, w := range s.Watches {
+		if e, err := d.read(w.Key); e == nil || e.Stamp != w.Stamp {
+			return Result{Outcome: Aborted}, err
+		}
+	}
+	replies := make([]resp.Reply, len(s.Commands))
+	for i, args := range s.Commands {
+		if replies[i], err = run(args); err != nil {
+			return Result{}, err
+		}
+		if replyBytesMax -= SizeOfReplies(replies[i : i+1]); replyBytesMax < 0 {
+			return Result{}, ErrTooMuch
+		}
+	}
+	return Result{Replies: replies}, nil
+}
+
+// SizeOfReplies returns about how long the encoding of replies is.
+func SizeOfReplies(replies []resp.Reply) (size int) {
+	const overhead = 16
+	for i := range replies {
+		size += overhead + len(replies[i].Text) + SizeOfReplies(replies[i].Elements)
+	}
+	return size
+}
+
+// Try is Evaluate for a caller who is only known to have the grants that the commands name, in one database. It returns the
+// commands to their sender if they need more than that, a key outside the groups, much time, or larger replies.
+func (d *Draft) Try(db int, s *Step, replyBytesMax int) Result {
+	const checked = command.ReadRight | command.WriteRight | command.ScriptRight
+	x, needsMore := d.Execution(db), false
+	x.Patience, d.blocker = scriptPatience, nil
+	x.List = func([]string) (resp.Reply, error) { return resp.Reply{}, errOutOfReach }
+	x.Allowed = func(in int, need command.Rights, _ string) bool {
+		needsMore = needsMore || in != db || need&^checked != 0 || d.isSlow && need&command.ScriptRight != 0
+		return !needsMore
+	}
+	result, err := d.Evaluate(s, replyBytesMax, x.Run)
+	if err == nil && !needsMore {
+		return result
+	}
+	d.Undo()
+	if d.isSlow = d.isSlow || errors.Is(err, command.ErrSlow); d.blocker != nil {
+		return d.blocker.blocks(d.Earliest)
+	}
+	return Result{Outcome: Returned}
+}

@@ -1,0 +1,75 @@
+package group
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
+	"strconv"
+	"strings"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/ringd/ringd/internal/redis/command"
+)
+
+// An ID names a group.
+type ID struct {
+	DB int
+	// Name is the strict key: a hash of the tag in hexadecimal digits, which gives SCAN its order, a colon, and the tag. A long
+	// tag is replaced by its digest, and the colon by '#'.
+	Name string
+}
+
+const (
+	hashDigits  = 8
+	tagBytesMax = 200
+)
+
+// TagOf returns the text that Redis Cluster would hash: what stands between the first braces, or else the whole key.
+func TagOf(key string) string {
+	_, rest, _ := strings.Cut(key, "{")
+	if tag, _, isClosed := strings.Cut(rest, "}"); isClosed && tag != "" {
+		return tag
+	}
+	return key
+}
+
+// Of returns the group of a key.
+func Of(key command.Key) ID { return ID{key.DB, string(appendName(make([]byte, 0, 128), key.Name))} }
+
+// Has reports whether a key belongs to the group.
+func (id ID) Has(key command.Key) bool {
+	return key.DB == id.DB && string(appendName(make([]byte, 0, 128), key.Name)) == id.Name
+}
+
+// Compare orders groups.
+func (id ID) Compare(other ID) int {
+	return cmp.Or(cmp.Compare(id.DB, other.DB), strings.Compare(id.Name, other.Name))
+}
+
+func appendName(buf []byte, key string) []byte {
+	tag := TagOf(key)
+	buf = appendHash(buf, uint32(xxhash.Sum64String(tag)))
+	if len(tag) <= tagBytesMax {
+		return append(append(buf, ':'), tag...)
+	}
+	digest := sha256.Sum256([]byte(tag))
+	return hex.AppendEncode(append(buf, '#'), digest[:])
+}
+
+func appendHash(buf []byte, hash uint32) []byte {
+	return hex.AppendEncode(buf, binary.BigEndian.AppendUint32(make([]byte, 0, 4), hash))
+}
+
+// NamesFrom returns the lower bound of the names with the given hash.
+func NamesFrom(hash uint32) string { return string(appendHash(nil, hash)) }
+
+// HashIn returns the hash with which a name begins. It reports false if no group can have that name.
+func HashIn(name string) (uint32, bool) {
+	if len(name) <= hashDigits || name[hashDigits] != ':' && name[hashDigits] != '#' {
+		return 0, false
+	}
+	hash, err := strconv.ParseUint(name[:hashDigits], 16, 32)
+	return uint32(hash), err == nil && strings.HasPrefix(name, NamesFrom(uint32(hash)))
+}

@@ -1,0 +1,100 @@
+package group
+
+import (
+	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/redis/resp"
+)
+
+// A Step is something that happens to one group wholly or not at all. Its Kind says which fields count.
+type Step struct {
+	Kind        Kind
+	Commands    [][]string
+	Watches     []Watch
+	Transaction Transaction
+	Names       []string
+	Entries     []Entry // sorted by name
+	Others      []ID
+}
+
+// A Watch is the stamp that WATCH has found at a key.
+type Watch struct {
+	Key   command.Key
+	Stamp uint64
+}
+
+// Kind says what a step does.
+type Kind uint8
+
+// The kinds of steps. Their numbers travel between members.
+const (
+	StepRun     Kind = iota // executes Commands, unless one of Watches has changed
+	StepWatch               // returns an entry with the stamp of each of Names
+	StepAdd                 // adds those of Entries whose keys are missing
+	StepReplace             // makes Entries the only keys
+
+	// These are steps of Transaction.
+	StepLock     // locks Names, and returns their entries
+	StepLockMore // is StepLock in a group where the transaction has to have an intent already
+	StepStage    // adds Entries to the intent, as its writes
+	StepCommit   // at the primary: writes Entries, and notes that Others have staged writes
+	StepDecide   // at the primary: is Done if the transaction is committed, and otherwise aborts it
+	StepFinish   // carries out the intent's writes, and removes it
+	StepRelease  // removes the intent
+	StepForget   // at the primary: removes the note of the commit
+	kinds
+)
+
+// stepOverhead is about what a step takes besides its texts.
+const stepOverhead = 32
+
+// Size returns about how many bytes the step takes in a batch.
+func (s *Step) Size() int {
+	size := stepOverhead + SizeOf(s.Entries) + sizeOfTexts(s.Names)
+	for _, args := range s.Commands {
+		size += sizeOfTexts(args)
+	}
+	for _, w := range s.Watches {
+		size += entryOverhead + len(w.Key.Name)
+	}
+	for _, id := range s.Others {
+		size += len(id.Name)
+	}
+	return size
+}
+
+func sizeOfTexts(texts []string) (size int) {
+	for _, text := range texts {
+		size += 1 + len(text)
+	}
+	return size
+}
+
+// A Result says how a step has ended.
+type Result struct {
+	Outcome Outcome
+	Replies []resp.Reply // one for each command
+	Entries []Entry
+	// Holder is the transaction that blocks the step.
+	Holder Transaction
+}
+
+// Outcome is the kind of a result. Only a step that is Done or Unread has had its effect.
+type Outcome uint8
+
+// The outcomes. Their numbers are stored.
+const (
+	Done      Outcome = iota
+	Unread            // the keys are locked, but their entries are too large for a receipt: the sender has to read them
+	Aborted           // a watched key has changed, or the transaction has lost its locks
+	Locked            // a transaction holds a key
+	Overdue           // a transaction holds a key beyond its lease
+	Postponed         // the receipt is full: the sender has to put the step into its next batch
+	Returned          // the sender has to execute the commands itself, as a transaction
+	TooLarge          // the group would outgrow its limit
+	Equal             // the group has exactly the entries that it was given
+	Kept              // the group has all keys that were to be added, but differs
+	outcomes
+)
+
+// IsBlocked reports whether the step has to wait for Result.Holder.
+func (o Outcome) IsBlocked() bool { return o == Locked || o == Overdue }

@@ -1,0 +1,29 @@
+package group
+
+import "time"
+
+// watchLife is how long a missing key can be watched, at least. After twice that time, EXEC takes the key for changed.
+const watchLife = 10 * time.Minute
+
+// watch gives each missing key a placeholder. Otherwise EXEC could not notice that the key was made and removed again.
+func (r *Round) watch(s *Step) Result {
+	g := r.group
+	if holder := g.holderOf(s.Names...); holder != nil {
+		return holder.blocks(r.draft.Earliest)
+	}
+	if g.bytes+sizeOfTexts(s.Names) > 2*r.draft.BytesMax { // a full group can still be watched
+		return Result{Outcome: TooLarge}
+	}
+	stamps, life := make([]Entry, len(s.Names)), watchLife.Milliseconds()
+	for i, name := range s.Names {
+		switch e := g.Entry(name); {
+		case e.isMissing():
+			r.write(Entry{Name: name, ExpiresAt: g.time + 2*life})
+		case !e.HasValue() && e.ExpiresAt < g.time+life:
+			e.ExpiresAt, r.hasEffect = g.time+2*life, true
+			g.Put(e)
+		}
+		stamps[i].Stamp = g.Entry(name).Stamp
+	}
+	return Result{Entries: stamps}
+}

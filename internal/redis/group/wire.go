@@ -1,0 +1,87 @@
+package group
+
+import (
+	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/redis/resp"
+)
+
+// Batches and answers have the version of the protocol between members. Receipts store results, so their form is also a part of
+// the stored format.
+
+// Encode returns the batch as it travels between members.
+func (b *Batch) Encode() []byte {
+	size := stepOverhead + len(b.Group.Name)
+	for i := range b.Steps {
+		size += b.Steps[i].Size()
+	}
+	buf := appendBatchID(appendID(make([]byte, 0, size), b.Group), b.BatchID)
+	return appendList(appendFlag(buf, b.IsRepeated), b.Steps, appendStep)
+}
+
+// DecodeBatch is the reverse of Batch.Encode. The batch refers to encoded.
+func DecodeBatch(encoded []byte) (Batch, error) {
+	d := &decoder{rest: encoded}
+	b := Batch{Group: d.id(), BatchID: d.batchID(), IsRepeated: d.flag(), Steps: readList(d, (*decoder).step)}
+	return b, d.end()
+}
+
+func appendStep(buf []byte, s Step) []byte {
+	if buf = appendNumber(buf, s.Kind); s.Kind == StepRun {
+		return appendList(appendList(buf, s.Commands, appendTexts), s.Watches, appendWatch)
+	}
+	buf = appendTexts(appendTransaction(buf, s.Transaction), s.Names)
+	return appendList(appendList(buf, s.Entries, appendEntry), s.Others, appendID)
+}
+
+func (d *decoder) step() Step {
+	kind := Kind(d.below(int(kinds)))
+	if kind == StepRun {
+		return Step{Commands: readList(d, (*decoder).texts), Watches: readList(d, (*decoder).watch)}
+	}
+	return Step{Kind: kind, Transaction: d.transaction(), Names: d.texts(), Entries: d.sortedEntries(), Others: readList(d, (*decoder).id)}
+}
+
+func appendWatch(buf []byte, w Watch) []byte {
+	return appendWord(appendText(appendNumber(buf, w.Key.DB), w.Key.Name), w.Stamp)
+}
+
+func (d *decoder) watch() Watch {
+	return Watch{Key: command.Key{DB: d.database(), Name: d.text()}, Stamp: d.word()}
+}
+
+// Encode returns the answer as it travels between members.
+func (a Answer) Encode() []byte {
+	return appendList(appendFlag(make([]byte, 0, 16*len(a.Results)), a.HasReceipt), a.Results, appendResult)
+}
+
+// DecodeAnswer is the reverse of Answer.Encode. The answer refers to encoded.
+func DecodeAnswer(encoded []byte) (Answer, error) {
+	d := &decoder{rest: encoded}
+	a := Answer{HasReceipt: d.flag(), Results: readList(d, (*decoder).result)}
+	return a, d.end()
+}
+
+func appendResult(buf []byte, r Result) []byte {
+	if buf = appendNumber(buf, r.Outcome); r.Outcome.IsBlocked() {
+		return appendTransaction(buf, r.Holder)
+	}
+	return appendList(appendList(buf, r.Replies, appendReply), r.Entries, appendEntry)
+}
+
+func (d *decoder) result() Result {
+	outcome := Outcome(d.below(int(outcomes)))
+	if outcome.IsBlocked() {
+		return Result{Outcome: outcome, Holder: d.transaction()}
+	}
+	return Result{Outcome: outcome, Replies: readList(d, (*decoder).reply), Entries: readList(d, (*decoder).entry)}
+}
+
+func appendReply(buf []byte, r resp.Reply) []byte {
+	return appendText(buf, r.Append(make([]byte, 0, 32), resp.Neutral))
+}
+
+func (d *decoder) reply() resp.Reply {
+	reply, rest, err := resp.Parse(d.bytes())
+	d.expect(err == nil && len(rest) == 0)
+	return reply
+}

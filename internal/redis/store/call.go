@@ -1,0 +1,139 @@
+package store
+
+import (
+	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/internal/redis/resp"
+)
+
+// A Call has commands that take effect together. It is used once.
+type Call struct {
+	DB int
+	// Commands begin with their names. They must not be changed afterwards, because a slow runner may still read them.
+	Commands [][]string
+	// Watches have to be unchanged, or the call is aborted. A call whose only command is WATCH adds to them instead.
+	Watches []group.Watch
+
+	// Replies has a reply to each command once the call has succeeded, unless it IsAborted.
+	Replies   []resp.Reply
+	IsAborted bool
+
+	plan plan
+}
+
+// A Caller is the sender of a call, for what only shows while its commands are executed.
+type Caller interface {
+	User() string
+	// Allowed is command.Execution.Allowed.
+	Allowed(db int, need command.Rights, channel string) bool
+	// Publish returns how many subscribers get the message.
+	Publish(command.Message) int
+}
+
+// plan is what the commands of a call declare.
+type plan struct {
+	isMade bool
+	rights command.Rights
+	bytes  int
+	// keys may have a key twice. Scripts, COPY, MOVE and the commands after a SELECT may need further ones.
+	keys []command.Key
+	// isSpread says that the keys are in several groups.
+	isSpread bool
+	// only is the row of the call's command if it has just one.
+	only *command.Row
+	// hasSelect says that rights and keys are only those up to the first SELECT.
+	hasSelect  bool
+	hasScripts bool
+	flushes    bool
+}
+
+// Needs returns the rights that the caller must have in the call's database.
+func (c *Call) Needs() command.Rights {
+	if !c.plan.isMade {
+		c.makePlan()
+	}
+	return c.plan.rights
+}
+
+// Flushes reports whether the call removes all keys of a database.
+func (c *Call) Flushes() bool {
+	c.Needs()
+	return c.plan.flushes
+}
+
+// MayWrite reports whether the call may change keys.
+func (c *Call) MayWrite() bool { return c.Needs()&command.WriteRight != 0 || c.plan.hasSelect }
+
+// Bytes returns the size of the commands.
+func (c *Call) Bytes() int {
+	c.Needs()
+	return c.plan.bytes
+}
+
+func (c *Call) step() group.Step { return group.Step{Commands: c.Commands, Watches: c.Watches} }
+
+func (c *Call) makePlan() {
+	p, step := &c.plan, c.step()
+	p.isMade, p.rights, p.bytes = true, command.ReadRight, step.Size()
+	for _, w := range c.Watches {
+		p.addKey(w.Key)
+	}
+	for _, args := range c.Commands {
+		row, _ := command.Find(args)
+		if len(c.Commands) == 1 {
+			p.only = row
+		}
+		if row != nil {
+			p.addCommand(c.DB, row, args)
+		}
+	}
+}
+
+func (p *plan) addCommand(db int, row *command.Row, args []string) {
+	switch {
+	case row.Name == "select":
+		p.hasSelect = true
+	case row.Place == command.Listing && row.Is(command.Write):
+		p.flushes = true
+	case row.Name == "watch":
+		p.rights |= command.WriteRight // it may store a placeholder
+	case row.Name == "script" || row.Is(command.Scripted):
+		p.hasScripts, p.rights = true, p.rights|command.ScriptRight
+	}
+	if p.hasSelect {
+		return
+	}
+	if p.rights |= row.Rights; row.Is(command.Write) {
+		p.rights |= command.WriteRight
+	}
+	if row.Place == command.Listing {
+		p.rights |= command.ListRight
+	}
+	if row.Place == command.Data {
+		for _, name := range row.Keys(args) {
+			p.addKey(command.Key{DB: db, Name: name})
+		}
+	}
+}
+
+func (p *plan) addKey(key command.Key) {
+	if len(p.keys) > 0 {
+		first := p.keys[0]
+		if key == first {
+			return
+		}
+		p.isSpread = p.isSpread || key.DB != first.DB || group.TagOf(key.Name) != group.TagOf(first.Name)
+	}
+	p.keys = append(p.keys, key)
+}
+
+func (p *plan) writes() bool { return p.rights&command.WriteRight != 0 }
+
+// isPlain reports whether the call declares keys, and nothing for which only a transaction has the means.
+func (c *Call) isPlain() bool {
+	p := &c.plan
+	return len(p.keys) > 0 && p.keys[0].DB == c.DB && !p.hasSelect && !c.isWatch() && p.bytes <= batchBytesMax &&
+		p.rights&(command.ListRight|command.PublishRight) == 0
+}
+
+func (c *Call) isWatch() bool { return c.plan.only != nil && c.plan.only.Name == "watch" }

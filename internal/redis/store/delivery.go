@@ -1,0 +1,173 @@
+package store
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// A delivery brings one batch to a runner. It asks the owners in turn: the next one when one fails, or is silent for read_after.
+type delivery struct {
+	*Store
+	errands  []*errand
+	batch    group.Batch
+	attempts group.Attempts
+	began    time.Time
+
+	// asked has the owners that were asked in this turn, and awaited those whose report is missing.
+	asked, awaited []ring.MemberID
+	reports        chan report // has room for all that are awaited
+	failure        error       // the one that says most
+}
+
+// A report is the end of one attempt.
+type report struct {
+	from   ring.MemberID
+	answer group.Answer
+	err    error
+}
+
+// deliver ends each of the errands, except those that the runner postpones.
+func (s *Store) deliver(id group.ID, errands []*errand) {
+	d := delivery{Store: s, errands: errands, began: clock.Now(), failure: errSilent}
+	d.batch.BatchID = group.BatchID{Sender: s.sender, Serial: s.serial.Add(1), SentAt: s.member.TimeOfDay().Latest.UnixMilli()}
+	d.batch.Group, d.batch.Steps = id, make([]group.Step, len(errands))
+	for i, e := range errands {
+		d.batch.Steps[i] = e.step
+	}
+	d.reports = make(chan report, s.member.State().Ring.Replicas())
+	timer := time.NewTimer(d.askNext())
+	defer timer.Stop()
+	for {
+		isCrowded := false
+		select {
+		case r := <-d.reports:
+			if d.hear(r) {
+				return
+			}
+			isCrowded = replica.KindOf(r.err) == replica.KindOverloaded && !isLasting(r.err)
+		case <-timer.C:
+			for _, owner := range d.awaited {
+				s.silent.Store(owner, clock.Now())
+			}
+		}
+		if !d.goesOn() {
+			return
+		}
+		if isCrowded { // a second runner would only add to the load
+			timer.Reset(d.endTurn())
+		} else {
+			timer.Reset(d.askNext())
+		}
+	}
+}
+
+// askNext asks the best owner that is left, and returns how long to wait.
+func (d *delivery) askNext() time.Duration {
+	owner, ok := d.nextOwner()
+	if !ok {
+		return d.endTurn()
+	}
+	d.asked, d.awaited = append(d.asked, owner), append(d.awaited, owner)
+	if d.batch.IsRepeated = d.attempts.Begin(); d.batch.IsRepeated {
+		d.counters.Repeats.Add(1)
+	}
+	d.send(owner, &d.batch, d.reports)
+	return min(d.member.State().Settings.ReadAfter, callWithin/8)
+}
+
+func (d *delivery) endTurn() time.Duration {
+	d.asked = d.asked[:0]
+	return retryPause
+}
+
+// nextOwner returns the first owner that is left in this turn. Those that are down or silent come last.
+func (d *delivery) nextOwner() (next ring.MemberID, ok bool) {
+	agreed := d.member.State()
+	for _, owner := range agreed.Ring.FirstOwners(agreed.Partition(keyOf(d.batch.Group)), agreed.BucketTypes[state.RedisType].N) {
+		switch {
+		case slices.Contains(d.asked, owner), slices.Contains(d.awaited, owner), len(d.awaited) == cap(d.reports):
+		case d.member.IsUp(owner) && !d.isSilent(owner):
+			return owner, true
+		case !ok:
+			next, ok = owner, true
+		}
+	}
+	return next, ok
+}
+
+// silentFor is how long an owner that does not answer is asked last. Its connection stays open for much longer.
+const silentFor = 2 * time.Second
+
+func (s *Store) isSilent(owner ring.MemberID) bool {
+	since, ok := s.silent.Load(owner)
+	return ok && time.Since(since.(time.Time)) < silentFor
+}
+
+// send begins one attempt.
+func (s *Store) send(to ring.MemberID, b *group.Batch, reports chan<- report) {
+	done := func(answer group.Answer, err error) {
+		if err == nil {
+			s.silent.Delete(to)
+		}
+		reports <- report{to, answer, err}
+	}
+	if to == s.member.ID() {
+		s.incoming.add(b.Group, &arrival{batch: *b, done: done})
+		return
+	}
+	steps := len(b.Steps)
+	s.member.Forward(to, replica.RedisBatch{Body: b.Encode()}, clock.Now().Add(callWithin), func(m replica.RedisAnswer, err error) {
+		answer, damage := group.DecodeAnswer(m.Body)
+		if err == nil && (damage != nil || len(answer.Results) != steps) {
+			err = withOutcome(group.ErrFormat, true)
+		}
+		done(answer, err)
+	})
+}
+
+// hear takes a report. If that has the outcome of the batch, hear ends the errands and returns true.
+func (d *delivery) hear(r report) bool {
+	d.awaited = slices.DeleteFunc(d.awaited, func(owner ring.MemberID) bool { return owner == r.from })
+	if r.err != nil {
+		if !mayBeApplied(r.err) {
+			d.attempts.Refused()
+		}
+		if !isLasting(d.failure) && (d.failure == error(errSilent) || replica.KindOf(r.err) != replica.KindNotOwner) {
+			d.failure = r.err
+		}
+		return false
+	}
+	if !d.attempts.Answered(r.answer) {
+		d.endTurn() // the same owner can store a receipt
+		return false
+	}
+	for i, result := range r.answer.Results {
+		if result.Outcome != group.Postponed {
+			d.errands[i].end(result, nil)
+		}
+	}
+	return true
+}
+
+// goesOn ends the errands that can't wait any longer, and reports whether any is left.
+func (d *delivery) goesOn() (anyWaits bool) {
+	now, isInDoubt := clock.Now(), d.attempts.MayBeApplied()
+	_, hasNext := d.nextOwner()
+	isDue := func(e *errand) bool { return !now.Before(e.deadline) }
+	// While nothing is in doubt, the errands end together: an errand that left a batch which goes on would have an unknown outcome.
+	isOver := d.ctx.Err() != nil || now.Sub(d.began) > callWithin || !hasNext && len(d.awaited) == 0 && isLasting(d.failure) ||
+		!isInDoubt && (now.Sub(d.began) > refusedFor || slices.ContainsFunc(d.errands, isDue))
+	for _, e := range d.errands {
+		if isOver || isDue(e) {
+			e.end(group.Result{}, withOutcome(d.failure, isInDoubt))
+		}
+		anyWaits = anyWaits || e.done != nil
+	}
+	return anyWaits
+}

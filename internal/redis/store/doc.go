@@ -1,0 +1,13 @@
+// Package store carries out Redis' commands on strict keys. Package request is its only way in, and checks the grants that
+// [Call.Needs] names. Package group has the decisions; this one has the queues, the timers and the messages.
+//
+// A [Call] takes the first of these ways that fits:
+//
+//   - It only reads one group: a majority read, which waiting calls share (read.go).
+//   - It only reads several groups: reads that are repeated until they agree (snapshot.go).
+//   - It stays in one group: a step in this member's next batch (sender.go, delivery.go), which an owner executes and stores
+//     with one conditional write (runner.go).
+//   - Otherwise this member locks the keys, executes the commands, and commits their writes (transaction.go, commit.go).
+//
+// A way that turns out not to fit has changed nothing, and the call takes the next one. DESIGN.md has the reasons.
+package store

@@ -1,0 +1,74 @@
+package store
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/internal/redis/resp"
+)
+
+// flush removes the keys of the databases from that of w up to, but without, end.
+func (p *progress) flush(w walk, end int, args []string) (resp.Reply, error) {
+	if !isFlushMode(args[1:]) {
+		return resp.Error("ERR syntax error"), nil
+	}
+	for db := w.db; db < end; db++ {
+		if !p.caller.Allowed(db, command.ReadRight|command.WriteRight|command.ListRight, "") {
+			return resp.Errorf("NOPERM User %s has no permissions to flush database %d", p.caller.User(), db), nil
+		}
+	}
+	remove := walk.emptyGroups
+	if w.within != nil {
+		remove = walk.removeInTransaction
+	}
+	for ; w.db < end; w.db++ {
+		if err := remove(w); err != nil {
+			return resp.Reply{}, err
+		}
+	}
+	return resp.OK(), nil
+}
+
+// isFlushMode reports whether options are nothing, SYNC or ASYNC. All three wait, or the client's next command could find old keys.
+func isFlushMode(options []string) bool {
+	return len(options) == 0 || len(options) == 1 && (strings.EqualFold(options[0], "sync") || strings.EqualFold(options[0], "async"))
+}
+
+// emptyGroups has the runners remove all keys. To drop the bucket would remove receipts and commits too.
+func (w walk) emptyGroups() error {
+	var ids []group.ID
+	empty := func() error {
+		return w.store.each(len(ids), func(i int) error {
+			_, err := w.store.insist(ids[i], group.Step{Kind: group.StepReplace}, clock.Now().Add(callWithin))
+			return err
+		})
+	}
+	var failure error
+	err := w.from(0, pageRecordsMax, func(_ cursor, keys []group.Entry) bool {
+		if len(keys) > 0 {
+			ids = append(ids, group.Of(command.Key{DB: w.db, Name: keys[0].Name}))
+		}
+		if len(ids) == pageRecordsMax {
+			failure = empty()
+			ids = ids[:0]
+		}
+		return failure == nil
+	})
+	return withOutcome(cmp.Or(err, failure, empty()), true)
+}
+
+// removeInTransaction removes the keys as a DEL of all of them would.
+func (w walk) removeInTransaction() error {
+	names, err := w.keys("*")
+	if err != nil {
+		return err
+	}
+	removals := make([]command.Change, len(names.Elements))
+	for i, name := range names.Elements {
+		removals[i].Key = command.Key{DB: w.db, Name: name.Text}
+	}
+	return w.within.draft.Apply(removals)
+}

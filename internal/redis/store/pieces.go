@@ -1,0 +1,39 @@
+package store
+
+import (
+	"slices"
+
+	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/redis/resp"
+)
+
+// pieceKeys is how many keys one piece of a command has.
+const pieceKeys = 1000
+
+// inPieces carries out a command such as DEL that has too many keys for a transaction. Only each piece is atomic.
+func (p *progress) inPieces() (whole resp.Reply, _ error) {
+	row, args := p.call.plan.only, p.call.Commands[0]
+	if (len(args)-1)%row.Step != 0 {
+		return command.WrongArity(row.Name), nil
+	}
+	hasBegun := false
+	for piece := range slices.Chunk(args[1:], pieceKeys*row.Step) {
+		call := &Call{DB: p.call.DB, Commands: [][]string{slices.Concat(args[:1], piece)}}
+		result, err := p.store.newProgress(p.ctx, call, p.caller).carryOut()
+		if err != nil {
+			return whole, withOutcome(err, hasBegun || mayBeApplied(err))
+		}
+		reply := result.Replies[0]
+		if reply.IsError() && hasBegun {
+			return whole, withOutcome(command.Refusal(reply.Text), true)
+		}
+		reply.Integer, reply.Elements = whole.Integer+reply.Integer, append(whole.Elements, reply.Elements...)
+		if whole, hasBegun = reply, true; whole.IsError() {
+			break
+		}
+		if whole.Size() > callBytesMax {
+			return whole, errTooMuch
+		}
+	}
+	return whole, nil
+}

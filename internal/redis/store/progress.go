@@ -1,0 +1,156 @@
+package store
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/replica"
+)
+
+// callWithin is how long a call on a few keys may take. go-redis gives up after five seconds, and sends its command again.
+const callWithin = 4 * time.Second
+
+// progress is a call that is under way.
+type progress struct {
+	store  *Store
+	ctx    context.Context // only listings end with it: other commands must not leave locks behind
+	call   *Call
+	caller Caller
+	ended  func(error)
+	began  time.Time
+	// id is the group of the first key, if there is one.
+	id group.ID
+	// errand has the commands with the sources of their scripts.
+	errand
+	// known has the replies to SCRIPT, by the indexes of the commands.
+	known map[int]resp.Reply
+}
+
+// Begin begins a call, and does not block. It calls ended once, from any goroutine, and ended must not block either.
+func (s *Store) Begin(ctx context.Context, c *Call, caller Caller, ended func(error)) {
+	if c.DB < 0 || c.DB >= command.Databases {
+		ended(replica.Invalid("database", "is %d: use 0 to %d", c.DB, command.Databases-1))
+		return
+	}
+	if !s.calls.Enter() {
+		ended(errStopping)
+		return
+	}
+	defer s.calls.Leave()
+	p := s.newProgress(ctx, c, caller)
+	switch p.ended = ended; {
+	case !c.isPlain() || c.plan.isSpread || !s.isPrepared() || c.plan.hasScripts && !p.fillInKnownScripts():
+		p.goOn(p.carryOut)
+	case c.plan.writes():
+		p.errand.done = p.afterFirstTry
+		s.outgoing.add(p.id, &p.errand)
+	default:
+		s.reads.add(p.id, p)
+	}
+}
+
+func (s *Store) newProgress(ctx context.Context, c *Call, caller Caller) *progress {
+	c.Needs()
+	p := &progress{store: s, ctx: ctx, call: c, caller: caller, began: clock.Now(), id: group.ID{DB: c.DB}}
+	p.step, p.deadline = c.step(), p.began.Add(callWithin+timeFor(len(c.plan.keys)))
+	if len(c.plan.keys) > 0 {
+		p.id = group.Of(c.plan.keys[0])
+	}
+	return p
+}
+
+// goOn ends the call by a way that blocks.
+func (p *progress) goOn(way func() (group.Result, error)) { p.store.spawn(func() { p.finish(way()) }) }
+
+func (p *progress) afterFirstTry(result group.Result, err error) {
+	switch {
+	case result.Outcome.IsBlocked():
+		p.goOn(p.atRunner)
+	case result.Outcome == group.Returned:
+		p.goOn(p.transact)
+	default:
+		p.finish(result, err)
+	}
+}
+
+// carryOut carries out any call.
+func (p *progress) carryOut() (group.Result, error) {
+	c, only := p.call, p.call.plan.only
+	if err := p.store.prepare(p.deadline); err != nil {
+		return group.Result{}, err
+	}
+	if err := p.fillInScripts(); err != nil {
+		return group.Result{}, withOutcome(err, false)
+	}
+	switch isAlone := only != nil && len(c.Watches) == 0; {
+	case c.isWatch():
+		return replying(p.watch())
+	case isAlone && only.Place == command.Listing:
+		return replying(p.list(c.DB, c.Commands[0], nil))
+	case isAlone && only.Is(command.Splittable) && c.plan.isSpread && len(c.plan.keys) > groupsMax:
+		return replying(p.inPieces())
+	case c.isPlain() && !c.plan.writes():
+		return p.fromSnapshot()
+	case c.isPlain() && !c.plan.isSpread:
+		return p.atRunner()
+	}
+	return p.transact()
+}
+
+func replying(reply resp.Reply, err error) (group.Result, error) {
+	return group.Result{Replies: []resp.Reply{reply}}, err
+}
+
+// atRunner has the runner of the call's only group execute it.
+func (p *progress) atRunner() (group.Result, error) {
+	result, err := p.store.insist(p.id, p.step, p.deadline)
+	if err == nil && result.Outcome == group.Returned {
+		return p.transact()
+	}
+	return result, err
+}
+
+func (p *progress) finish(result group.Result, err error) {
+	c := p.call
+	if err == nil && result.Outcome == group.Done && len(result.Replies) != len(c.Commands) {
+		err = withOutcome(group.ErrFormat, true)
+	}
+	if c.IsAborted = err == nil && result.Outcome != group.Done; err == nil && !c.IsAborted {
+		c.Replies = result.Replies
+		for i, reply := range p.known {
+			c.Replies[i] = reply
+		}
+	}
+	err = withOutcome(err, mayBeApplied(err) && c.MayWrite())
+	if len(c.plan.keys) > 0 {
+		o := Observation{Key: keyOf(p.id), IsWrite: c.plan.writes(), Bytes: c.plan.bytes, Began: p.began, Err: err}
+		if !o.IsWrite {
+			o.Bytes = group.SizeOfReplies(c.Replies)
+		}
+		p.store.member.Observe(p.ctx, o)
+	}
+	p.ended(err)
+}
+
+// watch carries out WATCH.
+func (p *progress) watch() (resp.Reply, error) {
+	names := p.call.Commands[0][1:]
+	watches := make([]group.Watch, len(names))
+	err := p.store.each(len(names), func(i int) error {
+		watches[i].Key = command.Key{DB: p.call.DB, Name: names[i]}
+		result, err := p.store.insist(group.Of(watches[i].Key), group.Step{Kind: group.StepWatch, Names: names[i : i+1]}, p.deadline)
+		for _, e := range result.Entries {
+			watches[i].Stamp = e.Stamp
+		}
+		return err
+	})
+	if err == nil {
+		p.call.Watches = slices.Concat(p.call.Watches, watches)
+	}
+	return resp.OK(), withOutcome(err, false)
+}

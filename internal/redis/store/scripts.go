@@ -1,0 +1,173 @@
+package store
+
+import (
+	"crypto/sha1"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/redis/script"
+	"github.com/ringd/ringd/replica"
+)
+
+const (
+	// scriptsBucket has the source of each script under its digest.
+	scriptsBucket = "scripts"
+	// evalLife is how long a script is kept that only EVAL has brought. Some programs make up a new one for each call.
+	evalLife = 24 * time.Hour
+	// trustedFor is how long a member relies on a script that it has seen stored, and so may miss a SCRIPT FLUSH.
+	trustedFor = time.Second
+	// trustedBytesMax bounds the scripts that a member remembers.
+	trustedBytesMax = 4 << 20
+)
+
+func scriptKey(digest string) replica.Key {
+	return replica.Key{Type: state.RedisType, Bucket: scriptsBucket, Key: digest}
+}
+
+// scripts remembers the scripts that were lately seen stored. It is safe for concurrent use.
+type scripts struct {
+	mu struct {
+		sync.Mutex
+		sources map[string]string // by digest
+		bytes   int
+		until   time.Time
+	}
+}
+
+func (s *scripts) find(digest string) (source string, ok bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	source, ok = s.mu.sources[digest]
+	return source, ok && clock.Now().Before(s.mu.until)
+}
+
+func (s *scripts) remember(digest, source string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if now := clock.Now(); !now.Before(s.mu.until) || s.mu.bytes > trustedBytesMax {
+		s.mu.sources, s.mu.bytes, s.mu.until = make(map[string]string), 0, now.Add(trustedFor)
+	}
+	if _, ok := s.mu.sources[digest]; !ok {
+		s.mu.sources[strings.Clone(digest)], s.mu.bytes = strings.Clone(source), s.mu.bytes+len(digest)+len(source)
+	}
+}
+
+func (s *scripts) forget() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mu.sources, s.mu.until = nil, time.Time{}
+}
+
+// findScript returns the source of a stored script.
+func (p *progress) findScript(digest string) (source string, ok bool, _ error) {
+	if source, ok = p.store.scripts.find(digest); ok || len(digest) != 2*sha1.Size {
+		return source, ok, nil
+	}
+	found, err := p.store.read(scriptKey(digest), p.deadline)
+	// The digest is checked, because a user who may write the bucket could otherwise have others run any code.
+	if source = string(found.value); found.context.Empty() || script.Digest(source) != digest {
+		return "", false, err
+	}
+	p.store.scripts.remember(digest, source)
+	return source, true, nil
+}
+
+// storeScript stores a script for the whole cluster: for ever, or else for evalLife unless it is stored already.
+func (p *progress) storeScript(source string, isForEver bool) error {
+	if most := p.store.member.State().Settings.ValueBytesMax; len(source) > most {
+		return replica.Errorf(replica.KindInvalid, "the script has more than %d bytes (value_bytes_max)", most)
+	}
+	if err := p.store.engine.Check(source); err != nil {
+		return err
+	}
+	w := replica.Write{Key: scriptKey(script.Digest(source)), Value: []byte(source), ContentType: "text/x-lua"}
+	if !isForEver {
+		w.IfAbsent, w.Expiry = true, p.store.member.TimeOfDay().Latest.Add(evalLife).UnixMilli()
+	}
+	// Only an exactly-once write passes a frozen owner, and a key takes few of these. So they are kept for the second try.
+	w.Request, w.Options.Timeout = newRequestID(), callWithin/8
+	_, err := p.store.member.Write(p.ctx, w)
+	if err != nil && !isLasting(err) {
+		w.Request, w.Once, w.Options.Timeout = newRequestID(), true, callWithin/2
+		_, err = p.store.member.Write(p.ctx, w)
+	}
+	if err == nil {
+		p.store.scripts.remember(w.Key.Key, source)
+	}
+	return err
+}
+
+// digestIn returns the digest of the script that a scripted command names.
+func digestIn(row *command.Row, args []string) (digest string, hasSource bool) {
+	if strings.HasPrefix(row.Name, "evalsha") {
+		return strings.ToLower(args[1]), false
+	}
+	return script.Digest(args[1]), true
+}
+
+// withSource returns a scripted command as EVAL or EVAL_RO. So runners need no stored scripts.
+func withSource(row *command.Row, args []string, source string) []string {
+	return slices.Concat([]string{strings.Replace(row.Name, "sha", "", 1), source}, args[2:])
+}
+
+// fillInKnownScripts is fillInScripts for a caller that must not block. It reports whether it has succeeded.
+func (p *progress) fillInKnownScripts() bool {
+	p.step.Commands = slices.Clone(p.call.Commands)
+	for i, args := range p.call.Commands {
+		switch row, _ := command.Find(args); {
+		case row == nil:
+		case row.Name == "script":
+			return false
+		case row.Is(command.Scripted):
+			digest, _ := digestIn(row, args)
+			source, ok := p.store.scripts.find(digest)
+			if !ok {
+				return false
+			}
+			p.step.Commands[i] = withSource(row, args, source)
+		}
+	}
+	return p.step.Size() <= batchBytesMax
+}
+
+// fillInScripts carries out SCRIPT, stores the scripts of EVAL, and gives EVALSHA its source.
+func (p *progress) fillInScripts() (err error) {
+	if !p.call.plan.hasScripts {
+		return nil
+	}
+	p.step.Commands, p.known = slices.Clone(p.call.Commands), make(map[int]resp.Reply)
+	for i, args := range p.call.Commands {
+		switch row, _ := command.Find(args); {
+		case row == nil:
+		case row.Name == "script":
+			p.step.Commands[i] = []string{"ping"}
+			p.known[i], err = p.manageScripts(args)
+		case row.Is(command.Scripted):
+			p.step.Commands[i], err = p.fillInScript(row, args)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	p.call.plan.bytes = p.step.Size()
+	return nil
+}
+
+func (p *progress) fillInScript(row *command.Row, args []string) ([]string, error) {
+	digest, hasSource := digestIn(row, args)
+	switch source, ok, err := p.findScript(digest); {
+	case !hasSource && ok:
+		return withSource(row, args, source), nil
+	case !hasSource:
+		return args, err // the execution answers NOSCRIPT
+	case !ok && err == nil:
+		_ = p.storeScript(args[1], false) // EVAL works without, and reports a mistake in the source itself
+	}
+	return args, nil
+}

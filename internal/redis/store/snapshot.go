@@ -1,0 +1,101 @@
+package store
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/redis/group"
+)
+
+// A snapshot has groups as they all were at one moment.
+type snapshot map[group.ID]*group.Group
+
+// Find implements group.Groups.
+func (s snapshot) Find(key command.Key) *group.Group { return s[group.Of(key)] }
+
+// fromSnapshot carries out a call that only reads. It takes locks only if the groups keep changing.
+func (p *progress) fromSnapshot() (group.Result, error) {
+	world, err := p.store.world()
+	if err != nil {
+		return group.Result{}, err
+	}
+	memory := loan{from: &p.store.callsMemory}
+	groups, err := p.snap(slices.Collect(maps.Keys(byGroup(p.call.plan.keys))), world.Earliest, &memory)
+	draft := group.Draft{World: world, Groups: groups}
+	result := draft.Try(p.call.DB, &p.step, callBytesMax)
+	if memory.repay(); err != nil || isFinal(result) {
+		return result, err
+	}
+	return p.transact()
+}
+
+// snap reads the groups, and then reads them again. Those that are unchanged had their state during the whole time in between.
+// So one group that keeps changing can be read in that time. If more have changed, the snapshot is empty.
+func (p *progress) snap(ids []group.ID, now time.Time, memory *loan) (snapshot, error) {
+	groups, versions := make([]*group.Group, len(ids)), make([]causal.Ballot, len(ids))
+	load := func(i int) (err error) {
+		groups[i], versions[i], err = p.loadUnexpired(ids[i], now, memory)
+		return err
+	}
+	hasChanged := make([]bool, len(ids))
+	compare := func(i int) error {
+		found, err := p.store.read(keyOf(ids[i]), p.deadline)
+		hasChanged[i] = found.version() != versions[i]
+		return err
+	}
+	err := p.store.each(len(ids), load)
+	if err == nil && len(ids) > 1 {
+		err = p.store.each(len(ids), compare)
+	}
+	if hot := slices.Index(hasChanged, true); err == nil && hot >= 0 && !slices.Contains(hasChanged[hot+1:], true) {
+		if err = load(hot); err == nil {
+			err = p.store.each(len(ids), compare)
+		}
+		hasChanged[hot] = false
+	}
+	if err != nil || slices.Contains(hasChanged, true) || time.Since(p.began) > group.BatchLife { // see group.Group.ExpiresAt
+		return nil, err
+	}
+	all := make(snapshot, len(ids))
+	for i, id := range ids {
+		all[id] = groups[i]
+	}
+	return all, nil
+}
+
+// loadUnexpired reads a group. If it has expired keys, its runner removes them first, which is cheaper than to lock all groups.
+func (p *progress) loadUnexpired(id group.ID, now time.Time, memory *loan) (*group.Group, causal.Ballot, error) {
+	for isTidied := false; ; isTidied = true {
+		found, err := p.store.read(keyOf(id), p.deadline)
+		if err != nil {
+			return nil, 0, err
+		}
+		g, err := found.decode(id)
+		if err != nil {
+			return nil, 0, err
+		}
+		if isTidied || !g.HasExpired(now) {
+			return g, found.version(), memory.raise(len(found.value))
+		}
+		if _, err := p.store.take(id, group.Step{}, p.deadline); err != nil {
+			return nil, 0, err
+		}
+	}
+}
+
+// byGroup returns the names of keys, each once.
+func byGroup(keys []command.Key) map[group.ID][]string {
+	names := make(map[group.ID][]string)
+	for _, key := range keys {
+		id := group.Of(key)
+		names[id] = append(names[id], key.Name)
+	}
+	for id, some := range names {
+		slices.Sort(some)
+		names[id] = slices.Compact(some)
+	}
+	return names
+}

@@ -1,0 +1,160 @@
+package store
+
+import (
+	"context"
+	"math/rand/v2"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/gate"
+	"github.com/ringd/ringd/internal/base/workers"
+	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/internal/redis/script"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// Member is what a store needs of the member that it runs in. Its errors are *replica.Error.
+type Member interface {
+	ID() ring.MemberID
+	State() *state.State
+	Change(ctx context.Context, change func(*state.State) (state.Command, error)) error
+	BucketType(ctx context.Context, name string) (replica.BucketType, error)
+	TimeOfDay() clock.Span
+	IsUp(ring.MemberID) bool
+
+	// Read reads a key from a majority, and does not count as a client's request.
+	Read(replica.Get) (quorum.Result, error)
+	// Peek returns what the member's own vnode has of a key. It may be out of date, or never have been chosen.
+	Peek(k replica.Key, deadline time.Time) (causal.Object, error)
+	// Lead has this member coordinate a write. Its vnode proposes nothing after the deadline.
+	Lead(w replica.Write, deadline time.Time) (quorum.Result, error)
+	Write(ctx context.Context, w replica.Write) (quorum.Result, error)
+	ReadRanges(ctx context.Context, partitions []ring.PartitionID, ask replica.Range, o replica.Options) ([]quorum.Parts, error)
+
+	// Forward passes a batch to Store.Receive at another member. It calls done once, and neither of them blocks.
+	Forward(to ring.MemberID, m replica.RedisBatch, deadline time.Time, done func(replica.RedisAnswer, error))
+	// Observe counts a client's call that has ended.
+	Observe(ctx context.Context, o Observation)
+}
+
+// An Observation describes a call for metrics and for the list of hot keys.
+type Observation struct {
+	Key     replica.Key // of its first group
+	IsWrite bool
+	Bytes   int // of the arguments of a write, or the replies to a read
+	Began   time.Time
+	Err     error
+}
+
+// Counters are where a store counts. The metrics whose names begin with ringd_redis say what each means.
+type Counters struct{ Writes, Repeats, Transactions, Waits, Settled *atomic.Int64 }
+
+// A Store is one member's way to the data of Redis' clients. It is safe for concurrent use.
+type Store struct {
+	member   Member
+	counters Counters
+	engine   *script.Engine
+	scripts  scripts
+
+	// fitting is the last agreed state that was found to have a fitting bucket type. Preparing has an element while one is looked for.
+	fitting   atomic.Pointer[state.State]
+	preparing chan struct{}
+
+	reads    lanes[*progress]
+	outgoing lanes[*errand]
+	incoming lanes[*arrival]
+	sender   uint64
+	serial   atomic.Int64
+	// silent has the owners that have not answered since an attempt became overdue.
+	silent sync.Map
+	// Runners have memory of their own, because a call frees its memory only with their help.
+	runnersMemory, callsMemory budget
+
+	ctx     context.Context // ends with Close
+	cancel  context.CancelFunc
+	calls   *gate.Gate
+	workers *workers.Pool[func()]
+	working sync.WaitGroup // the jobs of workers
+}
+
+// New returns the store of a member. Its runners may hold about so many bytes, and its calls as many again.
+func New(m Member, counters Counters, bytes int64) *Store {
+	s := &Store{
+		member: m, counters: counters, engine: script.NewEngine(script.DefaultLimits()), preparing: make(chan struct{}, 1),
+		sender: rand.Uint64(), runnersMemory: budget{most: bytes}, callsMemory: budget{most: bytes}, calls: gate.New(),
+	}
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.workers = workers.New(func(job func()) {
+		defer s.working.Done()
+		job()
+	})
+	s.reads.init(s.spawn, s.readFor)
+	s.outgoing.init(s.spawn, s.sendFor)
+	s.incoming.init(s.spawn, s.runFor)
+	return s
+}
+
+// spawn runs a job in a goroutine for which Close waits. The caller is such a goroutine, or is inside s.calls.
+func (s *Store) spawn(job func()) {
+	s.working.Add(1)
+	s.workers.Do(job)
+}
+
+// closeWithin is how long Close lets calls go on, so that they leave no locks behind.
+const closeWithin = 2 * time.Second
+
+// Close refuses further calls and batches, and waits for those under way. It may be called again.
+func (s *Store) Close() {
+	defer time.AfterFunc(closeWithin, s.cancel).Stop()
+	<-s.calls.Close()
+	s.working.Wait()
+	s.cancel()
+	s.workers.Close()
+}
+
+// world returns what commands depend on now.
+func (s *Store) world() (group.World, error) {
+	now := s.member.TimeOfDay()
+	if !now.Known() {
+		return group.World{}, replica.TimeUnknown("which keys have expired")
+	}
+	return group.World{
+		Earliest: now.Earliest, Latest: now.Latest, Seed: rand.Uint64(), BytesMax: s.member.State().Settings.ValueBytesMax, Eval: s.engine.Eval,
+	}, nil
+}
+
+// parallelMax bounds how many groups one call reads or writes at the same time. It is enough to share the syncs of the disks.
+const parallelMax = 64
+
+// each calls do with 0 to n-1 side by side. It begins no further call after an error, and returns the first one.
+func (s *Store) each(n int, do func(i int) error) error {
+	var (
+		taken   atomic.Int64
+		first   atomic.Pointer[error]
+		running sync.WaitGroup
+	)
+	work := func() {
+		defer running.Done()
+		for i := int(taken.Add(1)); i <= n && first.Load() == nil; i = int(taken.Add(1)) {
+			if err := do(i - 1); err != nil {
+				first.CompareAndSwap(nil, new(err))
+			}
+		}
+	}
+	helpers := max(min(n, parallelMax)-1, 0)
+	running.Add(1 + helpers)
+	for range helpers {
+		s.spawn(work)
+	}
+	work()
+	if running.Wait(); first.Load() != nil {
+		return *first.Load()
+	}
+	return nil
+}

@@ -1,0 +1,134 @@
+package store
+
+import (
+	"errors"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/replica"
+)
+
+const (
+	// groupsMax bounds the groups of a transaction. Its primary has to list them.
+	groupsMax = 10_000
+	// leaseMin is how long the keys of a small transaction stay locked if its member dies.
+	leaseMin = time.Second
+)
+
+// timeFor returns what so many keys add to the deadline and the lease.
+func timeFor(keys int) time.Duration {
+	return time.Duration(min(keys, groupsMax)) * 2 * time.Millisecond
+}
+
+var (
+	errAborted       = errors.New("another command has aborted the transaction")
+	errTooManyGroups = replica.Errorf(replica.KindInvalid, "a transaction or script may use at most %d keys with different {tags}: send it in parts", groupsMax)
+)
+
+// A transaction is one attempt to carry out a call at this member, on keys that it locks.
+type transaction struct {
+	*progress
+	group.Transaction
+	// copies has a group for each one in which the transaction may have an intent. It has only the locked keys.
+	copies   map[group.ID]*group.Group
+	isLocked map[command.Key]bool
+	memory   loan
+
+	// These are of the last execution. Missed has the keys that it has asked for although they were not locked.
+	draft    group.Draft
+	missed   []command.Key
+	messages []command.Message
+	// publisherOf has the index of the command whose reply counts the receivers, by the index of the message.
+	publisherOf map[int]int
+}
+
+// transact carries out any commands. It tries again if another command aborts the transaction.
+func (p *progress) transact() (group.Result, error) {
+	began, keys := p.store.member.TimeOfDay().Latest.UnixMilli(), p.call.plan.keys
+	for {
+		t := &transaction{
+			progress: p, Transaction: group.Transaction{ID: rand.Uint64(), Began: began},
+			copies: make(map[group.ID]*group.Group), isLocked: make(map[command.Key]bool), memory: loan{from: &p.store.callsMemory},
+		}
+		result, err := t.attempt(keys)
+		if t.memory.repay(); !errors.Is(err, errAborted) {
+			return result, err
+		}
+		if !p.store.pause(time.Millisecond, p.deadline) {
+			return group.Result{}, errBusy
+		}
+		keys = slices.Collect(maps.Keys(t.isLocked))
+	}
+}
+
+func (t *transaction) attempt(keys []command.Key) (group.Result, error) {
+	result, err := t.lockAndExecute(keys)
+	if err != nil {
+		return result, t.abandon(err)
+	}
+	if err := t.commit(t.draft.Writes()); err != nil {
+		return result, err
+	}
+	for i, m := range t.messages {
+		receivers := t.caller.Publish(m)
+		if publisher, ok := t.publisherOf[i]; ok {
+			result.Replies[publisher] = resp.Integer(receivers)
+		}
+	}
+	return result, nil
+}
+
+// lockAndExecute repeats the commands until they have used only locked keys.
+func (t *transaction) lockAndExecute(keys []command.Key) (group.Result, error) {
+	for {
+		if err := t.lock(keys); err != nil {
+			return group.Result{}, err
+		}
+		result, err := t.execute()
+		if keys = t.missed; len(keys) == 0 {
+			return result, err
+		}
+		t.draft.Undo()
+	}
+}
+
+// Find implements group.Groups. A key that is not locked looks missing, so that one execution reveals many such keys.
+func (t *transaction) Find(key command.Key) *group.Group {
+	if t.isLocked[key] {
+		return t.copies[group.Of(key)]
+	}
+	if t.missed = append(t.missed, key); len(t.missed) > 2*groupsMax {
+		return nil
+	}
+	return new(group.Group)
+}
+
+func (t *transaction) execute() (group.Result, error) {
+	world, err := t.store.world()
+	if err != nil {
+		return group.Result{}, err
+	}
+	world.Earliest = time.Time{} // a key does not expire while it is locked
+	t.draft, t.missed, t.publisherOf = group.Draft{World: world, Groups: t}, nil, make(map[int]int)
+	x, index := t.draft.Execution(t.call.DB), 0
+	x.Allowed, x.User = t.caller.Allowed, t.caller.User()
+	x.List = func(args []string) (resp.Reply, error) { return t.list(x.DB, args, t) }
+	result, err := t.draft.Evaluate(&t.step, callBytesMax, func(args []string) (resp.Reply, error) {
+		next := len(x.Messages)
+		reply, err := x.Run(args)
+		if row, _ := command.Find(args); len(x.Messages) > next && !row.Is(command.Scripted) {
+			t.publisherOf[next] = index
+		}
+		index++
+		return reply, err
+	})
+	if t.messages = x.Messages; errors.Is(err, group.ErrTooMuch) {
+		err = errTooMuch
+	}
+	return result, err
+}

@@ -1,0 +1,125 @@
+package request
+
+import (
+	"context"
+
+	"google.golang.org/protobuf/proto"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/account"
+	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/redis/store"
+	"github.com/ringd/ringd/replica"
+)
+
+type (
+	// A RedisCall has commands that take effect together, and afterwards their replies. Calls that are under way at the same time
+	// take effect in any order.
+	RedisCall = store.Call
+	// A RedisWatch is what WATCH has found at a key.
+	RedisWatch = group.Watch
+)
+
+// RedisGroupOf returns a text that two keys of a database share exactly if they are stored together.
+func RedisGroupOf(key string) string { return group.TagOf(key) }
+
+// WithRedis returns a core that carries out Redis' commands. While open returns an error, they fail with it.
+func (c Core) WithRedis(open func() (*store.Store, error)) *Core {
+	c.redis = open
+	return &c
+}
+
+func noRedis() (*store.Store, error) {
+	return nil, replica.Errorf(replica.KindUnavailable, "the member does not carry out Redis' commands")
+}
+
+// DoRedis is Do for Redis' commands.
+func (s Session) DoRedis(ctx context.Context, r *RedisCall) error {
+	_, err := s.newCall(ctx, redisOperationOf(r), r).do()
+	return err
+}
+
+// BeginRedis is Begin for Redis' commands. The outcome has no answer: the replies are in r.
+func (g *Group) BeginRedis(r *RedisCall, a Arrival, to Receiver) error {
+	return g.begin(redisOperationOf(r), r, a, to)
+}
+
+// The operations of Redis' commands differ in how they are admitted. To remove all keys is an administrative act.
+var (
+	redisRead    = redisOperation(reads)
+	redisWrite   = redisOperation(writes)
+	redisListing = redisOperation(listing)
+	redisFlush   = audited("Redis.Flush", redisOperation(listing))
+)
+
+func redisOperationOf(r *RedisCall) *operation {
+	switch needs := r.Needs(); {
+	case r.Flushes():
+		return redisFlush
+	case needs&command.WriteRight != 0:
+		return redisWrite
+	case needs&command.ListRight != 0:
+		return redisListing
+	}
+	return redisRead
+}
+
+func redisOperation(admittedAs class) *operation {
+	r := row[*RedisCall, proto.Message]{
+		ruledBy: ringdv1.Redis_Execute_FullMethodName, on: func(r *RedisCall) account.Range { return databaseRange(r.DB) },
+		alsoNeeds: checkRedisGrants, class: admittedAs, run: (*Core).runRedis, begin: (*Core).beginRedis,
+	}
+	if admittedAs != reads {
+		r.bytes = (*RedisCall).Bytes
+	}
+	return r.operation()
+}
+
+// audited returns op as an act that the audit log has under a name of its own.
+func audited(name string, op *operation) *operation {
+	op.Name, op.Rule.Rule = name, &ringdv1.Rule{Action: op.Action, On: op.On, Audit: true}
+	return op
+}
+
+func (c *Core) beginRedis(in *call, r *RedisCall) bool {
+	s, err := c.redis()
+	if err != nil {
+		return false
+	}
+	s.Begin(in.ctx, r, redisCaller{c, in.ctx}, func(err error) {
+		in.end(nil, err)
+		in.recycle()
+	})
+	return true
+}
+
+func (c *Core) runRedis(ctx context.Context, r *RedisCall) (proto.Message, error) {
+	s, err := c.redis()
+	if err != nil {
+		return nil, err
+	}
+	ended := make(chan error, 1)
+	s.Begin(ctx, r, redisCaller{c, ctx}, func(err error) { ended <- err })
+	return nil, <-ended
+}
+
+// RedisFailure returns the reply to a command whose call has failed. Its first word is none for which a client library sends the
+// command again, such as TRYAGAIN or LOADING: some of them repeat their whole pipeline.
+func RedisFailure(err error) resp.Reply {
+	d := Detail(err)
+	switch {
+	case d.MaybeApplied:
+		return resp.Error("UNKNOWN the command may have been applied: " + d.Message)
+	case replica.ReasonOf(err) == replica.ReasonDiskFull:
+		return resp.Error("OOM " + d.Message)
+	case d.Code == CodeDenied:
+		return resp.Error("NOPERM " + d.Message)
+	case d.Code == CodeUnauthenticated:
+		return resp.Error("NOAUTH Authentication required.")
+	case d.Code == CodeUnavailable, d.Code == CodeOverloaded, d.Code == CodeUnknownOutcome:
+		return resp.Error("UNAVAILABLE the command was not applied: " + d.Message)
+	}
+	return resp.Error("ERR " + d.Message)
+}

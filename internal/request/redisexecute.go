@@ -1,0 +1,61 @@
+package request
+
+import (
+	"context"
+	"sync/atomic"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/replica"
+)
+
+// executeRedis carries out each transaction as a request of its own.
+func (c *Core) executeRedis(ctx context.Context, r *ringdv1.RedisRequest) (*ringdv1.RedisResponse, error) {
+	agreed, err := c.state()
+	if err != nil {
+		return nil, err
+	}
+	if n, most := len(r.Transactions), agreed.Settings.BatchMax; n > most {
+		return nil, replica.Invalid("transactions", "are %d, above the limit of %d (batch_max)", n, most)
+	}
+	results, session := make([]*ringdv1.RedisResponse_Result, len(r.Transactions)), c.Open(CallerOf(ctx))
+	var bytes atomic.Int64
+	c.workers.each(len(results), func(i int) {
+		call := redisCallFrom(r.Database, r.Transactions[i])
+		results[i] = new(ringdv1.RedisResponse_Result)
+		err := session.DoRedis(ctx, call)
+		if err == nil {
+			results[i].Replies, err = encodeReplies(call, &bytes)
+		}
+		if err != nil {
+			results[i].Error = Detail(err)
+		}
+	})
+	return &ringdv1.RedisResponse{Results: results}, nil
+}
+
+func redisCallFrom(database uint32, t *ringdv1.RedisTransaction) *RedisCall {
+	call := &RedisCall{DB: int(database), Commands: make([][]string, len(t.GetCommands()))}
+	for i, one := range t.GetCommands() {
+		for _, argument := range one.GetArguments() {
+			call.Commands[i] = append(call.Commands[i], string(argument))
+		}
+	}
+	return call
+}
+
+// repliesBytesMax bounds the replies in one answer. The rest is room for errors.
+const repliesBytesMax = AnswerBytesMax / 2
+
+// encodeReplies returns the replies of a call, unless they bring the bytes of the whole answer above its limit.
+func encodeReplies(call *RedisCall, bytes *atomic.Int64) ([][]byte, error) {
+	replies := make([][]byte, len(call.Replies))
+	for i, reply := range call.Replies {
+		if replies[i] = reply.Append(nil, resp.Version3); bytes.Add(int64(len(replies[i]))) > repliesBytesMax {
+			tooLarge := replica.TooLarge(int(bytes.Load()), repliesBytesMax)
+			tooLarge.MaybeApplied = call.MayWrite()
+			return nil, tooLarge
+		}
+	}
+	return replies, nil
+}

@@ -1,0 +1,58 @@
+package request
+
+import (
+	"context"
+
+	"github.com/ringd/ringd/cluster/account"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/access/guard"
+	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/redis/store"
+)
+
+func databaseRange(db int) account.Range { return bucketRange(state.RedisType, store.Bucket(db)) }
+
+// checkRedisGrants checks what the commands of a call name, besides reading. Their channels are checked as they are executed.
+func checkRedisGrants(ctx context.Context, caller Caller, r *RedisCall) error {
+	return checkRedisRights(ctx, caller, r.DB, r.Needs()&^(command.ReadRight|command.PublishRight), "")
+}
+
+func checkRedisRights(ctx context.Context, caller Caller, db int, rights command.Rights, channel string) error {
+	database := databaseRange(db)
+	for _, grant := range [...]struct {
+		right command.Rights
+		need  account.Need
+	}{
+		{command.ReadRight, account.Need{Action: account.Read, Range: database}},
+		{command.WriteRight, account.Need{Action: account.Write, Range: database}},
+		{command.ListRight, account.Need{Action: account.List, Range: database}},
+		{command.ScriptRight, account.Need{Action: account.Write, Range: account.Range{Type: account.ScriptsType}}},
+		{command.PublishRight, account.Need{Action: account.Write, Range: bucketRange(account.TopicsType, channel)}},
+	} {
+		if rights&grant.right == 0 {
+			continue
+		}
+		if err := caller.Check(ctx, guard.Request{Action: "Redis.Execute", Need: grant.need}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// redisCaller is the caller of the request with the given context, as a store.Caller.
+type redisCaller struct {
+	core *Core
+	ctx  context.Context
+}
+
+func (c redisCaller) User() string { return userOf(c.ctx) }
+
+func (c redisCaller) Allowed(db int, need command.Rights, channel string) bool {
+	return checkRedisRights(c.ctx, CallerOf(c.ctx), db, need, channel) == nil
+}
+
+// Publish can't fail the call, whose writes are committed. A message that is refused has no receivers.
+func (c redisCaller) Publish(m command.Message) int {
+	receivers, _ := c.core.Open(CallerOf(c.ctx)).PublishOn(c.ctx, m.Channel, m.Payload, m.Sharded)
+	return receivers
+}

@@ -1,0 +1,13 @@
+// Package redis has two exhaustive models of how Redis' commands are stored. Both run the code of internal/redis/group, on groups
+// in their stored form, and take strict keys as given.
+//
+// The model of receipts has two senders, whose batches reach several runners. Runners guess wrongly, freeze and lose their
+// answers, while time passes and the group expires. A batch must take effect at most once, and its sender must be told the truth.
+//
+// The model of commits builds on that: a step takes effect at most once, but perhaps after its sender has given up. Two
+// transactions lock the same groups in opposite orders, and may die at any point. Anybody may settle them at any time. Whatever a
+// command can read must be what the committed transactions have made, and it must always be possible to remove all their traces.
+//
+// The models have their own runners and coordinators, which follow those of internal/redis/store. Each planted bug takes one rule
+// out, and has to be found.
+package redis

@@ -1,0 +1,75 @@
+package redis
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/internal/testing/model/explore"
+)
+
+// A bug is a rule that is taken out. The empty one is none.
+type bug string
+
+// A label names a step of a model.
+type label struct {
+	actor  string
+	action string
+}
+
+func (l label) String() string { return l.actor + " " + l.action }
+
+func idOf(key string) group.ID { return group.Of(command.Key{Name: key}) }
+
+func worldAt(elapsed time.Duration) group.World {
+	now := time.Unix(1, 0).Add(elapsed)
+	return group.World{Earliest: now, Latest: now, BytesMax: 1 << 10}
+}
+
+func must[T any](result T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return result
+}
+
+// decode returns a group. The empty text is one that does not exist.
+func decode(stored string) *group.Group {
+	if stored == "" {
+		return new(group.Group)
+	}
+	return must(group.Decode([]byte(stored)))
+}
+
+func stepOf(line string) group.Step { return group.Step{Commands: [][]string{strings.Fields(line)}} }
+
+// run executes a command on the group of a key, without a runner.
+func run(g *group.Group, key, line string) group.Result {
+	d := group.Draft{World: worldAt(0), Groups: group.Only(idOf(key), g)}
+	return d.Try(0, new(stepOf(line)), 1<<10)
+}
+
+// holding returns a stored group with one key.
+func holding(key, value string) string {
+	g := new(group.Group)
+	run(g, key, "set "+key+" "+value)
+	return string(g.Encode())
+}
+
+// checkModel explores a model as it is, and with each bug.
+func checkModel(t *testing.T, bugs []bug, explored func(bug) explore.Result) {
+	t.Parallel()
+	r := explored("")
+	if t.Logf("%d states, %d steps deep", r.States, r.Depth); r.Violation != nil {
+		t.Fatal(r.Violation)
+	}
+	for _, b := range bugs {
+		if r := explored(b); r.Violation == nil {
+			t.Errorf("not found: %s", b)
+		} else {
+			t.Logf("%s: %.100q", b, r.Violation)
+		}
+	}
+}
