@@ -58,7 +58,7 @@ BUF := $(GO) tool -modfile=tools/generate/go.mod buf
 MODULES := bench deploy tools/compat
 
 # The folders that .proto files are named relative to (see buf.yaml).
-PROTO_ROOTS := $(wildcard api internal/peer)
+PROTO_ROOTS := $(wildcard api internal/peer internal/site/mirror)
 
 # The race detector would find nothing in these packages. They start no goroutines, or
 # their tests only watch other processes. The slowest come first, so that none of them runs alone at the end.

@@ -3,3 +3,4 @@ version: v2
 modules:
   - path: api
   - path: internal/peer
+  - path: internal/site/mirror

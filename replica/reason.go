@@ -21,6 +21,7 @@ const (
 	ReasonLeft                          // the member gave its slots to others, and has left the cluster
 	ReasonRemoved                       // the member was removed from the cluster
 	ReasonDiskFull                      // an owner has no more free space than disk_reserve_bytes
+	ReasonMirror                        // a client has written to the mirror of a strict type
 )
 
 // reasonForm is the form of the errors that have a reason.
@@ -42,6 +43,7 @@ var reasonForms = [...]reasonForm{
 	ReasonLeft:            {KindPrecondition, "left"},
 	ReasonRemoved:         {KindPrecondition, "removed"},
 	ReasonDiskFull:        {KindOverloaded, "disk_full"},
+	ReasonMirror:          {KindInvalid, "mirror"},
 }
 
 // Errorf returns an error with this reason, and with the kind that belongs to it.

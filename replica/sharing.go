@@ -14,6 +14,16 @@ type Sharing struct {
 	Seed uint64 `json:"seed"`
 	// HomeElsewhere says that another site is the type's home (see BucketType.NeedsHome).
 	HomeElsewhere bool `json:"home_elsewhere,omitempty"`
+	// HomeMovedIn is the epoch in which this site last became the home, or ceased to be it. It is zero if neither has happened.
+	HomeMovedIn ring.Epoch `json:"home_moved_in,omitzero"`
+	// DemotedAt is when this site has ceased to be the home, in Unix milliseconds. It is 0 at a home, and if the site never was one.
+	DemotedAt int64 `json:"demoted_at,omitempty"`
+}
+
+// Leads reports whether strict keys travel from the site with s to the one with other. Without a home, the site that was the
+// home last has the latest writes. If neither site leads, the direction of their link decides.
+func (s Sharing) Leads(other Sharing) bool {
+	return other.HomeElsewhere && (!s.HomeElsewhere || s.DemotedAt > other.DemotedAt)
 }
 
 // IsShared reports whether the type has or had a link to another site.
@@ -25,6 +35,15 @@ func (t BucketType) NeedsHome() bool { return t.Linearizable || t.Data.Kind == c
 
 // IsMirror reports whether the type is the read-only copy of a strict type at another site.
 func (t BucketType) IsMirror() bool { return t.Linearizable && t.Sharing.HomeElsewhere }
+
+// CheckNoMirror returns the refusal of a client's write if the type is a mirror. Its kind is not KindPrecondition, which clients
+// take for a conflict that a new attempt may win.
+func (t BucketType) CheckNoMirror() error {
+	if !t.IsMirror() {
+		return nil
+	}
+	return ReasonMirror.Errorf("bucket type %q is read-only at this site: write at its home site, or promote this site to be the home", t.Name)
+}
 
 // Hash returns the partition that a key would have among ring.PartitionsMax. With fewer partitions, its partition is the
 // remainder. The key is that of a whole object (see BucketType.Object).

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
 )
 
 // CapabilitySites says that a member can hold bucket types that are shared with other sites.
@@ -25,12 +26,15 @@ type ShareType struct {
 type MoveHome struct {
 	Name      string `json:"name"`
 	Elsewhere bool   `json:"elsewhere"`
+	// DemotedAt is as in replica.Sharing.
+	DemotedAt int64 `json:"demoted_at,omitempty"`
 }
 
-func (s *State) shareType(wanted replica.BucketType) (err error) {
+func (s *State) shareType(wanted replica.BucketType) error {
 	if err := s.checkMayShare(wanted); err != nil {
 		return err
 	}
+	wanted.Sharing.HomeMovedIn, wanted.Sharing.DemotedAt = ring.Epoch{}, 0 // of the other site
 	t, exists := s.BucketTypes[wanted.Name]
 	if !exists {
 		return s.addBucketType(wanted)
@@ -46,10 +50,14 @@ func (s *State) shareType(wanted replica.BucketType) (err error) {
 		return err
 	}
 	s.BucketTypes[t.Name] = t
+	return s.raiseEpoch()
+}
+
+// raiseEpoch makes each vnode learn of a change before it handles a message of a member that knows the change.
+func (s *State) raiseEpoch() (err error) {
 	if !s.Ring.HasOwners() {
 		return nil
 	}
-	// With a new epoch, a vnode learns that the type is shared before it handles a message of a member that knows.
 	if s.Ring, err = s.Ring.WithArrivals(s.nextEpoch(), nil); err != nil {
 		return replica.Errorf(replica.KindInternal, "%v", err)
 	}
@@ -64,6 +72,8 @@ func (s *State) checkMayShare(t replica.BucketType) error {
 		return replica.Invalid("sharing", "has no id")
 	case t.Name == FeedGroupsType || t.Name == TimersType:
 		return replica.Errorf(replica.KindPrecondition, "bucket type %q is the cluster's own, and means nothing at another site", t.Name)
+	case t.Name == RedisType && t.Linearizable:
+		return replica.Errorf(replica.KindPrecondition, "bucket type %q has the data of Redis' clients, which can't be mirrored: back it up, and restore it at the other site", t.Name)
 	case slices.Contains(s.DeletedTypes[t.Name].SharedAs, t.Sharing.ID) && !t.Linearizable:
 		// The vnodes' seen still covers the writes that this site made to the type.
 		return replica.Errorf(replica.KindPrecondition,
@@ -120,8 +130,13 @@ func (s *State) moveHome(c MoveHome) error {
 		return replica.Errorf(replica.KindNotFound, "there is no bucket type %q", c.Name)
 	case !t.IsShared() || !t.NeedsHome():
 		return replica.Errorf(replica.KindPrecondition, "bucket type %q has no home site: only shared types of strict keys or counters do", c.Name)
+	case t.Sharing.HomeElsewhere == c.Elsewhere:
+		return nil
 	}
-	t.Sharing.HomeElsewhere = c.Elsewhere
+	if err := s.raiseEpoch(); err != nil {
+		return err
+	}
+	t.Sharing.HomeElsewhere, t.Sharing.HomeMovedIn, t.Sharing.DemotedAt = c.Elsewhere, s.Ring.Epoch(), c.DemotedAt
 	s.BucketTypes[c.Name] = t
 	return nil
 }

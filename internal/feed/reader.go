@@ -36,9 +36,14 @@ type Source struct {
 	// Collection, if not empty, is as in replica.Changes, and Partition is the one partition that has its keys.
 	Collection string
 	Partition  ring.PartitionID
+	// Only, if not nil, has the partitions that Follow reads.
+	Only []ring.PartitionID
 }
 
 func (s Source) all() []ring.PartitionID {
+	if s.Only != nil {
+		return s.Only
+	}
 	if s.Collection != "" {
 		return []ring.PartitionID{s.Partition}
 	}
@@ -275,6 +280,7 @@ func (r *reader) take(ctx context.Context, p page) error {
 	if p.err != nil {
 		return r.failed(c, p)
 	}
+	endsLongPass := c.at.Pass.IsUnderWay() && !p.Next.Pass.IsUnderWay()
 	c.at, c.failingSince = p.Next, time.Time{}
 	r.waits.atHub(func() { r.follower.Read(p.partition, c.at) })
 	if !c.at.Pass.IsUnderWay() {
@@ -282,7 +288,7 @@ func (r *reader) take(ctx context.Context, p page) error {
 			delete(r.passesLeft, p.partition)
 		}
 	}
-	if len(p.Changes.Changes) == 0 && c.at.At-c.sentAt < r.renewAfter().Milliseconds() {
+	if len(p.Changes.Changes) == 0 && !endsLongPass && c.at.At-c.sentAt < r.renewAfter().Milliseconds() {
 		return nil
 	}
 	for _, change := range p.Changes.Changes {

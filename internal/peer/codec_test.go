@@ -80,6 +80,9 @@ func genWrite(t *rapid.T) replica.Write {
 	w := genPart(t)
 	w.HandedOver = rapid.Bool().Draw(t, "handed over")
 	w.Confirm, w.Repeated = rapid.Bool().Draw(t, "confirm"), rapid.Bool().Draw(t, "repeated")
+	if rapid.Bool().Draw(t, "mirrored") {
+		w.Mirrored = &replica.Mirrored{UnchangedSince: causal.Ballot(rapid.Uint64().Draw(t, "since")), Time: causal.HLC(rapid.Uint64().Draw(t, "time"))}
+	}
 	w.Once = w.Request != causal.RequestID{} && rapid.Bool().Draw(t, "once")
 	for range rapid.IntRange(0, 2).Draw(t, "also") {
 		part := genPart(t)

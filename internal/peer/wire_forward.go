@@ -11,7 +11,12 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
+const mirroredSince = 7
+
 func forwardSince(m replica.Forward) uint32 {
+	if m.Write.Mirrored != nil {
+		return mirroredSince
+	}
 	if m.Write.Confirm || m.Write.Repeated {
 		return strictSince
 	}
@@ -29,6 +34,9 @@ func unpackForward(f *peerpb.Forward) (replica.Forward, error) {
 
 func writtenBytes(w *replica.Write) int {
 	n := writeBytes + keyBytes(w.Key) + len(w.Value) + len(w.ContentType) + entryBytes*(len(w.Context.Seen)+len(w.Context.Own))
+	if w.Mirrored != nil {
+		n += fieldBytes + 2*entryBytes
+	}
 	for _, e := range w.Meta {
 		n += metaBytes + len(e.Key) + len(e.Value)
 	}
@@ -60,6 +68,9 @@ func packWrite(w *replica.Write) (*peerpb.Forward, error) {
 		}
 		part.Options = nil
 		f.Also = append(f.Also, part)
+	}
+	if m := w.Mirrored; m != nil {
+		f.Mirrored = &peerpb.Mirrored{UnchangedSince: uint64(m.UnchangedSince), Time: uint64(m.Time)}
 	}
 	if w.Request != (causal.RequestID{}) {
 		f.Request = w.Request[:]
@@ -106,6 +117,9 @@ func unpackWrite(f *peerpb.Forward) (replica.Write, error) {
 	}
 	w.Change, w.Once, w.HandedOver = crdt.Change(f.GetChange()), f.GetOnce(), f.GetHanded()
 	w.Confirm, w.Repeated = f.GetConfirm(), f.GetRepeated()
+	if m := f.GetMirrored(); m != nil {
+		w.Mirrored = &replica.Mirrored{UnchangedSince: causal.Ballot(m.UnchangedSince), Time: causal.HLC(m.Time)}
+	}
 	if w.Once && w.Request == (causal.RequestID{}) {
 		return w, fmt.Errorf("%w: a write that is to have its effect once, without a request id", errMalformed)
 	}

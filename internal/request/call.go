@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/access/guard"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/replica"
@@ -87,6 +88,9 @@ func (c *call) accept() error {
 	if err := c.authorize(); err != nil {
 		return err
 	}
+	if err := c.checkNoMirror(); err != nil {
+		return err
+	}
 	bytes := c.op.bytesOf(c.request)
 	if bytes == 0 {
 		return nil
@@ -115,6 +119,17 @@ func (c *call) authorize() error {
 	}
 	c.act = new(asked)
 	return c.caller.AdmitAct()
+}
+
+// checkNoMirror refuses a write to a mirror. The vnodes would refuse it too, but not every write waits for them.
+func (c *call) checkNoMirror() error {
+	if c.op.GetAction() != ringdv1.Action_ACTION_WRITE {
+		return nil
+	}
+	if agreed := c.core.member.State(); agreed != nil && agreed.BucketTypes[c.bucketType].Sharing.HomeElsewhere {
+		return agreed.BucketTypes[c.bucketType].CheckNoMirror()
+	}
+	return nil
 }
 
 // admit asks for admission, which then calls Begin or Refuse. It does not block.

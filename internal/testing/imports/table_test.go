@@ -363,6 +363,21 @@ var table = []row{
 		outside: []string{protobuf},
 	},
 	{
+		folder: "internal/site/mirror", clock: true,
+		why: "mirror copies strict keys over a line that it is handed, and knows neither connections nor grants",
+		within: []string{
+			"internal/site/mirror/mirrorpb", "internal/site/pass", "internal/feed", "internal/base/clock",
+			"causal", "replica", "ring", "quorum", "cluster/state",
+		},
+		outside: []string{protobuf, xxhash, xsync},
+		tests:   []string{"internal/member", "client"},
+	},
+	{
+		folder:  "internal/site/mirror/mirrorpb",
+		why:     "mirrorpb is generated",
+		outside: []string{protobuf},
+	},
+	{
 		folder: "internal/site/pass", pure: true, std: pureBans,
 		why:     "pass decides what one site sends to another, and the simulation drives it",
 		within:  []string{"causal", "replica", "ring"},

@@ -1,0 +1,122 @@
+package mirror
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/site/mirror/mirrorpb"
+	"github.com/ringd/ringd/internal/site/pass"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// checkpointBucket has the checkpoints, beside the positions of groups. The keys of a group with this name have more slashes.
+const checkpointBucket = "mirrors"
+
+// checkpoint says how far a section has come. An older one is as true as a newer one, so copiers may overwrite each other's.
+type checkpoint struct {
+	Origin origin `json:"origin"`
+	// Positions are in the source's feed, by its partitions. They are from before the first comparison began, or follow on.
+	Positions map[uint32][]byte `json:"positions"`
+	// ComparedAt is when the last comparison ended. It is zero until the first copy is complete.
+	ComparedAt time.Time `json:"compared_at,omitzero"`
+	// Bucket and Key are where the comparison under way goes on.
+	Bucket []byte `json:"bucket,omitempty"`
+	Key    []byte `json:"key,omitempty"`
+	// DemotedAt is that of the source, if any. IsFinal says that a whole comparison has run since.
+	DemotedAt int64 `json:"demoted_at,omitempty"`
+	IsFinal   bool  `json:"is_final,omitempty"`
+
+	// replaces is the context of the stored checkpoint.
+	replaces causal.Context
+}
+
+// origin is what has to stay the same for a checkpoint to hold.
+type origin struct {
+	// ClusterID and Feed are the source's.
+	ClusterID string `json:"cluster_id"`
+	Feed      uint64 `json:"feed"`
+	// Deletion changes when the mirror's site deletes the type, and HomeMovedIn when its clients may have written.
+	Deletion    uint64     `json:"deletion,omitempty"`
+	HomeMovedIn ring.Epoch `json:"home_moved_in,omitzero"`
+}
+
+func (j *Job) checkpointKey(s section) replica.Key {
+	return replica.Key{Type: state.FeedGroupsType, Bucket: checkpointBucket, Key: fmt.Sprintf("%s/%d", j.Type.Name, s)}
+}
+
+func (j *Job) origin(feed uint64) origin {
+	return origin{j.Link.ClusterID, feed, j.Member.State().DeletedTypes[j.Type.Name].Number, j.Type.Sharing.HomeMovedIn}
+}
+
+// readCheckpoint returns the stored checkpoint of a section. It has no origin if there is none that can be decoded.
+func (j *Job) readCheckpoint(ctx context.Context, s section) (checkpoint, error) {
+	found, err := j.Member.Get(ctx, replica.Get{Key: j.checkpointKey(s)})
+	stored := checkpoint{replaces: found.Context}
+	if found.Object.Live() && json.Unmarshal(found.Object.State().Value, &stored) != nil {
+		stored.Origin = origin{}
+	}
+	return stored, err
+}
+
+// resumeAt returns where a section goes on. That has no positions if the section has to begin anew. It is an error if the source
+// may be behind the mirror.
+func (j *Job) resumeAt(stored checkpoint, source *mirrorpb.Description) (checkpoint, error) {
+	present := j.origin(source.Feed)
+	hasCopied := stored.Origin != origin{} && stored.Origin.Deletion == present.Deletion
+	switch isEmpty := !hasCopied && present.HomeMovedIn == (ring.Epoch{}); {
+	case stored.Origin == present && !stored.hasExpired(source):
+		if stored.DemotedAt != source.DemotedAt {
+			stored.DemotedAt, stored.IsFinal, stored.Bucket, stored.Key = source.DemotedAt, false, nil, nil
+		}
+		return stored, nil
+	case stored.Origin != present && !source.IsHome && !isEmpty:
+		return checkpoint{}, replica.Errorf(replica.KindPrecondition,
+			"site %q is not the home of bucket type %q, and may lack writes that its mirror has: promote one of the two, or link the mirror with the home", j.Link.Site, j.Type.Name)
+	}
+	return checkpoint{Origin: present, DemotedAt: source.DemotedAt, replaces: stored.replaces}, nil
+}
+
+// isDue reports whether the section has to be compared. A time far in the future is from a wrong clock.
+func (c checkpoint) isDue() bool {
+	return c.DemotedAt != 0 && !c.IsFinal || clock.Wall().Sub(c.ComparedAt).Abs() >= pass.DefaultConfig().CompareEvery
+}
+
+// hasExpired reports whether the source's feed would refuse one of the positions.
+func (c checkpoint) hasExpired(source *mirrorpb.Description) bool {
+	for _, encoded := range c.Positions {
+		at, err := replica.DecodePosition(encoded)
+		if err != nil || at.HasExpired(time.UnixMilli(source.NowUnixMs), time.Duration(source.RetentionMs)*time.Millisecond) {
+			return true
+		}
+	}
+	return len(c.Positions) == 0
+}
+
+// storeCheckpoint writes a checkpoint. The first one of a section that begins anew is refused if another copier was quicker, so
+// that all copiers follow the feed from before any of them has read a key.
+func (j *Job) storeCheckpoint(ctx context.Context, s section, c checkpoint, isFirst bool) (err error) {
+	w := replica.Write{Key: j.checkpointKey(s), ContentType: "application/json", Request: newRequestID()}
+	if isFirst {
+		w.Context, w.IfAbsent, w.IfMatch = c.replaces, c.replaces.Empty(), !c.replaces.Empty()
+	}
+	if w.Value, err = json.Marshal(c); err == nil {
+		_, err = j.Member.Write(ctx, w)
+	}
+	if err != nil {
+		return fmt.Errorf("the mirror can't store its progress: %w", err)
+	}
+	return nil
+}
+
+func newRequestID() causal.RequestID {
+	var random [10]byte
+	_, _ = rand.Read(random[:]) // never fails
+	return causal.NewRequestID(clock.Wall(), random)
+}

@@ -1,0 +1,75 @@
+package mirror
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/ringd/ringd/internal/site/mirror/mirrorpb"
+	"github.com/ringd/ringd/internal/site/pass"
+	"github.com/ringd/ringd/replica"
+)
+
+// comparedPage is what a comparison has found up to the key next.
+type comparedPage struct {
+	// keys have a value at one of the sites at least.
+	keys        int
+	differences []pass.Difference
+	next        replica.Key
+}
+
+// toCopy returns the differing keys as the source has listed them.
+func (p comparedPage) toCopy() []entry {
+	entries := make([]entry, len(p.differences))
+	for i, d := range p.differences {
+		entries[i] = entry{d.Key, d.There}
+	}
+	return entries
+}
+
+// compare goes through a section at both sites, from a key on, and calls handle for each page.
+func (c *copier) compare(ctx context.Context, s section, from replica.Key, handle func(comparedPage) error) error {
+	for {
+		found, err := c.comparePage(ctx, s, from)
+		if err != nil {
+			return err
+		}
+		if err := handle(found); err != nil || found.next == (replica.Key{}) {
+			return err
+		}
+		if found.next.Compare(from) <= 0 {
+			return malformed("a page that does not lead to further keys")
+		}
+		from = found.next
+	}
+}
+
+func (c *copier) comparePage(ctx context.Context, s section, from replica.Key) (comparedPage, error) {
+	ours, err := c.list(ctx, s, from, replica.Key{}, pageKeys)
+	if err != nil {
+		return comparedPage{}, err
+	}
+	listing, err := c.source.list(ctx, &mirrorpb.List{Section: uint32(s), From: packKey(from), To: packKey(ours.next), Digest: digestOf(ours.entries)})
+	if err != nil || listing.IsEqual {
+		return comparedPage{keys: len(ours.entries), next: ours.next}, err
+	}
+	theirs, err := c.unpackEntries(listing.Entries)
+	if err != nil {
+		return comparedPage{}, err
+	}
+	ours.cut(c.unpackKey(listing.Next))
+	pairs := make(map[replica.Key]pass.Difference)
+	for _, e := range ours.entries {
+		pairs[e.key] = pass.Difference{Key: e.key, Here: e.stamp}
+	}
+	for _, e := range theirs {
+		pairs[e.key] = pass.Difference{Key: e.key, Here: pairs[e.key].Here, There: e.stamp}
+	}
+	out := comparedPage{keys: len(pairs), next: ours.next}
+	for _, key := range slices.SortedFunc(maps.Keys(pairs), replica.Key.Compare) {
+		if d := pairs[key]; d.Here != d.There {
+			out.differences = append(out.differences, d)
+		}
+	}
+	return out, nil
+}

@@ -1,0 +1,156 @@
+package mirror
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/site/mirror/mirrorpb"
+	"github.com/ringd/ringd/replica"
+)
+
+const (
+	// roundKeys are copied together. They share a round trip to the source.
+	roundKeys = 256
+	// A copier gives up after failuresMax attempts in a row that copy no key. The pause between them begins at retryPause and
+	// doubles, which outlasts the failure of a member.
+	failuresMax = 8
+	retryPause  = 20 * time.Millisecond
+)
+
+// copier is the mirror's end of a line.
+type copier struct {
+	Job
+	source source
+
+	keysUnderWay, copiedKeys, copiedBytes atomic.Int64
+}
+
+// withCopier calls work with a context that ends if the line fails.
+func withCopier(ctx context.Context, job Job, work func(context.Context, *copier) error) error {
+	var listening sync.WaitGroup
+	defer listening.Wait()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	c := &copier{Job: job, source: source{line: job.Line}}
+	listening.Go(func() { cancel(c.source.listen(ctx)) })
+	err := work(ctx, c)
+	if err != nil && ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+// keyCopy is the work on one key that the source has named.
+type keyCopy struct {
+	entry
+	// base is the ballot of the mirror's state before the source is read. It is 0 if there is nothing to write.
+	base causal.Ballot
+	// err says why the last attempt has failed at the mirror.
+	err error
+}
+
+// copyKeys gives keys the states that the source has listed, or later ones.
+func (c *copier) copyKeys(ctx context.Context, entries []entry, isThrottled bool) error {
+	for round := range slices.Chunk(entries, roundKeys) {
+		if err := c.copyRound(ctx, round, isThrottled); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *copier) copyRound(ctx context.Context, entries []entry, isThrottled bool) error {
+	c.keysUnderWay.Add(int64(len(entries)))
+	defer c.keysUnderWay.Add(-int64(len(entries)))
+	left := make([]*keyCopy, len(entries))
+	for i, e := range entries {
+		left[i] = &keyCopy{entry: e}
+	}
+	for failures := 0; failures < failuresMax; failures++ {
+		if err := c.attempt(ctx, left, isThrottled); err != nil {
+			return err
+		}
+		tried := len(left)
+		if left = slices.DeleteFunc(left, func(k *keyCopy) bool { return k.err == nil }); len(left) == 0 {
+			return nil
+		} else if len(left) < tried {
+			failures = 0
+		}
+		if err := sleep(ctx, retryPause<<failures); err != nil {
+			return err
+		}
+	}
+	return fmt.Errorf("the mirror can't store a key: %w", left[0].err)
+}
+
+// attempt reads the mirror, then reads the source, and then writes. Only this order keeps a slow copier from writing an old state.
+func (c *copier) attempt(ctx context.Context, keys []*keyCopy, isThrottled bool) error {
+	if err := each(ctx, keysAtOnce, keys, func(ctx context.Context, _ int, k *keyCopy) error {
+		k.base, k.err = c.readBase(ctx, k.entry)
+		return nil
+	}); err != nil {
+		return err
+	}
+	keys = slices.DeleteFunc(slices.Clone(keys), func(k *keyCopy) bool { return k.base == 0 })
+	names := make([]*mirrorpb.Key, len(keys))
+	for i, k := range keys {
+		names[i] = packKey(k.key)
+	}
+	for len(keys) > 0 {
+		states, err := c.source.read(ctx, names)
+		if err != nil {
+			return err
+		}
+		bytes, err := c.write(ctx, keys, states)
+		if err == nil && isThrottled && c.Throttle != nil {
+			err = sleep(ctx, c.Throttle(clock.Now(), bytes))
+		}
+		if err != nil {
+			return err
+		}
+		keys, names = keys[len(states):], names[len(states):]
+	}
+	return nil
+}
+
+// readBase returns keyCopy.base.
+func (c *copier) readBase(ctx context.Context, listed entry) (causal.Ballot, error) {
+	found, err := c.Member.Get(ctx, replica.Get{Key: listed.key})
+	// A state without a value may be the placeholder of a slow copier. So it has to be written even if the key is deleted.
+	isEqual := stampOf(found.Object) == listed.stamp && (listed.stamp != 0 || found.Object.State() == nil)
+	if err != nil || isEqual {
+		return 0, err
+	}
+	if !found.Object.Live() {
+		// The confirmation is the placeholder: a state that has a ballot, and that no client sees.
+		if found, err = c.Member.Write(ctx, replica.Write{Key: listed.key, Confirm: true, Return: replica.ReturnHead}); err != nil {
+			return 0, err
+		}
+	}
+	return found.Object.Ballots().Accepted, nil
+}
+
+// write stores the states of the first keys, and returns their size.
+func (c *copier) write(ctx context.Context, keys []*keyCopy, states []causal.Sibling) (bytes int, _ error) {
+	for i := range states {
+		bytes += len(keys[i].key.Bucket) + len(keys[i].key.Key) + len(states[i].Value)
+	}
+	c.copiedKeys.Add(int64(len(states)))
+	c.copiedBytes.Add(int64(bytes))
+	return bytes, each(ctx, keysAtOnce, states, func(ctx context.Context, i int, s causal.Sibling) error {
+		w := replica.Write{
+			Key: keys[i].key, Delete: s.Tombstone, Request: s.Request, Mirrored: &replica.Mirrored{UnchangedSince: keys[i].base, Time: s.Time},
+			Value: s.Value, ContentType: s.ContentType, Meta: s.Meta, Expiry: s.Expiry,
+		}
+		if _, keys[i].err = c.Member.Write(ctx, w); replica.KindOf(keys[i].err) == replica.KindAborted {
+			return keys[i].err // the site was promoted
+		}
+		return nil
+	})
+}

@@ -1,0 +1,79 @@
+package mirror
+
+import (
+	"encoding/binary"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/site/mirror/mirrorpb"
+	"github.com/ringd/ringd/replica"
+)
+
+// entry is a key and the stamp of its value.
+type entry struct {
+	key   replica.Key
+	stamp uint64
+}
+
+// stampOf returns a hash that names the write which has made a register's value, or 0 if there is no value. A copy has the stamp
+// of its original, although it has another version.
+func stampOf(register causal.Object) uint64 {
+	s := register.State()
+	if s == nil || s.Tombstone {
+		return 0
+	}
+	fields := append(make([]byte, 0, 40), s.Request[:]...)
+	for _, n := range [...]uint64{uint64(s.Time), uint64(s.Expiry), uint64(s.ValueSize)} {
+		fields = binary.BigEndian.AppendUint64(fields, n)
+	}
+	return max(1, xxhash.Sum64(fields))
+}
+
+func digestOf(entries []entry) uint64 {
+	var fields []byte
+	for _, e := range entries {
+		for _, n := range [...]uint64{xxhash.Sum64String(e.key.Bucket), xxhash.Sum64String(e.key.Key), e.stamp} {
+			fields = binary.BigEndian.AppendUint64(fields, n)
+		}
+	}
+	return xxhash.Sum64(fields)
+}
+
+func packKey(k replica.Key) *mirrorpb.Key {
+	return &mirrorpb.Key{Bucket: []byte(k.Bucket), Key: []byte(k.Key)}
+}
+
+// unpackKey returns a key of the job's type, or the zero Key if k has no bucket.
+func (j *Job) unpackKey(k *mirrorpb.Key) replica.Key {
+	if len(k.GetBucket()) == 0 {
+		return replica.Key{}
+	}
+	return replica.Key{Type: j.Type.Name, Bucket: string(k.Bucket), Key: string(k.Key)}
+}
+
+// unpackStoredKey is unpackKey for a key that is read or written.
+func (j *Job) unpackStoredKey(k *mirrorpb.Key) (replica.Key, error) {
+	if len(k.GetBucket()) == 0 || len(k.GetKey()) == 0 {
+		return replica.Key{}, malformed("an empty key")
+	}
+	return j.unpackKey(k), nil
+}
+
+func (e entry) pack() *mirrorpb.Entry { return &mirrorpb.Entry{Key: packKey(e.key), Stamp: e.stamp} }
+
+func (j *Job) unpackEntries(packed []*mirrorpb.Entry) ([]entry, error) {
+	entries := make([]entry, len(packed))
+	for i, e := range packed {
+		key, err := j.unpackStoredKey(e.Key)
+		if err != nil {
+			return nil, err
+		}
+		entries[i] = entry{key, e.Stamp}
+	}
+	return entries, nil
+}
+
+func malformed(what string) error {
+	return replica.Errorf(replica.KindInvalid, "the other site has sent %s", what)
+}

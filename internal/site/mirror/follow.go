@@ -1,0 +1,163 @@
+package mirror
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/site/mirror/mirrorpb"
+	"github.com/ringd/ringd/internal/site/pass"
+)
+
+const (
+	reportEvery = time.Second
+	// tendEvery is how often positions are stored, and comparisons are begun. A new copier names the changes since then again.
+	tendEvery = 10 * time.Second
+)
+
+// follower is a copier that keeps its sections up to date.
+type follower struct {
+	*copier
+	progress *progress
+}
+
+// Copy keeps the job's part of a mirror up to date, until ctx ends or something fails. It reports its status once a second.
+func Copy(ctx context.Context, job Job, report func(pass.Status)) error {
+	return withCopier(ctx, job, func(ctx context.Context, c *copier) error {
+		f := &follower{c, newProgress(c.sections(), c.sectionCount())}
+		all, ctx := errgroup.WithContext(ctx)
+		repeat := func(every time.Duration, do func() error) {
+			all.Go(func() (err error) {
+				for err == nil {
+					if err = do(); err == nil {
+						err = sleep(ctx, clock.UntilTick(every))
+					}
+				}
+				return err
+			})
+		}
+		repeat(reportEvery, func() error { report(f.status()); return nil })
+		all.Go(func() error {
+			first, err := f.begin(ctx)
+			if err != nil {
+				return err
+			}
+			repeat(tendEvery, func() error { return f.compareDue(ctx) })
+			repeat(tendEvery, func() error { return f.store(ctx, f.progress.takeAdvanced(), false) })
+			batches := make(chan batch)
+			all.Go(func() error { return f.fetch(ctx, first, batches) })
+			return f.copyBatches(ctx, batches)
+		})
+		return all.Wait()
+	})
+}
+
+// begin gives each section positions in the feed, and returns the first changes.
+func (f *follower) begin(ctx context.Context) (*mirrorpb.Changes, error) {
+	source, err := f.source.describe(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := each(ctx, keysAtOnce, f.progress.sections, func(ctx context.Context, _ int, s section) error {
+		return f.resume(ctx, s, source)
+	}); err != nil {
+		return nil, err
+	}
+	request := &mirrorpb.Follow{Positions: make(map[uint32][]byte)}
+	var anew []section
+	for _, s := range f.progress.sections {
+		positions := f.progress.checkpoint(s).Positions
+		request.Sections = append(request.Sections, uint32(s))
+		if maps.Copy(request.Positions, positions); len(positions) == 0 {
+			anew = append(anew, s)
+		}
+	}
+	first, err := f.source.follow(ctx, request)
+	if err != nil || len(anew) == 0 {
+		return first, err
+	}
+	f.progress.advance(batch{Changes: first}) // it has only positions
+	return first, f.store(ctx, anew, true)
+}
+
+func (f *follower) resume(ctx context.Context, s section, source *mirrorpb.Description) error {
+	stored, err := f.readCheckpoint(ctx, s)
+	if err != nil {
+		return err
+	}
+	at, err := f.resumeAt(stored, source)
+	if f.progress.resume(s, at); len(at.Positions) > 0 && at.DemotedAt != stored.DemotedAt {
+		return f.storeCheckpoint(ctx, s, at, false) // a promotion must not rely on an earlier demotion
+	}
+	return err
+}
+
+func (f *follower) store(ctx context.Context, sections []section, isFirst bool) error {
+	return each(ctx, keysAtOnce, sections, func(ctx context.Context, _ int, s section) error {
+		return f.storeCheckpoint(ctx, s, f.progress.checkpoint(s), isFirst)
+	})
+}
+
+// batch is an answer of the feed, and since when the mirror has been behind by it.
+type batch struct {
+	*mirrorpb.Changes
+	since time.Time
+}
+
+// fetch asks for the next changes while the last ones are copied.
+func (f *follower) fetch(ctx context.Context, changes *mirrorpb.Changes, batches chan<- batch) (err error) {
+	defer close(batches)
+	for err == nil {
+		select {
+		case batches <- batch{changes, clock.Now().Add(-time.Duration(changes.BacklogMs) * time.Millisecond)}:
+			changes, err = f.source.follow(ctx, new(mirrorpb.Follow))
+		case <-ctx.Done():
+			err = context.Cause(ctx)
+		}
+	}
+	return err
+}
+
+func (f *follower) copyBatches(ctx context.Context, batches <-chan batch) error {
+	for b := range batches {
+		entries, err := f.unpackEntries(b.Entries)
+		if err != nil {
+			return err
+		}
+		f.progress.fallBehind(b.since)
+		if err := f.copyKeys(ctx, entries, false); err != nil {
+			return err
+		}
+		f.progress.advance(b)
+	}
+	return nil
+}
+
+// compareDue makes the first copy of sections, and their daily comparisons.
+func (f *follower) compareDue(ctx context.Context) error {
+	due := slices.DeleteFunc(slices.Clone(f.progress.sections), func(s section) bool { return !f.progress.checkpoint(s).isDue() })
+	return each(ctx, sectionsAtOnce, due, func(ctx context.Context, _ int, s section) error {
+		at := f.progress.checkpoint(s)
+		return f.compare(ctx, s, f.unpackKey(&mirrorpb.Key{Bucket: at.Bucket, Key: at.Key}), func(found comparedPage) error {
+			if err := f.copyKeys(ctx, found.toCopy(), true); err != nil {
+				return err
+			}
+			f.progress.noteCompared(s, found.next)
+			return f.store(ctx, []section{s}, false)
+		})
+	})
+}
+
+func (f *follower) status() pass.Status {
+	out := f.progress.status()
+	for _, count := range [...]*int{&out.Unsettled, &out.Behind, &out.Copying, &out.Comparing} {
+		*count = f.inCells(*count, len(f.progress.sections))
+	}
+	out.Cells, out.KeysUnderWay = len(f.Cells), int(f.keysUnderWay.Load())
+	out.SentKeys, out.SentBytes = f.copiedKeys.Load(), f.copiedBytes.Load()
+	return out
+}

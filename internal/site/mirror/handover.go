@@ -1,0 +1,24 @@
+package mirror
+
+import (
+	"context"
+	"slices"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/replica"
+)
+
+// HasTakenOver reports whether a mirror has every write that the other site of a link acknowledged before it was demoted.
+//
+// The feed can't show that, because the one owner that it follows may have missed a write. So the copiers compare all keys once
+// more when their source is demoted.
+func HasTakenOver(ctx context.Context, m Member, t replica.BucketType, link state.Link) (bool, error) {
+	job := Job{Member: m, Type: t, Link: link}
+	isFinal := make([]bool, job.sectionCount())
+	err := each(ctx, keysAtOnce, isFinal, func(ctx context.Context, i int, _ bool) error {
+		stored, err := job.readCheckpoint(ctx, section(i))
+		isFinal[i] = stored.Origin == job.origin(stored.Origin.Feed) && stored.IsFinal
+		return err
+	})
+	return !slices.Contains(isFinal, false), err
+}

@@ -1,0 +1,105 @@
+package mirror
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/feed"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// Member carries out requests at its own site. The methods mean what they mean in package request.
+type Member interface {
+	feed.Backend
+	State() *state.State
+	TimeOfDay() clock.Span
+	List(ctx context.Context, p ring.PartitionID, ask replica.List, o replica.Options) (quorum.List, error)
+	ReadRanges(ctx context.Context, partitions []ring.PartitionID, ask replica.Range, o replica.Options) ([]quorum.Parts, error)
+}
+
+// Line carries messages of any size between two sites. Send is safe for concurrent use. Both methods return when ctx ends.
+type Line interface {
+	Send(ctx context.Context, message []byte) error
+	Receive(ctx context.Context) ([]byte, error)
+}
+
+// Job is the work at one end of a line. The jobs of several members may overlap.
+type Job struct {
+	Member Member
+	Line   Line
+	// Type and Link are as this end's site has them.
+	Type replica.BucketType
+	Link state.Link
+	// Cells and Throttle are as in pass.Config. Throttle is called concurrently.
+	Cells    []int
+	Throttle func(now time.Time, bytes int) time.Duration
+}
+
+// These bound what a job has under way.
+const (
+	// sectionsAtOnce are compared at a time.
+	sectionsAtOnce = 4
+	// keysAtOnce is for each comparison, and for the feed. That many writes share a sync, and still leave room for clients.
+	keysAtOnce = 32
+)
+
+// section is the keys of one partition of the site that has fewer. At the other site, it consists of whole partitions too.
+type section uint32
+
+func (j *Job) sectionCount() int { return min(j.Member.State().Ring.Partitions(), j.Link.Partitions) }
+
+// sections returns the job's sections. Each goes with the first of its cells.
+func (j *Job) sections() (all []section) {
+	for _, cell := range slices.Sorted(slices.Values(j.Cells)) {
+		if cell < j.sectionCount() {
+			all = append(all, section(cell))
+		}
+	}
+	return all
+}
+
+// inCells converts a number of the job's sections to that share of its cells, rounded up.
+func (j *Job) inCells(sections, of int) int {
+	if of == 0 {
+		return 0
+	}
+	return (sections*len(j.Cells) + of - 1) / of
+}
+
+// partitionsOf returns the partitions that a section has at this end's site.
+func (j *Job) partitionsOf(s section) (all []ring.PartitionID) {
+	for p := int(s); p < j.Member.State().Ring.Partitions(); p += j.sectionCount() {
+		all = append(all, ring.PartitionID(p))
+	}
+	return all
+}
+
+// each calls do for the elements, up to limit at a time. The first error ends the other calls.
+func each[T any](ctx context.Context, limit int, elements []T, do func(ctx context.Context, i int, element T) error) error {
+	all, ctx := errgroup.WithContext(ctx)
+	all.SetLimit(limit)
+	for i, element := range elements {
+		all.Go(func() error {
+			if ctx.Err() != nil {
+				return context.Cause(ctx)
+			}
+			return do(ctx, i, element)
+		})
+	}
+	return all.Wait()
+}
+
+// sleep waits for d, and returns an error if ctx ends first.
+func sleep(ctx context.Context, d time.Duration) error {
+	if d > 0 {
+		clock.Sleep(ctx, d)
+	}
+	return context.Cause(ctx)
+}

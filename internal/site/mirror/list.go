@@ -1,0 +1,107 @@
+package mirror
+
+import (
+	"context"
+	"slices"
+
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+const (
+	// pageKeys is about how many keys one digest stands for. A first copy resumes at the beginning of a page.
+	pageKeys = 500
+	// partitionKeysMin is the least that a page reads of each partition.
+	partitionKeysMin = 32
+	// rangeBytes bounds what an owner sends for one page.
+	rangeBytes = 1 << 20
+)
+
+// page has the keys with values from some key up to next, in order. The zero Key is the end of the section.
+type page struct {
+	entries []entry
+	next    replica.Key
+}
+
+// cut makes the page end before a key, unless it ends earlier.
+func (p *page) cut(next replica.Key) {
+	if next != (replica.Key{}) && next.IsBetween(replica.Key{}, p.next) {
+		p.next = next
+	}
+	p.entries = slices.DeleteFunc(p.entries, func(e entry) bool { return !e.key.IsBetween(replica.Key{}, p.next) })
+}
+
+// list reads the first keys of a section in [from, to) at this end's site, from majorities.
+func (j *Job) list(ctx context.Context, s section, from, to replica.Key, limit int) (page, error) {
+	partitions := j.partitionsOf(s)
+	pages := make([]page, len(partitions))
+	if err := each(ctx, keysAtOnce, partitions, func(ctx context.Context, i int, p ring.PartitionID) (err error) {
+		pages[i], err = j.listPartition(ctx, p, from, to, max(partitionKeysMin, limit/len(partitions)))
+		return err
+	}); err != nil {
+		return page{}, err
+	}
+	merged := page{next: to}
+	for _, p := range pages {
+		merged.entries = append(merged.entries, p.entries...)
+		merged.cut(p.next)
+	}
+	slices.SortFunc(merged.entries, func(a, b entry) int { return a.key.Compare(b.key) })
+	return merged, nil
+}
+
+// listPartition is list for one partition. Its page may reach beyond to.
+func (j *Job) listPartition(ctx context.Context, p ring.PartitionID, from, to replica.Key, limit int) (out page, _ error) {
+	ask := replica.List{Type: j.Type.Name, Buckets: true, After: from.Bucket, Started: from.Bucket != "", Limit: limit}
+	buckets, err := j.Member.List(ctx, p, ask, replica.Options{})
+	if err != nil {
+		return out, err
+	}
+	var starts []replica.Key
+	if from.Bucket != "" {
+		starts = append(starts, from)
+	}
+	for _, bucket := range buckets.Names {
+		starts = append(starts, replica.Key{Type: j.Type.Name, Bucket: bucket})
+	}
+	for _, start := range starts {
+		if len(out.entries) >= limit || !start.IsBetween(from, to) {
+			return page{out.entries, start}, nil
+		}
+		more, err := j.listBucket(ctx, p, start, limit-len(out.entries))
+		if out.entries = append(out.entries, more.entries...); err != nil || more.next != (replica.Key{}) {
+			return page{out.entries, more.next}, err
+		}
+	}
+	if !buckets.Done {
+		out.next = replica.Key{Type: j.Type.Name, Bucket: buckets.Through + "\x00"}
+	}
+	return out, nil
+}
+
+// listBucket reads the bucket of from. The page's next is zero if the bucket has no further keys.
+func (j *Job) listBucket(ctx context.Context, p ring.PartitionID, from replica.Key, limit int) (out page, _ error) {
+	ask := replica.Range{Type: from.Type, Bucket: from.Bucket, Keys: replica.KeyRange{From: from.Key}, Limit: limit, BytesMax: rangeBytes, Heads: true}
+	ranges, err := j.Member.ReadRanges(ctx, []ring.PartitionID{p}, ask, replica.Options{})
+	if err != nil {
+		return out, err
+	}
+	found, now := ranges[0], j.Member.TimeOfDay().Earliest.UnixMilli()
+	for _, part := range found.Parts {
+		key := replica.Key{Type: from.Type, Bucket: from.Bucket, Key: part.Name}
+		if part.Unconfirmed {
+			read, err := j.Member.Get(ctx, replica.Get{Key: key})
+			if err != nil {
+				return out, err
+			}
+			part.Object = read.Object
+		}
+		if part.Object.LiveAt(now) {
+			out.entries = append(out.entries, entry{key, stampOf(part.Object)})
+		}
+	}
+	if !found.Done {
+		out.next = replica.Key{Type: from.Type, Bucket: from.Bucket, Key: found.Through + "\x00"}
+	}
+	return out, nil
+}

@@ -1,0 +1,2 @@
+// Package mirrorpb has the messages between a mirror and its source.
+package mirrorpb

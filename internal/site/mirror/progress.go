@@ -1,0 +1,119 @@
+package mirror
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/site/pass"
+	"github.com/ringd/ringd/replica"
+)
+
+// progress is how far a follower has come. It is safe for concurrent use.
+type progress struct {
+	// sections are the follower's, of sectionCount in all.
+	sections     []section
+	sectionCount int
+
+	mu struct {
+		sync.Mutex
+		checkpoints map[section]*checkpoint
+		// advanced has the sections with positions that are not stored.
+		advanced    map[section]bool
+		hasCaughtUp bool
+		behindSince time.Time
+		comparisons int64
+	}
+}
+
+func newProgress(sections []section, sectionCount int) *progress {
+	p := &progress{sections: sections, sectionCount: sectionCount}
+	p.mu.checkpoints, p.mu.advanced = make(map[section]*checkpoint), make(map[section]bool)
+	for _, s := range sections {
+		p.resume(s, checkpoint{})
+	}
+	return p
+}
+
+func (p *progress) resume(s section, from checkpoint) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if from.Positions == nil {
+		from.Positions = make(map[uint32][]byte)
+	}
+	p.mu.checkpoints[s] = &from
+}
+
+func (p *progress) checkpoint(s section) checkpoint {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	c := *p.mu.checkpoints[s]
+	c.Positions = maps.Clone(c.Positions)
+	return c
+}
+
+func (p *progress) fallBehind(since time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.mu.behindSince = since
+}
+
+// advance notes that a batch is copied.
+func (p *progress) advance(b batch) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for partition, at := range b.Positions {
+		if s := section(partition) % section(p.sectionCount); p.mu.checkpoints[s] != nil {
+			p.mu.checkpoints[s].Positions[partition], p.mu.advanced[s] = at, true
+		}
+	}
+	if p.mu.hasCaughtUp = p.mu.hasCaughtUp || b.CaughtUp; b.BacklogMs == 0 {
+		p.mu.behindSince = time.Time{}
+	}
+}
+
+// takeAdvanced returns the sections whose positions have advanced since the last call.
+func (p *progress) takeAdvanced() []section {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	defer clear(p.mu.advanced)
+	return slices.Collect(maps.Keys(p.mu.advanced))
+}
+
+// noteCompared notes that a comparison has copied all keys before next.
+func (p *progress) noteCompared(s section, next replica.Key) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	c := p.mu.checkpoints[s]
+	if c.Bucket, c.Key = []byte(next.Bucket), []byte(next.Key); next == (replica.Key{}) {
+		c.ComparedAt, c.IsFinal = clock.Wall(), c.DemotedAt != 0
+		p.mu.comparisons++
+	}
+}
+
+// status counts sections in the place of cells.
+func (p *progress) status() pass.Status {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	out := pass.Status{Totals: pass.Totals{Comparisons: p.mu.comparisons}, BehindSince: p.mu.behindSince, ComparedAt: clock.Wall()}
+	for _, c := range p.mu.checkpoints {
+		if c.ComparedAt.IsZero() {
+			out.Copying++
+		}
+		if c.isDue() {
+			out.Comparing++
+		}
+		if c.ComparedAt.Before(out.ComparedAt) {
+			out.ComparedAt = c.ComparedAt
+		}
+	}
+	if out.Unsettled = out.Copying; !p.mu.hasCaughtUp {
+		out.Unsettled = len(p.sections)
+	}
+	if out.Behind = out.Unsettled; !out.BehindSince.IsZero() {
+		out.Behind = len(p.sections)
+	}
+	return out
+}

@@ -1,0 +1,148 @@
+package mirror
+
+import (
+	"context"
+	"strings"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/site/mirror/mirrorpb"
+	"github.com/ringd/ringd/replica"
+)
+
+const (
+	// requestsMax bounds the requests of one line that a source works on. A copier has fewer under way.
+	requestsMax = 2 * sectionsAtOnce
+	// answerBytes ends an answer once its states have more bytes.
+	answerBytes = 256 << 10
+)
+
+// server is the source's end of a line.
+type server struct {
+	Job
+	// following runs the reader of the feed, from the first Follow on.
+	following   sync.WaitGroup
+	beginFollow sync.Once
+	sink        *sink
+}
+
+// Serve answers the requests of a mirror until ctx ends or the line fails. It changes no value.
+func Serve(ctx context.Context, job Job) error {
+	s := &server{Job: job}
+	defer s.following.Wait()
+	all, ctx := errgroup.WithContext(ctx)
+	all.SetLimit(1 + requestsMax)
+	all.Go(func() error {
+		for {
+			request := new(mirrorpb.Request)
+			if err := receive(ctx, s.Line, request); err != nil {
+				return err
+			}
+			all.Go(func() error { return send(ctx, s.Line, s.answer(ctx, request)) })
+		}
+	})
+	return all.Wait()
+}
+
+func send(ctx context.Context, line Line, m proto.Message) error {
+	encoded, err := proto.Marshal(m)
+	if err != nil {
+		return err
+	}
+	return line.Send(ctx, encoded)
+}
+
+func receive(ctx context.Context, line Line, m proto.Message) error {
+	encoded, err := line.Receive(ctx)
+	if err == nil && proto.Unmarshal(encoded, m) != nil {
+		return malformed("a message that can't be decoded")
+	}
+	return err
+}
+
+func (s *server) answer(ctx context.Context, r *mirrorpb.Request) *mirrorpb.Answer {
+	out := &mirrorpb.Answer{Id: r.Id}
+	var err error
+	switch kind := r.Kind.(type) {
+	case *mirrorpb.Request_Describe:
+		out.Description = s.describe()
+	case *mirrorpb.Request_Follow:
+		out.Changes, err = s.nextChanges(ctx, kind.Follow)
+	case *mirrorpb.Request_List:
+		out.Listing, err = s.listing(ctx, kind.List)
+	case *mirrorpb.Request_Read:
+		out.States, err = s.read(ctx, kind.Read.Keys)
+	default:
+		err = malformed("a request that this release does not know")
+	}
+	if err != nil {
+		return &mirrorpb.Answer{Id: r.Id, Error: strings.ToValidUTF8(err.Error(), "?")}
+	}
+	return out
+}
+
+func (s *server) describe() *mirrorpb.Description {
+	t := s.Member.State().BucketTypes[s.Type.Name]
+	return &mirrorpb.Description{
+		IsHome: !t.Sharing.HomeElsewhere, Feed: t.Feed.ID, RetentionMs: t.Feed.Retention.Milliseconds(),
+		NowUnixMs: s.Member.TimeOfDay().Earliest.UnixMilli(), DemotedAt: t.Sharing.DemotedAt,
+	}
+}
+
+func (s *server) listing(ctx context.Context, r *mirrorpb.List) (*mirrorpb.Listing, error) {
+	if r.Section >= uint32(s.sectionCount()) {
+		return nil, malformed("a section that does not exist")
+	}
+	// The higher limit lets the page reach the end of the mirror's, although the partitions and the tombstones differ.
+	to := s.unpackKey(r.To)
+	found, err := s.list(ctx, section(r.Section), s.unpackKey(r.From), to, 2*pageKeys)
+	if err != nil {
+		return nil, err
+	}
+	if found.next == to && digestOf(found.entries) == r.Digest {
+		return &mirrorpb.Listing{IsEqual: true}, nil
+	}
+	out := &mirrorpb.Listing{Next: packKey(found.next)}
+	for _, e := range found.entries {
+		out.Entries = append(out.Entries, e.pack())
+	}
+	return out, nil
+}
+
+// read returns the states of as many keys as fit into an answer. The larger the values are, the fewer it reads at a time.
+func (s *server) read(ctx context.Context, keys []*mirrorpb.Key) (states [][]byte, _ error) {
+	room, largest := answerBytes, 1
+	for atOnce := 1; len(keys) > 0; atOnce = min(1+room/largest, keysAtOnce, len(keys)) {
+		more := make([][]byte, atOnce)
+		if err := each(ctx, atOnce, keys[:atOnce], func(ctx context.Context, i int, key *mirrorpb.Key) (err error) {
+			more[i], err = s.readState(ctx, key)
+			return err
+		}); err != nil {
+			return nil, err
+		}
+		for _, state := range more {
+			if states, room, largest = append(states, state), room-len(state), max(largest, len(state)); room < 0 {
+				return states, nil
+			}
+		}
+		keys = keys[atOnce:]
+	}
+	return states, nil
+}
+
+func (s *server) readState(ctx context.Context, packed *mirrorpb.Key) ([]byte, error) {
+	key, err := s.unpackStoredKey(packed)
+	if err != nil {
+		return nil, err
+	}
+	found, err := s.Member.Get(ctx, replica.Get{Key: key})
+	if err != nil || found.Object.State() == nil {
+		return nil, err
+	}
+	state := *found.Object.State()
+	state.State = &causal.State{Version: state.State.Version} // without the lists of writes, which may be long
+	return causal.AppendObject(nil, causal.Object{Context: found.Object.Context, Siblings: []causal.Sibling{state}}), nil
+}

@@ -1,0 +1,97 @@
+package mirror
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/site/mirror/mirrorpb"
+	"github.com/ringd/ringd/replica"
+)
+
+// source sends requests over a line, and waits for their answers. It is safe for concurrent use.
+type source struct {
+	line    Line
+	lastID  atomic.Uint64
+	waiting sync.Map // a chan *mirrorpb.Answer for each id
+}
+
+// listen delivers answers until the line fails.
+func (s *source) listen(ctx context.Context) error {
+	for {
+		answer := new(mirrorpb.Answer)
+		if err := receive(ctx, s.line, answer); err != nil {
+			return err
+		}
+		if waiter, ok := s.waiting.LoadAndDelete(answer.Id); ok {
+			waiter.(chan *mirrorpb.Answer) <- answer
+		}
+	}
+}
+
+func (s *source) ask(ctx context.Context, r *mirrorpb.Request) (*mirrorpb.Answer, error) {
+	r.Id = s.lastID.Add(1)
+	waiter := make(chan *mirrorpb.Answer, 1)
+	s.waiting.Store(r.Id, waiter)
+	defer s.waiting.Delete(r.Id)
+	if err := send(ctx, s.line, r); err != nil {
+		return nil, err
+	}
+	select {
+	case answer := <-waiter:
+		if answer.Error != "" {
+			return nil, replica.Errorf(replica.KindUnavailable, "at the mirror's source: %.1000s", answer.Error)
+		}
+		return answer, nil
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+}
+
+// field returns the part of an answer that get chooses. A missing part is an error, since it would read as "no keys".
+func field[T any](ctx context.Context, s *source, r *mirrorpb.Request, get func(*mirrorpb.Answer) *T) (*T, error) {
+	answer, err := s.ask(ctx, r)
+	if err == nil && get(answer) == nil {
+		err = malformed("an answer of the wrong kind")
+	}
+	return get(answer), err
+}
+
+func (s *source) describe(ctx context.Context) (*mirrorpb.Description, error) {
+	r := &mirrorpb.Request{Kind: &mirrorpb.Request_Describe{Describe: new(mirrorpb.Describe)}}
+	return field(ctx, s, r, (*mirrorpb.Answer).GetDescription)
+}
+
+func (s *source) follow(ctx context.Context, r *mirrorpb.Follow) (*mirrorpb.Changes, error) {
+	return field(ctx, s, &mirrorpb.Request{Kind: &mirrorpb.Request_Follow{Follow: r}}, (*mirrorpb.Answer).GetChanges)
+}
+
+func (s *source) list(ctx context.Context, r *mirrorpb.List) (*mirrorpb.Listing, error) {
+	return field(ctx, s, &mirrorpb.Request{Kind: &mirrorpb.Request_List{List: r}}, (*mirrorpb.Answer).GetListing)
+}
+
+// read returns the states of the first keys, at least one.
+func (s *source) read(ctx context.Context, keys []*mirrorpb.Key) ([]causal.Sibling, error) {
+	answer, err := s.ask(ctx, &mirrorpb.Request{Kind: &mirrorpb.Request_Read{Read: &mirrorpb.Read{Keys: keys}}})
+	if err != nil {
+		return nil, err
+	}
+	if n := len(answer.States); n == 0 || n > len(keys) {
+		return nil, malformed("the wrong number of states")
+	}
+	states := make([]causal.Sibling, len(answer.States))
+	for i, encoded := range answer.States {
+		if len(encoded) == 0 {
+			// Without a request id, the mirror's feed would report an expiry.
+			states[i] = causal.Sibling{Tombstone: true, Request: newRequestID()}
+			continue
+		}
+		o, err := causal.DecodeObject(encoded)
+		if err != nil || o.State() == nil || o.State().Apart {
+			return nil, malformed("something that is no whole state of a strict key")
+		}
+		states[i] = *o.State()
+	}
+	return states, nil
+}

@@ -1,0 +1,107 @@
+package mirror
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/ringd/ringd/internal/site/pass"
+	"github.com/ringd/ringd/replica"
+)
+
+const (
+	examplesMax = 100
+	// suspectsMax bounds the differences that a verification remembers between its two looks. In a section with more than its
+	// share, all that differs at the second look counts as differing.
+	suspectsMax = 1 << 20
+)
+
+// Verify compares the sites, and copies nothing. It runs at either site, with [Serve] at the other. It reports after each section,
+// and its last report is the result.
+func Verify(ctx context.Context, job Job, report func(pass.Verdict)) error {
+	return withCopier(ctx, job, func(ctx context.Context, c *copier) error {
+		v := &verification{copier: c, report: report}
+		for _, s := range c.sections() {
+			v.all = append(v.all, &sectionCheck{section: s, suspects: make(map[uint64]bool)})
+		}
+		if err := each(ctx, sectionsAtOnce, v.all, v.lookFirst); err != nil {
+			return err
+		}
+		again := slices.DeleteFunc(slices.Clone(v.all), func(s *sectionCheck) bool { return len(s.suspects) == 0 })
+		if len(again) == 0 {
+			return nil
+		}
+		if err := sleep(ctx, pass.DefaultConfig().SecondLook); err != nil {
+			return err
+		}
+		return each(ctx, sectionsAtOnce, again, v.lookAgain)
+	})
+}
+
+type verification struct {
+	*copier
+	all    []*sectionCheck
+	report func(pass.Verdict)
+	mu     struct {
+		sync.Mutex
+		verdict   pass.Verdict
+		concluded int
+	}
+}
+
+// sectionCheck has hashes of the differences that the first look at a section has found.
+type sectionCheck struct {
+	section  section
+	suspects map[uint64]bool
+	hasMore  bool
+}
+
+func hashOf(d pass.Difference) uint64 { return digestOf([]entry{{d.Key, d.Here}, {d.Key, d.There}}) }
+
+func (v *verification) lookFirst(ctx context.Context, _ int, s *sectionCheck) error {
+	keys := 0
+	err := v.compare(ctx, s.section, replica.Key{}, func(found comparedPage) error {
+		keys += found.keys
+		for _, d := range found.differences {
+			if s.hasMore = len(s.suspects) >= suspectsMax/len(v.all); !s.hasMore {
+				s.suspects[hashOf(d)] = true
+			}
+		}
+		return nil
+	})
+	if err == nil && len(s.suspects) == 0 {
+		v.conclude(pass.Verdict{Keys: keys})
+	}
+	return err
+}
+
+func (v *verification) lookAgain(ctx context.Context, _ int, s *sectionCheck) error {
+	var verdict pass.Verdict
+	err := v.compare(ctx, s.section, replica.Key{}, func(found comparedPage) error {
+		verdict.Keys += found.keys
+		for _, d := range found.differences {
+			if !s.hasMore && !s.suspects[hashOf(d)] {
+				verdict.Changing++
+			} else if verdict.Differing++; len(verdict.Examples) < examplesMax {
+				verdict.Examples = append(verdict.Examples, d)
+			}
+		}
+		return nil
+	})
+	if err == nil {
+		v.conclude(verdict)
+	}
+	return err
+}
+
+// conclude adds the verdict of one section, and reports the sum.
+func (v *verification) conclude(more pass.Verdict) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.mu.concluded++
+	sum := &v.mu.verdict
+	sum.CellsLeft = v.inCells(len(v.all)-v.mu.concluded, len(v.all))
+	sum.Keys, sum.Differing, sum.Changing = sum.Keys+more.Keys, sum.Differing+more.Differing, sum.Changing+more.Changing
+	sum.Examples = append(sum.Examples, more.Examples[:min(len(more.Examples), examplesMax-len(sum.Examples))]...)
+	v.report(*sum)
+}
