@@ -82,8 +82,7 @@ func lookup(ctx context.Context, host string, within time.Duration, late func(er
 
 // reachable returns the addresses at which other hosts reach this member. These are the addresses of its
 // listeners, unless --advertise names another for gRPC. A wildcard address is replaced by an address of this host.
-func (c *Config) reachable(grpc, http net.Addr) (Endpoints, error) {
-	at := Endpoints{GRPC: grpc.String(), HTTP: http.String()}
+func (c *Config) reachable(at Endpoints) (Endpoints, error) {
 	if c.Advertise != "" {
 		at.GRPC = c.Advertise
 	}
@@ -97,8 +96,10 @@ func (c *Config) reachable(grpc, http net.Addr) (Endpoints, error) {
 		}
 		at.GRPC = net.JoinHostPort(host, port)
 	}
-	if bound, port, err := net.SplitHostPort(at.HTTP); err == nil && unspecified(bound) {
-		at.HTTP = net.JoinHostPort(host, port)
+	for _, addr := range []*string{&at.HTTP, &at.Redis, &at.RedisSentinel} {
+		if bound, port, err := net.SplitHostPort(*addr); err == nil && unspecified(bound) {
+			*addr = net.JoinHostPort(host, port)
+		}
 	}
 	return at, nil
 }

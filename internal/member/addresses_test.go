@@ -77,15 +77,15 @@ func TestRefusesAddresses(t *testing.T) {
 	}
 }
 
-// The host in --advertise also applies to gossip, and to HTTP if that listens on all addresses.
+// The host in --advertise also applies to gossip, and to HTTP and Redis if they listen on all addresses.
 func TestAdvertise(t *testing.T) {
 	for _, c := range []struct{ advertise, listen, want string }{
-		{"", "127.0.0.1", "{127.0.0.1:1  127.0.0.1:3}"},
-		{"127.0.0.2:9", "127.0.0.1", "{127.0.0.2:9 127.0.0.2 127.0.0.1:3}"},
-		{"127.0.0.2:9", "0.0.0.0", "{127.0.0.2:9 127.0.0.2 127.0.0.2:3}"},
+		{"", "127.0.0.1", "{127.0.0.1:1  127.0.0.1:3 127.0.0.1:4 }"},
+		{"127.0.0.2:9", "127.0.0.1", "{127.0.0.2:9 127.0.0.2 127.0.0.1:3 127.0.0.1:4 }"},
+		{"127.0.0.2:9", "0.0.0.0", "{127.0.0.2:9 127.0.0.2 127.0.0.2:3 127.0.0.2:4 }"},
 	} {
-		config, ip := Config{Advertise: c.advertise, Gossip: c.listen + ":2"}, net.ParseIP(c.listen)
-		at, err := config.reachable(&net.TCPAddr{IP: ip, Port: 1}, &net.TCPAddr{IP: ip, Port: 3})
+		config := Config{Advertise: c.advertise, Gossip: c.listen + ":2"}
+		at, err := config.reachable(Endpoints{GRPC: c.listen + ":1", HTTP: c.listen + ":3", Redis: c.listen + ":4"})
 		must(t, err)
 		at.Gossip, err = config.gossipHost(t.Context(), at)
 		must(t, err)

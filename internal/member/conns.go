@@ -39,12 +39,13 @@ const (
 type conns struct {
 	files              files
 	grpc, http, gossip *connlimit.Limiter
+	redis, sentinel    *connlimit.Limiter
 	streams            *openStreams
 	health             *limitedHealth // nil if health calls have no limits
 }
 
 // newConns returns the limiters. One IP address may have half of the connections of each kind, or clientsPerAddress
-// of the clients of gRPC, and of the HTTP API, if that is not 0.
+// of the clients of each protocol, if that is not 0.
 func newConns(f files, clientsPerAddress int, log *slog.Logger) conns {
 	limiter := func(listener string, most [connlimit.Kinds]int, clients connlimit.Kind) *connlimit.Limiter {
 		var perHost [connlimit.Kinds]int
@@ -60,6 +61,7 @@ func newConns(f files, clientsPerAddress int, log *slog.Logger) conns {
 	return conns{
 		files: f, streams: newOpenStreams(),
 		grpc: limiter("grpc", f.grpc, connlimit.Client), http: limiter("http", f.http, connlimit.API),
+		redis: limiter("redis", f.redis, connlimit.Client), sentinel: limiter("sentinel", f.sentinel, connlimit.Client),
 		gossip: limiter("gossip", [connlimit.Kinds]int{connlimit.Unused: f.gossip}, connlimit.Client),
 	}
 }
@@ -76,6 +78,8 @@ func (c conns) read() []reading.Connections {
 	}
 	add("grpc", c.grpc, c.files.grpc)
 	add("http", c.http, c.files.http)
+	add("redis", c.redis, c.files.redis)
+	add("sentinel", c.sentinel, c.files.sentinel)
 	add("gossip", c.gossip, [connlimit.Kinds]int{connlimit.Unused: c.files.gossip})
 	return out
 }

@@ -43,6 +43,14 @@ func TestFilesAreShared(t *testing.T) {
 		if sum > limit || f.store < filesStoreMin || f.grpc[connlimit.Client] < 20 || f.grpc[connlimit.Member] < 32 {
 			t.Fatalf("of %d files %d are given away: %+v", limit, sum, f)
 		}
+		f.shareWithRedis(clientsMax, true)
+		sum = f.grpc[connlimit.Client] + f.http[connlimit.API]
+		for k := range connlimit.Kinds {
+			sum += f.redis[k] + f.sentinel[k]
+		}
+		if sum > f.clients || f.redis[connlimit.Client] < 8 || f.sentinel[connlimit.Unused] < 1 {
+			t.Fatalf("with Redis, clients get %d files: %+v", sum, f)
+		}
 	}
 	if f := shareFiles(unix.RLIM_INFINITY>>1, 500); f.grpc[connlimit.Client] != 500 {
 		t.Errorf("%d clients, and 500 are wanted", f.grpc[connlimit.Client])

@@ -16,9 +16,11 @@ type files struct {
 	// store is the share of the store's tables. Pebble opens and closes them as it needs them; with a smaller
 	// share it is slower.
 	store int
-	// grpc, http and gossip are the shares of the connections that each listener has accepted.
-	grpc, http [connlimit.Kinds]int
-	gossip     int
+	// These are the shares of the connections that each listener has accepted.
+	grpc, http, redis, sentinel [connlimit.Kinds]int
+	gossip                      int
+	// clients is what the other shares leave for the clients of all protocols.
+	clients int
 }
 
 const (
@@ -45,9 +47,33 @@ func shareFiles(limit, most int) files {
 	// Clients of the HTTP API open a connection for each request under way, often hundreds at once.
 	f.http[connlimit.Unused], f.http[connlimit.Client] = share(32, 8, 512), share(64, 8, 64)
 	rest := limit - filesBase - f.store - f.gossip - 2*members - f.grpc[connlimit.Unused] - f.http[connlimit.Unused] - f.http[connlimit.Client]
+	f.clients = rest
+	f.shareRest(rest, most)
+	return f
+}
+
+func (f *files) shareRest(rest, most int) {
 	f.http[connlimit.API] = min(max(rest/4, rest-most, 4), most)
 	f.grpc[connlimit.Client] = min(max(rest-f.http[connlimit.API], 8), most)
-	return f
+}
+
+// shareWithRedis divides the clients' files again. Redis' clients get up to three quarters, because they keep pools of
+// connections where a client of gRPC has one.
+func (f *files) shareWithRedis(most int, hasSentinel bool) {
+	const othersMin = 12 // what shareRest gives away in any case
+	rest := f.clients - othersMin
+	take := func(share, most int) int {
+		n := min(max(share, 1), most)
+		rest -= n
+		return n
+	}
+	f.redis[connlimit.Unused] = take(rest/32, 1024)
+	f.redis[connlimit.Client] = take(rest/4*3, most)
+	if hasSentinel {
+		f.sentinel[connlimit.Unused] = take(rest/32, 256)
+		f.sentinel[connlimit.Client] = take(rest/4, most)
+	}
+	f.shareRest(rest+othersMin, most)
 }
 
 // openFiles returns how many files this process may have open. The Go runtime has already raised this limit as

@@ -23,14 +23,14 @@ const (
 
 // sendClientsAway is the first step of a clean stop. The member stops to be ready, closes its gRPC listener, and sends
 // GOAWAY on every connection. It goes on serving until the clients have closed their connections, so that a call that
-// was sent before the GOAWAY arrived still succeeds. The HTTP API refuses new requests, and finishes those under way. Further
-// calls of sendClientsAway do nothing.
+// was sent before the GOAWAY arrived still succeeds. The HTTP API and the Redis port take no new requests, and finish
+// those under way. Further calls of sendClientsAway do nothing.
 func (s *servers) sendClientsAway() {
 	if !s.serving.Load() || s.stopping.Swap(true) {
 		return
 	}
 	s.health.Shutdown()
-	httpDone := s.httpAPI.Close()
+	httpDone, redisDone := s.httpAPI.Close(), s.redis.Drain()
 	// GracefulStop also waits for the streams of other members, so it returns only when Close has stopped the server.
 	s.running.Go(s.grpc.GracefulStop)
 	s.running.Go(s.core.CloseFeeds) // Readers would keep their connections. stopFeatures waits for the last of them.
@@ -39,13 +39,19 @@ func (s *servers) sendClientsAway() {
 		if clock.Now().Sub(began) >= unusedWithin {
 			s.conns.grpc.CloseAll(connlimit.Unused) // gRPC sends no GOAWAY at all while one connection is in its handshake
 		}
-		if s.conns.grpc.Open(connlimit.Unused) == 0 && !slices.ContainsFunc(s.conns.grpc.Addresses(connlimit.Client), s.conns.streams.lacks) {
-			select {
-			case <-httpDone:
-				return
-			default:
-			}
+		isGRPCDone := s.conns.grpc.Open(connlimit.Unused) == 0 && !slices.ContainsFunc(s.conns.grpc.Addresses(connlimit.Client), s.conns.streams.lacks)
+		if isGRPCDone && isDone(httpDone) && isDone(redisDone) {
+			return
 		}
+	}
+}
+
+func isDone(done <-chan struct{}) bool {
+	select {
+	case <-done:
+		return true
+	default:
+		return false
 	}
 }
 

@@ -26,6 +26,7 @@ func (m *Member) read() *reading.Reading {
 		Requests: m.metrics.CountRequests(), Admission: m.admitter.read(), Limits: api.Load(m.core.Load()), Connections: m.servers.conns.read(),
 		Access:  m.access.read(),
 		Process: m.readProcess(), FeedReaders: m.core.FeedReaders(), Groups: m.groups.Groups(), Topics: m.topics.hub.Stats(),
+		RedisCommands: m.servers.redis.Commands(), RedisBufferedBytes: m.servers.redis.BufferedBytes(),
 	}
 	if !m.serving.Load() {
 		return r

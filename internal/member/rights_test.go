@@ -90,7 +90,7 @@ func TestRights(t *testing.T) {
 		for _, r := range clientRoutes {
 			if row, ok := op.tryAll(t, r, visitors); ok {
 				fmt.Fprintln(table, row)
-			} else if op.name == "KV.Get" {
+			} else if op.name == "KV.Get" && !r.lacksGet {
 				t.Errorf("the route %q does not even carry a get", r.name)
 			}
 			if op.name == "Accounts.DisableAccounts" && !s.State().AccountSet().Enabled {

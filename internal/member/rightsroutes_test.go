@@ -33,6 +33,8 @@ type clientRoute struct {
 	send func(*testing.T, *visitor, operation) error
 	// isTrusted says that accounts don't apply to the route.
 	isTrusted bool
+	// lacksGet says that the route has keys of its own, and does not reach those of KV.
+	lacksGet bool
 }
 
 var errNotCarried = errors.New("the route does not carry the operation")
@@ -52,6 +54,7 @@ var clientRoutes = []clientRoute{
 	{name: "page", send: fromPage},
 	{name: "HTTP", send: overHTTP(httpRequests)},
 	{name: "HTTP batch", send: overHTTP(httpBatches)},
+	{name: "Redis", send: overRedis, lacksGet: true},
 	{name: "local client", send: fromProgram, isTrusted: true},
 }
 

@@ -34,6 +34,7 @@ type secured struct {
 // securedConfig returns the configuration of a member with TLS and --admin-password-file.
 func securedConfig(t *testing.T, ca *proctest.CA, name string, join ...string) Config {
 	c := configOf(t, name, join...)
+	c.Redis, c.RedisSentinel = "127.0.0.1:0", "127.0.0.1:0"
 	c.Replicas, c.Logger, c.TLS.Dir, c.AdminPasswordFile = 1, discard, ca.MemberDir(name), filepath.Join(t.TempDir(), "password")
 	must(t, os.WriteFile(c.AdminPasswordFile, []byte("\ufeff"+adminPassword+"\r\n"), 0o600))
 	return c

@@ -20,11 +20,13 @@ import (
 	"github.com/ringd/ringd/internal/access/connlimit"
 	"github.com/ringd/ringd/internal/access/tlsport"
 	httpfront "github.com/ringd/ringd/internal/front/http"
+	redisfront "github.com/ringd/ringd/internal/front/redis"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/internal/request"
 )
 
-// servers is the part of a member that takes connections: gRPC, HTTP, and the client of the program that embeds the member.
+// servers is the part of a member that takes connections: gRPC, HTTP, Redis' protocol, and the client of the program that
+// embeds the member.
 type servers struct {
 	*foundation
 	access *access
@@ -36,6 +38,7 @@ type servers struct {
 	health  *health.Server
 	http    *http.Server
 	httpAPI *httpfront.API
+	redis   *redisfront.Server
 	local   *local
 	client  *client.Client // of local
 }
@@ -56,7 +59,7 @@ func (s *servers) open(core *request.Core, forPeers []grpc.ServerOption, registr
 	reflection.Register(s.grpc)
 	page, pageServices := s.newPage()
 	s.http = newHTTP(registry, page, ready, s.access.guard, s.conns.admitHTTP)
-	s.httpAPI = s.newHTTPAPI()
+	s.httpAPI, s.redis = s.newHTTPAPI(), s.newRedis(ready)
 	s.http.Handler = s.withHTTPAPI(s.http.Handler)
 	return []grpc.ServiceRegistrar{s.enforcer().LoginFirst(s.grpc), pageServices, s.local}
 }
@@ -74,14 +77,15 @@ func (s *servers) serveDirect(conn net.Conn, from *grpcpeer.Peer) {
 
 // serve begins to accept connections. Requests of clients are refused until the member has started
 // completely.
-func (s *servers) serve(grpcListener, httpListener net.Listener) {
+func (s *servers) serve(l listeners) {
+	s.serveRedis(l)
 	s.running.Go(func() {
-		if err := s.grpc.Serve(s.conns.grpc.Listen(grpcListener)); err != nil && !errors.Is(err, grpc.ErrServerStopped) {
+		if err := s.grpc.Serve(s.conns.grpc.Listen(l.grpc)); err != nil && !errors.Is(err, grpc.ErrServerStopped) {
 			s.fail(fmt.Errorf("gRPC: %w", err))
 		}
 	})
 	s.running.Go(func() {
-		if err := serveHTTP(s.http, s.access.acceptor.ListenHTTP(s.conns.http.Listen(httpListener), s.http.ReadHeaderTimeout)); err != nil {
+		if err := serveHTTP(s.http, s.access.acceptor.ListenHTTP(s.conns.http.Listen(l.http), s.http.ReadHeaderTimeout)); err != nil {
 			s.fail(fmt.Errorf("HTTP: %w", err))
 		}
 	})
@@ -109,6 +113,7 @@ func (s *servers) close() error {
 	s.conns.grpc.CloseAll(connlimit.Unused) // Stop would wait for their handshakes
 	s.grpc.Stop()
 	s.local.server.Stop()
+	s.redis.Close()
 	s.core.Close()
 	var err error
 	if s.client != nil {

@@ -55,7 +55,7 @@ func (m *Member) start(ctx context.Context) error {
 		return err
 	}
 	at := m.endpoints
-	event.Serving.Report(m.config.Logger, "name", m.config.Name, "grpc", at.GRPC, "gossip", at.Gossip, "http", at.HTTP,
+	event.Serving.Report(m.config.Logger, "name", m.config.Name, "grpc", at.GRPC, "gossip", at.Gossip, "http", at.HTTP, "redis", cmp.Or(at.Redis, "off"),
 		"memory", bytesize.Format(m.config.Memory), "version", version.String())
 	return nil
 }
@@ -68,6 +68,9 @@ func (m *Member) openHost(ctx context.Context) error {
 		return err
 	}
 	m.files = shareFiles(mayOpen, m.config.ClientsMax)
+	if m.config.Redis != "" {
+		m.files.shareWithRedis(m.config.ClientsMax, m.config.RedisSentinel != "")
+	}
 	m.servers.conns = newConns(m.files, m.config.ClientsPerAddress, m.config.Logger)
 	if err := m.access.openTLS(); err != nil {
 		return err
@@ -91,22 +94,18 @@ func (m *Member) openHost(ctx context.Context) error {
 
 // openPorts begins to accept connections.
 func (m *Member) openPorts(ctx context.Context) error {
-	grpcListener, err := listen(ctx, m.config.Logger, "listen", m.config.Listen)
+	l, err := m.config.openListeners(ctx)
 	if err != nil {
 		return err
 	}
-	httpListener, err := listen(ctx, m.config.Logger, "http", m.config.HTTP)
-	if err != nil {
-		return errors.Join(err, grpcListener.Close())
-	}
-	m.endpoints, err = m.config.reachable(grpcListener.Addr(), httpListener.Addr())
+	m.endpoints, err = m.config.reachable(l.endpoints())
 	if err == nil {
 		err = m.connect(ctx)
 	}
 	if err != nil {
-		return errors.Join(err, grpcListener.Close(), httpListener.Close())
+		return errors.Join(err, l.close())
 	}
-	m.servers.serve(grpcListener, httpListener)
+	m.servers.serve(l)
 	return nil
 }
 

@@ -35,6 +35,8 @@ type Budget struct {
 	Writes int64
 	// HTTP bounds the large bodies of HTTP requests that are on their way, and separately the large answers.
 	HTTP int64
+	// Redis bounds the requests and replies of Redis' clients that are on their way.
+	Redis int64
 	// Topics bounds the messages that wait, and the patterns of all members' subscribers.
 	Topics int64
 	// RedisKeys bounds the keys on which Redis' commands are being executed as their owner, and separately those of transactions.
@@ -54,7 +56,7 @@ func Divide(total int64) Budget {
 		// No disk needs more writes under way to stay busy.
 		Writes: min(total/32, 256<<20),
 		// A slow client holds its bytes for longer than a disk does.
-		HTTP: min(total/16, 512<<20),
+		HTTP: min(total/16, 512<<20), Redis: min(total/16, 512<<20),
 		// A subscriber that is further behind is better told of a gap.
 		Topics: min(total/16, 1<<30),
 		// The least has room for the largest transaction.

@@ -95,6 +95,14 @@ func requestFamilies() []*Family {
 						emit(float64(c.Refused), c.Listener, c.Kind)
 					}
 				}),
+			labelled("redis_received_total", "command", "Commands that the Redis port has received. A command has no series before its first use.",
+				func(s *scrape, emit emit) {
+					for name, n := range s.RedisCommands {
+						emit(float64(n), name)
+					}
+				}),
+			plain("redis_buffered_bytes", "Memory of requests and replies at the Redis port, beyond 4 KiB for each connection.",
+				func(s *scrape) int64 { return s.RedisBufferedBytes }),
 			plain("access_refused_total", "Requests that were refused for a failed login or a missing grant.",
 				func(s *scrape) uint64 { return s.Access.Refused }),
 			plain("audit_lines_unwritten_total", "Lines that could not be written to the audit log.",

@@ -64,6 +64,9 @@ type Reading struct {
 	// FeedReaders is the number of streams of change feeds.
 	FeedReaders int
 	Topics      topic.Stats
+	// RedisCommands counts the commands at the Redis port by their names, and RedisBufferedBytes is the use of its budget.
+	RedisCommands      map[string]uint64
+	RedisBufferedBytes int64
 	// Groups has the groups that read change feeds, if this member is the one that watches them.
 	Groups []feed.Group
 }

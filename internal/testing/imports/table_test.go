@@ -233,14 +233,20 @@ var table = []row{
 		outside: []string{protobuf, xxhash},
 	},
 	{
+		folder: "internal/testing/redistest",
+		why:    "redistest talks to a port, and knows nothing of what is behind it",
+		within: []string{"internal/redis/resp"},
+	},
+	{
 		folder: "internal/front/...", clock: true,
 		why: "a front end only translates: without quorum, causal and the member, it has no way to the data but a session of request, which checks grants",
 		within: []string{
 			"internal/front/...", "internal/request", "api/ringd/v1", "replica", "internal/access/guard", "internal/access/origin",
 			"internal/base/bytesize", "internal/base/clock", "internal/base/duration", "internal/base/gate", "internal/feed/position",
+			"internal/base/glob", "internal/base/workers", "internal/redis/command", "internal/redis/resp",
 		},
 		outside: []string{protobuf},
-		tests:   []string{".", "client", "client/coord", "devcluster", "service"},
+		tests:   []string{".", "client", "client/coord", "devcluster", "service", "internal/testing/redistest"},
 	},
 	{
 		folder:  "api/ringd/v1",

@@ -26,6 +26,9 @@ type Endpoints struct {
 	GRPC   string `json:"grpc"`
 	Gossip string `json:"gossip"`
 	HTTP   string `json:"http"`
+	// Redis and RedisSentinel are empty unless the arguments ask for them.
+	Redis         string `json:"redis"`
+	RedisSentinel string `json:"redis_sentinel"`
 }
 
 // Process is a ringd process. It may be started again after it has ended. The exported fields, except At, have

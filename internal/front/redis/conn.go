@@ -1,0 +1,126 @@
+package redis
+
+import (
+	"crypto/tls"
+	"errors"
+	"io"
+	"net"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/request"
+)
+
+// lingerWithin is how long an ending connection discards what still arrives. To close it with unread bytes would reset it, and
+// the client might lose its last replies.
+const lingerWithin = 250 * time.Millisecond
+
+// conn is a client's connection. Unless a field says otherwise, only the goroutine of serve uses it.
+type conn struct {
+	// These fields never change.
+	server *Server
+	id     int64
+	mode   Mode
+	began  time.Time
+	raw    net.Conn
+
+	isEnding atomic.Bool
+
+	// profile is what CLIENT LIST shows. The goroutine of serve needs the lock only to change it.
+	profile struct {
+		sync.Mutex
+		profile
+	}
+
+	stream net.Conn // raw after the handshake
+	share  share
+	in     *input
+	out    *outbox
+
+	session request.Session
+	group   *request.Group
+	// isAdmitted says that the connection counts as a client's, which it does from its first login on.
+	isAdmitted bool
+
+	wave          wave
+	transaction   transaction
+	subscriptions *subscriptions // nil while there are none
+}
+
+// open carries out the handshake, and reports whether the connection may go on.
+func (c *conn) open() bool {
+	config := &c.server.config
+	// A pool opens connections long before it uses them. They must not be closed to make room meanwhile.
+	c.isAdmitted = !config.NeedsLogin() && config.Admit(c.raw, c.mode)
+	stream, err := config.Handshake(c.raw, func(reason error) {
+		_, _ = c.raw.Write(resp.Error("ERR "+reason.Error()).Append(nil, resp.Version2))
+	})
+	if err != nil {
+		return false
+	}
+	c.stream, c.share.budget = stream, &c.server.budget
+	c.in, c.out = newInput(c), newOutbox(stream, &c.share, c.server.writers)
+	c.setVersion(resp.Version2)
+	c.setSession(config.Open(stream, ""))
+	if secure, ok := stream.(*tls.Conn); ok && len(secure.ConnectionState().PeerCertificates) > 0 && c.session.LogIn(c.server.ctx, loginAction) == nil {
+		c.isAdmitted = config.Admit(c.raw, c.mode) // its first command may be a large one
+	}
+	return true
+}
+
+// serve reads and answers commands until the connection ends.
+func (c *conn) serve() {
+	defer c.close()
+	for !c.isEnding.Load() {
+		args, err := c.in.next()
+		malformed, isMalformed := errors.AsType[resp.ProtocolError](err)
+		switch {
+		case err == nil && isHTTP(args):
+			return
+		case err == nil:
+			c.dispatch(args)
+		case errors.Is(err, resp.ErrTooLarge):
+			c.refuse(c.in.tooLarge())
+		case errors.Is(err, errNoRoom):
+			c.refuse(request.RedisFailure(err))
+		case isMalformed:
+			c.reply(malformed.Reply())
+			return
+		default:
+			return
+		}
+	}
+}
+
+// isHTTP reports whether a command is a line of an HTTP request. A web page could otherwise have a browser send commands in
+// the request's body. No GET of Redis has two arguments.
+func isHTTP(args []string) bool {
+	return strings.EqualFold(args[0], "POST") || strings.EqualFold(args[0], "Host:") ||
+		len(args) == 3 && args[0] == "GET" && strings.HasPrefix(args[2], "HTTP/")
+}
+
+// end makes the connection read no further command. Any goroutine may call it.
+func (c *conn) end() {
+	if !c.isEnding.Swap(true) {
+		_ = c.raw.SetReadDeadline(clock.Now())
+	}
+}
+
+// close answers the commands that were read, and gives back all that the connection holds.
+func (c *conn) close() {
+	c.isEnding.Store(true)
+	c.settle()
+	c.closeSubscriptions()
+	c.endTransaction()
+	c.share.release(c.in.keep())
+	c.out.drain()
+	if half, ok := c.stream.(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {
+		_ = c.raw.SetReadDeadline(clock.Now().Add(lingerWithin))
+		_, _ = io.Copy(io.Discard, c.raw)
+	}
+	_ = c.stream.Close()
+}

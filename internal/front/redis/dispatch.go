@@ -1,0 +1,95 @@
+package redis
+
+import (
+	"strings"
+
+	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/redis/resp"
+)
+
+// handler is a command that the connection carries out itself. It has one of the two functions.
+type handler struct {
+	// answer is called when all earlier commands are done. In a transaction, it is called after the commands on data.
+	answer func(c *conn, args []string) resp.Reply
+	// act is called at once, and replies by itself. A transaction refuses it, unless it steers the transaction.
+	act    func(c *conn, args []string)
+	steers bool
+	// atSentinel says that the Sentinel port has the command too.
+	atSentinel bool
+}
+
+// handlers has the handlers by the names of their rows. All other commands go to the session.
+var handlers = map[string]handler{
+	"auth":  {answer: (*conn).auth, atSentinel: true},
+	"acl":   {answer: aclCommands.answer},
+	"hello": {answer: (*conn).hello, atSentinel: true},
+	"quit":  {act: (*conn).quit, steers: true, atSentinel: true},
+	"reset": {act: (*conn).reset, steers: true},
+
+	"client":  {answer: clientCommands.answer, atSentinel: true},
+	"command": {answer: func(_ *conn, args []string) resp.Reply { return command.Describe(args) }, atSentinel: true},
+	"config":  {answer: configCommands.answer},
+	"echo":    {answer: (*conn).runWithoutKeys},
+	"info":    {answer: (*conn).info, atSentinel: true},
+	"ping":    {answer: (*conn).ping, atSentinel: true},
+	"role":    {answer: (*conn).role, atSentinel: true},
+	"select":  {answer: (*conn).runWithoutKeys},
+	"time":    {answer: (*conn).runWithoutKeys},
+	"wait":    {answer: (*conn).wait},
+	"waitaof": {answer: (*conn).waitAOF},
+
+	"cluster":   {answer: noCluster},
+	"readonly":  {answer: noCluster},
+	"readwrite": {answer: noCluster},
+
+	"multi":   {act: (*conn).multi, steers: true},
+	"exec":    {act: (*conn).exec, steers: true},
+	"discard": {act: (*conn).discard, steers: true},
+	"watch":   {act: (*conn).watch, steers: true},
+	"unwatch": {answer: (*conn).unwatch},
+
+	"publish":      {answer: channels.publish},
+	"spublish":     {answer: shardChannels.publish},
+	"pubsub":       {answer: pubsubCommands.answer},
+	"subscribe":    {act: channels.subscribe, atSentinel: true},
+	"psubscribe":   {act: patterns.subscribe, atSentinel: true},
+	"ssubscribe":   {act: shardChannels.subscribe},
+	"unsubscribe":  {act: channels.unsubscribe, atSentinel: true},
+	"punsubscribe": {act: patterns.unsubscribe, atSentinel: true},
+	"sunsubscribe": {act: shardChannels.unsubscribe},
+}
+
+// dispatch sends a command on its way. It makes its checks in the order in which Redis does.
+func (c *conn) dispatch(args []string) {
+	if c.mode == Sentinel && !handlers[strings.ToLower(args[0])].atSentinel {
+		c.reply(c.sentinel(args))
+		return
+	}
+	row, refusal := command.Find(args)
+	if row == nil {
+		c.refuseCommand(args, refusal)
+		return
+	}
+	c.server.received[row].Add(1)
+	if !row.Is(command.BeforeLogin) {
+		if refusal, ok := c.logIn(); !ok {
+			c.refuseCommand(args, refusal)
+			return
+		}
+	}
+	switch h := handlers[row.Name]; {
+	case c.onlyListens() && !row.Is(command.WhileSubscribed):
+		c.refuseCommand(args, resp.Errorf("ERR Can't execute '%s': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context", row.Name))
+	case c.transaction.isOpen && !h.steers:
+		c.queue(row, h, args)
+	case h.act != nil:
+		h.act(c, args)
+	case h.answer != nil:
+		c.settle()
+		c.reply(h.answer(c, args))
+	default:
+		var touched footprint
+		touched.add(row, args)
+		c.enter(slot{commands: [][]string{args}, bytes: c.in.keep()}, touched)
+	}
+}

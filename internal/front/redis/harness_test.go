@@ -1,0 +1,61 @@
+package redis_test
+
+import (
+	"log/slog"
+	"testing"
+	"time"
+
+	"github.com/ringd/ringd"
+	"github.com/ringd/ringd/devcluster"
+	"github.com/ringd/ringd/internal/testing/leaktest"
+	"github.com/ringd/ringd/internal/testing/redistest"
+)
+
+// The tests of TLS and accounts are in internal/member.
+
+func TestMain(m *testing.M) { leaktest.Main(m) }
+
+// cluster has the members m1, m2, and so on.
+type cluster struct{ *devcluster.Cluster }
+
+const clientsMax = 400
+
+func start(t *testing.T, members int) cluster {
+	started, err := devcluster.Start(t.Context(), devcluster.Config{
+		Dir: t.TempDir(), Members: devcluster.Alike(members), Partitions: 8, Logger: slog.New(slog.DiscardHandler),
+		Configure: func(c *ringd.Config) {
+			c.Redis, c.RedisSentinel, c.ClientsMax = "127.0.0.1:0", "127.0.0.1:0", clientsMax
+		},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = started.Close() })
+	c := cluster{started}
+	until(t, "the first write", func() bool { return c.once(t, "m1", "SET first 1") == "OK" })
+	return c
+}
+
+func (c cluster) dial(t *testing.T, member string) *redistest.Conn {
+	return redistest.Dial(t, c.Member(member).Endpoints().Redis)
+}
+
+func (c cluster) dialSentinel(t *testing.T, member string) *redistest.Conn {
+	return redistest.Dial(t, c.Member(member).Endpoints().RedisSentinel)
+}
+
+// once sends a line on a connection of its own.
+func (c cluster) once(t *testing.T, member, line string) string {
+	conn := c.dial(t, member)
+	defer conn.Close()
+	return conn.Do(line)
+}
+
+func until(t *testing.T, what string, holds func() bool) {
+	t.Helper()
+	for began := time.Now(); !holds(); time.Sleep(10 * time.Millisecond) {
+		if time.Since(began) > 2*time.Minute {
+			t.Fatalf("waited in vain for %s", what)
+		}
+	}
+}

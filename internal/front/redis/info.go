@@ -1,0 +1,132 @@
+package redis
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"runtime"
+	"runtime/metrics"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/glob"
+	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/redis/resp"
+)
+
+// redisVersion is the release whose commands the port has. Libraries choose their commands by it.
+const redisVersion = "7.2.4"
+
+var noCluster = always(resp.Error("ERR This instance has cluster support disabled"))
+
+// infoSection is a part of INFO. The names and values of its fields alternate.
+type infoSection struct {
+	name   string
+	fields []any
+}
+
+// infoSections counts no keys, because many clients send INFO whenever they connect.
+func (c *conn) infoSections() []infoSection {
+	s, m := c.server, c.server.config.Describe()
+	_, port, _ := net.SplitHostPort(c.raw.LocalAddr().String())
+	uptime, commands := clock.Now().Sub(s.began), uint64(0)
+	for _, count := range s.received {
+		commands += count.Load()
+	}
+	s.mu.Lock()
+	clients := len(s.mu.conns)
+	s.mu.Unlock()
+	heap := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
+	metrics.Read(heap)
+	used := heap[0].Value.Uint64()
+	return []infoSection{
+		{"Server", []any{
+			"redis_version", redisVersion, "redis_mode", c.mode, "ringd_version", m.Version, "ringd_member", strconv.QuoteToASCII(m.Name),
+			"os", runtime.GOOS, "arch_bits", 64, "process_id", os.Getpid(), "run_id", m.ID, "tcp_port", port,
+			"uptime_in_seconds", int(uptime.Seconds()), "uptime_in_days", int(uptime.Hours() / 24),
+		}},
+		{"Clients", []any{"connected_clients", clients, "maxclients", m.ClientsMax, "blocked_clients", 0}},
+		{"Memory", []any{
+			"used_memory", used, "used_memory_human", fmt.Sprintf("%.2fM", float64(used)/(1<<20)), "maxmemory", 0, "maxmemory_policy", "noeviction",
+			"mem_clients_normal", s.BufferedBytes(),
+		}},
+		{"Persistence", []any{"loading", 0, "aof_enabled", 1}},
+		{"Stats", []any{"total_connections_received", s.lastID.Load(), "total_commands_processed", commands, "evicted_keys", 0}},
+		{"Replication", []any{"role", "master", "connected_slaves", 0}},
+		{"Cluster", []any{"cluster_enabled", 0}},
+		{"Keyspace", nil},
+	}
+}
+
+func (c *conn) info(args []string) resp.Reply {
+	isAsked := func(name string) bool {
+		return slices.ContainsFunc(args[1:], func(asked string) bool { return strings.EqualFold(asked, name) })
+	}
+	isAll := len(args) == 1 || isAsked("default") || isAsked("all") || isAsked("everything")
+	var texts []string
+	for _, section := range c.infoSections() {
+		if isAll || isAsked(section.name) {
+			text := fmt.Appendf(nil, "# %s\r\n", section.name)
+			for field := range slices.Chunk(section.fields, 2) {
+				text = fmt.Appendf(text, "%v:%v\r\n", field...)
+			}
+			texts = append(texts, string(text))
+		}
+	}
+	return resp.Verbatim(strings.Join(texts, "\r\n"))
+}
+
+var configCommands = subcommands{
+	"get": {1, argumentsMax, (*conn).getConfig},
+
+	"resetstat": {}, "rewrite": {}, "set": {},
+}
+
+// getConfig answers with the settings under which Redis would behave most like ringd.
+func (c *conn) getConfig(patterns []string) resp.Reply {
+	settings := []string{
+		"appendfsync", "always", "appendonly", "yes", "cluster-enabled", "no", "databases", strconv.Itoa(command.Databases),
+		"maxclients", strconv.Itoa(c.server.config.Describe().ClientsMax), "maxmemory", "0", "maxmemory-policy", "noeviction",
+		"notify-keyspace-events", "", "replica-read-only", "yes", "save", "", "slave-read-only", "yes", "timeout", "0",
+	}
+	var found []string
+	for setting := range slices.Chunk(settings, 2) {
+		if slices.ContainsFunc(patterns, func(p string) bool { return glob.Match(strings.ToLower(p), setting[0]) }) {
+			found = append(found, setting...)
+		}
+	}
+	return textMap(found...)
+}
+
+func (c *conn) role([]string) resp.Reply {
+	if c.mode == Sentinel {
+		return resp.Array(resp.Bulk("sentinel"), resp.Bulks(masterNames))
+	}
+	return resp.Array(resp.Bulk("master"), resp.Integer(0), resp.Array())
+}
+
+// wait answers at once: each earlier write was on disk at a majority before its reply.
+func (c *conn) wait(args []string) resp.Reply {
+	for _, count := range args[1 : len(args)-1] {
+		if _, ok := resp.ParseInteger(count); !ok {
+			return resp.Error("ERR value is not an integer or out of range")
+		}
+	}
+	switch timeout, ok := resp.ParseInteger(args[len(args)-1]); {
+	case !ok:
+		return resp.Error("ERR timeout is not an integer or out of range")
+	case timeout < 0:
+		return resp.Error("ERR timeout is negative")
+	}
+	return resp.Integer(c.server.config.Describe().Copies - 1)
+}
+
+func (c *conn) waitAOF(args []string) resp.Reply {
+	replicas := c.wait(args)
+	if replicas.IsError() {
+		return replicas
+	}
+	return resp.Array(resp.Integer(1), replicas)
+}

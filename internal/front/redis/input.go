@@ -1,0 +1,125 @@
+package redis
+
+import (
+	"errors"
+	"io"
+	"os"
+	"time"
+
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/request"
+)
+
+const (
+	// argumentsMax bounds the arguments of a command, whose memory would otherwise be many times their bytes.
+	argumentsMax = 1 << 20
+	// gatherWithin is how long a wave waits for the rest of a further command.
+	gatherWithin = time.Millisecond
+)
+
+// strangerLimits hold before the first login. They have room for HELLO with all its options.
+var strangerLimits = resp.Limits{ArgumentsMax: 10, BytesMax: ownBytes / 2}
+
+// input reads the commands of a connection. Before it waits for the client, it has the earlier commands answered.
+type input struct {
+	conn   *conn
+	reader *resp.Reader
+	// taken is the part of the connection's share that the latest command holds.
+	taken int
+	// isBetween says that no byte of the next command has arrived.
+	isBetween bool
+}
+
+func newInput(c *conn) *input {
+	in := &input{conn: c}
+	in.reader = resp.NewReader(in)
+	in.reader.Reserve = in.reserve
+	return in
+}
+
+// next returns the next command, and releases the memory of the one before.
+func (in *input) next() ([]string, error) {
+	c := in.conn
+	if c.share.release(in.keep()); !c.isAdmitted || !c.share.take(0) { // a stranger's replies must not take the budget at all
+		c.settle()
+		c.out.drain()
+	}
+	in.isBetween = true
+	if err := in.reader.Wait(); err != nil {
+		return nil, err
+	}
+	in.isBetween = false
+	return in.reader.Command(in.limits())
+}
+
+// keep returns the bytes of the share that the latest command holds. The caller then has to release them.
+func (in *input) keep() (bytes int) {
+	bytes, in.taken = in.taken, 0
+	return bytes
+}
+
+func (in *input) limits() resp.Limits {
+	if !in.conn.isAdmitted && in.conn.server.config.NeedsLogin() {
+		return strangerLimits
+	}
+	limits, err := in.conn.session.Limits()
+	if err != nil {
+		return strangerLimits
+	}
+	return resp.Limits{ArgumentsMax: argumentsMax, BytesMax: limits.ValueBytesMax + limits.BatchBytesMax}
+}
+
+// tooLarge returns the reply to a command above the limits.
+func (in *input) tooLarge() resp.Reply {
+	if refusal, ok := in.conn.logIn(); !ok {
+		return refusal
+	}
+	if _, err := in.conn.session.Limits(); err != nil {
+		return request.RedisFailure(err)
+	}
+	return resp.Errorf("ERR a command may have %d arguments, and %d bytes: the settings value_bytes_max and batch_bytes_max together", argumentsMax, in.limits().BytesMax)
+}
+
+// reserve takes memory for an argument. If there is none, the connection first gets rid of its earlier commands and replies.
+func (in *input) reserve(bytes int) error {
+	c := in.conn
+	if !c.share.take(bytes) {
+		c.settle()
+		c.out.drain()
+		if in.taken+bytes <= ownBytes/2 { // EXEC and DISCARD must get through when MULTI has taken all the room
+			c.share.force(bytes)
+		} else if !c.share.take(bytes) {
+			return errNoRoom
+		}
+	}
+	in.taken += bytes
+	return nil
+}
+
+// Read implements io.Reader.
+func (in *input) Read(p []byte) (int, error) {
+	c := in.conn
+	if !in.isBetween && len(c.wave.calls) > 0 {
+		if n, err := in.readUntil(p, clock.Now().Add(gatherWithin)); !errors.Is(err, os.ErrDeadlineExceeded) {
+			return n, err
+		}
+	}
+	c.settle()
+	c.out.flush()
+	if in.taken > 0 {
+		return in.readUntil(p, clock.Now().Add(stallWithin))
+	}
+	if in.isBetween {
+		c.wave.doubted = nil // the pipeline has ended
+	}
+	return in.readUntil(p, time.Time{})
+}
+
+func (in *input) readUntil(p []byte, deadline time.Time) (int, error) {
+	_ = in.conn.raw.SetReadDeadline(deadline)
+	if in.conn.isEnding.Load() { // end may have set its deadline before this one
+		return 0, io.EOF
+	}
+	return in.conn.stream.Read(p)
+}

@@ -1,0 +1,152 @@
+package redis
+
+import (
+	"cmp"
+	"encoding/base64"
+	"strings"
+
+	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/request"
+	"github.com/ringd/ringd/replica"
+)
+
+const (
+	// loginAction names a login in the audit log.
+	loginAction = "Redis.Login"
+	// defaultUser is the user of a client that sends only a password.
+	defaultUser = "default"
+)
+
+var (
+	noAuth        = resp.Error("NOAUTH Authentication required.")
+	wrongPassword = resp.Error("WRONGPASS invalid username-password pair or user is disabled.")
+	// Clients recognise this text, and go on with AUTH.
+	helloNoAuth = resp.Error("NOAUTH HELLO must be called with the client already authenticated, otherwise the " +
+		"HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time")
+)
+
+var aclCommands = subcommands{
+	"whoami": {run: func(c *conn, _ []string) resp.Reply { return resp.Bulk(c.profile.user) }},
+
+	"cat": {}, "deluser": {}, "dryrun": {}, "genpass": {}, "getuser": {}, "list": {}, "load": {}, "log": {}, "save": {}, "setuser": {}, "users": {},
+}
+
+func (c *conn) setSession(s request.Session) {
+	c.session, c.group = s, s.Group(c.server.ctx)
+	if subs := c.subscriptions; subs != nil {
+		subs.setSession(s)
+	}
+}
+
+// logIn checks that the connection's login holds, and that the member has room for one more client. It runs for each command,
+// so a removed user or password stops working at once.
+func (c *conn) logIn() (refusal resp.Reply, ok bool) {
+	if err := c.session.LogIn(c.server.ctx, loginAction); err != nil {
+		return c.loginFailure(err, noAuth), false
+	}
+	if c.isAdmitted = c.isAdmitted || c.server.config.Admit(c.raw, c.mode); !c.isAdmitted {
+		c.end()
+		return resp.Error("ERR max number of clients reached"), false
+	}
+	if user := cmp.Or(c.session.User(), defaultUser); user != c.profile.user {
+		c.change(func(p *profile) { p.user = user })
+	}
+	return resp.OK(), true
+}
+
+// logInAs replaces the connection's login. After a wrong password, the earlier login stays.
+func (c *conn) logInAs(user, password string) (refusal resp.Reply, ok bool) {
+	if strings.Contains(user, ":") || len(user)+len(password) > strangerLimits.BytesMax { // no account is like that
+		return wrongPassword, false
+	}
+	s := c.server.config.Open(c.stream, "Basic "+base64.StdEncoding.EncodeToString([]byte(user+":"+password)))
+	if err := s.LogIn(c.server.ctx, loginAction); err != nil {
+		return c.loginFailure(err, wrongPassword), false
+	}
+	c.setSession(s)
+	return c.logIn()
+}
+
+// loginFailure ends the connection if the login could not be checked. Otherwise a SELECT or a MULTI might fail, and the commands
+// behind it succeed.
+func (c *conn) loginFailure(err error, unauthenticated resp.Reply) resp.Reply {
+	if replica.KindOf(err) == replica.KindUnauthenticated {
+		return unauthenticated
+	}
+	c.end()
+	return request.RedisFailure(err)
+}
+
+func (c *conn) auth(args []string) resp.Reply {
+	user := defaultUser
+	if len(args) > 3 {
+		return syntaxError
+	} else if len(args) == 3 {
+		user = args[1]
+	}
+	reply, _ := c.logInAs(user, args[len(args)-1])
+	return reply
+}
+
+func (c *conn) hello(args []string) resp.Reply {
+	version, name := c.profile.version, c.profile.name
+	if len(args) > 1 {
+		n, ok := resp.ParseInteger(args[1])
+		if !ok {
+			return resp.Error("ERR Protocol version is not an integer or out of range")
+		}
+		if n != int64(resp.Version2) && n != int64(resp.Version3) {
+			return resp.Error("NOPROTO unsupported protocol version")
+		}
+		version = resp.Version(n)
+	}
+	logIn := c.logIn
+	for rest := args[min(2, len(args)):]; len(rest) > 0; {
+		switch option := rest; {
+		case strings.EqualFold(option[0], "auth") && len(option) >= 3:
+			logIn, rest = func() (resp.Reply, bool) { return c.logInAs(option[1], option[2]) }, rest[3:]
+		case strings.EqualFold(option[0], "setname") && len(option) >= 2:
+			name, rest = option[1], rest[2:]
+		default:
+			return resp.Errorf("ERR Syntax error in HELLO option '%.128s'", option[0])
+		}
+	}
+	if refusal, ok := checkLabel(clientNames, name); !ok {
+		return refusal
+	}
+	if refusal, ok := logIn(); refusal.Text == noAuth.Text {
+		return helloNoAuth
+	} else if !ok {
+		return refusal
+	}
+	c.change(func(p *profile) { p.name = name })
+	c.setVersion(version)
+	return c.greeting()
+}
+
+func (c *conn) greeting() resp.Reply {
+	fields := []resp.Reply{
+		resp.Bulk("server"), resp.Bulk("redis"), resp.Bulk("version"), resp.Bulk(redisVersion),
+		resp.Bulk("proto"), resp.Integer(int(c.profile.version)), resp.Bulk("id"), resp.Integer(c.id), resp.Bulk("mode"), resp.Bulk(string(c.mode)),
+	}
+	if c.mode == Standalone {
+		fields = append(fields, resp.Bulk("role"), resp.Bulk("master"))
+	}
+	return resp.Map(append(fields, resp.Bulk("modules"), resp.Array())...)
+}
+
+// reset makes the connection as it was after its handshake.
+func (c *conn) reset([]string) {
+	c.settle()
+	c.endTransaction()
+	c.closeSubscriptions()
+	c.change(func(p *profile) { p.db, p.name, p.user = 0, "", "" })
+	c.setVersion(resp.Version2)
+	c.setSession(c.server.config.Open(c.stream, ""))
+	c.reply(resp.Status("RESET"))
+}
+
+func (c *conn) quit([]string) {
+	c.reply(resp.OK())
+	c.end()
+}

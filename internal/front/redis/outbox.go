@@ -1,0 +1,120 @@
+package redis
+
+import (
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/workers"
+	"github.com/ringd/ringd/internal/redis/resp"
+)
+
+const (
+	// A client has stallWithin to take each chunkBytes of its replies, and to go on with a request that it has begun.
+	stallWithin = 30 * time.Second
+	chunkBytes  = 32 << 10
+)
+
+// chunk has whole replies, of about chunkBytes unless one is larger.
+type chunk struct{ bytes []byte }
+
+var spareChunks = sync.Pool{New: func() any { return new(chunk) }}
+
+// outbox has the replies of a connection that are not written yet. Another goroutine writes them, because many clients send a
+// whole pipeline before they read. An empty outbox has no goroutine and no buffer. It is safe for concurrent use.
+type outbox struct {
+	conn    net.Conn
+	share   *share
+	writers *workers.Pool[*outbox]
+	written sync.Cond // isWriting has ended
+
+	mu struct {
+		sync.Mutex
+		version   resp.Version
+		chunks    []*chunk
+		isWriting bool
+	}
+}
+
+func newOutbox(conn net.Conn, share *share, writers *workers.Pool[*outbox]) *outbox {
+	o := &outbox{conn: conn, share: share, writers: writers}
+	o.written.L = &o.mu
+	return o
+}
+
+// setVersion sets the form of the replies that are added from now on.
+func (o *outbox) setVersion(v resp.Version) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.mu.version = v
+}
+
+// add appends a reply, which may wait for flush. It does not block.
+func (o *outbox) add(r resp.Reply) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if n := len(o.mu.chunks); n == 0 || len(o.mu.chunks[n-1].bytes) >= chunkBytes {
+		o.flushLocked()
+		o.mu.chunks = append(o.mu.chunks, spareChunks.Get().(*chunk))
+	}
+	last := o.mu.chunks[len(o.mu.chunks)-1]
+	before := len(last.bytes)
+	last.bytes = r.Append(last.bytes, o.mu.version)
+	o.share.force(len(last.bytes) - before)
+}
+
+// flush has the replies written. It does not block.
+func (o *outbox) flush() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.flushLocked()
+}
+
+func (o *outbox) flushLocked() {
+	if !o.mu.isWriting && len(o.mu.chunks) > 0 {
+		o.mu.isWriting = true
+		o.writers.Do(o)
+	}
+}
+
+// drain returns when the replies are written, or the connection is broken.
+func (o *outbox) drain() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for o.flushLocked(); o.mu.isWriting; {
+		o.written.Wait()
+	}
+}
+
+// write empties the outbox. It closes a connection that fails, so that reading ends too.
+func (o *outbox) write() {
+	for c := o.next(); c != nil; c = o.next() {
+		for part := range slices.Chunk(c.bytes, 2*chunkBytes) {
+			_ = o.conn.SetWriteDeadline(clock.Now().Add(stallWithin))
+			if _, err := o.conn.Write(part); err != nil {
+				_ = o.conn.Close()
+				break
+			}
+		}
+		o.share.release(len(c.bytes))
+		if c.bytes = c.bytes[:0]; cap(c.bytes) <= 2*chunkBytes {
+			spareChunks.Put(c)
+		}
+	}
+}
+
+// next removes the first chunk. If there is none, it ends the writing and returns nil.
+func (o *outbox) next() *chunk {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if len(o.mu.chunks) == 0 {
+		o.mu.isWriting = false
+		o.written.Broadcast()
+		return nil
+	}
+	first := o.mu.chunks[0]
+	o.mu.chunks = slices.Delete(o.mu.chunks, 0, 1)
+	return first
+}

@@ -1,0 +1,116 @@
+package redis
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/ringd/ringd/internal/base/glob"
+	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/request"
+)
+
+// family is one of the three ways to subscribe. Each has commands of its own.
+type family int
+
+const (
+	channels family = iota
+	patterns
+	shardChannels
+	families
+)
+
+var (
+	kindOf = [families]request.ChannelKind{request.Channel, request.ChannelPattern, request.ShardChannel}
+	// prefixOf has the letters with which the names of a family's commands begin.
+	prefixOf = [families]string{"", "p", "s"}
+)
+
+var pubsubCommands = subcommands{
+	"channels":      {0, 1, channels.list},
+	"shardchannels": {0, 1, shardChannels.list},
+	"numsub":        {0, argumentsMax, channels.count},
+	"shardnumsub":   {0, argumentsMax, shardChannels.count},
+	"numpat":        {run: countPatterns},
+}
+
+// onlyListens reports whether the client could not tell replies from messages, and so may send only a few commands.
+func (c *conn) onlyListens() bool {
+	return c.subscriptions != nil && c.profile.version == resp.Version2
+}
+
+func (f family) publish(c *conn, args []string) resp.Reply {
+	receivers, err := c.session.PublishOn(c.server.ctx, args[1], args[2], f == shardChannels)
+	if err != nil {
+		return request.RedisFailure(err)
+	}
+	return resp.Integer(receivers)
+}
+
+// subscribe confirms the names when the other members know of them.
+func (f family) subscribe(c *conn, args []string) {
+	c.changeSubscriptions(func(s *subscriptions) {
+		if err := s.addLocked(f, args[1:]); err != nil {
+			c.reply(request.RedisFailure(err))
+			return
+		}
+		for _, name := range args[1:] {
+			s.names[f][name] = true
+			f.confirm(c, "subscribe", resp.Bulk(name))
+		}
+	})
+}
+
+func (f family) unsubscribe(c *conn, args []string) {
+	c.changeSubscriptions(func(s *subscriptions) {
+		names := args[1:]
+		if len(names) == 0 {
+			names = slices.Sorted(maps.Keys(s.names[f]))
+		}
+		if len(names) == 0 {
+			f.confirm(c, "unsubscribe", resp.Null())
+		}
+		s.removeLocked(f, names)
+		for _, name := range names {
+			delete(s.names[f], name)
+			f.confirm(c, "unsubscribe", resp.Bulk(name))
+		}
+	})
+}
+
+// confirm tells the client of one change, and how many subscriptions it has now. Shard channels are counted apart.
+func (f family) confirm(c *conn, verb string, name resp.Reply) {
+	c.change(func(p *profile) { p.subscribed[f] = len(c.subscriptions.names[f]) })
+	count := c.profile.subscribed[channels] + c.profile.subscribed[patterns]
+	if f == shardChannels {
+		count = c.profile.subscribed[shardChannels]
+	}
+	c.reply(resp.Push(resp.Bulk(prefixOf[f]+verb), name, resp.Integer(count)))
+}
+
+func (f family) list(c *conn, args []string) resp.Reply {
+	names, err := c.session.Channels(c.server.ctx, kindOf[f])
+	if err != nil {
+		return request.RedisFailure(err)
+	}
+	return resp.Bulks(slices.DeleteFunc(names, func(name string) bool { return len(args) > 0 && !glob.Match(args[0], name) }))
+}
+
+func (f family) count(c *conn, names []string) resp.Reply {
+	var counts []resp.Reply
+	for _, name := range names {
+		n, err := c.session.Subscribers(c.server.ctx, kindOf[f], name)
+		if err != nil {
+			return request.RedisFailure(err)
+		}
+		counts = append(counts, resp.Bulk(name), resp.Integer(n))
+	}
+	return resp.Array(counts...)
+}
+
+func countPatterns(c *conn, _ []string) resp.Reply {
+	all := patterns.list(c, nil)
+	if all.IsError() {
+		return all
+	}
+	return resp.Integer(len(all.Elements))
+}

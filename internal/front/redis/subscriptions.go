@@ -1,0 +1,139 @@
+package redis
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/request"
+	"github.com/ringd/ringd/replica"
+)
+
+const (
+	// roomEvery is how often a large message looks for room in the budget. Until then, all its subscribers share one copy.
+	roomEvery = 10 * time.Millisecond
+	// Sentinel has a few dozen events, with short names.
+	eventsMax, eventBytesMax = 64, 64
+)
+
+// subscriptions has the channels and patterns of a connection, and a goroutine that passes their messages on.
+type subscriptions struct {
+	conn    *conn
+	ctx     context.Context
+	cancel  context.CancelFunc
+	passing sync.WaitGroup
+	// names belongs to the connection's goroutine.
+	names [families]map[string]bool
+
+	// mu is held from a change until its confirmation is in the outbox. So the messages of a channel come only between the
+	// confirmations of SUBSCRIBE and UNSUBSCRIBE.
+	mu struct {
+		sync.Mutex
+		// listener is nil before the first subscription, and at the Sentinel port, which has no events.
+		listener *request.Listener
+	}
+}
+
+// changeSubscriptions calls change with the lock, after the replies to all earlier commands.
+func (c *conn) changeSubscriptions(change func(*subscriptions)) {
+	c.settle()
+	s := c.subscriptions
+	if s == nil {
+		s = &subscriptions{conn: c, names: [families]map[string]bool{{}, {}, {}}}
+		s.ctx, s.cancel = context.WithCancel(c.server.accepting)
+		c.subscriptions = s
+	}
+	s.mu.Lock()
+	change(s)
+	s.mu.Unlock()
+	if c.profile.subscribed == [families]int{} {
+		c.closeSubscriptions()
+	}
+}
+
+func (c *conn) closeSubscriptions() {
+	s := c.subscriptions
+	if s == nil {
+		return
+	}
+	s.cancel()
+	if s.passing.Wait(); s.mu.listener != nil {
+		s.mu.listener.Close()
+	}
+	c.subscriptions = nil
+	c.change(func(p *profile) { p.subscribed = [families]int{} })
+}
+
+func (s *subscriptions) setSession(session request.Session) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.mu.listener != nil {
+		s.mu.listener.MoveTo(session)
+	}
+}
+
+func (s *subscriptions) addLocked(f family, names []string) error {
+	if s.conn.mode == Sentinel {
+		if len(s.names[f])+len(names) > eventsMax || slices.ContainsFunc(names, func(name string) bool { return len(name) > eventBytesMax }) {
+			return replica.Invalid("channels", "the port of Sentinel takes %d, of %d bytes each", eventsMax, eventBytesMax)
+		}
+		return nil
+	}
+	if s.mu.listener == nil {
+		listener, err := s.conn.session.Listen()
+		if err != nil {
+			return err
+		}
+		s.mu.listener = listener
+		s.passing.Go(func() { s.pass(listener) })
+	}
+	return s.mu.listener.Add(s.ctx, kindOf[f], names)
+}
+
+func (s *subscriptions) removeLocked(f family, names []string) {
+	if s.mu.listener != nil {
+		s.passPageLocked() // what has just arrived comes before the confirmation
+		s.mu.listener.Remove(kindOf[f], names)
+	}
+}
+
+// pass takes a page whenever the one before is written. So the backlog of a slow client stays in the hub, which bounds it.
+func (s *subscriptions) pass(listener *request.Listener) {
+	for listener.Wait(s.ctx) == nil {
+		s.mu.Lock()
+		s.passPageLocked()
+		s.mu.Unlock()
+		s.conn.out.drain()
+	}
+}
+
+// passPageLocked ends the connection after a gap or the loss of a grant. The protocol has no other way to tell the client.
+func (s *subscriptions) passPageLocked() {
+	if err := s.mu.listener.Take(s.ctx, s.send); err != nil && s.ctx.Err() == nil {
+		s.cancel()
+		s.conn.end()
+	}
+}
+
+func (s *subscriptions) send(m request.ChannelMessage) error {
+	c := s.conn
+	for began := clock.Now(); !c.share.take(len(m.Payload)); {
+		if c.out.flush(); !clock.Sleep(s.ctx, roomEvery) || clock.Now().Sub(began) > 2*stallWithin {
+			return errNoRoom
+		}
+	}
+	defer c.share.release(len(m.Payload))
+	channel, payload := resp.Bulk(string(m.Channel)), resp.Bulk(string(m.Payload))
+	switch m.Kind {
+	case request.ChannelPattern:
+		c.out.add(resp.Push(resp.Bulk("pmessage"), resp.Bulk(m.Pattern), channel, payload))
+	case request.ShardChannel:
+		c.out.add(resp.Push(resp.Bulk("smessage"), channel, payload))
+	default:
+		c.out.add(resp.Push(resp.Bulk("message"), channel, payload))
+	}
+	return nil
+}

@@ -1,0 +1,174 @@
+package redis
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/request"
+)
+
+// These estimate the memory of a queued command and of a watched key, without their texts.
+const queuedOverhead, watchOverhead = 96, 64
+
+// transaction is what a connection has gathered for its next EXEC.
+type transaction struct {
+	// isOpen holds from MULTI on. IsSpoiled says that a command was refused since then.
+	isOpen, isSpoiled bool
+	// stored has the commands for the session, and own those of the connection.
+	stored  [][]string
+	own     []ownCommand
+	touched footprint
+
+	watches []request.RedisWatch
+	// hasLostWatch says that a WATCH has failed. Its client may have sent EXEC before it knew.
+	hasLostWatch bool
+	// bytes is the part of the connection's share that all this holds.
+	bytes int
+}
+
+// ownCommand is a queued command with a handler, and its place among all queued ones.
+type ownCommand struct {
+	place  int
+	args   []string
+	answer func(*conn, []string) resp.Reply
+}
+
+func (c *conn) multi([]string) {
+	if c.transaction.isOpen {
+		c.reply(resp.Error("ERR MULTI calls can not be nested"))
+		return
+	}
+	c.transaction.isOpen = true
+	c.reply(resp.OK())
+}
+
+func (c *conn) queue(row *command.Row, h handler, args []string) {
+	switch t := &c.transaction; {
+	case h.act != nil:
+		c.refuse(resp.Error("ERR Command not allowed inside a transaction"))
+		return
+	case t.isSpoiled:
+	case !c.keepForExec(queuedOverhead):
+		c.refuse(request.RedisFailure(errNoRoom))
+		return
+	case h.answer == nil || row.Executable():
+		t.stored = append(t.stored, args)
+		t.touched.add(row, args)
+	default:
+		t.own = append(t.own, ownCommand{len(t.stored) + len(t.own), args, h.answer})
+	}
+	c.reply(resp.Status("QUEUED"))
+}
+
+// keepForExec makes the latest command, and so many further bytes, a part of the transaction. It reports whether there is room.
+func (c *conn) keepForExec(bytes int) bool {
+	if !c.share.take(bytes) {
+		return false
+	}
+	c.transaction.bytes += bytes + c.in.keep()
+	return true
+}
+
+// refuse answers a command that is neither carried out nor queued. An open transaction then fails as a whole.
+func (c *conn) refuse(refusal resp.Reply) {
+	c.transaction.isSpoiled = c.transaction.isOpen
+	c.reply(refusal)
+}
+
+// refuseCommand is refuse for a command that may be EXEC, which ends its transaction in any case.
+func (c *conn) refuseCommand(args []string, refusal resp.Reply) {
+	if strings.EqualFold(args[0], "exec") {
+		c.endTransaction()
+		refusal = resp.Error("EXECABORT Transaction discarded because of: " + strings.TrimPrefix(refusal.Text, "ERR "))
+	}
+	c.refuse(refusal)
+}
+
+func (c *conn) exec([]string) {
+	switch t := &c.transaction; {
+	case !t.isOpen:
+		c.reply(resp.Error("ERR EXEC without MULTI"))
+		return
+	case t.isSpoiled:
+		c.reply(resp.Error("EXECABORT Transaction discarded because of previous errors."))
+	case t.hasLostWatch:
+		c.reply(resp.NullArray())
+	case len(t.stored) > 0 && len(t.own) == 0 && len(t.watches) == 0 && !t.touched.isUnbounded:
+		c.enter(slot{commands: t.stored, isExec: true, bytes: t.bytes}, t.touched)
+		t.bytes = 0
+	default:
+		c.settle()
+		c.reply(c.execAlone(t))
+	}
+	c.endTransaction()
+}
+
+// execAlone carries out a transaction that can't be a part of a wave: it has watches, or may change the connection.
+func (c *conn) execAlone(t *transaction) resp.Reply {
+	if c.wave.doubts(t.touched) {
+		return afterDoubt
+	}
+	one := c.newCall(t.touched)
+	if one.Commands, one.Watches = t.stored, t.watches; len(t.stored)+len(t.watches) > 0 {
+		c.run(one)
+	}
+	if one.err != nil {
+		return request.RedisFailure(one.err)
+	}
+	replies := slices.Clone(one.take(0, len(one.Replies)))
+	if one.IsAborted {
+		return resp.NullArray()
+	}
+	for _, args := range t.stored {
+		if strings.EqualFold(args[0], "select") {
+			c.runWithoutKeys(args)
+		}
+	}
+	for _, own := range t.own {
+		reply := own.answer(c, own.args)
+		if !c.keepForExec(reply.Size()) {
+			reply = resp.Error("ERR the command was carried out, but there is no room for its reply")
+		}
+		replies = slices.Insert(replies, own.place, reply)
+	}
+	return resp.Array(replies...)
+}
+
+func (c *conn) discard([]string) {
+	if !c.transaction.isOpen {
+		c.reply(resp.Error("ERR DISCARD without MULTI"))
+		return
+	}
+	c.endTransaction()
+	c.reply(resp.OK())
+}
+
+func (c *conn) watch(args []string) {
+	t := &c.transaction
+	if t.isOpen {
+		c.reply(resp.Error("ERR WATCH inside MULTI is not allowed"))
+		return
+	}
+	c.settle()
+	one, err := request.RedisCall{DB: c.profile.db, Commands: [][]string{args}}, error(errNoRoom)
+	if c.keepForExec(len(args) * watchOverhead) {
+		err = c.session.DoRedis(c.server.ctx, &one)
+	}
+	if err != nil {
+		one.Replies = []resp.Reply{request.RedisFailure(err)}
+	}
+	t.watches, t.hasLostWatch = append(t.watches, one.Watches...), t.hasLostWatch || one.Replies[0].IsError()
+	c.reply(one.Replies[0])
+}
+
+func (c *conn) unwatch([]string) resp.Reply {
+	c.endTransaction()
+	return resp.OK()
+}
+
+func (c *conn) endTransaction() {
+	c.share.release(c.transaction.bytes)
+	c.transaction = transaction{}
+}

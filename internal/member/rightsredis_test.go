@@ -1,0 +1,124 @@
+package member
+
+import (
+	"crypto/tls"
+	"strings"
+	"testing"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/access/audit"
+	"github.com/ringd/ringd/internal/access/certs"
+	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/testing/redistest"
+)
+
+// dialRedis connects with the certificate of a user, or with none.
+func (s secured) dialRedis(t *testing.T, address, user string) *redistest.Conn {
+	source, err := certs.Open(certs.Files{Dir: s.dirOf(t, user)}, nil)
+	must(t, err)
+	conn, err := tls.Dial("tcp", address, source.Current().ClientConfig(""))
+	must(t, err)
+	return redistest.On(t, conn)
+}
+
+// overRedis carries the operations that the Redis port shares with other routes. TestRedisRights has its own ones.
+func overRedis(t *testing.T, v *visitor, op operation) error {
+	line, ok := map[string]string{"Topics.Publish": "PUBLISH b m", "Topics.Subscribe": "SUBSCRIBE b", "Admin.Status": "INFO"}[op.name]
+	if !ok {
+		return errNotCarried
+	}
+	switch reply := v.dialRedis(t, v.endpoints.Redis, v.user).Do(line); {
+	case strings.HasPrefix(reply, "-NOAUTH"):
+		return status.Error(codes.Unauthenticated, reply)
+	case strings.HasPrefix(reply, "-NOPERM"):
+		return status.Error(codes.PermissionDenied, reply)
+	case strings.HasPrefix(reply, "-"), reply == redistest.Closed:
+		return status.Error(codes.Internal, reply)
+	}
+	return nil
+}
+
+// leastRequest returns a command with as few arguments as it takes.
+func leastRequest(row *command.Row) string {
+	return row.Name + strings.Repeat(" 1", max(row.Arity, -row.Arity)-1)
+}
+
+func TestRedisRights(t *testing.T) {
+	t.Parallel()
+	s := startSecured(t)
+	as := func(t *testing.T, user string) *redistest.Conn { return s.dialRedis(t, s.endpoints.Redis, user) }
+	database := &ringdv1.Range{BucketType: "redis", Bucket: []byte("0")}
+	s.newUser(t, "nobody", nil)
+	s.newUser(t, "reader", database, toRead)
+	s.newUser(t, "editor", database, toRead, toWrite)
+	s.newUser(t, "listener", &ringdv1.Range{BucketType: "$topics", Bucket: []byte("open")}, toRead)
+	as(t, "admin").Talk("SET k v => OK")
+
+	t.Run("every command", func(t *testing.T) {
+		stranger := as(t, "")
+		for _, row := range command.All() {
+			if !row.Is(command.BeforeLogin) {
+				stranger.Talk(leastRequest(row) + " => -...NOAUTH Authentication required.")
+			}
+		}
+		for user, has := range map[string]command.Rights{"nobody": 0, "reader": command.ReadRight, "editor": command.ReadRight | command.WriteRight} {
+			c := as(t, user)
+			for _, row := range command.All() {
+				if row.Rights&^has == 0 {
+					continue
+				}
+				if reply := c.Do(leastRequest(row)); !strings.HasPrefix(reply, "-NOPERM") {
+					t.Errorf("%s as %s: %s", row.Name, user, reply)
+				}
+			}
+		}
+	})
+	t.Run("pipelines and transactions", func(t *testing.T) {
+		as(t, "reader").Talk("GET k => v \n DEL k => -NOPERM... \n GET k => v")
+		as(t, "editor").Talk(`
+			MULTI => OK
+			DEL k => QUEUED
+			SELECT 1 => QUEUED
+			GET k => QUEUED
+			EXEC => -NOPERM...
+			COPY k k DB 1 => -NOPERM...
+			GETSET k w => v
+			SELECT 1 => OK
+			GET k => -NOPERM...`)
+	})
+	t.Run("logins", func(t *testing.T) {
+		redistest.Dial(t, s.endpoints.Redis).Talk("PING => -ERR this member requires TLS...")
+		login := `AUTH admin "` + adminPassword + `"`
+		as(t, "").Talk(`
+			HELLO 3 => -NOAUTH HELLO must...
+			SET k ` + strings.Repeat("x", 9000) + ` => -NOAUTH...
+			HELLO 3 ` + login + ` => {...proto 3...}
+			AUTH wrong => -WRONGPASS...
+			ACL WHOAMI => admin
+			RESET => RESET
+			GET k => -NOAUTH...`)
+		s.audited(t, "default", "Redis.Login", audit.Unauthenticated)
+		s.dialRedis(t, s.endpoints.RedisSentinel, "").Talk("SENTINEL masters => -NOAUTH... \n" + login + " => OK \n SENTINEL replicas ringd => []")
+		as(t, "editor").Talk("SET large " + strings.Repeat("x", 9000) + " => OK")
+		equal(t, "another user's connection is listed", strings.Contains(as(t, "reader").Do("CLIENT LIST"), "editor"), false)
+	})
+	t.Run("channels and revocation", func(t *testing.T) {
+		listener, other, admin := as(t, "listener"), as(t, "listener"), as(t, "admin")
+		as(t, "admin").Talk("SUBSCRIBE secret open => ... => ...")
+		listener.Talk(`
+			PUBSUB CHANNELS => [open]
+			PUBSUB NUMSUB secret => -NOPERM...
+			SUBSCRIBE open secret => -NOPERM...
+			PSUBSCRIBE * => [psubscribe * 1]`)
+		admin.Talk("PUBLISH secret a => 2 \n PUBLISH open b => 2")
+		listener.Expect("[pmessage * open b]")
+		other.Talk("PING => PONG")
+		must(t, errOf(s.accounts.RemoveUser(t.Context(), &ringdv1.RemoveUserRequest{Name: "listener"})))
+		other.Talk("PING => -NOAUTH...")
+		admin.Do("PUBLISH open c")
+		listener.Expect(redistest.Closed)
+	})
+}
