@@ -228,7 +228,7 @@ func (m *Member) client() (workload.Member, bool) {
 		return workload.Member{}, false
 	}
 	return workload.Member{
-		Name: m.Name, Addr: m.mu.at, HTTPAddr: m.httpAddr(),
+		Name: m.Name, Addr: m.mu.at, HTTPAddr: m.httpAddr(), RedisAddr: m.RedisAddr(),
 		KV: ringdv1.NewKVClient(m.mu.conn), DataTypes: ringdv1.NewDataTypesClient(m.mu.conn), Admin: ringdv1.NewAdminClient(m.mu.conn),
 		Ranges: ringdv1.NewRangesClient(m.mu.conn), Indexes: ringdv1.NewIndexesClient(m.mu.conn), Topics: ringdv1.NewTopicsClient(m.mu.conn),
 	}, true
@@ -236,6 +236,9 @@ func (m *Member) client() (workload.Member, bool) {
 
 // httpAddr returns the address of the member's HTTP port.
 func (m *Member) httpAddr() string { return net.JoinHostPort(m.addr, strconv.Itoa(port+2)) }
+
+// RedisAddr returns the address that is kept for the member's Redis port.
+func (m *Member) RedisAddr() string { return net.JoinHostPort(m.addr, strconv.Itoa(port+3)) }
 
 // Copy copies the data directory of a member that isn't running.
 func (m *Member) Copy(to string) error {

@@ -32,7 +32,7 @@ func outcome(op history.Op, err error) history.Outcome {
 		}
 		return history.Failed
 	}
-	if e, ok := errors.AsType[*httpError](err); ok && e.noEffect {
+	if e, ok := errors.AsType[*httpError](err); ok && e.noEffect || errors.Is(err, errNoEffect) {
 		return history.Failed
 	}
 	st := status.Convert(err)

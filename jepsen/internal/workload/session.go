@@ -14,12 +14,12 @@ import (
 // Member is a member as clients reach it. It may be dead, cut off or paused.
 type Member struct {
 	Name string
-	// Addr is the address of its gRPC services, and HTTPAddr that of its HTTP API.
-	Addr, HTTPAddr string
-	KV             ringdv1.KVClient
-	Ranges         ringdv1.RangesClient
-	Indexes        ringdv1.IndexesClient
-	Topics         ringdv1.TopicsClient
+	// Addr is the address of its gRPC services, and HTTPAddr that of its HTTP API. RedisAddr is served if Args asks for it.
+	Addr, HTTPAddr, RedisAddr string
+	KV                        ringdv1.KVClient
+	Ranges                    ringdv1.RangesClient
+	Indexes                   ringdv1.IndexesClient
+	Topics                    ringdv1.TopicsClient
 	// DataTypes updates and reads counters, sets and maps.
 	DataTypes ringdv1.DataTypesClient
 	// Admin is used to set things up and to read the ring. Faults are made by nemeses only.

@@ -37,7 +37,8 @@ func All() []Workload {
 		&set{}, &register{}, &deletes{}, &sessions{}, &keyspace{}, &replicas{}, &rings{}, &cart{}, &hot{},
 		&topology{}, &claims{}, &counters{exactly: true}, &counters{}, &basket{}, &batches{}, &strictKeys{}, &locks{},
 		&entities{}, &entities{inMemory: true}, &feed{}, throughHTTP(&set{}), throughHTTP(&register{}), &ranges{},
-		&ranges{byIndex: true}, &topics{},
+		&ranges{byIndex: true}, &topics{}, &redisKeys{},
+		redisBank{},
 	}
 }
 
@@ -49,8 +50,11 @@ func Program(w Workload) string {
 	return "github.com/ringd/ringd/cmd/ringd"
 }
 
-// Args returns the arguments that the members need for a workload.
-func Args(w Workload) []string {
+// Args returns the arguments that a member needs for a workload.
+func Args(w Workload, redisAddr string) []string {
+	if _, ok := w.(interface{ needsRedis() }); ok {
+		return []string{"--redis", redisAddr}
+	}
 	if _, ok := w.(*overHTTP); ok {
 		return []string{"--http-api=open"} // the clients are on another host, and accounts are off
 	}

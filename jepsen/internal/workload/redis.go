@@ -1,0 +1,130 @@
+package workload
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strconv"
+	"sync/atomic"
+
+	"github.com/ringd/ringd/jepsen/internal/history"
+)
+
+// The operations on a counter. Their Version is its value.
+const (
+	kindIncrement = "increment"
+	kindCount     = "count"
+)
+
+const (
+	// redisCounters counters stay for the whole run.
+	redisCounters = 8
+	// turnsPerSeat is how many operations clients make on the key of a SET NX before they go on to the next one.
+	turnsPerSeat = 10
+)
+
+// overRedis is what the workloads through the Redis port have in common.
+type overRedis struct{}
+
+func (overRedis) needsRedis() {}
+
+// writesInFinal holds because a read may finish what a dead member has begun.
+func (overRedis) writesInFinal() {}
+
+// Setup makes the first write, which creates the bucket type.
+func (overRedis) Setup(ctx context.Context, s *Session) error {
+	c := newRedisClient(s)
+	defer c.close()
+	return untilAnswered(ctx, func() history.Op { return c.increment(ctx, "first") })
+}
+
+// Final reads each key that a client has tried to increment or to create.
+func (overRedis) Final(ctx context.Context, s *Session) error {
+	c := newRedisClient(s)
+	defer c.close()
+	readBy, isRead := map[string]string{kindIncrement: kindCount, kindCreate: kindRead}, make(map[string]bool)
+	for _, op := range s.History().Ops {
+		if !op.Write || isRead[op.Key] {
+			continue
+		}
+		isRead[op.Key] = true
+		read := history.Op{Kind: readBy[op.Kind], Key: op.Key, Final: true}
+		if err := untilAnswered(ctx, func() history.Op { return c.read(ctx, read) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (overRedis) Check(h history.History) []history.Anomaly { return judgeRedis(h.Ops) }
+
+// redisKeys has clients increment a few counters, compete for seats with SET NX, and read both.
+type redisKeys struct {
+	overRedis
+	turns atomic.Int64 // on seats
+}
+
+func (*redisKeys) Name() string { return "redis" }
+
+func (*redisKeys) Property() string {
+	return "through the Redis port: INCR, SET NX and GET are linearizable, so each command takes effect at most once"
+}
+
+func (w *redisKeys) Run(ctx context.Context, s *Session) {
+	c := newRedisClient(s)
+	defer c.close()
+	seat := func(turn int64) string { return fmt.Sprint("seat-", turn/turnsPerSeat) }
+	for ctx.Err() == nil {
+		counter := fmt.Sprint("counter-", s.Rand.IntN(1+s.Rand.IntN(redisCounters))) // the first ones are hot
+		switch n := s.Rand.IntN(8); {
+		case n < 4:
+			c.increment(ctx, counter)
+		case n == 4:
+			c.read(ctx, history.Op{Kind: kindCount, Key: counter})
+		case n == 5:
+			c.read(ctx, history.Op{Kind: kindRead, Key: seat(w.turns.Add(1))})
+		default:
+			turn := w.turns.Add(1)
+			c.create(ctx, seat(turn), fmt.Sprint(turn))
+		}
+	}
+}
+
+func (c *redisClient) increment(ctx context.Context, key string) history.Op {
+	return c.do(ctx, history.Op{Kind: kindIncrement, Key: key, Write: true}, func(conn *redisConn, op *history.Op) (err error) {
+		op.Version, err = lastNumber(conn.send("INCR %s", key))
+		return err
+	})
+}
+
+func (c *redisClient) create(ctx context.Context, key, value string) {
+	c.do(ctx, history.Op{Kind: kindCreate, Key: key, Value: value, Write: true}, func(conn *redisConn, op *history.Op) error {
+		reply, err := conn.send("SET %s %s NX", key, value)
+		if err == nil && reply[0] == "" {
+			op.Values = []string{refused}
+		}
+		return err
+	})
+}
+
+func (c *redisClient) read(ctx context.Context, op history.Op) history.Op {
+	return c.do(ctx, op, func(conn *redisConn, op *history.Op) (err error) {
+		if op.Values, err = conn.send("GET %s", op.Key); op.Kind == kindCount {
+			op.Version, err = lastNumber(op.Values, err)
+		}
+		return err
+	})
+}
+
+// lastNumber returns the last element of a reply. A null is 0.
+func lastNumber(reply []string, err error) (uint64, error) {
+	if err != nil {
+		return 0, err
+	}
+	if len(reply) > 0 {
+		if n, err := strconv.ParseUint(cmp.Or(reply[len(reply)-1], "0"), 10, 64); err == nil {
+			return n, nil
+		}
+	}
+	return 0, fmt.Errorf("%s%q", unexpectedReply, reply)
+}

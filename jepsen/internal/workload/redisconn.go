@@ -1,0 +1,116 @@
+package workload
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"strconv"
+	"strings"
+
+	"github.com/ringd/ringd/jepsen/internal/history"
+)
+
+// errNoEffect marks the failure of commands that were certainly not applied.
+var errNoEffect = errors.New("no effect")
+
+// unexpectedReply begins the error for a reply that no fault explains.
+const unexpectedReply = "unexpected reply: "
+
+// redisClient sends commands to the members' Redis ports. It knows only what docs/redis.md says, and sends nothing twice.
+type redisClient struct {
+	*Session
+	conns map[string]*redisConn // by address
+}
+
+func newRedisClient(s *Session) *redisClient { return &redisClient{s, make(map[string]*redisConn)} }
+
+func (c *redisClient) close() {
+	for _, conn := range c.conns {
+		_ = conn.Close()
+	}
+}
+
+// do makes and records one operation at any member. After an error, the next operation there gets a new connection.
+func (c *redisClient) do(ctx context.Context, op history.Op, call func(*redisConn, *history.Op) error) history.Op {
+	m := c.any()
+	return c.Do(ctx, m, op, func(ctx context.Context, op *history.Op) error {
+		conn := c.conns[m.RedisAddr]
+		if conn == nil {
+			raw, err := new(net.Dialer).DialContext(ctx, "tcp", m.RedisAddr)
+			if err != nil {
+				return fmt.Errorf("%w: %w", errNoEffect, err)
+			}
+			conn = &redisConn{raw, bufio.NewReader(raw)}
+			c.conns[m.RedisAddr] = conn
+		}
+		deadline, _ := ctx.Deadline()
+		_ = conn.SetDeadline(deadline)
+		err := call(conn, op)
+		if err != nil {
+			_ = conn.Close()
+			delete(c.conns, m.RedisAddr)
+		}
+		return err
+	})
+}
+
+// untilAnswered repeats an operation until it succeeds or ctx ends.
+func untilAnswered(ctx context.Context, attempt func() history.Op) error {
+	for {
+		switch op := attempt(); {
+		case op.Outcome == history.OK:
+			return nil
+		case ctx.Err() != nil:
+			return fmt.Errorf("%s %s: %s", op.Kind, op.Key, op.Error)
+		}
+	}
+}
+
+// redisConn speaks RESP2.
+type redisConn struct {
+	net.Conn
+	in *bufio.Reader
+}
+
+// send sends commands, one on each line, and returns the strings and numbers in the last reply. A null string is empty.
+func (c *redisConn) send(format string, args ...any) (last []string, err error) {
+	lines := fmt.Sprintf(format, args...) + "\n"
+	_, err = io.WriteString(c, lines)
+	for left := strings.Count(lines, "\n"); left > 0 && err == nil; left-- {
+		last, err = c.appendReply(nil)
+	}
+	return last, err
+}
+
+func (c *redisConn) appendReply(to []string) ([]string, error) {
+	line, err := c.in.ReadString('\n')
+	if err != nil {
+		return nil, err
+	}
+	text := strings.TrimSpace(line[1:])
+	n, _ := strconv.Atoi(text)
+	switch kind := line[0]; {
+	case kind == '+', kind == ':':
+		return append(to, text), nil
+	case kind == '$' && n < 0:
+		return append(to, ""), nil
+	case kind == '$':
+		line, err = c.in.ReadString('\n') // no value of a workload has several lines
+		return append(to, strings.TrimSpace(line)), err
+	case kind == '*' && n < 0:
+		return nil, fmt.Errorf("%w: a watched key has changed", errNoEffect)
+	case kind == '*':
+		for ; n > 0 && err == nil; n-- {
+			to, err = c.appendReply(to)
+		}
+		return to, err
+	case strings.HasPrefix(line, "-UNAVAILABLE "), strings.HasPrefix(line, "-OOM "):
+		return nil, fmt.Errorf("%w: %s", errNoEffect, text)
+	case strings.HasPrefix(line, "-UNKNOWN "):
+		return nil, errors.New(text)
+	}
+	return nil, errors.New(unexpectedReply + line)
+}
