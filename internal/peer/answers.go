@@ -87,7 +87,7 @@ func (s *session) refuseAnswer(it *item, err error) {
 // failure says that it may have been applied.
 func (it *item) fail(err *replica.Error) {
 	switch it.env.Message.(type) {
-	case replica.ForwardAnswer, replica.CallAnswer:
+	case replica.ForwardAnswer, replica.CallAnswer, replica.RedisAnswer:
 		err.MaybeApplied = true
 	default:
 		err.MaybeApplied = false

@@ -18,3 +18,10 @@ func TestRedisBatchesNeedVersion7(t *testing.T) {
 		t.Errorf("with version 6: %v; with version 7: %v", old, present)
 	}
 }
+
+func TestARefusedRedisAnswerLeavesTheOutcomeOpen(t *testing.T) {
+	it := newItem(replica.Envelope{Message: replica.RedisAnswer{}})
+	if it.fail(replica.Errorf(replica.KindOverloaded, "too many answers wait")); !it.env.Message.(replica.Failure).Err.MaybeApplied {
+		t.Error("the sender is told that its commands were not applied")
+	}
+}

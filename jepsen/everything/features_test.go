@@ -17,6 +17,8 @@ type feature struct {
 	create string
 	// grantType is the bucket type that grants for the feature name, if that is not bucketType.
 	grantType string
+	// copySuffix ends the name of a copy of the bucket, if "-copy" can't.
+	copySuffix string
 	// isNew says that the last release lacks the feature. If an operation begins there, the use begins after it.
 	isNew bool
 	use   func(*place) usage
@@ -45,6 +47,7 @@ var features = []feature{
 	{name: "strict collections", bucketType: "ledgers", bucket: "shop", create: "--separator / --strict", isNew: true, use: useCollections},
 	{name: "indexes", bucketType: "people", bucket: "shop", create: "--index city --sloppy=false", isNew: true, use: useIndexes},
 	{name: "strict indexes", bucketType: "citizens", bucket: "shop", create: "--index city --strict", isNew: true, use: useIndexes},
+	{name: "redis", bucketType: "redis", bucket: "1", copySuffix: "0", isNew: true, use: useRedis},
 	{name: "users", bucketType: "default", bucket: usersBucket, use: useUsers},
 }
 
@@ -78,6 +81,8 @@ func (f feature) grant() []string {
 	return []string{"--action", "read,write,list", "--bucket-type", cmp.Or(f.grantType, f.bucketType), "--prefix", f.bucket}
 }
 
+func (f feature) copyName() string { return f.bucket + cmp.Or(f.copySuffix, "-copy") }
+
 // place is where a feature is in use.
 type place struct {
 	w       *world
@@ -86,7 +91,12 @@ type place struct {
 	remark string
 }
 
-func (p *place) name() string { return p.feature.bucket + p.w.bucketSuffix }
+func (p *place) name() string {
+	if p.w.usesCopies {
+		return p.feature.copyName()
+	}
+	return p.feature.bucket
+}
 
 // bucket returns the feature's bucket, as appUser.
 func (p *place) bucket() *client.Bucket { return p.bucketAs(p.w.app) }

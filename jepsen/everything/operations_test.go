@@ -133,13 +133,12 @@ func restoreDeleted(flag string) func(*world) {
 
 // restoreAsCopies restores each bucket under another name. The features go on with the copies.
 func restoreAsCopies(w *world) {
-	const suffix = "-copy"
 	dir := w.backUp()
 	for _, f := range features {
-		w.ctl("restore", dir, "--bucket-type", f.bucketType, "--bucket", f.bucket, "--into", f.bucket+suffix)
+		w.ctl("restore", dir, "--bucket-type", f.bucketType, "--bucket", f.bucket, "--into", f.copyName())
 	}
 	w.mustAll("in the original bucket", usage.check)
-	w.bucketSuffix = suffix
+	w.usesCopies = true
 }
 
 // restart starts stopped members again. Their ports are new, so they are told where another member is.

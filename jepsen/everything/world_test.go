@@ -37,8 +37,8 @@ type world struct {
 	// places and usages are in the order of features. They are nil for a feature that is not set up yet.
 	places []*place
 	usages []usage
-	// bucketSuffix follows the name of each feature's bucket.
-	bucketSuffix string
+	// usesCopies says that the features use the copies of their buckets.
+	usesCopies bool
 	// isAnotherCluster says that the first cluster was lost. Readers of feeds may then be told to begin anew.
 	isAnotherCluster bool
 }

@@ -49,14 +49,18 @@ type Draft struct {
 	World
 	Groups Groups
 
-	undo    []overwritten
+	// undo has each key that was written, once. IsWritten has the same keys, but is only made for a second write.
+	undo      []overwritten
+	isWritten map[command.Key]bool
+	growth    int // of all groups together
+
 	blocker *Intent // that has refused the last access
 	isSlow  bool    // a script has taken too long for Try
 }
 
 // overwritten is an entry as it was before a write.
 type overwritten struct {
-	db     int
+	key    command.Key
 	group  *Group
 	before Entry
 }
@@ -119,7 +123,7 @@ func (d *Draft) Apply(changes []command.Change) error {
 		if c.Value != nil {
 			after.Stamp, after.ExpiresAt, after.decoded = d.draw(), c.ExpiresAt, c.Value
 		}
-		d.undo = append(d.undo, overwritten{c.DB, g, g.Entry(c.Name)})
+		d.undo = append(d.undo, overwritten{c.Key, g, g.Entry(c.Name)})
 		g.Put(after)
 	}
 	for _, u := range d.undo[first:] {
@@ -128,8 +132,34 @@ func (d *Draft) Apply(changes []command.Change) error {
 			return command.Refusal("ERR " + TooLargeText(d.BytesMax))
 		}
 	}
+	for g, before := range bytesBefore {
+		d.growth += g.bytes - before
+	}
+	if d.dropRewrites(first); d.growth > max(CallBytesMax, d.BytesMax) {
+		return ErrTooMuch
+	}
 	return nil
 }
+
+// dropRewrites removes those of undo[first:] whose keys were written before. A MULTI may make thousands of versions of a large value.
+func (d *Draft) dropRewrites(first int) {
+	if first == 0 {
+		return
+	}
+	if d.isWritten == nil {
+		d.isWritten, first = make(map[command.Key]bool), 0
+	}
+	kept := d.undo[:first]
+	for _, u := range d.undo[first:] {
+		if !d.isWritten[u.key] {
+			d.isWritten[u.key], kept = true, append(kept, u)
+		}
+	}
+	d.undo = kept
+}
+
+// Growth returns by how many bytes the changes have made the groups larger.
+func (d *Draft) Growth() int { return max(d.growth, 0) }
 
 // TooLargeText says that a group would outgrow its limit.
 func TooLargeText(bytesMax int) string {
@@ -137,7 +167,13 @@ func TooLargeText(bytesMax int) string {
 }
 
 // Undo takes back all changes.
-func (d *Draft) Undo() { d.undoFrom(0) }
+func (d *Draft) Undo() {
+	d.undoFrom(0)
+	d.keep()
+}
+
+// keep makes the changes final.
+func (d *Draft) keep() { d.undo, d.isWritten, d.growth = d.undo[:0], nil, 0 }
 
 func (d *Draft) undoFrom(first int) {
 	for _, u := range slices.Backward(d.undo[first:]) {
@@ -150,11 +186,9 @@ func (d *Draft) undoFrom(first int) {
 func (d *Draft) Writes() map[ID][]Entry {
 	writes := make(map[ID][]Entry)
 	for _, u := range d.undo {
-		name := u.before.Name
-		id := Of(command.Key{DB: u.db, Name: name})
-		if i, has := search(writes[id], name); !has {
-			writes[id] = slices.Insert(writes[id], i, u.group.Entry(name))
-		}
+		id := Of(u.key)
+		i, _ := search(writes[id], u.key.Name)
+		writes[id] = slices.Insert(writes[id], i, u.group.Entry(u.key.Name))
 	}
 	return writes
 }

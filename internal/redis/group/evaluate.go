@@ -6,14 +6,18 @@ import (
 
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/replica"
 )
 
 // scriptPatience is how long a script may hold up the other commands of its group. It is far below the time after which a sender
 // asks the next runner, so an endless script does not occupy all owners.
 const scriptPatience = 50 * time.Millisecond
 
-// ErrTooMuch stops commands whose replies are too large.
-var ErrTooMuch = errors.New("the replies are too large")
+// CallBytesMax bounds the keys that commands hold at once, and separately their replies.
+const CallBytesMax = 32 << 20
+
+// ErrTooMuch stops commands whose keys or replies are too large.
+var ErrTooMuch = replica.Errorf(replica.KindInvalid, "the commands read or write more than %d MiB at once: send them in parts", CallBytesMax>>20)
 
 // Execution returns an execution on the draft that begins in a database.
 func (d *Draft) Execution(db int) *command.Execution {

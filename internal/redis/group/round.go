@@ -102,7 +102,7 @@ func (r *Round) run(s *Step) Result {
 	for _, u := range r.draft.undo {
 		r.noteWrite(u.before, r.group.Entry(u.before.Name))
 	}
-	r.draft.undo = r.draft.undo[:0]
+	r.draft.keep()
 	return result
 }
 

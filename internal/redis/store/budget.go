@@ -3,16 +3,11 @@ package store
 import (
 	"sync/atomic"
 
+	"github.com/ringd/ringd/internal/redis/group"
 	"github.com/ringd/ringd/replica"
 )
 
-// callBytesMax bounds the keys that one call holds, and separately its replies.
-const callBytesMax = 32 << 20
-
-var (
-	errNoMemory = replica.Errorf(replica.KindOverloaded, "the member has too many bytes of Redis keys in use (--memory)")
-	errTooMuch  = replica.Errorf(replica.KindInvalid, "the commands read or write more than %d MiB at once: send them in parts", callBytesMax>>20)
-)
+var errNoMemory = replica.Errorf(replica.KindOverloaded, "the member has too many bytes of Redis keys in use (--memory)")
 
 // A budget bounds the bytes that are in use.
 type budget struct {
@@ -30,9 +25,9 @@ type loan struct {
 func (l *loan) raise(bytes int) error {
 	held, usedBefore := l.bytes.Add(int64(bytes)), l.from.used.Add(int64(bytes))-int64(bytes)
 	switch {
-	case held > callBytesMax && held > int64(bytes):
-		return errTooMuch
-	case usedBefore >= l.from.most:
+	case held > group.CallBytesMax && held > int64(bytes):
+		return group.ErrTooMuch
+	case bytes > 0 && usedBefore >= l.from.most:
 		return errNoMemory
 	}
 	return nil

@@ -82,7 +82,7 @@ func (w walk) keys(pattern string) (resp.Reply, error) {
 		}
 		return full == nil
 	})
-	if errors.Is(full, errTooMuch) {
+	if errors.Is(full, group.ErrTooMuch) {
 		full = command.Refusal("ERR too many keys match for one reply: use SCAN")
 	}
 	return resp.Bulks(names), cmp.Or(err, full)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/redis/group"
 	"github.com/ringd/ringd/internal/redis/resp"
 )
 
@@ -31,8 +32,8 @@ func (p *progress) inPieces() (whole resp.Reply, _ error) {
 		if whole, hasBegun = reply, true; whole.IsError() {
 			break
 		}
-		if whole.Size() > callBytesMax {
-			return whole, errTooMuch
+		if whole.Size() > group.CallBytesMax {
+			return whole, group.ErrTooMuch
 		}
 	}
 	return whole, nil

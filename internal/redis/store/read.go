@@ -16,7 +16,7 @@ func (s *Store) readFor(id group.ID) {
 		for _, p := range calls {
 			if err != nil {
 				p.finish(group.Result{}, err)
-			} else if result := draft.Try(id.DB, &p.step, callBytesMax); isFinal(result) {
+			} else if result := draft.Try(id.DB, &p.step, group.CallBytesMax); isFinal(result) {
 				p.finish(result, nil)
 			} else {
 				p.goOn(p.atRunner) // which removes expired keys, and waits for locks

@@ -33,17 +33,19 @@ func (e *errand) end(result group.Result, err error) {
 // sendFor delivers the steps that wait for a group, one batch at a time.
 func (s *Store) sendFor(id group.ID) {
 	for waiting := s.outgoing.take(id); len(waiting) > 0; waiting = s.outgoing.take(id) {
-		for waiting = stillWaiting(waiting); len(waiting) > 0; waiting = stillWaiting(waiting) {
+		for waiting = s.stillWaiting(waiting); len(waiting) > 0; waiting = s.stillWaiting(waiting) {
 			s.deliver(id, firstBatch(waiting))
 		}
 	}
 }
 
 // stillWaiting ends the errands whose time is over, and removes all that have ended.
-func stillWaiting(errands []*errand) []*errand {
+func (s *Store) stillWaiting(errands []*errand) []*errand {
 	now := clock.Now()
 	return slices.DeleteFunc(errands, func(e *errand) bool {
-		if !now.Before(e.deadline) {
+		if s.ctx.Err() != nil {
+			e.end(group.Result{}, errStopping)
+		} else if !now.Before(e.deadline) {
 			e.end(group.Result{}, errSilent)
 		}
 		return e.done == nil

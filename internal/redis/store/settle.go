@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"time"
 
@@ -50,10 +51,12 @@ func (s *Store) settle(t group.Transaction, ids []group.ID, deadline time.Time) 
 
 // tell has each of the groups take the same step of a transaction.
 func (s *Store) tell(ids []group.ID, kind group.Kind, t group.Transaction, deadline time.Time) error {
-	return s.each(len(ids), func(i int) error {
-		_, err := s.take(ids[i], group.Step{Kind: kind, Transaction: t}, deadline)
-		return err
+	errs := make([]error, len(ids))
+	_ = s.each(len(ids), func(i int) error {
+		_, errs[i] = s.take(ids[i], group.Step{Kind: kind, Transaction: t}, deadline)
+		return nil // one group that fails must not keep the others locked
 	})
+	return cmp.Or(errs...)
 }
 
 // withCommitted returns a group with the writes of its committed transactions, for listings and backups. It neither waits nor writes.

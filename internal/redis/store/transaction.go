@@ -68,6 +68,9 @@ func (p *progress) transact() (group.Result, error) {
 
 func (t *transaction) attempt(keys []command.Key) (group.Result, error) {
 	result, err := t.lockAndExecute(keys)
+	if err == nil {
+		err = t.memory.raise(t.draft.Growth())
+	}
 	if err != nil {
 		return result, t.abandon(err)
 	}
@@ -118,7 +121,7 @@ func (t *transaction) execute() (group.Result, error) {
 	x, index := t.draft.Execution(t.call.DB), 0
 	x.Allowed, x.User = t.caller.Allowed, t.caller.User()
 	x.List = func(args []string) (resp.Reply, error) { return t.list(x.DB, args, t) }
-	result, err := t.draft.Evaluate(&t.step, callBytesMax, func(args []string) (resp.Reply, error) {
+	result, err := t.draft.Evaluate(&t.step, group.CallBytesMax, func(args []string) (resp.Reply, error) {
 		next := len(x.Messages)
 		reply, err := x.Run(args)
 		if row, _ := command.Find(args); len(x.Messages) > next && !row.Is(command.Scripted) {
@@ -127,8 +130,6 @@ func (t *transaction) execute() (group.Result, error) {
 		index++
 		return reply, err
 	})
-	if t.messages = x.Messages; errors.Is(err, group.ErrTooMuch) {
-		err = errTooMuch
-	}
+	t.messages = x.Messages
 	return result, err
 }

@@ -1,0 +1,68 @@
+package everything
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"strconv"
+	"strings"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+)
+
+// redisKeys uses Redis' commands, with transactions over several partitions. Its bucket is a database.
+type redisKeys struct{ *place }
+
+func useRedis(p *place) usage { return redisKeys{p} }
+
+// execute carries out commands as one transaction, and returns the lines of their replies.
+func (r redisKeys) execute(ctx context.Context, commands ...string) ([]string, error) {
+	database, err := strconv.ParseUint(r.name(), 10, 32)
+	if err != nil {
+		return nil, err
+	}
+	transaction := new(ringdv1.RedisTransaction)
+	for _, line := range commands {
+		transaction.Commands = append(transaction.Commands, &ringdv1.RedisCommand{Arguments: bytes.Fields([]byte(line))})
+	}
+	request := &ringdv1.RedisRequest{Database: uint32(database), Transactions: []*ringdv1.RedisTransaction{transaction}}
+	answer, err := ringdv1.NewRedisClient(r.w.app.Conn()).Execute(ctx, request)
+	if err != nil {
+		return nil, err
+	}
+	if failure := answer.Results[0].Error; failure != nil {
+		return nil, errors.New(failure.Message)
+	}
+	return strings.Fields(string(bytes.Join(answer.Results[0].Replies, nil))), nil
+}
+
+// insist repeats commands that may be applied twice, as the Go client does for the other features.
+func (r redisKeys) insist(ctx context.Context, commands ...string) (lines []string, _ error) {
+	failure := eventually(ctx, func() (err error) {
+		lines, err = r.execute(ctx, commands...)
+		return err
+	})
+	return lines, failure
+}
+
+func (r redisKeys) store(ctx context.Context) error {
+	_, stored := r.insist(ctx, "set kept v ex 3600", "hset {cart}items apple 2", "sadd {cart}tags new", "set deleted v")
+	_, deleted := r.insist(ctx, "del deleted")
+	return errors.Join(stored, deleted)
+}
+
+func (r redisKeys) check(ctx context.Context) error {
+	lines, err := r.insist(ctx, "get kept", "expire kept 1 nx", "hget {cart}items apple", "scard {cart}tags", "exists deleted",
+		"set used v", "rename used renamed")
+	return errors.Join(err, same("the replies", lines, "[$1 v :0 $1 2 :1 :0 +OK +OK]"))
+}
+
+func (r redisKeys) look(ctx context.Context) error {
+	_, err := r.execute(ctx, "get kept")
+	return err
+}
+
+func (r redisKeys) spoil(ctx context.Context) error {
+	_, err := r.insist(ctx, "del kept", "hset {cart}items apple 3")
+	return err
+}
