@@ -45,7 +45,7 @@ func (c *coordinator) readRanges(ctx context.Context, partitions []ring.Partitio
 			return quorum.Result{}, err
 		}
 	}
-	return c.read(ctx, quorum.NewRangesRead(c.node.State().Ring, config.Type, views, ask), views[0], metrics.List, replica.Key{Type: ask.Type, Bucket: ask.Bucket})
+	return c.read(ctx, quorum.NewRangesRead(config.Agreed.Ring, config.Type, views, ask), views[0], metrics.List, replica.Key{Type: ask.Type, Bucket: ask.Bucket})
 }
 
 // findIndex returns an error unless the leader knows the index of ask.

@@ -27,10 +27,12 @@ const (
 	proposeWithin = time.Second
 )
 
+const ringSeed = 7
+
 var errFateUnknown = replica.Errorf(replica.KindUnknown, "no leader answered: the fate of the command is unknown")
 
 func newAgreedLog(w *world) (*agreedLog, error) {
-	r, err := ring.New(ring.Config{Seed: 7, Partitions: w.config.Partitions, Replicas: w.config.Replicas})
+	r, err := ring.New(ring.Config{Seed: ringSeed, Partitions: w.config.Partitions, Replicas: w.config.Replicas})
 	if err != nil {
 		return nil, err
 	}
@@ -57,6 +59,9 @@ func newAgreedLog(w *world) (*agreedLog, error) {
 	}
 	for _, l := range w.feeds.ledgers {
 		first.BucketTypes[l.of.Name] = l.of
+	}
+	if w.federation != nil {
+		w.shareTypes(first.BucketTypes)
 	}
 	first.Settings.OnceWindow = onceWindow
 	first.Settings.AntiEntropyEvery, first.Settings.HintEvery = 4*time.Second, 300*time.Millisecond

@@ -14,6 +14,7 @@
 //     types of every n, with batches and slow readers (tables.go);
 //   - strict keys (strict.go), with faults that aim at their leaders (strictfaults.go);
 //   - change feeds (feeds.go), with readers (feedreader.go) and keys that are written only a few times (feedledger.go);
+//   - three such clusters as sites (sites.go), with lines between them (sitelines.go);
 //   - limits that are small enough for these workloads to reach (limits.go).
 //
 // Checks compare what clients saw with what ringd promises (checker.go, audit.go). They also look at the disks:
@@ -29,5 +30,6 @@
 //   - how long a member waits for an answer, or for its start to be agreed on;
 //   - how a member notices that its store was emptied;
 //   - how the readers of a group share the partitions of a feed;
+//   - which member opens a line to another site, and how mirrors of strict keys are copied;
 //   - which requests are admitted, and in which order large reads take turns.
 package sim

@@ -53,6 +53,10 @@ func (f *feedWaits) Up(id ring.MemberID) bool { return id == f.m.id || f.m.Up(id
 
 func (m *member) noteTouched(all []replica.Touched) {
 	for _, t := range all {
+		if m.w.federation != nil {
+			m.w.federation.touched(m, t)
+			continue
+		}
 		f := m.waits()
 		f.touched[t] = m.w.now
 		f.board.Note(t)

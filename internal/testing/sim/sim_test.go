@@ -21,7 +21,7 @@ var (
 	runs    = flag.Int("sim.runs", 40, "number of simulated runs, besides the seeds that found something once")
 	seed    = flag.Uint64("sim.seed", 1, "seed of the first run; each run's is one more; 0 draws it")
 	workers = flag.Int("sim.workers", 1, "runs side by side")
-	only    = flag.String("sim.workloads", "all", "all, strict (only strict keys: much faster), others (no strict keys), feeds (with change feeds), ranges (with listings in key order), indexes (with queries and drops), raise (with more and more replicas) or many (300 members)")
+	only    = flag.String("sim.workloads", "all", "all, strict (only strict keys: much faster), others (no strict keys), feeds (with change feeds), ranges (with listings in key order), indexes (with queries and drops), raise (with more and more replicas), sites (three linked clusters) or many (300 members)")
 	history = flag.String("sim.history", "", "file for the history of the first run that fails, or of the only one")
 )
 
@@ -103,7 +103,13 @@ var raiseWanted = []string{
 	"raise: from 1 owners to 2", "raise: from 2 owners to 3", "raise: from 3 owners to 4", "raise: from 4 owners to 5", "raise: resumed",
 }
 
-// feedsEvery says which of the seeds of all workloads also get a run with change feeds, with ranges, with indexes, and with a raise.
+// sitesWanted is the same for sites.
+var sitesWanted = []string{
+	"sites: hub", "sites: mesh", "sites: circle", "sites: siblings read", "sites: log too short", "sites: value dropped without a tombstone",
+	"sites: pass ended with a life", "sites: only copy of a site lost", "sites: counter removed",
+}
+
+// feedsEvery says which of the seeds of all workloads also get a run with change feeds, with ranges, with indexes, with a raise, and with sites.
 const feedsEvery = 10
 
 // wantedStates returns the states that so many runs have to get into.
@@ -120,7 +126,9 @@ func wantedStates(workloads sim.Workloads, runs int) []string {
 	}
 	switch workloads {
 	case sim.AllWorkloads:
-		soon, later = slices.Concat(soon, feedsWantedSoon), slices.Concat(later, feedsWanted, rangesWanted, indexesWanted, raiseWanted)
+		soon, later = slices.Concat(soon, feedsWantedSoon), slices.Concat(later, feedsWanted, rangesWanted, indexesWanted, raiseWanted, sitesWanted)
+	case sim.WithSites:
+		soon, later = sitesWanted, nil
 	case sim.WithRaise:
 		soon, later = raiseWanted, nil
 	case sim.ManyMembers:
@@ -148,6 +156,8 @@ func chosenWorkloads(t *testing.T) sim.Workloads {
 		switch {
 		case p.Simulated.Strict:
 			return sim.OnlyStrict
+		case p.Simulated.Sites:
+			return sim.WithSites
 		case p.Simulated.Raise:
 			return sim.WithRaise
 		case p.Simulated.Indexes:
@@ -160,8 +170,8 @@ func chosenWorkloads(t *testing.T) sim.Workloads {
 		return sim.WithoutStrict
 	}
 	workloads := sim.Workloads(*only)
-	if !slices.Contains([]sim.Workloads{sim.AllWorkloads, sim.OnlyStrict, sim.WithoutStrict, sim.WithFeeds, sim.WithRanges, sim.WithIndexes, sim.WithRaise, sim.ManyMembers}, workloads) {
-		t.Fatalf("-sim.workloads is %q: use all, strict, others, feeds, ranges, indexes, raise or many", *only)
+	if !slices.Contains([]sim.Workloads{sim.AllWorkloads, sim.OnlyStrict, sim.WithoutStrict, sim.WithFeeds, sim.WithRanges, sim.WithIndexes, sim.WithRaise, sim.WithSites, sim.ManyMembers}, workloads) {
+		t.Fatalf("-sim.workloads is %q: use all, strict, others, feeds, ranges, indexes, raise, sites or many", *only)
 	}
 	return workloads
 }
@@ -201,6 +211,7 @@ func TestRuns(t *testing.T) {
 		if workloads == sim.AllWorkloads && i%feedsEvery == feedsEvery-1 {
 			configs = append(configs, sim.DefaultConfig(first+i, sim.WithFeeds), sim.DefaultConfig(first+i, sim.WithRanges), sim.DefaultConfig(first+i, sim.WithIndexes))
 			configs = append(configs, sim.DefaultConfig(first+i/feedsEvery, sim.WithRaise)) // its seed chooses the replicas
+			configs = append(configs, sim.DefaultConfig(first+i, sim.WithSites))
 		}
 	}
 	out := outcome{reached: make(map[string]int), in: make(map[string]int)}

@@ -22,7 +22,7 @@ func (w *world) strictShare() int {
 
 // drawStrictFaults adds kinds of fault to a run with strict keys.
 func (w *world) drawStrictFaults() {
-	if w.config.Workloads == WithoutStrict {
+	if w.config.Workloads == WithoutStrict || w.config.Workloads == WithSites {
 		return
 	}
 	for _, f := range []Fault{FaultDuel, FaultVoter} {

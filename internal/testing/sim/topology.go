@@ -31,7 +31,7 @@ func (w *world) serving() []*member { return w.where((*member).serving) }
 // join begins a new member, without slots.
 func (w *world) join() (*member, error) {
 	w.named++
-	m := newMember(w, ring.MemberID{14: byte(w.named >> 8), 15: byte(w.named)}, fmt.Sprintf("m%d", w.named))
+	m := newMember(w, ring.MemberID{14: byte(w.named >> 8), 15: byte(w.named)}, fmt.Sprintf("m%s%d", w.site, w.named))
 	if err := w.agreed.apply(state.Command{AddMember: &state.AddMember{
 		Member: state.Member{
 			ID: m.id, Name: m.name, GRPC: m.name, Weight: 1, Role: state.RoleStorage,

@@ -1,11 +1,7 @@
 package sim
 
 import (
-	"bytes"
-	"container/heap"
-	"fmt"
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -53,6 +49,8 @@ const (
 	// WithRaise raises the number of replicas from 1 to 3, from 3 to 5, or from 1 to 5. The seed also chooses whether the run
 	// has feeds or indexes.
 	WithRaise Workloads = "raise"
+	// WithSites has three linked clusters, which differ in members, partitions and replicas.
+	WithSites Workloads = "sites"
 	// ManyMembers has 300 members, and no bucket types with n=all. A run takes a minute or two.
 	ManyMembers Workloads = "many"
 )
@@ -71,6 +69,9 @@ func DefaultConfig(seed uint64, workloads Workloads) Config {
 		shapes := [...][3]int{{1, 1, 3}, {3, 3, 5}, {4, 1, 3}, {6, 3, 5}, {2, 1, 5}}
 		shape := shapes[seed%uint64(len(shapes))]
 		c.Members, c.Replicas, c.RaiseTo, c.Clients, c.Operations = shape[0], shape[1], shape[2], 6, 600
+	}
+	if workloads == WithSites {
+		c.Keys = 0
 	}
 	if workloads == ManyMembers {
 		c.Members, c.Partitions = 300, 256
@@ -103,23 +104,21 @@ const unknownMax = 20
 // TellsNothing reports whether too many operations had an unknown outcome for the run to count as a pass.
 func (r Report) TellsNothing() bool { return r.Unknown*100 > r.Operations*unknownMax }
 
-// world is the run under way.
+// world is the cluster of the run under way.
 type world struct {
-	config  Config
-	rng     *rand.Rand
-	now     time.Time
-	queue   queue
-	serial  int
-	members []*member // including those that have left
-	named   int
-	byID    map[ring.MemberID]*member
-	agreed  *agreedLog
-	net     *network
-	faults  faults
-	key     causal.ContextKey
-	history bytes.Buffer
-	check   *checker
-	reached map[string]int
+	*timeline
+	config Config
+	// federation and site are set if the cluster is one of several sites.
+	federation *federation
+	site       string
+	members    []*member // including those that have left
+	named      int
+	byID       map[ring.MemberID]*member
+	agreed     *agreedLog
+	net        *network
+	faults     faults
+	key        causal.ContextKey
+	check      *checker
 	// counted are the increments of each counter.
 	counted   []tallied
 	tables    []*table
@@ -141,22 +140,26 @@ type world struct {
 	clients         int // that have operations left
 }
 
-var begin = time.Unix(1_000_000_000, 0)
-
-// Run carries out one run.
-func Run(config Config) (Report, error) {
+// newWorld returns a cluster without members, whose faults and limits are drawn.
+func newWorld(tl *timeline, config Config) *world {
 	w := &world{
-		config:  config,
-		rng:     rand.New(rand.NewPCG(config.Seed, 0x9e3779b97f4a7c15)),
-		now:     begin,
-		byID:    make(map[ring.MemberID]*member),
-		reached: make(map[string]int),
-		reaped:  make(map[ring.PartitionID]map[ring.MemberID]int),
-		key:     causal.NewContextKey([]byte("simulated cluster")),
+		timeline: tl, config: config,
+		byID:   make(map[ring.MemberID]*member),
+		reaped: make(map[ring.PartitionID]map[ring.MemberID]int),
+		key:    causal.NewContextKey([]byte("simulated cluster")),
 	}
 	w.net = &network{w: w, links: make(map[[2]*member]*link), delayMax: config.DelayMax}
 	w.drawFaults()
 	w.drawLimits()
+	return w
+}
+
+// Run carries out one run.
+func Run(config Config) (Report, error) {
+	if config.Workloads == WithSites {
+		return runSites(config)
+	}
+	w := newWorld(newTimeline(config.Seed), config)
 	w.drawStrictKeys()
 	w.drawFeeds()
 	w.check = newChecker(w)
@@ -234,51 +237,7 @@ func (w *world) build() error {
 	return nil
 }
 
-// drain runs events until nothing is left to happen.
-func (w *world) drain() {
-	for w.queue.Len() > 0 {
-		w.next()
-	}
-}
-
-// drainUntil runs the events up to a time.
-func (w *world) drainUntil(t time.Time) {
-	for until := t.Sub(begin); w.queue.Len() > 0 && w.queue[0].at <= until; {
-		w.next()
-	}
-	w.now = t
-}
-
-func (w *world) next() {
-	e := heap.Pop(&w.queue).(*scheduled)
-	if at := begin.Add(e.at); at.After(w.now) {
-		w.now = at
-	}
-	e.do()
-}
-
-func (w *world) after(d time.Duration, do func()) { w.at(w.now.Add(d), do) }
-
-func (w *world) at(t time.Time, do func()) {
-	w.serial++
-	heap.Push(&w.queue, &scheduled{at: t.Sub(begin), serial: w.serial, do: do})
-}
-
-// upTo draws a duration in (0, most].
-func (w *world) upTo(most time.Duration) time.Duration {
-	return time.Duration(w.rng.Int64N(int64(most))) + 1
-}
-
 func (w *world) chance(percent int) bool { return !w.healed && w.rng.IntN(100) < percent }
-
-// reach counts that the run got into a state.
-func (w *world) reach(agreed string) { w.reached[agreed]++ }
-
-func (w *world) log(format string, args ...any) {
-	fmt.Fprintf(&w.history, "%v ", w.now.Sub(begin))
-	fmt.Fprintf(&w.history, format, args...)
-	w.history.WriteByte('\n')
-}
 
 // heal ends all faults and starts all members.
 func (w *world) heal() {

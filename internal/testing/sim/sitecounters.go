@@ -1,0 +1,106 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+)
+
+// removableCounters is the number of counters that all sites increment and remove. They come after those of counting.go,
+// which only the home increments, exactly once.
+const removableCounters = 5
+
+func siteCounters() []replica.Key {
+	keys := make([]replica.Key, counters+removableCounters)
+	for i := range keys {
+		keys[i] = counterKey(i)
+	}
+	return keys
+}
+
+// removal is the acknowledged removal of a counter that had the given sum.
+type removal struct {
+	key   replica.Key
+	at    *world
+	began time.Time
+	sum   crdt.Sum
+}
+
+func (f *federation) runCounters() {
+	f.home().runCounting()
+	f.every(time.Second, func() {
+		w, k := f.anySite(), counterKey(counters+f.rng.IntN(removableCounters))
+		switch {
+		case w.healed:
+		case f.rng.IntN(3) == 0:
+			f.removeCounter(w, k)
+		default:
+			write := replica.Write{Key: k, Change: crdt.Increment, Value: crdt.AppendDelta(nil, 1), Request: w.newRequestID(), Options: majority}
+			w.attemptWrite(write, func(quorum.Result) {})
+		}
+	})
+	f.every(3*time.Second, f.countAwayFromHome)
+}
+
+func (f *federation) removeCounter(w *world, k replica.Key) {
+	began := f.now
+	w.get(k, func(read quorum.Result) {
+		sum, err := crdt.SumOf(read.Object.Siblings)
+		if read.Err != nil || err != nil || !read.Object.Live() {
+			return
+		}
+		write := replica.Write{Key: k, Delete: true, Change: crdt.Increment, Context: read.Context, Value: sum.Append(nil), Request: w.newRequestID(), Options: majority}
+		w.attemptWrite(write, func(r quorum.Result) {
+			if r.Err == nil {
+				f.reach("sites: counter removed")
+				f.removed = append(f.removed, removal{k, w, began, sum})
+			}
+		})
+	})
+}
+
+// countAwayFromHome tries an exactly-once increment at a site that is not the home. If it is acknowledged, it has to count.
+func (f *federation) countAwayFromHome() {
+	w, k, tally := f.sites[1], counterKey(0), &f.home().counted[0]
+	if w.healed {
+		return
+	}
+	id := w.newRequestID()
+	k.Key += string(crdt.Record(id).Append(nil))
+	write := replica.Write{Key: k, Change: crdt.Assign, Value: crdt.AppendDelta(nil, 1), Request: id, Once: true, Options: majority}
+	w.attemptWrite(write, func(r quorum.Result) {
+		if r.Err == nil {
+			tally.begun++
+			tally.acknowledged++
+		}
+	})
+}
+
+// finalCounters checks that every site has the home's counts, and that nothing counts which was removed.
+func (f *federation) finalCounters() {
+	for _, w := range f.sites {
+		w.counted = f.home().counted
+		w.finalCounts()
+		for _, r := range f.removed {
+			w.get(r.key, func(read quorum.Result) {
+				if f.isLasting(r.at, r.began) && r.isUndoneIn(read.Object) {
+					w.check.violate("site %s counts increments of %q again that site %s had removed", w.site, r.key.Key, r.at.site)
+				}
+			})
+		}
+		w.drain()
+	}
+}
+
+func (r removal) isUndoneIn(o causal.Object) bool {
+	sum, _ := crdt.SumOf(o.Siblings) // the vnodes have encoded it
+	return slices.ContainsFunc(sum, func(now crdt.Tally) bool {
+		return slices.ContainsFunc(r.sum, func(then crdt.Tally) bool {
+			return now.Actor == then.Actor && now.From == then.From && now.RemovedAt < then.At
+		})
+	})
+}

@@ -1,0 +1,103 @@
+package sim
+
+import (
+	"fmt"
+	"iter"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// owners yields the owners of each partition at each site.
+func (f *federation) owners() iter.Seq2[*member, ring.PartitionID] {
+	return func(yield func(*member, ring.PartitionID) bool) {
+		for _, w := range f.sites {
+			for p := range ring.PartitionID(w.config.Partitions) {
+				for _, id := range w.agreed.state.Ring.Owners(p) {
+					if !yield(w.byID[id], p) {
+						return
+					}
+				}
+			}
+		}
+	}
+}
+
+// inequality looks at all disks, and describes a value that is not at every owner of every site. It returns "" if there is none.
+func (f *federation) inequality() string {
+	stored, all := make(map[string][]string), 0
+	for _, w := range f.sites {
+		all += w.config.Replicas
+		for p := range ring.PartitionID(w.config.Partitions) {
+			if slices.ContainsFunc(w.serving(), func(m *member) bool { return m.hasHints(p) }) {
+				return "site " + w.site + " has hints"
+			}
+		}
+	}
+	for m, p := range f.owners() {
+		for k, o := range m.objects(p) {
+			for _, s := range o.Siblings {
+				if !s.Tombstone || s.ValueSize > 0 {
+					value := fmt.Sprintf("%q, written as %v,", k, s.Dot)
+					stored[value] = append(stored[value], m.name)
+				}
+			}
+		}
+	}
+	for _, value := range slices.Sorted(maps.Keys(stored)) {
+		if len(stored[value]) != all {
+			return fmt.Sprintf("the sites differ: %s is only at %v", value, stored[value])
+		}
+	}
+	return ""
+}
+
+// needlessTombstone describes a deleted key that an owner still stores, or returns "". It passes over a key with a dot that
+// no seen covers, because its coordinator lost it in a crash: such a tombstone is stuck in a single cluster too.
+func (f *federation) needlessTombstone() string {
+	var seen causal.Vector
+	for m, p := range f.owners() {
+		m.askVnode(p, false, replica.Status{}, func(answer replica.Message) {
+			status, _ := answer.(replica.StatusAnswer)
+			seen = seen.Join(status.Seen)
+		})
+	}
+	f.drainUntil(f.now.Add(100 * time.Millisecond))
+	for m, p := range f.owners() {
+		for k, o := range m.objects(p) {
+			if k.Type != counterType && o.Forgettable(seen) {
+				return fmt.Sprintf("%s keeps the tombstone of %q, with the context %v", m.name, k, o.Context)
+			}
+		}
+	}
+	return ""
+}
+
+// verify checks that a verification finds equal sites equal, and counts their keys.
+func (f *federation) verify() {
+	home, live := f.home(), make(map[replica.Key]bool)
+	if len(home.check.violations) > 0 {
+		return
+	}
+	for m, p := range f.owners() {
+		for k, o := range m.objects(p) {
+			if k.Type == sharedType && o.Live() {
+				live[k] = true
+			}
+		}
+	}
+	session := f.links[0].open(sharedType, true).ends[0].session
+	home.await(time.Second, func() string {
+		if session.Verdict().CellsLeft > 0 {
+			return "a verification does not end"
+		}
+		return ""
+	})
+	if v := session.Verdict(); v.Err != nil || v.Keys != len(live) || v.Differing+v.Changing > 0 {
+		home.check.violate("the sites have the same %d keys, and a verification says %+v", len(live), v)
+	}
+}

@@ -1,0 +1,220 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/internal/site/pass"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// siteLink is a link between two sites, for all shared types.
+type siteLink struct {
+	f     *federation
+	sites [2]*world
+	// isOneWay says that objects only go from the first site to the second.
+	isOneWay bool
+	delayMax time.Duration
+	cutUntil time.Time
+	lines    []*line
+}
+
+// line is a connection between one member of each site. It loses no message until it breaks.
+type line struct {
+	link     *siteLink
+	typeName string
+	ends     [2]*lineEnd
+	isBroken bool
+}
+
+// lineEnd drives a pass.Session.
+type lineEnd struct {
+	*line
+	m       *member
+	life    int
+	other   *lineEnd
+	session *pass.Session
+	anchors map[ring.PartitionID]ring.MemberID
+	// tick is when the session is stepped next, and lastArrival when its last message arrives.
+	tick, lastArrival time.Time
+}
+
+// drawLinks links the sites through a hub, as a mesh, or in a circle of links that go one way.
+func (f *federation) drawLinks() {
+	shape := [...]string{"hub", "hub", "mesh", "mesh", "circle"}[f.rng.IntN(5)]
+	f.reach("sites: " + shape)
+	order := f.rng.Perm(len(f.sites))
+	for i := range order {
+		if shape == "hub" && i == 0 {
+			continue
+		}
+		pair := [2]*world{f.sites[order[i]], f.sites[order[(i+1)%len(order)]]}
+		l := &siteLink{f: f, sites: pair, isOneWay: shape == "circle", delayMax: 20 * time.Millisecond << f.rng.IntN(4)}
+		f.log("link of %s and %s, in a %s", pair[0].site, pair[1].site, shape)
+		f.links = append(f.links, l)
+		f.every(300*time.Millisecond, l.tend)
+	}
+}
+
+func (l *siteLink) cut(d time.Duration) {
+	l.f.log("the link of %s and %s is cut for %v", l.sites[0].site, l.sites[1].site, d)
+	l.cutUntil = l.f.now.Add(d)
+	for _, ln := range l.lines {
+		ln.isBroken = true
+	}
+}
+
+// tend replaces broken lines. Sometimes it opens a second one, as members do that differ about who is up.
+func (l *siteLink) tend() {
+	w := l.sites[0]
+	l.lines = slices.DeleteFunc(l.lines, func(ln *line) bool {
+		ln.isBroken = ln.hasEnded() || w.chance(2)
+		return ln.isBroken
+	})
+	if l.f.now.Before(l.cutUntil) && !w.healed {
+		return
+	}
+	for _, name := range []string{sharedType, lateType, counterType} {
+		if hasLine := slices.ContainsFunc(l.lines, func(ln *line) bool { return ln.typeName == name }); l.f.isLinked(name) && (!hasLine || w.chance(1)) {
+			if ln := l.open(name, false); ln != nil {
+				l.lines = append(l.lines, ln)
+			}
+		}
+	}
+}
+
+// open opens a line between two members that the seed chooses. It returns nil if a site has none that serves.
+func (l *siteLink) open(typeName string, verifies bool) *line {
+	f, ln := l.f, &line{link: l, typeName: typeName}
+	c := pass.DefaultConfig()
+	c.Type, c.CellCount = typeName, max(l.sites[0].config.Partitions, l.sites[1].config.Partitions)
+	c.Cells = f.cellsOf(typeName, c.CellCount)
+	c.Retention, c.CompareEvery, c.AdoptEvery, c.ProbeEvery = siteRetention, 40*time.Second, time.Second+f.upTo(3*time.Second), 10*time.Second
+	c.PageKeys, c.PageBytes, c.WindowBytes = 1<<f.rng.IntN(6), 16<<f.rng.IntN(8), 256<<f.rng.IntN(8)
+	c.Throttle = func(time.Time, int) time.Duration {
+		if l.sites[0].chance(30) {
+			return f.upTo(2 * time.Second)
+		}
+		return 0
+	}
+	for i, w := range l.sites {
+		able := w.serving()
+		if len(able) == 0 {
+			return nil
+		}
+		m := able[f.rng.IntN(len(able))]
+		e := &lineEnd{line: ln, m: m, life: m.life, anchors: make(map[ring.PartitionID]ring.MemberID)}
+		c.Self, c.Cluster, c.ClusterID, c.Partitions = m.id, e, w.site, w.config.Partitions
+		c.Sends, c.Receives, c.Verifies = !verifies && (!l.isOneWay || i == 0), !verifies && (!l.isOneWay || i == 1), verifies && i == 0
+		e.session, ln.ends[i] = pass.NewSession(f.now, c), e
+	}
+	for i, e := range ln.ends {
+		e.other = ln.ends[1-i]
+		e.m.later(0, func() { e.step() })
+	}
+	return ln
+}
+
+// cellsOf returns the cells, of count in all, that may have keys of a type.
+func (f *federation) cellsOf(typeName string, count int) (cells []int) {
+	for i := range count {
+		hasCounter := func(k replica.Key) bool { return f.hash(k)%count == i }
+		if typeName != counterType && i%cellPeriod < usedCells || typeName == counterType && slices.ContainsFunc(siteCounters(), hasCounter) {
+			cells = append(cells, i)
+		}
+	}
+	return cells
+}
+
+func (f *federation) hash(k replica.Key) int {
+	agreed := f.home().agreed.state
+	t := agreed.BucketTypes[k.Type]
+	return t.Hash(agreed.Ring, k.Bucket, t.Object(k))
+}
+
+// touched tells the sessions whose anchor m is of a change.
+func (f *federation) touched(m *member, t replica.Touched) {
+	for _, l := range f.links {
+		for _, ln := range l.lines {
+			for _, e := range ln.ends {
+				if e.m.w == m.w && ln.typeName == t.Type && e.anchors[t.Partition] == m.id {
+					e.m.later(f.upTo(10*time.Millisecond), func() { e.step(pass.Changed{Partition: t.Partition}) })
+				}
+			}
+		}
+	}
+}
+
+func (ln *line) hasEnded() bool {
+	return ln.isBroken || ln.link.f.home().settled || slices.ContainsFunc(ln.ends[:], func(e *lineEnd) bool { return !e.m.alive(e.life) })
+}
+
+// Owners implements pass.Cluster.
+func (e *lineEnd) Owners(p ring.PartitionID) []ring.MemberID { return e.m.state.Ring.Owners(p) }
+
+// Up implements pass.Cluster.
+func (e *lineEnd) Up(id ring.MemberID) bool { return e.m.Up(id) }
+
+func (e *lineEnd) step(events ...pass.Event) {
+	if e.hasEnded() {
+		return
+	}
+	f := e.link.f
+	fx := e.session.Step(f.now, events...)
+	for _, a := range fx.Anchors {
+		e.anchors[a.Partition] = a.Owner
+	}
+	for _, ask := range fx.Asks {
+		e.m.later(0, func() { e.ask(ask) })
+	}
+	for _, message := range fx.Sends {
+		e.lastArrival = slices.MaxFunc([]time.Time{e.lastArrival, f.now.Add(f.upTo(e.link.delayMax))}, time.Time.Compare)
+		e.other.m.later(e.lastArrival.Sub(f.now), func() { e.other.step(message) })
+	}
+	if !fx.Tick.IsZero() && fx.Tick != e.tick {
+		e.tick = fx.Tick
+		e.m.later(fx.Tick.Sub(f.now), func() { e.step() })
+	}
+}
+
+func (e *lineEnd) ask(a pass.Ask) {
+	m, isAnswered := e.m, false
+	then := func(event replica.Event) {
+		answer, ok := event.(replica.Answer)
+		if !ok {
+			answer.Message = replica.Failure{Err: replica.Errorf(replica.KindUnknown, "no answer")}
+		}
+		if !isAnswered {
+			isAnswered = true
+			e.observe(a, answer.Message)
+			e.step(pass.Answered{ID: a.ID, Message: answer.Message})
+		}
+	}
+	m.ask(replica.Envelope{
+		From: m.id, To: a.To, Epoch: m.state.Ring.Epoch(), Partition: a.Partition, Deadline: m.w.now.Add(answerWithin), Message: a.Message,
+	}, 0, then)
+	m.later(answerWithin, func() { then(replica.Lost{}) })
+}
+
+// observe counts the states of passes. Now and then it empties a store in the middle of one.
+func (e *lineEnd) observe(a pass.Ask, answer replica.Message) {
+	f, w := e.link.f, e.m.w
+	switch answer := answer.(type) {
+	case replica.ExportAnswer:
+		if answer.LogTooShort {
+			f.reach("sites: log too short")
+		}
+		if _, isRange := a.Message.(replica.ExportRange); isRange && w == f.fragile() && len(answer.Items) > 0 && w.chance(2) {
+			f.after(0, f.emptyFragile)
+		}
+	case replica.TransferAnswer:
+		if page := a.Message.(replica.Import); answer.Changed > 0 && !slices.ContainsFunc(page.Items, func(i replica.Item) bool { return len(i.Object) > 0 }) {
+			f.reach("sites: value dropped without a tombstone")
+		}
+	case replica.Failure:
+		if answer.Err.Kind == replica.KindAborted {
+			f.reach("sites: pass ended with a life")
+		}
+	}
+}

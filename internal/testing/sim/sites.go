@@ -1,0 +1,182 @@
+package sim
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/replica"
+)
+
+const (
+	// sharedType is shared from the beginning, with a seed of its own.
+	sharedType = "shared"
+	// lateType is first written at the home site alone, which shortens its contexts, and is linked later.
+	lateType = "late"
+	// The keys of a run are in few cells, and lines carry only these: the first usedCells of every cellPeriod.
+	usedCells, cellPeriod = 2, 8
+	// siteRetention is so short that sites forget deletions during most cuts.
+	siteRetention = 2 * time.Second
+	siteCutMax    = 20 * time.Second
+)
+
+// federation is a run with three sites. Each site is a world with faults of its own, and all have one timeline.
+type federation struct {
+	*timeline
+	// sites have three, two and one replicas. The first is the home of the counters.
+	sites  []*world
+	links  []*siteLink
+	values *siteValues
+	// removed has the acknowledged removals of counters.
+	removed []removal
+	// lateAt is when lateType gets its links.
+	lateAt time.Time
+	// emptiedAt is when the site with one replica last lost data.
+	emptiedAt time.Time
+}
+
+func (f *federation) home() *world    { return f.sites[0] }
+func (f *federation) fragile() *world { return f.sites[2] }
+func (f *federation) anySite() *world { return f.sites[f.rng.IntN(len(f.sites))] }
+
+// runSites carries out a run with the workloads WithSites.
+func runSites(config Config) (Report, error) {
+	f := &federation{timeline: newTimeline(config.Seed)}
+	order := f.rng.Perm(3)
+	for i, name := range []string{"A", "B", "C"} {
+		c := config
+		c.Members, c.Replicas, c.Partitions = 4-i, 3-i, cellPeriod<<order[i]
+		if err := f.addSite(name, c); err != nil {
+			return Report{}, err
+		}
+	}
+	f.lateAt = f.now.Add(f.upTo(faultsWithin))
+	f.drawLinks()
+	f.scheduleSiteFaults()
+	f.runValues()
+	f.runCounters()
+	f.drainUntil(begin.Add(config.Length))
+	f.settle()
+	return f.report(), nil
+}
+
+func (f *federation) addSite(name string, config Config) error {
+	w := newWorld(f.timeline, config)
+	w.federation, w.site, w.feeds.retention = f, name, siteRetention
+	if config.Replicas == 1 { // only an emptied store can be filled again by other sites: see emptyFragile
+		w.faults.kinds = slices.DeleteFunc(w.faults.kinds, func(kind Fault) bool { return kind == FaultRecovery || slices.Contains(losesDisk, kind) })
+	}
+	if w.chance(50) {
+		w.limits.vnode.ChangeLogBytes = 16 << w.rng.IntN(8)
+	}
+	w.limits.settings = state.DefaultSettings() // the siblings of three sites would exceed small limits
+	w.check = newChecker(w)
+	f.sites = append(f.sites, w)
+	return w.build()
+}
+
+// shareTypes changes the bucket types with which a site begins.
+func (w *world) shareTypes(types map[string]replica.BucketType) {
+	maps.DeleteFunc(types, func(_ string, t replica.BucketType) bool { return t.Everywhere })
+	types[sharedType] = w.shared(replica.NewBucketType(sharedType, w.config.Replicas), ringSeed+1)
+	types[counterType] = w.shared(types[counterType], ringSeed)
+	if types[lateType] = replica.NewBucketType(lateType, w.config.Replicas); w != w.federation.home() {
+		types[lateType] = w.shared(types[lateType], ringSeed)
+	}
+}
+
+func (w *world) shared(t replica.BucketType, seed uint64) replica.BucketType {
+	t.Feed = replica.Feed{ID: 1, Retention: replica.FeedRetentionMin}
+	t.Sharing = replica.Sharing{ID: 1, Seed: seed, HomeElsewhere: t.NeedsHome() && w != w.federation.home()}
+	return t
+}
+
+// isLinked reports whether a type has its links by now. It shares lateType when that is due, and again after a recovery
+// has undone it.
+func (f *federation) isLinked(typeName string) bool {
+	w := f.home()
+	if t := w.agreed.state.BucketTypes[typeName]; !t.IsShared() && !f.now.Before(f.lateAt) {
+		if err := w.agreed.apply(state.Command{ShareType: &state.ShareType{Type: w.shared(t, ringSeed)}}); err != nil {
+			w.check.violate("a type can't be shared: %v", err)
+		}
+	}
+	return w.agreed.state.BucketTypes[typeName].IsShared()
+}
+
+// scheduleSiteFaults adds the faults between sites to those within each.
+func (f *federation) scheduleSiteFaults() {
+	for _, w := range f.sites {
+		w.scheduleFaults()
+	}
+	for range f.rng.IntN(7) {
+		f.after(f.upTo(faultsWithin), func() {
+			away, alone := f.anySite(), f.links[f.rng.IntN(len(f.links))]
+			isWhole := f.rng.IntN(2) == 0
+			for _, l := range f.links {
+				if isWhole && slices.Contains(l.sites[:], away) || !isWhole && l == alone {
+					l.cut(f.upTo(siteCutMax))
+				}
+			}
+		})
+	}
+	for range f.rng.IntN(4) {
+		f.after(f.upTo(faultsWithin), f.emptyFragile)
+	}
+	f.every(time.Second, f.fragile().acceptLosses)
+}
+
+// emptyFragile empties a store at the site with one replica. Only the other sites have its data.
+func (f *federation) emptyFragile() {
+	w := f.fragile()
+	if up := w.serving(); len(up) > 0 && !w.healed {
+		w.check.loses, f.emptiedAt = true, f.now
+		w.loseData(FaultEmptied, up[f.rng.IntN(len(up))])
+		f.reach("sites: only copy of a site lost")
+	}
+}
+
+// isLasting reports whether a write that began at the given time, and that a site has acknowledged, has to survive.
+func (f *federation) isLasting(w *world, began time.Time) bool {
+	return w != f.fragile() || began.After(f.emptiedAt)
+}
+
+// every calls do about once in each period, until the run has settled.
+func (f *federation) every(period time.Duration, do func()) {
+	f.after(f.upTo(2*period), func() {
+		if !f.home().settled {
+			do()
+			f.every(period, do)
+		}
+	})
+}
+
+// settle ends all faults, waits until the sites are equal, and makes the final checks.
+func (f *federation) settle() {
+	for _, w := range f.sites {
+		w.heal()
+	}
+	for _, w := range f.sites {
+		w.await(100*time.Millisecond, w.unsettled)
+	}
+	home := f.home()
+	home.await(2*time.Second, f.inequality)
+	home.await(2*time.Second, f.needlessTombstone)
+	f.verify()
+	home.await(time.Second, f.inequality)
+	for _, w := range f.sites {
+		w.settled = true
+	}
+	f.drain()
+	f.values.final()
+	f.finalCounters()
+}
+
+func (f *federation) report() Report {
+	r := Report{History: f.history.Bytes(), Reached: f.reached, Operations: f.values.operations, Unknown: f.values.unknown}
+	for _, w := range f.sites {
+		r.Faults, r.Violations = append(r.Faults, w.faults.kinds...), append(r.Violations, w.check.violations...)
+		r.Keys = append(r.Keys, slices.Sorted(maps.Keys(w.check.keys))...)
+	}
+	return r
+}

@@ -1,0 +1,154 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+)
+
+// siteValues writes plain keys at all sites, and remembers what must and must not be there. Most keys are written only a few
+// times, because a later write would hide the loss of an earlier one.
+type siteValues struct {
+	f    *federation
+	keys []replica.Key
+	// named counts the names that were tried for keys.
+	named int
+	acked map[replica.Key][]siteWrite
+	// mayBeReplaced has the values that a write has read, whatever became of that write.
+	mayBeReplaced       map[string]bool
+	operations, unknown int
+}
+
+// siteWrite is an acknowledged write.
+type siteWrite struct {
+	at *world
+	// ended is zero if fallbacks may have acknowledged the write.
+	began, ended time.Time
+	value        string // empty for a deletion
+	// replaced are dots and not values, because a repeated write may rightly bring its value back under another dot.
+	replaced []causal.Dot
+}
+
+func (f *federation) runValues() {
+	v := &siteValues{f: f, acked: make(map[replica.Key][]siteWrite), mayBeReplaced: make(map[string]bool)}
+	f.values = v
+	f.every(50*time.Millisecond<<f.rng.IntN(3), func() {
+		switch n := len(v.keys); {
+		case f.home().healed:
+		case n == 0 || f.rng.IntN(3) == 0:
+			v.update(v.newKey())
+		case f.rng.IntN(2) == 0:
+			v.update(v.keys[n-1-f.rng.IntN(min(n, 5))])
+		default:
+			v.update(v.keys[f.rng.IntN(n)])
+		}
+	})
+}
+
+func (v *siteValues) newKey() replica.Key {
+	k := replica.Key{Type: [...]string{sharedType, sharedType, lateType}[v.f.rng.IntN(3)], Bucket: bucket}
+	for k.Key == "" || v.f.hash(k)%cellPeriod >= usedCells {
+		v.named++
+		k.Key = fmt.Sprint("s", v.named)
+	}
+	v.keys = append(v.keys, k)
+	for _, w := range v.f.sites {
+		if w.config.Replicas > 2 || len(v.keys) < 30 {
+			w.feeds.records = append(w.feeds.records, record{w.agreed.state.Partition(k), k}) // FaultDamaged may hit it
+		}
+	}
+	return k
+}
+
+// update reads a key at some site, and then replaces or deletes what it has read.
+func (v *siteValues) update(k replica.Key) {
+	f := v.f
+	w, began := f.anySite(), f.now
+	v.operations++
+	id := v.operations
+	w.get(k, func(read quorum.Result) {
+		if read.Err != nil {
+			return
+		}
+		v.checkRead(w, k, read.Object, began)
+		done := siteWrite{at: w, began: began}
+		for _, s := range read.Object.Siblings {
+			if !s.Tombstone {
+				v.mayBeReplaced[string(s.Value)], done.replaced = true, append(done.replaced, s.Dot)
+			}
+		}
+		if len(done.replaced) > 1 {
+			f.reach("sites: siblings read")
+		}
+		write := replica.Write{Key: k, Context: read.Context, Request: w.newRequestID(), Options: majority}
+		if write.Delete = read.Object.Live() && f.rng.IntN(2) == 0; !write.Delete {
+			done.value = fmt.Sprintf("%s-%0*d", w.site, 3+f.rng.IntN(20), id)
+			write.Value = []byte(done.value)
+		}
+		if w.config.Replicas > 2 && !w.loses() {
+			write.Options = replica.Options{} // fallbacks count
+		}
+		v.write(write, done)
+	})
+}
+
+func (v *siteValues) write(write replica.Write, done siteWrite) {
+	k, w := write.Key, done.at
+	w.request(k.Type, func(m *member, deadline time.Time, answer func(quorum.Result)) {
+		m.write(write, deadline, false, answer)
+	}, func(r quorum.Result) {
+		w.log("client at %s writes %s := %q over %v: %v, %v", w.site, k.Key, done.value, done.replaced, r.Context, r.Err)
+		switch {
+		case r.Err == nil:
+			if write.Options.Sloppy == replica.Off {
+				done.ended = w.now
+			}
+			v.acked[k] = append(v.acked[k], done)
+		case r.Err.MaybeApplied:
+			v.unknown++
+		}
+	})
+}
+
+// checkRead checks that a majority read shows nothing that a majority of the same site had replaced before.
+func (v *siteValues) checkRead(w *world, k replica.Key, o causal.Object, began time.Time) {
+	for _, write := range v.acked[k] {
+		isBefore := !write.ended.IsZero() && write.ended.Before(began)
+		if write.at == w && isBefore && !w.recovered && !w.check.loses && slices.ContainsFunc(write.replaced, o.HasDot) {
+			w.check.violateKey(k.Key, "site %s reads a value that it had replaced, and that is back", w.site)
+		}
+	}
+}
+
+// final checks every key at every site.
+func (v *siteValues) final() {
+	for _, w := range v.f.sites {
+		for _, k := range v.keys {
+			w.get(k, func(r quorum.Result) {
+				if r.Err != nil {
+					w.check.violateKey(k.Key, "site %s can't read it in the end: %v", w.site, r.Err)
+					return
+				}
+				v.checkFinal(w, k, r.Object)
+			})
+		}
+		w.drain()
+	}
+}
+
+func (v *siteValues) checkFinal(w *world, k replica.Key, o causal.Object) {
+	for _, write := range v.acked[k] {
+		isThere := slices.ContainsFunc(o.Siblings, func(s causal.Sibling) bool { return string(s.Value) == write.value })
+		switch {
+		case !v.f.isLasting(write.at, write.began):
+		case slices.ContainsFunc(write.replaced, o.HasDot):
+			w.check.violateKey(k.Key, "site %s has a value that site %s had replaced, and that is back", w.site, write.at.site)
+		case write.value != "" && !isThere && !v.mayBeReplaced[write.value]:
+			w.check.violateKey(k.Key, "the acknowledged write %s is lost at site %s", write.value, w.site)
+		}
+	}
+}

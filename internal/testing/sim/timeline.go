@@ -1,0 +1,69 @@
+package sim
+
+import (
+	"bytes"
+	"container/heap"
+	"fmt"
+	"math/rand/v2"
+	"time"
+)
+
+// timeline is the virtual time of a run, with its randomness and its history.
+type timeline struct {
+	rng     *rand.Rand
+	now     time.Time
+	queue   queue
+	serial  int
+	history bytes.Buffer
+	reached map[string]int
+}
+
+var begin = time.Unix(1_000_000_000, 0)
+
+func newTimeline(seed uint64) *timeline {
+	return &timeline{rng: rand.New(rand.NewPCG(seed, 0x9e3779b97f4a7c15)), now: begin, reached: make(map[string]int)}
+}
+
+// drain runs events until nothing is left to happen.
+func (tl *timeline) drain() {
+	for tl.queue.Len() > 0 {
+		tl.next()
+	}
+}
+
+// drainUntil runs the events up to a time.
+func (tl *timeline) drainUntil(t time.Time) {
+	for until := t.Sub(begin); tl.queue.Len() > 0 && tl.queue[0].at <= until; {
+		tl.next()
+	}
+	tl.now = t
+}
+
+func (tl *timeline) next() {
+	e := heap.Pop(&tl.queue).(*scheduled)
+	if at := begin.Add(e.at); at.After(tl.now) {
+		tl.now = at
+	}
+	e.do()
+}
+
+func (tl *timeline) after(d time.Duration, do func()) { tl.at(tl.now.Add(d), do) }
+
+func (tl *timeline) at(t time.Time, do func()) {
+	tl.serial++
+	heap.Push(&tl.queue, &scheduled{at: t.Sub(begin), serial: tl.serial, do: do})
+}
+
+// upTo draws a duration in (0, most].
+func (tl *timeline) upTo(most time.Duration) time.Duration {
+	return time.Duration(tl.rng.Int64N(int64(most))) + 1
+}
+
+// reach counts that the run got into a state.
+func (tl *timeline) reach(agreed string) { tl.reached[agreed]++ }
+
+func (tl *timeline) log(format string, args ...any) {
+	fmt.Fprintf(&tl.history, "%v ", tl.now.Sub(begin))
+	fmt.Fprintf(&tl.history, format, args...)
+	tl.history.WriteByte('\n')
+}
