@@ -18,8 +18,17 @@ func (p *partition) importPage(m replica.Import) error {
 		return err
 	}
 	var answer replica.TransferAnswer
+	var noRoom error
 	for _, item := range m.Items {
-		isChanged, err := c.importItem(item, c.vectorOf(m.Known, item.Key))
+		incoming, err := c.decodeItem(item)
+		if err != nil {
+			return err
+		}
+		if err := p.x.checkRoom(!incoming.Live()); err != nil {
+			noRoom = err // the page's deletions may make room
+			continue
+		}
+		isChanged, err := p.importObject(item, incoming, c.vectorOf(m.Known, item.Key))
 		if err != nil {
 			return err
 		}
@@ -27,35 +36,55 @@ func (p *partition) importPage(m replica.Import) error {
 			answer.Changed++
 		}
 	}
+	if noRoom != nil {
+		return noRoom
+	}
 	p.answerAfterAll(answer)
 	return nil
 }
 
-// importItem merges one object. It also drops the siblings that the source knows and no longer has. So a site learns of a
-// deletion whose tombstone is long gone.
-func (c cell) importItem(item replica.Item, sourceKnown causal.Vector) (isChanged bool, _ error) {
-	p := c.p
-	incoming, err := c.decodeItem(item)
-	if err != nil {
-		return false, err
-	}
-	if err := p.x.checkRoom(!incoming.Live()); err != nil {
-		return false, err
-	}
+// importObject merges the object of an item. It also drops the siblings that the source knows and no longer has. So a site
+// learns of a deletion whose tombstone is long gone.
+func (p *partition) importObject(item replica.Item, incoming causal.Object, sourceKnown causal.Vector) (isChanged bool, _ error) {
 	s, err := p.load(item.Key)
 	if err != nil {
 		return false, err
 	}
+	isStaleHere, isStaleThere := refutes(sourceKnown, incoming, s.object), refutes(p.known(item.Key), s.object, incoming)
 	if vouched := incoming.Vouch(sourceKnown, s.object); !vouched.Context.Equal(incoming.Context) {
 		incoming, item.Object = vouched, nil
 	}
-	if len(incoming.Context) == 0 {
-		return false, nil
+	if _, outcome := causal.MergeOutcome(s.object, incoming); outcome == causal.Unchanged {
+		return false, nil // merge might take over a shorter context
 	}
-	if len(incoming.Siblings) == 0 && s.object.Live() {
-		p.markDrop(p.x.types[c.Type].class) // as in a drop, a value may go without a tombstone
+	if isStaleHere {
+		p.markDrop(p.x.types[item.Key.Type].class) // as in a drop, a value goes without a tombstone
 	}
-	return p.merge(s, incoming, item.Object)
+	if isChanged, err = p.merge(s, incoming, item.Object); err == nil && (isStaleHere || isStaleThere) {
+		err = p.retell(item.Key)
+	}
+	return isChanged, err
+}
+
+// refutes reports whether other has a value that a vnode with the object o has removed, and remembers only in its known.
+func refutes(known causal.Vector, o, other causal.Object) bool {
+	return slices.ContainsFunc(other.Siblings, func(s causal.Sibling) bool {
+		return !s.Tombstone && known.Covers(s.Dot) && !o.Context.Covers(s.Dot)
+	})
+}
+
+// retell has a key sent to all linked sites, because they may still have a value whose deletion has left no tombstone. If
+// the key has siblings, its context gets a new dot: a site that knows the whole context would not be sent the object.
+func (p *partition) retell(k replica.Key) error {
+	s, err := p.load(k)
+	if after := s.object; err == nil && len(after.Siblings) > 0 {
+		after.Context = after.Context.With(p.nextDot(&p.asOwner, p.x.types[k.Type].class))
+		err = p.save(s, after, nil)
+	}
+	if err != nil {
+		return err
+	}
+	return p.logNews(k)
 }
 
 // decodeItem returns the object of an item, or an error if the cell can't have it.

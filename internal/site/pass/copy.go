@@ -1,6 +1,7 @@
 package pass
 
 import (
+	"slices"
 	"time"
 
 	"github.com/ringd/ringd/causal"
@@ -19,7 +20,11 @@ func (f *flow) compare() {
 		}
 		f.adoptCompared(c.goal)
 	}
-	f.isComparing, f.s.toCompare = true, append(f.s.toCompare, c)
+	if f.isComparing = true; f.lacksLog {
+		f.s.toCompare = slices.Insert(f.s.toCompare, 0, c) // new writes wait for it
+	} else {
+		f.s.toCompare = append(f.s.toCompare, c)
+	}
 }
 
 // copyRange sends the objects that differ, from a key up to the end of the reader's page. The page of an empty reader reaches
@@ -48,13 +53,21 @@ func (f *flow) copyRange(c *comparison, from replica.Key, theirs replica.ListCel
 }
 
 // adoptCompared ends a comparing pass.
+//
+// A pass that made up for a short log is followed by a second one. Until the reader has the goal, a third site can bring it
+// a value that this site has deleted and forgotten, after the pass has gone by that key.
 func (f *flow) adoptCompared(goal replica.CellVectors) {
-	s := f.s
-	compared := causal.Vector{{Actor: s.site, Counter: uint64(max(1, s.now.Unix()))}}
-	s.send(replica.AdoptGoal{Cell: f.id, Life: f.life, Goal: goal, Compared: compared}, expect(f.failThere, func(a replica.AdoptGoalAnswer) {
+	s, isLast := f.s, !f.lacksLog
+	ask := replica.AdoptGoal{Cell: f.id, Life: f.life, Goal: goal}
+	if isLast {
+		ask.Compared = causal.Vector{{Actor: s.site, Counter: uint64(max(1, s.now.Unix()))}}
+	}
+	s.send(ask, expect(f.failThere, func(a replica.AdoptGoalAnswer) {
 		s.totals.Comparisons++
-		f.isComparing, f.lacksLog = false, false
-		f.comparedAt, f.compareAt = s.now, s.now.Add(s.config.CompareEvery)
+		f.isComparing, f.lacksLog, f.compareAt = false, false, s.now
+		if isLast {
+			f.comparedAt, f.compareAt = s.now, s.now.Add(s.config.CompareEvery)
+		}
 		f.confirm(a)
 		f.makeDue(s.now)
 	}))

@@ -66,7 +66,7 @@ var once = []Plant{
 		Mistake: "an owner removes a record as soon as its own sum includes it, so an owner without that sum sees the record as deleted",
 		Edits: []Edit{{
 			File: "vnode/fold.go",
-			Old:  " || !p.haveAllSeen(class, both) {",
+			Old:  " || !p.haveAllSeen(class, s.key, both) {",
 			New:  " || len(both) == 0 {",
 		}},
 		Tested: &Tested{Package: "./vnode", Test: "TestRecordsAreSummedUp"},

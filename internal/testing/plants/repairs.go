@@ -70,7 +70,7 @@ var repairs = []Plant{
 			},
 			{
 				File: "vnode/reap.go",
-				Old:  " || !p.haveAllSeen(t.class, s.object.ToForget())",
+				Old:  " || !p.haveAllSeen(t.class, k, s.object.ToForget())",
 			},
 		},
 		Simulated: &Simulated{Soon: true, Seed: 10030, Violations: []string{"lost some of what clients were told", "is back", stale, counted}},
@@ -91,16 +91,16 @@ var repairs = []Plant{
 			},
 			{
 				File: "vnode/reap.go",
-				Old: `	seen := p.asOwner.merged()
+				Old: `	seen := p.known(k)
 	if !p.isForgettable(k, s.object, seen) {
 `,
-				New: `	seen := p.asOwner.merged()
+				New: `	seen := p.known(k)
 	if len(s.object.Siblings) > 0 && p.x.now.Sub(s.object.Siblings[0].Time.Time()) < time.Second {
 `,
 			},
 			{
 				File: "vnode/reap.go",
-				Old:  " || !p.haveAllSeen(t.class, s.object.ToForget())",
+				Old:  " || !p.haveAllSeen(t.class, k, s.object.ToForget())",
 			},
 		},
 		Simulated: &Simulated{Violations: []string{"lost some of what clients were told", "is back", counted}},

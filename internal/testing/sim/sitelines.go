@@ -205,7 +205,7 @@ func (e *lineEnd) observe(a pass.Ask, answer replica.Message) {
 		if answer.LogTooShort {
 			f.reach("sites: log too short")
 		}
-		if _, isRange := a.Message.(replica.ExportRange); isRange && w == f.fragile() && len(answer.Items) > 0 && w.chance(2) {
+		if _, isRange := a.Message.(replica.ExportRange); isRange && w == f.fragile() && f.losesFragile && len(answer.Items) > 0 && w.chance(2) {
 			f.after(0, f.emptyFragile)
 		}
 	case replica.TransferAnswer:

@@ -32,8 +32,9 @@ type federation struct {
 	removed []removal
 	// lateAt is when lateType gets its links.
 	lateAt time.Time
-	// emptiedAt is when the site with one replica last lost data.
-	emptiedAt time.Time
+	// losesFragile says that the site with one replica loses data in this run, and emptiedAt is when it last did.
+	losesFragile bool
+	emptiedAt    time.Time
 }
 
 func (f *federation) home() *world    { return f.sites[0] }
@@ -120,10 +121,10 @@ func (f *federation) scheduleSiteFaults() {
 			}
 		})
 	}
-	for range f.rng.IntN(4) {
+	if f.losesFragile = f.rng.IntN(2) == 0; f.losesFragile {
 		f.after(f.upTo(faultsWithin), f.emptyFragile)
+		f.every(time.Second, f.fragile().acceptLosses)
 	}
-	f.every(time.Second, f.fragile().acceptLosses)
 }
 
 // emptyFragile empties a store at the site with one replica. Only the other sites have its data.

@@ -36,7 +36,7 @@ type siteWrite struct {
 func (f *federation) runValues() {
 	v := &siteValues{f: f, acked: make(map[replica.Key][]siteWrite), mayBeReplaced: make(map[string]bool)}
 	f.values = v
-	f.every(50*time.Millisecond<<f.rng.IntN(3), func() {
+	f.every(75*time.Millisecond<<f.rng.IntN(4), func() {
 		switch n := len(v.keys); {
 		case f.home().healed:
 		case n == 0 || f.rng.IntN(3) == 0:
@@ -57,9 +57,7 @@ func (v *siteValues) newKey() replica.Key {
 	}
 	v.keys = append(v.keys, k)
 	for _, w := range v.f.sites {
-		if w.config.Replicas > 2 || len(v.keys) < 30 {
-			w.feeds.records = append(w.feeds.records, record{w.agreed.state.Partition(k), k}) // FaultDamaged may hit it
-		}
+		w.feeds.records = append(w.feeds.records, record{w.agreed.state.Partition(k), k}) // FaultDamaged may hit it
 	}
 	return k
 }

@@ -1,0 +1,169 @@
+package plants
+
+// These match the violations of runs with sites.
+var (
+	lostAtSite = []string{"is lost at site", "the sites differ", counted, "increments were acknowledged"}
+	backAtSite = []string{"and that is back", "the sites differ"}
+)
+
+// sites has a plant for each rule of internal/site/DESIGN.md.
+var sites = []Plant{
+	{
+		Name:    "site-dot-covers-earlier-dots",
+		Mistake: "rule 1: an owner takes a dot of another site for proof that it has the actor's earlier writes",
+		Edits: []Edit{{
+			File: "vnode/cellimport.go",
+			Old:  "\t\tif isChanged {\n",
+			New:  "\t\tp.addImported(replica.Imported{Type: c.Type, Class: p.x.types[c.Type].class, Writes: replica.CellVectors{}.JoinPart(c.part, c.parts, replica.CellVectors{incoming.Context})})\n\t\tif isChanged {\n",
+		}},
+		Simulated: &Simulated{Sites: true, Violations: lostAtSite},
+	},
+	{
+		Name:    "site-goal-is-taken-last",
+		Mistake: "rule 2: the goal of a comparing pass is what the source knows at its last page",
+		Edits: []Edit{{
+			File: "internal/site/pass/compare.go",
+			Old:  "if c.sourceLife == 0 {",
+			New:  "if true {",
+		}},
+		Simulated: &Simulated{Sites: true, Violations: lostAtSite},
+	},
+	{
+		Name:    "site-goal-counts-for-all-cells",
+		Mistake: "rule 3: the goal of one cell is adopted for the whole partition",
+		Edits: []Edit{{
+			File: "vnode/cellimport.go",
+			Old:  "none.JoinPart(c.part, c.parts, m.Goal)",
+			New:  "replica.CellVectors{m.Goal.Common()}",
+		}},
+		Simulated: &Simulated{Sites: true, Violations: lostAtSite},
+	},
+	{
+		Name:    "site-goal-leaves-out-imports",
+		Mistake: "rule 4: a hub passes on objects, but not what it knows of their sites",
+		Edits: []Edit{{
+			File: "vnode/cell.go",
+			Old:  "imported.Join(replica.CellVectors{seen})",
+			New:  "imported[:0].Join(replica.CellVectors{seen})",
+		}},
+		Simulated: &Simulated{Sites: true, Violations: []string{"keeps the tombstone"}},
+	},
+	{
+		Name:    "site-forgets-uncovered-deletion",
+		Mistake: "rule 5: a tombstone goes although known does not cover the dots of other sites",
+		Edits: []Edit{{
+			File: "vnode/reap.go",
+			Old:  "\tseen := p.known(k)\n",
+			New:  "\tseen, own := p.known(k), s.object.Context[:0:0]\n\tfor _, e := range s.object.Context {\n\t\tif replica.ClassOf(e.Actor) == t.class {\n\t\t\town = append(own, e)\n\t\t} else {\n\t\t\tseen = seen.Join(append(own[:0:0], e))\n\t\t}\n\t}\n",
+		}, {
+			File: "vnode/reap.go",
+			Old:  "k, s.object.ToForget())",
+			New:  "k, own)",
+		}},
+		Simulated: &Simulated{Sites: true, Violations: backAtSite},
+	},
+	{
+		Name:    "site-page-vouches-for-nothing",
+		Mistake: "rule 6: a page does not say what its source knows, so a site that was away keeps deleted values",
+		Edits: []Edit{{
+			File: "internal/site/pass/follow.go",
+			Old:  "Known: a.Known, ",
+			New:  "",
+		}},
+		Simulated: &Simulated{Sites: true, Violations: backAtSite},
+	},
+	{
+		Name:    "site-page-has-a-later-vector",
+		Mistake: "rule 7: a page is sent with what its source knows by then",
+		Edits: []Edit{{
+			File: "internal/site/pass/follow.go",
+			Old:  "\tlife uint64\n",
+			New:  "\tlife uint64\n\tlatest replica.CellVectors\n",
+		}, {
+			File: "internal/site/pass/follow.go",
+			Old:  "f.last, f.lacksLog = ",
+			New:  "f.latest, f.last, f.lacksLog = a.Known, ",
+		}, {
+			File: "internal/site/pass/follow.go",
+			Old:  "Known: a.Known, ",
+			New:  "Known: a.Known.Join(f.latest), ",
+		}},
+		Simulated: &Simulated{Sites: true, Violations: lostAtSite},
+	},
+	{
+		Name:    "site-compares-only-for-a-short-log",
+		Mistake: "rule 8: comparing passes don't recur",
+		Edits: []Edit{{
+			File: "internal/site/pass/follow.go",
+			Old:  "(f.lacksLog || !f.s.now.Before(f.compareAt))",
+			New:  "f.lacksLog",
+		}},
+		Simulated: &Simulated{Sites: true, Violations: backAtSite},
+	},
+	{
+		Name:    "site-keeps-imports-after-a-loss",
+		Mistake: "rule 9: a vnode that loses or drops its data still knows the writes of other sites",
+		Edits: []Edit{{
+			File: "vnode/seen.go",
+			Old:  "bool { return true })",
+			New:  "bool { return false })",
+		}},
+		Simulated: &Simulated{Sites: true, Violations: lostAtSite},
+	},
+	{
+		Name:    "site-pass-outlives-its-reader",
+		Mistake: "rule 10: a pass goes on at a reader that has lost its data, or at another owner",
+		Edits: []Edit{{
+			File: "vnode/cellimport.go",
+			Old:  "p.openCell(m.Cell, m.Life)",
+			New:  "p.openCell(m.Cell, 0)",
+		}, {
+			File: "vnode/cellimport.go",
+			Old:  "p.openComplete(m.Cell, m.Life)",
+			New:  "p.openComplete(m.Cell, 0)",
+		}, {
+			File: "internal/site/pass/compare.go",
+			Old:  "= c.readerLife, ",
+			New:  "= 0, ",
+		}},
+		Simulated: &Simulated{Sites: true, Violations: lostAtSite},
+	},
+	{
+		Name:    "site-pass-outlives-its-source",
+		Mistake: "rule 11: a pass goes on at a source that has lost its data, or at another owner",
+		Edits: []Edit{{
+			File: "internal/site/pass/compare.go",
+			Old:  "Life: c.sourceLife, ",
+			New:  "",
+		}, {
+			File: "internal/site/pass/copy.go",
+			Old:  "Life: c.sourceLife, ",
+			New:  "",
+		}},
+		Simulated: &Simulated{Sites: true, Violations: lostAtSite},
+	},
+	{
+		Name:    "site-forgets-a-removed-counter",
+		Mistake: "the tombstone of a shared counter goes, and a concurrent increment brings back what was removed",
+		Edits: []Edit{{
+			File: "vnode/retain.go",
+			Old:  "if t.isShared && ",
+			New:  "if false && ",
+		}},
+		Simulated: &Simulated{Sites: true, Violations: []string{"had removed"}},
+	},
+	{
+		Name:    "site-folds-away-from-home",
+		Mistake: "every site takes exactly-once increments and folds them, and one sum replaces the other",
+		Edits: []Edit{{
+			File: "vnode/fold.go",
+			Old:  "p.x.types[s.key.Type].homeElsewhere",
+			New:  "false",
+		}, {
+			File: "vnode/once.go",
+			Old:  "p.x.types[w.Key.Type].homeElsewhere",
+			New:  "false",
+		}},
+		Simulated: &Simulated{Sites: true, Violations: []string{counted, "increments were acknowledged"}},
+	},
+}
