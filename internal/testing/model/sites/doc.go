@@ -1,0 +1,18 @@
+// Package sites has two exhaustive models of replication between sites. Both exist only as tests, and share no code with the
+// product.
+//
+// The first has up to four vnodes, two keys and three writes, and follows internal/site/pass: log passes with two pages under way,
+// comparing passes by digests, goals that are adopted later, and echoes. Lines break, pages arrive late or at fellow owners,
+// tombstones are forgotten as early as the rule allows, and a vnode loses its data. The model checks three things:
+//
+//   - No vnode takes a value for replaced unless a write has replaced it.
+//   - No vnode accepts a value that it once knew to be replaced.
+//   - From every state, passes can make the sites equal, and free them of tombstones.
+//
+// It lacks quorums, moves, logs that are cut short, and exactly-once increments, which internal/testing/sim has. An exchange is one
+// step. It also lacks what only makes sites equal sooner: the second pass after a first copy, and keys that are logged again.
+//
+// The second model (mirror_test.go) has one strict key, two copiers of any speed, and a promotion.
+//
+// Each model has to fail without any one of its rules; -v prints how. The flag -large adds scenarios that take minutes.
+package sites
