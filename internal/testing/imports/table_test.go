@@ -376,7 +376,7 @@ var table = []row{
 			"causal", "replica", "ring", "quorum", "cluster/state",
 		},
 		outside: []string{protobuf, xxhash, xsync},
-		tests:   []string{"internal/member", "client"},
+		tests:   []string{"api/ringd/v1", "client"},
 	},
 	{
 		folder:  "internal/site/mirror/mirrorpb",
