@@ -3,6 +3,7 @@ package command
 import (
 	"cmp"
 	"math"
+	"strings"
 	"time"
 
 	"github.com/ringd/ringd/internal/redis/resp"
@@ -85,7 +86,7 @@ func expire(form timeForm) function {
 		var only conditions
 		for i := 3; c.has(i); i++ {
 			if !only.add(c.word(i)) {
-				return c.fail(refusalf("ERR Unsupported option %s", excerpt(c.args[i], quotedBytesMax)))
+				return c.fail(refusalf("ERR Unsupported option %s", strings.TrimRight(excerpt(c.args[i], quotedBytesMax), "\r\n")))
 			}
 		}
 		c.require(!only.nx || only == conditions{nx: true}, "ERR NX and XX, GT or LT options at the same time are not compatible")

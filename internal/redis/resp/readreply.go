@@ -3,6 +3,7 @@ package resp
 import (
 	"bufio"
 	"bytes"
+	"io"
 	"math"
 	"strconv"
 )
@@ -82,4 +83,18 @@ func (r *Reader) numbered(kind Kind, n int64, depth int) (Reply, error) {
 		reply.Elements = append(reply.Elements, element)
 	}
 	return reply, nil
+}
+
+// Exchange sends commands to a server in one write, and then reads a reply for each.
+func Exchange(to io.Writer, from *Reader, commands [][]string) ([]Reply, error) {
+	var requests []byte
+	for _, args := range commands {
+		requests = AppendCommand(requests, args...)
+	}
+	_, err := to.Write(requests)
+	replies := make([]Reply, len(commands))
+	for i := 0; i < len(replies) && err == nil; i++ {
+		replies[i], err = from.Reply()
+	}
+	return replies, err
 }

@@ -67,8 +67,7 @@ func (r *rewriter) statement(statement ast.Stmt) []ast.Stmt {
 	case *ast.AssignStmt:
 		statement = assignment(r.expressions(s.Lhs), r.expressions(s.Rhs))
 	case *ast.FuncDefStmt:
-		target := r.expression(definedName(s))
-		statement = assignOne(at(s, target), r.expression(s.Func))
+		return r.statement(at(s, &ast.AssignStmt{Lhs: []ast.Expr{at(s, definedName(s))}, Rhs: []ast.Expr{s.Func}}))
 	case *ast.LocalAssignStmt:
 		return r.local(s)
 	case *ast.FuncCallStmt:
@@ -95,8 +94,9 @@ func (r *rewriter) statement(statement ast.Stmt) []ast.Stmt {
 }
 
 func (r *rewriter) local(s *ast.LocalAssignStmt) []ast.Stmt {
-	if len(s.Exprs) == 1 {
-		// A local function sees its own name only if nothing is wrapped around it.
+	// "local function f" sees its own name only if nothing is wrapped around it. In the parser's tree, only the last line
+	// tells it from "local f = function".
+	if len(s.Exprs) == 1 && s.LastLine() != 0 {
 		if function, ok := s.Exprs[0].(*ast.FunctionExpr); ok {
 			r.function(function)
 			return []ast.Stmt{s, hookStatement(s, hookMade, variable(s, s.Names[0]))}

@@ -69,9 +69,11 @@ func assignOne(target, source ast.Expr) ast.Stmt {
 // assignment returns a statement that evaluates all tables, keys and sources first, and then assigns one by one:
 //
 //	t[k], x = f()   becomes   do local a, b, c, d = t, k, f(); x = d; (assign)(a, b, c) end
+//
+// A single variable takes this way too. Gopher-lua compiles p = f(p) wrongly if p is the last parameter of a function.
 func assignment(targets, sources []ast.Expr) ast.Stmt {
 	origin := targets[0]
-	if len(targets) == 1 && len(sources) == 1 {
+	if _, isField := origin.(*ast.AttrGetExpr); isField && len(targets) == 1 && len(sources) == 1 {
 		return assignOne(origin, sources[0])
 	}
 	locals := at(origin, &ast.LocalAssignStmt{})

@@ -1,0 +1,113 @@
+package differential
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/testing/realredis"
+)
+
+var (
+	seed     = flag.Uint64("seed", 1, "the seed of the commands; 0 draws one")
+	commands = flag.Int("commands", 0, "how many commands to compare in each protocol, in place of a short run")
+)
+
+// pipelineLength is the number of commands that are sent at once.
+const pipelineLength = 200
+
+// A server answers commands.
+type server interface {
+	Pipeline(commands [][]string) []resp.Reply
+}
+
+// A reference is a connection to Redis itself.
+type reference struct {
+	*realredis.Conn
+	is70 bool
+}
+
+// A pair is ringd and Redis with the same data.
+type pair struct {
+	t     *testing.T
+	ringd server
+	redis reference
+}
+
+// inBothProtocols runs a test for each protocol, with an empty Redis.
+func inBothProtocols(t *testing.T, connect func(*testing.T, resp.Version) server, test func(pair, *rand.Rand)) {
+	t.Helper()
+	for _, version := range []resp.Version{resp.Version2, resp.Version3} {
+		t.Run(fmt.Sprint("RESP", version), func(t *testing.T) {
+			// Redis keeps the order of a hash only while its values are short.
+			conn := realredis.Dial(t, realredis.Start(t, "--hash-max-listpack-value", "100000"))
+			release := conn.Do("HELLO", fmt.Sprint(version)).Elements[3].Text
+			redis := reference{conn, strings.HasPrefix(release, "7.0.")}
+			if !redis.is70 && !strings.HasPrefix(release, "7.2.") {
+				t.Skipf("it needs Redis 7.0 or 7.2, not %s", release)
+			}
+			drawn := cmp.Or(*seed, rand.Uint64())
+			t.Logf("Redis %s, seed %d", release, drawn)
+			test(pair{t, connect(t, version), redis}, rand.New(rand.NewPCG(drawn, uint64(version))))
+		})
+	}
+}
+
+// compare sends requests to both servers, and reports the first difference. It returns how many were refused.
+func (p pair) compare(requests ...request) (refused int) {
+	p.t.Helper()
+	lines := make([][]string, len(requests))
+	for i, r := range requests {
+		lines[i] = r.args
+	}
+	got, want := p.ringd.Pipeline(lines), p.redis.Pipeline(lines)
+	var queued []request
+	for i, r := range requests {
+		agrees := p.redis.agrees(r, got[i], want[i])
+		switch {
+		case want[i].IsError():
+			refused++
+		case r.subject == "multi":
+			queued = nil
+		case want[i].Text == "QUEUED":
+			queued = append(queued, r)
+		case r.subject == "exec" && want[i].Kind == resp.KindArray:
+			agrees = got[i].Kind == resp.KindArray && len(got[i].Elements) == len(queued)
+			for j, inner := range queued {
+				agrees = agrees && p.redis.agrees(inner, got[i].Elements[j], want[i].Elements[j])
+			}
+		}
+		if !agrees {
+			for j := max(0, i-20); j < i; j++ {
+				p.t.Logf("%q: %v", lines[j], want[j])
+			}
+			p.t.Errorf("the replies differ: %q\nringd: %v\nRedis: %v", r.args, got[i], want[i])
+			break
+		}
+	}
+	return refused
+}
+
+// compareRandom compares at least count requests of a generator.
+func (p pair) compareRandom(g generator, count int) {
+	p.t.Helper()
+	sent, refused := 0, 0
+	for sent < count {
+		var requests []request
+		for len(requests) < pipelineLength {
+			requests = append(requests, g.next()...)
+		}
+		sent += len(requests)
+		if refused += p.compare(requests...); p.t.Failed() {
+			p.t.Fatalf("after %d commands", sent)
+		}
+	}
+	p.t.Logf("%d commands got equal replies; %d of those were errors", sent, refused)
+	if refused > sent/2 {
+		p.t.Error("most commands were refused, so the run shows little")
+	}
+}

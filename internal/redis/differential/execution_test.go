@@ -1,0 +1,123 @@
+package differential
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/redis/script"
+)
+
+// An executor is a server without a cluster: it runs commands on a map.
+type executor struct {
+	t       *testing.T
+	version resp.Version
+	keys    command.Memory
+	scripts *script.Engine
+	db      int
+}
+
+func newExecutor(t *testing.T, version resp.Version) server {
+	t.Helper()
+	limits := script.DefaultLimits()
+	limits.Time = time.Minute
+	return &executor{t: t, version: version, keys: command.NewMemory(), scripts: script.NewEngine(limits)}
+}
+
+func (e *executor) Pipeline(commands [][]string) (replies []resp.Reply) {
+	for i, args := range commands {
+		x := command.Execution{Keyspace: e.keys, DB: e.db, Now: time.Now(), Seed: uint64(i), Eval: e.scripts.Eval}
+		reply, err := x.Run(args)
+		if err == nil {
+			reply, _, err = resp.Parse(reply.Append(nil, e.version))
+		}
+		if err != nil {
+			e.t.Fatalf("%q: %v", args, err)
+		}
+		e.db, replies = x.DB, append(replies, reply)
+	}
+	return replies
+}
+
+func TestExecution(t *testing.T) {
+	inBothProtocols(t, newExecutor, func(p pair, random *rand.Rand) {
+		p.compareRandom(generator{grammar: readGrammar(p.t, "grammar.txt"), random: random, redis: p.redis}, cmp.Or(*commands, 30_000))
+	})
+}
+
+func TestScripts(t *testing.T) {
+	inBothProtocols(t, newExecutor, func(p pair, _ *rand.Rand) {
+		for _, line := range readLines(p.t, "scripts.lua", "--") {
+			for _, name := range []string{"EVAL", "EVAL_RO"} {
+				p.compare(newRequest(name, strings.ReplaceAll(line, "¶", "\n"), "2", "k", "other", "10", "010", "1e3", "text"))
+			}
+		}
+	})
+}
+
+// TestLuaPrograms looks for programs that are rewritten or compiled wrongly.
+func TestLuaPrograms(t *testing.T) {
+	const frame = `local t, u, seen, later = {}, 7, {}, {}
+		local function note(...) for i = 1, select("#", ...) do seen[#seen + 1] = tostring((select(i, ...))) end return ... end
+		local function n(v) return type(v) == "number" and v %% 100 + 0.5 or 3 end
+		function t:m(v) return v, self.x end
+		local function f(a, b, ...) local c, d = 1, false %s note(a, b, c, d, u, t.x, t[1]) end
+		note(f(nil, "s", 8, 9)) note(f(2, false)) for _, g in ipairs(later) do note(g()) end return seen`
+	g := readGrammar(t, "programs.txt")
+	inBothProtocols(t, newExecutor, func(p pair, random *rand.Rand) {
+		for sent := 0; sent < cmp.Or(*commands, 200) && !p.t.Failed(); sent++ {
+			source := fmt.Sprintf(frame, strings.Join(g.expand(random, "block"), " "))
+			if refused := p.compare(newRequest("EVAL", source, "0")); refused > 0 {
+				p.t.Errorf("the grammar has made a wrong program: %s", source)
+			}
+		}
+	})
+}
+
+func TestLuaPatterns(t *testing.T) {
+	const source = `local s, p = unpack(ARGV) local found = {s:find(p)} local changed = {s:gsub(p, "<%1>")} return {found, changed}`
+	items := strings.Fields(`a b . %a %d %W %p %s %u %x % [ab] [^a] [a-c] []] [%d-] [ ] ( ) () (.) (a*) * + - ? ^ $ %1 %b() %f[a]`)
+	inBothProtocols(t, newExecutor, func(p pair, random *rand.Rand) {
+		join := func(parts []string, most int) (text string) {
+			for range random.IntN(most + 1) {
+				text += pick(random, parts)
+			}
+			return text
+		}
+		for sent := 0; sent < cmp.Or(*commands, 2000) && !p.t.Failed(); sent += pipelineLength {
+			requests := make([]request, pipelineLength)
+			for i := range requests {
+				requests[i] = newRequest("EVAL", source, "0", join(strings.Split("aaabbcG1 ()]-", ""), 10), join(items, 5))
+			}
+			p.compare(requests...)
+		}
+	})
+}
+
+// TestTable checks that every command of Redis is either refused by name, or has the same arity and keys.
+func TestTable(t *testing.T) {
+	inBothProtocols(t, newExecutor, func(p pair, _ *rand.Rand) {
+		for _, info := range p.redis.Do("COMMAND").Elements {
+			name := info.Elements[0].Text
+			row := command.Named(name)
+			if _, refused := command.Unsupported(name); refused == (row != nil) {
+				p.t.Errorf("%s has to be in either the table or the list of unsupported commands", name)
+			}
+			// Redis counts sharded channels as keys.
+			if row == nil || row.Family == "pub/sub" || p.redis.is70 && newRequest(name).is("zrank zrevrank") {
+				continue
+			}
+			own := command.Describe([]string{"COMMAND", "INFO", name}).Elements[0]
+			for _, i := range []int{1, 3, 4, 5} {
+				if own.Elements[i].Integer != info.Elements[i].Integer {
+					p.t.Errorf("COMMAND INFO %s has %v at %d, want %v", name, own.Elements[i], i, info.Elements[i])
+				}
+			}
+		}
+	})
+}
