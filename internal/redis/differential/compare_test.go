@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/internal/redis/resp"
-	"github.com/ringd/ringd/internal/testing/realredis"
+	"github.com/ringd/ringd/internal/testing/redistest"
 )
 
 var (
@@ -27,7 +27,7 @@ type server interface {
 
 // A reference is a connection to Redis itself.
 type reference struct {
-	*realredis.Conn
+	*redistest.Conn
 	is70 bool
 }
 
@@ -44,8 +44,8 @@ func inBothProtocols(t *testing.T, connect func(*testing.T, resp.Version) server
 	for _, version := range []resp.Version{resp.Version2, resp.Version3} {
 		t.Run(fmt.Sprint("RESP", version), func(t *testing.T) {
 			// Redis keeps the order of a hash only while its values are short.
-			conn := realredis.Dial(t, realredis.Start(t, "--hash-max-listpack-value", "100000"))
-			release := conn.Do("HELLO", fmt.Sprint(version)).Elements[3].Text
+			conn := redistest.Dial(t, redistest.StartRedis(t, "--hash-max-listpack-value", "100000"))
+			release := conn.Call("HELLO", fmt.Sprint(version)).Elements[3].Text
 			redis := reference{conn, strings.HasPrefix(release, "7.0.")}
 			if !redis.is70 && !strings.HasPrefix(release, "7.2.") {
 				t.Skipf("it needs Redis 7.0 or 7.2, not %s", release)

@@ -102,7 +102,7 @@ func TestLuaPatterns(t *testing.T) {
 // TestTable checks that every command of Redis is either refused by name, or has the same arity and keys.
 func TestTable(t *testing.T) {
 	inBothProtocols(t, newExecutor, func(p pair, _ *rand.Rand) {
-		for _, info := range p.redis.Do("COMMAND").Elements {
+		for _, info := range p.redis.Call("COMMAND").Elements {
 			name := info.Elements[0].Text
 			row := command.Named(name)
 			if _, refused := command.Unsupported(name); refused == (row != nil) {

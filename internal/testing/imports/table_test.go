@@ -293,6 +293,11 @@ var table = []row{
 		},
 	},
 	{
+		folder: "internal/redis/differential",
+		why:    "differential has only tests, which compare replies",
+		tests:  []string{".", "devcluster", "internal/redis/command", "internal/redis/resp", "internal/redis/script", "internal/testing/redistest"},
+	},
+	{
 		folder: "internal/lockrecord", pure: true, std: pureBans,
 		why: "lockrecord is the format of a lock, for clients and members alike",
 	},
@@ -311,9 +316,9 @@ var table = []row{
 	{
 		folder:  "cmd/ringctl/...",
 		why:     "ringctl is a client that prints: it gets all its information from a member",
-		within:  []string{"cmd/ringctl/...", "client/...", "api/ringd/v1", "internal/base/bytesize", "internal/access/certs", "internal/base/duration", "internal/base/homedir", "internal/load/...", "internal/base/textfile", "internal/base/version"},
+		within:  []string{"cmd/ringctl/...", "client/...", "api/ringd/v1", "internal/base/bytesize", "internal/access/certs", "internal/base/duration", "internal/base/homedir", "internal/load/...", "internal/redis/resp", "internal/base/textfile", "internal/base/version"},
 		outside: []string{grpc, protobuf, cobra, pflag, goPretty, mpb, term, xsys, xtext, yaml},
-		tests:   []string{"devcluster", "service"},
+		tests:   []string{"devcluster", "internal/testing/redistest", "service"},
 	},
 	{
 		folder: "jepsen/...",

@@ -13,6 +13,7 @@ const (
 	hookConcat = "(concat)"
 	hookKey    = "(key)"
 	hookMade   = "(made)"
+	hookValues = "(values)"
 	hookTable  = "(table)"
 )
 
@@ -22,6 +23,7 @@ var hooks = Functions{
 	hookConcat: concatenate,
 	hookKey:    constructorKey,
 	hookMade:   made,
+	hookValues: func(c Call) int { return c.GetTop() },
 	hookTable:  func(c Call) int { return c.Return(c.newTable()) },
 }
 

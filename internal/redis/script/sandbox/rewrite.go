@@ -78,17 +78,10 @@ func (r *rewriter) statement(statement ast.Stmt) []ast.Stmt {
 		s.Stmts = r.block(s.Stmts)
 	case *ast.IfStmt:
 		s.Condition, s.Then, s.Else = r.expression(s.Condition), r.block(s.Then), r.block(s.Else)
-	case *ast.WhileStmt:
-		s.Condition, s.Stmts = r.expression(s.Condition), r.block(s.Stmts)
-	case *ast.RepeatStmt:
-		s.Condition, s.Stmts = r.expression(s.Condition), r.block(s.Stmts)
-	case *ast.GenericForStmt:
-		s.Exprs, s.Stmts = r.expressions(s.Exprs), r.block(s.Stmts)
-	case *ast.NumberForStmt:
-		s.Init, s.Limit, s.Step = r.bound(s.Init, "initial value"), r.bound(s.Limit, "limit"), r.bound(s.Step, "step")
-		s.Stmts = r.block(s.Stmts)
 	case *ast.GotoStmt, *ast.LabelStmt:
 		r.fail(s, "Lua 5.1 has no goto")
+	default:
+		r.loop(s)
 	}
 	return []ast.Stmt{statement}
 }
@@ -114,13 +107,6 @@ func (r *rewriter) function(f *ast.FunctionExpr) {
 	if f.ParList.HasVargs { // each call may make the table arg
 		f.Stmts = slices.Insert(f.Stmts, 0, hookStatement(f, hookMade, variable(f, "arg")))
 	}
-}
-
-func (r *rewriter) bound(e ast.Expr, role string) ast.Expr {
-	if e == nil {
-		return nil
-	}
-	return hookCall(e, hookBound, r.expression(e), at(e, &ast.StringExpr{Value: role}))
 }
 
 // expressions rewrites a list in place, and returns it.
@@ -189,7 +175,10 @@ func (r *rewriter) constructor(e *ast.TableExpr) ast.Expr {
 		return hookCall(e, hookTable)
 	}
 	keyed := 0
-	for _, field := range e.Fields {
+	for i, field := range e.Fields {
+		if isMiscompiled(e, i, i-keyed) {
+			r.fail(e, "table constructor too complex: assign its last fields separately")
+		}
 		field.Key, field.Value = r.expression(field.Key), r.expression(field.Value)
 		if field.Key == nil {
 			continue

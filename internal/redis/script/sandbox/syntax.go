@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	lua "github.com/yuin/gopher-lua"
 	"github.com/yuin/gopher-lua/ast"
 )
 
@@ -95,4 +96,21 @@ func assignment(targets, sources []ast.Expr) ast.Stmt {
 	}
 	slices.Reverse(steps[1:])
 	return at(origin, &ast.DoBlockStmt{Stmts: steps})
+}
+
+// isMiscompiled reports whether gopher-lua would lose elements of a constructor at field i, which has that many elements
+// before it. Gopher-lua stores elements in batches. It gets their number wrong above 511 batches, and if a full batch is
+// followed by a key or by a varying number of values.
+func isMiscompiled(table *ast.TableExpr, i, elements int) bool {
+	if elements == 0 || elements%lua.FieldsPerFlush != 0 {
+		return false
+	}
+	varying := false
+	switch e := table.Fields[i].Value.(type) {
+	case *ast.FuncCallExpr:
+		varying = !e.AdjustRet
+	case *ast.Comma3Expr:
+		varying = !e.AdjustRet
+	}
+	return varying && i == len(table.Fields)-1 || table.Fields[i].Key != nil || elements >= 511*lua.FieldsPerFlush
 }

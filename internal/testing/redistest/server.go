@@ -1,5 +1,4 @@
-// Package realredis starts Redis itself for tests, and talks to it or to a member's Redis port.
-package realredis
+package redistest
 
 import (
 	"bufio"
@@ -9,17 +8,11 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
-	"time"
-
-	"github.com/ringd/ringd/internal/redis/resp"
 )
 
-// patience bounds each wait, generously enough for a very busy machine.
-const patience = 2 * time.Minute
-
-// Start runs the redis-server of the PATH until the end of the test, and returns its address. It skips the test if there
+// StartRedis runs the redis-server of the PATH until the end of the test, and returns its address. It skips the test if there
 // is none. In args, "PORT" stands for the port, which lets a test serve TLS there.
-func Start(t testing.TB, args ...string) string {
+func StartRedis(t testing.TB, args ...string) string {
 	t.Helper()
 	if _, err := exec.LookPath("redis-server"); err != nil {
 		t.Skip("it needs redis-server")
@@ -74,40 +67,4 @@ func must(t testing.TB, err error) {
 	if err != nil {
 		t.Fatal(err)
 	}
-}
-
-// A Conn is a client's connection. If it breaks, the test fails.
-type Conn struct {
-	t       testing.TB
-	conn    net.Conn
-	replies *resp.Reader
-}
-
-// Dial connects to an address until the end of the test.
-func Dial(t testing.TB, address string) *Conn {
-	t.Helper()
-	conn, err := net.DialTimeout("tcp", address, patience)
-	must(t, err)
-	return Over(t, conn)
-}
-
-// Over uses a connection until the end of the test.
-func Over(t testing.TB, conn net.Conn) *Conn {
-	t.Cleanup(func() { _ = conn.Close() })
-	return &Conn{t, conn, resp.NewReader(conn)}
-}
-
-// Do sends a command, and returns its reply.
-func (c *Conn) Do(args ...string) resp.Reply {
-	c.t.Helper()
-	return c.Pipeline([][]string{args})[0]
-}
-
-// Pipeline sends commands at once, and returns their replies.
-func (c *Conn) Pipeline(commands [][]string) []resp.Reply {
-	c.t.Helper()
-	must(c.t, c.conn.SetDeadline(time.Now().Add(patience)))
-	replies, err := resp.Exchange(c.conn, c.replies, commands)
-	must(c.t, err)
-	return replies
 }

@@ -1,0 +1,46 @@
+package sandbox
+
+import "github.com/yuin/gopher-lua/ast"
+
+// loop rewrites a statement if it is a loop. Most of that avoids faults of gopher-lua's compiler.
+func (r *rewriter) loop(statement ast.Stmt) {
+	switch s := statement.(type) {
+	case *ast.WhileStmt:
+		// The call keeps the loop from beginning with a jump: see body.
+		s.Condition, s.Stmts = hookCall(s, hookValues, r.expression(s.Condition)), r.body(s, s.Stmts)
+	case *ast.RepeatStmt:
+		s.Condition, s.Stmts = r.expression(s.Condition), r.body(s, s.Stmts)
+	case *ast.GenericForStmt:
+		// The compiler fills the three values of an iteration rightly only from a single call.
+		values := at(s, &ast.FuncCallExpr{Func: variable(s, hookValues), Args: r.expressions(s.Exprs)})
+		s.Exprs, s.Stmts = []ast.Expr{values}, r.body(s, s.Stmts)
+	case *ast.NumberForStmt:
+		s.Init, s.Limit, s.Step = r.bound(s.Init, "initial value"), r.bound(s.Limit, "limit"), r.bound(s.Step, "step")
+		s.Stmts = r.body(s, s.Stmts)
+	}
+}
+
+func (r *rewriter) bound(e ast.Expr, role string) ast.Expr {
+	if e == nil {
+		return nil
+	}
+	return hookCall(e, hookBound, r.expression(e), at(e, &ast.StringExpr{Value: role}))
+}
+
+// body rewrites the statements of a loop, and puts a local variable before them.
+//
+// Without that, a body could begin with a jump, and the compiler misdirects a jump back to a jump. If the body makes
+// closures, the variable is a function that refers to itself. The compiler lets break detach closures from the variables
+// of inner blocks only if a variable of the body itself is captured.
+func (r *rewriter) body(loop ast.Stmt, statements []ast.Stmt) []ast.Stmt {
+	const name = "(loop)"
+	first := at(loop, &ast.LocalAssignStmt{Names: []string{name}})
+	before := r.functions
+	if statements = r.block(statements); r.functions > before {
+		itself := at(loop, &ast.ReturnStmt{Exprs: []ast.Expr{variable(loop, name)}})
+		function := at(loop, &ast.FunctionExpr{ParList: &ast.ParList{}, Stmts: []ast.Stmt{itself}})
+		r.function(function)
+		first.Exprs = []ast.Expr{function}
+	}
+	return append([]ast.Stmt{first}, statements...)
+}
