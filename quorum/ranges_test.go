@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -39,5 +40,35 @@ func TestRangesAskEachMemberOnce(t *testing.T) {
 		if fx.Result == nil || (fx.Result.Err == nil) != (i == 0) {
 			t.Errorf("after %+v, the result is %+v", last, fx.Result)
 		}
+	}
+}
+
+// One owner has dropped the keys of one cell for another site, without tombstones. The other owner has missed that.
+func TestRangesJudgeEachKeyByItsCell(t *testing.T) {
+	placement, err := ring.New(ring.Config{Partitions: 8, Replicas: 2})
+	if err != nil {
+		t.Fatal(err)
+	}
+	shared := replica.BucketType{Name: "t", Sharing: replica.Sharing{ID: 1, Seed: 5}}
+	foreign := causal.Write(causal.Object{}, causal.Context{}, causal.Sibling{Dot: causal.Dot{Actor: 9, Counter: 1}})
+	stale, current := replica.PartsAnswer{Done: true}, replica.PartsAnswer{Done: true, Imported: replica.CellVectors{foreign.Context, nil}}
+	var want, got []string
+	for letter := 'a'; letter <= 'z'; letter++ {
+		stale.Names, stale.Objects = append(stale.Names, string(letter)), append(stale.Objects, causal.AppendObject(nil, foreign))
+		if shared.Hash(placement, "b", string(letter))%16 >= 8 {
+			want = append(want, string(letter))
+		}
+	}
+	owners := []quorum.Candidate{{ID: ring.MemberID{1}, Up: true}, {ID: ring.MemberID{2}, Up: true}}
+	op := quorum.NewRangesRead(placement, shared, []quorum.View{{Owners: owners, Quorums: replica.Quorums{N: 2, R: 2}}}, replica.Range{Bucket: "b"})
+	fx := op.Step(time.Unix(1, 0), replica.Begin{})
+	for i, a := range []replica.Message{stale, current} {
+		fx = op.Step(time.Unix(1, 0), replica.Answer{Seq: uint32(i + 1), Message: replica.RangesAnswer{Answers: []replica.Message{a}}})
+	}
+	for _, part := range fx.Result.Ranges[0].Parts {
+		got = append(got, part.Name)
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("the range has %q, want %q", got, want)
 	}
 }
