@@ -57,6 +57,22 @@ func TestRedisRights(t *testing.T) {
 	s.newUser(t, "listener", &ringdv1.Range{BucketType: "$topics", Bucket: []byte("open")}, toRead)
 	as(t, "admin").Talk("SET k v => OK")
 
+	t.Run("logins", func(t *testing.T) {
+		redistest.Dial(t, s.endpoints.Redis).Talk("PING => -ERR this member requires TLS...")
+		login := `AUTH admin "` + adminPassword + `"`
+		as(t, "").Talk(`
+			HELLO 3 => -NOAUTH HELLO must...
+			SET k ` + strings.Repeat("x", 9000) + ` => -NOAUTH...
+			HELLO 3 ` + login + ` => {...proto 3...}
+			AUTH wrong => -WRONGPASS...
+			ACL WHOAMI => admin
+			RESET => RESET
+			GET k => -NOAUTH...`)
+		s.audited(t, "default", "Redis.Login", audit.Unauthenticated)
+		s.dialRedis(t, s.endpoints.RedisSentinel, "").Talk("SENTINEL masters => -NOAUTH... \n" + login + " => OK \n SENTINEL replicas ringd => []")
+		as(t, "editor").Talk("SET large " + strings.Repeat("x", 9000) + " => OK")
+		equal(t, "another user's connection is listed", strings.Contains(as(t, "reader").Do("CLIENT LIST"), "editor"), false)
+	})
 	t.Run("every command", func(t *testing.T) {
 		stranger := as(t, "")
 		for _, row := range command.All() {
@@ -81,29 +97,12 @@ func TestRedisRights(t *testing.T) {
 		as(t, "editor").Talk(`
 			MULTI => OK
 			DEL k => QUEUED
-			SELECT 1 => QUEUED
-			GET k => QUEUED
+			KEYS * => QUEUED
 			EXEC => -NOPERM...
 			COPY k k DB 1 => -NOPERM...
 			GETSET k w => v
 			SELECT 1 => OK
 			GET k => -NOPERM...`)
-	})
-	t.Run("logins", func(t *testing.T) {
-		redistest.Dial(t, s.endpoints.Redis).Talk("PING => -ERR this member requires TLS...")
-		login := `AUTH admin "` + adminPassword + `"`
-		as(t, "").Talk(`
-			HELLO 3 => -NOAUTH HELLO must...
-			SET k ` + strings.Repeat("x", 9000) + ` => -NOAUTH...
-			HELLO 3 ` + login + ` => {...proto 3...}
-			AUTH wrong => -WRONGPASS...
-			ACL WHOAMI => admin
-			RESET => RESET
-			GET k => -NOAUTH...`)
-		s.audited(t, "default", "Redis.Login", audit.Unauthenticated)
-		s.dialRedis(t, s.endpoints.RedisSentinel, "").Talk("SENTINEL masters => -NOAUTH... \n" + login + " => OK \n SENTINEL replicas ringd => []")
-		as(t, "editor").Talk("SET large " + strings.Repeat("x", 9000) + " => OK")
-		equal(t, "another user's connection is listed", strings.Contains(as(t, "reader").Do("CLIENT LIST"), "editor"), false)
 	})
 	t.Run("channels and revocation", func(t *testing.T) {
 		listener, other, admin := as(t, "listener"), as(t, "listener"), as(t, "admin")
