@@ -20,6 +20,7 @@ func TestReasonsKeepTheirForm(t *testing.T) {
 		ReasonLeft:            {Kind: KindPrecondition, Field: "left", Message: "m"},
 		ReasonRemoved:         {Kind: KindPrecondition, Field: "removed", Message: "m"},
 		ReasonDiskFull:        {Kind: KindOverloaded, Field: "disk_full", Message: "m"},
+		ReasonMirror:          {Kind: KindInvalid, Field: "mirror", Message: "mirror: m"},
 	}
 	for r := range Reason(len(reasonForms)) {
 		want := sent[r]
