@@ -316,7 +316,7 @@ var table = []row{
 	{
 		folder:  "cmd/ringctl/...",
 		why:     "ringctl is a client that prints: it gets all its information from a member",
-		within:  []string{"cmd/ringctl/...", "client/...", "api/ringd/v1", "internal/base/bytesize", "internal/access/certs", "internal/base/duration", "internal/base/homedir", "internal/load/...", "internal/redis/resp", "internal/base/textfile", "internal/base/version"},
+		within:  []string{"cmd/ringctl/...", "client/...", "api/ringd/v1", "internal/base/bytesize", "internal/access/certs", "internal/base/duration", "internal/base/homedir", "internal/load/...", "internal/redis/resp", "internal/site/linkstatus", "internal/base/textfile", "internal/base/version"},
 		outside: []string{grpc, protobuf, cobra, pflag, goPretty, mpb, term, xsys, xtext, yaml},
 		tests:   []string{"devcluster", "internal/testing/redistest", "service"},
 	},
@@ -366,6 +366,11 @@ var table = []row{
 		},
 		outside: []string{xxhash, xsync},
 		tests:   []string{"internal/monitor/alarm", "internal/monitor/reading", grpc, protobuf},
+	},
+	{
+		folder: "internal/site/linkstatus",
+		why:    "linkstatus is shared by ringctl and the monitor: it brings nothing of the server with it",
+		within: []string{"api/ringd/v1"},
 	},
 	{
 		folder:  "internal/feed/position",
@@ -444,7 +449,7 @@ var table = []row{
 		why: "the monitor reads what the parts of a member tell about themselves, and none of them knows the monitor",
 		within: []string{
 			"internal/monitor/...", "api/...", "cluster", "cluster/state", "handoff/...", "replica", "ring", "storage/pebblestore",
-			"vnode/executor", "internal/admission", "internal/base/clock", "internal/event", "internal/feed", "internal/feed/wake", "internal/peer", "internal/topic", "internal/base/version",
+			"vnode/executor", "internal/admission", "internal/base/clock", "internal/event", "internal/feed", "internal/feed/wake", "internal/peer", "internal/site/linkstatus", "internal/topic", "internal/base/version",
 		},
 		outside: []string{grpc, protobuf, otel, prometheus, xxhash},
 		tests:   []string{"internal/access/origin"},

@@ -17,6 +17,7 @@ import (
 var pathFlags = []string{
 	"dir", "errors", "file", "new-password-file", "out", "password-file", "plot", "position-file", "since", "state",
 	"tls-ca", "tls-cert", "tls-dir", "tls-key",
+	"site-password-file", "site-tls-ca", "site-tls-cert", "site-tls-dir", "site-tls-key",
 }
 
 // pathCommands are the commands whose arguments name files or directories.

@@ -26,6 +26,7 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/command/pubsub"
 	"github.com/ringd/ringd/cmd/ringctl/internal/command/repair"
 	"github.com/ringd/ringd/cmd/ringctl/internal/command/settings"
+	"github.com/ringd/ringd/cmd/ringctl/internal/command/site"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 )
@@ -38,7 +39,7 @@ var sections = []struct {
 	id, title string
 	families  []family
 }{
-	{"cluster", "The cluster:", []family{cluster.Commands, monitor.Commands, repair.Commands, settings.Commands, bench.Commands}},
+	{"cluster", "The cluster:", []family{cluster.Commands, monitor.Commands, repair.Commands, settings.Commands, site.Commands, bench.Commands}},
 	{"data", "Keys and values:", []family{keys.Commands, bulk.Commands, backup.Commands, lock.Commands, feeds.Commands, pubsub.Commands, call.Commands}},
 	{"types", "Data types:", []family{datatypes.Commands}},
 	{"access", "Access:", []family{cert.Commands, config.Commands, accounts.Commands}},

@@ -28,8 +28,8 @@ It then shows the cluster as the member asked sees it: the epoch of its ring, th
 leader that agrees on changes, the version of the protocol between members ("wire")
 that all of them speak, every member with its state and its slots (how many copies
 of partitions it holds) and first slots (for how many it is asked first), services,
-moves under way, staged changes, and warnings that a person should see. The other
-members that are up are asked for their disks, memory and warnings, too.
+moves under way, staged changes, warnings that a person should see, and links to other
+sites. The other members that are up are asked for their disks, memory and warnings, too.
 
 Above 20 members, it shows a row for each zone, lists only members that need attention,
 and cuts long lists short. --all and -o json show everything.
@@ -59,6 +59,7 @@ partitions. Members without slots take requests and pass them on. States are "ne
 			brief := brevity(!all && len(s.GetMembers()) > fullStatusMax)
 			printHealth(ctl, h, brief)
 			printStatus(ctl, s, brief)
+			printSites(ctl, h, all)
 			return nil
 		},
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
+	"github.com/ringd/ringd/internal/site/linkstatus"
 )
 
 // askHealth returns the cluster's health. If the call fails, it returns the error, and a summary which says that the
@@ -46,6 +47,19 @@ func printHealth(ctl *cli.Session, h *ringdv1.HealthResponse, brief brevity) {
 		silent = append(silent, printing.Name(u.GetMember())+": "+printing.OneLine(u.GetReason()))
 	}
 	brief.printLines(ctl, fmt.Sprintf("%-11s", "no report"), silent, briefAlike)
+}
+
+// printSites prints a line for each flow of the links to other sites. Those that need attention come first.
+func printSites(ctl *cli.Session, h *ringdv1.HealthResponse, all bool) {
+	var others, following []string
+	for _, f := range linkstatus.Flows(h.GetSites()) {
+		if f.State() == linkstatus.Following {
+			following = append(following, printing.Flow(f))
+		} else {
+			others = append(others, printing.Flow(f))
+		}
+	}
+	brevity(!all).printLines(ctl, fmt.Sprintf("%-11s", "site"), append(others, following...), briefRows)
 }
 
 func statusJSON(ctl *cli.Session, s *ringdv1.StatusResponse, h *ringdv1.HealthResponse) error {

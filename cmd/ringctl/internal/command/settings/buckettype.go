@@ -358,10 +358,23 @@ func printBucketTypes(ctl *cli.Session, all []*ringdv1.BucketType) {
 			countText(t.GetDw()), strconv.FormatBool(t.GetSloppy()), fmt.Sprint(t.GetTimeout().AsDuration()),
 			strconv.FormatBool(t.GetRepairBlocking()), strconv.FormatBool(t.GetLastWriteWins()),
 			ttlText(t.GetDefaultTtl().AsDuration()), rateText(t.GetRequestRate()), strconv.FormatBool(t.GetStrict()), feedText(t),
-			separatorText(t.GetSeparator()), indexesText(t.GetIndexes()),
+			separatorText(t.GetSeparator()), indexesText(t.GetIndexes()), sharingText(t),
 		})
 	}
-	printing.Table(ctl.Out, []string{"name", "data", "n>", "r", "pr", "w", "pw", "dw", "sloppy", "timeout", "repair blocking", "last write wins", "ttl", "requests/s>", "strict", "feed", "separator", "indexes"}, rows)
+	printing.Table(ctl.Out, []string{"name", "data", "n>", "r", "pr", "w", "pw", "dw", "sloppy", "timeout", "repair blocking", "last write wins", "ttl", "requests/s>", "strict", "feed", "separator", "indexes", "shared"}, rows)
+}
+
+// sharingText says whether the type has or had a link to another site, and which part this site has in it.
+func sharingText(t *ringdv1.BucketType) string {
+	switch {
+	case t.GetHomeElsewhere() && t.GetStrict():
+		return "mirror"
+	case t.GetHomeElsewhere():
+		return "home elsewhere"
+	case t.GetShared() && (t.GetStrict() || printing.DataKind(t) == "counter"):
+		return "home"
+	}
+	return printing.YesNo(t.GetShared())
 }
 
 func ttlText(d time.Duration) string {

@@ -1,0 +1,80 @@
+// Package site has the commands for links to other sites.
+package site
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
+	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
+)
+
+// Commands returns the commands of this family.
+func Commands(ctl *cli.Session) []*cobra.Command {
+	cmd := &cobra.Command{
+		Use: "site", Aliases: []string{"sites"}, SuggestFor: []string{"link", "replication", "mirror", "region"},
+		Short: "Share bucket types with other clusters",
+		Long: `A site is a cluster. A link keeps chosen bucket types equal at two sites, in the
+background. Both sites go on while the link is down, and catch up afterwards.
+docs/sites.md says what holds across sites, and what does not.`,
+		Example: `  ringctl site link east east1:7600 --as west --bucket-type carts
+  ringctl site status
+  ringctl site verify east`,
+	}
+	return []*cobra.Command{cli.WithSubcommands(cmd,
+		linkCommand(ctl), unlinkCommand(ctl), listCommand(ctl), statusCommand(ctl), verifyCommand(ctl),
+		promoteCommand(ctl), demoteCommand(ctl), seedCommand(ctl),
+	)}
+}
+
+// withSites does what WithClient does, for the Sites service.
+func withSites(ctl *cli.Session, cmd *cobra.Command, do func(context.Context, ringdv1.SitesClient) error) error {
+	return ctl.WithMonitor(cmd, func(ctx context.Context, c *client.Client) error { return do(ctx, ringdv1.NewSitesClient(c.Conn())) })
+}
+
+// defineTypes gives cmd the flag --bucket-type, for several types.
+func defineTypes(ctl *cli.Session, cmd *cobra.Command, to *[]string, usage string) {
+	cmd.Flags().StringSliceVar(to, "bucket-type", nil, usage+"; repeated or with commas")
+	cmd.Flags().SetNormalizeFunc(cli.Alias("type", "bucket-type"))
+	cli.Must(cmd.RegisterFlagCompletionFunc("bucket-type", ctl.CompleteBucketTypes))
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
+		// An unset variable in a script must not stand for all types.
+		if cmd.Flags().Changed("bucket-type") && len(*to) == 0 {
+			return errors.New("--bucket-type is empty")
+		}
+		return nil
+	}
+}
+
+func seedCommand(ctl *cli.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "seed",
+		Short: "Print the hash seed, for a new site that is to share the default bucket type",
+		Long: `seed prints the seed of the hash that assigns this cluster's keys to partitions.
+Sites can share the bucket type "default" only if they have the same seed, so start
+the members of a new site with "ringd --hash-seed SEED". Other types don't need that.`,
+		Example:           "  ringctl site seed",
+		Args:              cobra.NoArgs,
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return ctl.WithAdmin(cmd, func(ctx context.Context, admin ringdv1.AdminClient) error {
+				ring, err := admin.Ring(ctx, new(ringdv1.RingRequest))
+				if err != nil {
+					return err
+				}
+				seed := strconv.FormatUint(ring.Seed, 10) // many readers of JSON would round a number
+				if ctl.JSON() {
+					return printing.JSON(ctl.Out, map[string]string{"hash_seed": seed})
+				}
+				_, err = fmt.Fprintln(ctl.Out, seed)
+				return err
+			})
+		},
+	}
+}

@@ -1,0 +1,132 @@
+package site
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
+	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
+	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
+	"github.com/ringd/ringd/internal/base/bytesize"
+)
+
+// changeWithin leaves a member the time to try silent addresses of the other site, and to say that they are silent.
+const changeWithin = time.Minute
+
+// changeSites does what withSites does, for requests in which a member calls the other site.
+func changeSites(ctl *cli.Session, cmd *cobra.Command, do func(context.Context, ringdv1.SitesClient) error) error {
+	return withSites(ctl, cmd, func(ctx context.Context, sites ringdv1.SitesClient) error {
+		if cmd.Flags().Changed("timeout") {
+			return do(ctx, sites)
+		}
+		ctx, cancel := context.WithTimeout(ctx, changeWithin)
+		defer cancel()
+		return do(ctx, sites)
+	})
+}
+
+// directions has the values of --direction.
+var directions = map[string]ringdv1.LinkDirection{
+	"both": ringdv1.LinkDirection_LINK_DIRECTION_BOTH,
+	"pull": ringdv1.LinkDirection_LINK_DIRECTION_PULL,
+	"push": ringdv1.LinkDirection_LINK_DIRECTION_PUSH,
+}
+
+type linkFlags struct {
+	ownName, direction, rate string
+	types                    []string
+	login                    loginFlags
+}
+
+func linkCommand(ctl *cli.Session) *cobra.Command {
+	var flags linkFlags
+	cmd := &cobra.Command{
+		Use: "link SITE [HOST:PORT...]", SuggestFor: []string{"add", "create", "update"},
+		Short: "Share bucket types with another site, or change a link",
+		Long: `link connects this cluster with another one, and gives that one the name SITE. Run it at
+only one of the two: the members of this cluster dial the given addresses, and writes
+travel both ways over these connections. Name several members, or a load balancer.
+
+A bucket type that only one site has is created at the other. Its keys are then copied
+while both sites serve: "ringctl site status --wait 1h" shows the progress.
+
+The flags --site-... say how the link logs in at the other site. This cluster stores
+the content of their files. The link's user needs grants on each bucket type there:
+list and read to pull, write to push, and administer for the type's first link.
+
+For a SITE that is linked, link adds bucket types, and changes only what is given.
+Any --site-... flag replaces the whole login.`,
+		Example: `  ringctl site link east east1:7600 east2:7600 --as west --bucket-type carts,sessions
+  ringctl site link main db1:7600 --bucket-type orders --direction pull --rate 10MiB
+  ringctl site link hub hub:7600 --as shop17 --bucket-type stock --site-tls-dir certs/clients/shop17
+  ringctl site link hub --site-tls-ca hub.crt --site-user shop17 --site-password-file new.password`,
+		Args:              cobra.MinimumNArgs(1),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			request, err := flags.request(cmd, args[0], args[1:])
+			if err != nil {
+				return err
+			}
+			if request.Login, err = flags.login.read(cmd.Context(), ctl); err != nil {
+				return err
+			}
+			return changeSites(ctl, cmd, func(ctx context.Context, sites ringdv1.SitesClient) error {
+				linked, err := sites.LinkSite(ctx, request)
+				if err != nil {
+					return err
+				}
+				return printLinked(ctl, linked)
+			})
+		},
+	}
+	defineTypes(ctl, cmd, &flags.types, "bucket types to share")
+	cmd.Flags().StringVar(&flags.ownName, "as", "", "the other site's name for this one (default: made from the cluster id)")
+	cmd.Flags().StringVar(&flags.direction, "direction", "", "both; pull, from the other site only; or push, to it only (default: both)")
+	cmd.Flags().StringVar(&flags.rate, "rate", "", "bytes a second for the first copy and later comparisons of each type, such as 10MiB; 0 is no limit")
+	flags.login.define(cmd)
+	cli.Must(cmd.RegisterFlagCompletionFunc("direction", cobra.FixedCompletions([]string{"both", "pull", "push"}, cobra.ShellCompDirectiveNoFileComp)))
+	return cmd
+}
+
+// request returns the request without its login.
+func (f *linkFlags) request(cmd *cobra.Command, site string, addresses []string) (*ringdv1.LinkSiteRequest, error) {
+	if strings.Contains(site, ":") {
+		return nil, exit.Usagef("a name for the other site comes before its addresses, as in: ringctl site link east %s", printing.ShellWord(site))
+	}
+	direction, isKnown := directions[f.direction]
+	if !isKnown && cmd.Flags().Changed("direction") {
+		return nil, exit.Usagef("--direction is %q: use both, pull or push", f.direction)
+	}
+	request := &ringdv1.LinkSiteRequest{
+		Site: site, OwnName: f.ownName, BucketTypes: f.types, Direction: direction,
+		Addresses: strings.Fields(strings.ReplaceAll(strings.Join(addresses, " "), ",", " ")),
+	}
+	if cmd.Flags().Changed("rate") {
+		rate, err := bytesize.Parse(strings.TrimSuffix(f.rate, "/s"))
+		if err != nil {
+			return nil, exit.Usagef("--rate: %v", err)
+		}
+		request.CopyRate = new(uint64(rate))
+	}
+	return request, nil
+}
+
+func printLinked(ctl *cli.Session, linked *ringdv1.LinkSiteResponse) error {
+	if ctl.JSON() {
+		return printing.Proto(ctl.Out, linked)
+	}
+	for _, name := range linked.CreatedHere {
+		fmt.Fprintf(ctl.Out, "created bucket type %s here\n", printing.Name(name))
+	}
+	for _, name := range linked.CreatedThere {
+		fmt.Fprintf(ctl.Out, "created bucket type %s at %s\n", printing.Name(name), linked.Link.GetSite())
+	}
+	printLinks(ctl, linked.Link)
+	ctl.Note(`keys are copied in the background: "ringctl site status" shows how far`)
+	return nil
+}

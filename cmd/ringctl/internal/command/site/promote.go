@@ -1,0 +1,108 @@
+package site
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
+	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
+	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
+)
+
+func promoteCommand(ctl *cli.Session) *cobra.Command {
+	return (&homeMove{ctl: ctl}).command(&cobra.Command{
+		Use: "promote BUCKET-TYPE", SuggestFor: []string{"failover"},
+		Short: "Make this site the home of a shared type of strict keys or counters",
+		Long: `Only the home of a shared type takes writes of strict keys, and increments that count
+exactly once. promote makes this site the home. It first says what that loses, and asks.
+
+If the old home still runs, use "ringctl site demote" there first, and wait with
+"ringctl site status --wait". Then no write is lost.`,
+		Example: `  ringctl site promote names --dry-run
+  ringctl site promote names`,
+	})
+}
+
+func demoteCommand(ctl *cli.Session) *cobra.Command {
+	return (&homeMove{ctl: ctl, demotes: true}).command(&cobra.Command{
+		Use:   "demote BUCKET-TYPE",
+		Short: "Let this site cease to be the home of a shared type",
+		Long: `demote makes this site refuse the writes that only a home takes. Use it before you promote
+another site, or when a lost home returns after that. It first says what that loses,
+and asks.`,
+		Example: "  ringctl site demote names",
+	})
+}
+
+// homeMove is a run of promote or demote.
+type homeMove struct {
+	ctl                  *cli.Session
+	demotes, yes, dryRun bool
+}
+
+// command completes cmd.
+func (m *homeMove) command(cmd *cobra.Command) *cobra.Command {
+	cmd.Args, cmd.ValidArgsFunction = cobra.ExactArgs(1), m.ctl.CompleteBucketTypes
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		return withSites(m.ctl, cmd, func(ctx context.Context, sites ringdv1.SitesClient) error { return m.run(ctx, sites, args[0]) })
+	}
+	cmd.Flags().BoolVarP(&m.yes, "yes", "y", false, "don't ask")
+	cmd.Flags().BoolVar(&m.dryRun, "dry-run", false, "only say what would be lost")
+	return cmd
+}
+
+func (m *homeMove) run(ctx context.Context, sites ringdv1.SitesClient, bucketType string) error {
+	asks := !m.yes && !m.dryRun
+	request := &ringdv1.PromoteSiteRequest{BucketType: bucketType, Demote: m.demotes, DryRun: m.dryRun || asks}
+	answer, err := sites.PromoteSite(ctx, request)
+	if err != nil {
+		return err
+	}
+	if !m.ctl.JSON() || asks {
+		m.printConsequences(answer, asks)
+	}
+	if asks {
+		if err := m.confirm(ctx); err != nil {
+			return err
+		}
+		request.DryRun = false
+		if answer, err = sites.PromoteSite(ctx, request); err != nil {
+			return err
+		}
+	}
+	switch {
+	case m.ctl.JSON():
+		return printing.Proto(m.ctl.Out, answer)
+	case m.dryRun:
+		fmt.Fprintln(m.ctl.Out, "nothing was changed")
+	case m.demotes:
+		fmt.Fprintln(m.ctl.Out, "this site is no longer the home of", printing.Name(bucketType))
+	default:
+		fmt.Fprintln(m.ctl.Out, "this site is now the home of", printing.Name(bucketType))
+	}
+	return nil
+}
+
+// printConsequences prints to stderr before a question, so that a person sees them even if the output goes to a file.
+func (m *homeMove) printConsequences(answer *ringdv1.PromoteSiteResponse, asks bool) {
+	out := m.ctl.Out
+	if asks {
+		out = m.ctl.Err
+	}
+	for _, sentence := range answer.Consequences {
+		fmt.Fprintln(out, "-", printing.OneLine(sentence))
+	}
+}
+
+func (m *homeMove) confirm(ctx context.Context) error {
+	if !m.ctl.InTerminal {
+		return exit.New(exit.Usage, "give --yes to accept that", "nothing was changed: the input is no terminal, so ringctl can't ask")
+	}
+	if ok, err := m.ctl.Ask(ctx, "Go on?"); ok || err != nil {
+		return err
+	}
+	return exit.New(exit.Failed, "", "nothing was changed, as you said")
+}
