@@ -21,9 +21,10 @@ const (
 type changes struct {
 	last  *reading.Reading
 	peers map[ring.MemberID]presence
+	links map[linkedType]presence
 }
 
-// presence says since when a peer has been away.
+// presence says since when a peer, or another site, has been away.
 type presence struct {
 	reached  bool      // ever
 	away     time.Time // zero while it is reachable
@@ -33,6 +34,10 @@ type presence struct {
 // report reports what has changed since the last call.
 func (c *changes) report(log *slog.Logger, now *reading.Reading) {
 	c.reportPeers(log, now)
+	c.reportLinks(log, now)
+	if c.last != nil {
+		reportCopies(log, c.last, now)
+	}
 	if c.last != nil && now.Cluster.IsLeader { // all members see the same, so one of them is enough
 		reportAgreed(log, c.last, now)
 	}

@@ -15,6 +15,9 @@ func healthOf(answers []*ringdv1.OverviewResponse, unanswered []*ringdv1.Unanswe
 	h := &ringdv1.HealthResponse{Unanswered: unanswered}
 	byID := make(map[alarm.ID]*ringdv1.Alarm)
 	for _, answer := range answers {
+		if sites := answer.GetHealth().GetSites(); len(sites) > 0 { // one member watches the links
+			h.Sites = sites
+		}
 		for _, a := range answer.GetHealth().GetAlarms() {
 			id := alarm.ID{Name: a.Name, Member: a.Member}
 			merged, ok := byID[id]

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/api"
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/handoff"
@@ -69,6 +70,15 @@ type Reading struct {
 	RedisBufferedBytes int64
 	// Groups has the groups that read change feeds, if this member is the one that watches them.
 	Groups []feed.Group
+	// Sites has the links to other sites, if this member is the one that watches them.
+	Sites       []*ringdv1.SiteLink
+	SiteTraffic []SiteTraffic
+}
+
+// SiteTraffic counts what the member itself has exchanged with another site, for one bucket type.
+type SiteTraffic struct {
+	Site, Type                                       string
+	SentKeys, ReceivedKeys, SentBytes, ReceivedBytes uint64
 }
 
 // Requests counts the requests of clients that the member has coordinated.

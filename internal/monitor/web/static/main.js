@@ -13,6 +13,7 @@ import { showPlots, startPlots } from './plots.js';
 import { Poller } from './poller.js';
 import { RingView } from './ring.js';
 import { loadRunbook } from './runbook.js';
+import { showSites } from './sites.js';
 import { startTheme } from './theme.js';
 import { refreshTop } from './top.js';
 
@@ -51,6 +52,7 @@ function showOverview() {
   ring.show();
   showPlots(cluster);
   showMoves(cluster);
+  showSites(cluster);
   showMembers(cluster);
 }
 

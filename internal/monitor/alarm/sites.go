@@ -1,0 +1,81 @@
+package alarm
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/ringd/ringd/internal/monitor/reading"
+	"github.com/ringd/ringd/internal/site/linkstatus"
+)
+
+const (
+	// siteLagMax is far above the lag of a link that keeps up, which is about one round trip.
+	siteLagMax = time.Minute
+	// siteUncomparedMax allows the daily comparison to take two days.
+	siteUncomparedMax = 72 * time.Hour
+)
+
+// siteRules are about the links to other sites.
+var siteRules = []*Rule{
+	{
+		Name: "site_unreachable", Severity: Warning, check: siteUnreachable,
+		Meaning: "The link to another site is down. Both sites go on, and catch up when it is back. Until then, each lacks the other's new writes, and losing a site would lose them.",
+		When:    "a bucket type of a link has no connection for some of its keys", RaiseAfter: time.Minute, ClearAfter: 10 * time.Second,
+		Action: "Mend the line or the other site, or unlink a site that is gone for good.",
+		Steps: []Step{
+			{"Run `ringctl site status` at the site that dials, which knows the reason. `ringctl site list` says which one that is.", "ringd_site_up"},
+			{"If an address, the CA or the password has changed, give the new one with `ringctl site link` there. If the link is denied, grant its user the bucket type again at the other site.", "ringd_site_up"},
+			{"If the site is away on purpose, nothing has to be done. It may stay away for any time, and costs no disk.", "ringd_site_lag_seconds"},
+			{"If the site is lost, run `ringctl site unlink SITE`, and `ringctl site promote TYPE` for the types whose home it was.", "ringd_site_lag_seconds"},
+		},
+		More: "sites.md#losing-a-site",
+	},
+	{
+		Name: "site_behind", Severity: Warning, check: siteBehind,
+		Meaning: "A link to another site is up, but does not keep the sites equal. Readers at one of them see old values, and losing the other would lose writes.",
+		When:    "a link that is up fails to copy keys or, after its first copy, lags by more than a minute or has not compared all keys in three days", RaiseAfter: 2 * time.Minute, ClearAfter: 30 * time.Second,
+		Action: "See whether the receiving site, the line or the link's rate holds the writes up.",
+		Steps: []Step{
+			{"If `ringctl site status` says `failing`, it shows the error. Run `ringctl alarms` at both sites: a full disk or absent owners stop a link.", "ringd_site_cells_failing"},
+			{"If it says `catching up`, or if the last comparison is old, raise the rate with `ringctl site link SITE --rate RATE`. A copy that is slower than the writes never ends.", "ringd_site_copied_ratio"},
+			{"Otherwise the line or the receiving site is too slow for the writes. Compare the link's traffic with what the line can carry.", "ringd_site_bytes_total"},
+		},
+		More: "sites.md#watching-links",
+	},
+}
+
+func siteUnreachable(f facts) []finding {
+	var down []string
+	var reason string
+	for _, link := range f.Sites {
+		var types []string
+		for _, t := range link.Types {
+			if !linkstatus.IsUp(t) {
+				types, reason = append(types, t.BucketType), cmp.Or(reason, t.Error)
+			}
+		}
+		if len(types) > 0 {
+			down = append(down, fmt.Sprintf("%s (%s)", link.Site, listed(types)))
+		}
+	}
+	return about("", len(down) > 0, "no connection with site %s%s", listed(down), suffix("first error", reading.Cause(reason)))
+}
+
+func siteBehind(f facts) []finding {
+	var behind []string
+	var reason string
+	for _, flow := range linkstatus.Flows(f.Sites) {
+		since, wasCompared := flow.SinceCompared(f.Time)
+		switch state, lag := flow.State(), flow.Lag.AsDuration(); {
+		case state == linkstatus.Down, state == linkstatus.FirstCopy:
+		case state == linkstatus.Failing:
+			behind, reason = append(behind, flow.Name()+" fails"), cmp.Or(reason, flow.Problem())
+		case lag > siteLagMax:
+			behind = append(behind, fmt.Sprintf("%s is %s behind", flow.Name(), spoken(lag)))
+		case wasCompared && since > siteUncomparedMax && !flow.Type.Strict: // a mirror needs no daily comparison
+			behind = append(behind, fmt.Sprintf("%s was last compared %s ago", flow.Name(), spoken(since)))
+		}
+	}
+	return about("", len(behind) > 0, "bucket type %s%s", listed(behind), suffix("first error", reason))
+}

@@ -1,0 +1,61 @@
+package metrics
+
+import (
+	"github.com/ringd/ringd/internal/monitor/reading"
+	"github.com/ringd/ringd/internal/site/linkstatus"
+)
+
+const flowLabels = "site,bucket_type,direction"
+
+// siteFamilies returns the families about the links to other sites.
+func siteFamilies() []*Family {
+	return section("Other sites", whileServing,
+		byFlow("up", "1 while all keys of the bucket type have a connection with the site. The direction is in or out. One member at a time reports the gauges of this section, for the whole cluster.",
+			func(f linkstatus.Flow) float64 { return oneIf(linkstatus.IsUp(f.Type)) }),
+		byFlow("lag_seconds", "Age of the oldest write that may not have arrived. It grows while the link is down, and during the first copy.",
+			func(f linkstatus.Flow) float64 { return f.Lag.AsDuration().Seconds() }),
+		byFlow("backlog_cells", "Cells with writes that may not have arrived. A cell is a partition of the site that has more.",
+			func(f linkstatus.Flow) float64 { return float64(f.CellsBehind) }),
+		byFlow("keys_under_way", "Keys that are sent, and not acknowledged yet.",
+			func(f linkstatus.Flow) float64 { return float64(f.KeysUnderWay) }),
+		byFlow("cells_failing", "Cells that are connected, but can't be read or stored.",
+			func(f linkstatus.Flow) float64 { return float64(f.CellsFailing) }),
+		byFlow("copied_ratio", "Share of the cells that have caught up since they were connected: the progress of a first copy.", linkstatus.Flow.Copied),
+		labelled("site_comparison_age_seconds", flowLabels, "Time within which the sites have compared all keys. It is missing until they have.", func(s *scrape, emit emit) {
+			for _, f := range linkstatus.Flows(s.Sites) {
+				if since, ok := f.SinceCompared(s.Time); ok {
+					emit(since.Seconds(), labelsOf(f)...)
+				}
+			}
+		}),
+		byTraffic("keys_total", "Keys that this member has received from the site, or sent to it.",
+			func(t reading.SiteTraffic) (in, out uint64) { return t.ReceivedKeys, t.SentKeys }),
+		byTraffic("bytes_total", "Bytes that this member has received from the site, or sent to it, after compression.",
+			func(t reading.SiteTraffic) (in, out uint64) { return t.ReceivedBytes, t.SentBytes }),
+	)
+}
+
+func byFlow(name, help string, value func(linkstatus.Flow) float64) *Family {
+	return labelled("site_"+name, flowLabels, help, func(s *scrape, emit emit) {
+		for _, f := range linkstatus.Flows(s.Sites) {
+			emit(value(f), labelsOf(f)...)
+		}
+	})
+}
+
+func labelsOf(f linkstatus.Flow) []string {
+	if f.IsOutgoing {
+		return []string{f.Site, f.Type.BucketType, "out"}
+	}
+	return []string{f.Site, f.Type.BucketType, "in"}
+}
+
+func byTraffic(name, help string, counts func(reading.SiteTraffic) (in, out uint64)) *Family {
+	return labelled("site_"+name, flowLabels, help, func(s *scrape, emit emit) {
+		for _, t := range s.SiteTraffic {
+			in, out := counts(t)
+			emit(float64(in), t.Site, t.Type, "in")
+			emit(float64(out), t.Site, t.Type, "out")
+		}
+	})
+}

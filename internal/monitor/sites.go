@@ -1,0 +1,64 @@
+package monitor
+
+import (
+	"log/slog"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/monitor/reading"
+	"github.com/ringd/ringd/internal/site/linkstatus"
+)
+
+// linkDownAfter is how long a link must be down before that is reported. Members take over the connections of one that
+// restarts in less time.
+const linkDownAfter = 15 * time.Second
+
+// linkedType names one bucket type of a link to another site.
+type linkedType struct{ site, bucketType string }
+
+// reportLinks reports the links to other sites that have gone down or come up.
+func (c *changes) reportLinks(log *slog.Logger, now *reading.Reading) {
+	before := c.links
+	c.links = make(map[linkedType]presence, len(before))
+	for _, link := range now.Sites {
+		for _, t := range link.Types {
+			id := linkedType{link.Site, t.BucketType}
+			p := before[id]
+			switch {
+			case linkstatus.IsUp(t):
+				if p.reported || !p.reached {
+					event.SiteLinkUp.Report(log, "site", link.Site, "bucket_type", t.BucketType)
+				}
+				p = presence{reached: true}
+			case p.away.IsZero():
+				p.away = now.Time
+			case !p.reported && now.Time.Sub(p.away) >= linkDownAfter:
+				p.reported = true
+				event.SiteLinkDown.Report(log, "site", link.Site, "bucket_type", t.BucketType, "reason", reading.Cause(t.Error))
+			}
+			c.links[id] = p
+		}
+	}
+}
+
+// reportCopies reports the first copies that have ended between two readings.
+func reportCopies(log *slog.Logger, before, now *reading.Reading) {
+	wasCopying := make(map[string]bool)
+	for _, f := range linkstatus.Flows(before.Sites) {
+		wasCopying[f.Name()] = f.FirstCopy
+	}
+	for _, f := range linkstatus.Flows(now.Sites) {
+		if wasCopying[f.Name()] && !f.FirstCopy {
+			event.SiteCopied.Report(log, "site", f.Site, "bucket_type", f.Type.BucketType, "outgoing", f.IsOutgoing)
+		}
+	}
+}
+
+// withoutSettings returns what every user may know of the links: how they are doing, but not how they log in.
+func withoutSettings(links []*ringdv1.SiteLink) (public []*ringdv1.SiteLink) {
+	for _, link := range links {
+		public = append(public, &ringdv1.SiteLink{Site: link.Site, Types: link.Types})
+	}
+	return public
+}
