@@ -8,12 +8,12 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/base/homedir"
 	"github.com/ringd/ringd/internal/base/memory"
@@ -22,6 +22,7 @@ import (
 // devConfig configures a cluster on this machine.
 type devConfig struct {
 	nodes      int
+	sites      int
 	dir        string
 	basePort   int
 	partitions int
@@ -59,9 +60,14 @@ that one member gets by default, unless RINGD_MEMORY names the memory of each.
 
 With --tls, the members use TLS, and a new cluster has accounts. The CA, the
 certificates and the password of the user admin are in certs/ below --dir. After
-the "ready" line, dev prints a ringctl command that logs in as admin.`,
-		Example: `  ringd dev --nodes 3 --dir ./dev --base-port 7600`,
-		Args:    cobra.NoArgs,
+the "ready" line, dev prints a ringctl command that logs in as admin.
+
+With --sites, dev starts several clusters of --nodes members each. They are named
+site1, site2 and so on, and share the default bucket type. The ports of each follow
+those of the one before. After the "ready" line, dev prints a ringctl command for each.`,
+		Example: `  ringd dev --nodes 3 --dir ./dev --base-port 7600
+  ringd dev --sites 2 --dir ./dev`,
+		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := c.validate(); err != nil {
 				return err
@@ -71,6 +77,7 @@ the "ready" line, dev prints a ringctl command that logs in as admin.`,
 	}
 	f := cmd.Flags()
 	f.IntVar(&c.nodes, "nodes", 3, "number of members")
+	f.IntVar(&c.sites, "sites", 1, "number of clusters, which are linked with each other")
 	f.StringVar(&c.dir, "dir", "", "directory of the members' data (required)")
 	f.IntVar(&c.basePort, "base-port", 7600, "first port; 0 takes free ones")
 	f.IntVar(&c.partitions, "partitions", 0, "number of partitions of a new cluster (default 256)")
@@ -86,8 +93,10 @@ func (c *devConfig) validate() error {
 		return fmt.Errorf("--dir is missing: name a directory for the members' data")
 	case c.nodes < 1 || c.nodes > devNodesMax:
 		return fmt.Errorf("--nodes is %d: use 1 to %d", c.nodes, devNodesMax)
-	case c.basePort < 0 || c.basePort > 65535-portsPerMember*c.nodes:
-		return fmt.Errorf("--base-port is %d: use 0, or 1 to %d for %d members", c.basePort, 65535-portsPerMember*c.nodes, c.nodes)
+	case c.sites < 1 || c.sites > devNodesMax/c.nodes:
+		return fmt.Errorf("--sites is %d: use 1 to %d with %d members each", c.sites, devNodesMax/c.nodes, c.nodes)
+	case c.basePort < 0 || c.basePort > 65535-portsPerMember*c.members():
+		return fmt.Errorf("--base-port is %d: use 0, or 1 to %d for %d members", c.basePort, 65535-portsPerMember*c.members(), c.members())
 	}
 	var err error
 	if c.dir, err = homedir.Resolve(c.dir, homedir.Of(os.Getenv)); err != nil {
@@ -102,7 +111,10 @@ func (c *devConfig) validate() error {
 	return nil
 }
 
-// runDev runs the cluster until ctx ends. With --no-restart, members that end are not started again.
+// members returns the number of members of all sites.
+func (c *devConfig) members() int { return c.sites * c.nodes }
+
+// runDev runs the clusters until ctx ends. With --no-restart, members that end are not started again.
 func runDev(ctx context.Context, c devConfig, stdout, stderr io.Writer) error {
 	self, err := os.Executable()
 	if err != nil {
@@ -120,52 +132,73 @@ func runDev(ctx context.Context, c devConfig, stdout, stderr io.Writer) error {
 	defer running.Wait()
 	defer cancel()
 
-	ready, stop := context.WithTimeout(ctx, devReadyWithin+time.Duration(c.nodes)*devReadyEach)
+	ready, stop := context.WithTimeout(ctx, devReadyWithin+time.Duration(c.members())*devReadyEach)
 	defer stop()
-	children := make([]*child, c.nodes)
-	first := c.address(0, 0)
-	for i := range children {
-		children[i] = newChild(self, c, i, logs)
-		if i > 0 {
-			children[i].join = first
-		}
-		running.Go(func() { children[i].supervise(ctx) })
-		if i == 0 && c.basePort == 0 {
-			// The other members need its address to join.
-			if first, err = children[0].address(ready); err != nil {
-				return err
-			}
-		}
-	}
-	addrs := make([]string, len(children))
-	for i, m := range children {
-		if addrs[i], err = m.address(ready); err != nil {
-			return err
-		}
-	}
-	if err := commitDev(ready, addrs, c.nodes, c.tls.adminDir); err != nil {
-		if ctx.Err() != nil {
-			return nil
-		}
+	sites, err := startSites(ready, c, func(m *child) {
+		m.program, m.logs = self, logs
+		running.Go(func() { m.supervise(ctx) })
+	})
+	if ctx.Err() != nil {
+		return nil
+	} else if err != nil {
 		return err
 	}
 	// This is a single write, since the log may go to the same place.
-	fmt.Fprintf(stdout, "ready: %d members %s\n%s", c.nodes, strings.Join(addrs, " "), c.tls.command(addrs[0]))
+	fmt.Fprint(stdout, readyText(sites))
 	<-ctx.Done()
 	return nil
 }
 
-// commitDev waits until all members have joined, and assigns the partitions to them if these have no owners
-// yet.
-func commitDev(ctx context.Context, addrs []string, nodes int, tlsDir string) error {
+// startSites starts one site after the other, and links them. Launch runs a member in the background.
+func startSites(ctx context.Context, c devConfig, launch func(*child)) (sites []*devSite, err error) {
 	config := client.DefaultConfig()
-	config.TLSDir = tlsDir
-	c, err := client.DialConfig(ctx, config, addrs...)
-	if err != nil {
-		return fmt.Errorf("reaching the members: %w", err)
+	config.TLSDir = c.tls.adminDir
+	var hashSeed uint64
+	for i := range c.sites {
+		s := &devSite{devConfig: c, index: i, hashSeed: hashSeed}
+		if err := s.startMembers(ctx, launch); err != nil {
+			return nil, err
+		}
+		if s.client, err = client.DialConfig(ctx, config, s.addrs...); err != nil {
+			return nil, fmt.Errorf("reaching the members: %w", err)
+		}
+		defer s.client.Close()
+		if err := waitCommitted(ctx, s.client, c.nodes); err != nil {
+			return nil, err
+		}
+		ring, err := s.client.Admin().Ring(ctx, new(ringdv1.RingRequest))
+		if err != nil {
+			return nil, err
+		}
+		sites, hashSeed = append(sites, s), ring.Seed
 	}
-	defer c.Close()
-	return waitCommitted(ctx, c, nodes)
+	return sites, linkAll(ctx, sites)
+}
+
+// startMembers returns when all members of the site serve.
+func (s *devSite) startMembers(ctx context.Context, launch func(*child)) (err error) {
+	children := make([]*child, s.nodes)
+	first := s.address(0, 0)
+	for i := range children {
+		children[i] = s.newChild(i)
+		if i > 0 {
+			children[i].join = first
+		}
+		launch(children[i])
+		if i == 0 && s.basePort == 0 {
+			// The other members need its address to join.
+			if first, err = children[0].address(ctx); err != nil {
+				return err
+			}
+		}
+	}
+	s.addrs = make([]string, len(children))
+	for i, m := range children {
+		if s.addrs[i], err = m.address(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // child is one member and the process that it runs in.
@@ -180,28 +213,31 @@ type child struct {
 	failed    chan error // why it never came up
 }
 
-func newChild(program string, c devConfig, i int, logs *lineWriter) *child {
-	name := "n" + strconv.Itoa(i)
-	dir := filepath.Join(c.dir, name)
+func (s *devSite) newChild(i int) *child {
+	name := s.memberPath(i)
+	dir := filepath.Join(s.dir, name)
 	args := []string{
-		"--data-dir", dir, "--name", name, "--listen", c.address(i, 0), "--gossip", c.address(i, 1), "--http", c.address(i, 2),
-		"--redis", c.address(i, 3), "--redis-sentinel", c.address(i, 4),
+		"--data-dir", dir, "--name", filepath.Base(name), "--listen", s.address(i, 0), "--gossip", s.address(i, 1), "--http", s.address(i, 2),
+		"--redis", s.address(i, 3), "--redis-sentinel", s.address(i, 4),
 	}
-	args = append(args, c.tls.args()...)
+	args = append(args, s.tls.args()...)
 	if os.Getenv("RINGD_MEMORY") == "" {
-		args = append(args, "--memory", strconv.FormatInt(max(memory.OfMachine().Default()/int64(c.nodes), memory.Min), 10))
+		args = append(args, "--memory", strconv.FormatInt(max(memory.OfMachine().Default()/int64(s.members()), memory.Min), 10))
 	}
 	if i == 0 {
-		args = append(args, "--bootstrap", "--partitions", strconv.Itoa(c.partitions), "--replicas", strconv.Itoa(c.replicas))
+		args = append(args, "--bootstrap", "--partitions", strconv.Itoa(s.partitions), "--replicas", strconv.Itoa(s.replicas))
 	}
-	return &child{program: program, args: args, name: name, dir: dir, noRestart: c.noRestart, logs: logs, failed: make(chan error, 1)}
+	if s.hashSeed != 0 {
+		args = append(args, "--hash-seed", strconv.FormatUint(s.hashSeed, 10))
+	}
+	return &child{args: args, name: name, dir: dir, noRestart: s.noRestart, failed: make(chan error, 1)}
 }
 
 // address returns the address at which member i listens for one of its services.
-func (c *devConfig) address(i, service int) string {
+func (s *devSite) address(i, service int) string {
 	port := 0
-	if c.basePort > 0 {
-		port = c.basePort + portsPerMember*i + service
+	if s.basePort > 0 {
+		port = s.basePort + portsPerMember*(s.index*s.nodes+i) + service
 	}
 	return net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
 }

@@ -108,13 +108,18 @@ func (m *child) address(ctx context.Context) (string, error) {
 // waitCommitted waits until the cluster has the given number of members, commits the first plan if partitions
 // have no owners yet, and waits until every member has that ring.
 func waitCommitted(ctx context.Context, c *client.Client, nodes int) error {
+	return repeatUntilDone(ctx, func() (bool, error) { return tryCommit(ctx, c.Admin(), nodes) })
+}
+
+// repeatUntilDone calls try until it is done, and returns the error of that call.
+func repeatUntilDone(ctx context.Context, try func() (done bool, _ error)) error {
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
 	var last error
 	for {
-		done, err := tryCommit(ctx, c.Admin(), nodes)
+		done, err := try()
 		if done {
-			return nil
+			return err
 		}
 		if err != nil {
 			last = err

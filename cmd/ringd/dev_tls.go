@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/access/certs"
 )
 
@@ -58,10 +59,26 @@ func (d devTLS) args() []string {
 	return []string{"--tls-dir", d.memberDir, "--admin-password-file", d.passwordFile}
 }
 
-// command returns a line for a shell that reaches the member at addr, or "" without --tls.
+// command returns a line for a shell that reaches the member at addr.
 func (d devTLS) command(addr string) string {
 	if d.adminDir == "" {
-		return ""
+		return fmt.Sprintf("ringctl --addr %s status\n", addr)
 	}
 	return fmt.Sprintf("ringctl --addr %s --tls-dir '%s' status\n", addr, strings.ReplaceAll(d.adminDir, "'", `'\''`))
+}
+
+// siteLogin returns how a link logs in: with --tls, as admin.
+func (d devTLS) siteLogin() (*ringdv1.SiteLogin, error) {
+	login := new(ringdv1.SiteLogin)
+	if d.adminDir == "" {
+		return login, nil
+	}
+	for name, field := range map[string]*string{"ca.crt": &login.Ca, "tls.crt": &login.Certificate, "tls.key": &login.Key} {
+		content, err := os.ReadFile(filepath.Join(d.adminDir, name))
+		if err != nil {
+			return nil, err
+		}
+		*field = string(content)
+	}
+	return login, nil
 }
