@@ -140,20 +140,9 @@ func (b *bench) runInside(ctx context.Context, c run.Config) (outcome run.Outcom
 	if err != nil {
 		return run.Broken, err
 	}
-	self, err := os.Executable()
-	if err != nil {
-		return run.Broken, err
-	}
 	ctx, cancel := context.WithTimeout(ctx, c.Longest())
 	defer cancel()
-	line := append(h.Enter(), self, insideName, string(raw))
-	cmd := exec.CommandContext(ctx, line[0], line[1:]...)
-	cmd.Stdout, cmd.Stderr = b.out, os.Stderr
-	// The process is asked to end and gets time for that. It also ends if this process is killed.
-	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
-	cmd.WaitDelay = cleanWithin
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
-	err = cmd.Run()
+	err = b.runSelfOn(ctx, h, insideName, string(raw))
 	var exit *exec.ExitError
 	if err != nil && !errors.As(err, &exit) {
 		return run.Broken, err
@@ -169,6 +158,22 @@ func (b *bench) runInside(ctx context.Context, c run.Config) (outcome run.Outcom
 		return run.Broken, errors.New("the process that made the run ended without a verdict")
 	}
 	return r.Verdict.Outcome, nil
+}
+
+// runSelfOn runs this program on a host, and waits for it.
+func (b *bench) runSelfOn(ctx context.Context, h *hosts.Host, args ...string) error {
+	self, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	line := slices.Concat(h.Enter(), []string{self}, args)
+	cmd := exec.CommandContext(ctx, line[0], line[1:]...)
+	cmd.Stdout, cmd.Stderr = b.out, os.Stderr
+	// The process is asked to end and gets time for that. It also ends if this process is killed.
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
+	cmd.WaitDelay = cleanWithin
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGTERM}
+	return cmd.Run()
 }
 
 // insideName is the hidden command for the process that runs on a host of the network.

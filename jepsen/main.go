@@ -104,11 +104,12 @@ Exit codes ("go run" turns all but 0 into 1):
   jepsen soak --hours 8
   jepsen soak --workload strict,locks
   jepsen plants
+  jepsen sites faults
   jepsen check jepsen-runs/DIR`,
 		Args:          cobra.NoArgs,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
-	cmd.AddCommand(runCommand(), soakCommand(), plantsCommand(), listCommand(), checkCommand(), insideCommand(), holderCommand(), readerCommand())
+	cmd.AddCommand(runCommand(), soakCommand(), plantsCommand(), sitesCommand(), listCommand(), checkCommand(), insideCommand(), holderCommand(), readerCommand())
 	return cmd
 }

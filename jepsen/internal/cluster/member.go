@@ -186,6 +186,9 @@ func (m *Member) Resume() error { return m.proc.Signal(syscall.SIGCONT) }
 // Running reports whether the process was started and has not ended.
 func (m *Member) Running() bool { return m.proc.Running() }
 
+// CPU returns the processor time that the running process has used.
+func (m *Member) CPU() (time.Duration, error) { return process.CPU(m.proc.Pid()) }
+
 // Ended returns a channel that is closed when the last started process has ended.
 func (m *Member) Ended() <-chan struct{} { return m.proc.Done() }
 

@@ -45,14 +45,21 @@ func ip(args ...string) error { return run("", "ip", args...) }
 // run runs a command with a time limit of its own. The caller's limit does not apply, because a
 // network that is half made or half removed is worse than one that takes long.
 func run(stdin, name string, args ...string) error {
+	_, err := output(stdin, name, args...)
+	return err
+}
+
+// output does what run does, and returns what the command has printed.
+func output(stdin, name string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), commandWithin)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Stdin = strings.NewReader(stdin)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("%s %s: %w\n%s", name, strings.Join(args, " "), err, bytes.TrimSpace(out))
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		return "", fmt.Errorf("%s %s: %w\n%s", name, strings.Join(args, " "), err, bytes.TrimSpace(out))
 	}
-	return nil
+	return string(out), nil
 }
 
 // removeAbandoned removes the namespaces of runs that were killed before they could do it. Errors are

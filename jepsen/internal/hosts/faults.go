@@ -49,8 +49,8 @@ func (n *Network) Lose(pairs []Pair, percent int) (*Fault, error) {
 // their own.
 func (n *Network) drop(pairs []Pair, which string) (*Fault, error) {
 	n.mu.Lock()
-	n.mu.faults++
-	f := &Fault{table: fmt.Sprintf("fault%d", n.mu.faults), pairs: pairs, n: n}
+	n.mu.tables++
+	f := &Fault{table: fmt.Sprintf("fault%d", n.mu.tables), pairs: pairs, n: n}
 	n.mu.active = append(n.mu.active, f)
 	for _, p := range pairs {
 		p.From.hits++

@@ -42,7 +42,7 @@ type Network struct {
 		sync.Mutex
 		made   []string // namespaces, in order
 		hosts  int
-		faults int // counts all faults, as each needs a table of its own
+		tables int // counts all faults and meters, as each needs a table of its own
 		active []*Fault
 	}
 	slow slow

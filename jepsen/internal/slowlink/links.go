@@ -156,7 +156,7 @@ func (l *Links) tap(from Port) (*tap, error) {
 		return t, nil
 	}
 	t = &tap{ways: make(map[netip.Addr]*way)}
-	err := within(l.namespace, func() (err error) {
+	err := Within(l.namespace, func() (err error) {
 		if t.in, err = listen(from.Interface); err != nil {
 			return err
 		}

@@ -100,7 +100,7 @@ func (n *network) clear(from, to int) {
 func (n *network) udp(host int) *net.UDPConn {
 	n.t.Helper()
 	var c *net.UDPConn
-	err := within(n.hosts[host], func() (err error) {
+	err := Within(n.hosts[host], func() (err error) {
 		c, err = net.ListenUDP("udp4", &net.UDPAddr{IP: n.ports[host].IP.AsSlice()})
 		return err
 	})
@@ -209,7 +209,7 @@ func TestProcessesLiveOn(t *testing.T) {
 			t.Fatal(err)
 		}
 		all = append(all, cmd)
-		if err := within(n.hosts[0], func() error { return nil }); err != nil {
+		if err := Within(n.hosts[0], func() error { return nil }); err != nil {
 			t.Error(err)
 		}
 	}
@@ -270,7 +270,7 @@ func TestConnection(t *testing.T) {
 	n.set(0, 1, Shape{Delay: 2 * time.Millisecond, Jitter: 3 * time.Millisecond, Loss: 0.001, Duplicate: 0.01, Reorder: 0.01})
 	n.set(1, 0, Shape{Delay: 2 * time.Millisecond})
 	var l net.Listener
-	if err := within(n.hosts[1], func() (err error) {
+	if err := Within(n.hosts[1], func() (err error) {
 		l, err = net.Listen("tcp4", n.ports[1].IP.String()+":0")
 		return err
 	}); err != nil {
@@ -284,7 +284,7 @@ func TestConnection(t *testing.T) {
 	errs := make(chan error, 1)
 	go func() {
 		var c net.Conn
-		err := within(n.hosts[0], func() (err error) {
+		err := Within(n.hosts[0], func() (err error) {
 			c, err = net.DialTimeout("tcp4", l.Addr().String(), waitMax)
 			return err
 		})

@@ -13,8 +13,8 @@ import (
 // receiveBytes is the size of a socket's receive buffer. Packets beyond that are lost.
 const receiveBytes = 16 << 20
 
-// within runs do in a network namespace. Sockets that do opens stay in that namespace.
-func within(namespace string, do func() error) error {
+// Within runs do in a network namespace. Sockets that do opens stay in that namespace.
+func Within(namespace string, do func() error) error {
 	result := make(chan error)
 	go func() { result <- onThread(namespace, do) }()
 	return <-result

@@ -1,0 +1,99 @@
+package sites
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"time"
+)
+
+// rounds is how many pairs of turns count for each load. One more comes first, and warms the members up.
+const rounds = 9
+
+// turn is what the puts of one turn have cost, in microseconds.
+type turn struct {
+	// cpu is the processor time of the site's members for a put, and farCPU that of the other site's.
+	cpu, farCPU float64
+	// latency is the median.
+	latency float64
+}
+
+func runCost(ctx context.Context, w *world) error {
+	near, far, err := w.foundPair(ctx)
+	if err != nil {
+		return err
+	}
+	founded, err := w.found(ctx, usual("alone"))
+	if err != nil {
+		return err
+	}
+	alone := founded[0]
+	if err := alone.createLastWriteWins(ctx); err != nil {
+		return err
+	}
+	for _, l := range []load{{"256 callers", 256, 0}, {"8 callers", 8, 0}, steadyLoad} {
+		turns := make(map[*site][]turn)
+		for round := range rounds + 1 {
+			for i := range 2 {
+				writer, reader := near, far
+				if (round+i)%2 == 0 {
+					writer, reader = alone, alone
+				}
+				t, err := w.takeTurn(ctx, l, writer, reader)
+				if err != nil {
+					return err
+				}
+				turns[writer] = append(turns[writer], t)
+			}
+		}
+		with, without := turns[near][1:], turns[alone][1:]
+		w.say("%s: processor time %s", l.name, compare(with, without, func(t turn) float64 { return t.cpu }))
+		w.say("%s: the same at the other site %s", l.name, compare(with, without, func(t turn) float64 { return t.farCPU }))
+		w.say("%s: latency %s", l.name, compare(with, without, func(t turn) float64 { return t.latency }))
+	}
+	return nil
+}
+
+// takeTurn puts keys at the writer. The turn lasts until the reader has them, so that it includes the work of sending.
+func (w *world) takeTurn(ctx context.Context, l load, writer, reader *site) (turn, error) {
+	var puts struct {
+		sync.Mutex
+		latencies []time.Duration
+	}
+	before, farBefore := writer.cpu(), reader.cpu()
+	put := func(key string) error {
+		began := time.Now()
+		_, err := writer.bucket().Put(ctx, key, newValue())
+		puts.Lock()
+		defer puts.Unlock()
+		puts.latencies = append(puts.latencies, time.Since(began))
+		return err
+	}
+	if err := l.apply(ctx, w.Time, func(int, time.Time) error { return put(fmt.Sprint("k", rand.IntN(w.Keys))) }); err != nil {
+		return turn{}, err
+	}
+	// These keys wait behind the turn's others, each in the log of its partition.
+	last := numbered(fmt.Sprint("last", w.since()), 16)
+	if err := inParallel(ctx, len(last), len(last), func(i int) error { return put(last[i]) }); err != nil {
+		return turn{}, err
+	}
+	time.Sleep(w.RoundTrip)
+	if err := inParallel(ctx, 1, len(last), func(i int) error { return reader.awaitKey(ctx, last[i]) }); err != nil {
+		return turn{}, err
+	}
+	time.Sleep(w.RoundTrip) // for the acknowledgements
+	each := func(d time.Duration) float64 { return float64(d.Microseconds()) / float64(len(puts.latencies)) }
+	return turn{each(writer.cpu() - before), each(reader.cpu() - farBefore), float64(quantile(puts.latencies, 0.5).Microseconds())}, nil
+}
+
+// compare returns the medians of a figure, and the quartiles of its ratios within the rounds.
+func compare(with, without []turn, figure func(turn) float64) string {
+	var linked, alone, ratios []float64
+	for i := range with {
+		linked, alone = append(linked, figure(with[i])), append(alone, figure(without[i]))
+		ratios = append(ratios, linked[i]/alone[i])
+	}
+	return fmt.Sprintf("%.0f µs with a link, %.0f µs without: %.2f times (%.2f to %.2f)",
+		quantile(linked, 0.5), quantile(alone, 0.5), quantile(ratios, 0.5), quantile(ratios, 0.25), quantile(ratios, 0.75))
+}

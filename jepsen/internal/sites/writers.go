@@ -1,0 +1,90 @@
+package sites
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+)
+
+const (
+	// writersPerSite each begin a write after a pause of writeEvery.
+	writersPerSite = 3
+	writeEvery     = 40 * time.Millisecond
+	// hotKeys get a quarter of the writes, so that sites often write a key at the same time.
+	hotKeys = 20
+	// writeWithin bounds a read together with its write.
+	writeWithin = 10 * time.Second
+)
+
+// writers write at all sites, and keep the ledger.
+type writers struct {
+	w      *world
+	values atomic.Int64
+	mu     struct {
+		sync.Mutex
+		ledger ledger
+	}
+}
+
+// run writes at a site until ctx ends or the site is wiped.
+func (c *writers) run(ctx context.Context, s *site, random *rand.Rand) {
+	for pause(ctx, writeEvery) == nil && !s.isWiped.Load() {
+		key := fmt.Sprint("cold", random.IntN(c.w.Keys))
+		if random.IntN(4) == 0 {
+			key = fmt.Sprint("hot", random.IntN(hotKeys))
+		}
+		_ = c.replace(ctx, s, key, random.IntN(3) == 0) // the ledger has the outcome
+	}
+}
+
+// replace reads a key at any member, and replaces or deletes the values that it has found. It sends each request once: a
+// repeated put could store its value a second time, and that would look like a revival.
+func (c *writers) replace(ctx context.Context, s *site, key string, deletes bool) error {
+	ctx, cancel := context.WithTimeout(ctx, writeWithin)
+	defer cancel()
+	members := s.Clients()
+	kv := members[rand.IntN(len(members))].KV
+	w := write{site: s, key: key, began: c.w.since()}
+	found, err := kv.Get(ctx, &ringdv1.GetRequest{Key: keyOf(key), Sloppy: new(false)})
+	if err != nil {
+		return err
+	}
+	for _, sibling := range found.Siblings {
+		if !sibling.Tombstone {
+			w.replaces = append(w.replaces, string(sibling.Value))
+		}
+	}
+	options := &ringdv1.WriteOptions{Sloppy: new(false)}
+	switch {
+	case !deletes:
+		w.value = fmt.Sprint(s.name, c.values.Add(1))
+		_, err = kv.Put(ctx, &ringdv1.PutRequest{Key: keyOf(key), Value: []byte(w.value), Context: found.Context, Options: options})
+	case len(w.replaces) > 0:
+		_, err = kv.Delete(ctx, &ringdv1.DeleteRequest{Key: keyOf(key), Context: found.Context, Options: options})
+	default:
+		return nil
+	}
+	w.ended, w.isAcknowledged = c.w.since(), err == nil
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.mu.ledger = append(c.mu.ledger, w)
+	return err
+}
+
+// replaceAll does what replace does for each key, until it succeeds.
+func (c *writers) replaceAll(ctx context.Context, s *site, keys []string, deletes bool) error {
+	return inParallel(ctx, 8, len(keys), func(i int) error {
+		return await(ctx, "a write at "+s.name, waitWithin, func(ctx context.Context) error { return c.replace(ctx, s, keys[i], deletes) })
+	})
+}
+
+func (c *writers) ledger() ledger {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.mu.ledger
+}
