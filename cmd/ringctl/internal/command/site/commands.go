@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -36,6 +37,17 @@ docs/sites.md says what holds across sites, and what does not.`,
 // withSites does what WithClient does, for the Sites service.
 func withSites(ctl *cli.Session, cmd *cobra.Command, do func(context.Context, ringdv1.SitesClient) error) error {
 	return ctl.WithMonitor(cmd, func(ctx context.Context, c *client.Client) error { return do(ctx, ringdv1.NewSitesClient(c.Conn())) })
+}
+
+// changeWithin leaves a member the time to wait for the other site, and to say why that was in vain.
+const changeWithin = time.Minute
+
+// changeSites does what withSites does, with a longer default for --timeout.
+func changeSites(ctl *cli.Session, cmd *cobra.Command, do func(context.Context, ringdv1.SitesClient) error) error {
+	if !cmd.Flags().Changed("timeout") {
+		ctl.Timeout = changeWithin
+	}
+	return withSites(ctl, cmd, do)
 }
 
 // defineTypes gives cmd the flag --bucket-type, for several types.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -14,21 +13,6 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 	"github.com/ringd/ringd/internal/base/bytesize"
 )
-
-// changeWithin leaves a member the time to try silent addresses of the other site, and to say that they are silent.
-const changeWithin = time.Minute
-
-// changeSites does what withSites does, for requests in which a member calls the other site.
-func changeSites(ctl *cli.Session, cmd *cobra.Command, do func(context.Context, ringdv1.SitesClient) error) error {
-	return withSites(ctl, cmd, func(ctx context.Context, sites ringdv1.SitesClient) error {
-		if cmd.Flags().Changed("timeout") {
-			return do(ctx, sites)
-		}
-		ctx, cancel := context.WithTimeout(ctx, changeWithin)
-		defer cancel()
-		return do(ctx, sites)
-	})
-}
 
 // directions has the values of --direction.
 var directions = map[string]ringdv1.LinkDirection{

@@ -19,8 +19,7 @@ func promoteCommand(ctl *cli.Session) *cobra.Command {
 		Long: `Only the home of a shared type takes writes of strict keys, and increments that count
 exactly once. promote makes this site the home. It first says what that loses, and asks.
 
-If the old home still runs, use "ringctl site demote" there first, and wait with
-"ringctl site status --wait". Then no write is lost.`,
+If the old home still runs, use "ringctl site demote" there first. Then no write is lost.`,
 		Example: `  ringctl site promote names --dry-run
   ringctl site promote names`,
 	})
@@ -47,7 +46,7 @@ type homeMove struct {
 func (m *homeMove) command(cmd *cobra.Command) *cobra.Command {
 	cmd.Args, cmd.ValidArgsFunction = cobra.ExactArgs(1), m.ctl.CompleteBucketTypes
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return withSites(m.ctl, cmd, func(ctx context.Context, sites ringdv1.SitesClient) error { return m.run(ctx, sites, args[0]) })
+		return changeSites(m.ctl, cmd, func(ctx context.Context, sites ringdv1.SitesClient) error { return m.run(ctx, sites, args[0]) })
 	}
 	cmd.Flags().BoolVarP(&m.yes, "yes", "y", false, "don't ask")
 	cmd.Flags().BoolVar(&m.dryRun, "dry-run", false, "only say what would be lost")
