@@ -55,7 +55,7 @@ LINT := $(GO) tool -modfile=tools/lint/go.mod
 BUF := $(GO) tool -modfile=tools/generate/go.mod buf
 
 # The modules with Go code besides this one.
-MODULES := bench deploy tools/compat
+MODULES := bench deploy tools/compat internal/front/redis/libraries
 
 # The folders that .proto files are named relative to (see buf.yaml).
 PROTO_ROOTS := $(wildcard api internal/peer internal/site/mirror)
@@ -91,9 +91,13 @@ define all-tests
 endef
 
 .DEFAULT_GOAL := help
+<<<<<<< Updated upstream
 .PHONY: help run build test test-all test-rest race race-build stress everything generate bench bench-test bench-peers bench-baseline bench-growth bench-members bench-strict bench-services bench-topics sim jepsen sites soak
+=======
+.PHONY: help run build test test-all test-rest race race-build stress everything generate bench bench-test bench-peers bench-baseline bench-growth bench-members bench-strict bench-services bench-topics bench-redis sim jepsen soak
+>>>>>>> Stashed changes
 .PHONY: lint lint-root $(addprefix lint-,$(MODULES)) lint-tags compat
-.PHONY: install dist deploy-test example-test openapi-test page-test check-dist check-package check-image check-go-install
+.PHONY: install dist deploy-test example-test openapi-test page-test redis-test check-dist check-package check-image check-go-install
 
 help: ## show this text
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -198,6 +202,9 @@ bench-services: ## calls beside proto.actor, the cost of a feed, a million entit
 bench-topics: build ## topics beside NATS, and subscribers that stop reading; takes two minutes (ARGS)
 	cd bench && $(GO) run . topics $(ARGS)
 
+bench-redis: build ## the Redis port beside Redis and gRPC, a kill, and more data than memory; needs redis-server (ARGS)
+	cd bench && $(GO) run . redis $(ARGS)
+
 # deploy/ is a module of its own, too. Its tests run the programs in bin/.
 deploy-test: build ## the tests of deploy/: packaging, manifests, compose file
 	cd deploy && $(GO) test -count=1 $(PARALLEL) ./...
@@ -211,6 +218,9 @@ openapi-test: build ## generate a client from /v1/openapi.json, and use it; need
 
 page-test: build ## the web page in a browser (SCREENSHOTS=DIR keeps pictures); needs Node, npm and Chromium
 	cd internal/monitor/web/browsertest && npm ci --ignore-scripts --no-audit --no-fund && npm test
+
+redis-test: build ## real libraries through the Redis port; needs Node, npm, redis-tools and python3-django-redis
+	cd internal/front/redis/libraries && npm ci --ignore-scripts --no-audit --no-fund && GO=$(GO) ./run.sh
 
 check-dist: ## build the release twice and compare (TARGETS; COLD=1 compiles everything again)
 	deploy/check/dist.sh $(RELEASE)

@@ -69,6 +69,7 @@ func startRedisServers(ctx context.Context, dir, prefix string, count int, fsync
 		args := []string{
 			"--port", strconv.Itoa(port), "--bind", "127.0.0.1", "--dir", dir,
 			"--dbfilename", name + ".rdb", "--appenddirname", name + ".aof", "--appendonly", "yes", "--appendfsync", fsync,
+			"--repl-diskless-sync-delay", "0",
 		}
 		if i > 0 {
 			args = append(args, "--replicaof", "127.0.0.1 "+strconv.Itoa(ports[0]))

@@ -24,6 +24,7 @@ type RingdConfig struct {
 	Zones      int    // over how many zones the members are spread in turn; 0 names none
 	Memory     string // as --memory takes it; empty is ringd's default
 	TLS        bool   // whether members and clients use TLS; clients log in with a certificate
+	Redis      bool   // whether members serve Redis' clients and Sentinel's protocol
 	Clients    int    // how many clients share the calls of a store that Open returns; 0 is one
 	FirstOwner bool   // whether clients send each call to the first owner of its key, and prefer no member
 
@@ -98,6 +99,9 @@ func (c *RingdCluster) start(ctx context.Context, dir string, config RingdConfig
 	args := []string{"--log-level", "warn"}
 	if config.Memory != "" {
 		args = append(args, "--memory", config.Memory)
+	}
+	if config.Redis {
+		args = append(args, "--redis", local(0), "--redis-sentinel", local(0))
 	}
 	if config.TLS {
 		memberDir, adminDir, err := issueCertificates(dir)

@@ -1,0 +1,26 @@
+#!/usr/bin/env bash
+# Runs Redis' own tools and real libraries against three members: make redis-test
+# The tests find the members' ports on 127.0.0.1 in REDIS_PORTS and SENTINEL_PORTS. Each language has a database of its own.
+set -euo pipefail
+cd "$(dirname "$0")"
+
+work=$(mktemp -d)
+mkfifo "$work/ready"
+../../../../bin/ringd dev --dir "$work" --base-port 0 --partitions 8 --no-restart >"$work/ready" 2>"$work/log" &
+dev=$!
+trap 'kill "$dev" || true; wait; rm -rf "$work"' EXIT
+read -r <"$work/ready" || { cat "$work/log"; exit 1; }
+
+ports() { sed -E "s/.*\"$1\":\"127.0.0.1:([0-9]+)\".*/\1/" "$work"/n?/endpoints.json | paste -sd ' '; }
+REDIS_PORTS=$(ports redis)
+SENTINEL_PORTS=$(ports redis_sentinel)
+FIRST_PID=$(sed -n 's/^n0 | runs as process //p' "$work/log")
+export REDIS_PORTS SENTINEL_PORTS FIRST_PID
+
+failed=0
+"${GO:-go}" test -count=1 -vet=off . || failed=1
+"${PYTHON:-/usr/bin/python3}" -B libraries_test.py || failed=1
+node --test-reporter=spec libraries.test.js || failed=1
+node --test-reporter=spec failover.test.js || failed=1 # comes last, because it kills a member
+((failed == 0)) || tail -n 40 "$work/log"
+exit "$failed"
