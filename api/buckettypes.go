@@ -221,6 +221,7 @@ func typeTo(t replica.BucketType) *ringdv1.BucketType {
 		DefaultTtl: durationpb.New(t.DefaultTTL), Everywhere: t.Everywhere, Strict: t.Linearizable,
 		Data: ringdv1.DataKind(t.Data.Kind), Precision: uint32(t.Data.Precision), DisableWins: &t.Data.DisableWins, RequestRate: &rate,
 		FeedRetention: durationpb.New(t.Feed.Retention), Separator: t.Separator, Indexes: t.Indexes.Names(),
+		Shared: t.IsShared(), HomeElsewhere: t.Sharing.HomeElsewhere,
 	}
 }
 
@@ -233,6 +234,17 @@ func separatorsOf(agreed *state.State) map[string]string {
 		}
 	}
 	return separators
+}
+
+// seedsOf returns the seeds of the bucket types that don't use the ring's.
+func seedsOf(agreed *state.State) map[string]uint64 {
+	seeds := make(map[string]uint64)
+	for name, t := range agreed.BucketTypes {
+		if t.IsShared() && t.Sharing.Seed != agreed.Ring.Seed() {
+			seeds[name] = t.Sharing.Seed
+		}
+	}
+	return seeds
 }
 
 // lastDeletion returns the number of the last deletion of a bucket type, or 0.

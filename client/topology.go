@@ -199,7 +199,7 @@ func (t *topology) rebuild() {
 		return
 	}
 	r := t.mu.ring
-	v := &view{seed: r.GetSeed(), byID: make(map[string]*endpoint), services: servicesOf(r.GetMembers()), separators: r.GetSeparators()}
+	v := &view{seed: r.GetSeed(), typeSeeds: r.GetTypeSeeds(), byID: make(map[string]*endpoint), services: servicesOf(r.GetMembers()), separators: r.GetSeparators()}
 	kept := make(map[string]*endpoint)
 	for _, m := range r.GetMembers() {
 		e := t.endpointLocked(m)

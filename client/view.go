@@ -11,6 +11,8 @@ import (
 // view is one ring as the client uses it. It is not changed once made.
 type view struct {
 	seed uint64
+	// typeSeeds has the seeds of the bucket types that came from other sites.
+	typeSeeds map[string]uint64
 	// owners lists the owners of each partition by slot. It is empty until the cluster's first plan is committed.
 	owners [][]*endpoint
 	// members lists the members of the ring, followed by any other addresses given to Dial.
@@ -40,7 +42,11 @@ func (v *view) partitionOf(key objectKey) int {
 	if len(v.owners) == 0 {
 		return 0
 	}
-	return int(ring.HashKey(v.seed, key.bucketType, key.bucket, ring.Collection(key.key, v.separators[key.bucketType]), len(v.owners)))
+	seed, ok := v.typeSeeds[key.bucketType]
+	if !ok {
+		seed = v.seed
+	}
+	return int(ring.HashKey(seed, key.bucketType, key.bucket, ring.Collection(key.key, v.separators[key.bucketType]), len(v.owners)))
 }
 
 // pick returns the member for the next attempt, or nil if all members are in tried. The order of preference is:

@@ -2,10 +2,8 @@ package state
 
 import (
 	"maps"
-	"net"
 	"regexp"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/ringd/ringd/replica"
@@ -77,7 +75,6 @@ type FlowProgress struct {
 const (
 	linksMax          = 256
 	linkAddressesMax  = 64
-	addressBytesMax   = 260
 	linkLoginBytesMax = 32 << 10
 	// LinkedTypesMax bounds the bucket types of one link.
 	LinkedTypesMax = 64
@@ -85,7 +82,10 @@ const (
 	copyRateMin = 1 << 10
 )
 
-var siteName = regexp.MustCompile(`^[\w.-]{1,64}$`)
+var (
+	siteName    = regexp.MustCompile(`^[\w.-]{1,64}$`)
+	hostAndPort = regexp.MustCompile(`^([\w.-]{1,253}|\[[\w:.]{2,45}\]):\d{1,5}$`)
+)
 
 // Dials reports whether this cluster dials the other site.
 func (l Link) Dials() bool { return len(l.Addresses) > 0 }
@@ -111,8 +111,7 @@ func (l Link) Validate() error {
 		return replica.Invalid("login", "has more than %d bytes: give only the CA of the other site", linkLoginBytesMax)
 	}
 	for _, address := range l.Addresses {
-		host, port, _ := net.SplitHostPort(address) // both are empty after an error
-		if _, err := strconv.ParseUint(port, 10, 16); err != nil || host == "" || len(address) > addressBytesMax {
+		if !hostAndPort.MatchString(address) {
 			return replica.Invalid("addresses", "%.80q is not of the form host:port", address)
 		}
 	}

@@ -60,7 +60,7 @@ func (m *Member) connect(ctx context.Context) error {
 	if cc.GossipAdvertise, err = m.config.gossipHost(ctx, m.endpoints); err != nil {
 		return err
 	}
-	cc.GossipConn, cc.CheckCaller, cc.AnswerQuery = m.servers.conns.gossip.Add, m.access.checkMember, m.observer.monitor.Answer
+	cc.GossipConn, cc.CheckCaller, cc.AnswerQuery = m.servers.conns.gossip.Add, m.access.checkMember, m.answerQuery
 	if m.node, err = cluster.New(cc, clusterTransport{m.peers}); err != nil {
 		return err
 	}
@@ -105,6 +105,8 @@ func (m *Member) registerServices(servers ...grpc.ServiceRegistrar) {
 		ringdv1.RegisterAdminServer(s, admin)
 		ringdv1.RegisterAccountsServer(s, accounts)
 		ringdv1.RegisterGossipKeysServer(s, gossipKeys)
+		ringdv1.RegisterSitesServer(s, m.sites)
+		ringdv1.RegisterSiteLinesServer(s, m.sites)
 		ringdv1.RegisterMonitorServer(s, monitor.NewService(m.observer.monitor))
 	}
 }

@@ -38,6 +38,7 @@ func (m *Member) features() []feature {
 		{start: m.observer.startMonitor},
 		{start: func(context.Context) error { m.updateHealth(); return nil }, run: m.watchHealth},
 		{run: m.watchGroups},
+		{run: m.sites.Run, stop: func() error { m.sites.Close(); return nil }},
 		{run: m.large.watch},
 		{run: m.elastic.joinByItself},
 	}

@@ -17,6 +17,7 @@ func (m *Member) follow() {
 	m.keeper.rouse()
 	m.followMembers()
 	m.topics.follow()
+	m.sites.Follow()
 }
 
 // followMembers tells the transport who the members are, and which of them gossip sees.

@@ -14,6 +14,7 @@ import (
 	"github.com/ringd/ringd/internal/feed"
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/internal/request"
+	"github.com/ringd/ringd/internal/site"
 )
 
 // Member is a running member of a cluster. It wires its parts together, and passes the calls of package api on to them.
@@ -34,6 +35,7 @@ type Member struct {
 	elastic   *elastic
 	groups    feed.Watcher
 	waits     *feed.Waits
+	sites     *site.Service
 	keeper    *keeper
 
 	// These carry out requests, and the messages of other members.
@@ -68,6 +70,7 @@ func newMember(config Config, own []*entity.Definition) *Member {
 	m.topics = newTopics(f)
 	m.servers = &servers{foundation: f, access: m.access, topics: m.topics}
 	m.waits = feed.NewWaits(feedPeers{m})
+	m.sites = m.newSites()
 	m.data = &dataStore{foundation: f, touched: m.waits.Note}
 	m.large = &largeCollections{foundation: f, data: m.data}
 	m.time = &timeOfDay{foundation: f, tellVnodes: m.data.setClock}

@@ -55,6 +55,8 @@ var allowedCallers = map[string]string{
 	"Values.Overwrite": bucketWriters, "Values.Expire": bucketEditors, "Counters.Increment": bucketEditors,
 	"Locks": bucketEditors, "Locks.Holder": bucketReaders,
 
+	"SiteLines": allUsers, // the grants depend on the link, and package site tests them
+
 	"Groups": "type admin", "Groups.ListGroups": allUsers,
 
 	"Admin.Status": allUsers, "Admin.Ring": allUsers, "Admin.Members": allUsers, "Admin.GetSettings": allUsers,

@@ -114,7 +114,9 @@ func genPart(t *rapid.T) replica.Write {
 }
 
 func genMessage(t *rapid.T) replica.Message {
-	switch kind := rapid.IntRange(-6, 11+exchangeKinds-1).Draw(t, "message"); kind {
+	switch kind := rapid.IntRange(-7, 11+exchangeKinds-1).Draw(t, "message"); kind {
+	case -7:
+		return genSites(t)
 	case -6:
 		return genDrop(t)
 	case -5:

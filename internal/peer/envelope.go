@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -119,3 +120,16 @@ func parseEnvelope(it *item, b []byte, now time.Time) error {
 func packMicros(d time.Duration) uint64 { return uint64(min(max(0, d.Microseconds()), maxUint32)) }
 
 func unpackMicros(n uint64) time.Duration { return time.Duration(uint32(n)) * time.Microsecond }
+
+// AppendMessage appends an envelope that has only an id, which is not 0, and a message. Lines between sites carry these.
+func AppendMessage(b []byte, id uint64, m replica.Message) ([]byte, error) {
+	is := describe(m)
+	return appendEnvelope(b, &item{id: id, is: is, bytes: is.sizeOf(m), env: replica.Envelope{Message: m}}, time.Time{})
+}
+
+// ParseMessage is the inverse of AppendMessage. The message shares no memory with b.
+func ParseMessage(b []byte) (id uint64, m replica.Message, isAnswer bool, err error) {
+	var it item
+	err = parseEnvelope(&it, b, time.Time{})
+	return it.env.ID, it.env.Message, !it.is.isRequest(), err
+}

@@ -15,6 +15,7 @@ const (
 	dropSince        = 7
 	rangesSince      = 7
 	redisSince       = 7
+	sitesSince       = 7
 	awaitSince       = 7 // feeds that wait, confirm by digests, or follow a collection
 )
 
@@ -56,6 +57,16 @@ var descriptors = []descriptor{
 	// Redis' commands.
 	{codec: generated(sizeOfRedisBatch, packRedisBatch, unpackRedisBatch), answers: oneOf(replica.RedisAnswer{}), since: version(redisSince)},
 	{codec: generated(sizeOfRedisAnswer, packRedisAnswer, unpackRedisAnswer)},
+
+	// Sites.
+	{codec: generated(sizeOfExportLog, packExportLog, unpackExportLog), answers: oneOf(replica.ExportAnswer{}), bulk: true, since: version(sitesSince)},
+	{codec: generated(sizeOfExportRange, packExportRange, unpackExportRange), answers: oneOf(replica.ExportAnswer{}), bulk: true, since: version(sitesSince)},
+	{codec: generated(sizeOfExportAnswer, packExportAnswer, unpackExportAnswer), check: on(checkExportAnswer)},
+	{codec: generated(sizeOfListCell, packListCell, unpackListCell), answers: oneOf(replica.ListCellAnswer{}), bulk: true, since: version(sitesSince)},
+	{codec: generated(sizeOfListCellAnswer, packListCellAnswer, unpackListCellAnswer)},
+	{codec: generated(sizeOfImport, packImport, unpackImport), answers: oneOf(replica.TransferAnswer{}), bulk: true, since: version(sitesSince)},
+	{codec: generated(sizeOfAdoptGoal, packAdoptGoal, unpackAdoptGoal), answers: oneOf(replica.AdoptGoalAnswer{}), bulk: true, since: version(sitesSince)},
+	{codec: generated(sizeOfAdoptGoalAnswer, packAdoptGoalAnswer, unpackAdoptGoalAnswer)},
 
 	// Comparisons.
 	{codec: generated(noBytes, packStatus, unpackBeginExchange), answers: oneOf(replica.StatusAnswer{}), bulk: true},

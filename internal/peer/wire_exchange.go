@@ -38,12 +38,12 @@ func checkStatusAnswer(m replica.StatusAnswer) error {
 }
 
 func sizeOfStatusAnswer(m replica.StatusAnswer) int {
-	return entryBytes*len(m.Seen) + (2+sumBytes)*len(m.Roots)
+	return entryBytes*len(m.Seen) + (2+sumBytes)*len(m.Roots) + importsBytes(m.Imported)
 }
 
 func packStatusAnswer(m replica.StatusAnswer) (*peerpb.StatusAnswer, error) {
 	seen, err := packVector(m.Seen)
-	out := &peerpb.StatusAnswer{Seen: seen, Life: m.Life, Incomplete: m.Incomplete, ClosedMs: uint64(m.Closed)}
+	out := &peerpb.StatusAnswer{Seen: seen, Life: m.Life, Incomplete: m.Incomplete, ClosedMs: uint64(m.Closed), Imported: replica.AppendImports(nil, m.Imported)}
 	for _, r := range m.Roots {
 		out.Classes, out.Sums = append(out.Classes, uint32(r.Class)), append(out.Sums, r.Sum)
 	}
@@ -63,6 +63,9 @@ func unpackStatusAnswer(a *peerpb.StatusAnswer) (replica.Message, error) {
 	for i, class := range classes {
 		out.Roots = append(out.Roots, replica.Root{Class: int(class), Sum: sums[i]})
 	}
+	if out.Imported, err = unpackImports(a.GetImported()); err != nil {
+		return nil, err
+	}
 	out.Seen, err = unpackVector(a.GetSeen())
 	return out, err
 }
@@ -74,11 +77,11 @@ func checkAddSeen(m replica.AddSeen) error {
 	return nil
 }
 
-func sizeOfAddSeen(m replica.AddSeen) int { return entryBytes * len(m.Seen) }
+func sizeOfAddSeen(m replica.AddSeen) int { return entryBytes*len(m.Seen) + importsBytes(m.Imported) }
 
 func packAddSeen(m replica.AddSeen) (*peerpb.AddSeen, error) {
 	seen, err := packVector(m.Seen)
-	return &peerpb.AddSeen{From: m.From[:], Life: m.Life, Seen: seen, Complete: m.Complete, ClosedMs: uint64(m.Closed)}, err
+	return &peerpb.AddSeen{From: m.From[:], Life: m.Life, Seen: seen, Complete: m.Complete, ClosedMs: uint64(m.Closed), Imported: replica.AppendImports(nil, m.Imported)}, err
 }
 
 func unpackAddSeen(a *peerpb.AddSeen) (replica.Message, error) {
@@ -88,6 +91,9 @@ func unpackAddSeen(a *peerpb.AddSeen) (replica.Message, error) {
 	}
 	var err error
 	if out.Closed, err = unpackTime(a.GetClosedMs()); err != nil {
+		return nil, err
+	}
+	if out.Imported, err = unpackImports(a.GetImported()); err != nil {
 		return nil, err
 	}
 	out.Seen, err = unpackVector(a.GetSeen())

@@ -2,6 +2,7 @@ package peer
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/ringd/ringd/internal/peer/peerpb"
 	"github.com/ringd/ringd/replica"
@@ -28,6 +29,9 @@ func sizeOfHeadsAnswer(m replica.HeadsAnswer) int {
 
 func packHeadsAnswer(m replica.HeadsAnswer) (out *peerpb.HeadsAnswer, err error) {
 	out = new(peerpb.HeadsAnswer)
+	if out.Imported, err = packHeadImports(m.Heads); err != nil {
+		return nil, err
+	}
 	if out.Heads, out.Bad, err = packHeadList(m.Heads); err == nil {
 		out.Seen, err = packVector(m.Seen)
 	}
@@ -38,7 +42,28 @@ func unpackHeadsAnswer(a *peerpb.HeadsAnswer) (out replica.HeadsAnswer, err erro
 	if out.Heads, err = unpackHeadList(a.GetHeads(), a.GetBad()); err == nil {
 		out.Seen, err = unpackVector(a.GetSeen())
 	}
+	return out, first(err, unpackHeadImports(out.Heads, a.GetImported()))
+}
+
+func packHeadImports(heads []replica.Head) (out [][]byte, err error) {
+	if !slices.ContainsFunc(heads, func(h replica.Head) bool { return len(h.Imported) > 0 }) {
+		return nil, nil
+	}
+	out = make([][]byte, len(heads))
+	for i := 0; i < len(heads) && err == nil; i++ {
+		out[i], err = packVector(heads[i].Imported)
+	}
 	return out, err
+}
+
+func unpackHeadImports(into []replica.Head, from [][]byte) (err error) {
+	if len(from) > 0 && len(from) != len(into) {
+		return fmt.Errorf("%w: %d imports of %d heads", errMalformed, len(from), len(into))
+	}
+	for i := 0; i < len(from) && err == nil; i++ {
+		into[i].Imported, err = unpackVector(from[i])
+	}
+	return err
 }
 
 func checkScanHeads(m replica.ScanHeads) error {
@@ -97,7 +122,7 @@ func checkHeadList(heads []replica.Head) error {
 func headsBytes(heads []replica.Head) int {
 	n := 0
 	for i := range heads {
-		n += fieldBytes + objectBytes(&heads[i].Object)
+		n += 2*fieldBytes + objectBytes(&heads[i].Object) + entryBytes*len(heads[i].Imported)
 	}
 	return n
 }

@@ -73,7 +73,7 @@ func unpackParts(m *peerpb.Parts) (replica.Parts, error) {
 }
 
 func sizeOfPartsAnswer(m replica.PartsAnswer) int {
-	n := entryBytes * len(m.Seen)
+	n := entryBytes*len(m.Seen) + cellVectorsBytes(m.Imported)
 	for i := range m.Names {
 		n += 2*fieldBytes + len(m.Names[i]) + len(m.Objects[i])
 	}
@@ -82,7 +82,7 @@ func sizeOfPartsAnswer(m replica.PartsAnswer) int {
 
 func packPartsAnswer(m replica.PartsAnswer) (*peerpb.PartsAnswer, error) {
 	seen, err := packVector(m.Seen)
-	out := &peerpb.PartsAnswer{Names: make([][]byte, len(m.Names)), Objects: m.Objects, Seen: seen, Done: m.Done}
+	out := &peerpb.PartsAnswer{Names: make([][]byte, len(m.Names)), Objects: m.Objects, Seen: seen, Done: m.Done, Imported: packCellVectors(m.Imported)}
 	for i, name := range m.Names {
 		out.Names[i] = []byte(name)
 	}
@@ -101,6 +101,8 @@ func unpackPartsAnswer(a *peerpb.PartsAnswer) (replica.PartsAnswer, error) {
 		out.Names = append(out.Names, string(name))
 	}
 	var err error
-	out.Seen, err = unpackVector(a.GetSeen())
+	if out.Seen, err = unpackVector(a.GetSeen()); err == nil {
+		out.Imported, err = unpackCellVectors(a.GetImported())
+	}
 	return out, err
 }

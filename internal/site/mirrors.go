@@ -2,36 +2,59 @@ package site
 
 import (
 	"context"
-	"time"
+	"sync/atomic"
 
-	"google.golang.org/grpc"
-
-	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/site/mirror"
 	"github.com/ringd/ringd/internal/site/pass"
-	"github.com/ringd/ringd/replica"
 )
 
-// Mirrors copies strict types. It runs at the site that dials, whichever way the keys travel. The line of a strict type carries
-// only the hellos and the status.
-type Mirrors interface {
-	// Copy keeps the mirror up to date until ctx ends. After an error, the line is opened anew at the next address. Copy has
-	// to report its status at least once a second.
-	Copy(ctx context.Context, job MirrorJob, report func(pass.Status)) error
-	// Verify compares the sites once. Its last report is the result.
-	Verify(ctx context.Context, job MirrorJob, report func(pass.Verdict)) error
+// mirrorEnd is the worker for a strict type. It implements mirror.Line.
+type mirrorEnd struct {
+	line *line
+	// onVerdict is nil unless this end verifies.
+	onVerdict func(pass.Verdict)
+	received  chan []byte
+	reported  atomic.Pointer[pass.Status]
 }
 
-// MirrorJob is one member's part of a linked strict type. Jobs of several members may overlap for a while.
-type MirrorJob struct {
-	Link state.Link
-	// Type is the bucket type as this site has it.
-	Type replica.BucketType
-	// Sends says that the mirror is at the other site.
-	Sends bool
-	// Conn leads to one member of the other site, and is logged in.
-	Conn grpc.ClientConnInterface
-	// Cells, CellCount and Throttle are as in pass.Config. Throttle is not nil, and is safe for concurrent use.
-	Cells     []int
-	CellCount int
-	Throttle  func(now time.Time, bytes int) time.Duration
+func newMirrorEnd(l *line, onVerdict func(pass.Verdict)) *mirrorEnd {
+	m := &mirrorEnd{line: l, onVerdict: onVerdict, received: make(chan []byte)}
+	m.reported.Store(new(pass.Status))
+	return m
+}
+
+func (m *mirrorEnd) run() error {
+	l := m.line
+	job := mirror.Job{Member: l.s.config.Member, Line: m, Type: l.bucketType, Link: l.link, Cells: l.cells, Throttle: l.newThrottle().wait}
+	switch {
+	case m.onVerdict != nil:
+		return mirror.Verify(l.ctx, job, m.onVerdict)
+	case l.verifies || l.direction.Sends:
+		return mirror.Serve(l.ctx, job)
+	}
+	return mirror.Copy(l.ctx, job, func(s pass.Status) { m.reported.Store(&s) })
+}
+
+func (m *mirrorEnd) status() pass.Status { return *m.reported.Load() }
+
+func (m *mirrorEnd) take(message []byte) error {
+	select {
+	case m.received <- message:
+		return nil
+	case <-m.line.ctx.Done():
+		return m.line.ctx.Err()
+	}
+}
+
+func (m *mirrorEnd) Send(_ context.Context, message []byte) error {
+	return m.line.send(kindMessage, message)
+}
+
+func (m *mirrorEnd) Receive(ctx context.Context) ([]byte, error) {
+	select {
+	case message := <-m.received:
+		return message, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
 }

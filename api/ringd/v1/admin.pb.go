@@ -769,8 +769,10 @@ type RingResponse struct {
 	LastTypeDeletion uint64 `protobuf:"varint,8,opt,name=last_type_deletion,json=lastTypeDeletion,proto3" json:"last_type_deletion,omitempty"`
 	// short_partitions is as in StatusResponse.
 	ShortPartitions uint32 `protobuf:"varint,9,opt,name=short_partitions,json=shortPartitions,proto3" json:"short_partitions,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// type_seeds has the seeds of the bucket types that came from other sites. They take the place of seed.
+	TypeSeeds     map[string]uint64 `protobuf:"bytes,10,rep,name=type_seeds,json=typeSeeds,proto3" json:"type_seeds,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RingResponse) Reset() {
@@ -864,6 +866,13 @@ func (x *RingResponse) GetShortPartitions() uint32 {
 		return x.ShortPartitions
 	}
 	return 0
+}
+
+func (x *RingResponse) GetTypeSeeds() map[string]uint64 {
+	if x != nil {
+		return x.TypeSeeds
+	}
+	return nil
 }
 
 type MembersRequest struct {
@@ -2122,7 +2131,7 @@ type InspectResponse_Dot struct {
 
 func (x *InspectResponse_Dot) Reset() {
 	*x = InspectResponse_Dot{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[28]
+	mi := &file_ringd_v1_admin_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2134,7 +2143,7 @@ func (x *InspectResponse_Dot) String() string {
 func (*InspectResponse_Dot) ProtoMessage() {}
 
 func (x *InspectResponse_Dot) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[28]
+	mi := &file_ringd_v1_admin_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2180,7 +2189,7 @@ type InspectResponse_Copy struct {
 
 func (x *InspectResponse_Copy) Reset() {
 	*x = InspectResponse_Copy{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[29]
+	mi := &file_ringd_v1_admin_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2192,7 +2201,7 @@ func (x *InspectResponse_Copy) String() string {
 func (*InspectResponse_Copy) ProtoMessage() {}
 
 func (x *InspectResponse_Copy) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[29]
+	mi := &file_ringd_v1_admin_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2270,7 +2279,7 @@ type InspectResponse_Copy_Sibling struct {
 
 func (x *InspectResponse_Copy_Sibling) Reset() {
 	*x = InspectResponse_Copy_Sibling{}
-	mi := &file_ringd_v1_admin_proto_msgTypes[30]
+	mi := &file_ringd_v1_admin_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2282,7 +2291,7 @@ func (x *InspectResponse_Copy_Sibling) String() string {
 func (*InspectResponse_Copy_Sibling) ProtoMessage() {}
 
 func (x *InspectResponse_Copy_Sibling) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_admin_proto_msgTypes[30]
+	mi := &file_ringd_v1_admin_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2443,7 +2452,7 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\tpartition\x18\x01 \x01(\rH\x00R\tpartition\x88\x01\x01\x12\x1f\n" +
 	"\x03key\x18\x02 \x01(\v2\r.ringd.v1.KeyR\x03keyB\f\n" +
 	"\n" +
-	"_partition\"\x9a\x04\n" +
+	"_partition\"\x9e\x05\n" +
 	"\fRingResponse\x12%\n" +
 	"\x05epoch\x18\x01 \x01(\v2\x0f.ringd.v1.EpochR\x05epoch\x12\x1e\n" +
 	"\n" +
@@ -2457,14 +2466,20 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"separators\x18\a \x03(\v2&.ringd.v1.RingResponse.SeparatorsEntryR\n" +
 	"separators\x12,\n" +
 	"\x12last_type_deletion\x18\b \x01(\x04R\x10lastTypeDeletion\x12)\n" +
-	"\x10short_partitions\x18\t \x01(\rR\x0fshortPartitions\x1aQ\n" +
+	"\x10short_partitions\x18\t \x01(\rR\x0fshortPartitions\x12D\n" +
+	"\n" +
+	"type_seeds\x18\n" +
+	" \x03(\v2%.ringd.v1.RingResponse.TypeSeedsEntryR\ttypeSeeds\x1aQ\n" +
 	"\tPartition\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x16\n" +
 	"\x06owners\x18\x02 \x03(\rR\x06owners\x12\x1c\n" +
 	"\tfallbacks\x18\x03 \x03(\rR\tfallbacks\x1a=\n" +
 	"\x0fSeparatorsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x10\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a<\n" +
+	"\x0eTypeSeedsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"\x10\n" +
 	"\x0eMembersRequest\"=\n" +
 	"\x0fMembersResponse\x12*\n" +
 	"\amembers\x18\x01 \x03(\v2\x10.ringd.v1.MemberR\amembers\"\x94\a\n" +
@@ -2638,7 +2653,7 @@ func file_ringd_v1_admin_proto_rawDescGZIP() []byte {
 }
 
 var file_ringd_v1_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_ringd_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
+var file_ringd_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 33)
 var file_ringd_v1_admin_proto_goTypes = []any{
 	(Member_Liveness)(0),                 // 0: ringd.v1.Member.Liveness
 	(*Member)(nil),                       // 1: ringd.v1.Member
@@ -2669,43 +2684,44 @@ var file_ringd_v1_admin_proto_goTypes = []any{
 	(*IO_Way)(nil),                       // 26: ringd.v1.IO.Way
 	(*RingResponse_Partition)(nil),       // 27: ringd.v1.RingResponse.Partition
 	nil,                                  // 28: ringd.v1.RingResponse.SeparatorsEntry
-	(*InspectResponse_Dot)(nil),          // 29: ringd.v1.InspectResponse.Dot
-	(*InspectResponse_Copy)(nil),         // 30: ringd.v1.InspectResponse.Copy
-	(*InspectResponse_Copy_Sibling)(nil), // 31: ringd.v1.InspectResponse.Copy.Sibling
-	nil,                                  // 32: ringd.v1.InspectResponse.Copy.Sibling.MetadataEntry
-	(*Epoch)(nil),                        // 33: ringd.v1.Epoch
-	(*Moves)(nil),                        // 34: ringd.v1.Moves
-	(*MemberChange)(nil),                 // 35: ringd.v1.MemberChange
-	(*Key)(nil),                          // 36: ringd.v1.Key
-	(*Count)(nil),                        // 37: ringd.v1.Count
-	(*durationpb.Duration)(nil),          // 38: google.protobuf.Duration
-	(DataKind)(0),                        // 39: ringd.v1.DataKind
-	(*StageChangeRequest)(nil),           // 40: ringd.v1.StageChangeRequest
-	(*AbortRequest)(nil),                 // 41: ringd.v1.AbortRequest
-	(*PlanRequest)(nil),                  // 42: ringd.v1.PlanRequest
-	(*CommitRequest)(nil),                // 43: ringd.v1.CommitRequest
-	(*CancelRequest)(nil),                // 44: ringd.v1.CancelRequest
-	(*RemoveMemberRequest)(nil),          // 45: ringd.v1.RemoveMemberRequest
-	(*GetSettingsRequest)(nil),           // 46: ringd.v1.GetSettingsRequest
-	(*UpdateSettingsRequest)(nil),        // 47: ringd.v1.UpdateSettingsRequest
-	(*RepairRequest)(nil),                // 48: ringd.v1.RepairRequest
-	(*TransfersRequest)(nil),             // 49: ringd.v1.TransfersRequest
-	(*VerifyRequest)(nil),                // 50: ringd.v1.VerifyRequest
-	(*CheckTreesRequest)(nil),            // 51: ringd.v1.CheckTreesRequest
-	(*RepairIncompleteRequest)(nil),      // 52: ringd.v1.RepairIncompleteRequest
-	(*StageChangeResponse)(nil),          // 53: ringd.v1.StageChangeResponse
-	(*AbortResponse)(nil),                // 54: ringd.v1.AbortResponse
-	(*PlanResponse)(nil),                 // 55: ringd.v1.PlanResponse
-	(*CommitResponse)(nil),               // 56: ringd.v1.CommitResponse
-	(*CancelResponse)(nil),               // 57: ringd.v1.CancelResponse
-	(*RemoveMemberResponse)(nil),         // 58: ringd.v1.RemoveMemberResponse
-	(*GetSettingsResponse)(nil),          // 59: ringd.v1.GetSettingsResponse
-	(*UpdateSettingsResponse)(nil),       // 60: ringd.v1.UpdateSettingsResponse
-	(*RepairProgress)(nil),               // 61: ringd.v1.RepairProgress
-	(*TransfersResponse)(nil),            // 62: ringd.v1.TransfersResponse
-	(*VerifyProgress)(nil),               // 63: ringd.v1.VerifyProgress
-	(*CheckTreesProgress)(nil),           // 64: ringd.v1.CheckTreesProgress
-	(*RepairIncompleteProgress)(nil),     // 65: ringd.v1.RepairIncompleteProgress
+	nil,                                  // 29: ringd.v1.RingResponse.TypeSeedsEntry
+	(*InspectResponse_Dot)(nil),          // 30: ringd.v1.InspectResponse.Dot
+	(*InspectResponse_Copy)(nil),         // 31: ringd.v1.InspectResponse.Copy
+	(*InspectResponse_Copy_Sibling)(nil), // 32: ringd.v1.InspectResponse.Copy.Sibling
+	nil,                                  // 33: ringd.v1.InspectResponse.Copy.Sibling.MetadataEntry
+	(*Epoch)(nil),                        // 34: ringd.v1.Epoch
+	(*Moves)(nil),                        // 35: ringd.v1.Moves
+	(*MemberChange)(nil),                 // 36: ringd.v1.MemberChange
+	(*Key)(nil),                          // 37: ringd.v1.Key
+	(*Count)(nil),                        // 38: ringd.v1.Count
+	(*durationpb.Duration)(nil),          // 39: google.protobuf.Duration
+	(DataKind)(0),                        // 40: ringd.v1.DataKind
+	(*StageChangeRequest)(nil),           // 41: ringd.v1.StageChangeRequest
+	(*AbortRequest)(nil),                 // 42: ringd.v1.AbortRequest
+	(*PlanRequest)(nil),                  // 43: ringd.v1.PlanRequest
+	(*CommitRequest)(nil),                // 44: ringd.v1.CommitRequest
+	(*CancelRequest)(nil),                // 45: ringd.v1.CancelRequest
+	(*RemoveMemberRequest)(nil),          // 46: ringd.v1.RemoveMemberRequest
+	(*GetSettingsRequest)(nil),           // 47: ringd.v1.GetSettingsRequest
+	(*UpdateSettingsRequest)(nil),        // 48: ringd.v1.UpdateSettingsRequest
+	(*RepairRequest)(nil),                // 49: ringd.v1.RepairRequest
+	(*TransfersRequest)(nil),             // 50: ringd.v1.TransfersRequest
+	(*VerifyRequest)(nil),                // 51: ringd.v1.VerifyRequest
+	(*CheckTreesRequest)(nil),            // 52: ringd.v1.CheckTreesRequest
+	(*RepairIncompleteRequest)(nil),      // 53: ringd.v1.RepairIncompleteRequest
+	(*StageChangeResponse)(nil),          // 54: ringd.v1.StageChangeResponse
+	(*AbortResponse)(nil),                // 55: ringd.v1.AbortResponse
+	(*PlanResponse)(nil),                 // 56: ringd.v1.PlanResponse
+	(*CommitResponse)(nil),               // 57: ringd.v1.CommitResponse
+	(*CancelResponse)(nil),               // 58: ringd.v1.CancelResponse
+	(*RemoveMemberResponse)(nil),         // 59: ringd.v1.RemoveMemberResponse
+	(*GetSettingsResponse)(nil),          // 60: ringd.v1.GetSettingsResponse
+	(*UpdateSettingsResponse)(nil),       // 61: ringd.v1.UpdateSettingsResponse
+	(*RepairProgress)(nil),               // 62: ringd.v1.RepairProgress
+	(*TransfersResponse)(nil),            // 63: ringd.v1.TransfersResponse
+	(*VerifyProgress)(nil),               // 64: ringd.v1.VerifyProgress
+	(*CheckTreesProgress)(nil),           // 65: ringd.v1.CheckTreesProgress
+	(*RepairIncompleteProgress)(nil),     // 66: ringd.v1.RepairIncompleteProgress
 }
 var file_ringd_v1_admin_proto_depIdxs = []int32{
 	0,  // 0: ringd.v1.Member.liveness:type_name -> ringd.v1.Member.Liveness
@@ -2716,90 +2732,91 @@ var file_ringd_v1_admin_proto_depIdxs = []int32{
 	26, // 5: ringd.v1.IO.sockets:type_name -> ringd.v1.IO.Way
 	26, // 6: ringd.v1.IO.transport:type_name -> ringd.v1.IO.Way
 	1,  // 7: ringd.v1.StatusResponse.self:type_name -> ringd.v1.Member
-	33, // 8: ringd.v1.StatusResponse.epoch:type_name -> ringd.v1.Epoch
+	34, // 8: ringd.v1.StatusResponse.epoch:type_name -> ringd.v1.Epoch
 	1,  // 9: ringd.v1.StatusResponse.members:type_name -> ringd.v1.Member
-	34, // 10: ringd.v1.StatusResponse.moves:type_name -> ringd.v1.Moves
-	35, // 11: ringd.v1.StatusResponse.staged:type_name -> ringd.v1.MemberChange
-	36, // 12: ringd.v1.RingRequest.key:type_name -> ringd.v1.Key
-	33, // 13: ringd.v1.RingResponse.epoch:type_name -> ringd.v1.Epoch
+	35, // 10: ringd.v1.StatusResponse.moves:type_name -> ringd.v1.Moves
+	36, // 11: ringd.v1.StatusResponse.staged:type_name -> ringd.v1.MemberChange
+	37, // 12: ringd.v1.RingRequest.key:type_name -> ringd.v1.Key
+	34, // 13: ringd.v1.RingResponse.epoch:type_name -> ringd.v1.Epoch
 	1,  // 14: ringd.v1.RingResponse.members:type_name -> ringd.v1.Member
 	27, // 15: ringd.v1.RingResponse.rows:type_name -> ringd.v1.RingResponse.Partition
 	28, // 16: ringd.v1.RingResponse.separators:type_name -> ringd.v1.RingResponse.SeparatorsEntry
-	1,  // 17: ringd.v1.MembersResponse.members:type_name -> ringd.v1.Member
-	37, // 18: ringd.v1.BucketType.r:type_name -> ringd.v1.Count
-	37, // 19: ringd.v1.BucketType.w:type_name -> ringd.v1.Count
-	37, // 20: ringd.v1.BucketType.pr:type_name -> ringd.v1.Count
-	37, // 21: ringd.v1.BucketType.pw:type_name -> ringd.v1.Count
-	37, // 22: ringd.v1.BucketType.dw:type_name -> ringd.v1.Count
-	38, // 23: ringd.v1.BucketType.timeout:type_name -> google.protobuf.Duration
-	38, // 24: ringd.v1.BucketType.default_ttl:type_name -> google.protobuf.Duration
-	39, // 25: ringd.v1.BucketType.data:type_name -> ringd.v1.DataKind
-	38, // 26: ringd.v1.BucketType.feed_retention:type_name -> google.protobuf.Duration
-	11, // 27: ringd.v1.CreateBucketTypeRequest.bucket_type:type_name -> ringd.v1.BucketType
-	11, // 28: ringd.v1.CreateBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
-	11, // 29: ringd.v1.ListBucketTypesResponse.bucket_types:type_name -> ringd.v1.BucketType
-	11, // 30: ringd.v1.DescribeBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
-	11, // 31: ringd.v1.UpdateBucketTypeRequest.bucket_type:type_name -> ringd.v1.BucketType
-	11, // 32: ringd.v1.UpdateBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
-	36, // 33: ringd.v1.InspectRequest.key:type_name -> ringd.v1.Key
-	30, // 34: ringd.v1.InspectResponse.copies:type_name -> ringd.v1.InspectResponse.Copy
-	33, // 35: ringd.v1.RecoverResponse.epoch:type_name -> ringd.v1.Epoch
-	1,  // 36: ringd.v1.InspectResponse.Copy.member:type_name -> ringd.v1.Member
-	29, // 37: ringd.v1.InspectResponse.Copy.context:type_name -> ringd.v1.InspectResponse.Dot
-	31, // 38: ringd.v1.InspectResponse.Copy.siblings:type_name -> ringd.v1.InspectResponse.Copy.Sibling
-	29, // 39: ringd.v1.InspectResponse.Copy.Sibling.dot:type_name -> ringd.v1.InspectResponse.Dot
-	32, // 40: ringd.v1.InspectResponse.Copy.Sibling.metadata:type_name -> ringd.v1.InspectResponse.Copy.Sibling.MetadataEntry
-	5,  // 41: ringd.v1.Admin.Status:input_type -> ringd.v1.StatusRequest
-	7,  // 42: ringd.v1.Admin.Ring:input_type -> ringd.v1.RingRequest
-	9,  // 43: ringd.v1.Admin.Members:input_type -> ringd.v1.MembersRequest
-	40, // 44: ringd.v1.Admin.StageChange:input_type -> ringd.v1.StageChangeRequest
-	41, // 45: ringd.v1.Admin.Abort:input_type -> ringd.v1.AbortRequest
-	42, // 46: ringd.v1.Admin.Plan:input_type -> ringd.v1.PlanRequest
-	43, // 47: ringd.v1.Admin.Commit:input_type -> ringd.v1.CommitRequest
-	44, // 48: ringd.v1.Admin.Cancel:input_type -> ringd.v1.CancelRequest
-	45, // 49: ringd.v1.Admin.RemoveMember:input_type -> ringd.v1.RemoveMemberRequest
-	12, // 50: ringd.v1.Admin.CreateBucketType:input_type -> ringd.v1.CreateBucketTypeRequest
-	14, // 51: ringd.v1.Admin.ListBucketTypes:input_type -> ringd.v1.ListBucketTypesRequest
-	16, // 52: ringd.v1.Admin.DescribeBucketType:input_type -> ringd.v1.DescribeBucketTypeRequest
-	18, // 53: ringd.v1.Admin.UpdateBucketType:input_type -> ringd.v1.UpdateBucketTypeRequest
-	20, // 54: ringd.v1.Admin.Inspect:input_type -> ringd.v1.InspectRequest
-	46, // 55: ringd.v1.Admin.GetSettings:input_type -> ringd.v1.GetSettingsRequest
-	47, // 56: ringd.v1.Admin.UpdateSettings:input_type -> ringd.v1.UpdateSettingsRequest
-	48, // 57: ringd.v1.Admin.Repair:input_type -> ringd.v1.RepairRequest
-	49, // 58: ringd.v1.Admin.Transfers:input_type -> ringd.v1.TransfersRequest
-	50, // 59: ringd.v1.Admin.Verify:input_type -> ringd.v1.VerifyRequest
-	51, // 60: ringd.v1.Admin.CheckTrees:input_type -> ringd.v1.CheckTreesRequest
-	52, // 61: ringd.v1.Admin.RepairIncomplete:input_type -> ringd.v1.RepairIncompleteRequest
-	22, // 62: ringd.v1.Admin.Recover:input_type -> ringd.v1.RecoverRequest
-	24, // 63: ringd.v1.Admin.Salvage:input_type -> ringd.v1.SalvageRequest
-	6,  // 64: ringd.v1.Admin.Status:output_type -> ringd.v1.StatusResponse
-	8,  // 65: ringd.v1.Admin.Ring:output_type -> ringd.v1.RingResponse
-	10, // 66: ringd.v1.Admin.Members:output_type -> ringd.v1.MembersResponse
-	53, // 67: ringd.v1.Admin.StageChange:output_type -> ringd.v1.StageChangeResponse
-	54, // 68: ringd.v1.Admin.Abort:output_type -> ringd.v1.AbortResponse
-	55, // 69: ringd.v1.Admin.Plan:output_type -> ringd.v1.PlanResponse
-	56, // 70: ringd.v1.Admin.Commit:output_type -> ringd.v1.CommitResponse
-	57, // 71: ringd.v1.Admin.Cancel:output_type -> ringd.v1.CancelResponse
-	58, // 72: ringd.v1.Admin.RemoveMember:output_type -> ringd.v1.RemoveMemberResponse
-	13, // 73: ringd.v1.Admin.CreateBucketType:output_type -> ringd.v1.CreateBucketTypeResponse
-	15, // 74: ringd.v1.Admin.ListBucketTypes:output_type -> ringd.v1.ListBucketTypesResponse
-	17, // 75: ringd.v1.Admin.DescribeBucketType:output_type -> ringd.v1.DescribeBucketTypeResponse
-	19, // 76: ringd.v1.Admin.UpdateBucketType:output_type -> ringd.v1.UpdateBucketTypeResponse
-	21, // 77: ringd.v1.Admin.Inspect:output_type -> ringd.v1.InspectResponse
-	59, // 78: ringd.v1.Admin.GetSettings:output_type -> ringd.v1.GetSettingsResponse
-	60, // 79: ringd.v1.Admin.UpdateSettings:output_type -> ringd.v1.UpdateSettingsResponse
-	61, // 80: ringd.v1.Admin.Repair:output_type -> ringd.v1.RepairProgress
-	62, // 81: ringd.v1.Admin.Transfers:output_type -> ringd.v1.TransfersResponse
-	63, // 82: ringd.v1.Admin.Verify:output_type -> ringd.v1.VerifyProgress
-	64, // 83: ringd.v1.Admin.CheckTrees:output_type -> ringd.v1.CheckTreesProgress
-	65, // 84: ringd.v1.Admin.RepairIncomplete:output_type -> ringd.v1.RepairIncompleteProgress
-	23, // 85: ringd.v1.Admin.Recover:output_type -> ringd.v1.RecoverResponse
-	25, // 86: ringd.v1.Admin.Salvage:output_type -> ringd.v1.SalvageProgress
-	64, // [64:87] is the sub-list for method output_type
-	41, // [41:64] is the sub-list for method input_type
-	41, // [41:41] is the sub-list for extension type_name
-	41, // [41:41] is the sub-list for extension extendee
-	0,  // [0:41] is the sub-list for field type_name
+	29, // 17: ringd.v1.RingResponse.type_seeds:type_name -> ringd.v1.RingResponse.TypeSeedsEntry
+	1,  // 18: ringd.v1.MembersResponse.members:type_name -> ringd.v1.Member
+	38, // 19: ringd.v1.BucketType.r:type_name -> ringd.v1.Count
+	38, // 20: ringd.v1.BucketType.w:type_name -> ringd.v1.Count
+	38, // 21: ringd.v1.BucketType.pr:type_name -> ringd.v1.Count
+	38, // 22: ringd.v1.BucketType.pw:type_name -> ringd.v1.Count
+	38, // 23: ringd.v1.BucketType.dw:type_name -> ringd.v1.Count
+	39, // 24: ringd.v1.BucketType.timeout:type_name -> google.protobuf.Duration
+	39, // 25: ringd.v1.BucketType.default_ttl:type_name -> google.protobuf.Duration
+	40, // 26: ringd.v1.BucketType.data:type_name -> ringd.v1.DataKind
+	39, // 27: ringd.v1.BucketType.feed_retention:type_name -> google.protobuf.Duration
+	11, // 28: ringd.v1.CreateBucketTypeRequest.bucket_type:type_name -> ringd.v1.BucketType
+	11, // 29: ringd.v1.CreateBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
+	11, // 30: ringd.v1.ListBucketTypesResponse.bucket_types:type_name -> ringd.v1.BucketType
+	11, // 31: ringd.v1.DescribeBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
+	11, // 32: ringd.v1.UpdateBucketTypeRequest.bucket_type:type_name -> ringd.v1.BucketType
+	11, // 33: ringd.v1.UpdateBucketTypeResponse.bucket_type:type_name -> ringd.v1.BucketType
+	37, // 34: ringd.v1.InspectRequest.key:type_name -> ringd.v1.Key
+	31, // 35: ringd.v1.InspectResponse.copies:type_name -> ringd.v1.InspectResponse.Copy
+	34, // 36: ringd.v1.RecoverResponse.epoch:type_name -> ringd.v1.Epoch
+	1,  // 37: ringd.v1.InspectResponse.Copy.member:type_name -> ringd.v1.Member
+	30, // 38: ringd.v1.InspectResponse.Copy.context:type_name -> ringd.v1.InspectResponse.Dot
+	32, // 39: ringd.v1.InspectResponse.Copy.siblings:type_name -> ringd.v1.InspectResponse.Copy.Sibling
+	30, // 40: ringd.v1.InspectResponse.Copy.Sibling.dot:type_name -> ringd.v1.InspectResponse.Dot
+	33, // 41: ringd.v1.InspectResponse.Copy.Sibling.metadata:type_name -> ringd.v1.InspectResponse.Copy.Sibling.MetadataEntry
+	5,  // 42: ringd.v1.Admin.Status:input_type -> ringd.v1.StatusRequest
+	7,  // 43: ringd.v1.Admin.Ring:input_type -> ringd.v1.RingRequest
+	9,  // 44: ringd.v1.Admin.Members:input_type -> ringd.v1.MembersRequest
+	41, // 45: ringd.v1.Admin.StageChange:input_type -> ringd.v1.StageChangeRequest
+	42, // 46: ringd.v1.Admin.Abort:input_type -> ringd.v1.AbortRequest
+	43, // 47: ringd.v1.Admin.Plan:input_type -> ringd.v1.PlanRequest
+	44, // 48: ringd.v1.Admin.Commit:input_type -> ringd.v1.CommitRequest
+	45, // 49: ringd.v1.Admin.Cancel:input_type -> ringd.v1.CancelRequest
+	46, // 50: ringd.v1.Admin.RemoveMember:input_type -> ringd.v1.RemoveMemberRequest
+	12, // 51: ringd.v1.Admin.CreateBucketType:input_type -> ringd.v1.CreateBucketTypeRequest
+	14, // 52: ringd.v1.Admin.ListBucketTypes:input_type -> ringd.v1.ListBucketTypesRequest
+	16, // 53: ringd.v1.Admin.DescribeBucketType:input_type -> ringd.v1.DescribeBucketTypeRequest
+	18, // 54: ringd.v1.Admin.UpdateBucketType:input_type -> ringd.v1.UpdateBucketTypeRequest
+	20, // 55: ringd.v1.Admin.Inspect:input_type -> ringd.v1.InspectRequest
+	47, // 56: ringd.v1.Admin.GetSettings:input_type -> ringd.v1.GetSettingsRequest
+	48, // 57: ringd.v1.Admin.UpdateSettings:input_type -> ringd.v1.UpdateSettingsRequest
+	49, // 58: ringd.v1.Admin.Repair:input_type -> ringd.v1.RepairRequest
+	50, // 59: ringd.v1.Admin.Transfers:input_type -> ringd.v1.TransfersRequest
+	51, // 60: ringd.v1.Admin.Verify:input_type -> ringd.v1.VerifyRequest
+	52, // 61: ringd.v1.Admin.CheckTrees:input_type -> ringd.v1.CheckTreesRequest
+	53, // 62: ringd.v1.Admin.RepairIncomplete:input_type -> ringd.v1.RepairIncompleteRequest
+	22, // 63: ringd.v1.Admin.Recover:input_type -> ringd.v1.RecoverRequest
+	24, // 64: ringd.v1.Admin.Salvage:input_type -> ringd.v1.SalvageRequest
+	6,  // 65: ringd.v1.Admin.Status:output_type -> ringd.v1.StatusResponse
+	8,  // 66: ringd.v1.Admin.Ring:output_type -> ringd.v1.RingResponse
+	10, // 67: ringd.v1.Admin.Members:output_type -> ringd.v1.MembersResponse
+	54, // 68: ringd.v1.Admin.StageChange:output_type -> ringd.v1.StageChangeResponse
+	55, // 69: ringd.v1.Admin.Abort:output_type -> ringd.v1.AbortResponse
+	56, // 70: ringd.v1.Admin.Plan:output_type -> ringd.v1.PlanResponse
+	57, // 71: ringd.v1.Admin.Commit:output_type -> ringd.v1.CommitResponse
+	58, // 72: ringd.v1.Admin.Cancel:output_type -> ringd.v1.CancelResponse
+	59, // 73: ringd.v1.Admin.RemoveMember:output_type -> ringd.v1.RemoveMemberResponse
+	13, // 74: ringd.v1.Admin.CreateBucketType:output_type -> ringd.v1.CreateBucketTypeResponse
+	15, // 75: ringd.v1.Admin.ListBucketTypes:output_type -> ringd.v1.ListBucketTypesResponse
+	17, // 76: ringd.v1.Admin.DescribeBucketType:output_type -> ringd.v1.DescribeBucketTypeResponse
+	19, // 77: ringd.v1.Admin.UpdateBucketType:output_type -> ringd.v1.UpdateBucketTypeResponse
+	21, // 78: ringd.v1.Admin.Inspect:output_type -> ringd.v1.InspectResponse
+	60, // 79: ringd.v1.Admin.GetSettings:output_type -> ringd.v1.GetSettingsResponse
+	61, // 80: ringd.v1.Admin.UpdateSettings:output_type -> ringd.v1.UpdateSettingsResponse
+	62, // 81: ringd.v1.Admin.Repair:output_type -> ringd.v1.RepairProgress
+	63, // 82: ringd.v1.Admin.Transfers:output_type -> ringd.v1.TransfersResponse
+	64, // 83: ringd.v1.Admin.Verify:output_type -> ringd.v1.VerifyProgress
+	65, // 84: ringd.v1.Admin.CheckTrees:output_type -> ringd.v1.CheckTreesProgress
+	66, // 85: ringd.v1.Admin.RepairIncomplete:output_type -> ringd.v1.RepairIncompleteProgress
+	23, // 86: ringd.v1.Admin.Recover:output_type -> ringd.v1.RecoverResponse
+	25, // 87: ringd.v1.Admin.Salvage:output_type -> ringd.v1.SalvageProgress
+	65, // [65:88] is the sub-list for method output_type
+	42, // [42:65] is the sub-list for method input_type
+	42, // [42:42] is the sub-list for extension type_name
+	42, // [42:42] is the sub-list for extension extendee
+	0,  // [0:42] is the sub-list for field type_name
 }
 
 func init() { file_ringd_v1_admin_proto_init() }
@@ -2821,7 +2838,7 @@ func file_ringd_v1_admin_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_ringd_v1_admin_proto_rawDesc), len(file_ringd_v1_admin_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   32,
+			NumMessages:   33,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -87,9 +87,11 @@ type OfferedType struct {
 	Name      string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Direction LinkDirection          `protobuf:"varint,2,opt,name=direction,proto3,enum=ringd.v1.LinkDirection" json:"direction,omitempty"`
 	// definition is the type as the sender has it, in the JSON of the agreed state. It is empty if the sender lacks the type.
-	Definition    []byte `protobuf:"bytes,3,opt,name=definition,proto3" json:"definition,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Definition []byte `protobuf:"bytes,3,opt,name=definition,proto3" json:"definition,omitempty"`
+	// first_sharing_id tells the type from others of its name, if the sender is the first site to share it.
+	FirstSharingId uint64 `protobuf:"fixed64,4,opt,name=first_sharing_id,json=firstSharingId,proto3" json:"first_sharing_id,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *OfferedType) Reset() {
@@ -141,6 +143,13 @@ func (x *OfferedType) GetDefinition() []byte {
 		return x.Definition
 	}
 	return nil
+}
+
+func (x *OfferedType) GetFirstSharingId() uint64 {
+	if x != nil {
+		return x.FirstSharingId
+	}
+	return 0
 }
 
 type OfferLinkRequest struct {
@@ -459,6 +468,118 @@ func (x *LineHello) GetVerifies() bool {
 	return false
 }
 
+// LineReport says how far the receiver has got the writes of the sender. Each end sends one now and then, among its messages.
+// The counts are as in LinkFlow. Times are relative, because the clocks of the sites may differ.
+type LineReport struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	CellsCopied    uint32                 `protobuf:"varint,1,opt,name=cells_copied,json=cellsCopied,proto3" json:"cells_copied,omitempty"`
+	CellsBehind    uint32                 `protobuf:"varint,2,opt,name=cells_behind,json=cellsBehind,proto3" json:"cells_behind,omitempty"`
+	CellsComparing uint32                 `protobuf:"varint,3,opt,name=cells_comparing,json=cellsComparing,proto3" json:"cells_comparing,omitempty"`
+	CellsFailing   uint32                 `protobuf:"varint,4,opt,name=cells_failing,json=cellsFailing,proto3" json:"cells_failing,omitempty"`
+	KeysUnderWay   uint64                 `protobuf:"varint,5,opt,name=keys_under_way,json=keysUnderWay,proto3" json:"keys_under_way,omitempty"`
+	// lag_ms is valid once all cells are copied.
+	LagMs              uint64  `protobuf:"varint,6,opt,name=lag_ms,json=lagMs,proto3" json:"lag_ms,omitempty"`
+	ComparedSecondsAgo *uint64 `protobuf:"varint,7,opt,name=compared_seconds_ago,json=comparedSecondsAgo,proto3,oneof" json:"compared_seconds_ago,omitempty"`
+	Error              string  `protobuf:"bytes,8,opt,name=error,proto3" json:"error,omitempty"`
+	// The reports about a strict type come from the mirror instead. mirrored_keys counts what it has copied over this line.
+	MirroredKeys  uint64 `protobuf:"varint,9,opt,name=mirrored_keys,json=mirroredKeys,proto3" json:"mirrored_keys,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LineReport) Reset() {
+	*x = LineReport{}
+	mi := &file_ringd_v1_sitelines_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LineReport) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LineReport) ProtoMessage() {}
+
+func (x *LineReport) ProtoReflect() protoreflect.Message {
+	mi := &file_ringd_v1_sitelines_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LineReport.ProtoReflect.Descriptor instead.
+func (*LineReport) Descriptor() ([]byte, []int) {
+	return file_ringd_v1_sitelines_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *LineReport) GetCellsCopied() uint32 {
+	if x != nil {
+		return x.CellsCopied
+	}
+	return 0
+}
+
+func (x *LineReport) GetCellsBehind() uint32 {
+	if x != nil {
+		return x.CellsBehind
+	}
+	return 0
+}
+
+func (x *LineReport) GetCellsComparing() uint32 {
+	if x != nil {
+		return x.CellsComparing
+	}
+	return 0
+}
+
+func (x *LineReport) GetCellsFailing() uint32 {
+	if x != nil {
+		return x.CellsFailing
+	}
+	return 0
+}
+
+func (x *LineReport) GetKeysUnderWay() uint64 {
+	if x != nil {
+		return x.KeysUnderWay
+	}
+	return 0
+}
+
+func (x *LineReport) GetLagMs() uint64 {
+	if x != nil {
+		return x.LagMs
+	}
+	return 0
+}
+
+func (x *LineReport) GetComparedSecondsAgo() uint64 {
+	if x != nil && x.ComparedSecondsAgo != nil {
+		return *x.ComparedSecondsAgo
+	}
+	return 0
+}
+
+func (x *LineReport) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
+func (x *LineReport) GetMirroredKeys() uint64 {
+	if x != nil {
+		return x.MirroredKeys
+	}
+	return 0
+}
+
 type LineRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Hello *LineHello             `protobuf:"bytes,1,opt,name=hello,proto3" json:"hello,omitempty"`
@@ -470,7 +591,7 @@ type LineRequest struct {
 
 func (x *LineRequest) Reset() {
 	*x = LineRequest{}
-	mi := &file_ringd_v1_sitelines_proto_msgTypes[7]
+	mi := &file_ringd_v1_sitelines_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -482,7 +603,7 @@ func (x *LineRequest) String() string {
 func (*LineRequest) ProtoMessage() {}
 
 func (x *LineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_sitelines_proto_msgTypes[7]
+	mi := &file_ringd_v1_sitelines_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -495,7 +616,7 @@ func (x *LineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LineRequest.ProtoReflect.Descriptor instead.
 func (*LineRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_sitelines_proto_rawDescGZIP(), []int{7}
+	return file_ringd_v1_sitelines_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *LineRequest) GetHello() *LineHello {
@@ -522,7 +643,7 @@ type LineResponse struct {
 
 func (x *LineResponse) Reset() {
 	*x = LineResponse{}
-	mi := &file_ringd_v1_sitelines_proto_msgTypes[8]
+	mi := &file_ringd_v1_sitelines_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -534,7 +655,7 @@ func (x *LineResponse) String() string {
 func (*LineResponse) ProtoMessage() {}
 
 func (x *LineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_sitelines_proto_msgTypes[8]
+	mi := &file_ringd_v1_sitelines_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -547,7 +668,7 @@ func (x *LineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LineResponse.ProtoReflect.Descriptor instead.
 func (*LineResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_sitelines_proto_rawDescGZIP(), []int{8}
+	return file_ringd_v1_sitelines_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *LineResponse) GetHello() *LineHello {
@@ -575,13 +696,14 @@ const file_ringd_v1_sitelines_proto_rawDesc = "" +
 	"\n" +
 	"partitions\x18\x02 \x01(\rR\n" +
 	"partitions\x12\x12\n" +
-	"\x04seed\x18\x03 \x01(\x04R\x04seed\"x\n" +
+	"\x04seed\x18\x03 \x01(\x04R\x04seed\"\xa2\x01\n" +
 	"\vOfferedType\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x125\n" +
 	"\tdirection\x18\x02 \x01(\x0e2\x17.ringd.v1.LinkDirectionR\tdirection\x12\x1e\n" +
 	"\n" +
 	"definition\x18\x03 \x01(\fR\n" +
-	"definition\"\xb5\x01\n" +
+	"definition\x12(\n" +
+	"\x10first_sharing_id\x18\x04 \x01(\x06R\x0efirstSharingId\"\xb5\x01\n" +
 	"\x10OfferLinkRequest\x12*\n" +
 	"\x04from\x18\x01 \x01(\v2\x16.ringd.v1.SiteIdentityR\x04from\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12+\n" +
@@ -603,7 +725,19 @@ const file_ringd_v1_sitelines_proto_rawDesc = "" +
 	"\aversion\x18\x03 \x01(\rR\aversion\x12\"\n" +
 	"\rto_cluster_id\x18\x04 \x01(\tR\vtoClusterId\x12\x14\n" +
 	"\x05cells\x18\x05 \x03(\rR\x05cells\x12\x1a\n" +
-	"\bverifies\x18\x06 \x01(\bR\bverifies\"L\n" +
+	"\bverifies\x18\x06 \x01(\bR\bverifies\"\xe8\x02\n" +
+	"\n" +
+	"LineReport\x12!\n" +
+	"\fcells_copied\x18\x01 \x01(\rR\vcellsCopied\x12!\n" +
+	"\fcells_behind\x18\x02 \x01(\rR\vcellsBehind\x12'\n" +
+	"\x0fcells_comparing\x18\x03 \x01(\rR\x0ecellsComparing\x12#\n" +
+	"\rcells_failing\x18\x04 \x01(\rR\fcellsFailing\x12$\n" +
+	"\x0ekeys_under_way\x18\x05 \x01(\x04R\fkeysUnderWay\x12\x15\n" +
+	"\x06lag_ms\x18\x06 \x01(\x04R\x05lagMs\x125\n" +
+	"\x14compared_seconds_ago\x18\a \x01(\x04H\x00R\x12comparedSecondsAgo\x88\x01\x01\x12\x14\n" +
+	"\x05error\x18\b \x01(\tR\x05error\x12#\n" +
+	"\rmirrored_keys\x18\t \x01(\x04R\fmirroredKeysB\x17\n" +
+	"\x15_compared_seconds_ago\"L\n" +
 	"\vLineRequest\x12)\n" +
 	"\x05hello\x18\x01 \x01(\v2\x13.ringd.v1.LineHelloR\x05hello\x12\x12\n" +
 	"\x04data\x18\x02 \x01(\fR\x04data\"M\n" +
@@ -627,7 +761,7 @@ func file_ringd_v1_sitelines_proto_rawDescGZIP() []byte {
 	return file_ringd_v1_sitelines_proto_rawDescData
 }
 
-var file_ringd_v1_sitelines_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_ringd_v1_sitelines_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
 var file_ringd_v1_sitelines_proto_goTypes = []any{
 	(*SiteIdentity)(nil),         // 0: ringd.v1.SiteIdentity
 	(*OfferedType)(nil),          // 1: ringd.v1.OfferedType
@@ -636,12 +770,13 @@ var file_ringd_v1_sitelines_proto_goTypes = []any{
 	(*WithdrawLinkRequest)(nil),  // 4: ringd.v1.WithdrawLinkRequest
 	(*WithdrawLinkResponse)(nil), // 5: ringd.v1.WithdrawLinkResponse
 	(*LineHello)(nil),            // 6: ringd.v1.LineHello
-	(*LineRequest)(nil),          // 7: ringd.v1.LineRequest
-	(*LineResponse)(nil),         // 8: ringd.v1.LineResponse
-	(LinkDirection)(0),           // 9: ringd.v1.LinkDirection
+	(*LineReport)(nil),           // 7: ringd.v1.LineReport
+	(*LineRequest)(nil),          // 8: ringd.v1.LineRequest
+	(*LineResponse)(nil),         // 9: ringd.v1.LineResponse
+	(LinkDirection)(0),           // 10: ringd.v1.LinkDirection
 }
 var file_ringd_v1_sitelines_proto_depIdxs = []int32{
-	9,  // 0: ringd.v1.OfferedType.direction:type_name -> ringd.v1.LinkDirection
+	10, // 0: ringd.v1.OfferedType.direction:type_name -> ringd.v1.LinkDirection
 	0,  // 1: ringd.v1.OfferLinkRequest.from:type_name -> ringd.v1.SiteIdentity
 	1,  // 2: ringd.v1.OfferLinkRequest.types:type_name -> ringd.v1.OfferedType
 	0,  // 3: ringd.v1.OfferLinkResponse.from:type_name -> ringd.v1.SiteIdentity
@@ -652,10 +787,10 @@ var file_ringd_v1_sitelines_proto_depIdxs = []int32{
 	6,  // 8: ringd.v1.LineResponse.hello:type_name -> ringd.v1.LineHello
 	2,  // 9: ringd.v1.SiteLines.OfferLink:input_type -> ringd.v1.OfferLinkRequest
 	4,  // 10: ringd.v1.SiteLines.WithdrawLink:input_type -> ringd.v1.WithdrawLinkRequest
-	7,  // 11: ringd.v1.SiteLines.Line:input_type -> ringd.v1.LineRequest
+	8,  // 11: ringd.v1.SiteLines.Line:input_type -> ringd.v1.LineRequest
 	3,  // 12: ringd.v1.SiteLines.OfferLink:output_type -> ringd.v1.OfferLinkResponse
 	5,  // 13: ringd.v1.SiteLines.WithdrawLink:output_type -> ringd.v1.WithdrawLinkResponse
-	8,  // 14: ringd.v1.SiteLines.Line:output_type -> ringd.v1.LineResponse
+	9,  // 14: ringd.v1.SiteLines.Line:output_type -> ringd.v1.LineResponse
 	12, // [12:15] is the sub-list for method output_type
 	9,  // [9:12] is the sub-list for method input_type
 	9,  // [9:9] is the sub-list for extension type_name
@@ -670,13 +805,14 @@ func file_ringd_v1_sitelines_proto_init() {
 	}
 	file_ringd_v1_rule_proto_init()
 	file_ringd_v1_sites_proto_init()
+	file_ringd_v1_sitelines_proto_msgTypes[7].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_ringd_v1_sitelines_proto_rawDesc), len(file_ringd_v1_sitelines_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   9,
+			NumMessages:   10,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

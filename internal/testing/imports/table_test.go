@@ -61,6 +61,7 @@ const (
 	xtext       = "golang.org/x/text"
 	xxhash      = "github.com/cespare/xxhash/v2"
 	yaml        = "go.yaml.in/yaml/v3"
+	zstd        = "github.com/klauspost/compress/zstd"
 )
 
 // Other modules that tests may import besides what their row allows.
@@ -392,6 +393,21 @@ var table = []row{
 		folder:  "internal/site/mirror/mirrorpb",
 		why:     "mirrorpb is generated",
 		outside: []string{protobuf},
+	},
+	{
+		folder: "internal/site", clock: true,
+		why: "site connects clusters, and leaves to pass and mirror what they say to each other",
+		within: []string{
+			"internal/site/...", "api/ringd/v1", "ring", "replica", "cluster/state", "cluster/account",
+			"internal/access/guard", "internal/base/clock", "internal/feed", "internal/peer", "internal/request",
+		},
+		outside: []string{grpc, protobuf, xsync, xxhash},
+		tests:   []string{".", "client/...", "devcluster", "service", "internal/access/certs"},
+	},
+	{
+		folder:  "internal/site/pipe",
+		why:     "pipe carries bytes, and does not know what they mean",
+		outside: []string{zstd},
 	},
 	{
 		folder: "internal/site/pass", pure: true, std: pureBans,

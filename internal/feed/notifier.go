@@ -1,0 +1,38 @@
+package feed
+
+import (
+	"github.com/ringd/ringd/internal/feed/wake"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// Notifier tells a reader that asks owners for their logs by itself, as a link between sites does, when to ask.
+type Notifier struct {
+	waits    *Waits
+	follower *wake.Follower
+}
+
+// NewNotifier returns a notifier for all keys of a bucket type. It calls notify when Take has something to return. That function must
+// not block, nor use the notifier. The caller has to call Close.
+func (w *Waits) NewNotifier(bucketType string, notify func()) *Notifier {
+	n := &Notifier{waits: w}
+	w.atHub(func() { n.follower = w.hub.machine.Follow(wake.SubjectOf(bucketType, "", ""), notify) })
+	return n
+}
+
+// Watch sets the owner whose changes of a partition count. The partition counts as changed once.
+func (n *Notifier) Watch(p ring.PartitionID, owner ring.MemberID) {
+	n.waits.atHub(func() {
+		n.follower.Remove(p)
+		n.follower.Add(p, replica.Position{Owner: owner})
+	})
+}
+
+// Take returns the partitions that may have changed since the last call, or whose owner may have failed.
+func (n *Notifier) Take() (changed []ring.PartitionID) {
+	n.waits.atHub(func() { changed = n.follower.Take() })
+	return changed
+}
+
+// Close ends the waiting.
+func (n *Notifier) Close() { n.waits.atHub(n.follower.Leave) }

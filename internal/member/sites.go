@@ -1,0 +1,52 @@
+package member
+
+import (
+	"context"
+
+	"github.com/ringd/ringd/api"
+	"github.com/ringd/ringd/internal/site"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+func (m *Member) newSites() *site.Service {
+	return site.New(site.Config{Cluster: ownSite{m}, Member: m, Waits: m.waits, ImportBytes: m.memory.Writes / 2, StatusOf: api.StatusOf})
+}
+
+// answerQuery passes the query of another member to the part that it is for.
+func (m *Member) answerQuery(query []byte) ([]byte, error) {
+	if site.IsQuery(query) {
+		return m.sites.Answer(query)
+	}
+	return m.observer.monitor.Answer(query)
+}
+
+// ownSite implements site.Cluster.
+type ownSite struct{ *Member }
+
+func (s ownSite) Self() ring.MemberID      { return s.dir.ID() }
+func (s ownSite) Up(id ring.MemberID) bool { return feedPeers{s.Member}.Up(id) }
+func (s ownSite) Go(f func())              { s.running.Go(f) }
+func (s ownSite) Spread()                  { s.node.Spread() }
+
+func (s ownSite) Serves() error {
+	if !s.serving.Load() || s.stopping.Load() || s.broken.Load() {
+		return errNotServing
+	}
+	return nil
+}
+
+func (s ownSite) Query(ctx context.Context, to ring.MemberID, query []byte) ([]byte, error) {
+	return s.node.Query(ctx, to, query)
+}
+
+func (s ownSite) Ask(env replica.Envelope, then func(replica.Message)) {
+	to := env.To
+	s.coord.ask(env, 0, func(e replica.Event, _ replica.Spent) {
+		if answer, ok := e.(replica.Answer); ok {
+			then(answer.Message)
+		} else {
+			then(replica.Failure{Err: replica.Errorf(replica.KindUnavailable, "member %s has not answered", s.State().Members[to].Name)})
+		}
+	})
+}

@@ -1,0 +1,86 @@
+package site
+
+import (
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/replica"
+)
+
+// Line implements ringdv1.SiteLinesServer.
+func (s *Service) Line(stream ringdv1.SiteLines_LineServer) error {
+	first, err := stream.Recv()
+	if err != nil {
+		return err
+	}
+	return s.config.StatusOf(s.accept(stream, first.GetHello()))
+}
+
+func (s *Service) accept(stream ringdv1.SiteLines_LineServer, hello *ringdv1.LineHello) error {
+	e, err := s.endFor(hello)
+	if err != nil {
+		return err
+	}
+	needed := e.direction
+	needed.Sends = needed.Sends || hello.Verifies && e.bucketType.Linearizable // that check reads values
+	checkGrants := func() error { return rightsOf(stream.Context(), "Line").checkCarries(e.bucketType.Name, needed) }
+	if err := checkGrants(); err != nil {
+		return err
+	}
+	if err := e.checkHello(hello, hello.Verifies); err != nil {
+		s.ledger.setError(e.subject(), err)
+		return err
+	}
+	cells, err := cellsFrom(hello.Cells, e.cellCount())
+	if err != nil {
+		return err
+	}
+	if !s.lines.TryAcquire(1) {
+		return replica.Errorf(replica.KindOverloaded, "the member has %d lines of other sites, which is the limit: give the links the addresses of more members", linesMax)
+	}
+	defer s.lines.Release(1)
+	if err := stream.Send(&ringdv1.LineResponse{Hello: e.hello()}); err != nil {
+		return err
+	}
+	l := s.newLine(stream.Context(), e, cells, hello.Verifies, acceptedStream{stream})
+	l.checkGrants = checkGrants
+	return l.carry()
+}
+
+// endFor returns the end that a hello asks for.
+func (s *Service) endFor(hello *ringdv1.LineHello) (end, error) {
+	if err := s.config.Cluster.Serves(); err != nil {
+		return end{}, err
+	}
+	agreed, name := s.config.Cluster.State(), hello.GetType().GetName()
+	link, _ := agreed.LinkWith(hello.GetFrom().GetClusterId())
+	switch {
+	case hello.GetToClusterId() != agreed.ClusterID:
+		return end{}, errOtherCluster
+	case link.Dials() || link.CheckHas(name) != nil:
+		return end{}, refusal("it has unlinked bucket type %.80q: unlink it here too, or link it again", name)
+	}
+	return endOf(agreed, link, name), nil
+}
+
+func cellsFrom(indexes []uint32, count int) (cells []int, _ error) {
+	for i, index := range indexes {
+		if index < uint32(count) && (i == 0 || index > indexes[i-1]) {
+			cells = append(cells, int(index))
+		}
+	}
+	if len(cells) == 0 || len(cells) < len(indexes) {
+		return nil, replica.Invalid("cells", "have to be some of the numbers below %d, in order", count)
+	}
+	return cells, nil
+}
+
+// acceptedStream implements pipe.Stream.
+type acceptedStream struct{ stream ringdv1.SiteLines_LineServer }
+
+func (a acceptedStream) Send(piece []byte) error {
+	return a.stream.Send(&ringdv1.LineResponse{Data: piece})
+}
+
+func (a acceptedStream) Receive() ([]byte, error) {
+	m, err := a.stream.Recv()
+	return m.GetData(), err
+}

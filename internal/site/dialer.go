@@ -1,0 +1,142 @@
+package site
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/replica"
+)
+
+const (
+	// The pause between two attempts doubles from redialMin to redialMax. After refusals, which fill the other site's audit
+	// log, it goes on to refusedMax.
+	redialMin  = 50 * time.Millisecond
+	redialMax  = 2 * time.Second
+	refusedMax = 15 * time.Second
+	// A line whose cells keep failing is given up after patienceMin: its other end may be cut off from its own site. The time
+	// doubles if that does not help, because each new line interrupts the comparisons of the sound cells.
+	patienceMin = 10 * time.Second
+	patienceMax = time.Hour
+)
+
+// errReopen ends a line that has not failed.
+var errReopen = replica.Errorf(replica.KindAborted, "the link or its bucket type has changed")
+
+// dialer keeps this member's line for one linked type open.
+type dialer struct {
+	s        *Service
+	end      end
+	claim    claim
+	patience time.Duration
+}
+
+func (s *Service) newDialer(e end) *dialer {
+	return &dialer{s, e, claim{owners{s.config.Cluster, e.bucketType.Name}, make([]time.Time, e.cellCount())}, patienceMin}
+}
+
+func (d *dialer) run(ctx context.Context) {
+	link := d.end.link
+	// Members begin at different addresses, and so do islands.
+	turn := slices.Index(d.end.agreed.Ring.Members(), d.s.config.Cluster.Self()) + 1 + int(d.end.bucketType.Feed.ID>>48)
+	for pause := time.Duration(0); clock.Sleep(ctx, pause/2+rand.N(pause/2+1)); {
+		began := clock.Now()
+		cells := d.claim.cells(began)
+		if len(cells) == 0 {
+			d.s.ledger.setError(d.end.subject(), nil)
+			pause = tickEvery
+			continue
+		}
+		err := atAddress(link, link.Addresses[turn%len(link.Addresses)], func(other *remote) error {
+			return d.s.dial(ctx, other, d.end, cells, false, d.carry)
+		})
+		if errors.Is(err, errReopen) || ctx.Err() != nil {
+			pause = redialMin
+			continue
+		}
+		d.s.ledger.setError(d.end.subject(), err)
+		switch turn++; {
+		case clock.Now().Sub(began) > redialMax:
+			pause = redialMin
+		case state.IsRefusal(err):
+			pause = min(2*pause+redialMin, refusedMax)
+		default:
+			pause = min(2*pause+redialMin, redialMax)
+		}
+	}
+}
+
+// carry runs a line for as long as it has the right cells, and they don't keep failing.
+func (d *dialer) carry(l *line) error {
+	soundAt := l.opened
+	l.review = func(now time.Time) error {
+		switch status := l.status(); {
+		case d.claim.isOutdated(now, l.opened, l.cells):
+			return errReopen
+		case status.Outgoing.Failing+status.Incoming.Failing == 0:
+			if soundAt = now; now.Sub(l.opened) > d.patience {
+				d.patience = patienceMin
+			}
+		case now.Sub(soundAt) > d.patience:
+			d.patience = min(2*d.patience, patienceMax)
+			return errors.New("cells keep failing: " + cmp.Or(status.Outgoing.Error, status.Incoming.Error))
+		}
+		return nil
+	}
+	return l.carry()
+}
+
+// dial opens a line, and passes it to use.
+func (s *Service) dial(ctx context.Context, other *remote, e end, cells []int, verifies bool, use func(*line) error) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	hello := e.hello()
+	hello.ToClusterId, hello.Verifies = e.link.ClusterID, verifies
+	for _, cell := range cells {
+		hello.Cells = append(hello.Cells, uint32(cell))
+	}
+	late := time.AfterFunc(answerWithin, cancel)
+	stream, theirs, err := other.greet(ctx, hello)
+	if !late.Stop() {
+		err = errSilent
+	}
+	if err == nil {
+		err = e.checkHello(theirs, verifies)
+	}
+	if err == nil {
+		err = use(s.newLine(ctx, e, cells, verifies, dialledStream{stream}))
+	}
+	return other.explain(err)
+}
+
+func (r *remote) greet(ctx context.Context, hello *ringdv1.LineHello) (ringdv1.SiteLines_LineClient, *ringdv1.LineHello, error) {
+	stream, err := r.Line(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	_ = stream.Send(&ringdv1.LineRequest{Hello: hello}) // Recv has the reason for a failure
+	answer, err := stream.Recv()
+	return stream, answer.GetHello(), err
+}
+
+// dialledStream implements pipe.Stream.
+type dialledStream struct{ stream ringdv1.SiteLines_LineClient }
+
+func (d dialledStream) Send(piece []byte) error {
+	if err := d.stream.Send(&ringdv1.LineRequest{Data: piece}); !errors.Is(err, io.EOF) {
+		return err
+	}
+	return nil // Receive is about to end the line, with the reason
+}
+
+func (d dialledStream) Receive() ([]byte, error) {
+	m, err := d.stream.Recv()
+	return m.GetData(), err
+}

@@ -1,0 +1,162 @@
+package site
+
+import (
+	"sync"
+	"time"
+
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/feed"
+	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/internal/site/pass"
+	"github.com/ringd/ringd/replica"
+)
+
+const (
+	// gatherFor is the least time between two looks for changes. The changes of that time share their packets, and their syncs at
+	// the other site. A lone write does not wait.
+	gatherFor = 20 * time.Millisecond
+	// askWithin bounds the wait for a vnode.
+	askWithin = 10 * time.Second
+)
+
+// driver is the worker that drives a pass.Session.
+type driver struct {
+	line  *line
+	inbox *inbox
+	// onVerdict is nil unless this end verifies.
+	onVerdict func(pass.Verdict)
+	// changes is nil unless this end sends. It raises changed.
+	changes *feed.Notifier
+	changed signal
+	// deadlines has the asks that are not answered.
+	deadlines map[uint64]time.Time
+
+	mu struct {
+		sync.Mutex
+		session *pass.Session
+	}
+}
+
+func newDriver(l *line, onVerdict func(pass.Verdict)) *driver {
+	cluster, t, throttle := l.s.config.Cluster, l.bucketType, l.newThrottle()
+	c := pass.DefaultConfig()
+	c.Self, c.Cluster, c.ClusterID, c.Partitions = cluster.Self(), owners{cluster, t.Name}, l.agreed.ClusterID, l.agreed.Ring.Partitions()
+	c.Type, c.Cells, c.CellCount, c.Retention = t.Name, l.cells, l.cellCount(), t.Feed.Retention
+	c.Sends, c.Receives, c.Verifies = l.direction.Sends && !l.verifies, l.direction.Receives && !l.verifies, onVerdict != nil
+	c.Throttle, c.PageBytes = throttle.wait, throttle.pageBytes(c.PageBytes)
+	d := &driver{line: l, inbox: l.s.newInbox(), onVerdict: onVerdict, changed: newSignal(), deadlines: make(map[uint64]time.Time)}
+	if d.mu.session = pass.NewSession(clock.Now(), c); c.Sends {
+		d.changes = l.s.config.Waits.NewNotifier(t.Name, d.changed.raise)
+	}
+	return d
+}
+
+func (d *driver) status() pass.Status {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.mu.session.Status()
+}
+
+func (d *driver) take(message []byte) error {
+	id, body, isAnswer, err := peer.ParseMessage(message)
+	if err != nil {
+		return err
+	}
+	return d.inbox.putMessage(d.line.ctx, pass.Message{ID: id, IsAnswer: isAnswer, Body: body}, len(message))
+}
+
+func (d *driver) run() error {
+	defer d.inbox.close()
+	if d.changes != nil {
+		defer d.changes.Close()
+	}
+	due, gathered, overdue := time.NewTimer(0), time.NewTimer(0), time.Tick(askWithin/2)
+	var changed signal // nil while changes gather
+	for {
+		select {
+		case <-d.line.ctx.Done():
+			return d.line.ctx.Err()
+		case <-gathered.C:
+			changed = d.changed
+			continue
+		case <-changed:
+			changed = nil
+			gathered.Reset(gatherFor)
+			for _, p := range d.changes.Take() {
+				d.inbox.put(pass.Changed{Partition: p})
+			}
+		case <-overdue:
+			d.giveUpAsks()
+		case <-d.inbox.filled:
+		case <-due.C:
+		}
+		now := clock.Now()
+		effects, verdict := d.step(now)
+		if err := d.carryOut(now, effects); err != nil {
+			return err
+		}
+		if !effects.Tick.IsZero() {
+			due.Reset(effects.Tick.Sub(now))
+		}
+		if d.onVerdict != nil {
+			if d.onVerdict(verdict); verdict.CellsLeft == 0 {
+				return nil
+			}
+		}
+	}
+}
+
+func (d *driver) step(now time.Time) (pass.Effects, pass.Verdict) {
+	events := d.inbox.take()
+	for _, e := range events {
+		if answer, ok := e.(pass.Answered); ok {
+			delete(d.deadlines, answer.ID)
+		}
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.mu.session.Step(now, events...), d.mu.session.Verdict()
+}
+
+func (d *driver) carryOut(now time.Time, effects pass.Effects) error {
+	cluster := d.line.s.config.Cluster
+	// The epoch is read before the check. So no page reaches a later type of the same name, whose vnodes refuse this epoch.
+	env := replica.Envelope{From: cluster.Self(), Epoch: cluster.State().Ring.Epoch(), Deadline: now.Add(askWithin)}
+	if err := d.line.check(); err != nil {
+		return err
+	}
+	if d.changes != nil {
+		for _, a := range effects.Anchors {
+			d.changes.Watch(a.Partition, a.Owner)
+		}
+	}
+	for _, ask := range effects.Asks {
+		id := ask.ID
+		env.To, env.Partition, env.Message, d.deadlines[id] = ask.To, ask.Partition, ask.Message, env.Deadline
+		cluster.Ask(env, func(answer replica.Message) { d.inbox.put(pass.Answered{ID: id, Message: answer}) })
+	}
+	for _, m := range effects.Sends {
+		if m.IsAnswer {
+			d.inbox.release(m.ID)
+		}
+		message, err := peer.AppendMessage(nil, m.ID, m.Body)
+		if err == nil {
+			err = d.line.send(kindMessage, message)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// giveUpAsks answers in the place of vnodes that are late, for example because their disk hangs.
+func (d *driver) giveUpAsks() {
+	now := clock.Now()
+	for id, deadline := range d.deadlines {
+		if now.After(deadline) {
+			late := replica.Errorf(replica.KindUnavailable, "an owner has not answered within %v", askWithin)
+			d.inbox.put(pass.Answered{ID: id, Message: replica.Failure{Err: late}})
+		}
+	}
+}

@@ -1,0 +1,125 @@
+package site
+
+import (
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/ringd/ringd/cluster/state"
+)
+
+// subject names one bucket type of a link.
+type subject struct{ ClusterID, Type string }
+
+// Traffic counts what a member's lines have carried of one linked type. Bytes are counted after compression.
+type Traffic struct {
+	Site, Type                                       string
+	SentKeys, ReceivedKeys, SentBytes, ReceivedBytes uint64
+}
+
+func (t *Traffic) add(more Traffic) {
+	t.SentKeys += more.SentKeys
+	t.ReceivedKeys += more.ReceivedKeys
+	t.SentBytes += more.SentBytes
+	t.ReceivedBytes += more.ReceivedBytes
+}
+
+// entry is what a member knows of one linked type. Members exchange entries as JSON.
+type entry struct {
+	Subject subject
+	// Progress is the furthest that a survey has found.
+	Progress state.LinkProgress
+	Traffic  Traffic      `json:",omitzero"`
+	Lines    []lineStatus `json:",omitempty"`
+	// Error says why the last line has ended or was refused, until another one opens.
+	Error string `json:",omitempty"`
+}
+
+// ledger keeps a member's entries. It is safe for concurrent use.
+type ledger struct {
+	mu struct {
+		sync.Mutex
+		// entries leave out the lines that are open, and their traffic.
+		entries map[subject]entry
+		lines   map[*line]bool
+	}
+}
+
+func newLedger() *ledger {
+	g := new(ledger)
+	g.mu.entries, g.mu.lines = make(map[subject]entry), make(map[*line]bool)
+	return g
+}
+
+// edit calls change with the lock held.
+func (g *ledger) edit(s subject, change func(*entry)) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	e := g.mu.entries[s]
+	e.Subject = s
+	change(&e)
+	g.mu.entries[s] = e
+}
+
+// open enters a line, until the returned function is called.
+func (g *ledger) open(l *line) (closed func()) {
+	g.edit(l.subject(), func(e *entry) { e.Error, g.mu.lines[l] = "", true })
+	return func() {
+		g.edit(l.subject(), func(e *entry) {
+			e.Traffic.add(l.traffic())
+			delete(g.mu.lines, l)
+		})
+	}
+}
+
+func (g *ledger) setError(s subject, err error) {
+	g.edit(s, func(e *entry) {
+		if e.Error = ""; err != nil {
+			e.Error = printable(err.Error())
+		}
+	})
+}
+
+// advance joins p into the progress of a linked type, and returns the result.
+func (g *ledger) advance(s subject, p state.LinkProgress) state.LinkProgress {
+	g.edit(s, func(e *entry) {
+		p = joinProgress(e.Progress, p)
+		e.Progress = p
+	})
+	return p
+}
+
+// keepOnly forgets the types that are no longer linked.
+func (g *ledger) keepOnly(agreed *state.State) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	maps.DeleteFunc(g.mu.entries, func(s subject, _ entry) bool {
+		link, _ := agreed.LinkWith(s.ClusterID)
+		return link.CheckHas(s.Type) != nil
+	})
+}
+
+// read returns all entries, with their open lines.
+func (g *ledger) read() []entry {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	all := maps.Clone(g.mu.entries)
+	for l := range g.mu.lines {
+		e := all[l.subject()]
+		e.Subject, e.Lines = l.subject(), append(e.Lines, l.status())
+		e.Traffic.add(l.traffic())
+		all[e.Subject] = e
+	}
+	return slices.Collect(maps.Values(all))
+}
+
+// Traffic returns this member's own counts, in no order.
+func (s *Service) Traffic() (all []Traffic) {
+	for _, e := range s.ledger.read() {
+		if link, ok := s.config.Cluster.State().LinkWith(e.Subject.ClusterID); ok {
+			e.Traffic.Site, e.Traffic.Type = link.Site, e.Subject.Type
+			all = append(all, e.Traffic)
+		}
+	}
+	return all
+}

@@ -1,0 +1,187 @@
+package site
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/site/pass"
+	"github.com/ringd/ringd/internal/site/pipe"
+)
+
+// The kinds of a line's records. An end ignores the kinds that it does not know.
+const (
+	kindMessage = 1 // for the worker
+	kindReport  = 2 // a ringdv1.LineReport
+)
+
+const (
+	// tickEvery is how often a line looks at itself, and reports what has changed.
+	tickEvery = time.Second
+	// An idle end reports after reportEvery. A line ends once nothing has arrived for silenceMax.
+	reportEvery = 5 * time.Second
+	silenceMax  = 3 * reportEvery
+	// objectBytesMax is the limit between members too. An end that takes no objects only needs room for a list of keys.
+	objectBytesMax = 1 << 30
+	listBytesMax   = 64 << 20
+)
+
+var (
+	errSilent   = fmt.Errorf("nothing has arrived for %v", silenceMax)
+	errStopping = errors.New("the member stops")
+)
+
+// worker does the work at one end of a line.
+type worker interface {
+	// run returns when the work is done, or the line's context has ended.
+	run() error
+	// take is given the messages of the other end's worker, by another goroutine. It may block while the line lasts.
+	take(message []byte) error
+	// status may be called at any time.
+	status() pass.Status
+}
+
+// line is one end of a connection that carries some cells of a linked type.
+type line struct {
+	end
+	s        *Service
+	cells    []int
+	verifies bool
+	opened   time.Time
+
+	// These may be set before run. An error of either ends the line. checkGrants is called for each new agreed state, and
+	// review at each tick.
+	checkGrants func() error
+	review      func(now time.Time) error
+
+	ctx    context.Context
+	fail   context.CancelCauseFunc
+	stream pipe.Stream
+	pipe   *pipe.Pipe
+	worker worker
+
+	// checked is the last agreed state that allowed the line.
+	checked atomic.Pointer[state.State]
+	// heard is the other end's last report, or nil.
+	heard                    atomic.Pointer[heardReport]
+	sentBytes, receivedBytes atomic.Uint64
+}
+
+// newLine returns a line whose hellos are exchanged. The caller has to end the stream after run.
+func (s *Service) newLine(ctx context.Context, e end, cells []int, verifies bool, stream pipe.Stream) *line {
+	l := &line{
+		end: e, s: s, cells: cells, verifies: verifies, opened: clock.Now(), stream: stream,
+		checkGrants: func() error { return nil }, review: func(time.Time) error { return nil },
+	}
+	l.ctx, l.fail = context.WithCancelCause(ctx)
+	l.pipe = pipe.New(countedStream{l})
+	return l
+}
+
+// carry runs the line with the worker for its type, and returns why it has ended.
+func (l *line) carry() error { return l.run(l.newWorker(nil)) }
+
+// newWorker returns a worker that verifies, unless onVerdict is nil.
+func (l *line) newWorker(onVerdict func(pass.Verdict)) worker {
+	if l.bucketType.Linearizable {
+		return newMirrorEnd(l, onVerdict)
+	}
+	return newDriver(l, onVerdict)
+}
+
+// run returns nil if the worker is done, and otherwise why the line has ended.
+func (l *line) run(w worker) error {
+	l.worker = w
+	defer context.AfterFunc(l.s.ctx, func() { l.fail(errStopping) })()
+	if !l.verifies {
+		defer l.s.ledger.open(l)()
+	}
+	bytesMax := listBytesMax
+	if l.direction.Receives || l.link.Dials() {
+		bytesMax = objectBytesMax
+	}
+	// These two may wait in gRPC until the stream has ended.
+	l.s.config.Cluster.Go(func() { l.fail(l.pipe.Write(l.ctx)) })
+	l.s.config.Cluster.Go(func() { l.fail(l.pipe.Read(bytesMax, l.receive)) })
+	var ticking sync.WaitGroup
+	defer ticking.Wait()
+	ticking.Go(func() { l.fail(l.tick()) })
+	err := w.run()
+	if l.fail(err); err == nil {
+		return nil
+	}
+	return context.Cause(l.ctx)
+}
+
+// tick watches the line, and sends its reports, until it has to end.
+func (l *line) tick() (err error) {
+	reports, heardAt, heardBytes := reporter{line: l}, l.opened, uint64(0)
+	// The first ticks come sooner, so that a small type soon shows as copied.
+	for pause := tickEvery / 16; err == nil && clock.Sleep(l.ctx, pause); pause = min(2*pause, tickEvery) {
+		now := clock.Now()
+		if n := l.receivedBytes.Load(); n != heardBytes {
+			heardAt, heardBytes = now, n
+		}
+		if now.Sub(heardAt) > silenceMax {
+			return errSilent
+		}
+		err = cmp.Or(l.check(), l.review(now), reports.sendIfDue(now))
+	}
+	return err
+}
+
+// check returns an error if the agreed state no longer allows the line. No record passes without it.
+func (l *line) check() error {
+	agreed := l.s.config.Cluster.State()
+	if agreed == l.checked.Load() {
+		return nil
+	}
+	if l.in(agreed).terms() != l.terms() {
+		return errReopen
+	}
+	err := l.checkGrants()
+	if err == nil {
+		l.checked.Store(agreed)
+	}
+	return err
+}
+
+// send does not block, and keeps body.
+func (l *line) send(kind byte, body []byte) error {
+	if err := l.check(); err != nil {
+		return err
+	}
+	return l.pipe.Send(pipe.Record{Kind: kind, Body: body})
+}
+
+func (l *line) receive(r pipe.Record) error {
+	switch err := l.check(); {
+	case err != nil:
+		return err
+	case r.Kind == kindMessage:
+		return l.worker.take(r.Body)
+	case r.Kind == kindReport:
+		return l.takeReport(r.Body)
+	}
+	return nil
+}
+
+// countedStream counts the bytes of a line's stream.
+type countedStream struct{ *line }
+
+func (c countedStream) Send(piece []byte) error {
+	c.sentBytes.Add(uint64(len(piece)))
+	return c.stream.Send(piece)
+}
+
+func (c countedStream) Receive() ([]byte, error) {
+	piece, err := c.stream.Receive()
+	c.receivedBytes.Add(uint64(len(piece)))
+	return piece, err
+}

@@ -1,0 +1,152 @@
+package site
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/replica"
+)
+
+// LinkSite implements ringdv1.SitesServer.
+func (s *Service) LinkSite(ctx context.Context, r *ringdv1.LinkSiteRequest) (*ringdv1.LinkSiteResponse, error) {
+	out, err := s.link(ctx, r)
+	return out, s.config.StatusOf(err)
+}
+
+func (s *Service) link(ctx context.Context, r *ringdv1.LinkSiteRequest) (*ringdv1.LinkSiteResponse, error) {
+	if err := s.editing.Acquire(ctx, 1); err != nil {
+		return nil, err
+	}
+	defer s.editing.Release(1)
+	agreed, err := s.newest(ctx)
+	if err != nil {
+		return nil, err
+	}
+	link, err := editedLink(agreed, r)
+	if err != nil {
+		return nil, err
+	}
+	var answer *ringdv1.OfferLinkResponse
+	err = atAnyAddress(ctx, link, func(other *remote) (err error) {
+		answer, err = other.offer(ctx, agreed, link)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	err = s.change(ctx, func(agreed *state.State) (state.Command, error) { return commandAfter(agreed, link, answer) })
+	if err != nil {
+		return nil, replica.Errorf(replica.KindOf(err), "site %q has recorded the link, and this site may not have: link them again: %v", link.Site, err)
+	}
+	after := s.config.Cluster.State()
+	return &ringdv1.LinkSiteResponse{Link: linkTo(after, after.Links[link.Site]), CreatedHere: missingTypes(agreed, link), CreatedThere: answer.Created}, nil
+}
+
+// editedLink returns the link with the changes that a request has.
+func editedLink(agreed *state.State, r *ringdv1.LinkSiteRequest) (state.Link, error) {
+	link, exists := agreed.Links[r.Site]
+	switch {
+	case exists && !link.Dials():
+		return link, refusal("site %q dials this one: change the link there, or unlink it first", r.Site)
+	case !exists && len(r.Addresses) == 0:
+		return link, replica.Invalid("addresses", "are missing, and there is no link with a site %.80q yet", r.Site)
+	case directionTo(directionFrom(r.Direction)) != r.Direction:
+		return link, replica.Invalid("direction", "%v is no direction", r.Direction)
+	}
+	link.Site, link.OwnName = r.Site, cmp.Or(r.OwnName, link.OwnName, fmt.Sprintf("site-%.8s", agreed.ClusterID))
+	if len(r.Addresses) > 0 {
+		link.Addresses = r.Addresses
+	}
+	if r.Login != nil {
+		link.Login = loginFrom(r.Login)
+	}
+	if r.CopyRate != nil {
+		link.CopyRate = *r.CopyRate
+	}
+	named, types := r.BucketTypes, maps.Collect(maps.All(link.Types))
+	if len(named) == 0 {
+		named = link.TypeNames()
+	}
+	for _, name := range named {
+		was := types[name].Direction
+		if agreed.BucketTypes[name].Linearizable {
+			was = bothWays // the homes decide anew
+		}
+		types[name] = state.LinkedType{Direction: cmp.Or(directionFrom(r.Direction), was, bothWays)}
+	}
+	link.Types = types
+	return link, link.Validate()
+}
+
+// offer has the other site record a link. It first makes sure that both sites would accept it, so a refusal changes nothing.
+func (r *remote) offer(ctx context.Context, agreed *state.State, link state.Link) (*ringdv1.OfferLinkResponse, error) {
+	ctx, cancel := context.WithTimeout(ctx, answerWithin)
+	defer cancel()
+	request := &ringdv1.OfferLinkRequest{From: identityOf(agreed), Name: link.OwnName, CopyRate: link.CopyRate, DryRun: true}
+	for _, name := range link.TypeNames() {
+		request.Types = append(request.Types, offerOf(agreed, name, link.Types[name].Direction))
+	}
+	answer, err := r.OfferLink(ctx, request)
+	if err != nil {
+		return nil, r.explain(err)
+	}
+	if _, err := commandAfter(agreed, link, answer); err != nil {
+		return nil, err
+	}
+	request.DryRun = false
+	answer, err = r.OfferLink(ctx, request)
+	return answer, r.explain(err)
+}
+
+// commandAfter returns the command that records a link which the other site has accepted, or why this site refuses it.
+func commandAfter(agreed *state.State, asked state.Link, answer *ringdv1.OfferLinkResponse) (state.Command, error) {
+	set := newSetLink(asked, answer.From)
+	isAsked := func(t *ringdv1.OfferedType, name string) bool {
+		d, wanted := directionFrom(t.Direction), asked.Types[name].Direction
+		return t.Name == name && d != state.Direction{} && (d == wanted || wanted == bothWays)
+	}
+	if !slices.EqualFunc(answer.Types, asked.TypeNames(), isAsked) {
+		return state.Command{}, refusal("site %q has answered for other bucket types or directions than it was offered", asked.Site)
+	}
+	theirs := make(map[string]replica.BucketType)
+	for _, offer := range answer.Types {
+		t, err := definitionOf(offer)
+		if err != nil {
+			return state.Command{}, err
+		}
+		theirs[t.Name] = t
+		addType(agreed, set, t, directionFrom(offer.Direction))
+	}
+	command := state.Command{SetLink: set}
+	after, err := agreed.Apply(command)
+	for _, name := range set.Link.TypeNames() {
+		err = cmp.Or(err, checkHomes(after.BucketTypes[name], theirs[name], set.Link.Types[name].Direction))
+	}
+	return command, err
+}
+
+// newSetLink returns a command for a link with another site, as yet without types.
+func newSetLink(link state.Link, other *ringdv1.SiteIdentity) *state.SetLink {
+	link.ClusterID, link.Partitions, link.Types = other.GetClusterId(), int(other.GetPartitions()), make(map[string]state.LinkedType)
+	return &state.SetLink{Link: link}
+}
+
+// addType adds a type to a command. The type keeps its progress if it is linked with the same cluster already.
+func addType(agreed *state.State, to *state.SetLink, model replica.BucketType, d state.Direction) {
+	old, _ := agreed.LinkWith(to.Link.ClusterID)
+	linked := old.Types[model.Name]
+	if linked.Direction != d {
+		linked.Direction, linked.Since = d, wallTime()
+	}
+	to.Link.Types[model.Name], to.Share = linked, append(to.Share, fitted(agreed, model))
+}
+
+// missingTypes returns the types of a link that the site lacks.
+func missingTypes(agreed *state.State, link state.Link) []string {
+	return slices.DeleteFunc(link.TypeNames(), func(name string) bool { return agreed.BucketTypes[name].Name != "" })
+}

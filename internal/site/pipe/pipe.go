@@ -1,0 +1,133 @@
+package pipe
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/klauspost/compress/zstd"
+)
+
+const (
+	// pieceBytes bounds a message of the stream. It takes two seconds at 64 kbit/s, so even a slow line shows signs of life.
+	pieceBytes = 16 << 10
+	// historyBytes is how far compression looks back. Each end keeps a few times as much for each direction.
+	historyBytes = 128 << 10
+	// waitingMax bounds the records that wait to be written. It is several times what two ends that read have under way.
+	waitingMax = 1024
+)
+
+// Stream carries pieces of bytes in order. Send may keep its argument.
+type Stream interface {
+	Send([]byte) error
+	Receive() ([]byte, error)
+}
+
+// Record is what a pipe carries.
+type Record struct {
+	Kind byte
+	Body []byte
+}
+
+// Pipe is one end of a stream of records.
+type Pipe struct {
+	stream  Stream
+	waiting chan Record
+}
+
+// New returns a pipe over s.
+func New(s Stream) *Pipe { return &Pipe{stream: s, waiting: make(chan Record, waitingMax)} }
+
+// Send hands a record to Write. It does not block, and is safe for concurrent use.
+func (p *Pipe) Send(r Record) error {
+	select {
+	case p.waiting <- r:
+		return nil
+	default:
+		return fmt.Errorf("%d messages wait for the other end, which does not read them", waitingMax)
+	}
+}
+
+// Write writes records until ctx ends or the stream fails.
+func (p *Pipe) Write(ctx context.Context) error {
+	out, err := zstd.NewWriter(pieceWriter{p.stream}, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(historyBytes),
+		zstd.WithEncoderConcurrency(1), zstd.WithLowerEncoderMem(true), zstd.WithEncoderCRC(false))
+	var head []byte
+	for err == nil {
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case r := <-p.waiting:
+			head = binary.AppendUvarint(append(head[:0], r.Kind), uint64(len(r.Body)))
+			if _, err = out.Write(head); err == nil {
+				_, err = out.Write(r.Body)
+			}
+		}
+		if err == nil && len(p.waiting) == 0 {
+			err = out.Flush()
+		}
+	}
+	return err
+}
+
+// Read passes records to take, until that or the stream fails, or a body has more than bytesMax.
+func (p *Pipe) Read(bytesMax int, take func(Record) error) error {
+	plain, err := zstd.NewReader(&pieceReader{stream: p.stream}, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(historyBytes))
+	if err != nil {
+		return err
+	}
+	defer plain.Close()
+	for in := bufio.NewReader(plain); err == nil; {
+		var r Record
+		if r, err = readRecord(in, bytesMax); err == nil {
+			err = take(r)
+		}
+	}
+	return err
+}
+
+func readRecord(in *bufio.Reader, bytesMax int) (r Record, err error) {
+	if r.Kind, err = in.ReadByte(); err != nil {
+		return r, err
+	}
+	size, err := binary.ReadUvarint(in)
+	if err == nil && size > uint64(bytesMax) {
+		err = fmt.Errorf("a message has %d bytes, and the limit is %d", size, bytesMax)
+	}
+	// The body grows as it arrives, so that a wrong length costs no memory.
+	for have := 0; err == nil && have < int(size); have = len(r.Body) {
+		more := min(int(size)-have, max(have, 4*historyBytes))
+		r.Body = slices.Grow(r.Body, more)[:have+more]
+		_, err = io.ReadFull(in, r.Body[have:])
+	}
+	return r, err
+}
+
+type pieceWriter struct{ stream Stream }
+
+func (w pieceWriter) Write(b []byte) (int, error) {
+	for piece := range slices.Chunk(bytes.Clone(b), pieceBytes) {
+		if err := w.stream.Send(piece); err != nil {
+			return 0, err
+		}
+	}
+	return len(b), nil
+}
+
+type pieceReader struct {
+	stream Stream
+	rest   []byte
+}
+
+func (r *pieceReader) Read(b []byte) (n int, err error) {
+	for len(r.rest) == 0 && err == nil {
+		r.rest, err = r.stream.Receive()
+	}
+	n = copy(b, r.rest)
+	r.rest = r.rest[n:]
+	return n, err
+}

@@ -1,0 +1,60 @@
+package site
+
+import (
+	"context"
+	"time"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/base/clock"
+)
+
+// While a link is down, its lag counts from its last progress. Surveys tell that to all members. It also goes into the agreed
+// state, for a site whose members all restart: the lag is then too high by noteEvery at most, and never too low.
+const (
+	noteEvery = 5 * time.Minute
+	// stuckAfter is the lag from which progress is noted more closely.
+	stuckAfter = 30 * time.Second
+)
+
+func joinProgress(a, b state.LinkProgress) state.LinkProgress {
+	return state.LinkProgress{Outgoing: joinFlows(a.Outgoing, b.Outgoing), Incoming: joinFlows(a.Incoming, b.Incoming)}
+}
+
+func joinFlows(a, b state.FlowProgress) state.FlowProgress {
+	return state.FlowProgress{CaughtUp: latestPast(a.CaughtUp, b.CaughtUp), Compared: latestPast(a.Compared, b.Compared)}
+}
+
+// latestPast returns the latest of some times. It leaves out those in the future: they are from a wrong clock, and would hide a lag.
+func latestPast(times ...time.Time) (latest time.Time) {
+	limit := wallTime().Add(clock.SkewMax)
+	for _, t := range times {
+		if t.After(latest) && t.Before(limit) {
+			latest = t
+		}
+	}
+	return latest
+}
+
+// noteProgress writes the progress of all links into the agreed state, if that of any is due.
+func (s *Service) noteProgress() {
+	var notes []state.NoteProgress
+	isDue := false
+	for _, link := range s.config.Cluster.State().Links {
+		for name, noted := range link.Types {
+			p := s.ledger.advance(subject{link.ClusterID, name}, noted.Progress)
+			notes = append(notes, state.NoteProgress{ClusterID: link.ClusterID, Type: name, Progress: p})
+			isDue = isDue || isWorthNoting(noted.Progress.Outgoing, p.Outgoing) || isWorthNoting(noted.Progress.Incoming, p.Incoming)
+		}
+	}
+	if isDue {
+		ctx, cancel := context.WithTimeout(s.ctx, surveyEvery)
+		defer cancel()
+		// After an error, the next survey tries again.
+		_ = s.config.Cluster.Change(ctx, func(*state.State) (state.Command, error) { return state.Command{NoteProgress: &notes}, nil })
+	}
+}
+
+func isWorthNoting(noted, reached state.FlowProgress) bool {
+	gain := reached.CaughtUp.Sub(latestPast(noted.CaughtUp))
+	return gain > noteEvery || gain > stuckAfter && wallTime().Sub(reached.CaughtUp) > stuckAfter
+}

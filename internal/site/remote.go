@@ -1,0 +1,137 @@
+package site
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/base64"
+	"errors"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/status"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/replica"
+)
+
+const (
+	// connectWithin allows for the handshakes over a satellite. answerWithin adds a login and an election at the other site.
+	connectWithin = 4 * time.Second
+	answerWithin  = 20 * time.Second
+	// windowBytes is gRPC's flow control. A fixed window needs no pings.
+	windowBytes = 4 << 20
+)
+
+// remote is a connection to one address of another site.
+type remote struct {
+	ringdv1.SiteLinesClient
+	link    state.Link
+	address string
+}
+
+// atAddress calls do with a connection of its own.
+func atAddress(link state.Link, address string, do func(*remote) error) error {
+	options, err := loginOptions(link.Login)
+	if err != nil {
+		return err
+	}
+	conn, err := grpc.NewClient("passthrough:///"+address, append(options,
+		grpc.WithNoProxy(), grpc.WithStaticStreamWindowSize(windowBytes), grpc.WithStaticConnWindowSize(windowBytes),
+		grpc.WithConnectParams(grpc.ConnectParams{Backoff: backoff.DefaultConfig, MinConnectTimeout: connectWithin}))...)
+	if err != nil {
+		return replica.Invalid("addresses", "%q: %v", address, err)
+	}
+	defer conn.Close()
+	return do(&remote{ringdv1.NewSiteLinesClient(conn), link, address})
+}
+
+// atAnyAddress tries the link's addresses in order, until one is available.
+func atAnyAddress(ctx context.Context, link state.Link, do func(*remote) error) (err error) {
+	for _, address := range link.Addresses {
+		if err = atAddress(link, address, do); err == nil || replica.KindOf(err) != replica.KindUnavailable {
+			return err
+		}
+		if ctx.Err() != nil {
+			break
+		}
+	}
+	return refusal("%v", err) // as KindUnavailable, it would make a client suspect this member
+}
+
+func loginOptions(login state.LinkLogin) ([]grpc.DialOption, error) {
+	if !login.TLS {
+		return []grpc.DialOption{grpc.WithTransportCredentials(insecure.NewCredentials())}, nil
+	}
+	config := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: login.ServerName}
+	if login.CA != "" {
+		if config.RootCAs = x509.NewCertPool(); !config.RootCAs.AppendCertsFromPEM([]byte(login.CA)) {
+			return nil, replica.Invalid("ca", "has no certificate in PEM: give the other site's ca.crt")
+		}
+	}
+	if login.Certificate != "" || login.Key != "" {
+		own, err := tls.X509KeyPair([]byte(login.Certificate), []byte(login.Key))
+		if err != nil {
+			return nil, replica.Invalid("certificate", "and key are no pair: %v", err)
+		}
+		config.Certificates = []tls.Certificate{own}
+	}
+	options := []grpc.DialOption{grpc.WithTransportCredentials(credentials.NewTLS(config))}
+	switch {
+	case (login.User == "") != (login.Password == ""):
+		return nil, replica.Invalid("login", "needs both a user and a password, or neither")
+	case login.User != "":
+		options = append(options, grpc.WithPerRPCCredentials(passwordLogin{login}))
+	}
+	return options, nil
+}
+
+// passwordLogin implements credentials.PerRPCCredentials.
+type passwordLogin struct{ state.LinkLogin }
+
+func (passwordLogin) RequireTransportSecurity() bool { return true }
+
+func (p passwordLogin) GetRequestMetadata(context.Context, ...string) (map[string]string, error) {
+	return map[string]string{"authorization": "Basic " + base64.StdEncoding.EncodeToString([]byte(p.User+":"+p.Password))}, nil
+}
+
+// explain translates the error of a call. The result is of KindUnavailable if another address may do better. A refused login
+// becomes KindPrecondition, so that an operator does not take it for a refusal by this site.
+func (r *remote) explain(err error) error {
+	if _, isOwn := errors.AsType[*replica.Error](err); isOwn || err == nil {
+		return err
+	}
+	kind, text := replica.KindUnavailable, printable(status.Convert(err).Message())
+	switch status.Code(err) {
+	case codes.Unimplemented:
+		text = "it runs a release without sites, or this is not its gRPC port: upgrade it, or correct the address"
+	case codes.NotFound:
+		kind = replica.KindNotFound
+	case codes.InvalidArgument, codes.FailedPrecondition, codes.PermissionDenied, codes.Unauthenticated:
+		kind = replica.KindPrecondition
+	default:
+		text += adviceOn(text)
+	}
+	return replica.Errorf(kind, "site %q at %s: %s", r.link.Site, r.address, text)
+}
+
+// adviceOn returns the way out of a failed handshake, of which gRPC passes on only the text.
+func adviceOn(text string) string {
+	switch {
+	case strings.Contains(text, "unknown authority"):
+		return ": give the link the CA of that site"
+	case strings.Contains(text, "certificate is valid for"), strings.Contains(text, "IP SANs"):
+		return ": give the link a server name that the site's certificates have"
+	case strings.Contains(text, "does not look like a TLS handshake"):
+		return ": the site does not use TLS, so link it without a CA and a login"
+	case strings.Contains(text, "server preface"):
+		return ": check that this is the site's gRPC port, and give the link its CA if it uses TLS"
+	}
+	return ""
+}

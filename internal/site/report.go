@@ -1,0 +1,133 @@
+package site
+
+import (
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/base/clock"
+)
+
+// lineStatus is what a member tells a survey about one line.
+type lineStatus struct {
+	Cells              []int
+	Opened             time.Time
+	Outgoing, Incoming flowStatus
+}
+
+// flowStatus is one direction of a line. The counts are of cells, as in ringdv1.LinkFlow.
+type flowStatus struct {
+	Uncopied, Behind, Comparing, Failing int
+	KeysUnderWay                         uint64
+	// Lag is valid if Progress.CaughtUp is not zero.
+	Lag      time.Duration
+	Progress state.FlowProgress
+	Error    string
+}
+
+type heardReport struct {
+	*ringdv1.LineReport
+	at time.Time
+}
+
+// wallTime returns the time of day, on which the members of a site agree.
+func wallTime() time.Time { return clock.Wall().UTC() }
+
+// report describes the flow that this end's worker knows: the outgoing one, or that into a mirror.
+func (l *line) report() *ringdv1.LineReport {
+	s, now := l.worker.status(), clock.Now()
+	r := &ringdv1.LineReport{
+		CellsCopied: uint32(max(0, s.Cells-max(s.Unsettled, s.Copying))), CellsBehind: uint32(s.Behind), CellsComparing: uint32(s.Comparing),
+		CellsFailing: uint32(s.Failing), KeysUnderWay: uint64(s.KeysUnderWay),
+	}
+	if !s.BehindSince.IsZero() {
+		r.LagMs = uint64(max(0, now.Sub(s.BehindSince).Milliseconds()))
+	}
+	if !s.ComparedAt.IsZero() {
+		r.ComparedSecondsAgo = new(uint64(max(0, now.Sub(s.ComparedAt).Seconds())))
+	}
+	if s.Err != nil {
+		r.Error = printable(s.Err.Error())
+	}
+	if l.bucketType.Linearizable {
+		r.MirroredKeys = uint64(s.SentKeys)
+	}
+	return r
+}
+
+func (l *line) takeReport(body []byte) error {
+	r := new(ringdv1.LineReport)
+	err := proto.Unmarshal(body, r)
+	if err == nil {
+		l.heard.Store(&heardReport{r, clock.Now()})
+	}
+	return err
+}
+
+func (l *line) status() lineStatus {
+	now := clock.Now()
+	own, theirs := flowOf(l.report(), len(l.cells), 0), flowOf(nil, len(l.cells), 0)
+	if heard := l.heard.Load(); heard != nil {
+		theirs = flowOf(heard.LineReport, len(l.cells), now.Sub(heard.at))
+	}
+	if l.bucketType.Linearizable {
+		own, theirs = theirs, own
+	}
+	return lineStatus{Cells: l.cells, Opened: wallTime().Add(l.opened.Sub(now)), Outgoing: own, Incoming: theirs}
+}
+
+// flowOf translates a report of a given age. The report may be nil.
+func flowOf(r *ringdv1.LineReport, cells int, age time.Duration) flowStatus {
+	f := flowStatus{
+		Uncopied: max(0, cells-int(r.GetCellsCopied())), Comparing: int(r.GetCellsComparing()), Failing: int(r.GetCellsFailing()),
+		KeysUnderWay: r.GetKeysUnderWay(), Lag: time.Duration(r.GetLagMs()) * time.Millisecond, Error: printable(r.GetError()),
+	}
+	made := wallTime().Add(-age)
+	if f.Behind = max(f.Uncopied, int(r.GetCellsBehind())); f.Uncopied == 0 {
+		f.Progress.CaughtUp = made.Add(-f.Lag)
+	}
+	if r != nil && r.ComparedSecondsAgo != nil {
+		f.Progress.Compared = made.Add(-time.Duration(r.GetComparedSecondsAgo()) * time.Second)
+	}
+	if age > reportEvery+2*tickEvery { // until then, no news means no change
+		f.Lag, f.Behind = f.Lag+age, cells
+	}
+	return f
+}
+
+func (l *line) traffic() Traffic {
+	totals := l.worker.status().Totals
+	t := Traffic{SentKeys: uint64(totals.SentKeys), ReceivedKeys: uint64(totals.ReceivedKeys), SentBytes: l.sentBytes.Load(), ReceivedBytes: l.receivedBytes.Load()}
+	if l.bucketType.Linearizable {
+		t.SentKeys, t.ReceivedKeys = 0, t.SentKeys
+		if heard := l.heard.Load(); heard != nil {
+			t.SentKeys = heard.MirroredKeys
+		}
+	}
+	return t
+}
+
+// reporter sends the reports of a line, which also show that the line is alive.
+type reporter struct {
+	line   *line
+	last   *ringdv1.LineReport
+	lastAt time.Time
+}
+
+func (r *reporter) sendIfDue(now time.Time) error {
+	report := r.line.report()
+	if r.last != nil && r.last.ComparedSecondsAgo != nil {
+		r.last.ComparedSecondsAgo = report.ComparedSecondsAgo // growing older is no news
+	}
+	if proto.Equal(report, r.last) && now.Sub(r.lastAt) < reportEvery {
+		return nil
+	}
+	r.last, r.lastAt = report, now
+	body, err := proto.Marshal(report)
+	if err != nil {
+		return err
+	}
+	return r.line.send(kindReport, body)
+}

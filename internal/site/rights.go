@@ -1,0 +1,66 @@
+package site
+
+import (
+	"context"
+
+	"github.com/ringd/ringd/cluster/account"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/access/guard"
+	"github.com/ringd/ringd/internal/request"
+	"github.com/ringd/ringd/replica"
+)
+
+// rights checks the grants of another site in one call of SiteLines. Refusals go to the audit log.
+type rights struct {
+	ctx    context.Context
+	caller request.Caller
+	rpc    string
+}
+
+func rightsOf(ctx context.Context, method string) rights {
+	return rights{ctx, request.CallerOf(ctx), "SiteLines." + method}
+}
+
+// everything stands for the whole cluster in place of a bucket type.
+const everything = ""
+
+func (r rights) check(action account.Action, bucketType string) error {
+	return r.caller.Check(r.ctx, guard.Request{Action: r.rpc, Need: account.Need{Action: action, Range: account.Range{Type: bucketType}}})
+}
+
+// checkCarries checks the grants for a type that travels in a direction, as this site sees it. Comparisons tell the names of
+// keys to either end.
+func (r rights) checkCarries(bucketType string, d state.Direction) error {
+	err := r.check(account.List, bucketType)
+	if err == nil && d.Sends {
+		err = r.check(account.Read, bucketType)
+	}
+	if err == nil && d.Receives {
+		err = r.check(account.Write, bucketType)
+	}
+	return err
+}
+
+// checkShares checks the grant that an operator would need for what a link does to a type at this site.
+func (r rights) checkShares(agreed *state.State, bucketType string) error {
+	t, exists := agreed.BucketType(bucketType)
+	on, act := bucketType, "be shared with other sites, and get a feed"
+	switch {
+	case !exists:
+		on, act = everything, "be created"
+	case t.IsShared() && t.Feed.IsOn():
+		return nil
+	}
+	if err := r.check(account.Administer, on); err != nil {
+		return replica.Errorf(replica.KindOf(err), "bucket type %.80q has to %s, and %v: that grant is needed only while linking", bucketType, act, err)
+	}
+	return nil
+}
+
+// checkOwns checks that the caller has offered a link, or may administer the cluster.
+func (r rights) checkOwns(link state.Link) error {
+	if r.caller.User() == link.Login.User {
+		return nil
+	}
+	return r.check(account.Administer, everything)
+}

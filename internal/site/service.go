@@ -1,0 +1,122 @@
+package site
+
+import (
+	"context"
+	"sync/atomic"
+
+	"golang.org/x/sync/semaphore"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/feed"
+	"github.com/ringd/ringd/internal/site/mirror"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// Cluster is the member's own site. Only Serves is called before the member serves.
+type Cluster interface {
+	// Serves returns an error while the member starts or stops.
+	Serves() error
+	Self() ring.MemberID
+	// Up reports whether a member can be reached. The member itself can.
+	Up(ring.MemberID) bool
+	// Ask sends a request to a vnode, and passes the answer or a replica.Failure to then. Neither may block.
+	Ask(env replica.Envelope, then func(replica.Message))
+	// Go runs f in a goroutine for which the member waits after it has closed its connections.
+	Go(f func())
+
+	// These are as in cluster.Node. A query has to reach the other member's [Service.Answer].
+	State() *state.State
+	Change(context.Context, func(*state.State) (state.Command, error)) error
+	Spread()
+	Query(ctx context.Context, to ring.MemberID, query []byte) ([]byte, error)
+}
+
+// Config is what a Service needs of its member.
+type Config struct {
+	Cluster Cluster
+	Member  mirror.Member
+	Waits   *feed.Waits
+	// ImportBytes bounds the pages of all other sites that wait for vnodes. Further pages wait on their lines.
+	ImportBytes int64
+	// StatusOf translates an error to a gRPC status.
+	StatusOf func(error) error
+}
+
+// Service serves ringd.v1.Sites and ringd.v1.SiteLines, and dials the member's lines. It is safe for concurrent use.
+type Service struct {
+	ringdv1.UnimplementedSitesServer
+	ringdv1.UnimplementedSiteLinesServer
+	config Config
+
+	ctx     context.Context // ends with Close
+	cancel  context.CancelFunc
+	changed signal // by Follow
+
+	// editing is held while a link is read, changed and written. lines counts the accepted lines, and imports the bytes of pages.
+	editing, lines, imports *semaphore.Weighted
+	ledger                  *ledger
+	// latest is the last survey, while this member is in charge of surveys.
+	latest atomic.Pointer[ringdv1.ListSitesResponse]
+}
+
+// linesMax bounds the lines that a member accepts. A busy line takes about 2 MB for compression.
+const linesMax = 1024
+
+// New returns the service of a member.
+func New(config Config) *Service {
+	s := &Service{
+		config: config, changed: newSignal(), ledger: newLedger(),
+		editing: semaphore.NewWeighted(1), lines: semaphore.NewWeighted(linesMax), imports: semaphore.NewWeighted(config.ImportBytes),
+	}
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	return s
+}
+
+// Close ends Run and all lines. It does not wait.
+func (s *Service) Close() { s.cancel() }
+
+// change applies a command that is made from the newest state, and tells all members. A command that would be refused stays out
+// of the log, because a member of an older release ends when it can't read a command.
+func (s *Service) change(ctx context.Context, command func(*state.State) (state.Command, error)) error {
+	cluster := s.config.Cluster
+	if err := cluster.Serves(); err != nil {
+		return err
+	}
+	err := cluster.Change(ctx, func(agreed *state.State) (state.Command, error) {
+		c, err := command(agreed)
+		if err == nil {
+			_, err = agreed.Apply(c)
+		}
+		return c, err
+	})
+	if err == nil {
+		cluster.Spread()
+	}
+	return err
+}
+
+// newest returns the leader's state.
+func (s *Service) newest(ctx context.Context) (agreed *state.State, err error) {
+	if err := s.config.Cluster.Serves(); err != nil {
+		return nil, err
+	}
+	err = s.config.Cluster.Change(ctx, func(newest *state.State) (state.Command, error) {
+		agreed = newest
+		return state.Command{}, newest.CheckOwners()
+	})
+	return agreed, err
+}
+
+// signal wakes a goroutine. Several raises may lead to one wake.
+type signal chan struct{}
+
+func newSignal() signal { return make(signal, 1) }
+
+func (s signal) raise() {
+	select {
+	case s <- struct{}{}:
+	default:
+	}
+}

@@ -1,0 +1,108 @@
+package site
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/replica"
+)
+
+// defaultRetention is that of a feed which a link switches on. A site that is away for longer catches up by comparing.
+const defaultRetention = 24 * time.Hour
+
+// firstSharing returns the Sharing of a type that this site is the first to share. It is the same at each attempt, so a site
+// recognises its own type after an attempt that only the other site has recorded.
+func firstSharing(agreed *state.State, name string) replica.Sharing {
+	origin := fmt.Sprintln(agreed.ClusterID, name, agreed.DeletedTypes[name].Number)
+	return replica.Sharing{ID: xxhash.Sum64String(origin) | 1, Seed: agreed.Ring.Seed()}
+}
+
+// offerOf describes a type, which this site may lack, for the other site.
+func offerOf(agreed *state.State, name string, callers state.Direction) *ringdv1.OfferedType {
+	offer := &ringdv1.OfferedType{Name: name, Direction: directionTo(callers), FirstSharingId: firstSharing(agreed, name).ID}
+	if t, ok := agreed.BucketType(name); ok {
+		offer.Definition, _ = json.Marshal(t) // as in the agreed state
+	}
+	return offer
+}
+
+// definitionOf returns the type of an offer. It has no name if the other site lacks the type.
+func definitionOf(offer *ringdv1.OfferedType) (t replica.BucketType, _ error) {
+	if len(offer.GetDefinition()) > 0 && (json.Unmarshal(offer.Definition, &t) != nil || t.Name != offer.Name) {
+		return t, replica.Invalid("definition", "the other site's bucket type %.80q can't be read: upgrade this site", offer.Name)
+	}
+	return t, nil
+}
+
+// modelOf returns the type that both sites are to follow: one that is shared already, or else this site's.
+func modelOf(agreed *state.State, from *ringdv1.SiteIdentity, offer *ringdv1.OfferedType) (replica.BucketType, error) {
+	ours, isHere := agreed.BucketType(offer.Name)
+	theirs, err := definitionOf(offer)
+	switch {
+	case err != nil || ours.IsShared():
+		return ours, err
+	case theirs.IsShared():
+		return theirs, nil
+	case isHere:
+		ours.Sharing = firstSharing(agreed, ours.Name)
+		return ours, nil
+	case theirs.Name != "":
+		theirs.Sharing = replica.Sharing{ID: offer.FirstSharingId, Seed: from.GetSeed()}
+		return theirs, nil
+	}
+	return ours, replica.Errorf(replica.KindNotFound, "neither site has a bucket type %.80q: create it at one of them", offer.Name)
+}
+
+// fitted returns a model as this site would have it, for state.ShareType.
+func fitted(agreed *state.State, t replica.BucketType) replica.BucketType {
+	if replicas := agreed.Ring.Replicas(); t.N > replicas || t.Everywhere {
+		t.N = replicas
+	}
+	for _, count := range []*replica.Count{&t.R, &t.W, &t.PR, &t.PW, &t.DW} {
+		*count = min(*count, replica.Count(t.N))
+	}
+	t.Feed = replica.Feed{ID: rand.Uint64() | 1, Retention: cmp.Or(t.Feed.Retention, defaultRetention)}
+	isOrigin := t.Sharing.ID == firstSharing(agreed, t.Name).ID
+	t.Sharing = replica.Sharing{ID: t.Sharing.ID, Seed: t.Sharing.Seed, HomeElsewhere: t.NeedsHome() && !isOrigin}
+	return t
+}
+
+// checkHomes returns an error if the homes of a type don't allow writes to travel in a direction, as ours sees it.
+func checkHomes(ours, theirs replica.BucketType, d state.Direction) error {
+	switch {
+	case isHome(ours) && isHome(theirs):
+		return refusal("both sites are the home of bucket type %q: demote one of them, or unlink the type", ours.Name)
+	case ours.Linearizable && (d.Receives && isHome(ours) || d.Sends && isHome(theirs)):
+		return refusal("the strict keys of bucket type %q travel only from their home to a mirror: link the type in the other direction", ours.Name)
+	}
+	return nil
+}
+
+func isHome(t replica.BucketType) bool { return t.NeedsHome() && !t.Sharing.HomeElsewhere }
+
+// strictDirection returns the one way in which the keys of a strict type travel, as ours sees it. A type without a name is about
+// to be created. Was is the direction so far, if any.
+func strictDirection(ours, theirs replica.BucketType, asked, was state.Direction) (state.Direction, error) {
+	natural := cmp.Or(was, outward)
+	switch {
+	case theirs.Name == "" || isHome(ours):
+		natural = outward
+	case ours.Name == "" || isHome(theirs):
+		natural = inward
+	}
+	switch {
+	case asked == bothWays:
+		return natural, nil
+	case asked != natural && (ours.Name == "" || theirs.Name == ""):
+		return asked, refusal("the strict keys of bucket type %q would travel from the site that lacks them, and be deleted at the other: link the type in the other direction",
+			cmp.Or(ours.Name, theirs.Name))
+	}
+	return asked, nil
+}

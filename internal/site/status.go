@@ -1,0 +1,86 @@
+package site
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/state"
+)
+
+// fillStatus merges the members' entries of a linked type into out. It returns how far the type has got.
+func fillStatus(out *ringdv1.LinkedType, linked state.LinkedType, entries []entry) state.LinkProgress {
+	all := entry{Progress: linked.Progress}
+	for _, e := range entries {
+		all.Progress, all.Lines, all.Error = joinProgress(all.Progress, e.Progress), append(all.Lines, e.Lines...), cmp.Or(all.Error, e.Error)
+		all.Traffic.add(e.Traffic)
+	}
+	cells := int(out.Cells)
+	outgoing, incoming, connected := flowsOf(all.Lines, cells)
+	if out.CellsConnected = uint32(connected); connected < cells {
+		out.Error = all.Error
+	}
+	p := joinProgress(all.Progress, state.LinkProgress{Outgoing: outgoing.Progress, Incoming: incoming.Progress})
+	if linked.Direction.Sends {
+		out.Outgoing = flowTo(outgoing, p.Outgoing, linked.Since, cells)
+		out.Outgoing.Keys, out.Outgoing.Bytes = all.Traffic.SentKeys, all.Traffic.SentBytes
+	}
+	if linked.Direction.Receives {
+		out.Incoming = flowTo(incoming, p.Incoming, linked.Since, cells)
+		out.Incoming.Keys, out.Incoming.Bytes = all.Traffic.ReceivedKeys, all.Traffic.ReceivedBytes
+	}
+	return p
+}
+
+// flowsOf merges lines, and counts the cells that they carry. It leaves out a line whose cells newer lines have taken over: its
+// other end may be dead.
+func flowsOf(lines []lineStatus, cells int) (outgoing, incoming flowStatus, connected int) {
+	slices.SortFunc(lines, func(a, b lineStatus) int { return b.Opened.Compare(a.Opened) })
+	carried := make(map[int]bool)
+	for i, l := range lines {
+		for _, cell := range l.Cells {
+			carried[cell] = true
+		}
+		if i == 0 {
+			outgoing, incoming = l.Outgoing, l.Incoming
+		} else if len(carried) > connected {
+			outgoing, incoming = outgoing.with(l.Outgoing), incoming.with(l.Incoming)
+		}
+		connected = len(carried)
+	}
+	if missing := cells - connected; missing > 0 {
+		unknown := flowOf(nil, missing, 0)
+		outgoing, incoming = outgoing.with(unknown), incoming.with(unknown)
+	}
+	return outgoing, incoming, connected
+}
+
+// with returns the status of two flows together.
+func (f flowStatus) with(g flowStatus) flowStatus {
+	earlier := func(times ...time.Time) time.Time { return slices.MinFunc(times, time.Time.Compare) }
+	return flowStatus{
+		Uncopied: f.Uncopied + g.Uncopied, Behind: f.Behind + g.Behind, Comparing: f.Comparing + g.Comparing, Failing: f.Failing + g.Failing,
+		KeysUnderWay: f.KeysUnderWay + g.KeysUnderWay, Lag: max(f.Lag, g.Lag), Error: cmp.Or(f.Error, g.Error),
+		Progress: state.FlowProgress{CaughtUp: earlier(f.Progress.CaughtUp, g.Progress.CaughtUp), Compared: earlier(f.Progress.Compared, g.Progress.Compared)},
+	}
+}
+
+// flowTo translates a flow over all cells. Reached is the furthest that the flow has ever got.
+func flowTo(f flowStatus, reached state.FlowProgress, linkedAt time.Time, cells int) *ringdv1.LinkFlow {
+	if f.Progress.CaughtUp.IsZero() {
+		f.Lag = wallTime().Sub(cmp.Or(reached.CaughtUp, linkedAt))
+	}
+	count := func(n int) uint32 { return uint32(min(max(0, n), cells)) } // lines may overlap
+	out := &ringdv1.LinkFlow{
+		Lag: durationpb.New(max(0, f.Lag)), FirstCopy: reached.CaughtUp.IsZero(), KeysUnderWay: f.KeysUnderWay, Error: f.Error,
+		CellsCopied: count(cells - f.Uncopied), CellsBehind: count(f.Behind), CellsComparing: count(f.Comparing), CellsFailing: count(f.Failing),
+	}
+	if !reached.Compared.IsZero() {
+		out.ComparedAt = timestamppb.New(reached.Compared)
+	}
+	return out
+}

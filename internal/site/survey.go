@@ -1,0 +1,114 @@
+package site
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"maps"
+	"slices"
+	"sync"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/ring"
+)
+
+// queryPrefix begins the query of a survey. The asker's entries follow, with only their progress.
+const queryPrefix = "sites:"
+
+// ListSites implements ringdv1.SitesServer.
+func (s *Service) ListSites(ctx context.Context, _ *ringdv1.ListSitesRequest) (*ringdv1.ListSitesResponse, error) {
+	if err := s.config.Cluster.Serves(); err != nil {
+		return nil, s.config.StatusOf(err)
+	}
+	return s.survey(ctx), nil
+}
+
+// Status returns the links as the last survey has found them, or nil if another member is in charge of surveys. It does not
+// block. The caller must not change the result.
+func (s *Service) Status() []*ringdv1.SiteLink { return s.latest.Load().GetLinks() }
+
+// isInCharge reports whether this member has the lowest id of those that are up. That needs no leader.
+func (s *Service) isInCharge(agreed *state.State) bool {
+	cluster := s.config.Cluster
+	for id, m := range agreed.Members {
+		if !m.Gone && id.Compare(cluster.Self()) < 0 && cluster.Up(id) {
+			return false
+		}
+	}
+	return true
+}
+
+// survey asks all members, and returns the links with their status.
+func (s *Service) survey(ctx context.Context) *ringdv1.ListSitesResponse {
+	agreed, out := s.config.Cluster.State(), new(ringdv1.ListSitesResponse)
+	if len(agreed.Links) == 0 {
+		return out
+	}
+	var entries map[subject][]entry
+	entries, out.SilentMembers = s.askMembers(ctx, agreed)
+	for _, name := range slices.Sorted(maps.Keys(agreed.Links)) {
+		link := agreed.Links[name]
+		shown := linkTo(agreed, link)
+		for _, t := range shown.Types {
+			about := subject{link.ClusterID, t.BucketType}
+			s.ledger.advance(about, fillStatus(t, link.Types[t.BucketType], entries[about]))
+		}
+		out.Links = append(out.Links, shown)
+	}
+	return out
+}
+
+// askMembers returns the entries of all members, and the names of those that have not answered.
+func (s *Service) askMembers(ctx context.Context, agreed *state.State) (entries map[subject][]entry, silent []string) {
+	cluster, own := s.config.Cluster, s.ledger.read()
+	query, ids := queryWith(own), slices.SortedFunc(maps.Keys(agreed.Members), ring.MemberID.Compare)
+	answers, hasAnswered := make([][]entry, len(ids)), make([]bool, len(ids))
+	var asking sync.WaitGroup
+	for i, id := range ids {
+		if id == cluster.Self() {
+			answers[i], hasAnswered[i] = own, true
+		} else if cluster.Up(id) {
+			asking.Go(func() {
+				answer, err := cluster.Query(ctx, id, query)
+				hasAnswered[i] = err == nil && json.Unmarshal(answer, &answers[i]) == nil
+			})
+		}
+	}
+	asking.Wait()
+	entries = make(map[subject][]entry)
+	for i, id := range ids {
+		if m := agreed.Members[id]; !hasAnswered[i] && !m.Gone {
+			silent = append(silent, m.Name)
+		}
+		for _, e := range answers[i] {
+			entries[e.Subject] = append(entries[e.Subject], e)
+		}
+	}
+	slices.Sort(silent)
+	return entries, silent
+}
+
+func queryWith(own []entry) []byte {
+	told := make([]entry, len(own))
+	for i, e := range own {
+		told[i] = entry{Subject: e.Subject, Progress: e.Progress}
+	}
+	encoded, _ := json.Marshal(told) // texts and past times can be encoded
+	return append([]byte(queryPrefix), encoded...)
+}
+
+// IsQuery reports whether the query of another member is for [Service.Answer].
+func IsQuery(query []byte) bool { return bytes.HasPrefix(query, []byte(queryPrefix)) }
+
+// Answer answers the survey of another member.
+func (s *Service) Answer(query []byte) ([]byte, error) {
+	var told []entry
+	if err := json.Unmarshal(bytes.TrimPrefix(query, []byte(queryPrefix)), &told); err != nil {
+		return nil, err
+	}
+	for _, e := range told {
+		s.ledger.advance(e.Subject, e.Progress)
+	}
+	return json.Marshal(s.ledger.read())
+}
