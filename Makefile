@@ -91,11 +91,7 @@ define all-tests
 endef
 
 .DEFAULT_GOAL := help
-<<<<<<< Updated upstream
-.PHONY: help run build test test-all test-rest race race-build stress everything generate bench bench-test bench-peers bench-baseline bench-growth bench-members bench-strict bench-services bench-topics sim jepsen sites soak
-=======
-.PHONY: help run build test test-all test-rest race race-build stress everything generate bench bench-test bench-peers bench-baseline bench-growth bench-members bench-strict bench-services bench-topics bench-redis sim jepsen soak
->>>>>>> Stashed changes
+.PHONY: help run build test test-all test-rest race race-build stress everything generate bench bench-test bench-peers bench-baseline bench-growth bench-members bench-strict bench-services bench-topics bench-redis sim jepsen sites soak
 .PHONY: lint lint-root $(addprefix lint-,$(MODULES)) lint-tags compat
 .PHONY: install dist deploy-test example-test openapi-test page-test redis-test check-dist check-package check-image check-go-install
 
