@@ -38,7 +38,7 @@ WORKLOADS ?=
 
 # How many runs "make sim" simulates. Their seeds are SEED, SEED+1, and so on.
 RUNS ?= 1000
-# Which keys the runs of "make sim" have: all, strict (only strict keys, which is much faster), others, feeds (keys with change feeds), ranges (keys that are listed in order), indexes (keys that are queried and dropped), raise (while the cluster gets more replicas), or many (on 300 members).
+# Which keys the runs of "make sim" have: all, strict (only strict keys, which is much faster), others, feeds (keys with change feeds), ranges (keys that are listed in order), indexes (keys that are queried and dropped), raise (while the cluster gets more replicas), sites (in three linked clusters), or many (on 300 members).
 KEYS ?= all
 
 # What "make dist" builds: a commit or tag, and systems such as linux/amd64,linux/arm64 (empty is all).

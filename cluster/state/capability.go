@@ -16,11 +16,12 @@ type Capability string
 // key again.
 const CapabilityShed Capability = "shed"
 
-// CapabilitySparseTrees says that a member can compare hash trees that leave out entries (vnode.Installed.SparseTrees).
-const CapabilitySparseTrees Capability = "sparse-trees"
+// capabilityWire7 is the name that the capabilities share which came with version 7 of the protocol between members.
+// There is no room for a name each: services may take 900 of the capabilitiesBytesMax that older releases accept.
+const capabilityWire7 Capability = "wire-7"
 
-// sparseTreesSince is the version of the protocol between members that introduced CapabilitySparseTrees.
-const sparseTreesSince = 7
+// CapabilitySparseTrees says that a member can compare hash trees that leave out entries (vnode.Installed.SparseTrees).
+const CapabilitySparseTrees = capabilityWire7
 
 // firstCapabilities are the capabilities of the first release. Every member has them, but must still announce
 // them. Otherwise members of the first release would refuse to change moves, bucket types and settings.
@@ -48,17 +49,8 @@ func CapabilitiesOf(wireVersion uint32) Capabilities {
 	if wireVersion >= feedsSince {
 		all = all.With(CapabilityFeeds).With(CapabilityGroups)
 	}
-	if wireVersion >= sparseTreesSince {
-		all = all.With(CapabilitySparseTrees)
-	}
-	if wireVersion >= rangesSince {
-		all = all.With(CapabilityRanges).With(CapabilityIndexes).With(CapabilityDrop)
-	}
-	if wireVersion >= redisSince {
-		all = all.With(CapabilityRedis)
-	}
-	if wireVersion >= sitesSince {
-		all = all.With(CapabilitySites)
+	if wireVersion >= 7 {
+		all = all.With(capabilityWire7)
 	}
 	return all
 }

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"math"
 	"strings"
 	"testing"
 
@@ -12,6 +13,14 @@ func saying(s *State, n byte, wireVersion uint32) Command {
 	c := start(n, s.Members[memberID(n)].Starts, "again")
 	c.StartMember.WireVersion, c.StartMember.Capabilities = wireVersion, CapabilitiesOf(wireVersion)
 	return c
+}
+
+// TestCapabilitiesLeaveRoomForServices checks the 900 bytes that docs/services.md promises.
+func TestCapabilitiesLeaveRoomForServices(t *testing.T) {
+	all := CapabilitiesOf(math.MaxUint32).With(CapabilityTLSOnly).With(CapabilityExposed)
+	if room := capabilitiesBytesMax - len(all); room < 900 {
+		t.Errorf("%q leave %d bytes", all, room)
+	}
 }
 
 // TestUpgrade: the members speak what all of them speak, and do what all of them can do.

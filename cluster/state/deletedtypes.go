@@ -18,7 +18,7 @@ import (
 //     so a vnode can tell a late message of the deleted type from one of the new type.
 
 // CapabilityDrop says that a member drops buckets, and removes the keys of deleted bucket types.
-const CapabilityDrop Capability = "drop"
+const CapabilityDrop = capabilityWire7
 
 // DeleteBucketType deletes a bucket type with all its keys.
 type DeleteBucketType struct {

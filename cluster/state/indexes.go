@@ -8,7 +8,7 @@ import (
 )
 
 // CapabilityIndexes says that a member keeps the secondary indexes of bucket types.
-const CapabilityIndexes Capability = "indexes"
+const CapabilityIndexes = capabilityWire7
 
 // checkCanIndex returns an error if t has indexes, and a member lacks CapabilityIndexes.
 func (s *State) checkCanIndex(t replica.BucketType) error {

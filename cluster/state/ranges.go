@@ -8,10 +8,7 @@ import (
 )
 
 // CapabilityRanges says that a member answers replica.Ranges, and places keys by the separator of their bucket type.
-const CapabilityRanges Capability = "ranges"
-
-// rangesSince is the version of the protocol between members that introduced CapabilityRanges.
-const rangesSince = 7
+const CapabilityRanges = capabilityWire7
 
 // CheckAllHaveRanges returns an error of KindPrecondition that names the members without CapabilityRanges.
 func (s *State) CheckAllHaveRanges() error {

@@ -3,10 +3,7 @@ package state
 import "github.com/ringd/ringd/replica"
 
 // CapabilityRedis says that a member carries out Redis' commands for the keys that it owns.
-const CapabilityRedis Capability = "redis"
-
-// redisSince is the version of the protocol between members that introduced CapabilityRedis.
-const redisSince = 7
+const CapabilityRedis = capabilityWire7
 
 // RedisType is the strict bucket type that has the data of Redis' clients. It is created for their first command.
 const RedisType = "redis"

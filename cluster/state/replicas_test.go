@@ -15,7 +15,7 @@ func setReplicas(n int) Command { return Command{Stage: &Stage{Replicas: n}} }
 func raisable(t testing.TB, n byte) *State {
 	s := joined(t, n)
 	for i := byte(1); i <= n; i++ {
-		s = mustApply(t, s, saying(s, i, rangesSince))
+		s = mustApply(t, s, saying(s, i, 7))
 	}
 	return s
 }

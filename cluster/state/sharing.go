@@ -10,10 +10,7 @@ import (
 )
 
 // CapabilitySites says that a member can hold bucket types that are shared with other sites.
-const CapabilitySites Capability = "sites"
-
-// sitesSince is the version of the protocol between members that introduced CapabilitySites.
-const sitesSince = 7
+const CapabilitySites = capabilityWire7
 
 // ShareType prepares a bucket type for links to other sites. Repeating it changes nothing.
 type ShareType struct {

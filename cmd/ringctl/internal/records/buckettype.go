@@ -12,8 +12,8 @@ import (
 const (
 	strictCapability  = "strict-keys"
 	feedsCapability   = "feeds"
-	rangesCapability  = "ranges"
-	indexesCapability = "indexes"
+	rangesCapability  = "wire-7"
+	indexesCapability = rangesCapability
 )
 
 // HasFeed reports whether t keeps a change feed.
