@@ -20,12 +20,6 @@ type Sharing struct {
 	DemotedAt int64 `json:"demoted_at,omitempty"`
 }
 
-// Leads reports whether strict keys travel from the site with s to the one with other. Without a home, the site that was the
-// home last has the latest writes. If neither site leads, the direction of their link decides.
-func (s Sharing) Leads(other Sharing) bool {
-	return other.HomeElsewhere && (!s.HomeElsewhere || s.DemotedAt > other.DemotedAt)
-}
-
 // IsShared reports whether the type has or had a link to another site.
 func (t BucketType) IsShared() bool { return t.Sharing.ID != 0 }
 

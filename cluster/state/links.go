@@ -93,6 +93,18 @@ func (s *State) setLink(c SetLink) error {
 		delete(s.Links, old.Site) // a site that dials has changed its own name
 	}
 	s.Links[l.Site] = l
+	return s.checkOnlySource(l)
+}
+
+// checkOnlySource returns an error if l and another link bring the same strict type. The slower one would undo the other's writes.
+func (s *State) checkOnlySource(l Link) error {
+	for _, name := range l.TypeNames() {
+		for _, site := range s.SitesOf(name) {
+			if site != l.Site && s.BucketTypes[name].Linearizable && l.Types[name].Direction.Receives && s.Links[site].Types[name].Direction.Receives {
+				return replica.Errorf(replica.KindPrecondition, "a mirror has one source, and bucket type %q comes from site %q: first unlink the type from that site", name, site)
+			}
+		}
+	}
 	return nil
 }
 

@@ -40,7 +40,7 @@ func (s *Service) accept(stream ringdv1.SiteLines_LineServer, hello *ringdv1.Lin
 	if err := stream.Send(&ringdv1.LineResponse{Hello: e.hello()}); err != nil {
 		return err
 	}
-	l := s.newLine(stream.Context(), e, cells, hello.Verifies, acceptedStream{stream})
+	l := s.newLine(stream.Context(), e, hello, cells, hello.Verifies, acceptedStream{stream})
 	l.checkGrants = checkGrants
 	return l.carry()
 }

@@ -111,7 +111,7 @@ func (s *Service) dial(ctx context.Context, other *remote, e end, cells []int, v
 		err = e.checkHello(theirs, verifies)
 	}
 	if err == nil {
-		err = use(s.newLine(ctx, e, cells, verifies, dialledStream{stream}))
+		err = use(s.newLine(ctx, e, theirs, cells, verifies, dialledStream{stream}))
 	}
 	return other.explain(err)
 }

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/site/pass"
@@ -54,6 +55,8 @@ type line struct {
 	cells    []int
 	verifies bool
 	opened   time.Time
+	// otherRole is that of the other site. The line ends when it changes.
+	otherRole homeRole
 
 	// These may be set before run. An error of either ends the line. checkGrants is called for each new agreed state, and
 	// review at each tick.
@@ -74,9 +77,9 @@ type line struct {
 }
 
 // newLine returns a line whose hellos are exchanged. The caller has to end the stream after run.
-func (s *Service) newLine(ctx context.Context, e end, cells []int, verifies bool, stream pipe.Stream) *line {
+func (s *Service) newLine(ctx context.Context, e end, theirs *ringdv1.LineHello, cells []int, verifies bool, stream pipe.Stream) *line {
 	l := &line{
-		end: e, s: s, cells: cells, verifies: verifies, opened: clock.Now(), stream: stream,
+		end: e, s: s, cells: cells, verifies: verifies, opened: clock.Now(), otherRole: roleOf(theirs), stream: stream,
 		checkGrants: func() error { return nil }, review: func(time.Time) error { return nil },
 	}
 	l.ctx, l.fail = context.WithCancelCause(ctx)

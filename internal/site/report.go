@@ -15,6 +15,7 @@ type lineStatus struct {
 	Cells              []int
 	Opened             time.Time
 	Outgoing, Incoming flowStatus
+	OtherRole          homeRole `json:",omitempty"`
 }
 
 // flowStatus is one direction of a line. The counts are of cells, as in ringdv1.LinkFlow.
@@ -75,7 +76,7 @@ func (l *line) status() lineStatus {
 	if l.bucketType.Linearizable {
 		own, theirs = theirs, own
 	}
-	return lineStatus{Cells: l.cells, Opened: wallTime().Add(l.opened.Sub(now)), Outgoing: own, Incoming: theirs}
+	return lineStatus{Cells: l.cells, Opened: wallTime().Add(l.opened.Sub(now)), Outgoing: own, Incoming: theirs, OtherRole: l.otherRole}
 }
 
 // flowOf translates a report of a given age. The report may be nil.
