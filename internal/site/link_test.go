@@ -3,9 +3,13 @@ package site_test
 import (
 	"strings"
 	"testing"
+	"time"
+
+	"google.golang.org/protobuf/types/known/durationpb"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/devcluster"
 )
 
 func TestUnequalSitesShareWritesAndOutliveMembers(t *testing.T) {
@@ -34,4 +38,92 @@ func TestUnequalSitesShareWritesAndOutliveMembers(t *testing.T) {
 	west.fill("t", "west", 20, "v")
 	east.awaitKeys("t", 81)
 	west.awaitKeys("t", 81)
+}
+
+func TestHubRelaysOneWayLinks(t *testing.T) {
+	t.Parallel()
+	hub := startConfigured(t, "hub", devcluster.Config{Members: []devcluster.Member{{Name: "m1"}, {Name: "gate", Gateway: true}}})
+	shop, archive := startSite(t, "shop", 1, 8), startSite(t, "archive", 1, 32)
+	shop.create(plain("t"))
+	up, down := shop.request(hub, "t"), archive.request(hub, "t")
+	up.Direction, down.Direction = push, pull
+	up.Addresses = []string{hub.cluster.Member("gate").Endpoints().GRPC}
+	down.Addresses = up.Addresses
+	must(t, shop.tryLink(up))
+	must(t, archive.tryLink(down))
+
+	archive.put("t", "of archive", "v")
+	hub.put("t", "of hub", "v")
+	shop.put("t", "of shop", "v")
+	archive.awaitKeys("t", 3)
+	r, err := archive.verify(hub, "t")
+	if err != nil || r.Differing != 1 || string(r.Examples[0].Key) != "of archive" || !r.Examples[0].Here || r.Examples[0].There {
+		t.Errorf("verify: %v, %v", r, err)
+	}
+	hub.awaitKeys("t", 2)
+	shop.awaitKeys("t", 1)
+	if status := hub.awaitStatus(isCaughtUp); status.Direction != push || status.Incoming != nil {
+		t.Errorf("the hub's link with the archive: %v", status)
+	}
+	mustRefuse(t, errOf(hub.verify(shop, "t")), "ask there")
+
+	if hub.unlink(shop) {
+		t.Error("the hub claims to have told the shop")
+	}
+	shop.put("t", "late", "v")
+	shop.awaitStatus(isDownWith("has unlinked"))
+	hub.awaitKeys("t", 2)
+	if !archive.unlink(hub) || len(hub.links()) > 0 {
+		t.Errorf("the hub still lists %v", hub.links())
+	}
+}
+
+func TestLagOutlivesARestartAndAWipedSiteComesBack(t *testing.T) {
+	t.Parallel()
+	island, hub := startSite(t, "island", 1, 8), startSite(t, "hub", 1, 8)
+	hub.create(plain("t"))
+	hub.put("t", "k", "v")
+	island.link(hub, "t")
+	island.awaitStatus(isCaughtUp)
+
+	must(t, hub.cluster.Stop("m1"))
+	island.awaitStatus(isDownWith(`site "hub"`))
+	down := time.Now()
+	must(t, island.cluster.Restart(t.Context(), "m1"))
+	least := time.Since(down)
+	if flow := island.awaitStatus(isDownWith(`site "hub"`)).Incoming; flow.Lag.AsDuration() < least || flow.CellsBehind != 8 {
+		t.Errorf("%v after the hub has stopped, the flow is %v", least, flow)
+	}
+
+	hub = startSite(t, "hub", 1, 16)
+	island.link(hub)
+	hub.awaitValues("t", "k", "v")
+
+	successor := startSite(t, "island", 1, 8)
+	mustRefuse(t, successor.tryLink(successor.request(hub, "t")), "another cluster is linked as")
+	must(t, island.cluster.Stop("m1"))
+	hub.awaitStatus(isDownWith(""))
+	successor.link(hub, "t")
+	successor.awaitValues("t", "k", "v")
+}
+
+// The type has had its feed from the beginning, so its log could bring all keys too.
+func TestFirstCopyKeepsToItsRateAndResumes(t *testing.T) {
+	t.Parallel()
+	const keys, valueBytes, rate = 100, 8 << 10, 16 << 10
+	east, west := startSite(t, "east", 1, 8), startSite(t, "west", 1, 8)
+	east.create(&ringdv1.BucketType{Name: "t", FeedRetention: durationpb.New(time.Hour)})
+	east.fill("t", "k", keys, strings.Repeat("v", valueBytes))
+	slow, began := west.request(east, "t"), time.Now()
+	slow.CopyRate = new(uint64(rate))
+	must(t, west.tryLink(slow))
+	flow := west.awaitStatus(func(t *ringdv1.LinkedType) bool { return t.Incoming.Keys >= 6 }).Incoming
+	if allowed := rate*time.Since(began).Seconds() + rate + valueBytes; float64(flow.Keys*valueBytes) > allowed || !flow.FirstCopy {
+		t.Errorf("after %v, the flow is %v", time.Since(began), flow)
+	}
+	must(t, west.tryLink(&ringdv1.LinkSiteRequest{Site: "east", CopyRate: new(uint64)}))
+	if flow := west.awaitStatus(isCaughtUp).Incoming; flow.Keys > keys {
+		t.Errorf("%d keys have travelled for %d", flow.Keys, keys)
+	}
+	west.awaitKeys("t", keys)
 }

@@ -131,6 +131,25 @@ func TestLineCarriesNothingNeedless(t *testing.T) {
 	}
 }
 
+// The log has every key. But it begins with a dot of its own, which a new reader has not passed.
+func TestFirstCopyIsThrottledAndLaterWritesAreNot(t *testing.T) {
+	w := newWorld(t)
+	a, b := w.site("a", 8), w.site("b", 8)
+	a.add("old", "v")
+	line := a.link(b, onlyFrom(a), func(c *pass.Config) {
+		c.Throttle = func(time.Time, int) time.Duration { return time.Hour }
+	})
+	w.run()
+	b.shows("old", "")
+	w.now = w.now.Add(time.Hour)
+	w.run()
+	a.add("old", "new")
+	w.run()
+	if b.shows("old", "new v"); line.Status().SentKeys != 2 {
+		t.Errorf("after two writes: %+v", line.Status())
+	}
+}
+
 func TestEmptiedReaderIsFilledAgain(t *testing.T) {
 	w := newWorld(t)
 	a, b := w.site("a", 8), w.site("b", 8)

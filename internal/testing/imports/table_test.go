@@ -402,7 +402,7 @@ var table = []row{
 			"internal/access/guard", "internal/base/clock", "internal/feed", "internal/peer", "internal/request",
 		},
 		outside: []string{grpc, protobuf, xsync, xxhash},
-		tests:   []string{".", "client/...", "devcluster", "service", "internal/access/certs"},
+		tests:   []string{".", "client", "devcluster", "service", "internal/access/certs"},
 	},
 	{
 		folder:  "internal/site/pipe",
