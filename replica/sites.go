@@ -41,6 +41,8 @@ type ExportAnswer struct {
 	Next Key
 	// LogTooShort says that the log does not reach back to the position.
 	LogTooShort bool
+	// DiskFull says that the source takes no writes, so other owners may have later ones.
+	DiskFull bool
 }
 
 // ListCell asks an owner for up to Limit keys of a cell, from the key From on.

@@ -1,6 +1,8 @@
 package vnode
 
 import (
+	"slices"
+
 	"github.com/ringd/ringd/replica"
 )
 
@@ -77,6 +79,11 @@ func (p *partition) exportRange(m replica.ExportRange) error {
 // export completes an answer with the given objects, and sends it. The objects and known have to be read in one step: a
 // later known would cover writes that the objects lack, and the reader would drop these as replaced.
 func (c cell) export(objects []stored, answer replica.ExportAnswer) error {
+	if slices.ContainsFunc(objects, func(s stored) bool { return len(s.encoded) == 0 }) {
+		if err := c.p.checkNoneLost(); err != nil {
+			return err
+		}
+	}
 	for _, s := range objects {
 		_, encoded, err := c.p.whole(s)
 		if err != nil {
@@ -84,7 +91,7 @@ func (c cell) export(objects []stored, answer replica.ExportAnswer) error {
 		}
 		answer.Items = append(answer.Items, replica.Item{Key: s.key, Object: encoded})
 	}
-	answer.Known, answer.Life = c.known(), c.p.life
+	answer.Known, answer.Life, answer.DiskFull = c.known(), c.p.life, c.p.x.room != RoomEnough
 	c.p.answerAfterAll(answer)
 	return nil
 }

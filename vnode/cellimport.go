@@ -1,6 +1,8 @@
 package vnode
 
 import (
+	"cmp"
+	"errors"
 	"slices"
 
 	"github.com/ringd/ringd/causal"
@@ -18,30 +20,31 @@ func (p *partition) importPage(m replica.Import) error {
 		return err
 	}
 	var answer replica.TransferAnswer
-	var noRoom error
+	var refusal error
 	for _, item := range m.Items {
 		incoming, err := c.decodeItem(item)
 		if err != nil {
 			return err
 		}
-		if err := p.x.checkRoom(!incoming.Live()); err != nil {
-			noRoom = err // the page's deletions may make room
-			continue
-		}
 		isChanged, err := p.importObject(item, incoming, c.vectorOf(m.Known, item.Key))
-		if err != nil {
+		if r, ok := errors.AsType[itemRefusal](err); ok {
+			refusal = r.error
+		} else if err != nil {
 			return err
 		}
 		if isChanged {
 			answer.Changed++
 		}
 	}
-	if noRoom != nil {
-		return noRoom
+	if refusal != nil {
+		return refusal
 	}
 	p.answerAfterAll(answer)
 	return nil
 }
+
+// itemRefusal fails a page only after its other items are merged. For example, their deletions may make room on the disk.
+type itemRefusal struct{ error }
 
 // importObject merges the object of an item. It also drops the siblings that the source knows and no longer has. So a site
 // learns of a deletion whose tombstone is long gone.
@@ -56,6 +59,14 @@ func (p *partition) importObject(item replica.Item, incoming causal.Object, sour
 	}
 	if _, outcome := causal.MergeOutcome(s.object, incoming); outcome == causal.Unchanged {
 		return false, nil // merge might take over a shorter context
+	}
+	if err := cmp.Or(p.x.checkRoom(!incoming.Live()), p.x.checkSweep(s, incoming)); err != nil {
+		return false, itemRefusal{err}
+	}
+	if isStaleThere && len(s.encoded) == 0 {
+		if err := p.checkNoneLost(); err != nil {
+			return false, err
+		}
 	}
 	if isStaleHere {
 		p.markDrop(p.x.types[item.Key.Type].class) // as in a drop, a value goes without a tombstone

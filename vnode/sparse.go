@@ -41,6 +41,8 @@ type sparseTrees struct {
 
 	// scan is the scan under way, or nil. Check is the scan that the last replica.CheckTree began.
 	scan, check *treeScan
+	// confirmedAt is when a scan last agreed with the roots.
+	confirmedAt time.Time
 	// recent is nil unless the vnode's slot moves away.
 	recent *recentKeys
 }

@@ -197,7 +197,7 @@ func (p *partition) endScan(s *treeScan) {
 		p.distrustTrees(t.roots.isUncounted, "the records are not those that the hash tree sums up")
 	default:
 		isChanged := !bytes.Equal(t.roots.append(nil), s.roots.append(nil))
-		t.roots, p.trees = s.roots, s.sums
+		t.roots, p.trees, t.confirmedAt = s.roots, s.sums, p.x.now
 		t.indexed.addAll(s.leaves)
 		t.isAllIndexed = t.isAllIndexed || s.indexesAll
 		if isChanged {

@@ -19,7 +19,7 @@ func siteMessages(k replica.Key, v causal.Vector, n uint64) []replica.Message {
 	return []replica.Message{
 		replica.ExportLog{Cell: cell, Told: vectors, Last: dot, BytesMax: 100},
 		replica.ExportRange{Cell: cell, Life: n, From: k, To: other, Theirs: entries, BytesMax: 100},
-		replica.ExportAnswer{Items: items, Known: vectors, Life: n + 1, Done: n%2 == 0, Last: dot, Next: k, LogTooShort: n%3 == 0},
+		replica.ExportAnswer{Items: items, Known: vectors, Life: n + 1, Done: n%2 == 0, Last: dot, Next: k, LogTooShort: n%3 == 0, DiskFull: n%5 == 0},
 		replica.ListCell{Cell: cell, Life: n, From: k, Limit: 5, ValuesOnly: true, Unless: n + 1},
 		replica.ListCellAnswer{Digest: n, Entries: entries, Next: other, Known: vectors, Life: n + 1},
 		replica.Import{Cell: cell, Life: n, Items: items, Known: vectors, SourceLife: n + 1},

@@ -48,7 +48,7 @@ func sizeOfExportAnswer(m replica.ExportAnswer) int {
 func packExportAnswer(m replica.ExportAnswer) (*peerpb.ExportAnswer, error) {
 	out := &peerpb.ExportAnswer{
 		Known: packCellVectors(m.Known), Life: m.Life, Done: m.Done, LastActor: uint64(m.Last.Actor), LastCounter: m.Last.Counter,
-		Next: packBound(m.Next), LogTooShort: m.LogTooShort,
+		Next: packBound(m.Next), LogTooShort: m.LogTooShort, DiskFull: m.DiskFull,
 	}
 	out.Keys, out.Objects = packItems(m.Items)
 	return out, nil
@@ -60,7 +60,7 @@ func unpackExportAnswer(m *peerpb.ExportAnswer) (replica.ExportAnswer, error) {
 	next, badNext := unpackBound(m.Next)
 	last := causal.Dot{Actor: causal.Actor(m.LastActor), Counter: m.LastCounter}
 	return replica.ExportAnswer{
-		Items: items, Known: known, Life: m.Life, Done: m.Done, Last: last, Next: next, LogTooShort: m.LogTooShort,
+		Items: items, Known: known, Life: m.Life, Done: m.Done, Last: last, Next: next, LogTooShort: m.LogTooShort, DiskFull: m.DiskFull,
 	}, first(badItems, badKnown, badNext)
 }
 

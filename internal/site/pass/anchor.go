@@ -15,6 +15,8 @@ type partition struct {
 	// anchor is zero before the first request. It stays until it fails, because a change ends the passes under way.
 	anchor    ring.MemberID
 	hasFailed bool
+	// isFull says that the anchor had a full disk when it last read its log.
+	isFull bool
 }
 
 // ownersNeeded returns how many of n owners a session has to reach. That many share an owner with every majority.
@@ -43,6 +45,14 @@ func (p *partition) reachable() (up []ring.MemberID, needed int, _ *replica.Erro
 	return up, needed, nil
 }
 
+// leaveFullAnchor gives the next owner a turn if the anchor takes no writes. All owners may be full, so it interrupts no
+// comparison.
+func (p *partition) leaveFullAnchor() {
+	if p.isFull && !slices.ContainsFunc(p.cells, func(c *cell) bool { return c.flow != nil && c.flow.isComparing }) {
+		p.hasFailed, p.isFull = true, false
+	}
+}
+
 // askAnchor sends a request to the anchor.
 func (p *partition) askAnchor(m replica.Message, then func(replica.Message)) {
 	if _, _, err := p.reachable(); err != nil {
@@ -56,8 +66,13 @@ func (p *partition) ask(to ring.MemberID, m replica.Message, then func(replica.M
 	s := p.s
 	s.lastID++
 	s.asked[s.lastID] = func(answer replica.Message) {
+		f, isFailure := answer.(replica.Failure)
+		if isFailure && f.Err != nil && f.Err.RetryAfter == replica.AskAgain {
+			p.ask(to, m, then)
+			return
+		}
 		// An anchor that has only begun a new life is as good as any other.
-		if f, ok := answer.(replica.Failure); ok && to == p.anchor && (f.Err == nil || f.Err.Kind != replica.KindAborted) {
+		if isFailure && to == p.anchor && (f.Err == nil || f.Err.Kind != replica.KindAborted) {
 			p.hasFailed = true
 		}
 		then(answer)

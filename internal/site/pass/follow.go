@@ -105,6 +105,7 @@ func (f *flow) readLog() {
 
 func (f *flow) sendLog(p *page, a replica.ExportAnswer) {
 	f.last, f.lacksLog = a.Last, a.LogTooShort
+	f.p.isFull = a.DiskFull
 	if a.Done {
 		p.goal, f.told = a.Known, f.told.Join(a.Known)
 	} else {

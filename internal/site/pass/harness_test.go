@@ -38,6 +38,10 @@ type site struct {
 	ring   *ring.Ring
 	disk   *simstore.Store
 	vnodes *vnode.Executor
+	// ahead is how far the clock of its vnodes is ahead.
+	ahead time.Duration
+	// second, if not nil, stands in for a second owner of all partitions.
+	second *site
 }
 
 // end is one end of a line.
@@ -77,17 +81,24 @@ func (w *world) site(name string, partitions int) *site {
 func (s *site) start(disk *simstore.Store) {
 	c := vnode.DefaultConfig()
 	c.Self, c.Ring, c.Random, c.BucketTypes = self, s.ring, rand.Uint64, map[string]replica.BucketType{shared.Name: shared}
+	c.SparseTrees = true
 	s.disk, s.vnodes = disk, vnode.NewExecutor(c)
 }
 
-func (s *site) Owners(p ring.PartitionID) []ring.MemberID { return s.ring.Owners(p) }
-func (s *site) Up(ring.MemberID) bool                     { return true }
+func (s *site) Owners(p ring.PartitionID) []ring.MemberID {
+	if s.second != nil {
+		return []ring.MemberID{self, {2}}
+	}
+	return s.ring.Owners(p)
+}
+
+func (s *site) Up(ring.MemberID) bool { return true }
 
 // ask returns a vnode's last answer.
 func (s *site) ask(p ring.PartitionID, m replica.Message) (answer replica.Message) {
 	events := []vnode.Event{vnode.Request{Envelope: replica.Envelope{From: self, Epoch: s.ring.Epoch(), Partition: p, Message: m}}}
 	for len(events) > 0 {
-		fx := s.vnodes.Step(s.now, events, s.disk)
+		fx := s.vnodes.Step(s.now.Add(s.ahead), events, s.disk)
 		if events = nil; fx.Batch != nil {
 			_, err := s.disk.Apply(fx.Batch)
 			s.must(err)
@@ -181,7 +192,11 @@ func (e *end) step(events ...pass.Event) {
 	s := e.site
 	fx := e.Step(s.now, events...)
 	for _, a := range fx.Asks {
-		s.queue = append(s.queue, func() { e.step(pass.Answered{ID: a.ID, Message: s.ask(a.Partition, a.Message)}) })
+		owner := s
+		if a.To != self {
+			owner = s.second
+		}
+		s.queue = append(s.queue, func() { e.step(pass.Answered{ID: a.ID, Message: owner.ask(a.Partition, a.Message)}) })
 	}
 	for _, m := range fx.Sends {
 		into := &s.queue

@@ -111,6 +111,7 @@ func (s *Session) take(e Event) {
 // refresh has every cell read its log, because exchanges raise the goal without changing a key.
 func (s *Session) refresh() {
 	for _, c := range s.cells {
+		c.p.leaveFullAnchor()
 		c.makeDue(s.now)
 		if c.flow != nil {
 			c.flow.mayAdopt = true
