@@ -46,7 +46,7 @@ var sites = []Plant{
 			Old:  "imported.Join(replica.CellVectors{seen})",
 			New:  "imported[:0].Join(replica.CellVectors{seen})",
 		}},
-		Simulated: &Simulated{Sites: true, Violations: []string{"keeps the tombstone"}},
+		Simulated: &Simulated{Sites: true, Violations: []string{"keeps the tombstone", "the sites differ"}},
 	},
 	{
 		Name:    "site-forgets-uncovered-deletion",
@@ -98,7 +98,7 @@ var sites = []Plant{
 			Old:  "(f.lacksLog || !f.s.now.Before(f.compareAt))",
 			New:  "f.lacksLog",
 		}},
-		Simulated: &Simulated{Sites: true, Violations: backAtSite},
+		Tested: &Tested{Package: "./internal/site/pass", Test: "TestComparisonsRecur"},
 	},
 	{
 		Name:    "site-keeps-imports-after-a-loss",
@@ -140,7 +140,7 @@ var sites = []Plant{
 			Old:  "Life: c.sourceLife, ",
 			New:  "",
 		}},
-		Simulated: &Simulated{Sites: true, Violations: lostAtSite},
+		Tested: &Tested{Package: "./internal/site/pass", Test: "TestSourceIsEmptiedDuringACopy"},
 	},
 	{
 		Name:    "site-forgets-a-removed-counter",
@@ -150,7 +150,7 @@ var sites = []Plant{
 			Old:  "if t.isShared && ",
 			New:  "if false && ",
 		}},
-		Simulated: &Simulated{Sites: true, Violations: []string{"had removed"}},
+		Simulated: &Simulated{Sites: true, Seed: 2, Violations: []string{"had removed"}},
 	},
 	{
 		Name:    "site-folds-away-from-home",

@@ -14,8 +14,12 @@ import (
 // which only the home increments, exactly once.
 const removableCounters = 5
 
+// contestedCounters is the number of further counters. Each is removed only once, because a second removal would hide that
+// the first was undone.
+const contestedCounters = 24
+
 func siteCounters() []replica.Key {
-	keys := make([]replica.Key, counters+removableCounters)
+	keys := make([]replica.Key, counters+removableCounters+contestedCounters)
 	for i := range keys {
 		keys[i] = counterKey(i)
 	}
@@ -39,11 +43,24 @@ func (f *federation) runCounters() {
 		case f.rng.IntN(3) == 0:
 			f.removeCounter(w, k)
 		default:
-			write := replica.Write{Key: k, Change: crdt.Increment, Value: crdt.AppendDelta(nil, 1), Request: w.newRequestID(), Options: majority}
-			w.attemptWrite(write, func(quorum.Result) {})
+			w.incrementAnyhow(k)
 		}
 	})
 	f.every(3*time.Second, f.countAwayFromHome)
+	for i := range contestedCounters {
+		k, adder, remover := counterKey(counters+removableCounters+i), f.sites[i%len(f.sites)], f.sites[(i+1)%len(f.sites)]
+		f.after(time.Second, func() { adder.incrementAnyhow(k) })
+		f.after(time.Duration(3+i)*time.Second, func() {
+			f.removeCounter(remover, k)
+			adder.incrementAnyhow(k)
+		})
+	}
+}
+
+// incrementAnyhow adds one to a counter, and does not care whether that succeeds.
+func (w *world) incrementAnyhow(k replica.Key) {
+	write := replica.Write{Key: k, Change: crdt.Increment, Value: crdt.AppendDelta(nil, 1), Request: w.newRequestID(), Options: majority}
+	w.attemptWrite(write, func(quorum.Result) {})
 }
 
 func (f *federation) removeCounter(w *world, k replica.Key) {
