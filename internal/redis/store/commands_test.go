@@ -36,6 +36,21 @@ func TestWaitingCommandsShareAWrite(t *testing.T) {
 	})
 }
 
+func TestNoTransactionStarvesAtHotKeys(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		c.setFault(func(int, point) error { time.Sleep(2 * time.Millisecond); return nil })
+		var clients sync.WaitGroup
+		for range 50 {
+			clients.Go(func() {
+				for range 5 {
+					c.expect("mset a 1 b 2", "OK")
+				}
+			})
+		}
+		clients.Wait()
+	})
+}
+
 func TestLargeRepliesStayOutOfReceipts(t *testing.T) {
 	for _, size := range []int{4 << 10, 100 << 10} {
 		inCluster(t, func(c *cluster) {

@@ -11,7 +11,7 @@ import (
 
 const (
 	// lookPauseMax bounds the pause between two looks at a lock. With longer ones, newcomers would overtake those who have waited.
-	lookPauseMax = 16 * time.Millisecond
+	lookPauseMax = 4 * time.Millisecond
 	// deadlockAfter is how long a transaction that has locks waits for a younger one before it aborts that one.
 	deadlockAfter = 50 * time.Millisecond
 )

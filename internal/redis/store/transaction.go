@@ -50,6 +50,12 @@ type transaction struct {
 // transact carries out any commands. It tries again if another command aborts the transaction.
 func (p *progress) transact() (group.Result, error) {
 	began, keys := p.store.member.TimeOfDay().Latest.UnixMilli(), p.call.plan.keys
+	// A turn that began at the last moment would only hold up the next one until that is late too.
+	endTurn, isInTime := p.store.turns.await(keys, p.deadline.Add(-callWithin/8))
+	defer endTurn()
+	if !isInTime {
+		return group.Result{}, errBusy
+	}
 	for {
 		t := &transaction{
 			progress: p, Transaction: group.Transaction{ID: rand.Uint64(), Began: began},
