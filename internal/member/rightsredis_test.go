@@ -99,6 +99,15 @@ func TestRedisRights(t *testing.T) {
 			DEL k => QUEUED
 			KEYS * => QUEUED
 			EXEC => -NOPERM...
+			MULTI => OK
+			DEL k => QUEUED
+			PUBLISH secret news => QUEUED
+			EXEC => -NOPERM...
+			MULTI => OK
+			DEL k => QUEUED
+			SELECT 1 => QUEUED
+			GET k => QUEUED
+			EXEC => -NOPERM...
 			COPY k k DB 1 => -NOPERM...
 			GETSET k w => v
 			SELECT 1 => OK

@@ -12,8 +12,14 @@ import (
 
 func databaseRange(db int) account.Range { return bucketRange(state.RedisType, store.Bucket(db)) }
 
-// checkRedisGrants checks what the commands of a call name, besides reading. Their channels are checked as they are executed.
+// checkRedisGrants checks what the commands of a call name, besides reading. So a MULTI that lacks a grant is refused whole.
+// What a script does is checked as it is executed.
 func checkRedisGrants(ctx context.Context, caller Caller, r *RedisCall) error {
+	for _, need := range r.FurtherNeeds() {
+		if err := checkRedisRights(ctx, caller, need.DB, need.Rights, need.Channel); err != nil {
+			return err
+		}
+	}
 	return checkRedisRights(ctx, caller, r.DB, r.Needs()&^(command.ReadRight|command.PublishRight), "")
 }
 

@@ -30,11 +30,22 @@ type Caller interface {
 	Publish(command.Message) int
 }
 
+// A Need is rights to a database, or the right to publish on a channel.
+type Need struct {
+	DB      int
+	Rights  command.Rights
+	Channel string
+}
+
 // plan is what the commands of a call declare.
 type plan struct {
 	isMade bool
 	rights command.Rights
 	bytes  int
+	// db is the database after the last SELECT.
+	db int
+	// further is the result of FurtherNeeds.
+	further []Need
 	// keys may have a key twice. Scripts, COPY, MOVE and the commands after a SELECT may need further ones.
 	keys []command.Key
 	// isSpread says that the keys are in several groups.
@@ -53,6 +64,12 @@ func (c *Call) Needs() command.Rights {
 		c.makePlan()
 	}
 	return c.plan.rights
+}
+
+// FurtherNeeds returns what the commands declare besides Needs: their channels, and their rights after a SELECT.
+func (c *Call) FurtherNeeds() []Need {
+	c.Needs()
+	return c.plan.further
 }
 
 // Flushes reports whether the call removes all keys of a database.
@@ -74,7 +91,7 @@ func (c *Call) step() group.Step { return group.Step{Commands: c.Commands, Watch
 
 func (c *Call) makePlan() {
 	p, step := &c.plan, c.step()
-	p.isMade, p.rights, p.bytes = true, command.ReadRight, step.Size()
+	p.isMade, p.db, p.rights, p.bytes = true, c.DB, command.ReadRight, step.Size()
 	for _, w := range c.Watches {
 		p.addKey(w.Key)
 	}
@@ -84,15 +101,20 @@ func (c *Call) makePlan() {
 			p.only = row
 		}
 		if row != nil {
-			p.addCommand(c.DB, row, args)
+			p.addCommand(row, args)
 		}
 	}
 }
 
-func (p *plan) addCommand(db int, row *command.Row, args []string) {
+func (p *plan) addCommand(row *command.Row, args []string) {
 	switch {
 	case row.Name == "select":
 		p.hasSelect = true
+		if db, ok := resp.ParseInteger(args[1]); ok && db >= 0 && db < command.Databases {
+			p.db = int(db)
+		}
+	case row.Rights == command.PublishRight:
+		p.further = append(p.further, Need{Rights: row.Rights, Channel: args[1]})
 	case row.Place == command.Listing && row.Is(command.Write):
 		p.flushes = true
 	case row.Name == "watch":
@@ -101,6 +123,7 @@ func (p *plan) addCommand(db int, row *command.Row, args []string) {
 		p.hasScripts, p.rights = true, p.rights|command.ScriptRight
 	}
 	if p.hasSelect {
+		p.further = append(p.further, Need{DB: p.db, Rights: row.Rights &^ command.PublishRight})
 		return
 	}
 	if p.rights |= row.Rights; row.Is(command.Write) {
@@ -111,7 +134,7 @@ func (p *plan) addCommand(db int, row *command.Row, args []string) {
 	}
 	if row.Place == command.Data {
 		for _, name := range row.Keys(args) {
-			p.addKey(command.Key{DB: db, Name: name})
+			p.addKey(command.Key{DB: p.db, Name: name})
 		}
 	}
 }
