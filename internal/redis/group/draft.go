@@ -21,7 +21,11 @@ type World struct {
 	BytesMax int
 	// Eval runs scripts.
 	Eval func(*command.Execution, command.Script) (resp.Reply, error)
+	// IsTimeUp reports whether further commands would delay the answers to the earlier ones for too long. Nil means never.
+	IsTimeUp func() bool
 }
+
+func (w *World) isTimeUp() bool { return w.IsTimeUp != nil && w.IsTimeUp() }
 
 // Groups is where a Draft finds keys.
 type Groups interface {

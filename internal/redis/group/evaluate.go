@@ -60,7 +60,7 @@ func (d *Draft) Try(db int, s *Step, replyBytesMax int) Result {
 	x.Patience, d.blocker = scriptPatience, nil
 	x.List = func([]string) (resp.Reply, error) { return resp.Reply{}, errOutOfReach }
 	x.Allowed = func(in int, need command.Rights, _ string) bool {
-		needsMore = needsMore || in != db || need&^checked != 0 || d.isSlow && need&command.ScriptRight != 0
+		needsMore = needsMore || in != db || need&^checked != 0 || need&command.ScriptRight != 0 && (d.isSlow || d.isTimeUp())
 		return !needsMore
 	}
 	result, err := d.Evaluate(s, replyBytesMax, x.Run)

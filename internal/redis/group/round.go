@@ -68,12 +68,12 @@ func (r *Round) Execute(b *Batch) (Answer, error) {
 	return Answer{Results: results, HasReceipt: true}, nil
 }
 
-// takeAll returns the results of steps, also in the form that a receipt has.
+// takeAll returns the results of steps, also in the form that a receipt has. It always takes the first step, so no sender starves.
 func (r *Round) takeAll(steps []Step) (results []Result, encoded []byte) {
 	results, encoded = make([]Result, len(steps)), appendNumber(make([]byte, 0, 16*len(steps)), len(steps))
 	for i := range steps {
 		results[i].Outcome = Postponed
-		if len(encoded) < receiptBytesMax {
+		if i == 0 || len(encoded) < receiptBytesMax && !r.draft.isTimeUp() {
 			results[i] = takers[steps[i].Kind](r, &steps[i])
 		}
 		encoded = appendResult(encoded, results[i])

@@ -88,7 +88,7 @@ const (
 	Aborted           // a watched key has changed, or the transaction has lost its locks
 	Locked            // a transaction holds a key
 	Overdue           // a transaction holds a key beyond its lease
-	Postponed         // the receipt is full: the sender has to put the step into its next batch
+	Postponed         // the receipt is full, or the time is up: the sender has to put the step into its next batch
 	Returned          // the sender has to execute the commands itself, as a transaction
 	TooLarge          // the group would outgrow its limit
 	Equal             // the group has exactly the entries that it was given

@@ -17,13 +17,19 @@ import (
 func (t *transaction) lock(keys []command.Key) error {
 	names := byGroup(keys)
 	ids := slices.SortedFunc(maps.Keys(names), group.ID.Compare)
-	if len(t.copies)+len(ids) > groupsMax {
+	groups := len(t.copies)
+	for _, id := range ids {
+		if t.copies[id] == nil {
+			groups++
+		}
+	}
+	if groups > groupsMax {
 		return errTooManyGroups
 	}
 	for _, key := range keys {
 		t.isLocked[key] = true
 	}
-	t.Lease, t.deadline = leaseMin+timeFor(len(t.isLocked)), t.began.Add(callWithin+timeFor(len(t.isLocked)))
+	t.Lease, t.deadline = leaseMin+t.lastTook+timeFor(len(t.isLocked)), t.began.Add(callWithin+timeFor(len(t.isLocked)))
 	if len(t.copies) == 0 && len(ids) > 0 {
 		t.Primary = ids[0]
 		if err := t.lockGroups(ids[:1], names); err != nil {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/redis/group"
 	"github.com/ringd/ringd/replica"
 )
@@ -159,6 +160,28 @@ func sumOf(words string) (sum int64) {
 		sum += n
 	}
 	return sum
+}
+
+func TestASlowTransactionGetsALongerLease(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		c.change(func(s *state.State) { s.Settings.ReadAfter = time.Second })
+		c.setFault(func(member int, at point) error {
+			if member == gateway && at == afterForward {
+				time.Sleep(leaseMin * 35 / 100) // three answers come between the first lock and the commit
+			}
+			return nil
+		})
+		var isDone atomic.Bool
+		var rival sync.WaitGroup
+		rival.Go(func() {
+			for time.Sleep(100 * time.Millisecond); !isDone.Load(); time.Sleep(100 * time.Millisecond) {
+				c.do(otherGateway, "del a b")
+			}
+		})
+		c.equal("MSET", c.do(gateway, "mset a 1 b 2"), "OK")
+		isDone.Store(true)
+		rival.Wait()
+	})
 }
 
 func TestAReadOfSeveralKeysSeesOneMoment(t *testing.T) {

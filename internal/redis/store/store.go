@@ -61,7 +61,7 @@ type Store struct {
 	counters Counters
 	engine   *script.Engine
 	scripts  scripts
-	turns turns
+	turns    turns
 
 	// fitting is the last agreed state that was found to have a fitting bucket type. Preparing has an element while one is looked for.
 	fitting   atomic.Pointer[state.State]

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
 	"github.com/ringd/ringd/internal/redis/resp"
@@ -38,6 +39,8 @@ type transaction struct {
 	copies   map[group.ID]*group.Group
 	isLocked map[command.Key]bool
 	memory   loan
+	// lastTook is the duration of the attempt before. It lengthens the lease, or a slow transaction would be aborted again and again.
+	lastTook time.Duration
 
 	// These are of the last execution. Missed has the keys that it has asked for although they were not locked.
 	draft    group.Draft
@@ -50,15 +53,16 @@ type transaction struct {
 // transact carries out any commands. It tries again if another command aborts the transaction.
 func (p *progress) transact() (group.Result, error) {
 	began, keys := p.store.member.TimeOfDay().Latest.UnixMilli(), p.call.plan.keys
-	// A turn that began at the last moment would only hold up the next one until that is late too.
+	// The wait ends before the deadline, because a transaction that has no time left would only hold up the next one.
 	endTurn, isInTime := p.store.turns.await(keys, p.deadline.Add(-callWithin/8))
 	defer endTurn()
 	if !isInTime {
 		return group.Result{}, errBusy
 	}
-	for {
+	for lastTook := time.Duration(0); ; {
+		attemptBegan := clock.Now()
 		t := &transaction{
-			progress: p, Transaction: group.Transaction{ID: rand.Uint64(), Began: began},
+			progress: p, Transaction: group.Transaction{ID: rand.Uint64(), Began: began}, lastTook: lastTook,
 			copies: make(map[group.ID]*group.Group), isLocked: make(map[command.Key]bool), memory: loan{from: &p.store.callsMemory},
 		}
 		result, err := t.attempt(keys)
@@ -68,7 +72,7 @@ func (p *progress) transact() (group.Result, error) {
 		if !p.store.pause(time.Millisecond, p.deadline) {
 			return group.Result{}, errBusy
 		}
-		keys = slices.Collect(maps.Keys(t.isLocked))
+		keys, lastTook = slices.Collect(maps.Keys(t.isLocked)), time.Since(attemptBegan)
 	}
 }
 

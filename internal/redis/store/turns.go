@@ -7,8 +7,8 @@ import (
 	"github.com/ringd/ringd/internal/redis/command"
 )
 
-// turns lets the transactions of one member use a key in the order of their arrival. Locks have no queue, so among many who try
-// for the same one, some would never get it. Safety does not depend on turns.
+// turns lets the transactions of one member use a key in the order of their arrival. Locks have no queue, so if many
+// transactions polled for the same lock, some would never get it. Safety does not depend on turns.
 type turns struct {
 	mu struct {
 		sync.Mutex

@@ -1,0 +1,31 @@
+package group
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/ringd/ringd/internal/redis/command"
+	"github.com/ringd/ringd/internal/redis/resp"
+)
+
+func TestARoundEndsWhenItsTimeIsUp(t *testing.T) {
+	scripts, now := 0, time.Unix(1, 0)
+	round := NewRound(Of(command.Key{Name: "k"}), new(Group), World{
+		Earliest: now, Latest: now, BytesMax: 1 << 10, IsTimeUp: func() bool { return scripts >= 2 },
+		Eval: func(*command.Execution, command.Script) (resp.Reply, error) {
+			scripts++
+			return resp.OK(), nil
+		},
+	})
+	expect := func(sender uint64, steps []Step, want ...Outcome) {
+		t.Helper()
+		answer, err := round.Execute(&Batch{BatchID: BatchID{Sender: sender}, Steps: steps})
+		if err != nil || !slices.EqualFunc(answer.Results, want, func(r Result, o Outcome) bool { return r.Outcome == o }) {
+			t.Errorf("sender %d: got %v and %v, want the outcomes %v", sender, answer.Results, err, want)
+		}
+	}
+	eval, increment := []string{"eval", "return", "0"}, Step{Commands: [][]string{{"incr", "k"}}}
+	expect(1, []Step{{Commands: [][]string{eval}}, {Commands: [][]string{eval, eval}}, increment}, Done, Returned, Postponed)
+	expect(2, []Step{increment, increment}, Done, Postponed)
+}
