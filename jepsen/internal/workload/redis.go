@@ -73,21 +73,26 @@ func (*redisKeys) Property() string {
 func (w *redisKeys) Run(ctx context.Context, s *Session) {
 	c := newRedisClient(s)
 	defer c.close()
-	seat := func(turn int64) string { return fmt.Sprint("seat-", turn/turnsPerSeat) }
 	for ctx.Err() == nil {
 		counter := fmt.Sprint("counter-", s.Rand.IntN(1+s.Rand.IntN(redisCounters))) // the first ones are hot
-		switch n := s.Rand.IntN(8); {
-		case n < 4:
-			c.increment(ctx, counter)
-		case n == 4:
-			c.read(ctx, history.Op{Kind: kindCount, Key: counter})
-		case n == 5:
-			c.read(ctx, history.Op{Kind: kindRead, Key: seat(w.turns.Add(1))})
-		default:
-			turn := w.turns.Add(1)
-			c.create(ctx, seat(turn), fmt.Sprint(turn))
-		}
+		c.visit(ctx, func() history.Op { return c.useCounter(ctx, counter) })
+		c.visit(ctx, func() history.Op { return c.useSeat(ctx, w.turns.Add(1)) })
 	}
+}
+
+func (c *redisClient) useCounter(ctx context.Context, key string) history.Op {
+	if c.Rand.IntN(5) == 0 {
+		return c.read(ctx, history.Op{Kind: kindCount, Key: key})
+	}
+	return c.increment(ctx, key)
+}
+
+func (c *redisClient) useSeat(ctx context.Context, turn int64) history.Op {
+	key := fmt.Sprint("seat-", turn/turnsPerSeat)
+	if c.Rand.IntN(3) == 0 {
+		return c.read(ctx, history.Op{Kind: kindRead, Key: key})
+	}
+	return c.create(ctx, key, fmt.Sprint(turn))
 }
 
 func (c *redisClient) increment(ctx context.Context, key string) history.Op {
@@ -97,8 +102,8 @@ func (c *redisClient) increment(ctx context.Context, key string) history.Op {
 	})
 }
 
-func (c *redisClient) create(ctx context.Context, key, value string) {
-	c.do(ctx, history.Op{Kind: kindCreate, Key: key, Value: value, Write: true}, func(conn *redisConn, op *history.Op) error {
+func (c *redisClient) create(ctx context.Context, key, value string) history.Op {
+	return c.do(ctx, history.Op{Kind: kindCreate, Key: key, Value: value, Write: true}, func(conn *redisConn, op *history.Op) error {
 		reply, err := conn.send("SET %s %s NX", key, value)
 		if err == nil && reply[0] == "" {
 			op.Values = []string{refused}

@@ -33,11 +33,13 @@ func (redisBank) Run(ctx context.Context, s *Session) {
 	c := newRedisClient(s)
 	defer c.close()
 	for ctx.Err() == nil {
-		if bank := s.Rand.IntN(banks); s.Rand.IntN(4) == 0 {
-			c.audit(ctx, bank, false)
-		} else {
-			c.transfer(ctx, bank)
-		}
+		bank := s.Rand.IntN(banks)
+		c.visit(ctx, func() history.Op {
+			if s.Rand.IntN(4) == 0 {
+				return c.audit(ctx, bank, false)
+			}
+			return c.transfer(ctx, bank)
+		})
 	}
 }
 
@@ -67,12 +69,12 @@ func (c *redisClient) audit(ctx context.Context, bank int, isFinal bool) history
 	})
 }
 
-func (c *redisClient) transfer(ctx context.Context, bank int) {
+func (c *redisClient) transfer(ctx context.Context, bank int) history.Op {
 	accounts := c.accountsOf(bank)
 	t := transfer{accounts[0], accounts[1], 1 + c.Rand.IntN(100), fmt.Sprint("transfers-", c.Client)}
 	way := transferWays[c.Rand.IntN(len(transferWays))]
 	op := history.Op{Kind: kindIncrement, Key: t.counter, Write: true, Level: way.name, Value: fmt.Sprintf("%d from %s to %s", t.amount, t.from, t.to)}
-	c.do(ctx, op, func(conn *redisConn, op *history.Op) (err error) {
+	return c.do(ctx, op, func(conn *redisConn, op *history.Op) (err error) {
 		op.Version, err = lastNumber(way.send(t, conn))
 		return err
 	})

@@ -9,6 +9,7 @@ import (
 	"net"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/ringd/ringd/jepsen/internal/history"
 )
@@ -19,13 +20,38 @@ var errNoEffect = errors.New("no effect")
 // unexpectedReply begins the error for a reply that no fault explains.
 const unexpectedReply = "unexpected reply: "
 
+const (
+	// redisTimeout is longer than a member retries, so that the member's verdict on a command is checked.
+	redisTimeout = 6 * time.Second
+	// visitOps is how many operations a visit has, unless one fails.
+	visitOps = 30
+)
+
 // redisClient sends commands to the members' Redis ports. It knows only what docs/redis.md says, and sends nothing twice.
 type redisClient struct {
 	*Session
 	conns map[string]*redisConn // by address
+	// visited is the member that gets all operations. It is nil outside a visit.
+	visited *Member
 }
 
-func newRedisClient(s *Session) *redisClient { return &redisClient{s, make(map[string]*redisConn)} }
+func newRedisClient(s *Session) *redisClient {
+	s = s.fork()
+	s.Timeout = redisTimeout
+	return &redisClient{Session: s, conns: make(map[string]*redisConn)}
+}
+
+// visit makes operations at one random member. A command that meets a fault takes seconds. So clients that drew a member and a key
+// for each command would hardly use those that still work.
+func (c *redisClient) visit(ctx context.Context, operate func() history.Op) {
+	c.visited = new(c.any())
+	defer func() { c.visited = nil }()
+	for range visitOps {
+		if ctx.Err() != nil || operate().Outcome != history.OK {
+			return
+		}
+	}
+}
 
 func (c *redisClient) close() {
 	for _, conn := range c.conns {
@@ -33,9 +59,12 @@ func (c *redisClient) close() {
 	}
 }
 
-// do makes and records one operation at any member. After an error, the next operation there gets a new connection.
+// do makes and records one operation. After an error, the next operation at that member gets a new connection.
 func (c *redisClient) do(ctx context.Context, op history.Op, call func(*redisConn, *history.Op) error) history.Op {
 	m := c.any()
+	if c.visited != nil {
+		m = *c.visited
+	}
 	return c.Do(ctx, m, op, func(ctx context.Context, op *history.Op) error {
 		conn := c.conns[m.RedisAddr]
 		if conn == nil {
