@@ -2,10 +2,20 @@ package redis
 
 import (
 	"errors"
+	"math/rand/v2"
+	"time"
 
+	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/redis/resp"
 	"github.com/ringd/ringd/internal/request"
 	"github.com/ringd/ringd/replica"
+)
+
+const (
+	// busyFor is how long a call is repeated while the member has too much load. It is well below the timeouts of clients.
+	busyFor = 2 * time.Second
+	// busyPauseMin is the shortest pause between two attempts. The pauses grow with the wait.
+	busyPauseMin = 20 * time.Millisecond
 )
 
 // call has commands that go to the session as one atomic request. Its replies hold a part of the connection's share until they
@@ -53,8 +63,23 @@ func sizeOf(replies []resp.Reply) (bytes int) {
 	return bytes
 }
 
-// run carries out calls side by side, and waits for them all.
+// run carries out calls side by side, and waits for them all. It repeats those that the member is too busy for, because Redis'
+// clients expect to be slowed down, and would pass a refusal on to their program.
 func (c *conn) run(calls ...*call) {
+	began := clock.Now()
+	for left, waited := c.try(calls), time.Duration(0); len(left) > 0 && waited < busyFor && !c.isEnding.Load(); left = c.try(left) {
+		clock.Sleep(c.server.ctx, busyPauseMin+rand.N(busyPauseMin+waited/4))
+		waited = time.Since(began)
+	}
+	for _, one := range calls {
+		if one.err != nil {
+			c.noteFailure(one)
+		}
+	}
+}
+
+// try makes one attempt at each call, and returns those that are worth another.
+func (c *conn) try(calls []*call) (refused []*call) {
 	c.wave.running.Add(len(calls))
 	for _, one := range calls {
 		if err := c.group.BeginRedis(&one.RedisCall, request.Arrival{}, one); err != nil {
@@ -64,10 +89,17 @@ func (c *conn) run(calls ...*call) {
 	c.group.Flush()
 	c.wave.running.Wait()
 	for _, one := range calls {
-		if one.err != nil {
-			c.noteFailure(one)
+		if isBusy(one.err) && !one.Flushes() { // each attempt to flush is a line of the audit log
+			refused = append(refused, one)
 		}
 	}
+	return refused
+}
+
+// isBusy reports whether err refuses a call only because of the present load.
+func isBusy(err error) bool {
+	e, ok := errors.AsType[*replica.Error](err)
+	return ok && e.Kind == replica.KindOverloaded && e.RetryAfter > 0 && !e.MaybeApplied && replica.ReasonOf(e) != replica.ReasonDiskFull
 }
 
 func (c *conn) noteFailure(one *call) {

@@ -1,0 +1,26 @@
+package member
+
+import (
+	"testing"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/admission"
+	"github.com/ringd/ringd/internal/testing/redistest"
+)
+
+func TestRedisClientsWaitForAdmission(t *testing.T) {
+	t.Parallel()
+	m := startMemberWith(t, "a", func(c *Config) { c.Replicas, c.Redis = 1, "127.0.0.1:0" })
+	commitAll(t, m, nil)
+	awaitRedisType(t, m)
+	limited := &ringdv1.UpdateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: state.RedisType, RequestRate: new(uint32(2))}}
+	if _, err := ringdv1.NewAdminClient(connectWith(t, m, "")).UpdateBucketType(t.Context(), limited); err != nil {
+		t.Fatal(err)
+	}
+	conn := redistest.Dial(t, m.Endpoints().Redis)
+	until(t, "admission refuses a command", func() bool {
+		conn.Talk("EXISTS k => 0")
+		return m.admitter.read().Verdicts[admission.Read][admission.RefusedRate] > 0
+	})
+}
