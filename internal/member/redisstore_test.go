@@ -136,15 +136,15 @@ func TestGrantsOfRedisCommands(t *testing.T) {
 	for _, c := range [][3]string{
 		{"writer", "set k 1", "+OK"},
 		{"reader", "get k; del k", "no grant to write"},
-		{"reader", "select 0; del k", "-NOPERM"},
+		{"reader", "select 0; del k", "no grant to write"},
 		{"writer", "keys *", "no grant to list"},
 		{"writer", "flushdb", "no grant to list"},
 		{"writer", "move k 1", "-NOPERM"},
-		{"writer", "select 1; get k", "-NOPERM"},
-		{"writer", "get k; publish news hello", "-NOPERM"},
+		{"writer", "select 1; get k", `no grant to read bucket "1"`},
+		{"writer", "get k; publish news hello", "no grant to write topic"},
 		{"lister", "eval return(1) 0", "no grant to write scripts"},
 		{"lister", "select 0; script flush", "no grant to write scripts"},
-		{"lister", "flushall", "-NOPERM"},
+		{"lister", "flushall", "no grant to read bucket type"},
 		{"coder", "eval return(redis.call('keys','*')) 1 k", "no permissions"},
 		{"coder", "eval return(redis.call('publish','news','hello')) 1 k", "No permissions"},
 		{"coder", "eval return(redis.call('incr','k')) 1 k", ":2"},
@@ -157,5 +157,6 @@ func TestGrantsOfRedisCommands(t *testing.T) {
 	}
 	refusedWith(t, errOf(ringdv1.NewRedisClient(users["writer"]).Execute(t.Context(), &ringdv1.RedisRequest{Database: 1})), codes.PermissionDenied, "read")
 	s.audited(t, "lister", "Redis.Flush", audit.OK)
+	s.audited(t, "lister", "Redis.Flush", audit.Denied)
 	s.audited(t, "coder", "Redis.Execute", audit.Denied)
 }

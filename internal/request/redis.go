@@ -6,7 +6,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
 	"github.com/ringd/ringd/internal/redis/resp"
@@ -68,7 +67,7 @@ func redisOperationOf(r *RedisCall) *operation {
 
 func redisOperation(admittedAs class) *operation {
 	r := row[*RedisCall, proto.Message]{
-		ruledBy: ringdv1.Redis_Execute_FullMethodName, on: func(r *RedisCall) account.Range { return databaseRange(r.DB) },
+		ruledBy: ringdv1.Redis_Execute_FullMethodName, on: redisRangeOf,
 		alsoNeeds: checkRedisGrants, class: admittedAs, run: (*Core).runRedis, begin: (*Core).beginRedis,
 	}
 	if admittedAs != reads {

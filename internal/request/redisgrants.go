@@ -12,6 +12,14 @@ import (
 
 func databaseRange(db int) account.Range { return bucketRange(state.RedisType, store.Bucket(db)) }
 
+// redisRangeOf returns the range that a call has to be allowed to read, and that the audit log names.
+func redisRangeOf(r *RedisCall) account.Range {
+	if r.FlushesAll() {
+		return account.Range{Type: state.RedisType}
+	}
+	return databaseRange(r.DB)
+}
+
 // checkRedisGrants checks what the commands of a call name, besides reading. So a MULTI that lacks a grant is refused whole.
 // What a script does is checked as it is executed.
 func checkRedisGrants(ctx context.Context, caller Caller, r *RedisCall) error {

@@ -56,6 +56,7 @@ type plan struct {
 	hasSelect  bool
 	hasScripts bool
 	flushes    bool
+	flushesAll bool
 }
 
 // Needs returns the rights that the caller must have in the call's database.
@@ -66,7 +67,7 @@ func (c *Call) Needs() command.Rights {
 	return c.plan.rights
 }
 
-// FurtherNeeds returns what the commands declare besides Needs: their channels, and their rights after a SELECT.
+// FurtherNeeds returns what the commands declare besides Needs: their channels, and their rights to other databases.
 func (c *Call) FurtherNeeds() []Need {
 	c.Needs()
 	return c.plan.further
@@ -76,6 +77,12 @@ func (c *Call) FurtherNeeds() []Need {
 func (c *Call) Flushes() bool {
 	c.Needs()
 	return c.plan.flushes
+}
+
+// FlushesAll reports whether the call removes the keys of all databases.
+func (c *Call) FlushesAll() bool {
+	c.Needs()
+	return c.plan.flushesAll
 }
 
 // MayWrite reports whether the call may change keys.
@@ -115,8 +122,13 @@ func (p *plan) addCommand(row *command.Row, args []string) {
 		}
 	case row.Rights == command.PublishRight:
 		p.further = append(p.further, Need{Rights: row.Rights, Channel: args[1]})
-	case row.Place == command.Listing && row.Is(command.Write):
+	case row.Name == "flushdb":
 		p.flushes = true
+	case row.Name == "flushall" && !p.flushesAll:
+		p.flushes, p.flushesAll = true, true
+		for db := range command.Databases {
+			p.further = append(p.further, Need{DB: db, Rights: flushRights})
+		}
 	case row.Name == "watch":
 		p.rights |= command.WriteRight // it may store a placeholder
 	case row.Name == "script" || row.Is(command.Scripted):

@@ -10,13 +10,16 @@ import (
 	"github.com/ringd/ringd/internal/redis/resp"
 )
 
+// flushRights are needed to remove all keys of a database.
+const flushRights = command.ReadRight | command.WriteRight | command.ListRight
+
 // flush removes the keys of the databases from that of w up to, but without, end.
 func (p *progress) flush(w walk, end int, args []string) (resp.Reply, error) {
 	if !isFlushMode(args[1:]) {
 		return resp.Error("ERR syntax error"), nil
 	}
 	for db := w.db; db < end; db++ {
-		if !p.caller.Allowed(db, command.ReadRight|command.WriteRight|command.ListRight, "") {
+		if !p.caller.Allowed(db, flushRights, "") {
 			return resp.Errorf("NOPERM User %s has no permissions to flush database %d", p.caller.User(), db), nil
 		}
 	}
