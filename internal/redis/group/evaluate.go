@@ -19,6 +19,9 @@ const CallBytesMax = 32 << 20
 // ErrTooMuch stops commands whose keys or replies are too large.
 var ErrTooMuch = replica.Errorf(replica.KindInvalid, "the commands read or write more than %d MiB at once: send them in parts", CallBytesMax>>20)
 
+// errTooLong stops commands whose time is up.
+var errTooLong = replica.Errorf(replica.KindInvalid, "the commands take too long for one transaction: send them in parts")
+
 // Execution returns an execution on the draft that begins in a database.
 func (d *Draft) Execution(db int) *command.Execution {
 	return &command.Execution{Keyspace: d, DB: db, Now: d.Latest, Seed: d.draw(), Eval: d.Eval, BytesMax: d.BytesMax}
@@ -33,6 +36,9 @@ func (d *Draft) Evaluate(s *Step, replyBytesMax int, run func(args []string) (re
 	}
 	replies := make([]resp.Reply, len(s.Commands))
 	for i, args := range s.Commands {
+		if i > 0 && d.isTimeUp() {
+			return Result{}, errTooLong
+		}
 		if replies[i], err = run(args); err != nil {
 			return Result{}, err
 		}
@@ -60,7 +66,7 @@ func (d *Draft) Try(db int, s *Step, replyBytesMax int) Result {
 	x.Patience, d.blocker = scriptPatience, nil
 	x.List = func([]string) (resp.Reply, error) { return resp.Reply{}, errOutOfReach }
 	x.Allowed = func(in int, need command.Rights, _ string) bool {
-		needsMore = needsMore || in != db || need&^checked != 0 || need&command.ScriptRight != 0 && (d.isSlow || d.isTimeUp())
+		needsMore = needsMore || in != db || need&^checked != 0 || d.isSlow && need&command.ScriptRight != 0
 		return !needsMore
 	}
 	result, err := d.Evaluate(s, replyBytesMax, x.Run)

@@ -31,6 +31,8 @@ type cluster struct {
 	members [5]*member
 	agreed  atomic.Pointer[state.State]
 	writes  atomic.Int64
+	// commandTakes is how long each command of a transaction takes.
+	commandTakes time.Duration
 
 	mu struct {
 		sync.Mutex
@@ -190,8 +192,12 @@ func (c *cluster) objectLocked(k replica.Key) causal.Object {
 
 // The cluster is the Caller of all calls.
 
-func (c *cluster) User() string                             { return "" }
-func (c *cluster) Allowed(int, command.Rights, string) bool { return true }
+func (c *cluster) User() string { return "" }
+
+func (c *cluster) Allowed(int, command.Rights, string) bool {
+	time.Sleep(c.commandTakes)
+	return true
+}
 
 func (c *cluster) Publish(m command.Message) int {
 	c.mu.Lock()

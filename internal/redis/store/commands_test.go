@@ -188,6 +188,14 @@ func TestShortCommandsCantFillTheMemory(t *testing.T) {
 	})
 }
 
+func TestSlowCommandsCantOccupyAMember(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		c.commandTakes = time.Second
+		c.expectWords("incr a"+strings.Repeat("; incr b", 1000), "take too long")
+		c.expect("mget a b", "nil nil")
+	})
+}
+
 func TestRemovalsAreMarkedForFullDisks(t *testing.T) {
 	inCluster(t, func(c *cluster) {
 		for _, w := range [][2]string{{"sadd k a b", ""}, {"srem k a", replica.RemainderType}, {"set k longer", ""}, {"del k", replica.RemainderType}} {

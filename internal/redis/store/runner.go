@@ -10,9 +10,6 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// executeFor is how long a round takes further steps. In a much longer one, the senders would take the runner for frozen.
-const executeFor = 100 * time.Millisecond
-
 // An arrival is a batch that waits at a runner.
 type arrival struct {
 	batch group.Batch
@@ -84,8 +81,6 @@ func (r *runner) run(arrivals []*arrival) error {
 		if err != nil {
 			return err
 		}
-		began := clock.Now()
-		world.IsTimeUp = func() bool { return time.Since(began) > executeFor }
 		round := group.NewRound(r.id, r.group, world)
 		for _, a := range arrivals {
 			a.answer, a.refusal = round.Execute(&a.batch)

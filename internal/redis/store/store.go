@@ -127,7 +127,17 @@ func (s *Store) world() (group.World, error) {
 	}
 	return group.World{
 		Earliest: now.Earliest, Latest: now.Latest, Seed: rand.Uint64(), BytesMax: s.member.State().Settings.ValueBytesMax, Eval: s.engine.Eval,
+		IsTimeUp: timeLimit(tryFor),
 	}, nil
+}
+
+// tryFor is how long commands are executed outside a transaction. After a much longer time, senders would take a runner for frozen.
+const tryFor = 100 * time.Millisecond
+
+// timeLimit returns a function that reports whether d has passed since this call.
+func timeLimit(d time.Duration) func() bool {
+	began := clock.Now()
+	return func() bool { return time.Since(began) > d }
 }
 
 // parallelMax bounds how many groups one call reads or writes at the same time. It is enough to share the syncs of the disks.

@@ -127,6 +127,7 @@ func (t *transaction) execute() (group.Result, error) {
 		return group.Result{}, err
 	}
 	world.Earliest = time.Time{} // a key does not expire while it is locked
+	world.IsTimeUp = timeLimit(callWithin)
 	t.draft, t.missed, t.publisherOf = group.Draft{World: world, Groups: t}, nil, make(map[int]int)
 	x, index := t.draft.Execution(t.call.DB), 0
 	x.Allowed, x.User = t.caller.Allowed, t.caller.User()
