@@ -28,6 +28,9 @@ func (r *run) configure(ctx context.Context) error {
 		if saved := r.types[t.Name]; saved.GetStrict() && !t.Strict {
 			return fmt.Errorf("bucket type %s is strict in the backup but not in this cluster, and that can't be changed: restore the others with --bucket-type, or use another cluster", t.Name)
 		}
+		if r.types[t.Name] != nil && t.Strict && t.HomeElsewhere {
+			return fmt.Errorf("bucket type %s is a mirror in this cluster, so its keys can't be changed: restore the others with --bucket-type, and this one at its home site", t.Name)
+		}
 	}
 	names := slices.Sorted(maps.Keys(r.types))
 	for _, name := range names {
@@ -106,6 +109,9 @@ func (r *run) restoreType(ctx context.Context, admin ringdv1.AdminClient, saved,
 		_, err := records.CreateBucketType(ctx, admin, &ringdv1.CreateBucketTypeRequest{BucketType: wanted, Restored: true})
 		return err
 	}
+	if present.Shared {
+		r.notef("bucket type %s is shared: its links carry the restored keys to other sites", saved.Name)
+	}
 	if present.Separator != saved.Separator {
 		r.notef("bucket type %s keeps its separator %q; the backup has %q", saved.Name, present.Separator, saved.Separator)
 		wanted.Separator = present.Separator
@@ -150,6 +156,7 @@ func (r *run) isDefaultTypeEmpty(ctx context.Context) (bool, error) {
 // the present type has a feed, the result has it too, because switching it off would end the positions of its readers.
 func (r *run) fitted(saved, present *ringdv1.BucketType) *ringdv1.BucketType {
 	t := proto.CloneOf(saved)
+	t.Shared, t.HomeElsewhere = present.GetShared(), present.GetHomeElsewhere() // only links set these
 	if !records.HasFeed(saved) {
 		t.FeedRetention = present.GetFeedRetention()
 	}
