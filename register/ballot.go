@@ -36,6 +36,11 @@ func generationStart(generation uint64) causal.Ballot {
 	return causal.Ballot(min(max(generation, 1), generationMax)-1) << generationShift
 }
 
+// GenerationEnd returns a ballot that the leaders of a generation don't reach, not counting Proposer.Floor.
+func GenerationEnd(generation uint64) causal.Ballot {
+	return generationStart(generation) + 1<<generationShift
+}
+
 // termStart returns the ballot that was promised for the term of b.
 func termStart(b causal.Ballot) causal.Ballot { return b &^ sequenceMask }
 

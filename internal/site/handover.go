@@ -16,6 +16,8 @@ const (
 	// handoverWithin is how long a promotion waits for the last writes of a demoted home.
 	handoverWithin = 20 * time.Second
 	handoverPause  = 250 * time.Millisecond
+	// answerMargin ends the wait before the request's deadline, so that the caller learns that nothing has changed.
+	answerMargin = time.Second
 )
 
 // handover says how far this site has got the writes of a type from another site.
@@ -39,6 +41,7 @@ const (
 
 // awaitHandover waits until a promotion would lose as little as it can. It returns an error if the operator can lose less.
 func (s *Service) awaitHandover(ctx context.Context, bucketType string) (handover, error) {
+	deadline, hasDeadline := ctx.Deadline()
 	for began := clock.Now(); ; {
 		h, err := s.findHandover(ctx, bucketType)
 		switch waited := time.Since(began); {
@@ -48,6 +51,8 @@ func (s *Service) awaitHandover(ctx context.Context, bucketType string) (handove
 			return h, refusal("site %q is connected, and is still the home of bucket type %q: demote it there, which loses nothing, or unlink the type first", h.site, bucketType)
 		case waited > handoverWithin:
 			return h, refusal("the last writes of site %q are still being copied: try again, or unlink the type to do without them", h.site)
+		case hasDeadline && time.Until(deadline) < answerMargin:
+			return h, refusal("nothing was changed: a promotion waits up to %v for site %q, so give the request a longer timeout", handoverWithin, h.site)
 		case !clock.Sleep(ctx, handoverPause):
 			return h, ctx.Err()
 		}

@@ -7,6 +7,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/site/mirror"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -33,16 +34,49 @@ func (s *Service) moveHome(ctx context.Context, r *ringdv1.PromoteSiteRequest) (
 	case r.Demote:
 		command.MoveHome.DemotedAt, out.Consequences = wallTime().UnixMilli(), consequencesOfDemotion(t)
 	default:
-		h, err := s.awaitHandover(ctx, t.Name)
-		if err != nil {
-			return nil, err
-		}
-		out.Lag, out.Consequences = h.flow.GetLag(), consequencesOfPromotion(t, h)
+		out, err = s.preparePromotion(ctx, t, r.DryRun)
 	}
-	if !r.DryRun {
+	if err == nil && !r.DryRun {
 		err = s.change(ctx, func(*state.State) (state.Command, error) { return command, nil })
 	}
 	return out, err
+}
+
+// preparePromotion does all that comes before this site takes the writes of a home.
+func (s *Service) preparePromotion(ctx context.Context, t replica.BucketType, isDryRun bool) (*ringdv1.PromoteSiteResponse, error) {
+	h, err := s.awaitHandover(ctx, t.Name)
+	if err != nil {
+		return nil, err
+	}
+	out := &ringdv1.PromoteSiteResponse{Lag: h.flow.GetLag(), Consequences: []string{h.loss(t)}}
+	if h.stage != handedOver {
+		out.Consequences = append(out.Consequences,
+			fmt.Sprintf("If another site is still the home, it goes on taking %s: keep clients away from it, and demote it.", homeWrites(t)))
+	}
+	if !t.Linearizable {
+		return out, nil
+	}
+	tokens, err := s.raiseVersionFloor(ctx, t, isDryRun)
+	out.Consequences = append(out.Consequences, tokens,
+		"Locks don't carry over: each stays taken until its TTL ends.",
+		"To make the former home a mirror, link the type again at the site that dials.")
+	return out, err
+}
+
+// raiseVersionFloor puts this site's new versions above those of the former home. It returns what becomes of fencing tokens.
+func (s *Service) raiseVersionFloor(ctx context.Context, t replica.BucketType, isDryRun bool) (consequence string, _ error) {
+	ceiling, err := mirror.VersionCeiling(ctx, s.config.Member, t.Name)
+	if err != nil || ceiling == 0 || ceiling > state.VersionFloorMax {
+		return "New fencing tokens may be lower than those of another site, unless you raise version_floor.", err
+	}
+	if !isDryRun {
+		err = s.change(ctx, func(agreed *state.State) (state.Command, error) {
+			were, next := agreed.Settings, agreed.Settings
+			next.VersionFloor = max(were.VersionFloor, int64(ceiling))
+			return state.Command{UpdateSettings: &next, SettingsWere: &were}, nil
+		})
+	}
+	return "Fencing tokens keep growing: version_floor rises above the versions of the former home, as this site last heard of them.", err
 }
 
 // homeWrites names the writes of a type that only its home takes.
@@ -61,22 +95,13 @@ func consequencesOfDemotion(t replica.BucketType) []string {
 	return all
 }
 
-func consequencesOfPromotion(t replica.BucketType, h handover) []string {
-	all := []string{h.loss(homeWrites(t))}
-	if h.stage != handedOver {
-		all = append(all, fmt.Sprintf("If another site is still the home, it goes on taking %s: keep clients away from it, and demote it.", homeWrites(t)))
-	}
-	if t.Linearizable {
-		all = append(all,
-			"Locks don't carry over: each stays taken until its TTL ends. New fencing tokens may be lower than old ones, unless you raise version_floor.",
-			"To make the former home a mirror, link the type again at the site that dials.")
-	}
-	return all
-}
-
 // loss says what a promotion loses.
-func (h handover) loss(writes string) string {
+func (h handover) loss(t replica.BucketType) string {
+	writes := homeWrites(t)
 	switch {
+	case h.stage == handedOver && !t.Linearizable:
+		// A line follows one owner, which may lack an increment. The new home discards only those that are older than the window.
+		return fmt.Sprintf("Nothing is lost if the link stays up: %s that are still on their way from site %q count if they arrive within once_window.", writes, h.site)
 	case h.stage == handedOver:
 		return fmt.Sprintf("Nothing is lost: this site has the %s that site %q took until it was demoted.", writes, h.site)
 	case h.flow == nil:

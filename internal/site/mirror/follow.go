@@ -42,12 +42,16 @@ func Copy(ctx context.Context, job Job, report func(pass.Status)) error {
 		}
 		repeat(reportEvery, func() error { report(f.status()); return nil })
 		all.Go(func() error {
+			if err := f.raiseCeiling(ctx); err != nil { // before a handover can end
+				return err
+			}
 			first, err := f.begin(ctx)
 			if err != nil {
 				return err
 			}
 			repeat(tendEvery, func() error { return f.compareDue(ctx) })
 			repeat(tendEvery, func() error { return f.store(ctx, f.progress.takeAdvanced(), false) })
+			repeat(tendEvery, func() error { return f.raiseCeiling(ctx) })
 			batches := make(chan batch)
 			all.Go(func() error { return f.fetch(ctx, first, batches) })
 			return f.copyBatches(ctx, batches)

@@ -239,6 +239,9 @@ func testClientsCannotWrite(t *testing.T, home, standby site) {
 		"batch":        b.BatchPut(ctx, []client.PutItem{{Key: "x", Value: value}, {Key: "y", Value: value}})[1].Err,
 		"drop":         b.Drop(ctx),
 		"lock":         errOf(ringdv1.NewLocksClient(conn).Acquire(ctx, &ringdv1.AcquireLockRequest{Key: key})),
+		"renewal":      errOf(ringdv1.NewLocksClient(conn).Renew(ctx, &ringdv1.RenewLockRequest{Key: key, LeaseId: "l", Token: 1})),
+		"release":      errOf(ringdv1.NewLocksClient(conn).Release(ctx, &ringdv1.ReleaseLockRequest{Key: key, LeaseId: "l", Token: 1})),
+		"if absent":    errOf(b.Put(ctx, "k", value, client.IfAbsent())),
 		"restore":      errOf(ringdv1.NewRecordsClient(conn).Restore(ctx, &ringdv1.RestoreRequest{BucketType: standby.name})),
 		"the member":   errOf(standby.member.Write(ctx, replica.Write{Key: replica.Key{Type: standby.name, Bucket: "b", Key: "k"}})),
 	} {

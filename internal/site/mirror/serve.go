@@ -68,7 +68,7 @@ func (s *server) answer(ctx context.Context, r *mirrorpb.Request) *mirrorpb.Answ
 	var err error
 	switch kind := r.Kind.(type) {
 	case *mirrorpb.Request_Describe:
-		out.Description = s.describe()
+		out.Description, err = s.describe(ctx)
 	case *mirrorpb.Request_Follow:
 		out.Changes, err = s.nextChanges(ctx, kind.Follow)
 	case *mirrorpb.Request_List:
@@ -84,12 +84,13 @@ func (s *server) answer(ctx context.Context, r *mirrorpb.Request) *mirrorpb.Answ
 	return out
 }
 
-func (s *server) describe() *mirrorpb.Description {
+func (s *server) describe(ctx context.Context) (*mirrorpb.Description, error) {
+	ceiling, err := s.ceiling(ctx)
 	t := s.Member.State().BucketTypes[s.Type.Name]
 	return &mirrorpb.Description{
 		IsHome: !t.Sharing.HomeElsewhere, Feed: t.Feed.ID, RetentionMs: t.Feed.Retention.Milliseconds(),
-		NowUnixMs: s.Member.TimeOfDay().Earliest.UnixMilli(), DemotedAt: t.Sharing.DemotedAt,
-	}
+		NowUnixMs: s.Member.TimeOfDay().Earliest.UnixMilli(), DemotedAt: t.Sharing.DemotedAt, VersionCeiling: ceiling,
+	}, err
 }
 
 func (s *server) listing(ctx context.Context, r *mirrorpb.List) (*mirrorpb.Listing, error) {

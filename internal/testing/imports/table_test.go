@@ -384,7 +384,7 @@ var table = []row{
 		why: "mirror copies strict keys over a line that it is handed, and knows neither connections nor grants",
 		within: []string{
 			"internal/site/mirror/mirrorpb", "internal/site/pass", "internal/feed", "internal/base/clock",
-			"causal", "replica", "ring", "quorum", "cluster/state",
+			"causal", "register", "replica", "ring", "quorum", "cluster/state",
 		},
 		outside: []string{protobuf, xxhash, xsync},
 		tests:   []string{"api/ringd/v1", "client"},

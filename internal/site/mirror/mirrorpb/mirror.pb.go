@@ -274,9 +274,11 @@ type Description struct {
 	RetentionMs int64                  `protobuf:"varint,3,opt,name=retention_ms,json=retentionMs,proto3" json:"retention_ms,omitempty"`
 	NowUnixMs   int64                  `protobuf:"varint,4,opt,name=now_unix_ms,json=nowUnixMs,proto3" json:"now_unix_ms,omitempty"`
 	// demoted_at is as in replica.Sharing.
-	DemotedAt     int64 `protobuf:"varint,5,opt,name=demoted_at,json=demotedAt,proto3" json:"demoted_at,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	DemotedAt int64 `protobuf:"varint,5,opt,name=demoted_at,json=demotedAt,proto3" json:"demoted_at,omitempty"`
+	// version_ceiling is above all versions of the source, and of the sites that it relays.
+	VersionCeiling uint64 `protobuf:"varint,6,opt,name=version_ceiling,json=versionCeiling,proto3" json:"version_ceiling,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Description) Reset() {
@@ -340,6 +342,13 @@ func (x *Description) GetNowUnixMs() int64 {
 func (x *Description) GetDemotedAt() int64 {
 	if x != nil {
 		return x.DemotedAt
+	}
+	return 0
+}
+
+func (x *Description) GetVersionCeiling() uint64 {
+	if x != nil {
+		return x.VersionCeiling
 	}
 	return 0
 }
@@ -770,14 +779,15 @@ const file_mirrorpb_mirror_proto_rawDesc = "" +
 	"\alisting\x18\x05 \x01(\v2\x15.ringd.mirror.ListingR\alisting\x12\x16\n" +
 	"\x06states\x18\x06 \x03(\fR\x06states\"\n" +
 	"\n" +
-	"\bDescribe\"\x9c\x01\n" +
+	"\bDescribe\"\xc5\x01\n" +
 	"\vDescription\x12\x17\n" +
 	"\ais_home\x18\x01 \x01(\bR\x06isHome\x12\x12\n" +
 	"\x04feed\x18\x02 \x01(\x04R\x04feed\x12!\n" +
 	"\fretention_ms\x18\x03 \x01(\x03R\vretentionMs\x12\x1e\n" +
 	"\vnow_unix_ms\x18\x04 \x01(\x03R\tnowUnixMs\x12\x1d\n" +
 	"\n" +
-	"demoted_at\x18\x05 \x01(\x03R\tdemotedAt\"\xa5\x01\n" +
+	"demoted_at\x18\x05 \x01(\x03R\tdemotedAt\x12'\n" +
+	"\x0fversion_ceiling\x18\x06 \x01(\x04R\x0eversionCeiling\"\xa5\x01\n" +
 	"\x06Follow\x12\x1a\n" +
 	"\bsections\x18\x01 \x03(\rR\bsections\x12A\n" +
 	"\tpositions\x18\x02 \x03(\v2#.ringd.mirror.Follow.PositionsEntryR\tpositions\x1a<\n" +
