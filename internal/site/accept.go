@@ -21,8 +21,12 @@ func (s *Service) accept(stream ringdv1.SiteLines_LineServer, hello *ringdv1.Lin
 	}
 	needed := e.direction
 	needed.Sends = needed.Sends || hello.Verifies && e.bucketType.Linearizable // that check reads values
-	checkGrants := func() error { return rightsOf(stream.Context(), "Line").checkCarries(e.bucketType.Name, needed) }
+	caller := rightsOf(stream.Context(), "Line")
+	checkGrants := func() error { return caller.checkCarries(e.bucketType.Name, needed) }
 	if err := checkGrants(); err != nil {
+		if caller.hasOffered(e.link) && !hello.Verifies {
+			s.ledger.setError(e.subject(), err)
+		}
 		return err
 	}
 	if err := e.checkHello(hello, hello.Verifies); err != nil {

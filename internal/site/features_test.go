@@ -11,6 +11,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/devcluster"
+	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/service"
 )
 
@@ -168,6 +169,7 @@ func checkCounters(t *testing.T, east, west *testSite, name string) {
 }
 
 func TestSitesWithOneSeedShareTheDefaultTypeAndMergingServices(t *testing.T) {
+	proctest.Long(t)
 	t.Parallel()
 	visits := service.Merging("visits", service.Options{})
 	count := service.Handle(visits, "count", func(_ context.Context, e *service.Entity[service.Map], n int64) (int64, error) {

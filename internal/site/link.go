@@ -49,12 +49,12 @@ func (s *Service) link(ctx context.Context, r *ringdv1.LinkSiteRequest) (*ringdv
 
 // editedLink returns the link with the changes that a request has.
 func editedLink(agreed *state.State, r *ringdv1.LinkSiteRequest) (state.Link, error) {
-	link, exists := agreed.Links[r.Site]
+	link, notFound := agreed.Link(r.Site)
 	switch {
-	case exists && !link.Dials():
+	case notFound == nil && !link.Dials():
 		return link, refusal("site %q dials this one: change the link there, or unlink it first", r.Site)
-	case !exists && len(r.Addresses) == 0:
-		return link, replica.Invalid("addresses", "are missing, and there is no link with a site %.80q yet", r.Site)
+	case notFound != nil && len(r.Addresses) == 0:
+		return link, replica.Invalid("addresses", "are missing, and %v", notFound)
 	case directionTo(directionFrom(r.Direction)) != r.Direction:
 		return link, replica.Invalid("direction", "%v is no direction", r.Direction)
 	}
@@ -72,9 +72,11 @@ func editedLink(agreed *state.State, r *ringdv1.LinkSiteRequest) (state.Link, er
 	if len(named) == 0 {
 		named = link.TypeNames()
 	}
+	// A strict type that changes its direction overwrites the keys of a former home. A new password must not cause that.
+	mayTurn := len(r.BucketTypes) > 0 || len(r.Addresses) == 0 && r.Login == nil && r.CopyRate == nil
 	for _, name := range named {
 		was := types[name].Direction
-		if agreed.BucketTypes[name].Linearizable {
+		if mayTurn && agreed.BucketTypes[name].Linearizable {
 			was = bothWays // the homes decide anew
 		}
 		types[name] = state.LinkedType{Direction: cmp.Or(directionFrom(r.Direction), was, bothWays)}

@@ -10,9 +10,11 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/devcluster"
+	"github.com/ringd/ringd/internal/testing/proctest"
 )
 
 func TestUnequalSitesShareWritesAndOutliveMembers(t *testing.T) {
+	proctest.Long(t)
 	t.Parallel()
 	east, west := startSite(t, "east", 3, 32), startSite(t, "west", 3, 8)
 	east.create(plain("t"))
@@ -41,6 +43,7 @@ func TestUnequalSitesShareWritesAndOutliveMembers(t *testing.T) {
 }
 
 func TestHubRelaysOneWayLinks(t *testing.T) {
+	proctest.Long(t)
 	t.Parallel()
 	hub := startConfigured(t, "hub", devcluster.Config{Members: []devcluster.Member{{Name: "m1"}, {Name: "gate", Gateway: true}}})
 	shop, archive := startSite(t, "shop", 1, 8), startSite(t, "archive", 1, 32)
@@ -79,6 +82,7 @@ func TestHubRelaysOneWayLinks(t *testing.T) {
 }
 
 func TestLagOutlivesARestartAndAWipedSiteComesBack(t *testing.T) {
+	proctest.Long(t)
 	t.Parallel()
 	island, hub := startSite(t, "island", 1, 8), startSite(t, "hub", 1, 8)
 	hub.create(plain("t"))
@@ -109,6 +113,7 @@ func TestLagOutlivesARestartAndAWipedSiteComesBack(t *testing.T) {
 
 // The type has had its feed from the beginning, so its log could bring all keys too.
 func TestFirstCopyKeepsToItsRateAndResumes(t *testing.T) {
+	proctest.Long(t)
 	t.Parallel()
 	const keys, valueBytes, rate = 100, 8 << 10, 16 << 10
 	east, west := startSite(t, "east", 1, 8), startSite(t, "west", 1, 8)

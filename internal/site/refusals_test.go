@@ -49,6 +49,7 @@ func TestRefusedLinksChangeNothing(t *testing.T) {
 	}
 
 	west.link(east, "a", "b")
+	mustRefuse(t, west.tryLink(&request{Site: "eats"}), "linked sites: east")
 	mustRefuse(t, east.tryLink(east.request(west, "a")), "change the link there")
 	for _, s := range []*testSite{east, west} {
 		withoutFeed := &ringdv1.UpdateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: "a", FeedRetention: durationpb.New(0)}}

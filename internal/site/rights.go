@@ -57,9 +57,11 @@ func (r rights) checkShares(agreed *state.State, bucketType string) error {
 	return nil
 }
 
+func (r rights) hasOffered(link state.Link) bool { return r.caller.User() == link.Login.User }
+
 // checkOwns checks that the caller has offered a link, or may administer the cluster.
 func (r rights) checkOwns(link state.Link) error {
-	if r.caller.User() == link.Login.User {
+	if r.hasOffered(link) {
 		return nil
 	}
 	return r.check(account.Administer, everything)

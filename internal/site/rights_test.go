@@ -97,6 +97,7 @@ func TestLinksNeedTheirGrants(t *testing.T) {
 	revoke(read)
 	hub.put("t", "second", "v")
 	shop.awaitStatus(isDownWith("no grant to read"))
+	hub.awaitStatus(isDownWith("no grant to read"))
 	shop.awaitKeys("t", 1)
 
 	grant(write)
