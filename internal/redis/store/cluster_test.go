@@ -31,6 +31,7 @@ type cluster struct {
 	members [5]*member
 	agreed  atomic.Pointer[state.State]
 	writes  atomic.Int64
+	repeats atomic.Int64
 	// commandTakes is how long each command of a transaction takes.
 	commandTakes time.Duration
 
@@ -79,7 +80,7 @@ func inCluster(t *testing.T, test func(*cluster)) {
 		c.agreed.Store(&state.State{Ring: r, Settings: state.DefaultSettings(), BucketTypes: types})
 		for i := range c.members {
 			m, unread := &member{cluster: c, index: i}, new(atomic.Int64)
-			m.store, c.members[i] = New(m, Counters{&c.writes, unread, unread, unread, unread}, group.CallBytesMax), m
+			m.store, c.members[i] = New(m, Counters{&c.writes, &c.repeats, unread, unread, unread}, group.CallBytesMax), m
 		}
 		defer c.close()
 		test(c)

@@ -52,8 +52,11 @@ func (s *Store) deliver(id group.ID, errands []*errand) {
 			}
 			isCrowded = replica.KindOf(r.err) == replica.KindOverloaded && !isLasting(r.err)
 		case <-timer.C:
+			if isCrowded = d.isOnlySlow(); isCrowded {
+				break
+			}
 			for _, owner := range d.awaited {
-				s.silent.Store(owner, clock.Now())
+				s.hearing.missed(owner)
 			}
 		}
 		if !d.goesOn() {
@@ -92,7 +95,7 @@ func (d *delivery) nextOwner() (next ring.MemberID, ok bool) {
 	for _, owner := range agreed.Ring.FirstOwners(agreed.Partition(keyOf(d.batch.Group)), agreed.BucketTypes[state.RedisType].N) {
 		switch {
 		case slices.Contains(d.asked, owner), slices.Contains(d.awaited, owner), len(d.awaited) == cap(d.reports):
-		case d.member.IsUp(owner) && !d.isSilent(owner):
+		case d.member.IsUp(owner) && !d.hearing.isSilent(owner):
 			return owner, true
 		case !ok:
 			next, ok = owner, true
@@ -101,19 +104,20 @@ func (d *delivery) nextOwner() (next ring.MemberID, ok bool) {
 	return next, ok
 }
 
-// silentFor is how long an owner that does not answer is asked last. Its connection stays open for much longer.
-const silentFor = 2 * time.Second
-
-func (s *Store) isSilent(owner ring.MemberID) bool {
-	since, ok := s.silent.Load(owner)
-	return ok && time.Since(since.(time.Time)) < silentFor
+// isOnlySlow reports whether an owner whose report is missing still answers other batches. After half of a call's time, that no
+// longer counts: the owner may be stuck on this group alone.
+func (d *delivery) isOnlySlow() bool {
+	now := clock.Now()
+	isAlive := func(owner ring.MemberID) bool { return now.Before(d.hearing.of(owner).aliveUntil) }
+	return now.Sub(d.began) < callWithin/2 && slices.ContainsFunc(d.awaited, isAlive)
 }
 
 // send begins one attempt.
 func (s *Store) send(to ring.MemberID, b *group.Batch, reports chan<- report) {
+	sent := clock.Now()
 	done := func(answer group.Answer, err error) {
 		if err == nil {
-			s.silent.Delete(to)
+			s.hearing.answered(to, time.Since(sent), s.member.State().Settings.ReadAfter)
 		}
 		reports <- report{to, answer, err}
 	}

@@ -42,6 +42,25 @@ func TestACommandTakesEffectOnceWhereverItIsHeldUp(t *testing.T) {
 	}
 }
 
+func TestSlowOwnersGetNoSecondRunner(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		c.setFault(func(_ int, at point) error {
+			if at == beforeWrite {
+				time.Sleep(time.Second)
+			}
+			return nil
+		})
+		c.expect("incr first", "1")
+		c.repeats.Store(0)
+		for i := range 10 {
+			c.expect(fmt.Sprint("incr k", i), "1")
+		}
+		c.equal("repeated batches", c.repeats.Load(), int64(0))
+		c.setFault(freezeOnce(0, beforeWrite, time.Minute))
+		c.expect("incr last", "1")
+	})
+}
+
 func TestARefusedLockIsNotTakenByALateAttempt(t *testing.T) {
 	inCluster(t, func(c *cluster) {
 		c.expect("set lock other", "OK")

@@ -72,8 +72,7 @@ type Store struct {
 	incoming lanes[*arrival]
 	sender   uint64
 	serial   atomic.Int64
-	// silent has the owners that have not answered since an attempt became overdue.
-	silent sync.Map
+	hearing  hearing
 	// Runners have memory of their own, because a call frees its memory only with their help.
 	runnersMemory, callsMemory budget
 

@@ -1,0 +1,58 @@
+package store
+
+import (
+	"sync"
+	"time"
+
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/ring"
+)
+
+// silentFor is how long an owner that does not answer is asked last. Its connection stays open for much longer.
+const silentFor = 2 * time.Second
+
+// hearing tells owners that are slow from those that are silent, by their answers to the batches of all groups. It is safe for
+// concurrent use.
+type hearing struct {
+	mu struct {
+		sync.Mutex
+		owners map[ring.MemberID]heard
+	}
+}
+
+// heard is the latest news of one owner. At most one of its times is set.
+type heard struct {
+	// aliveUntil is how long the owner's last answer shows that it works.
+	aliveUntil time.Time
+	// silentUntil is how long the owner is asked last, because an attempt became overdue.
+	silentUntil time.Time
+}
+
+// answered notes an answer. The longer it took, the longer the next one may take.
+func (h *hearing) answered(owner ring.MemberID, took, readAfter time.Duration) {
+	h.note(owner, heard{aliveUntil: clock.Now().Add(max(readAfter, 2*took))})
+}
+
+// missed notes that an attempt is overdue.
+func (h *hearing) missed(owner ring.MemberID) {
+	h.note(owner, heard{silentUntil: clock.Now().Add(silentFor)})
+}
+
+func (h *hearing) note(owner ring.MemberID, news heard) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.mu.owners == nil {
+		h.mu.owners = make(map[ring.MemberID]heard)
+	}
+	h.mu.owners[owner] = news
+}
+
+func (h *hearing) of(owner ring.MemberID) heard {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.mu.owners[owner]
+}
+
+func (h *hearing) isSilent(owner ring.MemberID) bool {
+	return clock.Now().Before(h.of(owner).silentUntil)
+}
