@@ -208,6 +208,8 @@ type child struct {
 	name      string
 	dir       string
 	join      string
+	redis     string
+	sentinel  string
 	noRestart bool
 	logs      *lineWriter
 	failed    chan error // why it never came up
@@ -216,10 +218,7 @@ type child struct {
 func (s *devSite) newChild(i int) *child {
 	name := s.memberPath(i)
 	dir := filepath.Join(s.dir, name)
-	args := []string{
-		"--data-dir", dir, "--name", filepath.Base(name), "--listen", s.address(i, 0), "--gossip", s.address(i, 1), "--http", s.address(i, 2),
-		"--redis", s.address(i, 3), "--redis-sentinel", s.address(i, 4),
-	}
+	args := []string{"--data-dir", dir, "--name", filepath.Base(name), "--listen", s.address(i, 0), "--gossip", s.address(i, 1), "--http", s.address(i, 2)}
 	args = append(args, s.tls.args()...)
 	if os.Getenv("RINGD_MEMORY") == "" {
 		args = append(args, "--memory", strconv.FormatInt(max(memory.OfMachine().Default()/int64(s.members()), memory.Min), 10))
@@ -230,7 +229,7 @@ func (s *devSite) newChild(i int) *child {
 	if s.hashSeed != 0 {
 		args = append(args, "--hash-seed", strconv.FormatUint(s.hashSeed, 10))
 	}
-	return &child{args: args, name: name, dir: dir, noRestart: s.noRestart, failed: make(chan error, 1)}
+	return &child{args: args, name: name, dir: dir, redis: s.address(i, 3), sentinel: s.address(i, 4), noRestart: s.noRestart, failed: make(chan error, 1)}
 }
 
 // address returns the address at which member i listens for one of its services.

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -50,9 +51,9 @@ func (m *child) supervise(ctx context.Context) {
 }
 
 func (m *child) run(ctx context.Context) error {
-	args := m.args
+	args := slices.Concat(m.args, m.redisArgs())
 	if m.join != "" {
-		args = append(args[:len(args):len(args)], "--join", m.join)
+		args = append(args, "--join", m.join)
 	}
 	// The file of an earlier process has other addresses.
 	if err := member.RemoveEndpoints(m.dir); err != nil {

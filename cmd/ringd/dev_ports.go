@@ -1,0 +1,22 @@
+package main
+
+import (
+	"fmt"
+	"net"
+)
+
+// redisArgs returns the flags of the member's ports for Redis' clients. Nobody has asked for these ports, so the member gets a
+// free one in place of one that is taken.
+func (m *child) redisArgs() []string {
+	return []string{"--redis", m.unlessTaken(m.redis), "--redis-sentinel", m.unlessTaken(m.sentinel)}
+}
+
+func (m *child) unlessTaken(address string) string {
+	l, err := net.Listen("tcp", address)
+	if err != nil {
+		m.logs.line(m.name, fmt.Sprintf("Redis' clients get another port, which endpoints.json in %s will name: %v", m.dir, err))
+		return "127.0.0.1:0"
+	}
+	_ = l.Close()
+	return address
+}
