@@ -215,7 +215,7 @@ openapi-test: build ## generate a client from /v1/openapi.json, and use it; need
 page-test: build ## the web page in a browser (SCREENSHOTS=DIR keeps pictures); needs Node, npm and Chromium
 	cd internal/monitor/web/browsertest && npm ci --ignore-scripts --no-audit --no-fund && npm test
 
-redis-test: build ## real libraries through the Redis port; needs Node, npm, redis-tools and python3-django-redis
+redis-test: build ## real libraries through the Redis port; needs Node 20, npm, redis-tools and python3-django-redis
 	cd internal/front/redis/libraries && npm ci --ignore-scripts --no-audit --no-fund && GO=$(GO) ./run.sh
 
 check-dist: ## build the release twice and compare (TARGETS; COLD=1 compiles everything again)

@@ -39,7 +39,7 @@ func TestUncommentedConfigurationFormsACluster(t *testing.T) {
 	s.setenv("RINGCTL_USER", "admin")
 	s.setenv("RINGCTL_PASSWORD_FILE", "/etc/ringd/admin-password")
 	for _, name := range []string{"host1", "host2", "host3"} {
-		s.add(name, "--config=/etc/ringd/ringd.yaml")
+		s.add(name, "--config=/etc/ringd/ringd.yaml", "--redis=127.0.0.1:0", "--redis-sentinel=127.0.0.1:0")
 	}
 	s.start()
 	s.checkServes()

@@ -43,6 +43,11 @@ data-dir: /var/lib/ringd
 # The memory that ringd may use, mostly for caches. The default is a quarter of the host's.
 #memory: 1GiB
 
+# The address for Redis' clients, and the one for those that find a member through Sentinel.
+# Both are off by default.
+#redis: 0.0.0.0:6379
+#redis-sentinel: 0.0.0.0:26379
+
 # The rack or site of this host. The replicas of a key are spread over the zones.
 #zone: rack1
 
