@@ -37,7 +37,7 @@ redis-benchmark.
   grpc    SET and GET beside puts and gets of strict keys
   kill    the kill of the serving member, beside Redis with Sentinel
   limits  idle connections, malformed requests, huge lengths, an endless script
-  large   five times as much data as --memory; needs 15 GiB of disk`,
+  large   five times as much data as --memory, at a single member; needs 5 GiB of disk`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c.progress = cmd.ErrOrStderr()
@@ -79,13 +79,17 @@ func (c *redisConfig) run(ctx context.Context) (err error) {
 	return errors.Join(err, c.write(results))
 }
 
-// startRingd starts three members in a new directory below dir, and makes the first write through their Redis port.
 func (c *redisConfig) startRingd(ctx context.Context, dir, memory string) (*stores.RingdCluster, error) {
+	return c.startMembers(ctx, dir, memory, 3)
+}
+
+// startMembers starts a cluster in a new directory below dir, and makes the first write through its Redis port.
+func (c *redisConfig) startMembers(ctx context.Context, dir, memory string, members int) (*stores.RingdCluster, error) {
 	dir, err := os.MkdirTemp(dir, "ringd")
 	if err != nil {
 		return nil, err
 	}
-	ringd, err := stores.StartRingd(ctx, dir, stores.RingdConfig{Program: c.ringd, Members: 3, Memory: memory, Redis: true})
+	ringd, err := stores.StartRingd(ctx, dir, stores.RingdConfig{Program: c.ringd, Members: members, Memory: memory, Redis: true})
 	if err != nil {
 		return nil, err
 	}

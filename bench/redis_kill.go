@@ -17,7 +17,13 @@ import (
 // writesAfterKill is how many keys each writer writes after the kill. Some of them have the dead member as their first owner.
 const writesAfterKill = 50
 
+// silentLogger drops the line that go-redis logs for each attempt to reach a dead server.
+type silentLogger struct{}
+
+func (silentLogger) Printf(context.Context, string, ...any) {}
+
 func (c *redisConfig) kill(ctx context.Context, dir string) (string, error) {
+	redis.SetLogger(silentLogger{})
 	table := figures.Table{Head: []string{"store", "acknowledged", "lost", "longest pause, ms"}}
 	for range c.kills {
 		ringd, err := c.startRingd(ctx, dir, "1GiB")

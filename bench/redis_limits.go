@@ -109,18 +109,17 @@ func endure(ctx context.Context, n nuisance, address string) (slowest time.Durat
 	return slowest, err
 }
 
-// large writes values that can't be compressed through one member, and reads them all through another.
+// large writes values that can't be compressed, and reads them all. It starts one member: each of three would hold the same.
 func (c *redisConfig) large(ctx context.Context, dir string) (string, error) {
 	const valueBytes, inFlight = 64 << 10, 16
 	const keys = 5 * leastMemory / valueBytes
-	ringd, err := c.startRingd(ctx, dir, fmt.Sprint(leastMemory))
+	ringd, err := c.startMembers(ctx, dir, fmt.Sprint(leastMemory), 1)
 	if err != nil {
 		return "", err
 	}
 	defer ringd.Close()
-	writer, reader := redisClient(ringd.Members[0].At.Redis), redisClient(ringd.Members[1].At.Redis)
-	defer writer.Close()
-	defer reader.Close()
+	client := redisClient(ringd.AsRedis().Address)
+	defer client.Close()
 	valueOf := func(i int) []byte {
 		seed, value := [32]byte{}, make([]byte, valueBytes)
 		binary.BigEndian.PutUint64(seed[:], uint64(i))
@@ -130,23 +129,19 @@ func (c *redisConfig) large(ctx context.Context, dir string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Minute)
 	defer cancel()
 	err = forEach(ctx, keys, inFlight, func(ctx context.Context, i int) error { // a member refuses writes while its disk is behind
-		return stores.Wait(ctx, func(ctx context.Context) error { return writer.Set(ctx, redisKey(i), valueOf(i), 0).Err() })
+		return stores.Wait(ctx, func(ctx context.Context) error { return client.Set(ctx, redisKey(i), valueOf(i), 0).Err() })
 	})
 	if err != nil {
 		return "", err
 	}
 	err = forEach(ctx, keys, inFlight, func(ctx context.Context, i int) error {
-		got, err := reader.Get(ctx, redisKey(i)).Bytes()
+		got, err := client.Get(ctx, redisKey(i)).Bytes()
 		if err == nil && !bytes.Equal(got, valueOf(i)) {
 			err = fmt.Errorf("%s has another value", redisKey(i))
 		}
 		return err
 	})
-	peak := 0
-	for _, pid := range ringd.Pids() {
-		one, errPeak := process.ResidentPeak(pid)
-		peak, err = max(peak, one), cmp.Or(err, errPeak)
-	}
-	return fmt.Sprintf("%d values of %s were written and read back. With --memory %s, no member used more than %s.\n",
-		keys, figures.Bytes(valueBytes), figures.Bytes(leastMemory), figures.Bytes(peak)), err
+	peak, errPeak := process.ResidentPeak(ringd.Members[0].Pid())
+	return fmt.Sprintf("%d values of %s were written and read back. With --memory %s, the member used at most %s.\n",
+		keys, figures.Bytes(valueBytes), figures.Bytes(leastMemory), figures.Bytes(peak)), cmp.Or(err, errPeak)
 }
