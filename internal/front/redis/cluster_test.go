@@ -10,15 +10,18 @@ import (
 	"github.com/ringd/ringd/internal/testing/redistest"
 )
 
+// A stall of three seconds is a gap, which disconnects the subscribers.
 func TestThreeMembers(t *testing.T) {
-	c := start(t, 3)
-	t.Run("channels", c.testChannels)
-	t.Run("sentinel", c.testSentinel)
-	t.Run("stop", c.testStop)
-	t.Run("no majority", c.testNoMajority)
+	despiteStalls(t, func(t testing.TB) {
+		c := start(t, 3)
+		c.testSentinel(t)
+		c.testChannels(t)
+		c.testStop(t)
+		c.testNoMajority(t)
+	})
 }
 
-func (c cluster) testChannels(t *testing.T) {
+func (c cluster) testChannels(t testing.TB) {
 	first, second, publisher := c.dial(t, "m1"), c.dial(t, "m2"), c.dial(t, "m3")
 	first.Talk(`SUBSCRIBE a* "a\xff" => ... => ...`)
 	second.Talk("HELLO 3 => ... \n PSUBSCRIBE a[^*] => <psubscribe a[^*] 1> \n SSUBSCRIBE ab => ... \n SUBSCRIBE a* => ... \n GET first => 1")
@@ -49,7 +52,7 @@ func (c cluster) testChannels(t *testing.T) {
 	until(t, "the end of a subscription", func() bool { return publisher.Do("PUBSUB NUMSUB a*") == "[a* 1]" })
 }
 
-func (c cluster) testSentinel(t *testing.T) {
+func (c cluster) testSentinel(t testing.TB) {
 	sentinel := c.dialSentinel(t, "m2")
 	_, port, _ := net.SplitHostPort(c.Member("m2").Endpoints().Redis)
 	for _, other := range []string{"m1", "m3"} {
@@ -67,7 +70,7 @@ func (c cluster) testSentinel(t *testing.T) {
 
 // A member that stops answers exactly the commands that it has applied. Subscribers elsewhere notice the gap, and can
 // subscribe again.
-func (c cluster) testStop(t *testing.T) {
+func (c cluster) testStop(t testing.TB) {
 	subscriber, busy := c.dial(t, "m1"), c.dial(t, "m3")
 	subscriber.Talk("SUBSCRIBE news => ...")
 	busy.Send(strings.Repeat("INCR stop\nWAIT 0 0\n", 2000))
@@ -92,7 +95,7 @@ func (c cluster) testStop(t *testing.T) {
 }
 
 // A member that is cut off refuses commands, and sends the clients of Sentinel to other members.
-func (c cluster) testNoMajority(t *testing.T) {
+func (c cluster) testNoMajority(t testing.TB) {
 	c.Cut("m1")
 	sentinel := c.dialSentinel(t, "m1")
 	until(t, "a refusal", func() bool { return strings.HasPrefix(sentinel.Do("SENTINEL masters"), "-LOADING") })

@@ -20,7 +20,7 @@ type cluster struct{ *devcluster.Cluster }
 
 const clientsMax = 400
 
-func start(t *testing.T, members int) cluster {
+func start(t testing.TB, members int) cluster {
 	started, err := devcluster.Start(t.Context(), devcluster.Config{
 		Dir: t.TempDir(), Members: devcluster.Alike(members), Partitions: 8, Logger: slog.New(slog.DiscardHandler),
 		Configure: func(c *ringd.Config) {
@@ -36,22 +36,22 @@ func start(t *testing.T, members int) cluster {
 	return c
 }
 
-func (c cluster) dial(t *testing.T, member string) *redistest.Conn {
+func (c cluster) dial(t testing.TB, member string) *redistest.Conn {
 	return redistest.Dial(t, c.Member(member).Endpoints().Redis)
 }
 
-func (c cluster) dialSentinel(t *testing.T, member string) *redistest.Conn {
+func (c cluster) dialSentinel(t testing.TB, member string) *redistest.Conn {
 	return redistest.Dial(t, c.Member(member).Endpoints().RedisSentinel)
 }
 
 // once sends a line on a connection of its own.
-func (c cluster) once(t *testing.T, member, line string) string {
+func (c cluster) once(t testing.TB, member, line string) string {
 	conn := c.dial(t, member)
 	defer conn.Close()
 	return conn.Do(line)
 }
 
-func until(t *testing.T, what string, holds func() bool) {
+func until(t testing.TB, what string, holds func() bool) {
 	t.Helper()
 	for began := time.Now(); !holds(); time.Sleep(10 * time.Millisecond) {
 		if time.Since(began) > 2*time.Minute {

@@ -80,4 +80,4 @@ class Django(unittest.TestCase):
         self.assertNotIn("user", SessionStore(key))
 
 
-unittest.main()
+unittest.main(warnings="ignore")  # Django uses deprecated parts of Python

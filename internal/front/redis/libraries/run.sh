@@ -4,6 +4,8 @@
 set -euo pipefail
 cd "$(dirname "$0")"
 
+command -v redis-cli >/dev/null || { echo "there is no redis-cli: apt-get install redis-tools"; exit 1; }
+
 work=$(mktemp -d)
 mkfifo "$work/ready"
 ../../../../bin/ringd dev --dir "$work" --base-port 0 --partitions 8 --no-restart >"$work/ready" 2>"$work/log" &
@@ -16,6 +18,14 @@ REDIS_PORTS=$(ports redis)
 SENTINEL_PORTS=$(ports redis_sentinel)
 FIRST_PID=$(sed -n 's/^n0 | runs as process //p' "$work/log")
 export REDIS_PORTS SENTINEL_PORTS FIRST_PID
+
+# The first command creates the bucket type. On a busy machine, that can take longer than one command may.
+for port in $REDIS_PORTS; do
+	for _ in {1..60}; do
+		[[ $(redis-cli -h 127.0.0.1 -p "$port" -n 15 SET first 1) == OK ]] && break
+		sleep 0.5
+	done
+done
 
 failed=0
 "${GO:-go}" test -count=1 -vet=off . || failed=1
