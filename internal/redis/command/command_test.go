@@ -1,0 +1,196 @@
+package command
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ringd/ringd/internal/redis/resp"
+)
+
+// These tests cover what internal/redis/differential can't compare with Redis.
+
+func newExecution() *Execution {
+	return &Execution{Keyspace: NewMemory(), Now: time.UnixMilli(1_000_250)}
+}
+
+func run(t *testing.T, x *Execution, line string) resp.Reply {
+	t.Helper()
+	reply, err := x.Run(strings.Fields(line))
+	if err != nil {
+		t.Fatalf("%.60s: %v", line, err)
+	}
+	return reply
+}
+
+// talk runs lines of the form "command => words with which its reply begins".
+func talk(t *testing.T, x *Execution, dialogue string) {
+	t.Helper()
+	for line := range strings.Lines(dialogue) {
+		request, want, _ := strings.Cut(strings.TrimSpace(line), " => ")
+		if got := strings.ReplaceAll(string(run(t, x, request).Append(nil, resp.Version3)), "\r\n", " "); !strings.HasPrefix(got, want+" ") {
+			t.Errorf("%.60s: got %.200s, want %s", request, got, want)
+		}
+	}
+}
+
+func TestTimeIsAnArgument(t *testing.T) {
+	talk(t, newExecution(), `TIME => *2 $4 1000 $6 250000
+		SET k v EX 1 => +OK
+		PEXPIRETIME k => :1001250
+		PEXPIRE k 1499 => :1
+		TTL k => :1
+		PSETEX k 1500 v => +OK
+		TTL k => :2
+		GETEX k PX 1 => $1 v
+		PTTL k => :1
+		PEXPIREAT k 1000250 => :1
+		EXISTS k => :0`)
+}
+
+// A picky keyspace lacks the key "far", and has no room in the key "full".
+type picky struct{ Memory }
+
+var errFar = errors.New("not loaded")
+
+func (p picky) Get(key Key) (Entry, error) {
+	if key.Name == "far" {
+		return Entry{}, errFar
+	}
+	return p.Memory.Get(key)
+}
+
+func (p picky) Apply(changes []Change) error {
+	if slices.ContainsFunc(changes, func(c Change) bool { return c.Name == "full" }) {
+		return Refusal("ERR full")
+	}
+	return p.Memory.Apply(changes)
+}
+
+func TestCommandsTakeEffectWhollyOrNotAtAll(t *testing.T) {
+	x := &Execution{Keyspace: picky{NewMemory()}}
+	run(t, x, "RPUSH list a")
+	for _, line := range []string{"RPOPLPUSH list %s", "RENAME list %s", "MSET list 1 %s 2"} {
+		if reply, err := x.Run(strings.Fields(fmt.Sprintf(line, "far"))); !errors.Is(err, errFar) {
+			t.Errorf("%s: got %v, %v", line, reply, err)
+		}
+		talk(t, x, fmt.Sprintf(line, "full")+" => -ERR full\nLLEN list => :1")
+	}
+}
+
+func TestRights(t *testing.T) {
+	x := newExecution()
+	x.User = "ann"
+	x.Allowed = func(db int, need Rights, channel string) bool {
+		return channel != "secret" && (db == 0 || need == ReadRight)
+	}
+	talk(t, x, `SET k v => +OK
+		MOVE k 1 => -NOPERM User ann has no permissions to run the 'move' command
+		COPY k k DB 1 => -NOPERM
+		PUBLISH secret x => -NOPERM
+		SPUBLISH news x => :0
+		SELECT 1 => +OK
+		SET k v => -NOPERM
+		EVAL x 0 => -NOPERM
+		GET k => _`)
+	if want := []Message{{"news", "x", true}}; !slices.Equal(x.Messages, want) {
+		t.Errorf("the messages are %v, want %v", x.Messages, want)
+	}
+}
+
+func TestShortRequestsCannotTakeMuch(t *testing.T) {
+	x := newExecution()
+	x.BytesMax = 1 << 20
+	for i := range 3000 {
+		run(t, x, fmt.Sprint("SADD set ", i))
+	}
+	talk(t, x, `SETRANGE k 1048575 x => :1048576
+		APPEND k x => -ERR string exceeds
+		SETRANGE k 9223372036854775807 x => -ERR string exceeds
+		LCS k k => -ERR String too long
+		INCRBYFLOAT n 1e2000000000 => -ERR value is not a valid float
+		SRANDMEMBER set -9000000000 => -ERR the reply is too large:
+		MGET`+strings.Repeat(" k", 200)+` => -ERR the reply is too large:
+		SUNION`+strings.Repeat(" set", 2000)+` => -ERR the sets are too large`)
+}
+
+func TestSamplesAreFairAndFollowTheSeed(t *testing.T) {
+	const rounds, pairs = 2400, 4 * 3
+	for fill, draw := range map[string]string{
+		"SADD k a b c d": "SPOP k 2", "SADD k d c b a": "SRANDMEMBER k 2",
+		"HSET k a 1 b 1 c 1 d 1": "HRANDFIELD k 2", "ZADD k 1 a 1 b 1 c 1 d": "ZRANDMEMBER k 2",
+	} {
+		drawWith := func(seed uint64) string {
+			x := &Execution{Keyspace: NewMemory(), Seed: seed}
+			run(t, x, fill)
+			drawn := run(t, x, draw).Elements
+			pair := drawn[0].Text + " " + drawn[1].Text
+			if draw == "SPOP k 2" {
+				talk(t, x, "SADD k "+pair+" => :2")
+			}
+			return pair
+		}
+		counts := map[string]int{}
+		for seed := range uint64(rounds) {
+			pair := drawWith(seed)
+			if counts[pair]++; drawWith(seed) != pair {
+				t.Fatalf("%s differs with the same seed", draw)
+			}
+		}
+		if len(counts) != pairs || slices.Min(slices.Collect(maps.Values(counts))) < rounds/pairs*3/4 {
+			t.Errorf("%s draws %v", draw, counts)
+		}
+	}
+}
+
+func TestRefusalsNameTheCommand(t *testing.T) {
+	talk(t, newExecution(), `XADD s * a b => -ERR unknown command 'XADD': ringd does not support streams
+		CLIENT ID => -ERR ringd does not support 'client' inside`)
+}
+
+var update = flag.Bool("update", false, "rewrite docs/redis-commands.md")
+
+func commandsPage() string {
+	var page strings.Builder
+	line := func(heading string, names []string) {
+		fmt.Fprintf(&page, "| %s | `%s` |\n", heading, strings.ToUpper(strings.Join(names, "` `")))
+	}
+	page.WriteString(`<!-- "make generate" writes this page from internal/redis/command. -->
+# The commands of the Redis port
+
+Commands on keys have all options of Redis 7.2. [redis.md](redis.md) says what differs.
+
+| family | commands |
+|---|---|
+`)
+	for _, family := range table {
+		var names []string
+		for _, row := range family.rows {
+			names = append(names, row.Name)
+		}
+		line(family.name, names)
+	}
+	page.WriteString("\n## Not supported\nThese commands get an error that names them, and the connection stays open.\n\n| feature | commands |\n|---|---|\n")
+	for _, u := range unsupported {
+		line(u.feature, strings.Fields(u.names))
+	}
+	return page.String()
+}
+
+func TestCommandsPage(t *testing.T) {
+	const path = "../../../docs/redis-commands.md"
+	if *update {
+		if err := os.WriteFile(path, []byte(commandsPage()), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if page, err := os.ReadFile(path); string(page) != commandsPage() {
+		t.Errorf(`%s is out of date: run "make generate" (%v)`, path, err)
+	}
+}
