@@ -319,7 +319,7 @@ var table = []row{
 		why:     "ringctl is a client that prints: it gets all its information from a member",
 		within:  []string{"cmd/ringctl/...", "client/...", "api/ringd/v1", "internal/base/bytesize", "internal/access/certs", "internal/base/duration", "internal/base/homedir", "internal/load/...", "internal/redis/resp", "internal/site/linkstatus", "internal/base/textfile", "internal/base/version"},
 		outside: []string{grpc, protobuf, cobra, pflag, goPretty, mpb, term, xsys, xtext, yaml},
-		tests:   []string{"devcluster", "internal/testing/redistest", "service"},
+		tests:   []string{".", "devcluster", "internal/testing/redistest", "service"},
 	},
 	{
 		folder: "jepsen/...",

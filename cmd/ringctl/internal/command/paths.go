@@ -15,7 +15,7 @@ import (
 
 // pathFlags are the flags that name a file or a directory, in whichever command they are.
 var pathFlags = []string{
-	"dir", "errors", "file", "new-password-file", "out", "password-file", "plot", "position-file", "since", "state",
+	"dir", "errors", "file", "new-password-file", "out", "password-file", "plot", "position-file", "redis-tls-dir", "since", "state",
 	"tls-ca", "tls-cert", "tls-dir", "tls-key",
 	"site-password-file", "site-tls-ca", "site-tls-cert", "site-tls-dir", "site-tls-key",
 }

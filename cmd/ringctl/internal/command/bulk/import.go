@@ -21,6 +21,7 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/patience"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
+	"github.com/ringd/ringd/cmd/ringctl/internal/redisimport"
 	"github.com/ringd/ringd/cmd/ringctl/internal/table"
 )
 
@@ -37,6 +38,7 @@ type importFlags struct {
 	fromStart          bool
 	errorsFile         string
 	quiet              bool
+	redisTLSDir        string
 }
 
 // journalSuffix is added to the name of a source for its journal.
@@ -49,8 +51,8 @@ const checkpointEvery = time.Second
 func importCommand(ctl *cli.Session) *cobra.Command {
 	var f importFlags
 	cmd := &cobra.Command{
-		Use:   "import FILE | DIR | -",
-		Short: "Store the lines or rows of a file, or the files of a directory",
+		Use:   "import FILE | DIR | - | redis://HOST:PORT",
+		Short: "Store the lines or rows of a file, a directory's files, or a Redis' keys",
 		Long: `import stores each line of a file as a key; "ringctl help format" says what a line
 looks like, and what else it reads. If a file is damaged or in another format,
 nothing is stored. JSON on stdin (-) can't be checked in advance, so the lines before
@@ -89,13 +91,16 @@ that an earlier import has stored count as stored.
 
 A line whose values have all expired is left out and counted. A line or file has at
 most 32 MiB. With "-o json" the outcome is an object: bucket, lines, stored,
-expired, failed, resumed, bytes, seconds, per_second, complete, failures.`,
+expired, failed, resumed, bytes, seconds, per_second, complete, failures.
+
+` + redisImportHelp,
 		Example: `  ringctl import packages.jsonl.gz --bucket debian
   ringctl import people.csv --bucket people --key id
   ringctl import "$(go env GOROOT)/src/net" --bucket go
   ringctl import everything.jsonl.gz --all
   zcat old.jsonl.gz | ringctl import - --bucket carts --overwrite
-  ringctl import carts.jsonl --bucket carts --w all --errors failed.jsonl`,
+  ringctl import carts.jsonl --bucket carts --w all --errors failed.jsonl
+  ringctl import redis://10.0.0.5:6379`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error { return runImport(ctl, cmd, f, args[0]) },
 	}
@@ -113,6 +118,7 @@ expired, failed, resumed, bytes, seconds, per_second, complete, failures.`,
 	flags.StringVar(&f.state, "state", "", "file that records how far the import came (default: FILE"+journalSuffix+"; none for stdin)")
 	flags.BoolVar(&f.fromStart, "from-start", false, "ignore the progress of an earlier import")
 	flags.StringVar(&f.errorsFile, "errors", "", "write all failures to this file, as lines of JSON")
+	flags.StringVar(&f.redisTLSDir, "redis-tls-dir", "", "directory with the ca.crt of a rediss:// server, and tls.crt and tls.key if it asks for them")
 	flags.BoolVarP(&f.quiet, "quiet", "q", false, "no progress on stderr")
 	return cmd
 }
@@ -120,6 +126,12 @@ expired, failed, resumed, bytes, seconds, per_second, complete, failures.`,
 func runImport(ctl *cli.Session, cmd *cobra.Command, f importFlags, path string) error {
 	if err := cli.CheckWorkers(f.workers, f.retryFor); err != nil {
 		return err
+	}
+	if redisimport.IsAddress(path) {
+		return runRedisImport(ctl, cmd, f, path)
+	}
+	if f.redisTLSDir != "" {
+		return errRedisTLSDir()
 	}
 	if err := checkRowFlags(cmd, f.rows); err != nil {
 		return err
@@ -287,18 +299,23 @@ func openJournal(ctl *cli.Session, f importFlags, path string, s *importing.Sour
 	return j, nil
 }
 
-// reportImport prints the outcome. The error says what is to be done about it.
-func reportImport(ctl *cli.Session, bucket string, r importing.Report) error {
-	for _, f := range r.Failures {
+// printFailures names the first failures of an import, and counts the others.
+func printFailures(ctl *cli.Session, first []importing.Failure, all int64) {
+	for _, f := range first {
 		key := ""
 		if f.Key != "" {
 			key = "key " + printing.Short(f.Key) + ": "
 		}
 		fmt.Fprintf(ctl.Err, "%s: %s%s\n", f.Name, key, patience.Reason(f.Err))
 	}
-	if more := r.Failed - int64(len(r.Failures)); more > 0 {
+	if more := all - int64(len(first)); more > 0 {
 		fmt.Fprintf(ctl.Err, "and %d more failures (--errors FILE has all)\n", more)
 	}
+}
+
+// reportImport prints the outcome. The error says what is to be done about it.
+func reportImport(ctl *cli.Session, bucket string, r importing.Report) error {
+	printFailures(ctl, r.Failures, r.Failed)
 	if err := printImport(ctl, bucket, r); err != nil {
 		return err
 	}

@@ -1,0 +1,55 @@
+package redisimport
+
+import (
+	"cmp"
+	"crypto/tls"
+	"errors"
+	"net"
+	"net/url"
+	"strconv"
+	"strings"
+)
+
+// AllDatabases, as Address.Database, asks for every database that has keys.
+const AllDatabases = -1
+
+// An Address says where a Redis is, and how to log in.
+type Address struct {
+	HostPort       string
+	TLS            *tls.Config // nil for a plain connection
+	User, Password string
+	Database       int
+}
+
+// IsAddress reports whether an argument is meant as the URL of a Redis.
+func IsAddress(text string) bool {
+	scheme, _, found := strings.Cut(strings.ToLower(text), "://")
+	return found && (scheme == "redis" || scheme == "rediss")
+}
+
+// errAddress does not quote the URL, which may contain a password.
+var errAddress = errors.New("the address has to look like redis://[USER:PASSWORD@]HOST[:PORT][/DATABASE], " +
+	"with special characters of the password escaped, such as %23 for #")
+
+// ParseAddress reads a URL as redis-cli does.
+func ParseAddress(text string) (Address, error) {
+	u, err := url.Parse(text)
+	if err != nil || u.Hostname() == "" || u.RawQuery != "" || u.Fragment != "" {
+		return Address{}, errAddress
+	}
+	a := Address{HostPort: net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "6379")), Database: AllDatabases}
+	if password, both := u.User.Password(); both {
+		a.User, a.Password = u.User.Username(), password
+	} else {
+		a.Password = u.User.Username()
+	}
+	if u.Scheme == "rediss" {
+		a.TLS = &tls.Config{ServerName: u.Hostname(), MinVersion: tls.VersionTLS12}
+	}
+	if number := strings.Trim(u.Path, "/"); number != "" {
+		if a.Database, err = strconv.Atoi(number); err != nil || a.Database < 0 {
+			return Address{}, errAddress
+		}
+	}
+	return a, nil
+}

@@ -1,0 +1,159 @@
+package redisimport
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/ringd/ringd/internal/redis/resp"
+)
+
+const (
+	// pageKeys is the COUNT of a scan.
+	pageKeys = 256
+	// unknownBytes stands for the size of a key if Redis won't tell it.
+	unknownBytes = 64 << 10
+)
+
+// A kind says how the keys of one type are copied.
+type kind struct {
+	read    string
+	options []string // after the key
+	write   string
+}
+
+var kinds = map[string]kind{
+	"string": {"GET", nil, "SET"},
+	"hash":   {"HGETALL", nil, "HSET"},
+	"set":    {"SMEMBERS", nil, "SADD"},
+	"list":   {"LRANGE", []string{"0", "-1"}, "RPUSH"},
+	"zset":   {"ZRANGE", []string{"0", "-1", "WITHSCORES"}, "ZADD"},
+}
+
+// An outcome is what has become of a key.
+type outcome uint8
+
+const (
+	pending outcome = iota
+	stored
+	kept // the cluster has a key of that name
+	gone // it has expired or was deleted since the scan
+	failed
+)
+
+// A key is on its way from Redis to the cluster.
+type key struct {
+	name    string
+	kind    kind
+	bytes   int64     // in the memory of Redis until the key is read, and then of its content
+	content []string  // the arguments of kind.write
+	expiry  time.Time // by this process's clock, so that the clocks of Redis and the cluster need not agree
+	outcome outcome
+	problem string
+}
+
+func (k *key) fail(problem string) { k.outcome, k.problem = failed, problem }
+
+func stillPending(keys []*key) []*key {
+	return slices.DeleteFunc(slices.Clone(keys), func(k *key) bool { return k.outcome != pending })
+}
+
+// scan returns a page of keys with their kinds and sizes.
+func (s *Source) scan(ctx context.Context, cursor string) (keys []*key, next string, err error) {
+	page, err := s.do(ctx, "SCAN", cursor, "COUNT", strconv.Itoa(pageKeys))
+	if err != nil {
+		return nil, "", err
+	}
+	if len(page.Elements) != 2 {
+		return nil, "", s.named(errors.New("its reply to SCAN is malformed"))
+	}
+	var questions [][]string
+	for _, name := range page.Elements[1].Elements {
+		keys = append(keys, &key{name: name.Text})
+		questions = append(questions, []string{"TYPE", name.Text}, []string{"MEMORY", "USAGE", name.Text})
+	}
+	replies, err := s.pipeline(ctx, questions)
+	if err != nil {
+		return nil, "", err
+	}
+	for i, k := range keys {
+		k.classify(replies[2*i], replies[2*i+1])
+	}
+	s.scanned.Add(int64(len(keys)))
+	return keys, page.Elements[0].Text, nil
+}
+
+func (k *key) classify(typeName, usage resp.Reply) {
+	switch kind, known := kinds[typeName.Text]; {
+	case known:
+		k.kind, k.bytes = kind, cmp.Or(usage.Integer, unknownBytes)
+	case typeName.IsError():
+		k.fail("Redis answers: " + typeName.Text)
+	case typeName.Text == "none":
+		k.outcome = gone
+	default:
+		k.fail("ringd does not support the type " + typeName.Text)
+	}
+}
+
+// read gives keys their content and expiry.
+func (s *Source) read(ctx context.Context, keys []*key) error {
+	const commandsPerKey = 4
+	var commands [][]string
+	for _, k := range keys {
+		read := append([]string{k.kind.read, k.name}, k.kind.options...)
+		commands = append(commands, []string{"MULTI"}, read, []string{"PTTL", k.name}, []string{"EXEC"})
+	}
+	replies, err := s.pipeline(ctx, commands)
+	if err != nil {
+		return err
+	}
+	for i, k := range keys {
+		own := replies[i*commandsPerKey:][:commandsPerKey]
+		results := own[commandsPerKey-1].Elements
+		all := slices.Concat(own, results)
+		switch refused := slices.IndexFunc(all, resp.Reply.IsError); {
+		case refused >= 0:
+			k.fail("Redis answers: " + all[refused].Text)
+		case len(results) != 2:
+			return s.named(errors.New("its reply to EXEC is malformed"))
+		default:
+			k.fill(results[0], results[1].Integer)
+		}
+	}
+	return nil
+}
+
+// fill takes the reply of the kind's read command, and that of PTTL.
+func (k *key) fill(content resp.Reply, milliseconds int64) {
+	const missing, longest = -2, math.MaxInt64 / int64(time.Millisecond)
+	elements := content.Elements
+	switch {
+	case content.Kind == resp.KindBulk:
+		elements = []resp.Reply{content}
+	case k.kind.write == "ZADD":
+		slices.Reverse(elements) // puts each score before its member
+	}
+	k.bytes = 0
+	for _, element := range elements {
+		k.content, k.bytes = append(k.content, element.Text), k.bytes+int64(len(element.Text))
+	}
+	switch {
+	case milliseconds == missing || len(elements) == 0:
+		k.outcome = gone
+	case k.kind.write == "SET" && isHyperLogLog(content.Text):
+		k.fail("ringd does not support HyperLogLog")
+	case milliseconds >= 0:
+		k.expiry = time.Now().Add(time.Duration(min(milliseconds, longest)) * time.Millisecond)
+	}
+}
+
+// isHyperLogLog recognises the header of the strings in which Redis keeps them, in both encodings.
+func isHyperLogLog(text string) bool {
+	return strings.HasPrefix(text, "HYLL\x00\x00\x00\x00") || strings.HasPrefix(text, "HYLL\x01\x00\x00\x00")
+}

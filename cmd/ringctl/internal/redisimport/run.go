@@ -1,0 +1,168 @@
+package redisimport
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"iter"
+	"strconv"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/cmd/ringctl/internal/patience"
+	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
+	"github.com/ringd/ringd/internal/base/bytesize"
+)
+
+const (
+	// databases is the number of databases that a cluster has.
+	databases = 16
+	// batchBytes is the size of the keys that are read or written at once, unless one key is larger.
+	batchBytes = 2 << 20
+	// inflation is how many times more memory a value may take in Redis than in ringd. A key beyond that is not even
+	// read, because Redis would serve nobody else meanwhile.
+	inflation = 32
+)
+
+// Config says where keys go.
+type Config struct {
+	Cluster  *client.Client
+	Patience patience.Patience
+	// Workers is the highest number of keys that are stored at once.
+	Workers int
+	// Overwrite replaces the keys that the cluster has already. Otherwise they are kept.
+	Overwrite bool
+	// Progress may be nil.
+	Progress *progress.Meter
+	// Failed is told of each key that can't be copied. If it returns an error, the import stops.
+	Failed func(db int, key, problem string) error
+}
+
+// A Report counts the keys by what has become of them.
+type Report struct {
+	Stored int64 `json:"stored"`
+	Kept   int64 `json:"kept"` // the cluster had them already
+	Gone   int64 `json:"gone"` // they expired or were deleted during the import
+	Failed int64 `json:"failed"`
+	Bytes  int64 `json:"bytes"` // of the stored values
+}
+
+// Keys returns the number of all keys.
+func (r Report) Keys() int64 { return r.Stored + r.Kept + r.Gone + r.Failed }
+
+type run struct {
+	Config
+	source        *Source
+	valueBytesMax int64
+	report        Report
+}
+
+// Run copies the keys of a source. It returns an error if it has stopped before their end.
+func Run(ctx context.Context, source *Source, config Config) (Report, error) {
+	r := run{Config: config, source: source}
+	err := r.Patience.Do(ctx, r.readLimits)
+	for i := 0; i < len(source.databases) && err == nil; i++ {
+		err = r.copyDatabase(ctx, source.databases[i])
+	}
+	return r.report, err
+}
+
+func (r *run) readLimits(ctx context.Context) error {
+	response, err := r.Cluster.Admin().GetSettings(ctx, &ringdv1.GetSettingsRequest{})
+	if err != nil {
+		return err
+	}
+	settings := map[string]string{}
+	for _, setting := range response.Settings {
+		settings[setting.Name] = setting.Value
+	}
+	batchMax, err := strconv.Atoi(settings["batch_max"])
+	if err == nil {
+		r.Workers = min(r.Workers, batchMax)
+		r.valueBytesMax, err = bytesize.Parse(settings["value_bytes_max"])
+	}
+	return err
+}
+
+func (r *run) copyDatabase(ctx context.Context, db int) error {
+	if _, err := r.source.choose(ctx, db); err != nil {
+		return err
+	}
+	for cursor := "0"; ; {
+		keys, next, err := r.source.scan(ctx, cursor)
+		if err != nil {
+			return err
+		}
+		for batch := range r.batches(keys) {
+			if err := cmp.Or(r.copyBatch(ctx, db, batch), r.count(db, batch)); err != nil {
+				return err
+			}
+		}
+		if cursor = next; cursor == "0" {
+			return nil
+		}
+	}
+}
+
+func (r *run) batches(keys []*key) iter.Seq[[]*key] {
+	return func(yield func([]*key) bool) {
+		for len(keys) > 0 {
+			length, size := 1, keys[0].bytes
+			for length < min(len(keys), r.Workers) && size+keys[length].bytes <= batchBytes {
+				length, size = length+1, size+keys[length].bytes
+			}
+			if !yield(keys[:length]) {
+				return
+			}
+			keys = keys[length:]
+		}
+	}
+}
+
+func (r *run) copyBatch(ctx context.Context, db int, keys []*key) error {
+	r.refuseUnfit(db, keys, max(inflation*r.valueBytesMax, unknownBytes))
+	if err := r.source.read(ctx, stillPending(keys)); err != nil {
+		return err
+	}
+	// Now the sizes are known. The script decides on the keys near the limit, whose stored form may be shorter.
+	r.refuseUnfit(db, keys, r.valueBytesMax+batchBytes)
+	for batch := range r.batches(stillPending(keys)) {
+		if err := r.Patience.Do(ctx, func(ctx context.Context) error { return r.write(ctx, db, stillPending(batch)) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *run) refuseUnfit(db int, keys []*key, bytesMax int64) {
+	for _, k := range stillPending(keys) {
+		switch {
+		case db >= databases:
+			k.fail(fmt.Sprintf("ringd has only the databases 0 to %d", databases-1))
+		case k.bytes > bytesMax:
+			k.fail(fmt.Sprintf("it has %s, and the limit is %s (value_bytes_max)", progress.Bytes(k.bytes), bytesize.Format(r.valueBytesMax)))
+		}
+	}
+}
+
+// count reports the outcomes of keys, and frees their content.
+func (r *run) count(db int, keys []*key) (err error) {
+	for _, k := range keys {
+		switch k.content = nil; k.outcome {
+		case stored:
+			r.report.Stored++
+			r.report.Bytes += k.bytes
+			r.Progress.Done(1, k.bytes)
+		case kept:
+			r.report.Kept++
+		case gone:
+			r.report.Gone++
+		case failed:
+			r.report.Failed++
+			r.Progress.Failed(1)
+			err = cmp.Or(err, r.Failed(db, k.name, k.problem))
+		case pending: // the import has stopped
+		}
+	}
+	return err
+}

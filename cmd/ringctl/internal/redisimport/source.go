@@ -1,0 +1,139 @@
+package redisimport
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringd/ringd/internal/redis/resp"
+)
+
+// sourceDatabasesMax ends the search for databases at a server that accepts any number.
+const sourceDatabasesMax = 1 << 14
+
+// A Source is a connection to a Redis.
+type Source struct {
+	// Notes say what the user should know about the databases that were found.
+	Notes []string
+
+	address   Address
+	timeout   time.Duration
+	conn      net.Conn
+	replies   *resp.Reader
+	selected  int
+	databases []int // that have keys
+	total     int64
+	scanned   atomic.Int64
+}
+
+// Open connects, logs in, and counts the keys. The timeout is for each round trip. The caller closes the source.
+func Open(ctx context.Context, address Address, timeout time.Duration) (*Source, error) {
+	s := &Source{address: address, timeout: timeout}
+	conn, err := (&net.Dialer{Timeout: timeout}).DialContext(ctx, "tcp", address.HostPort)
+	if err != nil {
+		return nil, s.named(err)
+	}
+	if address.TLS != nil {
+		conn = tls.Client(conn, address.TLS)
+	}
+	s.conn, s.replies = conn, resp.NewReader(conn)
+	if err = s.logIn(ctx); err == nil {
+		err = s.findDatabases(ctx)
+	}
+	if err != nil {
+		s.Close()
+		return nil, err
+	}
+	return s, nil
+}
+
+// Close ends the connection.
+func (s *Source) Close() { _ = s.conn.Close() } // nothing was written that could be lost
+
+// Position returns how many keys have been looked at, and how many there were at the start.
+func (s *Source) Position() (now, total int64) { return min(s.scanned.Load(), s.total), s.total }
+
+func (s *Source) named(err error) error {
+	return fmt.Errorf("the Redis at %s: %w", s.address.HostPort, err)
+}
+
+func (s *Source) pipeline(ctx context.Context, commands [][]string) ([]resp.Reply, error) {
+	defer context.AfterFunc(ctx, s.Close)()
+	_ = s.conn.SetDeadline(time.Now().Add(s.timeout)) // if this fails, so does the exchange
+	replies, err := resp.Exchange(s.conn, s.replies, commands)
+	if err != nil {
+		return nil, s.named(err)
+	}
+	return replies, nil
+}
+
+// do sends one command. If Redis refuses it, do returns both the reply and an error.
+func (s *Source) do(ctx context.Context, args ...string) (resp.Reply, error) {
+	replies, err := s.pipeline(ctx, [][]string{args})
+	if err != nil {
+		return resp.Reply{}, err
+	}
+	if replies[0].IsError() {
+		err = s.named(fmt.Errorf("%s: %s", args[0], replies[0].Text))
+	}
+	return replies[0], err
+}
+
+func (s *Source) logIn(ctx context.Context) (err error) {
+	switch a := s.address; {
+	case a.User != "":
+		_, err = s.do(ctx, "AUTH", a.User, a.Password)
+	case a.Password != "":
+		_, err = s.do(ctx, "AUTH", a.Password)
+	}
+	return err
+}
+
+// choose selects a database. It does not send SELECT 0 needlessly, because some servers have no SELECT.
+func (s *Source) choose(ctx context.Context, db int) (reply resp.Reply, err error) {
+	if db != s.selected {
+		if reply, err = s.do(ctx, "SELECT", strconv.Itoa(db)); err == nil {
+			s.selected = db
+		}
+	}
+	return reply, err
+}
+
+// findDatabases tries the numbers in turn, because hosted servers often forbid INFO and CONFIG.
+func (s *Source) findDatabases(ctx context.Context) error {
+	first, last := s.address.Database, s.address.Database
+	if first == AllDatabases {
+		first, last = 0, sourceDatabasesMax-1
+	}
+	for db := first; db <= last; db++ {
+		reply, err := s.choose(ctx, db)
+		if reply.IsError() && db > first {
+			s.noteEnd(db, reply.Text)
+			return nil
+		}
+		if err == nil {
+			reply, err = s.do(ctx, "DBSIZE")
+		}
+		if err != nil {
+			return err
+		}
+		if reply.Integer > 0 {
+			s.databases, s.total = append(s.databases, db), s.total+reply.Integer
+		}
+	}
+	return nil
+}
+
+func (s *Source) noteEnd(db int, refusal string) {
+	switch {
+	case strings.Contains(refusal, "cluster mode"):
+		s.Notes = append(s.Notes, "this is one node of a Redis Cluster: import each of its masters")
+	case !strings.Contains(refusal, "out of range"):
+		s.Notes = append(s.Notes, fmt.Sprintf("databases from %d on are left out: %s", db, refusal))
+	}
+}

@@ -1,0 +1,86 @@
+package redisimport
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc/codes"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/redis/resp"
+)
+
+// storeScript stores a key, and returns whether it did. Unlike MULTI, a script can leave an existing key alone, and it
+// does not delete the old value if the new one is too large. Running it twice does no harm.
+const storeScript = `local key, overwrite, milliseconds, write = KEYS[1], ARGV[1], ARGV[2], ARGV[3]
+if overwrite ~= "true" and redis.call("EXISTS", key) == 1 then return 0 end
+redis.call("DEL", key)
+for i = 4, #ARGV, 1000 do redis.call(write, key, unpack(ARGV, i, math.min(i + 999, #ARGV))) end
+if milliseconds ~= "" then redis.call("PEXPIRE", key, milliseconds) end
+return 1`
+
+func (k *key) transaction(overwrite bool) *ringdv1.RedisTransaction {
+	var left string
+	if !k.expiry.IsZero() {
+		left = strconv.FormatInt(time.Until(k.expiry).Milliseconds(), 10)
+	}
+	eval := &ringdv1.RedisCommand{}
+	for _, arg := range append([]string{"EVAL", storeScript, "1", k.name, strconv.FormatBool(overwrite), left, k.kind.write}, k.content...) {
+		eval.Arguments = append(eval.Arguments, []byte(arg))
+	}
+	return &ringdv1.RedisTransaction{Commands: []*ringdv1.RedisCommand{eval}}
+}
+
+// write makes one attempt to store keys. It returns an error if some of them are still pending.
+func (r *run) write(ctx context.Context, db int, keys []*key) error {
+	request := &ringdv1.RedisRequest{Database: uint32(db)}
+	for _, k := range keys {
+		request.Transactions = append(request.Transactions, k.transaction(r.Overwrite))
+	}
+	response, err := ringdv1.NewRedisClient(r.Cluster.Conn()).Execute(ctx, request)
+	if err != nil {
+		return err
+	}
+	if len(response.Results) != len(keys) {
+		return fmt.Errorf("the member has answered for %d of %d keys", len(response.Results), len(keys))
+	}
+	for i, k := range keys {
+		err = cmp.Or(err, k.settle(response.Results[i]))
+	}
+	return err
+}
+
+// settle gives the key its outcome, unless the result is an error that other keys would get too.
+func (k *key) settle(result *ringdv1.RedisResponse_Result) error {
+	switch detail := result.GetError(); codes.Code(detail.GetCode()) {
+	case codes.OK:
+	case codes.InvalidArgument:
+		k.fail(detail.Message)
+		return nil
+	case codes.PermissionDenied, codes.Unauthenticated:
+		return fmt.Errorf("%w: %s", client.ErrDenied, detail.Message)
+	default:
+		if detail.Lasting {
+			return errors.New(detail.Message)
+		}
+		return fmt.Errorf("%w: %s", client.ErrUnavailable, detail.Message)
+	}
+	switch reply, _, err := resp.Parse(bytes.Join(result.GetReplies(), nil)); {
+	case err != nil:
+		return err
+	case reply.IsError():
+		k.fail(strings.TrimPrefix(reply.Text, "ERR "))
+	case reply.Integer == 0:
+		k.outcome = kept
+	default:
+		k.outcome = stored
+	}
+	return nil
+}
