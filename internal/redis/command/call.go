@@ -96,9 +96,10 @@ func load[V value.Value](c *call, i int) (v V, found bool) {
 	return v, found
 }
 
-// put gives a key an entry. An empty collection or an expiry in the past deletes the key.
+// put gives a key an entry. An empty collection deletes the key. Only the keyspace decides when a stored expiry is
+// over, so that a key does not vanish in the middle of a transaction.
 func (c *call) put(key Key, entry Entry) {
-	if entry.Expired(c.Now) || entry.exists() && entry.Value.Len() == 0 && entry.Value.Type() != value.TypeString {
+	if entry.exists() && entry.Value.Len() == 0 && entry.Value.Type() != value.TypeString {
 		entry = Entry{}
 	}
 	if c.entry(key).exists() || entry.exists() {

@@ -54,6 +54,13 @@ func TestTimeIsAnArgument(t *testing.T) {
 		EXISTS k => :0`)
 }
 
+func TestOnlyTheKeyspaceExpiresKeys(t *testing.T) {
+	x := newExecution()
+	run(t, x, "SET k 1 PX 1")
+	x.Now = x.Now.Add(time.Second)
+	talk(t, x, "INCR k => :2\nSET k 5 KEEPTTL => +OK\nINCR k => :6\nPTTL k => :0")
+}
+
 // A picky keyspace lacks the key "far", and has no room in the key "full".
 type picky struct{ Memory }
 

@@ -83,6 +83,9 @@ func set(c *call) resp.Reply {
 		entry.ExpiresAt = old.ExpiresAt
 	}
 	c.put(c.key(1), entry)
+	if options.time != 0 && entry.Expired(c.Now) {
+		c.remove(1)
+	}
 	return stored
 }
 

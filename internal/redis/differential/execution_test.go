@@ -1,6 +1,7 @@
 package differential
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"math/rand/v2"
@@ -95,6 +96,22 @@ func TestLuaPatterns(t *testing.T) {
 				requests[i] = newRequest("EVAL", source, "0", join(strings.Split("aaabbcG1 ()]-", ""), 10), join(items, 5))
 			}
 			p.compare(requests...)
+		}
+	})
+}
+
+func TestDescribe(t *testing.T) {
+	inBothProtocols(t, newExecutor, func(p pair, _ *rand.Rand) {
+		for _, line := range []string{
+			"GETKEYS MSET a 1 b 2", "GETKEYS ZUNIONSTORE a 2 b c WEIGHTS 1 2", "GETKEYS EVAL x 1 a b", "GETKEYS EVAL x 0",
+			"GETKEYS ZUNION 9 a", "GETKEYS GET a b", "GETKEYS ECHO a", "GETKEYS nothing a", "GETKEYSANDFLAGS GET a", "GETKEYS",
+			"LIST FILTERBY PATTERN HGETA*", "LIST FILTERBY MODULE x", "LIST x", "COUNT 1", "nothing",
+		} {
+			args := strings.Fields("COMMAND " + line)
+			got, want := command.Describe(args), p.redis.Call(args...)
+			if !bytes.Equal(got.Append(nil, resp.Version2), want.Append(nil, resp.Version2)) {
+				p.t.Errorf("COMMAND %s: got %v, want %v", line, got, want)
+			}
 		}
 	})
 }
