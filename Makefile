@@ -65,6 +65,7 @@ PROTO_ROOTS := $(wildcard api internal/peer internal/site/mirror)
 MODULE := github.com/ringd/ringd
 RACE_FREE := $(addprefix $(MODULE)/,jepsen cmd/ringd jepsen/everything jepsen/alarms jepsen/internal/clockshift \
 	internal/testing/sim internal/testing/model internal/testing/model/moves internal/testing/model/redis internal/testing/model/sites internal/testing/model/strict internal/testing/imports internal/testing/plants \
+	internal/redis/command internal/redis/resp internal/redis/value \
 	jepsen/internal/report ring causal replica sortkey crdt vnode quorum handoff cluster/state)
 
 RACED = $$($(GO) list ./... | grep -vxF $(addprefix -e ,$(RACE_FREE)))
@@ -93,7 +94,7 @@ endef
 .DEFAULT_GOAL := help
 .PHONY: help run build test test-all test-rest race race-build stress everything generate bench bench-test bench-peers bench-baseline bench-growth bench-members bench-strict bench-services bench-topics bench-redis sim jepsen sites soak
 .PHONY: lint lint-root $(addprefix lint-,$(MODULES)) lint-tags compat
-.PHONY: install dist deploy-test example-test openapi-test page-test redis-test check-dist check-package check-image check-go-install
+.PHONY: install dist deploy-test example-test openapi-test page-test redis-test redis-differential check-dist check-package check-image check-go-install
 
 help: ## show this text
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -166,6 +167,7 @@ generate: ## regenerate code from the .proto files, and the reference pages from
 		$(BUF) generate $$root -o $$root || exit 1; \
 	done
 	$(GO) test ./internal/monitor -run '^TestReferencePages$$' -update
+	$(GO) test ./internal/redis/command -run '^TestCommandsPage$$' -update
 
 bench: ## benchmarks (BENCH=regexp, PKG=packages, BENCHTIME)
 	$(GO) test -run '^$$' -bench '$(BENCH)' -benchtime $(BENCHTIME) -benchmem $(PKG)
@@ -229,6 +231,9 @@ check-image: ## build the image and run a member in it; needs root and buildah
 
 check-go-install: ## go install from this clone's git URL, and use the programs; needs root and curl
 	deploy/check/go-install.sh
+
+redis-differential: ## a million random commands to three members and to redis-server, with equal replies (SEED)
+	$(GO) test ./internal/redis/differential -v -count=1 -timeout 0 -run '^TestCluster$$' -commands 500000 -seed $(SEED)
 
 sim: ## simulated runs of the step machines, each decided by its seed (RUNS, SEED, KEYS)
 	$(GO) test ./internal/testing/sim -run '^TestRuns$$' -count=1 -timeout 0 -v -sim.runs $(RUNS) -sim.seed $(SEED) -sim.workloads $(KEYS) -sim.workers 2

@@ -33,10 +33,10 @@ func TestCluster(t *testing.T) {
 		t.Helper()
 		conn := redistest.Dial(t, cluster.Member(fmt.Sprint("m", version)).Endpoints().Redis)
 		conn.Call("HELLO", fmt.Sprint(version))
-		conn.Talk("FLUSHALL => OK\nSCRIPT FLUSH => OK")
 		return conn
 	}
 	inBothProtocols(t, connect, func(p pair, random *rand.Rand) {
+		p.send(reset)
 		g := generator{grammar: readGrammar(p.t, "grammar.txt"), random: random, redis: p.redis, member: true}
 		p.compareRandom(g, cmp.Or(*commands, 1500))
 		p.compareData()

@@ -17,8 +17,12 @@ var (
 	commands = flag.Int("commands", 0, "how many commands to compare in each protocol, in place of a short run")
 )
 
-// pipelineLength is the number of commands that are sent at once.
-const pipelineLength = 200
+const (
+	// pipelineLength is the number of commands that are sent at once.
+	pipelineLength = 200
+	// progressEvery is the number of commands between two lines of a long run's log.
+	progressEvery = 50_000
+)
 
 // A server answers commands.
 type server interface {
@@ -33,9 +37,10 @@ type reference struct {
 
 // A pair is ringd and Redis with the same data.
 type pair struct {
-	t     *testing.T
-	ringd server
-	redis reference
+	t      *testing.T
+	ringd  server
+	redis  reference
+	stalls *int
 }
 
 // inBothProtocols runs a test for each protocol, with an empty Redis.
@@ -52,7 +57,7 @@ func inBothProtocols(t *testing.T, connect func(*testing.T, resp.Version) server
 			}
 			drawn := cmp.Or(*seed, rand.Uint64())
 			t.Logf("Redis %s, seed %d", release, drawn)
-			test(pair{t, connect(t, version), redis}, rand.New(rand.NewPCG(drawn, uint64(version))))
+			test(pair{t, connect(t, version), redis, new(int)}, rand.New(rand.NewPCG(drawn, uint64(version))))
 		})
 	}
 }
@@ -64,7 +69,7 @@ func (p pair) compare(requests ...request) (refused int) {
 	for i, r := range requests {
 		lines[i] = r.args
 	}
-	got, want := p.ringd.Pipeline(lines), p.redis.Pipeline(lines)
+	got, want := p.send(lines)
 	var queued []request
 	for i, r := range requests {
 		agrees := p.redis.agrees(r, got[i], want[i])
@@ -104,6 +109,9 @@ func (p pair) compareRandom(g generator, count int) {
 		sent += len(requests)
 		if refused += p.compare(requests...); p.t.Failed() {
 			p.t.Fatalf("after %d commands", sent)
+		}
+		if sent%progressEvery < len(requests) && sent >= progressEvery {
+			p.t.Logf("%d commands so far", sent)
 		}
 	}
 	p.t.Logf("%d commands got equal replies; %d of those were errors", sent, refused)
