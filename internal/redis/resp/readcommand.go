@@ -11,8 +11,6 @@ type Limits struct {
 	ArgumentsMax int
 	// BytesMax is the highest sum of the lengths of the arguments.
 	BytesMax int
-	// NoSkip makes an array above the limits a ProtocolError. It is for clients that have not logged in.
-	NoSkip bool
 }
 
 // ErrTooLarge says that a request was above the limits. It has been skipped, so the next one can be read.
@@ -50,10 +48,7 @@ func (r *Reader) arrayCommand(limits Limits) ([]string, error) {
 	switch {
 	case !ok || count > math.MaxInt32:
 		return nil, ProtocolError("invalid multibulk length")
-	case count <= int64(limits.ArgumentsMax):
-	case limits.NoSkip:
-		return nil, ProtocolError("unauthenticated multibulk length")
-	default:
+	case count > int64(limits.ArgumentsMax):
 		refusal = ErrTooLarge
 	}
 
@@ -67,19 +62,23 @@ func (r *Reader) arrayCommand(limits Limits) ([]string, error) {
 		case refusal != nil:
 		case length <= room:
 			room -= length
-			refusal = r.reserve(length + argumentOverhead)
-		case limits.NoSkip:
-			return nil, ProtocolError("unauthenticated bulk length")
+			refusal = r.reserve(argumentOverhead)
 		default:
 			refusal = ErrTooLarge
 		}
 		if refusal == nil {
 			var arg string
-			arg, err = r.bulk(length)
-			args = append(args, arg)
-		} else {
+			arg, err = r.text(length, func(bytes int) bool {
+				refusal = r.reserve(bytes)
+				return refusal == nil
+			})
+			args, length = append(args, arg), length-len(arg)
+		}
+		if refusal != nil {
 			args = nil
-			_, err = r.in.Discard(length + len("\r\n"))
+		}
+		if err == nil {
+			err = r.skip(length)
 		}
 		if err != nil {
 			return nil, err

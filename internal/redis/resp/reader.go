@@ -25,8 +25,8 @@ func (e ProtocolError) Reply() Reply { return Error("ERR " + e.Error()) }
 
 // A Reader reads commands or replies from a stream.
 type Reader struct {
-	// Reserve, if set, is called with the size of each argument of a command, before the argument is read. If it returns
-	// an error, Command skips the rest of the request and returns that error.
+	// Reserve, if set, is called with the size of each part of a command that has arrived, before the part is kept. If it
+	// returns an error, Command skips the rest of the request and returns that error.
 	Reserve func(bytes int) error
 
 	in *bufio.Reader
@@ -66,16 +66,30 @@ func (r *Reader) line(bytesMax int, tooLong ProtocolError) ([]byte, error) {
 
 // bulk reads a string of a known length, and skips the line end after it.
 func (r *Reader) bulk(length int) (string, error) {
+	text, err := r.text(length, func(int) bool { return true })
+	if err != nil {
+		return "", err
+	}
+	return text, r.skip(0)
+}
+
+// text reads length bytes, part by part as they arrive. It stops before a part for which there is no room.
+func (r *Reader) text(length int, hasRoom func(bytes int) bool) (string, error) {
 	var text strings.Builder
 	for text.Len() < length {
 		part, err := r.in.Peek(min(length-text.Len(), r.in.Size()))
-		if err != nil {
-			return "", err
+		if err != nil || !hasRoom(len(part)) {
+			return text.String(), err
 		}
 		text.Grow(len(part)) // doubles the room, where Write would add only a quarter
 		text.Write(part)
 		_, _ = r.in.Discard(len(part)) // these bytes are buffered
 	}
-	_, err := r.in.Discard(len("\r\n"))
-	return text.String(), err
+	return text.String(), nil
+}
+
+// skip drops the unread bytes of a string, and the line end after them.
+func (r *Reader) skip(unread int) error {
+	_, err := r.in.Discard(unread + len("\r\n"))
+	return err
 }

@@ -55,13 +55,19 @@ func TestCommand(t *testing.T) {
 	}
 }
 
-func TestNoSkip(t *testing.T) {
-	limits := testLimits
-	limits.NoSkip = true
-	for _, stream := range []string{"*5\r\n", "*1\r\n$41\r\n"} {
-		if got := readAll(NewReader(strings.NewReader(stream)), limits); !strings.HasPrefix(got, "unauthenticated") {
-			t.Errorf("%q gives %s", stream, got)
+func TestOnlyWhatArrivesIsReserved(t *testing.T) {
+	r := NewReader(strings.NewReader(encoded("SET", strings.Repeat("x", 20_000), "v") + encoded("next") + "*1\r\n$500000\r\nabc"))
+	room, refusals := 10_000, 0
+	r.Reserve = func(bytes int) error {
+		if bytes > room {
+			refusals++
+			return ErrTooLarge
 		}
+		room -= bytes
+		return nil
+	}
+	if got, want := readAll(r, Limits{ArgumentsMax: 4, BytesMax: 1 << 20}), `skipped ["next"] EOF`; got != want || refusals != 1 {
+		t.Errorf("got %.80s with %d refusals, want %s with 1", got, refusals, want)
 	}
 }
 
