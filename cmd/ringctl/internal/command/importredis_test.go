@@ -72,8 +72,13 @@ func importsRedisTypes(s *session, target *redistest.Conn) {
 
 func namesRedisFailures(s *session, target *redistest.Conn) {
 	address := redistest.StartRedis(s.t, "--databases", "20")
-	s.fails(exit.Failed, "has no keys", "import", "redis://"+address)
+	s.fails(exit.Failed, "no keys were found", "import", "redis://"+address)
 	s.ok("import", "redis://"+address, "--allow-empty")
+	s.fails(exit.NotFound, "redis://HOST:PORT", "import", address)
+	s.fails(exit.Usage, "has to look like", "import", "redis:/"+address)
+	dump := filepath.Join(s.t.TempDir(), "dump.rdb")
+	must(os.WriteFile(dump, []byte("REDIS0011\xfa\x09redis-ver"), 0o600))
+	s.fails(exit.Failed, "start a redis-server", "import", dump)
 	redistest.Dial(s.t, address).Talk(`SET fine 1 => OK
 		XADD events 1-1 a b => 1-1
 		PFADD visitors a => 1

@@ -23,7 +23,7 @@ type Address struct {
 
 // IsAddress reports whether an argument is meant as the URL of a Redis.
 func IsAddress(text string) bool {
-	scheme, _, found := strings.Cut(strings.ToLower(text), "://")
+	scheme, _, found := strings.Cut(strings.ToLower(text), ":/") // also if a slash is missing
 	return found && (scheme == "redis" || scheme == "rediss")
 }
 

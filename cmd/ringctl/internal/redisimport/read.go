@@ -53,6 +53,7 @@ type key struct {
 	bytes   int64     // in the memory of Redis until the key is read, and then of its content
 	content []string  // the arguments of kind.write
 	expiry  time.Time // by this process's clock, so that the clocks of Redis and the cluster need not agree
+	retries int       // after a member has stopped the key's script
 	outcome outcome
 	problem string
 }

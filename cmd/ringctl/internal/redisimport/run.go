@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"iter"
 	"strconv"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -54,6 +53,7 @@ type run struct {
 	Config
 	source        *Source
 	valueBytesMax int64
+	pace          pace
 	report        Report
 }
 
@@ -78,7 +78,7 @@ func (r *run) readLimits(ctx context.Context) error {
 	}
 	batchMax, err := strconv.Atoi(settings["batch_max"])
 	if err == nil {
-		r.Workers = min(r.Workers, batchMax)
+		r.pace = newPace(min(r.Workers, batchMax, pageKeys))
 		r.valueBytesMax, err = bytesize.Parse(settings["value_bytes_max"])
 	}
 	return err
@@ -93,7 +93,9 @@ func (r *run) copyDatabase(ctx context.Context, db int) error {
 		if err != nil {
 			return err
 		}
-		for batch := range r.batches(keys) {
+		for len(keys) > 0 {
+			batch := firstBatch(keys, len(keys))
+			keys = keys[len(batch):]
 			if err := cmp.Or(r.copyBatch(ctx, db, batch), r.count(db, batch)); err != nil {
 				return err
 			}
@@ -104,19 +106,13 @@ func (r *run) copyDatabase(ctx context.Context, db int) error {
 	}
 }
 
-func (r *run) batches(keys []*key) iter.Seq[[]*key] {
-	return func(yield func([]*key) bool) {
-		for len(keys) > 0 {
-			length, size := 1, keys[0].bytes
-			for length < min(len(keys), r.Workers) && size+keys[length].bytes <= batchBytes {
-				length, size = length+1, size+keys[length].bytes
-			}
-			if !yield(keys[:length]) {
-				return
-			}
-			keys = keys[length:]
-		}
+// firstBatch returns the first key, and as many further ones as a batch takes.
+func firstBatch(keys []*key, lengthMax int) []*key {
+	length, size := 1, keys[0].bytes
+	for length < min(len(keys), lengthMax) && size+keys[length].bytes <= batchBytes {
+		length, size = length+1, size+keys[length].bytes
 	}
+	return keys[:length]
 }
 
 func (r *run) copyBatch(ctx context.Context, db int, keys []*key) error {
@@ -126,12 +122,7 @@ func (r *run) copyBatch(ctx context.Context, db int, keys []*key) error {
 	}
 	// Now the sizes are known. The script decides on the keys near the limit, whose stored form may be shorter.
 	r.refuseUnfit(db, keys, r.valueBytesMax+batchBytes)
-	for batch := range r.batches(stillPending(keys)) {
-		if err := r.Patience.Do(ctx, func(ctx context.Context) error { return r.write(ctx, db, stillPending(batch)) }); err != nil {
-			return err
-		}
-	}
-	return nil
+	return r.store(ctx, db, keys)
 }
 
 func (r *run) refuseUnfit(db int, keys []*key, bytesMax int64) {

@@ -79,7 +79,7 @@ func (s *Source) do(ctx context.Context, args ...string) (resp.Reply, error) {
 		return resp.Reply{}, err
 	}
 	if replies[0].IsError() {
-		err = s.named(fmt.Errorf("%s: %s", args[0], replies[0].Text))
+		err = s.named(fmt.Errorf("%s: %s", args[0], strings.TrimSuffix(replies[0].Text, ".")))
 	}
 	return replies[0], err
 }

@@ -26,6 +26,9 @@ for i = 4, #ARGV, 1000 do redis.call(write, key, unpack(ARGV, i, math.min(i + 99
 if milliseconds ~= "" then redis.call("PEXPIRE", key, milliseconds) end
 return 1`
 
+// retriesMax is how often a key is sent again after its script has hit a limit. At a busy member, that may be chance.
+const retriesMax = 2
+
 func (k *key) transaction(overwrite bool) *ringdv1.RedisTransaction {
 	var left string
 	if !k.expiry.IsZero() {
@@ -38,7 +41,23 @@ func (k *key) transaction(overwrite bool) *ringdv1.RedisTransaction {
 	return &ringdv1.RedisTransaction{Commands: []*ringdv1.RedisCommand{eval}}
 }
 
-// write makes one attempt to store keys. It returns an error if some of them are still pending.
+// store writes keys until none of them is pending.
+func (r *run) store(ctx context.Context, db int, keys []*key) error {
+	for len(stillPending(keys)) > 0 {
+		err := r.Patience.Do(ctx, func(ctx context.Context) error {
+			began := time.Now()
+			err := r.write(ctx, db, firstBatch(stillPending(keys), r.pace.width))
+			r.pace.note(time.Since(began), err)
+			return err
+		})
+		if err := cmp.Or(err, ctx.Err()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// write makes one attempt to store keys. If it returns an error, some of them are still pending.
 func (r *run) write(ctx context.Context, db int, keys []*key) error {
 	request := &ringdv1.RedisRequest{Database: uint32(db)}
 	for _, k := range keys {
@@ -57,7 +76,7 @@ func (r *run) write(ctx context.Context, db int, keys []*key) error {
 	return err
 }
 
-// settle gives the key its outcome, unless the result is an error that other keys would get too.
+// settle gives the key its outcome, unless it has to be sent again. It returns an error that other keys would get too.
 func (k *key) settle(result *ringdv1.RedisResponse_Result) error {
 	switch detail := result.GetError(); codes.Code(detail.GetCode()) {
 	case codes.OK:
@@ -75,6 +94,8 @@ func (k *key) settle(result *ringdv1.RedisResponse_Result) error {
 	switch reply, _, err := resp.Parse(bytes.Join(result.GetReplies(), nil)); {
 	case err != nil:
 		return err
+	case strings.HasPrefix(reply.Text, "ERR the script was stopped") && k.retries < retriesMax:
+		k.retries++
 	case reply.IsError():
 		k.fail(strings.TrimPrefix(reply.Text, "ERR "))
 	case reply.Integer == 0:

@@ -157,11 +157,11 @@ func runImport(ctl *cli.Session, cmd *cobra.Command, f importFlags, path string)
 	}
 	source, err := openSource(ctl, path, f.rows)
 	if err != nil {
-		return err
+		return suggestRedis(path, err)
 	}
 	defer source.Close()
 	if err := checkSource(ctx, ctl, source, f.quiet); err != nil {
-		return err
+		return suggestRedis(path, err)
 	}
 	journal, err := openJournal(ctl, f, path, source, cluster)
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"time"
 
@@ -108,6 +109,20 @@ func openRedis(ctl *cli.Session, cmd *cobra.Command, f importFlags, location str
 	return source, nil
 }
 
+// endsWithPort matches HOST:PORT and URLs.
+var endsWithPort = regexp.MustCompile(`:\d+(/\d*)?$`)
+
+// suggestRedis returns the error of a file that can't be imported, or a better one if the user seems to mean a Redis.
+func suggestRedis(path string, err error) error {
+	switch missing := errors.Is(err, os.ErrNotExist); {
+	case missing && endsWithPort.MatchString(path): // it is not quoted, because it may contain a password
+		return exit.New(exit.NotFound, "a Redis is named as redis://HOST:PORT", "there is no such file")
+	case !missing && slices.Contains([]string{".rdb", ".aof"}, filepath.Ext(path)):
+		return exit.New(exit.Failed, "start a redis-server with it, and import redis://HOST:PORT", "import can't read %s", path)
+	}
+	return err
+}
+
 func errRedisTLSDir() error { return exit.Usagef("--redis-tls-dir is only for rediss://") }
 
 // readRedisCertificates reads the CA of a Redis, and a client certificate if the directory has one.
@@ -174,7 +189,7 @@ func (o *redisOutcome) verdict(ctx context.Context, stopped error, allowEmpty bo
 	case o.Failed > 0:
 		return exit.New(exit.Failed, "", "%d of %d keys were not copied", o.Failed, o.Keys())
 	case o.Stored+o.Kept == 0 && !allowEmpty:
-		return exit.New(exit.Failed, "give --allow-empty if that is expected", "nothing was stored: the Redis has no keys")
+		return exit.New(exit.Failed, "give --allow-empty if that is expected", "nothing was stored: no keys were found")
 	}
 	return nil
 }
