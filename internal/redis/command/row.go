@@ -55,6 +55,7 @@ const (
 	Scripted                          // it runs a script
 	BeforeLogin                       // it is served without a login
 	WhileSubscribed                   // it is served on a RESP2 connection that has subscriptions
+	Container                         // its first argument is a subcommand
 )
 
 // Rights are what a caller may do with a database or a channel.
@@ -72,6 +73,14 @@ const (
 
 // Is reports whether the command has one of the flags.
 func (r *Row) Is(flags Flags) bool { return r.Flags&flags != 0 }
+
+// FullName returns what errors call the command of a request, such as "get" or "client|list".
+func (r *Row) FullName(args []string) string {
+	if r.Is(Container) && len(args) > 1 {
+		return r.Name + "|" + lower(excerpt(args[1], nameBytesMax))
+	}
+	return r.Name
+}
 
 // Executable reports whether an [Execution] can run the command. It can run all of the place Data, and a few others.
 func (r *Row) Executable() bool { return r.function != nil }

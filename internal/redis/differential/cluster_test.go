@@ -40,7 +40,18 @@ func TestCluster(t *testing.T) {
 		g := generator{grammar: readGrammar(p.t, "grammar.txt"), random: random, redis: p.redis, member: true}
 		p.compareRandom(g, cmp.Or(*commands, 1500))
 		p.compareData()
+		p.compareSubscriber(g)
 	})
+}
+
+// compareSubscriber compares a connection that subscribes and unsubscribes.
+func (p pair) compareSubscriber(g generator) {
+	p.t.Helper()
+	requests := make([]request, pipelineLength)
+	for i := range requests {
+		requests[i] = newRequest(g.grammar.expand(g.random, "subscriber")...)
+	}
+	p.compare(append(requests, newRequest("RESET"), newRequest("GET", "s1"))...)
 }
 
 // compareData compares the keys that a whole scan finds, and all that they hold.

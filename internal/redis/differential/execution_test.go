@@ -100,6 +100,26 @@ func TestLuaPatterns(t *testing.T) {
 	})
 }
 
+func TestLuaRecords(t *testing.T) {
+	sources := []string{
+		`return struct.pack(unpack(ARGV))`,
+		`return struct.size(ARGV[1])`,
+		`return table.concat({struct.unpack(ARGV[1], struct.pack(unpack(ARGV)))}, " ")`,
+		`return table.concat({struct.unpack(ARGV[1], "\2\200abc\0\1defghij", #ARGV - 3)}, " ")`,
+	}
+	g := readGrammar(t, "records.txt")
+	inBothProtocols(t, newExecutor, func(p pair, random *rand.Rand) {
+		for sent := 0; sent < cmp.Or(*commands, 1000) && !p.t.Failed(); sent += pipelineLength {
+			requests := make([]request, pipelineLength)
+			for i := range requests {
+				args := []string{"EVAL", pick(random, sources), "0", strings.Join(g.expand(random, "format"), "")}
+				requests[i] = newRequest(append(args, g.expand(random, "values")...)...)
+			}
+			p.compare(requests...)
+		}
+	})
+}
+
 func TestDescribe(t *testing.T) {
 	inBothProtocols(t, newExecutor, func(p pair, _ *rand.Rand) {
 		for _, line := range []string{

@@ -59,6 +59,7 @@ func TestMemoryLimit(t *testing.T) {
 		`while true do s = ("%s%q"):format(s, s) end`,
 		`while true do s = table.concat({s, s}) end`,
 		`while true do s = cjson.encode({s, s}) end`,
+		`while true do s = struct.pack("c0s", s, s) end`,
 		`s:rep(1e15)`,
 		`s:gsub(".", s)`,
 		`for i = 1, 1e9 do t[i] = i end`,
@@ -149,7 +150,7 @@ func TestScriptsReachNothingAndLeaveNothing(t *testing.T) {
 			for _, inner in pairs(v) do visit(inner) end
 		end
 		visit(_G)
-		return count`, `":11\r`)
+		return count`, `":12\r`)
 }
 
 func TestAbortsCannotBeCaught(t *testing.T) {

@@ -61,6 +61,7 @@ func NewMachine() *Machine {
 	root.SetMetatable(lua.LString(""), m.newMetatable(m.AddLibrary("string", stringFunctions), stringArithmetic))
 	m.AddLibrary("table", tableFunctions)
 	m.AddLibrary("bit", bitFunctions)
+	m.AddLibrary("struct", structFunctions)
 	m.AddLibrary("cjson", Functions{"encode": encodeJSON, "decode": decodeJSON}).RawSetString("null", m.null)
 	constants := m.AddLibrary("math", mathFunctions)
 	constants.RawSetString("pi", lua.LNumber(math.Pi))
