@@ -146,6 +146,7 @@ func (r *run) count(db int, keys []*key) (err error) {
 			r.Progress.Done(1, k.bytes)
 		case kept:
 			r.report.Kept++
+			r.Progress.Done(1, 0) // or a second run would seem to stand still
 		case gone:
 			r.report.Gone++
 		case failed:
