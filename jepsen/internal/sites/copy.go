@@ -34,11 +34,13 @@ func runCopy(ctx context.Context, w *world) error {
 		return func(ctx context.Context) error {
 			before, errBefore := line.Bytes()
 			began, nearBefore, farBefore := time.Now(), near.cpu(), far.cpu()
-			err := inOrder(ctx, steps...)
+			if err := inOrder(ctx, steps...); err != nil {
+				return err
+			}
 			took := time.Since(began)
 			after, errAfter := line.Bytes()
 			w.say("%s: %.1f s, %d bytes on the line; processor time %v near, %v far", what, took.Seconds(), after-before, near.cpu()-nearBefore, far.cpu()-farBefore)
-			return errors.Join(errBefore, err, errAfter)
+			return errors.Join(errBefore, errAfter)
 		}
 	}
 	var written contents

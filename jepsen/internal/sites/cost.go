@@ -20,6 +20,9 @@ type turn struct {
 }
 
 func runCost(ctx context.Context, w *world) error {
+	// The other site repeats every write. On the same processors, it would slow down only the turns with a link.
+	const even, odd = "0-255:2", "1-255:2"
+	w.cores = map[string]string{"near": even, "alone": even, "far": odd}
 	near, far, err := w.foundPair(ctx)
 	if err != nil {
 		return err

@@ -51,7 +51,7 @@ var Scenarios = []Scenario{
 	},
 	{
 		Name: "cost", About: "The processor time of a put at its own site, with and without a link",
-		Keys: 20_000, Time: 500 * time.Millisecond, TimeIs: "the length of a turn", run: runCost,
+		Keys: 20_000, Time: time.Second, TimeIs: "the length of a turn", run: runCost,
 	},
 	{
 		Name: "copy", About: "The first copy beside a plain one; the bytes of an idle link, and of a comparison",

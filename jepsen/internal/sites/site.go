@@ -46,6 +46,9 @@ func (w *world) found(ctx context.Context, shapes ...shape) ([]*site, error) {
 			Members: s.members, Replicas: s.replicas, Partitions: s.partitions, Since: w.since,
 			Hooks: []cluster.Hook{func(_ context.Context, m *cluster.Member) (func() error, error) {
 				m.Args = append(m.Args, "--memory", "1GiB") // all members share one machine
+				if cores, ok := w.cores[s.name]; ok {
+					m.Wrap = append(m.Wrap, "taskset", "--cpu-list", cores)
+				}
 				return nil, w.place(s, m.Host)
 			}},
 		})

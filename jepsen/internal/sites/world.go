@@ -21,6 +21,9 @@ type world struct {
 	began     time.Time
 	hasFailed atomic.Bool
 
+	// cores has, by the name of a site, the only processors that its members may use, as a list for taskset.
+	cores map[string]string
+
 	sites []*site // also those that were wiped
 	// away is the site that cuts separate from all others, or nil.
 	away *site
