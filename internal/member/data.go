@@ -65,7 +65,8 @@ func (d *dataStore) watchStore() {
 	d.running.Go(func() { clock.Every(d.ctx, time.Second, update) })
 }
 
-// watchDisk begins to tell the vnodes how much room the disk has, and to reclaim room while it is full.
+// watchDisk begins to tell the vnodes how much room the disk has, and to reclaim room while it is full or after many
+// deletions.
 func (d *dataStore) watchDisk() {
 	d.running.Go(func() {
 		d.disk.watch(d.ctx, func() int64 { return d.node.State().Settings.DiskReserveBytes }, d.pool.Room)
@@ -77,6 +78,12 @@ func (d *dataStore) watchDisk() {
 		}
 		(&reclaimer{disk: d.disk, reclaim: reclaim, log: d.config.Logger}).run(d.ctx)
 	})
+	d.running.Go(d.shrinkWhenEmptied)
+}
+
+// shrinkWhenEmptied runs a shrinker until the member stops.
+func (d *dataStore) shrinkWhenEmptied() {
+	(&shrinker{reaped: d.metrics.Reaped.Load, metrics: d.store.Metrics, shrink: d.store.Shrink, log: d.config.Logger}).run(d.ctx)
 }
 
 // follow passes a new agreed state to the vnodes, if there are any.

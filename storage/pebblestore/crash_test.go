@@ -174,6 +174,13 @@ func crashAtEverySync(t *testing.T, seed uint64) {
 		case 1:
 			waiting.Go(wait)
 		}
+		if seed == 2 && n == batches/2 { // old logs are removed for a while, and then written over again
+			waiting.Go(func() {
+				if err := store.Shrink(t.Context()); err != nil {
+					t.Error(err)
+				}
+			})
+		}
 	}
 	waiting.Wait()
 	if err := store.Close(); err != nil {

@@ -2,6 +2,7 @@ package pebblestore
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 
@@ -73,8 +74,20 @@ func (s *Store) ShrinkLogs(ctx context.Context) error {
 	return nil
 }
 
-// isShort reports whether the disk is short of room.
+// Shrink gives back all space that the store does not need, however much room the disk has. It is for a store that has
+// fallen quiet: it may rewrite every table, and the next log gets no space in advance. Only one call may run at a time.
+func (s *Store) Shrink(ctx context.Context) error {
+	s.wal.isShrinking.Store(true)
+	defer s.wal.isShrinking.Store(false)
+	all := storage.AllRange()
+	return errors.Join(s.ShrinkLogs(ctx), s.Reclaim(ctx, all.Lower, all.Upper))
+}
+
+// isShort reports whether the disk is short of room, or is to be treated so.
 func (c *walFS) isShort() bool {
+	if c.isShrinking.Load() {
+		return true
+	}
 	usage, err := c.GetDiskUsage(c.dir)
 	return err == nil && int64(usage.AvailBytes) < shortOfRoom*c.reserve()
 }

@@ -312,3 +312,30 @@ func TestLogsShrink(t *testing.T) {
 		t.Error("values can't be read")
 	}
 }
+
+// TestShrink: a store whose keys are deleted gives back its tables and its logs, although the disk has room.
+func TestShrink(t *testing.T) {
+	disk := newSmallDisk(t, 1<<30)
+	o := roomOptions(t, disk)
+	o.ReserveBytes = func() int64 { return 1 << 20 }
+	s, err := Open(testDir, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	putAll(t, s)
+	logsBefore, all, deletions := bytesOf(t, disk, ".log"), storage.AllRange(), new(storage.Batch)
+	if err := s.Scan(all.Lower, all.Upper, func(key, _ []byte) bool { deletions.Delete(key); return true }); err != nil {
+		t.Fatal(err)
+	}
+	commit, err := s.Apply(deletions)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(commit.Wait(), s.Shrink(t.Context())); err != nil {
+		t.Fatal(err)
+	}
+	if data, logs := s.Metrics().DataBytes, bytesOf(t, disk, ".log"); data > 4<<10 || logs > logsBefore/8 {
+		t.Errorf("data takes %d bytes; logs take %d, and took %d before", data, logs, logsBefore)
+	}
+}

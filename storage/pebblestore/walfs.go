@@ -19,6 +19,8 @@ type walFS struct {
 	dir     string       // of the store
 	reserve func() int64 // Options.ReserveBytes
 	logs    logs
+	// isShrinking is true during Store.Shrink.
+	isShrinking atomic.Bool
 	// failed is called with each error while running is true. Before that, Open returns the error.
 	failed  func(error)
 	running atomic.Bool
