@@ -34,6 +34,10 @@ func (m *Member) read() *reading.Reading {
 	r.State, r.Cluster, r.Behind, r.Clocks = m.node.State(), m.node.Status(), m.node.Behind(), m.node.Clocks()
 	r.Links, r.Upkeep, r.Transfers = m.peers.Stats(), m.keeper.status(), m.keeper.readTransfers()
 	r.Peers, r.Crowded = peersOf(r, m.node.Alive()), m.crowded.read()
+	r.Sites = m.sites.Status()
+	for _, traffic := range m.sites.Traffic() {
+		r.SiteTraffic = append(r.SiteTraffic, reading.SiteTraffic(traffic))
+	}
 	if !m.isGateway() {
 		r.Storage, r.Collections = m.data.read(), m.large.read()
 	}

@@ -39,6 +39,7 @@ export class Cluster {
     // At n1 each request is slow, so that the names of keys appear in events.
     const { grpc, http } = await this.add('n1', '--bootstrap', '--partitions=64', `--replicas=${size}`, '--zone=zone-1', '--slow-request=1ns');
     this.#env.RINGCTL_ADDR = grpc;
+    this.address = grpc;
     this.url = `${secure ? 'https' : 'http'}://${http}/ui/`;
     const others = await Promise.all(Array.from({ length: size - 1 }, (_, i) => this.add(`n${i + 2}`, `--zone=zone-${i + 2}`)));
     await eventually(() => this.ringctl('commit', '--yes'));

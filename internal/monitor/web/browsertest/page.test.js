@@ -22,6 +22,23 @@ function setUp(options) {
   return { cluster, visitor };
 }
 
+function withAnotherSite() {
+  const { cluster, visitor } = setUp({ size: 1 });
+  const island = new Cluster();
+  after(() => island.stop());
+
+  it('shows a link, and that it is down', async () => {
+    await island.start({ size: 1 });
+    await cluster.ringctl('bucket-type', 'create', 'shop');
+    await island.ringctl('site', 'link', 'hub', cluster.address, '--as=island', '--bucket-type=shop');
+    await visitor.sees('#sites td', 'shop from island');
+    await visitor.sees('#sites .state.well', 'following');
+    await island.kill('n1');
+    await visitor.sees('#sites .state.warning', 'down');
+    await visitor.checkLayout('sites');
+  });
+}
+
 function withoutAccounts() {
   const { cluster, visitor } = setUp({ size: 3 });
 
@@ -338,4 +355,5 @@ describe('the page', { concurrency: true }, () => {
   describe('without accounts', { concurrency: 1 }, withoutAccounts);
   describe('with data', { concurrency: 1 }, withData);
   describe('with accounts', { concurrency: 1 }, withAccounts);
+  describe('with another site', { concurrency: 1 }, withAnotherSite);
 });
