@@ -64,7 +64,8 @@ the "ready" line, dev prints a ringctl command that logs in as admin.
 
 With --sites, dev starts several clusters of --nodes members each. They are named
 site1, site2 and so on, and share the default bucket type. The ports of each follow
-those of the one before. After the "ready" line, dev prints a ringctl command for each.`,
+those of the one before. After the "ready" line, dev prints a ringctl command for each,
+in that order. A site dials the earlier ones, so run "ringctl site verify" at the last.`,
 		Example: `  ringd dev --nodes 3 --dir ./dev --base-port 7600
   ringd dev --sites 2 --dir ./dev`,
 		Args: cobra.NoArgs,

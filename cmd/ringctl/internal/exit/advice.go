@@ -29,6 +29,7 @@ var allAdvice = []advice{
 	{says: "have its feed switched on", text: "ringctl bucket-type update NAME --feed switches it on", name: regexp.MustCompile(`bucket type "([\w.-]+)" keeps no`)},
 	{says: "has no index", text: "ringctl bucket-type update NAME --index FIELD adds one", name: regexp.MustCompile(`bucket type "([\w.-]+)" has no index`)},
 	{says: "does not say which groups are new", text: "ringctl groups admit-new admits them all"},
+	{says: "promote this site to be the home", text: "ringctl site promote NAME says what that loses", name: regexp.MustCompile(`bucket type "([\w.-]+)" is read-only`)},
 
 	{says: "commit the first plan", text: `see with "ringctl plan" who would own what, and carry it out with "ringctl commit"`},
 	{says: "stage its join first", text: "ringctl join NAME stages it", name: regexp.MustCompile(`member (\S+) has not joined`)},

@@ -116,7 +116,11 @@ func confirmBucket(ctx context.Context, ctl *cli.Session, c *client.Client, buck
 	if err != nil {
 		return nil, err
 	}
-	return t, ctl.ConfirmDeletion(ctx, fmt.Sprintf("all keys of bucket %s (bucket type %s) in cluster %s", printing.Name(bucket), bucketType, cluster), yes)
+	what := fmt.Sprintf("all keys of bucket %s (bucket type %s) in cluster %s", printing.Name(bucket), bucketType, cluster)
+	if t.GetShared() {
+		what += " and at all sites that get its writes"
+	}
+	return t, ctl.ConfirmDeletion(ctx, what, yes)
 }
 
 // reportDeleted prints the outcome. The error says what is to be done about it.

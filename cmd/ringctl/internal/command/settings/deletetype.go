@@ -52,18 +52,25 @@ The name can be used again once every member has removed its keys. Until then,
 }
 
 func deleteType(ctx context.Context, ctl *cli.Session, c *client.Client, name string, yes bool) (waitsFor []string, err error) {
-	if !yes {
+	if yes {
+		return c.BucketType(name).DeleteWithKeys(ctx)
+	}
+	// If the type can't be described, Delete says why, or waits for a deletion that has begun.
+	cluster, t, describeErr := cli.Target(ctx, c, name)
+	what := fmt.Sprintf("bucket type %s, which has keys, in cluster %s", name, cluster)
+	if t.GetShared() && !t.GetStrict() {
+		what = fmt.Sprintf("the shared bucket type %s with its keys in cluster %s, which can then never link it again", name, cluster)
+	} else {
 		waitsFor, err = c.BucketType(name).Delete(ctx)
 		if e, ok := errors.AsType[*client.Error](err); !ok || e.Field != "with_keys" {
 			return waitsFor, err
 		}
-		cluster, _, err := cli.Target(ctx, c, name)
-		if err == nil {
-			err = ctl.ConfirmDeletion(ctx, fmt.Sprintf("bucket type %s, which has keys, in cluster %s", name, cluster), false)
-		}
-		if err != nil {
-			return nil, err
-		}
+	}
+	if describeErr != nil {
+		return nil, describeErr
+	}
+	if err := ctl.ConfirmDeletion(ctx, what, false); err != nil {
+		return nil, err
 	}
 	return c.BucketType(name).DeleteWithKeys(ctx)
 }

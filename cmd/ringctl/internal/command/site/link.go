@@ -61,6 +61,9 @@ Any --site-... flag replaces the whole login.`,
 			}
 			return changeSites(ctl, cmd, func(ctx context.Context, sites ringdv1.SitesClient) error {
 				linked, err := sites.LinkSite(ctx, request)
+				if err != nil && strings.Contains(err.Error(), "requires TLS") {
+					return exit.New(exit.Usage, "give its CA with --site-tls-ca, and log in with --site-user or --site-tls-cert", "site %q requires TLS", request.Site)
+				}
 				if err != nil {
 					return err
 				}
@@ -92,8 +95,8 @@ func (f *linkFlags) request(cmd *cobra.Command, site string, addresses []string)
 	}
 	if cmd.Flags().Changed("rate") {
 		rate, err := bytesize.Parse(strings.TrimSuffix(f.rate, "/s"))
-		if err != nil {
-			return nil, exit.Usagef("--rate: %v", err)
+		if err != nil || rate < 0 {
+			return nil, exit.Usagef("--rate is %q: give bytes a second, such as 10MiB, or 0 for no limit", f.rate)
 		}
 		request.CopyRate = new(uint64(rate))
 	}

@@ -30,7 +30,7 @@ compared   when all keys were last compared, which happens once a day
 keys       what has travelled since the members started; bytes are compressed
 
 With --wait, it first shows the progress until the writes from before the command have
-arrived. The exit code is 5 if they have not in that time.`,
+arrived. That takes at least 8 seconds. The exit code is 5 if they have not in time.`,
 		Example: `  ringctl site status
   ringctl site status east --wait 1h
   ringctl site status -o json`,

@@ -47,5 +47,6 @@ waits for them. If the sites are linked again later, they catch up.`,
 		},
 	}
 	defineTypes(ctl, cmd, &request.BucketTypes, "only these bucket types")
+	cmd.Flags().BoolP("yes", "y", false, "has no effect: unlink deletes nothing, and never asks")
 	return cmd
 }

@@ -17,8 +17,9 @@ import (
 
 const (
 	askEvery = 500 * time.Millisecond
-	// reportedWithin is how long a new write may take to show in the lag at the other site.
-	reportedWithin = 2 * time.Second
+	// reportedWithin is how long a new write may take to show in the lag at the other site. That is longest if the line has
+	// just fallen silent, because an idle sender reports only every five seconds.
+	reportedWithin = 8 * time.Second
 )
 
 // awaitCaughtUp asks for the links until all writes from before its call have arrived, and returns the last answer.
