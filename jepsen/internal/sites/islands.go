@@ -2,14 +2,17 @@ package sites
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
 )
 
 const (
@@ -150,12 +153,30 @@ func (s *islands) reunite(ctx context.Context) error {
 	if err := s.heal(); err != nil {
 		return err
 	}
-	if err := s.awaitWanted(ctx, s.sites); err != nil {
+	watching, stop := context.WithCancel(ctx)
+	revival := make(chan error)
+	go func() { revival <- s.watchForRevival(watching) }()
+	err := s.awaitWanted(ctx, s.sites)
+	stop()
+	if err := errors.Join(err, <-revival); err != nil {
 		s.fail("%v", err)
 	} else {
 		s.say("all sites have the same %d keys: none is back, and the %d that %s wrote meanwhile have arrived", len(s.wanted), doomedKeys, s.absent.name)
 	}
 	return ctx.Err()
+}
+
+// watchForRevival returns an error if the hub lists a doomed key before ctx ends. The final contents would hide a value
+// that is back only for a while.
+func (s *islands) watchForRevival(ctx context.Context) error {
+	for pause(ctx, time.Second) == nil {
+		for item, err := range s.hub.bucket().Range(ctx, client.Range{Prefix: "doomed", Limit: 1}) {
+			if err == nil {
+				return fmt.Errorf("%s is back at the hub", item.Key)
+			}
+		}
+	}
+	return nil
 }
 
 // diskUse describes the data directories of a site's members together.

@@ -42,13 +42,15 @@ func (c *writers) run(ctx context.Context, s *site, random *rand.Rand) {
 	}
 }
 
-// replace reads a key at any member, and replaces or deletes the values that it has found. It sends each request once: a
-// repeated put could store its value a second time, and that would look like a revival.
+// replace reads a key, and replaces or deletes the values that it has found. A put that is stored twice would look like a
+// revival. So replace sends each request once, and to an owner: another member may forward a slow put a second time.
 func (c *writers) replace(ctx context.Context, s *site, key string, deletes bool) error {
 	ctx, cancel := context.WithTimeout(ctx, writeWithin)
 	defer cancel()
-	members := s.Clients()
-	kv := members[rand.IntN(len(members))].KV
+	kv, err := s.anyOwner(ctx, key)
+	if err != nil {
+		return err
+	}
 	w := write{site: s, key: key, began: c.w.since()}
 	found, err := kv.Get(ctx, &ringdv1.GetRequest{Key: keyOf(key), Sloppy: new(false)})
 	if err != nil {
@@ -74,6 +76,17 @@ func (c *writers) replace(ctx context.Context, s *site, key string, deletes bool
 	defer c.mu.Unlock()
 	c.mu.ledger = append(c.mu.ledger, w)
 	return err
+}
+
+// anyOwner returns a running member that takes itself for an owner of the key.
+func (s *site) anyOwner(ctx context.Context, key string) (ringdv1.KVClient, error) {
+	members := s.Clients()
+	for _, i := range rand.Perm(len(members)) {
+		if members[i].Owns(ctx, keyOf(key)) {
+			return members[i].KV, nil
+		}
+	}
+	return nil, fmt.Errorf("no owner of %s answers", key)
 }
 
 // replaceAll does what replace does for each key, until it succeeds.

@@ -201,6 +201,11 @@ func final(err error) bool {
 	return false
 }
 
+// Owns reports whether the member says that it is an owner of the key.
+func (m Member) Owns(ctx context.Context, key *ringdv1.Key) bool {
+	return ownerSince(ctx, m, key) != nil
+}
+
 // ownerSince returns the epoch of the ring in which the member owns the key. It returns nil if the
 // member is no owner or does not answer.
 func ownerSince(ctx context.Context, m Member, key *ringdv1.Key) *ringdv1.Epoch {
