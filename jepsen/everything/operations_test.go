@@ -33,6 +33,7 @@ var operations = []operation{
 	{name: "restore --bucket-type", run: restoreDeleted("--bucket-type")},
 	{name: "restore --into", run: restoreAsCopies},
 	{name: "restore of the last release's backup", run: restoreLostCluster, beginsAtLastRelease: true},
+	{name: "move to a new site", run: moveToNewSite},
 	{name: "restart", run: restartAll},
 	{name: "join", run: join},
 	{name: "leave", run: leave},

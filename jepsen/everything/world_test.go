@@ -49,10 +49,7 @@ func newWorld(t *testing.T, first, present release) *world {
 	w.passwordFile = filepath.Join(t.TempDir(), "password")
 	w.must(os.WriteFile(w.passwordFile, []byte(password), 0o600))
 	w.startCluster(3, 8)
-	w.agree("role", "create", appRole)
-	w.agree("user", "create", appUser, "--no-password", "--role", appRole)
-	w.agree("user", "create", clerk, "--new-password-file", w.passwordFile)
-	w.agree("grant", "--action", "read", "--prefix", usersBucket, "--to", clerk)
+	w.createAccounts()
 	w.places, w.usages = make([]*place, len(features)), make([]usage, len(features))
 	for i, f := range features {
 		if !f.isNew || first == present {
@@ -61,6 +58,13 @@ func newWorld(t *testing.T, first, present release) *world {
 	}
 	w.connect()
 	return w
+}
+
+func (w *world) createAccounts() {
+	w.agree("role", "create", appRole)
+	w.agree("user", "create", appUser, "--no-password", "--role", appRole)
+	w.agree("user", "create", clerk, "--new-password-file", w.passwordFile)
+	w.agree("grant", "--action", "read", "--prefix", usersBucket, "--to", clerk)
 }
 
 // setUp creates the bucket type and the grant of features[i].
@@ -92,11 +96,11 @@ func (w *world) must(err error) {
 	}
 }
 
-// startCluster starts a new, empty cluster.
-func (w *world) startCluster(members, partitions int) {
+// startCluster starts a new, empty cluster. The flags are for its founder.
+func (w *world) startCluster(members, partitions int, flags ...string) {
 	w.Cluster = proctest.Of(w.t)
 	first := w.newMember()
-	first.Start("--bootstrap", "--replicas", "3", "--partitions", fmt.Sprint(partitions), "--admin-password-file", w.passwordFile)
+	first.Start(append(flags, "--bootstrap", "--replicas", "3", "--partitions", fmt.Sprint(partitions), "--admin-password-file", w.passwordFile)...)
 	for range members - 1 {
 		w.newMember().Start("--join", first.At.GRPC)
 	}
