@@ -289,7 +289,8 @@ var table = []row{
 		folder: "internal/redis/store", std: driverBans, clock: true,
 		why: "store drives groups over the strict keys of the member that it is given, and knows neither connections nor grants",
 		within: []string{
-			"internal/redis/...", "causal", "replica", "register", "ring", "quorum", "cluster/state",
+			"internal/redis/command", "internal/redis/group", "internal/redis/resp", "internal/redis/script",
+			"causal", "replica", "register", "ring", "quorum", "cluster/state",
 			"internal/base/clock", "internal/base/gate", "internal/base/workers",
 		},
 	},
@@ -495,7 +496,7 @@ var table = []row{
 		folder: "internal/testing/model/...", pure: true, std: pureBans,
 		why:    "the models explore the product's pure decisions, and need neither a store nor a driver",
 		within: []string{"causal", "handoff"},
-		tests:  []string{"internal/testing/model/explore", "replica", "ring", "register", "vnode", "quorum", "cluster/state", "internal/redis/..."},
+		tests:  []string{"internal/testing/model/explore", "replica", "ring", "register", "vnode", "quorum", "cluster/state", "internal/redis/command", "internal/redis/group"},
 	},
 	{
 		folder: "internal/admission", pure: true, std: pureBans,
