@@ -20,8 +20,15 @@ var constants = []struct {
 	name  string
 	value lua.LNumber
 }{
-	{"LOG_DEBUG", 0}, {"LOG_VERBOSE", 1}, {"LOG_NOTICE", 2}, {"LOG_WARNING", logWarning},
-	{"REPL_NONE", 0}, {"REPL_AOF", 1}, {"REPL_SLAVE", 2}, {"REPL_REPLICA", 2}, {"REPL_ALL", replicateAll},
+	{"LOG_DEBUG", 0},
+	{"LOG_VERBOSE", 1},
+	{"LOG_NOTICE", 2},
+	{"LOG_WARNING", logWarning},
+	{"REPL_NONE", 0},
+	{"REPL_AOF", 1},
+	{"REPL_SLAVE", 2},
+	{"REPL_REPLICA", 2},
+	{"REPL_ALL", replicateAll},
 	{"REDIS_VERSION_NUM", 0x07_02_04},
 }
 

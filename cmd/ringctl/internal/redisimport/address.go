@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// AllDatabases, as Address.Database, asks for every database that has keys.
+// AllDatabases is the Address.Database that asks for every database that has keys.
 const AllDatabases = -1
 
 // An Address says where a Redis is, and how to log in.
