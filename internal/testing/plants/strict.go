@@ -42,8 +42,8 @@ var strict = []Plant{
 			},
 			{
 				File: "vnode/strict.go",
-				Old:  "if err := p.checkComplete(); err != nil {",
-				New:  "if err := p.checkComplete(); err != nil && !p.role().Move.Rebuild {",
+				Old:  "if err := cmp.Or(p.checkComplete(), p.x.checkKnowsHome(k.Type)); err != nil {",
+				New:  "if err := cmp.Or(p.checkComplete(), p.x.checkKnowsHome(k.Type)); err != nil && !p.role().Move.Rebuild {",
 			},
 		},
 		Simulated: &Simulated{Soon: true, Strict: true, Seed: 26, Violations: unordered},
