@@ -43,9 +43,11 @@ func (s *Store) sendFor(id group.ID) {
 func (s *Store) stillWaiting(errands []*errand) []*errand {
 	now := clock.Now()
 	return slices.DeleteFunc(errands, func(e *errand) bool {
-		if s.ctx.Err() != nil {
+		switch {
+		case e.done == nil: // its call may go on as a transaction, which changes the deadline
+		case s.ctx.Err() != nil:
 			e.end(group.Result{}, errStopping)
-		} else if !now.Before(e.deadline) {
+		case !now.Before(e.deadline):
 			e.end(group.Result{}, errSilent)
 		}
 		return e.done == nil
