@@ -9,6 +9,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/testing/proctest"
 )
 
 func strict(name string) *ringdv1.BucketType { return &ringdv1.BucketType{Name: name, Strict: true} }
@@ -68,6 +69,7 @@ func (s *testSite) promote(bucketType, consequence string) {
 }
 
 func TestHomeMovesWithoutLossAndBack(t *testing.T) {
+	proctest.Long(t)
 	t.Parallel()
 	west, east := startSite(t, "west", 3, 8), startSite(t, "east", 1, 16)
 	west.create(strict("t"))
@@ -103,6 +105,7 @@ func TestHomeMovesWithoutLossAndBack(t *testing.T) {
 }
 
 func TestPromotionAfterTheHomeIsLost(t *testing.T) {
+	proctest.Long(t)
 	t.Parallel()
 	west, east := startSite(t, "west", 1, 8), startSite(t, "east", 1, 8)
 	west.create(strict("t"))
@@ -125,6 +128,7 @@ func TestPromotionAfterTheHomeIsLost(t *testing.T) {
 }
 
 func TestMirrorRelays(t *testing.T) {
+	proctest.Long(t)
 	t.Parallel()
 	home, hub, island := startSite(t, "home", 1, 16), startSite(t, "hub", 1, 8), startSite(t, "island", 1, 8)
 	const keys, valueBytes = 50, 10_000
@@ -145,6 +149,7 @@ func TestMirrorRelays(t *testing.T) {
 }
 
 func TestCopyingGoesOnWithoutAMember(t *testing.T) {
+	proctest.Long(t)
 	t.Parallel()
 	home, standby := startSite(t, "home", 3, 8), startSite(t, "standby", 3, 8)
 	home.create(strict("t"))
@@ -157,6 +162,7 @@ func TestCopyingGoesOnWithoutAMember(t *testing.T) {
 }
 
 func TestHomeOfCountersMoves(t *testing.T) {
+	proctest.Long(t)
 	t.Parallel()
 	west, east := startSite(t, "west", 1, 8), startSite(t, "east", 1, 8)
 	add := func(s *testSite) error {
