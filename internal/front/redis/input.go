@@ -81,7 +81,7 @@ func (in *input) tooLarge() resp.Reply {
 	return resp.Errorf("ERR a command may have %d arguments, and %d bytes: the settings value_bytes_max and batch_bytes_max together", argumentsMax, in.limits().BytesMax)
 }
 
-// reserve takes memory for an argument. If there is none, the connection first gets rid of its earlier commands and replies.
+// reserve takes memory for a part of a command. If there is none, the connection first gets rid of its earlier commands and replies.
 func (in *input) reserve(bytes int) error {
 	c := in.conn
 	if !c.share.take(bytes) {
@@ -90,6 +90,7 @@ func (in *input) reserve(bytes int) error {
 		if in.taken+bytes <= ownBytes/2 { // EXEC and DISCARD must get through when MULTI has taken all the room
 			c.share.force(bytes)
 		} else if !c.share.take(bytes) {
+			c.share.release(in.keep()) // the rest of the command is skipped, which may take long
 			return errNoRoom
 		}
 	}

@@ -60,11 +60,13 @@ func (c cluster) testMalformed(t *testing.T) {
 }
 
 func (c cluster) testTooLarge(t *testing.T) {
-	announcer := c.dial(t, "m1")
-	announcer.Send("SET announced 1", "*2147483647", "$500000000")
-	announcer.Expect("OK") // although the next command is incomplete
-	if held := c.figure(t, "mem_clients_normal"); held != 0 {
-		t.Errorf("an announcement holds %d bytes", held)
+	for _, announcement := range []string{"*2147483647\r\n$500000000", "*1\r\n$16000000"} {
+		announcer := c.dial(t, "m1")
+		announcer.Send("SET announced 1", announcement)
+		announcer.Expect("OK") // although the next command is incomplete
+		if held := c.figure(t, "mem_clients_normal"); held != 0 {
+			t.Errorf("%q holds %d bytes", announcement, held)
+		}
 	}
 	conn := c.dial(t, "m1")
 	for _, times := range []int{2, 24} {
