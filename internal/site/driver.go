@@ -14,7 +14,7 @@ import (
 const (
 	// gatherFor is the least time between two looks for changes. The changes of that time share their packets, and their syncs at
 	// the other site. A lone write does not wait.
-	gatherFor = 20 * time.Millisecond
+	gatherFor = 40 * time.Millisecond
 	// askWithin bounds the wait for a vnode.
 	askWithin = 10 * time.Second
 )
