@@ -123,7 +123,7 @@ func (c *call) authorize() error {
 
 // checkNoMirror refuses a write to a mirror. The vnodes would refuse it too, but not every write waits for them.
 func (c *call) checkNoMirror() error {
-	if c.op.GetAction() != ringdv1.Action_ACTION_WRITE {
+	if c.core == nil || c.op.GetAction() != ringdv1.Action_ACTION_WRITE { // a call of Administer has no core
 		return nil
 	}
 	if agreed := c.core.member.State(); agreed != nil && agreed.BucketTypes[c.bucketType].Sharing.HomeElsewhere {
