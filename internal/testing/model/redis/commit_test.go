@@ -93,7 +93,9 @@ func (m commits) effectOf(i int, values [2]int) [2]int {
 	return values
 }
 
-func transactionOf(i int) group.Transaction { return group.Transaction{ID: uint64(i), Primary: idOf(keys[i])} }
+func transactionOf(i int) group.Transaction {
+	return group.Transaction{ID: uint64(i), Primary: idOf(keys[i])}
+}
 
 func (m commits) explore(b bug) explore.Result {
 	m.bug = b
