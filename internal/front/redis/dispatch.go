@@ -50,7 +50,7 @@ var handlers = map[string]handler{
 
 	"publish":      {answer: channels.publish},
 	"spublish":     {answer: shardChannels.publish},
-	"pubsub":       {answer: pubsubCommands.answer},
+	"pubsub":       {answer: answerPubsub},
 	"subscribe":    {act: channels.subscribe, atSentinel: true},
 	"psubscribe":   {act: patterns.subscribe, atSentinel: true},
 	"ssubscribe":   {act: shardChannels.subscribe},

@@ -3,6 +3,7 @@ package redis
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/ringd/ringd/internal/base/glob"
 	"github.com/ringd/ringd/internal/redis/resp"
@@ -33,12 +34,23 @@ var pubsubCommands = subcommands{
 	"numpat":        {run: countPatterns},
 }
 
+// answerPubsub carries out PUBSUB. Redis has a refusal of its own for a listing with several patterns.
+func answerPubsub(c *conn, args []string) resp.Reply {
+	if name := strings.ToLower(args[1]); len(args) > 3 && (name == "channels" || name == "shardchannels") {
+		return resp.Errorf("ERR unknown subcommand or wrong number of arguments for '%s'. Try PUBSUB HELP.", args[1])
+	}
+	return pubsubCommands.answer(c, args)
+}
+
 // onlyListens reports whether the client could not tell replies from messages, and so may send only a few commands.
 func (c *conn) onlyListens() bool {
 	return c.subscriptions != nil && c.profile.version == resp.Version2
 }
 
 func (f family) publish(c *conn, args []string) resp.Reply {
+	if args[1] == "" {
+		return resp.Integer(0) // no topic has this name, so nobody can have subscribed to it
+	}
 	receivers, err := c.session.PublishOn(c.server.ctx, args[1], args[2], f == shardChannels)
 	if err != nil {
 		return request.RedisFailure(err)

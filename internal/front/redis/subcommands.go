@@ -27,7 +27,7 @@ func (all subcommands) answer(c *conn, args []string) resp.Reply {
 	case name == "help":
 		return all.help(container)
 	case !isKnown:
-		return resp.Errorf("ERR unknown subcommand '%.128s'. Try %s HELP.", args[1], container)
+		return command.UnknownSubcommand(args)
 	case sub.run == nil:
 		return unsupported(container + " " + strings.ToUpper(name))
 	case len(args)-2 < sub.least || len(args)-2 > sub.most:

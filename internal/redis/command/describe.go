@@ -39,7 +39,7 @@ func Describe(args []string) resp.Reply {
 			return arrayOf(commandHelp, resp.Status)
 		}
 	default:
-		return resp.Errorf("ERR unknown subcommand '%s'. Try COMMAND HELP.", excerpt(args[1], quotedBytesMax))
+		return UnknownSubcommand(args)
 	}
 	return WrongArity("command|" + subcommand)
 }

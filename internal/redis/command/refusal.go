@@ -38,6 +38,11 @@ const (
 
 func refusalf(format string, args ...any) Refusal { return Refusal(fmt.Sprintf(format, args...)) }
 
+// UnknownSubcommand returns the reply to a command such as CLIENT, whose second word Redis does not know.
+func UnknownSubcommand(args []string) resp.Reply {
+	return resp.Errorf("ERR unknown subcommand '%s'. Try %s HELP.", excerpt(args[1], quotedBytesMax), strings.ToUpper(args[0]))
+}
+
 // WrongArity returns the reply to a command with too many or too few arguments.
 func WrongArity(name string) resp.Reply { return errArity(name).Reply() }
 

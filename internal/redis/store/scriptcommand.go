@@ -41,7 +41,7 @@ func (p *progress) manageScripts(args []string) (resp.Reply, error) {
 	case name == "load", name == "exists", name == "kill", name == "help":
 		return command.WrongArity("script|" + name), nil
 	}
-	return resp.Errorf("ERR unknown subcommand '%.128s'. Try SCRIPT HELP.", args[1]), nil
+	return command.UnknownSubcommand(args), nil
 }
 
 func (p *progress) haveScripts(digests []string) (resp.Reply, error) {
