@@ -63,7 +63,8 @@ func (r request) asksForAll() bool {
 
 // changedIn72 reports whether Redis 7.0 answers a request differently from 7.2.
 func changedIn72(r request) bool {
-	return r.is("zrank zrevrank") && len(r.args) > 3 // WITHSCORE is new
+	return r.is("zrank zrevrank") && len(r.args) > 3 || // WITHSCORE is new
+		r.is("lpos") && r.hasOption("RANK") && r.hasOption("-9223372036854775808") // 7.0 accepts this rank
 }
 
 // settle returns the requests that go around one whose effect depends on the server.
