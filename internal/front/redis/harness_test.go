@@ -1,13 +1,15 @@
 package redis_test
 
 import (
+	"context"
+	"errors"
 	"log/slog"
 	"testing"
-	"time"
 
 	"github.com/ringd/ringd"
 	"github.com/ringd/ringd/devcluster"
 	"github.com/ringd/ringd/internal/testing/leaktest"
+	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/redistest"
 )
 
@@ -53,9 +55,10 @@ func (c cluster) once(t testing.TB, member, line string) string {
 
 func until(t testing.TB, what string, holds func() bool) {
 	t.Helper()
-	for began := time.Now(); !holds(); time.Sleep(10 * time.Millisecond) {
-		if time.Since(began) > 2*time.Minute {
-			t.Fatalf("waited in vain for %s", what)
+	proctest.Wait(t, what, func(context.Context) error {
+		if !holds() {
+			return errors.New("it has not happened")
 		}
-	}
+		return nil
+	})
 }
