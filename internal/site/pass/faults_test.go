@@ -68,6 +68,15 @@ func TestForgottenDeletionInALargePartition(t *testing.T) {
 	if b.shows("c/", ""); line.Status().Failing > 0 {
 		t.Errorf("afterwards: %+v", line.Status())
 	}
+	probes := 0
+	for _, m := range line.requests {
+		if goal, ok := m.(replica.AdoptGoal); ok && goal.Life == 0 {
+			probes++
+		}
+	}
+	if cells := line.Status().Cells; probes != cells {
+		t.Errorf("%d cells have sent %d probes: the scan has made a cell fail and begin again", cells, probes)
+	}
 }
 
 func TestWrongClockLetsNothingExpireElsewhere(t *testing.T) {
