@@ -168,7 +168,7 @@ func (f *federation) settle() {
 	for _, w := range f.sites {
 		w.settled = true
 	}
-	f.drain()
+	home.drain()
 	f.values.final()
 	f.finalCounters()
 }
