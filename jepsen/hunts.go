@@ -17,10 +17,10 @@ const summingUp = "a run that outlasts once_window, and a harness that lets owne
 const twoDisks = "a disk that is lost between a move and the next delivery of hints, with what only it and the former owner had"
 
 // packageTest is the reason for bugs that a test of their package finds in seconds.
-const packageTest = "no run was tried: a test of the package finds it"
+const packageTest = "no run: a test of the package finds it"
 
 // simulated is the reason for bugs that the simulation finds in seconds.
-const simulated = "no run was tried: the simulation finds it"
+const simulated = "no run: the simulation finds it"
 
 // hunts has one entry for each planted bug, sorted by name.
 //

@@ -23,6 +23,9 @@ import (
 // simulatedRuns is how many runs the simulation gets to find a bug. Most bugs take a few.
 const simulatedRuns = 1000
 
+// simulatedWithin bounds the time for these runs. The default of "go test" would end the search after a few hundred.
+const simulatedWithin = 2 * time.Hour
+
 // hunted is the result of looking for one planted bug.
 type hunted struct {
 	plant      plants.Plant
@@ -170,7 +173,8 @@ func (b *bench) hunt(ctx context.Context, p plants.Plant, o options, runs int, s
 
 // simulate runs the simulation with the bug. It returns in one line what was found, or "".
 func (b *bench) simulate(ctx context.Context, p plants.Plant) (string, error) {
-	out, failed, err := b.goTest(ctx, p, "./internal/testing/sim", "TestRuns", "-sim.runs", fmt.Sprint(simulatedRuns), "-sim.seed", fmt.Sprint(max(p.Simulated.Seed, 1)))
+	out, failed, err := b.goTest(ctx, p, "./internal/testing/sim", "TestRuns", "-timeout", simulatedWithin.String(),
+		"-sim.runs", fmt.Sprint(simulatedRuns), "-sim.seed", fmt.Sprint(max(p.Simulated.Seed, 1)))
 	if err != nil {
 		return "", err
 	}

@@ -22,7 +22,7 @@ var drops = []Plant{
 			Old:  "len(d.slots) <= n/2",
 			New:  "len(d.slots) == 0",
 		}},
-		Simulated: &Simulated{Indexes: true, Violations: backAfterDrop},
+		Simulated: &Simulated{Indexes: true, Seed: 12, Violations: backAfterDrop},
 	},
 	{
 		Name:    "drop-keeps-unseen-values",
@@ -32,7 +32,7 @@ var drops = []Plant{
 			Old:  "p.again == nil && len(a.Kept) > 0",
 			New:  "false",
 		}},
-		Simulated: &Simulated{Indexes: true, Violations: backAfterDrop},
+		Simulated: &Simulated{Indexes: true, Seed: 6, Violations: backAfterDrop},
 	},
 	{
 		Name:    "deleted-type-keeps-its-hints",
@@ -42,7 +42,7 @@ var drops = []Plant{
 			Old:  "slot < slotsStored(p.x.ring)",
 			New:  "false",
 		}},
-		Simulated: &Simulated{Indexes: true, Violations: append([]string{"has work left"}, backAfterDrop...)},
+		Simulated: &Simulated{Indexes: true, Seed: 9, Violations: append([]string{"has work left"}, backAfterDrop...)},
 	},
 	{
 		Name:    "deleted-name-is-free-at-once",

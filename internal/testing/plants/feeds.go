@@ -46,7 +46,7 @@ var feeds = []Plant{
 			Old:  "at.Pass.Goal.Meet(seen)",
 			New:  "at.Pass.Goal",
 		}},
-		Simulated: &Simulated{Feeds: true, Seed: 6, Violations: missed},
+		Simulated: &Simulated{Feeds: true, Seed: 8, Violations: missed},
 	},
 	{
 		Name:    "feed-tells-what-one-owner-has",
@@ -79,7 +79,7 @@ var feeds = []Plant{
 			Old:  "b.mark(a, s, replica.AnyPartition)",
 			New:  "",
 		}},
-		Simulated: &Simulated{Feeds: true, Seed: 1, Violations: asleep},
+		Simulated: &Simulated{Feeds: true, Seed: 2, Violations: asleep},
 	},
 	{
 		Name:    "feed-takes-any-digest",

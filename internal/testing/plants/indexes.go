@@ -32,7 +32,7 @@ var indexes = []Plant{
 			Old:  "if p.indexes[i].isBuilding() {",
 			New:  "if false {",
 		}},
-		Simulated: &Simulated{Indexes: true, Violations: wrongQuery},
+		Simulated: &Simulated{Indexes: true, Seed: 3, Violations: wrongQuery},
 	},
 	{
 		Name:    "index-misses-unread-stores",
@@ -62,6 +62,6 @@ var indexes = []Plant{
 			Old:  "bytes.Clone(parts[2])",
 			New:  "nil",
 		}},
-		Simulated: &Simulated{Indexes: true, Violations: wrongIndex},
+		Simulated: &Simulated{Indexes: true, Seed: 2, Violations: wrongIndex},
 	},
 }

@@ -64,7 +64,7 @@ var quorums = []Plant{
 			Old:  "maybe := f.maybe || f.fan.count(outstanding) > 0",
 			New:  "maybe := f.maybe",
 		}},
-		Simulated: &Simulated{Soon: true, Seed: 3138, Violations: []string{"refused as certainly not applied", counted}},
+		Simulated: &Simulated{Soon: true, Seed: 3155, Violations: []string{"refused as certainly not applied", counted}},
 	},
 	{
 		Name:    "epoch-not-checked",

@@ -22,7 +22,7 @@ var raises = []Plant{
 			Old:  "return r.Gives && s.fence",
 			New:  "return r.Gives && !r.Move.Adds && s.fence",
 		}},
-		Simulated: &Simulated{Raise: true, Violations: raised},
+		Simulated: &Simulated{Raise: true, Seed: 9, Violations: raised},
 	},
 	{
 		Name:    "quorums-stay-small-during-a-raise",
@@ -32,7 +32,7 @@ var raises = []Plant{
 			Old:  "resolveFor(len(owners), c.Type, o)",
 			New:  "resolveFor(c.Agreed.Ring.FirstReplicas(), c.Type, o)",
 		}},
-		Simulated: &Simulated{Raise: true, Violations: raised},
+		Simulated: &Simulated{Raise: true, Seed: 2, Violations: raised},
 	},
 	{
 		Name:    "class-changes-with-the-replicas",

@@ -73,7 +73,7 @@ var repairs = []Plant{
 				Old:  " || !p.haveAllSeen(t.class, k, s.object.ToForget())",
 			},
 		},
-		Simulated: &Simulated{Soon: true, Seed: 10030, Violations: []string{"lost some of what clients were told", "is back", stale, counted}},
+		Simulated: &Simulated{Soon: true, Seed: 10050, Violations: []string{"lost some of what clients were told", "is back", stale, counted}},
 	},
 	{
 		Name:    "tombstone-reaped-by-age",

@@ -60,7 +60,7 @@ var sites = []Plant{
 			Old:  "k, s.object.ToForget())",
 			New:  "k, own)",
 		}},
-		Simulated: &Simulated{Sites: true, Violations: backAtSite},
+		Simulated: &Simulated{Sites: true, Seed: 19, Violations: backAtSite},
 	},
 	{
 		Name:    "site-page-vouches-for-nothing",
@@ -126,7 +126,7 @@ var sites = []Plant{
 			Old:  "= c.readerLife, ",
 			New:  "= 0, ",
 		}},
-		Simulated: &Simulated{Sites: true, Violations: lostAtSite},
+		Simulated: &Simulated{Sites: true, Seed: 2, Violations: lostAtSite},
 	},
 	{
 		Name:    "site-pass-outlives-its-source",

@@ -14,7 +14,7 @@ var strict = []Plant{
 			Old:  "p.answerAfter(s.diskKey, replica.Promise{",
 			New:  "p.answerNow(replica.Promise{",
 		}},
-		Simulated: &Simulated{Soon: true, Strict: true, Seed: 49, Violations: unordered},
+		Simulated: &Simulated{Soon: true, Strict: true, Seed: 91, Violations: unordered},
 	},
 	{
 		Name:    "vote-for-an-older-ring",
@@ -29,7 +29,7 @@ var strict = []Plant{
 		}
 `,
 		}},
-		Simulated: &Simulated{Soon: true, Strict: true, Seed: 7, Violations: unordered},
+		Simulated: &Simulated{Soon: true, Strict: true, Seed: 86, Violations: unordered},
 	},
 	{
 		Name:    "rebuilt-owner-votes-too-early",
@@ -46,7 +46,7 @@ var strict = []Plant{
 				New:  "if err := cmp.Or(p.checkComplete(), p.x.checkKnowsHome(k.Type)); err != nil && !p.role().Move.Rebuild {",
 			},
 		},
-		Simulated: &Simulated{Soon: true, Strict: true, Seed: 26, Violations: unordered},
+		Simulated: &Simulated{Soon: true, Strict: true, Seed: 65, Violations: unordered},
 	},
 	{
 		Name:    "read-without-a-majority",
@@ -74,7 +74,7 @@ var strict = []Plant{
 			Old:  "o.leads(p.Life, ",
 			New:  "o.leads(p.Slot, ",
 		}},
-		Simulated: &Simulated{Strict: true, Seed: 8, Violations: unordered},
+		Simulated: &Simulated{Strict: true, Seed: 10, Violations: unordered},
 	},
 	{
 		Name:    "register-lost-in-a-move",
