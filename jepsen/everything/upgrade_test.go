@@ -42,69 +42,66 @@ func upgradeUnderLoad(t *testing.T, programs programs, withTLS bool) {
 	c := proctest.StartPartitioned(t, 3, 8, options...)
 	load := beginLoad(t, c)
 	load.goesOn(t, "before the upgrade")
-	for _, m := range c.Members {
+	last, present := programs.last(t).program("shop"), programs.present.program("shop")
+	replace := func(m *proctest.Process, program string) {
 		m.Stop()
 		load.goesOn(t, "while "+m.Name+" is away")
-		m.Program = programs.present.program("shop")
-		m.Start("--listen", m.At.GRPC, "--gossip", m.At.Gossip, "--http", m.At.HTTP)
+		startAs(m, program)
 		c.WaitServing()
-		proctest.Wait(t, "a repair", func(context.Context) error {
-			_, err := run("", nil, programs.present.program("ringctl"), "--addr", strings.Join(c.Addrs(), ","), "--tls-dir", m.ClientTLSDir, "repair")
-			return err
-		})
-		load.goesOn(t, "after "+m.Name+" is upgraded")
+		proctest.Wait(t, "a repair", func(context.Context) error { return repairCluster(programs, c) })
+		load.goesOn(t, "after "+m.Name+" is back")
+	}
+	// Until the last member is upgraded, going back needs no preparation.
+	replace(c.Members[0], present)
+	replace(c.Members[0], last)
+	for _, m := range c.Members {
+		replace(m, present)
 	}
 	load.stop()
+	load.checkAll(t, "after the upgrade")
 	writes, slowest := int64(0), time.Duration(0)
 	for _, w := range load.writers {
-		for key := range w.acknowledged {
-			if err := w.check(key); err != nil {
-				t.Fatalf("after the upgrade: %v", err)
-			}
-		}
 		writes, slowest = writes+w.writes.Load(), max(slowest, w.slowest)
 	}
 	t.Logf("%d writes; the slowest read and write took %v together", writes, slowest)
-	if !withTLS {
-		goBack(t, programs, c, load)
-	}
+	goBack(t, programs, c)
+	load.checkAll(t, "after going back")
 }
 
-// goBack takes an upgraded cluster back to the last release, as docs/upgrading.md says.
-func goBack(t *testing.T, programs programs, c *proctest.Cluster, load *steadyLoad) {
+// goBack takes an upgraded cluster back to the last release, member by member, as docs/upgrading.md says.
+func goBack(t *testing.T, programs programs, c *proctest.Cluster) {
 	last, present := programs.last(t).program("shop"), programs.present.program("shop")
-	ports := func(m *proctest.Process, more ...string) []string {
-		return append(more, "--listen", m.At.GRPC, "--gossip", m.At.Gossip, "--http", m.At.HTTP)
-	}
 	for _, m := range c.Members {
-		args := ports(m, "--wire-max", "6")
 		m.Stop()
 		m.Program = last
 		if said := m.StartRefused(); !strings.Contains(said, "identity.json has format 2") {
 			t.Fatalf("the last release says on a store with sparse trees:\n%s", said)
 		}
-		m.Program = present
-		m.Start(args...)
+		startAs(m, present, "--wire-max", "6")
 		c.WaitServing()
-	}
-	for _, m := range c.Members {
-		args := ports(m)
 		m.Stop()
-		m.Program = last
-		m.Start(args...)
+		startAs(m, last)
 		c.WaitServing()
 	}
 	// The check fails if it finds an entry missing.
-	if said, err := run("", nil, programs.present.program("ringctl"), "--addr", strings.Join(c.Addrs(), ","), "repair", "verify"); err != nil {
-		t.Fatalf("the hash trees after going back: %v\n%s", err, said)
+	if err := repairCluster(programs, c, "verify"); err != nil {
+		t.Fatalf("the hash trees after going back: %v", err)
 	}
-	for _, w := range load.writers {
-		for key := range w.acknowledged {
-			if err := w.check(key); err != nil {
-				t.Fatalf("after going back: %v", err)
-			}
-		}
+}
+
+// startAs starts a stopped member with this program, at the ports that it had.
+func startAs(m *proctest.Process, program string, args ...string) {
+	m.Program = program
+	m.Start(append(args, "--listen", m.At.GRPC, "--gossip", m.At.Gossip, "--http", m.At.HTTP)...)
+}
+
+// repairCluster runs "ringctl repair" with these arguments.
+func repairCluster(programs programs, c *proctest.Cluster, args ...string) error {
+	args = append([]string{"--addr", strings.Join(c.Addrs(), ","), "--tls-dir", c.Members[0].ClientTLSDir, "repair"}, args...)
+	if said, err := run("", nil, programs.present.program("ringctl"), args...); err != nil {
+		return fmt.Errorf("%w\n%s", err, said)
 	}
+	return nil
 }
 
 // steadyLoad is the writers of an upgrade.
@@ -164,6 +161,18 @@ func (l *steadyLoad) goesOn(t *testing.T, when string) {
 	})
 	if t.Failed() {
 		t.Fatalf("the load failed %s, or just before", when)
+	}
+}
+
+// checkAll ends the test unless every key has its last acknowledged write. The load must be stopped.
+func (l *steadyLoad) checkAll(t *testing.T, when string) {
+	t.Helper()
+	for _, w := range l.writers {
+		for key := range w.acknowledged {
+			if err := w.check(key); err != nil {
+				t.Fatalf("%s: %v", when, err)
+			}
+		}
 	}
 }
 
