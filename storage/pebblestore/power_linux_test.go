@@ -12,6 +12,7 @@ import (
 	"runtime"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -27,6 +28,7 @@ import (
 var (
 	powerCuts = flag.Int("power-cuts", 4, "how often TestPowerCut cuts the power")
 	writerDir = flag.String("writer-dir", "", "makes TestWriterProcess write to the store in this directory")
+	ownMounts = flag.Bool("own-mounts", false, "says that the process has a mount namespace to itself")
 )
 
 // The requests of ioctl from linux/fs.h, as most processors encode them.
@@ -44,10 +46,29 @@ type loopDisk struct {
 	image, dir string
 }
 
-func newLoopDisk(t *testing.T) *loopDisk {
+// onLoopDisk runs test in a process with a mount namespace of its own. Any new namespace, such as that of "ip netns exec",
+// gets copies of the host's mounts. A copy would keep the file system alive, and remount would get it back still shut down.
+func onLoopDisk(t *testing.T, test func(*testing.T, *loopDisk)) {
 	if os.Getuid() != 0 || runtime.GOARCH != "amd64" && runtime.GOARCH != "arm64" {
 		t.Skip("needs root, on amd64 or arm64")
 	}
+	if *ownMounts {
+		test(t, newLoopDisk(t))
+		return
+	}
+	cmd := exec.Command(os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$", "-own-mounts", "-power-cuts", strconv.Itoa(*powerCuts))
+	cmd.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS}
+	switch out, err := cmd.CombinedOutput(); {
+	case errors.Is(err, unix.EPERM):
+		t.Skipf("needs a mount namespace: %v", err)
+	case err != nil:
+		t.Fatalf("%v\n%s", err, out)
+	case strings.Contains(string(out), "--- SKIP"):
+		t.Skipf("%s", out)
+	}
+}
+
+func newLoopDisk(t *testing.T) *loopDisk {
 	d := &loopDisk{t, filepath.Join(t.TempDir(), "image"), t.TempDir()}
 	for _, args := range [][]string{{"mkfs.ext4", "-q", "-b", "4096", d.image, "64M"}, {"mount", "-o", "loop", d.image, d.dir}} {
 		if out, err := exec.Command(args[0], args[1:]...).CombinedOutput(); err != nil {
@@ -198,10 +219,11 @@ func (w *writer) await(n int) (acked int) {
 	return acked
 }
 
+func TestPowerCut(t *testing.T) { onLoopDisk(t, testPowerCut) }
+
 // The file system is shut down in the middle of the writes, and loses all that has not reached the device. A loop device
 // has no cache of its own to lose, so the test counts that each sync would have emptied one.
-func TestPowerCut(t *testing.T) {
-	d := newLoopDisk(t)
+func testPowerCut(t *testing.T, d *loopDisk) {
 	for cut := range *powerCuts {
 		before, batches := d.flushes(), 1+cut*97%300
 		w := startWriter(d)
@@ -229,7 +251,10 @@ func TestPowerCut(t *testing.T) {
 
 func TestFrozenDiskIsReported(t *testing.T) {
 	t.Parallel()
-	d := newLoopDisk(t)
+	onLoopDisk(t, testFrozenDiskIsReported)
+}
+
+func testFrozenDiskIsReported(_ *testing.T, d *loopDisk) {
 	w := startWriter(d)
 	w.await(1)
 	func() {
