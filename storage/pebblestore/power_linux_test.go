@@ -46,8 +46,8 @@ type loopDisk struct {
 	image, dir string
 }
 
-// onLoopDisk runs test in a process with a mount namespace of its own. Any new namespace, such as that of "ip netns exec",
-// gets copies of the host's mounts. A copy would keep the file system alive, and remount would get it back still shut down.
+// onLoopDisk runs test in a process with a mount namespace of its own. Otherwise a namespace that another test makes
+// meanwhile would keep a copy of the mount, and remount would get the same file system back, still shut down.
 func onLoopDisk(t *testing.T, test func(*testing.T, *loopDisk)) {
 	if os.Getuid() != 0 || runtime.GOARCH != "amd64" && runtime.GOARCH != "arm64" {
 		t.Skip("needs root, on amd64 or arm64")
@@ -57,7 +57,11 @@ func onLoopDisk(t *testing.T, test func(*testing.T, *loopDisk)) {
 		return
 	}
 	cmd := exec.Command(os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$", "-own-mounts", "-power-cuts", strconv.Itoa(*powerCuts))
-	cmd.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS}
+	if deadline, ok := t.Deadline(); ok {
+		// The child gives up first, so that its stacks are shown.
+		cmd.Args = append(cmd.Args, "-test.timeout", (time.Until(deadline) * 9 / 10).String())
+	}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS, Pdeathsig: syscall.SIGKILL}
 	switch out, err := cmd.CombinedOutput(); {
 	case errors.Is(err, unix.EPERM):
 		t.Skipf("needs a mount namespace: %v", err)
@@ -65,6 +69,8 @@ func onLoopDisk(t *testing.T, test func(*testing.T, *loopDisk)) {
 		t.Fatalf("%v\n%s", err, out)
 	case strings.Contains(string(out), "--- SKIP"):
 		t.Skipf("%s", out)
+	case !strings.Contains(string(out), "--- PASS: "+t.Name()):
+		t.Fatalf("the test did not run:\n%s", out)
 	}
 }
 
