@@ -30,8 +30,8 @@ const (
 	writesOfStage = 15
 )
 
-// upgradeUnderLoad upgrades three members of the last release as docs/upgrading.md says. One client reads and writes all the
-// time. No request may fail, and no acknowledged write may be lost.
+// upgradeUnderLoad upgrades three members of the last release and takes them back, as docs/upgrading.md says. One client
+// reads and writes all the time. No request may fail, and no acknowledged write may be lost.
 func upgradeUnderLoad(t *testing.T, programs programs, withTLS bool) {
 	// The members keep their ports across the upgrade. On an address of their own, no other test can take a port meanwhile.
 	host := fmt.Sprintf("127.%d.%d.1", 1+rand.IntN(254), rand.IntN(256))
@@ -59,17 +59,23 @@ func upgradeUnderLoad(t *testing.T, programs programs, withTLS bool) {
 	}
 	load.stop()
 	load.checkAll(t, "after the upgrade")
+	load.start(t)
+	goBack(t, programs, c, load)
+	load.stop()
+	// The check fails if it finds an entry missing.
+	if err := repairCluster(programs, c, "verify"); err != nil {
+		t.Fatalf("the hash trees after going back: %v", err)
+	}
+	load.checkAll(t, "after going back")
 	writes, slowest := int64(0), time.Duration(0)
 	for _, w := range load.writers {
 		writes, slowest = writes+w.writes.Load(), max(slowest, w.slowest)
 	}
 	t.Logf("%d writes; the slowest read and write took %v together", writes, slowest)
-	goBack(t, programs, c)
-	load.checkAll(t, "after going back")
 }
 
 // goBack takes an upgraded cluster back to the last release, member by member, as docs/upgrading.md says.
-func goBack(t *testing.T, programs programs, c *proctest.Cluster) {
+func goBack(t *testing.T, programs programs, c *proctest.Cluster, load *steadyLoad) {
 	last, present := programs.last(t).program("shop"), programs.present.program("shop")
 	for _, m := range c.Members {
 		m.Stop()
@@ -82,10 +88,7 @@ func goBack(t *testing.T, programs programs, c *proctest.Cluster) {
 		m.Stop()
 		startAs(m, last)
 		c.WaitServing()
-	}
-	// The check fails if it finds an entry missing.
-	if err := repairCluster(programs, c, "verify"); err != nil {
-		t.Fatalf("the hash trees after going back: %v", err)
+		load.goesOn(t, "after "+m.Name+" has gone back")
 	}
 }
 
@@ -124,24 +127,29 @@ func beginLoad(t *testing.T, c *proctest.Cluster) *steadyLoad {
 			return err
 		})
 	}
-	var running sync.WaitGroup
-	ctx, cancel := context.WithCancel(t.Context())
-	load := &steadyLoad{stop: func() { cancel(); running.Wait() }}
-	shared := c.Client()
-	t.Cleanup(load.stop)
+	load, shared := new(steadyLoad), c.Client()
 	for i := range *upgradeWriters {
 		load.writers = append(load.writers,
 			&writer{name: fmt.Sprint("ordinary-", i), bucket: shared.Bucket("load")},
 			&writer{name: fmt.Sprint("strict-", i), bucket: shared.BucketType(strictType).Bucket("load"), isStrict: true})
 	}
-	for _, w := range load.writers {
+	load.start(t)
+	return load
+}
+
+// start runs the writers until the next stop.
+func (l *steadyLoad) start(t *testing.T) {
+	var running sync.WaitGroup
+	ctx, cancel := context.WithCancel(t.Context())
+	l.stop = func() { cancel(); running.Wait() }
+	t.Cleanup(l.stop)
+	for _, w := range l.writers {
 		running.Go(func() {
 			if err := w.run(ctx); err != nil {
 				t.Errorf("%s: %v", time.Now().Format(time.StampMilli), err) // the time leads to the lines in the members' logs
 			}
 		})
 	}
-	return load
 }
 
 // goesOn waits until every writer has made further writes. It ends the test if a writer has failed.
