@@ -11,9 +11,10 @@ import (
 // The versions of the protocol that this release speaks. Version 4 is that of the first release. In version 5,
 // large messages are sent in pieces, and a replica.Store may leave out values that the receiver has. Version 6 adds
 // the messages of strict keys, change feeds and services. Version 7 adds direct connections, which need no gRPC.
+// In version 8, a forwarded write says whether a client has resent it.
 const (
 	WireMin = 4
-	WireMax = 7
+	WireMax = 8
 )
 
 // capabilitiesMax bounds the capabilities that are remembered of a peer.
