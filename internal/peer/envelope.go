@@ -121,15 +121,27 @@ func packMicros(d time.Duration) uint64 { return uint64(min(max(0, d.Microsecond
 
 func unpackMicros(n uint64) time.Duration { return time.Duration(uint32(n)) * time.Microsecond }
 
+// AppendEnvelope appends env as a stream would write it at now. Its ID must not be 0.
+func AppendEnvelope(b []byte, env replica.Envelope, now time.Time) ([]byte, error) {
+	it := newItem(env)
+	it.id = env.ID
+	return appendEnvelope(b, &it, now)
+}
+
+// ParseEnvelope is the inverse of AppendEnvelope. The remaining time counts from now. From and To are not on the wire.
+func ParseEnvelope(b []byte, now time.Time) (replica.Envelope, error) {
+	var it item
+	err := parseEnvelope(&it, b, now)
+	return it.env, err
+}
+
 // AppendMessage appends an envelope that has only an id, which is not 0, and a message. Lines between sites carry these.
 func AppendMessage(b []byte, id uint64, m replica.Message) ([]byte, error) {
-	is := describe(m)
-	return appendEnvelope(b, &item{id: id, is: is, bytes: is.sizeOf(m), env: replica.Envelope{Message: m}}, time.Time{})
+	return AppendEnvelope(b, replica.Envelope{ID: id, Message: m}, time.Time{})
 }
 
 // ParseMessage is the inverse of AppendMessage. The message shares no memory with b.
 func ParseMessage(b []byte) (id uint64, m replica.Message, isAnswer bool, err error) {
-	var it item
-	err = parseEnvelope(&it, b, time.Time{})
-	return it.env.ID, it.env.Message, !it.is.isRequest(), err
+	env, err := ParseEnvelope(b, time.Time{})
+	return env.ID, env.Message, !describe(env.Message).isRequest(), err
 }

@@ -488,6 +488,7 @@ var table = []row{
 		within: []string{
 			"internal/testing/sim/...", "internal/feed/wake", "internal/site/pass", "ring/...", "causal/...", "crdt/...", "replica/...",
 			"register", "vnode", "vnode/batch", "quorum", "handoff/...", "storage/...", "cluster/state", "internal/ordered", "internal/term",
+			"internal/peer", // only its codec
 		},
 		outside: []string{xxhash, porcupine},
 		tests:   []string{"internal/testing/plants"},

@@ -128,60 +128,6 @@ func (f *flight) observe(s replica.Send) {
 	}
 }
 
-// ask sends a message and calls then with each answer, as long as this process runs. If the receiving process is
-// gone, the event is replica.Lost.
-func (m *member) ask(env replica.Envelope, seq uint32, then func(replica.Event)) {
-	w, from, to, senderLife := m.w, m, m.w.byID[env.To], m.life
-	w.check.message(env.Message)
-	if to == from {
-		from.receive(env, func(m replica.Message) {
-			w.check.message(m)
-			then(replica.Answer{Seq: seq, Message: m})
-		})
-		return
-	}
-	lost := func(sent bool) func() {
-		return func() { from.unpaused(senderLife, func() { then(replica.Lost{Seq: seq, Sent: sent}) }) }
-	}
-	if !to.up {
-		w.after(w.upTo(time.Millisecond), lost(false))
-		return
-	}
-	life, starts := to.life, from.dir.Count
-	answers, arrived := 0, 0
-	w.net.carry(from, to, func() {
-		if arrived++; arrived > 1 {
-			if f, ok := env.Message.(replica.Forward); ok && w.agreed.state.BucketTypes[f.Write.Key.Type].Linearizable {
-				return // the sender relies on its stream not to repeat a write that may be applied at most once
-			}
-			w.check.doubled(env.Message)
-		}
-		if !to.alive(life) || to.heardStarts[from] > starts {
-			w.after(w.upTo(time.Millisecond), lost(true))
-			return
-		}
-		to.heardStarts[from] = starts
-		to.unpaused(life, func() {
-			to.receive(env, func(answer replica.Message) {
-				w.check.message(answer)
-				agreed := to.state
-				w.net.carry(to, from, func() {
-					if answers == 1 {
-						return // the network may double it
-					}
-					answers++
-					from.unpaused(senderLife, func() {
-						if f, ok := answer.(replica.Failure); ok {
-							from.learn(to, f, agreed)
-						}
-						then(replica.Answer{Seq: seq, Message: answer})
-					})
-				}, lost(true))
-			})
-		})
-	}, lost(true))
-}
-
 // learn stands for the transport of agreed states. Agreed is the state of the member that refused a message with f.
 // It travels with the refusal of an older ring, and otherwise has to be fetched.
 func (m *member) learn(from *member, f replica.Failure, agreed *state.State) {
@@ -212,6 +158,9 @@ func (m *member) receive(env replica.Envelope, reply func(replica.Message)) {
 	if !ok {
 		m.submit(env.Partition, vnode.Request{Envelope: env, Reply: reply})
 		return
+	}
+	if k := m.w.strictKey(forward.Write.Key); k != nil {
+		k.noteDeadline(forward.Write.Request, env.Deadline)
 	}
 	m.write(forward.Write, env.Deadline, true, func(r quorum.Result) { reply(r.AnswerToForward()) })
 }

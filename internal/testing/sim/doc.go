@@ -5,7 +5,7 @@
 // package supplies the world around them:
 //
 //   - disks that are slow, fail, and forget what was not synced, and a network that loses, delays, doubles and
-//     reorders messages (faults.go, net.go);
+//     reorders messages (faults.go, net.go). Messages travel as the bytes of the real codec (wire.go);
 //   - a stand-in for raft: commands take effect in order, members hear of them late, and a proposer may never learn
 //     the outcome (agreed.go);
 //   - an operator who adds, removes and replaces members, recovers a lost log (topology.go), and raises the number of

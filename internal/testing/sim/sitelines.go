@@ -170,7 +170,11 @@ func (e *lineEnd) step(events ...pass.Event) {
 	}
 	for _, message := range fx.Sends {
 		e.lastArrival = slices.MaxFunc([]time.Time{e.lastArrival, f.now.Add(f.upTo(e.link.delayMax))}, time.Time.Compare)
-		e.other.m.later(e.lastArrival.Sub(f.now), func() { e.other.step(message) })
+		encoded := e.m.w.encode(replica.Envelope{Message: message.Body})
+		e.other.m.later(e.lastArrival.Sub(f.now), func() {
+			message.Body = e.other.m.decode(encoded, e.m).Message
+			e.other.step(message)
+		})
 	}
 	if !fx.Tick.IsZero() && fx.Tick != e.tick {
 		e.tick = fx.Tick

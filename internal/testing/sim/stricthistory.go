@@ -69,6 +69,17 @@ func (k *strictKey) modelCalls() []modelCall {
 	return calls
 }
 
+// noteDeadline notes the deadline that an owner has given a forwarded write. It is later than the client's by the time that
+// the message was under way.
+func (k *strictKey) noteDeadline(request causal.RequestID, deadline time.Time) {
+	for _, c := range slices.Backward(k.calls) {
+		if c.write.Request == request {
+			c.deadline = latest(c.deadline, deadline)
+			return
+		}
+	}
+}
+
 // settledBy returns the time after which the write calls[i], whose outcome is unknown, can't take effect any more. No leader
 // proposes a write after its deadline, and the next successful write includes or supersedes all earlier proposals.
 func (k *strictKey) settledBy(i int) time.Time {
