@@ -50,6 +50,8 @@ var hunts = []hunt{
 	{plant: "coordinator-acknowledges-twice", workload: "register", nemesis: "partition-one"},
 	{plant: "counts-itself-among-its-sources", workload: "keyspace", nemesis: "wipe-store,partition-one"},
 	{plant: "covers-siblings-older-than-own-write", workload: "sessions", nemesis: "kill-one"},
+	{plant: "damaged-hint-totals-are-believed", lacks: packageTest},
+	{plant: "damaged-mark-spares-a-deleted-type", lacks: packageTest},
 	{plant: "deleted-name-is-free-at-once", lacks: simulated},
 	{plant: "deleted-type-keeps-its-hints", lacks: simulated},
 	{plant: "deletion-forgotten-unseen", workload: "deletes", nemesis: "partition-halves,kill"},

@@ -85,7 +85,8 @@ func (p *partition) clearType(m replica.ClearType) error {
 	if err != nil {
 		return err
 	}
-	if bytes.Compare(cleared, number) >= 0 {
+	// A damaged mark could spare the keys of every later deletion. The marks of earlier releases have no checksum.
+	if _, err := unseal(cleared); (err == nil || len(cleared) == len(number)) && bytes.Compare(cleared, number) >= 0 {
 		p.answerAfterAll(replica.WorkAnswer{Done: true})
 		return nil
 	}
@@ -102,7 +103,7 @@ func (p *partition) clearType(m replica.ClearType) error {
 	isDone := from == nil && last == nil
 	if isDone {
 		p.forgetType(m.Name)
-		p.batch.Set(mark, number)
+		p.batch.Set(mark, seal(number))
 	}
 	p.answerAfterAll(replica.WorkAnswer{Done: isDone})
 	return nil

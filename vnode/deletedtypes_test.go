@@ -37,4 +37,7 @@ func TestNameOfADeletedTypeIsUsedAgain(t *testing.T) {
 	b.do(replicated("people/new", "v", foreign(2)))
 	deleteType()
 	b.equal("objects after the same deletion", objects(), 1)
+	b.corrupt(metaKey("cleared.people"))
+	deleteType()
+	b.equal("objects after a deletion that finds a damaged mark", objects(), 0)
 }

@@ -142,17 +142,23 @@ func (p *partition) withReplaced(k replica.Key, o causal.Object, seen causal.Vec
 // saveHint replaces a hint.
 func (p *partition) saveHint(slot int, k replica.Key, before hint, encoded []byte) error {
 	key := hintKey(p.id, slot, k)
-	p.batch.Set(key, encoded)
 	added := 0
 	if before.size == 0 {
 		p.notice(NoticeHintStored, "")
 		added = 1
 	}
-	return p.countHints(slot, added, len(key)+len(encoded)-before.size)
+	if err := p.countHints(slot, added, len(key)+len(encoded)-before.size); err != nil {
+		return err
+	}
+	p.batch.Set(key, encoded)
+	return nil
 }
 
 // removeHint removes a hint whose record has size bytes.
 func (p *partition) removeHint(slot int, key []byte, size int) error {
+	if err := p.countHints(slot, -1, -size); err != nil {
+		return err
+	}
 	p.batch.Delete(key)
-	return p.countHints(slot, -1, -size)
+	return nil
 }

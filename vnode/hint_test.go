@@ -1,6 +1,7 @@
 package vnode_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -151,4 +152,25 @@ func TestCorruptHintIsGivenUp(t *testing.T) {
 		b.checkHintTotals()
 		b.crash()
 	}
+}
+
+// Totals that are too low would keep hints from being delivered, and totals that are too high a member from leaving.
+func TestDamagedHintTotalsAreCountedAnew(t *testing.T) {
+	b := newOutsider(t)
+	b.do(hinted{setBoth(set("a", "v"), set("b", "v"))})
+	for _, name := range []string{"hints", "hints.crc"} {
+		record, _ := b.disk.Get(metaKey(name))
+		for i := range record {
+			b.tamper(func(changes *storage.Batch) {
+				changes.Set(metaKey(name), slices.Concat(record[:i], []byte{record[i] ^ 2}, record[i+1:]))
+			})
+			b.crash()
+			b.checkHintTotals()
+		}
+	}
+	// An earlier release has written no checksum, and the first use of the totals changes them.
+	b.tamper(func(changes *storage.Batch) { changes.Delete(metaKey("hints.crc")) })
+	b.crash()
+	b.delivered(0, 1, b.hints(0, 1).Hints[0])
+	b.checkHintTotals()
 }

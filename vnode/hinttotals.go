@@ -1,12 +1,16 @@
 package vnode
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
+	"hash/crc32"
 	"slices"
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/storage"
 )
 
 // hintTotals are the number of hints that a vnode keeps, and their bytes, by slot.
@@ -26,24 +30,58 @@ func (h *hintTotals) add(slot int, count, bytes int64) {
 	h.bytes[slot] += bytes
 }
 
-// hintTotals returns the totals, and loads them when they are first used.
+// countStoredHints returns the totals of the hints that scan finds.
+func countStoredHints(scan func(lower, upper []byte, yield func(key, value []byte) bool) error, id ring.PartitionID, r *ring.Ring) (*hintTotals, error) {
+	h := newHintTotals(r.FirstReplicas())
+	for slot := range slotsStored(r) {
+		lower, upper := storage.HintRange(uint32(id), uint8(slot))
+		if err := scan(lower, upper, func(key, value []byte) bool {
+			h.add(slot, 1, int64(len(key)+len(value)))
+			return true
+		}); err != nil {
+			return nil, err
+		}
+	}
+	return h, nil
+}
+
+// hintTotals returns the totals, and loads them when they are first used. If their record does not match its checksum, it
+// counts the hints anew. The record is then damaged, or an earlier release has written it.
 func (p *partition) hintTotals() (*hintTotals, error) {
 	if p.hints != nil {
 		return p.hints, nil
 	}
-	h := newHintTotals(p.x.ring.FirstReplicas())
 	encoded, found, err := p.get(partitionKey(p.id, recordHintTotals))
-	if found {
-		err = h.decode(encoded)
-	}
 	if err != nil {
 		return nil, err
+	}
+	checksum, _, err := p.get(partitionKey(p.id, recordHintChecksum))
+	if err != nil {
+		return nil, err
+	}
+	h := newHintTotals(p.x.ring.FirstReplicas())
+	if found && (!bytes.Equal(checksum, checksumRecord(encoded)) || h.decode(encoded) != nil) {
+		if h, err = countStoredHints(p.batch.Scan, p.id, p.x.ring); err != nil {
+			return nil, err
+		}
 	}
 	p.hints = h
 	return h, nil
 }
 
-// countHints changes the totals of a slot.
+// save stores the totals. Their checksum is a record of its own, because earlier releases could not decode a longer one.
+func (h *hintTotals) save(set func(key, value []byte), id ring.PartitionID) {
+	encoded := h.encode()
+	set(partitionKey(id, recordHintTotals), encoded)
+	set(partitionKey(id, recordHintChecksum), checksumRecord(encoded))
+}
+
+// checksumRecord returns the version, and the CRC-32C of another record.
+func checksumRecord(of []byte) []byte {
+	return binary.BigEndian.AppendUint32([]byte{recordVersion}, crc32.Checksum(of, castagnoli))
+}
+
+// countHints changes the totals of a slot. Call it before the hint is changed, because it may have to count the stored ones.
 func (p *partition) countHints(slot, count, bytes int) error {
 	h, err := p.hintTotals()
 	if err != nil {
@@ -53,7 +91,7 @@ func (p *partition) countHints(slot, count, bytes int) error {
 	if p.x.hintBytes >= 0 {
 		p.x.hintBytes += int64(bytes)
 	}
-	p.batch.Set(partitionKey(p.id, recordHintTotals), h.encode())
+	h.save(p.batch.Set, p.id)
 	return nil
 }
 

@@ -172,20 +172,9 @@ func Lose(b *storage.Batch, left storage.Reader, id ring.PartitionID, self ring.
 		b.Set(partitionKey(id, recordSparse), []byte{recordVersion})
 		b.Set(partitionKey(id, recordRoots), (&roots{isDoubted: true}).append(nil))
 	}
-	hints := newHintTotals(agreed.Ring.FirstReplicas())
-	hasHints := false
-	for slot := range slotsStored(agreed.Ring) {
-		lower, upper := storage.HintRange(uint32(id), uint8(slot))
-		if err := left.Scan(lower, upper, func(key, value []byte) bool {
-			hints.add(slot, 1, int64(len(key)+len(value)))
-			hasHints = true
-			return true
-		}); err != nil {
-			return err
-		}
+	hints, err := countStoredHints(left.Scan, id, agreed.Ring)
+	if err == nil && slices.Max(hints.count) > 0 {
+		hints.save(b.Set, id)
 	}
-	if hasHints {
-		b.Set(partitionKey(id, recordHintTotals), hints.encode())
-	}
-	return nil
+	return err
 }

@@ -21,6 +21,7 @@ const (
 	recordIncomplete    = "incomplete"
 	recordClosed        = "closed"
 	recordHintTotals    = "hints"
+	recordHintChecksum  = "hints.crc"
 	recordTrees         = "trees"
 	recordSparse        = "sparse"
 	recordIndexes       = "indexes"

@@ -125,12 +125,11 @@ func TestEveryDamageOfALargeValueIsFound(t *testing.T) {
 	b.noticed(vnode.NoticeReadFailed, 4*len(good))
 }
 
-// TestCorruptIndexesFailTheirRequests checks that no answer is computed from a corrupt tree entry or total.
+// TestCorruptIndexesFailTheirRequests checks that no answer is computed from a corrupt tree entry.
 func TestCorruptIndexesFailTheirRequests(t *testing.T) {
 	b := newFilled(t)
 	entries, _ := b.records(storage.TreeRange(uint32(partition), 3, 0, 4))
 	b.corrupt(entries[0])
-	b.corrupt(metaKey("hints"))
 	b.crash()
-	b.refuses(replica.KindCorrupt, replica.Status{}, replica.Entries{Class: 3, Leaves: []uint32{0, 1, 2, 3}}, replica.HintCount{})
+	b.refuses(replica.KindCorrupt, replica.Status{}, replica.Entries{Class: 3, Leaves: []uint32{0, 1, 2, 3}})
 }

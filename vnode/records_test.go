@@ -115,7 +115,9 @@ func TestRecordsKeepTheirFormat(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := dump(t, writeRecords(t).disk); got != string(want) {
+	b := writeRecords(t)
+	b.tamper(func(changes *storage.Batch) { changes.Delete(metaKey("hints.crc")) }) // the released version ignores it
+	if got := dump(t, b.disk); got != string(want) {
 		t.Errorf("the records differ from those in %s:\n%s", releasedRecords, got)
 	}
 }

@@ -45,6 +45,16 @@ var drops = []Plant{
 		Simulated: &Simulated{Indexes: true, Seed: 9, Violations: append([]string{"has work left"}, backAfterDrop...)},
 	},
 	{
+		Name:    "damaged-mark-spares-a-deleted-type",
+		Mistake: "a vnode believes a damaged record which says that it has removed the keys of a deleted type, so they are in the next type of that name",
+		Edits: []Edit{{
+			File: "vnode/deletedtypes.go",
+			Old:  "(err == nil || len(cleared) == len(number))",
+			New:  "(err == nil || len(cleared) > 0)",
+		}},
+		Tested: &Tested{Package: "./vnode", Test: "TestNameOfADeletedTypeIsUsedAgain"},
+	},
+	{
 		Name:    "deleted-name-is-free-at-once",
 		Mistake: "the name of a deleted bucket type is used again while members still have its keys",
 		Edits: []Edit{{

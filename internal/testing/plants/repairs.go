@@ -106,4 +106,14 @@ var repairs = []Plant{
 		Simulated: &Simulated{Violations: []string{"lost some of what clients were told", "is back", counted}},
 		Tested:    &Tested{Package: "./vnode", Test: "TestPagesOfIndexes"},
 	},
+	{
+		Name:    "damaged-hint-totals-are-believed",
+		Mistake: "a fallback believes a damaged count of its hints, so it never delivers them or never leaves",
+		Edits: []Edit{{
+			File: "vnode/hinttotals.go",
+			Old:  "!bytes.Equal(checksum, checksumRecord(encoded))",
+			New:  "bytes.Equal(checksum, nil)",
+		}},
+		Tested: &Tested{Package: "./vnode", Test: "TestDamagedHintTotalsAreCountedAnew"},
+	},
 }
