@@ -90,6 +90,15 @@ func (d *driver) answerAt(i int, m replica.Message) {
 	d.step(replica.Answer{Seq: seq, Message: m})
 }
 
+// passProbe answers the probe that a member gets before a forwarded write.
+func (d *driver) passProbe(to string) {
+	d.t.Helper()
+	if _, ok := d.sent(to).(replica.Read); !ok {
+		d.t.Fatalf("%s got %+v without a probe", to, d.sent(to))
+	}
+	d.answer(to, readOf(causal.Object{}))
+}
+
 func (d *driver) wantError(kind replica.Kind, maybeApplied bool) {
 	d.t.Helper()
 	if r := d.result; r == nil || r.Err == nil || r.Err.Kind != kind || r.Err.MaybeApplied != maybeApplied {

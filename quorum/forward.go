@@ -10,10 +10,13 @@ import (
 // Forward sends a write to another member, which coordinates it. A member forwards a write if it is not an owner,
 // if its own vnode refuses the write, or if the key would grow beyond this owner's allowance (see large.go).
 //
-// If an owner refuses the write, can't be reached, or has not answered for ReadAfter, the next one is asked.
-// Two owners may then apply the write. Both results carry the same request id, so reads show them as one value. If a
-// later write replaces only one of them, the other appears beside the new value. A write with AtMostOnce is not sent
-// again if an owner may have applied it.
+// A write takes effect once. So it is not sent to a second member while the first may have applied it, or may still do
+// so: a member that was paused would apply it after later writes, and undo them. The exceptions are the writes for which
+// [isRepeatable] holds. For those, the next owner is asked if one has not answered for ReadAfter.
+//
+// Any other write would wait until its deadline for an owner that hangs. So the owner first has to answer a *probe*, a read
+// that can do no harm. If it has not answered for ReadAfter, the next owner is probed too, and the first that answers gets
+// the write. Only if that owner stops just then is the outcome unknown.
 //
 // If no owner takes a sloppy write, the fallbacks that are up are asked in order. If this member is the next
 // fallback, it coordinates the write itself, and asks nobody else meanwhile. Fallbacks are not asked if an
@@ -23,6 +26,8 @@ type Forward struct {
 	write replica.Write
 
 	fan fanout
+	// probes says that a member gets the write only after it has answered a probe.
+	probes bool
 	// owners is how many members in fan are asked as owners. They come first; the members after them stand in
 	// for owners.
 	owners int
@@ -47,7 +52,7 @@ type ownPut struct {
 
 // NewForward returns the op that has another member coordinate w.
 func NewForward(v View, w replica.Write) *Forward {
-	f := &Forward{view: v, write: w, fan: newFanout(v, 1), owners: len(v.Owners)}
+	f := &Forward{view: v, write: w, fan: newFanout(v, 1), owners: len(v.Owners), probes: !isRepeatable(&v, &w)}
 	if v.Quorums.Sloppy {
 		for _, c := range v.Fallbacks {
 			if c.Up {
@@ -56,6 +61,12 @@ func NewForward(v View, w replica.Write) *Forward {
 		}
 	}
 	return f
+}
+
+// isRepeatable reports whether w has its effect once, however often and however late it is applied. An exactly-once write is
+// recognised by its id, and a strict key never returns to the version that a write requires.
+func isRepeatable(v *View, w *replica.Write) bool {
+	return !w.AtMostOnce && (w.Once && !w.Resent || v.Quorums.Linearizable && (w.IfMatch || w.Confirm))
 }
 
 // Step implements Op.
@@ -67,18 +78,18 @@ func (f *Forward) Step(now time.Time, e replica.Event) Effects {
 			f.stepOwn(now, e, &fx)
 			break
 		}
-		f.answer(e, &fx)
+		f.answer(now, e, &fx)
 	case replica.Lost:
 		if e.Seq > uint32(ownSeqs) {
 			f.stepOwn(now, e, &fx)
 		} else if i := f.fan.bySeq(e.Seq); i >= 0 {
 			f.fan.order[i].state = failed
-			f.maybe = f.maybe || e.Sent
+			f.maybe = f.maybe || e.Sent && !f.fan.order[i].isProbed
 		}
 	case replica.Tick:
 		f.stepOwn(now, e, &fx)
 		if !f.view.Deadline.IsZero() && !now.Before(f.view.Deadline) {
-			f.finish(&fx, Result{Err: unknown(1, 0, f.maybe || f.fan.count(outstanding) > 0)})
+			f.finish(&fx, Result{Err: unknown(1, 0, f.mayBeApplied())})
 		}
 	}
 	for !f.done && (f.own.put == nil || f.own.refused) && !f.wasTried() {
@@ -99,14 +110,18 @@ func (f *Forward) Step(now time.Time, e replica.Event) Effects {
 			}
 			break
 		}
-		f.ask(now, i, &fx)
+		if f.probes && f.fan.order[i].id != f.view.Self {
+			f.probe(now, i, &fx)
+		} else {
+			f.ask(now, i, &fx)
+		}
 	}
 	if f.done {
 		fx.Finished = f.own.put == nil || f.own.finished
 		fx.Tick = f.own.tick
 		return fx
 	}
-	if f.fan.hopeless() || f.wasTried() && f.fan.count(outstanding) == 0 {
+	if f.fan.hopeless() || f.wasTried() && !f.awaitsAttempt() {
 		err := f.fan.lastErr
 		if err == nil || f.maybe {
 			err = unavailable(1, 0, f.maybe, err)
@@ -127,21 +142,50 @@ func (f *Forward) stepPart(now time.Time, e replica.Event, offset seqOffset) Eff
 	return offset.addTo(f.Step(now, offset.subtractFrom(e)))
 }
 
-// wasTried reports whether the write must not be sent again, because it may be applied at most once.
-func (f *Forward) wasTried() bool {
-	return f.write.AtMostOnce && (f.maybe || f.fan.count(outstanding) > 0)
+// awaitsAttempt reports whether a member has got the write, and has not answered yet.
+func (f *Forward) awaitsAttempt() bool {
+	return slices.ContainsFunc(f.fan.order, func(a asked) bool { return a.state == outstanding && !a.isProbed })
 }
+
+// mayBeApplied reports whether a member may have applied the write, or may still do so.
+func (f *Forward) mayBeApplied() bool { return f.maybe || f.awaitsAttempt() }
+
+// wasTried reports whether the write must not be sent now, because it could then take effect twice.
+func (f *Forward) wasTried() bool { return !isRepeatable(&f.view, &f.write) && f.mayBeApplied() }
 
 // isDecisive reports whether one attempt of the write can tell the outcome of all attempts. That holds for a write that
 // requires a version of a strict key, because the key never returns to a version.
 func (f *Forward) isDecisive() bool { return f.view.Quorums.Linearizable && f.write.IfMatch }
 
-func (f *Forward) ask(now time.Time, i int, fx *Effects) {
+// probe asks member i for a sign of life. Members of all releases answer a read, most often from memory.
+func (f *Forward) probe(now time.Time, i int, fx *Effects) {
+	f.seq++
 	a := &f.fan.order[i]
-	if f.isDecisive() && (f.maybe || f.fan.count(outstanding) > 0) {
+	*a = asked{id: a.id, state: outstanding, seq: f.seq, since: now, isProbed: true}
+	fx.Sends = append(fx.Sends, replica.Send{Seq: f.seq, To: a.id, Fallback: i >= f.owners, Message: replica.Read{Key: f.write.Key, MayOmitContext: true}})
+}
+
+// probed goes on after member i has answered its probe with m. A member that refuses the read may still take the write,
+// unless it is starting or stopping.
+func (f *Forward) probed(now time.Time, i int, m replica.Message, fx *Effects) {
+	a := &f.fan.order[i]
+	switch refusal, ok := m.(replica.Failure); {
+	case ok && refusal.Err.Kind == replica.KindUnavailable:
+		a.state, f.fan.lastErr = failed, refusal.Err
+	case f.done || f.mayBeApplied():
+		a.state = idle // its turn may come again, if the member that has the write refuses it
+	default:
+		f.ask(now, i, fx)
+	}
+}
+
+// ask gives the write to member i.
+func (f *Forward) ask(now time.Time, i int, fx *Effects) {
+	if f.isDecisive() && f.mayBeApplied() {
 		f.write.Repeated = true
 	}
-	a.state, a.since, a.repeated = outstanding, now, f.write.Repeated
+	a := &f.fan.order[i]
+	*a = asked{id: a.id, state: outstanding, since: now, repeated: f.write.Repeated}
 	if a.id == f.view.Self {
 		if f.view.Quorums.Linearizable {
 			f.own.put = newStrictWrite(f.view, f.write)
@@ -176,9 +220,13 @@ func (f *Forward) stepOwn(now time.Time, e replica.Event, fx *Effects) {
 	}
 }
 
-func (f *Forward) answer(e replica.Answer, fx *Effects) {
+func (f *Forward) answer(now time.Time, e replica.Answer, fx *Effects) {
 	i := f.fan.bySeq(e.Seq)
 	if i < 0 {
+		return
+	}
+	if f.fan.order[i].isProbed {
+		f.probed(now, i, e.Message, fx)
 		return
 	}
 	switch m := e.Message.(type) {
@@ -200,7 +248,7 @@ func (f *Forward) failed(i int, err *replica.Error, fx *Effects) {
 		f.overloaded = err
 	}
 	// A slow member that was asked earlier, and has not answered yet, may still apply the write.
-	maybe := f.maybe || f.fan.count(outstanding) > 0
+	maybe := f.mayBeApplied()
 	f.maybe = f.maybe || err.MaybeApplied
 	// With a strict key, an owner may fail to reach a majority because it alone is cut off. So the next owner is asked.
 	isAlone := f.view.Quorums.Linearizable && err.Kind == replica.KindUnavailable && !err.MaybeApplied
@@ -211,7 +259,7 @@ func (f *Forward) failed(i int, err *replica.Error, fx *Effects) {
 	case !maybe || err.MaybeApplied:
 	case f.isDecisive() && err.Kind == replica.KindPrecondition && f.fan.order[i].repeated:
 		// The owner has checked that no attempt was applied, and none can be any more.
-	case f.isDecisive() && err.Kind == replica.KindPrecondition && f.fan.count(outstanding) > 0:
+	case f.isDecisive() && err.Kind == replica.KindPrecondition && f.awaitsAttempt():
 		return // this attempt may have lost against a later one, whose answer will tell
 	default:
 		// Another member may have applied the write before this one refused it.

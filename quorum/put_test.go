@@ -85,6 +85,7 @@ func TestResultOfAWrite(t *testing.T) {
 			[]any{r.Context.Covers(o.Siblings[0].Dot), r.Context.Covers(o.Siblings[1].Dot), len(r.Object.Siblings), r.Siblings}, want)
 
 		d = drive(t, quorum.NewWrite(viewAt("d", ""), w, false))
+		d.passProbe("a")
 		wantSame(t, "the forwarded write", d.sent("a"), replica.Forward{Write: w})
 		d.answer("a", r.AnswerToForward())
 		wantSame(t, "the forwarded result", d.result, r)
@@ -101,9 +102,12 @@ func TestWhichRefusalsAreFinal(t *testing.T) {
 			if self == "a" {
 				d.answer("a", readOf(deleted(1, 1)))
 				d.answer("b", readOf(deleted(1, 1)))
+			} else {
+				d.passProbe("a")
 			}
 			d.answer("a", refused(kind))
 			if slices.Contains(goesOn, kind) {
+				d.passProbe("b")
 				wantSame(t, kind.String(), d.sent("b"), replica.Forward{Write: w})
 			} else {
 				d.wantError(kind, false)
@@ -137,6 +141,7 @@ func TestFallbackReportsItsRepairs(t *testing.T) {
 	v.Quorums.Sloppy = true
 	d := drive(t, quorum.NewWrite(v, replica.Write{Delete: true}, false))
 	for _, owner := range []string{"a", "b", "c"} {
+		d.passProbe(owner)
 		d.answer(owner, quorum.Result{Err: replica.Errorf(replica.KindStorage, "the disk is full")}.AnswerToForward())
 	}
 	d.answer("a", readOf(written(1, 2)))
@@ -148,6 +153,7 @@ func TestFallbackReportsItsRepairs(t *testing.T) {
 func TestErrorsOfWrites(t *testing.T) {
 	d := drive(t, quorum.NewWrite(viewAt("d", ""), replica.Write{}, false))
 	for _, owner := range []string{"a", "b", "c"} {
+		d.passProbe(owner)
 		d.answer(owner, refused(replica.KindStorage))
 	}
 	d.wantError(replica.KindStorage, false)
@@ -163,6 +169,9 @@ func TestForwardGoesOnAfterItsOwnRefusal(t *testing.T) {
 	v.Quorums.Sloppy, v.Fallbacks = true, append(v.Fallbacks, quorum.Candidate{ID: idOf("f"), Up: true})
 	d := drive(t, quorum.NewWrite(v, replica.Write{}, false))
 	for _, member := range []string{"a", "b", "c", "d"} {
+		if member != "d" {
+			d.passProbe(member)
+		}
 		d.answer(member, refused(replica.KindStorage))
 	}
 	d.tick()

@@ -104,7 +104,7 @@ func TestReadsKeepTheirPromises(t *testing.T) {
 }
 
 // A write succeeds only with enough acknowledgements of different members. An error says "not applied" only if no
-// member can have applied the write, and only then is an at-most-once write sent to another coordinator.
+// member can have applied the write, and only then is a write sent to another coordinator.
 func TestWritesKeepTheirPromises(t *testing.T) {
 	randomly(t, func(rng *rand.Rand, v quorum.View) {
 		w := replica.Write{Key: testKey, AtMostOnce: rng.IntN(3) == 0, IfAbsent: rng.IntN(4) == 0}
@@ -119,8 +119,8 @@ func TestWritesKeepTheirPromises(t *testing.T) {
 					attempts++
 				}
 			}
-			if w.AtMostOnce && attempts > 1 {
-				t.Fatalf("%d members may apply an at-most-once write", attempts)
+			if attempts > 1 {
+				t.Fatalf("%d members may apply the write", attempts)
 			}
 			switch r := d.last.Result; {
 			case r == nil:

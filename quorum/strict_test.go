@@ -97,6 +97,7 @@ func TestWriteThatIsOutbidAtItsOwnVnodePauses(t *testing.T) {
 
 func TestLimitOfAKeyIsNotTriedAtOtherOwners(t *testing.T) {
 	d := strictPut(t, strictView("d", ""))
+	d.passProbe("a")
 	d.answer("a", replica.Failure{Err: &replica.Error{Kind: replica.KindOverloaded, Field: "once_ids_max"}})
 	d.wantError(replica.KindOverloaded, false)
 }
@@ -160,6 +161,9 @@ func TestStrictWriteSaysWhetherItMayBeApplied(t *testing.T) {
 func TestStrictWriteIsForwardedInTheOrderOfSlots(t *testing.T) {
 	for _, w := range []replica.Write{{}, {IfAbsent: true}, {IfMatch: true}, {Once: true}} {
 		d := drive(t, quorum.NewWrite(strictView("d", "a"), w, false))
+		if !w.IfMatch && !w.Once {
+			d.passProbe("b")
+		}
 		d.answer("b", nil)
 		if w.IfMatch || w.Once {
 			d.answer("c", replica.ForwardAnswer{Result: replica.WriteResult{Context: register.Context(7, 3)}})
@@ -169,6 +173,7 @@ func TestStrictWriteIsForwardedInTheOrderOfSlots(t *testing.T) {
 		}
 	}
 	d := strictPut(t, strictView("b", ""))
+	d.passProbe("a")
 	d.answer("a", replica.Failure{Err: &replica.Error{Kind: replica.KindUnavailable, Needed: 2, Got: 1}})
 	if _, ok := d.sent("b").(replica.Propose); !ok {
 		t.Errorf("the first owner is cut off, and the second sends %+v", d.open)
@@ -309,6 +314,7 @@ func TestOfferThatWasNotSentLeavesNoDoubt(t *testing.T) {
 	d.step(replica.Lost{Seq: d.open[0].Seq})
 	wantSame(t, "the first attempt", d.sent("a").(replica.Propose).Since, 0)
 	d.answer("a", refused(replica.KindStorage))
+	d.answerAt(len(d.open)-1, readOf(causal.Object{})) // the probe of the next owner
 	if _, ok := d.last.Sends[0].Message.(replica.Forward); !ok {
 		t.Errorf("the write was not applied, and the member sends %+v instead of asking the next owner", d.last.Sends)
 	}

@@ -67,13 +67,9 @@ func newStrictWrite(v View, w replica.Write) Op {
 }
 
 // forwardStrict returns the op that sends a write of a strict key to the first owner that is up. A key is fastest while
-// one owner leads it. If that owner fails, the next one is asked. If the first may have applied the write, the next one
-// is only asked if a second attempt can't have a second effect.
+// one owner leads it. If that owner fails, the next one is asked.
 func forwardStrict(v View, w replica.Write) *Forward {
-	if !w.Once && !w.IfMatch && !w.Confirm {
-		w.AtMostOnce = true
-	}
-	f := &Forward{view: v, write: w, owners: len(v.Owners), fan: fanout{need: 1, readAfter: v.ReadAfter}}
+	f := &Forward{view: v, write: w, owners: len(v.Owners), fan: fanout{need: 1, readAfter: v.ReadAfter}, probes: !isRepeatable(&v, &w)}
 	f.fan.order = make([]asked, 0, len(v.Owners))
 	for _, isUp := range [...]bool{true, false} {
 		for _, c := range v.Owners {
