@@ -20,7 +20,7 @@ type FoldOptions struct {
 // Fold returns o as a client sees it:
 //   - With LastWriteWins, only the newest sibling is left.
 //   - Siblings that have expired are gone, tombstones too.
-//   - Siblings of one request count once: the one with the smallest dot stays.
+//   - Siblings of one request count once: the one that was written first stays.
 //   - Equal siblings are no conflict: one of them stays.
 //
 // The context stays, so that a write with it replaces all siblings of o. The result may share o's parts.
@@ -46,15 +46,21 @@ func Fold(o Object, options FoldOptions) Object {
 	return Object{Context: o.Context, Siblings: shown, Spent: o.Spent}
 }
 
-// distinct leaves only the sibling with the smallest dot of each request.
+// distinct leaves only the first attempt of each request: the sibling with the lowest timestamp, and among those the one with
+// the smallest dot. So an attempt that comes late can't win against the writes that followed the request.
 func distinct(siblings []Sibling) []Sibling {
-	out := Object{Siblings: make([]Sibling, 0, len(siblings))}
-	for i := range siblings {
-		if _, twin := out.HasRequest(siblings[i].Request); !twin {
-			out.Siblings = append(out.Siblings, siblings[i])
+	out := make([]Sibling, 0, len(siblings))
+	for i, s := range siblings {
+		isLater := false
+		for j := range siblings {
+			other := &siblings[j]
+			isLater = isLater || other.Request == s.Request && cmp.Or(cmp.Compare(other.Time, s.Time), j-i) < 0
+		}
+		if !isLater || s.Request == (RequestID{}) {
+			out = append(out, s)
 		}
 	}
-	return out.Siblings
+	return out
 }
 
 // withoutEqual leaves one of each group of equal siblings: the one that expires last. If several expire last,

@@ -54,7 +54,8 @@ func checkFolded(t *rapid.T, o, got causal.Object, options causal.FoldOptions) {
 	// Which sibling of a request counts: the first, of those that are not gone.
 	isTwin := func(s causal.Sibling) bool {
 		for _, first := range o.Siblings {
-			if first.Dot.Compare(s.Dot) < 0 && first.Request == s.Request && s.Request != (causal.RequestID{}) &&
+			isEarlier := first.Time < s.Time || first.Time == s.Time && first.Dot.Compare(s.Dot) < 0
+			if isEarlier && first.Request == s.Request && s.Request != (causal.RequestID{}) &&
 				(options.LastWriteWins || !isGone(first)) {
 				return true
 			}

@@ -46,9 +46,7 @@ func (o Object) Repeats(incoming Object) bool {
 //
 // Assume that X and Y are attempts of one request, and that write Z replaced Y. If o has X and Z but never had Y, it
 // can't tell that X is void. Merging o with an older object that has Y drops X.
-func (o Object) MayHaveVoid() bool {
-	return len(o.Siblings) > 1 && slices.ContainsFunc(o.Siblings, func(s Sibling) bool { return s.Once })
-}
+func (o Object) MayHaveVoid() bool { return len(o.Siblings) > 1 }
 
 // Remembers reports whether o has ids of exactly-once requests that were drawn after the given time. If o were
 // removed, another attempt of such a request would be applied again.
@@ -107,7 +105,7 @@ func (o Object) WithoutOlder(drawn time.Time, kind func(*Sibling) string) Object
 // isOf reports whether s is other, or comes from another attempt of the same exactly-once request. Such
 // siblings are kept together: if one of them were replaced, the other would be void.
 func (s *Sibling) isOf(other *Sibling) bool {
-	return other != nil && (s == other || s.Once && s.Request == other.Request)
+	return other != nil && (s == other || (s.Once || other.Once) && s.Request == other.Request)
 }
 
 // begun returns when the write began. For an exactly-once write, that is when its request id was drawn. For any other
@@ -146,9 +144,10 @@ func joinSpent(a, b []RequestID) []RequestID {
 	return slices.Compact(out)
 }
 
-// withoutVoid returns o without siblings that come from further attempts of spent requests.
+// withoutVoid returns o without siblings that come from further attempts of spent requests. Such an attempt need not be
+// marked as exactly-once itself: a client that resends a write marks only the second attempt.
 func (o Object) withoutVoid() Object {
-	isVoid := func(s Sibling) bool { return s.Once && o.IsSpent(s.Request) }
+	isVoid := func(s Sibling) bool { return o.IsSpent(s.Request) }
 	if len(o.Spent) > 0 && slices.ContainsFunc(o.Siblings, isVoid) {
 		o.Siblings = slices.DeleteFunc(slices.Clone(o.Siblings), isVoid)
 	}
