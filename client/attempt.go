@@ -18,7 +18,8 @@ type attempt struct {
 	began    time.Duration // since the client's start
 	journey  journey
 	probed   time.Duration // when the client probed the member, or 0
-	repeated bool          // the request has the option of that name
+	// repeated and resent say that the request has the options of these names.
+	repeated, resent bool
 
 	id     uint64
 	index  int                // position in the endpoint's queue, or -1

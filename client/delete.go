@@ -58,7 +58,7 @@ type deleteOp struct {
 func (d *deleteOp) head() *opHead { return &d.opHead }
 
 func (d *deleteOp) message(timeout time.Duration) *ringdv1.PipelineRequest {
-	options := &ringdv1.WriteOptions{Timeout: durationpb.New(timeout), Repeated: d.repeated}
+	options := &ringdv1.WriteOptions{Timeout: durationpb.New(timeout), Repeated: d.repeated, Resent: d.resent}
 	d.settings.fill(options)
 	return &ringdv1.PipelineRequest{Request: &ringdv1.PipelineRequest_Delete{Delete: &ringdv1.DeleteRequest{
 		Key:       d.protoKey,

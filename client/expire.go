@@ -51,8 +51,10 @@ func (b *Bucket) expireOp(key string, expiry PutOption, opts []WriteOption) *exp
 	}
 	e.write, e.protoKey = true, protoKey(e.key)
 	e.size += len(s.context)
-	if !s.ifMatch {
-		e.resend = resendNever // a late attempt would change the expiry of a later value
+	// A late attempt would change the expiry of a later value, or write back the value that it has read.
+	e.resend, e.repeat = resendNever, repeatNever
+	if s.ifMatch {
+		e.resend = resendOnce
 	}
 	return e
 }

@@ -15,6 +15,7 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/test/bufconn"
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -220,6 +221,7 @@ func (m *member) start(tcp bool, options ...grpc.ServerOption) {
 	ringdv1.RegisterKVServer(s, m)
 	ringdv1.RegisterAdminServer(s, m)
 	ringdv1.RegisterDataTypesServer(s, m)
+	healthpb.RegisterHealthServer(s, health{m: m})
 	var l net.Listener
 	m.mu.Lock()
 	if tcp {
@@ -292,6 +294,17 @@ func (m *member) breakStreams() {
 		cut()
 	}
 	m.mu.cut = nil
+}
+
+// health answers the probes of a client.
+type health struct {
+	healthpb.UnimplementedHealthServer
+	m *member
+}
+
+func (h health) Check(ctx context.Context, _ *healthpb.HealthCheckRequest) (*healthpb.HealthCheckResponse, error) {
+	h.m.hear(ctx)
+	return &healthpb.HealthCheckResponse{}, ctx.Err()
 }
 
 func (m *member) Status(ctx context.Context, _ *ringdv1.StatusRequest) (*ringdv1.StatusResponse, error) {

@@ -46,9 +46,10 @@ type opHead struct {
 	atMostOnce bool
 	// body says that the answer to the write has values.
 	body bool
-	// alone says that only one attempt may run at a time. It is set for a clear: an attempt that is still running
-	// after another has succeeded would remove later writes.
-	alone bool
+	// repeat says whether the request may be sent again if its key is not strict.
+	repeat repeatRule
+	// resent says that the next attempt has the option of that name.
+	resent bool
 	// resend says whether the request may be sent again if its key is strict.
 	resend resendRule
 	// repeated says that the next attempt tells the member that an earlier one may have been applied.
@@ -87,11 +88,14 @@ type flight struct {
 	// isHeld says that the request pauses by overload.hold, since heldAt.
 	isHeld bool
 	heldAt time.Duration
+	// acknowledged is the response to the first attempt, while it waits for the outcome of a resent one.
+	acknowledged *ringdv1.PipelineResponse
 	// traceparent is the trace context that each attempt carries. It is empty if the caller has none.
 	traceparent string
 
-	// These times are since the client's start. retryAt and hedgeAt are 0 if not set.
-	deadline, retryAt, hedgeAt time.Duration
+	// These times are since the client's start. retryAt and hedgeAt are 0 if not set. probedAt is when the flight began to
+	// look for a member that is alive, and 0 once it has sent the attempt.
+	deadline, retryAt, hedgeAt, probedAt time.Duration
 	// patient says that the caller set no deadline. The deadline then moves: it is Config.Timeout after the last
 	// progress of the request on a slow link.
 	patient bool
@@ -181,9 +185,9 @@ func (f *flight) run(ctx context.Context) (*ringdv1.PipelineResponse, *Error) {
 		f.tally.final = err
 		return nil, f.tally.verdict()
 	}
-	f.launch()
+	f.launch(ctx)
 	if r, ok := f.awaitFirst(ctx); ok {
-		if response, err, over := f.answered(r); over {
+		if response, err, over := f.answered(ctx, r); over {
 			return response, err
 		}
 	}
@@ -192,7 +196,7 @@ func (f *flight) run(ctx context.Context) (*ringdv1.PipelineResponse, *Error) {
 		f.timer.Reset(f.next() - f.c.now())
 		select {
 		case r := <-f.replies:
-			if response, err, over := f.answered(r); over {
+			if response, err, over := f.answered(ctx, r); over {
 				return response, err
 			}
 		case <-f.timer.C:
@@ -201,25 +205,25 @@ func (f *flight) run(ctx context.Context) (*ringdv1.PipelineResponse, *Error) {
 			case now >= f.deadline && f.waitsForRoom():
 				f.postpone(time.Duration(f.c.moved.Load()))
 				if now >= f.deadline {
-					return f.last(context.DeadlineExceeded)
+					return f.last(ctx, context.DeadlineExceeded)
 				}
 			case now >= f.deadline:
-				return f.last(context.DeadlineExceeded)
+				return f.last(ctx, context.DeadlineExceeded)
 			case f.retryAt > 0 && now >= f.retryAt:
 				if !f.endHold() {
 					return nil, f.tally.verdict()
 				}
 				f.retryAt = 0
-				f.launch()
+				f.launch(ctx)
 			case f.hedgeAt > 0 && now >= f.hedgeAt:
-				f.hedge(now)
+				f.hedge(ctx, now)
 			}
 		case <-f.lookup:
-			f.lookedUp()
+			f.lookedUp(ctx)
 		case <-ctx.Done():
-			return f.last(context.Cause(ctx))
+			return f.last(ctx, context.Cause(ctx))
 		case <-f.c.ctx.Done():
-			return f.last(ErrClosed)
+			return f.last(ctx, ErrClosed)
 		}
 	}
 	return nil, f.stuckVerdict()
@@ -251,7 +255,7 @@ func (f *flight) next() time.Duration {
 }
 
 // launch sends another attempt, to the best member that takes it.
-func (f *flight) launch() {
+func (f *flight) launch(ctx context.Context) {
 	if !f.mayLaunch() {
 		return
 	}
@@ -278,6 +282,14 @@ func (f *flight) launch() {
 			break
 		}
 		f.tried = append(f.tried, e)
+		if f.isLastAttempt() {
+			refused = f.awaitLife(ctx, e)
+			if now = f.c.now(); refused != nil && (ctx.Err() != nil || now >= f.deadline) {
+				break
+			} else if refused != nil {
+				continue
+			}
+		}
 		if f.waitsForRoom() {
 			f.postpone(now) // waiting for room does not count against the timeout
 		}
@@ -287,7 +299,7 @@ func (f *flight) launch() {
 		if f.attempts > 0 {
 			a = new(attempt)
 		}
-		*a = attempt{request: f.op.message(timeout), size: f.head.size, replies: f.replies, began: now, repeated: f.head.repeated}
+		*a = attempt{request: f.op.message(timeout), size: f.head.size, replies: f.replies, began: now, repeated: f.head.repeated, resent: f.head.resent}
 		a.request.Traceparent = f.traceparent
 		if refused = e.start(a); refused != nil {
 			continue
@@ -296,7 +308,7 @@ func (f *flight) launch() {
 		f.attempts++
 		f.open = append(f.open, a)
 		f.address = e.address
-		f.hedgeAt = f.nextHedge(now)
+		f.hedgeAt, f.probedAt = f.nextHedge(now), 0
 		return
 	}
 	if refused != nil {
@@ -308,7 +320,7 @@ func (f *flight) launch() {
 }
 
 // answered handles a reply. Over says that the outcome of the request is known.
-func (f *flight) answered(r reply) (response *ringdv1.PipelineResponse, err *Error, over bool) {
+func (f *flight) answered(ctx context.Context, r reply) (response *ringdv1.PipelineResponse, err *Error, over bool) {
 	i := slices.Index(f.open, r.attempt)
 	f.open = slices.Delete(f.open, i, i+1)
 	if r.err == nil {
@@ -317,6 +329,9 @@ func (f *flight) answered(r reply) (response *ringdv1.PipelineResponse, err *Err
 			f.kind.overload.passes.helped()
 		}
 		f.kind.learnFrom(r.response)
+		if f.awaitResent(r.response) {
+			return nil, nil, false
+		}
 		f.abandon()
 		return r.response, nil, true
 	}
@@ -324,10 +339,15 @@ func (f *flight) answered(r reply) (response *ringdv1.PipelineResponse, err *Err
 		f.c.topology.kick()
 	}
 	var next step
-	if f.kind.isStrict() {
+	switch {
+	case f.kind.isStrict():
 		next = f.tally.endedStrict(r.err, f.head.resend, r.attempt.repeated)
-	} else {
+	case !r.attempt.resent:
 		next = f.tally.ended(r.err)
+	case f.acknowledged != nil && !r.err.MaybeApplied:
+		return f.acknowledged, nil, true
+	default:
+		next = f.tally.endedResent(r.err)
 	}
 	if next == stepEnd {
 		f.abandon()
@@ -337,7 +357,7 @@ func (f *flight) answered(r reply) (response *ringdv1.PipelineResponse, err *Err
 		switch {
 		case len(f.open) > 0:
 			return nil, nil, false // a member that took the request may still answer
-		case f.passOn():
+		case f.passOn(ctx):
 			return nil, nil, false
 		case !f.kind.overload.retries.refused() && !f.hold(r.err):
 			return nil, f.tally.verdict(), true
@@ -381,7 +401,7 @@ const (
 // passOn sends a request that a member refused as overloaded to the next member at once, and reports whether it
 // did. That helps if only one member is overloaded. Each request is passed on at most once, and the client stops
 // passing requests on when the next members mostly refuse them too.
-func (f *flight) passOn() bool {
+func (f *flight) passOn(ctx context.Context) bool {
 	if f.pass == passUnderWay {
 		f.pass = passOver
 		f.kind.overload.passes.refused()
@@ -390,7 +410,7 @@ func (f *flight) passOn() bool {
 		return false
 	}
 	f.pass, f.retryAt = passUnderWay, 0
-	f.launch()
+	f.launch(ctx)
 	return true
 }
 
@@ -413,12 +433,12 @@ func (f *flight) retry(next step, err *Error) {
 }
 
 // last returns the outcome of the request when no time is left, or the caller gave up.
-func (f *flight) last(cause error) (*ringdv1.PipelineResponse, *Error) {
+func (f *flight) last(ctx context.Context, cause error) (*ringdv1.PipelineResponse, *Error) {
 	f.pass = passOver // nothing more is sent
 	for {
 		select {
 		case r := <-f.replies:
-			if response, err, over := f.answered(r); over {
+			if response, err, over := f.answered(ctx, r); over {
 				return response, err
 			}
 		default:

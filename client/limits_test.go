@@ -16,16 +16,17 @@ import (
 	"github.com/ringd/ringd/client"
 )
 
-// A write goes to up to three silent members, even without a budget. Clears and at-most-once writes go to one only.
+// Even without a budget, an exactly-once write goes to three silent members, and a put or a delete to two. A write whose late
+// attempt could do harm goes to one only.
 func TestWhichWritesAreHedged(t *testing.T) {
 	for name, write := range writes {
-		for delivery, want := range map[client.Delivery]int{client.AtLeastOnce: 3, client.AtMostOnce: 1} {
+		for delivery, want := range map[client.Delivery]int{client.ExactlyOnce: 3, client.AtLeastOnce: 2, client.AtMostOnce: 1} {
 			with(t, 4, func(t *testing.T, f *cluster) {
 				c := f.client(t, func(c *client.Config) { c.HedgeShare = 0 })
 				defer c.Close()
 				f.setHook(after(time.Hour, ``))
 				is(t, write(t.Context(), c.Bucket("b"), client.Deliver(delivery)), client.ErrUnknown)
-				if name == "clear" {
+				if name == "clear" || name == "increment" && delivery == client.AtLeastOnce {
 					want = 1
 				}
 				if len(f.log()) != want {

@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"time"
 
@@ -56,7 +57,7 @@ func TestWritesThatReadFirst(t *testing.T) {
 			"put":    func(o client.WriteOption) error { return errOf(b.Put(ctx, "k", nil, o, client.Overwrite())) },
 		} {
 			attempt := op + `{context:"c" options{w{number:1}}}`
-			s.expect(look, `get{context:"c"}`, attempt, timedOut, attempt, op+`{}`)
+			s.expect(look, `get{context:"c"}`, attempt, timedOut, op+`{context:"c" options{w{number:1} resent:true}}`, op+`{}`)
 			is(t, write(client.W(1)), nil)
 			s.expect(strict, `get{context:"c" found:true}`, op+`{context:"c" options{delivery:DELIVERY_EXACTLY_ONCE}}`, op+`{}`)
 			is(t, write(client.Deliver(client.ExactlyOnce)), nil)
@@ -105,10 +106,14 @@ var writes = map[string]func(context.Context, *client.Bucket, client.WriteOption
 // Every kind of write keeps its id and its unknown outcome across attempts, and is not retried if it is at-most-once.
 func TestAttemptsOfEveryWrite(t *testing.T) {
 	scripted(t, func(t *testing.T, s *script, b *client.Bucket) {
-		for _, write := range writes {
-			s.expect("*", timedOut, "*", denied)
+		for name, write := range writes {
+			script := []string{"*", timedOut, "*", denied}
+			if name == "increment" || name == "clear" { // a second attempt could have a second effect
+				script = script[:2]
+			}
+			s.expect(script...)
 			e := details(t, write(t.Context(), b, client.W(1)))
-			same(t, results(e, e.MaybeApplied, s.ids), client.ErrUnknown, true, []string{e.RequestID.String(), e.RequestID.String()})
+			same(t, results(e, e.MaybeApplied, s.ids), client.ErrUnknown, true, slices.Repeat([]string{e.RequestID.String()}, len(script)/2))
 			s.expect("*", timedOut)
 			is(t, write(t.Context(), b, client.Deliver(client.AtMostOnce)), client.ErrUnknown)
 			s.expect("*", denied)

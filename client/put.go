@@ -115,7 +115,7 @@ func (p *putOp) request(timeout time.Duration) *ringdv1.PutRequest {
 func (p *putOp) fill(m *putMessage, timeout time.Duration) {
 	setDuration(&m.timeout, timeout)
 	p.settings.fill(&m.options)
-	m.options.Timeout, m.options.Repeated = &m.timeout, p.repeated
+	m.options.Timeout, m.options.Repeated, m.options.Resent = &m.timeout, p.repeated, p.resent
 	r := &m.put
 	r.Key, r.Value, r.ContentType, r.Metadata = p.protoKey, p.value, p.contentType, p.metadata
 	r.Context, r.Options, r.Return = p.settings.context, &m.options, p.answer

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"slices"
 	"time"
 )
@@ -10,12 +11,12 @@ import (
 type resendRule uint8
 
 const (
-	// resendAlways is for requests that can't change a strict key: reads, and changes of data types. It is also for a
-	// change of the expiry that requires a version, of which at most one attempt is applied.
+	// resendAlways is for requests that can't change a strict key: reads, and changes of data types.
 	resendAlways resendRule = iota
 	// resendNever is for unconditional writes, and for those that require that the key has no value.
 	resendNever
-	// resendOnce is for the exactly-once ones among these. The key remembers all their ids.
+	// resendOnce is for the exactly-once ones among these. The key remembers all their ids. It is also for a change of the
+	// expiry that requires a version, of which at most one attempt is applied.
 	resendOnce
 	// resendMatch is for writes that require a version. A key never returns to a version, so at most one attempt is applied.
 	resendMatch
@@ -24,7 +25,7 @@ const (
 // setWrite sets the fields that all attempts of a put or a delete share.
 func (h *opHead) setWrite(s *writeSettings) {
 	h.id, h.atMostOnce = s.requestID(), s.delivery == AtMostOnce
-	h.anyOwner = !s.ifMatch && s.delivery != ExactlyOnce
+	h.anyOwner, h.repeat = !s.ifMatch && s.delivery != ExactlyOnce, repeatOf(s.delivery)
 	switch {
 	case s.ifMatch && len(s.context) > 0:
 		// A caller that names the id may be repeating an earlier call. The key itself remembers exactly-once ids.
@@ -36,48 +37,56 @@ func (h *opHead) setWrite(s *writeSettings) {
 	}
 }
 
-// mayBeApplied reports whether an attempt of a put or a delete may have been applied, or may still be.
-func (f *flight) mayBeApplied() bool {
-	return f.head.resend != resendAlways && (f.tally.doubt || len(f.open) > 0)
-}
+// mayBeApplied reports whether an attempt of a write may have been applied, or may still be.
+func (f *flight) mayBeApplied() bool { return f.head.write && (f.tally.doubt || len(f.open) > 0) }
 
-// mayLaunch reports whether another attempt may be sent now. If that depends on whether the bucket type is strict, and
-// the client does not know, mayLaunch starts a lookup. The flight then goes on with lookedUp.
+// mayLaunch reports whether another attempt may be sent now, and sets its options. If that depends on whether the bucket type
+// is strict, and the client does not know, mayLaunch starts a lookup. The flight then goes on with lookedUp.
 func (f *flight) mayLaunch() bool {
-	if !f.mayBeApplied() {
+	f.head.resent = false
+	switch {
+	case !f.mayBeApplied():
 		return true
-	}
-	switch f.kind.strictness.Load() {
-	case strictnessUnknown:
-		if f.lookup == nil {
-			f.lookup = f.c.lookUp(f.kind).done
-		}
-		return false
-	case strictnessOn:
+	case f.isPlain():
+		f.head.resent = f.head.repeat == repeatResent
+		return f.mayRepeat()
+	case f.kind.isStrict():
 		f.head.repeated = f.head.resend == resendMatch
 		return f.head.resend != resendNever
+	case f.lookup == nil:
+		f.lookup = f.c.lookUp(f.kind).done
 	}
-	return true
+	return false
+}
+
+// isPlain reports whether the key of a write is known not to be strict.
+func (f *flight) isPlain() bool {
+	return f.head.resend == resendAlways || f.kind.strictness.Load() == strictnessOff
 }
 
 // lookedUp sends the attempt that has waited for a lookup. If the lookup has failed, the flight tries again later.
-func (f *flight) lookedUp() {
+func (f *flight) lookedUp(ctx context.Context) {
 	f.lookup = nil
 	switch {
 	case f.retryAt > 0:
 	case !f.kind.isKnown():
 		f.retry(stepRetry, &Error{})
 	case len(f.open) > 0:
-		f.hedge(f.c.now())
+		f.hedge(ctx, f.c.now())
 	default:
-		f.launch()
+		f.launch(ctx)
 	}
 }
 
-// isStuck reports whether the request is a write to a strict key whose only attempt has ended without an outcome, and
-// which must not be sent again.
+// isStuck reports whether the request is a write whose attempts have ended without an outcome, and which must not be sent again.
 func (f *flight) isStuck() bool {
-	return f.tally.doubt && len(f.open) == 0 && f.head.resend == resendNever && f.kind.isStrict()
+	if !f.tally.doubt || len(f.open) > 0 {
+		return false
+	}
+	if f.isPlain() {
+		return !f.mayRepeat()
+	}
+	return f.kind.isStrict() && f.head.resend == resendNever
 }
 
 // stuckVerdict returns the error of a request for which isStuck is true.
@@ -86,15 +95,6 @@ func (f *flight) stuckVerdict() *Error {
 		f.tally.failed, f.attempts = f.head.batchErr, 1
 	}
 	return f.tally.verdict()
-}
-
-// withdrawUnsent takes back the only attempt of a write that must not be sent twice, if the attempt still waits for a
-// connection. The write can then go to the next owner.
-func (f *flight) withdrawUnsent() {
-	if f.head.resend == resendNever && f.kind.isStrict() && len(f.open) == 1 && f.open[0].endpoint.withdraw(f.open[0]) {
-		f.open = f.open[:0]
-		f.tally.abandoned(false)
-	}
 }
 
 // strictPatience is how long a request about a strict key waits for a member that answers other requests, as a multiple

@@ -25,6 +25,8 @@ type tally struct {
 	settled bool
 	// unknowns counts the repeated attempts whose outcome a strict key could not tell.
 	unknowns int
+	// isResendRefused says that a member has refused the option resent, and that the others would do the same.
+	isResendRefused bool
 	// final is an answer that another attempt would not change.
 	final *Error
 	// failed is the last failure after which another attempt may succeed.
@@ -70,6 +72,20 @@ func (t *tally) ended(err *Error) step {
 		return stepRetry
 	case t.inFlight > 0:
 		return stepWait
+	}
+	return stepEnd
+}
+
+// endedResent does what ended does, for an attempt with the option resent. If that attempt may be applied, nothing can settle
+// the outcome any more. If only the option was refused, the write may still succeed without it.
+func (t *tally) endedResent(err *Error) step {
+	if !err.MaybeApplied && (err.Field == "resent" || err.Field == "request_id") {
+		t.inFlight--
+		t.failed, t.isResendRefused = err, true
+		return stepRetry
+	}
+	if next := t.ended(err); !err.MaybeApplied {
+		return next
 	}
 	return stepEnd
 }

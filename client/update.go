@@ -32,9 +32,9 @@ func (b *Bucket) Update(ctx context.Context, key string, changes []Change, opts 
 	u.id, u.atMostOnce = u.settings.requestID(), u.settings.delivery == AtMostOnce
 	for _, c := range changes {
 		u.changes = append(u.changes, c.change)
-		u.alone = u.alone || c.change.GetClear()
 	}
-	if u.alone && !u.atMostOnce {
+	u.repeat = repeatOf(u.settings.delivery, u.changes...)
+	if slices.ContainsFunc(u.changes, (*ringdv1.Change).GetClear) && !u.atMostOnce {
 		return b.clear(ctx, u)
 	}
 	if err := b.pin(ctx, key, u); err != nil || len(u.changes) == 0 && len(changes) > 0 {
@@ -140,7 +140,7 @@ type updateOp struct {
 func (u *updateOp) head() *opHead { return &u.opHead }
 
 func (u *updateOp) message(timeout time.Duration) *ringdv1.PipelineRequest {
-	options := &ringdv1.WriteOptions{Timeout: durationpb.New(timeout)}
+	options := &ringdv1.WriteOptions{Timeout: durationpb.New(timeout), Resent: u.resent}
 	u.settings.fill(options)
 	return &ringdv1.PipelineRequest{Request: &ringdv1.PipelineRequest_Update{Update: &ringdv1.UpdateRequest{
 		Key: u.protoKey, Changes: u.changes, Options: options, RequestId: u.id[:], Cursor: u.cursor,

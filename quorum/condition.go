@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"slices"
 	"time"
 
 	"github.com/ringd/ringd/causal"
@@ -20,7 +21,7 @@ func (p *Put) stepPreRead(now time.Time, e replica.Event, fx *Effects) {
 		return
 	}
 	w := &p.coordinate.Write
-	if found.Err != nil && p.view.Quorums.Sloppy && !w.IfAbsent && !w.IfMatch && !w.Context.Empty() {
+	if found.Err != nil && p.view.Quorums.Sloppy && !w.IfAbsent && !w.IfMatch && !w.Resent && !w.Context.Empty() {
 		// The read failed, for example because too few members answered. A sloppy write goes on, and the value
 		// that it should replace may remain as a sibling.
 		p.begin(now, fx)
@@ -36,7 +37,7 @@ func (p *Put) stepPreRead(now time.Time, e replica.Event, fx *Effects) {
 		fx.Finished = true
 		return
 	}
-	if w.Delete && !found.Object.Live() && found.Object.Context.Dominates(w.Context.Dots()) && p.preRead.repair.got >= p.view.Quorums.W {
+	if w.Delete && !w.Resent && !found.Object.Live() && found.Object.Context.Dominates(w.Context.Dots()) && p.preRead.repair.got >= p.view.Quorums.W {
 		// There is no value to delete, and W owners know that. These owners also know every write in the client's context.
 		// That matters: a write that they lacked could still arrive as a hint, and only a tombstone would stop it.
 		p.finish(fx, Result{Context: found.Context})
@@ -66,6 +67,9 @@ func (p *Put) judge(now time.Time, o causal.Object) *replica.Error {
 		// An earlier attempt of this write was applied, so the condition held.
 		return nil
 	}
+	if w.Resent && slices.ContainsFunc(o.Siblings, func(s causal.Sibling) bool { return mayHaveReplaced(&s, w) }) {
+		return &replica.Error{Kind: replica.KindAborted, Field: "resent", Message: "the key was written since the request began, so nobody can tell whether the first attempt was applied"}
+	}
 	shown := p.view.shown(o, now)
 	if w.IfAbsent && shown.Live() {
 		return replica.Errorf(replica.KindPrecondition, "if_absent: the key already has a value")
@@ -87,4 +91,9 @@ func (p *Put) judge(now time.Time, o causal.Object) *replica.Error {
 		p.coordinate.Conditional, p.coordinate.Expect = true, o.Context
 	}
 	return nil
+}
+
+// mayHaveReplaced reports whether the write that left s may have replaced an earlier attempt of w.
+func mayHaveReplaced(s *causal.Sibling, w *replica.Write) bool {
+	return !w.Context.Covers(s.Dot) && s.Time.Time().After(w.Request.Time())
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -42,6 +43,20 @@ func (p *partition) checkNotExpired(w replica.Write) error {
 	default:
 		return replica.Invalid("request_id", "has expired: it was drawn %v ago, and ids are remembered for %v (once_window). Nothing was done now; whether an earlier attempt was carried out, nobody can tell", now.Sub(drawn).Round(time.Second), window)
 	}
+}
+
+// resendAfterMin is how old an at-least-once request has to be before a vnode reckons that its client may have resent it.
+// Clients wait longer than that for a member that hangs. Younger writes are spared the cost of keeping siblings.
+const resendAfterMin = 50 * time.Millisecond
+
+// mayBeVoid reports whether a merge may drop the value of w, because another attempt of its request was applied and replaced.
+// That is so for an exactly-once write, and for a write that comes so late that its client may have resent it.
+func (p *partition) mayBeVoid(w *replica.Write) bool {
+	if w.Once {
+		return true
+	}
+	age := p.x.timeOfDay().Sub(w.Request.Time())
+	return age >= resendAfterMin && age < p.x.config.OnceWindow && (w.Change == crdt.Put || w.Change == crdt.Assign)
 }
 
 // checkRequestsKept returns an error if w is an exactly-once request, and the key has no room for another id.

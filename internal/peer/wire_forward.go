@@ -59,7 +59,7 @@ func packWrite(w *replica.Write) (*peerpb.Forward, error) {
 			Sloppy: peerpb.Choice(w.Options.Sloppy), RepairBlocking: peerpb.Choice(w.Options.RepairBlocking),
 			TimeoutNs: int64(w.Options.Timeout),
 		},
-		Change: uint32(w.Change), Once: w.Once, Handed: w.HandedOver, Confirm: w.Confirm, Repeated: w.Repeated,
+		Change: uint32(w.Change), Once: w.Once, Handed: w.HandedOver, Confirm: w.Confirm, Repeated: w.Repeated, Resent: w.Resent,
 	}
 	for i := range w.Also {
 		part, err := packWrite(&w.Also[i])
@@ -116,7 +116,7 @@ func unpackWrite(f *peerpb.Forward) (replica.Write, error) {
 		return w, fmt.Errorf("%w: change %d of a part", errMalformed, f.GetChange())
 	}
 	w.Change, w.Once, w.HandedOver = crdt.Change(f.GetChange()), f.GetOnce(), f.GetHanded()
-	w.Confirm, w.Repeated = f.GetConfirm(), f.GetRepeated()
+	w.Confirm, w.Repeated, w.Resent = f.GetConfirm(), f.GetRepeated(), f.GetResent()
 	if m := f.GetMirrored(); m != nil {
 		w.Mirrored = &replica.Mirrored{UnchangedSince: causal.Ballot(m.UnchangedSince), Time: causal.HLC(m.Time)}
 	}

@@ -59,7 +59,7 @@ func isPlainPut(r *ringdv1.PutRequest) bool {
 	o := r.Options
 	return isPlainKey(r.Key) && isPlainValue(r.Value, r.ContentType, r.Metadata) &&
 		r.Return == ringdv1.PutRequest_RETURN_NOTHING && !r.IfAbsent && !r.IfMatch && r.ExpiryUnixMs == nil &&
-		o != nil && o.W == nil && o.Pw == nil && o.Dw == nil && o.Sloppy == nil && !o.Repeated
+		o != nil && o.W == nil && o.Pw == nil && o.Dw == nil && o.Sloppy == nil && !o.Repeated && !o.Resent
 }
 
 func isPlainKey(k *ringdv1.Key) bool { return k != nil && utf8.ValidString(k.BucketType) }

@@ -215,6 +215,9 @@ func (c *Core) completeWrite(w *replica.Write, sealed []byte, o *ringdv1.WriteOp
 		w.IfMatch, w.IfAbsent = false, true
 	}
 	w.Repeated = o.GetRepeated() && c.isStrict(w.Key.Type) // members of older releases may own other keys
+	if o.GetResent() && !c.isStrict(w.Key.Type) {
+		w.Once, w.Resent = true, true
+	}
 	return setDelivery(w, o.GetDelivery())
 }
 

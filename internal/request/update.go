@@ -46,6 +46,9 @@ func (c *Core) updateFrom(ctx context.Context, r *ringdv1.UpdateRequest) (update
 	if of.bucketType.Data.Kind == crdt.HyperLogLog {
 		u.options.Once = false // adding an element again changes nothing
 	}
+	if u.options.Resent && slices.ContainsFunc(r.Changes, cantBeResent) {
+		return u, replica.Invalid("resent", "is only for the changes add, remove and assign: use exactly-once delivery for others")
+	}
 	for _, change := range r.Changes {
 		if change.GetClear() {
 			if len(r.Changes) > 1 {
@@ -64,6 +67,16 @@ func (c *Core) updateFrom(ctx context.Context, r *ringdv1.UpdateRequest) (update
 		u.writes[0].Value, err = crdt.Sketch(of.bucketType.Data.Precision, u.observed)
 	}
 	return u, err
+}
+
+// cantBeResent reports whether an attempt of a change could do harm even after its request id is spent. It may have become
+// part of a sum or a sketch, or may have read what it replaces too late.
+func cantBeResent(c *ringdv1.Change) bool {
+	switch c.Change.(type) {
+	case *ringdv1.Change_Add, *ringdv1.Change_Remove, *ringdv1.Change_Assign:
+		return false
+	}
+	return true
 }
 
 // setExpiries applies the default TTL of the bucket type. Each part expires separately.
@@ -222,7 +235,8 @@ func (u *update) asOneWrite() (replica.Write, bool) {
 		return replica.Write{}, false
 	}
 	first := parts[0]
-	first.Request, first.Once, first.Options, first.Also = u.options.Request, u.options.Once, u.options.Options, parts[1:]
+	first.Request, first.Options, first.Also = u.options.Request, u.options.Options, parts[1:]
+	first.Once, first.Resent = u.options.Once, u.options.Resent
 	return first, true
 }
 

@@ -297,7 +297,14 @@ type WriteOptions struct {
 	// for a write to a strict key with if_match and a context that is not empty. Success then means that one attempt was
 	// applied, and FAILED_PRECONDITION means that no attempt was or will be. If the key no longer remembers, the error says
 	// that the write may have been applied.
-	Repeated      bool `protobuf:"varint,7,opt,name=repeated,proto3" json:"repeated,omitempty"`
+	Repeated bool `protobuf:"varint,7,opt,name=repeated,proto3" json:"repeated,omitempty"`
+	// resent says that an earlier at-least-once attempt of this write, with the same request id, may have been applied or may
+	// still be. Once this attempt has succeeded, the earlier one can't undo or outlast any later write. The member refuses
+	// with ABORTED if others have written the key since the id was drawn, because they may have replaced the earlier attempt.
+	//
+	// The id has to be a UUID of version 7. Send no further attempt while one with resent may be applied. It is for puts, for
+	// deletions with a context, and for the changes add, remove with a context, and assign. Strict keys ignore it.
+	Resent        bool `protobuf:"varint,8,opt,name=resent,proto3" json:"resent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -381,6 +388,13 @@ func (x *WriteOptions) GetRepeated() bool {
 	return false
 }
 
+func (x *WriteOptions) GetResent() bool {
+	if x != nil {
+		return x.Resent
+	}
+	return false
+}
+
 var File_ringd_v1_options_proto protoreflect.FileDescriptor
 
 const file_ringd_v1_options_proto_rawDesc = "" +
@@ -400,7 +414,7 @@ const file_ringd_v1_options_proto_rawDesc = "" +
 	"\vbucket_type\x18\x01 \x01(\tR\n" +
 	"bucketType\x12\x16\n" +
 	"\x06bucket\x18\x02 \x01(\fR\x06bucket\x12\x10\n" +
-	"\x03key\x18\x03 \x01(\fR\x03key\"\x98\x02\n" +
+	"\x03key\x18\x03 \x01(\fR\x03key\"\xb0\x02\n" +
 	"\fWriteOptions\x12\x1d\n" +
 	"\x01w\x18\x01 \x01(\v2\x0f.ringd.v1.CountR\x01w\x12\x1f\n" +
 	"\x02pw\x18\x02 \x01(\v2\x0f.ringd.v1.CountR\x02pw\x12\x1f\n" +
@@ -408,7 +422,8 @@ const file_ringd_v1_options_proto_rawDesc = "" +
 	"\x06sloppy\x18\x04 \x01(\bH\x00R\x06sloppy\x88\x01\x01\x123\n" +
 	"\atimeout\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\atimeout\x12.\n" +
 	"\bdelivery\x18\x06 \x01(\x0e2\x12.ringd.v1.DeliveryR\bdelivery\x12\x1a\n" +
-	"\brepeated\x18\a \x01(\bR\brepeatedB\t\n" +
+	"\brepeated\x18\a \x01(\bR\brepeated\x12\x16\n" +
+	"\x06resent\x18\b \x01(\bR\x06resentB\t\n" +
 	"\a_sloppy*v\n" +
 	"\bDelivery\x12\x18\n" +
 	"\x14DELIVERY_UNSPECIFIED\x10\x00\x12\x19\n" +
