@@ -58,9 +58,16 @@
 // (Error.Lasting).
 //
 // A member that has answered nothing for Config.AttemptAfter is suspect. The client sends the request to the
-// next member as well, and the first answer counts. Other requests avoid the suspect member until it answers
-// again; now and then one request probes it. If a member is only slow, a bounded share of requests is sent
-// twice. Writes with last-write-wins are not, because the slower attempt could replace a later write.
+// next member as well. Other requests avoid the suspect member until it answers again; now and then one request
+// probes it. If a member is only slow, a bounded share of requests is sent twice.
+//
+// A write that may have been applied is sent again only if the first attempt can't undo a later write:
+//
+//   - A write with [ExactlyOnce] is sent again as often as it takes, unless it adds to a HyperLogLog.
+//   - A put, a delete, and a change of a set or a register is sent once more. The outcome is unknown if others have
+//     written the key in the meantime, or if the client's clock is far off.
+//   - Any other write, such as an increment, ends with ErrUnknown. To make that rare, it goes only to a member that has just
+//     answered, which takes one more round trip if the client is idle.
 //
 // # Strict keys
 //

@@ -222,8 +222,8 @@ type Delivery int32
 
 // The deliveries.
 const (
-	// AtLeastOnce is the default. The write is tried until it is acknowledged. If it is tried again, it may
-	// have its effect a second time, after another write has replaced the first result.
+	// AtLeastOnce is the default. The write is tried until it is acknowledged, as far as that is safe: see "Attempts" in
+	// the package's documentation. If a program repeats it after [ErrUnknown], it may have its effect a second time.
 	AtLeastOnce = Delivery(ringdv1.Delivery_DELIVERY_AT_LEAST_ONCE)
 	// AtMostOnce writes are sent once, and answered before they are carried out. The client does not learn
 	// their outcome.

@@ -163,9 +163,9 @@ func counterCommand(ctl *cli.Session) *cobra.Command {
 		dataCommand{
 			use: "increment BUCKET KEY [N]", short: "Add to a counter", most: 1,
 			long: `increment adds N, or 1; a number below 0 goes after "--". If the answer is lost
-(exit code 4), the increment may have counted or not. If ringctl retries it, it may
-count twice, except with --delivery exactly-once. Running the command again always
-makes a new increment.
+(exit code 4), the increment may have counted or not. With --delivery exactly-once,
+ringctl tries again until it knows. Running the command again always makes a new
+increment.
 
 With --print it reads the counter afterwards, and prints the count. Callers at the same
 time may get the same count, so it is no unique number.`,
