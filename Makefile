@@ -25,7 +25,7 @@ ARGS ?=
 # The ringd that "make bench-baseline" compares with.
 BASELINE ?=
 
-# The seed that decides what "make sim" and "make jepsen" run; 0 draws one.
+# The seed that decides what "make sim", "make jepsen" and "make one-writer" run; 0 draws one.
 SEED ?= 0
 
 # The workload, faults and duration of "make jepsen" (see "go run ./jepsen list").
@@ -66,7 +66,7 @@ MODULE := github.com/ringd/ringd
 RACE_FREE := $(addprefix $(MODULE)/,jepsen cmd/ringd jepsen/everything jepsen/alarms jepsen/internal/clockshift \
 	internal/testing/sim internal/testing/model internal/testing/model/moves internal/testing/model/redis internal/testing/model/sites internal/testing/model/strict internal/testing/imports internal/testing/plants \
 	internal/redis/command internal/redis/resp internal/redis/value \
-	jepsen/internal/report ring causal replica sortkey crdt vnode quorum handoff cluster/state)
+	jepsen/internal/report jepsen/onewriter jepsen/onewriter/model ring causal replica sortkey crdt vnode quorum handoff cluster/state)
 
 RACED = $$($(GO) list ./... | grep -vxF $(addprefix -e ,$(RACE_FREE)))
 
@@ -92,7 +92,7 @@ define all-tests
 endef
 
 .DEFAULT_GOAL := help
-.PHONY: help run build test test-all test-rest race race-build stress everything generate bench bench-test bench-peers bench-baseline bench-growth bench-members bench-strict bench-services bench-topics bench-redis sim jepsen sites soak
+.PHONY: help run build test test-all test-rest race race-build stress everything generate bench bench-test bench-peers bench-baseline bench-growth bench-members bench-strict bench-services bench-topics bench-redis sim jepsen one-writer sites soak
 .PHONY: lint lint-root $(addprefix lint-,$(MODULES)) lint-tags compat
 .PHONY: install dist deploy-test example-test openapi-test page-test redis-test redis-differential check-dist check-package check-image check-go-install
 
@@ -240,6 +240,9 @@ sim: ## simulated runs of the step machines, each decided by its seed (RUNS, SEE
 
 jepsen: ## one run under faults (WORKLOAD, NEMESIS, TIME, SEED); network faults need root
 	$(GO) run ./jepsen run --workload $(WORKLOAD) --nemesis $(NEMESIS) --time $(TIME) --seed $(SEED)
+
+one-writer: ## every operation and way to read against a model, under faults (TIME, SEED); cuts need root
+	$(GO) run ./jepsen one-writer --time $(TIME) --seed $(SEED)
 
 sites: ## linked clusters, 80 ms apart: two runs under faults, and three measurements; needs root, takes twenty minutes
 	for scenario in faults islands delay cost copy; do $(GO) run ./jepsen sites $$scenario || exit 1; done

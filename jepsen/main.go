@@ -105,11 +105,12 @@ Exit codes ("go run" turns all but 0 into 1):
   jepsen soak --workload strict,locks
   jepsen plants
   jepsen sites faults
+  jepsen one-writer --time 10m
   jepsen check jepsen-runs/DIR`,
 		Args:          cobra.NoArgs,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
-	cmd.AddCommand(runCommand(), soakCommand(), plantsCommand(), sitesCommand(), listCommand(), checkCommand(), insideCommand(), holderCommand(), readerCommand())
+	cmd.AddCommand(runCommand(), soakCommand(), plantsCommand(), sitesCommand(), oneWriterCommand(), listCommand(), checkCommand(), insideCommand(), holderCommand(), readerCommand())
 	return cmd
 }

@@ -441,6 +441,22 @@ var table = []row{
 		within: []string{".", "service", "client", "daemon"},
 	},
 	{
+		folder:  "jepsen/onewriter",
+		why:     "onewriter uses ringd through its public interfaces only, and judges it from outside",
+		within:  []string{"jepsen/onewriter/...", "jepsen/internal/cluster", "jepsen/internal/hosts", "client", "api/ringd/v1"},
+		outside: []string{grpc, protobuf},
+		tests:   []string{"devcluster"},
+	},
+	{
+		folder: "jepsen/onewriter/model",
+		why:    "the model knows the manual, and nothing of the code that it judges",
+	},
+	{
+		folder: "jepsen/onewriter/damage",
+		why:    "damage breaks a stopped member's store, and judges nothing",
+		within: []string{"storage", "storage/pebblestore"},
+	},
+	{
 		folder: "jepsen/everything",
 		why:    "everything uses ringd as programs do, and judges it from outside",
 		tests:  []string{"jepsen/internal/clockshift", "client", "client/coord", "service", "api/ringd/v1", grpc, protobuf},

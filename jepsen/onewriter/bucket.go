@@ -1,0 +1,93 @@
+package onewriter
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+
+	"github.com/ringd/ringd/jepsen/onewriter/model"
+)
+
+const (
+	// keysPerBucket is small, so that listings are cheap. An import brings only the first keysImported.
+	keysPerBucket, keysImported = 6, 4
+	// redisDatabases is how many buckets the type redis has.
+	redisDatabases = 16
+)
+
+// bucket is a bucket and the models of its keys. Either one goroutine works on the whole bucket, or one on each key.
+type bucket struct {
+	*run
+	typ  *bucketType
+	name string
+	keys []*key
+	rng  *rand.Rand
+	// saved says that the last backup has the bucket.
+	saved bool
+	// miscounted says that a count of the bucket has failed, so that no further one is judged.
+	miscounted bool
+	follower   follower
+}
+
+// key is a key, its model and its story.
+type key struct {
+	model.Key
+	bucket *bucket
+	name   string
+	index  int
+	rng    *rand.Rand
+	// door is the door through which most of the key's requests go in this episode.
+	door  door
+	story []line
+	// lastWrite names the last operation, for telling failures apart.
+	lastWrite string
+	// read is the last read whose context a write may carry.
+	read *readContext
+	// lease is the last lease of a lock.
+	lease lease
+	// expires says that the key has had a value with a short TTL.
+	expires bool
+	// atMostOnce says that the key's write in doubt was sent at most once.
+	atMostOnce bool
+}
+
+// readContext is the context of a read, as the member has sent it and as the model knows it.
+type readContext struct {
+	token []byte
+	model model.Context
+	empty bool
+}
+
+// bucketFor returns the bucket of a type for the next episode. Most are new, and the others go on with their history.
+func (r *run) bucketFor(t *bucketType, taken []*bucket) *bucket {
+	old := r.bucketsOf(t)
+	free := those(old, func(b *bucket) bool { return !slices.Contains(taken, b) })
+	if len(free) > 0 && (chance(r.rng, 20) || t.kind == redis && len(old) == redisDatabases) {
+		return pick(r.rng, free...)
+	}
+	b := &bucket{run: r, typ: t, name: strconv.Itoa(len(old)), rng: fork(r.rng)}
+	// The keys are in two collections. Redis' keys of a collection share a tag in every other database.
+	pattern := "c%d/k%d"
+	if t.kind == redis && len(old)%2 == 0 {
+		pattern = "c%[1]d/{t%[1]d}k%[2]d"
+	}
+	for i := range keysPerBucket {
+		b.keys = append(b.keys, &key{bucket: b, name: fmt.Sprintf(pattern, i%2, i), index: i, rng: fork(r.rng)})
+	}
+	r.buckets = append(r.buckets, b)
+	return b
+}
+
+// apply enters an answered operation into the model.
+func (k *key) apply(operation string, e model.Effect, at model.Span, answer string) {
+	if err := k.Apply(e, at, answer); err != nil {
+		k.fail("the answer", fmt.Sprintf("%s %v", operation, err))
+	}
+}
+
+// mayHaveValue reports whether the key may have a value now.
+func (k *key) mayHaveValue() bool {
+	now := k.bucket.now()
+	return k.Retired() || slices.ContainsFunc(k.Views(model.Span{Began: now, Ended: now}), func(v model.View) bool { return len(v) > 0 })
+}

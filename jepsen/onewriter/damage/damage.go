@@ -1,0 +1,56 @@
+// Package damage flips bits in the records of a member that is stopped. The store's own checksums stay right, as after a fault
+// in memory.
+package damage
+
+import (
+	"bytes"
+	"errors"
+	"math/rand/v2"
+	"path/filepath"
+
+	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/storage/pebblestore"
+)
+
+// Seen damages the record of each partition that says which writes the member has seen. It returns how many there were.
+func Seen(dataDir string, partitions int, rng *rand.Rand) (int, error) {
+	return flip(dataDir, rng, func(key []byte) bool {
+		for p := range uint32(partitions) {
+			if bytes.Equal(key, storage.AppendPartitionMetaKey(nil, p, "seen")) {
+				return true
+			}
+		}
+		return false
+	})
+}
+
+// Objects damages about one in five objects. It returns how many.
+func Objects(dataDir string, rng *rand.Rand) (int, error) {
+	return flip(dataDir, rng, func(key []byte) bool { return storage.IsDataKey(key) && rng.IntN(5) == 0 })
+}
+
+func flip(dataDir string, rng *rand.Rand, chosen func(key []byte) bool) (n int, err error) {
+	store, err := pebblestore.Open(filepath.Join(dataDir, "store"), pebblestore.DefaultOptions())
+	if err != nil {
+		return 0, err
+	}
+	defer func() { err = errors.Join(err, store.Close()) }()
+	var batch storage.Batch
+	err = store.Scan([]byte{0}, []byte{0xff}, func(key, value []byte) bool {
+		if len(value) > 0 && chosen(key) {
+			value = bytes.Clone(value)
+			value[rng.IntN(len(value))] ^= 1 << rng.IntN(8)
+			batch.Set(bytes.Clone(key), value)
+			n++
+		}
+		return true
+	})
+	if err != nil || n == 0 {
+		return 0, err
+	}
+	commit, err := store.Apply(&batch)
+	if err != nil {
+		return 0, err
+	}
+	return n, commit.Wait()
+}

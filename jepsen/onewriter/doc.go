@@ -1,0 +1,14 @@
+// Package onewriter checks real members against a model in memory. Each key has one writer, which sends one operation at a
+// time. So every read has to show exactly what was acknowledged. The only excuse is an outcome that the caller was told is
+// unknown.
+//
+// A run starts a cluster, and plays episodes on it:
+//
+//   - episode.go draws an episode: writes, a fault, more writes, writes at the member that was away, and reads.
+//   - faults.go has the faults, and members.go the cluster that they break.
+//   - types.go has the bucket types, and changes their settings.
+//   - operations.go and reads.go have a row for each operation and each way to read. A row has a column for each door: HTTP, gRPC, the
+//     Go client, ringctl and the Redis port.
+//   - write.go and judge.go send requests, and pass their answers to package model.
+//   - report.go counts, and tells the story of a key that has failed.
+package onewriter

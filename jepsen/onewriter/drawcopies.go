@@ -1,0 +1,77 @@
+package onewriter
+
+import (
+	"encoding/base64"
+	"fmt"
+	"slices"
+
+	"github.com/ringd/ringd/jepsen/onewriter/model"
+)
+
+// importedElement is what an import adds to sets and HyperLogLogs.
+const importedElement = "e0"
+
+// importedLines has the lines that an import brings for each key of a data type, and what they mean.
+var importedLines = map[kind]map[string]model.Change{
+	counter:  {`"counter":1000`: {Verb: model.Assign, Operand: "1000"}},
+	set:      {`"element":"e0"`: {Verb: model.Add, Operand: importedElement}},
+	gset:     {`"element":"e0"`: {Verb: model.Add, Operand: importedElement}},
+	register: {`"register":"imported"`: {Verb: model.Assign, Operand: "imported"}},
+	flag:     {`"flag":true`: {Verb: model.Enable, Operand: "true"}},
+	dataMap: {
+		`"fields":["c"],"counter":1000`: {Path: "c/", Verb: model.Assign, Operand: "1000"},
+		`"fields":["s"],"element":"e0"`: {Path: "s/", Verb: model.Add, Operand: importedElement},
+	},
+}
+
+// drawImport draws an import of the file that all imports into this kind of type bring.
+func drawImport(q *request) func(*key) model.Effect {
+	kind, keys := q.typ.kind, q.keys[:keysImported]
+	// In these kinds, a line fails without --overwrite if its key has another value.
+	conflicts := slices.Contains([]string{"strict", "counter", "register", "flag", "map"}, string(kind))
+	q.drawOverwriteFlag(conflicts && slices.ContainsFunc(keys, (*key).mayHaveValue))
+	q.tellLifetime()
+
+	lines := importedLines[kind]
+	if kind == hll {
+		lines = map[string]model.Change{
+			fmt.Sprintf(`"hll_b64":%q`, base64.StdEncoding.EncodeToString(q.sketch)): {Verb: model.Observe, Operand: importedElement},
+		}
+	}
+	var texts []string
+	var changes []model.Change
+	for text, c := range lines {
+		texts, changes = append(texts, text), append(changes, c)
+	}
+	slices.Sort(texts)
+	effect := model.ImportEntries(changes, q.lifetime())
+	if !kind.isData() {
+		texts = []string{fmt.Sprintf(`"value":%q`, valueOf(0))}
+		effect = model.ImportValue(valueOf(0), q.lifetime(), kind == plain && !q.overwrite)
+	}
+	for _, k := range keys {
+		for _, text := range texts {
+			q.file += fmt.Sprintf("{\"key\":%q,%s}\n", k.name, text)
+		}
+	}
+	return func(k *key) model.Effect {
+		if k.index >= keysImported {
+			return model.Effect{}
+		}
+		return effect
+	}
+}
+
+func (q *request) drawOverwriteFlag(needed bool) {
+	if q.overwrite = needed || chance(q.rng, 40); q.overwrite {
+		q.text = " --overwrite"
+	}
+}
+
+func drawRestore(q *request) func(*key) model.Effect {
+	if !q.saved {
+		return nil
+	}
+	q.drawOverwriteFlag(chance(q.rng, 30))
+	return func(*key) model.Effect { return model.Restore(q.overwrite, q.typ.kind.isData()) }
+}

@@ -1,0 +1,98 @@
+package onewriter
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/ringd/ringd/jepsen/onewriter/model"
+)
+
+// fieldKinds has the kinds of the fields of maps, by their names.
+var fieldKinds = map[string]kind{"c": counter, "s": set, "r": register, "f": flag, "m": dataMap}
+
+// fieldsOf returns the names of the fields in a path.
+func fieldsOf(path string) []string {
+	return strings.FieldsFunc(path, func(r rune) bool { return r == '/' })
+}
+
+func (q *request) drawChange(path string) model.Change {
+	k := q.typ.kind
+	if fields := fieldsOf(path); len(fields) > 0 {
+		k = fieldKinds[fields[len(fields)-1]]
+	}
+	switch k {
+	case counter:
+		// Counts only grow, so 0 means that a counter has no value.
+		return model.Change{Path: path, Verb: model.Increment, Operand: strconv.Itoa(1 + q.rng.IntN(99))}
+	case register:
+		return model.Change{Path: path, Verb: model.Assign, Operand: fmt.Sprint("v", q.next())}
+	case flag:
+		return model.Change{Path: path, Verb: model.Enable, Operand: pick(q.rng, "true", "false")}
+	case hll:
+		// A HyperLogLog counts so few elements exactly.
+		return model.Change{Path: path, Verb: model.Observe, Operand: fmt.Sprint("e", q.rng.IntN(10))}
+	}
+	return model.Change{Path: path, Verb: model.Add, Operand: fmt.Sprint("e", q.rng.IntN(3))}
+}
+
+// inMap returns one of the paths in a map, and the empty path in any other data type.
+func (q *request) inMap(paths ...string) string {
+	if q.typ.kind != dataMap {
+		return ""
+	}
+	return pick(q.rng, paths...)
+}
+
+func (q *request) update(changes ...model.Change) model.Effect {
+	q.changes, q.text = changes, fmt.Sprint(" ", changes)
+	q.tellLifetime()
+	return model.Update(changes, q.lifetime())
+}
+
+func drawUpdate(q *request) model.Effect {
+	changes := []model.Change{q.drawChange(q.inMap("c/", "s/", "r/", "f/"))}
+	if q.typ.kind == dataMap && chance(q.rng, 40) {
+		changes = append(changes, q.drawChange(q.inMap("m/c/", "m/s/")))
+	}
+	return q.update(changes...)
+}
+
+func drawIncrement(q *request) model.Effect {
+	if q.typ.kind == dataMap {
+		q.door = pick(q.rng, viaHTTP, viaGRPC) // the others reach only counters that are objects
+	}
+	q.update(q.drawChange(q.inMap("c/", "m/c/")))
+	return model.IncrementAndGet(q.changes[0], q.lifetime())
+}
+
+func drawRemove(q *request) model.Effect {
+	c := q.drawChange(q.inMap("s/", "m/s/"))
+	c.Verb = model.Remove
+	return q.update(c)
+}
+
+func drawClear(q *request) model.Effect {
+	return q.update(model.Change{Path: q.inMap("", "", "", "c/", "s/", "r/", "f/", "m/"), Verb: model.Clear})
+}
+
+// ofChanges returns the further deliveries of an update.
+func ofChanges(q *request) []delivery {
+	lacksOnce := func(c model.Change) bool {
+		switch c.Verb {
+		case model.Increment:
+			return q.typ.kind == dataMap || q.typ.ttl != model.Never
+		case model.Remove:
+			return q.door == viaHTTP || q.door == viaGRPC // the others read the context that it needs
+		}
+		return c.Verb == model.Clear
+	}
+	if slices.ContainsFunc(q.changes, lacksOnce) {
+		return []delivery{atMostOnce}
+	}
+	return []delivery{atMostOnce, exactlyOnce}
+}
+
+// ofCounts returns the further deliveries of an increment that answers the count.
+func ofCounts(q *request) []delivery { return ofChanges(q)[1:] }

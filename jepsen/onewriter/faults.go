@@ -1,0 +1,284 @@
+package onewriter
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/ringd/ringd/jepsen/internal/hosts"
+	"github.com/ringd/ringd/jepsen/onewriter/damage"
+)
+
+// fault is what happens to an episode's victim while the episode's middle writes are sent.
+type fault struct {
+	name string
+	// weight is how often the fault is in each deck from which episodes are drawn.
+	weight int
+	// silent says that the victim's connections stay open, so that requests wait for it.
+	silent bool
+	// lone says that all storage members but the victim are away.
+	lone bool
+	// needsHosts says that the fault is impossible on loopback.
+	needsHosts bool
+	// around calls meanwhile while the fault lasts.
+	around func(ctx context.Context, e *episode, meanwhile func()) error
+}
+
+var faults = []*fault{
+	{name: "pause", weight: 4, silent: true, around: pause},
+	{name: "kill", weight: 3, around: kill},
+	{name: "crash", weight: 1, silent: true, around: crash},
+	{name: "stop", weight: 1, around: stop},
+	{name: "cut", weight: 2, silent: true, needsHosts: true, around: cut},
+	{name: "alone", weight: 1, lone: true, around: alone},
+	{name: "damage-seen", weight: 1, around: damageSeen},
+	{name: "damage-objects", weight: 1, around: damageObjects},
+	{name: "wipe", weight: 1, around: wipe},
+	{name: "replace", weight: 1, around: replace},
+	{name: "resize", weight: 1, around: resize},
+	{name: "raise", weight: 1, around: raise},
+	{name: "none", weight: 1, around: func(_ context.Context, _ *episode, meanwhile func()) error { meanwhile(); return nil }},
+}
+
+// FaultNames returns the names of all faults.
+func FaultNames() []string {
+	var names []string
+	for _, f := range faults {
+		names = append(names, f.name)
+	}
+	return names
+}
+
+// shuffledFaults returns a deck of faults. It begins with a pause and a kill, so that the shortest run has both.
+func (r *run) shuffledFaults(hasHosts bool) []*fault {
+	var first, rest []*fault
+	for i, f := range faults {
+		if f.needsHosts && !hasHosts || len(r.Faults) > 0 && !slices.Contains(r.Faults, f.name) {
+			continue
+		}
+		if rest = append(rest, slices.Repeat([]*fault{f}, f.weight)...); i < 2 {
+			first, rest = append(first, f), rest[:len(rest)-1]
+		}
+	}
+	r.rng.Shuffle(len(rest), func(i, j int) { rest[i], rest[j] = rest[j], rest[i] })
+	return append(first, rest...)
+}
+
+// lateWithin is how long a member that is back gets for the requests that have waited for it.
+const lateWithin = 500 * time.Millisecond
+
+func (r *run) whilePaused(ctx context.Context, m *member, meanwhile func()) error {
+	m.away = true
+	r.note("%v is paused", m)
+	if err := m.Pause(); err != nil {
+		return err
+	}
+	meanwhile()
+	m.away = false
+	r.note("%v goes on", m)
+	if err := m.Resume(); err != nil {
+		return err
+	}
+	sleep(ctx, lateWithin)
+	return r.awaitServing(ctx)
+}
+
+func (r *run) kill(members ...*member) {
+	for _, m := range members {
+		m.away = true
+		m.Kill()
+		r.note("%v is killed", m)
+	}
+}
+
+func (r *run) restart(ctx context.Context, members ...*member) error {
+	for _, m := range members {
+		if err := m.Start(ctx); err != nil {
+			return err
+		}
+		m.away = false
+		m.http.CloseIdleConnections()
+		r.note("%v is started", m)
+	}
+	return r.awaitServing(ctx)
+}
+
+func pause(ctx context.Context, e *episode, meanwhile func()) error {
+	return e.whilePaused(ctx, e.victim, meanwhile)
+}
+
+func kill(ctx context.Context, e *episode, meanwhile func()) error {
+	e.kill(e.victim)
+	meanwhile()
+	return e.restart(ctx, e.victim)
+}
+
+// crash kills the victim in the midst of the writes.
+func crash(ctx context.Context, e *episode, meanwhile func()) error {
+	e.victim.away = true
+	after := time.Duration(e.rng.IntN(100)) * time.Millisecond
+	each([]func(){meanwhile, func() {
+		sleep(ctx, after)
+		e.victim.Kill()
+		e.note("%v is killed", e.victim)
+	}}, func(do func()) { do() })
+	return e.restart(ctx, e.victim)
+}
+
+func stop(ctx context.Context, e *episode, meanwhile func()) error {
+	e.victim.away = true
+	if err := e.victim.Stop(); err != nil {
+		return err
+	}
+	e.note("%v is stopped", e.victim)
+	meanwhile()
+	return e.restart(ctx, e.victim)
+}
+
+// cut parts the victim from the other members. Clients still reach it.
+func cut(ctx context.Context, e *episode, meanwhile func()) error {
+	e.victim.away = true
+	var others []*hosts.Host
+	for _, m := range e.present() {
+		others = append(others, m.Host)
+	}
+	f, err := e.cluster.Network().Cut(hosts.Between([]*hosts.Host{e.victim.Host}, others))
+	if err != nil {
+		return err
+	}
+	e.note("%v is cut off", e.victim)
+	meanwhile()
+	e.victim.away = false
+	e.note("the cut ends")
+	if err := f.Heal(); err != nil {
+		return err
+	}
+	sleep(ctx, lateWithin)
+	return e.awaitServing(ctx)
+}
+
+func (e *episode) others() []*member {
+	return those(e.storage(), func(m *member) bool { return m != e.victim })
+}
+
+func alone(ctx context.Context, e *episode, meanwhile func()) error {
+	e.kill(e.others()...)
+	meanwhile()
+	return e.restart(ctx, e.others()...)
+}
+
+func damageSeen(ctx context.Context, e *episode, meanwhile func()) error {
+	return e.harm(ctx, meanwhile, func(m *member) (string, error) {
+		n, err := damage.Seen(m.Dir, partitions, fork(e.rng))
+		return fmt.Sprint(n, " damaged records of what it has seen"), err
+	})
+}
+
+func damageObjects(ctx context.Context, e *episode, meanwhile func()) error {
+	return e.harm(ctx, meanwhile, func(m *member) (string, error) {
+		n, err := damage.Objects(m.Dir, fork(e.rng))
+		return fmt.Sprint(n, " damaged objects"), err
+	})
+}
+
+func wipe(ctx context.Context, e *episode, meanwhile func()) error {
+	return e.harm(ctx, meanwhile, func(m *member) (string, error) { return "an empty store", m.Wipe("store") })
+}
+
+// harm has the victim miss the writes, and then harms the disk of an owner that has them. These two answer reads while a third
+// owner is away. Such a read may fail, but must not be wrong.
+func (e *episode) harm(ctx context.Context, meanwhile func(), do func(*member) (string, error)) error {
+	e.kill(e.victim)
+	meanwhile()
+	others := e.others()
+	e.rng.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
+	harmed, third := others[0], others[1]
+	e.kill(harmed, third)
+	what, err := do(harmed)
+	if err != nil {
+		return err
+	}
+	e.note("%v has %s", harmed, what)
+	if err := e.restart(ctx, harmed, e.victim); err != nil {
+		return err
+	}
+	brief, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+	e.readAll(brief, reading{gets: true, listings: 1})
+	if err := e.restart(ctx, third); err != nil {
+		return err
+	}
+	return e.repair(ctx)
+}
+
+// whileChanging calls meanwhile while a change of the members is staged, committed and carried out.
+func (e *episode) whileChanging(ctx context.Context, meanwhile func(), words ...string) (err error) {
+	rng := fork(e.rng)
+	each([]func(){meanwhile, func() { err = e.change(ctx, rng, words...) }}, func(do func()) { do() })
+	return err
+}
+
+// recruit starts a member that owns nothing yet, and makes it the victim.
+func (e *episode) recruit(ctx context.Context) error {
+	started, err := e.cluster.Add(ctx)
+	if err != nil {
+		return err
+	}
+	if e.victim, err = e.connect(started); err != nil {
+		return err
+	}
+	return e.awaitServing(ctx)
+}
+
+// replace has a new member take the place of one that is gone with its disk.
+func replace(ctx context.Context, e *episode, meanwhile func()) error {
+	old := e.victim
+	e.kill(old)
+	old.Gone()
+	if err := errors.Join(e.disconnect(old), e.recruit(ctx)); err != nil {
+		return err
+	}
+	return e.whileChanging(ctx, meanwhile, "replace", old.Name, e.victim.Name, "--gone")
+}
+
+// resize has a member leave if the cluster can spare one, and otherwise has one join.
+func resize(ctx context.Context, e *episode, meanwhile func()) error {
+	if len(e.storage()) == e.replicas {
+		if err := e.recruit(ctx); err != nil {
+			return err
+		}
+		return e.whileChanging(ctx, meanwhile, "join", e.victim.Name)
+	}
+	old := e.victim
+	old.Leaving()
+	if err := e.disconnect(old); err != nil {
+		return err
+	}
+	e.victim = pick(e.rng, e.storage()...)
+	if err := e.whileChanging(ctx, meanwhile, "leave", old.Name); err != nil {
+		return err
+	}
+	old.Gone()
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	return e.cluster.WaitGone(ctx)
+}
+
+// replicasMax bounds how many members a run needs.
+const replicasMax = 4
+
+func raise(ctx context.Context, e *episode, meanwhile func()) error {
+	if e.replicas == replicasMax {
+		return resize(ctx, e, meanwhile)
+	}
+	if len(e.storage()) == e.replicas {
+		if err := resize(ctx, e, func() {}); err != nil {
+			return err
+		}
+	}
+	e.replicas++
+	return e.whileChanging(ctx, meanwhile, "set-replicas", strconv.Itoa(e.replicas))
+}

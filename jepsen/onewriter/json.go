@@ -1,0 +1,122 @@
+package onewriter
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+)
+
+// item has the fields of all JSON that HTTP and ringctl answer.
+type item struct {
+	Key, Bucket, Cursor string
+	Term                json.Number
+	Context             []byte
+	Value               *string
+	Siblings, Entries   []item
+	Items, Results      []item
+	Error               *struct {
+		Message      string
+		MaybeApplied bool `json:"maybe_applied"`
+	}
+	End, Held, Released bool
+	CaughtUp            bool `json:"caught_up"`
+	Keys, Count         int
+	Token               uint64 `json:",string"`
+
+	Fields               []fieldName
+	Element, Register    *string
+	Counter, Cardinality *int
+	Flag                 *bool
+	Sketch               []byte `json:"hll_b64"`
+}
+
+// fieldName is the name of a map's field. An export writes only the name, and HTTP an object.
+type fieldName string
+
+func (f *fieldName) UnmarshalJSON(raw []byte) error {
+	var object struct{ Name string }
+	if json.Unmarshal(raw, &object) == nil {
+		*f = fieldName(object.Name)
+		return nil
+	}
+	return json.Unmarshal(raw, (*string)(f))
+}
+
+// items parses JSON objects that follow each other.
+func items(raw []byte) ([]item, error) {
+	var all []item
+	for d := json.NewDecoder(bytes.NewReader(raw)); ; {
+		var it item
+		if err := d.Decode(&it); errors.Is(err, io.EOF) {
+			return all, nil
+		} else if err != nil {
+			return nil, fmt.Errorf("%w: %w in %.200q", errInvalid, err, raw)
+		}
+		all = append(all, it)
+	}
+}
+
+// err returns the error of a batch's item, or of a stream.
+func (it item) err() error {
+	switch {
+	case it.Error == nil:
+		return nil
+	case it.Error.MaybeApplied:
+		return errors.New(it.Error.Message)
+	}
+	return fmt.Errorf("%w: %s", errRefused, it.Error.Message)
+}
+
+// showValue enters a sibling into what a read has shown, without its padding.
+func (q *request) showValue(key, value string) { q.show(key, strings.TrimSpace(value), "") }
+
+// showCount enters a counter or a HyperLogLog into what a read has shown. 0 is no value.
+func (q *request) showCount(key, path string, n int) {
+	if n != 0 {
+		q.show(key, path, strconv.Itoa(n))
+	}
+}
+
+// showItem enters the values or entries of an item into what a read has shown.
+func (q *request) showItem(key string, it item) {
+	for _, inner := range append(it.Siblings, it.Entries...) {
+		q.showItem(key, inner)
+	}
+	path := ""
+	for _, f := range it.Fields {
+		path += string(f) + "/"
+	}
+	switch {
+	case it.Value != nil:
+		q.showValue(key, *it.Value)
+	case it.Element != nil:
+		q.show(key, path+*it.Element, "")
+	case it.Register != nil:
+		q.show(key, path, *it.Register)
+	case it.Counter != nil:
+		q.showCount(key, path, *it.Counter)
+	case it.Cardinality != nil:
+		q.showCount(key, path, *it.Cardinality)
+	case it.Flag != nil:
+		q.show(key, path, strconv.FormatBool(*it.Flag))
+	case it.Sketch != nil:
+		q.show(key, path, "")
+	}
+}
+
+// showRanged enters a key of a range, for which values calls showValue. The keys of a range have to come in order.
+func (q *request) showRanged(key string, values func()) error {
+	for earlier := range q.views {
+		if earlier == key || earlier < key == q.reverse {
+			return fmt.Errorf("%w: %s comes after %s", errInvalid, key, earlier)
+		}
+	}
+	if values(); q.views[key] == nil {
+		q.show(key, "", "")
+	}
+	return nil
+}

@@ -1,0 +1,156 @@
+package onewriter
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/ringd/ringd/jepsen/onewriter/model"
+)
+
+// reading says how a bucket is read.
+type reading struct {
+	// gets says that each key is read. Listings is how many ways to read the whole bucket come before that.
+	gets     bool
+	listings int
+	// whole says that all members run, and all owners agree. Then every read has to be answered, and one owner is enough.
+	whole bool
+	// favourite gets most of the requests, if it is set.
+	favourite *member
+}
+
+func (b *bucket) read(ctx context.Context, how reading) {
+	ways := those(reads, func(w *way) bool { return w.scope != oneKey && w.fits(b.typ) && (how.whole || !w.lags) })
+	for range min(how.listings, len(ways)) {
+		w := pick(b.rng, ways...)
+		// A way that only ringctl has is dear.
+		if w.doors.draw(b.rng, viaHTTP) == viaRingctl && chance(b.rng, 60) {
+			continue
+		}
+		b.request(b.rng, how.favourite).read(ctx, w, how)
+	}
+	if how.gets {
+		each(b.keys, func(k *key) { k.get(ctx, how) })
+	}
+}
+
+// get reads the key in any way, and keeps the context.
+func (k *key) get(ctx context.Context, how reading) {
+	if k.Retired() {
+		return
+	}
+	q := k.bucket.request(k.rng, how.favourite)
+	if q.key = k; q.door == viaRingctl && chance(k.rng, 70) {
+		q.door = viaGRPC
+	}
+	w := pick(k.rng, those(reads, func(w *way) bool { return w.scope == oneKey && w.fits(q.typ) })...)
+	k.read = nil
+	// One owner's context need not cover the deletions that the others have.
+	if shown := q.read(ctx, w, how); shown && w.hasContext && q.quorum != "one" {
+		view := q.views[k.name]
+		k.read = &readContext{token: q.context, model: k.Context(view), empty: len(view) == 0}
+	}
+}
+
+// read sends a read, and judges it. It reports whether the read was answered.
+func (q *request) read(ctx context.Context, w *way, how reading) bool {
+	q.door = w.doors.draw(q.rng, q.door)
+	if w.draw != nil {
+		w.draw(q)
+	}
+	if w.hasQuorum && !q.typ.kind.isStrict() && len(q.present()) == len(q.members) {
+		// The copy of a member that is no owner may lag even after a repair.
+		if q.quorum = pick(q.rng, "", "", "", "all"); how.whole && !q.typ.copies && chance(q.rng, 40) {
+			q.quorum = "one"
+		}
+	}
+	var at model.Span
+	var err error
+	attempt := func(ctx context.Context) error {
+		clear(q.views)
+		q.count, q.context, at.Began = 0, nil, q.now()
+		err = q.send(ctx, w.doors)
+		at.Ended = q.now()
+		q.report.count(w.name, q.door, outcomeOfRead(err))
+		if errors.Is(err, errInvalid) {
+			return nil
+		}
+		return err
+	}
+	mustAnswer := how.whole
+	if mustAnswer {
+		_ = await(ctx, w.name, attempt) // err has the last error
+	} else {
+		_ = attempt(ctx)
+	}
+	what := w.name + q.text + " " + q.route()
+	keys := q.keys
+	if q.key != nil {
+		keys = []*key{q.key}
+	}
+	if err != nil {
+		if ctx.Err() == nil && (mustAnswer || errors.Is(err, errInvalid)) {
+			keys[0].fail(w.name, fmt.Sprintf("%s is not answered: %v", what, err))
+		}
+		return false
+	}
+	if w.scope == counted {
+		q.judgeCount(w, what, at)
+		return true
+	}
+	q.judgeKeys(w, what, at, keys)
+	return true
+}
+
+func (q *request) judgeKeys(w *way, what string, at model.Span, keys []*key) {
+	blur := func(v model.View) model.View { return v }
+	if w.blur != nil {
+		blur = func(v model.View) model.View { return w.blur(q, v) }
+	}
+	keys = those(keys, func(k *key) bool { return strings.HasPrefix(k.name, q.prefix) })
+	for name := range q.views {
+		if !slices.ContainsFunc(keys, func(k *key) bool { return k.name == name }) {
+			keys[0].fail(w.name, fmt.Sprintf("%s shows the key %q, which it was not asked for", what, name))
+		}
+	}
+	for _, k := range keys {
+		// A feed tells of an expiry only when the key is swept.
+		if q.failed[k.name] != nil || w.lags && k.expires {
+			continue
+		}
+		if err := k.Read(q.views[k.name], at, blur); err != nil {
+			k.fail(w.name, fmt.Sprintf("%s %v", what, err))
+		} else if q.key != nil {
+			k.story = append(k.story, line{at: at.Began, text: fmt.Sprintf("%s shows %v", what, q.views[k.name]), isRead: true})
+		}
+	}
+}
+
+func (q *request) judgeCount(w *way, what string, at model.Span) {
+	var least, most int
+	witness := q.keys[0]
+	for _, k := range q.keys {
+		if !strings.HasPrefix(k.name, q.prefix) {
+			continue
+		}
+		views := k.Views(at)
+		if k.Retired() || slices.ContainsFunc(views, func(v model.View) bool { return len(v) > 0 }) {
+			most++
+		}
+		if !k.Retired() && !slices.ContainsFunc(views, func(v model.View) bool { return len(v) == 0 }) {
+			least++
+		}
+		if witness.Retired() || !k.Retired() && len(k.story) > len(witness.story) {
+			witness = k
+		}
+	}
+	if w.countMax > 0 {
+		least, most = min(least, w.countMax), min(most, w.countMax)
+	}
+	if !q.miscounted && (q.count < least || q.count > most) {
+		q.miscounted = true
+		witness.fail(w.name, fmt.Sprintf("%s gives %d, expected %d to %d; this is one key of the bucket", what, q.count, least, most))
+	}
+}

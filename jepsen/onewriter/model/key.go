@@ -1,0 +1,284 @@
+// Package model says what a key has to hold after the operations of a single writer. It follows the manual in docs/, and
+// imports nothing but the standard library.
+//
+// A [Key] is the set of states that it may be in. It has one state, unless an operation met a value in the moment of its
+// expiry, or the manual allows two results.
+package model
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Never is the lifetime of a value that does not expire, and the time at which it does.
+const Never = time.Duration(math.MaxInt64)
+
+const (
+	// earlyMax allows for expiries in whole milliseconds.
+	earlyMax = 5 * time.Millisecond
+	// lateMax is how long a value may outlive its expiry. Members go by a time that most of their clocks have confirmed.
+	lateMax = 500 * time.Millisecond
+)
+
+// Span is the time in which an operation took place, counted from the start of the run.
+type Span struct{ Began, Ended time.Duration }
+
+// part is a sibling, an element, a field, or the only value of a key.
+type part struct {
+	value string
+	// sketch says that value has the elements of a HyperLogLog, with commas between them.
+	sketch bool
+	// born is the number of the write that stored the part.
+	born int
+	// The part expires between early and late.
+	early, late time.Duration
+}
+
+// parts are the parts of a key by name. The name of a sibling is its value. A data type's part is named by its fields, each
+// with a slash after it, and then by its element.
+type parts map[string]part
+
+// View is what a read shows of a key: the values of its parts by name. Siblings and elements have an empty value.
+type View map[string]string
+
+func (v View) String() string {
+	var words []string
+	for _, name := range slices.Sorted(maps.Keys(v)) {
+		words = append(words, strings.Trim(name+"="+v[name], "="))
+	}
+	return "[" + strings.Join(words, " ") + "]"
+}
+
+func (ps parts) view() View {
+	v := View{}
+	for name, p := range ps {
+		if v[name] = p.value; p.sketch {
+			v[name] = strconv.Itoa(strings.Count(p.value, ",") + 1)
+		}
+	}
+	return v
+}
+
+func (ps parts) clone() parts {
+	c := parts{}
+	maps.Copy(c, ps)
+	return c
+}
+
+// during returns what may be left of the parts at some moment of the span.
+func (ps parts) during(at Span) []parts {
+	all := []parts{{}}
+	for _, name := range slices.Sorted(maps.Keys(ps)) {
+		p := ps[name]
+		if p.late < at.Began {
+			continue
+		}
+		for _, left := range all {
+			if p.early <= at.Ended {
+				all = append(all, left.clone())
+			}
+			left[name] = p
+		}
+	}
+	return all
+}
+
+// state is one thing that a key may hold, and what the last backup has of it.
+type state struct {
+	now, saved parts
+	// known says that a backup since the last full one had the key.
+	known bool
+}
+
+// step is a write that meets one state. It changes that state.
+type step struct {
+	state
+	at     Span
+	serial int
+	// answer is what the caller has to be told.
+	answer string
+	// others are further results that the manual allows.
+	others []result
+}
+
+type result struct {
+	now    parts
+	answer string
+}
+
+// fresh returns a part that this step stores.
+func (s *step) fresh(value string, ttl time.Duration) part {
+	if ttl == Never {
+		return part{value: value, born: s.serial, early: Never, late: Never}
+	}
+	return part{value: value, born: s.serial, early: s.at.Began + ttl - earlyMax, late: s.at.Ended + ttl + lateMax}
+}
+
+// The answers of writes, besides counts and Redis' replies.
+const (
+	Done     = ""
+	Unmet    = "condition not met"
+	NotFound = "not found"
+)
+
+// Effect is what an operation does to one key. The zero Effect leaves the key alone.
+type Effect struct {
+	do func(*step)
+	// removes says that the effect stores nothing, and erases that it leaves nothing.
+	removes, erases bool
+	// copies says that the effect changes only the backup.
+	copies bool
+}
+
+// IsZero reports whether the effect leaves the key alone.
+func (e Effect) IsZero() bool { return e.do == nil }
+
+// Removes reports whether the effect stores nothing.
+func (e Effect) Removes() bool { return e.removes }
+
+// Key is the model of one key. The zero Key was never written.
+type Key struct {
+	states []state
+	serial int
+	// doubt is set after a write that a read may see or miss.
+	doubt *doubt
+	// retired says that the key is no longer judged.
+	retired bool
+}
+
+// doubt is about a write whose outcome is unknown, or which only a minority has. The key's states are those after it.
+type doubt struct {
+	before  []state
+	removes bool
+	seen    bool
+}
+
+func (k *Key) current() []state {
+	if k.states == nil {
+		return []state{{}}
+	}
+	return k.states
+}
+
+func (k *Key) possible() []state {
+	if k.doubt == nil {
+		return k.current()
+	}
+	return slices.Concat(k.current(), k.doubt.before)
+}
+
+// after returns the states that the effect leads to, by the answer that the caller gets.
+func (k *Key) after(states []state, e Effect, at Span) map[string][]state {
+	next, have := map[string][]state{}, map[string]bool{}
+	for _, before := range states {
+		for _, now := range before.now.during(at) {
+			s := step{state: state{now: now, saved: before.saved, known: before.known}, at: at, serial: k.serial}
+			e.do(&s)
+			for _, r := range append(s.others, result{s.now, s.answer}) {
+				if text := fmt.Sprint(r, s.saved, s.known); !have[text] {
+					have[text] = true
+					next[r.answer] = append(next[r.answer], state{now: r.now, saved: s.saved, known: s.known})
+				}
+			}
+		}
+	}
+	return next
+}
+
+// Apply enters an operation that was answered. It returns an error if the key can't have given that answer.
+func (k *Key) Apply(e Effect, at Span, answer string) error {
+	if k.retired || e.IsZero() {
+		return nil
+	}
+	if !e.copies {
+		k.serial++
+	}
+	if k.doubt != nil {
+		if !k.Takes(e) {
+			k.Retire()
+			return nil
+		}
+		k.doubt.before = k.after(k.doubt.before, e, at)[Done]
+	}
+	next := k.after(k.current(), e, at)
+	if next[answer] == nil {
+		return fmt.Errorf("answered %q, expected one of %q", answer, slices.Sorted(maps.Keys(next)))
+	}
+	k.states = next[answer]
+	return nil
+}
+
+// Doubt enters a write that later reads may see or miss.
+func (k *Key) Doubt(e Effect, at Span) {
+	if k.retired || e.IsZero() {
+		return
+	}
+	if k.doubt != nil {
+		k.Retire()
+		return
+	}
+	k.serial++
+	k.doubt = &doubt{before: k.current(), removes: e.removes}
+	k.states = slices.Concat(slices.Collect(maps.Values(k.after(k.current(), e, at)))...)
+}
+
+// Takes reports whether the model can tell what the effect does to the key. A write in doubt may come before or after any later
+// write. That makes no difference only if it is a removal, and the later write leaves nothing.
+func (k *Key) Takes(e Effect) bool {
+	return !k.retired && (k.doubt == nil || e.copies || k.doubt.removes && e.erases)
+}
+
+// Retire ends all judgement of the key.
+func (k *Key) Retire() { k.retired = true }
+
+// Retired reports whether the key is no longer judged.
+func (k *Key) Retired() bool { return k.retired }
+
+// InDoubt reports whether reads may see or miss one of the key's writes.
+func (k *Key) InDoubt() bool { return k.doubt != nil }
+
+// Resolved reports whether a read has shown the result of the write in doubt.
+func (k *Key) Resolved() bool { return k.doubt != nil && k.doubt.seen }
+
+// Views returns what a read in that span may show.
+func (k *Key) Views(at Span) []View { return views(k.possible(), at) }
+
+func views(states []state, at Span) []View {
+	var all []View
+	for _, s := range states {
+		for _, now := range s.now.during(at) {
+			all = append(all, now.view())
+		}
+	}
+	return all
+}
+
+// Read judges a read. Blur takes out of a view what this way to read does not show.
+func (k *Key) Read(got View, at Span, blur func(View) View) error {
+	if k.retired {
+		return nil
+	}
+	got = blur(got)
+	fits := func(s state) bool {
+		return slices.ContainsFunc(views([]state{s}, at), func(v View) bool { return maps.Equal(blur(v), got) })
+	}
+	if !slices.ContainsFunc(k.possible(), fits) {
+		var want []string
+		for _, v := range k.Views(at) {
+			want = append(want, blur(v).String())
+		}
+		slices.Sort(want)
+		return fmt.Errorf("shows %v, expected %s", got, strings.Join(slices.Compact(want), " or "))
+	}
+	if k.doubt == nil {
+		k.states = slices.DeleteFunc(k.states, func(s state) bool { return !fits(s) })
+	} else if slices.ContainsFunc(k.states, fits) {
+		k.doubt.seen = true
+	}
+	return nil
+}

@@ -1,0 +1,120 @@
+package model
+
+import (
+	"maps"
+	"time"
+)
+
+// Context stands for what a read has shown. The zero Context covers nothing.
+type Context struct {
+	serial int
+	shown  View
+}
+
+// Context returns the context of a read that has just shown the view.
+func (k *Key) Context(shown View) Context { return Context{serial: k.serial, shown: shown} }
+
+func (c Context) String() string { return c.shown.String() }
+
+func (c Context) covers(_ string, p part) bool { return p.born <= c.serial }
+
+// Put stores a sibling in place of those that the context covers.
+func Put(value string, ttl time.Duration, c Context) Effect {
+	return Effect{do: func(s *step) {
+		maps.DeleteFunc(s.now, c.covers)
+		s.now[value] = s.fresh("", ttl)
+	}}
+}
+
+// Overwrite stores a value in place of all others.
+func Overwrite(value string, ttl time.Duration) Effect {
+	return Effect{do: func(s *step) { s.now = parts{value: s.fresh("", ttl)} }}
+}
+
+// Delete removes the siblings that the context covers.
+func Delete(c Context) Effect {
+	return Effect{removes: true, do: func(s *step) { maps.DeleteFunc(s.now, c.covers) }}
+}
+
+// Erase removes everything.
+func Erase() Effect {
+	return Effect{removes: true, erases: true, do: func(s *step) { s.now = parts{} }}
+}
+
+// IfAbsent has the effect only if the key has no value.
+func IfAbsent(e Effect) Effect {
+	return Effect{do: func(s *step) {
+		if len(s.now) > 0 {
+			s.answer = Unmet
+			return
+		}
+		e.do(s)
+	}}
+}
+
+// IfMatch has the effect only if the key still has what the context stands for.
+func IfMatch(c Context, e Effect) Effect {
+	return Effect{removes: e.removes, do: func(s *step) {
+		holds := len(s.now) > 0 || len(c.shown) == 0
+		for name, p := range s.now {
+			holds = holds && c.covers(name, p)
+		}
+		if !holds {
+			s.answer = Unmet
+			return
+		}
+		// The key has no new value. But a deletion or the expiry of a sibling may count as a change.
+		if s.serial > c.serial+1 || len(s.now) < len(c.shown) {
+			s.others = append(s.others, result{s.now.clone(), Unmet})
+		}
+		e.do(s)
+	}}
+}
+
+// Expire writes the only value of a key again, with another lifetime.
+func Expire(ttl time.Duration) Effect {
+	return Effect{do: func(s *step) {
+		switch {
+		case len(s.now) == 0:
+			s.answer = NotFound
+		case len(s.now) > 1:
+			s.answer = Unmet
+		default:
+			s.renew(ttl)
+		}
+	}}
+}
+
+// renew gives all parts a new lifetime.
+func (s *step) renew(ttl time.Duration) {
+	for name, p := range s.now {
+		s.now[name] = s.fresh(p.value, ttl)
+	}
+}
+
+// Acquire takes a lock that is free. A lock's only sibling is its holder.
+func Acquire(holder string, ttl time.Duration) Effect { return IfAbsent(Overwrite(holder, ttl)) }
+
+// Renew extends the holder's lease, and never shortens it.
+func Renew(holder string, ttl time.Duration) Effect {
+	return Effect{do: func(s *step) {
+		old, holds := s.now[holder]
+		if !holds {
+			s.answer = Unmet
+			return
+		}
+		p := s.fresh("", ttl)
+		p.early, p.late = max(p.early, old.early), max(p.late, old.late)
+		s.now[holder] = p
+	}}
+}
+
+// Release frees a lock if the holder has it.
+func Release(holder string) Effect {
+	return Effect{removes: true, do: func(s *step) {
+		if _, holds := s.now[holder]; !holds {
+			s.answer = Unmet
+		}
+		delete(s.now, holder)
+	}}
+}

@@ -1,0 +1,141 @@
+package onewriter
+
+import (
+	"slices"
+
+	"github.com/ringd/ringd/jepsen/onewriter/model"
+)
+
+// scope says what a way to read tells about.
+type scope int
+
+const (
+	allKeys scope = iota
+	oneKey
+	// counted is the scope of ways that answer a number of keys.
+	counted
+)
+
+// way is a way to read.
+type way struct {
+	name  string
+	kinds []kind
+	// needs returns false for a type that lacks the way. It may be nil.
+	needs func(*bucketType) bool
+	scope scope
+	// draw draws the details of a request. It may be nil.
+	draw func(*request)
+	// blur takes out of a view what the way does not show. It may be nil.
+	blur func(*request, model.View) model.View
+	// countMax is the highest count that the way can answer, unless it is 0.
+	countMax int
+	// hasQuorum says that the caller can choose r, and hasContext that the answer has a context.
+	hasQuorum, hasContext bool
+	// lags says that the manual lets the way lack a write until the owners are repaired.
+	lags bool
+
+	doors doors
+}
+
+func (w *way) fits(t *bucketType) bool {
+	return slices.Contains(w.kinds, t.kind) && (w.needs == nil || w.needs(t))
+}
+
+// reads has a row for each way to read.
+var reads = []*way{
+	{
+		name: "get", kinds: valueKinds, scope: oneKey, hasQuorum: true, hasContext: true,
+		doors: doors{http: httpGet, grpc: grpcGet, client: clientGet, ringctl: ringctlGet},
+	},
+	{name: "get in parts", kinds: valueKinds, scope: oneKey, hasQuorum: true, hasContext: true, doors: doors{grpc: grpcGetInParts, http: httpGet}},
+	{name: "head", kinds: valueKinds, blur: presence, doors: doors{http: httpHeads}},
+	{name: "batch get", kinds: valueKinds, hasQuorum: true, doors: doors{http: httpBatchGet, grpc: grpcBatchGet, client: clientBatchGet}},
+	{
+		name: "fetch", kinds: dataKinds, scope: oneKey, hasQuorum: true, blur: typed,
+		doors: doors{http: httpFetch, grpc: grpcFetch, client: clientFetch, ringctl: ringctlFetch},
+	},
+	{name: "contains", kinds: []kind{set, gset}, blur: firstElement, doors: doors{client: clientContains}},
+	{name: "holder", kinds: lockKinds, scope: oneKey, doors: doors{http: httpHolder, grpc: grpcHolder}},
+	{
+		name: "keys", kinds: storedKinds, hasQuorum: true, blur: presence,
+		doors: doors{http: httpKeys, grpc: grpcKeys, client: clientKeys, ringctl: ringctlKeys},
+	},
+	{
+		name: "buckets", kinds: storedKinds, scope: counted, countMax: 1, hasQuorum: true,
+		doors: doors{http: httpBuckets, grpc: grpcBuckets, client: clientBuckets, ringctl: ringctlBuckets},
+	},
+	{
+		name: "range", kinds: storedKinds, hasQuorum: true, draw: drawRange, blur: namesOfData,
+		doors: doors{http: httpRange, grpc: grpcRange, client: clientRange, ringctl: ringctlRange},
+	},
+	{
+		name: "count", kinds: storedKinds, scope: counted, hasQuorum: true, draw: drawRange,
+		doors: doors{http: httpCount, grpc: grpcCount, client: clientCount, ringctl: ringctlCount},
+	},
+	{
+		name: "query", kinds: valueKinds, needs: func(t *bucketType) bool { return t.index }, hasQuorum: true, draw: drawRange,
+		doors: doors{http: httpQuery, grpc: grpcQuery, client: clientQuery, ringctl: ringctlQuery},
+	},
+	{name: "scan", kinds: storedKinds, doors: doors{grpc: grpcScan}},
+	{name: "export", kinds: storedKinds, blur: sketchOnly, doors: doors{ringctl: ringctlExport}},
+	{
+		name: "feed from the start", kinds: storedKinds, needs: hasFeed, lags: true,
+		doors: doors{http: httpFeed, grpc: grpcFeed, ringctl: ringctlFeed},
+	},
+	{name: "feed from its position", kinds: storedKinds, needs: hasFeed, lags: true, doors: doors{client: clientFollow}},
+	{name: "GET or HGETALL", kinds: redisKinds, scope: oneKey, doors: doors{redis: redisGet, grpc: redisGet}},
+	{name: "KEYS", kinds: redisKinds, blur: presence, doors: doors{redis: redisKeys, grpc: redisKeys}},
+	{name: "SCAN", kinds: redisKinds, blur: presence, doors: doors{redis: redisScan, grpc: redisScan}},
+	{name: "DBSIZE", kinds: redisKinds, scope: counted, doors: doors{redis: redisSize, grpc: redisSize}},
+}
+
+// pageMax is small, so that reads follow cursors.
+const pageMax = 3
+
+func hasFeed(t *bucketType) bool { return t.feed }
+
+func drawRange(q *request) {
+	q.prefix, q.reverse = pick(q.rng, "", "", "c0/"), chance(q.rng, 50)
+	if q.prefix != "" {
+		q.text = " of " + q.prefix
+	}
+}
+
+// presence leaves only whether the key has a value.
+func presence(_ *request, v model.View) model.View {
+	if len(v) == 0 {
+		return nil
+	}
+	return model.View{"a value": ""}
+}
+
+// namesOfData is for ranges, which have values unless they are of a data type.
+func namesOfData(q *request, v model.View) model.View {
+	if q.typ.kind.isData() {
+		return presence(q, v)
+	}
+	return v
+}
+
+// sketchOnly is for exports, which don't tell the count of a HyperLogLog.
+func sketchOnly(q *request, v model.View) model.View {
+	if q.typ.kind == hll {
+		return presence(q, v)
+	}
+	return v
+}
+
+// typed is for the Go client and ringctl, which answer false for a flag without a value.
+func typed(q *request, v model.View) model.View {
+	if (q.door == viaClient || q.door == viaRingctl) && v[""] == "false" {
+		return nil
+	}
+	return v
+}
+
+func firstElement(_ *request, v model.View) model.View {
+	if _, has := v[importedElement]; has {
+		return model.View{importedElement: ""}
+	}
+	return nil
+}

@@ -1,0 +1,190 @@
+package onewriter
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/ringd/ringd/jepsen/onewriter/model"
+)
+
+// UnknownPercentMax is the share of writes that may have an unknown outcome. With more, a run has judged too little.
+const UnknownPercentMax = 2
+
+type outcome int
+
+const (
+	acknowledged outcome = iota
+	refused
+	unknown
+	answered
+	unanswered
+	outcomes
+)
+
+func outcomeOfWrite(err error) outcome {
+	switch {
+	case err == nil:
+		return acknowledged
+	case errors.Is(err, errRefused), errors.Is(err, errInvalid):
+		return refused
+	}
+	return unknown
+}
+
+func outcomeOfRead(err error) outcome {
+	if err != nil {
+		return unanswered
+	}
+	return answered
+}
+
+func outcomeText(answer string, err error) string {
+	switch {
+	case outcomeOfWrite(err) == unknown:
+		return fmt.Sprintf("UNKNOWN (%.200s)", err)
+	case err != nil:
+		return fmt.Sprintf("%.300s", err)
+	case answer == model.Done:
+		return "ok"
+	}
+	return answer
+}
+
+// Report is what runs have found. Its exported fields carry it from the process of one run to that of the next. Several
+// goroutines may call its methods.
+type Report struct {
+	mu    sync.Mutex
+	Total [outcomes]int
+	// Unknown counts the writes with an unknown outcome, by operation and door.
+	Unknown map[string]int
+	// Failed counts the failures by their titles.
+	Failed map[string]int
+}
+
+// NewReport returns an empty report.
+func NewReport() *Report { return &Report{Unknown: map[string]int{}, Failed: map[string]int{}} }
+
+func (r *Report) count(name string, d door, o outcome) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.Total[o]++; o == unknown {
+		r.Unknown[fmt.Sprintf("%s by %s", name, d)]++
+	}
+}
+
+// countUnresolved counts an at-most-once write as unknown after all, because no read has shown its result.
+func (r *Report) countUnresolved() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.Total[acknowledged]--
+	r.Total[unknown]++
+	r.Unknown["at most once, and never seen"]++
+}
+
+// Failures returns how many keys have failed.
+func (r *Report) Failures() (n int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, times := range r.Failed {
+		n += times
+	}
+	return n
+}
+
+// UnknownPercent returns the share of the writes whose outcome is unknown.
+func (r *Report) UnknownPercent() float64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	t := r.Total
+	return 100 * float64(t[unknown]) / float64(max(1, t[acknowledged]+t[refused]+t[unknown]))
+}
+
+// String returns the numbers of operations, and the titles of the failures.
+func (r *Report) String() string {
+	percent, failures := r.UnknownPercent(), r.Failures()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	t := r.Total
+	return fmt.Sprintf("%d writes: %d acknowledged, %d refused, %d unknown (%.2f%%)\n%s%d reads: %d answered, %d not\n%d failures\n%s",
+		t[acknowledged]+t[refused]+t[unknown], t[acknowledged], t[refused], t[unknown], percent, ranking(r.Unknown, 5),
+		t[answered]+t[unanswered], t[answered], t[unanswered], failures, ranking(r.Failed, len(r.Failed)))
+}
+
+// ranking returns lines for the n highest counts.
+func ranking(counts map[string]int, n int) string {
+	var lines []string
+	for name, times := range counts {
+		lines = append(lines, fmt.Sprintf("%8d  %s\n", times, name))
+	}
+	slices.Sort(lines)
+	slices.Reverse(lines)
+	return strings.Join(lines[:min(n, len(lines))], "")
+}
+
+// line is a line of a story.
+type line struct {
+	at     time.Duration
+	text   string
+	isRead bool
+}
+
+// A story has the last storyLinesMax lines of its key, and up to as many events.
+const storyLinesMax = 14
+
+// fail reports that the key is not as the model says, and retires it.
+func (k *key) fail(way, text string) {
+	if k.Retired() {
+		return
+	}
+	k.Retire()
+	b := k.bucket
+	// Of the reads that follow each other, the last one says all.
+	var story []line
+	for i, l := range k.story {
+		if !l.isRead || i+1 == len(k.story) || !k.story[i+1].isRead {
+			story = append(story, l)
+		}
+	}
+	title := fmt.Sprintf("%s: %s after %s", b.typ.kind, way, cmp.Or(k.lastWrite, "nothing"))
+	b.fail(title, fmt.Sprintf("key %s, bucket %s, type %v", k.name, b.name, b.typ), story[max(0, len(story)-storyLinesMax):], text)
+}
+
+// failCluster reports a failure that is about no key.
+func (r *run) failCluster(title, text string) { r.fail(title, "the cluster", nil, text) }
+
+// fail adds a failure to the run's file, and prints it if it is the first with that title.
+func (r *run) fail(title, subject string, story []line, text string) {
+	r.events.Lock()
+	events := r.events.lines[max(0, len(r.events.lines)-4):]
+	if len(story) > 0 {
+		events = those(r.events.lines, func(l line) bool { return l.at > story[0].at })
+	}
+	r.events.Unlock()
+	lines := slices.Concat(story, events[:min(len(events), 2*storyLinesMax)], []line{{at: r.now(), text: "WRONG: " + text}})
+	slices.SortStableFunc(lines, func(a, b line) int { return cmp.Compare(a.at, b.at) })
+	told := fmt.Sprintf("FAILED %s\n  seed %d, fault %s, %s\n", title, r.Seed, r.faultName, subject)
+	for _, l := range lines {
+		told += fmt.Sprintf("  %7.3f %s\n", l.at.Seconds(), l.text)
+	}
+
+	r.report.mu.Lock()
+	defer r.report.mu.Unlock()
+	if r.report.Failed[title]++; r.report.Failed[title] == 1 {
+		fmt.Fprintln(r.out, told)
+	}
+	f, err := os.OpenFile(filepath.Join(r.dir, "failures.txt"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
+	if err == nil {
+		_, err = fmt.Fprintln(f, told)
+		err = errors.Join(err, f.Close())
+	}
+	if err != nil {
+		fmt.Fprintln(r.out, "the story is not kept:", err)
+	}
+}

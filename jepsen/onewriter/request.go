@@ -1,0 +1,194 @@
+package onewriter
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/jepsen/onewriter/model"
+)
+
+// door is one of the public interfaces.
+type door string
+
+const (
+	viaHTTP    door = "HTTP"
+	viaGRPC    door = "gRPC"
+	viaClient  door = "the Go client"
+	viaRingctl door = "ringctl"
+	viaRedis   door = "the Redis port"
+)
+
+var allDoors = []door{viaHTTP, viaGRPC, viaClient, viaRingctl, viaRedis}
+
+// drawDoor draws ringctl seldom, because a process costs as much as a hundred requests.
+func drawDoor(rng *rand.Rand) door {
+	if chance(rng, 3) {
+		return viaRingctl
+	}
+	return pick(rng, viaHTTP, viaGRPC, viaClient)
+}
+
+// sender sends a request through one door, and enters the answer into it.
+type sender func(context.Context, *request) error
+
+// doors are the columns of a row. A door that lacks the row's operation is nil.
+type doors struct{ http, grpc, client, ringctl, redis sender }
+
+func (d doors) of(which door) sender {
+	return map[door]sender{viaHTTP: d.http, viaGRPC: d.grpc, viaClient: d.client, viaRingctl: d.ringctl, viaRedis: d.redis}[which]
+}
+
+// draw returns the wanted door if the row has it, and otherwise another.
+func (d doors) draw(rng *rand.Rand, wanted door) door {
+	if d.of(wanted) != nil {
+		return wanted
+	}
+	if d.redis != nil {
+		return viaRedis
+	}
+	if cheap := those(allDoors, func(which door) bool { return d.of(which) != nil && which != viaRingctl }); len(cheap) > 0 {
+		return pick(rng, cheap...)
+	}
+	return viaRingctl
+}
+
+// delivery has the names that HTTP and ringctl use.
+type delivery string
+
+const (
+	atLeastOnce delivery = "at-least-once"
+	atMostOnce  delivery = "at-most-once"
+	exactlyOnce delivery = "exactly-once"
+)
+
+// condition is the condition of a write.
+type condition int
+
+const (
+	always condition = iota
+	ifAbsent
+	ifMatch
+)
+
+// request is an operation or a read, in the terms that all doors share.
+type request struct {
+	*bucket
+	// key is nil if the request is about the whole bucket.
+	key  *key
+	rng  *rand.Rand
+	door door
+	at   *member
+	// text tells what was drawn.
+	text string
+
+	delivery delivery
+	id       client.RequestID
+	// quorum is the w of a write, or the r of a read. It is empty for the type's default.
+	quorum string
+
+	value string
+	// ttl is 0 for the type's default.
+	ttl       time.Duration
+	overwrite bool
+	context   []byte
+	condition condition
+	changes   []model.Change
+	commands  [][]string
+	// values are those of a batch, by key.
+	values map[string]string
+	// file is what an import reads.
+	file string
+	// prefix and reverse are those of a range.
+	prefix  string
+	reverse bool
+
+	// answer is what a write was told, in the model's words.
+	answer string
+	// failed has the errors of a batch's items, by key.
+	failed map[string]error
+	// views are what a read has shown, by key. A get also sets context.
+	views map[string]model.View
+	// count is the answer of a count.
+	count int
+}
+
+func (b *bucket) request(rng *rand.Rand, favourite *member) *request {
+	q := &request{
+		bucket: b, rng: rng, door: drawDoor(rng), at: b.anyMember(rng), delivery: atLeastOnce,
+		failed: map[string]error{}, views: map[string]model.View{},
+	}
+	if favourite != nil && chance(rng, 80) {
+		q.at = favourite
+	}
+	return q
+}
+
+// lifetime returns how long what the request stores will live.
+func (q *request) lifetime() time.Duration {
+	if q.ttl == 0 {
+		return q.typ.ttl
+	}
+	return q.ttl
+}
+
+func (q *request) route() string {
+	text := fmt.Sprintf("by %s at %v", q.door, q.at)
+	if q.door == viaClient {
+		text = "by " + string(q.door)
+	}
+	if q.delivery != atLeastOnce {
+		text += ", " + string(q.delivery)
+	}
+	if q.quorum != "" {
+		text += ", quorum " + q.quorum
+	}
+	return text
+}
+
+// Each door wraps its errors in one of these. An error that is none of them leaves the outcome unknown.
+var (
+	// errRefused says that nothing was applied, and that the same request may succeed later.
+	errRefused = errors.New("refused")
+	// errInvalid says that the request will never be served, or that its answer makes no sense. No fault explains that.
+	errInvalid  = errors.New("invalid")
+	errUnmet    = errors.New(model.Unmet)
+	errNotFound = errors.New(model.NotFound)
+)
+
+// requestWithin bounds a request. It is far above the members' timeouts, so that their verdict is what is judged.
+const requestWithin = 40 * time.Second
+
+// send sends the request through its door. A condition that is not met, and a missing key, are answers.
+func (q *request) send(ctx context.Context, d doors) error {
+	ctx, cancel := context.WithTimeout(ctx, requestWithin)
+	defer cancel()
+	err := d.of(q.door)(ctx, q)
+	for _, answer := range []error{errUnmet, errNotFound} {
+		if errors.Is(err, answer) {
+			q.answer = answer.Error()
+			return nil
+		}
+	}
+	return err
+}
+
+// show enters a part of a key into what a read has shown.
+func (q *request) show(key, name, value string) {
+	if q.views[key] == nil {
+		q.views[key] = model.View{}
+	}
+	q.views[key][name] = value
+}
+
+// showName enters a key that a listing has named.
+func (q *request) showName(key string) error {
+	if q.views[key] != nil {
+		return fmt.Errorf("%w: %s is listed twice", errInvalid, key)
+	}
+	q.show(key, "", "")
+	return nil
+}

@@ -1,0 +1,156 @@
+package onewriter
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/reflect/protoregistry"
+
+	"github.com/ringd/ringd/devcluster"
+	"github.com/ringd/ringd/jepsen/onewriter/model"
+)
+
+// withoutRow has the services, RPCs and routes that no row sends, by the reason.
+var withoutRow = map[string][]string{
+	"they neither change nor read keys": {
+		"Accounts", "GossipKeys", "Monitor", "Groups", "Feeds/DeleteGroup", "Indexes/IndexProgress",
+		"Admin/Status", "Admin/Ring", "Admin/Members", "Admin/Abort", "Admin/Cancel", "Admin/RemoveMember", "Admin/Transfers",
+		"Admin/ListBucketTypes", "Admin/DescribeBucketType", "Admin/GetSettings", "Admin/CheckTrees", "Admin/Inspect",
+		"GET /index-progress", "GET /status", "GET /openapi.json",
+	},
+	"episodes send them, as faults and as changes of types": {
+		"Admin/StageChange", "Admin/Plan", "Admin/Commit", "Admin/Repair", "Admin/Verify",
+		"Admin/CreateBucketType", "Admin/UpdateBucketType", "Admin/UpdateSettings",
+	},
+	"they are for a cluster that has lost data, of which the manual promises no state": {
+		"Admin/Recover", "Admin/RepairIncomplete", "Admin/Salvage",
+	},
+	"topics store nothing":                         {"Topics", "POST /topics/{topic}", "GET /topics/{topic}"},
+	"they need a second cluster: see jepsen sites": {"Sites", "SiteLines"},
+	"what they store is up to a program that embeds ringd: see the workload entities": {
+		"Services", "POST /services/{service}/{method}/keys/{key}", "POST /services/{service}/{method}/partitions/{partition}",
+	},
+	"they are further ways to follow a feed, and change no keys": {
+		"Feeds/GroupChanges", "GET /changes", "POST /changes", "POST /buckets/{bucket}/changes",
+	},
+}
+
+// recorder notes requests, and sends none.
+type recorder struct{ sent []string }
+
+var errRecorded = errors.New("recorded")
+
+func (r *recorder) RoundTrip(h *http.Request) (*http.Response, error) {
+	r.sent = append(r.sent, h.Method+" "+strings.TrimPrefix(h.URL.Path, "/v1/types/t"))
+	return nil, errRecorded
+}
+
+func (r *recorder) note(method string) error {
+	r.sent = append(r.sent, strings.TrimPrefix(method, "/ringd.v1."))
+	return errRecorded
+}
+
+// sentByRows returns the RPCs and the HTTP requests that the rows send.
+func sentByRows(t *testing.T) []string {
+	var r recorder
+	conn, err := grpc.NewClient("passthrough:///unused", grpc.WithTransportCredentials(insecure.NewCredentials()),
+		grpc.WithUnaryInterceptor(func(_ context.Context, method string, _, _ any, _ *grpc.ClientConn, _ grpc.UnaryInvoker, _ ...grpc.CallOption) error {
+			return r.note(method)
+		}),
+		grpc.WithStreamInterceptor(func(_ context.Context, _ *grpc.StreamDesc, _ *grpc.ClientConn, method string, _ grpc.Streamer, _ ...grpc.CallOption) (grpc.ClientStream, error) {
+			return nil, r.note(method)
+		}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	rows := []doors{deleteType.doors}
+	for _, o := range operations {
+		rows = append(rows, o.doors)
+	}
+	for _, w := range reads {
+		rows = append(rows, w.doors)
+	}
+	b := &bucket{typ: &bucketType{name: "t"}, name: "0", keys: []*key{{name: "k"}}}
+	for _, row := range rows {
+		for _, d := range those([]door{viaHTTP, viaGRPC}, func(d door) bool { return row.of(d) != nil }) {
+			for _, overwrite := range []bool{false, true} {
+				q := &request{
+					bucket: b, key: b.keys[0], door: d, overwrite: overwrite, changes: []model.Change{{}},
+					at: &member{httpAddr: "unused", conn: conn, http: &http.Client{Transport: &r}},
+				}
+				if err := q.send(t.Context(), row); !errors.Is(err, errRecorded) {
+					t.Errorf("after %s, the error is %v", r.sent[len(r.sent)-1], err)
+				}
+			}
+		}
+	}
+	return r.sent
+}
+
+// rpcs returns all RPCs of the protocol.
+func rpcs() (names []string) {
+	protoregistry.GlobalFiles.RangeFilesByPackage("ringd.v1", func(f protoreflect.FileDescriptor) bool {
+		for i := range f.Services().Len() {
+			s := f.Services().Get(i)
+			for j := range s.Methods().Len() {
+				names = append(names, string(s.Name()+"/"+s.Methods().Get(j).Name()))
+			}
+		}
+		return true
+	})
+	return names
+}
+
+// routes returns the routes that a member describes, without the version and the bucket type.
+func routes(t *testing.T) (names []string) {
+	c, err := devcluster.Start(t.Context(), devcluster.Config{Dir: t.TempDir(), Members: []devcluster.Member{{Name: "a"}}, Partitions: partitions})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	m := &member{httpAddr: c.Member("a").Endpoints().HTTP, http: &http.Client{}}
+	answer, err := m.call(t.Context(), http.MethodGet, "/v1/openapi.json", nil, nil)
+	var description struct{ Paths map[string]map[string]any }
+	if err := errors.Join(err, json.Unmarshal(answer.body, &description)); err != nil {
+		t.Fatal(err)
+	}
+	for path, methods := range description.Paths {
+		for method := range methods {
+			names = append(names, strings.ToUpper(method)+" "+strings.TrimPrefix(strings.TrimPrefix(path, "/v1"), "/types/{type}"))
+		}
+	}
+	return names
+}
+
+func TestEveryRequestHasARow(t *testing.T) {
+	sent, offered := sentByRows(t), slices.Concat(rpcs(), routes(t))
+	var excused []string
+	for _, names := range withoutRow {
+		excused = append(excused, names...)
+	}
+	covers := func(excuse, name string) bool {
+		return name == excuse || strings.HasPrefix(name, excuse+"/") && !strings.Contains(name, " ")
+	}
+	for _, name := range offered {
+		pattern := regexp.MustCompile("^" + regexp.MustCompile(`\{\w+\}`).ReplaceAllString(name, "[^/]+") + "$")
+		hasRow := slices.ContainsFunc(sent, pattern.MatchString)
+		if isExcused := slices.ContainsFunc(excused, func(e string) bool { return covers(e, name) }); hasRow == isExcused {
+			t.Errorf("%s has a row: %v, and is in withoutRow: %v. If it changes or reads keys, it needs a row in operations or reads", name, hasRow, isExcused)
+		}
+	}
+	for _, e := range excused {
+		if !slices.ContainsFunc(offered, func(name string) bool { return covers(e, name) }) {
+			t.Errorf("withoutRow has %s, which members don't offer", e)
+		}
+	}
+}

@@ -1,0 +1,285 @@
+package onewriter
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/jepsen/onewriter/model"
+)
+
+// kind is a kind of bucket type. Those of data types have the names that ringctl has for them.
+type kind string
+
+const (
+	plain    kind = "plain"
+	lww      kind = "last-write-wins"
+	strict   kind = "strict"
+	counter  kind = "counter"
+	set      kind = "set"
+	gset     kind = "gset"
+	dataMap  kind = "map"
+	register kind = "register"
+	flag     kind = "flag"
+	hll      kind = "hll"
+	// locks is a strict type whose keys are locks.
+	locks kind = "locks"
+	redis kind = "redis"
+)
+
+var (
+	valueKinds = []kind{plain, lww, strict}
+	dataKinds  = []kind{counter, set, gset, dataMap, register, flag, hll}
+	// storedKinds are those whose keys listings, imports and drops know.
+	storedKinds = slices.Concat(valueKinds, dataKinds)
+)
+
+func (k kind) isData() bool { return slices.Contains(dataKinds, k) }
+
+// isStrict reports whether a majority agrees on each write.
+func (k kind) isStrict() bool { return k == strict || k == locks || k == redis }
+
+// Values with shortTTL expire within an episode. Those with longTTL outlive the run.
+const (
+	shortTTL = 4 * time.Second
+	longTTL  = 24 * time.Hour
+)
+
+// bucketType is a bucket type and its present settings.
+type bucketType struct {
+	name string
+	kind kind
+	// flags are the options that never change.
+	flags []string
+	// copies says that every member holds the keys.
+	copies bool
+	// timed says that the type has a default TTL at times.
+	timed bool
+
+	ttl         time.Duration
+	feed, index bool
+}
+
+func (t *bucketType) settings() []string {
+	ttl := "0"
+	if t.ttl != model.Never {
+		ttl = t.ttl.String()
+	}
+	flags := []string{"--ttl", ttl, fmt.Sprint("--feed=", t.feed)}
+	if t.index {
+		flags = append(flags, "--index", "n")
+	}
+	return flags
+}
+
+func (t *bucketType) String() string {
+	if t.kind == redis {
+		return t.name
+	}
+	return strings.Join(slices.Concat([]string{t.name}, t.flags, t.settings()), " ")
+}
+
+// drawType returns a type whose reads have to see all acknowledged writes: they ask majorities, and no fallbacks.
+func (r *run) drawType(name string, k kind, featurePercent int) *bucketType {
+	has := func() bool { return chance(r.rng, featurePercent) }
+	t := &bucketType{name: name, kind: k, ttl: model.Never, feed: has(), index: has() && !k.isData(), flags: []string{"--no-sloppy"}}
+	switch {
+	case k.isData():
+		t.flags = append(t.flags, "--data", string(k))
+	case k.isStrict():
+		t.flags = []string{"--strict"}
+	case k == lww:
+		t.flags = append(t.flags, "--last-write-wins")
+	}
+	if has() {
+		t.flags = append(t.flags, "--separator", "/")
+	}
+	if t.copies = has() && has() && !k.isStrict(); t.copies {
+		t.flags = append(t.flags, "--n", "all", "--r", "quorum")
+	}
+	if has() && has() && !k.isStrict() {
+		t.flags = append(t.flags, "--repair-blocking")
+	}
+	if has() && (k == flag || k == dataMap) {
+		t.flags = append(t.flags, "--disable-wins")
+	}
+	return t
+}
+
+// createTypes creates three types of each kind: one without features, one with some, and one with some and a TTL.
+func (r *run) createTypes(ctx context.Context) error {
+	for _, k := range storedKinds {
+		timed := r.drawType(string(k)+"-timed", k, 30)
+		timed.timed, timed.ttl = true, shortTTL
+		r.types = append(r.types, r.drawType(string(k), k, 0), r.drawType(string(k)+"-rich", k, 60), timed)
+	}
+	r.types = append(r.types, r.drawType(string(locks), locks, 0))
+	if err := eachOrError(r.types, func(t *bucketType) error { return r.create(ctx, t) }); err != nil {
+		return err
+	}
+	if err := r.awaitTypes(ctx, r.types); err != nil {
+		return err
+	}
+	r.types = append(r.types, &bucketType{name: string(redis), kind: redis, ttl: model.Never})
+	err := await(ctx, "the Redis port", func(ctx context.Context) error {
+		return eachOrError(r.members, func(m *member) error {
+			_, err := m.redis(ctx, "0", [][]string{{"GET", "k"}})
+			return err
+		})
+	})
+	if err != nil {
+		return err
+	}
+	return r.exportSketch(ctx)
+}
+
+func (r *run) create(ctx context.Context, t *bucketType) error {
+	return r.define(ctx, t, append([]string{"bucket-type", "create", t.name}, t.flags...))
+}
+
+// define runs a command of ringctl that gives the type its settings.
+func (r *run) define(ctx context.Context, t *bucketType, command []string) error {
+	return await(ctx, "the type "+t.name, func(ctx context.Context) error {
+		m := r.members[r.next()%len(r.members)]
+		_, err := r.ringctl(ctx, m, slices.Concat(command, t.settings())...)
+		if err != nil && t.knownTo(ctx, m) == nil {
+			return nil // the answer was lost
+		}
+		return err
+	})
+}
+
+// knownTo returns an error unless the member has the type with its present settings.
+func (t *bucketType) knownTo(ctx context.Context, m *member) error {
+	described, err := m.Admin().DescribeBucketType(ctx, &ringdv1.DescribeBucketTypeRequest{Name: t.name})
+	if err != nil {
+		return err
+	}
+	has := described.BucketType
+	ttl := has.DefaultTtl.AsDuration()
+	if ttl == 0 {
+		ttl = model.Never
+	}
+	if ttl != t.ttl || has.FeedRetention.AsDuration() > 0 != t.feed || len(has.Indexes) > 0 != t.index {
+		return fmt.Errorf("%v has %v", m, has)
+	}
+	return nil
+}
+
+// awaitTypes waits until all members have heard of the types' settings. The manual gives a gateway a second for that.
+func (r *run) awaitTypes(ctx context.Context, types []*bucketType) error {
+	return await(ctx, "all members to know the types", func(ctx context.Context) error {
+		for _, m := range r.members {
+			for _, t := range types {
+				if err := t.knownTo(ctx, m); err != nil {
+					return err
+				}
+			}
+		}
+		return nil
+	})
+}
+
+// exportSketch has the cluster make the HyperLogLog that imports bring.
+func (r *run) exportSketch(ctx context.Context) error {
+	if err := r.administer(ctx, "hll", "observe", "sketch", "k", importedElement, "--bucket-type", string(hll)); err != nil {
+		return err
+	}
+	return await(ctx, "the export of a sketch", func(ctx context.Context) error {
+		out, err := r.ringctl(ctx, r.members[0], "export", "-q", "--bucket", "sketch", "--bucket-type", string(hll))
+		if err != nil {
+			return err
+		}
+		var exported item
+		err = json.Unmarshal(out, &exported)
+		r.sketch = exported.Sketch
+		return err
+	})
+}
+
+// changeTypes changes the default TTL of most types that have one at times, and switches some feeds and indexes.
+func (r *run) changeTypes(ctx context.Context) error {
+	var changed []*bucketType
+	commands := map[*bucketType][]string{}
+	for _, t := range r.types {
+		if !slices.Contains(storedKinds, t.kind) || t.name == string(t.kind) || !t.timed && chance(r.rng, 70) {
+			continue
+		}
+		args := []string{"bucket-type", "update", t.name, "--no-wait"}
+		switch {
+		case t.timed && t.ttl == shortTTL:
+			t.ttl = pick(r.rng, model.Never, model.Never, longTTL)
+		case t.timed:
+			t.ttl = shortTTL
+		case t.kind.isData() || chance(r.rng, 50):
+			t.feed = !t.feed
+			for _, b := range r.bucketsOf(t) {
+				b.follower = follower{}
+			}
+		default:
+			if t.index = !t.index; !t.index {
+				args = append(args, "--remove-index", "n")
+			}
+		}
+		r.tell(t, "the type becomes "+t.String())
+		changed, commands[t] = append(changed, t), args
+	}
+	if err := eachOrError(changed, func(t *bucketType) error { return r.define(ctx, t, commands[t]) }); err != nil {
+		return err
+	}
+	return r.awaitTypes(ctx, changed)
+}
+
+// recreate deletes a type with its keys, and creates it again.
+func (r *run) recreate(ctx context.Context, t *bucketType) error {
+	buckets := r.bucketsOf(t)
+	q := buckets[0].request(r.rng, nil)
+	q.door = deleteType.doors.draw(r.rng, q.door)
+	err := await(ctx, "the deletion of "+t.name, func(ctx context.Context) error {
+		err := deleteType.doors.of(q.door)(ctx, q)
+		for _, m := range r.members {
+			_, refusal := m.Admin().DescribeBucketType(ctx, &ringdv1.DescribeBucketTypeRequest{Name: t.name})
+			if status.Code(refusal) != codes.NotFound {
+				return errors.Join(fmt.Errorf("%v still has it", m), err)
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	r.report.count(deleteType.name, q.door, acknowledged)
+	r.tell(t, fmt.Sprintf("the type is deleted by %s, and created again", q.door))
+	for _, b := range buckets {
+		b.follower = follower{}
+		for _, k := range b.keys {
+			k.read = nil
+			k.apply(deleteType.name, model.Erase(), model.Span{Began: r.now(), Ended: r.now()}, model.Done)
+		}
+	}
+	if err := r.create(ctx, t); err != nil {
+		return err
+	}
+	return r.awaitTypes(ctx, []*bucketType{t})
+}
+
+func (r *run) bucketsOf(t *bucketType) []*bucket {
+	return those(r.buckets, func(b *bucket) bool { return b.typ == t })
+}
+
+// tell adds a line to the stories of a type's keys.
+func (r *run) tell(t *bucketType, text string) {
+	for _, b := range r.bucketsOf(t) {
+		for _, k := range b.keys {
+			k.story = append(k.story, line{at: r.now(), text: text})
+		}
+	}
+}

@@ -1,0 +1,160 @@
+package onewriter
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/jepsen/onewriter/model"
+)
+
+const (
+	// attemptsMax is how often a request is sent that the manual allows to send again.
+	attemptsMax = 3
+	// appliedWithin is how long after its answer a write in doubt may still be applied.
+	appliedWithin = time.Minute
+)
+
+// write sends the key one operation with that aim, and enters its outcome into the model.
+func (k *key) write(ctx context.Context, a aim, s scene) {
+	b := k.bucket
+	fitting := those(operations, func(o *operation) bool { return o.one != nil && o.fits(b.typ.kind) && (o.lone || !s.lone) })
+	if aimed := those(fitting, func(o *operation) bool { return o.aim == a }); len(aimed) > 0 || s.lone {
+		fitting = aimed
+	}
+	if len(fitting) == 0 || k.Retired() {
+		return
+	}
+	o, q := drawOperation(k.rng, fitting), b.request(k.rng, s.favourite)
+	if q.key = k; chance(k.rng, 80) {
+		q.door = k.door
+	}
+	if s.lone {
+		q.door, q.at, q.quorum = pick(k.rng, viaHTTP, viaGRPC), s.favourite, "one"
+	} else if o.needsRead && (k.read == nil || chance(k.rng, 50) || o.freshRead) {
+		k.get(ctx, reading{favourite: s.favourite})
+	}
+	q.door = o.doors.draw(k.rng, q.door)
+	if o.needsRead && k.read == nil {
+		return
+	}
+	effect := o.one(q)
+	if effect.IsZero() || !k.Takes(effect) {
+		return
+	}
+	if !s.lone {
+		q.drawDelivery(o, s)
+	}
+	began := b.now()
+	err := q.deliver(ctx, o)
+	q.enter(o, k, effect, model.Span{Began: began, Ended: b.now()}, err)
+	b.report.count(o.name, q.door, outcomeOfWrite(err))
+}
+
+func (q *request) drawDelivery(o *operation, s scene) {
+	var possible []delivery
+	if o.deliveries != nil {
+		possible = o.deliveries(q)
+	}
+	oncePercent := 25
+	if s.silent && q.typ.kind.isStrict() {
+		oncePercent = 90 // the manual says that the others end unknown while the key's first owner is silent
+	}
+	switch {
+	case slices.Contains(possible, exactlyOnce) && chance(q.rng, oncePercent):
+		// An overwrite leaves the values that are not older than its id, which counts milliseconds.
+		time.Sleep(2 * time.Millisecond)
+		q.delivery, q.id = exactlyOnce, client.NewRequestID()
+	case slices.Contains(possible, atMostOnce) && !q.key.InDoubt() && chance(q.rng, 2):
+		q.delivery = atMostOnce
+	}
+}
+
+// deliver sends a write once. Only an exactly-once write is sent again: if its outcome is unknown, and at times for no reason.
+func (q *request) deliver(ctx context.Context, o *operation) error {
+	err := q.send(ctx, o.doors)
+	// Each call of ringctl draws an id of its own.
+	if q.delivery != exactlyOnce || q.door == viaRingctl {
+		return err
+	}
+	if err == nil && q.answer == model.Done && q.condition == always && chance(q.rng, 20) {
+		again := *q
+		again.at = q.anyMember(q.rng)
+		q.text += fmt.Sprintf(" (and again at %v: %s)", again.at, outcomeText(model.Done, again.send(ctx, o.doors)))
+	}
+	for n := 1; n < attemptsMax && outcomeOfWrite(err) == unknown; n++ {
+		q.at, q.answer = q.anyMember(q.rng), model.Done
+		q.text += " (sent again)"
+		// A refusal says nothing about the earlier attempt.
+		if q.send(ctx, o.doors) == nil && q.answer != model.Unmet {
+			return nil
+		}
+	}
+	return err
+}
+
+// enter enters the outcome of a write into a key's story and model.
+func (q *request) enter(o *operation, k *key, effect model.Effect, at model.Span, err error) {
+	k.story = append(k.story, line{at: at.Began, text: fmt.Sprintf("%s%s %s: %s after %v",
+		o.name, q.text, q.route(), outcomeText(q.answer, err), (at.Ended - at.Began).Round(time.Millisecond))})
+	k.lastWrite = o.name
+	k.expires = k.expires || q.lifetime() == shortTTL
+	switch outcome := outcomeOfWrite(err); {
+	case errors.Is(err, errInvalid):
+		k.fail("the refusal", "the manual allows this request")
+	case outcome == refused:
+	case outcome == unknown && o.piecemeal:
+		k.Retire()
+	case outcome == unknown || q.delivery == atMostOnce || q.quorum == "one":
+		k.atMostOnce = k.atMostOnce || q.delivery == atMostOnce && err == nil
+		k.Doubt(effect, model.Span{Began: at.Began, Ended: at.Ended + appliedWithin})
+	default:
+		k.apply(o.name, effect, at, q.answer)
+	}
+}
+
+// write sends an operation on the whole bucket, and enters its outcome into the models of the keys.
+func (b *bucket) write(ctx context.Context, o *operation, s scene) {
+	q := b.request(b.rng, s.favourite)
+	if chance(b.rng, 15) {
+		q.door = viaRingctl
+	}
+	q.door = o.doors.draw(b.rng, q.door)
+	effectOn := o.whole(q)
+	if effectOn == nil {
+		return
+	}
+	began := b.now()
+	err := q.send(ctx, o.doors)
+	// An operation that goes piece by piece may have done a part before it was refused. The manual says to run it again.
+	for n := 1; o.piecemeal && errors.Is(err, errRefused); n++ {
+		if n == attemptsMax {
+			err = fmt.Errorf("a part may be done: %s", err.Error())
+			break
+		}
+		sleep(ctx, time.Second)
+		q.text += " (run again)"
+		err = q.send(ctx, o.doors)
+	}
+	at := model.Span{Began: began, Ended: b.now()}
+	outcome := outcomeOfWrite(err)
+	for _, k := range b.keys {
+		effect := effectOn(k)
+		if effect.IsZero() {
+			k.story = append(k.story, line{at: began, text: o.name + " of other keys"})
+			continue
+		}
+		// An import or a restore need not write a value that the key has, so the model can't tell what a context covers.
+		if !effect.Removes() {
+			k.read = nil
+		}
+		if outcomeOfWrite(q.failed[k.name]) == unknown {
+			outcome = unknown
+		}
+		q.enter(o, k, effect, at, errors.Join(err, q.failed[k.name]))
+	}
+	b.report.count(o.name, q.door, outcome)
+}
