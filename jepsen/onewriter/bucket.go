@@ -86,8 +86,7 @@ func (k *key) apply(operation string, e model.Effect, at model.Span, answer stri
 	}
 }
 
-// mayHaveValue reports whether the key may have a value now.
-func (k *key) mayHaveValue() bool {
-	now := k.bucket.now()
-	return k.Retired() || slices.ContainsFunc(k.Views(model.Span{Began: now, Ended: now}), func(v model.View) bool { return len(v) > 0 })
+// mayShow reports whether a read in that span may find the key with a value, or without one.
+func (k *key) mayShow(at model.Span, value bool) bool {
+	return k.Retired() || slices.ContainsFunc(k.Views(at), func(v model.View) bool { return len(v) > 0 == value })
 }

@@ -29,7 +29,8 @@ func drawImport(q *request) func(*key) model.Effect {
 	kind, keys := q.typ.kind, q.keys[:keysImported]
 	// In these kinds, a line fails without --overwrite if its key has another value.
 	conflicts := slices.Contains([]string{"strict", "counter", "register", "flag", "map"}, string(kind))
-	q.drawOverwriteFlag(conflicts && slices.ContainsFunc(keys, (*key).mayHaveValue))
+	now := model.Span{Began: q.now(), Ended: q.now()}
+	q.drawOverwriteFlag(conflicts && slices.ContainsFunc(keys, func(k *key) bool { return k.mayShow(now, true) }))
 	q.tellLifetime()
 
 	lines := importedLines[kind]

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringd/ringd/jepsen/onewriter/model"
@@ -81,51 +82,88 @@ func drawPlot(rng *rand.Rand, k kind, f *fault) plot {
 // play plays the episode. Earlier are the buckets of the episode before, whose values have had time to expire.
 func (e *episode) play(ctx context.Context, earlier []*bucket) error {
 	e.note("an episode with the fault %q begins", e.fault.name)
-	e.act(ctx, 0, scene{rounds: 1})
+	e.act(ctx, e.buckets, 0, scene{rounds: 1})
 	first := e.now()
 	if chance(e.rng, 60) {
 		e.backUp(ctx, true)
 	}
 	each(earlier, func(b *bucket) { b.read(ctx, reading{gets: true}) })
 
-	// The last act comes at once, when the values of the first act have expired, or when those of the second have too.
-	outlive := pick(e.rng, 0, 0, 1, 1, 2)
+	pace := pick(e.rng, brisk, brisk, renewing, expiring, expiring)
 	middle := scene{rounds: pick(e.rng, 1, 1, 2), silent: e.fault.silent}
 	if e.fault.silent {
 		middle.rounds = 2
 	}
 	if e.fault.lone {
-		middle.lone, middle.favourite = true, e.victim
-	}
-	if outlive == 1 {
-		sleep(ctx, first+shortTTL*3/4-e.now())
+		middle.lone, middle.favourite, pace = true, e.victim, brisk
 	}
 	var second time.Duration
 	err := e.fault.around(ctx, e, func() {
-		e.act(ctx, 1, middle)
+		if pace == renewing {
+			e.actAndRenew(ctx, middle, first+expiredAfter)
+		} else {
+			e.act(ctx, e.buckets, 1, middle)
+		}
 		second = e.now()
 	})
+	if err == nil && pace != renewing {
+		err = e.interlude(ctx)
+	}
 	if err != nil {
 		return err
 	}
-	if chance(e.rng, 30) {
-		// Gets would repair the victim.
+	if pace == expiring {
+		sleep(ctx, second+expiredAfter-e.now())
+	}
+	e.act(ctx, e.buckets, 2, scene{rounds: 1, favourite: e.victim})
+	return e.conclude(ctx)
+}
+
+// The paces of an episode say what has become of the values with the short TTL when the last act begins.
+const (
+	// brisk waits for nothing.
+	brisk = iota
+	// renewing keeps writing them during the fault, until the victim's copies have expired.
+	renewing
+	// expiring waits until all have expired.
+	expiring
+)
+
+// actAndRenew plays the middle act. The data types with the short TTL are written again and again instead, at least until the
+// given time.
+func (e *episode) actAndRenew(ctx context.Context, s scene, until time.Duration) {
+	renews := func(b *bucket) bool { return b.typ.kind.isData() && b.typ.ttl == shortTTL }
+	renewed := those(e.buckets, renews)
+	for _, b := range renewed {
+		e.plots[b] = plot{1: {aims: []aim{stores}}, 2: {aims: []aim{stores}}}
+	}
+	var done atomic.Bool
+	together(func() {
+		e.act(ctx, those(e.buckets, func(b *bucket) bool { return !renews(b) }), 1, s)
+		done.Store(true)
+	}, func() {
+		for len(renewed) > 0 && ctx.Err() == nil {
+			e.act(ctx, renewed, 1, scene{rounds: 1, silent: s.silent})
+			if done.Load() && e.now() > until {
+				return
+			}
+			sleep(ctx, shortTTL/5)
+		}
+	})
+}
+
+// interlude is what may happen between the fault and the last act. It has no gets, which would repair the victim.
+func (e *episode) interlude(ctx context.Context) error {
+	if chance(e.rng, 35) {
 		e.readAll(ctx, reading{listings: 2, favourite: e.victim})
 	}
-	if e.backups != "" && chance(e.rng, 20) {
+	if e.backups != "" && chance(e.rng, 25) {
 		e.backUp(ctx, false)
 	}
-	changed := outlive != 1 && chance(e.rng, 50)
-	if changed {
-		if err := e.changeTypes(ctx); err != nil {
-			return err
-		}
+	if chance(e.rng, 60) {
+		return e.changeTypes(ctx)
 	}
-	if outlive > 0 {
-		sleep(ctx, []time.Duration{first, second}[outlive-1]+expiredAfter-e.now())
-	}
-	e.act(ctx, 2, scene{rounds: 1, favourite: e.victim})
-	return e.conclude(ctx)
+	return nil
 }
 
 // expiredAfter is when a value with the short TTL has certainly expired.
@@ -174,8 +212,8 @@ type scene struct {
 	silent, lone bool
 }
 
-func (e *episode) act(ctx context.Context, n int, s scene) {
-	each(e.buckets, func(b *bucket) {
+func (e *episode) act(ctx context.Context, buckets []*bucket, n int, s scene) {
+	each(buckets, func(b *bucket) {
 		a := e.plots[b][n]
 		if a.whole != nil {
 			b.write(ctx, a.whole, s)
@@ -207,14 +245,9 @@ func (r *run) backUp(ctx context.Context, full bool) {
 		r.backups = ""
 	}
 	for _, b := range r.buckets {
-		b.saved = err == nil && (b.saved && !full || slices.ContainsFunc(b.keys, (*key).surelyHasValue))
+		b.saved = err == nil && slices.ContainsFunc(b.keys, func(k *key) bool { return !k.mayShow(at, false) })
 		for _, k := range b.keys {
 			k.apply("backup", model.Backup(full), at, model.Done)
 		}
 	}
-}
-
-func (k *key) surelyHasValue() bool {
-	now := k.bucket.now()
-	return !k.Retired() && !slices.ContainsFunc(k.Views(model.Span{Began: now, Ended: now}), func(v model.View) bool { return len(v) == 0 })
 }

@@ -120,11 +120,11 @@ func kill(ctx context.Context, e *episode, meanwhile func()) error {
 func crash(ctx context.Context, e *episode, meanwhile func()) error {
 	e.victim.away = true
 	after := time.Duration(e.rng.IntN(100)) * time.Millisecond
-	each([]func(){meanwhile, func() {
+	together(meanwhile, func() {
 		sleep(ctx, after)
 		e.victim.Kill()
 		e.note("%v is killed", e.victim)
-	}}, func(do func()) { do() })
+	})
 	return e.restart(ctx, e.victim)
 }
 
@@ -217,7 +217,7 @@ func (e *episode) harm(ctx context.Context, meanwhile func(), do func(*member) (
 // whileChanging calls meanwhile while a change of the members is staged, committed and carried out.
 func (e *episode) whileChanging(ctx context.Context, meanwhile func(), words ...string) (err error) {
 	rng := fork(e.rng)
-	each([]func(){meanwhile, func() { err = e.change(ctx, rng, words...) }}, func(do func()) { do() })
+	together(meanwhile, func() { err = e.change(ctx, rng, words...) })
 	return err
 }
 

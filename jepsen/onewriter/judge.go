@@ -129,28 +129,25 @@ func (q *request) judgeKeys(w *way, what string, at model.Span, keys []*key) {
 }
 
 func (q *request) judgeCount(w *way, what string, at model.Span) {
-	var least, most int
-	witness := q.keys[0]
-	for _, k := range q.keys {
-		if !strings.HasPrefix(k.name, q.prefix) {
-			continue
-		}
-		views := k.Views(at)
-		if k.Retired() || slices.ContainsFunc(views, func(v model.View) bool { return len(v) > 0 }) {
-			most++
-		}
-		if !k.Retired() && !slices.ContainsFunc(views, func(v model.View) bool { return len(v) == 0 }) {
-			least++
-		}
-		if witness.Retired() || !k.Retired() && len(k.story) > len(witness.story) {
-			witness = k
-		}
-	}
+	keys := those(q.keys, func(k *key) bool { return strings.HasPrefix(k.name, q.prefix) })
+	present := those(keys, func(k *key) bool { return !k.mayShow(at, false) })
+	absent := those(keys, func(k *key) bool { return !k.mayShow(at, true) })
+	least, most := len(present), len(keys)-len(absent)
 	if w.countMax > 0 {
 		least, most = min(least, w.countMax), min(most, w.countMax)
 	}
-	if !q.miscounted && (q.count < least || q.count > most) {
-		q.miscounted = true
-		witness.fail(w.name, fmt.Sprintf("%s gives %d, expected %d to %d; this is one key of the bucket", what, q.count, least, most))
+	if q.miscounted || least <= q.count && q.count <= most {
+		return
 	}
+	q.miscounted = true
+	suspects := present
+	if q.count > most {
+		suspects = absent
+	}
+	text := fmt.Sprintf("%s gives %d, expected %d to %d", what, q.count, least, most)
+	if len(suspects) == 0 {
+		q.failCluster(w.name+" counts more keys than were written", fmt.Sprintf("bucket %s of %v: %s", q.name, q.typ, text))
+		return
+	}
+	slices.MaxFunc(suspects, func(a, b *key) int { return len(a.story) - len(b.story) }).fail(w.name, text+"; this key may be the cause")
 }

@@ -167,7 +167,7 @@ func (r *run) fail(title, subject string, story []line, text string) {
 		events = those(r.events.lines, func(l line) bool { return l.at > story[0].at })
 	}
 	r.events.Unlock()
-	lines := slices.Concat(story, events[:min(len(events), 2*storyLinesMax)], []line{{at: r.now(), text: "WRONG: " + text}})
+	lines := slices.Concat(story, events[max(0, len(events)-storyLinesMax):], []line{{at: r.now(), text: "WRONG: " + text}})
 	slices.SortStableFunc(lines, func(a, b line) int { return cmp.Compare(a.at, b.at) })
 	told := fmt.Sprintf("FAILED %s\n  seed %d, fault %s, %s\n", title, r.Seed, r.faultName, subject)
 	for _, l := range lines {

@@ -170,6 +170,9 @@ func each[T any](items []T, do func(T)) {
 	wg.Wait()
 }
 
+// together runs two functions side by side, and waits for both.
+func together(a, b func()) { each([]func(){a, b}, func(do func()) { do() }) }
+
 // eachOrError is each for work that may fail.
 func eachOrError[T any](items []T, do func(T) error) error {
 	errs := make([]error, len(items))
