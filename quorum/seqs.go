@@ -9,7 +9,7 @@ import "github.com/ringd/ringd/replica"
 // kind a range. These ops contain others:
 //
 //	ownersWrite  a Put, then a Forward
-//	Put          a Get before the write; a Forward if it hands the write over
+//	Put          a Get before the write, and one if it is repeated; a Forward if it hands the write over
 //	Forward      a Put or a strictWrite, when this member's turn comes
 //	newKeys      a Put, whose lowest numbers it uses itself
 //	strictRead   a Forward
@@ -21,6 +21,8 @@ import "github.com/ringd/ringd/replica"
 
 // The ranges of a Put. The lowest numbers are those of the read before the write.
 const (
+	checkRepeatedSeqs seqOffset = 1 << 15 // Put.check
+
 	shareSeqs = 1 << 16       // plus the index in Put.shares
 	wholeSeq  = countSeqs - 1 // the read of the object with all its values
 	countSeqs = 1 << 19       // the questions of the census, by round and slot

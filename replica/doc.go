@@ -17,7 +17,8 @@
 //	Forward          member that is no owner → owner, fallback;    ForwardAnswer
 //	                 owner whose vnode refuses → owner, fallback;
 //	                 owner of a large key → first owner
-//	Coordinate       coordinator → its own vnode                   Prepared, then Committed; or AskOthers
+//	Coordinate       coordinator → its own vnode                   Prepared, then Committed; or AskOthers,
+//	                                                               or Repeated
 //	Store            coordinator → other owners, copies,           StoreAnswer
 //	                 fallbacks
 //	Heads            coordinator → other owners, after AskOthers   HeadsAnswer

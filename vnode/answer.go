@@ -14,6 +14,8 @@ var (
 	errNewerState = errors.New("the sender has a newer agreed state")
 	// errCrowded is answered with replica.AskOthers.
 	errCrowded = errors.New("another owner has to decide whether the key may grow")
+	// errRepeated is answered with replica.Repeated.
+	errRepeated = errors.New("the key has an earlier attempt of the write")
 )
 
 // diskRetryAfter is how long a vnode refuses requests after its disk returned an error. The next request then
@@ -61,7 +63,7 @@ func (p *partition) answerAfterAll(m replica.Message) {
 
 // refuse answers the current request with the error that its handler returned. A *replica.Error is sent as it is. With
 // errNewerState, the request gets no answer yet, and waits for the newer state. With errFetching, it waits for
-// the disk. Errors of other types, except errCrowded, come from the disk.
+// the disk. Errors of other types, except errCrowded and errRepeated, come from the disk.
 func (x *Executor) refuse(err error) {
 	r := &x.current
 	refusal, isRefusal := errors.AsType[*replica.Error](err)
@@ -74,6 +76,8 @@ func (x *Executor) refuse(err error) {
 		x.wait(*r)
 	case errors.Is(err, errCrowded):
 		x.batch.Answer(x.answerTo(r, replica.AskOthers{}))
+	case errors.Is(err, errRepeated):
+		x.batch.Answer(x.answerTo(r, replica.Repeated{}))
 	default:
 		x.fail(r, x.readFailed(err))
 	}

@@ -88,7 +88,7 @@ func (p *partition) loadHintedPart(slots int, m replica.Coordinate) (hintedPart,
 	}
 	p.checkDots(w.Context.Dots())
 	out := hintedPart{before: before}
-	if _, isHere := before.HasRequest(w.Request); isHere {
+	if _, isHere := before.HasRequest(w.Request); isHere && m.IfRepeated != replica.WriteRepeated {
 		return out, nil
 	}
 	for slot := range slots {
@@ -112,7 +112,7 @@ func writtenBytesMax(before causal.Object, w replica.Write) int {
 
 // prepareHinted gives the write of one key its dot, and sets part.after. It saves nothing.
 func (p *partition) prepareHinted(class int, part *hintedPart, m replica.Coordinate) (err error) {
-	if dot, isHere := part.before.HasRequest(m.Write.Request); isHere {
+	if dot, isHere := part.before.HasRequest(m.Write.Request); isHere && m.IfRepeated != replica.WriteRepeated {
 		part.after, part.dot = part.before, dot
 		return nil
 	}
