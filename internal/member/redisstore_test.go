@@ -112,7 +112,8 @@ func TestRedisKeysInABackup(t *testing.T) {
 		{"flushdb", false, ringdv1.RestoreResponse_WRITTEN, "*3 $1 1 $1 2 _"},
 		{"mset {t}a 7 {t}c 8", false, ringdv1.RestoreResponse_KEPT, "*3 $1 7 $1 2 $1 8"},
 		{"del {t}b", false, ringdv1.RestoreResponse_WRITTEN, "*3 $1 7 $1 2 $1 8"},
-		{"ping", true, ringdv1.RestoreResponse_WRITTEN, "*3 $1 1 $1 2 _"},
+		{"ping", true, ringdv1.RestoreResponse_WRITTEN, "*3 $1 1 $1 2 $1 8"},
+		{"ping", true, ringdv1.RestoreResponse_EQUAL, "*3 $1 1 $1 2 $1 8"},
 	} {
 		executeAt(t, m, c.before)
 		backup.Overwrite = c.overwrite

@@ -2,6 +2,7 @@ package request
 
 import (
 	"errors"
+	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
@@ -36,23 +37,34 @@ var restoreOutcomes = map[group.Outcome]restoreOutcome{
 	group.Done: ringdv1.RestoreResponse_WRITTEN, group.Equal: ringdv1.RestoreResponse_EQUAL, group.Kept: ringdv1.RestoreResponse_KEPT,
 }
 
-// restoreGroup restores the wanted value of a strict key, or its deletion. It reports false, with nothing done, unless that is a group.
-func (c *Core) restoreGroup(t replica.BucketType, k replica.Key, wanted []causal.Sibling, overwrite bool) (_ restoreOutcome, isGroup bool, err error) {
+// restoreGroup restores a record of a strict key. It reports false, with nothing done, unless the record is a group or its deletion.
+func (c *Core) restoreGroup(t replica.BucketType, k replica.Key, r *ringdv1.Record, overwrite bool) (_ restoreOutcome, isGroup bool, err error) {
 	id, isGroup := store.GroupAt(t, k)
-	var saved *group.Group
-	if isGroup && len(wanted) > 0 {
-		saved, err = group.Decode(wanted[0].Value)
-	}
-	if !isGroup || errors.Is(err, group.ErrFormat) {
+	if !isGroup {
 		return 0, false, nil
+	}
+	saved := new(group.Group)
+	if !r.Deleted {
+		if saved, err = group.Decode(r.Siblings[len(r.Siblings)-1].GetValue()); err != nil {
+			return 0, !errors.Is(err, group.ErrFormat), err
+		}
+	}
+	var earlier []*group.Group
+	for _, value := range r.Earlier {
+		if g, err := group.Decode(value); err == nil { // a value that is no group has no keys
+			earlier = append(earlier, g)
+		}
 	}
 	s, err := c.redis()
 	if err != nil {
 		return 0, true, err
 	}
-	outcome, err := s.Restore(id, saved, overwrite)
-	if outcome == group.Done && saved == nil {
+	switch outcome, err := s.Restore(id, saved, earlier, overwrite); {
+	case outcome == group.Done && r.Deleted:
 		return ringdv1.RestoreResponse_DELETED, true, err
+	case outcome != group.Done && !r.Deleted && len(saved.Live(time.UnixMilli(c.expiredBy()))) == 0:
+		return ringdv1.RestoreResponse_EXPIRED, true, err
+	default:
+		return restoreOutcomes[outcome], true, err
 	}
-	return restoreOutcomes[outcome], true, err
 }

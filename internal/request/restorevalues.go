@@ -23,6 +23,9 @@ func (c *Core) restoreValues(ctx context.Context, r *ringdv1.Record, overwrite b
 	if err != nil {
 		return 0, err
 	}
+	if outcome, isGroup, err := c.restoreGroup(t, key, r, overwrite); isGroup {
+		return outcome, err
+	}
 	mark, now := markOf(r.PieceOf, wanted), c.expiredBy()
 	wanted = slices.DeleteFunc(wanted, func(v causal.Sibling) bool { return v.Expired(now) })
 	if len(wanted) == 0 && !r.Deleted {
@@ -30,9 +33,6 @@ func (c *Core) restoreValues(ctx context.Context, r *ringdv1.Record, overwrite b
 	}
 	if (t.LastWriteWins || t.Linearizable) && len(wanted) > 1 {
 		wanted = wanted[len(wanted)-1:]
-	}
-	if outcome, isGroup, err := c.restoreGroup(t, key, wanted, overwrite); isGroup {
-		return outcome, err
 	}
 	found, read, err := c.readRestored(ctx, key)
 	if err != nil {

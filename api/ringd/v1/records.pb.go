@@ -107,7 +107,11 @@ type Record struct {
 	Partition uint32 `protobuf:"varint,7,opt,name=partition,proto3" json:"partition,omitempty"`
 	// piece_of is for keys that are too large for one request. Their siblings are restored by one request after the
 	// other, all with the same piece_of: a hash of all the siblings.
-	PieceOf       []byte `protobuf:"bytes,8,opt,name=piece_of,json=pieceOf,proto3" json:"piece_of,omitempty"`
+	PieceOf []byte `protobuf:"bytes,8,opt,name=piece_of,json=pieceOf,proto3" json:"piece_of,omitempty"`
+	// earlier has values that the key had in earlier backups. It counts only with overwrite, and only for a record that
+	// holds Redis' keys: Restore deletes the keys that one of these values has and the record lacks. It keeps all keys
+	// that neither has.
+	Earlier       [][]byte `protobuf:"bytes,9,rep,name=earlier,proto3" json:"earlier,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -194,6 +198,13 @@ func (x *Record) GetPartition() uint32 {
 func (x *Record) GetPieceOf() []byte {
 	if x != nil {
 		return x.PieceOf
+	}
+	return nil
+}
+
+func (x *Record) GetEarlier() [][]byte {
+	if x != nil {
+		return x.Earlier
 	}
 	return nil
 }
@@ -623,7 +634,7 @@ var File_ringd_v1_records_proto protoreflect.FileDescriptor
 
 const file_ringd_v1_records_proto_rawDesc = "" +
 	"\n" +
-	"\x16ringd/v1/records.proto\x12\bringd.v1\x1a\x18ringd/v1/datatypes.proto\x1a\x11ringd/v1/kv.proto\x1a\x16ringd/v1/options.proto\x1a\x13ringd/v1/rule.proto\"\xa8\x02\n" +
+	"\x16ringd/v1/records.proto\x12\bringd.v1\x1a\x18ringd/v1/datatypes.proto\x1a\x11ringd/v1/kv.proto\x1a\x16ringd/v1/options.proto\x1a\x13ringd/v1/rule.proto\"\xc2\x02\n" +
 	"\x06Record\x12\x1f\n" +
 	"\x03key\x18\x01 \x01(\v2\r.ringd.v1.KeyR\x03key\x12-\n" +
 	"\bsiblings\x18\x02 \x03(\v2\x11.ringd.v1.SiblingR\bsiblings\x12%\n" +
@@ -632,7 +643,8 @@ const file_ringd_v1_records_proto_rawDesc = "" +
 	"\x0eexpiry_unix_ms\x18\x05 \x01(\x03H\x00R\fexpiryUnixMs\x88\x01\x01\x12\x18\n" +
 	"\adeleted\x18\x06 \x01(\bR\adeleted\x12\x1c\n" +
 	"\tpartition\x18\a \x01(\rR\tpartition\x12\x19\n" +
-	"\bpiece_of\x18\b \x01(\fR\apieceOfB\x11\n" +
+	"\bpiece_of\x18\b \x01(\fR\apieceOf\x12\x18\n" +
+	"\aearlier\x18\t \x03(\fR\aearlierB\x11\n" +
 	"\x0f_expiry_unix_ms\"\x92\x01\n" +
 	"\vScanRequest\x12\x1f\n" +
 	"\vbucket_type\x18\x01 \x01(\tR\n" +

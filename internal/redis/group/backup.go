@@ -24,26 +24,47 @@ func (r *Round) restore(s *Step) Result {
 	if len(g.Intents) > 0 {
 		return g.Intents[0].blocks(r.draft.Earliest)
 	}
-	if slices.EqualFunc(g.Live(r.draft.Earliest), s.Entries, isSameKey) {
+	writes := slices.DeleteFunc(slices.Clone(s.Entries), func(e Entry) bool { return isSameKey(e, g.Entry(e.Name)) })
+	if s.Kind == StepReplace {
+		writes = append(s.removals(g.Live(r.draft.Earliest)), writes...)
+	}
+	if len(writes) == 0 {
 		return Result{Outcome: Equal}
 	}
-	wanted := s.Entries
-	if s.Kind == StepReplace {
-		g.removeIf(Entry.HasValue)
-	} else {
-		wanted = slices.DeleteFunc(slices.Clone(wanted), func(e Entry) bool { return g.Entry(e.Name).HasValue() })
-		if len(wanted) == 0 {
+	if s.Kind == StepAdd {
+		if writes = slices.DeleteFunc(writes, func(e Entry) bool { return g.Entry(e.Name).HasValue() }); len(writes) == 0 {
 			return Result{Outcome: Kept}
 		}
-		if !r.hasRoomFor(wanted) {
-			return Result{Outcome: TooLarge}
-		}
 	}
-	for _, e := range wanted {
+	if !r.hasRoomFor(writes) {
+		return Result{Outcome: TooLarge}
+	}
+	for _, e := range writes {
 		r.write(e)
 	}
-	r.hasEffect = true
 	return Result{}
+}
+
+// removals returns the writes that remove those of the live keys which a StepReplace concerns and does not bring. The last key
+// comes first, because a group removes its last entry fastest.
+func (s *Step) removals(live []Entry) (writes []Entry) {
+	for _, e := range slices.Backward(live) {
+		_, isNamed := slices.BinarySearch(s.Names, e.Name)
+		if _, isBrought := search(s.Entries, e.Name); !isBrought && (isNamed || len(s.Names) == 0) {
+			writes = append(writes, Entry{Name: e.Name})
+		}
+	}
+	return writes
+}
+
+// Names returns the names of all keys of the group in order, also of those that have expired.
+func (g *Group) Names() (names []string) {
+	for _, e := range g.entries {
+		if e.HasValue() {
+			names = append(names, e.Name)
+		}
+	}
+	return names
 }
 
 func isSameKey(a, b Entry) bool {

@@ -30,7 +30,7 @@ const (
 	StepRun     Kind = iota // executes Commands, unless one of Watches has changed
 	StepWatch               // returns an entry with the stamp of each of Names
 	StepAdd                 // adds those of Entries whose keys are missing
-	StepReplace             // makes Entries the only keys
+	StepReplace             // writes Entries, and removes the other keys among the sorted Names; without Names, all other keys
 
 	// These are steps of Transaction.
 	StepLock     // locks Names, and returns their entries

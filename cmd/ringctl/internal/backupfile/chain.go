@@ -68,6 +68,8 @@ type Merged struct {
 	chain   Chain
 	readers []*reader
 	values  int64 // records that Next returned and that are not deletions
+	// replaced has the records that the last result of Next replaces.
+	replaced []*ringdv1.Record
 }
 
 // Merge begins to read the chain. An empty chain has no records. A chain with streamed backups can be read only once.
@@ -97,8 +99,12 @@ func (m *Merged) Next() (*ringdv1.Record, error) {
 	if next == nil {
 		return nil, m.checkEnd()
 	}
+	m.replaced = m.replaced[:0]
 	for i, r := range m.readers {
 		if r.record == next || r.record != nil && records.Compare(r.record, next) == 0 {
+			if r.record != next {
+				m.replaced = append(m.replaced, r.record)
+			}
 			if err := r.advance(); err != nil {
 				return nil, fmt.Errorf("%s: %w", m.chain[i].Name, err)
 			}
@@ -108,6 +114,16 @@ func (m *Merged) Next() (*ringdv1.Record, error) {
 		m.values++
 	}
 	return next, nil
+}
+
+// EarlierValues returns the plain values that the key of the last result of Next has in the earlier backups.
+func (m *Merged) EarlierValues() (values [][]byte) {
+	for _, r := range m.replaced {
+		for _, s := range r.Siblings {
+			values = append(values, s.Value)
+		}
+	}
+	return values
 }
 
 // checkEnd checks that no input has further bytes, and that the chain had as many records as the cluster had.

@@ -13,7 +13,7 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/patience"
 )
 
-// wholeBytesMax is the size above which the siblings of a key are sent one by one. A request has at most 32 MiB.
+// wholeBytesMax is the size above which a record is sent in pieces. A request has at most 32 MiB.
 const wholeBytesMax = 24 << 20
 
 // Batch is records of one bucket type that are stored together. A record of more than a few MiB must be alone in its
@@ -34,7 +34,7 @@ type Stored struct {
 // Store stores a batch. It repeats the records that fail because members are away or busy. The patience begins anew
 // whenever some record gets through.
 func (c Cluster) Store(ctx context.Context, b Batch) (Stored, error) {
-	if r := b.Records[0]; len(b.Records) == 1 && len(r.Siblings) > 1 && proto.Size(r) > wholeBytesMax {
+	if r := b.Records[0]; len(b.Records) == 1 && (len(r.Siblings) > 1 || len(r.Earlier) > 1) && proto.Size(r) > wholeBytesMax {
 		return c.storePieces(ctx, r, b.Overwrite)
 	}
 	stored := Stored{Results: make([]client.RestoreResult, len(b.Records))}
@@ -79,16 +79,33 @@ func (b Batch) request(indexes []int) *ringdv1.RestoreRequest {
 	return r
 }
 
-// storePieces stores each sibling of r with a request of its own.
-func (c Cluster) storePieces(ctx context.Context, r *ringdv1.Record, overwrite bool) (Stored, error) {
+// piecesOf splits a record into one for each of its siblings, or for each of its earlier values.
+func piecesOf(r *ringdv1.Record) (pieces []*ringdv1.Record, _ error) {
+	if len(r.Siblings) <= 1 {
+		for earlier := range slices.Chunk(r.Earlier, 1) {
+			pieces = append(pieces, &ringdv1.Record{Key: r.Key, Siblings: r.Siblings, Deleted: r.Deleted, Earlier: earlier})
+		}
+		return pieces, nil
+	}
 	encoded, err := proto.MarshalOptions{Deterministic: true}.Marshal(r)
+	if err != nil {
+		return nil, err
+	}
+	hash := sha256.Sum256(encoded)
+	for sibling := range slices.Chunk(r.Siblings, 1) {
+		pieces = append(pieces, &ringdv1.Record{Key: r.Key, Siblings: sibling, PieceOf: hash[:]})
+	}
+	return pieces, nil
+}
+
+// storePieces stores each piece of r with a request of its own.
+func (c Cluster) storePieces(ctx context.Context, r *ringdv1.Record, overwrite bool) (Stored, error) {
+	pieces, err := piecesOf(r)
 	if err != nil {
 		return Stored{}, err
 	}
-	hash := sha256.Sum256(encoded)
 	outcome := ringdv1.RestoreResponse_EXPIRED
-	for sibling := range slices.Chunk(r.Siblings, 1) {
-		piece := &ringdv1.Record{Key: r.Key, Siblings: sibling, PieceOf: hash[:]}
+	for _, piece := range pieces {
 		stored, err := c.Store(ctx, Batch{Records: []*ringdv1.Record{piece}, Overwrite: overwrite})
 		if err != nil || stored.Results[0].Err != nil || stored.Results[0].Outcome == ringdv1.RestoreResponse_KEPT {
 			return stored, err

@@ -17,6 +17,10 @@ const (
 	batchBytes   = 1 << 20
 )
 
+// redisType is the bucket type of Redis' keys. One of its records holds all keys that share a {tag}. So only the earlier states of
+// a record tell a key that was deleted from one that the backup does not know.
+const redisType = "redis"
+
 // ErrNotInBackup says that a chosen bucket or bucket type has no values in the backup.
 var ErrNotInBackup = errors.New("not in the backup")
 
@@ -72,6 +76,10 @@ func (b *batcher) advance() (err error) {
 	if b.choice.Into != "" {
 		b.next = proto.CloneOf(b.next)
 		b.next.Key.Bucket = []byte(b.choice.Into)
+	}
+	if b.choice.Overwrite && b.next.Key.BucketType == redisType {
+		b.next = proto.CloneOf(b.next)
+		b.next.Earlier = b.from.EarlierValues()
 	}
 	if b.types[b.next.Key.BucketType].Strict {
 		b.services.note(b.next)
