@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"math/big"
-	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -45,11 +44,11 @@ func (c *Core) restoreEntry(ctx context.Context, r *ringdv1.Record, overwrite bo
 	}
 	keeps := e.present != nil && !overwrite
 	switch {
-	case e.isEqual(overwrite):
+	case e.isEqual(overwrite || e.takesDefaultTTL()):
 		return ringdv1.RestoreResponse_EQUAL, nil
 	case keeps && e.kind == crdt.HyperLogLog && !r.Deleted:
 		return e.mergeSketch(ctx)
-	case keeps:
+	case keeps && !e.isEqual(false):
 		return ringdv1.RestoreResponse_KEPT, nil
 	case r.Deleted:
 		return ringdv1.RestoreResponse_DELETED, e.remove(ctx)
@@ -57,9 +56,15 @@ func (c *Core) restoreEntry(ctx context.Context, r *ringdv1.Record, overwrite bo
 		return ringdv1.RestoreResponse_WRITTEN, e.setCount(ctx)
 	}
 	// A register or flag that a client writes right now could lose against the restored one.
-	e.write.IfAbsent = !overwrite && (e.kind == crdt.Register || e.kind == crdt.Flag)
+	if !overwrite && (e.kind == crdt.Register || e.kind == crdt.Flag) {
+		e.write.IfAbsent, e.write.IfMatch = e.present == nil, e.present != nil
+	}
 	return ringdv1.RestoreResponse_WRITTEN, c.writeRestored(ctx, e.write)
 }
+
+// takesDefaultTTL reports whether the record has no expiry of its own, like most lines of an import. The entry then gets the
+// expiry of a new write, even if it has the record's value already.
+func (e *entryRestore) takesDefaultTTL() bool { return e.wanted.ExpiryUnixMs == nil }
 
 // newEntryRestore checks and translates a record.
 func (c *Core) newEntryRestore(ctx context.Context, r *ringdv1.Record) (*entryRestore, error) {
@@ -165,12 +170,15 @@ func (e *entryRestore) isEqual(expiryCounts bool) bool {
 
 // mergeSketch adds the wanted elements to the present HyperLogLog.
 func (e *entryRestore) mergeSketch(ctx context.Context) (restoreOutcome, error) {
-	both := append(slices.Clone(e.stored.Object.Siblings), causal.Sibling{Value: e.write.Value})
+	if !e.takesDefaultTTL() {
+		e.write.Expiry = e.present.GetExpiryUnixMs()
+	}
+	both := []causal.Sibling{{Value: e.present.Sketch}, {Value: e.write.Value}}
 	merged, err := crdt.JoinedSketch(e.of.bucketType.Data.Precision, both)
-	if err != nil || bytes.Equal(merged, e.present.Sketch) {
+	if err != nil || bytes.Equal(merged, e.present.Sketch) && e.write.Expiry == e.present.GetExpiryUnixMs() {
 		return ringdv1.RestoreResponse_EQUAL, err
 	}
-	e.write.Value, e.write.Expiry = merged, e.present.GetExpiryUnixMs()
+	e.write.Value = merged
 	return ringdv1.RestoreResponse_WRITTEN, e.core.writeRestored(ctx, e.write)
 }
 

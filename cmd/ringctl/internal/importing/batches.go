@@ -152,7 +152,13 @@ func (b *batches) put(batch []batched) []client.PutResult {
 	bucket, puts := batch[0].to.bucket, make([]client.PutItem, len(batch))
 	for i, item := range batch {
 		key, v := item.Entry.Key, item.Entry.Values[0]
-		puts[i] = client.PutItem{Key: key, Value: v.Data, Options: optionsOf(v, requestID(bucket, key, v, 0, nil))}
+		var id client.RequestID
+		if item.to.replacesValues() {
+			id = client.NewRequestID()
+		} else {
+			id = requestID(bucket, key, v, 0, nil)
+		}
+		puts[i] = client.PutItem{Key: key, Value: v.Data, Options: optionsOf(v, id)}
 	}
 	return bucket.BatchPut(context.WithoutCancel(b.ctx), puts, b.config.Options...)
 }

@@ -64,7 +64,7 @@ func (r *run) store(ctx context.Context, e lines.Entry) (bytes int, err error) {
 
 // supersede tells the ledger of a line that was stored, if the line has replaced the earlier ones of its key.
 func (d destination) supersede(e lines.Entry) {
-	if d.config.Overwrite || d.bucketType.GetLastWriteWins() {
+	if d.replacesValues() {
 		d.ledger.replace(e.ID())
 	}
 }
@@ -80,7 +80,9 @@ func (d destination) storePart(ctx context.Context, key string, p *lines.Part) (
 	} else if p.Expiry != 0 {
 		record.ExpiryUnixMs = new(int64(p.Expiry))
 	}
-	stored, err := d.config.Cluster.Store(ctx, records.Batch{Records: []*ringdv1.Record{record}, Overwrite: d.config.Overwrite})
+	// An import adds to a HyperLogLog, as it adds to a set. Only a restore replaces one.
+	overwrite := d.config.Overwrite && d.bucketType.Data != ringdv1.DataKind_DATA_KIND_HYPER_LOG_LOG
+	stored, err := d.config.Cluster.Store(ctx, records.Batch{Records: []*ringdv1.Record{record}, Overwrite: overwrite})
 	if err != nil {
 		return 0, err
 	}

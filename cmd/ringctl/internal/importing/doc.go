@@ -5,8 +5,8 @@
 // once.
 //
 // A write goes out under a request id that follows from the key and value
-// alone, so that a line which is imported again changes nothing. The exception are values that expire by the
-// bucket type's default: they replace those of the earlier import. A journal beside the source says how far
+// alone, so that a line which is imported again changes nothing while its value is there. The exceptions are writes that
+// replace the key's values, and values that expire by the bucket type's default: they replace those of the earlier import. A journal beside the source says how far
 // an import came, and a later run goes on there. Memory is bounded by the bytes in flight, whatever the
 // source's size.
 package importing

@@ -65,9 +65,7 @@ func (d destination) storeValues(ctx context.Context, e lines.Entry) (bytes int,
 	slices.SortStableFunc(values, func(a, b lines.Value) int { return cmp.Compare(len(b.Data), len(a.Data)) })
 	var replaces client.Context
 	if d.config.Overwrite {
-		// This reads from a quorum, whatever the default of the bucket type is. A quorum knows every write that
-		// a quorum has acknowledged.
-		found, err := d.find(ctx, e.Key, client.Head(), client.R(client.Quorum))
+		found, err := d.find(ctx, e.Key, client.Head())
 		if err != nil {
 			return 0, err
 		}
@@ -80,10 +78,8 @@ func (d destination) storeValues(ctx context.Context, e lines.Entry) (bytes int,
 	ids := make(map[client.RequestID]bool, len(values))
 	siblings := 0
 	for _, v := range values {
-		// A write that replaces the key's values has to be carried out even if the same value was written before.
-		// So it gets a new id.
 		id := client.NewRequestID()
-		for same := 0; !d.config.Overwrite; same++ {
+		for same := 0; !d.replacesValues(); same++ {
 			if id = requestID(d.bucket, e.Key, v, same, replaces); !ids[id] {
 				break
 			}
@@ -99,6 +95,12 @@ func (d destination) storeValues(ctx context.Context, e lines.Entry) (bytes int,
 		d.beside()
 	}
 	return bytes, nil
+}
+
+// replacesValues reports whether a line replaces what its key has. Such a write leaves no siblings, and has to count as the
+// newest even if the same value was written before. So it gets a new request id.
+func (d destination) replacesValues() bool {
+	return d.config.Overwrite || d.bucketType.GetLastWriteWins()
 }
 
 // optionsOf returns the options that write v under a request id.
@@ -153,10 +155,11 @@ func (d destination) put(ctx context.Context, key string, value []byte, options 
 	return siblings, err
 }
 
-// find reads a key. It returns no error if the key has no value.
+// find reads a key from a quorum, whatever the default of the bucket type is: a quorum knows every write that a quorum has
+// acknowledged. It returns no error if the key has no value.
 func (d destination) find(ctx context.Context, key string, options ...client.GetOption) (found client.Object, err error) {
 	err = d.persist(ctx, func(ctx context.Context) (err error) {
-		found, err = d.bucket.Get(ctx, key, slices.Concat(d.config.ReadOptions, options)...)
+		found, err = d.bucket.Get(ctx, key, slices.Concat(d.config.ReadOptions, options, []client.GetOption{client.R(client.Quorum)})...)
 		if errors.Is(err, client.ErrNotFound) {
 			err = nil
 		}

@@ -34,7 +34,6 @@ func (d destination) readAndPut(ctx context.Context, key string, v lines.Value) 
 	if v.Expiry != 0 {
 		options = append(options, client.WithExpiry(v.Expiry.Time()))
 	}
-	renews := d.expiresByDefault(v)
 	switch found, err := d.bucket.Get(ctx, key, d.config.ReadOptions...); {
 	case errors.Is(err, client.ErrNotFound):
 		options = append(options, client.IfAbsent())
@@ -42,11 +41,16 @@ func (d destination) readAndPut(ctx context.Context, key string, v lines.Value) 
 		return err
 	case !d.config.Overwrite && !isSameValue(found.Siblings[0], v):
 		return errOtherValue
-	case !d.config.Overwrite && !renews:
+	case !d.config.Overwrite && !d.expiresByDefault(v) && !outlasts(v, found.Siblings[0]):
 		return nil
 	default:
 		options = append(options, client.IfMatch(found.Context))
 	}
 	_, err := d.bucket.Put(ctx, key, v.Data, options...)
 	return err
+}
+
+// outlasts reports whether v would still be there when s has expired. The bucket type's default TTL is not considered.
+func outlasts(v lines.Value, s client.Sibling) bool {
+	return !s.Expiry.IsZero() && (v.Expiry == 0 || v.Expiry == lines.Never || v.Expiry.Time().After(s.Expiry))
 }

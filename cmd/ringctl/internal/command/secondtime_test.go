@@ -1,0 +1,113 @@
+package command
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/ringd/ringd"
+	"github.com/ringd/ringd/devcluster"
+	"github.com/ringd/ringd/internal/testing/redistest"
+)
+
+// kindsOfData has the flags of each kind of bucket type, and the commands that write the key k of bucket b.
+var kindsOfData = map[string]struct{ flags, write string }{
+	"plain":    {"", "put b k v"},
+	"latest":   {"--last-write-wins", "put b k v"},
+	"strict":   {"--strict", "put b k v"},
+	"counter":  {"--data counter", "counter increment b k 7"},
+	"set":      {"--data set", "set add b k x y"},
+	"register": {"--data register", "register assign b k v"},
+	"flag":     {"--data flag", "flag enable b k"},
+	"hll":      {"--data hll", "hll observe b k x y"},
+}
+
+// Values are imported with a default TTL. Then the type loses its TTL, and the same file or a backup brings them for good.
+func TestImportAndRestoreOverValuesThatExpire(t *testing.T) {
+	t.Parallel()
+	all, backups := startEmbedded(t, devcluster.Alike(1)), t.TempDir()
+	for kind, k := range kindsOfData {
+		all.runAll("bucket-type create " + kind + " " + k.flags)
+		all.runAll(k.write, "--bucket-type", kind)
+	}
+	all.runAll("backup", backups)
+	for kind := range kindsOfData {
+		t.Run(kind, func(t *testing.T) {
+			e := all.sub(t)
+			exported := func(bucket string) string { return e.ok(words("export - --bucket", bucket, "--bucket-type", kind)...) }
+			want := exported("b")
+			file := write(t, filepath.Join(t.TempDir(), "b.jsonl"), want)
+			cases := []struct{ bucket, ttl, again string }{
+				{"expired", "1ms", "import " + file + " --bucket"},
+				{"expiring", "1h", "import " + file + " --bucket"},
+				{"overwritten", "1ms", "import " + file + " --overwrite --bucket"},
+				{"restored", "1ms", "restore " + backups + " --bucket b --into"},
+				{"replaced", "1ms", "restore " + backups + " --overwrite --bucket b --into"},
+			}
+			for _, c := range cases {
+				e.runAll("bucket-type update "+kind+" --ttl", c.ttl)
+				e.runAll("import "+file+" --bucket", c.bucket, "--bucket-type", kind)
+				for c.ttl == "1ms" && exported(c.bucket) != "" { // each export takes some of that time
+				}
+				e.runAll("bucket-type update " + kind + " --ttl 0")
+				e.runAll(c.again, c.bucket, "--bucket-type", kind)
+				if got := exported(c.bucket); got != want {
+					t.Errorf("bucket %s has\n%swant\n%s", c.bucket, got, want)
+				}
+			}
+		})
+	}
+}
+
+func TestImportOverwriteAddsToSetsAndHyperLogLogs(t *testing.T) {
+	t.Parallel()
+	e := startEmbedded(t, devcluster.Alike(1))
+	for _, c := range []struct{ kind, first, since, question, want string }{
+		{"hll", "hll observe other k a", "hll observe b k b c d", "hll value b k", "4"},
+		{"set", "set add other k a", "set add b k b c", "set members b k", "a b c"},
+		{"counter", "counter increment other k 7", "counter increment b k 100", "counter value b k", "7"},
+		{"register", "register assign other k old", "register assign b k new", "register value b k", "old"},
+		{"flag", "flag disable other k", "flag enable b k", "flag value b k", "false"},
+	} {
+		file := filepath.Join(t.TempDir(), "b.jsonl")
+		e.runAll("bucket-type create "+c.kind+" --data", c.kind)
+		e.runAll(strings.Join([]string{c.first, c.since, "export --bucket other " + file}, ";"), "--bucket-type", c.kind)
+		for range 2 {
+			e.runAll("import --overwrite "+file, "--bucket-type", c.kind)
+			if got := e.answerTo(c.question, "--bucket-type", c.kind); got != c.want {
+				t.Errorf("%s: got %s, want %s", c.question, got, c.want)
+			}
+		}
+	}
+}
+
+// Redis' keys with one {tag} share a record. Each of them fares as the first table of docs/backup.md says.
+func TestRestoreOverwritesOnlyTheRedisKeysThatItKnows(t *testing.T) {
+	t.Parallel()
+	cluster, err := devcluster.Start(t.Context(), devcluster.Config{
+		Dir: t.TempDir(), Members: devcluster.Alike(1), Partitions: 8,
+		Configure: func(c *ringd.Config) { c.Redis = "127.0.0.1:0" },
+	})
+	must(err)
+	t.Cleanup(func() { must(cluster.Close()) })
+	e, dir := embedded{&session{t: t, env: map[string]string{addrVariable: cluster.Addresses()[0]}}}, t.TempDir()
+	redis := redistest.Dial(t, cluster.Member("m1").Endpoints().Redis)
+	redis.Talk("MSET {a}changed saved {a}deleted saved {b}deleted saved untagged saved => OK")
+	e.runAll("backup", dir)
+	redis.Talk("DEL {a}deleted {b}deleted untagged => 3")
+	e.runAll("backup", dir)
+	redis.Talk("SET {a}later saved => OK")
+	e.runAll("backup", dir)
+	redis.Talk(`MSET {a}changed mine {a}deleted mine {b}deleted mine untagged mine => OK
+		MSET {a}unknown mine {b}unknown mine b mine {untagged}unknown mine => OK
+		DEL {a}later => 1`)
+	for _, want := range []string{"1 2 0", "0 0 3"} {
+		if got := e.outcomeOf("written deleted equal", "restore --overwrite --bucket-type redis", dir); got != want {
+			t.Errorf("the records that were written, deleted and equal are %s, want %s", got, want)
+		}
+		redis.Talk(`GET {a}changed => saved
+			GET {a}later => saved
+			EXISTS {a}deleted {b}deleted untagged => 0
+			EXISTS {a}unknown {b}unknown b {untagged}unknown => 4`)
+	}
+}
