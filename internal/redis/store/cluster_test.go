@@ -34,6 +34,10 @@ type cluster struct {
 	repeats atomic.Int64
 	// commandTakes is how long each command of a transaction takes.
 	commandTakes time.Duration
+	// clocks has what each member knows of the time of day. Set it before the first call.
+	clocks [5]offsets
+	// stuck is a group in which no transaction can end.
+	stuck atomic.Pointer[group.ID]
 
 	mu struct {
 		sync.Mutex
@@ -43,6 +47,9 @@ type cluster struct {
 		published []string
 	}
 }
+
+// offsets say how far the ends of a member's clock.Span are from the true time.
+type offsets struct{ earliest, latest time.Duration }
 
 // A fault is called at each point of a member. It may sleep, and its error fails the member's request.
 type fault func(member int, at point) error
@@ -227,9 +234,13 @@ func (m *member) pass(at point) error {
 
 func (m *member) ID() ring.MemberID                    { return ring.MemberID{byte(m.index + 1)} }
 func (m *member) State() *state.State                  { return m.agreed.Load() }
-func (m *member) TimeOfDay() clock.Span                { return clock.Exactly(time.Now()) }
 func (m *member) IsUp(ring.MemberID) bool              { return true }
 func (m *member) Observe(context.Context, Observation) {}
+
+func (m *member) TimeOfDay() clock.Span {
+	now, by := time.Now().Round(0), m.clocks[m.index]
+	return clock.Span{Earliest: now.Add(by.earliest), Latest: now.Add(by.latest)}
+}
 
 func (m *member) Change(_ context.Context, change func(*state.State) (state.Command, error)) error {
 	_, err := change(m.State())
@@ -260,6 +271,9 @@ func (m *member) Peek(k replica.Key, _ time.Time) (causal.Object, error) {
 func (m *member) Lead(w replica.Write, deadline time.Time) (quorum.Result, error) {
 	if err := m.pass(beforeWrite); err != nil || time.Now().After(deadline) {
 		return quorum.Result{}, cmp.Or(err, errLost)
+	}
+	if id := m.stuck.Load(); id != nil && w.Key == keyOf(*id) && !slices.Equal(w.Meta, unsettled) {
+		return quorum.Result{}, errDown
 	}
 	result, err := m.Write(m.Context(), w)
 	return result, cmp.Or(withOutcome(m.pass(afterWrite), true), err)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
 	"github.com/ringd/ringd/replica"
 )
@@ -118,6 +119,27 @@ func TestATransactionIsAtomicWheneverItsMemberDies(t *testing.T) {
 					c.Errorf("after %d messages, the client was told %q, and the keys are %s", last, told, found)
 				}
 				c.expect("mset a 4 b 5 c 6", "OK")
+			})
+		}
+	}
+}
+
+// The primary's note of a commit has to stay for as long as one group has not carried out its writes.
+func TestACommitOutlastsAGroupThatCantFinish(t *testing.T) {
+	for _, key := range []string{"a", "b", "c"} {
+		for _, isSwept := range []bool{false, true} {
+			inCluster(t, func(c *cluster) {
+				c.expect("mset a old b old c old", "OK")
+				time.Sleep(time.Second)
+				c.stuck.Store(new(group.Of(command.Key{Name: key})))
+				c.equal("the transaction", c.do(gateway, "del a; mset b new c new"), "1 OK")
+				if time.Sleep(time.Minute); isSwept {
+					c.equal("the sweep fails", c.members[0].store.sweep(c.Context()) != nil, true)
+				}
+				c.expect("dbsize", "2")
+				c.stuck.Store(nil)
+				c.expect("mget a b c", "nil new new")
+				c.expectSettledBySweep()
 			})
 		}
 	}
