@@ -34,6 +34,8 @@ type node struct {
 	reachable context.Context
 	cut       context.CancelFunc
 	thawed    chan struct{}
+	// holds chooses the frames that wait for thawed. Nil chooses all.
+	holds func(frame any) bool
 }
 
 const testBytes = 32 << 20
@@ -103,12 +105,14 @@ func (e end[Out, In]) Send(frame *Out) error {
 		}
 	}
 	e.at.mu.Lock()
-	thawed := e.at.thawed
+	thawed, holds := e.at.thawed, e.at.holds
 	e.at.mu.Unlock()
-	select {
-	case <-thawed:
-	case <-e.ctx.Done():
-		return e.ctx.Err()
+	if holds == nil || holds(frame) {
+		select {
+		case <-thawed:
+		case <-e.ctx.Done():
+			return e.ctx.Err()
+		}
 	}
 	select {
 	case e.out <- frame:
@@ -134,11 +138,21 @@ func (n *node) heal() {
 	time.Sleep(redialMax)
 }
 
-func (n *node) freeze() (thaw func()) {
+func (n *node) freeze() (thaw func()) { return n.hold(nil) }
+
+// hold makes the chosen frames wait from now on. Frames that wait already go on with the thaw that was returned for them.
+func (n *node) hold(chosen func(frame any) bool) (thaw func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.thawed = make(chan struct{})
-	return func() { close(n.thawed) }
+	thawed := make(chan struct{})
+	n.thawed, n.holds = thawed, chosen
+	return func() { close(thawed) }
+}
+
+// is reports whether a frame has the type F.
+func is[F any](frame any) bool {
+	_, ok := frame.(*F)
+	return ok
 }
 
 func (n *node) subscribe(text, queue string) *Subscription {

@@ -12,6 +12,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/ringd/ringd/internal/peer/peerpb"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -112,6 +113,43 @@ func TestASilentMemberDelaysOneSubscription(t *testing.T) {
 		thaw()
 		equal(t, "the old subscription", drain(old), "1 )")
 		equal(t, "those that are younger than the message", drain(first)+drain(second), "))")
+	})
+}
+
+func TestALateConfirmationDoesNotEndTheGapOfALaterSubscription(t *testing.T) {
+	withThree(t, func(t *testing.T, a, b, _ *node) {
+		passFirst := a.hold(is[peerpb.Interests])
+		first, second := b.subscribe("t", ""), b.subscribe("u", "")
+		equal(t, "while the member is silent", drain(first)+drain(second), "((")
+		passSecond := a.hold(is[peerpb.Interests])
+		passFirst()
+		synctest.Wait()
+		a.publish("t", "1")
+		a.publish("u", "lost")
+		equal(t, "the confirmed subscription", drain(first), "1")
+		equal(t, "the one that the member does not know", drain(second), "")
+		passSecond()
+		synctest.Wait()
+		a.publish("u", "2")
+		equal(t, "after its confirmation", drain(second), ") 2")
+	})
+}
+
+func TestAConfirmationSurvivesTheGapOfASlowLink(t *testing.T) {
+	withThree(t, func(t *testing.T, a, b, _ *node) {
+		b.subscribe("t", "")
+		thaw := a.hold(is[peerpb.Deliveries])
+		a.publish("t", "under way")
+		synctest.Wait()
+		s := b.subscribe("u", "")
+		for n := range 4 {
+			a.publish("t", large(n))
+		}
+		equal(t, "while the confirmation waits", drain(s), "(")
+		thaw()
+		synctest.Wait()
+		a.publish("u", "1")
+		equal(t, "afterwards", drain(s), ") 1")
 	})
 }
 
