@@ -33,6 +33,8 @@ func TestMirror(t *testing.T) {
 	run("first-copy", large, small, testFirstCopyResumes)
 	run("long-absence", small, large, testAbsenceBeyondRetention)
 	run("slow-copier", small, large, testSlowCopier)
+	run("hanging-change", small, large, testCheckpointWhileAChangeHangs)
+	run("hanging-first-copy", small, large, testCheckpointWhileTheFirstCopyHangs)
 	run("late-copier", small, large, testCopierAfterPromotion)
 	run("handover", small, large, testHandoverAndBack)
 	run("verify", small, large, testVerify)
