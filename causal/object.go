@@ -84,6 +84,12 @@ func (o Object) HasRequest(request RequestID) (Dot, bool) {
 	return Dot{}, false
 }
 
+// IsExactlyOnce reports whether o knows that a request has its effect exactly once: the request is spent, or has a sibling
+// that is marked so.
+func (o Object) IsExactlyOnce(request RequestID) bool {
+	return o.IsSpent(request) || slices.ContainsFunc(o.Siblings, func(s Sibling) bool { return s.Once && s.Request == request })
+}
+
 // WithoutRequest returns o without the siblings that a request wrote. The context still covers them, so they count as
 // replaced. Siblings of exactly-once writes stay, because their ids have to be remembered.
 func (o Object) WithoutRequest(request RequestID) Object {

@@ -55,7 +55,7 @@ func (p *Put) stepCheck(now time.Time, e replica.Event, fx *Effects) {
 	p.coordinate.IfRepeated = replica.WriteRepeated
 	switch {
 	case found.Err != nil:
-	case p.isStillThere(found.Object, now):
+	case found.Object.IsExactlyOnce(p.write.Request), p.isStillThere(found.Object, now):
 		p.coordinate.IfRepeated = replica.SkipRepeated
 	case len(found.Object.Siblings) > 0:
 		// The vnode also has to replace the earlier attempts that only other owners have.

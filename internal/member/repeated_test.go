@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -71,6 +72,15 @@ func TestARepeatedPutIsSkippedOnlyIfItsValueIsStillThere(t *testing.T) {
 			c.filters[m].clear()
 		}
 		equal(t, "the values", values(t, others[1], w.Key), []string{"imported"})
+	})
+	t.Run("replaced, after an attempt that was exactly-once", func(t *testing.T) {
+		w := writeOf(keyIn(stale, latest.Name, 1), "first")
+		w.Request, w.Once = causal.NewRequestID(time.Now(), [10]byte{1}), true
+		write(t, stale, w)
+		missed(t, writeOf(w.Key, "newer"))
+		w.Once = false
+		write(t, stale, w)
+		equal(t, "the values", values(t, others[1], w.Key), []string{"newer"})
 	})
 	for name, life := range map[string]time.Duration{"expired": -time.Hour, "going to expire": time.Hour} {
 		t.Run(name, func(t *testing.T) {
