@@ -80,6 +80,7 @@ func genWrite(t *rapid.T) replica.Write {
 	w := genPart(t)
 	w.HandedOver = rapid.Bool().Draw(t, "handed over")
 	w.Confirm, w.Repeated = rapid.Bool().Draw(t, "confirm"), rapid.Bool().Draw(t, "repeated")
+	w.Resent = rapid.Bool().Draw(t, "resent")
 	if rapid.Bool().Draw(t, "mirrored") {
 		w.Mirrored = &replica.Mirrored{UnchangedSince: causal.Ballot(rapid.Uint64().Draw(t, "since")), Time: causal.HLC(rapid.Uint64().Draw(t, "time"))}
 	}
@@ -346,6 +347,10 @@ func TestGoldenFrames(t *testing.T) {
 	t.Run("v7 drops", func(t *testing.T) { checkGolden(t, goldenFrameOfDrops(t), "testdata/frame.v7-drops.hex") })
 	t.Run("v7 ranges", func(t *testing.T) { checkGolden(t, goldenFrameOfRanges(t), "testdata/frame.v7-ranges.hex") })
 	t.Run("v7 new keys", func(t *testing.T) { checkGolden(t, goldenFrameOfNewKeys(t), "testdata/frame.v7-new-keys.hex") })
+	t.Run("v8 resent", func(t *testing.T) {
+		w := replica.Write{Key: replica.Key{Type: "t", Bucket: "b", Key: "k"}, Request: causal.RequestID{1}, Once: true, Resent: true}
+		checkGolden(t, frameOf(t, []replica.Message{replica.Forward{Write: w}}, false), "testdata/frame.v8-resent.hex")
+	})
 }
 
 func checkGolden(t *testing.T, frame *peerpb.Frame, goldenFile string) {

@@ -61,7 +61,7 @@ var quorums = []Plant{
 		Mistake: "the client is told that a forwarded write was not applied because one owner refused it, although an owner that was asked earlier may have applied it",
 		Edits: []Edit{{
 			File: "quorum/forward.go",
-			Old:  "maybe := f.maybe || f.fan.count(outstanding) > 0",
+			Old:  "maybe := f.mayBeApplied()",
 			New:  "maybe := f.maybe",
 		}},
 		Simulated: &Simulated{Soon: true, Seed: 3155, Violations: []string{"refused as certainly not applied", counted}},
