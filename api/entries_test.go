@@ -91,10 +91,11 @@ func TestFetchElement(t *testing.T) {
 	})
 }
 
-// Registers and flags ignore expired siblings. Each entry has its path, and a context for its own part.
+// Registers and flags ignore siblings that had expired before the last write. Each entry has its path, and a context for its own part.
 func TestEntriesOfMaps(t *testing.T) {
 	withFixture(t, func(t *testing.T, f *fixture) {
-		on, off := causal.Sibling{Value: crdt.Enabled}, causal.Sibling{Value: crdt.Disabled, Time: 1}
+		const second = 1000 << 16 // as a timestamp
+		on, off := causal.Sibling{Value: crdt.Enabled, Time: second}, causal.Sibling{Value: crdt.Disabled, Time: 2 * second}
 		expired := causal.Sibling{Value: crdt.Enabled, Time: 2, Expiry: 1}
 		for _, c := range []struct {
 			kind        crdt.Kind

@@ -222,9 +222,10 @@ func (s *store) testConcurrentWrites(t *testing.T) {
 		{"counter", "", "7", false, "2", "WRITTEN", "9"},
 		{"counter", "3", "7", true, "2", "WRITTEN", "9"},
 		{"set", "x", "-x", true, "x", "DELETED", "x"},
-		{"set", "", "x@soon", false, "x@late", "WRITTEN", "x@late"},
-		{"set", "", "x@late", false, "x@soon", "WRITTEN", "x@late"},
-		{"set", "", "x@soon", false, "x", "WRITTEN", "x"},
+		{"set", "", "x@soon", false, "x@late", "Unavailable", "x@late"},
+		{"set", "", "x@late", false, "x@soon", "Unavailable", "x@soon"},
+		{"set", "", "x@soon", false, "x", "Unavailable", "x"},
+		{"set", "", "x", false, "x@soon", "WRITTEN", "x"},
 	} {
 		o, b := s.object(t, c.bucketType).write(c.written), s.backend()
 		b.beforeWrite = func() { o.write(c.meanwhile) }

@@ -122,7 +122,7 @@ func TestWritesOfChanges(t *testing.T) {
 			{"changes{increment:0}", replica.Write{Key: counter, Change: crdt.Increment, Value: crdt.AppendDelta(nil, 0)}},
 			{exactlyOnce + increments, replica.Write{Key: partKey("counter", crdt.Record(requestID)), Change: crdt.Assign, Value: three, Once: true, Options: strict}},
 			{`changes{assign:"v"}`, replica.Write{Key: partKey("register", crdt.Part{}), Change: crdt.Assign, Value: []byte("v")}},
-			{exactlyOnce + "changes{enable:false}", replica.Write{Key: partKey("flag", crdt.Part{}), Change: crdt.Assign, Value: crdt.Disabled, Once: true, Options: strict}},
+			{exactlyOnce + "changes{enable:true}", replica.Write{Key: partKey("flag", crdt.Part{}), Change: crdt.Assign, Value: crdt.Enabled, Once: true, Options: strict}},
 			{exactlyOnce + `changes{remove:"a"` + f.sealed(a, clientContext) + "}", replica.Write{Key: a, Change: crdt.Assign, Delete: true, Context: clientContext, Once: true, Options: strict}},
 			{exactlyOnce + `changes{observe:"a"}`, replica.Write{Key: partKey("hll", crdt.Part{}), Change: crdt.Observe, Value: must(crdt.Sketch(10, [][]byte{{'a'}})), Options: strict}},
 		} {

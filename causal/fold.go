@@ -11,6 +11,9 @@ type FoldOptions struct {
 	// LastWriteWins shows only the sibling with the highest timestamp. If two have the same, the higher dot
 	// decides.
 	LastWriteWins bool
+	// Part says that the object is a part of a data type. Fold then returns [Object.Current], whose siblings the data
+	// type merges.
+	Part bool
 	// Now is the current time in Unix milliseconds. Fold leaves out siblings that have expired by then, or none if
 	// Now is 0. The member that answers a request reads its clock once. Replicas never compare by expiry, so clocks
 	// can't make them differ.
@@ -32,6 +35,9 @@ type FoldOptions struct {
 // depend on the order in which they merge: they could have equal vectors and different siblings for ever
 // (TestDroppingTwinsInMergeDiverges).
 func Fold(o Object, options FoldOptions) Object {
+	if options.Part {
+		return o.Current(options.Now)
+	}
 	shown := o.Siblings
 	if options.LastWriteWins && len(shown) > 1 {
 		shown = newest(distinct(shown))
@@ -106,12 +112,4 @@ func newest(siblings []Sibling) []Sibling {
 	return []Sibling{slices.MaxFunc(siblings, func(a, b Sibling) int {
 		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.Time, b.Time), a.Dot.Compare(b.Dot))
 	})}
-}
-
-// Expired reports whether s is no longer shown at now, in Unix milliseconds.
-func (s *Sibling) Expired(now int64) bool { return s.Expiry != 0 && s.Expiry <= now }
-
-// LiveAt reports whether o has a value that is no tombstone and has not expired at now, in Unix milliseconds.
-func (o Object) LiveAt(now int64) bool {
-	return slices.ContainsFunc(o.Siblings, func(s Sibling) bool { return !s.Tombstone && !s.Expired(now) })
 }

@@ -46,13 +46,18 @@ func Write(o Object, ctx Context, s Sibling) Object {
 // WithoutTombstones returns o without its tombstones. A put replaces them even if its client has not seen them:
 // they hold no value, and the context still covers what they deleted.
 func (o Object) WithoutTombstones() Object {
-	if !slices.ContainsFunc(o.Siblings, func(s Sibling) bool { return s.Tombstone }) {
+	return o.Without(func(s Sibling) bool { return s.Tombstone })
+}
+
+// Without returns o without the siblings that a write replaces although its context does not cover them.
+func (o Object) Without(isReplaced func(Sibling) bool) Object {
+	if !slices.ContainsFunc(o.Siblings, isReplaced) {
 		return o
 	}
 	out := Object{Context: o.Context, Spent: o.Spent}
 	for i := range o.Siblings {
 		s := &o.Siblings[i]
-		if !s.Tombstone {
+		if !isReplaced(*s) {
 			out.Siblings = append(out.Siblings, *s)
 		} else if s.Once {
 			out.Spent = spend(slices.Clone(out.Spent), s)

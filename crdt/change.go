@@ -1,9 +1,7 @@
 package crdt
 
 import (
-	"cmp"
 	"fmt"
-	"slices"
 
 	"github.com/ringd/ringd/causal"
 )
@@ -30,31 +28,17 @@ const ChangeMax = Observe
 // Blind reports whether the change replaces everything that the coordinator has.
 func (c Change) Blind() bool { return c != Put }
 
+// Accumulates reports whether the change builds on the stored value.
+func (c Change) Accumulates() bool { return c == Increment || c == Observe }
+
 // Value returns the value to store for a write with the given value, given the part's present siblings. For
-// an increment, see [Incremented]. The error is causal.ErrMalformed, or ErrPrecision if two sketches have
+// an increment, see [Added]. The error is causal.ErrMalformed, or ErrPrecision if two sketches have
 // different precisions.
 func (c Change) Value(before []causal.Sibling, value []byte) ([]byte, error) {
 	if c == Observe {
 		return joinSketches(before, value)
 	}
 	return value, nil
-}
-
-// Incremented returns the state of a counter after an increment with the dot d, given its present siblings.
-// The argument live says that these have a value that has not expired; otherwise the counter begins at 0.
-func Incremented(before []causal.Sibling, live bool, d causal.Dot, increment []byte) ([]byte, error) {
-	delta, err := DecodeDelta(increment)
-	if err != nil {
-		return nil, err
-	}
-	s, err := SumOf(before)
-	if err != nil {
-		return nil, err
-	}
-	if !live {
-		s = s.Remove()
-	}
-	return s.Add(d, delta).Append(nil), nil
 }
 
 // Removed returns the value of the tombstone that replaces siblings of a counter. The argument read is the
@@ -85,13 +69,11 @@ func SumOf(siblings []causal.Sibling) (Sum, error) {
 	return all, nil
 }
 
-// Latest returns the value of a register, which is the sibling with the highest timestamp. If two have the
-// same, the higher dot decides. At least one sibling must be no tombstone.
+// Latest returns the value of a register. Its siblings compete like those of a key with last-write-wins: see
+// [causal.Fold]. At least one sibling must be no tombstone.
 func Latest(siblings []causal.Sibling) []byte {
-	live := slices.DeleteFunc(slices.Clone(siblings), func(s causal.Sibling) bool { return s.Tombstone })
-	return slices.MaxFunc(live, func(a, b causal.Sibling) int {
-		return cmp.Or(cmp.Compare(a.Time, b.Time), a.Dot.Compare(b.Dot))
-	}).Value
+	values := causal.Object{Siblings: siblings}.WithoutTombstones()
+	return causal.Fold(values, causal.FoldOptions{LastWriteWins: true}).Siblings[0].Value
 }
 
 // The values of a flag's siblings.

@@ -134,3 +134,13 @@ func TestKinds(t *testing.T) {
 		}
 	}
 }
+
+// The second attempt of a request arrives late, at an owner that has seen neither the first nor the next assignment.
+func TestLateAttemptDoesNotWinARegister(t *testing.T) {
+	attempt := func(actor causal.Actor, request byte, value string) causal.Sibling {
+		return causal.Sibling{Dot: causal.Dot{Actor: actor, Counter: 1}, Time: causal.HLC(actor), Request: causal.RequestID{request}, Value: []byte(value)}
+	}
+	if got := crdt.Latest([]causal.Sibling{attempt(1, 1, "old"), attempt(2, 2, "new"), attempt(3, 1, "old")}); string(got) != "new" {
+		t.Errorf("the register has %q", got)
+	}
+}

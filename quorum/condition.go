@@ -83,6 +83,9 @@ func (p *Put) judge(now time.Time, o causal.Object) *replica.Error {
 				return replica.Errorf(replica.KindPrecondition, "if_match: the key was written since the context was read")
 			}
 		}
+		if !shown.Live() && o.WithoutTombstones().HasExpired(p.view.timeReached(now)) && !w.IsSweep() && p.view.marksExpired() {
+			return replica.Errorf(replica.KindPrecondition, "if_match: the values that the context covers have expired")
+		}
 	}
 	if w.IfAbsent {
 		w.Context.Seen = w.Context.Seen.Join(o.Context)
@@ -96,4 +99,13 @@ func (p *Put) judge(now time.Time, o causal.Object) *replica.Error {
 // mayHaveReplaced reports whether the write that left s may have replaced an earlier attempt of w.
 func mayHaveReplaced(s *causal.Sibling, w *replica.Write) bool {
 	return !w.Context.Covers(s.Dot) && s.Time.Time().After(w.Request.Time())
+}
+
+// marksExpiredSince is the version of the protocol between members from which they set causal.Context.Expired.
+const marksExpiredSince = 8
+
+// marksExpired reports whether all members set causal.Context.Expired. Until then, the context of an expired value may come
+// from a read that found no value. If if_match refused that context, the client could read again and again in vain.
+func (v *View) marksExpired() bool {
+	return v.agreed == nil || v.agreed.WireVersion() >= marksExpiredSince
 }

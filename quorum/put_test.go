@@ -20,6 +20,7 @@ func TestPutPassesEverythingOn(t *testing.T) {
 	d := drive(t, quorum.NewWrite(v, w, false))
 	wantSame(t, "to the vnode", d.sent("a"), replica.Coordinate{
 		Write: w, LastWriteWins: true, Everywhere: true, Slots: 3, SiblingsMax: 60, ObjectBytesMax: 600, AskAbove: replica.Size{Siblings: 40, Bytes: 400},
+		MayAskPresent: true,
 	})
 	p := preparedOf(written(1, 1))
 	p.Also, p.Seen = []replica.Item{{Key: w.Also[0].Key}}, written(2, 5).Context

@@ -9,7 +9,7 @@ import "github.com/ringd/ringd/replica"
 // kind a range. These ops contain others:
 //
 //	ownersWrite  a Put, then a Forward
-//	Put          a Get before the write, and one if it is repeated; a Forward if it hands the write over
+//	Put          a Get before the write, one if it is repeated, and those of a catchUp; a Forward if it hands the write over
 //	Forward      a Put or a strictWrite, when this member's turn comes
 //	newKeys      a Put, whose lowest numbers it uses itself
 //	strictRead   a Forward
@@ -28,7 +28,9 @@ const (
 	countSeqs = 1 << 19       // the questions of the census, by round and slot
 	copySeq   = 1 << 21       // all Sends to members with copies, whose answers are ignored
 
-	handSeqs seqOffset = 1 << 24 // Put.handed
+	catchUpSeqs seqOffset = 1 << 22 // Put.catchUp, which has partSeqs numbers for each part of the write
+	partSeqs    seqOffset = 1 << 8
+	handSeqs    seqOffset = 1 << 24 // Put.handed
 )
 
 // The range of ownersWrite.forward. The lower numbers are those of its Put.

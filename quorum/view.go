@@ -44,6 +44,8 @@ type View struct {
 	ClockBehind time.Duration
 	// began is when ClockBehind was measured, or zero.
 	began time.Time
+	// agreed is the state that the view was made from, or nil.
+	agreed *state.State
 	// ReadAfter is how long an owner may take to answer before the next one is asked in its place.
 	ReadAfter time.Duration
 	// SloppyAfter is how long a write waits for an owner before it is sent to a fallback as well.
@@ -67,7 +69,7 @@ func (v *View) class() int { return cmp.Or(v.Class, len(v.Owners)) }
 
 // shown returns what a client would see of o, without expired values. The time now is the one passed to Step.
 func (v *View) shown(o causal.Object, now time.Time) causal.Object {
-	return causal.Fold(o, causal.FoldOptions{LastWriteWins: v.Quorums.LastWriteWins, Now: v.timeReached(now)})
+	return causal.Fold(o, causal.FoldOptions{LastWriteWins: v.Quorums.LastWriteWins, Part: v.Quorums.HasParts, Now: v.timeReached(now)})
 }
 
 // timeReached returns the time by which values expire, in Unix milliseconds. The time now is the one passed to Step. Only
@@ -132,7 +134,7 @@ func NewView(c ViewConfig, o replica.Options) (View, error) {
 		Quorums: q, Deadline: earliest(c.Now.Add(q.Timeout), c.Deadline), ClockBehind: c.ClockBehind, began: c.Now,
 		ReadAfter: settings.ReadAfter, SloppyAfter: settings.SloppyAfter,
 		SiblingsMax: settings.SiblingsMax, ObjectBytesMax: settings.ObjectBytesMax, ValueBytesMax: settings.ValueBytesMax,
-		OmitValues: true,
+		OmitValues: true, agreed: c.Agreed,
 	}
 	v.Owners = make([]Candidate, len(owners))
 	for i, id := range owners {

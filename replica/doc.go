@@ -18,7 +18,7 @@
 //	                 owner whose vnode refuses → owner, fallback;
 //	                 owner of a large key → first owner
 //	Coordinate       coordinator → its own vnode                   Prepared, then Committed; or AskOthers,
-//	                                                               or Repeated
+//	                                                               AskPresent or Repeated
 //	Store            coordinator → other owners, copies,           StoreAnswer
 //	                 fallbacks
 //	Heads            coordinator → other owners, after AskOthers   HeadsAnswer

@@ -1,6 +1,10 @@
 package replica
 
-import "time"
+import (
+	"time"
+
+	"github.com/ringd/ringd/crdt"
+)
 
 // Return says what a write returns besides its context.
 type Return uint8
@@ -45,6 +49,7 @@ type Quorums struct {
 	Sloppy              bool
 	RepairBlocking      bool
 	LastWriteWins       bool
+	HasParts            bool // the bucket type has a data type
 	Everywhere          bool // n=all; N is the number of owners
 	Linearizable        bool // the bucket type is strict; all counts are a majority
 	Timeout             time.Duration
@@ -58,6 +63,7 @@ func Resolve(t BucketType, o Options) (Quorums, error) {
 		Sloppy:         o.Sloppy.or(t.Sloppy()),
 		RepairBlocking: o.RepairBlocking.or(t.RepairBlocking),
 		LastWriteWins:  t.LastWriteWins,
+		HasParts:       t.Data.Kind != crdt.None,
 		Everywhere:     t.Everywhere,
 		Timeout:        o.Timeout,
 	}

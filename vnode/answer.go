@@ -16,6 +16,8 @@ var (
 	errCrowded = errors.New("another owner has to decide whether the key may grow")
 	// errRepeated is answered with replica.Repeated.
 	errRepeated = errors.New("the key has an earlier attempt of the write")
+	// errUnconfirmed is answered with replica.AskPresent.
+	errUnconfirmed = errors.New("a majority of the owners has to confirm the stored value")
 )
 
 // diskRetryAfter is how long a vnode refuses requests after its disk returned an error. The next request then
@@ -63,7 +65,7 @@ func (p *partition) answerAfterAll(m replica.Message) {
 
 // refuse answers the current request with the error that its handler returned. A *replica.Error is sent as it is. With
 // errNewerState, the request gets no answer yet, and waits for the newer state. With errFetching, it waits for
-// the disk. Errors of other types, except errCrowded and errRepeated, come from the disk.
+// the disk. Errors of other types, except errCrowded, errRepeated and errUnconfirmed, come from the disk.
 func (x *Executor) refuse(err error) {
 	r := &x.current
 	refusal, isRefusal := errors.AsType[*replica.Error](err)
@@ -78,6 +80,8 @@ func (x *Executor) refuse(err error) {
 		x.batch.Answer(x.answerTo(r, replica.AskOthers{}))
 	case errors.Is(err, errRepeated):
 		x.batch.Answer(x.answerTo(r, replica.Repeated{}))
+	case errors.Is(err, errUnconfirmed):
+		x.batch.Answer(x.answerTo(r, replica.AskPresent{}))
 	default:
 		x.fail(r, x.readFailed(err))
 	}

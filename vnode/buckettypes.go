@@ -12,7 +12,7 @@ import (
 type bucketType struct {
 	class         int
 	isCounter     bool
-	hasParts      bool // it has a data type; only set together with a separator
+	hasParts      bool // it has a data type
 	separator     string
 	isStrict      bool
 	lastWriteWins bool
@@ -37,7 +37,7 @@ func (types bucketTypes) install(e Installed) {
 		types[name] = bucketType{
 			class: replica.ClassesOf(e.Ring).Of(t), isCounter: t.Data.Kind == crdt.Counter, isStrict: t.Linearizable,
 			lastWriteWins: t.LastWriteWins, feed: t.Feed, indexes: t.Indexes.Names(),
-			hasParts: t.Separator != "" && t.Data.Kind != crdt.None, separator: t.Separator,
+			hasParts: t.Data.Kind != crdt.None, separator: t.Separator,
 			isShared: t.IsShared(), homeElsewhere: t.Sharing.HomeElsewhere,
 		}
 	}

@@ -166,14 +166,11 @@ func (p *partition) checkCount(before causal.Object, w replica.Write) error {
 			return err
 		}
 	}
-	sum := new(big.Int)
-	if before.LiveAt(p.x.timeReached().UnixMilli()) {
-		s, err := crdt.SumOf(before.Siblings)
-		if err != nil {
-			return err
-		}
-		sum = s.Total()
+	count, err := crdt.Count(before, p.x.timeReached().UnixMilli())
+	if err != nil {
+		return err
 	}
+	sum := count.Total()
 	fits := false
 	if isOnce {
 		limit, err := p.incrementsLimit(w.Key)

@@ -32,7 +32,7 @@ func (c *Cache) Follow(fx Effects) {
 // installDeprecated takes over what the deprecated fields of e say about bucket types.
 func (types bucketTypes) installDeprecated(e Installed) {
 	for name, class := range e.Types {
-		types[name] = bucketType{class: class, isCounter: e.Counters[name]}
+		types[name] = bucketType{class: class, isCounter: e.Counters[name], hasParts: e.Counters[name]}
 	}
 	for name, t := range types {
 		t.isStrict = t.isStrict || e.Strict[name]

@@ -105,7 +105,7 @@ func (p *partition) foldUpTo(closed time.Time, sum crdt.FoldedUp, k replica.Key)
 func (p *partition) saveFolded(class int, before stored, sum crdt.FoldedUp) error {
 	w := replica.Write{Key: before.key, Change: crdt.Assign, Value: sum.Append(nil)}
 	ctx := causal.Context{Seen: before.object.Context}
-	sibling, err := p.newSibling(&p.asOwner, class, before.object, ctx, w)
+	sibling, _, err := p.newSibling(&p.asOwner, class, before.object, ctx, &replica.Coordinate{Write: w})
 	if err != nil {
 		return err
 	}

@@ -91,13 +91,17 @@ func (p *partition) loadHintedPart(slots int, m replica.Coordinate) (hintedPart,
 	if _, isHere := before.HasRequest(w.Request); isHere && m.IfRepeated != replica.WriteRepeated {
 		return out, nil
 	}
+	merged := len(m.Known)
+	if m.Present != nil && m.Present[0] != nil {
+		merged += causal.SizeBound(m.Present[0].Object)
+	}
 	for slot := range slots {
 		h, err := p.loadHint(slot, w.Key)
 		if err != nil {
 			return out, err
 		}
 		out.hints = append(out.hints, h)
-		out.growthMax += len(hintKey(p.id, slot, w.Key)) + writtenBytesMax(before, w) + len(m.Known) - h.size
+		out.growthMax += len(hintKey(p.id, slot, w.Key)) + writtenBytesMax(before, w) + merged - h.size
 	}
 	return out, nil
 }

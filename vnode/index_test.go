@@ -31,6 +31,7 @@ func TestRandomRequestsAgainstAModel(t *testing.T) {
 		b.config.CacheBytes = 2000
 		model := make(map[string]map[causal.Dot]string)
 		var all causal.Vector
+		hasExpired := make(map[causal.Dot]bool)
 		for i := range 150 {
 			key, value := []string{"a", "b", "pair/a"}[rng.IntN(3)], []string{"", fmt.Sprint(i), fmt.Sprint(largeValue, i)}[rng.IntN(3)]
 			d := foreign(causal.Actor(i + 1))
@@ -54,6 +55,10 @@ func TestRandomRequestsAgainstAModel(t *testing.T) {
 				if m := set(key, value, replaces...); n < 9 {
 					m.Write.Expiry, m.MayOmitValues = rng.Int64N(3), n < 7
 					d = b.dot(m)
+					hasExpired[d] = m.Write.Expiry != 0
+					if value != "" { // a put also replaces what has expired
+						maps.DeleteFunc(model[key], func(d causal.Dot, _ string) bool { return hasExpired[d] })
+					}
 				} else {
 					b.do(replicated(key, value, d, replaces...))
 				}

@@ -105,7 +105,8 @@ func (p *partition) listRange(lower, upper []byte, yield func(storage.DataKey, c
 
 // isLive reports whether a read would find a value in o, which is of the bucket type.
 func (x *Executor) isLive(bucketType string, o causal.Object) bool {
-	return causal.Fold(o, causal.FoldOptions{LastWriteWins: x.types[bucketType].lastWriteWins, Now: x.timeReached().UnixMilli()}).Live()
+	t := x.types[bucketType]
+	return causal.Fold(o, causal.FoldOptions{LastWriteWins: t.lastWriteWins, Part: t.hasParts, Now: x.timeReached().UnixMilli()}).Live()
 }
 
 // partsPrefix returns the prefix of all parts of the object of a data type that k is a part of.

@@ -9,8 +9,9 @@ import (
 )
 
 // newSibling returns the sibling that a write with the context ctx adds to before. It has the next dot, and a timestamp
-// after those of the siblings in before.
-func (p *partition) newSibling(h *history, class int, before causal.Object, ctx causal.Context, w replica.Write) (causal.Sibling, error) {
+// after those of the siblings in before. It also returns the siblings that have to stay although the write is blind.
+func (p *partition) newSibling(h *history, class int, before causal.Object, ctx causal.Context, m *replica.Coordinate) (causal.Sibling, []causal.Sibling, error) {
+	w := &m.Write
 	now := p.x.timeOfDay()
 	clock := p.clock
 	for i := range before.Siblings {
@@ -25,10 +26,9 @@ func (p *partition) newSibling(h *history, class int, before causal.Object, ctx 
 		Dot: p.nextDot(h, class), Tombstone: w.Delete, ContentType: w.ContentType, Meta: w.Meta,
 		Time: p.stampAfter(clock), Request: w.Request, Expiry: w.Expiry, Once: w.Once,
 	}
-	var err error
-	s.Value, err = newValue(before, ctx, w, s.Dot, before.LiveAt(p.x.timeReached().UnixMilli()))
+	kept, err := setValue(&s, before, ctx, m, p.x.timeReached().UnixMilli())
 	s.ValueSize = len(s.Value)
-	return s, err
+	return s, kept, err
 }
 
 // stampAfter returns a timestamp of the present that is after clock, and advances the vnode's clock to it. While the time
@@ -41,21 +41,37 @@ func (p *partition) stampAfter(clock causal.HLC) causal.HLC {
 	return stamp
 }
 
-// newValue returns the value that a write leads to. IsLive says whether before has a value that has not expired: only
-// then does the new value build on it.
-func newValue(before causal.Object, ctx causal.Context, w replica.Write, dot causal.Dot, isLive bool) ([]byte, error) {
-	switch {
-	case w.Delete && w.Change == crdt.Increment:
-		return crdt.Removed(replaced(before, ctx), w.Value)
+// needsMajority reports whether a write would build on a value in before that other owners may have removed, prolonged or
+// let expire. A counter remembers its removals, wherever its old counts turn up. So it needs no majority without an expiry.
+func needsMajority(before causal.Object, w *replica.Write) bool {
+	return w.Change.Accumulates() && !w.Delete && slices.ContainsFunc(before.Siblings, func(s causal.Sibling) bool {
+		return !s.Tombstone && (w.Change == crdt.Observe || w.Expiry != 0 || s.Expiry != 0)
+	})
+}
+
+// setValue gives s the value that a write to before leads to at now, in Unix milliseconds. It returns the siblings whose
+// values s would have taken over if a majority had confirmed them.
+func setValue(s *causal.Sibling, before causal.Object, ctx causal.Context, m *replica.Coordinate, now int64) (kept []causal.Sibling, err error) {
+	switch w := &m.Write; {
+	case w.Change == crdt.Increment && w.IsSweep():
+		s.Value, err = crdt.Swept(replaced(before, ctx))
+	case w.Change == crdt.Increment && w.Delete:
+		s.Value, err = crdt.Removed(replaced(before, ctx), w.Value)
 	case w.Delete:
-		return nil, nil
 	case w.Change == crdt.Increment:
-		return crdt.Incremented(before.Siblings, isLive, dot, w.Value)
-	case isLive:
-		return w.Change.Value(before.Siblings, w.Value)
+		s.Meta = before.Current(now).Since()
+		s.Value, err = crdt.Added(before, now, s.Dot, w.Value)
+	case w.Change == crdt.Observe:
+		current := before.Current(now)
+		s.Meta = current.Since()
+		if m.Present != nil && m.Present[0] == nil {
+			current.Siblings, kept, s.Meta = crdt.Unconfirmed(current)
+		}
+		s.Value, err = w.Change.Value(current.Siblings, w.Value)
 	default:
-		return w.Value, nil
+		s.Value = w.Value
 	}
+	return kept, err
 }
 
 // replaced returns the siblings of before that a write with the context ctx replaces.

@@ -3,7 +3,6 @@ package upkeep
 import (
 	"time"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -22,15 +21,9 @@ type sweeping struct {
 // Delete is an action: delete a key, as a client would.
 type Delete struct{ Write replica.Write }
 
-const (
-	// deletesAtOnce is how many deletions are under way at a time. That is little compared with the requests
-	// of clients.
-	deletesAtOnce = 16
-	// sweptExpiry is the expiry of these deletions. It has passed long ago by any clock, so a read never
-	// shows the deletion. Without this expiry, a deletion that is concurrent with a put would be shown as a
-	// sibling of the new value.
-	sweptExpiry = 1
-)
+// deletesAtOnce is how many deletions are under way at a time. That is little compared with the requests
+// of clients.
+const deletesAtOnce = 16
 
 // startSweep begins a sweep when one is due. The pause between two sweeps is between half and one and a half
 // times Pace.Sweep, so that members which started together don't sweep together.
@@ -105,16 +98,7 @@ func (m *Machine) sweepPage(s *sweep, then func()) {
 			}
 			s.tried[k] = true
 			t, _ := m.agreed().BucketType(k.Type)
-			if t.Linearizable {
-				// The leader of a strict key deletes an expired value with the next write.
-				writes = append(writes, replica.Write{Key: k, Confirm: true})
-				continue
-			}
-			// IfMatch is for bucket types with last_write_wins. Without it, the deletion would replace
-			// whatever value its coordinator has, and that may be newer than the expired one.
-			writes = append(writes, replica.Write{
-				Key: k, Delete: true, Change: t.Data.Removal(k), Context: causal.Context{Seen: a.Contexts[i]}, IfMatch: true, Expiry: sweptExpiry,
-			})
+			writes = append(writes, t.Sweep(k, a.Contexts[i]))
 		}
 		if len(writes) == 0 {
 			then()

@@ -119,7 +119,9 @@ func TestSweepOfACounter(t *testing.T) {
 	for _, m := range taken[replica.Expired](h) {
 		h.want("the time", m.By, by)
 	}
-	h.want("deletions", taken[Delete](h), []Delete{{replica.Write{Key: k, Delete: true, Change: crdt.Increment, IfMatch: true, Expiry: 1}}})
+	h.want("deletions", taken[Delete](h), []Delete{{replica.Write{
+		Key: k, Delete: true, Change: crdt.Increment, IfMatch: true, Expiry: 1, Options: replica.Options{PR: replica.Quorum},
+	}}})
 }
 
 // Only a few deletions are under way at a time, and the next page waits for all of them.

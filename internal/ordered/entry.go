@@ -31,7 +31,7 @@ func (q *Query) entryOf(part quorum.Part, now int64) (Entry, bool) {
 	if q.Index != "" && !q.mayMatch(&e) {
 		return e, false
 	}
-	shown := causal.Fold(part.Object, causal.FoldOptions{LastWriteWins: t.LastWriteWins, Now: now})
+	shown := t.Shown(part.Object, now)
 	if part.Unconfirmed || !shown.Live() {
 		// The owners of a strict key also have to agree that its value has expired.
 		e.MustRead = part.Unconfirmed || t.Linearizable

@@ -125,8 +125,9 @@ func (s *feedSink) changeTo(c replica.Change) *ringdv1.KeyChange {
 	if s.bucketType.Linearizable {
 		seen = register.ContextFor(c.Object)
 	}
-	out := &ringdv1.KeyChange{Bucket: []byte(c.Key.Bucket), Key: []byte(c.Key.Key), Context: s.core.seal(c.Key, seen)}
-	switch visible := s.core.visible(c.Key, c.Object); {
+	visible := s.core.visible(c.Key, c.Object)
+	out := &ringdv1.KeyChange{Bucket: []byte(c.Key.Bucket), Key: []byte(c.Key.Key), Context: s.core.sealRead(c.Key, seen, c.Object, visible)}
+	switch {
 	case replica.SizeOf(visible).Bytes > changeBytesMax:
 		out.Kind, out.Context = ringdv1.KeyChange_CHANGED, nil
 	case visible.Live():

@@ -78,7 +78,7 @@ func (c *Core) fetchElement(ctx context.Context, of whole, part crdt.Part, o rep
 		return nil, err
 	}
 	out := &ringdv1.FetchResponse{Context: c.seal(k, found.Context)}
-	if found.Object.LiveAt(c.expiredBy()) {
+	if of.bucketType.Shown(found.Object, c.expiredBy()).Live() {
 		out.Entries = []*ringdv1.Entry{{
 			Fields: fieldsTo(part.Fields), Value: &ringdv1.Entry_Element{Element: []byte(part.Member.Name)}, Context: out.Context,
 		}}
@@ -102,7 +102,7 @@ func (p *pager) next(ctx context.Context) (quorum.Parts, error) {
 		return page, err
 	}
 	p.ask.After = page.Through
-	page.Parts = slices.DeleteFunc(page.Parts, func(part quorum.Part) bool { return !part.Object.LiveAt(p.now) })
+	page.Parts = slices.DeleteFunc(page.Parts, func(part quorum.Part) bool { return !p.of.bucketType.Shown(part.Object, p.now).Live() })
 	return page, nil
 }
 
@@ -230,26 +230,21 @@ func entryOf(data replica.DataType, part quorum.Part, now int64) (*ringdv1.Entry
 	if err != nil {
 		return nil, err
 	}
-	siblings := part.Object.Siblings
-	// unexpired is not for counters and HyperLogLogs. Each of their siblings contains what earlier ones have
-	// counted, so they expire only as a whole.
-	unexpired := func() []causal.Sibling {
-		return slices.DeleteFunc(slices.Clone(siblings), func(s causal.Sibling) bool { return s.Expired(now) })
-	}
+	siblings := part.Object.Current(now).Siblings
 	e := &ringdv1.Entry{Fields: fieldsTo(named.Fields)}
 	switch named.Kind(data.Kind) {
 	case crdt.Set, crdt.GrowSet:
 		e.Value = &ringdv1.Entry_Element{Element: []byte(named.Member.Name)}
 	case crdt.Counter:
-		sum, err := crdt.SumOf(siblings)
+		sum, err := crdt.Count(part.Object, now)
 		if err != nil {
 			return nil, err
 		}
 		setCounter(e, sum.Total())
 	case crdt.Register:
-		e.Value = &ringdv1.Entry_Register{Register: crdt.Latest(unexpired())}
+		e.Value = &ringdv1.Entry_Register{Register: crdt.Latest(siblings)}
 	case crdt.Flag:
-		e.Value = &ringdv1.Entry_Flag{Flag: crdt.IsEnabled(unexpired(), data.DisableWins)}
+		e.Value = &ringdv1.Entry_Flag{Flag: crdt.IsEnabled(siblings, data.DisableWins)}
 	case crdt.HyperLogLog:
 		n, err := crdt.Cardinality(siblings)
 		if err != nil {

@@ -58,7 +58,8 @@ func (c *Core) getFrom(ctx context.Context, r *ringdv1.GetRequest, bytesMax int)
 
 // getResponse returns the answer to a get. With head, it has no values.
 func (c *Core) getResponse(key replica.Key, head bool, result quorum.Result) *ringdv1.GetResponse {
-	sealed, visible := c.seal(key, result.Context), c.visible(key, result.Object)
+	visible := c.visible(key, result.Object)
+	sealed := c.sealRead(key, result.Context, result.Object, visible)
 	switch {
 	case !visible.Live():
 		return &ringdv1.GetResponse{Context: sealed}
@@ -191,10 +192,11 @@ func (c *Core) deleteIfAbsent(ctx context.Context, w replica.Write) (*ringdv1.De
 	if err != nil {
 		return nil, err
 	}
-	if c.visible(w.Key, found.Object).Live() {
+	visible := c.visible(w.Key, found.Object)
+	if visible.Live() {
 		return nil, replica.Errorf(replica.KindPrecondition, "if_match: the key has a value now, but had none when the context was read")
 	}
-	return &ringdv1.DeleteResponse{Context: c.seal(w.Key, found.Context)}, nil
+	return &ringdv1.DeleteResponse{Context: c.sealRead(w.Key, found.Context, found.Object, visible)}, nil
 }
 
 // completeWrite sets the fields of w that puts and deletes have in common.
@@ -209,7 +211,7 @@ func (c *Core) completeWrite(w *replica.Write, sealed []byte, o *ringdv1.WriteOp
 	if w.Context, err = c.open(w.Key, sealed); err != nil {
 		return err
 	}
-	if w.IfMatch && w.Context.Empty() {
+	if w.IfMatch && (w.Context.Empty() || w.Context.Expired) {
 		// The context is that of a read that found nothing. So the write is allowed only if the key still has
 		// no value.
 		w.IfMatch, w.IfAbsent = false, true
@@ -272,7 +274,7 @@ func (c *Core) visible(k replica.Key, o causal.Object) causal.Object {
 		return o.WithoutTombstones()
 	}
 	t, _ := c.member.State().BucketType(k.Type)
-	return causal.Fold(o, causal.FoldOptions{LastWriteWins: t.LastWriteWins, Now: c.expiredBy()})
+	return t.Shown(o, c.expiredBy())
 }
 
 // seal encodes a context for a client, so that the client can use it only for the key k.
@@ -281,6 +283,13 @@ func (c *Core) seal(k replica.Key, seen causal.Context) []byte {
 		return nil
 	}
 	return causal.Seal(c.member.ContextKey(), c.sealedName(k.Type), k.Bucket, k.Key, seen)
+}
+
+// sealRead is seal for the context of a read that has found o, and shows visible of it. The context says if the value had
+// expired. So if_match can tell it from the context of the value itself, which covers the same siblings.
+func (c *Core) sealRead(k replica.Key, seen causal.Context, o, visible causal.Object) []byte {
+	seen.Expired = !visible.Live() && !o.IsRegister() && o.HasExpired(c.expiredBy())
+	return c.seal(k, seen)
 }
 
 // sealedName returns the name under which the contexts of a bucket type are sealed. It differs from that of a deleted type with

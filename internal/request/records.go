@@ -25,7 +25,7 @@ func (c *Core) pagerOf(of whole, o replica.Options) *pager {
 
 // shownValues returns the values that a read of o shows, oldest first.
 func shownValues(t replica.BucketType, o causal.Object, now int64) []causal.Sibling {
-	shown := causal.Fold(o, causal.FoldOptions{LastWriteWins: t.LastWriteWins, Now: now}).WithoutTombstones()
+	shown := t.Shown(o, now).WithoutTombstones()
 	return slices.SortedStableFunc(slices.Values(shown.Siblings), func(a, b causal.Sibling) int { return cmp.Compare(a.Time, b.Time) })
 }
 
@@ -44,9 +44,9 @@ func entryRecord(data replica.DataType, part quorum.Part, now int64) (*ringdv1.R
 	if err != nil {
 		return nil, err
 	}
-	r := &ringdv1.Record{Entry: e, ExpiryUnixMs: new(lastExpiry(part.Object))}
+	r := &ringdv1.Record{Entry: e, ExpiryUnixMs: new(part.Object.PartExpiry())}
 	if data.Kind == crdt.HyperLogLog {
-		r.Sketch, err = crdt.JoinedSketch(data.Precision, part.Object.Siblings)
+		r.Sketch, err = crdt.JoinedSketch(data.Precision, part.Object.Current(now).Siblings)
 	}
 	return r, err
 }
@@ -68,16 +68,4 @@ func counterRecord(read *quorum.CounterRead, now int64) (r *ringdv1.Record, err 
 	}
 	setCounter(r.Entry, new(big.Int).Add(read.Records.Total(), counterOf(r.Entry)))
 	return r, nil
-}
-
-// lastExpiry returns when the last value of o expires. 0 is never.
-func lastExpiry(o causal.Object) int64 {
-	var last int64
-	for _, s := range o.WithoutTombstones().Siblings {
-		if s.Expiry == 0 {
-			return 0
-		}
-		last = max(last, s.Expiry)
-	}
-	return last
 }

@@ -52,12 +52,13 @@ func (c *Core) restoreEntry(ctx context.Context, r *ringdv1.Record, overwrite bo
 		return ringdv1.RestoreResponse_KEPT, nil
 	case r.Deleted:
 		return ringdv1.RestoreResponse_DELETED, e.remove(ctx)
-	case e.kind == crdt.Counter:
-		return ringdv1.RestoreResponse_WRITTEN, e.setCount(ctx)
 	}
-	// A register or flag that a client writes right now could lose against the restored one.
-	if !overwrite && (e.kind == crdt.Register || e.kind == crdt.Flag) {
+	// A register or flag that a client writes right now could lose against the restored one. Any entry could get its expiry.
+	if !overwrite && (e.kind == crdt.Register || e.kind == crdt.Flag || e.write.Expiry != 0 && e.present == nil) {
 		e.write.IfAbsent, e.write.IfMatch = e.present == nil, e.present != nil
+	}
+	if e.kind == crdt.Counter {
+		return ringdv1.RestoreResponse_WRITTEN, e.setCount(ctx)
 	}
 	return ringdv1.RestoreResponse_WRITTEN, c.writeRestored(ctx, e.write)
 }
@@ -149,7 +150,7 @@ func (e *entryRestore) readPresent(ctx context.Context, now int64) (err error) {
 		}
 		e.once.Set(read.Records.Total())
 		e.present, err = counterRecord(read, now)
-	case e.stored.Object.LiveAt(now):
+	case e.of.bucketType.Shown(e.stored.Object, now).Live():
 		e.present, err = entryRecord(data, e.stored, now)
 	}
 	return err

@@ -125,7 +125,7 @@ func (p *scanPage) readBucket(ctx context.Context, bucket, after string) (*ringd
 	if err != nil {
 		return nil, err
 	}
-	found.Parts = slices.DeleteFunc(found.Parts, func(part quorum.Part) bool { return !part.Object.LiveAt(p.now) })
+	found.Parts = slices.DeleteFunc(found.Parts, func(part quorum.Part) bool { return !p.bucketType.Shown(part.Object, p.now).Live() })
 	switch p.bucketType.Data.Kind {
 	case crdt.None:
 		err = p.addValues(bucket, found.Parts)

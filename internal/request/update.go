@@ -243,9 +243,6 @@ func (u *update) asOneWrite() (replica.Write, bool) {
 // withoutContext returns the writes whose contexts have to be read, because the client did not send them. Two kinds of changes
 // need a context: a removal, and a write of the flag value that loses conflicts.
 func (u *update) withoutContext() (lacking []*replica.Write) {
-	if u.options.Once { // a retry could read newer contexts, and so remove more
-		return nil
-	}
 	loses := crdt.Disabled // the flag value that loses against a concurrent write of the other value
 	if u.bucketType.Data.DisableWins {
 		loses = crdt.Enabled
@@ -259,14 +256,19 @@ func (u *update) withoutContext() (lacking []*replica.Write) {
 }
 
 // readContexts reads the contexts that an update lacks. It asks as many owners as the request's w says, or a quorum if w is
-// unset. Fallbacks count only if the update is sloppy.
+// unset. Fallbacks count only if the update is sloppy. The retry of an exactly-once update gets no context that covers
+// what was written after its first attempt.
 func (c *Core) readContexts(ctx context.Context, u update) error {
-	o := readOptions(&u.options)
 	lacking := u.withoutContext()
 	errs := make([]error, len(lacking))
 	c.workers.each(len(lacking), func(i int) {
+		w := u.options
+		if w.Key = lacking[i].Key; w.Once {
+			lacking[i].Context, errs[i] = c.replacedBy(ctx, &w, deadlineAfter(w.Options.Timeout, u.bucketType))
+			return
+		}
 		var found quorum.Result
-		found, errs[i] = c.member.Get(ctx, replica.Get{Key: lacking[i].Key, Options: o})
+		found, errs[i] = c.member.Get(ctx, replica.Get{Key: w.Key, Options: readOptions(&w)})
 		// A part that is already removed is removed again, since the earlier removal may have reached too few owners.
 		lacking[i].Context = found.Context
 	})

@@ -232,6 +232,7 @@ var table = []row{
 			"internal/base/clock", "internal/base/gate", "internal/base/workers",
 		},
 		outside: []string{protobuf, xxhash},
+		tests:   []string{"handoff", "storage/simstore", "vnode"},
 	},
 	{
 		folder: "internal/testing/redistest",

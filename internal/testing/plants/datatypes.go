@@ -23,19 +23,9 @@ var dataTypes = []Plant{
 		Name:    "increments-beside-each-other-are-lost",
 		Mistake: "an increment builds on one sibling of the counter but replaces all of them, so concurrent increments are lost",
 		Edits: []Edit{{
-			File: "crdt/change.go",
-			Old: `	s, err := SumOf(before)
-	if err != nil {
-		return nil, err
-	}
-	if !live {
-`,
-			New: `	s, err := SumOf(before[:min(len(before), 1)])
-	if err != nil {
-		return nil, err
-	}
-	if !live {
-`,
+			File: "crdt/apply.go",
+			Old:  "	// The removals are joined last.",
+			New:  "	s, _ = SumOf(current.Siblings[:min(len(current.Siblings), 1)])\n	// The removals are joined last.",
 		}},
 		Tested: &Tested{Package: "./crdt", Test: "TestCounter"},
 	},

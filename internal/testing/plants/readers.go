@@ -75,7 +75,7 @@ var readers = []Plant{
 		Name:    "sweeps-without-condition",
 		Mistake: "what has expired is deleted with its context alone: where the last write wins, that deletes a value which was put meanwhile",
 		Edits: []Edit{{
-			File: "handoff/upkeep/sweep.go",
+			File: "replica/expiry.go",
 			Old:  `IfMatch: true, `,
 			New:  ``,
 		}},

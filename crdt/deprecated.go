@@ -1,0 +1,18 @@
+package crdt
+
+import "github.com/ringd/ringd/causal"
+
+// Incremented returns the state of a counter after an increment with the dot d, given its present siblings.
+// The argument live says that these have a value that has not expired; otherwise the counter begins at 0.
+//
+// Deprecated: Use [Added]. Without live, Incremented removes counts that other owners may have kept alive.
+func Incremented(before []causal.Sibling, live bool, d causal.Dot, increment []byte) ([]byte, error) {
+	if !live {
+		removed, err := Removed(before, nil)
+		if err != nil {
+			return nil, err
+		}
+		before = []causal.Sibling{{Tombstone: true, Value: removed}}
+	}
+	return Added(causal.Object{Siblings: before}, 0, d, increment)
+}
