@@ -97,7 +97,7 @@ func (d dataType) wrapped(n int) int {
 
 // advance takes an object that has the number n one step further.
 func (o objects) advance(ctx context.Context, key string, n int) error {
-	return o.bucket().Update(ctx, key, o.step(o.wrapped(n)), once)
+	return o.bucket().Update(ctx, key, o.step(o.wrapped(n)), o.delivery())
 }
 
 func (o objects) has(ctx context.Context, key string, want int) error {

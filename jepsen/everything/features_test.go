@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringd/ringd/client"
@@ -73,8 +74,16 @@ type follower interface {
 // The key kept is written by store, and only read by check. The key used is written by both.
 const kept, used = "kept", "used"
 
-// once keeps the client's retries from having a second effect.
 var once = client.Deliver(client.ExactlyOnce)
+
+// delivery takes turns between the default and exactly once: each acknowledged write must take effect once. Members of the
+// last release only promise that with exactly-once delivery.
+func (p *place) delivery() client.WriteOption {
+	if p.w.hadLastRelease || p.writes.Add(1)%2 == 0 {
+		return once
+	}
+	return client.Deliver(client.AtLeastOnce)
+}
 
 // grant returns the flags of "ringctl grant" that allow the use of f.
 func (f feature) grant() []string {
@@ -89,6 +98,7 @@ type place struct {
 	feature feature
 	// remark is shown in the table in place of "ok".
 	remark string
+	writes atomic.Int64
 }
 
 func (p *place) name() string {

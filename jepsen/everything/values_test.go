@@ -15,7 +15,7 @@ import (
 type values struct{ *place }
 
 func (v values) put(ctx context.Context, key, value string, opts ...client.PutOption) error {
-	_, err := v.bucket().Put(ctx, key, []byte(value), append(opts, once)...)
+	_, err := v.bucket().Put(ctx, key, []byte(value), append(opts, v.delivery())...)
 	return err
 }
 

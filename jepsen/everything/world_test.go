@@ -41,11 +41,12 @@ type world struct {
 	usesCopies bool
 	// isAnotherCluster says that the first cluster was lost. Readers of feeds may then be told to begin anew.
 	isAnotherCluster bool
+	hadLastRelease   bool
 }
 
 // newWorld starts three members of the release first, and creates the bucket types and accounts for all features.
 func newWorld(t *testing.T, first, present release) *world {
-	w := &world{t: t, release: first, present: present, ca: proctest.NewCA(t), clocks: map[string]*clockshift.Clock{}}
+	w := &world{t: t, release: first, present: present, hadLastRelease: first != present, ca: proctest.NewCA(t), clocks: map[string]*clockshift.Clock{}}
 	w.passwordFile = filepath.Join(t.TempDir(), "password")
 	w.must(os.WriteFile(w.passwordFile, []byte(password), 0o600))
 	w.startCluster(3, 8)

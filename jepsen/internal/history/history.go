@@ -43,10 +43,9 @@ type Op struct {
 	Level string `json:"level,omitempty"`
 	// Request is the id of the write. All its attempts share it.
 	Request string `json:"request,omitempty"`
-	// Once is set if the write was tried once, at a member that was an owner before and after it. Any
-	// other write may have been applied twice, and the second time it becomes a sibling of the value
-	// that replaced the first.
-	Once bool `json:"once,omitempty"`
+	// Repeats counts the attempts that may have had an effect, beyond the first such. Only a write that its client has
+	// repeated in this way may take effect more than once.
+	Repeats int `json:"repeats,omitempty"`
 	// Final is set for operations after all faults were healed.
 	Final bool `json:"final,omitempty"`
 

@@ -16,8 +16,8 @@ type write struct {
 	value string
 	// began is before the read, and ended after the write.
 	began, ended time.Duration
-	// If the write is not acknowledged, it may have been applied or not.
-	isAcknowledged bool
+	// If the write is neither acknowledged nor refused, it may have been applied or not.
+	isAcknowledged, isRefused bool
 }
 
 // isBinding reports whether the write has to count at all sites. A wiped site may have taken its last writes with it.
@@ -31,6 +31,9 @@ func (l ledger) judge(final contents) (anomalies []string) {
 	report := func(format string, args ...any) { anomalies = append(anomalies, fmt.Sprintf(format, args...)) }
 	keys, replacers := make(map[string]string), make(map[string][]write) // by value
 	for _, w := range l {
+		if w.isRefused {
+			continue
+		}
 		keys[w.value] = w.key
 		for _, value := range w.replaces {
 			replacers[value] = append(replacers[value], w)

@@ -26,6 +26,8 @@ func TestJudge(t *testing.T) {
 		{"deleted at both sites", ledger{first, acknowledged(west, "", "1"), acknowledged(east, "", "1")}, "", ""},
 		{"unknown delete, applied", ledger{first, unknownDelete}, "", ""},
 		{"unknown delete, not applied", ledger{first, unknownDelete}, "1", ""},
+		{"refused delete, applied", ledger{first, {site: west, replaces: []string{"1"}, isRefused: true}}, "", "lost"},
+		{"refused put, applied", ledger{{site: west, value: "1", isRefused: true}}, "1", "never written"},
 		{"last write of a wiped site", ledger{first, acknowledged(wiped, "2", "1")}, "1", ""},
 		{"invented", ledger{first}, "1 2", "never written"},
 	} {

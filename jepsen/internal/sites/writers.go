@@ -9,6 +9,7 @@ import (
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/jepsen/internal/workload"
 )
 
 const (
@@ -42,15 +43,13 @@ func (c *writers) run(ctx context.Context, s *site, random *rand.Rand) {
 	}
 }
 
-// replace reads a key, and replaces or deletes the values that it has found. A put that is stored twice would look like a
-// revival. So replace sends each request once, and to an owner: another member may forward a slow put a second time.
+// replace reads a key at any member, and replaces or deletes the values that it has found. It sends each request once, so
+// each may take effect only once.
 func (c *writers) replace(ctx context.Context, s *site, key string, deletes bool) error {
 	ctx, cancel := context.WithTimeout(ctx, writeWithin)
 	defer cancel()
-	kv, err := s.anyOwner(ctx, key)
-	if err != nil {
-		return err
-	}
+	members := s.Clients()
+	kv := members[rand.IntN(len(members))].KV
 	w := write{site: s, key: key, began: c.w.since()}
 	found, err := kv.Get(ctx, &ringdv1.GetRequest{Key: keyOf(key), Sloppy: new(false)})
 	if err != nil {
@@ -71,22 +70,11 @@ func (c *writers) replace(ctx context.Context, s *site, key string, deletes bool
 	default:
 		return nil
 	}
-	w.ended, w.isAcknowledged = c.w.since(), err == nil
+	w.ended, w.isAcknowledged, w.isRefused = c.w.since(), err == nil, workload.HasNoEffect(err)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.mu.ledger = append(c.mu.ledger, w)
 	return err
-}
-
-// anyOwner returns a running member that takes itself for an owner of the key.
-func (s *site) anyOwner(ctx context.Context, key string) (ringdv1.KVClient, error) {
-	members := s.Clients()
-	for _, i := range rand.Perm(len(members)) {
-		if members[i].Owns(ctx, keyOf(key)) {
-			return members[i].KV, nil
-		}
-	}
-	return nil, fmt.Errorf("no owner of %s answers", key)
 }
 
 // replaceAll does what replace does for each key, until it succeeds.

@@ -204,7 +204,7 @@ func (*basket) Check(h history.History) []history.Anomaly {
 			all.removed(op.Key, name, removal{op, l.Begin, l.End})
 		case op.Kind == removeBlind:
 			until := op.End
-			if op.Outcome != history.OK || op.Attempts > 1 {
+			if op.Outcome != history.OK || op.Repeats > 0 {
 				until = never // an attempt without an answer may still look at the basket
 			}
 			all.removed(op.Key, name, removal{op, op.Begin, until})

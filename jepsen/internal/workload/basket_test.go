@@ -68,7 +68,7 @@ func TestBaskets(t *testing.T) {
 		}, nil},
 		{"a removal that is tried twice may see what is added later", func(s *story) {
 			add(s, "1 a")
-			blind(s, "2 a").Attempts = 2
+			blind(s, "2 a").Repeats = 1
 			add(s, "3 a")
 			s.read()
 		}, nil},
@@ -79,13 +79,20 @@ func TestBaskets(t *testing.T) {
 			s.read()
 		}, []string{isKept}},
 		{"an add that was tried twice at least once comes back", func(s *story) {
-			add(s, "1 a").Level = quorumWrite
+			op := add(s, "1 a")
+			op.Level, op.Repeats = quorumWrite, 1
 			s.read("a")
 			remove(s, "2 a")
 			s.read("a")
 		}, nil},
+		{"one that was sent once comes back", func(s *story) {
+			add(s, "1 a").Level = quorumWrite
+			s.read("a")
+			remove(s, "2 a")
+			s.read("a")
+		}, []string{isRemoved}},
 		{"one that is to have its effect once comes back", func(s *story) {
-			add(s, "1 a").Attempts = 2
+			add(s, "1 a").Repeats = 1
 			s.read("a")
 			remove(s, "2 a")
 			s.read("a")

@@ -115,14 +115,10 @@ func (s *Session) batchPut(ctx context.Context, puts []batchedPut) {
 		ops, ask.Requests = append(ops, op), append(ask.Requests, put)
 	}
 	s.doAll(ctx, m, ops, func(ctx context.Context, errs []error) error {
-		// Only the first item may count as Once, because finding that out takes two more calls.
-		first := ask.Requests[0].Key
-		before := ownerSince(ctx, m, first)
 		r, err := m.KV.BatchPut(ctx, ask)
 		if err := cmp.Or(err, checkResults(len(r.GetResults()), len(ops))); err != nil {
 			return err
 		}
-		ops[0].Once = before != nil && before.String() == ownerSince(ctx, m, first).String()
 		for i, result := range r.Results {
 			errs[i] = itemError(result.Error)
 		}

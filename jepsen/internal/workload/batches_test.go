@@ -84,7 +84,7 @@ func TestBatches(t *testing.T) {
 			change(kv)
 			s := &Session{
 				Rand: rand.New(rand.NewPCG(1, 0)), Record: record, Timeout: time.Minute,
-				Members: func() []Member { return []Member{{Name: "m1", KV: kv, Admin: silent{}}} },
+				Members: func() []Member { return []Member{{Name: "m1", KV: kv}} },
 			}
 			s.batchPut(t.Context(), []batchedPut{{op: history.Op{Key: huge, Value: "1"}}, {op: history.Op{Key: small, Value: "2"}}})
 			s.batchGet(t.Context(), []history.Op{{Key: huge}, {Key: small}})

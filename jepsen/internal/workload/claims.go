@@ -63,7 +63,7 @@ func (w *claims) claim(ctx context.Context, s *Session, op history.Op, seen []by
 	if s.Rand.IntN(2) == 0 {
 		ask.Options, op.Level = s.quorumOptions()
 	}
-	s.write(ctx, op, ask.Key, func(ctx context.Context, m Member) error {
+	s.write(ctx, op, func(ctx context.Context, m Member) error {
 		_, err := m.KV.Put(ctx, ask)
 		return err
 	})

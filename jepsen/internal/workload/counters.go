@@ -23,10 +23,9 @@ const (
 	// doubledEvery: for one in so many attempts, the client drops the answer and sends the same request
 	// through another member.
 	doubledEvery = 5
-	// coordinatorsMax is how many owners may each carry out one attempt. If the attempt reaches a
-	// member that is no owner, this member forwards it to an owner, and to the next one if that does
-	// not answer.
-	coordinatorsMax = 3
+	// With at-least-once delivery, only so many of the counters get such attempts. On the others, no doubled attempt that was lost
+	// can hide an increment that counts twice.
+	doubledCounters = 2
 
 	counterKind = ringdv1.DataKind_DATA_KIND_COUNTER
 )
@@ -37,7 +36,7 @@ const (
 //
 // With exactly-once delivery, a counter has to be the sum of the increments, though some requests are
 // sent again long after they were acknowledged. With at-least-once delivery, it may be more: every
-// attempt may count, and an attempt that was forwarded may count once for each owner.
+// attempt of a client may count, but only once.
 type counters struct {
 	exactly bool
 	next    atomic.Int64
@@ -111,7 +110,7 @@ func (w *counters) try(ctx context.Context, s *Session, i increment, final bool)
 	change := &ringdv1.Change{Change: &ringdv1.Change_Increment{Increment: i.by}}
 	var ask *ringdv1.UpdateRequest
 	ask, op.Level = s.quorumUpdate(atTyped(counterKind, op.Key), i.id, w.exactly, change)
-	if s.Rand.IntN(doubledEvery) == 0 {
+	if s.Rand.IntN(doubledEvery) == 0 && (w.exactly || i.by%countersAtATime < doubledCounters) {
 		op = s.twice(ctx, op, ask)
 	} else {
 		op = s.update(ctx, op, ask)
@@ -131,7 +130,7 @@ func (s *Session) twice(ctx context.Context, op history.Op, ask *ringdv1.UpdateR
 	first, second := s.any(), s.any()
 	op.Write, op.Attempts, op.Request = true, 2, fmt.Sprintf("%x", ask.RequestId)
 	together := s.Rand.IntN(2) == 0
-	return s.Do(ctx, first, op, func(ctx context.Context, _ *history.Op) error {
+	return s.Do(ctx, first, op, func(ctx context.Context, op *history.Op) error {
 		attempt := func(m Member) error {
 			ctx, cancel := context.WithTimeout(ctx, s.Timeout/2)
 			defer cancel()
@@ -145,7 +144,11 @@ func (s *Session) twice(ctx context.Context, op history.Op, ask *ringdv1.UpdateR
 			answer <- attempt(first)
 		}
 		err := attempt(second)
-		if before := <-answer; before != nil && err != nil {
+		before := <-answer
+		if !HasNoEffect(before) && !HasNoEffect(err) {
+			op.Repeats = 1
+		}
+		if before != nil && err != nil {
 			return worst(before, err)
 		}
 		return nil
@@ -213,7 +216,7 @@ func (w *counters) judge(key string, ops []history.Op) (found []history.Anomaly)
 		switch {
 		case !op.Write || op.Outcome == history.Failed:
 		case !w.exactly:
-			most.add(op.Begin, by(op)*times(op))
+			most.add(op.Begin, by(op)*int64(1+op.Repeats))
 		case !begun[op.Value]:
 			begun[op.Value] = true
 			most.add(op.Begin, by(op))
@@ -254,14 +257,6 @@ func byEnd(ops []history.Op) []history.Op {
 func by(op history.Op) int64 {
 	n, _ := strconv.ParseInt(op.Value, 10, 64)
 	return n
-}
-
-// times returns how often the attempts of an operation may count, at most.
-func times(op history.Op) int64 {
-	if op.Once {
-		return 1
-	}
-	return coordinatorsMax * int64(max(op.Attempts, 1))
 }
 
 // sum is the running total of increments over time. They are added in the order of their times.

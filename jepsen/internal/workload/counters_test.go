@@ -6,9 +6,9 @@ import (
 	"github.com/ringd/ringd/jepsen/internal/history"
 )
 
-// increment adds an increment to the story. It was made at an owner.
+// increment adds an increment to the story.
 func (s *story) increment(by string) *history.Op {
-	return s.add(history.Op{Kind: "increment", Write: true, Value: by, Level: quorumWrite, Once: true})
+	return s.add(history.Op{Kind: "increment", Write: true, Value: by, Level: quorumWrite})
 }
 
 func TestCount(t *testing.T) {
@@ -78,12 +78,12 @@ func TestCount(t *testing.T) {
 func TestTally(t *testing.T) {
 	judge := func(ops []history.Op) []history.Anomaly { return (&counters{}).Check(history.History{Ops: ops}) }
 	check(t, judge, []chapter{
-		{"each attempt counts, and what is forwarded for each owner", func(s *story) {
+		{"each attempt counts", func(s *story) {
 			s.increment("1")
 			s.increment("2").Outcome = history.Unknown
 			s.increment("2")
 			s.read("5")
-			s.increment("10").Once = false
+			s.increment("10").Repeats = 2
 			s.read("35").Final = true
 		}, nil},
 		{"one is lost", func(s *story) {
@@ -96,9 +96,9 @@ func TestTally(t *testing.T) {
 			s.increment("2").Outcome = history.Failed
 			s.read("2").Final = true
 		}, []string{isCountedOnce}},
-		{"one counts for more than the owners", func(s *story) {
-			s.increment("1").Once = false
-			s.read("4")
+		{"one counts more often than it was tried", func(s *story) {
+			s.increment("1").Repeats = 1
+			s.read("3")
 		}, []string{isCountedOnce}},
 	})
 }

@@ -94,7 +94,7 @@ func (s *Session) quorumUpdate(key *ringdv1.Key, id client.RequestID, exactly bo
 // update sends a request, with one attempt or several, as one operation.
 func (s *Session) update(ctx context.Context, op history.Op, ask *ringdv1.UpdateRequest) history.Op {
 	op.Request = fmt.Sprintf("%x", ask.RequestId)
-	return s.write(ctx, op, ask.Key, func(ctx context.Context, m Member) error {
+	return s.write(ctx, op, func(ctx context.Context, m Member) error {
 		_, err := m.DataTypes.Update(ctx, ask)
 		return err
 	})

@@ -54,6 +54,9 @@ func (w *deletes) Run(ctx context.Context, s *Session) {
 			s.del(ctx, next, seen)
 		case n == 2 && mayBeBlind(op.Key):
 			s.del(ctx, next, nil)
+		case n == 3:
+			next.Value = fmt.Sprint(w.next.Add(1))
+			s.putAtMostOnce(ctx, next, seen)
 		case n < 6:
 			next.Value = fmt.Sprint(w.next.Add(1))
 			s.put(ctx, next, seen)

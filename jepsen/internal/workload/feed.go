@@ -107,7 +107,7 @@ func (w *feed) publish(ctx context.Context, s *Session, bucketType string) {
 	ask := &ringdv1.PutRequest{
 		Key: atFeed(op.Key), Value: []byte(value), RequestId: s.requestID(), Options: &ringdv1.WriteOptions{Timeout: durationpb.New(answerWithin)},
 	}
-	s.write(ctx, op, ask.Key, func(ctx context.Context, m Member) error {
+	s.write(ctx, op, func(ctx context.Context, m Member) error {
 		_, err := m.KV.Put(ctx, ask)
 		return err
 	})
@@ -127,7 +127,7 @@ func (w *feed) change(ctx context.Context, s *Session, key string) {
 	if len(read.Values) == 0 || s.Rand.IntN(3) > 0 {
 		op.Kind, op.Value = kindPut, fmt.Sprint(w.values.Add(1))
 	}
-	s.write(ctx, op, atFeed(key), func(ctx context.Context, m Member) (err error) {
+	s.write(ctx, op, func(ctx context.Context, m Member) (err error) {
 		if op.Kind == kindDelete {
 			_, err = m.KV.Delete(ctx, &ringdv1.DeleteRequest{Key: atFeed(key), Context: seen, IfMatch: isStrict, RequestId: id, Options: options})
 		} else {
@@ -149,7 +149,7 @@ func (s *Session) getOfFeed(ctx context.Context, op history.Op) (_ history.Op, s
 			}
 		}
 		slices.Sort(op.Values)
-		op.Values, seen = slices.Compact(op.Values), r.GetContext()
+		seen = r.GetContext()
 		return err
 	})
 	return op, seen

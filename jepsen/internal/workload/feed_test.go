@@ -43,7 +43,7 @@ func TestFeed(t *testing.T) {
 			s.endsWith("a")
 		}, nil},
 		{"a write that was tried twice comes back", func(s *story) {
-			s.put("a").Once = false
+			s.put("a").Repeats = 1
 			s.put("b", "a")
 			s.allSee("b")
 			s.allSee("a", "b")

@@ -174,9 +174,9 @@ func (k feedKey) markReplaced(gone map[string]bool, values []string) {
 	}
 }
 
-// isAppliedOnce reports whether a put can't have been applied twice. The value of any other put may come back.
+// isAppliedOnce reports whether a put must not be applied twice. The value of a put that its client has repeated may come back.
 func isAppliedOnce(put history.Op) bool {
-	return put.Once || isStrictFeed(put.Key) && len(put.Replaces) > 0 // its condition names a version
+	return put.Repeats == 0 || isStrictFeed(put.Key) && len(put.Replaces) > 0 // its condition names a version
 }
 
 func summarizeFeed(ops []history.Op) []string {

@@ -35,7 +35,7 @@ func (w *hot) Run(ctx context.Context, s *Session) {
 		}
 		next := history.Op{Kind: "put-if", Key: hotKey, Value: string(ask.Value), Replaces: op.Values}
 		ask.Options, next.Level = s.quorumOptions()
-		s.write(ctx, next, ask.Key, func(ctx context.Context, m Member) error {
+		s.write(ctx, next, func(ctx context.Context, m Member) error {
 			_, err := m.KV.Put(ctx, ask)
 			return err
 		})

@@ -40,8 +40,8 @@ const (
 	// isKept: every later read without fallbacks finds an acknowledged add, until a removal that may have seen it.
 	// An item that one client removes while another adds it stays.
 	isKept = "what is added is there"
-	// isRemoved: an item is gone if its removal has seen all adds. Adds that may have been tried twice
-	// are excepted, since they may take effect again.
+	// isRemoved: an item is gone if its removal has seen all adds. An add with an attempt whose outcome
+	// is unknown is excepted, since that attempt may take effect later.
 	isRemoved = "what is removed is gone"
 	isAdded   = "only what was added is there"
 )
@@ -97,7 +97,7 @@ func (x items) judge(reads []history.Op, present func(history.Op) []string) (fou
 // settle computes goneFrom and deadFrom of all adds.
 func (i *item) settle() {
 	for _, a := range i.adds {
-		once := a.op.Outcome == history.OK && (a.op.Once || isOnce(a.op))
+		once := a.op.Outcome == history.OK && (a.op.Repeats == 0 || isOnce(a.op))
 		for _, r := range i.removals {
 			if a.op.Begin < r.until {
 				a.goneFrom = min(a.goneFrom, r.op.Begin)

@@ -27,7 +27,7 @@ func TestKeyspace(t *testing.T) {
 		{"stale", func(s *story) {
 			s.put("1", firstValue).Key = all[5]
 			s.read(firstValue).Key = all[5]
-		}, []string{isThere}},
+		}, []string{isGone, isThere}},
 		{"not listed", func(s *story) { listed(s, all[1:]...) }, []string{isListed}},
 		{"listed twice", func(s *story) { listed(s, append(slices.Clone(all), all[0])...) }, []string{isListed}},
 		{"listed and never written", func(s *story) { listed(s, append(slices.Clone(all), "other")...) }, []string{isListed}},

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/jepsen/internal/history"
 )
 
@@ -30,6 +31,9 @@ const (
 	andOwners = "pr=quorum pw=quorum "
 )
 
+// atMostOnce is the level of a write that is answered before it is carried out. It may be lost, but must not take effect twice.
+const atMostOnce = "at most once"
+
 // hasNoFallbacks reports whether the level is that of a request without fallbacks.
 func hasNoFallbacks(level string) bool { return strings.HasSuffix(level, noFallbacks) }
 
@@ -43,8 +47,14 @@ const (
 	answerWithin = time.Second
 )
 
-// at returns a key of the bucket that all workloads write to.
-func at(key string) *ringdv1.Key { return &ringdv1.Key{Bucket: []byte("jepsen"), Key: []byte(key)} }
+// at returns a key of the bucket that all workloads write to. If the name begins with newestType, the key is of that type.
+func at(key string) *ringdv1.Key {
+	k := &ringdv1.Key{Bucket: []byte("jepsen"), Key: []byte(key)}
+	if strings.HasPrefix(key, newestType) {
+		k.BucketType = newestType
+	}
+	return k
+}
 
 func majority() *ringdv1.Count {
 	return &ringdv1.Count{Count: &ringdv1.Count_Symbol_{Symbol: ringdv1.Count_QUORUM}}
@@ -73,8 +83,12 @@ func (s *Session) any() Member {
 	return members[s.Rand.IntN(len(members))]
 }
 
-// requestID returns a new request id. All attempts of a write share one.
+// requestID returns a new request id. All attempts of a write share one. Half of the ids tell their time, as those that ringd
+// draws do.
 func (s *Session) requestID() []byte {
+	if id := client.NewRequestID(); s.Rand.IntN(2) == 0 {
+		return id[:]
+	}
 	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, s.Rand.Uint64()), s.Rand.Uint64())
 }
 
@@ -132,7 +146,7 @@ func (s *Session) put(ctx context.Context, op history.Op, seen []byte) history.O
 	ask := &ringdv1.PutRequest{Key: at(op.Key), Value: valueOf(op.Key, op.Value), Context: seen, RequestId: s.requestID()}
 	ask.Options, op.Level = s.quorumOptions()
 	op.Kind, op.Request = "put", fmt.Sprintf("%x", ask.RequestId)
-	return s.write(ctx, op, ask.Key, func(ctx context.Context, m Member) error {
+	return s.write(ctx, op, func(ctx context.Context, m Member) error {
 		_, err := m.KV.Put(ctx, ask)
 		return err
 	})
@@ -147,23 +161,18 @@ func (s *Session) del(ctx context.Context, op history.Op, seen []byte) history.O
 	if len(seen) == 0 {
 		op.Kind, op.Replaces = deleteBlind, nil
 	}
-	return s.write(ctx, op, ask.Key, func(ctx context.Context, m Member) error {
+	return s.write(ctx, op, func(ctx context.Context, m Member) error {
 		_, err := m.KV.Delete(ctx, ask)
 		return err
 	})
 }
 
-// write makes a write of key without fallbacks, with one attempt or several, and records it as one operation.
-func (s *Session) write(ctx context.Context, op history.Op, key *ringdv1.Key, attempt func(context.Context, Member) error) history.Op {
+// write makes a write with one attempt or several, and records it as one operation.
+func (s *Session) write(ctx context.Context, op history.Op, attempt func(context.Context, Member) error) history.Op {
 	m := s.any()
 	op.Write = true
 	if s.Rand.IntN(retriedEvery) > 0 {
-		return s.Do(ctx, m, op, func(ctx context.Context, op *history.Op) error {
-			before := ownerSince(ctx, m, key)
-			err := attempt(ctx, m)
-			op.Once = before != nil && before.String() == ownerSince(ctx, m, key).String()
-			return err
-		})
+		return s.Do(ctx, m, op, func(ctx context.Context, _ *history.Op) error { return attempt(ctx, m) })
 	}
 	return s.Do(ctx, m, op, func(ctx context.Context, op *history.Op) error {
 		var unsettled error
@@ -173,6 +182,9 @@ func (s *Session) write(ctx context.Context, op history.Op, key *ringdv1.Key, at
 			one, cancel := context.WithTimeout(ctx, s.Timeout/2)
 			err := attempt(one, m)
 			cancel()
+			if unsettled != nil && !HasNoEffect(unsettled) && !HasNoEffect(err) {
+				op.Repeats++
+			}
 			if err == nil || final(err) || ctx.Err() != nil {
 				return worst(unsettled, err)
 			}
@@ -183,10 +195,23 @@ func (s *Session) write(ctx context.Context, op history.Op, key *ringdv1.Key, at
 	})
 }
 
+// putAtMostOnce is put with delivery at most once. Its answer is no acknowledgement.
+func (s *Session) putAtMostOnce(ctx context.Context, op history.Op, seen []byte) {
+	m := s.any()
+	op.Kind, op.Write, op.Level = "put", true, atMostOnce
+	s.Do(ctx, m, op, func(ctx context.Context, op *history.Op) error {
+		_, err := m.KV.Put(ctx, &ringdv1.PutRequest{
+			Key: at(op.Key), Value: valueOf(op.Key, op.Value), Context: seen,
+			Options: &ringdv1.WriteOptions{Delivery: ringdv1.Delivery_DELIVERY_AT_MOST_ONCE},
+		})
+		return err
+	})
+}
+
 // worst returns the error that describes a write after two attempts. If one attempt may have had an
 // effect, a failure of the other without effect does not change that.
 func worst(before, err error) error {
-	if err == nil || before == nil || outcome(history.Op{Write: true}, before) == history.Failed {
+	if err == nil || before == nil || HasNoEffect(before) {
 		return err
 	}
 	return before
@@ -199,26 +224,6 @@ func final(err error) bool {
 		return true
 	}
 	return false
-}
-
-// Owns reports whether the member says that it is an owner of the key.
-func (m Member) Owns(ctx context.Context, key *ringdv1.Key) bool {
-	return ownerSince(ctx, m, key) != nil
-}
-
-// ownerSince returns the epoch of the ring in which the member owns the key. It returns nil if the
-// member is no owner or does not answer.
-func ownerSince(ctx context.Context, m Member, key *ringdv1.Key) *ringdv1.Epoch {
-	r, err := m.Admin.Ring(ctx, &ringdv1.RingRequest{Key: key})
-	if err != nil || len(r.Rows) != 1 {
-		return nil
-	}
-	for _, i := range r.Rows[0].Owners {
-		if int(i) < len(r.Members) && r.Members[i].Name == m.Name {
-			return r.Epoch
-		}
-	}
-	return nil
 }
 
 // largeBytes is more than the size from which ringd stores a value in a record of its own.

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -45,32 +44,25 @@ func TestWorst(t *testing.T) {
 	}
 }
 
-type silent struct{ ringdv1.AdminClient }
-
-func (silent) Ring(context.Context, *ringdv1.RingRequest, ...grpc.CallOption) (*ringdv1.RingResponse, error) {
-	return &ringdv1.RingResponse{
-		Epoch: &ringdv1.Epoch{Number: 1}, Members: []*ringdv1.Member{{Name: "m0"}, {Name: "m1"}},
-		Rows: []*ringdv1.RingResponse_Partition{{Owners: []uint32{1}}},
-	}, nil
-}
-
 type noRecord struct{}
 
 func (noRecord) Begin(op history.Op) history.Op { return op }
 func (noRecord) End(op history.Op) history.Op   { return op }
 
-// TestAttempts: all attempts of a write are one operation, which does not count as tried once.
+// TestAttempts: all attempts of a write are one operation, which counts those that may have had an effect.
 func TestAttempts(t *testing.T) {
-	lost := answered(t, codes.Unavailable, true)
+	lost, refused := answered(t, codes.Unavailable, true), answered(t, codes.Unavailable, false)
 	seen := make(map[bool]bool)
 	for seed := range uint64(50) {
 		s := &Session{
 			Rand: rand.New(rand.NewPCG(seed, 0)), Record: noRecord{}, Timeout: time.Minute,
-			Members: func() []Member { return []Member{{Name: "m0", Admin: silent{}}, {Name: "m1", Admin: silent{}}} },
+			Members: func() []Member { return []Member{{Name: "m0"}, {Name: "m1"}} },
 		}
 		calls := 0
-		op := s.write(t.Context(), history.Op{Key: "k"}, at("k"), func(context.Context, Member) error {
-			calls++
+		op := s.write(t.Context(), history.Op{Key: "k"}, func(context.Context, Member) error {
+			if calls++; calls == 2 {
+				return refused
+			}
 			return lost
 		})
 		tried := calls > 1
@@ -78,8 +70,8 @@ func TestAttempts(t *testing.T) {
 		if op.Outcome != history.Unknown || op.Attempts != calls && tried {
 			t.Errorf("seed %d: %d calls: %+v", seed, calls, op)
 		}
-		if want := calls == 1 && op.Member == "m1"; op.Once != want {
-			t.Errorf("seed %d: %d calls, at %s: once is %v", seed, calls, op.Member, op.Once)
+		if want := max(0, calls-2); op.Repeats != want {
+			t.Errorf("seed %d: %d calls count as %d repeats, want %d", seed, calls, op.Repeats, want)
 		}
 	}
 	if len(seen) != 2 {

@@ -29,8 +29,8 @@ const (
 	// isThere: after a value is settled, each read without fallbacks finds it, or a value that replaced it
 	// directly or indirectly, or it was deleted.
 	isThere = "what is settled is there"
-	// isGone: a value that a settled value replaced is not read any more, if its write was tried only
-	// once.
+	// isGone: a value that a settled value replaced is not read any more, unless its client has repeated the
+	// write after an unknown outcome.
 	isGone = "what is replaced is gone"
 )
 
@@ -238,7 +238,7 @@ func (l *lineage) read(op history.Op) {
 			l.tell(isKnown, fmt.Sprintf("%s was read, whose write had failed without effect", v), w.op, op)
 		case slices.Contains(op.Values[:i], v):
 			l.tell(isKnown, fmt.Sprintf("%s was read twice at once: %v", v, op.Values), w.op, op)
-		case bound && w.deadFrom < op.Begin && w.op.Once && !w.back.again(op.Final):
+		case bound && w.deadFrom < op.Begin && w.op.Repeats == 0 && !w.back.again(op.Final):
 			l.tell(isGone, fmt.Sprintf("%s is back at %v, and was replaced by %v: %v", v, op.Begin, w.deadFrom, op.Values), w.op, op)
 		}
 	}
@@ -261,8 +261,8 @@ func (l *lineage) isThere(w *write, op history.Op) bool {
 		return true
 	}
 	for _, d := range l.blind {
-		// A delete without an answer may take effect at any time.
-		if d.Begin < op.End && (d.Outcome == history.Unknown || w.op.Begin < d.End) {
+		// An attempt without an answer may take effect at any time.
+		if d.Begin < op.End && (d.Outcome == history.Unknown || d.Repeats > 0 || w.op.Begin < d.End) {
 			return true
 		}
 	}

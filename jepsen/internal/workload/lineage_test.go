@@ -33,7 +33,7 @@ func (s *story) add(op history.Op) *history.Op {
 }
 
 func (s *story) put(value string, replaces ...string) *history.Op {
-	return s.add(history.Op{Kind: "put", Write: true, Value: value, Replaces: replaces, Level: quorumWrite, Once: true})
+	return s.add(history.Op{Kind: "put", Write: true, Value: value, Replaces: replaces, Level: quorumWrite})
 }
 
 func (s *story) read(values ...string) *history.Op {
@@ -142,10 +142,17 @@ func TestRegisters(t *testing.T) {
 			s.read("a", "b")
 		}, []string{isGone}},
 		{"a retry of what was replaced is back", func(s *story) {
-			s.put("a").Once = false
+			s.put("a").Repeats = 1
 			s.put("b", "a")
 			s.read("a", "b")
 		}, nil},
+		{"an at-most-once put is lost, and another takes effect twice", func(s *story) {
+			s.put("a").Level = atMostOnce
+			s.put("b").Level = atMostOnce
+			s.read("b")
+			s.put("c", "b")
+			s.read("b", "c")
+		}, []string{isGone}},
 		{"what a read had W owners have is gone", func(s *story) {
 			s.put("a").Outcome = history.Unknown
 			s.read("a").Level = repairedRead

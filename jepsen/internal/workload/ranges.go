@@ -66,14 +66,16 @@ func (w *ranges) Run(ctx context.Context, s *Session) {
 	}
 }
 
-// shelve writes a key, and deletes every third again. The put is exactly once, so that no second attempt brings the key back.
+// shelve writes a key, and deletes every third again. Half of the puts are exactly once.
 func (w *ranges) shelve(ctx context.Context, s *Session, name string) {
 	key, id := at(name), client.NewRequestID()
 	key.BucketType = rangesType
 	options, level := s.quorumOptions()
-	options.Delivery = ringdv1.Delivery_DELIVERY_EXACTLY_ONCE
+	if s.Rand.IntN(2) == 0 {
+		options.Delivery, level = ringdv1.Delivery_DELIVERY_EXACTLY_ONCE, once+level
+	}
 	var written *ringdv1.PutResponse
-	put := s.write(ctx, history.Op{Kind: "put", Key: name, Level: once + level}, key, func(ctx context.Context, m Member) (err error) {
+	put := s.write(ctx, history.Op{Kind: "put", Key: name, Level: level}, func(ctx context.Context, m Member) (err error) {
 		written, err = m.KV.Put(ctx, &ringdv1.PutRequest{Key: key, Value: fmt.Appendf(nil, "{%q:%q}", shelfIndex, name), Options: options, RequestId: id[:]})
 		return err
 	})
@@ -82,7 +84,7 @@ func (w *ranges) shelve(ctx context.Context, s *Session, name string) {
 	}
 	options, level = s.quorumOptions()
 	overwrites := w.byIndex && s.Rand.IntN(2) == 0
-	s.write(ctx, history.Op{Kind: deleteSeen, Key: name, Level: level}, key, func(ctx context.Context, m Member) (err error) {
+	s.write(ctx, history.Op{Kind: deleteSeen, Key: name, Level: level}, func(ctx context.Context, m Member) (err error) {
 		if overwrites {
 			_, err = m.KV.Put(ctx, &ringdv1.PutRequest{Key: key, Value: fmt.Appendf(nil, `{%q:"none"}`, shelfIndex), Context: written.Context, Options: options})
 		} else {
@@ -192,7 +194,8 @@ func judgeRange(op history.Op, shelf map[string]shelved) (found []history.Anomal
 		if i > 0 && op.Values[i-1] >= key || !strings.HasPrefix(key, op.Key) {
 			tell(inOrder, key, "it is out of place")
 		}
-		if !mayCount(shelf[key].put) || counts(shelf[key].deletion) {
+		put := shelf[key].put
+		if mayReturn := put.Repeats > 0 && !isOnce(put); !mayCount(put) || counts(shelf[key].deletion) && !mayReturn {
 			tell(onlyWritten, key, "it is listed")
 		}
 	}

@@ -51,7 +51,7 @@ func (s *Session) putOn(ctx context.Context, op history.Op, seen []byte, whole b
 		ask.Return = ringdv1.PutRequest_RETURN_BODY
 	}
 	op.Kind = "put"
-	op = s.write(ctx, op, ask.Key, func(ctx context.Context, m Member) error {
+	op = s.write(ctx, op, func(ctx context.Context, m Member) error {
 		r, err := m.KV.Put(ctx, ask)
 		if err != nil {
 			return err

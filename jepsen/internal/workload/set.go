@@ -56,7 +56,7 @@ func (w *set) Check(h history.History) []history.Anomaly {
 	written, final := make(map[string]int), make(map[string][]string)
 	for _, op := range h.Ops {
 		switch {
-		case op.Write:
+		case op.Write && op.Outcome != history.Failed:
 			written[op.Key+"="+op.Value] = op.ID
 		case op.Final && op.Outcome == history.OK:
 			final[op.Key] = op.Values
@@ -70,7 +70,7 @@ func (w *set) Check(h history.History) []history.Anomaly {
 		}
 		for _, v := range op.Values {
 			if _, ok := written[op.Key+"="+v]; !op.Write && !ok {
-				found = append(found, history.Anomaly{Property: "set", Key: op.Key, Ops: []int{op.ID}, Text: v + " was read and never written"})
+				found = append(found, history.Anomaly{Property: "set", Key: op.Key, Ops: []int{op.ID}, Text: v + " was read, and was never written or was refused"})
 			}
 		}
 	}

@@ -38,7 +38,7 @@ func All() []Workload {
 		&topology{}, &claims{}, &counters{exactly: true}, &counters{}, &basket{}, &batches{}, &strictKeys{}, &locks{},
 		&entities{}, &entities{inMemory: true}, &feed{}, throughHTTP(&set{}), throughHTTP(&register{}), &ranges{},
 		&ranges{byIndex: true}, &topics{}, &redisKeys{},
-		redisBank{},
+		redisBank{}, &newest{},
 	}
 }
 
