@@ -177,10 +177,13 @@ func (p *partition) loadActor(h *history, class int) error {
 	}
 	r, err := decodeActorRecord(encoded)
 	if err != nil {
-		// The vnode takes a new actor, for which it needs no record.
+		// The vnode takes a new actor, for which it needs no record. But seen may now lack the dots of the former one.
 		p.notice(NoticeReadFailed, "actor record: "+err.Error())
 		p.dropChangeLogs()
 		p.batch.Delete(h.actorKey(p.id, class))
+		if !h.isFallback && p.refutesDropped() {
+			p.becomeIncomplete()
+		}
 	}
 	p.clock = max(p.clock, r.clock)
 	if r.actor != 0 && h.isFallback {

@@ -27,6 +27,15 @@ func (p *partition) markDrop(class int) {
 	}
 }
 
+// mayRefuteDropped reports whether the vnode has a slot, or is about to serve one, in a partition where an owner can miss a drop.
+func (p *partition) mayRefuteDropped() bool {
+	isAboutTo := p.slot.hasArrived && p.x.config.Moves[p.id].To == p.x.config.Self
+	return (p.role().IsOwner || isAboutTo) && len(p.x.ring.Owners(p.id)) >= missableOwners
+}
+
+// refutesDropped reports whether reads depend on this vnode's seen, because another owner may have missed a drop.
+func (p *partition) refutesDropped() bool { return p.mayRefuteDropped() && len(p.unsettledDrops()) > 0 }
+
 // unsettledDrops returns the entries of droppedActor that some owner may not have reached.
 func (p *partition) unsettledDrops() (marks causal.Vector) {
 	for class := causal.Actor(1); int(class) <= p.x.classes().Count(); class++ {

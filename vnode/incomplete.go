@@ -17,8 +17,7 @@ import (
 func (p *partition) loseData() {
 	p.retireActors()
 	promises := p.asOwner.merged().Promises()
-	_, isOwner := p.x.ring.SlotOf(p.id, p.x.config.Self)
-	refutedDropped := isOwner && len(p.unsettledDrops()) > 0
+	refutedDropped := p.refutesDropped()
 	p.life, p.exchange = p.x.config.Random(), exchange{}
 	p.forgetSeen(&p.asOwner)
 	p.asOwner.addSeen(promises)

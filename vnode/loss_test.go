@@ -104,7 +104,7 @@ func TestCorruptMetadata(t *testing.T) {
 	for _, name := range []string{"seen", "actor.3", "closed", "trees"} {
 		b.corrupt(metaKey(name))
 	}
-	b.answers(replica.Status{}, replica.StatusAnswer{Life: b.status().Life, Roots: roots, Closed: b.now.UnixMilli()})
+	b.answers(replica.Status{}, replica.StatusAnswer{Life: b.status().Life, Roots: roots, Closed: b.now.UnixMilli(), Incomplete: true})
 	b.noticed(vnode.NoticeReadFailed, 3)
 	b.equal("same actor", b.dot(set("k", "v")).Actor == first.Actor, false)
 }

@@ -32,11 +32,12 @@ func (p *partition) loadSeen() error {
 			h.seen, err = causal.DecodeVector(body)
 		}
 		if err != nil {
-			// An empty vector is safe: the vnode then merges writes again that it had merged before.
+			// With an empty vector, the vnode merges writes again that it had merged before. But promises for strict keys must
+			// come back from the other owners, and so must the removals of drops, whose marks were in this record too.
 			p.notice(NoticeReadFailed, "seen: "+err.Error())
 			p.dropChangeLogs()
-			if !h.isFallback && p.strictOwners() > 1 {
-				p.becomeIncomplete() // but promises for strict keys must come back from the other owners
+			if !h.isFallback && (p.strictOwners() > 1 || p.mayRefuteDropped()) {
+				p.becomeIncomplete()
 			}
 		}
 	}

@@ -1,6 +1,7 @@
 package vnode_test
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/ringd/ringd/replica"
@@ -44,4 +45,17 @@ func TestIndexHeals(t *testing.T) {
 		b.equal(name+": built", b.do(replica.BuildIndexes{}), replica.WorkAnswer{Done: true})
 		b.equal(name+": entries", b.do(query).(replica.PartsAnswer).Names, []string{"tBern\x00\x01a"})
 	}
+}
+
+// The terms of a damaged value can't be read, so its entries can't be removed one by one when it is overwritten.
+func TestDamagedIndexedValueIsOverwritten(t *testing.T) {
+	b, k := newOwner(t).withIndex(), keyNamed("people/a")
+	person := func(city string) string { return fmt.Sprintf(`{"city":%q,"notes":"%*s"}`, city, len(largeValue), "") }
+	b.do(replicated("people/a", person("Bern"), foreign(1)))
+	b.corrupt(b.valueRecords("people/a")[0])
+	b.restart()
+	b.do(replicated("people/a", person("Oslo"), foreign(2), foreign(1)))
+	b.do(replica.BuildIndexes{})
+	query := replica.Range{Type: k.Type, Bucket: k.Bucket, Index: "city", Limit: 9, BytesMax: 1 << 10}
+	b.equal("entries", b.do(query).(replica.PartsAnswer).Names, []string{"tOslo\x00\x01a"})
 }

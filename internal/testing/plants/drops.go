@@ -9,10 +9,20 @@ var drops = []Plant{
 		Mistake: "an owner that empties its seen goes on answering reads, although another owner has missed a drop",
 		Edits: []Edit{{
 			File: "vnode/incomplete.go",
-			Old:  "len(p.unsettledDrops()) > 0",
+			Old:  "p.refutesDropped()",
 			New:  "false",
 		}},
 		Tested: &Tested{Package: "./vnode", Test: "TestDamageAfterADrop"},
+	},
+	{
+		Name:    "drop-skips-longer-keys",
+		Mistake: "the next page of a drop begins after all keys of which the last key is a prefix",
+		Edits: []Edit{{
+			File: "vnode/dropbucket.go",
+			Old:  `page[len(page)-1].key.Key + "\x00"`,
+			New:  "replica.PrefixRange(page[len(page)-1].key.Key).To",
+		}},
+		Tested: &Tested{Package: "./vnode", Test: "TestDropOfKeysThatArePrefixes"},
 	},
 	{
 		Name:    "drop-without-a-majority",

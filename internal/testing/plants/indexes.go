@@ -15,6 +15,16 @@ var indexes = []Plant{
 		Simulated: &Simulated{Indexes: true, Violations: wrongQuery},
 	},
 	{
+		Name:    "damaged-value-keeps-its-entries",
+		Mistake: "an index is left as it is when a damaged value is overwritten, so queries miss the new value",
+		Edits: []Edit{{
+			File: "vnode/terms.go",
+			Old:  "p.resetIndexes()\n\t\treturn nil",
+			New:  "return nil",
+		}},
+		Tested: &Tested{Package: "./vnode", Test: "TestDamagedIndexedValueIsOverwritten"},
+	},
+	{
 		Name:    "query-needs-all-owners",
 		Mistake: "a query leaves out an entry that one of the owners lacks",
 		Edits: []Edit{{
