@@ -46,6 +46,7 @@ func (b *Bucket) KeyPages(ctx context.Context, opts ...ListOption) iter.Seq2[Pag
 	l.open = func(ctx context.Context, kv ringdv1.KVClient, cursor Cursor) (receive, error) {
 		stream, err := kv.ListKeys(ctx, &ringdv1.ListKeysRequest{
 			BucketType: b.bucketType, Bucket: []byte(b.name), R: l.settings.r, Cursor: cursor, Timeout: timeLeft(ctx),
+			WithUnsettled: l.withUnsettled,
 		})
 		return func() ([][]byte, Cursor, error) {
 			r, err := stream.Recv()
@@ -122,6 +123,8 @@ type listOp struct {
 	settings   readSettings
 	cursor     Cursor
 	open       func(context.Context, ringdv1.KVClient, Cursor) (receive, error)
+
+	withUnsettled bool
 }
 
 func (l *listOp) pages(ctx context.Context) iter.Seq2[Page, error] {

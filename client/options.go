@@ -247,6 +247,10 @@ func WithRequestID(id RequestID) WriteOption { return func(s *writeSettings) { s
 // After makes a listing begin after cursor.
 func After(cursor Cursor) ListOption { return listOption(func(l *listOp) { l.cursor = cursor }) }
 
+// WithUnsettled makes a listing of keys include those on which the owners differ, even if a read finds no value. A program that
+// empties a bucket needs them: a deletion that has reached one owner hides a value from some majorities only.
+func WithUnsettled() ListOption { return listOption(func(l *listOp) { l.withUnsettled = true }) }
+
 // RequestID names one write. All attempts of the write have the same id, so that members recognize them. It
 // begins with the time at which it was drawn, like a UUID of version 7. The zero RequestID is no id.
 type RequestID [16]byte

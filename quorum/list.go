@@ -1,7 +1,8 @@
 package quorum
 
 import (
-	"github.com/ringd/ringd/causal"
+	"slices"
+
 	"github.com/ringd/ringd/replica"
 )
 
@@ -13,20 +14,23 @@ type List struct {
 	Done    bool
 }
 
-// NewListPage returns the op that reads the page of names that ask describes. Whether a key has a value is
-// decided by the owner with the newest context for it. If no context is the newest, the op reads the key.
+// NewListPage returns the op that reads the page of names that ask describes. A name is *unsettled* unless all answering
+// owners have the same entry for it. An owner without an entry may have missed a write, or may have dropped it. So the op
+// reads the records behind each unsettled name for which some owner has a value, and judges them as a read does.
 func NewListPage(v View, ask replica.List) *Page {
+	withUnsettled := ask.WithUnsettled
+	ask.WithUnsettled = false
 	return newPage(v, ask, func(answers []replica.Message) (Result, Op) {
-		list, doubtful := mergeNames(ask, answers)
+		list, doubtful := mergeNames(answers, withUnsettled)
 		if len(doubtful) > 0 {
-			return Result{}, newListCheck(v, list, doubtful)
+			return Result{}, newListCheck(v, ask, list, doubtful)
 		}
 		return Result{List: list}, nil
 	})
 }
 
-// mergeNames merges the owners' pages. It also returns the listed keys of which the owners have concurrent versions.
-func mergeNames(ask replica.List, answers []replica.Message) (out List, doubtful []replica.Key) {
+// mergeNames merges the owners' pages. It also returns the listed names that have to be checked.
+func mergeNames(answers []replica.Message, withUnsettled bool) (out List, doubtful []string) {
 	lists := make([][]replica.ListEntry, len(answers))
 	out.Done = true
 	var limit reach
@@ -38,18 +42,21 @@ func mergeNames(ask replica.List, answers []replica.Message) (out List, doubtful
 			limit.upTo(a.Entries[n-1].Name, a.Done)
 		}
 	}
+	entries := make([]replica.ListEntry, len(lists))
 	for {
 		name, ok := least(lists)
 		if !ok || !limit.covers(name) {
 			break
 		}
 		out.Through = name
-		live, concurrent := take(lists, name)
-		if live {
+		take(lists, name, entries)
+		isLive := slices.ContainsFunc(entries, func(e replica.ListEntry) bool { return e.Live })
+		isUnsettled := !isSettled(entries)
+		if isLive || isUnsettled && withUnsettled {
 			out.Names = append(out.Names, name)
 		}
-		if live && concurrent {
-			doubtful = append(doubtful, replica.Key{Type: ask.Type, Bucket: ask.Bucket, Key: name})
+		if isLive && isUnsettled && !withUnsettled {
+			doubtful = append(doubtful, name)
 		}
 	}
 	if limit.bounded {
@@ -68,25 +75,21 @@ func least(lists [][]replica.ListEntry) (string, bool) {
 	return name, ok
 }
 
-// take removes name from the lists and reports whether the name has a value. An owner's entry is ignored if the
-// context of another owner covers more. Concurrent says that neither of two contexts covers the other.
-func take(lists [][]replica.ListEntry, name string) (live, concurrent bool) {
-	var known causal.Vector
+// take moves the entry of name from each list to entries. A list without one gives the zero entry.
+func take(lists [][]replica.ListEntry, name string, entries []replica.ListEntry) {
 	for i, l := range lists {
-		if len(l) == 0 || l[0].Name != name {
-			continue
-		}
-		e := l[0]
-		lists[i] = l[1:]
-		switch {
-		case e.Context.Equal(known):
-			live = live || e.Live
-		case e.Context.Dominates(known):
-			known, live = e.Context, e.Live
-		case known.Dominates(e.Context):
-		default:
-			known, live, concurrent = known.Join(e.Context), live || e.Live, true
+		entries[i] = replica.ListEntry{}
+		if len(l) > 0 && l[0].Name == name {
+			entries[i], lists[i] = l[0], l[1:]
 		}
 	}
-	return live, concurrent
+}
+
+// isSettled reports whether the owners' entries for a name all stand for the same writes.
+func isSettled(entries []replica.ListEntry) bool {
+	first := entries[0]
+	differs := func(e replica.ListEntry) bool {
+		return e.Live != first.Live || e.Digest != first.Digest || !e.Context.Equal(first.Context)
+	}
+	return (first.Digest != 0 || len(first.Context) > 0) && !slices.ContainsFunc(entries, differs)
 }

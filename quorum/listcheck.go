@@ -8,35 +8,38 @@ import (
 )
 
 const (
-	// checkReadsMax is how many keys a listCheck reads at the same time.
+	// checkReadsMax is how many names a listCheck checks at the same time.
 	checkReadsMax = 64
-	// checkBytesMax limits the size of the values that a listCheck reads of a key. A larger key stays in the list.
-	checkBytesMax = 64 << 10
+	// A check of a bucket or of an object of a data type first asks for checkPartsMin records, since one value is enough. Each
+	// further page is four times as long, up to checkPartsMax.
+	checkPartsMin = 16
+	checkPartsMax = 1024
 )
 
-// listCheck reads the keys for which the owners listed concurrent versions. It removes a key from the list if the
-// read shows no value. Contexts alone can't tell whether such a key has a value: the value may be a second attempt of
-// an exactly-once write that was deleted, or it may lose to a later deletion under last-write-wins.
+// listCheck removes the names that have no value from a list. For each doubtful name, it reads the heads of the records page
+// by page, until it finds a value. These pages come with the owners' seen, and are merged like the answers to a read.
 type listCheck struct {
-	view    View
-	list    List
-	keys    []replica.Key
-	started int // how many of keys have been given a read
-	reads   []checkRead
-	err     *replica.Error
+	view     View
+	ask      replica.List
+	list     List
+	doubtful []string // those whose check has not begun
+	pages    int      // how many were begun
+	reads    []checkRead
+	err      *replica.Error
 }
 
-// checkRead is a read of a listCheck.
+// checkRead is the check of one name.
 type checkRead struct {
-	get    *Get
+	name   string
+	ask    replica.Parts
+	page   *Page // nil once the check has ended
 	offset seqOffset
-	tick   time.Time // the Tick that it asked for
+	tick   time.Time // the Tick that page asked for
 }
 
-func newListCheck(v View, list List, keys []replica.Key) *listCheck {
-	v.Quorums.Sloppy, v.Quorums.RepairBlocking, v.Copies = false, false, nil
-	v.HedgeAfter, v.AnswerBytesMax, v.ReadBytesMax = 0, 0, checkBytesMax
-	return &listCheck{view: v, list: list, keys: keys}
+func newListCheck(v View, ask replica.List, list List, doubtful []string) *listCheck {
+	v.Copies = nil
+	return &listCheck{view: v, ask: ask, list: list, doubtful: doubtful}
 }
 
 // Step implements Op.
@@ -45,12 +48,11 @@ func (c *listCheck) Step(now time.Time, e replica.Event) Effects {
 	for i := range c.reads {
 		c.stepRead(now, &c.reads[i], e, &fx)
 	}
-	c.reads = slices.DeleteFunc(c.reads, func(r checkRead) bool { return r.get.done })
-	for c.err == nil && c.started < len(c.keys) && len(c.reads) < checkReadsMax {
-		r := checkRead{get: NewGet(c.view, c.keys[c.started]), offset: seqOffset(c.started+1) * checkSeqs}
-		c.stepRead(now, &r, replica.Begin{}, &fx)
+	c.reads = slices.DeleteFunc(c.reads, func(r checkRead) bool { return r.page == nil })
+	for ; c.err == nil && len(c.doubtful) > 0 && len(c.reads) < checkReadsMax; c.doubtful = c.doubtful[1:] {
+		r := checkRead{name: c.doubtful[0], ask: c.firstPage(c.doubtful[0])}
+		c.beginPage(now, &r, &fx)
 		c.reads = append(c.reads, r)
-		c.started++
 	}
 	switch {
 	case c.err != nil:
@@ -65,16 +67,43 @@ func (c *listCheck) Step(now time.Time, e replica.Event) Effects {
 	return fx
 }
 
+// isOfKeys reports whether each name stands for a single record.
+func (c *listCheck) isOfKeys() bool { return !c.ask.Buckets && !c.ask.Wholes }
+
+// firstPage returns the request for the first records behind a name.
+func (c *listCheck) firstPage(name string) replica.Parts {
+	ask := replica.Parts{Key: replica.Key{Type: c.ask.Type, Bucket: c.ask.Bucket, Key: name}, Limit: checkPartsMin, Heads: true}
+	if c.ask.Buckets {
+		ask.Key.Bucket, ask.Key.Key = name, ""
+	} else if c.isOfKeys() {
+		ask.Limit = 1 // a key comes before the longer ones that begin with it
+	}
+	return ask
+}
+
+func (c *listCheck) beginPage(now time.Time, r *checkRead, fx *Effects) {
+	c.pages++
+	r.page, r.offset = NewPartsPage(c.view, r.ask), seqOffset(c.pages)*checkSeqs
+	c.stepRead(now, r, replica.Begin{}, fx)
+}
+
 func (c *listCheck) stepRead(now time.Time, r *checkRead, e replica.Event, fx *Effects) {
-	read := r.offset.addTo(r.get.Step(now, r.offset.subtractFrom(e)))
+	read := r.offset.addTo(r.page.Step(now, r.offset.subtractFrom(e)))
 	r.tick = read.Tick
 	fx.Sends = append(fx.Sends, read.Sends...)
-	fx.Repairs += read.Repairs
-	switch found := read.Result; {
-	case found == nil:
+	found := read.Result
+	if found == nil {
+		return
+	}
+	hasValue := func(p Part) bool { return (!c.isOfKeys() || p.Name == r.name) && c.view.shown(p.Object, now).Live() }
+	switch r.page = nil; {
 	case found.Err != nil:
 		c.err = found.Err
-	case found.Unread == 0 && !c.view.shown(found.Object, now).Live():
-		c.list.Names = slices.DeleteFunc(c.list.Names, func(name string) bool { return name == r.get.key.Key })
+	case slices.ContainsFunc(found.Parts.Parts, hasValue):
+	case found.Parts.Done || c.isOfKeys():
+		c.list.Names = slices.DeleteFunc(c.list.Names, func(name string) bool { return name == r.name })
+	default:
+		r.ask.After, r.ask.Limit = found.Parts.Through, min(4*r.ask.Limit, checkPartsMax)
+		c.beginPage(now, r, fx)
 	}
 }

@@ -38,8 +38,9 @@ func TestPagesAreComplete(t *testing.T) {
 		var got []string
 		for page := (quorum.List{}); !page.Done; {
 			after := page.Through
-			list, parts := drive(t, quorum.NewListPage(v, replica.List{After: after})), drive(t, quorum.NewPartsPage(v, replica.Parts{After: after}))
-			for _, owner := range []string{"a", "b", "c"} {
+			parts, lists := drive(t, quorum.NewPartsPage(v, replica.Parts{After: after})), make(map[ring.MemberID]replica.ListAnswer)
+			ownerOf := make(map[ring.MemberID]string)
+			for i, owner := range []string{"a", "b", "c"} {
 				rest := slices.DeleteFunc(slices.Clone(all), func(name string) bool { return name <= after || holds[owner+name].Context == nil })
 				n := min(len(rest), 1+rng.IntN(3))
 				l, p := replica.ListAnswer{Done: n == len(rest)}, replica.PartsAnswer{Done: n == len(rest), Names: rest[:n]}
@@ -47,14 +48,20 @@ func TestPagesAreComplete(t *testing.T) {
 					o := holds[owner+name]
 					l.Entries, p.Objects = append(l.Entries, replica.ListEntry{Name: name, Live: o.Live(), Context: o.Context}), append(p.Objects, readOf(o).Object)
 				}
-				list.answer(owner, l)
+				lists[v.Owners[i].ID], ownerOf[v.Owners[i].ID] = l, owner
 				parts.answer(owner, p)
 			}
+			list := listed(v, replica.List{After: after}, func(s replica.Send) replica.Message {
+				if m, ok := s.Message.(replica.Parts); ok {
+					return onePart(m.Key.Key, holds[ownerOf[s.To]+m.Key.Key])
+				}
+				return lists[s.To]
+			})
 			page = quorum.List{Through: parts.result.Parts.Through, Done: parts.result.Parts.Done}
 			for _, p := range parts.result.Parts.Parts {
 				page.Names = append(page.Names, p.Name)
 			}
-			wantSame(t, "the page of parts and the page of names", page, list.result.List)
+			wantSame(t, "the page of parts and the page of names", page, list.List)
 			if got = append(got, page.Names...); !page.Done && page.Through <= after {
 				t.Fatalf("seed %d: no progress after %q", seed, after)
 			}
@@ -63,14 +70,36 @@ func TestPagesAreComplete(t *testing.T) {
 	}
 }
 
-// Buckets have no contexts. A bucket is listed if either owner has a value in it.
+// listed runs a listing to its end.
+func listed(v quorum.View, ask replica.List, answer func(replica.Send) replica.Message) *quorum.Result {
+	op, now := quorum.NewListPage(v, ask), time.Unix(1, 0)
+	fx := op.Step(now, replica.Begin{})
+	for sends := fx.Sends; fx.Result == nil; sends = append(sends[1:], fx.Sends...) {
+		fx = op.Step(now, replica.Answer{Seq: sends[0].Seq, Message: answer(sends[0])})
+	}
+	return fx.Result
+}
+
+// onePart returns the answer of an owner that has only this record, or none if o is empty.
+func onePart(name string, o causal.Object) replica.PartsAnswer {
+	if o.Context == nil {
+		return replica.PartsAnswer{Done: true}
+	}
+	return replica.PartsAnswer{Names: []string{name}, Objects: [][]byte{readOf(o).Object}, Done: true}
+}
+
+// The records of a bucket are read unless the owners name the same value in it. Earlier releases name none.
 func TestListOfBuckets(t *testing.T) {
-	for live := range 2 {
-		d := drive(t, quorum.NewListPage(viewAt("a", ""), replica.List{Buckets: true}))
-		for i, owner := range []string{"a", "b"} {
-			d.answer(owner, replica.ListAnswer{Entries: []replica.ListEntry{{Name: "k", Live: i == live}}})
-		}
-		wantSame(t, "names", d.result.List.Names, "[k]")
+	v := viewAt("a", "")
+	for digests, want := range map[[2]uint64]string{{7, 7}: "[b]", {7, 8}: "[]", {7, 0}: "[]", {0, 0}: "[]"} {
+		found := listed(v, replica.List{Buckets: true}, func(s replica.Send) replica.Message {
+			if _, ok := s.Message.(replica.Parts); ok {
+				return onePart("k", deleted(1, 2))
+			}
+			owner := slices.IndexFunc(v.Owners, func(c quorum.Candidate) bool { return c.ID == s.To })
+			return replica.ListAnswer{Entries: []replica.ListEntry{{Name: "b", Live: true, Digest: digests[owner]}}, Done: true}
+		})
+		wantSame(t, fmt.Sprint("names with the digests ", digests), found.List.Names, want)
 	}
 }
 
@@ -94,28 +123,21 @@ func TestListOfOwnersThatAreNotOrdered(t *testing.T) {
 	v.Deadline = time.Time{}
 	for _, hasValue := range v.Owners[:2] {
 		answer := func(s replica.Send) replica.Message {
-			read, isRead := s.Message.(replica.Read)
-			_, isList := s.Message.(replica.List)
-			switch {
-			case isList && s.To == hasValue.ID:
+			read, isRead := s.Message.(replica.Parts)
+			switch name := read.Key.Key; {
+			case !isRead && s.To == hasValue.ID:
 				return live
-			case isList:
-				return dead
 			case !isRead:
-				return replica.StoreAnswer{Durable: true}
+				return dead
 			case s.To == hasValue.ID:
-				return readOf(value)
-			case slices.Contains(want, read.Key.Key):
-				return readOf(deletion)
+				return onePart(name, value)
+			case slices.Contains(want, name):
+				return onePart(name, deletion)
+			default:
+				return onePart(name, ofTwin)
 			}
-			return readOf(ofTwin)
 		}
-		op, now := quorum.NewListPage(v, replica.List{}), time.Unix(1, 0)
-		fx := op.Step(now, replica.Begin{})
-		for sends := fx.Sends; fx.Result == nil; sends = append(sends[1:], fx.Sends...) {
-			fx = op.Step(now, replica.Answer{Seq: sends[0].Seq, Message: answer(sends[0])})
-		}
-		wantSame(t, "names", fx.Result.List.Names, want)
+		wantSame(t, "names", listed(v, replica.List{}, answer).List.Names, want)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
 )
 
 // Part is one part of a data type's object, such as an element of a set, or a key of a range. Unless it is Unconfirmed, it
@@ -26,27 +27,53 @@ type Parts struct {
 	Done    bool
 	// First is the first name that an owner has sent, even if that part is deleted.
 	First string
+	// Unsettled are the deleted parts, up to Through, whose deletion some of the answering owners lack. Other owners may still
+	// show a value. Only [NewPartsPage] sets it.
+	Unsettled []Part
 }
 
 // NewPartsPage returns the op that reads the page of parts that ask describes. It does not ask fallbacks, and
 // repairs nothing: that is left to anti-entropy.
 func NewPartsPage(v View, ask replica.Parts) *Page {
 	return newPage(v, ask, func(answers []replica.Message) (Result, Op) {
-		judge := mergedPart
-		if v.Quorums.Linearizable {
-			judge = func(all []causal.Known) Part { return Part{Object: causal.LatestRegister(v.class(), all...)} }
+		var unsettled []Part
+		judge := func(name string, all []causal.Known) Part {
+			if v.Quorums.Linearizable {
+				return Part{Object: causal.LatestRegister(v.class(), all...)}
+			}
+			o := mergeKnown(all)
+			lacks := func(k causal.Known) bool {
+				return k.Object.Live() || !k.Object.Context.Join(k.Seen).Dominates(o.Context)
+			}
+			if !o.Live() && slices.ContainsFunc(all, lacks) {
+				unsettled = append(unsettled, Part{Name: name, Object: o})
+			}
+			return Part{Object: o}
 		}
-		parts, err := mergeParts(answers, false, nil, judge)
+		var shareOfName func(string) int
+		if v.agreed != nil {
+			shareOfName = sharesIn(v.agreed.Ring, v.agreed.BucketTypes[ask.Key.Type], ask.Key.Bucket)
+		}
+		parts, err := mergeParts(answers, false, shareOfName, judge)
+		parts.Unsettled = unsettled
 		return Result{Parts: parts, Err: err}, nil
 	})
 }
 
-func mergedPart(all []causal.Known) Part { return Part{Object: mergeKnown(all)} }
+// sharesIn returns the function that tells in which cell of its partition a name of the bucket is.
+func sharesIn(placement *ring.Ring, t replica.BucketType, bucket string) func(name string) int {
+	return func(name string) int {
+		return t.Hash(placement, bucket, t.Object(replica.Key{Key: name})) / placement.Partitions()
+	}
+}
 
-// mergeParts merges the owners' pages, from their last names if reverse is set. Judge gets what each owner knows of a name.
+// partJudge returns the state of a name, given what each owner knows of it.
+type partJudge func(name string, all []causal.Known) Part
+
+// mergeParts merges the owners' pages, from their last names if reverse is set.
 // The result ends where the first unfinished page does. ShareOfName chooses among the vectors of PartsAnswer.Imported; if it
 // is nil, they are ignored.
-func mergeParts(answers []replica.Message, reverse bool, shareOfName func(string) int, judge func([]causal.Known) Part) (Parts, *replica.Error) {
+func mergeParts(answers []replica.Message, reverse bool, shareOfName func(string) int, judge partJudge) (Parts, *replica.Error) {
 	pages, all := make([]ownerPage, len(answers)), make([]causal.Known, len(answers))
 	for i := range answers {
 		pages[i] = ownerPage{PartsAnswer: answers[i].(replica.PartsAnswer), reverse: reverse}
@@ -68,7 +95,7 @@ func mergeParts(answers []replica.Message, reverse bool, shareOfName func(string
 			}
 		}
 		out.First, out.Through = cmp.Or(out.First, name), name
-		if part := judge(all); part.Unconfirmed || part.Object.Live() {
+		if part := judge(name, all); part.Unconfirmed || part.Object.Live() {
 			part.Name = name
 			out.Parts = append(out.Parts, part)
 		}

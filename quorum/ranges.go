@@ -34,13 +34,11 @@ type pageSend struct {
 // The views were made of placement and t.
 func NewRangesRead(placement *ring.Ring, t replica.BucketType, views []View, ask replica.Range) Op {
 	r := &rangesRead{ask: ask, ticks: make([]time.Time, len(views)), found: make([]Parts, len(views)), open: len(views)}
-	judge := mergedPart
+	judge := func(_ string, all []causal.Known) Part { return Part{Object: mergeKnown(all)} }
 	if v := &views[0]; v.Quorums.Linearizable {
-		judge = func(all []causal.Known) Part { return chosenPart(all, v.class(), v.Quorums.R) }
+		judge = func(_ string, all []causal.Known) Part { return chosenPart(all, v.class(), v.Quorums.R) }
 	}
-	shareOfName := func(name string) int {
-		return t.Hash(placement, ask.Bucket, t.Object(replica.Key{Key: name})) / placement.Partitions()
-	}
+	shareOfName := sharesIn(placement, t, ask.Bucket)
 	if ask.Index != "" {
 		judge, shareOfName = ifOwnersAgree(judge), nil
 	}
@@ -57,13 +55,13 @@ func NewRangesRead(placement *ring.Ring, t replica.BucketType, views []View, ask
 
 // ifOwnersAgree returns the judge for the entries of an index. An owner without an entry says nothing of its key: it may lack
 // the write, or have a newer value with another term. So an entry is Unconfirmed unless all owners list the same object.
-func ifOwnersAgree(judge func([]causal.Known) Part) func([]causal.Known) Part {
-	return func(all []causal.Known) Part {
+func ifOwnersAgree(judge partJudge) partJudge {
+	return func(name string, all []causal.Known) Part {
 		listed := all[max(0, slices.IndexFunc(all, func(k causal.Known) bool { return k.Object.Live() }))].Object
 		if slices.ContainsFunc(all, func(k causal.Known) bool { return k.Object.Digest() != listed.Digest() }) {
 			return Part{Object: listed, Unconfirmed: true}
 		}
-		return judge(all)
+		return judge(name, all)
 	}
 }
 

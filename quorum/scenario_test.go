@@ -271,6 +271,10 @@ func (s *scenario) answer(t *testing.T, d *datadriven.TestData) string {
 		m = replica.ForwardAnswer{Result: replica.WriteResult{Context: causal.Context{Seen: object().Context}}}
 	case "keys":
 		m = s.listAnswer(t, rest)
+	case "part":
+		m = onePart(rest[0].Key, s.objects[rest[0].Vals[0]])
+	case "parts":
+		m = replica.PartsAnswer{Seen: seenOf(t, rest), Done: true}
 	case "fail":
 		m = replica.Failure{Err: failureOf(t, rest)}
 	default:

@@ -13,7 +13,7 @@ import "github.com/ringd/ringd/replica"
 //	Forward      a Put or a strictWrite, when this member's turn comes
 //	newKeys      a Put, whose lowest numbers it uses itself
 //	strictRead   a Forward
-//	listCheck    a Get for each key
+//	listCheck    a Page for each read
 //	changesPage  a Get or a strictRead for each key
 //
 // Each block below lists the ranges of one op in ascending order, by their first number. The lowest numbers are
@@ -45,7 +45,7 @@ const confirmSeqs seqOffset = 1 << 10
 // The range of the confirmation of a changesPage. The lower numbers are those of the requests that list the keys.
 const digestSeqs = 1 << 10
 
-// These are the sizes of ranges, in ops that read many keys. The read of key i has range i+1. Range 0 belongs to the
+// These are the sizes of ranges, in ops that read many keys. Read number i has range i+1. Range 0 belongs to the
 // requests that list the keys.
 const (
 	checkSeqs = 1 << 12 // in a listCheck

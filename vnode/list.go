@@ -1,7 +1,7 @@
 package vnode
 
 import (
-	"bytes"
+	"github.com/cespare/xxhash/v2"
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/crdt"
@@ -9,8 +9,8 @@ import (
 	"github.com/ringd/ringd/storage"
 )
 
-// groupScanMax bounds the objects that are read to find out whether a group of keys, such as a bucket, has a value. A
-// group that begins with this many deleted keys counts as live.
+// groupScanMax bounds the objects that are read to find out whether a group of keys, such as a bucket, has a value. If a
+// group begins with this many deleted keys, the coordinator has to read on.
 const groupScanMax = 1000
 
 // list lists keys, buckets, or objects of a data type.
@@ -131,32 +131,40 @@ func (p *partition) listGroups(m replica.List, lower, upper []byte, g grouping) 
 	}
 	var answer replica.ListAnswer
 	for len(answer.Entries) < m.Limit {
-		name, isLive, err := p.nextGroup(lower, upper, g)
+		e, found, err := p.nextGroup(lower, upper, g)
 		if err != nil {
 			return answer, err
 		}
-		if name == nil {
+		if !found {
 			answer.Done = true
 			break
 		}
-		answer.Entries = append(answer.Entries, replica.ListEntry{Name: string(name), Live: isLive})
-		_, lower = g.rangeOf(name)
+		answer.Entries = append(answer.Entries, e)
+		_, lower = g.rangeOf([]byte(e.Name))
 	}
 	return answer, nil
 }
 
-// nextGroup returns the first group in a range, and whether it has a value. The name is nil if there is none.
-func (p *partition) nextGroup(lower, upper []byte, g grouping) (name []byte, isLive bool, err error) {
+// nextGroup returns the entry of the first group in a range, if there is one.
+func (p *partition) nextGroup(lower, upper []byte, g grouping) (e replica.ListEntry, found bool, err error) {
 	scanned := 0
 	err = p.listRange(lower, upper, func(k storage.DataKey, o causal.Object) bool {
-		if of := g.nameOf(k); name == nil {
-			name = append([]byte{}, of...)
-		} else if !bytes.Equal(of, name) {
+		if of := g.nameOf(k); scanned == 0 {
+			e.Name = string(of)
+		} else if string(of) != e.Name {
 			return false
 		}
 		scanned++
-		isLive = p.x.isLive(string(k.BucketType), o) || scanned == groupScanMax
-		return !isLive
+		digest := xxhash.Sum64(k.Key) * (o.Digest() | 1)
+		switch {
+		case p.x.isLive(string(k.BucketType), o):
+			e.Live, e.Digest = true, digest
+		case scanned == groupScanMax:
+			e.Live, e.Digest = true, 0
+		default:
+			e.Digest += digest
+		}
+		return !e.Live
 	})
-	return name, isLive, err
+	return e, scanned > 0, err
 }

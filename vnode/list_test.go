@@ -76,9 +76,16 @@ func TestListGroups(t *testing.T) {
 			}
 		}
 		m := replica.List{Type: "default", Bucket: "b", Buckets: buckets, Wholes: !buckets, Limit: 3}
-		b.answers(m, replica.ListAnswer{Entries: want[:3]})
+		first := b.do(m).(replica.ListAnswer)
 		m.Started, m.After = true, want[2].Name
-		b.answers(m, replica.ListAnswer{Entries: want[3:], Done: true})
+		second := b.do(m).(replica.ListAnswer)
+		b.equal("done", []bool{first.Done, second.Done}, []bool{false, true})
+		got := slices.Concat(first.Entries, second.Entries)
+		for i := range got {
+			b.equal("given up", got[i].Digest == 0, i == 3)
+			got[i].Digest = 0
+		}
+		b.equal("entries", got, want)
 	}
 }
 

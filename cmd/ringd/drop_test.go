@@ -178,3 +178,46 @@ func TestDeletedTypeLeavesNoTrace(t *testing.T) {
 		t.Errorf("after the restore, version %d follows %d", next.Version, old.Version)
 	}
 }
+
+// A deletion that only one owner has hides a key from that owner's listings. "bucket delete" must not skip the key.
+func TestBucketDeleteAfterDeletionsAtOneOwner(t *testing.T) {
+	proctest.Long(t)
+	t.Parallel()
+	cluster := proctest.Start(t, 3)
+	first, others := cluster.Members[0], cluster.Members[1:]
+	ctl(t, first, "settings", "set", "anti_entropy_every", "1h")
+	b := cluster.Client().Bucket("b")
+	written := make(map[string]client.Context)
+	for _, key := range []string{"x", "y", "z"} {
+		proctest.Wait(t, "a write", func(ctx context.Context) error {
+			w, err := b.Put(ctx, key, nil, client.W(client.All), client.Sloppy(false))
+			written[key] = w.Context
+			return err
+		})
+	}
+	for _, m := range others {
+		m.Stop()
+	}
+	for key, seen := range written {
+		proctest.Wait(t, "a deletion", func(ctx context.Context) error {
+			_, err := b.Delete(ctx, key, client.Replaces(seen), client.W(1), client.Sloppy(false))
+			return err
+		})
+	}
+	others[0].Start()
+	proctest.Wait(t, "a majority", func(ctx context.Context) error {
+		_, err := cluster.Client().Bucket("b").CountKeys(ctx, "")
+		return err
+	})
+	ctl(t, first, "bucket", "delete", "b", "--yes")
+	first.Stop()
+	others[1].Start("--join", others[0].At.GRPC)
+	var left client.KeyCount
+	proctest.Wait(t, "a count", func(ctx context.Context) (err error) {
+		left, err = cluster.Client().Bucket("b").CountKeys(ctx, "")
+		return err
+	})
+	if left.Keys > 0 {
+		t.Errorf("%d keys are left", left.Keys)
+	}
+}

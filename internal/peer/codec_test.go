@@ -160,7 +160,7 @@ func genMessage(t *rapid.T) replica.Message {
 	case 7:
 		a := replica.ListAnswer{Done: rapid.Bool().Draw(t, "done")}
 		for range rapid.IntRange(0, 3).Draw(t, "entries") {
-			a.Entries = append(a.Entries, replica.ListEntry{Name: genText(t, "name"), Live: rapid.Bool().Draw(t, "live"), Context: genVector(t)})
+			a.Entries = append(a.Entries, replica.ListEntry{Name: genText(t, "name"), Live: rapid.Bool().Draw(t, "live"), Context: genVector(t), Digest: rapid.Uint64().Draw(t, "digest")})
 		}
 		return a
 	case 8:

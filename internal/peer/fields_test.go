@@ -35,7 +35,7 @@ func noteFields(v reflect.Value, set map[string]bool) {
 // Every field of every message survives encoding, unless it is listed as local. Like a pump, the test reuses one
 // envelope, so that leftovers of the previous message would show.
 func TestEveryFieldTravels(t *testing.T) {
-	local := []string{"Store.OmitsValues", "Write.AtMostOnce", "Error.Lasting"}
+	local := []string{"Store.OmitsValues", "Write.AtMostOnce", "Error.Lasting", "List.WithUnsettled"}
 	set := make(map[string]bool)
 	var wire peerpb.Envelope
 	for i := range 4000 {

@@ -27,7 +27,7 @@ func unpackList(m *peerpb.List) (replica.List, error) {
 
 func sizeOfListAnswer(m replica.ListAnswer) (n int) {
 	for i := range m.Entries {
-		n += nameBytes + len(m.Entries[i].Name) + entryBytes*len(m.Entries[i].Context)
+		n += nameBytes + len(m.Entries[i].Name) + entryBytes*max(1, len(m.Entries[i].Context)) // or the digest
 	}
 	return n
 }
@@ -39,7 +39,7 @@ func packListAnswer(m replica.ListAnswer) (*peerpb.ListAnswer, error) {
 		if err != nil {
 			return nil, err
 		}
-		a.Entries[i] = &peerpb.ListEntry{Name: []byte(e.Name), Live: e.Live, Context: c}
+		a.Entries[i] = &peerpb.ListEntry{Name: []byte(e.Name), Live: e.Live, Context: c, Digest: e.Digest}
 	}
 	return a, nil
 }
@@ -54,7 +54,7 @@ func unpackListAnswer(a *peerpb.ListAnswer) (replica.ListAnswer, error) {
 		if err != nil {
 			return out, err
 		}
-		out.Entries[i] = replica.ListEntry{Name: string(e.GetName()), Live: e.GetLive(), Context: c}
+		out.Entries[i] = replica.ListEntry{Name: string(e.GetName()), Live: e.GetLive(), Context: c, Digest: e.GetDigest()}
 	}
 	return out, nil
 }

@@ -3,6 +3,7 @@ package request
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,7 +17,7 @@ import (
 const clearAtOnce = 100
 
 // clear removes all parts of a field, or of the whole object, page by page. It also clears grow-only sets,
-// which can't be deleted in any other way.
+// which can't be deleted in any other way. A part is removed again if its removal has not reached all answering owners.
 //
 // If cursor is not nil, clear begins after it, stops once a quarter of the timeout has passed, and returns the
 // next cursor. It never stops within a counter, because the remaining parts would show a wrong count.
@@ -54,7 +55,7 @@ func (c *Core) clear(ctx context.Context, u update, change *ringdv1.Change, curs
 			return failed(err)
 		}
 		u.writes = nil
-		for _, part := range page.Parts {
+		for _, part := range slices.Concat(page.Parts, page.Unsettled) {
 			w, err := u.removal(part)
 			switch {
 			case err != nil:

@@ -79,9 +79,10 @@ func (c *Core) insistOnEach(ctx context.Context, n int, step func(ctx context.Co
 	return context.Cause(ctx)
 }
 
-// deleteEachKey drops a bucket as a client could, but at majorities of the owners whatever the type's defaults are.
+// deleteEachKey drops a bucket as a client could, but at majorities of the owners whatever the type's defaults are. It
+// deletes a key again if the deletion has not reached all answering owners, because another majority could still show it.
 func (c *Core) deleteEachKey(ctx context.Context, t replica.BucketType, bucket []byte) error {
-	list := &ringdv1.ListKeysRequest{BucketType: t.Name, Bucket: bucket, R: CountTo(replica.Quorum)}
+	list := &ringdv1.ListKeysRequest{BucketType: t.Name, Bucket: bucket, R: CountTo(replica.Quorum), WithUnsettled: true}
 	options := &ringdv1.WriteOptions{W: CountTo(replica.Quorum), Sloppy: new(false)}
 	return c.listKeys(ctx, list, func(ctx context.Context, page *ringdv1.ListKeysResponse) error {
 		return c.insistOnEach(ctx, len(page.Keys), func(ctx context.Context, i int) error {

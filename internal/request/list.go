@@ -53,6 +53,7 @@ func (c *Core) listKeys(ctx context.Context, r *ringdv1.ListKeysRequest, send se
 	for int(at.partition) < state.Ring.Partitions() {
 		page, err := ahead.next(ctx, at.partition, replica.List{
 			Type: bucket.Type, Bucket: bucket.Bucket, After: at.after, Started: at.started, Limit: listPage, Wholes: wholes,
+			WithUnsettled: r.WithUnsettled,
 		})
 		if err != nil {
 			return err

@@ -92,11 +92,12 @@ func (c *Core) removeOthers(ctx context.Context, r *pruneRange, removed *atomic.
 		if err != nil {
 			return err
 		}
-		others := slices.DeleteFunc(page.Parts, func(p quorum.Part) bool {
+		stays := func(p quorum.Part) bool {
 			_, stays := slices.BinarySearch(r.stay, p.Name)
 			return stays || isBeyond(p.Name)
-		})
-		if err := c.removeParts(ctx, r.of, others); err != nil {
+		}
+		others := slices.DeleteFunc(page.Parts, stays)
+		if err := c.removeParts(ctx, r.of, slices.Concat(others, slices.DeleteFunc(page.Unsettled, stays))); err != nil {
 			return err
 		}
 		removed.Add(uint64(len(others)))

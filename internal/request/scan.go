@@ -101,7 +101,7 @@ func askOwners[T any](p *scanPage, read func(replica.Options) (T, error)) (T, er
 // the partition.
 func (p *scanPage) readBucketsAfter(ctx context.Context, bucket string) (*ringdv1.ScanCursor, error) {
 	began := clock.Now()
-	ask := replica.List{Type: p.bucketType.Name, Buckets: true, After: bucket, Started: bucket != "", Limit: listPage}
+	ask := replica.List{Type: p.bucketType.Name, Buckets: true, After: bucket, Started: bucket != "", Limit: listPage, WithUnsettled: true}
 	list, err := askOwners(p, func(o replica.Options) (quorum.List, error) { return p.core.member.List(ctx, p.partition, ask, o) })
 	if err != nil {
 		return nil, err

@@ -1122,8 +1122,12 @@ type ListKeysRequest struct {
 	Bucket     []byte                 `protobuf:"bytes,2,opt,name=bucket,proto3" json:"bucket,omitempty"`
 	R          *Count                 `protobuf:"bytes,3,opt,name=r,proto3" json:"r,omitempty"`
 	// cursor is that of an earlier response, after which the listing goes on.
-	Cursor        []byte               `protobuf:"bytes,4,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	Timeout       *durationpb.Duration `protobuf:"bytes,5,opt,name=timeout,proto3" json:"timeout,omitempty"`
+	Cursor  []byte               `protobuf:"bytes,4,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	Timeout *durationpb.Duration `protobuf:"bytes,5,opt,name=timeout,proto3" json:"timeout,omitempty"`
+	// with_unsettled also lists the keys on which the owners differ, even if a read finds no value. A program that empties a
+	// bucket needs them: a deletion that has reached one owner hides a value from some majorities only. Members of earlier
+	// releases ignore it.
+	WithUnsettled bool `protobuf:"varint,6,opt,name=with_unsettled,json=withUnsettled,proto3" json:"with_unsettled,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1191,6 +1195,13 @@ func (x *ListKeysRequest) GetTimeout() *durationpb.Duration {
 		return x.Timeout
 	}
 	return nil
+}
+
+func (x *ListKeysRequest) GetWithUnsettled() bool {
+	if x != nil {
+		return x.WithUnsettled
+	}
+	return false
 }
 
 type ListKeysResponse struct {
@@ -2219,14 +2230,15 @@ const file_ringd_v1_kv_proto_rawDesc = "" +
 	"\aresults\x18\x01 \x03(\v2!.ringd.v1.BatchPutResponse.ResultR\aresults\x1ah\n" +
 	"\x06Result\x121\n" +
 	"\bresponse\x18\x01 \x01(\v2\x15.ringd.v1.PutResponseR\bresponse\x12+\n" +
-	"\x05error\x18\x02 \x01(\v2\x15.ringd.v1.ErrorDetailR\x05error\"\xb6\x01\n" +
+	"\x05error\x18\x02 \x01(\v2\x15.ringd.v1.ErrorDetailR\x05error\"\xdd\x01\n" +
 	"\x0fListKeysRequest\x12\x1f\n" +
 	"\vbucket_type\x18\x01 \x01(\tR\n" +
 	"bucketType\x12\x16\n" +
 	"\x06bucket\x18\x02 \x01(\fR\x06bucket\x12\x1d\n" +
 	"\x01r\x18\x03 \x01(\v2\x0f.ringd.v1.CountR\x01r\x12\x16\n" +
 	"\x06cursor\x18\x04 \x01(\fR\x06cursor\x123\n" +
-	"\atimeout\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\atimeout\">\n" +
+	"\atimeout\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\atimeout\x12%\n" +
+	"\x0ewith_unsettled\x18\x06 \x01(\bR\rwithUnsettled\">\n" +
 	"\x10ListKeysResponse\x12\x12\n" +
 	"\x04keys\x18\x01 \x03(\fR\x04keys\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\fR\x06cursor\"\xa1\x01\n" +

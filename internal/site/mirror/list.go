@@ -52,7 +52,7 @@ func (j *Job) list(ctx context.Context, s section, from, to replica.Key, limit i
 
 // listPartition is list for one partition. Its page may reach beyond to.
 func (j *Job) listPartition(ctx context.Context, p ring.PartitionID, from, to replica.Key, limit int) (out page, _ error) {
-	ask := replica.List{Type: j.Type.Name, Buckets: true, After: from.Bucket, Started: from.Bucket != "", Limit: limit}
+	ask := replica.List{Type: j.Type.Name, Buckets: true, After: from.Bucket, Started: from.Bucket != "", Limit: limit, WithUnsettled: true}
 	buckets, err := j.Member.List(ctx, p, ask, replica.Options{})
 	if err != nil {
 		return out, err

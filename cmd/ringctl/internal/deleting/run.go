@@ -39,7 +39,8 @@ func Run(ctx context.Context, config Config) Report {
 			}
 		})
 	}
-	err := config.Patience.Keys(r.ctx, config.Bucket, nil, nil, func(page client.Page) bool {
+	everyKey := []client.ListOption{client.R(client.Quorum), client.WithUnsettled()}
+	err := config.Patience.Keys(r.ctx, config.Bucket, nil, everyKey, func(page client.Page) bool {
 		for _, key := range page.Names {
 			select {
 			case keys <- key:
@@ -109,7 +110,8 @@ func (r *run) delete(key string) (bytes int64, err error) {
 	}
 	var found client.Object
 	err = r.config.Patience.Do(r.ctx, func(ctx context.Context) (err error) {
-		found, err = r.config.Bucket.Get(ctx, key, client.Head())
+		// If the read finds a deletion that too few owners have, its repair brings that to a majority.
+		found, err = r.config.Bucket.Get(ctx, key, client.Head(), client.R(client.Quorum), client.Sloppy(false), client.RepairBlocking(true))
 		return err
 	})
 	if err != nil {
