@@ -36,6 +36,15 @@ func (s *Accounts) present() (account.Set, error) {
 	return agreed.AccountSet(), nil
 }
 
+// latest is like present, for the state of latestState.
+func (s *Accounts) latest(ctx context.Context) (account.Set, error) {
+	agreed, _, err := latestState(ctx, s.backend)
+	if err != nil {
+		return account.Set{}, err
+	}
+	return agreed.AccountSet(), nil
+}
+
 // apply has the members agree on a change. It returns a gRPC status.
 func (s *Accounts) apply(ctx context.Context, c account.Change) error {
 	if _, err := s.present(); err != nil {
@@ -87,8 +96,8 @@ func (s *Accounts) DisableAccounts(ctx context.Context, _ *ringdv1.DisableAccoun
 }
 
 // ExportAccounts implements ringdv1.AccountsServer.
-func (s *Accounts) ExportAccounts(context.Context, *ringdv1.ExportAccountsRequest) (*ringdv1.ExportAccountsResponse, error) {
-	accounts, err := s.present()
+func (s *Accounts) ExportAccounts(ctx context.Context, _ *ringdv1.ExportAccountsRequest) (*ringdv1.ExportAccountsResponse, error) {
+	accounts, err := s.latest(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -99,10 +108,11 @@ func (s *Accounts) ExportAccounts(context.Context, *ringdv1.ExportAccountsReques
 
 // ImportAccounts implements ringdv1.AccountsServer.
 func (s *Accounts) ImportAccounts(ctx context.Context, r *ringdv1.ImportAccountsRequest) (*ringdv1.ImportAccountsResponse, error) {
-	before, err := s.present()
+	agreed, err := freshState(ctx, s.backend)
 	if err != nil {
 		return nil, err
 	}
+	before := agreed.AccountSet()
 	from, err := account.ReadExport(r.Accounts)
 	if err != nil {
 		return nil, statusOf(err)

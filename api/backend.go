@@ -14,7 +14,8 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// Backend is the member that carries out the requests. Its errors are *replica.Error.
+// Backend is the member that carries out the requests. Its errors are *replica.Error. If it has a method Spread(), that is
+// called after a change of bucket types or settings, and returns once the other members that are up have the change.
 type Backend interface {
 	// State returns the agreed state as this member knows it. It is nil while the member starts or joins.
 	State() *state.State

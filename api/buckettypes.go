@@ -21,7 +21,7 @@ const bucketTypesMax = 1000
 
 // CreateBucketType implements ringdv1.AdminServer.
 func (s *Admin) CreateBucketType(ctx context.Context, r *ringdv1.CreateBucketTypeRequest) (*ringdv1.CreateBucketTypeResponse, error) {
-	agreed, err := s.state()
+	agreed, err := freshState(ctx, s.backend)
 	if err != nil {
 		return nil, err
 	}
@@ -57,6 +57,7 @@ func (s *Admin) CreateBucketType(ctx context.Context, r *ringdv1.CreateBucketTyp
 	if err != nil {
 		return nil, statusOf(err)
 	}
+	spread(s.backend)
 	return &ringdv1.CreateBucketTypeResponse{BucketType: typeTo(t)}, nil
 }
 
@@ -94,6 +95,7 @@ func (s *Admin) UpdateBucketType(ctx context.Context, r *ringdv1.UpdateBucketTyp
 	if err != nil {
 		return nil, statusOf(err)
 	}
+	spread(s.backend)
 	return &ringdv1.UpdateBucketTypeResponse{BucketType: typeTo(t)}, nil
 }
 
@@ -105,8 +107,8 @@ func triedOn(agreed *state.State, c state.Command) (state.Command, error) {
 }
 
 // ListBucketTypes implements ringdv1.AdminServer.
-func (s *Admin) ListBucketTypes(context.Context, *ringdv1.ListBucketTypesRequest) (*ringdv1.ListBucketTypesResponse, error) {
-	agreed, err := s.state()
+func (s *Admin) ListBucketTypes(ctx context.Context, _ *ringdv1.ListBucketTypesRequest) (*ringdv1.ListBucketTypesResponse, error) {
+	agreed, _, err := latestState(ctx, s.backend)
 	if err != nil {
 		return nil, err
 	}
@@ -119,12 +121,11 @@ func (s *Admin) ListBucketTypes(context.Context, *ringdv1.ListBucketTypesRequest
 }
 
 // DescribeBucketType implements ringdv1.AdminServer.
-func (s *Admin) DescribeBucketType(_ context.Context, r *ringdv1.DescribeBucketTypeRequest) (*ringdv1.DescribeBucketTypeResponse, error) {
-	agreed, err := s.state()
-	if err != nil {
+func (s *Admin) DescribeBucketType(ctx context.Context, r *ringdv1.DescribeBucketTypeRequest) (*ringdv1.DescribeBucketTypeResponse, error) {
+	if _, err := s.state(); err != nil {
 		return nil, err
 	}
-	t, err := bucketTypeOf(agreed, r.Name)
+	t, err := s.backend.BucketType(ctx, r.Name) // clients ask this before a request for data, so it must not wait for the leader
 	if err != nil {
 		return nil, statusOf(err)
 	}

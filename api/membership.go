@@ -51,7 +51,7 @@ func memberOf(agreed *state.State, nameOrID string) (state.Member, error) {
 
 // StageChange implements ringdv1.AdminServer.
 func (s *Admin) StageChange(ctx context.Context, r *ringdv1.StageChangeRequest) (*ringdv1.StageChangeResponse, error) {
-	agreed, err := s.state()
+	agreed, err := freshState(ctx, s.backend)
 	if err != nil {
 		return nil, err
 	}
@@ -138,7 +138,7 @@ func (s *Admin) Abort(ctx context.Context, _ *ringdv1.AbortRequest) (*ringdv1.Ab
 
 // Cancel implements ringdv1.AdminServer.
 func (s *Admin) Cancel(ctx context.Context, _ *ringdv1.CancelRequest) (*ringdv1.CancelResponse, error) {
-	agreed, err := s.state()
+	agreed, err := freshState(ctx, s.backend)
 	if err != nil {
 		return nil, err
 	}
@@ -152,7 +152,7 @@ func (s *Admin) Cancel(ctx context.Context, _ *ringdv1.CancelRequest) (*ringdv1.
 
 // RemoveMember implements ringdv1.AdminServer.
 func (s *Admin) RemoveMember(ctx context.Context, r *ringdv1.RemoveMemberRequest) (*ringdv1.RemoveMemberResponse, error) {
-	agreed, err := s.state()
+	agreed, err := freshState(ctx, s.backend)
 	if err != nil {
 		return nil, err
 	}

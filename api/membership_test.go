@@ -85,7 +85,7 @@ func (a *agreed) Apply(_ context.Context, c state.Command) error {
 
 func (a *agreed) Change(ctx context.Context, change func(*state.State) (state.Command, error)) error {
 	c, err := change(a.state)
-	if err != nil {
+	if err != nil || c == (state.Command{}) {
 		return err
 	}
 	if a.rival == nil {

@@ -11,8 +11,8 @@ import (
 )
 
 // Plan implements ringdv1.AdminServer.
-func (s *Admin) Plan(context.Context, *ringdv1.PlanRequest) (*ringdv1.PlanResponse, error) {
-	if _, err := s.state(); err != nil {
+func (s *Admin) Plan(ctx context.Context, _ *ringdv1.PlanRequest) (*ringdv1.PlanResponse, error) {
+	if _, err := freshState(ctx, s.backend); err != nil {
 		return nil, err
 	}
 	agreed, placement, err := s.backend.Plan()
@@ -156,7 +156,7 @@ func fewOwnersUp(r *ring.Ring, up func(ring.MemberID) bool) int {
 
 // Commit implements ringdv1.AdminServer.
 func (s *Admin) Commit(ctx context.Context, r *ringdv1.CommitRequest) (*ringdv1.CommitResponse, error) {
-	agreed, err := s.state()
+	agreed, err := freshState(ctx, s.backend)
 	if err != nil {
 		return nil, err
 	}

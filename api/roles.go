@@ -28,8 +28,8 @@ func (s *Accounts) RevokeRole(ctx context.Context, r *ringdv1.RevokeRoleRequest)
 }
 
 // ListRoles implements ringdv1.AccountsServer.
-func (s *Accounts) ListRoles(context.Context, *ringdv1.ListRolesRequest) (*ringdv1.ListRolesResponse, error) {
-	accounts, err := s.present()
+func (s *Accounts) ListRoles(ctx context.Context, _ *ringdv1.ListRolesRequest) (*ringdv1.ListRolesResponse, error) {
+	accounts, err := s.latest(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -42,8 +42,8 @@ func (s *Accounts) ListRoles(context.Context, *ringdv1.ListRolesRequest) (*ringd
 }
 
 // DescribeRole implements ringdv1.AccountsServer.
-func (s *Accounts) DescribeRole(_ context.Context, r *ringdv1.DescribeRoleRequest) (*ringdv1.DescribeRoleResponse, error) {
-	accounts, err := s.present()
+func (s *Accounts) DescribeRole(ctx context.Context, r *ringdv1.DescribeRoleRequest) (*ringdv1.DescribeRoleResponse, error) {
+	accounts, err := s.latest(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -56,8 +56,8 @@ var settingsTable = []setting{
 }
 
 // GetSettings implements ringdv1.AdminServer.
-func (s *Admin) GetSettings(context.Context, *ringdv1.GetSettingsRequest) (*ringdv1.GetSettingsResponse, error) {
-	agreed, err := s.state()
+func (s *Admin) GetSettings(ctx context.Context, _ *ringdv1.GetSettingsRequest) (*ringdv1.GetSettingsResponse, error) {
+	agreed, _, err := latestState(ctx, s.backend)
 	if err != nil {
 		return nil, err
 	}
@@ -81,6 +81,7 @@ func (s *Admin) UpdateSettings(ctx context.Context, r *ringdv1.UpdateSettingsReq
 	if err != nil {
 		return nil, statusOf(err)
 	}
+	spread(s.backend)
 	return &ringdv1.UpdateSettingsResponse{Settings: settingsTo(next)}, nil
 }
 

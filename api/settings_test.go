@@ -12,6 +12,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/ring"
 )
 
 // settled is a member whose settings can be changed.
@@ -28,6 +29,8 @@ func (s *settled) Apply(_ context.Context, c state.Command) error {
 	s.state.Settings = *c.UpdateSettings
 	return nil
 }
+
+func (*settled) Roles() map[ring.MemberID]string { return nil }
 
 func (s *settled) Change(ctx context.Context, change func(*state.State) (state.Command, error)) error {
 	c, err := change(&s.state)

@@ -72,8 +72,8 @@ func (s *Accounts) RemoveUser(ctx context.Context, r *ringdv1.RemoveUserRequest)
 }
 
 // ListUsers implements ringdv1.AccountsServer.
-func (s *Accounts) ListUsers(context.Context, *ringdv1.ListUsersRequest) (*ringdv1.ListUsersResponse, error) {
-	accounts, err := s.present()
+func (s *Accounts) ListUsers(ctx context.Context, _ *ringdv1.ListUsersRequest) (*ringdv1.ListUsersResponse, error) {
+	accounts, err := s.latest(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -85,8 +85,8 @@ func (s *Accounts) ListUsers(context.Context, *ringdv1.ListUsersRequest) (*ringd
 }
 
 // DescribeUser implements ringdv1.AccountsServer.
-func (s *Accounts) DescribeUser(_ context.Context, r *ringdv1.DescribeUserRequest) (*ringdv1.DescribeUserResponse, error) {
-	accounts, err := s.present()
+func (s *Accounts) DescribeUser(ctx context.Context, r *ringdv1.DescribeUserRequest) (*ringdv1.DescribeUserResponse, error) {
+	accounts, err := s.latest(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -1,20 +1,36 @@
 package cluster
 
-import "github.com/hashicorp/raft"
+import (
+	"context"
+
+	"github.com/hashicorp/raft"
+)
 
 // announceCommits runs until the node ends. After this member has committed a command as the leader, it adds an empty
 // entry to the log. Followers learn that an entry is committed only with the next entry, or after raftCommit. So with
 // the empty entry they apply the command at once, and raftCommit can be long.
+//
+// It also adds an empty entry for the callers of confirmLead. One entry serves all that were waiting when it began.
 func (cs *consensus) announceCommits() {
 	for {
+		var waiting []chan<- error
 		select {
 		case <-cs.ctx.Done():
 			return
 		case <-cs.unannounced:
+		case first := <-cs.unconfirmed:
+			waiting = append(waiting, first)
+		}
+		for len(cs.unconfirmed) > 0 && len(waiting) < confirmsMax {
+			waiting = append(waiting, <-cs.unconfirmed)
 		}
 		log := cs.raft.Load()
-		if err := log.ask(func() raft.Future { return log.raft.Barrier(askWithin) }); err != nil {
-			cs.log.Debug("followers learn of the last change a little later", "error", err)
+		err := log.ask(func() raft.Future { return log.raft.Barrier(askWithin) })
+		if err != nil {
+			cs.log.Debug("an empty entry was not added to the log", "error", err)
+		}
+		for _, outcome := range waiting {
+			outcome <- err
 		}
 	}
 }
@@ -25,4 +41,31 @@ func (cs *consensus) noteCommit() {
 	case cs.unannounced <- struct{}{}:
 	default:
 	}
+}
+
+// confirmsMax is how many callers of confirmLead share one entry of the log.
+const confirmsMax = 64
+
+// confirmLead returns nil if this member is the leader, and its state has every change that was made before the call. A member
+// that takes itself for the leader may have been replaced, or may not have applied the commands of its predecessor yet. An entry
+// that it commits and applies rules out both.
+func (cs *consensus) confirmLead(ctx context.Context) error {
+	if leader, ok := cs.leader(); !ok || leader != cs.id {
+		return errNoLeader
+	}
+	ctx, cancel := context.WithTimeout(ctx, askWithin)
+	defer cancel()
+	outcome := make(chan error, 1)
+	select {
+	case cs.unconfirmed <- outcome:
+	case <-ctx.Done():
+	}
+	select {
+	case err := <-outcome:
+		if err == nil {
+			return nil
+		}
+	case <-ctx.Done():
+	}
+	return errNoLeader
 }

@@ -47,6 +47,8 @@ type question struct {
 	State json.RawMessage `json:"state,omitempty"`
 	// Known is the stamp of the caller's state. The answer leaves out a state with the same stamp.
 	Known *stamp `json:"known,omitempty"`
+	// Confirmed makes callState fail unless the member confirms that it is the leader. Earlier releases ignore it.
+	Confirmed bool `json:"confirmed,omitempty"`
 	// Query is the argument of Node.Query.
 	Query []byte `json:"query,omitempty"`
 }
@@ -225,7 +227,13 @@ func (n *Node) answer(ctx context.Context, kind string, body []byte) (answer, er
 		return n.answerQuery(q)
 	case callClock:
 		return answer{From: n.id, Time: clock.Now().UTC()}, nil
-	case callState, callRecovered:
+	case callState:
+		if q.Confirmed {
+			if err := n.consensus.confirmLead(ctx); err != nil {
+				return answer{}, err
+			}
+		}
+	case callRecovered:
 	default:
 		return answer{}, replica.ReasonUnknownCall.Errorf("%q is no call that this member knows", kind)
 	}

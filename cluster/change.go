@@ -15,13 +15,13 @@ import (
 
 var errNoLeader = replica.Errorf(replica.KindUnavailable, "the members have no leader: a majority of them has to be up for changes to the cluster")
 
-// Change performs a read-modify-write of the agreed state. It passes the leader's state to change, and applies the
-// command that change returns. If the command conflicts with another one (KindAborted), Change calls change again
-// with the newer state. If change returns an error or an empty command, nothing is applied. Other errors are those
-// of Apply.
+// Change performs a read-modify-write of the agreed state. It passes change a state that has every change made
+// before the call, and applies the command that change returns. If the command conflicts with another one (KindAborted),
+// Change calls change again with the newer state. If change returns an error or an empty command, nothing is applied.
+// Other errors are those of Apply.
 func (n *Node) Change(ctx context.Context, change func(*state.State) (state.Command, error)) error {
 	for {
-		err := n.Refresh(ctx)
+		err := n.refreshConfirmed(ctx)
 		if err != nil && replica.KindOf(err) == replica.KindUnavailable && n.ctx.Err() == nil && mayRetry(ctx) {
 			continue
 		}

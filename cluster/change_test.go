@@ -146,3 +146,14 @@ func TestCommit(t *testing.T) {
 		check(t, commit(h, s, s, true))
 	})
 }
+
+// A leader that is cut off takes itself for the leader for a while. Nothing may be decided by its state meanwhile.
+func TestChangeAtALeaderThatIsCutOff(t *testing.T) {
+	f := newFakeNet()
+	leader := awaitHost(t, newCluster(t, f, 3), true)
+	f.setCut(leader.addr, true)
+	f.sever(leader.addr)
+	ctx, cancel := context.WithTimeout(t.Context(), retryEvery)
+	defer cancel()
+	wantKind(t, leader.node.Change(ctx, func(*state.State) (state.Command, error) { return state.Command{}, nil }), replica.KindUnavailable)
+}

@@ -32,10 +32,15 @@ type consensus struct {
 	// cannotFollow is the reason why nothing more is applied, or nil. Only raft's goroutine uses it.
 	cannotFollow error
 	unannounced  chan struct{} // of capacity 1: noteCommit was called
+	// unconfirmed has a channel for each caller of confirmLead whose entry has not been begun.
+	unconfirmed chan chan<- error
 }
 
 func newConsensus(b *nodeBase, peers *peerSet, waitStarted func(context.Context) bool) *consensus {
-	return &consensus{nodeBase: b, peers: peers, waitStarted: waitStarted, unannounced: make(chan struct{}, 1)}
+	return &consensus{
+		nodeBase: b, peers: peers, waitStarted: waitStarted,
+		unannounced: make(chan struct{}, 1), unconfirmed: make(chan chan<- error, confirmsMax),
+	}
 }
 
 // start has a storage member take part in the log.

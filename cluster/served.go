@@ -84,11 +84,14 @@ func (b *nodeBase) adoptFrom(a answer) error {
 
 // Fetch asks a member for its state and adopts it.
 func (n *Node) Fetch(ctx context.Context, id ring.MemberID) error {
+	return n.fetch(ctx, id, question{})
+}
+
+func (n *Node) fetch(ctx context.Context, id ring.MemberID, q question) error {
 	addr, ok := n.peers.resolve(id)
 	if !ok {
 		return replica.Errorf(replica.KindUnavailable, "the address of member %v is not known", id)
 	}
-	var q question
 	if s := n.State(); s != nil {
 		q.Known = ptr(stampOf(s))
 	}
@@ -99,7 +102,8 @@ func (n *Node) Fetch(ctx context.Context, id ring.MemberID) error {
 	return n.adoptFrom(a)
 }
 
-// Refresh adopts the state of the leader. Afterwards, this member knows every change that was made before the call.
+// Refresh adopts the state of the leader. Afterwards, this member knows every change that was made before the call, unless
+// the leader has just changed. Refresh writes nothing, so requests for data may cause it. [Node.Change] has no such exception.
 func (n *Node) Refresh(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, askWithin)
 	defer cancel()
@@ -111,6 +115,14 @@ func (n *Node) Refresh(ctx context.Context) error {
 		return nil
 	}
 	return n.Fetch(ctx, leader)
+}
+
+// refreshConfirmed is Refresh, but the leader first confirms that it still leads.
+func (n *Node) refreshConfirmed(ctx context.Context) error {
+	if leader, ok := n.consensus.leader(); ok && leader != n.id {
+		return n.fetch(ctx, leader, question{Confirmed: true})
+	}
+	return n.consensus.confirmLead(ctx)
 }
 
 // exchangeStates sends this member's state to the member at addr, and adopts the answer, so that both have the

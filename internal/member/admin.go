@@ -41,12 +41,6 @@ func (m *Member) Plan() (*state.State, ring.Placement, error) { return m.node.Pl
 func (m *Member) Commit(ctx context.Context, epoch ring.Epoch, revision uint64, acceptDataLoss bool) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, agreeWithin)
 	defer cancel()
-	if m.isGateway() {
-		// A gateway may have an older state than the member that showed the plan.
-		if err := m.node.Refresh(ctx); err != nil {
-			return false, err
-		}
-	}
 	return m.node.Commit(ctx, epoch, revision, acceptDataLoss)
 }
 
@@ -63,6 +57,9 @@ func (m *Member) Change(ctx context.Context, change func(*state.State) (state.Co
 	defer cancel()
 	return m.node.Change(ctx, change)
 }
+
+// Spread gives this member's agreed state to the members that are up. See api.Backend.
+func (m *Member) Spread() { m.node.SpreadToAlive() }
 
 // agreeWithin bounds the wait for a change of the agreed state. If there is no leader, the person who asked
 // for the change learns it after this time. It is long enough for a few elections.

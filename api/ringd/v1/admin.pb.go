@@ -485,7 +485,10 @@ func (x *Disk) GetStoreBytes() uint64 {
 }
 
 type StatusRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// fresh asks for a status that has every change which the members had agreed on before the request. If the leader does not
+	// confirm that, the response says stale. Without fresh, the member asks nobody. Members of earlier releases ignore it.
+	Fresh         bool `protobuf:"varint,1,opt,name=fresh,proto3" json:"fresh,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -520,6 +523,13 @@ func (*StatusRequest) Descriptor() ([]byte, []int) {
 	return file_ringd_v1_admin_proto_rawDescGZIP(), []int{4}
 }
 
+func (x *StatusRequest) GetFresh() bool {
+	if x != nil {
+		return x.Fresh
+	}
+	return false
+}
+
 type StatusResponse struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	ClusterId string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
@@ -548,8 +558,10 @@ type StatusResponse struct {
 	StagedReplicas uint32 `protobuf:"varint,16,opt,name=staged_replicas,json=stagedReplicas,proto3" json:"staged_replicas,omitempty"`
 	// short_partitions is how many partitions have fewer owners than replicas says, because that number was raised.
 	ShortPartitions uint32 `protobuf:"varint,17,opt,name=short_partitions,json=shortPartitions,proto3" json:"short_partitions,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// stale says that a fresh status was asked for, but no leader has confirmed this one. It may lack recent changes.
+	Stale         bool `protobuf:"varint,18,opt,name=stale,proto3" json:"stale,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StatusResponse) Reset() {
@@ -699,6 +711,13 @@ func (x *StatusResponse) GetShortPartitions() uint32 {
 		return x.ShortPartitions
 	}
 	return 0
+}
+
+func (x *StatusResponse) GetStale() bool {
+	if x != nil {
+		return x.Stale
+	}
+	return false
 }
 
 type RingRequest struct {
@@ -2423,8 +2442,9 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\x05state\x18\x03 \x01(\tR\x05state\x12#\n" +
 	"\rvnodes_failed\x18\x04 \x01(\rR\fvnodesFailed\x12\x1f\n" +
 	"\vstore_bytes\x18\x05 \x01(\x04R\n" +
-	"storeBytes\"\x0f\n" +
-	"\rStatusRequest\"\xef\x04\n" +
+	"storeBytes\"%\n" +
+	"\rStatusRequest\x12\x14\n" +
+	"\x05fresh\x18\x01 \x01(\bR\x05fresh\"\x85\x05\n" +
 	"\x0eStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12$\n" +
@@ -2447,7 +2467,8 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\x05moves\x18\x0e \x01(\v2\x0f.ringd.v1.MovesR\x05moves\x12.\n" +
 	"\x06staged\x18\x0f \x03(\v2\x16.ringd.v1.MemberChangeR\x06staged\x12'\n" +
 	"\x0fstaged_replicas\x18\x10 \x01(\rR\x0estagedReplicas\x12)\n" +
-	"\x10short_partitions\x18\x11 \x01(\rR\x0fshortPartitions\"_\n" +
+	"\x10short_partitions\x18\x11 \x01(\rR\x0fshortPartitions\x12\x14\n" +
+	"\x05stale\x18\x12 \x01(\bR\x05stale\"_\n" +
 	"\vRingRequest\x12!\n" +
 	"\tpartition\x18\x01 \x01(\rH\x00R\tpartition\x88\x01\x01\x12\x1f\n" +
 	"\x03key\x18\x02 \x01(\v2\r.ringd.v1.KeyR\x03keyB\f\n" +

@@ -65,8 +65,10 @@ func waitForMoves(ctx context.Context, ctl *cli.Session, c *client.Client, every
 	var said time.Time
 	for {
 		head, rows := "", []progress.Row(nil)
-		s, err := c.Admin().Status(ctx, &ringdv1.StatusRequest{})
+		s, err := c.Admin().Status(ctx, &ringdv1.StatusRequest{Fresh: true})
 		switch {
+		case err == nil && s.GetStale() && s.GetMoves().GetTotal() == 0:
+			head = "no leader confirms that the moves have ended; asking again"
 		case err == nil && s.GetMoves().GetTotal() == 0:
 			return nil
 		case err == nil:

@@ -56,7 +56,7 @@ func takeSurvey(ctx context.Context, ctl *cli.Session) (v survey, err error) {
 		return v, err
 	}
 	defer c.Close()
-	if v.status, err = c.Admin().Status(ctx, &ringdv1.StatusRequest{}); err != nil {
+	if v.status, err = c.Admin().Status(ctx, &ringdv1.StatusRequest{Fresh: true}); err != nil {
 		return v, err
 	}
 	var asked sync.WaitGroup
@@ -95,6 +95,8 @@ func checkStarted(s *ringdv1.StatusResponse) error {
 		return exit.New(exit.Unavailable, statusHint, "the partitions have no owners")
 	case s.GetLeader() == "":
 		return exit.New(exit.Unavailable, statusHint, "no leader is known")
+	case s.GetStale():
+		return exit.New(exit.Unavailable, statusHint, "the leader does not answer")
 	case !s.GetStartCommitted():
 		return exit.New(exit.Unavailable, statusHint, "the start of member %s is not agreed on", printing.Name(s.GetSelf().GetName()))
 	}
