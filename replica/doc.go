@@ -17,8 +17,7 @@
 //	Forward          member that is no owner → owner, fallback;    ForwardAnswer
 //	                 owner whose vnode refuses → owner, fallback;
 //	                 owner of a large key → first owner
-//	Coordinate       coordinator → its own vnode                   Prepared, then Committed; or AskOthers,
-//	                                                               AskPresent or Repeated
+//	Coordinate       coordinator → its own vnode                   Prepared, then Committed; or AskOthers, AskPresent or Repeated
 //	Store            coordinator → other owners, copies,           StoreAnswer
 //	                 fallbacks
 //	Heads            coordinator → other owners, after AskOthers   HeadsAnswer
