@@ -11,7 +11,7 @@ import (
 // the other. What is added then counts at both, and goes on doing so.
 func TestCounterThatOneOwnerForgot(t *testing.T) {
 	add := func(o causal.Object, d causal.Dot, n int64) causal.Object {
-		value, err := crdt.Incremented(o.Siblings, true, d, crdt.AppendDelta(nil, n))
+		value, err := crdt.Added(o, 0, d, crdt.AppendDelta(nil, n))
 		if err != nil {
 			t.Fatal(err)
 		}

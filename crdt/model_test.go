@@ -64,7 +64,7 @@ func (r *replica) change(t *rapid.T, c crdt.Change, value []byte, at causal.HLC,
 	dot := causal.Dot{Actor: r.actor, Counter: r.counter}
 	stored, err := c.Value(r.object.Siblings, value)
 	if c == crdt.Increment {
-		stored, err = crdt.Incremented(r.object.Siblings, true, dot, value)
+		stored, err = crdt.Added(r.object, 0, dot, value)
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -95,12 +95,18 @@ func (w *writer) read(r replica.Count) string {
 	return strings.Join(entries, " ")
 }
 
-// wantEverywhere checks what each pair of owners shows.
+// wantEverywhere checks what each pair of owners shows, and whether it lists the object.
 func (w *writer) wantEverywhere(want string, story ...string) {
 	w.t.Helper()
 	for away := range ownerIDs {
 		if got := w.via((away+1)%3, away).read(replica.Quorum); got != want {
 			w.t.Fatalf("without owner %d, a read shows %q, want %q\n%s", away, got, want, strings.Join(story, "\n"))
+		}
+		listed := must(w.run(replica.Options{}, func(v quorum.View) quorum.Op {
+			return quorum.NewListPage(v, replica.List{Type: replica.DefaultBucketType, Bucket: "b", Wholes: true, Limit: 10})
+		})).List.Names
+		if (len(listed) == 0) != (want == "") {
+			w.t.Fatalf("without owner %d, a listing shows %q, and a read %q\n%s", away, listed, want, strings.Join(story, "\n"))
 		}
 	}
 }
@@ -265,10 +271,6 @@ func TestOlderValueStaysReplacedWhenTheNewerExpires(t *testing.T) {
 	w.wait(2 * time.Minute)
 	w.wantEverywhere("")
 
-	listed := must(w.via(0, 2).run(replica.Options{}, func(v quorum.View) quorum.Op {
-		return quorum.NewListPage(v, replica.List{Type: replica.DefaultBucketType, Bucket: "b", Wholes: true, Limit: 10})
-	}))
-	equal(t, "listed objects", len(listed.List.Names), 0)
 	saved := &ringdv1.Record{Key: writersKey, Entry: &ringdv1.Entry{Value: &ringdv1.Entry_Register{Register: []byte("saved")}}}
 	equal(t, "a restore", must(w.core.restoreEntry(t.Context(), saved, false)), ringdv1.RestoreResponse_WRITTEN)
 	w.wantEverywhere("=saved")
