@@ -59,12 +59,26 @@ func TestALateAttemptHasNoEffectWhileClocksDiffer(t *testing.T) {
 	}
 }
 
+// A deleted group takes its receipts with it when it expires, which the third owner may decide.
+func TestALateAttemptDoesNotCreateADeletedGroupWhileClocksDiffer(t *testing.T) {
+	for late := 2 * time.Second; late < 45*time.Second; late += 4 * time.Second {
+		withClocks(t, mistaken, func(c *cluster) {
+			c.clocks[2] = offsets{skewMax, skewMax}
+			c.setFault(freezeOnce(gateway, beforeForward, late))
+			c.equal("the increment", c.do(gateway, "incr k"), "1")
+			c.expect("getdel k", "1")
+			time.Sleep(time.Minute)
+			c.equal(fmt.Sprint("the key after an attempt that is late by ", late), c.do(gateway, "get k"), "nil")
+		})
+	}
+}
+
 func TestKeysExpireLateButNeverEarlyWhileClocksDiffer(t *testing.T) {
 	withClocks(t, inDoubt, func(c *cluster) {
 		c.equal("one key", c.do(gateway, "set {t}k v ex 60"), "OK")
 		c.equal("a transaction", c.do(gateway, "set a v ex 60; set b v ex 60"), "OK OK")
 		time.Sleep(59 * time.Second)
-		c.expect("set {t}other v", "OK")
+		c.expect("set {a}other v", "OK") // the runner removes what has expired in the group
 		for _, member := range []int{0, 1, gateway} {
 			c.equal("before the time", c.do(member, "get {t}k")+c.do(member, "mget a b")+c.do(member, "dbsize"), "vv v4")
 		}
@@ -83,8 +97,8 @@ func TestTheLocksOfADeadMemberEndWhileClocksDiffer(t *testing.T) {
 			return nil
 		})
 		c.do(gateway, "mset a 1 b 1")
-		c.setFault(func(member int, at point) error {
-			if member == gateway || member == 0 && at == beforeWrite {
+		c.setFault(func(member int, _ point) error {
+			if member == gateway || member == 0 {
 				return errDown
 			}
 			return nil

@@ -191,8 +191,10 @@ func (c *cluster) liveKeys() map[replica.Key]causal.Object {
 	return maps.Clone(c.mu.keys)
 }
 
+// objectLocked returns the state of a strict key. Any owner may lead the key, so it expires by the clock that is furthest ahead.
 func (c *cluster) objectLocked(k replica.Key) causal.Object {
-	if o := c.mu.keys[k]; o.LiveAt(time.Now().UnixMilli()) {
+	ahead := max(c.clocks[0].earliest, c.clocks[1].earliest, c.clocks[2].earliest)
+	if o := c.mu.keys[k]; o.LiveAt(time.Now().Add(ahead).UnixMilli()) {
 		return o
 	}
 	return causal.Object{}
