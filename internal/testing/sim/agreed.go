@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -49,6 +50,9 @@ func newAgreedLog(w *world) (*agreedLog, error) {
 	}
 	if w.config.Workloads == ManyMembers {
 		delete(first.BucketTypes, everywhere.Name)
+	}
+	for _, t := range w.singleTypes() {
+		first.BucketTypes[t.Name] = t
 	}
 	for _, k := range w.strictKeys {
 		first.BucketTypes[k.key.Type] = replica.NewStrictBucketType(k.key.Type, k.n)
@@ -173,8 +177,9 @@ func (w *world) recover(m *member) {
 	w.reach("recovery")
 	if newest.Ring.Epoch() != w.agreed.state.Ring.Epoch() {
 		w.reach("recovery that went back to former owners")
+		w.recovered = true
 	}
-	w.recovered = true
+	w.recovered = w.recovered || !maps.Equal(newest.BucketTypes, w.agreed.state.BucketTypes)
 	w.excuseStrictKeys(newest.Ring)
 	w.agreed.install(next)
 }

@@ -16,8 +16,8 @@ import (
 // checker compares what the clients saw with ringd's promises:
 //
 //   - A value that was acknowledged or read survives, unless a write replaced it.
-//   - A value that an acknowledged write replaced or deleted is gone in the end. Retried values are exempt, because
-//     the retry may arrive later.
+//   - A value that an acknowledged write replaced or deleted is gone in the end. A value is only exempt if its client
+//     has sent it again after an unknown outcome.
 //   - A read from two owners obeys both rules immediately, for writes that two owners had acknowledged or got from
 //     a blocking repair before it began. Audits check this for every pair of owners (audit.go).
 //   - In the end, the owners have seen every write that a client's context covered.
@@ -43,11 +43,12 @@ type checker struct {
 	bases      map[string][]string // value -> values that it replaced
 	owed       map[string]bool     // values that were acknowledged or read
 	told       map[string]bool     // values that clients were told of
-	replaced   map[string]bool     // values that some write built on
+	replacers  map[string]int      // value -> writes that may have replaced it
 	gone       map[string]bool     // values that an acknowledged write replaced
-	retried    map[string]bool     // values that more than one member may have coordinated
+	retried    map[string]bool     // values that their client sent again after an unknown outcome
 	not        map[string]bool     // values that were certainly not written
-	twice      map[string]bool     // values whose write the network doubled
+	// blind has the deletes without a context that may still take effect.
+	blind []*operation
 	// atTwo records, by key and value, since when two owners have had the value. goneAtTwo records since when two
 	// owners have known that it was replaced.
 	atTwo, goneAtTwo map[string]map[string]time.Time
@@ -62,8 +63,8 @@ const violationsMax = 20
 func newChecker(w *world) *checker {
 	return &checker{
 		w: w, loses: w.loses(), keys: make(map[string]bool),
-		written: make(map[string]string), bases: make(map[string][]string), owed: make(map[string]bool), told: make(map[string]bool), replaced: make(map[string]bool),
-		gone: make(map[string]bool), retried: make(map[string]bool), not: make(map[string]bool), twice: make(map[string]bool),
+		written: make(map[string]string), bases: make(map[string][]string), owed: make(map[string]bool), told: make(map[string]bool), replacers: make(map[string]int),
+		gone: make(map[string]bool), retried: make(map[string]bool), not: make(map[string]bool),
 		atTwo: make(map[string]map[string]time.Time), goneAtTwo: make(map[string]map[string]time.Time),
 		dots: make(map[causal.Dot]causal.RequestID), last: make(map[string]map[string]bool),
 		given: make(map[string]causal.Vector),
@@ -90,12 +91,43 @@ func (c *checker) issued(op *operation) {
 	if !op.write.Delete {
 		c.written[op.value] = op.key
 		c.bases[op.value] = op.basis.sure
+		for _, d := range c.blind {
+			if d.key == op.key {
+				d.basis.values = append(d.basis.values, op.value)
+				c.replacers[op.value]++
+			}
+		}
+	} else if op.write.Context.Empty() {
+		c.issuedBlind(op)
 	}
 	for _, v := range op.basis.values {
-		if v != op.value {
-			c.replaced[v] = true
-			delete(c.atTwo[op.key], v)
+		c.replacers[v]++
+	}
+}
+
+// issuedBlind notes a delete without a context. It may remove any value that is written before it ends. Without fallbacks,
+// it must remove what two owners have by now.
+func (c *checker) issuedBlind(op *operation) {
+	c.blind = append(c.blind, op)
+	for v, k := range c.written {
+		if k == op.key {
+			op.basis.values = append(op.basis.values, v)
 		}
+	}
+	slices.Sort(op.basis.values)
+	op.mustFind = slices.Collect(maps.Keys(c.atTwo[op.key]))
+}
+
+// unknownWithin is the time within which an attempt without an answer has had its effect. It outlasts all pauses of a run.
+const unknownWithin = 15 * time.Second
+
+// ended notes that the client has made its last attempt of a write.
+func (c *checker) ended(op *operation) {
+	forget := func() { c.blind = slices.DeleteFunc(c.blind, func(d *operation) bool { return d == op }) }
+	if op.maybe && slices.Contains(c.blind, op) {
+		c.w.after(unknownWithin, forget)
+	} else {
+		forget()
 	}
 }
 
@@ -108,6 +140,9 @@ func (c *checker) acknowledged(op *operation) {
 	replaced := op.basis.sure
 	if two && !op.quorums.Sloppy {
 		replaced = slices.Concat(replaced, op.basis.ownWrites)
+		if !c.w.recovered {
+			replaced = append(replaced, op.mustFind...)
+		}
 	}
 	for _, v := range replaced {
 		if v != op.value && (two || !c.loses) {
@@ -123,14 +158,17 @@ func (c *checker) acknowledged(op *operation) {
 	for _, v := range replaced {
 		if v != op.value {
 			note(c.goneAtTwo, op.key, v, c.w.now)
+			delete(c.atTwo[op.key], v)
 		}
 	}
 }
 
-func (c *checker) knownToTwo(k, v string) {
-	if !c.replaced[v] {
-		note(c.atTwo, k, v, c.w.now)
-	}
+func (c *checker) knownToTwo(k, v string) { note(c.atTwo, k, v, c.w.now) }
+
+// isAtTwo reports whether two owners had value v of key k before t, and no write can have replaced it.
+func (c *checker) isAtTwo(k, v string, t time.Time) bool {
+	since, ok := c.atTwo[k][v]
+	return ok && since.Before(t) && c.replacers[v] == 0
 }
 
 // note records a time for value v of key k, unless m already has one.
@@ -143,20 +181,13 @@ func note(m map[string]map[string]time.Time, k, v string, at time.Time) {
 	}
 }
 
-// refused notes a write that was certainly not applied.
+// refused notes a write that was certainly not applied, and so has replaced nothing.
 func (c *checker) refused(op *operation) {
-	if !op.write.Delete && !c.twice[op.value] {
+	if !op.write.Delete {
 		c.not[op.value] = true
 	}
-}
-
-// doubled records that the network duplicated m. One copy of a forwarded write may be refused while the other is
-// applied. That is no violation, because the streams between real members never duplicate messages.
-func (c *checker) doubled(m replica.Message) {
-	if f, ok := m.(replica.Forward); ok {
-		value := string(f.Write.Value)
-		c.twice[value], c.retried[value] = true, true
-		delete(c.not, value)
+	for _, v := range op.basis.values {
+		c.replacers[v]--
 	}
 }
 
@@ -217,7 +248,7 @@ func (c *checker) majorityRead(k string, values []string, began time.Time) {
 		return
 	}
 	for _, v := range slices.Sorted(maps.Keys(c.atTwo[k])) {
-		if c.atTwo[k][v].Before(began) && !slices.Contains(values, v) {
+		if c.isAtTwo(k, v, began) && !slices.Contains(values, v) {
 			c.violateKey(k, "a majority read is stale: it lacks %q, which two owners had", v)
 		}
 	}
@@ -315,7 +346,7 @@ func (c *checker) final() {
 func (c *checker) lost(k string, there map[string]bool) {
 	var lost []string
 	for v := range c.owed {
-		if c.written[v] == k && !c.replaced[v] && !there[v] {
+		if c.written[v] == k && c.replacers[v] == 0 && !there[v] {
 			lost = append(lost, v)
 		}
 	}

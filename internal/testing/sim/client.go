@@ -56,6 +56,8 @@ type operation struct {
 	tries    int       // the limit on attempts
 	at       *member   // the member that got the last attempt
 	began    time.Time // when the last attempt began
+	// mustFind are the values that two owners had when a delete without a context began.
+	mustFind []string
 	// maybe is true if some attempt may have been applied.
 	maybe bool
 }
@@ -97,9 +99,14 @@ func (c *client) next() {
 	if rng.IntN(3) > 0 {
 		op.write.Return = replica.ReturnBody
 	}
-	binary.BigEndian.PutUint64(op.write.Request[:], rng.Uint64())
-	op.write.Request[15] = 1
+	if op.write.Request = c.w.newRequestID(); rng.IntN(4) == 0 { // a client may choose an id that tells no time
+		binary.BigEndian.PutUint64(op.write.Request[:], rng.Uint64())
+		op.write.Request[15] = 1
+	}
 	op.options = c.options()
+	if rng.IntN(10) == 0 {
+		op.write.AtMostOnce, op.tries = true, 1
+	}
 	op.kind = c.choose(op)
 	op.write.Options = op.options
 	op.quorums = c.w.quorumsOf(op.options)
@@ -148,6 +155,9 @@ func (c *client) choose(op *operation) string {
 	case n < putsOn:
 		op.basis = seen
 		return "put on"
+	case n < putsOn+2:
+		op.write.Delete = true
+		return "delete without a context"
 	case n < deletes:
 		if len(seen.context) == 0 {
 			return "get"
@@ -299,7 +309,7 @@ func (c *client) remember(op *operation, read reading, ctx causal.Context) {
 }
 
 func (c *client) failed(op *operation, err *replica.Error) {
-	op.maybe = op.maybe || err.MaybeApplied || err.Kind == replica.KindUnknown
+	op.maybe = op.maybe || !isRefusal(err)
 	switch err.Kind {
 	case replica.KindUnknown, replica.KindUnavailable, replica.KindNotOwner, replica.KindStorage, replica.KindStaleRing:
 		if op.attempts < op.tries {
@@ -323,6 +333,7 @@ func (c *client) failed(op *operation, err *replica.Error) {
 
 func (c *client) finished(op *operation, outcome string) {
 	c.w.log("%s %s %s: %s", c.name, op.kind, op.key, outcome)
+	c.w.check.ended(op)
 	// Most of the time one comes right after the other; then there is a pause.
 	pause := 20 * time.Millisecond
 	if c.w.rng.IntN(4) == 0 {

@@ -20,8 +20,6 @@ type flight struct {
 	finished bool
 	tick     int // numbers the timers; only the latest one fires
 	done     func(quorum.Result)
-	// handedOver is the value of the write, once the op has handed it to the first owner.
-	handedOver string
 	// prepared has the requests for promises that the op has sent.
 	prepared []replica.Send
 }
@@ -43,9 +41,6 @@ func (f *flight) step(e replica.Event) {
 	}
 	if f.view.Quorums.Linearizable {
 		f.observeStrict(e)
-	}
-	if f.handedOver != "" && leavesDoubt(e) {
-		f.m.w.check.retried[f.handedOver] = true // the next owner may apply it a second time
 	}
 	fx := f.op.Step(f.m.w.now, e)
 	f.finished = fx.Finished
@@ -79,18 +74,6 @@ func (f *flight) step(e replica.Event) {
 	}
 }
 
-// leavesDoubt reports whether e says that a write may or may not have been applied.
-func leavesDoubt(e replica.Event) bool {
-	switch e := e.(type) {
-	case replica.Lost:
-		return e.Sent
-	case replica.Answer:
-		f, failed := e.Message.(replica.Failure)
-		return failed && f.Err.MaybeApplied
-	}
-	return false
-}
-
 // observe notes which member coordinates a write.
 func (f *flight) observe(s replica.Send) {
 	switch m := s.Message.(type) {
@@ -117,11 +100,8 @@ func (f *flight) observe(s replica.Send) {
 		}
 		if m.Write.HandedOver {
 			f.m.reach("write to a large key handed over")
-			f.handedOver = string(m.Write.Value)
 			return
 		}
-		// If the first member that is asked does not answer, another one is: both may apply the write.
-		f.m.w.check.retried[string(m.Write.Value)] = true
 		if slices.ContainsFunc(f.view.Owners, func(c quorum.Candidate) bool { return c.ID == f.m.id }) {
 			f.m.reach("own vnode refused, another coordinates")
 		}

@@ -12,7 +12,9 @@ import (
 
 const (
 	counterType = "counters"
-	counters    = 2
+	counters    = 3
+	// plainCounter is the counter whose increments are not exactly-once. Each is sent only once instead.
+	plainCounter = 2
 	// countEvery is about how often each counter is incremented, and countReadEvery how often
 	// it is read.
 	countEvery     = 500 * time.Millisecond
@@ -27,7 +29,7 @@ type tallied struct {
 	begun, acknowledged, unknown int
 }
 
-// runCounting increments the counters. Each increment keeps its request id, and is retried until it is acknowledged
+// runCounting increments the counters. An exactly-once increment keeps its request id, and is retried until it is acknowledged
 // or expires. Sometimes it goes to two members at once.
 func (w *world) runCounting() {
 	w.counted = make([]tallied, counters)
@@ -65,11 +67,29 @@ type increment struct {
 
 func (w *world) count(i int) {
 	w.counted[i].begun++
+	if i == plainCounter {
+		w.countPlainly(&w.counted[i])
+		return
+	}
 	in := &increment{w: w, counter: i, id: w.newRequestID()}
 	in.attempt()
 	if w.rng.IntN(4) == 0 {
 		in.attempt()
 	}
+}
+
+func (w *world) countPlainly(tally *tallied) {
+	write := replica.Write{Key: counterKey(plainCounter), Change: crdt.Increment, Value: crdt.AppendDelta(nil, 1), Options: majority}
+	w.sendWrite(write, func(r quorum.Result) {
+		switch {
+		case r.Err == nil:
+			tally.acknowledged++
+		case isRefusal(r.Err):
+			tally.begun--
+		default:
+			tally.unknown++
+		}
+	})
 }
 
 // attempt sends the increment to a member. The answer may be lost.
@@ -171,7 +191,11 @@ func (r *counterRead) do(step quorum.CounterStep, err error) {
 	}
 	switch {
 	case err != nil || step == quorum.CounterComplete:
-		r.done(r.read.Records.Value(), err)
+		var plain crdt.Sum
+		if err == nil && r.read.Plain != nil {
+			plain, err = crdt.SumOf(r.read.Plain.Object.Siblings)
+		}
+		r.done(r.read.Records.Value()+plain.Value(), err)
 	case step == quorum.ReadFolded:
 		r.m.reach("counter read in several pages")
 		k := r.key

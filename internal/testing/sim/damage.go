@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"errors"
 	"slices"
 	"time"
@@ -16,7 +17,8 @@ type record struct {
 	key       replica.Key
 }
 
-// damage flips bits on the disk of a member that is down, in objects or in separately stored values.
+// damage flips bits on the disk of a member that is down, in objects, in separately stored values, and in what vnodes keep about
+// themselves.
 func (m *member) damage() {
 	b := new(storage.Batch)
 	for _, r := range m.w.records() {
@@ -39,7 +41,7 @@ func (m *member) damage() {
 			panic(err)
 		}
 	}
-	m.damageChangeLogs(b)
+	m.damageVnodes(b)
 	m.damageJournals(b)
 	m.apply(b)
 	m.w.faults.readsFail[m] = true
@@ -48,15 +50,20 @@ func (m *member) damage() {
 	m.w.after(m.w.upTo(windowMax), m.verify)
 }
 
-// damageChangeLogs adds changes to b that flip bits in some headers and entries of the member's change logs.
-func (m *member) damageChangeLogs(b *storage.Batch) {
-	for p := range m.w.config.Partitions {
-		lower, upper := storage.ChangeLogsRange(uint32(p))
-		_ = m.disk.Scan(lower, upper, func(key, value []byte) bool { // a disk that fails is damaged enough
-			if m.w.chance(10) {
+// damageVnodes adds changes to b that flip bits in the records of whole vnodes, such as their actors and change logs. Half of
+// the vnodes lose their seen.
+func (m *member) damageVnodes(b *storage.Batch) {
+	for p := range uint32(m.w.config.Partitions) {
+		all, seen := storage.AppendPartitionMetaKey(nil, p, ""), storage.AppendPartitionMetaKey(nil, p, "seen")
+		_ = m.disk.Scan(all, append(slices.Clip(all), 0xff), func(key, value []byte) bool { // a disk that fails is damaged enough
+			if isSeen := bytes.Equal(key, seen); len(value) > 0 && (m.w.chance(10) || isSeen && m.w.chance(50)) {
 				value = slices.Clone(value)
 				value[m.w.rng.IntN(len(value))] ^= 1 << m.w.rng.IntN(8)
 				b.Set(slices.Clone(key), value)
+				m.w.log("%s has the damaged record %q in partition %d", m.name, key[len(all):], p)
+				if isSeen {
+					m.w.reach("damaged seen")
+				}
 			}
 			return true
 		})

@@ -12,6 +12,7 @@
 //     replicas (raise.go);
 //   - workloads: contended keys (client.go), counters (counting.go), values that expire (leases.go), and new bucket
 //     types of every n, with batches and slow readers (tables.go);
+//   - keys with one writer, whose writes don't name what they replace (singles.go), and buckets that are dropped (drops.go);
 //   - strict keys (strict.go), with faults that aim at their leaders (strictfaults.go);
 //   - change feeds (feeds.go), with readers (feedreader.go) and keys that are written only a few times (feedledger.go);
 //   - three such clusters as sites (sites.go), with lines between them (sitelines.go);
@@ -21,6 +22,18 @@
 // whenever a member drops data (redundancy.go), and after the faults have ended (unattended.go). The history of
 // each strict key must be linearizable (stricthistory.go), and its owners must agree in the end (strictfinal.go). The
 // reader of a feed must be told the states of each key in order, and its final state in the end.
+//
+// A write that its client sent once must take effect once, whoever forwards it, and so must one that was resent as the Go
+// client does it. A refused write excuses nothing. The checks end only where the promises of docs/promises.md end:
+//
+//   - a write with an unknown outcome may take effect late or never, and twice if its client repeats it;
+//   - reads and writes with fallbacks, or with fewer owners than a majority, are only judged in the end;
+//   - a write with fallbacks may miss the value of an own dot;
+//   - a listing may show or omit a key that changes meanwhile;
+//   - a run destroys the data of at most one member, and then only what two members had must survive. It puts back only copies
+//     that a member can detect, and has a damaged disk read once;
+//   - after a recovery that went back, only the final state is judged, and no bucket is dropped;
+//   - a site with one replica may lose the writes that it has not passed on.
 //
 // The simulation replaces the code that does I/O, so it can't find mistakes in these decisions of internal/member
 // and cluster:

@@ -29,27 +29,43 @@ type scratch struct {
 	gone         int
 	// last has the value that each key must have, if that is known.
 	last map[replica.Key]string
+	// doubtful has the keys of writes with an unknown outcome. They are not used again.
+	doubtful map[replica.Key]bool
 	// isEmptying is set from the beginning of a drop until its end.
 	isEmptying bool
+	// toDamage is the member whose disk is to be damaged at the end of the next drop, or nil.
+	toDamage *member
 }
 
-// runScratches begins one workload of each kind. A recovery may undo a deletion, so runs with one have neither.
+// runScratches begins one workload of each kind. They end if a recovery goes back, because that may undo a deletion.
 func (w *world) runScratches() {
-	if !w.hasIndexes() || slices.Contains(w.faults.kinds, FaultRecovery) {
+	if !w.hasIndexes() {
 		return
 	}
 	for i := range 2 {
-		s := &scratch{w: w, of: replica.BucketType{Name: fmt.Sprint("d", i)}, deletesType: i == 1, last: make(map[replica.Key]string)}
+		s := &scratch{w: w, of: replica.BucketType{Name: fmt.Sprint("d", i)}, deletesType: i == 1, last: make(map[replica.Key]string), doubtful: make(map[replica.Key]bool)}
 		w.scratches = append(w.scratches, s)
 		s.create()
 	}
 }
 
 func (s *scratch) key(i int) replica.Key {
-	return replica.Key{Type: s.of.Name, Bucket: bucket, Key: fmt.Sprint("k", i)}
+	k := replica.Key{Type: s.of.Name, Bucket: bucket, Key: fmt.Sprint("k", i)}
+	if s.doubtful[k] {
+		return s.key(i + scratchKeys)
+	}
+	return k
 }
 
-func (s *scratch) soon(do func()) { s.w.after(s.w.upTo(scratchPause), do) }
+func (s *scratch) soon(do func()) {
+	s.w.after(s.w.upTo(scratchPause), func() {
+		if s.w.recovered {
+			s.isEmptying = false
+		} else {
+			do()
+		}
+	})
+}
 
 // create creates the type as soon as its name is free.
 func (s *scratch) create() {
@@ -76,13 +92,17 @@ func (s *scratch) emptied() {
 	s.w.log("the bucket of %s is empty", s.of.Name)
 	s.gone, s.isEmptying = len(s.acknowledged), false
 	clear(s.last)
-	s.soon(s.step)
+	s.soon(func() { s.list(s.step) })
 }
 
 func (s *scratch) step() {
 	w := s.w
 	switch {
 	case w.healed:
+	case s.toDamage != nil:
+		s.dropAndDamage()
+	case w.chance(5):
+		s.list(s.step)
 	case !w.chance(4):
 		k := s.key(w.rng.IntN(scratchKeys))
 		s.read(k, func(found quorum.Result) {
@@ -104,6 +124,9 @@ func (s *scratch) step() {
 // read reads a key from a majority, and judges the values.
 func (s *scratch) read(k replica.Key, then func(quorum.Result)) {
 	s.w.get(k, func(found quorum.Result) {
+		if s.w.recovered {
+			return
+		}
 		values := valuesOf(found.Object)
 		if last, ok := s.last[k]; ok && found.Err == nil && !slices.Contains(values, last) {
 			s.w.check.violate("%q: lost %s, which was written after the drop: it has %q", k, last, values)
@@ -117,21 +140,68 @@ func (s *scratch) read(k replica.Key, then func(quorum.Result)) {
 	})
 }
 
-// write has an owner coordinate a write. A forwarded write could be applied once more after the drop.
+// list lists the bucket from majorities. It must show the keys that were written since the last drop, and no others.
+func (s *scratch) list(then func()) {
+	s.w.listBucket(s.of.Name, func(names []string, isWhole bool) {
+		if isWhole && !s.w.recovered {
+			s.w.reach("drop: bucket listed")
+			for i := range scratchKeys {
+				k := s.key(i)
+				if _, isWritten := s.last[k]; isWritten && !slices.Contains(names, k.Key) {
+					s.w.check.violate("%q is not listed, though it was written after the drop", k)
+				} else if !isWritten && slices.Contains(names, k.Key) {
+					s.w.check.violate("%q was dropped, and is back in a listing", k)
+				}
+			}
+		}
+		s.soon(then)
+	})
+}
+
+// listBucket lists the keys of a bucket type without a pause. It gives up at the first error.
+func (w *world) listBucket(typeName string, done func(names []string, isWhole bool)) {
+	var names []string
+	var page func(p ring.PartitionID, after string)
+	page = func(p ring.PartitionID, after string) {
+		w.request(typeName, func(m *member, deadline time.Time, answer func(quorum.Result)) {
+			v := m.viewOf(typeName, p, majority, deadline)
+			m.launch(quorum.NewListPage(v, replica.List{Type: typeName, Bucket: bucket, After: after, Started: after != "", Limit: scratchKeys}), v, answer)
+		}, func(r quorum.Result) {
+			switch names = append(names, r.List.Names...); {
+			case r.Err == nil && !r.List.Done:
+				page(p, r.List.Through)
+			case r.Err == nil && int(p)+1 < w.config.Partitions:
+				page(p+1, "")
+			default:
+				done(names, r.Err == nil)
+			}
+		})
+	}
+	page(0, "")
+}
+
+// dropAndDamage begins a drop that one member misses. The others then have only their seen to tell that its keys are gone.
+func (s *scratch) dropAndDamage() {
+	w := s.w
+	if away := w.where(func(m *member) bool { return m.serving() && m != s.toDamage }); len(away) > 0 {
+		w.cutOff(FaultDamaged, away[w.rng.IntN(len(away))])
+	}
+	s.isEmptying = true
+	s.drop(0)
+}
+
+// write sends a write once, through any member.
 func (s *scratch) write(write replica.Write) {
 	s.writes++
 	write.Value, write.Options = fmt.Appendf(nil, "%s%d}", beforeTerm, s.writes), majority
-	delete(s.last, write.Key)
-	s.w.request(s.of.Name, func(m *member, deadline time.Time, answer func(quorum.Result)) {
-		if v := m.view(write.Key, majority, deadline); m.state.Ring.IsOwner(v.Partition, len(v.Owners), m.id) {
-			m.launch(quorum.NewPut(v, write), v, answer)
-		} else {
-			answer(quorum.Result{Err: &replica.Error{Kind: replica.KindNotOwner}})
-		}
-	}, func(r quorum.Result) {
-		if r.Err == nil {
+	s.w.sendWrite(write, func(r quorum.Result) {
+		switch {
+		case r.Err == nil:
 			s.w.log("%q is set to %s", write.Key, write.Value)
 			s.last[write.Key], s.acknowledged = string(write.Value), append(s.acknowledged, string(write.Value))
+		case !isRefusal(r.Err):
+			delete(s.last, write.Key)
+			s.doubtful[write.Key] = true
 		}
 		s.soon(s.step)
 	})
@@ -140,8 +210,17 @@ func (s *scratch) write(write replica.Write) {
 // drop drops the bucket in the partitions from p on. An attempt is repeated once it has failed, or its member has crashed.
 func (s *scratch) drop(p ring.PartitionID) {
 	w := s.w
+	if w.recovered {
+		s.isEmptying = false
+		return
+	}
 	if int(p) == w.config.Partitions {
 		w.reach("drop: bucket dropped")
+		if m := s.toDamage; m != nil && m.up && !w.healed {
+			w.reach("drop: damage afterwards")
+			w.loseData(FaultDamaged, m)
+		}
+		s.toDamage = nil
 		s.emptied()
 		return
 	}
@@ -174,6 +253,7 @@ func (s *scratch) drop(p ring.PartitionID) {
 // finalScratches reads every key once more.
 func (w *world) finalScratches() {
 	for _, s := range w.scratches {
+		s.list(func() {})
 		for i := range scratchKeys {
 			s.read(s.key(i), func(found quorum.Result) {
 				if found.Err != nil {

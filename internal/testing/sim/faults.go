@@ -97,7 +97,11 @@ func (w *world) drawFaults() {
 		w.faults.kinds = append(w.faults.kinds, FaultMoment)
 	}
 	if w.rng.IntN(100) < losesDiskChance {
-		w.faults.kinds = append(w.faults.kinds, losesDisk[w.rng.IntN(len(losesDisk))])
+		kind := losesDisk[w.rng.IntN(len(losesDisk))]
+		if w.hasIndexes() && w.chance(50) {
+			kind = FaultDamaged // for the drops of these runs
+		}
+		w.faults.kinds = append(w.faults.kinds, kind)
 	}
 	// A recovery may go back to a single replica, which does not survive a lost disk.
 	if w.rng.IntN(100) < recoveryChance && (w.config.Replicas > 1 || !w.loses()) {
@@ -209,6 +213,10 @@ func (w *world) strike(f Fault) {
 	case FaultRecovery:
 		w.loseLeaders(m)
 	case FaultEmptied, FaultDamaged, FaultWiped, FaultRestored, FaultRemoved:
+		if f == FaultDamaged && len(w.scratches) > 0 && w.chance(70) {
+			w.scratches[0].toDamage = m
+			return
+		}
 		if len(w.strictKeys) > 0 && w.chance(w.strictShare()) {
 			w.loseLeader(f)
 			return
@@ -343,7 +351,7 @@ func (w *world) startRestored(m *member) {
 		knows := w.where(func(o *member) bool {
 			return o.up && w.net.connected(m, o) && o.state.Members[m.id].Starts > last
 		})
-		if len(knows) == 0 && w.healed && w.recovered {
+		if len(knows) == 0 && w.healed && w.agreed.state.Ring.Epoch().Generation > 1 {
 			// The recovery forgot m's last start, so no member could refuse the copy. The operator does not use it.
 			m.dead = true
 			w.replaceLater(m)

@@ -46,6 +46,14 @@ type feedReader struct {
 	newest map[replica.Key]causal.Object
 	// versions has the highest version that the reader was ever told of each strict key.
 	versions map[replica.Key]causal.Ballot
+	// replaced has the writes that the reader was told, and that a later state lacked.
+	replaced map[keyRequest]bool
+}
+
+// keyRequest names a client's write to one key, whichever dots it gets.
+type keyRequest struct {
+	key     replica.Key
+	request causal.RequestID
 }
 
 // checkpoint is a position, and what a reader knows when it is there.
@@ -74,6 +82,7 @@ func (w *world) followAfter(delay time.Duration, r *feedReader) {
 	w.feeds.readers = append(w.feeds.readers, r)
 	r.w, r.name = w, fmt.Sprint("cr", len(w.feeds.readers))
 	r.view, r.newest, r.versions = make(map[replica.Key]string), make(map[replica.Key]causal.Object), make(map[replica.Key]causal.Ballot)
+	r.replaced = make(map[keyRequest]bool)
 	if r.waits {
 		w.after(delay, r.keepStream)
 	} else {
@@ -196,13 +205,19 @@ func (r *feedReader) takePage(page quorum.Changes) {
 func (r *feedReader) checkOrder(k replica.Key, o causal.Object) {
 	newest, highest := r.newest[k], r.versions[k]
 	for _, s := range o.Siblings {
-		isOlder := newest.Context.Covers(s.Dot) && !newest.HasDot(s.Dot)
+		isOlder := newest.Context.Covers(s.Dot) && !newest.HasDot(s.Dot) ||
+			r.replaced[keyRequest{k, s.Request}] && !r.w.check.retried[string(s.Value)]
 		if s.State != nil {
 			isOlder = s.State.Version < highest || (s.State.Version == highest && !newest.Live())
 			r.versions[k] = max(highest, s.State.Version)
 		}
 		if isOlder && !s.Tombstone && !r.w.recovered {
 			r.w.check.violateKey(k.Key, "%s is told an older state after a newer one: [%s] after [%s]", r.name, describeValues(o), describeValues(newest))
+		}
+	}
+	for _, s := range newest.Siblings {
+		if _, isThere := o.HasRequest(s.Request); !isThere {
+			r.replaced[keyRequest{k, s.Request}] = true
 		}
 	}
 	o.Context = o.Context.Join(newest.Context)

@@ -75,6 +75,8 @@ func (w *world) load(keys []string) {
 	}, func(r quorum.Result) {
 		for i, op := range ops {
 			switch {
+			case isRefusal(r.Err):
+				w.check.refused(op)
 			case r.Err != nil:
 			case r.Written[i].Context.Empty():
 				w.reach("put left out of a bundle")
@@ -91,8 +93,8 @@ func (w *world) checkLoaded(op *operation, written replica.WriteResult) {
 	w.reach("new key written in a bundle")
 	if op.write.IfAbsent && !w.recovered {
 		w.reach("new key written in a bundle with if_absent")
-		for _, since := range w.check.atTwo[op.key] {
-			if since.Before(op.began) {
+		for v := range w.check.atTwo[op.key] {
+			if w.check.isAtTwo(op.key, v, op.began) {
 				w.check.violateKey(op.key, "if_absent has written %q beside a value that two owners had", op.value)
 			}
 		}
@@ -126,6 +128,8 @@ func (w *world) unload(k string, found quorum.Result) {
 		if r.Err == nil {
 			w.reach("loaded key deleted")
 			w.check.acknowledged(op)
+		} else if isRefusal(r.Err) {
+			w.check.refused(op)
 		}
 	})
 }

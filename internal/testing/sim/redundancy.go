@@ -70,7 +70,7 @@ func (w *world) checkDropped(m *member, p ring.PartitionID, prefix []byte) {
 // owedTo returns the number of owners of k if s is an acknowledged value that no write has replaced, and 0 otherwise.
 func (w *world) owedTo(k replica.Key, s causal.Sibling) int {
 	v := string(s.Value)
-	if w.check.owed[v] && !w.check.replaced[v] {
+	if w.check.owed[v] && w.check.replacers[v] == 0 {
 		return w.replicasMax()
 	}
 	for _, t := range w.tables {

@@ -66,6 +66,62 @@ func (w *world) get(k replica.Key, done func(quorum.Result)) {
 	}, done)
 }
 
+// isRefusal reports whether err tells the client that its write was certainly not applied.
+func isRefusal(err *replica.Error) bool {
+	return err != nil && !err.MaybeApplied && err.Kind != replica.KindUnknown
+}
+
+// sendWrite sends a write to some member, and never again. Some of these writes are at most once, which forbids members to
+// repeat them too.
+func (w *world) sendWrite(write replica.Write, done func(quorum.Result)) {
+	write.Request, write.AtMostOnce = w.newRequestID(), w.chance(10)
+	w.request(write.Key.Type, func(m *member, deadline time.Time, answer func(quorum.Result)) {
+		w.log("%q is sent to %s", write.Key, m.name)
+		m.write(write, deadline, false, answer)
+	}, done)
+}
+
+// resendAfter is the shortest time for which the Go client waits before it resends a write.
+const resendAfter = 50 * time.Millisecond
+
+// resendWrite sends a write as the Go client does. If the first attempt has no outcome in time, a second one with the option
+// resent follows. Success of that attempt is an acknowledgement, though the first may still be on its way.
+func (w *world) resendWrite(write replica.Write, done func(quorum.Result)) {
+	write.Request = w.newRequestID()
+	send := func(write replica.Write, then func(quorum.Result)) {
+		w.request(write.Key.Type, func(m *member, deadline time.Time, answer func(quorum.Result)) {
+			w.log("%q is sent to %s, resent: %v", write.Key, m.name, write.Resent)
+			m.write(write, deadline, false, answer)
+		}, then)
+	}
+	var first *quorum.Result
+	isResent, isFirstDecisive := false, false
+	send(write, func(r quorum.Result) {
+		first = &r
+		if isFirstDecisive || !isResent && (r.Err == nil || isRefusal(r.Err)) {
+			isFirstDecisive = true
+			done(r)
+		}
+	})
+	w.after(resendAfter+w.upTo(resendAfter), func() {
+		if isFirstDecisive {
+			return
+		}
+		isResent, write.Once, write.Resent = true, true, true
+		send(write, func(r quorum.Result) {
+			switch {
+			case !isRefusal(r.Err):
+				w.reach("write resent")
+				done(r)
+			case first != nil:
+				done(*first)
+			default:
+				isFirstDecisive = true
+			}
+		})
+	})
+}
+
 // attemptWrite sends a write to some member. One answer in five is lost, so that applied writes are tried again.
 func (w *world) attemptWrite(write replica.Write, done func(quorum.Result)) {
 	w.request(write.Key.Type, func(m *member, deadline time.Time, answer func(quorum.Result)) {

@@ -50,6 +50,7 @@ var (
 		"trees: scan", "trees: scan of several pages",
 		"request that waited for a reader", "request that waited behind another for a reader", "message of a move that waited for a reader",
 		"new key written in a bundle", "new key written in a bundle with if_absent", "put left out of a bundle", "loaded key deleted",
+		"write of a single writer: plain", "write of a single writer: newest", "write of a single writer: registers", "write resent",
 	}
 	wanted = []string{
 		"crash between two syncs", "crash of a member that hands a slot over", "crash of a member that is to get a slot",
@@ -60,7 +61,7 @@ var (
 		"own vnode refused, another coordinates", "read that failed", "restored disk refused", "slot rebuilt", "slow sync",
 		"start not agreed on in time", "sync that failed", "wiped disk",
 		"batch that was not applied", "owners asked how large a key is", "recovery that went back to former owners", "slot given back",
-		"journal recovered", "damaged journal",
+		"journal recovered", "damaged journal", "damaged seen",
 	}
 )
 
@@ -96,6 +97,7 @@ var rangesWanted = []string{"range: listed within a collection", "range: listed 
 // indexesWanted is the same for queries and drops.
 var indexesWanted = []string{
 	"query: answered", "query: match confirmed by a read", "query: match refuted by a read", "drop: bucket dropped", "drop: name of a deleted type used again",
+	"drop: bucket listed",
 }
 
 // raiseWanted is the same for a raise of the number of replicas.

@@ -11,7 +11,7 @@ import (
 )
 
 // removableCounters is the number of counters that all sites increment and remove. They come after those of counting.go,
-// which only the home increments, exactly once.
+// which only the home increments.
 const removableCounters = 5
 
 // contestedCounters is the number of further counters. Each is removed only once, because a second removal would hide that

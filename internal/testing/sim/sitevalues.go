@@ -18,8 +18,8 @@ type siteValues struct {
 	// named counts the names that were tried for keys.
 	named int
 	acked map[replica.Key][]siteWrite
-	// mayBeReplaced has the values that a write has read, whatever became of that write.
-	mayBeReplaced       map[string]bool
+	// replacers counts, for each value, the writes that have read it and were not refused.
+	replacers           map[string]int
 	operations, unknown int
 }
 
@@ -29,12 +29,16 @@ type siteWrite struct {
 	// ended is zero if fallbacks may have acknowledged the write.
 	began, ended time.Time
 	value        string // empty for a deletion
-	// replaced are dots and not values, because a repeated write may rightly bring its value back under another dot.
-	replaced []causal.Dot
+	replaced     []string
+}
+
+// isUndoneIn reports whether o has a value that the write has replaced.
+func (w siteWrite) isUndoneIn(o causal.Object) bool {
+	return slices.ContainsFunc(valuesOf(o), func(v string) bool { return slices.Contains(w.replaced, v) })
 }
 
 func (f *federation) runValues() {
-	v := &siteValues{f: f, acked: make(map[replica.Key][]siteWrite), mayBeReplaced: make(map[string]bool)}
+	v := &siteValues{f: f, acked: make(map[replica.Key][]siteWrite), replacers: make(map[string]int)}
 	f.values = v
 	f.every(75*time.Millisecond<<f.rng.IntN(4), func() {
 		switch n := len(v.keys); {
@@ -73,16 +77,14 @@ func (v *siteValues) update(k replica.Key) {
 			return
 		}
 		v.checkRead(w, k, read.Object, began)
-		done := siteWrite{at: w, began: began}
-		for _, s := range read.Object.Siblings {
-			if !s.Tombstone {
-				v.mayBeReplaced[string(s.Value)], done.replaced = true, append(done.replaced, s.Dot)
-			}
+		done := siteWrite{at: w, began: began, replaced: valuesOf(read.Object)}
+		for _, value := range done.replaced {
+			v.replacers[value]++
 		}
 		if len(done.replaced) > 1 {
 			f.reach("sites: siblings read")
 		}
-		write := replica.Write{Key: k, Context: read.Context, Request: w.newRequestID(), Options: majority}
+		write := replica.Write{Key: k, Context: read.Context, Options: majority}
 		if write.Delete = read.Object.Live() && f.rng.IntN(2) == 0; !write.Delete {
 			done.value = fmt.Sprintf("%s-%0*d", w.site, 3+f.rng.IntN(20), id)
 			write.Value = []byte(done.value)
@@ -96,9 +98,7 @@ func (v *siteValues) update(k replica.Key) {
 
 func (v *siteValues) write(write replica.Write, done siteWrite) {
 	k, w := write.Key, done.at
-	w.request(k.Type, func(m *member, deadline time.Time, answer func(quorum.Result)) {
-		m.write(write, deadline, false, answer)
-	}, func(r quorum.Result) {
+	w.sendWrite(write, func(r quorum.Result) {
 		w.log("client at %s writes %s := %q over %v: %v, %v", w.site, k.Key, done.value, done.replaced, r.Context, r.Err)
 		switch {
 		case r.Err == nil:
@@ -106,7 +106,11 @@ func (v *siteValues) write(write replica.Write, done siteWrite) {
 				done.ended = w.now
 			}
 			v.acked[k] = append(v.acked[k], done)
-		case r.Err.MaybeApplied:
+		case isRefusal(r.Err):
+			for _, value := range done.replaced {
+				v.replacers[value]--
+			}
+		default:
 			v.unknown++
 		}
 	})
@@ -116,7 +120,7 @@ func (v *siteValues) write(write replica.Write, done siteWrite) {
 func (v *siteValues) checkRead(w *world, k replica.Key, o causal.Object, began time.Time) {
 	for _, write := range v.acked[k] {
 		isBefore := !write.ended.IsZero() && write.ended.Before(began)
-		if write.at == w && isBefore && !w.recovered && !w.check.loses && slices.ContainsFunc(write.replaced, o.HasDot) {
+		if write.at == w && isBefore && !w.recovered && v.f.isLasting(w, write.began) && write.isUndoneIn(o) {
 			w.check.violateKey(k.Key, "site %s reads a value that it had replaced, and that is back", w.site)
 		}
 	}
@@ -143,9 +147,9 @@ func (v *siteValues) checkFinal(w *world, k replica.Key, o causal.Object) {
 		isThere := slices.ContainsFunc(o.Siblings, func(s causal.Sibling) bool { return string(s.Value) == write.value })
 		switch {
 		case !v.f.isLasting(write.at, write.began):
-		case slices.ContainsFunc(write.replaced, o.HasDot):
+		case write.isUndoneIn(o):
 			w.check.violateKey(k.Key, "site %s has a value that site %s had replaced, and that is back", w.site, write.at.site)
-		case write.value != "" && !isThere && !v.mayBeReplaced[write.value]:
+		case write.value != "" && !isThere && v.replacers[write.value] == 0:
 			w.check.violateKey(k.Key, "the acknowledged write %s is lost at site %s", write.value, w.site)
 		}
 	}

@@ -176,10 +176,11 @@ func (t *table) prepare(rows []*row, batch []replica.Write) {
 	})
 }
 
-// send writes a batch, which has one write for each of the rows.
+// send writes a batch, which has one write for each of the rows. It is exactly-once, or sent only once, or resent.
 func (t *table) send(rows []*row, batch []replica.Write) {
-	w := t.w
+	w, before := t.w, make([]row, len(rows))
 	for i, r := range rows {
+		before[i] = *r
 		r.since, r.values = time.Time{}, nil
 		if !batch[i].Delete {
 			r.values = []string{string(batch[i].Value)}
@@ -187,9 +188,18 @@ func (t *table) send(rows []*row, batch []replica.Write) {
 		w.log("%q of partition %d is set to %q", r.key, w.agreed.state.Partition(r.key), r.values)
 	}
 	write := batch[0]
-	write.Also = batch[1:]
-	w.writeOnce(write, func(result quorum.Result) {
+	write.Also, write.Options = batch[1:], majority
+	send, isPlain := w.writeOnce, w.chance(35)
+	if isPlain {
+		send = []func(replica.Write, func(quorum.Result)){w.sendWrite, w.resendWrite}[w.rng.IntN(2)]
+	}
+	send(write, func(result quorum.Result) {
 		w.log("%q is written: %v", write.Key, result.Err)
+		if isPlain && isRefusal(result.Err) {
+			for i, r := range rows {
+				*r = before[i]
+			}
+		}
 		if result.Err == nil {
 			for _, r := range rows {
 				r.since = w.now
@@ -220,5 +230,6 @@ func (w *world) finalRows() {
 		}
 	}
 	w.finalScratches()
+	w.finalSingles()
 	w.drain()
 }

@@ -32,11 +32,9 @@ func (m *member) ask(env replica.Envelope, seq uint32, then func(replica.Event))
 	request, life, starts := w.encode(env), to.life, from.dir.Count
 	answers, arrived := 0, 0
 	w.net.carry(from, to, func() {
-		if arrived++; arrived > 1 {
-			if f, ok := env.Message.(replica.Forward); ok && w.agreed.state.BucketTypes[f.Write.Key.Type].Linearizable {
-				return // the sender relies on its stream not to repeat a write that may be applied at most once
-			}
-			w.check.doubled(env.Message)
+		_, isForward := env.Message.(replica.Forward)
+		if arrived++; arrived > 1 && isForward {
+			return // no stream repeats a message, and only the sender of a write relies on that
 		}
 		if !to.alive(life) || to.heardStarts[from] > starts {
 			w.after(w.upTo(time.Millisecond), lost(true))

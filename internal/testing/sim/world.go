@@ -123,6 +123,7 @@ type world struct {
 	counted   []tallied
 	tables    []*table
 	scratches []*scratch
+	singles   []*single
 	limits    limits
 	feeds     feeds
 	// loaded are the keys of the bundles so far.
@@ -132,7 +133,7 @@ type world struct {
 	strictClients int
 	// reaped counts the deleted keys that each owner has reaped.
 	reaped map[ring.PartitionID]map[ring.MemberID]int
-	// recovered is true once a recovery has gone back to an earlier agreed state. The owners in that state may lack
+	// recovered is true once a recovery has gone back to earlier owners or bucket types. These owners may lack
 	// acknowledged writes, so majority reads may be stale until repair ends.
 	recovered bool
 	// healed is true once faults have ended. settled is true once members begin no new work.
@@ -173,6 +174,7 @@ func Run(config Config) (Report, error) {
 		w.runAudits()
 		w.runCounting()
 		w.runLeases()
+		w.runSingles()
 		w.runTables()
 		w.runScratches()
 		w.runLoader()
