@@ -78,9 +78,11 @@ var hunts = []hunt{
 	{plant: "filled-objects-stay-unindexed", lacks: packageTest},
 	{plant: "fills-over-objects", lacks: packageTest},
 	{plant: "fills-without-large-values", lacks: packageTest},
+	{plant: "first-attempt-outlives-a-resent-one", lacks: simulated},
 	{plant: "former-owner-begins-with-nothing", lacks: twoDisks},
 	{plant: "former-owner-keeps-it-to-itself", lacks: twoDisks},
 	{plant: "former-owner-trusts-earlier-life", lacks: packageTest},
+	{plant: "forward-goes-to-a-second-owner", workload: "newest", nemesis: "pause"},
 	{plant: "free-space-counts-root-blocks", lacks: packageTest},
 	{plant: "give-back-leaves-out-unknown-types", lacks: packageTest},
 	{plant: "hint-dropped-with-what-was-merged-into-it", workload: "set", nemesis: "flapping"},
@@ -180,4 +182,5 @@ var hunts = []hunt{
 	{plant: "vote-for-an-offer-counts-for-more", lacks: packageTest},
 	{plant: "vote-for-an-older-ring", workload: "strict", nemesis: "membership,partition-one"},
 	{plant: "vote-for-member-that-does-not-answer", lacks: packageTest},
+	{plant: "wire-leaves-out-exactly-once", lacks: simulated},
 }

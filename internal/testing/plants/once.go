@@ -81,4 +81,34 @@ var once = []Plant{
 		}},
 		Tested: &Tested{Package: "./causal", Test: "TestRequestsHaveTheirEffectOnce"},
 	},
+	{
+		Name:    "forward-goes-to-a-second-owner",
+		Mistake: "any forwarded write goes to the next owner if the first is slow, so a paused owner applies it after later writes",
+		Edits: []Edit{{
+			File: "quorum/forward.go",
+			Old:  "w.Once && !w.Resent ||",
+			New:  "!v.Quorums.Linearizable ||",
+		}},
+		Simulated: &Simulated{Soon: true, Violations: []string{stale, counted, "which replaced it"}},
+	},
+	{
+		Name:    "first-attempt-outlives-a-resent-one",
+		Mistake: "a spent request id voids only attempts that are marked as exactly-once, so the first attempt of a resent write comes back",
+		Edits: []Edit{{
+			File: "causal/once.go",
+			Old:  "return o.IsSpent(s.Request) }",
+			New:  "return s.Once && o.IsSpent(s.Request) }",
+		}},
+		Simulated: &Simulated{Violations: []string{stale, "lost its last write"}},
+	},
+	{
+		Name:    "wire-leaves-out-exactly-once",
+		Mistake: "a forwarded write loses its delivery between members, so its attempts each take effect",
+		Edits: []Edit{{
+			File: "internal/peer/wire_forward.go",
+			Old:  "Once: w.Once,",
+			New:  "Once: false,",
+		}},
+		Simulated: &Simulated{Violations: []string{stale, counted, "increments were acknowledged", "lost its last write"}},
+	},
 }
