@@ -95,15 +95,6 @@ func (o Object) IsExactlyOnce(request RequestID) bool {
 	return o.IsSpent(request) || slices.ContainsFunc(o.Siblings, func(s Sibling) bool { return s.Once && s.Request == request })
 }
 
-// WithoutRequest returns o without the siblings that a request wrote. The context still covers them, so they count as
-// replaced. Siblings of exactly-once writes stay, because their ids have to be remembered.
-func (o Object) WithoutRequest(request RequestID) Object {
-	if _, isThere := o.HasRequest(request); isThere {
-		o.Siblings = slices.DeleteFunc(slices.Clone(o.Siblings), func(s Sibling) bool { return s.Request == request && !s.Once })
-	}
-	return o
-}
-
 // Digest returns a hash of the context and of the siblings' dots (xxh64). Equal objects have the same digest.
 // Two different objects have the same one with a probability of 2^-64.
 func (o Object) Digest() uint64 {

@@ -116,6 +116,16 @@ func TestHintSaysWhatTheCoordinatorReplaced(t *testing.T) {
 	}
 }
 
+func TestFallbackReplacesAnEarlierAttemptIfAsked(t *testing.T) {
+	b, m := newOutsider(t), set("k", "v")
+	m.Write.Request = causal.RequestID{1}
+	first := b.dot(hinted{m})
+	b.equal("the dot of a skipped attempt", b.dot(hinted{m}), first)
+	m.IfRepeated = replica.WriteRepeated
+	b.equal("the attempt has a new dot", b.dot(hinted{m}) != first, true)
+	b.shows(hinted{get("k")}, "[v]")
+}
+
 // TestFallbackClaimsOnlyWhatThisLifeGot checks which of its writes a fallback tells an owner to add to its seen.
 func TestFallbackClaimsOnlyWhatThisLifeGot(t *testing.T) {
 	b := newOutsider(t)

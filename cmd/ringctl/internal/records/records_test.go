@@ -170,6 +170,7 @@ func storing(t *testing.T, answers ...string) (Cluster, func() []*ringdv1.Restor
 	results := map[rune]*ringdv1.RestoreResponse_Result{
 		'W': {Outcome: ringdv1.RestoreResponse_WRITTEN}, 'E': {Outcome: ringdv1.RestoreResponse_EQUAL},
 		'K': {Outcome: ringdv1.RestoreResponse_KEPT}, 'X': {Outcome: ringdv1.RestoreResponse_EXPIRED},
+		'D': {Outcome: ringdv1.RestoreResponse_DELETED},
 		'A': {Error: &ringdv1.ErrorDetail{Code: int32(codes.Unavailable)}}, 'I': {Error: fakecluster.Refuse(codes.InvalidArgument, "invalid")},
 	}
 	asked := make(chan *ringdv1.RestoreRequest, len(answers))
@@ -274,6 +275,20 @@ func TestStoreSendsAHugeKeyInPieces(t *testing.T) {
 	}
 	if len(hashes) != 4 {
 		t.Errorf("four records have %d hashes", len(hashes))
+	}
+}
+
+func TestStoreSendsManyEarlierValuesInPieces(t *testing.T) {
+	huge := parse(`key{bucket:"b"} deleted:true earlier:"first" earlier:"second"`)
+	huge.Earlier = append(huge.Earlier, make([]byte, wholeBytesMax))
+	c, asked := storing(t, "E", "D", "E")
+	if stored, err := c.Store(t.Context(), Batch{Records: []*ringdv1.Record{huge}, Overwrite: true}); outcomes(stored) != "DELETED" || err != nil {
+		t.Errorf("got %s, %v", outcomes(stored), err)
+	}
+	for i, r := range asked() {
+		if !proto.Equal(r.Records[0], &ringdv1.Record{Key: huge.Key, Deleted: true, Earlier: huge.Earlier[i : i+1]}) {
+			t.Errorf("piece %d is wrong", i)
+		}
 	}
 }
 

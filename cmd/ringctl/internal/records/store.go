@@ -110,7 +110,11 @@ func (c Cluster) storePieces(ctx context.Context, r *ringdv1.Record, overwrite b
 		if err != nil || stored.Results[0].Err != nil || stored.Results[0].Outcome == ringdv1.RestoreResponse_KEPT {
 			return stored, err
 		}
-		outcome = min(outcome, stored.Results[0].Outcome) // WRITTEN comes before EQUAL, and EQUAL before EXPIRED
+		if got := stored.Results[0].Outcome; got == ringdv1.RestoreResponse_DELETED || outcome == ringdv1.RestoreResponse_DELETED {
+			outcome = ringdv1.RestoreResponse_DELETED
+		} else {
+			outcome = min(outcome, got) // WRITTEN comes before EQUAL, and EQUAL before EXPIRED
+		}
 	}
 	return Stored{Results: []client.RestoreResult{{Outcome: outcome}}}, nil
 }
