@@ -7,8 +7,8 @@
 // A new feature is one row of features, in features_test.go. A new operation is one row of operations, in
 // operations_test.go.
 //
-// The subtests "upgrade under load" are in no table. They upgrade a cluster of the last release while a client reads and
+// The subtests "upgrade under load" are in no table. They upgrade a cluster of an earlier release while a client reads and
 // writes all the time, and demand that no request fails.
 //
-// The operations with the last release build it from the git history, and are skipped in a clone without that history.
+// The operations with an earlier release build it from the git history, and are skipped in a clone without that history.
 package everything

@@ -20,20 +20,27 @@ func TestEverything(t *testing.T) {
 	programs := build(t)
 	var results table
 	t.Cleanup(func() { t.Logf("\n%s", &results) })
-	for name, withTLS := range map[string]bool{"upgrade under load": false, "upgrade under load, TLS": true} {
-		t.Run(name, func(t *testing.T) {
+	for _, u := range []struct {
+		name, from string
+		withTLS    bool
+	}{
+		{"upgrade under load, TLS", lastRelease, true},
+		{"upgrade under load from an older release", olderRelease, false},
+		{"upgrade under load from an older release, TLS", olderRelease, true},
+	} {
+		t.Run(u.name, func(t *testing.T) {
 			t.Parallel()
-			upgradeUnderLoad(t, programs, withTLS)
+			upgradeUnderLoad(t, programs, u.from, u.withTLS)
 		})
 	}
 	for _, op := range operations {
 		t.Run(op.name, func(t *testing.T) {
 			t.Parallel()
 			first := programs.present
-			if op.beginsAtLastRelease {
-				first = programs.last(t)
+			if op.beginsAt != "" {
+				first = programs.of(t, op.beginsAt)
 			}
-			w := newWorld(t, first, programs.present)
+			w := newWorld(t, first, programs.present, op.beginsAt != olderRelease)
 			w.mustAll("storing", usage.store)
 			op.run(w)
 			w.beginNewFeatures()

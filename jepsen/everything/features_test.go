@@ -20,7 +20,7 @@ type feature struct {
 	grantType string
 	// copySuffix ends the name of a copy of the bucket, if "-copy" can't.
 	copySuffix string
-	// isNew says that the last release lacks the feature. If an operation begins there, the use begins after it.
+	// isNew says that olderRelease lacks the feature. If an operation begins there, the use begins after it.
 	isNew bool
 	use   func(*place) usage
 }

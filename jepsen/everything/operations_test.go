@@ -17,9 +17,10 @@ import (
 
 // operation is something that happens to a cluster in which all features are in use.
 type operation struct {
-	name                string
-	run                 func(*world)
-	beginsAtLastRelease bool
+	name string
+	run  func(*world)
+	// beginsAt is the earlier release that the cluster runs at first, if any.
+	beginsAt string
 }
 
 var operations = []operation{
@@ -32,13 +33,15 @@ var operations = []operation{
 	{name: "restore --bucket", run: restoreDeleted("--bucket")},
 	{name: "restore --bucket-type", run: restoreDeleted("--bucket-type")},
 	{name: "restore --into", run: restoreAsCopies},
-	{name: "restore of the last release's backup", run: restoreLostCluster, beginsAtLastRelease: true},
+	{name: "restore of the last release's backup", run: restoreLostCluster, beginsAt: lastRelease},
+	{name: "restore of an older release's backup", run: restoreLostCluster, beginsAt: olderRelease},
 	{name: "move to a new site", run: moveToNewSite},
 	{name: "restart", run: restartAll},
 	{name: "join", run: join},
 	{name: "leave", run: leave},
 	{name: "rebuild", run: rebuild},
-	{name: "rolling upgrade", run: upgrade, beginsAtLastRelease: true},
+	{name: "rolling upgrade", run: upgrade, beginsAt: lastRelease},
+	{name: "rolling upgrade from an older release", run: upgrade, beginsAt: olderRelease},
 	{name: "clock ahead", run: wrongClock(2 * time.Hour)},
 	{name: "clock behind", run: wrongClock(-2 * time.Hour)},
 	{name: "revoked grant", run: revokeGrants},

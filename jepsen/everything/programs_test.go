@@ -15,39 +15,48 @@ import (
 	"github.com/ringd/ringd/jepsen/internal/clockshift"
 )
 
-// lastRelease is the commit that clusters are upgraded from.
-const lastRelease = "d95d358"
+// The commits that clusters are upgraded from.
+const (
+	lastRelease  = "92bc24a0"
+	olderRelease = "d95d358"
+)
 
 const (
 	moduleRoot  = "../.."
 	shopPackage = "./jepsen/everything/shop"
 )
 
-var errNoHistory = errors.New("this clone lacks the commit " + lastRelease + ": git fetch --unshallow brings it")
+var errNoHistory = errors.New("this clone lacks the commit of the release: git fetch --unshallow brings it")
 
 // release is a directory with the programs shop and ringctl.
 type release string
 
 func (r release) program(name string) string { return filepath.Join(string(r), name) }
 
-// programs has the present source and the last release, built.
+// programs has the present source and the earlier releases, built.
 type programs struct {
-	present   release
-	buildLast func() (release, error)
+	present release
+	earlier map[string]func() (release, error) // by commit
 }
 
-// build builds the present source. The last release is built when the first operation needs it.
+// build builds the present source. An earlier release is built when the first operation needs it.
 func build(t *testing.T) programs {
 	proctest.DependOnSources(t)
-	present, last := t.TempDir(), t.TempDir()
+	present := t.TempDir()
 	if _, err := run(moduleRoot, nil, "go", "build", "-tags", clockshift.Tag, "-o", present, shopPackage, "./cmd/ringctl"); err != nil {
 		t.Fatal(err)
 	}
-	return programs{release(present), sync.OnceValues(func() (release, error) { return release(last), buildLastRelease(last) })}
+	p := programs{release(present), make(map[string]func() (release, error))}
+	for _, commit := range []string{lastRelease, olderRelease} {
+		into := t.TempDir()
+		p.earlier[commit] = sync.OnceValues(func() (release, error) { return release(into), buildRelease(commit, into) })
+	}
+	return p
 }
 
-func (p programs) last(t *testing.T) release {
-	r, err := p.buildLast()
+// of returns the programs of an earlier release.
+func (p programs) of(t *testing.T, commit string) release {
+	r, err := p.earlier[commit]()
 	if err == errNoHistory && os.Getenv("CI") == "" { // in CI, no row of the table may be empty
 		t.Skip(err)
 	} else if err != nil {
@@ -56,9 +65,9 @@ func (p programs) last(t *testing.T) release {
 	return r
 }
 
-// buildLastRelease builds ringctl of the last release, and the present shop with that release's packages.
-func buildLastRelease(into string) error {
-	source, err := sourceOfLastRelease()
+// buildRelease builds ringctl of an earlier release, and the present shop with that release's packages.
+func buildRelease(commit, into string) error {
+	source, err := sourceOf(commit)
 	if err != nil {
 		return err
 	}
@@ -78,21 +87,21 @@ func buildLastRelease(into string) error {
 	return err
 }
 
-// sourceOfLastRelease returns a directory with the release's files. It stays in the user's cache, because Go reuses what it
+// sourceOf returns a directory with a release's files. It stays in the user's cache, because Go reuses what it
 // has compiled only if the path is the same.
-func sourceOfLastRelease() (string, error) {
+func sourceOf(commit string) (string, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		return "", err
 	}
-	source := filepath.Join(cache, "ringd-"+lastRelease)
+	source := filepath.Join(cache, "ringd-"+commit)
 	if _, err := os.Stat(source); err == nil {
 		return source, nil
 	}
-	if _, err := run(moduleRoot, nil, "git", "cat-file", "-e", lastRelease+"^{commit}"); err != nil {
+	if _, err := run(moduleRoot, nil, "git", "cat-file", "-e", commit+"^{commit}"); err != nil {
 		return "", errNoHistory
 	}
-	archive, err := run(moduleRoot, nil, "git", "archive", lastRelease)
+	archive, err := run(moduleRoot, nil, "git", "archive", commit)
 	if err != nil {
 		return "", err
 	}

@@ -30,19 +30,19 @@ const (
 	writesOfStage = 15
 )
 
-// upgradeUnderLoad upgrades three members of the last release and takes them back, as docs/upgrading.md says. One client
+// upgradeUnderLoad upgrades three members of an earlier release and takes them back, as docs/upgrading.md says. One client
 // reads and writes all the time. No request may fail, and no acknowledged write may be lost.
-func upgradeUnderLoad(t *testing.T, programs programs, withTLS bool) {
+func upgradeUnderLoad(t *testing.T, programs programs, from string, withTLS bool) {
+	last, present := programs.of(t, from).program("shop"), programs.present.program("shop")
 	// The members keep their ports across the upgrade. On an address of their own, no other test can take a port meanwhile.
 	host := fmt.Sprintf("127.%d.%d.1", 1+rand.IntN(254), rand.IntN(256))
-	options := []proctest.Option{proctest.Program(programs.last(t).program("shop")), proctest.Host(host), proctest.Args("--memory", "512MiB")}
+	options := []proctest.Option{proctest.Program(last), proctest.Host(host), proctest.Args("--memory", "512MiB")}
 	if withTLS {
 		options = append(options, proctest.TLS(proctest.NewCA(t)))
 	}
 	c := proctest.StartPartitioned(t, 3, 8, options...)
 	load := beginLoad(t, c)
 	load.goesOn(t, "before the upgrade")
-	last, present := programs.last(t).program("shop"), programs.present.program("shop")
 	replace := func(m *proctest.Process, program string) {
 		m.Stop()
 		load.goesOn(t, "while "+m.Name+" is away")
@@ -60,7 +60,13 @@ func upgradeUnderLoad(t *testing.T, programs programs, withTLS bool) {
 	load.stop()
 	load.checkAll(t, "after the upgrade")
 	load.start(t)
-	goBack(t, programs, c, load)
+	if from == olderRelease {
+		goBackToDenseTrees(t, last, present, c, load)
+	} else {
+		for _, m := range c.Members {
+			replace(m, last)
+		}
+	}
 	load.stop()
 	// The check fails if it finds an entry missing.
 	if err := repairCluster(programs, c, "verify"); err != nil {
@@ -74,14 +80,13 @@ func upgradeUnderLoad(t *testing.T, programs programs, withTLS bool) {
 	t.Logf("%d writes; the slowest read and write took %v together", writes, slowest)
 }
 
-// goBack takes an upgraded cluster back to the last release, member by member, as docs/upgrading.md says.
-func goBack(t *testing.T, programs programs, c *proctest.Cluster, load *steadyLoad) {
-	last, present := programs.last(t).program("shop"), programs.present.program("shop")
+// goBackToDenseTrees takes an upgraded cluster back to olderRelease, member by member, as docs/upgrading.md says.
+func goBackToDenseTrees(t *testing.T, last, present string, c *proctest.Cluster, load *steadyLoad) {
 	for _, m := range c.Members {
 		m.Stop()
 		m.Program = last
 		if said := m.StartRefused(); !strings.Contains(said, "identity.json has format 2") {
-			t.Fatalf("the last release says on a store with sparse trees:\n%s", said)
+			t.Fatalf("the older release says on a store with sparse trees:\n%s", said)
 		}
 		startAs(m, present, "--wire-max", "6")
 		c.WaitServing()

@@ -44,8 +44,8 @@ type world struct {
 	hadLastRelease   bool
 }
 
-// newWorld starts three members of the release first, and creates the bucket types and accounts for all features.
-func newWorld(t *testing.T, first, present release) *world {
+// newWorld starts three members of the release first, and creates the bucket types and accounts for its features.
+func newWorld(t *testing.T, first, present release, hasNewFeatures bool) *world {
 	w := &world{t: t, release: first, present: present, hadLastRelease: first != present, ca: proctest.NewCA(t), clocks: map[string]*clockshift.Clock{}}
 	w.passwordFile = filepath.Join(t.TempDir(), "password")
 	w.must(os.WriteFile(w.passwordFile, []byte(password), 0o600))
@@ -53,7 +53,7 @@ func newWorld(t *testing.T, first, present release) *world {
 	w.createAccounts()
 	w.places, w.usages = make([]*place, len(features)), make([]usage, len(features))
 	for i, f := range features {
-		if !f.isNew || first == present {
+		if !f.isNew || hasNewFeatures {
 			w.setUp(i)
 		}
 	}
