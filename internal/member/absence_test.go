@@ -27,8 +27,10 @@ type testBucket struct {
 func (c *testCluster) bucketOf(t *testing.T, of *ringdv1.BucketType) testBucket {
 	t.Helper()
 	of.Timeout = durationpb.New(time.Minute)
-	agree(t, func() error {
-		return errOf(api.NewAdmin(c.members[0]).CreateBucketType(t.Context(), &ringdv1.CreateBucketTypeRequest{BucketType: of}))
+	until(t, "the bucket type is created", func() bool {
+		_, err := api.NewAdmin(c.members[0]).CreateBucketType(t.Context(), &ringdv1.CreateBucketTypeRequest{BucketType: of})
+		_, exists := c.members[0].State().BucketType(of.Name) // an election may leave the outcome unknown
+		return err == nil || exists
 	})
 	connect(t, c.members...)
 	return testBucket{t, c, of}

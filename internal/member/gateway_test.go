@@ -5,7 +5,11 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	"github.com/ringd/ringd/api"
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -72,5 +76,12 @@ func TestGatewayIsAsked(t *testing.T) {
 	weight := state.Stage{Changes: map[ring.MemberID]state.Change{self: {Weight: 2}}}
 	agree(t, func() error { return members[0].Apply(t.Context(), state.Command{Stage: &weight}) })
 	shown := members[0].State()
-	agree(t, func() error { return errOf(front.Commit(t.Context(), shown.Ring.Epoch(), shown.Revision, false)) })
+	commit := &ringdv1.CommitRequest{Epoch: &ringdv1.Epoch{Generation: shown.Ring.Epoch().Generation}, Revision: &shown.Revision}
+	agree(t, func() error {
+		_, err := api.NewAdmin(front).Commit(t.Context(), commit)
+		if code := status.Code(err); code == codes.Unavailable || code == codes.DeadlineExceeded { // an election
+			return replica.Errorf(replica.KindUnknown, "%v", err)
+		}
+		return err
+	})
 }
