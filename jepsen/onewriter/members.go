@@ -115,6 +115,9 @@ func (r *run) disconnect(m *member) error {
 }
 
 func (r *run) close() error {
+	for _, death := range r.cluster.Died() {
+		r.failCluster("a member ended", death)
+	}
 	var errs []error
 	if r.client != nil {
 		errs = append(errs, r.client.Close())

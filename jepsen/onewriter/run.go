@@ -141,9 +141,6 @@ func (r *run) play(ctx context.Context, network *hosts.Network) (err error) {
 		deck, earlier = deck[1:], e.buckets
 	}
 	r.review(ctx)
-	for _, death := range r.cluster.Died() {
-		r.failCluster("a member ended", death)
-	}
 	return ctx.Err()
 }
 
