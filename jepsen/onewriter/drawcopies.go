@@ -11,7 +11,8 @@ import (
 // importedElement is what an import adds to sets and HyperLogLogs.
 const importedElement = "e0"
 
-// importedLines has the lines that an import brings for each key of a data type, and what they mean.
+// importedLines has the lines that an import brings for each key of a data type, and what they mean. A line that sets a
+// counter is an Assign.
 var importedLines = map[kind]map[string]model.Change{
 	counter:  {`"counter":1000`: {Verb: model.Assign, Operand: "1000"}},
 	set:      {`"element":"e0"`: {Verb: model.Add, Operand: importedElement}},
@@ -45,10 +46,12 @@ func drawImport(q *request) func(*key) model.Effect {
 		texts, changes = append(texts, text), append(changes, c)
 	}
 	slices.Sort(texts)
-	effect := model.ImportEntries(changes, q.lifetime())
+	effect := model.Update(changes, q.lifetime())
 	if !kind.isData() {
 		texts = []string{fmt.Sprintf(`"value":%q`, valueOf(0))}
-		effect = model.ImportValue(valueOf(0), q.lifetime(), kind == plain && !q.overwrite)
+		if effect = q.put(valueOf(0), model.Context{}); q.overwrite {
+			effect = model.Overwrite(valueOf(0), q.lifetime())
+		}
 	}
 	for _, k := range keys {
 		for _, text := range texts {

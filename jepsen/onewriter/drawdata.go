@@ -82,7 +82,7 @@ func ofChanges(q *request) []delivery {
 	lacksOnce := func(c model.Change) bool {
 		switch c.Verb {
 		case model.Increment:
-			return q.typ.kind == dataMap || q.typ.ttl != model.Never
+			return q.typ.kind == dataMap || q.typ.timed // counters that expire can't count exactly once
 		case model.Remove:
 			return q.door == viaHTTP || q.door == viaGRPC // the others read the context that it needs
 		}

@@ -3,7 +3,6 @@ package onewriter
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"path/filepath"
 	"slices"
 	"sync/atomic"
@@ -17,29 +16,23 @@ import (
 type episode struct {
 	*run
 	fault   *fault
+	theme   *theme
 	victim  *member
 	buckets []*bucket
 	plots   map[*bucket]plot
 }
 
-// plot says what happens to a bucket in each act.
-type plot [3]act
-
-// act is an operation on a whole bucket, or operations on each of its keys. The zero act does nothing.
-type act struct {
-	whole *operation
-	// aims are the aims from which the operations on keys are drawn.
-	aims []aim
-}
-
 func (r *run) drawEpisode(f *fault) *episode {
 	r.faultName = f.name
-	e := &episode{run: r, fault: f, victim: pick(r.rng, r.storage()...), plots: map[*bucket]plot{}}
+	e := &episode{run: r, fault: f, theme: r.drawTheme(f), victim: pick(r.rng, r.storage()...), plots: map[*bucket]plot{}}
 	// Redis has only one type, and so gets three buckets of it.
 	last := r.types[len(r.types)-1]
 	for _, t := range append(slices.Clone(r.types), last, last) {
-		b := r.bucketFor(t, e.buckets)
-		e.buckets, e.plots[b] = append(e.buckets, b), drawPlot(r.rng, t.kind, f)
+		b, acts := r.bucketFor(t, e.buckets), e.theme.acts
+		if !f.lone && chance(r.rng, 20) {
+			acts = [3]role{pick(r.rng, store, load, mixed), pick(r.rng, store, remove, mixed), pick(r.rng, store, load, remove, mixed, restore)}
+		}
+		e.buckets, e.plots[b] = append(e.buckets, b), drawPlot(r.rng, t.kind, acts)
 		for _, k := range b.keys {
 			k.door = drawDoor(r.rng)
 		}
@@ -47,87 +40,51 @@ func (r *run) drawEpisode(f *fault) *episode {
 	return e
 }
 
-// drawPlot draws one of a few shapes, and then operations that fit it. Faults show when data is stored, removed while an owner
-// is away, and stored again, which operations drawn one by one would seldom do.
-func drawPlot(rng *rand.Rand, k kind, f *fault) plot {
-	draw := func(a aim, wholePercent int) act {
-		fitting := those(operations, func(o *operation) bool { return o.whole != nil && o.aim == a && o.fits(k) })
-		if len(fitting) > 0 && chance(rng, wholePercent) {
-			return act{whole: drawOperation(rng, fitting)}
-		}
-		return act{aims: []aim{a}}
-	}
-	store, remove, mixed := draw(stores, 30), draw(removes, 60), act{aims: []aim{stores, stores, removes, alters}}
-	if f.lone {
-		return plot{store, {aims: []aim{removes}}, draw(removes, 80)}
-	}
-	shapes := []plot{
-		{store, remove, store},
-		{store, remove, store},
-		{store, remove, {}},
-		{store, store, store},
-		{store, {}, store},
-		{{}, store, mixed},
-		{store, mixed, draw(restores, 100)},
-		{mixed, mixed, mixed},
-		{store, mixed, draw(pick(rng, stores, removes), 70)},
-	}
-	if f.silent {
-		// An attempt that runs late does harm to the write that has followed it.
-		shapes = append(shapes, slices.Repeat([]plot{{store, mixed, {}}}, 5)...)
-	}
-	return pick(rng, shapes...)
-}
-
 // play plays the episode. Earlier are the buckets of the episode before, whose values have had time to expire.
 func (e *episode) play(ctx context.Context, earlier []*bucket) error {
-	e.note("an episode with the fault %q begins", e.fault.name)
+	e.note("an episode begins, with the fault %q and the theme %q", e.fault.name, e.theme.name)
+	if err := e.changeTypes(ctx, e.theme.before); err != nil {
+		return err
+	}
 	e.act(ctx, e.buckets, 0, scene{rounds: 1})
 	first := e.now()
-	if chance(e.rng, 60) {
+	// The contexts of these reads are old when writes carry them.
+	each(those(e.buckets, func(b *bucket) bool { return slices.Contains(valueKinds, b.typ.kind) }), func(b *bucket) {
+		b.read(ctx, reading{gets: true})
+	})
+	if e.theme.backup || chance(e.rng, 25) {
 		e.backUp(ctx, true)
 	}
-	each(earlier, func(b *bucket) { b.read(ctx, reading{gets: true}) })
 
-	pace := pick(e.rng, brisk, brisk, renewing, expiring, expiring)
 	middle := scene{rounds: pick(e.rng, 1, 1, 2), silent: e.fault.silent}
 	if e.fault.silent {
 		middle.rounds = 2
 	}
 	if e.fault.lone {
-		middle.lone, middle.favourite, pace = true, e.victim, brisk
+		middle.lone, middle.favourite = true, e.victim
 	}
 	var second time.Duration
 	err := e.fault.around(ctx, e, func() {
-		if pace == renewing {
+		if e.theme.pace == renewing {
 			e.actAndRenew(ctx, middle, first+expiredAfter)
 		} else {
 			e.act(ctx, e.buckets, 1, middle)
 		}
 		second = e.now()
 	})
-	if err == nil && pace != renewing {
+	if err == nil && e.theme.pace != renewing {
 		err = e.interlude(ctx)
 	}
 	if err != nil {
 		return err
 	}
-	if pace == expiring {
+	if e.theme.pace == expiring {
 		sleep(ctx, second+expiredAfter-e.now())
 	}
 	e.act(ctx, e.buckets, 2, scene{rounds: 1, favourite: e.victim})
-	return e.conclude(ctx)
+	e.lastWrites = e.now()
+	return e.conclude(ctx, earlier)
 }
-
-// The paces of an episode say what has become of the values with the short TTL when the last act begins.
-const (
-	// brisk waits for nothing.
-	brisk = iota
-	// renewing keeps writing them during the fault, until the victim's copies have expired.
-	renewing
-	// expiring waits until all have expired.
-	expiring
-)
 
 // actAndRenew plays the middle act. The data types with the short TTL are written again and again instead, at least until the
 // given time.
@@ -160,17 +117,14 @@ func (e *episode) interlude(ctx context.Context) error {
 	if e.backups != "" && chance(e.rng, 25) {
 		e.backUp(ctx, false)
 	}
-	if chance(e.rng, 60) {
-		return e.changeTypes(ctx)
-	}
-	return nil
+	return e.changeTypes(ctx, e.theme.after)
 }
 
 // expiredAfter is when a value with the short TTL has certainly expired.
 const expiredAfter = shortTTL + 600*time.Millisecond
 
 // conclude reads the buckets while owners may differ, repairs them, and reads again.
-func (e *episode) conclude(ctx context.Context) error {
+func (e *episode) conclude(ctx context.Context, earlier []*bucket) error {
 	read := func() { e.readAll(ctx, reading{gets: true, listings: 2}) }
 	var err error
 	switch {
@@ -195,6 +149,8 @@ func (e *episode) conclude(ctx context.Context) error {
 		}
 	}
 	e.readAll(ctx, reading{whole: true, gets: true, listings: 2})
+	earlier = those(earlier, func(b *bucket) bool { return !slices.Contains(e.buckets, b) })
+	each(earlier, func(b *bucket) { b.read(ctx, reading{whole: true, gets: true}) })
 	return ctx.Err()
 }
 

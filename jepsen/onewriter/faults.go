@@ -23,18 +23,20 @@ type fault struct {
 	lone bool
 	// needsHosts says that the fault is impossible on loopback.
 	needsHosts bool
+	// theme is the theme that most episodes with the fault have. It may be nil.
+	theme *theme
 	// around calls meanwhile while the fault lasts.
 	around func(ctx context.Context, e *episode, meanwhile func()) error
 }
 
 var faults = []*fault{
-	{name: "pause", weight: 4, silent: true, around: pause},
-	{name: "kill", weight: 3, around: kill},
-	{name: "crash", weight: 1, silent: true, around: crash},
+	{name: "pause", weight: 3, silent: true, theme: twoInARow, around: pause},
+	{name: "kill", weight: 5, around: kill},
+	{name: "crash", weight: 1, silent: true, theme: twoInARow, around: crash},
 	{name: "stop", weight: 1, around: stop},
-	{name: "cut", weight: 2, silent: true, needsHosts: true, around: cut},
-	{name: "alone", weight: 1, lone: true, around: alone},
-	{name: "damage-seen", weight: 1, around: damageSeen},
+	{name: "cut", weight: 2, silent: true, theme: twoInARow, needsHosts: true, around: cut},
+	{name: "alone", weight: 1, lone: true, theme: loneRemoval, around: alone},
+	{name: "damage-seen", weight: 1, theme: removal, around: damageSeen},
 	{name: "damage-objects", weight: 1, around: damageObjects},
 	{name: "wipe", weight: 1, around: wipe},
 	{name: "replace", weight: 1, around: replace},
@@ -205,9 +207,12 @@ func (e *episode) harm(ctx context.Context, meanwhile func(), do func(*member) (
 	if err := e.restart(ctx, harmed, e.victim); err != nil {
 		return err
 	}
-	brief, cancel := context.WithTimeout(ctx, 3*time.Second)
+	brief, cancel := context.WithTimeout(ctx, 4*time.Second)
 	defer cancel()
-	e.readAll(brief, reading{gets: true, listings: 1})
+	each(e.buckets, func(b *bucket) {
+		b.read(brief, reading{gets: true})
+		b.read(brief, reading{listings: 1})
+	})
 	if err := e.restart(ctx, third); err != nil {
 		return err
 	}

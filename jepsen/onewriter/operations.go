@@ -76,7 +76,7 @@ var operations = []*operation{
 		one: drawDeleteRead, deliveries: ofValues, doors: deleteDoors,
 	},
 	{
-		name: "delete what was just read", kinds: []kind{lww}, aim: removes, weight: 2, needsRead: true, freshRead: true,
+		name: "delete what was just read", kinds: []kind{lww}, aim: removes, weight: 2, needsRead: true, freshRead: true, lone: true,
 		one: drawDeleteRead, deliveries: ofValues, doors: deleteDoors,
 	},
 	{name: "delete if it matches", kinds: valueKinds, aim: removes, needsRead: true, one: drawDeleteIfMatch, deliveries: ofValues, doors: deleteDoors},

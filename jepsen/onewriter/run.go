@@ -91,6 +91,8 @@ type run struct {
 
 	types   []*bucketType
 	buckets []*bucket
+	// themes is what is left of the deck of themes.
+	themes []int
 	// backups is the directory of the last backup.
 	backups string
 	// sketch is a HyperLogLog of importedElement, as an export writes it.
@@ -98,6 +100,8 @@ type run struct {
 	// serial makes values and names unique.
 	serial atomic.Int64
 
+	// lastWrites is when the last act has ended.
+	lastWrites time.Duration
 	// faultName is the name of the present episode's fault.
 	faultName string
 	// events are the faults and the changes of the cluster.
@@ -146,6 +150,7 @@ func (r *run) play(ctx context.Context, network *hosts.Network) (err error) {
 
 // review reads all buckets of the run once more. Since they were written, they have been through later faults, moves and sweeps.
 func (r *run) review(ctx context.Context) {
+	sleep(ctx, r.lastWrites+expiredAfter-r.now())
 	for buckets := range slices.Chunk(r.buckets, len(r.types)) {
 		each(buckets, func(b *bucket) { b.read(ctx, reading{whole: true, listings: 1, gets: true}) })
 	}

@@ -114,12 +114,14 @@ func (r *run) drawType(name string, k kind, featurePercent int) *bucketType {
 	return t
 }
 
-// createTypes creates three types of each kind: one without features, one with some, and one with some and a TTL.
+// createTypes creates three types of each kind: one without features, one with a feed, an index and more, and one with a TTL.
 func (r *run) createTypes(ctx context.Context) error {
 	for _, k := range storedKinds {
 		timed := r.drawType(string(k)+"-timed", k, 30)
 		timed.timed, timed.ttl = true, shortTTL
-		r.types = append(r.types, r.drawType(string(k), k, 0), r.drawType(string(k)+"-rich", k, 60), timed)
+		rich := r.drawType(string(k)+"-rich", k, 60)
+		rich.feed, rich.index = true, !k.isData()
+		r.types = append(r.types, r.drawType(string(k), k, 0), rich, timed)
 	}
 	r.types = append(r.types, r.drawType(string(locks), locks, 0))
 	if err := eachOrError(r.types, func(t *bucketType) error { return r.create(ctx, t) }); err != nil {
@@ -205,20 +207,17 @@ func (r *run) exportSketch(ctx context.Context) error {
 	})
 }
 
-// changeTypes changes the default TTL of most types that have one at times, and switches some feeds and indexes.
-func (r *run) changeTypes(ctx context.Context) error {
+// changeTypes gives the timed types a default TTL, and switches some feeds and indexes. With a TTL of 0, it does nothing.
+func (r *run) changeTypes(ctx context.Context, ttl time.Duration) error {
 	var changed []*bucketType
 	commands := map[*bucketType][]string{}
 	for _, t := range r.types {
-		if !slices.Contains(storedKinds, t.kind) || t.name == string(t.kind) || !t.timed && chance(r.rng, 70) {
-			continue
-		}
 		args := []string{"bucket-type", "update", t.name, "--no-wait"}
 		switch {
-		case t.timed && t.ttl == shortTTL:
-			t.ttl = pick(r.rng, model.Never, model.Never, longTTL)
-		case t.timed:
-			t.ttl = shortTTL
+		case t.timed && ttl != 0 && t.ttl != ttl:
+			t.ttl = ttl
+		case ttl == 0 || t.name == string(t.kind) || chance(r.rng, 92):
+			continue
 		case t.kind.isData() || chance(r.rng, 50):
 			t.feed = !t.feed
 			for _, b := range r.bucketsOf(t) {

@@ -1,47 +1,11 @@
 package model
 
-import (
-	"maps"
-	"time"
-)
+import "maps"
 
 // either returns a, which may also expire when b does.
 func either(a, b part) part {
 	a.early, a.late = min(a.early, b.early), max(a.late, b.late)
 	return a
-}
-
-// ImportValue imports a line without an expiry. With beside, the value becomes a sibling of the others.
-func ImportValue(value string, ttl time.Duration, beside bool) Effect {
-	return Effect{do: func(s *step) {
-		old, has := s.now[value]
-		p := s.fresh("", ttl)
-		switch {
-		case has && ttl == Never:
-			p = either(p, old) // the manual does not say whether a value with an expiry is the same value
-		case has && beside && len(s.now) > 1:
-			p = old
-		}
-		if !beside {
-			s.now = parts{}
-		}
-		s.now[value] = p
-	}}
-}
-
-// ImportEntries imports lines of a data type that have no expiry. A line that sets a counter is an Assign.
-func ImportEntries(lines []Change, ttl time.Duration) Effect {
-	return Effect{do: func(s *step) {
-		before := s.now.clone()
-		for _, c := range lines {
-			s.change(c, ttl)
-		}
-		for name, old := range before {
-			if p := s.now[name]; p.value == old.value && ttl == Never {
-				s.now[name] = either(p, old)
-			}
-		}
-	}}
 }
 
 // Backup saves the key. A backup that is not full also remembers that the key was deleted.

@@ -42,7 +42,7 @@ func TestEffects(t *testing.T) {
 		"increments keep a counter":   {[]Effect{change(Increment, "1", brief), change(Increment, "2", brief), change(Increment, "4", brief)}, "[7]"},
 		"an expired counter":          {[]Effect{change(Increment, "100", brief), nothing, nothing, change(Increment, "1", brief)}, "[1]"},
 		"an expired register":         {[]Effect{change(Assign, "old", Never), change(Assign, "new", brief), nothing, nothing}, "[]"},
-		"an import adds to a sketch":  {[]Effect{change(Observe, "a", Never), ImportEntries([]Change{{Verb: Observe, Operand: "b"}}, Never)}, "[2]"},
+		"a sketch":                    {[]Effect{change(Observe, "a", Never), change(Observe, "b", Never), change(Observe, "a", Never)}, "[2]"},
 		"a restore fills a set":       {[]Effect{change(Add, "a", Never), Backup(true), Erase(), change(Add, "b", Never), Restore(false, true)}, "[a b]"},
 		"a restore keeps a new key":   {[]Effect{Backup(true), Overwrite("a", Never), Restore(true, false)}, "[a]"},
 		"a restore repeats a deletion": {

@@ -64,7 +64,7 @@ func IfMatch(c Context, e Effect) Effect {
 			return
 		}
 		// The key has no new value. But a deletion or the expiry of a sibling may count as a change.
-		if s.serial > c.serial+1 || len(s.now) < len(c.shown) {
+		if len(c.shown) > 0 && (s.serial > c.serial+1 || len(s.now) < len(c.shown)) {
 			s.others = append(s.others, result{s.now.clone(), Unmet})
 		}
 		e.do(s)
