@@ -114,8 +114,8 @@ func (w oneWriter) runAll(cmd *cobra.Command) error {
 		} else {
 			err = w.runInside(cmd, b)
 		}
-		broken = errors.Join(broken, err, w.load(report))
-		if !w.KeepGoing && (broken != nil || report.Failures() > 0) {
+		broken = errors.Join(err, w.load(report))
+		if broken != nil || !w.KeepGoing && report.Failures() > 0 {
 			break
 		}
 	}

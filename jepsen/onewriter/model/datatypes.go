@@ -39,7 +39,7 @@ func Update(changes []Change, ttl time.Duration) Effect {
 	stores := func(c Change) bool { return c.Verb != Remove && c.Verb != Clear }
 	return Effect{
 		removes: !slices.ContainsFunc(changes, stores),
-		erases:  changes[0].Verb == Clear && changes[0].Path == "",
+		erases:  slices.Equal(changes, []Change{{Verb: Clear}}),
 		do: func(s *step) {
 			for _, c := range changes {
 				s.change(c, ttl)
