@@ -86,7 +86,7 @@ var causality = []Plant{
 			Old:  "if r.isClean && p.x.config.Proven && r.startCount+1 == p.x.config.StartCount {",
 			New:  "if r.actor != 0 {",
 		}},
-		Simulated: &Simulated{Soon: true, Seed: 3126, Violations: []string{"names two writes", counted}},
+		Simulated: &Simulated{Soon: true, Seed: 3127, Violations: []string{"names two writes", counted}},
 	},
 	{
 		Name:    "retry-of-a-write-counts-twice",

@@ -20,7 +20,7 @@ var durability = []Plant{
 		},
 		// Acknowledged with w=1 by an owner that then lost it: the value, or that there
 		// ever was one, is missing in the end.
-		Simulated: &Simulated{Soon: true, Seed: 78, Violations: []string{"which was acknowledged or read", "lost some of what clients were told", stale, counted}},
+		Simulated: &Simulated{Soon: true, Seed: 82, Violations: []string{"which was acknowledged or read", "lost some of what clients were told", stale, counted}},
 	},
 	{
 		Name:    "read-answered-before-fsync",
@@ -56,7 +56,7 @@ var durability = []Plant{
 	return s, nil
 `,
 		}},
-		Simulated: &Simulated{Soon: true, Seed: 1798225401003576, Violations: []string{"the hash tree of partition", "which was acknowledged or read", stale, counted}},
+		Simulated: &Simulated{Soon: true, Seed: 1798225401003577, Violations: []string{"the hash tree of partition", "which was acknowledged or read", stale, counted}},
 	},
 	{
 		Name:    "seen-kept-when-data-was-lost",

@@ -99,7 +99,7 @@ var once = []Plant{
 			Old:  "return o.IsSpent(s.Request) }",
 			New:  "return s.Once && o.IsSpent(s.Request) }",
 		}},
-		Simulated: &Simulated{Violations: []string{stale, "lost its last write"}},
+		Simulated: &Simulated{Seed: 2, Violations: []string{stale, "lost its last write"}},
 	},
 	{
 		Name:    "wire-leaves-out-exactly-once",
@@ -109,6 +109,6 @@ var once = []Plant{
 			Old:  "Once: w.Once,",
 			New:  "Once: false,",
 		}},
-		Simulated: &Simulated{Violations: []string{stale, counted, "increments were acknowledged", "lost its last write"}},
+		Simulated: &Simulated{Seed: 3, Violations: []string{stale, counted, "increments were acknowledged", "lost its last write"}},
 	},
 }

@@ -14,7 +14,7 @@ var strict = []Plant{
 			Old:  "p.answerAfter(s.diskKey, replica.Promise{",
 			New:  "p.answerNow(replica.Promise{",
 		}},
-		Simulated: &Simulated{Soon: true, Strict: true, Seed: 91, Violations: unordered},
+		Simulated: &Simulated{Soon: true, Strict: true, Seed: 110, Violations: unordered},
 	},
 	{
 		Name:    "vote-for-an-older-ring",
@@ -29,7 +29,7 @@ var strict = []Plant{
 		}
 `,
 		}},
-		Simulated: &Simulated{Soon: true, Strict: true, Seed: 86, Violations: unordered},
+		Simulated: &Simulated{Soon: true, Strict: true, Seed: 174, Violations: unordered},
 	},
 	{
 		Name:    "rebuilt-owner-votes-too-early",
@@ -46,7 +46,7 @@ var strict = []Plant{
 				New:  "if err := cmp.Or(p.checkComplete(), p.x.checkKnowsHome(k.Type)); err != nil && !p.role().Move.Rebuild {",
 			},
 		},
-		Simulated: &Simulated{Soon: true, Strict: true, Seed: 65, Violations: unordered},
+		Simulated: &Simulated{Soon: true, Strict: true, Seed: 74, Violations: unordered},
 	},
 	{
 		Name:    "read-without-a-majority",

@@ -38,7 +38,8 @@ func All() []Workload {
 		&topology{}, &claims{}, &counters{exactly: true}, &counters{}, &basket{}, &batches{}, &strictKeys{}, &locks{},
 		&entities{}, &entities{inMemory: true}, &feed{}, throughHTTP(&set{}), throughHTTP(&register{}), &ranges{},
 		&ranges{byIndex: true}, &topics{}, &redisKeys{},
-		redisBank{}, &newest{},
+		redisBank{},
+		&newest{},
 	}
 }
 
