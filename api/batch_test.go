@@ -38,9 +38,9 @@ func TestBatchResultsMatchRequests(t *testing.T) {
 			equal(t, "admissions of sets", strings.Count(fmt.Sprint(f.admitted), "set"), 2*n)
 			for i := 0; i < 2*n; i += 2 {
 				equal(t, "refused fields", read[i].Error.GetField()+" "+written[i].Error.GetField(), "key key")
-				want := "response{" + f.sealed(replica.Key{Type: "default", Bucket: "b", Key: fmt.Sprint(i + 1)}, storedContext) + "}"
-				wantMessage(t, read[i+1], want)
-				wantMessage(t, written[i+1], want)
+				k := replica.Key{Type: "default", Bucket: "b", Key: fmt.Sprint(i + 1)}
+				wantMessage(t, read[i+1], "response{"+f.sealed(k, causal.Context{Seen: storedContext.Seen, Absent: true})+"}")
+				wantMessage(t, written[i+1], "response{"+f.sealed(k, storedContext)+"}")
 			}
 		}
 	})

@@ -103,11 +103,9 @@ func TestSiblingsInAnswers(t *testing.T) {
 		wantMessage(t, ask(requestFor("put", "", idField+"return:RETURN_BODY")).GetPut(), sealed+"sibling_count:1 siblings{"+body+"}")
 		f.wantCalls(replica.Write{Key: plainKey, Request: requestID, Return: replica.ReturnBody})
 
-		for _, f.result.Object = range []causal.Object{{}, objectOf(deleted)} {
-			wantMessage(t, ask(requestFor("get", "", "")).GetGet(), sealed)
+		for _, f.result.Object = range []causal.Object{{}, objectOf(deleted), objectOf(expired)} {
+			wantMessage(t, ask(requestFor("get", "", "")).GetGet(), f.sealed(plainKey, causal.Context{Seen: storedContext.Seen, Absent: true}))
 		}
-		f.result.Object = objectOf(expired)
-		wantMessage(t, ask(requestFor("get", "", "")).GetGet(), f.sealed(plainKey, causal.Context{Seen: storedContext.Seen, Expired: true}))
 		f.result = quorum.Result{Object: objectOf(deleted, live)}
 		wantMessage(t, ask(requestFor("get", "", "")).GetGet(), "found:true siblings{tombstone:true} siblings{"+body+"}")
 		f.setType("lww", func(b *replica.BucketType) { b.LastWriteWins = true })
@@ -124,7 +122,7 @@ func TestDeleteIfAbsent(t *testing.T) {
 		equal(t, "with a value", codes.Code(f.ask(r).GetError().GetCode()), codes.FailedPrecondition)
 		f.wantCalls(read)
 		time.Sleep(time.Second) // the value expires
-		wantMessage(t, f.ask(r).GetDelete(), f.sealed(plainKey, causal.Context{Seen: storedContext.Seen, Expired: true}))
+		wantMessage(t, f.ask(r).GetDelete(), f.sealed(plainKey, causal.Context{Seen: storedContext.Seen, Absent: true}))
 		f.wantCalls(read)
 		equal(t, "exactly once", f.ask(requestFor("delete", "", exactlyOnce+"if_match:true")).GetError(), nil)
 	})

@@ -42,8 +42,8 @@ type Context struct {
 	// client has not seen. Such a sibling may have the same actor and a smaller counter. So each entry of Own stands
 	// for one dot only, and not for the actor's earlier dots. Further dots of one actor have aliases: see own.go.
 	Own Vector
-	// Expired says that the client's read found no value, because the values that Seen covers had expired.
-	Expired bool
+	// Absent says that the client's read found no value: those that Seen covers were deleted, or had expired.
+	Absent bool
 }
 
 // OwnMax bounds Context.Own. The list grows by one for each coordinator that had not merged the client's last
@@ -98,8 +98,8 @@ func (c Context) Wrote(o Object, dot Dot, request RequestID) Context {
 // lacks, so that the next write replaces them wherever they appear.
 func (c Context) Read(o Object) Context { return Context{Seen: o.Context}.WithOwnOf(c) }
 
-// Versions of sealed contexts. A context without Own is sealed in the first version, unless it is Expired. So the second
-// version with an empty Own stands for Expired, and a release that does not know the field can open it.
+// Versions of sealed contexts. A context without Own is sealed in the first version, unless it is Absent. So the second
+// version with an empty Own stands for Absent, and a release that does not know the field can open it.
 const (
 	seenOnly     = 1
 	seenAndOwn   = 2
@@ -114,7 +114,7 @@ const (
 // context would cover writes that the client has never seen.
 func Seal(k ContextKey, bucketType, bucket, key string, c Context) []byte {
 	out := make([]byte, 0, sealedAtMost+18*(len(c.Seen)+len(c.Own))+sha256.Size)
-	if len(c.Own) == 0 && !c.Expired {
+	if len(c.Own) == 0 && !c.Absent {
 		out = AppendVector(append(out, seenOnly), c.Seen)
 	} else {
 		own := AppendVector(nil, c.Own)
@@ -152,7 +152,7 @@ func Open(k ContextKey, bucketType, bucket, key string, sealed []byte) (Context,
 		if c.Own, err = DecodeVector(rest[read : read+int(n)]); err != nil {
 			return Context{}, err
 		}
-		rest, c.Expired = rest[read+int(n):], len(c.Own) == 0
+		rest, c.Absent = rest[read+int(n):], len(c.Own) == 0
 	}
 	if c.Seen, err = DecodeVector(rest); err != nil {
 		return Context{}, err

@@ -83,7 +83,7 @@ func (p *Put) judge(now time.Time, o causal.Object) *replica.Error {
 				return replica.Errorf(replica.KindPrecondition, "if_match: the key was written since the context was read")
 			}
 		}
-		if !shown.Live() && o.WithoutTombstones().HasExpired(p.view.timeReached(now)) && !w.IsSweep() && p.view.marksExpired() {
+		if !shown.Live() && o.WithoutTombstones().HasExpired(p.view.timeReached(now)) && !w.IsSweep() && p.view.marksAbsent() {
 			return replica.Errorf(replica.KindPrecondition, "if_match: the values that the context covers have expired")
 		}
 	}
@@ -101,11 +101,11 @@ func mayHaveReplaced(s *causal.Sibling, w *replica.Write) bool {
 	return !w.Context.Covers(s.Dot) && s.Time.Time().After(w.Request.Time())
 }
 
-// marksExpiredSince is the version of the protocol between members from which they set causal.Context.Expired.
-const marksExpiredSince = 8
+// marksAbsentSince is the version of the protocol between members from which they set causal.Context.Absent.
+const marksAbsentSince = 8
 
-// marksExpired reports whether all members set causal.Context.Expired. Until then, the context of an expired value may come
+// marksAbsent reports whether all members set causal.Context.Absent. Until then, the context of an expired value may come
 // from a read that found no value. If if_match refused that context, the client could read again and again in vain.
-func (v *View) marksExpired() bool {
-	return v.agreed == nil || v.agreed.WireVersion() >= marksExpiredSince
+func (v *View) marksAbsent() bool {
+	return v.agreed == nil || v.agreed.WireVersion() >= marksAbsentSince
 }

@@ -62,7 +62,7 @@ func TestFeedTellsWhatAReadWouldReturn(t *testing.T) {
 	} {
 		k := replica.Key{Type: replica.DefaultBucketType, Bucket: "b", Key: "k"}
 		out := sink.changeTo(replica.Change{Key: k, Object: c.object})
-		hasContext := string(out.Context) == string(sink.core.seal(k, causal.Context{Seen: c.object.Context, Expired: out.Kind == ringdv1.KeyChange_EXPIRED}))
+		hasContext := string(out.Context) == string(sink.core.seal(k, causal.Context{Seen: c.object.Context, Absent: out.Kind == ringdv1.KeyChange_EXPIRED || out.Kind == ringdv1.KeyChange_DELETED}))
 		equal(t, name, fmt.Sprint(out.Kind, " ", len(out.Siblings), " ", hasContext), c.want)
 	}
 }

@@ -211,7 +211,7 @@ func (c *Core) completeWrite(w *replica.Write, sealed []byte, o *ringdv1.WriteOp
 	if w.Context, err = c.open(w.Key, sealed); err != nil {
 		return err
 	}
-	if w.IfMatch && (w.Context.Empty() || w.Context.Expired) {
+	if w.IfMatch && (w.Context.Empty() || w.Context.Absent) {
 		// The context is that of a read that found nothing. So the write is allowed only if the key still has
 		// no value.
 		w.IfMatch, w.IfAbsent = false, true
@@ -285,10 +285,11 @@ func (c *Core) seal(k replica.Key, seen causal.Context) []byte {
 	return causal.Seal(c.member.ContextKey(), c.sealedName(k.Type), k.Bucket, k.Key, seen)
 }
 
-// sealRead is seal for the context of a read that has found o, and shows visible of it. The context says if the value had
-// expired. So if_match can tell it from the context of the value itself, which covers the same siblings.
+// sealRead is seal for the context of a read that has found o, and shows visible of it. The context says if there was no
+// value. So if_match can tell it from the context of a value that has expired since, and does not need a tombstone, which a drop
+// does not leave and which owners forget.
 func (c *Core) sealRead(k replica.Key, seen causal.Context, o, visible causal.Object) []byte {
-	seen.Expired = !visible.Live() && !o.IsRegister() && o.HasExpired(c.expiredBy())
+	seen.Absent = !visible.Live() && !o.IsRegister()
 	return c.seal(k, seen)
 }
 

@@ -316,6 +316,23 @@ func TestConditionsTakeAnExpiredValueForNone(t *testing.T) {
 	}
 }
 
+// Owners forget a deleted key at a time of their own, and keep nothing of a dropped one.
+func TestContextOfAMissingKeyMatchesWhileItIsMissing(t *testing.T) {
+	w := newWriter(t, crdt.None, 0)
+	put := func(context []byte) error {
+		_, err := w.core.put(t.Context(), &ringdv1.PutRequest{Key: writersKey, Value: w.nextID(), Context: context, IfMatch: true})
+		return err
+	}
+	remove := func() { must(w.core.delete(t.Context(), &ringdv1.DeleteRequest{Key: writersKey})) }
+	equal(t, "the first put", put(nil), nil)
+	remove()
+	ofNone := must(w.core.get(t.Context(), &ringdv1.GetRequest{Key: writersKey})).Context
+	equal(t, "a put with the context of the read that found none", put(ofNone), nil)
+	equal(t, "the same while the key has a value", replica.KindOf(put(ofNone)), replica.KindPrecondition)
+	remove()
+	equal(t, "the same when the tombstone that was read is gone", put(ofNone), nil)
+}
+
 // A member of an earlier release answers a read of an expired value with the context of that value.
 func TestContextOfAnExpiredValueMatchesDuringAnUpgrade(t *testing.T) {
 	w := newWriter(t, crdt.None, time.Minute)
