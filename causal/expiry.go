@@ -34,6 +34,7 @@ func (o Object) Current(now int64) Object {
 	if !o.HasExpired(now) {
 		return o
 	}
+	o = o.withoutLateAttempts()
 	var counted []Dot
 	needed := now // the next sibling counts if it lasted beyond this time
 	for _, s := range o.newestFirst() {
@@ -48,9 +49,22 @@ func (o Object) Current(now int64) Object {
 	return o
 }
 
+// withoutLateAttempts returns o with only the first attempt of each exactly-once request. A later attempt has counted its TTL from
+// a later time, and must not prolong the value.
+func (o Object) withoutLateAttempts() Object {
+	all := o.Siblings
+	isLate := func(s Sibling) bool {
+		return slices.ContainsFunc(all, func(first Sibling) bool { return first.Time < s.Time && s.isOf(&first) })
+	}
+	if len(all) > 1 && slices.ContainsFunc(all, isLate) {
+		o.Siblings = slices.DeleteFunc(slices.Clone(all), isLate)
+	}
+	return o
+}
+
 // PartExpiry returns when the value of o expires, which is a part of a data type. 0 is never.
 func (o Object) PartExpiry() int64 {
-	if values := o.newestFirst(); len(values) > 0 {
+	if values := o.withoutLateAttempts().newestFirst(); len(values) > 0 {
 		return values[0].Expiry
 	}
 	return 0

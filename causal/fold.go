@@ -38,6 +38,9 @@ func Fold(o Object, options FoldOptions) Object {
 	if options.Part {
 		return o.Current(options.Now)
 	}
+	if o.HasExpired(options.Now) {
+		o = o.withoutLateAttempts()
+	}
 	shown := o.Siblings
 	if options.LastWriteWins && len(shown) > 1 {
 		shown = newest(distinct(shown))

@@ -157,3 +157,19 @@ func TestSiblingsWithoutBytesDiffer(t *testing.T) {
 		}
 	}
 }
+
+// An owner that was paused applies the first attempt of a resent write late, and counts its TTL from then.
+func TestLateAttemptDoesNotProlongAValue(t *testing.T) {
+	request := causal.RequestID{1}
+	o := causal.Object{Siblings: []causal.Sibling{
+		{Dot: causal.Dot{Actor: 1, Counter: 1}, Request: request, Time: 2, Expiry: 200},
+		{Dot: causal.Dot{Actor: 2, Counter: 1}, Request: request, Time: 1, Expiry: 100, Once: true},
+	}}
+	for _, options := range []causal.FoldOptions{{}, {LastWriteWins: true}, {Part: true}} {
+		for now, want := range map[int64]bool{99: true, 100: false} {
+			if options.Now = now; causal.Fold(o, options).Live() != want {
+				t.Errorf("%+v: has a value: %v", options, !want)
+			}
+		}
+	}
+}
