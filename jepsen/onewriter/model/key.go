@@ -6,6 +6,7 @@
 package model
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -207,7 +208,11 @@ func (k *Key) Apply(e Effect, at Span, answer string) error {
 	}
 	next := k.after(k.current(), e, at)
 	if next[answer] == nil {
-		return fmt.Errorf("answered %q, expected one of %q", answer, slices.Sorted(maps.Keys(next)))
+		var want []string
+		for _, other := range slices.Sorted(maps.Keys(next)) {
+			want = append(want, cmp.Or(other, "ok"))
+		}
+		return fmt.Errorf("answered %s, expected %s", cmp.Or(answer, "ok"), strings.Join(want, " or "))
 	}
 	k.states = next[answer]
 	return nil
