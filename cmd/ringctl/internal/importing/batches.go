@@ -3,6 +3,7 @@ package importing
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"sync"
@@ -131,6 +132,9 @@ func (b *batches) send(batch []batched) {
 	b.window.leave(len(batch), time.Since(began))
 	for i, item := range batch {
 		if results == nil || patience.Transient(results[i].Err) {
+			if results != nil {
+				item.unsure = unsureID(results[i].Err)
+			}
 			b.workers <- *item.Item
 			continue
 		}
@@ -145,6 +149,14 @@ func (b *batches) send(batch []batched) {
 			b.workers <- next
 		}
 	}
+}
+
+// unsureID returns the request id of a write that has failed with err and may still be applied. Otherwise it returns zero.
+func unsureID(err error) client.RequestID {
+	if e, ok := errors.AsType[*client.Error](err); ok && e.MaybeApplied {
+		return e.RequestID
+	}
+	return client.RequestID{}
 }
 
 // put makes one attempt for each item. Like any attempt that has begun, it goes on when the import is stopped.

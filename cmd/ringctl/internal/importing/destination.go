@@ -45,7 +45,7 @@ func (r *run) destinationOf(e lines.Entry) (destination, error) {
 }
 
 // store writes a line, and returns the size of its values.
-func (r *run) store(ctx context.Context, e lines.Entry) (bytes int, err error) {
+func (r *run) store(ctx context.Context, e lines.Entry, unsure client.RequestID) (bytes int, err error) {
 	d, err := r.destinationOf(e)
 	switch {
 	case err != nil:
@@ -54,7 +54,7 @@ func (r *run) store(ctx context.Context, e lines.Entry) (bytes int, err error) {
 	case d.bucketType.Strict:
 		bytes, err = d.storeStrict(ctx, e)
 	default:
-		bytes, err = d.storeValues(ctx, e)
+		bytes, err = d.storeValues(ctx, e, unsure)
 	}
 	if err == nil {
 		d.supersede(e)

@@ -16,6 +16,7 @@ import (
 	"iter"
 	"sync/atomic"
 
+	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/lines"
 )
 
@@ -56,6 +57,8 @@ type Item struct {
 	Err error
 	// Size is in bytes.
 	Size int
+	// unsure is the request id of an earlier write of the item whose outcome is unknown, or zero.
+	unsure client.RequestID
 }
 
 // Source is what is imported.

@@ -181,7 +181,7 @@ func (r *run) item(item Item) {
 	}
 	bytes := 0
 	if err == nil {
-		bytes, err = r.store(r.ctx, entry)
+		bytes, err = r.store(r.ctx, entry, item.unsure)
 	}
 	r.end(item, bytes, err)
 }

@@ -57,8 +57,8 @@ func current(e *lines.Entry, now time.Time) bool {
 }
 
 // storeValues writes all values of e, and returns how many bytes they have. If it fails, it may have written some of
-// them. Writing them again does no harm.
-func (d destination) storeValues(ctx context.Context, e lines.Entry) (bytes int, err error) {
+// them. Writing them again does no harm. Unsure is the id of an earlier write of e's only value, which has to be made void.
+func (d destination) storeValues(ctx context.Context, e lines.Entry, unsure client.RequestID) (bytes int, err error) {
 	values := slices.Clone(e.Values)
 	// The largest value is written first, because it is the one that most likely exceeds a limit. If it is refused,
 	// nothing of the line is stored.
@@ -78,7 +78,7 @@ func (d destination) storeValues(ctx context.Context, e lines.Entry) (bytes int,
 	ids := make(map[client.RequestID]bool, len(values))
 	siblings := 0
 	for _, v := range values {
-		id := client.NewRequestID()
+		id := cmp.Or(unsure, client.NewRequestID())
 		for same := 0; !d.replacesValues(); same++ {
 			if id = requestID(d.bucket, e.Key, v, same, replaces); !ids[id] {
 				break
@@ -135,7 +135,7 @@ func (d destination) put(ctx context.Context, key string, value []byte, options 
 		siblings = w.SiblingCount
 		return err
 	}
-	if d.config.Overwrite {
+	if d.replacesValues() {
 		plain := options
 		options = append(plain[:len(plain):len(plain)], client.Deliver(client.ExactlyOnce))
 		var refused error
