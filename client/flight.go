@@ -268,7 +268,7 @@ func (f *flight) launch(ctx context.Context) {
 			e = f.prefer(v, now)
 		}
 		if e == nil {
-			e = v.pickFor(f.kind, f.head.key, now, f.tried)
+			e = v.pickFor(f.kind, f.head, now, f.tried)
 		}
 		if e == nil && refused == nil {
 			// All members were tried. Begin again, with those that have no attempt in flight.
@@ -276,7 +276,7 @@ func (f *flight) launch(ctx context.Context) {
 			for _, a := range f.open {
 				f.tried = append(f.tried, a.endpoint)
 			}
-			e = v.pickFor(f.kind, f.head.key, now, f.tried)
+			e = v.pickFor(f.kind, f.head, now, f.tried)
 		}
 		if e == nil {
 			break
@@ -284,9 +284,14 @@ func (f *flight) launch(ctx context.Context) {
 		f.tried = append(f.tried, e)
 		if f.isLastAttempt() {
 			refused = f.awaitLife(ctx, e)
-			if now = f.c.now(); refused != nil && (ctx.Err() != nil || now >= f.deadline) {
+			now = f.c.now()
+			if len(f.replies) > 0 {
+				return // the first attempt has ended meanwhile, which may make this one needless
+			}
+			if refused != nil && (ctx.Err() != nil || now >= f.deadline) {
 				break
-			} else if refused != nil {
+			}
+			if refused != nil {
 				continue
 			}
 		}

@@ -32,7 +32,10 @@ func (e *endpoint) probe() *probe {
 	e.wg.Go(func() {
 		ctx, cancel := context.WithTimeout(e.ctx, openTimeout)
 		defer cancel()
-		p.err = e.ping(ctx)
+		began := e.c.now()
+		if p.err = e.ping(ctx); p.err != nil {
+			e.silent(began) // a member that gets only probes needs a new connection, too
+		}
 		e.mu.Lock()
 		e.mu.probe = nil
 		e.mu.Unlock()

@@ -24,6 +24,9 @@ const (
 // repeatOf returns the rule for a put, a delete or an update with these changes.
 func repeatOf(d Delivery, changes ...*ringdv1.Change) repeatRule {
 	rule := repeatResent
+	if len(changes) > 1 {
+		rule = repeatNever // a member checks the option resent for one part only
+	}
 	for _, c := range changes {
 		switch c.GetChange().(type) {
 		case *ringdv1.Change_Add, *ringdv1.Change_Remove, *ringdv1.Change_Assign:

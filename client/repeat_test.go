@@ -32,6 +32,21 @@ func TestWriteThatIsSentOnceAvoidsAPausedMember(t *testing.T) {
 	})
 }
 
+// The first attempt of a put is answered while the client probes the member for the second.
+func TestPutIsNotResentAfterItsAcknowledgement(t *testing.T) {
+	with(t, 2, func(t *testing.T, f *cluster) {
+		c := f.client(t, nil)
+		defer c.Close()
+		f.connect(t, c)
+		f.members[0].setHook(after(300*time.Millisecond, `put{}`))
+		f.members[1].pause()
+		time.AfterFunc(400*time.Millisecond, f.members[1].listen)
+		before := len(f.log())
+		is(t, errOf(c.Bucket("b").Put(t.Context(), f.keyAt(0), nil)), nil)
+		same(t, results(len(f.log())-before), 1)
+	})
+}
+
 // The first attempt of a put is slow, so the client resends it. The put succeeds only if neither attempt can do harm any more.
 func TestOutcomeOfAResentPut(t *testing.T) {
 	type answer struct {

@@ -154,11 +154,11 @@ func (t *tally) endedStrict(err *Error, rule resendRule, repeated bool) step {
 	return t.ended(err)
 }
 
-// pickFor does what pick does, for a key of the bucket type kind. A request about a strict key is never the one that
-// probes a suspected owner, because a write might then end with an unknown outcome. A separate probe is sent.
-func (v *view) pickFor(kind *typeState, key objectKey, now time.Duration, tried []*endpoint) *endpoint {
-	if kind.isStrict() {
-		for _, e := range v.ownersOf(key) {
+// pickFor does what pick does, for a request about the bucket type kind. A write, or a request about a strict key, is never
+// the one that probes a suspected owner, because a write might then end with an unknown outcome. A separate probe is sent.
+func (v *view) pickFor(kind *typeState, h *opHead, now time.Duration, tried []*endpoint) *endpoint {
+	if h.write || kind.isStrict() {
+		for _, e := range v.ownersOf(h.key) {
 			switch {
 			case slices.Contains(tried, e):
 			case e.health.until.Load() == 0:
@@ -168,5 +168,5 @@ func (v *view) pickFor(kind *typeState, key objectKey, now time.Duration, tried 
 			}
 		}
 	}
-	return v.pick(key, now, tried)
+	return v.pick(h.key, now, tried)
 }

@@ -1,7 +1,6 @@
 package quorum
 
 import (
-	"slices"
 	"time"
 
 	"github.com/ringd/ringd/causal"
@@ -67,8 +66,10 @@ func (p *Put) judge(now time.Time, o causal.Object) *replica.Error {
 		// An earlier attempt of this write was applied, so the condition held.
 		return nil
 	}
-	if w.Resent && slices.ContainsFunc(o.Siblings, func(s causal.Sibling) bool { return mayHaveReplaced(&s, w) }) {
-		return &replica.Error{Kind: replica.KindAborted, Field: "resent", Message: "the key was written since the request began, so nobody can tell whether the first attempt was applied"}
+	if w.Resent {
+		if err := checkResent(w, o, p.view.timeReached(now)); err != nil {
+			return err
+		}
 	}
 	shown := p.view.shown(o, now)
 	if w.IfAbsent && shown.Live() {
@@ -94,11 +95,6 @@ func (p *Put) judge(now time.Time, o causal.Object) *replica.Error {
 		p.coordinate.Conditional, p.coordinate.Expect = true, o.Context
 	}
 	return nil
-}
-
-// mayHaveReplaced reports whether the write that left s may have replaced an earlier attempt of w.
-func mayHaveReplaced(s *causal.Sibling, w *replica.Write) bool {
-	return !w.Context.Covers(s.Dot) && s.Time.Time().After(w.Request.Time())
 }
 
 // marksAbsentSince is the version of the protocol between members from which they set causal.Context.Absent.

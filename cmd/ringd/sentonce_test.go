@@ -235,3 +235,34 @@ func TestResentPutLeavesALaterValue(t *testing.T) {
 	refusal{code: codes.Aborted, field: "resent"}.check(t, err)
 	is(t, "the values", []string{"new"})(valuesOf(get(t, kv, "k")), nil)
 }
+
+// A member takes a resent write only if it can tell what became of the first attempt.
+func TestWritesThatCantBeResent(t *testing.T) {
+	t.Parallel()
+	c := proctest.Start(t, 4)
+	at, resent := c.Members[0], &ringdv1.WriteOptions{Resent: true}
+	kv := proctest.KV(t, at)
+	ahead := causal.NewRequestID(time.Now().Add(proctest.Within), [10]byte{})
+	_, err := kv.Put(within(t), &ringdv1.PutRequest{Key: key("k"), RequestId: ahead[:], Options: resent})
+	invalid("request_id", "can't be resent").check(t, err)
+
+	createType(t, proctest.Admin(t, at), &ringdv1.BucketType{Name: "sets", Data: ringdv1.DataKind_DATA_KIND_SET})
+	add := func(element string) *ringdv1.Change {
+		return &ringdv1.Change{Change: &ringdv1.Change_Add{Add: []byte(element)}}
+	}
+	_, err = dataTypes(t, at).Update(within(t), &ringdv1.UpdateRequest{Key: keyIn("sets", "b", "k"), Changes: []*ringdv1.Change{add("a"), add("b")}, Options: resent})
+	invalid("resent", "a single add").check(t, err)
+
+	// Two members are left. Of some keys, one is an owner and the other a fallback.
+	c.Members[2].Stop()
+	c.Members[3].Stop()
+	refused := 0
+	for i := range 40 {
+		if _, err := kv.Put(within(t), &ringdv1.PutRequest{Key: key(fmt.Sprint(i)), Options: resent}); err != nil {
+			refused++
+		}
+	}
+	if refused == 0 {
+		t.Error("a fallback has stood in for an owner of a resent put")
+	}
+}

@@ -218,7 +218,7 @@ func (c *Core) completeWrite(w *replica.Write, sealed []byte, o *ringdv1.WriteOp
 	}
 	w.Repeated = o.GetRepeated() && c.isStrict(w.Key.Type) // members of older releases may own other keys
 	if o.GetResent() && !c.isStrict(w.Key.Type) {
-		w.Once, w.Resent = true, true
+		w.Once, w.Resent, w.Options.Sloppy = true, true, replica.Off // a fallback knows nothing of the first attempt
 	}
 	return setDelivery(w, o.GetDelivery())
 }

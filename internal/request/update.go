@@ -46,8 +46,8 @@ func (c *Core) updateFrom(ctx context.Context, r *ringdv1.UpdateRequest) (update
 	if of.bucketType.Data.Kind == crdt.HyperLogLog {
 		u.options.Once = false // adding an element again changes nothing
 	}
-	if u.options.Resent && slices.ContainsFunc(r.Changes, cantBeResent) {
-		return u, replica.Invalid("resent", "is only for the changes add, remove and assign: use exactly-once delivery for others")
+	if u.options.Resent && (len(r.Changes) > 1 || cantBeResent(r.Changes[0])) { // the coordinator checks one part
+		return u, replica.Invalid("resent", "is only for a single add, remove or assign: use exactly-once delivery for other updates")
 	}
 	for _, change := range r.Changes {
 		if change.GetClear() {

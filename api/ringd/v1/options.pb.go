@@ -303,7 +303,8 @@ type WriteOptions struct {
 	// with ABORTED if others have written the key since the id was drawn, because they may have replaced the earlier attempt.
 	//
 	// The id has to be a UUID of version 7. Send no further attempt while one with resent may be applied. It is for puts, for
-	// deletions with a context, and for the changes add, remove with a context, and assign. Strict keys ignore it.
+	// deletions with a context, and for a single add, remove with a context, or assign. Only owners take the write.
+	// Strict keys ignore the option.
 	Resent        bool `protobuf:"varint,8,opt,name=resent,proto3" json:"resent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
