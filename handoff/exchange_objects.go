@@ -73,7 +73,7 @@ func (x *Exchange) judge(keys []replica.Key) {
 		sides := [2]Side{sideOf(c.heads[0], j), sideOf(c.heads[1], j)}
 		toA, toB := compare(sides[0], sides[1], x.config.Whole || x.classes[0] == x.config.classes().Copies())
 		toA = toA && !x.config.Former
-		if toA || toB {
+		if (toA || toB) && !awaitRemoval(sides[0], sides[1]) { // Verify does not count these either
 			x.progress.Differed++
 		}
 		if toA {
