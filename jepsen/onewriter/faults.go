@@ -23,7 +23,7 @@ type fault struct {
 	lone bool
 	// needsHosts says that the fault is impossible on loopback.
 	needsHosts bool
-	// theme is the theme that most episodes with the fault have. It may be nil.
+	// theme is the theme of episodes with the fault, or of most of them if it is silent. It may be nil.
 	theme *theme
 	// around calls meanwhile while the fault lasts.
 	around func(ctx context.Context, e *episode, meanwhile func()) error

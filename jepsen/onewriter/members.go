@@ -76,7 +76,8 @@ func (r *run) form(ctx context.Context, network *hosts.Network) error {
 		return err
 	}
 	// In most runs, an owner that has missed a write stays stale until the episode repairs it.
-	if err := r.administer(ctx, "settings", "set", "anti_entropy_every", pick(r.rng, "1h", "1h", "1h", "5s")); err != nil {
+	r.antiEntropy = pick(r.rng, "1h", "1h", "1h", "1h", "5s")
+	if err := r.administer(ctx, "settings", "set", "anti_entropy_every", r.antiEntropy); err != nil {
 		return err
 	}
 	var err error

@@ -169,7 +169,8 @@ func (r *run) fail(title, subject string, story []line, text string) {
 	r.events.Unlock()
 	lines := slices.Concat(story, events[max(0, len(events)-storyLinesMax):], []line{{at: r.now(), text: "WRONG: " + text}})
 	slices.SortStableFunc(lines, func(a, b line) int { return cmp.Compare(a.at, b.at) })
-	told := fmt.Sprintf("FAILED %s\n  seed %d, fault %s, %s\n", title, r.Seed, r.faultName, subject)
+	told := fmt.Sprintf("FAILED %s\n  seed %d, %d replicas on %d members, anti-entropy every %s, fault %s\n  %s\n",
+		title, r.Seed, r.replicas, len(r.storage()), r.antiEntropy, r.faultName, subject)
 	for _, l := range lines {
 		told += fmt.Sprintf("  %7.3f %s\n", l.at.Seconds(), l.text)
 	}

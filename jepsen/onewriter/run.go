@@ -84,6 +84,8 @@ type run struct {
 	members  []*member
 	started  int // members, also those that have gone
 	replicas int
+	// antiEntropy is how often owners are compared by themselves.
+	antiEntropy string
 	// client is the Go client, which lives as long as the cluster.
 	client *client.Client
 	// ringctls has a token for each ringctl that runs.

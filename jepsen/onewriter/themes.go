@@ -68,7 +68,7 @@ var (
 
 // drawTheme returns the fault's own theme, or the next of a deck of all.
 func (r *run) drawTheme(f *fault) *theme {
-	if f.lone || f.theme != nil && chance(r.rng, 60) {
+	if f.theme != nil && (!f.silent || chance(r.rng, 60)) {
 		return f.theme
 	}
 	if len(r.themes) == 0 {
