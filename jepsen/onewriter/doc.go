@@ -4,11 +4,13 @@
 //
 // A run starts a cluster, and plays episodes on it:
 //
-//   - episode.go draws an episode: writes, a fault, more writes, writes at the member that was away, and reads.
+//   - episode.go draws an episode: writes, a fault, more writes, writes at the member that was away, and reads. themes.go has
+//     the outlines.
 //   - faults.go has the faults, and members.go the cluster that they break.
 //   - types.go has the bucket types, and changes their settings.
 //   - operations.go and reads.go have a row for each operation and each way to read. A row has a column for each door: HTTP, gRPC, the
 //     Go client, ringctl and the Redis port.
+//     The files draw*.go have what rows draw, and each door has a file.
 //   - write.go and judge.go send requests, and pass their answers to package model.
 //   - report.go counts, and tells the story of a key that has failed.
 package onewriter

@@ -25,7 +25,7 @@ type episode struct {
 func (r *run) drawEpisode(f *fault) *episode {
 	r.faultName = f.name
 	e := &episode{run: r, fault: f, theme: r.drawTheme(f), victim: pick(r.rng, r.storage()...), plots: map[*bucket]plot{}}
-	// Redis has only one type, and so gets three buckets of it.
+	// The last type gets three buckets, because it is the only one of Redis.
 	last := r.types[len(r.types)-1]
 	for _, t := range append(slices.Clone(r.types), last, last) {
 		b, acts := r.bucketFor(t, e.buckets), e.theme.acts

@@ -61,7 +61,7 @@ func Run(ctx context.Context, c Config, report *Report, out io.Writer) (err erro
 	}
 	r := &run{
 		Config: c, rng: rand.New(rand.NewPCG(c.Seed, 0)), report: report, out: out, began: time.Now(),
-		dir: filepath.Join(c.Dir, fmt.Sprint("seed-", c.Seed)), ringctls: make(chan struct{}, ringctlsMax),
+		noStrict: c.Seed%4 == 0, dir: filepath.Join(c.Dir, fmt.Sprint("seed-", c.Seed)), ringctls: make(chan struct{}, ringctlsMax),
 	}
 	before := report.Failures()
 	if err = r.play(ctx, network); err == nil && report.Failures() == before {
@@ -91,8 +91,11 @@ type run struct {
 	// ringctls has a token for each ringctl that runs.
 	ringctls chan struct{}
 
-	types   []*bucketType
-	buckets []*bucket
+	types []*bucketType
+	// noStrict says that the cluster has no strict type. Feeds, locks and Redis each need one. Members take more care of all keys once
+	// there is such a type, which can hide a fault.
+	noStrict bool
+	buckets  []*bucket
 	// themes is what is left of the deck of themes.
 	themes []int
 	// backups is the directory of the last backup.

@@ -90,7 +90,7 @@ func (t *bucketType) String() string {
 // drawType returns a type whose reads have to see all acknowledged writes: they ask majorities, and no fallbacks.
 func (r *run) drawType(name string, k kind, featurePercent int) *bucketType {
 	has := func() bool { return chance(r.rng, featurePercent) }
-	t := &bucketType{name: name, kind: k, ttl: model.Never, feed: has(), index: has() && !k.isData(), flags: []string{"--no-sloppy"}}
+	t := &bucketType{name: name, kind: k, ttl: model.Never, feed: has() && !r.noStrict, index: has() && !k.isData(), flags: []string{"--no-sloppy"}}
 	switch {
 	case k.isData():
 		t.flags = append(t.flags, "--data", string(k))
@@ -120,27 +120,29 @@ func (r *run) createTypes(ctx context.Context) error {
 		timed := r.drawType(string(k)+"-timed", k, 30)
 		timed.timed, timed.ttl = true, shortTTL
 		rich := r.drawType(string(k)+"-rich", k, 60)
-		rich.feed, rich.index = true, !k.isData()
+		rich.feed, rich.index = !r.noStrict, !k.isData()
 		r.types = append(r.types, r.drawType(string(k), k, 0), rich, timed)
 	}
 	r.types = append(r.types, r.drawType(string(locks), locks, 0))
+	if r.noStrict {
+		r.types = those(r.types, func(t *bucketType) bool { return !t.kind.isStrict() })
+	}
 	if err := eachOrError(r.types, func(t *bucketType) error { return r.create(ctx, t) }); err != nil {
 		return err
 	}
 	if err := r.awaitTypes(ctx, r.types); err != nil {
 		return err
 	}
+	if err := r.exportSketch(ctx); err != nil || r.noStrict {
+		return err
+	}
 	r.types = append(r.types, &bucketType{name: string(redis), kind: redis, ttl: model.Never})
-	err := await(ctx, "the Redis port", func(ctx context.Context) error {
+	return await(ctx, "the Redis port", func(ctx context.Context) error {
 		return eachOrError(r.members, func(m *member) error {
 			_, err := m.redis(ctx, "0", [][]string{{"GET", "k"}})
 			return err
 		})
 	})
-	if err != nil {
-		return err
-	}
-	return r.exportSketch(ctx)
 }
 
 func (r *run) create(ctx context.Context, t *bucketType) error {
@@ -219,7 +221,7 @@ func (r *run) changeTypes(ctx context.Context, ttl time.Duration) error {
 		case ttl == 0 || t.name == string(t.kind) || chance(r.rng, 92):
 			continue
 		case t.kind.isData() || chance(r.rng, 50):
-			t.feed = !t.feed
+			t.feed = !t.feed && !r.noStrict
 			for _, b := range r.bucketsOf(t) {
 				b.follower = follower{}
 			}
