@@ -50,7 +50,7 @@ var (
 
 	// themes go with any fault.
 	themes = []*theme{
-		{name: "store again", acts: [3]role{load, remove, load}},
+		{name: "store again", acts: [3]role{load, remove, load}, pace: brisk},
 		{name: "outlive the TTL", acts: [3]role{load, {}, load}, before: shortTTL, after: model.Never, pace: expiring},
 		{name: "miss a write that expires", acts: [3]role{store, store, store}, before: shortTTL, pace: expiring},
 		{name: "keep alive", acts: [3]role{store, mixed, store}, before: shortTTL, pace: renewing},

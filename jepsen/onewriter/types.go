@@ -102,10 +102,10 @@ func (r *run) drawType(name string, k kind, featurePercent int) *bucketType {
 	if has() {
 		t.flags = append(t.flags, "--separator", "/")
 	}
-	if t.copies = has() && has() && !k.isStrict(); t.copies {
+	if t.copies = chance(r.rng, featurePercent/2) && !k.isStrict(); t.copies {
 		t.flags = append(t.flags, "--n", "all", "--r", "quorum")
 	}
-	if has() && has() && !k.isStrict() {
+	if chance(r.rng, featurePercent/2) && !k.isStrict() {
 		t.flags = append(t.flags, "--repair-blocking")
 	}
 	if has() && (k == flag || k == dataMap) {
