@@ -53,6 +53,10 @@ func (p *partition) importObject(item replica.Item, incoming causal.Object, sour
 	if err != nil {
 		return false, err
 	}
+	if p.isIncrement(item.Key) && !p.x.types[item.Key.Type].homeElsewhere {
+		// The other site removes an exactly-once increment once it has the sum. Most owners here may still lack that sum.
+		sourceKnown = nil
+	}
 	isStaleHere, isStaleThere := refutes(sourceKnown, incoming, s.object), refutes(p.known(item.Key), s.object, incoming)
 	if vouched := incoming.Vouch(sourceKnown, s.object); !vouched.Context.Equal(incoming.Context) {
 		incoming, item.Object = vouched, nil
