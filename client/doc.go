@@ -63,7 +63,7 @@
 //
 // A write that may have been applied is sent again only if the first attempt can't undo a later write:
 //
-//   - A write with [ExactlyOnce] is sent again as often as it takes, unless it adds to a HyperLogLog.
+//   - A write with [ExactlyOnce] is sent again as often as it takes.
 //   - A put, a delete, and a single change of a set or a register is sent once more. The outcome is unknown if others have
 //     written the key in the meantime, or if the client's clock is far off.
 //   - Any other write, such as an increment, ends with ErrUnknown. To make that rare, it goes only to a member that has just

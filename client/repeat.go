@@ -30,9 +30,9 @@ func repeatOf(d Delivery, changes ...*ringdv1.Change) repeatRule {
 	for _, c := range changes {
 		switch c.GetChange().(type) {
 		case *ringdv1.Change_Add, *ringdv1.Change_Remove, *ringdv1.Change_Assign:
-		case *ringdv1.Change_Increment, *ringdv1.Change_Enable:
+		case *ringdv1.Change_Increment, *ringdv1.Change_Enable, *ringdv1.Change_Observe:
 			rule = repeatNever
-		default: // a clear and a HyperLogLog remember no request ids, whatever the delivery
+		default: // a clear remembers no request id, whatever the delivery
 			return repeatNever
 		}
 	}

@@ -171,6 +171,28 @@ func TestStaleOwnerDoesNotReviveASketch(t *testing.T) {
 	}
 }
 
+func TestExactlyOnceAdditionToASketch(t *testing.T) {
+	for name, remove := range map[string]func(*writer){
+		"clear": func(w *writer) { w.options = nil; w.update(clearAll()) },
+		"drop":  func(w *writer) { w.drop("b") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWriter(t, crdt.HyperLogLog, 0)
+			id := w.nextID()
+			w.via(0, 2).options = exactlyOnce
+			w.updateAs(id, observe(1))
+			remove(w)
+			w.options = exactlyOnce
+			adds := w.state.Settings.SiblingsMax + 1
+			for i := range adds {
+				w.via(i%2, 2).update(observe(10 + i))
+			}
+			w.via(2, nobody).updateAs(id, observe(1)) // a late attempt, at the owner that has missed everything
+			w.wantEverywhere(fmt.Sprint("=", adds))
+		})
+	}
+}
+
 func TestStaleOwnerDoesNotResetACounter(t *testing.T) {
 	inAndOutOfCut(t, func(t *testing.T, away int, options *ringdv1.WriteOptions) {
 		w := newWriter(t, crdt.Counter, time.Minute)

@@ -29,6 +29,10 @@ func (c *Core) update(ctx context.Context, r *ringdv1.UpdateRequest) (*ringdv1.U
 	return c.writeParts(ctx, u)
 }
 
+// observesOnceSince is the version of the protocol between members from which they add to a HyperLogLog exactly once. An earlier
+// member would join the whole sketch into a sibling that a merge may drop.
+const observesOnceSince = 8
+
 // updateFrom checks a request and translates it. The update for a clear has no writes yet.
 func (c *Core) updateFrom(ctx context.Context, r *ringdv1.UpdateRequest) (update, error) {
 	of, err := c.wholeFrom(ctx, r.Key)
@@ -43,8 +47,8 @@ func (c *Core) updateFrom(ctx context.Context, r *ringdv1.UpdateRequest) (update
 		return u, err
 	}
 	u.delivery = r.GetOptions().GetDelivery()
-	if of.bucketType.Data.Kind == crdt.HyperLogLog {
-		u.options.Once = false // adding an element again changes nothing
+	if of.bucketType.Data.Kind == crdt.HyperLogLog && c.member.State().WireVersion() < observesOnceSince {
+		u.options.Once = false // adding an element again changes nothing, unless the HyperLogLog was cleared in between
 	}
 	if u.options.Resent && (len(r.Changes) > 1 || cantBeResent(r.Changes[0])) { // the coordinator checks one part
 		return u, replica.Invalid("resent", "is only for a single add, remove or assign: use exactly-once delivery for other updates")

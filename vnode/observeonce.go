@@ -1,0 +1,34 @@
+package vnode
+
+import (
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/replica"
+)
+
+// observeOnce does what write does, for an exactly-once addition to a HyperLogLog. A merge drops the write's sibling if another
+// attempt was applied and replaced. So that sibling has only the write's own elements, and replaces no value. To keep the
+// siblings few, a write of its own first joins the earlier ones, if a majority has confirmed them.
+func (p *partition) observeOnce(h *history, class int, before causal.Object, m replica.Coordinate) (after causal.Object, dot causal.Dot, err error) {
+	if before, err = p.withValues(m.Write.Key, before); err != nil {
+		return after, dot, err
+	}
+	current := before.Current(p.x.timeReached().UnixMilli()).WithoutTombstones()
+	if isConfirmed := m.Present != nil && m.Present[0] != nil; isConfirmed && len(current.Siblings) > 1 {
+		join := replica.Write{Key: m.Write.Key, Change: crdt.Observe, Value: current.Siblings[0].Value, Expiry: current.PartExpiry()}
+		if before, _, err = p.write(h, class, before, replica.Coordinate{Write: join}); err != nil {
+			return after, dot, err
+		}
+		current = before
+	}
+	base := before.Without(func(s causal.Sibling) bool { return !current.HasDot(s.Dot) })
+	if err := checkLimits(before, base, causal.Context{}, m); err != nil {
+		return after, dot, err
+	}
+	m.Write.Change = crdt.Assign // the value is stored as it is
+	sibling, _, err := p.newSibling(h, class, before, causal.Context{}, &m)
+	if err != nil {
+		return after, dot, err
+	}
+	return p.shortenContext(class, m.Write.Key, before, causal.Write(base, causal.Context{}, sibling)), sibling.Dot, nil
+}
