@@ -53,9 +53,8 @@ func (p *partition) importObject(item replica.Item, incoming causal.Object, sour
 	if err != nil {
 		return false, err
 	}
-	if p.isIncrement(item.Key) && !p.x.types[item.Key.Type].homeElsewhere {
-		// The other site removes an exactly-once increment once it has the sum. Most owners here may still lack that sum.
-		sourceKnown = nil
+	if p.isIncrement(item.Key) && !p.x.types[item.Key.Type].homeElsewhere && !p.isFoldedAtAll(item.Key) {
+		sourceKnown = nil // the other site has removed the increment because it has the sum, which most owners here may lack
 	}
 	isStaleHere, isStaleThere := refutes(sourceKnown, incoming, s.object), refutes(p.known(item.Key), s.object, incoming)
 	if vouched := incoming.Vouch(sourceKnown, s.object); !vouched.Context.Equal(incoming.Context) {

@@ -60,6 +60,28 @@ func (p *partition) foldIncrement(class int, s stored) error {
 	return p.saveFolded(class, folded, next)
 }
 
+// isFoldedAtAll reports whether all owners are known to have a sum that includes the increment k.
+func (p *partition) isFoldedAtAll(k replica.Key) bool {
+	_, name, err := crdt.CutObject(k.Key)
+	if err != nil {
+		return false
+	}
+	folded, err := p.load(foldedKey(k))
+	if err != nil {
+		return false
+	}
+	whole, err := p.withValues(folded.key, folded.object)
+	if err != nil {
+		return false
+	}
+	sum, err := crdt.FoldedSum(whole.Siblings)
+	var dots causal.Vector
+	for _, s := range whole.Siblings {
+		dots = dots.With(s.Dot)
+	}
+	return err == nil && !crdt.DrawnAt(name).After(sum.UpTo) && p.haveAllSeen(p.x.types[k.Type].class, k, dots)
+}
+
 // foldUpTo adds to sum the increments whose ids were drawn after sum.UpTo, up to the closed time (see once.go). It
 // stops early after about Config.FoldedPerStep increments. The result has all increments up to its UpTo, and no later
 // ones. Among the times reached, UpTo is the latest at which the sum fits into an int64. The counter is the one that k
