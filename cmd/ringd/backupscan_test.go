@@ -23,8 +23,12 @@ func TestBackupAsksEveryOwner(t *testing.T) {
 	s.check(err)
 	s.Members[0].Kill()
 	s.Members[1].Kill()
+	// A put that the client sends before it notices the kills has an unknown outcome: without a majority it can't be resent.
 	for i := range keys {
-		s.put(b, fmt.Sprint(i), "v", client.W(1))
+		proctest.Wait(t, "a put at the last owner", func(ctx context.Context) error {
+			_, err := b.Put(ctx, fmt.Sprint(i), []byte("v"), client.W(1), client.Sloppy(false))
+			return err
+		})
 	}
 	_, err = b.Delete(t.Context(), "deleted", client.Replaces(deleted.Context), client.W(1), client.Sloppy(false))
 	s.check(err)
