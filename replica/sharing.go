@@ -16,8 +16,12 @@ type Sharing struct {
 	HomeElsewhere bool `json:"home_elsewhere,omitempty"`
 	// HomeMovedIn is the epoch in which this site last became the home, or ceased to be it. It is zero if neither has happened.
 	HomeMovedIn ring.Epoch `json:"home_moved_in,omitzero"`
-	// DemotedAt is when this site has ceased to be the home, in Unix milliseconds. It is 0 at a home, and if the site never was one.
+	// DemotedAt is when this site was demoted, in Unix milliseconds. It is 0 at a home, if the site never was one, and once it has
+	// heard of a later home.
 	DemotedAt int64 `json:"demoted_at,omitempty"`
+	// Term is the home's own term. At another site, it is the latest term of which that site has heard.
+	Term     HomeTerm `json:"term,omitzero"`
+	Handover Handover `json:"handover,omitzero"`
 }
 
 // IsShared reports whether the type has or had a link to another site.

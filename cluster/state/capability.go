@@ -20,6 +20,9 @@ const CapabilityShed Capability = "shed"
 // There is no room for a name each: services may take 900 of the capabilitiesBytesMax that older releases accept.
 const capabilityWire7 Capability = "wire-7"
 
+// capabilityWire8 is like capabilityWire7, for version 8.
+const capabilityWire8 Capability = "wire-8"
+
 // CapabilitySparseTrees says that a member can compare hash trees that leave out entries (vnode.Installed.SparseTrees).
 const CapabilitySparseTrees = capabilityWire7
 
@@ -51,6 +54,9 @@ func CapabilitiesOf(wireVersion uint32) Capabilities {
 	}
 	if wireVersion >= 7 {
 		all = all.With(capabilityWire7)
+	}
+	if wireVersion >= 8 {
+		all = all.With(capabilityWire8)
 	}
 	return all
 }

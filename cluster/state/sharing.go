@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/ringd/ringd/replica"
-	"github.com/ringd/ringd/ring"
 )
 
 // CapabilitySites says that a member can hold bucket types that are shared with other sites.
@@ -19,19 +18,12 @@ type ShareType struct {
 	Type replica.BucketType `json:"type"`
 }
 
-// MoveHome makes this site the home of a shared type, or ends that.
-type MoveHome struct {
-	Name      string `json:"name"`
-	Elsewhere bool   `json:"elsewhere"`
-	// DemotedAt is as in replica.Sharing.
-	DemotedAt int64 `json:"demoted_at,omitempty"`
-}
-
 func (s *State) shareType(wanted replica.BucketType) error {
 	if err := s.checkMayShare(wanted); err != nil {
 		return err
 	}
-	wanted.Sharing.HomeMovedIn, wanted.Sharing.DemotedAt = ring.Epoch{}, 0 // of the other site
+	// The other fields are those of the other site.
+	wanted.Sharing = replica.Sharing{ID: wanted.Sharing.ID, Seed: wanted.Sharing.Seed, HomeElsewhere: wanted.Sharing.HomeElsewhere}
 	t, exists := s.BucketTypes[wanted.Name]
 	if !exists {
 		return s.addBucketType(wanted)
@@ -120,29 +112,14 @@ func keepSharing(old replica.BucketType, t *replica.BucketType) error {
 	return nil
 }
 
-func (s *State) moveHome(c MoveHome) error {
-	t, ok := s.BucketTypes[c.Name]
-	switch {
-	case !ok:
-		return replica.Errorf(replica.KindNotFound, "there is no bucket type %q", c.Name)
-	case !t.IsShared() || !t.NeedsHome():
-		return replica.Errorf(replica.KindPrecondition, "bucket type %q has no home site: only shared types of strict keys or counters do", c.Name)
-	case t.Sharing.HomeElsewhere == c.Elsewhere:
-		return nil
-	}
-	if err := s.raiseEpoch(); err != nil {
-		return err
-	}
-	t.Sharing.HomeElsewhere, t.Sharing.HomeMovedIn, t.Sharing.DemotedAt = c.Elsewhere, s.Ring.Epoch(), c.DemotedAt
-	s.BucketTypes[c.Name] = t
-	return nil
-}
-
 // checkFitsSharing returns an error if m could not read the state.
 func (s *State) checkFitsSharing(m Member) error {
 	for _, name := range slices.Sorted(maps.Keys(s.BucketTypes)) {
 		if s.BucketTypes[name].IsShared() && !m.Capabilities.Has(CapabilitySites) {
 			return replica.Errorf(replica.KindPrecondition, "bucket type %q is shared with other sites, and member %s runs a release without sites: upgrade it", name, m.Name)
+		}
+		if err := checkFitsTerms(s.BucketTypes[name], m); err != nil {
+			return err
 		}
 	}
 	return nil
