@@ -54,7 +54,7 @@ func (f *follower) raiseCeiling(ctx context.Context) error {
 	stored, replaces, err := readCeiling(ctx, f.Member, f.Type.Name)
 	if err == nil && source.VersionCeiling > stored {
 		_, err = f.Member.Write(ctx, replica.Write{
-			Key: ceilingKey(f.Type.Name), Value: strconv.AppendUint(nil, source.VersionCeiling, 10), Request: newRequestID(),
+			Key: ceilingKey(f.Type.Name), Value: strconv.AppendUint(nil, source.VersionCeiling, 10), Request: f.runtime().NewRequestID(),
 			Context: replaces, IfAbsent: replaces.Empty(), IfMatch: !replaces.Empty(),
 		})
 	}

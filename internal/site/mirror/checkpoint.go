@@ -2,14 +2,12 @@ package mirror
 
 import (
 	"context"
-	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"time"
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/site/mirror/mirrorpb"
 	"github.com/ringd/ringd/internal/site/pass"
 	"github.com/ringd/ringd/replica"
@@ -84,8 +82,8 @@ func (j *Job) resumeAt(stored checkpoint, source *mirrorpb.Description) (checkpo
 }
 
 // isDue reports whether the section has to be compared. A time far in the future is from a wrong clock.
-func (c checkpoint) isDue() bool {
-	return c.DemotedAt != 0 && !c.IsFinal || clock.Wall().Sub(c.ComparedAt).Abs() >= pass.DefaultConfig().CompareEvery
+func (c checkpoint) isDue(now time.Time) bool {
+	return c.DemotedAt != 0 && !c.IsFinal || now.Sub(c.ComparedAt).Abs() >= pass.DefaultConfig().CompareEvery
 }
 
 // hasExpired reports whether the source's feed would refuse one of the positions.
@@ -102,7 +100,7 @@ func (c checkpoint) hasExpired(source *mirrorpb.Description) bool {
 // storeCheckpoint writes a checkpoint. The first one of a section that begins anew is refused if another copier was quicker, so
 // that all copiers follow the feed from before any of them has read a key.
 func (j *Job) storeCheckpoint(ctx context.Context, s section, c checkpoint, isFirst bool) (err error) {
-	w := replica.Write{Key: j.checkpointKey(s), ContentType: "application/json", Request: newRequestID()}
+	w := replica.Write{Key: j.checkpointKey(s), ContentType: "application/json", Request: j.runtime().NewRequestID()}
 	if isFirst {
 		w.Context, w.IfAbsent, w.IfMatch = c.replaces, c.replaces.Empty(), !c.replaces.Empty()
 	}
@@ -113,10 +111,4 @@ func (j *Job) storeCheckpoint(ctx context.Context, s section, c checkpoint, isFi
 		return fmt.Errorf("the mirror can't store its progress: %w", err)
 	}
 	return nil
-}
-
-func newRequestID() causal.RequestID {
-	var random [10]byte
-	_, _ = rand.Read(random[:]) // never fails
-	return causal.NewRequestID(clock.Wall(), random)
 }

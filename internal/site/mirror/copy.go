@@ -31,15 +31,19 @@ type copier struct {
 	keysUnderWay, copiedKeys, copiedBytes atomic.Int64
 }
 
+func newCopier(job Job, ask Ask) *copier {
+	return &copier{Job: job, source: source{ask, job.runtime()}}
+}
+
 // withCopier calls work with a context that ends if the line fails.
 func withCopier(ctx context.Context, job Job, work func(context.Context, *copier) error) error {
 	var listening sync.WaitGroup
 	defer listening.Wait()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	c := &copier{Job: job, source: source{line: job.Line}}
-	listening.Go(func() { cancel(c.source.listen(ctx)) })
-	err := work(ctx, c)
+	over := &requests{line: job.Line}
+	listening.Go(func() { cancel(over.listen(ctx)) })
+	err := work(ctx, newCopier(job, over.ask))
 	if err != nil && ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
@@ -82,7 +86,7 @@ func (c *copier) copyRound(ctx context.Context, entries []entry, isThrottled boo
 		} else if len(left) < tried {
 			failures = 0
 		}
-		if err := sleep(ctx, retryPause<<failures); err != nil {
+		if err := c.sleep(ctx, retryPause<<failures); err != nil {
 			return err
 		}
 	}
@@ -91,7 +95,7 @@ func (c *copier) copyRound(ctx context.Context, entries []entry, isThrottled boo
 
 // attempt reads the mirror, then reads the source, and then writes. Only this order keeps a slow copier from writing an old state.
 func (c *copier) attempt(ctx context.Context, keys []*keyCopy, isThrottled bool) error {
-	if err := each(ctx, keysAtOnce, keys, func(ctx context.Context, _ int, k *keyCopy) error {
+	if err := each(ctx, c.runtime(), keysAtOnce, keys, func(ctx context.Context, _ int, k *keyCopy) error {
 		k.base, k.err = c.readBase(ctx, k.entry)
 		return nil
 	}); err != nil {
@@ -109,7 +113,7 @@ func (c *copier) attempt(ctx context.Context, keys []*keyCopy, isThrottled bool)
 		}
 		bytes, err := c.write(ctx, keys, states)
 		if err == nil && isThrottled && c.Throttle != nil {
-			err = sleep(ctx, c.Throttle(clock.Now(), bytes))
+			err = c.sleep(ctx, c.Throttle(clock.Now(), bytes))
 		}
 		if err != nil {
 			return err
@@ -143,7 +147,7 @@ func (c *copier) write(ctx context.Context, keys []*keyCopy, states []causal.Sib
 	}
 	c.copiedKeys.Add(int64(len(states)))
 	c.copiedBytes.Add(int64(bytes))
-	return bytes, each(ctx, keysAtOnce, states, func(ctx context.Context, i int, s causal.Sibling) error {
+	return bytes, each(ctx, c.runtime(), keysAtOnce, states, func(ctx context.Context, i int, s causal.Sibling) error {
 		w := replica.Write{
 			Key: keys[i].key, Delete: s.Tombstone, Request: s.Request, Mirrored: &replica.Mirrored{UnchangedSince: keys[i].base, Time: s.Time},
 			Value: s.Value, ContentType: s.ContentType, Meta: s.Meta, Expiry: s.Expiry,

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/site/mirror/mirrorpb"
 	"github.com/ringd/ringd/internal/site/pass"
@@ -27,37 +25,33 @@ type follower struct {
 
 // Copy keeps the job's part of a mirror up to date, until ctx ends or something fails. It reports its status once a second.
 func Copy(ctx context.Context, job Job, report func(pass.Status)) error {
-	return withCopier(ctx, job, func(ctx context.Context, c *copier) error {
-		f := &follower{c, newProgress(c.sections(), c.sectionCount())}
-		all, ctx := errgroup.WithContext(ctx)
-		repeat := func(every time.Duration, do func() error) {
-			all.Go(func() (err error) {
-				for err == nil {
-					if err = do(); err == nil {
-						err = sleep(ctx, clock.UntilTick(every))
-					}
-				}
-				return err
-			})
-		}
-		repeat(reportEvery, func() error { report(f.status()); return nil })
-		all.Go(func() error {
-			if err := f.raiseCeiling(ctx); err != nil { // before a handover can end
-				return err
-			}
-			first, err := f.begin(ctx)
-			if err != nil {
-				return err
-			}
-			repeat(tendEvery, func() error { return f.compareDue(ctx) })
-			repeat(tendEvery, func() error { return f.store(ctx, f.progress.takeAdvanced(), false) })
-			repeat(tendEvery, func() error { return f.raiseCeiling(ctx) })
-			batches := make(chan batch)
-			all.Go(func() error { return f.fetch(ctx, first, batches) })
-			return f.copyBatches(ctx, batches)
-		})
-		return all.Wait()
-	})
+	return withCopier(ctx, job, func(ctx context.Context, c *copier) error { return c.follow(ctx, report) })
+}
+
+// CopyFrom is Copy for a caller that carries the requests to an [Answerer] itself. It does not use the job's line.
+func CopyFrom(ctx context.Context, job Job, ask Ask, report func(pass.Status)) error {
+	return newCopier(job, ask).follow(ctx, report)
+}
+
+func (c *copier) follow(ctx context.Context, report func(pass.Status)) error {
+	f := &follower{c, newProgress(c.sections(), c.sectionCount(), c.runtime().Wall)}
+	return f.together(ctx, f.repeated(reportEvery, func(context.Context) error { report(f.status()); return nil }), f.run)
+}
+
+func (f *follower) run(ctx context.Context) error {
+	if err := f.raiseCeiling(ctx); err != nil { // before a handover can end
+		return err
+	}
+	first, err := f.begin(ctx)
+	if err != nil {
+		return err
+	}
+	return f.together(ctx,
+		f.repeated(tendEvery, f.compareDue),
+		f.repeated(tendEvery, func(ctx context.Context) error { return f.store(ctx, f.progress.takeAdvanced(), false) }),
+		f.repeated(tendEvery, f.raiseCeiling),
+		func(ctx context.Context) error { return f.copyBatches(ctx, newBatch(first)) },
+	)
 }
 
 // begin gives each section positions in the feed, and returns the first changes.
@@ -66,7 +60,7 @@ func (f *follower) begin(ctx context.Context) (*mirrorpb.Changes, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := each(ctx, keysAtOnce, f.progress.sections, func(ctx context.Context, _ int, s section) error {
+	if err := each(ctx, f.runtime(), keysAtOnce, f.progress.sections, func(ctx context.Context, _ int, s section) error {
 		return f.resume(ctx, s, source)
 	}); err != nil {
 		return nil, err
@@ -101,7 +95,7 @@ func (f *follower) resume(ctx context.Context, s section, source *mirrorpb.Descr
 }
 
 func (f *follower) store(ctx context.Context, sections []section, isFirst bool) error {
-	return each(ctx, keysAtOnce, sections, func(ctx context.Context, _ int, s section) error {
+	return each(ctx, f.runtime(), keysAtOnce, sections, func(ctx context.Context, _ int, s section) error {
 		return f.storeCheckpoint(ctx, s, f.progress.checkpoint(s), isFirst)
 	})
 }
@@ -112,39 +106,42 @@ type batch struct {
 	since time.Time
 }
 
-// fetch asks for the next changes while the last ones are copied.
-func (f *follower) fetch(ctx context.Context, changes *mirrorpb.Changes, batches chan<- batch) (err error) {
-	defer close(batches)
+func newBatch(changes *mirrorpb.Changes) batch {
+	return batch{changes, clock.Now().Add(-time.Duration(changes.BacklogMs) * time.Millisecond)}
+}
+
+// copyBatches asks for the next changes while the last ones are copied.
+func (f *follower) copyBatches(ctx context.Context, next batch) (err error) {
 	for err == nil {
-		select {
-		case batches <- batch{changes, clock.Now().Add(-time.Duration(changes.BacklogMs) * time.Millisecond)}:
-			changes, err = f.source.follow(ctx, new(mirrorpb.Follow))
-		case <-ctx.Done():
-			err = context.Cause(ctx)
-		}
+		last := next
+		err = f.together(ctx, func(ctx context.Context) error { return f.copyBatch(ctx, last) }, func(ctx context.Context) error {
+			changes, err := f.source.follow(ctx, new(mirrorpb.Follow))
+			if err == nil {
+				next = newBatch(changes)
+			}
+			return err
+		})
 	}
 	return err
 }
 
-func (f *follower) copyBatches(ctx context.Context, batches <-chan batch) error {
-	for b := range batches {
-		entries, err := f.unpackEntries(b.Entries)
-		if err != nil {
-			return err
-		}
-		f.progress.fallBehind(b.since)
-		if err := f.copyKeys(ctx, entries, false); err != nil {
-			return err
-		}
-		f.progress.advance(b)
+func (f *follower) copyBatch(ctx context.Context, b batch) error {
+	entries, err := f.unpackEntries(b.Entries)
+	if err != nil {
+		return err
 	}
+	f.progress.fallBehind(b.since)
+	if err := f.copyKeys(ctx, entries, false); err != nil {
+		return err
+	}
+	f.progress.advance(b)
 	return nil
 }
 
 // compareDue makes the first copy of sections, and their daily comparisons.
 func (f *follower) compareDue(ctx context.Context) error {
-	due := slices.DeleteFunc(slices.Clone(f.progress.sections), func(s section) bool { return !f.progress.checkpoint(s).isDue() })
-	return each(ctx, sectionsAtOnce, due, func(ctx context.Context, _ int, s section) error {
+	due := slices.DeleteFunc(slices.Clone(f.progress.sections), func(s section) bool { return !f.progress.checkpoint(s).isDue(f.runtime().Wall()) })
+	return each(ctx, f.runtime(), sectionsAtOnce, due, func(ctx context.Context, _ int, s section) error {
 		at := f.progress.checkpoint(s)
 		return f.compare(ctx, s, f.unpackKey(&mirrorpb.Key{Bucket: at.Bucket, Key: at.Key}), func(found comparedPage) error {
 			if err := f.copyKeys(ctx, found.toCopy(), true); err != nil {

@@ -15,7 +15,7 @@ import (
 func HasTakenOver(ctx context.Context, m Member, t replica.BucketType, link state.Link) (bool, error) {
 	job := Job{Member: m, Type: t, Link: link}
 	isFinal := make([]bool, job.sectionCount())
-	err := each(ctx, keysAtOnce, isFinal, func(ctx context.Context, i int, _ bool) error {
+	err := each(ctx, job.runtime(), keysAtOnce, isFinal, func(ctx context.Context, i int, _ bool) error {
 		stored, err := job.readCheckpoint(ctx, section(i))
 		isFinal[i] = stored.Origin == job.origin(stored.Origin.Feed) && stored.IsFinal
 		return err

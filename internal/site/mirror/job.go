@@ -5,8 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/feed"
@@ -79,27 +77,4 @@ func (j *Job) partitionsOf(s section) (all []ring.PartitionID) {
 		all = append(all, ring.PartitionID(p))
 	}
 	return all
-}
-
-// each calls do for the elements, up to limit at a time. The first error ends the other calls.
-func each[T any](ctx context.Context, limit int, elements []T, do func(ctx context.Context, i int, element T) error) error {
-	all, ctx := errgroup.WithContext(ctx)
-	all.SetLimit(limit)
-	for i, element := range elements {
-		all.Go(func() error {
-			if ctx.Err() != nil {
-				return context.Cause(ctx)
-			}
-			return do(ctx, i, element)
-		})
-	}
-	return all.Wait()
-}
-
-// sleep waits for d, and returns an error if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) error {
-	if d > 0 {
-		clock.Sleep(ctx, d)
-	}
-	return context.Cause(ctx)
 }

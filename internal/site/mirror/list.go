@@ -35,7 +35,7 @@ func (p *page) cut(next replica.Key) {
 func (j *Job) list(ctx context.Context, s section, from, to replica.Key, limit int) (page, error) {
 	partitions := j.partitionsOf(s)
 	pages := make([]page, len(partitions))
-	if err := each(ctx, keysAtOnce, partitions, func(ctx context.Context, i int, p ring.PartitionID) (err error) {
+	if err := each(ctx, j.runtime(), keysAtOnce, partitions, func(ctx context.Context, i int, p ring.PartitionID) (err error) {
 		pages[i], err = j.listPartition(ctx, p, from, to, max(partitionKeysMin, limit/len(partitions)))
 		return err
 	}); err != nil {

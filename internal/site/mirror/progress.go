@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/site/pass"
 	"github.com/ringd/ringd/replica"
 )
@@ -16,6 +15,7 @@ type progress struct {
 	// sections are the follower's, of sectionCount in all.
 	sections     []section
 	sectionCount int
+	wall         func() time.Time
 
 	mu struct {
 		sync.Mutex
@@ -28,8 +28,8 @@ type progress struct {
 	}
 }
 
-func newProgress(sections []section, sectionCount int) *progress {
-	p := &progress{sections: sections, sectionCount: sectionCount}
+func newProgress(sections []section, sectionCount int, wall func() time.Time) *progress {
+	p := &progress{sections: sections, sectionCount: sectionCount, wall: wall}
 	p.mu.checkpoints, p.mu.advanced = make(map[section]*checkpoint), make(map[section]bool)
 	for _, s := range sections {
 		p.resume(s, checkpoint{})
@@ -79,7 +79,7 @@ func (p *progress) takeAdvanced() []section {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	defer clear(p.mu.advanced)
-	return slices.Collect(maps.Keys(p.mu.advanced))
+	return slices.Sorted(maps.Keys(p.mu.advanced))
 }
 
 // noteCompared notes that a comparison has copied all keys before next.
@@ -88,7 +88,7 @@ func (p *progress) noteCompared(s section, next replica.Key) {
 	defer p.mu.Unlock()
 	c := p.mu.checkpoints[s]
 	if c.Bucket, c.Key = []byte(next.Bucket), []byte(next.Key); next == (replica.Key{}) {
-		c.ComparedAt, c.IsFinal = clock.Wall(), c.DemotedAt != 0
+		c.ComparedAt, c.IsFinal = p.wall(), c.DemotedAt != 0
 		p.mu.comparisons++
 	}
 }
@@ -97,12 +97,12 @@ func (p *progress) noteCompared(s section, next replica.Key) {
 func (p *progress) status() pass.Status {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	out := pass.Status{Totals: pass.Totals{Comparisons: p.mu.comparisons}, BehindSince: p.mu.behindSince, ComparedAt: clock.Wall()}
+	out := pass.Status{Totals: pass.Totals{Comparisons: p.mu.comparisons}, BehindSince: p.mu.behindSince, ComparedAt: p.wall()}
 	for _, c := range p.mu.checkpoints {
 		if c.ComparedAt.IsZero() {
 			out.Copying++
 		}
-		if c.isDue() {
+		if c.isDue(p.wall()) {
 			out.Comparing++
 		}
 		if c.ComparedAt.Before(out.ComparedAt) {

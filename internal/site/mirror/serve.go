@@ -11,6 +11,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/site/mirror/mirrorpb"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
 )
 
 const (
@@ -23,16 +24,25 @@ const (
 // server is the source's end of a line.
 type server struct {
 	Job
-	// following runs the reader of the feed, from the first Follow on.
-	following   sync.WaitGroup
-	beginFollow sync.Once
-	sink        *sink
+	// following is held by the Follow that waits for the feed.
+	following struct {
+		sync.Mutex
+		// next is nil until the first Follow.
+		next Feed
+		// behind has the partitions with more changes than a page, and when they were found so, in Unix milliseconds.
+		behind map[ring.PartitionID]int64
+	}
+}
+
+// Answerer returns the function with which Serve answers the requests of one line. It does not use the job's line.
+func Answerer(job Job) func(context.Context, *mirrorpb.Request) *mirrorpb.Answer {
+	return (&server{Job: job}).answer
 }
 
 // Serve answers the requests of a mirror until ctx ends or the line fails. It changes no value.
 func Serve(ctx context.Context, job Job) error {
 	s := &server{Job: job}
-	defer s.following.Wait()
+	defer s.awaitFeed()
 	all, ctx := errgroup.WithContext(ctx)
 	all.SetLimit(1 + requestsMax)
 	all.Go(func() error {
@@ -118,7 +128,7 @@ func (s *server) read(ctx context.Context, keys []*mirrorpb.Key) (states [][]byt
 	room, largest := answerBytes, 1
 	for atOnce := 1; len(keys) > 0; atOnce = min(1+room/largest, keysAtOnce, len(keys)) {
 		more := make([][]byte, atOnce)
-		if err := each(ctx, atOnce, keys[:atOnce], func(ctx context.Context, i int, key *mirrorpb.Key) (err error) {
+		if err := each(ctx, s.runtime(), atOnce, keys[:atOnce], func(ctx context.Context, i int, key *mirrorpb.Key) (err error) {
 			more[i], err = s.readState(ctx, key)
 			return err
 		}); err != nil {

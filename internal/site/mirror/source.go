@@ -10,15 +10,18 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// source sends requests over a line, and waits for their answers. It is safe for concurrent use.
-type source struct {
+// Ask brings a request to the source, and waits for its answer. It is called concurrently.
+type Ask func(context.Context, *mirrorpb.Request) (*mirrorpb.Answer, error)
+
+// requests sends requests over a line, and waits for their answers. It is safe for concurrent use.
+type requests struct {
 	line    Line
 	lastID  atomic.Uint64
 	waiting sync.Map // a chan *mirrorpb.Answer for each id
 }
 
 // listen delivers answers until the line fails.
-func (s *source) listen(ctx context.Context) error {
+func (s *requests) listen(ctx context.Context) error {
 	for {
 		answer := new(mirrorpb.Answer)
 		if err := receive(ctx, s.line, answer); err != nil {
@@ -30,7 +33,7 @@ func (s *source) listen(ctx context.Context) error {
 	}
 }
 
-func (s *source) ask(ctx context.Context, r *mirrorpb.Request) (*mirrorpb.Answer, error) {
+func (s *requests) ask(ctx context.Context, r *mirrorpb.Request) (*mirrorpb.Answer, error) {
 	r.Id = s.lastID.Add(1)
 	waiter := make(chan *mirrorpb.Answer, 1)
 	s.waiting.Store(r.Id, waiter)
@@ -40,13 +43,24 @@ func (s *source) ask(ctx context.Context, r *mirrorpb.Request) (*mirrorpb.Answer
 	}
 	select {
 	case answer := <-waiter:
-		if answer.Error != "" {
-			return nil, replica.Errorf(replica.KindUnavailable, "at the mirror's source: %.1000s", answer.Error)
-		}
 		return answer, nil
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
+}
+
+// source is the other site, as a copier sees it.
+type source struct {
+	exchange Ask
+	runtime  Runtime
+}
+
+func (s *source) ask(ctx context.Context, r *mirrorpb.Request) (*mirrorpb.Answer, error) {
+	answer, err := s.exchange(ctx, r)
+	if answer.GetError() != "" {
+		return nil, replica.Errorf(replica.KindUnavailable, "at the mirror's source: %.1000s", answer.Error)
+	}
+	return answer, err
 }
 
 // field returns the part of an answer that get chooses. A missing part is an error, since it would read as "no keys".
@@ -84,7 +98,7 @@ func (s *source) read(ctx context.Context, keys []*mirrorpb.Key) ([]causal.Sibli
 	for i, encoded := range answer.States {
 		if len(encoded) == 0 {
 			// Without a request id, the mirror's feed would report an expiry.
-			states[i] = causal.Sibling{Tombstone: true, Request: newRequestID()}
+			states[i] = causal.Sibling{Tombstone: true, Request: s.runtime.NewRequestID()}
 			continue
 		}
 		o, err := causal.DecodeObject(encoded)

@@ -24,17 +24,17 @@ func Verify(ctx context.Context, job Job, report func(pass.Verdict)) error {
 		for _, s := range c.sections() {
 			v.all = append(v.all, &sectionCheck{section: s, suspects: make(map[uint64]bool)})
 		}
-		if err := each(ctx, sectionsAtOnce, v.all, v.lookFirst); err != nil {
+		if err := each(ctx, c.runtime(), sectionsAtOnce, v.all, v.lookFirst); err != nil {
 			return err
 		}
 		again := slices.DeleteFunc(slices.Clone(v.all), func(s *sectionCheck) bool { return len(s.suspects) == 0 })
 		if len(again) == 0 {
 			return nil
 		}
-		if err := sleep(ctx, pass.DefaultConfig().SecondLook); err != nil {
+		if err := c.sleep(ctx, pass.DefaultConfig().SecondLook); err != nil {
 			return err
 		}
-		return each(ctx, sectionsAtOnce, again, v.lookAgain)
+		return each(ctx, c.runtime(), sectionsAtOnce, again, v.lookAgain)
 	})
 }
 

@@ -1,0 +1,132 @@
+package mirror
+
+import (
+	"context"
+	"crypto/rand"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/feed"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// Runtime gives a job its time, its randomness and its concurrency. A Member may implement it: that of the simulation does, so
+// that one seed decides a run. The jobs of other members get those of the process.
+//
+// [CopyFrom] and [Answerer] must wait only in calls of their Runtime, their Member and their Ask.
+type Runtime interface {
+	// Wall, UntilTick and Sleep are as in package clock.
+	Wall() time.Time
+	UntilTick(interval time.Duration) time.Duration
+	Sleep(ctx context.Context, d time.Duration)
+	NewRequestID() causal.RequestID
+	// Each calls do for the numbers below n, up to limit at a time. The first error ends the other calls.
+	Each(ctx context.Context, limit, n int, do func(ctx context.Context, i int) error) error
+	// OpenFeed reads what feed.Follow sends, until ctx ends.
+	OpenFeed(ctx context.Context, source feed.Source, from map[ring.PartitionID]replica.Position) Feed
+}
+
+// Feed returns the next batch of a change feed, or the error with which the feed has ended.
+type Feed func() (feed.Batch, error)
+
+func (j *Job) runtime() Runtime {
+	if r, ok := j.Member.(Runtime); ok {
+		return r
+	}
+	return process{j.Member}
+}
+
+// each is Runtime.Each for the elements of a slice.
+func each[T any](ctx context.Context, r Runtime, limit int, elements []T, do func(ctx context.Context, i int, element T) error) error {
+	return r.Each(ctx, limit, len(elements), func(ctx context.Context, i int) error {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		return do(ctx, i, elements[i])
+	})
+}
+
+// task is work that runs beside other work.
+type task func(context.Context) error
+
+// together runs tasks side by side. The first error ends the others.
+func (j *Job) together(ctx context.Context, tasks ...task) error {
+	return each(ctx, j.runtime(), len(tasks), tasks, func(ctx context.Context, _ int, do task) error { return do(ctx) })
+}
+
+// repeated returns a task that calls do at once, and then once in each interval.
+func (j *Job) repeated(interval time.Duration, do task) task {
+	return func(ctx context.Context) (err error) {
+		for err == nil {
+			if err = do(ctx); err == nil {
+				err = j.sleep(ctx, j.runtime().UntilTick(interval))
+			}
+		}
+		return err
+	}
+}
+
+// sleep waits for d, and returns an error if ctx ends first.
+func (j *Job) sleep(ctx context.Context, d time.Duration) error {
+	if d > 0 {
+		j.runtime().Sleep(ctx, d)
+	}
+	return context.Cause(ctx)
+}
+
+// process is the Runtime with goroutines and the machine's clock.
+type process struct{ member Member }
+
+func (process) Wall() time.Time                                { return clock.Wall() }
+func (process) UntilTick(interval time.Duration) time.Duration { return clock.UntilTick(interval) }
+func (process) Sleep(ctx context.Context, d time.Duration)     { clock.Sleep(ctx, d) }
+
+func (process) NewRequestID() causal.RequestID {
+	var random [10]byte
+	_, _ = rand.Read(random[:]) // never fails
+	return causal.NewRequestID(clock.Wall(), random)
+}
+
+func (process) Each(ctx context.Context, limit, n int, do func(context.Context, int) error) error {
+	all, ctx := errgroup.WithContext(ctx)
+	all.SetLimit(limit)
+	for i := range n {
+		all.Go(func() error { return do(ctx, i) })
+	}
+	return all.Wait()
+}
+
+func (p process) OpenFeed(ctx context.Context, source feed.Source, from map[ring.PartitionID]replica.Position) Feed {
+	batches := make(sink)
+	var err error
+	go func() { // server.awaitFeed waits for it
+		err = feed.Follow(ctx, p.member, source, from, batches)
+		close(batches)
+	}()
+	return func() (feed.Batch, error) {
+		if b, ok := <-batches; ok {
+			return b, nil
+		}
+		return feed.Batch{}, err
+	}
+}
+
+// sink hands the batches of a feed to the requests that wait for them.
+type sink chan feed.Batch
+
+// Check implements feed.Sink. The line ends if its grant does.
+func (sink) Check() error { return nil }
+
+// Send implements feed.Sink.
+func (s sink) Send(ctx context.Context, b feed.Batch) error {
+	select {
+	case s <- b:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
