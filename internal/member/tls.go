@@ -27,10 +27,6 @@ import (
 const (
 	// remindEvery is the time between two warnings about the transition mode or a certificate's end.
 	remindEvery = time.Minute
-	// A member warns in the last tenth of its certificate's lifetime, but at most remindBefore the end. By default,
-	// cert-manager renews a certificate when a third is left.
-	remindShare  = 10
-	remindBefore = 14 * 24 * time.Hour
 )
 
 // RequiresTLS reports whether the member refuses connections without TLS. If it does not, anybody who reaches its
@@ -92,7 +88,7 @@ func (a *access) remindOfTLS() {
 
 // renewBy returns the time from which a member warns of the end of its certificate.
 func renewBy(b *certs.Bundle) time.Time {
-	return b.Expires().Add(-min(remindBefore, b.Expires().Sub(b.Certificate().NotBefore)/remindShare))
+	return certs.RenewBy(b.Certificate().NotBefore, b.Expires())
 }
 
 // peerTLS returns the configuration of TLS between members, or nil without TLS.

@@ -126,6 +126,10 @@ func adviceOn(text string) string {
 	switch {
 	case strings.Contains(text, "unknown authority"):
 		return ": give the link the CA of that site"
+	case strings.Contains(text, "expired certificate"):
+		return ": give the link a renewed certificate"
+	case strings.Contains(text, "certificate has expired"):
+		return ": renew that site's certificates, or give the link its new CA"
 	case strings.Contains(text, "certificate is valid for"), strings.Contains(text, "IP SANs"):
 		return ": give the link a server name that the site's certificates have"
 	case strings.Contains(text, "does not look like a TLS handshake"):

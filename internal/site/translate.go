@@ -52,7 +52,7 @@ func loginFrom(l *ringdv1.SiteLogin) state.LinkLogin {
 func linkTo(agreed *state.State, l state.Link) *ringdv1.SiteLink {
 	out := &ringdv1.SiteLink{
 		Site: l.Site, ClusterId: l.ClusterID, Partitions: uint32(l.Partitions), Dials: l.Dials(), OwnName: l.OwnName,
-		Addresses: slices.Clone(l.Addresses), Tls: l.Login.TLS, User: l.Login.User, CopyRate: l.CopyRate,
+		Addresses: slices.Clone(l.Addresses), Tls: l.Login.TLS, User: l.Login.User, CopyRate: l.CopyRate, FirstExpiry: firstExpiry(l.Login),
 	}
 	for _, name := range l.TypeNames() {
 		e := endOf(agreed, l, name)

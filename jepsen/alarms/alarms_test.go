@@ -48,6 +48,7 @@ var scenarios = []scenario{
 	{"absent_owner", absentOwner, []string{"hints_near_limit"}},
 	{"lost_stores", lostStores, []string{"data_lost"}},
 	{"old_certificate", oldCertificate, []string{"certificate_expiring"}},
+	{"old_link_certificate", oldLinkCertificate, []string{"site_certificate_expiring"}},
 }
 
 // TestAlarms raises each alarm by causing its problem, and clears it by mending the problem.

@@ -3,9 +3,13 @@ package alarms
 import (
 	"context"
 	"errors"
+	"os"
+	"path/filepath"
+	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/access/certs"
 	"github.com/ringd/ringd/internal/testing/proctest"
 )
 
@@ -42,4 +46,38 @@ func troubledSite(t *trial) {
 		raises:   []alarm{{"site_unreachable", "", `island \(default\)`}},
 		mayRaise: []string{"site_behind"},
 	})
+}
+
+func oldLinkCertificate(t *trial) {
+	ca, seed, hub := proctest.NewCA(t.T), proctest.Args("--hash-seed", "1"), &trial{T: t.T, patience: t.patience}
+	t.start(1, seed)
+	hub.start(1, seed, proctest.TLS(ca))
+	link := func(dir string) {
+		read := func(name string) string {
+			text, err := os.ReadFile(filepath.Join(dir, name))
+			check(t.T, err)
+			return string(text)
+		}
+		login := &ringdv1.SiteLogin{Ca: read(certs.CAFile), Certificate: read(certs.CertFile), Key: read(certs.KeyFile)}
+		proctest.Wait(t.T, "the link", func(ctx context.Context) error {
+			_, err := ringdv1.NewSitesClient(t.client.Conn()).LinkSite(ctx, &ringdv1.LinkSiteRequest{
+				Site: "hub", Addresses: hub.Addrs(), BucketTypes: []string{"default"}, Login: login,
+			})
+			return err
+		})
+	}
+	ending, err := certs.NewCA(time.Hour)
+	check(t.T, err)
+	for what, dir := range map[string]string{
+		"certificate": ca.Dir(ca.Client("admin", time.Hour)),
+		"CA":          ca.Trusted(ca.ClientDir("admin"), ending.Cert),
+	} {
+		t.show(problem{
+			what:     "a link gets a " + what + " that ends in an hour",
+			cause:    func() { link(dir) },
+			mend:     func() { link(ca.ClientDir("admin")) },
+			raises:   []alarm{{"site_certificate_expiring", "", "site hub has a " + what + ` that ends at \d{4}-`}},
+			mayRaise: []string{"site_unreachable"}, // a new login dials anew
+		})
+	}
 }

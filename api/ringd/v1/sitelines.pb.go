@@ -90,8 +90,10 @@ type OfferedType struct {
 	Definition []byte `protobuf:"bytes,3,opt,name=definition,proto3" json:"definition,omitempty"`
 	// first_sharing_id tells the type from others of its name, if the sender is the first site to share it.
 	FirstSharingId uint64 `protobuf:"fixed64,4,opt,name=first_sharing_id,json=firstSharingId,proto3" json:"first_sharing_id,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// keeps_n says that the type uses fewer replicas than its site has. Otherwise a site that creates it gives it all of its own.
+	KeepsN        bool `protobuf:"varint,9,opt,name=keeps_n,json=keepsN,proto3" json:"keeps_n,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *OfferedType) Reset() {
@@ -150,6 +152,13 @@ func (x *OfferedType) GetFirstSharingId() uint64 {
 		return x.FirstSharingId
 	}
 	return 0
+}
+
+func (x *OfferedType) GetKeepsN() bool {
+	if x != nil {
+		return x.KeepsN
+	}
+	return false
 }
 
 type OfferLinkRequest struct {
@@ -696,14 +705,15 @@ const file_ringd_v1_sitelines_proto_rawDesc = "" +
 	"\n" +
 	"partitions\x18\x02 \x01(\rR\n" +
 	"partitions\x12\x12\n" +
-	"\x04seed\x18\x03 \x01(\x04R\x04seed\"\xa2\x01\n" +
+	"\x04seed\x18\x03 \x01(\x04R\x04seed\"\xbb\x01\n" +
 	"\vOfferedType\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x125\n" +
 	"\tdirection\x18\x02 \x01(\x0e2\x17.ringd.v1.LinkDirectionR\tdirection\x12\x1e\n" +
 	"\n" +
 	"definition\x18\x03 \x01(\fR\n" +
 	"definition\x12(\n" +
-	"\x10first_sharing_id\x18\x04 \x01(\x06R\x0efirstSharingId\"\xb5\x01\n" +
+	"\x10first_sharing_id\x18\x04 \x01(\x06R\x0efirstSharingId\x12\x17\n" +
+	"\akeeps_n\x18\t \x01(\bR\x06keepsN\"\xb5\x01\n" +
 	"\x10OfferLinkRequest\x12*\n" +
 	"\x04from\x18\x01 \x01(\v2\x16.ringd.v1.SiteIdentityR\x04from\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12+\n" +

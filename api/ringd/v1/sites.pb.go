@@ -281,8 +281,11 @@ type LinkSiteResponse struct {
 	// link has no flows.
 	Link *SiteLink `protobuf:"bytes,1,opt,name=link,proto3" json:"link,omitempty"`
 	// created_here and created_there are the bucket types that the call has created.
-	CreatedHere   []string `protobuf:"bytes,2,rep,name=created_here,json=createdHere,proto3" json:"created_here,omitempty"`
-	CreatedThere  []string `protobuf:"bytes,3,rep,name=created_there,json=createdThere,proto3" json:"created_there,omitempty"`
+	CreatedHere  []string `protobuf:"bytes,2,rep,name=created_here,json=createdHere,proto3" json:"created_here,omitempty"`
+	CreatedThere []string `protobuf:"bytes,3,rep,name=created_there,json=createdThere,proto3" json:"created_there,omitempty"`
+	// n_here and n_there have the replicas of each of the link's bucket types at the two sites.
+	NHere         map[string]uint32 `protobuf:"bytes,8,rep,name=n_here,json=nHere,proto3" json:"n_here,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	NThere        map[string]uint32 `protobuf:"bytes,9,rep,name=n_there,json=nThere,proto3" json:"n_there,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -334,6 +337,20 @@ func (x *LinkSiteResponse) GetCreatedHere() []string {
 func (x *LinkSiteResponse) GetCreatedThere() []string {
 	if x != nil {
 		return x.CreatedThere
+	}
+	return nil
+}
+
+func (x *LinkSiteResponse) GetNHere() map[string]uint32 {
+	if x != nil {
+		return x.NHere
+	}
+	return nil
+}
+
+func (x *LinkSiteResponse) GetNThere() map[string]uint32 {
+	if x != nil {
+		return x.NThere
 	}
 	return nil
 }
@@ -539,9 +556,11 @@ type SiteLink struct {
 	Addresses []string `protobuf:"bytes,6,rep,name=addresses,proto3" json:"addresses,omitempty"`
 	Tls       bool     `protobuf:"varint,7,opt,name=tls,proto3" json:"tls,omitempty"`
 	// user is the link's account at the site that is dialled.
-	User          string        `protobuf:"bytes,8,opt,name=user,proto3" json:"user,omitempty"`
-	CopyRate      uint64        `protobuf:"varint,9,opt,name=copy_rate,json=copyRate,proto3" json:"copy_rate,omitempty"`
-	Types         []*LinkedType `protobuf:"bytes,10,rep,name=types,proto3" json:"types,omitempty"`
+	User     string        `protobuf:"bytes,8,opt,name=user,proto3" json:"user,omitempty"`
+	CopyRate uint64        `protobuf:"varint,9,opt,name=copy_rate,json=copyRate,proto3" json:"copy_rate,omitempty"`
+	Types    []*LinkedType `protobuf:"bytes,10,rep,name=types,proto3" json:"types,omitempty"`
+	// first_expiry is set if this site dials with a certificate or a CA.
+	FirstExpiry   *LinkExpiry `protobuf:"bytes,15,opt,name=first_expiry,json=firstExpiry,proto3" json:"first_expiry,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -646,6 +665,75 @@ func (x *SiteLink) GetTypes() []*LinkedType {
 	return nil
 }
 
+func (x *SiteLink) GetFirstExpiry() *LinkExpiry {
+	if x != nil {
+		return x.FirstExpiry
+	}
+	return nil
+}
+
+// LinkExpiry describes the certificate of a link's login that has to be renewed first.
+type LinkExpiry struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	IsCa   bool                   `protobuf:"varint,1,opt,name=is_ca,json=isCa,proto3" json:"is_ca,omitempty"`
+	EndsAt *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=ends_at,json=endsAt,proto3" json:"ends_at,omitempty"`
+	// renew_by is when the alarm site_certificate_expiring is raised.
+	RenewBy       *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=renew_by,json=renewBy,proto3" json:"renew_by,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LinkExpiry) Reset() {
+	*x = LinkExpiry{}
+	mi := &file_ringd_v1_sites_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LinkExpiry) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LinkExpiry) ProtoMessage() {}
+
+func (x *LinkExpiry) ProtoReflect() protoreflect.Message {
+	mi := &file_ringd_v1_sites_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LinkExpiry.ProtoReflect.Descriptor instead.
+func (*LinkExpiry) Descriptor() ([]byte, []int) {
+	return file_ringd_v1_sites_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *LinkExpiry) GetIsCa() bool {
+	if x != nil {
+		return x.IsCa
+	}
+	return false
+}
+
+func (x *LinkExpiry) GetEndsAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.EndsAt
+	}
+	return nil
+}
+
+func (x *LinkExpiry) GetRenewBy() *timestamppb.Timestamp {
+	if x != nil {
+		return x.RenewBy
+	}
+	return nil
+}
+
 // LinkedType is one bucket type of a link.
 type LinkedType struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
@@ -668,7 +756,7 @@ type LinkedType struct {
 
 func (x *LinkedType) Reset() {
 	*x = LinkedType{}
-	mi := &file_ringd_v1_sites_proto_msgTypes[8]
+	mi := &file_ringd_v1_sites_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -680,7 +768,7 @@ func (x *LinkedType) String() string {
 func (*LinkedType) ProtoMessage() {}
 
 func (x *LinkedType) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_sites_proto_msgTypes[8]
+	mi := &file_ringd_v1_sites_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -693,7 +781,7 @@ func (x *LinkedType) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkedType.ProtoReflect.Descriptor instead.
 func (*LinkedType) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_sites_proto_rawDescGZIP(), []int{8}
+	return file_ringd_v1_sites_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *LinkedType) GetBucketType() string {
@@ -788,7 +876,7 @@ type LinkFlow struct {
 
 func (x *LinkFlow) Reset() {
 	*x = LinkFlow{}
-	mi := &file_ringd_v1_sites_proto_msgTypes[9]
+	mi := &file_ringd_v1_sites_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -800,7 +888,7 @@ func (x *LinkFlow) String() string {
 func (*LinkFlow) ProtoMessage() {}
 
 func (x *LinkFlow) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_sites_proto_msgTypes[9]
+	mi := &file_ringd_v1_sites_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -813,7 +901,7 @@ func (x *LinkFlow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkFlow.ProtoReflect.Descriptor instead.
 func (*LinkFlow) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_sites_proto_rawDescGZIP(), []int{9}
+	return file_ringd_v1_sites_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *LinkFlow) GetLag() *durationpb.Duration {
@@ -903,7 +991,7 @@ type VerifySiteRequest struct {
 
 func (x *VerifySiteRequest) Reset() {
 	*x = VerifySiteRequest{}
-	mi := &file_ringd_v1_sites_proto_msgTypes[10]
+	mi := &file_ringd_v1_sites_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -915,7 +1003,7 @@ func (x *VerifySiteRequest) String() string {
 func (*VerifySiteRequest) ProtoMessage() {}
 
 func (x *VerifySiteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_sites_proto_msgTypes[10]
+	mi := &file_ringd_v1_sites_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -928,7 +1016,7 @@ func (x *VerifySiteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifySiteRequest.ProtoReflect.Descriptor instead.
 func (*VerifySiteRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_sites_proto_rawDescGZIP(), []int{10}
+	return file_ringd_v1_sites_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *VerifySiteRequest) GetSite() string {
@@ -964,7 +1052,7 @@ type VerifySiteResponse struct {
 
 func (x *VerifySiteResponse) Reset() {
 	*x = VerifySiteResponse{}
-	mi := &file_ringd_v1_sites_proto_msgTypes[11]
+	mi := &file_ringd_v1_sites_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -976,7 +1064,7 @@ func (x *VerifySiteResponse) String() string {
 func (*VerifySiteResponse) ProtoMessage() {}
 
 func (x *VerifySiteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_sites_proto_msgTypes[11]
+	mi := &file_ringd_v1_sites_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -989,7 +1077,7 @@ func (x *VerifySiteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifySiteResponse.ProtoReflect.Descriptor instead.
 func (*VerifySiteResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_sites_proto_rawDescGZIP(), []int{11}
+	return file_ringd_v1_sites_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *VerifySiteResponse) GetCells() uint32 {
@@ -1054,7 +1142,7 @@ type SiteDifference struct {
 
 func (x *SiteDifference) Reset() {
 	*x = SiteDifference{}
-	mi := &file_ringd_v1_sites_proto_msgTypes[12]
+	mi := &file_ringd_v1_sites_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1066,7 +1154,7 @@ func (x *SiteDifference) String() string {
 func (*SiteDifference) ProtoMessage() {}
 
 func (x *SiteDifference) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_sites_proto_msgTypes[12]
+	mi := &file_ringd_v1_sites_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1079,7 +1167,7 @@ func (x *SiteDifference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SiteDifference.ProtoReflect.Descriptor instead.
 func (*SiteDifference) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_sites_proto_rawDescGZIP(), []int{12}
+	return file_ringd_v1_sites_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *SiteDifference) GetBucket() []byte {
@@ -1123,7 +1211,7 @@ type PromoteSiteRequest struct {
 
 func (x *PromoteSiteRequest) Reset() {
 	*x = PromoteSiteRequest{}
-	mi := &file_ringd_v1_sites_proto_msgTypes[13]
+	mi := &file_ringd_v1_sites_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1135,7 +1223,7 @@ func (x *PromoteSiteRequest) String() string {
 func (*PromoteSiteRequest) ProtoMessage() {}
 
 func (x *PromoteSiteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_sites_proto_msgTypes[13]
+	mi := &file_ringd_v1_sites_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1148,7 +1236,7 @@ func (x *PromoteSiteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteSiteRequest.ProtoReflect.Descriptor instead.
 func (*PromoteSiteRequest) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_sites_proto_rawDescGZIP(), []int{13}
+	return file_ringd_v1_sites_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *PromoteSiteRequest) GetBucketType() string {
@@ -1184,7 +1272,7 @@ type PromoteSiteResponse struct {
 
 func (x *PromoteSiteResponse) Reset() {
 	*x = PromoteSiteResponse{}
-	mi := &file_ringd_v1_sites_proto_msgTypes[14]
+	mi := &file_ringd_v1_sites_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1196,7 +1284,7 @@ func (x *PromoteSiteResponse) String() string {
 func (*PromoteSiteResponse) ProtoMessage() {}
 
 func (x *PromoteSiteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_ringd_v1_sites_proto_msgTypes[14]
+	mi := &file_ringd_v1_sites_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1209,7 +1297,7 @@ func (x *PromoteSiteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PromoteSiteResponse.ProtoReflect.Descriptor instead.
 func (*PromoteSiteResponse) Descriptor() ([]byte, []int) {
-	return file_ringd_v1_sites_proto_rawDescGZIP(), []int{14}
+	return file_ringd_v1_sites_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *PromoteSiteResponse) GetConsequences() []string {
@@ -1249,11 +1337,20 @@ const file_ringd_v1_sites_proto_rawDesc = "" +
 	"\x04user\x18\x04 \x01(\tR\x04user\x12 \n" +
 	"\bpassword\x18\x05 \x01(\tB\x04\x88\x90\x1c\x01R\bpassword\x12 \n" +
 	"\vcertificate\x18\x06 \x01(\tR\vcertificate\x12\x16\n" +
-	"\x03key\x18\a \x01(\tB\x04\x88\x90\x1c\x01R\x03key\"\x82\x01\n" +
+	"\x03key\x18\a \x01(\tB\x04\x88\x90\x1c\x01R\x03key\"\xf6\x02\n" +
 	"\x10LinkSiteResponse\x12&\n" +
 	"\x04link\x18\x01 \x01(\v2\x12.ringd.v1.SiteLinkR\x04link\x12!\n" +
 	"\fcreated_here\x18\x02 \x03(\tR\vcreatedHere\x12#\n" +
-	"\rcreated_there\x18\x03 \x03(\tR\fcreatedThere\"J\n" +
+	"\rcreated_there\x18\x03 \x03(\tR\fcreatedThere\x12<\n" +
+	"\x06n_here\x18\b \x03(\v2%.ringd.v1.LinkSiteResponse.NHereEntryR\x05nHere\x12?\n" +
+	"\an_there\x18\t \x03(\v2&.ringd.v1.LinkSiteResponse.NThereEntryR\x06nThere\x1a8\n" +
+	"\n" +
+	"NHereEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\x1a9\n" +
+	"\vNThereEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\"J\n" +
 	"\x11UnlinkSiteRequest\x12\x12\n" +
 	"\x04site\x18\x01 \x01(\tR\x04site\x12!\n" +
 	"\fbucket_types\x18\x02 \x03(\tR\vbucketTypes\"<\n" +
@@ -1262,7 +1359,7 @@ const file_ringd_v1_sites_proto_rawDesc = "" +
 	"\x10ListSitesRequest\"d\n" +
 	"\x11ListSitesResponse\x12(\n" +
 	"\x05links\x18\x01 \x03(\v2\x12.ringd.v1.SiteLinkR\x05links\x12%\n" +
-	"\x0esilent_members\x18\x02 \x03(\tR\rsilentMembers\"\x9b\x02\n" +
+	"\x0esilent_members\x18\x02 \x03(\tR\rsilentMembers\"\xd4\x02\n" +
 	"\bSiteLink\x12\x12\n" +
 	"\x04site\x18\x01 \x01(\tR\x04site\x12\x1d\n" +
 	"\n" +
@@ -1277,7 +1374,13 @@ const file_ringd_v1_sites_proto_rawDesc = "" +
 	"\x04user\x18\b \x01(\tR\x04user\x12\x1b\n" +
 	"\tcopy_rate\x18\t \x01(\x04R\bcopyRate\x12*\n" +
 	"\x05types\x18\n" +
-	" \x03(\v2\x14.ringd.v1.LinkedTypeR\x05types\"\xc5\x02\n" +
+	" \x03(\v2\x14.ringd.v1.LinkedTypeR\x05types\x127\n" +
+	"\ffirst_expiry\x18\x0f \x01(\v2\x14.ringd.v1.LinkExpiryR\vfirstExpiry\"\x8d\x01\n" +
+	"\n" +
+	"LinkExpiry\x12\x13\n" +
+	"\x05is_ca\x18\x01 \x01(\bR\x04isCa\x123\n" +
+	"\aends_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x06endsAt\x125\n" +
+	"\brenew_by\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\arenewBy\"\xc5\x02\n" +
 	"\n" +
 	"LinkedType\x12\x1f\n" +
 	"\vbucket_type\x18\x01 \x01(\tR\n" +
@@ -1361,7 +1464,7 @@ func file_ringd_v1_sites_proto_rawDescGZIP() []byte {
 }
 
 var file_ringd_v1_sites_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_ringd_v1_sites_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
+var file_ringd_v1_sites_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
 var file_ringd_v1_sites_proto_goTypes = []any{
 	(LinkDirection)(0),            // 0: ringd.v1.LinkDirection
 	(*LinkSiteRequest)(nil),       // 1: ringd.v1.LinkSiteRequest
@@ -1372,44 +1475,52 @@ var file_ringd_v1_sites_proto_goTypes = []any{
 	(*ListSitesRequest)(nil),      // 6: ringd.v1.ListSitesRequest
 	(*ListSitesResponse)(nil),     // 7: ringd.v1.ListSitesResponse
 	(*SiteLink)(nil),              // 8: ringd.v1.SiteLink
-	(*LinkedType)(nil),            // 9: ringd.v1.LinkedType
-	(*LinkFlow)(nil),              // 10: ringd.v1.LinkFlow
-	(*VerifySiteRequest)(nil),     // 11: ringd.v1.VerifySiteRequest
-	(*VerifySiteResponse)(nil),    // 12: ringd.v1.VerifySiteResponse
-	(*SiteDifference)(nil),        // 13: ringd.v1.SiteDifference
-	(*PromoteSiteRequest)(nil),    // 14: ringd.v1.PromoteSiteRequest
-	(*PromoteSiteResponse)(nil),   // 15: ringd.v1.PromoteSiteResponse
-	(*durationpb.Duration)(nil),   // 16: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 17: google.protobuf.Timestamp
+	(*LinkExpiry)(nil),            // 9: ringd.v1.LinkExpiry
+	(*LinkedType)(nil),            // 10: ringd.v1.LinkedType
+	(*LinkFlow)(nil),              // 11: ringd.v1.LinkFlow
+	(*VerifySiteRequest)(nil),     // 12: ringd.v1.VerifySiteRequest
+	(*VerifySiteResponse)(nil),    // 13: ringd.v1.VerifySiteResponse
+	(*SiteDifference)(nil),        // 14: ringd.v1.SiteDifference
+	(*PromoteSiteRequest)(nil),    // 15: ringd.v1.PromoteSiteRequest
+	(*PromoteSiteResponse)(nil),   // 16: ringd.v1.PromoteSiteResponse
+	nil,                           // 17: ringd.v1.LinkSiteResponse.NHereEntry
+	nil,                           // 18: ringd.v1.LinkSiteResponse.NThereEntry
+	(*timestamppb.Timestamp)(nil), // 19: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),   // 20: google.protobuf.Duration
 }
 var file_ringd_v1_sites_proto_depIdxs = []int32{
 	2,  // 0: ringd.v1.LinkSiteRequest.login:type_name -> ringd.v1.SiteLogin
 	0,  // 1: ringd.v1.LinkSiteRequest.direction:type_name -> ringd.v1.LinkDirection
 	8,  // 2: ringd.v1.LinkSiteResponse.link:type_name -> ringd.v1.SiteLink
-	8,  // 3: ringd.v1.ListSitesResponse.links:type_name -> ringd.v1.SiteLink
-	9,  // 4: ringd.v1.SiteLink.types:type_name -> ringd.v1.LinkedType
-	0,  // 5: ringd.v1.LinkedType.direction:type_name -> ringd.v1.LinkDirection
-	10, // 6: ringd.v1.LinkedType.outgoing:type_name -> ringd.v1.LinkFlow
-	10, // 7: ringd.v1.LinkedType.incoming:type_name -> ringd.v1.LinkFlow
-	16, // 8: ringd.v1.LinkFlow.lag:type_name -> google.protobuf.Duration
-	17, // 9: ringd.v1.LinkFlow.compared_at:type_name -> google.protobuf.Timestamp
-	13, // 10: ringd.v1.VerifySiteResponse.examples:type_name -> ringd.v1.SiteDifference
-	16, // 11: ringd.v1.PromoteSiteResponse.lag:type_name -> google.protobuf.Duration
-	1,  // 12: ringd.v1.Sites.LinkSite:input_type -> ringd.v1.LinkSiteRequest
-	4,  // 13: ringd.v1.Sites.UnlinkSite:input_type -> ringd.v1.UnlinkSiteRequest
-	6,  // 14: ringd.v1.Sites.ListSites:input_type -> ringd.v1.ListSitesRequest
-	11, // 15: ringd.v1.Sites.VerifySite:input_type -> ringd.v1.VerifySiteRequest
-	14, // 16: ringd.v1.Sites.PromoteSite:input_type -> ringd.v1.PromoteSiteRequest
-	3,  // 17: ringd.v1.Sites.LinkSite:output_type -> ringd.v1.LinkSiteResponse
-	5,  // 18: ringd.v1.Sites.UnlinkSite:output_type -> ringd.v1.UnlinkSiteResponse
-	7,  // 19: ringd.v1.Sites.ListSites:output_type -> ringd.v1.ListSitesResponse
-	12, // 20: ringd.v1.Sites.VerifySite:output_type -> ringd.v1.VerifySiteResponse
-	15, // 21: ringd.v1.Sites.PromoteSite:output_type -> ringd.v1.PromoteSiteResponse
-	17, // [17:22] is the sub-list for method output_type
-	12, // [12:17] is the sub-list for method input_type
-	12, // [12:12] is the sub-list for extension type_name
-	12, // [12:12] is the sub-list for extension extendee
-	0,  // [0:12] is the sub-list for field type_name
+	17, // 3: ringd.v1.LinkSiteResponse.n_here:type_name -> ringd.v1.LinkSiteResponse.NHereEntry
+	18, // 4: ringd.v1.LinkSiteResponse.n_there:type_name -> ringd.v1.LinkSiteResponse.NThereEntry
+	8,  // 5: ringd.v1.ListSitesResponse.links:type_name -> ringd.v1.SiteLink
+	10, // 6: ringd.v1.SiteLink.types:type_name -> ringd.v1.LinkedType
+	9,  // 7: ringd.v1.SiteLink.first_expiry:type_name -> ringd.v1.LinkExpiry
+	19, // 8: ringd.v1.LinkExpiry.ends_at:type_name -> google.protobuf.Timestamp
+	19, // 9: ringd.v1.LinkExpiry.renew_by:type_name -> google.protobuf.Timestamp
+	0,  // 10: ringd.v1.LinkedType.direction:type_name -> ringd.v1.LinkDirection
+	11, // 11: ringd.v1.LinkedType.outgoing:type_name -> ringd.v1.LinkFlow
+	11, // 12: ringd.v1.LinkedType.incoming:type_name -> ringd.v1.LinkFlow
+	20, // 13: ringd.v1.LinkFlow.lag:type_name -> google.protobuf.Duration
+	19, // 14: ringd.v1.LinkFlow.compared_at:type_name -> google.protobuf.Timestamp
+	14, // 15: ringd.v1.VerifySiteResponse.examples:type_name -> ringd.v1.SiteDifference
+	20, // 16: ringd.v1.PromoteSiteResponse.lag:type_name -> google.protobuf.Duration
+	1,  // 17: ringd.v1.Sites.LinkSite:input_type -> ringd.v1.LinkSiteRequest
+	4,  // 18: ringd.v1.Sites.UnlinkSite:input_type -> ringd.v1.UnlinkSiteRequest
+	6,  // 19: ringd.v1.Sites.ListSites:input_type -> ringd.v1.ListSitesRequest
+	12, // 20: ringd.v1.Sites.VerifySite:input_type -> ringd.v1.VerifySiteRequest
+	15, // 21: ringd.v1.Sites.PromoteSite:input_type -> ringd.v1.PromoteSiteRequest
+	3,  // 22: ringd.v1.Sites.LinkSite:output_type -> ringd.v1.LinkSiteResponse
+	5,  // 23: ringd.v1.Sites.UnlinkSite:output_type -> ringd.v1.UnlinkSiteResponse
+	7,  // 24: ringd.v1.Sites.ListSites:output_type -> ringd.v1.ListSitesResponse
+	13, // 25: ringd.v1.Sites.VerifySite:output_type -> ringd.v1.VerifySiteResponse
+	16, // 26: ringd.v1.Sites.PromoteSite:output_type -> ringd.v1.PromoteSiteResponse
+	22, // [22:27] is the sub-list for method output_type
+	17, // [17:22] is the sub-list for method input_type
+	17, // [17:17] is the sub-list for extension type_name
+	17, // [17:17] is the sub-list for extension extendee
+	0,  // [0:17] is the sub-list for field type_name
 }
 
 func init() { file_ringd_v1_sites_proto_init() }
@@ -1425,7 +1536,7 @@ func file_ringd_v1_sites_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_ringd_v1_sites_proto_rawDesc), len(file_ringd_v1_sites_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   15,
+			NumMessages:   18,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -43,6 +43,17 @@ var siteRules = []*Rule{
 		},
 		More: "sites.md#watching-links",
 	},
+	{
+		Name: "site_certificate_expiring", Severity: Warning, check: siteCertificateExpiring,
+		Meaning: "A link to another site has a certificate or a CA that expires soon. The link may go down then. It keeps its own copies, so renewing the files is not enough.",
+		When:    "a link's certificate, or any of its CAs, is in the last tenth of its lifetime and in its last 14 days", ClearAfter: 10 * time.Second,
+		Action: "Give the link the renewed files.",
+		Steps: []Step{
+			{"`ringctl site list` tells whether the certificate or a CA ends first. Get new files from the other site, which has issued them. Leave out a CA that it no longer uses.", "ringd_site_certificate_expiry_timestamp_seconds"},
+			{"Run `ringctl site link SITE` here, with all its `--site-` flags. It tries the new login before it replaces the old one.", "ringd_site_up"},
+		},
+		More: "certificates.md#links-to-other-sites",
+	},
 }
 
 func siteUnreachable(f facts) []finding {
@@ -60,6 +71,16 @@ func siteUnreachable(f facts) []finding {
 		}
 	}
 	return about("", len(down) > 0, "no connection with site %s%s", listed(down), suffix("first error", reading.Cause(reason)))
+}
+
+func siteCertificateExpiring(f facts) []finding {
+	var due []string
+	for _, link := range f.Sites {
+		if e := link.FirstExpiry; e != nil && f.Time.After(e.RenewBy.AsTime()) {
+			due = append(due, linkstatus.Expiry(link))
+		}
+	}
+	return about("", len(due) > 0, "%s", listed(due))
 }
 
 func siteBehind(f facts) []finding {

@@ -28,6 +28,13 @@ func siteFamilies() []*Family {
 				}
 			}
 		}),
+		labelled("site_certificate_expiry_timestamp_seconds", "site", "When the link's certificate or CA expires: the one that has to be renewed first. Only the site that dials has a series.", func(s *scrape, emit emit) {
+			for _, link := range s.Sites {
+				if e := link.FirstExpiry; e != nil {
+					emit(float64(e.EndsAt.Seconds), link.Site)
+				}
+			}
+		}),
 		byTraffic("keys_total", "Keys that this member has received from the site, or sent to it.",
 			func(t reading.SiteTraffic) (in, out uint64) { return t.ReceivedKeys, t.SentKeys }),
 		byTraffic("bytes_total", "Bytes that this member has received from the site, or sent to it, after compression.",

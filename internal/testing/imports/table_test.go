@@ -401,10 +401,10 @@ var table = []row{
 		why: "site connects clusters, and leaves to pass and mirror what they say to each other",
 		within: []string{
 			"internal/site/...", "api/ringd/v1", "ring", "replica", "cluster/state", "cluster/account",
-			"internal/access/guard", "internal/base/clock", "internal/feed", "internal/peer", "internal/request",
+			"internal/access/certs", "internal/access/guard", "internal/base/clock", "internal/feed", "internal/peer", "internal/request",
 		},
 		outside: []string{grpc, protobuf, xsync, xxhash},
-		tests:   []string{".", "client", "devcluster", "service", "internal/access/certs"},
+		tests:   []string{".", "client", "devcluster", "service"},
 	},
 	{
 		folder:  "internal/site/pipe",

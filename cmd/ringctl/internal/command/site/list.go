@@ -14,6 +14,7 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 	"github.com/ringd/ringd/internal/base/bytesize"
+	"github.com/ringd/ringd/internal/site/linkstatus"
 )
 
 const (
@@ -85,6 +86,11 @@ func printLinks(ctl *cli.Session, links ...*ringdv1.SiteLink) {
 		rows = append(rows, []string{link.Site, strings.Join(types, ", "), addresses, printing.OneLine(cmp.Or(link.User, "-")), rate, printing.Name(link.ClusterId)})
 	}
 	printing.Table(ctl.Out, []string{"site", "bucket types", "addresses", "user", "rate>", "cluster"}, rows)
+	for _, link := range links {
+		if link.FirstExpiry != nil {
+			fmt.Fprintln(ctl.Out, linkstatus.Expiry(link))
+		}
+	}
 }
 
 // describeType returns words such as "locks (pull, mirror)".

@@ -1,0 +1,29 @@
+package certs
+
+import (
+	"crypto/x509"
+	"encoding/pem"
+	"time"
+)
+
+// A certificate is due in the last tenth of its lifetime, but at most renewBefore its end. By default, cert-manager renews a
+// certificate when a third is left.
+const (
+	renewShare  = 10
+	renewBefore = 14 * 24 * time.Hour
+)
+
+// RenewBy returns the time from which ringd warns of the end of a certificate.
+func RenewBy(begin, end time.Time) time.Time {
+	return end.Add(-min(renewBefore, end.Sub(begin)/renewShare))
+}
+
+// InPEM returns the certificates of a text. Like crypto/x509's pools, it skips what it can't read.
+func InPEM(text string) (all []*x509.Certificate) {
+	for block, rest := pem.Decode([]byte(text)); block != nil; block, rest = pem.Decode(rest) {
+		if cert, err := x509.ParseCertificate(block.Bytes); err == nil {
+			all = append(all, cert)
+		}
+	}
+	return all
+}

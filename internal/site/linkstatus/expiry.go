@@ -1,0 +1,17 @@
+package linkstatus
+
+import (
+	"fmt"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+)
+
+// Expiry says in a sentence when a link's login has to be renewed. The link must have a FirstExpiry.
+func Expiry(link *ringdv1.SiteLink) string {
+	what := "certificate"
+	if link.FirstExpiry.IsCa {
+		what = "CA"
+	}
+	return fmt.Sprintf("the link with site %s has a %s that ends at %s", link.Site, what, link.FirstExpiry.EndsAt.AsTime().Format(time.RFC3339))
+}
