@@ -44,7 +44,19 @@ func (s *Service) link(ctx context.Context, r *ringdv1.LinkSiteRequest) (*ringdv
 		return nil, replica.Errorf(replica.KindOf(err), "site %q has recorded the link, and this site may not have: link them again: %v", link.Site, err)
 	}
 	after := s.config.Cluster.State()
-	return &ringdv1.LinkSiteResponse{Link: linkTo(after, after.Links[link.Site]), CreatedHere: missingTypes(agreed, link), CreatedThere: answer.Created}, nil
+	out := &ringdv1.LinkSiteResponse{Link: linkTo(after, after.Links[link.Site]), CreatedHere: missingTypes(agreed, link), CreatedThere: answer.Created}
+	out.NHere, out.NThere = replicasOf(after, answer.Types)
+	return out, nil
+}
+
+// replicasOf returns the n of each type at this site, and at the one that has answered.
+func replicasOf(agreed *state.State, answered []*ringdv1.OfferedType) (here, there map[string]uint32) {
+	here, there = make(map[string]uint32), make(map[string]uint32)
+	for _, offer := range answered {
+		theirs, _ := definitionOf(offer) // commandAfter has read it
+		here[offer.Name], there[offer.Name] = uint32(agreed.BucketTypes[offer.Name].N), uint32(theirs.N)
+	}
+	return here, there
 }
 
 // editedLink returns the link with the changes that a request has.
@@ -122,7 +134,7 @@ func commandAfter(agreed *state.State, asked state.Link, answer *ringdv1.OfferLi
 			return state.Command{}, err
 		}
 		theirs[t.Name] = t
-		addType(agreed, set, t, directionFrom(offer.Direction))
+		addType(agreed, set, fitted(agreed, t, offer.KeepsN), directionFrom(offer.Direction))
 	}
 	command := state.Command{SetLink: set}
 	after, err := agreed.Apply(command)
@@ -139,13 +151,13 @@ func newSetLink(link state.Link, other *ringdv1.SiteIdentity) *state.SetLink {
 }
 
 // addType adds a type to a command. The type keeps its progress if it is linked with the same cluster already.
-func addType(agreed *state.State, to *state.SetLink, model replica.BucketType, d state.Direction) {
+func addType(agreed *state.State, to *state.SetLink, t replica.BucketType, d state.Direction) {
 	old, _ := agreed.LinkWith(to.Link.ClusterID)
-	linked := old.Types[model.Name]
+	linked := old.Types[t.Name]
 	if linked.Direction != d {
 		linked.Direction, linked.Since = d, wallTime()
 	}
-	to.Link.Types[model.Name], to.Share = linked, append(to.Share, fitted(agreed, model))
+	to.Link.Types[t.Name], to.Share = linked, append(to.Share, t)
 }
 
 // missingTypes returns the types of a link that the site lacks.

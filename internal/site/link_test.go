@@ -1,6 +1,7 @@
 package site_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -131,4 +132,34 @@ func TestFirstCopyKeepsToItsRateAndResumes(t *testing.T) {
 		t.Errorf("%d keys have travelled for %d", flow.Keys, keys)
 	}
 	west.awaitKeys("t", keys)
+}
+
+func TestTypeGetsTheReplicasThatSuitItsSite(t *testing.T) {
+	proctest.Long(t)
+	t.Parallel()
+	ship, hub := startSite(t, "ship", 1, 8), startSite(t, "hub", 3, 8)
+	other := startSite(t, "other", 2, 8)
+	link := func(from, to *testSite, types ...string) string {
+		r, err := from.sites().LinkSite(t.Context(), from.request(to, types...))
+		must(t, err)
+		return fmt.Sprint(r.NHere, r.NThere)
+	}
+	ship.create(plain("log"), &ringdv1.BucketType{Name: "names", Strict: true})
+	hub.create(plain("stock"), &ringdv1.BucketType{Name: "cache", N: 1})
+	other.create(plain("two"))
+	for _, c := range []struct{ got, want string }{
+		{link(ship, hub, "log", "names", "stock"), "map[log:1 names:1 stock:1] map[log:3 names:3 stock:3]"},
+		{link(hub, other, "cache", "log", "two"), "map[cache:1 log:3 two:3] map[cache:1 log:2 two:2]"},
+	} {
+		if c.got != c.want {
+			t.Errorf("the replicas here and there are %s, want %s", c.got, c.want)
+		}
+	}
+	for _, name := range []string{"log", "names"} {
+		ship.fill(name, "k", 16, "v")
+		hub.awaitKeys(name, 16)
+	}
+	must(t, hub.cluster.Stop("m3"))
+	hub.awaitKeys("log", 16)
+	hub.awaitKeys("names", 16)
 }

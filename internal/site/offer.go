@@ -64,7 +64,7 @@ func commandFor(agreed *state.State, caller rights, r *ringdv1.OfferLinkRequest)
 		if err != nil {
 			return state.Command{}, err
 		}
-		addType(agreed, set, model, direction)
+		addType(agreed, set, fitted(agreed, model, offer.KeepsN), direction)
 	}
 	return state.Command{SetLink: set}, nil
 }

@@ -29,6 +29,7 @@ func offerOf(agreed *state.State, name string, callers state.Direction) *ringdv1
 	offer := &ringdv1.OfferedType{Name: name, Direction: directionTo(callers), FirstSharingId: firstSharing(agreed, name).ID}
 	if t, ok := agreed.BucketType(name); ok {
 		offer.Definition, _ = json.Marshal(t) // as in the agreed state
+		offer.KeepsN = t.N < agreed.Ring.Replicas()
 	}
 	return offer
 }
@@ -60,10 +61,15 @@ func modelOf(agreed *state.State, from *ringdv1.SiteIdentity, offer *ringdv1.Off
 	return ours, replica.Errorf(replica.KindNotFound, "neither site has a bucket type %.80q: create it at one of them", offer.Name)
 }
 
-// fitted returns a model as this site would have it, for state.ShareType.
-func fitted(agreed *state.State, t replica.BucketType) replica.BucketType {
-	if replicas := agreed.Ring.Replicas(); t.N > replicas || t.Everywhere {
+// fitted returns a model as this site would have it, for state.ShareType. A type that uses all replicas of the other site uses
+// all of this one, as it does when a site raises its replicas. An older release never says keepsN, so its types get all: n can't
+// be changed later, and too many replicas do less harm than too few.
+func fitted(agreed *state.State, t replica.BucketType, keepsN bool) replica.BucketType {
+	switch replicas := agreed.Ring.Replicas(); {
+	case t.N > replicas || t.Everywhere:
 		t.N = replicas
+	case t.N < replicas && !keepsN:
+		t = t.Widened(replicas)
 	}
 	for _, count := range []*replica.Count{&t.R, &t.W, &t.PR, &t.PW, &t.DW} {
 		*count = min(*count, replica.Count(t.N))

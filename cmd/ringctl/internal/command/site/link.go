@@ -37,7 +37,8 @@ only one of the two: the members of this cluster dial the given addresses, and w
 travel both ways over these connections. Name several members, or a load balancer.
 
 A bucket type that only one site has is created at the other. Its keys are then copied
-while both sites serve: "ringctl site status --wait 1h" shows the progress.
+while both sites serve: "ringctl site status --wait 1h" shows the progress. A type that
+uses all replicas of its site gets all replicas of the other.
 
 The flags --site-... say how the link logs in at the other site. This cluster stores
 the content of their files. The link's user needs grants on each bucket type there:
@@ -107,11 +108,19 @@ func printLinked(ctl *cli.Session, linked *ringdv1.LinkSiteResponse) error {
 	if ctl.JSON() {
 		return printing.Proto(ctl.Out, linked)
 	}
+	printCreated := func(name, where string, n uint32, other string, otherN uint32) {
+		replicas := fmt.Sprintf(", with n=%d (%s: n=%d)", n, other, otherN)
+		if n == 0 { // a member of an older release does not say
+			replicas = ""
+		}
+		fmt.Fprintf(ctl.Out, "created bucket type %s %s%s\n", printing.Name(name), where, replicas)
+	}
+	there := "at " + linked.Link.GetSite()
 	for _, name := range linked.CreatedHere {
-		fmt.Fprintf(ctl.Out, "created bucket type %s here\n", printing.Name(name))
+		printCreated(name, "here", linked.NHere[name], there, linked.NThere[name])
 	}
 	for _, name := range linked.CreatedThere {
-		fmt.Fprintf(ctl.Out, "created bucket type %s at %s\n", printing.Name(name), linked.Link.GetSite())
+		printCreated(name, there, linked.NThere[name], "here", linked.NHere[name])
 	}
 	printLinks(ctl, linked.Link)
 	ctl.Note(`keys are copied in the background: "ringctl site status" shows how far`)
