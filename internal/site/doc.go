@@ -10,7 +10,8 @@
 //     (terms.go), and are alike from then on (line.go).
 //  4. Each end drives a pass.Session (driver.go), or an end of a mirror if the type is strict (mirrors.go).
 //  5. The ends report to each other how far they have got (report.go). Each member keeps that for its lines (ledger.go). One
-//     member of each site asks all others (survey.go), and merges their answers (status.go).
+//     member of each site asks all others (survey.go), and merges their answers (status.go). An error outlives its
+//     line (fault.go).
 //
 // A line holds nothing that has to last. It ends at any fault, and whenever its terms change; the next one goes on from what
 // the vnodes know. Lines whose cells overlap only repeat each other's work.

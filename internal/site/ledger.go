@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/ringd/ringd/cluster/state"
 )
@@ -31,8 +32,10 @@ type entry struct {
 	Progress state.LinkProgress
 	Traffic  Traffic      `json:",omitzero"`
 	Lines    []lineStatus `json:",omitempty"`
-	// Error says why the last line has ended or was refused, until another one opens.
-	Error string `json:",omitempty"`
+	// Error says why the last line has ended or was refused, until another one opens at this member. ErrorAt is when.
+	Error   string    `json:",omitempty"`
+	ErrorAt time.Time `json:",omitzero"`
+	Faults  faults    `json:",omitzero"`
 }
 
 // ledger keeps a member's entries. It is safe for concurrent use.
@@ -67,6 +70,7 @@ func (g *ledger) open(l *line) (closed func()) {
 	return func() {
 		g.edit(l.subject(), func(e *entry) {
 			e.Traffic.add(l.traffic())
+			e.Faults = e.Faults.after(l)
 			delete(g.mu.lines, l)
 		})
 	}
@@ -75,7 +79,7 @@ func (g *ledger) open(l *line) (closed func()) {
 func (g *ledger) setError(s subject, err error) {
 	g.edit(s, func(e *entry) {
 		if e.Error = ""; err != nil {
-			e.Error = printable(err.Error())
+			e.Error, e.ErrorAt = printable(err.Error()), wallTime()
 		}
 	})
 }
@@ -87,6 +91,13 @@ func (g *ledger) advance(s subject, p state.LinkProgress) state.LinkProgress {
 		e.Progress = p
 	})
 	return p
+}
+
+// learn takes in what a survey has found.
+func (g *ledger) learn(found entry) {
+	g.edit(found.Subject, func(e *entry) {
+		e.Progress, e.Faults = joinProgress(e.Progress, found.Progress), e.Faults.join(found.Faults)
+	})
 }
 
 // keepOnly forgets the types that are no longer linked.

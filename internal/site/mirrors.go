@@ -4,8 +4,10 @@ import (
 	"context"
 	"sync/atomic"
 
+	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/site/mirror"
 	"github.com/ringd/ringd/internal/site/pass"
+	"github.com/ringd/ringd/replica"
 )
 
 // mirrorEnd is the worker for a strict type. It implements mirror.Line.
@@ -32,7 +34,19 @@ func (m *mirrorEnd) run() error {
 	case l.verifies || l.direction.Sends:
 		return mirror.Serve(l.ctx, job)
 	}
-	return mirror.Copy(l.ctx, job, func(s pass.Status) { m.reported.Store(&s) })
+	err := mirror.Copy(l.ctx, job, func(s pass.Status) { m.reported.Store(&s) })
+	if l.ctx.Err() == nil {
+		m.reportFailure(err)
+	}
+	return err
+}
+
+// reportFailure shows all cells as failing, and keeps the line open until its ticks have told the source.
+func (m *mirrorEnd) reportFailure(err error) {
+	s, cells := m.status(), len(m.line.cells)
+	s.Cells, s.Unsettled, s.Failing, s.KeysUnderWay, s.Err = cells, cells, cells, 0, replica.Errorf(replica.KindOf(err), "%v", err)
+	m.reported.Store(&s)
+	clock.Sleep(m.line.ctx, 2*tickEvery)
 }
 
 func (m *mirrorEnd) status() pass.Status { return *m.reported.Load() }

@@ -21,7 +21,9 @@ type lineStatus struct {
 // flowStatus is one direction of a line. The counts are of cells, as in ringdv1.LinkFlow.
 type flowStatus struct {
 	Uncopied, Behind, Comparing, Failing int
-	KeysUnderWay                         uint64
+	// Unproven are the uncopied cells of lines over which no key has been stored yet.
+	Unproven     int `json:",omitempty"`
+	KeysUnderWay uint64
 	// Lag is valid if Progress.CaughtUp is not zero.
 	Lag      time.Duration
 	Progress state.FlowProgress
@@ -76,6 +78,13 @@ func (l *line) status() lineStatus {
 	if l.bucketType.Linearizable {
 		own, theirs = theirs, own
 	}
+	carried := l.traffic()
+	if carried.SentKeys > 0 {
+		own.Unproven = 0
+	}
+	if carried.ReceivedKeys > 0 {
+		theirs.Unproven = 0
+	}
 	return lineStatus{Cells: l.cells, Opened: wallTime().Add(l.opened.Sub(now)), Outgoing: own, Incoming: theirs, OtherRole: l.otherRole}
 }
 
@@ -85,6 +94,7 @@ func flowOf(r *ringdv1.LineReport, cells int, age time.Duration) flowStatus {
 		Uncopied: max(0, cells-int(r.GetCellsCopied())), Comparing: int(r.GetCellsComparing()), Failing: int(r.GetCellsFailing()),
 		KeysUnderWay: r.GetKeysUnderWay(), Lag: time.Duration(r.GetLagMs()) * time.Millisecond, Error: printable(r.GetError()),
 	}
+	f.Unproven = f.Uncopied
 	made := wallTime().Add(-age)
 	if f.Behind = max(f.Uncopied, int(r.GetCellsBehind())); f.Uncopied == 0 {
 		f.Progress.CaughtUp = made.Add(-f.Lag)

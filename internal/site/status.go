@@ -10,20 +10,23 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/base/clock"
 )
 
-// fillStatus merges the members' entries of a linked type into out. It returns how far the type has got.
-func fillStatus(out *ringdv1.LinkedType, linked state.LinkedType, entries []entry) state.LinkProgress {
+// fillStatus merges the members' entries of a linked type into out. It returns the progress and the faults that follow from them.
+func fillStatus(out *ringdv1.LinkedType, linked state.LinkedType, entries []entry) entry {
 	all := entry{Progress: linked.Progress}
 	for _, e := range entries {
-		all.Progress, all.Lines, all.Error = joinProgress(all.Progress, e.Progress), append(all.Lines, e.Lines...), cmp.Or(all.Error, e.Error)
+		all.Progress, all.Lines, all.Faults = joinProgress(all.Progress, e.Progress), append(all.Lines, e.Lines...), all.Faults.join(e.Faults)
 		all.Traffic.add(e.Traffic)
 	}
 	cells := int(out.Cells)
 	outgoing, incoming, connected := flowsOf(all.Lines, cells)
 	if out.CellsConnected = uint32(connected); connected < cells {
-		out.Error = all.Error
+		out.Error = lastError(entries, all.Progress)
 	}
+	all.Faults.Outgoing.showIn(&outgoing)
+	all.Faults.Incoming.showIn(&incoming)
 	p := joinProgress(all.Progress, state.LinkProgress{Outgoing: outgoing.Progress, Incoming: incoming.Progress})
 	if linked.Direction.Sends {
 		out.Outgoing = flowTo(outgoing, p.Outgoing, linked.Since, cells)
@@ -33,7 +36,21 @@ func fillStatus(out *ringdv1.LinkedType, linked state.LinkedType, entries []entr
 		out.Incoming = flowTo(incoming, p.Incoming, linked.Since, cells)
 		out.Incoming.Keys, out.Incoming.Bytes = all.Traffic.ReceivedKeys, all.Traffic.ReceivedBytes
 	}
-	return p
+	all.Faults.Outgoing.IsOver = all.Faults.Outgoing.IsOver || !linked.Direction.Sends
+	all.Faults.Incoming.IsOver = all.Faults.Incoming.IsOver || !linked.Direction.Receives
+	return entry{Progress: p, Faults: all.Faults}
+}
+
+// lastError says why lines are missing. It leaves out errors from before the link last worked, because the line after such an
+// error may have gone to another member. Members of an older release don't say when their error was.
+func lastError(entries []entry, p state.LinkProgress) string {
+	workedAt := latestPast(p.Outgoing.CaughtUp, p.Incoming.CaughtUp)
+	for _, e := range entries {
+		if e.Error != "" && (e.ErrorAt.IsZero() || e.ErrorAt.After(workedAt.Add(-clock.SkewMax))) {
+			return e.Error
+		}
+	}
+	return ""
 }
 
 // flowsOf merges lines, and counts the cells that they carry. It leaves out a line whose cells newer lines have taken over: its
@@ -64,7 +81,7 @@ func (f flowStatus) with(g flowStatus) flowStatus {
 	earlier := func(times ...time.Time) time.Time { return slices.MinFunc(times, time.Time.Compare) }
 	return flowStatus{
 		Uncopied: f.Uncopied + g.Uncopied, Behind: f.Behind + g.Behind, Comparing: f.Comparing + g.Comparing, Failing: f.Failing + g.Failing,
-		KeysUnderWay: f.KeysUnderWay + g.KeysUnderWay, Lag: max(f.Lag, g.Lag), Error: cmp.Or(f.Error, g.Error),
+		Unproven: f.Unproven + g.Unproven, KeysUnderWay: f.KeysUnderWay + g.KeysUnderWay, Lag: max(f.Lag, g.Lag), Error: cmp.Or(f.Error, g.Error),
 		Progress: state.FlowProgress{CaughtUp: earlier(f.Progress.CaughtUp, g.Progress.CaughtUp), Compared: earlier(f.Progress.Compared, g.Progress.Compared)},
 	}
 }

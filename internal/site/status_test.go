@@ -42,3 +42,30 @@ func TestLagOfSeveralMembers(t *testing.T) {
 		}
 	})
 }
+
+// A line may move to any member, so that another one than the member with the error sees the work succeed.
+func TestErrorsOfSeveralMembers(t *testing.T) {
+	now := wallTime()
+	show := func(entries ...entry) (*ringdv1.LinkedType, entry) {
+		out := &ringdv1.LinkedType{Cells: 1}
+		return out, fillStatus(out, state.LinkedType{Direction: inward}, entries)
+	}
+	carries := func(copied uint32) entry {
+		return entry{Lines: []lineStatus{{Cells: []int{0}, Incoming: flowOf(&ringdv1.LineReport{CellsCopied: copied}, 1, 0)}}}
+	}
+	failed := entry{Error: "refused", ErrorAt: now.Add(-time.Hour), Faults: faults{Incoming: fault{Error: "full", Cells: 1, At: now.Add(-time.Hour)}}}
+	if got, _ := show(failed); got.Error != "refused" || got.Incoming.Error != "full" {
+		t.Errorf("without a line: %v", got)
+	}
+	if got, _ := show(failed, carries(0)); got.Incoming.Error != "full" || got.Incoming.CellsFailing != 1 {
+		t.Errorf("with a new line at another member: %v", got)
+	}
+	_, found := show(failed, carries(1))
+	if got, _ := show(failed, found); got.Error+got.Incoming.Error != "" {
+		t.Errorf("without a line, after the work has succeeded: %v", got)
+	}
+	found.Faults.Incoming.At = now.Add(time.Hour)
+	if got, _ := show(found, failed); got.Incoming.Error != "full" {
+		t.Errorf("after a fault at a member whose clock was ahead: %v", got)
+	}
+}

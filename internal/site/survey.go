@@ -13,7 +13,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// queryPrefix begins the query of a survey. The asker's entries follow, with only their progress.
+// queryPrefix begins the query of a survey. The asker's entries follow, with only their progress and their faults.
 const queryPrefix = "sites:"
 
 // ListSites implements ringdv1.SitesServer.
@@ -52,7 +52,9 @@ func (s *Service) survey(ctx context.Context) *ringdv1.ListSitesResponse {
 		shown := linkTo(agreed, link)
 		for _, t := range shown.Types {
 			about := subject{link.ClusterID, t.BucketType}
-			s.ledger.advance(about, fillStatus(t, link.Types[t.BucketType], entries[about]))
+			found := fillStatus(t, link.Types[t.BucketType], entries[about])
+			found.Subject = about
+			s.ledger.learn(found)
 		}
 		out.Links = append(out.Links, shown)
 	}
@@ -92,7 +94,7 @@ func (s *Service) askMembers(ctx context.Context, agreed *state.State) (entries 
 func queryWith(own []entry) []byte {
 	told := make([]entry, len(own))
 	for i, e := range own {
-		told[i] = entry{Subject: e.Subject, Progress: e.Progress}
+		told[i] = entry{Subject: e.Subject, Progress: e.Progress, Faults: e.Faults}
 	}
 	encoded, _ := json.Marshal(told) // texts and past times can be encoded
 	return append([]byte(queryPrefix), encoded...)
@@ -108,7 +110,7 @@ func (s *Service) Answer(query []byte) ([]byte, error) {
 		return nil, err
 	}
 	for _, e := range told {
-		s.ledger.advance(e.Subject, e.Progress)
+		s.ledger.learn(e)
 	}
 	return json.Marshal(s.ledger.read())
 }

@@ -145,7 +145,6 @@ func (c *copier) write(ctx context.Context, keys []*keyCopy, states []causal.Sib
 	for i := range states {
 		bytes += len(keys[i].key.Bucket) + len(keys[i].key.Key) + len(states[i].Value)
 	}
-	c.copiedKeys.Add(int64(len(states)))
 	c.copiedBytes.Add(int64(bytes))
 	return bytes, each(ctx, c.runtime(), keysAtOnce, states, func(ctx context.Context, i int, s causal.Sibling) error {
 		w := replica.Write{
@@ -154,6 +153,9 @@ func (c *copier) write(ctx context.Context, keys []*keyCopy, states []causal.Sib
 		}
 		if _, keys[i].err = c.Member.Write(ctx, w); replica.KindOf(keys[i].err) == replica.KindAborted {
 			return keys[i].err // the site was promoted
+		}
+		if keys[i].err == nil {
+			c.copiedKeys.Add(1)
 		}
 		return nil
 	})

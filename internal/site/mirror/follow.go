@@ -88,8 +88,9 @@ func (f *follower) resume(ctx context.Context, s section, source *mirrorpb.Descr
 		return err
 	}
 	at, err := f.resumeAt(stored, source)
-	if f.progress.resume(s, at); len(at.Positions) > 0 && at.DemotedAt != stored.DemotedAt {
-		return f.storeCheckpoint(ctx, s, at, false) // a promotion must not rely on an earlier demotion
+	if f.progress.resume(s, at); len(at.Positions) > 0 {
+		// A promotion must not rely on an earlier demotion. And a mirror that can't store its progress must not pass for following.
+		return f.storeCheckpoint(ctx, s, at, false)
 	}
 	return err
 }

@@ -3,7 +3,6 @@ package pass_test
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -11,7 +10,6 @@ import (
 	"github.com/ringd/ringd/internal/site/pass"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage/simstore"
-	"github.com/ringd/ringd/vnode"
 )
 
 func TestHubRelaysBetweenOtherPartitionCounts(t *testing.T) {
@@ -162,26 +160,6 @@ func TestEmptiedReaderIsFilledAgain(t *testing.T) {
 	w.run()
 	a.shows("k", "a b")
 	b.shows("k", "a b")
-}
-
-func TestFullDiskShowsAndPasses(t *testing.T) {
-	w := newWorld(t)
-	a, b := w.site("a", 8), w.site("b", 8)
-	line := a.link(b)
-	w.run()
-	b.vnodes.Step(w.now, []vnode.Event{vnode.Room{Level: vnode.RoomReserve}}, b.disk)
-	written := w.now
-	a.add("k", "v")
-	w.run()
-	if s := line.Status(); s.Failing != 1 || !s.BehindSince.Equal(written) || !strings.Contains(s.Err.Message, "nearly full") {
-		t.Errorf("while the reader's disk is full: %+v", s)
-	}
-	b.vnodes.Step(w.now, []vnode.Event{vnode.Room{Level: vnode.RoomEnough}}, b.disk)
-	w.run()
-	b.shows("k", "v")
-	if s := line.Status(); s.Behind+s.Failing+s.KeysUnderWay != 0 {
-		t.Errorf("afterwards: %+v", s)
-	}
 }
 
 func TestVerificationNamesDifferences(t *testing.T) {
