@@ -8,7 +8,8 @@
 // operations_test.go.
 //
 // The subtests "upgrade under load" are in no table. They upgrade a cluster of an earlier release while a client reads and
-// writes all the time, and demand that no request fails.
+// writes all the time, and demand that no request fails. The subtests "upgrade of sites" upgrade two linked sites one by one,
+// and demand that writes go on travelling both ways.
 //
 // The operations with an earlier release build it from the git history, and are skipped in a clone without that history.
 package everything

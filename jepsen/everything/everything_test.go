@@ -33,6 +33,12 @@ func TestEverything(t *testing.T) {
 			upgradeUnderLoad(t, programs, u.from, u.withTLS)
 		})
 	}
+	for name, isDiallerFirst := range map[string]bool{"upgrade of sites, the dialling one first": true, "upgrade of sites, the dialled one first": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			upgradeSites(t, programs, isDiallerFirst)
+		})
+	}
 	for _, op := range operations {
 		t.Run(op.name, func(t *testing.T) {
 			t.Parallel()
