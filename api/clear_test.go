@@ -84,7 +84,7 @@ func TestClearFailsAfterEmptyPage(t *testing.T) {
 // One request clears a whole counter, even a slow one. The folded sum is removed last.
 func TestClearCounter(t *testing.T) {
 	withFixture(t, func(t *testing.T, f *fixture) {
-		f.parts, f.pageMax, f.latency = counterParts(), 1, 900*time.Millisecond
+		f.parts, f.pageMax, f.latency = counterParts(), 1, 800*time.Millisecond
 		wantMessage(t, f.ask(requestFor("update", "counter", writeFields+`changes{clear:true} cursor:""`)), "update{}")
 		var names []string
 		for _, w := range f.written() {
@@ -94,4 +94,14 @@ func TestClearCounter(t *testing.T) {
 		equal(t, "change of the plain sum", f.written()[0].Change, crdt.Increment)
 		equal(t, "removed sum", f.written()[0].Value, f.parts[0].Object.Siblings[0].Value)
 	})
+}
+
+// Records that are folded between the pages of a clear are removed with the sum.
+func TestClearCounterThatIsFoldedMeanwhile(t *testing.T) {
+	parts := counterParts()
+	m := &pages{kind: crdt.Counter, pages: []quorum.Parts{{Through: parts[0].Name}, {Done: true}, {Parts: parts[1:2], Done: true}}}
+	r := message[ringdv1.PipelineRequest](requestFor("update", "t", "changes{clear:true}"))
+	_, err := NewDataTypes(newKV(m, admitAll{})).Update(t.Context(), r.GetUpdate())
+	equal(t, "error", err, nil)
+	equal(t, "writes", m.writes, 1)
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"slices"
+	"strconv"
 )
 
 // FoldOptions say how an object is shown.
@@ -102,17 +103,35 @@ func (s *Sibling) outlasts(other *Sibling) bool {
 	return other.Expiry != 0 && (s.Expiry == 0 || s.Expiry > other.Expiry)
 }
 
-// newest returns the sibling with the highest timestamp. If two have the same, the higher dot decides. A
-// tombstone with an expiry is chosen only if there is nothing else: the expiry sweep wrote that tombstone, so it only
-// deleted values that had expired.
+// newest returns the sibling with the highest timestamp. If two have the same, the higher dot decides.
 func newest(siblings []Sibling) []Sibling {
-	rank := func(s Sibling) int {
-		if s.Tombstone && s.Expiry != 0 {
-			return 0
-		}
-		return 1
-	}
 	return []Sibling{slices.MaxFunc(siblings, func(a, b Sibling) int {
-		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.Time, b.Time), a.Dot.Compare(b.Dot))
+		return cmp.Or(cmp.Compare(a.rank(), b.rank()), a.Dot.Compare(b.Dot))
 	})}
+}
+
+// rank returns the timestamp with which s competes by last-write-wins. A tombstone with an expiry is that of the expiry
+// sweep. It stands in for the expired value, and loses against everything if it does not know that value's timestamp.
+func (s *Sibling) rank() int64 {
+	if !s.Tombstone || s.Expiry == 0 {
+		return int64(s.Time)
+	}
+	if len(s.Meta) == 1 && s.Meta[0].Key == sweptKey {
+		if rank, err := strconv.ParseInt(s.Meta[0].Value, 36, 64); err == nil {
+			return rank
+		}
+	}
+	return -1
+}
+
+// sweptKey is the key of the metadata that SweepMeta returns.
+const sweptKey = "w"
+
+// SweepMeta returns the metadata for the tombstone with which the expiry sweep replaces siblings. With it, last-write-wins
+// decides between the tombstone and a write that arrives later as it would have without the sweep.
+func SweepMeta(replaced []Sibling) []Meta {
+	if len(replaced) == 0 {
+		return nil
+	}
+	return []Meta{{Key: sweptKey, Value: strconv.FormatInt(newest(distinct(replaced))[0].rank(), 36)}}
 }

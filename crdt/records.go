@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math/big"
+	"slices"
 	"time"
 
 	"github.com/ringd/ringd/causal"
@@ -31,8 +32,92 @@ func RecordValue(siblings []causal.Sibling) (int64, error) {
 	return 0, nil
 }
 
-// FoldedUp is the sum of all records of a counter whose requests were drawn up to a time. It counts in place of
-// these records, even if some of them still exist.
+// record is an exactly-once increment. It has no attempts if its tombstone does not say what was removed.
+type record struct {
+	drawn     int64 // in Unix milliseconds
+	attempts  []causal.Dot
+	delta     int64
+	isRemoved bool
+}
+
+func (r record) amount() amount { return amount{1, r.delta} }
+
+func recordOf(part string, siblings []causal.Sibling) (r record, err error) {
+	r.drawn = DrawnAt(part).UnixMilli()
+	for _, s := range siblings {
+		if !s.Tombstone {
+			r.attempts = append(r.attempts, s.Dot)
+		}
+	}
+	if r.isRemoved = len(r.attempts) == 0; !r.isRemoved {
+		r.delta, err = RecordValue(siblings)
+		return r, err
+	}
+	for _, s := range siblings {
+		n, err := amountsOf(s)
+		if err != nil {
+			return r, err
+		}
+		for i := 1; i+1 < len(n); i += 2 {
+			r.delta, r.attempts = n[0], append(r.attempts, causal.Dot{Actor: causal.Actor(n[i]), Counter: uint64(n[i+1])})
+		}
+	}
+	slices.SortFunc(r.attempts, causal.Dot.Compare)
+	r.attempts = slices.Compact(r.attempts)
+	return r, nil
+}
+
+// RecordAmount returns the increment of a record, even if it was removed.
+func RecordAmount(siblings []causal.Sibling) (int64, error) {
+	r, err := recordOf("", siblings)
+	return r.delta, err
+}
+
+// RemovalMeta returns the metadata for the tombstone that replaces the siblings of a record, or of the folded sum. Part is
+// its name within the counter. The metadata says what is removed, because an owner may be folding that very increment.
+func RemovalMeta(part string, siblings []causal.Sibling) ([]causal.Meta, error) {
+	if part == foldedName {
+		all, err := sharesOf(siblings)
+		if len(all) == 0 {
+			return nil, err
+		}
+		for i := range all {
+			all[i].removed = all[i].added
+		}
+		return all.meta(), nil
+	}
+	r, err := recordOf(part, siblings)
+	if err != nil || len(r.attempts) == 0 {
+		return nil, err
+	}
+	numbers := []int64{r.delta}
+	for _, d := range r.attempts {
+		numbers = append(numbers, int64(d.Actor), int64(d.Counter))
+	}
+	return amountsMeta(numbers), nil
+}
+
+// HasRemoval reports whether a part of a counter has a tombstone with [RemovalMeta]. Such a tombstone counts in [Records].
+func HasRemoval(o causal.Object) bool {
+	return slices.ContainsFunc(o.Siblings, func(s causal.Sibling) bool { return s.Tombstone && hasAmounts(s) })
+}
+
+// IsFolded reports whether the sum with the given siblings has all that a record says, so that the record can go. Part is
+// the record's name within its counter.
+func IsFolded(sum []causal.Sibling, part string, siblings []causal.Sibling) (bool, error) {
+	all, err := sharesOf(sum)
+	if err != nil {
+		return false, err
+	}
+	r, err := recordOf(part, siblings)
+	_, isAdded, isRemoved := all.covering(r)
+	return err == nil && isAdded && (isRemoved || !r.isRemoved), err
+}
+
+var foldedName = string(Folded().Append(nil))
+
+// FoldedUp is the sum of all records of a counter whose requests were drawn up to a time, as far as one owner knew them. It
+// is the value of the folded sum. [Records] also reads the sum's metadata, which says exactly which records these were.
 type FoldedUp struct {
 	UpTo time.Time
 	Sum  int64
@@ -68,38 +153,50 @@ func FoldedSum(siblings []causal.Sibling) (FoldedUp, error) {
 	return furthest, nil
 }
 
-// Records adds up the records of a counter and their folded sum. Records have to be added in the order of their
-// names, in which the folded sum comes first. Records may be folded while the caller reads them: afterwards, it
-// has to call Again.
+// Records adds up the records of a counter and their folded sum, with the tombstones for which [HasRemoval] holds. Records
+// have to be added in the order of their names, in which the folded sum comes first. Records may be folded while the caller
+// reads them: afterwards, it has to call Again.
 type Records struct {
-	folded FoldedUp
-	sum    big.Int // of records after folded.UpTo
-	any    bool
+	folded shares
+	// removals are the removed records that folded still counts.
+	removals amount
+	// sum and live are those of the records that folded does not cover, and gone counts the removed ones among them.
+	sum        big.Int
+	live, gone int
+	any        bool
 }
 
 // Add adds a record, or the folded sum. Part is its name within the counter.
 func (r *Records) Add(part string, siblings []causal.Sibling) error {
 	r.any = true
-	if part == string(Folded().Append(nil)) {
+	if part == foldedName {
 		_, err := r.fold(siblings)
 		return err
 	}
-	if !DrawnAt(part).After(r.folded.UpTo) {
-		return nil
-	}
-	delta, err := RecordValue(siblings)
-	r.sum.Add(&r.sum, big.NewInt(delta))
+	one, err := recordOf(part, siblings)
+	r.add(one)
 	return err
 }
 
-// fold takes the folded sum of siblings if its UpTo is later than that of the known sum.
-func (r *Records) fold(siblings []causal.Sibling) (further bool, err error) {
-	folded, err := FoldedSum(siblings)
-	if err != nil || !folded.UpTo.After(time.UnixMilli(0)) || !folded.UpTo.After(r.folded.UpTo) {
-		return false, err
+func (r *Records) add(one record) {
+	switch _, isAdded, isRemoved := r.folded.covering(one); {
+	case isAdded && one.isRemoved && !isRemoved:
+		r.removals = r.removals.plus(one.amount())
+	case isAdded, len(one.attempts) == 0:
+	case one.isRemoved:
+		r.gone++
+	default:
+		r.live++
+		r.sum.Add(&r.sum, big.NewInt(one.delta))
 	}
-	r.folded = folded
-	return true, nil
+}
+
+// fold joins the folded sum of siblings into the known one, and reports whether that has changed.
+func (r *Records) fold(siblings []causal.Sibling) (further bool, err error) {
+	folded, err := sharesOf(siblings)
+	before := r.folded
+	r.folded = before.join(folded)
+	return !slices.Equal(r.folded, before), err
 }
 
 // Again is called after the last record was added, with the folded sum as it is by then. It reports whether the
@@ -109,16 +206,26 @@ func (r *Records) fold(siblings []causal.Sibling) (further bool, err error) {
 func (r *Records) Again(folded []causal.Sibling) (bool, error) {
 	further, err := r.fold(folded)
 	if further {
-		r.sum.SetInt64(0)
+		*r = Records{folded: r.folded, any: r.any}
 	}
 	return further, err
 }
 
-// Empty reports whether nothing was added.
-func (r *Records) Empty() bool { return !r.any }
+// counted returns the folded increments that are not removed.
+func (r *Records) counted() (a amount) {
+	for _, s := range r.folded {
+		a = a.plus(s.added.minus(s.removed.amount))
+	}
+	return a.minus(r.removals)
+}
+
+// Empty reports whether nothing was added, or only increments that are known to be removed.
+func (r *Records) Empty() bool {
+	return !r.any || len(r.folded)+r.gone > 0 && r.live == 0 && r.counted() == amount{}
+}
 
 // Total returns the sum. Like the total of a counter, it may be out of the range of an int64.
-func (r *Records) Total() *big.Int { return new(big.Int).Add(big.NewInt(r.folded.Sum), &r.sum) }
+func (r *Records) Total() *big.Int { return new(big.Int).Add(big.NewInt(r.counted().sum), &r.sum) }
 
 // Value returns the sum as an int64. The caller knows that it fits: see Total.
 func (r *Records) Value() int64 { return r.Total().Int64() }

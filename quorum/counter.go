@@ -34,7 +34,7 @@ const (
 // AddPage takes a page of the counter's parts.
 func (c *CounterRead) AddPage(page Parts) (CounterStep, error) {
 	c.pages++
-	for _, part := range page.Parts {
+	for _, part := range page.Counted() {
 		if err := c.add(part); err != nil {
 			return 0, err
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -30,13 +31,22 @@ type Parts struct {
 	// Unsettled are the deleted parts, up to Through, whose deletion some of the answering owners lack. Other owners may still
 	// show a value. Only [NewPartsPage] sets it.
 	Unsettled []Part
+	// Removals are the deleted parts of counters, up to Through, for which crdt.HasRemoval holds. Only [NewPartsPage] sets it.
+	Removals []Part
+}
+
+// Counted returns the parts that make up the values of counters, in order: those with a value, and the Removals.
+func (p Parts) Counted() []Part {
+	all := slices.Concat(p.Parts, p.Removals)
+	slices.SortFunc(all, func(a, b Part) int { return cmp.Compare(a.Name, b.Name) })
+	return all
 }
 
 // NewPartsPage returns the op that reads the page of parts that ask describes. It does not ask fallbacks, and
 // repairs nothing: that is left to anti-entropy.
 func NewPartsPage(v View, ask replica.Parts) *Page {
 	return newPage(v, ask, func(answers []replica.Message) (Result, Op) {
-		var unsettled []Part
+		var unsettled, removals []Part
 		judge := func(name string, all []causal.Known) Part {
 			if v.Quorums.Linearizable {
 				return Part{Object: causal.LatestRegister(v.class(), all...)}
@@ -48,6 +58,9 @@ func NewPartsPage(v View, ask replica.Parts) *Page {
 			if !o.Live() && slices.ContainsFunc(all, lacks) {
 				unsettled = append(unsettled, Part{Name: name, Object: o})
 			}
+			if v.Quorums.HasParts && !o.Live() && crdt.HasRemoval(o) {
+				removals = append(removals, Part{Name: name, Object: o})
+			}
 			return Part{Object: o}
 		}
 		var shareOfName func(string) int
@@ -55,7 +68,7 @@ func NewPartsPage(v View, ask replica.Parts) *Page {
 			shareOfName = sharesIn(v.agreed.Ring, v.agreed.BucketTypes[ask.Key.Type], ask.Key.Bucket)
 		}
 		parts, err := mergeParts(answers, false, shareOfName, judge)
-		parts.Unsettled = unsettled
+		parts.Unsettled, parts.Removals = unsettled, removals
 		return Result{Parts: parts, Err: err}, nil
 	})
 }

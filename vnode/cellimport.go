@@ -53,14 +53,19 @@ func (p *partition) importObject(item replica.Item, incoming causal.Object, sour
 	if err != nil {
 		return false, err
 	}
-	if p.isIncrement(item.Key) && !p.x.types[item.Key.Type].homeElsewhere && !p.isFoldedAtAll(item.Key) {
-		sourceKnown = nil // the other site has removed the increment because it has the sum, which most owners here may lack
+	if s.object.Live() && p.isIncrement(item.Key) && !p.x.types[item.Key.Type].homeElsewhere {
+		if _, atAll, err := p.isFolded(s); err != nil {
+			return false, err
+		} else if !atAll {
+			sourceKnown = nil // the other site has removed the increment because it has the sum, which most owners here may lack
+		}
 	}
 	isStaleHere, isStaleThere := refutes(sourceKnown, incoming, s.object), refutes(p.known(item.Key), s.object, incoming)
 	if vouched := incoming.Vouch(sourceKnown, s.object); !vouched.Context.Equal(incoming.Context) {
 		incoming, item.Object = vouched, nil
 	}
-	if _, outcome := causal.MergeOutcome(s.object, incoming); outcome == causal.Unchanged {
+	merged, outcome := causal.MergeOutcome(s.object, incoming)
+	if outcome == causal.Unchanged {
 		return false, nil // merge might take over a shorter context
 	}
 	if err := cmp.Or(p.x.checkRoom(!incoming.Live()), p.x.checkSweep(s, incoming)); err != nil {
@@ -74,10 +79,24 @@ func (p *partition) importObject(item replica.Item, incoming causal.Object, sour
 	if isStaleHere {
 		p.markDrop(p.x.types[item.Key.Type].class) // as in a drop, a value goes without a tombstone
 	}
-	if isChanged, err = p.merge(s, incoming, item.Object); err == nil && (isStaleHere || isStaleThere) {
+	isOverruled := p.x.isOverruledLate(item.Key, merged)
+	if isOverruled {
+		incoming, item.Object = merged.Without(func(v causal.Sibling) bool { return !v.Tombstone }), nil
+	}
+	if isChanged, err = p.merge(s, incoming, item.Object); err == nil && (isStaleHere || isStaleThere || isOverruled) {
 		err = p.retell(item.Key)
 	}
 	return isChanged, err
+}
+
+// isOverruledLate reports whether, by last-write-wins, the values of o lose against a tombstone that a third site may have
+// forgotten. That site would take the values and refute the tombstone, so the values must not be passed on.
+func (x *Executor) isOverruledLate(k replica.Key, o causal.Object) bool {
+	if !x.types[k.Type].lastWriteWins || len(o.Siblings) < 2 || !o.Live() {
+		return false
+	}
+	winner := causal.Fold(o, causal.FoldOptions{LastWriteWins: true}).Siblings[0]
+	return winner.Tombstone && x.timeReached().Sub(winner.Time.Time()) > replica.FeedRetentionMin
 }
 
 // refutes reports whether other has a value that a vnode with the object o has removed, and remembers only in its known.

@@ -6,7 +6,6 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
-	"github.com/ringd/ringd/storage"
 )
 
 // A counter has a sum, and a record for each increment that counts exactly once (crdt.Record). Old records are folded
@@ -67,7 +66,7 @@ const unitBits = 20
 
 // with returns c after the increment o was added or, if isAdded is false, removed.
 func (c countedOnce) with(o causal.Object, isAdded bool) (countedOnce, error) {
-	delta, err := crdt.RecordValue(o.Siblings)
+	delta, err := crdt.RecordAmount(o.Siblings)
 	if err != nil {
 		return c, err
 	}
@@ -125,8 +124,7 @@ func (p *partition) updateCounter(k replica.Key, before, after causal.Object, wa
 // scanIncrements calls yield for the increments of a counter that are not folded, in the order of their names within
 // the counter, until yield returns false or an error.
 func (p *partition) scanIncrements(counter replica.Key, yield func(name string, o causal.Object) (bool, error)) error {
-	lower := storage.Successor(dataKey(p.id, foldedKey(counter)))
-	_, upper := storage.ObjectsRange(uint32(p.id), []byte(counter.Type), []byte(counter.Bucket), append([]byte(counter.Key), crdt.RecordPrefix...))
+	lower, upper := p.incrementsRange(counter)
 	var bad error
 	err := scanRange(p.batch.Scan, lower, upper, func(k replica.Key, encoded []byte) bool {
 		_, name, err := crdt.CutObject(k.Key)
@@ -208,30 +206,32 @@ func (p *partition) incrementsLimit(k replica.Key) (*big.Int, error) {
 	if err != nil {
 		return nil, err
 	}
-	o, err := p.loadWhole(foldedKey(k))
-	if err != nil {
-		return nil, err
-	}
-	folded, err := crdt.FoldedSum(o.Siblings)
+	folded, err := p.foldedSum(k)
 	if err != nil {
 		return nil, err
 	}
 	limit := new(big.Int).Lsh(new(big.Int).SetUint64(c.units), unitBits)
-	return limit.Add(limit, absolute(folded.Sum)), nil
+	return limit.Add(limit, absolute(folded.Value())), nil
+}
+
+// foldedSum returns the sum of the folded increments of the counter that k is a part of.
+func (p *partition) foldedSum(k replica.Key) (*crdt.Records, error) {
+	o, err := p.loadWhole(foldedKey(k))
+	if err != nil {
+		return nil, err
+	}
+	sum := new(crdt.Records)
+	return sum, sum.Add(string(crdt.Folded().Append(nil)), o.Siblings)
 }
 
 // sumOfIncrements adds up the exactly-once increments of the counter that k is a part of, the folded ones included. A
 // counter in a map has none.
 func (p *partition) sumOfIncrements(k replica.Key) (*big.Int, error) {
-	var sum crdt.Records
 	if !p.x.types[k.Type].isCounter {
-		return sum.Total(), nil
+		return new(big.Int), nil
 	}
-	folded, err := p.loadWhole(foldedKey(k))
+	sum, err := p.foldedSum(k)
 	if err != nil {
-		return nil, err
-	}
-	if err := sum.Add(string(crdt.Folded().Append(nil)), folded.Siblings); err != nil {
 		return nil, err
 	}
 	err = p.scanIncrements(counterOf(k), func(name string, o causal.Object) (bool, error) {

@@ -49,6 +49,9 @@ type Installed struct {
 	OnceIDsMax, OnceRecordsMax int
 	// VersionFloor is below every new version of a strict key.
 	VersionFloor uint64
+	// HeardUpTo has the bucket types that receive writes from other sites. All writes that these sites made before the
+	// time have arrived.
+	HeardUpTo map[string]time.Time
 
 	// Types has the class of each bucket type.
 	//

@@ -1,136 +1,141 @@
 package vnode
 
 import (
-	"math/big"
-	"time"
-
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/storage"
 )
 
-// foldIncrement adds an old exactly-once increment to its counter's sum, or removes the increment. Increments are
-// ordered by the time at which their request ids were drawn. An increment is added, with all earlier ones, once this
-// vnode has merged every attempt of all requests up to that time. The increment is removed once every owner has the
-// sum. This has nothing to do with causal.Fold, which decides what a read shows.
+// Reap *folds* old exactly-once increments: it adds them to their counter's sum, and removes them once every owner has that
+// sum. An increment is old once this vnode has merged every attempt of its request (see once.go). The tombstone of a removed
+// increment is folded in the same way. This has nothing to do with causal.Fold, which decides what a read shows.
 //
-// The sum carries a time, and replaces all increments up to that time, wherever they are still stored. By the time of
-// the folding, all owners have the same increments, and would compute the same sum. Only the owner of slot 0 computes
-// the sum, and comparisons bring it to the others.
-func (p *partition) foldIncrement(class int, s stored) error {
+// Only the owner of slot 0 at the type's home computes the sum, and comparisons bring it to the others. If two do, their sums
+// are joined (see crdt.Folding).
+
+// awaitsFolding reports whether folding decides when the object of k goes.
+func (p *partition) awaitsFolding(k replica.Key, o causal.Object) bool {
+	return p.x.types[k.Type].isCounter && (crdt.HasRemoval(o) || o.Live() && p.isIncrement(k))
+}
+
+// reapFolded folds or removes an object for which awaitsFolding holds.
+func (p *partition) reapFolded(class int, s stored) (isRemoved bool, _ error) {
+	if p.slot.isCopy {
+		return false, nil // the owners remove increments from copies, too
+	}
+	if s.key == foldedKey(s.key) {
+		if s.object.Live() {
+			return false, p.fold(class, s.key)
+		}
+		return p.reapRemovedSum(class, s)
+	}
+	_, name, err := crdt.CutObject(s.key.Key)
+	if err != nil || crdt.DrawnAt(name).After(p.closedByAll(class)) {
+		return false, err
+	}
+	switch here, atAll, err := p.isFolded(s); {
+	case err != nil:
+		return false, err
+	case !here:
+		return false, p.fold(class, s.key)
+	case !atAll:
+		return false, nil
+	}
+	return p.removeIfSeen(class, s)
+}
+
+// isFolded reports whether this vnode has a sum that makes the record s needless, and whether all owners are known to have one.
+func (p *partition) isFolded(s stored) (here, atAll bool, _ error) {
 	_, name, err := crdt.CutObject(s.key.Key)
 	if err != nil {
-		return err
+		return false, false, err
 	}
-	drawn, closed := crdt.DrawnAt(name), p.closedByAll(class)
-	if p.slot.isCopy || drawn.After(closed) {
-		return nil // the owners remove increments from copies, too
-	}
-	folded, err := p.load(foldedKey(s.key))
+	record, err := p.withValues(s.key, s.object)
 	if err != nil {
-		return err
+		return false, false, err
 	}
-	whole, err := p.withValues(folded.key, folded.object)
+	sum, err := p.loadWhole(foldedKey(s.key))
 	if err != nil {
-		return err
+		return false, false, err
 	}
-	sum, err := crdt.FoldedSum(whole.Siblings)
-	if err != nil {
-		return err
-	}
-	if !drawn.After(sum.UpTo) {
-		both := folded.object.Context.Join(s.object.Context)
-		if !p.known(s.key).Dominates(s.object.Context) || !p.haveAllSeen(class, s.key, both) {
-			return nil
-		}
-		p.changeEntry(class, s.key, liveEntry(s.object.Digest()), entryState{})
-		p.remove(s)
-		return nil
-	}
-	if p.x.types[s.key.Type].homeElsewhere {
-		return nil // this site may still lack increments, and a sum without them would replace them
-	}
-	if slot, isOwner := p.x.ring.SlotOf(p.id, p.x.config.Self); !isOwner || slot != 0 {
-		return nil
-	}
-	next, err := p.foldUpTo(closed, sum, s.key)
-	if err != nil || !next.UpTo.After(sum.UpTo) {
-		return err
-	}
-	return p.saveFolded(class, folded, next)
-}
-
-// isFoldedAtAll reports whether all owners are known to have a sum that includes the increment k.
-func (p *partition) isFoldedAtAll(k replica.Key) bool {
-	_, name, err := crdt.CutObject(k.Key)
-	if err != nil {
-		return false
-	}
-	folded, err := p.load(foldedKey(k))
-	if err != nil {
-		return false
-	}
-	whole, err := p.withValues(folded.key, folded.object)
-	if err != nil {
-		return false
-	}
-	sum, err := crdt.FoldedSum(whole.Siblings)
 	var dots causal.Vector
-	for _, s := range whole.Siblings {
-		dots = dots.With(s.Dot)
+	for _, sibling := range sum.Siblings {
+		dots = dots.With(sibling.Dot)
 	}
-	return err == nil && !crdt.DrawnAt(name).After(sum.UpTo) && p.haveAllSeen(p.x.types[k.Type].class, k, dots)
+	here, err = crdt.IsFolded(sum.Siblings, name, record.Siblings)
+	return here, here && p.haveAllSeen(p.x.types[s.key.Type].class, s.key, dots), err
 }
 
-// foldUpTo adds to sum the increments whose ids were drawn after sum.UpTo, up to the closed time (see once.go). It
-// stops early after about Config.FoldedPerStep increments. The result has all increments up to its UpTo, and no later
-// ones. Among the times reached, UpTo is the latest at which the sum fits into an int64. The counter is the one that k
-// is a part of.
-func (p *partition) foldUpTo(closed time.Time, sum crdt.FoldedUp, k replica.Key) (crdt.FoldedUp, error) {
-	furthest, total, last := sum, big.NewInt(sum.Sum), sum.UpTo
-	reach := func(upTo time.Time) {
-		if total.IsInt64() {
-			furthest = crdt.FoldedUp{UpTo: upTo, Sum: total.Int64()}
-		}
+// reapRemovedSum removes the tombstone of a sum after the counter's last record. In a shared type it stays, because another
+// site may send the removed amount again at any time.
+func (p *partition) reapRemovedSum(class int, s stored) (isRemoved bool, _ error) {
+	if p.x.types[s.key.Type].isShared || p.incomplete {
+		return false, nil
 	}
-	n, isLast := 0, true
-	err := p.scanIncrements(counterOf(k), func(name string, o causal.Object) (bool, error) {
-		drawn := crdt.DrawnAt(name)
-		switch {
-		case !drawn.After(sum.UpTo):
-			return true, nil // folded before, and not removed yet
-		case drawn.After(closed):
-			return false, nil
-		case drawn.After(last):
-			reach(last)
-			if n >= p.x.config.FoldedPerStep {
-				isLast = false
-				return false, nil
-			}
-		}
-		delta, err := crdt.RecordValue(o.Siblings)
-		if err != nil {
+	if hasRecords, err := p.hasRecords(p.incrementsRange(counterOf(s.key))); hasRecords || err != nil {
+		return false, err
+	}
+	return p.removeIfSeen(class, s)
+}
+
+// removeIfSeen removes s if all owners would reject a late copy of it, and no feed needs it.
+func (p *partition) removeIfSeen(class int, s stored) (isRemoved bool, _ error) {
+	switch o := s.object; {
+	case !p.known(s.key).Dominates(o.Context) || !p.haveAllSeen(class, s.key, o.Context):
+		return false, nil
+	case o.Live():
+		p.changeEntry(class, s.key, liveEntry(o.Digest()), entryState{})
+	case p.hasRecentTombstone(s.key, o):
+		return false, nil
+	default:
+		if err := p.removeEntry(class, s.key); err != nil {
 			return false, err
 		}
-		n++
-		total.Add(total, big.NewInt(delta))
-		last = drawn
-		return true, nil
-	})
-	if isLast {
-		reach(closed)
 	}
-	return furthest, err
+	p.remove(s)
+	return true, nil
 }
 
-// saveFolded stores the sum of the folded increments with a dot of its own, as a coordinator would.
-func (p *partition) saveFolded(class int, before stored, sum crdt.FoldedUp) error {
-	w := replica.Write{Key: before.key, Change: crdt.Assign, Value: sum.Append(nil)}
+// incrementsRange returns the range of the engine's keys that has the records of a counter.
+func (p *partition) incrementsRange(counter replica.Key) (lower, upper []byte) {
+	_, upper = storage.ObjectsRange(uint32(p.id), []byte(counter.Type), []byte(counter.Bucket), append([]byte(counter.Key), crdt.RecordPrefix...))
+	return storage.Successor(dataKey(p.id, foldedKey(counter))), upper
+}
+
+// fold adds about Config.FoldedPerStep records to the sum of the counter that k is a part of, if that is this vnode's job. It
+// stores the sum with a dot of its own, as a coordinator would.
+func (p *partition) fold(class int, k replica.Key) error {
+	slot, isOwner := p.x.ring.SlotOf(p.id, p.x.config.Self)
+	if !isOwner || slot != 0 || p.incomplete || p.x.types[k.Type].homeElsewhere || p.foldedInVain == counterOf(k) {
+		return nil
+	}
+	before, err := p.load(foldedKey(k))
+	if err != nil {
+		return err
+	}
+	whole, err := p.withValues(before.key, before.object)
+	if err != nil {
+		return err
+	}
+	folding, err := crdt.NewFolding(whole.Siblings, p.known(k), p.closedByAll(class), p.x.config.FoldedPerStep)
+	if err != nil {
+		return err
+	}
+	if err := p.scanIncrements(counterOf(k), func(name string, o causal.Object) (bool, error) { return folding.Add(name, o.Siblings) }); err != nil {
+		return err
+	}
+	sum, isNew := folding.Result()
+	if !isNew {
+		p.foldedInVain = counterOf(k)
+		return nil
+	}
+	w := replica.Write{Key: before.key, Change: crdt.Assign, Value: sum.Value, Meta: sum.Meta, Delete: sum.Tombstone}
 	ctx := causal.Context{Seen: before.object.Context}
 	sibling, _, err := p.newSibling(&p.asOwner, class, before.object, ctx, &replica.Coordinate{Write: w})
 	if err != nil {
 		return err
 	}
-	after := causal.Write(before.object.WithoutTombstones(), ctx, sibling)
+	after := causal.Write(before.object, ctx, sibling)
 	return p.save(before, after, causal.AppendObject(nil, after))
 }

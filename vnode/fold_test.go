@@ -167,3 +167,76 @@ func TestFoldingInSmallSteps(t *testing.T) {
 		}
 	}
 }
+
+// TestClearBesideFolding: a clear has read two increments, and they are folded before its write arrives. Nothing of the
+// counter is left in the end, but not before the other owners have seen the removal.
+func TestClearBesideFolding(t *testing.T) {
+	b := newOwner(t)
+	var removals []replica.Write
+	for range 2 {
+		b.now = b.now.Add(time.Second)
+		b.count(b.now)
+		part := crdt.Record(causal.NewRequestID(b.now, [10]byte{}))
+		o := object(t, b.do(replica.Read{Key: counterPart(part), Full: true}))
+		meta, err := crdt.RemovalMeta(string(part.Append(nil)), o.Siblings)
+		b.equal("error", err, nil)
+		removals = append(removals, replica.Write{Key: counterPart(part), Delete: true, Context: causal.Context{Seen: o.Context}, Meta: meta})
+	}
+	b.now = b.now.Add(2 * window)
+	check := func(value int64, records int, folded bool) {
+		t.Helper()
+		b.reap()
+		b.checkIndexes()
+		gotValue, gotRecords, gotFolded, _ := b.counted()
+		b.equal("value, records, sum", []any{gotValue, gotRecords, gotFolded}, []any{value, records, folded})
+	}
+	exchange := func() { b.exchanged(b.status().Seen, other, third) }
+	exchange()
+	check(2, 2, true)
+	exchange()
+	check(2, 0, true)
+	for i, w := range removals {
+		b.do(replica.Coordinate{Write: w})
+		check(int64(1-i), i+1, true)
+	}
+	check(0, 2, true)
+	exchange()
+	check(0, 0, true)
+	check(0, 0, false)
+}
+
+// TestHomeKeepsIncrementsUntilAllHaveTheSum: another site lacks an increment that it knows, because it has the sum.
+func TestHomeKeepsIncrementsUntilAllHaveTheSum(t *testing.T) {
+	b := newOwner(t)
+	counters := b.config.BucketTypes["counters"]
+	counters.Name, counters.Sharing.ID = "counters", 1
+	for counters.Partition(b.config.Ring, "b", "n") != partition {
+		counters.Sharing.Seed++
+	}
+	b.config.BucketTypes["counters"] = counters
+	b.install()
+	b.count(b.now)
+	record := counterPart(crdt.Record(causal.NewRequestID(b.now, [10]byte{})))
+	page := replica.Import{
+		Cell:  replica.Cell{Type: "counters", Index: int(partition), Count: 8},
+		Items: []replica.Item{{Key: record}}, Known: replica.CellVectors{b.status().Seen},
+	}
+	check := func(when string, isKept bool) {
+		t.Helper()
+		b.do(page)
+		b.equal(when, []any{b.total(), object(t, b.do(replica.Read{Key: record, Full: true})).Live()}, []any{1, isKept})
+	}
+	check("without a sum", true)
+	b.now = b.now.Add(2 * window)
+	b.exchanged(b.status().Seen, other, third)
+	b.reap()
+	b.exchanged(b.status().Seen, other)
+	check("one owner lacks the sum", true)
+	b.exchanged(b.status().Seen, third)
+	check("all have the sum", false)
+
+	b.count(b.now)
+	page.Items[0].Key = counterPart(crdt.Record(causal.NewRequestID(b.now, [10]byte{})))
+	b.corrupt(diskKey(counterPart(crdt.Folded())))
+	b.refuses(replica.KindCorrupt, page)
+}

@@ -13,7 +13,7 @@ import (
 //   - some other owner has not reported a durable "seen" that covers the context, or
 //   - the tombstone holds the id of an exactly-once request that may still be retried.
 //
-// Neither step happens while a change feed needs the tombstone (see retain.go).
+// Neither step happens while a change feed or another site needs the tombstone (see retain.go).
 //
 // No owner relies on a copy (n=all). So only the first of these conditions applies to a vnode that holds a copy.
 //
@@ -53,6 +53,7 @@ func (p *partition) reap(m replica.Reap) error {
 		return err
 	}
 	p.noteMergedTerms()
+	p.foldedInVain = replica.Key{}
 	for _, k := range keys {
 		before := answer
 		if err := p.reapKey(k, &answer); err != nil {
@@ -80,19 +81,24 @@ func (p *partition) reapKey(k replica.Key, answer *replica.ReapAnswer) error {
 	if err != nil {
 		return err
 	}
-	if s.object.Live() {
-		if !p.isIncrement(k) {
-			p.batch.Delete(graveKey(p.id, k))
-			return nil
-		}
-		err := p.foldIncrement(t.class, s)
-		if isCorrupt(err) {
+	if p.awaitsFolding(k, s.object) {
+		switch isRemoved, err := p.reapFolded(t.class, s); {
+		case isCorrupt(err):
 			// One of the counter's increments is corrupt. A read or the next check finds it, too.
 			p.notice(NoticeReadFailed, err.Error())
 			answer.Kept++
-			return nil
+		case err != nil || s.object.Live():
+			return err
+		case isRemoved:
+			answer.Reaped++
+		default:
+			answer.Kept++
 		}
-		return err
+		return nil
+	}
+	if s.object.Live() {
+		p.batch.Delete(graveKey(p.id, k))
+		return nil
 	}
 	seen := p.known(k)
 	if !p.isForgettable(k, s.object, seen) {
@@ -142,7 +148,7 @@ func (p *partition) expired(m replica.Expired) error {
 	var notes []note
 	lower, upper := storage.ExpiryRange(uint32(p.id), by.UnixMilli()+1)
 	if err := p.batch.Scan(lower, upper, func(key, _ []byte) bool {
-		if parsed, millis, err := storage.ParseExpiryKey(key); err == nil {
+		if parsed, millis, err := storage.ParseExpiryKey(key); err == nil && p.x.maySweep(keyOf(parsed).Type, millis) {
 			notes = append(notes, note{keyOf(parsed), millis})
 		}
 		return len(notes) < m.Limit

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -18,8 +19,24 @@ const retainSteps = 8
 // retainedSince returns the time from which on the tombstones of a type with a feed are retained. It is at least twice
 // the retention ago: a position may be as old as the retention, and the deletion may have reached the reader's owner
 // late. The time advances in steps, so that all owners change their hash trees at about the same time.
-func (x *Executor) retainedSince(feed replica.Feed) time.Time {
-	return x.timeReached().Truncate(feed.Retention / retainSteps).Add(-2 * feed.Retention)
+//
+// With last-write-wins, a tombstone also decides against the older writes that a linked site has yet to send. So it stays
+// until these have arrived, and for one retention more, which covers clocks that differ.
+func (x *Executor) retainedSince(bucketType string) time.Time {
+	t := x.types[bucketType]
+	reached := x.timeReached().Add(-t.feed.Retention)
+	if heard, isLinked := x.config.HeardUpTo[bucketType]; isLinked && t.lastWriteWins && heard.Before(reached) {
+		reached = heard
+	}
+	return reached.Truncate(t.feed.Retention / retainSteps).Add(-t.feed.Retention)
+}
+
+// maySweep reports whether a value of a bucket type may be deleted that has expired at the given Unix milliseconds. The part
+// of a data type waits for the writes that linked sites made before that time: one of them may have prolonged the part, or
+// has to expire with it.
+func (x *Executor) maySweep(bucketType string, expiry int64) bool {
+	heard, isLinked := x.config.HeardUpTo[bucketType]
+	return !isLinked || !x.types[bucketType].hasParts || expiry <= heard.UnixMilli()
 }
 
 // isForgettable reports whether the hash tree can do without an entry for the object of k.
@@ -27,7 +44,7 @@ func (p *partition) isForgettable(k replica.Key, o causal.Object, seen causal.Ve
 	return o.Forgettable(seen) && !p.isRetained(k, o)
 }
 
-// isRetained reports whether o has a tombstone that the feed of k's type still needs, or that another site may need.
+// isRetained reports whether o has a tombstone that the feed of k's type, another site or a counter's sum may need.
 func (p *partition) isRetained(k replica.Key, o causal.Object) bool {
 	t := p.x.types[k.Type]
 	// A counter's tombstone says how much was removed. A site that was away may send that amount again, at any time, as a
@@ -35,11 +52,15 @@ func (p *partition) isRetained(k replica.Key, o causal.Object) bool {
 	if t.isShared && slices.ContainsFunc(o.Siblings, func(s causal.Sibling) bool { return s.Tombstone && s.ValueSize > 0 }) {
 		return true
 	}
-	feed := t.feed
-	if !feed.IsOn() {
+	return t.isCounter && crdt.HasRemoval(o) || p.hasRecentTombstone(k, o)
+}
+
+// hasRecentTombstone reports whether k's type has a feed, and o a tombstone of the time since retainedSince.
+func (p *partition) hasRecentTombstone(k replica.Key, o causal.Object) bool {
+	if !p.x.types[k.Type].feed.IsOn() {
 		return false
 	}
-	since := p.x.retainedSince(feed)
+	since := p.x.retainedSince(k.Type)
 	return slices.ContainsFunc(o.Siblings, func(s causal.Sibling) bool { return s.Tombstone && !s.Time.Time().Before(since) })
 }
 
@@ -66,7 +87,7 @@ func (p *partition) tendFeeds() error {
 		if !feed.IsOn() || p.x.types[name].isCounter { // reap also adds up the increments of counters
 			continue
 		}
-		since := p.x.retainedSince(feed)
+		since := p.x.retainedSince(name)
 		if r := last[name]; r != nil && r.since.Equal(since) {
 			p.feedReaps[name], r.isSkipped = r, true
 		} else {

@@ -57,6 +57,8 @@ func setValue(s *causal.Sibling, before causal.Object, ctx causal.Context, m *re
 		s.Value, err = crdt.Swept(replaced(before, ctx))
 	case w.Change == crdt.Increment && w.Delete:
 		s.Value, err = crdt.Removed(replaced(before, ctx), w.Value)
+	case m.LastWriteWins && w.IsSweep():
+		s.Meta = causal.SweepMeta(replaced(before, ctx))
 	case w.Delete:
 	case w.Change == crdt.Increment:
 		s.Meta = before.Current(now).Since()

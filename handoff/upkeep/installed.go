@@ -1,6 +1,8 @@
 package upkeep
 
 import (
+	"time"
+
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -13,9 +15,25 @@ func ForVnodes(agreed *state.State, self ring.MemberID) vnode.Installed {
 	return vnode.Installed{
 		Ring: agreed.Ring, Moves: movesByPartition(agreed), Leaving: agreed.Members[self].Leaving,
 		BucketTypes: agreed.BucketTypes, Sheds: agreed.Has(state.CapabilityShed), HintBytesMax: s.HintBytesMax,
-		SparseTrees: agreed.Has(state.CapabilitySparseTrees), DeletedTypes: agreed.DeletedTypes,
+		SparseTrees: agreed.Has(state.CapabilitySparseTrees), DeletedTypes: agreed.DeletedTypes, HeardUpTo: heardUpTo(agreed),
 		OnceWindow: s.OnceWindow, OnceIDsMax: s.OnceIDsMax, OnceRecordsMax: s.OnceRecordsMax, VersionFloor: uint64(s.VersionFloor),
 	}
+}
+
+// heardUpTo returns vnode.Installed.HeardUpTo.
+func heardUpTo(agreed *state.State) (heard map[string]time.Time) {
+	for _, link := range agreed.Links {
+		for name, t := range link.Types {
+			earliest, isKnown := heard[name]
+			if at := t.Progress.Incoming.CaughtUp; t.Direction.Receives && (!isKnown || at.Before(earliest)) {
+				if heard == nil {
+					heard = make(map[string]time.Time)
+				}
+				heard[name] = at
+			}
+		}
+	}
+	return heard
 }
 
 // Classes returns the class of each bucket type.

@@ -89,6 +89,23 @@ func TestTransfersAreLimited(t *testing.T) {
 	}
 }
 
+// The vnodes wait for the slowest of the sites that send a type, and for no other site.
+func TestHeardUpTo(t *testing.T) {
+	h := newQuiet(t, selfOwns)
+	linked := func(receives bool, seconds int64) state.LinkedType {
+		return state.LinkedType{
+			Direction: state.Direction{Sends: true, Receives: receives},
+			Progress:  state.LinkProgress{Incoming: state.FlowProgress{CaughtUp: time.Unix(seconds, 0)}},
+		}
+	}
+	h.look.State.Links = map[string]state.Link{
+		"standby": {Types: map[string]state.LinkedType{"a": linked(false, 1), "c": linked(false, 1)}},
+		"slow":    {Types: map[string]state.LinkedType{"a": linked(true, 2), "b": {Direction: state.Direction{Receives: true}}}},
+		"quick":   {Types: map[string]state.LinkedType{"a": linked(true, 3), "b": linked(true, 3)}},
+	}
+	h.want("heard", ForVnodes(h.look.State, self).HeardUpTo, map[string]time.Time{"a": time.Unix(2, 0), "b": {}})
+}
+
 // The vnodes get every part of the agreed state that they need.
 func TestInstalled(t *testing.T) {
 	h := newQuiet(t, selfOwns)

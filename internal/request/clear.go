@@ -10,6 +10,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -49,14 +50,15 @@ func (c *Core) clear(ctx context.Context, u update, change *ringdv1.Change, curs
 	}
 	folded := u.part(crdt.Folded())
 	var last []replica.Write // a folded sum is removed after its records
+	reading := replica.Options{R: replica.Quorum, Timeout: u.options.Options.Timeout}
 	for {
-		page, err := c.member.Parts(ctx, ask, replica.Options{R: replica.Quorum, Timeout: u.options.Options.Timeout})
+		page, err := c.member.Parts(ctx, ask, reading)
 		if err != nil {
 			return failed(err)
 		}
 		u.writes = nil
 		for _, part := range slices.Concat(page.Parts, page.Unsettled) {
-			w, err := u.removal(part)
+			w, err := c.removalFor(u.whole, part)
 			switch {
 			case err != nil:
 				return nil, err
@@ -64,6 +66,12 @@ func (c *Core) clear(ctx context.Context, u update, change *ringdv1.Change, curs
 				last = append(last, w)
 			default:
 				u.writes = append(u.writes, w)
+			}
+		}
+		if page.Done && ask.After != "" && u.bucketType.Data.Kind == crdt.Counter {
+			// Records that were folded between the pages are only in the newest sum.
+			if last, err = c.removalOfSum(ctx, u.whole, reading); err != nil {
+				return failed(err)
 			}
 		}
 		if page.Done {
@@ -81,4 +89,31 @@ func (c *Core) clear(ctx context.Context, u update, change *ringdv1.Change, curs
 		begun = begun || len(u.writes) > 0
 		ask.After = page.Through
 	}
+}
+
+// keepsRemovalsSince is the version of the protocol between members from which they keep a tombstone with crdt.RemovalMeta
+// until the counter's sum has it.
+const keepsRemovalsSince = 8
+
+// removalFor returns the write with which a clear removes a part. The tombstone of an exactly-once increment, or of their
+// sum, says what it removes. Copies (n=all) would never get rid of such tombstones.
+func (c *Core) removalFor(of whole, part quorum.Part) (replica.Write, error) {
+	w, err := of.removal(part)
+	t := of.bucketType
+	if err != nil || t.Data.Kind != crdt.Counter || w.Change == crdt.Increment || t.Everywhere || c.member.State().WireVersion() < keepsRemovalsSince {
+		return w, err
+	}
+	w.Meta, err = crdt.RemovalMeta(strings.TrimPrefix(part.Name, of.part(crdt.Part{}).Key), part.Object.Siblings)
+	return w, err
+}
+
+// removalOfSum reads the folded sum of a counter, and returns the write that removes it, if there is a sum.
+func (c *Core) removalOfSum(ctx context.Context, of whole, o replica.Options) (writes []replica.Write, _ error) {
+	page, err := c.member.Parts(ctx, replica.Parts{Key: of.part(crdt.Folded()), Limit: 1}, o)
+	sums := slices.Concat(page.Parts, page.Unsettled)
+	if err != nil || len(sums) == 0 {
+		return nil, err
+	}
+	w, err := c.removalFor(of, sums[0])
+	return []replica.Write{w}, err
 }

@@ -174,7 +174,7 @@ func (p *scanPage) addEntries(bucket string, parts []quorum.Part) error {
 func (p *scanPage) addCounters(ctx context.Context, bucket string, found quorum.Parts) (through string, err error) {
 	keyOf := func(name string) string { return p.bucketType.Object(replica.Key{Key: name}) }
 	last := keyOf(found.Through)
-	for parts := found.Parts; len(parts) > 0 && (found.Done || keyOf(parts[0].Name) != last); {
+	for parts := found.Counted(); len(parts) > 0 && (found.Done || keyOf(parts[0].Name) != last); {
 		key, n := keyOf(parts[0].Name), 1
 		for n < len(parts) && keyOf(parts[n].Name) == key {
 			n++

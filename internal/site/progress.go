@@ -39,11 +39,14 @@ func latestPast(times ...time.Time) (latest time.Time) {
 func (s *Service) noteProgress() {
 	var notes []state.NoteProgress
 	isDue := false
-	for _, link := range s.config.Cluster.State().Links {
+	agreed := s.config.Cluster.State()
+	for _, link := range agreed.Links {
 		for name, noted := range link.Types {
 			p := s.ledger.advance(subject{link.ClusterID, name}, noted.Progress)
 			notes = append(notes, state.NoteProgress{ClusterID: link.ClusterID, Type: name, Progress: p})
-			isDue = isDue || isWorthNoting(noted.Progress.Outgoing, p.Outgoing) || isWorthNoting(noted.Progress.Incoming, p.Incoming)
+			// Tombstones wait for the noted progress (see vnode.Installed.HeardUpTo), and a healthy link must not delay them.
+			every := min(noteEvery, agreed.BucketTypes[name].Feed.Retention/2)
+			isDue = isDue || isWorthNoting(noted.Progress.Outgoing, p.Outgoing, every) || isWorthNoting(noted.Progress.Incoming, p.Incoming, every)
 		}
 	}
 	if isDue {
@@ -54,7 +57,7 @@ func (s *Service) noteProgress() {
 	}
 }
 
-func isWorthNoting(noted, reached state.FlowProgress) bool {
+func isWorthNoting(noted, reached state.FlowProgress, every time.Duration) bool {
 	gain := reached.CaughtUp.Sub(latestPast(noted.CaughtUp))
-	return gain > noteEvery || gain > stuckAfter && wallTime().Sub(reached.CaughtUp) > stuckAfter
+	return gain > every || gain > stuckAfter && wallTime().Sub(reached.CaughtUp) > stuckAfter
 }

@@ -26,7 +26,7 @@ var siteRules = []*Rule{
 		Steps: []Step{
 			{"Run `ringctl site status` at the site that dials, which knows the reason. `ringctl site list` says which one that is.", "ringd_site_up"},
 			{"If an address, the CA or the password has changed, give the new one with `ringctl site link` there. If the link is denied, grant its user the bucket type again at the other site.", "ringd_site_up"},
-			{"If the site is away on purpose, nothing has to be done. It may stay away for any time, and costs no disk.", "ringd_site_lag_seconds"},
+			{"If the site is away on purpose, nothing has to be done. It may stay away for any time. Meanwhile this site keeps the tombstones of types with last-write-wins, and the expired values of data types.", "ringd_site_lag_seconds"},
 			{"If the site is lost, run `ringctl site unlink SITE`, and `ringctl site promote TYPE` for the types whose home it was.", "ringd_site_lag_seconds"},
 		},
 		More: "sites.md#losing-a-site",

@@ -33,10 +33,9 @@ var dataTypes = []Plant{
 		Name:    "records-summed-up-twice",
 		Mistake: "counter records that are already in the sum, but not yet removed, are added again",
 		Edits: []Edit{{
-			File: "vnode/fold.go",
-			Old: `		case !drawn.After(sum.UpTo):
-			return true, nil // folded before, and not removed yet
-`,
+			File: "crdt/folding.go",
+			Old:  "if !isAdded && r.drawn <= f.closed {",
+			New:  "if r.drawn <= f.closed {",
 		}},
 		Tested: &Tested{Package: "./vnode", Test: "TestRecordsAreSummedUp"},
 	},

@@ -66,8 +66,12 @@ var once = []Plant{
 		Mistake: "an owner removes a record as soon as its own sum includes it, so an owner without that sum sees the record as deleted",
 		Edits: []Edit{{
 			File: "vnode/fold.go",
-			Old:  " || !p.haveAllSeen(class, s.key, both) {",
-			New:  " || len(both) == 0 {",
+			Old:  "p.haveAllSeen(p.x.types[s.key.Type].class, s.key, dots)",
+			New:  "len(dots) > 0",
+		}, {
+			File: "vnode/fold.go",
+			Old:  " || !p.haveAllSeen(class, s.key, o.Context):",
+			New:  ":",
 		}},
 		Tested: &Tested{Package: "./vnode", Test: "TestRecordsAreSummedUp"},
 	},

@@ -153,17 +153,23 @@ var sites = []Plant{
 		Simulated: &Simulated{Sites: true, Seed: 2, Violations: []string{"had removed"}},
 	},
 	{
-		Name:    "site-folds-away-from-home",
-		Mistake: "every site takes exactly-once increments and folds them, and one sum replaces the other",
+		Name:    "site-sum-replaces-what-it-lacks",
+		Mistake: "of two sums of a counter the later one wins, and with it go the increments that only the other site had folded",
 		Edits: []Edit{{
-			File: "vnode/fold.go",
-			Old:  "p.x.types[s.key.Type].homeElsewhere",
-			New:  "false",
-		}, {
-			File: "vnode/once.go",
-			Old:  "p.x.types[w.Key.Type].homeElsewhere",
-			New:  "false",
+			File: "crdt/shares.go",
+			Old:  "if all.of(anyActor).added.upTo != other.of(anyActor).added.upTo {",
+			New:  "if all.upTo() != other.upTo() {",
 		}},
-		Simulated: &Simulated{Sites: true, Violations: []string{counted, "increments were acknowledged"}},
+		Tested: &Tested{Package: "./internal/site/pass", Test: "TestFoldingChangesNoCount"},
+	},
+	{
+		Name:    "site-forgets-a-deletion-before-its-rival",
+		Mistake: "with last-write-wins, a tombstone goes while a linked site is away, and that site's older write wins",
+		Edits: []Edit{{
+			File: "vnode/retain.go",
+			Old:  "isLinked && t.lastWriteWins && ",
+			New:  "isLinked && false && ",
+		}},
+		Tested: &Tested{Package: "./internal/site/pass", Test: "TestOlderWriteLosesHoweverLate"},
 	},
 }

@@ -1,0 +1,192 @@
+package crdt
+
+import (
+	"cmp"
+	"encoding/base64"
+	"encoding/binary"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/ringd/ringd/causal"
+)
+
+// The folded sum of a counter has a share for each actor, and a share names the increments that it has added. So two sites
+// that have folded different increments can join their sums, and an increment that arrives late still counts.
+//
+// The shares are in the metadata of the sum's sibling. Its value is a [FoldedUp], for releases that know no shares.
+
+// amount counts some increments, and adds them up. The sum may wrap around: only differences of sums have to fit.
+type amount struct{ count, sum int64 }
+
+func (a amount) plus(b amount) amount  { return amount{a.count + b.count, a.sum + b.sum} }
+func (a amount) minus(b amount) amount { return amount{a.count - b.count, a.sum - b.sum} }
+
+// mark stands for all increments of one actor that were drawn up to upTo, in Unix milliseconds, and whose dots have
+// counters up to at. Its amount includes those that were removed, so all sites arrive at the same amount for a mark.
+type mark struct {
+	upTo int64
+	at   uint64
+	amount
+}
+
+func (m mark) covers(drawn int64, d causal.Dot) bool { return drawn <= m.upTo && d.Counter <= m.at }
+
+// isAfter reports whether m goes further than other. Of two equal marks, the one with fewer increments is right: its site has
+// found that one of them was a second attempt.
+func (m mark) isAfter(other mark) bool {
+	return cmp.Or(cmp.Compare(m.upTo, other.upTo), cmp.Compare(m.at, other.at), cmp.Compare(other.count, m.count)) > 0
+}
+
+// share is what one actor's increments contribute to a folded sum.
+type share struct {
+	actor causal.Actor
+	// from is when the first increment was drawn. A share begins anew once the tombstone of a removed counter is gone.
+	from           int64
+	added, removed mark
+}
+
+// anyActor has the share that a release without shares has folded. It covers the increments of all actors.
+const anyActor causal.Actor = 0
+
+// shares are sorted by actor.
+type shares []share
+
+func (all shares) find(actor causal.Actor) (int, bool) {
+	return slices.BinarySearchFunc(all, actor, func(s share, actor causal.Actor) int { return cmp.Compare(s.actor, actor) })
+}
+
+// of returns the share of an actor, or the zero value.
+func (all shares) of(actor causal.Actor) share {
+	if i, ok := all.find(actor); ok {
+		return all[i]
+	}
+	return share{}
+}
+
+// upTo returns when the last folded increment was drawn.
+func (all shares) upTo() (latest int64) {
+	for _, s := range all {
+		latest = max(latest, s.added.upTo)
+	}
+	return latest
+}
+
+// covering returns the share that has added a record. IsRemoved reports whether that share has removed the record, too.
+func (all shares) covering(r record) (_ causal.Actor, isAdded, isRemoved bool) {
+	for _, d := range r.attempts {
+		for _, actor := range []causal.Actor{anyActor, d.Actor} {
+			if i, ok := all.find(actor); ok && all[i].added.covers(r.drawn, d) {
+				// The share of anyActor may have left out a removed record, so that record must not be subtracted.
+				return actor, true, actor == anyActor || r.drawn < all[i].from || all[i].removed.covers(r.drawn, d)
+			}
+		}
+	}
+	return 0, false, false
+}
+
+// join returns the shares that know what all and other know. Shares that build on different sums of an older release may
+// overlap, so the side that goes further is taken whole.
+func (all shares) join(other shares) shares {
+	if all.of(anyActor).added.upTo != other.of(anyActor).added.upTo {
+		if other.upTo() > all.upTo() {
+			return other
+		}
+		return all
+	}
+	out := slices.Clone(all)
+	for _, s := range other {
+		i, ok := out.find(s.actor)
+		if !ok {
+			out = slices.Insert(out, i, s)
+			continue
+		}
+		if s.added.isAfter(out[i].added) {
+			out[i], s = s, out[i]
+		}
+		if s.from >= out[i].from && s.removed.isAfter(out[i].removed) {
+			out[i].removed = s.removed
+		}
+	}
+	return out
+}
+
+// shareNumbers is how many numbers encode a share.
+const shareNumbers = 10
+
+func (all shares) meta() []causal.Meta {
+	numbers := make([]int64, 0, shareNumbers*len(all))
+	for _, s := range all {
+		numbers = append(numbers, int64(s.actor), s.from)
+		for _, m := range []mark{s.added, s.removed} {
+			numbers = append(numbers, m.upTo, int64(m.at), m.count, m.sum)
+		}
+	}
+	return amountsMeta(numbers)
+}
+
+// sharesOf joins the siblings of a folded sum, tombstones included.
+func sharesOf(siblings []causal.Sibling) (all shares, _ error) {
+	for _, s := range siblings {
+		one, err := decodeShares(s)
+		if err != nil {
+			return nil, err
+		}
+		all = all.join(one)
+	}
+	return all, nil
+}
+
+func decodeShares(s causal.Sibling) (all shares, _ error) {
+	n, err := amountsOf(s)
+	if err != nil {
+		return nil, err
+	}
+	if len(n) == 0 {
+		plain, err := FoldedSum([]causal.Sibling{s})
+		if upTo := plain.UpTo.UnixMilli(); upTo > 0 {
+			all = shares{{actor: anyActor, added: mark{upTo, math.MaxUint64, amount{1, plain.Sum}}}}
+		}
+		return all, err
+	}
+	markOf := func(n []int64) mark { return mark{n[0], uint64(n[1]), amount{n[2], n[3]}} }
+	for n := range slices.Chunk(n, shareNumbers) {
+		if len(n) < shareNumbers || len(all) > 0 && all[len(all)-1].actor >= causal.Actor(n[0]) {
+			return nil, fmt.Errorf("shares of a sum of records: %w", causal.ErrMalformed)
+		}
+		all = append(all, share{causal.Actor(n[0]), n[1], markOf(n[2:]), markOf(n[6:])})
+	}
+	return all, nil
+}
+
+// amountsKey is the key of the metadata of a folded sum, and of a removed record. Its value is a list of varints, in base64
+// because metadata is text.
+const amountsKey = "a"
+
+func amountsMeta(numbers []int64) []causal.Meta {
+	var encoded []byte
+	for _, n := range numbers {
+		encoded = binary.AppendVarint(encoded, n)
+	}
+	return []causal.Meta{{Key: amountsKey, Value: base64.RawStdEncoding.EncodeToString(encoded)}}
+}
+
+func hasAmounts(s causal.Sibling) bool { return len(s.Meta) > 0 && s.Meta[0].Key == amountsKey }
+
+func amountsOf(s causal.Sibling) (numbers []int64, _ error) {
+	if !hasAmounts(s) {
+		return nil, nil
+	}
+	encoded, err := base64.RawStdEncoding.DecodeString(s.Meta[0].Value)
+	for err == nil && len(encoded) > 0 {
+		n, size := binary.Varint(encoded)
+		if size <= 0 {
+			break
+		}
+		numbers, encoded = append(numbers, n), encoded[size:]
+	}
+	if err != nil || len(encoded) > 0 {
+		return nil, fmt.Errorf("amounts of sibling %v: %w", s.Dot, causal.ErrMalformed)
+	}
+	return numbers, nil
+}
