@@ -29,7 +29,13 @@ func (s *Service) accept(stream ringdv1.SiteLines_LineServer, hello *ringdv1.Lin
 		}
 		return err
 	}
-	if err := e.checkHello(hello, hello.Verifies); err != nil {
+	err = e.checkHello(hello)
+	if err == nil && !hello.Verifies {
+		if e, err = s.meet(stream.Context(), e, hello, caller.mayEndTerm(e)); err != nil {
+			_ = stream.Send(&ringdv1.LineResponse{Hello: e.hello()}) // the caller may be a home that has to hear of a later one
+		}
+	}
+	if err != nil {
 		s.ledger.setError(e.subject(), err)
 		return err
 	}

@@ -108,7 +108,13 @@ func (s *Service) dial(ctx context.Context, other *remote, e end, cells []int, v
 		err = errSilent
 	}
 	if err == nil {
-		err = e.checkHello(theirs, verifies)
+		err = e.checkHello(theirs)
+	}
+	if err == nil && !verifies {
+		var after end
+		if after, err = s.meet(ctx, e, theirs, true); after.terms() != e.terms() {
+			err = errReopen // the hello that was sent is outdated
+		}
 	}
 	if err == nil {
 		err = use(s.newLine(ctx, e, theirs, cells, verifies, dialledStream{stream}))

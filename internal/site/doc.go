@@ -16,5 +16,7 @@
 // A line holds nothing that has to last. It ends at any fault, and whenever its terms change; the next one goes on from what
 // the vnodes know. Lines whose cells overlap only repeat each other's work.
 //
+// A promotion (promote.go) asks the other sites over these lines (question.go), and waits for its grant (handover.go).
+//
 // The caller owes a goroutine for [Service.Run], and a call of [Service.Follow] for each new agreed state.
 package site

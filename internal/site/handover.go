@@ -6,115 +6,147 @@ import (
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/site/home"
 	"github.com/ringd/ringd/internal/site/mirror"
+	"github.com/ringd/ringd/replica"
 )
 
 const (
-	// A demotion ends the type's lines. A promotion gives them reopenWithin to open again, before it takes the home for lost.
+	// A demotion ends the type's lines. A promotion gives them reopenWithin to open again, before it does without a site.
 	reopenWithin = 5 * time.Second
-	// handoverWithin is how long a promotion waits for the last writes of a demoted home.
+	// handoverWithin is how long a promotion waits for the last writes of a demoted home, or for an answer over an open line.
 	handoverWithin = 20 * time.Second
 	handoverPause  = 250 * time.Millisecond
 	// answerMargin ends the wait before the request's deadline, so that the caller learns that nothing has changed.
 	answerMargin = time.Second
 )
 
-// handover says how far this site has got the writes of a type from another site.
+// handover is what a promotion has found at one look.
 type handover struct {
-	stage handoverStage
-	site  string
-	// flow is nil if no writes come from the site.
-	flow *ringdv1.LinkFlow
+	home.Plan
+	// bucketType is as this site had it before the others were asked.
+	bucketType replica.BucketType
+	others     []home.Site
+	entries    map[subject][]entry
+	// source is the site whose writes lag most, and flow brings them. The flow is nil if no link brings writes.
+	source home.Site
+	flow   *ringdv1.LinkFlow
 }
 
-// handoverStage is what a promotion can expect of another site. Among several sites, the highest stage counts.
-type handoverStage int
-
-const (
-	// noHandover is for a site that can't be reached, or only relays.
-	noHandover handoverStage = iota
-	handedOver
-	handingOver
-	stillHome
-)
-
-// awaitHandover waits until a promotion would lose as little as it can. It returns an error if the operator can lose less.
-func (s *Service) awaitHandover(ctx context.Context, bucketType string) (handover, error) {
+// awaitHandover waits until a promotion would lose as little as it can, and gets its grant unless the request is a dry run. It
+// returns an error if the operator can lose less, or has not accepted the loss.
+func (s *Service) awaitHandover(ctx context.Context, r *ringdv1.PromoteSiteRequest) (handover, error) {
 	deadline, hasDeadline := ctx.Deadline()
 	for began := clock.Now(); ; {
-		h, err := s.findHandover(ctx, bucketType)
-		switch waited := time.Since(began); {
-		case err != nil, h.stage == handedOver, h.stage == noHandover && (h.flow == nil || waited > reopenWithin):
+		h, err := s.findHandover(ctx, r.BucketType)
+		if err != nil || isHome(h.bucketType) {
 			return h, err
-		case h.stage == stillHome && waited > reopenWithin:
-			return h, refusal("site %q is connected, and is still the home of bucket type %q: demote it there, which loses nothing, or unlink the type first", h.site, bucketType)
-		case waited > handoverWithin:
-			return h, refusal("the last writes of site %q are still being copied: try again, or unlink the type to do without them", h.site)
-		case hasDeadline && time.Until(deadline) < answerMargin:
-			return h, refusal("nothing was changed: a promotion waits up to %v for site %q, so give the request a longer timeout", handoverWithin, h.site)
-		case !clock.Sleep(ctx, handoverPause):
+		}
+		switch waited := time.Since(began); {
+		case waited < h.patience():
+		case h.obstacle() != nil:
+			return h, h.obstacle()
+		case r.Accepts != 0 && h.kind() > r.Accepts:
+			return h, refusal("this site was not promoted: the promotion may now lose more than was accepted. %s", h.summary())
+		case r.DryRun || h.Ask == home.Request{}:
+			return h, nil
+		case waited > 2*handoverWithin:
+			return h, refusal("site %q can't record the move: try again once it is well, or unlink the type to do without it", h.With.Name)
+		default:
+			// The next look shows whether the site has done it, even if this answer is lost.
+			to := subject{h.With.ClusterID, r.BucketType}
+			if _, err := s.askSite(ctx, newestOf(h.entries[to]).AskAt, homeQuestion{To: to, Request: h.Ask, Within: questionWithin}); err == nil {
+				continue
+			}
+		}
+		if hasDeadline && time.Until(deadline) < answerMargin+questionWithin {
+			return h, refusal("this site was not promoted: a promotion waits up to %v for the other sites, so give the request a longer timeout", handoverWithin)
+		}
+		if !clock.Sleep(ctx, handoverPause) {
 			return h, ctx.Err()
 		}
 	}
 }
 
-// findHandover asks all members. Among sites of the same stage, it returns the one with the largest lag.
-func (s *Service) findHandover(ctx context.Context, bucketType string) (found handover, _ error) {
-	agreed := s.config.Cluster.State()
-	entries, _ := s.askMembers(ctx, agreed)
-	for _, site := range agreed.SitesOf(bucketType) {
-		e := endOf(agreed, agreed.Links[site], bucketType)
-		h, err := s.handoverAt(ctx, e, entries[e.subject()])
-		if err != nil {
-			return found, err
-		}
-		if h.stage > found.stage || h.stage == found.stage && h.flow != nil && h.flow.Lag.AsDuration() >= found.flow.GetLag().AsDuration() {
-			found = h
-		}
-	}
-	return found, nil
-}
-
-func (s *Service) handoverAt(ctx context.Context, e end, entries []entry) (_ handover, err error) {
-	status := &ringdv1.LinkedType{Cells: uint32(e.cellCount())}
-	fillStatus(status, e.link.Types[e.bucketType.Name], entries)
-	hasLineTo := func(role homeRole) bool {
-		return slices.ContainsFunc(entries, func(e entry) bool {
-			return slices.ContainsFunc(e.Lines, func(l lineStatus) bool { return l.OtherRole == role })
-		})
-	}
-	h := handover{site: e.link.Site, flow: status.Incoming}
-	isComplete := hasLineTo(roleDemoted) && h.flow.GetCellsCopied() == status.Cells
-	if e.bucketType.Linearizable {
-		isComplete, err = mirror.HasTakenOver(ctx, s.config.Member, e.bucketType, e.link)
-	}
+// patience returns how long a promotion waits for a better plan than this one.
+func (h handover) patience() time.Duration {
+	isLate := func(s home.Site) bool { return s.IsSilent && s.KeepsTerms } // its line is open: it is slow, or the line is about to end
 	switch {
-	case hasLineTo(roleHome):
-		h.stage = stillHome
-	case isComplete:
-		h.stage = handedOver
-	case hasLineTo(roleDemoted) && h.flow != nil:
-		h.stage = handingOver
+	case h.Verdict == home.StillHome && !h.With.IsSilent:
+		return reopenWithin // it may be stepping down
+	case h.Verdict == home.Copying || slices.ContainsFunc(h.others, isLate):
+		return handoverWithin
+	case len(h.Silent) > 0:
+		return reopenWithin
 	}
-	return h, err
+	return 0
 }
 
-// homeRole says whether a site is or was the home of a type. It is empty if neither holds.
-type homeRole string
-
-const (
-	roleHome    homeRole = "home"
-	roleDemoted homeRole = "demoted"
-)
-
-// roleOf returns the role of the site that has sent a valid hello.
-func roleOf(hello *ringdv1.LineHello) homeRole {
-	switch t, _ := definitionOf(hello.GetType()); {
-	case isHome(t):
-		return roleHome
-	case t.Sharing.DemotedAt != 0:
-		return roleDemoted
+// obstacle returns why the site must not be promoted now, or nil.
+func (h handover) obstacle() error {
+	switch name := h.bucketType.Name; h.Verdict {
+	case home.StillHome:
+		return refusal("site %q is connected, and is still the home of bucket type %q: demote it there, which loses nothing, or unlink the type first", h.With.Name, name)
+	case home.Copying:
+		return refusal("the last writes of site %q are still being copied: see the link's status and try again, or unlink the type to do without them", h.With.Name)
+	case home.Declined:
+		return refusal("site %q has begun to call the move of bucket type %q off: promote it, and demote it again if the home is to move", h.With.Name, name)
 	}
-	return ""
+	return nil
+}
+
+func (h handover) kind() ringdv1.PromotionKind {
+	switch {
+	case h.Verdict == home.Forced:
+		return ringdv1.PromotionKind_PROMOTION_KIND_FORCED
+	case !h.IsConfirmed:
+		return ringdv1.PromotionKind_PROMOTION_KIND_UNCONFIRMED
+	}
+	return ringdv1.PromotionKind_PROMOTION_KIND_LOSSLESS
+}
+
+// findHandover asks all members and all sites.
+func (s *Service) findHandover(ctx context.Context, bucketType string) (h handover, _ error) {
+	agreed, err := s.newest(ctx)
+	if err != nil {
+		return h, err
+	}
+	if h.bucketType = agreed.BucketTypes[bucketType]; isHome(h.bucketType) {
+		return h, nil
+	}
+	h.entries, _ = s.askMembers(ctx, agreed)
+	h.others = s.askSites(ctx, agreed, bucketType, h.entries, nil, questionWithin)
+	for i := range h.others {
+		if err := s.noteSource(ctx, agreed, &h, &h.others[i]); err != nil {
+			return h, err
+		}
+	}
+	h.Plan = home.Decide(agreed.ClusterID, h.bucketType.Sharing, h.others)
+	return h, nil
+}
+
+// noteSource finds out how far this site has got the writes of another, if a link brings them.
+func (s *Service) noteSource(ctx context.Context, agreed *state.State, h *handover, other *home.Site) (err error) {
+	link, _ := agreed.LinkWith(other.ClusterID)
+	e := endOf(agreed, link, h.bucketType.Name)
+	if other.IsSource = e.direction.Receives; !other.IsSource {
+		return nil
+	}
+	status, entries := &ringdv1.LinkedType{Cells: uint32(e.cellCount())}, h.entries[e.subject()]
+	fillStatus(status, link.Types[h.bucketType.Name], entries)
+	switch {
+	case other.Sharing.DemotedAt == 0:
+	case e.bucketType.Linearizable:
+		other.IsCopied, err = mirror.HasTakenOver(ctx, s.config.Member, e.bucketType, link, other.Sharing.DemotedAt)
+	default:
+		isOlder := func(l lineStatus) bool { return l.OtherRole != roleDemoted }
+		other.IsCopied = status.Incoming.CellsCopied == status.Cells &&
+			!slices.ContainsFunc(entries, func(e entry) bool { return slices.ContainsFunc(e.Lines, isOlder) })
+	}
+	if status.Incoming.Lag.AsDuration() >= h.flow.GetLag().AsDuration() {
+		h.source, h.flow = *other, status.Incoming
+	}
+	return err
 }

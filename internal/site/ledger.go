@@ -76,6 +76,18 @@ func (g *ledger) open(l *line) (closed func()) {
 	}
 }
 
+// newestLine returns the line of a linked type that was opened last, or nil.
+func (g *ledger) newestLine(s subject) (newest *line) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for l := range g.mu.lines {
+		if l.subject() == s && (newest == nil || l.opened.After(newest.opened)) {
+			newest = l
+		}
+	}
+	return newest
+}
+
 func (g *ledger) setError(s subject, err error) {
 	g.edit(s, func(e *entry) {
 		if e.Error = ""; err != nil {

@@ -20,6 +20,9 @@ import (
 const (
 	kindMessage = 1 // for the worker
 	kindReport  = 2 // a ringdv1.LineReport
+
+	kindQuestion = 8 // a homeQuestion
+	kindAnswer   = 9 // a homeAnswer
 )
 
 const (
@@ -57,6 +60,9 @@ type line struct {
 	opened   time.Time
 	// otherRole is that of the other site. The line ends when it changes.
 	otherRole homeRole
+	// canAsk says that both sites keep terms.
+	canAsk    bool
+	questions questions
 
 	// These may be set before run. An error of either ends the line. checkGrants is called for each new agreed state, and
 	// review at each tick.
@@ -80,6 +86,7 @@ type line struct {
 func (s *Service) newLine(ctx context.Context, e end, theirs *ringdv1.LineHello, cells []int, verifies bool, stream pipe.Stream) *line {
 	l := &line{
 		end: e, s: s, cells: cells, verifies: verifies, opened: clock.Now(), otherRole: roleOf(theirs), stream: stream,
+		canAsk:      e.keepsTerms() && theirs.GetKeepsTerms(),
 		checkGrants: func() error { return nil }, review: func(time.Time) error { return nil },
 	}
 	l.ctx, l.fail = context.WithCancelCause(ctx)
@@ -171,6 +178,10 @@ func (l *line) receive(r pipe.Record) error {
 		return l.worker.take(r.Body)
 	case r.Kind == kindReport:
 		return l.takeReport(r.Body)
+	case r.Kind == kindQuestion && l.canAsk:
+		return l.takeQuestion(r.Body)
+	case r.Kind == kindAnswer:
+		return l.takeAnswer(r.Body)
 	}
 	return nil
 }

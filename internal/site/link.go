@@ -9,6 +9,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/site/home"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -139,7 +140,7 @@ func commandAfter(agreed *state.State, asked state.Link, answer *ringdv1.OfferLi
 	command := state.Command{SetLink: set}
 	after, err := agreed.Apply(command)
 	for _, name := range set.Link.TypeNames() {
-		err = cmp.Or(err, checkHomes(after.BucketTypes[name], theirs[name], set.Link.Types[name].Direction))
+		err = cmp.Or(err, home.CheckLine(after.BucketTypes[name], home.Site{Sharing: theirs[name].Sharing}, set.Link.Types[name].Direction))
 	}
 	return command, err
 }

@@ -2,11 +2,11 @@ package site
 
 import (
 	"context"
-	"fmt"
-	"time"
+	"math/rand/v2"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/site/home"
 	"github.com/ringd/ringd/internal/site/mirror"
 	"github.com/ringd/ringd/replica"
 )
@@ -22,45 +22,63 @@ func (s *Service) moveHome(ctx context.Context, r *ringdv1.PromoteSiteRequest) (
 	if err != nil {
 		return nil, err
 	}
-	command := state.Command{MoveHome: &state.MoveHome{Name: r.BucketType, Elsewhere: r.Demote}}
-	if _, err := agreed.Apply(command); err != nil {
+	if _, err := agreed.Apply(state.Command{MoveHome: &state.MoveHome{Name: r.BucketType, Elsewhere: r.Demote}}); err != nil {
 		return nil, err
 	}
-	out := new(ringdv1.PromoteSiteResponse)
-	switch t := agreed.BucketTypes[r.BucketType]; {
-	case t.Sharing.HomeElsewhere == r.Demote:
-		out.Consequences = []string{"Nothing changes: the site has that role already."}
-		return out, nil
-	case r.Demote:
-		command.MoveHome.DemotedAt, out.Consequences = wallTime().UnixMilli(), consequencesOfDemotion(t)
-	default:
-		out, err = s.preparePromotion(ctx, t, r.DryRun)
+	if r.Demote {
+		return s.demote(ctx, agreed, agreed.BucketTypes[r.BucketType], r.DryRun)
 	}
-	if err == nil && !r.DryRun {
-		err = s.change(ctx, func(*state.State) (state.Command, error) { return command, nil })
-	}
-	return out, err
+	return s.promote(ctx, r)
 }
 
-// preparePromotion does all that comes before this site takes the writes of a home.
-func (s *Service) preparePromotion(ctx context.Context, t replica.BucketType, isDryRun bool) (*ringdv1.PromoteSiteResponse, error) {
-	h, err := s.awaitHandover(ctx, t.Name)
+const hasRoleAlready = "Nothing changes: the site has that role already."
+
+func (s *Service) demote(ctx context.Context, agreed *state.State, t replica.BucketType, isDryRun bool) (*ringdv1.PromoteSiteResponse, error) {
+	next := home.Demote(t.Sharing, wallTime())
+	if next == t.Sharing {
+		return &ringdv1.PromoteSiteResponse{Consequences: []string{hasRoleAlready}}, nil
+	}
+	out := &ringdv1.PromoteSiteResponse{Consequences: consequencesOfDemotion(agreed, t)}
+	if isDryRun {
+		return out, nil
+	}
+	return out, s.recordMove(ctx, t, next)
+}
+
+func (s *Service) promote(ctx context.Context, r *ringdv1.PromoteSiteRequest) (*ringdv1.PromoteSiteResponse, error) {
+	h, err := s.awaitHandover(ctx, r)
 	if err != nil {
 		return nil, err
 	}
-	out := &ringdv1.PromoteSiteResponse{Lag: h.flow.GetLag(), Consequences: []string{h.loss(t)}}
-	if h.stage != handedOver {
-		out.Consequences = append(out.Consequences,
-			fmt.Sprintf("If another site is still the home, it goes on taking %s: keep clients away from it, and demote it.", homeWrites(t)))
+	t := h.bucketType
+	if isHome(t) {
+		return &ringdv1.PromoteSiteResponse{Consequences: []string{hasRoleAlready}, Kind: ringdv1.PromotionKind_PROMOTION_KIND_LOSSLESS}, nil
 	}
-	if !t.Linearizable {
+	out := &ringdv1.PromoteSiteResponse{Lag: h.flow.GetLag(), Consequences: h.losses(), Kind: h.kind()}
+	if t.Linearizable && h.Verdict != home.CallOff {
+		tokens, err := s.raiseVersionFloor(ctx, t, r.DryRun)
+		if err != nil {
+			return nil, err
+		}
+		out.Consequences = append(out.Consequences, tokens,
+			"Locks don't carry over: each stays taken until its TTL ends.",
+			"To make the former home a mirror, link the type again at the site that dials.")
+	}
+	if r.DryRun {
 		return out, nil
 	}
-	tokens, err := s.raiseVersionFloor(ctx, t, isDryRun)
-	out.Consequences = append(out.Consequences, tokens,
-		"Locks don't carry over: each stays taken until its TTL ends.",
-		"To make the former home a mirror, link the type again at the site that dials.")
-	return out, err
+	return out, s.recordMove(ctx, t, home.Promote(t.Sharing, h.others, wallTime(), rand.Uint64()))
+}
+
+// recordMove gives a type the next Sharing. It fails if the type's Sharing is no longer that of t, because the consequences that
+// the caller is told follow from it.
+func (s *Service) recordMove(ctx context.Context, t replica.BucketType, next replica.Sharing) error {
+	return s.change(ctx, func(agreed *state.State) (state.Command, error) {
+		if agreed.BucketTypes[t.Name].Sharing != t.Sharing {
+			return state.Command{}, refusal("the home of bucket type %q has changed meanwhile: try again", t.Name)
+		}
+		return home.Command(agreed, t, next), nil
+	})
 }
 
 // raiseVersionFloor puts this site's new versions above those of the former home. It returns what becomes of fencing tokens.
@@ -77,38 +95,4 @@ func (s *Service) raiseVersionFloor(ctx context.Context, t replica.BucketType, i
 		})
 	}
 	return "Fencing tokens keep growing: version_floor rises above the versions of the former home, as this site last heard of them.", err
-}
-
-// homeWrites names the writes of a type that only its home takes.
-func homeWrites(t replica.BucketType) string {
-	if t.Linearizable {
-		return "writes"
-	}
-	return "exactly-once increments"
-}
-
-func consequencesOfDemotion(t replica.BucketType) []string {
-	all := []string{fmt.Sprintf("This site refuses %s to bucket type %q. Promote another site, unless one is the home already.", homeWrites(t), t.Name)}
-	if t.Linearizable {
-		all = append(all, "This site's keys stay until you link the type again. They are then replaced by those of the new home.")
-	}
-	return all
-}
-
-// loss says what a promotion loses.
-func (h handover) loss(t replica.BucketType) string {
-	writes := homeWrites(t)
-	switch {
-	case h.stage == handedOver && !t.Linearizable:
-		// A line follows one owner, which may lack an increment. The new home discards only those that are older than the window.
-		return fmt.Sprintf("Nothing is lost if the link stays up: %s that are still on their way from site %q count if they arrive within once_window.", writes, h.site)
-	case h.stage == handedOver:
-		return fmt.Sprintf("Nothing is lost: this site has the %s that site %q took until it was demoted.", writes, h.site)
-	case h.flow == nil:
-		return fmt.Sprintf("No link brings the type to this site. All %s that only other sites have may be lost.", writes)
-	case h.flow.FirstCopy:
-		return fmt.Sprintf("The first copy from site %q has not ended, so %s of any age may be lost.", h.site, writes)
-	}
-	lag := h.flow.Lag.AsDuration().Truncate(time.Second) + time.Second
-	return fmt.Sprintf("The %s that have reached site %q in the last %v may be lost, and so may those that were still on their way to one of its replicas.", writes, h.site, lag)
 }

@@ -8,6 +8,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/ring"
 )
 
 // lineStatus is what a member tells a survey about one line.
@@ -16,6 +17,8 @@ type lineStatus struct {
 	Opened             time.Time
 	Outgoing, Incoming flowStatus
 	OtherRole          homeRole `json:",omitempty"`
+	// AskAt is the member that has the line, if the line takes questions about the home.
+	AskAt ring.MemberID `json:",omitzero"`
 }
 
 // flowStatus is one direction of a line. The counts are of cells, as in ringdv1.LinkFlow.
@@ -85,7 +88,11 @@ func (l *line) status() lineStatus {
 	if carried.ReceivedKeys > 0 {
 		theirs.Unproven = 0
 	}
-	return lineStatus{Cells: l.cells, Opened: wallTime().Add(l.opened.Sub(now)), Outgoing: own, Incoming: theirs, OtherRole: l.otherRole}
+	status := lineStatus{Cells: l.cells, Opened: wallTime().Add(l.opened.Sub(now)), Outgoing: own, Incoming: theirs, OtherRole: l.otherRole}
+	if l.canAsk {
+		status.AskAt = l.s.config.Cluster.Self()
+	}
+	return status
 }
 
 // flowOf translates a report of a given age. The report may be nil.

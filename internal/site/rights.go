@@ -57,6 +57,13 @@ func (r rights) checkShares(agreed *state.State, bucketType string) error {
 	return nil
 }
 
+// mayEndTerm reports whether this site believes the caller that a type has a later home. A site that may only read must not
+// be able to stop the writes of the home.
+func (r rights) mayEndTerm(e end) bool {
+	return e.bucketType.Sharing.Handover.Successor == e.link.ClusterID ||
+		r.caller.May(account.Need{Action: account.Write, Range: account.Range{Type: e.bucketType.Name}})
+}
+
 func (r rights) hasOffered(link state.Link) bool { return r.caller.User() == link.Login.User }
 
 // checkOwns checks that the caller has offered a link, or may administer the cluster.

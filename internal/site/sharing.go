@@ -80,17 +80,6 @@ func fitted(agreed *state.State, t replica.BucketType, keepsN bool) replica.Buck
 	return t
 }
 
-// checkHomes returns an error if the homes of a type don't allow writes to travel in a direction, as ours sees it.
-func checkHomes(ours, theirs replica.BucketType, d state.Direction) error {
-	switch {
-	case isHome(ours) && isHome(theirs):
-		return refusal("both sites are the home of bucket type %q: demote one of them, or unlink the type", ours.Name)
-	case ours.Linearizable && (d.Receives && isHome(ours) || d.Sends && isHome(theirs)):
-		return refusal("the strict keys of bucket type %q travel only from their home to a mirror: link the type in the other direction", ours.Name)
-	}
-	return nil
-}
-
 func isHome(t replica.BucketType) bool { return t.NeedsHome() && !t.Sharing.HomeElsewhere }
 
 // strictDirection returns the one way in which the keys of a strict type travel, as ours sees it. A type without a name is about

@@ -101,10 +101,15 @@ func queryWith(own []entry) []byte {
 }
 
 // IsQuery reports whether the query of another member is for [Service.Answer].
-func IsQuery(query []byte) bool { return bytes.HasPrefix(query, []byte(queryPrefix)) }
+func IsQuery(query []byte) bool {
+	return bytes.HasPrefix(query, []byte(queryPrefix)) || bytes.HasPrefix(query, []byte(questionPrefix))
+}
 
-// Answer answers the survey of another member.
+// Answer answers the survey of another member, or passes its question to another site.
 func (s *Service) Answer(query []byte) ([]byte, error) {
+	if question, ok := bytes.CutPrefix(query, []byte(questionPrefix)); ok {
+		return s.passQuestion(question)
+	}
 	var told []entry
 	if err := json.Unmarshal(bytes.TrimPrefix(query, []byte(queryPrefix)), &told); err != nil {
 		return nil, err

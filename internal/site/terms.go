@@ -41,12 +41,17 @@ type terms struct {
 	direction       state.Direction
 	sharing         replica.Sharing
 	feed            replica.Feed
+	keepsTerms      bool
 }
 
 func (e end) terms() terms {
 	l, t := e.link, e.bucketType
-	return terms{e.subject(), l.Site, strings.Join(l.Addresses, ","), l.Login, l.CopyRate, e.direction, t.Sharing, t.Feed}
+	t.Sharing.Handover = replica.Handover{} // the line has to carry the answer to a request for a grant
+	return terms{e.subject(), l.Site, strings.Join(l.Addresses, ","), l.Login, l.CopyRate, e.direction, t.Sharing, t.Feed, e.keepsTerms()}
 }
+
+// keepsTerms reports whether the type has a home, and this site can record the terms of homes.
+func (e end) keepsTerms() bool { return e.bucketType.NeedsHome() && e.agreed.Has(state.CapabilityTerms) }
 
 // callersDirection returns the direction as the site that dials sees it.
 func (e end) callersDirection() state.Direction {
@@ -57,11 +62,13 @@ func (e end) callersDirection() state.Direction {
 }
 
 func (e end) hello() *ringdv1.LineHello {
-	return &ringdv1.LineHello{From: identityOf(e.agreed), Type: offerOf(e.agreed, e.bucketType.Name, e.callersDirection()), Version: lineVersion}
+	return &ringdv1.LineHello{
+		From: identityOf(e.agreed), Type: offerOf(e.agreed, e.bucketType.Name, e.callersDirection()), Version: lineVersion, KeepsTerms: e.keepsTerms(),
+	}
 }
 
 // checkHello returns an error unless the sender of a hello is the other end.
-func (e end) checkHello(h *ringdv1.LineHello, verifies bool) error {
+func (e end) checkHello(h *ringdv1.LineHello) error {
 	ours := e.bucketType
 	theirs, err := definitionOf(h.GetType())
 	switch {
@@ -75,10 +82,8 @@ func (e end) checkHello(h *ringdv1.LineHello, verifies bool) error {
 		return refusal("the sites have unrelated bucket types of the name %q: unlink it", ours.Name)
 	case directionFrom(h.GetType().GetDirection()) != e.callersDirection():
 		return refusal("the sites disagree on the direction of bucket type %q: link them again", ours.Name)
-	case verifies:
-		return nil
 	}
-	return checkHomes(ours, theirs, e.direction)
+	return nil
 }
 
 var errOtherCluster = refusal("the cluster at this address is not the one that was linked: if the site was founded anew, link it again")

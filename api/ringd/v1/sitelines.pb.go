@@ -400,7 +400,9 @@ type LineHello struct {
 	ToClusterId string   `protobuf:"bytes,4,opt,name=to_cluster_id,json=toClusterId,proto3" json:"to_cluster_id,omitempty"`
 	Cells       []uint32 `protobuf:"varint,5,rep,packed,name=cells,proto3" json:"cells,omitempty"`
 	// verifies says that the line only compares.
-	Verifies      bool `protobuf:"varint,6,opt,name=verifies,proto3" json:"verifies,omitempty"`
+	Verifies bool `protobuf:"varint,6,opt,name=verifies,proto3" json:"verifies,omitempty"`
+	// keeps_terms is set by either end. It says that the sender's site numbers the terms of homes, and answers questions about them.
+	KeepsTerms    bool `protobuf:"varint,12,opt,name=keeps_terms,json=keepsTerms,proto3" json:"keeps_terms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -473,6 +475,13 @@ func (x *LineHello) GetCells() []uint32 {
 func (x *LineHello) GetVerifies() bool {
 	if x != nil {
 		return x.Verifies
+	}
+	return false
+}
+
+func (x *LineHello) GetKeepsTerms() bool {
+	if x != nil {
+		return x.KeepsTerms
 	}
 	return false
 }
@@ -728,14 +737,16 @@ const file_ringd_v1_sitelines_proto_rawDesc = "" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12!\n" +
 	"\fbucket_types\x18\x02 \x03(\tR\vbucketTypes\"\x16\n" +
-	"\x14WithdrawLinkResponse\"\xd2\x01\n" +
+	"\x14WithdrawLinkResponse\"\xf3\x01\n" +
 	"\tLineHello\x12*\n" +
 	"\x04from\x18\x01 \x01(\v2\x16.ringd.v1.SiteIdentityR\x04from\x12)\n" +
 	"\x04type\x18\x02 \x01(\v2\x15.ringd.v1.OfferedTypeR\x04type\x12\x18\n" +
 	"\aversion\x18\x03 \x01(\rR\aversion\x12\"\n" +
 	"\rto_cluster_id\x18\x04 \x01(\tR\vtoClusterId\x12\x14\n" +
 	"\x05cells\x18\x05 \x03(\rR\x05cells\x12\x1a\n" +
-	"\bverifies\x18\x06 \x01(\bR\bverifies\"\xe8\x02\n" +
+	"\bverifies\x18\x06 \x01(\bR\bverifies\x12\x1f\n" +
+	"\vkeeps_terms\x18\f \x01(\bR\n" +
+	"keepsTerms\"\xe8\x02\n" +
 	"\n" +
 	"LineReport\x12!\n" +
 	"\fcells_copied\x18\x01 \x01(\rR\vcellsCopied\x12!\n" +

@@ -79,6 +79,62 @@ func (LinkDirection) EnumDescriptor() ([]byte, []int) {
 	return file_ringd_v1_sites_proto_rawDescGZIP(), []int{0}
 }
 
+// PromotionKind says what a promotion may lose. The risk grows with the number.
+type PromotionKind int32
+
+const (
+	PromotionKind_PROMOTION_KIND_UNSPECIFIED PromotionKind = 0
+	// The last home hands over to this site, or is this site, and all linked sites confirm that. Nothing is lost.
+	PromotionKind_PROMOTION_KIND_LOSSLESS PromotionKind = 1
+	// The same, but some sites have not answered. If one of them was promoted by force, its writes may be lost.
+	PromotionKind_PROMOTION_KIND_UNCONFIRMED PromotionKind = 2
+	// No site has handed over. Writes of the last home may be lost.
+	PromotionKind_PROMOTION_KIND_FORCED PromotionKind = 3
+)
+
+// Enum value maps for PromotionKind.
+var (
+	PromotionKind_name = map[int32]string{
+		0: "PROMOTION_KIND_UNSPECIFIED",
+		1: "PROMOTION_KIND_LOSSLESS",
+		2: "PROMOTION_KIND_UNCONFIRMED",
+		3: "PROMOTION_KIND_FORCED",
+	}
+	PromotionKind_value = map[string]int32{
+		"PROMOTION_KIND_UNSPECIFIED": 0,
+		"PROMOTION_KIND_LOSSLESS":    1,
+		"PROMOTION_KIND_UNCONFIRMED": 2,
+		"PROMOTION_KIND_FORCED":      3,
+	}
+)
+
+func (x PromotionKind) Enum() *PromotionKind {
+	p := new(PromotionKind)
+	*p = x
+	return p
+}
+
+func (x PromotionKind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (PromotionKind) Descriptor() protoreflect.EnumDescriptor {
+	return file_ringd_v1_sites_proto_enumTypes[1].Descriptor()
+}
+
+func (PromotionKind) Type() protoreflect.EnumType {
+	return &file_ringd_v1_sites_proto_enumTypes[1]
+}
+
+func (x PromotionKind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use PromotionKind.Descriptor instead.
+func (PromotionKind) EnumDescriptor() ([]byte, []int) {
+	return file_ringd_v1_sites_proto_rawDescGZIP(), []int{1}
+}
+
 // LinkSiteRequest describes a link. If the link exists, fields that are not set stay as they are.
 type LinkSiteRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1204,7 +1260,10 @@ type PromoteSiteRequest struct {
 	// dry_run changes nothing, and only returns the consequences.
 	DryRun bool `protobuf:"varint,2,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
 	// demote does the opposite: this site ceases to be the home.
-	Demote        bool `protobuf:"varint,3,opt,name=demote,proto3" json:"demote,omitempty"`
+	Demote bool `protobuf:"varint,3,opt,name=demote,proto3" json:"demote,omitempty"`
+	// accepts is the riskiest kind of promotion that the caller accepts, such as that of a dry run. A riskier one is refused. The
+	// default accepts all.
+	Accepts       PromotionKind `protobuf:"varint,4,opt,name=accepts,proto3,enum=ringd.v1.PromotionKind" json:"accepts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1260,12 +1319,21 @@ func (x *PromoteSiteRequest) GetDemote() bool {
 	return false
 }
 
+func (x *PromoteSiteRequest) GetAccepts() PromotionKind {
+	if x != nil {
+		return x.Accepts
+	}
+	return PromotionKind_PROMOTION_KIND_UNSPECIFIED
+}
+
 type PromoteSiteResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// consequences are sentences that tell a person what is lost, and what is left to do.
 	Consequences []string `protobuf:"bytes,1,rep,name=consequences,proto3" json:"consequences,omitempty"`
 	// lag is that of the writes from the former home. It is not set if no link brings them.
-	Lag           *durationpb.Duration `protobuf:"bytes,2,opt,name=lag,proto3" json:"lag,omitempty"`
+	Lag *durationpb.Duration `protobuf:"bytes,2,opt,name=lag,proto3" json:"lag,omitempty"`
+	// kind is not set for a demotion, or by a release without handovers.
+	Kind          PromotionKind `protobuf:"varint,3,opt,name=kind,proto3,enum=ringd.v1.PromotionKind" json:"kind,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1312,6 +1380,13 @@ func (x *PromoteSiteResponse) GetLag() *durationpb.Duration {
 		return x.Lag
 	}
 	return nil
+}
+
+func (x *PromoteSiteResponse) GetKind() PromotionKind {
+	if x != nil {
+		return x.Kind
+	}
+	return PromotionKind_PROMOTION_KIND_UNSPECIFIED
 }
 
 var File_ringd_v1_sites_proto protoreflect.FileDescriptor
@@ -1425,20 +1500,27 @@ const file_ringd_v1_sites_proto_rawDesc = "" +
 	"\x06bucket\x18\x01 \x01(\fR\x06bucket\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x12\n" +
 	"\x04here\x18\x03 \x01(\bR\x04here\x12\x14\n" +
-	"\x05there\x18\x04 \x01(\bR\x05there\"f\n" +
+	"\x05there\x18\x04 \x01(\bR\x05there\"\x99\x01\n" +
 	"\x12PromoteSiteRequest\x12\x1f\n" +
 	"\vbucket_type\x18\x01 \x01(\tR\n" +
 	"bucketType\x12\x17\n" +
 	"\adry_run\x18\x02 \x01(\bR\x06dryRun\x12\x16\n" +
-	"\x06demote\x18\x03 \x01(\bR\x06demote\"f\n" +
+	"\x06demote\x18\x03 \x01(\bR\x06demote\x121\n" +
+	"\aaccepts\x18\x04 \x01(\x0e2\x17.ringd.v1.PromotionKindR\aaccepts\"\x93\x01\n" +
 	"\x13PromoteSiteResponse\x12\"\n" +
 	"\fconsequences\x18\x01 \x03(\tR\fconsequences\x12+\n" +
-	"\x03lag\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03lag*z\n" +
+	"\x03lag\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03lag\x12+\n" +
+	"\x04kind\x18\x03 \x01(\x0e2\x17.ringd.v1.PromotionKindR\x04kind*z\n" +
 	"\rLinkDirection\x12\x1e\n" +
 	"\x1aLINK_DIRECTION_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13LINK_DIRECTION_BOTH\x10\x01\x12\x17\n" +
 	"\x13LINK_DIRECTION_PULL\x10\x02\x12\x17\n" +
-	"\x13LINK_DIRECTION_PUSH\x10\x032\xa8\x03\n" +
+	"\x13LINK_DIRECTION_PUSH\x10\x03*\x87\x01\n" +
+	"\rPromotionKind\x12\x1e\n" +
+	"\x1aPROMOTION_KIND_UNSPECIFIED\x10\x00\x12\x1b\n" +
+	"\x17PROMOTION_KIND_LOSSLESS\x10\x01\x12\x1e\n" +
+	"\x1aPROMOTION_KIND_UNCONFIRMED\x10\x02\x12\x19\n" +
+	"\x15PROMOTION_KIND_FORCED\x10\x032\xa8\x03\n" +
 	"\x05Sites\x12M\n" +
 	"\bLinkSite\x12\x19.ringd.v1.LinkSiteRequest\x1a\x1a.ringd.v1.LinkSiteResponse\"\n" +
 	"\x82\x90\x1c\x06\b\x04\x10\x01(\x01\x12S\n" +
@@ -1463,64 +1545,67 @@ func file_ringd_v1_sites_proto_rawDescGZIP() []byte {
 	return file_ringd_v1_sites_proto_rawDescData
 }
 
-var file_ringd_v1_sites_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
+var file_ringd_v1_sites_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
 var file_ringd_v1_sites_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
 var file_ringd_v1_sites_proto_goTypes = []any{
 	(LinkDirection)(0),            // 0: ringd.v1.LinkDirection
-	(*LinkSiteRequest)(nil),       // 1: ringd.v1.LinkSiteRequest
-	(*SiteLogin)(nil),             // 2: ringd.v1.SiteLogin
-	(*LinkSiteResponse)(nil),      // 3: ringd.v1.LinkSiteResponse
-	(*UnlinkSiteRequest)(nil),     // 4: ringd.v1.UnlinkSiteRequest
-	(*UnlinkSiteResponse)(nil),    // 5: ringd.v1.UnlinkSiteResponse
-	(*ListSitesRequest)(nil),      // 6: ringd.v1.ListSitesRequest
-	(*ListSitesResponse)(nil),     // 7: ringd.v1.ListSitesResponse
-	(*SiteLink)(nil),              // 8: ringd.v1.SiteLink
-	(*LinkExpiry)(nil),            // 9: ringd.v1.LinkExpiry
-	(*LinkedType)(nil),            // 10: ringd.v1.LinkedType
-	(*LinkFlow)(nil),              // 11: ringd.v1.LinkFlow
-	(*VerifySiteRequest)(nil),     // 12: ringd.v1.VerifySiteRequest
-	(*VerifySiteResponse)(nil),    // 13: ringd.v1.VerifySiteResponse
-	(*SiteDifference)(nil),        // 14: ringd.v1.SiteDifference
-	(*PromoteSiteRequest)(nil),    // 15: ringd.v1.PromoteSiteRequest
-	(*PromoteSiteResponse)(nil),   // 16: ringd.v1.PromoteSiteResponse
-	nil,                           // 17: ringd.v1.LinkSiteResponse.NHereEntry
-	nil,                           // 18: ringd.v1.LinkSiteResponse.NThereEntry
-	(*timestamppb.Timestamp)(nil), // 19: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),   // 20: google.protobuf.Duration
+	(PromotionKind)(0),            // 1: ringd.v1.PromotionKind
+	(*LinkSiteRequest)(nil),       // 2: ringd.v1.LinkSiteRequest
+	(*SiteLogin)(nil),             // 3: ringd.v1.SiteLogin
+	(*LinkSiteResponse)(nil),      // 4: ringd.v1.LinkSiteResponse
+	(*UnlinkSiteRequest)(nil),     // 5: ringd.v1.UnlinkSiteRequest
+	(*UnlinkSiteResponse)(nil),    // 6: ringd.v1.UnlinkSiteResponse
+	(*ListSitesRequest)(nil),      // 7: ringd.v1.ListSitesRequest
+	(*ListSitesResponse)(nil),     // 8: ringd.v1.ListSitesResponse
+	(*SiteLink)(nil),              // 9: ringd.v1.SiteLink
+	(*LinkExpiry)(nil),            // 10: ringd.v1.LinkExpiry
+	(*LinkedType)(nil),            // 11: ringd.v1.LinkedType
+	(*LinkFlow)(nil),              // 12: ringd.v1.LinkFlow
+	(*VerifySiteRequest)(nil),     // 13: ringd.v1.VerifySiteRequest
+	(*VerifySiteResponse)(nil),    // 14: ringd.v1.VerifySiteResponse
+	(*SiteDifference)(nil),        // 15: ringd.v1.SiteDifference
+	(*PromoteSiteRequest)(nil),    // 16: ringd.v1.PromoteSiteRequest
+	(*PromoteSiteResponse)(nil),   // 17: ringd.v1.PromoteSiteResponse
+	nil,                           // 18: ringd.v1.LinkSiteResponse.NHereEntry
+	nil,                           // 19: ringd.v1.LinkSiteResponse.NThereEntry
+	(*timestamppb.Timestamp)(nil), // 20: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),   // 21: google.protobuf.Duration
 }
 var file_ringd_v1_sites_proto_depIdxs = []int32{
-	2,  // 0: ringd.v1.LinkSiteRequest.login:type_name -> ringd.v1.SiteLogin
+	3,  // 0: ringd.v1.LinkSiteRequest.login:type_name -> ringd.v1.SiteLogin
 	0,  // 1: ringd.v1.LinkSiteRequest.direction:type_name -> ringd.v1.LinkDirection
-	8,  // 2: ringd.v1.LinkSiteResponse.link:type_name -> ringd.v1.SiteLink
-	17, // 3: ringd.v1.LinkSiteResponse.n_here:type_name -> ringd.v1.LinkSiteResponse.NHereEntry
-	18, // 4: ringd.v1.LinkSiteResponse.n_there:type_name -> ringd.v1.LinkSiteResponse.NThereEntry
-	8,  // 5: ringd.v1.ListSitesResponse.links:type_name -> ringd.v1.SiteLink
-	10, // 6: ringd.v1.SiteLink.types:type_name -> ringd.v1.LinkedType
-	9,  // 7: ringd.v1.SiteLink.first_expiry:type_name -> ringd.v1.LinkExpiry
-	19, // 8: ringd.v1.LinkExpiry.ends_at:type_name -> google.protobuf.Timestamp
-	19, // 9: ringd.v1.LinkExpiry.renew_by:type_name -> google.protobuf.Timestamp
+	9,  // 2: ringd.v1.LinkSiteResponse.link:type_name -> ringd.v1.SiteLink
+	18, // 3: ringd.v1.LinkSiteResponse.n_here:type_name -> ringd.v1.LinkSiteResponse.NHereEntry
+	19, // 4: ringd.v1.LinkSiteResponse.n_there:type_name -> ringd.v1.LinkSiteResponse.NThereEntry
+	9,  // 5: ringd.v1.ListSitesResponse.links:type_name -> ringd.v1.SiteLink
+	11, // 6: ringd.v1.SiteLink.types:type_name -> ringd.v1.LinkedType
+	10, // 7: ringd.v1.SiteLink.first_expiry:type_name -> ringd.v1.LinkExpiry
+	20, // 8: ringd.v1.LinkExpiry.ends_at:type_name -> google.protobuf.Timestamp
+	20, // 9: ringd.v1.LinkExpiry.renew_by:type_name -> google.protobuf.Timestamp
 	0,  // 10: ringd.v1.LinkedType.direction:type_name -> ringd.v1.LinkDirection
-	11, // 11: ringd.v1.LinkedType.outgoing:type_name -> ringd.v1.LinkFlow
-	11, // 12: ringd.v1.LinkedType.incoming:type_name -> ringd.v1.LinkFlow
-	20, // 13: ringd.v1.LinkFlow.lag:type_name -> google.protobuf.Duration
-	19, // 14: ringd.v1.LinkFlow.compared_at:type_name -> google.protobuf.Timestamp
-	14, // 15: ringd.v1.VerifySiteResponse.examples:type_name -> ringd.v1.SiteDifference
-	20, // 16: ringd.v1.PromoteSiteResponse.lag:type_name -> google.protobuf.Duration
-	1,  // 17: ringd.v1.Sites.LinkSite:input_type -> ringd.v1.LinkSiteRequest
-	4,  // 18: ringd.v1.Sites.UnlinkSite:input_type -> ringd.v1.UnlinkSiteRequest
-	6,  // 19: ringd.v1.Sites.ListSites:input_type -> ringd.v1.ListSitesRequest
-	12, // 20: ringd.v1.Sites.VerifySite:input_type -> ringd.v1.VerifySiteRequest
-	15, // 21: ringd.v1.Sites.PromoteSite:input_type -> ringd.v1.PromoteSiteRequest
-	3,  // 22: ringd.v1.Sites.LinkSite:output_type -> ringd.v1.LinkSiteResponse
-	5,  // 23: ringd.v1.Sites.UnlinkSite:output_type -> ringd.v1.UnlinkSiteResponse
-	7,  // 24: ringd.v1.Sites.ListSites:output_type -> ringd.v1.ListSitesResponse
-	13, // 25: ringd.v1.Sites.VerifySite:output_type -> ringd.v1.VerifySiteResponse
-	16, // 26: ringd.v1.Sites.PromoteSite:output_type -> ringd.v1.PromoteSiteResponse
-	22, // [22:27] is the sub-list for method output_type
-	17, // [17:22] is the sub-list for method input_type
-	17, // [17:17] is the sub-list for extension type_name
-	17, // [17:17] is the sub-list for extension extendee
-	0,  // [0:17] is the sub-list for field type_name
+	12, // 11: ringd.v1.LinkedType.outgoing:type_name -> ringd.v1.LinkFlow
+	12, // 12: ringd.v1.LinkedType.incoming:type_name -> ringd.v1.LinkFlow
+	21, // 13: ringd.v1.LinkFlow.lag:type_name -> google.protobuf.Duration
+	20, // 14: ringd.v1.LinkFlow.compared_at:type_name -> google.protobuf.Timestamp
+	15, // 15: ringd.v1.VerifySiteResponse.examples:type_name -> ringd.v1.SiteDifference
+	1,  // 16: ringd.v1.PromoteSiteRequest.accepts:type_name -> ringd.v1.PromotionKind
+	21, // 17: ringd.v1.PromoteSiteResponse.lag:type_name -> google.protobuf.Duration
+	1,  // 18: ringd.v1.PromoteSiteResponse.kind:type_name -> ringd.v1.PromotionKind
+	2,  // 19: ringd.v1.Sites.LinkSite:input_type -> ringd.v1.LinkSiteRequest
+	5,  // 20: ringd.v1.Sites.UnlinkSite:input_type -> ringd.v1.UnlinkSiteRequest
+	7,  // 21: ringd.v1.Sites.ListSites:input_type -> ringd.v1.ListSitesRequest
+	13, // 22: ringd.v1.Sites.VerifySite:input_type -> ringd.v1.VerifySiteRequest
+	16, // 23: ringd.v1.Sites.PromoteSite:input_type -> ringd.v1.PromoteSiteRequest
+	4,  // 24: ringd.v1.Sites.LinkSite:output_type -> ringd.v1.LinkSiteResponse
+	6,  // 25: ringd.v1.Sites.UnlinkSite:output_type -> ringd.v1.UnlinkSiteResponse
+	8,  // 26: ringd.v1.Sites.ListSites:output_type -> ringd.v1.ListSitesResponse
+	14, // 27: ringd.v1.Sites.VerifySite:output_type -> ringd.v1.VerifySiteResponse
+	17, // 28: ringd.v1.Sites.PromoteSite:output_type -> ringd.v1.PromoteSiteResponse
+	24, // [24:29] is the sub-list for method output_type
+	19, // [19:24] is the sub-list for method input_type
+	19, // [19:19] is the sub-list for extension type_name
+	19, // [19:19] is the sub-list for extension extendee
+	0,  // [0:19] is the sub-list for field type_name
 }
 
 func init() { file_ringd_v1_sites_proto_init() }
@@ -1535,7 +1620,7 @@ func file_ringd_v1_sites_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_ringd_v1_sites_proto_rawDesc), len(file_ringd_v1_sites_proto_rawDesc)),
-			NumEnums:      1,
+			NumEnums:      2,
 			NumMessages:   18,
 			NumExtensions: 0,
 			NumServices:   1,

@@ -8,16 +8,19 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// HasTakenOver reports whether a mirror has every write that the other site of a link acknowledged before it was demoted.
+// SomeDemotion stands for the time of a demotion of which the source has not told the time.
+const SomeDemotion = -1
+
+// HasTakenOver reports whether a mirror has every write that the other site of a link acknowledged before it was demoted at a time.
 //
 // The feed can't show that, because the one owner that it follows may have missed a write. So the copiers compare all keys once
 // more when their source is demoted.
-func HasTakenOver(ctx context.Context, m Member, t replica.BucketType, link state.Link) (bool, error) {
+func HasTakenOver(ctx context.Context, m Member, t replica.BucketType, link state.Link, demotedAt int64) (bool, error) {
 	job := Job{Member: m, Type: t, Link: link}
 	isFinal := make([]bool, job.sectionCount())
 	err := each(ctx, job.runtime(), keysAtOnce, isFinal, func(ctx context.Context, i int, _ bool) error {
 		stored, err := job.readCheckpoint(ctx, section(i))
-		isFinal[i] = stored.Origin == job.origin(stored.Origin.Feed) && stored.IsFinal
+		isFinal[i] = stored.Origin == job.origin(stored.Origin.Feed) && stored.IsFinal && (demotedAt == stored.DemotedAt || demotedAt == SomeDemotion)
 		return err
 	})
 	return !slices.Contains(isFinal, false), err

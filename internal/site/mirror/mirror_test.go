@@ -179,7 +179,7 @@ func testCopierAfterPromotion(t *testing.T, home, standby site) {
 func testHandoverAndBack(t *testing.T, home, standby site) {
 	hasTakenOver := func() bool {
 		job := standby.job(home, nil)
-		has, err := mirror.HasTakenOver(t.Context(), job.Member, job.Type, job.Link)
+		has, err := mirror.HasTakenOver(t.Context(), job.Member, job.Type, job.Link, 1)
 		must(t, err)
 		return has
 	}

@@ -407,6 +407,11 @@ var table = []row{
 		tests:   []string{".", "client", "devcluster", "service"},
 	},
 	{
+		folder: "internal/site/home", pure: true, std: pureBans,
+		why:    "home decides which site is the home of a type, and the simulation drives it",
+		within: []string{"replica", "cluster/state"},
+	},
+	{
 		folder:  "internal/site/pipe",
 		why:     "pipe carries bytes, and does not know what they mean",
 		outside: []string{zstd},

@@ -14,5 +14,7 @@
 //
 // The second model (mirror_test.go) has one strict key, two copiers of any speed, and a promotion.
 //
+// The model of terms (terms_test.go) has three sites that demote, grant, call off and force, as package internal/site/home does.
+//
 // Each model has to fail without any one of its rules; -v prints how. The flag -large adds scenarios that take minutes.
 package sites

@@ -13,16 +13,22 @@ import (
 )
 
 func promoteCommand(ctl *cli.Session) *cobra.Command {
-	return (&homeMove{ctl: ctl}).command(&cobra.Command{
+	m := &homeMove{ctl: ctl}
+	cmd := m.command(&cobra.Command{
 		Use: "promote BUCKET-TYPE", SuggestFor: []string{"failover"},
 		Short: "Make this site the home of a shared type of strict keys or counters",
 		Long: `Only the home of a shared type takes writes of strict keys, and increments that count
 exactly once. promote makes this site the home. It first says what that loses, and asks.
 
-If the old home still runs, use "ringctl site demote" there first. Then no write is lost.`,
-		Example: `  ringctl site promote names --dry-run
+If the old home still runs, use "ringctl site demote" there first. It then hands over to
+this site, and no write is lost. To call that move off, promote the old home again. Any
+other promotion is forced.`,
+		Example: `  ringctl site promote names --no-loss
+  ringctl site promote names --dry-run
   ringctl site promote names`,
 	})
+	cmd.Flags().BoolVar(&m.noLoss, "no-loss", false, "don't ask, and fail if anything could be lost")
+	return cmd
 }
 
 func demoteCommand(ctl *cli.Session) *cobra.Command {
@@ -39,7 +45,7 @@ and asks.`,
 // homeMove is a run of promote or demote.
 type homeMove struct {
 	ctl                  *cli.Session
-	demotes, yes, dryRun bool
+	demotes, yes, dryRun, noLoss bool
 }
 
 // command completes cmd.
@@ -54,23 +60,34 @@ func (m *homeMove) command(cmd *cobra.Command) *cobra.Command {
 }
 
 func (m *homeMove) run(ctx context.Context, sites ringdv1.SitesClient, bucketType string) error {
-	asks := !m.yes && !m.dryRun
-	request := &ringdv1.PromoteSiteRequest{BucketType: bucketType, Demote: m.demotes, DryRun: m.dryRun || asks}
+	asks := !m.yes && !m.dryRun && !m.noLoss
+	// --no-loss begins with a dry run too, because a member of an older release would ignore what the request accepts.
+	request := &ringdv1.PromoteSiteRequest{BucketType: bucketType, Demote: m.demotes, DryRun: m.dryRun || asks || m.noLoss}
 	answer, err := sites.PromoteSite(ctx, request)
 	if err != nil {
 		return err
 	}
-	if !m.ctl.JSON() || asks {
-		m.printConsequences(answer, asks)
-	}
-	if asks {
+	switch {
+	case m.noLoss && answer.Kind != ringdv1.PromotionKind_PROMOTION_KIND_LOSSLESS:
+		if answer.Kind == ringdv1.PromotionKind_PROMOTION_KIND_UNSPECIFIED {
+			return exit.New(exit.Failed, "upgrade this site", "nothing was changed: the member runs a release that can't rule out a loss")
+		}
+		m.printConsequences(answer, true)
+		return exit.New(exit.Failed, "leave out --no-loss to accept that", "nothing was changed: the promotion may lose writes")
+	case asks:
+		m.printConsequences(answer, true)
 		if err := m.confirm(ctx); err != nil {
 			return err
 		}
-		request.DryRun = false
+	}
+	if request.DryRun && !m.dryRun {
+		request.DryRun, request.Accepts = false, answer.Kind
 		if answer, err = sites.PromoteSite(ctx, request); err != nil {
 			return err
 		}
+	}
+	if !m.ctl.JSON() && !asks {
+		m.printConsequences(answer, false)
 	}
 	switch {
 	case m.ctl.JSON():
@@ -85,10 +102,10 @@ func (m *homeMove) run(ctx context.Context, sites ringdv1.SitesClient, bucketTyp
 	return nil
 }
 
-// printConsequences prints to stderr before a question, so that a person sees them even if the output goes to a file.
-func (m *homeMove) printConsequences(answer *ringdv1.PromoteSiteResponse, asks bool) {
+// printConsequences prints to stderr before a question or a refusal, so that a person sees them even if the output goes to a file.
+func (m *homeMove) printConsequences(answer *ringdv1.PromoteSiteResponse, toStderr bool) {
 	out := m.ctl.Out
-	if asks {
+	if toStderr {
 		out = m.ctl.Err
 	}
 	for _, sentence := range answer.Consequences {

@@ -1,0 +1,97 @@
+package site
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/site/home"
+	"github.com/ringd/ringd/replica"
+)
+
+// homeWrites names the writes of a type that only its home takes.
+func homeWrites(t replica.BucketType) string {
+	if t.Linearizable {
+		return "writes"
+	}
+	return "exactly-once increments"
+}
+
+func consequencesOfDemotion(agreed *state.State, t replica.BucketType) []string {
+	all := []string{fmt.Sprintf("This site refuses %s to bucket type %q. Promote another site, unless one is the home already.", homeWrites(t), t.Name)}
+	if !t.Linearizable {
+		return all
+	}
+	when := "you link the type again"
+	for _, site := range agreed.SitesOf(t.Name) {
+		if agreed.Links[site].Types[t.Name].Direction.Receives {
+			when = fmt.Sprintf("site %q is the home and is connected, which may be at once", site)
+		}
+	}
+	all = append(all, fmt.Sprintf("This site's keys stay until %s. They are then replaced by those of the new home.", when))
+	if t.Sharing.Handover.Stage == replica.HandoverDeposed {
+		return append(all, "Another site was promoted without a handover. The writes that only this site has are then lost: export them first.")
+	}
+	return append(all, "Unless the new home takes over by a handover, the writes that only this site has are then lost.")
+}
+
+// losses says what a promotion loses.
+func (h handover) losses() []string {
+	writes := homeWrites(h.bucketType)
+	if h.Verdict == home.Forced {
+		return []string{
+			"This promotion is forced: no site has granted a handover.", h.forcedLoss(),
+			fmt.Sprintf("If another site is still the home, it goes on taking %s until it hears of this promotion, and those may be lost too: keep clients away from it, and demote it.", writes),
+		}
+	}
+	has := fmt.Sprintf("site has the %s that site %q took until it was demoted", writes, h.With.Name)
+	if h.Verdict == home.CallOff {
+		has = "site is the last home of which the linked sites know, and its move is called off"
+	}
+	unknown := fmt.Sprintf("If a site was promoted by force, the %s that it took are missing here, and may be lost.", writes)
+	switch {
+	case len(h.others) == 0:
+		return []string{"This site was demoted, and the type has no link. " + unknown}
+	case !h.IsConfirmed:
+		return []string{"This " + has + ".", fmt.Sprintf("No answer has come from %s. %s", namesOf(h.Silent), unknown)}
+	case h.Verdict == home.Handover && !h.bucketType.Linearizable:
+		// A line follows one owner, which may lack an increment. The new home discards only those that are older than the window.
+		return []string{fmt.Sprintf("Nothing is lost if the link stays up: %s that are still on their way from site %q count if they arrive within once_window.", writes, h.With.Name)}
+	}
+	return []string{"Nothing is lost: this " + has + "."}
+}
+
+func (h handover) summary() string { return strings.Join(h.losses(), " ") }
+
+func (h handover) forcedLoss() string {
+	writes, site := homeWrites(h.bucketType), h.source.Name
+	switch {
+	case h.flow == nil:
+		return fmt.Sprintf("No link brings the type to this site. All %s that only other sites have may be lost.", writes)
+	case h.flow.FirstCopy:
+		return fmt.Sprintf("The first copy from site %q has not ended, so %s of any age may be lost.", site, writes)
+	case h.source.IsCopied:
+		return fmt.Sprintf("This site has the %s that site %q took until it was demoted. If any site has been the home since, its %[1]s may be lost.", writes, site)
+	}
+	lag := h.flow.Lag.AsDuration()
+	if h.source.IsSilent {
+		lag += silenceMax + tickEvery // a line may have been dead for that long before it ended
+	}
+	return fmt.Sprintf("The %s that have reached site %q in the last %v may be lost, and so may all that had not reached all its replicas.",
+		writes, site, lag.Truncate(time.Second)+time.Second)
+}
+
+// namesOf lists the first few of some sites.
+func namesOf(sites []string) string {
+	const shownMax = 5
+	var names []string
+	for _, name := range sites[:min(len(sites), shownMax)] {
+		names = append(names, "site "+strconv.Quote(name))
+	}
+	if len(sites) > shownMax {
+		names = append(names, fmt.Sprint("and ", len(sites)-shownMax, " more"))
+	}
+	return strings.Join(names, ", ")
+}

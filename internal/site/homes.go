@@ -1,0 +1,58 @@
+package site
+
+import (
+	"context"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/site/home"
+	"github.com/ringd/ringd/replica"
+)
+
+// meet takes what a valid hello says of the type's home. It returns the end as it is then, and an error if the homes allow no line.
+func (s *Service) meet(ctx context.Context, e end, hello *ringdv1.LineHello, isBelieved bool) (end, error) {
+	theirs, _ := definitionOf(hello.GetType())
+	other := home.Site{Name: e.link.Site, ClusterID: e.link.ClusterID, Sharing: theirs.Sharing, KeepsTerms: hello.GetKeepsTerms()}
+	hear := func(t replica.BucketType) replica.Sharing { return home.Hear(e.agreed.ClusterID, t, other) }
+	if isBelieved && e.keepsTerms() && hear(e.bucketType) != e.bucketType.Sharing {
+		if err := s.changeHome(ctx, e.bucketType, hear); err != nil {
+			return e, err
+		}
+		after := e.in(s.config.Cluster.State())
+		if after.subject() != e.subject() || after.direction != e.direction {
+			return e, errReopen
+		}
+		e = after
+	}
+	return e, home.CheckLine(e.bucketType, other, e.direction)
+}
+
+// changeHome replaces the Sharing of a type by what next makes of the type in the newest state.
+func (s *Service) changeHome(ctx context.Context, t replica.BucketType, next func(replica.BucketType) replica.Sharing) error {
+	return s.change(ctx, func(agreed *state.State) (state.Command, error) {
+		newest := agreed.BucketTypes[t.Name]
+		if newest.Sharing.ID != t.Sharing.ID {
+			return state.Command{}, errReopen
+		}
+		return home.Command(agreed, newest, next(newest)), nil
+	})
+}
+
+// homeRole says whether a site is the home of a type, or is demoted. It is empty if neither holds.
+type homeRole string
+
+const (
+	roleHome    homeRole = "home"
+	roleDemoted homeRole = "demoted"
+)
+
+// roleOf returns the role of the site that has sent a valid hello.
+func roleOf(hello *ringdv1.LineHello) homeRole {
+	switch t, _ := definitionOf(hello.GetType()); {
+	case isHome(t):
+		return roleHome
+	case t.Sharing.DemotedAt != 0:
+		return roleDemoted
+	}
+	return ""
+}

@@ -1,0 +1,219 @@
+package site
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/site/home"
+	"github.com/ringd/ringd/internal/site/mirror"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// A promotion asks the other sites how they stand now. Only one of two sites can dial, so questions travel over the type's lines.
+// A member without such a line passes its question to one that has one.
+
+const (
+	// questionPrefix begins the query that passes on a question.
+	questionPrefix = "homes:"
+	// questionWithin is a little less than a query between members may take.
+	questionWithin = 1800 * time.Millisecond
+	// questionsMax bounds the questions of one line that a member works on. Further ones get no answer.
+	questionsMax = 4
+)
+
+// homeQuestion asks a site, and the sites behind it, about the home of a type.
+type homeQuestion struct {
+	ID      uint64
+	To      subject
+	Request home.Request
+	// Asked has the cluster ids of the sites to which the question need not be passed on.
+	Asked []string
+	// Within is how long the sender waits.
+	Within time.Duration
+}
+
+// homeAnswer has the Sharing of the site that was asked, and the sites behind it. The answer to a Request has neither.
+type homeAnswer struct {
+	ID      uint64
+	Sharing replica.Sharing
+	Behind  []home.Site
+}
+
+// questions are those under way on one line.
+type questions struct {
+	lastID atomic.Uint64
+	// waiting has a chan homeAnswer for the id of each own question. answering counts the questions of the other end.
+	waiting   sync.Map
+	answering atomic.Int32
+}
+
+// askSites returns how the sites stand that share a type with this one, except for those in asked. Entries are those of all members.
+func (s *Service) askSites(ctx context.Context, agreed *state.State, bucketType string, entries map[subject][]entry, asked []string, within time.Duration) []home.Site {
+	names := slices.DeleteFunc(agreed.SitesOf(bucketType), func(name string) bool { return slices.Contains(asked, agreed.Links[name].ClusterID) })
+	asked = append(slices.Clone(asked), agreed.ClusterID)
+	for _, name := range names {
+		asked = append(asked, agreed.Links[name].ClusterID)
+	}
+	found := make([][]home.Site, len(names))
+	var asking sync.WaitGroup
+	for i, name := range names {
+		e := endOf(agreed, agreed.Links[name], bucketType)
+		asking.Go(func() {
+			newest := newestOf(entries[e.subject()])
+			site := home.Site{Name: name, ClusterID: e.link.ClusterID, KeepsTerms: !newest.AskAt.IsZero()}
+			answer, err := s.askSite(ctx, newest.AskAt, homeQuestion{To: e.subject(), Asked: asked, Within: within})
+			if site.Sharing, site.IsSilent = answer.Sharing, err != nil; site.IsSilent {
+				site.Sharing = sharingOf(e.bucketType, newest.OtherRole)
+			}
+			found[i] = append([]home.Site{site}, answer.Behind...)
+		})
+	}
+	asking.Wait()
+	// A site may be behind two others. Its answer counts before its silence.
+	var sites []home.Site
+	for _, site := range slices.Concat(found...) {
+		if i := slices.IndexFunc(sites, func(s home.Site) bool { return s.ClusterID == site.ClusterID }); i < 0 {
+			sites = append(sites, site)
+		} else if sites[i].IsSilent {
+			sites[i] = site
+		}
+	}
+	return sites
+}
+
+// newestOf returns the line that was opened last. It is zero if there is none.
+func newestOf(entries []entry) (newest lineStatus) {
+	for _, e := range entries {
+		for _, l := range e.Lines {
+			if l.Opened.After(newest.Opened) {
+				newest = l
+			}
+		}
+	}
+	return newest
+}
+
+// sharingOf returns as much of another site's Sharing as its role tells.
+func sharingOf(t replica.BucketType, role homeRole) replica.Sharing {
+	switch role {
+	case roleHome:
+		return replica.Sharing{ID: t.Sharing.ID}
+	case roleDemoted:
+		return replica.Sharing{ID: t.Sharing.ID, HomeElsewhere: true, DemotedAt: mirror.SomeDemotion}
+	}
+	return replica.Sharing{}
+}
+
+var errNoLine = errors.New("no line takes the question")
+
+// askSite sends a question over the line of a member.
+func (s *Service) askSite(ctx context.Context, member ring.MemberID, q homeQuestion) (answer homeAnswer, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, q.Within)
+	defer cancel()
+	switch cluster := s.config.Cluster; member {
+	case ring.MemberID{}:
+		return answer, errNoLine
+	case cluster.Self():
+		if l := s.ledger.newestLine(q.To); l != nil && l.canAsk {
+			return l.ask(ctx, q)
+		}
+		return answer, errNoLine
+	default:
+		encoded, _ := json.Marshal(q) // texts and numbers can be encoded
+		reply, err := cluster.Query(ctx, member, append([]byte(questionPrefix), encoded...))
+		if err == nil {
+			err = json.Unmarshal(reply, &answer)
+		}
+		return answer, err
+	}
+}
+
+// passQuestion sends the question of another member.
+func (s *Service) passQuestion(encoded []byte) ([]byte, error) {
+	var q homeQuestion
+	if err := errors.Join(s.config.Cluster.Serves(), json.Unmarshal(encoded, &q)); err != nil {
+		return nil, err
+	}
+	answer, err := s.askSite(s.ctx, s.config.Cluster.Self(), q)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(answer)
+}
+
+func (l *line) ask(ctx context.Context, q homeQuestion) (homeAnswer, error) {
+	answered := make(chan homeAnswer, 1)
+	q.ID = l.questions.lastID.Add(1)
+	l.questions.waiting.Store(q.ID, answered)
+	defer l.questions.waiting.Delete(q.ID)
+	encoded, _ := json.Marshal(q)
+	if err := l.send(kindQuestion, encoded); err != nil {
+		return homeAnswer{}, err
+	}
+	select {
+	case answer := <-answered:
+		return answer, nil
+	case <-ctx.Done():
+	case <-l.ctx.Done():
+	}
+	return homeAnswer{}, errNoLine
+}
+
+func (l *line) takeAnswer(encoded []byte) error {
+	var answer homeAnswer
+	if err := json.Unmarshal(encoded, &answer); err != nil {
+		return err
+	}
+	for i := range answer.Behind {
+		answer.Behind[i].Name = printable(answer.Behind[i].Name)
+	}
+	if answered, ok := l.questions.waiting.LoadAndDelete(answer.ID); ok {
+		answered.(chan homeAnswer) <- answer
+	}
+	return nil
+}
+
+// takeQuestion does not block. After a failure, the other end gets no answer, and asks again.
+func (l *line) takeQuestion(encoded []byte) error {
+	var q homeQuestion
+	if err := json.Unmarshal(encoded, &q); err != nil {
+		return err
+	}
+	l.s.config.Cluster.Go(func() {
+		defer l.questions.answering.Add(-1)
+		if l.questions.answering.Add(1) > questionsMax {
+			return
+		}
+		if answer, err := l.answer(q); err == nil {
+			encoded, _ := json.Marshal(answer)
+			_ = l.send(kindAnswer, encoded) // the line ends by itself if it can't send
+		}
+	})
+	return nil
+}
+
+func (l *line) answer(q homeQuestion) (homeAnswer, error) {
+	ctx, cancel := context.WithTimeout(l.ctx, answerWithin)
+	defer cancel()
+	if q.Request != (home.Request{}) {
+		commit := func(t replica.BucketType) replica.Sharing { return home.Answer(t.Sharing, l.link.ClusterID, q.Request) }
+		return homeAnswer{ID: q.ID}, l.s.changeHome(ctx, l.bucketType, commit)
+	}
+	agreed, err := l.s.newest(ctx)
+	if err != nil {
+		return homeAnswer{}, err
+	}
+	answer := homeAnswer{ID: q.ID, Sharing: agreed.BucketTypes[l.bucketType.Name].Sharing}
+	if len(agreed.SitesOf(l.bucketType.Name)) > 1 {
+		entries, _ := l.s.askMembers(ctx, agreed)
+		answer.Behind = l.s.askSites(ctx, agreed, l.bucketType.Name, entries, q.Asked, min(q.Within, questionWithin)/2)
+	}
+	return answer, nil
+}
