@@ -1,4 +1,4 @@
-// Package sites has two exhaustive models of replication between sites. Both exist only as tests, and share no code with the
+// Package sites has exhaustive models of replication between sites. They exist only as tests, and share no code with the
 // product.
 //
 // The first has up to four vnodes, two keys and three writes, and follows internal/site/pass: log passes with two pages under way,
@@ -15,6 +15,9 @@
 // The second model (mirror_test.go) has one strict key, two copiers of any speed, and a promotion.
 //
 // The model of terms (terms_test.go) has three sites that demote, grant, call off and force, as package internal/site/home does.
+//
+// The models of history_test.go have a site that is put back from a copy of its disks, or loses data: one with a plain type, and one
+// in a chain of a home and two mirrors. No other site may lose a write by that.
 //
 // Each model has to fail without any one of its rules; -v prints how. The flag -large adds scenarios that take minutes.
 package sites
