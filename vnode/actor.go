@@ -31,7 +31,8 @@ type history struct {
 //
 // Invariant: counter is the highest counter that was ever issued under id. A crash may lose the latest counters, so a
 // vnode reuses an actor after a restart only if the actor's record says "clean stop". In addition, the agreed state
-// must confirm that this start directly follows the one that wrote the record.
+// must confirm that this start directly follows the one that wrote the record. A cluster that shares a bucket type
+// never reuses an actor: its agreed state may have been put back with the record, while another site has the later dots.
 type actor struct {
 	id      causal.Actor // zero if the next dot needs a new actor
 	counter uint64       // of the last dot
@@ -168,8 +169,8 @@ func (p *partition) loadActors() error {
 	return nil
 }
 
-// loadActor loads the stored actor of a class. If this start is proven and directly follows a clean stop, the vnode
-// keeps using the actor. Otherwise loadActor only adds the actor's dots to seen.
+// loadActor loads the stored actor of a class. If the actor's invariant allows it, the vnode keeps using the actor.
+// Otherwise loadActor only adds the actor's dots to seen.
 func (p *partition) loadActor(h *history, class int) error {
 	encoded, found, err := p.get(h.actorKey(p.id, class))
 	if err != nil || !found {
@@ -189,6 +190,7 @@ func (p *partition) loadActor(h *history, class int) error {
 	if r.actor != 0 && h.isFallback {
 		p.delivered.track(r.actor)
 	}
+	r.isClean = r.isClean && !p.x.types.hasShared()
 	if r.isClean && p.x.config.Proven && r.startCount+1 == p.x.config.StartCount {
 		*h.actor(class) = actor{id: r.actor, counter: r.counter}
 	} else if r.counter > 0 {

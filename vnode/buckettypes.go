@@ -66,6 +66,16 @@ func (x *Executor) installTypes(e Installed) {
 	}
 }
 
+// hasShared reports whether some type has or had a link to another site.
+func (types bucketTypes) hasShared() bool {
+	for _, t := range types {
+		if t.isShared {
+			return true
+		}
+	}
+	return false
+}
+
 // withFeeds returns the names of the types that have or had a change feed, in order.
 func (types bucketTypes) withFeeds() []string {
 	var names []string

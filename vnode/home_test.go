@@ -6,6 +6,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/storage"
 )
 
 func (b *bench) shareStrict(sharing replica.Sharing) {
@@ -43,4 +44,19 @@ func TestOwnerRefusesLeadersThatMissedAMoveOfTheHome(t *testing.T) {
 	b.refuses(replica.KindUnavailable, votes...)
 	b.shareStrict(replica.Sharing{ID: 1, HomeMovedIn: b.config.Ring.Epoch()})
 	b.answers(votes[0], replica.Accepted{})
+}
+
+// A mirror would take the key for deleted, or pass for complete without it.
+func TestOnlyOwnerOfASharedTypeWaitsAfterDamage(t *testing.T) {
+	for _, sharing := range []replica.Sharing{{}, {ID: 1}} {
+		b := newStrictOwner(t, self)
+		b.shareStrict(sharing)
+		key := proposal("v").Write.Key
+		b.tamper(func(changes *storage.Batch) { changes.Set(diskKey(key), []byte("damaged")) })
+		b.restart()
+		b.do(replica.Restore{Key: key})
+		b.equal("incomplete", b.status().Incomplete, sharing.ID != 0)
+		b.do(replica.AcceptLoss{})
+		b.equal("incomplete after the loss is accepted", b.status().Incomplete, false)
+	}
 }

@@ -74,7 +74,18 @@ func (p *partition) hasEnoughSources() bool {
 	if m, ok := p.rebuild(); ok {
 		return p.isEnough(p.sources, m.Sources)
 	}
-	return p.isEnough(p.sources, replica.AllSources) && p.hasAllVoters()
+	return p.isEnough(p.sources, replica.AllSources) && p.hasAllVoters() && !p.isSoleOwnerOfAny()
+}
+
+// isSoleOwner reports whether t is a strict type that is shared with other sites, and that no other owner holds. The vnode
+// does not get over a loss of its keys until a person accepts that. Otherwise a mirror would take these keys for deleted, and
+// a damaged mirror would pass for complete.
+func (p *partition) isSoleOwner(t bucketType) bool {
+	return t.isStrict && t.isShared && slices.Equal(p.ownersOf(t.class), []ring.MemberID{p.x.config.Self})
+}
+
+func (p *partition) isSoleOwnerOfAny() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(p.x.types)), p.isSoleOwner)
 }
 
 // hasAllVoters reports whether the vnode was compared with every other owner of the strict keys that it holds. One of

@@ -123,7 +123,7 @@ func (p *partition) doubtTrees() {
 func (p *partition) distrustTrees(mayLackVotes bool, detail string) {
 	p.notice(NoticeReadFailed, detail)
 	p.loseData()
-	if mayLackVotes && p.strictOwners() > 1 {
+	if mayLackVotes && (p.strictOwners() > 1 || p.isSoleOwnerOfAny()) {
 		p.becomeIncomplete()
 	}
 	p.x.cache.Clear() // it would hide from an exchange that a record is gone

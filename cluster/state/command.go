@@ -30,6 +30,8 @@ type Command struct {
 	SetLink          *SetLink            `json:"set_link,omitempty"`
 	Unlink           *Unlink             `json:"unlink,omitempty"`
 	NoteProgress     *[]NoteProgress     `json:"note_progress,omitempty"`
+	NoteLoss         *NoteLoss           `json:"note_loss,omitempty"`
+	NoteOrigins      *NoteOrigins        `json:"note_origins,omitempty"`
 	ChangeAccounts   *account.Change     `json:"change_accounts,omitempty"`
 	StepGossipKeys   *StepGossipKeys     `json:"step_gossip_keys,omitempty"`
 	UpdateSettings   *Settings           `json:"update_settings,omitempty"`
@@ -127,6 +129,10 @@ func (s *State) carryOut(c Command) error {
 		return s.unlink(*c.Unlink)
 	case c.NoteProgress != nil:
 		return s.noteProgress(*c.NoteProgress)
+	case c.NoteLoss != nil:
+		return s.noteLoss(c.NoteLoss.Types)
+	case c.NoteOrigins != nil:
+		return s.noteOrigins(*c.NoteOrigins)
 	case c.ChangeAccounts != nil:
 		return s.changeAccounts(*c.ChangeAccounts)
 	case c.StepGossipKeys != nil:

@@ -67,6 +67,7 @@ func (s *State) deleteBucketType(name string) error {
 	}
 	s.DeletedTypes[name] = deleted
 	delete(s.BucketTypes, name)
+	delete(s.Histories, name)
 	return nil
 }
 

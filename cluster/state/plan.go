@@ -96,11 +96,12 @@ func (s *State) commitPlan(c CommitPlan) error {
 	if err := s.checkSources(c.AcceptDataLoss); err != nil {
 		return err
 	}
+	damaged := slices.DeleteFunc(s.SharedTypes(), func(name string) bool { return !s.mayLoseWrites(s.BucketTypes[name].N) })
 	if err := s.changeOwners(nil); err != nil {
 		return err
 	}
 	s.removeGone()
-	return nil
+	return s.noteLossIfAble(damaged)
 }
 
 // firstCommit gives all slots to their first owners.

@@ -19,10 +19,7 @@ func (s *State) rebuilding(m replica.Move) bool {
 // for.
 func (s *State) checkSources(acceptDataLoss bool) error {
 	for i, m := range s.Moves {
-		if !m.Rebuild || m.Adds && !s.rebuilding(m) {
-			continue
-		}
-		short := s.findShortage(m)
+		short := s.findShortage(m, s.classes())
 		if short == nil {
 			continue
 		}
@@ -32,6 +29,11 @@ func (s *State) checkSources(acceptDataLoss bool) error {
 		s.Moves[i].Sources = min(m.Sources, short.sources)
 	}
 	return nil
+}
+
+// mayLoseWrites reports whether a rebuild may miss acknowledged writes to the bucket types of an n.
+func (s *State) mayLoseWrites(n int) bool {
+	return slices.ContainsFunc(s.Moves, func(m replica.Move) bool { return s.findShortage(m, []int{n}) != nil })
 }
 
 // shortage says that a rebuild may miss acknowledged writes to the bucket types of one n.
@@ -44,9 +46,12 @@ type shortage struct {
 	sources int
 }
 
-// findShortage returns nil if the rebuild m can get every write that a majority acknowledged, whatever the
-// bucket type.
-func (s *State) findShortage(m replica.Move) *shortage {
+// findShortage returns nil if m is no rebuild, or can get every write that a majority acknowledged to the bucket types
+// whose n is in classes.
+func (s *State) findShortage(m replica.Move, classes []int) *shortage {
+	if !m.Rebuild || m.Adds && !s.rebuilding(m) {
+		return nil
+	}
 	owners := s.Ring.Owners(m.Partition)
 	whole := make([]bool, len(owners)) // whole[i]: the owner of slot i has everything that it acknowledged
 	for i, id := range owners {
@@ -58,7 +63,7 @@ func (s *State) findShortage(m replica.Move) *shortage {
 		}
 	}
 	var out *shortage
-	for _, n := range s.classes() {
+	for _, n := range classes {
 		n = min(n, len(whole))
 		if complete := count(whole[:n]); n > m.Slot && complete < n-n/2 {
 			out = &shortage{n: n, complete: complete, sources: count(whole)}

@@ -78,7 +78,7 @@ func (s *State) Recover(by ring.MemberID, at time.Time) (*State, error) {
 	if next.Ring, err = next.Ring.WithEpoch(next.Ring.Epoch().NextGeneration(by)); err != nil {
 		return nil, err
 	}
-	return next, next.check()
+	return next, cmp.Or(next.noteLossIfAble(next.SharedTypes()), next.check())
 }
 
 // CheckKept returns an error if a recovery dropped the member id, because no surviving member knew of it.

@@ -25,6 +25,9 @@ func (s *State) shareType(wanted replica.BucketType) error {
 	// The other fields are those of the other site.
 	wanted.Sharing = replica.Sharing{ID: wanted.Sharing.ID, Seed: wanted.Sharing.Seed, HomeElsewhere: wanted.Sharing.HomeElsewhere}
 	t, exists := s.BucketTypes[wanted.Name]
+	if !t.IsShared() {
+		s.beginHistory(wanted.Name)
+	}
 	if !exists {
 		return s.addBucketType(wanted)
 	}

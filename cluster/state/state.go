@@ -38,6 +38,8 @@ type State struct {
 	GossipKeys GossipKeys `json:"gossip_keys,omitzero"`
 	// Links has the links with other sites, by their names.
 	Links map[string]Link `json:"links,omitempty"`
+	// Histories has an entry for some shared bucket types. While it has one, all members have CapabilityHistories.
+	Histories map[string]History `json:"histories,omitempty"`
 	// Staged has the changes that the next commit carries out, by member.
 	Staged map[ring.MemberID]Change `json:"staged,omitempty"`
 	// StagedReplicas is the number of replicas to which the next commit raises the cluster, or 0.
@@ -209,6 +211,6 @@ func (s *State) clone() *State {
 	next.BucketTypes, next.DeletedTypes = maps.Clone(s.BucketTypes), maps.Clone(s.DeletedTypes)
 	next.Removed, next.Left = maps.Clone(s.Removed), maps.Clone(s.Left)
 	next.Staged, next.Links = maps.Clone(s.Staged), maps.Clone(s.Links)
-	next.Moves = slices.Clone(s.Moves)
+	next.Moves, next.Histories = slices.Clone(s.Moves), maps.Clone(s.Histories)
 	return &next
 }

@@ -28,6 +28,9 @@ func (s *State) CheckFitsBucketTypes(m Member) error {
 	if err := cmp.Or(s.checkFitsFeeds(m), s.checkFitsVersionFloor(m), s.checkFitsSeparators(m), s.checkFitsIndexes(m), s.checkFitsDeletedTypes(m), s.checkFitsReplicas(m), s.checkFitsSharing(m)); err != nil {
 		return err
 	}
+	if err := s.checkFitsHistories(m); err != nil {
+		return err
+	}
 	if m.Capabilities.Has(CapabilityStrict) {
 		return nil
 	}

@@ -2,6 +2,7 @@ package member
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 
@@ -49,11 +50,12 @@ func (m *Member) RepairIncomplete(ctx context.Context, p *ring.PartitionID, repo
 			lacking = append(lacking, p)
 		}
 	}
+	noteLoss := sync.OnceValue(func() error { return m.noteLoss(ctx) })
 	var mu sync.Mutex
 	progress := api.IncompleteProgress{PartitionsTotal: len(lacking)}
 	report(progress)
 	each(ctx, agreed.Settings.TransferConcurrency, lacking, func(p ring.PartitionID) {
-		accepted, err := k.acceptLoss(ctx, agreed, p)
+		accepted, err := k.acceptLoss(ctx, agreed, p, noteLoss)
 		mu.Lock()
 		defer mu.Unlock()
 		progress.Failed = nil
@@ -70,10 +72,22 @@ func (m *Member) RepairIncomplete(ctx context.Context, p *ring.PartitionID, repo
 	return ended(ctx)
 }
 
+// noteLoss tells all members that the shared bucket types are about to lose writes.
+func (m *Member) noteLoss(ctx context.Context) error {
+	if m.node.State().LossOfAll() == (state.Command{}) {
+		return nil // that needs no leader
+	}
+	if err := m.node.Change(ctx, func(agreed *state.State) (state.Command, error) { return agreed.LossOfAll(), nil }); err != nil {
+		return fmt.Errorf("the loss can't be recorded, and other sites would take the lost keys for deleted: %w", err)
+	}
+	m.node.Spread()
+	return nil
+}
+
 // acceptLoss compares this member's vnode of p with all other owners. If too few of them are complete to restore
-// the lost data, it tells the vnode to accept the loss and answer reads again. It reports whether the vnode
-// accepted a loss.
-func (k *keeper) acceptLoss(ctx context.Context, agreed *state.State, p ring.PartitionID) (bool, error) {
+// the lost data, it calls noteLoss, and tells the vnode to accept the loss and answer reads again. It reports whether
+// the vnode accepted a loss.
+func (k *keeper) acceptLoss(ctx context.Context, agreed *state.State, p ring.PartitionID, noteLoss func() error) (bool, error) {
 	others := slices.DeleteFunc(slices.Clone(agreed.Ring.Owners(p)), func(id ring.MemberID) bool { return id == k.coord.self })
 	for _, id := range others {
 		if !k.coord.Up(id) {
@@ -85,7 +99,13 @@ func (k *keeper) acceptLoss(ctx context.Context, agreed *state.State, p ring.Par
 			return false, c.err
 		}
 	}
-	a, ok := k.askSelf(ctx, p, replica.AcceptLoss{}).(replica.LossAnswer)
+	a, ok := k.askSelf(ctx, p, replica.LossStatus{}).(replica.LossAnswer)
+	if a.Loss == replica.LossStuck {
+		if err := noteLoss(); err != nil {
+			return false, err
+		}
+		a, ok = k.askSelf(ctx, p, replica.AcceptLoss{}).(replica.LossAnswer)
+	}
 	switch {
 	case !ok:
 		return false, replica.Errorf(replica.KindUnavailable, "partition %d: the vnode did not answer", p)

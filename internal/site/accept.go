@@ -1,6 +1,8 @@
 package site
 
 import (
+	"cmp"
+
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/replica"
 )
@@ -47,6 +49,7 @@ func (s *Service) accept(stream ringdv1.SiteLines_LineServer, hello *ringdv1.Lin
 		return replica.Errorf(replica.KindOverloaded, "the member has %d lines of other sites, which is the limit: give the links the addresses of more members", linesMax)
 	}
 	defer s.lines.Release(1)
+	s.learnOrigins(stream.Context(), e, hello)
 	if err := stream.Send(&ringdv1.LineResponse{Hello: e.hello()}); err != nil {
 		return err
 	}
@@ -66,7 +69,7 @@ func (s *Service) endFor(hello *ringdv1.LineHello) (end, error) {
 	case hello.GetToClusterId() != agreed.ClusterID:
 		return end{}, errOtherCluster
 	case link.Dials() || link.CheckHas(name) != nil:
-		return end{}, refusal("it has unlinked bucket type %.80q: unlink it here too, or link it again", name)
+		return end{}, cmp.Or[error](checkOrigins(agreed, hello.GetType()), refusal("it has unlinked bucket type %.80q: unlink it here too, or link it again", name))
 	}
 	return endOf(agreed, link, name), nil
 }

@@ -68,6 +68,8 @@ func (h handover) summary() string { return strings.Join(h.losses(), " ") }
 func (h handover) forcedLoss() string {
 	writes, site := homeWrites(h.bucketType), h.source.Name
 	switch {
+	case h.With.HasDiverged:
+		return fmt.Sprintf("One of the sites has lost data, and their link has stopped. The %s that only site %q has may be lost, of any age.", writes, h.With.Name)
 	case h.flow == nil:
 		return fmt.Sprintf("No link brings the type to this site. All %s that only other sites have may be lost.", writes)
 	case h.flow.FirstCopy:

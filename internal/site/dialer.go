@@ -117,6 +117,7 @@ func (s *Service) dial(ctx context.Context, other *remote, e end, cells []int, v
 		}
 	}
 	if err == nil {
+		s.learnOrigins(ctx, e, theirs)
 		err = use(s.newLine(ctx, e, theirs, cells, verifies, dialledStream{stream}))
 	}
 	return other.explain(err)

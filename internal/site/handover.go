@@ -9,6 +9,7 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/site/home"
+	"github.com/ringd/ringd/internal/site/linkstatus"
 	"github.com/ringd/ringd/internal/site/mirror"
 	"github.com/ringd/ringd/replica"
 )
@@ -26,7 +27,8 @@ const (
 // handover is what a promotion has found at one look.
 type handover struct {
 	home.Plan
-	// bucketType is as this site had it before the others were asked.
+	// agreed and bucketType are as this site had them before the others were asked.
+	agreed     *state.State
 	bucketType replica.BucketType
 	others     []home.Site
 	entries    map[subject][]entry
@@ -56,7 +58,7 @@ func (s *Service) awaitHandover(ctx context.Context, r *ringdv1.PromoteSiteReque
 			return h, refusal("site %q can't record the move: try again once it is well, or unlink the type to do without it", h.With.Name)
 		default:
 			// The next look shows whether the site has done it, even if this answer is lost.
-			to := subject{h.With.ClusterID, r.BucketType}
+			to := subjectOf(h.agreed, state.Link{ClusterID: h.With.ClusterID}, r.BucketType)
 			if _, err := s.askSite(ctx, newestOf(h.entries[to]).AskAt, homeQuestion{To: to, Request: h.Ask, Within: questionWithin}); err == nil {
 				continue
 			}
@@ -113,7 +115,7 @@ func (s *Service) findHandover(ctx context.Context, bucketType string) (h handov
 	if err != nil {
 		return h, err
 	}
-	if h.bucketType = agreed.BucketTypes[bucketType]; isHome(h.bucketType) {
+	if h.agreed, h.bucketType = agreed, agreed.BucketTypes[bucketType]; isHome(h.bucketType) {
 		return h, nil
 	}
 	h.entries, _ = s.askMembers(ctx, agreed)
@@ -131,11 +133,17 @@ func (s *Service) findHandover(ctx context.Context, bucketType string) (h handov
 func (s *Service) noteSource(ctx context.Context, agreed *state.State, h *handover, other *home.Site) (err error) {
 	link, _ := agreed.LinkWith(other.ClusterID)
 	e := endOf(agreed, link, h.bucketType.Name)
-	if other.IsSource = e.direction.Receives; !other.IsSource {
-		return nil
-	}
 	status, entries := &ringdv1.LinkedType{Cells: uint32(e.cellCount())}, h.entries[e.subject()]
 	fillStatus(status, link.Types[h.bucketType.Name], entries)
+	if other.IsSource = e.direction.Receives; !other.IsSource {
+		other.HasDiverged = e.direction.Sends && linkstatus.Flow{LinkFlow: status.Outgoing, Type: status}.State() == linkstatus.Stopped
+		return nil
+	}
+	if e.bucketType.Linearizable {
+		if other.HasDiverged, err = mirror.HasStopped(ctx, s.config.Member, e.bucketType); err != nil {
+			return err
+		}
+	}
 	switch {
 	case other.Sharing.DemotedAt == 0:
 	case e.bucketType.Linearizable:

@@ -7,10 +7,19 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/ring"
 )
 
 // subject names one bucket type of a link.
-type subject struct{ ClusterID, Type string }
+type subject struct {
+	ClusterID, Type string
+	// LostIn is that of this site's history. What the link had reached before a loss no longer holds.
+	LostIn ring.Epoch `json:",omitzero"`
+}
+
+func subjectOf(agreed *state.State, link state.Link, bucketType string) subject {
+	return subject{link.ClusterID, bucketType, agreed.Histories[bucketType].LostIn}
+}
 
 // Traffic counts what a member's lines have carried of one linked type. Bytes are counted after compression.
 type Traffic struct {
@@ -112,13 +121,13 @@ func (g *ledger) learn(found entry) {
 	})
 }
 
-// keepOnly forgets the types that are no longer linked.
+// keepOnly forgets the types that are no longer linked, or have lost data since.
 func (g *ledger) keepOnly(agreed *state.State) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	maps.DeleteFunc(g.mu.entries, func(s subject, _ entry) bool {
 		link, _ := agreed.LinkWith(s.ClusterID)
-		return link.CheckHas(s.Type) != nil
+		return link.CheckHas(s.Type) != nil || s != subjectOf(agreed, link, s.Type)
 	})
 }
 
@@ -138,8 +147,9 @@ func (g *ledger) read() []entry {
 
 // Traffic returns this member's own counts, in no order.
 func (s *Service) Traffic() (all []Traffic) {
+	agreed := s.config.Cluster.State()
 	for _, e := range s.ledger.read() {
-		if link, ok := s.config.Cluster.State().LinkWith(e.Subject.ClusterID); ok {
+		if link, ok := agreed.LinkWith(e.Subject.ClusterID); ok && e.Subject == subjectOf(agreed, link, e.Subject.Type) {
 			e.Traffic.Site, e.Traffic.Type = link.Site, e.Subject.Type
 			all = append(all, e.Traffic)
 		}

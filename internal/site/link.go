@@ -131,7 +131,7 @@ func commandAfter(agreed *state.State, asked state.Link, answer *ringdv1.OfferLi
 	theirs := make(map[string]replica.BucketType)
 	for _, offer := range answer.Types {
 		t, err := definitionOf(offer)
-		if err != nil {
+		if err = cmp.Or(err, checkOrigins(agreed, offer)); err != nil {
 			return state.Command{}, err
 		}
 		theirs[t.Name] = t

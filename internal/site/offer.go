@@ -1,6 +1,7 @@
 package site
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -61,7 +62,7 @@ func commandFor(agreed *state.State, caller rights, r *ringdv1.OfferLinkRequest)
 		if err == nil {
 			err = caller.checkCarries(offer.Name, direction)
 		}
-		if err != nil {
+		if err = cmp.Or(err, checkOrigins(agreed, offer)); err != nil {
 			return state.Command{}, err
 		}
 		addType(agreed, set, fitted(agreed, model, offer.KeepsN), direction)

@@ -38,11 +38,10 @@ func latestPast(times ...time.Time) (latest time.Time) {
 // noteProgress writes the progress of all links into the agreed state, if that of any is due.
 func (s *Service) noteProgress() {
 	var notes []state.NoteProgress
-	isDue := false
-	agreed := s.config.Cluster.State()
+	agreed, isDue := s.config.Cluster.State(), false
 	for _, link := range agreed.Links {
 		for name, noted := range link.Types {
-			p := s.ledger.advance(subject{link.ClusterID, name}, noted.Progress)
+			p := s.ledger.advance(subjectOf(agreed, link, name), noted.Progress)
 			notes = append(notes, state.NoteProgress{ClusterID: link.ClusterID, Type: name, Progress: p})
 			// Tombstones wait for the noted progress (see vnode.Installed.HeardUpTo), and a healthy link must not delay them.
 			every := min(noteEvery, agreed.BucketTypes[name].Feed.Retention/2)
@@ -53,7 +52,12 @@ func (s *Service) noteProgress() {
 		ctx, cancel := context.WithTimeout(s.ctx, surveyEvery)
 		defer cancel()
 		// After an error, the next survey tries again.
-		_ = s.config.Cluster.Change(ctx, func(*state.State) (state.Command, error) { return state.Command{NoteProgress: &notes}, nil })
+		_ = s.config.Cluster.Change(ctx, func(newest *state.State) (state.Command, error) {
+			if newest.Ring.Epoch() != agreed.Ring.Epoch() {
+				return state.Command{}, nil // a loss may have voided the progress
+			}
+			return state.Command{NoteProgress: &notes}, nil
+		})
 	}
 }
 

@@ -48,6 +48,7 @@ type Config struct {
 type Service struct {
 	ringdv1.UnimplementedSitesServer
 	ringdv1.UnimplementedSiteLinesServer
+	ringdv1.UnimplementedSiteHistoriesServer
 	config Config
 
 	ctx     context.Context // ends with Close

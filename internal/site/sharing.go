@@ -30,6 +30,9 @@ func offerOf(agreed *state.State, name string, callers state.Direction) *ringdv1
 	if t, ok := agreed.BucketType(name); ok {
 		offer.Definition, _ = json.Marshal(t) // as in the agreed state
 		offer.KeepsN = t.N < agreed.Ring.Replicas()
+		if !t.Linearizable { // strict keys have no dots
+			offer.Origins = agreed.Histories[name].Origins
+		}
 	}
 	return offer
 }
@@ -75,7 +78,9 @@ func fitted(agreed *state.State, t replica.BucketType, keepsN bool) replica.Buck
 		*count = min(*count, replica.Count(t.N))
 	}
 	t.Feed = replica.Feed{ID: rand.Uint64() | 1, Retention: cmp.Or(t.Feed.Retention, defaultRetention)}
-	isOrigin := t.Sharing.ID == firstSharing(agreed, t.Name).ID
+	// A site that lacks a type of its own origin was put back to a time before it, and must not become an empty home.
+	_, isHere := agreed.BucketType(t.Name)
+	isOrigin := isHere && t.Sharing.ID == firstSharing(agreed, t.Name).ID
 	t.Sharing = replica.Sharing{ID: t.Sharing.ID, Seed: t.Sharing.Seed, HomeElsewhere: t.NeedsHome() && !isOrigin}
 	return t
 }

@@ -51,7 +51,7 @@ func (s *Service) survey(ctx context.Context) *ringdv1.ListSitesResponse {
 		link := agreed.Links[name]
 		shown := linkTo(agreed, link)
 		for _, t := range shown.Types {
-			about := subject{link.ClusterID, t.BucketType}
+			about := subjectOf(agreed, link, t.BucketType)
 			found := fillStatus(t, link.Types[t.BucketType], entries[about])
 			found.Subject = about
 			s.ledger.learn(found)

@@ -30,7 +30,7 @@ func (e end) in(agreed *state.State) end {
 
 func (e end) cellCount() int { return max(e.agreed.Ring.Partitions(), e.link.Partitions) }
 
-func (e end) subject() subject { return subject{e.link.ClusterID, e.bucketType.Name} }
+func (e end) subject() subject { return subjectOf(e.agreed, e.link, e.bucketType.Name) }
 
 // terms are the parts of an end on which a line relies. The line ends when they change.
 type terms struct {
@@ -42,16 +42,19 @@ type terms struct {
 	sharing         replica.Sharing
 	feed            replica.Feed
 	keepsTerms      bool
+	relayedOrigins  int
 }
 
 func (e end) terms() terms {
 	l, t := e.link, e.bucketType
 	t.Sharing.Handover = replica.Handover{} // the line has to carry the answer to a request for a grant
-	return terms{e.subject(), l.Site, strings.Join(l.Addresses, ","), l.Login, l.CopyRate, e.direction, t.Sharing, t.Feed, e.keepsTerms()}
+	return terms{e.subject(), l.Site, strings.Join(l.Addresses, ","), l.Login, l.CopyRate, e.direction, t.Sharing, t.Feed, e.keepsTerms(), e.relayedOrigins()}
 }
 
 // keepsTerms reports whether the type has a home, and this site can record the terms of homes.
-func (e end) keepsTerms() bool { return e.bucketType.NeedsHome() && e.agreed.Has(state.CapabilityTerms) }
+func (e end) keepsTerms() bool {
+	return e.bucketType.NeedsHome() && e.agreed.Has(state.CapabilityTerms)
+}
 
 // callersDirection returns the direction as the site that dials sees it.
 func (e end) callersDirection() state.Direction {
@@ -83,7 +86,7 @@ func (e end) checkHello(h *ringdv1.LineHello) error {
 	case directionFrom(h.GetType().GetDirection()) != e.callersDirection():
 		return refusal("the sites disagree on the direction of bucket type %q: link them again", ours.Name)
 	}
-	return nil
+	return checkOrigins(e.agreed, h.GetType())
 }
 
 var errOtherCluster = refusal("the cluster at this address is not the one that was linked: if the site was founded anew, link it again")

@@ -47,6 +47,7 @@ var scenarios = []scenario{
 	{"leaked_connections", leakedConnections, []string{"connections_refused"}},
 	{"absent_owner", absentOwner, []string{"hints_near_limit"}},
 	{"lost_stores", lostStores, []string{"data_lost"}},
+	{"damaged_home", damagedHome, []string{"site_diverged"}},
 	{"old_certificate", oldCertificate, []string{"certificate_expiring"}},
 	{"old_link_certificate", oldLinkCertificate, []string{"site_certificate_expiring"}},
 }

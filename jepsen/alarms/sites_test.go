@@ -81,3 +81,38 @@ func oldLinkCertificate(t *trial) {
 		})
 	}
 }
+
+func damagedHome(t *trial) {
+	home := &trial{T: t.T, patience: t.patience}
+	t.start(1)
+	home.start(1)
+	createType(t.T, home.Cluster, &ringdv1.BucketType{Name: "names", Strict: true})
+	proctest.Wait(t.T, "the link", func(ctx context.Context) error {
+		_, err := ringdv1.NewSitesClient(t.client.Conn()).LinkSite(ctx, &ringdv1.LinkSiteRequest{Site: "home", Addresses: home.Addrs(), BucketTypes: []string{"names"}})
+		return err
+	})
+	proctest.Wait(t.T, "the first copy", func(ctx context.Context) error {
+		list, err := ringdv1.NewSitesClient(t.client.Conn()).ListSites(ctx, new(ringdv1.ListSitesRequest))
+		if err == nil && list.Links[0].Types[0].Incoming.FirstCopy {
+			return errors.New("it has not ended")
+		}
+		return err
+	})
+	t.show(problem{
+		what: "the home of a mirror loses its store",
+		cause: func() {
+			m := home.Members[0]
+			m.Stop()
+			check(t.T, os.RemoveAll(filepath.Join(m.Dir, "store")))
+			m.Start()
+			admin := proctest.Admin(t.T, m)
+			proctest.Wait(t.T, "the home to accept the loss", func(ctx context.Context) error { return acceptLoss(ctx, admin) })
+		},
+		mend: func() {
+			_, err := ringdv1.NewSiteHistoriesClient(t.client.Conn()).FollowSource(within(t.T), &ringdv1.FollowSourceRequest{BucketType: "names"})
+			check(t.T, err)
+		},
+		raises:   []alarm{{"site_diverged", "", "names from home has stopped"}},
+		mayRaise: []string{"site_unreachable", "site_behind"},
+	})
+}

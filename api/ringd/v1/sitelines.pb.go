@@ -90,6 +90,8 @@ type OfferedType struct {
 	Definition []byte `protobuf:"bytes,3,opt,name=definition,proto3" json:"definition,omitempty"`
 	// first_sharing_id tells the type from others of its name, if the sender is the first site to share it.
 	FirstSharingId uint64 `protobuf:"fixed64,4,opt,name=first_sharing_id,json=firstSharingId,proto3" json:"first_sharing_id,omitempty"`
+	// origins has a number for each cluster whose writes the sender may have. Sites that disagree on one must not exchange objects.
+	Origins map[string]uint64 `protobuf:"bytes,5,rep,name=origins,proto3" json:"origins,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"fixed64,2,opt,name=value"`
 	// keeps_n says that the type uses fewer replicas than its site has. Otherwise a site that creates it gives it all of its own.
 	KeepsN        bool `protobuf:"varint,9,opt,name=keeps_n,json=keepsN,proto3" json:"keeps_n,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -152,6 +154,13 @@ func (x *OfferedType) GetFirstSharingId() uint64 {
 		return x.FirstSharingId
 	}
 	return 0
+}
+
+func (x *OfferedType) GetOrigins() map[string]uint64 {
+	if x != nil {
+		return x.Origins
+	}
+	return nil
 }
 
 func (x *OfferedType) GetKeepsN() bool {
@@ -714,15 +723,19 @@ const file_ringd_v1_sitelines_proto_rawDesc = "" +
 	"\n" +
 	"partitions\x18\x02 \x01(\rR\n" +
 	"partitions\x12\x12\n" +
-	"\x04seed\x18\x03 \x01(\x04R\x04seed\"\xbb\x01\n" +
+	"\x04seed\x18\x03 \x01(\x04R\x04seed\"\xb5\x02\n" +
 	"\vOfferedType\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x125\n" +
 	"\tdirection\x18\x02 \x01(\x0e2\x17.ringd.v1.LinkDirectionR\tdirection\x12\x1e\n" +
 	"\n" +
 	"definition\x18\x03 \x01(\fR\n" +
 	"definition\x12(\n" +
-	"\x10first_sharing_id\x18\x04 \x01(\x06R\x0efirstSharingId\x12\x17\n" +
-	"\akeeps_n\x18\t \x01(\bR\x06keepsN\"\xb5\x01\n" +
+	"\x10first_sharing_id\x18\x04 \x01(\x06R\x0efirstSharingId\x12<\n" +
+	"\aorigins\x18\x05 \x03(\v2\".ringd.v1.OfferedType.OriginsEntryR\aorigins\x12\x17\n" +
+	"\akeeps_n\x18\t \x01(\bR\x06keepsN\x1a:\n" +
+	"\fOriginsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x06R\x05value:\x028\x01\"\xb5\x01\n" +
 	"\x10OfferLinkRequest\x12*\n" +
 	"\x04from\x18\x01 \x01(\v2\x16.ringd.v1.SiteIdentityR\x04from\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12+\n" +
@@ -782,7 +795,7 @@ func file_ringd_v1_sitelines_proto_rawDescGZIP() []byte {
 	return file_ringd_v1_sitelines_proto_rawDescData
 }
 
-var file_ringd_v1_sitelines_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
+var file_ringd_v1_sitelines_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
 var file_ringd_v1_sitelines_proto_goTypes = []any{
 	(*SiteIdentity)(nil),         // 0: ringd.v1.SiteIdentity
 	(*OfferedType)(nil),          // 1: ringd.v1.OfferedType
@@ -794,29 +807,31 @@ var file_ringd_v1_sitelines_proto_goTypes = []any{
 	(*LineReport)(nil),           // 7: ringd.v1.LineReport
 	(*LineRequest)(nil),          // 8: ringd.v1.LineRequest
 	(*LineResponse)(nil),         // 9: ringd.v1.LineResponse
-	(LinkDirection)(0),           // 10: ringd.v1.LinkDirection
+	nil,                          // 10: ringd.v1.OfferedType.OriginsEntry
+	(LinkDirection)(0),           // 11: ringd.v1.LinkDirection
 }
 var file_ringd_v1_sitelines_proto_depIdxs = []int32{
-	10, // 0: ringd.v1.OfferedType.direction:type_name -> ringd.v1.LinkDirection
-	0,  // 1: ringd.v1.OfferLinkRequest.from:type_name -> ringd.v1.SiteIdentity
-	1,  // 2: ringd.v1.OfferLinkRequest.types:type_name -> ringd.v1.OfferedType
-	0,  // 3: ringd.v1.OfferLinkResponse.from:type_name -> ringd.v1.SiteIdentity
-	1,  // 4: ringd.v1.OfferLinkResponse.types:type_name -> ringd.v1.OfferedType
-	0,  // 5: ringd.v1.LineHello.from:type_name -> ringd.v1.SiteIdentity
-	1,  // 6: ringd.v1.LineHello.type:type_name -> ringd.v1.OfferedType
-	6,  // 7: ringd.v1.LineRequest.hello:type_name -> ringd.v1.LineHello
-	6,  // 8: ringd.v1.LineResponse.hello:type_name -> ringd.v1.LineHello
-	2,  // 9: ringd.v1.SiteLines.OfferLink:input_type -> ringd.v1.OfferLinkRequest
-	4,  // 10: ringd.v1.SiteLines.WithdrawLink:input_type -> ringd.v1.WithdrawLinkRequest
-	8,  // 11: ringd.v1.SiteLines.Line:input_type -> ringd.v1.LineRequest
-	3,  // 12: ringd.v1.SiteLines.OfferLink:output_type -> ringd.v1.OfferLinkResponse
-	5,  // 13: ringd.v1.SiteLines.WithdrawLink:output_type -> ringd.v1.WithdrawLinkResponse
-	9,  // 14: ringd.v1.SiteLines.Line:output_type -> ringd.v1.LineResponse
-	12, // [12:15] is the sub-list for method output_type
-	9,  // [9:12] is the sub-list for method input_type
-	9,  // [9:9] is the sub-list for extension type_name
-	9,  // [9:9] is the sub-list for extension extendee
-	0,  // [0:9] is the sub-list for field type_name
+	11, // 0: ringd.v1.OfferedType.direction:type_name -> ringd.v1.LinkDirection
+	10, // 1: ringd.v1.OfferedType.origins:type_name -> ringd.v1.OfferedType.OriginsEntry
+	0,  // 2: ringd.v1.OfferLinkRequest.from:type_name -> ringd.v1.SiteIdentity
+	1,  // 3: ringd.v1.OfferLinkRequest.types:type_name -> ringd.v1.OfferedType
+	0,  // 4: ringd.v1.OfferLinkResponse.from:type_name -> ringd.v1.SiteIdentity
+	1,  // 5: ringd.v1.OfferLinkResponse.types:type_name -> ringd.v1.OfferedType
+	0,  // 6: ringd.v1.LineHello.from:type_name -> ringd.v1.SiteIdentity
+	1,  // 7: ringd.v1.LineHello.type:type_name -> ringd.v1.OfferedType
+	6,  // 8: ringd.v1.LineRequest.hello:type_name -> ringd.v1.LineHello
+	6,  // 9: ringd.v1.LineResponse.hello:type_name -> ringd.v1.LineHello
+	2,  // 10: ringd.v1.SiteLines.OfferLink:input_type -> ringd.v1.OfferLinkRequest
+	4,  // 11: ringd.v1.SiteLines.WithdrawLink:input_type -> ringd.v1.WithdrawLinkRequest
+	8,  // 12: ringd.v1.SiteLines.Line:input_type -> ringd.v1.LineRequest
+	3,  // 13: ringd.v1.SiteLines.OfferLink:output_type -> ringd.v1.OfferLinkResponse
+	5,  // 14: ringd.v1.SiteLines.WithdrawLink:output_type -> ringd.v1.WithdrawLinkResponse
+	9,  // 15: ringd.v1.SiteLines.Line:output_type -> ringd.v1.LineResponse
+	13, // [13:16] is the sub-list for method output_type
+	10, // [10:13] is the sub-list for method input_type
+	10, // [10:10] is the sub-list for extension type_name
+	10, // [10:10] is the sub-list for extension extendee
+	0,  // [0:10] is the sub-list for field type_name
 }
 
 func init() { file_ringd_v1_sitelines_proto_init() }
@@ -833,7 +848,7 @@ func file_ringd_v1_sitelines_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_ringd_v1_sitelines_proto_rawDesc), len(file_ringd_v1_sitelines_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   10,
+			NumMessages:   11,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

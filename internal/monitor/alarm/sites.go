@@ -54,6 +54,19 @@ var siteRules = []*Rule{
 		},
 		More: "certificates.md#links-to-other-sites",
 	},
+	{
+		Name: "site_diverged", Severity: Critical, check: siteDiverged,
+		Meaning: "A site has lost data, or was put back from a copy of its disks, and ringd can't tell which of two sites is right. The link has stopped for a bucket type. Both sites keep their keys, and neither gets the other's new writes.",
+		When:    "a bucket type of a link is `stopped`", RaiseAfter: 5 * time.Second, ClearAfter: 30 * time.Second,
+		Action: "Choose whose keys count. `ringctl site status` names the commands.",
+		Steps: []Step{
+			{"Run `ringctl site status`, which says what has happened. `ringctl site verify` at the site that dials lists keys that differ. Export the keys that you need from the site whose keys will go.", "ringd_site_cells_failing"},
+			{"To keep the keys of a mirror, run `ringctl site demote TYPE` at the home and `ringctl site promote TYPE` at the mirror, and link the type again.", "ringd_site_cells_failing"},
+			{"To keep the keys of the mirror's source, run `ringctl site follow TYPE` at the mirror.", "ringd_site_cells_failing"},
+			{"If a cluster was put back to a time before its first link, export its keys, link an empty cluster in its place, and import the keys that you need.", "ringd_site_up"},
+		},
+		More: "sites.md#a-site-that-has-lost-data",
+	},
 }
 
 func siteUnreachable(f facts) []finding {
@@ -83,13 +96,23 @@ func siteCertificateExpiring(f facts) []finding {
 	return about("", len(due) > 0, "%s", listed(due))
 }
 
+func siteDiverged(f facts) []finding {
+	var stopped []string
+	for _, flow := range linkstatus.Flows(f.Sites) {
+		if flow.State() == linkstatus.Stopped {
+			stopped = append(stopped, flow.Name())
+		}
+	}
+	return about("", len(stopped) > 0, "bucket type %s has stopped, because a site has lost data", listed(stopped))
+}
+
 func siteBehind(f facts) []finding {
 	var behind []string
 	var reason string
 	for _, flow := range linkstatus.Flows(f.Sites) {
 		since, wasCompared := flow.SinceCompared(f.Time)
 		switch state, lag := flow.State(), flow.Lag.AsDuration(); {
-		case state == linkstatus.Down, state == linkstatus.FirstCopy:
+		case state == linkstatus.Stopped, state == linkstatus.Down, state == linkstatus.FirstCopy:
 		case state == linkstatus.Failing:
 			behind, reason = append(behind, flow.Name()+" fails"), cmp.Or(reason, flow.Problem())
 		case lag > siteLagMax:

@@ -71,6 +71,9 @@ func decide(self string, own replica.Sharing, others []Site) Plan {
 	if home, ok := find(others, func(s Site) bool { return isHome(s.Sharing) }); ok {
 		return Plan{Verdict: StillHome, With: home}
 	}
+	if other, ok := find(others, func(s Site) bool { return s.HasDiverged }); ok {
+		return Plan{Verdict: Forced, With: other}
+	}
 	// Only the last home has all writes. If two sites take themselves for it, a promotion without a term lies between them.
 	latest := latestTerm(own, others)
 	isLast := func(s replica.Sharing) bool { return isInMove(s) && s.Term == latest }

@@ -19,6 +19,8 @@ type Site struct {
 	IsSilent bool
 	// IsSource says that the type's writes come from the site. IsCopied says that all from before Sharing.DemotedAt are here.
 	IsSource, IsCopied bool `json:"-"`
+	// HasDiverged says that the link with the site has stopped, because each of the two may have writes that the other lacks.
+	HasDiverged bool `json:"-"`
 }
 
 func isHome(s replica.Sharing) bool { return s.ID != 0 && !s.HomeElsewhere }

@@ -3,6 +3,7 @@ package linkstatus
 
 import (
 	"cmp"
+	"strings"
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
@@ -34,11 +35,16 @@ func Flows(links []*ringdv1.SiteLink) (all []Flow) {
 // IsUp reports whether all keys of a type have a connection to the other site.
 func IsUp(t *ringdv1.LinkedType) bool { return t.CellsConnected == t.Cells }
 
+// Diverged is part of each error which says that a site has lost data, and that a person has to choose between the sites. It is a
+// text because errors cross lines and members of any release as texts.
+const Diverged = "the histories of the sites have diverged"
+
 // State sums a flow up.
 type State string
 
 // The states. If several apply, the first one counts.
 const (
+	Stopped    State = "stopped"     // until a person chooses between the data of the sites
 	Down       State = "down"        // some cells are not connected
 	Failing    State = "failing"     // some cells can't be read or stored
 	FirstCopy  State = "first copy"  // the receiver has never had all keys
@@ -49,6 +55,8 @@ const (
 // State returns the flow's state.
 func (f Flow) State() State {
 	switch {
+	case strings.Contains(f.Type.Error, Diverged), f.CellsFailing > 0 && strings.Contains(f.Error, Diverged):
+		return Stopped
 	case !IsUp(f.Type):
 		return Down
 	case f.CellsFailing > 0:

@@ -7,15 +7,11 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/site/mirror/mirrorpb"
 	"github.com/ringd/ringd/internal/site/pass"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
-
-// checkpointBucket has the checkpoints, beside the positions of groups. The keys of a group with this name have more slashes.
-const checkpointBucket = "mirrors"
 
 // checkpoint says how far a section has come. An older one is as true as a newer one, so copiers may overwrite each other's.
 type checkpoint struct {
@@ -43,14 +39,15 @@ type origin struct {
 	// Deletion changes when the mirror's site deletes the type, and HomeMovedIn when its clients may have written.
 	Deletion    uint64     `json:"deletion,omitempty"`
 	HomeMovedIn ring.Epoch `json:"home_moved_in,omitzero"`
+	// LostIn changes when the mirror's site may have lost keys that the checkpoint counts as copied.
+	LostIn ring.Epoch `json:"lost_in,omitzero"`
 }
 
-func (j *Job) checkpointKey(s section) replica.Key {
-	return replica.Key{Type: state.FeedGroupsType, Bucket: checkpointBucket, Key: fmt.Sprintf("%s/%d", j.Type.Name, s)}
-}
+func (j *Job) checkpointKey(s section) replica.Key { return j.ownKey(fmt.Sprint(s)) }
 
 func (j *Job) origin(feed uint64) origin {
-	return origin{j.Link.ClusterID, feed, j.Member.State().DeletedTypes[j.Type.Name].Number, j.Type.Sharing.HomeMovedIn}
+	agreed, name := j.Member.State(), j.Type.Name
+	return origin{j.Link.ClusterID, feed, agreed.DeletedTypes[name].Number, j.Type.Sharing.HomeMovedIn, agreed.Histories[name].LostIn}
 }
 
 // readCheckpoint returns the stored checkpoint of a section. It has no origin if there is none that can be decoded.
@@ -68,13 +65,15 @@ func (j *Job) readCheckpoint(ctx context.Context, s section) (checkpoint, error)
 func (j *Job) resumeAt(stored checkpoint, source *mirrorpb.Description) (checkpoint, error) {
 	present := j.origin(source.Feed)
 	hasCopied := stored.Origin != origin{} && stored.Origin.Deletion == present.Deletion
+	beforeLoss := present
+	beforeLoss.LostIn = stored.Origin.LostIn
 	switch isEmpty := !hasCopied && present.HomeMovedIn == (ring.Epoch{}); {
 	case stored.Origin == present && !stored.hasExpired(source):
 		if stored.DemotedAt != source.DemotedAt {
 			stored.DemotedAt, stored.IsFinal, stored.Bucket, stored.Key = source.DemotedAt, false, nil, nil
 		}
 		return stored, nil
-	case stored.Origin != present && !source.IsHome && !isEmpty:
+	case stored.Origin != beforeLoss && !source.IsHome && !isEmpty:
 		return checkpoint{}, replica.Errorf(replica.KindPrecondition,
 			"site %q is not the home of bucket type %q, and may lack writes that its mirror has: promote one of the two, or link the mirror with the home", j.Link.Site, j.Type.Name)
 	}

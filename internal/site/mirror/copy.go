@@ -107,7 +107,7 @@ func (c *copier) attempt(ctx context.Context, keys []*keyCopy, isThrottled bool)
 		names[i] = packKey(k.key)
 	}
 	for len(keys) > 0 {
-		states, err := c.source.read(ctx, names)
+		states, err := c.readUnbroken(ctx, names)
 		if err != nil {
 			return err
 		}

@@ -6,7 +6,7 @@
 //
 //  1. The source names the key, because its feed lists it (follow.go) or a comparison finds that it differs (compare.go).
 //  2. The *copier* reads the mirror's key, and then asks for the state that the source has now (copy.go).
-//  3. It writes that state, on the condition that the mirror's key is unchanged.
+//  3. It makes sure that the source has lost nothing (history.go), and writes that state if the mirror's key is unchanged.
 //  4. Now and then it stores how far it has come, so that any member can go on (checkpoint.go).
 //
 // The caller checks grants, compresses, notices a dead line, and opens a new one after an error. DESIGN.md says why a mirror

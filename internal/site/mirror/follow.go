@@ -39,6 +39,9 @@ func (c *copier) follow(ctx context.Context, report func(pass.Status)) error {
 }
 
 func (f *follower) run(ctx context.Context) error {
+	if _, err := f.readUnbroken(ctx, nil); err != nil {
+		return err
+	}
 	if err := f.raiseCeiling(ctx); err != nil { // before a handover can end
 		return err
 	}

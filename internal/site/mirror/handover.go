@@ -16,6 +16,9 @@ const SomeDemotion = -1
 // The feed can't show that, because the one owner that it follows may have missed a write. So the copiers compare all keys once
 // more when their source is demoted.
 func HasTakenOver(ctx context.Context, m Member, t replica.BucketType, link state.Link, demotedAt int64) (bool, error) {
+	if hasStopped, err := HasStopped(ctx, m, t); err != nil || hasStopped {
+		return false, err
+	}
 	job := Job{Member: m, Type: t, Link: link}
 	isFinal := make([]bool, job.sectionCount())
 	err := each(ctx, job.runtime(), keysAtOnce, isFinal, func(ctx context.Context, i int, _ bool) error {

@@ -39,7 +39,7 @@ func Answerer(job Job) func(context.Context, *mirrorpb.Request) *mirrorpb.Answer
 	return (&server{Job: job}).answer
 }
 
-// Serve answers the requests of a mirror until ctx ends or the line fails. It changes no value.
+// Serve answers the requests of a mirror until ctx ends or the line fails. It changes no key of the type.
 func Serve(ctx context.Context, job Job) error {
 	s := &server{Job: job}
 	defer s.awaitFeed()
@@ -84,7 +84,9 @@ func (s *server) answer(ctx context.Context, r *mirrorpb.Request) *mirrorpb.Answ
 	case *mirrorpb.Request_List:
 		out.Listing, err = s.listing(ctx, kind.List)
 	case *mirrorpb.Request_Read:
-		out.States, err = s.read(ctx, kind.Read.Keys)
+		if out.States, err = s.read(ctx, kind.Read.Keys); err == nil && kind.Read.Expected != nil {
+			out.History, err = s.history(ctx, kind.Read)
+		}
 	default:
 		err = malformed("a request that this release does not know")
 	}

@@ -85,14 +85,14 @@ func (s *source) list(ctx context.Context, r *mirrorpb.List) (*mirrorpb.Listing,
 	return field(ctx, s, &mirrorpb.Request{Kind: &mirrorpb.Request_List{List: r}}, (*mirrorpb.Answer).GetListing)
 }
 
-// read returns the states of the first keys, at least one.
-func (s *source) read(ctx context.Context, keys []*mirrorpb.Key) ([]causal.Sibling, error) {
-	answer, err := s.ask(ctx, &mirrorpb.Request{Kind: &mirrorpb.Request_Read{Read: &mirrorpb.Read{Keys: keys}}})
+// read returns the states of the first keys, at least one if the request has keys. The history may be nil.
+func (s *source) read(ctx context.Context, r *mirrorpb.Read) ([]causal.Sibling, *mirrorpb.History, error) {
+	answer, err := s.ask(ctx, &mirrorpb.Request{Kind: &mirrorpb.Request_Read{Read: r}})
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	if n := len(answer.States); n == 0 || n > len(keys) {
-		return nil, malformed("the wrong number of states")
+	if n := len(answer.States); n < min(1, len(r.Keys)) || n > len(r.Keys) {
+		return nil, nil, malformed("the wrong number of states")
 	}
 	states := make([]causal.Sibling, len(answer.States))
 	for i, encoded := range answer.States {
@@ -103,9 +103,9 @@ func (s *source) read(ctx context.Context, keys []*mirrorpb.Key) ([]causal.Sibli
 		}
 		o, err := causal.DecodeObject(encoded)
 		if err != nil || o.State() == nil || o.State().Apart {
-			return nil, malformed("something that is no whole state of a strict key")
+			return nil, nil, malformed("something that is no whole state of a strict key")
 		}
 		states[i] = *o.State()
 	}
-	return states, nil
+	return states, answer.History, nil
 }

@@ -153,7 +153,9 @@ type Answer struct {
 	Changes     *Changes               `protobuf:"bytes,4,opt,name=changes,proto3" json:"changes,omitempty"`
 	Listing     *Listing               `protobuf:"bytes,5,opt,name=listing,proto3" json:"listing,omitempty"`
 	// states belong to the first keys of a Read, at least one. Each is in the causal encoding, or empty if the key has no record.
-	States        [][]byte `protobuf:"bytes,6,rep,name=states,proto3" json:"states,omitempty"`
+	States [][]byte `protobuf:"bytes,6,rep,name=states,proto3" json:"states,omitempty"`
+	// history comes with the states, if the Read has expected one. Older releases have none.
+	History       *History `protobuf:"bytes,7,opt,name=history,proto3" json:"history,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -226,6 +228,13 @@ func (x *Answer) GetListing() *Listing {
 func (x *Answer) GetStates() [][]byte {
 	if x != nil {
 		return x.States
+	}
+	return nil
+}
+
+func (x *Answer) GetHistory() *History {
+	if x != nil {
+		return x.History
 	}
 	return nil
 }
@@ -611,8 +620,10 @@ func (x *Listing) GetNext() *Key {
 
 // Read asks for the states that keys have now.
 type Read struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Keys          []*Key                 `protobuf:"bytes,1,rep,name=keys,proto3" json:"keys,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Keys  []*Key                 `protobuf:"bytes,1,rep,name=keys,proto3" json:"keys,omitempty"`
+	// With expected, keys may be empty.
+	Expected      *Expected `protobuf:"bytes,2,opt,name=expected,proto3" json:"expected,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -654,6 +665,209 @@ func (x *Read) GetKeys() []*Key {
 	return nil
 }
 
+func (x *Read) GetExpected() *Expected {
+	if x != nil {
+		return x.Expected
+	}
+	return nil
+}
+
+// Expected is what a mirror has stored of the histories of its sources.
+type Expected struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Marks []*Mark                `protobuf:"bytes,1,rep,name=marks,proto3" json:"marks,omitempty"`
+	// resumes is how often a person has had the mirror go on after a break.
+	Resumes       uint32 `protobuf:"varint,2,opt,name=resumes,proto3" json:"resumes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Expected) Reset() {
+	*x = Expected{}
+	mi := &file_mirrorpb_mirror_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Expected) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Expected) ProtoMessage() {}
+
+func (x *Expected) ProtoReflect() protoreflect.Message {
+	mi := &file_mirrorpb_mirror_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Expected.ProtoReflect.Descriptor instead.
+func (*Expected) Descriptor() ([]byte, []int) {
+	return file_mirrorpb_mirror_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *Expected) GetMarks() []*Mark {
+	if x != nil {
+		return x.Marks
+	}
+	return nil
+}
+
+func (x *Expected) GetResumes() uint32 {
+	if x != nil {
+		return x.Resumes
+	}
+	return 0
+}
+
+// History says where the history of a source stands.
+type History struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// marks are new. The first is the source's own, and the others are those of the sites that it relays.
+	Marks []*Mark `protobuf:"bytes,1,rep,name=marks,proto3" json:"marks,omitempty"`
+	// lacks_marks says that the source has not reached one of its own marks that the mirror expects.
+	LacksMarks bool `protobuf:"varint,2,opt,name=lacks_marks,json=lacksMarks,proto3" json:"lacks_marks,omitempty"`
+	// These are the epoch in which the source has last lost writes.
+	LostInGeneration uint64 `protobuf:"varint,3,opt,name=lost_in_generation,json=lostInGeneration,proto3" json:"lost_in_generation,omitempty"`
+	LostInNumber     uint64 `protobuf:"varint,4,opt,name=lost_in_number,json=lostInNumber,proto3" json:"lost_in_number,omitempty"`
+	// has_lost_in_role says that this was after it last became the home, or ceased to be it.
+	HasLostInRole bool `protobuf:"varint,5,opt,name=has_lost_in_role,json=hasLostInRole,proto3" json:"has_lost_in_role,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *History) Reset() {
+	*x = History{}
+	mi := &file_mirrorpb_mirror_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *History) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*History) ProtoMessage() {}
+
+func (x *History) ProtoReflect() protoreflect.Message {
+	mi := &file_mirrorpb_mirror_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use History.ProtoReflect.Descriptor instead.
+func (*History) Descriptor() ([]byte, []int) {
+	return file_mirrorpb_mirror_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *History) GetMarks() []*Mark {
+	if x != nil {
+		return x.Marks
+	}
+	return nil
+}
+
+func (x *History) GetLacksMarks() bool {
+	if x != nil {
+		return x.LacksMarks
+	}
+	return false
+}
+
+func (x *History) GetLostInGeneration() uint64 {
+	if x != nil {
+		return x.LostInGeneration
+	}
+	return 0
+}
+
+func (x *History) GetLostInNumber() uint64 {
+	if x != nil {
+		return x.LostInNumber
+	}
+	return 0
+}
+
+func (x *History) GetHasLostInRole() bool {
+	if x != nil {
+		return x.HasLostInRole
+	}
+	return false
+}
+
+// Mark counts the answers of the cluster source to a mirror.
+type Mark struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Source        string                 `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
+	Mirror        string                 `protobuf:"bytes,2,opt,name=mirror,proto3" json:"mirror,omitempty"`
+	Count         uint64                 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Mark) Reset() {
+	*x = Mark{}
+	mi := &file_mirrorpb_mirror_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Mark) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Mark) ProtoMessage() {}
+
+func (x *Mark) ProtoReflect() protoreflect.Message {
+	mi := &file_mirrorpb_mirror_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Mark.ProtoReflect.Descriptor instead.
+func (*Mark) Descriptor() ([]byte, []int) {
+	return file_mirrorpb_mirror_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *Mark) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+func (x *Mark) GetMirror() string {
+	if x != nil {
+		return x.Mirror
+	}
+	return ""
+}
+
+func (x *Mark) GetCount() uint64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
 type Key struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Bucket        []byte                 `protobuf:"bytes,1,opt,name=bucket,proto3" json:"bucket,omitempty"`
@@ -664,7 +878,7 @@ type Key struct {
 
 func (x *Key) Reset() {
 	*x = Key{}
-	mi := &file_mirrorpb_mirror_proto_msgTypes[9]
+	mi := &file_mirrorpb_mirror_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -676,7 +890,7 @@ func (x *Key) String() string {
 func (*Key) ProtoMessage() {}
 
 func (x *Key) ProtoReflect() protoreflect.Message {
-	mi := &file_mirrorpb_mirror_proto_msgTypes[9]
+	mi := &file_mirrorpb_mirror_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -689,7 +903,7 @@ func (x *Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Key.ProtoReflect.Descriptor instead.
 func (*Key) Descriptor() ([]byte, []int) {
-	return file_mirrorpb_mirror_proto_rawDescGZIP(), []int{9}
+	return file_mirrorpb_mirror_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Key) GetBucket() []byte {
@@ -717,7 +931,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_mirrorpb_mirror_proto_msgTypes[10]
+	mi := &file_mirrorpb_mirror_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -729,7 +943,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_mirrorpb_mirror_proto_msgTypes[10]
+	mi := &file_mirrorpb_mirror_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -742,7 +956,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_mirrorpb_mirror_proto_rawDescGZIP(), []int{10}
+	return file_mirrorpb_mirror_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Entry) GetKey() *Key {
@@ -770,14 +984,15 @@ const file_mirrorpb_mirror_proto_rawDesc = "" +
 	"\x06follow\x18\x03 \x01(\v2\x14.ringd.mirror.FollowH\x00R\x06follow\x12(\n" +
 	"\x04list\x18\x04 \x01(\v2\x12.ringd.mirror.ListH\x00R\x04list\x12(\n" +
 	"\x04read\x18\x05 \x01(\v2\x12.ringd.mirror.ReadH\x00R\x04readB\x06\n" +
-	"\x04kind\"\xe5\x01\n" +
+	"\x04kind\"\x96\x02\n" +
 	"\x06Answer\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05error\x18\x02 \x01(\tR\x05error\x12;\n" +
 	"\vdescription\x18\x03 \x01(\v2\x19.ringd.mirror.DescriptionR\vdescription\x12/\n" +
 	"\achanges\x18\x04 \x01(\v2\x15.ringd.mirror.ChangesR\achanges\x12/\n" +
 	"\alisting\x18\x05 \x01(\v2\x15.ringd.mirror.ListingR\alisting\x12\x16\n" +
-	"\x06states\x18\x06 \x03(\fR\x06states\"\n" +
+	"\x06states\x18\x06 \x03(\fR\x06states\x12/\n" +
+	"\ahistory\x18\a \x01(\v2\x15.ringd.mirror.HistoryR\ahistory\"\n" +
 	"\n" +
 	"\bDescribe\"\xc5\x01\n" +
 	"\vDescription\x12\x17\n" +
@@ -811,9 +1026,24 @@ const file_mirrorpb_mirror_proto_rawDesc = "" +
 	"\aListing\x12\x19\n" +
 	"\bis_equal\x18\x01 \x01(\bR\aisEqual\x12-\n" +
 	"\aentries\x18\x02 \x03(\v2\x13.ringd.mirror.EntryR\aentries\x12%\n" +
-	"\x04next\x18\x03 \x01(\v2\x11.ringd.mirror.KeyR\x04next\"-\n" +
+	"\x04next\x18\x03 \x01(\v2\x11.ringd.mirror.KeyR\x04next\"a\n" +
 	"\x04Read\x12%\n" +
-	"\x04keys\x18\x01 \x03(\v2\x11.ringd.mirror.KeyR\x04keys\"/\n" +
+	"\x04keys\x18\x01 \x03(\v2\x11.ringd.mirror.KeyR\x04keys\x122\n" +
+	"\bexpected\x18\x02 \x01(\v2\x16.ringd.mirror.ExpectedR\bexpected\"N\n" +
+	"\bExpected\x12(\n" +
+	"\x05marks\x18\x01 \x03(\v2\x12.ringd.mirror.MarkR\x05marks\x12\x18\n" +
+	"\aresumes\x18\x02 \x01(\rR\aresumes\"\xd1\x01\n" +
+	"\aHistory\x12(\n" +
+	"\x05marks\x18\x01 \x03(\v2\x12.ringd.mirror.MarkR\x05marks\x12\x1f\n" +
+	"\vlacks_marks\x18\x02 \x01(\bR\n" +
+	"lacksMarks\x12,\n" +
+	"\x12lost_in_generation\x18\x03 \x01(\x04R\x10lostInGeneration\x12$\n" +
+	"\x0elost_in_number\x18\x04 \x01(\x04R\flostInNumber\x12'\n" +
+	"\x10has_lost_in_role\x18\x05 \x01(\bR\rhasLostInRole\"L\n" +
+	"\x04Mark\x12\x16\n" +
+	"\x06source\x18\x01 \x01(\tR\x06source\x12\x16\n" +
+	"\x06mirror\x18\x02 \x01(\tR\x06mirror\x12\x14\n" +
+	"\x05count\x18\x03 \x01(\x04R\x05count\"/\n" +
 	"\x03Key\x12\x16\n" +
 	"\x06bucket\x18\x01 \x01(\fR\x06bucket\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\"B\n" +
@@ -833,7 +1063,7 @@ func file_mirrorpb_mirror_proto_rawDescGZIP() []byte {
 	return file_mirrorpb_mirror_proto_rawDescData
 }
 
-var file_mirrorpb_mirror_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
+var file_mirrorpb_mirror_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
 var file_mirrorpb_mirror_proto_goTypes = []any{
 	(*Request)(nil),     // 0: ringd.mirror.Request
 	(*Answer)(nil),      // 1: ringd.mirror.Answer
@@ -844,10 +1074,13 @@ var file_mirrorpb_mirror_proto_goTypes = []any{
 	(*List)(nil),        // 6: ringd.mirror.List
 	(*Listing)(nil),     // 7: ringd.mirror.Listing
 	(*Read)(nil),        // 8: ringd.mirror.Read
-	(*Key)(nil),         // 9: ringd.mirror.Key
-	(*Entry)(nil),       // 10: ringd.mirror.Entry
-	nil,                 // 11: ringd.mirror.Follow.PositionsEntry
-	nil,                 // 12: ringd.mirror.Changes.PositionsEntry
+	(*Expected)(nil),    // 9: ringd.mirror.Expected
+	(*History)(nil),     // 10: ringd.mirror.History
+	(*Mark)(nil),        // 11: ringd.mirror.Mark
+	(*Key)(nil),         // 12: ringd.mirror.Key
+	(*Entry)(nil),       // 13: ringd.mirror.Entry
+	nil,                 // 14: ringd.mirror.Follow.PositionsEntry
+	nil,                 // 15: ringd.mirror.Changes.PositionsEntry
 }
 var file_mirrorpb_mirror_proto_depIdxs = []int32{
 	2,  // 0: ringd.mirror.Request.describe:type_name -> ringd.mirror.Describe
@@ -857,20 +1090,24 @@ var file_mirrorpb_mirror_proto_depIdxs = []int32{
 	3,  // 4: ringd.mirror.Answer.description:type_name -> ringd.mirror.Description
 	5,  // 5: ringd.mirror.Answer.changes:type_name -> ringd.mirror.Changes
 	7,  // 6: ringd.mirror.Answer.listing:type_name -> ringd.mirror.Listing
-	11, // 7: ringd.mirror.Follow.positions:type_name -> ringd.mirror.Follow.PositionsEntry
-	10, // 8: ringd.mirror.Changes.entries:type_name -> ringd.mirror.Entry
-	12, // 9: ringd.mirror.Changes.positions:type_name -> ringd.mirror.Changes.PositionsEntry
-	9,  // 10: ringd.mirror.List.from:type_name -> ringd.mirror.Key
-	9,  // 11: ringd.mirror.List.to:type_name -> ringd.mirror.Key
-	10, // 12: ringd.mirror.Listing.entries:type_name -> ringd.mirror.Entry
-	9,  // 13: ringd.mirror.Listing.next:type_name -> ringd.mirror.Key
-	9,  // 14: ringd.mirror.Read.keys:type_name -> ringd.mirror.Key
-	9,  // 15: ringd.mirror.Entry.key:type_name -> ringd.mirror.Key
-	16, // [16:16] is the sub-list for method output_type
-	16, // [16:16] is the sub-list for method input_type
-	16, // [16:16] is the sub-list for extension type_name
-	16, // [16:16] is the sub-list for extension extendee
-	0,  // [0:16] is the sub-list for field type_name
+	10, // 7: ringd.mirror.Answer.history:type_name -> ringd.mirror.History
+	14, // 8: ringd.mirror.Follow.positions:type_name -> ringd.mirror.Follow.PositionsEntry
+	13, // 9: ringd.mirror.Changes.entries:type_name -> ringd.mirror.Entry
+	15, // 10: ringd.mirror.Changes.positions:type_name -> ringd.mirror.Changes.PositionsEntry
+	12, // 11: ringd.mirror.List.from:type_name -> ringd.mirror.Key
+	12, // 12: ringd.mirror.List.to:type_name -> ringd.mirror.Key
+	13, // 13: ringd.mirror.Listing.entries:type_name -> ringd.mirror.Entry
+	12, // 14: ringd.mirror.Listing.next:type_name -> ringd.mirror.Key
+	12, // 15: ringd.mirror.Read.keys:type_name -> ringd.mirror.Key
+	9,  // 16: ringd.mirror.Read.expected:type_name -> ringd.mirror.Expected
+	11, // 17: ringd.mirror.Expected.marks:type_name -> ringd.mirror.Mark
+	11, // 18: ringd.mirror.History.marks:type_name -> ringd.mirror.Mark
+	12, // 19: ringd.mirror.Entry.key:type_name -> ringd.mirror.Key
+	20, // [20:20] is the sub-list for method output_type
+	20, // [20:20] is the sub-list for method input_type
+	20, // [20:20] is the sub-list for extension type_name
+	20, // [20:20] is the sub-list for extension extendee
+	0,  // [0:20] is the sub-list for field type_name
 }
 
 func init() { file_mirrorpb_mirror_proto_init() }
@@ -890,7 +1127,7 @@ func file_mirrorpb_mirror_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_mirrorpb_mirror_proto_rawDesc), len(file_mirrorpb_mirror_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   13,
+			NumMessages:   16,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -30,7 +30,7 @@ docs/sites.md says what holds across sites, and what does not.`,
 	}
 	return []*cobra.Command{cli.WithSubcommands(cmd,
 		linkCommand(ctl), unlinkCommand(ctl), listCommand(ctl), statusCommand(ctl), verifyCommand(ctl),
-		promoteCommand(ctl), demoteCommand(ctl), seedCommand(ctl),
+		promoteCommand(ctl), demoteCommand(ctl), followCommand(ctl), seedCommand(ctl),
 	)}
 }
 

@@ -23,7 +23,8 @@ func statusCommand(ctl *cli.Session) *cobra.Command {
 		Long: `status has a row for each bucket type and direction of a link.
 
 state      "following" if writes are sent as they happen; "first copy"; "catching up"
-           after an interruption; "failing" if keys can't be read or stored; or "down"
+           after an interruption; "failing" if keys can't be read or stored; "down";
+           or "stopped" if a site has lost data, and you have to choose how to go on
 lag        the age of the oldest write that may not have arrived
 backlog    the cells with such writes; a cell is a partition of the site that has more
 compared   when all keys were last compared, which happens once a day

@@ -1,0 +1,99 @@
+package site
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/site/linkstatus"
+	"github.com/ringd/ringd/internal/site/mirror"
+	"github.com/ringd/ringd/replica"
+)
+
+// FollowSource implements ringdv1.SiteHistoriesServer.
+func (s *Service) FollowSource(ctx context.Context, r *ringdv1.FollowSourceRequest) (*ringdv1.FollowSourceResponse, error) {
+	out, err := s.followSource(ctx, r)
+	return out, s.config.StatusOf(err)
+}
+
+func (s *Service) followSource(ctx context.Context, r *ringdv1.FollowSourceRequest) (*ringdv1.FollowSourceResponse, error) {
+	agreed, err := s.newest(ctx)
+	if err != nil {
+		return nil, err
+	}
+	e, err := s.stoppedEnd(ctx, agreed, r.BucketType)
+	if err != nil {
+		return nil, err
+	}
+	command := state.Command{NoteLoss: &state.NoteLoss{Types: []string{r.BucketType}}}
+	if _, err := agreed.Apply(command); err != nil {
+		return nil, err
+	}
+	out := &ringdv1.FollowSourceResponse{Consequences: []string{
+		fmt.Sprintf("Writes of any age that only this mirror has are lost: its keys are replaced by those of site %q, and deleted where that site has none.", e.link.Site),
+	}}
+	if len(agreed.SitesOf(r.BucketType)) > 1 {
+		out.Consequences = append(out.Consequences, "The mirrors that copy from this site stop, and keep their keys until you choose there too.")
+	}
+	if r.DryRun {
+		return out, nil
+	}
+	if err := s.change(ctx, func(*state.State) (state.Command, error) { return command, nil }); err != nil {
+		return nil, err
+	}
+	return out, mirror.Resume(ctx, mirror.Job{Member: s.config.Member, Type: e.bucketType, Link: e.link})
+}
+
+// stoppedEnd returns the end through which a mirror copies, or an error unless the mirror has stopped.
+func (s *Service) stoppedEnd(ctx context.Context, agreed *state.State, bucketType string) (end, error) {
+	t, exists := agreed.BucketType(bucketType)
+	sites := agreed.SitesOf(bucketType)
+	source := slices.IndexFunc(sites, func(site string) bool { return agreed.Links[site].Types[bucketType].Direction.Receives })
+	switch {
+	case !exists:
+		return end{}, replica.Errorf(replica.KindNotFound, "there is no bucket type %.80q", bucketType)
+	case !t.IsMirror() || source < 0:
+		return end{}, refusal("this site does not mirror bucket type %q from another one: run the command at the mirror", bucketType)
+	}
+	e := endOf(agreed, agreed.Links[sites[source]], bucketType)
+	hasStopped, err := mirror.HasStopped(ctx, s.config.Member, t)
+	if err == nil && !hasStopped {
+		err = refusal("the mirror of bucket type %q has not stopped, so there is nothing to choose", bucketType)
+	}
+	return e, err
+}
+
+// checkOrigins returns an error if this site and the sender of an offer may have given one dot to different writes.
+func checkOrigins(agreed *state.State, offer *ringdv1.OfferedType) error {
+	if deleted := agreed.DeletedTypes[offer.GetName()]; len(deleted.SharedAs) > 0 && !agreed.BucketTypes[offer.Name].IsShared() {
+		return nil // the agreed state refuses that type, with better advice
+	}
+	if id := agreed.CheckOrigins(offer.GetName(), offer.GetOrigins()); id != "" {
+		return refusal(`%s: cluster %.64s was put back from a copy of its disks from before its first link. Both sites keep their keys of bucket type %q. To join them, run "ringctl export" at that cluster, link an empty cluster in its place, and import the keys that you need. To keep them apart, run "ringctl site unlink"`,
+			linkstatus.Diverged, id, offer.Name)
+	}
+	return nil
+}
+
+// learnOrigins records the origins in a hello before writes of these sites arrive. If that fails, for example because there is no
+// leader, the writes travel all the same, and the next line tries again.
+func (s *Service) learnOrigins(ctx context.Context, e end, theirs *ringdv1.LineHello) {
+	command := e.agreed.NewOrigins(e.bucketType.Name, theirs.GetType().GetOrigins())
+	if e.direction.Receives && command != (state.Command{}) {
+		ctx, cancel := context.WithTimeout(ctx, answerWithin/2)
+		defer cancel()
+		_ = s.change(ctx, func(*state.State) (state.Command, error) { return command, nil })
+	}
+}
+
+// relayedOrigins counts the third sites whose writes this end sends. A new one ends the line, so that a hello tells of it.
+func (e end) relayedOrigins() (n int) {
+	for id := range e.agreed.Histories[e.bucketType.Name].Origins {
+		if e.direction.Sends && id != e.agreed.ClusterID && id != e.link.ClusterID {
+			n++
+		}
+	}
+	return n
+}

@@ -1,0 +1,56 @@
+package mirror
+
+import (
+	"bytes"
+	"context"
+	"strconv"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/replica"
+)
+
+const (
+	// ownBucket has what both ends store about a mirror, beside the positions of groups. The keys of a group with this name have
+	// more slashes.
+	ownBucket = "mirrors"
+	// conflictsMax bounds the attempts of an update. Each conflict means that another copier's update has succeeded.
+	conflictsMax = 64
+)
+
+func (j *Job) ownKey(name string) replica.Key {
+	return replica.Key{Type: state.FeedGroupsType, Bucket: ownBucket, Key: j.Type.Name + "/" + name}
+}
+
+// readValue returns nil if the key has no value.
+func (j *Job) readValue(ctx context.Context, key replica.Key) (value []byte, _ causal.Context, _ error) {
+	found, err := j.Member.Get(ctx, replica.Get{Key: key})
+	if found.Object.Live() {
+		value = found.Object.State().Value
+	}
+	return value, found.Context, err
+}
+
+// updateValue replaces a value by what next makes of it, unless that is the same. It calls next again after a conflict.
+func (j *Job) updateValue(ctx context.Context, key replica.Key, next func(stored []byte) []byte) error {
+	for conflicts := 0; ; conflicts++ {
+		stored, replaces, err := j.readValue(ctx, key)
+		if err != nil {
+			return err
+		}
+		w := replica.Write{Key: key, Value: next(stored), Request: j.runtime().NewRequestID(), Context: replaces, IfAbsent: replaces.Empty(), IfMatch: !replaces.Empty()}
+		if bytes.Equal(w.Value, stored) {
+			return nil
+		}
+		_, err = j.Member.Write(ctx, w)
+		if kind := replica.KindOf(err); kind != replica.KindPrecondition && kind != replica.KindAborted || conflicts == conflictsMax {
+			return err
+		}
+	}
+}
+
+// decodeNumber returns 0 for anything but a decimal number.
+func decodeNumber(stored []byte) uint64 {
+	n, _ := strconv.ParseUint(string(stored), 10, 64)
+	return n
+}

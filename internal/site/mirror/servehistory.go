@@ -1,0 +1,77 @@
+package mirror
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/ringd/ringd/internal/site/mirror/mirrorpb"
+	"github.com/ringd/ringd/replica"
+)
+
+// countsMax bounds the counts that a source keeps for one mirror. A mirror gets the next one when it is resumed. The old count then
+// stays below the marks that the mirror has relayed.
+const countsMax = 16
+
+// history says where this site's history stands. It has to be called after the states of the answer were read: a copy of the
+// disks that has the new mark then has these states too.
+func (s *server) history(ctx context.Context, r *mirrorpb.Read) (*mirrorpb.History, error) {
+	self, expected := s.Member.State().ClusterID, r.Expected.Marks
+	hasMarks, err := s.hasMarks(ctx, self, expected)
+	if err != nil {
+		return nil, err
+	}
+	out := &mirrorpb.History{LacksMarks: !hasMarks}
+	own := &mirrorpb.Mark{Source: self, Mirror: fmt.Sprintf("%s.%d", s.Link.ClusterID, r.Expected.Resumes%countsMax)}
+	isOwn := func(m *mirrorpb.Mark) bool { return m.Source == self && m.Mirror == own.Mirror }
+	if hasMarks && (len(r.Keys) > 0 || !slices.ContainsFunc(expected, isOwn)) {
+		if out.Marks, err = s.newMarks(ctx, own); err != nil {
+			return nil, err
+		}
+	}
+	agreed := s.Member.State()
+	lostIn := agreed.Histories[s.Type.Name].LostIn
+	out.LostInGeneration, out.LostInNumber = lostIn.Generation, lostIn.Number
+	out.HasLostInRole = lostIn.Compare(agreed.BucketTypes[s.Type.Name].Sharing.HomeMovedIn) > 0
+	return out, nil
+}
+
+// countKey names the count of the answers that this site has given to a mirror.
+func (s *server) countKey(mirror string) replica.Key { return s.ownKey("answers-" + mirror) }
+
+// hasMarks reports whether this site has reached those of the marks that are its own.
+func (s *server) hasMarks(ctx context.Context, self string, marks []*mirrorpb.Mark) (bool, error) {
+	if len(marks) > marksMax {
+		return false, malformed("too many marks")
+	}
+	for _, m := range marks {
+		if m.Source != self {
+			continue
+		}
+		if stored, _, err := s.readValue(ctx, s.countKey(m.Mirror)); err != nil || decodeNumber(stored) < m.Count {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// newMarks counts an answer in own. A site that relays also passes on the marks of its sources.
+func (s *server) newMarks(ctx context.Context, own *mirrorpb.Mark) ([]*mirrorpb.Mark, error) {
+	err := s.updateValue(ctx, s.countKey(own.Mirror), func(stored []byte) []byte {
+		if own.Count == 0 {
+			own.Count = decodeNumber(stored) + 1
+		}
+		return strconv.AppendUint(nil, max(own.Count, decodeNumber(stored)), 10) // concurrent answers share a count
+	})
+	switch {
+	case replica.ReasonOf(err) == replica.ReasonDiskFull:
+		return nil, nil // a home with a full disk still has to hand its writes over
+	case err != nil:
+		return nil, fmt.Errorf("counting the answer: %w", err)
+	case !s.Type.IsMirror():
+		return []*mirrorpb.Mark{own}, nil
+	}
+	inherited, err := s.readLineage(ctx)
+	return append([]*mirrorpb.Mark{own}, packMarks(inherited.Marks)...), err
+}
