@@ -43,6 +43,8 @@ type Router interface {
 	PartitionsHere(service string) []ring.PartitionID
 	// ReachesMajority reports whether this member is connected to a majority of the owners of a partition's keys of a type.
 	ReachesMajority(bucketType string, p ring.PartitionID) bool
+	// IsMirror reports whether another site is the home of a strict type.
+	IsMirror(bucketType string) bool
 }
 
 // Host runs the services of one member. It is safe for concurrent use.

@@ -30,7 +30,7 @@ const (
 // repairer gives the index of timers the wake-ups that stored records rely on, where it lacks them. It never writes a record.
 //
 // Each member checks the partitions whose entities it runs, once in each round. A round begins when the member starts, after
-// a restore, and periodically. A member that takes a partition over checks it within the present round.
+// a restore or a promotion, and periodically. A member that takes a partition over checks it within the present round.
 type repairer struct {
 	t *timers
 	// began is when the round has begun, and restores is what restoreWatch.changes returned at that time.
@@ -47,6 +47,10 @@ type repairer struct {
 // step checks the partitions that the round has not checked yet. It leaves to a later step those that fail, and all
 // during a restore.
 func (rp *repairer) step(ctx context.Context) {
+	if rp.t.areElsewhere() {
+		rp.done = nil // copies bring timers that the index lacks
+		return
+	}
 	r, restores := rp.t.r, rp.t.restores.changes()
 	if rp.done == nil || restores != rp.restores || time.Since(rp.began) >= min(max(repairRest*rp.worked, repairEveryMin), repairEveryMax) {
 		*rp = repairer{
@@ -57,7 +61,7 @@ func (rp *repairer) step(ctx context.Context) {
 	var added atomic.Int64
 	var failure error
 	for _, p := range r.host.router.PartitionsHere(r.def.Name) {
-		for !rp.done[p] && ctx.Err() == nil && !rp.t.restores.isUnderWay() {
+		for !rp.done[p] && ctx.Err() == nil && !rp.t.restores.isUnderWay() && !rp.t.areElsewhere() {
 			if err := rp.checkPage(ctx, p, &added); err != nil {
 				failure = err
 				break

@@ -78,6 +78,9 @@ func (t *timers) shardOf(key string) *client.Set {
 // isNear reports whether a wake-up is due within the horizon.
 func (t *timers) isNear(w wake) bool { return w.Due <= t.r.host.passed()+horizon.Milliseconds() }
 
+// areElsewhere reports whether the entities are a mirror's copies. Their timers then fire at the home, and not at this site.
+func (t *timers) areElsewhere() bool { return t.r.host.router.IsMirror(t.r.def.BucketType) }
+
 // has reports whether the index has a wake-up.
 func (t *timers) has(ctx context.Context, key string, w wake) (bool, error) {
 	return t.shardOf(key).Contains(ctx, w.element(key))
@@ -174,7 +177,7 @@ func workOff[E any](ctx context.Context, elements <-chan E, do func(context.Cont
 // poll schedules the wake-ups of set n that are within the horizon, if this member reads that set. It returns the pause
 // before the next poll.
 func (t *timers) poll(ctx context.Context, n uint64) (time.Duration, error) {
-	if !t.r.host.router.RunsHere(t.r.def.Name, strconv.FormatUint(n, 10)) || t.restores.isUnderWay() {
+	if !t.r.host.router.RunsHere(t.r.def.Name, strconv.FormatUint(n, 10)) || t.restores.isUnderWay() || t.areElsewhere() {
 		return pollEvery / 3, nil // that may change at any time
 	}
 	for element, err := range t.shard(n).All(ctx) {

@@ -88,6 +88,8 @@ func (e *entity) wakeUp(ctx context.Context, t *turn) error {
 		return replica.Invalid("body", "names no wake-up")
 	case !e.runner.timers.isNear(w): // the sender goes by another time; the wake-up stays in the index
 		return nil
+	case e.runner.timers.areElsewhere(): // the wake-up was scheduled before a demotion
+		return nil
 	case w != e.record.Wake:
 		return e.dismiss(ctx, w)
 	}

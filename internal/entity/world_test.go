@@ -41,6 +41,7 @@ type world struct {
 	// doubt is how far each member's earliest time is behind the true one, and its latest time ahead.
 	doubt      [3]atomic.Int64
 	isMinority atomic.Bool
+	isMirror   atomic.Bool
 	random     func() uint64
 	ids, runs  atomic.Int32
 	log        eventLog
@@ -148,6 +149,8 @@ func (r *router) PartitionsHere(service string) (here []ring.PartitionID) {
 	}
 	return here
 }
+
+func (r *router) IsMirror(string) bool { return r.w.isMirror.Load() }
 
 func (r *router) ReachesMajority(string, ring.PartitionID) bool { return !r.w.isMinority.Load() }
 

@@ -131,6 +131,11 @@ func (s *services) ReachesMajority(bucketType string, p ring.PartitionID) bool {
 	return up >= replica.Quorum.Resolve(len(owners))
 }
 
+// IsMirror implements entity.Router.
+func (s *services) IsMirror(bucketType string) bool {
+	return s.node.State().BucketTypes[bucketType].IsMirror()
+}
+
 // Call implements api.Backend.
 func (m *Member) Call(ctx context.Context, call replica.Call) (replica.CallAnswer, error) {
 	return m.services.Call(ctx, call)
