@@ -222,7 +222,7 @@ func typeTo(t replica.BucketType) *ringdv1.BucketType {
 		DefaultTtl: durationpb.New(t.DefaultTTL), Everywhere: t.Everywhere, Strict: t.Linearizable,
 		Data: ringdv1.DataKind(t.Data.Kind), Precision: uint32(t.Data.Precision), DisableWins: &t.Data.DisableWins, RequestRate: &rate,
 		FeedRetention: durationpb.New(t.Feed.Retention), Separator: t.Separator, Indexes: t.Indexes.Names(),
-		Shared: t.IsShared(), HomeElsewhere: t.Sharing.HomeElsewhere,
+		Shared: t.IsShared(), HomeElsewhere: t.Sharing.HomeElsewhere, ReadOnly: t.Sharing.ReadOnly,
 	}
 }
 

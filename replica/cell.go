@@ -95,6 +95,7 @@ type Imported struct {
 	// Writes is like the vnode's seen: it has merged every write that the vector of the write's key covers.
 	Writes CellVectors
 	// Compared says when comparing passes ended. Each actor stands for a site, and its counter is a Unix time in seconds.
+	// Package pass keeps its notes about these passes under further actors.
 	Compared CellVectors
 }
 

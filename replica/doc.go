@@ -96,6 +96,7 @@
 //	ListCell         member at either end → source or reader       ListCellAnswer
 //	Import           member at the other end → owners              TransferAnswer
 //	AdoptGoal        member at the other end → reader              AdoptGoalAnswer
+//	Revert           member at the receiving end → owners          RevertAnswer
 //
 //	Check replicas and indexes
 //	ScanHeads        member that verifies → owners, copies         ScanHeadsAnswer

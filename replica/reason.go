@@ -21,7 +21,7 @@ const (
 	ReasonLeft                          // the member gave its slots to others, and has left the cluster
 	ReasonRemoved                       // the member was removed from the cluster
 	ReasonDiskFull                      // an owner has no more free space than disk_reserve_bytes
-	ReasonMirror                        // a client has written to the mirror of a strict type
+	ReasonMirror                        // a client has written to the mirror of a strict type, or to a read-only type
 )
 
 // reasonForm is the form of the errors that have a reason.

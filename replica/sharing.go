@@ -12,6 +12,8 @@ type Sharing struct {
 	ID uint64 `json:"id"`
 	// Seed takes the place of the ring's seed in the hash of the type's keys. It is the same at all sites.
 	Seed uint64 `json:"seed"`
+	// ReadOnly says that this site refuses its clients' writes, and only takes those that links bring.
+	ReadOnly bool `json:"read_only,omitempty"`
 	// HomeElsewhere says that another site is the type's home (see BucketType.NeedsHome).
 	HomeElsewhere bool `json:"home_elsewhere,omitempty"`
 	// HomeMovedIn is the epoch in which this site last became the home, or ceased to be it. It is zero if neither has happened.
@@ -41,6 +43,14 @@ func (t BucketType) CheckNoMirror() error {
 		return nil
 	}
 	return ReasonMirror.Errorf("bucket type %q is read-only at this site: write at its home site, or promote this site to be the home", t.Name)
+}
+
+// CheckWritable returns the refusal of a client's write if the type is a mirror, or was made read-only.
+func (t BucketType) CheckWritable() error {
+	if !t.Sharing.ReadOnly {
+		return t.CheckNoMirror()
+	}
+	return ReasonMirror.Errorf("bucket type %q is read-only at this site, which is a standby: write at the main site, or open the type here", t.Name)
 }
 
 // Hash returns the partition that a key would have among ring.PartitionsMax. With fewer partitions, its partition is the

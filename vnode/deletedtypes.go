@@ -68,6 +68,8 @@ func typeOf(m replica.Message) string {
 		return m.From.Type
 	case replica.Import:
 		return m.Cell.Type
+	case replica.Revert:
+		return m.Cell.Type
 	}
 	return ""
 }

@@ -32,6 +32,8 @@ type Command struct {
 	NoteProgress     *[]NoteProgress     `json:"note_progress,omitempty"`
 	NoteLoss         *NoteLoss           `json:"note_loss,omitempty"`
 	NoteOrigins      *NoteOrigins        `json:"note_origins,omitempty"`
+	SetReadOnly      *SetReadOnly        `json:"set_read_only,omitempty"`
+	AskComparison    *AskComparison      `json:"ask_comparison,omitempty"`
 	ChangeAccounts   *account.Change     `json:"change_accounts,omitempty"`
 	StepGossipKeys   *StepGossipKeys     `json:"step_gossip_keys,omitempty"`
 	UpdateSettings   *Settings           `json:"update_settings,omitempty"`
@@ -133,6 +135,10 @@ func (s *State) carryOut(c Command) error {
 		return s.noteLoss(c.NoteLoss.Types)
 	case c.NoteOrigins != nil:
 		return s.noteOrigins(*c.NoteOrigins)
+	case c.SetReadOnly != nil:
+		return s.setReadOnly(*c.SetReadOnly)
+	case c.AskComparison != nil:
+		return s.askComparison(*c.AskComparison)
 	case c.ChangeAccounts != nil:
 		return s.changeAccounts(*c.ChangeAccounts)
 	case c.StepGossipKeys != nil:

@@ -42,6 +42,7 @@ func (s *State) moveHome(c MoveHome) error {
 	}
 	if was.HomeElsewhere != c.Elsewhere {
 		t.Sharing.HomeMovedIn = s.Ring.Epoch()
+		t.Sharing.ReadOnly = was.ReadOnly && c.Elsewhere // a promotion opens the type
 	}
 	t.Sharing.HomeElsewhere, t.Sharing.DemotedAt, t.Sharing.Term, t.Sharing.Handover = c.Elsewhere, c.DemotedAt, c.Term, c.Handover
 	s.BucketTypes[c.Name] = t

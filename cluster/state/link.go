@@ -45,6 +45,8 @@ type LinkedType struct {
 	Direction Direction `json:"direction"`
 	// Since is when the type was linked.
 	Since time.Time `json:"since"`
+	// CompareAsked grows whenever an operator asks for a comparison at this site. It is 0 if none has.
+	CompareAsked uint64 `json:"compare_asked,omitempty"`
 	// Progress is noted now and then, so the link may have got further.
 	Progress LinkProgress `json:"progress,omitzero"`
 }

@@ -14,6 +14,8 @@ type SetLink struct {
 	Link Link `json:"link"`
 	// Share has the link's types, each as in ShareType.
 	Share []replica.BucketType `json:"share"`
+	// ReadOnly are types that become read-only, as in SetReadOnly.
+	ReadOnly []string `json:"read_only,omitempty"`
 }
 
 // Unlink takes bucket types out of a link, or all if it names none. The link ends with its last type.
@@ -93,7 +95,8 @@ func (s *State) setLink(c SetLink) error {
 		delete(s.Links, old.Site) // a site that dials has changed its own name
 	}
 	s.Links[l.Site] = l
-	return s.checkOnlySource(l)
+	s.openUnfollowed()
+	return cmp.Or(s.checkOnlySource(l), s.setReadOnly(SetReadOnly{Types: c.ReadOnly, ReadOnly: true}))
 }
 
 // checkOnlySource returns an error if l and another link bring the same strict type. The slower one would undo the other's writes.
@@ -158,6 +161,7 @@ func (s *State) unlink(c Unlink) error {
 	} else {
 		s.Links[l.Site] = l
 	}
+	s.openUnfollowed()
 	return nil
 }
 

@@ -25,7 +25,7 @@ func (s *State) checkAllHaveStrict() error {
 // CheckFitsBucketTypes returns an error of KindPrecondition if m must not run in this cluster, because it lacks a
 // capability that a bucket type needs. Without CapabilityStrict, it would treat strict keys like other keys.
 func (s *State) CheckFitsBucketTypes(m Member) error {
-	if err := cmp.Or(s.checkFitsFeeds(m), s.checkFitsVersionFloor(m), s.checkFitsSeparators(m), s.checkFitsIndexes(m), s.checkFitsDeletedTypes(m), s.checkFitsReplicas(m), s.checkFitsSharing(m)); err != nil {
+	if err := cmp.Or(s.checkFitsFeeds(m), s.checkFitsVersionFloor(m), s.checkFitsSeparators(m), s.checkFitsIndexes(m), s.checkFitsDeletedTypes(m), s.checkFitsReplicas(m), s.checkFitsSharing(m), s.checkFitsStandbys(m)); err != nil {
 		return err
 	}
 	if err := s.checkFitsHistories(m); err != nil {

@@ -420,3 +420,22 @@ func TestATimerThatIsCountedFromNowIsNotEarlyAtAMemberWhoseClockIsBehind(t *test
 		w.hasNotes("k", "t")
 	})
 }
+
+// The former home has scheduled one timer, and has another in its index. The third has come as a copy.
+func TestTimersWaitWhileTheirTypeIsAMirror(t *testing.T) {
+	withMember(t, func(w *world) {
+		w.do("near", "in 1s t", "")
+		w.do("far", "in 20s t", "")
+		w.isMirror.Store(true)
+		w.plant("copy", time.Second)
+		w.forgetOps()
+		w.pass(repairEveryMin + time.Minute)
+		w.hasCounts("put 0, add 0, scan 0")
+
+		w.isMirror.Store(false)
+		w.pass(2 * pollEvery)
+		w.hasNotes("near", "t")
+		w.hasNotes("far", "t")
+		w.hasNotes("copy", "saved t")
+	})
+}

@@ -108,6 +108,7 @@ func (m *Member) registerServices(servers ...grpc.ServiceRegistrar) {
 		ringdv1.RegisterSitesServer(s, m.sites)
 		ringdv1.RegisterSiteLinesServer(s, m.sites)
 		ringdv1.RegisterSiteHistoriesServer(s, m.sites)
+		ringdv1.RegisterStandbysServer(s, m.sites)
 		ringdv1.RegisterMonitorServer(s, monitor.NewService(m.observer.monitor))
 	}
 }

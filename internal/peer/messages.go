@@ -16,6 +16,7 @@ const (
 	rangesSince      = 7
 	redisSince       = 7
 	sitesSince       = 7
+	revertSince      = 8
 	awaitSince       = 7 // feeds that wait, confirm by digests, or follow a collection
 )
 
@@ -67,6 +68,8 @@ var descriptors = []descriptor{
 	{codec: generated(sizeOfImport, packImport, unpackImport), answers: oneOf(replica.TransferAnswer{}), bulk: true, since: version(sitesSince)},
 	{codec: generated(sizeOfAdoptGoal, packAdoptGoal, unpackAdoptGoal), answers: oneOf(replica.AdoptGoalAnswer{}), bulk: true, since: version(sitesSince)},
 	{codec: generated(sizeOfAdoptGoalAnswer, packAdoptGoalAnswer, unpackAdoptGoalAnswer)},
+	{codec: generated(sizeOfRevert, packRevert, unpackRevert), answers: oneOf(replica.RevertAnswer{}), bulk: true, since: version(revertSince)},
+	{codec: generated(sizeOfRevertAnswer, packRevertAnswer, unpackRevertAnswer)},
 
 	// Comparisons.
 	{codec: generated(noBytes, packStatus, unpackBeginExchange), answers: oneOf(replica.StatusAnswer{}), bulk: true},

@@ -32,8 +32,22 @@ func siteMessages(k replica.Key, v causal.Vector, n uint64) []replica.Message {
 	}
 }
 
+func revertMessages(k replica.Key, v causal.Vector) []replica.Message {
+	cell, vectors := replica.Cell{Type: k.Type, Index: 3, Count: 8}, replica.CellVectors{v, nil}
+	return []replica.Message{
+		replica.Revert{Cell: cell, Items: []replica.Item{{Key: k, Object: []byte("object")}}, Known: vectors, Held: vectors[:1], DryRun: true},
+		replica.RevertAnswer{Keys: []replica.Divergence{{Key: k}, {Key: k, Effect: replica.EffectDeletes, IsForeign: true}}, Known: vectors},
+	}
+}
+
 func genSites(t *rapid.T) replica.Message {
-	return rapid.SampledFrom(siteMessages(genKey(t), genVector(t), rapid.Uint64().Draw(t, "number"))).Draw(t, "kind")
+	k, v := genKey(t), genVector(t)
+	return rapid.SampledFrom(append(siteMessages(k, v, rapid.Uint64().Draw(t, "number")), revertMessages(k, v)...)).Draw(t, "kind")
+}
+
+func TestGoldenFrameOfReverts(t *testing.T) {
+	messages := revertMessages(replica.Key{Type: "t", Bucket: "b", Key: "k\xff"}, causal.Vector{{Actor: 1, Counter: 2}})
+	checkGolden(t, frameOf(t, messages, false), "testdata/frame.v8-revert.hex")
 }
 
 func TestGoldenFrameOfSites(t *testing.T) {

@@ -77,7 +77,7 @@ func (b *batchRun) add(item *batchItem, r proto.Message) (bytes int) {
 		return 0
 	}
 	b.group.enroll(&item.call, op, r, item)
-	if err := item.call.authorize(); err != nil {
+	if err := item.call.permit(); err != nil {
 		b.outcomes[item.index] = item.call.finish(nil, err)
 		return 0
 	}

@@ -85,10 +85,7 @@ func (c *call) do() (proto.Message, error) {
 
 // accept returns an error if the request may not even wait for admission. It may block, because it checks a password.
 func (c *call) accept() error {
-	if err := c.authorize(); err != nil {
-		return err
-	}
-	if err := c.checkNoMirror(); err != nil {
+	if err := c.permit(); err != nil {
 		return err
 	}
 	bytes := c.op.bytesOf(c.request)
@@ -102,7 +99,15 @@ func (c *call) accept() error {
 	return err
 }
 
-// authorize is the part of accept that is about the caller.
+// permit is the part of accept that the requests of a batch take too.
+func (c *call) permit() error {
+	if err := c.authorize(); err != nil {
+		return err
+	}
+	return c.checkWritable()
+}
+
+// authorize is the part of permit that is about the caller.
 func (c *call) authorize() error {
 	on := c.op.rangeOf(c.request)
 	c.bucketType = on.Type
@@ -121,13 +126,16 @@ func (c *call) authorize() error {
 	return c.caller.AdmitAct()
 }
 
-// checkNoMirror refuses a write to a mirror. The vnodes would refuse it too, but not every write waits for them.
-func (c *call) checkNoMirror() error {
+// checkWritable refuses a write to a mirror or to a read-only type. The vnodes of a mirror would refuse it too, but not every
+// write waits for them.
+func (c *call) checkWritable() error {
 	if c.core == nil || c.op.GetAction() != ringdv1.Action_ACTION_WRITE { // a call of Administer has no core
 		return nil
 	}
-	if agreed := c.core.member.State(); agreed != nil && agreed.BucketTypes[c.bucketType].Sharing.HomeElsewhere {
-		return agreed.BucketTypes[c.bucketType].CheckNoMirror()
+	if agreed := c.core.member.State(); agreed != nil {
+		if sharing := agreed.BucketTypes[c.bucketType].Sharing; sharing.HomeElsewhere || sharing.ReadOnly {
+			return agreed.BucketTypes[c.bucketType].CheckWritable()
+		}
 	}
 	return nil
 }

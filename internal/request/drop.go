@@ -43,7 +43,7 @@ func (c *Core) dropBucket(ctx context.Context, r *ringdv1.DropBucketRequest) (*r
 		return nil, err
 	}
 	t, err := c.member.BucketType(ctx, bucket.Type)
-	if err := cmp.Or(err, t.CheckNoMirror(), agreed.CheckAllCanDrop()); err != nil {
+	if err := cmp.Or(err, t.CheckWritable(), agreed.CheckAllCanDrop()); err != nil {
 		return nil, err
 	}
 	if t.NeedsTombstones() {

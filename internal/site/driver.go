@@ -43,6 +43,7 @@ func newDriver(l *line, onVerdict func(pass.Verdict)) *driver {
 	c.Self, c.Cluster, c.ClusterID, c.Partitions = cluster.Self(), owners{cluster, t.Name}, l.agreed.ClusterID, l.agreed.Ring.Partitions()
 	c.Type, c.Cells, c.CellCount, c.Retention = t.Name, l.cells, l.cellCount(), t.Feed.Retention
 	c.Sends, c.Receives, c.Verifies = l.direction.Sends && !l.verifies, l.direction.Receives && !l.verifies, onVerdict != nil
+	l.configureAudits(&c)
 	c.Throttle, c.PageBytes = throttle.wait, throttle.pageBytes(c.PageBytes)
 	d := &driver{line: l, inbox: l.s.newInbox(), onVerdict: onVerdict, changed: newSignal(), deadlines: make(map[uint64]time.Time)}
 	if d.mu.session = pass.NewSession(clock.Now(), c); c.Sends {

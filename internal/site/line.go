@@ -58,6 +58,8 @@ type line struct {
 	cells    []int
 	verifies bool
 	opened   time.Time
+	// mend may be set before newWorker, on a line that verifies.
+	mend pass.Mend
 	// otherRole is that of the other site. The line ends when it changes.
 	otherRole homeRole
 	// canAsk says that both sites keep terms.

@@ -32,6 +32,10 @@ func (s *Service) link(ctx context.Context, r *ringdv1.LinkSiteRequest) (*ringdv
 	if err != nil {
 		return nil, err
 	}
+	readOnly, err := readOnlyTypes(agreed, link, r)
+	if err != nil {
+		return nil, err
+	}
 	var answer *ringdv1.OfferLinkResponse
 	err = atAnyAddress(ctx, link, func(other *remote) (err error) {
 		answer, err = other.offer(ctx, agreed, link)
@@ -40,7 +44,13 @@ func (s *Service) link(ctx context.Context, r *ringdv1.LinkSiteRequest) (*ringdv
 	if err != nil {
 		return nil, err
 	}
-	err = s.change(ctx, func(agreed *state.State) (state.Command, error) { return commandAfter(agreed, link, answer) })
+	err = s.change(ctx, func(agreed *state.State) (state.Command, error) {
+		command, err := commandAfter(agreed, link, answer)
+		if err == nil {
+			command.SetLink.ReadOnly = readOnly
+		}
+		return command, err
+	})
 	if err != nil {
 		return nil, replica.Errorf(replica.KindOf(err), "site %q has recorded the link, and this site may not have: link them again: %v", link.Site, err)
 	}

@@ -25,8 +25,9 @@ type lineStatus struct {
 type flowStatus struct {
 	Uncopied, Behind, Comparing, Failing int
 	// Unproven are the uncopied cells of lines over which no key has been stored yet.
-	Unproven     int `json:",omitempty"`
-	KeysUnderWay uint64
+	Unproven      int `json:",omitempty"`
+	KeysUnderWay  uint64
+	KeysDiffering uint64 `json:",omitempty"`
 	// Lag is valid if Progress.CaughtUp is not zero.
 	Lag      time.Duration
 	Progress state.FlowProgress
@@ -48,6 +49,7 @@ func (l *line) report() *ringdv1.LineReport {
 		CellsCopied: uint32(max(0, s.Cells-max(s.Unsettled, s.Copying))), CellsBehind: uint32(s.Behind), CellsComparing: uint32(s.Comparing),
 		CellsFailing: uint32(s.Failing), KeysUnderWay: uint64(s.KeysUnderWay),
 	}
+	r.KeysDiffering, r.CellsCounting = uint64(s.KeysDiffering), uint32(s.CellsCounting)
 	if !s.BehindSince.IsZero() {
 		r.LagMs = uint64(max(0, now.Sub(s.BehindSince).Milliseconds()))
 	}
@@ -73,11 +75,13 @@ func (l *line) takeReport(body []byte) error {
 }
 
 func (l *line) status() lineStatus {
-	now := clock.Now()
-	own, theirs := flowOf(l.report(), len(l.cells), 0), flowOf(nil, len(l.cells), 0)
+	now, report := clock.Now(), l.report()
+	own, theirs := flowOf(report, len(l.cells), 0), flowOf(nil, len(l.cells), 0)
 	if heard := l.heard.Load(); heard != nil {
 		theirs = flowOf(heard.LineReport, len(l.cells), now.Sub(heard.at))
+		own.addCounts(heard.LineReport)
 	}
+	theirs.addCounts(report)
 	if l.bucketType.Linearizable {
 		own, theirs = theirs, own
 	}
@@ -93,6 +97,11 @@ func (l *line) status() lineStatus {
 		status.AskAt = l.s.config.Cluster.Self()
 	}
 	return status
+}
+
+// addCounts adds what the receiver of a flow has reported. A comparison lasts until the receiver has counted what still differs.
+func (f *flowStatus) addCounts(r *ringdv1.LineReport) {
+	f.KeysDiffering, f.Comparing = r.KeysDiffering, max(f.Comparing, int(r.CellsCounting))
 }
 
 // flowOf translates a report of a given age. The report may be nil.

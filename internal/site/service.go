@@ -44,11 +44,12 @@ type Config struct {
 	StatusOf func(error) error
 }
 
-// Service serves ringd.v1.Sites and ringd.v1.SiteLines, and dials the member's lines. It is safe for concurrent use.
+// Service serves ringd.v1.Sites, SiteLines and Standbys, and dials the member's lines. It is safe for concurrent use.
 type Service struct {
 	ringdv1.UnimplementedSitesServer
 	ringdv1.UnimplementedSiteLinesServer
 	ringdv1.UnimplementedSiteHistoriesServer
+	ringdv1.UnimplementedStandbysServer
 	config Config
 
 	ctx     context.Context // ends with Close

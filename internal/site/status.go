@@ -82,7 +82,8 @@ func (f flowStatus) with(g flowStatus) flowStatus {
 	return flowStatus{
 		Uncopied: f.Uncopied + g.Uncopied, Behind: f.Behind + g.Behind, Comparing: f.Comparing + g.Comparing, Failing: f.Failing + g.Failing,
 		Unproven: f.Unproven + g.Unproven, KeysUnderWay: f.KeysUnderWay + g.KeysUnderWay, Lag: max(f.Lag, g.Lag), Error: cmp.Or(f.Error, g.Error),
-		Progress: state.FlowProgress{CaughtUp: earlier(f.Progress.CaughtUp, g.Progress.CaughtUp), Compared: earlier(f.Progress.Compared, g.Progress.Compared)},
+		Progress:      state.FlowProgress{CaughtUp: earlier(f.Progress.CaughtUp, g.Progress.CaughtUp), Compared: earlier(f.Progress.Compared, g.Progress.Compared)},
+		KeysDiffering: f.KeysDiffering + g.KeysDiffering,
 	}
 }
 
@@ -95,6 +96,7 @@ func flowTo(f flowStatus, reached state.FlowProgress, linkedAt time.Time, cells 
 	out := &ringdv1.LinkFlow{
 		Lag: durationpb.New(max(0, f.Lag)), FirstCopy: reached.CaughtUp.IsZero(), KeysUnderWay: f.KeysUnderWay, Error: f.Error,
 		CellsCopied: count(cells - f.Uncopied), CellsBehind: count(f.Behind), CellsComparing: count(f.Comparing), CellsFailing: count(f.Failing),
+		KeysDiffering: f.KeysDiffering,
 	}
 	if !reached.Compared.IsZero() {
 		out.ComparedAt = timestamppb.New(reached.Compared)

@@ -43,12 +43,13 @@ type terms struct {
 	feed            replica.Feed
 	keepsTerms      bool
 	relayedOrigins  int
+	comparing       comparing
 }
 
 func (e end) terms() terms {
 	l, t := e.link, e.bucketType
 	t.Sharing.Handover = replica.Handover{} // the line has to carry the answer to a request for a grant
-	return terms{e.subject(), l.Site, strings.Join(l.Addresses, ","), l.Login, l.CopyRate, e.direction, t.Sharing, t.Feed, e.keepsTerms(), e.relayedOrigins()}
+	return terms{e.subject(), l.Site, strings.Join(l.Addresses, ","), l.Login, l.CopyRate, e.direction, t.Sharing, t.Feed, e.keepsTerms(), e.relayedOrigins(), e.comparing()}
 }
 
 // keepsTerms reports whether the type has a home, and this site can record the terms of homes.

@@ -58,6 +58,7 @@ func linkTo(agreed *state.State, l state.Link) *ringdv1.SiteLink {
 		e := endOf(agreed, l, name)
 		out.Types = append(out.Types, &ringdv1.LinkedType{
 			BucketType: name, Direction: directionTo(e.direction), Cells: uint32(e.cellCount()), Strict: e.bucketType.Linearizable, Home: isHome(e.bucketType),
+			ReadOnly: e.bucketType.Sharing.ReadOnly,
 		})
 	}
 	return out

@@ -14,7 +14,9 @@ import (
 func (s *Service) VerifySite(r *ringdv1.VerifySiteRequest, stream ringdv1.Sites_VerifySiteServer) error {
 	e, err := s.diallingEnd(r.Site, r.BucketType)
 	if err == nil {
-		err = s.dialAllCells(stream.Context(), e, func(l *line) error { return l.verify(stream.Send) })
+		err = s.dialAllCells(stream.Context(), e, func(l *line) error {
+			return l.verify(func(v *pass.Verdict) error { return stream.Send(l.verdictTo(v)) })
+		})
 	}
 	return s.config.StatusOf(err)
 }
@@ -45,13 +47,13 @@ func (s *Service) dialAllCells(ctx context.Context, e end, use func(*line) error
 }
 
 // verify compares the sites. It sends the findings at each tick, and at the end.
-func (l *line) verify(send func(*ringdv1.VerifySiteResponse) error) error {
+func (l *line) verify(send func(*pass.Verdict) error) error {
 	var found atomic.Pointer[pass.Verdict]
 	note := func(v pass.Verdict) { found.Store(&v) }
 	note(pass.Verdict{CellsLeft: len(l.cells)})
 	l.review = func(time.Time) error {
 		if v := found.Load(); v.CellsLeft > 0 {
-			return send(l.verdictTo(v))
+			return send(v)
 		}
 		return nil
 	}
@@ -61,7 +63,7 @@ func (l *line) verify(send func(*ringdv1.VerifySiteResponse) error) error {
 	if err := found.Load().Err; err != nil {
 		return replica.Errorf(replica.KindUnavailable, "not all keys could be compared: %s", printable(err.Error()))
 	}
-	return send(l.verdictTo(found.Load()))
+	return send(found.Load())
 }
 
 func (l *line) verdictTo(v *pass.Verdict) *ringdv1.VerifySiteResponse {

@@ -32,7 +32,7 @@ var scenarios = []scenario{
 	{"slow_disk", slowDisk, []string{"disk_slow", "requests_slow", "queue_saturated"}},
 	{"unreadable_disk", unreadableDisk, []string{"disk_failing"}},
 	{"stalled_group", stalledGroup, []string{"group_behind"}},
-	{"troubled_site", troubledSite, []string{"site_behind", "site_unreachable"}},
+	{"troubled_site", troubledSite, []string{"site_behind", "site_differs", "site_unreachable"}},
 	{"blind_writes", blindWrites, []string{"siblings_growing"}},
 	{"growing_collection", growingCollection, []string{"collection_large"}},
 	{"wrong_clock", wrongClock, []string{"clock_skew"}},

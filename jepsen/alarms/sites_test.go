@@ -39,6 +39,26 @@ func troubledSite(t *trial) {
 		raises:   []alarm{{"site_behind", "", "default to island fails"}},
 		mayRaise: []string{"site_unreachable"}, // the island dials anew
 	})
+	turn := func(d ringdv1.LinkDirection) {
+		proctest.Wait(t.T, "the link to turn", func(ctx context.Context) error {
+			_, err := ringdv1.NewSitesClient(island.client.Conn()).LinkSite(ctx, &ringdv1.LinkSiteRequest{Site: "hub", Direction: d})
+			return err
+		})
+	}
+	t.show(problem{
+		what: "a site that only receives has written a key",
+		cause: func() {
+			turn(ringdv1.LinkDirection_LINK_DIRECTION_PULL)
+			island.put("own", noise(100))
+			proctest.Wait(t.T, "a comparison to begin", func(ctx context.Context) error {
+				_, err := ringdv1.NewStandbysClient(island.client.Conn()).CompareSite(ctx, &ringdv1.CompareSiteRequest{Site: "hub", BucketType: "default"})
+				return err
+			})
+		},
+		mend:     func() { turn(ringdv1.LinkDirection_LINK_DIRECTION_BOTH) },
+		raises:   []alarm{{"site_differs", "", `default to island \(1 key differs\)`}},
+		mayRaise: []string{"site_unreachable"}, // the lines open anew
+	})
 	t.show(problem{
 		what:     "the only member of a linked site is killed",
 		cause:    island.Members[0].Kill,

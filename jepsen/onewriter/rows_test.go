@@ -35,7 +35,7 @@ var withoutRow = map[string][]string{
 		"Admin/Recover", "Admin/RepairIncomplete", "Admin/Salvage",
 	},
 	"topics store nothing":                         {"Topics", "POST /topics/{topic}", "GET /topics/{topic}"},
-	"they need a second cluster: see jepsen sites": {"Sites", "SiteHistories", "SiteLines"},
+	"they need a second cluster: see jepsen sites": {"Sites", "SiteHistories", "SiteLines", "Standbys"},
 	"what they store is up to a program that embeds ringd: see the workload entities": {
 		"Services", "POST /services/{service}/{method}/keys/{key}", "POST /services/{service}/{method}/partitions/{partition}",
 	},

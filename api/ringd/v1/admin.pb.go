@@ -1018,6 +1018,8 @@ type BucketType struct {
 	// its increments that count exactly once, are written at another site. Requests can't set either.
 	Shared        bool `protobuf:"varint,22,opt,name=shared,proto3" json:"shared,omitempty"`
 	HomeElsewhere bool `protobuf:"varint,23,opt,name=home_elsewhere,json=homeElsewhere,proto3" json:"home_elsewhere,omitempty"`
+	// read_only says that this site refuses all writes of its clients (see Standbys). Requests can't set it either.
+	ReadOnly      bool `protobuf:"varint,24,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1209,6 +1211,13 @@ func (x *BucketType) GetShared() bool {
 func (x *BucketType) GetHomeElsewhere() bool {
 	if x != nil {
 		return x.HomeElsewhere
+	}
+	return false
+}
+
+func (x *BucketType) GetReadOnly() bool {
+	if x != nil {
+		return x.ReadOnly
 	}
 	return false
 }
@@ -2503,7 +2512,7 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"\x10\n" +
 	"\x0eMembersRequest\"=\n" +
 	"\x0fMembersResponse\x12*\n" +
-	"\amembers\x18\x01 \x03(\v2\x10.ringd.v1.MemberR\amembers\"\x94\a\n" +
+	"\amembers\x18\x01 \x03(\v2\x10.ringd.v1.MemberR\amembers\"\xb1\a\n" +
 	"\n" +
 	"BucketType\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\f\n" +
@@ -2532,7 +2541,8 @@ const file_ringd_v1_admin_proto_rawDesc = "" +
 	"\tseparator\x18\x14 \x01(\tR\tseparator\x12\x18\n" +
 	"\aindexes\x18\x15 \x03(\tR\aindexes\x12\x16\n" +
 	"\x06shared\x18\x16 \x01(\bR\x06shared\x12%\n" +
-	"\x0ehome_elsewhere\x18\x17 \x01(\bR\rhomeElsewhereB\t\n" +
+	"\x0ehome_elsewhere\x18\x17 \x01(\bR\rhomeElsewhere\x12\x1b\n" +
+	"\tread_only\x18\x18 \x01(\bR\breadOnlyB\t\n" +
 	"\a_sloppyB\x12\n" +
 	"\x10_repair_blockingB\x12\n" +
 	"\x10_last_write_winsB\x0f\n" +

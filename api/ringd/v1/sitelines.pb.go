@@ -509,7 +509,10 @@ type LineReport struct {
 	ComparedSecondsAgo *uint64 `protobuf:"varint,7,opt,name=compared_seconds_ago,json=comparedSecondsAgo,proto3,oneof" json:"compared_seconds_ago,omitempty"`
 	Error              string  `protobuf:"bytes,8,opt,name=error,proto3" json:"error,omitempty"`
 	// The reports about a strict type come from the mirror instead. mirrored_keys counts what it has copied over this line.
-	MirroredKeys  uint64 `protobuf:"varint,9,opt,name=mirrored_keys,json=mirroredKeys,proto3" json:"mirrored_keys,omitempty"`
+	MirroredKeys uint64 `protobuf:"varint,9,opt,name=mirrored_keys,json=mirroredKeys,proto3" json:"mirrored_keys,omitempty"`
+	// These two come from the receiver of a one-way link. cells_counting have a comparison whose differing keys are not counted yet.
+	KeysDiffering uint64 `protobuf:"varint,20,opt,name=keys_differing,json=keysDiffering,proto3" json:"keys_differing,omitempty"`
+	CellsCounting uint32 `protobuf:"varint,21,opt,name=cells_counting,json=cellsCounting,proto3" json:"cells_counting,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -603,6 +606,20 @@ func (x *LineReport) GetError() string {
 func (x *LineReport) GetMirroredKeys() uint64 {
 	if x != nil {
 		return x.MirroredKeys
+	}
+	return 0
+}
+
+func (x *LineReport) GetKeysDiffering() uint64 {
+	if x != nil {
+		return x.KeysDiffering
+	}
+	return 0
+}
+
+func (x *LineReport) GetCellsCounting() uint32 {
+	if x != nil {
+		return x.CellsCounting
 	}
 	return 0
 }
@@ -759,7 +776,7 @@ const file_ringd_v1_sitelines_proto_rawDesc = "" +
 	"\x05cells\x18\x05 \x03(\rR\x05cells\x12\x1a\n" +
 	"\bverifies\x18\x06 \x01(\bR\bverifies\x12\x1f\n" +
 	"\vkeeps_terms\x18\f \x01(\bR\n" +
-	"keepsTerms\"\xe8\x02\n" +
+	"keepsTerms\"\xb6\x03\n" +
 	"\n" +
 	"LineReport\x12!\n" +
 	"\fcells_copied\x18\x01 \x01(\rR\vcellsCopied\x12!\n" +
@@ -770,7 +787,9 @@ const file_ringd_v1_sitelines_proto_rawDesc = "" +
 	"\x06lag_ms\x18\x06 \x01(\x04R\x05lagMs\x125\n" +
 	"\x14compared_seconds_ago\x18\a \x01(\x04H\x00R\x12comparedSecondsAgo\x88\x01\x01\x12\x14\n" +
 	"\x05error\x18\b \x01(\tR\x05error\x12#\n" +
-	"\rmirrored_keys\x18\t \x01(\x04R\fmirroredKeysB\x17\n" +
+	"\rmirrored_keys\x18\t \x01(\x04R\fmirroredKeys\x12%\n" +
+	"\x0ekeys_differing\x18\x14 \x01(\x04R\rkeysDiffering\x12%\n" +
+	"\x0ecells_counting\x18\x15 \x01(\rR\rcellsCountingB\x17\n" +
 	"\x15_compared_seconds_ago\"L\n" +
 	"\vLineRequest\x12)\n" +
 	"\x05hello\x18\x01 \x01(\v2\x13.ringd.v1.LineHelloR\x05hello\x12\x12\n" +

@@ -152,7 +152,9 @@ type LinkSiteRequest struct {
 	Direction LinkDirection `protobuf:"varint,6,opt,name=direction,proto3,enum=ringd.v1.LinkDirection" json:"direction,omitempty"`
 	// copy_rate bounds first copies and later comparisons, in bytes of keys and values a second before compression. It holds
 	// for each type and direction. 0 is no limit.
-	CopyRate      *uint64 `protobuf:"varint,7,opt,name=copy_rate,json=copyRate,proto3,oneof" json:"copy_rate,omitempty"`
+	CopyRate *uint64 `protobuf:"varint,7,opt,name=copy_rate,json=copyRate,proto3,oneof" json:"copy_rate,omitempty"`
+	// read_only makes those of bucket_types read-only that this site only receives, or all such types if that is empty.
+	ReadOnly      bool `protobuf:"varint,20,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -234,6 +236,13 @@ func (x *LinkSiteRequest) GetCopyRate() uint64 {
 		return *x.CopyRate
 	}
 	return 0
+}
+
+func (x *LinkSiteRequest) GetReadOnly() bool {
+	if x != nil {
+		return x.ReadOnly
+	}
+	return false
 }
 
 // SiteLogin says how a link connects. Any field that is set implies tls.
@@ -804,8 +813,10 @@ type LinkedType struct {
 	Outgoing *LinkFlow `protobuf:"bytes,6,opt,name=outgoing,proto3" json:"outgoing,omitempty"`
 	Incoming *LinkFlow `protobuf:"bytes,7,opt,name=incoming,proto3" json:"incoming,omitempty"`
 	// strict says that one site mirrors the other. home says that this site is the home of strict keys or counters.
-	Strict        bool `protobuf:"varint,8,opt,name=strict,proto3" json:"strict,omitempty"`
-	Home          bool `protobuf:"varint,9,opt,name=home,proto3" json:"home,omitempty"`
+	Strict bool `protobuf:"varint,8,opt,name=strict,proto3" json:"strict,omitempty"`
+	Home   bool `protobuf:"varint,9,opt,name=home,proto3" json:"home,omitempty"`
+	// read_only is as in BucketType.
+	ReadOnly      bool `protobuf:"varint,20,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -903,6 +914,13 @@ func (x *LinkedType) GetHome() bool {
 	return false
 }
 
+func (x *LinkedType) GetReadOnly() bool {
+	if x != nil {
+		return x.ReadOnly
+	}
+	return false
+}
+
 // LinkFlow says how far one site has got the writes of the other.
 type LinkFlow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -924,8 +942,10 @@ type LinkFlow struct {
 	CellsFailing uint32 `protobuf:"varint,8,opt,name=cells_failing,json=cellsFailing,proto3" json:"cells_failing,omitempty"`
 	Error        string `protobuf:"bytes,9,opt,name=error,proto3" json:"error,omitempty"`
 	// keys and bytes have travelled since this site's members started. Bytes are counted after compression.
-	Keys          uint64 `protobuf:"varint,10,opt,name=keys,proto3" json:"keys,omitempty"`
-	Bytes         uint64 `protobuf:"varint,11,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	Keys  uint64 `protobuf:"varint,10,opt,name=keys,proto3" json:"keys,omitempty"`
+	Bytes uint64 `protobuf:"varint,11,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	// keys_differing is what the last comparison of a one-way link could not mend: keys with writes that only the receiver has.
+	KeysDiffering uint64 `protobuf:"varint,20,opt,name=keys_differing,json=keysDiffering,proto3" json:"keys_differing,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1033,6 +1053,13 @@ func (x *LinkFlow) GetKeys() uint64 {
 func (x *LinkFlow) GetBytes() uint64 {
 	if x != nil {
 		return x.Bytes
+	}
+	return 0
+}
+
+func (x *LinkFlow) GetKeysDiffering() uint64 {
+	if x != nil {
+		return x.KeysDiffering
 	}
 	return 0
 }
@@ -1393,7 +1420,7 @@ var File_ringd_v1_sites_proto protoreflect.FileDescriptor
 
 const file_ringd_v1_sites_proto_rawDesc = "" +
 	"\n" +
-	"\x14ringd/v1/sites.proto\x12\bringd.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x13ringd/v1/rule.proto\"\x93\x02\n" +
+	"\x14ringd/v1/sites.proto\x12\bringd.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x13ringd/v1/rule.proto\"\xb0\x02\n" +
 	"\x0fLinkSiteRequest\x12\x12\n" +
 	"\x04site\x18\x01 \x01(\tR\x04site\x12\x19\n" +
 	"\bown_name\x18\x02 \x01(\tR\aownName\x12\x1c\n" +
@@ -1401,7 +1428,8 @@ const file_ringd_v1_sites_proto_rawDesc = "" +
 	"\x05login\x18\x04 \x01(\v2\x13.ringd.v1.SiteLoginR\x05login\x12!\n" +
 	"\fbucket_types\x18\x05 \x03(\tR\vbucketTypes\x125\n" +
 	"\tdirection\x18\x06 \x01(\x0e2\x17.ringd.v1.LinkDirectionR\tdirection\x12 \n" +
-	"\tcopy_rate\x18\a \x01(\x04H\x00R\bcopyRate\x88\x01\x01B\f\n" +
+	"\tcopy_rate\x18\a \x01(\x04H\x00R\bcopyRate\x88\x01\x01\x12\x1b\n" +
+	"\tread_only\x18\x14 \x01(\bR\breadOnlyB\f\n" +
 	"\n" +
 	"_copy_rate\"\xbe\x01\n" +
 	"\tSiteLogin\x12\x10\n" +
@@ -1455,7 +1483,7 @@ const file_ringd_v1_sites_proto_rawDesc = "" +
 	"LinkExpiry\x12\x13\n" +
 	"\x05is_ca\x18\x01 \x01(\bR\x04isCa\x123\n" +
 	"\aends_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x06endsAt\x125\n" +
-	"\brenew_by\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\arenewBy\"\xc5\x02\n" +
+	"\brenew_by\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\arenewBy\"\xe2\x02\n" +
 	"\n" +
 	"LinkedType\x12\x1f\n" +
 	"\vbucket_type\x18\x01 \x01(\tR\n" +
@@ -1467,7 +1495,8 @@ const file_ringd_v1_sites_proto_rawDesc = "" +
 	"\boutgoing\x18\x06 \x01(\v2\x12.ringd.v1.LinkFlowR\boutgoing\x12.\n" +
 	"\bincoming\x18\a \x01(\v2\x12.ringd.v1.LinkFlowR\bincoming\x12\x16\n" +
 	"\x06strict\x18\b \x01(\bR\x06strict\x12\x12\n" +
-	"\x04home\x18\t \x01(\bR\x04home\"\x8d\x03\n" +
+	"\x04home\x18\t \x01(\bR\x04home\x12\x1b\n" +
+	"\tread_only\x18\x14 \x01(\bR\breadOnly\"\xb4\x03\n" +
 	"\bLinkFlow\x12+\n" +
 	"\x03lag\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x03lag\x12\x1d\n" +
 	"\n" +
@@ -1482,7 +1511,8 @@ const file_ringd_v1_sites_proto_rawDesc = "" +
 	"\x05error\x18\t \x01(\tR\x05error\x12\x12\n" +
 	"\x04keys\x18\n" +
 	" \x01(\x04R\x04keys\x12\x14\n" +
-	"\x05bytes\x18\v \x01(\x04R\x05bytes\"H\n" +
+	"\x05bytes\x18\v \x01(\x04R\x05bytes\x12%\n" +
+	"\x0ekeys_differing\x18\x14 \x01(\x04R\rkeysDiffering\"H\n" +
 	"\x11VerifySiteRequest\x12\x12\n" +
 	"\x04site\x18\x01 \x01(\tR\x04site\x12\x1f\n" +
 	"\vbucket_type\x18\x02 \x01(\tR\n" +

@@ -32,6 +32,18 @@ var siteRules = []*Rule{
 		More: "sites.md#losing-a-site",
 	},
 	{
+		Name: "site_differs", Severity: Warning, check: siteDiffers,
+		Meaning: "A site that only receives a bucket type has writes or deletions that the sending site lacks. No comparison mends these keys, so the sites answer differently.",
+		When:    "the last comparison of a one-way link has left keys different", RaiseAfter: 10 * time.Second, ClearAfter: 30 * time.Second,
+		Action: "Decide whether the receiving site's own writes are to be kept or discarded.",
+		Steps: []Step{
+			{"Run `ringctl site mend --dry-run` at the site that dials. It lists the keys.", "ringd_site_keys_differing"},
+			{"To keep the writes, send them with `ringctl site link SITE --direction both`. To discard them, run `ringctl site mend`.", "ringd_site_keys_differing"},
+			{"To prevent further ones, run `ringctl site read-only TYPE` at the receiving site.", "ringd_site_keys_differing"},
+		},
+		More: "sites.md#writes-at-a-standby",
+	},
+	{
 		Name: "site_behind", Severity: Warning, check: siteBehind,
 		Meaning: "A link to another site is up, but does not keep the sites equal. Readers at one of them see old values, and losing the other would lose writes.",
 		When:    "a link that is up fails to copy keys or, after its first copy, lags by more than a minute or has not compared all keys in three days", RaiseAfter: 2 * time.Minute, ClearAfter: 30 * time.Second,
@@ -104,6 +116,16 @@ func siteDiverged(f facts) []finding {
 		}
 	}
 	return about("", len(stopped) > 0, "bucket type %s has stopped, because a site has lost data", listed(stopped))
+}
+
+func siteDiffers(f facts) []finding {
+	var differing []string
+	for _, flow := range linkstatus.Flows(f.Sites) {
+		if flow.KeysDiffering > 0 {
+			differing = append(differing, fmt.Sprintf("%s (%s)", flow.Name(), flow.Differences()))
+		}
+	}
+	return about("", len(differing) > 0, "bucket type %s", listed(differing))
 }
 
 func siteBehind(f facts) []finding {

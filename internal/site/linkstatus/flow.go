@@ -3,6 +3,7 @@ package linkstatus
 
 import (
 	"cmp"
+	"fmt"
 	"strings"
 	"time"
 
@@ -79,6 +80,14 @@ func (f Flow) Name() string {
 
 // Problem says why the flow is down or failing. It is empty if this site knows of no reason.
 func (f Flow) Problem() string { return cmp.Or(f.Type.Error, f.Error) }
+
+// Differences returns words such as "3 keys differ".
+func (f Flow) Differences() string {
+	if f.KeysDiffering == 1 {
+		return "1 key differs"
+	}
+	return fmt.Sprintf("%d keys differ", f.KeysDiffering)
+}
 
 // Copied returns the share of the cells that have caught up since they were connected.
 func (f Flow) Copied() float64 { return float64(f.CellsCopied) / float64(max(f.Type.Cells, 1)) }

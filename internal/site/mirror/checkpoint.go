@@ -26,6 +26,9 @@ type checkpoint struct {
 	// DemotedAt is that of the source, if any. IsFinal says that a whole comparison has run since.
 	DemotedAt int64 `json:"demoted_at,omitempty"`
 	IsFinal   bool  `json:"is_final,omitempty"`
+	// Asked is the last state.LinkedType.CompareAsked that the copiers have seen. IsAsked says that its comparison has not ended.
+	Asked   uint64 `json:"asked,omitempty"`
+	IsAsked bool   `json:"is_asked,omitempty"`
 
 	// replaces is the context of the stored checkpoint.
 	replaces causal.Context
@@ -82,7 +85,7 @@ func (j *Job) resumeAt(stored checkpoint, source *mirrorpb.Description) (checkpo
 
 // isDue reports whether the section has to be compared. A time far in the future is from a wrong clock.
 func (c checkpoint) isDue(now time.Time) bool {
-	return c.DemotedAt != 0 && !c.IsFinal || now.Sub(c.ComparedAt).Abs() >= pass.DefaultConfig().CompareEvery
+	return c.IsAsked || c.DemotedAt != 0 && !c.IsFinal || now.Sub(c.ComparedAt).Abs() >= pass.DefaultConfig().CompareEvery
 }
 
 // hasExpired reports whether the source's feed would refuse one of the positions.

@@ -91,6 +91,9 @@ func (f *follower) resume(ctx context.Context, s section, source *mirrorpb.Descr
 		return err
 	}
 	at, err := f.resumeAt(stored, source)
+	if asked := f.Link.Types[f.Type.Name].CompareAsked; asked > at.Asked {
+		at.Asked, at.IsAsked, at.Bucket, at.Key = asked, true, nil, nil
+	}
 	if f.progress.resume(s, at); len(at.Positions) > 0 {
 		// A promotion must not rely on an earlier demotion. And a mirror that can't store its progress must not pass for following.
 		return f.storeCheckpoint(ctx, s, at, false)

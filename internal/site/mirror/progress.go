@@ -89,6 +89,7 @@ func (p *progress) noteCompared(s section, next replica.Key) {
 	c := p.mu.checkpoints[s]
 	if c.Bucket, c.Key = []byte(next.Bucket), []byte(next.Key); next == (replica.Key{}) {
 		c.ComparedAt, c.IsFinal = p.wall(), c.DemotedAt != 0
+		c.IsAsked = false
 		p.mu.comparisons++
 	}
 }

@@ -26,6 +26,7 @@ type cell struct {
 	hasCaughtUp bool
 
 	echoes echoes
+	tally  tally
 }
 
 // makeDue notes that the reader may lack changes since the given time.

@@ -30,6 +30,17 @@ type Config struct {
 	// Sends and Receives say in which directions objects may go. An end that Verifies does neither, and checks once whether
 	// the sites have the same values.
 	Sends, Receives, Verifies bool
+	// Role says what this end is in a link that goes one way. It is set on lines that only verify, too.
+	Role Role
+	// Mend, if set, is what an end that Verifies does in place of a verification.
+	Mend Mend
+	// Counts says that this end counts the keys that a comparison leaves different. Those with writes of other sites count only
+	// with CountsForeign, because they are no fault if a further link brings the type.
+	Counts, CountsForeign bool
+	// LinkID tells the link from this site's other links, and from itself before a change of its direction.
+	LinkID string
+	// CompareAsked is as in state.LinkedType.
+	CompareAsked uint64
 	// Retention is that of the type's feed. After an interruption, a cell is compared unless that was done within this time.
 	Retention time.Duration
 	// Throttle, if not nil, is told the size of each page of a comparing pass. It returns how long the page has to wait.

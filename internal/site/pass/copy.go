@@ -60,7 +60,7 @@ func (f *flow) adoptCompared(goal replica.CellVectors) {
 	s, isLast := f.s, !f.lacksLog
 	ask := replica.AdoptGoal{Cell: f.id, Life: f.life, Goal: goal}
 	if isLast {
-		ask.Compared = causal.Vector{{Actor: s.site, Counter: uint64(max(1, s.now.Unix()))}}
+		ask.Compared = s.withAnswer(causal.Vector{{Actor: s.site, Counter: uint64(max(1, s.now.Unix()))}})
 	}
 	s.send(ask, expect(f.failThere, func(a replica.AdoptGoalAnswer) {
 		s.totals.Comparisons++

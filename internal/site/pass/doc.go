@@ -12,5 +12,8 @@
 // If the log does not reach back, the session compares all keys of the cell instead (compare.go). ../DESIGN.md says why
 // no write is lost and no deleted value returns.
 //
+// On a link that goes one way, no comparison mends what the receiving site has written itself. An audit finds those keys
+// (audit.go). The receiver counts them after each comparison (count.go), and an operator can have them reverted (mend.go).
+//
 // The driver owes one Answered for each Ask, even if the vnode is silent. It ends the session if the line loses a message.
 package pass

@@ -19,7 +19,8 @@ type Answered struct {
 	Message replica.Message
 }
 
-// Message travels on the line. The Body of a request is a replica.Import, AdoptGoal or ListCell. An answer has its request's ID.
+// Message travels on the line. The Body of a request is a replica.Import, AdoptGoal, ListCell, ExportRange or Revert. An answer
+// has its request's ID.
 type Message struct {
 	ID       uint64
 	IsAnswer bool

@@ -67,6 +67,9 @@ func (f *flow) probe() {
 		if s.now.Sub(f.comparedAt) < s.config.Retention {
 			f.compareAt = f.comparedAt.Add(s.config.CompareEvery)
 		}
+		if s.isAsked(a.Compared) {
+			f.compareAt = time.Time{}
+		}
 		f.confirm(a)
 	}))
 }

@@ -19,10 +19,20 @@ func (s *Session) receive(m Message) {
 	c, err := s.admit(m.Body)
 	if err != nil {
 		reply(replica.Failure{Err: err})
-	} else if page, ok := m.Body.(replica.Import); ok {
-		c.store(page, reply)
-	} else {
-		c.p.askAnchor(m.Body, reply)
+		return
+	}
+	switch request := m.Body.(type) {
+	case replica.Import:
+		c.store(request, reply)
+	case replica.AdoptGoal:
+		c.adopt(request, reply)
+	case replica.Revert:
+		c.revert(request, reply)
+	case replica.ListCell:
+		c.tally.isAwaited = c.tally.isAwaited || s.config.Counts // only a comparing pass lists the reader
+		c.p.askAnchor(request, reply)
+	default:
+		c.p.askAnchor(request, reply)
 	}
 }
 
@@ -37,6 +47,10 @@ func (s *Session) admit(m replica.Message) (*cell, *replica.Error) {
 		id, isAllowed = m.Cell, s.config.Receives
 	case replica.ListCell:
 		id, isAllowed = m.Cell, true
+	case replica.ExportRange:
+		id, isAllowed = m.Cell, s.config.Role == Sender
+	case replica.Revert:
+		id, isAllowed = m.Cell, s.config.Role == Receiver
 	}
 	switch c := s.byIndex[id.Index]; {
 	case !isAllowed || c == nil || c.id != id:

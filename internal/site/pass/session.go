@@ -14,8 +14,9 @@ import (
 // Session is one end of a line. It is not safe for concurrent use.
 type Session struct {
 	config Config
-	// site stands for this site in replica.Imported.Compared.
+	// site stands for this site in replica.Imported.Compared, and marks are its further actors there.
 	site       causal.Actor
+	marks      marks
 	cells      []*cell
 	byIndex    map[int]*cell
 	partitions map[ring.PartitionID]*partition
@@ -47,7 +48,7 @@ type timer struct {
 // NewSession returns a session that begins with its first Step.
 func NewSession(now time.Time, config Config) *Session {
 	s := &Session{
-		config: config, site: causal.Actor(max(1, xxhash.Sum64String(config.ClusterID))), now: now,
+		config: config, site: causal.Actor(max(1, xxhash.Sum64String(config.ClusterID))), marks: marksOf(config), now: now,
 		byIndex: make(map[int]*cell), partitions: make(map[ring.PartitionID]*partition),
 		asked: make(map[uint64]func(replica.Message)), sent: make(map[uint64]func(replica.Message)),
 	}
@@ -60,6 +61,8 @@ func NewSession(now time.Time, config Config) *Session {
 		s.cells, s.byIndex[index], c.p.cells = append(s.cells, c), c, append(c.p.cells, c)
 	}
 	switch {
+	case config.Verifies && config.Mend != 0:
+		s.mend()
 	case config.Verifies:
 		s.verify()
 	case config.Sends:

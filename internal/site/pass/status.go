@@ -14,9 +14,10 @@ type Totals struct {
 	Comparisons int64
 }
 
-// Status says how far the other end has got this end's objects. Only Totals is set if the session does not send.
+// Status says how far the other end has got this end's objects. Only Totals and Counts are set if the session does not send.
 type Status struct {
 	Totals
+	Counts
 	// Of all Cells, Unsettled have not caught up once in this session, and Behind have changes that are not acknowledged.
 	// Copying can't follow the log before a comparing pass has ended, and Comparing have any such pass under way or waiting.
 	// Failing have failed and not caught up since.
@@ -34,7 +35,7 @@ type Status struct {
 
 // Status looks at every cell.
 func (s *Session) Status() Status {
-	out := Status{Totals: s.totals}
+	out := Status{Totals: s.totals, Counts: s.counts()}
 	if !s.config.Sends {
 		return out
 	}

@@ -18,6 +18,8 @@ type Verdict struct {
 	Keys, Differing, Changing int
 	// Examples are the first of the differing keys.
 	Examples []Difference
+	// Found takes the place of the counts and the examples if Config.Mend is set.
+	Found Findings
 }
 
 // Difference is a key with other values at each site. Here and There are hashes of them, or 0 if the site has none.

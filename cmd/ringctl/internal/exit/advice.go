@@ -30,6 +30,7 @@ var allAdvice = []advice{
 	{says: "has no index", text: "ringctl bucket-type update NAME --index FIELD adds one", name: regexp.MustCompile(`bucket type "([\w.-]+)" has no index`)},
 	{says: "does not say which groups are new", text: "ringctl groups admit-new admits them all"},
 	{says: "promote this site to be the home", text: "ringctl site promote NAME says what that loses", name: regexp.MustCompile(`bucket type "([\w.-]+)" is read-only`)},
+	{says: "or open the type here", text: "ringctl site open NAME does that", name: regexp.MustCompile(`bucket type "([\w.-]+)" is read-only`)},
 
 	{says: "commit the first plan", text: `see with "ringctl plan" who would own what, and carry it out with "ringctl commit"`},
 	{says: "stage its join first", text: "ringctl join NAME stages it", name: regexp.MustCompile(`member (\S+) has not joined`)},

@@ -13,6 +13,9 @@ func FlowState(f linkstatus.Flow) string {
 	if state == linkstatus.FirstCopy || state == linkstatus.CatchingUp {
 		return fmt.Sprintf("%s, %d%%", state, int(100*f.Copied()))
 	}
+	if f.KeysDiffering > 0 {
+		return fmt.Sprintf("%s, %s", state, f.Differences())
+	}
 	return string(state)
 }
 

@@ -31,6 +31,9 @@ func (r *run) configure(ctx context.Context) error {
 		if r.types[t.Name] != nil && t.Strict && t.HomeElsewhere {
 			return fmt.Errorf("bucket type %s is a mirror in this cluster, so its keys can't be changed: restore the others with --bucket-type, and this one at its home site", t.Name)
 		}
+		if r.types[t.Name] != nil && t.ReadOnly {
+			return fmt.Errorf("bucket type %s is read-only in this cluster, which is a standby: restore the others with --bucket-type, and this one at the main site", t.Name)
+		}
 	}
 	names := slices.Sorted(maps.Keys(r.types))
 	for _, name := range names {
@@ -156,7 +159,7 @@ func (r *run) isDefaultTypeEmpty(ctx context.Context) (bool, error) {
 // the present type has a feed, the result has it too, because switching it off would end the positions of its readers.
 func (r *run) fitted(saved, present *ringdv1.BucketType) *ringdv1.BucketType {
 	t := proto.CloneOf(saved)
-	t.Shared, t.HomeElsewhere = present.GetShared(), present.GetHomeElsewhere() // only links set these
+	t.Shared, t.HomeElsewhere, t.ReadOnly = present.GetShared(), present.GetHomeElsewhere(), present.GetReadOnly() // only links set these
 	if !records.HasFeed(saved) {
 		t.FeedRetention = present.GetFeedRetention()
 	}

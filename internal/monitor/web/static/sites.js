@@ -32,9 +32,10 @@ function flowsOf(site, type) {
 }
 
 /** stateOf follows Flow.State of the Go package linkstatus. */
-function stateOf({ cells, cellsConnected = 0 }, { cellsFailing, cellsCopied = 0, firstCopy }) {
+function stateOf({ cells, cellsConnected = 0 }, { cellsFailing, cellsCopied = 0, firstCopy, keysDiffering }) {
   if (cellsConnected < cells) return { kind: 'warning', words: 'down' };
   if (cellsFailing) return { kind: 'warning', words: 'failing' };
+  if (!firstCopy && cellsCopied === cells && Number(keysDiffering)) return { kind: 'warning', words: `following, keys differ: ${keysDiffering}` };
   if (!firstCopy && cellsCopied === cells) return { kind: 'well', words: 'following' };
   return { kind: 'unknown', words: `${firstCopy ? 'first copy' : 'catching up'}, ${Math.floor((100 * cellsCopied) / cells)}%` };
 }

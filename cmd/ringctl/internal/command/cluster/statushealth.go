@@ -53,7 +53,7 @@ func printHealth(ctl *cli.Session, h *ringdv1.HealthResponse, brief brevity) {
 func printSites(ctl *cli.Session, h *ringdv1.HealthResponse, all bool) {
 	var others, following []string
 	for _, f := range linkstatus.Flows(h.GetSites()) {
-		if f.State() == linkstatus.Following {
+		if f.State() == linkstatus.Following && f.KeysDiffering == 0 {
 			following = append(following, printing.Flow(f))
 		} else {
 			others = append(others, printing.Flow(f))

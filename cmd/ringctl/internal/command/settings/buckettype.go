@@ -369,6 +369,8 @@ func sharingText(t *ringdv1.BucketType) string {
 	switch {
 	case t.GetHomeElsewhere() && t.GetStrict():
 		return "mirror"
+	case t.GetReadOnly():
+		return "read-only"
 	case t.GetHomeElsewhere():
 		return "home elsewhere"
 	case t.GetShared() && (t.GetStrict() || printing.DataKind(t) == "counter"):

@@ -13,6 +13,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
+	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 )
 
@@ -30,6 +31,7 @@ docs/sites.md says what holds across sites, and what does not.`,
 	}
 	return []*cobra.Command{cli.WithSubcommands(cmd,
 		linkCommand(ctl), unlinkCommand(ctl), listCommand(ctl), statusCommand(ctl), verifyCommand(ctl),
+		compareCommand(ctl), mendCommand(ctl), readOnlyCommand(ctl), openCommand(ctl),
 		promoteCommand(ctl), demoteCommand(ctl), followCommand(ctl), seedCommand(ctl),
 	)}
 }
@@ -44,10 +46,26 @@ const changeWithin = time.Minute
 
 // changeSites does what withSites does, with a longer default for --timeout.
 func changeSites(ctl *cli.Session, cmd *cobra.Command, do func(context.Context, ringdv1.SitesClient) error) error {
+	return changeWithClient(ctl, cmd, func(ctx context.Context, c *client.Client) error { return do(ctx, ringdv1.NewSitesClient(c.Conn())) })
+}
+
+// changeWithClient is changeSites for a command that needs further services.
+func changeWithClient(ctl *cli.Session, cmd *cobra.Command, do func(context.Context, *client.Client) error) error {
 	if !cmd.Flags().Changed("timeout") {
 		ctl.Timeout = changeWithin
 	}
-	return withSites(ctl, cmd, do)
+	return ctl.WithMonitor(cmd, do)
+}
+
+// confirm asks whether to go on.
+func confirm(ctx context.Context, ctl *cli.Session) error {
+	if !ctl.InTerminal {
+		return exit.New(exit.Usage, "give --yes to accept that", "nothing was changed: the input is no terminal, so ringctl can't ask")
+	}
+	if ok, err := ctl.Ask(ctx, "Go on?"); ok || err != nil {
+		return err
+	}
+	return exit.New(exit.Failed, "", "nothing was changed, as you said")
 }
 
 // defineTypes gives cmd the flag --bucket-type, for several types.

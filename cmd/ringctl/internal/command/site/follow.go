@@ -50,7 +50,7 @@ func follow(ctx context.Context, ctl *cli.Session, histories ringdv1.SiteHistori
 		}
 	}
 	if asks {
-		if err := (&homeMove{ctl: ctl}).confirm(ctx); err != nil {
+		if err := confirm(ctx, ctl); err != nil {
 			return err
 		}
 		request.DryRun = false

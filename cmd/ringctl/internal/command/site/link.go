@@ -3,11 +3,13 @@ package site
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
@@ -25,6 +27,7 @@ type linkFlags struct {
 	ownName, direction, rate string
 	types                    []string
 	login                    loginFlags
+	readOnly, yes, dryRun    bool
 }
 
 func linkCommand(ctl *cli.Session) *cobra.Command {
@@ -45,9 +48,12 @@ the content of their files. The link's user needs grants on each bucket type the
 list and read to pull, write to push, and administer for the type's first link.
 
 For a SITE that is linked, link adds bucket types, and changes only what is given.
-Any --site-... flag replaces the whole login.`,
+Any --site-... flag replaces the whole login.
+
+Before a link begins to send a type, link says what it will send. If a type that went
+one way would delete keys at its former sender, link asks first, or needs --yes.`,
 		Example: `  ringctl site link east east1:7600 east2:7600 --as west --bucket-type carts,sessions
-  ringctl site link main db1:7600 --bucket-type orders --direction pull --rate 10MiB
+  ringctl site link main db1:7600 --bucket-type orders --direction pull --read-only --rate 10MiB
   ringctl site link hub hub:7600 --as shop17 --bucket-type stock --site-tls-dir certs/clients/shop17
   ringctl site link hub --site-tls-ca hub.crt --site-user shop17 --site-password-file new.password`,
 		Args:              cobra.MinimumNArgs(1),
@@ -60,13 +66,20 @@ Any --site-... flag replaces the whole login.`,
 			if request.Login, err = flags.login.read(cmd.Context(), ctl); err != nil {
 				return err
 			}
-			return changeSites(ctl, cmd, func(ctx context.Context, sites ringdv1.SitesClient) error {
+			return changeWithClient(ctl, cmd, func(ctx context.Context, c *client.Client) error {
+				if err := (announcement{ctl, c, flags.yes, flags.dryRun}).make(ctx, request); err != nil || flags.dryRun {
+					return err
+				}
+				sites := ringdv1.NewSitesClient(c.Conn())
 				linked, err := sites.LinkSite(ctx, request)
 				if err != nil && strings.Contains(err.Error(), "requires TLS") {
 					return exit.New(exit.Usage, "give its CA with --site-tls-ca, and log in with --site-user or --site-tls-cert", "site %q requires TLS", request.Site)
 				}
 				if err != nil {
 					return err
+				}
+				if request.ReadOnly && !slices.ContainsFunc(linked.Link.GetTypes(), refusesWrites) {
+					return exit.New(exit.Failed, `upgrade all members, and run "ringctl site read-only"`, "the link is made, but takes local writes: %s", cli.EarlierRelease)
 				}
 				return printLinked(ctl, linked)
 			})
@@ -76,6 +89,9 @@ Any --site-... flag replaces the whole login.`,
 	cmd.Flags().StringVar(&flags.ownName, "as", "", "the other site's name for this one (default: made from the cluster id)")
 	cmd.Flags().StringVar(&flags.direction, "direction", "", "both; pull, from the other site only; or push, to it only (default: both)")
 	cmd.Flags().StringVar(&flags.rate, "rate", "", "bytes a second for the first copy and later comparisons of each type, such as 10MiB; 0 is no limit")
+	cmd.Flags().BoolVar(&flags.readOnly, "read-only", false, "refuse this site's own writes to the types that it only pulls")
+	cmd.Flags().BoolVarP(&flags.yes, "yes", "y", false, "don't ask before deletions are sent")
+	cmd.Flags().BoolVar(&flags.dryRun, "dry-run", false, "only say what would be sent")
 	flags.login.define(cmd)
 	cli.Must(cmd.RegisterFlagCompletionFunc("direction", cobra.FixedCompletions([]string{"both", "pull", "push"}, cobra.ShellCompDirectiveNoFileComp)))
 	return cmd
@@ -91,7 +107,7 @@ func (f *linkFlags) request(cmd *cobra.Command, site string, addresses []string)
 		return nil, exit.Usagef("--direction is %q: use both, pull or push", f.direction)
 	}
 	request := &ringdv1.LinkSiteRequest{
-		Site: site, OwnName: f.ownName, BucketTypes: f.types, Direction: direction,
+		Site: site, OwnName: f.ownName, BucketTypes: f.types, Direction: direction, ReadOnly: f.readOnly,
 		Addresses: strings.Fields(strings.ReplaceAll(strings.Join(addresses, " "), ",", " ")),
 	}
 	if cmd.Flags().Changed("rate") {
@@ -103,6 +119,8 @@ func (f *linkFlags) request(cmd *cobra.Command, site string, addresses []string)
 	}
 	return request, nil
 }
+
+func refusesWrites(t *ringdv1.LinkedType) bool { return t.ReadOnly || t.Strict && !t.Home }
 
 func printLinked(ctl *cli.Session, linked *ringdv1.LinkSiteResponse) error {
 	if ctl.JSON() {

@@ -101,5 +101,8 @@ func describeType(t *ringdv1.LinkedType) string {
 	} else if t.Strict {
 		about += ", mirror"
 	}
+	if t.ReadOnly {
+		about += ", read-only"
+	}
 	return fmt.Sprintf("%s (%s)", printing.Name(t.BucketType), about)
 }

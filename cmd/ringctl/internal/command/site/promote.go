@@ -76,7 +76,7 @@ func (m *homeMove) run(ctx context.Context, sites ringdv1.SitesClient, bucketTyp
 		return exit.New(exit.Failed, "leave out --no-loss to accept that", "nothing was changed: the promotion may lose writes")
 	case asks:
 		m.printConsequences(answer, true)
-		if err := m.confirm(ctx); err != nil {
+		if err := confirm(ctx, m.ctl); err != nil {
 			return err
 		}
 	}
@@ -111,14 +111,4 @@ func (m *homeMove) printConsequences(answer *ringdv1.PromoteSiteResponse, toStde
 	for _, sentence := range answer.Consequences {
 		fmt.Fprintln(out, "-", printing.OneLine(sentence))
 	}
-}
-
-func (m *homeMove) confirm(ctx context.Context) error {
-	if !m.ctl.InTerminal {
-		return exit.New(exit.Usage, "give --yes to accept that", "nothing was changed: the input is no terminal, so ringctl can't ask")
-	}
-	if ok, err := m.ctl.Ask(ctx, "Go on?"); ok || err != nil {
-		return err
-	}
-	return exit.New(exit.Failed, "", "nothing was changed, as you said")
 }

@@ -27,7 +27,8 @@ state      "following" if writes are sent as they happen; "first copy"; "catchin
            or "stopped" if a site has lost data, and you have to choose how to go on
 lag        the age of the oldest write that may not have arrived
 backlog    the cells with such writes; a cell is a partition of the site that has more
-compared   when all keys were last compared, which happens once a day
+compared   when all keys were last compared, which happens once a day; if the receiver
+           of a one-way link has written keys itself, the state then says how many differ
 keys       what has travelled since the members started; bytes are compressed
 
 With --wait, it first shows the progress until the writes from before the command have
@@ -40,7 +41,7 @@ arrived. That takes at least 8 seconds. The exit code is 5 if they have not in t
 			return withSites(ctl, cmd, func(ctx context.Context, sites ringdv1.SitesClient) error {
 				list, err := listLinks(ctx, sites, names)
 				if err == nil && wait > 0 {
-					list, err = awaitCaughtUp(ctx, ctl, wait, list, func() (*ringdv1.ListSitesResponse, error) { return listLinks(ctx, sites, names) })
+					list, err = awaitCaughtUp(ctx, ctl, wait, list, firstAwaited, func() (*ringdv1.ListSitesResponse, error) { return listLinks(ctx, sites, names) })
 				}
 				switch {
 				case err != nil:
@@ -87,6 +88,11 @@ func problemsOf(list *ringdv1.ListSitesResponse) (problems []string) {
 					problems = append(problems, fmt.Sprintf("site %s, bucket type %s: %s", link.Site, t.BucketType, reason))
 				}
 			}
+		}
+	}
+	for _, f := range linkstatus.Flows(list.Links) {
+		if f.KeysDiffering > 0 {
+			problems = append(problems, fmt.Sprintf("site %s, bucket type %s: %s after the last comparison: %s", f.Site, f.Type.BucketType, f.Differences(), differingHint))
 		}
 	}
 	for _, member := range list.SilentMembers {

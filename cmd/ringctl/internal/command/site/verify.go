@@ -58,7 +58,7 @@ func chooseChecks(ctl *cli.Session, links []*ringdv1.SiteLink, types []string, a
 	dialsAny := slices.ContainsFunc(links, (*ringdv1.SiteLink).GetDials)
 	for _, link := range links {
 		if !link.Dials && dialsAny && !areNamed {
-			ctl.Note(fmt.Sprintf("site %s is left out: it has made its link, so verify it there", link.Site))
+			ctl.Note(fmt.Sprintf("site %s is left out: it has made its link, so run the command there", link.Site))
 			continue
 		}
 		for _, t := range link.Types {
@@ -100,7 +100,7 @@ func verifyAll(ctx context.Context, ctl *cli.Session, sites ringdv1.SitesClient,
 		}
 	}
 	if !areEqual {
-		return exit.New(exit.Failed, `"ringctl site status" shows whether a link is behind, or goes only one way`, "the sites differ")
+		return exit.New(exit.Failed, `"ringctl site status" shows whether a link is behind; if it goes only one way, see "ringctl site mend --dry-run"`, "the sites differ")
 	}
 	return nil
 }
@@ -111,20 +111,32 @@ func verify(ctx context.Context, ctl *cli.Session, sites ringdv1.SitesClient, re
 	if err != nil {
 		return nil, err
 	}
-	var latest atomic.Pointer[ringdv1.VerifySiteResponse]
-	text := func() string { return fmt.Sprintf("%s: %d keys compared", subjectOf(request), latest.Load().GetKeys()) }
+	return awaitResult(ctl, subjectOf(request), stream.Recv, func(r *ringdv1.VerifySiteResponse) string { return fmt.Sprint(r.GetKeys(), " keys compared") })
+}
+
+// cellProgress is a response that says how far a check has come.
+type cellProgress[R any] interface {
+	*R
+	GetCells() uint32
+	GetCellsLeft() uint32
+}
+
+// awaitResult shows the responses of a check as its progress. It returns the last of them, even with an error.
+func awaitResult[R any, P cellProgress[R]](ctl *cli.Session, subject string, receive func() (P, error), describe func(P) string) (P, error) {
+	var latest atomic.Pointer[R]
+	text := func() string { return subject + ": " + describe(latest.Load()) }
 	defer showProgress(ctl, text, func() (now, total int64) {
-		r := latest.Load()
+		r := P(latest.Load())
 		return int64(r.GetCells() - r.GetCellsLeft()), int64(r.GetCells())
 	}).Close()
 	for {
-		switch next, err := stream.Recv(); {
+		switch next, err := receive(); {
 		case err == nil:
 			latest.Store(next)
 		case !errors.Is(err, io.EOF):
-			return nil, err
-		case latest.Load() == nil || latest.Load().CellsLeft > 0:
-			return nil, exit.New(exit.Unavailable, "run it again", "the check of %s has ended early", subjectOf(request))
+			return latest.Load(), err
+		case latest.Load() == nil || P(latest.Load()).GetCellsLeft() > 0:
+			return latest.Load(), exit.New(exit.Unavailable, "run it again", "the check of %s has ended early", subject)
 		default:
 			return latest.Load(), nil
 		}

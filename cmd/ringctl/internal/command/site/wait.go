@@ -23,8 +23,9 @@ const (
 )
 
 // awaitCaughtUp asks for the links until all writes from before its call have arrived, and returns the last answer.
+// DescribeAwaited is firstAwaited, or a function that waits for more.
 func awaitCaughtUp(ctx context.Context, ctl *cli.Session, within time.Duration, first *ringdv1.ListSitesResponse,
-	ask func() (*ringdv1.ListSitesResponse, error),
+	describeAwaited func(links []*ringdv1.SiteLink, lagMax time.Duration) string, ask func() (*ringdv1.ListSitesResponse, error),
 ) (*ringdv1.ListSitesResponse, error) {
 	var latest atomic.Pointer[ringdv1.ListSitesResponse]
 	latest.Store(first)
@@ -44,7 +45,7 @@ func awaitCaughtUp(ctx context.Context, ctl *cli.Session, within time.Duration, 
 		}
 		watcher.Heard()
 		latest.Store(list)
-		if awaited = firstAwaited(list.Links, lagMax); awaited == "" {
+		if awaited = describeAwaited(list.Links, lagMax); awaited == "" {
 			stop()
 		}
 		return nil

@@ -1,0 +1,108 @@
+package state
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/ringd/ringd/replica"
+)
+
+// CapabilityStandbys says that a member knows read-only types, comparisons on request, and replica.Revert.
+const CapabilityStandbys = capabilityWire8
+
+// SetReadOnly sets replica.Sharing.ReadOnly. A type is read-only only while some link brings it and sends nothing back.
+type SetReadOnly struct {
+	Types    []string `json:"types"`
+	ReadOnly bool     `json:"read_only,omitempty"`
+}
+
+// AskComparison raises LinkedType.CompareAsked.
+type AskComparison struct {
+	Site string `json:"site"`
+	Type string `json:"type"`
+	// At is the time in Unix milliseconds. It keeps the number growing when a type is unlinked and linked again.
+	At uint64 `json:"at"`
+}
+
+// IsOneWay reports whether writes travel in only one direction.
+func (d Direction) IsOneWay() bool { return d.Sends != d.Receives }
+
+// follows reports whether a link brings a type, and does not send it.
+func (s *State) follows(bucketType string) bool {
+	for _, l := range s.Links {
+		if l.Types[bucketType].Direction == (Direction{Receives: true}) {
+			return true
+		}
+	}
+	return false
+}
+
+// CheckStandbys returns an error of KindPrecondition if a member lacks CapabilityStandbys.
+func (s *State) CheckStandbys() error {
+	if old := s.membersWhere(CapabilityStandbys, false); old != "" {
+		return replica.Errorf(replica.KindPrecondition, "some members run a release that can't make types read-only, or compare and mend them on request: first upgrade %s", old)
+	}
+	return nil
+}
+
+func (s *State) setReadOnly(c SetReadOnly) error {
+	for _, name := range c.Types {
+		t, ok := s.BucketTypes[name]
+		switch err := s.CheckStandbys(); {
+		case err != nil:
+			return err
+		case !ok:
+			return replica.Errorf(replica.KindNotFound, "there is no bucket type %.80q", name)
+		case t.IsMirror() && !c.ReadOnly:
+			return t.CheckNoMirror()
+		case t.IsMirror():
+			continue
+		case c.ReadOnly && (t.Linearizable || !s.follows(name)):
+			return replica.Errorf(replica.KindPrecondition, "bucket type %q can't be read-only here: that needs a link which brings it to this site, and sends nothing back", name)
+		}
+		t.Sharing.ReadOnly = c.ReadOnly
+		s.BucketTypes[name] = t
+	}
+	return nil
+}
+
+// openUnfollowed opens the read-only types whose links have ended, or have begun to send.
+func (s *State) openUnfollowed() {
+	for name, t := range s.BucketTypes {
+		if t.Sharing.ReadOnly && !s.follows(name) {
+			t.Sharing.ReadOnly = false
+			s.BucketTypes[name] = t
+		}
+	}
+}
+
+func (s *State) askComparison(c AskComparison) error {
+	l, err := s.Link(c.Site)
+	if err == nil {
+		err = l.CheckHas(c.Type)
+	}
+	if err != nil {
+		return err
+	}
+	t := l.Types[c.Type]
+	if s.BucketTypes[c.Type].Linearizable && !t.Direction.Receives {
+		return replica.Errorf(replica.KindPrecondition, "the mirror compares the strict keys of bucket type %q: ask at site %q", c.Type, c.Site)
+	}
+	t.CompareAsked, l.Types = max(t.CompareAsked+1, c.At), maps.Clone(l.Types)
+	l.Types[c.Type], s.Links[l.Site] = t, l
+	return s.CheckStandbys()
+}
+
+// checkFitsStandbys returns an error if m could not read the state.
+func (s *State) checkFitsStandbys(m Member) error {
+	if m.Capabilities.Has(CapabilityStandbys) {
+		return nil
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.BucketTypes)) {
+		wasAsked := slices.ContainsFunc(s.SitesOf(name), func(site string) bool { return s.Links[site].Types[name].CompareAsked != 0 })
+		if wasAsked || s.BucketTypes[name].Sharing.ReadOnly {
+			return replica.Errorf(replica.KindPrecondition, "bucket type %q is read-only, or was compared on request, and member %s runs a release without that: upgrade it", name, m.Name)
+		}
+	}
+	return nil
+}

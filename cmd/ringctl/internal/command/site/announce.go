@@ -1,0 +1,106 @@
+package site
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
+	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
+	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
+)
+
+// briefCount bounds a count on which no question depends, and one during a first copy, which would read all that is still to come.
+const briefCount = 10 * time.Second
+
+// announcement says what a link will begin to send. It leaves out strict types, whose homes decide that.
+type announcement struct {
+	ctl         *cli.Session
+	client      *client.Client
+	yes, dryRun bool
+}
+
+func (a announcement) out() io.Writer {
+	if a.dryRun && !a.ctl.JSON() {
+		return a.ctl.Out
+	}
+	return a.ctl.Err
+}
+
+// make returns an error if the request would send deletions to which the user has not agreed.
+func (a announcement) make(ctx context.Context, r *ringdv1.LinkSiteRequest) error {
+	list, err := listLinks(ctx, ringdv1.NewSitesClient(a.client.Conn()), nil)
+	if err != nil {
+		return err
+	}
+	types, needsConsent := r.BucketTypes, false
+	if i := slices.IndexFunc(list.Links, func(l *ringdv1.SiteLink) bool { return l.Site == r.Site }); i >= 0 && len(types) == 0 {
+		for _, t := range list.Links[i].Types {
+			types = append(types, t.BucketType)
+		}
+	}
+	for _, name := range types {
+		switch t := typeIn(list.Links, r.Site, name); {
+		case t == nil:
+			a.newType(ctx, r, name)
+		case isPlainOneWay(t) && cmp.Or(r.Direction, t.Direction) != t.Direction:
+			needsConsent = a.turn(ctx, r.Site, t) || needsConsent
+		}
+	}
+	switch {
+	case ctx.Err() != nil:
+		return exit.ErrInterrupted
+	case a.dryRun:
+		fmt.Fprintln(a.out(), "nothing was changed")
+	case needsConsent && !a.yes:
+		a.ctl.Note(`to discard these writes instead, first run "ringctl site mend"`)
+		return confirm(ctx, a.ctl)
+	}
+	return nil
+}
+
+// newType announces a type that the link lacks. Without a link, the sites can't count what differs.
+func (a announcement) newType(ctx context.Context, r *ringdv1.LinkSiteRequest, name string) {
+	found, _ := a.client.Admin().DescribeBucketType(ctx, &ringdv1.DescribeBucketTypeRequest{Name: name})
+	t := found.GetBucketType()
+	if t == nil || t.Strict {
+		return
+	}
+	say := func(receiver, sender string) {
+		deletions := ""
+		if t.Shared {
+			deletions = ", and its deletions, also those from while the sites were not linked"
+		}
+		fmt.Fprintf(a.out(), "bucket type %s: %s will get all keys of %s%s\n", printing.Name(name), receiver, sender, deletions)
+	}
+	if r.Direction != ringdv1.LinkDirection_LINK_DIRECTION_PULL {
+		say("site "+r.Site, "this site")
+	}
+	if r.Direction != ringdv1.LinkDirection_LINK_DIRECTION_PUSH && t.Shared {
+		say("this site", "site "+r.Site)
+	}
+}
+
+// turn announces a type whose receiver begins to send. It reports whether the user has to agree.
+func (a announcement) turn(ctx context.Context, site string, t *ringdv1.LinkedType) (needsConsent bool) {
+	flow := cmp.Or(t.Incoming, t.Outgoing)
+	if !a.dryRun && (a.yes || flow.GetFirstCopy()) {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, briefCount)
+		defer cancel()
+	}
+	sender, receiver := endsOf(site, t.Direction)
+	found, err := findOwnWrites(ctx, a.ctl, ringdv1.NewStandbysClient(a.client.Conn()), &ringdv1.VerifySiteRequest{Site: site, BucketType: t.BucketType}, true)
+	writes := describeWrites(found)
+	if err != nil {
+		writes = fmt.Sprintf("all writes and deletions of %s, which could not be counted (%s)", receiver, printing.OneLine(err.Error()))
+	}
+	fmt.Fprintf(a.out(), "bucket type %s: %s will get %s\n", printing.Name(t.BucketType), sender, writes)
+	printExamples(a.out(), found)
+	return found.GetDeleted() > 0 || err != nil && (a.ctl.InTerminal || flow.GetKeysDiffering() > 0)
+}

@@ -1,0 +1,121 @@
+package pass
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/replica"
+)
+
+// Role is the part of an end in a link that goes one way. It is zero if the link goes both ways.
+type Role uint8
+
+// The roles.
+const (
+	Sender Role = iota + 1
+	Receiver
+)
+
+// Findings are the keys with writes that only the receiver has.
+type Findings struct {
+	// ByEffect counts the keys by their replica.Effect. Foreign counts those among them that a revert leaves.
+	ByEffect [replica.EffectDeletes + 1]int
+	Foreign  int
+	// Examples are some of the keys, deleted ones first.
+	Examples []replica.Divergence
+}
+
+func (f *Findings) add(keys []replica.Divergence) {
+	for _, d := range keys {
+		if f.ByEffect[d.Effect]++; d.IsForeign {
+			f.Foreign++
+		}
+	}
+	all := slices.Concat(f.Examples, keys) // the driver may still read the old examples
+	slices.SortStableFunc(all, func(a, b replica.Divergence) int { return cmp.Compare(b.Effect, a.Effect) })
+	f.Examples = all[:min(len(all), examplesMax)]
+}
+
+func (f *Findings) keys() int {
+	return f.ByEffect[replica.EffectAdds] + f.ByEffect[replica.EffectChanges] + f.ByEffect[replica.EffectDeletes]
+}
+
+// audit is a comparison that shows the receiver's owners the sender's objects wherever the sites differ. The owners tell their
+// own site's writes from those that are still on their way. Either end can run it.
+type audit struct {
+	comparison
+	isDryRun bool
+	// held is as in replica.Revert. It is nil until a page has differed.
+	held  replica.CellVectors
+	found *Findings
+}
+
+// audit begins an audit of the cell, which adds to found.
+func (c *cell) audit(isDryRun bool, found *Findings, ended func(*replica.Error)) {
+	a := &audit{isDryRun: isDryRun, found: found}
+	isWanted := func() bool { return c.s.verdict.Err == nil }
+	a.comparison = comparison{cell: c, isWanted: isWanted, differs: a.examinePage, ended: ended}
+	c.s.toCompare = append(c.s.toCompare, &a.comparison)
+}
+
+func (a *audit) examinePage(ours, theirs replica.ListCellAnswer) {
+	received := theirs
+	if a.s.config.Role == Receiver {
+		received = ours
+	}
+	if a.held != nil {
+		a.examineRange(a.from, received)
+		return
+	}
+	a.askReceiver(replica.Revert{Cell: a.id, DryRun: true}, func(answer replica.RevertAnswer) {
+		a.held = answer.Known
+		a.examineRange(a.from, received)
+	})
+}
+
+// examineRange goes from a key up to the end of the receiver's page.
+func (a *audit) examineRange(from replica.Key, received replica.ListCellAnswer) {
+	config := &a.s.config
+	ask := replica.ExportRange{Cell: a.id, From: from, To: received.Next, Theirs: received.Entries, BytesMax: config.PageBytes}
+	a.askSender(ask, func(page replica.ExportAnswer) {
+		var wait time.Duration
+		if config.Throttle != nil && config.Mend != MendDryRun { // an operator waits for that before a link is changed
+			wait = config.Throttle(a.s.now, sizeOf(page.Items))
+		}
+		revert := replica.Revert{Cell: a.id, Items: page.Items, Known: page.Known, Held: a.held, DryRun: a.isDryRun}
+		a.askReceiver(revert, func(answer replica.RevertAnswer) {
+			a.found.add(answer.Keys)
+			a.s.after(wait, func() {
+				if page.Done {
+					a.goOn(received.Next)
+				} else if !a.giveUp() {
+					a.examineRange(page.Next, received)
+				}
+			})
+		})
+	})
+}
+
+func (a *audit) askSender(m replica.ExportRange, then func(replica.ExportAnswer)) {
+	if a.s.config.Role == Sender {
+		a.p.askAnchor(m, expect(a.end, then))
+		return
+	}
+	a.s.send(m, expect(func(err *replica.Error) {
+		if err.Kind == replica.KindInvalid {
+			err = errOldSender
+		}
+		a.end(err)
+	}, then))
+}
+
+var errOldSender = replica.Errorf(replica.KindPrecondition, "the sending site runs a release that can't tell which writes it lacks: upgrade it")
+
+func (a *audit) askReceiver(m replica.Revert, then func(replica.RevertAnswer)) {
+	if a.s.config.Role == Receiver {
+		a.revert(m, expect(a.end, then))
+	} else {
+		a.s.send(m, expect(a.endThere, then))
+	}
+}

@@ -1,0 +1,95 @@
+package pass
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// Mend says what a session does about the writes that only the receiver has.
+type Mend uint8
+
+// MendDryRun finds the writes, and MendNow also discards them.
+const (
+	MendDryRun Mend = iota + 1
+	MendNow
+)
+
+// roundsMax bounds how often the owners are asked to revert one page.
+const roundsMax = 4
+
+// mend audits all cells. The first failure ends it.
+func (s *Session) mend() {
+	all := &s.verdict
+	all.CellsLeft = len(s.cells)
+	for _, c := range s.cells {
+		c.audit(s.config.Mend == MendDryRun, &all.Found, func(err *replica.Error) {
+			all.CellsLeft, all.Err = all.CellsLeft-1, cmp.Or(all.Err, err)
+		})
+	}
+}
+
+// revert has the owners at this site carry out a Revert, and joins their answers.
+func (c *cell) revert(m replica.Revert, reply func(replica.Message)) {
+	up, _, err := c.p.reachable()
+	switch owners := c.s.config.Cluster.Owners(c.p.id); {
+	case err != nil:
+		reply(replica.Failure{Err: err})
+	case !m.DryRun && len(up) < len(owners):
+		reply(replica.Failure{Err: replica.Errorf(replica.KindUnavailable,
+			"%d of the %d owners of partition %d can be reached, and a mend needs all", len(up), len(owners), c.p.id)})
+	default:
+		r := &reversion{cell: c, request: m, owners: up, reply: reply, listed: make(map[replica.Key]bool)}
+		r.askOwners(1)
+	}
+}
+
+// reversion is a Revert on its way to all owners. Until the last of them has it, a repair can bring a write back to one that
+// has reverted it. So the owners are asked again until none has anything left to revert.
+type reversion struct {
+	*cell
+	request replica.Revert
+	owners  []ring.MemberID
+	reply   func(replica.Message)
+
+	answer replica.RevertAnswer
+	// listed has the keys of answer.
+	listed map[replica.Key]bool
+}
+
+func (r *reversion) askOwners(round int) {
+	waiting, hasReverted := len(r.owners), false
+	var failure *replica.Error
+	decide := func(err *replica.Error) {
+		waiting, failure = waiting-1, cmp.Or(failure, err)
+		switch {
+		case waiting > 0:
+		case failure != nil:
+			r.reply(replica.Failure{Err: failure})
+		case r.request.DryRun || !hasReverted:
+			r.reply(r.answer)
+		case round == roundsMax:
+			r.reply(replica.Failure{Err: replica.Errorf(replica.KindUnavailable, "reverted writes keep coming back in partition %d", r.p.id)})
+		default:
+			r.askOwners(round + 1)
+		}
+	}
+	for _, id := range r.owners {
+		r.p.ask(id, r.request, expect(decide, func(a replica.RevertAnswer) {
+			hasReverted = hasReverted || slices.ContainsFunc(a.Keys, func(d replica.Divergence) bool { return !d.IsForeign })
+			r.join(a)
+			decide(nil)
+		}))
+	}
+}
+
+func (r *reversion) join(a replica.RevertAnswer) {
+	r.answer.Known = r.answer.Known.Join(a.Known)
+	for _, d := range a.Keys {
+		if !r.listed[d.Key] {
+			r.listed[d.Key], r.answer.Keys = true, append(r.answer.Keys, d)
+		}
+	}
+}

@@ -1,0 +1,122 @@
+package site
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/site/pass"
+	"github.com/ringd/ringd/replica"
+)
+
+// SetReadOnly implements ringdv1.StandbysServer.
+func (s *Service) SetReadOnly(ctx context.Context, r *ringdv1.SetReadOnlyRequest) (*ringdv1.SetReadOnlyResponse, error) {
+	if len(r.BucketTypes) == 0 {
+		return nil, s.config.StatusOf(replica.Invalid("bucket_types", "are missing"))
+	}
+	err := s.change(ctx, func(*state.State) (state.Command, error) {
+		return state.Command{SetReadOnly: &state.SetReadOnly{Types: r.BucketTypes, ReadOnly: r.ReadOnly}}, nil
+	})
+	return new(ringdv1.SetReadOnlyResponse), s.config.StatusOf(err)
+}
+
+// readOnlyTypes returns the types of an edited link that a request makes read-only.
+func readOnlyTypes(agreed *state.State, link state.Link, r *ringdv1.LinkSiteRequest) ([]string, error) {
+	if !r.ReadOnly {
+		return nil, nil
+	}
+	types := slices.DeleteFunc(link.TypeNames(), func(name string) bool {
+		return link.Types[name].Direction != inward || len(r.BucketTypes) > 0 && !slices.Contains(r.BucketTypes, name)
+	})
+	if len(types) == 0 || len(types) < len(slices.Compact(slices.Sorted(slices.Values(r.BucketTypes)))) {
+		return nil, replica.Invalid("read_only", "is for bucket types that this site only pulls: give that direction, or make them read-only at the site that receives them")
+	}
+	return types, agreed.CheckStandbys()
+}
+
+// CompareSite implements ringdv1.StandbysServer.
+func (s *Service) CompareSite(ctx context.Context, r *ringdv1.CompareSiteRequest) (*ringdv1.CompareSiteResponse, error) {
+	return new(ringdv1.CompareSiteResponse), s.config.StatusOf(s.askComparison(ctx, r.Site, r.BucketType))
+}
+
+// askComparison changes the terms of the type's lines. The next ones begin with a comparison.
+func (s *Service) askComparison(ctx context.Context, site, bucketType string) error {
+	return s.change(ctx, func(*state.State) (state.Command, error) {
+		return state.Command{AskComparison: &state.AskComparison{Site: site, Type: bucketType, At: uint64(max(0, wallTime().UnixMilli()))}}, nil
+	})
+}
+
+// MendSite implements ringdv1.StandbysServer.
+func (s *Service) MendSite(r *ringdv1.MendSiteRequest, stream ringdv1.Standbys_MendSiteServer) error {
+	return s.config.StatusOf(s.mend(stream.Context(), r, stream.Send))
+}
+
+func (s *Service) mend(ctx context.Context, r *ringdv1.MendSiteRequest, send func(*ringdv1.MendSiteResponse) error) error {
+	e, err := s.diallingEnd(r.Site, r.BucketType)
+	if err != nil {
+		return err
+	}
+	if e.bucketType.Linearizable || !e.direction.IsOneWay() {
+		return refusal("bucket type %q is strict, or travels both ways, so a comparison mends all that differs", r.BucketType)
+	}
+	if err := e.agreed.CheckStandbys(); err != nil {
+		return err
+	}
+	err = s.dialAllCells(ctx, e, func(l *line) error {
+		if l.mend = pass.MendNow; r.DryRun {
+			l.mend = pass.MendDryRun
+		}
+		return l.verify(func(v *pass.Verdict) error { return send(l.findingsTo(v)) })
+	})
+	if err != nil || r.DryRun {
+		return err
+	}
+	return s.askComparison(ctx, r.Site, r.BucketType) // it counts anew
+}
+
+func (l *line) findingsTo(v *pass.Verdict) *ringdv1.MendSiteResponse {
+	keys := v.Found.ByEffect
+	out := &ringdv1.MendSiteResponse{
+		Cells: uint32(len(l.cells)), CellsLeft: uint32(v.CellsLeft), Foreign: uint64(v.Found.Foreign),
+		Added: uint64(keys[replica.EffectAdds]), Changed: uint64(keys[replica.EffectChanges]), Deleted: uint64(keys[replica.EffectDeletes]),
+	}
+	for _, d := range v.Found.Examples {
+		out.Examples = append(out.Examples, &ringdv1.MendSiteResponse_Example{
+			Bucket: []byte(d.Key.Bucket), Key: []byte(l.bucketType.Object(d.Key)),
+			Added: d.Effect == replica.EffectAdds, Deleted: d.Effect == replica.EffectDeletes, Foreign: d.IsForeign,
+		})
+	}
+	return out
+}
+
+// comparing is the part of a line's terms that is about its comparisons. The fields are as in pass.Config.
+type comparing struct {
+	asked                 uint64
+	counts, countsForeign bool
+}
+
+func (e end) comparing() comparing {
+	name := e.bucketType.Name
+	c := comparing{asked: e.link.Types[name].CompareAsked}
+	c.counts = e.direction == inward && !e.bucketType.Linearizable && e.agreed.Has(state.CapabilityStandbys)
+	c.countsForeign = c.counts && !slices.ContainsFunc(e.agreed.SitesOf(name), func(site string) bool {
+		return site != e.link.Site && e.agreed.Links[site].Types[name].Direction.Receives
+	})
+	return c
+}
+
+// configureAudits sets the fields of c that are about comparisons on request, and about the receiver's own writes.
+func (l *line) configureAudits(c *pass.Config) {
+	terms := l.comparing()
+	c.LinkID = fmt.Sprint(l.link.ClusterID, " ", l.link.Types[l.bucketType.Name].Since.UnixMilli())
+	c.CompareAsked, c.Mend = terms.asked, l.mend
+	c.Counts, c.CountsForeign = terms.counts && !l.verifies, terms.countsForeign
+	switch l.direction {
+	case outward:
+		c.Role = pass.Sender
+	case inward:
+		c.Role = pass.Receiver
+	}
+}

@@ -1,0 +1,43 @@
+package replica
+
+// Revert asks an owner at a site that only receives a type to undo that site's own writes of some keys. Each of these keys
+// then has the object of the source.
+type Revert struct {
+	Cell Cell
+	// Items and Known are from one ExportAnswer of the source.
+	Items []Item
+	Known CellVectors
+	// Held covers what the owners had before the source read the items. A key with a later write is left out, because that
+	// write may have come from the source.
+	Held CellVectors
+	// DryRun only finds the keys.
+	DryRun bool
+}
+
+// RevertAnswer lists the keys that had such writes. Known is the owner's.
+type RevertAnswer struct {
+	Keys  []Divergence
+	Known CellVectors
+}
+
+// Divergence is a key with writes that the source lacks.
+type Divergence struct {
+	Key    Key
+	Effect Effect
+	// IsForeign says that a link has brought one of the writes. Revert leaves such a key as it is: the source has lost the
+	// write, or a third site has made it.
+	IsForeign bool
+}
+
+// Effect is what the writes of a Divergence would do at the source, if they were sent there.
+type Effect uint8
+
+// The effects.
+const (
+	EffectAdds Effect = iota
+	EffectChanges
+	EffectDeletes
+)
+
+func (Revert) message()       {}
+func (RevertAnswer) message() {}

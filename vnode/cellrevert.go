@@ -1,0 +1,107 @@
+package vnode
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/replica"
+)
+
+// revert finds the keys to which this site has written what the source lacks, and gives them the source's objects.
+//
+// A merge can't do that, because it never brings back a value that was replaced here. For the same reason, an owner that still
+// has the write undoes the revert, so the sender has to ask all owners.
+func (p *partition) revert(m replica.Revert) error {
+	c, err := p.openComplete(m.Cell, 0)
+	if err != nil {
+		return err
+	}
+	if err := cmp.Or(c.checkVectors(m.Known), c.checkVectors(m.Held)); err != nil {
+		return err
+	}
+	if t := p.x.types[c.Type]; !m.DryRun && t.isCounter && !t.homeElsewhere {
+		// The home's sums stand for increments of the source, which it has removed.
+		return replica.Errorf(replica.KindPrecondition, "the receiving site is the home of the counters of bucket type %q: link the type both ways instead", c.Type)
+	}
+	answer := replica.RevertAnswer{Known: c.known()}
+	for _, item := range m.Items {
+		theirs, err := c.decodeItem(item)
+		if err != nil {
+			return err
+		}
+		s, err := p.load(item.Key)
+		if err != nil {
+			return err
+		}
+		d, diverges := p.divergence(s, theirs, c.vectorOf(m.Known, item.Key), c.vectorOf(m.Held, item.Key))
+		if !diverges {
+			continue
+		}
+		if answer.Keys = append(answer.Keys, d); !m.DryRun && !d.IsForeign {
+			if err := p.replaceWith(s, theirs); err != nil {
+				return err
+			}
+		}
+	}
+	p.answerAfterAll(answer)
+	return nil
+}
+
+// divergence reports whether the source's object would change if it were merged with s. Writes that are still on their way
+// from the source make no difference to that, and neither do expired values.
+func (p *partition) divergence(s stored, theirs causal.Object, sourceKnown, held causal.Vector) (_ replica.Divergence, diverges bool) {
+	d, imported := replica.Divergence{Key: s.key, Effect: replica.EffectChanges}, p.withImported(nil, p.asOwner.imported, s.key)
+	if p.isIncrement(s.key) && len(s.encoded) == 0 {
+		return d, false // it has not arrived, or was folded
+	}
+	for _, v := range s.object.Siblings {
+		switch {
+		case sourceKnown.Covers(v.Dot) || theirs.Context.Covers(v.Dot):
+		case !held.Covers(v.Dot):
+			return d, false
+		case imported.Covers(v.Dot):
+			d.IsForeign = true
+		}
+	}
+	merged, _ := causal.ReceiveWhole(theirs, sourceKnown, s.object.Vouch(p.known(s.key), theirs))
+	t, now := p.x.config.BucketTypes[s.key.Type], p.x.timeOfDay().UnixMilli()
+	switch was, is := t.Shown(theirs, now).Live(), t.Shown(merged, now).Live(); {
+	case t.LastWriteWins && !was && !is:
+		return d, false // a site may drop the values that have lost against a deletion
+	case !is:
+		d.Effect = replica.EffectDeletes
+	case !was:
+		d.Effect = replica.EffectAdds
+	}
+	return d, !slices.Equal(effectiveDots(theirs, now), effectiveDots(merged, now))
+}
+
+// effectiveDots returns the dots of the siblings that have not expired. It returns none if these are only tombstones without
+// an amount, which each site forgets in its own time.
+func effectiveDots(o causal.Object, now int64) (dots []causal.Dot) {
+	hasValue := crdt.HasRemoval(o)
+	for _, s := range o.Siblings {
+		if !s.Expired(now) {
+			dots, hasValue = append(dots, s.Dot), hasValue || !s.Tombstone || s.ValueSize > 0
+		}
+	}
+	if !hasValue {
+		return nil
+	}
+	return dots
+}
+
+// replaceWith stores an object of another site in the place of s, and tells feeds and further sites.
+func (p *partition) replaceWith(s stored, theirs causal.Object) error {
+	if err := p.x.checkRoom(!theirs.Live()); err != nil {
+		return err
+	}
+	p.checkDots(theirs.Context)
+	p.markDrop(p.x.types[s.key.Type].class)
+	if err := p.save(s, theirs, nil); err != nil {
+		return err
+	}
+	return p.retell(s.key)
+}
