@@ -25,7 +25,7 @@ ARGS ?=
 # The ringd that "make bench-baseline" compares with.
 BASELINE ?=
 
-# The seed that decides what "make sim", "make jepsen" and "make one-writer" run; 0 draws one.
+# The seed that decides what "make sim", "make jepsen", "make one-writer" and "make operator" run; 0 draws one.
 SEED ?= 0
 
 # The workload, faults and duration of "make jepsen" (see "go run ./jepsen list").
@@ -92,7 +92,7 @@ define all-tests
 endef
 
 .DEFAULT_GOAL := help
-.PHONY: help run build test test-all test-rest race race-build stress everything generate bench bench-test bench-peers bench-baseline bench-growth bench-members bench-strict bench-services bench-topics bench-redis sim jepsen one-writer sites soak
+.PHONY: help run build test test-all test-rest race race-build stress everything generate bench bench-test bench-peers bench-baseline bench-growth bench-members bench-strict bench-services bench-topics bench-redis sim jepsen one-writer operator sites soak
 .PHONY: lint lint-root $(addprefix lint-,$(MODULES)) lint-tags compat
 .PHONY: install dist deploy-test example-test openapi-test page-test redis-test redis-differential check-dist check-package check-image check-go-install
 
@@ -243,6 +243,9 @@ jepsen: ## one run under faults (WORKLOAD, NEMESIS, TIME, SEED); network faults 
 
 one-writer: ## every operation and way to read against a model, under faults (TIME, SEED); cuts need root
 	$(GO) run ./jepsen one-writer --time $(TIME) --seed $(SEED)
+
+operator: ## linked sites under an operator's random commands, against a ledger of writes (TIME, SEED)
+	$(GO) run ./jepsen one-writer --sites --time $(TIME) --seed $(SEED)
 
 sites: ## linked clusters, 80 ms apart: two runs under faults, and three measurements; needs root, takes twenty minutes
 	for scenario in faults islands delay cost copy; do $(GO) run ./jepsen sites $$scenario || exit 1; done

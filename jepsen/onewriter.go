@@ -33,9 +33,15 @@ Each seed gets a cluster of its own. The directory of a seed that has failed kee
 members' logs, and all stories in failures.txt. The exit code is 3 if 2% of the writes
 or more have an unknown outcome.
 
+With --sites, each seed gets two or three linked sites on loopback, and an operator who
+links, moves homes, puts disks back and accepts losses while lines are cut. A site has
+to show every write that it has acknowledged or was said to have got, unless a command
+has said that the write may be lost. operator.txt has the commands and their answers.
+
 The Go client is part of this program, whichever ringd and ringctl are tested.`,
 		Example: `  jepsen one-writer --time 1h
   jepsen one-writer --seed 7 --fault pause,cut
+  jepsen one-writer --sites --time 1h
   jepsen one-writer --ringd old/ringd --ringctl old/ringctl --time 10m --keep-going`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -66,6 +72,7 @@ The Go client is part of this program, whichever ringd and ringctl are tested.`,
 	f.DurationVar(&w.each, "each", 3*time.Minute, "how long each seed runs")
 	f.Uint64Var(&w.Seed, "seed", 0, "the first seed, which decides types, faults and operations as far as time allows (default: drawn)")
 	f.StringSliceVar(&w.Faults, "fault", nil, "only these faults: "+strings.Join(onewriter.FaultNames(), ", "))
+	f.BoolVar(&w.sites, "sites", false, "test linked sites and their operator")
 	f.BoolVar(&w.KeepGoing, "keep-going", false, "go on after a failure, without the key that has failed")
 	f.StringVar(&w.Ringd, "ringd", "", "path of the ringd to be tested (default: built from the source)")
 	f.StringVar(&w.Ringctl, "ringctl", "", "path of the ringctl to be tested (default: built from the source)")
@@ -73,6 +80,7 @@ The Go client is part of this program, whichever ringd and ringctl are tested.`,
 	f.BoolVar(&w.loopback, "loopback", false, "use loopback, even as root; no member is cut off then")
 	f.StringVar(&inside, insideName, "", "")
 	f.Lookup(insideName).Hidden = true
+	cmd.MarkFlagsMutuallyExclusive("sites", "fault")
 	return cmd
 }
 
@@ -82,14 +90,14 @@ type oneWriter struct {
 	// Report is the file that takes the report from one run to the next.
 	Report string
 	// each is how long one run takes.
-	each     time.Duration
-	loopback bool
+	each            time.Duration
+	loopback, sites bool
 }
 
 // runAll builds the programs, and makes runs until the time is over.
 func (w oneWriter) runAll(cmd *cobra.Command) error {
 	ctx, out := cmd.Context(), cmd.OutOrStdout()
-	b, err := newBench(ctx, options{loopback: w.loopback}, out)
+	b, err := newBench(ctx, options{loopback: w.loopback || w.sites}, out)
 	if err != nil {
 		return err
 	}
@@ -161,7 +169,11 @@ func (w oneWriter) runHere(cmd *cobra.Command) error {
 	if err := w.load(report); err != nil {
 		return err
 	}
-	broken := onewriter.Run(cmd.Context(), w.Config, report, cmd.OutOrStdout())
+	play := onewriter.Run
+	if w.sites {
+		play = onewriter.RunSites
+	}
+	broken := play(cmd.Context(), w.Config, report, cmd.OutOrStdout())
 	encoded, err := json.Marshal(report)
 	return errors.Join(broken, err, os.WriteFile(w.Report, encoded, 0o644))
 }

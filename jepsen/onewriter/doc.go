@@ -13,4 +13,11 @@
 //     The files draw*.go have what rows draw, and each door has a file.
 //   - write.go and judge.go send requests, and pass their answers to package model.
 //   - report.go counts, and tells the story of a key that has failed.
+//
+// [RunSites] starts linked sites instead, and has an operator work on them. Package ledger is its judge.
+//
+//   - sitesrun.go plays a run and tells the stories. site.go has a site's processes, and siteline.go the line between two.
+//   - operator.go has the table of actions. operatorlinks.go, operatorhomes.go and operatordisks.go carry them out, and tell the
+//     ledger what the commands have printed.
+//   - sitewrites.go has the clients, and sitestatus.go the promises of "site status".
 package onewriter

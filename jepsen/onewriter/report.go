@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -66,10 +67,21 @@ type Report struct {
 	Unknown map[string]int
 	// Failed counts the failures by their titles.
 	Failed map[string]int
+	// Actions counts what an operator has done, and Promises the words of ringd that were checked.
+	Actions, Promises map[string]int
 }
 
 // NewReport returns an empty report.
-func NewReport() *Report { return &Report{Unknown: map[string]int{}, Failed: map[string]int{}} }
+func NewReport() *Report {
+	return &Report{Unknown: map[string]int{}, Failed: map[string]int{}, Actions: map[string]int{}, Promises: map[string]int{}}
+}
+
+// tally adds to one of the report's own maps.
+func (r *Report) tally(counts map[string]int, name string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	counts[name]++
+}
 
 func (r *Report) count(name string, d door, o outcome) {
 	r.mu.Lock()
@@ -111,8 +123,11 @@ func (r *Report) String() string {
 	percent, failures := r.UnknownPercent(), r.Failures()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	t := r.Total
-	return fmt.Sprintf("%d writes: %d acknowledged, %d refused, %d unknown (%.2f%%)\n%s%d reads: %d answered, %d not\n%d failures\n%s",
+	t, operator := r.Total, ""
+	if len(r.Actions) > 0 {
+		operator = fmt.Sprintf("the operator's actions:\n%spromises that were checked:\n%s", ranking(r.Actions, len(r.Actions)), ranking(r.Promises, len(r.Promises)))
+	}
+	return operator + fmt.Sprintf("%d writes: %d acknowledged, %d refused, %d unknown (%.2f%%)\n%s%d reads: %d answered, %d not\n%d failures\n%s",
 		t[acknowledged]+t[refused]+t[unknown], t[acknowledged], t[refused], t[unknown], percent, ranking(r.Unknown, 5),
 		t[answered]+t[unanswered], t[answered], t[unanswered], failures, ranking(r.Failed, len(r.Failed)))
 }
@@ -168,24 +183,34 @@ func (r *run) fail(title, subject string, story []line, text string) {
 	}
 	r.events.Unlock()
 	lines := slices.Concat(story, events[max(0, len(events)-storyLinesMax):], []line{{at: r.now(), text: "WRONG: " + text}})
+	heading := fmt.Sprintf("seed %d, %d replicas on %d members, anti-entropy every %s, fault %s\n  %s",
+		r.Seed, r.replicas, len(r.storage()), r.antiEntropy, r.faultName, subject)
+	r.report.fail(r.out, r.dir, title, heading, lines)
+}
+
+// fail counts a failure, and adds its story to a file in dir. It prints the story if it is the first with that title.
+func (r *Report) fail(out io.Writer, dir, title, heading string, lines []line) {
 	slices.SortStableFunc(lines, func(a, b line) int { return cmp.Compare(a.at, b.at) })
-	told := fmt.Sprintf("FAILED %s\n  seed %d, %d replicas on %d members, anti-entropy every %s, fault %s\n  %s\n",
-		title, r.Seed, r.replicas, len(r.storage()), r.antiEntropy, r.faultName, subject)
+	told := fmt.Sprintf("FAILED %s\n  %s\n", title, heading)
 	for _, l := range lines {
 		told += fmt.Sprintf("  %7.3f %s\n", l.at.Seconds(), l.text)
 	}
 
-	r.report.mu.Lock()
-	defer r.report.mu.Unlock()
-	if r.report.Failed[title]++; r.report.Failed[title] == 1 {
-		fmt.Fprintln(r.out, told)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.Failed[title]++; r.Failed[title] == 1 {
+		fmt.Fprintln(out, told)
 	}
-	f, err := os.OpenFile(filepath.Join(r.dir, "failures.txt"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
-	if err == nil {
-		_, err = fmt.Fprintln(f, told)
-		err = errors.Join(err, f.Close())
+	if err := appendLine(filepath.Join(dir, "failures.txt"), told); err != nil {
+		fmt.Fprintln(out, "the story is not kept:", err)
 	}
+}
+
+func appendLine(path, text string) error {
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
-		fmt.Fprintln(r.out, "the story is not kept:", err)
+		return err
 	}
+	_, err = fmt.Fprintln(f, text)
+	return errors.Join(err, f.Close())
 }

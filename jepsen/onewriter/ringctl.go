@@ -16,6 +16,7 @@ import (
 	"syscall"
 
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/jepsen/internal/cluster"
 	"github.com/ringd/ringd/jepsen/onewriter/model"
 )
 
@@ -25,15 +26,19 @@ const ringctlsMax = 12
 // exitErrors has the meanings of ringctl's exit codes. The others leave the outcome unknown.
 var exitErrors = map[int]error{2: errInvalid, 3: errNotFound, 5: errRefused, 6: errUnmet}
 
+func (c Config) ringctlCommand(ctx context.Context, of *cluster.Cluster, addr string, args []string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, c.Ringctl, append([]string{"--addr", addr}, args...)...)
+	// The user's own configuration must not lead to another cluster.
+	cmd.Env = []string{"HOME=" + of.Data(), "TMPDIR=" + of.Data()}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	return cmd
+}
+
 // ringctl runs ringctl, and returns its standard output.
 func (r *run) ringctl(ctx context.Context, at *member, args ...string) ([]byte, error) {
 	r.ringctls <- struct{}{}
 	defer func() { <-r.ringctls }()
-	cmd := exec.CommandContext(ctx, r.Ringctl, append([]string{"--addr", at.grpcAddr}, args...)...)
-	// The user's own configuration must not lead to another cluster.
-	cmd.Env = []string{"HOME=" + r.dir, "TMPDIR=" + r.cluster.Data()}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	out, err := cmd.Output()
+	out, err := r.ringctlCommand(ctx, r.cluster, at.grpcAddr, args).Output()
 	exit, exited := errors.AsType[*exec.ExitError](err)
 	if !exited {
 		return out, err

@@ -47,6 +47,19 @@ func (k kind) isData() bool { return slices.Contains(dataKinds, k) }
 // isStrict reports whether a majority agrees on each write.
 func (k kind) isStrict() bool { return k == strict || k == locks || k == redis }
 
+// flags returns the options that create a type of this kind, which uses no fallbacks.
+func (k kind) flags() []string {
+	switch {
+	case k.isData():
+		return []string{"--no-sloppy", "--data", string(k)}
+	case k.isStrict():
+		return []string{"--strict"}
+	case k == lww:
+		return []string{"--no-sloppy", "--last-write-wins"}
+	}
+	return []string{"--no-sloppy"}
+}
+
 // Values with shortTTL expire within an episode. Those with longTTL outlive the run.
 const (
 	shortTTL = 4 * time.Second
@@ -90,15 +103,7 @@ func (t *bucketType) String() string {
 // drawType returns a type whose reads have to see all acknowledged writes: they ask majorities, and no fallbacks.
 func (r *run) drawType(name string, k kind, featurePercent int) *bucketType {
 	has := func() bool { return chance(r.rng, featurePercent) }
-	t := &bucketType{name: name, kind: k, ttl: model.Never, feed: has() && !r.noStrict, index: has() && !k.isData(), flags: []string{"--no-sloppy"}}
-	switch {
-	case k.isData():
-		t.flags = append(t.flags, "--data", string(k))
-	case k.isStrict():
-		t.flags = []string{"--strict"}
-	case k == lww:
-		t.flags = append(t.flags, "--last-write-wins")
-	}
+	t := &bucketType{name: name, kind: k, ttl: model.Never, feed: has() && !r.noStrict, index: has() && !k.isData(), flags: k.flags()}
 	if has() {
 		t.flags = append(t.flags, "--separator", "/")
 	}

@@ -458,6 +458,10 @@ var table = []row{
 		why:    "the model knows the manual, and nothing of the code that it judges",
 	},
 	{
+		folder: "jepsen/onewriter/ledger",
+		why:    "the ledger knows the manual, and nothing of the code that it judges",
+	},
+	{
 		folder: "jepsen/onewriter/damage",
 		why:    "damage breaks a stopped member's store, and judges nothing",
 		within: []string{"storage", "storage/pebblestore"},

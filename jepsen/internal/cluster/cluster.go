@@ -28,6 +28,8 @@ type Config struct {
 	Logs    string // directory of the members' logs
 	// Network has a host for each member. If it is nil, the members are on loopback.
 	Network *hosts.Network
+	// FirstAddress keeps the clusters of one process apart on loopback. The members get the addresses after it, up to 254.
+	FirstAddress int
 	// Members is how many members the cluster begins with. Replicas is how many owners a partition has.
 	Members, Replicas, Partitions int
 	// Hooks prepare each member before its first start, one after the other.
@@ -126,7 +128,7 @@ func (c *Cluster) add(ctx context.Context) (*Member, error) {
 	defer c.growing.Unlock()
 	n := len(c.all())
 	name := fmt.Sprintf("m%d", n)
-	m := &Member{Name: name, c: c, Dir: filepath.Join(c.config.Data, name), addr: loopback(n)}
+	m := &Member{Name: name, c: c, Dir: filepath.Join(c.config.Data, name), addr: loopback(c.config.FirstAddress + n)}
 	var err error
 	if c.config.Network != nil {
 		if m.Host, err = c.config.Network.AddHost(); err != nil {

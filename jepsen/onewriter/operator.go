@@ -1,0 +1,209 @@
+package onewriter
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ringd/ringd/jepsen/internal/cluster"
+	"github.com/ringd/ringd/jepsen/onewriter/ledger"
+)
+
+// action is something that the operator does, or that happens to the sites.
+type action struct {
+	name string
+	// A run favours the actions of one topic, because actions that are drawn evenly seldom build on each other.
+	topic  string
+	weight int
+	do     func(*sitesRun, context.Context) error
+}
+
+// errNotNow says that an action is impossible at present, or that ringd has refused it.
+var errNotNow = errors.New("not now")
+
+var actions = []action{
+	{"link", "links", 5, (*sitesRun).linkAny},
+	{"unlink", "links", 1, (*sitesRun).unlink},
+	{"change the direction", "links", 3, (*sitesRun).turn},
+	{"compare", "links", 1, (*sitesRun).compare},
+	{"mend", "links", 1, (*sitesRun).mend},
+	{"demote", "homes", 3, (*sitesRun).demote},
+	{"promote", "homes", 6, (*sitesRun).promote},
+	{"force", "homes", 2, (*sitesRun).force},
+	{"call a move off", "homes", 2, (*sitesRun).callOff},
+	{"copy all disks", "disks", 2, (*sitesRun).copyDisks},
+	{"put all disks back", "disks", 2, (*sitesRun).putBack},
+	{"accept a loss", "disks", 1, (*sitesRun).acceptLoss},
+	{"recover", "disks", 1, (*sitesRun).recoverSite},
+	{"fill a disk", "", 1, (*sitesRun).fillDisk},
+	{"raise the replicas", "", 1, (*sitesRun).raiseReplicas},
+	{"restart a member", "", 1, (*sitesRun).restartMember},
+	{"follow a source that has lost data", "", 8, (*sitesRun).follow},
+	{"promote a mirror that has stopped", "", 8, (*sitesRun).promoteStopped},
+	{"cut a line", "", 5, (*sitesRun).cutAny},
+	{"mend a line", "", 8, (*sitesRun).healAny},
+	{"pause a site", "", 2, (*sitesRun).pauseSite},
+	{"resume a site", "", 8, (*sitesRun).resumeSite},
+	{"wait for the links", "", 3, (*sitesRun).waitForLinks},
+	{"stay away beyond the retention", "absence", 0, (*sitesRun).stayAway},
+	{"put everything in order", "", 1, (*sitesRun).settle},
+}
+
+// drawDeck returns the actions, each as often as it is to be drawn.
+func (r *sitesRun) drawDeck() (deck []action) {
+	topic := []string{"links", "homes", "disks", "absence", "homes", "disks"}[r.Seed%6]
+	r.shapes = append(r.shapes, "the topic is "+topic)
+	for _, a := range actions {
+		if a.topic == topic {
+			a.weight = 3*a.weight + 3
+		}
+		deck = append(deck, slices.Repeat([]action{a}, a.weight)...)
+	}
+	return deck
+}
+
+// draw returns one of the items that fit, if there is one.
+func draw[T any](rng *rand.Rand, items []T, fits func(T) bool) (item T, ok bool) {
+	if items = those(items, fits); len(items) == 0 {
+		return item, false
+	}
+	return pick(rng, items...), true
+}
+
+func doneIf(isDone bool) error {
+	if isDone {
+		return nil
+	}
+	return errNotNow
+}
+
+// knows reports whether ringctl has a command.
+func (r *sitesRun) knows(word string) bool { return strings.Contains(r.help, " "+word+"  ") }
+
+func (r *sitesRun) pauseSite(context.Context) error {
+	if len(r.up()) < 2 {
+		return errNotNow
+	}
+	s := pick(r.rng, r.up()...)
+	if chance(r.rng, 70) {
+		s.kill()
+		r.note(nil, "%s is killed", s)
+		return nil
+	}
+	s.disconnect()
+	r.note(nil, "%s is frozen", s)
+	return eachOrError(s.Members(), (*cluster.Member).Pause)
+}
+
+func (r *sitesRun) resumeSite(ctx context.Context) error {
+	s, ok := draw(r.rng, r.sites, func(s *site) bool { return !s.isUp() })
+	if !ok {
+		return errNotNow
+	}
+	r.note(nil, "%s is back", s)
+	return r.start(ctx, s)
+}
+
+// stayAway cuts a site off until all have swept their expired values, folded their counters and forgotten their tombstones.
+func (r *sitesRun) stayAway(ctx context.Context) error {
+	if r.hasBeenLongAway || len(r.up()) < len(r.sites) {
+		return errNotNow
+	}
+	r.hasBeenLongAway = true
+	if err := r.settle(ctx); err != nil {
+		return err
+	}
+	for range 12 {
+		r.write(ctx)
+	}
+	sleep(ctx, time.Second)
+	r.cutLines(r.pairsOf(pick(r.rng, r.sites...))...)
+	for range 40 {
+		r.write(ctx)
+	}
+	sleep(ctx, ledger.TombstoneLife+15*time.Second)
+	return r.settle(ctx)
+}
+
+// settle brings all sites back, gives each type one home, and links everything both ways. The links then have to catch up.
+func (r *sitesRun) settle(ctx context.Context) error {
+	r.note(nil, "the operator puts everything in order")
+	for len(r.up()) < len(r.sites) {
+		if err := r.resumeSite(ctx); err != nil {
+			return err
+		}
+	}
+	r.healLines(r.pairs...)
+	// Writes may have to cross two links.
+	calmFor := time.Duration(len(r.sites)-1) * (reportedWithin + 3*time.Second)
+	var calmSince, orderedAt time.Duration
+	for began := r.now(); ctx.Err() == nil; sleep(ctx, 2*time.Second) {
+		r.look(ctx)
+		trouble := r.trouble()
+		if orderedAt == 0 || trouble != nil && r.now()-orderedAt > 15*time.Second {
+			r.putInOrder(ctx)
+			orderedAt, calmSince = r.now(), r.now()
+		}
+		switch {
+		case trouble != nil && r.now()-began > 2*patience:
+			r.fail(trouble.typ, "a link does not catch up", trouble.String())
+		case trouble != nil:
+			calmSince = r.now()
+			continue
+		case r.now()-calmSince < calmFor:
+			continue
+		}
+		break
+	}
+	r.review(ctx, 100, r.types, r.sites...)
+	return ctx.Err()
+}
+
+// putInOrder runs the commands that the manual has for sites that are all up.
+func (r *sitesRun) putInOrder(ctx context.Context) {
+	_ = pick(r.rng, r.follow, r.promoteStopped)(ctx) // mostly, no mirror has stopped
+	each(those(r.types, (*sharedType).hasHome), func(t *sharedType) {
+		if r.demoteRivals(ctx, t); t.isMoving() {
+			r.promoteAt(ctx, t.home, t)
+		}
+	})
+	for _, p := range r.pairs {
+		var wanted []*sharedType
+		for _, t := range r.types {
+			switch isLinked := p.dialler.shares(t, p.dialled) || p.dialled.shares(t, p.dialler); {
+			case t.kind == strict && !p.has(t.home) && isLinked:
+				r.unlinkAt(ctx, p.dialler, p.dialled, t)
+				r.unlinkAt(ctx, p.dialled, p.dialler, t)
+			case t.kind == strict && p.has(t.home), t.kind != strict && (isLinked || p.has(r.sites[0])):
+				wanted = append(wanted, t)
+			}
+		}
+		r.link(ctx, p, wanted, "both")
+	}
+}
+
+// trouble returns a flow that does not follow, or one that is missing. It returns nil if the sites are in order.
+func (r *sitesRun) trouble() *flow {
+	for _, s := range r.sites {
+		flows := r.flowsAt(s)
+		for _, t := range r.types {
+			if !slices.ContainsFunc(flows, func(f flow) bool { return f.typ == t && (f.to == s || t.kind == strict && t.home == s) }) {
+				return &flow{typ: t, at: s}
+			}
+		}
+		for _, f := range flows {
+			if !f.isFollowing() || f.Lag.AsDuration() > reportedWithin {
+				return &f
+			}
+		}
+	}
+	return nil
+}
+
+func names(types []*sharedType) string {
+	return strings.ReplaceAll(strings.Trim(fmt.Sprint(types), "[]"), " ", ",")
+}

@@ -1,0 +1,192 @@
+package onewriter
+
+import (
+	"context"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ringd/ringd/jepsen/onewriter/ledger"
+)
+
+// pair is two sites, which may be linked, and the line between them.
+type pair struct {
+	dialler, dialled *site
+	line             *siteLine
+	// isGivenUp says that the link was ended for the type with last-write-wins, and not made again.
+	isGivenUp bool
+}
+
+func (p *pair) has(s *site) bool { return s == p.dialler || s == p.dialled }
+
+func (p *pair) isUp() bool { return p.dialler.isUp() && p.dialled.isUp() && p.line.state() == lineUp }
+
+func (r *sitesRun) addPair(a, b *site) error {
+	if chance(r.rng, 30) {
+		a, b = b, a
+	}
+	l, err := openLine()
+	if err == nil {
+		r.pairs = append(r.pairs, &pair{dialler: a, dialled: b, line: l})
+	}
+	return err
+}
+
+func (r *sitesRun) pairsOf(s *site) []*pair {
+	return those(r.pairs, func(p *pair) bool { return p.has(s) })
+}
+
+func (r *sitesRun) pairOf(a, b *site) *pair {
+	return those(r.pairsOf(a), func(p *pair) bool { return p.has(b) })[0]
+}
+
+// cutAny cuts one line, or all lines of a site.
+func (r *sitesRun) cutAny(context.Context) error {
+	pairs := r.pairsOf(pick(r.rng, r.sites...))
+	return doneIf(r.cutLines(pairs[:1+r.rng.IntN(len(pairs))]...))
+}
+
+func (r *sitesRun) cutLines(pairs ...*pair) (isAnyCut bool) {
+	for _, p := range those(pairs, func(p *pair) bool { return p.line.state() == lineUp }) {
+		state := pick(r.rng, lineReset, lineReset, lineSilent)
+		p.line.set(state)
+		r.note(nil, "the line between %s and %s %s", p.dialler, p.dialled, map[lineState]string{lineReset: "is cut", lineSilent: "falls silent"}[state])
+		isAnyCut = true
+	}
+	for _, s := range r.sites {
+		if s.isolatedAt == 0 && !slices.ContainsFunc(r.pairsOf(s), func(p *pair) bool { return p.line.state() == lineUp }) {
+			s.isolatedAt = r.now()
+		}
+	}
+	return isAnyCut
+}
+
+func (r *sitesRun) healAny(context.Context) error {
+	return doneIf(r.healLines(r.pairsOf(pick(r.rng, r.sites...))...))
+}
+
+func (r *sitesRun) healLines(pairs ...*pair) (isAnyHealed bool) {
+	for _, p := range those(pairs, func(p *pair) bool { return p.line.state() != lineUp }) {
+		p.dialler.isolatedAt, p.dialled.isolatedAt, isAnyHealed = 0, 0, true
+		p.line.set(lineUp)
+		r.note(nil, "the line between %s and %s is up", p.dialler, p.dialled)
+	}
+	return isAnyHealed
+}
+
+// linkAny links all types again, or for the first time. That also turns a strict type towards its mirror.
+func (r *sitesRun) linkAny(ctx context.Context) error {
+	p, ok := draw(r.rng, r.pairs, (*pair).isUp)
+	return doneIf(ok && r.link(ctx, p, r.types, ""))
+}
+
+// turn changes the direction of the types that can travel either way.
+func (r *sitesRun) turn(ctx context.Context) error {
+	p, ok := draw(r.rng, r.pairs, (*pair).isUp)
+	if !ok {
+		return errNotNow
+	}
+	types := those(r.types, func(t *sharedType) bool { return t.kind != strict && p.dialler.shares(t, p.dialled) })
+	direction, flags := pick(r.rng, "both", "pull", "pull", "push"), []string{}
+	if direction == "pull" && r.knows("read-only") && chance(r.rng, 30) {
+		flags = append(flags, "--read-only")
+	}
+	return doneIf(r.link(ctx, p, types, direction, flags...))
+}
+
+// sendsDeletions finds what a link that begins to send says of a type.
+var sendsDeletions = regexp.MustCompile(`bucket type (\S+): site \S+ will get .* (\d+) changed keys? and (\d+) deletions?`)
+
+// link links types. If ringd refuses them together, it tries them one by one.
+func (r *sitesRun) link(ctx context.Context, p *pair, types []*sharedType, direction string, flags ...string) (isAnyLinked bool) {
+	if len(types) == 0 {
+		return false
+	}
+	for _, t := range types {
+		r.demoteRivals(ctx, t)
+	}
+	args := append([]string{"site", "link", p.dialled.name, p.line.addr(), "--as", p.dialler.name, "--bucket-type", names(types)}, flags...)
+	if direction != "" {
+		args = append(args, "--direction", direction)
+	}
+	if r.knows("read-only") { // the same release has begun to ask
+		args = append(args, "--yes")
+	}
+	var about *sharedType
+	if len(types) == 1 {
+		about = types[0]
+	}
+	said, isDone := r.command(ctx, p.dialler, about, args...)
+	if !isDone {
+		for _, t := range types {
+			isAnyLinked = about == nil && r.link(ctx, p, []*sharedType{t}, direction, flags...) || isAnyLinked
+		}
+		return isAnyLinked
+	}
+	for _, t := range types {
+		isAnnounced := slices.ContainsFunc(sendsDeletions.FindAllStringSubmatch(said, -1), func(m []string) bool {
+			// The numbers are about the two sites, and a third one may have more to lose.
+			return m[1] == t.String() && (m[2] != "0" || m[3] != "0" || len(r.sites) > 2)
+		})
+		if isAnnounced || !p.dialler.shares(t, p.dialled) {
+			t.Release(p.dialler.name)
+			t.Release(p.dialled.name)
+		}
+		p.isGivenUp = p.isGivenUp && t.kind != lww
+	}
+	sleep(ctx, time.Second) // until all members have heard of it
+	r.look(ctx)
+	return true
+}
+
+// unlink ends a link at either of its sites, or takes one type out of it.
+func (r *sitesRun) unlink(ctx context.Context) error {
+	p := pick(r.rng, r.pairs...)
+	s, other, types := p.dialler, p.dialled, r.types
+	if chance(r.rng, 30) {
+		s, other = other, s
+	}
+	if chance(r.rng, 50) {
+		types = []*sharedType{pick(r.rng, types...)}
+	}
+	return doneIf(s.shares(types[0], other) && r.unlinkAt(ctx, s, other, types...))
+}
+
+func (r *sitesRun) unlinkAt(ctx context.Context, s, other *site, types ...*sharedType) bool {
+	_, isDone := r.command(ctx, s, nil, "site", "unlink", other.name, "--bucket-type", names(types))
+	for _, t := range types {
+		if isDone && t.kind == lww {
+			t.GiveUp()
+			r.pairOf(s, other).isGivenUp = true
+		}
+	}
+	r.look(ctx)
+	return isDone
+}
+
+func (r *sitesRun) compare(ctx context.Context) error {
+	if !r.knows("compare") {
+		return errNotNow
+	}
+	_, isDone := r.command(ctx, pick(r.rng, r.up()...), nil, "site", "compare")
+	return doneIf(isDone)
+}
+
+// mend discards the writes that a standby has taken itself.
+func (r *sitesRun) mend(ctx context.Context) error {
+	p, ok := draw(r.rng, r.pairs, (*pair).isUp)
+	if !ok || !r.knows("mend") {
+		return errNotNow
+	}
+	flows := those(r.flowsAt(p.dialler), func(f flow) bool { return f.typ.kind != strict && p.has(f.from) && p.has(f.to) })
+	f, ok := draw(r.rng, flows, func(f flow) bool { return f.linked.Incoming == nil || f.linked.Outgoing == nil })
+	if !ok {
+		return errNotNow
+	}
+	said, isDone := r.command(ctx, p.dialler, f.typ, "site", "mend", p.dialled.name, "--bucket-type", f.typ.String(), "--yes")
+	if strings.Contains(said, "discards") {
+		f.typ.Excuse(f.from.name, func(w *ledger.Write) bool { return w.Site == f.to.name })
+	}
+	return doneIf(isDone)
+}

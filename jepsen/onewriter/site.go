@@ -1,0 +1,162 @@
+package onewriter
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/jepsen/internal/cluster"
+)
+
+// addressesPerSite is more than the members that a site gets in a run.
+const addressesPerSite = 64
+
+// site is one of the linked clusters.
+type site struct {
+	*cluster.Cluster
+	name     string
+	replicas int
+	// client is nil while the site is away. It is then stopped, or frozen.
+	client *client.Client
+	// isFull says that its disks are full, and that clients don't write there.
+	isFull bool
+	// isolatedAt is since when no line of the site has been up, or 0.
+	isolatedAt time.Duration
+	// damagedAt is when the site has last come back with less than it had.
+	damagedAt time.Duration
+	// copied is the last copy of all its disks, or nil.
+	copied *diskCopy
+	// status is its last answer about its links, and askedAt the time of the question.
+	status  *ringdv1.ListSitesResponse
+	askedAt time.Duration
+}
+
+func (s *site) String() string { return s.name }
+
+func (s *site) isUp() bool { return s.client != nil }
+
+func (s *site) addresses() (all []string) {
+	for _, c := range s.Clients() {
+		if slices.ContainsFunc(s.Members(), func(m *cluster.Member) bool { return m.Name == c.Name }) {
+			all = append(all, c.Addr)
+		}
+	}
+	return all
+}
+
+// addSite adds a site that is not founded yet.
+func (r *sitesRun) addSite(name string, members, replicas int) {
+	s := &site{name: name, replicas: replicas}
+	partitions := pick(r.rng, 8, 8, 16)
+	s.Cluster = cluster.New(cluster.Config{
+		Program: r.Ringd, Data: filepath.Join(r.dir, "data", name), Logs: filepath.Join(r.dir, name), Since: r.now,
+		FirstAddress: len(r.sites) * addressesPerSite, Members: members, Replicas: replicas, Partitions: partitions,
+		Hooks: []cluster.Hook{func(_ context.Context, m *cluster.Member) (func() error, error) {
+			m.Args = append(m.Args, "--memory", "512MiB")
+			return nil, nil
+		}},
+	})
+	r.sites = append(r.sites, s)
+	r.shapes = append(r.shapes, fmt.Sprintf("%s has %d members, %d replicas, %d partitions", name, members, replicas, partitions))
+}
+
+func (r *sitesRun) found(ctx context.Context, s *site) error {
+	if err := patiently(ctx, s.Start); err != nil {
+		return err
+	}
+	if err := r.insist(ctx, s, "settings", "set", "once_window", onceWindow.String(), "anti_entropy_every", "2s", "hint_every", "1s"); err != nil {
+		return err
+	}
+	return r.connect(ctx, s)
+}
+
+// connect has clients and lines reach the members that run.
+func (r *sitesRun) connect(ctx context.Context, s *site) error {
+	for _, p := range r.pairs {
+		if p.dialled == s {
+			p.line.leadTo(s.addresses())
+		}
+	}
+	s.disconnect()
+	return await(ctx, "a client of "+s.name, func(ctx context.Context) (err error) {
+		if !r.askStatus(ctx, s) {
+			return errors.New("it has no status")
+		}
+		s.client, err = client.Dial(ctx, s.addresses()...)
+		return err
+	})
+}
+
+func (s *site) disconnect() {
+	if s.client != nil {
+		_ = s.client.Close()
+	}
+	s.client, s.status = nil, nil
+}
+
+// kill ends all members at once.
+func (s *site) kill() {
+	s.disconnect()
+	each(s.Members(), (*cluster.Member).Kill)
+}
+
+// start brings back a site that is away, or those of its members that are.
+func (r *sitesRun) start(ctx context.Context, s *site) error {
+	err := eachOrError(s.Members(), func(m *cluster.Member) error {
+		if m.Running() {
+			return m.Resume()
+		}
+		return m.Start(ctx)
+	})
+	if err != nil {
+		return err
+	}
+	if err := patiently(ctx, s.WaitServing); err != nil {
+		return err
+	}
+	return r.connect(ctx, s)
+}
+
+func patiently(ctx context.Context, wait func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	return wait(ctx)
+}
+
+// ctl runs ringctl at a site, and returns all that it has printed.
+func (r *sitesRun) ctl(ctx context.Context, s *site, args ...string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	out, err := r.ringctlCommand(ctx, s.Cluster, s.addresses()[0], args).CombinedOutput()
+	said := strings.TrimSpace(string(out))
+	if err != nil {
+		err = errors.Join(err, errors.New(said))
+	}
+	return said, err
+}
+
+// insist runs a command until it succeeds.
+func (r *sitesRun) insist(ctx context.Context, s *site, args ...string) error {
+	return await(ctx, s.name+": ringctl "+strings.Join(args, " "), func(ctx context.Context) error {
+		_, err := r.ctl(ctx, s, args...)
+		return err
+	})
+}
+
+// command runs one of the operator's commands, and adds it to the stories of a type, or of all types for nil.
+func (r *sitesRun) command(ctx context.Context, s *site, t *sharedType, args ...string) (said string, isDone bool) {
+	said, err := r.ctl(ctx, s, args...)
+	outcome := "ok"
+	if err != nil {
+		outcome = "REFUSED"
+	}
+	sentences := those(strings.Split(said, "\n"), func(line string) bool { return !strings.ContainsAny(line, "─│") })
+	r.note(t, "%s: %s: %s: %s", s, strings.Join(args, " "), outcome, strings.Join(sentences, " "))
+	return said, err == nil
+}

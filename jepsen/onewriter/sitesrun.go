@@ -1,0 +1,196 @@
+package onewriter
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// onceWindow is the shortest that ringd allows, so that counters are folded all the time.
+const onceWindow = 10 * time.Second
+
+// RunSites is Run for linked sites and their operator. It uses loopback only, and ignores Network and Faults.
+func RunSites(ctx context.Context, c Config, report *Report, out io.Writer) (err error) {
+	r := &sitesRun{
+		Config: c, rng: rand.New(rand.NewPCG(c.Seed, 1)), report: report, out: out, began: time.Now(),
+		dir: filepath.Join(c.Dir, fmt.Sprint("seed-", c.Seed)),
+	}
+	before := report.Failures()
+	if err = r.play(ctx); err == nil && report.Failures() == before {
+		return os.RemoveAll(r.dir)
+	}
+	fmt.Fprintf(out, "the logs of seed %d are in %s\n", c.Seed, r.dir)
+	return err
+}
+
+// sitesRun is the life of two or three sites. The operator and the clients take turns. Within a turn, each key has a goroutine.
+type sitesRun struct {
+	Config
+	out    io.Writer
+	rng    *rand.Rand
+	report *Report
+	began  time.Time
+	dir    string
+
+	sites []*site
+	// shapes describes how the sites were founded.
+	shapes []string
+	pairs  []*pair
+	types  []*sharedType
+	// help is what ringctl says of its commands for sites. An earlier release lacks some.
+	help string
+	// hasBeenLongAway says that a site was cut off until the tombstones were gone. A run has time for that once.
+	hasBeenLongAway bool
+	// events are the operator's actions, with ringd's answers.
+	events struct {
+		sync.Mutex
+		all []event
+	}
+}
+
+// event is a line in the stories of a type's keys, or of all keys if typ is nil.
+type event struct {
+	line
+	typ *sharedType
+}
+
+func (r *sitesRun) now() time.Duration { return time.Since(r.began) }
+
+func (r *sitesRun) up() []*site { return those(r.sites, (*site).isUp) }
+
+func (r *sitesRun) play(ctx context.Context) (err error) {
+	defer func() { err = errors.Join(err, r.close()) }()
+	if err := r.form(ctx); err != nil {
+		return err
+	}
+	before, deck := r.report.Failures(), r.drawDeck()
+	isOver := func() bool { return ctx.Err() != nil || !r.KeepGoing && r.report.Failures() > before }
+	for r.now() < r.Time && !isOver() {
+		a := pick(r.rng, deck...)
+		switch err := a.do(r, ctx); {
+		case errors.Is(err, errNotNow):
+			continue
+		case err != nil:
+			return fmt.Errorf("%s: %w", a.name, err)
+		}
+		r.report.tally(r.report.Actions, a.name)
+		for _, t := range r.types {
+			t.silentAt.Store(nil)
+		}
+		// Half of the actions meet writes that are still on their way.
+		if r.write(ctx); chance(r.rng, 50) {
+			sleep(ctx, time.Duration(r.rng.IntN(4000))*time.Millisecond)
+			r.look(ctx)
+			r.review(ctx, 15, r.types, r.up()...)
+		}
+	}
+	if isOver() {
+		return ctx.Err()
+	}
+	return r.settle(ctx)
+}
+
+// form founds the sites, and shares the types of the first one with the others.
+func (r *sitesRun) form(ctx context.Context) error {
+	names := []string{"east", "west", "north"}[:pick(r.rng, 2, 3)]
+	large := r.rng.IntN(len(names)) // the others have one member, to spare the machine
+	for i, name := range names {
+		shape := [2]int{1, 1}
+		if i == large {
+			shape = pick(r.rng, [2]int{1, 1}, [2]int{2, 1}, [2]int{3, 3})
+		}
+		r.addSite(name, shape[0], shape[1])
+		for _, other := range r.sites[:i] {
+			if err := r.addPair(r.sites[i], other); err != nil {
+				return err
+			}
+		}
+	}
+	err := eachOrError(r.sites, func(s *site) error { return r.found(ctx, s) })
+	if err != nil {
+		return err
+	}
+	if r.help, err = r.ctl(ctx, r.sites[0], "site", "--help"); err != nil {
+		return err
+	}
+	first, others := r.sites[0], []kind{set, gset, dataMap, register, flag, hll}
+	r.rng.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
+	for _, k := range append([]kind{plain, lww, strict, counter}, others[:2]...) {
+		t := &sharedType{kind: k, rng: fork(r.rng), home: first, term: 1, roles: map[*site]homeRole{first: {isHome: true, term: 1}}}
+		t.addKey()
+		r.types = append(r.types, t)
+	}
+	err = eachOrError(r.types, func(t *sharedType) error {
+		return r.insist(ctx, first, append([]string{"bucket-type", "create", t.String(), "--feed-retention", "1m"}, t.kind.flags()...)...)
+	})
+	if err != nil {
+		return err
+	}
+	for _, p := range r.pairsOf(first) {
+		if !r.link(ctx, p, r.types, "both") {
+			return fmt.Errorf("%s and %s can't be linked", p.dialler, p.dialled)
+		}
+	}
+	r.write(ctx)
+	return nil
+}
+
+func (r *sitesRun) close() error {
+	var errs []error
+	for _, s := range r.sites {
+		for _, death := range s.Died() {
+			r.fail(nil, "a member ended", s.name+": "+death)
+		}
+		s.disconnect()
+		errs = append(errs, s.Close())
+	}
+	for _, p := range r.pairs {
+		errs = append(errs, p.line.close())
+	}
+	return errors.Join(append(errs, os.RemoveAll(filepath.Join(r.dir, "data")))...)
+}
+
+// note adds an event to the stories of a type's keys, or of all keys for nil. The run's directory keeps all events in full.
+func (r *sitesRun) note(t *sharedType, format string, args ...any) {
+	r.events.Lock()
+	defer r.events.Unlock()
+	text := fmt.Sprintf(format, args...)
+	r.events.all = append(r.events.all, event{line{at: r.now(), text: fmt.Sprintf("-- %.260s", text)}, t})
+	if err := appendLine(filepath.Join(r.dir, "operator.txt"), fmt.Sprintf("%7.3f %s", r.now().Seconds(), text)); err != nil {
+		fmt.Fprintln(r.out, "the event is not kept:", err)
+	}
+}
+
+// failKey reports that a key is not as the ledger says, and retires it.
+func (r *sitesRun) failKey(t *sharedType, k *sharedKey, title, text string) {
+	k.hasFailed = true
+	r.tell(t, k.story[max(0, len(k.story)-storyEventsMax):], title, fmt.Sprintf("key %s: %s", k.name, text))
+}
+
+// fail reports a failure that is about no key.
+func (r *sitesRun) fail(t *sharedType, title, text string) { r.tell(t, nil, title, text) }
+
+// storyEventsMax bounds the events in a story, and the lines of its key.
+const storyEventsMax = 24
+
+func (r *sitesRun) tell(t *sharedType, story []line, title, text string) {
+	r.events.Lock()
+	events := those(r.events.all, func(e event) bool { return e.typ == nil || e.typ == t || t == nil })
+	r.events.Unlock()
+	lines := append(slices.Clone(story), line{at: r.now(), text: "WRONG: " + text})
+	for _, e := range events[max(0, len(events)-storyEventsMax):] {
+		lines = append(lines, e.line)
+	}
+	if t != nil {
+		title = fmt.Sprintf("%s: %s", t, title)
+	}
+	r.report.fail(r.out, r.dir, title, fmt.Sprintf("seed %d: %s", r.Seed, strings.Join(r.shapes, "; ")), lines)
+}
