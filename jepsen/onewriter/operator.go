@@ -26,40 +26,40 @@ type action struct {
 var errNotNow = errors.New("not now")
 
 var actions = []action{
-	{"link", "links", 5, (*sitesRun).linkAny},
-	{"unlink", "links", 1, (*sitesRun).unlink},
-	{"change the direction", "links", 3, (*sitesRun).turn},
-	{"compare", "links", 1, (*sitesRun).compare},
-	{"mend", "links", 1, (*sitesRun).mend},
-	{"demote", "homes", 3, (*sitesRun).demote},
-	{"promote", "homes", 6, (*sitesRun).promote},
-	{"force", "homes", 2, (*sitesRun).force},
+	{"link", "", 12, (*sitesRun).linkAny},
+	{"unlink", "links", 2, (*sitesRun).unlink},
+	{"change the direction", "links", 5, (*sitesRun).turn},
+	{"compare", "links", 2, (*sitesRun).compare},
+	{"mend", "links", 3, (*sitesRun).mend},
+	{"demote", "homes", 5, (*sitesRun).demote},
+	{"promote", "homes", 10, (*sitesRun).promote},
+	{"force", "homes", 5, (*sitesRun).force},
 	{"call a move off", "homes", 2, (*sitesRun).callOff},
-	{"copy all disks", "disks", 2, (*sitesRun).copyDisks},
-	{"put all disks back", "disks", 2, (*sitesRun).putBack},
-	{"accept a loss", "disks", 1, (*sitesRun).acceptLoss},
-	{"recover", "disks", 1, (*sitesRun).recoverSite},
-	{"fill a disk", "", 1, (*sitesRun).fillDisk},
-	{"raise the replicas", "", 1, (*sitesRun).raiseReplicas},
-	{"restart a member", "", 1, (*sitesRun).restartMember},
-	{"follow a source that has lost data", "", 8, (*sitesRun).follow},
-	{"promote a mirror that has stopped", "", 8, (*sitesRun).promoteStopped},
-	{"cut a line", "", 5, (*sitesRun).cutAny},
-	{"mend a line", "", 8, (*sitesRun).healAny},
-	{"pause a site", "", 2, (*sitesRun).pauseSite},
-	{"resume a site", "", 8, (*sitesRun).resumeSite},
-	{"wait for the links", "", 3, (*sitesRun).waitForLinks},
+	{"copy all disks", "disks", 3, (*sitesRun).copyDisks},
+	{"put all disks back", "disks", 4, (*sitesRun).putBack},
+	{"accept a loss", "disks", 2, (*sitesRun).acceptLoss},
+	{"recover", "members", 1, (*sitesRun).recoverSite},
+	{"fill a disk", "members", 1, (*sitesRun).fillDisk},
+	{"raise the replicas", "members", 1, (*sitesRun).raiseReplicas},
+	{"restart a member", "members", 0, (*sitesRun).restartMember},
 	{"stay away beyond the retention", "absence", 0, (*sitesRun).stayAway},
-	{"put everything in order", "", 1, (*sitesRun).settle},
+	{"follow a source that has lost data", "", 15, (*sitesRun).follow},
+	{"promote a mirror that has stopped", "", 15, (*sitesRun).promoteStopped},
+	{"cut a line", "", 10, (*sitesRun).cutAny},
+	{"restore a line", "", 20, (*sitesRun).healAny},
+	{"pause a site", "", 4, (*sitesRun).pauseSite},
+	{"resume a site", "", 20, (*sitesRun).resumeSite},
+	{"wait for the links", "", 8, (*sitesRun).waitForLinks},
+	{"put everything in order", "", 2, (*sitesRun).settle},
 }
 
 // drawDeck returns the actions, each as often as it is to be drawn.
 func (r *sitesRun) drawDeck() (deck []action) {
-	topic := []string{"links", "homes", "disks", "absence", "homes", "disks"}[r.Seed%6]
+	topic := []string{"links", "homes", "disks", "absence", "homes", "disks", "members"}[r.Seed%7]
 	r.shapes = append(r.shapes, "the topic is "+topic)
 	for _, a := range actions {
 		if a.topic == topic {
-			a.weight = 3*a.weight + 3
+			a.weight = 3*a.weight + 5
 		}
 		deck = append(deck, slices.Repeat([]action{a}, a.weight)...)
 	}

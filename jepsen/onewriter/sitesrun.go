@@ -139,7 +139,9 @@ func (r *sitesRun) form(ctx context.Context) error {
 			return fmt.Errorf("%s and %s can't be linked", p.dialler, p.dialled)
 		}
 	}
-	r.write(ctx)
+	for range 6 {
+		r.write(ctx)
+	}
 	return nil
 }
 
