@@ -144,7 +144,7 @@ func (r *sitesRun) ctl(ctx context.Context, s *site, args ...string) (string, er
 // insist runs a command until it succeeds.
 func (r *sitesRun) insist(ctx context.Context, s *site, args ...string) error {
 	return await(ctx, s.name+": ringctl "+strings.Join(args, " "), func(ctx context.Context) error {
-		_, err := r.ctl(ctx, s, args...)
+		_, err := r.ctl(ctx, s, append(args, "--timeout", "1m")...)
 		return err
 	})
 }
