@@ -57,8 +57,8 @@ func (h handover) losses() []string {
 	case !h.IsConfirmed:
 		return []string{"This " + has + ".", fmt.Sprintf("No answer has come from %s. %s", namesOf(h.Silent), unknown)}
 	case h.Verdict == home.Handover && !h.bucketType.Linearizable:
-		// A line follows one owner, which may lack an increment. The new home discards only those that are older than the window.
-		return []string{fmt.Sprintf("Nothing is lost if the link stays up: %s that are still on their way from site %q count if they arrive within once_window.", writes, h.With.Name)}
+		// A line follows one owner, which may lack an increment.
+		return []string{fmt.Sprintf("Nothing is lost if the link stays up: %s that are still on their way from site %q count when they arrive.", writes, h.With.Name)}
 	}
 	return []string{"Nothing is lost: this " + has + "."}
 }

@@ -130,7 +130,7 @@ func TestSiteThatMayOnlyReadStopsNoHome(t *testing.T) {
 	line.cut()
 	ship.promoteAs(forced, "may be lost")
 	line.mend()
-	hub.awaitStatus(isDownWith("both sites are the home"))
+	hub.awaitStatus(isDownWith(`both sites are the home of bucket type "t": demote this site`))
 	hub.put("t", "k", "v")
 	grant(ringdv1.Action_ACTION_WRITE)
 	hub.awaitStatus(func(t *ringdv1.LinkedType) bool { return !t.Home })

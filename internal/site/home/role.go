@@ -106,7 +106,7 @@ func CheckLine(t replica.BucketType, other Site, d state.Direction) error {
 	switch own, theirs := t.Sharing, other.Sharing; {
 	case !t.NeedsHome():
 	case isHome(own) && isHome(theirs):
-		return refusal("both sites are the home of bucket type %q: demote one of them, or unlink the type", t.Name)
+		return refusal("both sites are the home of bucket type %q: demote %s, or unlink the type", t.Name, earlierOf(own, theirs))
 	case isKept(own, theirs, d.Receives):
 		return refusal(deposed, "this site", t.Name)
 	case isKept(theirs, own, d.Sends):
@@ -117,6 +117,17 @@ func CheckLine(t replica.BucketType, other Site, d state.Direction) error {
 		return refusal("the other site takes itself for the home of bucket type %q, and lacks the writes of a later home: demote it, and promote the site whose keys are to stay", t.Name)
 	}
 	return nil
+}
+
+// earlierOf names the one of two homes that was promoted first.
+func earlierOf(own, theirs replica.Sharing) string {
+	switch order := own.Term.Compare(theirs.Term); {
+	case order == 0 || isUnordered(own) || isUnordered(theirs):
+		return "one of them"
+	case order < 0:
+		return "this site, which was the home first"
+	}
+	return "the other site, which was the home first"
 }
 
 func refusal(format string, args ...any) error {
