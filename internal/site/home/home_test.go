@@ -39,6 +39,7 @@ func (s *sites) demote(name string) { s.at[name] = home.Demote(s.at[name], s.tic
 func (s *sites) force(name string) {
 	s.at[name] = home.Promote(s.at[name], nil, s.tick(), uint64(name[0]))
 }
+
 func (s *sites) hear(name string, other home.Site) {
 	s.at[name] = home.Hear(name, s.typeAt(name), other)
 }

@@ -172,7 +172,9 @@ func (s *homes) mayTakeOver(i, j uint8, hasAll bool, without rule) bool {
 	if !hasAll {
 		third = homeSite{}
 	}
-	isLatest := func(term uint8) bool { return term == max(a.term, b.term, third.term) || without == laterTermVoidsOffer }
+	isLatest := func(term uint8) bool {
+		return term == max(a.term, b.term, third.term) || without == laterTermVoidsOffer
+	}
 	switch {
 	case b.role == isHome || third.role == isHome:
 		return false

@@ -44,7 +44,7 @@ and asks.`,
 
 // homeMove is a run of promote or demote.
 type homeMove struct {
-	ctl                  *cli.Session
+	ctl                          *cli.Session
 	demotes, yes, dryRun, noLoss bool
 }
 
