@@ -18,10 +18,12 @@ func TestBothKindsOfType(t *testing.T) {
 			"full disk":              testFullDisk,
 			"full disk in long copy": testFullDiskInLongCopy,
 			"broken line":            testBrokenLine,
+			"emptied source":         testEmptiedSource,
+			"emptied reader":         testEmptiedReader,
 		} {
 			t.Run(kind+"/"+name, func(t *testing.T) {
 				t.Parallel()
-				p := &pair{T: t, source: startSite(t, "source", 1, 8), reader: startSite(t, "reader", 1, 8)}
+				p := &pair{T: t, source: startFragile(t, "source"), reader: startFragile(t, "reader"), isStrict: isStrict}
 				p.source.create(&ringdv1.BucketType{Name: "t", Strict: isStrict})
 				test(p)
 			})
@@ -32,7 +34,8 @@ func TestBothKindsOfType(t *testing.T) {
 // pair is two sites, between which the type "t" travels one way.
 type pair struct {
 	*testing.T
-	source, reader *testSite
+	source, reader *fragileSite
+	isStrict       bool
 }
 
 // slowRate makes the copy of fillSlowly last for minutes.
@@ -41,11 +44,11 @@ const slowRate = 4 << 10
 func (p *pair) fillSlowly() { p.source.fill("t", "k", 100, strings.Repeat("v", 2*slowRate)) }
 
 // link has one of the sites dial the other. A new rate ends the line that was open.
-func (p *pair) link(dialler *testSite, rate uint64) {
+func (p *pair) link(dialler *fragileSite, rate uint64) {
 	p.Helper()
-	r := p.reader.request(p.source, "t")
+	r := p.reader.request(p.source.testSite, "t")
 	if r.Direction = pull; dialler == p.source {
-		r = p.source.request(p.reader, "t")
+		r = p.source.request(p.reader.testSite, "t")
 		r.Direction = push
 	}
 	r.CopyRate = &rate
@@ -106,7 +109,7 @@ func testFullDisk(p *pair) {
 	p.link(p.reader, 1<<30)
 	answers := 0
 	p.reader.await("enough answers", "50", func() (any, error) {
-		for _, s := range []*testSite{p.source, p.reader} {
+		for _, s := range []*fragileSite{p.source, p.reader} {
 			status := s.links()[0].Types[0]
 			if f := onlyFlow(status); !failsWith(diskIsFull)(status) || f.Keys > 0 || f.CellsBehind == 0 || f.Lag.AsDuration() == 0 {
 				p.Fatalf("%s shows %v", s.name, status)
@@ -143,4 +146,34 @@ func testBrokenLine(p *pair) {
 	p.reader.awaitStatus(isRetryingAfter("the connection ended"))
 	p.link(p.reader, 0)
 	p.awaitBoth(isWell)
+}
+
+// The reader keeps its keys, and both sites say that they differ. A plain type goes on, and a mirror waits for a person.
+func testEmptiedSource(p *pair) {
+	p.source.fill("t", "k", 20, "v")
+	p.link(p.source, 0)
+	p.awaitBoth(isWell)
+	p.source.loseStore()
+	p.source.put("t", "new", "v")
+	if p.isStrict {
+		p.reader.awaitStopped(p.source.testSite)
+		p.source.awaitStopped(p.reader.testSite)
+		p.reader.awaitKeys("t", 20)
+		return
+	}
+	p.reader.awaitValues("t", "new", "v")
+	must(p.T, p.reader.askComparison(p.source.testSite, "t"))
+	p.awaitBoth(func(t *ringdv1.LinkedType) bool { return isWell(t) && onlyFlow(t).KeysDiffering == 20 })
+	p.reader.awaitKeys("t", 21)
+}
+
+func testEmptiedReader(p *pair) {
+	p.source.fill("t", "k", 20, "v")
+	p.link(p.reader, 0)
+	p.awaitBoth(isWell)
+	p.reader.loseStore()
+	p.source.put("t", "new", "v")
+	p.reader.awaitKeys("t", 21)
+	p.awaitBoth(isWell)
+	p.source.awaitKeys("t", 21)
 }
