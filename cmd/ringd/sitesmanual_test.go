@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -87,7 +88,9 @@ func (o *operator) follow(block string) {
 func (o *operator) found(name string, flags ...string) *proctest.Process {
 	o.Helper()
 	o.expect(0, fmt.Sprintf("umask 077; echo 'secret of %s' > %[1]s.password", name))
-	m := proctest.New(o.T, name, o.TempDir(), proctest.TLS(proctest.NewCA(o.T)))
+	// On an address of its own, the member can come back at its port, because no other test takes that meanwhile.
+	host := fmt.Sprintf("127.%d.%d.1", 1+rand.IntN(254), rand.IntN(256))
+	m := proctest.New(o.T, name, o.TempDir(), proctest.Host(host), proctest.TLS(proctest.NewCA(o.T)))
 	m.Start(append([]string{"--bootstrap", "--replicas=1", "--admin-password-file", filepath.Join(o.home, name+".password")}, flags...)...)
 	proctest.Of(o.T, m).Commit()
 	o.addresses[name] = m.At.GRPC
@@ -134,10 +137,91 @@ func TestManualOfSites(t *testing.T) {
 	o.expect(0, "ringctl --cluster east bucket-type describe names", "home")
 
 	east.Kill()
-	o.expect(0, blocks["Losing a site"][0], "may be lost")
+	o.follow(blocks["Losing a site"][0])
 	o.found("east", "--partitions=8")
-	o.follow(blocks["Bringing it back"][0])
+	o.follow(blocks["Empty"][0])
 	o.expect(0, "ringctl --cluster east get carts alice --bucket-type shop", "milk")
+}
+
+// TestBadDaysOfSites follows each procedure of the manual, and checks which acknowledged writes the sites have afterwards.
+func TestBadDaysOfSites(t *testing.T) {
+	proctest.Long(t)
+	t.Parallel()
+	o, blocks := newOperator(t), manualBlocks(t)
+	east := o.found("east", "--partitions=8")
+	west := o.found("west", "--partitions=8")
+	o.follow(blocks["Two regions in ten commands"][0])
+	o.follow(blocks["A standby"][0])
+	start := func(m *proctest.Process) {
+		m.Start("--listen", m.At.GRPC)
+		proctest.Of(t, m).WaitServing()
+	}
+	put := func(key string, types ...string) {
+		for _, name := range types {
+			o.expect(0, fmt.Sprintf("ringctl --cluster east put day %s v --bucket-type %s", key, name))
+		}
+	}
+	awaitKeys := func(name, want string, sites ...string) {
+		for _, site := range sites {
+			o.await(fmt.Sprintf(`echo "<$(ringctl --cluster %s keys day --bucket-type %s | sort | xargs)>"`, site, name), "<"+want+">")
+		}
+	}
+
+	// The move is called off.
+	o.expect(0, "ringctl --cluster east site demote names --yes")
+	o.follow(blocks["Calling a move off"][0])
+
+	// East is back from old disks, twice.
+	put("a", "shop", "names")
+	east.Stop()
+	oldDisk := t.TempDir()
+	o.expect(0, fmt.Sprintf("cp -a %q/. %q", east.Dir, oldDisk))
+	start(east)
+	putBack := func() {
+		east.Kill()
+		o.expect(0, fmt.Sprintf("rm -r %q; cp -a %q %[1]q", east.Dir, oldDisk))
+		start(east)
+		o.await("ringctl --cluster west site status", "stopped")
+	}
+	put("b", "shop", "names")
+	awaitKeys("shop", "a b", "west")
+	awaitKeys("names", "a b", "west")
+	putBack()
+	o.follow(blocks["From old disks"][1])
+	o.expect(0, "cat newer-names.jsonl", `"b"`)
+	awaitKeys("names", "a", "east", "west")
+
+	put("c", "shop", "orders", "names")
+	awaitKeys("shop", "a b c", "east", "west")
+	awaitKeys("orders", "c", "west")
+	awaitKeys("names", "a c", "west")
+	putBack()
+	o.follow(blocks["From old disks"][0])
+	awaitKeys("shop", "a b c", "east", "west")
+	awaitKeys("names", "a c", "east", "west")
+
+	// East is the home again. It is lost with writes that it has not sent, and comes back with them.
+	o.expect(0, `ringctl --cluster west site demote names --yes
+		ringctl --cluster east site promote names --no-loss
+		ringctl --cluster west site link east --bucket-type names --direction pull
+		ringctl --cluster east revoke --action write --bucket-type names --from link
+		ringctl --cluster west site status --wait 1m`)
+	west.Stop()
+	put("d", "shop", "orders", "names")
+	east.Kill()
+	start(west)
+	o.follow(blocks["Losing a site"][0])
+	start(east)
+	o.follow(blocks["With its data"][0])
+	o.expect(0, "cat names.jsonl", `"d"`)
+	awaitKeys("shop", "a b c d", "east", "west")
+	awaitKeys("orders", "c d", "east", "west")
+	awaitKeys("names", "a c", "east", "west")
+
+	o.expect(0, `ringctl --cluster west site demote names --yes
+		ringctl --cluster east site promote names --no-loss
+		ringctl --cluster west site link east --bucket-type orders,names --direction pull --read-only`)
+	o.expect(2, "ringctl --cluster west put day e v --bucket-type orders", "read-only")
 }
 
 // TestChangingPartitions follows the recipe there, back and there again, with writes after each step.
