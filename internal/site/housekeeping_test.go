@@ -3,10 +3,9 @@ package site_test
 import (
 	"errors"
 	"testing"
-	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/proctest"
 )
 
@@ -19,7 +18,7 @@ func TestClearAwayFromTheHomeOutlastsFolding(t *testing.T) {
 	settings := map[string]string{"once_window": "10s", "once_records_max": "3", "anti_entropy_every": "1s"}
 	must(t, errOf(east.client().Admin().UpdateSettings(ctx, &ringdv1.UpdateSettingsRequest{Values: settings})))
 	increment := func(by int64) error {
-		id := causal.NewRequestID(time.Now(), [10]byte{byte(by)})
+		id := client.NewRequestID()
 		return errOf(ringdv1.NewDataTypesClient(east.client().Conn()).Update(ctx, &ringdv1.UpdateRequest{
 			Key: &ringdv1.Key{BucketType: "counts", Bucket: []byte("b"), Key: []byte("k")}, RequestId: id[:],
 			Changes: []*ringdv1.Change{{Change: &ringdv1.Change_Increment{Increment: by}}},

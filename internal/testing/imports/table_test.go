@@ -421,7 +421,7 @@ var table = []row{
 		why:     "pass decides what one site sends to another, and the simulation drives it",
 		within:  []string{"causal", "replica", "ring"},
 		outside: []string{xxhash},
-		tests:   []string{"vnode", "storage", "storage/simstore"},
+		tests:   []string{"crdt", "vnode", "storage", "storage/simstore"},
 	},
 	{
 		folder: "internal/feed/wake", pure: true, std: pureBans,
