@@ -187,3 +187,14 @@ func TestMirrorThatHasLostKeysCopiesThemAgain(t *testing.T) {
 		return len(keys), err
 	})
 }
+
+func TestHomeWithAFullDiskStillServesItsMirror(t *testing.T) {
+	proctest.Long(t)
+	t.Parallel()
+	east, west := startSite(t, "east", 1, 8), startSite(t, "west", 1, 8)
+	east.create(strict("t"))
+	east.put("t", "k", "v")
+	east.setDiskFull(true)
+	west.link(east, "t")
+	west.awaitValues("t", "k", "v")
+}
