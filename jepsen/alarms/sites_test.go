@@ -108,7 +108,10 @@ func damagedHome(t *trial) {
 	home.start(1)
 	createType(t.T, home.Cluster, &ringdv1.BucketType{Name: "names", Strict: true})
 	proctest.Wait(t.T, "the link", func(ctx context.Context) error {
-		_, err := ringdv1.NewSitesClient(t.client.Conn()).LinkSite(ctx, &ringdv1.LinkSiteRequest{Site: "home", Addresses: home.Addrs(), BucketTypes: []string{"names"}})
+		// The home dials, because it comes back on another port.
+		_, err := ringdv1.NewSitesClient(home.client.Conn()).LinkSite(ctx, &ringdv1.LinkSiteRequest{
+			Site: "mirror", OwnName: "home", Addresses: t.Addrs(), BucketTypes: []string{"names"},
+		})
 		return err
 	})
 	proctest.Wait(t.T, "the first copy", func(ctx context.Context) error {
