@@ -61,7 +61,7 @@ func (p *partition) divergence(s stored, theirs causal.Object, sourceKnown, held
 		case sourceKnown.Covers(v.Dot) || theirs.Context.Covers(v.Dot):
 		case !held.Covers(v.Dot):
 			return d, false
-		case imported.Covers(v.Dot):
+		case imported.Covers(v.Dot) && !p.asOwner.merged().Covers(v.Dot): // goals repeat what the reader has seen
 			d.IsForeign = true
 		}
 	}

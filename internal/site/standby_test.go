@@ -145,6 +145,42 @@ func TestAStandbyIsMended(t *testing.T) {
 	mustRefuse(t, errOf(east.mend(west, "t")), "both ways")
 }
 
+func TestAMendBringsBackCountersAndTellsFeeds(t *testing.T) {
+	t.Parallel()
+	ctx, east, west := t.Context(), startSite(t, "east", 1, 8), startSite(t, "west", 1, 8)
+	east.create(plain("t"), &ringdv1.BucketType{Name: "n", Data: ringdv1.DataKind_DATA_KIND_COUNTER})
+	r := west.request(east, "t", "n")
+	r.Direction = pull
+	must(t, west.tryLink(r))
+	main, standby := east.bucket("n").Counter("k"), west.bucket("n").Counter("k")
+	awaitCount := func(want string) { west.await("the count", want, func() (any, error) { return standby.Value(ctx) }) }
+	must(t, errors.Join(main.Increment(ctx, 1, client.Deliver(client.ExactlyOnce)), main.Increment(ctx, 2)))
+	awaitCount("3")
+	must(t, errors.Join(standby.Clear(ctx), standby.Increment(ctx, 100), main.Increment(ctx, 4)))
+	awaitCount("104")
+	if found, err := west.mend(east, "n"); found != "0 1 1" || err != nil {
+		t.Fatalf("the mend has found %s, %v", found, err)
+	}
+	awaitCount("7")
+
+	east.put("t", "k", "v")
+	west.awaitValues("t", "k", "v")
+	must(t, errOf(west.bucket("t").Delete(ctx, "k")))
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	isMended := false
+	for page, err := range west.client().Changes(ctx, west.bucket("t"), client.FromNow()) {
+		must(t, err)
+		if isMended && len(page.Events) > 0 && len(page.Events[0].Siblings) > 0 {
+			return
+		}
+		if !isMended {
+			must(t, errOf(west.mend(east, "t")))
+			isMended = true
+		}
+	}
+}
+
 func TestAMirrorComparesOnRequest(t *testing.T) {
 	t.Parallel()
 	east, west := startSite(t, "east", 1, 8), startSite(t, "west", 1, 8)

@@ -102,6 +102,11 @@ func TestAMendDiscardsOnlyTheReceiversWrites(t *testing.T) {
 		if isPush {
 			caller, other = main, standby
 		}
+		// The goals of this line cover the standby's own writes too, because the sender learns what the standby knows.
+		main.replace("k1", replica.Write{Value: []byte("main")})
+		main.replace("k2", replica.Write{Value: []byte("main")})
+		standby.follow(main)
+		standby.replace("k1", replica.Write{Delete: true})
 		// These differ, and none of them is a write of the standby's clients.
 		main.add("late", "main")
 		main.replace("k3", replica.Write{Delete: true})
