@@ -9,7 +9,6 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/internal/access/certs"
 	"github.com/ringd/ringd/internal/testing/proctest"
 )
 
@@ -78,7 +77,7 @@ func oldLinkCertificate(t *trial) {
 			check(t.T, err)
 			return string(text)
 		}
-		login := &ringdv1.SiteLogin{Ca: read(certs.CAFile), Certificate: read(certs.CertFile), Key: read(certs.KeyFile)}
+		login := &ringdv1.SiteLogin{Ca: read("ca.crt"), Certificate: read("tls.crt"), Key: read("tls.key")}
 		proctest.Wait(t.T, "the link", func(ctx context.Context) error {
 			_, err := ringdv1.NewSitesClient(t.client.Conn()).LinkSite(ctx, &ringdv1.LinkSiteRequest{
 				Site: "hub", Addresses: hub.Addrs(), BucketTypes: []string{"default"}, Login: login,
@@ -86,11 +85,9 @@ func oldLinkCertificate(t *trial) {
 			return err
 		})
 	}
-	ending, err := certs.NewCA(time.Hour)
-	check(t.T, err)
 	for what, dir := range map[string]string{
 		"certificate": ca.Dir(ca.Client("admin", time.Hour)),
-		"CA":          ca.Trusted(ca.ClientDir("admin"), ending.Cert),
+		"CA":          ca.Trusted(ca.ClientDir("admin"), proctest.NewCAFor(t.T, time.Hour).Cert),
 	} {
 		t.show(problem{
 			what:     "a link gets a " + what + " that ends in an hour",

@@ -3,6 +3,7 @@ package proctest
 import (
 	"crypto/x509"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
@@ -19,7 +20,13 @@ type CA struct {
 // NewCA returns a new CA.
 func NewCA(t testing.TB) *CA {
 	t.Helper()
-	ca, err := certs.NewCA(certs.CALifetime)
+	return NewCAFor(t, certs.CALifetime)
+}
+
+// NewCAFor returns a new CA that ends after the given time.
+func NewCAFor(t testing.TB, lifetime time.Duration) *CA {
+	t.Helper()
+	ca, err := certs.NewCA(lifetime)
 	if err != nil {
 		t.Fatal(err)
 	}
