@@ -150,7 +150,7 @@ func (p *Process) Err() error { return p.last.Load().err }
 // Pid returns the process id of the last run.
 func (p *Process) Pid() int { return p.last.Load().cmd.Process.Pid }
 
-// Signal sends a signal to the process.
+// Signal sends a signal to the process. After SIGSTOP, it returns once the process stands still.
 func (p *Process) Signal(s syscall.Signal) error {
 	if !p.Running() {
 		return fmt.Errorf("%s: signal %v: %w", p.Name, s, ErrNotRunning)
@@ -158,8 +158,17 @@ func (p *Process) Signal(s syscall.Signal) error {
 	if err := p.last.Load().cmd.Process.Signal(s); err != nil {
 		return fmt.Errorf("%s: signal %v: %w", p.Name, s, err)
 	}
+	// One thread takes the signal, and stops the others. On a busy machine, they serve requests until it gets its turn.
+	for limit := time.Now().Add(stopsWithin); s == syscall.SIGSTOP && hasActiveThread(p.Pid()); time.Sleep(time.Millisecond) {
+		if time.Now().After(limit) {
+			return fmt.Errorf("%s still runs %v after SIGSTOP", p.Name, stopsWithin)
+		}
+	}
 	return nil
 }
+
+// stopsWithin bounds the wait for a process to stand still. A thread that is in a sync stops only after it.
+const stopsWithin = time.Minute
 
 // Kill ends the process like kill -9, and returns when it has ended. If the process is not running, Kill does
 // nothing.

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"os"
+	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -19,12 +21,27 @@ func CPU(pid int) (time.Duration, error) {
 	return cpu(raw)
 }
 
+// hasActiveThread reports whether a process has a thread that has neither stopped nor ended. Without /proc, it reports false.
+func hasActiveThread(pid int) bool {
+	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", pid)) // fails only for a malformed pattern
+	return slices.ContainsFunc(threads, func(path string) bool {
+		stat, _ := os.ReadFile(path) // empty if the thread has ended meanwhile
+		fields := fieldsAfterName(stat)
+		return len(fields) > 0 && !strings.Contains("TtZX", fields[0])
+	})
+}
+
+// fieldsAfterName returns the fields of /proc/PID/stat from the third on. The second is the name of the program in brackets,
+// which may itself contain spaces and brackets.
+func fieldsAfterName(stat []byte) []string {
+	return strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
+}
+
 // tick is the unit of time in /proc/PID/stat. USER_HZ is 100 on all platforms of Go.
 const tick = 10 * time.Millisecond
 
 func cpu(stat []byte) (time.Duration, error) {
-	// The second field is the name of the program in brackets, which may itself contain spaces and brackets.
-	fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
+	fields := fieldsAfterName(stat)
 	if len(fields) < 15 {
 		return 0, fmt.Errorf("/proc/PID/stat has %d fields after the name", len(fields))
 	}
