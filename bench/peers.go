@@ -21,6 +21,7 @@ type peersConfig struct {
 	place
 	cluster    stores.RingdConfig // of ringd and the baseline, without the program
 	baseline   string
+	sameClient bool // the baseline's client may prefer an owner, too
 	only       []string
 	tables     []string
 	operations []string
@@ -86,7 +87,8 @@ If a store is not installed, peers leaves it out and says what to install.`,
 	f.IntVar(&c.cluster.Clients, "clients", 1, "ringd and baseline: how many clients share the calls in flight")
 	f.StringVar(&c.cluster.Memory, "memory", "", "ringd and baseline: memory of each member (default: that of ringd)")
 	f.BoolVar(&c.cluster.TLS, "tls", false, "ringd and baseline: use TLS, between members and for clients")
-	f.BoolVar(&c.cluster.FirstOwner, "first-owner", false, "ringd: send each call to the first owner of its key, as the baseline's client always does")
+	f.BoolVar(&c.cluster.FirstOwner, "first-owner", false, "ringd: send each call to the first owner of its key, as the baseline's client does")
+	f.BoolVar(&c.sameClient, "same-client", false, "baseline: choose owners as for ringd; fair for 92bc24a0 and later builds, whose clients prefer an owner")
 	return cmd
 }
 
@@ -104,10 +106,13 @@ func (c *peersConfig) kinds() []stores.Kind {
 	config.Program = c.ringd
 	all := stores.Kinds(config)
 	if c.baseline != "" {
-		// The clients of the releases prefer no owner, so the baseline must not gain from that either.
-		config.Program, config.FirstOwner = c.baseline, true
+		// The clients of the first two releases prefer no owner, so such a baseline must not gain from that either.
+		config.Program, config.FirstOwner = c.baseline, config.FirstOwner || !c.sameClient
 		other := stores.Ringd(config)
-		other.Name, other.Setup = baseline, c.baseline+", set up like ringd; each call goes to the first owner of its key"
+		other.Name, other.Setup = baseline, c.baseline+", set up like ringd"
+		if config.FirstOwner {
+			other.Setup += "; each call goes to the first owner of its key"
+		}
 		all = append(all, other)
 	}
 	return all
