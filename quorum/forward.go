@@ -159,6 +159,11 @@ func (f *Forward) isDecisive() bool { return f.view.Quorums.Linearizable && f.wr
 
 // probe asks member i for a sign of life. Members of all releases answer a read, most often from memory.
 func (f *Forward) probe(now time.Time, i int, fx *Effects) {
+	for _, earlier := range f.fan.order {
+		if earlier.state == outstanding && earlier.replaced {
+			fx.Overdue = earlier.id
+		}
+	}
 	f.seq++
 	a := &f.fan.order[i]
 	*a = asked{id: a.id, state: outstanding, seq: f.seq, since: now, isProbed: true}

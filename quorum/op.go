@@ -5,6 +5,7 @@ import (
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
 )
 
 // Op is the step machine of one request.
@@ -44,6 +45,9 @@ type Effects struct {
 	Finished bool
 	// Hedged says that the op asked one more owner than it needs, as replica.Tick.MayHedge permitted.
 	Hedged bool
+	// Overdue is a member that has left a probe unanswered for ReadAfter, or zero. The caller should report a high latency
+	// for it, so that the next ops ask it last.
+	Overdue ring.MemberID
 	// Repairs is how many owners this step began to repair after a read.
 	Repairs int
 }

@@ -354,6 +354,9 @@ func (s *scenario) step(e replica.Event) string {
 	if fx.Hedged {
 		fmt.Fprintln(&b, "hedged")
 	}
+	if !fx.Overdue.IsZero() {
+		fmt.Fprintf(&b, "%c is overdue\n", fx.Overdue[15])
+	}
 	if fx.Result != nil {
 		fmt.Fprintf(&b, "result: %s\n", resultText(*fx.Result))
 	}

@@ -51,11 +51,7 @@ func (l *latencies) observe(now time.Time, id ring.MemberID, took time.Duration,
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	p, ok := l.mu.peers[id]
-	if !ok {
-		p = &latency{mean: took}
-		l.mu.peers[id] = p
-	}
+	p := l.peerLocked(id, took)
 	p.mean += time.Duration(meanShare * float64(took-p.mean))
 	p.seen = now
 	if !read {
@@ -70,6 +66,25 @@ func (l *latencies) observe(now time.Time, id ring.MemberID, took time.Duration,
 	} else {
 		p.p95 -= time.Duration(step)
 	}
+}
+
+// overdue notes that a request has given up waiting for a member. The answer itself counts only when it comes or is lost,
+// which may be many seconds later.
+func (l *latencies) overdue(now time.Time, id ring.MemberID) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	p := l.peerLocked(id, lostLatency)
+	p.mean, p.seen = max(p.mean, lostLatency), now
+}
+
+// peerLocked returns the entry of a member. A new entry has the given mean.
+func (l *latencies) peerLocked(id ring.MemberID, mean time.Duration) *latency {
+	p, ok := l.mu.peers[id]
+	if !ok {
+		p = &latency{mean: mean}
+		l.mu.peers[id] = p
+	}
+	return p
 }
 
 // of returns the latency of a member, or zero if none was observed.

@@ -24,6 +24,8 @@ func TestLatencies(t *testing.T) {
 		equal(t, "mean after two half-lives", l.of(now.Add(2*halfLife), id).mean, got.mean/4)
 	}
 	equal(t, "another member", l.of(now, ring.MemberID{2}), latency{})
+	l.overdue(now, id)
+	equal(t, "mean of an overdue member", l.of(now, id).mean, lostLatency)
 }
 
 // A quiet time saves up only a bounded number of hedged reads.
