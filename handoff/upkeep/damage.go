@@ -66,10 +66,11 @@ func (m *Machine) startRestores() {
 
 func (m *Machine) restore(r record, at *restore) {
 	t, newRestore := m.agreed().BucketTypes[r.key.Type], handoff.NewRestore
+	owners := m.ring().FirstOwners(r.partition, t.N)
 	if t.Linearizable {
-		newRestore = handoff.NewStrictRestore
+		newRestore, owners = handoff.NewStrictRestore, m.afterArrival(r.partition, owners)
 	}
-	m.transfer(r.partition, newRestore(m.config.Self, r.partition, r.key, m.ring().FirstOwners(r.partition, t.N)), func(err error) {
+	m.transfer(r.partition, newRestore(m.config.Self, r.partition, r.key, owners), func(err error) {
 		if at.running = false; err != nil {
 			at.due = m.now.Add(m.config.Pace.Restore)
 			return
@@ -79,4 +80,15 @@ func (m *Machine) restore(r record, at *restore) {
 			delete(m.damage.records, r)
 		}
 	})
+}
+
+// afterArrival returns the owners as they will be once a slot has moved to this member. A strict key is restored from all
+// other owners. The old owner can't be one of them: it answers nothing after its fence, and the move waits for the record.
+func (m *Machine) afterArrival(p ring.PartitionID, owners []ring.MemberID) []ring.MemberID {
+	move := movesByPartition(m.agreed())[p]
+	i := slices.Index(owners, move.From)
+	if move.To != m.config.Self || move.Rebuild || i < 0 || len(owners) == 1 {
+		return owners
+	}
+	return slices.Replace(slices.Clone(owners), i, i+1, m.config.Self)
 }

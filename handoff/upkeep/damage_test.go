@@ -61,3 +61,20 @@ func TestRestoreAsksTheOwnersOfTheKey(t *testing.T) {
 	h.pass(3 * h.machine.config.Pace.Restore)
 	h.want("further attempts", len(taken[Transfer](h)), 3)
 }
+
+// The old owner of a slot may be fenced, and then waits until the new one has restored its records.
+func TestNewOwnerRestoresAStrictKeyWithoutTheOldOne(t *testing.T) {
+	h := newQuiet(t, othersOwn)
+	strict := replica.NewBucketType("strict", 3)
+	strict.Linearizable = true
+	h.addType(strict)
+	h.hold = is[Transfer]
+	h.setMoves(replica.Move{Number: 1, Partition: 5, Slot: 1, From: memberB, To: self})
+	h.damage(5, replica.Key{Type: "strict", Bucket: "b", Key: "k"})
+	h.pass(time.Second)
+	var asked []ring.MemberID
+	for _, s := range taken[*handoff.Restore](h)[0].Step(h.now, replica.Begin{}).Sends {
+		asked = append(asked, s.To)
+	}
+	h.want("the owners that are asked", asked, []ring.MemberID{memberA, memberC})
+}
