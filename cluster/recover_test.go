@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -170,6 +171,12 @@ func TestRecoverBesideTheOldMajority(t *testing.T) {
 	f := newFakeNet()
 	hosts := allOwned(t, f, 5)
 	lost, left := hosts[:3], hosts[3:]
+	warnings := make(lines, 1000)
+	lost[0].stop()
+	lost[0].start(func(c *Config) {
+		c.Logger = slog.New(slog.NewTextHandler(warnings, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	})
+	lost[0].started()
 	for _, h := range left {
 		h.stop()
 	}
@@ -206,6 +213,13 @@ func TestRecoverBesideTheOldMajority(t *testing.T) {
 		h.until("it knows what was agreed on since", hasType(h, "newer"))
 		if hasType(h, "old")() {
 			t.Errorf("%s knows what the old generation agreed on", h.name)
+		}
+	}
+	for warning := ""; !strings.Contains(warning, "bucket_type=old n=2"); {
+		select {
+		case warning = <-warnings:
+		case <-within(t).Done():
+			t.Fatal("no warning names the lost bucket type")
 		}
 	}
 	voting(left[0], 5)

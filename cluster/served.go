@@ -52,6 +52,7 @@ func (b *nodeBase) serve(s *state.State) error {
 	if before != nil && !s.SharesLog(before) {
 		event.RecoveryFollowed.Report(b.log,
 			"generation", s.Ring.Epoch().Generation, "begun by", s.NameOf(s.Recovery.By), "at", s.Recovery.At, "version", s.Version, "version before", before.Version)
+		b.reportLostTypes(before, s)
 		select {
 		case b.otherLog <- struct{}{}:
 		default:
@@ -59,6 +60,16 @@ func (b *nodeBase) serve(s *state.State) error {
 	}
 	b.notify()
 	return nil
+}
+
+// reportLostTypes names the bucket types that a recovery has dropped, with the properties that their keys need.
+func (b *nodeBase) reportLostTypes(before, recovered *state.State) {
+	for name, t := range before.BucketTypes {
+		_, isKept := recovered.BucketTypes[name]
+		if isDeletedSince := recovered.DeletedTypes[name].Number > before.DeletedTypes[name].Number; !isKept && !isDeletedSince {
+			event.BucketTypeLost.Report(b.log, "bucket_type", name, "n", t.N, "data", t.Data.Kind, "strict", t.Linearizable, "separator", t.Separator)
+		}
+	}
 }
 
 // Adopt takes over a state that another member has sent, if it is newer than this member's. It returns an error

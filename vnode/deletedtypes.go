@@ -33,7 +33,10 @@ func (x *Executor) checkExists(name string, sent ring.Epoch) error {
 	if !wasDeleted {
 		return nil
 	}
-	if _, isReused := x.config.BucketTypes[name]; !isReused || sent.Compare(deleted.ReusedIn) < 0 {
+	switch _, isReused := x.config.BucketTypes[name]; {
+	case !isReused && sent.Generation > 1:
+		return replica.Errorf(replica.KindUnavailable, "bucket type %q was deleted: if a recovery has lost a newer type of that name, create it again", name)
+	case !isReused || sent.Compare(deleted.ReusedIn) < 0:
 		return replica.Errorf(replica.KindUnavailable, "bucket type %q was deleted", name)
 	}
 	return nil

@@ -4,6 +4,7 @@ package event
 var (
 	AddressesUnsaved       = failure("addresses_unsaved", "remembering where the other members are")
 	AnswerUnsendable       = failure("answer_unsendable", "an answer to a peer can't be sent").perMinute(6)
+	BucketTypeLost         = warning("bucket_type_lost", "the recovery did not include this bucket type: to get its keys back, create it again with these properties")
 	ClusterBegun           = info("cluster_begun", "this member begins a cluster: the others of --join are empty, and join it")
 	ClusterBegunAlone      = warning("cluster_begun_alone", "this member begins a cluster, as --join has led to none in time: if there is one that could not be reached, stop this member, delete its data directory and start it again")
 	Departing              = info("departing", "this member is out of the cluster: it ends once it is out of the log")

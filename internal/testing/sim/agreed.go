@@ -180,6 +180,11 @@ func (w *world) recover(m *member) {
 		w.recovered = true
 	}
 	w.recovered = w.recovered || !maps.Equal(newest.BucketTypes, w.agreed.state.BucketTypes)
+	for _, name := range slices.Sorted(maps.Keys(w.agreed.state.BucketTypes)) {
+		if _, isKept := newest.BucketTypes[name]; !isKept {
+			w.lostTypes = append(w.lostTypes, w.agreed.state.BucketTypes[name])
+		}
+	}
 	w.excuseStrictKeys(newest.Ring)
 	w.agreed.install(next)
 }

@@ -197,8 +197,18 @@ func (w *world) await(step time.Duration, missing func() string) {
 		}
 		if w.recovered && limit.Sub(w.now) < settleWithin/2 {
 			w.acceptLosses()
+			w.createLostTypes()
 		}
 	}
+}
+
+// createLostTypes does what the warning of a recovery asks for. The members keep the keys of these types until then.
+func (w *world) createLostTypes() {
+	w.lostTypes = slices.DeleteFunc(w.lostTypes, func(t replica.BucketType) bool {
+		err := w.agreed.apply(state.Command{CreateBucketType: &t})
+		w.log("a person creates the lost bucket type %s again: %v", t.Name, err)
+		return err == nil
+	})
 }
 
 // acceptLosses does what an operator does with "ringctl repair incomplete". A recovery may go back to two former owners

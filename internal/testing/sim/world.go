@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -136,6 +137,8 @@ type world struct {
 	// recovered is true once a recovery has gone back to earlier owners or bucket types. These owners may lack
 	// acknowledged writes, so majority reads may be stale until repair ends.
 	recovered bool
+	// lostTypes are the bucket types that only a lost log knew, until a person has created them again.
+	lostTypes []replica.BucketType
 	// healed is true once faults have ended. settled is true once members begin no new work.
 	healed, settled bool
 	clients         int // that have operations left
