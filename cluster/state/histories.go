@@ -3,10 +3,9 @@ package state
 import (
 	"cmp"
 	"fmt"
+	"hash/fnv"
 	"maps"
 	"slices"
-
-	"github.com/cespare/xxhash/v2"
 
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -85,7 +84,7 @@ func (s *State) beginHistory(bucketType string) {
 	origin, isSharing := s.ownOrigin()
 	if !isSharing {
 		// Each start of a member has a random nonce, so a copy that was put back comes to another number.
-		digest := xxhash.New()
+		digest := fnv.New64a()
 		for _, id := range slices.SortedFunc(maps.Keys(s.Members), ring.MemberID.Compare) {
 			fmt.Fprintln(digest, s.Members[id].Nonce)
 		}

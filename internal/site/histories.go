@@ -2,6 +2,7 @@ package site
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -63,6 +64,15 @@ func (s *Service) stoppedEnd(ctx context.Context, agreed *state.State, bucketTyp
 		err = refusal("the mirror of bucket type %q has not stopped, so there is nothing to choose", bucketType)
 	}
 	return e, err
+}
+
+// withChoices adds to the error of a mirror that has stopped how a person can go on.
+func withChoices(err error, bucketType string) error {
+	if errors.Is(err, mirror.ErrStopped) {
+		return refusal(`%s: %v. To go on with the mirror's keys, run "ringctl site demote %[3]s" at the home and "ringctl site promote %[3]s" at the mirror. To replace them with the source's, run "ringctl site follow %[3]s" at the mirror`,
+			linkstatus.Diverged, err, bucketType)
+	}
+	return err
 }
 
 // checkOrigins returns an error if this site and the sender of an offer may have given one dot to different writes.

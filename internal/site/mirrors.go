@@ -35,7 +35,7 @@ func (m *mirrorEnd) run() error {
 		return mirror.Serve(l.ctx, job)
 	}
 	err := mirror.Copy(l.ctx, job, func(s pass.Status) { m.reported.Store(&s) })
-	if l.ctx.Err() == nil {
+	if err = withChoices(err, l.bucketType.Name); l.ctx.Err() == nil {
 		m.reportFailure(err)
 	}
 	return err

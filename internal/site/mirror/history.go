@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/internal/site/linkstatus"
 	"github.com/ringd/ringd/internal/site/mirror/mirrorpb"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -18,6 +17,9 @@ import (
 
 // marksMax bounds the marks that a mirror keeps: one for each site and relay through which its keys have come.
 const marksMax = 64
+
+// ErrStopped is wrapped in the error of a mirror whose source's history has broken.
+var ErrStopped = replica.Errorf(replica.KindPrecondition, "the mirror has stopped, and keeps its keys")
 
 // lineage is what a mirror knows of the histories from which its keys have come.
 type lineage struct {
@@ -116,9 +118,7 @@ func (c *copier) readUnbroken(ctx context.Context, keys []*mirrorpb.Key) ([]caus
 		known, err = c.noteHistory(ctx, known, history)
 	}
 	if err == nil && known.Break != "" {
-		err = replica.Errorf(replica.KindPrecondition,
-			`%s: the mirror's source %s. The mirror has stopped, and keeps its keys. To go on with the mirror's keys, run "ringctl site demote %[3]s" at the home and "ringctl site promote %[3]s" at the mirror. To replace them with the source's, run "ringctl site follow %[3]s" at the mirror`,
-			linkstatus.Diverged, known.Break, c.Type.Name)
+		err = fmt.Errorf("the source %s, so %w", known.Break, ErrStopped)
 	}
 	return states, err
 }
