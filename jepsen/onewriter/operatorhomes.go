@@ -126,7 +126,7 @@ func (r *sitesRun) promoteAt(ctx context.Context, s *site, t *sharedType) bool {
 	if m := hasAllOf.FindStringSubmatch(said); m != nil {
 		arrive(m[1], began)
 	}
-	isLossless := strings.Contains(said, "Nothing is lost")
+	isLossless := !strings.Contains(said, "may be lost")
 	if isLossless {
 		r.report.tally(r.report.Promises, "Nothing is lost")
 		giver := s

@@ -95,8 +95,8 @@ func (r *sitesRun) turn(ctx context.Context) error {
 	return doneIf(r.link(ctx, p, types, direction, flags...))
 }
 
-// sendsDeletions finds what a link that begins to send says of a type.
-var sendsDeletions = regexp.MustCompile(`bucket type (\S+): site \S+ will get .* (\d+) changed keys? and (\d+) deletions?`)
+// announcement finds what a link that begins to send says of a type.
+var announcement = regexp.MustCompile(`bucket type (\S+): .* will get (.*delet.*)`)
 
 // link links types. If ringd refuses them together, it tries them one by one.
 func (r *sitesRun) link(ctx context.Context, p *pair, types []*sharedType, direction string, flags ...string) (isAnyLinked bool) {
@@ -125,11 +125,11 @@ func (r *sitesRun) link(ctx context.Context, p *pair, types []*sharedType, direc
 		return isAnyLinked
 	}
 	for _, t := range types {
-		isAnnounced := slices.ContainsFunc(sendsDeletions.FindAllStringSubmatch(said, -1), func(m []string) bool {
+		isAnnounced := slices.ContainsFunc(announcement.FindAllStringSubmatch(said, -1), func(m []string) bool {
 			// The numbers are about the two sites, and a third one may have more to lose.
-			return m[1] == t.String() && (m[2] != "0" || m[3] != "0" || len(r.sites) > 2)
+			return m[1] == t.String() && (!strings.Contains(m[2], " 0 changed keys and 0 deletions") || len(r.sites) > 2)
 		})
-		if isAnnounced || !p.dialler.shares(t, p.dialled) {
+		if isAnnounced {
 			t.Release(p.dialler.name)
 			t.Release(p.dialled.name)
 		}
