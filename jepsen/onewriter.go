@@ -42,6 +42,7 @@ The Go client is part of this program, whichever ringd and ringctl are tested.`,
 		Example: `  jepsen one-writer --time 1h
   jepsen one-writer --seed 7 --fault pause,cut
   jepsen one-writer --sites --time 1h
+  jepsen one-writer --sites --favour 'put all disks back,force'
   jepsen one-writer --ringd old/ringd --ringctl old/ringctl --time 10m --keep-going`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -73,6 +74,7 @@ The Go client is part of this program, whichever ringd and ringctl are tested.`,
 	f.Uint64Var(&w.Seed, "seed", 0, "the first seed, which decides types, faults and operations as far as time allows (default: drawn)")
 	f.StringSliceVar(&w.Faults, "fault", nil, "only these faults: "+strings.Join(onewriter.FaultNames(), ", "))
 	f.BoolVar(&w.sites, "sites", false, "test linked sites and their operator")
+	f.StringSliceVar(&w.Favoured, "favour", nil, "with --sites, draw these actions most often: "+strings.Join(onewriter.ActionNames(), ", "))
 	f.BoolVar(&w.KeepGoing, "keep-going", false, "go on after a failure, without the key that has failed")
 	f.StringVar(&w.Ringd, "ringd", "", "path of the ringd to be tested (default: built from the source)")
 	f.StringVar(&w.Ringctl, "ringctl", "", "path of the ringctl to be tested (default: built from the source)")

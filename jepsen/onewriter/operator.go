@@ -53,6 +53,14 @@ var actions = []action{
 	{"put everything in order", "", 2, (*sitesRun).settle},
 }
 
+// ActionNames returns the names of all that the operator does.
+func ActionNames() (all []string) {
+	for _, a := range actions {
+		all = append(all, a.name)
+	}
+	return all
+}
+
 // drawDeck returns the actions, each as often as it is to be drawn.
 func (r *sitesRun) drawDeck() (deck []action) {
 	topic := []string{"links", "homes", "disks", "absence", "homes", "disks", "members"}[r.Seed%7]
@@ -61,6 +69,10 @@ func (r *sitesRun) drawDeck() (deck []action) {
 		if a.topic == topic {
 			a.weight = 3*a.weight + 5
 		}
+		if slices.Contains(r.Favoured, a.name) {
+			a.weight = 100
+		}
+		r.report.Actions[a.name] += 0 // the summary also names what was never done
 		deck = append(deck, slices.Repeat([]action{a}, a.weight)...)
 	}
 	return deck

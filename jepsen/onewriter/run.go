@@ -34,6 +34,8 @@ type Config struct {
 	Time time.Duration
 	// Faults limits the episodes to some faults.
 	Faults []string
+	// Favoured names actions that the operator of sites draws more often than all others.
+	Favoured []string
 	// KeepGoing goes on after a failure.
 	KeepGoing bool
 }
@@ -46,6 +48,11 @@ func (c Config) Validate() error {
 	for _, name := range c.Faults {
 		if !slices.Contains(FaultNames(), name) {
 			return fmt.Errorf("there is no fault %q: choose from %s", name, strings.Join(FaultNames(), ", "))
+		}
+	}
+	for _, name := range c.Favoured {
+		if !slices.Contains(ActionNames(), name) {
+			return fmt.Errorf("there is no action %q: choose from %s", name, strings.Join(ActionNames(), ", "))
 		}
 	}
 	return nil
