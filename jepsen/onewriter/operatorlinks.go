@@ -143,14 +143,18 @@ func (r *sitesRun) link(ctx context.Context, p *pair, types []*sharedType, direc
 // unlink ends a link at either of its sites, or takes one type out of it.
 func (r *sitesRun) unlink(ctx context.Context) error {
 	p := pick(r.rng, r.pairs...)
-	s, other, types := p.dialler, p.dialled, r.types
+	s, other := p.dialler, p.dialled
 	if chance(r.rng, 30) {
 		s, other = other, s
+	}
+	types := those(r.types, func(t *sharedType) bool { return s.shares(t, other) })
+	if len(types) == 0 {
+		return errNotNow
 	}
 	if chance(r.rng, 50) {
 		types = []*sharedType{pick(r.rng, types...)}
 	}
-	return doneIf(s.shares(types[0], other) && r.unlinkAt(ctx, s, other, types...))
+	return doneIf(r.unlinkAt(ctx, s, other, types...))
 }
 
 func (r *sitesRun) unlinkAt(ctx context.Context, s, other *site, types ...*sharedType) bool {
@@ -186,7 +190,15 @@ func (r *sitesRun) mend(ctx context.Context) error {
 	}
 	said, isDone := r.command(ctx, p.dialler, f.typ, "site", "mend", p.dialled.name, "--bucket-type", f.typ.String(), "--yes")
 	if strings.Contains(said, "discards") {
-		f.typ.Excuse(f.from.name, func(w *ledger.Write) bool { return w.Site == f.to.name })
+		for _, k := range f.typ.keys {
+			// A value that a discarded write has overwritten does not come back, unless the sender has it.
+			isOverwritten := func(w *ledger.Write) bool {
+				return (k.LatestWins || f.typ.kind == flag) && slices.ContainsFunc(k.Writes, func(by *ledger.Write) bool {
+					return by.Site == f.to.name && by.At > w.At && !by.IsHeldBy(f.from.name)
+				})
+			}
+			k.Excuse(f.from.name, func(w *ledger.Write) bool { return w.Site == f.to.name || isOverwritten(w) })
+		}
 	}
 	return doneIf(isDone)
 }
