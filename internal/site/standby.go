@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
@@ -70,6 +71,9 @@ func (s *Service) mend(ctx context.Context, r *ringdv1.MendSiteRequest, send fun
 		}
 		return l.verify(func(v *pass.Verdict) error { return send(l.findingsTo(v)) })
 	})
+	if err != nil && strings.Contains(err.Error(), "without a message that is known") { // how an older release ends the line
+		return refusal("site %q runs a release that can't find its own writes: upgrade it", r.Site)
+	}
 	if err != nil || r.DryRun {
 		return err
 	}
