@@ -96,7 +96,8 @@ func (x *Executor) isOverruledLate(k replica.Key, o causal.Object) bool {
 		return false
 	}
 	winner := causal.Fold(o, causal.FoldOptions{LastWriteWins: true}).Siblings[0]
-	return winner.Tombstone && x.timeReached().Sub(winner.Time.Time()) > replica.FeedRetentionMin
+	shortest := min(replica.FeedRetentionMin, x.types[k.Type].feed.Retention) // the simulation's retention is below the minimum
+	return winner.Tombstone && x.timeReached().Sub(winner.Time.Time()) > shortest
 }
 
 // refutes reports whether other has a value that a vnode with the object o has removed, and remembers only in its known.

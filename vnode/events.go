@@ -50,7 +50,7 @@ type Installed struct {
 	// VersionFloor is below every new version of a strict key.
 	VersionFloor uint64
 	// HeardUpTo has the bucket types that receive writes from other sites. All writes that these sites made before the
-	// time have arrived.
+	// time have arrived. This site's own have reached the sites that may pass on a rival.
 	HeardUpTo map[string]time.Time
 
 	// Types has the class of each bucket type.

@@ -1,6 +1,7 @@
 package upkeep
 
 import (
+	"slices"
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
@@ -22,16 +23,29 @@ func ForVnodes(agreed *state.State, self ring.MemberID) vnode.Installed {
 
 // heardUpTo returns vnode.Installed.HeardUpTo.
 func heardUpTo(agreed *state.State) (heard map[string]time.Time) {
+	awaited := make(map[string][]time.Time)
+	// A link that only sends counts if another only receives, because the two may be the ends of a circle.
+	sentOneWay, isReceivedOneWay := make(map[string][]time.Time), make(map[string]bool)
 	for _, link := range agreed.Links {
 		for name, t := range link.Types {
-			earliest, isKnown := heard[name]
-			if at := t.Progress.Incoming.CaughtUp; t.Direction.Receives && (!isKnown || at.Before(earliest)) {
-				if heard == nil {
-					heard = make(map[string]time.Time)
-				}
-				heard[name] = at
+			switch in, out := t.Progress.Incoming.CaughtUp, t.Progress.Outgoing.CaughtUp; {
+			case !t.Direction.Receives:
+				sentOneWay[name] = append(sentOneWay[name], out)
+			case t.Direction.Sends:
+				awaited[name] = append(awaited[name], in, out)
+			default:
+				awaited[name], isReceivedOneWay[name] = append(awaited[name], in), true
 			}
 		}
+	}
+	for name, times := range awaited {
+		if isReceivedOneWay[name] {
+			times = append(times, sentOneWay[name]...)
+		}
+		if heard == nil {
+			heard = make(map[string]time.Time)
+		}
+		heard[name] = slices.MinFunc(times, time.Time.Compare)
 	}
 	return heard
 }

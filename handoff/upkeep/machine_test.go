@@ -95,7 +95,7 @@ func TestHeardUpTo(t *testing.T) {
 	linked := func(receives bool, seconds int64) state.LinkedType {
 		return state.LinkedType{
 			Direction: state.Direction{Sends: true, Receives: receives},
-			Progress:  state.LinkProgress{Incoming: state.FlowProgress{CaughtUp: time.Unix(seconds, 0)}},
+			Progress:  state.LinkProgress{Incoming: state.FlowProgress{CaughtUp: time.Unix(seconds, 0)}, Outgoing: state.FlowProgress{CaughtUp: time.Unix(seconds, 0)}},
 		}
 	}
 	h.look.State.Links = map[string]state.Link{
@@ -104,6 +104,21 @@ func TestHeardUpTo(t *testing.T) {
 		"quick":   {Types: map[string]state.LinkedType{"a": linked(true, 3), "b": linked(true, 3)}},
 	}
 	h.want("heard", ForVnodes(h.look.State, self).HeardUpTo, map[string]time.Time{"a": time.Unix(2, 0), "b": {}})
+}
+
+// A rival may come through a third site, which drops it only if it has got the tombstone.
+func TestHeardUpToWaitsForWhatIsSent(t *testing.T) {
+	h := newQuiet(t, selfOwns)
+	progress := state.LinkProgress{Incoming: state.FlowProgress{CaughtUp: time.Unix(9, 0)}, Outgoing: state.FlowProgress{CaughtUp: time.Unix(1, 0)}}
+	linked := func(sends, receives bool) state.LinkedType {
+		return state.LinkedType{Direction: state.Direction{Sends: sends, Receives: receives}, Progress: progress}
+	}
+	h.look.State.Links = map[string]state.Link{
+		"before": {Types: map[string]state.LinkedType{"circle": linked(false, true), "island": linked(true, true), "pulled": linked(false, true)}},
+		"after":  {Types: map[string]state.LinkedType{"circle": linked(true, false)}},
+	}
+	want := map[string]time.Time{"circle": time.Unix(1, 0), "island": time.Unix(1, 0), "pulled": time.Unix(9, 0)}
+	h.want("heard", ForVnodes(h.look.State, self).HeardUpTo, want)
 }
 
 // The vnodes get every part of the agreed state that they need.
