@@ -1,5 +1,7 @@
 package imports
 
+import "slices"
+
 // A row says what the packages of one folder may import. Their tests may also import testOutside and testWithin.
 type row struct {
 	// folder is a path from the module's root. With "/..." at its end, it includes the subfolders. If several rows match
@@ -514,10 +516,19 @@ var table = []row{
 		within: []string{
 			"internal/testing/sim/...", "internal/feed/wake", "internal/site/pass", "ring/...", "causal/...", "crdt/...", "replica/...",
 			"register", "vnode", "vnode/batch", "quorum", "handoff/...", "storage/...", "cluster/state", "internal/ordered", "internal/term",
+			"internal/site/home", "internal/site/mirror/...",
 			"internal/peer", // only its codec
 		},
 		outside: []string{xxhash, porcupine},
 		tests:   []string{"internal/testing/plants"},
+	},
+	{
+		folder: "internal/testing/sim/blocking", pure: true,
+		std: slices.DeleteFunc(slices.Clone(pureBans), func(b ban) bool { return b.path == "context" }),
+		why: "blocking runs mirrors as coroutines of the simulator: their calls take contexts, which only the simulator ends",
+		within: []string{
+			"internal/site/mirror/...", "internal/site/pass", "internal/feed", "internal/base/clock", "ring", "causal", "replica", "quorum", "cluster/state",
+		},
 	},
 	{
 		folder: "internal/testing/model/...", pure: true, std: pureBans,

@@ -43,7 +43,7 @@ func newAgreedLog(w *world) (*agreedLog, error) {
 	// No workload uses this type. Because it exists, members begin copies of the partitions that they don't own.
 	everywhere := replica.NewBucketTypeEverywhere("everywhere", w.config.Replicas)
 	first := &state.State{
-		Format: 3, ClusterID: "simulated", Version: 1, Secret: make([]byte, 32), Ring: r,
+		Format: 3, ClusterID: "simulated" + w.site, Version: 1, Secret: make([]byte, 32), Ring: r,
 		Members:     make(map[ring.MemberID]state.Member),
 		BucketTypes: map[string]replica.BucketType{t.Name: t, counting.Name: counting, everywhere.Name: everywhere},
 		Settings:    w.limits.settings,

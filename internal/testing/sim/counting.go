@@ -53,8 +53,10 @@ func (w *world) runCounting() {
 }
 
 func counterKey(i int) replica.Key {
-	return replica.Key{Type: counterType, Bucket: bucket, Key: string(crdt.AppendObject(nil, fmt.Sprint("n", i)))}
+	return replica.Key{Type: counterType, Bucket: bucket, Key: string(crdt.AppendObject(nil, counterName(i)))}
 }
+
+func counterName(i int) string { return fmt.Sprint("n", i) }
 
 // increment is one request, over all its attempts.
 type increment struct {

@@ -69,7 +69,9 @@ func (m *member) installed() vnode.Installed {
 	at.BucketTypes = maps.Clone(at.BucketTypes)
 	for name, t := range at.BucketTypes {
 		if t.Feed != (replica.Feed{}) {
-			t.Feed.Retention = m.w.feeds.retention
+			if t.Feed.Retention = m.w.feeds.retention; name == mirroredType {
+				t.Feed.Retention = mirroredRetention
+			}
 			at.BucketTypes[name] = t
 		}
 	}

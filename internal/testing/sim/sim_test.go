@@ -110,8 +110,14 @@ var raiseWanted = []string{
 // sitesWanted is the same for sites.
 var sitesWanted = []string{
 	"sites: hub", "sites: mesh", "sites: circle", "sites: siblings read", "sites: log too short", "sites: value dropped without a tombstone",
-	"sites: pass ended with a life", "sites: only copy of a site lost", "sites: counter removed",
+	"sites: pass ended with a life", "sites: only copy of a site lost", "sites: counter removed", "sites: put back from a copy",
+	"sites: write that only other sites have kept", "sites: move of the home handed over", "sites: move of the home forced",
+	"sites: move of the home called off", "sites: promotion that loses nothing", "sites: old home steps down",
+	"sites: exactly-once increments cleared", "sites: last-write-wins",
 }
+
+// mirrorsWanted are the states of mirrors that take more runs.
+var mirrorsWanted = []string{"sites: write that only a mirror has kept", "sites: stopped mirror promoted", "sites: stopped mirror follows"}
 
 // feedsEvery says which of the seeds of all workloads also get a run with change feeds, with ranges, with indexes, with a raise, and with sites.
 const feedsEvery = 10
@@ -132,7 +138,7 @@ func wantedStates(workloads sim.Workloads, runs int) []string {
 	case sim.AllWorkloads:
 		soon, later = slices.Concat(soon, feedsWantedSoon), slices.Concat(later, feedsWanted, rangesWanted, indexesWanted, raiseWanted, sitesWanted)
 	case sim.WithSites:
-		soon, later = sitesWanted, nil
+		soon, later = sitesWanted, mirrorsWanted
 	case sim.WithRaise:
 		soon, later = raiseWanted, nil
 	case sim.ManyMembers:
@@ -335,6 +341,24 @@ func TestSameSeedSameHistory(t *testing.T) {
 		if err != nil || at < time.Minute {
 			t.Fatalf("seed %d: the last event is at %v, want a minute at the least (%v)", *seed+i, at, err)
 		}
+	}
+}
+
+// Mirrors are the only part of a run that has coroutines. Every third seed has them.
+func TestSameSeedSameHistoryWithMirrors(t *testing.T) {
+	var histories [2][]byte
+	for i := range histories {
+		report, err := sim.Run(sim.DefaultConfig(3**seed, sim.WithSites))
+		if err != nil {
+			t.Fatal(err)
+		}
+		histories[i] = report.History
+	}
+	if !bytes.Contains(histories[0], []byte(" copies from ")) {
+		t.Fatal("the run has no mirror")
+	}
+	if !bytes.Equal(histories[0], histories[1]) {
+		t.Fatalf("two histories:\n%s", fork(histories[0], histories[1]))
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -27,6 +28,20 @@ func (f *federation) owners() iter.Seq2[*member, ring.PartitionID] {
 	}
 }
 
+// finalGet reads a key when the run has settled.
+func (w *world) finalGet(k replica.Key, check func(causal.Object)) {
+	w.request(k.Type, func(m *member, deadline time.Time, answer func(quorum.Result)) {
+		v := m.view(k, majority, deadline)
+		m.launch(quorum.NewRead(v, k), v, answer)
+	}, func(r quorum.Result) {
+		if r.Err != nil {
+			w.check.violateKey(k.Key, "site %s can't read it in the end: %v", w.site, r.Err)
+			return
+		}
+		check(r.Object)
+	})
+}
+
 // inequality looks at all disks, and describes a value that is not at every owner of every site. It returns "" if there is none.
 func (f *federation) inequality() string {
 	stored, all := make(map[string][]string), 0
@@ -41,7 +56,7 @@ func (f *federation) inequality() string {
 	for m, p := range f.owners() {
 		for k, o := range m.objects(p) {
 			for _, s := range o.Siblings {
-				if !s.Tombstone || s.ValueSize > 0 {
+				if !o.IsRegister() && (!s.Tombstone || s.ValueSize > 0) {
 					value := fmt.Sprintf("%q, written as %v,", k, s.Dot)
 					stored[value] = append(stored[value], m.name)
 				}
@@ -69,7 +84,7 @@ func (f *federation) needlessTombstone() string {
 	f.drainUntil(f.now.Add(100 * time.Millisecond))
 	for m, p := range f.owners() {
 		for k, o := range m.objects(p) {
-			if k.Type != counterType && o.Forgettable(seen) {
+			if k.Type != counterType && !o.IsRegister() && o.Forgettable(seen) {
 				return fmt.Sprintf("%s keeps the tombstone of %q, with the context %v", m.name, k, o.Context)
 			}
 		}
@@ -90,7 +105,7 @@ func (f *federation) verify() {
 			}
 		}
 	}
-	session := f.links[0].open(sharedType, true).ends[0].session
+	session := f.links[slices.IndexFunc(f.links, func(l *siteLink) bool { return !l.isSpare })].open(sharedType, true).ends[0].session
 	home.await(time.Second, func() string {
 		if session.Verdict().CellsLeft > 0 {
 			return "a verification does not end"

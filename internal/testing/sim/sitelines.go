@@ -1,9 +1,11 @@
 package sim
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
+	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/site/pass"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -15,6 +17,8 @@ type siteLink struct {
 	sites [2]*world
 	// isOneWay says that objects only go from the first site to the second.
 	isOneWay bool
+	// isSpare says that the link is only for mirrors.
+	isSpare  bool
 	delayMax time.Duration
 	cutUntil time.Time
 	lines    []*line
@@ -28,11 +32,40 @@ type line struct {
 	isBroken bool
 }
 
+// terminal is the process at one end of a line, and the type as it was there when the line opened.
+type terminal struct {
+	m    *member
+	life int
+	of   replica.BucketType
+	// lostIn is as in state.History.
+	lostIn ring.Epoch
+}
+
+// anyTerminal returns a terminal at a member that the seed chooses. It reports false if no member serves.
+func (w *world) anyTerminal(typeName string) (terminal, bool) {
+	able := w.serving()
+	if len(able) == 0 {
+		return terminal{}, false
+	}
+	m := able[w.rng.IntN(len(able))]
+	return terminal{m, m.life, m.state.BucketTypes[typeName], m.state.Histories[typeName].LostIn}, true
+}
+
+// isGone reports whether the process has ended, or has learned that the type's home or history has changed.
+func (t terminal) isGone() bool {
+	agreed, name := t.m.state, t.of.Name
+	return !t.m.alive(t.life) || agreed.Histories[name].LostIn != t.lostIn || t.of.NeedsHome() && agreed.BucketTypes[name].Sharing != t.of.Sharing
+}
+
+// linkTo returns the site's link with another, without types.
+func (w *world) linkTo(other *world) state.Link {
+	return state.Link{Site: other.site, ClusterID: other.agreed.state.ClusterID, Partitions: other.config.Partitions}
+}
+
 // lineEnd drives a pass.Session.
 type lineEnd struct {
 	*line
-	m       *member
-	life    int
+	terminal
 	other   *lineEnd
 	session *pass.Session
 	anchors map[ring.PartitionID]ring.MemberID
@@ -46,15 +79,48 @@ func (f *federation) drawLinks() {
 	f.reach("sites: " + shape)
 	order := f.rng.Perm(len(f.sites))
 	for i := range order {
-		if shape == "hub" && i == 0 {
+		isSpare := shape == "hub" && i == 0
+		if isSpare && f.theme != withMirrors {
 			continue
 		}
 		pair := [2]*world{f.sites[order[i]], f.sites[order[(i+1)%len(order)]]}
-		l := &siteLink{f: f, sites: pair, isOneWay: shape == "circle", delayMax: 20 * time.Millisecond << f.rng.IntN(4)}
+		l := &siteLink{f: f, sites: pair, isOneWay: shape == "circle", isSpare: isSpare, delayMax: 20 * time.Millisecond << f.rng.IntN(4)}
 		f.log("link of %s and %s, in a %s", pair[0].site, pair[1].site, shape)
-		f.links = append(f.links, l)
-		f.every(300*time.Millisecond, l.tend)
+		if f.links = append(f.links, l); !isSpare {
+			f.every(300*time.Millisecond, l.tend)
+		}
 	}
+}
+
+// linkOf returns the link between two sites, or nil.
+func (f *federation) linkOf(a, b *world) *siteLink {
+	for _, l := range f.links {
+		if l.sites == [2]*world{a, b} || l.sites == [2]*world{b, a} {
+			return l
+		}
+	}
+	return nil
+}
+
+// carries reports whether the link brings the merged types from one site to another.
+func (l *siteLink) carries(from, to *world) bool {
+	return l != nil && !l.isSpare && (l.sites == [2]*world{from, to} || !l.isOneWay)
+}
+
+func (l *siteLink) isCut() bool { return l == nil || l.f.now.Before(l.cutUntil) && !l.f.home().healed }
+
+// caughtUp returns a time before which, by the status of a line, all writes of a site have crossed the link. It is zero if no
+// line says so.
+func (l *siteLink) caughtUp(typeName string, from *world) time.Time {
+	for _, ln := range l.lines {
+		if ln.typeName != typeName || ln.hasEnded() {
+			continue
+		}
+		if s := ln.ends[slices.Index(l.sites[:], from)].session.Status(); s.Cells > 0 && s.Unsettled == 0 {
+			return cmp.Or(s.BehindSince, l.f.now)
+		}
+	}
+	return time.Time{}
 }
 
 func (l *siteLink) cut(d time.Duration) {
@@ -72,10 +138,10 @@ func (l *siteLink) tend() {
 		ln.isBroken = ln.hasEnded() || w.chance(2)
 		return ln.isBroken
 	})
-	if l.f.now.Before(l.cutUntil) && !w.healed {
+	if l.isCut() {
 		return
 	}
-	for _, name := range []string{sharedType, lateType, counterType} {
+	for _, name := range l.f.mergedTypes() {
 		if hasLine := slices.ContainsFunc(l.lines, func(ln *line) bool { return ln.typeName == name }); l.f.isLinked(name) && (!hasLine || w.chance(1)) {
 			if ln := l.open(name, false); ln != nil {
 				l.lines = append(l.lines, ln)
@@ -84,7 +150,7 @@ func (l *siteLink) tend() {
 	}
 }
 
-// open opens a line between two members that the seed chooses. It returns nil if a site has none that serves.
+// open opens a line between two members that the seed chooses. It returns nil if that fails.
 func (l *siteLink) open(typeName string, verifies bool) *line {
 	f, ln := l.f, &line{link: l, typeName: typeName}
 	c := pass.DefaultConfig()
@@ -99,15 +165,17 @@ func (l *siteLink) open(typeName string, verifies bool) *line {
 		return 0
 	}
 	for i, w := range l.sites {
-		able := w.serving()
-		if len(able) == 0 {
+		at, ok := w.anyTerminal(typeName)
+		if !ok {
 			return nil
 		}
-		m := able[f.rng.IntN(len(able))]
-		e := &lineEnd{line: ln, m: m, life: m.life, anchors: make(map[ring.PartitionID]ring.MemberID)}
-		c.Self, c.Cluster, c.ClusterID, c.Partitions = m.id, e, w.site, w.config.Partitions
+		e := &lineEnd{line: ln, terminal: at, anchors: make(map[ring.PartitionID]ring.MemberID)}
+		c.Self, c.Cluster, c.ClusterID, c.Partitions = at.m.id, e, w.site, w.config.Partitions
 		c.Sends, c.Receives, c.Verifies = !verifies && (!l.isOneWay || i == 0), !verifies && (!l.isOneWay || i == 1), verifies && i == 0
 		e.session, ln.ends[i] = pass.NewSession(f.now, c), e
+	}
+	if !greet(ln.ends[0].terminal, ln.ends[1].terminal, state.Direction{Sends: true, Receives: !l.isOneWay}) {
+		return nil
 	}
 	for i, e := range ln.ends {
 		e.other = ln.ends[1-i]
@@ -118,9 +186,10 @@ func (l *siteLink) open(typeName string, verifies bool) *line {
 
 // cellsOf returns the cells, of count in all, that may have keys of a type.
 func (f *federation) cellsOf(typeName string, count int) (cells []int) {
+	isAnywhere := typeName == counterType && f.theme == withFixedHome
 	for i := range count {
 		hasCounter := func(k replica.Key) bool { return f.hash(k)%count == i }
-		if typeName != counterType && i%cellPeriod < usedCells || typeName == counterType && slices.ContainsFunc(siteCounters(), hasCounter) {
+		if !isAnywhere && i%cellPeriod < usedCells || isAnywhere && slices.ContainsFunc(siteCounters(), hasCounter) {
 			cells = append(cells, i)
 		}
 	}
@@ -135,6 +204,9 @@ func (f *federation) hash(k replica.Key) int {
 
 // touched tells the sessions whose anchor m is of a change.
 func (f *federation) touched(m *member, t replica.Touched) {
+	if t.Type == mirroredType {
+		f.mirrors.touchedAt[sitePartition{m.w, t.Partition}] = f.now
+	}
 	for _, l := range f.links {
 		for _, ln := range l.lines {
 			for _, e := range ln.ends {
@@ -147,7 +219,7 @@ func (f *federation) touched(m *member, t replica.Touched) {
 }
 
 func (ln *line) hasEnded() bool {
-	return ln.isBroken || ln.link.f.home().settled || slices.ContainsFunc(ln.ends[:], func(e *lineEnd) bool { return !e.m.alive(e.life) })
+	return ln.isBroken || ln.link.f.home().settled || slices.ContainsFunc(ln.ends[:], func(e *lineEnd) bool { return e.isGone() })
 }
 
 // Owners implements pass.Cluster.

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -21,13 +22,43 @@ const (
 	siteCutMax    = 20 * time.Second
 )
 
+// theme says what a run with sites has besides plain keys. One run with all of it would cost three times as much.
+type theme uint64
+
+const (
+	// withMirrors has a strict type whose home moves.
+	withMirrors theme = iota
+	// withRivals has counters whose home moves, and last-write-wins.
+	withRivals
+	// withFixedHome has counters whose home stays. No site is put back.
+	withFixedHome
+	themes
+)
+
+// siteLedger remembers the acknowledged writes of some keys, and judges the sites by them.
+type siteLedger interface {
+	// notePutBack is called just after a site was put back from a copy.
+	notePutBack(*world)
+	// final checks a site when the run has settled.
+	final(*world)
+}
+
 // federation is a run with three sites. Each site is a world with faults of its own, and all have one timeline.
 type federation struct {
 	*timeline
-	// sites have three, two and one replicas. The first is the home of the counters.
+	// sites have three, two and one replicas. The first is the home at the beginning.
 	sites  []*world
 	links  []*siteLink
+	theme  theme
 	values *siteValues
+	// ledgers has values, and those of the theme.
+	ledgers []siteLedger
+	// homes is nil if no home moves, and mirrors if there is no strict type.
+	homes    *homes
+	mirrors  *mirrors
+	rollback rollback
+	// named counts the names that were tried for keys.
+	named int
 	// removed has the acknowledged removals of counters.
 	removed []removal
 	// lateAt is when lateType gets its links.
@@ -43,12 +74,15 @@ func (f *federation) anySite() *world { return f.sites[f.rng.IntN(len(f.sites))]
 
 // runSites carries out a run with the workloads WithSites.
 func runSites(config Config) (Report, error) {
-	f := &federation{timeline: newTimeline(config.Seed)}
-	order := f.rng.Perm(3)
+	f := &federation{timeline: newTimeline(config.Seed), theme: theme(config.Seed) % themes}
+	order, putBack := f.rng.Perm(3), -1
+	if f.theme != withFixedHome {
+		putBack = [...]int{0, 0, 0, 1, 2, -1, -1}[f.rng.IntN(7)] // mostly the first home
+	}
 	for i, name := range []string{"A", "B", "C"} {
 		c := config
 		c.Members, c.Replicas, c.Partitions = 4-i, 3-i, cellPeriod<<order[i]
-		if err := f.addSite(name, c); err != nil {
+		if err := f.addSite(name, c, i == putBack); err != nil {
 			return Report{}, err
 		}
 	}
@@ -56,17 +90,38 @@ func runSites(config Config) (Report, error) {
 	f.drawLinks()
 	f.scheduleSiteFaults()
 	f.runValues()
-	f.runCounters()
+	switch f.theme {
+	case withMirrors:
+		f.runMirrors()
+		f.runHomes(mirroredType)
+	case withRivals:
+		f.runHomes(counterType)
+		f.runOnceCounters()
+		f.runNewest()
+	default:
+		f.runCounters()
+	}
 	f.drainUntil(begin.Add(config.Length))
 	f.settle()
 	return f.report(), nil
 }
 
-func (f *federation) addSite(name string, config Config) error {
+func (f *federation) addSite(name string, config Config, isPutBack bool) error {
 	w := newWorld(f.timeline, config)
 	w.federation, w.site, w.feeds.retention = f, name, siteRetention
-	if config.Replicas == 1 { // only an emptied store can be filled again by other sites: see emptyFragile
-		w.faults.kinds = slices.DeleteFunc(w.faults.kinds, func(kind Fault) bool { return kind == FaultRecovery || slices.Contains(losesDisk, kind) })
+	without := func(kinds ...Fault) {
+		w.faults.kinds = slices.DeleteFunc(w.faults.kinds, func(kind Fault) bool { return slices.Contains(kinds, kind) })
+	}
+	if config.Replicas == 1 || isPutBack { // only an emptied store can be filled again by other sites: see emptyFragile
+		without(losesDisk...)
+		without(FaultRecovery)
+	}
+	if isPutBack {
+		without(FaultTopology) // the copy has the same members
+		f.rollback.site = w
+	}
+	if f.theme == withMirrors {
+		without(FaultRecovery) // it may undo any strict write, so the ledger would tell little
 	}
 	if w.chance(50) {
 		w.limits.vnode.ChangeLogBytes = 16 << w.rng.IntN(8)
@@ -82,6 +137,13 @@ func (w *world) shareTypes(types map[string]replica.BucketType) {
 	maps.DeleteFunc(types, func(_ string, t replica.BucketType) bool { return t.Everywhere })
 	types[sharedType] = w.shared(replica.NewBucketType(sharedType, w.config.Replicas), ringSeed+1)
 	types[counterType] = w.shared(types[counterType], ringSeed)
+	switch w.federation.theme {
+	case withMirrors:
+		types[mirroredType] = w.shared(replica.NewStrictBucketType(mirroredType, w.config.Replicas), ringSeed+2)
+		types[state.FeedGroupsType] = replica.NewStrictBucketType(state.FeedGroupsType, w.config.Replicas)
+	case withRivals:
+		types[newestType] = w.shared(types[newestType], ringSeed+2)
+	}
 	if types[lateType] = replica.NewBucketType(lateType, w.config.Replicas); w != w.federation.home() {
 		types[lateType] = w.shared(types[lateType], ringSeed)
 	}
@@ -91,6 +153,25 @@ func (w *world) shared(t replica.BucketType, seed uint64) replica.BucketType {
 	t.Feed = replica.Feed{ID: 1, Retention: replica.FeedRetentionMin}
 	t.Sharing = replica.Sharing{ID: 1, Seed: seed, HomeElsewhere: t.NeedsHome() && w != w.federation.home()}
 	return t
+}
+
+// mergedTypes returns the types that package pass carries.
+func (f *federation) mergedTypes() []string {
+	return [themes][]string{
+		withMirrors:   {sharedType, lateType},
+		withRivals:    {sharedType, lateType, counterType, newestType},
+		withFixedHome: {sharedType, lateType, counterType},
+	}[f.theme]
+}
+
+// newKey returns a new key in one of the used cells.
+func (f *federation) newKey(typeName string) replica.Key {
+	k := replica.Key{Type: typeName, Bucket: bucket}
+	for k.Key == "" || f.hash(k)%cellPeriod >= usedCells {
+		f.named++
+		k.Key = fmt.Sprint("s", f.named)
+	}
+	return k
 }
 
 // isLinked reports whether a type has its links by now. It shares lateType when that is due, and again after a recovery
@@ -125,6 +206,18 @@ func (f *federation) scheduleSiteFaults() {
 		f.after(f.upTo(faultsWithin), f.emptyFragile)
 		f.every(time.Second, f.fragile().acceptLosses)
 	}
+	if f.rollback.site != nil {
+		f.scheduleRollback()
+	}
+}
+
+// cutOff cuts all links of a site.
+func (f *federation) cutOff(w *world, d time.Duration) {
+	for _, l := range f.links {
+		if slices.Contains(l.sites[:], w) {
+			l.cut(d)
+		}
+	}
 }
 
 // emptyFragile empties a store at the site with one replica. Only the other sites have its data.
@@ -134,12 +227,15 @@ func (f *federation) emptyFragile() {
 		w.check.loses, f.emptiedAt = true, f.now
 		w.loseData(FaultEmptied, up[f.rng.IntN(len(up))])
 		f.reach("sites: only copy of a site lost")
+		if f.mirrors != nil {
+			f.mirrors.ledger.noteLoss(w)
+		}
 	}
 }
 
 // isLasting reports whether a write that began at the given time, and that a site has acknowledged, has to survive.
 func (f *federation) isLasting(w *world, began time.Time) bool {
-	return w != f.fragile() || began.After(f.emptiedAt)
+	return (w != f.fragile() || began.After(f.emptiedAt)) && !f.rollback.mayHaveUndone(w, began)
 }
 
 // every calls do about once in each period, until the run has settled.
@@ -161,6 +257,9 @@ func (f *federation) settle() {
 		w.await(100*time.Millisecond, w.unsettled)
 	}
 	home := f.home()
+	if f.homes != nil {
+		home.await(time.Second, f.homes.unsettled)
+	}
 	home.await(2*time.Second, f.inequality)
 	home.await(2*time.Second, f.needlessTombstone)
 	f.verify()
@@ -168,9 +267,19 @@ func (f *federation) settle() {
 	for _, w := range f.sites {
 		w.settled = true
 	}
+	if f.mirrors != nil {
+		f.mirrors.endLines()
+	}
 	home.drain()
-	f.values.final()
-	f.finalCounters()
+	for _, w := range f.sites {
+		for _, l := range f.ledgers {
+			l.final(w)
+		}
+		w.drain()
+	}
+	if f.theme == withFixedHome {
+		f.finalCounters()
+	}
 }
 
 func (f *federation) report() Report {

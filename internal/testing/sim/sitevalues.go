@@ -13,11 +13,9 @@ import (
 // siteValues writes plain keys at all sites, and remembers what must and must not be there. Most keys are written only a few
 // times, because a later write would hide the loss of an earlier one.
 type siteValues struct {
-	f    *federation
-	keys []replica.Key
-	// named counts the names that were tried for keys.
-	named int
-	acked map[replica.Key][]siteWrite
+	f     *federation
+	keys  []replica.Key
+	acked map[replica.Key][]*siteWrite
 	// replacers counts, for each value, the writes that have read it and were not refused.
 	replacers           map[string]int
 	operations, unknown int
@@ -30,16 +28,32 @@ type siteWrite struct {
 	began, ended time.Time
 	value        string // empty for a deletion
 	replaced     []string
+	// context is what the write has returned.
+	context causal.Vector
+	// isHeld says that another site had the write when its own was put back.
+	isHeld bool
+}
+
+// mustLast reports whether the write has to survive. It has to unless all disks that held it were destroyed.
+func (w *siteWrite) mustLast() bool { return w.isHeld || w.at.federation.isLasting(w.at, w.began) }
+
+func (w *siteWrite) notePutBack(site *world, k replica.Key) {
+	f := site.federation
+	w.isHeld = f.rollback.mayHaveUndone(w.at, w.began) && len(w.context) > 0 &&
+		f.isHeldBeside(site, k, storing(k, func(o causal.Object) bool { return o.Context.Dominates(w.context) }))
+	if w.isHeld {
+		f.reach("sites: write that only other sites have kept")
+	}
 }
 
 // isUndoneIn reports whether o has a value that the write has replaced.
-func (w siteWrite) isUndoneIn(o causal.Object) bool {
+func (w *siteWrite) isUndoneIn(o causal.Object) bool {
 	return slices.ContainsFunc(valuesOf(o), func(v string) bool { return slices.Contains(w.replaced, v) })
 }
 
 func (f *federation) runValues() {
-	v := &siteValues{f: f, acked: make(map[replica.Key][]siteWrite), replacers: make(map[string]int)}
-	f.values = v
+	v := &siteValues{f: f, acked: make(map[replica.Key][]*siteWrite), replacers: make(map[string]int)}
+	f.values, f.ledgers = v, append(f.ledgers, v)
 	f.every(75*time.Millisecond<<f.rng.IntN(4), func() {
 		switch n := len(v.keys); {
 		case f.home().healed:
@@ -54,11 +68,7 @@ func (f *federation) runValues() {
 }
 
 func (v *siteValues) newKey() replica.Key {
-	k := replica.Key{Type: [...]string{sharedType, sharedType, lateType}[v.f.rng.IntN(3)], Bucket: bucket}
-	for k.Key == "" || v.f.hash(k)%cellPeriod >= usedCells {
-		v.named++
-		k.Key = fmt.Sprint("s", v.named)
-	}
+	k := v.f.newKey([...]string{sharedType, sharedType, lateType}[v.f.rng.IntN(3)])
 	v.keys = append(v.keys, k)
 	for _, w := range v.f.sites {
 		w.feeds.records = append(w.feeds.records, record{w.agreed.state.Partition(k), k}) // FaultDamaged may hit it
@@ -102,10 +112,10 @@ func (v *siteValues) write(write replica.Write, done siteWrite) {
 		w.log("client at %s writes %s := %q over %v: %v, %v", w.site, k.Key, done.value, done.replaced, r.Context, r.Err)
 		switch {
 		case r.Err == nil:
-			if write.Options.Sloppy == replica.Off {
+			if done.context = r.Context.Dots(); write.Options.Sloppy == replica.Off {
 				done.ended = w.now
 			}
-			v.acked[k] = append(v.acked[k], done)
+			v.acked[k] = append(v.acked[k], &done)
 		case isRefusal(r.Err):
 			for _, value := range done.replaced {
 				v.replacers[value]--
@@ -126,19 +136,17 @@ func (v *siteValues) checkRead(w *world, k replica.Key, o causal.Object, began t
 	}
 }
 
-// final checks every key at every site.
-func (v *siteValues) final() {
-	for _, w := range v.f.sites {
-		for _, k := range v.keys {
-			w.get(k, func(r quorum.Result) {
-				if r.Err != nil {
-					w.check.violateKey(k.Key, "site %s can't read it in the end: %v", w.site, r.Err)
-					return
-				}
-				v.checkFinal(w, k, r.Object)
-			})
+func (v *siteValues) notePutBack(w *world) {
+	for _, k := range v.keys {
+		for _, write := range v.acked[k] {
+			write.notePutBack(w, k)
 		}
-		w.drain()
+	}
+}
+
+func (v *siteValues) final(w *world) {
+	for _, k := range v.keys {
+		w.finalGet(k, func(o causal.Object) { v.checkFinal(w, k, o) })
 	}
 }
 
@@ -146,7 +154,7 @@ func (v *siteValues) checkFinal(w *world, k replica.Key, o causal.Object) {
 	for _, write := range v.acked[k] {
 		isThere := slices.ContainsFunc(o.Siblings, func(s causal.Sibling) bool { return string(s.Value) == write.value })
 		switch {
-		case !v.f.isLasting(write.at, write.began):
+		case !write.mustLast():
 		case write.isUndoneIn(o):
 			w.check.violateKey(k.Key, "site %s has a value that site %s had replaced, and that is back", w.site, write.at.site)
 		case write.value != "" && !isThere && v.replacers[write.value] == 0:

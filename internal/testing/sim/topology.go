@@ -218,14 +218,29 @@ func (w *world) acceptLosses() {
 	for _, m := range w.serving() {
 		for i := range w.config.Partitions {
 			p := ring.PartitionID(i)
-			m.askVnode(p, false, replica.AcceptLoss{}, func(a replica.Message) {
+			m.askVnode(p, false, replica.LossStatus{}, func(a replica.Message) {
 				if a == (replica.LossAnswer{Loss: replica.LossStuck}) {
-					w.log("a person accepts that %s lacks data of partition %d", m.name, p)
-					w.reach("loss accepted after a recovery")
+					m.acceptLoss(p)
 				}
 			})
 		}
 	}
+}
+
+func (m *member) acceptLoss(p ring.PartitionID) {
+	w := m.w
+	if command := w.agreed.state.LossOfAll(); command != (state.Command{}) {
+		if err := w.agreed.apply(command); err != nil {
+			w.check.violate("a loss can't be recorded: %v", err)
+		}
+		for _, other := range w.members {
+			other.adopt(w.agreed.state) // the command spreads it
+		}
+	}
+	m.askVnode(p, false, replica.AcceptLoss{}, func(replica.Message) {
+		w.log("a person accepts that %s lacks data of partition %d", m.name, p)
+		w.reach("loss accepted after a recovery")
+	})
 }
 
 // unsettled describes work that is still pending, or returns "" if there is none.

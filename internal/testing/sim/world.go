@@ -112,14 +112,16 @@ type world struct {
 	// federation and site are set if the cluster is one of several sites.
 	federation *federation
 	site       string
-	members    []*member // including those that have left
-	named      int
-	byID       map[ring.MemberID]*member
-	agreed     *agreedLog
-	net        *network
-	faults     faults
-	key        causal.ContextKey
-	check      *checker
+	// reign numbers the last time in which the site became the home of federation.homes.
+	reign   int
+	members []*member // including those that have left
+	named   int
+	byID    map[ring.MemberID]*member
+	agreed  *agreedLog
+	net     *network
+	faults  faults
+	key     causal.ContextKey
+	check   *checker
 	// counted are the increments of each counter.
 	counted   []tallied
 	tables    []*table

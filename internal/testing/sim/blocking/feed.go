@@ -1,0 +1,77 @@
+package blocking
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/internal/feed"
+	"github.com/ringd/ringd/internal/site/mirror"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// lookEvery is how often a reader looks for partitions that have changed.
+const lookEvery = 100 * time.Millisecond
+
+// reader stands in for feed.Follow, whose goroutines and timers only decide when pages are read.
+type reader struct {
+	*Process
+	source    feed.Source
+	positions map[ring.PartitionID]replica.Position
+	// readAt has, for each partition, when the last request began that ended a pass.
+	readAt map[ring.PartitionID]time.Time
+}
+
+// OpenFeed implements mirror.Runtime.
+func (p *Process) OpenFeed(ctx context.Context, source feed.Source, from map[ring.PartitionID]replica.Position) mirror.Feed {
+	r := &reader{p, source, maps.Clone(from), make(map[ring.PartitionID]time.Time)}
+	return func() (feed.Batch, error) {
+		if missing := r.where(r.lacksPosition); len(missing) > 0 {
+			return r.read(ctx, missing)
+		}
+		for ctx.Err() == nil {
+			r.Sleep(ctx, lookEvery)
+			if b, err := r.read(ctx, r.where(r.isDue)); err != nil || len(b.Positions) > 0 {
+				return b, err
+			}
+		}
+		return feed.Batch{}, context.Cause(ctx)
+	}
+}
+
+func (r *reader) where(is func(ring.PartitionID) bool) []ring.PartitionID {
+	return slices.DeleteFunc(slices.Clone(r.source.Only), func(p ring.PartitionID) bool { return !is(p) })
+}
+
+func (r *reader) lacksPosition(p ring.PartitionID) bool {
+	_, ok := r.positions[p]
+	return !ok
+}
+
+func (r *reader) isDue(p ring.PartitionID) bool {
+	return !r.TouchedAt(p).Before(r.readAt[p]) || r.Now().Sub(r.readAt[p]) > r.source.Feed.Retention/3
+}
+
+// read reads a page of each partition, or its present position if it has none.
+func (r *reader) read(ctx context.Context, partitions []ring.PartitionID) (feed.Batch, error) {
+	b := feed.Batch{Positions: make(map[ring.PartitionID]replica.Position)}
+	err := r.Each(ctx, len(partitions), len(partitions), func(ctx context.Context, i int) error {
+		p, began := partitions[i], r.Now()
+		ask := replica.Changes{Type: r.source.Type, Feed: r.source.Feed.ID, From: r.positions[p], Now: r.lacksPosition(p)}
+		page, err := r.Changes(ctx, p, ask)
+		switch {
+		case err == nil:
+			b.Changes, b.Positions[p], r.positions[p] = append(b.Changes, page.Changes...), page.Next, page.Next
+			if !ask.Now && !ask.From.Pass.IsUnderWay() && !page.Next.Pass.IsUnderWay() {
+				r.readAt[p] = began
+			}
+		case ask.Now || replica.KindOf(err) == replica.KindPrecondition:
+			return err
+		}
+		return nil
+	})
+	b.CaughtUp = len(r.readAt) == len(r.source.Only)
+	return b, err
+}

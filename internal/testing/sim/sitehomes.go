@@ -1,0 +1,214 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/site/home"
+	"github.com/ringd/ringd/replica"
+)
+
+const (
+	// moveEvery is about how often the operator moves the home. In some runs it is twice or four times as long.
+	moveEvery = 7 * time.Second
+	// looksMax is how often the operator tries to promote one site.
+	looksMax = 16
+)
+
+// homes is an operator who moves the home of a type: by a handover, by force, or not after all. Package home decides what
+// becomes of the commands.
+type homes struct {
+	f        *federation
+	typeName string
+	// goal is the site that is to be promoted, or nil. looks counts the attempts, and isLooking says that one is under way.
+	goal      *world
+	looks     int
+	isLooking bool
+	// reigns counts the promotions.
+	reigns int
+}
+
+func (f *federation) runHomes(typeName string) {
+	h := &homes{f: f, typeName: typeName, reigns: 1}
+	f.homes, f.home().reign = h, 1
+	f.every(moveEvery<<f.rng.IntN(3), h.beginMove)
+	f.every(400*time.Millisecond, h.tend)
+}
+
+func (h *homes) typeAt(w *world) replica.BucketType { return w.agreed.state.BucketTypes[h.typeName] }
+
+// claimants returns the sites that take themselves for the home.
+func (h *homes) claimants() []*world {
+	return slices.DeleteFunc(slices.Clone(h.f.sites), func(w *world) bool { return h.typeAt(w).Sharing.HomeElsewhere })
+}
+
+// latest returns the site that was promoted last.
+func (h *homes) latest() *world {
+	return slices.MaxFunc(h.f.sites, func(a, b *world) int { return a.reign - b.reign })
+}
+
+// anyWriter returns a site to which a client sends a write that needs the home.
+func (h *homes) anyWriter() *world {
+	if all := h.claimants(); len(all) > 0 && h.f.rng.IntN(8) > 0 {
+		return all[h.f.rng.IntN(len(all))]
+	}
+	return h.f.anySite()
+}
+
+func (h *homes) beginMove() {
+	f, from := h.f, h.latest()
+	if from.healed || h.goal != nil {
+		return
+	}
+	if f.rng.IntN(3) == 0 {
+		f.cutOff(from, f.upTo(siteCutMax+onceWindow)) // it goes on as the home
+	} else {
+		h.demote(from)
+	}
+	if h.aimAt(f.anySite()); h.goal == from {
+		h.aimAt(f.anySite()) // few moves are called off
+	}
+}
+
+func (h *homes) aimAt(w *world) { h.goal, h.looks = w, 0 }
+
+// change gives a site the next Sharing, unless its type is no longer t. It reports whether that was done.
+func (h *homes) change(w *world, t replica.BucketType, next replica.Sharing, why string) bool {
+	if h.typeAt(w).Sharing != t.Sharing || next == t.Sharing {
+		return false
+	}
+	if err := w.agreed.apply(home.Command(w.agreed.state, t, next)); err != nil {
+		w.check.violate("site %s can't record that it %s: %v", w.site, why, err)
+	}
+	w.log("site %s %s: %+v", w.site, why, next)
+	return true
+}
+
+func (h *homes) demote(w *world) {
+	t := h.typeAt(w)
+	h.change(w, t, home.Demote(t.Sharing, w.now), "is demoted")
+}
+
+func (h *homes) tend() {
+	switch {
+	case h.isLooking:
+	case h.goal == nil && len(h.claimants()) == 0, h.looks > looksMax:
+		h.aimAt(h.f.anySite())
+	case h.goal != nil:
+		h.looks++
+		h.look(h.goal)
+	}
+}
+
+// look makes one attempt to promote w. It asks the other sites, and then finds out what w has copied.
+func (h *homes) look(w *world) {
+	t, f := h.typeAt(w), h.f
+	if !t.Sharing.HomeElsewhere {
+		h.aimAt(nil)
+		return
+	}
+	var others []home.Site
+	for _, other := range f.sites {
+		if other == w {
+			continue
+		}
+		s := home.Site{Name: other.site, ClusterID: other.agreed.state.ClusterID, IsSilent: true}
+		if f.reaches(w, other) {
+			s = siteOf(other, h.typeAt(other))
+		}
+		if l := f.linkOf(w, other); f.mirrors == nil && l.carries(other, w) {
+			s.IsSource, s.IsCopied = true, !l.caughtUp(h.typeName, other).IsZero()
+		}
+		others = append(others, s)
+	}
+	if f.mirrors == nil {
+		h.promote(w, t, others)
+		return
+	}
+	h.isLooking = true
+	f.mirrors.noteSource(w, others, func(err error) {
+		if h.isLooking = false; err == nil {
+			h.promote(w, t, others)
+		}
+	})
+}
+
+// reaches reports whether one site gets an answer of another, perhaps through the third.
+func (f *federation) reaches(a, b *world) bool {
+	isLinked := func(a, b *world) bool { return len(b.serving()) > 0 && !f.linkOf(a, b).isCut() }
+	return isLinked(a, b) || slices.ContainsFunc(f.sites, func(via *world) bool { return isLinked(a, via) && isLinked(via, b) })
+}
+
+func siteOf(w *world, t replica.BucketType) home.Site {
+	return home.Site{Name: w.site, ClusterID: w.agreed.state.ClusterID, Sharing: t.Sharing, KeepsTerms: true}
+}
+
+func (h *homes) promote(w *world, t replica.BucketType, others []home.Site) {
+	f, self := h.f, w.agreed.state.ClusterID
+	plan, with := home.Decide(self, t.Sharing, others), w
+	if i := slices.IndexFunc(f.sites, func(w *world) bool { return w.site == plan.With.Name }); i >= 0 {
+		with = f.sites[i]
+	}
+	switch theirs := h.typeAt(with); {
+	case plan.Verdict == home.StillHome:
+		h.demote(with)
+	case plan.Verdict == home.Declined:
+		h.aimAt(with)
+	case plan.Verdict == home.Copying:
+	case plan.Ask != home.Request{}:
+		h.change(with, theirs, home.Answer(theirs.Sharing, self, plan.Ask), "answers site "+w.site)
+		if w.chance(15) {
+			h.aimAt(with) // the operator thinks again
+		}
+	case h.change(w, t, home.Promote(t.Sharing, others, f.now, f.rng.Uint64()), "is promoted"):
+		kind := map[home.Verdict]string{home.Forced: "forced", home.Handover: "handed over", home.CallOff: "called off"}[plan.Verdict]
+		f.log("the move is %s, confirmed: %v", kind, plan.IsConfirmed)
+		f.reach("sites: move of the home " + kind)
+		if f.mirrors != nil {
+			f.mirrors.ledger.notePromotion(w, with, plan)
+		}
+		h.reigns++
+		w.reign = h.reigns
+		h.aimAt(nil)
+		if w == f.fragile() && f.losesFragile {
+			f.after(f.upTo(moveEvery), f.emptyFragile)
+		}
+	}
+}
+
+// greet exchanges the hellos of a line, whose direction is as a sees it. It reports whether the line may open.
+func greet(a, b terminal, d state.Direction) bool {
+	if !a.of.NeedsHome() {
+		return true
+	}
+	mayA, mayB := a.hear(b, d), b.hear(a, d.Reversed())
+	return mayA && mayB
+}
+
+func (t terminal) hear(from terminal, d state.Direction) bool {
+	m, other := t.m, siteOf(from.m.w, from.of)
+	next := home.Hear(m.state.ClusterID, t.of, other)
+	if next == t.of.Sharing {
+		return home.CheckLine(t.of, other, d) == nil
+	}
+	m.w.agreed.propose(m, home.Command(m.state, t.of, next), func(err error) {
+		if err == nil && !t.of.Sharing.HomeElsewhere {
+			m.reach("sites: old home steps down")
+		}
+	})
+	return false
+}
+
+// unsettled describes what the operator still has to do or to wait for, or returns "".
+func (h *homes) unsettled() string {
+	switch {
+	case h.goal != nil:
+		return "site " + h.goal.site + " can't be promoted"
+	case len(h.claimants()) != 1:
+		return "the type does not have one home"
+	case h.f.mirrors != nil:
+		return h.f.mirrors.unsettled()
+	}
+	return ""
+}

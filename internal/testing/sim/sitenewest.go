@@ -1,0 +1,156 @@
+package sim
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+)
+
+// newestType is shared, and has last-write-wins.
+const newestType = "newest"
+
+// newestKey is a key of newestType. Several sites write it a few times within some seconds, and then never again.
+type newestKey struct {
+	f   *federation
+	key replica.Key
+	// writes were not refused.
+	writes []*newestWrite
+}
+
+type newestWrite struct {
+	siteWrite
+	// shows is what a read finds in the end if the write wins. That is nothing after a deletion or an expiry.
+	shows []string
+}
+
+// isOnlyRelay reports whether the writes of one site reach another only through w.
+func (f *federation) isOnlyRelay(w *world) bool {
+	others := slices.DeleteFunc(slices.Clone(f.sites), func(other *world) bool { return other == w })
+	l := f.linkOf(others[0], others[1])
+	return !l.carries(others[0], others[1]) || !l.carries(others[1], others[0])
+}
+
+func (f *federation) runNewest() {
+	// These runs would fail: a site trusts its relay to keep a tombstone for a third site, and forgets its own. If the relay
+	// then loses data, the third site's older write wins.
+	if f.losesFragile && f.isOnlyRelay(f.fragile()) || f.rollback.site != nil && f.isOnlyRelay(f.rollback.site) {
+		return
+	}
+	f.reach("sites: last-write-wins")
+	f.every(time.Second, func() {
+		if f.home().healed {
+			return
+		}
+		n := &newestKey{f: f, key: f.newKey(newestType)}
+		f.ledgers = append(f.ledgers, n)
+		for range 2 + f.rng.IntN(2) {
+			f.after(f.upTo(4*time.Second), func() { n.put(f.anySite()) })
+		}
+	})
+	f.every(siteRetention, f.noteProgress)
+	f.noteProgress()
+}
+
+// put writes a value that stays, expires, or is deleted at the same site.
+func (n *newestKey) put(w *world) {
+	value := fmt.Sprint(w.site, n.f.values.operations)
+	write := replica.Write{Key: n.key, Value: []byte(value), Options: majority}
+	switch w.rng.IntN(3) {
+	case 0:
+		write.Expiry = w.now.Add(w.upTo(2 * time.Second)).UnixMilli()
+		n.send(w, write)
+		return
+	case 1:
+		w.after(w.upTo(time.Second), func() {
+			w.get(n.key, func(read quorum.Result) {
+				if read.Err == nil && len(n.shown(read.Object)) > 0 {
+					n.send(w, replica.Write{Key: n.key, Delete: true, Context: read.Context, Options: majority})
+				}
+			})
+		})
+	}
+	n.send(w, write, value)
+}
+
+func (n *newestKey) send(w *world, write replica.Write, shows ...string) {
+	sent := &newestWrite{siteWrite{at: w, began: w.now}, shows}
+	n.writes = append(n.writes, sent)
+	n.f.values.operations++
+	w.sendWrite(write, func(r quorum.Result) {
+		w.log("client at %s writes %s := %q, expiring: %v: %v, %v", w.site, n.key.Key, write.Value, write.Expiry != 0, r.Context, r.Err)
+		switch {
+		case r.Err == nil:
+			sent.ended, sent.context = w.now, r.Context.Dots()
+		case isRefusal(r.Err):
+			n.writes = slices.DeleteFunc(n.writes, func(other *newestWrite) bool { return other == sent })
+		default:
+			n.f.values.unknown++
+		}
+	})
+}
+
+func (n *newestKey) shown(o causal.Object) []string {
+	return valuesOf(causal.Fold(o, causal.FoldOptions{LastWriteWins: true, Now: n.f.now.UnixMilli()}))
+}
+
+func (n *newestKey) notePutBack(w *world) {
+	for _, write := range n.writes {
+		write.notePutBack(w, n.key)
+	}
+}
+
+// final checks that each site shows the outcome of a write after which no other was begun and acknowledged.
+func (n *newestKey) final(w *world) {
+	var last *newestWrite
+	for _, write := range n.writes {
+		if !write.ended.IsZero() && write.mustLast() {
+			last = write
+		}
+	}
+	if last == nil {
+		return
+	}
+	w.finalGet(n.key, func(o causal.Object) {
+		if got := n.shown(o); !slices.ContainsFunc(n.writes, func(write *newestWrite) bool {
+			// Timestamps have milliseconds.
+			return (write.ended.IsZero() || last.began.Sub(write.ended) <= time.Millisecond) && slices.Equal(got, write.shows)
+		}) {
+			w.check.violateKey(n.key.Key, "the last write does not win at site %s: it shows %q instead of %q", w.site, got, last.shows)
+		}
+	})
+}
+
+// noteProgress puts into the agreed states how far the links of newestType have got, as the surveys of package site do.
+func (f *federation) noteProgress() {
+	for _, l := range f.links {
+		l.noteProgress(l.sites[0], l.sites[1])
+		l.noteProgress(l.sites[1], l.sites[0])
+	}
+}
+
+func (l *siteLink) noteProgress(w, other *world) {
+	link, isLinked := w.agreed.state.Links[other.site]
+	noted := link.Types[newestType].Progress
+	p := state.LinkProgress{
+		Incoming: state.FlowProgress{CaughtUp: cmp.Or(l.caughtUp(newestType, other), noted.Incoming.CaughtUp)},
+		Outgoing: state.FlowProgress{CaughtUp: cmp.Or(l.caughtUp(newestType, w), noted.Outgoing.CaughtUp)},
+	}
+	command := state.Command{NoteProgress: &[]state.NoteProgress{{ClusterID: link.ClusterID, Type: newestType, Progress: p}}}
+	if !isLinked {
+		d := state.Direction{Sends: l.carries(w, other), Receives: l.carries(other, w)}
+		link = w.linkTo(other)
+		link.Types = map[string]state.LinkedType{newestType: {Direction: d, Since: begin}}
+		command = state.Command{SetLink: &state.SetLink{Link: link}}
+	} else if p == noted {
+		return
+	}
+	if err := w.agreed.apply(command); err != nil {
+		w.check.violate("site %s can't note the progress of a link: %v", w.site, err)
+	}
+}
