@@ -107,6 +107,9 @@ func (all shares) join(other shares) shares {
 		if s.from >= out[i].from && s.removed.isAfter(out[i].removed) {
 			out[i].removed = s.removed
 		}
+		if added, removed := out[i].added, &out[i].removed; added.upTo == removed.upTo && added.at == removed.at {
+			*removed = added // one site may have counted a second attempt here, which the other has put into another share
+		}
 	}
 	return out
 }

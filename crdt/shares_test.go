@@ -1,0 +1,19 @@
+package crdt
+
+import "testing"
+
+// Two homes have put one increment of 7, which had two attempts, into different shares. Both have cleared the counter.
+func TestIncrementInTwoSharesIsRemovedOnce(t *testing.T) {
+	cleared := func(s share) share {
+		s.removed = s.added
+		return s
+	}
+	counted, skipped := mark{5, 1, amount{1, 7}}, mark{upTo: 5, at: 1}
+	here := shares{cleared(share{actor: 2, from: 5, added: counted})}
+	there := shares{cleared(share{actor: 1, from: 5, added: counted}), {actor: 2, from: 5, added: skipped}}
+	for _, joined := range []shares{here.join(there), there.join(here)} {
+		if got := (&Records{folded: joined}).Value(); got != 0 {
+			t.Errorf("the cleared counter is %d", got)
+		}
+	}
+}
