@@ -2,7 +2,7 @@ package plants
 
 // These match the violations of runs with sites.
 var (
-	lostAtSite = []string{"is lost at site", "the sites differ", counted, "increments were acknowledged"}
+	lostAtSite = []string{"is lost at site", "the sites differ", counted, "increments were acknowledged", "are lost at site"}
 	backAtSite = []string{"and that is back", "the sites differ"}
 )
 
@@ -171,5 +171,45 @@ var sites = []Plant{
 			New:  "isLinked && false && ",
 		}},
 		Tested: &Tested{Package: "./internal/site/pass", Test: "TestOlderWriteLosesHoweverLate"},
+	},
+	{
+		Name:    "site-keeps-actors-after-a-rollback",
+		Mistake: "a site that is put back from a copy of its disks gives out dots again that other sites have",
+		Edits: []Edit{{
+			File: "vnode/actor.go",
+			Old:  "!p.x.types.hasShared()",
+			New:  "true",
+		}},
+		Simulated: &Simulated{Sites: true, Seed: 7, Violations: append([]string{"names two writes"}, lostAtSite...)},
+	},
+	{
+		Name:    "site-mirror-follows-a-source-that-went-back",
+		Mistake: "a mirror does not notice that its source was put back, and gives up the writes that only it has",
+		Edits: []Edit{{
+			File: "internal/site/mirror/history.go",
+			Old:  "case h.LacksMarks || ",
+			New:  "case false || ",
+		}},
+		Simulated: &Simulated{Sites: true, Seed: 207, Violations: lostAtSite},
+	},
+	{
+		Name:    "site-promotion-skips-the-last-writes",
+		Mistake: "a promotion says that nothing is lost before the writes of the demoted home have arrived",
+		Edits: []Edit{{
+			File: "internal/site/home/plan.go",
+			Old:  "!s.IsCopied",
+			New:  "false",
+		}},
+		Simulated: &Simulated{Sites: true, Seed: 105, Violations: lostAtSite},
+	},
+	{
+		Name:    "site-old-home-stays",
+		Mistake: "a home that hears of a later term goes on as the home",
+		Edits: []Edit{{
+			File: "internal/site/home/role.go",
+			Old:  "case isLater && !isUnordered(own):",
+			New:  "case isLater && !isHome(own):",
+		}},
+		Simulated: &Simulated{Sites: true, Seed: 105, Violations: []string{"does not have one home"}},
 	},
 }
