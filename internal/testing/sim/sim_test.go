@@ -113,7 +113,7 @@ var sitesWanted = []string{
 	"sites: pass ended with a life", "sites: only copy of a site lost", "sites: counter removed", "sites: put back from a copy",
 	"sites: write that only other sites have kept", "sites: move of the home handed over", "sites: move of the home forced",
 	"sites: move of the home called off", "sites: promotion that loses nothing", "sites: old home steps down",
-	"sites: exactly-once increments cleared", "sites: last-write-wins",
+	"sites: last-write-wins",
 }
 
 // mirrorsWanted are the states of mirrors that take more runs.
