@@ -71,6 +71,8 @@ type FlowProgress struct {
 	// CaughtUp is a time before which all writes have arrived, and Compared one since which all keys were compared.
 	CaughtUp time.Time `json:"caught_up,omitzero"`
 	Compared time.Time `json:"compared,omitzero"`
+	// RelayLag is how far the sender itself was behind its other sites at CaughtUp. It needs CapabilityRelayLag.
+	RelayLag time.Duration `json:"relay_lag,omitempty"`
 }
 
 // Members save and send the agreed state as a whole, so links are bounded.

@@ -28,7 +28,7 @@ func (s *State) CheckFitsBucketTypes(m Member) error {
 	if err := cmp.Or(s.checkFitsFeeds(m), s.checkFitsVersionFloor(m), s.checkFitsSeparators(m), s.checkFitsIndexes(m), s.checkFitsDeletedTypes(m), s.checkFitsReplicas(m), s.checkFitsSharing(m), s.checkFitsStandbys(m)); err != nil {
 		return err
 	}
-	if err := s.checkFitsHistories(m); err != nil {
+	if err := cmp.Or(s.checkFitsHistories(m), s.checkFitsRelayLags(m)); err != nil {
 		return err
 	}
 	if m.Capabilities.Has(CapabilityStrict) {

@@ -28,7 +28,8 @@ func heardUpTo(agreed *state.State) (heard map[string]time.Time) {
 	sentOneWay, isReceivedOneWay := make(map[string][]time.Time), make(map[string]bool)
 	for _, link := range agreed.Links {
 		for name, t := range link.Types {
-			switch in, out := t.Progress.Incoming.CaughtUp, t.Progress.Outgoing.CaughtUp; {
+			in, out := t.Progress.Incoming.CaughtUp.Add(-t.Progress.Incoming.RelayLag), t.Progress.Outgoing.CaughtUp
+			switch {
 			case !t.Direction.Receives:
 				sentOneWay[name] = append(sentOneWay[name], out)
 			case t.Direction.Sends:

@@ -21,7 +21,13 @@ func joinProgress(a, b state.LinkProgress) state.LinkProgress {
 }
 
 func joinFlows(a, b state.FlowProgress) state.FlowProgress {
-	return state.FlowProgress{CaughtUp: latestPast(a.CaughtUp, b.CaughtUp), Compared: latestPast(a.Compared, b.Compared)}
+	out := state.FlowProgress{CaughtUp: latestPast(a.CaughtUp, b.CaughtUp), Compared: latestPast(a.Compared, b.Compared)}
+	for _, f := range []state.FlowProgress{a, b} {
+		if f.CaughtUp.Equal(out.CaughtUp) {
+			out.RelayLag = max(out.RelayLag, f.RelayLag)
+		}
+	}
+	return out
 }
 
 // latestPast returns the latest of some times. It leaves out those in the future: they are from a wrong clock, and would hide a lag.
@@ -55,6 +61,9 @@ func (s *Service) noteProgress() {
 		_ = s.config.Cluster.Change(ctx, func(newest *state.State) (state.Command, error) {
 			if newest.Ring.Epoch() != agreed.Ring.Epoch() {
 				return state.Command{}, nil // a loss may have voided the progress
+			}
+			for i := 0; i < len(notes) && !newest.Has(state.CapabilityRelayLag); i++ {
+				notes[i].Progress.Incoming.RelayLag = 0
 			}
 			return state.Command{NoteProgress: &notes}, nil
 		})

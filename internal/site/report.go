@@ -50,6 +50,7 @@ func (l *line) report() *ringdv1.LineReport {
 		CellsFailing: uint32(s.Failing), KeysUnderWay: uint64(s.KeysUnderWay),
 	}
 	r.KeysDiffering, r.CellsCounting = uint64(s.KeysDiffering), uint32(s.CellsCounting)
+	r.RelayLagMs = uint64(l.s.config.Cluster.State().RelayLag(l.bucketType.Name, l.link.ClusterID, wallTime()).Milliseconds())
 	if !s.BehindSince.IsZero() {
 		r.LagMs = uint64(max(0, now.Sub(s.BehindSince).Milliseconds()))
 	}
@@ -114,6 +115,7 @@ func flowOf(r *ringdv1.LineReport, cells int, age time.Duration) flowStatus {
 	made := wallTime().Add(-age)
 	if f.Behind = max(f.Uncopied, int(r.GetCellsBehind())); f.Uncopied == 0 {
 		f.Progress.CaughtUp = made.Add(-f.Lag)
+		f.Progress.RelayLag = time.Duration(min(r.GetRelayLagMs(), uint64(state.RelayLagMax.Milliseconds()))) * time.Millisecond
 	}
 	if r != nil && r.ComparedSecondsAgo != nil {
 		f.Progress.Compared = made.Add(-time.Duration(r.GetComparedSecondsAgo()) * time.Second)
@@ -147,6 +149,9 @@ func (r *reporter) sendIfDue(now time.Time) error {
 	report := r.line.report()
 	if r.last != nil && r.last.ComparedSecondsAgo != nil {
 		r.last.ComparedSecondsAgo = report.ComparedSecondsAgo // growing older is no news
+	}
+	if r.last != nil {
+		r.last.RelayLagMs = report.RelayLagMs // the receiver counts it from the time of the report
 	}
 	if proto.Equal(report, r.last) && now.Sub(r.lastAt) < reportEvery {
 		return nil

@@ -27,6 +27,7 @@ func fillStatus(out *ringdv1.LinkedType, linked state.LinkedType, entries []entr
 	}
 	all.Faults.Outgoing.showIn(&outgoing)
 	all.Faults.Incoming.showIn(&incoming)
+	outgoing.Progress.RelayLag = 0 // only the receiver needs it
 	p := joinProgress(all.Progress, state.LinkProgress{Outgoing: outgoing.Progress, Incoming: incoming.Progress})
 	if linked.Direction.Sends {
 		out.Outgoing = flowTo(outgoing, p.Outgoing, linked.Since, cells)
@@ -82,7 +83,10 @@ func (f flowStatus) with(g flowStatus) flowStatus {
 	return flowStatus{
 		Uncopied: f.Uncopied + g.Uncopied, Behind: f.Behind + g.Behind, Comparing: f.Comparing + g.Comparing, Failing: f.Failing + g.Failing,
 		Unproven: f.Unproven + g.Unproven, KeysUnderWay: f.KeysUnderWay + g.KeysUnderWay, Lag: max(f.Lag, g.Lag), Error: cmp.Or(f.Error, g.Error),
-		Progress:      state.FlowProgress{CaughtUp: earlier(f.Progress.CaughtUp, g.Progress.CaughtUp), Compared: earlier(f.Progress.Compared, g.Progress.Compared)},
+		Progress: state.FlowProgress{
+			CaughtUp: earlier(f.Progress.CaughtUp, g.Progress.CaughtUp), Compared: earlier(f.Progress.Compared, g.Progress.Compared),
+			RelayLag: max(f.Progress.RelayLag, g.Progress.RelayLag),
+		},
 		KeysDiffering: f.KeysDiffering + g.KeysDiffering,
 	}
 }

@@ -43,6 +43,27 @@ func TestLagOfSeveralMembers(t *testing.T) {
 	})
 }
 
+// The lag behind third sites is that of the worst line, until a newer report replaces it.
+func TestRelayLag(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		reports := func(lag time.Duration, cells ...int) entry {
+			flow := flowOf(&ringdv1.LineReport{CellsCopied: uint32(len(cells)), RelayLagMs: uint64(lag.Milliseconds())}, len(cells), 0)
+			return entry{Lines: []lineStatus{{Cells: cells, Incoming: flow, Outgoing: flow}}}
+		}
+		earlier := entry{Progress: state.LinkProgress{Incoming: state.FlowProgress{CaughtUp: wallTime().Add(-time.Second), RelayLag: time.Hour}}}
+		for want, entries := range map[time.Duration][]entry{
+			time.Minute: {reports(time.Second, 0), reports(time.Minute, 1), earlier},
+			time.Hour:   {reports(0, 0), earlier},
+			0:           {reports(0, 0, 1), earlier},
+		} {
+			got := fillStatus(&ringdv1.LinkedType{Cells: 2}, state.LinkedType{Direction: inward}, entries).Progress
+			if got.Incoming.RelayLag != want || got.Outgoing.RelayLag != 0 {
+				t.Errorf("the progress is %+v, want an incoming relay lag of %v", got, want)
+			}
+		}
+	})
+}
+
 // A line may move to any member, so that another one than the member with the error sees the work succeed.
 func TestErrorsOfSeveralMembers(t *testing.T) {
 	now := wallTime()

@@ -513,6 +513,8 @@ type LineReport struct {
 	// These two come from the receiver of a one-way link. cells_counting have a comparison whose differing keys are not counted yet.
 	KeysDiffering uint64 `protobuf:"varint,20,opt,name=keys_differing,json=keysDiffering,proto3" json:"keys_differing,omitempty"`
 	CellsCounting uint32 `protobuf:"varint,21,opt,name=cells_counting,json=cellsCounting,proto3" json:"cells_counting,omitempty"`
+	// relay_lag_ms is the age of the oldest write of a third site that the sender may not have got yet.
+	RelayLagMs    uint64 `protobuf:"varint,22,opt,name=relay_lag_ms,json=relayLagMs,proto3" json:"relay_lag_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -620,6 +622,13 @@ func (x *LineReport) GetKeysDiffering() uint64 {
 func (x *LineReport) GetCellsCounting() uint32 {
 	if x != nil {
 		return x.CellsCounting
+	}
+	return 0
+}
+
+func (x *LineReport) GetRelayLagMs() uint64 {
+	if x != nil {
+		return x.RelayLagMs
 	}
 	return 0
 }
@@ -776,7 +785,7 @@ const file_ringd_v1_sitelines_proto_rawDesc = "" +
 	"\x05cells\x18\x05 \x03(\rR\x05cells\x12\x1a\n" +
 	"\bverifies\x18\x06 \x01(\bR\bverifies\x12\x1f\n" +
 	"\vkeeps_terms\x18\f \x01(\bR\n" +
-	"keepsTerms\"\xb6\x03\n" +
+	"keepsTerms\"\xd8\x03\n" +
 	"\n" +
 	"LineReport\x12!\n" +
 	"\fcells_copied\x18\x01 \x01(\rR\vcellsCopied\x12!\n" +
@@ -789,7 +798,9 @@ const file_ringd_v1_sitelines_proto_rawDesc = "" +
 	"\x05error\x18\b \x01(\tR\x05error\x12#\n" +
 	"\rmirrored_keys\x18\t \x01(\x04R\fmirroredKeys\x12%\n" +
 	"\x0ekeys_differing\x18\x14 \x01(\x04R\rkeysDiffering\x12%\n" +
-	"\x0ecells_counting\x18\x15 \x01(\rR\rcellsCountingB\x17\n" +
+	"\x0ecells_counting\x18\x15 \x01(\rR\rcellsCounting\x12 \n" +
+	"\frelay_lag_ms\x18\x16 \x01(\x04R\n" +
+	"relayLagMsB\x17\n" +
 	"\x15_compared_seconds_ago\"L\n" +
 	"\vLineRequest\x12)\n" +
 	"\x05hello\x18\x01 \x01(\v2\x13.ringd.v1.LineHelloR\x05hello\x12\x12\n" +

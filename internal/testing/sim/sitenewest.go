@@ -29,19 +29,7 @@ type newestWrite struct {
 	shows []string
 }
 
-// isOnlyRelay reports whether the writes of one site reach another only through w.
-func (f *federation) isOnlyRelay(w *world) bool {
-	others := slices.DeleteFunc(slices.Clone(f.sites), func(other *world) bool { return other == w })
-	l := f.linkOf(others[0], others[1])
-	return !l.carries(others[0], others[1]) || !l.carries(others[1], others[0])
-}
-
 func (f *federation) runNewest() {
-	// These runs would fail: a site trusts its relay to keep a tombstone for a third site, and forgets its own. If the relay
-	// then loses data, the third site's older write wins.
-	if f.losesFragile && f.isOnlyRelay(f.fragile()) || f.rollback.site != nil && f.isOnlyRelay(f.rollback.site) {
-		return
-	}
 	f.reach("sites: last-write-wins")
 	f.every(time.Second, func() {
 		if f.home().healed {
@@ -138,8 +126,11 @@ func (l *siteLink) noteProgress(w, other *world) {
 	link, isLinked := w.agreed.state.Links[other.site]
 	noted := link.Types[newestType].Progress
 	p := state.LinkProgress{
-		Incoming: state.FlowProgress{CaughtUp: cmp.Or(l.caughtUp(newestType, other), noted.Incoming.CaughtUp)},
+		Incoming: noted.Incoming,
 		Outgoing: state.FlowProgress{CaughtUp: cmp.Or(l.caughtUp(newestType, w), noted.Outgoing.CaughtUp)},
+	}
+	if at := l.caughtUp(newestType, other); !at.IsZero() {
+		p.Incoming = state.FlowProgress{CaughtUp: at, RelayLag: other.agreed.state.RelayLag(newestType, w.agreed.state.ClusterID, l.f.now)}
 	}
 	command := state.Command{NoteProgress: &[]state.NoteProgress{{ClusterID: link.ClusterID, Type: newestType, Progress: p}}}
 	if !isLinked {

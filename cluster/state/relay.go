@@ -1,0 +1,41 @@
+package state
+
+import (
+	"time"
+
+	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/replica"
+)
+
+// CapabilityRelayLag says that a member can read FlowProgress.RelayLag.
+const CapabilityRelayLag = capabilityWire8
+
+// RelayLagMax stands for a site from which nothing has arrived yet.
+const RelayLagMax = 100 * 365 * 24 * time.Hour
+
+// RelayLag returns the age of the oldest write of a type that this site may have yet to get, and to pass on to the cluster to.
+// That cluster keeps what decides a conflict for so much longer, because this site may lose its own copy. The result is 0
+// for types whose conflicts need nothing kept.
+func (s *State) RelayLag(bucketType, to string, now time.Time) (lag time.Duration) {
+	if t := s.BucketTypes[bucketType]; !t.LastWriteWins && t.Data.Kind == crdt.None {
+		return 0
+	}
+	for _, l := range s.Links {
+		if t := l.Types[bucketType]; t.Direction.Receives && l.ClusterID != to {
+			lag = max(lag, now.Sub(t.Progress.Incoming.CaughtUp))
+		}
+	}
+	return min(lag, RelayLagMax)
+}
+
+// checkFitsRelayLags returns an error if m could not read the state.
+func (s *State) checkFitsRelayLags(m Member) error {
+	for _, l := range s.Links {
+		for _, t := range l.Types {
+			if t.Progress.Incoming.RelayLag != 0 && !m.Capabilities.Has(CapabilityRelayLag) {
+				return replica.Errorf(replica.KindPrecondition, "the cluster gets writes through a relay, and member %s runs a release that does not wait for them: upgrade it", m.Name)
+			}
+		}
+	}
+	return nil
+}
