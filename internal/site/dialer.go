@@ -47,6 +47,9 @@ func (d *dialer) run(ctx context.Context) {
 	// Members begin at different addresses, and so do islands.
 	turn := slices.Index(d.end.agreed.Ring.Members(), d.s.config.Cluster.Self()) + 1 + int(d.end.bucketType.Feed.ID>>48)
 	for pause := time.Duration(0); clock.Sleep(ctx, pause/2+rand.N(pause/2+1)); {
+		if e := d.end.in(d.s.config.Cluster.State()); e.terms() == d.end.terms() {
+			d.end = e // a hello also has what is not among the terms, such as the stage of a handover
+		}
 		began := clock.Now()
 		cells := d.claim.cells(began)
 		if len(cells) == 0 {

@@ -130,6 +130,26 @@ func TestPromotionAfterTheHomeIsLost(t *testing.T) {
 	west.awaitValues("t", "stray")
 }
 
+// The link of the deposed home already leads from the new one, so only the demotion changes.
+func TestDeposedHomeFollowsOnceItIsDemoted(t *testing.T) {
+	proctest.Long(t)
+	t.Parallel()
+	west, east := startSite(t, "west", 1, 8), startSite(t, "east", 1, 8)
+	east.create(strict("t"))
+	east.put("t", "k", "east")
+	line := west.linkByCable(east, west.request(east, "t"))
+	west.awaitValues("t", "k", "east")
+	line.cut()
+	west.awaitMove(&ringdv1.PromoteSiteRequest{BucketType: "t"}, "forced")
+	east.awaitMove(&ringdv1.PromoteSiteRequest{BucketType: "t", Demote: true}, "refuses writes")
+	east.awaitMove(&ringdv1.PromoteSiteRequest{BucketType: "t"}, "may be lost")
+	east.put("t", "later", "east")
+	line.mend()
+	west.awaitStatus(isDownWith("may have writes that the new home lacks"))
+	west.awaitMove(&ringdv1.PromoteSiteRequest{BucketType: "t", Demote: true}, "are then lost")
+	west.awaitValues("t", "later", "east")
+}
+
 func TestMirrorRelays(t *testing.T) {
 	proctest.Long(t)
 	t.Parallel()
