@@ -23,6 +23,9 @@ type History struct {
 	// gets its number when it begins to share types. If it is put back to a time before that, it gets another one. Clusters
 	// that began with an older release have none.
 	Origins map[string]uint64 `json:"origins,omitempty"`
+	// SentTo has the ids of clusters to which links have sent the type, as of the last change of a link. Two are enough to
+	// answer [State.HasSentBeyond].
+	SentTo []string `json:"sent_to,omitempty"`
 }
 
 // NoteLoss sets History.LostIn of shared bucket types.

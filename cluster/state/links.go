@@ -92,8 +92,10 @@ func (s *State) setLink(c SetLink) error {
 		s.Links = make(map[string]Link)
 	}
 	if old, ok := s.LinkWith(l.ClusterID); ok {
+		s.noteSentTo(old)
 		delete(s.Links, old.Site) // a site that dials has changed its own name
 	}
+	s.noteSentTo(s.Links[l.Site]) // the link with a cluster that was founded anew replaces it
 	s.Links[l.Site] = l
 	s.openUnfollowed()
 	return cmp.Or(s.checkOnlySource(l), s.setReadOnly(SetReadOnly{Types: c.ReadOnly, ReadOnly: true}))
@@ -149,6 +151,7 @@ func (s *State) unlink(c Unlink) error {
 	if err != nil {
 		return err
 	}
+	s.noteSentTo(l)
 	left := maps.Clone(l.Types)
 	for _, name := range c.Types {
 		if err := l.CheckHas(name); err != nil {

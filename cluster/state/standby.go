@@ -76,6 +76,31 @@ func (s *State) openUnfollowed() {
 	}
 }
 
+// HasSentBeyond reports whether this site sends a type, or has sent it, to another cluster than the given one.
+func (s *State) HasSentBeyond(bucketType, clusterID string) bool {
+	return slices.ContainsFunc(s.sentTo(bucketType), func(id string) bool { return id != clusterID })
+}
+
+// sentTo returns History.SentTo with the present links added.
+func (s *State) sentTo(bucketType string) []string {
+	ids := slices.Clone(s.Histories[bucketType].SentTo)
+	for _, site := range s.SitesOf(bucketType) {
+		if l := s.Links[site]; l.Types[bucketType].Direction.Sends && !slices.Contains(ids, l.ClusterID) && len(ids) < 2 {
+			ids = append(ids, l.ClusterID)
+		}
+	}
+	return ids
+}
+
+// noteSentTo has to come before a link is changed or ended.
+func (s *State) noteSentTo(l Link) {
+	for name, t := range l.Types {
+		if t.Direction.Sends && !s.BucketTypes[name].Linearizable && s.Has(CapabilityHistories) {
+			s.editHistory(name, func(h *History) { h.SentTo = s.sentTo(name) })
+		}
+	}
+}
+
 func (s *State) askComparison(c AskComparison) error {
 	l, err := s.Link(c.Site)
 	if err == nil {

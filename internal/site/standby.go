@@ -117,6 +117,7 @@ func (l *line) configureAudits(c *pass.Config) {
 	c.LinkID = fmt.Sprint(l.link.ClusterID, " ", l.link.Types[l.bucketType.Name].Since.UnixMilli())
 	c.CompareAsked, c.Mend = terms.asked, l.mend
 	c.Counts, c.CountsForeign = terms.counts && !l.verifies, terms.countsForeign
+	c.HasSentOn = l.s.config.Cluster.State().HasSentBeyond(l.bucketType.Name, l.link.ClusterID)
 	switch l.direction {
 	case outward:
 		c.Role = pass.Sender

@@ -145,6 +145,24 @@ func TestAStandbyIsMended(t *testing.T) {
 	mustRefuse(t, errOf(east.mend(west, "t")), "both ways")
 }
 
+// A third site that has the standby's write would refute the value which a mend brings back.
+func TestAMendIsRefusedOnceWritesHaveReachedAThirdSite(t *testing.T) {
+	t.Parallel()
+	east, west, north := startSite(t, "east", 1, 8), startSite(t, "west", 1, 8), startSite(t, "north", 1, 8)
+	east.create(plain("t"))
+	east.put("t", "k", "east")
+	r := west.request(east, "t")
+	r.Direction = pull
+	must(t, west.tryLink(r))
+	west.awaitValues("t", "k", "east")
+	north.link(west, "t")
+	west.put("t", "k", "west", client.Overwrite())
+	north.awaitValues("t", "k", "west")
+	north.unlink(west)
+	mustRefuse(t, errOf(west.mend(east, "t")), "has sent the type to a third site")
+	west.awaitValues("t", "k", "west")
+}
+
 func TestAMendBringsBackCountersAndTellsFeeds(t *testing.T) {
 	t.Parallel()
 	ctx, east, west := t.Context(), startSite(t, "east", 1, 8), startSite(t, "west", 1, 8)

@@ -34,6 +34,8 @@ type Config struct {
 	Role Role
 	// Mend, if set, is what an end that Verifies does in place of a verification.
 	Mend Mend
+	// HasSentOn says that this site has sent the type to a third one. It then refuses to discard its writes.
+	HasSentOn bool
 	// Counts says that this end counts the keys that a comparison leaves different. Those with writes of other sites count only
 	// with CountsForeign, because they are no fault if a further link brings the type.
 	Counts, CountsForeign bool

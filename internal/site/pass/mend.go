@@ -37,6 +37,10 @@ func (c *cell) revert(m replica.Revert, reply func(replica.Message)) {
 	switch owners := c.s.config.Cluster.Owners(c.p.id); {
 	case err != nil:
 		reply(replica.Failure{Err: err})
+	case !m.DryRun && c.s.config.HasSentOn:
+		// The third site may have the write, and would refute the older value that a mend brings back, at all sites.
+		reply(replica.Failure{Err: replica.Errorf(replica.KindPrecondition,
+			"the receiving site has sent the type to a third site, so its writes can't be discarded: link the type both ways, and write the right values")})
 	case !m.DryRun && len(up) < len(owners):
 		reply(replica.Failure{Err: replica.Errorf(replica.KindUnavailable,
 			"%d of the %d owners of partition %d can be reached, and a mend needs all", len(up), len(owners), c.p.id)})
