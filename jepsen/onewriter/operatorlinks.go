@@ -190,15 +190,7 @@ func (r *sitesRun) mend(ctx context.Context) error {
 	}
 	said, isDone := r.command(ctx, p.dialler, f.typ, "site", "mend", p.dialled.name, "--bucket-type", f.typ.String(), "--yes")
 	if strings.Contains(said, "discards") {
-		for _, k := range f.typ.keys {
-			// A value that a discarded write has overwritten does not come back, unless the sender has it.
-			isOverwritten := func(w *ledger.Write) bool {
-				return (k.LatestWins || f.typ.kind == flag) && slices.ContainsFunc(k.Writes, func(by *ledger.Write) bool {
-					return by.Site == f.to.name && by.At > w.At && !by.IsHeldBy(f.from.name)
-				})
-			}
-			k.Excuse(f.from.name, func(w *ledger.Write) bool { return w.Site == f.to.name || isOverwritten(w) })
-		}
+		f.typ.Excuse(f.from.name, func(w *ledger.Write) bool { return w.Site == f.to.name })
 	}
 	return doneIf(isDone)
 }

@@ -40,13 +40,6 @@ func (k *Key) Find(value string) *Write {
 	return nil
 }
 
-// Excuse is [Type.Excuse] for one key.
-func (k *Key) Excuse(site string, isChosen func(*Write) bool) {
-	for _, w := range k.Writes {
-		w.IsExcused = w.IsExcused || isChosen(w) && !w.IsHeldBy(site)
-	}
-}
-
 // Judge returns an error if a read must not show these values. Otherwise the site holds their writes from now on.
 func (k *Key) Judge(r Read, values []string) error {
 	var shown []*Write

@@ -49,7 +49,7 @@ func TestWhatWestMayShow(t *testing.T) {
 		}},
 		{name: "a warning excuses", play: func(h *history) {
 			h.write("west", "a")
-			h.Type.Excuse("east", func(*Write) bool { return true })
+			h.Excuse("east", func(*Write) bool { return true })
 		}},
 		{name: "a deletion may arrive early", play: func(h *history) { h.write("east", "", h.write("west", "a")) }},
 		{name: "a standby's deletion stays there", want: ErrLost, play: func(h *history) {
