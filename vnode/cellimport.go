@@ -53,11 +53,11 @@ func (p *partition) importObject(item replica.Item, incoming causal.Object, sour
 	if err != nil {
 		return false, err
 	}
-	if s.object.Live() && p.isIncrement(item.Key) && !p.x.types[item.Key.Type].homeElsewhere {
+	if s.object.Live() && p.isIncrement(item.Key) {
 		if _, atAll, err := p.isFolded(s); err != nil {
 			return false, err
 		} else if !atAll {
-			sourceKnown = nil // the other site has removed the increment because it has the sum, which most owners here may lack
+			sourceKnown = nil // the other site has removed the increment because it has the sum, which owners here may lack
 		}
 	}
 	isStaleHere, isStaleThere := refutes(sourceKnown, incoming, s.object), refutes(p.known(item.Key), s.object, incoming)

@@ -2,7 +2,7 @@ package plants
 
 // These match the violations of runs with sites.
 var (
-	lostAtSite = []string{"is lost at site", "the sites differ", counted, "increments were acknowledged"}
+	lostAtSite = []string{"is lost at site", "the sites differ", counted, "increments were acknowledged", "are lost at site"}
 	backAtSite = []string{"and that is back", "the sites differ"}
 )
 
@@ -180,7 +180,7 @@ var sites = []Plant{
 			Old:  "!p.x.types.hasShared()",
 			New:  "true",
 		}},
-		Simulated: &Simulated{Sites: true, Violations: append([]string{"names two writes"}, lostAtSite...)},
+		Simulated: &Simulated{Sites: true, Seed: 7, Violations: append([]string{"names two writes"}, lostAtSite...)},
 	},
 	{
 		Name:    "site-mirror-follows-a-source-that-went-back",

@@ -16,7 +16,7 @@
 //   - strict keys (strict.go), with faults that aim at their leaders (strictfaults.go);
 //   - change feeds (feeds.go), with readers (feedreader.go) and keys that are written only a few times (feedledger.go);
 //   - three such clusters as sites (sites.go), with lines between them (sitelines.go). A site may be put back from a copy of
-//     all its disks (siterollback.go). An operator moves the home (sitehomes.go) of a strict type
+//     all its disks (siterollback.go). An operator moves the home (sitehomes.go) of counters (siteonce.go) or of a strict type
 //     (sitestrict.go), whose mirrors run in package blocking (sitemirrors.go). Last-write-wins crosses cut lines (sitenewest.go);
 //   - limits that are small enough for these workloads to reach (limits.go).
 //
@@ -49,5 +49,6 @@
 //   - how a member notices that its store was emptied;
 //   - how the readers of a group share the partitions of a feed;
 //   - which member opens a line to another site, how a promotion asks the sites, and when a mirror's source reads its feed;
+//   - in which order a clear removes the parts of a counter;
 //   - which requests are admitted, and in which order large reads take turns.
 package sim

@@ -33,7 +33,7 @@ var regressions = []struct {
 	{sim.AllWorkloads, []uint64{1798500000000205, 1798500000002825, 1798375414248431455, 1798397165027761256}},
 	{sim.OnlyStrict, []uint64{7, 8, 34}},
 	{sim.WithIndexes, []uint64{1798520281670768197, 1798520281670768213}},
-	{sim.WithSites, []uint64{1798513318742817767, 1798513911450223697, 1798524310000000024}},
+	{sim.WithSites, []uint64{1798513318742817767, 1798513911450223697, 1798524310000000024, 1798525107000000019}},
 	{sim.WithoutStrict, []uint64{3125, 3443, 10024, 50000312, 93000302, 1798188501002485, 1798188501002559, 1798203000000386, 1798225401003576}},
 }
 
@@ -113,7 +113,7 @@ var sitesWanted = []string{
 	"sites: pass ended with a life", "sites: only copy of a site lost", "sites: counter removed", "sites: put back from a copy",
 	"sites: write that only other sites have kept", "sites: move of the home handed over", "sites: move of the home forced",
 	"sites: move of the home called off", "sites: promotion that loses nothing", "sites: old home steps down",
-	"sites: last-write-wins",
+	"sites: exactly-once increments cleared", "sites: last-write-wins",
 }
 
 // mirrorsWanted are the states of mirrors that take more runs.

@@ -5,9 +5,11 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -54,7 +56,7 @@ func (f *federation) inequality() string {
 		}
 	}
 	for m, p := range f.owners() {
-		for k, o := range m.objects(p) {
+		for k, o := range withoutFolded(m.objects(p)) {
 			for _, s := range o.Siblings {
 				if !o.IsRegister() && (!s.Tombstone || s.ValueSize > 0) {
 					value := fmt.Sprintf("%q, written as %v,", k, s.Dot)
@@ -69,6 +71,28 @@ func (f *federation) inequality() string {
 		}
 	}
 	return ""
+}
+
+// withoutFolded leaves out the increments that their counter's sum has, because no read counts them. Such a record stays on the
+// disk if its context has a dot that no seen covers, as a tombstone does.
+func withoutFolded(objects iter.Seq2[replica.Key, causal.Object]) iter.Seq2[replica.Key, causal.Object] {
+	return func(yield func(replica.Key, causal.Object) bool) {
+		sums := make(map[string][]causal.Sibling) // a sum comes before its records
+		for k, o := range objects {
+			counter, part, _ := crdt.CutObject(k.Key)
+			isFolded := false
+			switch {
+			case k.Type != counterType:
+			case part == string(crdt.Folded().Append(nil)):
+				sums[counter] = o.Siblings
+			case strings.HasPrefix(part, string(crdt.RecordPrefix)):
+				isFolded, _ = crdt.IsFolded(sums[counter], part, o.Siblings)
+			}
+			if !isFolded && !yield(k, o) {
+				return
+			}
+		}
+	}
 }
 
 // needlessTombstone describes a deleted key that an owner still stores, or returns "". It passes over a key with a dot that

@@ -117,7 +117,14 @@ func (h *homes) look(w *world) {
 		if f.reaches(w, other) {
 			s = siteOf(other, h.typeAt(other))
 		}
+		if l := f.linkOf(w, other); f.mirrors == nil && l.carries(other, w) {
+			s.IsSource, s.IsCopied = true, !l.caughtUp(h.typeName, other).IsZero()
+		}
 		others = append(others, s)
+	}
+	if f.mirrors == nil {
+		h.promote(w, t, others)
+		return
 	}
 	h.isLooking = true
 	f.mirrors.noteSource(w, others, func(err error) {
@@ -158,7 +165,9 @@ func (h *homes) promote(w *world, t replica.BucketType, others []home.Site) {
 		kind := map[home.Verdict]string{home.Forced: "forced", home.Handover: "handed over", home.CallOff: "called off"}[plan.Verdict]
 		f.log("the move is %s, confirmed: %v", kind, plan.IsConfirmed)
 		f.reach("sites: move of the home " + kind)
-		f.mirrors.ledger.notePromotion(w, with, plan)
+		if f.mirrors != nil {
+			f.mirrors.ledger.notePromotion(w, with, plan)
+		}
 		h.reigns++
 		w.reign = h.reigns
 		h.aimAt(nil)
@@ -198,6 +207,8 @@ func (h *homes) unsettled() string {
 		return "site " + h.goal.site + " can't be promoted"
 	case len(h.claimants()) != 1:
 		return "the type does not have one home"
+	case h.f.mirrors != nil:
+		return h.f.mirrors.unsettled()
 	}
-	return h.f.mirrors.unsettled()
+	return ""
 }

@@ -28,7 +28,7 @@ type theme uint64
 const (
 	// withMirrors has a strict type whose home moves.
 	withMirrors theme = iota
-	// withRivals has last-write-wins.
+	// withRivals has counters whose home moves, and last-write-wins.
 	withRivals
 	// withFixedHome has counters whose home stays. No site is put back.
 	withFixedHome
@@ -95,6 +95,8 @@ func runSites(config Config) (Report, error) {
 		f.runMirrors()
 		f.runHomes(mirroredType)
 	case withRivals:
+		f.runHomes(counterType)
+		f.runOnceCounters()
 		f.runNewest()
 	default:
 		f.runCounters()
@@ -157,7 +159,7 @@ func (w *world) shared(t replica.BucketType, seed uint64) replica.BucketType {
 func (f *federation) mergedTypes() []string {
 	return [themes][]string{
 		withMirrors:   {sharedType, lateType},
-		withRivals:    {sharedType, lateType, newestType},
+		withRivals:    {sharedType, lateType, counterType, newestType},
 		withFixedHome: {sharedType, lateType, counterType},
 	}[f.theme]
 }
