@@ -1,6 +1,6 @@
 package api
 
-import "github.com/ringd/ringd/internal/admission"
+import "github.com/ringd/ringd/internal/access/admission"
 
 // admitAll is an Admission that has every request begin at once.
 type admitAll struct{}

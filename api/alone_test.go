@@ -19,7 +19,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/internal/pipewire"
+	"github.com/ringd/ringd/internal/format/pipewire"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 )

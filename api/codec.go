@@ -5,7 +5,7 @@ import (
 	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/mem"
 
-	"github.com/ringd/ringd/internal/pipewire"
+	"github.com/ringd/ringd/internal/format/pipewire"
 )
 
 // ServerOptions returns the options that a gRPC server of these services needs, besides its limits.

@@ -20,7 +20,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/crdt"
-	"github.com/ringd/ringd/internal/admission"
+	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"

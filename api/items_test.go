@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/internal/pipewire"
+	"github.com/ringd/ringd/internal/format/pipewire"
 )
 
 func TestItemsAreCountedBeforeDecoding(t *testing.T) {

@@ -22,7 +22,7 @@ import (
 	"github.com/ringd/ringd/api"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/internal/admission"
+	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/member"
 	"github.com/ringd/ringd/quorum"

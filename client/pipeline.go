@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/internal/pipewire"
+	"github.com/ringd/ringd/internal/format/pipewire"
 )
 
 // A frame is one message on the stream. It holds at most frameRequestsMax requests and frameBytesMax bytes. Larger

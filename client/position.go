@@ -2,7 +2,7 @@ package client
 
 import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/internal/feed/position"
+	"github.com/ringd/ringd/internal/format/position"
 )
 
 // Position says how far a reader has come in a change feed. It is valid at every member, for as long as the feed's

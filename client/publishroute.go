@@ -7,7 +7,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/base/clock"
-	"github.com/ringd/ringd/internal/pipewire"
+	"github.com/ringd/ringd/internal/format/pipewire"
 )
 
 // publishRoute sends the requests of a publisher to one member, until that fails. Messages that go through different

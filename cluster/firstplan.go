@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/ring"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/base/clock"
-	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/base/event"
 )
 
 // Members with empty data directories that are started with --join, and with --bootstrap or --bootstrap-expect,

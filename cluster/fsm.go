@@ -10,7 +10,7 @@ import (
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
-	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/base/event"
 )
 
 // fsm is a consensus as the state machine that raft applies the log to. Raft calls its methods from one goroutine.

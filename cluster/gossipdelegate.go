@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/ringd/ringd/internal/base/clock"
-	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/ring"
 )
 

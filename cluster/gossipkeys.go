@@ -12,7 +12,7 @@ import (
 
 	"github.com/ringd/ringd/cluster/gossipwire"
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/base/event"
 )
 
 // KeyReport is what a member tells others about its gossip keys. It contains no key.

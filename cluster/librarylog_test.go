@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/base/event"
 )
 
 // Real errors of the libraries become events. Their complaints about a member that is away don't.

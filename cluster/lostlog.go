@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/ringd/ringd/internal/base/clock"
-	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/base/event"
 )
 
 // checkLog returns an error if the disk has lost entries of the log. The log must have every entry after the

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/base/clock"
-	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/base/event"
 )
 
 // remindEvery is how often a waiting member logs the same reason again.

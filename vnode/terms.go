@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/internal/term"
+	"github.com/ringd/ringd/internal/format/term"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/base/clock"
-	"github.com/ringd/ringd/internal/lockrecord"
+	"github.com/ringd/ringd/internal/format/lockrecord"
 )
 
 var (

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/internal/lockrecord"
+	"github.com/ringd/ringd/internal/format/lockrecord"
 )
 
 var (

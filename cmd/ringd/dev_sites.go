@@ -12,7 +12,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/internal/site/linkstatus"
+	"github.com/ringd/ringd/internal/format/linkstatus"
 )
 
 // devSite is one of the clusters of "ringd dev".

@@ -3,7 +3,7 @@ package entity
 import (
 	"bytes"
 
-	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/topic"
 	"github.com/ringd/ringd/replica"
 )

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/base/event"
 )
 
 // keysIn returns n keys of a partition, in order.

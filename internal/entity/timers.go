@@ -12,7 +12,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/base/clock"
-	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/replica"
 )
 

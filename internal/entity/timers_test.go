@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/replica"
 )
 

@@ -8,7 +8,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/replica"
 )
 

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/base/event"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/admission"
+	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/internal/monitor/reading"

@@ -15,7 +15,7 @@ import (
 	"github.com/ringd/ringd/api"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/admission"
+	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/internal/request"

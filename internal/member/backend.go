@@ -7,7 +7,7 @@ import (
 
 	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/internal/admission"
+	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/internal/request"

@@ -17,7 +17,7 @@ import (
 
 	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/internal/access/connlimit"
-	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/monitor/reading"
 	"github.com/ringd/ringd/internal/peer/peerpb"
 	"github.com/ringd/ringd/replica"

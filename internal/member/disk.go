@@ -15,7 +15,7 @@ import (
 
 	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/internal/base/clock"
-	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/vnode"
 )

@@ -7,7 +7,7 @@ import (
 	"syscall"
 
 	"github.com/ringd/ringd/internal/access/connlimit"
-	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/base/event"
 )
 
 // files says how many files a member may have open for each purpose. Connections are open files, too. Without a

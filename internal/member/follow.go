@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/ring"
 )
 

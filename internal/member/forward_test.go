@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/admission"
+	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )

@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/go-sockaddr"
 
-	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/base/event"
 )
 
 // route is a default route of this host.

@@ -5,8 +5,8 @@ import (
 
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/base/textfile"
-	"github.com/ringd/ringd/internal/event"
 	"github.com/ringd/ringd/ring"
 )
 

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/internal/admission"
+	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/gate"
 	"github.com/ringd/ringd/internal/base/memory"

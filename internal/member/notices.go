@@ -3,7 +3,7 @@ package member
 import (
 	"fmt"
 
-	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/vnode"
 )
 

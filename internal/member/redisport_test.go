@@ -5,7 +5,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/admission"
+	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/internal/testing/redistest"
 )
 

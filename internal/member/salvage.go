@@ -13,7 +13,7 @@ import (
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/internal/base/clock"
-	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"

@@ -7,9 +7,9 @@ import (
 
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/internal/base/bytesize"
+	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/base/version"
 	"github.com/ringd/ringd/internal/entity"
-	"github.com/ringd/ringd/internal/event"
 	"github.com/ringd/ringd/internal/monitor/tracing"
 	"github.com/ringd/ringd/ring"
 )

@@ -3,7 +3,7 @@ package member
 import (
 	"errors"
 
-	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/base/event"
 )
 
 // Close stops the member cleanly. It sends its clients away, and waits a short time for requests under way. The vnodes

@@ -19,7 +19,7 @@ import (
 	"github.com/ringd/ringd/internal/access/connlimit"
 	"github.com/ringd/ringd/internal/access/tlsport"
 	"github.com/ringd/ringd/internal/base/clock"
-	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/ring"
 )

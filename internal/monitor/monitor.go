@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/base/clock"
-	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/monitor/alarm"
 	"github.com/ringd/ringd/internal/monitor/hot"
 	"github.com/ringd/ringd/internal/monitor/reading"

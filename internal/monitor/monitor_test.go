@@ -19,7 +19,7 @@ import (
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
-	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/monitor/hot"
 	"github.com/ringd/ringd/internal/monitor/reading"
 	"github.com/ringd/ringd/internal/peer"

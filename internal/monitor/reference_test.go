@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/monitor/alarm"
 	"github.com/ringd/ringd/internal/monitor/metrics"
 )
@@ -51,7 +51,7 @@ func metricsPage() string {
 
 func eventsPage() string {
 	var b strings.Builder
-	b.WriteString("# Events\n\n<!-- Generated from internal/event by \"make generate\". -->\n\n" +
+	b.WriteString("# Events\n\n<!-- Generated from internal/base/event by \"make generate\". -->\n\n" +
 		"A member reports these [events](monitoring.md#events-and-the-log). Programs may rely on the names. If a kind has a limit, further events in the same minute are only counted.\n\n" +
 		"| name | level | text | limit per minute |\n|---|---|---|---|\n")
 	for _, k := range event.Kinds() {

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/internal/format/linkstatus"
 	"github.com/ringd/ringd/internal/monitor/reading"
-	"github.com/ringd/ringd/internal/site/linkstatus"
 )
 
 // linkDownAfter is how long a link must be down before that is reported. Members take over the connections of one that

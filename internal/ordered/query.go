@@ -2,7 +2,7 @@ package ordered
 
 import (
 	"github.com/ringd/ringd/crdt"
-	"github.com/ringd/ringd/internal/term"
+	"github.com/ringd/ringd/internal/format/term"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )

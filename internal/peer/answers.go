@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/replica"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/ringd/ringd/internal/access/certs"
 	"github.com/ringd/ringd/internal/base/clock"
-	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/replica"
 )
 

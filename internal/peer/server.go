@@ -5,7 +5,7 @@ import (
 	"maps"
 	"sync"
 
-	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/peer/peerpb"
 	"github.com/ringd/ringd/ring"
 )

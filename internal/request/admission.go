@@ -1,7 +1,7 @@
 package request
 
 import (
-	"github.com/ringd/ringd/internal/admission"
+	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/replica"
 )
 

@@ -11,8 +11,8 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/account"
+	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/internal/access/guard"
-	"github.com/ringd/ringd/internal/admission"
 	"github.com/ringd/ringd/replica"
 )
 

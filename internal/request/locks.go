@@ -9,7 +9,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/internal/lockrecord"
+	"github.com/ringd/ringd/internal/format/lockrecord"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/register"
 	"github.com/ringd/ringd/replica"

@@ -3,7 +3,7 @@ package request
 import (
 	"testing"
 
-	"github.com/ringd/ringd/internal/admission"
+	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 )

@@ -5,8 +5,8 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/format/term"
 	"github.com/ringd/ringd/internal/ordered"
-	"github.com/ringd/ringd/internal/term"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )

@@ -6,9 +6,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
-	"github.com/ringd/ringd/internal/redis/resp"
 	"github.com/ringd/ringd/internal/redis/store"
 	"github.com/ringd/ringd/replica"
 )

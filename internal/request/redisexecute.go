@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/replica"
 )
 

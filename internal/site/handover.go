@@ -8,8 +8,8 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/format/linkstatus"
 	"github.com/ringd/ringd/internal/site/home"
-	"github.com/ringd/ringd/internal/site/linkstatus"
 	"github.com/ringd/ringd/internal/site/mirror"
 	"github.com/ringd/ringd/replica"
 )

@@ -8,7 +8,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/site/linkstatus"
+	"github.com/ringd/ringd/internal/format/linkstatus"
 	"github.com/ringd/ringd/internal/site/mirror"
 	"github.com/ringd/ringd/replica"
 )

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/peer/peerpb"
 )
 

@@ -1,6 +1,6 @@
 package pebblestore
 
-import "github.com/ringd/ringd/internal/event"
+import "github.com/ringd/ringd/internal/base/event"
 
 // EventKind is the type of Event.Kind.
 //

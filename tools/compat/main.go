@@ -23,10 +23,12 @@ var versionConstants = []string{"api.Version"}
 // moved has the old and the present path of internal packages whose types appear in exported names. No program can
 // import them, so it does not notice the move.
 var moved = map[string]string{
-	"internal/certs":    "internal/access/certs",
-	"internal/clock":    "internal/base/clock",
-	"internal/guard":    "internal/access/guard",
-	"internal/password": "internal/access/password",
+	"internal/admission": "internal/access/admission",
+	"internal/certs":     "internal/access/certs",
+	"internal/event":     "internal/base/event",
+	"internal/clock":     "internal/base/clock",
+	"internal/guard":     "internal/access/guard",
+	"internal/password":  "internal/access/password",
 }
 
 func main() {

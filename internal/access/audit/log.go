@@ -14,7 +14,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/ringd/ringd/internal/base/clock"
-	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/base/event"
 )
 
 // Outcome says how a request ended.

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/access/certs"
+	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/base/rawsock"
-	"github.com/ringd/ringd/internal/event"
 )
 
 // Config describes an Acceptor.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/access/certs"
-	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/base/event"
 )
 
 // verifiedConn is the connection below a *tls.Conn. If the other side has presented a certificate, the connection

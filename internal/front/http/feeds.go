@@ -7,7 +7,7 @@ import (
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/internal/feed/position"
+	"github.com/ringd/ringd/internal/format/position"
 	"github.com/ringd/ringd/internal/request"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/base/duration"
-	"github.com/ringd/ringd/internal/feed/position"
+	"github.com/ringd/ringd/internal/format/position"
 )
 
 // This file parses the values of parameters, headers and JSON fields. It checks their form. Package request checks their range.

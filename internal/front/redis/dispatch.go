@@ -3,8 +3,8 @@ package redis
 import (
 	"strings"
 
+	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
-	"github.com/ringd/ringd/internal/redis/resp"
 )
 
 // handler is a command that the connection carries out itself. It has one of the two functions.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/glob"
+	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
-	"github.com/ringd/ringd/internal/redis/resp"
 )
 
 // redisVersion is the release whose commands the port has. Libraries choose their commands by it.

@@ -5,7 +5,7 @@ import (
 	"encoding/base64"
 	"strings"
 
-	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/request"
 	"github.com/ringd/ringd/replica"
 )

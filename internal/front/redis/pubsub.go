@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/ringd/ringd/internal/base/glob"
-	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/request"
 )
 

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
-	"github.com/ringd/ringd/internal/redis/resp"
 	"github.com/ringd/ringd/internal/request"
 )
 

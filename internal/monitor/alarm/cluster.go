@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/base/event"
 )
 
 // clusterRules are about the members, and about how they agree.

@@ -3,7 +3,7 @@ package alarm
 import (
 	"time"
 
-	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/base/event"
 )
 
 // diskRules are about a member's own disk. They never hold at a gateway.

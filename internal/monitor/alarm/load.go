@@ -3,7 +3,7 @@ package alarm
 import (
 	"time"
 
-	"github.com/ringd/ringd/internal/admission"
+	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/internal/monitor/reading"
 )
 

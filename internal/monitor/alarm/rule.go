@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/monitor/reading"
 )
 

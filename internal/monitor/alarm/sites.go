@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/ringd/ringd/internal/format/linkstatus"
 	"github.com/ringd/ringd/internal/monitor/reading"
-	"github.com/ringd/ringd/internal/site/linkstatus"
 )
 
 const (

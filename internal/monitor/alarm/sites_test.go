@@ -9,8 +9,8 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/format/linkstatus"
 	"github.com/ringd/ringd/internal/monitor/reading"
-	"github.com/ringd/ringd/internal/site/linkstatus"
 )
 
 func TestAlarmsOfALink(t *testing.T) {

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/base/version"
-	"github.com/ringd/ringd/internal/event"
 	"github.com/ringd/ringd/internal/monitor/alarm"
 )
 

@@ -3,7 +3,7 @@ package metrics
 import (
 	"slices"
 
-	"github.com/ringd/ringd/internal/admission"
+	"github.com/ringd/ringd/internal/access/admission"
 )
 
 // requestFamilies returns the families about clients and their requests.

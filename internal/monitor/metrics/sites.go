@@ -1,8 +1,8 @@
 package metrics
 
 import (
+	"github.com/ringd/ringd/internal/format/linkstatus"
 	"github.com/ringd/ringd/internal/monitor/reading"
-	"github.com/ringd/ringd/internal/site/linkstatus"
 )
 
 const flowLabels = "site,bucket_type,direction"

@@ -3,7 +3,7 @@ package reading
 import (
 	"slices"
 
-	"github.com/ringd/ringd/internal/admission"
+	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/ring"
 )
 

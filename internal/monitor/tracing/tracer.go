@@ -23,8 +23,8 @@ import (
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 	"go.opentelemetry.io/otel/trace"
 
+	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/base/version"
-	"github.com/ringd/ringd/internal/event"
 	"github.com/ringd/ringd/ring"
 )
 

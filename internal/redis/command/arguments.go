@@ -3,7 +3,7 @@ package command
 import (
 	"math"
 
-	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/format/resp"
 )
 
 // word returns argument i in lower case, or "" if there is none.

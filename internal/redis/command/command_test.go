@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/format/resp"
 )
 
 // These tests cover what internal/redis/differential can't compare with Redis.

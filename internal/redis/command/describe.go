@@ -3,7 +3,7 @@ package command
 import (
 	"slices"
 
-	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/format/resp"
 )
 
 // Describe answers COMMAND and its subcommands.

@@ -1,6 +1,6 @@
 package command
 
-import "github.com/ringd/ringd/internal/redis/resp"
+import "github.com/ringd/ringd/internal/format/resp"
 
 // A Script is what EVAL or EVAL_RO asks to run.
 type Script struct {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/format/resp"
 )
 
 // A timeForm is a way in which a command takes or tells an expiry.

@@ -3,7 +3,7 @@ package command
 import (
 	"strconv"
 
-	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/format/resp"
 )
 
 // The commands in this file need no keys. They have functions because MULTI and scripts may contain them.

@@ -1,7 +1,7 @@
 package command
 
 import (
-	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/value"
 )
 

@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/value"
 )
 

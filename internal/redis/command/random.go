@@ -3,7 +3,7 @@ package command
 import (
 	"math"
 
-	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/format/resp"
 )
 
 // repeatsMax bounds a sample with repetitions, which may be larger than its collection.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/format/resp"
 )
 
 // A Refusal is an error that a client gets as the reply to a command that changed nothing. It begins with a code such

@@ -1,6 +1,6 @@
 package command
 
-import "github.com/ringd/ringd/internal/redis/resp"
+import "github.com/ringd/ringd/internal/format/resp"
 
 // oneIf returns 1 or 0. Commands use these integers for truth, also in RESP3.
 func oneIf(condition bool) resp.Reply {

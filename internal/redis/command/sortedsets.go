@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"math"
 
-	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/value"
 )
 

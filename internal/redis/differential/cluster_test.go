@@ -11,8 +11,8 @@ import (
 
 	"github.com/ringd/ringd"
 	"github.com/ringd/ringd/devcluster"
+	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
-	"github.com/ringd/ringd/internal/redis/resp"
 	"github.com/ringd/ringd/internal/testing/redistest"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/format/resp"
 )
 
 // This file has all that the comparison leaves out or tolerates.

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
-	"github.com/ringd/ringd/internal/redis/resp"
 	"github.com/ringd/ringd/internal/redis/script"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/format/resp"
 )
 
 // stallsMax is how often a test may begin anew. More time-outs than that point at ringd, and not at a busy machine.

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
-	"github.com/ringd/ringd/internal/redis/resp"
 )
 
 func TestARoundEndsWhenItsTimeIsUp(t *testing.T) {

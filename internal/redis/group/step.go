@@ -1,8 +1,8 @@
 package group
 
 import (
+	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
-	"github.com/ringd/ringd/internal/redis/resp"
 )
 
 // A Step is something that happens to one group wholly or not at all. Its Kind says which fields count.

@@ -1,8 +1,8 @@
 package group
 
 import (
+	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
-	"github.com/ringd/ringd/internal/redis/resp"
 )
 
 // Batches and answers have the version of the protocol between members. Receipts store results, so their form is also a part of

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
-	"github.com/ringd/ringd/internal/redis/resp"
 	"github.com/ringd/ringd/internal/redis/script/sandbox"
 )
 

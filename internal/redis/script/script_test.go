@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
-	"github.com/ringd/ringd/internal/redis/resp"
 )
 
 // These tests cover what internal/redis/differential can't compare with Redis.

@@ -1,9 +1,9 @@
 package store
 
 import (
+	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
-	"github.com/ringd/ringd/internal/redis/resp"
 )
 
 // A Call has commands that take effect together. It is used once.

@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
-	"github.com/ringd/ringd/internal/redis/resp"
 )
 
 // flushRights are needed to remove all keys of a database.

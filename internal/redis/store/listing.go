@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
-	"github.com/ringd/ringd/internal/redis/resp"
 	"github.com/ringd/ringd/ring"
 )
 

@@ -3,9 +3,9 @@ package store
 import (
 	"slices"
 
+	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
-	"github.com/ringd/ringd/internal/redis/resp"
 )
 
 // pieceKeys is how many keys one piece of a command has.

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
-	"github.com/ringd/ringd/internal/redis/resp"
 	"github.com/ringd/ringd/internal/redis/script"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"

@@ -103,7 +103,7 @@ var table = []row{
 	{
 		folder:  "storage/...",
 		why:     "storage is bytes in, bytes out: only its callers know what the bytes mean",
-		within:  []string{"storage/...", "sortkey", "internal/base/gate", "internal/event"},
+		within:  []string{"storage/...", "sortkey", "internal/base/gate", "internal/base/event"},
 		outside: []string{pebble, btree, xsys},
 	},
 	{
@@ -115,7 +115,7 @@ var table = []row{
 	{
 		folder: "vnode", pure: true, std: pureBans,
 		why:     "vnode is a step machine that the simulator steps too: the world comes in as arguments, and it knows neither quorums nor peers",
-		within:  []string{"ring/...", "causal/...", "crdt/...", "replica/...", "register", "sortkey", "storage", "vnode/batch", "vnode/cache", "vnode/internal/versions", "internal/term"},
+		within:  []string{"ring/...", "causal/...", "crdt/...", "replica/...", "register", "sortkey", "storage", "vnode/batch", "vnode/cache", "vnode/internal/versions", "internal/format/term"},
 		outside: []string{xxhash},
 		tests:   []string{"storage/simstore"},
 	},
@@ -155,10 +155,10 @@ var table = []row{
 	{
 		folder: "internal/ordered", pure: true, std: pureBans,
 		why:    "ordered merges the partitions' pages, for members and for the simulation",
-		within: []string{"ring", "causal", "crdt", "replica", "quorum", "internal/term"},
+		within: []string{"ring", "causal", "crdt", "replica", "quorum", "internal/format/term"},
 	},
 	{
-		folder: "internal/term", pure: true, std: pureBans,
+		folder: "internal/format/term", pure: true, std: pureBans,
 		why:     "term derives the entries of indexes from values, in the same way for vnodes and for queries",
 		within:  []string{"causal", "replica", "sortkey"},
 		outside: []string{gjson},
@@ -194,7 +194,7 @@ var table = []row{
 	{
 		folder: "internal/access/audit", clock: true,
 		why:    "audit writes the events that it is given: it can't reach stored values or passwords",
-		within: []string{"internal/base/clock", "internal/event"},
+		within: []string{"internal/base/clock", "internal/base/event"},
 	},
 	{
 		folder: "handoff/upkeep", pure: true, std: pureBans,
@@ -204,7 +204,7 @@ var table = []row{
 	{
 		folder: "cluster", clock: true,
 		why:     "cluster agrees on members, ring and bucket types; it knows neither the data nor the client's protocol, and its transport is handed to it",
-		within:  []string{"cluster/gossipwire", "cluster/state", "cluster/account", "ring/...", "replica", "internal/base/clock", "internal/event"},
+		within:  []string{"cluster/gossipwire", "cluster/state", "cluster/account", "ring/...", "replica", "internal/base/clock", "internal/base/event"},
 		outside: []string{memberlist, raft, raftBolt, hclog, uuid},
 	},
 	{
@@ -217,9 +217,9 @@ var table = []row{
 		why: "the services in api translate between the wire and the packages below, and nothing more",
 		within: []string{
 			"api/...", "ring/...", "causal/...", "crdt/...", "replica/...", "register", "storage/...",
-			"vnode/...", "cluster/...", "quorum/...", "handoff/...", "internal/admission", "internal/base/clock", "internal/base/version",
+			"vnode/...", "cluster/...", "quorum/...", "handoff/...", "internal/access/admission", "internal/base/clock", "internal/base/version",
 			"internal/access/audit", "internal/access/guard", "internal/access/password", "internal/base/bytesize", "internal/base/duration", "internal/feed", "internal/request",
-			"internal/pipewire",
+			"internal/format/pipewire",
 		},
 		outside: []string{grpc, protobuf},
 		tests:   []string{"client"},
@@ -229,8 +229,8 @@ var table = []row{
 		why: "request carries out the requests of every front end, and so knows neither gRPC nor the member's wiring",
 		within: []string{
 			"api/ringd/v1", "ring", "causal", "crdt", "replica", "register", "quorum", "cluster/state", "cluster/account",
-			"internal/admission", "internal/access/audit", "internal/access/guard", "internal/feed", "internal/lockrecord", "internal/ordered", "internal/term", "internal/topic",
-			"internal/redis/command", "internal/redis/group", "internal/redis/resp", "internal/redis/store",
+			"internal/access/admission", "internal/access/audit", "internal/access/guard", "internal/feed", "internal/format/lockrecord", "internal/ordered", "internal/format/term", "internal/topic",
+			"internal/redis/command", "internal/redis/group", "internal/format/resp", "internal/redis/store",
 			"internal/base/clock", "internal/base/gate", "internal/base/workers",
 		},
 		outside: []string{protobuf, xxhash},
@@ -239,15 +239,15 @@ var table = []row{
 	{
 		folder: "internal/testing/redistest",
 		why:    "redistest talks to a port, and knows nothing of what is behind it",
-		within: []string{"internal/redis/resp"},
+		within: []string{"internal/format/resp"},
 	},
 	{
 		folder: "internal/front/...", clock: true,
 		why: "a front end only translates: without quorum, causal and the member, it has no way to the data but a session of request, which checks grants",
 		within: []string{
 			"internal/front/...", "internal/request", "api/ringd/v1", "replica", "internal/access/guard", "internal/access/origin",
-			"internal/base/bytesize", "internal/base/clock", "internal/base/duration", "internal/base/gate", "internal/feed/position",
-			"internal/base/glob", "internal/base/workers", "internal/redis/command", "internal/redis/resp",
+			"internal/base/bytesize", "internal/base/clock", "internal/base/duration", "internal/base/gate", "internal/format/position",
+			"internal/base/glob", "internal/base/workers", "internal/redis/command", "internal/format/resp",
 		},
 		outside: []string{protobuf},
 		tests:   []string{".", "client", "client/coord", "devcluster", "service", "internal/testing/redistest"},
@@ -258,13 +258,13 @@ var table = []row{
 		outside: []string{grpc, protobuf},
 	},
 	{
-		folder:  "internal/pipewire",
+		folder:  "internal/format/pipewire",
 		why:     "pipewire is the encoding of a pipeline's frames, for clients and members alike",
 		within:  []string{"api/ringd/v1"},
 		outside: []string{grpc, protobuf},
 	},
 	{
-		folder: "internal/redis/resp", pure: true, std: pureBans,
+		folder: "internal/format/resp", pure: true, std: pureBans,
 		why: "resp is the wire format of Redis, for members and ringctl alike",
 	},
 	{
@@ -274,25 +274,25 @@ var table = []row{
 	{
 		folder: "internal/redis/command", pure: true, std: pureBans,
 		why:    "a command is a function of keys, arguments, a time and a seed, so that it can be executed again",
-		within: []string{"internal/redis/resp", "internal/redis/value", "internal/base/glob"},
+		within: []string{"internal/format/resp", "internal/redis/value", "internal/base/glob"},
 	},
 	{
 		folder: "internal/redis/script/...", std: driverBans,
 		why:     "a script reaches nothing but the commands of its execution",
-		within:  []string{"internal/redis/script/...", "internal/redis/command", "internal/redis/resp"},
+		within:  []string{"internal/redis/script/...", "internal/redis/command", "internal/format/resp"},
 		outside: []string{gopherLua},
 	},
 	{
 		folder: "internal/redis/group", pure: true, std: pureBans,
 		why:     "group decides about receipts and locks: runners store what it decides, and the model explores it",
-		within:  []string{"internal/redis/command", "internal/redis/resp", "internal/redis/value", "replica"},
+		within:  []string{"internal/redis/command", "internal/format/resp", "internal/redis/value", "replica"},
 		outside: []string{xxhash},
 	},
 	{
 		folder: "internal/redis/store", std: driverBans, clock: true,
 		why: "store drives groups over the strict keys of the member that it is given, and knows neither connections nor grants",
 		within: []string{
-			"internal/redis/command", "internal/redis/group", "internal/redis/resp", "internal/redis/script",
+			"internal/redis/command", "internal/redis/group", "internal/format/resp", "internal/redis/script",
 			"causal", "replica", "register", "ring", "quorum", "cluster/state",
 			"internal/base/clock", "internal/base/gate", "internal/base/workers",
 		},
@@ -300,16 +300,16 @@ var table = []row{
 	{
 		folder: "internal/redis/differential",
 		why:    "differential has only tests, which compare replies",
-		tests:  []string{".", "devcluster", "internal/redis/command", "internal/redis/resp", "internal/redis/script", "internal/testing/redistest"},
+		tests:  []string{".", "devcluster", "internal/redis/command", "internal/format/resp", "internal/redis/script", "internal/testing/redistest"},
 	},
 	{
-		folder: "internal/lockrecord", pure: true, std: pureBans,
+		folder: "internal/format/lockrecord", pure: true, std: pureBans,
 		why: "lockrecord is the format of a lock, for clients and members alike",
 	},
 	{
 		folder:  "client/...",
 		why:     "the client is imported by programs other than members: it brings nothing of the server with it",
-		within:  []string{"client/...", "api/ringd/v1", "internal/access/certs", "internal/base/clock", "internal/base/gate", "internal/base/rawsock", "internal/pipewire", "internal/feed/position", "internal/base/textfile", "internal/base/workers", "internal/lockrecord", "ring/...", "causal/..."},
+		within:  []string{"client/...", "api/ringd/v1", "internal/access/certs", "internal/base/clock", "internal/base/gate", "internal/base/rawsock", "internal/format/pipewire", "internal/format/position", "internal/base/textfile", "internal/base/workers", "internal/format/lockrecord", "ring/...", "causal/..."},
 		outside: []string{grpc, protobuf, xsys, otel + "/trace", otel + "/attribute", otel + "/codes"},
 	},
 	{
@@ -321,7 +321,7 @@ var table = []row{
 	{
 		folder:  "cmd/ringctl/...",
 		why:     "ringctl is a client that prints: it gets all its information from a member",
-		within:  []string{"cmd/ringctl/...", "client/...", "api/ringd/v1", "internal/base/bytesize", "internal/access/certs", "internal/base/duration", "internal/base/homedir", "internal/load/...", "internal/redis/resp", "internal/site/linkstatus", "internal/base/textfile", "internal/base/version"},
+		within:  []string{"cmd/ringctl/...", "client/...", "api/ringd/v1", "internal/base/bytesize", "internal/access/certs", "internal/base/duration", "internal/base/homedir", "internal/load/...", "internal/format/resp", "internal/format/linkstatus", "internal/base/textfile", "internal/base/version"},
 		outside: []string{grpc, protobuf, cobra, pflag, goPretty, mpb, term, xsys, xtext, yaml},
 		tests:   []string{".", "devcluster", "internal/testing/redistest", "service"},
 	},
@@ -367,18 +367,18 @@ var table = []row{
 		why: "entities reach their states through the client, like any program, and so need no protocol of their own",
 		within: []string{
 			"client", "api/ringd/v1", "causal", "crdt", "replica", "ring", "cluster/state",
-			"internal/base/clock", "internal/event", "internal/base/gate", "internal/base/workers", "internal/monitor/metrics", "internal/monitor/tracing", "internal/topic",
+			"internal/base/clock", "internal/base/event", "internal/base/gate", "internal/base/workers", "internal/monitor/metrics", "internal/monitor/tracing", "internal/topic",
 		},
 		outside: []string{xxhash, xsync},
 		tests:   []string{"internal/monitor/alarm", "internal/monitor/reading", grpc, protobuf},
 	},
 	{
-		folder: "internal/site/linkstatus",
+		folder: "internal/format/linkstatus",
 		why:    "linkstatus is shared by ringctl and the monitor: it brings nothing of the server with it",
 		within: []string{"api/ringd/v1"},
 	},
 	{
-		folder:  "internal/feed/position",
+		folder:  "internal/format/position",
 		why:     "position is shared by the client and the HTTP API: it brings nothing of the server with it",
 		within:  []string{"api/ringd/v1", "ring"},
 		outside: []string{protobuf},
@@ -436,12 +436,12 @@ var table = []row{
 		why:     "feed drives the requests of a reader, and knows neither gRPC nor the owners' logs",
 		within:  []string{"internal/feed/wake", "causal", "replica", "ring", "quorum", "cluster/state", "internal/base/clock"},
 		outside: []string{xxhash, xsync},
-		tests:   []string{".", "client", "devcluster", "api", "api/ringd/v1", "internal/admission", grpc, protobuf},
+		tests:   []string{".", "client", "devcluster", "api", "api/ringd/v1", "internal/access/admission", grpc, protobuf},
 	},
 	{
 		folder: "internal/topic", clock: true,
 		why:    "topic routes messages over links that it is handed, and knows neither grants, connections nor stored data",
-		within: []string{"replica", "ring", "internal/base/clock", "internal/base/glob", "internal/event", "internal/peer/peerpb"},
+		within: []string{"replica", "ring", "internal/base/clock", "internal/base/glob", "internal/base/event", "internal/peer/peerpb"},
 	},
 	{
 		folder: "jepsen/servicemember",
@@ -485,7 +485,7 @@ var table = []row{
 		outside: []string{all},
 	},
 	{
-		folder: "internal/event", clock: true,
+		folder: "internal/base/event", clock: true,
 		why:    "every part of a member reports events, and so do packages that clients import: it must bring in nothing else",
 		within: []string{"internal/base/clock"},
 	},
@@ -494,7 +494,7 @@ var table = []row{
 		why: "the monitor reads what the parts of a member tell about themselves, and none of them knows the monitor",
 		within: []string{
 			"internal/monitor/...", "api/...", "cluster", "cluster/state", "handoff/...", "replica", "ring", "storage/pebblestore",
-			"vnode/executor", "internal/admission", "internal/base/clock", "internal/event", "internal/feed", "internal/feed/wake", "internal/peer", "internal/site/linkstatus", "internal/topic", "internal/base/version",
+			"vnode/executor", "internal/access/admission", "internal/base/clock", "internal/base/event", "internal/feed", "internal/feed/wake", "internal/peer", "internal/format/linkstatus", "internal/topic", "internal/base/version",
 		},
 		outside: []string{grpc, protobuf, otel, prometheus, xxhash},
 		tests:   []string{"internal/access/origin"},
@@ -502,7 +502,7 @@ var table = []row{
 	{
 		folder: "internal/peer/...", clock: true,
 		why:     "peer carries messages between members and does not look into what they do to data",
-		within:  []string{"internal/peer/...", "internal/access/certs", "ring/...", "causal/...", "crdt/...", "replica/...", "internal/base/clock", "internal/base/rawsock", "internal/event"},
+		within:  []string{"internal/peer/...", "internal/access/certs", "ring/...", "causal/...", "crdt/...", "replica/...", "internal/base/clock", "internal/base/rawsock", "internal/base/event"},
 		outside: []string{grpc, protobuf},
 	},
 	{
@@ -515,7 +515,7 @@ var table = []row{
 		why: "the simulator steps the machines in one thread, so that a seed gives the same history every time",
 		within: []string{
 			"internal/testing/sim/...", "internal/feed/wake", "internal/site/pass", "ring/...", "causal/...", "crdt/...", "replica/...",
-			"register", "vnode", "vnode/batch", "quorum", "handoff/...", "storage/...", "cluster/state", "internal/ordered", "internal/term",
+			"register", "vnode", "vnode/batch", "quorum", "handoff/...", "storage/...", "cluster/state", "internal/ordered", "internal/format/term",
 			"internal/site/home", "internal/site/mirror/...",
 			"internal/peer", // only its codec
 		},
@@ -537,7 +537,7 @@ var table = []row{
 		tests:  []string{"internal/testing/model/explore", "replica", "ring", "register", "vnode", "quorum", "cluster/state", "internal/redis/command", "internal/redis/group"},
 	},
 	{
-		folder: "internal/admission", pure: true, std: pureBans,
+		folder: "internal/access/admission", pure: true, std: pureBans,
 		why:     "admission is a step machine that is judged by simulated load: its driver has the clock, the lock and the measurements",
 		outside: []string{xrate},
 	},
@@ -554,12 +554,12 @@ var table = []row{
 	{
 		folder: "internal/access/certs",
 		why:    "certs makes and checks certificates for members and clients alike: it brings nothing of the server with it",
-		within: []string{"internal/base/textfile", "internal/event"},
+		within: []string{"internal/base/textfile", "internal/base/event"},
 	},
 	{
 		folder:  "internal/access/tlsport",
 		why:     "tlsport carries out handshakes, and does not know what is said afterwards",
-		within:  []string{"internal/access/certs", "internal/base/rawsock", "internal/event"},
+		within:  []string{"internal/access/certs", "internal/base/rawsock", "internal/base/event"},
 		outside: []string{grpc},
 	},
 	{

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/format/resp"
 )
 
 // within bounds each read and write. It is generous, for a busy machine.

@@ -3,7 +3,7 @@ package redistest
 import (
 	"time"
 
-	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/format/resp"
 )
 
 // Call sends a command, and returns its exact reply.

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/format/term"
 	"github.com/ringd/ringd/internal/ordered"
-	"github.com/ringd/ringd/internal/term"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/vnode"

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/format/resp"
 )
 
 const (

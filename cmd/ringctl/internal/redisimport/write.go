@@ -14,7 +14,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/internal/redis/resp"
+	"github.com/ringd/ringd/internal/format/resp"
 )
 
 // storeScript stores a key, and returns whether it did. Unlike MULTI, a script can leave an existing key alone, and it

@@ -9,7 +9,7 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
-	"github.com/ringd/ringd/internal/site/linkstatus"
+	"github.com/ringd/ringd/internal/format/linkstatus"
 )
 
 // askHealth returns the cluster's health. If the call fails, it returns the error, and a summary which says that the

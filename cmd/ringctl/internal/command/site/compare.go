@@ -13,7 +13,7 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/cli"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
-	"github.com/ringd/ringd/internal/site/linkstatus"
+	"github.com/ringd/ringd/internal/format/linkstatus"
 )
 
 const differingHint = `the receiver has writes that the sender lacks; "ringctl site mend --dry-run" at the site that dials lists them`

@@ -14,7 +14,7 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 	"github.com/ringd/ringd/internal/base/bytesize"
-	"github.com/ringd/ringd/internal/site/linkstatus"
+	"github.com/ringd/ringd/internal/format/linkstatus"
 )
 
 const (

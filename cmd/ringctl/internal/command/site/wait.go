@@ -12,7 +12,7 @@ import (
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 	"github.com/ringd/ringd/cmd/ringctl/internal/progress"
-	"github.com/ringd/ringd/internal/site/linkstatus"
+	"github.com/ringd/ringd/internal/format/linkstatus"
 )
 
 const (

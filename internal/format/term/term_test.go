@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ringd/ringd/causal"
-	"github.com/ringd/ringd/internal/term"
+	"github.com/ringd/ringd/internal/format/term"
 )
 
 func TestTermsOfValues(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/ringd/ringd/internal/event"
+	"github.com/ringd/ringd/internal/base/event"
 )
 
 func busTo(w io.Writer, level slog.Level) *event.Bus {
@@ -161,7 +161,7 @@ func TestPartsReportOnlyEvents(t *testing.T) {
 		"api", "cluster", "storage/pebblestore", "internal/access/audit", "internal/access/certs", "internal/member", "internal/monitor", "internal/peer",
 		"internal/access/tlsport",
 	} {
-		files, _ := filepath.Glob(filepath.Join("../..", dir, "*.go"))
+		files, _ := filepath.Glob(filepath.Join("../../..", dir, "*.go"))
 		if len(files) == 0 {
 			t.Errorf("%s has no files", dir)
 		}

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/internal/feed/position"
+	"github.com/ringd/ringd/internal/format/position"
 	"github.com/ringd/ringd/ring"
 )
 
