@@ -15,8 +15,8 @@ import (
 
 	"github.com/ringd/ringd/bench/internal/figures"
 	"github.com/ringd/ringd/bench/internal/stores"
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/load"
-	"github.com/ringd/ringd/internal/testing/process"
 )
 
 // growth configures the tables, and makes them.
@@ -210,7 +210,7 @@ func cellsOf(s sample) []string {
 // resident returns the memory of all members together, and that of the member that holds most.
 func resident(c *stores.RingdCluster) (sum, most int, err error) {
 	for _, pid := range c.Pids() {
-		n, err := process.Resident(pid)
+		n, err := memory.Resident(pid)
 		if err != nil {
 			return 0, 0, err
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringd/ringd/bench/internal/figures"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/load"
 	"github.com/ringd/ringd/internal/testing/process"
 )
@@ -83,7 +84,7 @@ func (t *trial) measureHoldings(ctx context.Context) error {
 		of   func(*process.Process) (float64, error)
 	}{
 		{"resident memory, MiB", func(m *process.Process) (float64, error) {
-			bytes, err := process.Resident(m.Pid())
+			bytes, err := memory.Resident(m.Pid())
 			return float64(bytes) / (1 << 20), err
 		}},
 		{"sockets", sockets},

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringd/ringd/bench/internal/figures"
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/testing/process"
 )
 
@@ -118,7 +119,7 @@ func (b *feedBucket) measureReaders(ctx context.Context, r readersRow, d time.Du
 		pause(ctx, d/4)
 		idle, errIdle := idleShare(ctx, b.cluster.Pids(), d)
 		errPuts := b.putOneByOne(ctx, r, readers, d)
-		resident, errResident := process.Resident(r.at.Pid())
+		resident, errResident := memory.Resident(r.at.Pid())
 		var delays []time.Duration
 		for _, reader := range readers {
 			delays = append(delays, reader.delays()...)

@@ -10,6 +10,7 @@ import (
 	"github.com/ringd/ringd/bench/internal/figures"
 	"github.com/ringd/ringd/bench/internal/stores"
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/testing/process"
 )
 
@@ -58,7 +59,7 @@ func stalledMemory(ctx context.Context, p *client.Publisher, at *process.Process
 		errFlush := p.Flush(ctx)
 		waiting, errWaiting := process.Metric(ctx, at.At.HTTP, "ringd_topic_waiting_bytes")
 		dropped, errDropped := process.Metric(ctx, at.At.HTTP, "ringd_topic_dropped_total")
-		resident, errResident := process.Resident(at.Pid())
+		resident, errResident := memory.Resident(at.Pid())
 		if err := errors.Join(errFlush, errWaiting, errDropped, errResident); err != nil {
 			return "", err
 		}

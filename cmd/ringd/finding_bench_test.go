@@ -14,7 +14,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/internal/testing/process"
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/testing/proctest"
 )
 
@@ -125,7 +125,7 @@ func BenchmarkQueue(b *testing.B) {
 	calm(b, cluster.Members[:2]...)
 	resident := func() (bytes int) {
 		for _, m := range cluster.Members[:2] {
-			n, _ := process.Resident(m.Pid())
+			n, _ := memory.Resident(m.Pid())
 			bytes += n
 		}
 		return bytes

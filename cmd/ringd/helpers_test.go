@@ -16,7 +16,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/internal/testing/process"
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/testing/proctest"
 )
 
@@ -163,7 +163,7 @@ func readAll(t testing.TB, b *client.Bucket, keys []string, opts ...client.GetOp
 // residentBytes is the memory that a process holds.
 func residentBytes(t testing.TB, p *proctest.Process) int {
 	t.Helper()
-	n, err := process.Resident(p.Pid())
+	n, err := memory.Resident(p.Pid())
 	if err != nil {
 		t.Skipf("no /proc: %v", err)
 	}

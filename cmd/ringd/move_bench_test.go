@@ -18,6 +18,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/testing/process"
 	"github.com/ringd/ringd/internal/testing/proctest"
 )
@@ -427,7 +428,7 @@ func observe(b *testing.B, p *proctest.Process) *observed {
 		tick := time.NewTicker(20 * time.Millisecond)
 		defer tick.Stop()
 		for {
-			resident, err := process.Resident(p.Pid())
+			resident, err := memory.Resident(p.Pid())
 			now, cpuErr := process.CPU(p.Pid())
 			written, ioErr := writtenBy(p)
 			if errors.Join(err, cpuErr, ioErr) != nil || resident == 0 {

@@ -8,13 +8,13 @@ import (
 	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/testing/process"
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/ring"
 )
 
 // Self implements api.Backend.
 func (m *Member) Self() api.Self {
-	resident, _ := process.Resident(os.Getpid()) // 0 without /proc
+	resident, _ := memory.Resident(os.Getpid()) // 0 without /proc
 	return api.Self{
 		ID: m.dir.ID(), Uptime: time.Since(m.began), StartCommitted: m.node.Committed(), Serving: m.serving.Load(),
 		Waiting:      m.node.Waiting(),

@@ -12,9 +12,9 @@ import (
 
 	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/monitor/reading"
 	"github.com/ringd/ringd/internal/peer"
-	"github.com/ringd/ringd/internal/testing/process"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -61,7 +61,7 @@ func peersOf(r *reading.Reading, alive map[ring.MemberID]bool) []reading.Peer {
 }
 
 func (m *Member) readProcess() reading.Process {
-	resident, _ := process.Resident(os.Getpid()) // 0 without /proc
+	resident, _ := memory.Resident(os.Getpid()) // 0 without /proc
 	var usage syscall.Rusage
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // fails only for wrong arguments
 	heap := []runtimemetrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/gomemlimit:bytes"}}

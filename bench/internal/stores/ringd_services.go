@@ -11,6 +11,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/daemon"
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/testing/process"
 	"github.com/ringd/ringd/service"
 )
@@ -150,7 +151,7 @@ type Memory struct {
 
 // MemoryOf has a member collect its garbage, and returns what it holds. The resident memory is that before the collection.
 func MemoryOf(ctx context.Context, m *process.Process) (Memory, error) {
-	resident, err := process.Resident(m.Pid())
+	resident, err := memory.Resident(m.Pid())
 	if err != nil {
 		return Memory{}, err
 	}

@@ -76,7 +76,7 @@ func checkFile(name, rel string, rows []row) ([]problem, error) {
 	folder := path.Dir(rel)
 	r, ok := rowOf(folder, rows)
 	if !ok {
-		report(file.Package, "folder %q is in no row of internal/testing/imports/table_test.go: add it, with what it may use and why", folder)
+		report(file.Package, "folder %q is in no row of internal/testing/imports: add it, with what it may use and why", folder)
 		return problems, nil
 	}
 	test := strings.HasSuffix(rel, "_test.go")
@@ -85,7 +85,11 @@ func checkFile(name, rel string, rows []row) ([]problem, error) {
 		if err != nil {
 			return nil, err
 		}
-		if why := r.refusal(folder, target, test); why != "" {
+		why := r.refusal(folder, target, test)
+		if why == "" && !test {
+			why = layerRefusal(folder, target)
+		}
+		if why != "" {
 			report(spec.Pos(), "%s may not import %q: %s", folder, target, why)
 		}
 	}
@@ -118,12 +122,17 @@ func matches(pattern, folder string) bool {
 	return pattern == all || folder == parent || below && strings.HasPrefix(folder, parent+"/")
 }
 
+// folderOf returns the folder of the package with an import path. It reports false for a package of another module.
+func folderOf(importPath string) (string, bool) {
+	if importPath == module {
+		return ".", true
+	}
+	return strings.CutPrefix(importPath, module+"/")
+}
+
 // refusal returns the reason why folder may not import target, or "" if it may. R is the folder's row.
 func (r row) refusal(folder, target string, test bool) string {
-	inside, within := strings.CutPrefix(target, module+"/")
-	if target == module {
-		inside, within = ".", true
-	}
+	inside, within := folderOf(target)
 	first, _, _ := strings.Cut(target, "/")
 	switch {
 	case target == "C":

@@ -43,6 +43,16 @@ func TestTableNamesItsOwnFolders(t *testing.T) {
 	}
 }
 
+func TestLayersImportOnlyEarlierOnes(t *testing.T) {
+	for i, l := range layers {
+		for _, allowed := range l.may {
+			if j := layerOf(allowed); j < 0 || j >= i {
+				t.Errorf("layer %s may import %s, which does not come before it", l.name, allowed)
+			}
+		}
+	}
+}
+
 var want = regexp.MustCompile(`// want "([^"]*)"`)
 
 // The tree in testdata breaks the real table in every way that the checker looks for. A "want" comment on each such

@@ -67,17 +67,3 @@ func ResidentPeak(pid int) (int, error) {
 	_, err = fmt.Sscan(line, &kib)
 	return kib << 10, err
 }
-
-// Resident returns how many bytes of memory a process uses. It reads /proc, like CPU. For a process that has
-// ended, but was not waited for, it is 0.
-func Resident(pid int) (int, error) {
-	raw, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", pid))
-	if err != nil {
-		return 0, err
-	}
-	var size, resident int
-	if _, err := fmt.Sscan(string(raw), &size, &resident); err != nil {
-		return 0, err
-	}
-	return resident * os.Getpagesize(), nil
-}

@@ -1,0 +1,259 @@
+package imports
+
+// coreRows are the rows of the layers from base to peer.
+var coreRows = []row{
+	{
+		folder: "internal/base/bytesize",
+		why:    "bytesize reads and writes numbers with units, for flags and settings alike",
+	},
+	{
+		folder: "internal/base/clock",
+		why:    "clock is where a member reads the time: importing it must bring in nothing else",
+	},
+	{
+		folder:  "internal/base/duration",
+		why:     "duration reads what people type, for ringd, ringctl and the shared settings alike",
+		outside: []string{pflag},
+	},
+	{
+		folder: "internal/base/event", clock: true,
+		why:    "every part of a member reports events, and so do packages that clients import: it must bring in nothing else",
+		within: []string{"internal/base/clock"},
+	},
+	{
+		folder: "internal/base/gate",
+		why:    "gate lets a resource wait for its users before it closes, and knows neither",
+	},
+	{
+		folder: "internal/base/glob",
+		why:    "glob matches bytes, for keys and topics alike",
+	},
+	{
+		folder: "internal/base/homedir",
+		why:    "homedir reads what people type, for ringd and ringctl alike",
+	},
+	{
+		folder:  "internal/base/memory",
+		why:     "memory divides a number of bytes: the parts that get them don't know of each other",
+		within:  []string{"internal/base/bytesize"},
+		outside: []string{memlimit},
+	},
+	{
+		folder:  "internal/base/rawsock",
+		why:     "rawsock makes the system calls of a socket, for members and clients alike, and does not know what the bytes mean",
+		outside: []string{grpc, xsys},
+	},
+	{
+		folder: "internal/base/textfile",
+		why:    "textfile turns bytes into text, for members and tools alike: only its callers know what the text means",
+	},
+	{
+		folder: "internal/base/version",
+		why:    "version is one string, for members and tools alike",
+	},
+	{
+		folder: "internal/base/workers",
+		why:    "workers keeps goroutines, for members and clients alike, and does not know what their jobs do",
+	},
+	{
+		folder: "ring/...", pure: true, std: pureBans,
+		why:     "ring is pure values that every other package builds on: partitions, slots, placement, preference lists",
+		within:  []string{"ring/..."},
+		outside: []string{consistent, xxhash},
+	},
+	{
+		folder: "causal/...", pure: true, std: pureBans,
+		why:     "causal is pure values that every other package builds on: dots, vectors, siblings, contexts",
+		within:  []string{"causal/..."},
+		outside: []string{xxhash},
+	},
+	{
+		folder: "sortkey", pure: true, std: pureBans,
+		why: "sortkey joins byte strings so that they sort, and the packages that store data build on it",
+	},
+	{
+		folder: "crdt/...", pure: true, std: pureBans,
+		why:     "crdt is data types as pure values over causality, and knows neither placement nor storage",
+		within:  []string{"crdt/...", "causal/...", "sortkey"},
+		outside: []string{hyperloglog},
+	},
+	{
+		folder: "replica/...", pure: true, std: pureBans,
+		why:    "replica is the messages between coordinators, vnodes and transfers as values; it does not know their senders",
+		within: []string{"replica/...", "ring/...", "causal/...", "crdt/..."},
+	},
+	{
+		folder: "register", pure: true, std: pureBans,
+		why:     "register decides how owners agree on a strict key: vnode stores what it decides, and the model explores it",
+		within:  []string{"ring", "causal", "replica"},
+		outside: []string{xxhash},
+	},
+	{
+		folder:  "api/ringd/v1",
+		why:     "generated code, which clients import: it brings nothing of the server with it",
+		outside: []string{grpc, protobuf},
+	},
+	{
+		folder: "internal/format/linkstatus",
+		why:    "linkstatus is shared by ringctl and the monitor: it brings nothing of the server with it",
+		within: []string{"api/ringd/v1"},
+	},
+	{
+		folder: "internal/format/lockrecord", pure: true, std: pureBans,
+		why: "lockrecord is the format of a lock, for clients and members alike",
+	},
+	{
+		folder:  "internal/format/pipewire",
+		why:     "pipewire is the encoding of a pipeline's frames, for clients and members alike",
+		within:  []string{"api/ringd/v1"},
+		outside: []string{grpc, protobuf},
+	},
+	{
+		folder:  "internal/format/position",
+		why:     "position is shared by the client and the HTTP API: it brings nothing of the server with it",
+		within:  []string{"api/ringd/v1", "ring"},
+		outside: []string{protobuf},
+	},
+	{
+		folder: "internal/format/resp", pure: true, std: pureBans,
+		why: "resp is the wire format of Redis, for members and ringctl alike",
+	},
+	{
+		folder: "internal/format/term", pure: true, std: pureBans,
+		why:     "term derives the entries of indexes from values, in the same way for vnodes and for queries",
+		within:  []string{"causal", "replica", "sortkey"},
+		outside: []string{gjson},
+	},
+	{
+		folder:  "storage/...",
+		why:     "storage is bytes in, bytes out: only its callers know what the bytes mean",
+		within:  []string{"storage/...", "sortkey", "internal/base/gate", "internal/base/event"},
+		outside: []string{pebble, btree, xsys},
+	},
+	{
+		folder: "cluster", clock: true,
+		why:     "cluster agrees on members, ring and bucket types; it knows neither the data nor the client's protocol, and its transport is handed to it",
+		within:  []string{"cluster/gossipwire", "cluster/state", "cluster/account", "ring/...", "replica", "internal/base/clock", "internal/base/event"},
+		outside: []string{memberlist, raft, raftBolt, hclog, uuid},
+	},
+	{
+		folder: "cluster/account", pure: true, std: pureBans,
+		why:    "account decides what a user may do, and every member must come to the same decision",
+		within: []string{"replica"},
+	},
+	{
+		folder:  "cluster/gossipwire",
+		why:     "gossipwire encrypts and checks the messages of memberlist, and does not know where its keys come from",
+		outside: []string{memberlist},
+	},
+	{
+		folder: "cluster/state", pure: true, std: pureBans,
+		why:    "state is what the members agree on, and how commands change it: raft, gossip and the disk belong to package cluster, and the simulation applies the same commands",
+		within: []string{"ring/...", "crdt", "replica", "cluster/account"},
+	},
+	{
+		folder: "vnode", pure: true, std: pureBans,
+		why:     "vnode is a step machine that the simulator steps too: the world comes in as arguments, and it knows neither quorums nor peers",
+		within:  []string{"ring/...", "causal/...", "crdt/...", "replica/...", "register", "sortkey", "storage", "vnode/batch", "vnode/cache", "vnode/internal/versions", "internal/format/term"},
+		outside: []string{xxhash},
+		tests:   []string{"storage/simstore"},
+	},
+	{
+		folder: "vnode/batch", pure: true, std: pureBans,
+		why:    "batch collects writes and holds answers back: it does not know what the bytes or the answers mean",
+		within: []string{"storage"},
+		tests:  []string{"storage/simstore"},
+	},
+	{
+		folder: "vnode/cache", pure: true, std: pureBans,
+		why:     "cache keeps records in memory as bytes: what they mean is the business of vnodes",
+		within:  []string{"storage"},
+		outside: []string{xxhash},
+		tests:   []string{"storage/simstore"},
+	},
+	{
+		folder: "vnode/executor", std: driverBans, clock: true,
+		why:    "the executor's driver runs vnode's step machine on goroutines over a storage engine, and nothing else",
+		within: []string{"vnode", "vnode/batch", "vnode/cache", "ring/...", "causal/...", "crdt/...", "replica/...", "storage", "internal/base/clock"},
+		tests:  []string{"storage/simstore", "storage/pebblestore", pebble},
+	},
+	{
+		folder: "vnode/internal/versions", pure: true, std: pureBans,
+		why:     "the tables of versions follow from records and batches alone, so that no decision of a vnode can leave them behind",
+		within:  []string{"causal", "storage"},
+		outside: []string{xxhash},
+		tests:   []string{"storage/simstore"},
+	},
+	{
+		folder: "quorum", pure: true, std: pureBans,
+		why:     "quorum is the step machines of one request: it takes owners and limits from the agreed state, and reaches vnodes by messages only, local ones too",
+		within:  []string{"ring/...", "causal/...", "crdt/...", "replica/...", "register", "cluster/state"},
+		outside: []string{xxhash},
+		tests:   []string{datadriven},
+	},
+	{
+		folder: "handoff", pure: true, std: pureBans,
+		why:    "handoff decides what moves and when, as a step machine: plans and messages are values",
+		within: []string{"ring/...", "causal/...", "crdt/...", "replica/...", "register"},
+		tests:  []string{"vnode", "storage", "storage/simstore", "quorum"},
+	},
+	{
+		folder: "handoff/upkeep", pure: true, std: pureBans,
+		why:    "upkeep decides what a member does beside its requests: the simulator steps the very machine that members run",
+		within: []string{"ring/...", "causal/...", "crdt/...", "replica/...", "handoff", "vnode", "cluster/state"},
+	},
+	{
+		folder: "internal/access/admission", pure: true, std: pureBans,
+		why:     "admission is a step machine that is judged by simulated load: its driver has the clock, the lock and the measurements",
+		outside: []string{xrate},
+	},
+	{
+		folder: "internal/access/audit", clock: true,
+		why:    "audit writes the events that it is given: it can't reach stored values or passwords",
+		within: []string{"internal/base/clock", "internal/base/event"},
+	},
+	{
+		folder: "internal/access/certs",
+		why:    "certs makes and checks certificates for members and clients alike: it brings nothing of the server with it",
+		within: []string{"internal/base/textfile", "internal/base/event"},
+	},
+	{
+		folder: "internal/access/connlimit", clock: true,
+		why:    "connlimit bounds the connections of any listener, and does not know what is said over them",
+		within: []string{"internal/base/clock"},
+	},
+	{
+		folder: "internal/access/guard", clock: true,
+		why:     "guard decides about the requests of every front end, so it knows none of their messages",
+		within:  []string{"cluster/account", "replica", "internal/access/audit", "internal/access/password", "internal/base/clock"},
+		outside: []string{xrate},
+	},
+	{
+		folder: "internal/access/origin",
+		why:    "origin decides from an HTTP request alone, for the web page and the HTTP API alike",
+		within: []string{"replica"},
+	},
+	{
+		folder: "internal/access/password", clock: true,
+		why:     "password compares passwords with hashes, and knows neither users nor protocols",
+		within:  []string{"cluster/account", "replica", "internal/base/clock"},
+		outside: []string{argon2, lru, xrate},
+	},
+	{
+		folder:  "internal/access/tlsport",
+		why:     "tlsport carries out handshakes, and does not know what is said afterwards",
+		within:  []string{"internal/access/certs", "internal/base/rawsock", "internal/base/event"},
+		outside: []string{grpc},
+	},
+	{
+		folder: "internal/peer/...", clock: true,
+		why:     "peer carries messages between members and does not look into what they do to data",
+		within:  []string{"internal/peer/...", "internal/access/certs", "ring/...", "causal/...", "crdt/...", "replica/...", "internal/base/clock", "internal/base/rawsock", "internal/base/event"},
+		outside: []string{grpc, protobuf},
+	},
+	{
+		folder:  "internal/peer/peerpb",
+		why:     "generated code: only what generated code needs",
+		outside: []string{grpc, protobuf},
+	},
+}

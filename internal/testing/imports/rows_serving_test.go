@@ -1,0 +1,221 @@
+package imports
+
+// servingRows are the rows of the layers from callers to wiring.
+var servingRows = []row{
+	{
+		folder:  "client/...",
+		why:     "the client is imported by programs other than members: it brings nothing of the server with it",
+		within:  []string{"client/...", "api/ringd/v1", "internal/access/certs", "internal/base/clock", "internal/base/gate", "internal/base/rawsock", "internal/format/pipewire", "internal/format/position", "internal/base/textfile", "internal/base/workers", "internal/format/lockrecord", "ring/...", "causal/..."},
+		outside: []string{grpc, protobuf, xsys, otel + "/trace", otel + "/attribute", otel + "/codes"},
+	},
+	{
+		folder:  "internal/load/...",
+		why:     "load measures any store that is handed to it, ringd and others alike: it knows none of them",
+		within:  []string{"internal/load/..."},
+		outside: []string{hdr},
+	},
+	{
+		folder:  "cmd/ringctl/...",
+		why:     "ringctl is a client that prints: it gets all its information from a member",
+		within:  []string{"cmd/ringctl/...", "client/...", "api/ringd/v1", "internal/base/bytesize", "internal/access/certs", "internal/base/duration", "internal/base/homedir", "internal/load/...", "internal/format/resp", "internal/format/linkstatus", "internal/base/textfile", "internal/base/version"},
+		outside: []string{grpc, protobuf, cobra, pflag, goPretty, mpb, term, xsys, xtext, yaml},
+		tests:   []string{".", "devcluster", "internal/testing/redistest", "service"},
+	},
+	{
+		folder: "internal/ordered", pure: true, std: pureBans,
+		why:    "ordered merges the partitions' pages, for members and for the simulation",
+		within: []string{"ring", "causal", "crdt", "replica", "quorum", "internal/format/term"},
+	},
+	{
+		folder: "internal/feed", clock: true,
+		why:     "feed drives the requests of a reader, and knows neither gRPC nor the owners' logs",
+		within:  []string{"internal/feed/wake", "causal", "replica", "ring", "quorum", "cluster/state", "internal/base/clock"},
+		outside: []string{xxhash, xsync},
+		tests:   []string{".", "client", "devcluster", "api", "api/ringd/v1", "internal/access/admission", grpc, protobuf},
+	},
+	{
+		folder: "internal/feed/wake", pure: true, std: pureBans,
+		why:     "wake decides when readers ask for changes, and the simulation drives it",
+		within:  []string{"replica", "ring"},
+		outside: []string{xxhash},
+	},
+	{
+		folder: "internal/topic", clock: true,
+		why:    "topic routes messages over links that it is handed, and knows neither grants, connections nor stored data",
+		within: []string{"replica", "ring", "internal/base/clock", "internal/base/glob", "internal/base/event", "internal/peer/peerpb"},
+	},
+	{
+		folder: "internal/redis/command", pure: true, std: pureBans,
+		why:    "a command is a function of keys, arguments, a time and a seed, so that it can be executed again",
+		within: []string{"internal/format/resp", "internal/redis/value", "internal/base/glob"},
+	},
+	{
+		folder: "internal/redis/differential",
+		why:    "differential has only tests, which compare replies",
+		tests:  []string{".", "devcluster", "internal/redis/command", "internal/format/resp", "internal/redis/script", "internal/testing/redistest"},
+	},
+	{
+		folder: "internal/redis/group", pure: true, std: pureBans,
+		why:     "group decides about receipts and locks: runners store what it decides, and the model explores it",
+		within:  []string{"internal/redis/command", "internal/format/resp", "internal/redis/value", "replica"},
+		outside: []string{xxhash},
+	},
+	{
+		folder: "internal/redis/script/...", std: driverBans,
+		why:     "a script reaches nothing but the commands of its execution",
+		within:  []string{"internal/redis/script/...", "internal/redis/command", "internal/format/resp"},
+		outside: []string{gopherLua},
+	},
+	{
+		folder: "internal/redis/store", std: driverBans, clock: true,
+		why: "store drives groups over the strict keys of the member that it is given, and knows neither connections nor grants",
+		within: []string{
+			"internal/redis/command", "internal/redis/group", "internal/format/resp", "internal/redis/script",
+			"causal", "replica", "register", "ring", "quorum", "cluster/state",
+			"internal/base/clock", "internal/base/gate", "internal/base/workers",
+		},
+	},
+	{
+		folder: "internal/redis/value", pure: true, std: pureBans,
+		why: "value is what a Redis key holds, and knows no commands",
+	},
+	{
+		folder: "internal/request", clock: true,
+		why: "request carries out the requests of every front end, and so knows neither gRPC nor the member's wiring",
+		within: []string{
+			"api/ringd/v1", "ring", "causal", "crdt", "replica", "register", "quorum", "cluster/state", "cluster/account",
+			"internal/access/admission", "internal/access/audit", "internal/access/guard", "internal/feed", "internal/format/lockrecord", "internal/ordered", "internal/format/term", "internal/topic",
+			"internal/redis/command", "internal/redis/group", "internal/format/resp", "internal/redis/store",
+			"internal/base/clock", "internal/base/gate", "internal/base/workers",
+		},
+		outside: []string{protobuf, xxhash},
+		tests:   []string{"handoff", "storage/simstore", "vnode"},
+	},
+	{
+		folder: "api/...", clock: true,
+		why: "the services in api translate between the wire and the packages below, and nothing more",
+		within: []string{
+			"api/...", "ring/...", "causal/...", "crdt/...", "replica/...", "register", "storage/...",
+			"vnode/...", "cluster/...", "quorum/...", "handoff/...", "internal/access/admission", "internal/base/clock", "internal/base/version",
+			"internal/access/audit", "internal/access/guard", "internal/access/password", "internal/base/bytesize", "internal/base/duration", "internal/feed", "internal/request",
+			"internal/format/pipewire",
+		},
+		outside: []string{grpc, protobuf},
+		tests:   []string{"client"},
+	},
+	{
+		folder: "internal/front/...", clock: true,
+		why: "a front end only translates: without quorum, causal and the member, it has no way to the data but a session of request, which checks grants",
+		within: []string{
+			"internal/front/...", "internal/request", "api/ringd/v1", "replica", "internal/access/guard", "internal/access/origin",
+			"internal/base/bytesize", "internal/base/clock", "internal/base/duration", "internal/base/gate", "internal/format/position",
+			"internal/base/glob", "internal/base/workers", "internal/redis/command", "internal/format/resp",
+		},
+		outside: []string{protobuf},
+		tests:   []string{".", "client", "client/coord", "devcluster", "service", "internal/testing/redistest"},
+	},
+	{
+		folder: "internal/site", clock: true,
+		why: "site connects clusters, and leaves to pass and mirror what they say to each other",
+		within: []string{
+			"internal/site/...", "internal/format/linkstatus", "api/ringd/v1", "ring", "replica", "cluster/state", "cluster/account",
+			"internal/access/certs", "internal/access/guard", "internal/base/clock", "internal/feed", "internal/peer", "internal/request",
+		},
+		outside: []string{grpc, protobuf, xsync, xxhash},
+		tests:   []string{".", "client", "devcluster", "service"},
+	},
+	{
+		folder: "internal/site/home", pure: true, std: pureBans,
+		why:    "home decides which site is the home of a type, and the simulation drives it",
+		within: []string{"replica", "cluster/state"},
+	},
+	{
+		folder: "internal/site/mirror", clock: true,
+		why: "mirror copies strict keys over a line that it is handed, and knows neither connections nor grants",
+		within: []string{
+			"internal/site/mirror/mirrorpb", "internal/site/pass", "internal/feed", "internal/base/clock",
+			"causal", "register", "replica", "ring", "quorum", "cluster/state",
+		},
+		outside: []string{protobuf, xxhash, xsync},
+		tests:   []string{"api/ringd/v1", "client"},
+	},
+	{
+		folder:  "internal/site/mirror/mirrorpb",
+		why:     "mirrorpb is generated",
+		outside: []string{protobuf},
+	},
+	{
+		folder: "internal/site/pass", pure: true, std: pureBans,
+		why:     "pass decides what one site sends to another, and the simulation drives it",
+		within:  []string{"causal", "replica", "ring"},
+		outside: []string{xxhash},
+		tests:   []string{"crdt", "vnode", "storage", "storage/simstore"},
+	},
+	{
+		folder:  "internal/site/pipe",
+		why:     "pipe carries bytes, and does not know what they mean",
+		outside: []string{zstd},
+	},
+	{
+		folder: "internal/monitor/...", clock: true,
+		why: "the monitor reads what the parts of a member tell about themselves, and none of them knows the monitor",
+		within: []string{
+			"internal/monitor/...", "api/...", "cluster", "cluster/state", "handoff/...", "replica", "ring", "storage/pebblestore",
+			"vnode/executor", "internal/access/admission", "internal/base/clock", "internal/base/event", "internal/feed", "internal/feed/wake", "internal/peer", "internal/format/linkstatus", "internal/topic", "internal/base/version",
+		},
+		outside: []string{grpc, protobuf, otel, prometheus, xxhash},
+		tests:   []string{"internal/access/origin"},
+	},
+	{
+		folder: "internal/entity", clock: true,
+		why: "entities reach their states through the client, like any program, and so need no protocol of their own",
+		within: []string{
+			"client", "api/ringd/v1", "causal", "crdt", "replica", "ring", "cluster/state",
+			"internal/base/clock", "internal/base/event", "internal/base/gate", "internal/base/workers", "internal/monitor/metrics", "internal/monitor/tracing", "internal/topic",
+		},
+		outside: []string{xxhash, xsync},
+		tests:   []string{"internal/monitor/alarm", "internal/monitor/reading", grpc, protobuf},
+	},
+	{
+		folder: "internal/member/...", clock: true,
+		why:     "member wires one member, for ringd and for tests",
+		within:  []string{all},
+		outside: []string{all},
+	},
+	{
+		folder: ".",
+		why:    "package ringd is the public face of a member, and decides nothing itself",
+		within: []string{"client", "cluster", "cluster/state", "internal/entity", "internal/member"},
+		tests:  []string{"service", "devcluster", "api/ringd/v1", prometheus, grpc, protobuf, otel, otlp},
+	},
+	{
+		folder: "service",
+		why:    "service gives Go's types to what internal/entity runs",
+		within: []string{"client", "internal/entity"},
+		tests:  []string{".", "devcluster", "api/ringd/v1", prometheus, grpc, protobuf, otel, otlp},
+	},
+	{
+		folder:  "daemon",
+		why:     "daemon is the command line around package ringd",
+		within:  []string{".", "internal/base/bytesize", "internal/base/duration", "internal/base/homedir", "internal/base/memory", "internal/base/textfile", "internal/base/version"},
+		outside: []string{cobra, pflag, yaml},
+	},
+	{
+		folder: "devcluster",
+		why:    "devcluster starts members as any program does",
+		within: []string{".", "api/ringd/v1", "internal/base/memory"},
+		tests:  []string{"client", "service"},
+	},
+	{
+		folder:  "cmd/ringd/...",
+		why:     "ringd wires everything together",
+		within:  []string{all},
+		outside: []string{all},
+	},
+	{
+		folder:  "examples/...",
+		why:     "an example uses only what other programs can import",
+		within:  []string{".", "examples/...", "client/...", "service", "devcluster", "api/ringd/v1"},
+		outside: []string{protobuf, xnet},
+	},
+}

@@ -1,0 +1,103 @@
+package imports
+
+import "slices"
+
+// testingRows are the rows of the layer that finds faults.
+var testingRows = []row{
+	{
+		folder: "internal/testing/imports",
+		why:    "the import test reads source files; it must build when nothing else does",
+	},
+	{
+		folder:  "internal/testing/leaktest",
+		why:     "the tests of any package may use leaktest, so it can import none of them",
+		outside: []string{"go.uber.org/goleak"},
+	},
+	{
+		folder: "internal/testing/model/...", pure: true, std: pureBans,
+		why:    "the models explore the product's pure decisions, and need neither a store nor a driver",
+		within: []string{"causal", "handoff"},
+		tests:  []string{"internal/testing/model/explore", "replica", "ring", "register", "vnode", "quorum", "cluster/state", "internal/redis/command", "internal/redis/group"},
+	},
+	{
+		folder: "internal/testing/plants",
+		why:    "plants are edits of source text: they must build without the packages that they break",
+	},
+	{
+		folder: "internal/testing/process",
+		why:    "process starts ringd and knows nothing of what it does",
+	},
+	{
+		folder:  "internal/testing/proctest/...",
+		why:     "proctest starts real ringd processes and speaks to them as any client does",
+		within:  []string{"internal/testing/proctest/...", "internal/access/certs", "internal/testing/process", "client/...", "api/ringd/v1"},
+		outside: []string{grpc, otlp},
+	},
+	{
+		folder: "internal/testing/redistest",
+		why:    "redistest talks to a port, and knows nothing of what is behind it",
+		within: []string{"internal/format/resp"},
+	},
+	{
+		folder: "internal/testing/sim/...", pure: true, std: pureBans,
+		why: "the simulator steps the machines in one thread, so that a seed gives the same history every time",
+		within: []string{
+			"internal/testing/sim/...", "internal/feed/wake", "internal/site/pass", "ring/...", "causal/...", "crdt/...", "replica/...",
+			"register", "vnode", "vnode/batch", "quorum", "handoff/...", "storage/...", "cluster/state", "internal/ordered", "internal/format/term",
+			"internal/site/home", "internal/site/mirror/...",
+			"internal/peer", // only its codec
+		},
+		outside: []string{xxhash, porcupine},
+		tests:   []string{"internal/testing/plants"},
+	},
+	{
+		folder: "internal/testing/sim/blocking", pure: true,
+		std: slices.DeleteFunc(slices.Clone(pureBans), func(b ban) bool { return b.path == "context" }),
+		why: "blocking runs mirrors as coroutines of the simulator: their calls take contexts, which only the simulator ends",
+		within: []string{
+			"internal/site/mirror/...", "internal/site/pass", "internal/feed", "internal/base/clock", "ring", "causal", "replica", "quorum", "cluster/state",
+		},
+	},
+	{
+		folder: "jepsen/...",
+		why:    "jepsen judges ringd from outside: it must not share the code that it judges",
+		within: []string{"jepsen/...", "client/...", "api/ringd/v1", "internal/testing/plants", "internal/testing/process"},
+		// These libraries reach members and hosts, or check histories.
+		outside: []string{grpc, protobuf, cobra, pflag, goFuse, porcupine, xsys},
+	},
+	{
+		folder: "jepsen/everything",
+		why:    "everything uses ringd as programs do, and judges it from outside",
+		tests:  []string{"jepsen/internal/clockshift", "client", "client/coord", "service", "api/ringd/v1", grpc, protobuf},
+	},
+	{
+		folder: "jepsen/everything/shop",
+		why:    "shop is the program under test in jepsen/everything: it is judged, and judges nothing",
+		within: []string{"service", "daemon"},
+	},
+	{
+		folder:  "jepsen/onewriter",
+		why:     "onewriter uses ringd through its public interfaces only, and judges it from outside",
+		within:  []string{"jepsen/onewriter/...", "jepsen/internal/cluster", "jepsen/internal/hosts", "client", "api/ringd/v1"},
+		outside: []string{grpc, protobuf},
+		tests:   []string{"devcluster"},
+	},
+	{
+		folder: "jepsen/onewriter/damage",
+		why:    "damage breaks a stopped member's store, and judges nothing",
+		within: []string{"storage", "storage/pebblestore"},
+	},
+	{
+		folder: "jepsen/onewriter/ledger",
+		why:    "the ledger knows the manual, and nothing of the code that it judges",
+	},
+	{
+		folder: "jepsen/onewriter/model",
+		why:    "the model knows the manual, and nothing of the code that it judges",
+	},
+	{
+		folder: "jepsen/servicemember",
+		why:    "servicemember is the program under test in the runs with services: it is judged, and judges nothing",
+		within: []string{".", "service", "client", "daemon"},
+	},
+}
