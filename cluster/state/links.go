@@ -91,11 +91,11 @@ func (s *State) setLink(c SetLink) error {
 	if s.Links == nil {
 		s.Links = make(map[string]Link)
 	}
-	if old, ok := s.LinkWith(l.ClusterID); ok {
+	if old, ok := s.LinkWith(l.ClusterID); ok && old.Site != l.Site {
 		s.noteSentTo(old)
 		delete(s.Links, old.Site) // a site that dials has changed its own name
 	}
-	s.noteSentTo(s.Links[l.Site]) // the link with a cluster that was founded anew replaces it
+	s.noteSentTo(s.Links[l.Site]) // l replaces that link, which may be with a cluster that is gone
 	s.Links[l.Site] = l
 	s.openUnfollowed()
 	return cmp.Or(s.checkOnlySource(l), s.setReadOnly(SetReadOnly{Types: c.ReadOnly, ReadOnly: true}))

@@ -13,9 +13,9 @@ const CapabilityRelayLag = capabilityWire8
 // RelayLagMax stands for a site from which nothing has arrived yet.
 const RelayLagMax = 100 * 365 * 24 * time.Hour
 
-// RelayLag returns the age of the oldest write of a type that this site may have yet to get, and to pass on to the cluster to.
-// That cluster keeps what decides a conflict for so much longer, because this site may lose its own copy. The result is 0
-// for types whose conflicts need nothing kept.
+// RelayLag returns how far this site is behind the sites that send it a type, leaving out the cluster with the id to.
+// This site reports that lag to the cluster, which then keeps its tombstones until the third sites' older writes have
+// passed through. The result is 0 for types whose conflicts need no tombstones.
 func (s *State) RelayLag(bucketType, to string, now time.Time) (lag time.Duration) {
 	if t := s.BucketTypes[bucketType]; !t.LastWriteWins && t.Data.Kind == crdt.None {
 		return 0
