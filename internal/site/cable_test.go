@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"sync"
+	"sync/atomic"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 )
@@ -12,6 +13,8 @@ import (
 // cable leads to the first member of a site, and can be cut.
 type cable struct {
 	address string
+	// isSilent makes the cable drop all bytes, while its connections stay open.
+	isSilent atomic.Bool
 	mu      struct {
 		sync.Mutex
 		// whole ends when the cable is cut.
@@ -53,9 +56,21 @@ func (c *cable) carry(near net.Conn, target string) {
 		return
 	}
 	defer far.Close()
-	go func() { _, _ = io.Copy(far, near); end() }()
-	go func() { _, _ = io.Copy(near, far); end() }()
+	go func() { _, _ = io.Copy(cableEnd{c, far}, near); end() }()
+	go func() { _, _ = io.Copy(cableEnd{c, near}, far); end() }()
 	<-ctx.Done()
+}
+
+type cableEnd struct {
+	*cable
+	to io.Writer
+}
+
+func (e cableEnd) Write(p []byte) (int, error) {
+	if e.isSilent.Load() {
+		return len(p), nil
+	}
+	return e.to.Write(p)
 }
 
 func (c *cable) cut() {

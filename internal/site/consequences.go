@@ -77,10 +77,7 @@ func (h handover) forcedLoss() string {
 	case h.source.IsCopied:
 		return fmt.Sprintf("This site has the %s that site %q took until it was demoted. If any site has been the home since, its %[1]s may be lost.", writes, site)
 	}
-	lag := h.flow.Lag.AsDuration()
-	if h.source.IsSilent {
-		lag += silenceMax + tickEvery // a line may have been dead for that long before it ended
-	}
+	lag := h.flow.Lag.AsDuration() + silenceMax + tickEvery // a line may be dead for that long before any release notices
 	return fmt.Sprintf("The %s that have reached site %q in the last %v may be lost, and so may all that had not reached all its replicas.",
 		writes, site, lag.Truncate(time.Second)+time.Second)
 }

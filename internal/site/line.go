@@ -31,6 +31,8 @@ const (
 	// An idle end reports after reportEvery. A line ends once nothing has arrived for silenceMax.
 	reportEvery = 5 * time.Second
 	silenceMax  = 3 * reportEvery
+	// newsWithin is how long a line may bring no report before that counts as lag. Until then, no news means no change.
+	newsWithin = reportEvery + 2*tickEvery
 	// objectBytesMax is the limit between members too. An end that takes no objects only needs room for a list of keys.
 	objectBytesMax = 1 << 30
 	listBytesMax   = 64 << 20

@@ -54,6 +54,9 @@ func (l *line) report() *ringdv1.LineReport {
 	if !s.BehindSince.IsZero() {
 		r.LagMs = uint64(max(0, now.Sub(s.BehindSince).Milliseconds()))
 	}
+	if age := l.newsAge(now); age > newsWithin {
+		r.LagMs, r.CellsBehind = max(r.LagMs, uint64(age.Milliseconds())), uint32(len(l.cells))
+	}
 	if !s.ComparedAt.IsZero() {
 		r.ComparedSecondsAgo = new(uint64(max(0, now.Sub(s.ComparedAt).Seconds())))
 	}
@@ -64,6 +67,18 @@ func (l *line) report() *ringdv1.LineReport {
 		r.MirroredKeys = uint64(s.SentKeys)
 	}
 	return r
+}
+
+// newsAge returns how old the worker's knowledge of the sender's writes is. A sender sees them at once. A mirror learns of
+// them over the line, so it knows nothing of the time since its source's last report.
+func (l *line) newsAge(now time.Time) time.Duration {
+	if !l.bucketType.Linearizable || !l.direction.Receives {
+		return 0
+	}
+	if heard := l.heard.Load(); heard != nil {
+		return now.Sub(heard.at)
+	}
+	return now.Sub(l.opened)
 }
 
 func (l *line) takeReport(body []byte) error {
@@ -78,6 +93,9 @@ func (l *line) takeReport(body []byte) error {
 func (l *line) status() lineStatus {
 	now, report := clock.Now(), l.report()
 	own, theirs := flowOf(report, len(l.cells), 0), flowOf(nil, len(l.cells), 0)
+	if known := wallTime().Add(-l.newsAge(now)); own.Progress.CaughtUp.After(known) {
+		own.Progress.CaughtUp = known
+	}
 	if heard := l.heard.Load(); heard != nil {
 		theirs = flowOf(heard.LineReport, len(l.cells), now.Sub(heard.at))
 		own.addCounts(heard.LineReport)
@@ -120,7 +138,7 @@ func flowOf(r *ringdv1.LineReport, cells int, age time.Duration) flowStatus {
 	if r != nil && r.ComparedSecondsAgo != nil {
 		f.Progress.Compared = made.Add(-time.Duration(r.GetComparedSecondsAgo()) * time.Second)
 	}
-	if age > reportEvery+2*tickEvery { // until then, no news means no change
+	if age > newsWithin {
 		f.Lag, f.Behind = f.Lag+age, cells
 	}
 	return f

@@ -3,6 +3,7 @@ package site_test
 import (
 	"strings"
 	"testing"
+	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
@@ -18,6 +19,7 @@ func TestBothKindsOfType(t *testing.T) {
 			"full disk":              testFullDisk,
 			"full disk in long copy": testFullDiskInLongCopy,
 			"broken line":            testBrokenLine,
+			"silent line":            testSilentLine,
 			"emptied source":         testEmptiedSource,
 			"emptied reader":         testEmptiedReader,
 		} {
@@ -146,6 +148,29 @@ func testBrokenLine(p *pair) {
 	p.reader.awaitStatus(isRetryingAfter("the connection ended"))
 	p.link(p.reader, 0)
 	p.awaitBoth(isWell)
+}
+
+// A line that falls silent shows in the lag as soon as the help of "site status" says, long before the line ends.
+func testSilentLine(p *pair) {
+	const shownWithin = 8 * time.Second
+	r := p.reader.request(p.source.testSite, "t")
+	r.Direction = pull
+	line := p.reader.linkByCable(p.source.testSite, r)
+	p.awaitBoth(isWell)
+	line.isSilent.Store(true)
+	p.source.put("t", "k", "v")
+	written := time.Now()
+	p.reader.await("the line has ended", "true", func() (any, error) {
+		age, isUp := time.Since(written), false
+		for _, s := range []*fragileSite{p.source, p.reader} {
+			status := s.links()[0].Types[0]
+			if lag := onlyFlow(status).Lag.AsDuration(); lag < age-shownWithin {
+				p.Fatalf("%s shows a lag of %v, while a write of %v ago has not arrived", s.name, lag, age)
+			}
+			isUp = isUp || status.CellsConnected > 0
+		}
+		return !isUp, nil
+	})
 }
 
 // The reader keeps its keys, and both sites say that they differ. A plain type goes on, and a mirror waits for a person.

@@ -120,7 +120,7 @@ func (r *sitesRun) promoteAt(ctx context.Context, s *site, t *sharedType) bool {
 	for _, m := range losesSince.FindAllStringSubmatch(said, -1) {
 		if span, err := time.ParseDuration(m[2]); err == nil {
 			r.report.tally(r.report.Promises, "only the last writes may be lost")
-			arrive(m[1], began-span-reportedWithin)
+			arrive(m[1], began-span)
 		}
 	}
 	if m := hasAllOf.FindStringSubmatch(said); m != nil {

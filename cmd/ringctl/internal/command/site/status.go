@@ -25,7 +25,8 @@ func statusCommand(ctl *cli.Session) *cobra.Command {
 state      "following" if writes are sent as they happen; "first copy"; "catching up"
            after an interruption; "failing" if keys can't be read or stored; "down";
            or "stopped" if a site has lost data, and you have to choose how to go on
-lag        the age of the oldest write that may not have arrived
+lag        the age of the oldest write that may not have arrived; a write shows in it
+           within a second or two, and within 8 seconds if the line has just fallen silent
 backlog    the cells with such writes; a cell is a partition of the site that has more
 compared   when all keys were last compared, which happens once a day; if the receiver
            of a one-way link has written keys itself, the state then says how many differ
