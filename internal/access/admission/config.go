@@ -4,28 +4,28 @@ import "time"
 
 // Config configures a Gate.
 type Config struct {
-	// LimitMin and LimitMax are the range of the gate's limit, the number of requests that may be under way. Below
-	// LimitMin, too few requests would share network frames and disk syncs. LimitMax is more than any member answers
-	// in a tenth of a second. It also bounds how many requests wait for a peer that hangs.
+	// LimitMin and LimitMax bound the gate's limit, which is the number of requests that may be under way. Below
+	// LimitMin, too few requests would share network frames and disk syncs. LimitMax is more requests than any member
+	// answers in a tenth of a second. LimitMax also bounds how many requests wait for a peer that hangs.
 	LimitMin, LimitMax int
 	// QueueMax bounds the waiting requests of each class. The default holds a burst of a few frames from a client.
 	QueueMax int
-	// DelayMax is how long work may wait for its turn in a vnode before the limit falls. A member that keeps up
-	// sees far less. With a lower value, queues would be so short that fewer requests share frames and syncs,
-	// and fewer would be answered in total.
+	// DelayMax is how long work may wait for its turn in a vnode before the gate lowers its limit. A member that keeps
+	// up has far shorter delays. A lower value would cost throughput, because fewer requests would share frames and
+	// syncs.
 	DelayMax time.Duration
-	// WaitMoving is how long a request may wait in a queue that moves and is not flooded. Clients that wait for their
-	// answers keep such a queue at a steady length, and the wait is what slows them down.
+	// WaitMoving is how long a request may wait while the queue moves and there is no flood (see FloodFor). The wait
+	// slows down clients that send their next request only after an answer, so they need not be refused.
 	WaitMoving time.Duration
-	// FloodFor is how long the gate counts as flooded after a queue has overflowed, or a request has waited for
-	// WaitMoving. Either shows that requests come regardless of the answers. If the flood lasts, the queues fill once
-	// in each such period.
+	// FloodFor is how long the gate assumes a flood, which is load that keeps coming whether or not it is answered. The
+	// period begins when a queue overflows, or when a request has waited for WaitMoving. During a longer flood, the
+	// queues therefore fill up once per period.
 	FloodFor time.Duration
-	// WaitMax is how long a request may wait during a flood, or if no request has begun or ended for that long. The
-	// shorter WaitBusy applies then if every request of the class has had to queue for a period of WaitMax. So lasting
-	// overload does not make all requests late.
+	// WaitMax is how long a request may wait during a flood. It also applies once no request has begun or ended for
+	// WaitMax. In both cases, the shorter WaitBusy replaces it if no request of the class has begun without queueing in
+	// the last WaitMax. This keeps lasting overload from making all requests late.
 	WaitMax, WaitBusy time.Duration
-	// RetryMin and RetryMax bound the time after which refused requests may be tried again.
+	// RetryMin and RetryMax bound how long a refused client is told to wait before it tries again.
 	RetryMin, RetryMax time.Duration
 }
 
@@ -36,8 +36,9 @@ func DefaultConfig() Config {
 		DelayMax: 10 * time.Millisecond,
 		// WaitMoving is a fifth of a request's usual timeout, which leaves time to try another member.
 		WaitMoving: time.Second, FloodFor: 10 * time.Second,
-		// WaitMax is as in "Fail at Scale" (see Gate). WaitBusy is 5 ms there. But members that share their
-		// cores sometimes stand still for that long, and would then refuse requests that they can answer.
+		// WaitMax has the value from the article "Fail at Scale" (see Gate). For WaitBusy the article has 5 ms, which
+		// is too short here: a member that shares its cores sometimes stalls that long, and would then refuse requests
+		// that it can answer.
 		WaitMax: 100 * time.Millisecond, WaitBusy: 20 * time.Millisecond,
 		RetryMin: 100 * time.Millisecond, RetryMax: 5 * time.Second,
 	}

@@ -1,4 +1,5 @@
-// Package admission decides which of the clients' requests a member begins at once, which have to wait for a
-// moment, and which it refuses before any work was done for them. It is a step machine: the caller passes the
-// time in, guards the [Gate] with a lock, and carries out its verdicts.
+// Package admission protects a member from overload. It decides whether a client's request begins at once, waits for a
+// moment, or is refused before any work is done for it.
+//
+// The package does no I/O. The caller passes the time in, guards the [Gate] with a lock, and carries out its verdicts.
 package admission

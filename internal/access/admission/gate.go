@@ -23,11 +23,11 @@ type Verdict uint8
 
 // The verdicts.
 const (
-	Waits       Verdict = iota // it waits until Next returns it
-	Begins                     // it begins now; Leave has to be called at its end
-	RefusedFull                // too many requests of its class are waiting
-	RefusedWait                // it waited for too long
-	RefusedRate                // the request rate of its bucket type is exceeded
+	Waits       Verdict = iota // the request is queued until Next returns it
+	Begins                     // the request begins now; the caller must call Leave at its end
+	RefusedFull                // the queue of the request's class is full
+	RefusedWait                // the request has waited too long
+	RefusedRate                // the request's bucket type has exceeded its rate
 	Verdicts                   // the number of verdicts
 )
 
@@ -39,14 +39,14 @@ func (v Verdict) String() string { return verdictNames[v] }
 // Gate bounds how many requests are under way, with a limit that follows the member's load. Further requests
 // wait for a bounded time. T is the type of a request.
 //
-// The load is measured by how long work waits for its turn in a vnode, and not by how long answers take (Zhou
-// et al., "Overload Control for Scaling WeChat Microservices", SoCC 2018, section 4.1). This delay is close to
-// zero as long as a member keeps up, whatever its disks and networks are like. The limit is multiplied by the
-// ratio of the highest allowed delay to the measured one, as in the Gradient limit of Netflix's
-// concurrency-limits.
+// The gate measures load by how long work waits for its turn in a vnode, not by how long answers take (Zhou et al.,
+// "Overload Control for Scaling WeChat Microservices", SoCC 2018, section 4.1). This delay is close to zero as long as
+// a member keeps up, whatever its disks and networks are like. Each measurement multiplies the limit by Config.DelayMax
+// / delay, like the Gradient limit of Netflix's concurrency-limits.
 //
-// During a flood, the time in the queue follows Maurer, "Fail at Scale", ACM Queue 13(8), 2015, which simplifies CoDel (Nichols
-// and Jacobson, "Controlling Queue Delay", ACM Queue 10(5), 2012).
+// During a flood (see Config.FloodFor), the gate shortens the allowed wait as described in Maurer, "Fail at Scale", ACM
+// Queue 13(8), 2015. That method simplifies CoDel (Nichols and Jacobson, "Controlling Queue Delay", ACM Queue 10(5),
+// 2012).
 type Gate[T any] struct {
 	config Config
 	limit  int
@@ -57,7 +57,8 @@ type Gate[T any] struct {
 	queues   [Classes]queue[T]
 	turn     Class // the class whose request begins next if both have waiting requests
 	pressure pressure
-	// moved is when a request last began or ended. hasLeft says that one has ended since the last call of Next.
+	// moved is when a request last began or ended. hasLeft says that a request has ended since the last call of Next,
+	// which then updates moved.
 	moved   time.Time
 	hasLeft bool
 	// floodEnds is when the gate no longer counts as flooded; see Config.FloodFor.
@@ -73,7 +74,7 @@ func NewGate[T any](c Config) *Gate[T] {
 	return g
 }
 
-// Arrive decides about a new request: it begins, waits or is refused.
+// Arrive decides whether a new request begins, waits or is refused.
 func (g *Gate[T]) Arrive(now time.Time, c Class, request T) Verdict {
 	q := &g.queues[c]
 	switch {
@@ -94,7 +95,7 @@ func (g *Gate[T]) Arrive(now time.Time, c Class, request T) Verdict {
 // leaves running. The caller must call Leave when that work ends.
 func (g *Gate[T]) Hold(c Class) { g.underWay[c]++ }
 
-// Leave is called at the end of a request that has begun. After it, the caller has to call Next.
+// Leave records the end of a request that has begun. The caller must call Next afterwards.
 func (g *Gate[T]) Leave(c Class) {
 	g.underWay[c]--
 	g.hasLeft = true
@@ -108,8 +109,8 @@ type Decision[T any] struct {
 	Waited  time.Duration
 }
 
-// Next returns the decision about a waiting request, or false if there is none now. After Leave and Measure,
-// the caller has to call it until it returns false.
+// Next returns the decision about one waiting request, or false if all have to go on waiting. After Leave and Measure,
+// the caller must call Next until it returns false.
 func (g *Gate[T]) Next(now time.Time) (Decision[T], bool) {
 	if g.hasLeft {
 		g.moved, g.hasLeft = now, false
@@ -174,8 +175,8 @@ const (
 	factorMax = 2
 )
 
-// Measure adjusts the limit. Delay is how long work has waited for its turn in a vnode since the last call, on
-// average. Measure has to be called several times a second.
+// Measure adjusts the limit. The argument is the average time that work has waited for its turn in a vnode since the
+// last call. The caller must call Measure several times a second.
 func (g *Gate[T]) Measure(delay time.Duration) {
 	change := float64(factorMax)
 	if delay > 0 {
@@ -183,7 +184,7 @@ func (g *Gate[T]) Measure(delay time.Duration) {
 	}
 	switch {
 	case change < 1 && g.peak < g.config.LimitMin:
-		// Too few requests were under way to cause the delay. A garbage collection or another process caused it.
+		// Keep the limit. So few requests can't have caused the delay: a garbage collection or another process did.
 	case change < 1:
 		// Start from the peak if the limit was not reached: lowering an unused limit would change nothing.
 		g.limit = int(float64(min(g.limit, g.peak)) * change)
@@ -216,7 +217,7 @@ func (g *Gate[T]) Load() Load {
 // Idle reports whether no requests are under way or waiting.
 func (l Load) Idle() bool { return l.UnderWay == [Classes]int{} && l.Waiting == [Classes]int{} }
 
-// Full reports whether requests are waiting, or a new one would have to.
+// Full reports whether a new request would have to wait.
 func (l Load) Full() bool {
 	n := 0
 	for c := range l.UnderWay {

@@ -7,15 +7,16 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestOverloadIsBounded: whatever the load, a member answers as many requests as it
-// can, and those that it takes on in time; once the load is gone, it refuses none.
+// Under any load, a member answers as many requests as it can, and answers the admitted ones in time. Once the overload
+// is over, it refuses none.
 func TestOverloadIsBounded(t *testing.T) {
 	m := newMember(DefaultConfig(), 1)
-	// Each step waits half as long again as it should, after a standing queue.
+	// saturated is the highest latency allowed under overload: WaitBusy in the gate's queue, and 1.5 times DelayMax
+	// before each step of the request.
 	saturated := 3*stepsOf*DefaultConfig().DelayMax/2 + DefaultConfig().WaitBusy
 	for _, load := range []struct {
-		times     float64 // of what the member can answer
-		goodput   float64 // at least, of the same
+		times     float64 // the offered load, as a multiple of capacity
+		goodput   float64 // the lowest allowed rate of answers, as a multiple of capacity
 		p99       time.Duration
 		noRefusal bool
 	}{
@@ -25,7 +26,7 @@ func TestOverloadIsBounded(t *testing.T) {
 		{4, .9, saturated, false},
 		{.8, .77, 5 * time.Millisecond, true},
 	} {
-		m.run(load.times*capacity, time.Second) // it has a moment to get used to it
+		m.run(load.times*capacity, time.Second) // let the limit adapt to the new load
 		s := m.run(load.times*capacity, 2*time.Second)
 		goodput := float64(len(s.took)) / capacity / 2
 		t.Logf("at %vx: %d arrived, %d refused, goodput %.2f, p99 %v, limit %d", load.times, s.arrived, s.refused, goodput, s.p99(), m.gate.Load().Limit)
@@ -35,7 +36,8 @@ func TestOverloadIsBounded(t *testing.T) {
 	}
 }
 
-// Callers that wait for their answers are slowed down and not refused, also some time after a flood.
+// The gate slows down callers that wait for their answers, and does not refuse them. After a flood, this holds again
+// once FloodFor has passed.
 func TestWaitingCallersAreNotRefused(t *testing.T) {
 	const callers = 1500
 	c := DefaultConfig()
@@ -56,7 +58,7 @@ func TestWaitingCallersAreNotRefused(t *testing.T) {
 	}
 }
 
-// A queue that moves too slowly is flooded, even if it never overflows.
+// A queue that moves too slowly counts as a flood, even if it never overflows.
 func TestSlowQueueIsAFlood(t *testing.T) {
 	c := testConfig()
 	c.WaitMoving = 200 * time.Millisecond
@@ -74,11 +76,10 @@ func TestSlowQueueIsAFlood(t *testing.T) {
 	}
 }
 
-// TestSlowDisksAreNoOverload: requests that wait for something else than a core are
-// let in, however many there are under way.
+// Requests that wait for a disk and not for a core are all admitted, however many are under way.
 func TestSlowDisksAreNoOverload(t *testing.T) {
 	m := newMember(DefaultConfig(), 2)
-	m.run(2*capacity, 2*time.Second) // which leaves a low limit
+	m.run(2*capacity, 2*time.Second) // this overload lowers the limit
 	if limit := m.gate.Load().Limit; limit > 1000 {
 		t.Fatalf("the limit is %d after an overload", limit)
 	}
@@ -124,7 +125,7 @@ func decisions(g *Gate[int], now time.Time) []Decision[int] {
 	return out
 }
 
-// TestClassesTakeTurns: a flood of reads does not hold up writes.
+// Many waiting reads do not hold up a write.
 func TestClassesTakeTurns(t *testing.T) {
 	g := NewGate[int](testConfig())
 	for i, c := range []Class{Read, Read, Read, Read, Read, Write} {
@@ -148,7 +149,8 @@ func TestClassesTakeTurns(t *testing.T) {
 	}
 }
 
-// Requests wait for WaitMax during a burst, but only for WaitBusy once the queue has lasted.
+// During a short burst, requests may wait for WaitMax. Once the queue has lasted longer, they may only wait for
+// WaitBusy.
 func TestStandingQueue(t *testing.T) {
 	g := NewGate[int](testConfig())
 	for i := range 4 { // two begin
@@ -173,7 +175,7 @@ func TestStandingQueue(t *testing.T) {
 	}
 }
 
-// TestRetryAfterGrows with what is refused, and falls again.
+// The retry time grows with the share of refused requests, and falls again when the refusals end.
 func TestRetryAfterGrows(t *testing.T) {
 	c := testConfig()
 	p := pressure{min: c.RetryMin, max: c.RetryMax}
@@ -203,11 +205,11 @@ func TestRetryAfterGrows(t *testing.T) {
 	}
 }
 
-// TestRate: a second's worth at once, and then so many per second.
+// A Rate admits a burst of one second's requests, and after that the given number per second.
 func TestRate(t *testing.T) {
 	r := NewRate(50, DefaultConfig())
 	taken := 0
-	for i := range 10_000 { // ten seconds of 1000 each
+	for i := range 10_000 { // 1000 requests per second, for ten seconds
 		if r.Take(at(time.Duration(i) * time.Millisecond)) {
 			taken++
 		}
@@ -220,8 +222,8 @@ func TestRate(t *testing.T) {
 	}
 }
 
-// TestNobodyIsForgotten: each request begins or is refused once, in its class's order,
-// and no more are under way than may be.
+// Each request begins or is refused exactly once. Within a class, waiting requests keep their order. No request begins
+// above the limit.
 func TestNobodyIsForgotten(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		c := testConfig()

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// The limit follows the delay in bounded steps, and only if the load can have caused the delay.
+// The limit follows the delay in bounded steps. It falls only if enough requests were under way to cause the delay.
 func TestLimitFollowsDelay(t *testing.T) {
 	c := DefaultConfig()
 	c.LimitMin, c.LimitMax = 10, 100
@@ -52,7 +52,8 @@ func TestLimitFollowsDelay(t *testing.T) {
 	}
 }
 
-// Held work counts against the limit. Each class has its own bounded queue, which no new request overtakes.
+// Work that is counted with Hold takes up the limit too. Each class has its own bounded queue, and no new request
+// overtakes that queue.
 func TestHeldWorkAndQueues(t *testing.T) {
 	g := NewGate[int](testConfig())
 	check := func(idle, full bool) {

@@ -13,17 +13,17 @@ type member struct {
 	gate *Gate[*request]
 	now  time.Time
 	rand *rand.Rand
-	// perSecond is how many requests arrive; pause is how long each waits between its steps.
+	// perSecond is how many requests arrive in a second. pause is how long a request waits between two of its steps.
 	perSecond float64
 	pause     time.Duration
-	// callersWait says that each request that ends is followed by another.
+	// callersWait says that each caller sends its next request when the previous one has ended.
 	callersWait bool
 
 	events events
-	ready  []*request // for the core, in order
+	ready  []*request // the requests that wait for the core, in order
 	busy   bool
 
-	waited time.Duration // for the core, since the last measure
+	waited time.Duration // the total wait for the core since the last call of measure
 	steps  int
 
 	stats
@@ -31,21 +31,21 @@ type member struct {
 
 type stats struct {
 	arrived, refused int
-	took             []time.Duration // of those that were answered
+	took             []time.Duration // the latencies of the answered requests
 	sumLimit, limits int
 }
 
 type request struct {
 	class      Class
 	came       time.Time
-	ready      time.Time // for the core
-	left       int       // steps
+	ready      time.Time // when it began to wait for the core
+	left       int       // the steps that remain
 	refusedNow bool
 }
 
 const (
 	stepsOf = 5
-	// stepCost is the core's time for a step, refuseCost that for a refusal.
+	// stepCost is the processor time of one step of a request, and refuseCost that of a refusal.
 	stepCost   = 20 * time.Microsecond
 	refuseCost = 2 * time.Microsecond
 	// capacity is how many requests per second the core can answer.
@@ -81,7 +81,7 @@ func newMember(c Config, seed uint64) *member {
 
 func (m *member) after(d time.Duration, do func()) { heap.Push(&m.events, event{m.now.Add(d), do}) }
 
-// run goes on for d with so many arrivals per second, and returns what happened.
+// run simulates the time d with perSecond arrivals a second, and returns the statistics of that time.
 func (m *member) run(perSecond float64, d time.Duration) stats {
 	m.perSecond, m.stats = perSecond, stats{}
 	for end := m.now.Add(d); m.events[0].at.Before(end); {

@@ -2,11 +2,11 @@ package admission
 
 import "time"
 
-// pressure computes after what time refused requests may be tried again. The time grows with the ratio of
-// refused to admitted requests in the recent past. So the retries together don't add to the load.
+// pressure computes how long a refused client should wait before it tries again. The wait grows with the recent ratio
+// of refused to admitted requests, so that retries don't add to the load.
 type pressure struct {
 	min, max time.Duration
-	// takenN and refusedN count recent requests. Both are halved every halfLife.
+	// takenN and refusedN count the recently admitted and refused requests. Both are halved every halfLife.
 	takenN, refusedN float64
 	halved           time.Time
 }

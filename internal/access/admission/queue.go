@@ -2,14 +2,14 @@ package admission
 
 import "time"
 
-// queue has the waiting requests of a class, in the order of their arrival.
+// queue holds the waiting requests of one class, in the order of their arrival.
 type queue[T any] struct {
 	max   int
 	items []waiting[T] // a ring buffer for max items, allocated with the first one
 	head  int
 	len   int
-	// lastImmediate is when a request last began without waiting. An empty queue does not mean the same: all waiting
-	// requests may have been refused.
+	// lastImmediate is when a request last began without waiting. It shows whether the member keeps up. An empty queue
+	// does not show that, because the gate may have refused all waiting requests.
 	lastImmediate time.Time
 }
 

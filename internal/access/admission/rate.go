@@ -6,7 +6,7 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// Rate bounds the requests per second of one bucket type. All requests of a second may come at once.
+// Rate bounds the requests per second of one bucket type. It allows a burst of one second's requests.
 type Rate struct {
 	limiter  *rate.Limiter
 	pressure pressure

@@ -13,41 +13,43 @@ import (
 const (
 	// KeptMax is how many events a Bus keeps for Since.
 	KeptMax = 1000
-	// unwrittenMax bounds the events that wait to be written to the log. Further ones are missing there.
+	// unwrittenMax bounds the events that wait to be written to the log. Further events are left out of the log.
 	unwrittenMax = 4096
-	// flushWithin bounds the wait for the log at the end of a process. Whoever reads the log may hang.
+	// flushWithin bounds how long an ending process waits for its log, because the log's reader may hang.
 	flushWithin = 2 * time.Second
 )
 
 // Bus receives the events of one member. It is safe for concurrent use.
 type Bus struct {
 	log *slog.Logger
-	// unwritten has the lines for the log. It is never closed.
+	// unwritten queues the lines that wait to be written to the log. It is never closed.
 	unwritten chan line
 	closing   chan struct{}
 
 	mu struct {
 		sync.Mutex
 		tallies map[*Kind]*tally
-		kept    []Event // the oldest first; up to twice KeptMax
+		kept    []Event // recent events, the oldest first; at most twice KeptMax
 		number  uint64  // of the last event
 		dropped uint64
 		closed  bool
 	}
 }
 
-// tally is what a bus knows about one kind.
+// tally holds the counts of one kind of event. The bus passes an event on by keeping and logging it. Events above
+// Kind.PerMinute are omitted, which means that they are only counted.
 type tally struct {
 	count uint64
-	last  Event // the last that was passed on
-	// Since the time minute, passed events were passed on.
+	last  Event // the last event that was passed on
+	// minute is when the current minute of Kind.PerMinute began. passed counts the events passed on since then.
 	minute time.Time
 	passed int
-	// omitted counts the events that were not passed on since the last one that was.
+	// omitted counts the events omitted since the last event that was passed on.
 	omitted int
 }
 
-// line is a record that waits for its handler. If written is not nil, it is no record, but asks to close written.
+// line is a log record that waits to be written to the handler in to. A line with a written channel has no record: the
+// writer closes the channel to signal that all earlier lines are written.
 type line struct {
 	to      slog.Handler
 	record  slog.Record
@@ -70,7 +72,8 @@ func NewBus(log *slog.Logger) *Bus {
 // Logger returns the logger through which events reach the bus.
 func (b *Bus) Logger() *slog.Logger { return b.log }
 
-// Close waits a short time until the log has all events. Later events are written by those who report them.
+// Close waits up to flushWithin until all queued events are in the log. After Close, the goroutine that reports an
+// event writes it to the log itself.
 func (b *Bus) Close() {
 	b.mu.Lock()
 	wasClosed := b.mu.closed
@@ -130,7 +133,7 @@ func (b *Bus) count(k *Kind, now time.Time) (omitted int, pass bool) {
 	return omitted, true
 }
 
-// pass keeps e, and has l written unless l.to is nil.
+// pass keeps e for Since, and sends its line l to the log. A line without a handler is not logged.
 func (b *Bus) pass(e Event, l line) {
 	isClosed := b.keepAndQueue(e, l)
 	switch {
@@ -142,7 +145,8 @@ func (b *Bus) pass(e Event, l line) {
 	}
 }
 
-// keepAndQueue does both under one lock, so that the log has the events in the order of their numbers.
+// keepAndQueue numbers and keeps e, and queues l for the log. It does so under one lock, so that the log has the events
+// in the order of their numbers.
 func (b *Bus) keepAndQueue(e Event, l line) (isClosed bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -163,9 +167,9 @@ func (b *Bus) keepAndQueue(e Event, l line) (isClosed bool) {
 	return b.mu.closed
 }
 
-// Since returns the events after the one with the given number, the oldest first, and the number of the last event.
-// After number 0, or one that the bus has not reached yet, it returns all that it keeps. Missed says that there were
-// events after number which it does not return.
+// Since returns the events after the given number, the oldest first, and the number of the latest event. If number is 0
+// or lies in the future, Since returns the last KeptMax events. The result missed is true if the caller may have missed
+// events, because number is too old or lies in the future.
 func (b *Bus) Since(number uint64) (events []Event, last uint64, missed bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -183,8 +187,8 @@ type Tally struct {
 	Last Event
 }
 
-// Tallies returns a Tally for each kind that has happened. Dropped is how many events are missing in the log, because
-// it could not be written fast enough.
+// Tallies returns a Tally for each kind that has happened. It also returns how many events were left out of the log
+// because writing was too slow.
 func (b *Bus) Tallies() (all map[*Kind]Tally, dropped uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -57,7 +57,7 @@ func TestEventReachesLogStreamAndTally(t *testing.T) {
 	}
 }
 
-// hanging is a log that nobody reads until it is closed.
+// hanging is a log handler that blocks until the channel is closed.
 type hanging chan struct{}
 
 func (h hanging) Enabled(context.Context, slog.Level) bool  { return true }
@@ -154,7 +154,8 @@ func TestNamesAreDistinct(t *testing.T) {
 	}
 }
 
-// A line that a part of a member logged by itself would be missing from metrics and from the event stream.
+// The parts of a member report events, and never log directly above the debug level. A direct line would be missing
+// from metrics and from the event stream.
 func TestPartsReportOnlyEvents(t *testing.T) {
 	isLogger := regexp.MustCompile(`^[lL]og(ger)?$`)
 	for _, dir := range []string{

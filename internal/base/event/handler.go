@@ -15,7 +15,7 @@ const valueRunesMax = 1200
 type handler struct {
 	bus  *Bus
 	next slog.Handler
-	// fields are those of Logger.With. The handler next has them, too.
+	// fields are the attributes added with Logger.With. The handler adds them to each Event.
 	fields []Field
 }
 
@@ -69,7 +69,8 @@ func (h handler) WithGroup(name string) slog.Handler {
 	return h
 }
 
-// frozen returns a without references to memory of the reporter, who may change it before the log is written.
+// frozen returns a copy of the attribute that shares no memory with the caller. The caller may change its values before
+// the log is written.
 func frozen(a slog.Attr) slog.Attr {
 	switch a.Value = a.Value.Resolve(); a.Value.Kind() {
 	case slog.KindAny:
@@ -84,7 +85,8 @@ func frozen(a slog.Attr) slog.Attr {
 	return a
 }
 
-// appendFields appends a frozen attribute. The parts of a group become fields with names such as "group.part".
+// appendFields appends an attribute, which frozen has returned, as fields. The members of a group get names such as
+// "group.part".
 func appendFields(to []Field, prefix string, a slog.Attr) []Field {
 	if a.Value.Kind() != slog.KindGroup {
 		value := fmt.Sprintf("%.*s", valueRunesMax, a.Value.String())

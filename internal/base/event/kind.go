@@ -15,13 +15,14 @@ type Kind struct {
 	Level slog.Level
 	// Text is the sentence for a person. It is the same for all events of the kind: details go into fields.
 	Text string
-	// PerMinute bounds how many events of the kind a Bus passes on in a minute. It only counts the others. 0 is no
-	// bound.
+	// PerMinute bounds how many events of the kind a Bus logs and keeps in a minute. The bus only counts further ones.
+	// 0 means no bound.
 	PerMinute int
 	// Final says that the process ends right after the event. Reporting it waits a moment for the log to be written.
 	Final bool
 
-	// carrier is a context that holds the kind. It takes the kind through a slog.Logger to the handler of a Bus.
+	// carrier is a context that holds the kind. Report logs with this context, which is how the handler of a Bus learns
+	// the kind.
 	carrier context.Context
 }
 
@@ -38,7 +39,7 @@ func kindIn(ctx context.Context) *Kind {
 	return k
 }
 
-// declared has all kinds. It is complete once the package is initialized.
+// declared lists all kinds. It is complete once the package is initialized.
 var declared []*Kind
 
 // Kinds returns all kinds, in the order of their names.
@@ -69,8 +70,8 @@ func (k *Kind) final() *Kind {
 
 // Event is something that has happened.
 type Event struct {
-	// Number is one more than that of the bus's previous event. The first number is derived from the time, so numbers
-	// also grow from one start of a member to the next, unless its clock is set back.
+	// Number counts the events of a bus. The first number is derived from the time, so numbers keep growing when a
+	// member restarts, unless its clock is set back.
 	Number uint64
 	Time   time.Time
 	Kind   *Kind

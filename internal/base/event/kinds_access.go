@@ -1,6 +1,6 @@
 package event
 
-// Events about connections, certificates, keys of gossip and logins.
+// Events about connections, certificates, gossip keys and logins.
 var (
 	AccessRefused        = warning("access_refused", "a request was refused")
 	AdminPasswordIgnored = warning("admin_password_ignored", `the user admin has another password than --admin-password-file, which only counts when a cluster begins: change it with "ringctl user password admin", or delete the file`)

@@ -1,6 +1,6 @@
 package event
 
-// Events about the member's own process, and about watching it.
+// Events about the member's own process and its monitoring.
 var (
 	AddressAmbiguous    = warning("address_ambiguous", "this host has several addresses, and others are told the first: if they can't reach it, name another with --advertise HOST:PORT")
 	AdvertiseUnresolved = warning("advertise_unresolved", "the name in --advertise is not known yet: until the next start, gossip tells others this host's own address")

@@ -1,6 +1,6 @@
 package event
 
-// The kinds that the member which watches the links to other sites reports.
+// Events about links to other sites. The member that watches the links reports them.
 var (
 	SiteCopied   = info("site_copied", "the first copy of a bucket type between two sites is complete")
 	SiteLinkDown = warning("site_link_down", "the link to another site is down: both sites go on, and catch up when it is back")

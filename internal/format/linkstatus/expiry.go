@@ -7,7 +7,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 )
 
-// Expiry says in a sentence when a link's login has to be renewed. The link must have a FirstExpiry.
+// Expiry returns a sentence that says when the link's certificate or CA expires. link.FirstExpiry must not be nil.
 func Expiry(link *ringdv1.SiteLink) string {
 	what := "certificate"
 	if link.FirstExpiry.IsCa {

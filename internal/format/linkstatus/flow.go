@@ -10,7 +10,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 )
 
-// Flow is one direction of one bucket type of a link.
+// Flow is the replication of one bucket type over a link, in one direction.
 type Flow struct {
 	*ringdv1.LinkFlow
 	Site       string
@@ -33,23 +33,24 @@ func Flows(links []*ringdv1.SiteLink) (all []Flow) {
 	return all
 }
 
-// IsUp reports whether all keys of a type have a connection to the other site.
+// IsUp reports whether all cells of a bucket type are connected to the other site. A cell is a share of the type's
+// keys.
 func IsUp(t *ringdv1.LinkedType) bool { return t.CellsConnected == t.Cells }
 
-// Diverged is part of each error which says that a site has lost data, and that a person has to choose between the sites. It is a
-// text because errors cross lines and members of any release as texts.
+// Diverged is a phrase in every error which says that a site has lost data, so that a person has to choose between the
+// sites. It is a string and no error value, because only an error's text travels between sites and between releases.
 const Diverged = "the histories of the sites have diverged"
 
-// State sums a flow up.
+// State is a summary of how a flow is doing.
 type State string
 
 // The states. If several apply, the first one counts.
 const (
-	Stopped    State = "stopped"     // until a person chooses between the data of the sites
+	Stopped    State = "stopped"     // the sites have diverged, and a person has to choose between them
 	Down       State = "down"        // some cells are not connected
 	Failing    State = "failing"     // some cells can't be read or stored
 	FirstCopy  State = "first copy"  // the receiver has never had all keys
-	CatchingUp State = "catching up" // after an interruption
+	CatchingUp State = "catching up" // the receiver is getting the writes that it missed during an interruption
 	Following  State = "following"   // writes are sent as they happen
 )
 
@@ -89,10 +90,11 @@ func (f Flow) Differences() string {
 	return fmt.Sprintf("%d keys differ", f.KeysDiffering)
 }
 
-// Copied returns the share of the cells that have caught up since they were connected.
+// Copied returns the fraction of the cells that have caught up since they connected, from 0 to 1.
 func (f Flow) Copied() float64 { return float64(f.CellsCopied) / float64(max(f.Type.Cells, 1)) }
 
-// SinceCompared returns the time in which all keys were compared, or false if some never were.
+// SinceCompared returns how long ago the least recently compared cell was compared with the other site. It returns
+// false if some cell was never compared.
 func (f Flow) SinceCompared(now time.Time) (time.Duration, bool) {
 	return max(now.Sub(f.ComparedAt.AsTime()), 0), f.ComparedAt != nil
 }

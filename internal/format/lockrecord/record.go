@@ -1,13 +1,14 @@
-// Package lockrecord is the format of a lock's key, and the rules that all its holders follow. Package client/coord and
-// the members' service Locks both take locks by it, and so exclude each other. Programs of earlier releases use the same
-// keys, so the format must not change.
+// Package lockrecord defines how a lock is stored in a key, and the rules that all its holders follow. Package
+// client/coord and the members' Locks service both use it, so their locks exclude each other. Programs of earlier
+// releases use the same keys, so the format must not change.
 //
-// A lock is a strict key. It is free while the key has no value. Every write to it requires the state that its writer
-// has read:
+// A lock is a strict key. The lock is free while the key has no value. Every write is conditional: it succeeds only if
+// the key is still as the writer has read it.
 //
-//   - Acquiring writes a value that expires after the TTL. The version of that write is the fencing token, so tokens
-//     depend on no clock, and grow for as long as versions do.
-//   - Renewing writes the value again with a later expiry. That changes the version, so the write carries the token.
+//   - Acquiring writes a value that expires after the TTL. The version of that write is the fencing token. So tokens
+//     depend on no clock: they grow as long as the key's versions do.
+//   - Renewing writes the value again with a later expiry. That changes the version, so the write stores the token in
+//     the metadata.
 //   - Releasing deletes the value.
 package lockrecord
 
@@ -21,10 +22,10 @@ import (
 const (
 	// ContentType marks a value as a lock, and names the version of the format.
 	ContentType = "application/vnd.ringd.lock.v1"
-	// WaitersSuffix follows the lock's name in the name of the key that lists its waiters.
+	// WaitersSuffix is appended to a lock's name to name the key that lists its waiters.
 	WaitersSuffix = "#waiters"
 
-	// DefaultTTL is a TTL with which a lease outlasts the loss of a member.
+	// DefaultTTL is long enough for a lease to outlast the loss of a member.
 	DefaultTTL = 10 * time.Second
 	// MinTTL is the shortest TTL. A shorter lease would be lost whenever one request has to go to a second member.
 	MinTTL = time.Second
@@ -36,16 +37,17 @@ const (
 	metaToken  = "token"
 )
 
-// Lease names one holder of a lock, from acquiring to releasing.
+// Lease identifies one holder of a lock, from acquiring to releasing.
 type Lease struct {
-	// ID is random. By it, a candidate recognizes a write of its own whose answer was lost.
+	// ID is a random name of the holder. If the answer to a write is lost, the writer reads the ID to learn whether it
+	// has the lock.
 	ID string
 	// Token is the fencing token. It is 0 until the acquiring write has a version.
 	Token uint64
 }
 
-// LeaseOf returns the lease that holds a lock whose value has the given metadata and version. For a free lock, which
-// has neither, it returns the zero Lease.
+// LeaseOf returns the lease that holds a lock, given the metadata and the version of the lock's value. For a free lock,
+// which has neither, it returns the zero Lease.
 func LeaseOf(metadata map[string]string, version uint64) Lease {
 	token, err := strconv.ParseUint(metadata[metaToken], 10, 64)
 	if err != nil {
@@ -63,8 +65,9 @@ func (l Lease) Metadata() map[string]string {
 	return metadata
 }
 
-// Trusted returns for how long a holder may rely on a write after sending it, by its own monotonic clock. The rest of
-// the TTL is for the holder to stop its work, and for members' clocks that differ.
+// Trusted returns how long a holder may rely on its lock. The time counts from sending the write, by the holder's
+// monotonic clock. The rest of the TTL is a margin: it lets the holder stop its work, and covers differences between
+// the members' clocks.
 func Trusted(ttl time.Duration) time.Duration { return ttl - ttl/5 }
 
 // CheckTTL returns an error if no lease may have the given TTL.

@@ -15,7 +15,8 @@ import (
 // elementField is the number of the only field of PipelineRequests, and of PipelineResponses.
 const elementField = 1
 
-// Codec returns a codec for gRPC. It passes all messages but those of pipelines and topics on to gRPC's codec of protobuf.
+// Codec returns a gRPC codec that handles the frequent messages of pipelines and topics itself. It passes all other
+// messages on to gRPC's protobuf codec.
 func Codec() encoding.CodecV2 { return codec{encoding.GetCodecV2(proto.Name)} }
 
 type codec struct{ encoding.CodecV2 }
@@ -59,10 +60,10 @@ func encode[E element](elements []E, appendPlain func([]byte, E) ([]byte, bool))
 	return handOver(buf), nil
 }
 
-// handOver gives one of buffers to gRPC.
+// handOver passes a pooled buffer to gRPC, which returns it to the pool after sending.
 func handOver(buf *[]byte) mem.BufferSlice {
 	if mem.IsBelowBufferPoolingThreshold(len(*buf)) {
-		// Thousands of small frames may wait for a slow reader, and must not keep a large buffer each.
+		// Copy a small frame. Thousands of them may wait for a slow reader, and must not hold a large buffer each.
 		defer buffers.Put(buf)
 		return mem.BufferSlice{mem.SliceBuffer(bytes.Clone(*buf))}
 	}
@@ -75,11 +76,11 @@ func decode[F any](data mem.BufferSlice, frame F, decodeFrame func([]byte, F) er
 	return decodeFrame(whole.ReadOnlyData(), frame)
 }
 
-// buffers has the memory for whole frames. The pool of gRPC needs to know a frame's size in advance, and clears a
-// megabyte for each frame above 32 KiB.
+// buffers is the pool of memory for whole frames. gRPC's own pool does not fit: it needs a frame's size in advance, and
+// clears a megabyte for each frame above 32 KiB.
 var buffers bufferPool
 
-// pooledBytesMax bounds a buffer that is used again. Only a frame with one large value needs more.
+// pooledBytesMax is the largest buffer that the pool keeps. Only a frame with one large value needs more.
 const pooledBytesMax = 1 << 20
 
 // bufferPool implements mem.BufferPool.

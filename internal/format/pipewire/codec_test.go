@@ -15,8 +15,8 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 )
 
-// requests and responses say for some elements whether they are read by hand. Together, those that are have every field
-// that this package knows.
+// requests and responses map example elements to whether they are decoded by hand. Together, the examples decoded by
+// hand cover every field that this package knows.
 var (
 	requests = map[string]bool{
 		`id:7 get{key{bucket_type:"t" bucket:"b" key:"k"} timeout{seconds:4 nanos:5}}`: true,
@@ -44,7 +44,7 @@ var (
 	}
 )
 
-// direction has the functions for requests, or those for responses.
+// direction holds the examples and functions for one direction of a pipeline: requests or responses.
 type direction[E element] struct {
 	examples    map[string]bool
 	empty       func() E
@@ -79,12 +79,13 @@ func (d direction[E]) parse(text string) E {
 
 func (d direction[E]) encoded(text string) []byte { return must(proto.Marshal(d.parse(text))) }
 
-// decodesPlainly reports whether data is read by hand. If so, the library has to decode the same element from it.
+// decodesPlainly reports whether data is decoded by hand. If so, it checks that the protobuf library decodes the same
+// element.
 func (d direction[E]) decodesPlainly(t *testing.T, data []byte) bool {
 	t.Helper()
 	reused := bytes.Clone(data)
 	got, want := d.decodePlain(new(decoder), reused), d.empty()
-	clear(reused) // as gRPC may, once the message is decoded
+	clear(reused) // gRPC may reuse the buffer once the message is decoded
 	if !got.ProtoReflect().IsValid() {
 		return false
 	}
@@ -95,7 +96,8 @@ func (d direction[E]) decodesPlainly(t *testing.T, data []byte) bool {
 	return true
 }
 
-// travels checks that the library and the codec both decode the elements from what the codec encodes.
+// travels encodes the elements with the codec, and checks that both the codec and the protobuf library decode them
+// again.
 func (d direction[E]) travels(t *testing.T, elements ...E) {
 	t.Helper()
 	want, byLibrary, byCodec := d.frame(elements...), d.frame(), d.frame()
@@ -135,7 +137,7 @@ func (d direction[E]) testDecoding(t *testing.T) {
 	}
 }
 
-// Each field that the protocol has survives in an element that is otherwise plain.
+// No field of the protocol is lost when it is set in an element that is otherwise plain.
 func TestNoFieldIsLost(t *testing.T) {
 	t.Run("requests", toMember.testNoFieldIsLost)
 	t.Run("responses", toClient.testNoFieldIsLost)
@@ -148,7 +150,7 @@ func (d direction[E]) testNoFieldIsLost(t *testing.T) {
 	}
 }
 
-// setEachField sets one more field of m, or of a message in m, calls check, and takes the change back. It does so for all fields.
+// setEachField calls check once for each unset field of m and of its nested messages, with that field set for the call.
 func setEachField(m protoreflect.Message, check func()) {
 	fields := m.Descriptor().Fields()
 	for i := range fields.Len() {
@@ -166,7 +168,7 @@ func setEachField(m protoreflect.Message, check func()) {
 	}
 }
 
-// someValue returns a value for the field that is not empty.
+// someValue returns a non-empty value for the field f.
 func someValue(empty protoreflect.Value, f protoreflect.FieldDescriptor) protoreflect.Value {
 	switch v := empty.Interface().(type) {
 	case protoreflect.Map:

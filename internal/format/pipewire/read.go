@@ -7,7 +7,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 )
 
-// decodeEach calls decode for each element of a frame. The error says that the frame is malformed, or comes from decode.
+// decodeEach calls decode for each element of a frame. It returns an error if the frame is malformed or decode fails.
 func decodeEach(frame []byte, decode func(element []byte) error) error {
 	for len(frame) > 0 {
 		number, kind, n := protowire.ConsumeTag(frame)
@@ -31,7 +31,8 @@ func decodeEach(frame []byte, decode func(element []byte) error) error {
 
 // decoder decodes the plain elements of one frame.
 type decoder struct {
-	// The elements of a frame often have the same texts, and then share the strings.
+	// bucketType and contentType are the texts that were decoded last. The next element often has the same texts, and
+	// then reuses these strings.
 	bucketType, contentType string
 }
 
@@ -51,12 +52,13 @@ func copyTogether(all ...*[]byte) {
 	}
 }
 
-// fields reads the fields of one encoded message. After next, one of the other methods has to take the field's value.
+// fields reads the fields of one encoded message. After each call of next, the caller must read the field's value with
+// one of the other methods.
 type fields struct {
 	rest   []byte
 	number protowire.Number
 	kind   protowire.Type
-	// isOdd is set once the message has turned out not to be plain. What was read then does not count.
+	// isOdd is set once the message has turned out not to be plain. The caller then discards all that it has read.
 	isOdd bool
 }
 
@@ -71,7 +73,8 @@ func (f *fields) next() bool {
 	return !f.isOdd
 }
 
-// skip goes on behind n bytes, which were read as the given kind. A negative n is an error of protowire.
+// skip advances by n bytes, which the caller has read as the given wire type. It sets isOdd if the field has another
+// type, or if n is negative, which is how protowire reports an error.
 func (f *fields) skip(n int, kind protowire.Type) {
 	if n < 0 || kind != f.kind {
 		f.isOdd = true
@@ -80,7 +83,7 @@ func (f *fields) skip(n int, kind protowire.Type) {
 	f.rest = f.rest[n:]
 }
 
-// leave ends the reading of a nested message, and reports whether all was plain so far.
+// leave finishes a nested message, and reports whether the outer message is still plain.
 func (f *fields) leave(nested *fields) bool {
 	f.isOdd = f.isOdd || nested.isOdd
 	return !f.isOdd
@@ -98,7 +101,8 @@ func (f *fields) bytes() []byte {
 	return b
 }
 
-// text returns a string, and notes it in last. It returns the one that is there already if that is equal.
+// text reads a string field, and remembers it in last. If last already holds the same text, it is reused without an
+// allocation.
 func (f *fields) text(last *string) string {
 	if b := f.bytes(); !utf8.Valid(b) {
 		f.isOdd = true

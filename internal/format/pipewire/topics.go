@@ -11,11 +11,11 @@ import (
 // The numbers of SubscribeResponse.topics, and of the fields of TopicMessages.
 const topicsField, topicField, messagesField = 2, 1, 2
 
-// sharedBytesMin is the size from which a message is not copied for each subscriber.
+// sharedBytesMin is the size from which all subscribers share one copy of a message.
 const sharedBytesMin = 16 << 10
 
-// encodeShared encodes a response that has nothing but one large message. The result points to that message, since a copy
-// for each of thousands of subscribers would exceed a member's memory. For any other response, it returns nil.
+// encodeShared encodes a response that holds just one large message, and returns nil for any other response. The result
+// points to the message, because a copy for each of thousands of subscribers would exhaust a member's memory.
 func encodeShared(r *ringdv1.SubscribeResponse) mem.BufferSlice {
 	if r.Gap != nil || len(r.Topics) != 1 || len(r.Topics[0].GetMessages()) != 1 || len(r.Topics[0].Messages[0]) < sharedBytesMin {
 		return nil
@@ -28,7 +28,7 @@ func encodeShared(r *ringdv1.SubscribeResponse) mem.BufferSlice {
 	return mem.BufferSlice{mem.SliceBuffer(append(begin(nil, topicsField, len(inner)+len(message)), inner...)), mem.SliceBuffer(message)}
 }
 
-// encodePooled encodes with generated code, into one of buffers.
+// encodePooled encodes m with generated code, into a pooled buffer.
 func encodePooled(m proto.Message) (mem.BufferSlice, error) {
 	buf := buffers.Get(0)
 	var err error
@@ -38,7 +38,7 @@ func encodePooled(m proto.Message) (mem.BufferSlice, error) {
 	return handOver(buf), nil
 }
 
-// decodePooled decodes with generated code, from one of buffers.
+// decodePooled copies data into a pooled buffer, and decodes it with generated code.
 func decodePooled(data mem.BufferSlice, m proto.Message) error {
 	return decode(data, m, proto.Unmarshal)
 }

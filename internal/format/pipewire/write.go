@@ -12,8 +12,8 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 )
 
-// plainValueBytesMax bounds the value of an element that is written by hand. The length of a nested message is known
-// only at its end, so the value is moved once for each level.
+// plainValueBytesMax is the largest value in an element that is encoded by hand. Larger values would be slow, because
+// end moves the value once for each level of nesting to make room for a length.
 const plainValueBytesMax = 4 << 10
 
 // element is a request or a response.
@@ -22,7 +22,8 @@ type element interface {
 	GetId() uint64
 }
 
-// appendEach appends a frame. AppendPlain appends all of an element but its id, or reports false if the element is not plain.
+// appendEach appends a frame with the given elements. The function appendPlain must append an element's fields except
+// for the id, or return false if the element is not plain.
 func appendEach[E element](b []byte, elements []E, appendPlain func([]byte, E) ([]byte, bool)) (_ []byte, err error) {
 	for _, e := range elements {
 		plain, at := begin(b, elementField)
@@ -138,7 +139,8 @@ func appendBytes[T string | []byte](b []byte, number byte, s T) []byte {
 	return append(binary.AppendUvarint(append(b, number<<3|byte(protowire.BytesType)), uint64(len(s))), s...)
 }
 
-// begin begins a nested message, with one byte for its length. The caller appends the fields, and passes at to end.
+// begin starts a nested message, and reserves one byte for its length. The caller appends the fields, and then calls
+// end with the returned offset.
 func begin(b []byte, number byte) (_ []byte, at int) {
 	return append(b, number<<3|byte(protowire.BytesType), 0), len(b) + 1
 }

@@ -1,5 +1,5 @@
-// Package position keeps the positions of a feed's reader, and writes them as one word. The Go client and the HTTP API
-// share that form, so a reader can go on through either.
+// Package position merges the positions of a change feed's reader, and encodes them as one string. The Go client and
+// the HTTP API use the same string, so a reader can resume through either.
 package position
 
 import (
@@ -15,8 +15,8 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// Merge returns old with newer positions for some partitions. Old and the result are sorted by partition. Merge does not
-// change old.
+// Merge returns a copy of old in which the positions in newer replace or add those of their partitions. old must be
+// sorted by partition, and so is the result. If newer is empty, Merge returns old itself.
 func Merge(old, newer []*ringdv1.FeedPosition) []*ringdv1.FeedPosition {
 	if len(newer) == 0 {
 		return old
@@ -39,11 +39,13 @@ const prefix = "p1."
 // Format returns the text of the positions.
 func Format(all []*ringdv1.FeedPosition) string {
 	encoded, _ := proto.Marshal(&ringdv1.FeedPositions{Positions: all}) // it has no text that could be invalid
-	// The final dot shows that the text is whole. Without its last partitions, it would still be a position.
+	// The final dot lets Parse detect a truncated text, which could otherwise pass for the positions of fewer
+	// partitions.
 	return prefix + base64.RawURLEncoding.EncodeToString(encoded) + "."
 }
 
-// Parse is the inverse of Format. It ignores white space around the text, and reports whether the text is whole.
+// Parse is the inverse of Format. It ignores white space around the text, and returns false if the text is truncated or
+// malformed.
 func Parse(text string) ([]*ringdv1.FeedPosition, bool) {
 	text, hasPrefix := strings.CutPrefix(strings.TrimSpace(text), prefix)
 	text, isWhole := strings.CutSuffix(text, ".")
@@ -58,8 +60,8 @@ func Parse(text string) ([]*ringdv1.FeedPosition, bool) {
 	return Merge(nil, decoded.Positions), true
 }
 
-// fitsRing reports whether encoded has no more entries than a ring has partitions. An entry of two bytes takes a hundred when it
-// is decoded, so they are counted first.
+// fitsRing reports whether encoded has at most as many entries as the largest ring has partitions. Parse checks this
+// before it decodes, because an entry of two bytes takes a hundred bytes of memory once it is decoded.
 func fitsRing(encoded []byte) bool {
 	for entries := 0; len(encoded) > 0; entries++ {
 		_, _, size := protowire.ConsumeField(encoded)

@@ -8,7 +8,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// The other tests of the text are in package client.
+// Package client has further tests of Format and Parse.
 
 func TestMoreEntriesThanPartitionsAreNotDecoded(t *testing.T) {
 	all := make([]*ringdv1.FeedPosition, ring.PartitionsMax+1)

@@ -3,5 +3,6 @@
 // A [Reply] says what an answer means. Its form on the wire is chosen only when it is written, so the code that
 // executes commands need not know the version that a connection speaks.
 //
-// A [Reader] takes memory as bytes arrive, and never for a length that was only announced.
+// A [Reader] allocates memory only for bytes that have arrived, never for a length that the sender has merely
+// announced.
 package resp

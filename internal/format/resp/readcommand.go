@@ -7,13 +7,13 @@ import (
 
 // Limits bound a request.
 type Limits struct {
-	// ArgumentsMax is the highest number of arguments, with the command's name.
+	// ArgumentsMax is the highest number of arguments, including the command's name.
 	ArgumentsMax int
 	// BytesMax is the highest sum of the lengths of the arguments.
 	BytesMax int
 }
 
-// ErrTooLarge says that a request was above the limits. It has been skipped, so the next one can be read.
+// ErrTooLarge says that a request exceeded the limits. The Reader has skipped that request, and can read the next one.
 var ErrTooLarge = errors.New("the request is too large")
 
 // argumentOverhead is the memory of an empty argument, in bytes.

@@ -20,13 +20,14 @@ type ProtocolError string
 
 func (e ProtocolError) Error() string { return "Protocol error: " + string(e) }
 
-// Reply returns the last words for the client that caused e.
+// Reply returns the error reply that a server sends before it closes the connection.
 func (e ProtocolError) Reply() Reply { return Error("ERR " + e.Error()) }
 
 // A Reader reads commands or replies from a stream.
 type Reader struct {
-	// Reserve, if set, is called with the size of each part of a command that has arrived, before the part is kept. If it
-	// returns an error, Command skips the rest of the request and returns that error.
+	// Reserve, if set, lets the caller account for memory. Command calls it with the size of each part of a request,
+	// before it keeps that part. If Reserve returns an error, Command skips the rest of the request and returns that
+	// error.
 	Reserve func(bytes int) error
 
 	in *bufio.Reader
@@ -44,7 +45,7 @@ func (r *Reader) Wait() error {
 	return err
 }
 
-// line returns the next line without its end. The line is valid until the next read.
+// line returns the next line without its line break. The line is valid until the next read.
 func (r *Reader) line(bytesMax int, tooLong ProtocolError) ([]byte, error) {
 	var long []byte
 	for {
@@ -73,7 +74,7 @@ func (r *Reader) bulk(length int) (string, error) {
 	return text, r.skip(0)
 }
 
-// text reads length bytes, part by part as they arrive. It stops before a part for which there is no room.
+// text reads length bytes, part by part as they arrive. It stops early if hasRoom returns false for a part.
 func (r *Reader) text(length int, hasRoom func(bytes int) bool) (string, error) {
 	var text strings.Builder
 	for text.Len() < length {
@@ -81,9 +82,9 @@ func (r *Reader) text(length int, hasRoom func(bytes int) bool) (string, error) 
 		if err != nil || !hasRoom(len(part)) {
 			return text.String(), err
 		}
-		text.Grow(len(part)) // doubles the room, where Write would add only a quarter
+		text.Grow(len(part)) // Grow doubles the capacity, whereas Write would add only a quarter
 		text.Write(part)
-		_, _ = r.in.Discard(len(part)) // these bytes are buffered
+		_, _ = r.in.Discard(len(part)) // can't fail: Peek has buffered these bytes
 	}
 	return text.String(), nil
 }

@@ -55,7 +55,7 @@ func (r *Reader) reply(depth int) (Reply, error) {
 	}
 }
 
-// numbered reads the rest of a reply whose first line has the number n.
+// numbered reads the rest of a reply whose first line holds the number n: an integer, a length or a count of elements.
 func (r *Reader) numbered(kind Kind, n int64, depth int) (Reply, error) {
 	switch {
 	case kind == KindInteger:

@@ -8,7 +8,7 @@ import (
 // A Kind is the type of a reply.
 type Kind uint8
 
-// The kinds of replies. The functions that make them say how they look in RESP2.
+// The kinds of replies. The comment on each kind's constructor says how RESP2 writes it.
 const (
 	KindNull Kind = iota
 	KindNullArray
@@ -39,7 +39,7 @@ type Reply struct {
 // Null returns the reply for a missing string.
 func Null() Reply { return Reply{} }
 
-// NullArray returns the reply for a missing array. Only RESP2 tells it from [Null].
+// NullArray returns the reply for a missing array. In RESP3, it is the same as [Null].
 func NullArray() Reply { return Reply{Kind: KindNullArray} }
 
 // OK returns the status OK.
@@ -80,7 +80,7 @@ func Bulks(texts []string) Reply {
 	return Array(elements...)
 }
 
-// plainText is the format with which a verbatim string begins. All formats have the same length.
+// plainText is the prefix that marks a verbatim string as plain text. All such prefixes have the same length.
 const plainText = "txt:"
 
 // Verbatim returns a text for people to read, which is a bulk string in RESP2.
@@ -98,7 +98,8 @@ func Push(elements ...Reply) Reply { return Reply{Kind: KindPush, Elements: elem
 // Map returns keys and values, which alternate in elements. It is a flat array in RESP2.
 func Map(elements ...Reply) Reply { return Reply{Kind: KindMap, Elements: elements} }
 
-// Pairs returns what is an array of arrays of two in RESP3, and a flat array in RESP2, such as members with scores.
+// Pairs returns a list of pairs, such as members with their scores. RESP3 writes each pair as an array of two, and
+// RESP2 writes one flat array.
 func Pairs(elements ...Reply) Reply { return Reply{Kind: KindPairs, Elements: elements} }
 
 // IsError reports whether r is an error.
@@ -107,7 +108,7 @@ func (r Reply) IsError() bool { return r.Kind == KindError }
 // ReplyOverhead is the memory of a Reply without its text and its elements, in bytes.
 const ReplyOverhead = 64
 
-// Size returns the bytes that r takes in memory. It takes no more on the wire.
+// Size returns the bytes that r takes in memory. This is also an upper bound for its encoding.
 func (r Reply) Size() int {
 	size := ReplyOverhead + len(r.Text)
 	for _, element := range r.Elements {

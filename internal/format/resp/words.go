@@ -7,7 +7,8 @@ import (
 
 const spaces = " \t\r\n\v\f"
 
-// SplitWords splits a command as it is typed: at spaces, with single quotes, and with escapes in double quotes.
+// SplitWords splits a typed command into words at white space. Single or double quotes keep a word together, and double
+// quotes allow escapes such as \n.
 func SplitWords(line string) ([]string, error) {
 	var words []string
 	for {
@@ -50,7 +51,7 @@ func cutQuoted(line string) (text, rest string, ok bool) {
 	return "", "", false
 }
 
-// unescape returns the byte for which the escape at the start of text stands, and the escape's length.
+// unescape decodes the escape sequence at the start of text. It returns the byte and the length of the sequence.
 func unescape(text string) (b byte, width int) {
 	if text[1] == 'x' && len(text) >= 4 {
 		if n, err := strconv.ParseUint(text[2:4], 16, 8); err == nil {

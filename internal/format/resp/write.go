@@ -10,8 +10,8 @@ type Version uint8
 
 // The forms of replies.
 const (
-	// Neutral keeps all that a Reply says, for replies that are stored or passed on. It is RESP3, with the null array
-	// of RESP2 and a mark of its own for pairs. No client can read it.
+	// Neutral is a lossless form for replies that members store or forward. It is RESP3, plus the null array of RESP2
+	// and a type byte for pairs. No client can read it.
 	Neutral Version = 1
 	// Version2 is RESP2, with which a connection begins.
 	Version2 Version = 2
@@ -19,14 +19,14 @@ const (
 	Version3 Version = 3
 )
 
-// marks has the first byte of each kind on the wire.
+// marks holds the type byte with which each kind begins on the wire.
 var marks = [...]byte{
 	KindNull: '_', KindStatus: '+', KindError: '-', KindInteger: ':', KindBoolean: '#', KindDouble: ',',
 	KindBigNumber: '(', KindBulk: '$', KindVerbatim: '=', KindArray: '*', KindSet: '~', KindPush: '>', KindMap: '%',
 	KindPairs: '&',
 }
 
-// In returns r as a kind that the version has. It does not convert the elements of r.
+// In converts r to a kind that exists in the given version. It does not convert the elements of r.
 func (r Reply) In(version Version) Reply {
 	switch {
 	case version == Version2:
@@ -113,7 +113,8 @@ func appendBulk(buf []byte, mark byte, text string) []byte {
 	return append(append(appendNumber(buf, mark, len(text)), text...), "\r\n"...)
 }
 
-// appendLine replaces line breaks, so that an error that quotes a client's words can't forge a further reply.
+// appendLine appends a reply of one line. It replaces line breaks by spaces, so that a client's words in an error can't
+// forge a further reply.
 func appendLine(buf []byte, mark byte, text string) []byte {
 	buf = append(buf, mark)
 	for _, b := range []byte(text) {

@@ -6,15 +6,16 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// Condition says which terms a query wants. The zero value wants all.
+// Condition selects the terms that a query matches. The zero value matches all terms.
 type Condition struct {
-	// numbers has the wanted codes, if the condition compares numbers. Otherwise texts has the wanted texts.
+	// numbers is the range of matching codes, if the condition compares numbers. Otherwise texts is the range of
+	// matching texts.
 	numbers, texts replica.KeyRange
-	// spelling, if not empty, is how a text has to be written to count as one of the numbers.
+	// spelling, if not empty, is the only text that matches. Terms that are numbers match however they are written.
 	spelling string
 }
 
-// Equal wants the given text. If that reads as a number, it also wants the numbers of the same value.
+// Equal matches the given text. If the text reads as a number, Equal also matches numbers of the same value.
 func Equal(text string) Condition {
 	if n, ok := numberCode(text); ok {
 		return Condition{numbers: replica.PrefixRange(string(n)), spelling: text}
@@ -22,10 +23,11 @@ func Equal(text string) Condition {
 	return Condition{texts: replica.KeyRange{From: text, To: text + "\x00"}}
 }
 
-// Prefix wants the texts that begin with prefix.
+// Prefix matches the texts that begin with prefix.
 func Prefix(prefix string) Condition { return Condition{texts: replica.PrefixRange(prefix)} }
 
-// TextsBetween wants the texts from one through the other, in the order of their bytes. An empty bound is none.
+// TextsBetween matches the texts between two inclusive bounds, in the order of their bytes. An empty bound leaves that
+// side open.
 func TextsBetween(from, through string) Condition {
 	if through != "" {
 		through += "\x00"
@@ -33,7 +35,8 @@ func TextsBetween(from, through string) Condition {
 	return Condition{texts: replica.KeyRange{From: from, To: through}}
 }
 
-// Between is TextsBetween, unless the bounds read as numbers. Then it wants numbers, and texts that read as numbers.
+// Between matches the terms between two inclusive bounds. If the bounds read as numbers, it compares by value, and
+// matches both numbers and texts that read as numbers. Otherwise it is like TextsBetween.
 func Between(from, through string) Condition {
 	low, hasLow := numberCode(from)
 	high, hasHigh := numberCode(through)
@@ -54,7 +57,7 @@ func (c Condition) IsEmpty() bool {
 	return !c.texts.Contains(c.texts.From)
 }
 
-// Entries returns a range that has the names of all wanted entries, and perhaps others.
+// Entries returns the range of index entries that a query has to scan. The range may include entries that don't match.
 func (c Condition) Entries() replica.KeyRange {
 	switch {
 	case c == Condition{}:
@@ -71,7 +74,8 @@ func (c Condition) Entries() replica.KeyRange {
 	return names
 }
 
-// Wants reports whether c wants the term t at one of its places. It wants no term at both.
+// Wants reports whether c matches the term t, found in the index under the code at. A term with two codes matches under
+// at most one of them, so a query finds it only once.
 func (c Condition) Wants(t Term, at Code) bool {
 	switch {
 	case c.comparesNumbers():
@@ -83,7 +87,7 @@ func (c Condition) Wants(t Term, at Code) bool {
 	return !at.isAmongNumbers() && c.texts.Contains(t.Text)
 }
 
-// Find returns one of the terms that has the given place, and that c wants there.
+// Find returns the first of the terms that has the code at, and that c matches under this code.
 func (c Condition) Find(terms []Term, at Code) (Term, bool) {
 	for _, t := range terms {
 		if c.Wants(t, at) && slices.Contains(t.appendCodes(nil), at) {

@@ -1,6 +1,7 @@
-// Package term says what a secondary index holds: which terms a value has, how they sort, and which of them a query wants.
-// It does no I/O.
+// Package term defines what a secondary index holds: which terms a value has, how they sort, and which of them a query
+// matches. It does no I/O.
 //
-// Vnodes store what [Codes] returns, and find an old value's entries by calling it again. So its results are a stored
-// format: a change needs a new version of the vnode's record of its indexes, which has them built anew.
+// The results of [Codes] are a stored format. Vnodes store them as index entries, and call Codes again to find the
+// entries of a replaced value. To change the results, raise the version of the record in which a vnode lists its
+// indexes. Vnodes then rebuild their indexes.
 package term

@@ -9,8 +9,8 @@ import (
 // numberBytesMax is the length of the longest text that counts as a number.
 const numberBytesMax = 100
 
-// numberCode returns what all codes of one number begin with. It reports false unless text is a number as JSON writes it,
-// with an exponent that fits into 16 bits.
+// numberCode returns the prefix that the codes of all spellings of a number share. It returns false unless text is a
+// JSON number whose exponent fits into 16 bits.
 func numberCode(text string) (Code, bool) {
 	digits, isNegative := strings.CutPrefix(text, "-")
 	if digits == "" || len(text) > numberBytesMax || !isDigits(digits[:1]) {
@@ -36,8 +36,9 @@ func numberCode(text string) (Code, bool) {
 
 func isDigits(s string) bool { return s != "" && strings.Trim(s, "0123456789") == "" }
 
-// appendNumber appends the number 0.digits × 10^exponent: its sign, its exponent (4), its digits and an end, all inverted if
-// it is negative. No digit is lost, as it would be in a float64, so ids of 64 bits stay apart.
+// appendNumber appends the number 0.digits × 10^exponent, so that numbers sort by their bytes. It writes a sign byte,
+// four bytes of exponent, the digits and an end mark. For a negative number, it inverts all these bytes. Unlike a
+// float64, this form keeps every digit, so different 64-bit ids never compare equal.
 func appendNumber(dst []byte, isNegative bool, digits string, exponent int64) []byte {
 	const zero, positive, bias, end = 0x80, 0x81, 0x80808080, 0x01
 	if digits == "" {

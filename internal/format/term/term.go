@@ -13,8 +13,9 @@ type Term struct {
 	IsNumber bool
 }
 
-// Code is the place of a term in an index. Codes sort by their bytes: first numbers by their value, then texts. A text that
-// reads as a number has a place among both, because metadata and the cells of a table have no other way to hold a number.
+// Code is the form of a term by which an index sorts. In the order of their bytes, numbers come first, by value, and
+// then texts. A text that reads as a number has two codes, one of each kind, because metadata and the cells of a table
+// can hold numbers only as text. The two forms are:
 //
 //	'n', the number (see appendNumber), 'n' or 't' for the kind of the term, its Text
 //	't', the first textBytesMax bytes of the text
@@ -23,11 +24,12 @@ type Code string
 const (
 	kindNumber = "n"
 	kindText   = "t"
-	// textBytesMax keeps entries small. Longer texts share a code if they begin alike, and a query reads their values.
+	// textBytesMax is how much of a text its code holds, which keeps entries small. Longer texts that begin alike share
+	// a code, and a query reads the values to tell them apart.
 	textBytesMax = 256
 )
 
-// appendCodes appends the places of t.
+// appendCodes appends the one or two codes of t.
 func (t Term) appendCodes(dst []Code) []Code {
 	kind := kindNumber
 	if !t.IsNumber {
@@ -43,7 +45,8 @@ func textCode(text string) Code { return Code(kindText + text[:min(len(text), te
 
 func (c Code) isAmongNumbers() bool { return strings.HasPrefix(string(c), kindNumber) }
 
-// Term returns the term that has the code c. It reports false if only the value can tell, because c may be cut short.
+// Term returns the term that has the code c. It returns false if c may hold a truncated text. The caller then has to
+// take the term from the key's value.
 func (c Code) Term() (Term, bool) {
 	if text, ok := strings.CutPrefix(string(c), kindText); ok {
 		return Term{Text: text}, len(text) < textBytesMax
@@ -52,7 +55,7 @@ func (c Code) Term() (Term, bool) {
 	return Term{Text: string(c[i+1:]), IsNumber: i > 0 && c[i:i+1] == kindNumber}, i > 0
 }
 
-// Entry returns the name of the entry that lists key at c. Names sort by code, and then by key.
+// Entry returns the name of the index entry that lists key under c. Names sort by code, and then by key.
 func (c Code) Entry(key string) string { return string(sortkey.Append(nil, []byte(c))) + key }
 
 // CutEntry is the inverse of [Code.Entry].

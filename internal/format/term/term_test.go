@@ -34,7 +34,7 @@ func TestTermsOfValues(t *testing.T) {
 	}
 }
 
-// Stores have these bytes.
+// Codes are stored on disk, so their bytes must not change.
 func TestCodesStay(t *testing.T) {
 	got := term.Codes([]term.Term{{Text: "12"}, {Text: "007"}, {Text: "-0.5", IsNumber: true}, {Text: "0", IsNumber: true}, {Text: "12"}})
 	want := []term.Code{"n\x7e\x7f\x7f\x7f\x7f\xca\xfen-0.5", "n\x80n0", "n\x81\x80\x80\x80\x8212\x01t12", "t007", "t12"}
@@ -43,7 +43,7 @@ func TestCodesStay(t *testing.T) {
 	}
 }
 
-// wantMatch fails unless a query finds the term once, or not at all.
+// wantMatch checks that a query with c finds the stored term exactly once if want is set, and otherwise not at all.
 func wantMatch(t *rapid.T, c term.Condition, stored term.Term, want bool) {
 	found := 0
 	for _, code := range term.Codes([]term.Term{stored}) {
@@ -78,7 +78,7 @@ func TestNumbersCompareExactly(t *testing.T) {
 
 func TestTextsCompareByTheirBytes(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		head := strings.Repeat("x", rapid.SampledFrom([]int{1, 254, 255, 300}).Draw(t, "head")) // around the length of a code
+		head := strings.Repeat("x", rapid.SampledFrom([]int{1, 254, 255, 300}).Draw(t, "head")) // near the length at which a code truncates its text
 		draw := func() string {
 			return head + string(rapid.SliceOfN(rapid.SampledFrom([]byte{0, 1, 0xff}), 0, 3).Draw(t, "tail"))
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/ringd/ringd/causal"
 )
 
-// metaPrefix begins the name of an index of a metadata entry. Any other name is the path of a field in JSON.
+// metaPrefix begins the name of an index on metadata. The name of any other index is the path of a JSON field.
 const metaPrefix = "meta:"
 
 // Values are the values of an object, prepared for looking up their terms.
@@ -22,7 +22,8 @@ type value struct {
 	json gjson.Result // zero if the value is no JSON
 }
 
-// ValuesOf returns the values among the siblings, none of which may be apart.
+// ValuesOf returns the values of the siblings, and skips tombstones. The caller must have loaded the values that are
+// stored apart from their object.
 func ValuesOf(siblings []causal.Sibling) (values Values) {
 	for i := range siblings {
 		s := &siblings[i]
@@ -30,7 +31,7 @@ func ValuesOf(siblings []causal.Sibling) (values Values) {
 			continue
 		}
 		v := value{meta: s.Meta}
-		// gjson takes malformed texts too, and its own check has no limit of depth.
+		// Validate with encoding/json: gjson parses malformed texts too, and its own validation has no limit of depth.
 		if text := bytes.TrimPrefix(s.Value, []byte("\ufeff")); json.Valid(text) {
 			v.json = gjson.ParseBytes(text)
 		}
@@ -56,7 +57,7 @@ func (values Values) Terms(index string) (terms []Term) {
 	return terms
 }
 
-// Codes returns the places of the terms, in order and without repeats.
+// Codes returns the codes of the terms, sorted and without repeats.
 func Codes(terms []Term) (codes []Code) {
 	for _, t := range terms {
 		codes = t.appendCodes(codes)
@@ -65,13 +66,13 @@ func Codes(terms []Term) (codes []Code) {
 	return slices.Compact(codes)
 }
 
-// appendField appends the terms at a path below v. An array stands for each of its elements. A dot in the path leads into an
-// object, or is part of a field's name.
+// appendField appends the terms that v has at the given path. It searches each element of an array. A dot in the path
+// either leads into a nested object or is part of a field's name, and both readings count.
 func appendField(terms []Term, v gjson.Result, path string) []Term {
 	switch {
 	case v.IsArray():
 		for _, element := range v.ForEach {
-			if !element.IsArray() { // each level would read all levels below it again
+			if !element.IsArray() { // skip nested arrays: each level would parse all levels below it again
 				terms = appendField(terms, element, path)
 			}
 		}
