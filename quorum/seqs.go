@@ -52,7 +52,8 @@ const (
 	readSeqs  = 1 << 22 // in a changesPage
 )
 
-// An inner op must fit into its range. A line does not compile if its difference is negative.
+// These constants check at compile time that each inner op fits into its range. If a range is too small, the difference
+// is negative, and the compiler rejects it as a seqOffset, which is unsigned.
 const (
 	_ = forwardSeqs - (handSeqs + ownSeqs + copySeq) // a Put that hands a write over, and then coordinates it itself
 	_ = readSeqs - (confirmSeqs + 2*ownSeqs)         // a strictRead whose member is the key's leader

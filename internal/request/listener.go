@@ -62,7 +62,7 @@ func (l *Listener) Add(ctx context.Context, kind ChannelKind, names []string) er
 	return l.inner.Add(ctx, l.session.User(), patterns...)
 }
 
-// Remove ends those of the subscriptions that l has.
+// Remove unsubscribes l from the given names. It skips names to which l is not subscribed.
 func (l *Listener) Remove(kind ChannelKind, names []string) {
 	for _, name := range names {
 		l.inner.Remove(kind, name)

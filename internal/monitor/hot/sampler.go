@@ -64,7 +64,7 @@ type Sampler struct {
 		next    int
 		// from is the time since which no sample was overwritten.
 		from time.Time
-		// The chance was last adjusted at the time adjusted, and taken samples have come since.
+		// adjusted is the time of the last update of chance. taken is the number of samples added since then.
 		adjusted time.Time
 		taken    int
 	}

@@ -29,7 +29,8 @@ func (s *Session) BucketTypeFlag(cmd *cobra.Command, to *string) {
 	Must(cmd.RegisterFlagCompletionFunc("bucket-type", s.CompleteBucketTypes))
 }
 
-// Name reads an argument that may have any bytes.
+// Name returns the bucket, key or collection that arg names. With --base64, it decodes arg first. Errors refer to the
+// argument by the label in what.
 func (k *KeyFlags) Name(what, arg string) (string, error) {
 	if k.Base64 {
 		b, err := base64.StdEncoding.DecodeString(arg)
