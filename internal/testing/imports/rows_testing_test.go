@@ -14,6 +14,11 @@ var testingRows = []row{
 		outside: []string{"go.uber.org/goleak"},
 	},
 	{
+		folder: "internal/testing/links",
+		why:    "the test of links reads files; it must build when nothing else does",
+		tests:  []string{goldmark},
+	},
+	{
 		folder: "internal/testing/model/...", pure: true, std: pureBans,
 		why:    "the models explore the product's pure decisions, and need neither a store nor a driver",
 		within: []string{"causal", "handoff"},

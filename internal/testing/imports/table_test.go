@@ -35,6 +35,7 @@ const (
 	datadriven  = "github.com/cockroachdb/datadriven"
 	gjson       = "github.com/tidwall/gjson"
 	goFuse      = "github.com/hanwen/go-fuse/v2"
+	goldmark    = "github.com/yuin/goldmark"
 	gopherLua   = "github.com/yuin/gopher-lua"
 	goPretty    = "github.com/jedib0t/go-pretty/v6"
 	grpc        = "google.golang.org/grpc"
