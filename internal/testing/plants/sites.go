@@ -6,7 +6,7 @@ var (
 	backAtSite = []string{"and that is back", "the sites differ"}
 )
 
-// sites has a plant for each rule of internal/site/DESIGN.md.
+// sites has plants for rules 1 to 12 of internal/site/DESIGN.md, and for its rules about homes and housekeeping.
 var sites = []Plant{
 	{
 		Name:    "site-dot-covers-earlier-dots",
