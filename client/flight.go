@@ -7,18 +7,15 @@ import (
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/base/clock"
 )
 
 // parallelMax is how many attempts of one request may be in flight: with three owners, one at each.
 const parallelMax = 3
 
-// Each retry waits for a random time ("full jitter"). The bound of this time is retryMin at first, and doubles with
-// each retry up to retryMax. The first retry comes soon, because most failures concern one member only. The later
-// ones give a cluster in trouble time to recover.
-const (
-	retryMin = 10 * time.Millisecond
-	retryMax = 500 * time.Millisecond
-)
+// retryBackoff bounds the random pause before a retry ("full jitter"). The first retry comes soon, because most failures
+// concern one member only. The later ones give a cluster in trouble time to recover.
+var retryBackoff = clock.Backoff{Min: 10 * time.Millisecond, Max: 500 * time.Millisecond}
 
 // answerSlack is the least time by which the member's timeout is shorter than the client's. It lets the member's
 // timeout error, which has more details, reach the client in time.
@@ -474,5 +471,5 @@ func (f *flight) abandon() {
 
 // jitter returns how long to wait before the next retry, after a number of retries.
 func jitter(retries int) time.Duration {
-	return 1 + rand.N(min(retryMin<<min(retries, 10), retryMax))
+	return 1 + rand.N(retryBackoff.Doubled(retries))
 }

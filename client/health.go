@@ -3,15 +3,14 @@ package client
 import (
 	"sync/atomic"
 	"time"
+
+	"github.com/ringd/ringd/internal/base/clock"
 )
 
-// A member that does not answer is suspected: the client prefers other members for a time. This time is suspectMin
-// at first, doubles with each further failure, and is suspectMax at most. So a member that only paused is used
-// again soon. A member that is gone delays one request every eight seconds, by AttemptAfter.
-const (
-	suspectMin = 500 * time.Millisecond
-	suspectMax = 8 * time.Second
-)
+// suspectBackoff is how long the client suspects a member that does not answer, and prefers other members. The time doubles
+// with each further failure. So a member that only paused is used again soon. A member that is gone delays one request
+// every eight seconds, by AttemptAfter.
+var suspectBackoff = clock.Backoff{Min: 500 * time.Millisecond, Max: 8 * time.Second}
 
 // health says whether a member answers, as far as the client's own requests showed. Times are since the client's
 // start. Goroutines may share it.
@@ -42,8 +41,8 @@ func (h *health) failed(now time.Duration) {
 }
 
 func (h *health) prolong(from int64, now time.Duration) bool {
-	n := min(h.failures.Load(), 8)
-	if !h.until.CompareAndSwap(from, int64(now+min(suspectMin<<n, suspectMax))) {
+	lasts := suspectBackoff.Doubled(int(h.failures.Load()))
+	if !h.until.CompareAndSwap(from, int64(now+lasts)) {
 		return false
 	}
 	h.failures.Add(1)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/base/clock"
 )
 
 // This file chooses the member for the first attempt of a plain read, put or delete. Each client ranks the members at
@@ -27,10 +28,10 @@ const (
 	samplesMin  = 8
 	slowFactor  = 3
 	slowMargin  = time.Millisecond
-	// A slow member is not preferred for avoidMin. If it is slow again soon, the time doubles, up to avoidMax.
-	avoidMin = time.Second
-	avoidMax = 8 * time.Second
 )
+
+// avoidBackoff is how long a slow member is not preferred. The time doubles if the member is slow again soon.
+var avoidBackoff = clock.Backoff{Min: time.Second, Max: 8 * time.Second}
 
 // typeRouting says which owners of a bucket type's keys may be preferred.
 type typeRouting struct {
@@ -218,10 +219,10 @@ func (p *pace) avoidLocked(now time.Duration) {
 	switch since := now - p.mu.avoidedUntil; {
 	case since < 0:
 		return // many requests are slow at once
-	case since > avoidMax:
-		p.mu.avoidedFor = avoidMin
+	case since > avoidBackoff.Max:
+		p.mu.avoidedFor = avoidBackoff.Min
 	default:
-		p.mu.avoidedFor = min(max(2*p.mu.avoidedFor, avoidMin), avoidMax)
+		p.mu.avoidedFor = avoidBackoff.Next(p.mu.avoidedFor)
 	}
 	p.mu.avoidedUntil = now + p.mu.avoidedFor
 	p.mu.reads, p.mu.writes = comparison{}, comparison{}

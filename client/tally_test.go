@@ -129,7 +129,7 @@ func TestHealth(t *testing.T) {
 	if h.failures.Load() != 1 {
 		t.Error("two requests that find out the same count twice")
 	}
-	if h.usable(now + suspectMin - 1) {
+	if h.usable(now + suspectBackoff.Min - 1) {
 		t.Error("used while suspect")
 	}
 	probes := 0
@@ -138,7 +138,7 @@ func TestHealth(t *testing.T) {
 			probes++
 		}
 	}
-	if least := int(10 * time.Minute / suspectMax); probes < least || probes > least+5 {
+	if least := int(10 * time.Minute / suspectBackoff.Max); probes < least || probes > least+5 {
 		t.Errorf("%d probes in ten minutes", probes)
 	}
 	h.heard(now + 10*time.Minute)
@@ -146,7 +146,7 @@ func TestHealth(t *testing.T) {
 		t.Error("not used after it answered")
 	}
 	h.failed(now + time.Hour)
-	if !h.usable(now + time.Hour + suspectMin) {
+	if !h.usable(now + time.Hour + suspectBackoff.Min) {
 		t.Error("failures from before its answer prolong the next suspicion")
 	}
 }

@@ -89,7 +89,7 @@ func (p *place) noteEntry(isListed bool) {
 	if isListed {
 		p.enterPause = 0
 	} else {
-		p.enterPause = min(max(2*p.enterPause, pollMin), enterPauseMax)
+		p.enterPause = clock.Backoff{Min: pollMin, Max: enterPauseMax}.Next(p.enterPause)
 	}
 }
 

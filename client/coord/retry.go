@@ -16,11 +16,10 @@ const (
 	callTimeout = 15 * time.Second
 	// attemptTimeout bounds one attempt, so that a silent member does not use up all the time of a call.
 	attemptTimeout = 4 * time.Second
-
-	// The pause after a failed attempt is random, up to a bound that doubles from backoffMin to backoffMax.
-	backoffMin = 2 * time.Millisecond
-	backoffMax = 128 * time.Millisecond
 )
+
+// retryBackoff bounds the random pause after a failed attempt.
+var retryBackoff = clock.Backoff{Min: 2 * time.Millisecond, Max: 128 * time.Millisecond}
 
 // bounded returns ctx, with callTimeout if it has no deadline.
 func bounded(ctx context.Context) (context.Context, context.CancelFunc) {
@@ -36,7 +35,7 @@ func bounded(ctx context.Context) (context.Context, context.CancelFunc) {
 // reports the error of the attempt before it, unless a write may have been applied.
 func retry(ctx context.Context, timeout time.Duration, attempt func(context.Context) error) error {
 	var failed error
-	for bound := backoffMin; ; bound = min(2*bound, backoffMax) {
+	for bound := retryBackoff.Min; ; bound = retryBackoff.Next(bound) {
 		short, cancel := context.WithTimeout(ctx, timeout)
 		err := attempt(short)
 		cancel()

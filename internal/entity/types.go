@@ -20,7 +20,8 @@ func (r *runner) bucket() *client.Bucket {
 // awaitTypes calls ensureTypes until it succeeds, so that the first call need not wait for a leader. It reports false if
 // ctx ends first.
 func (r *runner) awaitTypes(ctx context.Context) bool {
-	for pause := 50 * time.Millisecond; ; pause = min(2*pause, 5*time.Second) {
+	backoff := clock.Backoff{Min: 50 * time.Millisecond, Max: 5 * time.Second}
+	for pause := backoff.Min; ; pause = backoff.Next(pause) {
 		err := r.ensureTypes(ctx)
 		if err == nil {
 			return true

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/ringd/ringd/internal/base/clock"
 )
 
 // Data describes the keys and values that the store is filled with.
@@ -65,12 +67,11 @@ const (
 	loadCalls = 8
 )
 
-// Load and Clean try what failed so often before they give up all, and wait in between, twice as long each
-// time: 13 s together, in which a store that is asked for too much can catch up.
-const (
-	triesMax   = 8
-	firstPause = 100 * time.Millisecond
-)
+// triesMax is how often Load and Clean try a failing call before they give up.
+const triesMax = 8
+
+// retryBackoff is the pause between those tries. The pauses add up to 13 s, in which an overloaded store can catch up.
+var retryBackoff = clock.Backoff{Min: 100 * time.Millisecond, Max: 6400 * time.Millisecond}
 
 // Load writes all keys, with the given number of workers. It returns an error if a key can't be written.
 func (g *Generator) Load(ctx context.Context, workers int) error {
@@ -152,7 +153,7 @@ func (g *Generator) each(ctx context.Context, workers int, n, batch int64, do fu
 					if len(left) < len(numbers) {
 						try = 0 // the store takes some: it is slow, not gone
 					}
-					if numbers = left; err != nil && (try == triesMax-1 || !wait(bound, firstPause<<try)) {
+					if numbers = left; err != nil && (try == triesMax-1 || !clock.Sleep(bound, retryBackoff.Doubled(try))) {
 						cancel(err)
 						return
 					}
@@ -236,14 +237,4 @@ func (s *inserts) mayMiss(number int64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.mu.failed[number]
-}
-
-// wait reports whether ctx goes on for d.
-func wait(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -53,7 +53,7 @@ func (r *reclaimer) run(ctx context.Context) {
 			}
 			failed = err != nil
 			if little {
-				pause = min(2*pause, reclaimPauseMax)
+				pause = clock.Backoff{Min: reclaimEvery, Max: reclaimPauseMax}.Next(pause)
 			} else {
 				pause = reclaimEvery
 			}

@@ -36,7 +36,7 @@ func (ln *lane) backoff(failures int, hasWorked bool) time.Duration {
 	halfRandom := func(d time.Duration) time.Duration { return d/2 + rand.N(d/2+1) }
 	switch {
 	case !ln.link.distant.Load():
-		return halfRandom(min(t.config.BackoffMax, t.config.BackoffMin<<min(failures, 20)))
+		return halfRandom(clock.Backoff{Min: t.config.BackoffMin, Max: t.config.BackoffMax}.Doubled(failures))
 	case ln.isBulk(): // it then waits for a request
 		return t.config.BackoffMax
 	case hasWorked: // the peer may be well, and must not wait behind the dead ones

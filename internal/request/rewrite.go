@@ -103,16 +103,12 @@ func (k plainKey) replace(ctx context.Context, found quorum.Result, w replica.Wr
 	return result, err
 }
 
-// The pause after errChanged is random, up to a bound that doubles from changedPauseMin to changedPauseMax. So requests
-// that compete for one key soon take turns.
-const (
-	changedPauseMin = 2 * time.Millisecond
-	changedPauseMax = 128 * time.Millisecond
-)
+// changedBackoff bounds the pause after errChanged. The pause is random, so requests that compete for one key soon take turns.
+var changedBackoff = clock.Backoff{Min: 2 * time.Millisecond, Max: 128 * time.Millisecond}
 
 // untilUnchanged calls attempt, which reads and replaces k, again after each errChanged. It gives up at the deadline.
 func untilUnchanged[A any](ctx context.Context, k plainKey, attempt func() (A, error)) (A, error) {
-	for bound := changedPauseMin; ; bound = min(2*bound, changedPauseMax) {
+	for bound := changedBackoff.Min; ; bound = changedBackoff.Next(bound) {
 		answer, err := attempt()
 		if !errors.Is(err, errChanged) || k.deadline.left() < 2*bound || !clock.Sleep(ctx, rand.N(bound)) {
 			return answer, err

@@ -69,11 +69,16 @@ func (d *dialer) run(ctx context.Context) {
 		case clock.Now().Sub(began) > redialMax:
 			pause = redialMin
 		case state.IsRefusal(err):
-			pause = min(2*pause+redialMin, refusedMax)
+			pause = redialAfter(pause, refusedMax)
 		default:
-			pause = min(2*pause+redialMin, redialMax)
+			pause = redialAfter(pause, redialMax)
 		}
 	}
+}
+
+// redialAfter returns the pause that follows the given one: twice as long and redialMin more, but at most longest.
+func redialAfter(pause, longest time.Duration) time.Duration {
+	return clock.Backoff{Min: redialMin, Max: longest}.Next(pause + redialMin/2)
 }
 
 // carry runs a line for as long as it has the right cells, and they don't keep failing.
@@ -88,7 +93,7 @@ func (d *dialer) carry(l *line) error {
 				d.patience = patienceMin
 			}
 		case now.Sub(soundAt) > d.patience:
-			d.patience = min(2*d.patience, patienceMax)
+			d.patience = clock.Backoff{Min: patienceMin, Max: patienceMax}.Next(d.patience)
 			return errors.New("cells keep failing: " + cmp.Or(status.Outgoing.Error, status.Incoming.Error))
 		}
 		return nil

@@ -137,7 +137,8 @@ func (l *line) run(w worker) error {
 func (l *line) tick() (err error) {
 	reports, heardAt, heardBytes := reporter{line: l}, l.opened, uint64(0)
 	// The first ticks come sooner, so that a small type soon shows as copied.
-	for pause := tickEvery / 16; err == nil && clock.Sleep(l.ctx, pause); pause = min(2*pause, tickEvery) {
+	ticks := clock.Backoff{Min: tickEvery / 16, Max: tickEvery}
+	for pause := ticks.Min; err == nil && clock.Sleep(l.ctx, pause); pause = ticks.Next(pause) {
 		now := clock.Now()
 		if n := l.receivedBytes.Load(); n != heardBytes {
 			heardAt, heardBytes = now, n

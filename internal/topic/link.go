@@ -22,7 +22,8 @@ const (
 // keepLinked dials the member again and again, until ctx ends or the member has left.
 func (src *source) keepLinked(ctx context.Context) {
 	defer src.cancel()
-	for pause := redialMin; ; pause = min(2*pause, redialMax) {
+	backoff := clock.Backoff{Min: redialMin, Max: redialMax}
+	for pause := redialMin; ; pause = backoff.Next(pause) {
 		began := clock.Now()
 		err := src.link(ctx)
 		if !src.unlink() {

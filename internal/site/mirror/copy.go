@@ -17,11 +17,12 @@ import (
 const (
 	// roundKeys are copied together. They share a round trip to the source.
 	roundKeys = 256
-	// A copier gives up after failuresMax attempts in a row that copy no key. The pause between them begins at retryPause and
-	// doubles, which outlasts the failure of a member.
+	// A copier gives up after failuresMax attempts in a row that copy no key.
 	failuresMax = 8
-	retryPause  = 20 * time.Millisecond
 )
+
+// retryBackoff is the pause after such an attempt. Together, the pauses outlast the failure of a member.
+var retryBackoff = clock.Backoff{Min: 20 * time.Millisecond, Max: 2560 * time.Millisecond}
 
 // copier is the mirror's end of a line.
 type copier struct {
@@ -86,7 +87,7 @@ func (c *copier) copyRound(ctx context.Context, entries []entry, isThrottled boo
 		} else if len(left) < tried {
 			failures = 0
 		}
-		if err := c.sleep(ctx, retryPause<<failures); err != nil {
+		if err := c.sleep(ctx, retryBackoff.Doubled(failures)); err != nil {
 			return err
 		}
 	}

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/ringd/ringd/internal/base/clock"
 )
 
 // The keeper is a child subreaper (see prctl(2)): a process of the job whose parent ends becomes the keeper's child. So no
@@ -88,7 +90,8 @@ func obey(parent *os.File) {
 
 // killAll kills the processes of the job again and again, because they may start others meanwhile. It ends with the keeper.
 func killAll() {
-	for pause := time.Millisecond; ; pause = min(2*pause, time.Second) {
+	backoff := clock.Backoff{Min: time.Millisecond, Max: time.Second}
+	for pause := backoff.Min; ; pause = backoff.Next(pause) {
 		for _, p := range descendants(os.Getpid()) {
 			_ = syscall.Kill(p.id, syscall.SIGKILL)
 		}

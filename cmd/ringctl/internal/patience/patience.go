@@ -10,18 +10,15 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/base/clock"
 )
 
 // DefaultRetryFor is longer than a member needs to come back after a crash.
 const DefaultRetryFor = time.Minute
 
-// The wait between two attempts is random, up to a bound that doubles with each attempt. So workers that failed
-// at the same time don't try again at the same time. Before each attempt fails, the client itself has retried
-// for its Timeout.
-const (
-	waitMin = 50 * time.Millisecond
-	waitMax = 2 * time.Second
-)
+// backoff bounds the pause between two attempts. The pause is random, so that workers that failed at the same time don't
+// try again at the same time. Before each attempt fails, the client itself has retried for its Timeout.
+var backoff = clock.Backoff{Min: 50 * time.Millisecond, Max: 2 * time.Second}
 
 // Patience says how long to repeat requests.
 type Patience struct {
@@ -39,20 +36,13 @@ func Transient(err error) bool {
 // no other begins.
 func (p Patience) Do(ctx context.Context, attempt func(context.Context) error) error {
 	began := time.Now()
-	for wait := waitMin; ; wait = min(2*wait, waitMax) {
+	for bound := backoff.Min; ; bound = backoff.Next(bound) {
 		err := attempt(context.WithoutCancel(ctx))
-		pause := rand.N(wait)
+		pause := rand.N(bound)
 		if c, ok := errors.AsType[*client.Error](err); ok {
 			pause += c.RetryAfter
 		}
-		if err == nil || !Transient(err) || ctx.Err() != nil || time.Since(began)+pause > p.RetryFor {
-			return err
-		}
-		timer := time.NewTimer(pause)
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			timer.Stop()
+		if err == nil || !Transient(err) || time.Since(began)+pause > p.RetryFor || !clock.Sleep(ctx, pause) {
 			return err
 		}
 	}
