@@ -11,6 +11,8 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/ordered"
+	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -57,8 +59,9 @@ const scanPage = 500
 
 // scanBucket calls visit for each key that one partition has in a bucket of state.FeedGroupsType.
 func (g Groups) scanBucket(ctx context.Context, p ring.PartitionID, bucket string, visit func(key string, value []byte)) error {
-	for ask := (replica.Parts{Key: replica.Key{Type: state.FeedGroupsType, Bucket: bucket}, Limit: scanPage}); ; {
-		page, err := g.Cluster.Scan(ctx, p, ask, replica.Options{})
+	first := replica.Parts{Key: replica.Key{Type: state.FeedGroupsType, Bucket: bucket}, Limit: scanPage}
+	read := func(ask replica.Parts) (quorum.Parts, error) { return g.Cluster.Scan(ctx, p, ask, replica.Options{}) }
+	for page, err := range ordered.PartPages(first, read) {
 		if err != nil {
 			return err
 		}
@@ -67,10 +70,8 @@ func (g Groups) scanBucket(ctx context.Context, p ring.PartitionID, bucket strin
 				visit(part.Name, part.Object.Siblings[0].Value)
 			}
 		}
-		if ask.After = page.Through; page.Done {
-			return nil
-		}
 	}
+	return nil
 }
 
 // findSets returns the key sets of all groups with a name and a bucket type, each with the names of the keys that it has.

@@ -9,6 +9,8 @@ import (
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/ordered"
+	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -53,8 +55,9 @@ func (g Groups) Survey(ctx context.Context) (Survey, error) {
 
 // scanPartition calls visit for each key of state.FeedGroupsType that a partition has.
 func (g Groups) scanPartition(ctx context.Context, p ring.PartitionID, visit func(bucket, key string, value []byte)) error {
-	for ask := (replica.List{Type: state.FeedGroupsType, Buckets: true, Limit: scanPage}); ; {
-		page, err := g.Cluster.List(ctx, p, ask, replica.Options{})
+	first := replica.List{Type: state.FeedGroupsType, Buckets: true, Limit: scanPage}
+	read := func(ask replica.List) (quorum.List, error) { return g.Cluster.List(ctx, p, ask, replica.Options{}) }
+	for page, err := range ordered.NamePages(first, read) {
 		if err != nil {
 			return err
 		}
@@ -63,10 +66,8 @@ func (g Groups) scanPartition(ctx context.Context, p ring.PartitionID, visit fun
 				return err
 			}
 		}
-		if ask.After, ask.Started = page.Through, true; page.Done {
-			return nil
-		}
 	}
+	return nil
 }
 
 // tally collects what a survey reads. Its method add is safe for concurrent use.

@@ -13,4 +13,6 @@
 // A query of a secondary index takes the same way, with the entries of the index in place of the keys.
 //
 // Nothing is kept between two pages, except the range of the keys that are left. So any member can serve the next page.
+//
+// A caller that reads a single partition needs no merging. [RangePages], [PartPages] and [NamePages] iterate over its pages.
 package ordered

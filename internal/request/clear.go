@@ -10,6 +10,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/ordered"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 )
@@ -44,15 +45,16 @@ func (c *Core) clear(ctx context.Context, u update, change *ringdv1.Change, curs
 		}
 		return nil, err
 	}
-	ask := replica.Parts{Key: u.part(crdt.Part{Fields: fields}), After: string(cursor), Limit: clearAtOnce}
-	if ask.After != "" && !strings.HasPrefix(ask.After, ask.Key.Key) {
+	first := replica.Parts{Key: u.part(crdt.Part{Fields: fields}), After: string(cursor), Limit: clearAtOnce}
+	if first.After != "" && !strings.HasPrefix(first.After, first.Key.Key) {
 		return nil, replica.Invalid("cursor", "was given for another object, or another part of it")
 	}
 	folded := u.part(crdt.Folded())
 	var last []replica.Write // a folded sum is removed after its records
 	reading := replica.Options{R: replica.Quorum, Timeout: u.options.Options.Timeout}
-	for {
-		page, err := c.member.Parts(ctx, ask, reading)
+	read := func(ask replica.Parts) (quorum.Parts, error) { return c.member.Parts(ctx, ask, reading) }
+	isFirstPage := first.After == ""
+	for page, err := range ordered.PartPages(first, read) {
 		if err != nil {
 			return failed(err)
 		}
@@ -68,7 +70,7 @@ func (c *Core) clear(ctx context.Context, u update, change *ringdv1.Change, curs
 				u.writes = append(u.writes, w)
 			}
 		}
-		if page.Done && ask.After != "" && u.bucketType.Data.Kind == crdt.Counter {
+		if page.Done && !isFirstPage && u.bucketType.Data.Kind == crdt.Counter {
 			// Records that were folded between the pages are only in the newest sum.
 			if last, err = c.removalOfSum(ctx, u.whole, reading); err != nil {
 				return failed(err)
@@ -80,15 +82,12 @@ func (c *Core) clear(ctx context.Context, u update, change *ringdv1.Change, curs
 		if _, err := c.writeParts(ctx, u); err != nil {
 			return failed(err)
 		}
-		if page.Done {
-			return &ringdv1.UpdateResponse{}, nil
-		}
-		if cursor != nil && u.bucketType.Data.Kind != crdt.Counter && !clock.Now().Before(stopAt) {
+		if !page.Done && cursor != nil && u.bucketType.Data.Kind != crdt.Counter && !clock.Now().Before(stopAt) {
 			return &ringdv1.UpdateResponse{Cursor: []byte(page.Through)}, nil
 		}
-		begun = begun || len(u.writes) > 0
-		ask.After = page.Through
+		begun, isFirstPage = begun || len(u.writes) > 0, false
 	}
+	return &ringdv1.UpdateResponse{}, nil
 }
 
 // keepsRemovalsSince is the version of the protocol between members from which they keep a tombstone with crdt.RemovalMeta

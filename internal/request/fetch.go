@@ -2,6 +2,7 @@ package request
 
 import (
 	"context"
+	"iter"
 	"math/big"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/internal/ordered"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 )
@@ -95,46 +97,42 @@ type pager struct {
 	now     int64 // in Unix milliseconds
 }
 
-// next reads a page of parts, without those that have expired.
-func (p *pager) next(ctx context.Context) (quorum.Parts, error) {
-	page, err := p.core.member.Parts(ctx, p.ask, p.options)
-	if err != nil {
+// pages iterates over the pages of p.ask, without the parts that have expired. The caller may change p.ask.Limit between pages.
+func (p *pager) pages(ctx context.Context) iter.Seq2[quorum.Parts, error] {
+	return ordered.PartPages(p.ask, func(ask replica.Parts) (quorum.Parts, error) {
+		ask.Limit = p.ask.Limit
+		page, err := p.core.member.Parts(ctx, ask, p.options)
+		page.Parts = slices.DeleteFunc(page.Parts, func(part quorum.Part) bool { return !p.of.bucketType.Shown(part.Object, p.now).Live() })
 		return page, err
-	}
-	p.ask.After = page.Through
-	page.Parts = slices.DeleteFunc(page.Parts, func(part quorum.Part) bool { return !p.of.bucketType.Shown(part.Object, p.now).Live() })
-	return page, nil
+	})
 }
 
 // count returns the number of entries, of one page or of the whole object. A counter is one entry, however many
 // records it has.
 func (p *pager) count(ctx context.Context, onePage bool) (*ringdv1.FetchResponse, error) {
 	out := new(ringdv1.FetchResponse)
-	for {
-		page, err := p.next(ctx)
+	isCounter := p.of.bucketType.Data.Kind == crdt.Counter
+	for page, err := range p.pages(ctx) {
 		if err != nil {
 			return nil, err
 		}
 		out.Count += uint64(len(page.Parts))
-		if page.Done {
-			if p.of.bucketType.Data.Kind == crdt.Counter {
-				out.Count = min(out.Count, 1)
-			}
-			return out, nil
-		}
-		if onePage && p.of.bucketType.Data.Kind != crdt.Counter {
+		if onePage && !isCounter && !page.Done {
 			out.Cursor = []byte(page.Through)
-			return out, nil
+			break
 		}
 	}
+	if isCounter {
+		out.Count = min(out.Count, 1)
+	}
+	return out, nil
 }
 
 // page reads as many entries as the client asked for.
 func (p *pager) page(ctx context.Context) (*ringdv1.FetchResponse, error) {
 	out := new(ringdv1.FetchResponse)
 	limit, bytes := p.ask.Limit, 0
-	for {
-		page, err := p.next(ctx)
+	for page, err := range p.pages(ctx) {
 		if err != nil {
 			return nil, err
 		}
@@ -152,11 +150,9 @@ func (p *pager) page(ctx context.Context) (*ringdv1.FetchResponse, error) {
 				return out, nil
 			}
 		}
-		if page.Done {
-			return out, nil
-		}
 		p.ask.Limit = limit - len(out.Entries)
 	}
+	return out, nil
 }
 
 // counter reads all parts of a counter, and returns their sum as one entry.
@@ -189,23 +185,25 @@ func (p *pager) readCounter(ctx context.Context) (read *quorum.CounterRead, err 
 	return read, nil
 }
 
-// counterStep carries out one step of read, and returns the next.
+// counterStep reads the folded sum or all pages, as step demands, and returns the next step.
 func (p *pager) counterStep(ctx context.Context, read *quorum.CounterRead, step quorum.CounterStep) (quorum.CounterStep, error) {
-	switch step {
-	case quorum.ReadFolded:
+	if step == quorum.ReadFolded {
 		found, err := p.core.member.Get(ctx, replica.Get{Key: p.of.part(crdt.Folded()), Options: p.options})
 		if err != nil {
 			return 0, err
 		}
 		return read.AddFolded(found.Object)
-	case quorum.ReadFirstPage:
-		p.ask.After = ""
 	}
-	page, err := p.next(ctx)
-	if err != nil {
-		return 0, err
+	p.ask.After = "" // a sum needs all parts, whatever the client's cursor says
+	for page, err := range p.pages(ctx) {
+		if err == nil {
+			step, err = read.AddPage(page)
+		}
+		if err != nil {
+			return 0, err
+		}
 	}
-	return read.AddPage(page)
+	return step, nil
 }
 
 // entry returns what the client is shown of a part.

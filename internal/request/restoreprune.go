@@ -84,11 +84,10 @@ func newPruneRange(of whole, key *ringdv1.Key, r *ringdv1.RestoreRequest) (*prun
 
 // removeOthers removes the parts of a range that are not to stay, and counts them.
 func (c *Core) removeOthers(ctx context.Context, r *pruneRange, removed *atomic.Uint64) error {
-	pages := c.pagerOf(r.of, ownersMajority)
-	pages.ask.After, pages.ask.Limit = r.after, clearAtOnce
+	pager := c.pagerOf(r.of, ownersMajority)
+	pager.ask.After, pager.ask.Limit = r.after, clearAtOnce
 	isBeyond := func(name string) bool { return r.more && name > r.stay[len(r.stay)-1] }
-	for {
-		page, err := pages.next(ctx)
+	for page, err := range pager.pages(ctx) {
 		if err != nil {
 			return err
 		}
@@ -101,10 +100,11 @@ func (c *Core) removeOthers(ctx context.Context, r *pruneRange, removed *atomic.
 			return err
 		}
 		removed.Add(uint64(len(others)))
-		if page.Done || isBeyond(page.Through) {
-			return nil
+		if isBeyond(page.Through) {
+			break
 		}
 	}
+	return nil
 }
 
 // removeParts removes parts of an object, in the state in which they were read, with one write.

@@ -6,8 +6,10 @@ import (
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/format/resp"
+	"github.com/ringd/ringd/internal/ordered"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/script"
+	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -61,20 +63,20 @@ func (p *progress) flushScripts() error {
 }
 
 func (p *progress) flushScriptsIn(partition ring.PartitionID) error {
-	ask := replica.Range{Type: state.RedisType, Bucket: scriptsBucket, Limit: pageRecordsMax, BytesMax: pageBytesMax, Heads: true}
-	for {
-		pages, err := p.store.member.ReadRanges(p.ctx, []ring.PartitionID{partition}, ask, until(p.deadline))
+	first := replica.Range{Type: state.RedisType, Bucket: scriptsBucket, Limit: pageRecordsMax, BytesMax: pageBytesMax, Heads: true}
+	read := func(ask replica.Range) (quorum.Parts, error) {
+		return p.store.readPage(p.ctx, partition, ask, until(p.deadline))
+	}
+	for page, err := range ordered.RangePages(first, read) {
 		if err != nil {
 			return err
 		}
-		for _, record := range pages[0].Parts {
+		for _, record := range page.Parts {
 			w := replica.Write{Key: scriptKey(record.Name), Delete: true, Request: newRequestID(), Options: until(p.deadline)}
 			if _, err := p.store.member.Write(p.ctx, w); err != nil {
 				return err
 			}
 		}
-		if ask.Keys.From = pages[0].Through + "\x00"; pages[0].Done {
-			return nil
-		}
 	}
+	return nil
 }

@@ -8,8 +8,10 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/ordered"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
+	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -41,21 +43,26 @@ func (s *Store) sweep(ctx context.Context) (last error) {
 }
 
 func (s *Store) sweepPartition(ctx context.Context, db int, p ring.PartitionID) (last error) {
-	ask := pageOf(db, pageRecordsMax)
-	for ask.Heads = true; ctx.Err() == nil; {
+	first := pageOf(db, pageRecordsMax)
+	first.Heads = true
+	readAndRest := func(ask replica.Range) (page quorum.Parts, err error) {
+		if err = ctx.Err(); err != nil {
+			return page, err
+		}
 		began := clock.Now()
-		pages, err := s.member.ReadRanges(ctx, []ring.PartitionID{p}, ask, replica.Options{})
+		if page, err = s.readPage(ctx, p, ask, replica.Options{}); err == nil {
+			clock.Sleep(ctx, sweepRest*time.Since(began))
+		}
+		return page, err
+	}
+	for page, err := range ordered.RangePages(first, readAndRest) {
 		if err != nil {
 			return err
 		}
-		clock.Sleep(ctx, sweepRest*time.Since(began))
-		for _, record := range pages[0].Parts {
+		for _, record := range page.Parts {
 			if record.Object.Live() && slices.Equal(record.Object.State().Meta, unsettled) {
 				last = cmp.Or(s.sweepGroup(group.ID{DB: db, Name: record.Name}), last)
 			}
-		}
-		if ask.Keys.From = pages[0].Through + "\x00"; pages[0].Done {
-			break
 		}
 	}
 	return last

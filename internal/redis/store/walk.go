@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/ordered"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
 	"github.com/ringd/ringd/quorum"
@@ -29,6 +30,15 @@ const (
 
 func pageOf(db, records int) replica.Range {
 	return replica.Range{Type: state.RedisType, Bucket: Bucket(db), Limit: min(records, pageRecordsMax), BytesMax: pageBytesMax}
+}
+
+// readPage reads one page of one partition.
+func (s *Store) readPage(ctx context.Context, p ring.PartitionID, ask replica.Range, o replica.Options) (quorum.Parts, error) {
+	pages, err := s.member.ReadRanges(ctx, []ring.PartitionID{p}, ask, o)
+	if err != nil {
+		return quorum.Parts{}, err
+	}
+	return pages[0], nil
 }
 
 // A walk visits the groups of a database in the order of their cursors. It finds every key that exists during the whole walk.
@@ -63,7 +73,8 @@ func (w walk) from(start cursor, records int, visit visitor) error {
 				return err
 			}
 			if !page.Done {
-				ask.Keys.From, ask.Limit, width = page.Through+"\x00", min(2*ask.Limit, pageRecordsMax), 1
+				ask = ordered.RangeAfter(ask, page)
+				ask.Limit, width = min(2*ask.Limit, pageRecordsMax), 1
 				break
 			}
 			next++

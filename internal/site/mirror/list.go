@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/ringd/ringd/internal/ordered"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -74,7 +75,7 @@ func (j *Job) listPartition(ctx context.Context, p ring.PartitionID, from, to re
 		}
 	}
 	if !buckets.Done {
-		out.next = replica.Key{Type: j.Type.Name, Bucket: buckets.Through + "\x00"}
+		out.next = replica.Key{Type: j.Type.Name, Bucket: ordered.NameAfter(buckets)}
 	}
 	return out, nil
 }
@@ -101,7 +102,7 @@ func (j *Job) listBucket(ctx context.Context, p ring.PartitionID, from replica.K
 		}
 	}
 	if !found.Done {
-		out.next = replica.Key{Type: from.Type, Bucket: from.Bucket, Key: found.Through + "\x00"}
+		out.next = replica.Key{Type: from.Type, Bucket: from.Bucket, Key: ordered.RangeAfter(ask, found).Keys.From}
 	}
 	return out, nil
 }

@@ -29,7 +29,7 @@ var servingRows = []row{
 	{
 		folder: "internal/feed", clock: true,
 		why:     "feed drives the requests of a reader, and knows neither gRPC nor the owners' logs",
-		within:  []string{"internal/feed/wake", "causal", "replica", "ring", "quorum", "cluster/state", "internal/base/clock"},
+		within:  []string{"internal/feed/wake", "internal/ordered", "causal", "replica", "ring", "quorum", "cluster/state", "internal/base/clock"},
 		outside: []string{xxhash, xsync},
 		tests:   []string{".", "client", "devcluster", "api", "api/ringd/v1", "internal/access/admission", grpc, protobuf},
 	},
@@ -70,7 +70,7 @@ var servingRows = []row{
 		folder: "internal/redis/store", std: driverBans, clock: true,
 		why: "store drives groups over the strict keys of the member that it is given, and knows neither connections nor grants",
 		within: []string{
-			"internal/redis/command", "internal/redis/group", "internal/format/resp", "internal/redis/script",
+			"internal/redis/command", "internal/redis/group", "internal/format/resp", "internal/redis/script", "internal/ordered",
 			"causal", "replica", "register", "ring", "quorum", "cluster/state",
 			"internal/base/clock", "internal/base/gate", "internal/base/workers",
 		},
@@ -133,7 +133,7 @@ var servingRows = []row{
 		folder: "internal/site/mirror", clock: true,
 		why: "mirror copies strict keys over a line that it is handed, and knows neither connections nor grants",
 		within: []string{
-			"internal/site/mirror/mirrorpb", "internal/site/pass", "internal/feed", "internal/base/clock",
+			"internal/site/mirror/mirrorpb", "internal/site/pass", "internal/feed", "internal/ordered", "internal/base/clock",
 			"causal", "register", "replica", "ring", "quorum", "cluster/state",
 		},
 		outside: []string{protobuf, xxhash, xsync},
