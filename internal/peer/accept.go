@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/ringd/ringd/internal/peer/peerpb"
+	"github.com/ringd/ringd/internal/peer/wire"
 )
 
 // Exchange implements peerpb.PeerServer. When it returns, gRPC closes the stream.
@@ -29,7 +30,7 @@ func (s *server) Exchange(call grpc.BidiStreamingServer[peerpb.Frame, peerpb.Fra
 func (t *Transport) ServeDirect(caller context.Context, conn net.Conn) {
 	st := newDirectStream(conn)
 	if !t.spawn(func() {
-		if err := t.serve(caller, st); errors.Is(err, errMalformed) || errors.Is(err, errNotReading) {
+		if err := t.serve(caller, st); errors.Is(err, wire.ErrMalformed) || errors.Is(err, errNotReading) {
 			// Unlike a gRPC stream, the connection does not tell the other side why it ends.
 			t.config.Logger.Debug("closed the direct connection of a peer", "addr", conn.RemoteAddr(), "error", err)
 		}
@@ -101,7 +102,7 @@ func (s *session) readHello() (*peerpb.Hello, error) {
 			return nil, err
 		}
 		if mark[0] != DirectFirstByte {
-			return nil, fmt.Errorf("%w: the first byte is %#x", errMalformed, mark[0])
+			return nil, fmt.Errorf("%w: the first byte is %#x", wire.ErrMalformed, mark[0])
 		}
 	}
 	return receiveHello(s.stream)
@@ -112,7 +113,7 @@ func (s *session) admit(caller context.Context, first *peerpb.Hello) error {
 	t := s.t
 	h, err := t.parseHello(first)
 	if err == nil && s.direct && h.wire < directSince {
-		err = fmt.Errorf("%w: a direct connection in version %d", errMalformed, h.wire)
+		err = fmt.Errorf("%w: a direct connection in version %d", wire.ErrMalformed, h.wire)
 	}
 	if err == nil {
 		err = t.checkIncoming(caller, h)

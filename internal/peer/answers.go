@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/internal/peer/wire"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -36,10 +37,10 @@ func (a *answers) take(buf []item, frameBytes int, large bool) []item {
 // Answer implements Answerer.
 func (s *session) Answer(env replica.Envelope) {
 	c, a := &s.t.config, &s.answers
-	it := newItem(env)
-	it.id, it.env.Deadline = env.ID, time.Time{} // the peer knows the deadline
-	if it.bytes > c.MessageBytesMax {
-		s.refuseAnswer(&it, tooLarge(it.bytes, c.MessageBytesMax))
+	it := item{Item: wire.NewItem(env)}
+	it.StreamID, it.Env.Deadline = env.ID, time.Time{} // the peer knows the deadline
+	if it.Bytes > c.MessageBytesMax {
+		s.refuseAnswer(&it, tooLarge(it.Bytes, c.MessageBytesMax))
 	}
 	a.mu.Lock()
 	if a.mu.closed {
@@ -51,7 +52,7 @@ func (s *session) Answer(env replica.Envelope) {
 		// The peer asks for large objects faster than it reads the answers.
 		e := replica.Errorf(replica.KindOverloaded, "member %v has %d bytes of answers that wait to be sent", c.Self, bytes)
 		e.RetryAfter = time.Second
-		it.fail(e)
+		it.Fail(e)
 	}
 	full := waiting >= c.QueueMessages
 	if !full {
@@ -71,28 +72,14 @@ func (s *session) Answer(env replica.Envelope) {
 // The answer to a write is small, and is never refused.
 func (s *session) isTooMuch(it *item, waiting, inQueue int) bool {
 	const smallBytes = 1 << 10 // a refusal would save little
-	if it.bytes > s.t.config.FrameBytes {
-		return waiting >= s.t.config.QueueBytes || !s.link.quota.admits(waiting, it.bytes)
+	if it.Bytes > s.t.config.FrameBytes {
+		return waiting >= s.t.config.QueueBytes || !s.link.quota.admits(waiting, it.Bytes)
 	}
-	_, isRead := it.env.Message.(replica.ReadAnswer)
-	return isRead && it.bytes > smallBytes && !s.link.quota.admits(inQueue, it.bytes)
+	_, isRead := it.Env.Message.(replica.ReadAnswer)
+	return isRead && it.Bytes > smallBytes && !s.link.quota.admits(inQueue, it.Bytes)
 }
 
 func (s *session) refuseAnswer(it *item, err error) {
-	event.AnswerUnsendable.Report(s.t.config.Logger, "peer", s.link.id, "partition", it.env.Partition, "error", err)
-	it.fail(replica.Errorf(replica.KindInternal, "member %v: the answer can't be sent: %v", s.t.config.Self, err))
-}
-
-// fail replaces an answer by a failure. If it was the answer to a write or a call, that was carried out, so the
-// failure says that it may have been applied.
-func (it *item) fail(err *replica.Error) {
-	switch it.env.Message.(type) {
-	case replica.ForwardAnswer, replica.CallAnswer, replica.RedisAnswer:
-		err.MaybeApplied = true
-	default:
-		err.MaybeApplied = false
-	}
-	it.env.Message = replica.Failure{Err: err}
-	it.is = describe(it.env.Message)
-	it.bytes = it.is.sizeOf(it.env.Message)
+	event.AnswerUnsendable.Report(s.t.config.Logger, "peer", s.link.id, "partition", it.Env.Partition, "error", err)
+	it.Fail(replica.Errorf(replica.KindInternal, "member %v: the answer can't be sent: %v", s.t.config.Self, err))
 }

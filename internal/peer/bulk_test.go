@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/ringd/ringd/internal/peer/peerpb"
+	"github.com/ringd/ringd/internal/peer/wire"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -91,7 +92,7 @@ func TestBulkQueueIsItsOwn(t *testing.T) {
 	}
 }
 
-// older speaks the version before omitsValuesSince, and answers all that the tests send it.
+// older speaks the version before wire.OmitsValuesSince, and answers all that the tests send it.
 type older struct {
 	peerpb.UnimplementedPeerServer
 	hello func() *peerpb.Hello
@@ -102,7 +103,7 @@ func (s *older) Exchange(stream grpc.BidiStreamingServer[peerpb.Frame, peerpb.Fr
 		return err
 	}
 	h := s.hello()
-	h.WireMin, h.WireMax = 1, omitsValuesSince-1
+	h.WireMin, h.WireMax = 1, wire.OmitsValuesSince-1
 	frame := &peerpb.Frame{Hello: h}
 	for {
 		if err := stream.Send(frame); err != nil {
@@ -123,7 +124,7 @@ func (s *older) Exchange(stream grpc.BidiStreamingServer[peerpb.Frame, peerpb.Fr
 			case *peerpb.Envelope_Transfer:
 				out.Message = &peerpb.Envelope_TransferAnswer{TransferAnswer: &peerpb.TransferAnswer{}}
 			default:
-				return errMalformed
+				return wire.ErrMalformed
 			}
 			frame.Envelopes = append(frame.Envelopes, out)
 		}
@@ -132,7 +133,7 @@ func (s *older) Exchange(stream grpc.BidiStreamingServer[peerpb.Frame, peerpb.Fr
 
 // A member of an earlier version is sent what it understands, and nothing else.
 func TestMemberOfEarlierVersion(t *testing.T) {
-	const wire = omitsValuesSince - 1
+	const version = wire.OmitsValuesSince - 1
 	var n network
 	b := startMember(t, &n, 2, echo{}, nil)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -164,10 +165,10 @@ func TestMemberOfEarlierVersion(t *testing.T) {
 		}
 	}
 	o := send(replica.Envelope{Message: replica.Store{OmitsValues: true}})
-	if !errors.Is(o.err, ErrUnsendable) || MayHaveArrived(o.err) || !strings.Contains(o.err.Error(), fmt.Sprintf("speaks version %d ", wire)) {
+	if !errors.Is(o.err, wire.ErrUnsendable) || MayHaveArrived(o.err) || !strings.Contains(o.err.Error(), fmt.Sprintf("speaks version %d ", version)) {
 		t.Errorf("an object that leaves out values: %v", o.err)
 	}
-	if s := a.statsOf(2); s.WireVersion != wire || s.Problem != "" {
+	if s := a.statsOf(2); s.WireVersion != version || s.Problem != "" {
 		t.Errorf("stats: %+v", s)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/ringd/ringd/internal/peer/peerpb"
+	"github.com/ringd/ringd/internal/peer/wire"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -133,7 +134,7 @@ func (t *Transport) Call(ctx context.Context, addr, kind string, body []byte) ([
 	})
 	switch {
 	case err == nil && answer.GetError() != nil:
-		return nil, unpackError(answer.GetError())
+		return nil, wire.UnpackError(answer.GetError())
 	case err == nil:
 		return answer.GetBody(), nil
 	case t.ctx.Err() != nil:
@@ -186,7 +187,7 @@ func (s *server) Control(ctx context.Context, in *peerpb.ControlRequest) (*peerp
 		if !errors.As(err, &e) {
 			e = replica.Errorf(replica.KindInternal, "%v", err)
 		}
-		return &peerpb.ControlResponse{Error: packError(e)}, nil
+		return &peerpb.ControlResponse{Error: wire.PackError(e)}, nil
 	}
 	return &peerpb.ControlResponse{Body: body}, nil
 }

@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"github.com/ringd/ringd/internal/base/rawsock"
+	"github.com/ringd/ringd/internal/peer/wire"
 )
 
 // A direct connection carries frames without gRPC. It goes to the member's gRPC port, which tells it from gRPC by these
@@ -29,8 +30,8 @@ const (
 	directSince = 7
 	// headerBytes is the size of the length before each frame. The length is big-endian.
 	headerBytes = 4
-	// frameBytesMax bounds a frame. The largest that a member sends has pieceBytes of requests, and as many of answers.
-	frameBytesMax = 4 * pieceBytes
+	// frameBytesMax bounds a frame. The largest that a member sends has wire.PieceBytes of requests, and as many of answers.
+	frameBytesMax = 4 * wire.PieceBytes
 	// unsentBytes bounds the bytes that wait in a socket. A small message can't overtake them.
 	unsentBytes = 256 << 10
 	// receiptBytes is how much a member reads before it sends a heartbeat, which shows the sender that it still reads.
@@ -89,7 +90,7 @@ func (s *directStream) receive() ([]byte, error) {
 		most = socketBytes // a stranger gets no more memory than the buffer
 	}
 	if size > most {
-		return nil, fmt.Errorf("%w: a frame of %d bytes, and the most is %d", errMalformed, size, most)
+		return nil, fmt.Errorf("%w: a frame of %d bytes, and the most is %d", wire.ErrMalformed, size, most)
 	}
 	s.begun = true
 	if size <= socketBytes {
@@ -114,7 +115,7 @@ func (s *directStream) read(n int) (b []byte, err error) {
 
 // roomFor returns memory for the next frame, which has n bytes. The parser copies a piece, so pieces share one buffer.
 func (s *directStream) roomFor(n int) []byte {
-	if tag, err := s.in.Peek(1); err != nil || tag[0] != byte(framePiece) {
+	if tag, err := s.in.Peek(1); err != nil || !wire.BeginsPiece(tag[0]) {
 		return make([]byte, n)
 	}
 	s.piece = slices.Grow(s.piece[:0], n)[:n]

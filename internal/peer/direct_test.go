@@ -16,6 +16,7 @@ import (
 
 	"github.com/ringd/ringd/internal/access/certs"
 	"github.com/ringd/ringd/internal/peer/peerpb"
+	"github.com/ringd/ringd/internal/peer/wire"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -275,11 +276,11 @@ func (s slow) Receive(env replica.Envelope, back Answerer) {
 func TestLargeRequestsCrowdOutNoSmallOnes(t *testing.T) {
 	inMemory(t, func(t *testing.T, n *network) {
 		f := faults{perByte: 100 * time.Nanosecond}
-		a := startMember(t, n, 1, echo{}, func(c *Config) { f.install(c); c.QueueBytes = 2 * pieceBytes })
+		a := startMember(t, n, 1, echo{}, func(c *Config) { f.install(c); c.QueueBytes = 2 * wire.PieceBytes })
 		startMember(t, n, 2, echo{}, nil)
 		var last <-chan outcome
 		for range 4 {
-			last = a.ask(2, 0, store(4*pieceBytes), time.Time{})
+			last = a.ask(2, 0, store(4*wire.PieceBytes), time.Time{})
 		}
 		small := a.ask(2, 0, store(1), time.Time{})
 		if large, small := get(t, last).err, get(t, small).err; !errors.Is(large, ErrQueueFull) || small != nil {
@@ -290,7 +291,7 @@ func TestLargeRequestsCrowdOutNoSmallOnes(t *testing.T) {
 
 // On a slow link, a small request is answered long before a large request or a large answer that began earlier.
 func TestSmallMessagesOvertakeLargeOnes(t *testing.T) {
-	const size = 32 * pieceBytes
+	const size = 32 * wire.PieceBytes
 	for _, m := range []replica.Message{store(size), replica.Read{}} {
 		inMemory(t, func(t *testing.T, n *network) {
 			f := faults{perByte: 100 * time.Nanosecond}
@@ -304,7 +305,7 @@ func TestSmallMessagesOvertakeLargeOnes(t *testing.T) {
 			large := a.ask(2, 0, m, time.Time{})
 			time.Sleep(size / 4 * f.perByte) // virtual time
 			asked := time.Now()
-			if err := get(t, a.ask(2, 0, store(1), time.Time{})).err; err != nil || time.Since(asked) > 3*pieceBytes*f.perByte {
+			if err := get(t, a.ask(2, 0, store(1), time.Time{})).err; err != nil || time.Since(asked) > 3*wire.PieceBytes*f.perByte {
 				t.Errorf("behind a %T, after %v: %v", m, time.Since(asked), err)
 			}
 			if err := get(t, large).err; err != nil {
@@ -323,7 +324,7 @@ func TestTransfersKeepTheirOrder(t *testing.T) {
 			return replica.TransferAnswer{Changed: int(arrived.Add(1))}
 		}}, nil)
 		var outs []<-chan outcome
-		for _, size := range []int{3 * pieceBytes, 1, 2 * pieceBytes, 1} {
+		for _, size := range []int{3 * wire.PieceBytes, 1, 2 * wire.PieceBytes, 1} {
 			outs = append(outs, a.ask(2, 0, replica.Transfer{Items: []replica.Item{{Object: make([]byte, size)}}}, time.Time{}))
 		}
 		for i, out := range outs {
@@ -436,8 +437,8 @@ func TestGoldenGreeting(t *testing.T) {
 
 // A direct connection that breaks the protocol is closed in time, and its requests reach no handler.
 func TestBadDirectConnections(t *testing.T) {
-	request := framed(frameOf(t, []replica.Message{store(1)}, false))
-	answer := framed(frameOf(t, []replica.Message{replica.StoreAnswer{}}, false))
+	request := framed(frameOf(t, store(1)))
+	answer := framed(frameOf(t, replica.StoreAnswer{}))
 	good := greeting(nil)
 	for name, sent := range map[string][]byte{
 		"half a hello":          good[:len(good)/2],
@@ -479,7 +480,7 @@ func TestDirectConnectionStalls(t *testing.T) {
 		a.ask(2, 0, store(1), time.Time{})
 		time.Sleep(time.Second) // virtual time, in which the watchdog goes to rest
 		began := time.Now()
-		err := get(t, a.ask(2, 0, store(pieceBytes/2), time.Time{})).err
+		err := get(t, a.ask(2, 0, store(wire.PieceBytes/2), time.Time{})).err
 		if took := time.Since(began); !errors.Is(err, ErrBroken) || !strings.Contains(err.Error(), "took nothing") || took > 3*time.Second {
 			t.Errorf("after %v: %v", took, err)
 		}
@@ -489,7 +490,7 @@ func TestDirectConnectionStalls(t *testing.T) {
 // Whatever bytes come on a direct connection, they are refused as malformed, or are messages that generated code reads
 // too and that can be sent again.
 func FuzzDirectConnection(f *testing.F) {
-	for _, frame := range []*peerpb.Frame{goldenFrame(f), goldenFrame2(f), goldenFrame3(f), goldenFrame4(f), goldenFrame6(f), goldenFrameOfCalls(f), goldenFrameOfNewKeys(f)} {
+	for _, frame := range goldenFrames(f) {
 		for _, e := range frame.Envelopes {
 			whole, b := &peerpb.Frame{Envelopes: []*peerpb.Envelope{e}}, marshal(e)
 			f.Add(framed(whole))
@@ -497,42 +498,31 @@ func FuzzDirectConnection(f *testing.F) {
 		}
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		st, p := newDirectStream(replay{from: strings.NewReader(string(b))}), parser{most: 1 << 20, interleaved: true}
-		var items []item
+		st, p := newDirectStream(replay{from: strings.NewReader(string(b))}), wire.Parser{BytesMax: 1 << 20, Interleaved: true}
+		var items []wire.Item
+		now := time.Unix(1_700_000_000, 0)
 		for {
 			frame, err := st.receive()
 			if err == nil {
-				items, err = p.parse(items, frame, epoch0)
+				items, err = p.Parse(items, frame, now)
 			}
-			if errors.Is(err, errHungUp) || errors.Is(err, errMalformed) {
+			if errors.Is(err, errHungUp) || errors.Is(err, wire.ErrMalformed) {
 				break
 			} else if err != nil {
 				t.Fatal(err)
 			}
 		}
 		for _, it := range items {
-			var again peerpb.Envelope
-			if err := encode(&again, &it.env, it.env.ID, epoch0); err != nil {
-				t.Fatalf("%+v was decoded, but is not encoded: %v", it.env, err)
+			again, err := wire.AppendEnvelope(nil, it.Env, now)
+			if err != nil {
+				t.Fatalf("%+v was decoded, but is not encoded: %v", it.Env, err)
 			}
-			if got, err := decode(&again, epoch0); err != nil || !reflect.DeepEqual(got, it.env) {
-				t.Fatalf("got %+v, %v\nwant %+v", got, err, it.env)
+			if generated := marshal(unmarshal(t, again, new(peerpb.Envelope))); !slices.Equal(generated, again) {
+				t.Fatalf("encoded as %x, and by generated code as %x", again, generated)
+			}
+			if got, err := wire.ParseEnvelope(again, now); err != nil || !reflect.DeepEqual(got, it.Env) {
+				t.Fatalf("got %+v, %v\nwant %+v", got, err, it.Env)
 			}
 		}
 	})
-}
-
-// A received message keeps its bytes when the buffer of its frame is used again.
-func TestMessagesOutliveTheirFrame(t *testing.T) {
-	for _, frame := range []*peerpb.Frame{goldenFrame(t), goldenFrame4(t)} {
-		b := marshal(frame)
-		items, err := new(parser).parse(nil, b, epoch0)
-		clear(b)
-		want, _ := decodeFrame(frame)
-		for i := range want {
-			if err != nil || !reflect.DeepEqual(items[i].env, want[i]) {
-				t.Fatalf("got %+v, %v\nwant %+v", items, err, want[i])
-			}
-		}
-	}
 }

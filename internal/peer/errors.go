@@ -17,9 +17,6 @@ var (
 	ErrBroken = errors.New("the connection to the member broke before it answered")
 	// ErrNoAnswer means that the deadline passed. See [MayHaveArrived].
 	ErrNoAnswer = errors.New("the member did not answer in time")
-	// ErrUnsendable means that the message is local to a member, malformed, or larger than Config.MessageBytesMax. The
-	// request was certainly not sent.
-	ErrUnsendable = errors.New("the message can't be sent")
 	// ErrRefused means that one of the two members refuses to talk to the other. The text says why, and what to do. For
 	// requests, it is wrapped in ErrUnreachable.
 	ErrRefused = errors.New("refused")
@@ -32,9 +29,6 @@ var (
 	// ErrClosed means that the transport was closed. For requests, it is wrapped in ErrUnreachable.
 	ErrClosed = errors.New("the transport is closed")
 )
-
-// errMalformed says that a received message breaks the protocol. The stream is then closed.
-var errMalformed = errors.New("malformed frame")
 
 // errLetGo says that the member no longer belongs to the cluster.
 var errLetGo = errors.New("the member was let go")

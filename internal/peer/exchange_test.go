@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringd/ringd/internal/peer/wire"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -104,11 +105,11 @@ func TestUnreachable(t *testing.T) {
 		}
 	}
 	for _, m := range []replica.Message{replica.Coordinate{}, replica.Prepared{}, replica.Committed{}, replica.StoreAnswer{}, nil} {
-		if o := get(t, a.ask(2, 0, m, time.Time{})); !errors.Is(o.err, ErrUnsendable) || MayHaveArrived(o.err) {
+		if o := get(t, a.ask(2, 0, m, time.Time{})); !errors.Is(o.err, wire.ErrUnsendable) || MayHaveArrived(o.err) {
 			t.Errorf("%T: %v", m, o.err)
 		}
 	}
-	if o := get(t, a.ask(1, 0, store(1), time.Time{})); !errors.Is(o.err, ErrUnsendable) {
+	if o := get(t, a.ask(1, 0, store(1), time.Time{})); !errors.Is(o.err, wire.ErrUnsendable) {
 		t.Errorf("to itself: %v", o.err)
 	}
 }
@@ -130,7 +131,7 @@ func TestAnswerThatCannotBeSent(t *testing.T) {
 			t.Errorf("partition %d: %+v, %v", p, o.env.Message, o.err)
 		}
 	}
-	if o := get(t, a.ask(2, 0, store(2000), time.Time{})); !errors.Is(o.err, ErrUnsendable) {
+	if o := get(t, a.ask(2, 0, store(2000), time.Time{})); !errors.Is(o.err, wire.ErrUnsendable) {
 		t.Errorf("too large a request: %v", o.err)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/peer/wire"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -13,7 +14,7 @@ type flying struct {
 	onAnswer func(replica.Envelope, error)
 	id       uint64 // the Envelope.ID that the caller of Send chose
 	on       *session
-	asked    *descriptor
+	asked    *wire.Descriptor
 	sent     time.Time
 	sweep    time.Time // when to give up; if zero, the request waits until the stream ends
 }
@@ -37,12 +38,12 @@ func (ln *lane) take(s *session, buf []item, large bool) []item {
 				continue
 			}
 			ln.mu.lastID++
-			it.id = ln.mu.lastID
-			f := flying{onAnswer: it.onAnswer, id: it.env.ID, on: s, asked: it.is, sent: now}
-			if !it.env.Deadline.IsZero() {
-				f.sweep = it.env.Deadline.Add(c.SweepAfter)
+			it.StreamID = ln.mu.lastID
+			f := flying{onAnswer: it.onAnswer, id: it.Env.ID, on: s, asked: it.Descriptor, sent: now}
+			if !it.Env.Deadline.IsZero() {
+				f.sweep = it.Env.Deadline.Add(c.SweepAfter)
 			}
-			ln.mu.flight[it.id] = f
+			ln.mu.flight[it.StreamID] = f
 			buf = append(buf, it)
 		}
 		clear(taken[len(buf):])
@@ -57,8 +58,8 @@ func (ln *lane) take(s *session, buf []item, large bool) []item {
 // reject delivers the error of a request that could not be encoded.
 func (ln *lane) reject(it item, err error) {
 	ln.mu.Lock()
-	_, mine := ln.mu.flight[it.id]
-	delete(ln.mu.flight, it.id)
+	_, mine := ln.mu.flight[it.StreamID]
+	delete(ln.mu.flight, it.StreamID)
 	ln.mu.Unlock()
 	if mine {
 		it.onAnswer(replica.Envelope{}, err)
@@ -89,24 +90,24 @@ func (ln *lane) sweep(now time.Time) {
 	}
 }
 
-// deliver passes the answers that came in a frame of s to the callers. The error is errMalformed.
-func (ln *lane) deliver(s *session, answers []item, now time.Time) (err error) {
+// deliver passes the answers that came in a frame of s to the callers. The error is wire.ErrMalformed.
+func (ln *lane) deliver(s *session, answers []wire.Item, now time.Time) (err error) {
 	s.answered = s.answered[:0]
 	ln.mu.Lock()
 	for i := range answers {
-		env := &answers[i].env
+		env := &answers[i].Env
 		f := ln.mu.flight[env.ID]
 		switch {
 		case env.ID > ln.mu.lastID:
-			err = fmt.Errorf("%w: an answer to request %d, and there were %d", errMalformed, env.ID, ln.mu.lastID)
+			err = fmt.Errorf("%w: an answer to request %d, and there were %d", wire.ErrMalformed, env.ID, ln.mu.lastID)
 		case f.on != s:
 			f.onAnswer = nil // the request has had its outcome
-		case !f.asked.answeredBy(env.Message):
-			err = fmt.Errorf("%w: a %T in answer to a request of another kind", errMalformed, env.Message)
+		case !f.asked.AnsweredBy(env.Message):
+			err = fmt.Errorf("%w: a %T in answer to a request of another kind", wire.ErrMalformed, env.Message)
 			f.onAnswer = nil // the request stays in flight until the stream ends
 		default:
 			delete(ln.mu.flight, env.ID)
-			if !f.asked.held {
+			if !f.asked.IsHeld() {
 				ln.mu.rtt += (now.Sub(f.sent) - ln.mu.rtt) / rttWeight
 			}
 		}
@@ -115,8 +116,8 @@ func (ln *lane) deliver(s *session, answers []item, now time.Time) (err error) {
 	ln.mu.Unlock()
 	for i := range answers {
 		if f := &s.answered[i]; f.onAnswer != nil {
-			answers[i].env.ID = f.id
-			f.onAnswer(answers[i].env, nil)
+			answers[i].Env.ID = f.id
+			f.onAnswer(answers[i].Env, nil)
 		}
 	}
 	clear(s.answered)

@@ -5,16 +5,14 @@ import (
 	"fmt"
 
 	"github.com/ringd/ringd/internal/peer/peerpb"
+	"github.com/ringd/ringd/internal/peer/wire"
 	"github.com/ringd/ringd/ring"
 )
 
-// The versions of the protocol that this release speaks. Version 4 is that of the first release. In version 5,
-// large messages are sent in pieces, and a replica.Store may leave out values that the receiver has. Version 6 adds
-// the messages of strict keys, change feeds and services. Version 7 adds direct connections, which need no gRPC.
-// In version 8, a forwarded write says whether a client has resent it.
+// The versions of the protocol that this release speaks.
 const (
-	WireMin = 4
-	WireMax = 8
+	WireMin = wire.VersionMin
+	WireMax = wire.VersionMax
 )
 
 // capabilitiesMax bounds the capabilities that are remembered of a peer.
@@ -56,10 +54,10 @@ func (t *Transport) logHello(to ring.MemberID, log string, direct bool) *peerpb.
 }
 
 // parseHello checks the Hello of a peer, and that there is a version of the protocol that both members speak.
-// The error is errMalformed or ErrRefused.
+// The error is wire.ErrMalformed or ErrRefused.
 func (t *Transport) parseHello(in *peerpb.Hello) (hello, error) {
 	if in == nil {
-		return hello{}, fmt.Errorf("%w: the first is no hello", errMalformed)
+		return hello{}, fmt.Errorf("%w: the first is no hello", wire.ErrMalformed)
 	}
 	h := hello{
 		cluster: in.GetClusterId(), start: in.GetStartCount(), capabilities: in.GetCapabilities(),
@@ -67,13 +65,13 @@ func (t *Transport) parseHello(in *peerpb.Hello) (hello, error) {
 		log:   in.GetLog(), shared: in.GetShared(), process: in.GetProcess(),
 	}
 	if copy(h.member[:], in.GetMember()) != len(in.GetMember()) || len(in.GetMember()) != len(h.member) || h.member.IsZero() {
-		return h, fmt.Errorf("%w: a hello from a member id of %d bytes", errMalformed, len(in.GetMember()))
+		return h, fmt.Errorf("%w: a hello from a member id of %d bytes", wire.ErrMalformed, len(in.GetMember()))
 	}
 	if n := copy(h.to[:], in.GetTo()); n != len(in.GetTo()) || (n != 0 && n != len(h.to)) {
-		return h, fmt.Errorf("%w: a hello to a member id of %d bytes", errMalformed, len(in.GetTo()))
+		return h, fmt.Errorf("%w: a hello to a member id of %d bytes", wire.ErrMalformed, len(in.GetTo()))
 	}
 	if len(h.capabilities) > capabilitiesMax {
-		return h, fmt.Errorf("%w: a hello with %d capabilities", errMalformed, len(h.capabilities))
+		return h, fmt.Errorf("%w: a hello with %d capabilities", wire.ErrMalformed, len(h.capabilities))
 	}
 	h.wire = min(t.config.WireMax, in.GetWireMax())
 	h.directRaft = in.GetDirectRaft() && h.wire >= directSince

@@ -9,7 +9,10 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/ringd/ringd/internal/peer/peerpb"
+	"github.com/ringd/ringd/internal/peer/wire"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -154,11 +157,11 @@ func TestMalformedHello(t *testing.T) {
 		h := good()
 		test.change(h)
 		_, err := plain.parseHello(h)
-		if errors.Is(err, ErrRefused) != test.refused || errors.Is(err, errMalformed) == test.refused {
+		if errors.Is(err, ErrRefused) != test.refused || errors.Is(err, wire.ErrMalformed) == test.refused {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	if _, err := plain.parseHello(nil); !errors.Is(err, errMalformed) {
+	if _, err := plain.parseHello(nil); !errors.Is(err, wire.ErrMalformed) {
 		t.Errorf("none: %v", err)
 	}
 	if h, err := plain.parseHello(good()); err != nil || h.wire != WireMax || h.member != self || h.to != to {
@@ -166,31 +169,46 @@ func TestMalformedHello(t *testing.T) {
 	}
 }
 
+// Any bytes in place of a hello are accepted, refused, or found to be malformed.
+func FuzzHello(f *testing.F) {
+	f.Add(greeting(nil)[1+headerBytes:])
+	f.Add([]byte{})
+	f.Fuzz(func(t *testing.T, b []byte) {
+		var frame peerpb.Frame
+		if proto.Unmarshal(b, &frame) != nil {
+			return
+		}
+		if _, err := plain.parseHello(frame.GetHello()); err != nil && !errors.Is(err, wire.ErrMalformed) && !errors.Is(err, ErrRefused) {
+			t.Fatal(err)
+		}
+	})
+}
+
 // A member that speaks less than it could is as one of an earlier release, both
 // ways, and members tell each other what they are capable of.
 func TestLowerWireMax(t *testing.T) {
 	var n network
-	earlier := func(c *Config) { c.WireMax = omitsValuesSince - 1 }
+	earlier := func(c *Config) { c.WireMax = wire.OmitsValuesSince - 1 }
 	a := startMember(t, &n, 1, echo{}, func(c *Config) { c.Capabilities = []string{"moves"} })
 	b := startMember(t, &n, 2, echo{}, earlier)
 	for _, m := range []*member{a, b} {
 		other := 3 - m.config.Self[15]
-		if o := get(t, m.ask(other, 0, replica.Store{OmitsValues: true}, time.Time{})); !errors.Is(o.err, ErrUnsendable) {
+		if o := get(t, m.ask(other, 0, replica.Store{OmitsValues: true}, time.Time{})); !errors.Is(o.err, wire.ErrUnsendable) {
 			t.Errorf("from %d: %v", m.config.Self[15], o.err)
 		}
-		if s := m.statsOf(other); s.WireVersion != omitsValuesSince-1 || s.Problem != "" || slices.Contains(s.Capabilities, "moves") != (m == b) {
+		if s := m.statsOf(other); s.WireVersion != wire.OmitsValuesSince-1 || s.Problem != "" || slices.Contains(s.Capabilities, "moves") != (m == b) {
 			t.Errorf("%d about the other: %+v", m.config.Self[15], s)
 		}
 	}
 }
 
 func TestWireMaxOutOfRange(t *testing.T) {
-	for _, wire := range []uint32{WireMin - 1, WireMax + 1} {
+	for _, version := range []uint32{WireMin - 1, WireMax + 1} {
 		var n network
 		good := startMember(t, &n, 1, echo{}, nil).config
-		good.WireMax = wire
+		good.WireMax = version
 		if _, err := New(good); err == nil || !strings.Contains(err.Error(), "WireMax") {
-			t.Errorf("%d: %v", wire, err)
+			t.Errorf("%d: %v", version, err)
 		}
 	}
 }
@@ -200,7 +218,7 @@ func TestMalformedFramesEndTheStream(t *testing.T) {
 	for name, frame := range map[string]*peerpb.Frame{
 		"second hello": {Hello: &peerpb.Hello{}},
 		"an answer":    {Envelopes: []*peerpb.Envelope{{Id: 1, Message: &peerpb.Envelope_StoreAnswer{StoreAnswer: &peerpb.StoreAnswer{}}}}},
-		"no id":        {Envelopes: []*peerpb.Envelope{{Message: &peerpb.Envelope_Read{Read: &peerpb.Read{Key: packKey(replica.Key{})}}}}},
+		"no id":        {Envelopes: []*peerpb.Envelope{{Message: &peerpb.Envelope_Read{Read: &peerpb.Read{Key: emptyKey}}}}},
 		"no message":   {Envelopes: []*peerpb.Envelope{{Id: 1}}},
 		"bad key":      {Envelopes: []*peerpb.Envelope{{Id: 1, Message: &peerpb.Envelope_Read{Read: &peerpb.Read{Key: []byte{9}}}}}},
 	} {
@@ -214,7 +232,7 @@ func TestMalformedFramesEndTheStream(t *testing.T) {
 		for err == nil {
 			_, err = stream.Recv()
 		}
-		if !strings.Contains(err.Error(), errMalformed.Error()) {
+		if !strings.Contains(err.Error(), wire.ErrMalformed.Error()) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/peer/wire"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -67,7 +68,7 @@ func TestRequestThatCannotBeEncoded(t *testing.T) {
 			t.Error(o.err)
 		}
 		a.stop()
-		if o := get(t, bad); !errors.Is(o.err, ErrUnsendable) || len(bad) > 0 {
+		if o := get(t, bad); !errors.Is(o.err, wire.ErrUnsendable) || len(bad) > 0 {
 			t.Errorf("%v, and %d more outcomes", o.err, len(bad))
 		}
 	})

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringd/ringd/internal/peer/peerpb"
+	"github.com/ringd/ringd/internal/peer/wire"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -15,7 +15,7 @@ import (
 func TestLargeMessages(t *testing.T) {
 	t.Parallel()
 	var n network
-	object := make([]byte, wholeBytesMax+3*pieceBytes/2)
+	object := make([]byte, wholeBytesMax+3*wire.PieceBytes/2)
 	for i := range object {
 		object[i] = byte(i / 1000)
 	}
@@ -50,7 +50,7 @@ func TestPiecesOverGRPC(t *testing.T) {
 		}}, func(c *Config) { c.WireMax = directSince - 1 })
 		outs := make(map[int]<-chan outcome)
 		for i := range 6 {
-			size := i + i%2*6*pieceBytes
+			size := i + i%2*6*wire.PieceBytes
 			outs[size] = a.ask(2, 0, replica.Read{Key: replica.Key{Key: string(make([]byte, size))}}, time.Time{})
 		}
 		for size, out := range outs {
@@ -66,48 +66,13 @@ func TestLargeMessageToEarlierRelease(t *testing.T) {
 	var n network
 	a := startMember(t, &n, 1, echo{}, nil)
 	startMember(t, &n, 2, echo{}, func(c *Config) { c.WireMax = piecesSince - 1 })
-	if o := get(t, a.ask(2, 0, store(2*pieceBytes), time.Time{})); o.err != nil {
+	if o := get(t, a.ask(2, 0, store(2*wire.PieceBytes), time.Time{})); o.err != nil {
 		t.Errorf("what fits: %v", o.err)
 	}
-	if o := get(t, a.ask(2, 0, store(wholeBytesMax+1), time.Time{})); !errors.Is(o.err, ErrUnsendable) {
+	if o := get(t, a.ask(2, 0, store(wholeBytesMax+1), time.Time{})); !errors.Is(o.err, wire.ErrUnsendable) {
 		t.Errorf("what does not fit: %v", o.err)
 	}
 	if o := get(t, a.ask(2, 0, store(1), time.Time{})); o.err != nil {
 		t.Errorf("after it: %v", o.err)
-	}
-}
-
-func TestMalformedPieces(t *testing.T) {
-	piece := func(bytes, rest int) *peerpb.Frame {
-		return &peerpb.Frame{Piece: &peerpb.Piece{Data: make([]byte, bytes), Rest: uint64(rest)}}
-	}
-	for name, frames := range map[string][]*peerpb.Frame{
-		"empty":                 {piece(0, 5)},
-		"more than announced":   {piece(1, 5), piece(6, 0)},
-		"less than announced":   {piece(1, 5), piece(1, 0)},
-		"a frame between":       {piece(1, 5), {}},
-		"too many bytes":        {piece(1, 100)},
-		"more than can be said": {piece(1, -1)},
-		"no envelope":           {piece(3, 0)},
-	} {
-		p := parser{most: 100}
-		var err error
-		for _, f := range frames {
-			if err != nil {
-				t.Errorf("%s: refused before the last frame: %v", name, err)
-			}
-			_, err = p.parse(nil, marshal(f), epoch0)
-		}
-		if !errors.Is(err, errMalformed) {
-			t.Errorf("%s: %v", name, err)
-		}
-	}
-}
-
-func TestAnnouncedPiecesTakeNoMemory(t *testing.T) {
-	var a assembly
-	_, err := a.take(marshal(&peerpb.Piece{Data: []byte{1}, Rest: 1 << 29}), 1<<30)
-	if err != nil || cap(a.data) > 2*aheadFactor {
-		t.Errorf("one byte has come, and %d are allocated: %v", cap(a.data), err)
 	}
 }

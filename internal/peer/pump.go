@@ -1,11 +1,13 @@
 package peer
 
 import (
+	"cmp"
 	"runtime"
 	"sync/atomic"
 	"time"
 
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/peer/wire"
 )
 
 // stallRate is the slowest link that members are made for, in bytes per second. A frame may take as long as its
@@ -42,7 +44,7 @@ type pump struct {
 // largeMessage is an encoded envelope that is sent in pieces.
 type largeMessage struct {
 	rest  []byte  // not sent yet
-	bytes int     // as item.bytes
+	bytes int     // as wire.Item.Bytes
 	room  *[]byte // that has the whole envelope; from takeRoom
 }
 
@@ -86,7 +88,7 @@ func (p *pump) write() error {
 		if err := p.encode(it, now); err != nil {
 			p.s.reject(*it, err)
 		} else if !it.isLarge() {
-			messages, bytes = messages+1, bytes+it.bytes
+			messages, bytes = messages+1, bytes+it.Bytes
 		}
 	}
 	clear(p.items)
@@ -106,18 +108,18 @@ func (p *pump) write() error {
 
 // encode adds an item to the frame, or to the large messages.
 func (p *pump) encode(it *item, now time.Time) error {
-	err := first(it.is.checkWire(it.env.Message, p.s.wire), fits(it.bytes, p.s.wire))
+	err := cmp.Or(it.CheckVersion(it.Env.Message, p.s.wire), fits(it.Bytes, p.s.wire))
 	if err != nil {
 		return err
 	}
 	if !it.isLarge() {
-		p.frame, err = appendToFrame(p.frame, it, now)
+		p.frame, err = wire.AppendToFrame(p.frame, &it.Item, now)
 		return err
 	}
-	room := takeRoom(it.bytes)
-	encoded, err := appendEnvelope(*room, it, now)
+	room := takeRoom(it.Bytes)
+	encoded, err := wire.AppendItem(*room, &it.Item, now)
 	if err == nil {
-		p.large = append(p.large, largeMessage{encoded, it.bytes, room})
+		p.large = append(p.large, largeMessage{encoded, it.Bytes, room})
 	}
 	return err
 }
@@ -125,10 +127,10 @@ func (p *pump) encode(it *item, now time.Time) error {
 func (p *pump) writePiece() error {
 	m := &p.large[0]
 	if p.s.wire < piecesSince {
-		p.frame, m.rest = appendBytes(p.frame[:headerBytes], frameEnvelope, m.rest), nil
+		p.frame, m.rest = wire.AppendWhole(p.frame[:headerBytes], m.rest), nil
 	} else {
-		n := min(len(m.rest), pieceBytes)
-		p.frame, m.rest = appendPiece(p.frame[:headerBytes], m.rest[:n], len(m.rest)-n), m.rest[n:]
+		n := min(len(m.rest), wire.PieceBytes)
+		p.frame, m.rest = wire.AppendPiece(p.frame[:headerBytes], m.rest[:n], len(m.rest)-n), m.rest[n:]
 	}
 	if err := p.send(p.frame, clock.Now()); err != nil || len(m.rest) > 0 {
 		return err

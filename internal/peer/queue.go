@@ -3,27 +3,20 @@ package peer
 import (
 	"time"
 
+	"github.com/ringd/ringd/internal/peer/wire"
 	"github.com/ringd/ringd/replica"
 )
 
-// item is a message that waits to be sent, or that was received.
+// item is a message that waits to be sent.
 type item struct {
-	env      replica.Envelope
-	is       *descriptor                   // nil if the message does not leave a member
-	id       uint64                        // on the stream; a request gets it when it is written
-	bytes    int                           // by descriptor.sizeOf
-	onAnswer func(replica.Envelope, error) // of a request to send
+	wire.Item
+	onAnswer func(replica.Envelope, error) // nil unless the message is a request
 }
 
-func newItem(env replica.Envelope) item {
-	d := describe(env.Message)
-	return item{env: env, is: d, bytes: d.sizeOf(env.Message)}
-}
-
-func (it *item) isLarge() bool { return it.bytes > pieceBytes }
+func (it *item) isLarge() bool { return it.Bytes > wire.PieceBytes }
 
 func (it *item) expired(now time.Time) bool {
-	return !it.env.Deadline.IsZero() && !now.Before(it.env.Deadline)
+	return !it.Env.Deadline.IsZero() && !now.Before(it.Env.Deadline)
 }
 
 // queue has items in the order of their arrival. Its owner bounds its length and guards it with a lock.
@@ -43,14 +36,14 @@ func (q *queue) push(it item) {
 		q.items, q.head = q.items[:n], 0
 	}
 	q.items = append(q.items, it)
-	q.bytes += it.bytes
+	q.bytes += it.Bytes
 }
 
 func (q *queue) pop() item {
 	it := q.items[q.head]
 	q.items[q.head] = item{}
 	q.head++
-	q.bytes -= it.bytes
+	q.bytes -= it.Bytes
 	if q.head == len(q.items) {
 		q.items, q.head = q.items[:0], 0
 		q.shrink()
@@ -73,7 +66,7 @@ func (q *queue) drop(gone func(*item) bool) []item {
 	for i := q.head; i < len(q.items); i++ {
 		if it := q.items[i]; gone(&it) {
 			out = append(out, it)
-			q.bytes -= it.bytes
+			q.bytes -= it.Bytes
 		} else {
 			kept = append(kept, it)
 		}
@@ -98,7 +91,7 @@ func (b *backlog) bytes() int { return b.next.bytes + b.large.bytes }
 
 // queueFor returns the queue in which an item waits.
 func (b *backlog) queueFor(it *item) *queue {
-	if it.isLarge() && !it.is.bulk {
+	if it.isLarge() && !it.IsBulk() {
 		return &b.large
 	}
 	return &b.next
@@ -106,14 +99,14 @@ func (b *backlog) queueFor(it *item) *queue {
 
 func (b *backlog) push(it item) {
 	b.queueFor(&it).push(it)
-	b.quota.add(it.bytes)
+	b.quota.add(it.Bytes)
 }
 
 // take appends the next item to buf, and as many more as fit into frameBytes. With large, it then appends a large item.
 func (b *backlog) take(buf []item, frameBytes int, large bool) []item {
 	before := b.bytes()
 	for q, bytes := &b.next, 0; q.len() > 0; {
-		size := q.items[q.head].bytes
+		size := q.items[q.head].Bytes
 		if bytes > 0 && bytes+size > frameBytes {
 			break
 		}

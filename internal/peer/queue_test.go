@@ -3,6 +3,7 @@ package peer
 import (
 	"testing"
 
+	"github.com/ringd/ringd/internal/peer/wire"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -11,10 +12,10 @@ func TestQueueKeepsOrderAndSize(t *testing.T) {
 	var q queue
 	next := uint64(0)
 	for i := range uint64(100_000) {
-		q.push(item{id: i, bytes: 10, env: replica.Envelope{Message: store(1)}})
+		q.push(item{Item: wire.Item{StreamID: i, Bytes: 10, Env: replica.Envelope{Message: store(1)}}})
 		if q.len() > 10 {
-			if it := q.pop(); it.id != next {
-				t.Fatalf("item %d came out, want %d", it.id, next)
+			if it := q.pop(); it.StreamID != next {
+				t.Fatalf("item %d came out, want %d", it.StreamID, next)
 			}
 			next++
 		}
@@ -25,13 +26,13 @@ func TestQueueKeepsOrderAndSize(t *testing.T) {
 	if cap(q.items) > 100 {
 		t.Errorf("room for %d items was made", cap(q.items))
 	}
-	dropped := q.drop(func(it *item) bool { return it.id%2 == 0 })
+	dropped := q.drop(func(it *item) bool { return it.StreamID%2 == 0 })
 	if len(dropped) != 5 || q.len() != 5 || q.bytes != 50 {
 		t.Errorf("%d dropped, %d left with %d bytes", len(dropped), q.len(), q.bytes)
 	}
 	for q.len() > 0 {
-		if it := q.pop(); it.id%2 == 0 {
-			t.Errorf("%d was not dropped", it.id)
+		if it := q.pop(); it.StreamID%2 == 0 {
+			t.Errorf("%d was not dropped", it.StreamID)
 		}
 	}
 }

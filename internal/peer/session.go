@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/peer/wire"
 )
 
 // session is one stream between two members, from the hellos to its end. It carries the dialer's requests and their
@@ -160,13 +162,13 @@ func (s *session) reject(it item, err error) {
 	}
 	// The peer gets a failure, so that it does not have to wait until its deadline.
 	s.refuseAnswer(&it, err)
-	s.Answer(it.env)
+	s.Answer(it.Env)
 }
 
 // receive reads frames until the stream breaks, and returns why.
 func (s *session) receive() error {
-	p := parser{most: s.t.config.MessageBytesMax + messageOverhead, interleaved: s.direct}
-	var items []item
+	p := wire.Parser{BytesMax: s.t.config.MessageBytesMax + messageOverhead, Interleaved: s.direct}
+	var items []wire.Item
 	unconfirmed := 0 // bytes since the last receipt
 	for s.ctx.Err() == nil {
 		frame, err := s.stream.receive()
@@ -185,8 +187,8 @@ func (s *session) receive() error {
 				continue // a heartbeat
 			}
 		}
-		items, err = p.parse(items[:0], frame, now)
-		if err := first(s.dispatch(items, now), err); err != nil {
+		items, err = p.Parse(items[:0], frame, now)
+		if err := cmp.Or(s.dispatch(items, now), err); err != nil {
 			return err
 		}
 		clear(items)
@@ -195,19 +197,19 @@ func (s *session) receive() error {
 }
 
 // dispatch passes the requests of a frame to the handler, and its answers to the lane.
-func (s *session) dispatch(items []item, now time.Time) error {
+func (s *session) dispatch(items []wire.Item, now time.Time) error {
 	answers, bytes := items[:0], 0
 	for i := range items {
 		it := &items[i]
-		bytes += it.bytes
-		it.env.From, it.env.To = s.link.id, s.t.config.Self
-		switch isRequest := it.is.isRequest(); {
+		bytes += it.Bytes
+		it.Env.From, it.Env.To = s.link.id, s.t.config.Self
+		switch isRequest := it.IsRequest(); {
 		case isRequest && (s.accepted || s.shared):
-			(*s.t.handler.Load()).Receive(it.env, s)
+			(*s.t.handler.Load()).Receive(it.Env, s)
 		case !isRequest && s.lane != nil:
 			answers = append(answers, *it)
 		default:
-			return fmt.Errorf("%w: a %T in the wrong direction", errMalformed, it.env.Message)
+			return fmt.Errorf("%w: a %T in the wrong direction", wire.ErrMalformed, it.Env.Message)
 		}
 	}
 	s.link.counters.received(len(items), bytes)

@@ -182,7 +182,7 @@ func TestPeerThatDoesNotReadAnswers(t *testing.T) {
 	ended := make(chan error, 1)
 	go func() {
 		for i := uint64(1); ; i++ {
-			e := &peerpb.Envelope{Id: i, Message: &peerpb.Envelope_Read{Read: &peerpb.Read{Key: packKey(replica.Key{})}}}
+			e := &peerpb.Envelope{Id: i, Message: &peerpb.Envelope_Read{Read: &peerpb.Read{Key: emptyKey}}}
 			if err := stream.Send(&peerpb.Frame{Envelopes: []*peerpb.Envelope{e}}); err != nil {
 				ended <- err
 				return

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/ringd/ringd/internal/peer/peerpb"
+	"github.com/ringd/ringd/internal/peer/wire"
 )
 
 // stream carries encoded peerpb.Frames in both directions. It is a *directStream or a grpcStream. One goroutine may
@@ -40,7 +41,7 @@ func receiveHello(st stream) (*peerpb.Hello, error) {
 	}
 	var frame peerpb.Frame
 	if err := proto.Unmarshal(b, &frame); err != nil {
-		return nil, fmt.Errorf("%w: %w", errMalformed, err)
+		return nil, fmt.Errorf("%w: %w", wire.ErrMalformed, err)
 	}
 	return frame.GetHello(), nil
 }
@@ -111,7 +112,7 @@ func toStatus(err error) error {
 		return status.Error(codes.FailedPrecondition, r.reason)
 	case errors.Is(err, ErrTLS):
 		return status.Error(codes.Unauthenticated, err.Error())
-	case errors.Is(err, errMalformed):
+	case errors.Is(err, wire.ErrMalformed):
 		return status.Error(codes.InvalidArgument, err.Error())
 	case errors.Is(err, errNotReading):
 		return status.Error(codes.ResourceExhausted, err.Error())

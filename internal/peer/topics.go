@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/ringd/ringd/internal/peer/peerpb"
+	"github.com/ringd/ringd/internal/peer/wire"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -85,7 +86,7 @@ func (t *Transport) greetTopics(ctx context.Context, conn *outgoing, l *topicLin
 // admitTopics has the checks that both ends of a link make.
 func (t *Transport) admitTopics(h hello, l *topicLink) error {
 	if h.wire < TopicsSince {
-		return fmt.Errorf("%w: a link for topics in version %d", errMalformed, h.wire)
+		return fmt.Errorf("%w: a link for topics in version %d", wire.ErrMalformed, h.wire)
 	}
 	if err := t.checkMembers(h); err != nil {
 		return err

@@ -6,7 +6,7 @@ import (
 
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/feed"
-	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/internal/peer/wire"
 	"github.com/ringd/ringd/internal/site/pass"
 	"github.com/ringd/ringd/replica"
 )
@@ -59,7 +59,7 @@ func (d *driver) status() pass.Status {
 }
 
 func (d *driver) take(message []byte) error {
-	id, body, isAnswer, err := peer.ParseMessage(message)
+	id, body, isAnswer, err := wire.ParseMessage(message)
 	if err != nil {
 		return err
 	}
@@ -140,7 +140,7 @@ func (d *driver) carryOut(now time.Time, effects pass.Effects) error {
 		if m.IsAnswer {
 			d.inbox.release(m.ID)
 		}
-		message, err := peer.AppendMessage(nil, m.ID, m.Body)
+		message, err := wire.AppendMessage(nil, m.ID, m.Body)
 		if err == nil {
 			err = d.line.send(kindMessage, message)
 		}

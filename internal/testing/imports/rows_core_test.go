@@ -252,6 +252,12 @@ var coreRows = []row{
 		outside: []string{grpc, protobuf},
 	},
 	{
+		folder: "internal/peer/wire", pure: true, std: pureBans,
+		why:     "wire only encodes messages, so that the simulation and the lines between sites can use it without the transport",
+		within:  []string{"internal/peer/peerpb", "ring", "causal", "crdt", "replica"},
+		outside: []string{protobuf},
+	},
+	{
 		folder:  "internal/peer/peerpb",
 		why:     "generated code: only what generated code needs",
 		outside: []string{grpc, protobuf},

@@ -119,10 +119,10 @@ var servingRows = []row{
 		why: "site connects clusters, and leaves to pass and mirror what they say to each other",
 		within: []string{
 			"internal/site/...", "internal/format/linkstatus", "api/ringd/v1", "ring", "replica", "cluster/state", "cluster/account",
-			"internal/access/certs", "internal/access/guard", "internal/base/clock", "internal/feed", "internal/peer", "internal/request",
+			"internal/access/certs", "internal/access/guard", "internal/base/clock", "internal/feed", "internal/peer/wire", "internal/request",
 		},
 		outside: []string{grpc, protobuf, xsync, xxhash},
-		tests:   []string{".", "client", "devcluster", "service"},
+		tests:   []string{".", "client", "devcluster", "service", "internal/peer"},
 	},
 	{
 		folder: "internal/site/home", pure: true, std: pureBans,

@@ -50,7 +50,7 @@ var testingRows = []row{
 			"internal/testing/sim/...", "internal/feed/wake", "internal/site/pass", "ring/...", "causal/...", "crdt/...", "replica/...",
 			"register", "vnode", "vnode/batch", "quorum", "handoff/...", "storage/...", "cluster/state", "internal/ordered", "internal/format/term",
 			"internal/site/home", "internal/site/mirror/...",
-			"internal/peer", // only its codec
+			"internal/peer/wire",
 		},
 		outside: []string{xxhash, porcupine},
 		tests:   []string{"internal/testing/plants"},

@@ -109,7 +109,7 @@ var once = []Plant{
 		Name:    "wire-leaves-out-exactly-once",
 		Mistake: "a forwarded write loses its delivery between members, so its attempts each take effect",
 		Edits: []Edit{{
-			File: "internal/peer/wire_forward.go",
+			File: "internal/peer/wire/forward.go",
 			Old:  "Once: w.Once,",
 			New:  "Once: false,",
 		}},

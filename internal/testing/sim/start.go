@@ -15,8 +15,8 @@ type diskCopy struct {
 	state *state.State
 }
 
-// wire is a version of the protocol between members that has all capabilities.
-const wire = 1000
+// wireVersion is a version of the protocol between members that has all capabilities.
+const wireVersion = 1000
 
 // startWithin is how long a member waits for its start to be agreed on before it
 // serves with new actors.
@@ -92,7 +92,7 @@ func (m *member) commitStart(start *state.Start) {
 		return
 	}
 	m.dir = record
-	c := state.StartMember{ID: m.id, Before: record.Count, Nonce: record.Nonce, GRPC: m.name, Weight: 1, WireVersion: wire, Capabilities: state.CapabilitiesOf(wire)}
+	c := state.StartMember{ID: m.id, Before: record.Count, Nonce: record.Nonce, GRPC: m.name, Weight: 1, WireVersion: wireVersion, Capabilities: state.CapabilitiesOf(wireVersion)}
 	m.w.agreed.propose(m, state.Command{StartMember: &c}, func(result error) {
 		var err error
 		m.dir, err = record.AfterProposal(result)

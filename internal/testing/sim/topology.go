@@ -35,7 +35,7 @@ func (w *world) join() (*member, error) {
 	if err := w.agreed.apply(state.Command{AddMember: &state.AddMember{
 		Member: state.Member{
 			ID: m.id, Name: m.name, GRPC: m.name, Weight: 1, Role: state.RoleStorage,
-			WireVersion: wire, Capabilities: state.CapabilitiesOf(wire),
+			WireVersion: wireVersion, Capabilities: state.CapabilitiesOf(wireVersion),
 		},
 	}}); err != nil {
 		return nil, err

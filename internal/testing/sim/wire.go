@@ -3,7 +3,7 @@ package sim
 import (
 	"time"
 
-	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/internal/peer/wire"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -66,7 +66,7 @@ func (m *member) ask(env replica.Envelope, seq uint32, then func(replica.Event))
 // encode returns the bytes that a stream would carry for env.
 func (w *world) encode(env replica.Envelope) []byte {
 	env.ID = 1 // a stream numbers the requests itself
-	b, err := peer.AppendEnvelope(nil, env, w.now)
+	b, err := wire.AppendEnvelope(nil, env, w.now)
 	if err != nil {
 		w.check.violate("a member can't send its message: %v", err)
 		return w.encode(replica.Envelope{Message: replica.Failure{Err: replica.Errorf(replica.KindInternal, "%v", err)}})
@@ -76,7 +76,7 @@ func (w *world) encode(env replica.Envelope) []byte {
 
 // decode returns the envelope that m reads now.
 func (m *member) decode(b []byte, from *member) replica.Envelope {
-	env, err := peer.ParseEnvelope(b, m.w.now)
+	env, err := wire.ParseEnvelope(b, m.w.now)
 	if err != nil {
 		m.w.check.violate("%s can't read a message of %s: %v", m.name, from.name, err)
 		env.Message = replica.Failure{Err: replica.Errorf(replica.KindInternal, "%v", err)}

@@ -1,0 +1,41 @@
+package wire
+
+import (
+	"fmt"
+
+	"github.com/ringd/ringd/internal/peer/peerpb"
+	"github.com/ringd/ringd/replica"
+)
+
+func sizeOfCall(m replica.Call) int {
+	return traceBytes + callBytes + len(m.Service) + len(m.Key) + len(m.Method) + len(m.Body)
+}
+
+func packCall(m replica.Call) (*peerpb.Call, error) {
+	return &peerpb.Call{
+		Service: []byte(m.Service), Target: uint32(m.Target), Key: []byte(m.Key), Partition: m.Partition, Method: []byte(m.Method),
+		Body: m.Body, Request: m.Request[:], Once: m.Once, AtMostOnce: m.AtMostOnce,
+	}, nil
+}
+
+func unpackCall(m *peerpb.Call) (replica.Call, error) {
+	out := replica.Call{
+		Service: string(m.GetService()), Target: replica.CallTarget(m.GetTarget()), Key: string(m.GetKey()), Partition: m.GetPartition(),
+		Method: string(m.GetMethod()), Body: some(m.GetBody()), Once: m.GetOnce(), AtMostOnce: m.GetAtMostOnce(),
+	}
+	if len(m.GetRequest()) != len(out.Request) || m.GetTarget() > uint32(replica.TargetTimers) {
+		return out, fmt.Errorf("%w: a call for target %d with a request id of %d bytes", ErrMalformed, m.GetTarget(), len(m.GetRequest()))
+	}
+	copy(out.Request[:], m.GetRequest())
+	return out, nil
+}
+
+func sizeOfCallAnswer(m replica.CallAnswer) int { return len(m.Body) + len(m.Code) }
+
+func packCallAnswer(m replica.CallAnswer) (*peerpb.CallAnswer, error) {
+	return &peerpb.CallAnswer{Body: m.Body, Failed: m.Failed, Code: []byte(m.Code)}, nil
+}
+
+func unpackCallAnswer(m *peerpb.CallAnswer) (replica.CallAnswer, error) {
+	return replica.CallAnswer{Body: some(m.GetBody()), Failed: m.GetFailed(), Code: string(m.GetCode())}, nil
+}

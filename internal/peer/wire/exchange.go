@@ -1,0 +1,101 @@
+package wire
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/ringd/ringd/internal/peer/peerpb"
+	"github.com/ringd/ringd/replica"
+)
+
+func packStatus(replica.Status) (*peerpb.BeginExchange, error) {
+	return &peerpb.BeginExchange{StatusOnly: true}, nil
+}
+
+func packBeginExchange(replica.BeginExchange) (*peerpb.BeginExchange, error) {
+	return new(peerpb.BeginExchange), nil
+}
+
+func unpackBeginExchange(m *peerpb.BeginExchange) (replica.Message, error) {
+	if m.GetStatusOnly() {
+		return replica.Status{}, nil
+	}
+	return replica.BeginExchange{}, nil
+}
+
+func checkStatusAnswer(m replica.StatusAnswer) error {
+	var known [classMax + 1]bool
+	for _, r := range m.Roots {
+		if err := checkClass(r.Class); err != nil {
+			return err
+		}
+		if known[r.Class] {
+			return fmt.Errorf("two roots of class %d", r.Class)
+		}
+		known[r.Class] = true
+	}
+	return nil
+}
+
+func sizeOfStatusAnswer(m replica.StatusAnswer) int {
+	return entryBytes*len(m.Seen) + (2+sumBytes)*len(m.Roots) + importsBytes(m.Imported)
+}
+
+func packStatusAnswer(m replica.StatusAnswer) (*peerpb.StatusAnswer, error) {
+	seen, err := packVector(m.Seen)
+	out := &peerpb.StatusAnswer{Seen: seen, Life: m.Life, Incomplete: m.Incomplete, ClosedMs: uint64(m.Closed), Imported: replica.AppendImports(nil, m.Imported)}
+	for _, r := range m.Roots {
+		out.Classes, out.Sums = append(out.Classes, uint32(r.Class)), append(out.Sums, r.Sum)
+	}
+	return out, err
+}
+
+func unpackStatusAnswer(a *peerpb.StatusAnswer) (replica.Message, error) {
+	classes, sums := a.GetClasses(), a.GetSums()
+	if len(classes) != len(sums) || len(classes) > classMax+1 {
+		return nil, fmt.Errorf("%w: %d classes with %d sums", ErrMalformed, len(classes), len(sums))
+	}
+	out := replica.StatusAnswer{Life: a.GetLife(), Incomplete: a.GetIncomplete()}
+	var err error
+	if out.Closed, err = unpackTime(a.GetClosedMs()); err != nil {
+		return nil, err
+	}
+	for i, class := range classes {
+		out.Roots = append(out.Roots, replica.Root{Class: int(class), Sum: sums[i]})
+	}
+	if out.Imported, err = unpackImports(a.GetImported()); err != nil {
+		return nil, err
+	}
+	out.Seen, err = unpackVector(a.GetSeen())
+	return out, err
+}
+
+func checkAddSeen(m replica.AddSeen) error {
+	if m.From.IsZero() {
+		return errors.New("an AddSeen without the member that it comes from")
+	}
+	return nil
+}
+
+func sizeOfAddSeen(m replica.AddSeen) int { return entryBytes*len(m.Seen) + importsBytes(m.Imported) }
+
+func packAddSeen(m replica.AddSeen) (*peerpb.AddSeen, error) {
+	seen, err := packVector(m.Seen)
+	return &peerpb.AddSeen{From: m.From[:], Life: m.Life, Seen: seen, Complete: m.Complete, ClosedMs: uint64(m.Closed), Imported: replica.AppendImports(nil, m.Imported)}, err
+}
+
+func unpackAddSeen(a *peerpb.AddSeen) (replica.Message, error) {
+	out := replica.AddSeen{Life: a.GetLife(), Complete: a.GetComplete()}
+	if n := copy(out.From[:], a.GetFrom()); n != len(out.From) || n != len(a.GetFrom()) {
+		return nil, fmt.Errorf("%w: a member id of %d bytes", ErrMalformed, len(a.GetFrom()))
+	}
+	var err error
+	if out.Closed, err = unpackTime(a.GetClosedMs()); err != nil {
+		return nil, err
+	}
+	if out.Imported, err = unpackImports(a.GetImported()); err != nil {
+		return nil, err
+	}
+	out.Seen, err = unpackVector(a.GetSeen())
+	return out, err
+}

@@ -1,0 +1,53 @@
+package wire
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/ringd/ringd/internal/peer/peerpb"
+	"github.com/ringd/ringd/replica"
+)
+
+func sizeOfFailure(m replica.Failure) int {
+	n := nameBytes + len(m.State)
+	if m.Err != nil {
+		n += len(m.Err.Message) + len(m.Err.Field)
+	}
+	return n
+}
+
+func packFailure(m replica.Failure) (*peerpb.Failure, error) {
+	if m.Err == nil {
+		return nil, fmt.Errorf("%w: a failure without an error", ErrUnsendable)
+	}
+	return &peerpb.Failure{Error: PackError(m.Err), State: m.State}, nil
+}
+
+func unpackFailure(m *peerpb.Failure) (replica.Failure, error) {
+	if m.GetError() == nil {
+		return replica.Failure{}, fmt.Errorf("%w: a failure without an error", ErrMalformed)
+	}
+	return replica.Failure{Err: UnpackError(m.GetError()), State: some(m.GetState())}, nil
+}
+
+// PackError translates an error into its message in peer.proto.
+func PackError(e *replica.Error) *peerpb.Error {
+	return &peerpb.Error{
+		Kind: peerpb.Kind(e.Kind), Field: []byte(e.Field), Text: []byte(e.Message),
+		Needed: uint32(e.Needed), Got: uint32(e.Got), MaybeApplied: e.MaybeApplied, RetryAfterNs: int64(e.RetryAfter), Lasting: e.Lasting,
+	}
+}
+
+// UnpackError translates an error. A kind that only later releases know becomes KindInternal; the text still
+// says what happened.
+func UnpackError(e *peerpb.Error) *replica.Error {
+	kind := e.GetKind()
+	if kind < 0 || int(kind) >= len(peerpb.Kind_name) {
+		kind = peerpb.Kind_INTERNAL
+	}
+	return &replica.Error{
+		Kind: replica.Kind(kind), Field: string(e.GetField()), Message: string(e.GetText()),
+		Needed: int(e.GetNeeded()), Got: int(e.GetGot()), MaybeApplied: e.GetMaybeApplied(),
+		RetryAfter: time.Duration(e.GetRetryAfterNs()), Lasting: e.GetLasting(),
+	}
+}

@@ -1,0 +1,167 @@
+package wire
+
+import (
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/internal/peer/peerpb"
+	"github.com/ringd/ringd/replica"
+)
+
+const mirroredSince = 7
+
+func forwardSince(m replica.Forward) uint32 {
+	if m.Write.Mirrored != nil {
+		return mirroredSince
+	}
+	if m.Write.Confirm || m.Write.Repeated {
+		return strictSince
+	}
+	return 0
+}
+
+func sizeOfForward(m replica.Forward) int { return traceBytes + writtenBytes(&m.Write) }
+
+func packForward(m replica.Forward) (*peerpb.Forward, error) { return packWrite(&m.Write) }
+
+func unpackForward(f *peerpb.Forward) (replica.Forward, error) {
+	w, err := unpackWrite(f)
+	return replica.Forward{Write: w}, err
+}
+
+func writtenBytes(w *replica.Write) int {
+	n := writeBytes + keyBytes(w.Key) + len(w.Value) + len(w.ContentType) + entryBytes*(len(w.Context.Seen)+len(w.Context.Own))
+	if w.Mirrored != nil {
+		n += fieldBytes + 2*entryBytes
+	}
+	for _, e := range w.Meta {
+		n += metaBytes + len(e.Key) + len(e.Value)
+	}
+	for i := range w.Also {
+		n += fieldBytes + writtenBytes(&w.Also[i])
+	}
+	return n
+}
+
+func packWrite(w *replica.Write) (*peerpb.Forward, error) {
+	seen, own, err := packContext(w.Context)
+	if err != nil {
+		return nil, err
+	}
+	f := &peerpb.Forward{
+		Key: packKey(w.Key), Delete: w.Delete, Context: seen, Own: own, Value: w.Value, ContentType: []byte(w.ContentType),
+		IfAbsent: w.IfAbsent, IfMatch: w.IfMatch, Return: peerpb.Return(w.Return), ExpiryMs: uint64(w.Expiry),
+		Options: &peerpb.Options{
+			R: int32(w.Options.R), W: int32(w.Options.W), Pr: int32(w.Options.PR), Pw: int32(w.Options.PW), Dw: int32(w.Options.DW),
+			Sloppy: peerpb.Choice(w.Options.Sloppy), RepairBlocking: peerpb.Choice(w.Options.RepairBlocking),
+			TimeoutNs: int64(w.Options.Timeout),
+		},
+		Change: uint32(w.Change), Once: w.Once, Handed: w.HandedOver, Confirm: w.Confirm, Repeated: w.Repeated, Resent: w.Resent,
+	}
+	for i := range w.Also {
+		part, err := packWrite(&w.Also[i])
+		if err != nil {
+			return nil, err
+		}
+		part.Options = nil
+		f.Also = append(f.Also, part)
+	}
+	if m := w.Mirrored; m != nil {
+		f.Mirrored = &peerpb.Mirrored{UnchangedSince: uint64(m.UnchangedSince), Time: uint64(m.Time)}
+	}
+	if w.Request != (causal.RequestID{}) {
+		f.Request = w.Request[:]
+	}
+	for _, m := range w.Meta {
+		f.Meta = append(f.Meta, &peerpb.Meta{Key: []byte(m.Key), Value: []byte(m.Value)})
+	}
+	// The other side would break the stream if it could not decode the write.
+	if _, err := unpackWrite(f); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrUnsendable, err)
+	}
+	return f, nil
+}
+
+func unpackWrite(f *peerpb.Forward) (replica.Write, error) {
+	o := f.GetOptions()
+	w := replica.Write{
+		Delete: f.GetDelete(), Value: some(f.GetValue()), ContentType: string(f.GetContentType()),
+		IfAbsent: f.GetIfAbsent(), IfMatch: f.GetIfMatch(), Return: replica.Return(f.GetReturn()),
+		Options: replica.Options{
+			R: replica.Count(o.GetR()), W: replica.Count(o.GetW()),
+			PR: replica.Count(o.GetPr()), PW: replica.Count(o.GetPw()), DW: replica.Count(o.GetDw()),
+			Sloppy: replica.Tri(o.GetSloppy()), RepairBlocking: replica.Tri(o.GetRepairBlocking()),
+			Timeout: time.Duration(o.GetTimeoutNs()),
+		},
+	}
+	for _, c := range []replica.Count{w.Options.R, w.Options.W, w.Options.PR, w.Options.PW, w.Options.DW} {
+		if c < replica.None {
+			return w, fmt.Errorf("%w: a replica count of %d", ErrMalformed, c)
+		}
+	}
+	if f.GetReturn() < 0 || f.GetReturn() > peerpb.Return_BODY || !known(o.GetSloppy()) || !known(o.GetRepairBlocking()) {
+		return w, fmt.Errorf("%w: a choice of a write that is not known here", ErrMalformed)
+	}
+	if f.GetExpiryMs() > math.MaxInt64 {
+		return w, fmt.Errorf("%w: a value that expires at %d", ErrMalformed, f.GetExpiryMs())
+	}
+	w.Expiry = int64(f.GetExpiryMs())
+	if n := copy(w.Request[:], f.GetRequest()); n != len(f.GetRequest()) || (n != 0 && n != len(w.Request)) {
+		return w, fmt.Errorf("%w: a request id of %d bytes", ErrMalformed, len(f.GetRequest()))
+	}
+	if f.GetChange() > uint32(crdt.ChangeMax) {
+		return w, fmt.Errorf("%w: change %d of a part", ErrMalformed, f.GetChange())
+	}
+	w.Change, w.Once, w.HandedOver = crdt.Change(f.GetChange()), f.GetOnce(), f.GetHanded()
+	w.Confirm, w.Repeated, w.Resent = f.GetConfirm(), f.GetRepeated(), f.GetResent()
+	if m := f.GetMirrored(); m != nil {
+		w.Mirrored = &replica.Mirrored{UnchangedSince: causal.Ballot(m.UnchangedSince), Time: causal.HLC(m.Time)}
+	}
+	if w.Once && w.Request == (causal.RequestID{}) {
+		return w, fmt.Errorf("%w: a write that is to have its effect once, without a request id", ErrMalformed)
+	}
+	for _, part := range f.GetAlso() {
+		if len(part.GetAlso()) > 0 {
+			return w, fmt.Errorf("%w: a part of a write that has parts", ErrMalformed)
+		}
+		also, err := unpackWrite(part)
+		if err != nil {
+			return w, err
+		}
+		w.Also = append(w.Also, also)
+	}
+	for _, m := range f.GetMeta() {
+		w.Meta = append(w.Meta, causal.Meta{Key: string(m.GetKey()), Value: string(m.GetValue())})
+	}
+	var err error
+	if w.Key, err = unpackKey(f.GetKey()); err != nil {
+		return w, err
+	}
+	w.Context, err = unpackContext(f.GetContext(), f.GetOwn())
+	return w, err
+}
+
+func known(c peerpb.Choice) bool { return c >= peerpb.Choice_UNSET && c <= peerpb.Choice_OFF }
+
+func sizeOfForwardAnswer(m replica.ForwardAnswer) int {
+	return entryBytes*(len(m.Result.Context.Seen)+len(m.Result.Context.Own)) + objectBytes(&m.Result.Object)
+}
+
+func packForwardAnswer(m replica.ForwardAnswer) (out *peerpb.ForwardAnswer, err error) {
+	out = &peerpb.ForwardAnswer{Siblings: uint32(m.Result.Siblings)}
+	if out.Context, out.Own, err = packContext(m.Result.Context); err == nil {
+		out.Object, err = packObject(&m.Result.Object)
+	}
+	return out, err
+}
+
+func unpackForwardAnswer(a *peerpb.ForwardAnswer) (out replica.ForwardAnswer, err error) {
+	out.Result.Siblings = int(a.GetSiblings())
+	if out.Result.Object, err = unpackObject(a.GetObject()); err == nil {
+		out.Result.Context, err = unpackContext(a.GetContext(), a.GetOwn())
+	}
+	return out, err
+}

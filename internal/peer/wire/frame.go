@@ -1,0 +1,87 @@
+package wire
+
+import (
+	"fmt"
+	"time"
+)
+
+// The fields of peerpb.Frame and peerpb.Piece.
+const (
+	frameHello    = 1<<3 | delimited
+	frameEnvelope = 2<<3 | delimited
+	framePiece    = 3<<3 | delimited
+
+	pieceData = 1<<3 | delimited
+	pieceRest = 2<<3 | varint
+)
+
+// AppendToFrame appends an item to a frame. After an error, it returns the frame as it was.
+func AppendToFrame(frame []byte, it *Item, now time.Time) ([]byte, error) {
+	b, field := beginField(frame, frameEnvelope, it.Bytes)
+	b, err := AppendItem(b, it, now)
+	if err != nil {
+		return frame, err
+	}
+	return field.end(b), nil
+}
+
+// AppendWhole appends an envelope that AppendItem has encoded to a frame.
+func AppendWhole(frame, envelope []byte) []byte { return appendBytes(frame, frameEnvelope, envelope) }
+
+// AppendPiece appends the next piece of an encoded envelope to an empty frame. rest is the number of bytes that follow
+// in later pieces.
+func AppendPiece(frame, data []byte, rest int) []byte {
+	b, field := beginField(frame, framePiece, len(data))
+	return field.end(appendUint(appendBytes(b, pieceData, data), pieceRest, uint64(rest)))
+}
+
+// BeginsPiece reports whether a frame with the given first byte holds a piece.
+func BeginsPiece(firstByte byte) bool { return firstByte == byte(framePiece) }
+
+// Parser decodes the frames of one stream, after its hello.
+type Parser struct {
+	BytesMax    int  // bytes of an envelope that comes in pieces
+	Interleaved bool // other frames may come between the pieces of an envelope
+	pieces      assembly
+}
+
+// Parse appends the messages of a frame to items, up to the first malformed one. The error is ErrMalformed.
+func (p *Parser) Parse(items []Item, frame []byte, now time.Time) (_ []Item, err error) {
+	var piece []byte
+	pieces, envelopes := 0, 0
+	f := fields{rest: frame}
+	for err == nil && f.next() {
+		switch f.tag {
+		case frameHello:
+			err = fmt.Errorf("%w: a second hello", ErrMalformed)
+		case frameEnvelope:
+			items, err = parseInto(items, f.bytes, now)
+			envelopes++
+		case framePiece:
+			piece = f.bytes
+			pieces++
+		}
+	}
+	switch err = first(f.err, err); {
+	case err != nil:
+		return items, err
+	case pieces == 0 && (p.Interleaved || p.pieces.rest == 0):
+		return items, nil
+	case pieces != 1 || envelopes > 0:
+		return items, fmt.Errorf("%w: a frame with a piece and something else", ErrMalformed)
+	}
+	whole, err := p.pieces.take(piece, p.BytesMax)
+	if whole == nil {
+		return items, err
+	}
+	return parseInto(items, whole, now)
+}
+
+// parseInto appends the item of an envelope to items, unless the envelope is malformed.
+func parseInto(items []Item, envelope []byte, now time.Time) ([]Item, error) {
+	more := append(items, Item{})
+	if err := parseEnvelope(&more[len(items)], envelope, now); err != nil {
+		return items, err
+	}
+	return more, nil
+}

@@ -1,0 +1,88 @@
+package wire
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"github.com/ringd/ringd/replica"
+)
+
+func keyBytes(k replica.Key) int { return len(k.Type) + len(k.Bucket) + len(k.Key) }
+
+func keysBytes(keys []replica.Key) int {
+	n := 0
+	for i := range keys {
+		n += fieldBytes + keyParts + keyBytes(keys[i])
+	}
+	return n
+}
+
+func appendKey(b []byte, k replica.Key) []byte {
+	b = append(binary.AppendUvarint(b, uint64(len(k.Type))), k.Type...)
+	b = append(binary.AppendUvarint(b, uint64(len(k.Bucket))), k.Bucket...)
+	return append(b, k.Key...)
+}
+
+func appendKeyField(b []byte, t tag, k replica.Key) []byte {
+	b, field := beginField(b, t, keyBytes(k))
+	return field.end(appendKey(b, k))
+}
+
+func packKey(k replica.Key) []byte { return appendKey(make([]byte, 0, keyParts+keyBytes(k)), k) }
+
+func unpackKey(b []byte) (replica.Key, error) {
+	// The three parts share one string.
+	s := string(b)
+	var parts [2]string
+	for i := range parts {
+		n, size := binary.Uvarint(b)
+		if size <= 0 || n > uint64(len(b)-size) {
+			return replica.Key{}, fmt.Errorf("%w: a key whose parts don't fit", ErrMalformed)
+		}
+		end := size + int(n)
+		parts[i] = s[size:end]
+		b, s = b[end:], s[end:]
+	}
+	return replica.Key{Type: parts[0], Bucket: parts[1], Key: s}, nil
+}
+
+func packKeys(keys []replica.Key) [][]byte {
+	out := make([][]byte, len(keys))
+	for i := range keys {
+		out[i] = packKey(keys[i])
+	}
+	return out
+}
+
+func unpackKeys(from [][]byte) ([]replica.Key, error) {
+	if len(from) == 0 {
+		return nil, nil
+	}
+	if err := checkParts(len(from)); err != nil {
+		return nil, fmt.Errorf("%w: keys: %w", ErrMalformed, err)
+	}
+	out := make([]replica.Key, len(from))
+	for i := range out {
+		var err error
+		if out[i], err = unpackKey(from[i]); err != nil {
+			return nil, err
+		}
+	}
+	return out, nil
+}
+
+// packCursor returns nil for the beginning. No key has an empty encoding.
+func packCursor(started bool, after replica.Key) []byte {
+	if !started {
+		return nil
+	}
+	return packKey(after)
+}
+
+func unpackCursor(b []byte) (started bool, after replica.Key, err error) {
+	if len(b) == 0 {
+		return false, replica.Key{}, nil
+	}
+	after, err = unpackKey(b)
+	return true, after, err
+}

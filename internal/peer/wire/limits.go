@@ -1,0 +1,83 @@
+package wire
+
+import (
+	"fmt"
+	"math"
+
+	"github.com/ringd/ringd/replica"
+)
+
+// Limits of messages between members.
+const (
+	slotMax  = 255
+	classMax = 255
+	// partsMax bounds the keys, objects, leaves or ranges of one message. The largest messages of a move have
+	// about 9,000 objects.
+	partsMax  = 1 << 14
+	maxUint32 = 1<<32 - 1
+)
+
+// leavesMax is the number of leaves if a ring has one partition.
+var leavesMax = replica.Leaves(1)
+
+// Upper bounds for the bytes of parts of a message, without texts and values.
+const (
+	// envelopeBytes covers an envelope, and the fields of its message that are not repeated.
+	envelopeBytes = 132
+	traceBytes    = 58 // of a traceparent
+	writeBytes    = 118
+	callBytes     = 56
+	entryBytes    = 18 // of a vector
+	metaBytes     = 16
+	nameBytes     = 32 // of a list
+	fieldBytes    = 6  // a tag and a length
+	keyParts      = 10 // the lengths within a key
+	leafBytes     = 3  // the number of a leaf
+	sumBytes      = 8
+)
+
+func first(errs ...error) error {
+	for _, err := range errs {
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func checkClass(class int) error {
+	if class < 0 || class > classMax {
+		return fmt.Errorf("class %d", class)
+	}
+	return nil
+}
+
+// checkLimit checks a number that is sent with 32 bits.
+func checkLimit(n int) error {
+	if n < 0 || int64(n) > maxUint32 {
+		return fmt.Errorf("a count of %d", n)
+	}
+	return nil
+}
+
+func checkParts(n int) error {
+	if n > partsMax {
+		return fmt.Errorf("%d parts, and the most is %d", n, partsMax)
+	}
+	return nil
+}
+
+func checkPairs(a, b int) error {
+	if a != b {
+		return fmt.Errorf("two lists that belong together have %d and %d elements", a, b)
+	}
+	return checkParts(a)
+}
+
+// unpackTime checks a time in Unix milliseconds.
+func unpackTime(ms uint64) (int64, error) {
+	if ms > math.MaxInt64 {
+		return 0, fmt.Errorf("%w: a time of %d ms", ErrMalformed, ms)
+	}
+	return int64(ms), nil
+}

@@ -1,0 +1,87 @@
+package wire
+
+import (
+	"github.com/ringd/ringd/internal/peer/peerpb"
+	"github.com/ringd/ringd/replica"
+)
+
+// descriptors has a row for each message that travels between members.
+var descriptors = []Descriptor{
+	{codec: byHand[peerpb.Read](sizeOfRead, appendRead, parseRead), answers: oneOf(replica.ReadAnswer{})},
+	{codec: byHand[peerpb.ReadAnswer](sizeOfReadAnswer, appendReadAnswer, parseReadAnswer)},
+	{codec: byHand[peerpb.Store](sizeOfStore, appendStore, parseStore), answers: oneOf(replica.StoreAnswer{}), since: on(storeSince)},
+	{codec: byHand[peerpb.StoreAnswer](noBytes, appendStoreAnswer, parseStoreAnswer)},
+	{codec: generated(sizeOfForward, packForward, unpackForward), answers: oneOf(replica.ForwardAnswer{}), since: on(forwardSince)},
+	{codec: generated(sizeOfForwardAnswer, packForwardAnswer, unpackForwardAnswer)},
+	{codec: generated(sizeOfList, packList, unpackList), answers: oneOf(replica.ListAnswer{}), check: on(checkList)},
+	{codec: generated(sizeOfListAnswer, packListAnswer, unpackListAnswer)},
+	{codec: generated(sizeOfParts, packParts, unpackParts), answers: oneOf(replica.PartsAnswer{}), check: on(checkPartsLimit)},
+	{codec: generated(sizeOfPartsAnswer, packPartsAnswer, unpackPartsAnswer)},
+	{codec: generated(sizeOfKeyRanges, packKeyRanges, unpackKeyRanges), answers: oneOf(replica.RangesAnswer{}), since: version(rangesSince), check: on(checkKeyRanges)},
+	{codec: generated(sizeOfKeyRangesAnswer, packKeyRangesAnswer, unpackKeyRangesAnswer)},
+	{codec: generated(sizeOfFailure, packFailure, unpackFailure)},
+	{codec: generated(sizeOfFindNew, packFindNew, unpackFindNew), answers: oneOf(replica.FindNewAnswer{}), since: version(findNewSince), check: on(checkFindNew)},
+	{codec: generated(sizeOfFindNewAnswer, packFindNewAnswer, unpackFindNewAnswer), check: on(checkFindNewAnswer)},
+
+	// Strict keys.
+	{codec: generated(sizeOfPrepare, packPrepare, unpackPrepare), answers: oneOf(replica.Promise{}, replica.Outbid{}), since: version(strictSince), check: on(checkPrepare)},
+	{codec: generated(sizeOfPromise, packPromise, unpackPromise), check: on(checkPromise)},
+	{codec: byHand[peerpb.Accept](sizeOfAccept, appendAccept, parseAccept), answers: oneOf(replica.Accepted{}, replica.Outbid{}), since: on(acceptSince), check: on(checkAccept)},
+	{codec: empty[replica.Accepted, peerpb.Accepted]()},
+	{codec: generated(noBytes, packOutbid, unpackOutbid), check: on(checkOutbid)},
+
+	// Change feeds and services.
+	{codec: generated(sizeOfChanges, packChanges, unpackChanges), answers: oneOf(replica.ChangesAnswer{}), since: on(changesSince)},
+	{codec: generated(sizeOfChangesAnswer, packChangesAnswer, unpackChangesAnswer)},
+	{codec: generated(sizeOfDigests, packDigests, unpackDigests), answers: oneOf(replica.DigestsAnswer{}), since: version(awaitSince), check: on(checkDigests)},
+	{codec: generated(sizeOfDigestsAnswer, packDigestsAnswer, unpackDigestsAnswer)},
+	{codec: generated(sizeOfAwaitChanges, packAwaitChanges, unpackAwaitChanges), answers: oneOf(replica.AwaitChangesAnswer{}), since: version(awaitSince), check: on(checkAwaitChanges), held: true},
+	{codec: generated(sizeOfAwaitChangesAnswer, packAwaitChangesAnswer, unpackAwaitChangesAnswer), check: on(checkAwaitChangesAnswer)},
+	{codec: generated(sizeOfCall, packCall, unpackCall), answers: oneOf(replica.CallAnswer{}), since: version(callsSince)},
+	{codec: generated(sizeOfCallAnswer, packCallAnswer, unpackCallAnswer)},
+
+	// Redis' commands.
+	{codec: generated(sizeOfRedisBatch, packRedisBatch, unpackRedisBatch), answers: oneOf(replica.RedisAnswer{}), since: version(redisSince)},
+	{codec: generated(sizeOfRedisAnswer, packRedisAnswer, unpackRedisAnswer)},
+
+	// Sites.
+	{codec: generated(sizeOfExportLog, packExportLog, unpackExportLog), answers: oneOf(replica.ExportAnswer{}), bulk: true, since: version(sitesSince)},
+	{codec: generated(sizeOfExportRange, packExportRange, unpackExportRange), answers: oneOf(replica.ExportAnswer{}), bulk: true, since: version(sitesSince)},
+	{codec: generated(sizeOfExportAnswer, packExportAnswer, unpackExportAnswer), check: on(checkExportAnswer)},
+	{codec: generated(sizeOfListCell, packListCell, unpackListCell), answers: oneOf(replica.ListCellAnswer{}), bulk: true, since: version(sitesSince)},
+	{codec: generated(sizeOfListCellAnswer, packListCellAnswer, unpackListCellAnswer)},
+	{codec: generated(sizeOfImport, packImport, unpackImport), answers: oneOf(replica.TransferAnswer{}), bulk: true, since: version(sitesSince)},
+	{codec: generated(sizeOfAdoptGoal, packAdoptGoal, unpackAdoptGoal), answers: oneOf(replica.AdoptGoalAnswer{}), bulk: true, since: version(sitesSince)},
+	{codec: generated(sizeOfAdoptGoalAnswer, packAdoptGoalAnswer, unpackAdoptGoalAnswer)},
+	{codec: generated(sizeOfRevert, packRevert, unpackRevert), answers: oneOf(replica.RevertAnswer{}), bulk: true, since: version(revertSince)},
+	{codec: generated(sizeOfRevertAnswer, packRevertAnswer, unpackRevertAnswer)},
+
+	// Comparisons.
+	{codec: generated(noBytes, packStatus, unpackBeginExchange), answers: oneOf(replica.StatusAnswer{}), bulk: true},
+	{codec: generated(noBytes, packBeginExchange, unpackBeginExchange), answers: oneOf(replica.StatusAnswer{}), bulk: true},
+	{codec: generated(sizeOfStatusAnswer, packStatusAnswer, unpackStatusAnswer), check: on(checkStatusAnswer)},
+	{codec: generated(sizeOfSums, packSums, unpackSums), answers: oneOf(replica.SumsAnswer{}), bulk: true, check: on(checkSums)},
+	{codec: generated(sizeOfSumsAnswer, packSumsAnswer, unpackSumsAnswer)},
+	{codec: generated(sizeOfEntries, packEntries, unpackEntries), answers: oneOf(replica.EntriesAnswer{}), bulk: true, check: on(checkEntries)},
+	{codec: generated(sizeOfEntriesAnswer, packEntriesAnswer, unpackEntriesAnswer), check: on(checkEntriesAnswer)},
+	{codec: generated(sizeOfHeads, packHeads, unpackHeads), answers: oneOf(replica.HeadsAnswer{}), bulk: true, check: on(checkHeads)},
+	{codec: generated(sizeOfHeadsAnswer, packHeadsAnswer, unpackHeadsAnswer), check: on(checkHeadsAnswer)},
+	{codec: generated(sizeOfDropBucket, packDropBucket, unpackDropBucket), answers: oneOf(replica.DropBucketAnswer{}), bulk: true, since: version(dropSince)},
+	{codec: generated(sizeOfDropBucketAnswer, packDropBucketAnswer, unpackDropBucketAnswer)},
+	{codec: generated(sizeOfScanHeads, packScanHeads, unpackScanHeads), answers: oneOf(replica.ScanHeadsAnswer{}), bulk: true, check: on(checkScanHeads)},
+	{codec: generated(sizeOfScanHeadsAnswer, packScanHeadsAnswer, unpackScanHeadsAnswer), check: on(checkScanHeadsAnswer)},
+	{codec: generated(sizeOfAddSeen, packAddSeen, unpackAddSeen), answers: oneOf(replica.AddSeenAnswer{}), bulk: true, check: on(checkAddSeen)},
+	{codec: empty[replica.AddSeenAnswer, peerpb.AddSeenAnswer]()},
+	{codec: empty[replica.EndExchange, peerpb.EndExchange](), answers: oneOf(replica.EndExchangeAnswer{}), bulk: true},
+	{codec: empty[replica.EndExchangeAnswer, peerpb.EndExchangeAnswer]()},
+
+	// Objects on their way, and moves.
+	{codec: generated(sizeOfFetch, packFetch, unpackFetch), answers: oneOf(replica.FetchAnswer{}), bulk: true, check: on(checkFetch)},
+	{codec: generated(sizeOfFetchAnswer, packFetchAnswer, unpackFetchAnswer), check: on(checkFetchAnswer)},
+	{codec: byHand[peerpb.Transfer](sizeOfTransfer, appendTransfer, parseTransfer), answers: oneOf(replica.TransferAnswer{}), bulk: true, check: on(checkTransfer)},
+	{codec: generated(noBytes, packTransferAnswer, unpackTransferAnswer), check: on(checkTransferAnswer)},
+	{codec: generated(noBytes, packBeginMove, unpackBeginMove), answers: oneOf(replica.BeginMoveAnswer{}), bulk: true, check: on(checkBeginMove)},
+	{codec: generated(sizeOfBeginMoveAnswer, packBeginMoveAnswer, unpackBeginMoveAnswer)},
+	{codec: generated(noBytes, packCompleteMove, unpackCompleteMove), answers: oneOf(replica.CompleteMoveAnswer{}), bulk: true, check: on(checkCompleteMove)},
+	{codec: empty[replica.CompleteMoveAnswer, peerpb.CompleteMoveAnswer]()},
+}

@@ -1,0 +1,124 @@
+package wire
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"slices"
+
+	"google.golang.org/protobuf/encoding/protowire"
+)
+
+// tag is the number of a field, shifted by three bits, with its wire type.
+type tag uint64
+
+// The wire types of protobuf that this protocol uses.
+const (
+	varint    = tag(protowire.VarintType)
+	fixed64   = tag(protowire.Fixed64Type)
+	delimited = tag(protowire.BytesType)
+)
+
+// The functions below append a field. Like generated code, they leave out a field with the zero value.
+
+func appendUint(b []byte, t tag, n uint64) []byte {
+	if n == 0 {
+		return b
+	}
+	return binary.AppendUvarint(binary.AppendUvarint(b, uint64(t)), n)
+}
+
+func appendBool(b []byte, t tag, is bool) []byte { return appendUint(b, t, protowire.EncodeBool(is)) }
+
+func appendFixed(b []byte, t tag, n uint64) []byte {
+	if n == 0 {
+		return b
+	}
+	return protowire.AppendFixed64(binary.AppendUvarint(b, uint64(t)), n)
+}
+
+func appendBytes[T string | []byte](b []byte, t tag, s T) []byte {
+	if len(s) == 0 {
+		return b
+	}
+	return appendElement(b, t, s)
+}
+
+// appendElement appends an element of a repeated field, even an empty one.
+func appendElement[T string | []byte](b []byte, t tag, s T) []byte {
+	return append(binary.AppendUvarint(binary.AppendUvarint(b, uint64(t)), uint64(len(s))), s...)
+}
+
+// nested is the room for the length of a field whose content is being appended.
+type nested struct{ at, width int }
+
+// beginField appends the tag of a field, and room for a length of about guess. The caller appends the content, and
+// calls end.
+func beginField(b []byte, t tag, guess int) ([]byte, nested) {
+	b = binary.AppendUvarint(b, uint64(t))
+	at := len(b)
+	b = binary.AppendUvarint(b, uint64(guess))
+	return b, nested{at, len(b) - at}
+}
+
+// end writes the length. It moves the content if the length needs more or less room than the guess.
+func (n nested) end(b []byte) []byte {
+	var room [binary.MaxVarintLen64]byte
+	length := binary.AppendUvarint(room[:0], uint64(len(b)-n.at-n.width))
+	return slices.Replace(b, n.at, n.at+n.width, length...)
+}
+
+// fields reads the fields of an encoded message. Like generated code, its callers ignore tags that they don't know.
+type fields struct {
+	rest []byte
+	err  error // ErrMalformed, once next has met bytes that are no field
+
+	// The field that next has read. It has a number or bytes, depending on its wire type.
+	tag   tag
+	n     uint64
+	bytes []byte
+}
+
+// next reads a field. It returns false at the end of the message, and after an error.
+func (f *fields) next() bool {
+	if len(f.rest) == 0 {
+		return false
+	}
+	number, wireType, size := protowire.ConsumeTag(f.rest)
+	if size >= 0 {
+		f.rest, f.tag = f.rest[size:], tag(protowire.EncodeTag(number, wireType))
+		switch wireType {
+		case protowire.VarintType:
+			f.n, size = protowire.ConsumeVarint(f.rest)
+		case protowire.Fixed64Type:
+			f.n, size = protowire.ConsumeFixed64(f.rest)
+		case protowire.BytesType:
+			f.bytes, size = protowire.ConsumeBytes(f.rest)
+		default:
+			size = protowire.ConsumeFieldValue(number, wireType, f.rest)
+		}
+	}
+	if size < 0 {
+		f.rest, f.err = nil, fmt.Errorf("%w: %w", ErrMalformed, protowire.ParseError(size))
+		return false
+	}
+	f.rest = f.rest[size:]
+	return true
+}
+
+// keep returns bytes of a received frame that stay valid. Only the buffers of small frames are used again, so many
+// bytes need no copy. Few bytes are always copied: a value must not keep a whole frame in memory.
+func keep(b []byte) []byte {
+	if len(b) > PieceBytes {
+		return slices.Clip(b)
+	}
+	return bytes.Clone(some(b))
+}
+
+// some returns b, or nil if b is empty. Protobuf does not tell the two apart.
+func some(b []byte) []byte {
+	if len(b) == 0 {
+		return nil
+	}
+	return b
+}

@@ -1,0 +1,43 @@
+package wire
+
+import (
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/ringd/ringd/internal/peer/peerpb"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+func genRanges(t *rapid.T) replica.Message {
+	if rapid.Bool().Draw(t, "is answer") {
+		return replica.RangesAnswer{Answers: genList(t, func(t *rapid.T) replica.Message {
+			if rapid.Bool().Draw(t, "failed") {
+				return replica.Failure{Err: &replica.Error{Kind: replica.KindNotOwner, Message: genText(t, "text")}}
+			}
+			return replica.PartsAnswer{Seen: genVector(t), Done: rapid.Bool().Draw(t, "done")}
+		})}
+	}
+	return replica.Ranges{
+		Range: replica.Range{
+			Type: genText(t, "type"), Bucket: genText(t, "bucket"), Keys: replica.KeyRange{From: genText(t, "from"), To: genText(t, "to")},
+			Reverse: rapid.Bool().Draw(t, "reverse"), Limit: rapid.IntRange(0, maxUint32).Draw(t, "limit"), Heads: rapid.Bool().Draw(t, "heads"),
+			BytesMax: rapid.IntRange(0, maxUint32).Draw(t, "bytes"), Index: genText(t, "index"),
+		},
+		Partitions: rapid.SliceOfN(rapid.Make[ring.PartitionID](), 1, 5).Draw(t, "partitions"),
+	}
+}
+
+func goldenFrameOfRanges(t testing.TB) *peerpb.Frame {
+	return frameOf(t, []replica.Message{
+		replica.Ranges{
+			Range:      replica.Range{Type: "t", Bucket: "b\xff", Keys: replica.KeyRange{From: "a", To: "z"}, Reverse: true, Limit: 10, BytesMax: 4096, Heads: true},
+			Partitions: []ring.PartitionID{0, 255},
+		},
+		replica.RangesAnswer{Answers: []replica.Message{
+			replica.PartsAnswer{Names: []string{"k"}, Objects: [][]byte{[]byte("object")}, Done: true},
+			replica.Failure{Err: replica.Errorf(replica.KindNotOwner, "fenced")},
+		}},
+	}, false)
+}

@@ -1,0 +1,138 @@
+package wire
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/ringd/ringd/internal/peer/peerpb"
+	"github.com/ringd/ringd/replica"
+)
+
+func checkSums(m replica.Sums) error { return first(checkClass(m.Class), checkRanges(m.Ranges)) }
+
+func checkRanges(ranges []replica.LeafRange) error {
+	for _, r := range ranges {
+		if r.From >= r.To || r.To > leavesMax {
+			return fmt.Errorf("leaves from %d up to %d", r.From, r.To)
+		}
+	}
+	return checkParts(len(ranges))
+}
+
+func sizeOfSums(m replica.Sums) int { return 2 * leafBytes * len(m.Ranges) }
+
+func packSums(m replica.Sums) (*peerpb.Sums, error) {
+	out := &peerpb.Sums{Class: uint32(m.Class), Ranges: make([]uint32, 0, 2*len(m.Ranges))}
+	for _, r := range m.Ranges {
+		out.Ranges = append(out.Ranges, r.From, r.To)
+	}
+	return out, nil
+}
+
+func unpackSums(m *peerpb.Sums) (replica.Sums, error) {
+	ranges, err := unpackRanges(m.GetRanges())
+	return replica.Sums{Class: int(m.GetClass()), Ranges: ranges}, err
+}
+
+func unpackRanges(bounds []uint32) ([]replica.LeafRange, error) {
+	if len(bounds) == 0 {
+		return nil, nil
+	}
+	n := len(bounds) / 2
+	if len(bounds)%2 != 0 || n > partsMax {
+		return nil, fmt.Errorf("%w: ranges of %d bounds", ErrMalformed, len(bounds))
+	}
+	out := make([]replica.LeafRange, n)
+	for i := range out {
+		out[i] = replica.LeafRange{From: bounds[2*i], To: bounds[2*i+1]}
+	}
+	return out, nil
+}
+
+func sizeOfSumsAnswer(m replica.SumsAnswer) int { return sumBytes * len(m.Sums) }
+
+func packSumsAnswer(m replica.SumsAnswer) (*peerpb.SumsAnswer, error) {
+	return &peerpb.SumsAnswer{Sums: m.Sums}, nil
+}
+
+func unpackSumsAnswer(m *peerpb.SumsAnswer) (replica.SumsAnswer, error) {
+	return replica.SumsAnswer{Sums: m.GetSums()}, nil
+}
+
+func checkEntries(m replica.Entries) error {
+	if m.Started && len(m.Leaves) == 0 {
+		return errors.New("a cursor without the leaf that it is in")
+	}
+	return first(checkClass(m.Class), checkLimit(m.Limit), checkLeaves(m.Leaves))
+}
+
+func checkLeaves(leaves []uint32) error {
+	for _, leaf := range leaves {
+		if leaf >= leavesMax {
+			return fmt.Errorf("leaf %d", leaf)
+		}
+	}
+	return checkParts(len(leaves))
+}
+
+func sizeOfEntries(m replica.Entries) int {
+	return keyParts + keyBytes(m.After) + leafBytes*len(m.Leaves)
+}
+
+func packEntries(m replica.Entries) (*peerpb.Entries, error) {
+	return &peerpb.Entries{Class: uint32(m.Class), Leaves: m.Leaves, After: packCursor(m.Started, m.After), Limit: uint32(m.Limit), Quick: m.Quick}, nil
+}
+
+func unpackEntries(m *peerpb.Entries) (replica.Entries, error) {
+	started, after, err := unpackCursor(m.GetAfter())
+	return replica.Entries{
+		Class: int(m.GetClass()), Leaves: m.GetLeaves(), Started: started, After: after, Limit: int(m.GetLimit()), Quick: m.GetQuick(),
+	}, err
+}
+
+func checkEntriesAnswer(m replica.EntriesAnswer) error {
+	for i := range m.Entries {
+		if m.Entries[i].Leaf >= leavesMax {
+			return fmt.Errorf("leaf %d", m.Entries[i].Leaf)
+		}
+	}
+	return first(checkParts(len(m.Entries)), checkParts(len(m.Rests)))
+}
+
+func sizeOfEntriesAnswer(m replica.EntriesAnswer) (n int) {
+	for i := range m.Entries {
+		n += fieldBytes + keyParts + keyBytes(m.Entries[i].Key) + leafBytes + sumBytes
+	}
+	return n + sumBytes*len(m.Rests)
+}
+
+func packEntriesAnswer(m replica.EntriesAnswer) (*peerpb.EntriesAnswer, error) {
+	n := len(m.Entries)
+	out := &peerpb.EntriesAnswer{
+		Leaves: make([]uint32, n), Keys: make([][]byte, n), Versions: make([]uint64, n), More: m.More, Rests: m.Rests,
+	}
+	for i := range m.Entries {
+		e := &m.Entries[i]
+		out.Leaves[i], out.Keys[i], out.Versions[i] = e.Leaf, packKey(e.Key), e.Version
+	}
+	return out, nil
+}
+
+func unpackEntriesAnswer(a *peerpb.EntriesAnswer) (replica.Message, error) {
+	leaves, versions := a.GetLeaves(), a.GetVersions()
+	keys, err := unpackKeys(a.GetKeys())
+	if err != nil {
+		return nil, err
+	}
+	if len(leaves) != len(keys) || len(versions) != len(keys) {
+		return nil, fmt.Errorf("%w: %d keys in %d leaves with %d versions", ErrMalformed, len(keys), len(leaves), len(versions))
+	}
+	out := replica.EntriesAnswer{More: a.GetMore(), Rests: a.GetRests()}
+	if len(keys) > 0 {
+		out.Entries = make([]replica.Entry, len(keys))
+	}
+	for i := range out.Entries {
+		out.Entries[i] = replica.Entry{Leaf: leaves[i], Key: keys[i], Version: versions[i]}
+	}
+	return out, nil
+}
