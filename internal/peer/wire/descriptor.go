@@ -22,6 +22,8 @@ type Descriptor struct {
 	bulk bool
 	// held says that the receiver delays its answer on purpose, so the time says nothing about the receiver's speed.
 	held bool
+	// applied marks the answer to a request that is unsafe to repeat, such as a forwarded write. See Item.Fail.
+	applied bool
 	// since returns the first version of the protocol that has the request. If it is nil, all versions have.
 	since func(replica.Message) uint32
 	// check, if set, returns an error if the message breaks a limit or an invariant. Both the sender and the

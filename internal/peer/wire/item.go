@@ -16,15 +16,10 @@ func NewItem(env replica.Envelope) Item {
 	return Item{Env: env, Descriptor: d, Bytes: d.sizeOf(env.Message)}
 }
 
-// Fail replaces an answer by a failure. If it was the answer to a write or a call, that was carried out, so the
-// failure says that it may have been applied.
+// Fail replaces an answer that can't be sent by a failure with the given error. If the request has already taken effect,
+// the error says that it may have been applied.
 func (it *Item) Fail(err *replica.Error) {
-	switch it.Env.Message.(type) {
-	case replica.ForwardAnswer, replica.CallAnswer, replica.RedisAnswer:
-		err.MaybeApplied = true
-	default:
-		err.MaybeApplied = false
-	}
+	err.MaybeApplied = it.Descriptor != nil && it.applied
 	it.Env.Message = replica.Failure{Err: err}
 	it.Descriptor = describe(it.Env.Message)
 	it.Bytes = it.sizeOf(it.Env.Message)

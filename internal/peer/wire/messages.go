@@ -12,7 +12,7 @@ var descriptors = []Descriptor{
 	{codec: byHand[peerpb.Store](sizeOfStore, appendStore, parseStore), answers: oneOf(replica.StoreAnswer{}), since: on(storeSince)},
 	{codec: byHand[peerpb.StoreAnswer](noBytes, appendStoreAnswer, parseStoreAnswer)},
 	{codec: generated(sizeOfForward, packForward, unpackForward), answers: oneOf(replica.ForwardAnswer{}), since: on(forwardSince)},
-	{codec: generated(sizeOfForwardAnswer, packForwardAnswer, unpackForwardAnswer)},
+	{codec: generated(sizeOfForwardAnswer, packForwardAnswer, unpackForwardAnswer), applied: true},
 	{codec: generated(sizeOfList, packList, unpackList), answers: oneOf(replica.ListAnswer{}), check: on(checkList)},
 	{codec: generated(sizeOfListAnswer, packListAnswer, unpackListAnswer)},
 	{codec: generated(sizeOfParts, packParts, unpackParts), answers: oneOf(replica.PartsAnswer{}), check: on(checkPartsLimit)},
@@ -38,11 +38,11 @@ var descriptors = []Descriptor{
 	{codec: generated(sizeOfAwaitChanges, packAwaitChanges, unpackAwaitChanges), answers: oneOf(replica.AwaitChangesAnswer{}), since: version(awaitSince), check: on(checkAwaitChanges), held: true},
 	{codec: generated(sizeOfAwaitChangesAnswer, packAwaitChangesAnswer, unpackAwaitChangesAnswer), check: on(checkAwaitChangesAnswer)},
 	{codec: generated(sizeOfCall, packCall, unpackCall), answers: oneOf(replica.CallAnswer{}), since: version(callsSince)},
-	{codec: generated(sizeOfCallAnswer, packCallAnswer, unpackCallAnswer)},
+	{codec: generated(sizeOfCallAnswer, packCallAnswer, unpackCallAnswer), applied: true},
 
 	// Redis' commands.
 	{codec: generated(sizeOfRedisBatch, packRedisBatch, unpackRedisBatch), answers: oneOf(replica.RedisAnswer{}), since: version(redisSince)},
-	{codec: generated(sizeOfRedisAnswer, packRedisAnswer, unpackRedisAnswer)},
+	{codec: generated(sizeOfRedisAnswer, packRedisAnswer, unpackRedisAnswer), applied: true},
 
 	// Sites.
 	{codec: generated(sizeOfExportLog, packExportLog, unpackExportLog), answers: oneOf(replica.ExportAnswer{}), bulk: true, since: version(sitesSince)},
