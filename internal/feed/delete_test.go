@@ -21,7 +21,8 @@ func TestDeleteFindsOutWhetherAReaderLives(t *testing.T) {
 	})
 }
 
-// A reader may join just after a deletion has found no readers.
+// A reader may join just after Delete has found no readers. That reader must not advance the positions of a new group
+// with the same name.
 func TestReaderOfADeletedGroupDoesNotMoveItsSuccessor(t *testing.T) {
 	onBench(t, "", func(b bench) {
 		b.gets(shop, 0)

@@ -8,7 +8,8 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// bench is a small store on a fake clock. Each change there is one in each of 8 partitions.
+// bench is a test with a small fake store and a fake clock. The store has 8 partitions, and change(n) makes n changes
+// in each of them.
 type bench struct {
 	*testing.T
 	*store
@@ -49,7 +50,8 @@ func (b bench) join(id GroupID, fromNow bool, prepare ...func(*streamOf)) *strea
 	})
 }
 
-// gets checks how many changes a reader gets in each partition. A new group begins now.
+// gets runs a reader of the group until it has caught up, and checks that it got want changes per partition. If the
+// group is new, it skips the earlier changes.
 func (b bench) gets(id GroupID, want int, prepare ...func(*streamOf)) {
 	b.Helper()
 	r := b.join(id, true, prepare...)
@@ -57,7 +59,7 @@ func (b bench) gets(id GroupID, want int, prepare ...func(*streamOf)) {
 	wantHandledOnce(b.T, want*smallSource.Partitions, r)
 }
 
-// beginsAnew deletes a group, and checks that it then gets all changes.
+// beginsAnew deletes a group, and checks that a new group of the same name gets all changes from the start.
 func (b bench) beginsAnew(id GroupID, by User) {
 	b.Helper()
 	b.delete(id, by, true)
@@ -100,4 +102,5 @@ func (b bench) hasKeys(want int) {
 	}
 }
 
+// keysOfGroup is how many keys a group stores: a position for each partition, and the list of its readers.
 const keysOfGroup = 8 + 1

@@ -96,7 +96,8 @@ func TestReaderThatResumesBeginsNoGroup(t *testing.T) {
 	})
 }
 
-// The reader may have handled keys without storing a position, and would not be told of their deletion.
+// A group expires even if it has never stored a position after its start. Its reader may have handled some keys, and
+// would otherwise miss their deletion.
 func TestStartOfAGroupExpires(t *testing.T) {
 	onBench(t, "", func(b bench) {
 		b.change(2)

@@ -48,7 +48,7 @@ func TestGroupsAreBounded(t *testing.T) {
 			b.delete(named(fmt.Sprint(i)), User{Name: "ann"}, true)
 		}
 		b.delete(named("of bob"), User{Name: "bob"}, true)
-		b.delete(shop, User{Name: "ann"}, true) // the oldest one makes room
+		b.delete(shop, User{Name: "ann"}, true) // at the user's limit, the oldest deleted group is forgotten
 		b.isRefused(named("0"), whyMayBeOld, as("ann"))
 		b.gets(shop, 0, as("ann"))
 		for i := 1; i < 64; i++ {
@@ -70,7 +70,7 @@ func TestGroupGoesOnWhileTheRegistryCannotBeRead(t *testing.T) {
 	})
 }
 
-// Clusters have such keys, so these bytes never change.
+// Existing clusters have stored registries and keys in this form, so these bytes must never change.
 func TestRegistryKeepsItsFormat(t *testing.T) {
 	const golden = `{"version":1,"id":"R","groups":[{"name":"g","bucket":"c2hvcA==","stage":"reading","id":"X","feed":1,"user":"ann","ignores_hashed":true},` +
 		`{"name":"a","stage":"beginning"},{"name":"b","stage":"restored"},{"name":"c","stage":"deleting"},{"name":"d","stage":"deleted"}],"refuses_new":true,"restored_from":["lost"]}`

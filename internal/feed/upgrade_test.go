@@ -10,12 +10,13 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// oldKey returns a key of the group "g" of the bucket "shop" in the first feed, as the earlier release calls it.
+// oldKey returns the key under which an earlier release stores a part of the group shop. name is a partition's number,
+// or "readers".
 func oldKey(name any) replica.Key {
 	return replica.Key{Type: state.FeedGroupsType, Bucket: "g", Key: fmt.Sprint("t/0000000000000001/bd709047ea6ee76f/", name)}
 }
 
-// leaveOldGroup stores what the earlier release has of the group shop when it has handled all changes.
+// leaveOldGroup stores the group shop as an earlier release leaves it after handling all changes so far.
 func (b bench) leaveOldGroup() {
 	b.set(oldKey("readers"), []byte(`{"readers":[]}`))
 	for p, n := range b.written {
@@ -80,7 +81,7 @@ func TestOldGroupKeepsItsPositions(t *testing.T) {
 			b.Errorf("the first reader ends with %v", err)
 		}
 		wantHandledOnce(b.T, 2*8, append(second, first)...)
-		b.setUpgraded(false) // a member goes back
+		b.setUpgraded(false) // a member is downgraded
 		b.change(1)
 		b.gets(shop, 1)
 		b.hasKeys(2 * keysOfGroup)

@@ -27,7 +27,7 @@ func (a *answers) close() {
 	a.mu.closed = true
 }
 
-// take is backlog.take.
+// take calls backlog.take under the lock.
 func (a *answers) take(buf []item, frameBytes int, large bool) []item {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -38,7 +38,7 @@ func (a *answers) take(buf []item, frameBytes int, large bool) []item {
 func (s *session) Answer(env replica.Envelope) {
 	c, a := &s.t.config, &s.answers
 	it := item{Item: wire.NewItem(env)}
-	it.StreamID, it.Env.Deadline = env.ID, time.Time{} // the peer knows the deadline
+	it.StreamID, it.Env.Deadline = env.ID, time.Time{} // an answer needs no deadline: the peer has its own
 	if it.Bytes > c.MessageBytesMax {
 		s.refuseAnswer(&it, tooLarge(it.Bytes, c.MessageBytesMax))
 	}
@@ -68,8 +68,9 @@ func (s *session) Answer(env replica.Envelope) {
 	}
 }
 
-// isTooMuch reports whether an answer has to be refused because so many bytes are waiting, in all and in its own queue.
-// The answer to a write is small, and is never refused.
+// isTooMuch reports whether an answer has to be refused because too many bytes wait to be sent. waiting counts the
+// bytes of all the session's answers, and inQueue those in the queue that this answer would join. The answer to a write
+// is small, and is never refused.
 func (s *session) isTooMuch(it *item, waiting, inQueue int) bool {
 	const smallBytes = 1 << 10 // a refusal would save little
 	if it.Bytes > s.t.config.FrameBytes {

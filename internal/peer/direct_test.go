@@ -90,7 +90,7 @@ func TestConnectionsThatAreNotShared(t *testing.T) {
 	}
 }
 
-// A member that lets the other go does not break the other's requests on their connection.
+// When a member drops a peer from its list, the peer's requests on their shared connection still get answers.
 func TestLettingGoOfASharedConnection(t *testing.T) {
 	for _, leaves := range []byte{1, 2} {
 		inMemory(t, func(t *testing.T, n *network) {
@@ -106,7 +106,7 @@ func TestLettingGoOfASharedConnection(t *testing.T) {
 	}
 }
 
-// Members whose direct connections are refused do with gRPC, and try again.
+// If its direct connection is refused, a member falls back on gRPC, and tries again later.
 func TestFallsBackOnGRPC(t *testing.T) {
 	inMemory(t, func(t *testing.T, n *network) {
 		a, b := startMember(t, n, 1, echo{}, nil), startMember(t, n, 2, echo{}, nil)
@@ -190,7 +190,8 @@ func TestHeartbeats(t *testing.T) {
 	}
 }
 
-// A peer whose system takes all bytes has stalled if it does not confirm them. One that only answers late has not.
+// A peer counts as stalled if its kernel accepts bytes but the peer never confirms reading them. A peer that merely
+// answers late does not.
 func TestReceipts(t *testing.T) {
 	inMemory(t, func(t *testing.T, n *network) {
 		var f faults
@@ -215,7 +216,8 @@ func TestReceipts(t *testing.T) {
 	})
 }
 
-// A request that takes long is answered on the connection that its lane has left for the peer's.
+// A slow request is still answered on its old connection, after its sender has switched to the connection that the peer
+// has dialed.
 func TestBorrowingBreaksNoSlowRequest(t *testing.T) {
 	inMemory(t, func(t *testing.T, n *network) {
 		a := startMember(t, n, 1, slow{after: 3 * certs.Grace}, nil)
@@ -230,7 +232,8 @@ func TestBorrowingBreaksNoSlowRequest(t *testing.T) {
 	})
 }
 
-// Other members connect to a starting member before its start is counted. The higher count breaks no request of either side.
+// Peers connect to a restarting member before the cluster has counted its new start. When the count then rises, no
+// request fails on either side.
 func TestCountingAStartBreaksNoConnection(t *testing.T) {
 	inMemory(t, func(t *testing.T, n *network) {
 		a, starting := startMember(t, n, 1, echo{}, nil), startMember(t, n, 2, slow{after: time.Second}, nil)
@@ -246,7 +249,7 @@ func TestCountingAStartBreaksNoConnection(t *testing.T) {
 	})
 }
 
-// A process that still runs when its member has started anew loses its connection.
+// When a member starts as a new process, its peers close the connections of the old process.
 func TestNewerStartEndsAnotherProcess(t *testing.T) {
 	inMemory(t, func(t *testing.T, n *network) {
 		a := startMember(t, n, 1, echo{}, nil)
@@ -369,7 +372,7 @@ func TestCopyOfAMemberGetsNoRequests(t *testing.T) {
 	})
 }
 
-// The requests of both members are in flight on their connection while either gets a new certificate.
+// Renewing either member's certificate fails no request that is in flight on their shared connection.
 func TestRenewalOfASharedConnection(t *testing.T) {
 	for _, renewed := range []byte{1, 2} {
 		inMemory(t, func(t *testing.T, n *network) {
@@ -472,13 +475,13 @@ func TestBadDirectConnections(t *testing.T) {
 	}
 }
 
-// A peer that stops reading a direct connection is left after Config.StallAfter.
+// A member closes a direct connection once its peer has read nothing for Config.StallAfter.
 func TestDirectConnectionStalls(t *testing.T) {
 	inMemory(t, func(t *testing.T, n *network) {
 		a := startMember(t, n, 1, echo{}, nil)
 		startMember(t, n, 2, echo{answer: func(replica.Envelope) replica.Message { time.Sleep(10 * time.Second); return nil }}, nil)
 		a.ask(2, 0, store(1), time.Time{})
-		time.Sleep(time.Second) // virtual time, in which the watchdog goes to rest
+		time.Sleep(time.Second) // virtual time, in which the idle watchdog stops its timer
 		began := time.Now()
 		err := get(t, a.ask(2, 0, store(wire.PieceBytes/2), time.Time{})).err
 		if took := time.Since(began); !errors.Is(err, ErrBroken) || !strings.Contains(err.Error(), "took nothing") || took > 3*time.Second {
@@ -487,8 +490,8 @@ func TestDirectConnectionStalls(t *testing.T) {
 	})
 }
 
-// Whatever bytes come on a direct connection, they are refused as malformed, or are messages that generated code reads
-// too and that can be sent again.
+// Any bytes on a direct connection are either refused as malformed, or decode to messages that can be encoded again.
+// Generated code agrees with that encoding.
 func FuzzDirectConnection(f *testing.F) {
 	for _, frame := range goldenFrames(f) {
 		for _, e := range frame.Envelopes {

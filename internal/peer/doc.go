@@ -4,7 +4,7 @@
 //
 // A stream is a TCP connection of its own. It is *direct*, without gRPC, unless a member is of an earlier release. Two
 // members share one stream for their clients' requests. All messages that wait for a stream are sent in one frame, and
-// small messages overtake large ones. DESIGN.md has the reasons.
+// small messages overtake large ones. Package wire encodes the messages and frames. DESIGN.md has the reasons.
 //
 // The caller creates its gRPC server with [Config.ServerOptions], passes direct connections on that server's port to
 // [Transport.ServeDirect], and calls [Transport.Handle] before it serves. Its callbacks must not block. After

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// The reasons why a request has no answer.
+// The reasons why a request has no answer. A further one is wire.ErrUnsendable.
 var (
 	// ErrUnreachable means that there is no connection to the member. The request was certainly not sent.
 	ErrUnreachable = errors.New("the member is not connected")
@@ -20,8 +20,9 @@ var (
 	// ErrRefused means that one of the two members refuses to talk to the other. The text says why, and what to do. For
 	// requests, it is wrapped in ErrUnreachable.
 	ErrRefused = errors.New("refused")
-	// ErrTLS means that one of the two members does not accept the other's certificate, or that only one has TLS. It
-	// is wrapped in ErrUnreachable, and is no ErrRefused: it says nothing about the other member's cluster.
+	// ErrTLS means that one of the two members does not accept the other's certificate, or that only one has TLS. It is
+	// wrapped in ErrUnreachable. It is not an ErrRefused, because a failed handshake tells nothing about the other
+	// member's cluster.
 	ErrTLS = errors.New("TLS failed")
 	// ErrOtherLog means that the member takes part in another raft log than the one that the connection was for. Such an
 	// error is also an ErrRefused.
@@ -33,7 +34,7 @@ var (
 // errLetGo says that the member no longer belongs to the cluster.
 var errLetGo = errors.New("the member was let go")
 
-// errUnused says that a lane has given up its connection, because it had no requests for long.
+// errUnused says that a lane has closed its connection after a long time without requests.
 var errUnused = errors.New("the connection was not used")
 
 // errExpired is the error for a request whose deadline passed before it was sent.
@@ -59,14 +60,14 @@ func (r *refusal) Is(target error) bool {
 	return target == ErrRefused || (target == ErrOtherLog && r.otherLog)
 }
 
-// These words are in the refusals that come with the ordinary start of a member, and end by themselves. Only the text of
-// a refusal reaches the other side.
+// These phrases mark refusals that are normal while a member starts, and that end by themselves. They are matched as
+// text, because only the text of a refusal reaches the other member.
 const (
 	notJoined    = "has not joined a cluster yet"
 	startedAgain = "has begun its start"
 )
 
-// needsPerson reports whether err is a refusal that lasts until somebody mends its cause.
+// needsPerson reports whether err lasts until an operator removes its cause.
 func needsPerson(err error) bool {
 	if errors.Is(err, ErrRefused) {
 		return !strings.Contains(err.Error(), notJoined) && !strings.Contains(err.Error(), startedAgain)

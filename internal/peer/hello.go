@@ -15,10 +15,10 @@ const (
 	WireMax = wire.VersionMax
 )
 
-// capabilitiesMax bounds the capabilities that are remembered of a peer.
+// capabilitiesMax bounds the number of capabilities in a peer's hello.
 const capabilitiesMax = 64
 
-// hello is a Hello that was checked.
+// hello is the validated form of a peerpb.Hello, the first message on every connection.
 type hello struct {
 	cluster      string
 	member       ring.MemberID
@@ -53,8 +53,8 @@ func (t *Transport) logHello(to ring.MemberID, log string, direct bool) *peerpb.
 	return h
 }
 
-// parseHello checks the Hello of a peer, and that there is a version of the protocol that both members speak.
-// The error is wire.ErrMalformed or ErrRefused.
+// parseHello validates a peer's hello, and chooses the highest version of the protocol that both members speak. The
+// error is wire.ErrMalformed or ErrRefused.
 func (t *Transport) parseHello(in *peerpb.Hello) (hello, error) {
 	if in == nil {
 		return hello{}, fmt.Errorf("%w: the first is no hello", wire.ErrMalformed)
@@ -90,7 +90,8 @@ func (t *Transport) checkCluster(h hello) error {
 	return nil
 }
 
-// checkIncoming refuses a dialer that is not the member that it says, or that expects another member here.
+// checkIncoming refuses a dialer whose certificate does not match its id, that expects another member at this address,
+// or that belongs to another cluster.
 func (t *Transport) checkIncoming(ctx context.Context, h hello) error {
 	if t.config.TLS != nil {
 		if err := t.CheckCaller(ctx, t.config.TLS.NameOf(h.member)); err != nil {
@@ -111,7 +112,7 @@ func (t *Transport) checkOther(h hello) error {
 	return nil
 }
 
-// checkMembers refuses streams for requests as long as one of the members belongs to no cluster.
+// checkMembers refuses a stream for requests, unless its ends are two different members of the same cluster.
 func (t *Transport) checkMembers(h hello) error {
 	if err := t.checkCluster(h); err != nil {
 		return err
@@ -128,8 +129,8 @@ func (t *Transport) checkMembers(h hello) error {
 	return nil
 }
 
-// checkLog refuses a member whose raft log differs from own, the log of this member. One of the two members has
-// missed a recovery.
+// checkLog refuses a member whose raft log differs from own, the log of this member. The logs differ if one of the two
+// members has missed a recovery.
 func checkLog(own string, h hello) error {
 	if h.log != own {
 		return &refusal{reason: fmt.Sprintf("member %v takes part in the log %q, not in %q: a recovery began another", h.member, h.log, own), otherLog: true}

@@ -6,19 +6,19 @@ import (
 	"sync"
 )
 
-// A message above wire.PieceBytes is *large*. It is encoded and sent in pieces, each in a frame of its own. So no frame is
-// large, the sender can notice after each piece whether a slow link still makes progress, and on a direct connection
-// small messages pass between the pieces.
+// A message above wire.PieceBytes is called large. The pump sends it in pieces, each in a frame of its own. This keeps
+// frames small, and lets the sender see after each piece that a slow link still makes progress. On a direct connection,
+// it also lets small messages pass between the pieces.
 const (
-	// piecesSince is the version of the protocol with pieces.
+	// piecesSince is the first version of the protocol that has pieces.
 	piecesSince = 5
-	// wholeBytesMax is the largest message that a member of an earlier version takes.
+	// wholeBytesMax is the largest message that a member without pieces accepts.
 	wholeBytesMax = 64 << 20
-	// roomKeptMax bounds a buffer that is used again. The messages of a move fit into it.
+	// roomKeptMax is the largest buffer that the pool keeps. It is enough for the messages that move a vnode.
 	roomKeptMax = 8 << 20
 )
 
-// rooms has the buffers of large messages that were sent. New memory costs several times as much as the copy into it,
+// rooms is a pool of buffers for encoding large messages. A new buffer would cost several times as much as filling it,
 // because the system has to map and clear each page.
 var rooms = sync.Pool{New: func() any { return new([]byte) }}
 
@@ -29,15 +29,15 @@ func takeRoom(bytes int) *[]byte {
 	return room
 }
 
-// returnRoom takes back a buffer that nobody reads any more.
+// returnRoom puts a buffer back into the pool. The caller must not use it afterwards.
 func returnRoom(room *[]byte) {
 	if cap(*room) <= roomKeptMax {
 		rooms.Put(room)
 	}
 }
 
-// fits returns an error if a message of so many bytes is too large for a member that speaks the given version of
-// the protocol.
+// fits returns an error if a message of the given size is too large for a member that speaks the given version of the
+// protocol.
 func fits(bytes int, version uint32) error {
 	if version < piecesSince && bytes > wholeBytesMax {
 		return fmt.Errorf("%w; upgrade the member, and it takes more", tooLarge(bytes, wholeBytesMax))

@@ -10,8 +10,7 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// TestLargeMessages: messages that are too large for one gRPC message arrive whole in both directions, and so
-// do small messages beside them.
+// Requests and answers above gRPC's size limit arrive whole, and so do small messages that are sent meanwhile.
 func TestLargeMessages(t *testing.T) {
 	t.Parallel()
 	var n network
@@ -61,7 +60,7 @@ func TestPiecesOverGRPC(t *testing.T) {
 	})
 }
 
-// TestLargeMessageToEarlierRelease: a member that does not know pieces is sent only messages that it can take.
+// A member that does not know pieces gets large messages whole. Above wholeBytesMax, the sender refuses them.
 func TestLargeMessageToEarlierRelease(t *testing.T) {
 	var n network
 	a := startMember(t, &n, 1, echo{}, nil)

@@ -19,9 +19,9 @@ func (it *item) expired(now time.Time) bool {
 	return !it.Env.Deadline.IsZero() && !now.Before(it.Env.Deadline)
 }
 
-// queue has items in the order of their arrival. Its owner bounds its length and guards it with a lock.
+// queue holds items in the order of their arrival. Its owner bounds its length and guards it with a lock.
 type queue struct {
-	items []item // from head on
+	items []item // the items before head have been removed
 	head  int
 	bytes int
 }
@@ -29,7 +29,8 @@ type queue struct {
 func (q *queue) len() int { return len(q.items) - q.head }
 
 func (q *queue) push(it item) {
-	// The room of items that were removed is used again, even if the queue is never empty.
+	// Move the items to the front before the slice would grow. Otherwise a queue that never runs empty would grow
+	// forever.
 	if len(q.items) == cap(q.items) && q.head > len(q.items)/2 {
 		n := copy(q.items, q.items[q.head:])
 		clear(q.items[n:])
@@ -51,7 +52,7 @@ func (q *queue) pop() item {
 	return it
 }
 
-// shrink frees the room that a burst has left in an empty queue.
+// shrink frees the memory of an empty queue that a burst has made large.
 func (q *queue) shrink() {
 	const itemsKept = 1024
 	if len(q.items) == 0 && cap(q.items) > itemsKept {
@@ -79,8 +80,8 @@ func (q *queue) drop(gone func(*item) bool) []item {
 
 func all(*item) bool { return true }
 
-// backlog has the items that wait for one stream. Small ones overtake large ones, unless they are requests of comparisons
-// and moves, which keep their order.
+// backlog holds the items that wait for one stream. Large items have a queue of their own, so that small ones can
+// overtake them. Requests of comparisons and moves must keep their order, so they all wait in next.
 type backlog struct {
 	next, large queue
 	quota       *quota // counts their bytes
@@ -102,7 +103,8 @@ func (b *backlog) push(it item) {
 	b.quota.add(it.Bytes)
 }
 
-// take appends the next item to buf, and as many more as fit into frameBytes. With large, it then appends a large item.
+// take moves items from b.next to buf: at least one, and as many as fit into frameBytes. If large is set, it also moves
+// one item from b.large.
 func (b *backlog) take(buf []item, frameBytes int, large bool) []item {
 	before := b.bytes()
 	for q, bytes := &b.next, 0; q.len() > 0; {

@@ -9,7 +9,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// stampFields is an upper bound for the bytes of a replica.FeedStamp and the fields around it.
+// stampFields is an upper bound for the encoded size of a replica.FeedStamp and the message's other single fields.
 const stampFields = 40
 
 func checkAwaitChanges(m replica.AwaitChanges) error {

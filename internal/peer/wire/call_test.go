@@ -93,7 +93,7 @@ func TestFeedsAndCallsNeedVersion6(t *testing.T) {
 	}
 }
 
-// goldenFrameOfWaits has what version 7 adds to change feeds.
+// goldenFrameOfWaits has the messages and fields that version 7 adds to change feeds.
 func goldenFrameOfWaits(t testing.TB) *peerpb.Frame {
 	keys, stamp := []replica.Key{{Type: "orders", Bucket: "b\xff", Key: "k\x00"}}, replica.FeedStamp{Life: math.MaxUint64, Serial: 300}
 	return frameOf(t, []replica.Message{

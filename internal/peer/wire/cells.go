@@ -7,7 +7,8 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// This file has the parts that the messages about cells share.
+// This file encodes the parts that the messages between sites share. A cell is the share of a bucket type's keys that
+// two sites replicate as a unit: see replica.Cell.
 
 func cellBytes(c replica.Cell) int { return nameBytes + len(c.Type) }
 
@@ -15,7 +16,7 @@ func packCell(c replica.Cell) *peerpb.Cell {
 	return &peerpb.Cell{BucketType: []byte(c.Type), Index: uint32(c.Index), Count: uint32(c.Count)}
 }
 
-// unpackCell does not check the cell: the vnode does.
+// unpackCell decodes a cell. It leaves validation to the vnode.
 func unpackCell(c *peerpb.Cell) replica.Cell {
 	return replica.Cell{Type: string(c.GetBucketType()), Index: int(c.GetIndex()), Count: int(c.GetCount())}
 }

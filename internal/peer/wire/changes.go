@@ -7,14 +7,15 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// positionFields is an upper bound for the bytes of a replica.Position, without its vectors and texts.
+// positionFields is an upper bound for the encoded size of a replica.Position, without its vectors and strings.
 const positionFields = 112
 
 func positionBytes(p *replica.Position) int {
 	return positionFields + entryBytes*(len(p.Told)+len(p.Pass.Goal)) + len(p.Pass.Bucket) + len(p.Pass.Key)
 }
 
-// changesSince keeps a request for a collection from an older member, which would list the whole bucket.
+// changesSince returns the version of the protocol that m needs. A request for one collection needs a newer version,
+// because an older member would list the whole bucket instead.
 func changesSince(m replica.Changes) uint32 {
 	if m.Collection != "" {
 		return awaitSince

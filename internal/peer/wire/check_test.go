@@ -14,7 +14,7 @@ func TestUnsendableExchange(t *testing.T) {
 	bad := causal.Vector{{Actor: 2, Counter: 1}, {Actor: 1, Counter: 1}}
 	object := causal.Object{Context: causal.Vector{{Actor: 1, Counter: 1}}}
 	for _, m := range []replica.Message{
-		// They stay within a member.
+		// These messages never leave a member.
 		replica.Hints{},
 		replica.HintsAnswer{},
 		replica.DropHints{},
@@ -145,7 +145,7 @@ func TestMalformedExchange(t *testing.T) {
 	}
 }
 
-// Every request that leaves a member has its answer, and no other.
+// Each request accepts its own type of answer or a failure, and no other message.
 func TestAnswersOfExchange(t *testing.T) {
 	pairs := [][2]replica.Message{
 		{replica.BeginExchange{}, replica.StatusAnswer{}},

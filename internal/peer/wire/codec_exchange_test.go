@@ -12,7 +12,7 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// genList returns up to three of what gen makes, nil for none.
+// genList returns up to three values from gen. An empty list is nil.
 func genList[T any](t *rapid.T, gen func(*rapid.T) T) []T {
 	var out []T
 	for range rapid.IntRange(0, 3).Draw(t, "length") {
@@ -125,7 +125,7 @@ func genExchange(t *rapid.T, kind int) replica.Message {
 	return replica.CompleteMoveAnswer{}
 }
 
-// goldenFrame2 has what version 2 added.
+// goldenFrame2 has the messages and fields that version 2 added.
 func goldenFrame2(t testing.TB) *peerpb.Frame {
 	key := replica.Key{Type: "default", Bucket: "b\xff", Key: "k\x00"}
 	v := causal.Vector{{Actor: 0x0102030405060708, Counter: 9}, {Actor: 0xf102030405060708, Counter: 300}}
@@ -161,7 +161,7 @@ func goldenFrame2(t testing.TB) *peerpb.Frame {
 	}, true)
 }
 
-// goldenFrame3 has what version 3 added.
+// goldenFrame3 has the messages and fields that version 3 added.
 func goldenFrame3(t testing.TB) *peerpb.Frame {
 	key := replica.Key{Type: "default", Bucket: "b\xff", Key: "k\x00"}
 	return frameOf(t, []replica.Message{
@@ -174,7 +174,7 @@ func goldenFrame3(t testing.TB) *peerpb.Frame {
 	}, false)
 }
 
-// goldenFrame4 has what version 4 added.
+// goldenFrame4 has the messages and fields that version 4 added.
 func goldenFrame4(t testing.TB) *peerpb.Frame {
 	key, other := replica.Key{Type: "carts", Bucket: "b\xff", Key: "k\x00"}, replica.Key{Type: "carts", Bucket: "b\xff", Key: "l"}
 	seen := causal.Vector{{Actor: 7, Counter: 1 << 40}}

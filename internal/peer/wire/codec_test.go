@@ -189,7 +189,7 @@ func genMessage(t *rapid.T) replica.Message {
 	}
 }
 
-// What is encoded, sent as bytes, and decoded is what it was.
+// Every envelope is unchanged after encoding and decoding, and its estimated size is a close upper bound.
 func TestEncodeDecodeIdentity(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		env := replica.Envelope{
@@ -263,7 +263,7 @@ func TestUnsendable(t *testing.T) {
 	}
 }
 
-// The numbers of the wire are the numbers of package replica.
+// The enums of peer.proto have the same numbers as their counterparts in package replica.
 func TestNumbersOfTheWire(t *testing.T) {
 	for n, name := range peerpb.Kind_name {
 		words := map[string]string{
@@ -337,7 +337,7 @@ func frameOf(t testing.TB, messages []replica.Message, fallback bool) *peerpb.Fr
 	return &frame
 }
 
-// The bytes of the wire's versions don't change, and all are read.
+// The messages of every version still encode to the bytes in testdata, and those bytes still decode.
 func TestGoldenFrames(t *testing.T) {
 	t.Run("v1", func(t *testing.T) { checkGolden(t, goldenFrame(t), "testdata/frame.v1.hex") })
 	t.Run("v2", func(t *testing.T) { checkGolden(t, goldenFrame2(t), "testdata/frame.v2.hex") })
@@ -399,7 +399,7 @@ func wrap(s string) string {
 	return b.String()
 }
 
-// A received message keeps its bytes when the buffer of its frame is used again.
+// A decoded message stays intact when the buffer of its frame is reused.
 func TestMessagesOutliveTheirFrame(t *testing.T) {
 	for _, frame := range []*peerpb.Frame{goldenFrame(t), goldenFrame4(t)} {
 		b := marshal(frame)
@@ -414,7 +414,7 @@ func TestMessagesOutliveTheirFrame(t *testing.T) {
 	}
 }
 
-// Whatever a peer sends is an error or something that can be sent again.
+// Any frame is either refused as malformed, or decodes to messages that can be encoded again without a change.
 func FuzzDecodeFrame(f *testing.F) {
 	whole, err := proto.Marshal(goldenFrame(f))
 	if err != nil {

@@ -12,36 +12,40 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// Descriptor says all that the transport knows about one type of message.
+// Descriptor is a row of the table in messages.go. It holds all that the transport needs to know about one type of
+// message.
 type Descriptor struct {
 	codec
-	// answers are the types that may answer a request, besides replica.Failure. An answer has none.
+	// answers lists the types that may answer this request, besides replica.Failure. It is empty if the message is
+	// itself an answer.
 	answers []reflect.Type
-	// bulk says that the request belongs to a comparison or a move. Such requests have a lane of their own, for
-	// which no client waits.
+	// bulk marks a request that compares replicas or moves a vnode. The transport sends such requests on a separate
+	// connection, so that they don't delay clients.
 	bulk bool
-	// held says that the receiver delays its answer on purpose, so the time says nothing about the receiver's speed.
+	// held marks a request whose receiver delays the answer on purpose. The transport leaves such requests out when it
+	// measures round trips.
 	held bool
 	// applied marks the answer to a request that is unsafe to repeat, such as a forwarded write. See Item.Fail.
 	applied bool
-	// since returns the first version of the protocol that has the request. If it is nil, all versions have.
+	// since returns the first version of the protocol that has the request. If since is nil, all versions have it.
 	since func(replica.Message) uint32
 	// check, if set, returns an error if the message breaks a limit or an invariant. Both the sender and the
 	// receiver call it.
 	check func(replica.Message) error
 }
 
-// codec translates between one type of package replica and the bytes of its message in peerpb/peer.proto.
+// codec translates between one type of package replica and its encoding, which peerpb/peer.proto defines.
 type codec struct {
 	of    reflect.Type
-	field protowire.Number // of the message in peerpb.Envelope
-	// size returns an upper bound for the bytes that envelopeBytes does not cover.
+	field protowire.Number // the field of peerpb.Envelope that holds the message
+	// size returns an upper bound for the encoded size of a message, on top of envelopeBytes.
 	size   func(replica.Message) int
 	append func([]byte, replica.Message) ([]byte, error) // the error is ErrUnsendable
 	parse  func([]byte) (replica.Message, error)         // the error is ErrMalformed
 }
 
-// The descriptors by the type of their message, and by its field. Types that share a field have the same parse.
+// byType finds a descriptor by the Go type of its message, and byField by its field in peerpb.Envelope. If two types
+// share a field, they must have the same parse function.
 var byType, byField = index(descriptors)
 
 func index(all []Descriptor) (map[reflect.Type]*Descriptor, map[protowire.Number]*Descriptor) {
@@ -52,7 +56,7 @@ func index(all []Descriptor) (map[reflect.Type]*Descriptor, map[protowire.Number
 	return types, fields
 }
 
-// describe returns the descriptor of m, or nil if m does not leave a member.
+// describe returns the descriptor of m, or nil if messages of that type never leave a member.
 func describe(m replica.Message) *Descriptor { return byType[reflect.TypeOf(m)] }
 
 // IsRequest reports whether the message is a request to another member. d may be nil.
@@ -70,8 +74,8 @@ func (d *Descriptor) AnsweredBy(m replica.Message) bool {
 	return failed || slices.Contains(d.answers, reflect.TypeOf(m))
 }
 
-// sizeOf estimates the size of m when it is encoded. The estimate is never too small, and hardly too large.
-// Queues, frames and statistics use it.
+// sizeOf returns an upper bound for the encoded size of m with its envelope. The transport uses it to bound queues and
+// frames, and for statistics.
 func (d *Descriptor) sizeOf(m replica.Message) int {
 	if d == nil {
 		return envelopeBytes
@@ -79,8 +83,7 @@ func (d *Descriptor) sizeOf(m replica.Message) int {
 	return envelopeBytes + d.size(m)
 }
 
-// CheckVersion returns an error if a member that speaks the given version of the protocol would not understand m, or
-// would misunderstand it. The error is ErrUnsendable.
+// CheckVersion returns ErrUnsendable if m is too new for a member that speaks the given version of the protocol.
 func (d *Descriptor) CheckVersion(m replica.Message, version uint32) error {
 	if d == nil || d.since == nil {
 		return nil
@@ -91,7 +94,8 @@ func (d *Descriptor) CheckVersion(m replica.Message, version uint32) error {
 	return nil
 }
 
-// validate calls check, and wraps its error in blame.
+// validate runs the row's check on m. It wraps an error in blame, which is ErrUnsendable at the sender and ErrMalformed
+// at the receiver.
 func (d *Descriptor) validate(m replica.Message, blame error) error {
 	if d.check == nil {
 		return nil
@@ -102,13 +106,13 @@ func (d *Descriptor) validate(m replica.Message, blame error) error {
 	return nil
 }
 
-// pointerTo is a generated message.
+// pointerTo is a pointer to P, a message type that was generated from peer.proto.
 type pointerTo[P any] interface {
 	*P
 	proto.Message
 }
 
-// byHand returns a codec whose functions write and read the bytes of P themselves.
+// byHand returns a codec from hand-written functions. The generated type P only selects the field of the envelope.
 func byHand[P any, PP pointerTo[P], M replica.Message](size func(M) int, write func([]byte, M) ([]byte, error), parse func([]byte) (replica.Message, error)) codec {
 	return codec{
 		of: reflect.TypeFor[M](), field: fieldOf(PP(nil)), size: on(size), parse: parse,
@@ -116,7 +120,8 @@ func byHand[P any, PP pointerTo[P], M replica.Message](size func(M) int, write f
 	}
 }
 
-// generated returns a codec that leaves the bytes to the generated code of P. That costs a few allocations more.
+// generated returns a codec that converts a message to and from the generated type P, and lets the protobuf library
+// encode that. It allocates more than a hand-written codec.
 func generated[M, R replica.Message, P any, PP pointerTo[P]](size func(M) int, pack func(M) (PP, error), unpack func(PP) (R, error)) codec {
 	write := func(b []byte, m M) ([]byte, error) {
 		packed, err := pack(m)
@@ -143,7 +148,7 @@ func empty[M replica.Message, P any, PP pointerTo[P]]() codec {
 	return byHand[P, PP](noBytes[M], write, func(b []byte) (replica.Message, error) {
 		var none M
 		f := fields{rest: b}
-		for f.next() { // a later release may have added fields
+		for f.next() { // skip the fields that a later release may have added
 		}
 		return none, f.err
 	})
@@ -161,7 +166,7 @@ func fieldOf(m proto.Message) protowire.Number {
 	panic(fmt.Sprintf("peerpb.Envelope has no field for %s", want.FullName()))
 }
 
-// on turns a function of one type of message into a column of the table.
+// on adapts a function of one message type, so that a column of the table can call it with any replica.Message.
 func on[M replica.Message, R any](f func(M) R) func(replica.Message) R {
 	return func(m replica.Message) R { return f(m.(M)) }
 }

@@ -26,7 +26,8 @@ const (
 	envelopeDisk       = 103<<3 | varint
 )
 
-// AppendItem appends the peerpb.Envelope of an item that is written at now. The error is ErrUnsendable.
+// AppendItem appends an item as a peerpb.Envelope. The deadline is written as the time that remains after now. The
+// error is ErrUnsendable.
 func AppendItem(b []byte, it *Item, now time.Time) ([]byte, error) {
 	env := &it.Env
 	if it.Descriptor == nil {
@@ -40,11 +41,11 @@ func AppendItem(b []byte, it *Item, now time.Time) ([]byte, error) {
 	b = appendUint(b, envelopeGeneration, env.Epoch.Generation)
 	b = appendUint(b, envelopeEpoch, env.Epoch.Number)
 	if !env.Deadline.IsZero() {
-		// 0 would mean that there is no deadline.
+		// Write at least 1, even for a deadline that has passed: 0 means that there is none.
 		b = appendUint(b, envelopeRemaining, uint64(max(1, env.Deadline.Sub(now).Microseconds())))
 	}
 	b = appendBool(b, envelopeFallback, env.Fallback)
-	if utf8.ValidString(env.Trace) { // generated code refuses the whole frame otherwise
+	if utf8.ValidString(env.Trace) { // a receiver with generated code would refuse the whole frame otherwise
 		b = appendBytes(b, envelopeTrace, env.Trace)
 	}
 	b = appendUint(b, envelopeQueue, packMicros(env.Spent.Queue))
@@ -58,8 +59,9 @@ func AppendItem(b []byte, it *Item, now time.Time) ([]byte, error) {
 	return message.end(b), nil
 }
 
-// parseEnvelope fills an empty item from a peerpb.Envelope that was received at now. The caller has to set From and To.
-// Objects are not checked here, since vnodes check them with their checksums. The error is ErrMalformed.
+// parseEnvelope decodes a peerpb.Envelope into an empty item. The deadline counts from now. From and To are not on the
+// wire, so the caller has to set them. Stored objects pass unchecked, since vnodes verify their checksums. The error is
+// ErrMalformed.
 func parseEnvelope(it *Item, b []byte, now time.Time) error {
 	env := &it.Env
 	var remaining uint64
@@ -116,7 +118,7 @@ func parseEnvelope(it *Item, b []byte, now time.Time) error {
 	return it.validate(env.Message, ErrMalformed)
 }
 
-// packMicros returns d in microseconds. Times above 71 minutes are cut off.
+// packMicros returns d in microseconds, capped at the 71 minutes that fit into 32 bits.
 func packMicros(d time.Duration) uint64 { return uint64(min(max(0, d.Microseconds()), maxUint32)) }
 
 func unpackMicros(n uint64) time.Duration { return time.Duration(uint32(n)) * time.Microsecond }
@@ -135,7 +137,8 @@ func ParseEnvelope(b []byte, now time.Time) (replica.Envelope, error) {
 	return it.Env, err
 }
 
-// AppendMessage appends an envelope that has only an id, which is not 0, and a message. Lines between sites carry these.
+// AppendMessage appends an envelope that has only an id and a message, as connections between sites carry them. The id
+// must not be 0.
 func AppendMessage(b []byte, id uint64, m replica.Message) ([]byte, error) {
 	return AppendEnvelope(b, replica.Envelope{ID: id, Message: m}, time.Time{})
 }

@@ -38,8 +38,8 @@ func PackError(e *replica.Error) *peerpb.Error {
 	}
 }
 
-// UnpackError translates an error. A kind that only later releases know becomes KindInternal; the text still
-// says what happened.
+// UnpackError is the inverse of PackError. A kind of error that only later releases know becomes KindInternal, and
+// keeps its text.
 func UnpackError(e *peerpb.Error) *replica.Error {
 	kind := e.GetKind()
 	if kind < 0 || int(kind) >= len(peerpb.Kind_name) {

@@ -15,8 +15,8 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// noteFields records for each field of package replica within v whether it has been seen with a value other than
-// zero.
+// noteFields walks the structs of package replica within v. For each field, it records in set whether the field has
+// ever had a non-zero value.
 func noteFields(v reflect.Value, set map[string]bool) {
 	switch v = reflect.Indirect(v); {
 	case v.Kind() == reflect.Slice:
@@ -32,8 +32,8 @@ func noteFields(v reflect.Value, set map[string]bool) {
 	}
 }
 
-// Every field of every message survives encoding, unless it is listed as local. Like a pump, the test reuses one
-// envelope, so that leftovers of the previous message would show.
+// Every field of every message survives encoding, unless it is listed as local. The test reuses one envelope, so that
+// leftovers of the previous message would show.
 func TestEveryFieldTravels(t *testing.T) {
 	local := []string{"Store.OmitsValues", "Write.AtMostOnce", "Error.Lasting", "List.WithUnsettled"}
 	set := make(map[string]bool)

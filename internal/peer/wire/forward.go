@@ -11,8 +11,6 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-const mirroredSince = 7
-
 func forwardSince(m replica.Forward) uint32 {
 	if m.Write.Mirrored != nil {
 		return mirroredSince
@@ -78,7 +76,8 @@ func packWrite(w *replica.Write) (*peerpb.Forward, error) {
 	for _, m := range w.Meta {
 		f.Meta = append(f.Meta, &peerpb.Meta{Key: []byte(m.Key), Value: []byte(m.Value)})
 	}
-	// The other side would break the stream if it could not decode the write.
+	// Decode the write once as a check. A receiver that can't decode it would close the stream, and so fail other
+	// requests too.
 	if _, err := unpackWrite(f); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrUnsendable, err)
 	}

@@ -40,7 +40,7 @@ func BeginsPiece(firstByte byte) bool { return firstByte == byte(framePiece) }
 
 // Parser decodes the frames of one stream, after its hello.
 type Parser struct {
-	BytesMax    int  // bytes of an envelope that comes in pieces
+	BytesMax    int  // the largest envelope that may come in pieces
 	Interleaved bool // other frames may come between the pieces of an envelope
 	pieces      assembly
 }

@@ -12,10 +12,11 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// The functions in this file put generated code at the other end of the wire, as a member of an earlier release has. So
-// every test that uses them also compares the codec with peer.proto.
+// The helpers in this file put generated protobuf code at the other end of the wire, as in a member of an earlier
+// release. So every test that uses them also checks the hand-written encoding against peer.proto.
 
-// encode encodes env, and has generated code read it into to. Generated code has to arrive at the very same bytes.
+// encode encodes env, and decodes the bytes with generated code into the argument to. It fails unless generated code
+// encodes the result to the same bytes.
 func encode(to *peerpb.Envelope, env *replica.Envelope, id uint64, now time.Time) error {
 	it := NewItem(*env)
 	it.StreamID = id
@@ -56,7 +57,8 @@ func decodeFrame(frame *peerpb.Frame) (envs []replica.Envelope, _ error) {
 
 func sizeOf(m replica.Message) int { return describe(m).sizeOf(m) }
 
-// Every message of peer.proto has a row in the table, and so has every answer that a row names.
+// Every message of peer.proto has a row in the table. Every answer that a row names has a row too, and is not a
+// request.
 func TestEveryMessageIsDescribed(t *testing.T) {
 	fields := new(peerpb.Envelope).ProtoReflect().Descriptor().Oneofs().ByName("message").Fields()
 	for i := range fields.Len() {

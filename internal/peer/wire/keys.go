@@ -31,7 +31,7 @@ func appendKeyField(b []byte, t tag, k replica.Key) []byte {
 func packKey(k replica.Key) []byte { return appendKey(make([]byte, 0, keyParts+keyBytes(k)), k) }
 
 func unpackKey(b []byte) (replica.Key, error) {
-	// The three parts share one string.
+	// Bucket type, bucket and key are cut from one string, which saves two allocations.
 	s := string(b)
 	var parts [2]string
 	for i := range parts {
@@ -71,7 +71,8 @@ func unpackKeys(from [][]byte) ([]replica.Key, error) {
 	return out, nil
 }
 
-// packCursor returns nil for the beginning. No key has an empty encoding.
+// packCursor encodes the key after which a scan continues, or returns nil if the scan has not started. The two can't be
+// confused, because no key has an empty encoding.
 func packCursor(started bool, after replica.Key) []byte {
 	if !started {
 		return nil

@@ -17,21 +17,21 @@ const (
 	maxUint32 = 1<<32 - 1
 )
 
-// leavesMax is the number of leaves if a ring has one partition.
+// leavesMax is the most leaves that a partition's hash tree can have. A ring with a single partition has that many.
 var leavesMax = replica.Leaves(1)
 
-// Upper bounds for the bytes of parts of a message, without texts and values.
+// Upper bounds for the encoded size of parts of a message, without their strings and values.
 const (
 	// envelopeBytes covers an envelope, and the fields of its message that are not repeated.
 	envelopeBytes = 132
-	traceBytes    = 58 // of a traceparent
+	traceBytes    = 58 // a traceparent header
 	writeBytes    = 118
 	callBytes     = 56
-	entryBytes    = 18 // of a vector
+	entryBytes    = 18 // an entry of a version vector
 	metaBytes     = 16
-	nameBytes     = 32 // of a list
+	nameBytes     = 32 // a name in a list
 	fieldBytes    = 6  // a tag and a length
-	keyParts      = 10 // the lengths within a key
+	keyParts      = 10 // the two lengths inside a key
 	leafBytes     = 3  // the number of a leaf
 	sumBytes      = 8
 )
@@ -52,7 +52,7 @@ func checkClass(class int) error {
 	return nil
 }
 
-// checkLimit checks a number that is sent with 32 bits.
+// checkLimit returns an error unless n fits into an unsigned field of 32 bits.
 func checkLimit(n int) error {
 	if n < 0 || int64(n) > maxUint32 {
 		return fmt.Errorf("a count of %d", n)
@@ -74,7 +74,7 @@ func checkPairs(a, b int) error {
 	return checkParts(a)
 }
 
-// unpackTime checks a time in Unix milliseconds.
+// unpackTime converts a time in Unix milliseconds, and refuses one that overflows an int64.
 func unpackTime(ms uint64) (int64, error) {
 	if ms > math.MaxInt64 {
 		return 0, fmt.Errorf("%w: a time of %d ms", ErrMalformed, ms)

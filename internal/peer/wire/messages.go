@@ -56,7 +56,7 @@ var descriptors = []Descriptor{
 	{codec: generated(sizeOfRevert, packRevert, unpackRevert), answers: oneOf(replica.RevertAnswer{}), bulk: true, since: version(revertSince)},
 	{codec: generated(sizeOfRevertAnswer, packRevertAnswer, unpackRevertAnswer)},
 
-	// Comparisons.
+	// Comparisons of replicas.
 	{codec: generated(noBytes, packStatus, unpackBeginExchange), answers: oneOf(replica.StatusAnswer{}), bulk: true},
 	{codec: generated(noBytes, packBeginExchange, unpackBeginExchange), answers: oneOf(replica.StatusAnswer{}), bulk: true},
 	{codec: generated(sizeOfStatusAnswer, packStatusAnswer, unpackStatusAnswer), check: on(checkStatusAnswer)},
@@ -75,7 +75,7 @@ var descriptors = []Descriptor{
 	{codec: empty[replica.EndExchange, peerpb.EndExchange](), answers: oneOf(replica.EndExchangeAnswer{}), bulk: true},
 	{codec: empty[replica.EndExchangeAnswer, peerpb.EndExchangeAnswer]()},
 
-	// Objects on their way, and moves.
+	// Transfers of objects, and moves of vnodes.
 	{codec: generated(sizeOfFetch, packFetch, unpackFetch), answers: oneOf(replica.FetchAnswer{}), bulk: true, check: on(checkFetch)},
 	{codec: generated(sizeOfFetchAnswer, packFetchAnswer, unpackFetchAnswer), check: on(checkFetchAnswer)},
 	{codec: byHand[peerpb.Transfer](sizeOfTransfer, appendTransfer, parseTransfer), answers: oneOf(replica.TransferAnswer{}), bulk: true, check: on(checkTransfer)},

@@ -8,7 +8,7 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// checkVector returns an ErrUnsendable for a vector that the other side would refuse.
+// checkVector returns ErrUnsendable for a version vector that the receiver would refuse.
 func checkVector(v causal.Vector) error {
 	if err := v.Check(); err != nil {
 		return fmt.Errorf("%w: %w", ErrUnsendable, err)
@@ -69,7 +69,7 @@ func objectBytes(o *causal.Object) int {
 	return causal.SizeBound(*o)
 }
 
-// packObject returns nothing for an object that was never written.
+// packObject encodes o. It returns nil for the object of a key that was never written.
 func packObject(o *causal.Object) ([]byte, error) {
 	if isNone(o) {
 		return nil, nil
@@ -99,7 +99,7 @@ func itemsBytes(items []replica.Item) int {
 	return n
 }
 
-// unpackItems does not check the objects: the code that merges them does.
+// unpackItems pairs encoded keys with their objects. The objects are validated later, by the code that merges them.
 func unpackItems(from, objects [][]byte) ([]replica.Item, error) {
 	keys, err := unpackKeys(from)
 	if err != nil {

@@ -6,21 +6,23 @@ import (
 )
 
 const (
-	// PieceBytes take 2 ms on a link of 1 Gbit/s.
+	// PieceBytes is the size of the pieces in which a larger envelope is sent. A piece takes 2 ms on a link of 1
+	// Gbit/s.
 	PieceBytes = 256 << 10
-	// aheadFactor bounds the memory for pieces that are announced, as a multiple of the bytes that have come. A key
-	// of the default object_bytes_max needs one allocation.
+	// aheadFactor bounds the memory reserved for announced pieces, as a multiple of the bytes that have arrived. So a
+	// peer can't use up memory by only announcing a size. An object of the default object_bytes_max still needs just
+	// one allocation.
 	aheadFactor = 64
 )
 
 // assembly puts the pieces of one envelope together.
 type assembly struct {
-	data []byte // of the pieces so far
+	data []byte // the bytes of the pieces so far
 	rest uint64 // bytes that are still to come
 }
 
-// take takes an encoded peerpb.Piece. It returns the whole envelope after its last piece, and nil before that. Most
-// bounds the size of the envelope. Errors are ErrMalformed.
+// take adds an encoded peerpb.Piece. It returns the whole envelope after its last piece, and nil before that. An
+// envelope of more than most bytes is refused. The error is ErrMalformed.
 func (a *assembly) take(piece []byte, most int) ([]byte, error) {
 	var data []byte
 	var rest uint64

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// tag is the number of a field, shifted by three bits, with its wire type.
+// tag precedes each encoded field. It holds the field's number, shifted left by three bits, and its wire type.
 type tag uint64
 
 // The wire types of protobuf that this protocol uses.
@@ -49,11 +49,11 @@ func appendElement[T string | []byte](b []byte, t tag, s T) []byte {
 	return append(binary.AppendUvarint(binary.AppendUvarint(b, uint64(t)), uint64(len(s))), s...)
 }
 
-// nested is the room for the length of a field whose content is being appended.
+// nested marks the bytes that beginField has reserved for the length of a field.
 type nested struct{ at, width int }
 
-// beginField appends the tag of a field, and room for a length of about guess. The caller appends the content, and
-// calls end.
+// beginField starts a field whose length is not known yet. It appends the tag, and reserves room for a length of about
+// guess. The caller appends the content, and then calls end.
 func beginField(b []byte, t tag, guess int) ([]byte, nested) {
 	b = binary.AppendUvarint(b, uint64(t))
 	at := len(b)
@@ -61,7 +61,8 @@ func beginField(b []byte, t tag, guess int) ([]byte, nested) {
 	return b, nested{at, len(b) - at}
 }
 
-// end writes the length. It moves the content if the length needs more or less room than the guess.
+// end writes the field's length into the reserved room. If the length needs more or fewer bytes than were reserved, end
+// moves the content.
 func (n nested) end(b []byte) []byte {
 	var room [binary.MaxVarintLen64]byte
 	length := binary.AppendUvarint(room[:0], uint64(len(b)-n.at-n.width))
@@ -71,9 +72,9 @@ func (n nested) end(b []byte) []byte {
 // fields reads the fields of an encoded message. Like generated code, its callers ignore tags that they don't know.
 type fields struct {
 	rest []byte
-	err  error // ErrMalformed, once next has met bytes that are no field
+	err  error // ErrMalformed, once next has met an invalid field
 
-	// The field that next has read. It has a number or bytes, depending on its wire type.
+	// These describe the field that next has read. Its value is in n or in bytes, depending on its wire type.
 	tag   tag
 	n     uint64
 	bytes []byte
@@ -106,8 +107,9 @@ func (f *fields) next() bool {
 	return true
 }
 
-// keep returns bytes of a received frame that stay valid. Only the buffers of small frames are used again, so many
-// bytes need no copy. Few bytes are always copied: a value must not keep a whole frame in memory.
+// keep returns b in a form that stays valid after its frame is gone. It copies a small b, because the frame's buffer
+// may be reused, and because a small value must not keep a whole frame in memory. A b above PieceBytes needs no copy:
+// it lies in a buffer that is never reused.
 func keep(b []byte) []byte {
 	if len(b) > PieceBytes {
 		return slices.Clip(b)

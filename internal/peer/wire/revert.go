@@ -24,7 +24,8 @@ func unpackRevert(m *peerpb.Revert) (replica.Revert, error) {
 	return replica.Revert{Cell: unpackCell(m.Cell), Items: items, Known: known, Held: held, DryRun: m.DryRun}, first(badItems, badKnown, badHeld)
 }
 
-// effectsOf returns the keys with their effects in the place of versions.
+// effectsOf returns the keys of m as entries whose Version holds the key's effect, so that packVersions can encode
+// them.
 func effectsOf(m replica.RevertAnswer) (entries []replica.Entry) {
 	for _, d := range m.Keys {
 		entries = append(entries, replica.Entry{Key: d.Key, Version: uint64(d.Effect)})

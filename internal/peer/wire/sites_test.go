@@ -10,7 +10,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// siteMessages returns each message that has to do with sites, with all its fields set.
+// siteMessages returns one of each message that replication between sites uses, with the fields for sites set.
 func siteMessages(k replica.Key, v causal.Vector, n uint64) []replica.Message {
 	cell, vectors, dot := replica.Cell{Type: k.Type, Index: 3, Count: 8}, replica.CellVectors{v, nil}, causal.Dot{Actor: 9, Counter: n}
 	other := replica.Key{Type: "t", Bucket: "b", Key: "other"}

@@ -12,7 +12,7 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// However large the numbers are, a message is taken for no less than it is.
+// The estimated size of a message is an upper bound, even if its numbers have their longest encoding.
 func TestSizeOfLargestNumbers(t *testing.T) {
 	for _, frame := range []*peerpb.Frame{goldenFrame(t), goldenFrame2(t), goldenFrame3(t), goldenFrame6(t), goldenFrameOfCalls(t)} {
 		envs, err := decodeFrame(frame)
@@ -42,7 +42,7 @@ func TestSizeOfLargestNumbers(t *testing.T) {
 	}
 }
 
-// Many small parts count as much as they are.
+// The estimated size of a message with many small parts is an upper bound, and at most ten times too large.
 func TestSizeOfManyParts(t *testing.T) {
 	const n = 10_000
 	v := make(causal.Vector, n)

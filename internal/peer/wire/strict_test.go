@@ -12,7 +12,7 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// registerWith returns a register that remembers the given number of writes of each kind.
+// registerWith returns the object of a strict key. Its lists Recent and Once each have the given number of writes.
 func registerWith(ballot causal.Ballot, writes int) causal.Object {
 	state := &causal.State{Version: ballot, Leader: 0xabcdef, Voted: true, Forgotten: 1}
 	for i := range writes {
@@ -53,7 +53,8 @@ func goldenFrame6(t testing.TB) *peerpb.Frame {
 	}, false)
 }
 
-// A member of version 5 would take a write that only confirms for a put of an empty value.
+// Requests for strict keys are not sent to a member of version 5. It would mistake a write with Confirm for a put of an
+// empty value.
 func TestStrictRequestsNeedVersion6(t *testing.T) {
 	for _, m := range []replica.Message{
 		replica.Prepare{},
@@ -68,7 +69,8 @@ func TestStrictRequestsNeedVersion6(t *testing.T) {
 	}
 }
 
-// A member of version 6 would let an offer replace the state that it has.
+// An Accept with IsOffer is not sent to a member of version 6. It would ignore the flag, and overwrite its state
+// unconditionally.
 func TestOffersNeedVersion7(t *testing.T) {
 	env := &replica.Envelope{Message: replica.Accept{IsOffer: true}}
 	if old, present := describe(env.Message).CheckVersion(env.Message, 6), describe(env.Message).CheckVersion(env.Message, 7); !errors.Is(old, ErrUnsendable) || present != nil {

@@ -35,7 +35,7 @@ func packFetchAnswer(m replica.FetchAnswer) (*peerpb.FetchAnswer, error) {
 	return &peerpb.FetchAnswer{Objects: m.Objects}, nil
 }
 
-// unpackFetchAnswer does not check the objects: the code that merges them does.
+// unpackFetchAnswer leaves the objects encoded. They are validated later, by the code that merges them.
 func unpackFetchAnswer(m *peerpb.FetchAnswer) (replica.FetchAnswer, error) {
 	objects := m.GetObjects()
 	for i := range objects {
@@ -75,7 +75,8 @@ func appendTransfer(b []byte, m replica.Transfer) ([]byte, error) {
 	return appendUint(b, transferMove, m.Move), nil
 }
 
-// parseTransfer returns objects that share one piece of memory. A vnode keeps none of them after it has stored them.
+// parseTransfer decodes a Transfer. All its objects share one buffer, which does no harm because a vnode holds on to
+// none of them after storing them.
 func parseTransfer(b []byte) (_ replica.Message, err error) {
 	var m replica.Transfer
 	var keys, objects [][]byte

@@ -1,25 +1,30 @@
 package wire
 
-// The versions of the protocol that this release speaks. Version 4 is that of the first release. In version 5,
-// large messages are sent in pieces, and a replica.Store may leave out values that the receiver has. Version 6 adds
-// the messages of strict keys, change feeds and services. Version 7 adds direct connections, which need no gRPC.
-// In version 8, a forwarded write says whether a client has resent it.
+// VersionMin and VersionMax are the oldest and the newest version of the protocol that this release speaks.
+//
+//   - Version 4 is that of the first release.
+//   - Version 5 sends large messages in pieces, and lets a replica.Store leave out values that the receiver has.
+//   - Version 6 adds the messages of strict keys, change feeds and services.
+//   - Version 7 adds direct connections, which need no gRPC, and the messages of ranges, sites and Redis' keys.
+//   - Version 8 adds replica.Revert, and lets a forwarded write say whether a client has resent it.
 const (
 	VersionMin = 4
 	VersionMax = 8
 )
 
-// The first versions of the protocol that have certain messages.
+// Each constant is the first version of the protocol that has a feature. A member of an older version is never sent a
+// request that needs the feature.
 const (
-	OmitsValuesSince = 5 // objects may leave out values that the receiver has
+	OmitsValuesSince = 5 // a Store may leave out values that the receiver has
 	strictSince      = 6 // strict keys
 	callsSince       = 6 // change feeds and services
-	offersSince      = 7 // Accept.IsOffer; an older member would accept the state without its condition
+	offersSince      = 7 // Accept.IsOffer, which an older member would take for an unconditional Accept
 	findNewSince     = 7
 	dropSince        = 7
 	rangesSince      = 7
 	redisSince       = 7
 	sitesSince       = 7
+	mirroredSince    = 7 // Write.Mirrored
 	revertSince      = 8
-	awaitSince       = 7 // feeds that wait, confirm by digests, or follow a collection
+	awaitSince       = 7 // AwaitChanges, Digests, and Changes for a collection
 )
