@@ -9,7 +9,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// The versions of the protocol that this release speaks.
+// WireMin and WireMax are the values between which Config.WireMax may lie. Package wire says what each version adds.
 const (
 	WireMin = wire.VersionMin
 	WireMax = wire.VersionMax
