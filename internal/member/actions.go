@@ -13,17 +13,14 @@ import (
 	"github.com/ringd/ringd/storage"
 )
 
-// do begins an action. It does not block.
-func (k *keeper) do(ctx context.Context, a upkeep.Action) {
+// Do begins one action of the step machine, and calls done with its outcome. Do does not block, and done must not either.
+func (k *Keeper) Do(ctx context.Context, a upkeep.Action, done func(upkeep.Done)) {
 	run := func(do func() error) {
-		k.running.Go(func() {
-			err := do()
-			k.tell(upkeep.Done{ID: a.ID, Err: err})
-		})
+		k.running.Go(func() { done(upkeep.Done{ID: a.ID, Err: do()}) })
 	}
 	switch do := a.Do.(type) {
 	case upkeep.Ask:
-		k.ask(do, func(answer replica.Message) { k.tell(upkeep.Done{ID: a.ID, Answer: answer}) })
+		k.ask(do, func(answer replica.Message) { done(upkeep.Done{ID: a.ID, Answer: answer}) })
 	case upkeep.Transfer:
 		run(func() error { return k.transfer(ctx, do) })
 	case upkeep.GiveBack:
@@ -40,9 +37,9 @@ func (k *keeper) do(ctx context.Context, a upkeep.Action) {
 }
 
 // ask sends a message to a vnode. The callback gets the answer, or nil if there is none.
-func (k *keeper) ask(a upkeep.Ask, then func(replica.Message)) {
-	k.coord.ask(replica.Envelope{
-		From: k.coord.self, To: a.To, Epoch: k.coord.node.State().Ring.Epoch(), Partition: a.Partition, Fallback: a.Fallback,
+func (k *Keeper) ask(a upkeep.Ask, then func(replica.Message)) {
+	k.coord.Ask(replica.Envelope{
+		From: k.self, To: a.To, Epoch: k.node.State().Ring.Epoch(), Partition: a.Partition, Fallback: a.Fallback,
 		Deadline: clock.Now().Add(answerWithin), Message: a.Message,
 	}, 0, func(e replica.Event, _ replica.Spent) {
 		answer, _ := e.(replica.Answer)
@@ -52,9 +49,9 @@ func (k *keeper) ask(a upkeep.Ask, then func(replica.Message)) {
 
 // askSelf sends a message to this member's own vnode of p, and waits for the answer. It returns nil if there is
 // none.
-func (k *keeper) askSelf(ctx context.Context, p ring.PartitionID, m replica.Message) replica.Message {
+func (k *Keeper) askSelf(ctx context.Context, p ring.PartitionID, m replica.Message) replica.Message {
 	done := make(chan replica.Message, 1)
-	k.ask(upkeep.Ask{To: k.coord.self, Partition: p, Message: m}, func(answer replica.Message) { done <- answer })
+	k.ask(upkeep.Ask{To: k.self, Partition: p, Message: m}, func(answer replica.Message) { done <- answer })
 	select {
 	case answer := <-done:
 		return answer
@@ -64,7 +61,7 @@ func (k *keeper) askSelf(ctx context.Context, p ring.PartitionID, m replica.Mess
 }
 
 // transfer carries out an upkeep.Transfer, and logs how it ended.
-func (k *keeper) transfer(ctx context.Context, t upkeep.Transfer) error {
+func (k *Keeper) transfer(ctx context.Context, t upkeep.Transfer) error {
 	failure := k.transfers.runAt(ctx, t.Epoch, t.Partition, t.Op)
 	k.count(t.Op, failure)
 	restore, _ := t.Op.(*handoff.Restore)
@@ -89,7 +86,7 @@ func (k *keeper) transfer(ctx context.Context, t upkeep.Transfer) error {
 
 // warn reports a failure of background work, unless it is a usual one. It is usual that another member has not heard
 // of a move yet (KindAborted), or that it is away. The event MemberLost tells of the latter once.
-func (k *keeper) warn(kind *event.Kind, failure *replica.Error, fields ...any) {
+func (k *Keeper) warn(kind *event.Kind, failure *replica.Error, fields ...any) {
 	switch failure.Kind {
 	case replica.KindAborted, replica.KindUnavailable, replica.KindUnknown, replica.KindStaleRing, replica.KindNotOwner:
 		k.log.Debug(kind.Text, fields...)
@@ -99,7 +96,7 @@ func (k *keeper) warn(kind *event.Kind, failure *replica.Error, fields ...any) {
 }
 
 // reclaim carries out an upkeep.Reclaim.
-func (k *keeper) reclaim(ctx context.Context, p ring.PartitionID) error {
+func (k *Keeper) reclaim(ctx context.Context, p ring.PartitionID) error {
 	for _, r := range storage.HeldRanges(uint32(p)) {
 		if err := k.store.Reclaim(ctx, r.Lower, r.Upper); err != nil {
 			if ctx.Err() == nil {
@@ -113,9 +110,9 @@ func (k *keeper) reclaim(ctx context.Context, p ring.PartitionID) error {
 }
 
 // reclaimBucket carries out an upkeep.ReclaimBucket.
-func (k *keeper) reclaimBucket(ctx context.Context, do upkeep.ReclaimBucket) error {
+func (k *Keeper) reclaimBucket(ctx context.Context, do upkeep.ReclaimBucket) error {
 	ranges := storage.TypeRanges(uint32(do.Partition), []byte(do.Bucket.Type))
-	if t, exists := k.coord.node.State().BucketType(do.Bucket.Type); exists {
+	if t, exists := k.node.State().BucketType(do.Bucket.Type); exists {
 		ranges = storage.BucketRanges(uint32(do.Partition), t.Name, do.Bucket.Bucket, t.Indexes.Names())
 	}
 	for _, r := range ranges {
@@ -130,7 +127,7 @@ func (k *keeper) reclaimBucket(ctx context.Context, do upkeep.ReclaimBucket) err
 }
 
 // deleteExpired carries out an upkeep.Delete.
-func (k *keeper) deleteExpired(ctx context.Context, w replica.Write) error {
+func (k *Keeper) deleteExpired(ctx context.Context, w replica.Write) error {
 	_, err := k.coord.Write(ctx, w, false)
 	if err == nil {
 		k.metrics.Expired.Inc()
@@ -144,10 +141,10 @@ func (k *keeper) deleteExpired(ctx context.Context, w replica.Write) error {
 }
 
 // propose carries out an upkeep.Propose.
-func (k *keeper) propose(ctx context.Context, p upkeep.Propose) error {
+func (k *Keeper) propose(ctx context.Context, p upkeep.Propose) error {
 	within, cancel := context.WithTimeout(ctx, proposeWithin)
 	defer cancel()
-	err := k.coord.node.Apply(within, p.Command)
+	err := k.node.Apply(within, p.Command)
 	if err != nil && ctx.Err() == nil && replica.KindOf(err) != replica.KindPrecondition {
 		if p.Command.RemoveMember != nil {
 			event.LeaveUnagreed.Report(k.log, "error", err)

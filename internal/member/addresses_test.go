@@ -1,7 +1,6 @@
 package member
 
 import (
-	"context"
 	"fmt"
 	"log/slog"
 	"net"
@@ -14,7 +13,7 @@ import (
 // host's.
 func TestTellsReachableAddresses(t *testing.T) {
 	t.Parallel()
-	ip, err := hostAddress(slog.New(slog.DiscardHandler))
+	ip, err := HostAddress(slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Skip(err)
 	}
@@ -40,20 +39,6 @@ func TestStartsWithoutItsNameInDNS(t *testing.T) {
 	m := startMemberWith(t, "unknown", func(c *Config) { c.Advertise = "unknown.invalid:7600" })
 	if at := m.Endpoints(); at.GRPC != "unknown.invalid:7600" || !strings.HasPrefix(at.Gossip, "127.0.0.1:") {
 		t.Errorf("it tells others %+v", at)
-	}
-}
-
-// TestWaitsForItsName: a name to listen at that is not known for a while is asked for again.
-func TestWaitsForItsName(t *testing.T) {
-	asked := 0
-	_, err := lookup(t.Context(), "unknown.invalid", 3*nameEvery, func(error) { asked++ })
-	if err == nil || asked != 1 {
-		t.Errorf("%v, told %d times", err, asked)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
-	defer cancel()
-	if _, err := resolve(ctx, slog.New(slog.DiscardHandler), "listen", "unknown.invalid:1"); err == nil || !strings.Contains(err.Error(), "--listen unknown.invalid:1") {
-		t.Error(err)
 	}
 }
 

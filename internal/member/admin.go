@@ -21,8 +21,16 @@ func (m *Member) Self() api.Self {
 		LogLost:      m.node.LogLost(),
 		Memory:       api.Memory{UsedBytes: int64(resident), LimitBytes: m.memory.Total},
 		IO:           m.ways(),
-		ClockWarning: clockWarning(m.node.Clocks()),
+		ClockWarning: m.time.Warning(),
 	}
+}
+
+// Disk implements api.Backend.
+func (m *Member) Disk() api.Disk {
+	if !m.serving.Load() || m.isGateway() {
+		return api.Disk{}
+	}
+	return m.data.Disk()
 }
 
 // Alive implements api.Backend.

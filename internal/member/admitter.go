@@ -15,10 +15,10 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// admitter decides whether a request begins, waits or is refused. It does so for requests of clients, and for
+// Admitter decides whether a request begins, waits or is refused. It does so for requests of clients, and for
 // writes that other members forward. The rules are in package admission. The admitter measures the load that the
 // rules need, and tells each request the decision.
-type admitter struct {
+type Admitter struct {
 	config  admission.Config
 	metrics *metrics.Set
 	// verdicts counts the decisions, and lag is the last measurement of how long work waits, as a time.Duration.
@@ -46,20 +46,21 @@ const (
 	measureEvery = 50 * time.Millisecond
 )
 
-func newAdmitter(c admission.Config, set *metrics.Set) *admitter {
-	a := &admitter{config: c, metrics: set, arrived: make(chan struct{}, 1)}
+// NewAdmitter returns an admitter. Its limit follows the load only while Run is running.
+func NewAdmitter(c admission.Config, set *metrics.Set) *Admitter {
+	a := &Admitter{config: c, metrics: set, arrived: make(chan struct{}, 1)}
 	a.mu.gate = admission.NewGate[request.Applicant](c)
 	return a
 }
 
-func (a *admitter) load() admission.Load {
+func (a *Admitter) load() admission.Load {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.mu.gate.Load()
 }
 
-// read describes the admitter for a reading.
-func (a *admitter) read() reading.Admission {
+// Read describes the admitter for a reading.
+func (a *Admitter) Read() reading.Admission {
 	out := reading.Admission{Load: a.load(), Lag: time.Duration(a.lag.Load())}
 	for c := range admission.Classes {
 		for v := range admission.Verdicts {
@@ -69,18 +70,21 @@ func (a *admitter) read() reading.Admission {
 	return out
 }
 
+// IsFull reports whether requests had to wait, or were refused, when the load was last measured.
+func (a *Admitter) IsFull() bool { return a.full.Load() }
+
 // Admit implements request.Admission.
-func (a *admitter) Admit(c admission.Class, bucketType string, r request.Applicant) {
+func (a *Admitter) Admit(c admission.Class, bucketType string, r request.Applicant) {
 	if wait, ok := a.takeRate(bucketType); !ok {
 		a.announce(r, c, admission.RefusedRate, 0, wait)
 		return
 	}
-	a.arrive(c, r)
+	a.AdmitForwarded(c, r)
 }
 
 // takeRate reports whether the rate of a bucket type allows another request now. If not, it returns how long
 // to wait.
-func (a *admitter) takeRate(bucketType string) (retryAfter time.Duration, ok bool) {
+func (a *Admitter) takeRate(bucketType string) (retryAfter time.Duration, ok bool) {
 	if !a.rated.Load() {
 		return 0, true
 	}
@@ -96,9 +100,9 @@ func (a *admitter) takeRate(bucketType string) (retryAfter time.Duration, ok boo
 	return rate.RetryAfter(), false
 }
 
-// arrive is Admit without the rate of the bucket type. It is for writes that another member forwards, because
+// AdmitForwarded is Admit without the rate of the bucket type. It is for writes that another member forwards, because
 // that member has counted them.
-func (a *admitter) arrive(c admission.Class, r request.Applicant) {
+func (a *Admitter) AdmitForwarded(c admission.Class, r request.Applicant) {
 	a.mu.Lock()
 	verdict := a.mu.gate.Arrive(clock.Now(), c, r)
 	retryAfter := a.mu.gate.RetryAfter()
@@ -113,23 +117,23 @@ func (a *admitter) arrive(c admission.Class, r request.Applicant) {
 }
 
 // Leave implements request.Admission.
-func (a *admitter) Leave(c admission.Class) {
+func (a *Admitter) Leave(c admission.Class) {
 	a.mu.Lock()
 	a.mu.gate.Leave(c)
 	a.mu.Unlock()
 	a.next()
 }
 
-// hold keeps a request counted as under way after its client got an answer. The caller has to call Leave once
+// Hold keeps a request counted as under way after its client got an answer. The caller has to call Leave once
 // more when the work has ended.
-func (a *admitter) hold(c admission.Class) {
+func (a *Admitter) Hold(c admission.Class) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.mu.gate.Hold(c)
 }
 
 // next begins or refuses waiting requests, until those that remain have to go on waiting.
-func (a *admitter) next() {
+func (a *Admitter) next() {
 	for {
 		a.mu.Lock()
 		s, ok := a.mu.gate.Next(clock.Now())
@@ -143,7 +147,7 @@ func (a *admitter) next() {
 }
 
 // announce counts a decision, and tells the request.
-func (a *admitter) announce(r request.Applicant, c admission.Class, v admission.Verdict, waited, retryAfter time.Duration) {
+func (a *Admitter) announce(r request.Applicant, c admission.Class, v admission.Verdict, waited, retryAfter time.Duration) {
 	a.verdicts[c][v].Add(1)
 	if waited > 0 {
 		a.metrics.ObserveWait(c, waited)
@@ -163,8 +167,8 @@ var refusals = [admission.Verdicts]string{
 	admission.RefusedRate: "the bucket type's request_rate is used up at this member",
 }
 
-// follow takes the rates of bucket types from the agreed state.
-func (a *admitter) follow(agreed *state.State) {
+// Follow takes the rates of bucket types from the agreed state.
+func (a *Admitter) Follow(agreed *state.State) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	rates := make(map[string]*admission.Rate)
@@ -181,9 +185,9 @@ func (a *admitter) follow(agreed *state.State) {
 	a.rated.Store(len(rates) > 0)
 }
 
-// run measures how long work waits, and adjusts the limit of requests accordingly, until ctx ends. It measures
+// Run measures how long work waits, and adjusts the limit of requests accordingly, until ctx ends. It measures
 // with ask, which is described at the type lag.
-func (a *admitter) run(ctx context.Context, ask func(done func())) {
+func (a *Admitter) Run(ctx context.Context, ask func(done func())) {
 	l := &lag{ask: ask}
 	measured := clock.Now()
 	due := measured.Add(lagEvery)
@@ -215,7 +219,7 @@ func (a *admitter) run(ctx context.Context, ask func(done func())) {
 }
 
 // awaitRequests waits for the next request if there was none since the last call. It reports whether it has waited.
-func (a *admitter) awaitRequests(ctx context.Context) bool {
+func (a *Admitter) awaitRequests(ctx context.Context) bool {
 	select {
 	case <-a.arrived:
 		return false
@@ -233,7 +237,7 @@ func (a *admitter) awaitRequests(ctx context.Context) bool {
 }
 
 // measure adjusts the limit. Delay is how long work has waited since the last call, on average.
-func (a *admitter) measure(delay time.Duration) {
+func (a *Admitter) measure(delay time.Duration) {
 	a.lag.Store(int64(delay))
 	a.mu.Lock()
 	a.full.Store(a.mu.gate.Load().Full())

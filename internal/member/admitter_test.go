@@ -92,10 +92,10 @@ func refused(t *testing.T, s *stream) int {
 }
 
 // forKV makes an admitter an api.Admission.
-type forKV struct{ *admitter }
+type forKV struct{ *Admitter }
 
 func (a forKV) Admit(c admission.Class, bucketType string, r api.Applicant) {
-	a.admitter.Admit(c, bucketType, r)
+	a.Admitter.Admit(c, bucketType, r)
 }
 
 // TestRefusedCostsNothing: what is refused reaches no vnode, and what waits neither, however
@@ -104,7 +104,7 @@ func TestRefusedCostsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := admission.DefaultConfig()
 		c.LimitMin, c.LimitMax, c.QueueMax = 2, 2, 3
-		d := newAdmitter(c, metrics.NewSet())
+		d := NewAdmitter(c, metrics.NewSet())
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		go clock.Every(ctx, measureEvery, func() { d.measure(0) })
@@ -144,7 +144,7 @@ func (applicant) Refuse(*replica.Error) {}
 
 // BenchmarkAdmission measures what admission costs each request.
 func BenchmarkAdmission(b *testing.B) {
-	d := newAdmitter(admission.DefaultConfig(), metrics.NewSet())
+	d := NewAdmitter(admission.DefaultConfig(), metrics.NewSet())
 	var r request.Applicant = applicant{}
 	b.ReportAllocs()
 	for b.Loop() {
@@ -158,39 +158,39 @@ func TestAdmitterFollowsTheLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := admission.DefaultConfig()
 		c.LimitMin, c.LimitMax = 2, 8
-		a := newAdmitter(c, metrics.NewSet())
+		a := NewAdmitter(c, metrics.NewSet())
 		limit := a.load().Limit
 		for range limit + 1 {
 			a.Admit(admission.Write, "", applicant{})
 		}
-		equal(t, "waiting", a.read().Waiting[admission.Write], 1)
+		equal(t, "waiting", a.Read().Waiting[admission.Write], 1)
 		a.Leave(admission.Write)
-		equal(t, "begun", int(a.read().Verdicts[admission.Write][admission.Begins]), limit+1)
+		equal(t, "begun", int(a.Read().Verdicts[admission.Write][admission.Begins]), limit+1)
 		for range c.LimitMax - limit {
-			a.hold(admission.Write)
+			a.Hold(admission.Write)
 		}
 		var delay atomic.Int64
-		go a.run(t.Context(), func(done func()) { time.AfterFunc(time.Duration(delay.Load()), done) })
+		go a.Run(t.Context(), func(done func()) { time.AfterFunc(time.Duration(delay.Load()), done) })
 		for i, want := range []int{c.LimitMax, c.LimitMin, c.LimitMax} {
 			delay.Store(int64(i%2) * int64(3*c.DelayMax))
 			time.Sleep(time.Second)
 			equal(t, "limit", a.load().Limit, want)
-			equal(t, "full", a.full.Load(), true)
+			equal(t, "full", a.IsFull(), true)
 		}
 		for range c.LimitMax {
 			a.Leave(admission.Write)
 		}
 		time.Sleep(time.Second)
-		equal(t, "full", a.full.Load(), false)
+		equal(t, "full", a.IsFull(), false)
 	})
 }
 
 // A new agreed state refills the budget of a bucket type only if it changes the type's rate.
 func TestRatesFollowTheState(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := newAdmitter(admission.DefaultConfig(), metrics.NewSet())
+		a := NewAdmitter(admission.DefaultConfig(), metrics.NewSet())
 		for _, step := range []struct{ rate, begin int }{{2, 2}, {2, 0}, {5, 5}, {1, 1}, {0, 10}} {
-			a.follow(&state.State{BucketTypes: map[string]replica.BucketType{"t": {RequestRate: step.rate}, "u": {RequestRate: 1}}})
+			a.Follow(&state.State{BucketTypes: map[string]replica.BucketType{"t": {RequestRate: step.rate}, "u": {RequestRate: 1}}})
 			before := a.load().UnderWay[admission.Read]
 			for range 10 {
 				a.Admit(admission.Read, "t", applicant{})
@@ -203,9 +203,9 @@ func TestRatesFollowTheState(t *testing.T) {
 // A member without requests sends no probes, and the next request makes it measure again.
 func TestIdleAdmitterSleeps(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := newAdmitter(admission.DefaultConfig(), metrics.NewSet())
+		a := NewAdmitter(admission.DefaultConfig(), metrics.NewSet())
 		var probes atomic.Int64
-		go a.run(t.Context(), func(done func()) { probes.Add(1); done() })
+		go a.Run(t.Context(), func(done func()) { probes.Add(1); done() })
 		for range 2 {
 			time.Sleep(time.Second)
 			probes.Store(0)

@@ -9,7 +9,7 @@ import (
 
 // withAdvice returns the error of a request with what would help, if too few owners have answered. Only the coordinator
 // can tell owners that are slow from owners that it can't reach.
-func (c *coordinator) withAdvice(e *replica.Error, v quorum.View) *replica.Error {
+func (c *Coordinator) withAdvice(e *replica.Error, v quorum.View) *replica.Error {
 	if e.Got >= e.Needed || e.Lasting || e.Kind != replica.KindUnknown && e.Kind != replica.KindUnavailable {
 		return e
 	}

@@ -17,18 +17,21 @@ import (
 )
 
 var (
-	_ api.Backend    = (*Member)(nil)
-	_ request.Member = (*Member)(nil)
+	_ api.Backend           = (*Member)(nil)
+	_ request.Member        = (*Member)(nil)
+	_ request.NewKeysWriter = (*Member)(nil)
+	_ request.RangeReader   = (*Member)(nil)
+	_ request.Dropper       = (*Member)(nil)
 )
 
 // Get implements api.Backend.
 func (m *Member) Get(ctx context.Context, g replica.Get) (quorum.Result, error) {
-	return await(func(done func(quorum.Result, error)) { m.BeginGet(ctx, g, done) })
+	return Await(func(done func(quorum.Result, error)) { m.BeginGet(ctx, g, done) })
 }
 
 // Write implements api.Backend.
 func (m *Member) Write(ctx context.Context, w replica.Write) (quorum.Result, error) {
-	return await(func(done func(quorum.Result, error)) { m.BeginWrite(ctx, w, done) })
+	return Await(func(done func(quorum.Result, error)) { m.BeginWrite(ctx, w, done) })
 }
 
 // BeginGet implements api.Backend.
@@ -62,7 +65,7 @@ func (m *Member) SendThen(ctx context.Context, w replica.Write, ended func()) er
 	if err != nil {
 		return err
 	}
-	if _, err := c.withOwners(m.ctx, m.node.State()); err != nil {
+	if _, err := c.WithOwners(m.ctx, m.node.State()); err != nil {
 		leave()
 		return err
 	}
@@ -74,7 +77,7 @@ func (m *Member) SendThen(ctx context.Context, w replica.Write, ended func()) er
 		e.RetryAfter = time.Second
 		return e
 	}
-	m.admitter.hold(admission.Write)
+	m.admitter.Hold(admission.Write)
 	w.AtMostOnce = true
 	go func() { // Close waits for it, because of leave
 		defer leave()
@@ -118,6 +121,46 @@ func (m *Member) Parts(ctx context.Context, ask replica.Parts, o replica.Options
 	return r, err
 }
 
+// PutNewKeys implements request.NewKeysWriter. Each put that it does not leave out counts as a request in the metrics.
+func (m *Member) PutNewKeys(ctx context.Context, writes []replica.Write) ([]replica.WriteResult, error) {
+	c, leave, err := m.enter()
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
+	began := clock.Now()
+	r, err := c.PutNewKeys(ctx, writes)
+	for i := range writes {
+		if w := &writes[i]; err != nil || !r.Written[i].Context.Empty() {
+			m.observer.observe(observed{ctx: ctx, op: metrics.Put, key: w.Key, bytes: len(w.Value), began: began}, new(quorum.Result), err)
+		}
+	}
+	return r.Written, err
+}
+
+// ReadRanges implements request.RangeReader.
+func (m *Member) ReadRanges(ctx context.Context, partitions []ring.PartitionID, ask replica.Range, o replica.Options) ([]quorum.Parts, error) {
+	c, leave, err := m.enter()
+	if err != nil {
+		return nil, err
+	}
+	defer leave()
+	began := clock.Now()
+	r, err := c.ReadRanges(ctx, partitions, ask, o)
+	m.metrics.ObserveRequest(ctx, metrics.List, time.Since(began), err)
+	return r.Ranges, err
+}
+
+// Scan implements api.Backend.
+func (m *Member) Scan(ctx context.Context, p ring.PartitionID, ask replica.Parts, o replica.Options) (quorum.Parts, error) {
+	c, leave, err := m.enter()
+	if err != nil {
+		return quorum.Parts{}, err
+	}
+	defer leave()
+	return c.Scan(ctx, p, ask, o)
+}
+
 // Inspect implements api.Backend.
 func (m *Member) Inspect(ctx context.Context, k replica.Key) ([]api.Copy, error) {
 	c, leave, err := m.enter()
@@ -125,7 +168,7 @@ func (m *Member) Inspect(ctx context.Context, k replica.Key) ([]api.Copy, error)
 		return nil, err
 	}
 	defer leave()
-	return c.inspect(ctx, k)
+	return c.Inspect(ctx, k)
 }
 
 func asError(err error) *replica.Error {
@@ -143,9 +186,12 @@ func (m *Member) BucketType(ctx context.Context, name string) (replica.BucketTyp
 		return replica.BucketType{}, err
 	}
 	defer leave()
-	t, _, err := c.bucketType(ctx, name)
+	t, _, err := c.BucketType(ctx, name)
 	return t, err
 }
+
+// TimeOfDay returns what the member knows of the time. Package api asks for it.
+func (m *Member) TimeOfDay() clock.Span { return m.time.Now() }
 
 // Waiting implements request.Member.
 func (m *Member) Waiting() string { return m.node.Waiting() }

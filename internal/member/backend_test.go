@@ -1,9 +1,9 @@
 package member
 
 import (
-	"math"
 	"net/http"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/ringd/ringd/api"
@@ -75,7 +75,7 @@ func TestRequests(t *testing.T) {
 	})
 	t.Run("writes follow the disk reserve", func(t *testing.T) {
 		write := func() error { return errOf(m.Write(ctx, writeOf(keyIn(m, "default", 0), "v"))) }
-		if free, _ := freeBytes(m.config.DataDir); free == math.MaxInt64 {
+		if disk := new(syscall.Statfs_t); syscall.Statfs(m.config.DataDir, disk) == nil && disk.Blocks == 0 {
 			t.Skip("the file system does not report its size")
 		}
 		c.set(t, func(s *state.Settings) { s.DiskReserveBytes = 1 << 60 })
@@ -98,8 +98,8 @@ func TestRequests(t *testing.T) {
 			equal(t, what, err, error(errNotServing))
 		}
 		equal(t, "serving", m.Self().Serving, false)
-		equal(t, "/readyz", httpStatus(m.servers.http, "/readyz", "127.0.0.1:1"), http.StatusServiceUnavailable)
-		equal(t, "/healthz", httpStatus(m.servers.http, "/healthz", "127.0.0.1:1"), http.StatusOK)
+		equal(t, "/readyz", httpStatus(m.servers, "/readyz", "127.0.0.1:1"), http.StatusServiceUnavailable)
+		equal(t, "/healthz", httpStatus(m.servers, "/healthz", "127.0.0.1:1"), http.StatusOK)
 	})
 }
 

@@ -19,11 +19,11 @@ import (
 )
 
 // enforcer returns the enforcer of the gRPC server. Health checks are open to all, and checkTLS guards the members' service.
-func (s *servers) enforcer() api.Enforcer {
+func (s *Servers) enforcer() api.Enforcer {
 	return api.Enforcer{Caller: s.access.grpcCaller, Admit: s.conns.admitClient, Exempt: []string{healthMethods, peerMethods}}
 }
 
-func (a *access) grpcCaller(ctx context.Context) *guard.Caller {
+func (a *Access) grpcCaller(ctx context.Context) *guard.Caller {
 	var given guard.Credentials
 	if from, ok := peer.FromContext(ctx); ok {
 		if info, ok := from.AuthInfo.(credentials.TLSInfo); ok {

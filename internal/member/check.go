@@ -16,7 +16,6 @@ import (
 
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/internal/access/audit"
-	"github.com/ringd/ringd/internal/access/guard"
 	"github.com/ringd/ringd/internal/access/password"
 	"github.com/ringd/ringd/internal/entity"
 )
@@ -27,12 +26,12 @@ func Check(ctx context.Context, config Config, own ...*entity.Definition) error 
 	if err := cmp.Or(config.Validate(), checkServices(own)); err != nil {
 		return err
 	}
-	m := &Member{foundation: foundation{config: config, ctx: ctx}, services: &services{own: own}}
-	m.access = &access{foundation: &m.foundation, guard: &guard.Guard{Passwords: password.NewChecker()}}
+	m := &Member{foundation: foundation{config: config, ctx: ctx}, services: &services{own: own}, passwords: password.NewChecker()}
 	if err := checkWritable(config.DataDir, true); err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
-	if err := cmp.Or(m.access.readCertificates(), config.checkAuditLog(), config.checkListeners(ctx)); err != nil {
+	_, err := config.readCertificates()
+	if err := cmp.Or(err, config.checkAuditLog(), config.checkListeners(ctx)); err != nil {
 		return err
 	}
 	return m.checkDir()
@@ -55,7 +54,7 @@ func (m *Member) checkDir() (err error) {
 		return err
 	}
 	if m.node.State() != nil {
-		m.access.warnOfIgnoredSettings()
+		m.warnOfIgnoredSettings()
 	}
 	return nil
 }
@@ -101,7 +100,7 @@ func checkWritable(path string, isDir bool) error {
 func (c *Config) checkListeners(ctx context.Context) error {
 	taken := make(map[netip.AddrPort]string)
 	for _, a := range []struct{ flag, addr string }{{"listen", c.Listen}, {"gossip", c.Gossip}, {"http", c.HTTP}} {
-		resolved, err := resolve(ctx, c.Logger, a.flag, a.addr)
+		resolved, err := Resolve(ctx, c.Logger, a.flag, a.addr)
 		if err != nil {
 			return err
 		}

@@ -3,11 +3,13 @@ package member
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/quorum"
@@ -22,29 +24,40 @@ const (
 	gossipedClockWithin = 5 * time.Second
 )
 
-// timeOfDay is the part of a member that estimates the time. Everything in the member that expires, deletes or fires by
+// TimeOfDay is the part of a member that estimates the time. Everything in the member that expires, deletes or fires by
 // the time of day takes it from here. The first estimate is made before the store is opened.
-type timeOfDay struct {
-	*foundation
-	tellVnodes func(vnode.Clock)
-	estimate   atomic.Pointer[clock.Estimate]
+type TimeOfDay struct {
+	node     *cluster.Node
+	log      *slog.Logger
+	estimate atomic.Pointer[clock.Estimate]
 }
 
-func (t *timeOfDay) now() clock.Span { return t.estimate.Load().Advanced(clock.Now()) }
+// NewTimeOfDay returns a TimeOfDay that has no estimate until Learn is called.
+func NewTimeOfDay(node *cluster.Node, log *slog.Logger) *TimeOfDay {
+	return &TimeOfDay{node: node, log: log}
+}
 
-// forVnodes returns the estimate in the form that vnodes take.
-func (t *timeOfDay) forVnodes() vnode.Clock {
+// Now returns the span in which the present time lies. Before Learn, the span is unknown.
+func (t *TimeOfDay) Now() clock.Span {
+	if e := t.estimate.Load(); e != nil {
+		return e.Advanced(clock.Now())
+	}
+	return clock.Unknown(clock.Now())
+}
+
+// ForVnodes returns the estimate in the form that vnodes take.
+func (t *TimeOfDay) ForVnodes() vnode.Clock {
 	e := t.estimate.Load()
 	return vnode.Clock{At: e.At, Behind: e.Latest.Sub(e.At.Round(0)), Doubt: e.Latest.Sub(e.Earliest)}
 }
 
 // checked returns the outcome of a read. It fails the read if the time is not known, and a value has expired by this
 // member's clock. To show that value may be as wrong as to hide it, and a client that was not shown it would write over it.
-func (t *timeOfDay) checked(r quorum.Result, err error) (quorum.Result, error) {
+func (t *TimeOfDay) checked(r quorum.Result, err error) (quorum.Result, error) {
 	if err != nil || t.estimate.Load().Known() {
 		return r, err
 	}
-	now := t.now()
+	now := t.Now()
 	isInDoubt := func(o causal.Object) bool {
 		return slices.ContainsFunc(o.Siblings, func(s causal.Sibling) bool { return !s.Tombstone && s.Expired(now.Latest.UnixMilli()) })
 	}
@@ -57,16 +70,8 @@ func (t *timeOfDay) checked(r quorum.Result, err error) (quorum.Result, error) {
 	return r, nil
 }
 
-// TimeOfDay returns what the member knows of the time. Package api asks for it.
-func (m *Member) TimeOfDay() clock.Span {
-	if m.time.estimate.Load() == nil { // the member is starting, and refuses requests
-		return clock.Unknown(clock.Now())
-	}
-	return m.time.now()
-}
-
-// learn compares the clocks for the first time.
-func (t *timeOfDay) learn(ctx context.Context) {
+// Learn compares the clocks for the first time.
+func (t *TimeOfDay) Learn(ctx context.Context) {
 	awaitsGossip := t.node.AskClocks(ctx)
 	ctx, cancel := context.WithTimeout(ctx, gossipedClockWithin)
 	defer cancel()
@@ -75,15 +80,15 @@ func (t *timeOfDay) learn(ctx context.Context) {
 	t.renew()
 }
 
-// renew makes a new estimate. It wakes the vnodes only if they have to know.
-func (t *timeOfDay) renew() {
+// renew makes a new estimate. It reports whether the estimate has changed.
+func (t *TimeOfDay) renew() bool {
 	next, last := t.node.TimeOfDay(), t.estimate.Load()
 	clock.Correct(correctionOf(next))
 	if last != nil && isSame(last.Advanced(next.At), next.Span) {
-		return
+		return false
 	}
 	t.estimate.Store(&next)
-	t.tellVnodes(t.forVnodes())
+	return true
 }
 
 // isSame reports whether two spans differ by much less than a millisecond, which is the precision of an expiry.
@@ -91,23 +96,25 @@ func isSame(a, b clock.Span) bool {
 	return max(a.Earliest.Sub(b.Earliest).Abs(), a.Latest.Sub(b.Latest).Abs()) < time.Millisecond/10
 }
 
-// watch compares this member's clock with those of the others, until the member stops. It logs when a difference
+// Watch compares this member's clock with those of the others, until the member stops. It logs when a difference
 // begins and when it ends.
-func (t *timeOfDay) watch() {
+func (t *TimeOfDay) Watch(ctx context.Context, changed func(vnode.Clock)) {
 	warned := ""
-	clock.Every(t.ctx, clocksEvery, func() {
+	clock.Every(ctx, clocksEvery, func() {
 		v := t.node.Clocks()
 		if v.Clocks == 1 || !v.Agreed() || v.Differs() {
-			t.node.AskClocks(t.ctx)
+			t.node.AskClocks(ctx)
 			v = t.node.Clocks()
 		}
-		t.renew()
+		if t.renew() {
+			changed(t.ForVnodes())
+		}
 		switch warning := clockWarning(v); {
 		case warning != "" && warned == "":
-			event.ClocksDiffer.Report(t.config.Logger, "detail", warning)
+			event.ClocksDiffer.Report(t.log, "detail", warning)
 			warned = warning
 		case warning == "" && warned != "":
-			event.ClocksAgree.Report(t.config.Logger)
+			event.ClocksAgree.Report(t.log)
 			warned = ""
 		}
 	})
@@ -121,6 +128,9 @@ func correctionOf(e clock.Estimate) time.Duration {
 	}
 	return 0
 }
+
+// Warning describes what is wrong with the clocks at present. It is empty if nothing is.
+func (t *TimeOfDay) Warning() string { return clockWarning(t.node.Clocks()) }
 
 // clockWarning describes what is wrong with the clocks. It is empty if nothing is.
 func clockWarning(v clock.Verdict) string {

@@ -1,21 +1,11 @@
 package member
 
 import (
-	"errors"
-	"fmt"
 	"strings"
 	"testing"
 	"time"
 
-	"google.golang.org/grpc/codes"
-
-	"github.com/ringd/ringd/api"
-	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
-	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
-	"github.com/ringd/ringd/internal/testing/proctest"
-	"github.com/ringd/ringd/replica"
-	"github.com/ringd/ringd/ring"
 )
 
 // A member whose clock differs warns of that, and corrects its clock if the others agree.
@@ -50,89 +40,4 @@ func TestWarningsAboutClocks(t *testing.T) {
 			}
 		})
 	}
-}
-
-// A member that starts while the only other one is down tells its upkeep so, and lets it delete no expired values.
-func TestUpkeepOfAMemberThatIsAlone(t *testing.T) {
-	t.Parallel()
-	c := startCluster(t, 2)
-	a, b := c.members[0], c.members[1]
-	until(t, "both clocks are known", func() bool {
-		_, deletes := a.keeper.newLook().ExpiredBy()
-		return deletes
-	})
-	stop(t, b)
-	stop(t, a)
-	config := a.config
-	config.StartWithin = 0
-	look := startConfig(t, config).keeper.newLook()
-	_, deletes := look.ExpiredBy()
-	equal(t, "deletes expired values", deletes, false)
-	equal(t, "the other member is up", look.Up(b.coord.self), false)
-	equal(t, "overloaded", look.Overloaded, false)
-}
-
-// A member that has met no other since its start can't tell whether its clock is right. Values that have expired by that
-// clock stay, whatever clients ask, until a second member confirms the time.
-func TestUnconfirmedClockDestroysNothing(t *testing.T) {
-	t.Parallel()
-	c := startCluster(t, 2)
-	a, b := c.members[0], c.members[1]
-	until(t, "the members know the time", func() bool { return a.TimeOfDay().Known() && b.TimeOfDay().Known() })
-	must(t, createStrict(t, a, "strict", 1))
-	share(t, a, b)
-	p := ring.PartitionID(0)
-	for c.owner(p, 0) != a {
-		p++
-	}
-	ctx := t.Context()
-	kv := func() *api.KV { return api.NewKV(a, forKV{a.admitter}) } // a is started again below
-	var keys []*ringdv1.Key
-	for _, k := range []replica.Key{keyIn(a, "strict", p), keyIn(a, "lone", p)} {
-		keys = append(keys, &ringdv1.Key{BucketType: k.Type, Bucket: []byte(k.Bucket), Key: []byte(k.Key)})
-	}
-	for _, k := range keys {
-		past := time.Now().Add(-time.Hour).UnixMilli()
-		must(t, errOf(kv().Put(ctx, &ringdv1.PutRequest{Key: k, Value: []byte("v"), ExpiryUnixMs: &past})))
-	}
-	stop(t, b)
-	stop(t, a)
-	config := a.config
-	config.StartWithin, config.SweepEvery = 0, time.Minute
-	a = startConfig(t, config)
-
-	for _, k := range keys {
-		refusedWith(t, errOf(kv().Get(ctx, &ringdv1.GetRequest{Key: k})), codes.Unavailable, "whether the value has expired")
-		refusedWith(t, errOf(kv().Put(ctx, &ringdv1.PutRequest{Key: k, IfAbsent: true})), codes.FailedPrecondition, "already has a value")
-		refusedWith(t, errOf(kv().Put(ctx, &ringdv1.PutRequest{Key: k, Ttl: patient})), codes.Unavailable, "when the ttl ends")
-		backup, err := api.NewRecords(kv()).Scan(ctx, &ringdv1.ScanRequest{BucketType: k.BucketType, Partition: uint32(p)})
-		must(t, err)
-		equal(t, "records in a backup", len(backup.Records), 1)
-	}
-
-	config = b.config
-	config.Join = []string{a.Endpoints().GRPC}
-	startConfig(t, config)
-	for _, k := range keys {
-		until(t, "the value has expired", func() bool {
-			r, err := kv().Get(ctx, &ringdv1.GetRequest{Key: k})
-			return err == nil && !r.Found
-		})
-	}
-}
-
-// The only member that stores data goes by its own clock, also while its gateway is away.
-func TestOnlyMemberKnowsTheTime(t *testing.T) {
-	t.Parallel()
-	a := startMember(t, "a")
-	proctest.DespiteStalls(t, func() error { // a start waits only briefly for another member's time
-		front := startMemberWith(t, fmt.Sprint("front", serial.Add(1)), func(c *Config) { c.Role = state.RoleGateway }, a.Endpoints().GRPC)
-		defer stop(t, front)
-		if !front.TimeOfDay().Known() {
-			return errors.New("the gateway does not know the time when it begins to serve")
-		}
-		return nil
-	})
-	stop(t, a)
-	equal(t, "the member knows the time", startConfig(t, a.config).TimeOfDay().Known(), true)
 }

@@ -192,7 +192,7 @@ func hold[M replica.Message](t *testing.T, filters ...*filter) <-chan heldMessag
 func ask(t *testing.T, from, to *Member, p ring.PartitionID, m replica.Message) replica.Message {
 	t.Helper()
 	answer := make(chan replica.Message, 1)
-	from.keeper.ask(upkeep.Ask{To: to.dir.ID(), Partition: p, Message: m}, func(m replica.Message) { answer <- m })
+	from.keeper.Do(t.Context(), upkeep.Action{Do: upkeep.Ask{To: to.dir.ID(), Partition: p, Message: m}}, func(d upkeep.Done) { answer <- d.Answer })
 	return receive(t, "an answer", answer)
 }
 
@@ -268,7 +268,7 @@ func storeAt(t *testing.T, m *Member, k replica.Key) {
 
 // holds reports whether the store of m has a record for k.
 func holds(m *Member, k replica.Key) bool {
-	return errOf(m.data.store.Get(dataKey(m.State().Partition(k), k))) == nil
+	return errOf(m.data.Engine().Get(dataKey(m.State().Partition(k), k))) == nil
 }
 
 func dataKey(p ring.PartitionID, k replica.Key) []byte {

@@ -150,8 +150,8 @@ func halfway(a, b []byte) []byte {
 	return sum.Rsh(sum, 1).FillBytes(make([]byte, digits))
 }
 
-// collectionPrefix returns a key up to and with its first separator, or "" if it has none.
-func collectionPrefix(key, separator string) string {
+// CollectionPrefix returns a key up to and with its first separator, or "" if it has none.
+func CollectionPrefix(key, separator string) string {
 	if i := strings.Index(key, separator); i >= 0 {
 		return key[:i+len(separator)]
 	}
@@ -166,7 +166,7 @@ func collectionAround(t *replica.BucketType, k storage.DataKey) (prefix string, 
 	}
 	object := t.Object(replica.Key{Key: string(k.Key)})
 	isPart := t.Data.Kind != crdt.None && object != string(k.Key) // the name of a part begins with its object as a sortkey
-	switch prefix = collectionPrefix(object, t.Separator); {
+	switch prefix = CollectionPrefix(object, t.Separator); {
 	case prefix != "" && isPart:
 		return prefix, beginningWith(sortkey.AppendPrefix(nil, []byte(prefix)))
 	case prefix != "":

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/internal/testing/nodetest"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/storage/pebblestore"
@@ -75,12 +76,12 @@ func TestSearchNeedsNoStoreWithoutASeparator(t *testing.T) {
 
 func TestUnchangedStoreIsNotSearchedAgain(t *testing.T) {
 	t.Parallel()
-	m := startMember(t, "a")
-	c := &largeCollections{foundation: &foundation{node: m.node, ctx: t.Context()}, data: new(dataStore)}
+	node, _ := nodetest.Idle(t)
+	c := NewLargeCollections(&Store{config: dataConfig{Node: node}}, 0, 0)
 	searches := func(metrics pebblestore.Metrics) bool {
 		before := c.found.Load()
 		c.data.storeMetrics.Store(&metrics)
-		c.update()
+		c.update(t.Context())
 		return c.found.Load() != before
 	}
 	equal(t, "a search at the start", searches(pebblestore.Metrics{}), true)

@@ -8,7 +8,10 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/netip"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -138,6 +141,16 @@ func DefaultConfig() Config {
 	}
 }
 
+// clientsMax is the default of Config.ClientsMax. So many connections, each with one stream, take 400 MB.
+const clientsMax = 10_000
+
+// The values of Config.HTTPAPI.
+const (
+	httpAPIOn   = "on"
+	httpAPIOpen = "open"
+	httpAPIOff  = "off"
+)
+
 // NameBytesMax is how many bytes a member's name or zone may have. Both travel with every gossip message.
 const NameBytesMax = 64
 
@@ -250,6 +263,18 @@ func (c *Config) checkExpect() error {
 		return fmt.Errorf("--bootstrap-expect is %d, and each partition needs %d members: expect more members, or lower --replicas", n, c.Replicas)
 	case n > 1 && len(c.Join) == 0:
 		return fmt.Errorf("--bootstrap-expect %d without --join: name the members' addresses, or a DNS name that stands for all of them", n)
+	}
+	return nil
+}
+
+func (c *Config) checkHTTPAPI() error {
+	if !slices.Contains([]string{"", httpAPIOn, httpAPIOpen, httpAPIOff}, c.HTTPAPI) {
+		return fmt.Errorf("--http-api is %q: use on, open or off", c.HTTPAPI)
+	}
+	for _, host := range c.HTTPHosts {
+		if _, err := netip.ParseAddr(host); err != nil && (host == "" || strings.ContainsAny(host, ":/* ")) {
+			return fmt.Errorf("--http-hosts has %q: give whole names of hosts, without a scheme or a port", host)
+		}
 	}
 	return nil
 }

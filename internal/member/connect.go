@@ -21,7 +21,7 @@ import (
 func (m *Member) connect(ctx context.Context) error {
 	pc := peer.DefaultConfig()
 	pc.WireMax, pc.Capabilities, pc.Dial = uint32(m.config.WireMax), m.config.capabilities().Names(), m.config.DialMember
-	pc.Self, pc.Logger, pc.TLS = m.dir.ID(), m.config.Logger, m.access.peerTLS()
+	pc.Self, pc.Logger, pc.TLS = m.dir.ID(), m.config.Logger, m.access.PeerTLS(m.nameOf)
 	pc.QueueBytesTotal = m.memory.Peers
 	pc.Share = m.config.DialMember == nil // a program that makes the connections expects the member's requests on them
 	pc.ClusterID = func() string {
@@ -54,24 +54,33 @@ func (m *Member) connect(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if cc.Gossip, err = resolve(ctx, m.config.Logger, "gossip", m.config.Gossip); err != nil {
+	if cc.Gossip, err = Resolve(ctx, m.config.Logger, "gossip", m.config.Gossip); err != nil {
 		return err
 	}
 	if cc.GossipAdvertise, err = m.config.gossipHost(ctx, m.endpoints); err != nil {
 		return err
 	}
-	cc.GossipConn, cc.CheckCaller, cc.AnswerQuery = m.servers.conns.gossip.Add, m.access.checkMember, m.answerQuery
+	cc.GossipConn, cc.AnswerQuery = m.conns.Gossip().Add, m.answerQuery
+	cc.CheckCaller = func(ctx context.Context, name string) error { return m.servers.CheckMember(ctx, name) }
 	if m.node, err = cluster.New(cc, clusterTransport{m.peers}); err != nil {
 		return err
 	}
+	m.time = NewTimeOfDay(m.node, m.config.Logger)
 	m.peers.Handle(m.handler)
 	m.core = request.New(m, m.admitter).WithFeeds(m).WithTopics(m.topics.forClients).WithRestoreRules(&m.services.restores).WithStatus(api.NewAdmin(m).Status)
 	m.core = m.core.WithRedis(m.redisKeys.forClients)
 	m.core.LimitFeedReaders(m.memory.Total)
 	m.core.LimitWriteBytes(m.memory.Writes)
-	m.registerServices(m.servers.open(m.core, pc.ServerOptions(), m.observer.registry, m.ready)...)
+	m.servers = newServers(m.ctx, portsConfig{
+		Access: m.access, Conns: m.conns, Node: m.node, Peers: m.peers, PeerOptions: pc.ServerOptions(), Core: m.core, Topics: m.topics.hub,
+		Registry: m.observer.registry, Ready: m.ready, Memory: m.memory, HTTPAPIOff: m.config.HTTPAPI == httpAPIOff,
+		Name: m.config.Name, RedisAddress: m.endpoints.Redis, HasSentinel: m.config.RedisSentinel != "",
+	}, m.registerServices)
 	return nil
 }
+
+// nameOf returns the name of a member. It can be passed to parts that are made before the node.
+func (m *Member) nameOf(id ring.MemberID) string { return m.node.NameOf(id) }
 
 // clusterConfig returns the part of the node's configuration that needs no network.
 func (m *Member) clusterConfig() (none cluster.Config, err error) {
@@ -83,7 +92,7 @@ func (m *Member) clusterConfig() (none cluster.Config, err error) {
 	if err != nil {
 		return none, err
 	}
-	accounts, err := m.access.firstAccounts()
+	accounts, err := m.firstAccounts()
 	if err != nil {
 		return none, err
 	}
@@ -99,7 +108,7 @@ func (m *Member) clusterConfig() (none cluster.Config, err error) {
 
 // registerServices registers the services for clients with each of the servers.
 func (m *Member) registerServices(servers ...grpc.ServiceRegistrar) {
-	admin, accounts, gossipKeys := api.NewAdmin(m), api.NewAccounts(m, m.access.guard.Passwords, m.node.Spread), api.NewGossipKeys(m, m.node)
+	admin, accounts, gossipKeys := api.NewAdmin(m), api.NewAccounts(m, m.passwords, m.node.Spread), api.NewGossipKeys(m, m.node)
 	for _, s := range servers {
 		api.Register(s, m.core)
 		ringdv1.RegisterAdminServer(s, admin)

@@ -35,8 +35,8 @@ const (
 	headerBytesMax = 32 << 10
 )
 
-// conns bounds the connections to each listener of a member.
-type conns struct {
+// Conns bounds the connections to each listener of a member.
+type Conns struct {
 	files              files
 	grpc, http, gossip *connlimit.Limiter
 	redis, sentinel    *connlimit.Limiter
@@ -44,9 +44,32 @@ type conns struct {
 	health             *limitedHealth // nil if health calls have no limits
 }
 
+// Limits says how many clients a member takes, and on which ports.
+type Limits struct {
+	// ClientsMax bounds the connections of each protocol's clients.
+	ClientsMax int
+	// ClientsPerAddress bounds those that come from one IP address. With 0, it is half of all.
+	ClientsPerAddress     int
+	HasRedis, HasSentinel bool
+}
+
+// ShareFiles divides the files that this process may have open between the store and the listeners. It returns the bounds
+// for the listeners, and the number of files for the store.
+func ShareFiles(l Limits, log *slog.Logger) (_ Conns, storeFiles int, _ error) {
+	mayOpen, err := openFiles(log)
+	if err != nil {
+		return Conns{}, 0, err
+	}
+	f := shareFiles(mayOpen, l.ClientsMax)
+	if l.HasRedis {
+		f.shareWithRedis(l.ClientsMax, l.HasSentinel)
+	}
+	return newConns(f, l.ClientsPerAddress, log), f.store, nil
+}
+
 // newConns returns the limiters. One IP address may have half of the connections of each kind, or clientsPerAddress
 // of the clients of each protocol, if that is not 0.
-func newConns(f files, clientsPerAddress int, log *slog.Logger) conns {
+func newConns(f files, clientsPerAddress int, log *slog.Logger) Conns {
 	limiter := func(listener string, most [connlimit.Kinds]int, clients connlimit.Kind) *connlimit.Limiter {
 		var perHost [connlimit.Kinds]int
 		for k := connlimit.Client; k < connlimit.Kinds; k++ {
@@ -58,7 +81,7 @@ func newConns(f files, clientsPerAddress int, log *slog.Logger) conns {
 				"address", host, "most per address", cmp.Or(perHost[k], most[k]))
 		}})
 	}
-	return conns{
+	return Conns{
 		files: f, streams: newOpenStreams(),
 		grpc: limiter("grpc", f.grpc, connlimit.Client), http: limiter("http", f.http, connlimit.API),
 		redis: limiter("redis", f.redis, connlimit.Client), sentinel: limiter("sentinel", f.sentinel, connlimit.Client),
@@ -66,8 +89,11 @@ func newConns(f files, clientsPerAddress int, log *slog.Logger) conns {
 	}
 }
 
-// read describes the connections for a reading. It leaves out the kinds that a listener never has.
-func (c conns) read() []reading.Connections {
+// Gossip returns the bound on the connections to gossip's port, which package cluster opens itself.
+func (c Conns) Gossip() *connlimit.Limiter { return c.gossip }
+
+// Read describes the connections for a reading. It leaves out the kinds that a listener never has.
+func (c Conns) Read() []reading.Connections {
 	var out []reading.Connections
 	add := func(listener string, l *connlimit.Limiter, most [connlimit.Kinds]int) {
 		for k := range connlimit.Kinds {
@@ -86,7 +112,7 @@ func (c conns) read() []reading.Connections {
 
 // serverOptions returns options that bound what one connection can take of the gRPC server. A call has to pass the
 // checks before its connection is counted.
-func (c conns) serverOptions(checks ...func(ctx context.Context, method string) error) []grpc.ServerOption {
+func (c Conns) serverOptions(checks ...func(ctx context.Context, method string) error) []grpc.ServerOption {
 	admit := func(ctx context.Context, call *tap.Info) (context.Context, error) {
 		for _, check := range checks {
 			if err := check(ctx, call.FullMethodName); err != nil {
@@ -107,7 +133,7 @@ var (
 )
 
 // admitCall applies the limits for members and for health checks when a call begins.
-func (c conns) admitCall(ctx context.Context, call *tap.Info) (context.Context, error) {
+func (c Conns) admitCall(ctx context.Context, call *tap.Info) (context.Context, error) {
 	switch {
 	case strings.HasPrefix(call.FullMethodName, peerMethods):
 		return ctx, c.use(ctx, connlimit.Member)
@@ -118,10 +144,10 @@ func (c conns) admitCall(ctx context.Context, call *tap.Info) (context.Context, 
 }
 
 // admitClient applies the limit for clients. It runs after the login, so that strangers can't take the clients' places.
-func (c conns) admitClient(ctx context.Context) error { return c.use(ctx, connlimit.Client) }
+func (c Conns) admitClient(ctx context.Context) error { return c.use(ctx, connlimit.Client) }
 
 // use counts the connection of a call as one of the given kind. It returns a gRPC status if there are too many.
-func (c conns) use(ctx context.Context, kind connlimit.Kind) error {
+func (c Conns) use(ctx context.Context, kind connlimit.Kind) error {
 	if !c.grpc.Use(addressOfCaller(ctx), kind) {
 		return api.StatusOf(tooManyConnections(kind))
 	}
@@ -145,7 +171,7 @@ func addressOfCaller(ctx context.Context) netip.AddrPort {
 
 // admitHTTP counts a connection as a client's while a request is under way on it. It refuses the request if
 // there are too many such connections.
-func (c conns) admitHTTP(next http.Handler) http.Handler {
+func (c Conns) admitHTTP(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		from, err := netip.ParseAddrPort(r.RemoteAddr)
 		if err == nil {

@@ -58,13 +58,13 @@ func TestFilesAreShared(t *testing.T) {
 }
 
 // limited are the bounds of the tests.
-func limited() conns {
+func limited() Conns {
 	most := [connlimit.Kinds]int{connlimit.Unused: 3, connlimit.Client: 2, connlimit.Member: 2}
 	return newConns(files{grpc: most, http: most, gossip: 1}, 0, slog.New(slog.DiscardHandler))
 }
 
 // server is a gRPC server as a member's, without a member.
-func (c conns) server() *grpc.Server {
+func (c Conns) server() *grpc.Server {
 	config := peer.DefaultConfig()
 	s := grpc.NewServer(append(config.ServerOptions(), c.serverOptions()...)...)
 	healthpb.RegisterHealthServer(s, health.NewServer())

@@ -2,6 +2,7 @@ package member
 
 import (
 	"os"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -14,9 +15,12 @@ import (
 // members are still passed on. When the disk works again, the newest ring is installed.
 func TestNewerRingWaitsForTheDiskAlone(t *testing.T) {
 	t.Parallel()
-	m := startMember(t, "a")
+	c := newRig(t)
+	var adopting sync.WaitGroup
+	adopting.Go(func() { c.AdoptStates(t.Context()) })
+	t.Cleanup(adopting.Wait)
 	// Opening a pipe for writing hangs until somebody reads it.
-	file := m.dir.Path("state.json.new")
+	file := c.dir.Path("state.json.new")
 	if err := syscall.Mkfifo(file, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -32,7 +36,7 @@ func TestNewerRingWaitsForTheDiskAlone(t *testing.T) {
 	}
 	t.Cleanup(goOn)
 
-	state := *m.State()
+	state := *c.node.State()
 	first := state.Version
 	hear := func(newer uint64) {
 		state.Version = first + newer
@@ -43,15 +47,15 @@ func TestNewerRingWaitsForTheDiskAlone(t *testing.T) {
 		refusal := replica.Failure{Err: replica.Errorf(replica.KindStaleRing, "the ring is old"), State: encoded}
 		var passedOn atomic.Bool
 		go func() {
-			m.coord.learn(m.dir.ID(), ring.Epoch{Generation: 1, Number: newer}, refusal)
+			c.Learn(otherOwner, ring.Epoch{Generation: 1, Number: newer}, refusal)
 			passedOn.Store(true)
 		}()
 		until(t, "the refusal is passed on", passedOn.Load)
 	}
 	hear(1)
-	until(t, "the disk hangs", func() bool { return len(m.coord.newer) == 0 })
+	until(t, "the disk hangs", func() bool { return len(c.newer) == 0 })
 	hear(3)
 	hear(2)
 	goOn()
-	until(t, "the newest ring is taken over", func() bool { return m.State().Version == first+3 })
+	until(t, "the newest ring is taken over", func() bool { return c.node.State().Version == first+3 })
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/monitor/reading"
-	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -118,7 +117,6 @@ func (c *crowdedKeys) countSiblings(ctx context.Context, k replica.Key) (int, er
 		return 0, err
 	}
 	defer leave()
-	get := replica.Get{Key: k, Options: replica.Options{PR: replica.Quorum}}
-	r, err := await(func(done func(quorum.Result, error)) { coord.BeginGet(ctx, get, done) })
+	r, err := coord.Get(ctx, replica.Get{Key: k, Options: replica.Options{PR: replica.Quorum}})
 	return len(r.Object.Siblings), err
 }

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/internal/monitor/reading"
-	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -21,7 +20,7 @@ func TestAlarmForSiblingsLastsAsLongAsTheSiblings(t *testing.T) {
 	// resolve goes around what the member observes, as a request at another member does.
 	resolve := func(name string) {
 		w := writeOf(key(name), "merged")
-		r, err := await(func(done func(quorum.Result, error)) { m.coord.BeginGet(t.Context(), replica.Get{Key: w.Key}, done) })
+		r, err := m.coord.Get(t.Context(), replica.Get{Key: w.Key})
 		must(t, err)
 		w.Context = r.Context
 		must(t, errOf(m.coord.Write(t.Context(), w, false)))

@@ -63,5 +63,5 @@ func TestDirectConnectionsWithTLS(t *testing.T) {
 func TestDirectConnectionIsCounted(t *testing.T) {
 	m := startMemberWith(t, "a", func(*Config) {})
 	equal(t, "answered", greetDirectly(t, m, ring.MemberID{1}, ""), true)
-	equal(t, "connections of members", m.servers.conns.grpc.Open(connlimit.Member), 1)
+	equal(t, "connections of members", connections(m, "grpc", connlimit.Member).Open, 1)
 }

@@ -157,8 +157,8 @@ const (
 	fullWarnEvery = time.Minute
 )
 
-// waitForRoom waits until the disk of the data directory has room for a start, or ctx ends.
-func waitForRoom(ctx context.Context, path string, log *slog.Logger) error {
+// WaitForRoom waits until the disk of the data directory has room for a start, or ctx ends.
+func WaitForRoom(ctx context.Context, path string, log *slog.Logger) error {
 	for _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist); _, err = os.Stat(path) {
 		path = filepath.Dir(path) // the directory does not exist yet
 	}
@@ -182,15 +182,14 @@ func waitForRoom(ctx context.Context, path string, log *slog.Logger) error {
 	}
 }
 
-// notice notes that the disk failed for a vnode, or that the vnode tries the disk again.
-func (d *disk) notice(n vnode.Notice) {
+// setFailed notes that the disk has failed for the vnode of p, or that the vnode tries the disk again.
+func (d *disk) setFailed(p ring.PartitionID, hasFailed bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	switch n.Kind {
-	case vnode.NoticeVnodeFailed:
-		d.mu.failed[n.Partition] = true
-	case vnode.NoticeVnodeServes:
-		delete(d.mu.failed, n.Partition)
+	if hasFailed {
+		d.mu.failed[p] = true
+	} else {
+		delete(d.mu.failed, p)
 	}
 }
 
@@ -199,14 +198,4 @@ func (d *disk) state() api.Disk {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return api.Disk{FreeBytes: d.mu.free, ReserveBytes: d.mu.reserve, Full: d.mu.level != vnode.RoomEnough, FailedVnodes: len(d.mu.failed)}
-}
-
-// Disk implements api.Backend.
-func (m *Member) Disk() api.Disk {
-	if !m.serving.Load() || m.data.disk == nil {
-		return api.Disk{}
-	}
-	d := m.data.disk.state()
-	d.StoreBytes = int64(m.data.storeMetrics.Load().DiskBytes)
-	return d
 }

@@ -1,66 +1,15 @@
 package member
 
 import (
-	"bytes"
-	"context"
-	"errors"
 	"fmt"
-	"log/slog"
 	"math"
-	"os"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/vnode"
 )
-
-// TestStartWaitsForRoom starts a member on a full disk. The member logs that once, and goes on by itself when
-// there is room. It can also be told to end before that.
-func TestStartWaitsForRoom(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("only root mounts a small file system")
-	}
-	dir := t.TempDir()
-	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=64k"); err != nil {
-		t.Skipf("no small file system: %v", err)
-	}
-	t.Cleanup(func() {
-		if err := syscall.Unmount(dir, 0); err != nil {
-			t.Error(err)
-		}
-	})
-	var log bytes.Buffer
-	config := DefaultConfig()
-	config.Name, config.DataDir, config.Bootstrap = "m", filepath.Join(dir, "data"), true
-	config.Logger = slog.New(slog.NewTextHandler(&log, nil))
-
-	ctx, cancel := context.WithTimeout(t.Context(), 3*roomTick)
-	defer cancel()
-	if _, err := Start(ctx, config); !errors.Is(err, context.DeadlineExceeded) {
-		t.Fatalf("a start that was told to end: %v", err)
-	}
-	if n := strings.Count(log.String(), "the disk is full"); n != 1 {
-		t.Errorf("it was told %d times:\n%s", n, &log)
-	}
-
-	started := make(chan error, 1)
-	go func() { started <- waitForRoom(t.Context(), config.DataDir, config.Logger) }()
-	if err := syscall.Mount("tmpfs", dir, "tmpfs", syscall.MS_REMOUNT, "size=8m"); err != nil {
-		t.Fatal(err)
-	}
-	select {
-	case err := <-started:
-		if err != nil {
-			t.Error(err)
-		}
-	case <-time.After(time.Minute):
-		t.Error("there is room, and the start still waits")
-	}
-}
 
 // Writes stop exactly at the thresholds, and resume an eighth of the reserve above them.
 func TestRoomLevels(t *testing.T) {
@@ -77,7 +26,7 @@ func TestRoomLevels(t *testing.T) {
 		before = level
 	}
 	d.watch(cancelled(), func() int64 { return 0 }, func(vnode.RoomLevel) { t.Error("the level changed although the free space is unknown") })
-	must(t, waitForRoom(t.Context(), filepath.Join(d.path, "a", "b"), discard))
+	must(t, WaitForRoom(t.Context(), filepath.Join(d.path, "a", "b"), discard))
 }
 
 // Blocks that are reserved for root don't count as free. A file system that does not tell its size is never full.
@@ -85,4 +34,22 @@ func TestUsableBytes(t *testing.T) {
 	equal(t, "with reserved blocks", usableBytes(syscall.Statfs_t{Blocks: 100, Bfree: 8, Bavail: 3, Bsize: 512}), 1536)
 	equal(t, "full", usableBytes(syscall.Statfs_t{Blocks: 100, Bfree: 5, Bsize: 512}), 0)
 	equal(t, "without a size", usableBytes(syscall.Statfs_t{Bsize: 512}), math.MaxInt64)
+}
+
+// A vnode counts as failed until it tries the disk again, and the member gets every notice.
+func TestFailedVnodesAreCounted(t *testing.T) {
+	for kind := range vnode.NoticeIncomplete + 1 {
+		var last vnode.Notice
+		d := &Store{disk: newDisk("", discard), config: dataConfig{Notice: func(n vnode.Notice) { last = n }}}
+		d.notice(vnode.Notice{Kind: vnode.NoticeVnodeFailed, Partition: 1})
+		d.notice(vnode.Notice{Kind: vnode.NoticeVnodeFailed, Partition: 3})
+		n, failed := vnode.Notice{Kind: kind, Partition: 3, Detail: "the last"}, 2
+		d.notice(n)
+		d.notice(n)
+		if kind == vnode.NoticeVnodeServes {
+			failed = 1
+		}
+		equal(t, fmt.Sprint("failed vnodes after notice ", kind), d.disk.state().FailedVnodes, failed)
+		equal(t, "the notice that the member got last", last, n)
+	}
 }

@@ -8,10 +8,10 @@
 //   - admitter decides whether a request begins, waits or is refused.
 //   - coordinator carries out a request. For each one, a flight drives an op of package quorum.
 //   - handler receives the messages of other members.
-//   - dataStore has the store and the vnodes, and watches the disk. largeCollections searches that store.
+//   - Store has the store and the vnodes, and watches the disk. LargeCollections searches that store.
 //   - services passes calls to the members that run their services.
 //   - keeper drives the background work that package upkeep decides on. Its transfers drive the ops of package handoff.
-//   - timeOfDay compares the clocks, and elastic has the member join and leave by itself.
+//   - TimeOfDay compares the clocks, and elastic has the member join and leave by itself.
 //   - observer counts requests (observe.go), and gives readings of the member (read.go) to package monitor.
 //
 // Member itself implements api.Backend and request.Member, through which the requests of clients arrive.

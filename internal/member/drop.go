@@ -4,24 +4,16 @@ import (
 	"context"
 
 	"github.com/ringd/ringd/handoff/upkeep"
-	"github.com/ringd/ringd/internal/request"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
 
-var _ request.Dropper = (*Member)(nil)
-
-// DropBucket implements request.Dropper.
-func (m *Member) DropBucket(ctx context.Context, p ring.PartitionID, bucket replica.Key) error {
-	k, ctx, done, err := m.beginRepair(ctx)
-	if err != nil {
+// DropBucket has the holders of partition p drop their keys of a bucket.
+func (k *Keeper) DropBucket(ctx context.Context, p ring.PartitionID, bucket replica.Key) error {
+	if _, err := k.coord.WithOwners(ctx, k.node.State()); err != nil {
 		return err
 	}
-	defer done()
-	if _, err := k.coord.withOwners(ctx, m.node.State()); err != nil {
-		return err
-	}
-	_, agreed, err := k.coord.bucketType(ctx, bucket.Type)
+	_, agreed, err := k.coord.BucketType(ctx, bucket.Type)
 	if err != nil {
 		return err
 	}

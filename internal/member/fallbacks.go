@@ -23,9 +23,9 @@ type fallbackList struct {
 	members []ring.MemberID
 }
 
-// fallbacks returns quorum.Fallbacks(agreed, p, n). It computes each list once, as long as the agreed state
+// Fallbacks returns quorum.Fallbacks(agreed, p, n). It computes each list once, as long as the agreed state
 // stays the same.
-func (c *coordinator) fallbacks(agreed *state.State, p ring.PartitionID, n int) []ring.MemberID {
+func (c *Coordinator) Fallbacks(agreed *state.State, p ring.PartitionID, n int) []ring.MemberID {
 	kept := c.kept.Load()
 	if kept == nil || kept.agreed != agreed {
 		kept = &fallbackLists{agreed: agreed}

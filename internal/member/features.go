@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"sync"
+
+	"github.com/ringd/ringd/client"
 )
 
 // A feature is work that a member takes up once it belongs to its cluster, its store is open and the partitions have their
@@ -23,23 +25,23 @@ func (m *Member) features() []feature {
 	return []feature{
 		{run: m.watchNode},
 		{run: m.crowded.watch},
-		{run: m.time.watch},
+		{run: func() { m.time.Watch(m.ctx, m.setClock) }},
 		{run: m.services.probe},
 		{run: m.redisKeys.sweep, stop: m.redisKeys.stop},
 		{stop: m.topics.stop},
-		{run: func() { m.coord.adopt(m.ctx) }},
-		{run: func() { m.admitter.run(m.ctx, m.coord.takeTurn) }},
+		{run: func() { m.coord.AdoptStates(m.ctx) }},
+		{run: func() { m.admitter.Run(m.ctx, m.coord.ProbeQueues) }},
 
 		{start: m.beginToServe}, // the features below can make requests
 
-		{start: m.servers.openToProgram},
+		{start: m.openToProgram},
 		{start: m.observer.lendMetrics, stop: m.observer.takeMetricsBack},
 		{start: func(context.Context) error { m.services.start(m.Client(), m.time); return nil }, stop: m.services.stop},
 		{start: m.observer.startMonitor},
-		{start: func(context.Context) error { m.updateHealth(); return nil }, run: m.watchHealth},
+		{start: func(context.Context) error { m.servers.UpdateHealth(); return nil }, run: func() { m.servers.WatchHealth(m.ctx) }},
 		{run: m.watchGroups},
 		{run: m.sites.Run, stop: func() error { m.sites.Close(); return nil }},
-		{run: m.large.watch},
+		{run: m.watchCollections},
 		{run: m.elastic.joinByItself},
 	}
 }
@@ -64,6 +66,18 @@ func (m *Member) startFeatures(ctx context.Context) error {
 func (m *Member) beginToServe(context.Context) error {
 	m.serving.Store(true)
 	return nil
+}
+
+// openToProgram gives the program that embeds the member its client.
+func (m *Member) openToProgram(ctx context.Context) (err error) {
+	m.client, err = client.DialLocal(ctx, m.servers.Local())
+	return err
+}
+
+func (m *Member) watchCollections() {
+	if !m.isGateway() {
+		m.large.Watch(m.ctx)
+	}
 }
 
 // stopFeatures stops the features, and ends the readers of feeds. The member still serves meanwhile, because entities have

@@ -6,7 +6,6 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/feed"
 	"github.com/ringd/ringd/internal/feed/wake"
-	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -31,16 +30,7 @@ func (m *Member) Changes(ctx context.Context, p ring.PartitionID, ask replica.Ch
 		return quorum.Changes{}, err
 	}
 	defer leave()
-	v, err := c.viewOf(ctx, ask.Type, func(*state.State) ring.PartitionID { return p }, quorum.ChangesOptions)
-	if err != nil {
-		return quorum.Changes{}, err
-	}
-	r, err := c.read(ctx, quorum.NewChanges(v, ask), v, metrics.List, replica.Key{Type: ask.Type, Bucket: ask.Bucket})
-	if err != nil {
-		return quorum.Changes{}, err
-	}
-	m.metrics.FeedChanges.Add(int64(len(r.Changes.Changes)))
-	return *r.Changes, nil
+	return c.Changes(ctx, p, ask)
 }
 
 // FeedWaits implements feed.Waiter.
@@ -61,7 +51,7 @@ func (f feedPeers) Owners(p ring.PartitionID) ([]ring.MemberID, ring.Epoch) {
 
 func (f feedPeers) Up(id ring.MemberID) bool {
 	c := f.m.coordinating.Load()
-	return c != nil && (id == c.self || c.Up(id))
+	return c != nil && c.Reaches(id)
 }
 
 func (f feedPeers) Send(r wake.Request, done func(replica.Message)) {

@@ -31,8 +31,6 @@ const (
 	filesStoreMin = 74
 	// filesMin is the lowest limit of open files at which all shares fit.
 	filesMin = 256
-	// clientsMax is the default of Config.ClientsMax. So many connections, each with one stream, take 400 MB.
-	clientsMax = 10_000
 )
 
 // shareFiles divides the process's limit of open files into shares. Clients get the files that remain after the

@@ -3,12 +3,10 @@ package member
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/health"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 
@@ -35,7 +33,7 @@ func sendHeaders(t *testing.T, conn *grpc.ClientConn, method string) grpc.Client
 }
 
 func (s secured) testStrangerIsNoClient(t *testing.T) {
-	before, stranger := s.servers.conns.grpc.Open(connlimit.Client), s.as(t, "")
+	before, stranger := connections(s.Member, "grpc", connlimit.Client).Open, s.as(t, "")
 	for method, want := range map[string]codes.Code{
 		ringdv1.KV_Get_FullMethodName:      codes.Unauthenticated,
 		ringdv1.KV_Pipeline_FullMethodName: codes.Unauthenticated,
@@ -43,13 +41,13 @@ func (s secured) testStrangerIsNoClient(t *testing.T) {
 	} {
 		equal(t, method, status.Code(sendHeaders(t, stranger, method).RecvMsg(new(ringdv1.GetResponse))), want)
 	}
-	equal(t, "clients after calls without a login", s.servers.conns.grpc.Open(connlimit.Client), before)
+	equal(t, "clients after calls without a login", connections(s.Member, "grpc", connlimit.Client).Open, before)
 
 	must(t, s.logIn(t, "admin", adminPassword))
 	keys, err := ringdv1.NewKVClient(s.as(t, "admin")).ListKeys(t.Context(), &ringdv1.ListKeysRequest{Bucket: []byte("b")})
 	must(t, err)
 	must(t, errOf(keys.Recv()))
-	equal(t, "clients after a call and a stream with logins", s.servers.conns.grpc.Open(connlimit.Client), before+2)
+	equal(t, "clients after a call and a stream with logins", connections(s.Member, "grpc", connlimit.Client).Open, before+2)
 }
 
 func (s secured) testStalledHealthCalls(t *testing.T) {
@@ -60,22 +58,6 @@ func (s secured) testStalledHealthCalls(t *testing.T) {
 	}
 	must(t, errOf(healthpb.NewHealthClient(stranger).Check(t.Context(), &healthpb.HealthCheckRequest{})))
 	equal(t, "the end of the oldest call", status.Code(stalled[0].RecvMsg(new(healthpb.HealthCheckResponse))), codes.Canceled)
-}
-
-func TestOnlyStalledHealthCallsEnd(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		h := newLimitedHealth(health.NewServer())
-		served, oldest := h.await(t.Context()), h.await(t.Context())
-		h.arrived(served)
-		for range healthAwaitedMax - 1 {
-			h.await(t.Context())
-		}
-		newest := h.await(t.Context())
-		ended := func() []bool { return []bool{served.Err() != nil, oldest.Err() != nil, newest.Err() != nil} }
-		equal(t, "ended at once", ended(), []bool{false, true, false})
-		time.Sleep(handshakeWithin + time.Second)
-		equal(t, "ended later", ended(), []bool{false, true, true})
-	})
 }
 
 func (s secured) testHealthWatches(t *testing.T) {

@@ -6,18 +6,28 @@ import (
 
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/vnode"
 )
 
 // follow passes a new agreed state to the vnodes, the admitter and the keeper, and connects the transport to the
 // members in it.
 func (m *Member) follow() {
 	agreed := m.node.State()
-	m.admitter.follow(agreed)
-	m.data.follow(agreed)
-	m.keeper.rouse()
+	m.admitter.Follow(agreed)
+	if !m.isGateway() {
+		m.data.Follow(agreed)
+	}
+	m.keeper.Rouse()
 	m.followMembers()
 	m.topics.follow()
 	m.sites.Follow()
+}
+
+// setClock passes a new estimate of the time to the vnodes, if there are any.
+func (m *Member) setClock(c vnode.Clock) {
+	if !m.isGateway() {
+		m.data.Vnodes().SetClock(c)
+	}
 }
 
 // followMembers tells the transport who the members are, and which of them gossip sees.

@@ -31,7 +31,7 @@ type foundation struct {
 	peers     *peer.Transport
 	node      *cluster.Node
 	// coordinating is the member's coordinator, for goroutines that may run before the disk is open. Until then it is nil.
-	coordinating atomic.Pointer[coordinator]
+	coordinating atomic.Pointer[Coordinator]
 
 	ctx      context.Context // ends with Member.Close
 	cancel   context.CancelFunc
@@ -67,7 +67,7 @@ func (f *foundation) State() *state.State {
 
 // enter begins a client's request. The caller has to call the returned function at the end of it. An error
 // says that the member does not serve.
-func (f *foundation) enter() (*coordinator, func(), error) {
+func (f *foundation) enter() (*Coordinator, func(), error) {
 	c := f.coordinating.Load()
 	if c == nil || !f.serving.Load() || !f.inFlight.Enter() {
 		return nil, nil, errNotServing

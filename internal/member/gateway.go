@@ -10,15 +10,11 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// errGateway answers messages that are meant for a vnode. A gateway has no vnodes. No ring names it as an
-// owner, and it is never a fallback.
-var errGateway = replica.Errorf(replica.KindNotOwner, "this member is a gateway: it keeps nothing")
-
 // leaveAsGateway takes a gateway out of the cluster. No data moves, so it does not need the setting elastic. The gateway
 // first ends its work, because the other members refuse its messages afterwards. It has to be closed then, whatever the
 // result.
 func (m *Member) leaveAsGateway(ctx context.Context) error {
-	m.servers.sendClientsAway()
+	m.sendClientsAway()
 	_ = m.stopFeatures() // A handler that ignores its context is no reason to stay in the cluster.
 	m.stopServing()
 	ctx, cancel := context.WithTimeout(ctx, agreeWithin)

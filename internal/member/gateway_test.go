@@ -42,7 +42,7 @@ func TestGatewayIsAsked(t *testing.T) {
 		var a replica.Answer
 		until(t, "the message is not lost", func() bool { // streams are opened anew once a member's start is counted
 			done := make(chan replica.Event, 1)
-			members[0].coord.ask(replica.Envelope{
+			members[0].coord.Ask(replica.Envelope{
 				From: self, To: to, Epoch: front.State().Ring.Epoch(), Partition: ring.PartitionID(0),
 				Deadline: time.Now().Add(answerWithin), Message: m,
 			}, 1, func(e replica.Event, _ replica.Spent) { done <- e })
@@ -66,7 +66,7 @@ func TestGatewayIsAsked(t *testing.T) {
 	must(t, front.CheckTrees(t.Context(), nil, func(p api.TreeProgress) { equal(t, "trees", p.PartitionsTotal, 0) }))
 	must(t, front.RepairIncomplete(t.Context(), nil, func(p api.IncompleteProgress) { equal(t, "losses", p.PartitionsTotal, 0) }))
 	probed := false
-	front.coord.takeTurn(func() { probed = true })
+	front.coord.ProbeQueues(func() { probed = true })
 	equal(t, "the probe of the lag has ended", probed, true)
 	if _, err := os.Stat(front.dir.Path("store")); err == nil {
 		t.Error("a gateway has a store")

@@ -12,11 +12,11 @@ import (
 
 // giveBack carries out an upkeep.GiveBack: it reads what this member's store holds of a partition, and has
 // the owner of a slot merge the objects that belong to the slot.
-func (k *keeper) giveBack(ctx context.Context, g upkeep.GiveBack) error {
+func (k *Keeper) giveBack(ctx context.Context, g upkeep.GiveBack) error {
 	var sendErr error
 	changed, selection := 0, upkeep.Selection{Of: g}
 	readErr := pages(ctx, k.store, g.Partition, 0, selection.Wants, func(items []replica.Item) bool {
-		op := handoff.NewSalvage(g.Partition, g.Slot, k.coord.self, g.Owner, items, handoff.Sending{Throttle: k.transfers})
+		op := handoff.NewSalvage(g.Partition, g.Slot, k.self, g.Owner, items, handoff.Sending{Throttle: k.transfers})
 		if err := k.transfers.run(ctx, g.Partition, op); err != nil {
 			sendErr = err
 		}

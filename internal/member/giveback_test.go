@@ -71,7 +71,7 @@ func TestLostSlotsAreGivenBack(t *testing.T) {
 	}
 	// Objects of a bucket type that a recovery lost can't be given to anybody, so that they have to stay.
 	p := d.State().Ring.Partition("lone", "b", keys[0].Key)
-	if err := d.keeper.giveBack(t.Context(), upkeep.GiveBack{Partition: p, Owner: a.dir.ID()}); err == nil {
+	if err := carryOut(t.Context(), t, d.keeper, upkeep.GiveBack{Partition: p, Owner: a.dir.ID()}).Err; err == nil {
 		t.Error("objects of a bucket type that is gone count as given back")
 	}
 	goBack(t, before, members...)
@@ -84,7 +84,7 @@ func TestLostSlotsAreGivenBack(t *testing.T) {
 	}
 	for p := range d.State().Ring.Partitions() {
 		until(t, fmt.Sprintf("what is left of partition %d is dropped", p), func() bool {
-			left, ok := d.keeper.askSelf(t.Context(), ring.PartitionID(p), replica.Leftovers{}).(replica.LeftoversAnswer)
+			left, ok := ask(t, d, d, ring.PartitionID(p), replica.Leftovers{}).(replica.LeftoversAnswer)
 			return ok && !left.Any
 		})
 	}

@@ -21,21 +21,18 @@ const (
 	goneEvery = 10 * time.Millisecond
 )
 
-// sendClientsAway is the first step of a clean stop. The member stops to be ready, closes its gRPC listener, and sends
+// SendClientsAway is the first step of a clean stop. The member stops to be ready, closes its gRPC listener, and sends
 // GOAWAY on every connection. It goes on serving until the clients have closed their connections, so that a call that
 // was sent before the GOAWAY arrived still succeeds. The HTTP API and the Redis port take no new requests, and finish
-// those under way. Further calls of sendClientsAway do nothing.
-func (s *servers) sendClientsAway() {
-	if !s.serving.Load() || s.stopping.Swap(true) {
-		return
-	}
+// those under way. SendClientsAway stops waiting as soon as giveUp returns true.
+func (s *Servers) SendClientsAway(giveUp func() bool) {
 	s.health.Shutdown()
 	httpDone, redisDone := s.httpAPI.Close(), s.redis.Drain()
 	// GracefulStop also waits for the streams of other members, so it returns only when Close has stopped the server.
 	s.running.Go(s.grpc.GracefulStop)
 	s.running.Go(s.core.CloseFeeds) // Readers would keep their connections. stopFeatures waits for the last of them.
-	s.topics.hub.Close()            // so would subscribers
-	for began := clock.Now(); !s.broken.Load() && clock.Now().Sub(began) < goAwayWithin; time.Sleep(goneEvery) {
+	s.config.Topics.Close()         // so would subscribers
+	for began := clock.Now(); !giveUp() && clock.Now().Sub(began) < goAwayWithin; time.Sleep(goneEvery) {
 		if clock.Now().Sub(began) >= unusedWithin {
 			s.conns.grpc.CloseAll(connlimit.Unused) // gRPC sends no GOAWAY at all while one connection is in its handshake
 		}

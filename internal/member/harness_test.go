@@ -15,6 +15,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/access/connlimit"
+	"github.com/ringd/ringd/internal/monitor/reading"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -81,11 +83,10 @@ func stop(t *testing.T, m *Member) {
 	}
 	must(t, m.Close())
 	receive(t, "the end of all requests", m.inFlight.Close())
-	until(t, "admission counts no request", func() bool { return m.admitter.load().Idle() })
+	until(t, "admission counts no request", func() bool { return m.admitter.Read().Idle() })
 	equal(t, "unawaited writes after Close", len(m.unawaited), 0)
-	equal(t, "transfers after Close", len(m.keeper.transfers.snapshot()), 0)
-	equal(t, "large reads that wait", m.coord.largeReads.waiting.Load(), 0)
-	equal(t, "large reads have released their bytes", m.coord.largeReads.bytes.TryAcquire(largeReadsBytesMax), true)
+	equal(t, "transfers after Close", len(m.keeper.ReadTransfers().Running), 0)
+	equal(t, "large reads after Close", m.coord.HasLargeReads(), false)
 	if _, err := ReadEndpoints(m.config.DataDir); err == nil {
 		t.Error("the endpoints are still published after Close")
 	}
@@ -219,4 +220,10 @@ func agree(t *testing.T, propose func() error) {
 		}
 		return true
 	})
+}
+
+// connections returns the member's count and limit for the connections of one kind at one listener.
+func connections(m *Member, listener string, kind connlimit.Kind) reading.Connections {
+	all := m.conns.Read()
+	return all[slices.IndexFunc(all, func(c reading.Connections) bool { return c.Listener == listener && c.Kind == kind.String() })]
 }

@@ -11,6 +11,8 @@ import (
 	"google.golang.org/grpc/health"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
+
+	"github.com/ringd/ringd/internal/base/clock"
 )
 
 const (
@@ -103,12 +105,30 @@ func (h *limitedHealth) addWatches(from netip.AddrPort, n int) int {
 
 // newHealth makes the member's health service. If the member does not require TLS, anybody may call any service, so
 // limits on this one would protect nothing.
-func (s *servers) newHealth() healthpb.HealthServer {
+func (s *Servers) newHealth() healthpb.HealthServer {
 	s.health = health.NewServer()
 	s.health.SetServingStatus("", healthpb.HealthCheckResponse_NOT_SERVING)
-	if !s.config.RequiresTLS() {
+	if !s.access.requiresTLS() {
 		return s.health
 	}
 	s.conns.health = newLimitedHealth(s.health)
 	return s.conns.health
 }
+
+// healthEvery is how often the status of gRPC's health service follows that of /readyz.
+const healthEvery = 250 * time.Millisecond
+
+// WatchHealth calls UpdateHealth until ctx ends.
+func (s *Servers) WatchHealth(ctx context.Context) { clock.Every(ctx, healthEvery, s.UpdateHealth) }
+
+// UpdateHealth has gRPC's health service say what /readyz says.
+func (s *Servers) UpdateHealth() {
+	status := healthpb.HealthCheckResponse_SERVING
+	if _, err := s.config.Ready(); err != nil {
+		status = healthpb.HealthCheckResponse_NOT_SERVING
+	}
+	s.health.SetServingStatus("", status)
+}
+
+// StopHealth has the health service say from now on that the member does not serve.
+func (s *Servers) StopHealth() { s.health.Shutdown() }

@@ -21,9 +21,9 @@ type route struct {
 	source net.IP
 }
 
-// hostAddress returns an address at which other hosts can reach this one. It prefers the interface with the
+// HostAddress returns an address at which other hosts can reach this one. It prefers the interface with the
 // default route, then IPv4 to IPv6, and then private addresses to public ones.
-func hostAddress(log *slog.Logger) (string, error) {
+func HostAddress(log *slog.Logger) (string, error) {
 	all, err := sockaddr.GetAllInterfaces()
 	if err == nil {
 		all, _, err = sockaddr.IfByFlag("up", all)

@@ -13,7 +13,7 @@ import (
 func TestHostAddressNeedsNoProgram(t *testing.T) {
 	const wantVariable = "TEST_HOST_ADDRESS"
 	if want := os.Getenv(wantVariable); want != "" {
-		got, err := hostAddress(discard)
+		got, err := HostAddress(discard)
 		must(t, err)
 		equal(t, "the address", got, want)
 		return

@@ -15,11 +15,11 @@ import (
 
 var accountsOff = &guard.Guard{Accounts: func() (account.Set, error) { return account.Set{}, nil }}
 
-// httpStatus calls the handler of s directly, as for a caller with the given address.
-func httpStatus(s *http.Server, path, caller string) int {
+// httpStatus calls a handler directly, as for a caller with the given address.
+func httpStatus(h http.Handler, path, caller string) int {
 	r, w := httptest.NewRequest(http.MethodGet, path, nil), httptest.NewRecorder()
 	r.RemoteAddr = caller
-	s.Handler.ServeHTTP(w, r)
+	h.ServeHTTP(w, r)
 	return w.Code
 }
 
@@ -28,10 +28,10 @@ func TestProfilesStayOnTheHost(t *testing.T) {
 	s := newHTTP(prometheus.NewRegistry(), http.NotFoundHandler(), func() (string, error) { return "ok", nil }, accountsOff, func(h http.Handler) http.Handler { return h })
 	for caller, want := range map[string]int{"127.0.0.1:1": 200, "[::1]:1": 200, "10.0.0.1:1": 403, "192.0.2.1:1": 403, "name:1": 403, "": 403} {
 		for _, path := range []string{"/debug/pprof/", "/debug/pprof/cmdline", "/debug/pprof/symbol"} {
-			equal(t, path+" for "+caller, httpStatus(s, path, caller), want)
+			equal(t, path+" for "+caller, httpStatus(s.Handler, path, caller), want)
 		}
 		for _, path := range []string{"/healthz", "/readyz", "/metrics"} {
-			equal(t, path+" for "+caller, httpStatus(s, path, caller), 200)
+			equal(t, path+" for "+caller, httpStatus(s.Handler, path, caller), 200)
 		}
 	}
 }

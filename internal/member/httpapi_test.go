@@ -83,7 +83,7 @@ func TestTheHTTPAPIHasTheLoginsTheAuditLogAndTheMetricsOfGRPC(t *testing.T) {
 func startAlone(t *testing.T, change func(*Config)) *Member {
 	m := startMemberWith(t, "a", func(c *Config) { c.Replicas, c.Logger = 1, discard; change(c) })
 	commitAll(t, m, nil)
-	until(t, "the member takes writes", func() bool { return errOf(m.servers.client.Bucket("b").Put(t.Context(), "k", []byte("v"))) == nil })
+	until(t, "the member takes writes", func() bool { return errOf(m.Client().Bucket("b").Put(t.Context(), "k", []byte("v"))) == nil })
 	return m
 }
 
@@ -104,7 +104,7 @@ func TestTheSettingSaysWhoReachesTheDataWhileAccountsAreOff(t *testing.T) {
 				r, w := httptest.NewRequest(method, path, strings.NewReader(body)), httptest.NewRecorder()
 				r.RemoteAddr, r.Host = v.from, cmp.Or(v.host, "127.0.0.1:7602")
 				r.Header.Set("Content-Type", "application/json")
-				m.servers.http.Handler.ServeHTTP(w, r)
+				m.servers.ServeHTTP(w, r)
 				return w.Code
 			}
 			got := []int{status("GET", httpKey, ""), status("POST", "/ui/rpc/ringd.v1.KV/Get", `{"key":{"bucket":"Yg==","key":"aw=="}}`), status("GET", "/metrics", "")}
@@ -160,7 +160,7 @@ func TestConnectionsOfTheHTTPAPIAreKeptAndBounded(t *testing.T) {
 	answers(t, keep(t, m).get(httpKey), 429, "--clients-max")
 	answers(t, keep(t, m).get("/healthz"), 200, "")
 	equal(t, "the connections in the metrics", metric(t, m.observer.registry, "connections_refused_total", "http", "api"), 1)
-	for range m.files.http[connlimit.Unused] + 1 {
+	for range connections(m, "http", connlimit.Unused).Limit + 1 {
 		keep(t, m)
 	}
 	answers(t, keep(t, m).get("/healthz"), 200, "")

@@ -12,23 +12,23 @@ import (
 
 // warnOfIgnoredSettings warns of the settings that only count when a cluster begins, if the member's cluster differs
 // from them.
-func (a *access) warnOfIgnoredSettings() {
-	agreed, log := a.node.State(), a.config.Logger
+func (m *Member) warnOfIgnoredSettings() {
+	agreed, log := m.node.State(), m.config.Logger
 	r := agreed.Ring
 	differs := func(replicas int) bool {
-		return a.config.asksForOtherShape(ring.Config{Partitions: r.Partitions(), Replicas: replicas})
+		return m.config.asksForOtherShape(ring.Config{Partitions: r.Partitions(), Replicas: replicas})
 	}
 	if differs(r.Replicas()) && differs(r.FirstReplicas()) {
 		event.RingFlagsIgnored.Report(log, "partitions", r.Partitions(), "replicas", r.Replicas())
 	}
-	if seed := a.config.HashSeed; seed != 0 && seed != r.Seed() {
+	if seed := m.config.HashSeed; seed != 0 && seed != r.Seed() {
 		event.HashSeedIgnored.Report(log, "given", seed, "hash_seed", r.Seed())
 	}
 	switch accounts := agreed.AccountSet(); {
-	case a.config.AdminPasswordFile == "":
+	case m.config.AdminPasswordFile == "":
 	case !accounts.Enabled:
 		event.AccountsOff.Report(log)
-	case a.hasOtherPassword(accounts.Users[account.Admin].Password):
+	case m.hasOtherPassword(accounts.Users[account.Admin].Password):
 		event.AdminPasswordIgnored.Report(log)
 	}
 }
@@ -43,14 +43,14 @@ func (c *Config) asksForOtherShape(has ring.Config) bool {
 
 // hasOtherPassword reports whether AdminPasswordFile is known to have another password than the one with the given hash.
 // The file may have been deleted. If it is a pipe, reading it once more could wait for ever.
-func (a *access) hasOtherPassword(hash account.Hash) bool {
-	if info, err := os.Stat(a.config.AdminPasswordFile); err != nil || !info.Mode().IsRegular() || hash == "" {
+func (m *Member) hasOtherPassword(hash account.Hash) bool {
+	if info, err := os.Stat(m.config.AdminPasswordFile); err != nil || !info.Mode().IsRegular() || hash == "" {
 		return false
 	}
-	secret, err := textfile.ReadPassword(a.config.AdminPasswordFile)
+	secret, err := textfile.ReadPassword(m.config.AdminPasswordFile)
 	if err != nil {
 		return false
 	}
-	same, err := a.guard.Passwords.Hash(a.ctx, secret, hash)
+	same, err := m.passwords.Hash(m.ctx, secret, hash)
 	return err == nil && same != hash
 }

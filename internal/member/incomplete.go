@@ -15,31 +15,18 @@ import (
 
 // loss asks this member's vnode of p whether it lacks data. If this member is not an owner of p, it lacks
 // nothing. Ok is false if the vnode does not answer.
-func (k *keeper) loss(ctx context.Context, agreed *state.State, p ring.PartitionID) (loss replica.Loss, ok bool) {
-	if !agreed.Ring.IsOwner(p, agreed.Ring.Replicas(), k.coord.self) {
+func (k *Keeper) loss(ctx context.Context, agreed *state.State, p ring.PartitionID) (loss replica.Loss, ok bool) {
+	if !agreed.Ring.IsOwner(p, agreed.Ring.Replicas(), k.self) {
 		return replica.LossNone, true
 	}
 	a, ok := k.askSelf(ctx, p, replica.LossStatus{}).(replica.LossAnswer)
 	return a.Loss, ok
 }
 
-// Incomplete implements api.Backend.
-func (m *Member) Incomplete() api.Incomplete {
-	if !m.serving.Load() {
-		return api.Incomplete{}
-	}
-	s := m.keeper.status()
-	return api.Incomplete{Mending: len(s.Mending), Stuck: s.Lost}
-}
-
-// RepairIncomplete implements api.Backend.
-func (m *Member) RepairIncomplete(ctx context.Context, p *ring.PartitionID, report func(api.IncompleteProgress)) error {
-	k, ctx, done, err := m.beginRepair(ctx)
-	if err != nil {
-		return err
-	}
-	defer done()
-	agreed := m.node.State()
+// RepairIncomplete makes this member's vnode of p answer reads again after a loss of data, even if the other owners can't
+// restore all of it. If p is nil, it does so for all vnodes.
+func (k *Keeper) RepairIncomplete(ctx context.Context, p *ring.PartitionID, report func(api.IncompleteProgress)) error {
+	agreed := k.node.State()
 	partitions, err := inScope(agreed, api.RepairScope{Partition: p})
 	if err != nil {
 		return err
@@ -50,7 +37,7 @@ func (m *Member) RepairIncomplete(ctx context.Context, p *ring.PartitionID, repo
 			lacking = append(lacking, p)
 		}
 	}
-	noteLoss := sync.OnceValue(func() error { return m.noteLoss(ctx) })
+	noteLoss := sync.OnceValue(func() error { return k.noteLoss(ctx) })
 	var mu sync.Mutex
 	progress := api.IncompleteProgress{PartitionsTotal: len(lacking)}
 	report(progress)
@@ -73,22 +60,22 @@ func (m *Member) RepairIncomplete(ctx context.Context, p *ring.PartitionID, repo
 }
 
 // noteLoss tells all members that the shared bucket types are about to lose writes.
-func (m *Member) noteLoss(ctx context.Context) error {
-	if m.node.State().LossOfAll() == (state.Command{}) {
+func (k *Keeper) noteLoss(ctx context.Context) error {
+	if k.node.State().LossOfAll() == (state.Command{}) {
 		return nil // that needs no leader
 	}
-	if err := m.node.Change(ctx, func(agreed *state.State) (state.Command, error) { return agreed.LossOfAll(), nil }); err != nil {
+	if err := k.node.Change(ctx, func(agreed *state.State) (state.Command, error) { return agreed.LossOfAll(), nil }); err != nil {
 		return fmt.Errorf("the loss can't be recorded, and other sites would take the lost keys for deleted: %w", err)
 	}
-	m.node.Spread()
+	k.node.Spread()
 	return nil
 }
 
 // acceptLoss compares this member's vnode of p with all other owners. If too few of them are complete to restore
 // the lost data, it calls noteLoss, and tells the vnode to accept the loss and answer reads again. It reports whether
 // the vnode accepted a loss.
-func (k *keeper) acceptLoss(ctx context.Context, agreed *state.State, p ring.PartitionID, noteLoss func() error) (bool, error) {
-	others := slices.DeleteFunc(slices.Clone(agreed.Ring.Owners(p)), func(id ring.MemberID) bool { return id == k.coord.self })
+func (k *Keeper) acceptLoss(ctx context.Context, agreed *state.State, p ring.PartitionID, noteLoss func() error) (bool, error) {
+	others := slices.DeleteFunc(slices.Clone(agreed.Ring.Owners(p)), func(id ring.MemberID) bool { return id == k.self })
 	for _, id := range others {
 		if !k.coord.Up(id) {
 			return false, replica.Errorf(replica.KindUnavailable, "partition %d: member %v, another owner, can't be reached, and may have what is lost", p, id)

@@ -2,6 +2,7 @@ package member
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -10,8 +11,8 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// inspect reads a key from each owner, without merging the answers.
-func (c *coordinator) inspect(ctx context.Context, k replica.Key) ([]api.Copy, error) {
+// Inspect reads a key from each owner, without merging the answers.
+func (c *Coordinator) Inspect(ctx context.Context, k replica.Key) ([]api.Copy, error) {
 	v, err := c.view(ctx, k, replica.Options{})
 	if err != nil {
 		return nil, err
@@ -23,11 +24,13 @@ func (c *coordinator) inspect(ctx context.Context, k replica.Key) ([]api.Copy, e
 		env := replica.Envelope{From: c.self, To: o.ID, Epoch: v.Epoch, Partition: v.Partition, Deadline: v.Deadline, Message: replica.Read{Key: k, Full: true}}
 		done := make(chan replica.Message, 1)
 		if o.ID == c.self {
-			c.local(env, func(a replica.Envelope) { done <- a.Message })
+			c.AskLocal(env, func(a replica.Envelope) { done <- a.Message })
 		} else {
 			c.peers.Send(env, func(a replica.Envelope, err error) {
-				if err != nil {
-					a.Message = replica.Failure{Err: asError(err)}
+				if refusal, ok := errors.AsType[*replica.Error](err); ok {
+					a.Message = replica.Failure{Err: refusal}
+				} else if err != nil {
+					a.Message = replica.Failure{Err: replica.Errorf(replica.KindInternal, "%v", err)}
 				}
 				done <- a.Message
 			})

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/handoff/upkeep"
 	"github.com/ringd/ringd/internal/base/clock"
@@ -18,13 +19,30 @@ import (
 	"github.com/ringd/ringd/vnode"
 )
 
-// keeper runs the step machine of package upkeep for this member: it passes events to the machine, and
+// keeperConfig has the parts of a member that a Keeper works with.
+type keeperConfig struct {
+	Node        *cluster.Node
+	Coordinator *Coordinator
+	// Storage is the member's own store. It is nil at a gateway.
+	Storage Storage
+	// Look returns what the member knows at present about the cluster, its own load and the time.
+	Look func() upkeep.Look
+	// SweepEvery is the average pause between two searches for expired keys.
+	SweepEvery time.Duration
+	Metrics    *metrics.Set
+	Logger     *slog.Logger
+}
+
+// Keeper runs the step machine of package upkeep for this member: it passes events to the machine, and
 // carries out the machine's actions.
-type keeper struct {
+type Keeper struct {
 	config    upkeep.Config
-	coord     *coordinator
+	self      ring.MemberID
+	node      *cluster.Node
+	newLook   func() upkeep.Look
+	coord     *Coordinator
 	transfers *transfers
-	store     keeperStore // nil at a gateway
+	store     Storage // nil at a gateway
 	metrics   *metrics.Set
 	log       *slog.Logger
 	running   sync.WaitGroup
@@ -44,8 +62,8 @@ type keeper struct {
 	}
 }
 
-// keeperStore is the part of this member's store that a keeper uses.
-type keeperStore interface {
+// Storage is the part of this member's store that a keeper uses.
+type Storage interface {
 	storage.Reader
 	// Reclaim frees the disk space of a range that was deleted.
 	Reclaim(ctx context.Context, lower, upper []byte) error
@@ -62,21 +80,22 @@ const (
 	proposeWithin = 5 * time.Second
 )
 
-func (m *Member) newKeeper(store keeperStore) *keeper {
-	k := &keeper{
-		coord: m.coord, transfers: newTransfers(m.coord, m.node.State().Settings.TransferRate), store: store,
-		metrics: m.metrics, log: m.config.Logger, wake: make(chan struct{}, 1),
+// newKeeper returns a keeper that begins no work by itself until Run is called.
+func newKeeper(c keeperConfig) *Keeper {
+	k := &Keeper{
+		config: upkeep.DefaultConfig(), self: c.Node.ID(), node: c.Node, newLook: c.Look, coord: c.Coordinator,
+		transfers: newTransfers(c.Coordinator, c.Node, c.Node.State().Settings.TransferRate), store: c.Storage,
+		metrics: c.Metrics, log: c.Logger, wake: make(chan struct{}, 1),
 	}
+	k.config.Self, k.config.Random, k.config.Sending = k.self, rand.Float64, handoff.Sending{Throttle: k.transfers}
+	k.config.Pace.Sweep = c.SweepEvery
+	k.machine.Machine = upkeep.New(k.config)
 	k.mu.lastFailure = make(map[handoff.Kind]string)
-	c := upkeep.DefaultConfig()
-	c.Self, c.Random, c.Sending = m.coord.self, rand.Float64, handoff.Sending{Throttle: k.transfers}
-	c.Pace.Sweep = m.config.SweepEvery
-	k.config, k.machine.Machine = c, upkeep.New(c)
 	return k
 }
 
-// run steps the machine until ctx ends. It returns when all actions that it began have ended.
-func (k *keeper) run(ctx context.Context) {
+// Run steps the machine until ctx ends. It returns when all actions that it began have ended.
+func (k *Keeper) Run(ctx context.Context) {
 	defer k.running.Wait()
 	k.look(ctx) // the machine needs the agreed state before any other event
 	timer, isSoon := time.NewTimer(lookSoon), true
@@ -109,57 +128,48 @@ func (k *keeper) run(ctx context.Context) {
 }
 
 // hasMoves reports whether a slot moves in a partition that this member owns, or is to own.
-func (k *keeper) hasMoves() bool {
-	agreed, self := k.coord.node.State(), k.coord.self
+func (k *Keeper) hasMoves() bool {
+	agreed, self := k.node.State(), k.self
 	return slices.ContainsFunc(agreed.Moves, func(m replica.Move) bool {
 		return m.To == self || slices.Contains(agreed.Ring.Owners(m.Partition), self)
 	})
 }
 
 // look makes the machine search for work that is due.
-func (k *keeper) look(ctx context.Context) {
+func (k *Keeper) look(ctx context.Context) {
 	look := k.newLook()
 	k.transfers.setRate(upkeep.Share(look.Overloaded, look.State.Settings.TransferRate))
 	k.step(ctx, look)
 }
 
-// newLook returns what the member knows at present about the cluster, its own load and the time.
-func (k *keeper) newLook() upkeep.Look {
-	agreed := k.coord.node.State()
-	return upkeep.Look{
-		State: agreed, Up: k.coord.Up, Overloaded: k.coord.full(),
-		ExpiredBy: func() (time.Time, bool) { now := k.coord.time.now(); return now.Earliest, now.Known() },
-	}
-}
-
-func (k *keeper) step(ctx context.Context, e upkeep.Event) {
+func (k *Keeper) step(ctx context.Context, e upkeep.Event) {
 	k.machine.Lock()
 	actions := k.machine.Step(clock.Now(), e)
 	k.countTotals(k.machine.Totals())
 	k.machine.Unlock()
 	for _, a := range actions {
-		k.do(ctx, a)
+		k.Do(ctx, a, func(done upkeep.Done) { k.tell(done) })
 	}
 }
 
 // tell passes an event to the goroutine that steps the machine. It does not block.
-func (k *keeper) tell(e upkeep.Event) {
+func (k *Keeper) tell(e upkeep.Event) {
 	k.mu.Lock()
 	k.mu.events = append(k.mu.events, e)
 	k.mu.Unlock()
-	k.rouse()
+	k.Rouse()
 }
 
-// rouse makes the keeper take its events, and look for work within lookSoon. It does not block.
-func (k *keeper) rouse() {
+// Rouse makes the keeper take its events, and look for work within lookSoon. It does not block.
+func (k *Keeper) Rouse() {
 	select {
 	case k.wake <- struct{}{}:
 	default: // it is awake already
 	}
 }
 
-// notice counts a notice of a vnode, and passes it to the machine if the machine needs it.
-func (k *keeper) notice(n vnode.Notice) {
+// Notice counts a notice of a vnode, and passes it to the machine if the machine needs it.
+func (k *Keeper) Notice(n vnode.Notice) {
 	switch n.Kind {
 	case vnode.NoticeHintStored:
 		k.metrics.HintsStored.Inc()
@@ -173,8 +183,8 @@ func (k *keeper) notice(n vnode.Notice) {
 	k.tell(upkeep.Noticed{Notice: n})
 }
 
-// status returns the status of the machine.
-func (k *keeper) status() upkeep.Status {
+// Status returns the status of the machine.
+func (k *Keeper) Status() upkeep.Status {
 	k.machine.Lock()
 	defer k.machine.Unlock()
 	return k.machine.Status(clock.Now())
@@ -188,7 +198,7 @@ type comparison struct {
 }
 
 // compare compares a partition with another owner, and waits for the result.
-func (k *keeper) compare(ctx context.Context, pair handoff.Pair, bucketType string) comparison {
+func (k *Keeper) compare(ctx context.Context, pair handoff.Pair, bucketType string) comparison {
 	done := make(chan comparison, 1)
 	k.tell(upkeep.Compare{Pair: pair, BucketType: bucketType, Then: func(progress handoff.Progress, busy bool, err error) {
 		done <- comparison{progress, busy, err}
@@ -202,7 +212,7 @@ func (k *keeper) compare(ctx context.Context, pair handoff.Pair, bucketType stri
 }
 
 // checkTree checks the hash trees of this member's vnode of p, and waits for the result.
-func (k *keeper) checkTree(ctx context.Context, p ring.PartitionID) (upkeep.TreeReport, error) {
+func (k *Keeper) checkTree(ctx context.Context, p ring.PartitionID) (upkeep.TreeReport, error) {
 	type outcome struct {
 		report upkeep.TreeReport
 		err    error

@@ -13,7 +13,7 @@ import (
 // the same vnode.
 type lag struct {
 	// ask sends a probe that waits for a processor and a vnode as a client's request does, but causes no work. It calls done
-	// when the probe has passed the queues. See takeTurn.
+	// when the probe has passed the queues. See ProbeQueues.
 	ask func(done func())
 
 	mu struct {
@@ -62,16 +62,16 @@ func (l *lag) take(now time.Time) time.Duration {
 // longAgo is a deadline that has passed.
 var longAgo = time.Unix(1, 0)
 
-// takeTurn sends a vnode a request whose deadline has passed, and calls done when the vnode has refused it.
+// ProbeQueues sends a vnode a request whose deadline has passed, and calls done when the vnode has refused it.
 // So done is called after the time that a request waits for this vnode, and the vnode does no work. Each call
 // takes the next partition. A gateway has no vnodes, and calls done at once.
-func (c *coordinator) takeTurn(done func()) {
+func (c *Coordinator) ProbeQueues(done func()) {
 	if c.pool == nil {
 		done()
 		return
 	}
 	p := ring.PartitionID(c.turns.Add(1) % uint32(c.node.State().Ring.Partitions()))
-	c.local(replica.Envelope{From: c.self, To: c.self, Partition: p, Deadline: longAgo, Message: replica.Status{}},
+	c.AskLocal(replica.Envelope{From: c.self, To: c.self, Partition: p, Deadline: longAgo, Message: replica.Status{}},
 		func(answer replica.Envelope) {
 			if f, ok := answer.Message.(replica.Failure); ok && f.Err.Kind == replica.KindOverloaded {
 				time.AfterFunc(f.Err.RetryAfter, done) // the vnode's mailbox is full

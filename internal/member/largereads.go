@@ -34,7 +34,7 @@ var errLargeReads = &replica.Error{
 }
 
 // getLarge reads a key whose values have the given number of bytes. It waits for its turn first.
-func (c *coordinator) getLarge(ctx context.Context, v quorum.View, k replica.Key, bytes int) (quorum.Result, error) {
+func (c *Coordinator) getLarge(ctx context.Context, v quorum.View, k replica.Key, bytes int) (quorum.Result, error) {
 	now := clock.Now()
 	end, err := c.largeReads.begin(ctx, now.Add(v.Deadline.Sub(now)/2), bytes) // the other half is for the read
 	if err != nil {
@@ -43,6 +43,15 @@ func (c *coordinator) getLarge(ctx context.Context, v quorum.View, k replica.Key
 	defer end()
 	v = v.ForLargeRead(bytes)
 	return c.read(ctx, quorum.NewRead(v, k), v, metrics.Get, k)
+}
+
+// HasLargeReads reports whether a large read is waiting or under way.
+func (c *Coordinator) HasLargeReads() bool {
+	if !c.largeReads.bytes.TryAcquire(largeReadsBytesMax) {
+		return true
+	}
+	c.largeReads.bytes.Release(largeReadsBytesMax)
+	return c.largeReads.waiting.Load() != 0
 }
 
 // largeReads makes large reads take turns.

@@ -15,37 +15,39 @@ import (
 // TestLargeReadsTakeTurns: a large key is read when it is its turn. Small keys are read meanwhile.
 func TestLargeReadsTakeTurns(t *testing.T) {
 	t.Parallel()
-	m := startMemberWith(t, "a", func(c *Config) { c.Partitions, c.Replicas = 32, 1 })
-	commitAll(t, m, nil)
+	c := newRig(t)
 	keys := map[string]int{"large": largeReadBytes + 1, "small": largeReadBytes}
 	for name, bytes := range keys {
-		w := replica.Write{Key: replica.Key{Type: replica.DefaultBucketType, Bucket: "b", Key: name}, Value: make([]byte, bytes), Request: [16]byte{1}}
-		if _, err := m.Write(t.Context(), w); err != nil {
+		w := replica.Write{Key: replica.Key{Type: "lone", Bucket: "b", Key: name}, Value: make([]byte, bytes), Request: [16]byte{1}}
+		w.Options.Timeout = time.Minute
+		if _, err := c.Write(t.Context(), w, false); err != nil {
 			t.Fatal(err)
 		}
 	}
 	get := func(name string) {
-		r, err := m.Get(t.Context(), replica.Get{
-			Key:     replica.Key{Type: replica.DefaultBucketType, Bucket: "b", Key: name},
+		r, err := c.Get(t.Context(), replica.Get{
+			Key:     replica.Key{Type: "lone", Bucket: "b", Key: name},
 			Options: replica.Options{Timeout: time.Minute},
 		})
 		if err != nil || len(r.Object.Siblings) != 1 || len(r.Object.Siblings[0].Value) != keys[name] {
 			t.Errorf("the %s key was read as %+v, %v", name, r.Object.Siblings, err)
 		}
 	}
-	end, err := m.coord.largeReads.begin(t.Context(), clock.Now().Add(time.Minute), largeReadsBytesMax)
+	end, err := c.largeReads.begin(t.Context(), clock.Now().Add(time.Minute), largeReadsBytesMax)
 	if err != nil {
 		t.Fatal(err)
 	}
 	var read sync.WaitGroup
 	read.Go(func() { get("large") })
-	until(t, "the read of the large key waits", func() bool { return m.coord.largeReads.waiting.Load() == 1 })
+	until(t, "the read of the large key waits", func() bool { return c.largeReads.waiting.Load() == 1 })
 	get("small")
-	if m.coord.largeReads.waiting.Load() != 1 {
+	if c.largeReads.waiting.Load() != 1 {
 		t.Error("the large key was read before it was its turn")
 	}
+	equal(t, "there are large reads", c.HasLargeReads(), true)
 	end()
 	read.Wait()
+	equal(t, "there are large reads in the end", c.HasLargeReads(), false)
 }
 
 // TestLargeReadsAreBounded: of many large reads, as many are under way as there is room for. Those that wait for too

@@ -3,28 +3,33 @@ package member
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"net"
 )
 
-// listeners has the ports of a member, except for that of gossip. The last two may be nil.
-type listeners struct{ grpc, http, redis, sentinel net.Listener }
+// Addresses has the addresses of a member's ports, except for that of gossip. The last two may be empty.
+type Addresses struct{ GRPC, HTTP, Redis, Sentinel string }
 
-// openListeners binds all addresses, or none.
-func (c *Config) openListeners(ctx context.Context) (l listeners, err error) {
+// Listeners has the bound ports of a member, except for that of gossip.
+type Listeners struct{ grpc, http, redis, sentinel net.Listener }
+
+// Listen binds all addresses, or none.
+func Listen(ctx context.Context, at Addresses, log *slog.Logger) (l Listeners, err error) {
 	open := func(flag, addr string) (opened net.Listener) {
 		if err == nil && addr != "" {
-			opened, err = listen(ctx, c.Logger, flag, addr)
+			opened, err = listen(ctx, log, flag, addr)
 		}
 		return opened
 	}
-	l = listeners{open("listen", c.Listen), open("http", c.HTTP), open("redis", c.Redis), open("redis-sentinel", c.RedisSentinel)}
+	l = Listeners{open("listen", at.GRPC), open("http", at.HTTP), open("redis", at.Redis), open("redis-sentinel", at.Sentinel)}
 	if err != nil {
-		return listeners{}, errors.Join(err, l.close())
+		return Listeners{}, errors.Join(err, l.Close())
 	}
 	return l, nil
 }
 
-func (l listeners) close() (err error) {
+// Close closes listeners that were not passed to Servers.Serve.
+func (l Listeners) Close() (err error) {
 	for _, one := range []net.Listener{l.grpc, l.http, l.redis, l.sentinel} {
 		if one != nil {
 			err = errors.Join(err, one.Close())
@@ -33,13 +38,13 @@ func (l listeners) close() (err error) {
 	return err
 }
 
-// endpoints returns the addresses that the listeners are bound to.
-func (l listeners) endpoints() Endpoints {
+// Addresses returns the addresses that the listeners are bound to.
+func (l Listeners) Addresses() Addresses {
 	addressOf := func(one net.Listener) string {
 		if one == nil {
 			return ""
 		}
 		return one.Addr().String()
 	}
-	return Endpoints{GRPC: addressOf(l.grpc), HTTP: addressOf(l.http), Redis: addressOf(l.redis), RedisSentinel: addressOf(l.sentinel)}
+	return Addresses{GRPC: addressOf(l.grpc), HTTP: addressOf(l.http), Redis: addressOf(l.redis), Sentinel: addressOf(l.sentinel)}
 }

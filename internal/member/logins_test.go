@@ -48,7 +48,7 @@ func (s secured) testFailedLogins(t *testing.T) {
 	// The member would fail to decode this request, if it read the request before the login.
 	malformed, stranger := new(emptypb.Empty), s.as(t, "")
 	malformed.ProtoReflect().SetUnknown([]byte{0xff})
-	for _, method := range servedMethods(t, s.servers.grpc) {
+	for _, method := range s.servedMethods(t) {
 		if method.ParentFile().Package() == "ringd.v1" {
 			equal(t, string(method.FullName())+" without a login", status.Code(errOf(firstResponse(t, stranger, method, malformed))), codes.Unauthenticated)
 		}
@@ -133,5 +133,5 @@ func (s secured) testWithoutState(t *testing.T) {
 	s.dirChecked.Store(false)
 	defer s.dirChecked.Store(true)
 	refusedWith(t, errOf(s.accounts.WhoAmI(t.Context(), &ringdv1.WhoAmIRequest{})), codes.Unavailable, "can't check logins")
-	equal(t, "/metrics", httpStatus(s.servers.http, "/metrics", "127.0.0.1:1"), 503)
+	equal(t, "/metrics", httpStatus(s.servers, "/metrics", "127.0.0.1:1"), 503)
 }

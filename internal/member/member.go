@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/access/admission"
+	"github.com/ringd/ringd/internal/access/password"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/gate"
 	"github.com/ringd/ringd/internal/base/memory"
@@ -20,29 +21,34 @@ import (
 // Member is a running member of a cluster. It wires its parts together, and passes the calls of package api on to them.
 type Member struct {
 	foundation
-	files files
+	// storeFiles is how many files the store may keep open.
+	storeFiles int
+	passwords  *password.Checker
 
 	observer  *observer
-	access    *access
-	servers   *servers
-	time      *timeOfDay
-	data      *dataStore
 	services  *services
 	topics    *topics
 	redisKeys *redisStore
 	crowded   *crowdedKeys
-	large     *largeCollections
 	elastic   *elastic
 	groups    feed.Watcher
 	waits     *feed.Waits
 	sites     *site.Service
-	keeper    *keeper
+	admitter  *Admitter
+	handler   *handler
 
-	// These carry out requests, and the messages of other members.
-	core     *request.Core
-	admitter *admitter
-	coord    *coordinator
-	handler  *handler
+	// These are opened during the start, in this order. A gateway has neither data nor large.
+	conns   Conns
+	access  *Access
+	time    *TimeOfDay
+	core    *request.Core
+	servers *Servers
+	data    *Store
+	large   *LargeCollections
+	coord   *Coordinator
+	keeper  *Keeper
+	client  *client.Client
+
 	// unawaited has an element for each write under way whose client waits for no answer.
 	unawaited chan struct{}
 
@@ -59,24 +65,19 @@ func newMember(config Config, own []*entity.Definition) *Member {
 			config: config, began: clock.Now(), memory: memory.Divide(config.Memory), metrics: metrics.NewSet(),
 			running: gate.New(), inFlight: gate.New(), failed: make(chan error, 1),
 		},
-		unawaited: make(chan struct{}, unawaitedMax),
+		unawaited: make(chan struct{}, unawaitedMax), passwords: password.NewChecker(),
 	}
 	f := &m.foundation
 	f.leave = f.inFlight.Leave
 	f.ctx, f.cancel = context.WithCancel(context.Background())
 	m.crowded = &crowdedKeys{foundation: f}
 	m.observer = newObserver(f, m.crowded, m.read)
-	m.access = &access{foundation: f}
 	m.topics = newTopics(f)
-	m.servers = &servers{foundation: f, access: m.access, topics: m.topics}
 	m.waits = feed.NewWaits(feedPeers{m})
 	m.sites = m.newSites()
-	m.data = &dataStore{foundation: f, touched: m.waits.Note}
-	m.large = &largeCollections{foundation: f, data: m.data}
-	m.time = &timeOfDay{foundation: f, tellVnodes: m.data.setClock}
 	m.services = &services{foundation: f, own: own}
 	m.elastic = newElastic(f)
-	m.admitter = newAdmitter(admission.DefaultConfig(), f.metrics)
+	m.admitter = NewAdmitter(admission.DefaultConfig(), f.metrics)
 	m.redisKeys = newRedisStore(m)
 	m.handler = &handler{foundation: f, admitter: m.admitter, services: m.services, waits: m.waits, redisKeys: m.redisKeys}
 	return m
@@ -89,7 +90,7 @@ func (m *Member) Endpoints() Endpoints { return m.endpoints }
 func (m *Member) Name() string { return m.config.Name }
 
 // Client returns the client that reaches the member directly. The member closes it.
-func (m *Member) Client() *client.Client { return m.servers.client }
+func (m *Member) Client() *client.Client { return m.client }
 
 // Reaches returns the names of the other members that this one can reach, sorted.
 func (m *Member) Reaches() []string {

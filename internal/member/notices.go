@@ -7,8 +7,15 @@ import (
 	"github.com/ringd/ringd/vnode"
 )
 
-// notice counts and logs a notice of a vnode. It passes some kinds on to the keeper or the disk watcher.
+// notice takes a notice of a vnode.
 func (m *Member) notice(n vnode.Notice) {
+	if isForKeeper := m.recordNotice(n); isForKeeper {
+		m.keeper.Notice(n)
+	}
+}
+
+// recordNotice counts and logs a notice. It reports whether the keeper has to know of it.
+func (m *Member) recordNotice(n vnode.Notice) (isForKeeper bool) {
 	switch n.Kind {
 	case vnode.NoticeNewActor:
 		m.metrics.NewActors.Inc()
@@ -24,22 +31,20 @@ func (m *Member) notice(n vnode.Notice) {
 		event.WriteFromTheFuture.Report(m.config.Logger, "partition", n.Partition, "detail", n.Detail)
 	case vnode.NoticeVnodeFailed:
 		event.VnodeFailed.Report(m.config.Logger, "partition", n.Partition, "error", n.Detail)
-		m.data.disk.notice(n)
-		m.keeper.notice(n)
+		return true
 	case vnode.NoticeVnodeServes:
 		event.VnodeRetried.Report(m.config.Logger, "partition", n.Partition)
-		m.data.disk.notice(n)
 	case vnode.NoticeDamaged:
 		m.metrics.ReadFailures.Inc()
 		event.RecordCorrupt.Report(m.config.Logger, "partition", n.Partition, "bucket", n.Key.Bucket, "key", n.Key.Key, "error", n.Detail)
-		m.keeper.notice(n)
+		return true
 	case vnode.NoticeWhole:
 		event.PartitionComplete.Report(m.config.Logger, "partition", n.Partition)
 	case vnode.NoticeLossAccepted:
 		event.LossAccepted.Report(m.config.Logger, "partition", n.Partition)
 	case vnode.NoticeDropped:
 		m.config.Logger.Debug("data of a partition that other members own now were given up", "partition", n.Partition)
-		m.keeper.notice(n)
+		return true
 	case vnode.NoticeScanned:
 		m.metrics.TreeScans.Inc()
 	case vnode.NoticeRepeated:
@@ -49,6 +54,7 @@ func (m *Member) notice(n vnode.Notice) {
 	case vnode.NoticeTwin:
 		m.metrics.OnceMerged.Inc()
 	case vnode.NoticeIncomplete, vnode.NoticeUnindexed, vnode.NoticeEmptied, vnode.NoticeHintStored, vnode.NoticeHintRefused, vnode.NoticeHintDropped:
-		m.keeper.notice(n)
+		return true
 	}
+	return false
 }

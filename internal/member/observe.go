@@ -27,21 +27,11 @@ func observedRead(ctx context.Context, op metrics.Op, k replica.Key) observed {
 }
 
 func observedWrite(ctx context.Context, w *replica.Write) observed {
-	o := observed{ctx: ctx, op: opOf(w), key: w.Key, bytes: len(w.Value), began: clock.Now()}
+	o := observed{ctx: ctx, op: OpOf(w), key: w.Key, bytes: len(w.Value), began: clock.Now()}
 	for i := range w.Also {
 		o.bytes += len(w.Also[i].Value)
 	}
 	return o
-}
-
-func opOf(w *replica.Write) metrics.Op {
-	switch {
-	case w.AtMostOnce:
-		return metrics.Send
-	case w.Delete:
-		return metrics.Delete
-	}
-	return metrics.Put
 }
 
 // measured returns the function that ends a request which begins now. It observes the request, and calls leave and done.
@@ -72,7 +62,7 @@ func (ob *observer) observe(o observed, r *quorum.Result, err error) {
 		t := agreed.BucketTypes[o.key.Type]
 		object := t.Object(o.key)
 		ob.hot.Add(clock.Now(), hot.Request{
-			Type: o.key.Type, Bucket: o.key.Bucket, Key: object, PrefixBytes: len(collectionPrefix(object, t.Separator)),
+			Type: o.key.Type, Bucket: o.key.Bucket, Key: object, PrefixBytes: len(CollectionPrefix(object, t.Separator)),
 			Partition: agreed.Partition(o.key), Client: api.ClientOf(o.ctx), Bytes: bytes, Siblings: siblings,
 		}, weight)
 	}

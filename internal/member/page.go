@@ -16,7 +16,7 @@ import (
 type httpCallerKey struct{}
 
 // newPage returns the member's web page, and the registrar for the services that the page calls.
-func (s *servers) newPage() (http.Handler, grpc.ServiceRegistrar) {
+func (s *Servers) newPage() (http.Handler, grpc.ServiceRegistrar) {
 	enforcer := api.Enforcer{
 		Caller: func(ctx context.Context) *guard.Caller { return ctx.Value(httpCallerKey{}).(*guard.Caller) },
 		Admit:  func(context.Context) error { return nil }, // conns.admitHTTP has counted the connection

@@ -3,34 +3,17 @@ package member
 import (
 	"context"
 	"sync"
-	"time"
 
-	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/internal/ordered"
-	"github.com/ringd/ringd/internal/request"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/vnode/executor"
 )
 
-var _ request.RangeReader = (*Member)(nil)
-
-// ReadRanges implements request.RangeReader.
-func (m *Member) ReadRanges(ctx context.Context, partitions []ring.PartitionID, ask replica.Range, o replica.Options) ([]quorum.Parts, error) {
-	c, leave, err := m.enter()
-	if err != nil {
-		return nil, err
-	}
-	defer leave()
-	began := clock.Now()
-	r, err := c.time.checked(c.readRanges(ctx, partitions, ask, o))
-	m.metrics.ObserveRequest(ctx, metrics.List, time.Since(began), err)
-	return r.Ranges, err
-}
-
-func (c *coordinator) readRanges(ctx context.Context, partitions []ring.PartitionID, ask replica.Range, o replica.Options) (quorum.Result, error) {
+// ReadRanges reads one page of a range of keys from each of the partitions.
+func (c *Coordinator) ReadRanges(ctx context.Context, partitions []ring.PartitionID, ask replica.Range, o replica.Options) (quorum.Result, error) {
 	config, err := c.viewConfig(ctx, ask.Type)
 	if err == nil && ask.Index != "" && config.Type.CheckIndex(ask.Index) != nil {
 		err = c.findIndex(ctx, ask)
@@ -45,15 +28,16 @@ func (c *coordinator) readRanges(ctx context.Context, partitions []ring.Partitio
 			return quorum.Result{}, err
 		}
 	}
-	return c.read(ctx, quorum.NewRangesRead(config.Agreed.Ring, config.Type, views, ask), views[0], metrics.List, replica.Key{Type: ask.Type, Bucket: ask.Bucket})
+	op := quorum.NewRangesRead(config.Agreed.Ring, config.Type, views, ask)
+	return c.time.checked(c.read(ctx, op, views[0], metrics.List, replica.Key{Type: ask.Type, Bucket: ask.Bucket}))
 }
 
 // findIndex returns an error unless the leader knows the index of ask.
-func (c *coordinator) findIndex(ctx context.Context, ask replica.Range) error {
+func (c *Coordinator) findIndex(ctx context.Context, ask replica.Range) error {
 	if err := c.node.Refresh(ctx); err != nil {
 		return replica.Errorf(replica.KindUnavailable, "the index %.200q is not known here, and nobody could be asked: %v", ask.Index, err)
 	}
-	t, _, err := c.bucketType(ctx, ask.Type)
+	t, _, err := c.BucketType(ctx, ask.Type)
 	if err != nil {
 		return err
 	}
@@ -62,7 +46,7 @@ func (c *coordinator) findIndex(ctx context.Context, ask replica.Range) error {
 
 // gathering drives an ordered.Gather. The vnodes' answers come from several executors.
 type gathering struct {
-	c     *coordinator
+	c     *Coordinator
 	reply executor.Reply
 	mu    struct {
 		sync.Mutex
@@ -71,7 +55,7 @@ type gathering struct {
 }
 
 // gather answers env, whose message is m, from this member's own vnodes.
-func (c *coordinator) gather(env replica.Envelope, m replica.Ranges, reply executor.Reply) {
+func (c *Coordinator) gather(env replica.Envelope, m replica.Ranges, reply executor.Reply) {
 	g := &gathering{c: c, reply: reply}
 	var first []ordered.Ask
 	g.mu.gather, first = ordered.NewGather(env, m)
@@ -81,7 +65,7 @@ func (c *coordinator) gather(env replica.Envelope, m replica.Ranges, reply execu
 func (g *gathering) ask(asks []ordered.Ask) {
 	for i := range asks {
 		index := asks[i].Index
-		g.c.local(asks[i].Envelope, func(answer replica.Envelope) { g.take(index, answer) })
+		g.c.AskLocal(asks[i].Envelope, func(answer replica.Envelope) { g.take(index, answer) })
 	}
 }
 

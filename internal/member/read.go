@@ -23,23 +23,23 @@ import (
 func (m *Member) read() *reading.Reading {
 	r := &reading.Reading{
 		Time: clock.Now(), Uptime: time.Since(m.began), Self: m.dir.ID(),
-		Requests: m.metrics.CountRequests(), Admission: m.admitter.read(), Limits: api.Load(m.core.Load()), Connections: m.servers.conns.read(),
-		Access:  m.access.read(),
+		Requests: m.metrics.CountRequests(), Admission: m.admitter.Read(), Limits: api.Load(m.core.Load()), Connections: m.conns.Read(),
+		Access:  m.access.Read(),
 		Process: m.readProcess(), FeedReaders: m.core.FeedReaders(), Groups: m.groups.Groups(), Topics: m.topics.hub.Stats(),
-		RedisCommands: m.servers.redis.Commands(), RedisBufferedBytes: m.servers.redis.BufferedBytes(),
+		RedisCommands: m.servers.Redis().Commands(), RedisBufferedBytes: m.servers.Redis().BufferedBytes(),
 	}
 	if !m.serving.Load() {
 		return r
 	}
 	r.State, r.Cluster, r.Behind, r.Clocks = m.node.State(), m.node.Status(), m.node.Behind(), m.node.Clocks()
-	r.Links, r.Upkeep, r.Transfers = m.peers.Stats(), m.keeper.status(), m.keeper.readTransfers()
+	r.Links, r.Upkeep, r.Transfers = m.peers.Stats(), m.keeper.Status(), m.keeper.ReadTransfers()
 	r.Peers, r.Crowded = peersOf(r, m.node.Alive()), m.crowded.read()
 	r.Sites = m.sites.Status()
 	for _, traffic := range m.sites.Traffic() {
 		r.SiteTraffic = append(r.SiteTraffic, reading.SiteTraffic(traffic))
 	}
 	if !m.isGateway() {
-		r.Storage, r.Collections = m.data.read(), m.large.read()
+		r.Storage, r.Collections = m.data.Read(), m.large.Read()
 	}
 	return r
 }

@@ -3,12 +3,8 @@ package member
 import (
 	"errors"
 	"fmt"
-	"time"
-
-	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 
 	"github.com/ringd/ringd/cluster/state"
-	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -58,19 +54,4 @@ func (m *Member) checkReach(agreed *state.State) error {
 		return fmt.Errorf("the member reaches %d of %d storage members, and needs %d", reached, all, needed)
 	}
 	return nil
-}
-
-// healthEvery is how often the status of gRPC's health service follows ready.
-const healthEvery = 250 * time.Millisecond
-
-// watchHealth calls updateHealth until the member stops.
-func (m *Member) watchHealth() { clock.Every(m.ctx, healthEvery, m.updateHealth) }
-
-// updateHealth has gRPC's health service say what /readyz says.
-func (m *Member) updateHealth() {
-	status := healthpb.HealthCheckResponse_SERVING
-	if _, err := m.ready(); err != nil {
-		status = healthpb.HealthCheckResponse_NOT_SERVING
-	}
-	m.servers.health.SetServingStatus("", status)
 }

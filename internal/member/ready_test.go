@@ -18,7 +18,7 @@ func awaitReadiness(t *testing.T, what string, m *Member, want bool) {
 	})
 }
 
-func readyStatus(m *Member) int { return httpStatus(m.servers.http, "/readyz", "127.0.0.1:1") }
+func readyStatus(m *Member) int { return httpStatus(m.servers, "/readyz", "127.0.0.1:1") }
 
 // restart starts a closed member again at other ports. It does not wait for its start to be agreed on.
 func restart(t *testing.T, m *Member, join ...string) *Member {

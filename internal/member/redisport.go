@@ -13,7 +13,7 @@ import (
 )
 
 // newRedis returns the front end for Redis' clients. Without a listener, it does nothing.
-func (s *servers) newRedis(ready func() (string, error)) *redisfront.Server {
+func (s *Servers) newRedis() *redisfront.Server {
 	config := redisfront.Config{
 		Handshake: func(raw net.Conn, refuse func(error)) (net.Conn, error) {
 			return s.access.acceptor.Handshake(raw, handshakeWithin, refuse)
@@ -31,18 +31,18 @@ func (s *servers) newRedis(ready func() (string, error)) *redisfront.Server {
 			return limiter.Use(connlimit.AddressOf(conn.RemoteAddr()), connlimit.Client)
 		},
 		Ready: func() error {
-			_, err := ready()
+			_, err := s.config.Ready()
 			return err
 		},
-		Describe: s.describeToRedis, BufferBytes: s.memory.Redis,
+		Describe: s.describeToRedis, BufferBytes: s.config.Memory.Redis,
 	}
-	if s.config.RedisSentinel != "" {
+	if s.config.HasSentinel {
 		config.Sentinels = s.otherSentinels
 	}
 	return redisfront.New(config)
 }
 
-func (s *servers) serveRedis(l listeners) {
+func (s *Servers) serveRedis(l Listeners) {
 	if l.redis != nil {
 		s.running.Go(func() { s.redis.Serve(s.conns.redis.Listen(l.redis), redisfront.Standalone) })
 	}
@@ -51,7 +51,7 @@ func (s *servers) serveRedis(l listeners) {
 	}
 }
 
-func (s *servers) openRedisSession(conn net.Conn, authorization string) request.Session {
+func (s *Servers) openRedisSession(conn net.Conn, authorization string) request.Session {
 	var given guard.Credentials
 	if secure, ok := conn.(*tls.Conn); ok {
 		given = credentialsOf(secure.ConnectionState())
@@ -60,20 +60,20 @@ func (s *servers) openRedisSession(conn net.Conn, authorization string) request.
 	return s.core.Open(s.access.guard.Caller(given))
 }
 
-func (s *servers) describeToRedis() redisfront.Member {
+func (s *Servers) describeToRedis() redisfront.Member {
 	m := redisfront.Member{
-		ID: s.dir.ID().String(), Name: s.config.Name, Version: version.String(), Address: s.endpoints.Redis,
+		ID: s.config.Node.ID().String(), Name: s.config.Name, Version: version.String(), Address: s.config.RedisAddress,
 		Copies: 1, ClientsMax: s.conns.files.redis[connlimit.Client],
 	}
-	if agreed := s.State(); agreed != nil {
+	if agreed := s.access.config.State(); agreed != nil {
 		m.Copies = agreed.BucketTypes[state.RedisType].N/2 + 1
 	}
 	return m
 }
 
-func (s *servers) otherSentinels() map[string]string {
+func (s *Servers) otherSentinels() map[string]string {
 	all := make(map[string]string)
-	for id, address := range s.node.Sentinels() {
+	for id, address := range s.config.Node.Sentinels() {
 		all[id.String()] = address
 	}
 	return all

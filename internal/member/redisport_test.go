@@ -21,6 +21,6 @@ func TestRedisClientsWaitForAdmission(t *testing.T) {
 	conn := redistest.Dial(t, m.Endpoints().Redis)
 	until(t, "admission refuses a command", func() bool {
 		conn.Talk("EXISTS k => 0")
-		return m.admitter.read().Verdicts[admission.Read][admission.RefusedRate] > 0
+		return m.admitter.Read().Verdicts[admission.Read][admission.RefusedRate] > 0
 	})
 }

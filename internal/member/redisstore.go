@@ -57,17 +57,15 @@ func (r *redisStore) stop() error {
 // redisHost is a member as a store.Member. The store is closed while the member still serves.
 type redisHost struct{ *Member }
 
-func (h redisHost) ID() ring.MemberID { return h.coord.self }
+func (h redisHost) ID() ring.MemberID { return h.node.ID() }
 
-func (h redisHost) IsUp(id ring.MemberID) bool { return id == h.coord.self || h.coord.Up(id) }
+func (h redisHost) IsUp(id ring.MemberID) bool { return h.coord.Reaches(id) }
 
-func (h redisHost) Read(g replica.Get) (quorum.Result, error) {
-	return await(func(done func(quorum.Result, error)) { h.coord.BeginGet(h.ctx, g, done) })
-}
+func (h redisHost) Read(g replica.Get) (quorum.Result, error) { return h.coord.Get(h.ctx, g) }
 
 func (h redisHost) Peek(k replica.Key, deadline time.Time) (causal.Object, error) {
 	agreed, answers := h.node.State(), make(chan replica.Message, 1)
-	h.coord.local(replica.Envelope{
+	h.coord.AskLocal(replica.Envelope{
 		From: h.ID(), To: h.ID(), Epoch: agreed.Ring.Epoch(), Partition: agreed.Partition(k), Deadline: deadline, Message: replica.Read{Key: k, Full: true},
 	}, func(answer replica.Envelope) { answers <- answer.Message })
 	late := time.NewTimer(time.Until(deadline))
@@ -87,15 +85,7 @@ func (h redisHost) Peek(k replica.Key, deadline time.Time) (causal.Object, error
 }
 
 func (h redisHost) Lead(w replica.Write, deadline time.Time) (quorum.Result, error) {
-	v, err := h.coord.view(h.ctx, w.Key, w.Options)
-	if err != nil {
-		return quorum.Result{}, err
-	}
-	v.Deadline = deadline // a timeout would begin anew if the process were frozen just before
-	return await(func(done func(quorum.Result, error)) {
-		ws := workspaces.Get().(*quorum.Workspace)
-		h.coord.launchIn(ws, ws.NewWrite(v, w, true), v, waiter{h.ctx, metrics.Put, w.Key, done})
-	})
+	return h.coord.Lead(h.ctx, w, deadline)
 }
 
 func (h redisHost) Forward(to ring.MemberID, m replica.RedisBatch, deadline time.Time, done func(replica.RedisAnswer, error)) {
@@ -106,7 +96,7 @@ func (h redisHost) Forward(to ring.MemberID, m replica.RedisBatch, deadline time
 		case replica.RedisAnswer:
 			done(a, nil)
 		case replica.Failure:
-			h.coord.learn(to, answer.Epoch, a)
+			h.coord.Learn(to, answer.Epoch, a)
 			done(replica.RedisAnswer{}, a.Err)
 		default:
 			e := replica.Errorf(replica.KindNotOwner, "member %s can't be reached: %v", h.node.NameOf(to), lost)

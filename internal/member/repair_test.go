@@ -59,9 +59,6 @@ func TestRepairRequests(t *testing.T) {
 		failsWith(t, "verify", a.Verify(cancelled(), api.RepairScope{}, false, func(api.VerifyProgress) {}), replica.KindUnavailable)
 		failsWith(t, "trees", a.CheckTrees(cancelled(), nil, func(api.TreeProgress) {}), replica.KindUnavailable)
 		failsWith(t, "incomplete", a.RepairIncomplete(cancelled(), nil, func(api.IncompleteProgress) {}), replica.KindUnavailable)
-		idle := a.newKeeper(nil)
-		failsWith(t, "comparison", idle.compare(cancelled(), pairs[0], "").err, replica.KindUnavailable)
-		failsWith(t, "tree", errOf(idle.checkTree(cancelled(), p)), replica.KindUnavailable)
 	})
 	t.Run("verify", func(t *testing.T) {
 		equal(t, "everything", verify(t, a, api.RepairScope{}, false), api.VerifyProgress{PartitionsTotal: 8, PartitionsDone: 8, KeysCompared: 5, KeysDiffer: 4})
@@ -105,9 +102,9 @@ func TestRepairRequests(t *testing.T) {
 		// A deletion lacks its entry. A value has none anyway, and shows in the sums.
 		dot := causal.Dot{Actor: replica.NewActor(1<<20, 2), Counter: 1}
 		deletion := causal.AppendObject(nil, causal.Write(causal.Object{}, causal.Context{}, causal.Sibling{Dot: dot, Tombstone: true}))
-		setRecord(t, b.data.store, dataKey(p, unindexed[0]), deletion)
-		setRecord(t, b.data.store, dataKey(q, unindexed[1]), deletion)
-		setRecord(t, b.data.store, dataKey(q, keyIn(a, "default", q)), object(1))
+		setRecord(t, b.data.Engine(), dataKey(p, unindexed[0]), deletion)
+		setRecord(t, b.data.Engine(), dataKey(q, unindexed[1]), deletion)
+		setRecord(t, b.data.Engine(), dataKey(q, keyIn(a, "default", q)), object(1))
 		var sum api.TreeProgress
 		must(t, b.CheckTrees(ctx, nil, func(p api.TreeProgress) {
 			p.Wrong = append(sum.Wrong, p.Wrong...)

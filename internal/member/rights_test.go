@@ -2,16 +2,16 @@ package member
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"testing"
 	"text/tabwriter"
 
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	reflectionpb "google.golang.org/grpc/reflection/grpc_reflection_v1"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -88,7 +88,7 @@ func TestRights(t *testing.T) {
 	}
 	table := tabwriter.NewWriter(t.Output(), 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "operation\troute\t"+strings.ReplaceAll(everybody, " ", "\t"))
-	for _, op := range allOperations(t, s.servers.grpc) {
+	for _, op := range s.allOperations(t) {
 		for _, r := range clientRoutes {
 			if row, ok := op.tryAll(t, r, visitors); ok {
 				fmt.Fprintln(table, row)
@@ -111,10 +111,17 @@ type operation struct {
 	allowed []string
 }
 
-// servedMethods returns the RPCs of a server.
-func servedMethods(t *testing.T, server *grpc.Server) (all []protoreflect.MethodDescriptor) {
-	for _, service := range slices.Sorted(maps.Keys(server.GetServiceInfo())) {
-		d, err := protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName(service))
+// servedMethods returns the RPCs of the member's gRPC port. Reflection lists its services in the order of their names.
+func (s secured) servedMethods(t *testing.T) (all []protoreflect.MethodDescriptor) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	stream, err := reflectionpb.NewServerReflectionClient(s.admin).ServerReflectionInfo(ctx)
+	must(t, err)
+	must(t, stream.Send(&reflectionpb.ServerReflectionRequest{MessageRequest: new(reflectionpb.ServerReflectionRequest_ListServices)}))
+	listed, err := stream.Recv()
+	must(t, err)
+	for _, service := range listed.GetListServicesResponse().Service {
+		d, err := protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName(service.Name))
 		must(t, err)
 		methods := d.(protoreflect.ServiceDescriptor).Methods()
 		for i := range methods.Len() {
@@ -124,10 +131,10 @@ func servedMethods(t *testing.T, server *grpc.Server) (all []protoreflect.Method
 	return all
 }
 
-// allOperations returns the operations that a server offers. It fails if a row of the core's table is not among them.
-func allOperations(t *testing.T, server *grpc.Server) (all []operation) {
+// allOperations returns the operations that the member offers. It fails if a row of the core's table is not among them.
+func (s secured) allOperations(t *testing.T) (all []operation) {
 	unserved := request.Methods()
-	for _, method := range servedMethods(t, server) {
+	for _, method := range s.servedMethods(t) {
 		service := string(method.Parent().Name())
 		name, row := fmt.Sprintf("%s.%s", service, method.Name()), slices.Index(unserved, request.FullName(method))
 		if row >= 0 {

@@ -21,6 +21,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/internal/access/certs"
 	"github.com/ringd/ringd/internal/access/guard"
 	"github.com/ringd/ringd/internal/request"
@@ -172,11 +173,12 @@ func fromProgram(t *testing.T, v *visitor, op operation) error {
 		return errNotCarried
 	}
 	if !op.method.IsStreamingServer() {
-		ctx := request.WithCaller(t.Context(), v.access.guard.Caller(guard.Credentials{TLS: true, User: v.user}))
-		return v.servers.local.Invoke(ctx, request.FullName(op.method), op.request, newMessage(t, op.method.Output()))
+		accounts := func() (account.Set, error) { return v.State().AccountSet(), nil }
+		ctx := request.WithCaller(t.Context(), (&guard.Guard{Accounts: accounts}).Caller(guard.Credentials{TLS: true, User: v.user}))
+		return v.servers.Local().Invoke(ctx, request.FullName(op.method), op.request, newMessage(t, op.method.Output()))
 	}
 	conn, err := grpc.NewClient("passthrough:///", grpc.WithTransportCredentials(insecure.NewCredentials()),
-		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return v.servers.local.Dial(ctx) }))
+		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return v.servers.Local().Dial(ctx) }))
 	must(t, err)
 	defer conn.Close()
 	return errOf(firstResponse(t, conn, op.method, op.request))

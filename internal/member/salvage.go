@@ -30,12 +30,13 @@ const (
 	// salvageCache is the size of the cache for the old store. It is small, because the store is read once,
 	// in order.
 	salvageCache = 16 << 20
+	// salvageFiles is how many files the old store may keep open. Pebble accepts no lower limit.
+	salvageFiles = 74
 )
 
 // salvage is a running request to copy the objects in a former member's data directory to their present owners.
 type salvage struct {
-	keeper *keeper
-	coord  *coordinator
+	keeper *Keeper
 	old    *cluster.SalvageDir
 	store  storage.Reader
 	report func(api.SalvageProgress)
@@ -48,26 +49,10 @@ type salvage struct {
 	}
 }
 
-// Salvage implements api.Backend.
-func (m *Member) Salvage(ctx context.Context, directory string, report func(api.SalvageProgress)) error {
-	return m.salvage(ctx, directory, false, report)
-}
-
-// SalvageWithStrictKeys implements api.Backend.
-func (m *Member) SalvageWithStrictKeys(ctx context.Context, directory string, report func(api.SalvageProgress)) error {
-	return m.salvage(ctx, directory, true, report)
-}
-
-func (m *Member) salvage(ctx context.Context, directory string, writesStrictKeys bool, report func(api.SalvageProgress)) error {
-	if m.isGateway() {
-		return replica.Errorf(replica.KindPrecondition, "member %s is a gateway: salvage at a storage member", m.config.Name)
-	}
-	k, ctx, done, err := m.beginRepair(ctx)
-	if err != nil {
-		return err
-	}
-	defer done()
-	agreed := m.node.State()
+// Salvage copies the objects in the data directory of a removed member to their present owners. Strict keys that have no
+// value in the cluster are counted, and also written if writesStrictKeys is set.
+func (k *Keeper) Salvage(ctx context.Context, directory string, writesStrictKeys bool, report func(api.SalvageProgress)) error {
+	agreed := k.node.State()
 	partitions, err := inScope(agreed, api.RepairScope{})
 	if err != nil {
 		return err
@@ -81,14 +66,14 @@ func (m *Member) salvage(ctx context.Context, directory string, writesStrictKeys
 		return err
 	}
 	o := pebblestore.DefaultOptions()
-	o.ReadOnly, o.CacheBytes, o.OpenFilesMax, o.Logger = true, salvageCache, filesStoreMin, m.config.Logger
+	o.ReadOnly, o.CacheBytes, o.OpenFilesMax, o.Logger = true, salvageCache, salvageFiles, k.log
 	store, err := pebblestore.Open(old.Path("store"), o)
 	if err != nil {
 		return replica.Errorf(replica.KindPrecondition, "what the data directory %s holds can't be read: %v", directory, err)
 	}
 	defer store.Close()
-	event.SalvageBegun.Report(m.config.Logger, "directory", directory, "member", old.Name(), "id", old.ID())
-	s := &salvage{keeper: k, coord: m.coord, old: old, store: store, report: report, writesStrictKeys: writesStrictKeys}
+	event.SalvageBegun.Report(k.log, "directory", directory, "member", old.Name(), "id", old.ID())
+	s := &salvage{keeper: k, old: old, store: store, report: report, writesStrictKeys: writesStrictKeys}
 	s.count(func(p *api.SalvageProgress) {
 		p.Member, p.Name, p.PartitionsTotal = old.ID(), old.Name(), len(partitions)
 	})
@@ -117,7 +102,7 @@ func (s *salvage) reportLeft(p ring.PartitionID, objects int, err error) {
 
 // partition sends all objects of p in the old store to the owners of p.
 func (s *salvage) partition(ctx context.Context, p ring.PartitionID) {
-	agreed := s.coord.node.State()
+	agreed := s.keeper.node.State()
 	sound := func(f vnode.Found) bool {
 		k := f.Item.Key
 		if isDeleted, err := s.old.HasDeletedType(agreed, k.Type); err != nil {
@@ -153,9 +138,10 @@ func (s *salvage) page(ctx context.Context, p ring.PartitionID, items []replica.
 	bytes := 0
 	byN := make(map[int][]replica.Item)
 	var strict []strictValue
+	expiredBy, _ := s.keeper.newLook().ExpiredBy()
 	for _, item := range items {
 		bytes += len(item.Object)
-		t, _, err := s.coord.bucketType(ctx, item.Key.Type)
+		t, _, err := s.keeper.coord.BucketType(ctx, item.Key.Type)
 		if err != nil {
 			s.reportLeft(p, 1, err)
 			continue
@@ -166,7 +152,7 @@ func (s *salvage) page(ctx context.Context, p ring.PartitionID, items []replica.
 			s.reportLeft(p, 1, err)
 		case !t.Linearizable && !o.IsRegister():
 			byN[t.N] = append(byN[t.N], item)
-		case !o.LiveAt(s.coord.time.now().Earliest.UnixMilli()):
+		case !o.LiveAt(expiredBy.UnixMilli()):
 			// The key has no value to bring back.
 		case t.Linearizable && o.State() != nil:
 			strict = append(strict, strictValue{item.Key, o.State()})
@@ -183,7 +169,7 @@ func (s *salvage) page(ctx context.Context, p ring.PartitionID, items []replica.
 		var owners sync.WaitGroup
 		var mu sync.Mutex
 		left := make(map[int]bool) // indexes in of
-		for slot := range s.coord.node.State().Ring.FirstOwners(p, n) {
+		for slot := range s.keeper.node.State().Ring.FirstOwners(p, n) {
 			owners.Go(func() {
 				for _, i := range s.give(ctx, p, slot, of) {
 					mu.Lock()
@@ -208,9 +194,9 @@ func (s *salvage) page(ctx context.Context, p ring.PartitionID, items []replica.
 func (s *salvage) give(ctx context.Context, p ring.PartitionID, slot int, items []replica.Item) []int {
 	var last *replica.Error
 	for range salvageTries {
-		owners := s.coord.node.State().Ring.FirstOwners(p, slot+1)
+		owners := s.keeper.node.State().Ring.FirstOwners(p, slot+1)
 		owner := owners[len(owners)-1] // of the slot, unless a recovery has just taken that away
-		if owner != s.coord.self && !s.coord.Up(owner) {
+		if !s.keeper.coord.Reaches(owner) {
 			break
 		}
 		op := handoff.NewSalvage(p, slot, s.old.ID(), owner, items, handoff.Sending{Throttle: s.keeper.transfers})
@@ -225,7 +211,7 @@ func (s *salvage) give(ctx context.Context, p ring.PartitionID, slot int, items 
 			break
 		}
 		// The leader has the newer ring.
-		if err := s.coord.node.Refresh(ctx); err != nil {
+		if err := s.keeper.node.Refresh(ctx); err != nil {
 			break
 		}
 	}
@@ -262,8 +248,8 @@ func (s *salvage) give(ctx context.Context, p ring.PartitionID, slot int, items 
 // hint keeps an object as a hint for the owner of a slot. Changed is false if such a hint was already there.
 func (s *salvage) hint(ctx context.Context, p ring.PartitionID, slot int, item replica.Item) (changed bool, err *replica.Error) {
 	answers := make(chan replica.Message, 1)
-	s.coord.local(replica.Envelope{
-		From: s.coord.self, To: s.coord.self, Epoch: s.coord.node.State().Ring.Epoch(), Partition: p, Fallback: true,
+	s.keeper.coord.AskLocal(replica.Envelope{
+		From: s.keeper.self, To: s.keeper.self, Epoch: s.keeper.node.State().Ring.Epoch(), Partition: p, Fallback: true,
 		Deadline: clock.Now().Add(answerWithin), Message: replica.Store{Key: item.Key, Slot: slot, Object: item.Object},
 	}, func(a replica.Envelope) { answers <- a.Message })
 	timer := time.NewTimer(answerWithin)

@@ -1,7 +1,6 @@
 package member
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"testing"
@@ -14,7 +13,6 @@ import (
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/storage/pebblestore"
-	"github.com/ringd/ringd/vnode"
 )
 
 // Salvage brings each object of a former member to its owners, keeps it as a hint, or reports it as left.
@@ -84,11 +82,6 @@ func TestSalvage(t *testing.T) {
 		share(t, a, b)
 		run(t, fill(t, keyIn(a, "again", 3), newKey()), api.SalvageProgress{ObjectsRead: 1, CopiesChanged: 2})
 	})
-	t.Run("a disk error", func(t *testing.T) {
-		s := &salvage{keeper: a.keeper, coord: a.coord, store: &faultyStore{Engine: fill(t), err: errDisk}, report: func(api.SalvageProgress) {}}
-		s.partition(t.Context(), 3)
-		equal(t, "partitions left", s.mu.progress.PartitionsLeft, []ring.PartitionID{3})
-	})
 	t.Run("the slot seems to have moved", func(t *testing.T) {
 		for _, kind := range []replica.Kind{replica.KindStaleRing, replica.KindNotOwner} {
 			refuse[replica.Transfer](t, c.filters[b], kind, salvageTries-1)
@@ -122,39 +115,4 @@ func TestSalvage(t *testing.T) {
 		run(t, fill(t, keyIn(a, "later", 3), keyIn(a, "later", 3)), api.SalvageProgress{ObjectsRead: 2, CopiesChanged: 2, ObjectsLeft: 2, PartitionsLeft: []ring.PartitionID{3}})
 		equal(t, "refused hints", a.Transfers().Hints.Refused, 2)
 	})
-}
-
-// Pages are bounded by count and by size, and together hold every object once.
-func TestPages(t *testing.T) {
-	store := openStoreIn(t, t.TempDir())
-	for p, c := range []struct {
-		objects, size int
-		want          []int
-	}{
-		{0, 1, nil},
-		{pageObjects, 1, []int{pageObjects}},
-		{2*pageObjects + 1, 1, []int{pageObjects, pageObjects, 1}},
-		{5, pageBytes / 2, []int{2, 2, 1}},
-	} {
-		p, b := ring.PartitionID(p), new(storage.Batch)
-		for i := range c.objects {
-			b.Set(dataKey(p, key(fmt.Sprintf("%05d", i))), object(c.size))
-		}
-		must(t, errOf(store.Apply(b)))
-		sizes := func(ctx context.Context, more bool) (got []int) {
-			next := 0
-			must(t, pages(ctx, store, p, 0, func(vnode.Found) bool { return true }, func(page []replica.Item) bool {
-				for _, item := range page {
-					equal(t, "key", item.Key.Key, fmt.Sprintf("%05d", next))
-					next++
-				}
-				got = append(got, len(page))
-				return more
-			}))
-			return got
-		}
-		equal(t, "pages", sizes(t.Context(), true), c.want)
-		equal(t, "pages if the handler stops", sizes(t.Context(), false), c.want[:min(1, len(c.want))])
-		equal(t, "the scan ends with its context", len(sizes(cancelled(), true)) <= 1, true)
-	}
 }

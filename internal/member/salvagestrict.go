@@ -8,7 +8,6 @@ import (
 	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/base/clock"
-	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -29,7 +28,7 @@ type strictValue struct {
 // accepted loss of data, ballots may have begun again lower, so the old state could replace a later write. And an
 // owner that has merged the state's term ignores the state, even if the cluster has lost the key.
 func (s *salvage) strictKey(ctx context.Context, v strictValue) error {
-	found, err := await(func(done func(quorum.Result, error)) { s.coord.BeginGet(ctx, replica.Get{Key: v.key}, done) })
+	found, err := s.keeper.coord.Get(ctx, replica.Get{Key: v.key})
 	switch {
 	case err != nil:
 		return err
@@ -44,14 +43,14 @@ func (s *salvage) strictKey(ctx context.Context, v strictValue) error {
 	}
 	var random [10]byte
 	_, _ = rand.Read(random[:]) // this never returns an error
-	_, err = s.coord.Write(ctx, replica.Write{
+	_, err = s.keeper.coord.Write(ctx, replica.Write{
 		Key: v.key, IfAbsent: true, Request: causal.NewRequestID(clock.Now(), random), Return: replica.ReturnNothing,
 		Value: v.old.Value, ContentType: v.old.ContentType, Meta: v.old.Meta, Expiry: v.old.Expiry,
 	}, false)
 	switch {
 	case err == nil:
 		s.count(func(sum *api.SalvageProgress) { sum.StrictKeysWritten++ })
-	case asError(err).Kind == replica.KindPrecondition: // a client has written the key since the read
+	case replica.KindOf(err) == replica.KindPrecondition: // a client has written the key since the read
 		s.count(func(sum *api.SalvageProgress) { sum.StrictKeysDiffering++ })
 	default:
 		return err

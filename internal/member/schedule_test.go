@@ -15,10 +15,10 @@ import (
 )
 
 // withCoordinator runs test in a synctest bubble, with a coordinator whose ops can't send anything.
-func withCoordinator(t *testing.T, test func(*testing.T, *coordinator)) {
+func withCoordinator(t *testing.T, test func(*testing.T, *Coordinator)) {
 	set := metrics.NewSet()
 	synctest.Test(t, func(t *testing.T) {
-		test(t, &coordinator{metrics: set, tracer: new(tracing.Tracer), hedges: new(allowance)})
+		test(t, &Coordinator{metrics: set, tracer: new(tracing.Tracer), hedges: new(allowance)})
 	})
 }
 
@@ -34,7 +34,7 @@ func endingAt(at time.Time) quorum.Op {
 
 // Each of many flights ticks on time while others come and go, and afterwards the timer is off.
 func TestFlightsShareOneTimer(t *testing.T) {
-	withCoordinator(t, func(t *testing.T, c *coordinator) {
+	withCoordinator(t, func(t *testing.T, c *Coordinator) {
 		const flights = 500
 		random, ended := rand.New(rand.NewPCG(1, 2)), make(chan struct{}, flights)
 		never := c.launch(endingAt(time.Now().Add(math.MaxInt64)), quorum.View{}, waiter{ctx: context.Background()})
@@ -64,7 +64,7 @@ func TestFlightsShareOneTimer(t *testing.T) {
 
 // A caller that leaves is told once that the outcome is unknown, and the op still gets its Tick.
 func TestFlightOutlivesItsCaller(t *testing.T) {
-	withCoordinator(t, func(t *testing.T, c *coordinator) {
+	withCoordinator(t, func(t *testing.T, c *Coordinator) {
 		ctx, cancel := context.WithCancel(t.Context())
 		errs := make(chan error, 2)
 		f := c.launch(endingAt(time.Now().Add(time.Minute)), quorum.View{}, waiter{

@@ -2,7 +2,6 @@ package member
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -27,7 +26,6 @@ type services struct {
 	lastPlacement atomic.Pointer[entity.Placement]
 	// forwarding counts the calls that wait for other members.
 	forwarding atomic.Int32
-	silence    silence
 	restores   entity.Restores
 }
 
@@ -36,7 +34,7 @@ type services struct {
 const forwardingMax = 4096
 
 var errForwardingFull = &replica.Error{
-	Kind: replica.KindOverloaded, RetryAfter: retryAfter, Message: fmt.Sprintf("%d calls wait for other members, the limit", forwardingMax),
+	Kind: replica.KindOverloaded, RetryAfter: 100 * time.Millisecond, Message: fmt.Sprintf("%d calls wait for other members, the limit", forwardingMax),
 }
 
 var errDown = replica.Errorf(replica.KindNotOwner, "the member is down")
@@ -62,10 +60,10 @@ func (s *services) announce(c state.Capabilities) state.Capabilities {
 }
 
 // start starts the member's own services. They store their states through c.
-func (s *services) start(c *client.Client, now *timeOfDay) {
+func (s *services) start(c *client.Client, now *TimeOfDay) {
 	s.restores.Connect(c)
 	s.host.Store(entity.NewHost(entity.Config{
-		Services: s.own, Client: c, Router: s, Logger: s.config.Logger, Metrics: s.metrics, Tracer: s.tracer, Time: now.now,
+		Services: s.own, Client: c, Router: s, Logger: s.config.Logger, Metrics: s.metrics, Tracer: s.tracer, Time: now.Now,
 	}))
 }
 
@@ -84,6 +82,11 @@ func (s *services) placement() *entity.Placement {
 		s.lastPlacement.Store(pl)
 	}
 	return pl
+}
+
+// probe has the coordinator probe the other members while any member runs a service. It returns when the member stops.
+func (s *services) probe() {
+	s.coordinating.Load().ProbeMembers(s.ctx, func() bool { return !s.placement().IsEmpty() })
 }
 
 func (s *services) isUp(id ring.MemberID) bool {
@@ -148,7 +151,7 @@ func (s *services) Call(ctx context.Context, call replica.Call) (none replica.Ca
 		return none, err
 	}
 	defer leave()
-	if _, err := c.withOwners(ctx, s.node.State()); err != nil {
+	if _, err := c.WithOwners(ctx, s.node.State()); err != nil {
 		return none, err
 	}
 	if !s.placement().Has(call.Service) { // its member may have started a moment ago
@@ -196,7 +199,7 @@ func (s *services) forward(ctx context.Context, to ring.MemberID, p ring.Partiti
 		answer, lost = a.Message, err
 		close(answered)
 	})
-	if err := s.awaitAnswer(ctx, to, answered, call.AtMostOnce); err != nil {
+	if err := s.coordinating.Load().AwaitAnswer(ctx, to, answered, call.AtMostOnce); err != nil {
 		return none, s.errUnanswered(to, err)
 	}
 	switch a := answer.(type) {
@@ -209,25 +212,6 @@ func (s *services) forward(ctx context.Context, to ring.MemberID, p ring.Partiti
 		return none, s.errUnanswered(to, lost)
 	}
 	return none, replica.Errorf(replica.KindNotOwner, "member %s can't be reached: %v", s.node.NameOf(to), lost)
-}
-
-// awaitAnswer waits until answered is closed. It gives up if the member falls silent, so that the client can send the call
-// again. A call at most once has nothing to gain from that.
-func (s *services) awaitAnswer(ctx context.Context, from ring.MemberID, answered <-chan struct{}, atMostOnce bool) error {
-	look := time.NewTicker(probeEvery / 2)
-	defer look.Stop()
-	for atMostOnce || !s.silence.isSilent(from) {
-		select {
-		case <-answered:
-			return nil
-		case <-ctx.Done():
-			s.silence.awaited.Store(from, true)
-			return context.Cause(ctx)
-		case <-look.C:
-			s.silence.awaited.Store(from, true)
-		}
-	}
-	return errors.New("it has fallen silent")
 }
 
 func (s *services) errUnanswered(by ring.MemberID, cause error) error {

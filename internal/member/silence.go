@@ -1,6 +1,8 @@
 package member
 
 import (
+	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -31,44 +33,59 @@ type silence struct {
 	awaited sync.Map
 }
 
-// isSilent reports whether a member is silent. Nobody is if s is nil.
+// isSilent reports whether a member is silent.
 func (s *silence) isSilent(id ring.MemberID) bool {
-	if s == nil {
-		return false
-	}
 	rounds, ok := s.probes.Load(id)
 	return ok && rounds.(*atomic.Int32).Load() >= silentRounds
 }
 
 // heard notes that a member has answered another message. Its probe may be stuck behind many others in a busy stream.
 func (s *silence) heard(id ring.MemberID) {
-	if s == nil {
-		return
-	}
 	if rounds, ok := s.probes.Load(id); ok {
 		rounds.(*atomic.Int32).Store(0)
 	}
 }
 
-// probe probes the other members until this one stops.
-func (s *services) probe() { clock.Every(s.ctx, probeEvery, s.probeMembers) }
+// ProbeMembers probes the other members until ctx ends. It skips each round for which isNeeded returns false.
+func (c *Coordinator) ProbeMembers(ctx context.Context, isNeeded func() bool) {
+	clock.Every(ctx, probeEvery, func() {
+		if isNeeded() {
+			c.probeOnce()
+		}
+	})
+}
 
-// probeMembers is one round. It sends a probe to each neighbour or awaited member that has none to answer.
-func (s *services) probeMembers() {
-	pl := s.placement()
-	if pl.IsEmpty() {
-		return
-	}
-	probes := &s.silence.probes
-	for id := range pl.Agreed.Members {
-		_, isAwaited := s.silence.awaited.LoadAndDelete(id)
+// probeOnce is one round. It sends a probe to each neighbour or awaited member that has none to answer.
+func (c *Coordinator) probeOnce() {
+	probes := &c.silence.probes
+	for id := range c.node.State().Members {
+		_, isAwaited := c.silence.awaited.LoadAndDelete(id)
 		if rounds, ok := probes.Load(id); ok {
 			rounds.(*atomic.Int32).Add(1)
-		} else if (isAwaited || s.peers.IsNeighbour(id)) && s.peers.Reachable(id) {
+		} else if (isAwaited || c.peers.IsNeighbour(id)) && c.peers.Reachable(id) {
 			probes.Store(id, new(atomic.Int32))
 			// A call without a service is refused at once.
-			env := replica.Envelope{From: s.dir.ID(), To: id, Deadline: clock.Now().Add(probeWithin), Message: replica.Call{}}
-			s.peers.Send(env, func(replica.Envelope, error) { probes.Delete(id) })
+			env := replica.Envelope{From: c.self, To: id, Deadline: clock.Now().Add(probeWithin), Message: replica.Call{}}
+			c.peers.Send(env, func(replica.Envelope, error) { probes.Delete(id) })
 		}
 	}
+}
+
+// AwaitAnswer waits until answered is closed. It gives up if the member falls silent, so that the client can send the call
+// again. A call at most once has nothing to gain from that.
+func (c *Coordinator) AwaitAnswer(ctx context.Context, from ring.MemberID, answered <-chan struct{}, atMostOnce bool) error {
+	look := time.NewTicker(probeEvery / 2)
+	defer look.Stop()
+	for atMostOnce || !c.silence.isSilent(from) {
+		select {
+		case <-answered:
+			return nil
+		case <-ctx.Done():
+			c.silence.awaited.Store(from, true)
+			return context.Cause(ctx)
+		case <-look.C:
+			c.silence.awaited.Store(from, true)
+		}
+	}
+	return errors.New("it has fallen silent")
 }

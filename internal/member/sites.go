@@ -42,7 +42,7 @@ func (s ownSite) Query(ctx context.Context, to ring.MemberID, query []byte) ([]b
 
 func (s ownSite) Ask(env replica.Envelope, then func(replica.Message)) {
 	to := env.To
-	s.coord.ask(env, 0, func(e replica.Event, _ replica.Spent) {
+	s.coord.Ask(env, 0, func(e replica.Event, _ replica.Spent) {
 		if answer, ok := e.(replica.Answer); ok {
 			then(answer.Message)
 		} else {

@@ -12,17 +12,17 @@ import (
 // Earlier releases rely on every key having an entry in its hash tree, and would lose data on a store with sparse trees. So
 // the data directory is marked before the vnodes may leave out an entry, and these releases refuse a marked directory.
 
-func (d *dataStore) knowsSparseTrees() bool {
-	return d.config.capabilities().Has(state.CapabilitySparseTrees)
+func (d *Store) knowsSparseTrees() bool {
+	return state.CapabilitiesOf(uint32(d.config.WireMax)).Has(state.CapabilitySparseTrees)
 }
 
 // forVnodes returns what the vnodes need to know of an agreed state. If it allows sparse trees, the directory has its mark.
-func (d *dataStore) forVnodes(agreed *state.State) vnode.Installed {
-	e := upkeep.ForVnodes(agreed, d.dir.ID())
+func (d *Store) forVnodes(agreed *state.State) vnode.Installed {
+	e := upkeep.ForVnodes(agreed, d.config.Dir.ID())
 	// The agreed state may still describe the member as it ran before this start.
 	e.SparseTrees = e.SparseTrees && d.knowsSparseTrees()
 	if e.SparseTrees {
-		if err := d.dir.SetSparseTrees(true); err != nil {
+		if err := d.config.Dir.SetSparseTrees(true); err != nil {
 			d.config.Logger.Debug("the hash trees stay dense until the agreed state changes again", "error", err)
 			e.SparseTrees = false
 		}
@@ -32,18 +32,18 @@ func (d *dataStore) forVnodes(agreed *state.State) vnode.Installed {
 
 // prepareGoingBack makes the store fit for an earlier release, if the member runs as one (--wire-max). Call it before the
 // vnodes start.
-func (d *dataStore) prepareGoingBack(c vnode.Config, notice func(vnode.Notice)) error {
-	if !d.dir.HasSparseTrees() || d.knowsSparseTrees() {
+func (d *Store) prepareGoingBack(c vnode.Config) error {
+	if !d.config.Dir.HasSparseTrees() || d.knowsSparseTrees() {
 		return nil
 	}
 	report := func(n vnode.Notice) {
 		// Nothing repairs yet. The running vnodes find corrupt records and incomplete data again, but not a loss.
 		if n.Kind == vnode.NoticeReadFailed {
-			notice(n)
+			d.config.Notice(n)
 		}
 	}
-	if err := vnode.MakeTreesDense(clock.Now(), c, d.store, report); err != nil {
+	if err := vnode.MakeTreesDense(clock.Now(), c, d.engine, report); err != nil {
 		return fmt.Errorf("preparing the store for --wire-max %d: %w", d.config.WireMax, err)
 	}
-	return d.dir.SetSparseTrees(false)
+	return d.config.Dir.SetSparseTrees(false)
 }

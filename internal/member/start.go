@@ -4,14 +4,16 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"time"
 
 	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/handoff/upkeep"
 	"github.com/ringd/ringd/internal/base/bytesize"
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/base/version"
 	"github.com/ringd/ringd/internal/entity"
 	"github.com/ringd/ringd/internal/monitor/tracing"
-	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/vnode/executor"
 )
 
 // Start starts a member that runs the given services, and returns when it serves. If the member must not take part in
@@ -39,7 +41,7 @@ func (m *Member) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	m.time.learn(ctx)
+	m.time.Learn(ctx)
 	if err := m.openToRequests(ctx, proven); err != nil {
 		return err
 	}
@@ -62,20 +64,21 @@ func (m *Member) start(ctx context.Context) error {
 
 // openHost takes what the member needs of its host: its share of the files that may be open, its certificates, its data
 // directory and its audit log.
-func (m *Member) openHost(ctx context.Context) error {
-	mayOpen, err := openFiles(m.config.Logger)
+func (m *Member) openHost(ctx context.Context) (err error) {
+	m.conns, m.storeFiles, err = ShareFiles(Limits{
+		ClientsMax: m.config.ClientsMax, ClientsPerAddress: m.config.ClientsPerAddress,
+		HasRedis: m.config.Redis != "", HasSentinel: m.config.RedisSentinel != "",
+	}, m.config.Logger)
 	if err != nil {
 		return err
 	}
-	m.files = shareFiles(mayOpen, m.config.ClientsMax)
-	if m.config.Redis != "" {
-		m.files.shareWithRedis(m.config.ClientsMax, m.config.RedisSentinel != "")
-	}
-	m.servers.conns = newConns(m.files, m.config.ClientsPerAddress, m.config.Logger)
-	if err := m.access.openTLS(); err != nil {
+	// The certificates are read before the data directory is opened, so that a new directory does not keep a name that the
+	// certificate lacks.
+	source, err := m.config.readCertificates()
+	if err != nil {
 		return err
 	}
-	if err := waitForRoom(ctx, m.config.DataDir, m.config.Logger); err != nil {
+	if err := WaitForRoom(ctx, m.config.DataDir, m.config.Logger); err != nil {
 		return err
 	}
 	if m.dir, err = cluster.OpenDir(m.config.DataDir, m.config.Name); err != nil {
@@ -85,27 +88,27 @@ func (m *Member) openHost(ctx context.Context) error {
 	if err := RemoveEndpoints(m.config.DataDir); err != nil {
 		return err
 	}
-	nameOf := func(id ring.MemberID) string { return m.node.NameOf(id) }
-	if m.tracer, err = tracing.New(ctx, m.config.Traces, m.config.Name, nameOf, m.config.Logger); err != nil {
+	if m.tracer, err = tracing.New(ctx, m.config.Traces, m.config.Name, m.nameOf, m.config.Logger); err != nil {
 		return err
 	}
-	return m.access.openGuard()
+	return m.openAccess(source)
 }
 
 // openPorts begins to accept connections.
 func (m *Member) openPorts(ctx context.Context) error {
-	l, err := m.config.openListeners(ctx)
+	l, err := Listen(ctx, Addresses{GRPC: m.config.Listen, HTTP: m.config.HTTP, Redis: m.config.Redis, Sentinel: m.config.RedisSentinel}, m.config.Logger)
 	if err != nil {
 		return err
 	}
-	m.endpoints, err = m.config.reachable(l.endpoints())
+	at := l.Addresses()
+	m.endpoints, err = m.config.reachable(Endpoints{GRPC: at.GRPC, HTTP: at.HTTP, Redis: at.Redis, RedisSentinel: at.Sentinel})
 	if err == nil {
 		err = m.connect(ctx)
 	}
 	if err != nil {
-		return errors.Join(err, l.close())
+		return errors.Join(err, l.Close())
 	}
-	m.servers.serve(l)
+	m.servers.Serve(l, m.fail)
 	return nil
 }
 
@@ -116,7 +119,7 @@ func (m *Member) enterCluster(ctx context.Context) (proven bool, _ error) {
 		return false, err
 	}
 	m.dirChecked.Store(true)
-	m.access.warnOfIgnoredSettings()
+	m.warnOfIgnoredSettings()
 	m.endpoints.Gossip = m.node.GossipAddress()
 	agreed, cancel := context.WithTimeout(ctx, m.config.StartWithin)
 	proven = m.node.WaitStarted(agreed)
@@ -143,25 +146,51 @@ func (m *Member) enterCluster(ctx context.Context) (proven bool, _ error) {
 func (m *Member) openToRequests(ctx context.Context, proven bool) error {
 	m.followMembers() // before the keeper asks who is up
 	if m.isGateway() {
-		m.coord = m.newCoordinator()
+		m.coord = m.newCoordinator(nil)
 		m.keeper = m.newKeeper(nil)
 	} else {
-		if err := m.data.open(ctx, m.files.store, proven, m.time, m.notice); err != nil {
+		if err := m.openData(ctx, proven); err != nil {
 			return err
 		}
-		m.coord = m.newCoordinator()
-		m.keeper = m.newKeeper(m.data.store)
-		m.running.Go(func() { m.keeper.run(m.ctx) })
-		m.data.watchDisk()
+		m.coord = m.newCoordinator(m.data.Vnodes())
+		m.keeper = m.newKeeper(m.data.Engine())
+		m.running.Go(func() { m.keeper.Run(m.ctx) })
+		m.running.Go(func() { m.data.Run(m.ctx) })
 	}
 	m.coordinating.Store(m.coord)
 	return nil
 }
 
-func (m *Member) newCoordinator() *coordinator {
-	return &coordinator{
-		self: m.dir.ID(), node: m.node, peers: m.peers, pool: m.data.pool, latency: newLatencies(), silence: &m.services.silence, time: m.time,
-		hedges: &allowance{share: hedgeShare, most: hedgeBurst}, metrics: m.metrics, tracer: m.tracer, log: m.config.Logger,
-		largeReads: newLargeReads(), catchUp: m.catchUp, newer: make(chan newerState, 1), full: m.admitter.full.Load,
+func (m *Member) openData(ctx context.Context, proven bool) (err error) {
+	m.data, err = openData(ctx, dataConfig{
+		Dir: m.dir, Node: m.node, Proven: proven, Clock: m.time.ForVnodes(), WireMax: m.config.WireMax,
+		Memory: m.memory, FilesMax: m.storeFiles, BlockingSyncs: m.config.BlockingSyncs,
+		Notice: m.notice, CatchUp: m.catchUp, Touched: m.waits.Note, Metrics: m.metrics, Logger: m.config.Logger,
+	})
+	if err == nil {
+		m.large = NewLargeCollections(m.data, m.config.Alarms.CollectionBytes, m.config.Alarms.Patience)
+	}
+	return err
+}
+
+func (m *Member) newCoordinator(vnodes *executor.Pool) *Coordinator {
+	return newCoordinator(coordinatorConfig{
+		Node: m.node, Peers: m.peers, Vnodes: vnodes, Time: m.time, CatchUp: m.catchUp,
+		Metrics: m.metrics, Tracer: m.tracer, Logger: m.config.Logger,
+	})
+}
+
+func (m *Member) newKeeper(store Storage) *Keeper {
+	return newKeeper(keeperConfig{
+		Node: m.node, Coordinator: m.coord, Storage: store, Look: m.newLook, SweepEvery: m.config.SweepEvery,
+		Metrics: m.metrics, Logger: m.config.Logger,
+	})
+}
+
+// newLook returns what the member knows at present about the cluster, its own load and the time.
+func (m *Member) newLook() upkeep.Look {
+	return upkeep.Look{
+		State: m.node.State(), Up: m.coord.Up, Overloaded: m.admitter.IsFull(),
+		ExpiredBy: func() (time.Time, bool) { now := m.time.Now(); return now.Earliest, now.Known() },
 	}
 }

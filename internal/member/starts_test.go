@@ -2,14 +2,19 @@ package member
 
 import (
 	"bufio"
+	"bytes"
+	"context"
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"os"
+	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -187,4 +192,48 @@ func TestRefusalsOfStrangers(t *testing.T) {
 	addrs, err := clusterTransport{}.Lookup(t.Context(), "localhost:7")
 	must(t, err)
 	equal(t, "a name resolves with its port", slices.Contains(addrs, "127.0.0.1:7"), true)
+}
+
+// TestStartWaitsForRoom starts a member on a full disk. The member logs that once, and goes on by itself when
+// there is room. It can also be told to end before that.
+func TestStartWaitsForRoom(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("only root mounts a small file system")
+	}
+	dir := t.TempDir()
+	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=64k"); err != nil {
+		t.Skipf("no small file system: %v", err)
+	}
+	t.Cleanup(func() {
+		if err := syscall.Unmount(dir, 0); err != nil {
+			t.Error(err)
+		}
+	})
+	var log bytes.Buffer
+	config := DefaultConfig()
+	config.Name, config.DataDir, config.Bootstrap = "m", filepath.Join(dir, "data"), true
+	config.Logger = slog.New(slog.NewTextHandler(&log, nil))
+
+	ctx, cancel := context.WithTimeout(t.Context(), 3*roomTick)
+	defer cancel()
+	if _, err := Start(ctx, config); !errors.Is(err, context.DeadlineExceeded) {
+		t.Fatalf("a start that was told to end: %v", err)
+	}
+	if n := strings.Count(log.String(), "the disk is full"); n != 1 {
+		t.Errorf("it was told %d times:\n%s", n, &log)
+	}
+
+	started := make(chan error, 1)
+	go func() { started <- WaitForRoom(t.Context(), config.DataDir, config.Logger) }()
+	if err := syscall.Mount("tmpfs", dir, "tmpfs", syscall.MS_REMOUNT, "size=8m"); err != nil {
+		t.Fatal(err)
+	}
+	select {
+	case err := <-started:
+		if err != nil {
+			t.Error(err)
+		}
+	case <-time.After(time.Minute):
+		t.Error("there is room, and the start still waits")
+	}
 }

@@ -14,31 +14,42 @@ func (m *Member) Close() error {
 	if m.serving.Load() {
 		event.Stopping.Report(m.config.Logger)
 	}
-	m.servers.sendClientsAway()
+	m.sendClientsAway()
 	errs := []error{m.stopFeatures()}
 
 	// The member stops to serve.
 	m.serving.Store(false)
 	m.cancel()
-	m.servers.stopHealth()
+	if m.servers != nil {
+		m.servers.StopHealth()
+	}
 	if m.dir != nil {
 		errs = append(errs, RemoveEndpoints(m.config.DataDir))
 	}
 	m.stopServing()
 
 	// It ends whatever its goroutines may wait for.
-	errs = append(errs, m.data.stopVnodes())
+	if m.data != nil {
+		errs = append(errs, m.data.Vnodes().Close())
+	}
 	if m.node != nil {
 		errs = append(errs, m.node.Close())
 	}
 	if m.peers != nil {
 		errs = append(errs, m.peers.Close())
 	}
-	errs = append(errs, m.servers.close())
+	if m.servers != nil {
+		errs = append(errs, m.servers.Close())
+	}
+	if m.client != nil {
+		errs = append(errs, m.client.Close())
+	}
 	<-m.running.Close()
 
 	// Nothing uses its files any more.
-	errs = append(errs, m.data.close())
+	if m.data != nil {
+		errs = append(errs, m.data.Close())
+	}
 	if m.gatewayLeft.Load() {
 		errs = append(errs, m.dir.Reset())
 	}
@@ -47,4 +58,11 @@ func (m *Member) Close() error {
 	}
 	m.observer.close()
 	return errors.Join(errs...)
+}
+
+// sendClientsAway asks the clients to leave, and waits a short time for them. Further calls do nothing.
+func (m *Member) sendClientsAway() {
+	if m.serving.Load() && !m.stopping.Swap(true) {
+		m.servers.SendClientsAway(m.broken.Load)
+	}
 }

@@ -15,7 +15,7 @@ func TestNoRequestBeginsAfterTheStop(t *testing.T) {
 	for range 500 {
 		m := &foundation{inFlight: gate.New()}
 		m.leave = m.inFlight.Leave
-		m.coordinating.Store(new(coordinator))
+		m.coordinating.Store(new(Coordinator))
 		m.serving.Store(true)
 		var stopped atomic.Bool
 		var clients sync.WaitGroup

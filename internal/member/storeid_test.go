@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/internal/testing/nodetest"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
 )
@@ -17,7 +18,8 @@ func TestIdentifyStore(t *testing.T) {
 	dir, err := cluster.OpenDir(t.TempDir(), "a")
 	must(t, err)
 	defer dir.Close()
-	agreed, _ := elasticState(t)
+	node, _ := nodetest.Idle(t, ring.MemberID{2}, ring.MemberID{3})
+	agreed := node.State()
 	store := openStoreIn(t, dir.Path("store"))
 	// Marking a partition removes its hash tree.
 	entry := func(p int) []byte {

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/ringd/ringd/internal/peer"
-	"github.com/ringd/ringd/internal/peer/peerpb"
 	"github.com/ringd/ringd/internal/topic"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -45,11 +44,6 @@ func (t *topics) follow() {
 		}
 	}
 	t.hub.SetMembers(names)
-}
-
-// serveLink is a peer.TopicsHandler.
-func (t *topics) serveLink(ctx context.Context, link peerpb.PeerTopics_LinkServer, hangUp context.CancelCauseFunc) {
-	t.hub.Serve(ctx, link, hangUp)
 }
 
 func (t *topics) stop() error {

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/replica"
@@ -16,7 +17,8 @@ import (
 
 // transfers runs the ops of package handoff, and limits how many bytes per second they send.
 type transfers struct {
-	coord   *coordinator
+	coord   *Coordinator
+	node    *cluster.Node
 	limiter *rate.Limiter // bytes; its burst is at least burstMin
 
 	mu struct {
@@ -48,8 +50,8 @@ const (
 	askAgain = time.Second
 )
 
-func newTransfers(c *coordinator, bytesPerSecond int64) *transfers {
-	t := &transfers{coord: c, limiter: rate.NewLimiter(0, 0)}
+func newTransfers(c *Coordinator, node *cluster.Node, bytesPerSecond int64) *transfers {
+	t := &transfers{coord: c, node: node, limiter: rate.NewLimiter(0, 0)}
 	t.mu.running = make(map[*transfer]struct{})
 	t.setRate(bytesPerSecond)
 	return t
@@ -92,7 +94,7 @@ func (t *transfers) runAt(ctx context.Context, epoch ring.Epoch, p ring.Partitio
 		t.mu.Unlock()
 	}()
 
-	epoch = cmp.Or(epoch, t.coord.node.State().Ring.Epoch())
+	epoch = cmp.Or(epoch, t.node.State().Ring.Epoch())
 	events := make(chan replica.Event, eventsMax)
 	gone := make(chan struct{})
 	defer close(gone)
@@ -111,8 +113,8 @@ func (t *transfers) runAt(ctx context.Context, epoch ring.Epoch, p ring.Partitio
 		tr.mu.progress = op.Progress()
 		tr.mu.Unlock()
 		for _, s := range fx.Sends {
-			t.coord.ask(replica.Envelope{
-				From: t.coord.self, To: s.To, Epoch: epoch, Partition: p, Fallback: s.Fallback,
+			t.coord.Ask(replica.Envelope{
+				From: t.node.ID(), To: s.To, Epoch: epoch, Partition: p, Fallback: s.Fallback,
 				Deadline: clock.Now().Add(answerWithin), Message: s.Message,
 			}, s.Seq, then)
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/handoff"
+	"github.com/ringd/ringd/internal/testing/nodetest"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -21,11 +22,25 @@ func (pause) Progress() handoff.Progress { return handoff.Progress{} }
 // TestWaitingIsNoSilence: an op that waits for a time does not fail because no answer comes.
 func TestWaitingIsNoSilence(t *testing.T) {
 	t.Parallel()
-	m := startMember(t, "a")
+	node, _ := nodetest.Idle(t)
 	synctest.Test(t, func(t *testing.T) {
-		if err := newTransfers(m.coord, 64<<10).run(t.Context(), 0, pause{time.Now().Add(4 * answerWithin)}); err != nil {
+		if err := newTransfers(nil, node, 64<<10).run(t.Context(), 0, pause{time.Now().Add(4 * answerWithin)}); err != nil {
 			t.Error(err)
 		}
+	})
+}
+
+// silentOp is an op that waits for an answer which never comes.
+type silentOp struct{ pause }
+
+func (silentOp) Step(time.Time, replica.Event) handoff.Effects { return handoff.Effects{} }
+
+func TestTransferWithoutAnswersFails(t *testing.T) {
+	node, _ := nodetest.Idle(t)
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		failsWith(t, "silence", newTransfers(nil, node, 1).run(t.Context(), 0, silentOp{}), replica.KindUnknown)
+		equal(t, "waited", time.Since(began), answerWithin)
 	})
 }
 
@@ -33,7 +48,7 @@ func TestWaitingIsNoSilence(t *testing.T) {
 // before its turn.
 func TestThrottle(t *testing.T) {
 	const perSecond, object = 64 << 10, 1 << 20
-	tr := newTransfers(nil, perSecond)
+	tr := newTransfers(nil, nil, perSecond)
 	now := time.Now()
 	end := now.Add(time.Hour)
 	sent := 0
@@ -56,7 +71,7 @@ func TestThrottle(t *testing.T) {
 // A message above the burst is paid for, too. A waiting op soon asks again, and then gets the new rate.
 func TestThrottleFollowsTheRate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		tr := newTransfers(nil, 64<<10)
+		tr := newTransfers(nil, nil, 64<<10)
 		equal(t, "first wait", tr.Take(time.Now(), 2*burstMin), 0)
 		equal(t, "second wait", tr.Take(time.Now(), 1), askAgain)
 		tr.setRate(4 * burstMin)

@@ -12,7 +12,7 @@ import (
 )
 
 // count counts an op that has ended. Failure is nil if it succeeded.
-func (k *keeper) count(op handoff.Op, failure *replica.Error) {
+func (k *Keeper) count(op handoff.Op, failure *replica.Error) {
 	s, p := k.metrics, op.Progress()
 	switch op := op.(type) {
 	case *handoff.Exchange:
@@ -49,8 +49,8 @@ func (k *keeper) count(op handoff.Op, failure *replica.Error) {
 	}
 }
 
-// readTransfers describes the keeper's transfers for a reading.
-func (k *keeper) readTransfers() reading.Transfers {
+// ReadTransfers describes the keeper's transfers for a reading.
+func (k *Keeper) ReadTransfers() reading.Transfers {
 	out := reading.Transfers{
 		MovedBytes: k.metrics.MovedBytes.Load(), MovesFailed: k.metrics.MovesFailed.Load(), HintsRefused: k.metrics.HintsRefused.Load(),
 	}
@@ -67,27 +67,24 @@ func (k *keeper) readTransfers() reading.Transfers {
 }
 
 // countTotals takes the totals that the step machine of upkeep has counted.
-func (k *keeper) countTotals(t upkeep.Totals) {
+func (k *Keeper) countTotals(t upkeep.Totals) {
 	s := k.metrics
 	s.Reaped.Store(t.Reaped)
 	s.RecordsCorrupt.Store(t.Damaged)
 	s.RecordsRestored.Store(t.Restored)
 }
 
-// Transfers implements api.Backend.
-func (m *Member) Transfers() api.Transfers {
+// Transfers returns the transfers under way, and the totals of hints, comparisons and tombstones.
+func (k *Keeper) Transfers() api.Transfers {
 	var out api.Transfers
-	if !m.serving.Load() {
-		return out
-	}
-	k, now := m.keeper, clock.Now()
+	now := clock.Now()
 	for _, t := range k.transfers.snapshot() {
 		out.Running = append(out.Running, api.Transfer{
 			Kind: string(t.Kind), Partition: t.Partition, Slot: t.Slot, From: t.From, To: t.To,
 			Done: t.Done, Total: t.Total, Bytes: t.Bytes, Elapsed: now.Sub(t.began),
 		})
 	}
-	s, status := k.metrics, k.status()
+	s, status := k.metrics, k.Status()
 	out.Hints = api.HintTotals{
 		Stored: s.HintsStored.Load(), Delivered: s.HintsDelivered.Load(), Refused: s.HintsRefused.Load(), Dropped: s.HintsDropped.Load(),
 		Kept: int(status.Hints), KeptBytes: status.HintBytes,

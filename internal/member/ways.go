@@ -15,18 +15,11 @@ func (m *Member) ways() api.IO {
 	if !m.serving.Load() {
 		return api.IO{}
 	}
-	return api.IO{Syncs: m.data.syncs(), Sockets: socketsWay(), Transport: transportWay(m.peers.Stats(), m.node.NameOf)}
-}
-
-// syncs returns how the store syncs its write-ahead log.
-func (d *dataStore) syncs() api.Way {
-	if d.store == nil {
-		return api.Way{}
+	ways := api.IO{Sockets: socketsWay(), Transport: transportWay(m.peers.Stats(), m.node.NameOf)}
+	if !m.isGateway() {
+		ways.Syncs = m.data.Syncs()
 	}
-	if why, block := d.store.SyncsBlock(); block {
-		return api.Way{Name: "blocking", Reason: why}
-	}
-	return api.Way{Name: "asynchronous"}
+	return ways
 }
 
 func socketsWay() api.Way {

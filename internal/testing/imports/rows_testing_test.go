@@ -25,6 +25,11 @@ var testingRows = []row{
 		tests:  []string{"internal/testing/model/explore", "replica", "ring", "register", "vnode", "quorum", "cluster/state", "internal/redis/command", "internal/redis/group"},
 	},
 	{
+		folder: "internal/testing/nodetest",
+		why:    "the parts of a member use nodetest in their own tests, so it can import none of them",
+		within: []string{"cluster", "cluster/state", "replica", "ring"},
+	},
+	{
 		folder: "internal/testing/plants",
 		why:    "plants are edits of source text: they must build without the packages that they break",
 	},

@@ -16,7 +16,7 @@ var inputs = []Plant{
 		Name:    "sweep-trusts-own-clock",
 		Mistake: "the sweep goes by this member's clock alone, so a clock that is ahead deletes values that have not expired",
 		Edits: []Edit{{
-			File: "internal/member/keeper.go",
+			File: "internal/member/start.go",
 			Old:  "return now.Earliest, now.Known()",
 			New:  "return now.Latest, true",
 		}},

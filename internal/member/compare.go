@@ -54,26 +54,9 @@ func allPartitions(agreed *state.State) []ring.PartitionID {
 	return all
 }
 
-// beginRepair begins a request to repair or compare data. It returns the keeper, a context that also ends with
-// the member, and a function to call at the end.
-func (m *Member) beginRepair(ctx context.Context) (*keeper, context.Context, func(), error) {
-	_, leave, err := m.enter()
-	if err != nil {
-		return nil, nil, nil, err
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	stop := context.AfterFunc(m.ctx, cancel)
-	return m.keeper, ctx, func() { stop(); cancel(); leave() }, nil
-}
-
-// Repair implements api.Backend.
-func (m *Member) Repair(ctx context.Context, what api.RepairScope, report func(api.RepairProgress)) error {
-	k, ctx, done, err := m.beginRepair(ctx)
-	if err != nil {
-		return err
-	}
-	defer done()
-	agreed := m.node.State()
+// Repair compares this member's partitions with their other holders, and has both sides merge what differs.
+func (k *Keeper) Repair(ctx context.Context, what api.RepairScope, report func(api.RepairProgress)) error {
+	agreed := k.node.State()
 	partitions, err := inScope(agreed, what)
 	if err != nil {
 		return err
@@ -83,8 +66,7 @@ func (m *Member) Repair(ctx context.Context, what api.RepairScope, report func(a
 		wanted[p] = true
 	}
 	var pairs []handoff.Pair
-	up := func(id ring.MemberID) bool { return id == m.coord.self || m.coord.Up(id) }
-	for _, pair := range upkeep.Pairs(agreed, m.coord.self, up) {
+	for _, pair := range upkeep.Pairs(agreed, k.self, k.coord.Reaches) {
 		if wanted[pair.Partition] {
 			pairs = append(pairs, pair)
 		}
@@ -112,7 +94,7 @@ func (m *Member) Repair(ctx context.Context, what api.RepairScope, report func(a
 }
 
 // compareWithRetries is compare, but if one of the vnodes is in another comparison, it tries again.
-func (k *keeper) compareWithRetries(ctx context.Context, pair handoff.Pair, bucketType string) comparison {
+func (k *Keeper) compareWithRetries(ctx context.Context, pair handoff.Pair, bucketType string) comparison {
 	for try := 1; ; try++ {
 		c := k.compare(ctx, pair, bucketType)
 		if !c.busy || try == compareTries {
@@ -134,14 +116,9 @@ func ended(ctx context.Context) error {
 	return replica.Errorf(replica.KindUnavailable, "the member is stopping, or the caller left")
 }
 
-// Verify implements api.Backend.
-func (m *Member) Verify(ctx context.Context, what api.RepairScope, list bool, report func(api.VerifyProgress)) error {
-	k, ctx, done, err := m.beginRepair(ctx)
-	if err != nil {
-		return err
-	}
-	defer done()
-	agreed := m.node.State()
+// Verify compares the copies of each key, and changes nothing. If list is set, the reports name the keys that differ.
+func (k *Keeper) Verify(ctx context.Context, what api.RepairScope, list bool, report func(api.VerifyProgress)) error {
+	agreed := k.node.State()
 	partitions, err := inScope(agreed, what)
 	if err != nil {
 		return err
@@ -156,7 +133,7 @@ func (m *Member) Verify(ctx context.Context, what api.RepairScope, list bool, re
 	each(ctx, agreed.Settings.TransferConcurrency, partitions, func(p ring.PartitionID) {
 		var copies []ring.MemberID
 		if everywhere {
-			copies = m.coord.fallbacks(agreed, p, agreed.Ring.Replicas())
+			copies = k.coord.Fallbacks(agreed, p, agreed.Ring.Replicas())
 		}
 		v := handoff.NewVerify(handoff.VerifyConfig{
 			Partition: p, Owners: agreed.Ring.Owners(p), Copies: copies, Types: upkeep.Holders(agreed, p), BucketType: what.BucketType,
@@ -190,21 +167,16 @@ func differences(p ring.PartitionID, found []handoff.Difference) []api.Differenc
 	return out
 }
 
-// CheckTrees implements api.Backend.
-func (m *Member) CheckTrees(ctx context.Context, p *ring.PartitionID, report func(api.TreeProgress)) error {
-	k, ctx, done, err := m.beginRepair(ctx)
-	if err != nil {
-		return err
-	}
-	defer done()
-	agreed := m.node.State()
+// CheckTrees checks the hash trees of this member's vnode of p against its records. If p is nil, it checks all vnodes.
+func (k *Keeper) CheckTrees(ctx context.Context, p *ring.PartitionID, report func(api.TreeProgress)) error {
+	agreed := k.node.State()
 	partitions, err := inScope(agreed, api.RepairScope{Partition: p})
 	if err != nil {
 		return err
 	}
 	var own []ring.PartitionID
 	for _, p := range partitions {
-		if agreed.Ring.IsOwner(p, agreed.Ring.Replicas(), m.dir.ID()) {
+		if agreed.Ring.IsOwner(p, agreed.Ring.Replicas(), k.self) {
 			own = append(own, p)
 		}
 	}

@@ -1,0 +1,81 @@
+package member
+
+import (
+	"context"
+
+	"github.com/ringd/ringd/api"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// withKeeper carries out a request that the keeper answers. The context that do gets also ends when the member stops.
+func (m *Member) withKeeper(ctx context.Context, do func(context.Context) error) error {
+	_, leave, err := m.enter()
+	if err != nil {
+		return err
+	}
+	defer leave()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(m.ctx, cancel)()
+	return do(ctx)
+}
+
+// Repair implements api.Backend.
+func (m *Member) Repair(ctx context.Context, what api.RepairScope, report func(api.RepairProgress)) error {
+	return m.withKeeper(ctx, func(ctx context.Context) error { return m.keeper.Repair(ctx, what, report) })
+}
+
+// Verify implements api.Backend.
+func (m *Member) Verify(ctx context.Context, what api.RepairScope, list bool, report func(api.VerifyProgress)) error {
+	return m.withKeeper(ctx, func(ctx context.Context) error { return m.keeper.Verify(ctx, what, list, report) })
+}
+
+// CheckTrees implements api.Backend.
+func (m *Member) CheckTrees(ctx context.Context, p *ring.PartitionID, report func(api.TreeProgress)) error {
+	return m.withKeeper(ctx, func(ctx context.Context) error { return m.keeper.CheckTrees(ctx, p, report) })
+}
+
+// RepairIncomplete implements api.Backend.
+func (m *Member) RepairIncomplete(ctx context.Context, p *ring.PartitionID, report func(api.IncompleteProgress)) error {
+	return m.withKeeper(ctx, func(ctx context.Context) error { return m.keeper.RepairIncomplete(ctx, p, report) })
+}
+
+// DropBucket implements request.Dropper.
+func (m *Member) DropBucket(ctx context.Context, p ring.PartitionID, bucket replica.Key) error {
+	return m.withKeeper(ctx, func(ctx context.Context) error { return m.keeper.DropBucket(ctx, p, bucket) })
+}
+
+// Salvage implements api.Backend.
+func (m *Member) Salvage(ctx context.Context, directory string, report func(api.SalvageProgress)) error {
+	return m.salvage(ctx, directory, false, report)
+}
+
+// SalvageWithStrictKeys implements api.Backend.
+func (m *Member) SalvageWithStrictKeys(ctx context.Context, directory string, report func(api.SalvageProgress)) error {
+	return m.salvage(ctx, directory, true, report)
+}
+
+func (m *Member) salvage(ctx context.Context, directory string, writesStrictKeys bool, report func(api.SalvageProgress)) error {
+	if m.isGateway() {
+		return replica.Errorf(replica.KindPrecondition, "member %s is a gateway: salvage at a storage member", m.config.Name)
+	}
+	return m.withKeeper(ctx, func(ctx context.Context) error { return m.keeper.Salvage(ctx, directory, writesStrictKeys, report) })
+}
+
+// Transfers implements api.Backend.
+func (m *Member) Transfers() api.Transfers {
+	if !m.serving.Load() {
+		return api.Transfers{}
+	}
+	return m.keeper.Transfers()
+}
+
+// Incomplete implements api.Backend.
+func (m *Member) Incomplete() api.Incomplete {
+	if !m.serving.Load() {
+		return api.Incomplete{}
+	}
+	s := m.keeper.Status()
+	return api.Incomplete{Mending: len(s.Mending), Stuck: s.Lost}
+}
