@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/internal/member/ports"
 )
 
 // advertisedWithin is how long a member waits for the name in --advertise. It is short, because the
@@ -26,7 +27,7 @@ func (c *Config) reachable(at Endpoints) (Endpoints, error) {
 		return at, err
 	}
 	if unspecified(host) {
-		if host, err = HostAddress(c.Logger); err != nil {
+		if host, err = ports.HostAddress(c.Logger); err != nil {
 			return at, fmt.Errorf("--listen %s: %w", c.Listen, err)
 		}
 		at.GRPC = net.JoinHostPort(host, port)
@@ -53,14 +54,14 @@ func (c *Config) gossipHost(ctx context.Context, at Endpoints) (string, error) {
 	if c.Advertise == "" && !unspecified(bound) {
 		return "", nil
 	}
-	ip, err := Lookup(ctx, host, advertisedWithin, nil)
+	ip, err := ports.Lookup(ctx, host, advertisedWithin, nil)
 	if err == nil {
 		return ip, nil
 	}
 	own := "" // the bound one
 	if unspecified(bound) {
 		var hostErr error
-		if own, hostErr = HostAddress(c.Logger); hostErr != nil {
+		if own, hostErr = ports.HostAddress(c.Logger); hostErr != nil {
 			return "", fmt.Errorf("--advertise %s: %w", c.Advertise, errors.Join(err, hostErr))
 		}
 	}

@@ -7,13 +7,15 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ringd/ringd/internal/member/ports"
 )
 
 // TestTellsReachableAddresses: a member that listens on all addresses tells others one of the
 // host's.
 func TestTellsReachableAddresses(t *testing.T) {
 	t.Parallel()
-	ip, err := HostAddress(slog.New(slog.DiscardHandler))
+	ip, err := ports.HostAddress(slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Skip(err)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/member/coordinator"
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/internal/request"
 	"github.com/ringd/ringd/quorum"
@@ -26,12 +27,12 @@ var (
 
 // Get implements api.Backend.
 func (m *Member) Get(ctx context.Context, g replica.Get) (quorum.Result, error) {
-	return Await(func(done func(quorum.Result, error)) { m.BeginGet(ctx, g, done) })
+	return coordinator.Await(func(done func(quorum.Result, error)) { m.BeginGet(ctx, g, done) })
 }
 
 // Write implements api.Backend.
 func (m *Member) Write(ctx context.Context, w replica.Write) (quorum.Result, error) {
-	return Await(func(done func(quorum.Result, error)) { m.BeginWrite(ctx, w, done) })
+	return coordinator.Await(func(done func(quorum.Result, error)) { m.BeginWrite(ctx, w, done) })
 }
 
 // BeginGet implements api.Backend.

@@ -18,6 +18,7 @@ import (
 	"github.com/ringd/ringd/internal/access/audit"
 	"github.com/ringd/ringd/internal/access/password"
 	"github.com/ringd/ringd/internal/entity"
+	"github.com/ringd/ringd/internal/member/ports"
 )
 
 // Check returns the error that Start would return, as far as it can be known without changing a file, opening a port or
@@ -100,7 +101,7 @@ func checkWritable(path string, isDir bool) error {
 func (c *Config) checkListeners(ctx context.Context) error {
 	taken := make(map[netip.AddrPort]string)
 	for _, a := range []struct{ flag, addr string }{{"listen", c.Listen}, {"gossip", c.Gossip}, {"http", c.HTTP}} {
-		resolved, err := Resolve(ctx, c.Logger, a.flag, a.addr)
+		resolved, err := ports.Resolve(ctx, c.Logger, a.flag, a.addr)
 		if err != nil {
 			return err
 		}

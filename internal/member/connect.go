@@ -10,6 +10,8 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/internal/base/version"
+	"github.com/ringd/ringd/internal/member/coordinator"
+	"github.com/ringd/ringd/internal/member/ports"
 	"github.com/ringd/ringd/internal/monitor"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/internal/request"
@@ -54,7 +56,7 @@ func (m *Member) connect(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if cc.Gossip, err = Resolve(ctx, m.config.Logger, "gossip", m.config.Gossip); err != nil {
+	if cc.Gossip, err = ports.Resolve(ctx, m.config.Logger, "gossip", m.config.Gossip); err != nil {
 		return err
 	}
 	if cc.GossipAdvertise, err = m.config.gossipHost(ctx, m.endpoints); err != nil {
@@ -65,13 +67,13 @@ func (m *Member) connect(ctx context.Context) error {
 	if m.node, err = cluster.New(cc, clusterTransport{m.peers}); err != nil {
 		return err
 	}
-	m.time = NewTimeOfDay(m.node, m.config.Logger)
+	m.time = coordinator.NewTimeOfDay(m.node, m.config.Logger)
 	m.peers.Handle(m.handler)
 	m.core = request.New(m, m.admitter).WithFeeds(m).WithTopics(m.topics.forClients).WithRestoreRules(&m.services.restores).WithStatus(api.NewAdmin(m).Status)
 	m.core = m.core.WithRedis(m.redisKeys.forClients)
 	m.core.LimitFeedReaders(m.memory.Total)
 	m.core.LimitWriteBytes(m.memory.Writes)
-	m.servers = newServers(m.ctx, portsConfig{
+	m.servers = ports.New(m.ctx, ports.Config{
 		Access: m.access, Conns: m.conns, Node: m.node, Peers: m.peers, PeerOptions: pc.ServerOptions(), Core: m.core, Topics: m.topics.hub,
 		Registry: m.observer.registry, Ready: m.ready, Memory: m.memory, HTTPAPIOff: m.config.HTTPAPI == httpAPIOff,
 		Name: m.config.Name, RedisAddress: m.endpoints.Redis, HasSentinel: m.config.RedisSentinel != "",

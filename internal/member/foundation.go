@@ -11,6 +11,7 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/gate"
 	"github.com/ringd/ringd/internal/base/memory"
+	"github.com/ringd/ringd/internal/member/coordinator"
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/internal/monitor/tracing"
 	"github.com/ringd/ringd/internal/peer"
@@ -31,7 +32,7 @@ type foundation struct {
 	peers     *peer.Transport
 	node      *cluster.Node
 	// coordinating is the member's coordinator, for goroutines that may run before the disk is open. Until then it is nil.
-	coordinating atomic.Pointer[Coordinator]
+	coordinating atomic.Pointer[coordinator.Coordinator]
 
 	ctx      context.Context // ends with Member.Close
 	cancel   context.CancelFunc
@@ -67,7 +68,7 @@ func (f *foundation) State() *state.State {
 
 // enter begins a client's request. The caller has to call the returned function at the end of it. An error
 // says that the member does not serve.
-func (f *foundation) enter() (*Coordinator, func(), error) {
+func (f *foundation) enter() (*coordinator.Coordinator, func(), error) {
 	c := f.coordinating.Load()
 	if c == nil || !f.serving.Load() || !f.inFlight.Enter() {
 		return nil, nil, errNotServing

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"net/http"
+	"net/http/httptest"
 	"reflect"
 	"slices"
 	"strings"
@@ -226,4 +228,12 @@ func agree(t *testing.T, propose func() error) {
 func connections(m *Member, listener string, kind connlimit.Kind) reading.Connections {
 	all := m.conns.Read()
 	return all[slices.IndexFunc(all, func(c reading.Connections) bool { return c.Listener == listener && c.Kind == kind.String() })]
+}
+
+// httpStatus calls a handler directly, as for a caller with the given address.
+func httpStatus(h http.Handler, path, caller string) int {
+	r, w := httptest.NewRequest(http.MethodGet, path, nil), httptest.NewRecorder()
+	r.RemoteAddr = caller
+	h.ServeHTTP(w, r)
+	return w.Code
 }

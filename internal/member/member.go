@@ -13,6 +13,10 @@ import (
 	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/entity"
 	"github.com/ringd/ringd/internal/feed"
+	"github.com/ringd/ringd/internal/member/coordinator"
+	"github.com/ringd/ringd/internal/member/data"
+	"github.com/ringd/ringd/internal/member/keeper"
+	"github.com/ringd/ringd/internal/member/ports"
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/internal/request"
 	"github.com/ringd/ringd/internal/site"
@@ -34,19 +38,19 @@ type Member struct {
 	groups    feed.Watcher
 	waits     *feed.Waits
 	sites     *site.Service
-	admitter  *Admitter
+	admitter  *coordinator.Admitter
 	handler   *handler
 
 	// These are opened during the start, in this order. A gateway has neither data nor large.
-	conns   Conns
-	access  *Access
-	time    *TimeOfDay
+	conns   ports.Conns
+	access  *ports.Access
+	time    *coordinator.TimeOfDay
 	core    *request.Core
-	servers *Servers
-	data    *Store
-	large   *LargeCollections
-	coord   *Coordinator
-	keeper  *Keeper
+	servers *ports.Servers
+	data    *data.Store
+	large   *data.LargeCollections
+	coord   *coordinator.Coordinator
+	keeper  *keeper.Keeper
 	client  *client.Client
 
 	// unawaited has an element for each write under way whose client waits for no answer.
@@ -77,7 +81,7 @@ func newMember(config Config, own []*entity.Definition) *Member {
 	m.sites = m.newSites()
 	m.services = &services{foundation: f, own: own}
 	m.elastic = newElastic(f)
-	m.admitter = NewAdmitter(admission.DefaultConfig(), f.metrics)
+	m.admitter = coordinator.NewAdmitter(admission.DefaultConfig(), f.metrics)
 	m.redisKeys = newRedisStore(m)
 	m.handler = &handler{foundation: f, admitter: m.admitter, services: m.services, waits: m.waits, redisKeys: m.redisKeys}
 	return m

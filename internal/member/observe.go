@@ -7,6 +7,8 @@ import (
 	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/member/coordinator"
+	"github.com/ringd/ringd/internal/member/data"
 	"github.com/ringd/ringd/internal/monitor/hot"
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/quorum"
@@ -27,7 +29,7 @@ func observedRead(ctx context.Context, op metrics.Op, k replica.Key) observed {
 }
 
 func observedWrite(ctx context.Context, w *replica.Write) observed {
-	o := observed{ctx: ctx, op: OpOf(w), key: w.Key, bytes: len(w.Value), began: clock.Now()}
+	o := observed{ctx: ctx, op: coordinator.OpOf(w), key: w.Key, bytes: len(w.Value), began: clock.Now()}
 	for i := range w.Also {
 		o.bytes += len(w.Also[i].Value)
 	}
@@ -62,7 +64,7 @@ func (ob *observer) observe(o observed, r *quorum.Result, err error) {
 		t := agreed.BucketTypes[o.key.Type]
 		object := t.Object(o.key)
 		ob.hot.Add(clock.Now(), hot.Request{
-			Type: o.key.Type, Bucket: o.key.Bucket, Key: object, PrefixBytes: len(CollectionPrefix(object, t.Separator)),
+			Type: o.key.Type, Bucket: o.key.Bucket, Key: object, PrefixBytes: len(data.CollectionPrefix(object, t.Separator)),
 			Partition: agreed.Partition(o.key), Client: api.ClientOf(o.ctx), Bytes: bytes, Siblings: siblings,
 		}, weight)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/ringd/ringd/internal/access/certs"
 	"github.com/ringd/ringd/internal/access/origin"
 	"github.com/ringd/ringd/internal/base/textfile"
+	"github.com/ringd/ringd/internal/member/ports"
 )
 
 // auditFile is the name of the audit log in the data directory.
@@ -61,7 +62,7 @@ func (c *Config) readCertificates() (*certs.Source, error) {
 
 // openAccess opens the audit log, and prepares the checks of TLS and of logins. Without TLS, source is nil.
 func (m *Member) openAccess(source *certs.Source) (err error) {
-	m.access, err = OpenAccess(AccessConfig{
+	m.access, err = ports.OpenAccess(ports.AccessConfig{
 		Certs: source, AllowPlain: m.config.TLSTransition, Exposed: m.config.exposed(),
 		Origin:   origin.Policy{Open: m.config.HTTPAPI == httpAPIOpen, Hosts: m.config.HTTPHosts},
 		AuditLog: cmp.Or(m.config.AuditLog, filepath.Join(m.config.DataDir, auditFile)), Passwords: m.passwords,

@@ -11,6 +11,7 @@ import (
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/entity"
+	"github.com/ringd/ringd/internal/member/coordinator"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -60,7 +61,7 @@ func (s *services) announce(c state.Capabilities) state.Capabilities {
 }
 
 // start starts the member's own services. They store their states through c.
-func (s *services) start(c *client.Client, now *TimeOfDay) {
+func (s *services) start(c *client.Client, now *coordinator.TimeOfDay) {
 	s.restores.Connect(c)
 	s.host.Store(entity.NewHost(entity.Config{
 		Services: s.own, Client: c, Router: s, Logger: s.config.Logger, Metrics: s.metrics, Tracer: s.tracer, Time: now.Now,

@@ -12,6 +12,10 @@ import (
 	"github.com/ringd/ringd/internal/base/event"
 	"github.com/ringd/ringd/internal/base/version"
 	"github.com/ringd/ringd/internal/entity"
+	"github.com/ringd/ringd/internal/member/coordinator"
+	"github.com/ringd/ringd/internal/member/data"
+	"github.com/ringd/ringd/internal/member/keeper"
+	"github.com/ringd/ringd/internal/member/ports"
 	"github.com/ringd/ringd/internal/monitor/tracing"
 	"github.com/ringd/ringd/vnode/executor"
 )
@@ -65,7 +69,7 @@ func (m *Member) start(ctx context.Context) error {
 // openHost takes what the member needs of its host: its share of the files that may be open, its certificates, its data
 // directory and its audit log.
 func (m *Member) openHost(ctx context.Context) (err error) {
-	m.conns, m.storeFiles, err = ShareFiles(Limits{
+	m.conns, m.storeFiles, err = ports.ShareFiles(ports.Limits{
 		ClientsMax: m.config.ClientsMax, ClientsPerAddress: m.config.ClientsPerAddress,
 		HasRedis: m.config.Redis != "", HasSentinel: m.config.RedisSentinel != "",
 	}, m.config.Logger)
@@ -78,7 +82,7 @@ func (m *Member) openHost(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := WaitForRoom(ctx, m.config.DataDir, m.config.Logger); err != nil {
+	if err := data.WaitForRoom(ctx, m.config.DataDir, m.config.Logger); err != nil {
 		return err
 	}
 	if m.dir, err = cluster.OpenDir(m.config.DataDir, m.config.Name); err != nil {
@@ -96,7 +100,7 @@ func (m *Member) openHost(ctx context.Context) (err error) {
 
 // openPorts begins to accept connections.
 func (m *Member) openPorts(ctx context.Context) error {
-	l, err := Listen(ctx, Addresses{GRPC: m.config.Listen, HTTP: m.config.HTTP, Redis: m.config.Redis, Sentinel: m.config.RedisSentinel}, m.config.Logger)
+	l, err := ports.Listen(ctx, ports.Addresses{GRPC: m.config.Listen, HTTP: m.config.HTTP, Redis: m.config.Redis, Sentinel: m.config.RedisSentinel}, m.config.Logger)
 	if err != nil {
 		return err
 	}
@@ -162,26 +166,26 @@ func (m *Member) openToRequests(ctx context.Context, proven bool) error {
 }
 
 func (m *Member) openData(ctx context.Context, proven bool) (err error) {
-	m.data, err = openData(ctx, dataConfig{
+	m.data, err = data.Open(ctx, data.Config{
 		Dir: m.dir, Node: m.node, Proven: proven, Clock: m.time.ForVnodes(), WireMax: m.config.WireMax,
 		Memory: m.memory, FilesMax: m.storeFiles, BlockingSyncs: m.config.BlockingSyncs,
 		Notice: m.notice, CatchUp: m.catchUp, Touched: m.waits.Note, Metrics: m.metrics, Logger: m.config.Logger,
 	})
 	if err == nil {
-		m.large = NewLargeCollections(m.data, m.config.Alarms.CollectionBytes, m.config.Alarms.Patience)
+		m.large = data.NewLargeCollections(m.data, m.config.Alarms.CollectionBytes, m.config.Alarms.Patience)
 	}
 	return err
 }
 
-func (m *Member) newCoordinator(vnodes *executor.Pool) *Coordinator {
-	return newCoordinator(coordinatorConfig{
+func (m *Member) newCoordinator(vnodes *executor.Pool) *coordinator.Coordinator {
+	return coordinator.New(coordinator.Config{
 		Node: m.node, Peers: m.peers, Vnodes: vnodes, Time: m.time, CatchUp: m.catchUp,
 		Metrics: m.metrics, Tracer: m.tracer, Logger: m.config.Logger,
 	})
 }
 
-func (m *Member) newKeeper(store Storage) *Keeper {
-	return newKeeper(keeperConfig{
+func (m *Member) newKeeper(store keeper.Storage) *keeper.Keeper {
+	return keeper.New(keeper.Config{
 		Node: m.node, Coordinator: m.coord, Storage: store, Look: m.newLook, SweepEvery: m.config.SweepEvery,
 		Metrics: m.metrics, Logger: m.config.Logger,
 	})

@@ -30,6 +30,7 @@ import (
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/access/connlimit"
+	"github.com/ringd/ringd/internal/member/data"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -224,7 +225,7 @@ func TestStartWaitsForRoom(t *testing.T) {
 	}
 
 	started := make(chan error, 1)
-	go func() { started <- WaitForRoom(t.Context(), config.DataDir, config.Logger) }()
+	go func() { started <- data.WaitForRoom(t.Context(), config.DataDir, config.Logger) }()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", syscall.MS_REMOUNT, "size=8m"); err != nil {
 		t.Fatal(err)
 	}

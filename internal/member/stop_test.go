@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/internal/base/gate"
+	"github.com/ringd/ringd/internal/member/coordinator"
 )
 
 // TestNoRequestBeginsAfterTheStop: requests come while a stopping member waits for those under way. After that
@@ -15,7 +16,7 @@ func TestNoRequestBeginsAfterTheStop(t *testing.T) {
 	for range 500 {
 		m := &foundation{inFlight: gate.New()}
 		m.leave = m.inFlight.Leave
-		m.coordinating.Store(new(Coordinator))
+		m.coordinating.Store(new(coordinator.Coordinator))
 		m.serving.Store(true)
 		var stopped atomic.Bool
 		var clients sync.WaitGroup

@@ -11,6 +11,8 @@ import (
 	"github.com/ringd/ringd/api"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/access/admission"
+	"github.com/ringd/ringd/internal/member/coordinator"
 	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
@@ -99,4 +101,11 @@ func TestOnlyMemberKnowsTheTime(t *testing.T) {
 	})
 	stop(t, a)
 	equal(t, "the member knows the time", startConfig(t, a.config).TimeOfDay().Known(), true)
+}
+
+// forKV makes an admitter an api.Admission.
+type forKV struct{ *coordinator.Admitter }
+
+func (a forKV) Admit(c admission.Class, bucketType string, r api.Applicant) {
+	a.Admitter.Admit(c, bucketType, r)
 }

@@ -177,10 +177,57 @@ var servingRows = []row{
 		tests:   []string{"internal/monitor/alarm", "internal/monitor/reading", grpc, protobuf},
 	},
 	{
-		folder: "internal/member/...", clock: true,
+		folder: "internal/member", clock: true,
 		why:     "member wires one member, for ringd and for tests",
 		within:  []string{all},
 		outside: []string{all},
+	},
+	{
+		folder: "internal/member/coordinator", clock: true, std: driverBans,
+		why: "the coordinator drives quorum, and reaches stored data only through messages to vnodes",
+		within: []string{
+			"quorum", "causal", "replica", "ring", "cluster", "cluster/state", "vnode", "vnode/executor", "api", "internal/request", "internal/ordered", "internal/peer",
+			"internal/access/admission", "internal/base/clock", "internal/base/event", "internal/base/memory",
+			"internal/monitor/metrics", "internal/monitor/reading", "internal/monitor/tracing",
+		},
+		outside: []string{xsync},
+		tests:   []string{"internal/testing/nodetest", "api/ringd/v1", "handoff/upkeep", "storage/pebblestore", grpc},
+	},
+	{
+		folder: "internal/member/data", clock: true,
+		why: "data keeps the store and the vnodes, and knows neither clients nor other members",
+		within: []string{
+			"storage", "storage/pebblestore", "vnode", "vnode/executor", "handoff/upkeep", "cluster", "cluster/state", "crdt", "replica", "ring", "sortkey",
+			"internal/base/clock", "internal/base/event", "internal/base/memory", "internal/monitor/metrics", "internal/monitor/reading",
+			"api", // only for the types of the status
+		},
+		tests: []string{"internal/testing/nodetest"},
+	},
+	{
+		folder: "internal/member/keeper", clock: true, std: driverBans,
+		why: "the keeper drives handoff, and reaches vnodes and other members only through the coordinator",
+		within: []string{
+			"internal/member/coordinator", "handoff", "handoff/upkeep", "causal", "replica", "ring", "cluster", "cluster/state", "vnode", "storage",
+			"internal/base/clock", "internal/base/event", "internal/monitor/metrics", "internal/monitor/reading",
+			"api",                 // only for the types of the reports
+			"storage/pebblestore", // only for the store that is salvaged
+		},
+		outside: []string{xrate},
+		tests:   []string{"internal/testing/nodetest", "internal/member/data", "internal/base/memory"},
+	},
+	{
+		folder: "internal/member/ports", clock: true,
+		why: "ports passes its callers to a session or to the transport, and can't reach stored data in any other way",
+		within: []string{
+			"api", "api/ringd/v1", "internal/request", "internal/front/http", "internal/front/redis", "internal/monitor/reading", "internal/monitor/web",
+			"internal/peer", "internal/peer/peerpb", "internal/topic", "cluster", "cluster/account", "cluster/state", "replica", "ring",
+			"internal/access/audit", "internal/access/certs", "internal/access/connlimit", "internal/access/guard", "internal/access/origin",
+			"internal/access/password", "internal/access/tlsport",
+			"internal/base/clock", "internal/base/event", "internal/base/gate", "internal/base/memory", "internal/base/version",
+			"client", // only for the interface Local
+		},
+		outside: []string{grpc, protobuf, prometheus, lru, sockaddr},
+		tests:   []string{xsys},
 	},
 	{
 		folder: ".",

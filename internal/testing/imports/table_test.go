@@ -55,6 +55,7 @@ const (
 	protobuf    = "google.golang.org/protobuf"
 	raft        = "github.com/hashicorp/raft"
 	raftBolt    = "github.com/hashicorp/raft-boltdb/v2"
+	sockaddr    = "github.com/hashicorp/go-sockaddr"
 	term        = "golang.org/x/term"
 	uuid        = "github.com/google/uuid"
 	xnet        = "golang.org/x/net"

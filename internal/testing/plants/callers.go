@@ -97,7 +97,7 @@ var callers = []Plant{
 		Name:    "give-back-leaves-out-unknown-types",
 		Mistake: "giving data back to the owners counts as done although objects of a bucket type that the agreed state lacks were left out",
 		Edits: []Edit{{
-			File: "internal/member/giveback.go",
+			File: "internal/member/keeper/giveback.go",
 			Old:  "errors.Join(sendErr, selection.Err, ",
 			New:  "errors.Join(sendErr, ",
 		}},
@@ -120,11 +120,11 @@ var callers = []Plant{
 		Name:    "large-read-above-all-room",
 		Mistake: "a read of a key above 32 MiB waits for more room than there ever is",
 		Edits: []Edit{{
-			File: "internal/member/largereads.go",
+			File: "internal/member/coordinator/largereads.go",
 			Old:  "\troom := int64(min(bytes, largeReadsBytesMax))",
 			New:  "\troom := int64(bytes)",
 		}},
-		Tested: &Tested{Package: "./internal/member", Test: "TestLargeReadsAreBounded"},
+		Tested: &Tested{Package: "./internal/member/coordinator", Test: "TestLargeReadsAreBounded"},
 	},
 	{
 		Name:    "stale-fetch-is-used",

@@ -6,11 +6,11 @@ var inputs = []Plant{
 		Name:    "refused-large-read-stays-counted",
 		Mistake: "a large read that is refused because too many wait is never taken off the count, so in the end all large reads are refused",
 		Edits: []Edit{{
-			File: "internal/member/largereads.go",
+			File: "internal/member/coordinator/largereads.go",
 			Old:  "defer l.waiting.Add(-1)\n\tif l.waiting.Add(1) > largeReadsWaitingMax {\n\t\treturn nil, errLargeReads\n\t}",
 			New:  "if l.waiting.Add(1) > largeReadsWaitingMax {\n\t\treturn nil, errLargeReads\n\t}\n\tdefer l.waiting.Add(-1)",
 		}},
-		Tested: &Tested{Package: "./internal/member", Test: "TestLargeReadsAreBounded"},
+		Tested: &Tested{Package: "./internal/member/coordinator", Test: "TestLargeReadsAreBounded"},
 	},
 	{
 		Name:    "sweep-trusts-own-clock",
@@ -36,11 +36,11 @@ var inputs = []Plant{
 		Name:    "free-space-counts-root-blocks",
 		Mistake: "free space includes the blocks reserved for root, so the disk fills up before writes are refused",
 		Edits: []Edit{{
-			File: "internal/member/disk.go",
+			File: "internal/member/data/disk.go",
 			Old:  "int64(s.Bavail)",
 			New:  "int64(s.Bfree)",
 		}},
-		Tested: &Tested{Package: "./internal/member", Test: "TestUsableBytes"},
+		Tested: &Tested{Package: "./internal/member/data", Test: "TestUsableBytes"},
 	},
 	{
 		Name:    "capability-ignores-leaving-members",

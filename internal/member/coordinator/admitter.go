@@ -1,0 +1,247 @@
+package coordinator
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/access/admission"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/monitor/metrics"
+	"github.com/ringd/ringd/internal/monitor/reading"
+	"github.com/ringd/ringd/internal/request"
+	"github.com/ringd/ringd/replica"
+)
+
+// Admitter decides whether a request begins, waits or is refused. It does so for requests of clients, and for
+// writes that other members forward. The rules are in package admission. The admitter measures the load that the
+// rules need, and tells each request the decision.
+type Admitter struct {
+	config  admission.Config
+	metrics *metrics.Set
+	// verdicts counts the decisions, and lag is the last measurement of how long work waits, as a time.Duration.
+	verdicts [admission.Classes][admission.Verdicts]atomic.Uint64
+	lag      atomic.Int64
+	// full says whether requests had to wait, or were refused, when the load was last measured.
+	full atomic.Bool
+	// rated says whether any bucket type has a rate.
+	rated atomic.Bool
+	// arrived has an element if a request has arrived since run last looked.
+	arrived chan struct{} // of capacity 1
+
+	mu struct {
+		sync.Mutex
+		gate  *admission.Gate[request.Applicant] // the requests that wait, and the count of those under way
+		rates map[string]*admission.Rate         // by bucket type, for those that have a rate
+	}
+}
+
+const (
+	// lagEvery is the time between two measurements of how long work waits for its turn.
+	lagEvery = 10 * time.Millisecond
+	// measureEvery is the time between two adjustments of the limit of requests under way. It is short, so that
+	// only few requests can pile up before the limit falls.
+	measureEvery = 50 * time.Millisecond
+)
+
+// NewAdmitter returns an admitter. Its limit follows the load only while Run is running.
+func NewAdmitter(c admission.Config, set *metrics.Set) *Admitter {
+	a := &Admitter{config: c, metrics: set, arrived: make(chan struct{}, 1)}
+	a.mu.gate = admission.NewGate[request.Applicant](c)
+	return a
+}
+
+func (a *Admitter) load() admission.Load {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.mu.gate.Load()
+}
+
+// Read describes the admitter for a reading.
+func (a *Admitter) Read() reading.Admission {
+	out := reading.Admission{Load: a.load(), Lag: time.Duration(a.lag.Load())}
+	for c := range admission.Classes {
+		for v := range admission.Verdicts {
+			out.Verdicts[c][v] = a.verdicts[c][v].Load()
+		}
+	}
+	return out
+}
+
+// IsFull reports whether requests had to wait, or were refused, when the load was last measured.
+func (a *Admitter) IsFull() bool { return a.full.Load() }
+
+// Admit implements request.Admission.
+func (a *Admitter) Admit(c admission.Class, bucketType string, r request.Applicant) {
+	if wait, ok := a.takeRate(bucketType); !ok {
+		a.announce(r, c, admission.RefusedRate, 0, wait)
+		return
+	}
+	a.AdmitForwarded(c, r)
+}
+
+// takeRate reports whether the rate of a bucket type allows another request now. If not, it returns how long
+// to wait.
+func (a *Admitter) takeRate(bucketType string) (retryAfter time.Duration, ok bool) {
+	if !a.rated.Load() {
+		return 0, true
+	}
+	if bucketType == "" {
+		bucketType = replica.DefaultBucketType
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	rate := a.mu.rates[bucketType]
+	if rate == nil || rate.Take(clock.Now()) {
+		return 0, true
+	}
+	return rate.RetryAfter(), false
+}
+
+// AdmitForwarded is Admit without the rate of the bucket type. It is for writes that another member forwards, because
+// that member has counted them.
+func (a *Admitter) AdmitForwarded(c admission.Class, r request.Applicant) {
+	a.mu.Lock()
+	verdict := a.mu.gate.Arrive(clock.Now(), c, r)
+	retryAfter := a.mu.gate.RetryAfter()
+	a.mu.Unlock()
+	select {
+	case a.arrived <- struct{}{}:
+	default:
+	}
+	if verdict != admission.Waits {
+		a.announce(r, c, verdict, 0, retryAfter)
+	}
+}
+
+// Leave implements request.Admission.
+func (a *Admitter) Leave(c admission.Class) {
+	a.mu.Lock()
+	a.mu.gate.Leave(c)
+	a.mu.Unlock()
+	a.next()
+}
+
+// Hold keeps a request counted as under way after its client got an answer. The caller has to call Leave once
+// more when the work has ended.
+func (a *Admitter) Hold(c admission.Class) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.mu.gate.Hold(c)
+}
+
+// next begins or refuses waiting requests, until those that remain have to go on waiting.
+func (a *Admitter) next() {
+	for {
+		a.mu.Lock()
+		s, ok := a.mu.gate.Next(clock.Now())
+		retryAfter := a.mu.gate.RetryAfter()
+		a.mu.Unlock()
+		if !ok {
+			return
+		}
+		a.announce(s.Request, s.Class, s.Verdict, s.Waited, retryAfter)
+	}
+}
+
+// announce counts a decision, and tells the request.
+func (a *Admitter) announce(r request.Applicant, c admission.Class, v admission.Verdict, waited, retryAfter time.Duration) {
+	a.verdicts[c][v].Add(1)
+	if waited > 0 {
+		a.metrics.ObserveWait(c, waited)
+	}
+	if v == admission.Begins {
+		r.Begin()
+		return
+	}
+	r.Refuse(&replica.Error{Kind: replica.KindOverloaded, Message: refusals[v], RetryAfter: retryAfter})
+}
+
+// refusals has the message for each reason to refuse a request. The texts are constant, so that refusals cost
+// little under load.
+var refusals = [admission.Verdicts]string{
+	admission.RefusedFull: "the member has more requests than it can answer in time, and too many wait",
+	admission.RefusedWait: "the member has more requests than it can answer in time",
+	admission.RefusedRate: "the bucket type's request_rate is used up at this member",
+}
+
+// Follow takes the rates of bucket types from the agreed state.
+func (a *Admitter) Follow(agreed *state.State) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	rates := make(map[string]*admission.Rate)
+	for name, t := range agreed.BucketTypes {
+		switch was := a.mu.rates[name]; {
+		case t.RequestRate == 0:
+		case was != nil && was.PerSecond() == t.RequestRate:
+			rates[name] = was
+		default:
+			rates[name] = admission.NewRate(t.RequestRate, a.config)
+		}
+	}
+	a.mu.rates = rates
+	a.rated.Store(len(rates) > 0)
+}
+
+// Run measures how long work waits, and adjusts the limit of requests accordingly, until ctx ends. It measures
+// with ask, which is described at the type lag.
+func (a *Admitter) Run(ctx context.Context, ask func(done func())) {
+	l := &lag{ask: ask}
+	measured := clock.Now()
+	due := measured.Add(lagEvery)
+	timer := time.NewTimer(lagEvery)
+	defer timer.Stop()
+	for {
+		select {
+		case <-timer.C:
+		case <-ctx.Done():
+			return
+		}
+		now := clock.Now()
+		l.look(now, max(now.Sub(due), 0))
+		if now.Sub(measured) >= measureEvery {
+			measured = now
+			a.measure(l.take(now))
+			if a.awaitRequests(ctx) {
+				now = clock.Now()
+				measured = now
+			}
+		}
+		next := lagEvery
+		if a.load().Idle() {
+			next = measureEvery // members that have nothing to do wake up less often
+		}
+		due = now.Add(next)
+		timer.Reset(next)
+	}
+}
+
+// awaitRequests waits for the next request if there was none since the last call. It reports whether it has waited.
+func (a *Admitter) awaitRequests(ctx context.Context) bool {
+	select {
+	case <-a.arrived:
+		return false
+	default:
+	}
+	if !a.load().Idle() || a.full.Load() {
+		return false
+	}
+	a.lag.Store(0) // no request waits
+	select {
+	case <-a.arrived:
+	case <-ctx.Done():
+	}
+	return true
+}
+
+// measure adjusts the limit. Delay is how long work has waited since the last call, on average.
+func (a *Admitter) measure(delay time.Duration) {
+	a.lag.Store(int64(delay))
+	a.mu.Lock()
+	a.full.Store(a.mu.gate.Load().Full())
+	a.mu.gate.Measure(delay)
+	a.mu.Unlock()
+	a.next()
+}

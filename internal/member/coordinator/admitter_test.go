@@ -1,0 +1,220 @@
+package coordinator
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+
+	"github.com/ringd/ringd/api"
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/access/admission"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/monitor/metrics"
+	"github.com/ringd/ringd/internal/request"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// stuck is a member whose disk does not answer.
+type stuck struct {
+	api.Backend
+	asked chan string   // the keys that were read
+	works chan struct{} // closed: it answers again
+}
+
+func (*stuck) State() *state.State {
+	t := replica.NewBucketType(replica.DefaultBucketType, 3)
+	return &state.State{Settings: state.DefaultSettings(), Ring: new(ring.Ring), BucketTypes: map[string]replica.BucketType{t.Name: t}}
+}
+
+func (s *stuck) Get(_ context.Context, g replica.Get) (quorum.Result, error) {
+	s.asked <- g.Key.Key
+	<-s.works
+	return quorum.Result{}, nil
+}
+
+// stream is a client's end of a Pipeline.
+type stream struct {
+	grpc.ServerStream
+	ctx      context.Context
+	requests chan *ringdv1.PipelineRequests
+	answers  chan *ringdv1.PipelineResponse
+}
+
+func (s *stream) Context() context.Context { return s.ctx }
+
+func (s *stream) Recv() (*ringdv1.PipelineRequests, error) {
+	if r, ok := <-s.requests; ok {
+		return r, nil
+	}
+	return nil, io.EOF
+}
+
+func (s *stream) Send(r *ringdv1.PipelineResponses) error {
+	for _, a := range r.Responses {
+		s.answers <- a
+	}
+	return nil
+}
+
+func gets(n int) *ringdv1.PipelineRequests {
+	out := new(ringdv1.PipelineRequests)
+	for i := range n {
+		out.Requests = append(out.Requests, &ringdv1.PipelineRequest{Id: uint64(i), Request: &ringdv1.PipelineRequest_Get{
+			Get: &ringdv1.GetRequest{Key: &ringdv1.Key{Bucket: []byte("b"), Key: fmt.Append(nil, i)}},
+		}})
+	}
+	return out
+}
+
+// refused counts the answers that are there: all have to say when to come back.
+func refused(t *testing.T, s *stream) int {
+	t.Helper()
+	synctest.Wait()
+	n := len(s.answers)
+	for range n {
+		a := <-s.answers
+		e := a.GetError()
+		if codes.Code(e.GetCode()) != codes.ResourceExhausted || e.GetRetryAfter().AsDuration() <= 0 || e.GetMaybeApplied() {
+			t.Errorf("request %d is answered with %v", a.Id, a)
+		}
+	}
+	return n
+}
+
+// forKV makes an admitter an api.Admission.
+type forKV struct{ *Admitter }
+
+func (a forKV) Admit(c admission.Class, bucketType string, r api.Applicant) {
+	a.Admitter.Admit(c, bucketType, r)
+}
+
+// TestRefusedCostsNothing: what is refused reaches no vnode, and what waits neither, however
+// long those that began are stuck.
+func TestRefusedCostsNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := admission.DefaultConfig()
+		c.LimitMin, c.LimitMax, c.QueueMax = 2, 2, 3
+		d := NewAdmitter(c, metrics.NewSet())
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		go clock.Every(ctx, measureEvery, func() { d.measure(0) })
+		m := &stuck{asked: make(chan string, 1000), works: make(chan struct{})}
+		s := &stream{ctx: ctx, requests: make(chan *ringdv1.PipelineRequests), answers: make(chan *ringdv1.PipelineResponse, 1000)}
+		ended := make(chan error)
+		go func() { ended <- api.NewKV(m, forKV{d}).Pipeline(s) }()
+
+		s.requests <- gets(100)
+		if n := refused(t, s); n != 95 || len(m.asked) != 2 {
+			t.Errorf("%d are refused at once, and %d begin", n, len(m.asked))
+		}
+		time.Sleep(c.WaitMax + 2*measureEvery)
+		if n := refused(t, s); n != 3 || len(m.asked) != 2 {
+			t.Errorf("%d are refused after they waited, and %d began", n, len(m.asked))
+		}
+		close(m.works)
+		synctest.Wait()
+		if len(s.answers) != 2 || d.load().UnderWay != [admission.Classes]int{} {
+			t.Errorf("%d are answered once it works again; it is at %+v", len(s.answers), d.load())
+		}
+		s.requests <- gets(2)
+		close(s.requests)
+		if err := <-ended; err != nil || len(s.answers) != 4 {
+			t.Errorf("in the end %d are answered, and the stream ends with %v", len(s.answers), err)
+		}
+		time.Sleep(time.Minute) // nobody waits for more requests then
+		synctest.Wait()
+	})
+}
+
+type applicant struct{}
+
+func (applicant) Begin() {}
+
+func (applicant) Refuse(*replica.Error) {}
+
+// BenchmarkAdmission measures what admission costs each request.
+func BenchmarkAdmission(b *testing.B) {
+	d := NewAdmitter(admission.DefaultConfig(), metrics.NewSet())
+	var r request.Applicant = applicant{}
+	b.ReportAllocs()
+	for b.Loop() {
+		d.Admit(admission.Read, "", r)
+		d.Leave(admission.Read)
+	}
+}
+
+// A waiting request begins as soon as another ends. The limit follows the lag, and upkeep learns of the overload.
+func TestAdmitterFollowsTheLoad(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := admission.DefaultConfig()
+		c.LimitMin, c.LimitMax = 2, 8
+		a := NewAdmitter(c, metrics.NewSet())
+		limit := a.load().Limit
+		for range limit + 1 {
+			a.Admit(admission.Write, "", applicant{})
+		}
+		equal(t, "waiting", a.Read().Waiting[admission.Write], 1)
+		a.Leave(admission.Write)
+		equal(t, "begun", int(a.Read().Verdicts[admission.Write][admission.Begins]), limit+1)
+		for range c.LimitMax - limit {
+			a.Hold(admission.Write)
+		}
+		var delay atomic.Int64
+		go a.Run(t.Context(), func(done func()) { time.AfterFunc(time.Duration(delay.Load()), done) })
+		for i, want := range []int{c.LimitMax, c.LimitMin, c.LimitMax} {
+			delay.Store(int64(i%2) * int64(3*c.DelayMax))
+			time.Sleep(time.Second)
+			equal(t, "limit", a.load().Limit, want)
+			equal(t, "full", a.IsFull(), true)
+		}
+		for range c.LimitMax {
+			a.Leave(admission.Write)
+		}
+		time.Sleep(time.Second)
+		equal(t, "full", a.IsFull(), false)
+	})
+}
+
+// A new agreed state refills the budget of a bucket type only if it changes the type's rate.
+func TestRatesFollowTheState(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := NewAdmitter(admission.DefaultConfig(), metrics.NewSet())
+		for _, step := range []struct{ rate, begin int }{{2, 2}, {2, 0}, {5, 5}, {1, 1}, {0, 10}} {
+			a.Follow(&state.State{BucketTypes: map[string]replica.BucketType{"t": {RequestRate: step.rate}, "u": {RequestRate: 1}}})
+			before := a.load().UnderWay[admission.Read]
+			for range 10 {
+				a.Admit(admission.Read, "t", applicant{})
+			}
+			equal(t, fmt.Sprint("requests at rate ", step.rate), a.load().UnderWay[admission.Read]-before, step.begin)
+		}
+	})
+}
+
+// A member without requests sends no probes, and the next request makes it measure again.
+func TestIdleAdmitterSleeps(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := NewAdmitter(admission.DefaultConfig(), metrics.NewSet())
+		var probes atomic.Int64
+		go a.Run(t.Context(), func(done func()) { probes.Add(1); done() })
+		for range 2 {
+			time.Sleep(time.Second)
+			probes.Store(0)
+			time.Sleep(time.Minute)
+			equal(t, "probes without requests", probes.Load(), 0)
+			a.Admit(admission.Read, "", applicant{})
+			time.Sleep(time.Second)
+			equal(t, "probes during a request", probes.Load() > 50, true)
+			a.Leave(admission.Read)
+		}
+	})
+}

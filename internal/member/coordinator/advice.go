@@ -1,0 +1,42 @@
+package coordinator
+
+import (
+	"fmt"
+
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+)
+
+// withAdvice returns the error of a request with what would help, if too few owners have answered. Only the coordinator
+// can tell owners that are slow from owners that it can't reach.
+func (c *Coordinator) withAdvice(e *replica.Error, v quorum.View) *replica.Error {
+	if e.Got >= e.Needed || e.Lasting || e.Kind != replica.KindUnknown && e.Kind != replica.KindUnavailable {
+		return e
+	}
+	// The connection to a member that is cut off stays open for longer than gossip takes to miss the member.
+	alive := c.node.Alive()
+	reached := func(all []quorum.Candidate) (n int) {
+		for _, m := range all {
+			if m.ID == c.self || c.Up(m.ID) && alive[m.ID] {
+				n++
+			}
+		}
+		return n
+	}
+	q, owners, standIns := v.Quorums, reached(v.Owners), 0
+	if q.Sloppy && q.PR == 0 && q.PW == 0 {
+		standIns = reached(v.Fallbacks)
+	}
+	advised := *e
+	switch cutOff := fmt.Sprintf("; this member reaches only %d of the %d owners, so waiting longer does not help", owners, len(v.Owners)); {
+	case owners+standIns >= e.Needed && e.Kind == replica.KindUnavailable:
+		return e
+	case owners+standIns >= e.Needed:
+		advised.Message += "; if the owners are only slow, a longer timeout helps"
+	case q.Linearizable:
+		advised.Message += cutOff + ": a strict key needs a majority of them"
+	default:
+		advised.Message += cutOff + ": ask a member that reaches more, or lower r or w (with pr, pw and dw)"
+	}
+	return &advised
+}

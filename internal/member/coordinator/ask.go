@@ -1,0 +1,101 @@
+package coordinator
+
+import (
+	"errors"
+	"time"
+
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/vnode/executor"
+)
+
+// Ask sends a message to a vnode of any member, this one included. It reports the outcome to the callback, as an
+// event with the number seq. The callback must not block.
+func (c *Coordinator) Ask(env replica.Envelope, seq uint32, then func(replica.Event, replica.Spent)) {
+	c.askFor(stepFunc(then), env, seq)
+}
+
+// stepper takes the outcomes of messages. A flight is one by itself, and so needs no memory for a callback.
+type stepper interface {
+	step(replica.Event, replica.Spent)
+}
+
+type stepFunc func(replica.Event, replica.Spent)
+
+func (f stepFunc) step(e replica.Event, spent replica.Spent) { f(e, spent) }
+
+// askFor is ask with a stepper in place of the callback.
+func (c *Coordinator) askFor(asker stepper, env replica.Envelope, seq uint32) {
+	if env.To == c.self {
+		c.AskLocal(env, func(answer replica.Envelope) {
+			asker.step(replica.Answer{Seq: seq, Message: answer.Message}, answer.Spent)
+		})
+		return
+	}
+	// The callback must not refer to env, which would then be allocated, and keep the message in memory.
+	to, sent, isTimed := env.To, clock.Now(), isRequest(env.Message)
+	_, isRead := env.Message.(replica.Read)
+	c.peers.Send(env, func(answer replica.Envelope, err error) {
+		now := clock.Now()
+		if isTimed {
+			c.latency.observe(now, to, now.Sub(sent), isRead, err == nil)
+		}
+		if err != nil {
+			asker.step(replica.Lost{Seq: seq, Sent: peer.MayHaveArrived(err)}, replica.Spent{})
+			return
+		}
+		c.silence.heard(to)
+		if failure, ok := answer.Message.(replica.Failure); ok {
+			c.Learn(to, answer.Epoch, failure)
+		}
+		asker.step(replica.Answer{Seq: seq, Message: answer.Message}, answer.Spent)
+	})
+}
+
+// isRequest reports whether m is part of a client's request. Only the latency of such messages tells how fast
+// a member answers clients.
+func isRequest(m replica.Message) bool {
+	switch m.(type) {
+	case replica.Read, replica.Store, replica.Forward, replica.List, replica.Prepare, replica.Accept:
+		return true
+	}
+	return false
+}
+
+// AskLocal passes a message to this member's own vnode.
+func (c *Coordinator) AskLocal(env replica.Envelope, reply executor.Reply) {
+	if c.pool == nil {
+		reply(c.refusal(env, errGateway))
+		return
+	}
+	if m, ok := env.Message.(replica.Ranges); ok {
+		c.gather(env, m, reply)
+		return
+	}
+	err := c.pool.Submit(env, reply)
+	if err == nil {
+		return
+	}
+	kind := replica.KindUnavailable
+	if errors.Is(err, executor.ErrFull) {
+		kind = replica.KindOverloaded
+		c.metrics.MailboxRefusals.Inc()
+	}
+	e := replica.Errorf(kind, "member %v: %v", c.self, err)
+	e.RetryAfter = retryAfter
+	reply(c.refusal(env, e))
+}
+
+// refusal returns the answer with which this member refuses env.
+func (c *Coordinator) refusal(env replica.Envelope, e *replica.Error) replica.Envelope {
+	return replica.Envelope{ID: env.ID, From: c.self, To: env.From, Epoch: env.Epoch, Partition: env.Partition, Message: replica.Failure{Err: e}}
+}
+
+// errGateway answers messages that are meant for a vnode. A gateway has no vnodes. No ring names it as an
+// owner, and it is never a fallback.
+var errGateway = replica.Errorf(replica.KindNotOwner, "this member is a gateway: it keeps nothing")
+
+// retryAfter is how long the sender of a message should wait if a mailbox was full. A full mailbox is worked
+// off in about that time.
+const retryAfter = 100 * time.Millisecond

@@ -1,0 +1,148 @@
+package coordinator
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/vnode"
+)
+
+const (
+	// clocksEvery is how often the clocks are compared. Gossip reads the clock of one member a second.
+	clocksEvery = time.Second
+	// gossipedClockWithin is how long a starting member waits for the time from members that tell it only by gossip.
+	gossipedClockWithin = 5 * time.Second
+)
+
+// TimeOfDay is the part of a member that estimates the time. Everything in the member that expires, deletes or fires by
+// the time of day takes it from here. The first estimate is made before the store is opened.
+type TimeOfDay struct {
+	node     *cluster.Node
+	log      *slog.Logger
+	estimate atomic.Pointer[clock.Estimate]
+}
+
+// NewTimeOfDay returns a TimeOfDay that has no estimate until Learn is called.
+func NewTimeOfDay(node *cluster.Node, log *slog.Logger) *TimeOfDay {
+	return &TimeOfDay{node: node, log: log}
+}
+
+// Now returns the span in which the present time lies. Before Learn, the span is unknown.
+func (t *TimeOfDay) Now() clock.Span {
+	if e := t.estimate.Load(); e != nil {
+		return e.Advanced(clock.Now())
+	}
+	return clock.Unknown(clock.Now())
+}
+
+// ForVnodes returns the estimate in the form that vnodes take.
+func (t *TimeOfDay) ForVnodes() vnode.Clock {
+	e := t.estimate.Load()
+	return vnode.Clock{At: e.At, Behind: e.Latest.Sub(e.At.Round(0)), Doubt: e.Latest.Sub(e.Earliest)}
+}
+
+// checked returns the outcome of a read. It fails the read if the time is not known, and a value has expired by this
+// member's clock. To show that value may be as wrong as to hide it, and a client that was not shown it would write over it.
+func (t *TimeOfDay) checked(r quorum.Result, err error) (quorum.Result, error) {
+	if err != nil || t.estimate.Load().Known() {
+		return r, err
+	}
+	now := t.Now()
+	isInDoubt := func(o causal.Object) bool {
+		return slices.ContainsFunc(o.Siblings, func(s causal.Sibling) bool { return !s.Tombstone && s.Expired(now.Latest.UnixMilli()) })
+	}
+	hasDoubt := func(page quorum.Parts) bool {
+		return slices.ContainsFunc(page.Parts, func(p quorum.Part) bool { return isInDoubt(p.Object) })
+	}
+	if isInDoubt(r.Object) || hasDoubt(r.Parts) || slices.ContainsFunc(r.Ranges, hasDoubt) {
+		return quorum.Result{}, replica.TimeUnknown("whether the value has expired")
+	}
+	return r, nil
+}
+
+// Learn compares the clocks for the first time.
+func (t *TimeOfDay) Learn(ctx context.Context) {
+	awaitsGossip := t.node.AskClocks(ctx)
+	ctx, cancel := context.WithTimeout(ctx, gossipedClockWithin)
+	defer cancel()
+	for awaitsGossip && t.node.Clocks().Clocks == 1 && clock.Sleep(ctx, clocksEvery/10) {
+	}
+	t.renew()
+}
+
+// renew makes a new estimate. It reports whether the estimate has changed.
+func (t *TimeOfDay) renew() bool {
+	next, last := t.node.TimeOfDay(), t.estimate.Load()
+	clock.Correct(correctionOf(next))
+	if last != nil && isSame(last.Advanced(next.At), next.Span) {
+		return false
+	}
+	t.estimate.Store(&next)
+	return true
+}
+
+// isSame reports whether two spans differ by much less than a millisecond, which is the precision of an expiry.
+func isSame(a, b clock.Span) bool {
+	return max(a.Earliest.Sub(b.Earliest).Abs(), a.Latest.Sub(b.Latest).Abs()) < time.Millisecond/10
+}
+
+// Watch compares this member's clock with those of the others, until the member stops. It logs when a difference
+// begins and when it ends.
+func (t *TimeOfDay) Watch(ctx context.Context, changed func(vnode.Clock)) {
+	warned := ""
+	clock.Every(ctx, clocksEvery, func() {
+		v := t.node.Clocks()
+		if v.Clocks == 1 || !v.Agreed() || v.Differs() {
+			t.node.AskClocks(ctx)
+			v = t.node.Clocks()
+		}
+		if t.renew() {
+			changed(t.ForVnodes())
+		}
+		switch warning := clockWarning(v); {
+		case warning != "" && warned == "":
+			event.ClocksDiffer.Report(t.log, "detail", warning)
+			warned = warning
+		case warning == "" && warned != "":
+			event.ClocksAgree.Report(t.log)
+			warned = ""
+		}
+	})
+}
+
+// correctionOf returns what [clock.Wall] has to add to this machine's clock. It is 0 unless the clock is known to be wrong.
+func correctionOf(e clock.Estimate) time.Duration {
+	own := e.At.Round(0)
+	if own.Before(e.Earliest) || own.After(e.Latest) {
+		return e.Latest.Sub(own)
+	}
+	return 0
+}
+
+// Warning describes what is wrong with the clocks at present. It is empty if nothing is.
+func (t *TimeOfDay) Warning() string { return clockWarning(t.node.Clocks()) }
+
+// clockWarning describes what is wrong with the clocks. It is empty if nothing is.
+func clockWarning(v clock.Verdict) string {
+	ahead, direction := v.Ahead.Round(time.Second), "ahead of"
+	if ahead < 0 {
+		ahead, direction = -ahead, "behind"
+	}
+	switch {
+	case !v.Agreed():
+		return fmt.Sprintf("the clocks of %d members don't agree, and nobody can tell which is right: set them. Until then values and locks may expire late, and timers may fire late", v.Clocks)
+	case v.Differs():
+		return fmt.Sprintf("this member's clock is %v %s those of the others: set it. Until then it goes by their time", ahead, direction)
+	}
+	return ""
+}

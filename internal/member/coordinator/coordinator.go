@@ -1,0 +1,291 @@
+package coordinator
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/internal/monitor/metrics"
+	"github.com/ringd/ringd/internal/monitor/tracing"
+	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/vnode/executor"
+)
+
+// Config has the parts of a member that a Coordinator works with.
+type Config struct {
+	Node  *cluster.Node
+	Peers *peer.Transport
+	// Vnodes runs the member's own vnodes. It is nil at a gateway.
+	Vnodes *executor.Pool
+	Time   *TimeOfDay
+	// CatchUp fetches the agreed state of a member that has a newer one. It must not block.
+	CatchUp func(ring.MemberID)
+	Metrics *metrics.Set
+	Tracer  *tracing.Tracer
+	Logger  *slog.Logger
+}
+
+// Coordinator carries out requests of clients, and writes that other members forward: it asks the owners of
+// the key, and puts their answers together.
+type Coordinator struct {
+	// These come from the configuration.
+	self    ring.MemberID
+	node    *cluster.Node
+	peers   *peer.Transport
+	pool    *executor.Pool // nil at a gateway
+	time    *TimeOfDay
+	catchUp func(ring.MemberID)
+	metrics *metrics.Set
+	tracer  *tracing.Tracer
+	log     *slog.Logger
+
+	latency    *latencies
+	silence    silence
+	hedges     *allowance
+	largeReads *largeReads
+	schedule   schedule
+	// newer has the newest agreed state that came with a refusal, until AdoptStates takes it.
+	newer chan newerState // of capacity 1
+
+	kept  atomic.Pointer[fallbackLists] // caches the lists of fallbacks for the present agreed state
+	turns atomic.Uint32                 // counts the calls of ProbeQueues, each of which asks the next partition
+}
+
+// New returns a coordinator. The caller has to run AdoptStates.
+func New(c Config) *Coordinator {
+	return &Coordinator{
+		self: c.Node.ID(), node: c.Node, peers: c.Peers, pool: c.Vnodes, time: c.Time, catchUp: c.CatchUp,
+		metrics: c.Metrics, tracer: c.Tracer, log: c.Logger,
+		latency: newLatencies(), hedges: &allowance{share: hedgeShare, most: hedgeBurst}, largeReads: newLargeReads(),
+		newer: make(chan newerState, 1),
+	}
+}
+
+// hedgeShare is the highest share of reads that may be hedged, which means that they ask one owner more than
+// they need.
+const hedgeShare = 0.02
+
+// hedgeBurst is how many reads in a row may be hedged after a quiet time.
+const hedgeBurst = 10
+
+// BeginGet begins to read an object. If the key turns out to be large, the read waits for its turn and is repeated.
+// See api.Backend.
+func (c *Coordinator) BeginGet(ctx context.Context, g replica.Get, done func(quorum.Result, error)) {
+	v, err := c.view(ctx, g.Key, g.Options)
+	if err != nil {
+		done(quorum.Result{}, err)
+		return
+	}
+	v.AnswerBytesMax, v.ReadBytesMax = g.BytesMax, largeReadBytes
+	c.hedges.earn()
+	ws := workspaces.Get().(*quorum.Workspace)
+	c.launchIn(ws, ws.NewRead(v, g.Key), v, waiter{ctx, metrics.Get, g.Key, done})
+}
+
+// Get is BeginGet for a caller that waits.
+func (c *Coordinator) Get(ctx context.Context, g replica.Get) (quorum.Result, error) {
+	return Await(func(done func(quorum.Result, error)) { c.BeginGet(ctx, g, done) })
+}
+
+// endGet answers a get whose op, which was made with v, has succeeded.
+func (c *Coordinator) endGet(w waiter, v *quorum.View, r *quorum.Result) {
+	if bytes := r.Unread; bytes > 0 {
+		go func() { w.done(c.getLarge(w.ctx, *v, w.key, bytes)) }() // the request counts as under way until done is called
+		return
+	}
+	w.done(c.time.checked(*r, nil))
+}
+
+// BeginWrite begins a put or delete, or forwards it to an owner. Forwarded says that another member has
+// forwarded it to this one. See api.Backend.
+func (c *Coordinator) BeginWrite(ctx context.Context, w replica.Write, forwarded bool, done func(quorum.Result, error)) {
+	v, err := c.view(ctx, w.Key, w.Options)
+	if err != nil {
+		done(quorum.Result{}, err)
+		return
+	}
+	ws := workspaces.Get().(*quorum.Workspace)
+	c.launchIn(ws, ws.NewWrite(v, w, forwarded), v, waiter{ctx, OpOf(&w), w.Key, done})
+}
+
+// Write is BeginWrite for a caller that waits.
+func (c *Coordinator) Write(ctx context.Context, w replica.Write, forwarded bool) (quorum.Result, error) {
+	return Await(func(done func(quorum.Result, error)) { c.BeginWrite(ctx, w, forwarded, done) })
+}
+
+// Lead is Write for a key that this member owns, with a fixed deadline. A timeout would begin anew if the process were
+// frozen just before the call.
+func (c *Coordinator) Lead(ctx context.Context, w replica.Write, deadline time.Time) (quorum.Result, error) {
+	v, err := c.view(ctx, w.Key, w.Options)
+	if err != nil {
+		return quorum.Result{}, err
+	}
+	v.Deadline = deadline
+	return Await(func(done func(quorum.Result, error)) {
+		ws := workspaces.Get().(*quorum.Workspace)
+		c.launchIn(ws, ws.NewWrite(v, w, true), v, waiter{ctx, metrics.Put, w.Key, done})
+	})
+}
+
+// OpOf returns the operation as which a write counts in metrics and traces.
+func OpOf(w *replica.Write) metrics.Op {
+	switch {
+	case w.AtMostOnce:
+		return metrics.Send
+	case w.Delete:
+		return metrics.Delete
+	}
+	return metrics.Put
+}
+
+// read runs an op that changes nothing, and returns its result.
+func (c *Coordinator) read(ctx context.Context, op quorum.Op, v quorum.View, kind metrics.Op, k replica.Key) (quorum.Result, error) {
+	return Await(func(done func(quorum.Result, error)) { c.launch(op, v, waiter{ctx, kind, k, done}) })
+}
+
+// Await calls begin with a callback, waits until the callback is called, and returns its arguments.
+func Await(begin func(done func(quorum.Result, error))) (result quorum.Result, err error) {
+	var ended sync.WaitGroup
+	ended.Add(1)
+	begin(func(r quorum.Result, e error) {
+		result, err = r, e
+		ended.Done()
+	})
+	ended.Wait()
+	return result, err
+}
+
+// view returns what a request for key k needs to know.
+func (c *Coordinator) view(ctx context.Context, k replica.Key, o replica.Options) (quorum.View, error) {
+	return c.viewOf(ctx, k.Type, func(agreed *state.State) ring.PartitionID { return agreed.Partition(k) }, o)
+}
+
+// viewOf returns what a request for keys of one bucket type needs to know. Partition returns the partition of
+// the keys.
+func (c *Coordinator) viewOf(ctx context.Context, typeName string, partition func(*state.State) ring.PartitionID, o replica.Options) (quorum.View, error) {
+	config, err := c.viewConfig(ctx, typeName)
+	if err != nil {
+		return quorum.View{}, err
+	}
+	config.Partition = partition(config.Agreed)
+	config.Fallbacks = c.Fallbacks(config.Agreed, config.Partition, config.Type.N)
+	return quorum.NewView(config, o)
+}
+
+// viewConfig returns what the views of a request have in common, whatever their partitions are.
+func (c *Coordinator) viewConfig(ctx context.Context, typeName string) (quorum.ViewConfig, error) {
+	t, agreed, err := c.BucketType(ctx, typeName)
+	if err != nil {
+		return quorum.ViewConfig{}, err
+	}
+	if !agreed.Ring.HasOwners() {
+		if _, err = c.WithOwners(ctx, agreed); err != nil {
+			return quorum.ViewConfig{}, err
+		}
+		return c.viewConfig(ctx, typeName) // the type and the ring have to be of one state
+	}
+	deadline, _ := ctx.Deadline()
+	now := clock.Now()
+	behind := c.time.estimate.Load().Advanced(now).Earliest.Sub(now.Round(0))
+	return quorum.ViewConfig{Self: c.self, Agreed: agreed, Type: t, Peers: c, Now: now, Deadline: deadline, ClockBehind: behind}, nil
+}
+
+// WithOwners returns agreed if it names owners of the partitions. Otherwise it fetches a newer state from the
+// leader, because this member may not have heard of the first commit yet.
+func (c *Coordinator) WithOwners(ctx context.Context, agreed *state.State) (*state.State, error) {
+	if agreed.Ring.HasOwners() {
+		return agreed, nil
+	}
+	if err := c.node.Refresh(ctx); err != nil {
+		return nil, replica.Errorf(replica.KindUnavailable, "no partition has owners as far as is known here, and the leader could not be asked: %v", err)
+	}
+	agreed = c.node.State()
+	return agreed, agreed.CheckOwners()
+}
+
+// Up implements quorum.Peers. It reports whether the transport can reach the member, and the member is not silent.
+func (c *Coordinator) Up(id ring.MemberID) bool {
+	return c.peers.Reachable(id) && !c.silence.isSilent(id)
+}
+
+// Reaches reports whether id is this member, or another one that is up.
+func (c *Coordinator) Reaches(id ring.MemberID) bool { return id == c.self || c.Up(id) }
+
+// TakesOmittedValues implements quorum.Peers.
+func (c *Coordinator) TakesOmittedValues(id ring.MemberID) bool {
+	return c.peers.TakesOmittedValues(id)
+}
+
+// Latency implements quorum.Peers.
+func (c *Coordinator) Latency(now time.Time, id ring.MemberID) (mean, p95 time.Duration) {
+	l := c.latency.of(now, id)
+	return l.mean, l.p95
+}
+
+// BucketType returns a bucket type, and the agreed state that has it. If this member does not know the type,
+// it fetches a newer state from the leader.
+func (c *Coordinator) BucketType(ctx context.Context, name string) (replica.BucketType, *state.State, error) {
+	agreed := c.node.State()
+	if t, ok := agreed.BucketType(name); ok {
+		return t, agreed, nil
+	}
+	if err := c.node.Refresh(ctx); err != nil {
+		return replica.BucketType{}, nil, replica.Errorf(replica.KindUnavailable, "bucket type %q is not known here, and nobody could be asked: %v", name, err)
+	}
+	agreed = c.node.State()
+	if t, ok := agreed.BucketType(name); ok {
+		return t, agreed, nil
+	}
+	return replica.BucketType{}, nil, replica.Errorf(replica.KindNotFound, "there is no bucket type %q", name)
+}
+
+// newerState is an agreed state that came with a refusal.
+type newerState struct {
+	from    ring.MemberID
+	epoch   ring.Epoch
+	encoded []byte
+}
+
+// Learn looks at a refusal. If the refusal carries a newer agreed state, learn passes that to adopt. If
+// another member only mentions a newer ring, its state is fetched. learn does not block.
+func (c *Coordinator) Learn(from ring.MemberID, epoch ring.Epoch, f replica.Failure) {
+	switch {
+	case f.Err.Kind == replica.KindStaleRing && len(f.State) > 0:
+		for s := (newerState{from, epoch, f.State}); ; {
+			select {
+			case c.newer <- s:
+				return
+			case other := <-c.newer:
+				if other.epoch.Compare(s.epoch) > 0 {
+					s = other
+				}
+			}
+		}
+	case epoch.Compare(c.node.State().Ring.Epoch()) > 0:
+		c.catchUp(from)
+	}
+}
+
+// AdoptStates installs the states that learn passes to it, until ctx ends. Installing a state waits for the disk.
+// It has a goroutine of its own, so that answers of other members don't have to wait as well.
+func (c *Coordinator) AdoptStates(ctx context.Context) {
+	for {
+		select {
+		case s := <-c.newer:
+			if err := c.node.Adopt(s.encoded); err != nil {
+				event.RingRefused.Report(c.log, "from", s.from, "error", err)
+			}
+		case <-ctx.Done():
+			return
+		}
+	}
+}

@@ -1,0 +1,39 @@
+package coordinator
+
+import (
+	"sync"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/ring"
+)
+
+// fallbackLists keeps the results of quorum.Fallbacks for one agreed state.
+type fallbackLists struct {
+	agreed *state.State
+	// byN has, for each n that was asked for, the lists of all partitions.
+	byN [ring.ReplicasMax + 1]struct {
+		once  sync.Once
+		lists []fallbackList
+	}
+}
+
+type fallbackList struct {
+	once    sync.Once
+	members []ring.MemberID
+}
+
+// Fallbacks returns quorum.Fallbacks(agreed, p, n). It computes each list once, as long as the agreed state
+// stays the same.
+func (c *Coordinator) Fallbacks(agreed *state.State, p ring.PartitionID, n int) []ring.MemberID {
+	kept := c.kept.Load()
+	if kept == nil || kept.agreed != agreed {
+		kept = &fallbackLists{agreed: agreed}
+		c.kept.Store(kept)
+	}
+	all := &kept.byN[n]
+	all.once.Do(func() { all.lists = make([]fallbackList, agreed.Ring.Partitions()) })
+	list := &all.lists[p]
+	list.once.Do(func() { list.members = quorum.Fallbacks(agreed, p, n) })
+	return list.members
+}

@@ -1,0 +1,81 @@
+package coordinator
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/monitor/metrics"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+)
+
+const (
+	// largeReadBytes is how many bytes the values of a key may have to be read at once. For a larger key, the
+	// owner first answers only how large it is, and the key is read in turn with others. The second question
+	// takes little time compared with the read.
+	largeReadBytes = 256 << 10
+	// largeReadsBytesMax is how many bytes of large keys a member reads at the same time. Until the read is
+	// answered, a key takes several times its size in memory. A few keys keep all processors busy, so more of
+	// them at a time would only make each one slower. A key above this limit is read alone.
+	largeReadsBytesMax = 32 << 20
+	// largeReadsWaitingMax is how many reads may wait for their turn. Admission counts them as under way, and
+	// its limit never falls below 128. So they can't keep out all other requests.
+	largeReadsWaitingMax = 64
+)
+
+var errLargeReads = &replica.Error{
+	Kind: replica.KindOverloaded, RetryAfter: time.Second,
+	Message: fmt.Sprintf("the member reads large keys of %d MiB, as much as it reads at the same time", largeReadsBytesMax>>20),
+}
+
+// getLarge reads a key whose values have the given number of bytes. It waits for its turn first.
+func (c *Coordinator) getLarge(ctx context.Context, v quorum.View, k replica.Key, bytes int) (quorum.Result, error) {
+	now := clock.Now()
+	end, err := c.largeReads.begin(ctx, now.Add(v.Deadline.Sub(now)/2), bytes) // the other half is for the read
+	if err != nil {
+		return quorum.Result{}, err
+	}
+	defer end()
+	v = v.ForLargeRead(bytes)
+	return c.read(ctx, quorum.NewRead(v, k), v, metrics.Get, k)
+}
+
+// HasLargeReads reports whether a large read is waiting or under way.
+func (c *Coordinator) HasLargeReads() bool {
+	if !c.largeReads.bytes.TryAcquire(largeReadsBytesMax) {
+		return true
+	}
+	c.largeReads.bytes.Release(largeReadsBytesMax)
+	return c.largeReads.waiting.Load() != 0
+}
+
+// largeReads makes large reads take turns.
+type largeReads struct {
+	bytes   *semaphore.Weighted // of largeReadsBytesMax
+	waiting atomic.Int32
+}
+
+func newLargeReads() *largeReads {
+	return &largeReads{bytes: semaphore.NewWeighted(largeReadsBytesMax)}
+}
+
+// begin waits until a read of so many bytes may begin. The caller has to call end after the read. The read is
+// refused if it can't begin before the time until, or if too many reads wait already.
+func (l *largeReads) begin(ctx context.Context, until time.Time, bytes int) (end func(), err error) {
+	defer l.waiting.Add(-1)
+	if l.waiting.Add(1) > largeReadsWaitingMax {
+		return nil, errLargeReads
+	}
+	ctx, cancel := context.WithDeadline(ctx, until)
+	defer cancel()
+	room := int64(min(bytes, largeReadsBytesMax))
+	if l.bytes.Acquire(ctx, room) != nil {
+		return nil, errLargeReads
+	}
+	return func() { l.bytes.Release(room) }, nil
+}

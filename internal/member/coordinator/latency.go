@@ -1,0 +1,103 @@
+package coordinator
+
+import (
+	"math"
+	"sync"
+	"time"
+
+	"github.com/ringd/ringd/ring"
+)
+
+// latencies keeps, for each other member, how long its recent answers took.
+type latencies struct {
+	mu struct {
+		sync.Mutex
+		peers map[ring.MemberID]*latency
+	}
+}
+
+type latency struct {
+	mean time.Duration // moving average of all answers
+	p95  time.Duration // estimate of the 95th percentile of reads
+	seen time.Time     // last observation
+}
+
+const (
+	// lostLatency is the least time that is counted for an answer that did not come.
+	lostLatency = time.Second
+	// halfLife is the time in which the mean of a member falls by half if there are no new answers. So a
+	// member that was slow is tried again.
+	halfLife = time.Second
+)
+
+// meanShare is the weight of a new answer in the mean. p95Step is the fraction by which a fast answer lowers the
+// estimate of the percentile. A slow answer raises the estimate 19 times as much. The estimate therefore converges
+// to the time that one in twenty answers exceeds (stochastic approximation, Robbins and Monro 1951).
+const (
+	meanShare = 0.05
+	p95Step   = 0.01
+)
+
+func newLatencies() *latencies {
+	l := new(latencies)
+	l.mu.peers = make(map[ring.MemberID]*latency)
+	return l
+}
+
+// observe adds how long an answer of a member took. Answered is false if none came.
+func (l *latencies) observe(now time.Time, id ring.MemberID, took time.Duration, read, answered bool) {
+	if !answered {
+		took = max(took, lostLatency)
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	p := l.peerLocked(id, took)
+	p.mean += time.Duration(meanShare * float64(took-p.mean))
+	p.seen = now
+	if !read {
+		return
+	}
+	if p.p95 == 0 {
+		p.p95 = 2 * took
+	}
+	step := p95Step * float64(p.p95)
+	if took > p.p95 {
+		p.p95 += time.Duration(19 * step)
+	} else {
+		p.p95 -= time.Duration(step)
+	}
+}
+
+// overdue notes that a request has given up waiting for a member. The answer itself counts only when it comes or is lost,
+// which may be many seconds later.
+func (l *latencies) overdue(now time.Time, id ring.MemberID) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	p := l.peerLocked(id, lostLatency)
+	p.mean, p.seen = max(p.mean, lostLatency), now
+}
+
+// peerLocked returns the entry of a member. A new entry has the given mean.
+func (l *latencies) peerLocked(id ring.MemberID, mean time.Duration) *latency {
+	p, ok := l.mu.peers[id]
+	if !ok {
+		p = &latency{mean: mean}
+		l.mu.peers[id] = p
+	}
+	return p
+}
+
+// of returns the latency of a member, or zero if none was observed.
+func (l *latencies) of(now time.Time, id ring.MemberID) latency {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	p, ok := l.mu.peers[id]
+	if !ok {
+		return latency{}
+	}
+	known := *p
+	if idle := now.Sub(p.seen); idle > halfLife {
+		known.mean = time.Duration(float64(known.mean) * math.Exp2(-float64(idle)/float64(halfLife)))
+	}
+	return known
+}

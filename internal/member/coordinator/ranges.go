@@ -1,0 +1,81 @@
+package coordinator
+
+import (
+	"context"
+	"sync"
+
+	"github.com/ringd/ringd/internal/monitor/metrics"
+	"github.com/ringd/ringd/internal/ordered"
+	"github.com/ringd/ringd/quorum"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/vnode/executor"
+)
+
+// ReadRanges reads one page of a range of keys from each of the partitions.
+func (c *Coordinator) ReadRanges(ctx context.Context, partitions []ring.PartitionID, ask replica.Range, o replica.Options) (quorum.Result, error) {
+	config, err := c.viewConfig(ctx, ask.Type)
+	if err == nil && ask.Index != "" && config.Type.CheckIndex(ask.Index) != nil {
+		err = c.findIndex(ctx, ask)
+	}
+	if err != nil {
+		return quorum.Result{}, err
+	}
+	views := make([]quorum.View, len(partitions))
+	for i, p := range partitions {
+		config.Partition = p
+		if views[i], err = quorum.NewView(config, o); err != nil {
+			return quorum.Result{}, err
+		}
+	}
+	op := quorum.NewRangesRead(config.Agreed.Ring, config.Type, views, ask)
+	return c.time.checked(c.read(ctx, op, views[0], metrics.List, replica.Key{Type: ask.Type, Bucket: ask.Bucket}))
+}
+
+// findIndex returns an error unless the leader knows the index of ask.
+func (c *Coordinator) findIndex(ctx context.Context, ask replica.Range) error {
+	if err := c.node.Refresh(ctx); err != nil {
+		return replica.Errorf(replica.KindUnavailable, "the index %.200q is not known here, and nobody could be asked: %v", ask.Index, err)
+	}
+	t, _, err := c.BucketType(ctx, ask.Type)
+	if err != nil {
+		return err
+	}
+	return t.CheckIndex(ask.Index)
+}
+
+// gathering drives an ordered.Gather. The vnodes' answers come from several executors.
+type gathering struct {
+	c     *Coordinator
+	reply executor.Reply
+	mu    struct {
+		sync.Mutex
+		gather *ordered.Gather
+	}
+}
+
+// gather answers env, whose message is m, from this member's own vnodes.
+func (c *Coordinator) gather(env replica.Envelope, m replica.Ranges, reply executor.Reply) {
+	g := &gathering{c: c, reply: reply}
+	var first []ordered.Ask
+	g.mu.gather, first = ordered.NewGather(env, m)
+	g.ask(first)
+}
+
+func (g *gathering) ask(asks []ordered.Ask) {
+	for i := range asks {
+		index := asks[i].Index
+		g.c.AskLocal(asks[i].Envelope, func(answer replica.Envelope) { g.take(index, answer) })
+	}
+}
+
+func (g *gathering) take(index int, answer replica.Envelope) {
+	g.mu.Lock()
+	more, whole := g.mu.gather.Take(index, answer.Message)
+	g.mu.Unlock()
+	g.ask(more)
+	if whole != nil {
+		answer.Message = whole
+		g.reply(answer)
+	}
+}

@@ -1,0 +1,121 @@
+package coordinator
+
+import (
+	"container/heap"
+	"sync"
+	"time"
+
+	"github.com/ringd/ringd/internal/base/clock"
+)
+
+// sweepGrain is the step to which the times of sweeps are rounded up. Under load, some read is always about to be
+// hedged, and exact times would wake a thread for nearly each of them.
+const sweepGrain = 2 * time.Millisecond
+
+// schedule wakes flights at the times that they have asked for, with one timer for all. A timer for each flight would
+// make the runtime wake a thread whenever a request begins. The zero value is an empty schedule.
+//
+// Most flights finish long before their time. The timer stays set then, and its sweep sets it for the flight that is
+// first by then. A sweep that finds no flight leaves the timer off, so an idle member sleeps.
+type schedule struct {
+	mu struct {
+		sync.Mutex
+		flights byTime
+		timer   *time.Timer
+		// origin is the time from which sweeps are rounded, and next is when the timer fires, or zero if it is off.
+		origin, next time.Time
+	}
+}
+
+// appointment is a flight's entry in the schedule. The schedule's lock guards it.
+type appointment struct {
+	at    time.Duration // since schedule.mu.origin
+	place int           // index in schedule.mu.flights plus 1; 0 if the flight is not there
+}
+
+// set has f.wake called once at the given time, or up to sweepGrain later. It replaces an earlier time of f.
+func (s *schedule) set(f *flight, now, at time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.mu.origin.IsZero() {
+		s.mu.origin = now
+	}
+	// A deadline may lack a reading of the monotonic clock, which now and origin have.
+	f.appointment.at = now.Sub(s.mu.origin) + min(at.Sub(now), waitMax)
+	if f.appointment.place == 0 {
+		heap.Push(&s.mu.flights, f)
+	} else {
+		heap.Fix(&s.mu.flights, f.appointment.place-1)
+	}
+	s.setTimerLocked(now)
+}
+
+// waitMax bounds one wait, so that a huge timeout does not overflow. A flight that is woken early asks again.
+const waitMax = time.Hour
+
+// remove takes f out of the schedule. A sweep that has begun may still wake it.
+func (s *schedule) remove(f *flight) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if f.appointment.place != 0 {
+		heap.Remove(&s.mu.flights, f.appointment.place-1)
+	}
+}
+
+// setTimerLocked makes sure that a sweep comes in time for the first flight.
+func (s *schedule) setTimerLocked(now time.Time) {
+	if len(s.mu.flights) == 0 {
+		return
+	}
+	at := s.mu.origin.Add((s.mu.flights[0].appointment.at + sweepGrain - 1).Truncate(sweepGrain))
+	if !s.mu.next.IsZero() && !at.Before(s.mu.next) {
+		return
+	}
+	s.mu.next = at
+	if s.mu.timer == nil {
+		s.mu.timer = time.AfterFunc(at.Sub(now), s.sweep)
+	} else {
+		s.mu.timer.Reset(at.Sub(now))
+	}
+}
+
+// sweep wakes the flights whose time has come.
+func (s *schedule) sweep() {
+	var due []*flight
+	s.mu.Lock()
+	now := clock.Now()
+	for elapsed := now.Sub(s.mu.origin); len(s.mu.flights) > 0 && s.mu.flights[0].appointment.at <= elapsed; {
+		due = append(due, heap.Pop(&s.mu.flights).(*flight))
+	}
+	s.mu.next = time.Time{}
+	s.setTimerLocked(now)
+	s.mu.Unlock()
+	for _, f := range due {
+		f.wake()
+	}
+}
+
+// byTime is a heap.Interface with the earliest flight first.
+type byTime []*flight
+
+func (h byTime) Len() int           { return len(h) }
+func (h byTime) Less(i, j int) bool { return h[i].appointment.at < h[j].appointment.at }
+
+func (h byTime) Swap(i, j int) {
+	h[i], h[j] = h[j], h[i]
+	h[i].appointment.place, h[j].appointment.place = i+1, j+1
+}
+
+func (h *byTime) Push(x any) {
+	f := x.(*flight)
+	*h = append(*h, f)
+	f.appointment.place = len(*h)
+}
+
+func (h *byTime) Pop() any {
+	last := len(*h) - 1
+	f := (*h)[last]
+	(*h)[last], *h = nil, (*h)[:last]
+	f.appointment.place = 0
+	return f
+}

@@ -1,0 +1,187 @@
+package data
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"math/big"
+	"slices"
+	"strings"
+
+	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/internal/monitor/reading"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/sortkey"
+	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/storage/pebblestore"
+)
+
+const (
+	// largeCollectionsMax is how many collections a search keeps. Each costs a scan.
+	largeCollectionsMax = 10
+	// listedDivisor divides the alarm's limit to give the size above which a collection is listed. So a person can see a
+	// collection grow before it raises the alarm.
+	listedDivisor = 4
+)
+
+// collectionSearch is one search for the largest collections in a store. It halves ranges of keys, and skips each range that
+// takes too little room on disk to hold a large collection. internal/monitor/DESIGN.md has the reasons.
+type collectionSearch struct {
+	store      *pebblestore.Store
+	limitBytes int64
+	// largest has what was found so far, the largest first.
+	largest []reading.Collection
+}
+
+// run returns the largest collections. It does not touch the store for types without a separator.
+func (s *collectionSearch) run(ctx context.Context, types map[string]replica.BucketType, partitions int) ([]reading.Collection, error) {
+	for name, t := range types {
+		if t.Separator == "" {
+			continue
+		}
+		for p := range uint32(partitions) {
+			if err := s.search(ctx, &t, between(storage.TypeRange(p, []byte(name)))); err != nil {
+				return nil, fmt.Errorf("bucket type %s, partition %d: %w", name, p, err)
+			}
+		}
+	}
+	return s.largest, nil
+}
+
+// floorBytes returns the size that a collection has to exceed to be kept.
+func (s *collectionSearch) floorBytes() int64 {
+	if len(s.largest) == largeCollectionsMax {
+		return s.largest[largeCollectionsMax-1].Bytes
+	}
+	return s.limitBytes / listedDivisor
+}
+
+// search measures the collection in the middle of r, and then searches both sides of it. The bounds of r cut no collection.
+func (s *collectionSearch) search(ctx context.Context, t *replica.BucketType, r storage.Range) error {
+	onDisk, err := s.diskBytes(r)
+	if err := cmp.Or(err, ctx.Err()); err != nil || onDisk <= s.floorBytes() {
+		return err
+	}
+	middle, err := s.middleKey(r)
+	if err != nil || middle == nil {
+		return err
+	}
+	k, err := storage.ParseDataKey(middle)
+	if err != nil {
+		return err
+	}
+	prefix, records := collectionAround(t, k)
+	size, err := s.measure(ctx, records)
+	if err != nil {
+		return err
+	}
+	s.offer(reading.Collection{Type: t.Name, Bucket: string(k.Bucket), Prefix: prefix, Partition: ring.PartitionID(k.Partition), Bytes: size})
+	if err := s.search(ctx, t, between(r.Lower, records.Lower)); err != nil {
+		return err
+	}
+	return s.search(ctx, t, between(records.Upper, r.Upper))
+}
+
+// offer keeps c if it is among the largest.
+func (s *collectionSearch) offer(c reading.Collection) {
+	if c.Bytes > s.floorBytes() {
+		s.largest = append(s.largest, c)
+		slices.SortFunc(s.largest, func(a, b reading.Collection) int { return cmp.Compare(b.Bytes, a.Bytes) })
+		s.largest = s.largest[:min(len(s.largest), largeCollectionsMax)]
+	}
+}
+
+// measure returns the room that a collection takes on disk. The store's estimate includes deleted data, so measure reads the
+// collection, up to the alarm's limit. If it finds less than both, it returns what it has found.
+func (s *collectionSearch) measure(ctx context.Context, records storage.Range) (int64, error) {
+	onDisk, err := s.diskBytes(records)
+	if err != nil || onDisk <= s.floorBytes() {
+		return onDisk, err
+	}
+	live, enough := int64(0), min(onDisk, s.limitBytes)
+	for _, r := range []storage.Range{valuesApart(records), records} {
+		err := s.store.Scan(r.Lower, r.Upper, func(key, value []byte) bool {
+			live += int64(len(key) + len(value))
+			return live < enough && ctx.Err() == nil
+		})
+		if err := cmp.Or(err, ctx.Err()); err != nil || live >= enough {
+			return onDisk, err
+		}
+	}
+	return live, nil
+}
+
+// diskBytes estimates the room of some records and of their values.
+func (s *collectionSearch) diskBytes(records storage.Range) (sum int64, _ error) {
+	for _, r := range []storage.Range{valuesApart(records), records} {
+		n, err := s.store.EstimateBytes(r.Lower, r.Upper)
+		if err != nil {
+			return 0, err
+		}
+		sum += n
+	}
+	return sum, nil
+}
+
+// middleKey returns a key about halfway between the first and the last key of r, or nil if r is empty.
+func (s *collectionSearch) middleKey(r storage.Range) ([]byte, error) {
+	var first, last []byte
+	into := func(to *[]byte) func(key, _ []byte) bool {
+		return func(key, _ []byte) bool { *to = bytes.Clone(key); return false }
+	}
+	err := cmp.Or(s.store.Scan(r.Lower, r.Upper, into(&first)), s.store.ScanReverse(r.Lower, r.Upper, into(&last)))
+	if err != nil || first == nil || last == nil {
+		return nil, err
+	}
+	middle := last
+	err = s.store.Scan(halfway(first, last), r.Upper, into(&middle))
+	return middle, err
+}
+
+// halfway returns the mean of two keys, which it reads as the digits of fractions.
+func halfway(a, b []byte) []byte {
+	digits, sum := max(len(a), len(b)), new(big.Int)
+	for _, key := range [][]byte{a, b} {
+		n := new(big.Int).SetBytes(key)
+		sum.Add(sum, n.Lsh(n, uint(8*(digits-len(key)))))
+	}
+	return sum.Rsh(sum, 1).FillBytes(make([]byte, digits))
+}
+
+// CollectionPrefix returns a key up to and with its first separator, or "" if it has none.
+func CollectionPrefix(key, separator string) string {
+	if i := strings.Index(key, separator); i >= 0 {
+		return key[:i+len(separator)]
+	}
+	return ""
+}
+
+// collectionAround returns the prefix of the collection that has the record k, and the range of that collection's records,
+// which includes k. An object whose key has no separator counts as a collection of its own.
+func collectionAround(t *replica.BucketType, k storage.DataKey) (prefix string, records storage.Range) {
+	beginningWith := func(stored []byte) storage.Range {
+		return between(storage.ObjectsRange(k.Partition, k.BucketType, k.Bucket, stored))
+	}
+	object := t.Object(replica.Key{Key: string(k.Key)})
+	isPart := t.Data.Kind != crdt.None && object != string(k.Key) // the name of a part begins with its object as a sortkey
+	switch prefix = CollectionPrefix(object, t.Separator); {
+	case prefix != "" && isPart:
+		return prefix, beginningWith(sortkey.AppendPrefix(nil, []byte(prefix)))
+	case prefix != "":
+		return prefix, beginningWith([]byte(prefix))
+	case isPart:
+		return object, beginningWith(sortkey.Append(nil, []byte(object)))
+	}
+	return object, between(storage.KeysRange(k.Partition, k.BucketType, k.Bucket, k.Key, storage.Successor(k.Key)))
+}
+
+// valuesApart returns the range of the values that are kept apart from some records. Their keys begin like those of the
+// records, but in another keyspace.
+func valuesApart(records storage.Range) storage.Range {
+	anyValue, _ := storage.ValueRange(0, nil, nil, nil)
+	return between(slices.Concat(anyValue[:1], records.Lower[1:]), slices.Concat(anyValue[:1], records.Upper[1:]))
+}
+
+func between(lower, upper []byte) storage.Range { return storage.Range{Lower: lower, Upper: upper} }

@@ -1,0 +1,169 @@
+package data
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/binary"
+	"errors"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringd/ringd/api"
+	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/memory"
+	"github.com/ringd/ringd/internal/monitor/metrics"
+	"github.com/ringd/ringd/internal/monitor/reading"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/storage/pebblestore"
+	"github.com/ringd/ringd/vnode"
+	"github.com/ringd/ringd/vnode/executor"
+)
+
+// Config describes the store of a member, and says whom its vnodes tell what they find.
+type Config struct {
+	Dir  *cluster.Dir
+	Node *cluster.Node
+	// Proven says that the agreed state has counted this start of the member.
+	Proven bool
+	// Clock is the first estimate of the time. Later ones come through executor.Pool.SetClock.
+	Clock vnode.Clock
+	// WireMax is the highest version of the protocol between members that this member speaks.
+	WireMax int
+	// Memory has the sizes of the caches and the memtables.
+	Memory memory.Budget
+	// FilesMax is how many files the store may keep open.
+	FilesMax int
+	// BlockingSyncs makes the store sync its write-ahead log with fdatasync, even where asynchronous syncs are possible.
+	BlockingSyncs bool
+
+	// Notice gets the notices of the vnodes.
+	Notice func(vnode.Notice)
+	// CatchUp fetches the agreed state of a member that has a newer one. It must not block.
+	CatchUp func(ring.MemberID)
+	// Touched wakes the readers of change feeds.
+	Touched func([]replica.Touched)
+	Metrics *metrics.Set
+	Logger  *slog.Logger
+}
+
+// Store is the data of a storage member: the storage engine, the vnodes on it, and the watch on the disk's free space.
+type Store struct {
+	config Config
+	engine *pebblestore.Store
+	pool   *executor.Pool
+	disk   *disk
+	// storeMetrics is what readMetrics has last read.
+	storeMetrics atomic.Pointer[pebblestore.Metrics]
+}
+
+// Open opens the store, and starts the vnodes on it. The caller has to call Run.
+func Open(ctx context.Context, c Config) (*Store, error) {
+	engine, err := openEngine(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	d := &Store{config: c, engine: engine, disk: newDisk(c.Dir.Path("."), c.Logger)}
+	if err := d.startVnodes(); err != nil {
+		return nil, errors.Join(err, engine.Close())
+	}
+	d.readMetrics()
+	return d, nil
+}
+
+func (d *Store) startVnodes() (err error) {
+	agreed := d.config.Node.State()
+	if err := identifyStore(d.engine, d.config.Dir, agreed, d.config.Logger); err != nil {
+		return err
+	}
+	c := executor.DefaultConfig()
+	c.Vnode.Self, c.Vnode.Installed = d.config.Dir.ID(), d.forVnodes(agreed)
+	c.Vnode.StartCount, c.Vnode.Proven, c.Vnode.Random = d.config.Node.Starts(), d.config.Proven, randomUint64
+	c.Vnode.Clock = d.config.Clock
+	if err := d.prepareGoingBack(c.Vnode); err != nil {
+		return err
+	}
+	c.CacheBytes = int(d.config.Memory.Records)
+	c.NewerState, c.Touched = d.config.CatchUp, d.config.Touched
+	c.Notice, c.Durable = d.notice, d.config.Metrics.ObserveCommit
+	d.pool, err = executor.Open(c, d.engine)
+	return err
+}
+
+// notice passes the notice of a vnode to the watch on the disk, and then to the member.
+func (d *Store) notice(n vnode.Notice) {
+	if n.Kind == vnode.NoticeVnodeFailed || n.Kind == vnode.NoticeVnodeServes {
+		d.disk.setFailed(n.Partition, n.Kind == vnode.NoticeVnodeFailed)
+	}
+	d.config.Notice(n)
+}
+
+// Run does the store's background work until ctx ends. It tells the vnodes how much room the disk has. It also frees the
+// space of deleted data while the disk is full, and after many deletions.
+func (d *Store) Run(ctx context.Context) {
+	reserve := func() int64 { return d.config.Node.State().Settings.DiskReserveBytes }
+	reclaimer := &reclaimer{disk: d.disk, reclaim: d.reclaimAll, log: d.config.Logger}
+	shrinker := &shrinker{reaped: d.config.Metrics.Reaped.Load, metrics: d.engine.Metrics, shrink: d.engine.Shrink, log: d.config.Logger}
+	var running sync.WaitGroup
+	running.Go(func() { clock.Every(ctx, time.Second, d.readMetrics) })
+	running.Go(func() { d.disk.watch(ctx, reserve, d.pool.Room) })
+	running.Go(func() { reclaimer.run(ctx) })
+	running.Go(func() { shrinker.run(ctx) })
+	running.Wait()
+}
+
+// readMetrics saves the engine's metrics for other goroutines. They can't ask the engine themselves, because Pebble's
+// metrics wait for a lock that a flush holds while it syncs. If the disk hangs, the saved metrics just stay as they are.
+func (d *Store) readMetrics() { d.storeMetrics.Store(new(d.engine.Metrics())) }
+
+// reclaimAll frees as much disk space as it can before ctx ends.
+func (d *Store) reclaimAll(ctx context.Context) error {
+	all := storage.AllRange()
+	return errors.Join(d.engine.ShrinkLogs(ctx), d.engine.Reclaim(ctx, all.Lower, all.Upper))
+}
+
+// Vnodes returns the executors that run the vnodes.
+func (d *Store) Vnodes() *executor.Pool { return d.pool }
+
+// Engine returns the storage engine. Only the vnodes may write to it.
+func (d *Store) Engine() *pebblestore.Store { return d.engine }
+
+// Follow passes a new agreed state to the vnodes.
+func (d *Store) Follow(agreed *state.State) { d.pool.Install(d.forVnodes(agreed)) }
+
+// Disk returns the state of the disk, and how much of it the store takes.
+func (d *Store) Disk() api.Disk {
+	s := d.disk.state()
+	s.StoreBytes = int64(d.storeMetrics.Load().DiskBytes)
+	return s
+}
+
+// Read returns a reading of the store, the vnodes and the disk.
+func (d *Store) Read() *reading.Storage {
+	return &reading.Storage{
+		Disk: d.Disk(), Store: *d.storeMetrics.Load(), Executors: d.pool.Usage(), Commits: d.config.Metrics.CountCommits(),
+		MailboxRefusals: d.config.Metrics.MailboxRefusals.Load(), CacheLimitBytes: d.config.Memory.Records,
+	}
+}
+
+// Syncs returns how the store syncs its write-ahead log.
+func (d *Store) Syncs() api.Way {
+	if why, block := d.engine.SyncsBlock(); block {
+		return api.Way{Name: "blocking", Reason: why}
+	}
+	return api.Way{Name: "asynchronous"}
+}
+
+// Close closes the store. The caller first has to close the vnodes, and to wait for Run and for all readers of the engine.
+func (d *Store) Close() error { return d.engine.Close() }
+
+func randomUint64() uint64 {
+	var b [8]byte
+	_, _ = rand.Read(b[:]) // never fails: it ends the process instead
+	return binary.BigEndian.Uint64(b[:])
+}

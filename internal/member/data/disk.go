@@ -1,0 +1,201 @@
+package data
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"math"
+	"os"
+	"path/filepath"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/ringd/ringd/api"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/vnode"
+)
+
+// disk watches the free space of the data directory. Writes are refused before the disk is full, because a
+// full disk would end the process in the middle of a write.
+type disk struct {
+	path string
+	log  *slog.Logger
+
+	mu struct {
+		sync.Mutex
+		free    int64
+		reserve int64
+		level   vnode.RoomLevel
+		// endReclaim cancels the last context that whileFull returned. It is nil before the first one.
+		endReclaim context.CancelFunc
+		// failed has the partitions whose vnodes recently got an error from the disk.
+		failed map[ring.PartitionID]bool
+	}
+}
+
+// roomTick is the time between two looks at the free space. In that time, the fastest disks write about 256
+// MiB. That is half of the default reserve, and the distance between the two thresholds of roomLevel.
+const roomTick = 250 * time.Millisecond
+
+func newDisk(path string, log *slog.Logger) *disk {
+	d := &disk{path: path, log: log}
+	d.mu.failed = make(map[ring.PartitionID]bool)
+	return d
+}
+
+// watch calls tell with each new level, until ctx ends.
+func (d *disk) watch(ctx context.Context, reserve func() int64, tell func(vnode.RoomLevel)) {
+	look := func() {
+		if level, changed := d.look(reserve()); changed {
+			tell(level)
+		}
+	}
+	look()
+	clock.Every(ctx, roomTick, look)
+}
+
+// look reads the free space. It returns the level that follows from it, and whether the level has changed.
+func (d *disk) look(reserve int64) (vnode.RoomLevel, bool) {
+	free, err := freeBytes(d.path)
+	if err != nil {
+		event.DiskSpaceUnknown.Report(d.log, "error", err)
+		return 0, false
+	}
+	level, changed := d.noteFree(free, reserve)
+	if changed {
+		event.DiskRoomChanged.Report(d.log, "free_bytes", free, "reserve_bytes", reserve, "level", levelNames[level])
+	}
+	return level, changed
+}
+
+// noteFree records the free space. It returns the level that follows from it, and whether the level has
+// changed.
+func (d *disk) noteFree(free, reserve int64) (vnode.RoomLevel, bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	before := d.mu.level
+	d.mu.free, d.mu.reserve, d.mu.level = free, reserve, roomLevel(free, reserve, before)
+	if d.mu.endReclaim != nil && free >= plentyFactor*reserve {
+		d.mu.endReclaim()
+	}
+	return d.mu.level, d.mu.level != before
+}
+
+// plentyFactor times the reserve is the free space at which the reclaimer stops. If it stopped earlier, writes
+// might soon be refused again.
+const plentyFactor = 2
+
+// whileFull returns a context that ends once there is plenty of room, and a function that releases the context.
+// It returns nil if writes are not refused at present.
+func (d *disk) whileFull(ctx context.Context) (context.Context, context.CancelFunc) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.mu.level == vnode.RoomEnough {
+		return nil, nil
+	}
+	full, end := context.WithCancel(ctx)
+	d.mu.endReclaim = end
+	return full, end
+}
+
+// room returns the free space and the reserve, in bytes.
+func (d *disk) room() (free, reserve int64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.mu.free, d.mu.reserve
+}
+
+var levelNames = [...]string{"enough", "reserve: writes are refused, deletes are not", "none: deletes are refused, too"}
+
+// roomStep sets the hysteresis of roomLevel, which is the reserve divided by roomStep. Without hysteresis, the
+// level would flap when the free space is near a threshold.
+const roomStep = 8
+
+// roomLevel returns which writes the free space allows: only deletions if less than the reserve is free, and none
+// if less than half of the reserve is. It allows more than before only when the free space exceeds the threshold
+// by reserve/roomStep.
+func roomLevel(free, reserve int64, before vnode.RoomLevel) vnode.RoomLevel {
+	level := vnode.RoomEnough
+	switch {
+	case free < reserve/2:
+		level = vnode.RoomNone
+	case free < reserve:
+		level = vnode.RoomReserve
+	}
+	if level < before && roomLevel(free-reserve/roomStep, reserve, 0) >= before {
+		return before
+	}
+	return level
+}
+
+func freeBytes(path string) (int64, error) {
+	var s syscall.Statfs_t
+	if err := syscall.Statfs(path, &s); err != nil {
+		return 0, fmt.Errorf("statfs %s: %w", path, err)
+	}
+	return usableBytes(s), nil
+}
+
+// usableBytes returns the free space of a file system, without the blocks that only root may use.
+func usableBytes(s syscall.Statfs_t) int64 {
+	if s.Blocks == 0 {
+		return math.MaxInt64 // the file system does not tell its size
+	}
+	return int64(s.Bavail) * int64(s.Bsize)
+}
+
+const (
+	// startBytes is how much a start writes if little was stored. With less free space, the start would fail
+	// halfway, and so would the next one.
+	startBytes = 1 << 20
+	// fullWarnEvery is how often a member that waits for room logs that it does.
+	fullWarnEvery = time.Minute
+)
+
+// WaitForRoom waits until the disk of the data directory has room for a start, or ctx ends.
+func WaitForRoom(ctx context.Context, path string, log *slog.Logger) error {
+	for _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist); _, err = os.Stat(path) {
+		path = filepath.Dir(path) // the directory does not exist yet
+	}
+	ticker := time.NewTicker(roomTick)
+	defer ticker.Stop()
+	var told time.Time
+	for {
+		free, err := freeBytes(path)
+		if err != nil || free >= startBytes {
+			return err
+		}
+		if now := clock.Now(); now.Sub(told) >= fullWarnEvery {
+			event.DiskFullAtStart.Report(log, "path", path, "free_bytes", free, "needed_bytes", startBytes)
+			told = now
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-ticker.C:
+		}
+	}
+}
+
+// setFailed notes that the disk has failed for the vnode of p, or that the vnode tries the disk again.
+func (d *disk) setFailed(p ring.PartitionID, hasFailed bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if hasFailed {
+		d.mu.failed[p] = true
+	} else {
+		delete(d.mu.failed, p)
+	}
+}
+
+// state returns the present state of the disk.
+func (d *disk) state() api.Disk {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return api.Disk{FreeBytes: d.mu.free, ReserveBytes: d.mu.reserve, Full: d.mu.level != vnode.RoomEnough, FailedVnodes: len(d.mu.failed)}
+}

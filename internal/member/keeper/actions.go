@@ -1,0 +1,156 @@
+package keeper
+
+import (
+	"context"
+	"errors"
+
+	"github.com/ringd/ringd/handoff"
+	"github.com/ringd/ringd/handoff/upkeep"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/storage"
+)
+
+// Do begins one action of the step machine, and calls done with its outcome. Do does not block, and done must not either.
+func (k *Keeper) Do(ctx context.Context, a upkeep.Action, done func(upkeep.Done)) {
+	run := func(do func() error) {
+		k.running.Go(func() { done(upkeep.Done{ID: a.ID, Err: do()}) })
+	}
+	switch do := a.Do.(type) {
+	case upkeep.Ask:
+		k.ask(do, func(answer replica.Message) { done(upkeep.Done{ID: a.ID, Answer: answer}) })
+	case upkeep.Transfer:
+		run(func() error { return k.transfer(ctx, do) })
+	case upkeep.GiveBack:
+		run(func() error { return k.giveBack(ctx, do) })
+	case upkeep.Reclaim:
+		run(func() error { return k.reclaim(ctx, do.Partition) })
+	case upkeep.ReclaimBucket:
+		run(func() error { return k.reclaimBucket(ctx, do) })
+	case upkeep.Delete:
+		run(func() error { return k.deleteExpired(ctx, do.Write) })
+	case upkeep.Propose:
+		run(func() error { return k.propose(ctx, do) })
+	}
+}
+
+// ask sends a message to a vnode. The callback gets the answer, or nil if there is none.
+func (k *Keeper) ask(a upkeep.Ask, then func(replica.Message)) {
+	k.coord.Ask(replica.Envelope{
+		From: k.self, To: a.To, Epoch: k.node.State().Ring.Epoch(), Partition: a.Partition, Fallback: a.Fallback,
+		Deadline: clock.Now().Add(answerWithin), Message: a.Message,
+	}, 0, func(e replica.Event, _ replica.Spent) {
+		answer, _ := e.(replica.Answer)
+		then(answer.Message)
+	})
+}
+
+// askSelf sends a message to this member's own vnode of p, and waits for the answer. It returns nil if there is
+// none.
+func (k *Keeper) askSelf(ctx context.Context, p ring.PartitionID, m replica.Message) replica.Message {
+	done := make(chan replica.Message, 1)
+	k.ask(upkeep.Ask{To: k.self, Partition: p, Message: m}, func(answer replica.Message) { done <- answer })
+	select {
+	case answer := <-done:
+		return answer
+	case <-ctx.Done():
+		return nil
+	}
+}
+
+// transfer carries out an upkeep.Transfer, and logs how it ended.
+func (k *Keeper) transfer(ctx context.Context, t upkeep.Transfer) error {
+	failure := k.transfers.runAt(ctx, t.Epoch, t.Partition, t.Op)
+	k.count(t.Op, failure)
+	restore, _ := t.Op.(*handoff.Restore)
+	exchange, _ := t.Op.(*handoff.Exchange)
+	switch {
+	case failure == nil && restore != nil:
+		event.RecordRestored.Report(k.log, "partition", t.Partition, "bucket", restore.Key().Bucket, "key", restore.Key().Key)
+	case failure == nil:
+	case ctx.Err() != nil, exchange != nil && exchange.Busy():
+		return failure
+	case restore != nil:
+		event.RecordUnrestored.Report(k.log, "partition", t.Partition, "bucket", restore.Key().Bucket, "key", restore.Key().Key, "error", failure)
+	default:
+		p := t.Op.Progress()
+		k.warn(event.TransferFailed, failure, "kind", p.Kind, "partition", t.Partition, "to", p.To, "error", failure)
+	}
+	if failure == nil {
+		return nil // not a *replica.Error that is nil
+	}
+	return failure
+}
+
+// warn reports a failure of background work, unless it is a usual one. It is usual that another member has not heard
+// of a move yet (KindAborted), or that it is away. The event MemberLost tells of the latter once.
+func (k *Keeper) warn(kind *event.Kind, failure *replica.Error, fields ...any) {
+	switch failure.Kind {
+	case replica.KindAborted, replica.KindUnavailable, replica.KindUnknown, replica.KindStaleRing, replica.KindNotOwner:
+		k.log.Debug(kind.Text, fields...)
+	default:
+		kind.Report(k.log, fields...)
+	}
+}
+
+// reclaim carries out an upkeep.Reclaim.
+func (k *Keeper) reclaim(ctx context.Context, p ring.PartitionID) error {
+	for _, r := range storage.HeldRanges(uint32(p)) {
+		if err := k.store.Reclaim(ctx, r.Lower, r.Upper); err != nil {
+			if ctx.Err() == nil {
+				event.PartitionSpaceKept.Report(k.log, "partition", p, "error", err)
+			}
+			return err
+		}
+	}
+	event.PartitionSpaceFreed.Report(k.log, "partition", p)
+	return nil
+}
+
+// reclaimBucket carries out an upkeep.ReclaimBucket.
+func (k *Keeper) reclaimBucket(ctx context.Context, do upkeep.ReclaimBucket) error {
+	ranges := storage.TypeRanges(uint32(do.Partition), []byte(do.Bucket.Type))
+	if t, exists := k.node.State().BucketType(do.Bucket.Type); exists {
+		ranges = storage.BucketRanges(uint32(do.Partition), t.Name, do.Bucket.Bucket, t.Indexes.Names())
+	}
+	for _, r := range ranges {
+		if err := k.store.Reclaim(ctx, r.Lower, r.Upper); err != nil {
+			if ctx.Err() == nil {
+				event.ReclaimFailed.Report(k.log, "partition", do.Partition, "error", err)
+			}
+			return err
+		}
+	}
+	return nil
+}
+
+// deleteExpired carries out an upkeep.Delete.
+func (k *Keeper) deleteExpired(ctx context.Context, w replica.Write) error {
+	_, err := k.coord.Write(ctx, w, false)
+	if err == nil {
+		k.metrics.Expired.Inc()
+		return nil
+	}
+	var failure *replica.Error
+	if errors.As(err, &failure) && failure.Kind != replica.KindPrecondition && ctx.Err() == nil {
+		k.warn(event.ExpiryFailed, failure, "bucket", w.Key.Bucket, "error", err)
+	}
+	return err
+}
+
+// propose carries out an upkeep.Propose.
+func (k *Keeper) propose(ctx context.Context, p upkeep.Propose) error {
+	within, cancel := context.WithTimeout(ctx, proposeWithin)
+	defer cancel()
+	err := k.node.Apply(within, p.Command)
+	if err != nil && ctx.Err() == nil && replica.KindOf(err) != replica.KindPrecondition {
+		if p.Command.RemoveMember != nil {
+			event.LeaveUnagreed.Report(k.log, "error", err)
+		} else if p.Command.TypeCleared == nil { // that one is repeated, and holds up only a name
+			event.MovesUnagreed.Report(k.log, "error", err)
+		}
+	}
+	return err
+}

@@ -1,0 +1,201 @@
+package keeper
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"github.com/ringd/ringd/api"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/handoff"
+	"github.com/ringd/ringd/handoff/upkeep"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+const (
+	// compareTries bounds the attempts at a comparison while one of the two vnodes is busy with another
+	// comparison.
+	compareTries = 40
+	// comparePause is the average pause between two tries. The actual pause is random. Otherwise, two owners that
+	// began a comparison with each other at the same moment could go on doing so.
+	comparePause = 500 * time.Millisecond
+	// differencesMax is how many differences are listed for one partition.
+	differencesMax = 1000
+)
+
+// inScope returns the partitions that a request is for.
+func inScope(agreed *state.State, what api.RepairScope) ([]ring.PartitionID, error) {
+	if what.BucketType != "" {
+		if _, ok := agreed.BucketType(what.BucketType); !ok {
+			return nil, replica.Errorf(replica.KindNotFound, "there is no bucket type %q", what.BucketType)
+		}
+	}
+	if err := agreed.CheckOwners(); err != nil {
+		return nil, err
+	}
+	n := agreed.Ring.Partitions()
+	if what.Partition != nil {
+		if int(*what.Partition) >= n {
+			return nil, replica.Invalid("partition", "there is no partition %d: use 0 to %d", *what.Partition, n-1)
+		}
+		return []ring.PartitionID{*what.Partition}, nil
+	}
+	return allPartitions(agreed), nil
+}
+
+func allPartitions(agreed *state.State) []ring.PartitionID {
+	all := make([]ring.PartitionID, agreed.Ring.Partitions())
+	for p := range all {
+		all[p] = ring.PartitionID(p)
+	}
+	return all
+}
+
+// Repair compares this member's partitions with their other holders, and has both sides merge what differs.
+func (k *Keeper) Repair(ctx context.Context, what api.RepairScope, report func(api.RepairProgress)) error {
+	agreed := k.node.State()
+	partitions, err := inScope(agreed, what)
+	if err != nil {
+		return err
+	}
+	wanted := make(map[ring.PartitionID]bool, len(partitions))
+	for _, p := range partitions {
+		wanted[p] = true
+	}
+	var pairs []handoff.Pair
+	for _, pair := range upkeep.Pairs(agreed, k.self, k.coord.Reaches) {
+		if wanted[pair.Partition] {
+			pairs = append(pairs, pair)
+		}
+	}
+	var mu sync.Mutex
+	progress := api.RepairProgress{SessionsTotal: len(pairs)}
+	report(progress)
+	each(ctx, agreed.Settings.TransferConcurrency, pairs, func(pair handoff.Pair) {
+		c := k.compareWithRetries(ctx, pair, what.BucketType)
+		mu.Lock()
+		defer mu.Unlock()
+		if c.err == nil {
+			progress.SessionsDone++
+		} else {
+			progress.SessionsFailed++
+			progress.LastError = c.err
+		}
+		progress.KeysDiffered += c.progress.Differed
+		progress.ObjectsSent += c.progress.Done
+		progress.BytesSent += c.progress.Bytes
+		progress.BytesRead += c.progress.Read
+		report(progress)
+	})
+	return ended(ctx)
+}
+
+// compareWithRetries is compare, but if one of the vnodes is in another comparison, it tries again.
+func (k *Keeper) compareWithRetries(ctx context.Context, pair handoff.Pair, bucketType string) comparison {
+	for try := 1; ; try++ {
+		c := k.compare(ctx, pair, bucketType)
+		if !c.busy || try == compareTries {
+			return c
+		}
+		select {
+		case <-time.After(time.Duration((0.5 + rand.Float64()) * float64(comparePause))):
+		case <-ctx.Done():
+			return c
+		}
+	}
+}
+
+// ended returns nil if ctx has not ended. Otherwise it returns the error of a request that was broken off.
+func ended(ctx context.Context) error {
+	if ctx.Err() == nil {
+		return nil
+	}
+	return replica.Errorf(replica.KindUnavailable, "the member is stopping, or the caller left")
+}
+
+// Verify compares the copies of each key, and changes nothing. If list is set, the reports name the keys that differ.
+func (k *Keeper) Verify(ctx context.Context, what api.RepairScope, list bool, report func(api.VerifyProgress)) error {
+	agreed := k.node.State()
+	partitions, err := inScope(agreed, what)
+	if err != nil {
+		return err
+	}
+	everywhere := len(upkeep.CopyHolders(agreed)) > 0
+	most := 0
+	if list {
+		most = differencesMax
+	}
+	var mu sync.Mutex
+	progress := api.VerifyProgress{PartitionsTotal: len(partitions)}
+	each(ctx, agreed.Settings.TransferConcurrency, partitions, func(p ring.PartitionID) {
+		var copies []ring.MemberID
+		if everywhere {
+			copies = k.coord.Fallbacks(agreed, p, agreed.Ring.Replicas())
+		}
+		v := handoff.NewVerify(handoff.VerifyConfig{
+			Partition: p, Owners: agreed.Ring.Owners(p), Copies: copies, Types: upkeep.Holders(agreed, p), BucketType: what.BucketType,
+			Whole: !agreed.Has(state.CapabilityShed), SecondLook: handoff.SecondLook, DifferencesMax: most,
+		})
+		rerr := k.transfers.run(ctx, p, v)
+		found := v.Report()
+		mu.Lock()
+		defer mu.Unlock()
+		progress.PartitionsDone++
+		progress.KeysCompared += found.Keys
+		progress.KeysDiffer += found.Differ
+		progress.Differences, progress.Unreachable = differences(p, found.Differences), nil
+		if rerr != nil {
+			progress.Unreachable = []string{rerr.Error()}
+		}
+		report(progress)
+	})
+	return ended(ctx)
+}
+
+func differences(p ring.PartitionID, found []handoff.Difference) []api.Difference {
+	var out []api.Difference
+	for _, d := range found {
+		difference := api.Difference{Key: d.Key, Partition: p}
+		for _, c := range d.Copies {
+			difference.Copies = append(difference.Copies, api.DifferenceCopy{Owner: c.Owner, Corrupt: c.Bad, Object: c.Object})
+		}
+		out = append(out, difference)
+	}
+	return out
+}
+
+// CheckTrees checks the hash trees of this member's vnode of p against its records. If p is nil, it checks all vnodes.
+func (k *Keeper) CheckTrees(ctx context.Context, p *ring.PartitionID, report func(api.TreeProgress)) error {
+	agreed := k.node.State()
+	partitions, err := inScope(agreed, api.RepairScope{Partition: p})
+	if err != nil {
+		return err
+	}
+	var own []ring.PartitionID
+	for _, p := range partitions {
+		if agreed.Ring.IsOwner(p, agreed.Ring.Replicas(), k.self) {
+			own = append(own, p)
+		}
+	}
+	var mu sync.Mutex
+	progress := api.TreeProgress{PartitionsTotal: len(own)}
+	report(progress)
+	each(ctx, agreed.Settings.TransferConcurrency, own, func(p ring.PartitionID) {
+		check, err := k.checkTree(ctx, p)
+		mu.Lock()
+		defer mu.Unlock()
+		progress.PartitionsDone++
+		progress.KeysChecked += check.Records
+		progress.EntriesWrong += len(check.Wrong)
+		progress.SumsWrong += check.Sums
+		progress.Wrong, progress.Failed = check.Wrong, nil
+		if err != nil {
+			progress.Failed = []string{fmt.Sprintf("partition %d: %v", p, err)}
+		}
+		report(progress)
+	})
+	return ended(ctx)
+}

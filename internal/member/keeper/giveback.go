@@ -1,0 +1,37 @@
+package keeper
+
+import (
+	"context"
+	"errors"
+
+	"github.com/ringd/ringd/handoff"
+	"github.com/ringd/ringd/handoff/upkeep"
+	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/replica"
+)
+
+// giveBack carries out an upkeep.GiveBack: it reads what this member's store holds of a partition, and has
+// the owner of a slot merge the objects that belong to the slot.
+func (k *Keeper) giveBack(ctx context.Context, g upkeep.GiveBack) error {
+	var sendErr error
+	changed, selection := 0, upkeep.Selection{Of: g}
+	readErr := pages(ctx, k.store, g.Partition, 0, selection.Wants, func(items []replica.Item) bool {
+		op := handoff.NewSalvage(g.Partition, g.Slot, k.self, g.Owner, items, handoff.Sending{Throttle: k.transfers})
+		if err := k.transfers.run(ctx, g.Partition, op); err != nil {
+			sendErr = err
+		}
+		changed += op.Changed()
+		return sendErr == nil
+	})
+	if changed > 0 {
+		event.GivenBack.Report(k.log, "partition", g.Partition, "owner", g.Owner, "objects", changed)
+	}
+	if selection.Damaged > 0 {
+		event.GiveBackDamaged.Report(k.log, "partition", g.Partition, "objects", selection.Damaged)
+	}
+	err := errors.Join(sendErr, selection.Err, readErr, ctx.Err())
+	if err != nil && ctx.Err() == nil {
+		event.GiveBackFailed.Report(k.log, "partition", g.Partition, "owner", g.Owner, "error", err)
+	}
+	return err
+}

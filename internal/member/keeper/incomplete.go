@@ -1,0 +1,103 @@
+package keeper
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/ringd/ringd/api"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/handoff"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// loss asks this member's vnode of p whether it lacks data. If this member is not an owner of p, it lacks
+// nothing. Ok is false if the vnode does not answer.
+func (k *Keeper) loss(ctx context.Context, agreed *state.State, p ring.PartitionID) (loss replica.Loss, ok bool) {
+	if !agreed.Ring.IsOwner(p, agreed.Ring.Replicas(), k.self) {
+		return replica.LossNone, true
+	}
+	a, ok := k.askSelf(ctx, p, replica.LossStatus{}).(replica.LossAnswer)
+	return a.Loss, ok
+}
+
+// RepairIncomplete makes this member's vnode of p answer reads again after a loss of data, even if the other owners can't
+// restore all of it. If p is nil, it does so for all vnodes.
+func (k *Keeper) RepairIncomplete(ctx context.Context, p *ring.PartitionID, report func(api.IncompleteProgress)) error {
+	agreed := k.node.State()
+	partitions, err := inScope(agreed, api.RepairScope{Partition: p})
+	if err != nil {
+		return err
+	}
+	var lacking []ring.PartitionID
+	for _, p := range partitions {
+		if loss, ok := k.loss(ctx, agreed, p); !ok || loss != replica.LossNone {
+			lacking = append(lacking, p)
+		}
+	}
+	noteLoss := sync.OnceValue(func() error { return k.noteLoss(ctx) })
+	var mu sync.Mutex
+	progress := api.IncompleteProgress{PartitionsTotal: len(lacking)}
+	report(progress)
+	each(ctx, agreed.Settings.TransferConcurrency, lacking, func(p ring.PartitionID) {
+		accepted, err := k.acceptLoss(ctx, agreed, p, noteLoss)
+		mu.Lock()
+		defer mu.Unlock()
+		progress.Failed = nil
+		switch {
+		case err != nil:
+			progress.Failed = []string{err.Error()}
+		case accepted:
+			progress.Accepted = append(progress.Accepted, p)
+		default:
+			progress.Complete = append(progress.Complete, p)
+		}
+		report(progress)
+	})
+	return ended(ctx)
+}
+
+// noteLoss tells all members that the shared bucket types are about to lose writes.
+func (k *Keeper) noteLoss(ctx context.Context) error {
+	if k.node.State().LossOfAll() == (state.Command{}) {
+		return nil // that needs no leader
+	}
+	if err := k.node.Change(ctx, func(agreed *state.State) (state.Command, error) { return agreed.LossOfAll(), nil }); err != nil {
+		return fmt.Errorf("the loss can't be recorded, and other sites would take the lost keys for deleted: %w", err)
+	}
+	k.node.Spread()
+	return nil
+}
+
+// acceptLoss compares this member's vnode of p with all other owners. If too few of them are complete to restore
+// the lost data, it calls noteLoss, and tells the vnode to accept the loss and answer reads again. It reports whether
+// the vnode accepted a loss.
+func (k *Keeper) acceptLoss(ctx context.Context, agreed *state.State, p ring.PartitionID, noteLoss func() error) (bool, error) {
+	others := slices.DeleteFunc(slices.Clone(agreed.Ring.Owners(p)), func(id ring.MemberID) bool { return id == k.self })
+	for _, id := range others {
+		if !k.coord.Up(id) {
+			return false, replica.Errorf(replica.KindUnavailable, "partition %d: member %v, another owner, can't be reached, and may have what is lost", p, id)
+		}
+	}
+	for _, id := range others {
+		if c := k.compareWithRetries(ctx, handoff.Pair{Partition: p, Peer: id}, ""); c.err != nil {
+			return false, c.err
+		}
+	}
+	a, ok := k.askSelf(ctx, p, replica.LossStatus{}).(replica.LossAnswer)
+	if a.Loss == replica.LossStuck {
+		if err := noteLoss(); err != nil {
+			return false, err
+		}
+		a, ok = k.askSelf(ctx, p, replica.AcceptLoss{}).(replica.LossAnswer)
+	}
+	switch {
+	case !ok:
+		return false, replica.Errorf(replica.KindUnavailable, "partition %d: the vnode did not answer", p)
+	case a.Loss == replica.LossMending:
+		return false, replica.Errorf(replica.KindAborted, "partition %d: the comparison with the other owners is not complete", p)
+	}
+	return a.Loss == replica.LossStuck, nil
+}

@@ -1,0 +1,229 @@
+package keeper
+
+import (
+	"context"
+	"log/slog"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/handoff"
+	"github.com/ringd/ringd/handoff/upkeep"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/member/coordinator"
+	"github.com/ringd/ringd/internal/monitor/metrics"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode"
+)
+
+// Config has the parts of a member that a Keeper works with.
+type Config struct {
+	Node        *cluster.Node
+	Coordinator *coordinator.Coordinator
+	// Storage is the member's own store. It is nil at a gateway.
+	Storage Storage
+	// Look returns what the member knows at present about the cluster, its own load and the time.
+	Look func() upkeep.Look
+	// SweepEvery is the average pause between two searches for expired keys.
+	SweepEvery time.Duration
+	Metrics    *metrics.Set
+	Logger     *slog.Logger
+}
+
+// Keeper runs the step machine of package upkeep for this member: it passes events to the machine, and
+// carries out the machine's actions.
+type Keeper struct {
+	config    upkeep.Config
+	self      ring.MemberID
+	node      *cluster.Node
+	newLook   func() upkeep.Look
+	coord     *coordinator.Coordinator
+	transfers *transfers
+	store     Storage // nil at a gateway
+	metrics   *metrics.Set
+	log       *slog.Logger
+	running   sync.WaitGroup
+	// wake tells the goroutine that steps the machine of new events, or of a new agreed state.
+	wake chan struct{} // of capacity 1
+
+	// One goroutine steps the machine, and others read its status.
+	machine struct {
+		sync.Mutex
+		*upkeep.Machine
+	}
+	mu struct {
+		sync.Mutex
+		events []upkeep.Event
+		// lastFailure says, for each kind of transfer whose last one has failed, why it has.
+		lastFailure map[handoff.Kind]string
+	}
+}
+
+// Storage is the part of this member's store that a keeper uses.
+type Storage interface {
+	storage.Reader
+	// Reclaim frees the disk space of a range that was deleted.
+	Reclaim(ctx context.Context, lower, upper []byte) error
+}
+
+const (
+	// lookSoon is the time until the next upkeep.Look after any other event, and while slots of the member move. It is short,
+	// because each step of a move may wait for a Look, even if there is little data to move.
+	lookSoon = 50 * time.Millisecond
+	// lookIdle is the time between two Looks otherwise. Work that fell due meanwhile begins together, and so shares
+	// frames and wake-ups.
+	lookIdle = time.Second
+	// proposeWithin bounds one attempt to change the agreed state.
+	proposeWithin = 5 * time.Second
+)
+
+// New returns a keeper that begins no work by itself until Run is called.
+func New(c Config) *Keeper {
+	k := &Keeper{
+		config: upkeep.DefaultConfig(), self: c.Node.ID(), node: c.Node, newLook: c.Look, coord: c.Coordinator,
+		transfers: newTransfers(c.Coordinator, c.Node, c.Node.State().Settings.TransferRate), store: c.Storage,
+		metrics: c.Metrics, log: c.Logger, wake: make(chan struct{}, 1),
+	}
+	k.config.Self, k.config.Random, k.config.Sending = k.self, rand.Float64, handoff.Sending{Throttle: k.transfers}
+	k.config.Pace.Sweep = c.SweepEvery
+	k.machine.Machine = upkeep.New(k.config)
+	k.mu.lastFailure = make(map[handoff.Kind]string)
+	return k
+}
+
+// Run steps the machine until ctx ends. It returns when all actions that it began have ended.
+func (k *Keeper) Run(ctx context.Context) {
+	defer k.running.Wait()
+	k.look(ctx) // the machine needs the agreed state before any other event
+	timer, isSoon := time.NewTimer(lookSoon), true
+	defer timer.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-timer.C:
+			k.look(ctx)
+			if isSoon = k.hasMoves(); isSoon {
+				timer.Reset(lookSoon)
+			} else {
+				timer.Reset(clock.UntilTick(lookIdle))
+			}
+		case <-k.wake:
+			if !isSoon {
+				isSoon = true
+				timer.Reset(lookSoon)
+			}
+			k.mu.Lock()
+			events := k.mu.events
+			k.mu.events = nil
+			k.mu.Unlock()
+			for _, e := range events {
+				k.step(ctx, e)
+			}
+		}
+	}
+}
+
+// hasMoves reports whether a slot moves in a partition that this member owns, or is to own.
+func (k *Keeper) hasMoves() bool {
+	agreed, self := k.node.State(), k.self
+	return slices.ContainsFunc(agreed.Moves, func(m replica.Move) bool {
+		return m.To == self || slices.Contains(agreed.Ring.Owners(m.Partition), self)
+	})
+}
+
+// look makes the machine search for work that is due.
+func (k *Keeper) look(ctx context.Context) {
+	look := k.newLook()
+	k.transfers.setRate(upkeep.Share(look.Overloaded, look.State.Settings.TransferRate))
+	k.step(ctx, look)
+}
+
+func (k *Keeper) step(ctx context.Context, e upkeep.Event) {
+	k.machine.Lock()
+	actions := k.machine.Step(clock.Now(), e)
+	k.countTotals(k.machine.Totals())
+	k.machine.Unlock()
+	for _, a := range actions {
+		k.Do(ctx, a, func(done upkeep.Done) { k.tell(done) })
+	}
+}
+
+// tell passes an event to the goroutine that steps the machine. It does not block.
+func (k *Keeper) tell(e upkeep.Event) {
+	k.mu.Lock()
+	k.mu.events = append(k.mu.events, e)
+	k.mu.Unlock()
+	k.Rouse()
+}
+
+// Rouse makes the keeper take its events, and look for work within lookSoon. It does not block.
+func (k *Keeper) Rouse() {
+	select {
+	case k.wake <- struct{}{}:
+	default: // it is awake already
+	}
+}
+
+// Notice counts a notice of a vnode, and passes it to the machine if the machine needs it.
+func (k *Keeper) Notice(n vnode.Notice) {
+	switch n.Kind {
+	case vnode.NoticeHintStored:
+		k.metrics.HintsStored.Inc()
+	case vnode.NoticeHintRefused:
+		k.metrics.HintsRefused.Inc()
+		return
+	case vnode.NoticeHintDropped:
+		k.metrics.HintsDropped.Inc()
+		return
+	}
+	k.tell(upkeep.Noticed{Notice: n})
+}
+
+// Status returns the status of the machine.
+func (k *Keeper) Status() upkeep.Status {
+	k.machine.Lock()
+	defer k.machine.Unlock()
+	return k.machine.Status(clock.Now())
+}
+
+// comparison is the result of a comparison that a person asked for.
+type comparison struct {
+	progress handoff.Progress
+	busy     bool
+	err      error
+}
+
+// compare compares a partition with another owner, and waits for the result.
+func (k *Keeper) compare(ctx context.Context, pair handoff.Pair, bucketType string) comparison {
+	done := make(chan comparison, 1)
+	k.tell(upkeep.Compare{Pair: pair, BucketType: bucketType, Then: func(progress handoff.Progress, busy bool, err error) {
+		done <- comparison{progress, busy, err}
+	}})
+	select {
+	case c := <-done:
+		return c
+	case <-ctx.Done():
+		return comparison{err: ended(ctx)}
+	}
+}
+
+// checkTree checks the hash trees of this member's vnode of p, and waits for the result.
+func (k *Keeper) checkTree(ctx context.Context, p ring.PartitionID) (upkeep.TreeReport, error) {
+	type outcome struct {
+		report upkeep.TreeReport
+		err    error
+	}
+	done := make(chan outcome, 1)
+	k.tell(upkeep.CheckTree{Partition: p, Then: func(report upkeep.TreeReport, err error) { done <- outcome{report, err} }})
+	select {
+	case o := <-done:
+		return o.report, o.err
+	case <-ctx.Done():
+		return upkeep.TreeReport{}, ended(ctx)
+	}
+}

@@ -1,0 +1,27 @@
+package keeper
+
+import (
+	"context"
+	"sync"
+)
+
+// each calls do for every element of things, in up to most goroutines at a time. It returns when all calls have
+// returned. It begins no call after ctx has ended.
+func each[T any](ctx context.Context, most int, things []T, do func(T)) {
+	room := make(chan struct{}, most)
+	var running sync.WaitGroup
+	defer running.Wait()
+	for _, t := range things {
+		select {
+		case room <- struct{}{}:
+		case <-ctx.Done():
+		}
+		if ctx.Err() != nil { // select picks at random if both cases are ready
+			return
+		}
+		running.Go(func() {
+			defer func() { <-room }()
+			do(t)
+		})
+	}
+}

@@ -1,0 +1,272 @@
+package keeper
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ringd/ringd/api"
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/handoff"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/storage/pebblestore"
+	"github.com/ringd/ringd/vnode"
+)
+
+const (
+	// salvageTries bounds the attempts to send a page to the owner of a slot. A page is sent again only if the
+	// slot turns out to have moved.
+	salvageTries = 3
+	// salvageHints is how many hints are written at a time.
+	salvageHints = 64
+	// salvageCache is the size of the cache for the old store. It is small, because the store is read once,
+	// in order.
+	salvageCache = 16 << 20
+	// salvageFiles is how many files the old store may keep open. Pebble accepts no lower limit.
+	salvageFiles = 74
+)
+
+// salvage is a running request to copy the objects in a former member's data directory to their present owners.
+type salvage struct {
+	keeper *Keeper
+	old    *cluster.SalvageDir
+	store  storage.Reader
+	report func(api.SalvageProgress)
+	// writesStrictKeys says that strict keys without a value in the cluster are written, and not only counted.
+	writesStrictKeys bool
+
+	mu struct {
+		sync.Mutex
+		progress api.SalvageProgress
+	}
+}
+
+// Salvage copies the objects in the data directory of a removed member to their present owners. Strict keys that have no
+// value in the cluster are counted, and also written if writesStrictKeys is set.
+func (k *Keeper) Salvage(ctx context.Context, directory string, writesStrictKeys bool, report func(api.SalvageProgress)) error {
+	agreed := k.node.State()
+	partitions, err := inScope(agreed, api.RepairScope{})
+	if err != nil {
+		return err
+	}
+	old, err := cluster.OpenSalvageDir(directory)
+	if err != nil {
+		return err
+	}
+	defer old.Close()
+	if err := old.Check(agreed); err != nil {
+		return err
+	}
+	o := pebblestore.DefaultOptions()
+	o.ReadOnly, o.CacheBytes, o.OpenFilesMax, o.Logger = true, salvageCache, salvageFiles, k.log
+	store, err := pebblestore.Open(old.Path("store"), o)
+	if err != nil {
+		return replica.Errorf(replica.KindPrecondition, "what the data directory %s holds can't be read: %v", directory, err)
+	}
+	defer store.Close()
+	event.SalvageBegun.Report(k.log, "directory", directory, "member", old.Name(), "id", old.ID())
+	s := &salvage{keeper: k, old: old, store: store, report: report, writesStrictKeys: writesStrictKeys}
+	s.count(func(p *api.SalvageProgress) {
+		p.Member, p.Name, p.PartitionsTotal = old.ID(), old.Name(), len(partitions)
+	})
+	each(ctx, agreed.Settings.TransferConcurrency, partitions, func(p ring.PartitionID) { s.partition(ctx, p) })
+	return ended(ctx)
+}
+
+// count changes the progress with f, and reports it.
+func (s *salvage) count(f func(*api.SalvageProgress)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f(&s.mu.progress)
+	s.report(s.mu.progress)
+}
+
+// reportLeft reports that objects of p could not be salvaged, and why.
+func (s *salvage) reportLeft(p ring.PartitionID, objects int, err error) {
+	s.count(func(sum *api.SalvageProgress) {
+		sum.ObjectsLeft += objects
+		sum.LastError = err
+		if !slices.Contains(sum.PartitionsLeft, p) {
+			sum.PartitionsLeft = append(slices.Clone(sum.PartitionsLeft), p)
+		}
+	})
+}
+
+// partition sends all objects of p in the old store to the owners of p.
+func (s *salvage) partition(ctx context.Context, p ring.PartitionID) {
+	agreed := s.keeper.node.State()
+	sound := func(f vnode.Found) bool {
+		k := f.Item.Key
+		if isDeleted, err := s.old.HasDeletedType(agreed, k.Type); err != nil {
+			s.reportLeft(p, 1, err)
+			return false
+		} else if isDeleted {
+			return false
+		}
+		// The partition of a key depends on its bucket type. An unknown type is reported by page.
+		if _, isKnown := agreed.BucketType(k.Type); isKnown && f.Err == nil && agreed.Partition(k) != p {
+			f.Err = errors.New("it is not of this partition")
+		}
+		if f.Err != nil {
+			s.count(func(sum *api.SalvageProgress) {
+				sum.RecordsDamaged++
+				sum.LastError = fmt.Errorf("partition %d: the record of %q in bucket %q is damaged: %w", p, k.Key, k.Bucket, f.Err)
+			})
+		}
+		return f.Err == nil
+	}
+	if err := pages(ctx, s.store, p, ring.ReplicasMax, sound, func(items []replica.Item) bool {
+		s.page(ctx, p, items)
+		return true
+	}); err != nil {
+		s.reportLeft(p, 0, fmt.Errorf("partition %d: the rest can't be read: %w", p, err))
+	}
+	s.count(func(sum *api.SalvageProgress) { sum.PartitionsDone++ })
+}
+
+// page sends each object of a page to its owners. The n of the object's bucket type says how many owners it has.
+// Strict keys are never sent this way: see strictKey.
+func (s *salvage) page(ctx context.Context, p ring.PartitionID, items []replica.Item) {
+	bytes := 0
+	byN := make(map[int][]replica.Item)
+	var strict []strictValue
+	expiredBy, _ := s.keeper.newLook().ExpiredBy()
+	for _, item := range items {
+		bytes += len(item.Object)
+		t, _, err := s.keeper.coord.BucketType(ctx, item.Key.Type)
+		if err != nil {
+			s.reportLeft(p, 1, err)
+			continue
+		}
+		o, err := causal.DecodeObject(item.Object)
+		switch {
+		case err != nil:
+			s.reportLeft(p, 1, err)
+		case !t.Linearizable && !o.IsRegister():
+			byN[t.N] = append(byN[t.N], item)
+		case !o.LiveAt(expiredBy.UnixMilli()):
+			// The key has no value to bring back.
+		case t.Linearizable && o.State() != nil:
+			strict = append(strict, strictValue{item.Key, o.State()})
+		default:
+			s.reportLeft(p, 1, fmt.Errorf("bucket type %q is strict in only one of the cluster and the directory, so its keys can't be salvaged", t.Name))
+		}
+	}
+	each(ctx, salvageStrictKeys, strict, func(v strictValue) {
+		if err := s.strictKey(ctx, v); err != nil {
+			s.reportLeft(p, 1, fmt.Errorf("partition %d: the strict key %q in bucket %q: %w", p, v.key.Key, v.key.Bucket, err))
+		}
+	})
+	for n, of := range byN {
+		var owners sync.WaitGroup
+		var mu sync.Mutex
+		left := make(map[int]bool) // indexes in of
+		for slot := range s.keeper.node.State().Ring.FirstOwners(p, n) {
+			owners.Go(func() {
+				for _, i := range s.give(ctx, p, slot, of) {
+					mu.Lock()
+					left[i] = true
+					mu.Unlock()
+				}
+			})
+		}
+		owners.Wait()
+		if len(left) > 0 {
+			s.count(func(sum *api.SalvageProgress) { sum.ObjectsLeft += len(left) })
+		}
+	}
+	s.count(func(sum *api.SalvageProgress) {
+		sum.ObjectsRead += len(items)
+		sum.BytesRead += int64(bytes)
+	})
+}
+
+// give sends objects to the owner of a slot. If that fails, it stores them as hints for the owner. It returns the
+// indexes of the objects that it could neither send nor store.
+func (s *salvage) give(ctx context.Context, p ring.PartitionID, slot int, items []replica.Item) []int {
+	var last *replica.Error
+	for range salvageTries {
+		owners := s.keeper.node.State().Ring.FirstOwners(p, slot+1)
+		owner := owners[len(owners)-1] // of the slot, unless a recovery has just taken that away
+		if !s.keeper.coord.Reaches(owner) {
+			break
+		}
+		op := handoff.NewSalvage(p, slot, s.old.ID(), owner, items, handoff.Sending{Throttle: s.keeper.transfers})
+		last = s.keeper.transfers.run(ctx, p, op)
+		if n := op.Changed(); n > 0 {
+			s.count(func(sum *api.SalvageProgress) { sum.CopiesChanged += n })
+		}
+		if last == nil {
+			return nil
+		}
+		if last.Kind != replica.KindStaleRing && last.Kind != replica.KindNotOwner {
+			break
+		}
+		// The leader has the newer ring.
+		if err := s.keeper.node.Refresh(ctx); err != nil {
+			break
+		}
+	}
+	var mu sync.Mutex
+	var left []int
+	indexes := make([]int, len(items))
+	for i := range indexes {
+		indexes[i] = i
+	}
+	hinted := 0
+	each(ctx, salvageHints, indexes, func(i int) {
+		changed, err := s.hint(ctx, p, slot, items[i])
+		mu.Lock()
+		defer mu.Unlock()
+		switch {
+		case err != nil:
+			left, last = append(left, i), err
+		case changed:
+			hinted++
+		}
+	})
+	if ctx.Err() != nil {
+		return indexes
+	}
+	if hinted > 0 {
+		s.count(func(sum *api.SalvageProgress) { sum.ObjectsHinted += hinted })
+	}
+	if len(left) > 0 {
+		s.reportLeft(p, 0, last)
+	}
+	return left
+}
+
+// hint keeps an object as a hint for the owner of a slot. Changed is false if such a hint was already there.
+func (s *salvage) hint(ctx context.Context, p ring.PartitionID, slot int, item replica.Item) (changed bool, err *replica.Error) {
+	answers := make(chan replica.Message, 1)
+	s.keeper.coord.AskLocal(replica.Envelope{
+		From: s.keeper.self, To: s.keeper.self, Epoch: s.keeper.node.State().Ring.Epoch(), Partition: p, Fallback: true,
+		Deadline: clock.Now().Add(answerWithin), Message: replica.Store{Key: item.Key, Slot: slot, Object: item.Object},
+	}, func(a replica.Envelope) { answers <- a.Message })
+	timer := time.NewTimer(answerWithin)
+	defer timer.Stop()
+	select {
+	case m := <-answers:
+		switch m := m.(type) {
+		case replica.StoreAnswer:
+			return m.Changed, nil
+		case replica.Failure:
+			return false, m.Err
+		default:
+			return false, replica.Errorf(replica.KindInternal, "a vnode answered with %T", m)
+		}
+	case <-timer.C:
+		return false, replica.Errorf(replica.KindUnknown, "partition %d: no answer within %v", p, answerWithin)
+	case <-ctx.Done():
+		return false, replica.Errorf(replica.KindUnavailable, "the member is stopping, or the caller left")
+	}
+}

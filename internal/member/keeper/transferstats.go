@@ -1,0 +1,98 @@
+package keeper
+
+import (
+	"maps"
+
+	"github.com/ringd/ringd/api"
+	"github.com/ringd/ringd/handoff"
+	"github.com/ringd/ringd/handoff/upkeep"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/monitor/reading"
+	"github.com/ringd/ringd/replica"
+)
+
+// count counts an op that has ended. Failure is nil if it succeeded.
+func (k *Keeper) count(op handoff.Op, failure *replica.Error) {
+	s, p := k.metrics, op.Progress()
+	switch op := op.(type) {
+	case *handoff.Exchange:
+		if op.Busy() { // a vnode was being compared with another: that is no failure
+			return
+		}
+		if failure != nil {
+			s.SessionsFailed.Inc()
+		} else {
+			s.Sessions.Inc()
+		}
+		s.KeysDiffered.Add(int64(p.Differed))
+		s.ObjectsSent.Add(int64(p.Done))
+		s.BytesSent.Add(p.Bytes)
+		s.BytesCompared.Add(p.Read)
+	case *handoff.Move:
+		if failure != nil {
+			s.MovesFailed.Inc()
+		} else {
+			s.MovesHandedOver.Inc()
+		}
+		s.MovedObjects.Add(int64(p.Done))
+		s.MovedBytes.Add(p.Bytes)
+	case *handoff.Delivery:
+		s.HintsDelivered.Add(int64(p.Done))
+		s.HintBytesDelivered.Add(p.Bytes)
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if failure == nil {
+		delete(k.mu.lastFailure, p.Kind)
+	} else {
+		k.mu.lastFailure[p.Kind] = failure.Error()
+	}
+}
+
+// ReadTransfers describes the keeper's transfers for a reading.
+func (k *Keeper) ReadTransfers() reading.Transfers {
+	out := reading.Transfers{
+		MovedBytes: k.metrics.MovedBytes.Load(), MovesFailed: k.metrics.MovesFailed.Load(), HintsRefused: k.metrics.HintsRefused.Load(),
+	}
+	for _, t := range k.transfers.snapshot() {
+		out.Running = append(out.Running, t.Progress)
+		if t.Kind == handoff.KindMove {
+			out.MovedBytes += t.Bytes
+		}
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	out.LastFailure = maps.Clone(k.mu.lastFailure)
+	return out
+}
+
+// countTotals takes the totals that the step machine of upkeep has counted.
+func (k *Keeper) countTotals(t upkeep.Totals) {
+	s := k.metrics
+	s.Reaped.Store(t.Reaped)
+	s.RecordsCorrupt.Store(t.Damaged)
+	s.RecordsRestored.Store(t.Restored)
+}
+
+// Transfers returns the transfers under way, and the totals of hints, comparisons and tombstones.
+func (k *Keeper) Transfers() api.Transfers {
+	var out api.Transfers
+	now := clock.Now()
+	for _, t := range k.transfers.snapshot() {
+		out.Running = append(out.Running, api.Transfer{
+			Kind: string(t.Kind), Partition: t.Partition, Slot: t.Slot, From: t.From, To: t.To,
+			Done: t.Done, Total: t.Total, Bytes: t.Bytes, Elapsed: now.Sub(t.began),
+		})
+	}
+	s, status := k.metrics, k.Status()
+	out.Hints = api.HintTotals{
+		Stored: s.HintsStored.Load(), Delivered: s.HintsDelivered.Load(), Refused: s.HintsRefused.Load(), Dropped: s.HintsDropped.Load(),
+		Kept: int(status.Hints), KeptBytes: status.HintBytes,
+	}
+	out.AntiEntropy = api.AntiEntropyTotals{
+		Sessions: s.Sessions.Load(), SessionsFailed: s.SessionsFailed.Load(), ObjectsSent: s.ObjectsSent.Load(),
+		BytesSent: s.BytesSent.Load(), BytesRead: s.BytesCompared.Load(), KeysDiffered: s.KeysDiffered.Load(), Oldest: status.OldestCompare,
+	}
+	out.Reaping.Reaped, out.Reaping.Kept, out.Reaping.Stuck = s.Reaped.Load(), status.Tombstones, status.Stuck
+	return out
+}

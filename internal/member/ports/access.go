@@ -1,0 +1,106 @@
+package ports
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+
+	"github.com/ringd/ringd/api"
+	"github.com/ringd/ringd/cluster/account"
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/access/audit"
+	"github.com/ringd/ringd/internal/access/certs"
+	"github.com/ringd/ringd/internal/access/guard"
+	"github.com/ringd/ringd/internal/access/origin"
+	"github.com/ringd/ringd/internal/access/password"
+	"github.com/ringd/ringd/internal/access/tlsport"
+	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/internal/monitor/reading"
+	"github.com/ringd/ringd/replica"
+)
+
+// AccessConfig says how a member tells who calls it, and which callers it refuses.
+type AccessConfig struct {
+	// Certs has the member's certificates. It is nil without TLS.
+	Certs *certs.Source
+	// AllowPlain allows connections without TLS although the member has certificates.
+	AllowPlain bool
+	// Exposed makes the member ask for logins even if the agreed state has accounts switched off.
+	Exposed bool
+	// Origin says which callers may reach stored data over HTTP while accounts are off.
+	Origin origin.Policy
+	// AuditLog is the path of the audit log, or audit.Stdout.
+	AuditLog  string
+	Passwords *password.Checker
+	// State returns the agreed state, or nil as long as the member has none that it can trust.
+	State func() *state.State
+	// Waiting returns what a starting member waits for, or "".
+	Waiting func() string
+	Logger  *slog.Logger
+}
+
+// Access knows who calls a member, and who may. It has the certificates, and the guard that checks logins and grants.
+type Access struct {
+	config   AccessConfig
+	acceptor *tlsport.Acceptor
+	guard    *guard.Guard
+}
+
+// OpenAccess opens the audit log. The caller has to call Run.
+func OpenAccess(c AccessConfig) (*Access, error) {
+	log, err := audit.Open(c.AuditLog, c.Logger)
+	if err != nil {
+		return nil, fmt.Errorf("--audit-log: %w", err)
+	}
+	a := &Access{config: c}
+	a.guard = &guard.Guard{Accounts: a.enforcedAccounts, Passwords: c.Passwords, Audit: log}
+	a.acceptor = tlsport.New(tlsport.Config{Source: c.Certs, AllowPlain: c.AllowPlain, Logger: c.Logger, Audit: a.auditTLS})
+	if c.Certs != nil {
+		event.TLSOn.Report(c.Logger, "tls", c.Certs.Current())
+		a.remindOfTLS()
+	}
+	return a, nil
+}
+
+// Run looks after the audit log and the certificates until ctx ends. It also closes the connections whose certificates
+// are no longer valid.
+func (a *Access) Run(ctx context.Context) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	if a.config.Certs != nil {
+		running.Go(func() { clock.Every(ctx, remindEvery, a.remindOfTLS) })
+		running.Go(func() { clock.Every(ctx, certs.ReloadEvery/2, func() { a.acceptor.Sweep(clock.Now()) }) })
+	}
+	a.guard.Audit.Run(ctx)
+}
+
+var errAccountsUnknown = replica.Errorf(replica.KindUnavailable, "the member is starting, or joining: it can't check logins before it has heard from its cluster")
+
+// enforcedAccounts returns the accounts by which requests are judged.
+func (a *Access) enforcedAccounts() (account.Set, error) {
+	switch agreed := a.config.State(); {
+	case agreed != nil:
+		accounts := agreed.AccountSet()
+		// Until this start is agreed on, the others don't know that the member is exposed, and may switch accounts off.
+		accounts.Enabled = accounts.Enabled || a.config.Exposed
+		return accounts, nil
+	case a.requiresTLS():
+		if waiting := a.config.Waiting(); waiting != "" { // /readyz tells this to anybody, too.
+			return account.Set{}, api.WaitingError(waiting)
+		}
+		return account.Set{}, errAccountsUnknown
+	}
+	return account.Set{}, nil // If accounts turn out to be on, the start of this member fails.
+}
+
+// Read returns a reading of the refused callers and of the certificate.
+func (a *Access) Read() reading.Access {
+	r := reading.Access{Refused: a.guard.Audit.Refusals(), AuditUnwritten: a.guard.Audit.Unwritten()}
+	if a.config.Certs != nil {
+		bundle := a.config.Certs.Current()
+		r.CertificateEnd, r.RenewBy = bundle.Expires(), renewBy(bundle)
+	}
+	return r
+}

@@ -1,0 +1,72 @@
+package ports
+
+import (
+	"context"
+	"crypto/tls"
+	"net/http"
+	"net/netip"
+	"strings"
+
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/peer"
+
+	"github.com/ringd/ringd/api"
+	"github.com/ringd/ringd/internal/access/certs"
+	"github.com/ringd/ringd/internal/access/connlimit"
+	"github.com/ringd/ringd/internal/access/guard"
+	"github.com/ringd/ringd/replica"
+)
+
+// enforcer returns the enforcer of the gRPC server. Health checks are open to all, and checkTLS guards the members' service.
+func (s *Servers) enforcer() api.Enforcer {
+	return api.Enforcer{Caller: s.access.grpcCaller, Admit: s.conns.admitClient, Exempt: []string{healthMethods, peerMethods}}
+}
+
+func (a *Access) grpcCaller(ctx context.Context) *guard.Caller {
+	var given guard.Credentials
+	if from, ok := peer.FromContext(ctx); ok {
+		if info, ok := from.AuthInfo.(credentials.TLSInfo); ok {
+			given = credentialsOf(info.State)
+		}
+		given.Address = connlimit.AddressOf(from.Addr)
+	}
+	if values := metadata.ValueFromIncomingContext(ctx, "authorization"); len(values) > 0 {
+		given.Authorization = values[0]
+	}
+	return a.guard.Caller(given)
+}
+
+func httpCaller(g *guard.Guard, r *http.Request) *guard.Caller {
+	var given guard.Credentials
+	if r.TLS != nil {
+		given = credentialsOf(*r.TLS)
+	}
+	given.Address, _ = netip.ParseAddrPort(r.RemoteAddr) // always valid for TCP
+	given.Authorization = r.Header.Get("Authorization")
+	return g.Caller(given)
+}
+
+// credentialsOf returns what a TLS connection proves.
+func credentialsOf(connection tls.ConnectionState) guard.Credentials {
+	id := certs.Identify(connection)
+	return guard.Credentials{TLS: true, User: id.User, Member: strings.Join(id.Members, ",")}
+}
+
+// guarded passes an HTTP request on only if its caller meets the rule.
+func guarded(g *guard.Guard, rule guard.Request, next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		err := httpCaller(g, r).Check(r.Context(), rule)
+		switch {
+		case err == nil:
+			next.ServeHTTP(w, r)
+		case replica.KindOf(err) == replica.KindUnauthenticated:
+			w.Header().Set("WWW-Authenticate", `Basic realm="ringd", charset="UTF-8"`)
+			http.Error(w, err.Error(), http.StatusUnauthorized)
+		case replica.KindOf(err) == replica.KindDenied:
+			http.Error(w, err.Error(), http.StatusForbidden)
+		default:
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		}
+	})
+}

@@ -1,0 +1,187 @@
+package ports
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/netip"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/peer"
+	"google.golang.org/grpc/tap"
+
+	"github.com/ringd/ringd/api"
+	"github.com/ringd/ringd/internal/access/connlimit"
+	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/internal/monitor/reading"
+	"github.com/ringd/ringd/internal/peer/peerpb"
+	"github.com/ringd/ringd/replica"
+)
+
+const (
+	// handshakeWithin bounds the time before the first call of a connection, for TLS and the beginning of
+	// HTTP/2. It allows a few round trips to the other side of the world.
+	handshakeWithin = 10 * time.Second
+	// streamsMax is how many calls of one connection may be under way. Further calls wait at the client. The Go
+	// client needs at most 257: one stream for all small requests, and one call for each large request. It has at
+	// most 256 large requests, because each has 256 KiB or more and their total is limited to 64 MiB.
+	streamsMax = 512
+	// headerBytesMax bounds the headers of a gRPC call or an HTTP request. It has room for what proxies add.
+	headerBytesMax = 32 << 10
+)
+
+// Conns bounds the connections to each listener of a member.
+type Conns struct {
+	files              files
+	grpc, http, gossip *connlimit.Limiter
+	redis, sentinel    *connlimit.Limiter
+	streams            *openStreams
+	health             *limitedHealth // nil if health calls have no limits
+}
+
+// Limits says how many clients a member takes, and on which ports.
+type Limits struct {
+	// ClientsMax bounds the connections of each protocol's clients.
+	ClientsMax int
+	// ClientsPerAddress bounds those that come from one IP address. With 0, it is half of all.
+	ClientsPerAddress     int
+	HasRedis, HasSentinel bool
+}
+
+// ShareFiles divides the files that this process may have open between the store and the listeners. It returns the bounds
+// for the listeners, and the number of files for the store.
+func ShareFiles(l Limits, log *slog.Logger) (_ Conns, storeFiles int, _ error) {
+	mayOpen, err := openFiles(log)
+	if err != nil {
+		return Conns{}, 0, err
+	}
+	f := shareFiles(mayOpen, l.ClientsMax)
+	if l.HasRedis {
+		f.shareWithRedis(l.ClientsMax, l.HasSentinel)
+	}
+	return newConns(f, l.ClientsPerAddress, log), f.store, nil
+}
+
+// newConns returns the limiters. One IP address may have half of the connections of each kind, or clientsPerAddress
+// of the clients of each protocol, if that is not 0.
+func newConns(f files, clientsPerAddress int, log *slog.Logger) Conns {
+	limiter := func(listener string, most [connlimit.Kinds]int, clients connlimit.Kind) *connlimit.Limiter {
+		var perHost [connlimit.Kinds]int
+		for k := connlimit.Client; k < connlimit.Kinds; k++ {
+			perHost[k] = most[k] / 2
+		}
+		perHost[clients] = cmp.Or(clientsPerAddress, perHost[clients])
+		return connlimit.New(connlimit.Config{Most: most, PerHost: perHost, Full: func(k connlimit.Kind, host netip.Addr) {
+			event.ConnectionsRefused.Report(log, "listener", listener, "kind", k, "most", most[k],
+				"address", host, "most per address", cmp.Or(perHost[k], most[k]))
+		}})
+	}
+	return Conns{
+		files: f, streams: newOpenStreams(),
+		grpc: limiter("grpc", f.grpc, connlimit.Client), http: limiter("http", f.http, connlimit.API),
+		redis: limiter("redis", f.redis, connlimit.Client), sentinel: limiter("sentinel", f.sentinel, connlimit.Client),
+		gossip: limiter("gossip", [connlimit.Kinds]int{connlimit.Unused: f.gossip}, connlimit.Client),
+	}
+}
+
+// Gossip returns the bound on the connections to gossip's port, which package cluster opens itself.
+func (c Conns) Gossip() *connlimit.Limiter { return c.gossip }
+
+// Read describes the connections for a reading. It leaves out the kinds that a listener never has.
+func (c Conns) Read() []reading.Connections {
+	var out []reading.Connections
+	add := func(listener string, l *connlimit.Limiter, most [connlimit.Kinds]int) {
+		for k := range connlimit.Kinds {
+			if most[k] > 0 {
+				out = append(out, reading.Connections{Listener: listener, Kind: k.String(), Open: l.Open(k), Limit: most[k], Refused: l.Refused(k)})
+			}
+		}
+	}
+	add("grpc", c.grpc, c.files.grpc)
+	add("http", c.http, c.files.http)
+	add("redis", c.redis, c.files.redis)
+	add("sentinel", c.sentinel, c.files.sentinel)
+	add("gossip", c.gossip, [connlimit.Kinds]int{connlimit.Unused: c.files.gossip})
+	return out
+}
+
+// serverOptions returns options that bound what one connection can take of the gRPC server. A call has to pass the
+// checks before its connection is counted.
+func (c Conns) serverOptions(checks ...func(ctx context.Context, method string) error) []grpc.ServerOption {
+	admit := func(ctx context.Context, call *tap.Info) (context.Context, error) {
+		for _, check := range checks {
+			if err := check(ctx, call.FullMethodName); err != nil {
+				return ctx, err
+			}
+		}
+		return c.admitCall(ctx, call)
+	}
+	return []grpc.ServerOption{
+		grpc.ConnectionTimeout(handshakeWithin), grpc.MaxConcurrentStreams(streamsMax),
+		grpc.MaxHeaderListSize(headerBytesMax), grpc.InTapHandle(admit), grpc.ChainStreamInterceptor(c.streams.intercept),
+	}
+}
+
+var (
+	peerMethods   = "/" + string(peerpb.File_peerpb_peer_proto.Package()) + "." // all services for members
+	healthMethods = "/" + healthpb.Health_ServiceDesc.ServiceName + "/"
+)
+
+// admitCall applies the limits for members and for health checks when a call begins.
+func (c Conns) admitCall(ctx context.Context, call *tap.Info) (context.Context, error) {
+	switch {
+	case strings.HasPrefix(call.FullMethodName, peerMethods):
+		return ctx, c.use(ctx, connlimit.Member)
+	case strings.HasPrefix(call.FullMethodName, healthMethods) && c.health != nil:
+		return c.health.await(ctx), nil
+	}
+	return ctx, nil
+}
+
+// admitClient applies the limit for clients. It runs after the login, so that strangers can't take the clients' places.
+func (c Conns) admitClient(ctx context.Context) error { return c.use(ctx, connlimit.Client) }
+
+// use counts the connection of a call as one of the given kind. It returns a gRPC status if there are too many.
+func (c Conns) use(ctx context.Context, kind connlimit.Kind) error {
+	if !c.grpc.Use(addressOfCaller(ctx), kind) {
+		return api.StatusOf(tooManyConnections(kind))
+	}
+	return nil
+}
+
+func tooManyConnections(kind connlimit.Kind) error {
+	return &replica.Error{
+		Kind: replica.KindOverloaded, RetryAfter: time.Second,
+		Message: fmt.Sprintf("the member has as many connections of kind %q as it takes, in all or from this address: close those that are not needed, or raise its limits (--clients-max, --clients-per-address, and how many files it may open)", kind),
+	}
+}
+
+// addressOfCaller returns the remote address of a gRPC call.
+func addressOfCaller(ctx context.Context) netip.AddrPort {
+	if from, ok := peer.FromContext(ctx); ok {
+		return connlimit.AddressOf(from.Addr)
+	}
+	return netip.AddrPort{}
+}
+
+// admitHTTP counts a connection as a client's while a request is under way on it. It refuses the request if
+// there are too many such connections.
+func (c Conns) admitHTTP(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		from, err := netip.ParseAddrPort(r.RemoteAddr)
+		if err == nil {
+			if !c.http.Use(from, connlimit.Client) {
+				w.Header().Set("Connection", "close")
+				http.Error(w, "the member has reached its limit of concurrent HTTP requests", http.StatusServiceUnavailable)
+				return
+			}
+			defer c.http.Use(from, connlimit.Unused)
+		}
+		next.ServeHTTP(w, r)
+	})
+}

@@ -1,0 +1,89 @@
+package ports
+
+import (
+	"fmt"
+	"log/slog"
+	"math"
+	"syscall"
+
+	"github.com/ringd/ringd/internal/access/connlimit"
+	"github.com/ringd/ringd/internal/base/event"
+)
+
+// files says how many files a member may have open for each purpose. Connections are open files, too. Without a
+// share of its own, the store could open no more files when clients have many connections.
+type files struct {
+	// store is the share of the store's tables. Pebble opens and closes them as it needs them; with a smaller
+	// share it is slower.
+	store int
+	// These are the shares of the connections that each listener has accepted.
+	grpc, http, redis, sentinel [connlimit.Kinds]int
+	gossip                      int
+	// clients is what the other shares leave for the clients of all protocols.
+	clients int
+}
+
+const (
+	// filesBase is how many files a member always has open, or opens for a moment: logs, locks, listeners, and
+	// the tables that are being written.
+	filesBase = 48
+	// filesStoreMin is how many files Pebble keeps open at least, whatever its options say.
+	filesStoreMin = 74
+	// filesMin is the lowest limit of open files at which all shares fit.
+	filesMin = 256
+)
+
+// shareFiles divides the process's limit of open files into shares. Clients get the files that remain after the
+// other shares, up to the number most for each protocol. If files are scarce, HTTP gets a quarter of them.
+func shareFiles(limit, most int) files {
+	share := func(part, least, most int) int { return min(max(limit/part, least), most) }
+	f := files{store: share(4, filesStoreMin, 1000), gossip: share(32, 8, 64)}
+	// A member opens about as many connections to others as it accepts from them: up to three for each peer.
+	members := share(8, 32, 2000)
+	f.grpc[connlimit.Member] = members
+	f.grpc[connlimit.Unused] = share(16, 16, 256)
+	// Clients of the HTTP API open a connection for each request under way, often hundreds at once.
+	f.http[connlimit.Unused], f.http[connlimit.Client] = share(32, 8, 512), share(64, 8, 64)
+	rest := limit - filesBase - f.store - f.gossip - 2*members - f.grpc[connlimit.Unused] - f.http[connlimit.Unused] - f.http[connlimit.Client]
+	f.clients = rest
+	f.shareRest(rest, most)
+	return f
+}
+
+func (f *files) shareRest(rest, most int) {
+	f.http[connlimit.API] = min(max(rest/4, rest-most, 4), most)
+	f.grpc[connlimit.Client] = min(max(rest-f.http[connlimit.API], 8), most)
+}
+
+// shareWithRedis divides the clients' files again. Redis' clients get up to three quarters, because they keep pools of
+// connections where a client of gRPC has one.
+func (f *files) shareWithRedis(most int, hasSentinel bool) {
+	const othersMin = 12 // what shareRest gives away in any case
+	rest := f.clients - othersMin
+	take := func(share, most int) int {
+		n := min(max(share, 1), most)
+		rest -= n
+		return n
+	}
+	f.redis[connlimit.Unused] = take(rest/32, 1024)
+	f.redis[connlimit.Client] = take(rest/4*3, most)
+	if hasSentinel {
+		f.sentinel[connlimit.Unused] = take(rest/32, 256)
+		f.sentinel[connlimit.Client] = take(rest/4, most)
+	}
+	f.shareRest(rest+othersMin, most)
+}
+
+// openFiles returns how many files this process may have open. The Go runtime has already raised this limit as
+// far as the system allows.
+func openFiles(log *slog.Logger) (int, error) {
+	var l syscall.Rlimit
+	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &l); err != nil {
+		return 0, fmt.Errorf("asking how many files may be open: %w", err)
+	}
+	n := int(min(l.Cur, math.MaxInt32))
+	if n < filesMin {
+		event.FileLimitLow.Report(log, "limit", n, "least", filesMin)
+	}
+	return n, nil
+}

@@ -1,0 +1,94 @@
+package ports
+
+import (
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/ringd/ringd/internal/access/connlimit"
+	"github.com/ringd/ringd/internal/base/clock"
+)
+
+const (
+	// goAwayWithin bounds the wait for clients to finish their calls and close their connections.
+	goAwayWithin = 2 * time.Second
+	// unusedWithin is the part of that time for connections that have made no call yet.
+	unusedWithin = goAwayWithin / 2
+	// goneEvery is how often the member looks whether its clients have gone.
+	goneEvery = 10 * time.Millisecond
+)
+
+// SendClientsAway is the first step of a clean stop. The member stops to be ready, closes its gRPC listener, and sends
+// GOAWAY on every connection. It goes on serving until the clients have closed their connections, so that a call that
+// was sent before the GOAWAY arrived still succeeds. The HTTP API and the Redis port take no new requests, and finish
+// those under way. SendClientsAway stops waiting as soon as giveUp returns true.
+func (s *Servers) SendClientsAway(giveUp func() bool) {
+	s.health.Shutdown()
+	httpDone, redisDone := s.httpAPI.Close(), s.redis.Drain()
+	// GracefulStop also waits for the streams of other members, so it returns only when Close has stopped the server.
+	s.running.Go(s.grpc.GracefulStop)
+	s.running.Go(s.core.CloseFeeds) // Readers would keep their connections. stopFeatures waits for the last of them.
+	s.config.Topics.Close()         // so would subscribers
+	for began := clock.Now(); !giveUp() && clock.Now().Sub(began) < goAwayWithin; time.Sleep(goneEvery) {
+		if clock.Now().Sub(began) >= unusedWithin {
+			s.conns.grpc.CloseAll(connlimit.Unused) // gRPC sends no GOAWAY at all while one connection is in its handshake
+		}
+		isGRPCDone := s.conns.grpc.Open(connlimit.Unused) == 0 && !slices.ContainsFunc(s.conns.grpc.Addresses(connlimit.Client), s.conns.streams.lacks)
+		if isGRPCDone && isDone(httpDone) && isDone(redisDone) {
+			return
+		}
+	}
+}
+
+func isDone(done <-chan struct{}) bool {
+	select {
+	case <-done:
+		return true
+	default:
+		return false
+	}
+}
+
+// openStreams knows the connections on which a client streams requests, as the Go client does. GOAWAY does not end such a
+// stream, so a stopping member does not wait for its connection. The client learns of the stop from the refusals of its
+// next requests.
+type openStreams struct {
+	mu struct {
+		sync.Mutex
+		count map[netip.AddrPort]int // has no zeros
+	}
+}
+
+func newOpenStreams() *openStreams {
+	s := new(openStreams)
+	s.mu.count = make(map[netip.AddrPort]int)
+	return s
+}
+
+// intercept is a grpc.StreamServerInterceptor.
+func (s *openStreams) intercept(service any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
+	if info.IsClientStream {
+		from := addressOfCaller(stream.Context())
+		s.add(from, 1)
+		defer s.add(from, -1)
+	}
+	return handle(service, stream)
+}
+
+func (s *openStreams) add(from netip.AddrPort, n int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.mu.count[from] += n; s.mu.count[from] == 0 {
+		delete(s.mu.count, from)
+	}
+}
+
+// lacks reports whether a connection has no such stream.
+func (s *openStreams) lacks(from netip.AddrPort) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.mu.count[from] == 0
+}

@@ -1,0 +1,134 @@
+package ports
+
+import (
+	"context"
+	"net/netip"
+	"sync"
+	"time"
+
+	lru "github.com/hashicorp/golang-lru/v2"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/health"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/status"
+
+	"github.com/ringd/ringd/internal/base/clock"
+)
+
+const (
+	// healthAwaitedMax bounds the health calls whose requests have not arrived yet. It is small because gRPC has one
+	// size limit for the messages of all services. A further call ends the oldest, so stalled calls block no check.
+	healthAwaitedMax = 16
+	// healthWatchesMax bounds the Watch calls of one connection. A client needs one.
+	healthWatchesMax = 4
+)
+
+// limitedHealth is gRPC's health service with limits. It needs them because anybody may call it without a login.
+type limitedHealth struct {
+	*health.Server
+	// awaited has the timer and the cancel function of each call that waits for its request.
+	awaited *lru.Cache[*time.Timer, context.CancelFunc]
+	mu      struct {
+		sync.Mutex
+		watches map[netip.AddrPort]int // has no zeros
+	}
+}
+
+func newLimitedHealth(inner *health.Server) *limitedHealth {
+	h := &limitedHealth{Server: inner}
+	h.mu.watches = make(map[netip.AddrPort]int)
+	// NewWithEvict fails only for a size below 1.
+	h.awaited, _ = lru.NewWithEvict(healthAwaitedMax, func(timer *time.Timer, cancel context.CancelFunc) {
+		if timer.Stop() { // The request has not arrived.
+			cancel()
+		}
+	})
+	return h
+}
+
+type healthTimerKey struct{}
+
+// await returns the context for a new call. That context ends unless the call's request arrives in time.
+func (h *limitedHealth) await(ctx context.Context) context.Context {
+	ctx, cancel := context.WithCancel(ctx)
+	timer := time.AfterFunc(handshakeWithin, cancel)
+	h.awaited.Add(timer, cancel)
+	return context.WithValue(ctx, healthTimerKey{}, timer)
+}
+
+// arrived notes that the request of a call has arrived.
+func (h *limitedHealth) arrived(ctx context.Context) {
+	if timer, ok := ctx.Value(healthTimerKey{}).(*time.Timer); ok {
+		timer.Stop()
+		h.awaited.Remove(timer)
+	}
+}
+
+// Check implements healthpb.HealthServer.
+func (h *limitedHealth) Check(ctx context.Context, r *healthpb.HealthCheckRequest) (*healthpb.HealthCheckResponse, error) {
+	h.arrived(ctx)
+	return h.Server.Check(ctx, r)
+}
+
+// List implements healthpb.HealthServer.
+func (h *limitedHealth) List(ctx context.Context, r *healthpb.HealthListRequest) (*healthpb.HealthListResponse, error) {
+	h.arrived(ctx)
+	return h.Server.List(ctx, r)
+}
+
+// Watch implements healthpb.HealthServer.
+func (h *limitedHealth) Watch(r *healthpb.HealthCheckRequest, stream healthpb.Health_WatchServer) error {
+	h.arrived(stream.Context())
+	from := addressOfCaller(stream.Context())
+	defer h.addWatches(from, -1)
+	if h.addWatches(from, 1) > healthWatchesMax {
+		return status.Errorf(codes.ResourceExhausted, "a connection may have at most %d health watches", healthWatchesMax)
+	}
+	// The request may be large, so the watch must not keep it. A member has a status only for the empty name.
+	var small healthpb.HealthCheckRequest
+	if r.Service != "" {
+		small.Service = "unknown"
+	}
+	r.Reset()
+	return h.Server.Watch(&small, stream)
+}
+
+// addWatches adds n to the number of a connection's watches, and returns the sum.
+func (h *limitedHealth) addWatches(from netip.AddrPort, n int) int {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.mu.watches[from] += n; h.mu.watches[from] == 0 {
+		delete(h.mu.watches, from)
+	}
+	return h.mu.watches[from]
+}
+
+// newHealth makes the member's health service. If the member does not require TLS, anybody may call any service, so
+// limits on this one would protect nothing.
+func (s *Servers) newHealth() healthpb.HealthServer {
+	s.health = health.NewServer()
+	s.health.SetServingStatus("", healthpb.HealthCheckResponse_NOT_SERVING)
+	if !s.access.requiresTLS() {
+		return s.health
+	}
+	s.conns.health = newLimitedHealth(s.health)
+	return s.conns.health
+}
+
+// healthEvery is how often the status of gRPC's health service follows that of /readyz.
+const healthEvery = 250 * time.Millisecond
+
+// WatchHealth calls UpdateHealth until ctx ends.
+func (s *Servers) WatchHealth(ctx context.Context) { clock.Every(ctx, healthEvery, s.UpdateHealth) }
+
+// UpdateHealth has gRPC's health service say what /readyz says.
+func (s *Servers) UpdateHealth() {
+	status := healthpb.HealthCheckResponse_SERVING
+	if _, err := s.config.Ready(); err != nil {
+		status = healthpb.HealthCheckResponse_NOT_SERVING
+	}
+	s.health.SetServingStatus("", status)
+}
+
+// StopHealth has the health service say from now on that the member does not serve.
+func (s *Servers) StopHealth() { s.health.Shutdown() }

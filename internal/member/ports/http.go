@@ -1,0 +1,115 @@
+package ports
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/pprof"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/ringd/ringd/cluster/account"
+	"github.com/ringd/ringd/internal/access/guard"
+	"github.com/ringd/ringd/internal/base/clock"
+	httpfront "github.com/ringd/ringd/internal/front/http"
+)
+
+// The rules of HTTP requests while accounts are on. Health checks need no login.
+var (
+	metricsRule  = guard.Request{Action: "GET /metrics", AnyUser: true}
+	profilesRule = guard.Request{Action: "GET /debug/pprof", Need: account.Need{Action: account.Administer}}
+)
+
+// newHTTP returns the HTTP server for the web page, health checks, metrics and profiles. /healthz succeeds as long as the
+// process runs. /readyz reports the result of ready. Only callers on this host get profiles. The middleware admit
+// bounds the requests under way.
+func newHTTP(registry *prometheus.Registry, page http.Handler, ready func() (string, error), g *guard.Guard, admit func(http.Handler) http.Handler) *http.Server {
+	mux := http.NewServeMux()
+	mux.Handle("/ui/", http.StripPrefix("/ui", page))
+	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Location", "ui/") // relative, unlike that of http.Redirect: a proxy may add a prefix
+		w.WriteHeader(http.StatusFound)
+		fmt.Fprintln(w, "ringd: the web page is at ui/, and the metrics are at metrics")
+	})
+	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintln(w, "ok")
+	})
+	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
+		text, err := ready()
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+			return
+		}
+		fmt.Fprintln(w, text)
+	})
+	mux.Handle("GET /metrics", guarded(g, metricsRule, promhttp.HandlerFor(registry, promhttp.HandlerOpts{})))
+	profiles := http.NewServeMux()
+	profiles.HandleFunc("/debug/pprof/", pprof.Index)
+	profiles.HandleFunc("/debug/pprof/cmdline", serveCommandLine)
+	profiles.HandleFunc("/debug/pprof/profile", pprof.Profile)
+	profiles.HandleFunc("/debug/pprof/symbol", pprof.Symbol)
+	profiles.HandleFunc("/debug/pprof/trace", pprof.Trace)
+	mux.Handle("/debug/pprof/", loopbackOnly(guarded(g, profilesRule, profiles)))
+	return &http.Server{
+		Handler: admit(bounded(mux)), ReadHeaderTimeout: 5 * time.Second, ReadTimeout: httpWithin, MaxHeaderBytes: headerBytesMax,
+		// A monitoring system may pause that long between two requests.
+		IdleTimeout: 2 * time.Minute,
+	}
+}
+
+// serveCommandLine answers like pprof.Cmdline, but hides the values that are secret.
+func serveCommandLine(w http.ResponseWriter, _ *http.Request) {
+	const hidden = "(hidden)"
+	args := slices.Clone(os.Args)
+	for i, arg := range args {
+		for _, flag := range []string{"--gossip-key", "--alarm-webhook"} {
+			if i > 0 && args[i-1] == flag {
+				args[i] = hidden
+			} else if strings.HasPrefix(arg, flag+"=") {
+				args[i] = flag + "=" + hidden
+			}
+		}
+	}
+	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	w.Header().Set("X-Content-Type-Options", "nosniff")
+	fmt.Fprint(w, strings.Join(args, "\x00"))
+}
+
+// httpWithin bounds reading the rest of a request and writing its answer.
+const httpWithin = 30 * time.Second
+
+// bounded ends a request if the client does not take the answer in time. Requests for profiles are not bounded,
+// because they take as long as the caller asks for.
+func bounded(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !strings.HasPrefix(r.URL.Path, "/debug/pprof/") {
+			_ = http.NewResponseController(w).SetWriteDeadline(clock.Now().Add(httpWithin))
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// loopbackOnly refuses callers of other hosts: profiles show keys and values.
+func loopbackOnly(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		host, _, err := net.SplitHostPort(r.RemoteAddr)
+		if ip := net.ParseIP(host); err != nil || ip == nil || !ip.IsLoopback() {
+			http.Error(w, "profiles are served to callers on this host only", http.StatusForbidden)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+func serveHTTP(s *http.Server, l net.Listener) error {
+	if err := s.Serve(httpfront.Explain(s, l)); !errors.Is(err, http.ErrServerClosed) {
+		return err
+	}
+	return nil
+}

@@ -1,0 +1,51 @@
+package ports
+
+import (
+	"net/http"
+	"net/netip"
+
+	"github.com/ringd/ringd/internal/access/connlimit"
+	httpfront "github.com/ringd/ringd/internal/front/http"
+	"github.com/ringd/ringd/internal/request"
+)
+
+// newHTTPAPI returns the front end for the paths below /v1/.
+func (s *Servers) newHTTPAPI() *httpfront.API {
+	return httpfront.New(httpfront.Config{
+		Open: func(r *http.Request) request.Session { return s.core.Open(httpCaller(s.access.guard, r)) },
+		Admit: func(r *http.Request) error {
+			if err := s.access.checkOrigin(r); err != nil {
+				return err
+			}
+			// As with gRPC, the connection counts from its first login until it ends. An idle one would otherwise be closed to
+			// make room, perhaps just as its client sends a write.
+			from, _ := netip.ParseAddrPort(r.RemoteAddr) // always valid for TCP
+			if !s.conns.http.Use(from, connlimit.API) {
+				return tooManyConnections(connlimit.API)
+			}
+			return nil
+		},
+		BufferBytes: s.config.Memory.HTTP,
+	})
+}
+
+// checkOrigin returns an error if accounts are off, and r comes from where it may not reach stored data.
+func (a *Access) checkOrigin(r *http.Request) error {
+	if accounts, err := a.guard.Accounts(); err != nil || accounts.Enabled {
+		return err
+	}
+	return a.config.Origin.Check(r)
+}
+
+// ServeHTTP answers a request to the HTTP port. The HTTP API bounds its connections and its clients' time by itself, so its
+// requests don't pass the limits of the other paths.
+func (s *Servers) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	switch {
+	case !httpfront.Claims(r.URL.Path):
+		s.otherPaths.ServeHTTP(w, r)
+	case s.config.HTTPAPIOff:
+		httpfront.Off(w, r)
+	default:
+		s.httpAPI.ServeHTTP(w, r)
+	}
+}

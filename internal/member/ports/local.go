@@ -1,0 +1,81 @@
+package ports
+
+import (
+	"context"
+	"net"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+	"google.golang.org/grpc/test/bufconn"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/ringd/ringd/api"
+	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/request"
+)
+
+// local serves the client of the program that embeds the member. It implements client.Local. Its caller is
+// request.Program, to which accounts don't apply.
+type local struct {
+	// methods has the unary methods by their full names. The client calls them directly.
+	methods map[string]localMethod
+	// server serves streams, over connections in memory.
+	server   *grpc.Server
+	listener *bufconn.Listener
+}
+
+type localMethod struct {
+	service any
+	handler grpc.MethodHandler
+}
+
+// localBufferBytes is the size of the buffer of a connection in memory, in each direction.
+const localBufferBytes = 256 << 10
+
+func newLocal() *local {
+	return &local{methods: make(map[string]localMethod), server: grpc.NewServer(api.ServerOptions()...), listener: bufconn.Listen(localBufferBytes)}
+}
+
+// RegisterService implements grpc.ServiceRegistrar.
+func (l *local) RegisterService(desc *grpc.ServiceDesc, service any) {
+	l.server.RegisterService(desc, service)
+	for _, m := range desc.Methods {
+		l.methods["/"+desc.ServiceName+"/"+m.MethodName] = localMethod{service, m.Handler}
+	}
+}
+
+// serve returns when the server is stopped. Its listener can't fail otherwise.
+func (l *local) serve() { _ = l.server.Serve(l.listener) }
+
+// Dial implements client.Local.
+func (l *local) Dial(ctx context.Context) (net.Conn, error) { return l.listener.DialContext(ctx) }
+
+// Invoke implements client.Local. The caller and the member share no bytes, because the member keeps values in its caches.
+func (l *local) Invoke(ctx context.Context, method string, asked, response any) error {
+	m, ok := l.methods[method]
+	if !ok {
+		return status.Errorf(codes.Unimplemented, "there is no method %s", method)
+	}
+	// The context may be that of a gRPC handler of the program. Nothing of that call must be taken for this one.
+	sent, _ := metadata.FromOutgoingContext(ctx)
+	ctx = metadata.NewIncomingContext(ctx, sent)
+	ctx = api.WithArrival(request.WithCaller(ctx, request.Program), api.Arrival{Traceparent: api.TraceparentOf(ctx)})
+	out, err := m.call(ctx, asked)
+	if err == nil {
+		proto.Merge(response.(proto.Message), out.(proto.Message))
+	}
+	return err
+}
+
+// call carries out a request on a copy of it. A put needs none, because the client has copied its value.
+func (m localMethod) call(ctx context.Context, asked any) (any, error) {
+	if put, ok := asked.(*ringdv1.PutRequest); ok {
+		return m.service.(ringdv1.KVServer).Put(ctx, put)
+	}
+	return m.handler(m.service, ctx, func(into any) error {
+		proto.Merge(into.(proto.Message), asked.(proto.Message))
+		return nil
+	}, nil)
+}

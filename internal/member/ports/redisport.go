@@ -1,0 +1,80 @@
+package ports
+
+import (
+	"crypto/tls"
+	"net"
+
+	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/access/connlimit"
+	"github.com/ringd/ringd/internal/access/guard"
+	"github.com/ringd/ringd/internal/base/version"
+	redisfront "github.com/ringd/ringd/internal/front/redis"
+	"github.com/ringd/ringd/internal/request"
+)
+
+// newRedis returns the front end for Redis' clients. Without a listener, it does nothing.
+func (s *Servers) newRedis() *redisfront.Server {
+	config := redisfront.Config{
+		Handshake: func(raw net.Conn, refuse func(error)) (net.Conn, error) {
+			return s.access.acceptor.Handshake(raw, handshakeWithin, refuse)
+		},
+		Open: s.openRedisSession,
+		NeedsLogin: func() bool {
+			accounts, err := s.access.guard.Accounts()
+			return err != nil || accounts.Enabled
+		},
+		Admit: func(conn net.Conn, mode redisfront.Mode) bool {
+			limiter := s.conns.redis
+			if mode == redisfront.Sentinel {
+				limiter = s.conns.sentinel
+			}
+			return limiter.Use(connlimit.AddressOf(conn.RemoteAddr()), connlimit.Client)
+		},
+		Ready: func() error {
+			_, err := s.config.Ready()
+			return err
+		},
+		Describe: s.describeToRedis, BufferBytes: s.config.Memory.Redis,
+	}
+	if s.config.HasSentinel {
+		config.Sentinels = s.otherSentinels
+	}
+	return redisfront.New(config)
+}
+
+func (s *Servers) serveRedis(l Listeners) {
+	if l.redis != nil {
+		s.running.Go(func() { s.redis.Serve(s.conns.redis.Listen(l.redis), redisfront.Standalone) })
+	}
+	if l.sentinel != nil {
+		s.running.Go(func() { s.redis.Serve(s.conns.sentinel.Listen(l.sentinel), redisfront.Sentinel) })
+	}
+}
+
+func (s *Servers) openRedisSession(conn net.Conn, authorization string) request.Session {
+	var given guard.Credentials
+	if secure, ok := conn.(*tls.Conn); ok {
+		given = credentialsOf(secure.ConnectionState())
+	}
+	given.Address, given.Authorization = connlimit.AddressOf(conn.RemoteAddr()), authorization
+	return s.core.Open(s.access.guard.Caller(given))
+}
+
+func (s *Servers) describeToRedis() redisfront.Member {
+	m := redisfront.Member{
+		ID: s.config.Node.ID().String(), Name: s.config.Name, Version: version.String(), Address: s.config.RedisAddress,
+		Copies: 1, ClientsMax: s.conns.files.redis[connlimit.Client],
+	}
+	if agreed := s.access.config.State(); agreed != nil {
+		m.Copies = agreed.BucketTypes[state.RedisType].N/2 + 1
+	}
+	return m
+}
+
+func (s *Servers) otherSentinels() map[string]string {
+	all := make(map[string]string)
+	for id, address := range s.config.Node.Sentinels() {
+		all[id.String()] = address
+	}
+	return all
+}

@@ -1,0 +1,153 @@
+package ports
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"slices"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/health"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+	grpcpeer "google.golang.org/grpc/peer"
+	"google.golang.org/grpc/reflection"
+
+	"github.com/ringd/ringd/api"
+	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/cluster"
+	"github.com/ringd/ringd/internal/access/connlimit"
+	"github.com/ringd/ringd/internal/access/tlsport"
+	"github.com/ringd/ringd/internal/base/gate"
+	"github.com/ringd/ringd/internal/base/memory"
+	httpfront "github.com/ringd/ringd/internal/front/http"
+	redisfront "github.com/ringd/ringd/internal/front/redis"
+	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/internal/peer/peerpb"
+	"github.com/ringd/ringd/internal/request"
+	"github.com/ringd/ringd/internal/topic"
+)
+
+// Config has the parts of a member to which its servers pass their callers.
+type Config struct {
+	Access *Access
+	Conns  Conns
+	Node   *cluster.Node
+	// Peers takes the calls of other members. PeerOptions are the options that it needs of the gRPC server.
+	Peers       *peer.Transport
+	PeerOptions []grpc.ServerOption
+	// Core carries out the requests of clients.
+	Core   *request.Core
+	Topics *topic.Hub
+	// Registry has the metrics that /metrics serves.
+	Registry *prometheus.Registry
+	// Ready returns the answer of /readyz. It returns an error if the member can't answer requests.
+	Ready func() (string, error)
+	// Memory bounds the buffers of the HTTP API and of the Redis port.
+	Memory memory.Budget
+	// HTTPAPIOff makes the HTTP port refuse all paths of the HTTP API.
+	HTTPAPIOff bool
+	// Name and RedisAddress describe the member to Redis' clients. HasSentinel says that the member has a Sentinel port.
+	Name, RedisAddress string
+	HasSentinel        bool
+}
+
+// Servers takes the connections of a member: gRPC, HTTP, Redis' protocol, and the client of the program that embeds the
+// member.
+type Servers struct {
+	config  Config
+	access  *Access
+	core    *request.Core
+	conns   Conns
+	running *gate.Gate // the goroutines for which Close waits
+
+	grpc    *grpc.Server
+	health  *health.Server
+	http    *http.Server
+	httpAPI *httpfront.API
+	// otherPaths serves the paths of the HTTP port that are not the API's.
+	otherPaths http.Handler
+	redis      *redisfront.Server
+	local      *local
+}
+
+// grpcWorkers is how many goroutines are kept for RPCs. Any further RPC gets a new one, and pays for the growth of its stack.
+const grpcWorkers = 64
+
+// New makes the servers, which take no connections before Serve. It calls register with the servers on which the
+// services for clients have to be registered. The direct connections of other members end with ctx.
+func New(ctx context.Context, c Config, register func(...grpc.ServiceRegistrar)) *Servers {
+	s := &Servers{config: c, access: c.Access, core: c.Core, conns: c.Conns, running: gate.New(), local: newLocal()}
+	s.makeGRPC(ctx)
+	page, pageServices := s.newPage()
+	s.http = newHTTP(c.Registry, page, c.Ready, s.access.guard, s.conns.admitHTTP)
+	s.otherPaths, s.http.Handler = s.http.Handler, s
+	s.httpAPI, s.redis = s.newHTTPAPI(), s.newRedis()
+	register(s.enforcer().LoginFirst(s.grpc), pageServices, s.local)
+	return s
+}
+
+// makeGRPC makes the gRPC server, with the services for other members and for health checks.
+func (s *Servers) makeGRPC(ctx context.Context) {
+	health := s.newHealth()
+	direct := tlsport.Protocol{
+		Name: peer.DirectProtocol, FirstByte: peer.DirectFirstByte,
+		Serve: func(conn net.Conn, from *grpcpeer.Peer) { s.serveDirect(grpcpeer.NewContext(ctx, from), conn) },
+	}
+	own := []grpc.ServerOption{grpc.Creds(s.access.acceptor.Credentials(direct)), grpc.NumStreamWorkers(grpcWorkers)}
+	s.grpc = grpc.NewServer(slices.Concat(s.config.PeerOptions, api.ServerOptions(), s.enforcer().ServerOptions(), s.conns.serverOptions(s.checkTLS), own)...)
+	s.config.Peers.Register(s.grpc)
+	s.config.Peers.RegisterTopics(s.grpc, func(ctx context.Context, link peerpb.PeerTopics_LinkServer, hangUp context.CancelCauseFunc) {
+		s.config.Topics.Serve(ctx, link, hangUp)
+	})
+	healthpb.RegisterHealthServer(s.grpc, health)
+	reflection.Register(s.grpc)
+}
+
+// serveDirect passes the direct connection of another member to the transport. The connection has to pass the same checks
+// and limits as a gRPC call of the members' service. The dialer has learned the reason for a refusal from such a call.
+func (s *Servers) serveDirect(caller context.Context, conn net.Conn) {
+	if s.checkTLS(caller, peerMethods) != nil || s.conns.use(caller, connlimit.Member) != nil {
+		_ = conn.Close()
+		return
+	}
+	s.config.Peers.ServeDirect(caller, conn)
+}
+
+// Serve begins to accept connections. Requests of clients are refused until the member has started
+// completely.
+func (s *Servers) Serve(l Listeners, fail func(error)) {
+	s.running.Go(s.local.serve)
+	s.serveRedis(l)
+	s.running.Go(func() {
+		if err := s.grpc.Serve(s.conns.grpc.Listen(l.grpc)); err != nil && !errors.Is(err, grpc.ErrServerStopped) {
+			fail(fmt.Errorf("gRPC: %w", err))
+		}
+	})
+	s.running.Go(func() {
+		if err := serveHTTP(s.http, s.access.acceptor.ListenHTTP(s.conns.http.Listen(l.http), s.http.ReadHeaderTimeout)); err != nil {
+			fail(fmt.Errorf("HTTP: %w", err))
+		}
+	})
+}
+
+// Local returns the server for the program that embeds the member.
+func (s *Servers) Local() client.Local { return s.local }
+
+// Redis returns the server for Redis' clients.
+func (s *Servers) Redis() *redisfront.Server { return s.redis }
+
+// Close ends all connections. A clean stop calls SendClientsAway first.
+func (s *Servers) Close() error {
+	s.conns.grpc.CloseAll(connlimit.Unused) // Stop would wait for their handshakes
+	s.grpc.Stop()
+	s.local.server.Stop()
+	s.redis.Close()
+	s.core.Close()
+	err := s.http.Close()
+	<-s.httpAPI.Close()
+	<-s.running.Close()
+	return err
+}

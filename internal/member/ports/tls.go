@@ -1,0 +1,95 @@
+package ports
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	grpcpeer "google.golang.org/grpc/peer"
+	"google.golang.org/grpc/status"
+
+	"github.com/ringd/ringd/internal/access/audit"
+	"github.com/ringd/ringd/internal/access/certs"
+	"github.com/ringd/ringd/internal/access/connlimit"
+	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/ring"
+)
+
+const (
+	// remindEvery is the time between two warnings about the transition mode or a certificate's end.
+	remindEvery = time.Minute
+)
+
+// requiresTLS reports whether connections without TLS are refused.
+func (a *Access) requiresTLS() bool { return a.config.Certs != nil && !a.config.AllowPlain }
+
+func (a *Access) auditTLS(from net.Addr, reason string) {
+	a.guard.Audit.Record(audit.Event{Address: connlimit.AddressOf(from), Action: "connect", Outcome: audit.Rejected, Reason: reason})
+}
+
+func (a *Access) remindOfTLS() {
+	if a.config.AllowPlain {
+		event.TLSTransitionOn.Report(a.config.Logger)
+	}
+	bundle := a.config.Certs.Current()
+	end := bundle.Expires()
+	switch {
+	case time.Until(end) < 0:
+		event.CertificateExpired.Report(a.config.Logger, "expired", end)
+	case time.Until(renewBy(bundle)) < 0:
+		event.CertificateExpiring.Report(a.config.Logger, "expires", end)
+	}
+}
+
+// renewBy returns the time from which a member warns of the end of its certificate.
+func renewBy(b *certs.Bundle) time.Time {
+	return certs.RenewBy(b.Certificate().NotBefore, b.Expires())
+}
+
+// PeerTLS returns the configuration of TLS between members, or nil without TLS.
+func (a *Access) PeerTLS(nameOf func(ring.MemberID) string) *peer.TLS {
+	if a.config.Certs == nil {
+		return nil
+	}
+	return &peer.TLS{Source: a.config.Certs, AllowPlain: a.config.AllowPlain, NameOf: nameOf}
+}
+
+// checkTLS refuses a call that lacks the required TLS, and a call of the members' service by anybody else. It runs
+// before the call's message is read, and before its connection takes a place that is reserved for members.
+func (s *Servers) checkTLS(ctx context.Context, method string) error {
+	from, ok := grpcpeer.FromContext(ctx)
+	if !ok {
+		return status.Error(codes.Internal, "the call has no connection")
+	}
+	if err := s.access.acceptor.CheckCall(from); err != nil || !strings.HasPrefix(method, peerMethods) {
+		return err
+	}
+	if err := s.CheckMember(ctx, ""); err != nil {
+		return status.Error(codes.Unauthenticated, err.Error())
+	}
+	return nil
+}
+
+// CheckMember returns an error unless the caller may act as the member with the given name, or as some member if name
+// is empty. It logs a refusal.
+func (s *Servers) CheckMember(ctx context.Context, name string) error {
+	err := cmp.Or(s.config.Peers.CheckCaller(ctx, name), s.checkPlainMember(ctx))
+	if from, ok := grpcpeer.FromContext(ctx); ok && err != nil {
+		s.access.acceptor.Refused(from.Addr, err)
+	}
+	return err
+}
+
+// checkPlainMember refuses a caller without TLS while accounts are on. A member whose flags allow such callers fails to
+// start, but first it asks the others for news. Meanwhile it must not hand out the agreed state, which has secrets.
+func (s *Servers) checkPlainMember(ctx context.Context) error {
+	if agreed := s.config.Node.State(); agreed != nil && agreed.AccountSet().Enabled && !s.access.grpcCaller(ctx).Encrypted() {
+		return errors.New("accounts are on, so members have to use TLS")
+	}
+	return nil
+}
