@@ -81,7 +81,7 @@ func (m *Member) watchCollections() {
 }
 
 // stopFeatures stops the features, and ends the readers of feeds. The member still serves meanwhile, because entities have
-// to store their states, and groups their positions.
+// to store their states, and groups of readers have to store their positions.
 func (m *Member) stopFeatures() error {
 	var feeds sync.WaitGroup
 	defer feeds.Wait()

@@ -41,7 +41,7 @@ type Member struct {
 	admitter  *coordinator.Admitter
 	handler   *handler
 
-	// These are opened during the start, in this order. A gateway has neither data nor large.
+	// These parts are opened during the start, in this order. At a gateway, data and large stay nil.
 	conns   ports.Conns
 	access  *ports.Access
 	time    *coordinator.TimeOfDay

@@ -26,8 +26,8 @@ func (m *Member) ready() (string, error) {
 	return "ok", m.checkReach(m.node.State())
 }
 
-// checkReach returns an error unless the member reaches enough storage members for a read or a write of the default bucket
-// type. Any storage members will do, because fallbacks stand in for owners.
+// checkReach returns an error unless the member reaches enough storage members to read or to write a key of the default
+// bucket type. These need not be the key's owners, because fallbacks stand in for owners.
 func (m *Member) checkReach(agreed *state.State) error {
 	t := agreed.BucketTypes[replica.DefaultBucketType]
 	if agreed.Ring.Short() > 0 {
@@ -47,7 +47,7 @@ func (m *Member) checkReach(agreed *state.State) error {
 		}
 	}
 	if !m.node.Committed() && !m.isGateway() {
-		// Until it has met another member, this one does not even know whether its directory is an old copy.
+		// This member has to reach at least one other. Until then, it can't know whether its data directory is an old copy.
 		needed = max(needed, min(2, all))
 	}
 	if reached < needed {

@@ -22,7 +22,8 @@ const auditFile = "audit.log"
 // port can act as a member.
 func (c *Config) RequiresTLS() bool { return !c.TLS.IsZero() && !c.TLSTransition }
 
-// exposed reports whether the member may only run while accounts are on: other hosts can reach it, and Insecure is not set.
+// exposed reports whether other hosts can reach the member although Insecure is not set. Such a member may run only while
+// accounts are on.
 func (c *Config) exposed() bool {
 	for _, a := range c.listened() {
 		if host, _, _ := net.SplitHostPort(a.addr); !loopback(host) {
@@ -32,7 +33,8 @@ func (c *Config) exposed() bool {
 	return false
 }
 
-// capabilities returns what the member's release can do, and what the others have to know of its flags.
+// capabilities returns what the member announces to the others: the features of its release, and whether it requires TLS or
+// is exposed.
 func (c *Config) capabilities() state.Capabilities {
 	all := state.CapabilitiesOf(uint32(c.WireMax))
 	if c.RequiresTLS() {
@@ -74,8 +76,8 @@ func (m *Member) openAccess(source *certs.Source) (err error) {
 	return err
 }
 
-// firstAccounts returns the accounts of the cluster that this member may begin, or nil if it has none. A member that
-// belongs to a cluster does not read the password, so the file can be deleted after the first start.
+// firstAccounts returns the accounts with which this member would begin a new cluster, or nil for none. A member that
+// already belongs to a cluster does not read the password file, so the file can be deleted after the first start.
 func (m *Member) firstAccounts() (*account.Set, error) {
 	if m.config.AdminPasswordFile == "" || m.dir.ClusterID() != "" {
 		return nil, nil

@@ -33,7 +33,7 @@ func Start(ctx context.Context, config Config, services ...*entity.Definition) (
 	return m, nil
 }
 
-// start opens the parts that the features need, each after those that it needs itself. Then it starts the features.
+// start opens the parts of the member, each after the parts that it depends on. Then it starts the features.
 func (m *Member) start(ctx context.Context) error {
 	if err := m.openHost(ctx); err != nil {
 		return err

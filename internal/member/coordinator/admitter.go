@@ -21,14 +21,14 @@ import (
 type Admitter struct {
 	config  admission.Config
 	metrics *metrics.Set
-	// verdicts counts the decisions, and lag is the last measurement of how long work waits, as a time.Duration.
+	// verdicts counts the decisions. lag is how long work has lately waited for its turn, as a time.Duration.
 	verdicts [admission.Classes][admission.Verdicts]atomic.Uint64
 	lag      atomic.Int64
 	// full says whether requests had to wait, or were refused, when the load was last measured.
 	full atomic.Bool
 	// rated says whether any bucket type has a rate.
 	rated atomic.Bool
-	// arrived has an element if a request has arrived since run last looked.
+	// arrived has an element if a request has arrived since awaitRequests last took one.
 	arrived chan struct{} // of capacity 1
 
 	mu struct {
@@ -59,7 +59,7 @@ func (a *Admitter) load() admission.Load {
 	return a.mu.gate.Load()
 }
 
-// Read describes the admitter for a reading.
+// Read returns the admitter's load and its counts of decisions, for the monitor.
 func (a *Admitter) Read() reading.Admission {
 	out := reading.Admission{Load: a.load(), Lag: time.Duration(a.lag.Load())}
 	for c := range admission.Classes {
@@ -100,8 +100,8 @@ func (a *Admitter) takeRate(bucketType string) (retryAfter time.Duration, ok boo
 	return rate.RetryAfter(), false
 }
 
-// AdmitForwarded is Admit without the rate of the bucket type. It is for writes that another member forwards, because
-// that member has counted them.
+// AdmitForwarded is like Admit, but ignores the request rate of the bucket type. It is for writes that another member
+// forwards, because that member has already applied the rate.
 func (a *Admitter) AdmitForwarded(c admission.Class, r request.Applicant) {
 	a.mu.Lock()
 	verdict := a.mu.gate.Arrive(clock.Now(), c, r)
@@ -124,15 +124,15 @@ func (a *Admitter) Leave(c admission.Class) {
 	a.next()
 }
 
-// Hold keeps a request counted as under way after its client got an answer. The caller has to call Leave once
-// more when the work has ended.
+// Hold keeps a request counted as under way after its client got an answer. The caller has to call Leave one more time, when
+// the work has ended.
 func (a *Admitter) Hold(c admission.Class) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.mu.gate.Hold(c)
 }
 
-// next begins or refuses waiting requests, until those that remain have to go on waiting.
+// next begins or refuses each waiting request whose wait is over.
 func (a *Admitter) next() {
 	for {
 		a.mu.Lock()
@@ -185,8 +185,8 @@ func (a *Admitter) Follow(agreed *state.State) {
 	a.rated.Store(len(rates) > 0)
 }
 
-// Run measures how long work waits, and adjusts the limit of requests accordingly, until ctx ends. It measures
-// with ask, which is described at the type lag.
+// Run measures how long work waits, and adjusts the limit of requests accordingly, until ctx ends. For each measurement it
+// calls ask, which has to send a probe through the member's queues, as [Coordinator.ProbeQueues] does.
 func (a *Admitter) Run(ctx context.Context, ask func(done func())) {
 	l := &lag{ask: ask}
 	measured := clock.Now()
@@ -218,7 +218,8 @@ func (a *Admitter) Run(ctx context.Context, ask func(done func())) {
 	}
 }
 
-// awaitRequests waits for the next request if there was none since the last call. It reports whether it has waited.
+// awaitRequests lets an idle admitter sleep: if no request has arrived since the last call, it waits for the next one. It
+// reports whether it has waited.
 func (a *Admitter) awaitRequests(ctx context.Context) bool {
 	select {
 	case <-a.arrived:

@@ -76,7 +76,7 @@ func gets(n int) *ringdv1.PipelineRequests {
 	return out
 }
 
-// refused counts the answers that are there: all have to say when to come back.
+// refused takes the answers that have arrived, and returns their number. Each has to be a refusal that says when to retry.
 func refused(t *testing.T, s *stream) int {
 	t.Helper()
 	synctest.Wait()
@@ -98,8 +98,7 @@ func (a forKV) Admit(c admission.Class, bucketType string, r api.Applicant) {
 	a.Admitter.Admit(c, bucketType, r)
 }
 
-// TestRefusedCostsNothing: what is refused reaches no vnode, and what waits neither, however
-// long those that began are stuck.
+// TestRefusedCostsNothing: refused requests and waiting requests reach no vnode, however long the running ones are stuck.
 func TestRefusedCostsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := admission.DefaultConfig()

@@ -7,13 +7,13 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// withAdvice returns the error of a request with what would help, if too few owners have answered. Only the coordinator
-// can tell owners that are slow from owners that it can't reach.
+// withAdvice adds advice to the error of a request that too few owners have answered. The advice depends on whether the
+// owners are slow or out of reach, which only the coordinator knows.
 func (c *Coordinator) withAdvice(e *replica.Error, v quorum.View) *replica.Error {
 	if e.Got >= e.Needed || e.Lasting || e.Kind != replica.KindUnknown && e.Kind != replica.KindUnavailable {
 		return e
 	}
-	// The connection to a member that is cut off stays open for longer than gossip takes to miss the member.
+	// Gossip is asked too, because it notices a member that is cut off before the connection to that member breaks.
 	alive := c.node.Alive()
 	reached := func(all []quorum.Candidate) (n int) {
 		for _, m := range all {

@@ -10,13 +10,13 @@ import (
 	"github.com/ringd/ringd/vnode/executor"
 )
 
-// Ask sends a message to a vnode of any member, this one included. It reports the outcome to the callback, as an
-// event with the number seq. The callback must not block.
+// Ask sends a message to a vnode of any member, this one included. It calls then with the outcome: a replica.Answer or a
+// replica.Lost, which has the number seq. The function then must not block.
 func (c *Coordinator) Ask(env replica.Envelope, seq uint32, then func(replica.Event, replica.Spent)) {
 	c.askFor(stepFunc(then), env, seq)
 }
 
-// stepper takes the outcomes of messages. A flight is one by itself, and so needs no memory for a callback.
+// stepper receives the outcomes of messages. A flight implements it directly, which saves the allocation of a callback.
 type stepper interface {
 	step(replica.Event, replica.Spent)
 }
@@ -25,7 +25,7 @@ type stepFunc func(replica.Event, replica.Spent)
 
 func (f stepFunc) step(e replica.Event, spent replica.Spent) { f(e, spent) }
 
-// askFor is ask with a stepper in place of the callback.
+// askFor is like Ask, but passes the outcome to a stepper.
 func (c *Coordinator) askFor(asker stepper, env replica.Envelope, seq uint32) {
 	if env.To == c.self {
 		c.AskLocal(env, func(answer replica.Envelope) {
@@ -33,7 +33,7 @@ func (c *Coordinator) askFor(asker stepper, env replica.Envelope, seq uint32) {
 		})
 		return
 	}
-	// The callback must not refer to env, which would then be allocated, and keep the message in memory.
+	// The callback must not refer to env. If it did, env would be allocated, and would keep the message in memory.
 	to, sent, isTimed := env.To, clock.Now(), isRequest(env.Message)
 	_, isRead := env.Message.(replica.Read)
 	c.peers.Send(env, func(answer replica.Envelope, err error) {
@@ -63,7 +63,7 @@ func isRequest(m replica.Message) bool {
 	return false
 }
 
-// AskLocal passes a message to this member's own vnode.
+// AskLocal passes a message to this member's own vnode, and calls reply with the answer.
 func (c *Coordinator) AskLocal(env replica.Envelope, reply executor.Reply) {
 	if c.pool == nil {
 		reply(c.refusal(env, errGateway))
@@ -92,10 +92,10 @@ func (c *Coordinator) refusal(env replica.Envelope, e *replica.Error) replica.En
 	return replica.Envelope{ID: env.ID, From: c.self, To: env.From, Epoch: env.Epoch, Partition: env.Partition, Message: replica.Failure{Err: e}}
 }
 
-// errGateway answers messages that are meant for a vnode. A gateway has no vnodes. No ring names it as an
-// owner, and it is never a fallback.
+// errGateway is a gateway's answer to any message that is meant for a vnode. A gateway has no vnodes, so it is never an
+// owner or a fallback.
 var errGateway = replica.Errorf(replica.KindNotOwner, "this member is a gateway: it keeps nothing")
 
-// retryAfter is how long the sender of a message should wait if a mailbox was full. A full mailbox is worked
-// off in about that time.
+// retryAfter is how long the sender of a message should wait if the vnode's mailbox was full. A vnode empties its mailbox in
+// about that time.
 const retryAfter = 100 * time.Millisecond

@@ -24,8 +24,8 @@ const (
 	gossipedClockWithin = 5 * time.Second
 )
 
-// TimeOfDay is the part of a member that estimates the time. Everything in the member that expires, deletes or fires by
-// the time of day takes it from here. The first estimate is made before the store is opened.
+// TimeOfDay estimates the time from the clocks of all members. Every part of a member that acts at a time of day, such as an
+// expiry or a timer, takes the time from here. The member makes the first estimate before it opens its store.
 type TimeOfDay struct {
 	node     *cluster.Node
 	log      *slog.Logger
@@ -37,7 +37,7 @@ func NewTimeOfDay(node *cluster.Node, log *slog.Logger) *TimeOfDay {
 	return &TimeOfDay{node: node, log: log}
 }
 
-// Now returns the span in which the present time lies. Before Learn, the span is unknown.
+// Now returns the earliest and the latest time that it may be now. Before Learn is called, the time is unknown.
 func (t *TimeOfDay) Now() clock.Span {
 	if e := t.estimate.Load(); e != nil {
 		return e.Advanced(clock.Now())
@@ -51,8 +51,9 @@ func (t *TimeOfDay) ForVnodes() vnode.Clock {
 	return vnode.Clock{At: e.At, Behind: e.Latest.Sub(e.At.Round(0)), Doubt: e.Latest.Sub(e.Earliest)}
 }
 
-// checked returns the outcome of a read. It fails the read if the time is not known, and a value has expired by this
-// member's clock. To show that value may be as wrong as to hide it, and a client that was not shown it would write over it.
+// checked returns the outcome of a read unchanged, with one exception: if the time is unknown and a value has expired by
+// this member's own clock, the read fails. Showing that value might be wrong. Hiding it might be wrong too, and the client
+// would then overwrite it.
 func (t *TimeOfDay) checked(r quorum.Result, err error) (quorum.Result, error) {
 	if err != nil || t.estimate.Load().Known() {
 		return r, err
@@ -96,8 +97,8 @@ func isSame(a, b clock.Span) bool {
 	return max(a.Earliest.Sub(b.Earliest).Abs(), a.Latest.Sub(b.Latest).Abs()) < time.Millisecond/10
 }
 
-// Watch compares this member's clock with those of the others, until the member stops. It logs when a difference
-// begins and when it ends.
+// Watch compares this member's clock with those of the others until ctx ends, and calls changed with each new estimate. It
+// logs when the clocks begin to differ, and when they agree again.
 func (t *TimeOfDay) Watch(ctx context.Context, changed func(vnode.Clock)) {
 	warned := ""
 	clock.Every(ctx, clocksEvery, func() {

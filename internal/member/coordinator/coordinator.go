@@ -70,15 +70,14 @@ func New(c Config) *Coordinator {
 	}
 }
 
-// hedgeShare is the highest share of reads that may be hedged, which means that they ask one owner more than
-// they need.
+// hedgeShare is the highest share of reads that may be hedged. A hedged read asks one more owner than it needs.
 const hedgeShare = 0.02
 
 // hedgeBurst is how many reads in a row may be hedged after a quiet time.
 const hedgeBurst = 10
 
-// BeginGet begins to read an object. If the key turns out to be large, the read waits for its turn and is repeated.
-// See api.Backend.
+// BeginGet begins to read an object, and calls done with the outcome. If the key turns out to be large, the read waits for
+// its turn among the large reads, and is then repeated.
 func (c *Coordinator) BeginGet(ctx context.Context, g replica.Get, done func(quorum.Result, error)) {
 	v, err := c.view(ctx, g.Key, g.Options)
 	if err != nil {
@@ -91,12 +90,12 @@ func (c *Coordinator) BeginGet(ctx context.Context, g replica.Get, done func(quo
 	c.launchIn(ws, ws.NewRead(v, g.Key), v, waiter{ctx, metrics.Get, g.Key, done})
 }
 
-// Get is BeginGet for a caller that waits.
+// Get is like BeginGet, but waits for the outcome.
 func (c *Coordinator) Get(ctx context.Context, g replica.Get) (quorum.Result, error) {
 	return Await(func(done func(quorum.Result, error)) { c.BeginGet(ctx, g, done) })
 }
 
-// endGet answers a get whose op, which was made with v, has succeeded.
+// endGet answers a get that has succeeded. If the key was too large to be read at once, endGet reads it again first.
 func (c *Coordinator) endGet(w waiter, v *quorum.View, r *quorum.Result) {
 	if bytes := r.Unread; bytes > 0 {
 		go func() { w.done(c.getLarge(w.ctx, *v, w.key, bytes)) }() // the request counts as under way until done is called
@@ -105,8 +104,8 @@ func (c *Coordinator) endGet(w waiter, v *quorum.View, r *quorum.Result) {
 	w.done(c.time.checked(*r, nil))
 }
 
-// BeginWrite begins a put or delete, or forwards it to an owner. Forwarded says that another member has
-// forwarded it to this one. See api.Backend.
+// BeginWrite begins a put or a delete, and calls done with the outcome. If this member does not own the key, it forwards the
+// write to an owner. The argument forwarded says that the write has come from another member in that way.
 func (c *Coordinator) BeginWrite(ctx context.Context, w replica.Write, forwarded bool, done func(quorum.Result, error)) {
 	v, err := c.view(ctx, w.Key, w.Options)
 	if err != nil {
@@ -117,13 +116,13 @@ func (c *Coordinator) BeginWrite(ctx context.Context, w replica.Write, forwarded
 	c.launchIn(ws, ws.NewWrite(v, w, forwarded), v, waiter{ctx, OpOf(&w), w.Key, done})
 }
 
-// Write is BeginWrite for a caller that waits.
+// Write is like BeginWrite, but waits for the outcome.
 func (c *Coordinator) Write(ctx context.Context, w replica.Write, forwarded bool) (quorum.Result, error) {
 	return Await(func(done func(quorum.Result, error)) { c.BeginWrite(ctx, w, forwarded, done) })
 }
 
-// Lead is Write for a key that this member owns, with a fixed deadline. A timeout would begin anew if the process were
-// frozen just before the call.
+// Lead carries out a write of a key that this member owns, and never forwards it. It takes a deadline, because a timeout
+// would start too late if the process were frozen just before the call.
 func (c *Coordinator) Lead(ctx context.Context, w replica.Write, deadline time.Time) (quorum.Result, error) {
 	v, err := c.view(ctx, w.Key, w.Options)
 	if err != nil {
@@ -136,7 +135,7 @@ func (c *Coordinator) Lead(ctx context.Context, w replica.Write, deadline time.T
 	})
 }
 
-// OpOf returns the operation as which a write counts in metrics and traces.
+// OpOf returns the kind of operation under which metrics and traces count a write.
 func OpOf(w *replica.Write) metrics.Op {
 	switch {
 	case w.AtMostOnce:
@@ -164,13 +163,13 @@ func Await(begin func(done func(quorum.Result, error))) (result quorum.Result, e
 	return result, err
 }
 
-// view returns what a request for key k needs to know.
+// view returns the view for a request for key k: the key's owners, the members that are up, and the quorums.
 func (c *Coordinator) view(ctx context.Context, k replica.Key, o replica.Options) (quorum.View, error) {
 	return c.viewOf(ctx, k.Type, func(agreed *state.State) ring.PartitionID { return agreed.Partition(k) }, o)
 }
 
-// viewOf returns what a request for keys of one bucket type needs to know. Partition returns the partition of
-// the keys.
+// viewOf returns the view for a request for several keys of one bucket type. The function partition has to return the
+// partition of these keys.
 func (c *Coordinator) viewOf(ctx context.Context, typeName string, partition func(*state.State) ring.PartitionID, o replica.Options) (quorum.View, error) {
 	config, err := c.viewConfig(ctx, typeName)
 	if err != nil {
@@ -181,7 +180,7 @@ func (c *Coordinator) viewOf(ctx context.Context, typeName string, partition fun
 	return quorum.NewView(config, o)
 }
 
-// viewConfig returns what the views of a request have in common, whatever their partitions are.
+// viewConfig returns the part of a view that does not depend on the partition.
 func (c *Coordinator) viewConfig(ctx context.Context, typeName string) (quorum.ViewConfig, error) {
 	t, agreed, err := c.BucketType(ctx, typeName)
 	if err != nil {
@@ -191,7 +190,7 @@ func (c *Coordinator) viewConfig(ctx context.Context, typeName string) (quorum.V
 		if _, err = c.WithOwners(ctx, agreed); err != nil {
 			return quorum.ViewConfig{}, err
 		}
-		return c.viewConfig(ctx, typeName) // the type and the ring have to be of one state
+		return c.viewConfig(ctx, typeName) // read the bucket type again, so that it comes from the same state as the ring
 	}
 	deadline, _ := ctx.Deadline()
 	now := clock.Now()
@@ -199,8 +198,8 @@ func (c *Coordinator) viewConfig(ctx context.Context, typeName string) (quorum.V
 	return quorum.ViewConfig{Self: c.self, Agreed: agreed, Type: t, Peers: c, Now: now, Deadline: deadline, ClockBehind: behind}, nil
 }
 
-// WithOwners returns agreed if it names owners of the partitions. Otherwise it fetches a newer state from the
-// leader, because this member may not have heard of the first commit yet.
+// WithOwners returns an agreed state in which the partitions have owners, or an error. If they have none in agreed, it
+// fetches the leader's state, because this member may have missed the first commit.
 func (c *Coordinator) WithOwners(ctx context.Context, agreed *state.State) (*state.State, error) {
 	if agreed.Ring.HasOwners() {
 		return agreed, nil
@@ -255,8 +254,9 @@ type newerState struct {
 	encoded []byte
 }
 
-// Learn looks at a refusal. If the refusal carries a newer agreed state, learn passes that to adopt. If
-// another member only mentions a newer ring, its state is fetched. learn does not block.
+// Learn looks for news of the ring in another member's refusal. If the refusal carries a newer agreed state, Learn hands
+// that state to AdoptStates. If the refusal only names a newer epoch, Learn has the sender's state fetched. It does not
+// block.
 func (c *Coordinator) Learn(from ring.MemberID, epoch ring.Epoch, f replica.Failure) {
 	switch {
 	case f.Err.Kind == replica.KindStaleRing && len(f.State) > 0:
@@ -275,8 +275,8 @@ func (c *Coordinator) Learn(from ring.MemberID, epoch ring.Epoch, f replica.Fail
 	}
 }
 
-// AdoptStates installs the states that learn passes to it, until ctx ends. Installing a state waits for the disk.
-// It has a goroutine of its own, so that answers of other members don't have to wait as well.
+// AdoptStates installs the agreed states that Learn has found, until ctx ends. It needs a goroutine of its own, because
+// installing a state waits for the disk, and must not hold up the answers of other members.
 func (c *Coordinator) AdoptStates(ctx context.Context) {
 	for {
 		select {

@@ -26,7 +26,7 @@ func TestNewerRingWaitsForTheDiskAlone(t *testing.T) {
 	}
 	goOn := func() {
 		if os.Rename(file, file+".pipe") != nil {
-			return // it does already
+			return // the disk already works again
 		}
 		pipe, err := os.OpenFile(file+".pipe", os.O_RDONLY|syscall.O_NONBLOCK, 0)
 		if err != nil {

@@ -11,7 +11,7 @@ import (
 // fallbackLists keeps the results of quorum.Fallbacks for one agreed state.
 type fallbackLists struct {
 	agreed *state.State
-	// byN has, for each n that was asked for, the lists of all partitions.
+	// byN is indexed by the number of replicas. Each entry has one list for each partition, which is computed on first use.
 	byN [ring.ReplicasMax + 1]struct {
 		once  sync.Once
 		lists []fallbackList

@@ -18,18 +18,18 @@ import (
 type flight struct {
 	c    *Coordinator
 	view quorum.View
-	// traceparent goes with a forwarded write. It is empty unless the request is traced.
+	// traceparent is the trace context that is sent with a forwarded write. It is empty unless the request is traced.
 	traceparent string
 	appointment appointment
 
 	mu struct {
 		sync.Mutex
 		op quorum.Op // nil once it has finished
-		// workspace, if not nil, has the memory of op. Another flight gets it when op has finished.
+		// workspace is the reusable memory in which op was made, or nil. When op has finished, another flight may take it.
 		workspace *quorum.Workspace
-		// waiter is zero once it was answered, so that a slow owner does not keep the request in memory.
+		// waiter is cleared as soon as it has its answer, so that a slow owner does not keep the request in memory.
 		waiter waiter
-		// tick is when the op wants a replica.Tick, and wakeAt is when the schedule calls wake. Zero is never.
+		// tick is when the op wants its next replica.Tick. wakeAt is when the schedule will call wake. Zero means never.
 		tick, wakeAt time.Time
 		timeline     *tracing.Timeline // nil once the op has finished
 	}
@@ -45,20 +45,21 @@ type waiter struct {
 	done func(quorum.Result, error)
 }
 
-// leftWithin is how often a flight looks whether its waiter's context has ended. Nearly all flights are over before the
-// first look, which makes looking much cheaper than a watcher for each. A context's deadline does not depend on it,
-// because the op has that deadline too.
+// leftWithin is how often a flight checks whether its caller has left, which ends the waiter's context. Nearly all flights
+// are over before the first check, so this is much cheaper than watching each context. Deadlines are not delayed by it,
+// because the op keeps the deadline itself.
 const leftWithin = 20 * time.Millisecond
 
-// workspaces has the workspaces that no flight uses. They are cleared.
+// workspaces is the pool of cleared workspaces that no flight uses.
 var workspaces = sync.Pool{New: func() any { return new(quorum.Workspace) }}
 
-// launch begins op, which was made with v for the request w.
+// launch starts a flight that runs op for the request w. The op must have been made with the view v.
 func (c *Coordinator) launch(op quorum.Op, v quorum.View, w waiter) *flight {
 	return c.launchIn(nil, op, v, w)
 }
 
-// launchIn is launch for an op that was made in ws. The flight adds ws to workspaces when the op has finished.
+// launchIn is like launch, for an op that was made in the workspace ws. When the op has finished, the flight returns ws to
+// the pool.
 func (c *Coordinator) launchIn(ws *quorum.Workspace, op quorum.Op, v quorum.View, w waiter) *flight {
 	f := &flight{c: c, view: v}
 	f.mu.op, f.mu.workspace, f.mu.waiter = op, ws, w
@@ -71,7 +72,8 @@ func (c *Coordinator) launchIn(ws *quorum.Workspace, op quorum.Op, v quorum.View
 	return f
 }
 
-// step passes an event to the op. If the event is an answer, spent says where its time went.
+// step passes an event to the op, and carries out the effects. If the event is an answer, spent says where the answering
+// member spent its time.
 func (f *flight) step(e replica.Event, spent replica.Spent) {
 	f.mu.Lock()
 	if f.mu.op == nil {
@@ -82,7 +84,8 @@ func (f *flight) step(e replica.Event, spent replica.Spent) {
 	fx := f.mu.op.Step(now, e)
 	f.recordLocked(now, e, spent, &fx)
 	w := f.takeWaiterLocked(fx.Result != nil)
-	// The effects may lie in the workspace, which another step can give away as soon as the lock is released.
+	// The effects are copied, because they may lie in the workspace. Once the lock is released, another step may finish the
+	// op and return the workspace to the pool.
 	sends := append(make([]replica.Send, 0, usualSends), fx.Sends...)
 	var result *quorum.Result
 	if fx.Result != nil {
@@ -114,10 +117,10 @@ func (f *flight) step(e replica.Event, spent replica.Spent) {
 	}
 }
 
-// usualSends is how many messages of one step need no allocation.
+// usualSends is how many messages one step can send without an allocation.
 const usualSends = 4
 
-// finishLocked lets go of an op that has finished.
+// finishLocked releases an op that has finished: it leaves the schedule, and returns the workspace to the pool.
 func (f *flight) finishLocked() {
 	f.c.schedule.remove(f)
 	if ws := f.mu.workspace; ws != nil {
@@ -127,7 +130,7 @@ func (f *flight) finishLocked() {
 	f.mu.op, f.mu.workspace = nil, nil
 }
 
-// recordLocked adds a step to the timeline.
+// recordLocked adds a step to the timeline of the request's trace.
 func (f *flight) recordLocked(now time.Time, e replica.Event, spent replica.Spent, fx *quorum.Effects) {
 	l := f.mu.timeline
 	l.Heard(now, e, spent)
@@ -146,8 +149,8 @@ func (f *flight) recordLocked(now time.Time, e replica.Event, spent replica.Spen
 	}
 }
 
-// takeWaiterLocked returns the waiter if it is to be answered now, because there is a result or because it has left.
-// Otherwise it returns the zero waiter.
+// takeWaiterLocked removes and returns the waiter if there is a result, or if the caller has left. Otherwise it returns the
+// zero waiter.
 func (f *flight) takeWaiterLocked(hasResult bool) (w waiter) {
 	if f.mu.waiter.done != nil && (hasResult || f.mu.waiter.ctx.Err() != nil) {
 		w, f.mu.waiter = f.mu.waiter, waiter{}
@@ -155,7 +158,7 @@ func (f *flight) takeWaiterLocked(hasResult bool) (w waiter) {
 	return w
 }
 
-// answer answers what takeWaiterLocked has returned. The result is nil if the waiter has left before it was known.
+// answer gives a waiter its outcome. It does nothing for the zero waiter. If the caller has left early, r is nil.
 func (f *flight) answer(w waiter, r *quorum.Result) {
 	switch {
 	case w.done == nil:
@@ -175,8 +178,8 @@ func (f *flight) answer(w waiter, r *quorum.Result) {
 	}
 }
 
-// scheduleLocked makes sure that the flight is woken for its tick, and to look at its waiter. It leaves an earlier time as
-// it is, so most flights enter the schedule once.
+// scheduleLocked makes sure that the flight is woken in time for the op's tick, and for the next check of its caller. If the
+// flight is already scheduled for an earlier time, that time stays. So most flights enter the schedule only once.
 func (f *flight) scheduleLocked(now time.Time) {
 	at := f.mu.tick
 	if w := &f.mu.waiter; w.done != nil && w.ctx.Done() != nil && (at.IsZero() || at.Sub(now) > leftWithin) {
@@ -188,7 +191,7 @@ func (f *flight) scheduleLocked(now time.Time) {
 	}
 }
 
-// wake passes a Tick to the op if one is due, and answers a waiter that has left.
+// wake passes a Tick to the op if one is due. If the caller has left, wake tells it that the outcome is unknown.
 func (f *flight) wake() {
 	f.mu.Lock()
 	now := clock.Now()
@@ -208,8 +211,8 @@ func (f *flight) wake() {
 	}
 }
 
-// send sends one message. Its outcome becomes an event for step, which may be called from another goroutine
-// or before send returns.
+// send sends one message of the op, and has its outcome passed to step. That may happen in another goroutine, or before send
+// returns.
 func (f *flight) send(s replica.Send) {
 	env := replica.Envelope{
 		From: f.c.self, To: s.To, Epoch: f.view.Epoch, Partition: f.view.Partition, Fallback: s.Fallback,

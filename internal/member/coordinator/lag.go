@@ -9,7 +9,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// lag measures how long work waits for its turn in this member: for a processor, and for earlier messages to
+// lag measures how long work waits for its turn in this member. Work waits for a processor, and behind earlier messages to
 // the same vnode.
 type lag struct {
 	// ask sends a probe that waits for a processor and a vnode as a client's request does, but causes no work. It calls done
@@ -18,14 +18,14 @@ type lag struct {
 
 	mu struct {
 		sync.Mutex
-		since time.Time     // when the open measurement should have begun; zero if none is open
-		sum   time.Duration // of the n measurements since the last take
+		since time.Time     // when the running measurement was due to begin; zero if none is running
+		sum   time.Duration // the sum of the n measurements since the last call of take
 		n     int
 	}
 }
 
-// look begins a measurement, unless the last one is still open. The argument late is the delay of the caller's
-// timer, which counts as waiting, too.
+// look begins a measurement, unless the last one is still running. The argument late says how late the caller's timer has
+// fired. That delay counts as waiting, too.
 func (l *lag) look(now time.Time, late time.Duration) {
 	l.mu.Lock()
 	open := !l.mu.since.IsZero()
@@ -46,8 +46,8 @@ func (l *lag) done() {
 	l.mu.since = time.Time{}
 }
 
-// take returns the average of the measurements since the last call. If the open measurement already takes
-// longer than that, take returns its time.
+// take returns the average of the measurements since the last call. If the running measurement has already taken longer than
+// the average, take returns that time instead.
 func (l *lag) take(now time.Time) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -62,9 +62,9 @@ func (l *lag) take(now time.Time) time.Duration {
 // longAgo is a deadline that has passed.
 var longAgo = time.Unix(1, 0)
 
-// ProbeQueues sends a vnode a request whose deadline has passed, and calls done when the vnode has refused it.
-// So done is called after the time that a request waits for this vnode, and the vnode does no work. Each call
-// takes the next partition. A gateway has no vnodes, and calls done at once.
+// ProbeQueues measures how long a request would wait for a vnode. It sends the vnode an expired request, which costs no
+// work, and calls done when the vnode has refused it. Each call probes the next partition. A gateway has no vnodes, and
+// calls done at once.
 func (c *Coordinator) ProbeQueues(done func()) {
 	if c.pool == nil {
 		done()

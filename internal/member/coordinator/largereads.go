@@ -15,16 +15,16 @@ import (
 )
 
 const (
-	// largeReadBytes is how many bytes the values of a key may have to be read at once. For a larger key, the
-	// owner first answers only how large it is, and the key is read in turn with others. The second question
-	// takes little time compared with the read.
+	// largeReadBytes is the size of a key's values above which a read counts as large. For such a key, the owner first
+	// answers only with the size. The coordinator asks again when the read has its turn. The extra round trip is short
+	// compared with the read.
 	largeReadBytes = 256 << 10
 	// largeReadsBytesMax is how many bytes of large keys a member reads at the same time. Until the read is
 	// answered, a key takes several times its size in memory. A few keys keep all processors busy, so more of
 	// them at a time would only make each one slower. A key above this limit is read alone.
 	largeReadsBytesMax = 32 << 20
-	// largeReadsWaitingMax is how many reads may wait for their turn. Admission counts them as under way, and
-	// its limit never falls below 128. So they can't keep out all other requests.
+	// largeReadsWaitingMax is how many large reads may wait for their turn. Admission counts them as under way. Its limit
+	// never falls below 128, so they always leave room for other requests.
 	largeReadsWaitingMax = 64
 )
 
@@ -36,7 +36,7 @@ var errLargeReads = &replica.Error{
 // getLarge reads a key whose values have the given number of bytes. It waits for its turn first.
 func (c *Coordinator) getLarge(ctx context.Context, v quorum.View, k replica.Key, bytes int) (quorum.Result, error) {
 	now := clock.Now()
-	end, err := c.largeReads.begin(ctx, now.Add(v.Deadline.Sub(now)/2), bytes) // the other half is for the read
+	end, err := c.largeReads.begin(ctx, now.Add(v.Deadline.Sub(now)/2), bytes) // wait at most half of the remaining time
 	if err != nil {
 		return quorum.Result{}, err
 	}
@@ -64,8 +64,8 @@ func newLargeReads() *largeReads {
 	return &largeReads{bytes: semaphore.NewWeighted(largeReadsBytesMax)}
 }
 
-// begin waits until a read of so many bytes may begin. The caller has to call end after the read. The read is
-// refused if it can't begin before the time until, or if too many reads wait already.
+// begin waits until a read of the given size has its turn. The caller has to call end after the read. begin returns an error
+// if the turn has not come by the time until, or if too many reads are already waiting.
 func (l *largeReads) begin(ctx context.Context, until time.Time, bytes int) (end func(), err error) {
 	defer l.waiting.Add(-1)
 	if l.waiting.Add(1) > largeReadsWaitingMax {

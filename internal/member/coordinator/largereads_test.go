@@ -50,8 +50,8 @@ func TestLargeReadsTakeTurns(t *testing.T) {
 	equal(t, "there are large reads in the end", c.HasLargeReads(), false)
 }
 
-// TestLargeReadsAreBounded: of many large reads, as many are under way as there is room for. Those that wait for too
-// long, and those that are too many to wait, are refused with a time to come back.
+// TestLargeReadsAreBounded: only as many large reads run as fit into the limit. A read is refused, with a time to retry, if
+// it waits for too long or if too many are waiting.
 func TestLargeReadsAreBounded(t *testing.T) {
 	for name, tt := range map[string]struct {
 		bytes    int

@@ -44,7 +44,7 @@ func newLatencies() *latencies {
 	return l
 }
 
-// observe adds how long an answer of a member took. Answered is false if none came.
+// observe records how long an answer of a member took. The argument answered is false if the answer never came.
 func (l *latencies) observe(now time.Time, id ring.MemberID, took time.Duration, read, answered bool) {
 	if !answered {
 		took = max(took, lostLatency)
@@ -68,8 +68,8 @@ func (l *latencies) observe(now time.Time, id ring.MemberID, took time.Duration,
 	}
 }
 
-// overdue notes that a request has given up waiting for a member. The answer itself counts only when it comes or is lost,
-// which may be many seconds later.
+// overdue marks a member as slow, because a request has given up waiting for it. Otherwise the member would seem fast until
+// its answer comes or is lost, which may take many seconds.
 func (l *latencies) overdue(now time.Time, id ring.MemberID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

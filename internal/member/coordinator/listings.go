@@ -12,7 +12,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// List reads one page of names of a partition.
+// List reads one page of the names of a partition's keys or buckets.
 func (c *Coordinator) List(ctx context.Context, p ring.PartitionID, ask replica.List, o replica.Options) (quorum.List, error) {
 	v, err := c.viewOf(ctx, ask.Type, func(*state.State) ring.PartitionID { return p }, o)
 	if err != nil {
@@ -22,7 +22,7 @@ func (c *Coordinator) List(ctx context.Context, p ring.PartitionID, ask replica.
 	return r.List, err
 }
 
-// Parts reads one page of the parts of a data type's object, such as the elements of a set.
+// Parts reads one page of an object that is stored in parts, such as the elements of a set.
 func (c *Coordinator) Parts(ctx context.Context, ask replica.Parts, o replica.Options) (quorum.Parts, error) {
 	v, err := c.view(ctx, ask.Key, o)
 	if err != nil {

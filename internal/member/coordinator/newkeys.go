@@ -8,12 +8,13 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// PutNewKeys writes several keys of one partition together, as far as they are new. See quorum.NewPutOfNewKeys.
+// PutNewKeys writes several keys of one partition together. It leaves out the keys that are not new, and the caller has to
+// write those one by one. See quorum.NewPutOfNewKeys.
 func (c *Coordinator) PutNewKeys(ctx context.Context, writes []replica.Write) (quorum.Result, error) {
 	first := &writes[0]
 	v, err := c.view(ctx, first.Key, first.Options)
 	if err != nil {
-		// Each put gets this error when it comes by itself.
+		// Leave all puts out. The caller then writes them one by one, and each gets this error.
 		return quorum.Result{Written: make([]replica.WriteResult, len(writes))}, nil
 	}
 	return Await(func(done func(quorum.Result, error)) {

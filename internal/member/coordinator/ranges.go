@@ -32,7 +32,7 @@ func (c *Coordinator) ReadRanges(ctx context.Context, partitions []ring.Partitio
 	return c.time.checked(c.read(ctx, op, views[0], metrics.List, replica.Key{Type: ask.Type, Bucket: ask.Bucket}))
 }
 
-// findIndex returns an error unless the leader knows the index of ask.
+// findIndex fetches the leader's agreed state, and returns an error if the index that ask names is not in that state either.
 func (c *Coordinator) findIndex(ctx context.Context, ask replica.Range) error {
 	if err := c.node.Refresh(ctx); err != nil {
 		return replica.Errorf(replica.KindUnavailable, "the index %.200q is not known here, and nobody could be asked: %v", ask.Index, err)
@@ -44,7 +44,8 @@ func (c *Coordinator) findIndex(ctx context.Context, ask replica.Range) error {
 	return t.CheckIndex(ask.Index)
 }
 
-// gathering drives an ordered.Gather. The vnodes' answers come from several executors.
+// gathering drives an ordered.Gather, which reads a range from several vnodes of this member. It needs a lock, because the
+// answers come from several goroutines.
 type gathering struct {
 	c     *Coordinator
 	reply executor.Reply
@@ -54,7 +55,7 @@ type gathering struct {
 	}
 }
 
-// gather answers env, whose message is m, from this member's own vnodes.
+// gather answers the request m, which came in env, from this member's own vnodes.
 func (c *Coordinator) gather(env replica.Envelope, m replica.Ranges, reply executor.Reply) {
 	g := &gathering{c: c, reply: reply}
 	var first []ordered.Ask

@@ -8,21 +8,23 @@ import (
 	"github.com/ringd/ringd/internal/base/clock"
 )
 
-// sweepGrain is the step to which the times of sweeps are rounded up. Under load, some read is always about to be
-// hedged, and exact times would wake a thread for nearly each of them.
+// sweepGrain is the precision of the schedule: its timer fires only at multiples of sweepGrain. Under load, some read is
+// always about to be hedged, and exact times would wake a thread for nearly every such read.
 const sweepGrain = 2 * time.Millisecond
 
 // schedule wakes flights at the times that they have asked for, with one timer for all. A timer for each flight would
 // make the runtime wake a thread whenever a request begins. The zero value is an empty schedule.
 //
-// Most flights finish long before their time. The timer stays set then, and its sweep sets it for the flight that is
-// first by then. A sweep that finds no flight leaves the timer off, so an idle member sleeps.
+// When the timer fires, a sweep wakes the flights that are due, and sets the timer for the next one. Most flights finish
+// long before their time, and leave the timer as it is. A sweep that finds the schedule empty leaves the timer off, so an
+// idle member sleeps.
 type schedule struct {
 	mu struct {
 		sync.Mutex
 		flights byTime
 		timer   *time.Timer
-		// origin is the time from which sweeps are rounded, and next is when the timer fires, or zero if it is off.
+		// origin is the time from which the multiples of sweepGrain are counted. next is when the timer fires, or zero if it
+		// is off.
 		origin, next time.Time
 	}
 }
@@ -33,14 +35,15 @@ type appointment struct {
 	place int           // index in schedule.mu.flights plus 1; 0 if the flight is not there
 }
 
-// set has f.wake called once at the given time, or up to sweepGrain later. It replaces an earlier time of f.
+// set schedules one call of f.wake for the time at. The call may be up to sweepGrain late. If f is already in the schedule,
+// the new time replaces the old one.
 func (s *schedule) set(f *flight, now, at time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.mu.origin.IsZero() {
 		s.mu.origin = now
 	}
-	// A deadline may lack a reading of the monotonic clock, which now and origin have.
+	// The sum goes through now, because at may lack the reading of the monotonic clock that now and origin have.
 	f.appointment.at = now.Sub(s.mu.origin) + min(at.Sub(now), waitMax)
 	if f.appointment.place == 0 {
 		heap.Push(&s.mu.flights, f)
@@ -62,7 +65,7 @@ func (s *schedule) remove(f *flight) {
 	}
 }
 
-// setTimerLocked makes sure that a sweep comes in time for the first flight.
+// setTimerLocked makes sure that the timer fires in time for the earliest flight.
 func (s *schedule) setTimerLocked(now time.Time) {
 	if len(s.mu.flights) == 0 {
 		return

@@ -12,22 +12,26 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// The connection to a member that is frozen or cut off stays open for up to fifteen seconds. Reads and writes ask further
-// owners meanwhile. A call can't, because its handler may be slow for good reasons. So in a cluster with services, members
-// probe each other, and count a member as down while it is *silent*: while it has a probe to answer, and has answered
-// nothing for silentRounds rounds.
-// A member probes its neighbours all the time, and any other member only when a call has waited for it.
-// Rounds are counted, and not time, so that a pause of this member makes nobody look silent.
+// Probes find members that are frozen or cut off. The connection to such a member stays open for up to fifteen seconds.
+// Meanwhile, reads and writes simply ask further owners. A call of a service can't do that, because its handler may be slow
+// for good reasons. So in a cluster with services, the members probe each other in rounds.
+//
+// A member is *silent* if it owes the answer to a probe, and has answered nothing for silentRounds rounds. A silent member
+// counts as down. Counting rounds instead of time means that a pause of this member makes no other one look silent.
+//
+// A member always probes its neighbours, to which it stays connected. It probes any other member only when a call has waited
+// for that member.
 const (
 	probeEvery   = 500 * time.Millisecond
 	silentRounds = 7
-	// probeWithin is longer than a dead connection stays open.
+	// probeWithin is the deadline of a probe. It is longer than a dead connection stays open.
 	probeWithin = time.Minute
 )
 
 // silence knows which members are silent. It is safe for concurrent use.
 type silence struct {
-	// probes has, for each member with a probe to answer, an *atomic.Int32 with the rounds since the probe was sent.
+	// probes has an entry for each member that owes the answer to a probe. The value is an *atomic.Int32 that counts the
+	// rounds without any answer from that member.
 	probes sync.Map
 	// awaited has the members for which a call has waited since the last round.
 	awaited sync.Map
@@ -39,7 +43,8 @@ func (s *silence) isSilent(id ring.MemberID) bool {
 	return ok && rounds.(*atomic.Int32).Load() >= silentRounds
 }
 
-// heard notes that a member has answered another message. Its probe may be stuck behind many others in a busy stream.
+// heard resets a member's count of rounds, because it has answered some message. The probe itself may be stuck behind many
+// other messages in a busy stream.
 func (s *silence) heard(id ring.MemberID) {
 	if rounds, ok := s.probes.Load(id); ok {
 		rounds.(*atomic.Int32).Store(0)
@@ -55,7 +60,8 @@ func (c *Coordinator) ProbeMembers(ctx context.Context, isNeeded func() bool) {
 	})
 }
 
-// probeOnce is one round. It sends a probe to each neighbour or awaited member that has none to answer.
+// probeOnce runs one round. It probes each neighbour, and each member for which a call has waited, unless that member still
+// owes the answer to an earlier probe.
 func (c *Coordinator) probeOnce() {
 	probes := &c.silence.probes
 	for id := range c.node.State().Members {
@@ -64,15 +70,16 @@ func (c *Coordinator) probeOnce() {
 			rounds.(*atomic.Int32).Add(1)
 		} else if (isAwaited || c.peers.IsNeighbour(id)) && c.peers.Reachable(id) {
 			probes.Store(id, new(atomic.Int32))
-			// A call without a service is refused at once.
+			// The probe is a call without a service, which the other member refuses at once.
 			env := replica.Envelope{From: c.self, To: id, Deadline: clock.Now().Add(probeWithin), Message: replica.Call{}}
 			c.peers.Send(env, func(replica.Envelope, error) { probes.Delete(id) })
 		}
 	}
 }
 
-// AwaitAnswer waits until answered is closed. It gives up if the member falls silent, so that the client can send the call
-// again. A call at most once has nothing to gain from that.
+// AwaitAnswer waits for the member from to answer a call, which closes answered. It gives up if that member falls silent, so
+// that the client can send the call again. If atMostOnce is set, the client won't do that, so AwaitAnswer waits until ctx
+// ends.
 func (c *Coordinator) AwaitAnswer(ctx context.Context, from ring.MemberID, answered <-chan struct{}, atMostOnce bool) error {
 	look := time.NewTicker(probeEvery / 2)
 	defer look.Stop()

@@ -11,14 +11,14 @@ import (
 )
 
 const (
-	// searchEvery is how often a member searches for large collections, at most. The patience of the alarms multiplies it.
+	// searchEvery is the least time between two searches for large collections. It is multiplied by the alarms' patience.
 	searchEvery = time.Minute
-	// searchPauseFactor is how many times as long as a search the pause after it lasts, at least. So searches take at most
-	// 1% of one core. The patience multiplies it, too.
+	// searchPauseFactor keeps searches below 1% of one core: the pause after a search is at least this many times as long as
+	// the search. It is multiplied by the alarms' patience, too.
 	searchPauseFactor = 100
 )
 
-// LargeCollections is the part of a member that knows the largest collections in its store.
+// LargeCollections knows the largest collections in a member's store.
 type LargeCollections struct {
 	data       *Store
 	limitBytes int64
@@ -26,24 +26,25 @@ type LargeCollections struct {
 	// found is the result of the last search that has succeeded, or nil.
 	found atomic.Pointer[[]reading.Collection]
 
-	// Only watch uses these two. searched is the store's version before that search, and next is the end of the pause.
+	// searched is the store's version at the beginning of the last successful search. next is the earliest time for the next
+	// search. Only the goroutine of Watch uses these two fields.
 	searched storeVersion
 	next     time.Time
 }
 
-// NewLargeCollections returns the search for the collections in d that come near limitBytes, the size that raises the alarm.
-// If limitBytes is 0, nothing is searched. The pauses between searches are multiplied by patience.
+// NewLargeCollections returns a LargeCollections for d. limitBytes is the size of a collection that raises the alarm. If it
+// is 0, the store is never searched. The pauses between searches are multiplied by patience.
 func NewLargeCollections(d *Store, limitBytes int64, patience float64) *LargeCollections {
 	return &LargeCollections{data: d, limitBytes: limitBytes, patience: patience}
 }
 
-// storeVersion changes whenever the store's content or its tables do.
+// storeVersion is a value that changes with each write to the store, and with each change of its tables.
 type storeVersion struct {
 	loggedBytes  uint64
 	tableChanges int64
 }
 
-// Watch keeps c.found up to date until the member stops.
+// Watch searches the store from time to time, until ctx ends.
 func (c *LargeCollections) Watch(ctx context.Context) {
 	if c.limitBytes == 0 {
 		return

@@ -21,8 +21,8 @@ import (
 const (
 	// largeCollectionsMax is how many collections a search keeps. Each costs a scan.
 	largeCollectionsMax = 10
-	// listedDivisor divides the alarm's limit to give the size above which a collection is listed. So a person can see a
-	// collection grow before it raises the alarm.
+	// listedDivisor sets the size above which a collection is listed: the alarm's limit divided by listedDivisor. So a
+	// person can see a collection grow before it raises the alarm.
 	listedDivisor = 4
 )
 
@@ -58,7 +58,8 @@ func (s *collectionSearch) floorBytes() int64 {
 	return s.limitBytes / listedDivisor
 }
 
-// search measures the collection in the middle of r, and then searches both sides of it. The bounds of r cut no collection.
+// search measures the collection in the middle of r, and then searches the ranges on both sides of it. Each collection must
+// lie wholly inside r or wholly outside.
 func (s *collectionSearch) search(ctx context.Context, t *replica.BucketType, r storage.Range) error {
 	onDisk, err := s.diskBytes(r)
 	if err := cmp.Or(err, ctx.Err()); err != nil || onDisk <= s.floorBytes() {
@@ -93,8 +94,9 @@ func (s *collectionSearch) offer(c reading.Collection) {
 	}
 }
 
-// measure returns the room that a collection takes on disk. The store's estimate includes deleted data, so measure reads the
-// collection, up to the alarm's limit. If it finds less than both, it returns what it has found.
+// measure returns the room that a collection takes on disk. The store's estimate includes deleted data, so measure checks it
+// by reading the collection. It trusts the estimate once it has read as many bytes as the estimate or the alarm's limit. If
+// the collection ends before that, measure returns the bytes that it has read.
 func (s *collectionSearch) measure(ctx context.Context, records storage.Range) (int64, error) {
 	onDisk, err := s.diskBytes(records)
 	if err != nil || onDisk <= s.floorBytes() {
@@ -113,7 +115,7 @@ func (s *collectionSearch) measure(ctx context.Context, records storage.Range) (
 	return live, nil
 }
 
-// diskBytes estimates the room of some records and of their values.
+// diskBytes estimates the room that a range of records takes on disk, including the values that are stored apart.
 func (s *collectionSearch) diskBytes(records storage.Range) (sum int64, _ error) {
 	for _, r := range []storage.Range{valuesApart(records), records} {
 		n, err := s.store.EstimateBytes(r.Lower, r.Upper)
@@ -140,7 +142,7 @@ func (s *collectionSearch) middleKey(r storage.Range) ([]byte, error) {
 	return middle, err
 }
 
-// halfway returns the mean of two keys, which it reads as the digits of fractions.
+// halfway returns the key in the middle between a and b. It reads each key as a fraction whose digits are the key's bytes.
 func halfway(a, b []byte) []byte {
 	digits, sum := max(len(a), len(b)), new(big.Int)
 	for _, key := range [][]byte{a, b} {
@@ -150,7 +152,8 @@ func halfway(a, b []byte) []byte {
 	return sum.Rsh(sum, 1).FillBytes(make([]byte, digits))
 }
 
-// CollectionPrefix returns a key up to and with its first separator, or "" if it has none.
+// CollectionPrefix returns the beginning of a key, up to and including its first separator. It returns "" if the key has no
+// separator.
 func CollectionPrefix(key, separator string) string {
 	if i := strings.Index(key, separator); i >= 0 {
 		return key[:i+len(separator)]
@@ -158,14 +161,14 @@ func CollectionPrefix(key, separator string) string {
 	return ""
 }
 
-// collectionAround returns the prefix of the collection that has the record k, and the range of that collection's records,
-// which includes k. An object whose key has no separator counts as a collection of its own.
+// collectionAround returns the collection to which the record k belongs: its prefix, and the range of its records. An object
+// whose key has no separator counts as a collection of its own.
 func collectionAround(t *replica.BucketType, k storage.DataKey) (prefix string, records storage.Range) {
 	beginningWith := func(stored []byte) storage.Range {
 		return between(storage.ObjectsRange(k.Partition, k.BucketType, k.Bucket, stored))
 	}
 	object := t.Object(replica.Key{Key: string(k.Key)})
-	isPart := t.Data.Kind != crdt.None && object != string(k.Key) // the name of a part begins with its object as a sortkey
+	isPart := t.Data.Kind != crdt.None && object != string(k.Key) // a part's name begins with its object's key, encoded as a sortkey
 	switch prefix = CollectionPrefix(object, t.Separator); {
 	case prefix != "" && isPart:
 		return prefix, beginningWith(sortkey.AppendPrefix(nil, []byte(prefix)))
@@ -177,8 +180,8 @@ func collectionAround(t *replica.BucketType, k storage.DataKey) (prefix string, 
 	return object, between(storage.KeysRange(k.Partition, k.BucketType, k.Bucket, k.Key, storage.Successor(k.Key)))
 }
 
-// valuesApart returns the range of the values that are kept apart from some records. Their keys begin like those of the
-// records, but in another keyspace.
+// valuesApart returns the range of the values that belong to a range of records, but are stored apart from them. The keys of
+// such values begin like those of their records, except for the first byte, which names the keyspace.
 func valuesApart(records storage.Range) storage.Range {
 	anyValue, _ := storage.ValueRange(0, nil, nil, nil)
 	return between(slices.Concat(anyValue[:1], records.Lower[1:]), slices.Concat(anyValue[:1], records.Upper[1:]))

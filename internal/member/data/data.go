@@ -25,7 +25,7 @@ import (
 	"github.com/ringd/ringd/vnode/executor"
 )
 
-// Config describes the store of a member, and says whom its vnodes tell what they find.
+// Config describes the store of a member, and has the functions through which its vnodes reach the member.
 type Config struct {
 	Dir  *cluster.Dir
 	Node *cluster.Node
@@ -52,13 +52,13 @@ type Config struct {
 	Logger  *slog.Logger
 }
 
-// Store is the data of a storage member: the storage engine, the vnodes on it, and the watch on the disk's free space.
+// Store is the data of a storage member: the storage engine, the vnodes on it, and the state of the disk.
 type Store struct {
 	config Config
 	engine *pebblestore.Store
 	pool   *executor.Pool
 	disk   *disk
-	// storeMetrics is what readMetrics has last read.
+	// storeMetrics has the engine's metrics, as readMetrics has last saved them.
 	storeMetrics atomic.Pointer[pebblestore.Metrics]
 }
 
@@ -95,7 +95,7 @@ func (d *Store) startVnodes() (err error) {
 	return err
 }
 
-// notice passes the notice of a vnode to the watch on the disk, and then to the member.
+// notice passes the notice of a vnode on to the member. If the notice is about a failure of the disk, it records that first.
 func (d *Store) notice(n vnode.Notice) {
 	if n.Kind == vnode.NoticeVnodeFailed || n.Kind == vnode.NoticeVnodeServes {
 		d.disk.setFailed(n.Partition, n.Kind == vnode.NoticeVnodeFailed)
@@ -143,7 +143,7 @@ func (d *Store) Disk() api.Disk {
 	return s
 }
 
-// Read returns a reading of the store, the vnodes and the disk.
+// Read returns the figures of the store, the vnodes and the disk, for the monitor.
 func (d *Store) Read() *reading.Storage {
 	return &reading.Storage{
 		Disk: d.Disk(), Store: *d.storeMetrics.Load(), Executors: d.pool.Usage(), Commits: d.config.Metrics.CountCommits(),

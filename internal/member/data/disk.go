@@ -31,15 +31,15 @@ type disk struct {
 		free    int64
 		reserve int64
 		level   vnode.RoomLevel
-		// endReclaim cancels the last context that whileFull returned. It is nil before the first one.
+		// endReclaim cancels the context that whileFull has returned last. It is nil until whileFull has returned one.
 		endReclaim context.CancelFunc
 		// failed has the partitions whose vnodes recently got an error from the disk.
 		failed map[ring.PartitionID]bool
 	}
 }
 
-// roomTick is the time between two looks at the free space. In that time, the fastest disks write about 256
-// MiB. That is half of the default reserve, and the distance between the two thresholds of roomLevel.
+// roomTick is the time between two checks of the free space. In that time, the fastest disks write about 256 MiB. That is
+// half of the default reserve, so the free space can't skip a level of roomLevel unnoticed.
 const roomTick = 250 * time.Millisecond
 
 func newDisk(path string, log *slog.Logger) *disk {
@@ -48,7 +48,7 @@ func newDisk(path string, log *slog.Logger) *disk {
 	return d
 }
 
-// watch calls tell with each new level, until ctx ends.
+// watch checks the free space until ctx ends. It calls tell whenever the level changes, which says what may be written.
 func (d *disk) watch(ctx context.Context, reserve func() int64, tell func(vnode.RoomLevel)) {
 	look := func() {
 		if level, changed := d.look(reserve()); changed {
@@ -86,8 +86,8 @@ func (d *disk) noteFree(free, reserve int64) (vnode.RoomLevel, bool) {
 	return d.mu.level, d.mu.level != before
 }
 
-// plentyFactor times the reserve is the free space at which the reclaimer stops. If it stopped earlier, writes
-// might soon be refused again.
+// plentyFactor says when the reclaimer stops: when the free space is this many times the reserve. If it stopped earlier,
+// writes might soon be refused again.
 const plentyFactor = 2
 
 // whileFull returns a context that ends once there is plenty of room, and a function that releases the context.
@@ -112,13 +112,12 @@ func (d *disk) room() (free, reserve int64) {
 
 var levelNames = [...]string{"enough", "reserve: writes are refused, deletes are not", "none: deletes are refused, too"}
 
-// roomStep sets the hysteresis of roomLevel, which is the reserve divided by roomStep. Without hysteresis, the
-// level would flap when the free space is near a threshold.
+// roomStep sets the hysteresis of roomLevel to reserve/roomStep. Without hysteresis, the level would flap while the free
+// space is near a threshold.
 const roomStep = 8
 
-// roomLevel returns which writes the free space allows: only deletions if less than the reserve is free, and none
-// if less than half of the reserve is. It allows more than before only when the free space exceeds the threshold
-// by reserve/roomStep.
+// roomLevel returns which writes the free space allows. Below the reserve, only deletions are allowed. Below half of the
+// reserve, nothing is. To return to a more permissive level, the free space has to exceed the threshold by reserve/roomStep.
 func roomLevel(free, reserve int64, before vnode.RoomLevel) vnode.RoomLevel {
 	level := vnode.RoomEnough
 	switch {
@@ -150,10 +149,10 @@ func usableBytes(s syscall.Statfs_t) int64 {
 }
 
 const (
-	// startBytes is how much a start writes if little was stored. With less free space, the start would fail
-	// halfway, and so would the next one.
+	// startBytes is how many bytes a member with little data writes while it starts. With less free space, the start would
+	// fail halfway, and so would the next one.
 	startBytes = 1 << 20
-	// fullWarnEvery is how often a member that waits for room logs that it does.
+	// fullWarnEvery is how often a starting member logs that it is waiting for room.
 	fullWarnEvery = time.Minute
 )
 

@@ -6,8 +6,8 @@ import (
 	"github.com/ringd/ringd/storage/pebblestore"
 )
 
-// compactionShare sets the space that compactions leave free, which is disk_reserve_bytes/compactionShare. That is
-// less than half of the reserve, where deletions stop. So earlier deletions can still be compacted then.
+// compactionShare sets how much space compactions leave free: disk_reserve_bytes/compactionShare. Deletions are already
+// refused at half of the reserve. So there is still room then to compact the earlier deletions, which frees their space.
 const compactionShare = 4
 
 // openEngine opens the member's store. Replaying the write-ahead log needs disk space. If there is too little,

@@ -67,7 +67,7 @@ func (r *reclaimer) round(full context.Context) (little bool, err error) {
 	before, _ := r.disk.room()
 	err = r.reclaim(full)
 	if full.Err() != nil {
-		err = nil // there is room, or the member ends
+		err = nil // the round was cancelled, because there is enough room or the member stops
 	}
 	after, reserve := r.disk.room()
 	return after-before <= reserve/roomStep, err

@@ -43,8 +43,7 @@ func TestReclaimer(t *testing.T) {
 			t.Errorf("%d rounds in a minute that bring nothing", rounds)
 		}
 
-		// Below half of the reserve, too. A round that is under way ends when there is plenty of room,
-		// and not before.
+		// The reclaimer also works below half of the reserve. A running round ends only when there is plenty of room.
 		give = func(ctx context.Context) error { <-ctx.Done(); return errors.New("cut short") }
 		d.noteFree(reserve/3, reserve)
 		aMinute()

@@ -11,18 +11,20 @@ import (
 )
 
 const (
-	// shrinkEvery is how often the shrinker looks at the store. All partitions are searched for tombstones in that time.
+	// shrinkEvery is how often the shrinker checks the store. In that time, the member searches all partitions for
+	// tombstones once.
 	shrinkEvery = time.Minute
-	// A store is quiet if it has logged at most quietBytes in that time. A busier one compacts by itself.
+	// quietBytes is the most that a store may write to its log between two checks, and still count as quiet. A busier store
+	// compacts by itself.
 	quietBytes = 1 << 20
-	// Shrinking rewrites the store. It takes at least shrinkKeysMin forgotten keys, and one for each shrinkBytesPerKey of the
-	// store, which bounds what it adds to the cost of a deletion.
+	// The store is shrunk only after shrinkKeysMin keys were removed, and at least one key for each shrinkBytesPerKey bytes
+	// of the store. Shrinking rewrites the whole store, so these limits bound its cost for each deleted key.
 	shrinkKeysMin     = 5000
 	shrinkBytesPerKey = 16 << 10
 )
 
-// shrinker gives disk space back after many keys were deleted and the store has fallen quiet. Only writes trigger the store's
-// own compactions, so it would keep the deleted values.
+// shrinker gives disk space back when many keys were deleted and the store has then fallen quiet. The store would keep the
+// deleted values, because only writes trigger its own compactions.
 type shrinker struct {
 	// reaped returns how many tombstones the member has removed since its start.
 	reaped  func() int64

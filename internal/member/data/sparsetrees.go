@@ -9,17 +9,20 @@ import (
 	"github.com/ringd/ringd/vnode"
 )
 
-// Earlier releases rely on every key having an entry in its hash tree, and would lose data on a store with sparse trees. So
-// the data directory is marked before the vnodes may leave out an entry, and these releases refuse a marked directory.
+// A sparse hash tree has no entries for some keys. Earlier releases expect an entry for every key, and would lose data on a
+// store with sparse trees. So the member marks its data directory before the vnodes may leave out an entry. Earlier releases
+// refuse a marked directory.
 
 func (d *Store) knowsSparseTrees() bool {
 	return state.CapabilitiesOf(uint32(d.config.WireMax)).Has(state.CapabilitySparseTrees)
 }
 
-// forVnodes returns what the vnodes need to know of an agreed state. If it allows sparse trees, the directory has its mark.
+// forVnodes returns what the vnodes need to know of an agreed state. It allows sparse trees only after it has marked the
+// data directory.
 func (d *Store) forVnodes(agreed *state.State) vnode.Installed {
 	e := upkeep.ForVnodes(agreed, d.config.Dir.ID())
-	// The agreed state may still describe the member as it ran before this start.
+	// The agreed state may still list the capabilities that this member had before this start, so the present ones count
+	// too.
 	e.SparseTrees = e.SparseTrees && d.knowsSparseTrees()
 	if e.SparseTrees {
 		if err := d.config.Dir.SetSparseTrees(true); err != nil {
@@ -30,14 +33,15 @@ func (d *Store) forVnodes(agreed *state.State) vnode.Installed {
 	return e
 }
 
-// prepareGoingBack makes the store fit for an earlier release, if the member runs as one (--wire-max). Call it before the
-// vnodes start.
+// prepareGoingBack gives every key its entry in the hash trees again, if --wire-max makes the member act as a release
+// without sparse trees. Call it before the vnodes start.
 func (d *Store) prepareGoingBack(c vnode.Config) error {
 	if !d.config.Dir.HasSparseTrees() || d.knowsSparseTrees() {
 		return nil
 	}
 	report := func(n vnode.Notice) {
-		// Nothing repairs yet. The running vnodes find corrupt records and incomplete data again, but not a loss.
+		// Only failed reads are reported now, because the vnodes will not notice those again. They will find corrupt records
+		// and incomplete data again once they run, and no repair could begin before that.
 		if n.Kind == vnode.NoticeReadFailed {
 			d.config.Notice(n)
 		}

@@ -46,7 +46,7 @@ func identifyStore(store *pebblestore.Store, dir *cluster.Dir, agreed *state.Sta
 		event.StoreIncomplete.Report(log, "partitions", n, "damaged_tables", len(damaged))
 	}
 	if journals := storage.JournalsRange(); overlaps(damaged, []storage.Range{journals}) {
-		b.DeleteRange(journals.Lower, journals.Upper) // the entries that are left may be outdated
+		b.DeleteRange(journals.Lower, journals.Upper) // some entries were lost, so the remaining ones may be outdated
 	}
 	if !whole {
 		name = fmt.Sprintf("%016x", randomUint64())
@@ -65,8 +65,8 @@ func identifyStore(store *pebblestore.Store, dir *cluster.Dir, agreed *state.Sta
 	return errors.Join(dir.SetStore(name), store.Forget())
 }
 
-// markLost adds changes to b that mark each partition for which lost is true. It returns the number of these
-// partitions.
+// markLost adds changes to b that mark a partition as incomplete, for each partition for which lost returns true. It returns
+// how many partitions it has marked.
 func markLost(b *storage.Batch, left storage.Reader, dir *cluster.Dir, agreed *state.State, lost func(ring.PartitionID) bool) (n int, err error) {
 	self := dir.ID()
 	installed := upkeep.ForVnodes(agreed, self)
@@ -93,8 +93,8 @@ func overlaps(a, b []storage.Range) bool {
 	})
 }
 
-// hasName reports whether the store has the given name in every keyspace. It skips the places where a damaged
-// table was given up.
+// hasName reports whether the store has the given name in every keyspace. It skips a keyspace if the name was in a damaged
+// table.
 func hasName(store storage.Reader, damaged []storage.Range, name string) (bool, error) {
 	for _, key := range storage.SentinelKeys() {
 		if overlaps(damaged, []storage.Range{{Lower: key, Upper: storage.Successor(key)}}) {

@@ -13,7 +13,7 @@ import (
 	"github.com/ringd/ringd/storage"
 )
 
-// Do begins one action of the step machine, and calls done with its outcome. Do does not block, and done must not either.
+// Do begins one action of the step machine, and returns at once. It calls done with the outcome, and done must not block.
 func (k *Keeper) Do(ctx context.Context, a upkeep.Action, done func(upkeep.Done)) {
 	run := func(do func() error) {
 		k.running.Go(func() { done(upkeep.Done{ID: a.ID, Err: do()}) })
@@ -79,13 +79,13 @@ func (k *Keeper) transfer(ctx context.Context, t upkeep.Transfer) error {
 		k.warn(event.TransferFailed, failure, "kind", p.Kind, "partition", t.Partition, "to", p.To, "error", failure)
 	}
 	if failure == nil {
-		return nil // not a *replica.Error that is nil
+		return nil // returning failure would give an error that is not nil
 	}
 	return failure
 }
 
-// warn reports a failure of background work, unless it is a usual one. It is usual that another member has not heard
-// of a move yet (KindAborted), or that it is away. The event MemberLost tells of the latter once.
+// warn reports a failure of background work. It logs two usual causes only for debugging: the other member has not heard of
+// a move yet, or it is down. The event MemberLost already reports a member that is down.
 func (k *Keeper) warn(kind *event.Kind, failure *replica.Error, fields ...any) {
 	switch failure.Kind {
 	case replica.KindAborted, replica.KindUnavailable, replica.KindUnknown, replica.KindStaleRing, replica.KindNotOwner:
@@ -148,7 +148,7 @@ func (k *Keeper) propose(ctx context.Context, p upkeep.Propose) error {
 	if err != nil && ctx.Err() == nil && replica.KindOf(err) != replica.KindPrecondition {
 		if p.Command.RemoveMember != nil {
 			event.LeaveUnagreed.Report(k.log, "error", err)
-		} else if p.Command.TypeCleared == nil { // that one is repeated, and holds up only a name
+		} else if p.Command.TypeCleared == nil { // a failed TypeCleared is tried again, and only delays the reuse of the type's name
 			event.MovesUnagreed.Report(k.log, "error", err)
 		}
 	}

@@ -19,14 +19,15 @@ const (
 	// compareTries bounds the attempts at a comparison while one of the two vnodes is busy with another
 	// comparison.
 	compareTries = 40
-	// comparePause is the average pause between two tries. The actual pause is random. Otherwise, two owners that
-	// began a comparison with each other at the same moment could go on doing so.
+	// comparePause is the average pause between two tries. The actual pause is random, so that two owners that have tried to
+	// compare with each other at the same moment don't collide again.
 	comparePause = 500 * time.Millisecond
 	// differencesMax is how many differences are listed for one partition.
 	differencesMax = 1000
 )
 
-// inScope returns the partitions that a request is for.
+// inScope returns the partitions that a request covers. It returns an error if the request names a partition or a bucket
+// type that does not exist.
 func inScope(agreed *state.State, what api.RepairScope) ([]ring.PartitionID, error) {
 	if what.BucketType != "" {
 		if _, ok := agreed.BucketType(what.BucketType); !ok {
@@ -54,7 +55,7 @@ func allPartitions(agreed *state.State) []ring.PartitionID {
 	return all
 }
 
-// Repair compares this member's partitions with their other holders, and has both sides merge what differs.
+// Repair compares this member's partitions with the other members that hold them, and repairs the differences.
 func (k *Keeper) Repair(ctx context.Context, what api.RepairScope, report func(api.RepairProgress)) error {
 	agreed := k.node.State()
 	partitions, err := inScope(agreed, what)
@@ -93,7 +94,7 @@ func (k *Keeper) Repair(ctx context.Context, what api.RepairScope, report func(a
 	return ended(ctx)
 }
 
-// compareWithRetries is compare, but if one of the vnodes is in another comparison, it tries again.
+// compareWithRetries is like compare, but tries again while one of the two vnodes is busy with another comparison.
 func (k *Keeper) compareWithRetries(ctx context.Context, pair handoff.Pair, bucketType string) comparison {
 	for try := 1; ; try++ {
 		c := k.compare(ctx, pair, bucketType)
@@ -108,7 +109,7 @@ func (k *Keeper) compareWithRetries(ctx context.Context, pair handoff.Pair, buck
 	}
 }
 
-// ended returns nil if ctx has not ended. Otherwise it returns the error of a request that was broken off.
+// ended returns the error for a request that was cancelled, or nil if ctx has not ended.
 func ended(ctx context.Context) error {
 	if ctx.Err() == nil {
 		return nil

@@ -8,7 +8,7 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// DropBucket has the holders of partition p drop their keys of a bucket.
+// DropBucket removes the keys of a bucket from partition p, at the members that hold the partition.
 func (k *Keeper) DropBucket(ctx context.Context, p ring.PartitionID, bucket replica.Key) error {
 	if _, err := k.coord.WithOwners(ctx, k.node.State()); err != nil {
 		return err

@@ -10,8 +10,8 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// giveBack carries out an upkeep.GiveBack: it reads what this member's store holds of a partition, and has
-// the owner of a slot merge the objects that belong to the slot.
+// giveBack carries out an upkeep.GiveBack, which returns the data of a slot that this member has lost. It reads the
+// partition from this member's store, and sends the slot's objects to its present owner, which merges them.
 func (k *Keeper) giveBack(ctx context.Context, g upkeep.GiveBack) error {
 	var sendErr error
 	changed, selection := 0, upkeep.Selection{Of: g}

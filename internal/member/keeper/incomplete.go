@@ -13,8 +13,8 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// loss asks this member's vnode of p whether it lacks data. If this member is not an owner of p, it lacks
-// nothing. Ok is false if the vnode does not answer.
+// loss asks this member's vnode of p whether it lacks data. A member that does not own p lacks nothing. The result ok is
+// false if the vnode does not answer.
 func (k *Keeper) loss(ctx context.Context, agreed *state.State, p ring.PartitionID) (loss replica.Loss, ok bool) {
 	if !agreed.Ring.IsOwner(p, agreed.Ring.Replicas(), k.self) {
 		return replica.LossNone, true
@@ -59,10 +59,11 @@ func (k *Keeper) RepairIncomplete(ctx context.Context, p *ring.PartitionID, repo
 	return ended(ctx)
 }
 
-// noteLoss tells all members that the shared bucket types are about to lose writes.
+// noteLoss records in the agreed state that the bucket types which are shared with other sites are about to lose writes.
+// Otherwise those sites would take the lost keys for deleted.
 func (k *Keeper) noteLoss(ctx context.Context) error {
 	if k.node.State().LossOfAll() == (state.Command{}) {
-		return nil // that needs no leader
+		return nil // there is nothing to record, so no leader is needed
 	}
 	if err := k.node.Change(ctx, func(agreed *state.State) (state.Command, error) { return agreed.LossOfAll(), nil }); err != nil {
 		return fmt.Errorf("the loss can't be recorded, and other sites would take the lost keys for deleted: %w", err)

@@ -47,10 +47,10 @@ type Keeper struct {
 	metrics   *metrics.Set
 	log       *slog.Logger
 	running   sync.WaitGroup
-	// wake tells the goroutine that steps the machine of new events, or of a new agreed state.
+	// wake wakes the goroutine of Run when there are new events, or a new agreed state.
 	wake chan struct{} // of capacity 1
 
-	// One goroutine steps the machine, and others read its status.
+	// machine has a lock because other goroutines read its status while Run steps it.
 	machine struct {
 		sync.Mutex
 		*upkeep.Machine
@@ -58,7 +58,7 @@ type Keeper struct {
 	mu struct {
 		sync.Mutex
 		events []upkeep.Event
-		// lastFailure says, for each kind of transfer whose last one has failed, why it has.
+		// lastFailure has the error of the last transfer of each kind, if that transfer has failed.
 		lastFailure map[handoff.Kind]string
 	}
 }
@@ -71,11 +71,12 @@ type Storage interface {
 }
 
 const (
-	// lookSoon is the time until the next upkeep.Look after any other event, and while slots of the member move. It is short,
-	// because each step of a move may wait for a Look, even if there is little data to move.
+	// lookSoon is the time until the machine gets its next upkeep.Look while the keeper is busy: after any other event, and
+	// while slots of this member move. It is short, because each step of a move may wait for a Look, however little data
+	// moves.
 	lookSoon = 50 * time.Millisecond
-	// lookIdle is the time between two Looks otherwise. Work that fell due meanwhile begins together, and so shares
-	// frames and wake-ups.
+	// lookIdle is the time between two Looks while the keeper is idle. All work that has become due in that time begins
+	// together, so it needs fewer network frames and wake-ups.
 	lookIdle = time.Second
 	// proposeWithin bounds one attempt to change the agreed state.
 	proposeWithin = 5 * time.Second
@@ -128,7 +129,7 @@ func (k *Keeper) Run(ctx context.Context) {
 	}
 }
 
-// hasMoves reports whether a slot moves in a partition that this member owns, or is to own.
+// hasMoves reports whether a slot is moving to this member, or within a partition that this member owns.
 func (k *Keeper) hasMoves() bool {
 	agreed, self := k.node.State(), k.self
 	return slices.ContainsFunc(agreed.Moves, func(m replica.Move) bool {
@@ -161,7 +162,7 @@ func (k *Keeper) tell(e upkeep.Event) {
 	k.Rouse()
 }
 
-// Rouse makes the keeper take its events, and look for work within lookSoon. It does not block.
+// Rouse wakes the keeper, which then handles its waiting events, and looks for work within lookSoon. It does not block.
 func (k *Keeper) Rouse() {
 	select {
 	case k.wake <- struct{}{}:

@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// each calls do for every element of things, in up to most goroutines at a time. It returns when all calls have
-// returned. It begins no call after ctx has ended.
+// each calls do for every element of things, with a limit of most concurrent calls. It begins no call after ctx has ended,
+// and returns when all calls have returned.
 func each[T any](ctx context.Context, most int, things []T, do func(T)) {
 	room := make(chan struct{}, most)
 	var running sync.WaitGroup

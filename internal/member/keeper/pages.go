@@ -15,9 +15,10 @@ const (
 	pageObjects = 1024
 )
 
-// pages reads the objects of partition p from a store, followed by the hints for each slot number below slots. It
-// collects those that wanted accepts into pages, and calls handle with each page. It stops when handle returns
-// false or ctx ends. It returns only errors of the disk.
+// pages reads partition p from a store, and calls handle with one page of objects at a time. It first reads the partition's
+// objects, and then the hints for the slots 0 to slots-1. It leaves out the objects for which wanted returns false.
+//
+// pages stops when handle returns false or ctx ends. It returns an error only if the disk fails.
 func pages(ctx context.Context, store storage.Reader, p ring.PartitionID, slots int, wanted func(vnode.Found) bool, handle func([]replica.Item) bool) error {
 	var page []replica.Item
 	bytes, more := 0, true

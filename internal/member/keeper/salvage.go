@@ -81,7 +81,7 @@ func (k *Keeper) Salvage(ctx context.Context, directory string, writesStrictKeys
 	return ended(ctx)
 }
 
-// count changes the progress with f, and reports it.
+// count updates the progress with f, and reports the new progress.
 func (s *salvage) count(f func(*api.SalvageProgress)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -111,7 +111,8 @@ func (s *salvage) partition(ctx context.Context, p ring.PartitionID) {
 		} else if isDeleted {
 			return false
 		}
-		// The partition of a key depends on its bucket type. An unknown type is reported by page.
+		// A key's partition depends on its bucket type, so it can be checked only for a known type. s.page reports the
+		// others.
 		if _, isKnown := agreed.BucketType(k.Type); isKnown && f.Err == nil && agreed.Partition(k) != p {
 			f.Err = errors.New("it is not of this partition")
 		}
@@ -132,8 +133,8 @@ func (s *salvage) partition(ctx context.Context, p ring.PartitionID) {
 	s.count(func(sum *api.SalvageProgress) { sum.PartitionsDone++ })
 }
 
-// page sends each object of a page to its owners. The n of the object's bucket type says how many owners it has.
-// Strict keys are never sent this way: see strictKey.
+// page sends each object of a page to its owners, whose number depends on the object's bucket type. Strict keys are never
+// sent in that way. They go to strictKey instead.
 func (s *salvage) page(ctx context.Context, p ring.PartitionID, items []replica.Item) {
 	bytes := 0
 	byN := make(map[int][]replica.Item)
@@ -153,7 +154,7 @@ func (s *salvage) page(ctx context.Context, p ring.PartitionID, items []replica.
 		case !t.Linearizable && !o.IsRegister():
 			byN[t.N] = append(byN[t.N], item)
 		case !o.LiveAt(expiredBy.UnixMilli()):
-			// The key has no value to bring back.
+			// The strict key was deleted or has expired, so there is nothing to salvage.
 		case t.Linearizable && o.State() != nil:
 			strict = append(strict, strictValue{item.Key, o.State()})
 		default:
@@ -168,7 +169,7 @@ func (s *salvage) page(ctx context.Context, p ring.PartitionID, items []replica.
 	for n, of := range byN {
 		var owners sync.WaitGroup
 		var mu sync.Mutex
-		left := make(map[int]bool) // indexes in of
+		left := make(map[int]bool) // the objects that some slot did not get, by their index
 		for slot := range s.keeper.node.State().Ring.FirstOwners(p, n) {
 			owners.Go(func() {
 				for _, i := range s.give(ctx, p, slot, of) {
@@ -195,7 +196,7 @@ func (s *salvage) give(ctx context.Context, p ring.PartitionID, slot int, items 
 	var last *replica.Error
 	for range salvageTries {
 		owners := s.keeper.node.State().Ring.FirstOwners(p, slot+1)
-		owner := owners[len(owners)-1] // of the slot, unless a recovery has just taken that away
+		owner := owners[len(owners)-1] // the slot's owner, unless a recovery has just removed the slot
 		if !s.keeper.coord.Reaches(owner) {
 			break
 		}
@@ -210,7 +211,7 @@ func (s *salvage) give(ctx context.Context, p ring.PartitionID, slot int, items 
 		if last.Kind != replica.KindStaleRing && last.Kind != replica.KindNotOwner {
 			break
 		}
-		// The leader has the newer ring.
+		// The slot has moved. Fetch the newer ring from the leader, and try again.
 		if err := s.keeper.node.Refresh(ctx); err != nil {
 			break
 		}
@@ -245,7 +246,8 @@ func (s *salvage) give(ctx context.Context, p ring.PartitionID, slot int, items 
 	return left
 }
 
-// hint keeps an object as a hint for the owner of a slot. Changed is false if such a hint was already there.
+// hint stores an object in this member's vnode, as a hint for the owner of a slot. The result changed is false if the vnode
+// already had that hint.
 func (s *salvage) hint(ctx context.Context, p ring.PartitionID, slot int, item replica.Item) (changed bool, err *replica.Error) {
 	answers := make(chan replica.Message, 1)
 	s.keeper.coord.AskLocal(replica.Envelope{

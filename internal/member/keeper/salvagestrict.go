@@ -24,9 +24,9 @@ type strictValue struct {
 // strictKey compares a value from the old store with the cluster's, and counts the outcome. If the cluster has no
 // value and s.writesStrictKeys is set, it writes the old one.
 //
-// It reads and writes as a client does, because merging the old state by its ballot is wrong in two ways. After an
-// accepted loss of data, ballots may have begun again lower, so the old state could replace a later write. And an
-// owner that has merged the state's term ignores the state, even if the cluster has lost the key.
+// It reads and writes as a client does. Merging the old state by its ballot would be wrong for two reasons. First, ballots
+// may start lower again after an accepted loss of data, so the old state could replace a later write. Second, an owner
+// ignores a state from a term that it has already merged, even if the cluster has lost the key since.
 func (s *salvage) strictKey(ctx context.Context, v strictValue) error {
 	found, err := s.keeper.coord.Get(ctx, replica.Get{Key: v.key})
 	switch {

@@ -20,7 +20,7 @@ import (
 type transfers struct {
 	coord   *coordinator.Coordinator
 	node    *cluster.Node
-	limiter *rate.Limiter // bytes; its burst is at least burstMin
+	limiter *rate.Limiter // counts bytes; its burst is at least burstMin
 
 	mu struct {
 		sync.Mutex
@@ -44,7 +44,7 @@ const (
 	answerWithin = 15 * time.Second
 	// eventsMax is the capacity of the queue of answers to an op. No op has that many unanswered messages.
 	eventsMax = 256
-	// burstMin is the least burst of the limiter. The largest message fits into it.
+	// burstMin is the smallest burst that the limiter allows, in bytes. It is enough for the largest message.
 	burstMin = 32 << 20
 	// askAgain is the longest time that an op waits before it asks again whether it may send. The rate may
 	// have changed by then.
@@ -65,8 +65,9 @@ func (t *transfers) setRate(bytesPerSecond int64) {
 	}
 }
 
-// Take implements handoff.Throttle. A message of any size may be sent once the earlier ones are paid for at
-// the present rate. Take reserves nothing for an op that has to wait, because the op may end before its turn.
+// Take implements handoff.Throttle. It returns 0 if a message may be sent now, and otherwise how long to wait. A message of
+// any size may be sent once the rate has covered all earlier ones. Take reserves nothing for an op that has to wait, because
+// the op may end before its turn.
 func (t *transfers) Take(now time.Time, bytes int) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -83,7 +84,7 @@ func (t *transfers) run(ctx context.Context, p ring.PartitionID, op handoff.Op) 
 	return t.runAt(ctx, ring.Epoch{}, p, op)
 }
 
-// runAt is run for an op that was made for the ring of an epoch. Zero stands for the present ring.
+// runAt is like run, but sends the op's messages with the given epoch of the ring. The zero epoch means the present one.
 func (t *transfers) runAt(ctx context.Context, epoch ring.Epoch, p ring.PartitionID, op handoff.Op) *replica.Error {
 	tr := &transfer{op: op, began: clock.Now()}
 	t.mu.Lock()
@@ -122,8 +123,8 @@ func (t *transfers) runAt(ctx context.Context, epoch ring.Epoch, p ring.Partitio
 		if fx.Finished {
 			return fx.Err
 		}
-		// Without a tick, the op only waits for answers, and fails if none comes in time. A later op does the
-		// remaining work.
+		// An op that has asked for no tick is only waiting for answers. If none comes in time, the op fails, and a later op
+		// does the remaining work.
 		wait, silent := answerWithin, true
 		if !fx.Tick.IsZero() {
 			wait, silent = time.Until(fx.Tick), false

@@ -68,7 +68,7 @@ func TestThrottle(t *testing.T) {
 	}
 }
 
-// A message above the burst is paid for, too. A waiting op soon asks again, and then gets the new rate.
+// A message above the burst counts against the rate, too. A waiting op soon asks again, and then gets the new rate.
 func TestThrottleFollowsTheRate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		tr := newTransfers(nil, nil, 64<<10)

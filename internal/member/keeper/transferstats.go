@@ -11,12 +11,12 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// count counts an op that has ended. Failure is nil if it succeeded.
+// count adds an op that has ended to the metrics. The argument failure is nil if the op has succeeded.
 func (k *Keeper) count(op handoff.Op, failure *replica.Error) {
 	s, p := k.metrics, op.Progress()
 	switch op := op.(type) {
 	case *handoff.Exchange:
-		if op.Busy() { // a vnode was being compared with another: that is no failure
+		if op.Busy() { // one vnode was busy with another comparison, which is no failure
 			return
 		}
 		if failure != nil {
@@ -49,7 +49,7 @@ func (k *Keeper) count(op handoff.Op, failure *replica.Error) {
 	}
 }
 
-// ReadTransfers describes the keeper's transfers for a reading.
+// ReadTransfers returns the running transfers and the last failures, for the monitor.
 func (k *Keeper) ReadTransfers() reading.Transfers {
 	out := reading.Transfers{
 		MovedBytes: k.metrics.MovedBytes.Load(), MovesFailed: k.metrics.MovesFailed.Load(), HintsRefused: k.metrics.HintsRefused.Load(),
@@ -66,7 +66,7 @@ func (k *Keeper) ReadTransfers() reading.Transfers {
 	return out
 }
 
-// countTotals takes the totals that the step machine of upkeep has counted.
+// countTotals copies the totals that the step machine has counted into the metrics.
 func (k *Keeper) countTotals(t upkeep.Totals) {
 	s := k.metrics
 	s.Reaped.Store(t.Reaped)

@@ -21,7 +21,7 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// AccessConfig says how a member tells who calls it, and which callers it refuses.
+// AccessConfig says how a member identifies its callers, and which callers it refuses.
 type AccessConfig struct {
 	// Certs has the member's certificates. It is nil without TLS.
 	Certs *certs.Source
@@ -41,7 +41,8 @@ type AccessConfig struct {
 	Logger  *slog.Logger
 }
 
-// Access knows who calls a member, and who may. It has the certificates, and the guard that checks logins and grants.
+// Access identifies the callers of a member, and checks what they may do. It has the certificates, and the guard that checks
+// logins and grants.
 type Access struct {
 	config   AccessConfig
 	acceptor *tlsport.Acceptor
@@ -78,16 +79,17 @@ func (a *Access) Run(ctx context.Context) {
 
 var errAccountsUnknown = replica.Errorf(replica.KindUnavailable, "the member is starting, or joining: it can't check logins before it has heard from its cluster")
 
-// enforcedAccounts returns the accounts by which requests are judged.
+// enforcedAccounts returns the accounts against which logins and grants are checked.
 func (a *Access) enforcedAccounts() (account.Set, error) {
 	switch agreed := a.config.State(); {
 	case agreed != nil:
 		accounts := agreed.AccountSet()
-		// Until this start is agreed on, the others don't know that the member is exposed, and may switch accounts off.
+		// An exposed member asks for logins in any case. The other members may still switch accounts off until they have
+		// heard of this start.
 		accounts.Enabled = accounts.Enabled || a.config.Exposed
 		return accounts, nil
 	case a.requiresTLS():
-		if waiting := a.config.Waiting(); waiting != "" { // /readyz tells this to anybody, too.
+		if waiting := a.config.Waiting(); waiting != "" { // this is no secret: /readyz says the same to anybody
 			return account.Set{}, api.WaitingError(waiting)
 		}
 		return account.Set{}, errAccountsUnknown
@@ -95,7 +97,7 @@ func (a *Access) enforcedAccounts() (account.Set, error) {
 	return account.Set{}, nil // If accounts turn out to be on, the start of this member fails.
 }
 
-// Read returns a reading of the refused callers and of the certificate.
+// Read returns the counts of refused callers and the end of the certificate, for the monitor.
 func (a *Access) Read() reading.Access {
 	r := reading.Access{Refused: a.guard.Audit.Refusals(), AuditUnwritten: a.guard.Audit.Unwritten()}
 	if a.config.Certs != nil {

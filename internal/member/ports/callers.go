@@ -18,7 +18,8 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// enforcer returns the enforcer of the gRPC server. Health checks are open to all, and checkTLS guards the members' service.
+// enforcer returns what checks the logins and grants of gRPC calls. Two services are exempt: health checks are open to all,
+// and checkTLS guards the service for other members.
 func (s *Servers) enforcer() api.Enforcer {
 	return api.Enforcer{Caller: s.access.grpcCaller, Admit: s.conns.admitClient, Exempt: []string{healthMethods, peerMethods}}
 }
@@ -47,7 +48,7 @@ func httpCaller(g *guard.Guard, r *http.Request) *guard.Caller {
 	return g.Caller(given)
 }
 
-// credentialsOf returns what a TLS connection proves.
+// credentialsOf returns the user or the member that the certificate of a TLS connection names.
 func credentialsOf(connection tls.ConnectionState) guard.Credentials {
 	id := certs.Identify(connection)
 	return guard.Credentials{TLS: true, User: id.User, Member: strings.Join(id.Members, ",")}

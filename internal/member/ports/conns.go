@@ -24,8 +24,8 @@ import (
 )
 
 const (
-	// handshakeWithin bounds the time before the first call of a connection, for TLS and the beginning of
-	// HTTP/2. It allows a few round trips to the other side of the world.
+	// handshakeWithin bounds the handshakes of TLS and HTTP/2 on a new connection. It allows a few round trips to the other
+	// side of the world.
 	handshakeWithin = 10 * time.Second
 	// streamsMax is how many calls of one connection may be under way. Further calls wait at the client. The Go
 	// client needs at most 257: one stream for all small requests, and one call for each large request. It has at
@@ -67,8 +67,8 @@ func ShareFiles(l Limits, log *slog.Logger) (_ Conns, storeFiles int, _ error) {
 	return newConns(f, l.ClientsPerAddress, log), f.store, nil
 }
 
-// newConns returns the limiters. One IP address may have half of the connections of each kind, or clientsPerAddress
-// of the clients of each protocol, if that is not 0.
+// newConns returns the limiters for the shares in f. One IP address may have half of the connections of each kind. If
+// clientsPerAddress is not 0, it replaces that limit for the clients of each protocol.
 func newConns(f files, clientsPerAddress int, log *slog.Logger) Conns {
 	limiter := func(listener string, most [connlimit.Kinds]int, clients connlimit.Kind) *connlimit.Limiter {
 		var perHost [connlimit.Kinds]int
@@ -92,7 +92,7 @@ func newConns(f files, clientsPerAddress int, log *slog.Logger) Conns {
 // Gossip returns the bound on the connections to gossip's port, which package cluster opens itself.
 func (c Conns) Gossip() *connlimit.Limiter { return c.gossip }
 
-// Read describes the connections for a reading. It leaves out the kinds that a listener never has.
+// Read returns the counts of connections, for the monitor. It leaves out the kinds that a listener never has.
 func (c Conns) Read() []reading.Connections {
 	var out []reading.Connections
 	add := func(listener string, l *connlimit.Limiter, most [connlimit.Kinds]int) {
@@ -110,7 +110,7 @@ func (c Conns) Read() []reading.Connections {
 	return out
 }
 
-// serverOptions returns options that bound what one connection can take of the gRPC server. A call has to pass the
+// serverOptions returns the options that limit what one connection may use of the gRPC server. Each call has to pass all
 // checks before its connection is counted.
 func (c Conns) serverOptions(checks ...func(ctx context.Context, method string) error) []grpc.ServerOption {
 	admit := func(ctx context.Context, call *tap.Info) (context.Context, error) {
@@ -169,8 +169,8 @@ func addressOfCaller(ctx context.Context) netip.AddrPort {
 	return netip.AddrPort{}
 }
 
-// admitHTTP counts a connection as a client's while a request is under way on it. It refuses the request if
-// there are too many such connections.
+// admitHTTP counts a connection as a client's while a request is under way on it. It refuses the request if too many
+// connections already count as clients'.
 func (c Conns) admitHTTP(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		from, err := netip.ParseAddrPort(r.RemoteAddr)

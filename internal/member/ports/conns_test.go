@@ -36,7 +36,7 @@ import (
 func TestFilesAreShared(t *testing.T) {
 	for limit := filesMin; limit <= 1<<20; limit += 1 + limit/50 {
 		f := shareFiles(limit, 10_000)
-		sum := filesBase + f.store + f.gossip + f.grpc[connlimit.Member] // those to other members
+		sum := filesBase + f.store + f.gossip + f.grpc[connlimit.Member] // the last term is for the connections to other members
 		for k := range connlimit.Kinds {
 			sum += f.grpc[k] + f.http[k]
 		}
@@ -57,13 +57,13 @@ func TestFilesAreShared(t *testing.T) {
 	}
 }
 
-// limited are the bounds of the tests.
+// limited returns low limits for the tests.
 func limited() Conns {
 	most := [connlimit.Kinds]int{connlimit.Unused: 3, connlimit.Client: 2, connlimit.Member: 2}
 	return newConns(files{grpc: most, http: most, gossip: 1}, 0, slog.New(slog.DiscardHandler))
 }
 
-// server is a gRPC server as a member's, without a member.
+// server returns a gRPC server with a member's limits, but without a member.
 func (c Conns) server() *grpc.Server {
 	config := peer.DefaultConfig()
 	s := grpc.NewServer(append(config.ServerOptions(), c.serverOptions()...)...)

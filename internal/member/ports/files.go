@@ -10,13 +10,13 @@ import (
 	"github.com/ringd/ringd/internal/base/event"
 )
 
-// files says how many files a member may have open for each purpose. Connections are open files, too. Without a
-// share of its own, the store could open no more files when clients have many connections.
+// files says how many files a member may have open for each purpose. Connections count as open files. So the store needs a
+// share of its own, or many connections could keep it from opening its tables.
 type files struct {
 	// store is the share of the store's tables. Pebble opens and closes them as it needs them; with a smaller
 	// share it is slower.
 	store int
-	// These are the shares of the connections that each listener has accepted.
+	// These are the shares for the connections that each listener accepts, by the kind of connection.
 	grpc, http, redis, sentinel [connlimit.Kinds]int
 	gossip                      int
 	// clients is what the other shares leave for the clients of all protocols.
@@ -27,14 +27,14 @@ const (
 	// filesBase is how many files a member always has open, or opens for a moment: logs, locks, listeners, and
 	// the tables that are being written.
 	filesBase = 48
-	// filesStoreMin is how many files Pebble keeps open at least, whatever its options say.
+	// filesStoreMin is the lowest limit of open files that Pebble accepts.
 	filesStoreMin = 74
 	// filesMin is the lowest limit of open files at which all shares fit.
 	filesMin = 256
 )
 
-// shareFiles divides the process's limit of open files into shares. Clients get the files that remain after the
-// other shares, up to the number most for each protocol. If files are scarce, HTTP gets a quarter of them.
+// shareFiles divides the process's limit of open files into shares. Clients get the files that the other shares leave, but
+// no more than most for each protocol. If files are scarce, HTTP gets a quarter of the clients' files.
 func shareFiles(limit, most int) files {
 	share := func(part, least, most int) int { return min(max(limit/part, least), most) }
 	f := files{store: share(4, filesStoreMin, 1000), gossip: share(32, 8, 64)}
@@ -55,10 +55,10 @@ func (f *files) shareRest(rest, most int) {
 	f.grpc[connlimit.Client] = min(max(rest-f.http[connlimit.API], 8), most)
 }
 
-// shareWithRedis divides the clients' files again. Redis' clients get up to three quarters, because they keep pools of
-// connections where a client of gRPC has one.
+// shareWithRedis divides the clients' files again, to make room for Redis' clients. Those get up to three quarters, because
+// each keeps a pool of connections, while a gRPC client needs only one.
 func (f *files) shareWithRedis(most int, hasSentinel bool) {
-	const othersMin = 12 // what shareRest gives away in any case
+	const othersMin = 12 // the least that shareRest gives to HTTP and gRPC together
 	rest := f.clients - othersMin
 	take := func(share, most int) int {
 		n := min(max(share, 1), most)

@@ -15,23 +15,24 @@ import (
 const (
 	// goAwayWithin bounds the wait for clients to finish their calls and close their connections.
 	goAwayWithin = 2 * time.Second
-	// unusedWithin is the part of that time for connections that have made no call yet.
+	// unusedWithin is how long a stopping member waits for connections that have made no call yet. Then it closes them.
 	unusedWithin = goAwayWithin / 2
 	// goneEvery is how often the member looks whether its clients have gone.
 	goneEvery = 10 * time.Millisecond
 )
 
-// SendClientsAway is the first step of a clean stop. The member stops to be ready, closes its gRPC listener, and sends
-// GOAWAY on every connection. It goes on serving until the clients have closed their connections, so that a call that
-// was sent before the GOAWAY arrived still succeeds. The HTTP API and the Redis port take no new requests, and finish
-// those under way. SendClientsAway stops waiting as soon as giveUp returns true.
+// SendClientsAway is the first step of a clean stop. The member reports that it is not ready, closes its gRPC listener, and
+// sends GOAWAY on every connection. The HTTP API and the Redis port finish their running requests, and take no new ones.
+//
+// SendClientsAway then waits until the clients have closed their connections, or until giveUp returns true. The member
+// serves meanwhile, so a call that was sent before the GOAWAY arrived still succeeds.
 func (s *Servers) SendClientsAway(giveUp func() bool) {
 	s.health.Shutdown()
 	httpDone, redisDone := s.httpAPI.Close(), s.redis.Drain()
 	// GracefulStop also waits for the streams of other members, so it returns only when Close has stopped the server.
 	s.running.Go(s.grpc.GracefulStop)
-	s.running.Go(s.core.CloseFeeds) // Readers would keep their connections. stopFeatures waits for the last of them.
-	s.config.Topics.Close()         // so would subscribers
+	s.running.Go(s.core.CloseFeeds) // Readers of feeds would keep their connections open.
+	s.config.Topics.Close()         // So would the subscribers of topics.
 	for began := clock.Now(); !giveUp() && clock.Now().Sub(began) < goAwayWithin; time.Sleep(goneEvery) {
 		if clock.Now().Sub(began) >= unusedWithin {
 			s.conns.grpc.CloseAll(connlimit.Unused) // gRPC sends no GOAWAY at all while one connection is in its handshake

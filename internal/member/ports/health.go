@@ -16,14 +16,15 @@ import (
 )
 
 const (
-	// healthAwaitedMax bounds the health calls whose requests have not arrived yet. It is small because gRPC has one
-	// size limit for the messages of all services. A further call ends the oldest, so stalled calls block no check.
+	// healthAwaitedMax bounds the health calls that have begun, but whose request has not arrived yet. It is small, because
+	// gRPC lets such a request be as large as that of any other service. One more call ends the oldest one, so stalled calls
+	// can't block a health check.
 	healthAwaitedMax = 16
 	// healthWatchesMax bounds the Watch calls of one connection. A client needs one.
 	healthWatchesMax = 4
 )
 
-// limitedHealth is gRPC's health service with limits. It needs them because anybody may call it without a login.
+// limitedHealth is gRPC's health service with limits. The service needs limits, because anybody may call it without a login.
 type limitedHealth struct {
 	*health.Server
 	// awaited has the timer and the cancel function of each call that waits for its request.
@@ -84,7 +85,8 @@ func (h *limitedHealth) Watch(r *healthpb.HealthCheckRequest, stream healthpb.He
 	if h.addWatches(from, 1) > healthWatchesMax {
 		return status.Errorf(codes.ResourceExhausted, "a connection may have at most %d health watches", healthWatchesMax)
 	}
-	// The request may be large, so the watch must not keep it. A member has a status only for the empty name.
+	// The watch gets a small copy, because the request may be large and would stay in memory. A member has a status only for
+	// the empty name, so any other name gives the same answer.
 	var small healthpb.HealthCheckRequest
 	if r.Service != "" {
 		small.Service = "unknown"
@@ -121,7 +123,7 @@ const healthEvery = 250 * time.Millisecond
 // WatchHealth calls UpdateHealth until ctx ends.
 func (s *Servers) WatchHealth(ctx context.Context) { clock.Every(ctx, healthEvery, s.UpdateHealth) }
 
-// UpdateHealth has gRPC's health service say what /readyz says.
+// UpdateHealth sets the status of gRPC's health service to that of /readyz.
 func (s *Servers) UpdateHealth() {
 	status := healthpb.HealthCheckResponse_SERVING
 	if _, err := s.config.Ready(); err != nil {
@@ -130,5 +132,5 @@ func (s *Servers) UpdateHealth() {
 	s.health.SetServingStatus("", status)
 }
 
-// StopHealth has the health service say from now on that the member does not serve.
+// StopHealth makes the health service report, from now on, that the member does not serve.
 func (s *Servers) StopHealth() { s.health.Shutdown() }

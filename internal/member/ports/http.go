@@ -20,7 +20,7 @@ import (
 	httpfront "github.com/ringd/ringd/internal/front/http"
 )
 
-// The rules of HTTP requests while accounts are on. Health checks need no login.
+// These rules say who may read metrics and profiles while accounts are on. Health checks need no login.
 var (
 	metricsRule  = guard.Request{Action: "GET /metrics", AnyUser: true}
 	profilesRule = guard.Request{Action: "GET /debug/pprof", Need: account.Need{Action: account.Administer}}

@@ -17,8 +17,8 @@ func (s *Servers) newHTTPAPI() *httpfront.API {
 			if err := s.access.checkOrigin(r); err != nil {
 				return err
 			}
-			// As with gRPC, the connection counts from its first login until it ends. An idle one would otherwise be closed to
-			// make room, perhaps just as its client sends a write.
+			// As with gRPC, the connection counts as a client's from its first login until it ends. Otherwise the member
+			// might close it while it is idle, just as its client sends a write.
 			from, _ := netip.ParseAddrPort(r.RemoteAddr) // always valid for TCP
 			if !s.conns.http.Use(from, connlimit.API) {
 				return tooManyConnections(connlimit.API)
@@ -29,7 +29,8 @@ func (s *Servers) newHTTPAPI() *httpfront.API {
 	})
 }
 
-// checkOrigin returns an error if accounts are off, and r comes from where it may not reach stored data.
+// checkOrigin returns an error if r comes from a host or a web page that may not reach stored data. That check applies only
+// while accounts are off.
 func (a *Access) checkOrigin(r *http.Request) error {
 	if accounts, err := a.guard.Accounts(); err != nil || accounts.Enabled {
 		return err
@@ -37,8 +38,8 @@ func (a *Access) checkOrigin(r *http.Request) error {
 	return a.config.Origin.Check(r)
 }
 
-// ServeHTTP answers a request to the HTTP port. The HTTP API bounds its connections and its clients' time by itself, so its
-// requests don't pass the limits of the other paths.
+// ServeHTTP answers a request to the HTTP port. Requests for the HTTP API skip the limits of the other paths, because the
+// API has its own limits for connections and for slow clients.
 func (s *Servers) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case !httpfront.Claims(r.URL.Path):

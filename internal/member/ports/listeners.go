@@ -7,13 +7,13 @@ import (
 	"net"
 )
 
-// Addresses has the addresses of a member's ports, except for that of gossip. The last two may be empty.
+// Addresses has the addresses of a member's ports, except for that of gossip. Redis and Sentinel may be empty.
 type Addresses struct{ GRPC, HTTP, Redis, Sentinel string }
 
 // Listeners has the bound ports of a member, except for that of gossip.
 type Listeners struct{ grpc, http, redis, sentinel net.Listener }
 
-// Listen binds all addresses, or none.
+// Listen binds all addresses. If one fails, it releases the others.
 func Listen(ctx context.Context, at Addresses, log *slog.Logger) (l Listeners, err error) {
 	open := func(flag, addr string) (opened net.Listener) {
 		if err == nil && addr != "" {

@@ -16,7 +16,7 @@ import (
 	"github.com/ringd/ringd/internal/request"
 )
 
-// local serves the client of the program that embeds the member. It implements client.Local. Its caller is
+// local serves the client of the program that embeds the member. It implements client.Local. Its requests count as those of
 // request.Program, to which accounts don't apply.
 type local struct {
 	// methods has the unary methods by their full names. The client calls them directly.
@@ -46,19 +46,22 @@ func (l *local) RegisterService(desc *grpc.ServiceDesc, service any) {
 	}
 }
 
-// serve returns when the server is stopped. Its listener can't fail otherwise.
+// serve serves streams until the server is stopped. It ignores the error, because a listener in memory fails in no other
+// way.
 func (l *local) serve() { _ = l.server.Serve(l.listener) }
 
 // Dial implements client.Local.
 func (l *local) Dial(ctx context.Context) (net.Conn, error) { return l.listener.DialContext(ctx) }
 
-// Invoke implements client.Local. The caller and the member share no bytes, because the member keeps values in its caches.
+// Invoke implements client.Local. It copies the request and the response, because the member keeps values in its caches and
+// the caller may change its own bytes.
 func (l *local) Invoke(ctx context.Context, method string, asked, response any) error {
 	m, ok := l.methods[method]
 	if !ok {
 		return status.Errorf(codes.Unimplemented, "there is no method %s", method)
 	}
-	// The context may be that of a gRPC handler of the program. Nothing of that call must be taken for this one.
+	// The program may call this from a gRPC handler of its own. So the metadata and the caller in ctx are replaced, or this
+	// request would inherit those of the program's call.
 	sent, _ := metadata.FromOutgoingContext(ctx)
 	ctx = metadata.NewIncomingContext(ctx, sent)
 	ctx = api.WithArrival(request.WithCaller(ctx, request.Program), api.Arrival{Traceparent: api.TraceparentOf(ctx)})
@@ -69,7 +72,7 @@ func (l *local) Invoke(ctx context.Context, method string, asked, response any) 
 	return err
 }
 
-// call carries out a request on a copy of it. A put needs none, because the client has copied its value.
+// call runs the method on a copy of the request. A put is not copied, because the client has already copied its value.
 func (m localMethod) call(ctx context.Context, asked any) (any, error) {
 	if put, ok := asked.(*ringdv1.PutRequest); ok {
 		return m.service.(ringdv1.KVServer).Put(ctx, put)

@@ -12,10 +12,10 @@ import (
 )
 
 const (
-	// nameWithin is how long a member waits until DNS knows a name of this host. During a boot, and in a new
-	// container, that may take some seconds.
+	// nameWithin is how long a member waits for DNS to know the host name that it is to listen on. During a boot, and in a
+	// new container, that may take some seconds.
 	nameWithin = 30 * time.Second
-	// nameEvery is the time between two attempts.
+	// nameEvery is the time between two lookups of a name.
 	nameEvery = 250 * time.Millisecond
 )
 
@@ -50,8 +50,8 @@ func Resolve(ctx context.Context, log *slog.Logger, flag, addr string) (string, 
 	return net.JoinHostPort(ip, port), nil
 }
 
-// Lookup returns the IP address that a host name stands for, IPv4 if there is one. If the name is not known,
-// Lookup asks again until the time within has passed. It calls late after the first failure.
+// Lookup returns the IP address that a host name stands for, and prefers IPv4. While the name is unknown, Lookup keeps
+// asking, for at most the duration within. After the first failure it calls late, unless that is nil.
 func Lookup(ctx context.Context, host string, within time.Duration, late func(error)) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()

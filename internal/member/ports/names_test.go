@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// TestWaitsForItsName: a name to listen at that is not known for a while is asked for again.
+// TestWaitsForItsName: the member keeps looking up a host name that is still unknown, and reports the delay once.
 func TestWaitsForItsName(t *testing.T) {
 	asked := 0
 	_, err := Lookup(t.Context(), "unknown.invalid", 3*nameEvery, func(error) { asked++ })

@@ -8,8 +8,9 @@ import (
 	"syscall"
 )
 
-// defaultRoutes returns the default routes of the main table: those of IPv4 first, and each kind by its metric. It asks
-// the kernel over netlink, because the program ip can't run under the systemd unit, and the image has none.
+// defaultRoutes returns the default routes of the main table. Those of IPv4 come first, and each family is sorted by metric.
+// It asks the kernel over netlink, because the program "ip" can't run under the systemd unit, and is missing in the
+// container image.
 func defaultRoutes() ([]route, error) {
 	dump, err := syscall.NetlinkRIB(syscall.RTM_GETROUTE, syscall.AF_UNSPEC)
 	if err != nil {
@@ -35,7 +36,7 @@ func defaultRoutes() ([]route, error) {
 	return routes, nil
 }
 
-// kernelRoute is a route with what decides its rank.
+// kernelRoute is a route together with the fields by which routes are sorted.
 type kernelRoute struct {
 	route
 	family uint8

@@ -30,7 +30,7 @@ import (
 	"github.com/ringd/ringd/internal/topic"
 )
 
-// Config has the parts of a member to which its servers pass their callers.
+// Config has the parts of a member that the servers pass their callers to, and the settings of the ports.
 type Config struct {
 	Access *Access
 	Conns  Conns
@@ -73,11 +73,12 @@ type Servers struct {
 	local      *local
 }
 
-// grpcWorkers is how many goroutines are kept for RPCs. Any further RPC gets a new one, and pays for the growth of its stack.
+// grpcWorkers is how many goroutines the gRPC server keeps for RPCs. When all are busy, an RPC gets a new goroutine, which
+// is slower because its stack has to grow.
 const grpcWorkers = 64
 
-// New makes the servers, which take no connections before Serve. It calls register with the servers on which the
-// services for clients have to be registered. The direct connections of other members end with ctx.
+// New makes the servers, which take no connections before Serve. It calls register once, and the caller has to register the
+// services for clients with each of the arguments. The direct connections of other members end with ctx.
 func New(ctx context.Context, c Config, register func(...grpc.ServiceRegistrar)) *Servers {
 	s := &Servers{config: c, access: c.Access, core: c.Core, conns: c.Conns, running: gate.New(), local: newLocal()}
 	s.makeGRPC(ctx)
@@ -106,8 +107,9 @@ func (s *Servers) makeGRPC(ctx context.Context) {
 	reflection.Register(s.grpc)
 }
 
-// serveDirect passes the direct connection of another member to the transport. The connection has to pass the same checks
-// and limits as a gRPC call of the members' service. The dialer has learned the reason for a refusal from such a call.
+// serveDirect hands a direct connection, which another member has opened without gRPC, to the transport. The connection has
+// to pass the same checks and limits as a member's gRPC call. A refused connection is closed without a reason, because the
+// other member learns the reason from its gRPC calls.
 func (s *Servers) serveDirect(caller context.Context, conn net.Conn) {
 	if s.checkTLS(caller, peerMethods) != nil || s.conns.use(caller, connlimit.Member) != nil {
 		_ = conn.Close()

@@ -21,7 +21,7 @@ import (
 )
 
 const (
-	// remindEvery is the time between two warnings about the transition mode or a certificate's end.
+	// remindEvery is the time between two warnings that --tls-transition is still on, or that a certificate expires.
 	remindEvery = time.Minute
 )
 
@@ -46,7 +46,7 @@ func (a *Access) remindOfTLS() {
 	}
 }
 
-// renewBy returns the time from which a member warns of the end of its certificate.
+// renewBy returns the time from which a member warns that its certificate expires.
 func renewBy(b *certs.Bundle) time.Time {
 	return certs.RenewBy(b.Certificate().NotBefore, b.Expires())
 }
@@ -59,8 +59,8 @@ func (a *Access) PeerTLS(nameOf func(ring.MemberID) string) *peer.TLS {
 	return &peer.TLS{Source: a.config.Certs, AllowPlain: a.config.AllowPlain, NameOf: nameOf}
 }
 
-// checkTLS refuses a call that lacks the required TLS, and a call of the members' service by anybody else. It runs
-// before the call's message is read, and before its connection takes a place that is reserved for members.
+// checkTLS refuses a call without TLS if TLS is required. It also refuses a call of the service for members if the caller is
+// no member. It runs before the call's message is read, and before the connection is counted as a member's.
 func (s *Servers) checkTLS(ctx context.Context, method string) error {
 	from, ok := grpcpeer.FromContext(ctx)
 	if !ok {
@@ -85,8 +85,9 @@ func (s *Servers) CheckMember(ctx context.Context, name string) error {
 	return err
 }
 
-// checkPlainMember refuses a caller without TLS while accounts are on. A member whose flags allow such callers fails to
-// start, but first it asks the others for news. Meanwhile it must not hand out the agreed state, which has secrets.
+// checkPlainMember refuses a member that calls without TLS while accounts are on. If this member's flags allow such calls,
+// its start will fail. But it already listens while it asks the others for the agreed state. In that time it must not hand
+// out its own copy of the state, which has secrets.
 func (s *Servers) checkPlainMember(ctx context.Context) error {
 	if agreed := s.config.Node.State(); agreed != nil && agreed.AccountSet().Enabled && !s.access.grpcCaller(ctx).Encrypted() {
 		return errors.New("accounts are on, so members have to use TLS")
