@@ -79,7 +79,7 @@ func (a *Admitter) Admit(c admission.Class, bucketType string, r request.Applica
 		a.announce(r, c, admission.RefusedRate, 0, wait)
 		return
 	}
-	a.AdmitForwarded(c, r)
+	a.AdmitWithoutRate(c, r)
 }
 
 // takeRate reports whether the rate of a bucket type allows another request now. If not, it returns how long
@@ -100,9 +100,9 @@ func (a *Admitter) takeRate(bucketType string) (retryAfter time.Duration, ok boo
 	return rate.RetryAfter(), false
 }
 
-// AdmitForwarded is like Admit, but ignores the request rate of the bucket type. It is for writes that another member
+// AdmitWithoutRate is like Admit, but ignores the request rate of the bucket type. It is for writes that another member
 // forwards, because that member has already applied the rate.
-func (a *Admitter) AdmitForwarded(c admission.Class, r request.Applicant) {
+func (a *Admitter) AdmitWithoutRate(c admission.Class, r request.Applicant) {
 	a.mu.Lock()
 	verdict := a.mu.gate.Arrive(clock.Now(), c, r)
 	retryAfter := a.mu.gate.RetryAfter()
