@@ -72,7 +72,6 @@ func Open(ctx context.Context, c Config) (*Store, error) {
 	if err := d.startVnodes(); err != nil {
 		return nil, errors.Join(err, engine.Close())
 	}
-	d.readMetrics()
 	return d, nil
 }
 
@@ -81,6 +80,7 @@ func (d *Store) startVnodes() (err error) {
 	if err := identifyStore(d.engine, d.config.Dir, agreed, d.config.Logger); err != nil {
 		return err
 	}
+	d.readMetrics()
 	c := executor.DefaultConfig()
 	c.Vnode.Self, c.Vnode.Installed = d.config.Dir.ID(), d.forVnodes(agreed)
 	c.Vnode.StartCount, c.Vnode.Proven, c.Vnode.Random = d.config.Node.Starts(), d.config.Proven, randomUint64
