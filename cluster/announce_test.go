@@ -14,7 +14,7 @@ func TestCommitsAreAnnounced(t *testing.T) {
 	leader := leaderOf(t, hosts)
 	createType(t, leader, "announced")
 	for _, h := range hosts {
-		h.until("its log has applied the command", func() bool {
+		h.await("its log has applied the command", func() bool {
 			s := h.node.consensus.logged.Load()
 			return s != nil && s.Version >= leader.node.State().Version
 		})

@@ -104,7 +104,7 @@ func TestCommitOfWhatNobodySaw(t *testing.T) {
 		mustAgree(t, hosts[0], state.Command{Stage: &state.Stage{Changes: changes}})
 	}
 	stage(2)
-	h.until("it has the first change", func() bool { return len(h.node.State().Staged) == 1 })
+	h.await("it has the first change", func() bool { return len(h.node.State().Staged) == 1 })
 	seen := h.node.State()
 	full.Store(true)
 	stage(3)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -113,26 +114,23 @@ func leaderOf(t *testing.T, hosts []*host) *host {
 // election at any time.
 func awaitHost(t *testing.T, hosts []*host, leads bool) *host {
 	t.Helper()
-	for ctx := within(t); ; {
-		for _, h := range hosts {
-			if id, ok := h.node.consensus.leader(); ok && (id == h.node.ID()) == leads {
-				return h
-			}
-		}
-		if !clock.Sleep(ctx, retryEvery) {
-			t.Fatal("no member knows a leader")
-		}
-	}
+	var found int
+	wait.Until(t, "a member knows a leader", func() bool {
+		found = slices.IndexFunc(hosts, func(h *host) bool {
+			id, ok := h.node.consensus.leader()
+			return ok && (id == h.node.ID()) == leads
+		})
+		return found >= 0
+	})
+	return hosts[found]
 }
 
 // rolesAre waits for a condition on the roles in the log, as h sees them. Only the leader is told when they
 // change, so rolesAre looks again and again.
 func rolesAre(h *host, what string, ok func(map[ring.MemberID]string) bool) {
 	h.t.Helper()
-	for ctx := within(h.t); !ok(h.node.Roles()); {
-		if !clock.Sleep(ctx, retryEvery) {
-			h.t.Fatalf("%s: never: %s; roles %v", h.name, what, h.node.Roles())
-		}
+	if !wait.Holds(func() bool { return ok(h.node.Roles()) }) {
+		h.t.Fatalf("%s: never: %s; roles %v", h.name, what, h.node.Roles())
 	}
 }
 
@@ -283,7 +281,7 @@ func TestLeavesWhileCutOff(t *testing.T) {
 		id := gone.node.ID()
 		if leaves {
 			handOver(t, leader, state.Change{Leave: true}, id, hosts[3].node.ID())
-			gone.until("it knows that it owns nothing", func() bool { return !slices.Contains(gone.node.State().Ring.Members(), id) })
+			gone.await("it knows that it owns nothing", func() bool { return !slices.Contains(gone.node.State().Ring.Members(), id) })
 		}
 		f.setCut(gone.addr, true)
 		f.sever(gone.addr)

@@ -18,6 +18,7 @@ import (
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // fullLog is a log whose disk can be full. A write then takes a while to fail.
@@ -48,14 +49,10 @@ func agree(t *testing.T, hosts []*host, name string) uint64 {
 // follows waits until the member's own log has reached a version.
 func (h *host) follows(version uint64) {
 	h.t.Helper()
-	for ctx := within(h.t); ; {
-		if s := h.node.consensus.logged.Load(); s != nil && s.Version >= version {
-			return
-		}
-		if !clock.Sleep(ctx, 10*time.Millisecond) {
-			h.t.Fatalf("%s does not follow the log to version %d", h.name, version)
-		}
-	}
+	wait.Until(h.t, fmt.Sprintf("%s follows the log to version %d", h.name, version), func() bool {
+		s := h.node.consensus.logged.Load()
+		return s != nil && s.Version >= version
+	})
 }
 
 // TestFollowsAfterFailedWrites: a follower whose disk was full follows the log again once there is room, each time.
@@ -218,11 +215,7 @@ func TestLostLog(t *testing.T) {
 			}
 			h.started()
 			h.follows(version)
-			for ctx := within(t); !h.node.consensus.raft.Load().terms.mayVote(); {
-				if !clock.Sleep(ctx, 10*time.Millisecond) {
-					t.Fatal("it never votes again")
-				}
-			}
+			wait.Until(t, "it votes again", func() bool { return h.node.consensus.raft.Load().terms.mayVote() })
 		})
 	}
 }
@@ -342,11 +335,9 @@ func TestLeaderWhoseDiskHangs(t *testing.T) {
 		id, ok := others[0].node.consensus.leader()
 		return ok && id != h.node.ID()
 	}
-	for ctx := within(t); !led(); {
-		if !clock.Sleep(ctx, 10*time.Millisecond) {
-			hangs.Unlock()
-			t.Fatal("nobody else leads")
-		}
+	if !wait.Holds(led) {
+		hangs.Unlock()
+		t.Fatal("nobody else leads")
 	}
 	version := agree(t, others, "meanwhile")
 	hangs.Unlock()
@@ -395,5 +386,5 @@ func TestAgreedOnWithAFullDisk(t *testing.T) {
 	if err := os.Remove(next); err != nil {
 		t.Fatal(err)
 	}
-	h.until("it serves what was agreed on", func() bool { return h.node.State().Version >= version })
+	h.await("it serves what was agreed on", func() bool { return h.node.State().Version >= version })
 }

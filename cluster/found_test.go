@@ -257,7 +257,7 @@ func TestSameFlagsEverywhere(t *testing.T) {
 	}
 	for _, h := range hosts {
 		h.started()
-		h.until("all are members", func() bool { return len(h.node.State().Members) == 3 })
+		h.await("all are members", func() bool { return len(h.node.State().Members) == 3 })
 	}
 }
 
@@ -348,5 +348,5 @@ func TestRemembersCluster(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	first.until("both are members", func() bool { return len(first.node.State().Members) == 2 })
+	first.await("both are members", func() bool { return len(first.node.State().Members) == 2 })
 }

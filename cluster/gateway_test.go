@@ -21,7 +21,7 @@ func create(name string) state.Command {
 // has waits until the member's state has a bucket type.
 func (h *host) has(name string) {
 	h.t.Helper()
-	h.until("it knows "+name, func() bool { _, ok := h.node.State().BucketType(name); return ok })
+	h.await("it knows "+name, func() bool { _, ok := h.node.State().BucketType(name); return ok })
 }
 
 // TestGatewayFollows: a gateway takes no part in the log, but it can make changes, learns of those that others
@@ -33,7 +33,7 @@ func TestGatewayFollows(t *testing.T) {
 	front := newHost(t, f, "front")
 	front.start(gateway, joining(hosts[1].addr))
 	front.started()
-	hosts[0].until("it knows the gateway and its start", func() bool {
+	hosts[0].await("it knows the gateway and its start", func() bool {
 		m := hosts[0].node.State().Members[front.node.ID()]
 		return m.Role == state.RoleGateway && m.Starts == 1
 	})
@@ -55,7 +55,7 @@ func TestGatewayFollows(t *testing.T) {
 	another.started()
 
 	var leader ring.MemberID
-	front.until("it knows who leads", func() (ok bool) {
+	front.await("it knows who leads", func() (ok bool) {
 		leader, ok = front.node.consensus.leader()
 		return ok
 	})

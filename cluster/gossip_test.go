@@ -86,7 +86,8 @@ func newGossiper(t *testing.T, id ring.MemberID, clusterID string, key []byte, k
 	return g
 }
 
-func (g *gossiper) until(t *testing.T, what string, ok func() bool) {
+// awaitReport waits until gossip reports a change after which ok holds. It does not poll, so a missing report fails the test.
+func (g *gossiper) awaitReport(t *testing.T, what string, ok func() bool) {
 	t.Helper()
 	ctx := within(t)
 	for !ok() {
@@ -112,8 +113,8 @@ func TestGossipHeals(t *testing.T) {
 		go func() { defer close(done); g.rejoin(t.Context()) }()
 		t.Cleanup(func() { <-done })
 	}
-	a.until(t, "a sees b", a.sees(2))
-	b.until(t, "b sees a", b.sees(2))
+	a.awaitReport(t, "a sees b", a.sees(2))
+	b.awaitReport(t, "b sees a", b.sees(2))
 	if p, ok := a.peer(b.self); !ok || p.GRPC != b.self.String()+":1" || p.Gossip != b.address() {
 		t.Errorf("a knows %+v of b", p)
 	}
@@ -125,12 +126,12 @@ func TestGossipHeals(t *testing.T) {
 	}
 	a.cut.Store(true)
 	b.cut.Store(true)
-	a.until(t, "a misses b", a.sees(1))
-	b.until(t, "b misses a", b.sees(1))
+	a.awaitReport(t, "a misses b", a.sees(1))
+	b.awaitReport(t, "b misses a", b.sees(1))
 	a.cut.Store(false)
 	b.cut.Store(false)
-	a.until(t, "a sees b again", a.sees(2))
-	b.until(t, "b sees a again", b.sees(2))
+	a.awaitReport(t, "a sees b again", a.sees(2))
+	b.awaitReport(t, "b sees a again", b.sees(2))
 }
 
 // TestGossipKeepsToItself: gossip ignores nodes of another cluster, and nodes without the key.
@@ -150,7 +151,7 @@ func TestGossipKeepsToItself(t *testing.T) {
 	if _, err := same.list.Join([]string{a.address()}); err != nil {
 		t.Error(err)
 	}
-	a.until(t, "a sees its like", a.sees(2))
+	a.awaitReport(t, "a sees its like", a.sees(2))
 }
 
 func TestGossipSettings(t *testing.T) {

@@ -16,7 +16,7 @@ func mutualTLS(c *Config) { c.Capabilities = c.Capabilities.With(state.Capabilit
 
 func (h *host) completes(rotation uint64) {
 	h.t.Helper()
-	h.until("the rotation is complete", func() bool {
+	h.await("the rotation is complete", func() bool {
 		return h.node.State().GossipKeys.KeyStep == state.KeyStep{Rotation: rotation, Stage: state.KeyAlone}
 	})
 }

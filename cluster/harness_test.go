@@ -14,6 +14,7 @@ import (
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/testing/leaktest"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -110,19 +111,22 @@ func (h *host) stop() {
 	h.node = nil
 }
 
-// until waits for a condition. It checks the condition after each change that OnChange reports.
-func (h *host) until(what string, ok func() bool) {
+// await waits for a condition. It fails at once if the member ends.
+func (h *host) await(what string, ok func() bool) {
 	h.t.Helper()
-	ctx := within(h.t)
-	for !ok() {
+	holds := func() bool {
+		if ok() {
+			return true
+		}
 		select {
-		case <-h.change:
-		case <-time.After(retryEvery): // not everything that ok looks at is told as a change
 		case err := <-h.node.Failed():
 			h.t.Fatalf("%s: waiting until %s: it ended: %v", h.name, what, err)
-		case <-ctx.Done():
-			h.t.Fatalf("%s: never: %s; alive %v, roles %v", h.name, what, h.node.Alive(), h.node.Roles())
+		default:
 		}
+		return false
+	}
+	if !wait.Holds(holds) {
+		h.t.Fatalf("%s: never: %s; alive %v, roles %v", h.name, what, h.node.Alive(), h.node.Roles())
 	}
 }
 

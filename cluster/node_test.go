@@ -34,8 +34,8 @@ func TestJoinAndCommit(t *testing.T) {
 		if got := h.node.Starts(); got != 1 {
 			t.Errorf("%s: start %d", h.name, got)
 		}
-		h.until("all are up", func() bool { return len(h.node.Alive()) == 3 })
-		h.until("its clock is compared with the others'", func() bool { v := h.node.Clocks(); return v.Clocks == 3 && v.Agreed() })
+		h.await("all are up", func() bool { return len(h.node.Alive()) == 3 })
+		h.await("its clock is compared with the others'", func() bool { v := h.node.Clocks(); return v.Clocks == 3 && v.Agreed() })
 	}
 	voting(seed, 3)
 
@@ -53,7 +53,7 @@ func TestJoinAndCommit(t *testing.T) {
 	mustCommit(t, other)
 	want := ring.Epoch{Generation: 1, Number: 1}
 	for _, h := range all {
-		h.until("it has the ring", func() bool { return h.node.State().Ring.Epoch() == want })
+		h.await("it has the ring", func() bool { return h.node.State().Ring.Epoch() == want })
 	}
 	if changed, err := other.node.Commit(within(t), want, 1, false); err != nil || changed {
 		t.Errorf("a commit of nothing: %v, %v", changed, err)
@@ -78,7 +78,7 @@ func TestRestartInAnyOrder(t *testing.T) {
 	hosts := newCluster(t, newFakeNet(), 3)
 	mustCommit(t, hosts[1])
 	for _, h := range hosts {
-		h.until("it has the ring", func() bool { return h.node.State().Ring.HasOwners() })
+		h.await("it has the ring", func() bool { return h.node.State().Ring.HasOwners() })
 	}
 	for _, h := range hosts {
 		h.stop()
@@ -123,13 +123,13 @@ func TestAllAtOtherAddresses(t *testing.T) {
 	for _, h := range hosts {
 		for _, other := range hosts {
 			if h != other {
-				h.until("it finds "+other.name, func() bool {
+				h.await("it finds "+other.name, func() bool {
 					at, _ := h.node.Resolve(other.node.ID())
 					return at == other.addr
 				})
 			}
 		}
-		h.until("all addresses are agreed on", func() bool {
+		h.await("all addresses are agreed on", func() bool {
 			for _, other := range hosts {
 				if h.node.State().Members[other.node.ID()].GRPC != other.addr {
 					return false
@@ -163,7 +163,7 @@ func TestJoinedButNeverUp(t *testing.T) {
 	if err := h.node.Apply(within(t), state.Command{AddMember: &state.AddMember{Member: ghost}}); err != nil {
 		t.Fatal(err)
 	}
-	h.until("the ghost is in the log", func() bool { return h.node.Roles()[ghost.ID] != "" })
+	h.await("the ghost is in the log", func() bool { return h.node.Roles()[ghost.ID] != "" })
 	if got := h.node.Roles()[ghost.ID]; got != "nonvoter" {
 		t.Fatalf("the ghost is a %s", got)
 	}

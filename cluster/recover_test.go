@@ -23,7 +23,7 @@ func allOwned(t *testing.T, f *fakeNet, n int) []*host {
 	t.Helper()
 	hosts := owned(t, f, n)
 	for _, h := range hosts {
-		h.until("it has the ring", func() bool { return h.node.State().Ring.HasOwners() })
+		h.await("it has the ring", func() bool { return h.node.State().Ring.HasOwners() })
 	}
 	return hosts
 }
@@ -31,7 +31,7 @@ func allOwned(t *testing.T, f *fakeNet, n int) []*host {
 // mustFollow waits until h takes part in the log of s, and has no other log.
 func mustFollow(t *testing.T, h *host, s *state.State) {
 	t.Helper()
-	h.until("it has the state of the recovery", func() bool { return h.node.State().Log() == s.Log() })
+	h.await("it has the state of the recovery", func() bool { return h.node.State().Log() == s.Log() })
 	for ctx := within(t); ; {
 		if _, ok := h.node.consensus.leader(); ok && h.node.consensus.raft.Load().name == s.Log() {
 			break
@@ -40,7 +40,7 @@ func mustFollow(t *testing.T, h *host, s *state.State) {
 			t.Fatalf("%s: the log that was recovered has no leader", h.name)
 		}
 	}
-	h.until("it has removed its other logs", func() bool {
+	h.await("it has removed its other logs", func() bool {
 		logs, err := filepath.Glob(filepath.Join(h.path, raftDir+"*"))
 		return err == nil && slices.Equal(logs, []string{filepath.Join(h.path, logDir(s.Log()))})
 	})
@@ -103,7 +103,7 @@ func TestRecover(t *testing.T) {
 	one, other := hosts[3], hosts[4]
 	mustAgree(t, hosts[0], state.Command{Stage: &state.Stage{Changes: map[ring.MemberID]state.Change{hosts[1].node.ID(): {Weight: 2}}}})
 	for _, h := range hosts {
-		h.until("it knows what is staged", func() bool { return len(h.node.State().Staged) == 1 })
+		h.await("it knows what is staged", func() bool { return len(h.node.State().Staged) == 1 })
 	}
 	for _, h := range hosts[:3] {
 		h.stop()
@@ -140,7 +140,7 @@ func TestRecover(t *testing.T) {
 	mustFollow(t, one, got.State)
 	mustFollow(t, other, got.State)
 	createType(t, other, "after")
-	one.until("it sees what was agreed on", hasType(one, "after"))
+	one.await("it sees what was agreed on", hasType(one, "after"))
 
 	// Two lost voters come back with the old state.
 	for i, h := range hosts[:2] {
@@ -149,7 +149,7 @@ func TestRecover(t *testing.T) {
 		mustFollow(t, h, got.State)
 		createType(t, h, fmt.Sprint("returned", i))
 	}
-	other.until("it has a vote among those that are there", func() bool { return len(other.node.Roles()) == 5 })
+	other.await("it has a vote among those that are there", func() bool { return len(other.node.Roles()) == 5 })
 
 	// After a restart, all go on with the new log.
 	for _, h := range []*host{one, other, hosts[0], hosts[1]} {
@@ -160,7 +160,7 @@ func TestRecover(t *testing.T) {
 	}
 	for _, h := range []*host{one, other, hosts[0], hosts[1]} {
 		h.started()
-		h.until("it knows all", hasType(h, "returned1"))
+		h.await("it knows all", hasType(h, "returned1"))
 	}
 }
 
@@ -186,7 +186,7 @@ func TestRecoverBesideTheOldMajority(t *testing.T) {
 	for _, h := range left {
 		h.start()
 	}
-	left[0].until("gossip sees all", func() bool { return len(left[0].node.Alive()) == 5 })
+	left[0].await("gossip sees all", func() bool { return len(left[0].node.Alive()) == 5 })
 	got := recoverAt(t, left[0])
 	if len(got.Reached) != 1 {
 		t.Fatalf("it reached %v", got.Reached)
@@ -210,7 +210,7 @@ func TestRecoverBesideTheOldMajority(t *testing.T) {
 	}
 	for _, h := range lost {
 		mustFollow(t, h, got.State)
-		h.until("it knows what was agreed on since", hasType(h, "newer"))
+		h.await("it knows what was agreed on since", hasType(h, "newer"))
 		if hasType(h, "old")() {
 			t.Errorf("%s knows what the old generation agreed on", h.name)
 		}
@@ -238,7 +238,7 @@ func TestRecoverRefused(t *testing.T) {
 	f.setCut(hosts[2].addr, true)
 	hosts[2].start()
 	f.setCut(hosts[2].addr, false)
-	hosts[2].until("the others are in no election", func() bool {
+	hosts[2].await("the others are in no election", func() bool {
 		_, err = hosts[2].node.recovery.adoptNewest(within(t))
 		return err != nil
 	})
@@ -290,13 +290,13 @@ func TestRecoverTwice(t *testing.T) {
 	f.setCut(pair[0].addr, false)
 	for _, h := range pair {
 		mustFollow(t, h, states[wins])
-		h.until("it knows what the one agreed on", hasType(h, fmt.Sprint("by", wins)))
+		h.await("it knows what the one agreed on", hasType(h, fmt.Sprint("by", wins)))
 		if hasType(h, fmt.Sprint("by", 1-wins))() {
 			t.Errorf("%s knows what the other agreed on", h.name)
 		}
 	}
 	createType(t, pair[1-wins], "together")
-	pair[wins].until("it knows what both agree on", hasType(pair[wins], "together"))
+	pair[wins].await("it knows what both agree on", hasType(pair[wins], "together"))
 }
 
 // TestRecoverCutShort: after a crash at any step of a recovery, the member has either the old generation or the

@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"context"
 	"crypto/tls"
 	"fmt"
 	"maps"
@@ -115,7 +116,7 @@ func TestPods(t *testing.T) {
 	_, c := statefulSet(t)
 	s, addPod := startPods(t)
 	for _, p := range probes(c) {
-		eventually(t, func() error { return probe(p, s.members[0].At.HTTP) })
+		patiently.For(t, "a probe to pass", func(context.Context) error { return probe(p, s.members[0].At.HTTP) })
 	}
 
 	t.Log("a restarted pod stays in the cluster, despite --drain")
@@ -143,7 +144,7 @@ func TestPodLosesItsVolume(t *testing.T) {
 	lost.Kill()
 	must(t, os.RemoveAll(lost.Dir))
 	must(t, lost.Begin("--join", s.members[0].At.GRPC))
-	eventually(t, func() error { return checkEnded(lost) }) // its name is taken
+	patiently.For(t, "the pod without data to end", func(context.Context) error { return checkEnded(lost) }) // its name is taken
 	addPod()
 	s.startOnly(s.members[3])
 	s.ask("replace", "ringd-1", "ringd-3", "--gone")
@@ -153,7 +154,7 @@ func TestPodLosesItsVolume(t *testing.T) {
 	s.start() // as the kubelet does again and again
 	s.ask("replace", "ringd-3", "ringd-1")
 	s.ask("commit", "--yes", "--wait")
-	eventually(t, func() error { return checkEnded(s.members[3]) })
+	patiently.For(t, "the removed member to end", func(context.Context) error { return checkEnded(s.members[3]) })
 	s.waitForOwners(3)
 	if got := s.ask("get", "carts", "alice", "--r", "3", "--pr", "3"); string(got) != "milk" {
 		t.Errorf("read %q, want milk", got)

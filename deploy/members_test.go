@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/testing/process"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // within bounds every wait. It is generous, for a busy machine.
@@ -26,15 +27,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func eventually(t *testing.T, attempt func() error) {
-	t.Helper()
-	end, tick := time.Now().Add(within), time.Tick(100*time.Millisecond)
-	for err := attempt(); err != nil; err = attempt() {
-		if (<-tick).After(end) {
-			t.Fatal(err)
-		}
-	}
-}
+var patiently = wait.Limits{Within: within, Every: 100 * time.Millisecond}
 
 // program returns the path of ringd or ringctl.
 func program(t *testing.T, name string) string {
@@ -134,7 +127,7 @@ func (s *site) askOnce(args ...string) ([]byte, error) {
 // ask repeats askOnce until it succeeds.
 func (s *site) ask(args ...string) (out []byte) {
 	s.t.Helper()
-	eventually(s.t, func() (err error) {
+	patiently.For(s.t, "ringctl to succeed", func(context.Context) (err error) {
 		out, err = s.askOnce(args...)
 		return err
 	})
@@ -157,7 +150,7 @@ func (s *site) checkServes() {
 func (s *site) waitForOwners(n int) {
 	s.t.Helper()
 	type member struct{ Slots int }
-	eventually(s.t, func() error {
+	patiently.For(s.t, "all members to own slots", func(context.Context) error {
 		var status struct{ Members []member }
 		must(s.t, json.Unmarshal(s.ask("status", "-o", "json"), &status))
 		if len(status.Members) != n || slices.Contains(status.Members, member{Slots: 0}) {

@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"image"
@@ -31,7 +32,7 @@ func TestMonitoring(t *testing.T) {
 	}
 	s.start()
 	var exported metrics
-	eventually(t, func() error {
+	patiently.For(t, "the metrics of peers", func(context.Context) error {
 		if exported = scrape(t, s.members[0].At.HTTP); exported["ringd_peer_up"] == nil {
 			return fmt.Errorf("%s knows no peer", s.members[0].Name)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/ringd/ringd"
 	"github.com/ringd/ringd/devcluster"
 	"github.com/ringd/ringd/internal/testing/leaktest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // The tests of package service stop members and cut the network of a larger cluster.
@@ -50,10 +51,9 @@ func TestCutHealStopAndRestart(t *testing.T) {
 	defer func() { must(c.Close()) }()
 	awaitReaches := func(member string, want ...string) {
 		t.Helper()
-		for ; !slices.Equal(c.Member(member).Reaches(), want); time.Sleep(10 * time.Millisecond) {
-			if ctx.Err() != nil {
-				t.Fatalf("%s reaches %q, want %q", member, c.Member(member).Reaches(), want)
-			}
+		reaches := func() bool { return slices.Equal(c.Member(member).Reaches(), want) }
+		if !(wait.Limits{Within: 3 * time.Minute}).Holds(reaches) {
+			t.Fatalf("%s reaches %q, want %q", member, c.Member(member).Reaches(), want)
 		}
 	}
 	_, err = c.Member("m1").Client().Bucket("b").Put(ctx, "k", []byte("v"))

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/jepsen/internal/hosts"
 )
 
@@ -110,7 +111,7 @@ func (m *member) addr() string { return net.JoinHostPort(m.host.IP, fmt.Sprint(f
 // waitSays runs ringctl until it ends with the exit code, and its output contains text.
 func (m *member) waitSays(want int, text string, args ...string) {
 	m.t.Helper()
-	proctest.Wait(m.t, fmt.Sprintf("ringctl %q by %s", args, m.Name), func(context.Context) error {
+	wait.For(m.t, fmt.Sprintf("ringctl %q by %s", args, m.Name), func(context.Context) error {
 		if code, out := m.ringctl(args...); code != want || !strings.Contains(string(out), text) {
 			return fmt.Errorf("exit code %d\n%s", code, out)
 		}
@@ -121,7 +122,7 @@ func (m *member) waitSays(want int, text string, args ...string) {
 // waitLogs waits until the member's log contains text.
 func (m *member) waitLogs(text string) {
 	m.t.Helper()
-	proctest.Wait(m.t, "the log of "+m.Name, func(context.Context) error {
+	wait.For(m.t, "the log of "+m.Name, func(context.Context) error {
 		if !strings.Contains(m.Log(), text) {
 			return fmt.Errorf("it lacks %q", text)
 		}

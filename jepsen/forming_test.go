@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 var formingTries = flag.Int("forming-tries", 2, "number of tries of TestFormsOneCluster; 7 cover all orders")
@@ -61,7 +62,7 @@ func TestFormsDespiteALateKill(t *testing.T) {
 			f := newFleet(t, 3, "--insecure", "--join", fleetAddr)
 			f.publish(f.members...)
 			f.launch()
-			proctest.Wait(t, step, func(context.Context) error {
+			wait.For(t, step, func(context.Context) error {
 				for _, m := range f.members {
 					// A member does not log a commit whose answer was lost. It serves all the same.
 					if log := m.Log(); strings.Contains(log, step) || strings.Contains(log, "msg=serving") {

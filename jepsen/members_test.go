@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/jepsen/internal/hosts"
 )
 
@@ -134,7 +135,7 @@ func (s status) alive() int {
 
 func (m *member) waitSeen(what string, seen func(status) bool) {
 	m.t.Helper()
-	proctest.Wait(m.t, what, func(context.Context) error {
+	wait.For(m.t, what, func(context.Context) error {
 		code, out := m.ringctl("status", "-o", "json")
 		if code != exitOK {
 			return fmt.Errorf("exit code %d\n%s", code, out)
@@ -205,7 +206,7 @@ func (o object) values() []string {
 func (m *member) getAll(key string) object {
 	m.t.Helper()
 	var o object
-	proctest.Wait(m.t, "an answer of all owners of "+key, func(context.Context) error {
+	wait.For(m.t, "an answer of all owners of "+key, func(context.Context) error {
 		code, out := m.ringctl("get", "b", key, "--r", "all", "-o", "json")
 		if code != exitOK && code != exitSiblings {
 			return fmt.Errorf("exit code %d\n%s", code, out)

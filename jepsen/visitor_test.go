@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // A visitor is a long-lived client of a fleet. It is the test program itself, started on the fleet's outside host
@@ -79,7 +79,7 @@ func (f *fleet) startVisitor() func(question, want string) {
 	answers := bufio.NewReader(out)
 	return func(question, want string) {
 		f.t.Helper()
-		proctest.Wait(f.t, question+" to give "+want, func(context.Context) error {
+		wait.For(f.t, question+" to give "+want, func(context.Context) error {
 			fmt.Fprintln(in, question)
 			answer, err := answers.ReadString('\n')
 			f.check(err)

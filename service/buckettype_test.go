@@ -22,7 +22,7 @@ func TestNoCallRunsWhileMembersDisagreeOnTheBucketType(t *testing.T) {
 	for _, via := range []*client.Client{remote, clientOf("m1"), clientOf(gateway)} {
 		// A member compares only the members that it takes for up. After a stall, it may take one for down for a moment.
 		var err error
-		eventually(t, "a call is refused", func() bool {
+		patiently.Until(t, "a call is refused", func() bool {
 			err = settle(t, func(fresh string) error {
 				key = fresh
 				_, err := disputed.do.Call(patient(t), via, key, script{Add: 1}, once)
@@ -41,7 +41,7 @@ func TestNoCallRunsWhileMembersDisagreeOnTheBucketType(t *testing.T) {
 
 	stop(t, gateway)
 	var r report
-	eventually(t, "the service answers without the gateway", func() bool {
+	patiently.Until(t, "the service answers without the gateway", func() bool {
 		var err error
 		key = newKey()
 		r, err = disputed.do.Call(patient(t), clientOf("m1"), key, script{Add: 1}, once)

@@ -18,6 +18,7 @@ import (
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/devcluster"
 	"github.com/ringd/ringd/internal/testing/leaktest"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/service"
 )
 
@@ -66,15 +67,11 @@ func (w withCluster) Run() int {
 func switchSloppyOff(ctx context.Context, bucketType string) error {
 	request := &ringdv1.UpdateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: bucketType, Sloppy: new(false)}}
 	for _, member := range members {
-		for {
+		if err := wait.Poll(ctx, 25*time.Millisecond, func() error {
 			_, err := clientOf(member).Admin().UpdateBucketType(ctx, request)
-			if err == nil {
-				break
-			}
-			if ctx.Err() != nil {
-				return err
-			}
-			time.Sleep(25 * time.Millisecond)
+			return err
+		}); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -305,7 +302,7 @@ func waitAt(ctx context.Context, name string) {
 
 func (h *hold) awaitArrivals(t *testing.T, n int32) {
 	t.Helper()
-	eventually(t, "handlers arrive at the hold", func() bool { return h.arrivals.Load() >= n })
+	patiently.Until(t, "handlers arrive at the hold", func() bool { return h.arrivals.Load() >= n })
 }
 
 var keys atomic.Int64
@@ -319,20 +316,13 @@ func patient(t *testing.T) context.Context {
 	return ctx
 }
 
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); !holds(); time.Sleep(25 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("waited in vain until %s", what)
-		}
-	}
-}
+var patiently = wait.Limits{Within: patience}
 
 // settle calls try with fresh keys until the outcome says something about the service, and returns that outcome. On a slow
 // cluster, a call at most once may be aborted, and a lost attempt turns the error of a later one into ErrUnknown.
 func settle(t *testing.T, try func(key string) error) (err error) {
 	t.Helper()
-	eventually(t, "a call is neither aborted nor of unknown outcome", func() bool {
+	patiently.Until(t, "a call is neither aborted nor of unknown outcome", func() bool {
 		err = try(newKey())
 		if errors.Is(err, client.ErrUnknown) || errors.Is(err, client.ErrAborted) {
 			t.Logf("trying again after: %v", err)
@@ -365,7 +355,7 @@ func cut(t *testing.T, side ...string) (heal func()) {
 		}
 	}
 	t.Cleanup(heal)
-	eventually(t, "the members have noticed the cut", func() bool {
+	patiently.Until(t, "the members have noticed the cut", func() bool {
 		for _, member := range members {
 			for _, other := range cluster.Member(member).Reaches() {
 				if slices.Contains(side, member) != slices.Contains(side, other) {

@@ -40,7 +40,7 @@ func TestANewMethodRunsAtTheMemberThatHasIt(t *testing.T) {
 	}
 
 	cut(t, gateway)
-	eventually(t, "the member says that it can't ask the gateway", func() bool {
+	patiently.Until(t, "the member says that it can't ask the gateway", func() bool {
 		soon, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
 		defer cancel()
 		_, err := double.Call(soon, clientOf("m1"), newKey(), struct{}{})

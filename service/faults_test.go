@@ -14,7 +14,7 @@ import (
 // each entity in two ways, because a member also runs the entities of another one that it takes for silent.
 func keysAt(t *testing.T, member string, n int) (keys []string) {
 	t.Helper()
-	eventually(t, "enough entities run at "+member, func() bool {
+	patiently.Until(t, "enough entities run at "+member, func() bool {
 		for range 4 {
 			key, c := newKey(), clientOf(member)
 			if len(keys) < n && accounts.read(t, remote, key).Member == member && accounts.call(t, c, key, script{Add: 1}).Member == member {
@@ -92,7 +92,7 @@ func TestEntitiesAndTimersOutliveTheirMember(t *testing.T) {
 	}
 	wantN(t, accounts.call(t, remote, keys[0], script{Add: 1}), 12)
 	// The test reads the store, so that only the timer brings the entity back.
-	eventually(t, "the timer has fired", func() bool { return len(stored(t, keys[1]).Fired) > 0 })
+	patiently.Until(t, "the timer has fired", func() bool { return len(stored(t, keys[1]).Fired) > 0 })
 	if r := accounts.read(t, remote, keys[1]); r.N != 1 || !slices.Equal(r.Fired, []string{"later"}) {
 		t.Errorf("the entity reports %+v", r)
 	}
@@ -102,7 +102,7 @@ func TestAServiceWithoutAMemberIsUnavailable(t *testing.T) {
 	key := newKey()
 	forgetful.call(t, remote, key, script{Add: 1})
 	heal := cut(t, gateway)
-	eventually(t, "the member says that the service can't be reached", func() bool {
+	patiently.Until(t, "the member says that the service can't be reached", func() bool {
 		soon, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 		defer cancel()
 		_, err := forgetful.do.Call(soon, clientOf("m1"), key, script{Add: 1}, once)

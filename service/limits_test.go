@@ -18,7 +18,7 @@ import (
 func TestAnIdleEntityIsUnloadedAndComesBack(t *testing.T) {
 	key := newKey()
 	forgetful.call(t, remote, key, script{Add: 3})
-	eventually(t, "the state is loaded anew", func() bool { return forgetful.read(t, remote, key).Runs == 1 })
+	patiently.Until(t, "the state is loaded anew", func() bool { return forgetful.read(t, remote, key).Runs == 1 })
 	wantN(t, forgetful.read(t, remote, key), 3)
 }
 

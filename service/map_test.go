@@ -77,7 +77,7 @@ func awaitStoredMap(t *testing.T, m *client.Map, want string, meanwhile func()) 
 			t.Errorf("the store has %s", got)
 		}
 	}()
-	eventually(t, "the store has "+want, func() bool {
+	patiently.Until(t, "the store has "+want, func() bool {
 		v, err := m.Value(patient(t))
 		if got = describe(v.Counters["f"], v.Sets["f"], string(v.Registers["f"]), v.Flags["f"]); err == nil && got == want {
 			return true
@@ -125,7 +125,7 @@ func TestTwoCopiesOfAMergingEntityBothGoOn(t *testing.T) {
 	repair := func() { _ = cluster.Repair(patient(t)) }
 	editAt(t, gateway, editCart, key, "add jam, add tea")
 	// Each side has to know of the elements that it removes.
-	eventually(t, "all owners have the elements", func() bool {
+	patiently.Until(t, "all owners have the elements", func() bool {
 		for _, member := range members[:4] {
 			v, err := clientOf(member).BucketType("service-maps").Bucket("carts").Map(key).Value(patient(t), client.R(1))
 			if err != nil || len(v.Sets["f"]) != 2 {
@@ -141,7 +141,7 @@ func TestTwoCopiesOfAMergingEntityBothGoOn(t *testing.T) {
 	heal()
 	const want = `0 [egg oil tea] "" true`
 	awaitStoredMap(t, remote.BucketType("service-maps").Bucket("carts").Map(key), want, repair)
-	eventually(t, "the entity sees the changes of both copies", func() bool {
+	patiently.Until(t, "the entity sees the changes of both copies", func() bool {
 		if editAt(t, gateway, editCart, key, "") == want {
 			return true
 		}

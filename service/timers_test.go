@@ -13,7 +13,7 @@ import (
 
 func awaitFired(t *testing.T, key string, want ...string) report {
 	t.Helper()
-	eventually(t, "the timers have fired", func() bool {
+	patiently.Until(t, "the timers have fired", func() bool {
 		s := stored(t, key)
 		return s != nil && len(s.Fired) >= len(want)
 	})
@@ -43,7 +43,7 @@ func TestATimerSetsItselfAgainAndLeavesNothingInTheIndex(t *testing.T) {
 	accounts.call(t, remote, key, script{Timers: map[string]time.Duration{"again": 0}})
 	awaitFired(t, key, "again", "again", "again")
 	index := remote.BucketType("service-timers").Bucket("accounts")
-	eventually(t, "the index has no wake-up of the entity", func() bool {
+	patiently.Until(t, "the index has no wake-up of the entity", func() bool {
 		for shard := range 32 {
 			for element, err := range index.Set(strconv.Itoa(shard)).All(patient(t)) {
 				if err != nil || strings.HasSuffix(element, key) {
@@ -79,7 +79,7 @@ func TestRestoredTimersFireAtAllMembers(t *testing.T) {
 			Siblings: []*ringdv1.Sibling{{Value: []byte(`{"ringd_entity":1,"state":{"N":5},"timers":{"t":2000},"wake":{"due":2000,"nonce":6}}`)}},
 		})
 	}
-	eventually(t, "the entities are restored", func() bool {
+	patiently.Until(t, "the entities are restored", func() bool {
 		results, _, err := clientOf(gateway).Restore(patient(t), request)
 		return err == nil && !slices.ContainsFunc(results, func(r client.RestoreResult) bool { return r.Err != nil })
 	})

@@ -22,6 +22,7 @@ import (
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/member"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // address is that of one of the three members that the tests and examples share. They have the strict type "locks".
@@ -45,12 +46,7 @@ func TestMain(m *testing.M) {
 		all = append(all, started.Endpoints().GRPC)
 	}
 	address = all[0]
-	for err := prepare(ctx, all); err != nil; err = prepare(ctx, all) {
-		if ctx.Err() != nil {
-			log.Fatal(err)
-		}
-		time.Sleep(20 * time.Millisecond)
-	}
+	orExit(wait.Poll(ctx, 20*time.Millisecond, func() error { return prepare(ctx, all) }))
 	m.Run()
 }
 

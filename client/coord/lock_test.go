@@ -18,7 +18,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/client/coord"
-	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 func (s site) lock(ttl time.Duration) (*coord.Lock, *link) {
@@ -28,7 +28,7 @@ func (s site) lock(ttl time.Duration) (*coord.Lock, *link) {
 
 // countWaiters returns how many waiters the queue of the lock "l" has.
 func countWaiters(s site, b *client.Bucket) (n int) {
-	proctest.Wait(s, "the queue", func(ctx context.Context) error {
+	wait.For(s, "the queue", func(ctx context.Context) error {
 		o, err := b.Get(ctx, "l#waiters")
 		if errors.Is(err, client.ErrNotFound) {
 			return nil
@@ -42,7 +42,7 @@ func countWaiters(s site, b *client.Bucket) (n int) {
 
 // awaitWaiters waits until the queue of the lock "l" has n waiters.
 func awaitWaiters(s site, b *client.Bucket, n int) {
-	proctest.Wait(s, "the waiters", func(context.Context) error {
+	wait.For(s, "the waiters", func(context.Context) error {
 		if got := countWaiters(s, b); got != n {
 			return fmt.Errorf("there are %d, want %d", got, n)
 		}

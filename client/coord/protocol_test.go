@@ -18,7 +18,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client/coord"
-	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // foreign takes the lock "l" as a program in another language does, through the service Locks.
@@ -160,7 +160,7 @@ func TestLeaseOfTheProtocolExpires(t *testing.T) {
 	dead := get(f.acquire(rand.Text(), coord.MinTTL))(t)
 	var next *ringdv1.Lease
 	id := rand.Text()
-	proctest.Wait(t, "the lease to expire", func(context.Context) (err error) {
+	wait.For(t, "the lease to expire", func(context.Context) (err error) {
 		next, err = f.acquire(id, time.Hour)
 		return err
 	})

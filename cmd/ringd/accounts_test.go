@@ -18,6 +18,7 @@ import (
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/access/certs"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // accountsCluster is a cluster of real processes with TLS and accounts.
@@ -84,7 +85,7 @@ func (c accountsCluster) bothSidesSay(t *testing.T, err error, toClient, inLog s
 		t.Fatalf("got %v, want a failed login", err)
 	}
 	mustSay(t, err.Error(), toClient)
-	proctest.Wait(t, "a member to log the refusal", func(context.Context) error {
+	wait.For(t, "a member to log the refusal", func(context.Context) error {
 		for _, m := range c.Members {
 			for line := range strings.Lines(m.Log()) {
 				if strings.Contains(line, inLog) {
@@ -126,11 +127,11 @@ func (c accountsCluster) testPasswordReplaced(t *testing.T) {
 	load := write(cl, "load", 16)
 	defer load.end()
 	replace := func(keepOld time.Duration) {
-		load.until(t, 500)
+		load.awaitWrites(t, 500)
 		proctest.MustChange(t, codes.OK, func(ctx context.Context) (any, error) {
 			return c.accounts.SetPassword(ctx, &ringdv1.SetPasswordRequest{Name: "app", Password: next, KeepOld: durationpb.New(keepOld)})
 		})
-		load.until(t, 500)
+		load.awaitWrites(t, 500)
 	}
 	replace(time.Hour)
 	if err := cl.SetPassword(next); err != nil {

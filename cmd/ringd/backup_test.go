@@ -14,6 +14,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 func TestDeletedBucketIsRestoredBesideNewerWrites(t *testing.T) {
@@ -77,7 +78,7 @@ func TestLaterBackupsThroughPipes(t *testing.T) {
 	full := from.run("backup", "-")
 	from.put(b, "changed", "new", client.Overwrite())
 	from.run("delete", "b", "deleted")
-	proctest.Wait(t, "the tombstone to be removed", func(ctx context.Context) error {
+	wait.For(t, "the tombstone to be removed", func(ctx context.Context) error {
 		got, err := proctest.KV(t, from.Members[0]).Get(ctx, &ringdv1.GetRequest{Key: &ringdv1.Key{Bucket: []byte("b"), Key: []byte("deleted")}})
 		if len(got.GetContext()) > 0 {
 			return fmt.Errorf("the key has the context %x", got.Context)
@@ -134,7 +135,7 @@ func (s site) killOnceWritten(path string, size int64, args ...string) {
 	s.t.Helper()
 	cmd := s.command(args...)
 	s.check(cmd.Start())
-	proctest.Wait(s.t, path, func(context.Context) error {
+	wait.For(s.t, path, func(context.Context) error {
 		info, err := os.Stat(path)
 		if err == nil && info.Size() < size {
 			err = fmt.Errorf("it has %d bytes", info.Size())

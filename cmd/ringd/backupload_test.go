@@ -33,7 +33,7 @@ func TestBackupUnderLoad(t *testing.T) {
 
 	load := write(from.client, "load", 4)
 	defer load.end()
-	load.until(t, 100)
+	load.awaitWrites(t, 100)
 	load.mu.Lock()
 	acknowledged := load.mu.acked
 	load.mu.Unlock()

@@ -8,6 +8,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -25,7 +26,7 @@ func TestBackupAsksEveryOwner(t *testing.T) {
 	s.Members[1].Kill()
 	// A put that the client sends before it notices the kills has an unknown outcome: without a majority it can't be resent.
 	for i := range keys {
-		proctest.Wait(t, "a put at the last owner", func(ctx context.Context) error {
+		wait.For(t, "a put at the last owner", func(ctx context.Context) error {
 			_, err := b.Put(ctx, fmt.Sprint(i), []byte("v"), client.W(1), client.Sloppy(false))
 			return err
 		})
@@ -36,7 +37,7 @@ func TestBackupAsksEveryOwner(t *testing.T) {
 	s.Members[1].Start()
 	s.WaitServing()
 	// An owner that is too slow is left out, so a busy machine may need another attempt. Backups repair nothing.
-	proctest.Wait(t, "a backup with all writes", func(context.Context) error {
+	wait.For(t, "a backup with all writes", func(context.Context) error {
 		if got := s.copy("backup", t.TempDir()).Records; got != keys {
 			return fmt.Errorf("it has %d records instead of %d", got, keys)
 		}

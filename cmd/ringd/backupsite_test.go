@@ -16,6 +16,7 @@ import (
 
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // site is a cluster that is backed up or restored, with the means to run ringctl against it.
@@ -105,7 +106,7 @@ func (s site) fails(message, stdin string, args ...string) {
 // agree runs a command that changes the agreed state. It outlasts an election.
 func (s site) agree(line string) {
 	s.t.Helper()
-	proctest.Wait(s.t, line, func(context.Context) error {
+	wait.For(s.t, line, func(context.Context) error {
 		if _, err := s.try("", strings.Fields(line)...); err != nil && !strings.Contains(err.Error(), "exists") {
 			return err
 		}
@@ -181,10 +182,10 @@ func (s site) each(n, atOnce int, do func(ctx context.Context, i int) error) {
 }
 
 // untilAdmitted repeats what members refuse because the machine is busy.
-func untilAdmitted(do func() error) error {
-	for began, tick := time.Now(), time.Tick(100*time.Millisecond); ; <-tick {
-		if err := do(); !errors.Is(err, client.ErrOverloaded) || time.Since(began) > proctest.Within {
-			return err
-		}
-	}
+func untilAdmitted(do func() error) (err error) {
+	wait.Limits{Every: 100 * time.Millisecond}.Holds(func() bool {
+		err = do()
+		return !errors.Is(err, client.ErrOverloaded)
+	})
+	return err
 }

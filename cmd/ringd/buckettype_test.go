@@ -14,6 +14,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 func TestBucketTypes(t *testing.T) {
@@ -55,7 +56,7 @@ func describeTypes(t *testing.T, cluster *proctest.Cluster, admin ringdv1.AdminC
 		t.Fatalf("the changed type is %v", updated)
 	}
 	for _, m := range cluster.Members {
-		proctest.Wait(t, m.Name+" to know of the change", func(ctx context.Context) error {
+		wait.For(t, m.Name+" to know of the change", func(ctx context.Context) error {
 			d, err := proctest.Admin(t, m).DescribeBucketType(ctx, &ringdv1.DescribeBucketTypeRequest{Name: "double"})
 			if err != nil {
 				return err
@@ -203,7 +204,7 @@ func deletedLast(t *testing.T, cluster *proctest.Cluster, admin ringdv1.AdminCli
 	}
 	updateType(t, admin, &ringdv1.BucketType{Name: "later", LastWriteWins: new(true)})
 	for _, m := range cluster.Members {
-		proctest.Wait(t, m.Name+" to show neither the value nor the key", func(context.Context) error {
+		wait.For(t, m.Name+" to show neither the value nor the key", func(context.Context) error {
 			r, err := proctest.KV(t, m).Get(within(t), &ringdv1.GetRequest{Key: k})
 			if keys, _ := listKeys(t, proctest.KV(t, m), ask); err != nil || r.Found || len(keys) > 0 {
 				return fmt.Errorf("%v, %v, listed %q", r, err, keys)

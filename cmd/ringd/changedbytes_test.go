@@ -23,6 +23,7 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/access/certs"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 var changedMessages = flag.Int("ringd.changed", 2000, "messages that TestChangedBytes sends")
@@ -111,7 +112,7 @@ func (r *receiver) endure(messages int) {
 	}
 	for name, samples := range groups {
 		for i, send := range samples {
-			proctest.Wait(r.t, fmt.Sprintf("sample %d of %s to be accepted unchanged", i, name), func(context.Context) error { return send(slices.Clone) })
+			wait.For(r.t, fmt.Sprintf("sample %d of %s to be accepted unchanged", i, name), func(context.Context) error { return send(slices.Clone) })
 		}
 	}
 	before, stop := r.footprint(), r.serveAnother()
@@ -124,7 +125,7 @@ func (r *receiver) endure(messages int) {
 	stop()
 	// Some changed writes are still valid, and the member caches what they store.
 	const heapSlackKiB, goroutineSlack = 8 << 10, 32
-	proctest.Wait(r.t, "memory and goroutines to be given back", func(context.Context) error {
+	wait.For(r.t, "memory and goroutines to be given back", func(context.Context) error {
 		if now := r.footprint(); now.heapKiB > before.heapKiB+heapSlackKiB || now.goroutines > before.goroutines+goroutineSlack {
 			return fmt.Errorf("%+v", now)
 		}

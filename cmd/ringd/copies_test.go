@@ -11,6 +11,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 func everywhereKey(i int) *ringdv1.Key {
@@ -25,7 +26,7 @@ func dataTypes(t *testing.T, p *proctest.Process) ringdv1.DataTypesClient {
 func waitCopies(t *testing.T, p *proctest.Process, want map[int]string) {
 	t.Helper()
 	kv := proctest.KV(t, p)
-	proctest.Wait(t, "what "+p.Name+" holds of all keys", func(ctx context.Context) error {
+	wait.For(t, "what "+p.Name+" holds of all keys", func(ctx context.Context) error {
 		for i, value := range want {
 			r, err := kv.Get(ctx, &ringdv1.GetRequest{Key: everywhereKey(i)})
 			if err != nil {

@@ -15,9 +15,9 @@ func TestKillOneMember(t *testing.T) {
 	cluster := proctest.Start(t, 3)
 	c := cluster.Client()
 	w := write(c, "b", 16)
-	w.until(t, 500)
+	w.awaitWrites(t, 500)
 	cluster.Members[1].Kill()
-	w.until(t, 500)
+	w.awaitWrites(t, 500)
 	acked, failed := w.end()
 	if len(failed) > 0 {
 		t.Fatalf("%d writes failed, the first: %v", len(failed), failed[0])
@@ -36,7 +36,7 @@ func TestKillAllMembers(t *testing.T) {
 	cluster := proctest.Start(t, 3)
 	c := cluster.Client()
 	w := write(c, "b", 16)
-	w.until(t, 500)
+	w.awaitWrites(t, 500)
 	for _, m := range cluster.Members {
 		m.Signal(syscall.SIGKILL)
 	}
@@ -63,9 +63,9 @@ func TestCleanRestarts(t *testing.T) {
 	c := cluster.Client()
 	w := write(c, "b", 8)
 	for _, i := range []int{2, 0, 1} {
-		w.until(t, 100)
+		w.awaitWrites(t, 100)
 		cluster.Members[i].Stop()
-		w.until(t, 100)
+		w.awaitWrites(t, 100)
 		cluster.Members[i].Start()
 		cluster.WaitServing()
 	}

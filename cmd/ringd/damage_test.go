@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // TestDamagedTable: a member that finds a bit of its store flipped ends, and gets what it lost from
@@ -44,7 +45,7 @@ func TestDamagedTable(t *testing.T) {
 	all := []client.GetOption{client.R(client.All), client.Sloppy(false)}
 	// A busy machine needs several attempts to read all keys, so each attempt goes on where the last one has ended.
 	next := 0
-	proctest.Wait(t, "the damage to be found", func(ctx context.Context) error {
+	wait.For(t, "the damage to be found", func(ctx context.Context) error {
 		for m.Running() {
 			if err := read(ctx, next%keys, all...); err != nil {
 				return fmt.Errorf("the member runs after %d reads: %w", next, err)
@@ -60,7 +61,7 @@ func TestDamagedTable(t *testing.T) {
 	}
 	m.Start()
 	for i := range keys {
-		proctest.Wait(t, "all owners to have "+key(i), func(ctx context.Context) error { return read(ctx, i, all...) })
+		wait.For(t, "all owners to have "+key(i), func(ctx context.Context) error { return read(ctx, i, all...) })
 	}
 	if !m.Running() || !strings.Contains(m.Log(), "part of the store's data is gone") {
 		t.Errorf("the member says\n%s", m.Log())

@@ -24,6 +24,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/member"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // devLog keeps the latest process id of each member, by the lines that say
@@ -157,7 +158,7 @@ func adminAt(t *testing.T, addr string) ringdv1.AdminClient {
 // each, and first slots 51 or 52.
 func evenShares(t *testing.T, addr string) {
 	t.Helper()
-	proctest.Wait(t, addr+" to see five members with even shares", func(ctx context.Context) error {
+	wait.For(t, addr+" to see five members with even shares", func(ctx context.Context) error {
 		s, err := adminAt(t, addr).Status(ctx, &ringdv1.StatusRequest{})
 		if err != nil {
 			return err
@@ -196,7 +197,7 @@ func killAndReturn(t *testing.T, log *devLog, dir string) {
 	if err := syscall.Kill(killed, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	proctest.Wait(t, "n3 to be back", func(ctx context.Context) error {
+	wait.For(t, "n3 to be back", func(ctx context.Context) error {
 		if log.pid("n3") == killed {
 			return fmt.Errorf("process %d is the last of n3", killed)
 		}
@@ -234,7 +235,7 @@ func TestHTTP(t *testing.T) {
 	if _, err := proctest.Admin(t, m).Commit(within(t), &ringdv1.CommitRequest{Epoch: status.Epoch}); err != nil {
 		t.Fatal(err)
 	}
-	proctest.Wait(t, "the partitions to have owners", func(context.Context) error {
+	wait.For(t, "the partitions to have owners", func(context.Context) error {
 		if code, body := fetch(t, m, "/readyz"); code != http.StatusOK || body != "ok\n" {
 			return fmt.Errorf("%d: %s", code, body)
 		}

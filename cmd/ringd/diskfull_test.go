@@ -14,6 +14,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // TestDiskNearlyFull fills the file system below one member that is the whole
@@ -50,7 +51,7 @@ func TestDiskNearlyFull(t *testing.T) {
 		return err
 	}
 	// The default reserve is more than the whole file system.
-	proctest.Wait(t, "the reserve to be smaller", func(ctx context.Context) error { return put(ctx, "k0") })
+	wait.For(t, "the reserve to be smaller", func(ctx context.Context) error { return put(ctx, "k0") })
 	const keys = 200
 	for i := range keys {
 		if err := put(within(t), fmt.Sprint("k", i)); err != nil {
@@ -60,7 +61,7 @@ func TestDiskNearlyFull(t *testing.T) {
 
 	ballast := filepath.Join(dir, "ballast")
 	fill(t, dir, ballast, 80<<20) // left free: less than the reserve, more than half of it
-	proctest.Wait(t, "writes to be refused", func(ctx context.Context) error {
+	wait.For(t, "writes to be refused", func(ctx context.Context) error {
 		if err := put(ctx, "more"); status.Code(err) != codes.ResourceExhausted {
 			return fmt.Errorf("a write is answered with %v", err)
 		}
@@ -78,7 +79,7 @@ func TestDiskNearlyFull(t *testing.T) {
 
 	fill(t, dir, ballast, 30<<20)
 	next := 10 // a key that is deleted already is not refused
-	proctest.Wait(t, "deletes to be refused, too", func(ctx context.Context) error {
+	wait.For(t, "deletes to be refused, too", func(ctx context.Context) error {
 		next = min(next+1, keys-1)
 		_, err := kv.Delete(ctx, &ringdv1.DeleteRequest{Key: key(fmt.Sprint("k", next))})
 		if status.Code(err) != codes.ResourceExhausted {
@@ -93,7 +94,7 @@ func TestDiskNearlyFull(t *testing.T) {
 	if err := os.Remove(ballast); err != nil {
 		t.Fatal(err)
 	}
-	proctest.Wait(t, "writes to be taken again", func(ctx context.Context) error { return put(ctx, "more") })
+	wait.For(t, "writes to be taken again", func(ctx context.Context) error { return put(ctx, "more") })
 }
 
 // fill makes ballast so large that so many bytes are left free.

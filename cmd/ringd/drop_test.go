@@ -16,13 +16,14 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // wantCount waits until all owners answer a count. The first answer must be right.
 func wantCount(t testing.TB, b *client.Bucket, want int64) {
 	t.Helper()
 	var got client.KeyCount
-	proctest.Wait(t, "a count", func(ctx context.Context) (err error) {
+	wait.For(t, "a count", func(ctx context.Context) (err error) {
 		if got, err = b.CountKeys(ctx, "", client.R(client.All)); errors.Is(err, client.ErrInvalid) {
 			got, err = b.CountKeys(ctx, "") // a strict type takes no r
 		}
@@ -36,7 +37,7 @@ func wantCount(t testing.TB, b *client.Bucket, want int64) {
 // fillAnyKind stores the keys from 0 to n-1 in a bucket of the given data type.
 func fillAnyKind(t *testing.T, b *client.Bucket, kind ringdv1.DataKind, n int) {
 	for i := range n {
-		proctest.Wait(t, "a write", func(ctx context.Context) (err error) {
+		wait.For(t, "a write", func(ctx context.Context) (err error) {
 			switch key := strconv.Itoa(i); kind {
 			case ringdv1.DataKind_DATA_KIND_SET:
 				err = b.Set(key).Add(ctx, []string{"eggs", "milk"})
@@ -92,7 +93,7 @@ func TestDropBucket(t *testing.T) {
 
 // deleteType deletes a type, and waits until only the given members have its keys.
 func deleteType(t *testing.T, of *client.BucketType, waitsFor ...string) {
-	proctest.Wait(t, "the deletion", func(ctx context.Context) error {
+	wait.For(t, "the deletion", func(ctx context.Context) error {
 		if got, err := of.DeleteWithKeys(ctx); err != nil || !slices.Equal(got, waitsFor) {
 			return errors.Join(err, fmt.Errorf("it waits for %q", got))
 		}
@@ -189,7 +190,7 @@ func TestBucketDeleteAfterDeletionsAtOneOwner(t *testing.T) {
 	b := cluster.Client().Bucket("b")
 	written := make(map[string]client.Context)
 	for _, key := range []string{"x", "y", "z"} {
-		proctest.Wait(t, "a write", func(ctx context.Context) error {
+		wait.For(t, "a write", func(ctx context.Context) error {
 			w, err := b.Put(ctx, key, nil, client.W(client.All), client.Sloppy(false))
 			written[key] = w.Context
 			return err
@@ -199,13 +200,13 @@ func TestBucketDeleteAfterDeletionsAtOneOwner(t *testing.T) {
 		m.Stop()
 	}
 	for key, seen := range written {
-		proctest.Wait(t, "a deletion", func(ctx context.Context) error {
+		wait.For(t, "a deletion", func(ctx context.Context) error {
 			_, err := b.Delete(ctx, key, client.Replaces(seen), client.W(1), client.Sloppy(false))
 			return err
 		})
 	}
 	others[0].Start()
-	proctest.Wait(t, "a majority", func(ctx context.Context) error {
+	wait.For(t, "a majority", func(ctx context.Context) error {
 		_, err := cluster.Client().Bucket("b").CountKeys(ctx, "")
 		return err
 	})
@@ -213,7 +214,7 @@ func TestBucketDeleteAfterDeletionsAtOneOwner(t *testing.T) {
 	first.Stop()
 	others[1].Start("--join", others[0].At.GRPC)
 	var left client.KeyCount
-	proctest.Wait(t, "a count", func(ctx context.Context) (err error) {
+	wait.For(t, "a count", func(ctx context.Context) (err error) {
 		left, err = cluster.Client().Bucket("b").CountKeys(ctx, "")
 		return err
 	})

@@ -14,6 +14,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // strictLoad writes keys by owners only, and reads, by owners only, each key that was
@@ -92,8 +93,8 @@ func (l *strictLoad) read() {
 	}
 }
 
-// until waits for n more acknowledged writes.
-func (l *strictLoad) until(t *testing.T, n int) {
+// awaitWrites waits for n more acknowledged writes.
+func (l *strictLoad) awaitWrites(t *testing.T, n int) {
 	t.Helper()
 	count := func() int {
 		l.mu.Lock()
@@ -101,7 +102,7 @@ func (l *strictLoad) until(t *testing.T, n int) {
 		return len(l.mu.acked)
 	}
 	goal := count() + n
-	proctest.Wait(t, "more acknowledged writes", func(context.Context) error {
+	wait.For(t, "more acknowledged writes", func(context.Context) error {
 		if got := count(); got < goal {
 			return fmt.Errorf("%d of %d", got, goal)
 		}
@@ -125,7 +126,7 @@ func (l *strictLoad) end(t *testing.T) {
 // slots within one, as one of them sees it.
 func owning(t *testing.T, by *proctest.Process, members int) {
 	t.Helper()
-	proctest.Wait(t, fmt.Sprintf("%d members to share the slots", members), func(ctx context.Context) error {
+	wait.For(t, fmt.Sprintf("%d members to share the slots", members), func(ctx context.Context) error {
 		s, err := proctest.Admin(t, by).Status(ctx, &ringdv1.StatusRequest{})
 		if err != nil {
 			return err
@@ -143,7 +144,7 @@ func owning(t *testing.T, by *proctest.Process, members int) {
 // says waits until a process has logged something.
 func says(t *testing.T, p *proctest.Process, words string) {
 	t.Helper()
-	proctest.Wait(t, fmt.Sprintf("%s to log %q", p.Name, words), func(context.Context) error {
+	wait.For(t, fmt.Sprintf("%s to log %q", p.Name, words), func(context.Context) error {
 		if !strings.Contains(p.Log(), words) {
 			return errors.New(p.Log())
 		}
@@ -158,7 +159,7 @@ func TestElastic(t *testing.T) {
 	t.Parallel()
 	cluster := proctest.Start(t, 3)
 	load := loadStrictly(cluster.Client())
-	load.until(t, 200)
+	load.awaitWrites(t, 200)
 	fourth := proctest.New(t, "m3", filepath.Join(t.TempDir(), "m3"), proctest.Args("--auto-commit", "--drain"))
 	fourth.Start("--join", cluster.Members[0].At.GRPC)
 	says(t, fourth, "ringctl join m3")
@@ -169,13 +170,13 @@ func TestElastic(t *testing.T) {
 	set(t, cluster, map[string]string{"elastic": "true"})
 	owning(t, cluster.Members[0], 4)
 	says(t, fourth, "this member has joined")
-	load.until(t, 100)
+	load.awaitWrites(t, 100)
 
 	fourth.Signal(syscall.SIGTERM)
 	fourth.Ended()
 	mustSay(t, fourth.Log(), "drained")
 	owning(t, cluster.Members[1], 3)
-	load.until(t, 100)
+	load.awaitWrites(t, 100)
 	load.end(t)
 	repair(t, cluster) // the third owner of a write is not waited for
 	if n := differing(t, cluster.Members[2]); n > 0 {
@@ -195,7 +196,7 @@ func TestDrainGivesUp(t *testing.T) {
 
 	set(t, cluster, map[string]string{"elastic": "true"})
 	m.Start()
-	proctest.Wait(t, "it to know the setting", func(ctx context.Context) error {
+	wait.For(t, "it to know the setting", func(ctx context.Context) error {
 		r, err := proctest.Admin(t, m).GetSettings(ctx, &ringdv1.GetSettingsRequest{})
 		if err != nil {
 			return err

@@ -11,6 +11,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 func TestExpiry(t *testing.T) {
@@ -183,7 +184,7 @@ func goneInTime(t *testing.T, cluster *proctest.Cluster) {
 	began := time.Now()
 	mustPut(t, proctest.KV(t, cluster.Members[0]), &ringdv1.PutRequest{Key: key("in time"), Value: []byte("v"), Ttl: durationpb.New(ttl)})
 	for _, m := range cluster.Members {
-		proctest.Wait(t, m.Name+" not to show it any more", func(ctx context.Context) error {
+		wait.For(t, m.Name+" not to show it any more", func(ctx context.Context) error {
 			r, err := proctest.KV(t, m).Get(ctx, &ringdv1.GetRequest{Key: key("in time")})
 			if err != nil {
 				return err
@@ -216,7 +217,7 @@ func defaultChanges(t *testing.T, cluster *proctest.Cluster) {
 		}
 	}
 	for _, m := range cluster.Members {
-		proctest.Wait(t, m.Name+" to know of the change", func(ctx context.Context) error {
+		wait.For(t, m.Name+" to know of the change", func(ctx context.Context) error {
 			k := keyIn("cache", "b", "changed")
 			if _, err := proctest.KV(t, m).Put(ctx, &ringdv1.PutRequest{Key: k}); err != nil {
 				return err

@@ -13,6 +13,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 func newGateway(t *testing.T, name, dir string) *proctest.Process {
@@ -51,7 +52,7 @@ func throughOne(t *testing.T, p *proctest.Process, prefix string, n int) {
 // seen waits until a member is up as another one sees it, and returns it.
 func seen(t *testing.T, by *proctest.Process, name string) (found *ringdv1.Member) {
 	t.Helper()
-	proctest.Wait(t, name+" to be seen by "+by.Name, func(ctx context.Context) error {
+	wait.For(t, name+" to be seen by "+by.Name, func(ctx context.Context) error {
 		s, err := proctest.Admin(t, by).Status(ctx, &ringdv1.StatusRequest{})
 		if err != nil {
 			return err
@@ -107,7 +108,7 @@ func TestGateway(t *testing.T) {
 	another.Start("--join", cluster.Members[0].At.GRPC)
 	throughOne(t, another, "another-", 50)
 	front.Start()
-	proctest.Wait(t, "the other gateway to hear of its second start", func(context.Context) error {
+	wait.For(t, "the other gateway to hear of its second start", func(context.Context) error {
 		if m := seen(t, another, "front"); m.StartCount != 2 {
 			return fmt.Errorf("it is %d", m.StartCount)
 		}
@@ -158,7 +159,7 @@ func ctlThrough(t *testing.T, front *proctest.Process) {
 	if out := ctl(t, front, "ring", "--partition", "0"); strings.Contains(out, "front") {
 		t.Errorf("a gateway is a fallback:\n%s", out)
 	}
-	proctest.Wait(t, "a status without warnings", func(context.Context) error { // an election causes one for a while
+	wait.For(t, "a status without warnings", func(context.Context) error { // an election causes one for a while
 		if out := ctl(t, front, "status"); strings.Contains(out, "warning:") {
 			return fmt.Errorf("status warns:\n%s", out)
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // savedState returns the agreed state in a member's data directory.
@@ -70,9 +71,9 @@ func TestGossipKeyIsReplacedUnderLoad(t *testing.T) {
 func rotateUnderLoad(t *testing.T, c *proctest.Cluster) (fingerprint string) {
 	load := keepLedger(clientOfMember(t, c.Members[0]))
 	defer load.close(t)
-	load.until(t, 100)
+	load.awaitWrites(t, 100)
 	fingerprint = gossipKeyCommand(t, c, "rotate")
-	load.until(t, 100)
+	load.awaitWrites(t, 100)
 	c.WaitServing()
 	return fingerprint
 }
@@ -90,7 +91,7 @@ func TestGossipKeyOutlastsTheFlag(t *testing.T) {
 	}
 	mistaken := join("mistaken", "--gossip-key", base64.StdEncoding.EncodeToString([]byte("a mistaken key..")))
 	for _, p := range []*proctest.Process{mistaken, c.Members[0]} {
-		proctest.Wait(t, p.Name+" to log the wrong key", func(context.Context) error {
+		wait.For(t, p.Name+" to log the wrong key", func(context.Context) error {
 			if !strings.Contains(p.Log(), "encrypted with a key that this member does not have") {
 				return errors.New("not yet")
 			}

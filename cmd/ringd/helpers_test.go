@@ -18,6 +18,7 @@ import (
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 func TestMain(m *testing.M) {
@@ -46,7 +47,7 @@ func createType(t *testing.T, admin ringdv1.AdminClient, bucketType *ringdv1.Buc
 	proctest.MustChange(t, codes.FailedPrecondition, func(ctx context.Context) (any, error) {
 		return admin.CreateBucketType(ctx, &ringdv1.CreateBucketTypeRequest{BucketType: bucketType})
 	})
-	proctest.Wait(t, "the member to know the bucket type", func(ctx context.Context) error {
+	wait.For(t, "the member to know the bucket type", func(ctx context.Context) error {
 		_, err := admin.DescribeBucketType(ctx, &ringdv1.DescribeBucketTypeRequest{Name: bucketType.Name})
 		return err
 	})
@@ -56,7 +57,7 @@ func createType(t *testing.T, admin ringdv1.AdminClient, bucketType *ringdv1.Buc
 func updateType(t *testing.T, admin ringdv1.AdminClient, change *ringdv1.BucketType) *ringdv1.BucketType {
 	t.Helper()
 	var updated *ringdv1.UpdateBucketTypeResponse
-	proctest.Wait(t, "the bucket type to be changed", func(ctx context.Context) (err error) {
+	wait.For(t, "the bucket type to be changed", func(ctx context.Context) (err error) {
 		updated, err = admin.UpdateBucketType(ctx, &ringdv1.UpdateBucketTypeRequest{BucketType: change})
 		return err
 	})
@@ -111,11 +112,11 @@ func (w *writers) run(n int) {
 	}
 }
 
-// until waits for n more acknowledged writes.
-func (w *writers) until(t testing.TB, n int64) {
+// awaitWrites waits for n more acknowledged writes.
+func (w *writers) awaitWrites(t testing.TB, n int64) {
 	t.Helper()
 	goal := w.count.Load() + n
-	proctest.Wait(t, fmt.Sprintf("%d more acknowledged writes", n), func(context.Context) error {
+	wait.For(t, fmt.Sprintf("%d more acknowledged writes", n), func(context.Context) error {
 		if got := w.count.Load(); got < goal {
 			return fmt.Errorf("%d of %d", got, goal)
 		}

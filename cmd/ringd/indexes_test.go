@@ -12,6 +12,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // matches returns the matches of q as "term key". It reads them in pages of seven.
@@ -35,7 +36,7 @@ func matches(ctx context.Context, b *client.Bucket, q client.Query) (got []strin
 func wantMatches(t *testing.T, b *client.Bucket, q client.Query, want ...string) {
 	t.Helper()
 	var got []string
-	proctest.Wait(t, "an answer to the query", func(ctx context.Context) (err error) {
+	wait.For(t, "an answer to the query", func(ctx context.Context) (err error) {
 		got, err = matches(ctx, b, q)
 		return err
 	})
@@ -57,7 +58,7 @@ func TestQueriesWithAStaleOwner(t *testing.T) {
 	key := func(i int) string { return fmt.Sprintf("%d/%02d", i%2, i) }
 	put := func(b *client.Bucket, i, n int) {
 		value := fmt.Appendf(nil, `{"a":{"n":%d},"pad":"%*s"}`, n, i%3*3000, "") // some are stored apart
-		proctest.Wait(t, "a put", func(ctx context.Context) error {
+		wait.For(t, "a put", func(ctx context.Context) error {
 			_, err := b.Put(ctx, key(i), value, client.Overwrite())
 			return err
 		})

@@ -14,6 +14,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // TestLimitsHoldForTheKey: after many large writes of one key, at once and through all members, the key is not
@@ -69,7 +70,7 @@ func TestSidesOfACutFillAKey(t *testing.T) {
 		for range each {
 			written++
 			value := bytes.Repeat([]byte{written}, valueBytes)
-			proctest.Wait(t, "the other owner to have the earlier writes", func(context.Context) error {
+			wait.For(t, "the other owner to have the earlier writes", func(context.Context) error {
 				_, err := kv.Put(within(t), &ringdv1.PutRequest{Key: key("k"), Value: value, Options: one})
 				if err != nil && status.Code(err) != codes.ResourceExhausted {
 					t.Fatal(err)
@@ -98,7 +99,7 @@ func TestSidesOfACutFillAKey(t *testing.T) {
 	if size := sizeOf(read); size != 2*each*valueBytes {
 		t.Errorf("read %d siblings of %d bytes, want %d", len(read.Siblings), size, 2*each*valueBytes)
 	}
-	proctest.Wait(t, "all owners to have all of it", func(context.Context) error {
+	wait.For(t, "all owners to have all of it", func(context.Context) error {
 		if differing(t, cluster.Members[0]) > 0 {
 			return errors.New("they differ")
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // ledger is a load that remembers what was acknowledged: writers put rising versions
@@ -123,11 +124,11 @@ func (l *ledger) latest(ctx context.Context, key int) (int64, error) {
 	return latest, nil
 }
 
-// until waits for so many more acknowledged writes.
-func (l *ledger) until(t *testing.T, n int64) {
+// awaitWrites waits for so many more acknowledged writes.
+func (l *ledger) awaitWrites(t *testing.T, n int64) {
 	t.Helper()
 	goal := l.writes.Load() + n
-	proctest.Wait(t, "more acknowledged writes", func(context.Context) error {
+	wait.For(t, "more acknowledged writes", func(context.Context) error {
 		if got := l.writes.Load(); got < goal {
 			return fmt.Errorf("%d of %d", got, goal)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringd/ringd/internal/testing/process"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // warningsOf returns the lines of a member's log above the level info. It leaves out the warning that the disk is nine tenths
@@ -40,7 +41,7 @@ func startAndLoseAMember(t *testing.T) error {
 	}
 	c.Members[2].Kill()
 	for _, m := range c.Members[:2] {
-		proctest.Wait(t, m.Name+" and its gossip to notice the loss", func(ctx context.Context) error {
+		wait.For(t, m.Name+" and its gossip to notice the loss", func(ctx context.Context) error {
 			alive, err := process.Metric(ctx, m.At.HTTP, `ringd_peer_gossip_alive{peer="m2"}`)
 			if err == nil && (alive > 0 || !strings.Contains(m.Log(), "event=member_lost")) {
 				err = fmt.Errorf("gossip sees it: %v; the log has %s", alive, m.Log())

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // TestMonitorCommands runs ringctl's commands for monitoring against real members, before and after one is killed.
@@ -18,7 +19,7 @@ func TestMonitorCommands(t *testing.T) {
 	ringctl := proctest.Binary(t, "ringctl")
 	waitSays := func(code int, says string, args ...string) {
 		t.Helper()
-		proctest.Wait(t, "ringctl "+strings.Join(args, " "), func(ctx context.Context) error {
+		wait.For(t, "ringctl "+strings.Join(args, " "), func(ctx context.Context) error {
 			cmd := exec.CommandContext(ctx, ringctl, append([]string{"--addr", first.At.GRPC}, args...)...)
 			out, err := cmd.CombinedOutput()
 			if cmd.ProcessState.ExitCode() != code || !strings.Contains(string(out), says) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"os"
 	"slices"
@@ -21,6 +22,7 @@ import (
 	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/testing/process"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 var (
@@ -156,7 +158,9 @@ func moveAll(b *testing.B, c *proctest.Cluster, keys int64) (rate float64) {
 	moving := probe(b, bucket, keys, func() {
 		began := time.Now()
 		beginMoves(b, from, to)
-		waitLong(b, func(ctx context.Context) bool {
+		endlessly.Until(b, "all slots have moved", func() bool {
+			ctx, cancel := context.WithTimeout(b.Context(), proctest.Within)
+			defer cancel()
 			s, err := admin.Status(ctx, &ringdv1.StatusRequest{})
 			if err != nil {
 				b.Fatal(err)
@@ -254,7 +258,7 @@ func keptWhileMoving(b *testing.B, c *proctest.Cluster, keys, rate int64) {
 		beginMoves(b, from, to)
 		moving = true
 		// What goes through at once is no part of the rate.
-		waitLong(b, func(context.Context) bool {
+		endlessly.Until(b, "the burst has moved", func() bool {
 			moved, _ := bytesMoved(b, admin)
 			return moved >= max(transferBurst, rate)+rate
 		})
@@ -388,22 +392,8 @@ func bytesMoved(b *testing.B, from ringdv1.AdminClient) (moved int64, active int
 	return moved, len(s.Moves.GetActive())
 }
 
-// waitLong asks again and again until it is so. There is no other bound than that of
-// go test: how long a move takes is what is measured.
-func waitLong(b *testing.B, ask func(context.Context) bool) {
-	b.Helper()
-	tick := time.NewTicker(25 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		ctx, cancel := context.WithTimeout(context.Background(), proctest.Within)
-		done := ask(ctx)
-		cancel()
-		if done {
-			return
-		}
-		<-tick.C
-	}
-}
+// endlessly waits with no other bound than that of go test, because the time of a move is what is measured.
+var endlessly = wait.Limits{Within: math.MaxInt64, Every: 25 * time.Millisecond}
 
 // observed is what a process takes up while it is watched.
 type observed struct {

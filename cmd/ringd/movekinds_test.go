@@ -7,6 +7,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // TestEveryKindOfDataMoves hands all data of a lone member to another, so no third member can repair what the move gets
@@ -37,7 +38,7 @@ func TestEveryKindOfDataMoves(t *testing.T) {
 	from, to := s.Members[0], s.Members[1]
 	beginMoves(t, from, to)
 	admin := proctest.Admin(t, from)
-	proctest.Wait(t, "half of the data to have moved", func(ctx context.Context) error {
+	wait.For(t, "half of the data to have moved", func(ctx context.Context) error {
 		moved := uint64(proctest.Status(t, from).Moves.GetDone()) * keys * largeValue / partitions
 		r, err := admin.Transfers(ctx, &ringdv1.TransfersRequest{})
 		for _, transfer := range r.GetTransfers() {

@@ -16,6 +16,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // joining starts members that have no slots yet.
@@ -36,7 +37,7 @@ func change(name string, action ringdv1.MemberChange_Action) *ringdv1.MemberChan
 // stage has changes staged through one member.
 func stage(t testing.TB, p *proctest.Process, changes ...*ringdv1.MemberChange) {
 	t.Helper()
-	proctest.Wait(t, "changes to be staged", func(ctx context.Context) error {
+	wait.For(t, "changes to be staged", func(ctx context.Context) error {
 		_, err := proctest.Admin(t, p).StageChange(ctx, &ringdv1.StageChangeRequest{Changes: changes})
 		return err
 	})
@@ -45,7 +46,7 @@ func stage(t testing.TB, p *proctest.Process, changes ...*ringdv1.MemberChange) 
 // commit carries out what is staged, and checks that no more slots move than must.
 func commit(t testing.TB, p *proctest.Process) (moves uint32) {
 	t.Helper()
-	proctest.Wait(t, "the plan to be committed", func(ctx context.Context) error {
+	wait.For(t, "the plan to be committed", func(ctx context.Context) error {
 		plan, err := proctest.Admin(t, p).Plan(ctx, &ringdv1.PlanRequest{})
 		if err != nil {
 			return err
@@ -74,7 +75,7 @@ func settled(t testing.TB, first *proctest.Process, others ...*proctest.Process)
 	t.Helper()
 	var epoch string
 	for _, p := range append([]*proctest.Process{first}, others...) {
-		proctest.Wait(t, p.Name+" to see all moves done", func(ctx context.Context) error {
+		wait.For(t, p.Name+" to see all moves done", func(ctx context.Context) error {
 			s, err := proctest.Admin(t, p).Status(ctx, &ringdv1.StatusRequest{})
 			if err != nil {
 				return err
@@ -96,7 +97,7 @@ func settled(t testing.TB, first *proctest.Process, others ...*proctest.Process)
 // midMove waits until some moves are done and others are not.
 func midMove(t *testing.T, p *proctest.Process) {
 	t.Helper()
-	proctest.Wait(t, "moves to be under way", func(ctx context.Context) error {
+	wait.For(t, "moves to be under way", func(ctx context.Context) error {
 		s, err := proctest.Admin(t, p).Status(ctx, &ringdv1.StatusRequest{})
 		if err != nil {
 			return err
@@ -120,7 +121,7 @@ func slowly(t *testing.T, c *proctest.Cluster) {
 // agree waits until a comparison of all owners finds nothing.
 func agree(t *testing.T, p *proctest.Process) {
 	t.Helper()
-	proctest.Wait(t, "all owners to agree", func(ctx context.Context) error {
+	wait.For(t, "all owners to agree", func(ctx context.Context) error {
 		s, err := proctest.Admin(t, p).Verify(ctx, &ringdv1.VerifyRequest{})
 		if err != nil {
 			return err
@@ -164,14 +165,14 @@ func TestMembersComeAndGo(t *testing.T) {
 	t.Parallel()
 	c := proctest.Start(t, 3)
 	load := keepLedger(c.Client())
-	load.until(t, 500)
+	load.awaitWrites(t, 500)
 
 	joining(t, c, "m3", "m4")
 	stage(t, c.Members[1], change("m3", ringdv1.MemberChange_JOIN), change("m4", ringdv1.MemberChange_JOIN))
 	commit(t, c.Members[2])
 	settled(t, c.Members[2], c.Members...)
 	even(t, c.Members[0], "m0", "m1", "m2", "m3", "m4")
-	load.until(t, 500)
+	load.awaitWrites(t, 500)
 
 	stage(t, c.Members[4], change("m0", ringdv1.MemberChange_LEAVE), change("m1", ringdv1.MemberChange_LEAVE))
 	commit(t, c.Members[3])
@@ -180,7 +181,7 @@ func TestMembersComeAndGo(t *testing.T) {
 	c.Members = c.Members[2:]
 	settled(t, c.Members[0], c.Members...)
 	even(t, c.Members[0], "m2", "m3", "m4")
-	load.until(t, 500)
+	load.awaitWrites(t, 500)
 
 	joining(t, c, "m5")
 	stage(t, c.Members[0], change("m2", ringdv1.MemberChange_LEAVE), change("m5", ringdv1.MemberChange_JOIN))
@@ -191,7 +192,7 @@ func TestMembersComeAndGo(t *testing.T) {
 	c.Members = c.Members[1:]
 	settled(t, c.Members[0], c.Members...)
 	even(t, c.Members[0], "m3", "m4", "m5")
-	load.until(t, 500)
+	load.awaitWrites(t, 500)
 	load.close(t)
 	agree(t, c.Members[0])
 }
@@ -204,7 +205,7 @@ func TestKillsInMidMove(t *testing.T) {
 	c := proctest.Start(t, 4)
 	slowly(t, c)
 	load := keepLedger(c.Client())
-	load.until(t, 500)
+	load.awaitWrites(t, 500)
 	joining(t, c, "m4")
 	stage(t, c.Members[0], change("m4", ringdv1.MemberChange_JOIN))
 	commit(t, c.Members[0])
@@ -212,7 +213,7 @@ func TestKillsInMidMove(t *testing.T) {
 	killInTurn(t, c, load)
 	settled(t, c.Members[0], c.Members...)
 	even(t, c.Members[0], "m0", "m1", "m2", "m3", "m4")
-	load.until(t, 300)
+	load.awaitWrites(t, 300)
 	load.close(t)
 	agree(t, c.Members[0])
 }
@@ -224,7 +225,7 @@ func TestCancelInMidMove(t *testing.T) {
 	c := proctest.Start(t, 3)
 	slowly(t, c)
 	load := keepLedger(c.Client())
-	load.until(t, 500)
+	load.awaitWrites(t, 500)
 	joining(t, c, "m3")
 	stage(t, c.Members[0], change("m3", ringdv1.MemberChange_JOIN))
 	commit(t, c.Members[0])
@@ -234,7 +235,7 @@ func TestCancelInMidMove(t *testing.T) {
 		t.Fatalf("cancelled: %v, %v", r, err)
 	}
 	settled(t, c.Members[0], c.Members...)
-	load.until(t, 300)
+	load.awaitWrites(t, 300)
 	agree(t, c.Members[0])
 	// And on from there.
 	commit(t, c.Members[2])
@@ -250,7 +251,7 @@ func TestRemoveOneThatIsGone(t *testing.T) {
 	t.Parallel()
 	c := proctest.Start(t, 4)
 	load := keepLedger(c.Client())
-	load.until(t, 500)
+	load.awaitWrites(t, 500)
 	gone := c.Members[3]
 	gone.Kill()
 	c.Members = c.Members[:3]
@@ -258,7 +259,7 @@ func TestRemoveOneThatIsGone(t *testing.T) {
 	commit(t, c.Members[0])
 	settled(t, c.Members[0], c.Members...)
 	even(t, c.Members[0], "m0", "m1", "m2")
-	load.until(t, 300)
+	load.awaitWrites(t, 300)
 	load.close(t)
 	agree(t, c.Members[0])
 	mustSay(t, gone.StartRefused(), "removed", "another name")
@@ -331,7 +332,7 @@ func TestTwoAdministrators(t *testing.T) {
 	stage(t, c.Members[0], change("m3", ringdv1.MemberChange_JOIN))
 	var plans []*ringdv1.PlanResponse
 	for _, a := range []ringdv1.AdminClient{one, two} {
-		proctest.Wait(t, "the plan to be seen", func(ctx context.Context) error {
+		wait.For(t, "the plan to be seen", func(ctx context.Context) error {
 			p, err := a.Plan(ctx, &ringdv1.PlanRequest{})
 			if err == nil && p.Moves == 0 {
 				err = fmt.Errorf("nothing is planned")
@@ -356,7 +357,7 @@ func TestTwoAdministrators(t *testing.T) {
 	if first != nil || status.Code(second) != codes.Aborted || !strings.Contains(second.Error(), "plan") {
 		t.Errorf("the commits were answered %v and %v", first, second)
 	}
-	proctest.Wait(t, "the commit to be known", func(ctx context.Context) error {
+	wait.For(t, "the commit to be known", func(ctx context.Context) error {
 		p, err := one.Plan(ctx, &ringdv1.PlanRequest{})
 		if err == nil && len(p.Staged) > 0 {
 			err = fmt.Errorf("%v is staged", p.Staged)
@@ -385,7 +386,7 @@ func TestTopologyWithoutMajority(t *testing.T) {
 		_, err := b.Get(ctx, key, client.R(1))
 		return err
 	})
-	proctest.Wait(t, "the loss of the leader to be noticed", func(ctx context.Context) error {
+	wait.For(t, "the loss of the leader to be noticed", func(ctx context.Context) error {
 		s, err := proctest.Admin(t, last).Status(ctx, &ringdv1.StatusRequest{})
 		if err == nil && s.Leader != "" {
 			err = fmt.Errorf("%s leads", s.Leader)

@@ -11,6 +11,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -107,7 +108,7 @@ func TestPeerThatStopsReading(t *testing.T) {
 	}
 	cluster.Members[2].Signal(syscall.SIGCONT)
 	all := &ringdv1.Count{Count: &ringdv1.Count_Symbol_{Symbol: ringdv1.Count_ALL}}
-	proctest.Wait(t, "the member to be written to again", func(ctx context.Context) error {
+	wait.For(t, "the member to be written to again", func(ctx context.Context) error {
 		_, err := kv.Put(ctx, &ringdv1.PutRequest{Key: key("again"), Value: value, Options: &ringdv1.WriteOptions{W: all}})
 		return err
 	})

@@ -15,6 +15,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 var inputFile = flag.String("ringd.input", "", "TestRealInput: a gzipped file of JSON lines with a key and a value each")
@@ -135,7 +136,7 @@ func killInTurn(t *testing.T, c *proctest.Cluster, load *ledger) {
 	restart := func(p *proctest.Process) {
 		t.Logf("%s is killed", p.Name)
 		p.Kill()
-		load.until(t, 50)
+		load.awaitWrites(t, 50)
 		p.Start()
 	}
 	named := func(name string) *proctest.Process {
@@ -148,7 +149,7 @@ func killInTurn(t *testing.T, c *proctest.Cluster, load *ledger) {
 	}
 	target := c.Members[len(c.Members)-1]
 	restart(target)
-	proctest.Wait(t, "a leader", func(ctx context.Context) error {
+	wait.For(t, "a leader", func(ctx context.Context) error {
 		s, err := proctest.Admin(t, target).Status(ctx, &ringdv1.StatusRequest{})
 		if err == nil && named(s.Leader) == nil {
 			err = fmt.Errorf("there is none")

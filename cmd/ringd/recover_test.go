@@ -10,12 +10,13 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // follows waits until a member is in a recovery generation and knows its leader.
 func follows(t *testing.T, p *proctest.Process, generation uint64) {
 	t.Helper()
-	proctest.Wait(t, fmt.Sprintf("%s to follow generation %d", p.Name, generation), func(ctx context.Context) error {
+	wait.For(t, fmt.Sprintf("%s to follow generation %d", p.Name, generation), func(ctx context.Context) error {
 		s, err := proctest.Admin(t, p).Status(ctx, &ringdv1.StatusRequest{})
 		if err == nil && (s.Epoch.GetGeneration() != generation || s.Leader == "") {
 			err = fmt.Errorf("ring %v, leader %q", s.Epoch, s.Leader)
@@ -48,7 +49,7 @@ func TestRecover(t *testing.T) {
 	}
 	back := c.Members[2]
 	c.Members = c.Members[3:]
-	proctest.Wait(t, "the loss of the leader to be noticed", func(context.Context) error {
+	wait.For(t, "the loss of the leader to be noticed", func(context.Context) error {
 		for _, m := range c.Members {
 			if s := proctest.Status(t, m); s.Leader != "" {
 				return fmt.Errorf("%s leads", s.Leader)

@@ -15,6 +15,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 func mustSay(t *testing.T, log string, words ...string) {
@@ -165,7 +166,7 @@ func TestStartingMemberTellsNothing(t *testing.T) {
 	if err := m.Begin("--listen", m.At.GRPC); err != nil {
 		t.Fatal(err)
 	}
-	proctest.Wait(t, "an answer", func(ctx context.Context) error {
+	wait.For(t, "an answer", func(ctx context.Context) error {
 		_, err := admin.ListBucketTypes(ctx, &ringdv1.ListBucketTypesRequest{})
 		if !strings.Contains(fmt.Sprint(err), "it has not heard from its cluster yet") {
 			if err == nil {
@@ -178,7 +179,7 @@ func TestStartingMemberTellsNothing(t *testing.T) {
 	for _, other := range c.Members[1:] {
 		other.Signal(syscall.SIGCONT)
 	}
-	proctest.Wait(t, "the others to be heard", func(ctx context.Context) error {
+	wait.For(t, "the others to be heard", func(ctx context.Context) error {
 		_, err := admin.ListBucketTypes(ctx, &ringdv1.ListBucketTypesRequest{})
 		return err
 	})

@@ -21,6 +21,7 @@ import (
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/process"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/storage/pebblestore"
@@ -49,7 +50,7 @@ func last[T any](t testing.TB, s grpc.ServerStreamingClient[T], err error) *T {
 // differing compares all owners of all keys, once all of them can be reached.
 func differing(t *testing.T, p *proctest.Process) (keys uint64) {
 	t.Helper()
-	proctest.Wait(t, "all owners to be compared", func(context.Context) error {
+	wait.For(t, "all owners to be compared", func(context.Context) error {
 		s, err := proctest.Admin(t, p).Verify(within(t), &ringdv1.VerifyRequest{})
 		if err != nil {
 			return err
@@ -114,7 +115,7 @@ func set(t testing.TB, c *proctest.Cluster, values map[string]string) {
 	t.Helper()
 	var agreed *ringdv1.UpdateSettingsResponse
 	first := proctest.Admin(t, c.Members[0])
-	proctest.Wait(t, "the settings to be agreed on", func(ctx context.Context) (err error) {
+	wait.For(t, "the settings to be agreed on", func(ctx context.Context) (err error) {
 		agreed, err = first.UpdateSettings(ctx, &ringdv1.UpdateSettingsRequest{Values: values})
 		return err
 	})
@@ -123,7 +124,7 @@ func set(t testing.TB, c *proctest.Cluster, values map[string]string) {
 			continue
 		}
 		admin := proctest.Admin(t, m)
-		proctest.Wait(t, m.Name+" to know the settings", func(ctx context.Context) error {
+		wait.For(t, m.Name+" to know the settings", func(ctx context.Context) error {
 			known, err := admin.GetSettings(ctx, &ringdv1.GetSettingsRequest{})
 			if err == nil && !slices.EqualFunc(known.Settings, agreed.Settings, func(a, b *ringdv1.Setting) bool { return a.Value == b.Value }) {
 				err = fmt.Errorf("it has %v", known.Settings)
@@ -237,7 +238,7 @@ func TestHintsBringBackAMember(t *testing.T) {
 	}
 	c.Members[4].Start()
 	c.WaitServing()
-	proctest.Wait(t, "the hints to be delivered", func(context.Context) error {
+	wait.For(t, "the hints to be delivered", func(context.Context) error {
 		if h, _ := totals(t, c); h.Delivered < before.Stored || h.Kept > 0 {
 			return fmt.Errorf("%+v", h)
 		}
@@ -315,7 +316,7 @@ func TestEmptiedStoreIsRefilled(t *testing.T) {
 		})
 	}
 	check()
-	proctest.Wait(t, "the member to be refilled", func(ctx context.Context) error {
+	wait.For(t, "the member to be refilled", func(ctx context.Context) error {
 		s, err := proctest.Admin(t, c.Members[0]).Verify(ctx, &ringdv1.VerifyRequest{})
 		if err != nil {
 			return err
@@ -378,7 +379,7 @@ func TestTwoEmptiedStores(t *testing.T) {
 		return ""
 	}
 	for _, m := range c.Members[1:] {
-		proctest.Wait(t, m.Name+" to say what it waits for", func(context.Context) error {
+		wait.For(t, m.Name+" to say what it waits for", func(context.Context) error {
 			if w := lacking(m); !strings.Contains(w, "partitions 0-31, and too few") || !strings.Contains(w, "ringctl repair incomplete") {
 				return fmt.Errorf("it says %q", w)
 			}
@@ -410,7 +411,7 @@ func TestTwoEmptiedStores(t *testing.T) {
 	c.Members[0].Start()
 	c.WaitServing()
 	settled := make(map[int]bool)
-	proctest.Wait(t, "the loss to be accepted", func(context.Context) error {
+	wait.For(t, "the loss to be accepted", func(context.Context) error {
 		accepted, err := accept()
 		for _, p := range accepted {
 			settled[p] = true
@@ -430,7 +431,7 @@ func TestTwoEmptiedStores(t *testing.T) {
 		return err
 	})
 	for _, m := range c.Members {
-		proctest.Wait(t, m.Name+" to warn no more", func(context.Context) error {
+		wait.For(t, m.Name+" to warn no more", func(context.Context) error {
 			if w := lacking(m); w != "" {
 				return errors.New(w)
 			}
@@ -453,7 +454,7 @@ func TestLossIsMadeGoodAfterACrash(t *testing.T) {
 	loseIndexes(t, m)
 	m.Start()
 	c.WaitServing()
-	proctest.Wait(t, "the member to have compared what it has", func(ctx context.Context) error {
+	wait.For(t, "the member to have compared what it has", func(ctx context.Context) error {
 		s, err := proctest.Admin(t, c.Members[0]).Verify(ctx, &ringdv1.VerifyRequest{})
 		if err != nil {
 			return err

@@ -13,6 +13,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // One member with one replica becomes three with three, and then five with five, while a client writes and reads.
@@ -48,7 +49,7 @@ func TestSetReplicas(t *testing.T) {
 			}
 		}
 		for _, m := range cluster.Members {
-			proctest.Wait(t, "all replicas", func(context.Context) error {
+			wait.For(t, "all replicas", func(context.Context) error {
 				if s := proctest.Status(t, m); int(s.Replicas) != n || s.ShortPartitions > 0 || s.Moves != nil {
 					return fmt.Errorf("%d replicas, which %d partitions lack: %v", s.Replicas, s.ShortPartitions, s.Moves)
 				}
@@ -75,7 +76,7 @@ func TestSetReplicas(t *testing.T) {
 	for _, b := range followers {
 		b = proctest.Of(t, cluster.Members[2:]...).Client().BucketType(b.Type()).Bucket("b")
 		var got client.KeyCount
-		proctest.Wait(t, "a count", func(ctx context.Context) (err error) {
+		wait.For(t, "a count", func(ctx context.Context) (err error) {
 			got, err = b.CountKeys(ctx, "")
 			return err
 		})

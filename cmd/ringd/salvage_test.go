@@ -13,6 +13,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/storage/pebblestore"
 )
@@ -21,7 +22,7 @@ import (
 func lossy(t *testing.T, p *proctest.Process, changes ...*ringdv1.MemberChange) {
 	t.Helper()
 	stage(t, p, changes...)
-	proctest.Wait(t, "the plan to be committed", func(ctx context.Context) error {
+	wait.For(t, "the plan to be committed", func(ctx context.Context) error {
 		plan, err := proctest.Admin(t, p).Plan(ctx, &ringdv1.PlanRequest{})
 		if err != nil {
 			return err
@@ -146,7 +147,7 @@ func TestSalvage(t *testing.T) {
 	}
 	c.Members[2].Start()
 	c.WaitServing()
-	proctest.Wait(t, "what is kept to be given away", func(ctx context.Context) error {
+	wait.For(t, "what is kept to be given away", func(ctx context.Context) error {
 		r, err := proctest.Admin(t, c.Members[1]).Transfers(ctx, &ringdv1.TransfersRequest{})
 		if err == nil && r.Hints.Delivered < first.ObjectsHinted {
 			err = fmt.Errorf("%d of %d are delivered", r.Hints.Delivered, first.ObjectsHinted)

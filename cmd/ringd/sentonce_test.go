@@ -18,6 +18,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // twoWrites is a pair of writes of one key, of which the first must not undo the second.
@@ -184,7 +185,7 @@ func TestFirstAttemptComesAfterTheNextWrite(t *testing.T) {
 	createType(t, proctest.Admin(t, c.Members[0]), &ringdv1.BucketType{Name: "latest", LastWriteWins: new(true)})
 	ctl(t, c.Members[0], "settings", "set", "anti_entropy_every", "1h")
 	put := func(at *proctest.Process, k *ringdv1.Key, value string, id client.RequestID, replaces []byte, resent bool) (written []byte) {
-		proctest.Wait(t, "a put at "+at.Name, func(ctx context.Context) error {
+		wait.For(t, "a put at "+at.Name, func(ctx context.Context) error {
 			r, err := proctest.KV(t, at).Put(ctx, &ringdv1.PutRequest{
 				Key: k, Value: []byte(value), RequestId: id[:], Context: replaces, Options: &ringdv1.WriteOptions{Resent: resent},
 			})
@@ -220,7 +221,7 @@ func TestResentPutLeavesALaterValue(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	proctest.Wait(t, "a value with a later timestamp", func(ctx context.Context) error {
+	wait.For(t, "a value with a later timestamp", func(ctx context.Context) error {
 		r, err := kv.Put(ctx, &ringdv1.PutRequest{Key: key("k"), Value: []byte("new"), Context: first.Context, Return: ringdv1.PutRequest_RETURN_HEAD})
 		if err != nil {
 			return err

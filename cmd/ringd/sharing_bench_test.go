@@ -11,6 +11,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // sharingKeys is how many keys of each bucket type BenchmarkSharing reads and writes, in turn.
@@ -68,7 +69,7 @@ func BenchmarkSharing(b *testing.B) {
 	dead := c.Members[4]
 	dead.Kill()
 	for _, m := range c.Members[:4] {
-		proctest.Wait(b, m.Name+" to miss "+dead.Name, func(context.Context) error {
+		wait.For(b, m.Name+" to miss "+dead.Name, func(context.Context) error {
 			for _, o := range proctest.Status(b, m).Members {
 				if o.Name == dead.Name && o.Liveness != ringdv1.Member_DEAD {
 					return fmt.Errorf("it is %v", o.Liveness)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringd/ringd/internal/testing/process"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 func TestSiteCommands(t *testing.T) {
@@ -60,7 +61,7 @@ func TestSiteCommands(t *testing.T) {
 	o.await(atEast+"status", "shop to west: following")
 	o.await(atWest+"events", "site_link_up")
 	awaitMetric := func(name string, want float64) {
-		proctest.Wait(t, name, func(ctx context.Context) error {
+		wait.For(t, name, func(ctx context.Context) error {
 			got, err := process.Metric(ctx, west.At.HTTP, name+`{bucket_type="shop",direction="in",site="east"}`)
 			if err == nil && min(got, 1) != want {
 				return fmt.Errorf("it is %v", got)

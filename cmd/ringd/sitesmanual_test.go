@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // operator types commands into a shell, in a home directory that has the saved clusters.
@@ -65,7 +66,7 @@ func (o *operator) expect(code int, script string, texts ...string) string {
 // await repeats a script until it prints the text.
 func (o *operator) await(script, text string) {
 	o.Helper()
-	proctest.Wait(o.T, text, func(context.Context) error {
+	wait.For(o.T, text, func(context.Context) error {
 		if out, _ := o.try(script); !strings.Contains(out, text) {
 			return errors.New(out)
 		}

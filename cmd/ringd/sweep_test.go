@@ -17,6 +17,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/member"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // sweeping starts three members in this process that sweep often, and gives them
@@ -43,7 +44,7 @@ func sweeping(t *testing.T) ([]*member.Member, *proctest.Cluster) {
 		cluster.Members = append(cluster.Members, proctest.At(c.Name, proctest.Endpoints(m.Endpoints())))
 	}
 	admin := proctest.Admin(t, cluster.Members[0])
-	proctest.Wait(t, "the first ring to be committed", func(ctx context.Context) error {
+	wait.For(t, "the first ring to be committed", func(ctx context.Context) error {
 		s, err := admin.Status(ctx, &ringdv1.StatusRequest{})
 		if err != nil {
 			return err
@@ -55,7 +56,7 @@ func sweeping(t *testing.T) ([]*member.Member, *proctest.Cluster) {
 		return err
 	})
 	for _, m := range cluster.Members {
-		proctest.Wait(t, m.Name+" to serve", func(ctx context.Context) error {
+		wait.For(t, m.Name+" to serve", func(ctx context.Context) error {
 			s, err := proctest.Admin(t, m).Status(ctx, &ringdv1.StatusRequest{})
 			if err == nil && !s.HasOwners {
 				err = errors.New("no owners yet")
@@ -143,7 +144,7 @@ func writtenMeanwhile(t *testing.T, cluster *proctest.Cluster, bucketType string
 	each(func(kv ringdv1.KVClient, i int) {
 		contexts[i] = put(kv, &ringdv1.PutRequest{Key: keyOf(i), ExpiryUnixMs: &at})
 	})
-	proctest.Wait(t, "the keys to expire", func(context.Context) error {
+	wait.For(t, "the keys to expire", func(context.Context) error {
 		if left := time.Until(expiry); left > 0 {
 			return fmt.Errorf("%v left", left)
 		}
@@ -167,7 +168,7 @@ func writtenMeanwhile(t *testing.T, cluster *proctest.Cluster, bucketType string
 func waitDeleted(t *testing.T, holders []*proctest.Process, k *ringdv1.Key) {
 	t.Helper()
 	admin := proctest.Admin(t, holders[len(holders)-1])
-	proctest.Wait(t, fmt.Sprintf("the sweep to delete %s", k.Key), func(ctx context.Context) error {
+	wait.For(t, fmt.Sprintf("the sweep to delete %s", k.Key), func(ctx context.Context) error {
 		in, err := admin.Inspect(ctx, &ringdv1.InspectRequest{Key: k})
 		if err != nil {
 			return err

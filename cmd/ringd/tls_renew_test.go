@@ -15,6 +15,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/access/certs"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // TestTLSRotationUnderLoad replaces the CA and all certificates as docs/certificates.md says.
@@ -41,20 +42,20 @@ func TestTLSRotationUnderLoad(t *testing.T) {
 	load := keepLedger(c.Client())
 	defer load.close(t)
 	for _, step := range []string{"rotate-ca", "renew", "retire-ca"} {
-		load.until(t, 200)
+		load.awaitWrites(t, 200)
 		cert(step)
 		for _, m := range c.Members {
 			usesItsFiles(t, m)
 		}
 	}
-	proctest.Wait(t, "the connection with the old certificate to end", func(ctx context.Context) error {
+	wait.For(t, "the connection with the old certificate to end", func(ctx context.Context) error {
 		if _, err := unrenewed.Status(ctx, &ringdv1.StatusRequest{}); err == nil {
 			return errors.New("it still works")
 		}
 		return nil
 	})
 	says(t, c.Members[0], "closed a connection whose certificate is no longer valid")
-	load.until(t, 200)
+	load.awaitWrites(t, 200)
 	set(t, c, map[string]string{"siblings_max": "90"}) // needs raft
 }
 
@@ -76,10 +77,10 @@ func TestTLSSwitchUnderLoad(t *testing.T) {
 	ca, c := proctest.NewCA(t), proctest.Start(t, 3)
 	restart := func(m *proctest.Process, load *ledger, args ...string) {
 		m.Stop()
-		load.until(t, 100) // The other two members have to reach each other for this.
+		load.awaitWrites(t, 100) // The other two members have to reach each other for this.
 		m.Start(args...)
 		c.WaitServing()
-		load.until(t, 100)
+		load.awaitWrites(t, 100)
 	}
 	plainLoad := keepLedger(c.Client())
 	for _, m := range c.Members {

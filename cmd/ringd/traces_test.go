@@ -21,6 +21,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // spanPaths returns, for each span of a trace, the names from its topmost ancestor down to it, such as "put/store/disk".
@@ -43,7 +44,7 @@ func spanPaths(c *proctest.Collector, traceID string) (paths []string) {
 
 func waitForSpans(t *testing.T, c *proctest.Collector, traceID string, want ...string) {
 	t.Helper()
-	proctest.Wait(t, "spans", func(context.Context) error {
+	wait.For(t, "spans", func(context.Context) error {
 		paths := spanPaths(c, traceID)
 		for _, path := range want {
 			if !slices.Contains(paths, path) {
@@ -88,7 +89,7 @@ func TestTracesReachFromTheClientToTheDisks(t *testing.T) {
 	const unsampled, sampled = "11111111111111111111111111111111", "22222222222222222222222222222222"
 	kv := proctest.KV(t, gateway)
 	for _, traceparent := range []string{"", "malformed", "00-" + unsampled + "-3333333333333333-00", "00-" + sampled + "-3333333333333333-01"} {
-		proctest.Wait(t, "a write through the gateway", func(ctx context.Context) error {
+		wait.For(t, "a write through the gateway", func(ctx context.Context) error {
 			_, err := kv.Put(metadata.AppendToOutgoingContext(ctx, "traceparent", traceparent), &ringdv1.PutRequest{
 				Key: &ringdv1.Key{Bucket: []byte("b"), Key: []byte("secret")},
 			})
@@ -119,11 +120,11 @@ func TestSlowRequestSaysWhereItsTimeWent(t *testing.T) {
 		})
 		return err
 	}
-	proctest.Wait(t, "a write to all owners", func(ctx context.Context) error { return put(ctx, time.Second) })
+	wait.For(t, "a write to all owners", func(ctx context.Context) error { return put(ctx, time.Second) })
 	paused.Signal(syscall.SIGSTOP)
 	defer paused.Signal(syscall.SIGCONT)
 	line := regexp.MustCompile(`msg="a request was slow" op=put took=\S+ .*bucket=b key="k\\n\\x1b\[2J" .*error=.* where="write at m0: \S+ \(queue \S+ vnode \S+ disk .*event=slow_request`)
-	proctest.Wait(t, "a line about the slow write", func(ctx context.Context) error {
+	wait.For(t, "a line about the slow write", func(ctx context.Context) error {
 		_ = put(ctx, time.Second)
 		for l := range strings.Lines(c.Members[0].Log()) {
 			if line.MatchString(l) && regexp.MustCompile(`store at m2[^;:]*: (no answer yet|lost after)`).MatchString(l) {

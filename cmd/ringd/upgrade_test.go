@@ -14,6 +14,7 @@ import (
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/internal/peer/peerpb"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -61,7 +62,7 @@ func call(t *testing.T, p *proctest.Process, kind string, command *state.Command
 func propose(t *testing.T, c *proctest.Cluster, command state.Command) (*state.State, error) {
 	t.Helper()
 	var leader *proctest.Process
-	proctest.Wait(t, "a leader", func(context.Context) error {
+	wait.For(t, "a leader", func(context.Context) error {
 		name := proctest.Status(t, c.Members[0]).Leader
 		for _, m := range c.Members {
 			if m.Name == name {
@@ -93,7 +94,7 @@ func aMove(s *state.State) state.Command {
 func waitWire(t *testing.T, c *proctest.Cluster, wire uint32) {
 	t.Helper()
 	for _, p := range c.Members {
-		proctest.Wait(t, fmt.Sprintf("%s to say that version %d is spoken", p.Name, wire), func(ctx context.Context) error {
+		wait.For(t, fmt.Sprintf("%s to say that version %d is spoken", p.Name, wire), func(ctx context.Context) error {
 			s, err := proctest.Admin(t, p).Status(ctx, &ringdv1.StatusRequest{})
 			if err != nil {
 				return err
@@ -140,7 +141,7 @@ func TestUpgradeOneByOne(t *testing.T) {
 	}
 	c.Members[4].Start()
 	c.WaitServing()
-	proctest.Wait(t, "the hints to be delivered", func(context.Context) error {
+	wait.For(t, "the hints to be delivered", func(context.Context) error {
 		if h, _ := totals(t, c); h.Delivered < before.Stored || h.Kept > 0 {
 			return fmt.Errorf("%+v", h)
 		}
@@ -154,7 +155,7 @@ func TestUpgradeOneByOne(t *testing.T) {
 	// Anti-entropy, by the member of the release before, too.
 	set(t, c, map[string]string{"hint_bytes_max": "0"})
 	for _, p := range c.Members {
-		proctest.Wait(t, p.Name+" to know that there are to be no hints", func(context.Context) error {
+		wait.For(t, p.Name+" to know that there are to be no hints", func(context.Context) error {
 			s, err := call(t, p, "state", nil)
 			if err == nil && s.Settings.HintBytesMax > 0 {
 				err = errors.New("it does not")

@@ -20,6 +20,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/devcluster"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // patience bounds every wait. An owner that has missed a write gets it with its next exchange.
@@ -104,19 +105,7 @@ func must(t *testing.T, err error) {
 // retry calls do until it succeeds. It makes several attempts even if a slow one has used up the patience.
 func retry(t *testing.T, do func(context.Context) error) {
 	t.Helper()
-	const attemptsMin = 4
-	for attempt, began := 1, time.Now(); ; attempt++ {
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
-		err := do(ctx)
-		cancel()
-		if err == nil {
-			return
-		}
-		if attempt >= attemptsMin && time.Since(began) > patience {
-			t.Fatal(err)
-		}
-		time.Sleep(20 * time.Millisecond)
-	}
+	wait.Limits{Within: patience, Attempt: patience, AttemptsMin: 4}.For(t, "an attempt to succeed", do)
 }
 
 // atOwners keeps a write from being acknowledged while only a fallback has it. Readers get changes from owners alone.

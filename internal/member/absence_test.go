@@ -14,6 +14,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/internal/request"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -27,7 +28,7 @@ type testBucket struct {
 func (c *testCluster) bucketOf(t *testing.T, of *ringdv1.BucketType) testBucket {
 	t.Helper()
 	of.Timeout = durationpb.New(time.Minute)
-	until(t, "the bucket type is created", func() bool {
+	wait.Until(t, "the bucket type is created", func() bool {
 		_, err := api.NewAdmin(c.members[0]).CreateBucketType(t.Context(), &ringdv1.CreateBucketTypeRequest{BucketType: of})
 		_, exists := c.members[0].State().BucketType(of.Name) // an election may leave the outcome unknown
 		return err == nil || exists

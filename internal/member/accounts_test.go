@@ -10,6 +10,7 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // startIsRefused checks that a member does not start, and says why.
@@ -101,7 +102,7 @@ func TestAccountsReachAGatewayAtOnce(t *testing.T) {
 	for range 3 {
 		s.newUser(t, "app", oneBucket("b"), toRead)
 		must(t, whoAmI())
-		until(t, "the gateway reads", func() bool {
+		wait.Until(t, "the gateway reads", func() bool {
 			return errOf(ringdv1.NewKVClient(conn).Get(t.Context(), &ringdv1.GetRequest{Key: keyInBucket("b")})) == nil
 		})
 		must(t, errOf(s.accounts.RemoveUser(t.Context(), &ringdv1.RemoveUserRequest{Name: "app"})))

@@ -11,6 +11,7 @@ import (
 	"github.com/ringd/ringd/handoff"
 	"github.com/ringd/ringd/handoff/upkeep"
 	"github.com/ringd/ringd/internal/member/keeper"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
 )
@@ -149,6 +150,6 @@ func TestActions(t *testing.T) {
 		storeAt(t, b, k)
 		setRecord(t, a.data.Engine(), dataKey(4, k), []byte("damaged"))
 		failsWith(t, "read", failureOf(ask(t, a, a, 4, replica.Read{Key: k})), replica.KindCorrupt)
-		until(t, "the record is restored", func() bool { return metric(t, a.observer.registry, "records_restored_total") == 1 })
+		wait.Until(t, "the record is restored", func() bool { return metric(t, a.observer.registry, "records_restored_total") == 1 })
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -17,7 +18,7 @@ func TestAdviceTellsSlowOwnersFromMissingOnes(t *testing.T) {
 		return errOf(a.Get(t.Context(), replica.Get{Key: key("k"), Options: o}))
 	}
 	hold[replica.Read](t, c.filters[b])
-	until(t, "a longer timeout is advised", func() bool {
+	wait.Until(t, "a longer timeout is advised", func() bool {
 		return strings.Contains(fmt.Sprint(read(replica.Options{Timeout: 50 * time.Millisecond})), "a longer timeout helps")
 	})
 	c.filters[b].clear()
@@ -26,7 +27,7 @@ func TestAdviceTellsSlowOwnersFromMissingOnes(t *testing.T) {
 		func() error { return read(replica.Options{}) },
 		func() error { return errOf(a.Write(t.Context(), writeOf(key("k"), "v"))) },
 	} {
-		until(t, "a lower r or w is advised", func() bool {
+		wait.Until(t, "a lower r or w is advised", func() bool {
 			text := fmt.Sprint(request())
 			return strings.Contains(text, "reaches only 1 of the 2 owners") && strings.Contains(text, "lower r or w") && !strings.Contains(text, "timeout")
 		})

@@ -9,6 +9,7 @@ import (
 	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -67,7 +68,7 @@ func TestRequests(t *testing.T) {
 			<-m.unawaited
 		}
 		must(t, m.Send(t.Context(), writeOf(key("sent"), "taken")))
-		until(t, "the write has ended", func() bool { return len(m.unawaited) == 0 })
+		wait.Until(t, "the write has ended", func() bool { return len(m.unawaited) == 0 })
 		equal(t, "values", values(t, m, key("sent")), []string{"taken"})
 	})
 	t.Run("contexts are sealed with the secret", func(t *testing.T) {
@@ -79,12 +80,12 @@ func TestRequests(t *testing.T) {
 			t.Skip("the file system does not report its size")
 		}
 		c.set(t, func(s *state.Settings) { s.DiskReserveBytes = 1 << 60 })
-		until(t, "writes are refused", func() bool { return write() != nil })
+		wait.Until(t, "writes are refused", func() bool { return write() != nil })
 		if d := m.Disk(); !d.Full || d.ReserveBytes != 1<<60 || d.FreeBytes <= 0 || d.StoreBytes <= 0 {
 			t.Errorf("disk: %+v", d)
 		}
 		c.set(t, func(s *state.Settings) { s.DiskReserveBytes = 1 })
-		until(t, "writes are taken", func() bool { return write() == nil })
+		wait.Until(t, "writes are taken", func() bool { return write() == nil })
 	})
 	t.Run("a member that does not serve refuses everything", func(t *testing.T) {
 		m.serving.Store(false)

@@ -15,6 +15,7 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/handoff/upkeep"
 	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
@@ -45,7 +46,7 @@ func startCluster(t *testing.T, size int) *testCluster {
 	}
 	for _, m := range c.members {
 		// Only new streams use the filters, and a stream that is being opened survives SetPeers.
-		until(t, "all streams pass the filters", func() bool {
+		wait.Until(t, "all streams pass the filters", func() bool {
 			m.peers.SetPeers(nil)
 			connect(t, c.members...)
 			return !slices.ContainsFunc(c.members, func(to *Member) bool { return to != m && !c.isFiltered(t, m, to) })
@@ -96,7 +97,7 @@ func connect(t *testing.T, members ...*Member) {
 	for _, from := range members {
 		for _, to := range members {
 			for p, message := range probes {
-				until(t, "the members are connected", func() bool { return ask(t, from, to, ring.PartitionID(p), message) != nil })
+				wait.Until(t, "the members are connected", func() bool { return ask(t, from, to, ring.PartitionID(p), message) != nil })
 			}
 		}
 	}

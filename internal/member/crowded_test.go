@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/internal/monitor/reading"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -25,11 +26,11 @@ func TestAlarmForSiblingsLastsAsLongAsTheSiblings(t *testing.T) {
 		w.Context = r.Context
 		must(t, errOf(m.coord.Write(t.Context(), w, false)))
 	}
-	until(t, "the alarm is raised", raised)
+	wait.Until(t, "the alarm is raised", raised)
 	resolve("first")
-	until(t, "the first key is forgotten", func() bool { return m.read().Crowded.Keys < 2 })
+	wait.Until(t, "the first key is forgotten", func() bool { return m.read().Crowded.Keys < 2 })
 	equal(t, "crowded keys", m.read().Crowded, reading.Crowded{Keys: 1, Siblings: 25})
 	equal(t, "the alarm is raised", raised(), true)
 	resolve("second")
-	until(t, "the alarm is cleared", func() bool { return !raised() })
+	wait.Until(t, "the alarm is cleared", func() bool { return !raised() })
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/ringd/ringd/internal/peer"
 	"github.com/ringd/ringd/internal/peer/peerpb"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/ring"
 )
 
@@ -48,7 +49,7 @@ func TestDirectConnectionsWithTLS(t *testing.T) {
 	secure := func(c *Config) { c.TLS.Dir = ca.MemberDir(c.Name) }
 	a := startMemberWith(t, "a", secure)
 	b := startMemberWith(t, "b", secure, a.Endpoints().GRPC)
-	until(t, "the members share a direct connection", func() bool {
+	wait.Until(t, "the members share a direct connection", func() bool {
 		return a.peers.Reachable(b.dir.ID()) && b.peers.Reachable(a.dir.ID()) && a.peers.Stats()[0].Shared && b.peers.Stats()[0].Shared
 	})
 	for what, dir := range map[string]string{

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -140,7 +141,7 @@ func TestJoinAndDrain(t *testing.T) {
 	c.set(t, func(s *state.Settings) { s.Elastic = true })
 	b := startMemberWith(t, "b", func(c *Config) { c.AutoCommit = true }, a.Endpoints().GRPC)
 	self := func() state.Member { return b.State().Members[b.dir.ID()] }
-	until(t, "the member has its slots", func() bool { return self().Placed && len(b.State().Moves) == 0 })
+	wait.Until(t, "the member has its slots", func() bool { return self().Placed && len(b.State().Moves) == 0 })
 	equal(t, "moves", metric(t, a.observer.registry, "moves_handed_over_total") > 0, true)
 	drain := func() error { return b.Drain(t.Context()) }
 

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // joinGroup joins a group of a bucket of the default type, and waits for the first response.
@@ -33,7 +34,7 @@ func TestFeedsUnderGrants(t *testing.T) {
 	ann, bob := s.newUser(t, "ann", oneBucket("a"), toList, toRead), s.newUser(t, "bob", oneBucket("b"), toList, toRead)
 	// begins begins a group, or returns why it is refused.
 	begins := func(conn *grpc.ClientConn, bucket, group string) (err error) {
-		until(t, "the group begins or is refused", func() bool {
+		wait.Until(t, "the group begins or is refused", func() bool {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			_, err = joinGroup(ctx, conn, bucket, group)
@@ -49,7 +50,7 @@ func TestFeedsUnderGrants(t *testing.T) {
 		lister, reader := s.newUser(t, "lister", oneBucket("a"), toList), s.newUser(t, "reader", oneBucket("a"), toRead)
 		for conn, want := range map[*grpc.ClientConn]string{ann: "[a]", bob: "[b]", s.admin: "[ a b]", lister: "[]", reader: "[]"} {
 			var buckets []string
-			until(t, "the groups are listed", func() bool {
+			wait.Until(t, "the groups are listed", func() bool {
 				list, err := ringdv1.NewGroupsClient(conn).ListGroups(t.Context(), new(ringdv1.ListGroupsRequest))
 				for _, g := range list.GetGroups() {
 					buckets = append(buckets, string(g.Bucket))
@@ -93,7 +94,7 @@ func TestFeedsUnderGrants(t *testing.T) {
 	t.Run("a user can't take all streams", func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		until(t, "earlier readers have left", func() bool { return s.core.FeedReaders() == 0 })
+		wait.Until(t, "earlier readers have left", func() bool { return s.core.FeedReaders() == 0 })
 		limit := int(min(2048, s.memory.Total>>19)) // two for each MiB
 		takeAll := func(user, bucket string) (n int, err error) {
 			var conn *grpc.ClientConn
@@ -119,7 +120,7 @@ func TestFeedsUnderGrants(t *testing.T) {
 	})
 	t.Run("a reader of a group ends with its grant", func(t *testing.T) {
 		var stream ringdv1.Feeds_GroupChangesClient
-		until(t, "the reader joins", func() bool {
+		wait.Until(t, "the reader joins", func() bool {
 			var err error
 			stream, err = joinGroup(t.Context(), bob, "b", "h")
 			return err == nil

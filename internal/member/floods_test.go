@@ -12,6 +12,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/access/connlimit"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 func TestCallersWithoutGrantsAreLimited(t *testing.T) {
@@ -73,7 +74,7 @@ func (s secured) testHealthWatches(t *testing.T) {
 	}
 	refusedWith(t, watch(ctx), codes.ResourceExhausted, "health watches")
 	cancel()
-	until(t, "ended watches make room", func() bool { return watch(t.Context()) == nil })
+	wait.Until(t, "ended watches make room", func() bool { return watch(t.Context()) == nil })
 }
 
 func (s secured) testManyActs(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/access/admission"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -50,7 +51,7 @@ func TestForwardedWrites(t *testing.T) {
 		result := async(func() error { return forward(first, newWrite()) })
 		h := receive(t, "the copy", held)
 		equal(t, "the sender's deadline holds", time.Until(h.Deadline) <= answerWithin, true)
-		until(t, "the write is counted", func() bool { return first.admitter.Read().UnderWay[admission.Write] == 1 })
+		wait.Until(t, "the write is counted", func() bool { return first.admitter.Read().UnderWay[admission.Write] == 1 })
 		h.answer(replica.StoreAnswer{Durable: true})
 		must(t, receive(t, "the result", result))
 	})
@@ -60,7 +61,7 @@ func TestForwardedWrites(t *testing.T) {
 		h := receive(t, "the write", held)
 		equal(t, "writes under way", other.admitter.Read().UnderWay[admission.Write], 1)
 		other.peers.SetPeers(slices.DeleteFunc([]ring.MemberID{first.dir.ID(), second.dir.ID()}, func(id ring.MemberID) bool { return id == h.To }))
-		until(t, "the write ends", func() bool { return len(other.unawaited) == 0 || len(held) > 0 })
+		wait.Until(t, "the write ends", func() bool { return len(other.unawaited) == 0 || len(held) > 0 })
 		equal(t, "further attempts", len(held), 0)
 		connect(t, c.members...)
 	})
@@ -75,7 +76,7 @@ func TestForwardedWrites(t *testing.T) {
 		result := async(func() error { return errOf(first.Write(t.Context(), newWrite())) })
 		h := receive(t, "the copy", held)
 		began, closed := time.Now(), async(first.Close)
-		until(t, "the member stops", func() bool { return errOf(ReadEndpoints(first.config.DataDir)) != nil })
+		wait.Until(t, "the member stops", func() bool { return errOf(ReadEndpoints(first.config.DataDir)) != nil })
 		equal(t, "serving", first.Self().Serving, false)
 		for range 50 { // the vnodes and the streams still work
 			if (failureOf(ask(t, first, first, 3, replica.Status{})) != nil || ask(t, first, other, 3, replica.Status{}) == nil) && time.Since(began) < stopWithin {

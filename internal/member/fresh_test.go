@@ -11,6 +11,7 @@ import (
 	"github.com/ringd/ringd/api"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -20,7 +21,7 @@ func TestCommandsReadTheAgreedStateFresh(t *testing.T) {
 	t.Parallel()
 	a, ctx := startCluster(t, 1).members[0], t.Context()
 	gateway := startMemberWith(t, "gateway", func(c *Config) { c.Role = state.RoleGateway }, a.Endpoints().GRPC)
-	until(t, "the gateway knows the leader", func() bool { return gateway.node.Refresh(ctx) == nil })
+	wait.Until(t, "the gateway knows the leader", func() bool { return gateway.node.Refresh(ctx) == nil })
 	there, here := api.NewAdmin(a), api.NewAdmin(gateway)
 	stage := func(zone string) {
 		must(t, errOf(there.StageChange(ctx, &ringdv1.StageChangeRequest{Changes: []*ringdv1.MemberChange{{Member: "a", Zone: &zone}}})))

@@ -11,6 +11,7 @@ import (
 	"github.com/ringd/ringd/api"
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -28,9 +29,9 @@ func TestGatewayIsAsked(t *testing.T) {
 		members = append(members, startMember(t, name, join...))
 	}
 	front := startMemberWith(t, "front", func(c *Config) { c.Role = state.RoleGateway }, members[0].Endpoints().GRPC)
-	until(t, "all members are known", func() bool { return len(front.State().Members) == 4 })
+	wait.Until(t, "all members are known", func() bool { return len(front.State().Members) == 4 })
 	commitAll(t, front, nil)
-	until(t, "the owners are known", func() bool { return members[0].State().Ring.HasOwners() })
+	wait.Until(t, "the owners are known", func() bool { return members[0].State().Ring.HasOwners() })
 	self, to := members[0].dir.ID(), front.dir.ID()
 	k := replica.Key{Type: "default", Bucket: "b", Key: "k"}
 	for _, m := range []replica.Message{
@@ -40,7 +41,7 @@ func TestGatewayIsAsked(t *testing.T) {
 		replica.Forward{Write: replica.Write{Key: k, Value: []byte("v"), Request: [16]byte{2}, Options: replica.Options{Sloppy: replica.Off}}},
 	} {
 		var a replica.Answer
-		until(t, "the message is not lost", func() bool { // streams are opened anew once a member's start is counted
+		wait.Until(t, "the message is not lost", func() bool { // streams are opened anew once a member's start is counted
 			done := make(chan replica.Event, 1)
 			members[0].coord.Ask(replica.Envelope{
 				From: self, To: to, Epoch: front.State().Ring.Epoch(), Partition: ring.PartitionID(0),
@@ -56,7 +57,7 @@ func TestGatewayIsAsked(t *testing.T) {
 
 	// A gateway serves clients, and answers an operator although it has no store.
 	connect(t, append(members, front)...)
-	until(t, "all owners serve", func() bool { return errOf(front.Get(t.Context(), replica.Get{Key: k, Options: allOwners})) == nil })
+	wait.Until(t, "all owners serve", func() bool { return errOf(front.Get(t.Context(), replica.Get{Key: k, Options: allOwners})) == nil })
 	put(t, front, k, "v")
 	equal(t, "values", values(t, front, k), []string{"v"})
 	equal(t, "disk", front.Disk(), api.Disk{})

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/handoff/upkeep"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -43,16 +44,16 @@ func TestLostSlotsAreGivenBack(t *testing.T) {
 		members = append(members, startMember(t, name, members[0].Endpoints().GRPC))
 	}
 	a := members[0]
-	until(t, "three members are known", func() bool { return len(a.State().Members) == 3 })
+	wait.Until(t, "three members are known", func() bool { return len(a.State().Members) == 3 })
 	commitAll(t, a, nil)
 	lone := replica.NewBucketType("lone", 1)
 	agree(t, func() error { return a.Apply(t.Context(), state.Command{CreateBucketType: &lone}) })
 	before := a.State()
 	d := startMember(t, "d", a.Endpoints().GRPC)
 	members = append(members, d)
-	until(t, "a fourth member is known", func() bool { return len(a.State().Members) == 4 })
+	wait.Until(t, "a fourth member is known", func() bool { return len(a.State().Members) == 4 })
 	commitAll(t, a, map[ring.MemberID]state.Change{d.dir.ID(): {Join: true}})
-	until(t, "all slots have moved", func() bool { return len(d.State().Moves) == 0 && d.State().Version == a.State().Version })
+	wait.Until(t, "all slots have moved", func() bool { return len(d.State().Moves) == 0 && d.State().Version == a.State().Version })
 
 	var keys []replica.Key
 	for i := range 300 {
@@ -80,10 +81,10 @@ func TestLostSlotsAreGivenBack(t *testing.T) {
 		return err == nil && len(g.Object.Siblings) == 1 && string(g.Object.Siblings[0].Value) == k.Key
 	}
 	for _, k := range keys {
-		until(t, "key "+k.Key+" is given back", func() bool { return has(k) })
+		wait.Until(t, "key "+k.Key+" is given back", func() bool { return has(k) })
 	}
 	for p := range d.State().Ring.Partitions() {
-		until(t, fmt.Sprintf("what is left of partition %d is dropped", p), func() bool {
+		wait.Until(t, fmt.Sprintf("what is left of partition %d is dropped", p), func() bool {
 			left, ok := ask(t, d, d, ring.PartitionID(p), replica.Leftovers{}).(replica.LeftoversAnswer)
 			return ok && !left.Any
 		})

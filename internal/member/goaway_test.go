@@ -16,6 +16,7 @@ import (
 	"github.com/ringd/ringd/cluster"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // writesAcross calls act while a gRPC client without retries writes through the first of the members that accepts its
@@ -49,7 +50,7 @@ func writesAcross(t *testing.T, act func(), members ...*Member) error {
 	defer ended.Store(true)
 	someMore := func() {
 		enough := writes.Load() + 20
-		until(t, "the client has written", func() bool { return writes.Load() > enough })
+		wait.Until(t, "the client has written", func() bool { return writes.Load() > enough })
 	}
 	someMore()
 	act()

@@ -13,6 +13,7 @@ import (
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/access/audit"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 func TestGrants(t *testing.T) {
@@ -72,7 +73,7 @@ func (s secured) testOverflow(t *testing.T) {
 			Changes: []*ringdv1.Change{{Change: &ringdv1.Change_Increment{Increment: crdt.DeltaMax}}},
 		}))
 	}
-	until(t, "the counter is full", func() bool {
+	wait.Until(t, "the counter is full", func() bool {
 		err := increment(s.admin)
 		return err != nil && strings.Contains(err.Error(), "the counter is at")
 	})

@@ -19,6 +19,7 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/access/connlimit"
 	"github.com/ringd/ringd/internal/monitor/reading"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -85,7 +86,7 @@ func stop(t *testing.T, m *Member) {
 	}
 	must(t, m.Close())
 	receive(t, "the end of all requests", m.inFlight.Close())
-	until(t, "admission counts no request", func() bool { return m.admitter.Read().Idle() })
+	wait.Until(t, "admission counts no request", func() bool { return m.admitter.Read().Idle() })
 	equal(t, "unawaited writes after Close", len(m.unawaited), 0)
 	equal(t, "transfers after Close", len(m.keeper.ReadTransfers().Running), 0)
 	equal(t, "large reads after Close", m.coord.HasLargeReads(), false)
@@ -174,22 +175,6 @@ func metric(t *testing.T, from prometheus.Gatherer, name string, labels ...strin
 	return sum
 }
 
-// until polls a condition until it holds.
-func until(t *testing.T, what string, is func() bool) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute) // t.Context has ended in a cleanup
-	defer cancel()
-	ticker := time.NewTicker(20 * time.Millisecond)
-	defer ticker.Stop()
-	for !is() {
-		select {
-		case <-ctx.Done():
-			t.Fatalf("timed out waiting until %s", what)
-		case <-ticker.C:
-		}
-	}
-}
-
 func commitAll(t *testing.T, m *Member, changes map[ring.MemberID]state.Change) {
 	t.Helper()
 	if changes != nil {
@@ -208,7 +193,7 @@ func commitAll(t *testing.T, m *Member, changes map[ring.MemberID]state.Change) 
 func agree(t *testing.T, propose func() error) {
 	t.Helper()
 	unknown := false
-	until(t, "a change is agreed on", func() bool {
+	wait.Until(t, "a change is agreed on", func() bool {
 		switch err := propose(); {
 		case err == nil:
 		case replica.KindOf(err) == replica.KindUnknown:

@@ -17,6 +17,7 @@ import (
 	"github.com/ringd/ringd/internal/access/certs"
 	"github.com/ringd/ringd/internal/access/connlimit"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // The tests of the routes are in internal/front/http.
@@ -83,7 +84,7 @@ func TestTheHTTPAPIHasTheLoginsTheAuditLogAndTheMetricsOfGRPC(t *testing.T) {
 func startAlone(t *testing.T, change func(*Config)) *Member {
 	m := startMemberWith(t, "a", func(c *Config) { c.Replicas, c.Logger = 1, discard; change(c) })
 	commitAll(t, m, nil)
-	until(t, "the member takes writes", func() bool { return errOf(m.Client().Bucket("b").Put(t.Context(), "k", []byte("v"))) == nil })
+	wait.Until(t, "the member takes writes", func() bool { return errOf(m.Client().Bucket("b").Put(t.Context(), "k", []byte("v"))) == nil })
 	return m
 }
 
@@ -176,7 +177,7 @@ func TestAStoppingMemberEndsHTTPRequestsAndRefusesNewOnes(t *testing.T) {
 		answers(t, writing.exchange("PUT "+httpKey+" HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\nExpect: 100-continue\r\n\r\n"), 100, "")
 		stopped := async(m.Close)
 		var refusal string
-		until(t, "new requests are refused", func() bool {
+		wait.Until(t, "new requests are refused", func() bool {
 			refusal = idle.get(httpKey)
 			return !strings.HasPrefix(refusal, "200")
 		})

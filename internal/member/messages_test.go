@@ -8,6 +8,7 @@ import (
 	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -86,7 +87,7 @@ func TestMessagesBetweenMembers(t *testing.T) {
 		empty, err := ring.New(ring.Config{Seed: 1, Partitions: 8, Replicas: 2})
 		must(t, err)
 		var newer *state.State
-		until(t, "b has asked the leader, a", func() bool {
+		wait.Until(t, "b has asked the leader, a", func() bool {
 			a, b = b, a
 			newer, err = b.coord.WithOwners(t.Context(), &state.State{Ring: empty})
 			return replica.KindOf(err) != replica.KindUnavailable && b.Roles()[a.dir.ID()] == "leader"

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -17,10 +18,10 @@ func TestMembersJoinAndLeave(t *testing.T) {
 	for _, name := range []string{"b", "c"} {
 		members = append(members, startMember(t, name, members[0].Endpoints().GRPC))
 	}
-	until(t, "three members are known", func() bool { return len(members[0].State().Members) == 3 })
+	wait.Until(t, "three members are known", func() bool { return len(members[0].State().Members) == 3 })
 	commitAll(t, members[0], nil)
 	for _, m := range members {
-		until(t, "all know the owners", func() bool { return m.State().Ring.HasOwners() })
+		wait.Until(t, "all know the owners", func() bool { return m.State().Ring.HasOwners() })
 	}
 	put := func(m *Member, i int) {
 		_, err := m.Write(t.Context(), replica.Write{
@@ -47,7 +48,7 @@ func TestMembersJoinAndLeave(t *testing.T) {
 		}
 		return true
 	}
-	until(t, "all slots have moved", settled)
+	wait.Until(t, "all slots have moved", settled)
 	check := func(m *Member) {
 		for i := range 500 {
 			g, err := m.Get(t.Context(), replica.Get{Key: replica.Key{Type: "default", Bucket: "b", Key: fmt.Sprint(i)}, Options: replica.Options{R: replica.All, Timeout: time.Minute}})
@@ -58,6 +59,6 @@ func TestMembersJoinAndLeave(t *testing.T) {
 	}
 	check(members[4])
 	commitAll(t, members[2], map[ring.MemberID]state.Change{members[0].dir.ID(): {Leave: true}})
-	until(t, "the member that leaves is out", func() bool { return members[2].State().Removed[members[0].dir.ID()] })
+	wait.Until(t, "the member that leaves is out", func() bool { return members[2].State().Removed[members[0].dir.ID()] })
 	check(members[3])
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/internal/access/certs"
 	"github.com/ringd/ringd/internal/monitor/metrics"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -40,7 +41,7 @@ func TestMetricsTellWhatHappened(t *testing.T) {
 	for range 3 {
 		put(t, m, key("k"), fmt.Sprint("12345", len(values(t, m, key("k")))))
 	}
-	until(t, "the members see each other", func() bool { return metric(t, m.observer.registry, "peer_gossip_alive") == 2 })
+	wait.Until(t, "the members see each other", func() bool { return metric(t, m.observer.registry, "peer_gossip_alive") == 2 })
 	for name, want := range map[string]int{
 		"request_written_bytes_total": 18, "request_read_bytes_total": 18, "key_siblings": 3, "members": 3, "peer_up": 2,
 		"slots_owned": m.State().Ring.Partitions(), "serving": 1, "alarm_active": 0, "disk_full": 0,
@@ -85,7 +86,7 @@ func TestTopSumsTheMembers(t *testing.T) {
 	must(t, errOf(ringdv1.NewDataTypesClient(conn).Fetch(t.Context(), &ringdv1.FetchRequest{Key: set})))
 	monitor := ringdv1.NewMonitorClient(conn)
 	var top *ringdv1.TopResponse
-	until(t, "all members answer", func() bool {
+	wait.Until(t, "all members answer", func() bool {
 		var err error
 		top, err = monitor.Top(t.Context(), &ringdv1.TopRequest{By: ringdv1.TopRequest_SIBLINGS})
 		must(t, err)

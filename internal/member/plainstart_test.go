@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/ringd/ringd/internal/peer/peerpb"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // A member of a cluster with accounts is restarted with --tls-transition. It already listens while it asks the others
@@ -29,7 +30,7 @@ func TestFailingStartServesNoPlainMember(t *testing.T) {
 	must(t, s.Close())
 
 	// The start may fail before the call arrives, or find its port taken. Then the test starts the member again.
-	until(t, "the starting member answers", func() bool {
+	wait.Until(t, "the starting member answers", func() bool {
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan error)
 		go func() {

@@ -10,6 +10,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // An older member would look for the keys of a collection in the wrong partitions.
@@ -34,7 +35,7 @@ func TestCollectionsNeedUpgradedMembers(t *testing.T) {
 	upgraded := old
 	upgraded.WireMax = DefaultConfig().WireMax
 	m := startConfig(t, upgraded)
-	until(t, "the upgrade is recorded", func() bool { return a.State().Has(state.CapabilityRanges) })
+	wait.Until(t, "the upgrade is recorded", func() bool { return a.State().Has(state.CapabilityRanges) })
 	must(t, errOf(admin.CreateBucketType(t.Context(), create)))
 	stop(t, m)
 	startIsRefused(t, old, `the bucket type "orders" has a separator`)

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // TestRequestRate: the rate of a bucket type limits requests for its keys and no others, from when it is set
@@ -46,7 +47,7 @@ func TestRequestRate(t *testing.T) {
 	if _, err := admin.CreateBucketType(t.Context(), &ringdv1.CreateBucketTypeRequest{BucketType: rate(1)}); err != nil {
 		t.Fatal(err)
 	}
-	until(t, "the rate binds", func() bool { return refused("slow") > 0 })
+	wait.Until(t, "the rate binds", func() bool { return refused("slow") > 0 })
 	if n := refused(""); n > 0 {
 		t.Errorf("%d of another type are refused", n)
 	}
@@ -55,10 +56,10 @@ func TestRequestRate(t *testing.T) {
 		if _, err := admin.UpdateBucketType(t.Context(), &ringdv1.UpdateBucketTypeRequest{BucketType: &ringdv1.BucketType{Name: "default", RequestRate: &one}}); err != nil {
 			t.Fatal(err)
 		}
-		until(t, "the default type's rate binds", func() bool { return refused(name) > 0 })
+		wait.Until(t, "the default type's rate binds", func() bool { return refused(name) > 0 })
 	}
 	if _, err := admin.UpdateBucketType(t.Context(), &ringdv1.UpdateBucketTypeRequest{BucketType: rate(0)}); err != nil {
 		t.Fatal(err)
 	}
-	until(t, "the rate is gone", func() bool { return refused("slow") == 0 })
+	wait.Until(t, "the rate is gone", func() bool { return refused("slow") == 0 })
 }

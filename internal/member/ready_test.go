@@ -6,13 +6,15 @@ import (
 	"time"
 
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // awaitReadiness waits until /readyz and gRPC's health service both give the wanted answer.
 func awaitReadiness(t *testing.T, what string, m *Member, want bool) {
 	t.Helper()
 	health := healthpb.NewHealthClient(connectWith(t, m, ""))
-	until(t, what, func() bool {
+	wait.Until(t, what, func() bool {
 		r, err := health.Check(t.Context(), new(healthpb.HealthCheckRequest))
 		return err == nil && (r.Status == healthpb.HealthCheckResponse_SERVING) == want && (readyStatus(m) == http.StatusOK) == want
 	})

@@ -7,6 +7,7 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/internal/testing/redistest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 func TestRedisClientsWaitForAdmission(t *testing.T) {
@@ -19,7 +20,7 @@ func TestRedisClientsWaitForAdmission(t *testing.T) {
 		t.Fatal(err)
 	}
 	conn := redistest.Dial(t, m.Endpoints().Redis)
-	until(t, "admission refuses a command", func() bool {
+	wait.Until(t, "admission refuses a command", func() bool {
 		conn.Talk("EXISTS k => 0")
 		return m.admitter.Read().Verdicts[admission.Read][admission.RefusedRate] > 0
 	})

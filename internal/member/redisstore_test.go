@@ -18,6 +18,7 @@ import (
 	"github.com/ringd/ringd/internal/access/audit"
 	"github.com/ringd/ringd/internal/redis/script"
 	"github.com/ringd/ringd/internal/request"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -44,7 +45,7 @@ func executeAt(t *testing.T, m *Member, lines string) string {
 
 func awaitRedisType(t *testing.T, members ...*Member) {
 	for _, m := range members {
-		until(t, "the type for Redis exists", func() bool { return executeAt(t, m, "exists k") == ":0" })
+		wait.Until(t, "the type for Redis exists", func() bool { return executeAt(t, m, "exists k") == ":0" })
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/handoff"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -160,14 +161,14 @@ func TestAcceptingALoss(t *testing.T) {
 	}
 	a := startConfig(t, c.members[0].config)
 	refuses(a, "can't be reached")
-	until(t, "the losses are known", func() bool { return a.Incomplete().Mending == 8 })
+	wait.Until(t, "the losses are known", func() bool { return a.Incomplete().Mending == 8 })
 
 	config := c.members[1].config
 	config.Join = []string{a.Endpoints().GRPC}
 	b := startConfig(t, config)
-	until(t, "the starts are counted", func() bool { return a.Self().StartCommitted && b.Self().StartCommitted })
+	wait.Until(t, "the starts are counted", func() bool { return a.Self().StartCommitted && b.Self().StartCommitted })
 	connect(t, a, b)
-	until(t, "the partition is stuck", func() bool { return slices.Contains(a.Incomplete().Stuck, 3) })
+	wait.Until(t, "the partition is stuck", func() bool { return slices.Contains(a.Incomplete().Stuck, 3) })
 	b.serving.Store(false)
 	refuses(a, "stopping")
 	b.serving.Store(true)

@@ -9,6 +9,7 @@ import (
 	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
@@ -77,7 +78,7 @@ func TestSalvage(t *testing.T) {
 			return a.Apply(t.Context(), state.Command{DeleteBucketType: &state.DeleteBucketType{Name: "again"}})
 		})
 		run(t, fill(t, keyIn(a, "again", 3), newKey()), api.SalvageProgress{ObjectsRead: 1, CopiesChanged: 2})
-		until(t, "the name is free", func() bool { return len(a.State().HoldersOfDeleted("again")) == 0 })
+		wait.Until(t, "the name is free", func() bool { return len(a.State().HoldersOfDeleted("again")) == 0 })
 		agree(t, create)
 		share(t, a, b)
 		run(t, fill(t, keyIn(a, "again", 3), newKey()), api.SalvageProgress{ObjectsRead: 1, CopiesChanged: 2})
@@ -103,9 +104,9 @@ func TestSalvage(t *testing.T) {
 		store := fill(t, keys...)
 		run(t, store, api.SalvageProgress{ObjectsRead: 2, CopiesChanged: 2, ObjectsHinted: 2})
 		run(t, store, api.SalvageProgress{ObjectsRead: 2})
-		until(t, "the hints are counted", func() bool { h := a.Transfers().Hints; return h.Kept == 2 && h.KeptBytes > 2 })
+		wait.Until(t, "the hints are counted", func() bool { h := a.Transfers().Hints; return h.Kept == 2 && h.KeptBytes > 2 })
 		c.filters[b].clear()
-		until(t, "the hints are delivered", func() bool { return a.Transfers().Hints == api.HintTotals{Stored: 2, Delivered: 2} })
+		wait.Until(t, "the hints are delivered", func() bool { return a.Transfers().Hints == api.HintTotals{Stored: 2, Delivered: 2} })
 		equal(t, "the owner has the keys", holds(b, keys[0]) && holds(b, keys[1]), true)
 	})
 	t.Run("an owner fails, and hints are refused", func(t *testing.T) {

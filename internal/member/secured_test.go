@@ -18,6 +18,7 @@ import (
 	"github.com/ringd/ringd/internal/access/audit"
 	"github.com/ringd/ringd/internal/access/certs"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 const adminPassword = "the first password"
@@ -47,7 +48,7 @@ func startSecured(t *testing.T) secured {
 	commitAll(t, s.Member, nil)
 	s.admin = s.as(t, "admin")
 	s.accounts = ringdv1.NewAccountsClient(s.admin)
-	until(t, "the member takes writes", func() bool {
+	wait.Until(t, "the member takes writes", func() bool {
 		return errOf(ringdv1.NewKVClient(s.admin).Put(t.Context(), &ringdv1.PutRequest{Key: keyInBucket("b")})) == nil
 	})
 	return s

@@ -32,6 +32,7 @@ import (
 	"github.com/ringd/ringd/internal/access/connlimit"
 	"github.com/ringd/ringd/internal/member/data"
 	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -122,7 +123,7 @@ func TestStartAppliesTheConfig(t *testing.T) {
 			line, _ := bufio.NewReader(conn).ReadString('\n')
 			equal(t, "ready without owners", line, "HTTP/1.1 200 OK\r\n")
 		}
-		until(t, "the connection counts as unused", func() bool {
+		wait.Until(t, "the connection counts as unused", func() bool {
 			return metric(t, m.observer.registry, "connections", listener, connlimit.Unused.String()) > 0
 		})
 		must(t, conn.Close())
@@ -134,7 +135,7 @@ func TestStartAppliesTheConfig(t *testing.T) {
 		w.Expiry = time.Now().Add(ttl).UnixMilli()
 		must(t, errOf(m.Write(t.Context(), w)))
 	}
-	until(t, "the sweep deletes a key", func() bool { return m.metrics.Expired.Load() > 0 })
+	wait.Until(t, "the sweep deletes a key", func() bool { return m.metrics.Expired.Load() > 0 })
 	equal(t, "values", values(t, m, key("live")), []string{"v"})
 }
 

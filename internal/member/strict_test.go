@@ -13,6 +13,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -42,7 +43,7 @@ func TestStrictKeys(t *testing.T) {
 	}
 	t.Run("no campaign", func(t *testing.T) {
 		// The partition's first new key campaigns, and so does a write whose offer is overdue.
-		until(t, "a new key is written through all members without a campaign", func() bool {
+		wait.Until(t, "a new key is written through all members without a campaign", func() bool {
 			k, leader := keyIn(front, "three", 2), c.owner(2, 0)
 			before := metric(t, leader.observer.registry, "strict_campaigns_total")
 			for _, m := range all {
@@ -120,7 +121,7 @@ func strictRetries(t *testing.T, clients []strictClient) {
 
 	atMostOnce := &ringdv1.WriteOptions{Delivery: ringdv1.Delivery_DELIVERY_AT_MOST_ONCE}
 	must(t, errOf(b.Put(ctx, &ringdv1.PutRequest{Key: k, Value: []byte("unawaited"), Options: atMostOnce})))
-	until(t, "the unawaited put is applied", func() bool { return a.value("retried") == "unawaited" })
+	wait.Until(t, "the unawaited put is applied", func() bool { return a.value("retried") == "unawaited" })
 }
 
 // strictLargeValues has a value that is stored apart from its record, and one that is read in turn with other large ones.
@@ -207,7 +208,7 @@ func strictRepair(t *testing.T, c *testCluster) {
 	}
 	missed := refuse[replica.Accept](t, c.filters[behind], replica.KindUnavailable, always)
 	strictClientOf(t, leader, "three").put(k.Key, "v")
-	until(t, "the owner has missed the write", func() bool { return missed.Load() > 0 })
+	wait.Until(t, "the owner has missed the write", func() bool { return missed.Load() > 0 })
 	equal(t, "the owners differ", differs(), true)
 	must(t, leader.Repair(t.Context(), scope, func(api.RepairProgress) {}))
 	equal(t, "the owners differ after the repair", differs(), false)
@@ -226,7 +227,7 @@ func strictWithoutMajority(t *testing.T, c *testCluster) {
 
 	for _, m := range others {
 		stop(t, m)
-		until(t, "the connection is lost", func() bool { return !left.coord.Up(m.dir.ID()) })
+		wait.Until(t, "the connection is lost", func() bool { return !left.coord.Up(m.dir.ID()) })
 	}
 	err := put()
 	refusedWith(t, err, codes.Unavailable, "")

@@ -15,6 +15,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // strictClient calls the KV service of one member for keys of one strict bucket type.
@@ -36,7 +37,7 @@ func createStrict(t *testing.T, m *Member, name string, n uint32) error {
 	asked := &ringdv1.BucketType{Name: name, N: n, Strict: true, Timeout: patient}
 	admin := ringdv1.NewAdminClient(plainConn(t, m))
 	var err error
-	until(t, "a leader decides about the bucket type", func() bool {
+	wait.Until(t, "a leader decides about the bucket type", func() bool {
 		_, err = admin.CreateBucketType(t.Context(), &ringdv1.CreateBucketTypeRequest{BucketType: asked})
 		return m.State().BucketTypes[name].Linearizable || status.Code(err) == codes.FailedPrecondition
 	})
@@ -53,7 +54,7 @@ func (c strictClient) key(name string) *ringdv1.Key {
 // get reads a key. It tries again while a slot of the key moves.
 func (c strictClient) get(name string) (r *ringdv1.GetResponse) {
 	c.t.Helper()
-	until(c.t, "a read is answered", func() bool {
+	wait.Until(c.t, "a read is answered", func() bool {
 		var err error
 		if r, err = c.Get(c.t.Context(), &ringdv1.GetRequest{Key: c.key(name)}); err != nil {
 			c.t.Log(err)

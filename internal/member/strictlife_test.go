@@ -1,6 +1,7 @@
 package member
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -44,12 +46,12 @@ func TestStrictKeysSurviveChangesOfOwners(t *testing.T) {
 	change := func(changed map[ring.MemberID]state.Change, staying ...*Member) {
 		t.Helper()
 		commitAll(t, a, changed)
-		until(t, "all slots have moved", func() bool { return len(a.State().Moves) == 0 })
+		wait.Until(t, "all slots have moved", func() bool { return len(a.State().Moves) == 0 })
 		connect(t, staying...)
 		for i, before := range versions {
 			found := kv.get(fmt.Sprint(i))
 			equal(t, "value and version", fmt.Sprint(string(found.Siblings[0].Value), " ", found.Siblings[0].Version), fmt.Sprint(changes, " ", before))
-			until(t, "the key is written", func() bool {
+			wait.Until(t, "the key is written", func() bool {
 				w, err := kv.Put(t.Context(), &ringdv1.PutRequest{
 					Key: kv.key(fmt.Sprint(i)), Value: fmt.Append(nil, changes+1), Context: found.Context, IfMatch: true,
 					RequestId: fmt.Appendf(nil, "%16d", changes), Options: &ringdv1.WriteOptions{Repeated: true},
@@ -64,7 +66,7 @@ func TestStrictKeysSurviveChangesOfOwners(t *testing.T) {
 	d, e := startMember(t, "d", a.Endpoints().GRPC), startMember(t, "e", a.Endpoints().GRPC)
 	change(map[ring.MemberID]state.Change{d.dir.ID(): {Join: true}, e.dir.ID(): {Join: true}}, a, b, leaver, d, e)
 	change(map[ring.MemberID]state.Change{leaver.dir.ID(): {Leave: true}}, a, b, d, e)
-	until(t, "the member that leaves is out", func() bool { return a.State().Removed[leaver.dir.ID()] })
+	wait.Until(t, "the member that leaves is out", func() bool { return a.State().Removed[leaver.dir.ID()] })
 	stop(t, b)
 	change(map[ring.MemberID]state.Change{b.dir.ID(): {Remove: true}}, a, d, e)
 }
@@ -88,7 +90,7 @@ func TestStrictKeysAreForgotten(t *testing.T) {
 		must(t, err)
 		versions[replica.Key{Type: bucketType, Bucket: "b", Key: "expired"}] = expired.Version
 	}
-	for giveUp, tick := time.Now().Add(3*time.Minute), time.Tick(100*time.Millisecond); len(versions) > 0; <-tick {
+	wait.Limits{Within: 3 * time.Minute, Every: 100 * time.Millisecond}.For(t, "the records to be forgotten", func(context.Context) error {
 		for k, before := range versions {
 			if slices.ContainsFunc(members, func(m *Member) bool { return holds(m, k) }) {
 				continue
@@ -99,10 +101,11 @@ func TestStrictKeysAreForgotten(t *testing.T) {
 			t.Log("forgotten: ", k)
 			delete(versions, k)
 		}
-		if time.Now().After(giveUp) {
-			t.Fatalf("these records are still there: %v", versions)
+		if len(versions) > 0 {
+			return fmt.Errorf("these are still there: %v", versions)
 		}
-	}
+		return nil
+	})
 }
 
 // A strict bucket type can be created only after the last member is upgraded. From then on, no older member starts.
@@ -118,7 +121,7 @@ func TestStrictTypeNeedsUpgradedMembers(t *testing.T) {
 	upgraded := old
 	upgraded.WireMax = DefaultConfig().WireMax
 	m := startConfig(t, upgraded)
-	until(t, "the upgrade is recorded", func() bool { return a.State().Has(state.CapabilityStrict) })
+	wait.Until(t, "the upgrade is recorded", func() bool { return a.State().Has(state.CapabilityStrict) })
 	must(t, createStrict(t, m, "locks", 1))
 	stop(t, m)
 	startIsRefused(t, old, `the strict bucket type "locks"`)

@@ -14,6 +14,7 @@ import (
 	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/internal/member/coordinator"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -23,7 +24,7 @@ func TestUpkeepOfAMemberThatIsAlone(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 2)
 	a, b := c.members[0], c.members[1]
-	until(t, "both clocks are known", func() bool {
+	wait.Until(t, "both clocks are known", func() bool {
 		_, deletes := a.newLook().ExpiredBy()
 		return deletes
 	})
@@ -44,7 +45,7 @@ func TestUnconfirmedClockDestroysNothing(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 2)
 	a, b := c.members[0], c.members[1]
-	until(t, "the members know the time", func() bool { return a.TimeOfDay().Known() && b.TimeOfDay().Known() })
+	wait.Until(t, "the members know the time", func() bool { return a.TimeOfDay().Known() && b.TimeOfDay().Known() })
 	must(t, createStrict(t, a, "strict", 1))
 	share(t, a, b)
 	p := ring.PartitionID(0)
@@ -80,7 +81,7 @@ func TestUnconfirmedClockDestroysNothing(t *testing.T) {
 	config.Join = []string{a.Endpoints().GRPC}
 	startConfig(t, config)
 	for _, k := range keys {
-		until(t, "the value has expired", func() bool {
+		wait.Until(t, "the value has expired", func() bool {
 			r, err := kv().Get(ctx, &ringdv1.GetRequest{Key: k})
 			return err == nil && !r.Found
 		})

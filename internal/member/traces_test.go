@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 func TestVariablesDescribeTheTraces(t *testing.T) {
@@ -15,7 +16,7 @@ func TestVariablesDescribeTheTraces(t *testing.T) {
 	collector := proctest.StartCollector(t)
 	m := startMemberWith(t, "a", func(c *Config) { c.Replicas, c.Traces.Endpoint, c.Traces.Share = 1, collector.URL, 1 })
 	commitAll(t, m, nil)
-	until(t, "spans arrive", func() bool {
+	wait.Until(t, "spans arrive", func() bool {
 		put(t, m, key(time.Now().String()), "v")
 		return collector.Resource() != nil
 	})

@@ -5,6 +5,7 @@ import (
 
 	"github.com/ringd/ringd/api"
 	"github.com/ringd/ringd/internal/peer"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 func TestStatusTellsTheWays(t *testing.T) {
@@ -21,6 +22,6 @@ func TestStatusTellsTheWays(t *testing.T) {
 		{"c", 6, api.Way{Name: "grpc", Reason: "no direct connection to c"}},
 	} {
 		startMemberWith(t, c.name, func(config *Config) { config.WireMax = c.wireMax }, m.Endpoints().GRPC)
-		until(t, "the transport is "+c.want.Name, func() bool { return m.Self().IO.Transport == c.want })
+		wait.Until(t, "the transport is "+c.want.Name, func() bool { return m.Self().IO.Transport == c.want })
 	}
 }

@@ -20,7 +20,7 @@ func BenchmarkStore(b *testing.B) {
 			var n network
 			x := startMember(b, &n, 1, echo{}, nil)
 			startMember(b, &n, 2, echo{}, nil)
-			eventually(b, "connected", func() bool { x.Reachable(id(2)); return x.statsOf(2).Connected == 1 })
+			eagerly.Until(b, "connected", func() bool { x.Reachable(id(2)); return x.statsOf(2).Connected == 1 })
 			b.ReportAllocs()
 			cpu := cpuTime()
 			b.ResetTimer()

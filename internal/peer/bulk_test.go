@@ -59,13 +59,13 @@ func TestBulkAloneIsNotConnected(t *testing.T) {
 		t.Errorf("stats: %+v", s)
 	}
 	a.SetPeers([]ring.MemberID{id(2)})
-	eventually(t, "connected", func() bool { return a.statsOf(2).Connected == 1 })
+	eagerly.Until(t, "connected", func() bool { return a.statsOf(2).Connected == 1 })
 	a.SetPeers(nil)
-	eventually(t, "let go", func() bool { s := a.statsOf(2); return s.Connected == 0 && !s.Bulk })
+	eagerly.Until(t, "let go", func() bool { s := a.statsOf(2); return s.Connected == 0 && !s.Bulk })
 	if a.linksUp.Load() != 0 {
 		t.Error("counted as up")
 	}
-	eventually(t, "an answer again", func() bool { return get(t, a.ask(2, 0, replica.EndExchange{}, time.Time{})).err == nil })
+	eagerly.Until(t, "an answer again", func() bool { return get(t, a.ask(2, 0, replica.EndExchange{}, time.Time{})).err == nil })
 }
 
 // The bulk queue is bounded by itself.
@@ -81,7 +81,7 @@ func TestBulkQueueIsItsOwn(t *testing.T) {
 	for p := range ring.PartitionID(3) {
 		a.ask(2, p, replica.Transfer{}, time.Time{})
 	}
-	eventually(t, "all are in flight", func() bool { return a.statsOf(2).InFlight == 3 })
+	eagerly.Until(t, "all are in flight", func() bool { return a.statsOf(2).InFlight == 3 })
 	if o := get(t, a.ask(2, 3, replica.Transfer{}, time.Time{})); !errors.Is(o.err, ErrQueueFull) || MayHaveArrived(o.err) {
 		t.Errorf("the fourth: %v", o.err)
 	}

@@ -83,7 +83,7 @@ func TestOrderAndCoalescing(t *testing.T) {
 		}
 	}
 	// A frame is counted after it was sent, which may be after its answers have come.
-	eventually(t, "all messages are counted", func() bool { return a.statsOf(2).MessagesSent >= requests })
+	eagerly.Until(t, "all messages are counted", func() bool { return a.statsOf(2).MessagesSent >= requests })
 	if s := a.statsOf(2); s.Connected != 1 || s.MessagesSent != requests || s.FramesSent*4 > requests {
 		t.Errorf("%d messages in %d frames over %d streams", s.MessagesSent, s.FramesSent, s.Connected)
 	}
@@ -149,7 +149,7 @@ func TestQueueFull(t *testing.T) {
 			}
 		})
 	}
-	eventually(t, "all are in flight", func() bool { return a.statsOf(2).InFlight == 10 })
+	eagerly.Until(t, "all are in flight", func() bool { return a.statsOf(2).InFlight == 10 })
 	if o := get(t, a.ask(2, 0, store(1), time.Time{})); !errors.Is(o.err, ErrQueueFull) || MayHaveArrived(o.err) {
 		t.Errorf("the eleventh: %v", o.err)
 	}

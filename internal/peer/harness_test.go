@@ -21,6 +21,7 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	"github.com/ringd/ringd/internal/testing/leaktest"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -283,21 +284,8 @@ func get(t testing.TB, c <-chan outcome) outcome {
 	}
 }
 
-// eventually waits until f holds, asking again whenever the other goroutines
-// had their turn.
-func eventually(t testing.TB, what string, f func() bool) {
-	t.Helper()
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	late := time.After(patience)
-	for !f() {
-		select {
-		case <-tick.C:
-		case <-late:
-			t.Fatalf("never: %s", what)
-		}
-	}
-}
+// eagerly waits with short pauses, because a state of a stream may last only a moment.
+var eagerly = wait.Limits{Within: patience, Every: time.Millisecond}
 
 func store(size int) replica.Store {
 	return replica.Store{Key: replica.Key{Type: "default", Bucket: "b", Key: "k"}, Object: make([]byte, size)}

@@ -52,7 +52,7 @@ func TestRefusals(t *testing.T) {
 			}
 			// Many attempts, said once.
 			before := n.asked.Load()
-			eventually(t, "it is tried again", func() bool { return n.asked.Load() > before+10 })
+			eagerly.Until(t, "it is tried again", func() bool { return n.asked.Load() > before+10 })
 			if n := a.log.count("no connection to peer"); n != 1 {
 				t.Errorf("logged %d times by the dialer", n)
 			}
@@ -74,7 +74,7 @@ func TestDialerRefusesOlderStart(t *testing.T) {
 		t.Errorf("outcome: %v", o.err)
 	}
 	b.start.Store(5)
-	eventually(t, "start 5 is let in", func() bool { return get(t, a.ask(2, 0, store(1), time.Time{})).err == nil })
+	eagerly.Until(t, "start 5 is let in", func() bool { return get(t, a.ask(2, 0, store(1), time.Time{})).err == nil })
 	if a.LastStart(id(2)) != 5 || b.LastStart(id(1)) != 1 {
 		t.Errorf("last starts %d and %d", a.LastStart(id(2)), b.LastStart(id(1)))
 	}
@@ -111,7 +111,7 @@ func TestNoStreamsBelowTheAgreedStart(t *testing.T) {
 		t.Errorf("start %d was heard", a.LastStart(id(2)))
 	}
 	b.start.Store(2)
-	eventually(t, "start 2 is let in", func() bool {
+	eagerly.Until(t, "start 2 is let in", func() bool {
 		return get(t, a.ask(2, 0, store(1), time.Time{})).err == nil && get(t, b.ask(1, 0, store(1), time.Time{})).err == nil
 	})
 }
@@ -273,5 +273,5 @@ func TestNotServingYet(t *testing.T) {
 		t.Errorf("outcome: %v", o.err)
 	}
 	b.Handle(echo{})
-	eventually(t, "an answer", func() bool { return get(t, a.ask(2, 0, store(1), time.Time{})).err == nil })
+	eagerly.Until(t, "an answer", func() bool { return get(t, a.ask(2, 0, store(1), time.Time{})).err == nil })
 }

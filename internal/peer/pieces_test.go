@@ -25,7 +25,7 @@ func TestLargeMessages(t *testing.T) {
 		}
 		return replica.StoreAnswer{Changed: bytes.Equal(env.Message.(replica.Store).Object, object)}
 	}}, nil)
-	eventually(t, "connected", func() bool { return a.Reachable(id(2)) })
+	eagerly.Until(t, "connected", func() bool { return a.Reachable(id(2)) })
 	stored := a.ask(2, 0, replica.Store{Object: object}, time.Time{})
 	if o := get(t, stored); o.err != nil || !o.env.Message.(replica.StoreAnswer).Changed {
 		t.Errorf("a large request: %v", o.err)

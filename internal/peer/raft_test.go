@@ -215,7 +215,7 @@ func testRaftConnEndsWithTransport(t *testing.T, way raftWay) {
 			if _, err := c.Read(make([]byte, 1)); err == nil {
 				t.Error("read something")
 			}
-			eventually(t, "writing fails", func() bool { _, err := c.Write([]byte("x")); return err != nil })
+			eagerly.Until(t, "writing fails", func() bool { _, err := c.Write([]byte("x")); return err != nil })
 		}
 	}
 }
@@ -329,7 +329,7 @@ func TestDirectRaftConnClose(t *testing.T) {
 	}
 	dialed.Close()
 	for _, m := range []*member{a, b} {
-		eventually(t, "the member has no streams", func() bool {
+		eagerly.Until(t, "the member has no streams", func() bool {
 			m.starts.mu.Lock()
 			defer m.starts.mu.Unlock()
 			return len(m.starts.mu.streams) == 0

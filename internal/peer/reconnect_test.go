@@ -18,9 +18,9 @@ func TestComesBackAtAnotherAddress(t *testing.T) {
 	a.SetPeers([]ring.MemberID{id(1), id(2)})
 	b := startMember(t, &n, 2, echo{answer: func(replica.Envelope) replica.Message { return nil }}, nil)
 	a.SetPeers([]ring.MemberID{id(1), id(2)})
-	eventually(t, "connected", func() bool { return a.statsOf(2).Connected == 1 })
+	eagerly.Until(t, "connected", func() bool { return a.statsOf(2).Connected == 1 })
 	out := a.ask(2, 0, store(1), time.Time{})
-	eventually(t, "in flight", func() bool { return a.statsOf(2).InFlight == 1 })
+	eagerly.Until(t, "in flight", func() bool { return a.statsOf(2).InFlight == 1 })
 	b.stop()
 	if o := get(t, out); !errors.Is(o.err, ErrBroken) || !MayHaveArrived(o.err) {
 		t.Errorf("in flight: %v", o.err)
@@ -34,12 +34,12 @@ func TestComesBackAtAnotherAddress(t *testing.T) {
 	if b.addr == before {
 		t.Skip("the system gave the same port again")
 	}
-	eventually(t, "connected again", func() bool { return a.statsOf(2).Connected == 1 })
+	eagerly.Until(t, "connected again", func() bool { return a.statsOf(2).Connected == 1 })
 	if o := get(t, a.ask(2, 0, store(1), time.Time{})); o.err != nil {
 		t.Error(o.err)
 	}
-	eventually(t, "logged", func() bool { return a.log.count("connected to peer again") > 0 })
-	eventually(t, "the new connections are counted, and the problem is gone", func() bool {
+	eagerly.Until(t, "logged", func() bool { return a.log.count("connected to peer again") > 0 })
+	eagerly.Until(t, "the new connections are counted, and the problem is gone", func() bool {
 		s := a.statsOf(2)
 		return s.Connects >= 2 && s.Problem == ""
 	})
@@ -57,7 +57,7 @@ func TestDialedAtOnceWhenHeardOf(t *testing.T) {
 	}
 	b := startMember(t, &n, 2, echo{}, nil)
 	b.SetPeers([]ring.MemberID{id(1)})
-	eventually(t, "connected", func() bool { return a.statsOf(2).Connected == 1 })
+	eagerly.Until(t, "connected", func() bool { return a.statsOf(2).Connected == 1 })
 }
 
 func TestSetPeers(t *testing.T) {
@@ -78,20 +78,20 @@ func TestSetPeers(t *testing.T) {
 	}
 	for range 3 {
 		a.SetPeers([]ring.MemberID{id(2)})
-		eventually(t, "connected", func() bool { return a.statsOf(2).Connected == 1 })
+		eagerly.Until(t, "connected", func() bool { return a.statsOf(2).Connected == 1 })
 		a.SetPeers(nil)
-		eventually(t, "let go", idle)
+		eagerly.Until(t, "let go", idle)
 	}
 	// Changing one's mind at once leaves it connected.
 	for range 100 {
 		a.SetPeers(nil)
 		a.SetPeers([]ring.MemberID{id(2)})
 	}
-	eventually(t, "connected after all", func() bool { return a.statsOf(2).Connected == 1 })
+	eagerly.Until(t, "connected after all", func() bool { return a.statsOf(2).Connected == 1 })
 	// Without an address nothing is tried, and nothing runs.
 	n.remove(id(2))
 	a.SetPeers(nil)
-	eventually(t, "let go", idle)
+	eagerly.Until(t, "let go", idle)
 	if a.Reachable(id(2)) || !idle() {
 		t.Error("connecting to a member without an address")
 	}

@@ -98,7 +98,7 @@ func TestPeerThatStopsReading(t *testing.T) {
 		c.StallAfter = 50 * time.Millisecond
 		c.FrameBytes = 1 << 10 // whose transfer is allowed no time to speak of
 	})
-	eventually(t, "connected", func() bool { return a.Reachable(id(2)) })
+	eagerly.Until(t, "connected", func() bool { return a.Reachable(id(2)) })
 	// More than the windows and buffers between the two take in.
 	const requests = 1000
 	outcomes := make(chan error, 2*requests)
@@ -130,7 +130,7 @@ func TestPeerThatStopsReading(t *testing.T) {
 		t.Errorf("stats: %+v", s)
 	}
 	close(d.healed)
-	eventually(t, "an answer after it was healed", func() bool {
+	eagerly.Until(t, "an answer after it was healed", func() bool {
 		return get(t, a.ask(2, 0, store(1), time.Time{})).err == nil
 	})
 	if len(outcomes) != 0 {
@@ -193,7 +193,7 @@ func TestPeerThatDoesNotReadAnswers(t *testing.T) {
 			}
 		}
 	}()
-	eventually(t, "the stream is given up", func() bool { s := b.statsOf(1); return s.QueueFull > 0 && s.Incoming == 0 })
+	eagerly.Until(t, "the stream is given up", func() bool { s := b.statsOf(1); return s.QueueFull > 0 && s.Incoming == 0 })
 	// What was sent before is still there to read; then comes why.
 	for {
 		_, err := stream.Recv()

@@ -9,12 +9,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/devcluster"
 	"github.com/ringd/ringd/internal/testing/leaktest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 func TestMain(m *testing.M) { leaktest.Main(m) }
@@ -162,16 +162,10 @@ func (s *testSite) awaitKeys(bucketType string, want int) {
 // await calls get until its result is printed as want.
 func (s *testSite) await(what, want string, get func() (any, error)) {
 	s.t.Helper()
-	for again, late := time.Tick(20*time.Millisecond), time.After(time.Minute); ; {
-		got, err := get()
-		if err == nil && fmt.Sprint(got) == want {
-			return
-		}
-		select {
-		case <-again:
-		case <-late:
-			s.t.Fatalf("at %s, %s: got %.200s, %v; want %.200s\nlinks: %v", s.name, what, fmt.Sprint(got), err, want, s.links())
-		}
+	var got any
+	var err error
+	if !wait.Holds(func() bool { got, err = get(); return err == nil && fmt.Sprint(got) == want }) {
+		s.t.Fatalf("at %s, %s: got %.200s, %v; want %.200s\nlinks: %v", s.name, what, fmt.Sprint(got), err, want, s.links())
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 func exceededRate(t *trial) {
@@ -29,7 +30,7 @@ func exceededRate(t *trial) {
 		},
 		mend: func() {
 			raised := &ringdv1.BucketType{Name: "limited", RequestRate: proto.Uint32(1000)}
-			proctest.Wait(t.T, "the rate to be raised", func(ctx context.Context) error {
+			wait.For(t.T, "the rate to be raised", func(ctx context.Context) error {
 				_, err := t.client.Admin().UpdateBucketType(ctx, &ringdv1.UpdateBucketTypeRequest{BucketType: raised})
 				return err
 			})

@@ -12,6 +12,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 func growingCollection(t *trial) {
@@ -24,12 +25,12 @@ func growingCollection(t *trial) {
 	_, _ = rand.Read(value) // never fails
 	eachKey := func(write func(ctx context.Context, key string) error) {
 		for i := range 30 { // more than a memtable holds
-			proctest.Wait(t.T, "a write", func(ctx context.Context) error { return write(ctx, fmt.Sprint("alice/", i)) })
+			wait.For(t.T, "a write", func(ctx context.Context) error { return write(ctx, fmt.Sprint("alice/", i)) })
 		}
 	}
 	topShowsOnce := func(figure string) {
 		row := regexp.MustCompile(`history +│ orders +│ alice/ +│ +\d │ +` + figure + ` │`)
-		proctest.Wait(t.T, "ringctl top", func(ctx context.Context) error {
+		wait.For(t.T, "ringctl top", func(ctx context.Context) error {
 			out, err := exec.CommandContext(ctx, ringctl, "top", "--addr", t.Members[0].At.GRPC).CombinedOutput()
 			if err != nil || len(row.FindAll(out, -1)) != 1 {
 				return fmt.Errorf("want one row %v, got %v\n%s", row, err, out)

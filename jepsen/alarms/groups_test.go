@@ -8,12 +8,12 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
-	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 func stalledGroup(t *trial) {
 	t.start(3)
-	proctest.Wait(t.T, "the feed", func(ctx context.Context) error {
+	wait.For(t.T, "the feed", func(ctx context.Context) error {
 		_, err := t.client.Admin().UpdateBucketType(ctx, &ringdv1.UpdateBucketTypeRequest{
 			BucketType: &ringdv1.BucketType{Name: "default", FeedRetention: durationpb.New(time.Minute)},
 		})
@@ -22,14 +22,14 @@ func stalledGroup(t *trial) {
 	t.show(problem{
 		what: "the only reader of a group stops, and the feed's retention is a minute",
 		cause: func() {
-			proctest.Wait(t.T, "the group to read", func(ctx context.Context) (last error) {
+			wait.For(t.T, "the group to read", func(ctx context.Context) (last error) {
 				for _, last = range t.client.Changes(ctx, t.client.Bucket(bucket), client.InGroup("indexer"), client.UntilCaughtUp()) {
 				}
 				return last
 			})
 		},
 		mend: func() {
-			proctest.Wait(t.T, "the group to be deleted", func(ctx context.Context) error {
+			wait.For(t.T, "the group to be deleted", func(ctx context.Context) error {
 				_, err := t.client.DeleteGroup(ctx, t.client.Bucket(bucket), "indexer")
 				return err
 			})

@@ -11,6 +11,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 func TestMain(m *testing.M) { proctest.Main(m) }
@@ -38,7 +39,7 @@ func createType(t *testing.T, c *proctest.Cluster, bucketType *ringdv1.BucketTyp
 	})
 	for _, m := range c.Members {
 		admin := proctest.Admin(t, m)
-		proctest.Wait(t, m.Name+" to know the bucket type", func(ctx context.Context) error {
+		wait.For(t, m.Name+" to know the bucket type", func(ctx context.Context) error {
 			_, err := admin.DescribeBucketType(ctx, &ringdv1.DescribeBucketTypeRequest{Name: bucketType.Name})
 			return err
 		})
@@ -54,29 +55,16 @@ func join(t *testing.T, c *proctest.Cluster, options ...proctest.Option) *procte
 	c.WaitServing()
 	change := &ringdv1.MemberChange{Member: m.Name, Action: ringdv1.MemberChange_JOIN}
 	admin := proctest.Admin(t, c.Members[0])
-	proctest.Wait(t, "the join to be staged", func(ctx context.Context) error {
+	wait.For(t, "the join to be staged", func(ctx context.Context) error {
 		_, err := admin.StageChange(ctx, &ringdv1.StageChangeRequest{Changes: []*ringdv1.MemberChange{change}})
 		return err
 	})
 	return m
 }
 
-// waitFor is like proctest.Wait, but takes its bound as an argument, and asks less often.
-func waitFor(t *testing.T, what string, bound time.Duration, ask func(context.Context) error) {
-	t.Helper()
-	tick := time.NewTicker(250 * time.Millisecond)
-	defer tick.Stop()
-	for began := time.Now(); ; <-tick.C {
-		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-		err := ask(ctx)
-		cancel()
-		if err == nil {
-			return
-		}
-		if time.Since(began) > bound {
-			t.Fatalf("waiting %v for %s: %v", bound, what, err)
-		}
-	}
+// slowly returns the limits of a wait that may take up to bound, and that puts little load on the members.
+func slowly(bound time.Duration) wait.Limits {
+	return wait.Limits{Within: bound, Every: 250 * time.Millisecond, Attempt: 10 * time.Second}
 }
 
 // noise returns a value that can't be compressed.

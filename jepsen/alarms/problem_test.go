@@ -53,7 +53,7 @@ var (
 func (t *trial) show(p problem) {
 	t.Helper()
 	bound := 3*time.Minute + time.Duration(float64(max(p.longestWait, 5*time.Minute))*t.patience)
-	waitFor(t.T, "all to be well at first", bound, func(ctx context.Context) error {
+	slowly(bound).For(t.T, "all to be well at first", func(ctx context.Context) error {
 		health, err := t.monitor().Health(ctx, &ringdv1.HealthRequest{})
 		return cmp.Or(err, t.trouble(p, health))
 	})
@@ -62,7 +62,7 @@ func (t *trial) show(p problem) {
 	caused := time.Now()
 	p.cause()
 	seenBy := make([]string, len(p.raises))
-	waitFor(t.T, "the alarms to be raised", bound, func(ctx context.Context) error {
+	slowly(bound).For(t.T, "the alarms to be raised", func(ctx context.Context) error {
 		health, err := t.monitor().Health(ctx, &ringdv1.HealthRequest{})
 		for i, want := range p.raises {
 			j := slices.IndexFunc(health.GetAlarms(), want.is)
@@ -89,7 +89,7 @@ func (t *trial) show(p problem) {
 
 	mended := time.Now()
 	p.mend()
-	waitFor(t.T, "the alarms to be cleared", bound, func(ctx context.Context) error {
+	slowly(bound).For(t.T, "the alarms to be cleared", func(ctx context.Context) error {
 		health, err := t.monitor().Health(ctx, &ringdv1.HealthRequest{})
 		if err != nil {
 			return err
@@ -128,7 +128,7 @@ func (t *trial) trouble(p problem, health *ringdv1.HealthResponse) error {
 func (t *trial) waitForMetric(member string, a alarm, value string) {
 	t.Helper()
 	want := regexp.MustCompile(`(?m)^ringd_alarm_active\{alarm="` + a.name + `",severity="\w+"\} ` + value + `$`)
-	waitFor(t.T, "the metrics of "+member, time.Minute, func(ctx context.Context) error {
+	slowly(time.Minute).For(t.T, "the metrics of "+member, func(ctx context.Context) error {
 		metrics, err := t.client.Metrics(ctx, &ringdv1.Member{Name: member, HttpAddress: t.member(member).At.HTTP})
 		if err == nil && !want.MatchString(metrics) {
 			return fmt.Errorf("no line matches %v", want)
@@ -140,7 +140,7 @@ func (t *trial) waitForMetric(member string, a alarm, value string) {
 // waitForEvent waits until some member has an event of the given kind for the alarm.
 func (t *trial) waitForEvent(kind string, a alarm, since time.Time) {
 	t.Helper()
-	waitFor(t.T, "the event "+kind, time.Minute, func(ctx context.Context) error {
+	slowly(time.Minute).For(t.T, "the event "+kind, func(ctx context.Context) error {
 		told, err := t.alarmsInEvents(ctx, kind, since)
 		if err == nil && !slices.ContainsFunc(told, a.is) {
 			return fmt.Errorf("%v is not among %v", a, told)

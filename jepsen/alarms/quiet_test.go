@@ -55,7 +55,7 @@ func TestQuiet(t *testing.T) {
 	joined := join(t, c)
 	c.Commit()
 	admin := proctest.Admin(t, joined)
-	waitFor(t, "the moves to end", 15*time.Minute, func(ctx context.Context) error {
+	slowly(15*time.Minute).For(t, "the moves to end", func(ctx context.Context) error {
 		s, err := admin.Status(ctx, &ringdv1.StatusRequest{})
 		if err == nil && (s.Self.Slots == 0 || s.Moves.GetDone() < s.Moves.GetTotal()) {
 			return fmt.Errorf("%d of %d have ended", s.Moves.GetDone(), s.Moves.GetTotal())

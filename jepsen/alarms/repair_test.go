@@ -11,6 +11,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 func lostStores(t *trial) {
@@ -31,7 +32,7 @@ func lostStores(t *trial) {
 		mend: func() {
 			for _, m := range losers {
 				admin := proctest.Admin(t.T, m)
-				proctest.Wait(t.T, m.Name+" to accept the loss", func(ctx context.Context) error { return acceptLoss(ctx, admin) })
+				wait.For(t.T, m.Name+" to accept the loss", func(ctx context.Context) error { return acceptLoss(ctx, admin) })
 			}
 		},
 		raises:   []alarm{{"data_lost", "m1", "it lacks data of 8 partitions"}, {"data_lost", "m2", "it lacks data of 8 partitions"}},
@@ -84,7 +85,7 @@ func failingComparisons(t *trial) {
 		cause: func() {
 			remove = t.fill(disk, t.Members[1], 100*mib)
 			admin := proctest.Admin(t.T, t.Members[1])
-			proctest.Wait(t.T, "m1 to find its disk full", func(ctx context.Context) error {
+			wait.For(t.T, "m1 to find its disk full", func(ctx context.Context) error {
 				s, err := admin.Status(ctx, &ringdv1.StatusRequest{})
 				if err == nil && s.Self.Disk.GetFreeBytes() > s.Self.Disk.GetReserveBytes() {
 					return fmt.Errorf("it has %v", s.Self.Disk)

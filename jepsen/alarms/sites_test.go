@@ -10,13 +10,14 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 func troubledSite(t *trial) {
 	seed, island := proctest.Args("--hash-seed", "1"), &trial{T: t.T, patience: t.patience}
 	t.start(1, seed)
 	island.start(1, seed)
-	proctest.Wait(t.T, "the link", func(ctx context.Context) error {
+	wait.For(t.T, "the link", func(ctx context.Context) error {
 		_, err := ringdv1.NewSitesClient(island.client.Conn()).LinkSite(ctx, &ringdv1.LinkSiteRequest{
 			Site: "hub", OwnName: "island", Addresses: t.Addrs(), BucketTypes: []string{"default"},
 		})
@@ -26,7 +27,7 @@ func troubledSite(t *trial) {
 		what: "the disk of a linked site is full",
 		cause: func() {
 			island.set("disk_reserve_bytes", "1000TiB")
-			proctest.Wait(t.T, "the island to refuse writes", func(ctx context.Context) error {
+			wait.For(t.T, "the island to refuse writes", func(ctx context.Context) error {
 				if _, err := island.client.Bucket(bucket).Put(ctx, "probe", nil, client.Overwrite()); err == nil {
 					return errors.New("it takes them")
 				}
@@ -39,7 +40,7 @@ func troubledSite(t *trial) {
 		mayRaise: []string{"site_unreachable"}, // the island dials anew
 	})
 	turn := func(d ringdv1.LinkDirection) {
-		proctest.Wait(t.T, "the link to turn", func(ctx context.Context) error {
+		wait.For(t.T, "the link to turn", func(ctx context.Context) error {
 			_, err := ringdv1.NewSitesClient(island.client.Conn()).LinkSite(ctx, &ringdv1.LinkSiteRequest{Site: "hub", Direction: d})
 			return err
 		})
@@ -49,7 +50,7 @@ func troubledSite(t *trial) {
 		cause: func() {
 			turn(ringdv1.LinkDirection_LINK_DIRECTION_PULL)
 			island.put("own", noise(100))
-			proctest.Wait(t.T, "a comparison to begin", func(ctx context.Context) error {
+			wait.For(t.T, "a comparison to begin", func(ctx context.Context) error {
 				_, err := ringdv1.NewStandbysClient(island.client.Conn()).CompareSite(ctx, &ringdv1.CompareSiteRequest{Site: "hub", BucketType: "default"})
 				return err
 			})
@@ -78,7 +79,7 @@ func oldLinkCertificate(t *trial) {
 			return string(text)
 		}
 		login := &ringdv1.SiteLogin{Ca: read("ca.crt"), Certificate: read("tls.crt"), Key: read("tls.key")}
-		proctest.Wait(t.T, "the link", func(ctx context.Context) error {
+		wait.For(t.T, "the link", func(ctx context.Context) error {
 			_, err := ringdv1.NewSitesClient(t.client.Conn()).LinkSite(ctx, &ringdv1.LinkSiteRequest{
 				Site: "hub", Addresses: hub.Addrs(), BucketTypes: []string{"default"}, Login: login,
 			})
@@ -104,14 +105,14 @@ func damagedHome(t *trial) {
 	t.start(1)
 	home.start(1)
 	createType(t.T, home.Cluster, &ringdv1.BucketType{Name: "names", Strict: true})
-	proctest.Wait(t.T, "the link", func(ctx context.Context) error {
+	wait.For(t.T, "the link", func(ctx context.Context) error {
 		// The home dials, because it comes back on another port.
 		_, err := ringdv1.NewSitesClient(home.client.Conn()).LinkSite(ctx, &ringdv1.LinkSiteRequest{
 			Site: "mirror", OwnName: "home", Addresses: t.Addrs(), BucketTypes: []string{"names"},
 		})
 		return err
 	})
-	proctest.Wait(t.T, "the first copy", func(ctx context.Context) error {
+	wait.For(t.T, "the first copy", func(ctx context.Context) error {
 		list, err := ringdv1.NewSitesClient(t.client.Conn()).ListSites(ctx, new(ringdv1.ListSitesRequest))
 		if err == nil && list.Links[0].Types[0].Incoming.FirstCopy {
 			return errors.New("it has not ended")
@@ -126,7 +127,7 @@ func damagedHome(t *trial) {
 			check(t.T, os.RemoveAll(filepath.Join(m.Dir, "store")))
 			m.Start()
 			admin := proctest.Admin(t.T, m)
-			proctest.Wait(t.T, "the home to accept the loss", func(ctx context.Context) error { return acceptLoss(ctx, admin) })
+			wait.For(t.T, "the home to accept the loss", func(ctx context.Context) error { return acceptLoss(ctx, admin) })
 		},
 		mend: func() {
 			_, err := ringdv1.NewSiteHistoriesClient(t.client.Conn()).FollowSource(within(t.T), &ringdv1.FollowSourceRequest{BucketType: "names"})

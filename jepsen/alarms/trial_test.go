@@ -10,6 +10,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/jepsen/internal/faultfs"
 )
 
@@ -91,7 +92,7 @@ func (t *trial) member(name string) *proctest.Process {
 // set changes a setting of the cluster.
 func (t *trial) set(name, value string) {
 	t.Helper()
-	proctest.Wait(t.T, "the setting "+name, func(ctx context.Context) error {
+	wait.For(t.T, "the setting "+name, func(ctx context.Context) error {
 		_, err := t.client.Admin().UpdateSettings(ctx, &ringdv1.UpdateSettingsRequest{Values: map[string]string{name: value}})
 		return err
 	})

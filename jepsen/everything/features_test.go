@@ -123,19 +123,5 @@ func same(what string, got, want any) error {
 	return nil
 }
 
-// eventually asks until there is no error. If ctx ends first, it returns the last error that was not caused by that.
-func eventually(ctx context.Context, ask func() error) error {
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
-	for err := ask(); err != nil; {
-		select {
-		case <-ctx.Done():
-			return err
-		case <-tick.C:
-		}
-		if next := ask(); next == nil || ctx.Err() == nil {
-			err = next
-		}
-	}
-	return nil
-}
+// askEvery is how often a step that has to succeed in the end is tried.
+const askEvery = 100 * time.Millisecond

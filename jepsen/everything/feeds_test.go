@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // feed checks that a reader gets every change, or is refused so that it knows. The reader keeps a copy of the bucket, which
@@ -48,7 +49,7 @@ func (f *feed) check(ctx context.Context) error {
 		return err
 	}
 	var final error
-	err := eventually(ctx, func() error {
+	err := wait.Poll(ctx, askEvery, func() error {
 		final = f.catchUp(ctx)
 		if errors.Is(final, client.ErrPrecondition) && f.w.isAnotherCluster && f.remark == "" {
 			final = f.beginAnew(ctx)

@@ -14,6 +14,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client/coord"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // lock checks that a lock has one holder at a time, and that each holder's fencing token is above all earlier ones.
@@ -88,7 +89,7 @@ func (l lock) holdOverProtocol(ctx context.Context, mutex *coord.Lock) error {
 // service, as before an upgrade.
 func (l lock) atAnyMember(ctx context.Context, call func(ringdv1.LocksClient) error) (isOffered bool, err error) {
 	login := grpc.WithTransportCredentials(proctest.Credentials(l.w.t, l.w.ca.ClientDir(appUser)))
-	err = eventually(ctx, func() (failed error) {
+	err = wait.Poll(ctx, askEvery, func() (failed error) {
 		for _, address := range l.w.Addrs() {
 			conn, err := grpc.NewClient(address, login)
 			if err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // operation is something that happens to a cluster in which all features are in use.
@@ -98,7 +99,7 @@ func resumeRestore(w *world) {
 	w.agree("bucket-type", "create", slowType, "--request-rate", "1")
 	restore := exec.CommandContext(w.t.Context(), w.release.program("ringctl"), w.ctlArgs("restore", dir)...)
 	w.must(restore.Start())
-	proctest.Wait(w.t, "the restore to record its progress", func(context.Context) error {
+	wait.For(w.t, "the restore to record its progress", func(context.Context) error {
 		_, err := os.Stat(filepath.Join(dir, ".ringctl-restore"))
 		return err
 	})
@@ -228,7 +229,7 @@ func wrongClock(ahead time.Duration) func(*world) {
 			return u.look(ctx) // it may fail while nobody knows the time, but it must do no harm
 		})
 		w.restart(third)
-		proctest.Wait(w.t, "the member to notice its wrong clock", func(context.Context) error {
+		wait.For(w.t, "the member to notice its wrong clock", func(context.Context) error {
 			if warnings := fmt.Sprint(proctest.Status(w.t, wrong).Warnings); !strings.Contains(warnings, "clock") {
 				return fmt.Errorf("its warnings are %s", warnings)
 			}
@@ -257,7 +258,7 @@ func revokeGrants(w *world) {
 		w.must(refused(<-ended, client.ErrDenied))
 	}
 	w.mustAll("without a grant", func(u usage, ctx context.Context) error {
-		return eventually(ctx, func() error { return refused(u.look(ctx), client.ErrDenied) })
+		return wait.Poll(ctx, askEvery, func() error { return refused(u.look(ctx), client.ErrDenied) })
 	})
 	for _, f := range features {
 		w.agree(append([]string{"grant", "--to-role", appRole}, f.grant()...)...)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // redisKeys uses Redis' commands, with transactions over several partitions. Its bucket is a database.
@@ -38,7 +39,7 @@ func (r redisKeys) execute(ctx context.Context, commands ...string) ([]string, e
 
 // insist repeats commands that may be applied twice, as the Go client does for the other features.
 func (r redisKeys) insist(ctx context.Context, commands ...string) (lines []string, _ error) {
-	failure := eventually(ctx, func() (err error) {
+	failure := wait.Poll(ctx, askEvery, func() (err error) {
 		lines, err = r.execute(ctx, commands...)
 		return err
 	})

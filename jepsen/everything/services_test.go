@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/service"
 )
 
@@ -60,7 +61,7 @@ func (a accounts) check(ctx context.Context) error {
 	}
 	for _, key := range keptAccounts {
 		var state account
-		err := eventually(ctx, func() (err error) {
+		err := wait.Poll(ctx, askEvery, func() (err error) {
 			// The second firing shows that the first one has set the timer again.
 			if state, err = a.stored(ctx, key); err == nil && state.Fired["often"] < fired[key]+2 {
 				err = errors.New("the repeating timer does not fire")
@@ -113,7 +114,7 @@ func (c carts) check(ctx context.Context) error {
 	if _, err := c.add(ctx, used, item); err != nil {
 		return err
 	}
-	return eventually(ctx, func() error {
+	return wait.Poll(ctx, askEvery, func() error {
 		stored, err := c.bucketAs(c.w.admin).Map(used).Value(ctx)
 		if err != nil {
 			return err

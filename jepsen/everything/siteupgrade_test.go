@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // upgradingSite is a site of one member, with the ringctl of the release that it runs.
@@ -139,7 +140,7 @@ func (u *upgradingSites) write(sites ...*upgradingSite) {
 // check waits until both sites have exactly the acknowledged writes.
 func (u *upgradingSites) check(when string) {
 	for _, s := range []*upgradingSite{u.east, u.west} {
-		proctest.Wait(u.t, s.name+" to have all writes "+when, func(ctx context.Context) (err error) {
+		wait.For(u.t, s.name+" to have all writes "+when, func(ctx context.Context) (err error) {
 			for bucketType, want := range u.keys {
 				err = errors.Join(err, hasExactly(ctx, s.bucket(bucketType), want))
 			}

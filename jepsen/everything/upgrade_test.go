@@ -19,6 +19,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 var upgradeWriters = goflag.Int("ringd.upgrade-writers", 1, "how many writers of each kind of bucket run during the upgrade under load")
@@ -48,7 +49,7 @@ func upgradeUnderLoad(t *testing.T, programs programs, from string, withTLS bool
 		load.goesOn(t, "while "+m.Name+" is away")
 		startAs(m, program)
 		c.WaitServing()
-		proctest.Wait(t, "a repair", func(context.Context) error { return repairCluster(programs, c) })
+		wait.For(t, "a repair", func(context.Context) error { return repairCluster(programs, c) })
 		load.goesOn(t, "after "+m.Name+" is back")
 	}
 	// Until the last member is upgraded, going back needs no preparation.
@@ -127,7 +128,7 @@ func beginLoad(t *testing.T, c *proctest.Cluster) *steadyLoad {
 	})
 	for _, m := range c.Members {
 		admin := proctest.Admin(t, m)
-		proctest.Wait(t, m.Name+" to know the strict type", func(ctx context.Context) error {
+		wait.For(t, m.Name+" to know the strict type", func(ctx context.Context) error {
 			_, err := admin.DescribeBucketType(ctx, &ringdv1.DescribeBucketTypeRequest{Name: strictType})
 			return err
 		})
@@ -164,7 +165,7 @@ func (l *steadyLoad) goesOn(t *testing.T, when string) {
 	for _, w := range l.writers {
 		goals = append(goals, w.writes.Load()+writesOfStage)
 	}
-	proctest.Wait(t, "writes "+when, func(context.Context) error {
+	wait.For(t, "writes "+when, func(context.Context) error {
 		for i, w := range l.writers {
 			if left := goals[i] - w.writes.Load(); left > 0 && !t.Failed() {
 				return fmt.Errorf("%s has %d left", w.name, left)

@@ -7,6 +7,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 const usersBucket = "shop"
@@ -45,7 +46,7 @@ func (u users) check(ctx context.Context) error {
 }
 
 func (u users) spoil(ctx context.Context) error {
-	return eventually(ctx, func() error {
+	return wait.Poll(ctx, askEvery, func() error {
 		_, err := u.w.admin.Accounts().GrantRole(ctx, &ringdv1.GrantRoleRequest{User: clerk, Role: "readwrite"})
 		return err
 	})

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // values has the steps that features with plain values share.
@@ -131,7 +132,7 @@ func (e expiry) check(ctx context.Context) error {
 	if err := e.shorten(ctx, shortened); err != nil {
 		return err
 	}
-	return eventually(ctx, func() error {
+	return wait.Poll(ctx, askEvery, func() error {
 		_, first := e.has(ctx, brief)
 		_, second := e.has(ctx, shortened)
 		return errors.Join(first, second)

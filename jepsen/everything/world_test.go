@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringd/ringd/client"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/jepsen/internal/clockshift"
 )
 
@@ -128,7 +129,7 @@ func (w *world) connect() {
 	for user, c := range map[string]**client.Client{"admin": &w.admin, appUser: &w.app} {
 		config := client.DefaultConfig()
 		config.TLSDir = w.ca.ClientDir(user)
-		proctest.Wait(w.t, user+" to log in", func(ctx context.Context) error {
+		wait.For(w.t, user+" to log in", func(ctx context.Context) error {
 			connected, err := client.DialConfig(ctx, config, w.Addrs()...)
 			if err == nil {
 				w.t.Cleanup(func() { _ = connected.Close() })
@@ -162,7 +163,7 @@ func (w *world) ctl(args ...string) {
 func (w *world) agree(args ...string) {
 	w.t.Helper()
 	isRepeated := false
-	proctest.Wait(w.t, "a change to be agreed on", func(context.Context) error {
+	wait.For(w.t, "a change to be agreed on", func(context.Context) error {
 		_, err := run("", nil, w.release.program("ringctl"), w.ctlArgs(args...)...)
 		if isRepeated && exitCode(err) == exitPrecondition {
 			return nil

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 var (
@@ -248,7 +249,7 @@ func TestSlowClients(t *testing.T) {
 	for _, conn := range readers {
 		_ = conn.Close()
 	}
-	until(t, "large requests are served again", func() bool {
+	wait.Until(t, "large requests are served again", func() bool {
 		return send(t, "PUT "+key, value).status == 204 && send(t, "GET "+large, "").status == 300
 	})
 }

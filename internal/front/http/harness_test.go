@@ -195,14 +195,4 @@ func equal[T any](t *testing.T, what string, got, want T) {
 	}
 }
 
-// until polls a condition until it holds.
-func until(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for end := time.Now().Add(time.Minute); !holds(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("timed out waiting until %s", what)
-		}
-	}
-}
-
 func newKey() string { return "Idempotency-Key: " + client.NewRequestID().String() }

@@ -11,6 +11,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 func freshKey() string { return "/v1/buckets/" + fresh() + "/keys/k" }
@@ -32,7 +33,7 @@ func TestAPutReplacesWhatIsThere(t *testing.T) {
 	send(t, "DELETE "+key, "").is(204)
 	send(t, "GET "+key, "").is(404)
 	send(t, "PUT "+key+"?delivery=at-most-once", "late").is(202).has("ETag", "")
-	until(t, "the write arrives", func() bool { return send(t, "GET "+key, "").body == "late" })
+	wait.Until(t, "the write arrives", func() bool { return send(t, "GET "+key, "").body == "late" })
 }
 
 func TestSiblingsAreShownAndResolved(t *testing.T) {

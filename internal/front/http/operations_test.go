@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/client/coord"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 func TestDataTypes(t *testing.T) {
@@ -81,7 +82,7 @@ func TestCalls(t *testing.T) {
 
 func TestAnUnknownOutcomeHasAStatusOfItsOwn(t *testing.T) {
 	var got reply
-	until(t, "the call begins before its time is over", func() bool {
+	wait.Until(t, "the call begins before its time is over", func() bool {
 		got = send(t, "POST /v1/services/tally/hang/keys/"+fresh()+"?timeout=1s", "0")
 		return got.status != 503 || !strings.Contains(got.body, "has not begun")
 	})

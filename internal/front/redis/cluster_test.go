@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/internal/testing/redistest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // A stall of three seconds is a gap, which disconnects the subscribers.
@@ -49,7 +50,7 @@ func (c cluster) testChannels(t testing.TB) {
 	}
 	first.Expect("[message a\xff from Go]")
 	_ = first.Close()
-	until(t, "the end of a subscription", func() bool { return publisher.Do("PUBSUB NUMSUB a*") == "[a* 1]" })
+	wait.Until(t, "the end of a subscription", func() bool { return publisher.Do("PUBSUB NUMSUB a*") == "[a* 1]" })
 }
 
 func (c cluster) testSentinel(t testing.TB) {
@@ -57,7 +58,7 @@ func (c cluster) testSentinel(t testing.TB) {
 	_, port, _ := net.SplitHostPort(c.Member("m2").Endpoints().Redis)
 	for _, other := range []string{"m1", "m3"} {
 		_, port, _ := net.SplitHostPort(c.Member(other).Endpoints().RedisSentinel)
-		until(t, "gossip of "+other, func() bool { return strings.Contains(sentinel.Do("SENTINEL sentinels shop"), "port "+port) })
+		wait.Until(t, "gossip of "+other, func() bool { return strings.Contains(sentinel.Do("SENTINEL sentinels shop"), "port "+port) })
 	}
 	sentinel.Talk(`
 		SENTINEL get-master-addr-by-name shop => [127.0.0.1 ` + port + `]
@@ -98,6 +99,6 @@ func (c cluster) testStop(t testing.TB) {
 func (c cluster) testNoMajority(t testing.TB) {
 	c.Cut("m1")
 	sentinel := c.dialSentinel(t, "m1")
-	until(t, "a refusal", func() bool { return strings.HasPrefix(sentinel.Do("SENTINEL masters"), "-LOADING") })
+	wait.Until(t, "a refusal", func() bool { return strings.HasPrefix(sentinel.Do("SENTINEL masters"), "-LOADING") })
 	c.dial(t, "m1").Talk("GET first => -UNAVAILABLE ... => (closed)")
 }

@@ -1,16 +1,14 @@
 package redis_test
 
 import (
-	"context"
-	"errors"
 	"log/slog"
 	"testing"
 
 	"github.com/ringd/ringd"
 	"github.com/ringd/ringd/devcluster"
 	"github.com/ringd/ringd/internal/testing/leaktest"
-	"github.com/ringd/ringd/internal/testing/proctest"
 	"github.com/ringd/ringd/internal/testing/redistest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // The tests of TLS and accounts are in internal/member.
@@ -34,7 +32,7 @@ func start(t testing.TB, members int) cluster {
 	}
 	t.Cleanup(func() { _ = started.Close() })
 	c := cluster{started}
-	until(t, "the first write", func() bool { return c.once(t, "m1", "SET first 1") == "OK" })
+	wait.Until(t, "the first write", func() bool { return c.once(t, "m1", "SET first 1") == "OK" })
 	return c
 }
 
@@ -51,14 +49,4 @@ func (c cluster) once(t testing.TB, member, line string) string {
 	conn := c.dial(t, member)
 	defer conn.Close()
 	return conn.Do(line)
-}
-
-func until(t testing.TB, what string, holds func() bool) {
-	t.Helper()
-	proctest.Wait(t, what, func(context.Context) error {
-		if !holds() {
-			return errors.New("it has not happened")
-		}
-		return nil
-	})
 }

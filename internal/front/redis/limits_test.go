@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/ringd/ringd/internal/testing/redistest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // bufferBytes is the budget of a member with the least memory.
@@ -27,7 +28,7 @@ func (c cluster) testLimits(t *testing.T) {
 		"endless transaction": c.testEndlessTransaction, "slow subscriber": c.testSlowSubscriber,
 	} {
 		t.Run(name, test)
-		until(t, "the release of all memory after "+name, func() bool { return c.figure(t, "mem_clients_normal") == 0 })
+		wait.Until(t, "the release of all memory after "+name, func() bool { return c.figure(t, "mem_clients_normal") == 0 })
 	}
 	t.Run("too many clients", func(t *testing.T) {
 		for range clientsMax + 1 {
@@ -80,7 +81,7 @@ func (c cluster) testUnreadReplies(t *testing.T) {
 	const gets = 60
 	slow := c.dial(t, "m1")
 	slow.Send(strings.Repeat("GET large\nPING\n", gets/2), strings.Repeat("GET large\n", gets))
-	until(t, "replies that wait", func() bool { return c.figure(t, "mem_clients_normal") > bufferBytes/4 })
+	wait.Until(t, "replies that wait", func() bool { return c.figure(t, "mem_clients_normal") > bufferBytes/4 })
 	c.dial(t, "m1").Talk("GET large => xxx...")
 	for got := 0; got < gets/2+gets; {
 		if reply := slow.Next(); reply == large {

@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
@@ -50,12 +51,12 @@ func TestNewerRingWaitsForTheDiskAlone(t *testing.T) {
 			c.Learn(otherOwner, ring.Epoch{Generation: 1, Number: newer}, refusal)
 			passedOn.Store(true)
 		}()
-		until(t, "the refusal is passed on", passedOn.Load)
+		wait.Until(t, "the refusal is passed on", passedOn.Load)
 	}
 	hear(1)
-	until(t, "the disk hangs", func() bool { return len(c.newer) == 0 })
+	wait.Until(t, "the disk hangs", func() bool { return len(c.newer) == 0 })
 	hear(3)
 	hear(2)
 	goOn()
-	until(t, "the newest ring is taken over", func() bool { return c.node.State().Version == first+3 })
+	wait.Until(t, "the newest ring is taken over", func() bool { return c.node.State().Version == first+3 })
 }

@@ -1,7 +1,6 @@
 package coordinator
 
 import (
-	"context"
 	"errors"
 	"log/slog"
 	"reflect"
@@ -48,22 +47,6 @@ func receive[T any](t *testing.T, what string, from <-chan T) (v T) {
 		t.Fatalf("timed out waiting for %s", what)
 	}
 	return v
-}
-
-// until polls a condition until it holds.
-func until(t *testing.T, what string, is func() bool) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute) // t.Context has ended in a cleanup
-	defer cancel()
-	ticker := time.NewTicker(20 * time.Millisecond)
-	defer ticker.Stop()
-	for !is() {
-		select {
-		case <-ctx.Done():
-			t.Fatalf("timed out waiting until %s", what)
-		case <-ticker.C:
-		}
-	}
 }
 
 func refusal(kind replica.Kind) replica.Failure {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -39,7 +40,7 @@ func TestLargeReadsTakeTurns(t *testing.T) {
 	}
 	var read sync.WaitGroup
 	read.Go(func() { get("large") })
-	until(t, "the read of the large key waits", func() bool { return c.largeReads.waiting.Load() == 1 })
+	wait.Until(t, "the read of the large key waits", func() bool { return c.largeReads.waiting.Load() == 1 })
 	get("small")
 	if c.largeReads.waiting.Load() != 1 {
 		t.Error("the large key was read before it was its turn")

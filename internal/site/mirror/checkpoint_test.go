@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/member"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 )
@@ -40,14 +41,14 @@ func (h *hanging) Write(ctx context.Context, w replica.Write) (quorum.Result, er
 }
 
 func (h *hanging) awaitCopy(t *testing.T, key string) {
-	until(t, "the copy of "+key+" hangs", func() bool { _, ok := h.reached.Load(key); return ok })
+	wait.Until(t, "the copy of "+key+" hangs", func() bool { _, ok := h.reached.Load(key); return ok })
 }
 
 // awaitCheckpoint calls cause, and waits for a further checkpoint of the first section.
 func (h *hanging) awaitCheckpoint(t *testing.T, cause func()) {
 	before := h.stored.Load()
 	cause()
-	until(t, "a checkpoint is stored", func() bool { return h.stored.Load() > before })
+	wait.Until(t, "a checkpoint is stored", func() bool { return h.stored.Load() > before })
 }
 
 // copyHanging starts a copier at which the given keys hang.

@@ -14,6 +14,7 @@ import (
 	"github.com/ringd/ringd/internal/member"
 	"github.com/ringd/ringd/internal/site/mirror"
 	"github.com/ringd/ringd/internal/site/pass"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -27,17 +28,6 @@ func must(t *testing.T, err error) {
 }
 
 func errOf[T any](_ T, err error) error { return err }
-
-func until(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for timeout := time.After(patience); !holds(); {
-		select {
-		case <-timeout:
-			t.Fatalf("timed out waiting until %s", what)
-		case <-time.After(10 * time.Millisecond):
-		}
-	}
-}
 
 // startCluster starts a cluster of one member.
 func startCluster(t *testing.T, partitions int) *member.Member {
@@ -101,7 +91,7 @@ func (s site) has(key, value string) {
 
 func (s site) await(key, value string) {
 	s.t.Helper()
-	until(s.t, key+" has its value", func() bool { return string(s.get(key).Value) == value })
+	wait.Until(s.t, key+" has its value", func() bool { return string(s.get(key).Value) == value })
 }
 
 // moveHome promotes the site if demotedAt is 0.
@@ -192,13 +182,13 @@ func (c *copier) stop() {
 }
 
 func (c *copier) awaitEnd() error {
-	until(c.t, "the copier ends", func() bool { return c.err.Load() != nil })
+	wait.Until(c.t, "the copier ends", func() bool { return c.err.Load() != nil })
 	return *c.err.Load()
 }
 
 func (c *copier) awaitCaughtUp() *copier {
 	c.t.Helper()
-	until(c.t, "the copier has caught up", func() bool {
+	wait.Until(c.t, "the copier has caught up", func() bool {
 		if err := c.err.Load(); err != nil {
 			c.t.Fatal(*err)
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/member"
 	"github.com/ringd/ringd/internal/site/mirror"
+	"github.com/ringd/ringd/internal/testing/wait"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
 )
@@ -84,7 +85,7 @@ func testFirstCopyResumes(t *testing.T, home, standby site) {
 	throttled.throttle = func(time.Time, int) time.Duration { return time.Duration(answers.Add(1)-1) * time.Hour }
 	first := throttled.copyFrom(home)
 	var copied int64
-	until(t, "the rate holds up one section", func() bool {
+	wait.Until(t, "the rate holds up one section", func() bool {
 		isHeld, status := answers.Load() == 2, first.status.Load()
 		if status != nil {
 			copied = status.SentKeys
@@ -149,7 +150,7 @@ func testSlowCopier(t *testing.T, home, standby site) {
 		slow, through := standby, &stalled{Member: standby.member}
 		slow.through = through
 		first := slow.copyFrom(home)
-		until(t, "the slow copier has read the home", func() bool { return through.held.Load() != nil })
+		wait.Until(t, "the slow copier has read the home", func() bool { return through.held.Load() != nil })
 		first.stop()
 		if newer == "" {
 			standby.has("k", "") // the placeholder is no value
@@ -193,7 +194,7 @@ func testHandoverAndBack(t *testing.T, home, standby site) {
 		t.Errorf("copying from a mirror that is behind: got %v", err)
 	}
 	last := standby.copyFrom(home)
-	until(t, "the mirror has taken over", hasTakenOver)
+	wait.Until(t, "the mirror has taken over", hasTakenOver)
 	last.stop()
 	standby.has("last", "1")
 	standby.moveHome(0)

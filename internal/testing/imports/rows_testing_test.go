@@ -40,7 +40,7 @@ var testingRows = []row{
 	{
 		folder:  "internal/testing/proctest/...",
 		why:     "proctest starts real ringd processes and speaks to them as any client does",
-		within:  []string{"internal/testing/proctest/...", "internal/access/certs", "internal/testing/process", "client/...", "api/ringd/v1"},
+		within:  []string{"internal/testing/proctest/...", "internal/access/certs", "internal/testing/process", "internal/testing/wait", "client/...", "api/ringd/v1"},
 		outside: []string{grpc, otlp},
 	},
 	{
@@ -67,6 +67,10 @@ var testingRows = []row{
 		within: []string{
 			"internal/site/mirror/...", "internal/site/pass", "internal/feed", "internal/base/clock", "ring", "causal", "replica", "quorum", "cluster/state",
 		},
+	},
+	{
+		folder: "internal/testing/wait",
+		why:    "the tests of any package may use wait, so it can import none of them",
 	},
 	{
 		folder: "jepsen/...",

@@ -72,6 +72,6 @@ const (
 var testOutside = []string{"go.uber.org/goleak", "pgregory.net/rapid"}
 
 // Folders that tests may import besides what their row allows, if it isn't pure.
-var testWithin = []string{"internal/testing/leaktest", "internal/member", "internal/testing/proctest"}
+var testWithin = []string{"internal/testing/leaktest", "internal/member", "internal/testing/proctest", "internal/testing/wait"}
 
 var table = slices.Concat(coreRows, servingRows, testingRows)

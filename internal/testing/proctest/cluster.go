@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"google.golang.org/grpc"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // Cluster is some members of one cluster.
@@ -69,7 +69,7 @@ func (c *Cluster) StartAll(replicas int) {
 func (c *Cluster) Commit() {
 	c.t.Helper()
 	admin := Admin(c.t, c.Members[0])
-	Wait(c.t, "all members to be known and the first ring to be committed", func(ctx context.Context) error {
+	wait.For(c.t, "all members to be known and the first ring to be committed", func(ctx context.Context) error {
 		status, err := admin.Status(ctx, &ringdv1.StatusRequest{})
 		if err != nil {
 			return err
@@ -97,7 +97,7 @@ func (c *Cluster) WaitServing() {
 			continue
 		}
 		admin := Admin(c.t, m)
-		Wait(c.t, m.Name+" to serve and see the others", func(ctx context.Context) error {
+		wait.For(c.t, m.Name+" to serve and see the others", func(ctx context.Context) error {
 			status, err := admin.Status(ctx, &ringdv1.StatusRequest{})
 			if err != nil {
 				return err
@@ -163,29 +163,6 @@ func Admin(t testing.TB, p *Process) ringdv1.AdminClient {
 func KV(t testing.TB, p *Process) ringdv1.KVClient {
 	t.Helper()
 	return ringdv1.NewKVClient(Conn(t, p))
-}
-
-// Wait asks again and again until there is no error, and fails the test if that
-// takes too long.
-func Wait(t testing.TB, what string, ask func(context.Context) error) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), Within)
-	defer cancel()
-	tick := time.NewTicker(25 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		try, stop := context.WithTimeout(ctx, 5*time.Second)
-		err := ask(try)
-		stop()
-		if err == nil {
-			return
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			t.Fatalf("waiting for %s: %v", what, err)
-		}
-	}
 }
 
 // Status is what a member says of itself and the cluster.

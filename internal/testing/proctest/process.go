@@ -15,10 +15,11 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/internal/testing/process"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // Within bounds every wait of this package. It is generous, for machines that do other work.
-const Within = 60 * time.Second
+const Within = wait.Within
 
 // stopWithin is a little more than a member gives itself for a clean stop.
 const stopWithin = 15 * time.Second

@@ -17,6 +17,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // program is the path of a ringd whose clock can be shifted.
@@ -85,7 +86,7 @@ func (c *cluster) serve() {
 	c.t.Helper()
 	for _, m := range c.members {
 		admin := proctest.Admin(c.t, m)
-		proctest.Wait(c.t, m.Name+" to serve and see the others", func(ctx context.Context) error {
+		wait.For(c.t, m.Name+" to serve and see the others", func(ctx context.Context) error {
 			s, err := admin.Status(ctx, &ringdv1.StatusRequest{})
 			if err != nil {
 				return err
@@ -224,7 +225,7 @@ func TestNothingIsLost(t *testing.T) {
 	for _, ahead := range []time.Duration{time.Hour, -time.Hour, 0, 10 * time.Minute, day, -time.Minute, 0, -30 * day, 0} {
 		c.clock.Set(ahead)
 		until := l.count() + 500
-		proctest.Wait(t, fmt.Sprintf("writes with a clock %v ahead", ahead), func(context.Context) error {
+		wait.For(t, fmt.Sprintf("writes with a clock %v ahead", ahead), func(context.Context) error {
 			if n := l.count(); n < until {
 				return fmt.Errorf("%d of %d", n, until)
 			}

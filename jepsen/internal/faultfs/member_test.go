@@ -10,6 +10,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // member is a cluster of one ringd process on a file system that loses unsynced data.
@@ -34,7 +35,7 @@ var first = []string{"--bootstrap", "--replicas", "1", "--partitions", "8"}
 func (m *member) serve() {
 	m.t.Helper()
 	admin := proctest.Admin(m.t, m.Process)
-	proctest.Wait(m.t, "the member to have the partitions", func(ctx context.Context) error {
+	wait.For(m.t, "the member to have the partitions", func(ctx context.Context) error {
 		s, err := admin.Status(ctx, &ringdv1.StatusRequest{})
 		if err != nil {
 			return err
@@ -202,7 +203,7 @@ func (m *member) beginUntil(syncs int64) {
 	if err := m.Begin(first...); err != nil {
 		m.t.Fatal(err)
 	}
-	proctest.Wait(m.t, fmt.Sprintf("fsync %d", syncs), func(ctx context.Context) error {
+	wait.For(m.t, fmt.Sprintf("fsync %d", syncs), func(ctx context.Context) error {
 		for m.fs.Syncs() < syncs {
 			if !m.Running() || ctx.Err() != nil {
 				return fmt.Errorf("%d so far", m.fs.Syncs())

@@ -2,18 +2,19 @@ package command
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/backupfile"
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/cmd/ringctl/internal/printing"
 	"github.com/ringd/ringd/devcluster"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // reads checks the events that a command prints. Their order does not count, and neither do repetitions.
@@ -112,30 +113,25 @@ func TestChanges(t *testing.T) {
 		e := member.sub(t)
 		e.put("f", "k", "0")
 		// On a busy machine, a member may fail to store the positions in time. The group then gets the event again.
-		until := func(want string, args []string) {
+		awaitOutput := func(want string, args []string) {
 			t.Helper()
-			ctx, cancel := context.WithTimeout(t.Context(), patient)
-			defer cancel()
-			for printed := ""; ; {
+			printed := ""
+			wait.For(t, fmt.Sprintf("ringctl %q to print %q", args, want), func(context.Context) error {
 				code, out, errOut := e.run(args...)
 				if out != "" || want == "" { // a run that fails may have used up the event
 					printed = strings.Join(slices.Compact(slices.Collect(strings.Lines(out))), "")
 				}
-				if code == exit.OK && printed == want {
-					return
+				if code != exit.OK || printed != want {
+					return fmt.Errorf("exit code %d\n%s%s", code, out, errOut)
 				}
-				select {
-				case <-ctx.Done():
-					t.Fatalf("ringctl %q: exit code %d, want %q\n%s%s", args, code, want, out, errOut)
-				case <-time.After(50 * time.Millisecond):
-				}
-			}
+				return nil
+			})
 		}
-		until("written\tf\tk\t0\n", words(changes+"f --group g"))
-		until("", words(changes+"f --group g"))
-		until("deleted group g\n", words(changes+"f --group g --delete-group"))
+		awaitOutput("written\tf\tk\t0\n", words(changes+"f --group g"))
+		awaitOutput("", words(changes+"f --group g"))
+		awaitOutput("deleted group g\n", words(changes+"f --group g --delete-group"))
 		e.fails(exit.NotFound, "has no positions", words(changes+"f --group unknown --delete-group")...)
-		until("written\tf\tk\t0\n", words(changes+"f --group g"))
+		awaitOutput("written\tf\tk\t0\n", words(changes+"f --group g"))
 	})
 	t.Run("backup and export", func(t *testing.T) {
 		e, dir := member.sub(t), t.TempDir()

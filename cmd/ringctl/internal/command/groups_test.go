@@ -1,37 +1,32 @@
 package command
 
 import (
-	"context"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/devcluster"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // settles runs a command until it ends with a code, and returns all that it has printed. On a busy machine, a reader may
 // have failed to leave its group, which then can't be deleted for some seconds.
 func (e embedded) settles(want exit.Code, line string) (printed string) {
 	e.t.Helper()
-	ctx, cancel := context.WithTimeout(e.t.Context(), patient)
-	defer cancel()
-	for {
-		code, out, errOut := e.run(words(line)...)
-		if printed += out + errOut; code == want {
-			return printed
-		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(50 * time.Millisecond):
-		}
-		if code == exit.OK || ctx.Err() != nil {
-			e.t.Fatalf("ringctl %s: exit code %d, want %d\n%s", line, code, want, printed)
-		}
+	var code exit.Code
+	wait.Holds(func() bool {
+		var out, errOut string
+		code, out, errOut = e.run(words(line)...)
+		printed += out + errOut
+		return code == want || code == exit.OK
+	})
+	if code != want {
+		e.t.Fatalf("ringctl %s: exit code %d, want %d\n%s", line, code, want, printed)
 	}
+	return printed
 }
 
 func (e embedded) matches(pattern string, want exit.Code, line string) {

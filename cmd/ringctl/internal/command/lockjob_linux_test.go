@@ -11,12 +11,12 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/ringd/ringd/cmd/ringctl/internal/exit"
 	"github.com/ringd/ringd/internal/testing/proctest"
+	"github.com/ringd/ringd/internal/testing/wait"
 )
 
 // newTerminal returns the programs' end and the user's end of a new pseudo-terminal.
@@ -88,11 +88,8 @@ func TestLockCoversTheWholeJob(t *testing.T) {
 		daemon, err := strconv.Atoi(line)
 		must(err)
 		_ = h.Process.Signal(syscall.SIGSTOP)
-		for deadline := time.Now().Add(proctest.Within / 2); syscall.Kill(daemon, 0) == nil; time.Sleep(20 * time.Millisecond) {
-			if time.Now().After(deadline) {
-				t.Error("the daemon outlasts the lease")
-				break
-			}
+		if !(wait.Limits{Within: wait.Within / 2}).Holds(func() bool { return syscall.Kill(daemon, 0) != nil }) {
+			t.Error("the daemon outlasts the lease")
 		}
 		_ = h.Process.Signal(syscall.SIGCONT)
 		h.ends(t, exit.Unknown, "")

@@ -72,8 +72,8 @@ func (m *scriptedMonitor) FollowEvents(r *ringdv1.EventsRequest, stream ringdv1.
 	return nil
 }
 
-// until runs a command until it has printed text, and then interrupts it.
-func (s *session) until(text string, args ...string) (out, errOut string) {
+// runUntil runs a command until it has printed text, and then interrupts it.
+func (s *session) runUntil(text string, args ...string) (out, errOut string) {
 	s.t.Helper()
 	ctx, cancel := context.WithTimeout(s.t.Context(), time.Minute)
 	defer cancel()
@@ -124,7 +124,7 @@ func TestAlarms(t *testing.T) {
 func TestAlarmsWatch(t *testing.T) {
 	silent := &ringdv1.HealthResponse{Unanswered: node2Silent}
 	script := []*ringdv1.HealthResponse{alarmed("disk_low"), nil, nil, nil, nil, silent, silent, {}, alarmed("the_end")}
-	out, errOut := startMonitored(t, script...).until("the_end", "alarms", "--watch", "--every", "1ms", "-o", "json")
+	out, errOut := startMonitored(t, script...).runUntil("the_end", "alarms", "--watch", "--every", "1ms", "-o", "json")
 	var changes []string
 	for line := range strings.Lines(out) {
 		changes = append(changes, parse(t, line)["change"].(string))
@@ -133,7 +133,7 @@ func TestAlarmsWatch(t *testing.T) {
 		t.Errorf("the changes are %s", got)
 	}
 	hasAll(t, errOut, "asking again", "node2 did not answer")
-	out, _ = startMonitored(t, script...).until("the_end", "alarms", "--watch", "--every", "1ms")
+	out, _ = startMonitored(t, script...).runUntil("the_end", "alarms", "--watch", "--every", "1ms")
 	hasAll(t, out, "1 alarm\n", "cleared warning disk_low (node2)")
 }
 
@@ -142,7 +142,7 @@ func TestEvents(t *testing.T) {
 	if out := s.ok("events", "--kind", "slow", "--limit", "1"); strings.Count(out, "\n") != 1 || !strings.Contains(out, `key="x\x1b[2J\ny"`) {
 		t.Errorf("the last slow event: %s", out)
 	}
-	out, errOut := s.until("the_end", "events", "--follow", "-o", "json")
+	out, errOut := s.runUntil("the_end", "events", "--follow", "-o", "json")
 	if strings.Count(out, "\n") != 4 || parse(t, lastLine(out))["kind"] != "the_end" {
 		t.Errorf("want each event once:\n%s", out)
 	}
@@ -152,7 +152,7 @@ func TestEvents(t *testing.T) {
 func TestTop(t *testing.T) {
 	s := startMonitored(t)
 	s.fails(exit.Unavailable, "node2 (it is dead)", "top")
-	out, _ := s.until("partition", "top", "--by", "siblings", "--watch")
+	out, _ := s.runUntil("partition", "top", "--by", "siblings", "--watch")
 	hasAll(t, out, "estimates", "SIBLINGS", `"x\x1b[2J\ny"`, " 77 ")
 }
 
