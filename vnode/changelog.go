@@ -97,15 +97,7 @@ func (p *partition) dropChangeLogs() {
 	}
 }
 
-// logChange adds an entry for a key whose object changes from before to after, if the key's type has a feed.
-func (p *partition) logChange(k replica.Key, before, after causal.Object) error {
-	if !isNews(before, after) {
-		return nil
-	}
-	return p.logNews(k)
-}
-
-// logNews is logChange for a change that a reader could notice.
+// logNews adds an entry for a changed key, if the key's type has a feed.
 func (p *partition) logNews(k replica.Key) error {
 	feed := p.x.types[k.Type].feed
 	if !feed.IsOn() {

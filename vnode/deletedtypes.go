@@ -2,7 +2,6 @@ package vnode
 
 import (
 	"bytes"
-	"maps"
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
@@ -149,16 +148,4 @@ func (p *partition) clearHints(name string, slot int, from []byte) (last []byte,
 // within returns the key from lower to upper that is nearest to key.
 func within(key, lower, upper []byte) []byte {
 	return []byte(min(max(string(key), string(lower)), string(upper)))
-}
-
-// forgetType removes what is left of a type without objects.
-func (p *partition) forgetType(name string) {
-	for _, r := range storage.TypeRanges(uint32(p.id), []byte(name)) {
-		p.clearRange(r.Lower, r.Upper)
-	}
-	p.clearRange(storage.ChangeLogRange(uint32(p.id), []byte(name)))
-	delete(p.changeLogs, name)
-	p.forgetImported(func(in replica.Imported) bool { return in.Type == name })
-	maps.DeleteFunc(p.campaigns, func(k replica.Key, _ causal.Ballot) bool { return k.Type == name })
-	p.counters, p.asOwner.pasts = nil, nil
 }

@@ -3,7 +3,6 @@ package vnode
 import (
 	"bytes"
 
-	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
 )
@@ -44,14 +43,14 @@ func (p *partition) fill(m replica.Transfer) (bool, error) {
 		return false, err
 	}
 	first, last := m.Items[0].Key, m.Items[len(m.Items)-1].Key
-	records := storage.Range{Lower: dataKey(p.id, first), Upper: storage.Successor(dataKey(p.id, last))}
-	if found, err := p.hasRecords(records.Lower, records.Upper); found || err != nil {
+	objects := storage.Range{Lower: dataKey(p.id, first), Upper: storage.Successor(dataKey(p.id, last))}
+	if found, err := p.hasRecords(objects.Lower, objects.Upper); found || err != nil {
 		return false, err
 	}
 	var values storage.Range
 	values.Lower, _ = valueRange(p.id, first)
 	_, values.Upper = valueRange(p.id, last)
-	p.batch.Fill(records, values)
+	p.batch.Fill(objects, values)
 	if err := p.storeFilling(f); err != nil {
 		return false, err
 	}
@@ -67,12 +66,11 @@ func (p *partition) mayFill(k replica.Key) bool {
 	return p.slot.isFilling() && p.isAfterCursor(k) && len(p.asOwner.merged())+len(p.asOwner.imported) == 0 && p.x.checkRoom(false) == nil
 }
 
-// storeFilling does what save does for each object of f. It logs no changes, because a vnode has no change log before it
-// has its slot.
+// storeFilling does what save does for each object of f.
 func (p *partition) storeFilling(f *filling) error {
 	for i, o := range f.objects {
 		p.checkDots(o.Context)
-		if err := p.index(f.keys[i], causal.Object{}, o, nil); err != nil {
+		if err := p.followFill(f.keys[i], o); err != nil {
 			return err
 		}
 		p.batch.Touch(f.records[i].Key)

@@ -84,14 +84,11 @@ func (p *partition) removeIfSeen(class int, s stored) (isRemoved bool, _ error) 
 	switch o := s.object; {
 	case !p.known(s.key).Dominates(o.Context) || !p.haveAllSeen(class, s.key, o.Context):
 		return false, nil
-	case o.Live():
-		p.changeEntry(class, s.key, liveEntry(o.Digest()), entryState{})
-	case p.hasRecentTombstone(s.key, o):
+	case !o.Live() && p.hasRecentTombstone(s.key, o):
 		return false, nil
-	default:
-		if err := p.removeEntry(class, s.key); err != nil {
-			return false, err
-		}
+	}
+	if err := p.beginRemoval(class, s); err != nil {
+		return false, err
 	}
 	p.remove(s)
 	return true, nil

@@ -12,24 +12,6 @@ import (
 // A vnode that lost data is incomplete. It takes writes, but answers no reads until it was compared with enough
 // other owners to have every acknowledged write again.
 
-// loseData forgets what the vnode has merged, because some of the data is gone. Otherwise the vnode would reject the
-// lost writes as deleted when other owners send them again. Its promises for strict keys stay.
-func (p *partition) loseData() {
-	p.retireActors()
-	promises := p.asOwner.merged().Promises()
-	refutedDropped := p.refutesDropped()
-	p.life, p.exchange = p.x.config.Random(), exchange{}
-	p.forgetSeen(&p.asOwner)
-	p.asOwner.addSeen(promises)
-	p.saveSeen()
-	p.counters, p.campaigns = nil, nil
-	p.x.versions.Drop(uint32(p.id)) // it may have records that the disk has lost
-	p.resetIndexes()
-	if p.slot.isCopy || refutedDropped {
-		p.becomeIncomplete()
-	}
-}
-
 func (p *partition) becomeIncomplete() {
 	p.incomplete, p.sources = true, make(map[ring.MemberID]bool)
 	p.batch.Set(partitionKey(p.id, recordIncomplete), []byte{recordVersion})

@@ -165,24 +165,3 @@ func (p *partition) dropLeftovers(m replica.DropLeftovers) error {
 	p.answerAfterAll(replica.DropLeftoversAnswer{})
 	return nil
 }
-
-// dropObjects removes all objects, and resets what the vnode knows as an owner. Hints stay.
-func (p *partition) dropObjects() {
-	for _, r := range storage.HeldRanges(uint32(p.id)) {
-		p.clearRange(r.Lower, r.Upper)
-	}
-	p.emptyTrees()
-	p.counters = nil
-	p.resetOwner()
-}
-
-// resetOwner forgets the status of the slot, what was learned of the other owners, and which writes were merged.
-func (p *partition) resetOwner() {
-	p.batch.Delete(partitionKey(p.id, recordIncomplete))
-	p.batch.Delete(partitionKey(p.id, recordSlotStatus))
-	p.incomplete, p.sources, p.informed = false, nil, nil
-	p.slot, p.exchange, p.reindexFrom = SlotStatus{}, exchange{}, nil
-	p.peers = make(map[ring.MemberID]peer)
-	p.life, p.campaigns = p.x.config.Random(), nil
-	p.forgetSeen(&p.asOwner)
-}

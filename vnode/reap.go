@@ -1,6 +1,7 @@
 package vnode
 
 import (
+	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
 )
@@ -117,7 +118,7 @@ func (p *partition) reapKey(k replica.Key, answer *replica.ReapAnswer) error {
 		}
 		return nil
 	}
-	if err := p.removeEntry(t.class, k); err != nil {
+	if err := p.beginRemoval(t.class, s); err != nil {
 		return err
 	}
 	isNeeded := p.incomplete
@@ -173,4 +174,30 @@ func (p *partition) expired(m replica.Expired) error {
 	}
 	p.answerAfterAll(answer)
 	return nil
+}
+
+// needsReaping reports whether reap has to look at o from time to time: o is deleted, or it is an increment that is to
+// be added to its counter's sum.
+func (p *partition) needsReaping(k replica.Key, o causal.Object) bool {
+	return len(o.Context) > 0 && (!o.Live() || p.awaitsFolding(k, o))
+}
+
+// lastExpiry returns the time when the last value of an object expires, in Unix milliseconds. It returns 0 if there
+// is no value, or one that does not expire. The deletion of a strict key may expire too.
+func lastExpiry(o causal.Object) int64 {
+	if s := o.State(); s != nil {
+		return s.Expiry
+	}
+	var last int64
+	for i := range o.Siblings {
+		s := &o.Siblings[i]
+		switch {
+		case s.Tombstone:
+		case s.Expiry == 0:
+			return 0
+		default:
+			last = max(last, s.Expiry)
+		}
+	}
+	return last
 }

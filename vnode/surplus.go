@@ -59,20 +59,7 @@ func (p *partition) dropSurplus(m replica.DropSurplus) error {
 			p.batch.DeleteRange(r.Lower, r.Upper)
 		}
 	}
-	slot, classes := p.role().Slot, p.x.classes()
-	for class := 1; class <= classes.Count(); class++ {
-		if !classes.Holds(slot, class) {
-			p.dropTree(class)
-		}
-	}
-	p.counters = nil
-	// If seen covered the dropped writes, they would look deleted when a recovery returns the earlier slot.
-	seen := classes.SeenAt(slot, p.asOwner.merged())
-	imported := classes.ImportsAt(slot, p.asOwner.imported)
-	p.forgetSeen(&p.asOwner)
-	p.asOwner.addSeen(seen)
-	p.saveSeen()
-	p.addImported(imported...)
+	p.forgetSurplus()
 	p.answerAfterAll(replica.DropSurplusAnswer{})
 	return nil
 }

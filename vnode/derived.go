@@ -1,0 +1,198 @@
+package vnode
+
+import (
+	"fmt"
+	"maps"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/storage"
+)
+
+// A vnode derives much from its records: hash trees, change logs, secondary indexes, the reap index, the expiry index, and
+// the summaries of counters. The first half of this file decides how these follow the change of a record, with one
+// function for each kind of change. The second half decides what the vnode forgets when records are gone.
+//
+// The only other code that changes derived data repairs it (check.go), or removes entries that it finds outdated (reap.go).
+
+// followSave updates the derived data of a key whose object changes from before to after. Known covers the writes of the
+// key that the vnode has merged.
+func (p *partition) followSave(k replica.Key, before, after causal.Object, known causal.Vector) error {
+	// The log comes first. If an index fails afterwards, a log entry without a change does no harm.
+	if isNews(before, after) {
+		if err := p.logNews(k); err != nil {
+			return err
+		}
+	}
+	return p.index(k, before, after, known)
+}
+
+// followFill updates the derived data of an object that a move stores without a merge (see fill.go). It logs nothing,
+// because a vnode has no change log before it has its slot.
+func (p *partition) followFill(k replica.Key, o causal.Object) error {
+	return p.index(k, causal.Object{}, o, nil)
+}
+
+// index updates all derived data of a changed key, except for the change log.
+func (p *partition) index(k replica.Key, before, after causal.Object, known causal.Vector) error {
+	t, ok := p.x.types[k.Type]
+	if !ok {
+		return fmt.Errorf("bucket type %q is not known", k.Type)
+	}
+	var old entryState
+	if before.Live() {
+		old = liveEntry(before.Digest())
+	} else if len(before.Context) > 0 {
+		// Whether the tree has an entry for a deletion depends on what seen covered when the key was last checked.
+		var err error
+		if old.version, old.exists, err = p.entry(t.class, k); err != nil {
+			return err
+		}
+	}
+	if err := p.changeTerms(k, t.indexes, before, after); err != nil {
+		return err
+	}
+	p.changeEntry(t.class, k, old, entryState{!p.isForgettable(k, after, known), after.Digest(), after.Live()})
+	isKept := !needsNoRecord(after, known)
+	p.updateCounter(k, before, after, len(before.Context) > 0, isKept)
+	hadGrave, hasGrave := p.needsReaping(k, before), p.needsReaping(k, after) && isKept
+	switch {
+	case hasGrave && !hadGrave:
+		p.batch.Set(graveKey(p.id, k), nil)
+	case hadGrave && !hasGrave:
+		p.batch.Delete(graveKey(p.id, k))
+	}
+	p.changeExpiry(k, lastExpiry(before), lastExpiry(after))
+	return nil
+}
+
+// mayOverwriteUnread reports whether followOverwrite is enough for the keys of a bucket type. It is not enough if some
+// derived data can only be updated with the old object at hand.
+func mayOverwriteUnread(t bucketType) bool {
+	return !t.isCounter && !t.isStrict && len(t.indexes) == 0
+}
+
+// followOverwrite updates the derived data of a key whose record is replaced without being read (see unread.go). Both
+// objects have values. Digest is that of the new object. After an error, the caller must leave the record as it is.
+func (p *partition) followOverwrite(k replica.Key, before replica.Predecessor, after causal.Object, digest uint64) error {
+	if err := p.logNews(k); err != nil {
+		return err
+	}
+	p.changeEntry(p.x.types[k.Type].class, k, liveEntry(before.Digest), liveEntry(digest))
+	p.changeExpiry(k, before.Expiry, lastExpiry(after))
+	return nil
+}
+
+// beginRemoval takes a deleted key, or a folded increment, out of its hash tree. The record of a deleted key may stay for
+// much longer (see reap).
+func (p *partition) beginRemoval(class int, s stored) error {
+	if !s.object.Live() {
+		return p.removeEntry(class, s.key)
+	}
+	p.changeEntry(class, s.key, liveEntry(s.object.Digest()), entryState{})
+	return nil
+}
+
+// followRemoval updates the remaining derived data of a record that is removed after beginRemoval.
+func (p *partition) followRemoval(s stored) {
+	p.updateCounter(s.key, s.object, causal.Object{}, true, false)
+	p.batch.Delete(graveKey(p.id, s.key))
+}
+
+// followDamagedRemoval updates the derived data of a corrupt record that is removed. Only the record could tell its
+// entries in the expiry index and in the secondary indexes, so these entries stay.
+func (p *partition) followDamagedRemoval(k replica.Key) error {
+	if class := p.x.types[k.Type].class; class > 0 {
+		if err := p.removeDamagedEntry(class, k); err != nil {
+			return err
+		}
+	}
+	p.batch.Delete(graveKey(p.id, k))
+	return nil
+}
+
+// changeExpiry moves the entry of a key in the expiry index. Old and next are results of lastExpiry.
+func (p *partition) changeExpiry(k replica.Key, old, next int64) {
+	if old == next {
+		return
+	}
+	if old > 0 {
+		p.batch.Delete(expiryKey(p.id, old, k))
+	}
+	if next > 0 {
+		p.batch.Set(expiryKey(p.id, next, k), nil)
+	}
+}
+
+// loseData makes the vnode forget which writes it has merged, because some of its records are gone. Otherwise the vnode
+// would take the lost writes for deleted, and reject them when other owners send them again. The vnode keeps its promises
+// for strict keys.
+func (p *partition) loseData() {
+	p.retireActors()
+	promises := p.asOwner.merged().Promises()
+	refutedDropped := p.refutesDropped()
+	p.life, p.exchange = p.x.config.Random(), exchange{}
+	p.forgetSeen(&p.asOwner)
+	p.asOwner.addSeen(promises)
+	p.saveSeen()
+	p.counters, p.campaigns = nil, nil
+	p.x.versions.Drop(uint32(p.id)) // it may have records that the disk has lost
+	p.resetIndexes()
+	if p.slot.isCopy || refutedDropped {
+		p.becomeIncomplete()
+	}
+}
+
+// dropObjects removes all objects with their derived data, and then does what resetOwner does. Hints stay.
+func (p *partition) dropObjects() {
+	for _, r := range storage.HeldRanges(uint32(p.id)) {
+		p.clearRange(r.Lower, r.Upper)
+	}
+	p.emptyTrees()
+	p.counters = nil
+	p.resetOwner()
+}
+
+// resetOwner makes the vnode forget the status of its slot, what it has learned of the other owners, and which writes it
+// has merged. The objects stay, and so does the data that is derived from them.
+func (p *partition) resetOwner() {
+	p.batch.Delete(partitionKey(p.id, recordIncomplete))
+	p.batch.Delete(partitionKey(p.id, recordSlotStatus))
+	p.incomplete, p.sources, p.informed = false, nil, nil
+	p.slot, p.exchange, p.reindexFrom = SlotStatus{}, exchange{}, nil
+	p.peers = make(map[ring.MemberID]peer)
+	p.life, p.campaigns = p.x.config.Random(), nil
+	p.forgetSeen(&p.asOwner)
+}
+
+// forgetSurplus removes the derived data of the classes that the vnode's slot does not hold, after their records were
+// dropped (see surplus.go).
+func (p *partition) forgetSurplus() {
+	slot, classes := p.role().Slot, p.x.classes()
+	for class := 1; class <= classes.Count(); class++ {
+		if !classes.Holds(slot, class) {
+			p.dropTree(class)
+		}
+	}
+	p.counters = nil
+	// If seen covered the dropped writes, they would look deleted when a recovery returns the earlier slot.
+	seen := classes.SeenAt(slot, p.asOwner.merged())
+	imported := classes.ImportsAt(slot, p.asOwner.imported)
+	p.forgetSeen(&p.asOwner)
+	p.asOwner.addSeen(seen)
+	p.saveSeen()
+	p.addImported(imported...)
+}
+
+// forgetType removes what is left of a deleted bucket type after its last object was removed.
+func (p *partition) forgetType(name string) {
+	for _, r := range storage.TypeRanges(uint32(p.id), []byte(name)) {
+		p.clearRange(r.Lower, r.Upper)
+	}
+	p.clearRange(storage.ChangeLogRange(uint32(p.id), []byte(name)))
+	delete(p.changeLogs, name)
+	p.forgetImported(func(in replica.Imported) bool { return in.Type == name })
+	maps.DeleteFunc(p.campaigns, func(k replica.Key, _ causal.Ballot) bool { return k.Type == name })
+	p.counters, p.asOwner.pasts = nil, nil
+}
