@@ -13,7 +13,7 @@ type held[Answer any] struct {
 
 // Touch notes that the open batch changes the data behind key. AnswerAfter then holds answers about
 // key until the batch is durable.
-func (b *Batcher[Answer]) Touch(key []byte) {
+func (b *Writer) Touch(key []byte) {
 	b.openBatch()
 	if b.unsynced[string(key)] == b.last+1 {
 		return

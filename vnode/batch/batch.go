@@ -12,6 +12,17 @@ type ID uint64
 
 // Batcher makes batches and holds answers of type Answer. It is not safe for concurrent use.
 type Batcher[Answer any] struct {
+	Writer
+
+	durable ID        // last batch that is known to be durable
+	pending []pending // batches that are not durable yet, oldest first
+	held    []held[Answer]
+	answers []Answer // of this step
+}
+
+// Writer is the half of a [Batcher] that reads and writes. It is for code that must neither answer nor end a step. Only
+// [New] makes one.
+type Writer struct {
 	// journal is read in place of the engine, to which all earlier batches are applied.
 	journal journal
 
@@ -23,13 +34,9 @@ type Batcher[Answer any] struct {
 	dropped []storage.Range
 	touched []string // keys passed to Touch in this step
 
-	last    ID // of the batches that were handed out
-	durable ID // last batch that is known to be durable
+	last ID // of the batches that were handed out
 	// unsynced maps each touched key to the last batch that touched it. The entry goes when that batch is durable.
 	unsynced map[string]ID
-	pending  []pending // batches that are not durable yet, oldest first
-	held     []held[Answer]
-	answers  []Answer // of this step
 	spare    []pending
 
 	// These are the pieces from which keys are cut: see keys.go.
@@ -47,14 +54,14 @@ type pending struct {
 const (
 	// spareMax bounds the batches that are kept for further use: about as many as wait for their sync at once.
 	spareMax = 8
-	// changedMax is the largest size at which the map Batcher.changed is reused. The time to clear a map depends on the
+	// changedMax is the largest size at which the map Writer.changed is reused. The time to clear a map depends on the
 	// largest size that the map ever had.
 	changedMax = 4096
 )
 
 // New returns a Batcher without batches or answers.
 func New[Answer any]() *Batcher[Answer] {
-	return &Batcher[Answer]{changed: make(map[string][]byte), unsynced: make(map[string]ID)}
+	return &Batcher[Answer]{Writer: Writer{changed: make(map[string][]byte), unsynced: make(map[string]ID)}}
 }
 
 // Begin begins a step. The caller must have applied all earlier batches to engine. Begin reuses the slice of answers
@@ -84,7 +91,7 @@ func (b *Batcher[Answer]) End() (*storage.Batch, ID, []Answer) {
 	return batch, b.last, b.answers
 }
 
-func (b *Batcher[Answer]) openBatch() {
+func (b *Writer) openBatch() {
 	if b.open != nil {
 		return
 	}
@@ -97,7 +104,7 @@ func (b *Batcher[Answer]) openBatch() {
 }
 
 // Get returns the value of key, or storage.ErrNotFound. The caller must not change the value.
-func (b *Batcher[Answer]) Get(key []byte) ([]byte, error) {
+func (b *Writer) Get(key []byte) ([]byte, error) {
 	if value, ok := b.changed[string(key)]; ok {
 		if value == nil {
 			return nil, storage.ErrNotFound
@@ -111,12 +118,12 @@ func (b *Batcher[Answer]) Get(key []byte) ([]byte, error) {
 }
 
 // Changes reports whether the open batch sets or deletes key.
-func (b *Batcher[Answer]) Changes(key []byte) bool {
+func (b *Writer) Changes(key []byte) bool {
 	_, isChanged := b.changed[string(key)]
 	return isChanged || b.isDropped(key)
 }
 
-func (b *Batcher[Answer]) isDropped(key []byte) bool {
+func (b *Writer) isDropped(key []byte) bool {
 	for _, r := range b.dropped {
 		if bytes.Compare(key, r.Lower) >= 0 && bytes.Compare(key, r.Upper) < 0 {
 			return true
@@ -126,7 +133,7 @@ func (b *Batcher[Answer]) isDropped(key []byte) bool {
 }
 
 // Set sets key to value. The caller must not change either afterwards.
-func (b *Batcher[Answer]) Set(key, value []byte) {
+func (b *Writer) Set(key, value []byte) {
 	b.openBatch()
 	b.open.Set(key, value)
 	b.journal.forget(key)
@@ -134,7 +141,7 @@ func (b *Batcher[Answer]) Set(key, value []byte) {
 }
 
 // noteSet makes reads see a value that the open batch sets.
-func (b *Batcher[Answer]) noteSet(key string, value []byte) {
+func (b *Writer) noteSet(key string, value []byte) {
 	if value == nil {
 		value = []byte{} // nil stands for a deletion
 	}
@@ -143,13 +150,13 @@ func (b *Batcher[Answer]) noteSet(key string, value []byte) {
 
 // Fill declares that the ranges have no keys, and that this step sets some. The batch is then no longer atomic; see
 // storage.Batch.Fill.
-func (b *Batcher[Answer]) Fill(ranges ...storage.Range) {
+func (b *Writer) Fill(ranges ...storage.Range) {
 	b.openBatch()
 	b.open.Fill(ranges...)
 }
 
 // Delete removes key.
-func (b *Batcher[Answer]) Delete(key []byte) {
+func (b *Writer) Delete(key []byte) {
 	b.openBatch()
 	b.open.Delete(key)
 	b.journal.forget(key)
@@ -157,7 +164,7 @@ func (b *Batcher[Answer]) Delete(key []byte) {
 }
 
 // DeleteRange removes the keys in [lower, upper).
-func (b *Batcher[Answer]) DeleteRange(lower, upper []byte) {
+func (b *Writer) DeleteRange(lower, upper []byte) {
 	b.openBatch()
 	b.open.DeleteRange(lower, upper)
 	b.journal.forgetRange(lower, upper)

@@ -3,7 +3,7 @@ package batch
 import "github.com/ringd/ringd/storage"
 
 // Share does what Set does for each of the ops, but copies no value. The ops only set keys, to values that are not nil.
-func (b *Batcher[Answer]) Share(sets []storage.Op) {
+func (b *Writer) Share(sets []storage.Op) {
 	b.openBatch()
 	b.open.Share(sets)
 	for _, op := range sets {

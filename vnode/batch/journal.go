@@ -65,7 +65,7 @@ func (b *Batcher[Answer]) CloseJournal() {
 //
 // While the journal is open, only this Batcher can read the key. The engine itself has a placeholder there, whose first
 // byte is 0. The placeholder stays if the journal is damaged, so values need a checksum or a version.
-func (b *Batcher[Answer]) SetOften(key, value []byte) {
+func (b *Writer) SetOften(key, value []byte) {
 	j := &b.journal
 	if j.size == 0 {
 		b.Set(key, b.Copy(value))

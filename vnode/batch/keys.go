@@ -8,7 +8,7 @@ const pieceBytes = 4 << 10
 
 // Copy returns a copy of a key, or of a value as short, that is cheaper than an allocation. The caller should not keep it for long, because it keeps
 // other keys in memory.
-func (b *Batcher[Answer]) Copy(key []byte) []byte {
+func (b *Writer) Copy(key []byte) []byte {
 	if len(key) > len(b.freeBytes) {
 		b.freeBytes = make([]byte, max(pieceBytes, len(key)))
 	}
@@ -18,8 +18,8 @@ func (b *Batcher[Answer]) Copy(key []byte) []byte {
 	return copied
 }
 
-// stringOf is Copy for the keys of the Batcher's maps.
-func (b *Batcher[Answer]) stringOf(key []byte) string {
+// stringOf is Copy for the keys of the Writer's maps.
+func (b *Writer) stringOf(key []byte) string {
 	if len(key) > b.texts.Cap()-b.texts.Len() {
 		b.texts.Reset()
 		b.texts.Grow(max(pieceBytes, len(key)))

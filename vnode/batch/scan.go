@@ -9,17 +9,17 @@ import (
 
 // Scan calls yield for the keys in [lower, upper), in order, until yield returns false. The slices are valid
 // during the call only.
-func (b *Batcher[Answer]) Scan(lower, upper []byte, yield func(key, value []byte) bool) error {
+func (b *Writer) Scan(lower, upper []byte, yield func(key, value []byte) bool) error {
 	return b.scanOver(b.journal.engine.Scan, strings.Compare, lower, upper, yield)
 }
 
 // ScanReverse is Scan in descending order. The engine must have what the reader has that was passed to Begin.
-func (b *Batcher[Answer]) ScanReverse(engine storage.ReverseScanner, lower, upper []byte, yield func(key, value []byte) bool) error {
+func (b *Writer) ScanReverse(engine storage.ReverseScanner, lower, upper []byte, yield func(key, value []byte) bool) error {
 	return b.scanOver(engine.ScanReverse, func(x, y string) int { return strings.Compare(y, x) }, lower, upper, yield)
 }
 
 // scanOver lays the journal and the open batch over a scan of the engine, which yields its keys in the given order.
-func (b *Batcher[Answer]) scanOver(
+func (b *Writer) scanOver(
 	scan func(lower, upper []byte, yield func(key, value []byte) bool) error, order func(x, y string) int,
 	lower, upper []byte, yield func(key, value []byte) bool,
 ) error {
