@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/vnode/internal/records"
 )
 
 // history records which writes a vnode has merged, and has the actors that issue dots for new writes. A vnode has two
@@ -159,7 +160,7 @@ func (p *partition) saveActor(h *history, class int, isClean bool) {
 }
 
 func (p *partition) loadActors() error {
-	for class := 1; class <= p.x.classesStored(); class++ {
+	for class := 1; class <= p.view.ClassesStored(); class++ {
 		for _, h := range p.histories() {
 			if err := p.loadActor(h, class); err != nil {
 				return err
@@ -172,7 +173,7 @@ func (p *partition) loadActors() error {
 // loadActor loads the stored actor of a class. If the actor's invariant allows it, the vnode keeps using the actor.
 // Otherwise loadActor only adds the actor's dots to seen.
 func (p *partition) loadActor(h *history, class int) error {
-	encoded, found, err := p.get(h.actorKey(p.id, class))
+	encoded, found, err := p.batch.Lookup(h.actorKey(p.id, class))
 	if err != nil || !found {
 		return err
 	}
@@ -190,7 +191,7 @@ func (p *partition) loadActor(h *history, class int) error {
 	if r.actor != 0 && h.isFallback {
 		p.delivered.track(r.actor)
 	}
-	r.isClean = r.isClean && !p.x.types.hasShared()
+	r.isClean = r.isClean && !p.view.HasShared()
 	if r.isClean && p.x.config.Proven && r.startCount+1 == p.x.config.StartCount {
 		*h.actor(class) = actor{id: r.actor, counter: r.counter}
 	} else if r.counter > 0 {
@@ -213,18 +214,18 @@ const actorRecordBytes = 1 + 1 + 4*8 + 4
 
 // encode returns version, isClean, four big-endian numbers, CRC-32C.
 func (r actorRecord) encode() []byte {
-	b := append(make([]byte, 0, actorRecordBytes), recordVersion, 0)
+	b := append(make([]byte, 0, actorRecordBytes), records.Version, 0)
 	if r.isClean {
 		b[1] = 1
 	}
 	for _, n := range [...]uint64{uint64(r.actor), r.counter, uint64(r.clock), r.startCount} {
 		b = binary.BigEndian.AppendUint64(b, n)
 	}
-	return seal(b)
+	return records.Seal(b)
 }
 
 func decodeActorRecord(record []byte) (actorRecord, error) {
-	body, err := unseal(record)
+	body, err := records.Unseal(record)
 	if err != nil {
 		return actorRecord{}, err
 	}

@@ -5,13 +5,13 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/vnode/internal/records"
+	"github.com/ringd/ringd/vnode/internal/view"
 )
 
 var (
 	errStopping = replica.Errorf(replica.KindUnavailable, "the member is stopping")
 	errLate     = replica.Errorf(replica.KindUnknown, "the deadline passed before the request was begun")
-	// errNewerState says that the request was made with an agreed state that this executor does not have yet.
-	errNewerState = errors.New("the sender has a newer agreed state")
 	// errCrowded is answered with replica.AskOthers.
 	errCrowded = errors.New("another owner has to decide whether the key may grow")
 	// errRepeated is answered with replica.Repeated.
@@ -24,21 +24,13 @@ var (
 // tries the disk again.
 const diskRetryAfter = 10 * time.Second
 
-// entriesMax caps the limit of a request at Config.AnswerEntries. A limit of 0 asks for as many entries as possible.
-func (x *Executor) entriesMax(limit int) int {
-	if limit <= 0 {
-		return x.config.AnswerEntries
-	}
-	return min(limit, x.config.AnswerEntries)
-}
-
 // answerTo wraps m in an answer to the sender of r.
 func (x *Executor) answerTo(r *Request, m replica.Message) Answer {
 	env := &r.Envelope
 	return Answer{
 		Reply: r.Reply,
 		Envelope: replica.Envelope{
-			ID: env.ID, From: x.config.Self, To: env.From, Epoch: x.ring.Epoch(),
+			ID: env.ID, From: x.view.Self, To: env.From, Epoch: x.view.Ring.Epoch(),
 			Partition: env.Partition, Message: m,
 		},
 	}
@@ -51,20 +43,20 @@ func (x *Executor) fail(r *Request, err *replica.Error) {
 }
 
 // answerNow answers the current request before anything is durable.
-func (p *partition) answerNow(m replica.Message) { p.batch.Answer(p.x.answerTo(&p.x.current, m)) }
+func (p *partition) answerNow(m replica.Message) { p.x.batch.Answer(p.x.answerTo(&p.x.current, m)) }
 
 // answerAfter answers the current request once every batch that touched key is durable.
 func (p *partition) answerAfter(key []byte, m replica.Message) {
-	p.batch.AnswerAfter(key, p.x.answerTo(&p.x.current, m))
+	p.x.batch.AnswerAfter(key, p.x.answerTo(&p.x.current, m))
 }
 
 // answerAfterAll answers the current request once every batch is durable, the open one included.
 func (p *partition) answerAfterAll(m replica.Message) {
-	p.batch.AnswerAfterAll(p.x.answerTo(&p.x.current, m))
+	p.x.batch.AnswerAfterAll(p.x.answerTo(&p.x.current, m))
 }
 
 // refuse answers the current request with the error that its handler returned. A *replica.Error is sent as it is. With
-// errNewerState, the request gets no answer yet, and waits for the newer state. With errFetching, it waits for
+// view.ErrOutdated, the request gets no answer yet, and waits for the newer state. With errFetching, it waits for
 // the disk. Errors of other types, except errCrowded, errRepeated and errUnconfirmed, come from the disk.
 func (x *Executor) refuse(err error) {
 	r := &x.current
@@ -73,7 +65,7 @@ func (x *Executor) refuse(err error) {
 	case isRefusal:
 		x.fail(r, refusal)
 	case errors.Is(err, errFetching):
-	case errors.Is(err, errNewerState):
+	case errors.Is(err, view.ErrOutdated):
 		x.newerState = r.Envelope.From
 		x.wait(*r)
 	case errors.Is(err, errCrowded):
@@ -97,11 +89,11 @@ func (x *Executor) readFailed(err error) *replica.Error {
 	if isLoaded {
 		p.retireActors()
 	}
-	if isCorrupt(err) {
+	if records.IsCorrupt(err) {
 		return replica.Errorf(replica.KindCorrupt, "partition %d: %v", id, err)
 	}
 	if isLoaded {
-		p.failedUntil = x.now.Add(diskRetryAfter)
+		p.failedUntil = x.view.Now.Add(diskRetryAfter)
 		x.notice(NoticeVnodeFailed, id, err.Error())
 	}
 	return replica.Errorf(replica.KindStorage, "partition %d: %v", id, err)

@@ -6,57 +6,41 @@ import (
 
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/vnode/internal/view"
 )
 
-// bucketType is what the vnodes need to know of a bucket type.
-type bucketType struct {
-	class         int
-	isCounter     bool
-	hasParts      bool // it has a data type
-	separator     string
-	isStrict      bool
-	lastWriteWins bool
-	isShared      bool
-	homeElsewhere bool
-	feed          replica.Feed // zero if the type never had one
-	indexes       []string
-}
-
-// bucketTypes are the bucket types that an executor has learned of, by name.
-type bucketTypes map[string]bucketType
-
-// install takes over the bucket types of a newer agreed state.
+// updateTypes enters the bucket types of a newer agreed state into types.
 //
 // A type that a recovery has dropped from the agreed state keeps its class and its data type: its objects may still be
 // stored, with entries in the hash trees.
-func (types bucketTypes) install(e Installed) {
+func updateTypes(types map[string]view.Type, e Installed) {
 	for name, t := range types {
-		types[name] = bucketType{class: t.class, isCounter: t.isCounter}
+		types[name] = view.Type{Class: t.Class, IsCounter: t.IsCounter}
 	}
 	for name, t := range e.BucketTypes {
-		types[name] = bucketType{
-			class: replica.ClassesOf(e.Ring).Of(t), isCounter: t.Data.Kind == crdt.Counter, isStrict: t.Linearizable,
-			lastWriteWins: t.LastWriteWins, feed: t.Feed, indexes: t.Indexes.Names(),
-			hasParts: t.Data.Kind != crdt.None, separator: t.Separator,
-			isShared: t.IsShared(), homeElsewhere: t.Sharing.HomeElsewhere,
+		types[name] = view.Type{
+			Class: replica.ClassesOf(e.Ring).Of(t), IsCounter: t.Data.Kind == crdt.Counter, IsStrict: t.Linearizable,
+			LastWriteWins: t.LastWriteWins, Feed: t.Feed, Indexes: t.Indexes.Names(),
+			HasParts: t.Data.Kind != crdt.None, Separator: t.Separator,
+			IsShared: t.IsShared(), HomeElsewhere: t.Sharing.HomeElsewhere,
 		}
 	}
-	types.installDeprecated(e)
+	updateDeprecated(types, e)
 }
 
 // installTypes takes over the bucket types of a newer agreed state, and notes whether their indexes have changed.
 func (x *Executor) installTypes(e Installed) {
-	x.types.install(e)
+	updateTypes(x.view.Types, e)
 	for name, deleted := range e.DeletedTypes {
-		if slices.Contains(deleted.Holders, x.config.Self) {
-			x.types[name] = bucketType{class: deleted.Class} // the hash trees count its keys until they are removed
+		if slices.Contains(deleted.Holders, x.view.Self) {
+			x.view.Types[name] = view.Type{Class: deleted.Class} // the hash trees count its keys until they are removed
 		} else if _, isReused := e.BucketTypes[name]; !isReused {
-			delete(x.types, name)
+			delete(x.view.Types, name)
 		}
 	}
 	var indexes []indexID
-	for _, bucketType := range slices.Sorted(maps.Keys(x.types)) {
-		for _, name := range x.types[bucketType].indexes {
+	for _, bucketType := range slices.Sorted(maps.Keys(x.view.Types)) {
+		for _, name := range x.view.Types[bucketType].Indexes {
 			indexes = append(indexes, indexID{bucketType, name})
 		}
 	}
@@ -64,26 +48,4 @@ func (x *Executor) installTypes(e Installed) {
 		x.indexes = indexes
 		x.indexChanges++
 	}
-}
-
-// hasShared reports whether some type has or had a link to another site.
-func (types bucketTypes) hasShared() bool {
-	for _, t := range types {
-		if t.isShared {
-			return true
-		}
-	}
-	return false
-}
-
-// withFeeds returns the names of the types that have or had a change feed, in order.
-func (types bucketTypes) withFeeds() []string {
-	var names []string
-	for name, t := range types {
-		if t.feed != (replica.Feed{}) {
-			names = append(names, name)
-		}
-	}
-	slices.Sort(names)
-	return names
 }

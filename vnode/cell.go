@@ -11,6 +11,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
 )
 
 // cell is the part of a vnode that a message between sites is about.
@@ -27,13 +28,13 @@ const cellScanPages = 32
 
 // openCell returns a cell of this vnode, or why it can't serve the cell in the given life. A life of 0 is any life.
 func (p *partition) openCell(id replica.Cell, life uint64) (cell, error) {
-	t, partitions, self := p.x.types[id.Type], p.x.ring.Partitions(), p.x.config.Self
+	t, partitions, self := p.view.Types[id.Type], p.view.Ring.Partitions(), p.view.Self
 	switch role := p.role(); {
-	case !id.IsValid() || id.Count < partitions || id.Partition(p.x.ring) != p.id:
+	case !id.IsValid() || id.Count < partitions || id.Partition(p.view.Ring) != p.id:
 		return cell{}, replica.Invalid("cell", "%d of %d is not in partition %d of %d", id.Index, id.Count, p.id, partitions)
-	case !t.isShared || t.isStrict:
+	case !t.IsShared || t.IsStrict:
 		return cell{}, replica.Errorf(replica.KindUnavailable, "member %v does not share the objects of bucket type %q", self, id.Type)
-	case !role.IsOwner || !p.x.classes().Holds(role.Slot, t.class):
+	case !role.IsOwner || !p.view.Classes().Holds(role.Slot, t.Class):
 		return cell{}, replica.Errorf(replica.KindNotOwner, "member %v holds no keys of bucket type %q in partition %d", self, id.Type, p.id)
 	case life != 0 && life != p.life:
 		return cell{}, replica.Errorf(replica.KindAborted, "partition %d has another owner, lost data, or started again, since the pass began", p.id)
@@ -48,20 +49,20 @@ func (p *partition) openComplete(id replica.Cell, life uint64) (cell, error) {
 }
 
 // has reports whether a key that the vnode stores of the cell's type is in the cell.
-func (c cell) has(k replica.Key) bool { return c.parts == 1 || c.Has(c.p.x.hash(k)) }
+func (c cell) has(k replica.Key) bool { return c.parts == 1 || c.Has(c.p.view.Hash(k)) }
 
 // vectorOf returns the one of the cell's vectors that is valid for k.
 func (c cell) vectorOf(vectors replica.CellVectors, k replica.Key) causal.Vector {
 	if len(vectors) <= 1 {
 		return vectors.At(0)
 	}
-	return vectors.At(c.p.x.hash(k) / c.Count)
+	return vectors.At(c.p.view.Hash(k) / c.Count)
 }
 
 // known returns the vnode's known as other sites may use it: without the actors of other classes, and without the
 // reserved entries, whose counters mean something else at each site.
 func (c cell) known() replica.CellVectors {
-	h, class := &c.p.asOwner, c.p.x.types[c.Type].class
+	h, class := &c.p.asOwner, c.p.view.Types[c.Type].Class
 	seen := slices.DeleteFunc(h.merged().Clone(), func(e causal.Entry) bool { return replica.ClassOf(e.Actor) != class || isReserved(e) })
 	imported := h.imported.Of(c.Type).Writes.Part(c.part, c.parts)
 	return imported.Join(replica.CellVectors{seen})
@@ -72,21 +73,21 @@ func isReserved(e causal.Entry) bool { return e.Actor >= droppedActor }
 
 // scan calls take for the cell's objects in [from, to), until take returns false or the scan has been long. It returns the
 // first key that was not taken, or to. A corrupt record is an error: if it were left out, it would count as deleted.
-func (c cell) scan(from, to replica.Key, take func(stored) bool) (next replica.Key, _ error) {
+func (c cell) scan(from, to replica.Key, take func(records.Stored) bool) (next replica.Key, _ error) {
 	p := c.p
 	lower, upper := storage.TypeRange(uint32(p.id), []byte(c.Type))
-	lower = within(dataKey(p.id, from), lower, upper)
+	lower = records.Clamp(records.DataKey(p.id, from), lower, upper)
 	if to != (replica.Key{}) {
-		upper = within(dataKey(p.id, to), lower, upper)
+		upper = records.Clamp(records.DataKey(p.id, to), lower, upper)
 	}
-	records, room := cellScanPages*p.x.config.AnswerEntries, cellScanPages*p.x.config.AnswerBytes
+	left, room := cellScanPages*p.x.config.AnswerEntries, cellScanPages*p.x.config.AnswerBytes
 	var damage error
 	next = to
-	err := scanRange(p.batch.Scan, lower, upper, func(k replica.Key, encoded []byte) bool {
-		goesOn := records > 0 && room > 0
-		if records, room = records-1, room-len(encoded); goesOn && c.has(k) {
-			var s stored
-			s, damage = p.decode(k, bytes.Clone(encoded))
+	err := records.ScanObjects(p.batch.Scan, lower, upper, func(k replica.Key, encoded []byte) bool {
+		goesOn := left > 0 && room > 0
+		if left, room = left-1, room-len(encoded); goesOn && c.has(k) {
+			var s records.Stored
+			s, damage = p.batch.Decode(k, bytes.Clone(encoded))
 			goesOn = damage == nil && take(s)
 		}
 		if !goesOn {
@@ -104,22 +105,22 @@ func (p *partition) listCell(m replica.ListCell) error {
 		return err
 	}
 	var answer replica.ListCellAnswer
-	digest, limit := xxhash.New(), p.x.entriesMax(m.Limit)
+	digest, limit := xxhash.New(), p.batch.Limit(m.Limit)
 	var space []byte
 	add := func(k replica.Key, version uint64) {
-		space = binary.BigEndian.AppendUint64(appendDataKey(space[:0], 0, k), version)
+		space = binary.BigEndian.AppendUint64(records.AppendDataKey(space[:0], 0, k), version)
 		_, _ = digest.Write(space)
 	}
-	answer.Next, err = c.scan(m.From, replica.Key{}, func(s stored) bool {
-		if m.ValuesOnly && !s.object.Live() {
+	answer.Next, err = c.scan(m.From, replica.Key{}, func(s records.Stored) bool {
+		if m.ValuesOnly && !s.Object.Live() {
 			return true
 		}
 		if len(answer.Entries) == limit {
 			return false
 		}
-		version := siblingsVersion(s.object, m.ValuesOnly)
-		answer.Entries = append(answer.Entries, replica.Entry{Key: s.key, Version: version})
-		add(s.key, version)
+		version := siblingsVersion(s.Object, m.ValuesOnly)
+		answer.Entries = append(answer.Entries, replica.Entry{Key: s.Key, Version: version})
+		add(s.Key, version)
 		return true
 	})
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/vnode/internal/records"
 )
 
 // exportLog answers with the objects of a cell that have changed since a reader's position.
@@ -12,19 +13,19 @@ func (p *partition) exportLog(m replica.ExportLog) error {
 	if err != nil {
 		return err
 	}
-	if !p.x.types[c.Type].feed.IsOn() {
+	if !p.view.Types[c.Type].Feed.IsOn() {
 		return replica.Errorf(replica.KindUnavailable, "bucket type %q keeps no change feed, which a link needs", c.Type)
 	}
 	l, err := p.ownChangeLog(c.Type)
 	if err != nil {
 		return err
 	}
-	var changed []stored
+	var changed []records.Stored
 	page := changePage{
 		p: p, ask: replica.Changes{Type: c.Type, BytesMax: m.BytesMax}, left: p.x.config.AnswerEntries, isWanted: c.has,
 		at: replica.Position{Told: m.Told.Common(), Last: m.Last, Pass: replica.Pass{Goal: p.asOwner.merged()}},
-		take: func(s stored) bool {
-			if isTold(c.vectorOf(m.Told, s.key), s.object) {
+		take: func(s records.Stored) bool {
+			if isTold(c.vectorOf(m.Told, s.Key), s.Object) {
 				return false
 			}
 			changed = append(changed, s)
@@ -51,17 +52,17 @@ func (p *partition) exportRange(m replica.ExportRange) error {
 	for _, e := range m.Theirs {
 		equal[e] = true
 	}
-	var differing []stored
+	var differing []records.Stored
 	held := make(map[replica.Key]bool)
 	room := max(0, min(m.BytesMax, p.x.config.AnswerBytes))
-	next, err := c.scan(m.From, m.To, func(s stored) bool {
+	next, err := c.scan(m.From, m.To, func(s records.Stored) bool {
 		if room < 0 || len(differing) == p.x.config.AnswerEntries {
 			return false
 		}
-		held[s.key] = true
-		if !equal[replica.Entry{Key: s.key, Version: siblingsVersion(s.object, false)}] {
+		held[s.Key] = true
+		if !equal[replica.Entry{Key: s.Key, Version: siblingsVersion(s.Object, false)}] {
 			differing = append(differing, s)
-			room -= len(s.key.Key) + max(len(s.encoded), replica.SizeOf(s.object).Bytes)
+			room -= len(s.Key.Key) + max(len(s.Encoded), replica.SizeOf(s.Object).Bytes)
 		}
 		return true
 	})
@@ -70,7 +71,7 @@ func (p *partition) exportRange(m replica.ExportRange) error {
 	}
 	for _, e := range m.Theirs {
 		if !held[e.Key] && e.Key.IsBetween(m.From, next) {
-			differing = append(differing, stored{key: e.Key})
+			differing = append(differing, records.Stored{Key: e.Key})
 		}
 	}
 	return c.export(differing, replica.ExportAnswer{Done: next == m.To, Next: next})
@@ -78,20 +79,20 @@ func (p *partition) exportRange(m replica.ExportRange) error {
 
 // export completes an answer with the given objects, and sends it. The objects and known have to be read in one step: a
 // later known would cover writes that the objects lack, and the reader would drop these as replaced.
-func (c cell) export(objects []stored, answer replica.ExportAnswer) error {
-	if slices.ContainsFunc(objects, func(s stored) bool { return len(s.encoded) == 0 }) {
+func (c cell) export(objects []records.Stored, answer replica.ExportAnswer) error {
+	if slices.ContainsFunc(objects, func(s records.Stored) bool { return len(s.Encoded) == 0 }) {
 		if err := c.p.checkNoneLost(); err != nil {
 			return err
 		}
 	}
 	for _, s := range objects {
-		_, encoded, err := c.p.whole(s)
+		_, encoded, err := c.p.batch.Whole(s)
 		if err != nil {
 			return err
 		}
-		answer.Items = append(answer.Items, replica.Item{Key: s.key, Object: encoded})
+		answer.Items = append(answer.Items, replica.Item{Key: s.Key, Object: encoded})
 	}
-	answer.Known, answer.Life, answer.DiskFull = c.known(), c.p.life, c.p.x.room != RoomEnough
+	answer.Known, answer.Life, answer.DiskFull = c.known(), c.p.life, c.p.view.RefusesWrites
 	c.p.answerAfterAll(answer)
 	return nil
 }

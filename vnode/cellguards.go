@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/vnode/internal/records"
 )
 
 // The checks in this file keep one site's broken disk or wrong clock from deleting values at all sites.
@@ -23,7 +24,7 @@ const (
 // the roots sum up. Otherwise it continues such a scan, and the error may tell the sender to ask again.
 func (p *partition) checkNoneLost() error {
 	t, life := p.sparse, p.life
-	isProven := func() bool { return t == nil || p.x.now.Sub(t.confirmedAt) < scanTrustedFor }
+	isProven := func() bool { return t == nil || p.view.Now.Sub(t.confirmedAt) < scanTrustedFor }
 	err := p.scanUntil(isProven, nil)
 	for pages := 1; pages < scanPagesAtOnce && err != nil && t.scan != nil; pages++ {
 		err = p.scanUntil(isProven, nil)
@@ -36,8 +37,8 @@ func (p *partition) checkNoneLost() error {
 
 // checkSweep returns an error if a site whose clock is far ahead has deleted a value of s as expired, and it has not expired
 // here.
-func (x *Executor) checkSweep(s stored, incoming causal.Object) error {
-	soon := x.timeOfDay().Add(siteSkewMax)
+func (x *Executor) checkSweep(s records.Stored, incoming causal.Object) error {
+	soon := x.view.TimeOfDay.Add(siteSkewMax)
 	isReplacedEarly := func(v causal.Sibling) bool {
 		return !v.Tombstone && v.Expiry > soon.UnixMilli() && incoming.Context.Covers(v.Dot)
 	}
@@ -45,7 +46,7 @@ func (x *Executor) checkSweep(s stored, incoming causal.Object) error {
 		// Unlike the deletion of a client, that of a sweep has expired from the start.
 		at := d.Time.Time()
 		if d.Tombstone && d.Expiry != 0 && d.Expiry < at.UnixMilli() && at.After(soon) && !incoming.Live() &&
-			slices.ContainsFunc(s.object.Siblings, isReplacedEarly) {
+			slices.ContainsFunc(s.Object.Siblings, isReplacedEarly) {
 			return replica.Errorf(replica.KindPrecondition,
 				"another site has let values expire by a clock that showed %s, which is still to come here: see \"A wrong clock\" in docs/sites.md",
 				at.Format(time.RFC3339))

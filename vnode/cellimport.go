@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/vnode/internal/records"
 )
 
 // importPage merges objects of another site. It does not advance imported: a dot of another site says nothing about that
@@ -53,31 +54,31 @@ func (p *partition) importObject(item replica.Item, incoming causal.Object, sour
 	if err != nil {
 		return false, err
 	}
-	if s.object.Live() && p.isIncrement(item.Key) {
+	if s.Object.Live() && p.view.IsIncrement(item.Key) {
 		if _, atAll, err := p.isFolded(s); err != nil {
 			return false, err
 		} else if !atAll {
 			sourceKnown = nil // the other site has removed the increment because it has the sum, which owners here may lack
 		}
 	}
-	isStaleHere, isStaleThere := refutes(sourceKnown, incoming, s.object), refutes(p.known(item.Key), s.object, incoming)
-	if vouched := incoming.Vouch(sourceKnown, s.object); !vouched.Context.Equal(incoming.Context) {
+	isStaleHere, isStaleThere := refutes(sourceKnown, incoming, s.Object), refutes(p.known(item.Key), s.Object, incoming)
+	if vouched := incoming.Vouch(sourceKnown, s.Object); !vouched.Context.Equal(incoming.Context) {
 		incoming, item.Object = vouched, nil
 	}
-	merged, outcome := causal.MergeOutcome(s.object, incoming)
+	merged, outcome := causal.MergeOutcome(s.Object, incoming)
 	if outcome == causal.Unchanged {
 		return false, nil // merge might take over a shorter context
 	}
-	if err := cmp.Or(p.x.checkRoom(!incoming.Live()), p.x.checkSweep(s, incoming)); err != nil {
+	if err := cmp.Or(p.view.CheckRoom(!incoming.Live()), p.x.checkSweep(s, incoming)); err != nil {
 		return false, itemRefusal{err}
 	}
-	if isStaleThere && len(s.encoded) == 0 {
+	if isStaleThere && len(s.Encoded) == 0 {
 		if err := p.checkNoneLost(); err != nil {
 			return false, err
 		}
 	}
 	if isStaleHere {
-		p.markDrop(p.x.types[item.Key.Type].class) // as in a drop, a value goes without a tombstone
+		p.markDrop(p.view.Types[item.Key.Type].Class) // as in a drop, a value goes without a tombstone
 	}
 	isOverruled := p.x.isOverruledLate(item.Key, merged)
 	if isOverruled {
@@ -92,12 +93,12 @@ func (p *partition) importObject(item replica.Item, incoming causal.Object, sour
 // isOverruledLate reports whether, by last-write-wins, the values of o lose against a tombstone that a third site may have
 // forgotten. That site would take the values and refute the tombstone, so the values must not be passed on.
 func (x *Executor) isOverruledLate(k replica.Key, o causal.Object) bool {
-	if !x.types[k.Type].lastWriteWins || len(o.Siblings) < 2 || !o.Live() {
+	if !x.view.Types[k.Type].LastWriteWins || len(o.Siblings) < 2 || !o.Live() {
 		return false
 	}
 	winner := causal.Fold(o, causal.FoldOptions{LastWriteWins: true}).Siblings[0]
-	shortest := min(replica.FeedRetentionMin, x.types[k.Type].feed.Retention) // the simulation's retention is below the minimum
-	return winner.Tombstone && x.timeReached().Sub(winner.Time.Time()) > shortest
+	shortest := min(replica.FeedRetentionMin, x.view.Types[k.Type].Feed.Retention) // the simulation's retention is below the minimum
+	return winner.Tombstone && x.view.TimeReached.Sub(winner.Time.Time()) > shortest
 }
 
 // refutes reports whether other has a value that a vnode with the object o has removed, and remembers only in its known.
@@ -111,8 +112,8 @@ func refutes(known causal.Vector, o, other causal.Object) bool {
 // the key has siblings, its context gets a new dot: a site that knows the whole context would not be sent the object.
 func (p *partition) retell(k replica.Key) error {
 	s, err := p.load(k)
-	if after := s.object; err == nil && len(after.Siblings) > 0 {
-		after.Context = after.Context.With(p.nextDot(&p.asOwner, p.x.types[k.Type].class))
+	if after := s.Object; err == nil && len(after.Siblings) > 0 {
+		after.Context = after.Context.With(p.nextDot(&p.asOwner, p.view.Types[k.Type].Class))
 		err = p.save(s, after, nil)
 	}
 	if err != nil {
@@ -123,13 +124,13 @@ func (p *partition) retell(k replica.Key) error {
 
 // decodeItem returns the object of an item, or an error if the cell can't have it.
 func (c cell) decodeItem(item replica.Item) (o causal.Object, err error) {
-	if k := item.Key; k.Type != c.Type || k.Bucket == "" || !c.Has(c.p.x.hash(k)) {
+	if k := item.Key; k.Type != c.Type || k.Bucket == "" || !c.Has(c.p.view.Hash(k)) {
 		return o, replica.Invalid("items", "the other site has sent a key that is not in cell %d of bucket type %q", c.Index, c.Type)
 	}
 	if len(item.Object) == 0 {
 		return o, nil
 	}
-	if o, err = decodeSent(item.Object); err == nil && (hasApart(o) || slices.ContainsFunc(o.Context, isReserved)) {
+	if o, err = decodeSent(item.Object); err == nil && (records.HasApart(o) || slices.ContainsFunc(o.Context, isReserved)) {
 		err = replica.Invalid("items", "the other site has sent a strict key, or an object without its values")
 	}
 	return o, err
@@ -159,7 +160,7 @@ func (p *partition) adopt(m replica.AdoptGoal) error {
 		}
 		var none replica.CellVectors
 		p.addImported(replica.Imported{
-			Type: c.Type, Class: p.x.types[c.Type].class,
+			Type: c.Type, Class: p.view.Types[c.Type].Class,
 			Writes:   none.JoinPart(c.part, c.parts, m.Goal),
 			Compared: none.JoinPart(c.part, c.parts, replica.CellVectors{m.Compared}),
 		})

@@ -7,6 +7,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/vnode/internal/records"
 )
 
 // revert finds the keys to which this site has written what the source lacks, and gives them the source's objects.
@@ -21,7 +22,7 @@ func (p *partition) revert(m replica.Revert) error {
 	if err := cmp.Or(c.checkVectors(m.Known), c.checkVectors(m.Held)); err != nil {
 		return err
 	}
-	if t := p.x.types[c.Type]; !m.DryRun && t.isCounter && !t.homeElsewhere {
+	if t := p.view.Types[c.Type]; !m.DryRun && t.IsCounter && !t.HomeElsewhere {
 		// The home's sums stand for increments of the source, which it has removed.
 		return replica.Errorf(replica.KindPrecondition, "the receiving site is the home of the counters of bucket type %q: link the type both ways instead", c.Type)
 	}
@@ -51,12 +52,12 @@ func (p *partition) revert(m replica.Revert) error {
 
 // divergence reports whether the source's object would change if it were merged with s. Writes that are still on their way
 // from the source make no difference to that, and neither do expired values.
-func (p *partition) divergence(s stored, theirs causal.Object, sourceKnown, held causal.Vector) (_ replica.Divergence, diverges bool) {
-	d, imported := replica.Divergence{Key: s.key, Effect: replica.EffectChanges}, p.withImported(nil, p.asOwner.imported, s.key)
-	if p.isIncrement(s.key) && len(s.encoded) == 0 {
+func (p *partition) divergence(s records.Stored, theirs causal.Object, sourceKnown, held causal.Vector) (_ replica.Divergence, diverges bool) {
+	d, imported := replica.Divergence{Key: s.Key, Effect: replica.EffectChanges}, p.withImported(nil, p.asOwner.imported, s.Key)
+	if p.view.IsIncrement(s.Key) && len(s.Encoded) == 0 {
 		return d, false // it has not arrived, or was folded
 	}
-	for _, v := range s.object.Siblings {
+	for _, v := range s.Object.Siblings {
 		switch {
 		case sourceKnown.Covers(v.Dot) || theirs.Context.Covers(v.Dot):
 		case !held.Covers(v.Dot):
@@ -65,8 +66,8 @@ func (p *partition) divergence(s stored, theirs causal.Object, sourceKnown, held
 			d.IsForeign = true
 		}
 	}
-	merged, _ := causal.ReceiveWhole(theirs, sourceKnown, s.object.Vouch(p.known(s.key), theirs))
-	t, now := p.x.config.BucketTypes[s.key.Type], p.x.timeOfDay().UnixMilli()
+	merged, _ := causal.ReceiveWhole(theirs, sourceKnown, s.Object.Vouch(p.known(s.Key), theirs))
+	t, now := p.view.BucketTypes[s.Key.Type], p.view.TimeOfDay.UnixMilli()
 	switch was, is := t.Shown(theirs, now).Live(), t.Shown(merged, now).Live(); {
 	case t.LastWriteWins && !was && !is:
 		return d, false // a site may drop the values that have lost against a deletion
@@ -94,14 +95,14 @@ func effectiveDots(o causal.Object, now int64) (dots []causal.Dot) {
 }
 
 // replaceWith stores an object of another site in the place of s, and tells feeds and further sites.
-func (p *partition) replaceWith(s stored, theirs causal.Object) error {
-	if err := p.x.checkRoom(!theirs.Live()); err != nil {
+func (p *partition) replaceWith(s records.Stored, theirs causal.Object) error {
+	if err := p.view.CheckRoom(!theirs.Live()); err != nil {
 		return err
 	}
 	p.checkDots(theirs.Context)
-	p.markDrop(p.x.types[s.key.Type].class)
+	p.markDrop(p.view.Types[s.Key.Type].Class)
 	if err := p.save(s, theirs, nil); err != nil {
 		return err
 	}
-	return p.retell(s.key)
+	return p.retell(s.Key)
 }

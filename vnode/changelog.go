@@ -9,6 +9,7 @@ import (
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/sortkey"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
 )
 
 // changeLog lists the keys of one bucket type in the order in which they changed at this vnode. Each entry is named by a
@@ -43,7 +44,7 @@ func (p *partition) changeLog(bucketType string) (*changeLog, error) {
 	if err != nil {
 		return nil, err
 	}
-	feed, generation := p.x.types[bucketType].feed.ID, p.x.ring.Epoch().Generation
+	feed, generation := p.view.Types[bucketType].Feed.ID, p.view.Ring.Epoch().Generation
 	if l.feed == feed && l.generation == generation {
 		return l, nil
 	}
@@ -51,7 +52,7 @@ func (p *partition) changeLog(bucketType string) (*changeLog, error) {
 	if role := p.role(); p.incomplete || !role.IsOwner || !p.slot.Holds(&role) {
 		return nil, nil
 	}
-	l.feed, l.generation, l.floor = feed, generation, p.nextDot(&p.asOwner, p.x.types[bucketType].class)
+	l.feed, l.generation, l.floor = feed, generation, p.nextDot(&p.asOwner, p.view.Types[bucketType].Class)
 	p.batch.Set(l.key, l.encode())
 	return l, nil
 }
@@ -61,7 +62,7 @@ func (p *partition) loadChangeLog(bucketType string) (*changeLog, error) {
 		return l, nil
 	}
 	key, end := storage.ChangeLogRange(uint32(p.id), []byte(bucketType))
-	header, found, err := p.get(key)
+	header, found, err := p.batch.Lookup(key)
 	if err != nil {
 		return nil, err
 	}
@@ -91,7 +92,7 @@ func (p *partition) dropChangeLog(bucketType string, l *changeLog) {
 
 // dropChangeLogs removes all logs. Call it when the vnode's seen may no longer cover their dots.
 func (p *partition) dropChangeLogs() {
-	if len(p.x.types.withFeeds()) > 0 {
+	if len(p.view.WithFeeds()) > 0 {
 		p.batch.DeleteRange(storage.ChangeLogsRange(uint32(p.id)))
 		p.changeLogs = nil
 	}
@@ -99,7 +100,7 @@ func (p *partition) dropChangeLogs() {
 
 // logNews adds an entry for a changed key, if the key's type has a feed.
 func (p *partition) logNews(k replica.Key) error {
-	feed := p.x.types[k.Type].feed
+	feed := p.view.Types[k.Type].Feed
 	if !feed.IsOn() {
 		return nil
 	}
@@ -109,7 +110,7 @@ func (p *partition) logNews(k replica.Key) error {
 		return err
 	}
 	space := &p.x.changeSpace
-	class, now, entry := p.x.types[k.Type].class, p.x.timeOfDay().UnixMilli(), p.batch.Copy(appendChange(space[:0], k))
+	class, now, entry := p.view.Types[k.Type].Class, p.view.TimeOfDay.UnixMilli(), p.batch.Copy(appendChange(space[:0], k))
 	size := len(l.key) + storage.ChangeDotBytes + len(entry)
 	var dot causal.Dot
 	if l.room >= size && l.last().first.Actor == p.asOwner.actor(class).id && now-l.last().began <= feed.Retention.Milliseconds() {
@@ -221,7 +222,7 @@ func (p *partition) trimChangeLog(bucketType string, feed replica.Feed) error {
 		p.dropChangeLog(bucketType, l)
 	}
 	// A segment takes entries for up to the retention, so its last entry is older than that too.
-	for len(l.segments) > 0 && time.UnixMilli(l.segments[0].began).Add(2*feed.Retention).Before(p.x.timeReached()) {
+	for len(l.segments) > 0 && time.UnixMilli(l.segments[0].began).Add(2*feed.Retention).Before(p.view.TimeReached) {
 		if err := p.dropSegment(l); err != nil {
 			return err
 		}
@@ -240,17 +241,17 @@ func (l *changeLog) encode() []byte {
 	for _, s := range l.segments {
 		numbers = append(numbers, uint64(s.first.Actor), s.first.Counter, uint64(s.began))
 	}
-	b := []byte{recordVersion}
+	b := []byte{records.Version}
 	for _, n := range numbers {
 		b = binary.BigEndian.AppendUint64(b, n)
 	}
-	return seal(b)
+	return records.Seal(b)
 }
 
 // decode reads a header. After an error, l is unchanged.
 func (l *changeLog) decode(header []byte) error {
 	const fixedBytes, segmentBytes = 4 * 8, 3 * 8
-	b, err := unseal(header)
+	b, err := records.Unseal(header)
 	if err != nil {
 		return err
 	}
@@ -270,12 +271,12 @@ func (l *changeLog) decode(header []byte) error {
 
 // appendChange appends an entry to the empty slice b: version, the bucket as a part of a sortkey, the key, CRC-32C.
 func appendChange(b []byte, k replica.Key) []byte {
-	b = append(b, recordVersion)
-	return seal(append(sortkey.Append(b, []byte(k.Bucket)), k.Key...))
+	b = append(b, records.Version)
+	return records.Seal(append(sortkey.Append(b, []byte(k.Bucket)), k.Key...))
 }
 
 func decodeChange(bucketType string, entry []byte) (replica.Key, error) {
-	b, err := unseal(entry)
+	b, err := records.Unseal(entry)
 	if err != nil {
 		return replica.Key{}, err
 	}

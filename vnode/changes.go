@@ -7,6 +7,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
 )
 
 // changesMax bounds the keys in one replica.ChangesAnswer. The reader's member reads all of them at the same time.
@@ -15,15 +16,15 @@ const changesMax = 64
 // changes answers with keys that have changed since a reader's position. It reads the change log if the log reaches back
 // to the position, and the objects otherwise.
 func (p *partition) changes(m replica.Changes) error {
-	if err := p.x.checkType(m.Type); err != nil {
+	if err := p.view.CheckType(m.Type); err != nil {
 		return err
 	}
 	if err := p.checkComplete(); err != nil {
 		return err
 	}
-	feed, now := p.x.types[m.Type].feed, p.x.timeReached()
+	feed, now := p.view.Types[m.Type].Feed, p.view.TimeReached
 	if !feed.IsOn() || feed.ID != m.Feed {
-		return replica.Errorf(replica.KindUnavailable, "member %v does not know this feed of bucket type %q", p.x.config.Self, m.Type)
+		return replica.Errorf(replica.KindUnavailable, "member %v does not know this feed of bucket type %q", p.view.Self, m.Type)
 	}
 	if p.x.config.Clock.Doubt > max(feed.Retention/4, p.x.config.MaxSkew) {
 		// A position with a wrong time would expire too early, or outlast the tombstones that its reader needs.
@@ -64,7 +65,7 @@ func (p *partition) changes(m replica.Changes) error {
 func (p *partition) ownChangeLog(bucketType string) (*changeLog, error) {
 	l, err := p.changeLog(bucketType)
 	if l == nil && err == nil {
-		err = replica.Errorf(replica.KindNotOwner, "member %v owns no slot of partition %d", p.x.config.Self, p.id)
+		err = replica.Errorf(replica.KindNotOwner, "member %v owns no slot of partition %d", p.view.Self, p.id)
 	}
 	return l, err
 }
@@ -76,7 +77,7 @@ func (p *partition) digests(m replica.Digests) error {
 	}
 	digests := make([]uint64, len(m.Keys))
 	for i, k := range m.Keys {
-		if have, ok := p.version(p.diskKey(k)); ok {
+		if have, ok := p.version(p.batch.DiskKey(k)); ok {
 			digests[i] = have.Digest
 			continue
 		}
@@ -84,7 +85,7 @@ func (p *partition) digests(m replica.Digests) error {
 		if err != nil {
 			return err
 		}
-		digests[i] = s.object.Digest()
+		digests[i] = s.Object.Digest()
 	}
 	p.answerAfterAll(replica.DigestsAnswer{Digests: digests})
 	return nil
@@ -102,13 +103,13 @@ type changePage struct {
 	left, bytes int
 	// isWanted chooses the keys whose objects are read. take gets each of these, and reports whether it is for the page.
 	isWanted func(replica.Key) bool
-	take     func(stored) bool
+	take     func(records.Stored) bool
 }
 
 // beginPass makes sure that a pass is under way which this vnode can finish.
 func (c *changePage) beginPass(l *changeLog, feed replica.Feed) {
 	p, at := c.p, &c.at
-	class := p.x.types[c.ask.Type].class
+	class := p.view.Types[c.ask.Type].Class
 	seen := slices.DeleteFunc(p.asOwner.merged().Clone(), func(e causal.Entry) bool { return replica.ClassOf(e.Actor) != class })
 	switch scans := !c.hasPassed(l.floor); {
 	case at.Pass.Scans && at.Pass.Life != p.life:
@@ -116,9 +117,9 @@ func (c *changePage) beginPass(l *changeLog, feed replica.Feed) {
 		at.Pass.Goal, at.Pass.Life = at.Pass.Goal.Meet(seen), p.life
 	case at.Pass.Scans:
 	case scans || !at.Pass.IsUnderWay() || at.Pass.Life != p.life:
-		at.Pass = replica.Pass{Began: p.x.timeOfDay().UnixMilli(), Goal: seen, Life: p.life, Scans: scans}
+		at.Pass = replica.Pass{Began: p.view.TimeOfDay.UnixMilli(), Goal: seen, Life: p.life, Scans: scans}
 	}
-	at.Owner = p.x.config.Self
+	at.Owner = p.view.Self
 	if at.At == 0 {
 		at.At, at.Until = at.Pass.Began, at.Pass.Began+feed.Retention.Milliseconds()
 	}
@@ -216,23 +217,23 @@ func (c *changePage) scanObjects() (isDone bool, err error) {
 	p, pass := c.p, &c.at.Pass
 	lower, upper := storage.TypeRange(uint32(p.id), []byte(c.ask.Type))
 	if c.ask.Bucket != "" {
-		lower, upper = storage.ObjectsRange(uint32(p.id), []byte(c.ask.Type), []byte(c.ask.Bucket), p.x.types[c.ask.Type].prefixOf(c.ask.Collection))
+		lower, upper = storage.ObjectsRange(uint32(p.id), []byte(c.ask.Type), []byte(c.ask.Bucket), p.view.Types[c.ask.Type].PrefixOf(c.ask.Collection))
 	}
-	after := dataKey(p.id, replica.Key{Type: c.ask.Type, Bucket: pass.Bucket, Key: pass.Key})
+	after := records.DataKey(p.id, replica.Key{Type: c.ask.Type, Bucket: pass.Bucket, Key: pass.Key})
 	if pass.Bucket != "" && bytes.Compare(lower, after) <= 0 && bytes.Compare(after, upper) < 0 {
 		lower = storage.Successor(after)
 	}
 	var damage error
 	isDone = true
-	if err := scanRange(p.batch.Scan, lower, upper, func(k replica.Key, encoded []byte) bool {
+	if err := records.ScanObjects(p.batch.Scan, lower, upper, func(k replica.Key, encoded []byte) bool {
 		if isDone = !c.isFull(); !isDone {
 			return false
 		}
-		var s stored
-		if s, damage = p.decode(k, bytes.Clone(encoded)); damage != nil {
+		var s records.Stored
+		if s, damage = p.batch.Decode(k, bytes.Clone(encoded)); damage != nil {
 			return false
 		}
-		if c.isWanted(k) && (!s.object.IsRegister() || versionOf(s.object) != 0) { // a promise alone is no change
+		if c.isWanted(k) && (!s.Object.IsRegister() || versionOf(s.Object) != 0) { // a promise alone is no change
 			c.add(s)
 		}
 		pass.Bucket, pass.Key = k.Bucket, k.Key
@@ -246,16 +247,16 @@ func (c *changePage) scanObjects() (isDone bool, err error) {
 
 func (c *changePage) isAskedFor(k replica.Key) bool {
 	return (c.ask.Bucket == "" || c.ask.Bucket == k.Bucket) &&
-		(c.ask.Collection == "" || c.ask.Collection == c.p.x.types[k.Type].collectionOf(k.Key))
+		(c.ask.Collection == "" || c.ask.Collection == c.p.view.Types[k.Type].CollectionOf(k.Key))
 }
 
 func (c *changePage) isFull() bool {
 	return c.left == 0 || len(c.keys) == changesMax || c.bytes > c.p.x.config.AnswerBytes || c.ask.BytesMax > 0 && c.bytes > c.ask.BytesMax
 }
 
-func (c *changePage) add(s stored) {
+func (c *changePage) add(s records.Stored) {
 	if c.take(s) {
-		c.keys, c.bytes = append(c.keys, s.key), c.bytes+replica.SizeOf(s.object).Bytes
+		c.keys, c.bytes = append(c.keys, s.Key), c.bytes+replica.SizeOf(s.Object).Bytes
 	}
 }
 
@@ -267,17 +268,17 @@ func isTold(told causal.Vector, o causal.Object) bool {
 
 // takeForFeed takes the objects that the reader has not been told. It takes all of a shared type, because another site can
 // remove a sibling without leaving a dot.
-func (c *changePage) takeForFeed(s stored) bool {
-	o := s.object
-	if isTold(c.at.Told, o) && !c.p.x.types[c.ask.Type].isShared {
+func (c *changePage) takeForFeed(s records.Stored) bool {
+	o := s.Object
+	if isTold(c.at.Told, o) && !c.p.view.Types[c.ask.Type].IsShared {
 		return false
 	}
 	switch {
 	case !c.ask.WithObjects:
-	case len(o.Siblings) == 0 || hasApart(o):
+	case len(o.Siblings) == 0 || records.HasApart(o):
 		c.objects = append(c.objects, nil)
 	default:
-		c.objects = append(c.objects, s.encoded)
+		c.objects = append(c.objects, s.Encoded)
 	}
 	return true
 }

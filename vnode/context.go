@@ -33,11 +33,11 @@ func (p *partition) shortenContext(class int, k replica.Key, before, after causa
 	if p.incomplete || !p.x.shortensContexts(class) || len(after.Context) <= p.x.config.ContextEntries {
 		return after
 	}
-	if p.x.types[k.Type].isShared {
+	if p.view.Types[k.Type].IsShared {
 		return after // other sites may still need every entry
 	}
 	known, h := p.seenByAll(class), &p.asOwner
-	now := past{causal.PastOf(before, known), p.x.now}
+	now := past{causal.PastOf(before, known), p.view.Now}
 	then, isRemembered := h.pasts[k]
 	if isRemembered && then.IsCovered(known) {
 		after = causal.Shed(then.Past, before, after, known)
@@ -56,7 +56,9 @@ func (p *partition) shortenContext(class int, k replica.Key, before, after causa
 // shortensContexts reports whether entries may be left out of the contexts of a class of keys. All members must
 // support this: a member that kept the entries would differ from the others in every comparison. Keys of types with
 // n=all keep all entries, because owners keep no record of what the copies have seen.
-func (x *Executor) shortensContexts(class int) bool { return x.config.Sheds && class != x.copyClass() }
+func (x *Executor) shortensContexts(class int) bool {
+	return x.config.Sheds && class != x.view.Classes().Copies()
+}
 
 // remember keeps p as the past of k. It does nothing if h already has pastsMax pasts, all younger than pastAge.
 func (h *history) remember(k replica.Key, p past) {

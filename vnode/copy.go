@@ -17,7 +17,7 @@ func (p *partition) admitToCopy(m replica.Message) bool {
 	if !isCopy && (!p.x.hasCopies() || !p.ownsNothing()) {
 		return false
 	}
-	isCopied := func(k replica.Key) bool { return p.x.types[k.Type].class == p.x.copyClass() }
+	isCopied := func(k replica.Key) bool { return p.view.Types[k.Type].Class == p.view.Classes().Copies() }
 	switch m := m.(type) {
 	case replica.Store:
 		return isCopied(m.Key)
@@ -39,8 +39,8 @@ func (p *partition) admitToCopy(m replica.Message) bool {
 
 // hasCopies reports whether there are bucket types with n=all.
 func (x *Executor) hasCopies() bool {
-	for _, t := range x.types {
-		if t.class == x.copyClass() {
+	for _, t := range x.view.Types {
+		if t.Class == x.view.Classes().Copies() {
 			return true
 		}
 	}
@@ -50,7 +50,7 @@ func (x *Executor) hasCopies() bool {
 // becomeCopy turns a vnode without a slot into a copy, when it gets its first write or exchange. An error says why the
 // vnode can't handle the request.
 func (p *partition) becomeCopy(env *replica.Envelope) error {
-	self := p.x.config.Self
+	self := p.view.Self
 	switch env.Message.(type) {
 	case replica.Store:
 	case replica.BeginExchange:

@@ -6,6 +6,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/vnode/internal/records"
 )
 
 // A counter has a sum, and a record for each increment that counts exactly once (crdt.Record). Old records are folded
@@ -22,23 +23,6 @@ const (
 
 // countersMax bounds the entries of partition.counters.
 const countersMax = 10_000
-
-// isIncrement reports whether k is the key of an exactly-once increment.
-func (p *partition) isIncrement(k replica.Key) bool {
-	if !p.x.types[k.Type].isCounter {
-		return false
-	}
-	_, name, err := crdt.CutObject(k.Key)
-	if err != nil {
-		return false
-	}
-	part, err := crdt.ParsePart(name)
-	if err != nil {
-		return false
-	}
-	id, ok := part.RecordOf()
-	return ok && id != causal.RequestID{}
-}
 
 // counterOf returns the prefix of all parts of the counter that k is a part of.
 func counterOf(k replica.Key) replica.Key {
@@ -101,7 +85,7 @@ func (p *partition) counter(k replica.Key) (countedOnce, error) {
 // updateCounter updates the cached summary of a counter when k, which may be one of its increments, changes from
 // before to after. The flag "was" says whether k had a record before the change, and "is" whether k has one afterwards.
 func (p *partition) updateCounter(k replica.Key, before, after causal.Object, was, is bool) {
-	if len(p.counters) == 0 || !p.isIncrement(k) {
+	if len(p.counters) == 0 || !p.view.IsIncrement(k) {
 		return
 	}
 	name := counterOf(k)
@@ -126,14 +110,14 @@ func (p *partition) updateCounter(k replica.Key, before, after causal.Object, wa
 func (p *partition) scanIncrements(counter replica.Key, yield func(name string, o causal.Object) (bool, error)) error {
 	lower, upper := p.incrementsRange(counter)
 	var bad error
-	err := scanRange(p.batch.Scan, lower, upper, func(k replica.Key, encoded []byte) bool {
+	err := records.ScanObjects(p.batch.Scan, lower, upper, func(k replica.Key, encoded []byte) bool {
 		_, name, err := crdt.CutObject(k.Key)
 		var o causal.Object
 		if err == nil {
 			o, err = causal.DecodeObject(encoded)
 		}
 		if err == nil {
-			o, err = withValues(p.batch, p.id, k, o)
+			o, err = records.ReadValues(p.batch, p.id, k, o)
 		}
 		goesOn := false
 		if err == nil {
@@ -151,7 +135,7 @@ func (p *partition) scanIncrements(counter replica.Key, yield func(name string, 
 // checkCount returns a *replica.Error if an increment would take a counter out of the range of an int64. Before is the
 // object that the increment changes. Other errors come from the disk.
 func (p *partition) checkCount(before causal.Object, w replica.Write) error {
-	isOnce := w.Once && p.isIncrement(w.Key)
+	isOnce := w.Once && p.view.IsIncrement(w.Key)
 	if w.Delete || (!isOnce && w.Change != crdt.Increment) {
 		return nil
 	}
@@ -164,7 +148,7 @@ func (p *partition) checkCount(before causal.Object, w replica.Write) error {
 			return err
 		}
 	}
-	count, err := crdt.Count(before, p.x.timeReached().UnixMilli())
+	count, err := crdt.Count(before, p.view.TimeReached.UnixMilli())
 	if err != nil {
 		return err
 	}
@@ -227,7 +211,7 @@ func (p *partition) foldedSum(k replica.Key) (*crdt.Records, error) {
 // sumOfIncrements adds up the exactly-once increments of the counter that k is a part of, the folded ones included. A
 // counter in a map has none.
 func (p *partition) sumOfIncrements(k replica.Key) (*big.Int, error) {
-	if !p.x.types[k.Type].isCounter {
+	if !p.view.Types[k.Type].IsCounter {
 		return new(big.Int), nil
 	}
 	sum, err := p.foldedSum(k)

@@ -7,6 +7,8 @@ import (
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
+	"github.com/ringd/ringd/vnode/internal/view"
 )
 
 // checkNotDeleted returns an error if a request is about keys of a deleted bucket type.
@@ -32,7 +34,7 @@ func (x *Executor) checkExists(name string, sent ring.Epoch) error {
 	if !wasDeleted {
 		return nil
 	}
-	switch _, isReused := x.config.BucketTypes[name]; {
+	switch _, isReused := x.view.BucketTypes[name]; {
 	case !isReused && sent.Generation > 1:
 		return replica.Errorf(replica.KindUnavailable, "bucket type %q was deleted: if a recovery has lost a newer type of that name, create it again", name)
 	case !isReused || sent.Compare(deleted.ReusedIn) < 0:
@@ -79,25 +81,25 @@ func typeOf(m replica.Message) string {
 // clearType removes a page of a deleted type's objects, and then of its hints. They go one by one, because the hash trees
 // and the totals of hints have to follow.
 func (p *partition) clearType(m replica.ClearType) error {
-	if _, isReused := p.x.config.BucketTypes[m.Name]; isReused || p.x.config.DeletedTypes[m.Name].Number != m.Number {
+	if _, isReused := p.view.BucketTypes[m.Name]; isReused || p.x.config.DeletedTypes[m.Name].Number != m.Number {
 		return replica.Errorf(replica.KindAborted, "bucket type %q is not being deleted here", m.Name)
 	}
 	// The agreed state can go back: after a recovery, or if the member could not save it. The vnode may hold keys of a
 	// new type by then, so it carries out no deletion twice.
-	mark, number := partitionKey(p.id, recordCleared+m.Name), encodeVersion(m.Number)
-	cleared, _, err := p.get(mark)
+	mark, number := records.PartitionKey(p.id, recordCleared+m.Name), records.EncodeNumber(m.Number)
+	cleared, _, err := p.batch.Lookup(mark)
 	if err != nil {
 		return err
 	}
 	// A damaged mark could spare the keys of every later deletion. The marks of earlier releases have no checksum.
-	if _, err := unseal(cleared); (err == nil || len(cleared) == len(number)) && bytes.Compare(cleared, number) >= 0 {
+	if _, err := records.Unseal(cleared); (err == nil || len(cleared) == len(number)) && bytes.Compare(cleared, number) >= 0 {
 		p.answerAfterAll(replica.WorkAnswer{Done: true})
 		return nil
 	}
 	// Without a cursor, each page would pass over the deletions of all earlier ones.
 	from := p.clearedUpTo
 	last, err := p.clearObjects(m.Name, from)
-	for slot := 0; slot < slotsStored(p.x.ring) && last == nil && err == nil; slot++ {
+	for slot := 0; slot < view.SlotsStored(p.view.Ring) && last == nil && err == nil; slot++ {
 		last, err = p.clearHints(m.Name, slot, from)
 	}
 	if err != nil {
@@ -107,7 +109,7 @@ func (p *partition) clearType(m replica.ClearType) error {
 	isDone := from == nil && last == nil
 	if isDone {
 		p.forgetType(m.Name)
-		p.batch.Set(mark, seal(number))
+		p.batch.Set(mark, records.Seal(number))
 	}
 	p.answerAfterAll(replica.WorkAnswer{Done: isDone})
 	return nil
@@ -117,14 +119,14 @@ func (p *partition) clearType(m replica.ClearType) error {
 // or nil if there was none.
 func (p *partition) clearObjects(name string, from []byte) (last []byte, _ error) {
 	lower, upper := storage.TypeRange(uint32(p.id), []byte(name))
-	page, _, err := p.collect(within(from, lower, upper), upper, p.x.entriesMax(scanRecords), false)
+	page, _, err := p.batch.Collect(records.Clamp(from, lower, upper), upper, p.batch.Limit(records.ShortPage), false)
 	for i := 0; i < len(page) && err == nil; i++ {
 		f := &page[i]
-		f.diskKey = dataKey(p.id, f.key)
-		if last = f.diskKey; f.err == nil {
-			err = p.save(f.stored, causal.Object{}, nil)
+		f.DiskKey = records.DataKey(p.id, f.Key)
+		if last = f.DiskKey; f.Err == nil {
+			err = p.save(f.Stored, causal.Object{}, nil)
 		} else {
-			err = p.removeDamaged(f.key)
+			err = p.removeDamaged(f.Key)
 		}
 	}
 	return last, err
@@ -132,20 +134,15 @@ func (p *partition) clearObjects(name string, from []byte) (last []byte, _ error
 
 // clearHints is clearObjects for the hints for a slot.
 func (p *partition) clearHints(name string, slot int, from []byte) (last []byte, _ error) {
-	lower, upper := hintKey(p.id, slot, replica.Key{Type: name}), hintKey(p.id, slot, afterType(name))
+	lower, upper := hintKey(p.id, slot, replica.Key{Type: name}), hintKey(p.id, slot, records.AfterType(name))
 	var keys [][]byte
 	var sizes []int
-	err := p.batch.Scan(within(from, lower, upper), upper, func(key, value []byte) bool {
+	err := p.batch.Scan(records.Clamp(from, lower, upper), upper, func(key, value []byte) bool {
 		keys, sizes = append(keys, bytes.Clone(key)), append(sizes, len(key)+len(value))
-		return len(keys) < p.x.entriesMax(scanRecords)
+		return len(keys) < p.batch.Limit(records.ShortPage)
 	})
 	for i := 0; i < len(keys) && err == nil; i++ {
 		last, err = keys[i], p.removeHint(slot, keys[i], sizes[i])
 	}
 	return last, err
-}
-
-// within returns the key from lower to upper that is nearest to key.
-func within(key, lower, upper []byte) []byte {
-	return []byte(min(max(string(key), string(lower)), string(upper)))
 }

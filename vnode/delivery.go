@@ -6,6 +6,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
 )
 
 // deliveries records which owners received the writes that this vnode coordinated as a fallback, and in which life
@@ -59,7 +60,7 @@ func (d *deliveries) has(a causal.Actor, slots int) bool {
 // mergedAtOwner returns the vector that the owner of a slot may add to its seen after it has stored all present hints.
 // The vector covers only writes that this fallback coordinated. Life is the owner's present life.
 func (p *partition) mergedAtOwner(slot int, life uint64) causal.Vector {
-	if slot >= p.x.ring.FirstReplicas() {
+	if slot >= p.view.Ring.FirstReplicas() {
 		return nil // writes from before the slot was added have left no hints for it, so it learns of them in exchanges
 	}
 	var merged causal.Vector
@@ -81,7 +82,7 @@ func (p *partition) noteDelivered(slot int, life uint64, context causal.Vector) 
 	isFirst := false
 	for _, d := range context {
 		if p.delivered.tracked[d.Actor] {
-			isFirst = isFirst || !p.delivered.has(d.Actor, p.x.ring.Replicas())
+			isFirst = isFirst || !p.delivered.has(d.Actor, p.view.Ring.Replicas())
 			p.delivered.add(slot, d.Actor, life)
 		}
 	}
@@ -90,7 +91,7 @@ func (p *partition) noteDelivered(slot int, life uint64, context causal.Vector) 
 	}
 	p.asFallback.retire()
 	p.saveSeen()
-	for class := 1; class <= p.x.classesStored(); class++ {
+	for class := 1; class <= p.view.ClassesStored(); class++ {
 		p.batch.Set(p.asFallback.actorKey(p.id, class), actorRecord{clock: p.clock, startCount: p.x.config.StartCount}.encode())
 	}
 }
@@ -101,7 +102,7 @@ func (p *partition) listHints(m replica.Hints) error {
 	if m.Started {
 		lower = storage.Successor(hintKey(p.id, m.Slot, m.After))
 	}
-	m.Limit = p.x.entriesMax(m.Limit)
+	m.Limit = p.batch.Limit(m.Limit)
 	answer := replica.HintsAnswer{Done: true, Own: p.mergedAtOwner(m.Slot, m.Life)}
 	size := 0
 	var corrupt error
@@ -123,12 +124,12 @@ func (p *partition) listHints(m replica.Hints) error {
 			return false
 		}
 		size += len(value)
-		answer.Hints = append(answer.Hints, replica.Hint{Item: replica.Item{Key: keyOf(parsed), Object: encoded}, Version: o.Digest()})
+		answer.Hints = append(answer.Hints, replica.Hint{Item: replica.Item{Key: records.KeyOf(parsed), Object: encoded}, Version: o.Digest()})
 		return true
 	}); err != nil {
 		return err
 	}
-	if isCorrupt(corrupt) {
+	if records.IsCorrupt(corrupt) {
 		if err := p.giveUpHint(m.Slot, corruptKey, corruptSize, corrupt); err != nil {
 			return err
 		}

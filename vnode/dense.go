@@ -26,7 +26,7 @@ func (p *partition) queueForDense() {
 
 // continueDense scans the next page for the vnodes in the queue, if that is due.
 func (x *Executor) continueDense() {
-	if x.config.SparseTrees || x.stopped || x.hasFailed() || x.room != RoomEnough {
+	if x.view.SparseTrees || x.stopped || x.hasFailed() || x.view.RefusesWrites {
 		x.toDense = nil
 	}
 	for ; x.isDenseDue && len(x.toDense) > 0; x.toDense = x.toDense[1:] {

@@ -6,6 +6,7 @@ import (
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode/cache"
 	"github.com/ringd/ringd/vnode/internal/versions"
+	"github.com/ringd/ringd/vnode/internal/view"
 )
 
 // Cache reads from an engine, and keeps records in memory.
@@ -29,15 +30,15 @@ func (c *Cache) Follow(fx Effects) {
 	(&Executor{cache: c.records, versions: versions.New(0, 0)}).updateMemory(fx)
 }
 
-// installDeprecated takes over what the deprecated fields of e say about bucket types.
-func (types bucketTypes) installDeprecated(e Installed) {
+// updateDeprecated takes over what the deprecated fields of e say about bucket types.
+func updateDeprecated(types map[string]view.Type, e Installed) {
 	for name, class := range e.Types {
-		types[name] = bucketType{class: class, isCounter: e.Counters[name], hasParts: e.Counters[name]}
+		types[name] = view.Type{Class: class, IsCounter: e.Counters[name], HasParts: e.Counters[name]}
 	}
 	for name, t := range types {
-		t.isStrict = t.isStrict || e.Strict[name]
-		t.lastWriteWins = t.lastWriteWins || e.LastWriteWins[name]
-		t.feed = cmp.Or(t.feed, e.Feeds[name])
+		t.IsStrict = t.IsStrict || e.Strict[name]
+		t.LastWriteWins = t.LastWriteWins || e.LastWriteWins[name]
+		t.Feed = cmp.Or(t.Feed, e.Feeds[name])
 		types[name] = t
 	}
 }

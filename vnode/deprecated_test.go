@@ -8,6 +8,8 @@ import (
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
+	"github.com/ringd/ringd/vnode/internal/view"
 )
 
 // constantEngine has the same value under every key.
@@ -18,7 +20,7 @@ func (constantEngine) Get([]byte) ([]byte, error) { return []byte("of the engine
 func TestCacheFollowsSteps(t *testing.T) {
 	c, key := NewCache(constantEngine{}, 1<<20), replica.Key{Type: "t", Bucket: "b", Key: "k"}
 	written := new(storage.Batch)
-	written.Set(dataKey(1, key), []byte("of the step"))
+	written.Set(records.DataKey(1, key), []byte("of the step"))
 	for _, step := range []struct {
 		fx   Effects
 		want string
@@ -28,7 +30,7 @@ func TestCacheFollowsSteps(t *testing.T) {
 		{Effects{Notices: []Notice{{Kind: NoticeDamaged, Partition: 1, Key: key}}}, "of the engine"},
 	} {
 		c.Follow(step.fx)
-		if got, err := c.Get(dataKey(1, key)); string(got) != step.want {
+		if got, err := c.Get(records.DataKey(1, key)); string(got) != step.want {
 			t.Errorf("got %q, %v; want %q", got, err, step.want)
 		}
 	}
@@ -36,8 +38,8 @@ func TestCacheFollowsSteps(t *testing.T) {
 
 func TestDeprecatedMapsDescribeBucketTypes(t *testing.T) {
 	feed := replica.Feed{ID: 7, Retention: replica.FeedRetentionMin}
-	got, want := make(bucketTypes), make(bucketTypes)
-	got.install(Installed{
+	got, want := make(map[string]view.Type), make(map[string]view.Type)
+	updateTypes(got, Installed{
 		Types:    map[string]int{"counters": 2, "locks": 3, "newest": 4},
 		Counters: map[string]bool{"counters": true}, Strict: map[string]bool{"locks": true},
 		LastWriteWins: map[string]bool{"newest": true}, Feeds: map[string]replica.Feed{"locks": feed},
@@ -46,7 +48,7 @@ func TestDeprecatedMapsDescribeBucketTypes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want.install(Installed{Ring: r, BucketTypes: map[string]replica.BucketType{
+	updateTypes(want, Installed{Ring: r, BucketTypes: map[string]replica.BucketType{
 		"counters": {N: 2, Data: replica.DataType{Kind: crdt.Counter}},
 		"locks":    {N: 3, Linearizable: true, Feed: feed},
 		"newest":   {N: 3, Everywhere: true, LastWriteWins: true},

@@ -8,6 +8,8 @@ import (
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
+	"github.com/ringd/ringd/vnode/internal/view"
 )
 
 // A vnode derives much from its records: hash trees, change logs, secondary indexes, the reap index, the expiry index, and
@@ -36,7 +38,7 @@ func (p *partition) followFill(k replica.Key, o causal.Object) error {
 
 // index updates all derived data of a changed key, except for the change log.
 func (p *partition) index(k replica.Key, before, after causal.Object, known causal.Vector) error {
-	t, ok := p.x.types[k.Type]
+	t, ok := p.view.Types[k.Type]
 	if !ok {
 		return fmt.Errorf("bucket type %q is not known", k.Type)
 	}
@@ -46,22 +48,22 @@ func (p *partition) index(k replica.Key, before, after causal.Object, known caus
 	} else if len(before.Context) > 0 {
 		// Whether the tree has an entry for a deletion depends on what seen covered when the key was last checked.
 		var err error
-		if old.version, old.exists, err = p.entry(t.class, k); err != nil {
+		if old.version, old.exists, err = p.entry(t.Class, k); err != nil {
 			return err
 		}
 	}
-	if err := p.changeTerms(k, t.indexes, before, after); err != nil {
+	if err := p.changeTerms(k, t.Indexes, before, after); err != nil {
 		return err
 	}
-	p.changeEntry(t.class, k, old, entryState{!p.isForgettable(k, after, known), after.Digest(), after.Live()})
+	p.changeEntry(t.Class, k, old, entryState{!p.view.IsForgettable(k, after, known), after.Digest(), after.Live()})
 	isKept := !needsNoRecord(after, known)
 	p.updateCounter(k, before, after, len(before.Context) > 0, isKept)
 	hadGrave, hasGrave := p.needsReaping(k, before), p.needsReaping(k, after) && isKept
 	switch {
 	case hasGrave && !hadGrave:
-		p.batch.Set(graveKey(p.id, k), nil)
+		p.batch.Set(records.GraveKey(p.id, k), nil)
 	case hadGrave && !hasGrave:
-		p.batch.Delete(graveKey(p.id, k))
+		p.batch.Delete(records.GraveKey(p.id, k))
 	}
 	p.changeExpiry(k, lastExpiry(before), lastExpiry(after))
 	return nil
@@ -69,8 +71,8 @@ func (p *partition) index(k replica.Key, before, after causal.Object, known caus
 
 // mayOverwriteUnread reports whether followOverwrite is enough for the keys of a bucket type. It is not enough if some
 // derived data can only be updated with the old object at hand.
-func mayOverwriteUnread(t bucketType) bool {
-	return !t.isCounter && !t.isStrict && len(t.indexes) == 0
+func mayOverwriteUnread(t view.Type) bool {
+	return !t.IsCounter && !t.IsStrict && len(t.Indexes) == 0
 }
 
 // followOverwrite updates the derived data of a key whose record is replaced without being read (see unread.go). Both
@@ -79,36 +81,36 @@ func (p *partition) followOverwrite(k replica.Key, before replica.Predecessor, a
 	if err := p.logNews(k); err != nil {
 		return err
 	}
-	p.changeEntry(p.x.types[k.Type].class, k, liveEntry(before.Digest), liveEntry(digest))
+	p.changeEntry(p.view.Types[k.Type].Class, k, liveEntry(before.Digest), liveEntry(digest))
 	p.changeExpiry(k, before.Expiry, lastExpiry(after))
 	return nil
 }
 
 // beginRemoval takes a deleted key, or a folded increment, out of its hash tree. The record of a deleted key may stay for
 // much longer (see reap).
-func (p *partition) beginRemoval(class int, s stored) error {
-	if !s.object.Live() {
-		return p.removeEntry(class, s.key)
+func (p *partition) beginRemoval(class int, s records.Stored) error {
+	if !s.Object.Live() {
+		return p.removeEntry(class, s.Key)
 	}
-	p.changeEntry(class, s.key, liveEntry(s.object.Digest()), entryState{})
+	p.changeEntry(class, s.Key, liveEntry(s.Object.Digest()), entryState{})
 	return nil
 }
 
 // followRemoval updates the remaining derived data of a record that is removed after beginRemoval.
-func (p *partition) followRemoval(s stored) {
-	p.updateCounter(s.key, s.object, causal.Object{}, true, false)
-	p.batch.Delete(graveKey(p.id, s.key))
+func (p *partition) followRemoval(s records.Stored) {
+	p.updateCounter(s.Key, s.Object, causal.Object{}, true, false)
+	p.batch.Delete(records.GraveKey(p.id, s.Key))
 }
 
 // followDamagedRemoval updates the derived data of a corrupt record that is removed. Only the record could tell its
 // entries in the expiry index and in the secondary indexes, so these entries stay.
 func (p *partition) followDamagedRemoval(k replica.Key) error {
-	if class := p.x.types[k.Type].class; class > 0 {
+	if class := p.view.Types[k.Type].Class; class > 0 {
 		if err := p.removeDamagedEntry(class, k); err != nil {
 			return err
 		}
 	}
-	p.batch.Delete(graveKey(p.id, k))
+	p.batch.Delete(records.GraveKey(p.id, k))
 	return nil
 }
 
@@ -118,10 +120,10 @@ func (p *partition) changeExpiry(k replica.Key, old, next int64) {
 		return
 	}
 	if old > 0 {
-		p.batch.Delete(expiryKey(p.id, old, k))
+		p.batch.Delete(records.ExpiryKey(p.id, old, k))
 	}
 	if next > 0 {
-		p.batch.Set(expiryKey(p.id, next, k), nil)
+		p.batch.Set(records.ExpiryKey(p.id, next, k), nil)
 	}
 }
 
@@ -147,7 +149,7 @@ func (p *partition) loseData() {
 // dropObjects removes all objects with their derived data, and then does what resetOwner does. Hints stay.
 func (p *partition) dropObjects() {
 	for _, r := range storage.HeldRanges(uint32(p.id)) {
-		p.clearRange(r.Lower, r.Upper)
+		p.batch.Clear(r.Lower, r.Upper)
 	}
 	p.emptyTrees()
 	p.counters = nil
@@ -157,8 +159,8 @@ func (p *partition) dropObjects() {
 // resetOwner makes the vnode forget the status of its slot, what it has learned of the other owners, and which writes it
 // has merged. The objects stay, and so does the data that is derived from them.
 func (p *partition) resetOwner() {
-	p.batch.Delete(partitionKey(p.id, recordIncomplete))
-	p.batch.Delete(partitionKey(p.id, recordSlotStatus))
+	p.batch.Delete(records.PartitionKey(p.id, recordIncomplete))
+	p.batch.Delete(records.PartitionKey(p.id, recordSlotStatus))
 	p.incomplete, p.sources, p.informed = false, nil, nil
 	p.slot, p.exchange, p.reindexFrom = SlotStatus{}, exchange{}, nil
 	p.peers = make(map[ring.MemberID]peer)
@@ -169,7 +171,7 @@ func (p *partition) resetOwner() {
 // forgetSurplus removes the derived data of the classes that the vnode's slot does not hold, after their records were
 // dropped (see surplus.go).
 func (p *partition) forgetSurplus() {
-	slot, classes := p.role().Slot, p.x.classes()
+	slot, classes := p.role().Slot, p.view.Classes()
 	for class := 1; class <= classes.Count(); class++ {
 		if !classes.Holds(slot, class) {
 			p.dropTree(class)
@@ -188,9 +190,9 @@ func (p *partition) forgetSurplus() {
 // forgetType removes what is left of a deleted bucket type after its last object was removed.
 func (p *partition) forgetType(name string) {
 	for _, r := range storage.TypeRanges(uint32(p.id), []byte(name)) {
-		p.clearRange(r.Lower, r.Upper)
+		p.batch.Clear(r.Lower, r.Upper)
 	}
-	p.clearRange(storage.ChangeLogRange(uint32(p.id), []byte(name)))
+	p.batch.Clear(storage.ChangeLogRange(uint32(p.id), []byte(name)))
 	delete(p.changeLogs, name)
 	p.forgetImported(func(in replica.Imported) bool { return in.Type == name })
 	maps.DeleteFunc(p.campaigns, func(k replica.Key, _ causal.Ballot) bool { return k.Type == name })

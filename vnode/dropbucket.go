@@ -4,6 +4,8 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
+	"github.com/ringd/ringd/vnode/internal/view"
 )
 
 // dropBucket removes siblings without a tombstone (see handoff.Drop). If seen covers a key's context, no record is left, as
@@ -13,39 +15,39 @@ func (p *partition) dropBucket(m replica.DropBucket) error {
 		return err
 	}
 	lower, upper := storage.KeysRange(uint32(p.id), []byte(m.From.Type), []byte(m.From.Bucket), []byte(m.From.Key), nil)
-	limit := p.x.entriesMax(scanRecords)
+	limit := p.batch.Limit(records.ShortPage)
 	if len(m.Cut) == 0 { // a drop begins, and only asks
 		limit = 1
 		p.lookForEntries(m.From)
 	} else {
-		p.markDrop(p.x.types[m.From.Type].class)
+		p.markDrop(p.view.Types[m.From.Type].Class)
 	}
-	page, isAll, err := p.collect(lower, upper, limit, len(p.indexes) > 0)
+	page, isAll, err := p.batch.Collect(lower, upper, limit, len(p.indexes) > 0)
 	if err != nil {
 		return err
 	}
 	answer := replica.DropBucketAnswer{Seen: p.asOwner.merged()}
 	for _, f := range page {
-		if f.err != nil {
-			return f.err
+		if f.Err != nil {
+			return f.Err
 		}
-		covered := f.object.Context
+		covered := f.Object.Context
 		if !m.Cut.Dominates(covered) {
 			covered = covered.Meet(m.Cut)
 		}
-		after, outcome := causal.MergeOutcome(f.object, causal.Object{Context: covered})
+		after, outcome := causal.MergeOutcome(f.Object, causal.Object{Context: covered})
 		if after.Live() {
 			answer.Kept = answer.Kept.Join(after.Context)
 		}
 		if outcome != causal.Unchanged {
-			f.diskKey = p.diskKey(f.key)
-			if err := p.save(f.stored, after, nil); err != nil {
+			f.DiskKey = p.batch.DiskKey(f.Key)
+			if err := p.save(f.Stored, after, nil); err != nil {
 				return err
 			}
 		}
 	}
 	if !isAll {
-		answer.Next = page[len(page)-1].key.Key + "\x00"
+		answer.Next = page[len(page)-1].Key.Key + "\x00"
 	}
 	p.answerAfterAll(answer)
 	return nil
@@ -60,7 +62,7 @@ func (p *partition) lookForEntries(k replica.Key) {
 	if p.sparse == nil {
 		return
 	}
-	lower, upper := storage.TreeRange(uint32(p.id), uint8(p.x.types[k.Type].class), 0, p.x.leaves())
+	lower, upper := storage.TreeRange(uint32(p.id), uint8(p.view.Types[k.Type].Class), 0, p.x.leaves())
 	read, mayHave := 0, false
 	if err := p.scanEntries(lower, upper, func(listed replica.Key, _ uint32, _ uint64) bool {
 		read++
@@ -74,25 +76,25 @@ func (p *partition) lookForEntries(k replica.Key) {
 func bucketOf(k replica.Key) replica.Key { return replica.Key{Type: k.Type, Bucket: k.Bucket} }
 
 func (p *partition) checkMayDrop(bucketType string) error {
-	switch t, ok := p.x.config.BucketTypes[bucketType]; {
+	switch t, ok := p.view.BucketTypes[bucketType]; {
 	case !ok:
-		return errNewerState
+		return view.ErrOutdated
 	case t.NeedsTombstones():
 		return replica.Errorf(replica.KindAborted, "the keys of bucket type %q have to be deleted one by one", bucketType)
 	}
 	if err := p.checkComplete(); err != nil {
 		return err
 	}
-	return p.x.checkRoom(true)
+	return p.view.CheckRoom(true)
 }
 
 // emptiedBytes is how much a vnode removes without tombstones for each NoticeEmptied. Less is not worth a compaction.
 const emptiedBytes = 64 << 10
 
 // countEmptied notes that s loses all its siblings. That happens in a drop, and at an owner that has missed one.
-func (p *partition) countEmptied(s stored) {
-	if p.emptied += len(s.diskKey) + max(len(s.encoded), replica.SizeOf(s.object).Bytes); p.emptied >= emptiedBytes {
+func (p *partition) countEmptied(s records.Stored) {
+	if p.emptied += len(s.DiskKey) + max(len(s.Encoded), replica.SizeOf(s.Object).Bytes); p.emptied >= emptiedBytes {
 		p.emptied = 0
-		p.x.notices = append(p.x.notices, Notice{Kind: NoticeEmptied, Partition: p.id, Key: s.key})
+		p.x.notices = append(p.x.notices, Notice{Kind: NoticeEmptied, Partition: p.id, Key: s.Key})
 	}
 }

@@ -21,7 +21,7 @@ const (
 
 // markDrop notes that the open batch drops a page of keys.
 func (p *partition) markDrop(class int) {
-	if a := droppedActor | causal.Actor(class); len(p.ownersOf(class)) >= missableOwners {
+	if a := droppedActor | causal.Actor(class); len(p.view.OwnersOf(p.id, class)) >= missableOwners {
 		p.asOwner.addSeen(causal.Vector{{Actor: a, Counter: p.asOwner.seen.Get(a) + 1}})
 		p.saveSeen()
 	}
@@ -29,8 +29,8 @@ func (p *partition) markDrop(class int) {
 
 // mayRefuteDropped reports whether the vnode has a slot, or is about to serve one, in a partition where an owner can miss a drop.
 func (p *partition) mayRefuteDropped() bool {
-	isAboutTo := p.slot.hasArrived && p.x.config.Moves[p.id].To == p.x.config.Self
-	return (p.role().IsOwner || isAboutTo) && len(p.x.ring.Owners(p.id)) >= missableOwners
+	isAboutTo := p.slot.hasArrived && p.view.Moves[p.id].To == p.view.Self
+	return (p.role().IsOwner || isAboutTo) && len(p.view.Ring.Owners(p.id)) >= missableOwners
 }
 
 // refutesDropped reports whether reads depend on this vnode's seen, because another owner may have missed a drop.
@@ -38,7 +38,7 @@ func (p *partition) refutesDropped() bool { return p.mayRefuteDropped() && len(p
 
 // unsettledDrops returns the entries of droppedActor that some owner may not have reached.
 func (p *partition) unsettledDrops() (marks causal.Vector) {
-	for class := causal.Actor(1); int(class) <= p.x.classes().Count(); class++ {
+	for class := causal.Actor(1); int(class) <= p.view.Classes().Count(); class++ {
 		if n := p.asOwner.seen.Get(droppedActor | class); n > p.asOwner.seen.Get(settledActor|class) {
 			marks = append(marks, causal.Entry{Actor: droppedActor | class, Counter: n})
 		}

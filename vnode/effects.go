@@ -5,6 +5,7 @@ import (
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode/batch"
+	"github.com/ringd/ringd/vnode/internal/records"
 )
 
 // Effects is what the caller of Step has to do.
@@ -95,3 +96,11 @@ const (
 	// NoticeEmptied says that the vnode has removed many values from the bucket of Key, whose disk space can be freed.
 	NoticeEmptied
 )
+
+// noticeKinds translates the events that the parts of a vnode report.
+var noticeKinds = [...]NoticeKind{
+	records.ReadFailed: NoticeReadFailed, records.Damaged: NoticeDamaged,
+	records.NewActor: NoticeNewActor, records.OwnDots: NoticeOwnDots, records.Skew: NoticeSkew,
+	records.HintStored: NoticeHintStored, records.HintDropped: NoticeHintDropped,
+	records.Scanned: NoticeScanned, records.Unindexed: NoticeUnindexed,
+}

@@ -8,11 +8,12 @@ import (
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
 )
 
 // entries returns entries of a hash tree.
 func (p *partition) entries(from ring.MemberID, m replica.Entries) error {
-	m.Limit = p.x.entriesMax(m.Limit)
+	m.Limit = p.batch.Limit(m.Limit)
 	p.extendExchange(from)
 	if p.sparse == nil {
 		return p.listEntries(m)
@@ -30,7 +31,7 @@ func (p *partition) entries(from ring.MemberID, m replica.Entries) error {
 			err = p.listEntries(m)
 		}
 	}
-	if isCorrupt(err) {
+	if records.IsCorrupt(err) {
 		// An entry is corrupt, or the entries of a leaf don't add up. The scan before the next exchange writes them again.
 		p.distrustTrees(true, "hash tree: "+err.Error())
 		return p.errDoubted()
@@ -117,7 +118,7 @@ func (p *partition) listQuickly(tr *trees, m replica.Entries) error {
 		mayExamine -= len(entries)
 		answer.Rests[i] = tr.leaf(m.Class, leaf)
 		for _, e := range entries {
-			_, hasGrave, err := p.get(graveKey(p.id, e.Key))
+			_, hasGrave, err := p.batch.Lookup(records.GraveKey(p.id, e.Key))
 			if err != nil {
 				return err
 			}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/vnode/internal/records"
 )
 
 // exchange is the comparison with another owner that is under way. A vnode takes part in one at a time.
@@ -42,12 +43,12 @@ func (p *partition) status() error {
 
 // beginExchange begins an exchange, and answers as status does.
 func (p *partition) beginExchange(from ring.MemberID) error {
-	if s := p.exchange; s.with != from && p.x.now.Before(s.until) {
+	if s := p.exchange; s.with != from && p.view.Now.Before(s.until) {
 		e := replica.Errorf(replica.KindOverloaded, "partition %d is being compared with member %v", p.id, s.with)
 		e.RetryAfter = time.Second
 		return e
 	}
-	p.exchange = exchange{with: from, until: p.x.now.Add(exchangeIdle)}
+	p.exchange = exchange{with: from, until: p.view.Now.Add(exchangeIdle)}
 	p.closeExpired()
 	return p.status()
 }
@@ -55,7 +56,7 @@ func (p *partition) beginExchange(from ring.MemberID) error {
 // extendExchange restarts the idle timeout of the exchange, if from is the other member in it.
 func (p *partition) extendExchange(from ring.MemberID) {
 	if p.exchange.with == from {
-		p.exchange.until = p.x.now.Add(exchangeIdle)
+		p.exchange.until = p.view.Now.Add(exchangeIdle)
 	}
 }
 
@@ -95,8 +96,8 @@ func (p *partition) addSeen(m replica.AddSeen) error {
 		p.closeUpTo(closed)
 	}
 	p.peers[m.From] = peer{
-		seen: m.Seen, imported: m.Imported, closedUpTo: closed, comparedAt: p.x.now,
-		isComplete: m.Complete, life: p.life, owners: p.x.ring.OwnersChanged(p.id),
+		seen: m.Seen, imported: m.Imported, closedUpTo: closed, comparedAt: p.view.Now,
+		isComplete: m.Complete, life: p.life, owners: p.view.Ring.OwnersChanged(p.id),
 	}
 	p.settleDrops()
 	if p.incomplete {
@@ -136,14 +137,14 @@ func (p *partition) heads(from ring.MemberID, m replica.Heads) error {
 	answer := replica.HeadsAnswer{Seen: p.asOwner.merged(), Heads: make([]replica.Head, len(m.Keys))}
 	for i, k := range m.Keys {
 		s, err := p.load(k)
-		if isCorrupt(err) {
+		if records.IsCorrupt(err) {
 			answer.Heads[i].Bad = true
 			continue
 		}
 		if err != nil {
 			return err
 		}
-		answer.Heads[i] = replica.Head{Object: s.object.Header(), Imported: p.withImported(nil, p.asOwner.imported, k)}
+		answer.Heads[i] = replica.Head{Object: s.Object.Header(), Imported: p.withImported(nil, p.asOwner.imported, k)}
 	}
 	p.answerAfterAll(answer)
 	return nil
@@ -154,20 +155,21 @@ func (p *partition) scanHeads(m replica.ScanHeads) error {
 	if err := p.checkComplete(); err != nil {
 		return err
 	}
-	m.Limit = p.x.entriesMax(m.Limit)
+	m.Limit = p.batch.Limit(m.Limit)
 	answer := replica.ScanHeadsAnswer{Seen: p.asOwner.merged(), Done: true}
 	size := 0
-	if err := p.scanAfter(m.Started, m.After, func(k replica.Key, encoded []byte) bool {
-		if p.x.classes().Slots(p.x.types[k.Type].class) < m.Class {
+	lower, upper := p.batch.After(m.Started, m.After)
+	if err := records.ScanObjects(p.batch.Scan, lower, upper, func(k replica.Key, encoded []byte) bool {
+		if p.view.Classes().Slots(p.view.Types[k.Type].Class) < m.Class {
 			return true
 		}
 		if len(answer.Keys) == m.Limit || size > p.x.config.AnswerBytes {
 			answer.Done = false
 			return false
 		}
-		s, err := p.decode(k, bytes.Clone(encoded))
+		s, err := p.batch.Decode(k, bytes.Clone(encoded))
 		answer.Keys = append(answer.Keys, k)
-		answer.Heads = append(answer.Heads, replica.Head{Object: s.object.Header(), Bad: err != nil})
+		answer.Heads = append(answer.Heads, replica.Head{Object: s.Object.Header(), Bad: err != nil})
 		size += len(encoded)
 		return true
 	}); err != nil {
@@ -187,7 +189,7 @@ func (p *partition) fetch(from ring.MemberID, m replica.Fetch) error {
 		if err != nil {
 			return err
 		}
-		_, encoded, err := p.whole(s)
+		_, encoded, err := p.batch.Whole(s)
 		if err != nil {
 			return err
 		}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
 )
 
 // A move brings its objects in the order of their keys, mostly into a range where the vnode has nothing. The vnode
@@ -15,12 +16,12 @@ import (
 
 // afterCursor returns the range of the records after the last key that the move has brought so far.
 func (p *partition) afterCursor() (lower, upper []byte) {
-	return p.recordsAfter(p.slot.hasKeys, p.slot.lastKey)
+	return p.batch.After(p.slot.hasKeys, p.slot.lastKey)
 }
 
 func (p *partition) isAfterCursor(k replica.Key) bool {
 	lower, _ := p.afterCursor()
-	return bytes.Compare(dataKey(p.id, k), lower) >= 0
+	return bytes.Compare(records.DataKey(p.id, k), lower) >= 0
 }
 
 // advanceCursor notes that a move has brought the keys up to k. The cursor never goes back, even if messages
@@ -43,13 +44,13 @@ func (p *partition) fill(m replica.Transfer) (bool, error) {
 		return false, err
 	}
 	first, last := m.Items[0].Key, m.Items[len(m.Items)-1].Key
-	objects := storage.Range{Lower: dataKey(p.id, first), Upper: storage.Successor(dataKey(p.id, last))}
-	if found, err := p.hasRecords(objects.Lower, objects.Upper); found || err != nil {
+	objects := storage.Range{Lower: records.DataKey(p.id, first), Upper: storage.Successor(records.DataKey(p.id, last))}
+	if found, err := p.batch.HasAny(objects.Lower, objects.Upper); found || err != nil {
 		return false, err
 	}
 	var values storage.Range
-	values.Lower, _ = valueRange(p.id, first)
-	_, values.Upper = valueRange(p.id, last)
+	values.Lower, _ = records.ValueRange(p.id, first)
+	_, values.Upper = records.ValueRange(p.id, last)
 	p.batch.Fill(objects, values)
 	if err := p.storeFilling(f); err != nil {
 		return false, err
@@ -63,7 +64,7 @@ func (p *partition) fill(m replica.Transfer) (bool, error) {
 // that began without objects, because indexFilled checks no others. Also, seen must be empty, or it might show that a
 // value was deleted. It is empty until the first comparison of the move.
 func (p *partition) mayFill(k replica.Key) bool {
-	return p.slot.isFilling() && p.isAfterCursor(k) && len(p.asOwner.merged())+len(p.asOwner.imported) == 0 && p.x.checkRoom(false) == nil
+	return p.slot.isFilling() && p.isAfterCursor(k) && len(p.asOwner.merged())+len(p.asOwner.imported) == 0 && p.view.CheckRoom(false) == nil
 }
 
 // storeFilling does what save does for each object of f.

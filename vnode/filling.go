@@ -7,6 +7,7 @@ import (
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
 )
 
 // filling is the task that checks the objects of a message, and turns them into records. These are the records that merge
@@ -40,9 +41,9 @@ func (f *filling) makeRecords() bool {
 	setValue := func(key, value []byte) { f.values = append(f.values, storage.Op{Key: key, Value: value}) }
 	var last []byte
 	for _, item := range f.items {
-		diskKey := dataKey(f.id, item.Key)
+		diskKey := records.DataKey(f.id, item.Key)
 		incoming, err := causal.DecodeObject(item.Object)
-		if err != nil || hasApart(incoming) || bytes.Compare(last, diskKey) >= 0 {
+		if err != nil || records.HasApart(incoming) || bytes.Compare(last, diskKey) >= 0 {
 			return false
 		}
 		last = diskKey
@@ -51,7 +52,7 @@ func (f *filling) makeRecords() bool {
 			continue
 		}
 		record := item.Object
-		onDisk, isChanged := storeValuesApart(f.id, f.inlineBytes, stored{key: item.Key}, after, setValue)
+		onDisk, isChanged := storeValuesApart(f.id, f.inlineBytes, records.Stored{Key: item.Key}, after, setValue)
 		if isChanged || outcome != causal.Replaced {
 			record = causal.AppendObject(nil, onDisk)
 		}

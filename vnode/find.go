@@ -5,6 +5,7 @@ import (
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
 )
 
 // Found is an object or a hint that Find read directly from a store, without a running vnode. It is encoded with its
@@ -41,10 +42,10 @@ func newFound(store storage.Reader, id ring.PartitionID, parsed storage.DataKey,
 	if err != nil {
 		return Found{Err: err}
 	}
-	f := Found{Item: replica.Item{Key: keyOf(parsed)}}
+	f := Found{Item: replica.Item{Key: records.KeyOf(parsed)}}
 	o, err := causal.DecodeObject(encoded)
 	if err == nil {
-		o, err = withValues(store, id, f.Item.Key, o)
+		o, err = records.ReadValues(store, id, f.Item.Key, o)
 	}
 	if f.Err = err; err == nil {
 		f.Item.Object = causal.AppendObject(nil, o)

@@ -5,6 +5,7 @@ import (
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
 )
 
 // Reap *folds* old exactly-once increments: it adds them to their counter's sum, and removes them once every owner has that
@@ -16,21 +17,21 @@ import (
 
 // awaitsFolding reports whether folding decides when the object of k goes.
 func (p *partition) awaitsFolding(k replica.Key, o causal.Object) bool {
-	return p.x.types[k.Type].isCounter && (crdt.HasRemoval(o) || o.Live() && p.isIncrement(k))
+	return p.view.Types[k.Type].IsCounter && (crdt.HasRemoval(o) || o.Live() && p.view.IsIncrement(k))
 }
 
 // reapFolded folds or removes an object for which awaitsFolding holds.
-func (p *partition) reapFolded(class int, s stored) (isRemoved bool, _ error) {
+func (p *partition) reapFolded(class int, s records.Stored) (isRemoved bool, _ error) {
 	if p.slot.isCopy {
 		return false, nil // the owners remove increments from copies, too
 	}
-	if s.key == foldedKey(s.key) {
-		if s.object.Live() {
-			return false, p.fold(class, s.key)
+	if s.Key == foldedKey(s.Key) {
+		if s.Object.Live() {
+			return false, p.fold(class, s.Key)
 		}
 		return p.reapRemovedSum(class, s)
 	}
-	_, name, err := crdt.CutObject(s.key.Key)
+	_, name, err := crdt.CutObject(s.Key.Key)
 	if err != nil || crdt.DrawnAt(name).After(p.closedByAll(class)) {
 		return false, err
 	}
@@ -38,7 +39,7 @@ func (p *partition) reapFolded(class int, s stored) (isRemoved bool, _ error) {
 	case err != nil:
 		return false, err
 	case !here:
-		return false, p.fold(class, s.key)
+		return false, p.fold(class, s.Key)
 	case !atAll:
 		return false, nil
 	}
@@ -46,16 +47,16 @@ func (p *partition) reapFolded(class int, s stored) (isRemoved bool, _ error) {
 }
 
 // isFolded reports whether this vnode has a sum that makes the record s needless, and whether all owners are known to have one.
-func (p *partition) isFolded(s stored) (here, atAll bool, _ error) {
-	_, name, err := crdt.CutObject(s.key.Key)
+func (p *partition) isFolded(s records.Stored) (here, atAll bool, _ error) {
+	_, name, err := crdt.CutObject(s.Key.Key)
 	if err != nil {
 		return false, false, err
 	}
-	record, err := p.withValues(s.key, s.object)
+	record, err := p.batch.WithValues(s.Key, s.Object)
 	if err != nil {
 		return false, false, err
 	}
-	sum, err := p.loadWhole(foldedKey(s.key))
+	sum, err := p.loadWhole(foldedKey(s.Key))
 	if err != nil {
 		return false, false, err
 	}
@@ -64,27 +65,27 @@ func (p *partition) isFolded(s stored) (here, atAll bool, _ error) {
 		dots = dots.With(sibling.Dot)
 	}
 	here, err = crdt.IsFolded(sum.Siblings, name, record.Siblings)
-	return here, here && p.haveAllSeen(p.x.types[s.key.Type].class, s.key, dots), err
+	return here, here && p.haveAllSeen(p.view.Types[s.Key.Type].Class, s.Key, dots), err
 }
 
 // reapRemovedSum removes the tombstone of a sum after the counter's last record. In a shared type it stays, because another
 // site may send the removed amount again at any time.
-func (p *partition) reapRemovedSum(class int, s stored) (isRemoved bool, _ error) {
-	if p.x.types[s.key.Type].isShared || p.incomplete {
+func (p *partition) reapRemovedSum(class int, s records.Stored) (isRemoved bool, _ error) {
+	if p.view.Types[s.Key.Type].IsShared || p.incomplete {
 		return false, nil
 	}
-	if hasRecords, err := p.hasRecords(p.incrementsRange(counterOf(s.key))); hasRecords || err != nil {
+	if hasRecords, err := p.batch.HasAny(p.incrementsRange(counterOf(s.Key))); hasRecords || err != nil {
 		return false, err
 	}
 	return p.removeIfSeen(class, s)
 }
 
 // removeIfSeen removes s if all owners would reject a late copy of it, and no feed needs it.
-func (p *partition) removeIfSeen(class int, s stored) (isRemoved bool, _ error) {
-	switch o := s.object; {
-	case !p.known(s.key).Dominates(o.Context) || !p.haveAllSeen(class, s.key, o.Context):
+func (p *partition) removeIfSeen(class int, s records.Stored) (isRemoved bool, _ error) {
+	switch o := s.Object; {
+	case !p.known(s.Key).Dominates(o.Context) || !p.haveAllSeen(class, s.Key, o.Context):
 		return false, nil
-	case !o.Live() && p.hasRecentTombstone(s.key, o):
+	case !o.Live() && p.view.HasRecentTombstone(s.Key, o):
 		return false, nil
 	}
 	if err := p.beginRemoval(class, s); err != nil {
@@ -97,21 +98,21 @@ func (p *partition) removeIfSeen(class int, s stored) (isRemoved bool, _ error) 
 // incrementsRange returns the range of the engine's keys that has the records of a counter.
 func (p *partition) incrementsRange(counter replica.Key) (lower, upper []byte) {
 	_, upper = storage.ObjectsRange(uint32(p.id), []byte(counter.Type), []byte(counter.Bucket), append([]byte(counter.Key), crdt.RecordPrefix...))
-	return storage.Successor(dataKey(p.id, foldedKey(counter))), upper
+	return storage.Successor(records.DataKey(p.id, foldedKey(counter))), upper
 }
 
 // fold adds about Config.FoldedPerStep records to the sum of the counter that k is a part of, if that is this vnode's job. It
 // stores the sum with a dot of its own, as a coordinator would.
 func (p *partition) fold(class int, k replica.Key) error {
-	slot, isOwner := p.x.ring.SlotOf(p.id, p.x.config.Self)
-	if !isOwner || slot != 0 || p.incomplete || p.x.types[k.Type].homeElsewhere || p.foldedInVain == counterOf(k) {
+	slot, isOwner := p.view.Ring.SlotOf(p.id, p.view.Self)
+	if !isOwner || slot != 0 || p.incomplete || p.view.Types[k.Type].HomeElsewhere || p.foldedInVain == counterOf(k) {
 		return nil
 	}
 	before, err := p.load(foldedKey(k))
 	if err != nil {
 		return err
 	}
-	whole, err := p.withValues(before.key, before.object)
+	whole, err := p.batch.WithValues(before.Key, before.Object)
 	if err != nil {
 		return err
 	}
@@ -127,12 +128,12 @@ func (p *partition) fold(class int, k replica.Key) error {
 		p.foldedInVain = counterOf(k)
 		return nil
 	}
-	w := replica.Write{Key: before.key, Change: crdt.Assign, Value: sum.Value, Meta: sum.Meta, Delete: sum.Tombstone}
-	ctx := causal.Context{Seen: before.object.Context}
-	sibling, _, err := p.newSibling(&p.asOwner, class, before.object, ctx, &replica.Coordinate{Write: w})
+	w := replica.Write{Key: before.Key, Change: crdt.Assign, Value: sum.Value, Meta: sum.Meta, Delete: sum.Tombstone}
+	ctx := causal.Context{Seen: before.Object.Context}
+	sibling, _, err := p.newSibling(&p.asOwner, class, before.Object, ctx, &replica.Coordinate{Write: w})
 	if err != nil {
 		return err
 	}
-	after := causal.Write(before.object, ctx, sibling)
+	after := causal.Write(before.Object, ctx, sibling)
 	return p.save(before, after, causal.AppendObject(nil, after))
 }

@@ -3,6 +3,7 @@ package vnode
 import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/vnode/internal/records"
 )
 
 // hint is the object that a fallback keeps for one key and the owner of one slot.
@@ -14,7 +15,7 @@ type hint struct {
 // loadHint returns a key's hint for the owner of a slot.
 func (p *partition) loadHint(slot int, k replica.Key) (hint, error) {
 	key := hintKey(p.id, slot, k)
-	encoded, found, err := p.get(key)
+	encoded, found, err := p.batch.Lookup(key)
 	if err != nil || !found {
 		return hint{}, err
 	}
@@ -25,7 +26,7 @@ func (p *partition) loadHint(slot int, k replica.Key) (hint, error) {
 // mergedHints merges a key's hints for all slots into one object.
 func (p *partition) mergedHints(k replica.Key) (causal.Object, error) {
 	var merged causal.Object
-	for slot := range p.x.ring.Replicas() {
+	for slot := range p.view.Ring.Replicas() {
 		h, err := p.loadHint(slot, k)
 		if err != nil {
 			return merged, err
@@ -52,15 +53,15 @@ func (p *partition) readHints(m replica.Read) error {
 // checkTakesHints returns an error if the member is leaving the cluster, and keeps nothing for others any more.
 func (x *Executor) checkTakesHints() error {
 	if x.config.Leaving {
-		return replica.Errorf(replica.KindUnavailable, "member %v is leaving and takes no hints", x.config.Self)
+		return replica.Errorf(replica.KindUnavailable, "member %v is leaving and takes no hints", x.view.Self)
 	}
 	return nil
 }
 
 // storeHint merges an object, or parts of one, into the hints for the owner of a slot.
 func (p *partition) storeHint(m replica.Store) error {
-	if m.Slot < 0 || m.Slot >= p.x.ring.Replicas() {
-		return replica.Invalid("slot", "slot %d of partition %d: there are %d", m.Slot, p.id, p.x.ring.Replicas())
+	if m.Slot < 0 || m.Slot >= p.view.Ring.Replicas() {
+		return replica.Invalid("slot", "slot %d of partition %d: there are %d", m.Slot, p.id, p.view.Ring.Replicas())
 	}
 	type change struct {
 		key     replica.Key
@@ -78,7 +79,7 @@ func (p *partition) storeHint(m replica.Store) error {
 		if err != nil {
 			return err
 		}
-		if hasApart(incoming) {
+		if records.HasApart(incoming) {
 			return replica.Invalid("object", "a hint without its values")
 		}
 		isLive = isLive || incoming.Live()
@@ -102,7 +103,7 @@ func (p *partition) storeHint(m replica.Store) error {
 		changes = append(changes, change{item.Key, have, encoded})
 		growth += len(hintKey(p.id, m.Slot, item.Key)) + len(encoded) - have.size
 	}
-	if err := p.x.checkRoom(!isLive); err != nil {
+	if err := p.view.CheckRoom(!isLive); err != nil {
 		return err
 	}
 	if err := p.x.checkTakesHints(); err != nil {

@@ -7,13 +7,13 @@ import (
 
 // coordinateHint gives a write its dot when no owner can be reached. The vnode keeps the write for every owner.
 func (p *partition) coordinateHint(m replica.Coordinate) error {
-	if m.Slots < 1 || m.Slots > p.x.ring.Replicas() {
-		return replica.Invalid("slots", "%d slots of partition %d: there are %d", m.Slots, p.id, p.x.ring.Replicas())
+	if m.Slots < 1 || m.Slots > p.view.Ring.Replicas() {
+		return replica.Invalid("slots", "%d slots of partition %d: there are %d", m.Slots, p.id, p.view.Ring.Replicas())
 	}
 	if m.Write.Once {
-		return replica.Errorf(replica.KindNotOwner, "member %v owns no slot of partition %d, and can't tell whether the request was carried out", p.x.config.Self, p.id)
+		return replica.Errorf(replica.KindNotOwner, "member %v owns no slot of partition %d, and can't tell whether the request was carried out", p.view.Self, p.id)
 	}
-	if err := p.x.checkRoom(m.Write.OnlyDeletes()); err != nil {
+	if err := p.view.CheckRoom(m.Write.OnlyDeletes()); err != nil {
 		return err
 	}
 	if err := p.x.checkTakesHints(); err != nil {
@@ -65,10 +65,10 @@ func (p *partition) coordinateHint(m replica.Coordinate) error {
 // classOfHint returns the class of a write. The vnode need not know the bucket type, unless the partition waits for new slots:
 // the write then has fewer slots than its type.
 func (p *partition) classOfHint(m replica.Coordinate) (int, error) {
-	if len(p.x.ring.Owners(p.id)) < p.x.ring.Replicas() {
-		return p.x.types[m.Write.Key.Type].class, p.x.checkType(m.Write.Key.Type)
+	if len(p.view.Ring.Owners(p.id)) < p.view.Ring.Replicas() {
+		return p.view.Types[m.Write.Key.Type].Class, p.view.CheckType(m.Write.Key.Type)
 	}
-	return p.x.classes().Of(replica.BucketType{N: m.Slots, Everywhere: m.Everywhere}), nil
+	return p.view.Classes().Of(replica.BucketType{N: m.Slots, Everywhere: m.Everywhere}), nil
 }
 
 // hintedPart is the write of one key at a fallback, with the hints that the key has so far.

@@ -4,13 +4,14 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
-	"hash/crc32"
 	"slices"
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
+	"github.com/ringd/ringd/vnode/internal/view"
 )
 
 // hintTotals are the number of hints that a vnode keeps, and their bytes, by slot.
@@ -33,7 +34,7 @@ func (h *hintTotals) add(slot int, count, bytes int64) {
 // countStoredHints returns the totals of the hints that scan finds.
 func countStoredHints(scan func(lower, upper []byte, yield func(key, value []byte) bool) error, id ring.PartitionID, r *ring.Ring) (*hintTotals, error) {
 	h := newHintTotals(r.FirstReplicas())
-	for slot := range slotsStored(r) {
+	for slot := range view.SlotsStored(r) {
 		lower, upper := storage.HintRange(uint32(id), uint8(slot))
 		if err := scan(lower, upper, func(key, value []byte) bool {
 			h.add(slot, 1, int64(len(key)+len(value)))
@@ -51,17 +52,17 @@ func (p *partition) hintTotals() (*hintTotals, error) {
 	if p.hints != nil {
 		return p.hints, nil
 	}
-	encoded, found, err := p.get(partitionKey(p.id, recordHintTotals))
+	encoded, found, err := p.batch.Lookup(records.PartitionKey(p.id, recordHintTotals))
 	if err != nil {
 		return nil, err
 	}
-	checksum, _, err := p.get(partitionKey(p.id, recordHintChecksum))
+	checksum, _, err := p.batch.Lookup(records.PartitionKey(p.id, recordHintChecksum))
 	if err != nil {
 		return nil, err
 	}
-	h := newHintTotals(p.x.ring.FirstReplicas())
+	h := newHintTotals(p.view.Ring.FirstReplicas())
 	if found && (!bytes.Equal(checksum, checksumRecord(encoded)) || h.decode(encoded) != nil) {
-		if h, err = countStoredHints(p.batch.Scan, p.id, p.x.ring); err != nil {
+		if h, err = countStoredHints(p.batch.Scan, p.id, p.view.Ring); err != nil {
 			return nil, err
 		}
 	}
@@ -72,13 +73,13 @@ func (p *partition) hintTotals() (*hintTotals, error) {
 // save stores the totals. Their checksum is a record of its own, because earlier releases could not decode a longer one.
 func (h *hintTotals) save(set func(key, value []byte), id ring.PartitionID) {
 	encoded := h.encode()
-	set(partitionKey(id, recordHintTotals), encoded)
-	set(partitionKey(id, recordHintChecksum), checksumRecord(encoded))
+	set(records.PartitionKey(id, recordHintTotals), encoded)
+	set(records.PartitionKey(id, recordHintChecksum), checksumRecord(encoded))
 }
 
 // checksumRecord returns the version, and the CRC-32C of another record.
 func checksumRecord(of []byte) []byte {
-	return binary.BigEndian.AppendUint32([]byte{recordVersion}, crc32.Checksum(of, castagnoli))
+	return binary.BigEndian.AppendUint32([]byte{records.Version}, records.Checksum(of))
 }
 
 // countHints changes the totals of a slot. Call it before the hint is changed, because it may have to count the stored ones.
@@ -106,9 +107,9 @@ func (p *partition) checkHintRoom(growth int) error {
 	}
 	p.notice(NoticeHintRefused, "")
 	if p.x.config.HintBytesMax == 0 { // a retry would be refused, too
-		return replica.Errorf(replica.KindUnavailable, "member %v keeps no hints (hint_bytes_max is 0)", p.x.config.Self)
+		return replica.Errorf(replica.KindUnavailable, "member %v keeps no hints (hint_bytes_max is 0)", p.view.Self)
 	}
-	return replica.Errorf(replica.KindOverloaded, "member %v keeps as many hints as it may (hint_bytes_max)", p.x.config.Self)
+	return replica.Errorf(replica.KindOverloaded, "member %v keeps as many hints as it may (hint_bytes_max)", p.view.Self)
 }
 
 // allHintBytes returns the size of all hints of this executor's partitions.
@@ -148,7 +149,7 @@ func (p *partition) hintCount() error {
 
 // encode returns the version, then count and bytes of each slot.
 func (h *hintTotals) encode() []byte {
-	b := append(make([]byte, 0, 1+16*len(h.count)), recordVersion)
+	b := append(make([]byte, 0, 1+16*len(h.count)), records.Version)
 	for i := range h.count {
 		b = binary.BigEndian.AppendUint64(b, uint64(h.count[i]))
 		b = binary.BigEndian.AppendUint64(b, uint64(h.bytes[i]))
@@ -159,7 +160,7 @@ func (h *hintTotals) encode() []byte {
 // decode reads a record into empty totals. The record has at least as many slots as they do.
 func (h *hintTotals) decode(record []byte) error {
 	slots := len(record) / 16
-	if len(record) != 1+16*slots || slots < len(h.count) || record[0] != recordVersion {
+	if len(record) != 1+16*slots || slots < len(h.count) || record[0] != records.Version {
 		return fmt.Errorf("totals of hints of %d bytes: %w", len(record), causal.ErrMalformed)
 	}
 	for i := range slots {

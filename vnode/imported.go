@@ -3,6 +3,7 @@ package vnode
 import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/vnode/internal/records"
 )
 
 // Seen covers only writes of the vnode's own site. The writes that have come from other sites are covered by *imported*,
@@ -22,14 +23,8 @@ func (p *partition) withImported(seen causal.Vector, imported replica.Imports, k
 	case 1:
 		return seen.Join(writes[0])
 	default:
-		return seen.Join(writes.At(p.x.hash(k) / p.x.ring.Partitions()))
+		return seen.Join(writes.At(p.view.Hash(k) / p.view.Ring.Partitions()))
 	}
-}
-
-// hash returns the replica.BucketType.Hash of a stored key.
-func (x *Executor) hash(k replica.Key) int {
-	t := x.config.BucketTypes[k.Type]
-	return t.Hash(x.ring, k.Bucket, t.Object(k))
 }
 
 // addImported notes that the vnode has merged all writes that the entries cover.
@@ -57,19 +52,19 @@ func (p *partition) forgetImported(drops func(replica.Imported) bool) {
 }
 
 func (p *partition) saveImported() {
-	if key := partitionKey(p.id, recordImported); len(p.asOwner.imported) == 0 {
+	if key := records.PartitionKey(p.id, recordImported); len(p.asOwner.imported) == 0 {
 		p.batch.Delete(key)
 	} else {
-		p.batch.Set(key, seal(replica.AppendImports([]byte{recordVersion}, p.asOwner.imported)))
+		p.batch.Set(key, records.Seal(replica.AppendImports([]byte{records.Version}, p.asOwner.imported)))
 	}
 }
 
 func (p *partition) loadImported() error {
-	encoded, found, err := p.get(partitionKey(p.id, recordImported))
+	encoded, found, err := p.batch.Lookup(records.PartitionKey(p.id, recordImported))
 	if err != nil || !found {
 		return err
 	}
-	body, err := unseal(encoded)
+	body, err := records.Unseal(encoded)
 	if err == nil {
 		p.asOwner.imported, err = replica.DecodeImports(body)
 	}

@@ -7,6 +7,8 @@ import (
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
+	"github.com/ringd/ringd/vnode/internal/view"
 )
 
 // A vnode that lost data is incomplete. It takes writes, but answers no reads until it was compared with enough
@@ -14,13 +16,13 @@ import (
 
 func (p *partition) becomeIncomplete() {
 	p.incomplete, p.sources = true, make(map[ring.MemberID]bool)
-	p.batch.Set(partitionKey(p.id, recordIncomplete), []byte{recordVersion})
+	p.batch.Set(records.PartitionKey(p.id, recordIncomplete), []byte{records.Version})
 	p.notice(NoticeIncomplete, "")
 }
 
 func (p *partition) becomeComplete() {
 	p.incomplete = false
-	p.batch.Delete(partitionKey(p.id, recordIncomplete))
+	p.batch.Delete(records.PartitionKey(p.id, recordIncomplete))
 }
 
 // completeIfPossible makes an incomplete vnode complete if it was compared with enough complete owners.
@@ -33,7 +35,7 @@ func (p *partition) completeIfPossible() {
 
 // checkComplete returns an error if the vnode is incomplete.
 func (p *partition) checkComplete() error {
-	self := p.x.config.Self
+	self := p.view.Self
 	switch {
 	case !p.incomplete:
 		return nil
@@ -62,12 +64,12 @@ func (p *partition) hasEnoughSources() bool {
 // isSoleOwner reports whether t is a strict type that is shared with other sites, and that no other owner holds. The vnode
 // does not get over a loss of its keys until a person accepts that. Otherwise a mirror would take these keys for deleted, and
 // a damaged mirror would pass for complete.
-func (p *partition) isSoleOwner(t bucketType) bool {
-	return t.isStrict && t.isShared && slices.Equal(p.ownersOf(t.class), []ring.MemberID{p.x.config.Self})
+func (p *partition) isSoleOwner(t view.Type) bool {
+	return t.IsStrict && t.IsShared && slices.Equal(p.view.OwnersOf(p.id, t.Class), []ring.MemberID{p.view.Self})
 }
 
 func (p *partition) isSoleOwnerOfAny() bool {
-	return slices.ContainsFunc(slices.Collect(maps.Values(p.x.types)), p.isSoleOwner)
+	return slices.ContainsFunc(slices.Collect(maps.Values(p.view.Types)), p.isSoleOwner)
 }
 
 // hasAllVoters reports whether the vnode was compared with every other owner of the strict keys that it holds. One of
@@ -77,9 +79,9 @@ func (p *partition) isSoleOwnerOfAny() bool {
 // Comparisons from before the last change of owners don't count. A removed owner may count on the lost vote, and may have
 // got further votes since such a comparison.
 func (p *partition) hasAllVoters() bool {
-	for _, id := range p.x.ring.FirstOwners(p.id, p.strictOwners()) {
+	for _, id := range p.view.Ring.FirstOwners(p.id, p.strictOwners()) {
 		_, isCompared := p.sources[id]
-		if id != p.x.config.Self && (!isCompared || p.peers[id].owners != p.x.ring.OwnersChanged(p.id)) {
+		if id != p.view.Self && (!isCompared || p.peers[id].owners != p.view.Ring.OwnersChanged(p.id)) {
 			return false
 		}
 	}
@@ -93,11 +95,11 @@ func (p *partition) hasAllVoters() bool {
 // isEnough assumes that as many of the lost owners as possible held that class. It requires no more owners than the
 // class then has left.
 func (p *partition) isEnough(members map[ring.MemberID]bool, limit int) bool {
-	owners := p.x.ring.Owners(p.id)
+	owners := p.view.Ring.Owners(p.id)
 	for n := 1; n <= len(owners); n++ {
 		isOwner, others := false, 0
 		for _, id := range owners[:n] {
-			if id == p.x.config.Self {
+			if id == p.view.Self {
 				isOwner = true
 			} else if members[id] {
 				others++
@@ -120,8 +122,8 @@ func (p *partition) loss() replica.Loss {
 	if p.slot.isCopy || !p.hasAllVoters() {
 		return replica.LossMending
 	}
-	for _, id := range p.x.ring.Owners(p.id) {
-		if _, isCompared := p.sources[id]; !isCompared && id != p.x.config.Self {
+	for _, id := range p.view.Ring.Owners(p.id) {
+		if _, isCompared := p.sources[id]; !isCompared && id != p.view.Self {
 			return replica.LossMending
 		}
 	}
@@ -157,12 +159,12 @@ func Lose(b *storage.Batch, left storage.Reader, id ring.PartitionID, self ring.
 		b.DeleteRange(derived.Lower, derived.Upper)
 	}
 	if slot, isOwner := lostSlot(id, self, agreed.Ring, agreed.Moves[id]); isOwner {
-		b.Set(partitionKey(id, recordIncomplete), []byte{recordVersion})
-		b.Set(partitionKey(id, recordSlotStatus), slot.encode())
+		b.Set(records.PartitionKey(id, recordIncomplete), []byte{records.Version})
+		b.Set(records.PartitionKey(id, recordSlotStatus), slot.encode())
 	}
 	if agreed.SparseTrees {
-		b.Set(partitionKey(id, recordSparse), []byte{recordVersion})
-		b.Set(partitionKey(id, recordRoots), (&roots{isDoubted: true}).append(nil))
+		b.Set(records.PartitionKey(id, recordSparse), []byte{records.Version})
+		b.Set(records.PartitionKey(id, recordRoots), (&roots{isDoubted: true}).append(nil))
 	}
 	hints, err := countStoredHints(left.Scan, id, agreed.Ring)
 	if err == nil && slices.Max(hints.count) > 0 {

@@ -18,7 +18,7 @@ func (p *partition) list(m replica.List) error {
 	if err := p.checkComplete(); err != nil {
 		return err
 	}
-	m.Limit = p.x.entriesMax(m.Limit)
+	m.Limit = p.batch.Limit(m.Limit)
 	var answer replica.ListAnswer
 	var err error
 	switch {
@@ -70,7 +70,7 @@ func (p *partition) listKeys(m replica.List) (replica.ListAnswer, error) {
 // then look concurrent.
 func (x *Executor) listEntry(bucketType string, key []byte, o causal.Object) replica.ListEntry {
 	if o.IsRegister() {
-		o.Context = causal.Ballots{Accepted: o.Ballots().Accepted}.Vector(x.types[bucketType].class) // a promise changes no value
+		o.Context = causal.Ballots{Accepted: o.Ballots().Accepted}.Vector(x.view.Types[bucketType].Class) // a promise changes no value
 	}
 	if !x.isLive(bucketType, o) {
 		return replica.ListEntry{Name: string(key), Context: o.Context.Clone()}
@@ -105,8 +105,8 @@ func (p *partition) listRange(lower, upper []byte, yield func(storage.DataKey, c
 
 // isLive reports whether a read would find a value in o, which is of the bucket type.
 func (x *Executor) isLive(bucketType string, o causal.Object) bool {
-	t := x.types[bucketType]
-	return causal.Fold(o, causal.FoldOptions{LastWriteWins: t.lastWriteWins, Part: t.hasParts, Now: x.timeReached().UnixMilli()}).Live()
+	t := x.view.Types[bucketType]
+	return causal.Fold(o, causal.FoldOptions{LastWriteWins: t.LastWriteWins, Part: t.HasParts, Now: x.view.TimeReached.UnixMilli()}).Live()
 }
 
 // partsPrefix returns the prefix of all parts of the object of a data type that k is a part of.

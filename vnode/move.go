@@ -3,7 +3,6 @@ package vnode
 import (
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
-	"github.com/ringd/ringd/storage"
 )
 
 // The handlers in this file carry out what SlotStatus decides about a change of owners.
@@ -29,13 +28,13 @@ func (p *partition) takeSlot(from ring.MemberID, m replica.TakeSlot) error {
 }
 
 func (p *partition) notUnderWay(move uint64) error {
-	return replica.Errorf(replica.KindAborted, "move %d of partition %d to member %v is not under way", move, p.id, p.x.config.Self)
+	return replica.Errorf(replica.KindAborted, "move %d of partition %d to member %v is not under way", move, p.id, p.view.Self)
 }
 
 // beginArrival carries out a change that prepares the vnode for a slot, and answers with the cursor of the move.
 func (p *partition) beginArrival(change SlotChange, move uint64) error {
 	if change.KeepsObjects {
-		switch hasObjects, err := p.hasObjects(); {
+		switch hasObjects, err := p.batch.HasObjects(); {
 		case err != nil:
 			return err
 		case !hasObjects:
@@ -141,14 +140,12 @@ func (p *partition) findLeftovers() (replica.LeftoversAnswer, error) {
 	role, hasObjects := p.role(), false
 	if p.slot.mayHaveLeftovers(&role) {
 		var err error
-		if hasObjects, err = p.hasObjects(); err != nil {
+		if hasObjects, err = p.batch.HasObjects(); err != nil {
 			return replica.LeftoversAnswer{}, err
 		}
 	}
 	return p.slot.Leftovers(&role, hasObjects), nil
 }
-
-func (p *partition) hasObjects() (bool, error) { return p.hasRecords(storage.DataRange(uint32(p.id))) }
 
 // dropLeftovers removes the data of a slot that this member no longer owns.
 func (p *partition) dropLeftovers(m replica.DropLeftovers) error {

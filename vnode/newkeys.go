@@ -7,7 +7,7 @@ var errNoNewKey = replica.Errorf(replica.KindAborted, "none of the keys is known
 
 // isNew reports whether the vnode can tell without a read that it has no record of a key.
 func (p *partition) isNew(k replica.Key) bool {
-	diskKey := p.diskKey(k)
+	diskKey := p.batch.DiskKey(k)
 	return !p.batch.Changes(diskKey) && p.x.versions.IsAbsent(diskKey)
 }
 
@@ -27,10 +27,10 @@ func (p *partition) findNew(m replica.FindNew) error {
 // coordinateNew does what coordinate does, for each put of m.NewKeys whose key is new. It leaves the other puts out, because
 // each of them may need a read of the disk, and all vnodes of the executor would wait for these reads.
 func (p *partition) coordinateNew(m replica.Coordinate) error {
-	if err := p.x.checkType(m.Write.Key.Type); err != nil {
+	if err := p.view.CheckType(m.Write.Key.Type); err != nil {
 		return err
 	}
-	if err := p.x.checkRoom(false); err != nil {
+	if err := p.view.CheckRoom(false); err != nil {
 		return err
 	}
 	var answer replica.Prepared

@@ -10,10 +10,10 @@ import (
 // attempt was applied and replaced. So that sibling has only the write's own elements, and replaces no value. To keep the
 // siblings few, a write of its own first joins the earlier ones, if a majority has confirmed them.
 func (p *partition) observeOnce(h *history, class int, before causal.Object, m replica.Coordinate) (after causal.Object, dot causal.Dot, err error) {
-	if before, err = p.withValues(m.Write.Key, before); err != nil {
+	if before, err = p.batch.WithValues(m.Write.Key, before); err != nil {
 		return after, dot, err
 	}
-	current := before.Current(p.x.timeReached().UnixMilli()).WithoutTombstones()
+	current := before.Current(p.view.TimeReached.UnixMilli()).WithoutTombstones()
 	if isConfirmed := m.Present != nil && m.Present[0] != nil; isConfirmed && len(current.Siblings) > 1 {
 		join := replica.Write{Key: m.Write.Key, Change: crdt.Observe, Value: current.Siblings[0].Value, Expiry: current.PartExpiry()}
 		if before, _, err = p.write(h, class, before, replica.Coordinate{Write: join}); err != nil {

@@ -7,6 +7,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/vnode/internal/records"
 )
 
 // The id of an exactly-once request is stored with its effect: in the sibling, later in Object.Spent, or in the key of
@@ -26,12 +27,12 @@ func (p *partition) checkNotExpired(w replica.Write) error {
 	if !w.Once {
 		return nil
 	}
-	drawn, now, window := w.Request.Time(), p.x.timeOfDay(), p.x.config.OnceWindow
+	drawn, now, window := w.Request.Time(), p.view.TimeOfDay, p.x.config.OnceWindow
 	switch {
-	case p.x.types[w.Key.Type].homeElsewhere && p.isIncrement(w.Key):
+	case p.view.Types[w.Key.Type].HomeElsewhere && p.view.IsIncrement(w.Key):
 		return replica.Invalid("delivery", "only the home site of bucket type %q takes increments that count exactly once: send the request there, or ask for at-least-once or at-most-once delivery", w.Key.Type)
 	case p.incomplete:
-		return replica.Errorf(replica.KindStorage, "member %v lost its data of partition %d, and can't tell yet whether the request was carried out", p.x.config.Self, p.id)
+		return replica.Errorf(replica.KindStorage, "member %v lost its data of partition %d, and can't tell yet whether the request was carried out", p.view.Self, p.id)
 	case drawn.After(now.Add(p.x.config.MaxSkew)):
 		return replica.Invalid("request_id", "was drawn %v from now: set the client's clock right", drawn.Sub(now).Round(time.Second))
 	case drawn.After(p.closedUpTo):
@@ -39,7 +40,7 @@ func (p *partition) checkNotExpired(w replica.Write) error {
 	case drawn.After(now.Add(-window)):
 		// The clock was ahead when this vnode closed the time. The other owners have not closed it yet, and may take
 		// the request.
-		return replica.Errorf(replica.KindNotOwner, "member %v can't take requests that are to have their effect once before its clock reaches %v, which it has reached before", p.x.config.Self, p.closedUpTo.Add(window).UTC())
+		return replica.Errorf(replica.KindNotOwner, "member %v can't take requests that are to have their effect once before its clock reaches %v, which it has reached before", p.view.Self, p.closedUpTo.Add(window).UTC())
 	default:
 		return replica.Invalid("request_id", "has expired: it was drawn %v ago, and ids are remembered for %v (once_window). Nothing was done now; whether an earlier attempt was carried out, nobody can tell", now.Sub(drawn).Round(time.Second), window)
 	}
@@ -55,7 +56,7 @@ func (p *partition) mayBeVoid(w *replica.Write) bool {
 	if w.Once {
 		return true
 	}
-	age := p.x.timeOfDay().Sub(w.Request.Time())
+	age := p.view.TimeOfDay.Sub(w.Request.Time())
 	return age >= resendAfterMin && age < p.x.config.OnceWindow && (w.Change == crdt.Put || w.Change == crdt.Assign)
 }
 
@@ -65,7 +66,7 @@ func (p *partition) checkRequestsKept(w replica.Write, before causal.Object) err
 		return nil
 	}
 	what, kept, limit := "the key remembers", len(before.Spent), p.x.config.OnceIDsMax
-	if p.isIncrement(w.Key) {
+	if p.view.IsIncrement(w.Key) {
 		c, err := p.counter(w.Key)
 		if err != nil {
 			return err
@@ -87,7 +88,7 @@ func (p *partition) closeExpired() {
 	if window == 0 {
 		return
 	}
-	if upTo := p.x.timeReached().Add(-window); upTo.Sub(p.closedUpTo) > window/closingsPerWindow {
+	if upTo := p.view.TimeReached.Add(-window); upTo.Sub(p.closedUpTo) > window/closingsPerWindow {
 		p.closeUpTo(upTo)
 	}
 }
@@ -95,7 +96,7 @@ func (p *partition) closeExpired() {
 func (p *partition) closeUpTo(upTo time.Time) {
 	if upTo.After(p.closedUpTo) {
 		p.closedUpTo = upTo
-		p.batch.Set(partitionKey(p.id, recordClosed), seal(binary.BigEndian.AppendUint64([]byte{recordVersion}, uint64(upTo.UnixMilli()))))
+		p.batch.Set(records.PartitionKey(p.id, recordClosed), records.Seal(binary.BigEndian.AppendUint64([]byte{records.Version}, uint64(upTo.UnixMilli()))))
 	}
 }
 
@@ -106,8 +107,8 @@ func (p *partition) closedByAll(class int) time.Time {
 		return time.Time{}
 	}
 	closed := p.closedUpTo
-	for _, id := range p.ownersOf(class) {
-		if id != p.x.config.Self && p.peers[id].closedUpTo.Before(closed) {
+	for _, id := range p.view.OwnersOf(p.id, class) {
+		if id != p.view.Self && p.peers[id].closedUpTo.Before(closed) {
 			closed = p.peers[id].closedUpTo
 		}
 	}
@@ -116,14 +117,14 @@ func (p *partition) closedByAll(class int) time.Time {
 
 // loadClosed loads the closed time. If its record is corrupt, any time up to now may have been closed.
 func (p *partition) loadClosed() error {
-	encoded, found, err := p.get(partitionKey(p.id, recordClosed))
+	encoded, found, err := p.batch.Lookup(records.PartitionKey(p.id, recordClosed))
 	if err != nil || !found {
 		return err
 	}
-	body, err := unseal(encoded)
+	body, err := records.Unseal(encoded)
 	if err != nil || len(body) != 8 {
 		p.notice(NoticeReadFailed, "the closed time can't be read")
-		p.closeUpTo(p.x.timeOfDay())
+		p.closeUpTo(p.view.TimeOfDay)
 		return nil
 	}
 	p.closedUpTo = time.UnixMilli(int64(binary.BigEndian.Uint64(body)))

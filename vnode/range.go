@@ -8,6 +8,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
 )
 
 // readRange returns the records at one end of a range of keys. A corrupt record fails the request: without it, the key
@@ -25,19 +26,19 @@ func (p *partition) readRange(m replica.Range) error {
 		scanNames = p.scanIndex
 	}
 	answer := replica.PartsAnswer{Seen: p.asOwner.merged(), Imported: p.asOwner.imported.Of(m.Type).Writes, Done: true}
-	limit, room := p.x.entriesMax(m.Limit), min(m.BytesMax, p.x.config.AnswerBytes)
-	if err := scanNames(&m, scan, func(name string, s stored) bool {
+	limit, room := p.batch.Limit(m.Limit), min(m.BytesMax, p.x.config.AnswerBytes)
+	if err := scanNames(&m, scan, func(name string, s records.Stored) bool {
 		if len(answer.Names) == limit || room < 0 {
 			answer.Done = false
 			return false
 		}
 		if m.Heads {
-			s.encoded = causal.AppendObject(nil, s.object.Header())
+			s.Encoded = causal.AppendObject(nil, s.Object.Header())
 		} else {
-			s.encoded = bytes.Clone(s.encoded)
+			s.Encoded = bytes.Clone(s.Encoded)
 		}
-		answer.Names, answer.Objects = append(answer.Names, name), append(answer.Objects, s.encoded)
-		room -= len(name) + len(s.encoded)
+		answer.Names, answer.Objects = append(answer.Names, name), append(answer.Objects, s.Encoded)
+		room -= len(name) + len(s.Encoded)
 		return true
 	}); err != nil {
 		return err
@@ -51,22 +52,19 @@ func (p *partition) readRange(m replica.Range) error {
 }
 
 // scanKeys calls yield for the records in the range of m, until yield returns false. A record is valid during the call only.
-func (p *partition) scanKeys(m *replica.Range, scan scanner, yield func(name string, s stored) bool) error {
+func (p *partition) scanKeys(m *replica.Range, scan records.Scanner, yield func(name string, s records.Stored) bool) error {
 	lower, upper := storage.KeysRange(uint32(p.id), []byte(m.Type), []byte(m.Bucket), []byte(m.Keys.From), []byte(m.Keys.To))
 	var damage error
-	err := scanRange(scan, lower, upper, func(k replica.Key, encoded []byte) bool {
-		var s stored
-		s, damage = p.decode(k, encoded)
+	err := records.ScanObjects(scan, lower, upper, func(k replica.Key, encoded []byte) bool {
+		var s records.Stored
+		s, damage = p.batch.Decode(k, encoded)
 		return damage == nil && yield(k.Key, s)
 	})
 	return cmp.Or(err, damage)
 }
 
-// scanner is storage.Reader.Scan, in either direction.
-type scanner func(lower, upper []byte, yield func(key, value []byte) bool) error
-
 // scannerFor returns a scanner that sees the open batch.
-func (p *partition) scannerFor(reverse bool) (scanner, error) {
+func (p *partition) scannerFor(reverse bool) (records.Scanner, error) {
 	if !reverse {
 		return p.batch.Scan, nil
 	}

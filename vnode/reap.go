@@ -1,9 +1,12 @@
 package vnode
 
 import (
+	"time"
+
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
 )
 
 // reap visits one page of the reap index (its entries are called graves; see graveKey).
@@ -28,7 +31,7 @@ func (p *partition) reap(m replica.Reap) error {
 	}
 	lower, upper := storage.GraveRange(uint32(p.id))
 	if m.Started {
-		lower = storage.Successor(graveKey(p.id, m.After))
+		lower = storage.Successor(records.GraveKey(p.id, m.After))
 	} else if err := p.tendFeeds(); err != nil {
 		return err
 	}
@@ -43,9 +46,9 @@ func (p *partition) reap(m replica.Reap) error {
 		if err != nil {
 			return true
 		}
-		k := keyOf(parsed)
+		k := records.KeyOf(parsed)
 		if r := p.feedReaps[k.Type]; r != nil && r.isSkipped {
-			answer = replica.ReapAnswer{Kept: r.kept, Stuck: r.stuck, Last: afterType(k.Type)}
+			answer = replica.ReapAnswer{Kept: r.kept, Stuck: r.stuck, Last: records.AfterType(k.Type)}
 			return false
 		}
 		keys, answer.Last = append(keys, k), k
@@ -73,22 +76,22 @@ func (p *partition) reap(m replica.Reap) error {
 }
 
 func (p *partition) reapKey(k replica.Key, answer *replica.ReapAnswer) error {
-	t, isKnown := p.x.types[k.Type]
+	t, isKnown := p.view.Types[k.Type]
 	s, err := p.load(k)
-	if isCorrupt(err) || !isKnown {
+	if records.IsCorrupt(err) || !isKnown {
 		answer.Kept++
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	if p.awaitsFolding(k, s.object) {
-		switch isRemoved, err := p.reapFolded(t.class, s); {
-		case isCorrupt(err):
+	if p.awaitsFolding(k, s.Object) {
+		switch isRemoved, err := p.reapFolded(t.Class, s); {
+		case records.IsCorrupt(err):
 			// One of the counter's increments is corrupt. A read or the next check finds it, too.
 			p.notice(NoticeReadFailed, err.Error())
 			answer.Kept++
-		case err != nil || s.object.Live():
+		case err != nil || s.Object.Live():
 			return err
 		case isRemoved:
 			answer.Reaped++
@@ -97,34 +100,34 @@ func (p *partition) reapKey(k replica.Key, answer *replica.ReapAnswer) error {
 		}
 		return nil
 	}
-	if s.object.Live() {
-		p.batch.Delete(graveKey(p.id, k))
+	if s.Object.Live() {
+		p.batch.Delete(records.GraveKey(p.id, k))
 		return nil
 	}
 	seen := p.known(k)
-	if !p.isForgettable(k, s.object, seen) {
+	if !p.view.IsForgettable(k, s.Object, seen) {
 		// The tree must have the key's entry as long as seen does not cover the deletion. The entry is missing if the
 		// vnode removed it earlier, and then emptied seen because it lost data. checkObject puts it back.
-		if _, err := p.checkObject(k, s.object, seen); err != nil {
+		if _, err := p.checkObject(k, s.Object, seen); err != nil {
 			return err
 		}
 		answer.Kept++
 		switch {
-		case s.object.MustBeKept() || p.isRetained(k, s.object):
-		case s.object.IsRegister():
-			p.toClose = p.toClose.Join(s.object.ToForget())
-		case p.isComparedSince(t.class, s.object) && !p.seenByAny(t.class, k).Dominates(s.object.Context):
+		case s.Object.MustBeKept() || p.view.IsRetained(k, s.Object):
+		case s.Object.IsRegister():
+			p.toClose = p.toClose.Join(s.Object.ToForget())
+		case p.isComparedSince(t.Class, s.Object) && !p.seenByAny(t.Class, k).Dominates(s.Object.Context):
 			answer.Stuck++
 		}
 		return nil
 	}
-	if err := p.beginRemoval(t.class, s); err != nil {
+	if err := p.beginRemoval(t.Class, s); err != nil {
 		return err
 	}
 	isNeeded := p.incomplete
 	if !p.slot.isCopy {
 		// The tombstone also stays while it has ids of exactly-once requests of which an attempt may still arrive.
-		isNeeded = isNeeded || s.object.Remembers(p.closedByAll(t.class)) || !p.haveAllSeen(t.class, k, s.object.ToForget())
+		isNeeded = isNeeded || s.Object.Remembers(p.closedByAll(t.Class)) || !p.haveAllSeen(t.Class, k, s.Object.ToForget())
 	}
 	if isNeeded {
 		answer.Kept++
@@ -140,7 +143,7 @@ func (p *partition) reapKey(k replica.Key, answer *replica.ReapAnswer) error {
 func (p *partition) expired(m replica.Expired) error {
 	by := m.By
 	if by.IsZero() {
-		by = p.x.timeReached()
+		by = p.view.TimeReached
 	}
 	type note struct {
 		key    replica.Key
@@ -149,8 +152,8 @@ func (p *partition) expired(m replica.Expired) error {
 	var notes []note
 	lower, upper := storage.ExpiryRange(uint32(p.id), by.UnixMilli()+1)
 	if err := p.batch.Scan(lower, upper, func(key, _ []byte) bool {
-		if parsed, millis, err := storage.ParseExpiryKey(key); err == nil && p.x.maySweep(keyOf(parsed).Type, millis) {
-			notes = append(notes, note{keyOf(parsed), millis})
+		if parsed, millis, err := storage.ParseExpiryKey(key); err == nil && p.view.MaySweep(records.KeyOf(parsed).Type, millis) {
+			notes = append(notes, note{records.KeyOf(parsed), millis})
 		}
 		return len(notes) < m.Limit
 	}); err != nil {
@@ -159,18 +162,18 @@ func (p *partition) expired(m replica.Expired) error {
 	var answer replica.ExpiredAnswer
 	for _, n := range notes {
 		s, err := p.load(n.key)
-		if isCorrupt(err) {
+		if records.IsCorrupt(err) {
 			continue
 		}
 		if err != nil {
 			return err
 		}
-		if lastExpiry(s.object) != n.millis {
-			p.batch.Delete(expiryKey(p.id, n.millis, n.key))
+		if lastExpiry(s.Object) != n.millis {
+			p.batch.Delete(records.ExpiryKey(p.id, n.millis, n.key))
 			continue
 		}
 		answer.Keys = append(answer.Keys, n.key)
-		answer.Contexts = append(answer.Contexts, s.object.Context)
+		answer.Contexts = append(answer.Contexts, s.Object.Context)
 	}
 	p.answerAfterAll(answer)
 	return nil
@@ -200,4 +203,37 @@ func lastExpiry(o causal.Object) int64 {
 		}
 	}
 	return last
+}
+
+// feedReap is what reap found when it last visited the tombstones of a bucket type with a feed.
+type feedReap struct {
+	// since is what retainedSince returned then.
+	since time.Time
+	// kept and stuck are counted as in replica.ReapAnswer. A round that skips the type reports them again.
+	kept, stuck int
+	// isSkipped says that the present round leaves the type out.
+	isSkipped bool
+}
+
+// tendFeeds begins a round of reap. It trims the change logs, and finds the bucket types that the round can leave out,
+// because none of their tombstones has been let go since the last round. There may be very many of these tombstones.
+func (p *partition) tendFeeds() error {
+	last := p.feedReaps
+	p.feedReaps = make(map[string]*feedReap)
+	for _, name := range p.view.WithFeeds() {
+		feed := p.view.Types[name].Feed
+		if err := p.trimChangeLog(name, feed); err != nil {
+			return err
+		}
+		if !feed.IsOn() || p.view.Types[name].IsCounter { // reap also adds up the increments of counters
+			continue
+		}
+		since := p.view.RetainedSince(name)
+		if r := last[name]; r != nil && r.since.Equal(since) {
+			p.feedReaps[name], r.isSkipped = r, true
+		} else {
+			p.feedReaps[name] = &feedReap{since: since}
+		}
+	}
+	return nil
 }

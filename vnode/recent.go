@@ -24,7 +24,7 @@ const (
 
 // noteRecent begins to note the keys that change, if the vnode's slot moves away.
 func (p *partition) noteRecent() {
-	if t := p.sparse; t != nil && t.recent == nil && p.x.config.Moves[p.id].From == p.x.config.Self {
+	if t := p.sparse; t != nil && t.recent == nil && p.view.Moves[p.id].From == p.view.Self {
 		t.recent = &recentKeys{byLeaf: make(map[leafID][]replica.Key)}
 	}
 }

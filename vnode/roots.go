@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/vnode/internal/records"
 )
 
 // roots sum up what sparse trees count. They are stored in the batch of the objects. So after a crash the vnode can
@@ -68,29 +69,29 @@ func (x *Executor) saveRoots() {
 			continue
 		}
 		if !t.isMarked {
-			p.batch.Set(partitionKey(p.id, recordSparse), []byte{recordVersion})
+			p.batch.Set(records.PartitionKey(p.id, recordSparse), []byte{records.Version})
 		}
 		t.isMarked, t.isUnsaved = true, false
 		x.encodedRoots = t.roots.append(x.encodedRoots[:0])
-		p.batch.SetOften(partitionKey(p.id, recordRoots), x.encodedRoots)
+		p.batch.SetOften(records.PartitionKey(p.id, recordRoots), x.encodedRoots)
 	}
 	x.unsavedRoots = x.unsavedRoots[:0]
 }
 
 // removeRoots marks the trees on disk as dense. The caller has given each counted key its entry, or removed all keys.
 func (p *partition) removeRoots() {
-	p.batch.Delete(partitionKey(p.id, recordSparse))
-	p.batch.Delete(partitionKey(p.id, recordRoots))
+	p.batch.Delete(records.PartitionKey(p.id, recordSparse))
+	p.batch.Delete(records.PartitionKey(p.id, recordRoots))
 }
 
 // loadRoots finds out whether the vnode's trees are sparse, and loads their roots. Two records say that they are, because
 // a vnode that has lost the only one would trust its entries.
 func (p *partition) loadRoots() error {
-	_, isMarked, err := p.get(partitionKey(p.id, recordSparse))
+	_, isMarked, err := p.batch.Lookup(records.PartitionKey(p.id, recordSparse))
 	if err != nil {
 		return err
 	}
-	encoded, hasRoots, err := p.get(partitionKey(p.id, recordRoots))
+	encoded, hasRoots, err := p.batch.Lookup(records.PartitionKey(p.id, recordRoots))
 	if err != nil || !isMarked && !hasRoots {
 		return err
 	}
@@ -124,18 +125,18 @@ func (rs *roots) append(b []byte) []byte {
 	if rs.isUncounted {
 		flags |= rootsUncounted
 	}
-	b = append(b, recordVersion, flags)
+	b = append(b, records.Version, flags)
 	for class, r := range rs.classes {
 		if r != (root{}) {
 			b = binary.BigEndian.AppendUint64(append(b, byte(class)), r.sum)
 			b = binary.BigEndian.AppendUint64(b, uint64(r.count))
 		}
 	}
-	return seal(b)
+	return records.Seal(b)
 }
 
 func decodeRoots(record []byte) (roots, error) {
-	body, err := unseal(record)
+	body, err := records.Unseal(record)
 	if err != nil {
 		return roots{}, err
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
 )
 
 // scanObjects returns whole objects in the order of their keys, for a move. It leaves out corrupt ones: the comparison at the
@@ -15,8 +16,8 @@ import (
 func (p *partition) scanObjects(m replica.ScanObjects) error {
 	page, err := await(p, func() *objectPage {
 		p.noteRecent()
-		page := &objectPage{id: p.id, entriesMax: p.x.entriesMax(0), bytesMax: p.x.config.AnswerBytes}
-		page.lower, page.upper = p.recordsAfter(m.Started, m.After)
+		page := &objectPage{id: p.id, entriesMax: p.batch.Limit(0), bytesMax: p.x.config.AnswerBytes}
+		page.lower, page.upper = p.batch.After(m.Started, m.After)
 		return page
 	})
 	if err != nil {
@@ -48,12 +49,12 @@ func (p *partition) scanObjects(m replica.ScanObjects) error {
 // readAgain returns the encoding of a whole object, or nil if there is none. If the object is corrupt, readAgain reports
 // that and returns nil too.
 func (p *partition) readAgain(k replica.Key) (encoded []byte, err error) {
-	p.x.cache.Forget(dataKey(p.id, k)) // a copy in memory would hide the damage
+	p.x.cache.Forget(records.DataKey(p.id, k)) // a copy in memory would hide the damage
 	s, err := p.load(k)
 	if err == nil {
-		_, encoded, err = p.whole(s)
+		_, encoded, err = p.batch.Whole(s)
 	}
-	if isCorrupt(err) {
+	if records.IsCorrupt(err) {
 		return nil, nil
 	}
 	return encoded, err
@@ -100,18 +101,18 @@ func (page *objectPage) readRecords(engine storage.Reader) (apart []apartValue, 
 			return false
 		}
 		var item replica.Item
-		if item.Key, err = parseDataKey(key); err != nil {
+		if item.Key, err = records.ParseDataKey(key); err != nil {
 			return false
 		}
 		size += len(record)
 		record = bytes.Clone(record)
 		o, damage := causal.DecodeObject(record)
-		if damage == nil && !hasApart(o) {
+		if damage == nil && !records.HasApart(o) {
 			item.Object = record
 		}
 		for i := range o.Siblings {
 			if s := &o.Siblings[i]; s.Apart {
-				apart = append(apart, apartValue{valueKey(page.id, item.Key, s.Dot), len(page.items), o, s})
+				apart = append(apart, apartValue{records.ValueKey(page.id, item.Key, s.Dot), len(page.items), o, s})
 				size += s.ValueSize
 			}
 		}
@@ -135,9 +136,9 @@ func (page *objectPage) readValues(engine storage.Reader, apart []apartValue) er
 			return true
 		}
 		apart = apart[1:]
-		if value, damage := unseal(record); damage == nil && len(value) == v.sibling.ValueSize {
+		if value, damage := records.Unseal(record); damage == nil && len(value) == v.sibling.ValueSize {
 			v.sibling.Apart, v.sibling.Value = false, value
-			if hasApart(v.object) {
+			if records.HasApart(v.object) {
 				v.sibling.Value = bytes.Clone(value) // the scan reuses record
 			} else {
 				page.items[v.item].Object = causal.AppendObject(nil, v.object)

@@ -4,6 +4,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/vnode/internal/records"
 )
 
 // saveSeen stores the seen of both histories. The counters of the present actors have records of their own (see
@@ -13,21 +14,21 @@ func (p *partition) saveSeen() {
 		if len(h.seen) == 0 {
 			p.batch.Delete(h.seenKey(p.id))
 		} else {
-			p.batch.Set(h.seenKey(p.id), seal(causal.AppendVector([]byte{recordVersion}, h.seen)))
+			p.batch.Set(h.seenKey(p.id), records.Seal(causal.AppendVector([]byte{records.Version}, h.seen)))
 		}
 	}
 }
 
 func (p *partition) loadSeen() error {
 	for _, h := range p.histories() {
-		encoded, found, err := p.get(h.seenKey(p.id))
+		encoded, found, err := p.batch.Lookup(h.seenKey(p.id))
 		if err != nil {
 			return err
 		}
 		if !found {
 			continue
 		}
-		body, err := unseal(encoded)
+		body, err := records.Unseal(encoded)
 		if err == nil {
 			h.seen, err = causal.DecodeVector(body)
 		}
@@ -41,7 +42,7 @@ func (p *partition) loadSeen() error {
 			}
 		}
 	}
-	_, found, err := p.get(partitionKey(p.id, recordIncomplete))
+	_, found, err := p.batch.Lookup(records.PartitionKey(p.id, recordIncomplete))
 	if found {
 		p.incomplete, p.sources = true, make(map[ring.MemberID]bool)
 	}
@@ -57,21 +58,16 @@ func (p *partition) forgetSeen(h *history) {
 	}
 	p.saveSeen()
 	// Otherwise the next start would add the dots in these records to seen again.
-	for class := 1; class <= p.x.classesStored(); class++ {
+	for class := 1; class <= p.view.ClassesStored(); class++ {
 		p.batch.Delete(h.actorKey(p.id, class))
 	}
-}
-
-// ownersOf returns the owners that hold the keys of a class.
-func (p *partition) ownersOf(class int) []ring.MemberID {
-	return p.x.ring.FirstOwners(p.id, p.x.classes().Slots(class))
 }
 
 // haveAllSeen reports whether each other owner of the class has durably merged all writes of k that the given context
 // covers. It goes by the vector that the owner reported in its last comparison with this vnode.
 func (p *partition) haveAllSeen(class int, k replica.Key, context causal.Vector) bool {
-	for _, id := range p.ownersOf(class) {
-		if id != p.x.config.Self && !p.knownBy(id, k).Dominates(context) {
+	for _, id := range p.view.OwnersOf(p.id, class) {
+		if id != p.view.Self && !p.knownBy(id, k).Dominates(context) {
 			return false
 		}
 	}
@@ -86,8 +82,8 @@ func (p *partition) knownBy(id ring.MemberID, k replica.Key) causal.Vector {
 // seenByAll returns the writes that every owner of the class has durably seen, as far as this vnode knows.
 func (p *partition) seenByAll(class int) causal.Vector {
 	seen := p.asOwner.merged()
-	for _, id := range p.ownersOf(class) {
-		if id != p.x.config.Self {
+	for _, id := range p.view.OwnersOf(p.id, class) {
+		if id != p.view.Self {
 			seen = seen.Meet(p.peers[id].seen)
 		}
 	}
@@ -97,7 +93,7 @@ func (p *partition) seenByAll(class int) causal.Vector {
 // seenByAny returns the writes of k that at least one owner of the class has seen, as far as this vnode knows.
 func (p *partition) seenByAny(class int, k replica.Key) causal.Vector {
 	seen := p.known(k)
-	for _, id := range p.ownersOf(class) {
+	for _, id := range p.view.OwnersOf(p.id, class) {
 		seen = seen.Join(p.knownBy(id, k))
 	}
 	return seen
@@ -110,27 +106,10 @@ func (p *partition) isComparedSince(class int, o causal.Object) bool {
 	for i := range o.Siblings {
 		last = max(last, o.Siblings[i].Time)
 	}
-	for _, id := range p.ownersOf(class) {
-		if id != p.x.config.Self && !p.peers[id].comparedAt.After(last.Time()) {
+	for _, id := range p.view.OwnersOf(p.id, class) {
+		if id != p.view.Self && !p.peers[id].comparedAt.After(last.Time()) {
 			return false
 		}
 	}
 	return true
 }
-
-// classes returns the classes of the cluster.
-func (x *Executor) classes() replica.Classes { return replica.ClassesOf(x.ring) }
-
-// copyClass returns the class of the bucket types with n=all.
-func (x *Executor) copyClass() int { return x.classes().Copies() }
-
-// slotsStored returns how many slots the records of a vnode may refer to. A recovery may have gone back to fewer replicas.
-func slotsStored(r *ring.Ring) int {
-	if r.Epoch().Generation > 1 {
-		return ring.ReplicasMax
-	}
-	return r.Replicas()
-}
-
-// classesStored is like slotsStored for classes, which are numbered from 1.
-func (x *Executor) classesStored() int { return slotsStored(x.ring) + 1 }

@@ -12,7 +12,7 @@ import (
 // after those of the siblings in before. It also returns the siblings that have to stay although the write is blind.
 func (p *partition) newSibling(h *history, class int, before causal.Object, ctx causal.Context, m *replica.Coordinate) (causal.Sibling, []causal.Sibling, error) {
 	w := &m.Write
-	now := p.x.timeOfDay()
+	now := p.view.TimeOfDay
 	clock := p.clock
 	for i := range before.Siblings {
 		observed, err := clock.Observe(before.Siblings[i].Time, now, p.x.config.MaxSkew)
@@ -26,7 +26,7 @@ func (p *partition) newSibling(h *history, class int, before causal.Object, ctx 
 		Dot: p.nextDot(h, class), Tombstone: w.Delete, ContentType: w.ContentType, Meta: w.Meta,
 		Time: p.stampAfter(clock), Request: w.Request, Expiry: w.Expiry, Once: w.Once,
 	}
-	kept, err := setValue(&s, before, ctx, m, p.x.timeReached().UnixMilli())
+	kept, err := setValue(&s, before, ctx, m, p.view.TimeReached.UnixMilli())
 	s.ValueSize = len(s.Value)
 	return s, kept, err
 }
@@ -34,7 +34,7 @@ func (p *partition) newSibling(h *history, class int, before causal.Object, ctx 
 // stampAfter returns a timestamp of the present that is after clock, and advances the vnode's clock to it. While the time
 // is in doubt, the timestamp may be hours ahead. The vnode's clock then stays behind, because it could never go back.
 func (p *partition) stampAfter(clock causal.HLC) causal.HLC {
-	stamp := clock.Next(p.x.timeOfDay())
+	stamp := clock.Next(p.view.TimeOfDay)
 	if p.x.config.Clock.Doubt <= p.x.config.MaxSkew {
 		p.clock = stamp
 	}

@@ -6,11 +6,12 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/vnode/internal/records"
 )
 
 // role returns this member's role in the partition.
 func (p *partition) role() Role {
-	return RoleOf(p.id, p.x.config.Self, p.x.ring, p.x.config.Moves[p.id])
+	return RoleOf(p.id, p.view.Self, p.view.Ring, p.view.Moves[p.id])
 }
 
 // rebuild returns the move by which this member's slot is being rebuilt.
@@ -21,7 +22,7 @@ func (p *partition) rebuild() (replica.Move, bool) {
 
 // ownsNothing reports whether this member neither owns a slot of the partition nor is about to get one.
 func (p *partition) ownsNothing() bool {
-	if _, isOwner := p.x.ring.SlotOf(p.id, p.x.config.Self); isOwner {
+	if _, isOwner := p.view.Ring.SlotOf(p.id, p.view.Self); isOwner {
 		return false // skip the rest of the role, because this runs for every replicated write
 	}
 	role := p.role()
@@ -51,11 +52,11 @@ func (p *partition) admit(env *replica.Envelope) error {
 }
 
 func (p *partition) saveSlot() {
-	p.batch.Set(partitionKey(p.id, recordSlotStatus), p.slot.encode())
+	p.batch.Set(records.PartitionKey(p.id, recordSlotStatus), p.slot.encode())
 }
 
 func (p *partition) loadSlot() error {
-	encoded, found, err := p.get(partitionKey(p.id, recordSlotStatus))
+	encoded, found, err := p.batch.Lookup(records.PartitionKey(p.id, recordSlotStatus))
 	if err != nil || !found {
 		return err
 	}
@@ -70,7 +71,7 @@ func (p *partition) loadSlot() error {
 // member that was about to get a slot begins again.
 func (p *partition) replaceCorruptStatus() {
 	var isOwner bool
-	if p.slot, isOwner = lostSlot(p.id, p.x.config.Self, p.x.ring, p.x.config.Moves[p.id]); isOwner {
+	if p.slot, isOwner = lostSlot(p.id, p.view.Self, p.view.Ring, p.view.Moves[p.id]); isOwner {
 		p.becomeIncomplete()
 	}
 	p.saveSlot()
@@ -91,16 +92,16 @@ func (s *SlotStatus) encode() []byte {
 			flags |= 1 << i
 		}
 	}
-	b := []byte{recordVersion, flags}
+	b := []byte{records.Version, flags}
 	b = binary.AppendUvarint(binary.AppendUvarint(b, s.arrival), s.fence)
 	for _, part := range [...]string{s.lastKey.Type, s.lastKey.Bucket, s.lastKey.Key} {
 		b = append(binary.AppendUvarint(b, uint64(len(part))), part...)
 	}
-	return seal(b)
+	return records.Seal(b)
 }
 
 func decodeSlotStatus(record []byte) (SlotStatus, error) {
-	body, err := unseal(record)
+	body, err := records.Unseal(record)
 	if err != nil {
 		return SlotStatus{}, err
 	}

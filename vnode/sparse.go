@@ -54,39 +54,39 @@ const denseRetry = time.Second
 func (p *partition) tendTrees() {
 	t, x := p.sparse, p.x
 	if t == nil {
-		if x.config.SparseTrees && !x.now.Before(p.denseUntil) {
+		if x.view.SparseTrees && !x.view.Now.Before(p.denseUntil) {
 			p.becomeSparse()
 		}
 		return
 	}
-	if !x.config.SparseTrees {
+	if !x.view.SparseTrees {
 		p.queueForDense()
-	} else if !x.now.Before(t.reviewAt) {
+	} else if !x.view.Now.Before(t.reviewAt) {
 		t.indexed.keepOnly(t.needed)
-		t.isAllIndexed, t.needed, t.reviewAt = false, nil, x.now.Add(x.config.IndexedFor)
+		t.isAllIndexed, t.needed, t.reviewAt = false, nil, x.view.Now.Add(x.config.IndexedFor)
 	}
-	if t.recent != nil && x.config.Moves[p.id].From != x.config.Self {
+	if t.recent != nil && x.view.Moves[p.id].From != x.view.Self {
 		t.recent = nil
 	}
 }
 
 // becomeSparse makes dense trees sparse, or leaves that to a later request. The entries stay where they are.
 func (p *partition) becomeSparse() {
-	p.denseUntil = p.x.now.Add(denseRetry)
-	hasObjects, err := p.hasObjects()
+	p.denseUntil = p.view.Now.Add(denseRetry)
+	hasObjects, err := p.batch.HasObjects()
 	if err != nil || hasObjects && p.incomplete {
 		return // after a loss, the entries may not be rebuilt yet
 	}
 	if hasObjects && p.trees == nil {
 		// Adding up the entries holds up the executor, so its vnodes take turns.
-		if p.x.now.Before(p.x.denseUntil) {
+		if p.view.Now.Before(p.x.denseUntil) {
 			return
 		}
 		p.x.denseUntil = p.denseUntil
 	}
 	tr, err := p.loadedTrees()
 	if err != nil {
-		p.denseUntil = p.x.now.Add(diskRetryAfter) // the next exchange reports the error
+		p.denseUntil = p.view.Now.Add(diskRetryAfter) // the next exchange reports the error
 		return
 	}
 	p.sparse = &sparseTrees{roots: roots{isUncounted: hasObjects}}
@@ -128,7 +128,7 @@ func (p *partition) distrustTrees(mayLackVotes bool, detail string) {
 	}
 	p.x.cache.Clear() // it would hide from an exchange that a record is gone
 	// The entry of a lost record would hide that too. The next scan gives the deletions their entries again.
-	for class := 1; class <= p.x.classesStored(); class++ {
+	for class := 1; class <= p.view.ClassesStored(); class++ {
 		p.batch.DeleteRange(storage.TreeRange(uint32(p.id), uint8(class), 0, p.x.leaves()))
 	}
 	p.sparse.roots = roots{}

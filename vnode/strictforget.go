@@ -16,13 +16,13 @@ import (
 // closeTerms is step 1. The next write to a key whose term was closed needs a campaign. So a vnode closes terms at most
 // closingsPerWindow times in Installed.OnceWindow.
 func (p *partition) closeTerms() {
-	if p.x.now.Before(p.closeTermsAt) {
+	if p.view.Now.Before(p.closeTermsAt) {
 		return
 	}
-	for class := 1; class <= p.x.classes().Count(); class++ {
+	for class := 1; class <= p.view.Classes().Count(); class++ {
 		ballot := causal.BallotsOf(p.toClose, class).Accepted
 		if ballot != 0 && p.raiseSeen(causal.Ballots{Promised: register.TermEnd(ballot)}, class) {
-			p.closeTermsAt = p.x.now.Add(p.x.config.OnceWindow / closingsPerWindow)
+			p.closeTermsAt = p.view.Now.Add(p.x.config.OnceWindow / closingsPerWindow)
 		}
 	}
 	p.toClose = nil
@@ -34,16 +34,16 @@ func (p *partition) noteMergedTerms() {
 	if p.incomplete || !role.IsOwner {
 		return
 	}
-	owners := p.x.ring.OwnersChanged(p.id)
-	for class := 1; class <= p.x.classes().Count(); class++ {
-		if !p.x.classes().Holds(role.Slot, class) {
+	owners := p.view.Ring.OwnersChanged(p.id)
+	for class := 1; class <= p.view.Classes().Count(); class++ {
+		if !p.view.Classes().Holds(role.Slot, class) {
 			continue
 		}
 		closed := causal.BallotsOf(p.asOwner.merged(), class).Promised
-		for _, id := range p.ownersOf(class) {
+		for _, id := range p.view.OwnersOf(p.id, class) {
 			other := p.peers[id]
 			switch {
-			case id == p.x.config.Self:
+			case id == p.view.Self:
 			case other.life != p.life || other.owners != owners || !other.isComplete:
 				closed = 0
 			default:
@@ -68,8 +68,8 @@ func (p *partition) raiseSeen(b causal.Ballots, class int) bool {
 // strictOwners returns the highest n among the strict bucket types that this member's slot holds, or 0 if it holds none.
 func (p *partition) strictOwners() int {
 	role, most := p.role(), 0
-	for _, t := range p.x.types {
-		if n := len(p.ownersOf(t.class)); t.isStrict && role.IsOwner && n > role.Slot {
+	for _, t := range p.view.Types {
+		if n := len(p.view.OwnersOf(p.id, t.Class)); t.IsStrict && role.IsOwner && n > role.Slot {
 			most = max(most, n)
 		}
 	}

@@ -15,9 +15,9 @@ import (
 // surplusTypes returns the bucket types whose keys this member's slot does not hold, in order. It returns none if the
 // member owns no slot.
 func (p *partition) surplusTypes() []string {
-	role, types := p.role(), p.x.types
+	role, types := p.role(), p.view.Types
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(types)), func(name string) bool {
-		return !role.IsOwner || p.x.classes().Holds(role.Slot, types[name].class)
+		return !role.IsOwner || p.view.Classes().Holds(role.Slot, types[name].Class)
 	})
 }
 
@@ -28,7 +28,7 @@ func (p *partition) checkNoSurplus(items []replica.Item) error {
 	for _, item := range items {
 		if slices.Contains(surplus, item.Key.Type) {
 			return replica.Errorf(replica.KindNotOwner, "the slot that member %v has of partition %d holds no keys of bucket type %q",
-				p.x.config.Self, p.id, item.Key.Type)
+				p.view.Self, p.id, item.Key.Type)
 		}
 	}
 	return nil
@@ -38,7 +38,7 @@ func (p *partition) checkNoSurplus(items []replica.Item) error {
 func (p *partition) surplus() error {
 	var answer replica.SurplusAnswer
 	for _, name := range p.surplusTypes() {
-		found, err := p.hasRecords(storage.TypeRange(uint32(p.id), []byte(name)))
+		found, err := p.batch.HasAny(storage.TypeRange(uint32(p.id), []byte(name)))
 		if err != nil {
 			return err
 		}
@@ -51,7 +51,7 @@ func (p *partition) surplus() error {
 // dropSurplus removes the keys that the vnode's slot does not hold. Their entries in the expiry index stay until they
 // are due (see expired).
 func (p *partition) dropSurplus(m replica.DropSurplus) error {
-	if changed := p.x.ring.OwnersChanged(p.id); changed != m.OwnersChanged {
+	if changed := p.view.Ring.OwnersChanged(p.id); changed != m.OwnersChanged {
 		return replica.Errorf(replica.KindAborted, "the owners of partition %d changed in ring %v: its data stay", p.id, changed)
 	}
 	for _, name := range p.surplusTypes() {

@@ -1,6 +1,9 @@
 package vnode
 
-import "github.com/ringd/ringd/storage"
+import (
+	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
+)
 
 // A message of a move has megabytes. Reading, checking and writing them would hold up the executor's other requests. So
 // the handler leaves that work to a *task*. The request is parked in a Fetch that runs the task (see fetch.go), and is
@@ -22,7 +25,7 @@ func await[T task](p *partition, begin func() T) (t T, err error) {
 	if done, ok := x.fetches.done.(T); ok {
 		return done, nil
 	}
-	name := partitionKey(p.id, "") // no record has this key
+	name := records.PartitionKey(p.id, "") // no record has this key
 	if f := x.fetches.underWay[string(name)]; f != nil {
 		return t, x.park(f)
 	}

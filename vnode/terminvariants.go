@@ -10,6 +10,7 @@ import (
 	"github.com/ringd/ringd/internal/format/term"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
 )
 
 // CheckIndexes is CheckTrees for secondary indexes: it compares them with indexes that are built anew.
@@ -31,14 +32,14 @@ func (p *partition) wrongTerms(engine storage.Reader) (wrong []string) {
 	isNeeded, ok := make(map[string]bool), true // false for an entry that the build has not reached yet
 	for _, s := range p.indexes {
 		lower, upper := storage.TypeRange(uint32(p.id), []byte(s.bucketType))
-		err := scanRange(engine.Scan, lower, upper, func(k replica.Key, record []byte) bool {
+		err := records.ScanObjects(engine.Scan, lower, upper, func(k replica.Key, record []byte) bool {
 			o, err := causal.DecodeObject(record)
 			if err == nil {
-				o, err = withValues(engine, p.id, k, o)
+				o, err = records.ReadValues(engine, p.id, k, o)
 			}
 			head, _ := storage.TermsRange(uint32(p.id), k.Type, s.name, k.Bucket)
 			for _, code := range term.Codes(term.ValuesOf(o.Siblings).Terms(s.name)) {
-				isNeeded[string(head)+code.Entry(k.Key)] = !s.isBuilding() || bytes.Compare(dataKey(p.id, k), s.next) < 0
+				isNeeded[string(head)+code.Entry(k.Key)] = !s.isBuilding() || bytes.Compare(records.DataKey(p.id, k), s.next) < 0
 			}
 			ok = err == nil
 			return ok

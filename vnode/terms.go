@@ -8,6 +8,7 @@ import (
 	"github.com/ringd/ringd/internal/format/term"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
 )
 
 // A *secondary index* has an entry for each term of each stored value, even if a read would hide that value. The entries change
@@ -21,11 +22,11 @@ func (p *partition) changeTerms(k replica.Key, indexes []string, before, after c
 	if len(indexes) == 0 {
 		return nil
 	}
-	before, err := p.withValues(k, before)
+	before, err := p.batch.WithValues(k, before)
 	if err == nil {
-		after, err = p.withValues(k, after.WithValuesOf(before))
+		after, err = p.batch.WithValues(k, after.WithValuesOf(before))
 	}
-	if isCorrupt(err) {
+	if records.IsCorrupt(err) {
 		p.resetIndexes()
 		return nil
 	}
@@ -57,7 +58,7 @@ func (p *partition) termKey(k replica.Key, index string, code term.Code) []byte 
 
 // scanIndex calls yield for the entries in the range of m, each with its object, until yield returns false. If a record
 // shows that an entry is wrong, the indexes are built anew.
-func (p *partition) scanIndex(m *replica.Range, scan scanner, yield func(name string, s stored) bool) error {
+func (p *partition) scanIndex(m *replica.Range, scan records.Scanner, yield func(name string, s records.Stored) bool) error {
 	if err := p.checkBuilt(indexID{m.Type, m.Index}); err != nil {
 		return err
 	}
@@ -68,7 +69,7 @@ func (p *partition) scanIndex(m *replica.Range, scan scanner, yield func(name st
 	var names []string
 	if err := scan(append(bytes.Clone(head), m.Keys.From...), upper, func(key, _ []byte) bool {
 		names = append(names, string(key[len(head):]))
-		return len(names) <= p.x.entriesMax(m.Limit)
+		return len(names) <= p.batch.Limit(m.Limit)
 	}); err != nil {
 		return err
 	}
@@ -79,10 +80,10 @@ func (p *partition) scanIndex(m *replica.Range, scan scanner, yield func(name st
 		if err != nil {
 			return err
 		}
-		if codes[key] == nil && !hasApart(s.object) {
-			codes[key] = term.Codes(term.ValuesOf(s.object.Siblings).Terms(m.Index))
+		if codes[key] == nil && !records.HasApart(s.Object) {
+			codes[key] = term.Codes(term.ValuesOf(s.Object.Siblings).Terms(m.Index))
 		}
-		if _, isRight := slices.BinarySearch(codes[key], code); malformed != nil || !isRight && !hasApart(s.object) {
+		if _, isRight := slices.BinarySearch(codes[key], code); malformed != nil || !isRight && !records.HasApart(s.Object) {
 			p.notice(NoticeReadFailed, "a secondary index lists a value that is not stored")
 			p.resetIndexes()
 			return p.errBuilding(indexID{m.Type, m.Index})

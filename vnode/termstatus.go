@@ -8,6 +8,8 @@ import (
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/sortkey"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
+	"github.com/ringd/ringd/vnode/internal/view"
 )
 
 // A vnode records which secondary indexes it keeps, and how far each is built. It adjusts that record to the agreed state
@@ -34,10 +36,10 @@ func (p *partition) followIndexes() {
 	p.indexChanges = p.x.indexChanges
 	kept, before := make(map[indexID][]byte), encodeIndexes(p.indexes)
 	for _, s := range p.indexes {
-		if slices.Contains(p.x.types[s.bucketType].indexes, s.name) {
+		if slices.Contains(p.view.Types[s.bucketType].Indexes, s.name) {
 			kept[s.indexID] = s.next
 		} else {
-			p.clearRange(storage.TermsRange(uint32(p.id), s.bucketType, s.name))
+			p.batch.Clear(storage.TermsRange(uint32(p.id), s.bucketType, s.name))
 		}
 	}
 	p.indexes = nil
@@ -55,9 +57,9 @@ func (p *partition) followIndexes() {
 
 // beginIndex empties an index, and returns its indexStatus.next.
 func (p *partition) beginIndex(id indexID) []byte {
-	p.clearRange(storage.TermsRange(uint32(p.id), id.bucketType, id.name))
+	p.batch.Clear(storage.TermsRange(uint32(p.id), id.bucketType, id.name))
 	lower, upper := storage.TypeRange(uint32(p.id), []byte(id.bucketType))
-	if found, err := p.hasRecords(lower, upper); !found && err == nil {
+	if found, err := p.batch.HasAny(lower, upper); !found && err == nil {
 		return nil
 	}
 	p.notice(NoticeUnindexed, "")
@@ -93,11 +95,11 @@ const buildBytes = 128 << 10
 // buildPage indexes a page of objects, for all indexes that have come as far as at. A damaged record holds them up until it is
 // restored, because it may match any query.
 func (p *partition) buildPage(at indexStatus) error {
-	if err := p.x.checkRoom(false); err != nil {
+	if err := p.view.CheckRoom(false); err != nil {
 		return err
 	}
 	_, upper := storage.TypeRange(uint32(p.id), []byte(at.bucketType))
-	page, isAll, err := p.collect(at.next, upper, p.x.entriesMax(scanRecords), true)
+	page, isAll, err := p.batch.Collect(at.next, upper, p.batch.Limit(records.ShortPage), true)
 	if err != nil {
 		return err
 	}
@@ -113,20 +115,20 @@ func (p *partition) buildPage(at indexStatus) error {
 			page, isAll = page[:i], false
 			break
 		}
-		size += replica.SizeOf(f.object).Bytes
-		if f.err == nil {
-			f.object, f.err = p.withValues(f.key, f.object)
+		size += replica.SizeOf(f.Object).Bytes
+		if f.Err == nil {
+			f.Object, f.Err = p.batch.WithValues(f.Key, f.Object)
 		}
-		if f.err == nil {
-			f.err = p.changeTerms(f.key, names, causal.Object{}, f.object)
+		if f.Err == nil {
+			f.Err = p.changeTerms(f.Key, names, causal.Object{}, f.Object)
 		}
-		if f.err != nil {
-			return f.err
+		if f.Err != nil {
+			return f.Err
 		}
 	}
 	var next []byte
 	if !isAll {
-		next = storage.Successor(dataKey(p.id, page[len(page)-1].key))
+		next = storage.Successor(records.DataKey(p.id, page[len(page)-1].Key))
 	}
 	for i := range p.indexes {
 		if bytes.Equal(p.indexes[i].next, at.next) {
@@ -141,7 +143,7 @@ func (p *partition) buildPage(at indexStatus) error {
 func (p *partition) checkBuilt(id indexID) error {
 	i := slices.IndexFunc(p.indexes, func(s indexStatus) bool { return s.indexID == id })
 	if i < 0 {
-		return errNewerState
+		return view.ErrOutdated
 	}
 	if p.indexes[i].isBuilding() {
 		return p.errBuilding(id)
@@ -150,14 +152,14 @@ func (p *partition) checkBuilt(id indexID) error {
 }
 
 func (p *partition) errBuilding(id indexID) error {
-	if err := p.x.checkRoom(false); err != nil {
+	if err := p.view.CheckRoom(false); err != nil {
 		return replica.Errorf(replica.KindUnavailable, "the index %q can't be built: %v", id.name, err)
 	}
-	return replica.Errorf(replica.KindUnavailable, "member %v is still building the index %q in partition %d", p.x.config.Self, id.name, p.id)
+	return replica.Errorf(replica.KindUnavailable, "member %v is still building the index %q in partition %d", p.view.Self, id.name, p.id)
 }
 
 func (p *partition) saveIndexes() {
-	if key := partitionKey(p.id, recordIndexes); len(p.indexes) == 0 {
+	if key := records.PartitionKey(p.id, recordIndexes); len(p.indexes) == 0 {
 		p.batch.Delete(key)
 	} else {
 		p.batch.Set(key, encodeIndexes(p.indexes))
@@ -165,14 +167,14 @@ func (p *partition) saveIndexes() {
 }
 
 func (p *partition) loadIndexes() error {
-	record, found, err := p.get(partitionKey(p.id, recordIndexes))
+	record, found, err := p.batch.Lookup(records.PartitionKey(p.id, recordIndexes))
 	if err != nil {
 		return err
 	}
 	if found {
 		if p.indexes, err = decodeIndexes(record); err != nil {
 			p.notice(NoticeReadFailed, "secondary indexes: "+err.Error())
-			p.clearRange(storage.TermsRange(uint32(p.id)))
+			p.batch.Clear(storage.TermsRange(uint32(p.id)))
 			p.saveIndexes()
 		}
 	}
@@ -183,15 +185,15 @@ func (p *partition) loadIndexes() error {
 
 // encodeIndexes returns the version; bucket type, name and next of each index, as parts of a sortkey; and a CRC-32C.
 func encodeIndexes(indexes []indexStatus) []byte {
-	b := []byte{recordVersion}
+	b := []byte{records.Version}
 	for _, s := range indexes {
 		b = sortkey.Append(sortkey.Append(sortkey.Append(b, []byte(s.bucketType)), []byte(s.name)), s.next)
 	}
-	return seal(b)
+	return records.Seal(b)
 }
 
 func decodeIndexes(record []byte) (indexes []indexStatus, _ error) {
-	body, err := unseal(record)
+	body, err := records.Unseal(record)
 	for err == nil && len(body) > 0 {
 		var parts [3][]byte
 		for i := range parts {

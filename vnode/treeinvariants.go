@@ -10,6 +10,7 @@ import (
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
 )
 
 // CheckTrees returns an error if sparse hash trees contradict the records in engine, which must have all batches. It
@@ -40,17 +41,17 @@ func (x *Executor) readForCheck(engine storage.Reader, id ring.PartitionID) (map
 	objects, entries, ok := make(map[replica.Key]causal.Object), make(map[replica.Key]uint64), true
 	lower, upper := storage.DataRange(uint32(id))
 	err := engine.Scan(lower, upper, func(key, record []byte) bool {
-		k, keyErr := parseDataKey(key)
+		k, keyErr := records.ParseDataKey(key)
 		o, err := causal.DecodeObject(record)
-		objects[k], ok = o.Header(), keyErr == nil && err == nil && x.checkType(k.Type) == nil
+		objects[k], ok = o.Header(), keyErr == nil && err == nil && x.view.CheckType(k.Type) == nil
 		return ok
 	})
-	for class := 1; class <= x.classesStored() && err == nil && ok; class++ {
+	for class := 1; class <= x.view.ClassesStored() && err == nil && ok; class++ {
 		lower, upper = storage.TreeRange(uint32(id), uint8(class), 0, x.leaves())
 		err = engine.Scan(lower, upper, func(key, record []byte) bool {
 			k, _, _, keyErr := storage.ParseTreeKey(key)
 			version, err := decodeVersion(record)
-			entries[keyOf(k)], ok = version, keyErr == nil && err == nil
+			entries[records.KeyOf(k)], ok = version, keyErr == nil && err == nil
 			return ok
 		})
 	}
@@ -66,7 +67,7 @@ func (p *partition) checkInvariants(objects map[replica.Key]causal.Object, entri
 	var right roots
 	leaves := make(map[leafID]uint64)
 	for k, o := range objects {
-		class := p.x.types[k.Type].class
+		class := p.view.Types[k.Type].Class
 		leaf, hash := p.x.leafOf(k)
 		at := p.x.leafID(class, leaf)
 		version, hasEntry := entries[k]

@@ -9,6 +9,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
 )
 
 // treeScan reads all records of a vnode with sparse trees. It adds up the sums, and gives entries to the live objects of
@@ -29,8 +30,8 @@ type treeScan struct {
 	isRefuted bool
 }
 
-// scanRecords and scanBytes bound a page of a scan, which holds up the executor's requests for less than a millisecond.
-const scanRecords, scanBytes = 256, 256 << 10
+// scanBytes bounds the size of the records in a page of a scan.
+const scanBytes = 256 << 10
 
 func (s *treeScan) indexes(at leafID) bool { return s.indexesAll || s.leaves.has(at) }
 
@@ -42,13 +43,13 @@ func (s *treeScan) add(class int, leaf uint32, change root) {
 // hasPassed reports whether the scan has read the place of k.
 func (s *treeScan) hasPassed(p *partition, k replica.Key) bool {
 	var space [128]byte // no allocation for most keys
-	return bytes.Compare(appendDataKey(space[:0], p.id, k), s.next) < 0
+	return bytes.Compare(records.AppendDataKey(space[:0], p.id, k), s.next) < 0
 }
 
 // beginScan begins a scan that indexes the given leaves, or all if the trees are to become dense. It takes the place of a
 // scan under way.
 func (p *partition) beginScan(leaves leafSet) *treeScan {
-	s := &treeScan{sums: p.x.newTrees(), leaves: leaves, indexesAll: !p.x.config.SparseTrees}
+	s := &treeScan{sums: p.x.newTrees(), leaves: leaves, indexesAll: !p.view.SparseTrees}
 	s.next, _ = storage.DataRange(uint32(p.id))
 	p.sparse.scan = s
 	return s
@@ -66,7 +67,7 @@ func (p *partition) scanUntil(isReady func() bool, leaves leafSet) error {
 	if err := p.scanPage(); err != nil || isReady() {
 		return err
 	}
-	e := replica.Errorf(replica.KindOverloaded, "member %v is still reading partition %d for its hash trees", p.x.config.Self, p.id)
+	e := replica.Errorf(replica.KindOverloaded, "member %v is still reading partition %d for its hash trees", p.view.Self, p.id)
 	e.RetryAfter = replica.AskAgain
 	return e
 }
@@ -102,16 +103,16 @@ func (p *partition) readPage(from []byte) (page []scanned, next []byte, err erro
 	_, upper := storage.DataRange(uint32(p.id))
 	size := 0
 	err = p.batch.Scan(from, upper, func(key, record []byte) bool {
-		if len(page) == p.x.entriesMax(scanRecords) || size > min(scanBytes, p.x.config.AnswerBytes) {
+		if len(page) == p.batch.Limit(records.ShortPage) || size > min(scanBytes, p.x.config.AnswerBytes) {
 			next = bytes.Clone(key)
 			return false
 		}
 		size += len(record)
-		k, err := parseDataKey(key)
+		k, err := records.ParseDataKey(key)
 		if err != nil {
 			return true // no request can name it
 		}
-		if summary, ok := causal.Peek(record); ok && summary.IsPlain && p.x.checkType(k.Type) == nil {
+		if summary, ok := causal.Peek(record); ok && summary.IsPlain && p.view.CheckType(k.Type) == nil {
 			page = append(page, scanned{key: k, digest: summary.Digest})
 		} else {
 			page = append(page, scanned{key: k, encoded: append([]byte{}, record...)})
@@ -137,22 +138,22 @@ func (p *partition) countRecord(s *treeScan, r *scanned) error {
 
 // stateOf returns in which tree and how a record counts. It restores the entry of a deletion that has to count.
 func (p *partition) stateOf(r *scanned) (class int, e entryState, err error) {
-	t, isKnown := p.x.types[r.key.Type]
+	t, isKnown := p.view.Types[r.key.Type]
 	switch {
 	case !isKnown:
 		return p.stateOfUnknown(r)
 	case r.encoded == nil:
-		return t.class, liveEntry(r.digest), nil
+		return t.Class, liveEntry(r.digest), nil
 	}
-	s, err := p.decode(r.key, r.encoded)
+	s, err := p.batch.Decode(r.key, r.encoded)
 	if err != nil {
-		return t.class, damagedEntry(r.encoded), nil //nolint:nilerr // decode has reported the damage
+		return t.Class, damagedEntry(r.encoded), nil //nolint:nilerr // decode has reported the damage
 	}
-	if s.object.Live() {
-		return t.class, liveEntry(s.object.Digest()), nil
+	if s.Object.Live() {
+		return t.Class, liveEntry(s.Object.Digest()), nil
 	}
-	e, _, err = p.checkEntry(t.class, r.key, s.object, p.known(r.key))
-	return t.class, e, err
+	e, _, err = p.checkEntry(t.Class, r.key, s.Object, p.known(r.key))
+	return t.Class, e, err
 }
 
 // stateOfUnknown is stateOf for a bucket type that a recovery has dropped from the agreed state. The record has to stay in
@@ -168,8 +169,8 @@ func (p *partition) stateOfUnknown(r *scanned) (class int, e entryState, err err
 		class = cmp.Or(p.asOwner.imported.Of(r.key.Type).Class, replica.ClassOf(o.Siblings[0].Dot.Actor))
 		return class, liveEntry(o.Digest()), nil
 	}
-	for class := 1; class <= p.x.classesStored(); class++ {
-		if e.version, e.exists, err = p.entry(class, r.key); e.exists && err == nil || err != nil && !isCorrupt(err) {
+	for class := 1; class <= p.view.ClassesStored(); class++ {
+		if e.version, e.exists, err = p.entry(class, r.key); e.exists && err == nil || err != nil && !records.IsCorrupt(err) {
 			return class, e, err
 		}
 	}
@@ -197,7 +198,7 @@ func (p *partition) endScan(s *treeScan) {
 		p.distrustTrees(t.roots.isUncounted, "the records are not those that the hash tree sums up")
 	default:
 		isChanged := !bytes.Equal(t.roots.append(nil), s.roots.append(nil))
-		t.roots, p.trees, t.confirmedAt = s.roots, s.sums, p.x.now
+		t.roots, p.trees, t.confirmedAt = s.roots, s.sums, p.view.Now
 		t.indexed.addAll(s.leaves)
 		t.isAllIndexed = t.isAllIndexed || s.indexesAll
 		if isChanged {
@@ -236,7 +237,7 @@ func (p *partition) scanForExchange(isReady func() bool, leaves leafSet) (err er
 }
 
 func (p *partition) errDoubted() error {
-	return replica.Errorf(replica.KindAborted, "member %v has to build its hash trees of partition %d again", p.x.config.Self, p.id)
+	return replica.Errorf(replica.KindAborted, "member %v has to build its hash trees of partition %d again", p.view.Self, p.id)
 }
 
 // checkAlong advances the scan of a replica.CheckTree as far as the page in the answer goes. The first page of a check
@@ -256,7 +257,7 @@ func (p *partition) checkAlong(m replica.CheckTree, answer *replica.CheckAnswer)
 		return nil
 	}
 	// The scan is far behind if another check has begun it anew. It then catches up over several requests.
-	pages := answer.Checked/p.x.entriesMax(scanRecords) + p.x.config.AnswerBytes/scanBytes + 2
+	pages := answer.Checked/p.batch.Limit(records.ShortPage) + p.x.config.AnswerBytes/scanBytes + 2
 	for ; pages > 0 && t.scan == s && (answer.Done || !s.hasPassed(p, answer.Last)); pages-- {
 		if err := p.scanPage(); err != nil {
 			return err

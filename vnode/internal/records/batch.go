@@ -1,0 +1,96 @@
+package records
+
+import (
+	"errors"
+
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/batch"
+)
+
+// Batch is one vnode's access to the open batch of its executor. Reads see the writes of that batch.
+type Batch struct {
+	*batch.Writer
+	// ID is the vnode's partition.
+	ID ring.PartitionID
+	// EntriesMax and BytesMax bound a page of objects or entries. The executor serves no other request while it reads a page.
+	EntriesMax, BytesMax int
+	// Report receives the events that an operator may want to know of.
+	Report func(Event)
+}
+
+// Event is something that a part of a vnode reports. The vnode turns it into a vnode.Notice.
+type Event struct {
+	Kind   EventKind
+	Key    replica.Key // set if Kind is Damaged
+	Detail string
+}
+
+// EventKind says what an Event reports.
+type EventKind uint8
+
+// The kinds of events. Each is described at the vnode.NoticeKind of the same name.
+const (
+	ReadFailed EventKind = iota
+	Damaged
+	NewActor
+	OwnDots
+	Skew
+	HintStored
+	HintDropped
+	Scanned
+	Unindexed
+)
+
+// ReportUnreadable reports that a record other than an object is corrupt or missing.
+func (b *Batch) ReportUnreadable(detail string) { b.Report(Event{Kind: ReadFailed, Detail: detail}) }
+
+// Limit returns how many entries a page may have for a request that asks for n. With n = 0, the request asks for as many
+// as possible.
+func (b *Batch) Limit(n int) int {
+	if n <= 0 {
+		return b.EntriesMax
+	}
+	return min(n, b.EntriesMax)
+}
+
+// ShortPage is the number of records in a page of background work. Such a page holds up the executor's requests for less
+// than a millisecond.
+const ShortPage = 256
+
+// Lookup is like Get, but does not treat a missing key as an error.
+func (b *Batch) Lookup(key []byte) (value []byte, found bool, err error) {
+	value, err = b.Get(key)
+	if errors.Is(err, storage.ErrNotFound) {
+		return nil, false, nil
+	}
+	return value, err == nil, err
+}
+
+// DiskKey returns the DataKey of k, usually without an allocation. The caller should not keep the result for longer than
+// the open batch.
+func (b *Batch) DiskKey(k replica.Key) []byte {
+	var space [128]byte // enough for most keys
+	return b.Copy(AppendDataKey(space[:0], b.ID, k))
+}
+
+// HasAny reports whether anything is stored in a range of the engine's keys.
+func (b *Batch) HasAny(lower, upper []byte) (found bool, err error) {
+	err = b.Scan(lower, upper, func(_, _ []byte) bool {
+		found = true
+		return false
+	})
+	return found, err
+}
+
+// HasObjects reports whether the partition has any object.
+func (b *Batch) HasObjects() (bool, error) { return b.HasAny(storage.DataRange(uint32(b.ID))) }
+
+// Clear removes a range of the engine's keys. It leaves an empty range alone, because deleting a range makes it more
+// expensive to fill that range later.
+func (b *Batch) Clear(lower, upper []byte) {
+	if found, err := b.HasAny(lower, upper); found || err != nil {
+		b.DeleteRange(lower, upper)
+	}
+}

@@ -1,0 +1,163 @@
+package records
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/storage"
+)
+
+// Stored is what a vnode has of a key. A key without a record has an empty object.
+type Stored struct {
+	Key replica.Key
+	// DiskKey is the DataKey of Key. Load sets it, but Decode and Collect don't.
+	DiskKey []byte
+	Object  causal.Object
+	// Encoded is the record of the object. It lacks the large values, which are stored apart in records of their own.
+	Encoded []byte
+}
+
+// Load returns what the vnode has of k. DiskKey is the DataKey of k.
+func (b *Batch) Load(k replica.Key, diskKey []byte) (Stored, error) {
+	encoded, found, err := b.Lookup(diskKey)
+	if err != nil || !found {
+		return Stored{Key: k, DiskKey: diskKey}, err
+	}
+	s, err := b.Decode(k, encoded)
+	s.DiskKey = diskKey
+	return s, err
+}
+
+// Decode decodes the record of k. If the record is corrupt, Decode also reports it as Damaged. The caller must not change
+// encoded afterwards.
+func (b *Batch) Decode(k replica.Key, encoded []byte) (Stored, error) {
+	s := Stored{Key: k, Encoded: encoded}
+	var err error
+	if s.Object, err = causal.DecodeObject(encoded); err != nil {
+		b.reportDamage(k, err)
+	}
+	return s, err
+}
+
+// reportDamage reports a corrupt object. Its record stays until it is restored from the other owners. If the record were
+// deleted, reads would return "not found" instead of an error.
+func (b *Batch) reportDamage(k replica.Key, err error) {
+	b.Report(Event{Kind: Damaged, Key: k, Detail: err.Error()})
+}
+
+// Whole returns the object of s with all its values, and the encoding of that object.
+func (b *Batch) Whole(s Stored) (causal.Object, []byte, error) {
+	if !HasApart(s.Object) {
+		return s.Object, s.Encoded, nil
+	}
+	o, err := b.WithValues(s.Key, s.Object)
+	if err != nil {
+		return o, nil, err
+	}
+	return o, causal.AppendObject(nil, o), nil
+}
+
+// WithValues returns o, the object of k, with the values that are stored apart from it. It reports a corrupt or missing
+// value as Damaged.
+func (b *Batch) WithValues(k replica.Key, o causal.Object) (causal.Object, error) {
+	o, err := ReadValues(b, b.ID, k, o)
+	if IsCorrupt(err) {
+		b.reportDamage(k, err)
+	}
+	return o, err
+}
+
+// HasApart reports whether o lacks a value because that value is stored apart.
+func HasApart(o causal.Object) bool {
+	return slices.ContainsFunc(o.Siblings, func(s causal.Sibling) bool { return s.Apart })
+}
+
+// ReadValues is like Batch.WithValues, but reads from engine and reports nothing.
+func ReadValues(engine storage.Reader, id ring.PartitionID, k replica.Key, o causal.Object) (causal.Object, error) {
+	if !HasApart(o) {
+		return o, nil
+	}
+	siblings := slices.Clone(o.Siblings)
+	for i := range siblings {
+		s := &siblings[i]
+		if !s.Apart {
+			continue
+		}
+		record, err := engine.Get(ValueKey(id, k, s.Dot))
+		if errors.Is(err, storage.ErrNotFound) {
+			err = fmt.Errorf("the value of dot %v is missing: %w", s.Dot, causal.ErrMalformed)
+		}
+		if err == nil {
+			s.Value, err = Unseal(record)
+		}
+		if err == nil && len(s.Value) != s.ValueSize {
+			err = fmt.Errorf("the value of dot %v has %d bytes instead of %d: %w", s.Dot, len(s.Value), s.ValueSize, causal.ErrMalformed)
+		}
+		if err != nil {
+			return causal.Object{}, err
+		}
+		s.Apart = false
+	}
+	o.Siblings = siblings
+	return o, nil
+}
+
+// After returns the range of the objects whose keys come after cursor. Without a cursor, it returns the range of all
+// objects of the partition.
+func (b *Batch) After(hasCursor bool, cursor replica.Key) (lower, upper []byte) {
+	lower, upper = storage.DataRange(uint32(b.ID))
+	if hasCursor {
+		lower = storage.Successor(DataKey(b.ID, cursor))
+	}
+	return lower, upper
+}
+
+// Scanner is a function like storage.Reader.Scan. It may run in either direction.
+type Scanner func(lower, upper []byte, yield func(key, value []byte) bool) error
+
+// ScanObjects calls yield for the records of the objects in a range of the engine's keys, until yield returns false. A
+// record is valid during the call only.
+func ScanObjects(scan Scanner, lower, upper []byte, yield func(k replica.Key, encoded []byte) bool) error {
+	var bad error
+	err := scan(lower, upper, func(key, value []byte) bool {
+		var k replica.Key
+		k, bad = ParseDataKey(key)
+		return bad == nil && yield(k, value)
+	})
+	return cmp.Or(err, bad)
+}
+
+// Collected is an object that Collect returns. Err is set if the object is corrupt.
+type Collected struct {
+	Stored
+	Err error
+}
+
+// Collect returns a page of the objects in a range of the engine's keys. The page ends after limit objects, or once their
+// size exceeds BytesMax. Values that are stored apart count toward that size if withValues is set. IsAll reports whether
+// the page has all objects of the range.
+func (b *Batch) Collect(lower, upper []byte, limit int, withValues bool) (objects []Collected, isAll bool, err error) {
+	size, isAll := 0, true
+	err = ScanObjects(b.Scan, lower, upper, func(k replica.Key, encoded []byte) bool {
+		if len(objects) == limit || size > b.BytesMax {
+			isAll = false
+			return false
+		}
+		s, err := b.Decode(k, bytes.Clone(encoded))
+		objects = append(objects, Collected{s, err})
+		size += len(encoded)
+		for i := range s.Object.Siblings {
+			if withValues && s.Object.Siblings[i].Apart {
+				size += s.Object.Siblings[i].ValueSize
+			}
+		}
+		return true
+	})
+	return objects, isAll, err
+}

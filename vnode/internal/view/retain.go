@@ -1,0 +1,67 @@
+package view
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/crdt"
+	"github.com/ringd/ringd/replica"
+)
+
+// The reader of a change feed may continue at an owner that joined after a key was deleted. That owner has to know of the
+// deletion. So a vnode *retains* the tombstones of a type with a feed: it keeps them in its hash tree, like values.
+// Exchanges and moves then bring them to every owner.
+
+// retainSteps is how many times the result of RetainedSince advances within a feed's retention.
+const retainSteps = 8
+
+// RetainedSince returns the time of the oldest tombstones that are retained, for a bucket type with a feed. That time is
+// at least two retentions ago: a reader's position may be one retention old, and the deletion may have reached the reader's
+// owner late. The time advances in steps, so that all owners change their hash trees at about the same moment.
+//
+// With last-write-wins, a tombstone must also beat the older writes that a linked site has not sent yet. So the tombstone
+// stays until these writes have arrived. It then stays for one more retention, because the sites' clocks may differ.
+func (v *View) RetainedSince(bucketType string) time.Time {
+	t := v.Types[bucketType]
+	reached := v.TimeReached.Add(-t.Feed.Retention)
+	if heard, isLinked := v.HeardUpTo[bucketType]; isLinked && t.LastWriteWins && heard.Before(reached) {
+		reached = heard
+	}
+	return reached.Truncate(t.Feed.Retention / retainSteps).Add(-t.Feed.Retention)
+}
+
+// MaySweep reports whether an expired value may be deleted. Expiry is in Unix milliseconds. A part of a data type has to
+// stay until all writes have arrived that linked sites made before the expiry. Such a write may have prolonged the part, or
+// may have to expire together with it.
+func (v *View) MaySweep(bucketType string, expiry int64) bool {
+	heard, isLinked := v.HeardUpTo[bucketType]
+	return !isLinked || !v.Types[bucketType].HasParts || expiry <= heard.UnixMilli()
+}
+
+// IsForgettable reports whether the hash tree may leave out o, the object of k. That is so if o is a deletion that seen
+// covers, and that is not retained.
+func (v *View) IsForgettable(k replica.Key, o causal.Object, seen causal.Vector) bool {
+	return o.Forgettable(seen) && !v.IsRetained(k, o)
+}
+
+// IsRetained reports whether o has a tombstone that is still needed by a change feed, by another site, or for the sum of a
+// counter.
+func (v *View) IsRetained(k replica.Key, o causal.Object) bool {
+	t := v.Types[k.Type]
+	// A counter's tombstone says how much was removed. It stays for ever in a shared type, because a site that was away may
+	// send the removed amount again, as a part of a concurrent increment.
+	if t.IsShared && slices.ContainsFunc(o.Siblings, func(s causal.Sibling) bool { return s.Tombstone && s.ValueSize > 0 }) {
+		return true
+	}
+	return t.IsCounter && crdt.HasRemoval(o) || v.HasRecentTombstone(k, o)
+}
+
+// HasRecentTombstone reports whether k's type has a feed, and o has a tombstone that is not older than RetainedSince.
+func (v *View) HasRecentTombstone(k replica.Key, o causal.Object) bool {
+	if !v.Types[k.Type].Feed.IsOn() {
+		return false
+	}
+	since := v.RetainedSince(k.Type)
+	return slices.ContainsFunc(o.Siblings, func(s causal.Sibling) bool { return s.Tombstone && !s.Time.Time().Before(since) })
+}

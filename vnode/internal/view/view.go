@@ -1,0 +1,84 @@
+package view
+
+import (
+	"errors"
+	"time"
+
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// View is what an executor knows of the cluster, the time and its disk.
+type View struct {
+	// Self is the executor's member.
+	Self ring.MemberID
+	// Ring is the newest ring that the executor was given.
+	Ring *ring.Ring
+	// Types has the bucket types by name. It includes former types whose keys may still be stored.
+	Types map[string]Type
+	// These fields are described at vnode.Installed.
+	BucketTypes map[string]replica.BucketType
+	Moves       map[ring.PartitionID]replica.Move
+	HeardUpTo   map[string]time.Time
+	SparseTrees bool
+
+	// Now is the time of the current step, by the clock of this process. It is only compared with other times of that clock.
+	Now time.Time
+	// TimeOfDay is the latest that the true time can be. Times that are stored or sent are based on it.
+	TimeOfDay time.Time
+	// TimeReached is the earliest that the true time can be. It decides what has expired, or is old enough to be dropped.
+	TimeReached time.Time
+
+	// RefusesWrites is set if the disk is nearly full. RefusesDeletions is set too if it lacks even the room for deletions.
+	RefusesWrites, RefusesDeletions bool
+}
+
+// ErrOutdated says that a request was made with a newer agreed state than the view has. The request waits for that state.
+var ErrOutdated = errors.New("the sender has a newer agreed state")
+
+// CheckType returns ErrOutdated if the bucket type is not known.
+func (v *View) CheckType(bucketType string) error {
+	if _, ok := v.Types[bucketType]; !ok {
+		return ErrOutdated
+	}
+	return nil
+}
+
+// CheckRoom returns an error if the disk is too full for a write.
+func (v *View) CheckRoom(isDelete bool) error {
+	if !v.RefusesWrites || isDelete && !v.RefusesDeletions {
+		return nil
+	}
+	e := replica.ReasonDiskFull.Errorf("the disk of member %v is nearly full: it takes no writes until there is room (disk_reserve_bytes)", v.Self)
+	if isDelete {
+		e = replica.ReasonDiskFull.Errorf("the disk of member %v is nearly full: it takes no deletions either until there is room; free some space, or lower disk_reserve_bytes while you delete", v.Self)
+	}
+	e.RetryAfter = time.Second
+	return e
+}
+
+// Classes returns the classes of the cluster. A class consists of the keys of all bucket types with the same n.
+func (v *View) Classes() replica.Classes { return replica.ClassesOf(v.Ring) }
+
+// OwnersOf returns the owners of a partition that hold the keys of a class.
+func (v *View) OwnersOf(id ring.PartitionID, class int) []ring.MemberID {
+	return v.Ring.FirstOwners(id, v.Classes().Slots(class))
+}
+
+// SlotsStored returns how many slots the records of a vnode may refer to. After a recovery, that can be more slots than the
+// ring has, because the recovery may have gone back to fewer replicas.
+func SlotsStored(r *ring.Ring) int {
+	if r.Epoch().Generation > 1 {
+		return ring.ReplicasMax
+	}
+	return r.Replicas()
+}
+
+// ClassesStored returns the highest class that the records of a vnode may refer to. Classes are numbered from 1.
+func (v *View) ClassesStored() int { return SlotsStored(v.Ring) + 1 }
+
+// Hash returns the replica.BucketType.Hash of a stored key.
+func (v *View) Hash(k replica.Key) int {
+	t := v.BucketTypes[k.Type]
+	return t.Hash(v.Ring, k.Bucket, t.Object(k))
+}
