@@ -87,7 +87,7 @@ func (x *Executor) readFailed(err error) *replica.Error {
 	x.notice(NoticeReadFailed, id, err.Error())
 	p, isLoaded := x.partitions[id]
 	if isLoaded {
-		p.retireActors()
+		p.history.RetireActors()
 	}
 	if records.IsCorrupt(err) {
 		return replica.Errorf(replica.KindCorrupt, "partition %d: %v", id, err)

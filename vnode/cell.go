@@ -11,6 +11,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/history"
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
@@ -62,14 +63,11 @@ func (c cell) vectorOf(vectors replica.CellVectors, k replica.Key) causal.Vector
 // known returns the vnode's known as other sites may use it: without the actors of other classes, and without the
 // reserved entries, whose counters mean something else at each site.
 func (c cell) known() replica.CellVectors {
-	h, class := &c.p.asOwner, c.p.view.Types[c.Type].Class
-	seen := slices.DeleteFunc(h.merged().Clone(), func(e causal.Entry) bool { return replica.ClassOf(e.Actor) != class || isReserved(e) })
-	imported := h.imported.Of(c.Type).Writes.Part(c.part, c.parts)
+	h, class := c.p.history, c.p.view.Types[c.Type].Class
+	seen := slices.DeleteFunc(h.Seen().Clone(), func(e causal.Entry) bool { return replica.ClassOf(e.Actor) != class || history.IsReserved(e) })
+	imported := h.Imported().Of(c.Type).Writes.Part(c.part, c.parts)
 	return imported.Join(replica.CellVectors{seen})
 }
-
-// isReserved reports whether an entry of seen counts drops or holds a ballot.
-func isReserved(e causal.Entry) bool { return e.Actor >= droppedActor }
 
 // scan calls take for the cell's objects in [from, to), until take returns false or the scan has been long. It returns the
 // first key that was not taken, or to. A corrupt record is an error: if it were left out, it would count as deleted.

@@ -23,7 +23,7 @@ func (p *partition) exportLog(m replica.ExportLog) error {
 	var changed []records.Stored
 	page := changePage{
 		p: p, ask: replica.Changes{Type: c.Type, BytesMax: m.BytesMax}, left: p.x.config.AnswerEntries, isWanted: c.has,
-		at: replica.Position{Told: m.Told.Common(), Last: m.Last, Pass: replica.Pass{Goal: p.asOwner.merged()}},
+		at: replica.Position{Told: m.Told.Common(), Last: m.Last, Pass: replica.Pass{Goal: p.history.Seen()}},
 		take: func(s records.Stored) bool {
 			if isTold(c.vectorOf(m.Told, s.Key), s.Object) {
 				return false

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/vnode/internal/history"
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
@@ -61,7 +62,7 @@ func (p *partition) importObject(item replica.Item, incoming causal.Object, sour
 			sourceKnown = nil // the other site has removed the increment because it has the sum, which owners here may lack
 		}
 	}
-	isStaleHere, isStaleThere := refutes(sourceKnown, incoming, s.Object), refutes(p.known(item.Key), s.Object, incoming)
+	isStaleHere, isStaleThere := refutes(sourceKnown, incoming, s.Object), refutes(p.history.Known(item.Key), s.Object, incoming)
 	if vouched := incoming.Vouch(sourceKnown, s.Object); !vouched.Context.Equal(incoming.Context) {
 		incoming, item.Object = vouched, nil
 	}
@@ -78,7 +79,7 @@ func (p *partition) importObject(item replica.Item, incoming causal.Object, sour
 		}
 	}
 	if isStaleHere {
-		p.markDrop(p.view.Types[item.Key.Type].Class) // as in a drop, a value goes without a tombstone
+		p.history.MarkDrop(p.view.Types[item.Key.Type].Class) // as in a drop, a value goes without a tombstone
 	}
 	isOverruled := p.x.isOverruledLate(item.Key, merged)
 	if isOverruled {
@@ -113,7 +114,7 @@ func refutes(known causal.Vector, o, other causal.Object) bool {
 func (p *partition) retell(k replica.Key) error {
 	s, err := p.load(k)
 	if after := s.Object; err == nil && len(after.Siblings) > 0 {
-		after.Context = after.Context.With(p.nextDot(&p.asOwner, p.view.Types[k.Type].Class))
+		after.Context = after.Context.With(p.history.NextDot(history.Owner, p.view.Types[k.Type].Class))
 		err = p.save(s, after, nil)
 	}
 	if err != nil {
@@ -130,7 +131,7 @@ func (c cell) decodeItem(item replica.Item) (o causal.Object, err error) {
 	if len(item.Object) == 0 {
 		return o, nil
 	}
-	if o, err = decodeSent(item.Object); err == nil && (records.HasApart(o) || slices.ContainsFunc(o.Context, isReserved)) {
+	if o, err = decodeSent(item.Object); err == nil && (records.HasApart(o) || slices.ContainsFunc(o.Context, history.IsReserved)) {
 		err = replica.Invalid("items", "the other site has sent a strict key, or an object without its values")
 	}
 	return o, err
@@ -138,7 +139,7 @@ func (c cell) decodeItem(item replica.Item) (o causal.Object, err error) {
 
 // checkVectors returns an error if another site's vectors can't be valid for the cell.
 func (c cell) checkVectors(vectors replica.CellVectors) error {
-	hasReserved := func(v causal.Vector) bool { return slices.ContainsFunc(v, isReserved) }
+	hasReserved := func(v causal.Vector) bool { return slices.ContainsFunc(v, history.IsReserved) }
 	if !vectors.FitsInto(c.Count) || slices.ContainsFunc(vectors, hasReserved) {
 		return replica.Invalid("known", "the other site has sent vectors that don't fit cell %d of %d", c.Index, c.Count)
 	}
@@ -156,7 +157,7 @@ func (p *partition) adopt(m replica.AdoptGoal) error {
 	}
 	if m.Life != 0 {
 		for _, goal := range m.Goal {
-			p.checkDots(goal)
+			p.history.CheckDots(goal)
 		}
 		var none replica.CellVectors
 		p.addImported(replica.Imported{
@@ -165,7 +166,7 @@ func (p *partition) adopt(m replica.AdoptGoal) error {
 			Compared: none.JoinPart(c.part, c.parts, replica.CellVectors{m.Compared}),
 		})
 	}
-	compared := p.asOwner.imported.Of(c.Type).Compared.Part(c.part, c.parts).Common()
+	compared := p.history.Imported().Of(c.Type).Compared.Part(c.part, c.parts).Common()
 	p.answerAfterAll(replica.AdoptGoalAnswer{Known: c.known(), Life: p.life, Compared: compared})
 	return nil
 }

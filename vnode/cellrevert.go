@@ -53,7 +53,7 @@ func (p *partition) revert(m replica.Revert) error {
 // divergence reports whether the source's object would change if it were merged with s. Writes that are still on their way
 // from the source make no difference to that, and neither do expired values.
 func (p *partition) divergence(s records.Stored, theirs causal.Object, sourceKnown, held causal.Vector) (_ replica.Divergence, diverges bool) {
-	d, imported := replica.Divergence{Key: s.Key, Effect: replica.EffectChanges}, p.withImported(nil, p.asOwner.imported, s.Key)
+	d, imported := replica.Divergence{Key: s.Key, Effect: replica.EffectChanges}, p.history.ImportedOf(s.Key)
 	if p.view.IsIncrement(s.Key) && len(s.Encoded) == 0 {
 		return d, false // it has not arrived, or was folded
 	}
@@ -62,11 +62,11 @@ func (p *partition) divergence(s records.Stored, theirs causal.Object, sourceKno
 		case sourceKnown.Covers(v.Dot) || theirs.Context.Covers(v.Dot):
 		case !held.Covers(v.Dot):
 			return d, false
-		case imported.Covers(v.Dot) && !p.asOwner.merged().Covers(v.Dot): // goals repeat what the reader has seen
+		case imported.Covers(v.Dot) && !p.history.Seen().Covers(v.Dot): // goals repeat what the reader has seen
 			d.IsForeign = true
 		}
 	}
-	merged, _ := causal.ReceiveWhole(theirs, sourceKnown, s.Object.Vouch(p.known(s.Key), theirs))
+	merged, _ := causal.ReceiveWhole(theirs, sourceKnown, s.Object.Vouch(p.history.Known(s.Key), theirs))
 	t, now := p.view.BucketTypes[s.Key.Type], p.view.TimeOfDay.UnixMilli()
 	switch was, is := t.Shown(theirs, now).Live(), t.Shown(merged, now).Live(); {
 	case t.LastWriteWins && !was && !is:
@@ -99,8 +99,8 @@ func (p *partition) replaceWith(s records.Stored, theirs causal.Object) error {
 	if err := p.view.CheckRoom(!theirs.Live()); err != nil {
 		return err
 	}
-	p.checkDots(theirs.Context)
-	p.markDrop(p.view.Types[s.Key.Type].Class)
+	p.history.CheckDots(theirs.Context)
+	p.history.MarkDrop(p.view.Types[s.Key.Type].Class)
 	if err := p.save(s, theirs, nil); err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/sortkey"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/history"
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
@@ -52,7 +53,7 @@ func (p *partition) changeLog(bucketType string) (*changeLog, error) {
 	if role := p.role(); p.incomplete || !role.IsOwner || !p.slot.Holds(&role) {
 		return nil, nil
 	}
-	l.feed, l.generation, l.floor = feed, generation, p.nextDot(&p.asOwner, p.view.Types[bucketType].Class)
+	l.feed, l.generation, l.floor = feed, generation, p.history.NextDot(history.Owner, p.view.Types[bucketType].Class)
 	p.batch.Set(l.key, l.encode())
 	return l, nil
 }
@@ -113,16 +114,16 @@ func (p *partition) logNews(k replica.Key) error {
 	class, now, entry := p.view.Types[k.Type].Class, p.view.TimeOfDay.UnixMilli(), p.batch.Copy(appendChange(space[:0], k))
 	size := len(l.key) + storage.ChangeDotBytes + len(entry)
 	var dot causal.Dot
-	if l.room >= size && l.last().first.Actor == p.asOwner.actor(class).id && now-l.last().began <= feed.Retention.Milliseconds() {
+	if l.room >= size && l.last().first.Actor == p.history.Actor(class) && now-l.last().began <= feed.Retention.Milliseconds() {
 		// Storing the actor's counter would cost as much as the entry. After a crash, recoverLastDot finds it in the log.
-		dot = p.asOwner.advance(class)
+		dot = p.history.NextUnsavedDot(class)
 	} else {
 		if len(l.segments) == segmentsMax {
 			if err := p.dropSegment(l); err != nil {
 				return err
 			}
 		}
-		dot = p.nextDot(&p.asOwner, class)
+		dot = p.history.NextDot(history.Owner, class)
 		l.segments, l.room = append(l.segments, segment{dot, now}), p.x.config.ChangeLogBytes/segmentsMax
 		p.batch.Set(l.key, l.encode())
 	}
@@ -139,11 +140,10 @@ func (p *partition) recoverLastDot(l *changeLog) error {
 		return nil
 	}
 	actor := l.last().first.Actor
-	known := p.asOwner.merged().Get(actor)
+	known := p.history.Seen().Get(actor)
 	last, err := p.lastEntry(l, causal.Dot{Actor: actor, Counter: known}, math.MaxUint64)
 	if err == nil && last.Counter > known {
-		p.asOwner.addSeen(causal.Vector(nil).With(last))
-		p.saveSeen()
+		p.history.AddSeen(causal.Vector(nil).With(last))
 	}
 	return err
 }

@@ -26,7 +26,7 @@ func (p *partition) changes(m replica.Changes) error {
 	if !feed.IsOn() || feed.ID != m.Feed {
 		return replica.Errorf(replica.KindUnavailable, "member %v does not know this feed of bucket type %q", p.view.Self, m.Type)
 	}
-	if p.x.config.Clock.Doubt > max(feed.Retention/4, p.x.config.MaxSkew) {
+	if p.view.Doubt > max(feed.Retention/4, p.x.config.MaxSkew) {
 		// A position with a wrong time would expire too early, or outlast the tombstones that its reader needs.
 		return replica.TimeUnknown("how old a position in the feed is")
 	}
@@ -110,7 +110,7 @@ type changePage struct {
 func (c *changePage) beginPass(l *changeLog, feed replica.Feed) {
 	p, at := c.p, &c.at
 	class := p.view.Types[c.ask.Type].Class
-	seen := slices.DeleteFunc(p.asOwner.merged().Clone(), func(e causal.Entry) bool { return replica.ClassOf(e.Actor) != class })
+	seen := slices.DeleteFunc(p.history.Seen().Clone(), func(e causal.Entry) bool { return replica.ClassOf(e.Actor) != class })
 	switch scans := !c.hasPassed(l.floor); {
 	case at.Pass.Scans && at.Pass.Life != p.life:
 		// Another vnode has supplied the first objects. The reader will have been told what both have seen.

@@ -46,7 +46,7 @@ func (t *changeTail) add(d causal.Dot, entry []byte) {
 func (p *partition) scanLog(l *changeLog, from, end causal.Dot, yield func(counter uint64, entry []byte) bool) error {
 	t := &l.tail
 	if t.after == (causal.Dot{}) {
-		t.after = causal.Dot{Actor: from.Actor, Counter: p.asOwner.merged().Get(from.Actor)}
+		t.after = causal.Dot{Actor: from.Actor, Counter: p.history.Seen().Get(from.Actor)}
 	}
 	if from.Actor != t.after.Actor || from.Counter <= t.after.Counter {
 		return p.batch.Scan(l.keyOf(from), l.keyOf(end), func(key, entry []byte) bool { return yield(storage.CounterOfChange(key), entry) })

@@ -2,6 +2,7 @@ package vnode
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
@@ -145,4 +146,11 @@ func (p *partition) clearHints(name string, slot int, from []byte) (last []byte,
 		last, err = keys[i], p.removeHint(slot, keys[i], sizes[i])
 	}
 	return last, err
+}
+
+// addImported records that the vnode has merged the writes of other sites that the entries cover. It ignores the entries
+// of deleted bucket types.
+func (p *partition) addImported(entries ...replica.Imported) {
+	isDeleted := func(in replica.Imported) bool { return p.x.checkExists(in.Type, p.x.current.Envelope.Epoch) != nil }
+	p.history.AddImported(slices.DeleteFunc(slices.Clone(entries), isDeleted))
 }

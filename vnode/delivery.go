@@ -6,6 +6,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/history"
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
@@ -14,9 +15,6 @@ import (
 // must not do so if the owner received some of the writes in an earlier life, because the owner may have lost them
 // since. The owner would conclude that the missing writes were deleted, and would delete them at the other owners, too.
 type deliveries struct {
-	// tracked has the actors of asFallback whose deliveries are all recorded in takenBy. TakenBy is only in memory, so
-	// after a restart the vnode tracks an actor only if none of the actor's hints has been delivered.
-	tracked map[causal.Actor]bool
 	// takenBy has, for each slot and actor, the life in which the slot's owner received hints with the actor's dots.
 	takenBy map[taken]uint64
 }
@@ -30,15 +28,11 @@ type taken struct {
 // severalLives stands for more than one life in deliveries.takenBy. No vnode's life has this number.
 const severalLives = 0
 
-func (d *deliveries) track(a causal.Actor) {
-	if d.tracked == nil {
-		d.tracked, d.takenBy = make(map[causal.Actor]bool), make(map[taken]uint64)
-	}
-	d.tracked[a] = true
-}
-
 // add notes that the owner of a slot took a hint with a dot of an actor.
 func (d *deliveries) add(slot int, a causal.Actor, life uint64) {
+	if d.takenBy == nil {
+		d.takenBy = make(map[taken]uint64)
+	}
 	at := taken{slot, a}
 	if earlier, ok := d.takenBy[at]; !ok {
 		d.takenBy[at] = life
@@ -64,9 +58,9 @@ func (p *partition) mergedAtOwner(slot int, life uint64) causal.Vector {
 		return nil // writes from before the slot was added have left no hints for it, so it learns of them in exchanges
 	}
 	var merged causal.Vector
-	for _, d := range p.asFallback.merged() {
+	for _, d := range p.history.SeenAsFallback() {
 		earlier, wasTaken := p.delivered.takenBy[taken{slot, d.Actor}]
-		if p.delivered.tracked[d.Actor] && (!wasTaken || earlier == life) {
+		if p.history.IsRecentFallback(d.Actor) && (!wasTaken || earlier == life) {
 			merged = append(merged, d)
 		}
 	}
@@ -81,18 +75,13 @@ func (p *partition) mergedAtOwner(slot int, life uint64) causal.Vector {
 func (p *partition) noteDelivered(slot int, life uint64, context causal.Vector) {
 	isFirst := false
 	for _, d := range context {
-		if p.delivered.tracked[d.Actor] {
+		if p.history.IsRecentFallback(d.Actor) {
 			isFirst = isFirst || !p.delivered.has(d.Actor, p.view.Ring.Replicas())
 			p.delivered.add(slot, d.Actor, life)
 		}
 	}
-	if !isFirst {
-		return
-	}
-	p.asFallback.retire()
-	p.saveSeen()
-	for class := 1; class <= p.view.ClassesStored(); class++ {
-		p.batch.Set(p.asFallback.actorKey(p.id, class), actorRecord{clock: p.clock, startCount: p.x.config.StartCount}.encode())
+	if isFirst {
+		p.history.EraseFallbackActors()
 	}
 }
 
@@ -149,7 +138,7 @@ func (p *partition) giveUpHint(slot int, key []byte, size int, err error) error 
 	if err := p.removeHint(slot, key, size); err != nil {
 		return err
 	}
-	p.forgetSeen(&p.asFallback)
+	p.history.Forget(history.Fallback)
 	p.delivered = deliveries{}
 	return nil
 }
@@ -165,11 +154,9 @@ func (p *partition) dropHints(m replica.DropHints) error {
 		if h.size == 0 || h.object.Digest() != m.Versions[i] {
 			continue
 		}
-		if p.asFallback.hasActorIn(h.object.Context) {
-			// Each write of an actor to a key must build on the actor's previous write to that key. The previous write
-			// is removed with this hint, so the next write needs a new actor.
-			p.asFallback.retire()
-		}
+		// Each write of an actor to a key must build on the actor's previous write to that key. The previous write
+		// is removed with this hint, so the next write needs a new actor.
+		p.history.RetireFallbackIfIn(h.object.Context)
 		p.noteDelivered(m.Slot, m.Life, h.object.Context)
 		if err := p.removeHint(m.Slot, hintKey(p.id, m.Slot, k), h.size); err != nil {
 			return err

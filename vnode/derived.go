@@ -6,8 +6,8 @@ import (
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
-	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/history"
 	"github.com/ringd/ringd/vnode/internal/records"
 	"github.com/ringd/ringd/vnode/internal/view"
 )
@@ -131,13 +131,12 @@ func (p *partition) changeExpiry(k replica.Key, old, next int64) {
 // would take the lost writes for deleted, and reject them when other owners send them again. The vnode keeps its promises
 // for strict keys.
 func (p *partition) loseData() {
-	p.retireActors()
-	promises := p.asOwner.merged().Promises()
+	p.history.RetireActors()
+	promises := p.history.Seen().Promises()
 	refutedDropped := p.refutesDropped()
 	p.life, p.exchange = p.x.config.Random(), exchange{}
-	p.forgetSeen(&p.asOwner)
-	p.asOwner.addSeen(promises)
-	p.saveSeen()
+	p.forgetSeen()
+	p.history.AddSeen(promises)
 	p.counters, p.campaigns = nil, nil
 	p.x.versions.Drop(uint32(p.id)) // it may have records that the disk has lost
 	p.resetIndexes()
@@ -163,9 +162,9 @@ func (p *partition) resetOwner() {
 	p.batch.Delete(records.PartitionKey(p.id, recordSlotStatus))
 	p.incomplete, p.sources, p.informed = false, nil, nil
 	p.slot, p.exchange, p.reindexFrom = SlotStatus{}, exchange{}, nil
-	p.peers = make(map[ring.MemberID]peer)
+	p.history.ForgetPeers()
 	p.life, p.campaigns = p.x.config.Random(), nil
-	p.forgetSeen(&p.asOwner)
+	p.forgetSeen()
 }
 
 // forgetSurplus removes the derived data of the classes that the vnode's slot does not hold, after their records were
@@ -179,11 +178,10 @@ func (p *partition) forgetSurplus() {
 	}
 	p.counters = nil
 	// If seen covered the dropped writes, they would look deleted when a recovery returns the earlier slot.
-	seen := classes.SeenAt(slot, p.asOwner.merged())
-	imported := classes.ImportsAt(slot, p.asOwner.imported)
-	p.forgetSeen(&p.asOwner)
-	p.asOwner.addSeen(seen)
-	p.saveSeen()
+	seen := classes.SeenAt(slot, p.history.Seen())
+	imported := classes.ImportsAt(slot, p.history.Imported())
+	p.forgetSeen()
+	p.history.AddSeen(seen)
 	p.addImported(imported...)
 }
 
@@ -194,7 +192,35 @@ func (p *partition) forgetType(name string) {
 	}
 	p.batch.Clear(storage.ChangeLogRange(uint32(p.id), []byte(name)))
 	delete(p.changeLogs, name)
-	p.forgetImported(func(in replica.Imported) bool { return in.Type == name })
+	p.history.ForgetImported(func(in replica.Imported) bool { return in.Type == name })
 	maps.DeleteFunc(p.campaigns, func(k replica.Key, _ causal.Ballot) bool { return k.Type == name })
-	p.counters, p.asOwner.pasts = nil, nil
+	p.counters = nil
+	p.history.ForgetPasts()
+}
+
+// forgetSeen makes the vnode forget which writes it has merged as an owner. The change logs go too, because seen has to
+// cover the dots of their entries.
+func (p *partition) forgetSeen() {
+	p.history.ForgetImported(func(replica.Imported) bool { return true })
+	p.dropChangeLogs()
+	p.history.Forget(history.Owner)
+}
+
+// loseSeen deals with a corrupt record of seen. For most writes an empty seen does no harm, because the vnode just merges
+// them again. But seen also held the promises for strict keys and the marks of drops, which other owners have to return.
+func (p *partition) loseSeen(as history.Side) {
+	p.dropChangeLogs()
+	if as == history.Owner && (p.strictOwners() > 1 || p.mayRefuteDropped()) {
+		p.becomeIncomplete()
+	}
+}
+
+// loseActor deals with the corrupt record of an actor. The vnode can take a new actor, but its seen may now lack the dots
+// of the former one.
+func (p *partition) loseActor(as history.Side, class int) {
+	p.dropChangeLogs()
+	p.history.DeleteActor(as, class)
+	if as == history.Owner && p.refutesDropped() {
+		p.becomeIncomplete()
+	}
 }

@@ -20,13 +20,13 @@ func (p *partition) dropBucket(m replica.DropBucket) error {
 		limit = 1
 		p.lookForEntries(m.From)
 	} else {
-		p.markDrop(p.view.Types[m.From.Type].Class)
+		p.history.MarkDrop(p.view.Types[m.From.Type].Class)
 	}
 	page, isAll, err := p.batch.Collect(lower, upper, limit, len(p.indexes) > 0)
 	if err != nil {
 		return err
 	}
-	answer := replica.DropBucketAnswer{Seen: p.asOwner.merged()}
+	answer := replica.DropBucketAnswer{Seen: p.history.Seen()}
 	for _, f := range page {
 		if f.Err != nil {
 			return f.Err

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/vnode/internal/history"
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
@@ -35,8 +36,8 @@ func (p *partition) status() error {
 	}
 	p.withdrawOffers()
 	p.answerAfterAll(replica.StatusAnswer{
-		Seen: p.asOwner.merged(), Life: p.life, Roots: roots, Incomplete: p.incomplete, Closed: max(0, p.closedUpTo.UnixMilli()),
-		Imported: p.asOwner.imported,
+		Seen: p.history.Seen(), Life: p.life, Roots: roots, Incomplete: p.incomplete, Closed: max(0, p.history.ClosedUpTo().UnixMilli()),
+		Imported: p.history.Imported(),
 	})
 	return nil
 }
@@ -71,14 +72,11 @@ func (p *partition) endExchange(from ring.MemberID) error {
 // addSeen notes that everything that m.Seen covers is merged here. The message comes at the end of an exchange, or
 // after hints were delivered.
 func (p *partition) addSeen(m replica.AddSeen) error {
-	p.checkDots(m.Seen)
+	p.history.CheckDots(m.Seen)
 	if m.Life != p.life {
 		return replica.Errorf(replica.KindAborted, "partition %d lost data, or its member started again, since it was compared", p.id)
 	}
-	if !p.asOwner.merged().Dominates(m.Seen) {
-		p.asOwner.addSeen(m.Seen)
-		p.saveSeen()
-	}
+	p.history.RaiseSeen(m.Seen)
 	p.addImported(m.Imported...)
 	if m.Closed == 0 && !m.Complete {
 		// Hints were delivered. A delivery does not count as an exchange: even if the sender is an owner, it has sent
@@ -93,13 +91,12 @@ func (p *partition) addSeen(m replica.AddSeen) error {
 		// too early for that: the former owner of the slot, or this vnode before it lost its data, may have closed
 		// a later one. Owners only forget ids up to a time that all of them have closed, m.From included. So it is
 		// enough to close the time that m.From had closed.
-		p.closeUpTo(closed)
+		p.history.CloseUpTo(closed)
 	}
-	p.peers[m.From] = peer{
-		seen: m.Seen, imported: m.Imported, closedUpTo: closed, comparedAt: p.view.Now,
-		isComplete: m.Complete, life: p.life, owners: p.view.Ring.OwnersChanged(p.id),
-	}
-	p.settleDrops()
+	p.history.NotePeer(m.From, history.Peer{
+		Seen: m.Seen, Imported: m.Imported, ClosedUpTo: closed, IsComplete: m.Complete,
+		ComparedAt: p.view.Now, Life: p.life, OwnersChanged: p.view.Ring.OwnersChanged(p.id),
+	})
 	if p.incomplete {
 		p.sources[m.From] = p.sources[m.From] || m.Complete
 		p.completeIfPossible()
@@ -134,7 +131,7 @@ func (p *partition) heads(from ring.MemberID, m replica.Heads) error {
 	if len(m.Keys) > headsMax {
 		return replica.Invalid("keys", "%d keys: ask for at most %d", len(m.Keys), headsMax)
 	}
-	answer := replica.HeadsAnswer{Seen: p.asOwner.merged(), Heads: make([]replica.Head, len(m.Keys))}
+	answer := replica.HeadsAnswer{Seen: p.history.Seen(), Heads: make([]replica.Head, len(m.Keys))}
 	for i, k := range m.Keys {
 		s, err := p.load(k)
 		if records.IsCorrupt(err) {
@@ -144,7 +141,7 @@ func (p *partition) heads(from ring.MemberID, m replica.Heads) error {
 		if err != nil {
 			return err
 		}
-		answer.Heads[i] = replica.Head{Object: s.Object.Header(), Imported: p.withImported(nil, p.asOwner.imported, k)}
+		answer.Heads[i] = replica.Head{Object: s.Object.Header(), Imported: p.history.ImportedOf(k)}
 	}
 	p.answerAfterAll(answer)
 	return nil
@@ -156,7 +153,7 @@ func (p *partition) scanHeads(m replica.ScanHeads) error {
 		return err
 	}
 	m.Limit = p.batch.Limit(m.Limit)
-	answer := replica.ScanHeadsAnswer{Seen: p.asOwner.merged(), Done: true}
+	answer := replica.ScanHeadsAnswer{Seen: p.history.Seen(), Done: true}
 	size := 0
 	lower, upper := p.batch.After(m.Started, m.After)
 	if err := records.ScanObjects(p.batch.Scan, lower, upper, func(k replica.Key, encoded []byte) bool {

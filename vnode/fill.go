@@ -64,13 +64,13 @@ func (p *partition) fill(m replica.Transfer) (bool, error) {
 // that began without objects, because indexFilled checks no others. Also, seen must be empty, or it might show that a
 // value was deleted. It is empty until the first comparison of the move.
 func (p *partition) mayFill(k replica.Key) bool {
-	return p.slot.isFilling() && p.isAfterCursor(k) && len(p.asOwner.merged())+len(p.asOwner.imported) == 0 && p.view.CheckRoom(false) == nil
+	return p.slot.isFilling() && p.isAfterCursor(k) && len(p.history.Seen())+len(p.history.Imported()) == 0 && p.view.CheckRoom(false) == nil
 }
 
 // storeFilling does what save does for each object of f.
 func (p *partition) storeFilling(f *filling) error {
 	for i, o := range f.objects {
-		p.checkDots(o.Context)
+		p.history.CheckDots(o.Context)
 		if err := p.followFill(f.keys[i], o); err != nil {
 			return err
 		}
@@ -89,7 +89,7 @@ func (p *partition) indexFilled() error {
 	}
 	for from, _ := p.afterCursor(); from != nil; {
 		var err error
-		if from, err = p.indexPage(from, p.asOwner.merged()); err != nil {
+		if from, err = p.indexPage(from, p.history.Seen()); err != nil {
 			return err
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/history"
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
@@ -65,7 +66,7 @@ func (p *partition) isFolded(s records.Stored) (here, atAll bool, _ error) {
 		dots = dots.With(sibling.Dot)
 	}
 	here, err = crdt.IsFolded(sum.Siblings, name, record.Siblings)
-	return here, here && p.haveAllSeen(p.view.Types[s.Key.Type].Class, s.Key, dots), err
+	return here, here && p.history.HaveAllSeen(p.view.Types[s.Key.Type].Class, s.Key, dots), err
 }
 
 // reapRemovedSum removes the tombstone of a sum after the counter's last record. In a shared type it stays, because another
@@ -83,7 +84,7 @@ func (p *partition) reapRemovedSum(class int, s records.Stored) (isRemoved bool,
 // removeIfSeen removes s if all owners would reject a late copy of it, and no feed needs it.
 func (p *partition) removeIfSeen(class int, s records.Stored) (isRemoved bool, _ error) {
 	switch o := s.Object; {
-	case !p.known(s.Key).Dominates(o.Context) || !p.haveAllSeen(class, s.Key, o.Context):
+	case !p.history.Known(s.Key).Dominates(o.Context) || !p.history.HaveAllSeen(class, s.Key, o.Context):
 		return false, nil
 	case !o.Live() && p.view.HasRecentTombstone(s.Key, o):
 		return false, nil
@@ -116,7 +117,7 @@ func (p *partition) fold(class int, k replica.Key) error {
 	if err != nil {
 		return err
 	}
-	folding, err := crdt.NewFolding(whole.Siblings, p.known(k), p.closedByAll(class), p.x.config.FoldedPerStep)
+	folding, err := crdt.NewFolding(whole.Siblings, p.history.Known(k), p.closedByAll(class), p.x.config.FoldedPerStep)
 	if err != nil {
 		return err
 	}
@@ -130,7 +131,7 @@ func (p *partition) fold(class int, k replica.Key) error {
 	}
 	w := replica.Write{Key: before.Key, Change: crdt.Assign, Value: sum.Value, Meta: sum.Meta, Delete: sum.Tombstone}
 	ctx := causal.Context{Seen: before.Object.Context}
-	sibling, _, err := p.newSibling(&p.asOwner, class, before.Object, ctx, &replica.Coordinate{Write: w})
+	sibling, _, err := p.newSibling(history.Owner, class, before.Object, ctx, &replica.Coordinate{Write: w})
 	if err != nil {
 		return err
 	}

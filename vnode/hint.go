@@ -87,7 +87,7 @@ func (p *partition) storeHint(m replica.Store) error {
 		if err != nil {
 			return err
 		}
-		p.checkDots(incoming.Context)
+		p.history.CheckDots(incoming.Context)
 		vouched, err := p.withReplaced(item.Key, incoming, m.Seen)
 		if err != nil {
 			return err

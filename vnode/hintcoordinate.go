@@ -3,6 +3,7 @@ package vnode
 import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/vnode/internal/history"
 )
 
 // coordinateHint gives a write its dot when no owner can be reached. The vnode keeps the write for every owner.
@@ -86,7 +87,7 @@ func (p *partition) loadHintedPart(slots int, m replica.Coordinate) (hintedPart,
 	if err != nil {
 		return hintedPart{}, err
 	}
-	p.checkDots(w.Context.Dots())
+	p.history.CheckDots(w.Context.Dots())
 	out := hintedPart{before: before}
 	if _, isHere := before.HasRequest(w.Request); isHere && m.IfRepeated != replica.WriteRepeated {
 		return out, nil
@@ -120,7 +121,7 @@ func (p *partition) prepareHinted(class int, part *hintedPart, m replica.Coordin
 		part.after, part.dot = part.before, dot
 		return nil
 	}
-	part.after, part.dot, err = p.write(&p.asFallback, class, part.before, m)
+	part.after, part.dot, err = p.write(history.Fallback, class, part.before, m)
 	return err
 }
 

@@ -81,7 +81,7 @@ func (p *partition) isSoleOwnerOfAny() bool {
 func (p *partition) hasAllVoters() bool {
 	for _, id := range p.view.Ring.FirstOwners(p.id, p.strictOwners()) {
 		_, isCompared := p.sources[id]
-		if id != p.view.Self && (!isCompared || p.peers[id].owners != p.view.Ring.OwnersChanged(p.id)) {
+		if id != p.view.Self && (!isCompared || p.history.Peer(id).OwnersChanged != p.view.Ring.OwnersChanged(p.id)) {
 			return false
 		}
 	}
@@ -169,6 +169,14 @@ func Lose(b *storage.Batch, left storage.Reader, id ring.PartitionID, self ring.
 	hints, err := countStoredHints(left.Scan, id, agreed.Ring)
 	if err == nil && slices.Max(hints.count) > 0 {
 		hints.save(b.Set, id)
+	}
+	return err
+}
+
+func (p *partition) loadIncomplete() error {
+	_, found, err := p.batch.Lookup(records.PartitionKey(p.id, recordIncomplete))
+	if found {
+		p.incomplete, p.sources = true, make(map[ring.MemberID]bool)
 	}
 	return err
 }

@@ -1,50 +1,24 @@
 package vnode
 
 import (
-	"strconv"
-
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
-	"github.com/ringd/ringd/vnode/internal/records"
 )
 
 // The names of the records that a vnode keeps about its partition as a whole. Existing data directories have
 // them, so they never change.
 const (
-	recordSeen          = "seen"
-	recordImported      = "imported"
-	recordFallbackSeen  = "lent"
-	recordActor         = "actor." // and the class
-	recordFallbackActor = "lent."  // and the class
-	recordSlotStatus    = "standing"
-	recordIncomplete    = "incomplete"
-	recordClosed        = "closed"
-	recordHintTotals    = "hints"
-	recordHintChecksum  = "hints.crc"
-	recordTrees         = "trees"
-	recordSparse        = "sparse"
-	recordIndexes       = "indexes"
-	recordCleared       = "cleared." // and the bucket type
-	recordRoots         = "roots"
+	recordSlotStatus   = "standing"
+	recordIncomplete   = "incomplete"
+	recordHintTotals   = "hints"
+	recordHintChecksum = "hints.crc"
+	recordTrees        = "trees"
+	recordSparse       = "sparse"
+	recordIndexes      = "indexes"
+	recordCleared      = "cleared." // and the bucket type
+	recordRoots        = "roots"
 )
-
-// actorKey is the key of the record of h's actor for a class.
-func (h *history) actorKey(id ring.PartitionID, class int) []byte {
-	record := recordActor
-	if h.isFallback {
-		record = recordFallbackActor
-	}
-	return records.PartitionKey(id, record+strconv.Itoa(class))
-}
-
-// seenKey is the key of the record of h.seen.
-func (h *history) seenKey(id ring.PartitionID) []byte {
-	if h.isFallback {
-		return records.PartitionKey(id, recordFallbackSeen)
-	}
-	return records.PartitionKey(id, recordSeen)
-}
 
 // hintKey is the key of k's hint for the owner of a slot.
 func hintKey(id ring.PartitionID, slot int, k replica.Key) []byte {

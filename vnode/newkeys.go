@@ -58,7 +58,7 @@ func (p *partition) coordinateNew(m replica.Coordinate) error {
 	if len(answer.Taken) == 0 {
 		return errNoNewKey
 	}
-	answer.Seen = p.asOwner.merged()
+	answer.Seen = p.history.Seen()
 	p.answerNow(answer)
 	p.answerAfterAll(replica.Committed{})
 	return nil

@@ -4,19 +4,20 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/vnode/internal/history"
 )
 
 // observeOnce does what write does, for an exactly-once addition to a HyperLogLog. A merge drops the write's sibling if another
 // attempt was applied and replaced. So that sibling has only the write's own elements, and replaces no value. To keep the
 // siblings few, a write of its own first joins the earlier ones, if a majority has confirmed them.
-func (p *partition) observeOnce(h *history, class int, before causal.Object, m replica.Coordinate) (after causal.Object, dot causal.Dot, err error) {
+func (p *partition) observeOnce(as history.Side, class int, before causal.Object, m replica.Coordinate) (after causal.Object, dot causal.Dot, err error) {
 	if before, err = p.batch.WithValues(m.Write.Key, before); err != nil {
 		return after, dot, err
 	}
 	current := before.Current(p.view.TimeReached.UnixMilli()).WithoutTombstones()
 	if isConfirmed := m.Present != nil && m.Present[0] != nil; isConfirmed && len(current.Siblings) > 1 {
 		join := replica.Write{Key: m.Write.Key, Change: crdt.Observe, Value: current.Siblings[0].Value, Expiry: current.PartExpiry()}
-		if before, _, err = p.write(h, class, before, replica.Coordinate{Write: join}); err != nil {
+		if before, _, err = p.write(as, class, before, replica.Coordinate{Write: join}); err != nil {
 			return after, dot, err
 		}
 		current = before
@@ -26,7 +27,7 @@ func (p *partition) observeOnce(h *history, class int, before causal.Object, m r
 		return after, dot, err
 	}
 	m.Write.Change = crdt.Assign // the value is stored as it is
-	sibling, _, err := p.newSibling(h, class, before, causal.Context{}, &m)
+	sibling, _, err := p.newSibling(as, class, before, causal.Context{}, &m)
 	if err != nil {
 		return after, dot, err
 	}

@@ -1,13 +1,11 @@
 package vnode
 
 import (
-	"encoding/binary"
 	"time"
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
-	"github.com/ringd/ringd/vnode/internal/records"
 )
 
 // The id of an exactly-once request is stored with its effect: in the sibling, later in Object.Spent, or in the key of
@@ -35,12 +33,12 @@ func (p *partition) checkNotExpired(w replica.Write) error {
 		return replica.Errorf(replica.KindStorage, "member %v lost its data of partition %d, and can't tell yet whether the request was carried out", p.view.Self, p.id)
 	case drawn.After(now.Add(p.x.config.MaxSkew)):
 		return replica.Invalid("request_id", "was drawn %v from now: set the client's clock right", drawn.Sub(now).Round(time.Second))
-	case drawn.After(p.closedUpTo):
+	case drawn.After(p.history.ClosedUpTo()):
 		return nil
 	case drawn.After(now.Add(-window)):
 		// The clock was ahead when this vnode closed the time. The other owners have not closed it yet, and may take
 		// the request.
-		return replica.Errorf(replica.KindNotOwner, "member %v can't take requests that are to have their effect once before its clock reaches %v, which it has reached before", p.view.Self, p.closedUpTo.Add(window).UTC())
+		return replica.Errorf(replica.KindNotOwner, "member %v can't take requests that are to have their effect once before its clock reaches %v, which it has reached before", p.view.Self, p.history.ClosedUpTo().Add(window).UTC())
 	default:
 		return replica.Invalid("request_id", "has expired: it was drawn %v ago, and ids are remembered for %v (once_window). Nothing was done now; whether an earlier attempt was carried out, nobody can tell", now.Sub(drawn).Round(time.Second), window)
 	}
@@ -88,45 +86,15 @@ func (p *partition) closeExpired() {
 	if window == 0 {
 		return
 	}
-	if upTo := p.view.TimeReached.Add(-window); upTo.Sub(p.closedUpTo) > window/closingsPerWindow {
-		p.closeUpTo(upTo)
+	if upTo := p.view.TimeReached.Add(-window); upTo.Sub(p.history.ClosedUpTo()) > window/closingsPerWindow {
+		p.history.CloseUpTo(upTo)
 	}
 }
 
-func (p *partition) closeUpTo(upTo time.Time) {
-	if upTo.After(p.closedUpTo) {
-		p.closedUpTo = upTo
-		p.batch.Set(records.PartitionKey(p.id, recordClosed), records.Seal(binary.BigEndian.AppendUint64([]byte{records.Version}, uint64(upTo.UnixMilli()))))
-	}
-}
-
-// closedByAll returns the earliest of the closed times of the class's owners, as known from the last comparisons. Every
-// attempt of a request drawn up to then is merged here.
+// closedByAll returns a time such that the vnode has merged every attempt of the requests that were drawn up to then.
 func (p *partition) closedByAll(class int) time.Time {
 	if p.incomplete {
 		return time.Time{}
 	}
-	closed := p.closedUpTo
-	for _, id := range p.view.OwnersOf(p.id, class) {
-		if id != p.view.Self && p.peers[id].closedUpTo.Before(closed) {
-			closed = p.peers[id].closedUpTo
-		}
-	}
-	return closed
-}
-
-// loadClosed loads the closed time. If its record is corrupt, any time up to now may have been closed.
-func (p *partition) loadClosed() error {
-	encoded, found, err := p.batch.Lookup(records.PartitionKey(p.id, recordClosed))
-	if err != nil || !found {
-		return err
-	}
-	body, err := records.Unseal(encoded)
-	if err != nil || len(body) != 8 {
-		p.notice(NoticeReadFailed, "the closed time can't be read")
-		p.closeUpTo(p.view.TimeOfDay)
-		return nil
-	}
-	p.closedUpTo = time.UnixMilli(int64(binary.BigEndian.Uint64(body)))
-	return nil
+	return p.history.ClosedByAll(class)
 }

@@ -25,7 +25,7 @@ func (p *partition) readRange(m replica.Range) error {
 	if m.Index != "" {
 		scanNames = p.scanIndex
 	}
-	answer := replica.PartsAnswer{Seen: p.asOwner.merged(), Imported: p.asOwner.imported.Of(m.Type).Writes, Done: true}
+	answer := replica.PartsAnswer{Seen: p.history.Seen(), Imported: p.history.Imported().Of(m.Type).Writes, Done: true}
 	limit, room := p.batch.Limit(m.Limit), min(m.BytesMax, p.x.config.AnswerBytes)
 	if err := scanNames(&m, scan, func(name string, s records.Stored) bool {
 		if len(answer.Names) == limit || room < 0 {

@@ -104,7 +104,7 @@ func (p *partition) reapKey(k replica.Key, answer *replica.ReapAnswer) error {
 		p.batch.Delete(records.GraveKey(p.id, k))
 		return nil
 	}
-	seen := p.known(k)
+	seen := p.history.Known(k)
 	if !p.view.IsForgettable(k, s.Object, seen) {
 		// The tree must have the key's entry as long as seen does not cover the deletion. The entry is missing if the
 		// vnode removed it earlier, and then emptied seen because it lost data. checkObject puts it back.
@@ -116,7 +116,7 @@ func (p *partition) reapKey(k replica.Key, answer *replica.ReapAnswer) error {
 		case s.Object.MustBeKept() || p.view.IsRetained(k, s.Object):
 		case s.Object.IsRegister():
 			p.toClose = p.toClose.Join(s.Object.ToForget())
-		case p.isComparedSince(t.Class, s.Object) && !p.seenByAny(t.Class, k).Dominates(s.Object.Context):
+		case p.history.IsComparedSince(t.Class, s.Object) && !p.history.SeenByAny(t.Class, k).Dominates(s.Object.Context):
 			answer.Stuck++
 		}
 		return nil
@@ -127,7 +127,7 @@ func (p *partition) reapKey(k replica.Key, answer *replica.ReapAnswer) error {
 	isNeeded := p.incomplete
 	if !p.slot.isCopy {
 		// The tombstone also stays while it has ids of exactly-once requests of which an attempt may still arrive.
-		isNeeded = isNeeded || s.Object.Remembers(p.closedByAll(t.Class)) || !p.haveAllSeen(t.Class, k, s.Object.ToForget())
+		isNeeded = isNeeded || s.Object.Remembers(p.closedByAll(t.Class)) || !p.history.HaveAllSeen(t.Class, k, s.Object.ToForget())
 	}
 	if isNeeded {
 		answer.Kept++

@@ -6,39 +6,21 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/vnode/internal/history"
 )
 
 // newSibling returns the sibling that a write with the context ctx adds to before. It has the next dot, and a timestamp
 // after those of the siblings in before. It also returns the siblings that have to stay although the write is blind.
-func (p *partition) newSibling(h *history, class int, before causal.Object, ctx causal.Context, m *replica.Coordinate) (causal.Sibling, []causal.Sibling, error) {
+func (p *partition) newSibling(as history.Side, class int, before causal.Object, ctx causal.Context, m *replica.Coordinate) (causal.Sibling, []causal.Sibling, error) {
 	w := &m.Write
-	now := p.view.TimeOfDay
-	clock := p.clock
-	for i := range before.Siblings {
-		observed, err := clock.Observe(before.Siblings[i].Time, now, p.x.config.MaxSkew)
-		if err != nil {
-			p.notice(NoticeSkew, err.Error())
-			continue
-		}
-		clock = observed
-	}
+	stamp := p.history.Stamp(before.Siblings)
 	s := causal.Sibling{
-		Dot: p.nextDot(h, class), Tombstone: w.Delete, ContentType: w.ContentType, Meta: w.Meta,
-		Time: p.stampAfter(clock), Request: w.Request, Expiry: w.Expiry, Once: w.Once,
+		Dot: p.history.NextDot(as, class), Tombstone: w.Delete, ContentType: w.ContentType, Meta: w.Meta,
+		Time: stamp, Request: w.Request, Expiry: w.Expiry, Once: w.Once,
 	}
 	kept, err := setValue(&s, before, ctx, m, p.view.TimeReached.UnixMilli())
 	s.ValueSize = len(s.Value)
 	return s, kept, err
-}
-
-// stampAfter returns a timestamp of the present that is after clock, and advances the vnode's clock to it. While the time
-// is in doubt, the timestamp may be hours ahead. The vnode's clock then stays behind, because it could never go back.
-func (p *partition) stampAfter(clock causal.HLC) causal.HLC {
-	stamp := clock.Next(p.view.TimeOfDay)
-	if p.x.config.Clock.Doubt <= p.x.config.MaxSkew {
-		p.clock = stamp
-	}
-	return stamp
 }
 
 // needsMajority reports whether a write would build on a value in before that other owners may have removed, prolonged or

@@ -6,6 +6,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/vnode/internal/history"
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
@@ -134,4 +135,16 @@ func decodeSlotStatus(record []byte) (SlotStatus, error) {
 		return SlotStatus{}, causal.ErrMalformed
 	}
 	return s, nil
+}
+
+// mayRefuteDropped reports whether another owner can miss a drop that this vnode has. That takes enough owners, and a slot
+// that the vnode owns or is about to serve.
+func (p *partition) mayRefuteDropped() bool {
+	isAboutTo := p.slot.hasArrived && p.view.Moves[p.id].To == p.view.Self
+	return (p.role().IsOwner || isAboutTo) && len(p.view.Ring.Owners(p.id)) >= history.MissableOwners
+}
+
+// refutesDropped reports whether reads depend on this vnode's seen, because another owner may have missed a drop.
+func (p *partition) refutesDropped() bool {
+	return p.mayRefuteDropped() && p.history.HasUnsettledDrops()
 }

@@ -21,7 +21,7 @@ func (p *partition) closeTerms() {
 	}
 	for class := 1; class <= p.view.Classes().Count(); class++ {
 		ballot := causal.BallotsOf(p.toClose, class).Accepted
-		if ballot != 0 && p.raiseSeen(causal.Ballots{Promised: register.TermEnd(ballot)}, class) {
+		if ballot != 0 && p.history.RaiseSeen(causal.Ballots{Promised: register.TermEnd(ballot)}.Vector(class)) {
 			p.closeTermsAt = p.view.Now.Add(p.x.config.OnceWindow / closingsPerWindow)
 		}
 	}
@@ -39,30 +39,19 @@ func (p *partition) noteMergedTerms() {
 		if !p.view.Classes().Holds(role.Slot, class) {
 			continue
 		}
-		closed := causal.BallotsOf(p.asOwner.merged(), class).Promised
+		closed := causal.BallotsOf(p.history.Seen(), class).Promised
 		for _, id := range p.view.OwnersOf(p.id, class) {
-			other := p.peers[id]
+			other := p.history.Peer(id)
 			switch {
 			case id == p.view.Self:
-			case other.life != p.life || other.owners != owners || !other.isComplete:
+			case other.Life != p.life || other.OwnersChanged != owners || !other.IsComplete:
 				closed = 0
 			default:
-				closed = min(closed, causal.BallotsOf(other.seen, class).Promised)
+				closed = min(closed, causal.BallotsOf(other.Seen, class).Promised)
 			}
 		}
-		p.raiseSeen(causal.Ballots{Accepted: closed}, class)
+		p.history.RaiseSeen(causal.Ballots{Accepted: closed}.Vector(class))
 	}
-}
-
-// raiseSeen adds ballots to seen, and reports whether that changed it.
-func (p *partition) raiseSeen(b causal.Ballots, class int) bool {
-	v := b.Vector(class)
-	if p.asOwner.merged().Dominates(v) {
-		return false
-	}
-	p.asOwner.addSeen(v)
-	p.saveSeen()
-	return true
 }
 
 // strictOwners returns the highest n among the strict bucket types that this member's slot holds, or 0 if it holds none.

@@ -152,7 +152,7 @@ func (p *partition) stateOf(r *scanned) (class int, e entryState, err error) {
 	if s.Object.Live() {
 		return t.Class, liveEntry(s.Object.Digest()), nil
 	}
-	e, _, err = p.checkEntry(t.Class, r.key, s.Object, p.known(r.key))
+	e, _, err = p.checkEntry(t.Class, r.key, s.Object, p.history.Known(r.key))
 	return t.Class, e, err
 }
 
@@ -166,7 +166,7 @@ func (p *partition) stateOfUnknown(r *scanned) (class int, e entryState, err err
 	}
 	if o.Live() {
 		// The dot of another site has that site's class.
-		class = cmp.Or(p.asOwner.imported.Of(r.key.Type).Class, replica.ClassOf(o.Siblings[0].Dot.Actor))
+		class = cmp.Or(p.history.Imported().Of(r.key.Type).Class, replica.ClassOf(o.Siblings[0].Dot.Actor))
 		return class, liveEntry(o.Digest()), nil
 	}
 	for class := 1; class <= p.view.ClassesStored(); class++ {

@@ -28,6 +28,8 @@ type View struct {
 	TimeOfDay time.Time
 	// TimeReached is the earliest that the true time can be. It decides what has expired, or is old enough to be dropped.
 	TimeReached time.Time
+	// Doubt is the difference between TimeOfDay and TimeReached.
+	Doubt time.Duration
 
 	// RefusesWrites is set if the disk is nearly full. RefusesDeletions is set too if it lacks even the room for deletions.
 	RefusesWrites, RefusesDeletions bool

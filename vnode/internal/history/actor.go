@@ -1,0 +1,225 @@
+package history
+
+import (
+	"encoding/binary"
+	"slices"
+	"strconv"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/vnode/internal/records"
+)
+
+// actor issues the dots for the writes to one class of keys.
+//
+// Invariant: counter is the highest counter that was ever issued under id. A crash may lose the latest counters. So after a
+// restart, the vnode reuses an actor only if all of the following holds:
+//
+//   - The actor's record says that the member stopped cleanly.
+//   - The agreed state confirms that this start directly follows the start that wrote the record.
+//   - The cluster shares no bucket type with another site. Otherwise the whole cluster may have been restored from a backup,
+//     while the other site still has later dots.
+type actor struct {
+	id      causal.Actor // zero if the next dot needs a new actor
+	counter uint64       // of the last dot
+	// isUnsaved is set if the open batch has dots of the actor, but not yet the actor's record.
+	isUnsaved bool
+}
+
+func (s *side) actor(class int) *actor {
+	for len(s.actors) <= class {
+		s.actors = append(s.actors, actor{})
+	}
+	return &s.actors[class]
+}
+
+// Actor returns the actor that issues the owner's dots for a class. It returns 0 if the next dot needs a new actor.
+func (h *History) Actor(class int) causal.Actor { return h.sides[Owner].actor(class).id }
+
+// NextDot returns the dot for a new write to a key of the class.
+func (h *History) NextDot(as Side, class int) causal.Dot {
+	s := &h.sides[as]
+	a := s.actor(class)
+	if a.id == 0 {
+		*a = actor{id: replica.NewActor(h.group.config.Random(), class)}
+		h.noteRecent(as, a.id)
+		// The record of the new actor overwrites that of the former one, so the stored seen has to cover the former one's dots.
+		h.saveSeen()
+		h.batch.Report(records.Event{Kind: records.NewActor})
+	}
+	a.isUnsaved = true
+	if !h.isUnsaved {
+		h.isUnsaved = true
+		h.group.unsaved = append(h.group.unsaved, h)
+	}
+	return s.advance(a)
+}
+
+// NextUnsavedDot is like NextDot for the side Owner, but does not store the actor's counter. So the dot must not name a
+// write. The class must have an actor.
+func (h *History) NextUnsavedDot(class int) causal.Dot {
+	s := &h.sides[Owner]
+	return s.advance(s.actor(class))
+}
+
+func (s *side) advance(a *actor) causal.Dot {
+	a.counter++
+	s.all = nil
+	return causal.Dot{Actor: a.id, Counter: a.counter}
+}
+
+// Stamp returns the timestamp for a new write. It is later than the timestamps of the given siblings, except for those
+// that are more than Config.MaxSkew in the future.
+func (h *History) Stamp(siblings []causal.Sibling) causal.HLC {
+	clock, now, maxSkew := h.clock, h.view.TimeOfDay, h.group.config.MaxSkew
+	for i := range siblings {
+		observed, err := clock.Observe(siblings[i].Time, now, maxSkew)
+		if err != nil {
+			h.batch.Report(records.Event{Kind: records.Skew, Detail: err.Error()})
+			continue
+		}
+		clock = observed
+	}
+	stamp := clock.Next(now)
+	// While the time is in doubt, the timestamp may be hours ahead. The clock must not follow it, because the clock can never
+	// go back.
+	if h.view.Doubt <= maxSkew {
+		h.clock = stamp
+	}
+	return stamp
+}
+
+// RetireActors ends the use of all present actors. New actors issue the next dots.
+func (h *History) RetireActors() {
+	h.sides[Owner].retire()
+	h.sides[Fallback].retire()
+}
+
+func (s *side) retire() { s.seen, s.actors, s.pasts = s.merged(), nil, nil }
+
+// CheckDots checks a context that came in a message. The context may have a dot of a present actor that the vnode does not
+// remember issuing. The vnode's disk was then rolled back, for example to a backup. The vnode takes new actors, so that it
+// issues no dot twice.
+func (h *History) CheckDots(context causal.Vector) {
+	if h.sides[Owner].isBehind(context) || h.sides[Fallback].isBehind(context) {
+		h.batch.Report(records.Event{Kind: records.OwnDots})
+		h.RetireActors()
+	}
+}
+
+// isBehind reports whether context has a higher counter for one of the present actors than the actor itself has.
+func (s *side) isBehind(context causal.Vector) bool {
+	return slices.ContainsFunc(s.actors, func(a actor) bool { return a.id != 0 && context.Get(a.id) > a.counter })
+}
+
+// SaveActors writes the counters of the actors that have issued dots into the open batch. So if a dot survives a crash, its
+// counter survives too.
+func (g *Group) SaveActors() {
+	for _, h := range g.unsaved {
+		h.isUnsaved = false
+		for _, as := range Sides {
+			for class, a := range h.sides[as].actors {
+				if a.isUnsaved {
+					h.saveActor(as, class, false)
+				}
+			}
+		}
+	}
+	g.unsaved = g.unsaved[:0]
+}
+
+// MarkCleanStop records that the counters of the actors are final. Call Group.SaveActors first.
+func (h *History) MarkCleanStop() {
+	for _, as := range Sides {
+		for class, a := range h.sides[as].actors {
+			if a.id != 0 {
+				h.saveActor(as, class, true)
+			}
+		}
+	}
+}
+
+func (h *History) actorKey(as Side, class int) []byte {
+	return h.key(actorRecords[as] + strconv.Itoa(class))
+}
+
+func (h *History) saveActor(as Side, class int, isClean bool) {
+	a := h.sides[as].actor(class)
+	a.isUnsaved = false
+	h.batch.SetOften(h.actorKey(as, class), actorRecord{
+		isClean: isClean, actor: a.id, counter: a.counter, clock: h.clock, startCount: h.group.config.StartCount,
+	}.encode())
+}
+
+// LoadActor loads the stored actor of a class. The vnode goes on using that actor if the invariant of actors allows it.
+// Otherwise LoadActor only adds the actor's dots to seen.
+//
+// IsLost reports that the record is corrupt, so seen may lack dots that the vnode has issued. The caller deals with that,
+// and calls DeleteActor.
+func (h *History) LoadActor(as Side, class int) (isLost bool, err error) {
+	encoded, found, err := h.batch.Lookup(h.actorKey(as, class))
+	if err != nil || !found {
+		return false, err
+	}
+	r, err := decodeActorRecord(encoded)
+	if err != nil {
+		h.batch.ReportUnreadable("actor record: " + err.Error())
+		return true, nil
+	}
+	h.clock = max(h.clock, r.clock)
+	if r.actor != 0 {
+		h.noteRecent(as, r.actor)
+	}
+	s, config := &h.sides[as], &h.group.config
+	r.isClean = r.isClean && !h.view.HasShared()
+	if r.isClean && config.Proven && r.startCount+1 == config.StartCount {
+		*s.actor(class) = actor{id: r.actor, counter: r.counter}
+	} else if r.counter > 0 {
+		s.seen = s.seen.With(causal.Dot{Actor: r.actor, Counter: r.counter})
+	}
+	s.all = nil
+	return false, nil
+}
+
+// DeleteActor deletes the record of the actor of a class.
+func (h *History) DeleteActor(as Side, class int) { h.batch.Delete(h.actorKey(as, class)) }
+
+// actorRecord is the stored form of an actor.
+type actorRecord struct {
+	isClean    bool // the member stopped cleanly, so counter is final
+	actor      causal.Actor
+	counter    uint64 // of the last dot that was issued up to the batch of this record
+	clock      causal.HLC
+	startCount uint64 // Config.StartCount when the record was written
+}
+
+const actorRecordBytes = 1 + 1 + 4*8 + 4
+
+// encode returns the record. It has the version, isClean, the other four fields as big-endian numbers, and a checksum.
+func (r actorRecord) encode() []byte {
+	b := append(make([]byte, 0, actorRecordBytes), records.Version, 0)
+	if r.isClean {
+		b[1] = 1
+	}
+	for _, n := range [...]uint64{uint64(r.actor), r.counter, uint64(r.clock), r.startCount} {
+		b = binary.BigEndian.AppendUint64(b, n)
+	}
+	return records.Seal(b)
+}
+
+func decodeActorRecord(record []byte) (actorRecord, error) {
+	body, err := records.Unseal(record)
+	if err != nil {
+		return actorRecord{}, err
+	}
+	if len(record) != actorRecordBytes || body[0] > 1 {
+		return actorRecord{}, causal.ErrMalformed
+	}
+	return actorRecord{
+		isClean:    body[0] == 1,
+		actor:      causal.Actor(binary.BigEndian.Uint64(body[1:])),
+		counter:    binary.BigEndian.Uint64(body[9:]),
+		clock:      causal.HLC(binary.BigEndian.Uint64(body[17:])),
+		startCount: binary.BigEndian.Uint64(body[25:]),
+	}, nil
+}

@@ -1,0 +1,51 @@
+package history
+
+import (
+	"encoding/binary"
+	"time"
+
+	"github.com/ringd/ringd/vnode/internal/records"
+)
+
+// The id of an exactly-once request contains the time at which the client drew it. An owner *closes* a time: it durably
+// promises to issue no more dots for requests that were drawn up to then. A request's id may be forgotten once all owners
+// have closed its time. The whole procedure is described in vnode/once.go.
+
+// ClosedUpTo returns the time that this vnode has closed.
+func (h *History) ClosedUpTo() time.Time { return h.closedUpTo }
+
+// CloseUpTo closes a time, unless the vnode has closed a later one.
+func (h *History) CloseUpTo(upTo time.Time) {
+	if upTo.After(h.closedUpTo) {
+		h.closedUpTo = upTo
+		h.batch.Set(h.key(closedRecord), records.Seal(records.EncodeNumber(uint64(upTo.UnixMilli()))))
+	}
+}
+
+// ClosedByAll returns the latest time that all owners of the class have closed, according to their last reports.
+func (h *History) ClosedByAll(class int) time.Time {
+	closed := h.closedUpTo
+	for _, id := range h.ownersOf(class) {
+		if id != h.view.Self && h.peers[id].ClosedUpTo.Before(closed) {
+			closed = h.peers[id].ClosedUpTo
+		}
+	}
+	return closed
+}
+
+// LoadClosed loads the closed time. If its record is corrupt, LoadClosed closes the present time, because the lost time
+// can't have been later.
+func (h *History) LoadClosed() error {
+	encoded, found, err := h.batch.Lookup(h.key(closedRecord))
+	if err != nil || !found {
+		return err
+	}
+	body, err := records.Unseal(encoded)
+	if err != nil || len(body) != 8 {
+		h.batch.ReportUnreadable("the closed time can't be read")
+		h.CloseUpTo(h.view.TimeOfDay)
+		return nil
+	}
+	h.closedUpTo = time.UnixMilli(int64(binary.BigEndian.Uint64(body)))
+	return nil
+}

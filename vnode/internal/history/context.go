@@ -1,0 +1,65 @@
+package history
+
+import (
+	"maps"
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+)
+
+// past is an earlier state of a key with a long context, and the time when the vnode had that state.
+type past struct {
+	causal.Past
+	at time.Time
+}
+
+const (
+	// pastsMax bounds the number of keys for which a vnode remembers a past.
+	pastsMax = 256
+	// pastAge is the age at which a past may be dropped to make room for others. It is normally long enough for
+	// several comparisons with all owners.
+	pastAge = 10 * time.Minute
+)
+
+// ShortenContext returns the object after, without the entries of its context that no owner needs any more. Before and
+// after are the objects of k without and with a new write. A member that has crashed writes under a new actor, so each crash
+// would otherwise leave an entry in the context for ever.
+//
+// An entry can go once all owners have seen the writes that replaced it. The vnode learns that from comparisons, about once
+// a minute. If a key is written more often, the vnode never finds that all owners have seen the key's latest state. So the
+// vnode remembers an earlier state of the key, and waits until all owners have seen that state.
+func (h *History) ShortenContext(class int, k replica.Key, before, after causal.Object) causal.Object {
+	known, s := h.seenByAll(class), &h.sides[Owner]
+	now := past{causal.PastOf(before, known), h.view.Now}
+	then, isRemembered := s.pasts[k]
+	if isRemembered && then.IsCovered(known) {
+		after = causal.Shed(then.Past, before, after, known)
+		delete(s.pasts, k)
+		isRemembered = false
+	}
+	if now.IsCovered(known) {
+		return causal.Shed(now.Past, before, after, known)
+	}
+	if !isRemembered {
+		s.remember(k, now)
+	}
+	return after
+}
+
+// remember keeps p as the past of k. It does nothing if there are pastsMax pasts already, all younger than pastAge.
+func (s *side) remember(k replica.Key, p past) {
+	if len(s.pasts) >= pastsMax {
+		maps.DeleteFunc(s.pasts, func(_ replica.Key, old past) bool { return p.at.Sub(old.at) > pastAge })
+	}
+	if len(s.pasts) >= pastsMax {
+		return
+	}
+	if s.pasts == nil {
+		s.pasts = make(map[replica.Key]past)
+	}
+	s.pasts[k] = p
+}
+
+// ForgetPasts discards the earlier states of keys that ShortenContext has remembered.
+func (h *History) ForgetPasts() { h.sides[Owner].pasts = nil }

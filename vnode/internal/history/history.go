@@ -1,0 +1,94 @@
+package history
+
+import (
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/vnode/internal/records"
+	"github.com/ringd/ringd/vnode/internal/view"
+)
+
+// Config has the settings of histories. Its fields are described at vnode.Config.
+type Config struct {
+	StartCount uint64
+	Proven     bool
+	Random     func() uint64
+	MaxSkew    time.Duration
+}
+
+// Group is what the histories of one executor share.
+type Group struct {
+	view   *view.View
+	config Config
+	// unsaved are the histories whose actors have issued dots in the open batch.
+	unsaved []*History
+}
+
+// NewGroup returns a group without histories.
+func NewGroup(v *view.View, config Config) *Group { return &Group{view: v, config: config} }
+
+// Side says in which role a vnode has merged a write. A vnode keeps a separate seen and separate actors for each side.
+type Side uint8
+
+const (
+	// Owner is the side of the objects that the vnode stores.
+	Owner Side = iota
+	// Fallback is the side of the writes that the vnode has coordinated as a fallback, and keeps as hints.
+	Fallback
+)
+
+// Sides lists both sides.
+var Sides = [...]Side{Owner, Fallback}
+
+// History is the history of one vnode.
+type History struct {
+	group *Group
+	view  *view.View
+	batch *records.Batch
+
+	sides [len(Sides)]side
+	// isUnsaved is set while the history is in Group.unsaved.
+	isUnsaved bool
+	// clock is the last timestamp that the vnode gave to a write.
+	clock causal.HLC
+	// imported covers the merged writes of other sites (see imported.go). It has the same invariant as side.seen.
+	imported replica.Imports
+	// closedUpTo is the closed time (see closed.go). Invariant: it never decreases, and it is on disk before another member
+	// learns it.
+	closedUpTo time.Time
+	// peers has what each other owner reported in its last comparison with this vnode.
+	peers map[ring.MemberID]Peer
+}
+
+// side is the state of one Side.
+type side struct {
+	actors []actor // by class
+	// seen covers the merged writes of other members, and those of this side's former actors. It leaves out the present
+	// actors, whose counters have records of their own. Invariant: seen never reaches the disk before the writes that it
+	// covers, and it is emptied when data is lost.
+	seen causal.Vector
+	// all caches the result of merged. It is nil if that result has to be computed again.
+	all causal.Vector
+	// pasts has earlier states of keys with long contexts (see ShortenContext). Only the side Owner uses it.
+	pasts map[replica.Key]past
+	// recent has the actors that were created or loaded since the start. Only the side Fallback uses it.
+	recent map[causal.Actor]bool
+}
+
+// New returns the empty history of the vnode that b belongs to. To continue a stored history, call LoadSeen, LoadImported,
+// LoadClosed and LoadActor, in this order.
+func (g *Group) New(b *records.Batch) *History {
+	return &History{group: g, view: g.view, batch: b, peers: make(map[ring.MemberID]Peer)}
+}
+
+// The names of a history's records. The arrays have a name for each side.
+var (
+	seenRecords  = [...]string{Owner: "seen", Fallback: "lent"}
+	actorRecords = [...]string{Owner: "actor.", Fallback: "lent."} // followed by the class
+)
+
+const importedRecord, closedRecord = "imported", "closed"
+
+func (h *History) key(record string) []byte { return records.PartitionKey(h.batch.ID, record) }

@@ -1,0 +1,88 @@
+package history
+
+import (
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+)
+
+// Peer is what another owner reported in its last comparison with this vnode.
+type Peer struct {
+	Seen       causal.Vector // as it was on that owner's disk
+	Imported   replica.Imports
+	ClosedUpTo time.Time
+	IsComplete bool
+
+	// ComparedAt is the time of the comparison, and Life was this vnode's life at that time.
+	ComparedAt time.Time
+	Life       uint64
+	// OwnersChanged is the epoch in which the partition's owners had last changed before the comparison.
+	OwnersChanged ring.Epoch
+}
+
+// Peer returns the last report of another owner. It returns the zero value if there is none.
+func (h *History) Peer(id ring.MemberID) Peer { return h.peers[id] }
+
+// NotePeer keeps the report of another owner at the end of a comparison.
+func (h *History) NotePeer(id ring.MemberID, report Peer) {
+	h.peers[id] = report
+	h.settleDrops()
+}
+
+// ForgetPeers discards the reports of all other owners.
+func (h *History) ForgetPeers() { clear(h.peers) }
+
+func (h *History) ownersOf(class int) []ring.MemberID { return h.view.OwnersOf(h.batch.ID, class) }
+
+// HaveAllSeen reports whether every other owner of the class has durably merged the writes of k that context covers,
+// according to its last report.
+func (h *History) HaveAllSeen(class int, k replica.Key, context causal.Vector) bool {
+	for _, id := range h.ownersOf(class) {
+		if id != h.view.Self && !h.knownBy(id, k).Dominates(context) {
+			return false
+		}
+	}
+	return true
+}
+
+// knownBy is like Known for another owner, according to its last report.
+func (h *History) knownBy(id ring.MemberID, k replica.Key) causal.Vector {
+	return h.withImported(h.peers[id].Seen, h.peers[id].Imported, k)
+}
+
+// seenByAll returns the writes that every owner of the class has durably seen, as far as this vnode knows.
+func (h *History) seenByAll(class int) causal.Vector {
+	seen := h.Seen()
+	for _, id := range h.ownersOf(class) {
+		if id != h.view.Self {
+			seen = seen.Meet(h.peers[id].Seen)
+		}
+	}
+	return seen
+}
+
+// SeenByAny returns the writes of k that at least one owner of the class has seen, as far as this vnode knows.
+func (h *History) SeenByAny(class int, k replica.Key) causal.Vector {
+	seen := h.Known(k)
+	for _, id := range h.ownersOf(class) {
+		seen = seen.Join(h.knownBy(id, k))
+	}
+	return seen
+}
+
+// IsComparedSince reports whether this vnode was compared with every other owner of the class after o was written. The
+// result is only as exact as the members' clocks.
+func (h *History) IsComparedSince(class int, o causal.Object) bool {
+	var last causal.HLC
+	for i := range o.Siblings {
+		last = max(last, o.Siblings[i].Time)
+	}
+	for _, id := range h.ownersOf(class) {
+		if id != h.view.Self && !h.peers[id].ComparedAt.After(last.Time()) {
+			return false
+		}
+	}
+	return true
+}
