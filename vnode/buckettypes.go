@@ -1,7 +1,6 @@
 package vnode
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/ringd/ringd/crdt"
@@ -28,7 +27,7 @@ func updateTypes(types map[string]view.Type, e Installed) {
 	updateDeprecated(types, e)
 }
 
-// installTypes takes over the bucket types of a newer agreed state, and notes whether their indexes have changed.
+// installTypes takes over the bucket types of a newer agreed state.
 func (x *Executor) installTypes(e Installed) {
 	updateTypes(x.view.Types, e)
 	for name, deleted := range e.DeletedTypes {
@@ -38,14 +37,5 @@ func (x *Executor) installTypes(e Installed) {
 			delete(x.view.Types, name)
 		}
 	}
-	var indexes []indexID
-	for _, bucketType := range slices.Sorted(maps.Keys(x.view.Types)) {
-		for _, name := range x.view.Types[bucketType].Indexes {
-			indexes = append(indexes, indexID{bucketType, name})
-		}
-	}
-	if !slices.Equal(indexes, x.indexes) {
-		x.indexes = indexes
-		x.indexChanges++
-	}
+	x.indexes.Update()
 }

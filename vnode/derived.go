@@ -52,7 +52,7 @@ func (p *partition) index(k replica.Key, before, after causal.Object, known caus
 			return err
 		}
 	}
-	if err := p.changeTerms(k, t.Indexes, before, after); err != nil {
+	if err := p.indexes.Change(k, t.Indexes, before, after); err != nil {
 		return err
 	}
 	p.changeEntry(t.Class, k, old, entryState{!p.view.IsForgettable(k, after, known), after.Digest(), after.Live()})
@@ -139,7 +139,7 @@ func (p *partition) loseData() {
 	p.history.AddSeen(promises)
 	p.counters, p.campaigns = nil, nil
 	p.x.versions.Drop(uint32(p.id)) // it may have records that the disk has lost
-	p.resetIndexes()
+	p.indexes.Reset()
 	if p.slot.isCopy || refutedDropped {
 		p.becomeIncomplete()
 	}

@@ -22,7 +22,7 @@ func (p *partition) dropBucket(m replica.DropBucket) error {
 	} else {
 		p.history.MarkDrop(p.view.Types[m.From.Type].Class)
 	}
-	page, isAll, err := p.batch.Collect(lower, upper, limit, len(p.indexes) > 0)
+	page, isAll, err := p.batch.Collect(lower, upper, limit, p.indexes.Any())
 	if err != nil {
 		return err
 	}

@@ -15,7 +15,6 @@ const (
 	recordHintChecksum = "hints.crc"
 	recordTrees        = "trees"
 	recordSparse       = "sparse"
-	recordIndexes      = "indexes"
 	recordCleared      = "cleared." // and the bucket type
 	recordRoots        = "roots"
 )

@@ -23,7 +23,7 @@ func (p *partition) readRange(m replica.Range) error {
 	}
 	scanNames := p.scanKeys
 	if m.Index != "" {
-		scanNames = p.scanIndex
+		scanNames = p.indexes.Scan
 	}
 	answer := replica.PartsAnswer{Seen: p.history.Seen(), Imported: p.history.Imported().Of(m.Type).Writes, Done: true}
 	limit, room := p.batch.Limit(m.Limit), min(m.BytesMax, p.x.config.AnswerBytes)
@@ -75,4 +75,14 @@ func (p *partition) scannerFor(reverse bool) (records.Scanner, error) {
 	return func(lower, upper []byte, yield func(key, value []byte) bool) error {
 		return p.batch.ScanReverse(engine, lower, upper, yield)
 	}, nil
+}
+
+// buildIndexes continues the build of the secondary indexes. The answer waits for the sync, so a build goes no faster than
+// the disk.
+func (p *partition) buildIndexes() error {
+	isDone, err := p.indexes.Build()
+	if err == nil {
+		p.answerAfterAll(replica.WorkAnswer{Done: isDone})
+	}
+	return err
 }

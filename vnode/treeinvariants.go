@@ -101,3 +101,17 @@ func (p *partition) checkInvariants(objects map[replica.Key]causal.Object, entri
 	}
 	return nil
 }
+
+// CheckIndexes is CheckTrees for secondary indexes: it compares them with indexes that are built anew.
+func (x *Executor) CheckIndexes(engine storage.Reader, partitions ...uint32) error {
+	for id := range x.ids() {
+		p := x.partitions[id]
+		if p == nil || x.hasFailed() || len(partitions) > 0 && !slices.Contains(partitions, uint32(id)) {
+			continue
+		}
+		if wrong := p.indexes.WrongEntries(engine); len(wrong) > 0 {
+			return fmt.Errorf("the secondary indexes of partition %d differ from those built anew in the entries %q", id, wrong)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,92 @@
+package indexes
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/internal/format/term"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
+)
+
+// Change updates the named indexes when the object of k changes from before to after. A value that either object lacks
+// must still be stored apart. If such a value is damaged, Change resets all indexes instead.
+func (ix *Indexes) Change(k replica.Key, names []string, before, after causal.Object) error {
+	if len(names) == 0 {
+		return nil
+	}
+	before, err := ix.batch.WithValues(k, before)
+	if err == nil {
+		after, err = ix.batch.WithValues(k, after.WithValuesOf(before))
+	}
+	if records.IsCorrupt(err) {
+		ix.Reset()
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	old, next := term.ValuesOf(before.Siblings), term.ValuesOf(after.Siblings)
+	for _, index := range names {
+		had, has := term.Codes(old.Terms(index)), term.Codes(next.Terms(index))
+		for _, code := range had {
+			if _, stays := slices.BinarySearch(has, code); !stays {
+				ix.batch.Delete(ix.entryKey(k, index, code))
+			}
+		}
+		for _, code := range has {
+			if _, isListed := slices.BinarySearch(had, code); !isListed {
+				ix.batch.Set(ix.entryKey(k, index, code), nil)
+			}
+		}
+	}
+	return nil
+}
+
+// entryKey returns the key of an entry. The caller should not keep it for longer than the open batch.
+func (ix *Indexes) entryKey(k replica.Key, index string, code term.Code) []byte {
+	var space [192]byte // no allocation for most keys
+	return ix.batch.Copy(storage.AppendTermKey(space[:0], uint32(ix.batch.ID), []byte(k.Type), []byte(index), []byte(k.Bucket), []byte(code.Entry(k.Key))))
+}
+
+// Scan calls yield for the entries in the range of m, each with its object, until yield returns false. It returns an error
+// while the index is being built. If an entry contradicts its object, Scan resets all indexes and returns that error too.
+func (ix *Indexes) Scan(m *replica.Range, scan records.Scanner, yield func(name string, s records.Stored) bool) error {
+	if err := ix.checkBuilt(indexID{m.Type, m.Index}); err != nil {
+		return err
+	}
+	head, upper := storage.TermsRange(uint32(ix.batch.ID), m.Type, m.Index, m.Bucket)
+	if m.Keys.To != "" {
+		upper = append(bytes.Clone(head), m.Keys.To...)
+	}
+	var names []string
+	if err := scan(append(bytes.Clone(head), m.Keys.From...), upper, func(key, _ []byte) bool {
+		names = append(names, string(key[len(head):]))
+		return len(names) <= ix.batch.Limit(m.Limit)
+	}); err != nil {
+		return err
+	}
+	codes := make(map[string][]term.Code) // by key; only for objects whose values are all inline
+	for _, name := range names {
+		code, key, malformed := term.CutEntry(name)
+		k := replica.Key{Type: m.Type, Bucket: m.Bucket, Key: key}
+		s, err := ix.batch.Load(k, ix.batch.DiskKey(k))
+		if err != nil {
+			return err
+		}
+		if codes[key] == nil && !records.HasApart(s.Object) {
+			codes[key] = term.Codes(term.ValuesOf(s.Object.Siblings).Terms(m.Index))
+		}
+		if _, isRight := slices.BinarySearch(codes[key], code); malformed != nil || !isRight && !records.HasApart(s.Object) {
+			ix.batch.ReportUnreadable("a secondary index lists a value that is not stored")
+			ix.Reset()
+			return ix.errBuilding(indexID{m.Type, m.Index})
+		}
+		if !yield(name, s) {
+			break
+		}
+	}
+	return nil
+}

@@ -1,0 +1,255 @@
+package indexes
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/sortkey"
+	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
+	"github.com/ringd/ringd/vnode/internal/view"
+)
+
+// A vnode stores which indexes it keeps, and how far each is built. It adjusts that record to the agreed state before it
+// changes any object. So if an index is removed and added again, the vnode builds it anew only if it has stopped updating
+// the index in between.
+
+const statusRecord = "indexes"
+
+// indexID names an index.
+type indexID struct{ bucketType, name string }
+
+// status says how far an index is built.
+type status struct {
+	indexID
+	// next is the key of storage at which the build continues. Objects from there on may lack their entries. Next is empty
+	// once the index is built.
+	next []byte
+}
+
+func (s status) isBuilding() bool { return len(s.next) > 0 }
+
+// Group is what the vnodes of one executor share: the list of the indexes that the agreed state asks for.
+type Group struct {
+	view   *view.View
+	wanted []indexID
+	// changes counts how often wanted has changed.
+	changes int
+}
+
+// NewGroup returns a group that wants no indexes until Update is called.
+func NewGroup(v *view.View) *Group { return &Group{view: v} }
+
+// Update takes the wanted indexes from the bucket types of the view. Call it whenever these have changed.
+func (g *Group) Update() {
+	var wanted []indexID
+	for _, bucketType := range slices.Sorted(maps.Keys(g.view.Types)) {
+		for _, name := range g.view.Types[bucketType].Indexes {
+			wanted = append(wanted, indexID{bucketType, name})
+		}
+	}
+	if !slices.Equal(wanted, g.wanted) {
+		g.wanted = wanted
+		g.changes++
+	}
+}
+
+// Indexes are the secondary indexes of one vnode.
+type Indexes struct {
+	group    *Group
+	view     *view.View
+	batch    *records.Batch
+	statuses []status
+	// followed is the value of Group.changes to which statuses were last adjusted.
+	followed int
+}
+
+// New returns the indexes of the vnode that b belongs to. Call Load before anything else.
+func (g *Group) New(b *records.Batch) *Indexes {
+	return &Indexes{group: g, view: g.view, batch: b, followed: -1}
+}
+
+// Load reads how far the indexes are built, and calls Follow. If that record is corrupt, all indexes are built anew.
+func (ix *Indexes) Load() error {
+	record, found, err := ix.batch.Lookup(records.PartitionKey(ix.batch.ID, statusRecord))
+	if err != nil {
+		return err
+	}
+	if found {
+		if ix.statuses, err = decodeStatuses(record); err != nil {
+			ix.batch.ReportUnreadable("secondary indexes: " + err.Error())
+			ix.batch.Clear(storage.TermsRange(uint32(ix.batch.ID)))
+			ix.save()
+		}
+	}
+	ix.Follow()
+	return nil
+}
+
+// Any reports whether the vnode keeps any index.
+func (ix *Indexes) Any() bool { return len(ix.statuses) > 0 }
+
+// Follow removes the indexes that are no longer wanted, and begins the new ones.
+func (ix *Indexes) Follow() {
+	if ix.followed == ix.group.changes {
+		return
+	}
+	ix.followed = ix.group.changes
+	kept, before := make(map[indexID][]byte), encodeStatuses(ix.statuses)
+	for _, s := range ix.statuses {
+		if slices.Contains(ix.view.Types[s.bucketType].Indexes, s.name) {
+			kept[s.indexID] = s.next
+		} else {
+			ix.batch.Clear(storage.TermsRange(uint32(ix.batch.ID), s.bucketType, s.name))
+		}
+	}
+	ix.statuses = nil
+	for _, id := range ix.group.wanted {
+		next, isKept := kept[id]
+		if !isKept {
+			next = ix.begin(id)
+		}
+		ix.statuses = append(ix.statuses, status{id, next})
+	}
+	if !bytes.Equal(before, encodeStatuses(ix.statuses)) {
+		ix.save()
+	}
+}
+
+// begin empties an index, and returns the key of storage at which its build begins. It returns nil if the bucket type has
+// no objects, because the empty index is then complete.
+func (ix *Indexes) begin(id indexID) []byte {
+	ix.batch.Clear(storage.TermsRange(uint32(ix.batch.ID), id.bucketType, id.name))
+	lower, upper := storage.TypeRange(uint32(ix.batch.ID), []byte(id.bucketType))
+	if found, err := ix.batch.HasAny(lower, upper); !found && err == nil {
+		return nil
+	}
+	ix.batch.Report(records.Event{Kind: records.Unindexed})
+	return lower
+}
+
+// Reset empties all indexes, so that Build fills them anew.
+func (ix *Indexes) Reset() {
+	for i := range ix.statuses {
+		ix.statuses[i].next = ix.begin(ix.statuses[i].indexID)
+	}
+	if ix.Any() {
+		ix.save()
+	}
+}
+
+// Build adds a page of objects to the indexes that are being built. It reports whether all indexes are complete.
+func (ix *Indexes) Build() (isDone bool, err error) {
+	if i := slices.IndexFunc(ix.statuses, status.isBuilding); i >= 0 {
+		if err := ix.buildPage(ix.statuses[i]); err != nil {
+			// This index goes to the end of the list, so that a damaged record does not hold up other bucket types.
+			ix.statuses = slices.Concat(ix.statuses[i+1:], ix.statuses[:i+1])
+			return false, err
+		}
+	}
+	return !slices.ContainsFunc(ix.statuses, status.isBuilding), nil
+}
+
+// buildBytes is the size of the values after which a page of a build ends. It is small because a JSON array may have a term
+// for every few bytes.
+const buildBytes = 128 << 10
+
+// buildPage adds a page of objects to all indexes whose build has reached the same key as at. A damaged record stops the
+// build until it is restored, because that record might match any query.
+func (ix *Indexes) buildPage(at status) error {
+	if err := ix.view.CheckRoom(false); err != nil {
+		return err
+	}
+	_, upper := storage.TypeRange(uint32(ix.batch.ID), []byte(at.bucketType))
+	page, isAll, err := ix.batch.Collect(at.next, upper, ix.batch.Limit(records.ShortPage), true)
+	if err != nil {
+		return err
+	}
+	var names []string
+	for _, s := range ix.statuses {
+		if bytes.Equal(s.next, at.next) {
+			names = append(names, s.name)
+		}
+	}
+	size := 0
+	for i, f := range page {
+		if size > buildBytes {
+			page, isAll = page[:i], false
+			break
+		}
+		size += replica.SizeOf(f.Object).Bytes
+		if f.Err == nil {
+			f.Object, f.Err = ix.batch.WithValues(f.Key, f.Object)
+		}
+		if f.Err == nil {
+			f.Err = ix.Change(f.Key, names, causal.Object{}, f.Object)
+		}
+		if f.Err != nil {
+			return f.Err
+		}
+	}
+	var next []byte
+	if !isAll {
+		next = storage.Successor(records.DataKey(ix.batch.ID, page[len(page)-1].Key))
+	}
+	for i := range ix.statuses {
+		if bytes.Equal(ix.statuses[i].next, at.next) {
+			ix.statuses[i].next = next
+		}
+	}
+	ix.save()
+	return nil
+}
+
+// checkBuilt returns an error unless the index lists all objects.
+func (ix *Indexes) checkBuilt(id indexID) error {
+	i := slices.IndexFunc(ix.statuses, func(s status) bool { return s.indexID == id })
+	if i < 0 {
+		return view.ErrOutdated
+	}
+	if ix.statuses[i].isBuilding() {
+		return ix.errBuilding(id)
+	}
+	return nil
+}
+
+func (ix *Indexes) errBuilding(id indexID) error {
+	if err := ix.view.CheckRoom(false); err != nil {
+		return replica.Errorf(replica.KindUnavailable, "the index %q can't be built: %v", id.name, err)
+	}
+	return replica.Errorf(replica.KindUnavailable, "member %v is still building the index %q in partition %d", ix.view.Self, id.name, ix.batch.ID)
+}
+
+func (ix *Indexes) save() {
+	if key := records.PartitionKey(ix.batch.ID, statusRecord); ix.Any() {
+		ix.batch.Set(key, encodeStatuses(ix.statuses))
+	} else {
+		ix.batch.Delete(key)
+	}
+}
+
+// encodeStatuses returns a sealed record. For each index it has the bucket type, the name and next, as parts of a sortkey.
+func encodeStatuses(statuses []status) []byte {
+	b := []byte{records.Version}
+	for _, s := range statuses {
+		b = sortkey.Append(sortkey.Append(sortkey.Append(b, []byte(s.bucketType)), []byte(s.name)), s.next)
+	}
+	return records.Seal(b)
+}
+
+func decodeStatuses(record []byte) (statuses []status, _ error) {
+	body, err := records.Unseal(record)
+	for err == nil && len(body) > 0 {
+		var parts [3][]byte
+		for i := range parts {
+			if parts[i], body, err = sortkey.Cut(body); err != nil {
+				return nil, err
+			}
+		}
+		statuses = append(statuses, status{indexID{string(parts[0]), string(parts[1])}, bytes.Clone(parts[2])})
+	}
+	return statuses, err
+}
