@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/vnode/internal/changelog"
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
@@ -21,25 +22,20 @@ func (p *partition) exportLog(m replica.ExportLog) error {
 		return err
 	}
 	var changed []records.Stored
-	page := changePage{
-		p: p, ask: replica.Changes{Type: c.Type, BytesMax: m.BytesMax}, left: p.x.config.AnswerEntries, isWanted: c.has,
-		at: replica.Position{Told: m.Told.Common(), Last: m.Last, Pass: replica.Pass{Goal: p.history.Seen()}},
-		take: func(s records.Stored) bool {
-			if isTold(c.vectorOf(m.Told, s.Key), s.Object) {
+	answer, err := l.Export(changelog.Export{
+		Told: m.Told.Common(), Last: m.Last, BytesMax: m.BytesMax, IsWanted: c.has,
+		Take: func(s records.Stored) bool {
+			if changelog.IsTold(c.vectorOf(m.Told, s.Key), s.Object) {
 				return false
 			}
 			changed = append(changed, s)
 			return true
 		},
-	}
-	if !page.hasPassed(l.floor) {
-		return c.export(nil, replica.ExportAnswer{LogTooShort: true})
-	}
-	isDone, err := page.readLog(l)
+	})
 	if err != nil {
 		return err
 	}
-	return c.export(changed, replica.ExportAnswer{Done: isDone, Last: page.at.Last})
+	return c.export(changed, answer)
 }
 
 // exportRange answers with the objects in a range of a cell that differ from the reader's.

@@ -7,6 +7,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/changelog"
 	"github.com/ringd/ringd/vnode/internal/history"
 	"github.com/ringd/ringd/vnode/internal/records"
 	"github.com/ringd/ringd/vnode/internal/view"
@@ -22,7 +23,7 @@ import (
 // key that the vnode has merged.
 func (p *partition) followSave(k replica.Key, before, after causal.Object, known causal.Vector) error {
 	// The log comes first. If an index fails afterwards, a log entry without a change does no harm.
-	if isNews(before, after) {
+	if changelog.IsNews(before, after) {
 		if err := p.logNews(k); err != nil {
 			return err
 		}
@@ -114,6 +115,19 @@ func (p *partition) followDamagedRemoval(k replica.Key) error {
 	return nil
 }
 
+// logNews adds a changed key to the change log, if its bucket type has a feed, and wakes the readers of that feed.
+func (p *partition) logNews(k replica.Key) error {
+	if !p.view.Types[k.Type].Feed.IsOn() {
+		return nil
+	}
+	p.x.touch(p.id, k) // even if there is no log, so that the readers move on to another owner
+	l, err := p.changeLog(k.Type)
+	if l == nil {
+		return err
+	}
+	return l.Append(k)
+}
+
 // changeExpiry moves the entry of a key in the expiry index. Old and next are results of lastExpiry.
 func (p *partition) changeExpiry(k replica.Key, old, next int64) {
 	if old == next {
@@ -190,8 +204,7 @@ func (p *partition) forgetType(name string) {
 	for _, r := range storage.TypeRanges(uint32(p.id), []byte(name)) {
 		p.batch.Clear(r.Lower, r.Upper)
 	}
-	p.batch.Clear(storage.ChangeLogRange(uint32(p.id), []byte(name)))
-	delete(p.changeLogs, name)
+	p.logs.Drop(name)
 	p.history.ForgetImported(func(in replica.Imported) bool { return in.Type == name })
 	maps.DeleteFunc(p.campaigns, func(k replica.Key, _ causal.Ballot) bool { return k.Type == name })
 	p.counters = nil
@@ -202,14 +215,14 @@ func (p *partition) forgetType(name string) {
 // cover the dots of their entries.
 func (p *partition) forgetSeen() {
 	p.history.ForgetImported(func(replica.Imported) bool { return true })
-	p.dropChangeLogs()
+	p.logs.DropAll()
 	p.history.Forget(history.Owner)
 }
 
 // loseSeen deals with a corrupt record of seen. For most writes an empty seen does no harm, because the vnode just merges
 // them again. But seen also held the promises for strict keys and the marks of drops, which other owners have to return.
 func (p *partition) loseSeen(as history.Side) {
-	p.dropChangeLogs()
+	p.logs.DropAll()
 	if as == history.Owner && (p.strictOwners() > 1 || p.mayRefuteDropped()) {
 		p.becomeIncomplete()
 	}
@@ -218,7 +231,7 @@ func (p *partition) loseSeen(as history.Side) {
 // loseActor deals with the corrupt record of an actor. The vnode can take a new actor, but its seen may now lack the dots
 // of the former one.
 func (p *partition) loseActor(as history.Side, class int) {
-	p.dropChangeLogs()
+	p.logs.DropAll()
 	p.history.DeleteActor(as, class)
 	if as == history.Owner && p.refutesDropped() {
 		p.becomeIncomplete()

@@ -222,7 +222,7 @@ func (p *partition) tendFeeds() error {
 	p.feedReaps = make(map[string]*feedReap)
 	for _, name := range p.view.WithFeeds() {
 		feed := p.view.Types[name].Feed
-		if err := p.trimChangeLog(name, feed); err != nil {
+		if err := p.logs.Trim(name); err != nil {
 			return err
 		}
 		if !feed.IsOn() || p.view.Types[name].IsCounter { // reap also adds up the increments of counters

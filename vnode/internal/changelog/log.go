@@ -1,0 +1,186 @@
+package changelog
+
+import (
+	"encoding/binary"
+	"math"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/sortkey"
+	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/history"
+	"github.com/ringd/ringd/vnode/internal/records"
+)
+
+// Log is the change log of one bucket type.
+//
+// Invariant: the log has an entry for every change that the vnode has stored since it issued the dot floor.
+type Log struct {
+	logs       *Logs
+	bucketType string
+	// key and end are the log's range in the storage engine. The header is stored under key, which is also the prefix of
+	// the entries' keys.
+	key, end []byte
+
+	header
+	// room is how many more bytes the last segment takes. It is not stored, so each start begins a new segment.
+	room int
+	tail tail
+	// space is the memory in which Append builds an entry, unless its key is long.
+	space [256]byte
+}
+
+// header is the stored description of a log.
+type header struct {
+	// feed is the replica.Feed.ID when the log began, and generation is that of the ring at that time. Feed is 0 if there
+	// is no log.
+	feed, generation uint64
+	floor            causal.Dot
+	// segments are the parts of the log, oldest first. The log shrinks by whole segments.
+	segments []segment
+}
+
+// segment is a run of entries whose dots have the same actor. It ends where the next segment begins.
+type segment struct {
+	first causal.Dot
+	began int64 // in Unix milliseconds
+}
+
+// segmentsMax is the number of segments in a log of the maximum size.
+const segmentsMax = 16
+
+// Append adds an entry for a key that has changed.
+func (l *Log) Append(k replica.Key) error {
+	b, h, t := l.logs.batch, l.logs.history, l.logs.view.Types[l.bucketType]
+	now, entry := l.logs.view.TimeOfDay.UnixMilli(), b.Copy(appendEntry(l.space[:0], k))
+	size := len(l.key) + storage.ChangeDotBytes + len(entry)
+	var dot causal.Dot
+	if l.room >= size && l.last().first.Actor == h.Actor(t.Class) && now-l.last().began <= t.Feed.Retention.Milliseconds() {
+		// Storing the actor's counter would cost as much as the entry. After a crash, recoverLastDot finds it in the log.
+		dot = h.NextUnsavedDot(t.Class)
+	} else {
+		if len(l.segments) == segmentsMax {
+			if err := l.dropSegment(); err != nil {
+				return err
+			}
+		}
+		dot = h.NextDot(history.Owner, t.Class)
+		l.segments, l.room = append(l.segments, segment{dot, now}), l.logs.bytesMax/segmentsMax
+		l.saveHeader()
+	}
+	b.Set(b.Copy(storage.AppendChangeKey(l.space[:0], l.key, uint64(dot.Actor), dot.Counter)), entry)
+	l.tail.add(dot, entry)
+	l.room -= size
+	return nil
+}
+
+// recoverLastDot makes the vnode's seen cover all entries of a log that was just loaded. The actor's record is only stored
+// with the first dot of each segment, so seen may lack the later dots after a crash.
+func (l *Log) recoverLastDot() error {
+	if len(l.segments) == 0 {
+		return nil
+	}
+	h, actor := l.logs.history, l.last().first.Actor
+	known := h.Seen().Get(actor)
+	last, err := l.lastEntry(causal.Dot{Actor: actor, Counter: known}, math.MaxUint64)
+	if err == nil && last.Counter > known {
+		h.AddSeen(causal.Vector(nil).With(last))
+	}
+	return err
+}
+
+// lastEntry returns the dot of the last entry whose counter is in [from.Counter, end), among the entries of from.Actor. It
+// returns from if there is no such entry.
+func (l *Log) lastEntry(from causal.Dot, end uint64) (causal.Dot, error) {
+	last := from
+	err := l.logs.batch.Scan(l.keyOf(from), l.keyOf(causal.Dot{Actor: from.Actor, Counter: end}), func(key, _ []byte) bool {
+		last.Counter = storage.CounterOfChange(key)
+		return true
+	})
+	return last, err
+}
+
+func (l *Log) last() segment { return l.segments[len(l.segments)-1] }
+
+func (l *Log) keyOf(d causal.Dot) []byte { return storage.ChangeKey(l.key, uint64(d.Actor), d.Counter) }
+
+// endOf returns the exclusive upper bound for the counters of segment i.
+func (l *Log) endOf(i int) uint64 {
+	if i+1 < len(l.segments) && l.segments[i+1].first.Actor == l.segments[i].first.Actor {
+		return l.segments[i+1].first.Counter
+	}
+	return math.MaxUint64
+}
+
+// dropSegment removes the oldest segment. The caller has to save the header.
+func (l *Log) dropSegment() error {
+	first, end := l.segments[0].first, l.endOf(0)
+	last, err := l.lastEntry(first, end)
+	if err != nil {
+		return err
+	}
+	l.logs.batch.DeleteRange(l.keyOf(first), l.keyOf(causal.Dot{Actor: first.Actor, Counter: end}))
+	l.floor, l.segments = last, l.segments[1:]
+	return nil
+}
+
+// drop removes the header and all entries, if there is a log.
+func (l *Log) drop() {
+	if l.feed != 0 {
+		l.logs.batch.DeleteRange(l.key, l.end)
+		l.header, l.room, l.tail = header{}, 0, tail{}
+	}
+}
+
+func (l *Log) saveHeader() { l.logs.batch.Set(l.key, l.encode()) }
+
+// encode returns the header as a sealed record. It has feed, generation and floor, and then the first dot and the time of
+// each segment. All numbers have 64 bits and are big-endian.
+func (h *header) encode() []byte {
+	numbers := []uint64{h.feed, h.generation, uint64(h.floor.Actor), h.floor.Counter}
+	for _, s := range h.segments {
+		numbers = append(numbers, uint64(s.first.Actor), s.first.Counter, uint64(s.began))
+	}
+	b := []byte{records.Version}
+	for _, n := range numbers {
+		b = binary.BigEndian.AppendUint64(b, n)
+	}
+	return records.Seal(b)
+}
+
+// decode reads a header. After an error, h is unchanged.
+func (h *header) decode(record []byte) error {
+	const fixedBytes, segmentBytes = 4 * 8, 3 * 8
+	b, err := records.Unseal(record)
+	if err != nil {
+		return err
+	}
+	if len(b) < fixedBytes || (len(b)-fixedBytes)%segmentBytes != 0 {
+		return causal.ErrMalformed
+	}
+	next := func() (n uint64) {
+		n, b = binary.BigEndian.Uint64(b), b[8:]
+		return n
+	}
+	h.feed, h.generation, h.floor = next(), next(), causal.Dot{Actor: causal.Actor(next()), Counter: next()}
+	for len(b) > 0 {
+		h.segments = append(h.segments, segment{causal.Dot{Actor: causal.Actor(next()), Counter: next()}, int64(next())})
+	}
+	return nil
+}
+
+// appendEntry builds an entry in the empty slice b. The entry is a sealed record that has the bucket, encoded as a part of
+// a sortkey, and then the key.
+func appendEntry(b []byte, k replica.Key) []byte {
+	b = append(b, records.Version)
+	return records.Seal(append(sortkey.Append(b, []byte(k.Bucket)), k.Key...))
+}
+
+func decodeEntry(bucketType string, entry []byte) (replica.Key, error) {
+	b, err := records.Unseal(entry)
+	if err != nil {
+		return replica.Key{}, err
+	}
+	bucket, key, err := sortkey.Cut(b)
+	return replica.Key{Type: bucketType, Bucket: string(bucket), Key: string(key)}, err
+}

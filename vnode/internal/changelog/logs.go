@@ -1,0 +1,138 @@
+package changelog
+
+import (
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/history"
+	"github.com/ringd/ringd/vnode/internal/records"
+	"github.com/ringd/ringd/vnode/internal/view"
+)
+
+// Logs are the change logs of one vnode.
+type Logs struct {
+	view    *view.View
+	batch   *records.Batch
+	history *history.History
+	// bytesMax bounds the size of each log.
+	bytesMax int
+	// loaded has the logs that were used so far, by bucket type.
+	loaded map[string]*Log
+}
+
+// New returns the logs of the vnode that b and h belong to. Each log is loaded when it is first used, and keeps at most
+// about bytesMax bytes.
+func New(v *view.View, b *records.Batch, h *history.History, bytesMax int) *Logs {
+	return &Logs{view: v, batch: b, history: h, bytesMax: bytesMax, loaded: make(map[string]*Log)}
+}
+
+// Current returns the log of a bucket type whose feed is on, or nil if there is no log. It removes a log that belongs to an
+// earlier feed, or to the time before a recovery.
+func (ls *Logs) Current(bucketType string) (*Log, error) {
+	l, err := ls.load(bucketType)
+	if err != nil {
+		return nil, err
+	}
+	if l.feed == ls.view.Types[bucketType].Feed.ID && l.generation == ls.view.Ring.Epoch().Generation {
+		return l, nil
+	}
+	l.drop()
+	return nil, nil
+}
+
+// Begin begins an empty log. Call it only after Current has returned nil for the bucket type, without an error.
+func (ls *Logs) Begin(bucketType string) *Log {
+	l, t := ls.loaded[bucketType], ls.view.Types[bucketType]
+	l.feed, l.generation, l.floor = t.Feed.ID, ls.view.Ring.Epoch().Generation, ls.history.NextDot(history.Owner, t.Class)
+	l.saveHeader()
+	return l
+}
+
+func (ls *Logs) load(bucketType string) (*Log, error) {
+	if l := ls.loaded[bucketType]; l != nil {
+		return l, nil
+	}
+	l := &Log{logs: ls, bucketType: bucketType}
+	l.key, l.end = storage.ChangeLogRange(uint32(ls.batch.ID), []byte(bucketType))
+	header, found, err := ls.batch.Lookup(l.key)
+	if err != nil {
+		return nil, err
+	}
+	if found {
+		if err := l.decode(header); err != nil {
+			ls.batch.ReportUnreadable("change log: " + err.Error())
+			ls.batch.DeleteRange(l.key, l.end) // readers scan the objects instead
+		}
+	}
+	if err := l.recoverLastDot(); err != nil {
+		return nil, err
+	}
+	ls.loaded[bucketType] = l
+	return l, nil
+}
+
+// Trim removes the entries of a bucket type that are too old for any valid position. If the type's feed is off, Trim
+// removes the whole log.
+func (ls *Logs) Trim(bucketType string) error {
+	l, err := ls.load(bucketType)
+	if err != nil {
+		return err
+	}
+	feed := ls.view.Types[bucketType].Feed
+	if !feed.IsOn() {
+		l.drop()
+	}
+	// A segment takes entries for up to one retention. So after two retentions, even its last entry has expired.
+	for len(l.segments) > 0 && time.UnixMilli(l.segments[0].began).Add(2*feed.Retention).Before(ls.view.TimeReached) {
+		if err := l.dropSegment(); err != nil {
+			return err
+		}
+		l.saveHeader()
+	}
+	if len(l.segments) == 0 {
+		l.room = 0
+	}
+	return nil
+}
+
+// Drop removes the log of a bucket type.
+func (ls *Logs) Drop(bucketType string) {
+	ls.batch.Clear(storage.ChangeLogRange(uint32(ls.batch.ID), []byte(bucketType)))
+	delete(ls.loaded, bucketType)
+}
+
+// DropAll removes all logs.
+func (ls *Logs) DropAll() {
+	if len(ls.view.WithFeeds()) > 0 {
+		ls.batch.DeleteRange(storage.ChangeLogsRange(uint32(ls.batch.ID)))
+		clear(ls.loaded)
+	}
+}
+
+// IsNews reports whether the reader of a feed could tell the two objects apart. Only such a change needs an entry.
+func IsNews(before, after causal.Object) bool {
+	if after.IsRegister() {
+		return versionOf(before) != versionOf(after)
+	}
+	if len(after.Siblings) == 0 && !before.IsRegister() {
+		return before.Live() // the removal of a mere tombstone changes nothing for a reader
+	}
+	if len(before.Siblings) != len(after.Siblings) {
+		return true
+	}
+	for i := range after.Siblings {
+		if before.Siblings[i].Dot != after.Siblings[i].Dot {
+			return true
+		}
+	}
+	return false
+}
+
+// versionOf returns the version of a strict key's state, or 0 if it has none.
+func versionOf(o causal.Object) causal.Ballot {
+	if s := o.State(); s != nil {
+		return s.State.Version
+	}
+	return 0
+}
