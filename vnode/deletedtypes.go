@@ -9,7 +9,6 @@ import (
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode/internal/records"
-	"github.com/ringd/ringd/vnode/internal/view"
 )
 
 // checkNotDeleted returns an error if a request is about keys of a deleted bucket type.
@@ -100,8 +99,8 @@ func (p *partition) clearType(m replica.ClearType) error {
 	// Without a cursor, each page would pass over the deletions of all earlier ones.
 	from := p.clearedUpTo
 	last, err := p.clearObjects(m.Name, from)
-	for slot := 0; slot < view.SlotsStored(p.view.Ring) && last == nil && err == nil; slot++ {
-		last, err = p.clearHints(m.Name, slot, from)
+	if last == nil && err == nil {
+		last, err = p.hints.ClearType(m.Name, from)
 	}
 	if err != nil {
 		return err
@@ -129,21 +128,6 @@ func (p *partition) clearObjects(name string, from []byte) (last []byte, _ error
 		} else {
 			err = p.removeDamaged(f.Key)
 		}
-	}
-	return last, err
-}
-
-// clearHints is clearObjects for the hints for a slot.
-func (p *partition) clearHints(name string, slot int, from []byte) (last []byte, _ error) {
-	lower, upper := hintKey(p.id, slot, replica.Key{Type: name}), hintKey(p.id, slot, records.AfterType(name))
-	var keys [][]byte
-	var sizes []int
-	err := p.batch.Scan(records.Clamp(from, lower, upper), upper, func(key, value []byte) bool {
-		keys, sizes = append(keys, bytes.Clone(key)), append(sizes, len(key)+len(value))
-		return len(keys) < p.batch.Limit(records.ShortPage)
-	})
-	for i := 0; i < len(keys) && err == nil; i++ {
-		last, err = keys[i], p.removeHint(slot, keys[i], sizes[i])
 	}
 	return last, err
 }

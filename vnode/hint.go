@@ -1,44 +1,17 @@
 package vnode
 
 import (
+	"slices"
+
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/vnode/internal/hints"
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
-// hint is the object that a fallback keeps for one key and the owner of one slot.
-type hint struct {
-	object causal.Object
-	size   int // of the record on disk; 0 if there is none
-}
-
-// loadHint returns a key's hint for the owner of a slot.
-func (p *partition) loadHint(slot int, k replica.Key) (hint, error) {
-	key := hintKey(p.id, slot, k)
-	encoded, found, err := p.batch.Lookup(key)
-	if err != nil || !found {
-		return hint{}, err
-	}
-	o, err := causal.DecodeObject(encoded)
-	return hint{o, len(key) + len(encoded)}, err
-}
-
-// mergedHints merges a key's hints for all slots into one object.
-func (p *partition) mergedHints(k replica.Key) (causal.Object, error) {
-	var merged causal.Object
-	for slot := range p.view.Ring.Replicas() {
-		h, err := p.loadHint(slot, k)
-		if err != nil {
-			return merged, err
-		}
-		merged = causal.Merge(merged, h.object)
-	}
-	return merged, nil
-}
-
 // readHints answers the coordinator of a sloppy read with the merged hints of a key.
 func (p *partition) readHints(m replica.Read) error {
-	o, err := p.mergedHints(m.Key)
+	o, err := p.hints.Merged(m.Key)
 	if err != nil {
 		return err
 	}
@@ -46,7 +19,7 @@ func (p *partition) readHints(m replica.Read) error {
 	if m.Full && len(o.Context) > 0 {
 		answer.Object = causal.AppendObject(nil, o)
 	}
-	p.answerAfter(hintsKey(p.id, m.Key), answer)
+	p.answerAfter(p.hints.SyncKey(m.Key), answer)
 	return nil
 }
 
@@ -64,8 +37,7 @@ func (p *partition) storeHint(m replica.Store) error {
 		return replica.Invalid("slot", "slot %d of partition %d: there are %d", m.Slot, p.id, p.view.Ring.Replicas())
 	}
 	type change struct {
-		key     replica.Key
-		before  hint
+		before  hints.Hint
 		encoded []byte
 	}
 	var changes []change
@@ -83,7 +55,7 @@ func (p *partition) storeHint(m replica.Store) error {
 			return replica.Invalid("object", "a hint without its values")
 		}
 		isLive = isLive || incoming.Live()
-		have, err := p.loadHint(m.Slot, item.Key)
+		have, err := p.hints.Load(m.Slot, item.Key)
 		if err != nil {
 			return err
 		}
@@ -92,7 +64,7 @@ func (p *partition) storeHint(m replica.Store) error {
 		if err != nil {
 			return err
 		}
-		after, outcome := causal.MergeOutcome(have.object, vouched)
+		after, outcome := causal.MergeOutcome(have.Object, vouched)
 		if outcome == causal.Unchanged {
 			continue
 		}
@@ -100,8 +72,8 @@ func (p *partition) storeHint(m replica.Store) error {
 		if outcome != causal.Replaced || !vouched.Context.Equal(incoming.Context) {
 			encoded = causal.AppendObject(nil, after)
 		}
-		changes = append(changes, change{item.Key, have, encoded})
-		growth += len(hintKey(p.id, m.Slot, item.Key)) + len(encoded) - have.size
+		changes = append(changes, change{have, encoded})
+		growth += have.Growth(len(encoded))
 	}
 	if err := p.view.CheckRoom(!isLive); err != nil {
 		return err
@@ -115,16 +87,15 @@ func (p *partition) storeHint(m replica.Store) error {
 		}
 	}
 	for _, c := range changes {
-		if err := p.saveHint(m.Slot, c.key, c.before, c.encoded); err != nil {
+		if err := p.hints.Save(c.before, c.encoded); err != nil {
 			return err
 		}
-		p.batch.Touch(hintsKey(p.id, c.key))
 	}
 	answer := replica.StoreAnswer{Durable: true, Changed: len(changes) > 0}
 	if len(m.Also) > 0 {
 		p.answerAfterAll(answer)
 	} else {
-		p.answerAfter(hintsKey(p.id, m.Key), answer)
+		p.answerAfter(p.hints.SyncKey(m.Key), answer)
 	}
 	return nil
 }
@@ -136,30 +107,72 @@ func (p *partition) withReplaced(k replica.Key, o causal.Object, seen causal.Vec
 	if len(seen) == 0 {
 		return o, nil
 	}
-	have, err := p.mergedHints(k)
+	have, err := p.hints.Merged(k)
 	return o.Vouch(seen, have), err
 }
 
-// saveHint replaces a hint.
-func (p *partition) saveHint(slot int, k replica.Key, before hint, encoded []byte) error {
-	key := hintKey(p.id, slot, k)
-	added := 0
-	if before.size == 0 {
-		p.notice(NoticeHintStored, "")
-		added = 1
-	}
-	if err := p.countHints(slot, added, len(key)+len(encoded)-before.size); err != nil {
+// checkHintRoom returns an error if the executor has no room for growth more bytes of hints.
+func (p *partition) checkHintRoom(growth int) error {
+	bytes, err := p.x.allHintBytes()
+	if err != nil {
 		return err
 	}
-	p.batch.Set(key, encoded)
-	return nil
+	if growth <= 0 || bytes+int64(growth) <= p.x.config.HintBytesMax {
+		return nil
+	}
+	p.notice(NoticeHintRefused, "")
+	if p.x.config.HintBytesMax == 0 { // a retry would be refused, too
+		return replica.Errorf(replica.KindUnavailable, "member %v keeps no hints (hint_bytes_max is 0)", p.view.Self)
+	}
+	return replica.Errorf(replica.KindOverloaded, "member %v keeps as many hints as it may (hint_bytes_max)", p.view.Self)
 }
 
-// removeHint removes a hint whose record has size bytes.
-func (p *partition) removeHint(slot int, key []byte, size int) error {
-	if err := p.countHints(slot, -1, -size); err != nil {
-		return err
+// allHintBytes returns the size of all hints of this executor's partitions. The first call loads all these partitions.
+func (x *Executor) allHintBytes() (int64, error) {
+	if x.areHintsCounted {
+		return x.hintBytes, nil
 	}
-	p.batch.Delete(key)
-	return nil
+	var total int64
+	for id := range x.ids() {
+		p, err := x.partition(id)
+		if err != nil {
+			return 0, err
+		}
+		totals, err := p.hints.Totals()
+		if err != nil {
+			return 0, err
+		}
+		for _, bytes := range totals.Bytes {
+			total += bytes
+		}
+	}
+	x.hintBytes, x.areHintsCounted = total, true
+	return total, nil
+}
+
+// hintCount answers with the number and the size of the hints for each slot.
+func (p *partition) hintCount() error {
+	totals, err := p.hints.Totals()
+	if err == nil {
+		p.answerNow(replica.HintCountAnswer{Count: slices.Clone(totals.Count), Bytes: slices.Clone(totals.Bytes), Leaving: p.x.config.Leaving})
+	}
+	return err
+}
+
+// listHints answers with a page of the hints for a slot.
+func (p *partition) listHints(m replica.Hints) error {
+	answer, err := p.hints.List(m)
+	if err == nil {
+		p.answerAfterAll(answer)
+	}
+	return err
+}
+
+// dropHints removes hints that were delivered.
+func (p *partition) dropHints(m replica.DropHints) error {
+	dropped, err := p.hints.Drop(m)
+	if err == nil {
+		p.answerAfterAll(replica.DropHintsAnswer{Dropped: dropped})
+	}
+	return err
 }

@@ -3,6 +3,7 @@ package vnode
 import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/vnode/internal/hints"
 	"github.com/ringd/ringd/vnode/internal/history"
 )
 
@@ -58,7 +59,7 @@ func (p *partition) coordinateHint(m replica.Coordinate) error {
 	if len(parts) > 1 {
 		p.answerAfterAll(replica.Committed{})
 	} else {
-		p.answerAfter(hintsKey(p.id, m.Write.Key), replica.Committed{})
+		p.answerAfter(p.hints.SyncKey(m.Write.Key), replica.Committed{})
 	}
 	return nil
 }
@@ -75,7 +76,7 @@ func (p *partition) classOfHint(m replica.Coordinate) (int, error) {
 // hintedPart is the write of one key at a fallback, with the hints that the key has so far.
 type hintedPart struct {
 	before    causal.Object // of all slots
-	hints     []hint        // by slot; empty if an earlier attempt of the write is here already
+	hints     []hints.Hint  // by slot; empty if an earlier attempt of the write is here already
 	growthMax int           // upper bound for the bytes that the write adds
 	after     causal.Object // the result of the write
 	dot       causal.Dot
@@ -83,7 +84,7 @@ type hintedPart struct {
 
 func (p *partition) loadHintedPart(slots int, m replica.Coordinate) (hintedPart, error) {
 	w := m.Write
-	before, err := p.mergedHints(w.Key)
+	before, err := p.hints.Merged(w.Key)
 	if err != nil {
 		return hintedPart{}, err
 	}
@@ -97,12 +98,12 @@ func (p *partition) loadHintedPart(slots int, m replica.Coordinate) (hintedPart,
 		merged += causal.SizeBound(m.Present[0].Object)
 	}
 	for slot := range slots {
-		h, err := p.loadHint(slot, w.Key)
+		h, err := p.hints.Load(slot, w.Key)
 		if err != nil {
 			return out, err
 		}
 		out.hints = append(out.hints, h)
-		out.growthMax += len(hintKey(p.id, slot, w.Key)) + writtenBytesMax(before, w) + merged - h.size
+		out.growthMax += h.Growth(writtenBytesMax(before, w) + merged)
 	}
 	return out, nil
 }
@@ -128,15 +129,14 @@ func (p *partition) prepareHinted(class int, part *hintedPart, m replica.Coordin
 // saveHinted keeps the result of a prepared write as a hint for every slot, and returns it encoded.
 func (p *partition) saveHinted(k replica.Key, part hintedPart) (replica.Item, error) {
 	encoded := causal.AppendObject(nil, part.after)
-	for slot, h := range part.hints {
+	for _, h := range part.hints {
 		kept := encoded
-		if merged, outcome := causal.MergeOutcome(h.object, part.after); outcome != causal.Replaced {
+		if merged, outcome := causal.MergeOutcome(h.Object, part.after); outcome != causal.Replaced {
 			kept = causal.AppendObject(nil, merged)
 		}
-		if err := p.saveHint(slot, k, h, kept); err != nil {
+		if err := p.hints.Save(h, kept); err != nil {
 			return replica.Item{}, err
 		}
-		p.batch.Touch(hintsKey(p.id, k))
 	}
 	return replica.Item{Key: k, Object: encoded}, nil
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/hints"
 	"github.com/ringd/ringd/vnode/internal/records"
 	"github.com/ringd/ringd/vnode/internal/view"
 )
@@ -166,11 +167,7 @@ func Lose(b *storage.Batch, left storage.Reader, id ring.PartitionID, self ring.
 		b.Set(records.PartitionKey(id, recordSparse), []byte{records.Version})
 		b.Set(records.PartitionKey(id, recordRoots), (&roots{isDoubted: true}).append(nil))
 	}
-	hints, err := countStoredHints(left.Scan, id, agreed.Ring)
-	if err == nil && slices.Max(hints.count) > 0 {
-		hints.save(b.Set, id)
-	}
-	return err
+	return hints.Recount(b, left, id, agreed.Ring)
 }
 
 func (p *partition) loadIncomplete() error {

@@ -9,23 +9,13 @@ import (
 // The names of the records that a vnode keeps about its partition as a whole. Existing data directories have
 // them, so they never change.
 const (
-	recordSlotStatus   = "standing"
-	recordIncomplete   = "incomplete"
-	recordHintTotals   = "hints"
-	recordHintChecksum = "hints.crc"
-	recordTrees        = "trees"
-	recordSparse       = "sparse"
-	recordCleared      = "cleared." // and the bucket type
-	recordRoots        = "roots"
+	recordSlotStatus = "standing"
+	recordIncomplete = "incomplete"
+	recordTrees      = "trees"
+	recordSparse     = "sparse"
+	recordCleared    = "cleared." // and the bucket type
+	recordRoots      = "roots"
 )
-
-// hintKey is the key of k's hint for the owner of a slot.
-func hintKey(id ring.PartitionID, slot int, k replica.Key) []byte {
-	return storage.AppendHintKey(nil, uint32(id), uint8(slot), []byte(k.Type), []byte(k.Bucket), []byte(k.Key))
-}
-
-// hintsKey is a made-up key under which the durability of all hints for k is tracked. Nothing is stored there.
-func hintsKey(id ring.PartitionID, k replica.Key) []byte { return hintKey(id, 255, k) }
 
 // treeKey is the key of an entry in the hash tree of a class.
 func treeKey(id ring.PartitionID, class int, leaf uint32, k replica.Key) []byte {

@@ -1,0 +1,153 @@
+package hints
+
+import (
+	"bytes"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/history"
+	"github.com/ringd/ringd/vnode/internal/records"
+)
+
+// After a delivery, an owner has all writes that this vnode coordinated as a fallback. The vnode then tells the owner to add
+// these writes to its seen. That is wrong if the owner took some of them in an earlier *life*, that is, before its last
+// restart or loss of data. The owner may have lost these writes since. It would take them for deleted, and would delete them
+// at the other owners too.
+//
+// So the vnode remembers in which life each owner took the hints of each actor. It keeps that in memory only. It therefore
+// vouches only for actors of which no hint was delivered before its own start. The history calls these actors *recent*.
+
+// taken is a key of Hints.takenIn.
+type taken struct {
+	slot  int
+	actor causal.Actor
+}
+
+// severalLives is the value in Hints.takenIn for an owner that took hints in more than one life. No life has this number.
+const severalLives = 0
+
+// List returns a page of the hints for a slot, in the order of their keys. If it comes upon a corrupt hint, it removes that
+// hint and returns an error.
+func (hs *Hints) List(m replica.Hints) (replica.HintsAnswer, error) {
+	lower, upper := storage.HintRange(uint32(hs.batch.ID), uint8(m.Slot))
+	if m.Started {
+		lower = storage.Successor(hs.diskKey(m.Slot, m.After))
+	}
+	m.Limit = hs.batch.Limit(m.Limit)
+	answer := replica.HintsAnswer{Done: true, Own: hs.mergedAtOwner(m.Slot, m.Life)}
+	size := 0
+	var corrupt error
+	var corruptKey []byte
+	corruptSize := 0
+	if err := hs.batch.Scan(lower, upper, func(key, value []byte) bool {
+		if len(answer.Hints) > 0 && (len(answer.Hints) >= m.Limit || size+len(value) > hs.batch.BytesMax) {
+			answer.Done = false
+			return false
+		}
+		parsed, _, err := storage.ParseHintKey(key)
+		var o causal.Object
+		encoded := bytes.Clone(value)
+		if err == nil {
+			o, err = causal.DecodeObject(encoded)
+		}
+		if err != nil {
+			corrupt, corruptKey, corruptSize = err, bytes.Clone(key), len(key)+len(value)
+			return false
+		}
+		size += len(value)
+		answer.Hints = append(answer.Hints, replica.Hint{Item: replica.Item{Key: records.KeyOf(parsed), Object: encoded}, Version: o.Digest()})
+		return true
+	}); err != nil {
+		return answer, err
+	}
+	if records.IsCorrupt(corrupt) {
+		if err := hs.giveUp(m.Slot, corruptKey, corruptSize, corrupt); err != nil {
+			return answer, err
+		}
+	}
+	return answer, corrupt
+}
+
+// mergedAtOwner returns the vector that the owner of a slot may add to its seen after it has stored all present hints.
+// The vector covers only writes that this fallback coordinated. Life is the owner's present life.
+func (hs *Hints) mergedAtOwner(slot int, life uint64) causal.Vector {
+	if slot >= hs.view.Ring.FirstReplicas() {
+		return nil // the slot was added later, so earlier writes have left no hints for it
+	}
+	var merged causal.Vector
+	for _, d := range hs.history.SeenAsFallback() {
+		earlier, wasTaken := hs.takenIn[taken{slot, d.Actor}]
+		if hs.history.IsRecentFallback(d.Actor) && (!wasTaken || earlier == life) {
+			merged = append(merged, d)
+		}
+	}
+	return merged
+}
+
+// giveUp removes a corrupt hint, which would otherwise block the delivery of all hints after it. The hint may have held
+// writes that this fallback coordinated. So the vnode forgets its history as a fallback, and no longer tells owners to add
+// these writes to their seen.
+func (hs *Hints) giveUp(slot int, diskKey []byte, size int, damage error) error {
+	hs.batch.Report(records.Event{Kind: records.HintDropped, Detail: damage.Error()})
+	if err := hs.remove(slot, diskKey, size); err != nil {
+		return err
+	}
+	hs.history.Forget(history.Fallback)
+	clear(hs.takenIn)
+	return nil
+}
+
+// Drop removes hints that were delivered, and returns how many it has removed. It keeps a hint that has changed since it
+// was listed.
+func (hs *Hints) Drop(m replica.DropHints) (dropped int, _ error) {
+	for i, k := range m.Keys {
+		h, err := hs.Load(m.Slot, k)
+		if err != nil {
+			return dropped, err
+		}
+		if h.size == 0 || h.Object.Digest() != m.Versions[i] {
+			continue
+		}
+		// Each write of an actor to a key must build on the actor's previous write to that key. The previous write is
+		// removed with this hint, so the next write needs a new actor.
+		hs.history.RetireFallbackIfIn(h.Object.Context)
+		hs.noteDelivered(m.Slot, m.Life, h.Object.Context)
+		if err := hs.remove(m.Slot, h.diskKey, h.size); err != nil {
+			return dropped, err
+		}
+		dropped++
+	}
+	return dropped, nil
+}
+
+// noteDelivered records that the owner of a slot has taken a hint with the given context, in the given life. With the first
+// delivered hint of an actor, it erases the actor's record, so that the actor is not recent after the next start.
+func (hs *Hints) noteDelivered(slot int, life uint64, context causal.Vector) {
+	isFirst := false
+	for _, d := range context {
+		if !hs.history.IsRecentFallback(d.Actor) {
+			continue
+		}
+		isFirst = isFirst || !hs.wasDelivered(d.Actor)
+		at := taken{slot, d.Actor}
+		if earlier, ok := hs.takenIn[at]; !ok {
+			hs.takenIn[at] = life
+		} else if earlier != life {
+			hs.takenIn[at] = severalLives
+		}
+	}
+	if isFirst {
+		hs.history.EraseFallbackActors()
+	}
+}
+
+// wasDelivered reports whether any owner has taken a hint with a dot of the actor.
+func (hs *Hints) wasDelivered(a causal.Actor) bool {
+	for slot := range hs.view.Ring.Replicas() {
+		if _, ok := hs.takenIn[taken{slot, a}]; ok {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,119 @@
+package hints
+
+import (
+	"bytes"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/history"
+	"github.com/ringd/ringd/vnode/internal/records"
+	"github.com/ringd/ringd/vnode/internal/view"
+)
+
+// Hints are the hints of one vnode.
+type Hints struct {
+	view    *view.View
+	batch   *records.Batch
+	history *history.History
+
+	// totals is nil until it is first needed.
+	totals *Totals
+	// allBytes follows the size of the hints. The vnodes of an executor share it.
+	allBytes *int64
+	// takenIn has, for each slot and actor, the life in which the slot's owner took hints with that actor's dots (see
+	// delivery.go).
+	takenIn map[taken]uint64
+}
+
+// New returns the hints of the vnode that b and h belong to. Every later change in their size is added to *allBytes.
+func New(v *view.View, b *records.Batch, h *history.History, allBytes *int64) *Hints {
+	return &Hints{view: v, batch: b, history: h, allBytes: allBytes, takenIn: make(map[taken]uint64)}
+}
+
+// Hint is what the vnode keeps of one key for the owner of one slot. Its Object is empty if it keeps nothing.
+type Hint struct {
+	Object causal.Object
+
+	slot    int
+	key     replica.Key
+	diskKey []byte
+	size    int // of the record and its key; 0 if there is no record
+}
+
+// Growth returns by how many bytes the hints grow if h is replaced by an object whose encoding has the given size.
+func (h *Hint) Growth(encodedBytes int) int { return len(h.diskKey) + encodedBytes - h.size }
+
+func (hs *Hints) diskKey(slot int, k replica.Key) []byte {
+	return storage.AppendHintKey(nil, uint32(hs.batch.ID), uint8(slot), []byte(k.Type), []byte(k.Bucket), []byte(k.Key))
+}
+
+// SyncKey returns the key to wait for if an answer needs all hints of k to be durable (see batch.Batcher.AnswerAfter).
+// Nothing is stored under that key.
+func (hs *Hints) SyncKey(k replica.Key) []byte { return hs.diskKey(255, k) }
+
+// Load returns the hint of k for the owner of a slot.
+func (hs *Hints) Load(slot int, k replica.Key) (Hint, error) {
+	h := Hint{slot: slot, key: k, diskKey: hs.diskKey(slot, k)}
+	encoded, found, err := hs.batch.Lookup(h.diskKey)
+	if found {
+		h.size = len(h.diskKey) + len(encoded)
+		h.Object, err = causal.DecodeObject(encoded)
+	}
+	return h, err
+}
+
+// Merged merges the hints of k for all slots into one object.
+func (hs *Hints) Merged(k replica.Key) (causal.Object, error) {
+	var merged causal.Object
+	for slot := range hs.view.Ring.Replicas() {
+		h, err := hs.Load(slot, k)
+		if err != nil {
+			return merged, err
+		}
+		merged = causal.Merge(merged, h.Object)
+	}
+	return merged, nil
+}
+
+// Save replaces a hint that Load has returned by an encoded object.
+func (hs *Hints) Save(before Hint, encoded []byte) error {
+	added := 0
+	if before.size == 0 {
+		hs.batch.Report(records.Event{Kind: records.HintStored})
+		added = 1
+	}
+	if err := hs.count(before.slot, added, before.Growth(len(encoded))); err != nil {
+		return err
+	}
+	hs.batch.Set(before.diskKey, encoded)
+	hs.batch.Touch(hs.SyncKey(before.key))
+	return nil
+}
+
+// remove removes a hint whose record and key have size bytes together.
+func (hs *Hints) remove(slot int, diskKey []byte, size int) error {
+	if err := hs.count(slot, -1, -size); err != nil {
+		return err
+	}
+	hs.batch.Delete(diskKey)
+	return nil
+}
+
+// ClearType removes a page of a bucket type's hints, beginning at the key of storage from. It returns the last key of
+// storage that it has removed, or nil if it has found no hint.
+func (hs *Hints) ClearType(name string, from []byte) (last []byte, err error) {
+	for slot := 0; slot < view.SlotsStored(hs.view.Ring) && last == nil && err == nil; slot++ {
+		lower, upper := hs.diskKey(slot, replica.Key{Type: name}), hs.diskKey(slot, records.AfterType(name))
+		var keys [][]byte
+		var sizes []int
+		err = hs.batch.Scan(records.Clamp(from, lower, upper), upper, func(key, value []byte) bool {
+			keys, sizes = append(keys, bytes.Clone(key)), append(sizes, len(key)+len(value))
+			return len(keys) < hs.batch.Limit(records.ShortPage)
+		})
+		for i := 0; i < len(keys) && err == nil; i++ {
+			last, err = keys[i], hs.remove(slot, keys[i], sizes[i])
+		}
+	}
+	return last, err
+}

@@ -1,0 +1,129 @@
+package hints
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"slices"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
+	"github.com/ringd/ringd/vnode/internal/view"
+)
+
+// The totals have one record, and their checksum has another. Earlier releases could not decode a record with both.
+const totalsRecord, checksumRecord = "hints", "hints.crc"
+
+// Totals has the number of a vnode's hints and their size, by slot.
+//
+// Invariant: the totals and their record count the stored hints, including those in the open batch.
+type Totals struct{ Count, Bytes []int64 }
+
+func newTotals(r *ring.Ring) *Totals {
+	return &Totals{Count: make([]int64, r.FirstReplicas()), Bytes: make([]int64, r.FirstReplicas())}
+}
+
+// add changes the totals of a slot. It extends them if the ring has got more slots.
+func (t *Totals) add(slot int, count, bytes int64) {
+	for len(t.Count) <= slot {
+		t.Count, t.Bytes = append(t.Count, 0), append(t.Bytes, 0)
+	}
+	t.Count[slot] += count
+	t.Bytes[slot] += bytes
+}
+
+// countStored reads all hints of a partition, and returns their totals.
+func countStored(engine storage.Reader, id ring.PartitionID, r *ring.Ring) (*Totals, error) {
+	t := newTotals(r)
+	for slot := range view.SlotsStored(r) {
+		lower, upper := storage.HintRange(uint32(id), uint8(slot))
+		if err := engine.Scan(lower, upper, func(key, value []byte) bool {
+			t.add(slot, 1, int64(len(key)+len(value)))
+			return true
+		}); err != nil {
+			return nil, err
+		}
+	}
+	return t, nil
+}
+
+// Recount counts the hints that engine has of a partition, and adds the record of their totals to b. It is for a partition
+// that has lost that record, and whose vnode does not run.
+func Recount(b *storage.Batch, engine storage.Reader, id ring.PartitionID, r *ring.Ring) error {
+	t, err := countStored(engine, id, r)
+	if err == nil && slices.Max(t.Count) > 0 {
+		t.save(b.Set, id)
+	}
+	return err
+}
+
+// Totals returns the totals, which the caller must neither change nor keep. The first call loads them. If their record does
+// not match its checksum, Totals counts the hints anew: the record is damaged, or an earlier release has written it.
+func (hs *Hints) Totals() (*Totals, error) {
+	if hs.totals != nil {
+		return hs.totals, nil
+	}
+	encoded, found, err := hs.batch.Lookup(records.PartitionKey(hs.batch.ID, totalsRecord))
+	if err != nil {
+		return nil, err
+	}
+	checksum, _, err := hs.batch.Lookup(records.PartitionKey(hs.batch.ID, checksumRecord))
+	if err != nil {
+		return nil, err
+	}
+	t := newTotals(hs.view.Ring)
+	if found && (!bytes.Equal(checksum, encodeChecksum(encoded)) || t.decode(encoded) != nil) {
+		if t, err = countStored(hs.batch, hs.batch.ID, hs.view.Ring); err != nil {
+			return nil, err
+		}
+	}
+	hs.totals = t
+	return t, nil
+}
+
+// count changes the totals of a slot. Call it before the hint is changed, because it may have to count the stored hints.
+func (hs *Hints) count(slot, count, bytes int) error {
+	t, err := hs.Totals()
+	if err != nil {
+		return err
+	}
+	t.add(slot, int64(count), int64(bytes))
+	*hs.allBytes += int64(bytes)
+	t.save(hs.batch.Set, hs.batch.ID)
+	return nil
+}
+
+func (t *Totals) save(set func(key, value []byte), id ring.PartitionID) {
+	encoded := t.encode()
+	set(records.PartitionKey(id, totalsRecord), encoded)
+	set(records.PartitionKey(id, checksumRecord), encodeChecksum(encoded))
+}
+
+// encodeChecksum returns a record that has the checksum of another record.
+func encodeChecksum(of []byte) []byte {
+	return binary.BigEndian.AppendUint32([]byte{records.Version}, records.Checksum(of))
+}
+
+// encode returns a record that has the version, and then the count and the size of each slot.
+func (t *Totals) encode() []byte {
+	b := append(make([]byte, 0, 1+16*len(t.Count)), records.Version)
+	for i := range t.Count {
+		b = binary.BigEndian.AppendUint64(b, uint64(t.Count[i]))
+		b = binary.BigEndian.AppendUint64(b, uint64(t.Bytes[i]))
+	}
+	return b
+}
+
+// decode reads a record into empty totals. A record with fewer slots than the totals is malformed.
+func (t *Totals) decode(record []byte) error {
+	slots := len(record) / 16
+	if len(record) != 1+16*slots || slots < len(t.Count) || record[0] != records.Version {
+		return fmt.Errorf("totals of hints of %d bytes: %w", len(record), causal.ErrMalformed)
+	}
+	for i := range slots {
+		t.add(i, int64(binary.BigEndian.Uint64(record[1+16*i:])), int64(binary.BigEndian.Uint64(record[9+16*i:])))
+	}
+	return nil
+}
