@@ -77,7 +77,7 @@ func (p *partition) exportRange(m replica.ExportRange) error {
 // later known would cover writes that the objects lack, and the reader would drop these as replaced.
 func (c cell) export(objects []records.Stored, answer replica.ExportAnswer) error {
 	if slices.ContainsFunc(objects, func(s records.Stored) bool { return len(s.Encoded) == 0 }) {
-		if err := c.p.checkNoneLost(); err != nil {
+		if err := c.p.trees.CheckNoneLost(); err != nil {
 			return err
 		}
 	}

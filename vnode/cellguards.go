@@ -9,31 +9,8 @@ import (
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
-// The checks in this file keep one site's broken disk or wrong clock from deleting values at all sites.
-
-const (
-	// scanTrustedFor is how long a scan counts as proof that no record is lost.
-	scanTrustedFor = 10 * time.Minute
-	// scanPagesAtOnce is how far one request advances that scan. The rest of the request's work is repeated each time.
-	scanPagesAtOnce = 16
-	// siteSkewMax is how much earlier than this site another one may let values expire.
-	siteSkewMax = 5 * time.Minute
-)
-
-// checkNoneLost returns nil if a key without a record may count as deleted, because a recent scan has found all records that
-// the roots sum up. Otherwise it continues such a scan, and the error may tell the sender to ask again.
-func (p *partition) checkNoneLost() error {
-	t, life := p.sparse, p.life
-	isProven := func() bool { return t == nil || p.view.Now.Sub(t.confirmedAt) < scanTrustedFor }
-	err := p.scanUntil(isProven, nil)
-	for pages := 1; pages < scanPagesAtOnce && err != nil && t.scan != nil; pages++ {
-		err = p.scanUntil(isProven, nil)
-	}
-	if p.life != life {
-		return p.errDoubted()
-	}
-	return err
-}
+// siteSkewMax is how far another site's clock may be ahead before its expiries are refused.
+const siteSkewMax = 5 * time.Minute
 
 // checkSweep returns an error if a site whose clock is far ahead has deleted a value of s as expired, and it has not expired
 // here.

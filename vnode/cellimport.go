@@ -74,7 +74,7 @@ func (p *partition) importObject(item replica.Item, incoming causal.Object, sour
 		return false, itemRefusal{err}
 	}
 	if isStaleThere && len(s.Encoded) == 0 {
-		if err := p.checkNoneLost(); err != nil {
+		if err := p.trees.CheckNoneLost(); err != nil {
 			return false, err
 		}
 	}

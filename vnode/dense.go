@@ -15,9 +15,8 @@ import (
 // a member gives up its exchange when it is told to ask again, so it could never wait for a scan. Each vnode begins at its
 // next request. The executor then scans a page whenever a batch has become durable, and each page makes a batch.
 
-// queueForDense has the vnode's trees made dense, after those of the vnodes that wait already.
-func (p *partition) queueForDense() {
-	x := p.x
+// queueForDense adds a vnode to those whose trees are to become dense, unless it is among them.
+func (x *Executor) queueForDense(p *partition) {
 	if !slices.Contains(x.toDense, p) {
 		x.toDense = append(x.toDense, p)
 		x.isDenseDue = x.isDenseDue || len(x.toDense) == 1
@@ -34,7 +33,7 @@ func (x *Executor) continueDense() {
 		if isDone, err := p.makeDense(1); err != nil {
 			p.notice(NoticeReadFailed, err.Error())
 		} else if !isDone {
-			p.rootsChanged() // so that there is a batch
+			p.trees.TouchRoots() // so that there is a batch
 			break
 		}
 	}
@@ -96,24 +95,11 @@ func (x *Executor) takeDensePage(e *densePage) {
 	}
 }
 
-// makeDense scans up to so many pages. Once all leaves are indexed, it marks the trees as dense.
+// makeDense writes the missing entries for up to the given number of pages. It reports whether the trees are dense now.
 func (p *partition) makeDense(pages int) (isDone bool, err error) {
-	t := p.sparse
-	if t == nil {
-		return true, nil
+	for ; pages > 0 && !isDone && err == nil; pages-- {
+		isDone, err = p.trees.MakeDense()
+		err = p.actOnLoss(err)
 	}
-	for ; pages > 0 && !t.isAllIndexed; pages-- {
-		if t.scan == nil {
-			p.beginScan(nil)
-		}
-		if err := p.scanPage(); err != nil {
-			return false, err
-		}
-	}
-	if t.isAllIndexed {
-		p.removeRoots()
-		p.outdateSavedTrees() // nothing could hold them against the roots any more
-		p.sparse = nil
-	}
-	return t.isAllIndexed, nil
+	return isDone, err
 }

@@ -1,8 +1,10 @@
 package vnode
 
 import (
+	"errors"
 	"fmt"
 	"maps"
+	"slices"
 
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/replica"
@@ -10,6 +12,7 @@ import (
 	"github.com/ringd/ringd/vnode/internal/changelog"
 	"github.com/ringd/ringd/vnode/internal/history"
 	"github.com/ringd/ringd/vnode/internal/records"
+	"github.com/ringd/ringd/vnode/internal/tree"
 	"github.com/ringd/ringd/vnode/internal/view"
 )
 
@@ -43,20 +46,14 @@ func (p *partition) index(k replica.Key, before, after causal.Object, known caus
 	if !ok {
 		return fmt.Errorf("bucket type %q is not known", k.Type)
 	}
-	var old entryState
-	if before.Live() {
-		old = liveEntry(before.Digest())
-	} else if len(before.Context) > 0 {
-		// Whether the tree has an entry for a deletion depends on what seen covered when the key was last checked.
-		var err error
-		if old.version, old.exists, err = p.entry(t.Class, k); err != nil {
-			return err
-		}
+	old, err := p.trees.Counted(t.Class, k, before)
+	if err != nil {
+		return err
 	}
 	if err := p.indexes.Change(k, t.Indexes, before, after); err != nil {
 		return err
 	}
-	p.changeEntry(t.Class, k, old, entryState{!p.view.IsForgettable(k, after, known), after.Digest(), after.Live()})
+	p.trees.Change(t.Class, k, old, tree.Entry{Counts: !p.view.IsForgettable(k, after, known), Version: after.Digest(), IsLive: after.Live()})
 	isKept := !needsNoRecord(after, known)
 	p.updateCounter(k, before, after, len(before.Context) > 0, isKept)
 	hadGrave, hasGrave := p.needsReaping(k, before), p.needsReaping(k, after) && isKept
@@ -82,7 +79,7 @@ func (p *partition) followOverwrite(k replica.Key, before replica.Predecessor, a
 	if err := p.logNews(k); err != nil {
 		return err
 	}
-	p.changeEntry(p.view.Types[k.Type].Class, k, liveEntry(before.Digest), liveEntry(digest))
+	p.trees.Change(p.view.Types[k.Type].Class, k, tree.Live(before.Digest), tree.Live(digest))
 	p.changeExpiry(k, before.Expiry, lastExpiry(after))
 	return nil
 }
@@ -91,9 +88,9 @@ func (p *partition) followOverwrite(k replica.Key, before replica.Predecessor, a
 // much longer (see reap).
 func (p *partition) beginRemoval(class int, s records.Stored) error {
 	if !s.Object.Live() {
-		return p.removeEntry(class, s.Key)
+		return p.trees.Remove(class, s.Key)
 	}
-	p.changeEntry(class, s.Key, liveEntry(s.Object.Digest()), entryState{})
+	p.trees.Change(class, s.Key, tree.Live(s.Object.Digest()), tree.Entry{})
 	return nil
 }
 
@@ -107,7 +104,7 @@ func (p *partition) followRemoval(s records.Stored) {
 // entries in the expiry index and in the secondary indexes, so these entries stay.
 func (p *partition) followDamagedRemoval(k replica.Key) error {
 	if class := p.view.Types[k.Type].Class; class > 0 {
-		if err := p.removeDamagedEntry(class, k); err != nil {
+		if err := p.trees.RemoveDamaged(class, k); err != nil {
 			return err
 		}
 	}
@@ -159,12 +156,52 @@ func (p *partition) loseData() {
 	}
 }
 
+// loseRecords deals with keys of a class whose records the disk has lost.
+func (p *partition) loseRecords(class int, lost []replica.Key) {
+	if detail := tree.MissingRecords(int64(len(lost))); p.trees.IsSparse() {
+		p.distrustTrees(&tree.Loss{Detail: detail})
+	} else {
+		p.notice(NoticeReadFailed, detail)
+		p.loseData()
+	}
+	// A vnode that has lost a strict key must not vote until it has the key's state back.
+	if slices.ContainsFunc(lost, func(k replica.Key) bool {
+		t := p.view.Types[k.Type]
+		return t.IsStrict && len(p.view.OwnersOf(p.id, class)) > 1 || p.isSoleOwner(t)
+	}) {
+		p.becomeIncomplete()
+	}
+}
+
+// actOnLoss takes an error that may come from the trees. If it is a tree.Loss, actOnLoss calls distrustTrees, and returns the
+// loss's Refusal, which may be nil. It returns any other error as it is.
+func (p *partition) actOnLoss(err error) error {
+	loss, ok := errors.AsType[*tree.Loss](err)
+	if !ok {
+		return err
+	}
+	p.distrustTrees(loss)
+	return loss.Refusal
+}
+
+// distrustTrees deals with sparse trees that contradict the stored records. The vnode can't tell which keys are affected, so
+// it forgets what it has seen, and builds the trees anew.
+func (p *partition) distrustTrees(loss *tree.Loss) {
+	p.notice(NoticeReadFailed, loss.Detail)
+	p.loseData()
+	if loss.MayLackVotes && (p.strictOwners() > 1 || p.isSoleOwnerOfAny()) {
+		p.becomeIncomplete()
+	}
+	p.x.cache.Clear() // a cached copy would hide from an exchange that a record is gone
+	p.trees.Discard()
+}
+
 // dropObjects removes all objects with their derived data, and then does what resetOwner does. Hints stay.
 func (p *partition) dropObjects() {
 	for _, r := range storage.HeldRanges(uint32(p.id)) {
 		p.batch.Clear(r.Lower, r.Upper)
 	}
-	p.emptyTrees()
+	p.trees.Empty()
 	p.counters = nil
 	p.resetOwner()
 }
@@ -187,7 +224,7 @@ func (p *partition) forgetSurplus() {
 	slot, classes := p.role().Slot, p.view.Classes()
 	for class := 1; class <= classes.Count(); class++ {
 		if !classes.Holds(slot, class) {
-			p.dropTree(class)
+			p.trees.Drop(class)
 		}
 	}
 	p.counters = nil

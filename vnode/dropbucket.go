@@ -18,7 +18,7 @@ func (p *partition) dropBucket(m replica.DropBucket) error {
 	limit := p.batch.Limit(records.ShortPage)
 	if len(m.Cut) == 0 { // a drop begins, and only asks
 		limit = 1
-		p.lookForEntries(m.From)
+		p.trees.PrepareDrop(m.From)
 	} else {
 		p.history.MarkDrop(p.view.Types[m.From.Type].Class)
 	}
@@ -52,28 +52,6 @@ func (p *partition) dropBucket(m replica.DropBucket) error {
 	p.answerAfterAll(answer)
 	return nil
 }
-
-// entriesSearched bounds the entries of a hash tree that lookForEntries reads.
-const entriesSearched = 4096
-
-// lookForEntries sets sparseTrees.unlisted to the bucket of k, if none of its keys has an entry. That spares a drop half of
-// its deletions.
-func (p *partition) lookForEntries(k replica.Key) {
-	if p.sparse == nil {
-		return
-	}
-	lower, upper := storage.TreeRange(uint32(p.id), uint8(p.view.Types[k.Type].Class), 0, p.x.leaves())
-	read, mayHave := 0, false
-	if err := p.scanEntries(lower, upper, func(listed replica.Key, _ uint32, _ uint64) bool {
-		read++
-		mayHave = read > entriesSearched || bucketOf(listed) == bucketOf(k)
-		return !mayHave
-	}); err == nil && !mayHave {
-		p.sparse.unlisted = bucketOf(k)
-	}
-}
-
-func bucketOf(k replica.Key) replica.Key { return replica.Key{Type: k.Type, Bucket: k.Bucket} }
 
 func (p *partition) checkMayDrop(bucketType string) error {
 	switch t, ok := p.view.BucketTypes[bucketType]; {

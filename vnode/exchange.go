@@ -26,7 +26,7 @@ const (
 
 // status says what the vnode has seen, and whether it is complete.
 func (p *partition) status() error {
-	roots, err := p.currentRoots()
+	roots, err := p.trees.Roots()
 	if err != nil {
 		return err
 	}
@@ -105,24 +105,24 @@ func (p *partition) addSeen(m replica.AddSeen) error {
 	return nil
 }
 
-// sums returns sums of a hash tree.
+// sums answers with sums of a hash tree.
 func (p *partition) sums(from ring.MemberID, m replica.Sums) error {
 	p.extendExchange(from)
-	tr, err := p.loadedTrees()
-	if err != nil {
-		return err
+	answer, err := p.trees.Sums(m)
+	if err == nil {
+		p.answerAfterAll(answer)
 	}
-	var answer replica.SumsAnswer
-	for _, r := range m.Ranges {
-		if r.To > p.x.leaves() || r.From >= r.To {
-			return replica.Invalid("ranges", "leaves %d to %d: a partition has %d", r.From, r.To, p.x.leaves())
-		}
-		for from := r.From; from < r.To; from += r.Part() {
-			answer.Sums = append(answer.Sums, tr.sum(m.Class, replica.LeafRange{From: from, To: min(r.To, from+r.Part())}))
-		}
+	return err
+}
+
+// entries answers with entries of a hash tree.
+func (p *partition) entries(from ring.MemberID, m replica.Entries) error {
+	p.extendExchange(from)
+	answer, err := p.trees.Entries(m)
+	if err == nil {
+		p.answerAfterAll(answer)
 	}
-	p.answerAfterAll(answer)
-	return nil
+	return err
 }
 
 // heads returns objects without their values.

@@ -9,6 +9,7 @@ import (
 	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode/internal/hints"
 	"github.com/ringd/ringd/vnode/internal/records"
+	"github.com/ringd/ringd/vnode/internal/tree"
 	"github.com/ringd/ringd/vnode/internal/view"
 )
 
@@ -164,8 +165,7 @@ func Lose(b *storage.Batch, left storage.Reader, id ring.PartitionID, self ring.
 		b.Set(records.PartitionKey(id, recordSlotStatus), slot.encode())
 	}
 	if agreed.SparseTrees {
-		b.Set(records.PartitionKey(id, recordSparse), []byte{records.Version})
-		b.Set(records.PartitionKey(id, recordRoots), (&roots{isDoubted: true}).append(nil))
+		tree.MarkDoubted(b, id)
 	}
 	return hints.Recount(b, left, id, agreed.Ring)
 }

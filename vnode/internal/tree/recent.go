@@ -1,4 +1,4 @@
-package vnode
+package tree
 
 import (
 	"slices"
@@ -8,24 +8,25 @@ import (
 )
 
 // recentKeys are the keys that have changed since the vnode began to send its objects to a new owner. The comparisons of
-// the move try them first, and so need no scan. Nothing else depends on them: the sums decide whether two leaves agree.
+// the move try these keys first, which usually spares a scan. A missing key does no harm, because the sums decide whether
+// two leaves agree.
 type recentKeys struct {
 	byLeaf map[leafID][]replica.Key
 	bytes  int
 }
 
 const (
-	// recentBytesMax bounds the memory of recentKeys. That is some 35,000 short keys. Beyond it, the vnode forgets them
-	// all, and one comparison scans.
+	// recentBytesMax bounds the memory of recentKeys. That is room for some 35,000 short keys. Beyond it, the vnode
+	// forgets all of them, and the next comparison needs a scan.
 	recentBytesMax = 4 << 20
-	// recentKeyBytes is about what a key takes besides its three names.
+	// recentKeyBytes estimates the memory that a key needs in addition to its three strings.
 	recentKeyBytes = 96
 )
 
-// noteRecent begins to note the keys that change, if the vnode's slot moves away.
-func (p *partition) noteRecent() {
-	if t := p.sparse; t != nil && t.recent == nil && p.view.Moves[p.id].From == p.view.Self {
-		t.recent = &recentKeys{byLeaf: make(map[leafID][]replica.Key)}
+// NoteRecent begins to remember the keys that change, if the vnode's slot is moving to another member.
+func (t *Trees) NoteRecent() {
+	if sp := t.sparse; sp != nil && sp.recent == nil && t.view.Moves[t.batch.ID].From == t.view.Self {
+		sp.recent = &recentKeys{byLeaf: make(map[leafID][]replica.Key)}
 	}
 }
 
@@ -47,7 +48,7 @@ func (r *recentKeys) add(at leafID, k replica.Key) {
 		r.bytes = 0
 	}
 	r.bytes += recentKeyBytes + len(k.Type) + len(k.Bucket) + len(k.Key)
-	// The names may be parts of a whole message.
+	// The strings are copied, because they might keep a whole message in memory.
 	k = replica.Key{Type: strings.Clone(k.Type), Bucket: strings.Clone(k.Bucket), Key: strings.Clone(k.Key)}
 	r.byLeaf[at] = append(r.byLeaf[at], k)
 }

@@ -1,0 +1,178 @@
+package tree
+
+import (
+	"cmp"
+	"encoding/binary"
+	"fmt"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
+)
+
+// Entry says how a tree counts a key. The zero value stands for a key that does not count.
+type Entry struct {
+	Counts  bool
+	Version uint64 // the causal.Object.Digest of the key's object
+	// IsLive says that the object has a value. A sparse tree counts such a key even if no entry is stored for it.
+	IsLive bool
+}
+
+// Live returns the Entry of an object that has a value.
+func Live(version uint64) Entry { return Entry{true, version, true} }
+
+// share returns what a key with the given hash adds to its leaf and to its root.
+func (e Entry) share(hash uint64) root {
+	if !e.Counts {
+		return root{}
+	}
+	return root{entryHash(hash, e.Version), 1}
+}
+
+// entryHash mixes the hash of a key with its version, so that a sum changes even if two keys only swap their versions.
+func entryHash(key, version uint64) uint64 {
+	var b [16]byte
+	binary.BigEndian.PutUint64(b[:], key)
+	binary.BigEndian.PutUint64(b[8:], version)
+	return xxhash.Sum64(b[:])
+}
+
+// Counted returns how the tree of a class counts k now. O is the stored object of k.
+func (t *Trees) Counted(class int, k replica.Key, o causal.Object) (e Entry, err error) {
+	if o.Live() {
+		return Live(o.Digest()), nil
+	}
+	if len(o.Context) > 0 {
+		// Only the stored entry says whether a deletion counts, because that depends on what seen covered earlier.
+		e.Version, e.Counts, err = t.entry(class, k)
+	}
+	return e, err
+}
+
+// Change changes how the tree of a class counts k. It updates the sums, and writes or deletes the stored entry if necessary.
+func (t *Trees) Change(class int, k replica.Key, before, after Entry) {
+	if before == after || (!before.Counts && !after.Counts) {
+		return
+	}
+	leaf, hash := t.leafOf(k)
+	at := t.leafID(class, leaf)
+	switch {
+	case after.Counts && (!after.IsLive || t.keepsEntries(at) || t.view.IsIncrement(k)):
+		t.setEntry(class, leaf, k, after)
+	case before.IsLive && !after.Counts && t.sparse != nil && t.sparse.unlisted == bucketOf(k):
+		// PrepareDrop has found that the keys of this bucket have no entries.
+	case !after.Counts || before.Counts && !before.IsLive:
+		// In any leaf, the key may still have an outdated entry. That entry would make the key count after its deletion.
+		t.batch.Delete(t.entryKey(class, leaf, k))
+	}
+	t.outdateSavedSums()
+	old, next := before.share(hash), after.share(hash)
+	change := root{old.sum ^ next.sum, next.count - old.count}
+	if t.sums != nil {
+		t.sums.ofClass(class)[leaf] ^= change.sum
+	}
+	sp := t.sparse
+	if sp == nil {
+		return
+	}
+	sp.roots.of(class).add(change)
+	t.TouchRoots()
+	if sp.scan != nil && sp.scan.hasPassed(t.batch.ID, k) {
+		sp.scan.add(class, leaf, change)
+	}
+	sp.recent.add(at, k)
+}
+
+// Remove takes a deleted key out of the tree of a class, whatever version its entry has.
+func (t *Trees) Remove(class int, k replica.Key) error {
+	version, found, err := t.entry(class, k)
+	if err == nil {
+		t.Change(class, k, Entry{Counts: found, Version: version}, Entry{})
+	}
+	return err
+}
+
+// RemoveDamaged takes a key whose record is corrupt out of the tree of a class.
+func (t *Trees) RemoveDamaged(class int, k replica.Key) error {
+	if t.sparse == nil {
+		return t.Remove(class, k)
+	}
+	// The key's share can't be taken out of the sums, because only the record knew its version.
+	leaf, _ := t.leafOf(k)
+	t.batch.Delete(t.entryKey(class, leaf, k))
+	t.sparse.roots.of(class).count--
+	t.Doubt()
+	return nil
+}
+
+// appendKey appends the key of k's entry to dst.
+func (t *Trees) appendKey(dst []byte, class int, leaf uint32, k replica.Key) []byte {
+	return storage.AppendTreeKey(dst, uint32(t.batch.ID), uint8(class), leaf, []byte(k.Type), []byte(k.Bucket), []byte(k.Key))
+}
+
+// entryKey returns the key of k's entry, usually without an allocation. The caller should not keep it for longer than the
+// open batch.
+func (t *Trees) entryKey(class int, leaf uint32, k replica.Key) []byte {
+	var space [128]byte // enough for most keys
+	return t.batch.Copy(t.appendKey(space[:0], class, leaf, k))
+}
+
+// setEntry stores an entry, and leaves the sums as they are.
+func (t *Trees) setEntry(class int, leaf uint32, k replica.Key, e Entry) {
+	if e.IsLive && t.sparse != nil {
+		t.sparse.unlisted = replica.Key{}
+	}
+	t.batch.Set(t.entryKey(class, leaf, k), t.batch.Copy(records.EncodeNumber(e.Version)))
+}
+
+// entry returns the version in the stored entry of k.
+func (t *Trees) entry(class int, k replica.Key) (version uint64, found bool, err error) {
+	leaf, _ := t.leafOf(k)
+	encoded, found, err := t.batch.Lookup(t.appendKey(nil, class, leaf, k))
+	if found {
+		version, err = decodeVersion(encoded)
+	}
+	return version, found, err
+}
+
+func decodeVersion(record []byte) (uint64, error) {
+	if len(record) != 1+8 || record[0] != records.Version {
+		return 0, fmt.Errorf("tree entry of %d bytes: %w", len(record), causal.ErrMalformed)
+	}
+	return binary.BigEndian.Uint64(record[1:]), nil
+}
+
+// scanEntries calls yield for the entries between two keys of storage, in order, until yield returns false.
+func (t *Trees) scanEntries(lower, upper []byte, yield func(k replica.Key, leaf uint32, version uint64) bool) error {
+	var bad error
+	err := t.batch.Scan(lower, upper, func(key, value []byte) bool {
+		parsed, _, leaf, err := storage.ParseTreeKey(key)
+		var version uint64
+		if err == nil {
+			version, err = decodeVersion(value)
+		}
+		bad = err
+		return err == nil && yield(records.KeyOf(parsed), leaf, version)
+	})
+	return cmp.Or(err, bad)
+}
+
+// hashEntries calls add with the hash of every entry in a range of leaves.
+func (t *Trees) hashEntries(class int, r replica.LeafRange, add func(leaf uint32, hash uint64)) error {
+	lower, upper := storage.TreeRange(uint32(t.batch.ID), uint8(class), r.From, r.To)
+	isInside := true
+	err := t.scanEntries(lower, upper, func(k replica.Key, leaf uint32, version uint64) bool {
+		if isInside = leaf < t.leaves(); isInside {
+			_, hash := t.leafOf(k)
+			add(leaf, entryHash(hash, version))
+		}
+		return isInside
+	})
+	if err == nil && !isInside {
+		err = storage.ErrKey
+	}
+	return err
+}

@@ -1,0 +1,148 @@
+package tree
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
+)
+
+// Entries returns the entries that an exchange asks for. Sparse trees may first need a scan. The error then tells the sender
+// to ask again.
+func (t *Trees) Entries(m replica.Entries) (answer replica.EntriesAnswer, _ error) {
+	m.Limit = t.batch.Limit(m.Limit)
+	if t.sparse == nil {
+		return t.listEntries(m)
+	}
+	if i := slices.IndexFunc(m.Leaves, func(leaf uint32) bool { return leaf >= t.leaves() }); i >= 0 {
+		return answer, replica.Invalid("leaves", "leaf %d: a partition has %d", m.Leaves[i], t.leaves())
+	}
+	tr, err := t.leafSums()
+	switch {
+	case err != nil:
+	case m.Quick:
+		answer, err = t.listQuickly(tr, m)
+	default:
+		if err = t.indexLeaves(tr, m); err == nil {
+			answer, err = t.listEntries(m)
+		}
+	}
+	if records.IsCorrupt(err) {
+		// An entry is corrupt, or the entries of a leaf don't add up. The scan before the next exchange writes them again.
+		err = &Loss{Detail: "hash tree: " + err.Error(), MayLackVotes: true, Refusal: t.errDoubted()}
+	}
+	return answer, err
+}
+
+// indexLeaves advances a scan that indexes the leaves of m. It returns nil once all of them are indexed.
+func (t *Trees) indexLeaves(tr *sums, m replica.Entries) error {
+	sp := t.sparse
+	var lacking leafSet
+	for _, leaf := range m.Leaves {
+		at := t.leafID(m.Class, leaf)
+		sp.needed.add(at)
+		if tr.leaf(m.Class, leaf) == 0 {
+			sp.indexed.add(at) // an empty leaf lacks no entry
+		} else if !t.isIndexed(at) {
+			lacking.add(at)
+		}
+	}
+	return t.scanForExchange(func() bool {
+		return !slices.ContainsFunc(m.Leaves, func(leaf uint32) bool { return !t.isIndexed(t.leafID(m.Class, leaf)) })
+	}, lacking)
+}
+
+// listEntries returns the entries of the leaves of m, which must be indexed.
+func (t *Trees) listEntries(m replica.Entries) (answer replica.EntriesAnswer, _ error) {
+	for i, leaf := range m.Leaves {
+		lower, upper := storage.TreeRange(uint32(t.batch.ID), uint8(m.Class), leaf, leaf+1)
+		if m.Started && i == 0 {
+			lower = storage.Successor(t.appendKey(nil, m.Class, leaf, m.After))
+		} else if t.sparse != nil {
+			if t.sums.leaf(m.Class, leaf) == 0 {
+				continue
+			}
+			if err := t.checkLeaf(m.Class, leaf); err != nil {
+				return answer, err
+			}
+		}
+		if err := t.scanEntries(lower, upper, func(k replica.Key, leaf uint32, version uint64) bool {
+			if len(answer.Entries) == m.Limit {
+				answer.More = true
+				return false
+			}
+			answer.Entries = append(answer.Entries, replica.Entry{Leaf: leaf, Key: k, Version: version})
+			return true
+		}); err != nil {
+			return answer, err
+		}
+		if answer.More {
+			break
+		}
+	}
+	return answer, nil
+}
+
+// checkLeaf returns an error that satisfies records.IsCorrupt if the entries of an indexed leaf don't add up to its sum.
+func (t *Trees) checkLeaf(class int, leaf uint32) error {
+	rest := t.sums.leaf(class, leaf)
+	err := t.hashEntries(class, replica.LeafRange{From: leaf, To: leaf + 1}, func(_ uint32, hash uint64) { rest ^= hash })
+	if err == nil && rest != 0 {
+		err = fmt.Errorf("the entries of leaf %d don't add up to its sum: %w", leaf, causal.ErrChecksum)
+	}
+	return err
+}
+
+// examinedPerListed is how many entries listQuickly may examine for each entry that fits into its answer. Examining an entry
+// costs a read of the reap index: only the keys in that index are sure to have an up-to-date entry.
+const examinedPerListed = 4
+
+// listQuickly returns those entries of m's leaves that are known without a scan: deletions, increments, and the keys that have
+// changed during a move. For each leaf, the answer's Rests has the sum of the keys whose versions are not listed.
+func (t *Trees) listQuickly(tr *sums, m replica.Entries) (replica.EntriesAnswer, error) {
+	answer := replica.EntriesAnswer{Rests: make([]uint64, len(m.Leaves))}
+	mayExamine := examinedPerListed * m.Limit
+	for i, leaf := range m.Leaves {
+		first := len(answer.Entries)
+		entries, err := t.firstEntries(m.Class, leaf, mayExamine)
+		if err != nil {
+			return answer, err
+		}
+		mayExamine -= len(entries)
+		answer.Rests[i] = tr.leaf(m.Class, leaf)
+		for _, e := range entries {
+			_, hasGrave, err := t.batch.Lookup(records.GraveKey(t.batch.ID, e.Key))
+			if err != nil {
+				return answer, err
+			}
+			if hasGrave && len(answer.Entries) < m.Limit {
+				_, hash := t.leafOf(e.Key)
+				answer.Entries = append(answer.Entries, e)
+				answer.Rests[i] ^= entryHash(hash, e.Version)
+			}
+		}
+		for _, k := range t.sparse.recent.in(t.leafID(m.Class, leaf)) {
+			isListed := slices.ContainsFunc(answer.Entries[first:], func(e replica.Entry) bool { return e.Key == k })
+			if !isListed && len(answer.Entries) < m.Limit {
+				answer.Entries = append(answer.Entries, replica.Entry{Leaf: leaf, Key: k})
+			}
+		}
+	}
+	return answer, nil
+}
+
+// firstEntries returns up to limit entries of a leaf.
+func (t *Trees) firstEntries(class int, leaf uint32, limit int) (entries []replica.Entry, err error) {
+	lower, upper := storage.TreeRange(uint32(t.batch.ID), uint8(class), leaf, leaf+1)
+	err = t.scanEntries(lower, upper, func(k replica.Key, leaf uint32, version uint64) bool {
+		if len(entries) == limit {
+			return false
+		}
+		entries = append(entries, replica.Entry{Leaf: leaf, Key: k, Version: version})
+		return true
+	})
+	return entries, err
+}

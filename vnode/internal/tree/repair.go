@@ -1,0 +1,163 @@
+package tree
+
+import (
+	"bytes"
+	"time"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
+)
+
+// RepairEntry corrects the stored entry of k, whose object is o. It returns how the tree of the class counts k, and whether
+// the entry was wrong. If seen covers the deletion of k, the tree is right both with and without an entry.
+func (t *Trees) RepairEntry(class int, k replica.Key, o causal.Object, seen causal.Vector) (e Entry, wasWrong bool, err error) {
+	leaf, _ := t.leafOf(k)
+	if o.Live() && !t.isIndexed(t.leafID(class, leaf)) {
+		return Live(o.Digest()), false, nil
+	}
+	version, hasEntry, err := t.entry(class, k)
+	if records.IsCorrupt(err) {
+		// A corrupt entry is replaced like a missing one. RepairSums corrects the sums afterwards.
+		version, hasEntry, err = 0, false, nil
+	}
+	if err != nil {
+		return Entry{}, false, err
+	}
+	before := Entry{hasEntry, version, o.Live()}
+	e = Entry{!t.view.IsForgettable(k, o, seen) || hasEntry, o.Digest(), o.Live()}
+	switch {
+	case before == e || !e.Counts:
+		return e, false, nil
+	case e.IsLive && t.sparse != nil:
+		t.setEntry(class, leaf, k, e) // the sums don't change, because they come from the object
+	default:
+		t.Change(class, k, before, e)
+	}
+	return e, true, nil
+}
+
+// RemoveWrongEntries removes the entries in the range of m that can't be parsed, have no object, or are in the wrong class or
+// leaf. It adds their keys to the answer. Call RepairSums afterwards.
+//
+// Lost has the keys whose entry was in the right place, but had no object. The disk has lost these objects, because a
+// regular removal deletes the entry too.
+func (t *Trees) RemoveWrongEntries(m replica.CheckSums, answer *replica.CheckAnswer) (lost []replica.Key, _ error) {
+	if err := t.checkRange("range", m.Range); err != nil {
+		return nil, err
+	}
+	if t.sparse == nil {
+		// The sums are computed before the removals, so that RepairSums finds and counts the difference.
+		if _, err := t.leafSums(); err != nil {
+			return nil, err
+		}
+	}
+	var entries [][]byte
+	lower, upper := storage.TreeRange(uint32(t.batch.ID), uint8(m.Class), m.Range.From, m.Range.To)
+	if err := t.batch.Scan(lower, upper, func(key, _ []byte) bool {
+		entries = append(entries, bytes.Clone(key))
+		return true
+	}); err != nil {
+		return nil, err
+	}
+	for _, entry := range entries {
+		answer.Checked++
+		parsed, class, leaf, err := storage.ParseTreeKey(entry)
+		k := records.KeyOf(parsed)
+		if err == nil {
+			rightLeaf, _ := t.leafOf(k)
+			isInPlace := rightLeaf == leaf && t.view.Types[k.Type].Class == int(class)
+			_, hasObject, err := t.batch.Lookup(records.DataKey(t.batch.ID, k))
+			if err != nil {
+				return nil, err
+			}
+			// The entry of an unknown bucket type stays, for the reason given at entryOfUnknown.
+			if hasObject && (isInPlace || rightLeaf == leaf && t.view.CheckType(k.Type) != nil) {
+				continue
+			}
+			if isInPlace {
+				lost = append(lost, k)
+			}
+		}
+		t.batch.Delete(entry)
+		answer.Keys = append(answer.Keys, k)
+	}
+	return lost, nil
+}
+
+// RepairSums computes the sums of dense trees anew from their entries, in the range of m. It counts the wrong sums in the
+// answer. The sums of sparse trees come from the objects, so ScanAlong checks those.
+func (t *Trees) RepairSums(m replica.CheckSums, answer *replica.CheckAnswer) error {
+	if t.sparse != nil {
+		return nil
+	}
+	right := make([]uint64, m.Range.To-m.Range.From)
+	if err := t.hashEntries(m.Class, m.Range, func(leaf uint32, hash uint64) { right[leaf-m.Range.From] ^= hash }); err != nil {
+		return err
+	}
+	sums := t.sums.ofClass(m.Class)[m.Range.From:m.Range.To]
+	for i := range sums {
+		if sums[i] != right[i] {
+			answer.Sums++
+			t.outdateSavedSums()
+			sums[i] = right[i]
+		}
+	}
+	return nil
+}
+
+// ScanAlong runs a scan of sparse trees alongside a check of the objects. The first page of the check begins the scan, and
+// each page advances it up to answer.Last. The check is not done before the scan is. If the scan contradicts the roots, the
+// last answer counts one wrong sum. The answer is valid even if the error is a Loss.
+func (t *Trees) ScanAlong(m replica.CheckTree, answer *replica.CheckAnswer) (err error) {
+	sp := t.sparse
+	if sp == nil {
+		return nil
+	}
+	if !m.Started {
+		// A scan under way is replaced, because it may have passed a record that was lost since. The new scan indexes
+		// the same leaves.
+		var leaves leafSet
+		if sp.scan != nil {
+			leaves = sp.scan.leaves
+		}
+		sp.check = t.beginScan(leaves)
+	}
+	s := sp.check
+	if s == nil {
+		return nil
+	}
+	// The scan is far behind if another check has restarted it. It then catches up over several requests.
+	pages := answer.Checked/t.batch.Limit(records.ShortPage) + t.batch.BytesMax/scanBytes + 2
+	for ; pages > 0 && sp.scan == s && (answer.Done || !s.hasPassed(t.batch.ID, answer.Last)); pages-- {
+		err = t.scanPage() // an error ends the scan, and so the loop
+	}
+	if answer.Checked == 0 && sp.scan == s {
+		answer.Last = m.After
+	}
+	if answer.Done = answer.Done && sp.scan != s; answer.Done && s.isRefuted {
+		answer.Sums++
+	}
+	return err
+}
+
+const (
+	// scanTrustedFor is how long a scan counts as proof that no record is lost.
+	scanTrustedFor = 10 * time.Minute
+	// scanPagesAtOnce is how many pages CheckNoneLost scans in one call. It is more than one because each repetition of the
+	// request also repeats the request's other work.
+	scanPagesAtOnce = 16
+)
+
+// CheckNoneLost returns nil if a key without a record may be taken for deleted. For sparse trees, that needs a recent scan
+// which has agreed with the roots. Without one, CheckNoneLost advances a scan, and the error may tell the sender to ask again.
+func (t *Trees) CheckNoneLost() error {
+	sp := t.sparse
+	isProven := func() bool { return sp == nil || t.view.Now.Sub(sp.confirmedAt) < scanTrustedFor }
+	err := t.scanUntil(isProven, nil)
+	for pages := 1; pages < scanPagesAtOnce && err != nil && sp.scan != nil; pages++ {
+		err = t.scanUntil(isProven, nil)
+	}
+	return t.abortOnLoss(err)
+}

@@ -1,0 +1,185 @@
+package tree
+
+import (
+	"encoding/binary"
+	"errors"
+	"slices"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
+)
+
+// roots has the root of each sparse tree. The roots are stored in the same batch as the objects. So after a crash the vnode
+// can begin an exchange without a scan, and a scan can still tell whether a record is missing.
+type roots struct {
+	classes []root
+	// isDoubted says that the sums are invalid, and that the counts may be too low.
+	isDoubted bool
+	// isUncounted says that the counts leave out the keys that were stored while the trees were dense.
+	isUncounted bool
+}
+
+// root is the sum over all leaves of a tree, and the number of keys that the tree counts.
+type root struct {
+	sum   uint64
+	count int64
+}
+
+func (rs *roots) of(class int) *root {
+	for len(rs.classes) <= class {
+		rs.classes = append(rs.classes, root{})
+	}
+	return &rs.classes[class]
+}
+
+func (r *root) add(change root) { r.sum, r.count = r.sum^change.sum, r.count+change.count }
+
+// total adds up the roots of all classes.
+func (rs *roots) total() (all root) {
+	for _, r := range rs.classes {
+		all.add(r)
+	}
+	return all
+}
+
+// sums returns the sums of the classes that have keys, in the order of the classes.
+func (rs *roots) sums() []replica.Root {
+	var sums []replica.Root
+	for class, r := range rs.classes {
+		if r.sum != 0 {
+			sums = append(sums, replica.Root{Class: class, Sum: r.sum})
+		}
+	}
+	return sums
+}
+
+// Roots returns the roots of the classes that have keys. Sparse trees may first need a scan. The error then tells the sender
+// to ask again.
+func (t *Trees) Roots() ([]replica.Root, error) {
+	sp := t.sparse
+	if sp == nil {
+		tr, err := t.leafSums()
+		if err != nil {
+			return nil, err
+		}
+		return tr.roots(), nil
+	}
+	if err := t.scanUntil(func() bool { return !sp.roots.isDoubted }, nil); err != nil {
+		if loss, ok := errors.AsType[*Loss](err); ok {
+			loss.Refusal = t.errScanning() // no exchange has begun yet, so its sender can wait for the next scan
+		}
+		return nil, err
+	}
+	return sp.roots.sums(), nil
+}
+
+// TouchRoots makes the next Group.SaveRoots store the roots. The trees must be sparse.
+func (t *Trees) TouchRoots() {
+	if !t.sparse.isUnsaved {
+		t.sparse.isUnsaved = true
+		t.group.unsaved = append(t.group.unsaved, t)
+	}
+}
+
+// SaveRoots writes the roots that have changed into the open batch.
+func (g *Group) SaveRoots() {
+	for _, t := range g.unsaved {
+		sp := t.sparse
+		if sp == nil || !sp.isUnsaved {
+			continue
+		}
+		if !sp.isMarked {
+			t.batch.Set(t.key(sparseRecord), []byte{records.Version})
+		}
+		sp.isMarked, sp.isUnsaved = true, false
+		g.encoded = sp.roots.append(g.encoded[:0])
+		t.batch.SetOften(t.key(rootsRecord), g.encoded)
+	}
+	g.unsaved = g.unsaved[:0]
+}
+
+// MarkDoubted adds to b the records of sparse trees that need a scan. It is for a partition that has lost these records,
+// and whose vnode does not run.
+func MarkDoubted(b *storage.Batch, id ring.PartitionID) {
+	b.Set(records.PartitionKey(id, sparseRecord), []byte{records.Version})
+	b.Set(records.PartitionKey(id, rootsRecord), (&roots{isDoubted: true}).append(nil))
+}
+
+// removeRoots marks the trees on disk as dense. The caller has given each counted key its entry, or removed all keys.
+func (t *Trees) removeRoots() {
+	t.batch.Delete(t.key(sparseRecord))
+	t.batch.Delete(t.key(rootsRecord))
+}
+
+// LoadRoots finds out whether the trees are sparse, and if so loads their roots. It may return a Loss.
+//
+// Either of two records shows that the trees are sparse. If there were only one and it got lost, the vnode would take its
+// incomplete entries for those of dense trees.
+func (t *Trees) LoadRoots() error {
+	_, isMarked, err := t.batch.Lookup(t.key(sparseRecord))
+	if err != nil {
+		return err
+	}
+	encoded, hasRoots, err := t.batch.Lookup(t.key(rootsRecord))
+	if err != nil || !isMarked && !hasRoots {
+		return err
+	}
+	sp := &sparse{isMarked: isMarked}
+	t.sparse = sp
+	if !isMarked || !hasRoots {
+		return &Loss{Detail: "a record of the hash trees is missing", MayLackVotes: true} // other records may be missing too
+	}
+	if sp.roots, err = decodeRoots(encoded); err != nil {
+		return &Loss{Detail: "roots of the hash trees: " + err.Error()}
+	}
+	if t.sums != nil && (sp.roots.isDoubted || !slices.Equal(t.sums.roots(), sp.roots.sums())) {
+		t.sums = nil
+	}
+	return nil
+}
+
+// The flags of encoded roots.
+const (
+	rootsDoubted = 1 << iota
+	rootsUncounted
+)
+
+const rootBytes = 1 + 8 + 8
+
+// append builds the sealed record of the roots in the empty slice b. The record has the flags, and then the number, sum and
+// count of each class that has keys.
+func (rs *roots) append(b []byte) []byte {
+	var flags byte
+	if rs.isDoubted {
+		flags |= rootsDoubted
+	}
+	if rs.isUncounted {
+		flags |= rootsUncounted
+	}
+	b = append(b, records.Version, flags)
+	for class, r := range rs.classes {
+		if r != (root{}) {
+			b = binary.BigEndian.AppendUint64(append(b, byte(class)), r.sum)
+			b = binary.BigEndian.AppendUint64(b, uint64(r.count))
+		}
+	}
+	return records.Seal(b)
+}
+
+func decodeRoots(record []byte) (roots, error) {
+	body, err := records.Unseal(record)
+	if err != nil {
+		return roots{}, err
+	}
+	if len(body)%rootBytes != 1 || body[0]&^(rootsDoubted|rootsUncounted) != 0 {
+		return roots{}, causal.ErrMalformed
+	}
+	rs := roots{isDoubted: body[0]&rootsDoubted != 0, isUncounted: body[0]&rootsUncounted != 0}
+	for body = body[1:]; len(body) > 0; body = body[rootBytes:] {
+		*rs.of(int(body[0])) = root{binary.BigEndian.Uint64(body[1:]), int64(binary.BigEndian.Uint64(body[9:]))}
+	}
+	return rs, nil
+}

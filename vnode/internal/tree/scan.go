@@ -1,0 +1,234 @@
+package tree
+
+import (
+	"bytes"
+	"cmp"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/records"
+)
+
+// scan reads all records of a vnode with sparse trees. It adds up the sums, and writes the entries of the live objects in
+// some leaves. A request that needs the result advances the scan by one page, and its sender is told to ask again. The
+// vnode serves other requests in between.
+//
+// At its end, every scan is compared with the roots. Otherwise a lost record would go unnoticed. An exchange would then find
+// that the vnode has seen the object but does not hold it, and would delete the object at the other owner.
+type scan struct {
+	next []byte // the key of storage at which the scan continues
+	// Invariant: sums and roots describe the present state of the keys before next. Writes to these keys update them.
+	sums  *sums
+	roots roots
+	// leaves are the leaves that the scan indexes. If indexesAll is set, it indexes every leaf.
+	leaves     leafSet
+	indexesAll bool
+	// isRefuted is set at the end, if the result contradicts the roots.
+	isRefuted bool
+}
+
+// scanBytes bounds the size of the records in a page of a scan.
+const scanBytes = 256 << 10
+
+func (s *scan) indexes(at leafID) bool { return s.indexesAll || s.leaves.has(at) }
+
+func (s *scan) add(class int, leaf uint32, change root) {
+	s.sums.ofClass(class)[leaf] ^= change.sum
+	s.roots.of(class).add(change)
+}
+
+// hasPassed reports whether k comes before the key at which the scan continues.
+func (s *scan) hasPassed(id ring.PartitionID, k replica.Key) bool {
+	var space [128]byte // no allocation for most keys
+	return bytes.Compare(records.AppendDataKey(space[:0], id, k), s.next) < 0
+}
+
+// beginScan begins a scan that indexes the given leaves, or all leaves if the trees are to become dense. The new scan
+// replaces a scan that is under way.
+func (t *Trees) beginScan(leaves leafSet) *scan {
+	s := &scan{sums: t.newSums(), leaves: leaves, indexesAll: !t.view.SparseTrees}
+	s.next, _ = storage.DataRange(uint32(t.batch.ID))
+	t.sparse.scan = s
+	return s
+}
+
+// scanUntil scans one page, unless isReady reports true already. If no scan is under way, it begins one that indexes the
+// given leaves. If isReady is still false afterwards, the error tells the request's sender to ask again.
+func (t *Trees) scanUntil(isReady func() bool, leaves leafSet) error {
+	if isReady() {
+		return nil
+	}
+	if t.sparse.scan == nil {
+		t.beginScan(leaves)
+	}
+	if err := t.scanPage(); err != nil || isReady() {
+		return err
+	}
+	return t.errScanning()
+}
+
+// scanForExchange is like scanUntil, for a request of an exchange that has begun. If the trees are doubted or a loss is
+// found, the error ends the exchange. The other owner has noted this vnode's seen, which may cover lost records.
+func (t *Trees) scanForExchange(isReady func() bool, leaves leafSet) error {
+	if t.sparse.roots.isDoubted {
+		return t.errDoubted()
+	}
+	return t.abortOnLoss(t.scanUntil(isReady, leaves))
+}
+
+func (t *Trees) errScanning() error {
+	e := replica.Errorf(replica.KindOverloaded, "member %v is still reading partition %d for its hash trees", t.view.Self, t.batch.ID)
+	e.RetryAfter = replica.AskAgain
+	return e
+}
+
+func (t *Trees) errDoubted() error {
+	return replica.Errorf(replica.KindAborted, "member %v has to build its hash trees of partition %d again", t.view.Self, t.batch.ID)
+}
+
+// scanned is a record that a scan has read. If the record is a plain object (see causal.Summary) of a known bucket type,
+// only digest is set. Otherwise encoded has the record.
+type scanned struct {
+	key     replica.Key
+	digest  uint64
+	encoded []byte
+}
+
+// scanPage advances the scan under way by one page. An error ends the scan. It is a Loss, or comes from the disk.
+func (t *Trees) scanPage() error {
+	s := t.sparse.scan
+	page, next, err := t.readPage(s.next)
+	for i := 0; err == nil && i < len(page); i++ {
+		err = t.countRecord(s, &page[i])
+	}
+	switch {
+	case err != nil:
+		t.sparse.scan = nil
+	case next == nil:
+		return t.endScan(s)
+	default:
+		s.next = next
+	}
+	return err
+}
+
+// readPage reads a page of records, beginning at a key of storage. Next is the key of the first record after the page, or
+// nil if there is none.
+func (t *Trees) readPage(from []byte) (page []scanned, next []byte, err error) {
+	_, upper := storage.DataRange(uint32(t.batch.ID))
+	size := 0
+	err = t.batch.Scan(from, upper, func(key, record []byte) bool {
+		if len(page) == t.batch.Limit(records.ShortPage) || size > min(scanBytes, t.batch.BytesMax) {
+			next = bytes.Clone(key)
+			return false
+		}
+		size += len(record)
+		k, err := records.ParseDataKey(key)
+		if err != nil {
+			return true // skip the record, because no request can ask for a malformed key
+		}
+		if summary, ok := causal.Peek(record); ok && summary.IsPlain && t.view.CheckType(k.Type) == nil {
+			page = append(page, scanned{key: k, digest: summary.Digest})
+		} else {
+			page = append(page, scanned{key: k, encoded: append([]byte{}, record...)})
+		}
+		return true
+	})
+	return page, next, err
+}
+
+// countRecord adds a record to the sums of a scan, and writes its entry if the scan indexes its leaf.
+func (t *Trees) countRecord(s *scan, r *scanned) error {
+	class, e, err := t.entryOf(r)
+	if err != nil || !e.Counts {
+		return err
+	}
+	leaf, hash := t.leafOf(r.key)
+	s.add(class, leaf, e.share(hash))
+	if e.IsLive && s.indexes(t.leafID(class, leaf)) {
+		t.setEntry(class, leaf, r.key, e)
+	}
+	return nil
+}
+
+// entryOf returns the class of a record, and how the tree of that class counts it. If the record is a deletion that has
+// to count, entryOf also repairs its stored entry.
+func (t *Trees) entryOf(r *scanned) (class int, e Entry, err error) {
+	bucketType, isKnown := t.view.Types[r.key.Type]
+	class = bucketType.Class
+	switch {
+	case !isKnown:
+		return t.entryOfUnknown(r)
+	case r.encoded == nil:
+		return class, Live(r.digest), nil
+	}
+	s, err := t.batch.Decode(r.key, r.encoded)
+	if err != nil {
+		return class, damagedEntry(r.encoded), nil //nolint:nilerr // Decode has reported the damage
+	}
+	if s.Object.Live() {
+		return class, Live(s.Object.Digest()), nil
+	}
+	e, _, err = t.RepairEntry(class, r.key, s.Object, t.history.Known(r.key))
+	return class, e, err
+}
+
+// entryOfUnknown is like entryOf, for a bucket type that a recovery has dropped from the agreed state. The record has to stay
+// in its tree. Otherwise an exchange would overlook the record, but pass on a seen that covers it. The record would then be
+// deleted when the type is created again.
+//
+// The class of a value follows from its dot, and that of a deletion from its entry. A corrupt record does not count, so the
+// scan takes it for lost.
+func (t *Trees) entryOfUnknown(r *scanned) (class int, e Entry, err error) {
+	o, damage := causal.DecodeObject(r.encoded)
+	if damage != nil {
+		return 0, Entry{}, nil
+	}
+	if o.Live() {
+		// The class in Imported comes first, because the dot of another site has the class that the type has there.
+		class = cmp.Or(t.history.Imported().Of(r.key.Type).Class, replica.ClassOf(o.Siblings[0].Dot.Actor))
+		return class, Live(o.Digest()), nil
+	}
+	for class := 1; class <= t.view.ClassesStored(); class++ {
+		if e.Version, e.Counts, err = t.entry(class, r.key); e.Counts && err == nil || err != nil && !records.IsCorrupt(err) {
+			return class, e, err
+		}
+	}
+	return 0, Entry{}, nil
+}
+
+// damagedEntry returns the entry of a corrupt record. No other owner has its version, so every exchange finds a difference
+// at that key until the record is restored.
+func damagedEntry(record []byte) Entry { return Live(xxhash.Sum64(record)) }
+
+// endScan compares the result of a scan with the roots. If they agree, the trees take over the result. Otherwise endScan
+// returns a Loss.
+func (t *Trees) endScan(s *scan) error {
+	sp := t.sparse
+	sp.scan = nil
+	want, found := sp.roots.total(), s.roots.total()
+	if found.count > 0 {
+		t.batch.Report(records.Event{Kind: records.Scanned})
+	}
+	switch missing := want.count - found.count; {
+	case missing > 0:
+		s.isRefuted = true
+		return &Loss{Detail: MissingRecords(missing), MayLackVotes: true}
+	case !sp.roots.isDoubted && want.sum != found.sum:
+		s.isRefuted = true
+		return &Loss{Detail: "the records are not those that the hash tree sums up", MayLackVotes: sp.roots.isUncounted}
+	}
+	isChanged := !bytes.Equal(sp.roots.append(nil), s.roots.append(nil))
+	sp.roots, t.sums, sp.confirmedAt = s.roots, s.sums, t.view.Now
+	sp.indexed.addAll(s.leaves)
+	sp.isAllIndexed = sp.isAllIndexed || s.indexesAll
+	if isChanged {
+		t.TouchRoots()
+		t.group.SaveRoots() // at once, so that the answer to the request waits until they are durable
+	}
+	return nil
+}

@@ -1,0 +1,157 @@
+package tree
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/vnode/internal/records"
+)
+
+// sums has the sum of each leaf, for all trees of a vnode. The sum of a range of leaves is the XOR of their sums.
+//
+// Invariant: the sums are those of the stored keys, including the changes in the open batch.
+type sums struct {
+	leaves  uint32
+	byClass map[int][]uint64
+}
+
+func (t *Trees) newSums() *sums { return &sums{leaves: t.leaves(), byClass: make(map[int][]uint64)} }
+
+// ofClass returns the sums of all leaves of a class.
+func (tr *sums) ofClass(class int) []uint64 {
+	sums, ok := tr.byClass[class]
+	if !ok {
+		sums = make([]uint64, tr.leaves)
+		tr.byClass[class] = sums
+	}
+	return sums
+}
+
+// leaf returns the sum of one leaf.
+func (tr *sums) leaf(class int, leaf uint32) uint64 {
+	return tr.sum(class, replica.LeafRange{From: leaf, To: leaf + 1})
+}
+
+// sum returns the sum over a range of leaves.
+func (tr *sums) sum(class int, r replica.LeafRange) uint64 {
+	sums := tr.byClass[class]
+	var sum uint64
+	for i := r.From; i < r.To && int(i) < len(sums); i++ {
+		sum ^= sums[i]
+	}
+	return sum
+}
+
+// roots returns the roots of the classes that have keys, in the order of the classes.
+func (tr *sums) roots() []replica.Root {
+	var roots []replica.Root
+	for class := range tr.byClass {
+		if sum := tr.sum(class, replica.LeafRange{To: tr.leaves}); sum != 0 {
+			roots = append(roots, replica.Root{Class: class, Sum: sum})
+		}
+	}
+	slices.SortFunc(roots, func(a, b replica.Root) int { return a.Class - b.Class })
+	return roots
+}
+
+// Sums returns the sums that an exchange asks for. Sparse trees may first need a scan. The error then tells the sender to
+// ask again.
+func (t *Trees) Sums(m replica.Sums) (answer replica.SumsAnswer, _ error) {
+	tr, err := t.leafSums()
+	if err != nil {
+		return answer, err
+	}
+	for _, r := range m.Ranges {
+		if err := t.checkRange("ranges", r); err != nil {
+			return answer, err
+		}
+		for from := r.From; from < r.To; from += r.Part() {
+			answer.Sums = append(answer.Sums, tr.sum(m.Class, replica.LeafRange{From: from, To: min(r.To, from+r.Part())}))
+		}
+	}
+	return answer, nil
+}
+
+// leafSums returns the sums, and computes them on first use. For dense trees it adds up the entries. For sparse trees it
+// scans one page of objects with each call, and returns an error until the scan is done.
+func (t *Trees) leafSums() (*sums, error) {
+	if t.sums != nil {
+		return t.sums, nil
+	}
+	if t.sparse != nil {
+		err := t.scanForExchange(func() bool { return t.sums != nil }, nil)
+		return t.sums, err
+	}
+	tr := t.newSums()
+	for class := 1; class <= t.view.ClassesStored(); class++ {
+		if err := t.hashEntries(class, replica.LeafRange{To: tr.leaves}, func(leaf uint32, hash uint64) {
+			tr.ofClass(class)[leaf] ^= hash
+		}); err != nil {
+			return nil, err
+		}
+	}
+	t.sums = tr
+	return tr, nil
+}
+
+// SaveSums stores the sums at a clean stop, so that the next start need not compute them.
+func (t *Trees) SaveSums() {
+	if t.sums == nil {
+		return
+	}
+	t.areSumsSaved = true
+	t.batch.Set(t.key(sumsRecord), t.sums.encode(t.view.ClassesStored()))
+}
+
+// outdateSavedSums removes the stored sums, because a tree changes.
+func (t *Trees) outdateSavedSums() {
+	if t.areSumsSaved {
+		t.batch.Delete(t.key(sumsRecord))
+		t.areSumsSaved = false
+	}
+}
+
+// LoadSums loads the sums that SaveSums has stored, if no tree has changed since. It ignores a record that can't be used.
+func (t *Trees) LoadSums() error {
+	encoded, found, err := t.batch.Lookup(t.key(sumsRecord))
+	if err != nil || !found {
+		return err
+	}
+	t.areSumsSaved = true
+	t.sums = decodeSums(encoded, t.leaves())
+	return nil
+}
+
+// encode returns a sealed record. It has the number of leaves, and then for each class its number and the sums of all leaves.
+func (tr *sums) encode(classes int) []byte {
+	b := binary.BigEndian.AppendUint32([]byte{records.Version}, tr.leaves)
+	for class := 1; class <= classes; class++ {
+		sums, ok := tr.byClass[class]
+		if !ok {
+			continue
+		}
+		b = append(b, byte(class))
+		for _, sum := range sums {
+			b = binary.BigEndian.AppendUint64(b, sum)
+		}
+	}
+	return records.Seal(b)
+}
+
+// decodeSums returns nil if the record is corrupt, or has a different number of leaves.
+func decodeSums(record []byte, leaves uint32) *sums {
+	body, err := records.Unseal(record)
+	classBytes := 1 + 8*int(leaves)
+	if err != nil || len(body) < 4 || (len(body)-4)%classBytes != 0 || binary.BigEndian.Uint32(body) != leaves {
+		return nil
+	}
+	tr := &sums{leaves: leaves, byClass: make(map[int][]uint64)}
+	for body = body[4:]; len(body) > 0; body = body[classBytes:] {
+		sums := tr.ofClass(int(body[0]))
+		for i := range sums {
+			sums[i] = binary.BigEndian.Uint64(body[1+8*i:])
+		}
+	}
+	return tr
+}

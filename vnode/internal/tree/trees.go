@@ -1,0 +1,133 @@
+package tree
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/history"
+	"github.com/ringd/ringd/vnode/internal/records"
+	"github.com/ringd/ringd/vnode/internal/view"
+)
+
+// The names of the records that describe a vnode's trees as a whole.
+const sumsRecord, sparseRecord, rootsRecord = "trees", "sparse", "roots"
+
+// Config has the settings of trees. Its fields are described at vnode.Config.
+type Config struct {
+	Leaves     uint32
+	IndexedFor time.Duration
+}
+
+// Group is what the trees of one executor's vnodes share.
+type Group struct {
+	view   *view.View
+	config Config
+	// unsaved are the trees whose roots the open batch changes.
+	unsaved []*Trees
+	// encoded is the memory in which SaveRoots builds a record.
+	encoded []byte
+	// denseUntil is when the next vnode may add up its entries in order to make its trees sparse.
+	denseUntil time.Time
+}
+
+// NewGroup returns a group without trees.
+func NewGroup(v *view.View, config Config) *Group { return &Group{view: v, config: config} }
+
+// Trees are the hash trees of one vnode.
+type Trees struct {
+	group   *Group
+	view    *view.View
+	batch   *records.Batch
+	history *history.History // is only read
+
+	// sums is nil until a request needs the sum of a leaf.
+	sums *sums
+	// areSumsSaved is set if the disk has a record of the sums. The next change has to delete that record.
+	areSumsSaved bool
+	// sparse is nil while the trees are dense.
+	sparse *sparse
+	// denseUntil is the earliest time for the next attempt to make the trees sparse.
+	denseUntil time.Time
+}
+
+// New returns the trees of the vnode that b and h belong to. Call LoadSums and then LoadRoots before anything else.
+func (g *Group) New(b *records.Batch, h *history.History) *Trees {
+	return &Trees{group: g, view: g.view, batch: b, history: h}
+}
+
+// Loss is the error which says that sparse trees contradict the stored records. The trees can't tell which keys are
+// affected. So the caller makes the vnode forget what it has seen, and then calls Trees.Discard.
+type Loss struct {
+	// Detail describes the contradiction for an operator.
+	Detail string
+	// MayLackVotes says that records may be gone altogether, those of strict keys among them.
+	MayLackVotes bool
+	// Refusal is the error for the sender of the request. If it is nil, the request can go on.
+	Refusal error
+}
+
+func (l *Loss) Error() string { return l.Detail }
+
+// abortOnLoss returns err. If err is a Loss, its Refusal then aborts the procedure that the request belongs to.
+func (t *Trees) abortOnLoss(err error) error {
+	if loss, ok := errors.AsType[*Loss](err); ok {
+		loss.Refusal = t.errDoubted()
+	}
+	return err
+}
+
+// MissingRecords returns the Loss.Detail for n records that are gone.
+func MissingRecords(n int64) string {
+	return fmt.Sprintf("%d records are in the hash tree, but missing from the store", n)
+}
+
+// Drop removes the tree of a class. The caller has removed the objects of that class.
+func (t *Trees) Drop(class int) {
+	t.batch.DeleteRange(storage.TreeRange(uint32(t.batch.ID), uint8(class), 0, t.leaves()))
+	t.outdateSavedSums()
+	if t.sums != nil {
+		delete(t.sums.byClass, class)
+	}
+	if sp := t.sparse; sp != nil {
+		*sp.roots.of(class), sp.scan = root{}, nil
+		t.TouchRoots()
+	}
+}
+
+// Empty resets all trees. The caller has removed all objects and entries of the partition.
+func (t *Trees) Empty() {
+	t.batch.Delete(t.key(sumsRecord))
+	t.sums, t.areSumsSaved = nil, false
+	if t.sparse != nil {
+		t.removeRoots()
+		*t.sparse, t.sums = sparse{}, t.newSums()
+	}
+}
+
+func (t *Trees) key(record string) []byte { return records.PartitionKey(t.batch.ID, record) }
+
+// leaves returns the number of leaves in each tree.
+func (t *Trees) leaves() uint32 {
+	return cmp.Or(t.group.config.Leaves, replica.Leaves(t.view.Ring.Partitions()))
+}
+
+// leafOf returns the leaf of a key, and the hash of the key.
+func (t *Trees) leafOf(k replica.Key) (leaf uint32, hash uint64) {
+	var space [128]byte // no allocation for most keys
+	hash = xxhash.Sum64(records.AppendDataKey(space[:0], 0, k))
+	return uint32(hash % uint64(t.leaves())), hash
+}
+
+// checkRange returns an error for a request's field if r is empty, or reaches beyond the last leaf.
+func (t *Trees) checkRange(field string, r replica.LeafRange) error {
+	if r.To > t.leaves() || r.From >= r.To {
+		return replica.Invalid(field, "leaves %d to %d: a partition has %d", r.From, r.To, t.leaves())
+	}
+	return nil
+}
