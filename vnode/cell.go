@@ -30,14 +30,14 @@ const cellScanPages = 32
 // openCell returns a cell of this vnode, or why it can't serve the cell in the given life. A life of 0 is any life.
 func (p *partition) openCell(id replica.Cell, life uint64) (cell, error) {
 	t, partitions, self := p.view.Types[id.Type], p.view.Ring.Partitions(), p.view.Self
-	switch role := p.role(); {
+	switch role := p.ownership.role(); {
 	case !id.IsValid() || id.Count < partitions || id.Partition(p.view.Ring) != p.id:
 		return cell{}, replica.Invalid("cell", "%d of %d is not in partition %d of %d", id.Index, id.Count, p.id, partitions)
 	case !t.IsShared || t.IsStrict:
 		return cell{}, replica.Errorf(replica.KindUnavailable, "member %v does not share the objects of bucket type %q", self, id.Type)
 	case !role.IsOwner || !p.view.Classes().Holds(role.Slot, t.Class):
 		return cell{}, replica.Errorf(replica.KindNotOwner, "member %v holds no keys of bucket type %q in partition %d", self, id.Type, p.id)
-	case life != 0 && life != p.life:
+	case life != 0 && life != p.ownership.life:
 		return cell{}, replica.Errorf(replica.KindAborted, "partition %d has another owner, lost data, or started again, since the pass began", p.id)
 	}
 	return cell{Cell: id, p: p, part: id.Index / partitions, parts: id.Count / partitions}, nil
@@ -46,7 +46,7 @@ func (p *partition) openCell(id replica.Cell, life uint64) (cell, error) {
 // openComplete is openCell for a request that relies on what the vnode holds.
 func (p *partition) openComplete(id replica.Cell, life uint64) (cell, error) {
 	c, err := p.openCell(id, life)
-	return c, cmp.Or(err, p.checkComplete())
+	return c, cmp.Or(err, p.ownership.checkComplete())
 }
 
 // has reports whether a key that the vnode stores of the cell's type is in the cell.
@@ -129,7 +129,7 @@ func (p *partition) listCell(m replica.ListCell) error {
 	case answer.Digest:
 		answer = replica.ListCellAnswer{Digest: answer.Digest}
 	case 0:
-		answer.Known, answer.Life = c.known(), p.life
+		answer.Known, answer.Life = c.known(), p.ownership.life
 	}
 	p.answerAfterAll(answer)
 	return nil

@@ -88,7 +88,7 @@ func (c cell) export(objects []records.Stored, answer replica.ExportAnswer) erro
 		}
 		answer.Items = append(answer.Items, replica.Item{Key: s.Key, Object: encoded})
 	}
-	answer.Known, answer.Life, answer.DiskFull = c.known(), c.p.life, c.p.view.RefusesWrites
+	answer.Known, answer.Life, answer.DiskFull = c.known(), c.p.ownership.life, c.p.view.RefusesWrites
 	c.p.answerAfterAll(answer)
 	return nil
 }

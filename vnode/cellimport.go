@@ -167,6 +167,6 @@ func (p *partition) adopt(m replica.AdoptGoal) error {
 		})
 	}
 	compared := p.history.Imported().Of(c.Type).Compared.Part(c.part, c.parts).Common()
-	p.answerAfterAll(replica.AdoptGoalAnswer{Known: c.known(), Life: p.life, Compared: compared})
+	p.answerAfterAll(replica.AdoptGoalAnswer{Known: c.known(), Life: p.ownership.life, Compared: compared})
 	return nil
 }

@@ -11,7 +11,7 @@ func (p *partition) changes(m replica.Changes) error {
 	if err := p.view.CheckType(m.Type); err != nil {
 		return err
 	}
-	if err := p.checkComplete(); err != nil {
+	if err := p.ownership.checkComplete(); err != nil {
 		return err
 	}
 	feed, now := p.view.Types[m.Type].Feed, p.view.TimeReached
@@ -29,7 +29,7 @@ func (p *partition) changes(m replica.Changes) error {
 	if err != nil {
 		return err
 	}
-	answer, err := l.ReadFeed(m, p.life)
+	answer, err := l.ReadFeed(m, p.ownership.life)
 	if err == nil {
 		p.answerAfterAll(answer)
 	}
@@ -43,7 +43,7 @@ func (p *partition) changeLog(bucketType string) (*changelog.Log, error) {
 	if l != nil || err != nil {
 		return l, err
 	}
-	if role := p.role(); p.incomplete || !role.IsOwner || !p.slot.Holds(&role) {
+	if role := p.ownership.role(); p.ownership.isIncomplete || !role.IsOwner || !p.ownership.slot.Holds(&role) {
 		return nil, nil
 	}
 	return p.logs.Begin(bucketType), nil
@@ -60,7 +60,7 @@ func (p *partition) ownChangeLog(bucketType string) (*changelog.Log, error) {
 
 // digests tells a reader's member whether this owner has the objects that the reader's source has listed.
 func (p *partition) digests(m replica.Digests) error {
-	if err := p.checkComplete(); err != nil {
+	if err := p.ownership.checkComplete(); err != nil {
 		return err
 	}
 	digests := make([]uint64, len(m.Keys))

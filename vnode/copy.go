@@ -12,12 +12,12 @@ import (
 // deleted.
 
 // admitToCopy reports whether a vnode that owns no slot handles a message for its copy.
-func (p *partition) admitToCopy(m replica.Message) bool {
-	isCopy := p.slot.isCopy
-	if !isCopy && (!p.x.hasCopies() || !p.ownsNothing()) {
+func (o *ownership) admitToCopy(m replica.Message) bool {
+	isCopy := o.slot.isCopy
+	if !isCopy && (!o.hasCopies() || !o.ownsNothing()) {
 		return false
 	}
-	isCopied := func(k replica.Key) bool { return p.view.Types[k.Type].Class == p.view.Classes().Copies() }
+	isCopied := func(k replica.Key) bool { return o.view.Types[k.Type].Class == o.view.Classes().Copies() }
 	switch m := m.(type) {
 	case replica.Store:
 		return isCopied(m.Key)
@@ -38,9 +38,9 @@ func (p *partition) admitToCopy(m replica.Message) bool {
 }
 
 // hasCopies reports whether there are bucket types with n=all.
-func (x *Executor) hasCopies() bool {
-	for _, t := range x.view.Types {
-		if t.Class == x.view.Classes().Copies() {
+func (o *ownership) hasCopies() bool {
+	for _, t := range o.view.Types {
+		if t.Class == o.view.Classes().Copies() {
 			return true
 		}
 	}
@@ -60,19 +60,18 @@ func (p *partition) becomeCopy(env *replica.Envelope) error {
 	default:
 		return nil
 	}
-	if p.slot.isCopy || !p.ownsNothing() || !p.x.hasCopies() {
+	if p.ownership.slot.isCopy || !p.ownership.ownsNothing() || !p.ownership.hasCopies() {
 		return nil
 	}
-	hasLeftovers, err := p.hasLeftovers()
+	leftovers, err := p.ownership.findLeftovers()
 	if err != nil {
 		return err
 	}
-	if hasLeftovers {
+	if leftovers.Any {
 		return replica.Errorf(replica.KindNotOwner, "member %v has not dropped yet what it had of partition %d as an owner", self, p.id)
 	}
 	p.dropObjects()
-	p.slot.isCopy = true
-	p.saveSlot()
-	p.becomeIncomplete()
+	p.ownership.changeSlot(SlotChange{Next: SlotStatus{isCopy: true}})
+	p.ownership.becomeIncomplete()
 	return nil
 }

@@ -6,7 +6,9 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode/internal/records"
+	"github.com/ringd/ringd/vnode/internal/view"
 )
 
 // A counter has a sum, and a record for each increment that counts exactly once (crdt.Record). Old records are folded
@@ -21,8 +23,18 @@ const (
 	sumMax = 1 << 61
 )
 
-// countersMax bounds the entries of partition.counters.
-const countersMax = 10_000
+// counters reads the exactly-once increments of a vnode's counters, and caches their summaries.
+type counters struct {
+	view  *view.View
+	batch *records.Batch
+	// summaries has an entry for each counter that was written recently. It has at most summariesMax entries.
+	summaries map[replica.Key]countedOnce
+}
+
+const summariesMax = 10_000
+
+// forget empties the cache of summaries.
+func (cs *counters) forget() { cs.summaries = nil }
 
 // counterOf returns the prefix of all parts of the counter that k is a part of.
 func counterOf(k replica.Key) replica.Key {
@@ -61,35 +73,35 @@ func (c countedOnce) with(o causal.Object, isAdded bool) (countedOnce, error) {
 	return countedOnce{c.increments - 1, c.units - units}, nil
 }
 
-// counter returns the summary of the counter that k is a part of. If none is cached, it reads all increments.
-func (p *partition) counter(k replica.Key) (countedOnce, error) {
+// summary returns the summary of the counter that k is a part of. If none is cached, it reads all increments.
+func (cs *counters) summary(k replica.Key) (countedOnce, error) {
 	name := counterOf(k)
-	if c, ok := p.counters[name]; ok {
+	if c, ok := cs.summaries[name]; ok {
 		return c, nil
 	}
 	var c countedOnce
-	if err := p.scanIncrements(name, func(_ string, o causal.Object) (bool, error) {
+	if err := cs.scanIncrements(name, func(_ string, o causal.Object) (bool, error) {
 		var err error
 		c, err = c.with(o, true)
 		return true, err
 	}); err != nil {
 		return countedOnce{}, err
 	}
-	if p.counters == nil || len(p.counters) >= countersMax {
-		p.counters = make(map[replica.Key]countedOnce)
+	if cs.summaries == nil || len(cs.summaries) >= summariesMax {
+		cs.summaries = make(map[replica.Key]countedOnce)
 	}
-	p.counters[name] = c
+	cs.summaries[name] = c
 	return c, nil
 }
 
-// updateCounter updates the cached summary of a counter when k, which may be one of its increments, changes from
+// update updates the cached summary of a counter when k, which may be one of its increments, changes from
 // before to after. The flag "was" says whether k had a record before the change, and "is" whether k has one afterwards.
-func (p *partition) updateCounter(k replica.Key, before, after causal.Object, was, is bool) {
-	if len(p.counters) == 0 || !p.view.IsIncrement(k) {
+func (cs *counters) update(k replica.Key, before, after causal.Object, was, is bool) {
+	if len(cs.summaries) == 0 || !cs.view.IsIncrement(k) {
 		return
 	}
 	name := counterOf(k)
-	c, ok := p.counters[name]
+	c, ok := cs.summaries[name]
 	if !ok {
 		return
 	}
@@ -100,24 +112,30 @@ func (p *partition) updateCounter(k replica.Key, before, after causal.Object, wa
 	if is && err == nil {
 		c, err = c.with(after, true)
 	}
-	if p.counters[name] = c; err != nil {
-		delete(p.counters, name) // a value is stored apart: counter reads all increments again
+	if cs.summaries[name] = c; err != nil {
+		delete(cs.summaries, name) // a value is stored apart: summary reads all increments again
 	}
+}
+
+// incrementsRange returns the range of the engine's keys that has the records of a counter.
+func (cs *counters) incrementsRange(counter replica.Key) (lower, upper []byte) {
+	_, upper = storage.ObjectsRange(uint32(cs.batch.ID), []byte(counter.Type), []byte(counter.Bucket), append([]byte(counter.Key), crdt.RecordPrefix...))
+	return storage.Successor(records.DataKey(cs.batch.ID, foldedKey(counter))), upper
 }
 
 // scanIncrements calls yield for the increments of a counter that are not folded, in the order of their names within
 // the counter, until yield returns false or an error.
-func (p *partition) scanIncrements(counter replica.Key, yield func(name string, o causal.Object) (bool, error)) error {
-	lower, upper := p.incrementsRange(counter)
+func (cs *counters) scanIncrements(counter replica.Key, yield func(name string, o causal.Object) (bool, error)) error {
+	lower, upper := cs.incrementsRange(counter)
 	var bad error
-	err := records.ScanObjects(p.batch.Scan, lower, upper, func(k replica.Key, encoded []byte) bool {
+	err := records.ScanObjects(cs.batch.Scan, lower, upper, func(k replica.Key, encoded []byte) bool {
 		_, name, err := crdt.CutObject(k.Key)
 		var o causal.Object
 		if err == nil {
 			o, err = causal.DecodeObject(encoded)
 		}
 		if err == nil {
-			o, err = records.ReadValues(p.batch, p.id, k, o)
+			o, err = records.ReadValues(cs.batch, cs.batch.ID, k, o)
 		}
 		goesOn := false
 		if err == nil {
@@ -186,7 +204,7 @@ func isWithin(n *big.Int, limit int64) bool { return n.CmpAbs(big.NewInt(limit))
 // incrementsLimit returns an upper bound for the absolute value of the sum of a counter's exactly-once increments, the
 // folded ones included. The counter is the one that k is a part of.
 func (p *partition) incrementsLimit(k replica.Key) (*big.Int, error) {
-	c, err := p.counter(k)
+	c, err := p.counters.summary(k)
 	if err != nil {
 		return nil, err
 	}
@@ -218,7 +236,7 @@ func (p *partition) sumOfIncrements(k replica.Key) (*big.Int, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = p.scanIncrements(counterOf(k), func(name string, o causal.Object) (bool, error) {
+	err = p.counters.scanIncrements(counterOf(k), func(name string, o causal.Object) (bool, error) {
 		return true, sum.Add(name, o.Siblings)
 	})
 	return sum.Total(), err

@@ -78,6 +78,10 @@ func typeOf(m replica.Message) string {
 	return ""
 }
 
+// clearedRecord, followed by the name of a bucket type, names the record of that type's last deletion which the vnode has
+// carried out.
+const clearedRecord = "cleared."
+
 // clearType removes a page of a deleted type's objects, and then of its hints. They go one by one, because the hash trees
 // and the totals of hints have to follow.
 func (p *partition) clearType(m replica.ClearType) error {
@@ -86,7 +90,7 @@ func (p *partition) clearType(m replica.ClearType) error {
 	}
 	// The agreed state can go back: after a recovery, or if the member could not save it. The vnode may hold keys of a
 	// new type by then, so it carries out no deletion twice.
-	mark, number := records.PartitionKey(p.id, recordCleared+m.Name), records.EncodeNumber(m.Number)
+	mark, number := records.PartitionKey(p.id, clearedRecord+m.Name), records.EncodeNumber(m.Number)
 	cleared, _, err := p.batch.Lookup(mark)
 	if err != nil {
 		return err

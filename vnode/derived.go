@@ -3,7 +3,6 @@ package vnode
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/ringd/ringd/causal"
@@ -55,7 +54,7 @@ func (p *partition) index(k replica.Key, before, after causal.Object, known caus
 	}
 	p.trees.Change(t.Class, k, old, tree.Entry{Counts: !p.view.IsForgettable(k, after, known), Version: after.Digest(), IsLive: after.Live()})
 	isKept := !needsNoRecord(after, known)
-	p.updateCounter(k, before, after, len(before.Context) > 0, isKept)
+	p.counters.update(k, before, after, len(before.Context) > 0, isKept)
 	hadGrave, hasGrave := p.needsReaping(k, before), p.needsReaping(k, after) && isKept
 	switch {
 	case hasGrave && !hadGrave:
@@ -96,7 +95,7 @@ func (p *partition) beginRemoval(class int, s records.Stored) error {
 
 // followRemoval updates the remaining derived data of a record that is removed after beginRemoval.
 func (p *partition) followRemoval(s records.Stored) {
-	p.updateCounter(s.Key, s.Object, causal.Object{}, true, false)
+	p.counters.update(s.Key, s.Object, causal.Object{}, true, false)
 	p.batch.Delete(records.GraveKey(p.id, s.Key))
 }
 
@@ -144,15 +143,25 @@ func (p *partition) changeExpiry(k replica.Key, old, next int64) {
 func (p *partition) loseData() {
 	p.history.RetireActors()
 	promises := p.history.Seen().Promises()
-	refutedDropped := p.refutesDropped()
-	p.life, p.exchange = p.x.config.Random(), exchange{}
+	refutedDropped := p.ownership.refutesDropped()
+	p.ownership.beginLife(p.x.config.Random())
+	p.exchange = exchange{}
 	p.forgetSeen()
 	p.history.AddSeen(promises)
-	p.counters, p.campaigns = nil, nil
+	p.counters.forget()
+	p.strict.forgetCampaigns()
 	p.x.versions.Drop(uint32(p.id)) // it may have records that the disk has lost
 	p.indexes.Reset()
-	if p.slot.isCopy || refutedDropped {
-		p.becomeIncomplete()
+	if p.ownership.slot.isCopy || refutedDropped {
+		p.ownership.becomeIncomplete()
+	}
+}
+
+// loseDamaged deals with a corrupt record that was removed, so that the version of the other owners can replace it.
+func (p *partition) loseDamaged(k replica.Key) {
+	p.loseData()
+	if p.ownership.isSoleOwner(p.view.Types[k.Type]) {
+		p.ownership.becomeIncomplete()
 	}
 }
 
@@ -167,9 +176,9 @@ func (p *partition) loseRecords(class int, lost []replica.Key) {
 	// A vnode that has lost a strict key must not vote until it has the key's state back.
 	if slices.ContainsFunc(lost, func(k replica.Key) bool {
 		t := p.view.Types[k.Type]
-		return t.IsStrict && len(p.view.OwnersOf(p.id, class)) > 1 || p.isSoleOwner(t)
+		return t.IsStrict && len(p.view.OwnersOf(p.id, class)) > 1 || p.ownership.isSoleOwner(t)
 	}) {
-		p.becomeIncomplete()
+		p.ownership.becomeIncomplete()
 	}
 }
 
@@ -189,8 +198,8 @@ func (p *partition) actOnLoss(err error) error {
 func (p *partition) distrustTrees(loss *tree.Loss) {
 	p.notice(NoticeReadFailed, loss.Detail)
 	p.loseData()
-	if loss.MayLackVotes && (p.strictOwners() > 1 || p.isSoleOwnerOfAny()) {
-		p.becomeIncomplete()
+	if loss.MayLackVotes && (p.ownership.strictOwners() > 1 || p.ownership.isSoleOwnerOfAny()) {
+		p.ownership.becomeIncomplete()
 	}
 	p.x.cache.Clear() // a cached copy would hide from an exchange that a record is gone
 	p.trees.Discard()
@@ -202,32 +211,31 @@ func (p *partition) dropObjects() {
 		p.batch.Clear(r.Lower, r.Upper)
 	}
 	p.trees.Empty()
-	p.counters = nil
+	p.counters.forget()
 	p.resetOwner()
 }
 
 // resetOwner makes the vnode forget the status of its slot, what it has learned of the other owners, and which writes it
 // has merged. The objects stay, and so does the data that is derived from them.
 func (p *partition) resetOwner() {
-	p.batch.Delete(records.PartitionKey(p.id, recordIncomplete))
-	p.batch.Delete(records.PartitionKey(p.id, recordSlotStatus))
-	p.incomplete, p.sources, p.informed = false, nil, nil
-	p.slot, p.exchange, p.reindexFrom = SlotStatus{}, exchange{}, nil
+	p.ownership.reset()
+	p.ownership.beginLife(p.x.config.Random())
+	p.exchange, p.reindexFrom = exchange{}, nil
 	p.history.ForgetPeers()
-	p.life, p.campaigns = p.x.config.Random(), nil
+	p.strict.forgetCampaigns()
 	p.forgetSeen()
 }
 
 // forgetSurplus removes the derived data of the classes that the vnode's slot does not hold, after their records were
 // dropped (see surplus.go).
 func (p *partition) forgetSurplus() {
-	slot, classes := p.role().Slot, p.view.Classes()
+	slot, classes := p.ownership.role().Slot, p.view.Classes()
 	for class := 1; class <= classes.Count(); class++ {
 		if !classes.Holds(slot, class) {
 			p.trees.Drop(class)
 		}
 	}
-	p.counters = nil
+	p.counters.forget()
 	// If seen covered the dropped writes, they would look deleted when a recovery returns the earlier slot.
 	seen := classes.SeenAt(slot, p.history.Seen())
 	imported := classes.ImportsAt(slot, p.history.Imported())
@@ -243,8 +251,8 @@ func (p *partition) forgetType(name string) {
 	}
 	p.logs.Drop(name)
 	p.history.ForgetImported(func(in replica.Imported) bool { return in.Type == name })
-	maps.DeleteFunc(p.campaigns, func(k replica.Key, _ causal.Ballot) bool { return k.Type == name })
-	p.counters = nil
+	p.strict.forgetCampaignsOf(name)
+	p.counters.forget()
 	p.history.ForgetPasts()
 }
 
@@ -260,8 +268,8 @@ func (p *partition) forgetSeen() {
 // them again. But seen also held the promises for strict keys and the marks of drops, which other owners have to return.
 func (p *partition) loseSeen(as history.Side) {
 	p.logs.DropAll()
-	if as == history.Owner && (p.strictOwners() > 1 || p.mayRefuteDropped()) {
-		p.becomeIncomplete()
+	if as == history.Owner && (p.ownership.strictOwners() > 1 || p.ownership.mayRefuteDropped()) {
+		p.ownership.becomeIncomplete()
 	}
 }
 
@@ -270,7 +278,7 @@ func (p *partition) loseSeen(as history.Side) {
 func (p *partition) loseActor(as history.Side, class int) {
 	p.logs.DropAll()
 	p.history.DeleteActor(as, class)
-	if as == history.Owner && p.refutesDropped() {
-		p.becomeIncomplete()
+	if as == history.Owner && p.ownership.refutesDropped() {
+		p.ownership.becomeIncomplete()
 	}
 }

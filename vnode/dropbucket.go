@@ -60,7 +60,7 @@ func (p *partition) checkMayDrop(bucketType string) error {
 	case t.NeedsTombstones():
 		return replica.Errorf(replica.KindAborted, "the keys of bucket type %q have to be deleted one by one", bucketType)
 	}
-	if err := p.checkComplete(); err != nil {
+	if err := p.ownership.checkComplete(); err != nil {
 		return err
 	}
 	return p.view.CheckRoom(true)

@@ -30,13 +30,13 @@ func (p *partition) status() error {
 	if err != nil {
 		return err
 	}
-	if _, ok := p.rebuild(); ok {
+	if _, ok := p.ownership.rebuild(); ok {
 		// A newer agreed state may have lowered the number of owners that the rebuild needs data from.
-		p.completeIfPossible()
+		p.ownership.completeIfPossible()
 	}
-	p.withdrawOffers()
+	p.strict.withdrawOffers()
 	p.answerAfterAll(replica.StatusAnswer{
-		Seen: p.history.Seen(), Life: p.life, Roots: roots, Incomplete: p.incomplete, Closed: max(0, p.history.ClosedUpTo().UnixMilli()),
+		Seen: p.history.Seen(), Life: p.ownership.life, Roots: roots, Incomplete: p.ownership.isIncomplete, Closed: max(0, p.history.ClosedUpTo().UnixMilli()),
 		Imported: p.history.Imported(),
 	})
 	return nil
@@ -73,7 +73,7 @@ func (p *partition) endExchange(from ring.MemberID) error {
 // after hints were delivered.
 func (p *partition) addSeen(m replica.AddSeen) error {
 	p.history.CheckDots(m.Seen)
-	if m.Life != p.life {
+	if m.Life != p.ownership.life {
 		return replica.Errorf(replica.KindAborted, "partition %d lost data, or its member started again, since it was compared", p.id)
 	}
 	p.history.RaiseSeen(m.Seen)
@@ -85,7 +85,7 @@ func (p *partition) addSeen(m replica.AddSeen) error {
 		return nil
 	}
 	closed := time.UnixMilli(m.Closed)
-	if p.incomplete || (p.slot.arrival != 0 && !p.slot.hasArrived) {
+	if p.ownership.isIncomplete || (p.ownership.slot.arrival != 0 && !p.ownership.slot.hasArrived) {
 		// To close a time is to refuse exactly-once requests whose ids were drawn up to then (see once.go).
 		// This vnode must refuse every request whose id the owners may have forgotten. Its own closed time may be
 		// too early for that: the former owner of the slot, or this vnode before it lost its data, may have closed
@@ -95,12 +95,9 @@ func (p *partition) addSeen(m replica.AddSeen) error {
 	}
 	p.history.NotePeer(m.From, history.Peer{
 		Seen: m.Seen, Imported: m.Imported, ClosedUpTo: closed, IsComplete: m.Complete,
-		ComparedAt: p.view.Now, Life: p.life, OwnersChanged: p.view.Ring.OwnersChanged(p.id),
+		ComparedAt: p.view.Now, Life: p.ownership.life, OwnersChanged: p.view.Ring.OwnersChanged(p.id),
 	})
-	if p.incomplete {
-		p.sources[m.From] = p.sources[m.From] || m.Complete
-		p.completeIfPossible()
-	}
+	p.ownership.noteSource(m.From, m.Complete)
 	p.answerAfterAll(replica.AddSeenAnswer{})
 	return nil
 }
@@ -149,7 +146,7 @@ func (p *partition) heads(from ring.MemberID, m replica.Heads) error {
 
 // scanHeads returns objects without their values, in the order of their keys.
 func (p *partition) scanHeads(m replica.ScanHeads) error {
-	if err := p.checkComplete(); err != nil {
+	if err := p.ownership.checkComplete(); err != nil {
 		return err
 	}
 	m.Limit = p.batch.Limit(m.Limit)

@@ -15,21 +15,21 @@ import (
 // loaded, it indexes all objects after the cursor.
 
 // afterCursor returns the range of the records after the last key that the move has brought so far.
-func (p *partition) afterCursor() (lower, upper []byte) {
-	return p.batch.After(p.slot.hasKeys, p.slot.lastKey)
+func (o *ownership) afterCursor() (lower, upper []byte) {
+	return o.batch.After(o.slot.hasKeys, o.slot.lastKey)
 }
 
-func (p *partition) isAfterCursor(k replica.Key) bool {
-	lower, _ := p.afterCursor()
-	return bytes.Compare(records.DataKey(p.id, k), lower) >= 0
+func (o *ownership) isAfterCursor(k replica.Key) bool {
+	lower, _ := o.afterCursor()
+	return bytes.Compare(records.DataKey(o.id, k), lower) >= 0
 }
 
 // advanceCursor notes that a move has brought the keys up to k. The cursor never goes back, even if messages
 // overtake each other.
-func (p *partition) advanceCursor(k replica.Key) {
-	if p.isAfterCursor(k) {
-		p.slot.hasKeys, p.slot.lastKey = true, k
-		p.saveSlot()
+func (o *ownership) advanceCursor(k replica.Key) {
+	if o.isAfterCursor(k) {
+		o.slot.hasKeys, o.slot.lastKey = true, k
+		o.saveSlot()
 	}
 }
 
@@ -55,7 +55,7 @@ func (p *partition) fill(m replica.Transfer) (bool, error) {
 	if err := p.storeFilling(f); err != nil {
 		return false, err
 	}
-	p.advanceCursor(last)
+	p.ownership.advanceCursor(last)
 	p.answerAfterAll(replica.TransferAnswer{Changed: len(f.records)})
 	return true, nil
 }
@@ -64,7 +64,7 @@ func (p *partition) fill(m replica.Transfer) (bool, error) {
 // that began without objects, because indexFilled checks no others. Also, seen must be empty, or it might show that a
 // value was deleted. It is empty until the first comparison of the move.
 func (p *partition) mayFill(k replica.Key) bool {
-	return p.slot.isFilling() && p.isAfterCursor(k) && len(p.history.Seen())+len(p.history.Imported()) == 0 && p.view.CheckRoom(false) == nil
+	return p.ownership.slot.isFilling() && p.ownership.isAfterCursor(k) && len(p.history.Seen())+len(p.history.Imported()) == 0 && p.view.CheckRoom(false) == nil
 }
 
 // storeFilling does what save does for each object of f.
@@ -84,10 +84,10 @@ func (p *partition) storeFilling(f *filling) error {
 // indexFilled gives the objects after the cursor their index entries. There are few of them: they came with
 // the batch that a crash interrupted, or with comparisons after the move had sent its last key.
 func (p *partition) indexFilled() error {
-	if !p.slot.isFilling() {
+	if !p.ownership.slot.isFilling() {
 		return nil
 	}
-	for from, _ := p.afterCursor(); from != nil; {
+	for from, _ := p.ownership.afterCursor(); from != nil; {
 		var err error
 		if from, err = p.indexPage(from, p.history.Seen()); err != nil {
 			return err

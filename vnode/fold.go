@@ -4,7 +4,6 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/crdt"
 	"github.com/ringd/ringd/replica"
-	"github.com/ringd/ringd/storage"
 	"github.com/ringd/ringd/vnode/internal/history"
 	"github.com/ringd/ringd/vnode/internal/records"
 )
@@ -23,7 +22,7 @@ func (p *partition) awaitsFolding(k replica.Key, o causal.Object) bool {
 
 // reapFolded folds or removes an object for which awaitsFolding holds.
 func (p *partition) reapFolded(class int, s records.Stored) (isRemoved bool, _ error) {
-	if p.slot.isCopy {
+	if p.ownership.slot.isCopy {
 		return false, nil // the owners remove increments from copies, too
 	}
 	if s.Key == foldedKey(s.Key) {
@@ -72,10 +71,10 @@ func (p *partition) isFolded(s records.Stored) (here, atAll bool, _ error) {
 // reapRemovedSum removes the tombstone of a sum after the counter's last record. In a shared type it stays, because another
 // site may send the removed amount again at any time.
 func (p *partition) reapRemovedSum(class int, s records.Stored) (isRemoved bool, _ error) {
-	if p.view.Types[s.Key.Type].IsShared || p.incomplete {
+	if p.view.Types[s.Key.Type].IsShared || p.ownership.isIncomplete {
 		return false, nil
 	}
-	if hasRecords, err := p.batch.HasAny(p.incrementsRange(counterOf(s.Key))); hasRecords || err != nil {
+	if hasRecords, err := p.batch.HasAny(p.counters.incrementsRange(counterOf(s.Key))); hasRecords || err != nil {
 		return false, err
 	}
 	return p.removeIfSeen(class, s)
@@ -96,17 +95,11 @@ func (p *partition) removeIfSeen(class int, s records.Stored) (isRemoved bool, _
 	return true, nil
 }
 
-// incrementsRange returns the range of the engine's keys that has the records of a counter.
-func (p *partition) incrementsRange(counter replica.Key) (lower, upper []byte) {
-	_, upper = storage.ObjectsRange(uint32(p.id), []byte(counter.Type), []byte(counter.Bucket), append([]byte(counter.Key), crdt.RecordPrefix...))
-	return storage.Successor(records.DataKey(p.id, foldedKey(counter))), upper
-}
-
 // fold adds about Config.FoldedPerStep records to the sum of the counter that k is a part of, if that is this vnode's job. It
 // stores the sum with a dot of its own, as a coordinator would.
 func (p *partition) fold(class int, k replica.Key) error {
 	slot, isOwner := p.view.Ring.SlotOf(p.id, p.view.Self)
-	if !isOwner || slot != 0 || p.incomplete || p.view.Types[k.Type].HomeElsewhere || p.foldedInVain == counterOf(k) {
+	if !isOwner || slot != 0 || p.ownership.isIncomplete || p.view.Types[k.Type].HomeElsewhere || p.foldedInVain == counterOf(k) {
 		return nil
 	}
 	before, err := p.load(foldedKey(k))
@@ -121,7 +114,7 @@ func (p *partition) fold(class int, k replica.Key) error {
 	if err != nil {
 		return err
 	}
-	if err := p.scanIncrements(counterOf(k), func(name string, o causal.Object) (bool, error) { return folding.Add(name, o.Siblings) }); err != nil {
+	if err := p.counters.scanIncrements(counterOf(k), func(name string, o causal.Object) (bool, error) { return folding.Add(name, o.Siblings) }); err != nil {
 		return err
 	}
 	sum, isNew := folding.Result()

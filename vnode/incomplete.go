@@ -16,62 +16,70 @@ import (
 // A vnode that lost data is incomplete. It takes writes, but answers no reads until it was compared with enough
 // other owners to have every acknowledged write again.
 
-func (p *partition) becomeIncomplete() {
-	p.incomplete, p.sources = true, make(map[ring.MemberID]bool)
-	p.batch.Set(records.PartitionKey(p.id, recordIncomplete), []byte{records.Version})
-	p.notice(NoticeIncomplete, "")
+func (o *ownership) becomeIncomplete() {
+	o.isIncomplete, o.sources = true, make(map[ring.MemberID]bool)
+	o.batch.Set(records.PartitionKey(o.id, incompleteRecord), []byte{records.Version})
+	o.notify(NoticeIncomplete)
 }
 
-func (p *partition) becomeComplete() {
-	p.incomplete = false
-	p.batch.Delete(records.PartitionKey(p.id, recordIncomplete))
+func (o *ownership) becomeComplete() {
+	o.isIncomplete = false
+	o.batch.Delete(records.PartitionKey(o.id, incompleteRecord))
+}
+
+// noteSource records that the vnode was compared with another owner. That may make an incomplete vnode complete.
+func (o *ownership) noteSource(id ring.MemberID, wasComplete bool) {
+	if o.isIncomplete {
+		o.sources[id] = o.sources[id] || wasComplete
+		o.completeIfPossible()
+	}
 }
 
 // completeIfPossible makes an incomplete vnode complete if it was compared with enough complete owners.
-func (p *partition) completeIfPossible() {
-	if p.incomplete && p.hasEnoughSources() {
-		p.becomeComplete()
-		p.notice(NoticeWhole, "")
+func (o *ownership) completeIfPossible() {
+	if o.isIncomplete && o.hasEnoughSources() {
+		o.becomeComplete()
+		o.notify(NoticeWhole)
 	}
 }
 
 // checkComplete returns an error if the vnode is incomplete.
-func (p *partition) checkComplete() error {
-	self := p.view.Self
+func (o *ownership) checkComplete() error {
+	self := o.view.Self
 	switch {
-	case !p.incomplete:
+	case !o.isIncomplete:
 		return nil
-	case p.slot.isCopy:
-		return replica.Errorf(replica.KindUnavailable, "member %v has not been given all of its copy of partition %d yet", self, p.id)
-	case p.loss() == replica.LossStuck:
-		return replica.Errorf(replica.KindUnavailable, "member %v lost its data of partition %d, and too few of the other owners are complete to give it back: an operator has to bring the data back, or accept the loss", self, p.id)
+	case o.slot.isCopy:
+		return replica.Errorf(replica.KindUnavailable, "member %v has not been given all of its copy of partition %d yet", self, o.id)
+	case o.loss() == replica.LossStuck:
+		return replica.Errorf(replica.KindUnavailable, "member %v lost its data of partition %d, and too few of the other owners are complete to give it back: an operator has to bring the data back, or accept the loss", self, o.id)
 	default:
-		return replica.Errorf(replica.KindUnavailable, "member %v lost its data of partition %d and has not got all of it back from the other owners yet", self, p.id)
+		return replica.Errorf(replica.KindUnavailable, "member %v lost its data of partition %d and has not got all of it back from the other owners yet", self, o.id)
 	}
 }
 
 // hasEnoughSources reports whether the vnode was compared with enough complete owners (see partition.sources). Together
 // they must have had every write that a quorum acknowledged, even if this vnode was part of the quorum. A copy needs
 // one complete owner, because no quorum counts on it.
-func (p *partition) hasEnoughSources() bool {
-	if p.slot.isCopy {
-		return slices.Contains(slices.Collect(maps.Values(p.sources)), true)
+func (o *ownership) hasEnoughSources() bool {
+	if o.slot.isCopy {
+		return slices.Contains(slices.Collect(maps.Values(o.sources)), true)
 	}
-	if m, ok := p.rebuild(); ok {
-		return p.isEnough(p.sources, m.Sources)
+	if m, ok := o.rebuild(); ok {
+		return o.isEnough(o.sources, m.Sources)
 	}
-	return p.isEnough(p.sources, replica.AllSources) && p.hasAllVoters() && !p.isSoleOwnerOfAny()
+	return o.isEnough(o.sources, replica.AllSources) && o.hasAllVoters() && !o.isSoleOwnerOfAny()
 }
 
 // isSoleOwner reports whether t is a strict type that is shared with other sites, and that no other owner holds. The vnode
 // does not get over a loss of its keys until a person accepts that. Otherwise a mirror would take these keys for deleted, and
 // a damaged mirror would pass for complete.
-func (p *partition) isSoleOwner(t view.Type) bool {
-	return t.IsStrict && t.IsShared && slices.Equal(p.view.OwnersOf(p.id, t.Class), []ring.MemberID{p.view.Self})
+func (o *ownership) isSoleOwner(t view.Type) bool {
+	return t.IsStrict && t.IsShared && slices.Equal(o.view.OwnersOf(o.id, t.Class), []ring.MemberID{o.view.Self})
 }
 
-func (p *partition) isSoleOwnerOfAny() bool {
-	return slices.ContainsFunc(slices.Collect(maps.Values(p.view.Types)), p.isSoleOwner)
+func (o *ownership) isSoleOwnerOfAny() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(o.view.Types)), o.isSoleOwner)
 }
 
 // hasAllVoters reports whether the vnode was compared with every other owner of the strict keys that it holds. One of
@@ -80,10 +88,10 @@ func (p *partition) isSoleOwnerOfAny() bool {
 //
 // Comparisons from before the last change of owners don't count. A removed owner may count on the lost vote, and may have
 // got further votes since such a comparison.
-func (p *partition) hasAllVoters() bool {
-	for _, id := range p.view.Ring.FirstOwners(p.id, p.strictOwners()) {
-		_, isCompared := p.sources[id]
-		if id != p.view.Self && (!isCompared || p.history.Peer(id).OwnersChanged != p.view.Ring.OwnersChanged(p.id)) {
+func (o *ownership) hasAllVoters() bool {
+	for _, id := range o.view.Ring.FirstOwners(o.id, o.strictOwners()) {
+		_, isCompared := o.sources[id]
+		if id != o.view.Self && (!isCompared || o.history.Peer(id).OwnersChanged != o.view.Ring.OwnersChanged(o.id)) {
 			return false
 		}
 	}
@@ -96,12 +104,12 @@ func (p *partition) hasAllVoters() bool {
 // many other owners of the partition are left. The number does not say which owners were lost. So for each class,
 // isEnough assumes that as many of the lost owners as possible held that class. It requires no more owners than the
 // class then has left.
-func (p *partition) isEnough(members map[ring.MemberID]bool, limit int) bool {
-	owners := p.view.Ring.Owners(p.id)
+func (o *ownership) isEnough(members map[ring.MemberID]bool, limit int) bool {
+	owners := o.view.Ring.Owners(o.id)
 	for n := 1; n <= len(owners); n++ {
 		isOwner, others := false, 0
 		for _, id := range owners[:n] {
-			if id == p.view.Self {
+			if id == o.view.Self {
 				isOwner = true
 			} else if members[id] {
 				others++
@@ -117,37 +125,31 @@ func (p *partition) isEnough(members map[ring.MemberID]bool, limit int) bool {
 
 // loss reports whether the vnode has lost data, and whether it can get the data back. The loss is stuck if the vnode
 // was compared with all other owners, and too few of them were complete. A copy is never stuck.
-func (p *partition) loss() replica.Loss {
-	if !p.incomplete {
+func (o *ownership) loss() replica.Loss {
+	if !o.isIncomplete {
 		return replica.LossNone
 	}
-	if p.slot.isCopy || !p.hasAllVoters() {
+	if o.slot.isCopy || !o.hasAllVoters() {
 		return replica.LossMending
 	}
-	for _, id := range p.view.Ring.Owners(p.id) {
-		if _, isCompared := p.sources[id]; !isCompared && id != p.view.Self {
+	for _, id := range o.view.Ring.Owners(o.id) {
+		if _, isCompared := o.sources[id]; !isCompared && id != o.view.Self {
 			return replica.LossMending
 		}
 	}
 	return replica.LossStuck
 }
 
-// lossStatus answers with the result of loss.
-func (p *partition) lossStatus() error {
-	p.answerNow(replica.LossAnswer{Loss: p.loss()})
-	return nil
-}
-
-// acceptLoss completes a vnode whose loss is stuck, because a person decided so. The vnode has everything that the
-// other owners still have. A write is gone if every owner that had it lost it.
-func (p *partition) acceptLoss() error {
-	answer := replica.LossAnswer{Loss: p.loss()}
-	if answer.Loss == replica.LossStuck {
-		p.becomeComplete()
-		p.notice(NoticeLossAccepted, "")
+// acceptLoss makes the vnode complete if its loss is stuck, because an operator has decided so. It returns the state of the
+// loss before that. The vnode has everything that the other owners still have, so a write is only gone if every owner that had
+// it has lost it.
+func (o *ownership) acceptLoss() replica.Loss {
+	loss := o.loss()
+	if loss == replica.LossStuck {
+		o.becomeComplete()
+		o.notify(NoticeLossAccepted)
 	}
-	p.answerAfterAll(answer)
-	return nil
+	return loss
 }
 
 // Lose adds to b the changes that mark a partition as having lost data. Call it before the vnode starts. The argument
@@ -161,8 +163,8 @@ func Lose(b *storage.Batch, left storage.Reader, id ring.PartitionID, self ring.
 		b.DeleteRange(derived.Lower, derived.Upper)
 	}
 	if slot, isOwner := lostSlot(id, self, agreed.Ring, agreed.Moves[id]); isOwner {
-		b.Set(records.PartitionKey(id, recordIncomplete), []byte{records.Version})
-		b.Set(records.PartitionKey(id, recordSlotStatus), slot.encode())
+		b.Set(records.PartitionKey(id, incompleteRecord), []byte{records.Version})
+		b.Set(records.PartitionKey(id, slotRecord), slot.encode())
 	}
 	if agreed.SparseTrees {
 		tree.MarkDoubted(b, id)
@@ -170,10 +172,10 @@ func Lose(b *storage.Batch, left storage.Reader, id ring.PartitionID, self ring.
 	return hints.Recount(b, left, id, agreed.Ring)
 }
 
-func (p *partition) loadIncomplete() error {
-	_, found, err := p.batch.Lookup(records.PartitionKey(p.id, recordIncomplete))
+func (o *ownership) loadIncomplete() error {
+	_, found, err := o.batch.Lookup(records.PartitionKey(o.id, incompleteRecord))
 	if found {
-		p.incomplete, p.sources = true, make(map[ring.MemberID]bool)
+		o.isIncomplete, o.sources = true, make(map[ring.MemberID]bool)
 	}
 	return err
 }

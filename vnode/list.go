@@ -15,7 +15,7 @@ const groupScanMax = 1000
 
 // list lists keys, buckets, or objects of a data type.
 func (p *partition) list(m replica.List) error {
-	if err := p.checkComplete(); err != nil {
+	if err := p.ownership.checkComplete(); err != nil {
 		return err
 	}
 	m.Limit = p.batch.Limit(m.Limit)

@@ -9,26 +9,26 @@ import (
 
 // beginMove begins or continues a move at the vnode that is to get the slot.
 func (p *partition) beginMove(from ring.MemberID, m replica.BeginMove) error {
-	role := p.role()
-	change, ok := p.slot.BeginMove(&role, from, m)
+	role := p.ownership.role()
+	change, ok := p.ownership.slot.BeginMove(&role, from, m)
 	if !ok {
-		return p.notUnderWay(m.Move)
+		return p.ownership.notUnderWay(m.Move)
 	}
 	return p.beginArrival(change, m.Move)
 }
 
 // takeSlot makes the vnode take the slot that the ring gives to its member.
 func (p *partition) takeSlot(from ring.MemberID, m replica.TakeSlot) error {
-	role := p.role()
-	change, ok := p.slot.TakeSlot(&role, from, m)
+	role := p.ownership.role()
+	change, ok := p.ownership.slot.TakeSlot(&role, from, m)
 	if !ok {
-		return p.notUnderWay(m.Move)
+		return p.ownership.notUnderWay(m.Move)
 	}
 	return p.beginArrival(change, m.Move)
 }
 
-func (p *partition) notUnderWay(move uint64) error {
-	return replica.Errorf(replica.KindAborted, "move %d of partition %d to member %v is not under way", move, p.id, p.view.Self)
+func (o *ownership) notUnderWay(move uint64) error {
+	return replica.Errorf(replica.KindAborted, "move %d of partition %d to member %v is not under way", move, o.id, o.view.Self)
 }
 
 // beginArrival carries out a change that prepares the vnode for a slot, and answers with the cursor of the move.
@@ -39,7 +39,7 @@ func (p *partition) beginArrival(change SlotChange, move uint64) error {
 			return err
 		case !hasObjects:
 			change.NothingToKeep()
-		case p.slot == SlotStatus{}:
+		case p.ownership.slot == SlotStatus{}:
 			// The vnode may have lost its status, and the indexes with it (see Lose).
 			if err := p.reindex(); err != nil {
 				return err
@@ -49,7 +49,7 @@ func (p *partition) beginArrival(change SlotChange, move uint64) error {
 	p.changeSlot(change)
 	var answer replica.BeginMoveAnswer
 	if move != 0 {
-		answer.Started, answer.After = p.slot.hasKeys, p.slot.lastKey
+		answer.Started, answer.After = p.ownership.slot.hasKeys, p.ownership.slot.lastKey
 	}
 	p.answerAfterAll(answer)
 	return nil
@@ -63,21 +63,12 @@ func (p *partition) changeSlot(c SlotChange) {
 	case c.Resets:
 		p.dropObjects()
 	}
-	if p.slot != c.Next {
-		p.slot = c.Next
-		p.saveSlot()
-	}
-	if c.LacksData {
-		p.incomplete, p.sources = false, make(map[ring.MemberID]bool)
-		if !p.hasEnoughSources() {
-			p.becomeIncomplete()
-		}
-	}
+	p.ownership.changeSlot(c)
 }
 
 // completeMove ends a move at the vnode that gets the slot.
 func (p *partition) completeMove(m replica.CompleteMove) error {
-	change, ok := p.slot.CompleteMove(p.life, m)
+	change, ok := p.ownership.slot.CompleteMove(p.ownership.life, m)
 	if !ok {
 		return replica.Errorf(replica.KindAborted, "partition %d lost data, or its member started again, since move %d was compared", p.id, m.Move)
 	}
@@ -88,8 +79,8 @@ func (p *partition) completeMove(m replica.CompleteMove) error {
 
 // fence stops the old owner of a moving slot from serving requests.
 func (p *partition) fence(m replica.Fence) error {
-	role := p.role()
-	change, ok := p.slot.Fence(&role, m)
+	role := p.ownership.role()
+	change, ok := p.ownership.slot.Fence(&role, m)
 	if !ok {
 		return replica.Errorf(replica.KindAborted, "move %d of partition %d from member %v is not under way", m.Move, p.id, role.Self)
 	}
@@ -99,29 +90,26 @@ func (p *partition) fence(m replica.Fence) error {
 }
 
 func (p *partition) fenceStatus() error {
-	role := p.role()
-	p.answerNow(replica.FenceStatusAnswer{IsFenced: p.slot.IsFenced(&role)})
+	role := p.ownership.role()
+	p.answerNow(replica.FenceStatusAnswer{IsFenced: p.ownership.slot.IsFenced(&role)})
 	return nil
 }
 
 // oldRingRefused notes that another owner refuses messages of rings from before a rebuild.
 func (p *partition) oldRingRefused(m replica.OldRingRefused) error {
-	if p.informed == nil {
-		p.informed = make(map[ring.MemberID]bool)
-	}
-	p.informed[m.By] = true
+	p.ownership.noteInformed(m.By)
 	p.answerNow(replica.OldRingRefusedAnswer{})
 	return nil
 }
 
 // leftovers answers whether a vnode without a slot still has data from a former slot or an unfinished move.
 func (p *partition) leftovers() error {
-	if role := p.role(); !role.ownsNothing() {
+	if role := p.ownership.role(); !role.ownsNothing() {
 		// The sender may learn earlier than this vnode that a move was cancelled. An error makes the sender ask again.
 		// If the vnode answered that it has no leftovers, the sender would stop asking.
 		return replica.Errorf(replica.KindAborted, "member %v owns a slot of partition %d, or is to get one", role.Self, p.id)
 	}
-	answer, err := p.findLeftovers()
+	answer, err := p.ownership.findLeftovers()
 	if err != nil {
 		return err
 	}
@@ -129,31 +117,26 @@ func (p *partition) leftovers() error {
 	return nil
 }
 
-// hasLeftovers reports whether a vnode without a slot still has objects or a slot status. They may be left from a
-// slot that it had, or from one that it was about to get.
-func (p *partition) hasLeftovers() (bool, error) {
-	answer, err := p.findLeftovers()
-	return answer.Any, err
-}
-
-func (p *partition) findLeftovers() (replica.LeftoversAnswer, error) {
-	role, hasObjects := p.role(), false
-	if p.slot.mayHaveLeftovers(&role) {
+// findLeftovers says whether a vnode without a slot still has objects or a slot status. They may be left from a slot that it
+// had, or from one that it was about to get.
+func (o *ownership) findLeftovers() (replica.LeftoversAnswer, error) {
+	role, hasObjects := o.role(), false
+	if o.slot.mayHaveLeftovers(&role) {
 		var err error
-		if hasObjects, err = p.batch.HasObjects(); err != nil {
+		if hasObjects, err = o.batch.HasObjects(); err != nil {
 			return replica.LeftoversAnswer{}, err
 		}
 	}
-	return p.slot.Leftovers(&role, hasObjects), nil
+	return o.slot.Leftovers(&role, hasObjects), nil
 }
 
 // dropLeftovers removes the data of a slot that this member no longer owns.
 func (p *partition) dropLeftovers(m replica.DropLeftovers) error {
-	role := p.role()
-	change, ok := p.slot.DropLeftovers(&role, m)
+	role := p.ownership.role()
+	change, ok := p.ownership.slot.DropLeftovers(&role, m)
 	if !ok {
 		if role.ownsNothing() {
-			return replica.Errorf(replica.KindAborted, "member %v had a slot of partition %d since, which move %d took", role.Self, p.id, p.slot.fence)
+			return replica.Errorf(replica.KindAborted, "member %v had a slot of partition %d since, which move %d took", role.Self, p.id, p.ownership.slot.fence)
 		}
 		return replica.Errorf(replica.KindAborted, "member %v owns a slot of partition %d, or is to get one: its data stay", role.Self, p.id)
 	}

@@ -13,7 +13,7 @@ func (p *partition) isNew(k replica.Key) bool {
 
 // findNew tells a coordinator which keys are new here.
 func (p *partition) findNew(m replica.FindNew) error {
-	if err := p.checkComplete(); err != nil {
+	if err := p.ownership.checkComplete(); err != nil {
 		return err
 	}
 	answer := replica.FindNewAnswer{IsNew: make([]bool, len(m.Keys))}

@@ -29,7 +29,7 @@ func (p *partition) checkNotExpired(w replica.Write) error {
 	switch {
 	case p.view.Types[w.Key.Type].HomeElsewhere && p.view.IsIncrement(w.Key):
 		return replica.Invalid("delivery", "only the home site of bucket type %q takes increments that count exactly once: send the request there, or ask for at-least-once or at-most-once delivery", w.Key.Type)
-	case p.incomplete:
+	case p.ownership.isIncomplete:
 		return replica.Errorf(replica.KindStorage, "member %v lost its data of partition %d, and can't tell yet whether the request was carried out", p.view.Self, p.id)
 	case drawn.After(now.Add(p.x.config.MaxSkew)):
 		return replica.Invalid("request_id", "was drawn %v from now: set the client's clock right", drawn.Sub(now).Round(time.Second))
@@ -65,7 +65,7 @@ func (p *partition) checkRequestsKept(w replica.Write, before causal.Object) err
 	}
 	what, kept, limit := "the key remembers", len(before.Spent), p.x.config.OnceIDsMax
 	if p.view.IsIncrement(w.Key) {
-		c, err := p.counter(w.Key)
+		c, err := p.counters.summary(w.Key)
 		if err != nil {
 			return err
 		}
@@ -93,7 +93,7 @@ func (p *partition) closeExpired() {
 
 // closedByAll returns a time such that the vnode has merged every attempt of the requests that were drawn up to then.
 func (p *partition) closedByAll(class int) time.Time {
-	if p.incomplete {
+	if p.ownership.isIncomplete {
 		return time.Time{}
 	}
 	return p.history.ClosedByAll(class)

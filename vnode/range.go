@@ -14,7 +14,7 @@ import (
 // readRange returns the records at one end of a range of keys. A corrupt record fails the request: without it, the key
 // would look deleted.
 func (p *partition) readRange(m replica.Range) error {
-	if err := p.checkComplete(); err != nil {
+	if err := p.ownership.checkComplete(); err != nil {
 		return err
 	}
 	scan, err := p.scannerFor(m.Reverse)

@@ -26,7 +26,7 @@ import (
 // Once a tombstone is removed, only the vector "seen" makes the vnode reject late copies of the deleted values. The
 // vector is on disk before the removal is, because batches become durable in order.
 func (p *partition) reap(m replica.Reap) error {
-	if !p.slot.isCopy {
+	if !p.ownership.slot.isCopy {
 		p.closeExpired() // exchanges do this too, but the only owner of a partition has no exchanges
 	}
 	lower, upper := storage.GraveRange(uint32(p.id))
@@ -56,7 +56,9 @@ func (p *partition) reap(m replica.Reap) error {
 	}); err != nil {
 		return err
 	}
-	p.noteMergedTerms()
+	if !p.ownership.isIncomplete {
+		p.strict.noteMergedTerms(p.ownership.role(), p.ownership.life)
+	}
 	p.foldedInVain = replica.Key{}
 	for _, k := range keys {
 		before := answer
@@ -69,7 +71,7 @@ func (p *partition) reap(m replica.Reap) error {
 		}
 	}
 	if answer.Done {
-		p.closeTerms()
+		p.strict.closeTerms(p.x.config.OnceWindow)
 	}
 	p.answerAfterAll(answer)
 	return nil
@@ -115,7 +117,7 @@ func (p *partition) reapKey(k replica.Key, answer *replica.ReapAnswer) error {
 		switch {
 		case s.Object.MustBeKept() || p.view.IsRetained(k, s.Object):
 		case s.Object.IsRegister():
-			p.toClose = p.toClose.Join(s.Object.ToForget())
+			p.strict.closeLater(s.Object)
 		case p.history.IsComparedSince(t.Class, s.Object) && !p.history.SeenByAny(t.Class, k).Dominates(s.Object.Context):
 			answer.Stuck++
 		}
@@ -124,8 +126,8 @@ func (p *partition) reapKey(k replica.Key, answer *replica.ReapAnswer) error {
 	if err := p.beginRemoval(t.Class, s); err != nil {
 		return err
 	}
-	isNeeded := p.incomplete
-	if !p.slot.isCopy {
+	isNeeded := p.ownership.isIncomplete
+	if !p.ownership.slot.isCopy {
 		// The tombstone also stays while it has ids of exactly-once requests of which an attempt may still arrive.
 		isNeeded = isNeeded || s.Object.Remembers(p.closedByAll(t.Class)) || !p.history.HaveAllSeen(t.Class, k, s.Object.ToForget())
 	}

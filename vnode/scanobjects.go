@@ -27,7 +27,7 @@ func (p *partition) scanObjects(m replica.ScanObjects) error {
 		return page.err
 	}
 	answer := replica.ScanObjectsAnswer{Items: page.items[:0], Done: page.isLast}
-	surplus := p.surplusTypes()
+	surplus := p.ownership.surplusTypes()
 	for _, item := range page.items {
 		answer.Last = item.Key
 		if slices.Contains(surplus, item.Key.Type) {

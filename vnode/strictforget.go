@@ -1,6 +1,8 @@
 package vnode
 
 import (
+	"time"
+
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/register"
 )
@@ -13,54 +15,45 @@ import (
 //     It notes that in another entry of seen. From then on it ignores such states of keys that have no value here.
 //  3. When the seen of every owner has that entry, reap removes the record, like any tombstone.
 
+// closeLater makes the next closeTerms close the term of a deleted key.
+func (s *strict) closeLater(deleted causal.Object) { s.toClose = s.toClose.Join(deleted.ToForget()) }
+
 // closeTerms is step 1. The next write to a key whose term was closed needs a campaign. So a vnode closes terms at most
 // closingsPerWindow times in Installed.OnceWindow.
-func (p *partition) closeTerms() {
-	if p.view.Now.Before(p.closeTermsAt) {
+func (s *strict) closeTerms(window time.Duration) {
+	if s.view.Now.Before(s.closeTermsAt) {
 		return
 	}
-	for class := 1; class <= p.view.Classes().Count(); class++ {
-		ballot := causal.BallotsOf(p.toClose, class).Accepted
-		if ballot != 0 && p.history.RaiseSeen(causal.Ballots{Promised: register.TermEnd(ballot)}.Vector(class)) {
-			p.closeTermsAt = p.view.Now.Add(p.x.config.OnceWindow / closingsPerWindow)
+	for class := 1; class <= s.view.Classes().Count(); class++ {
+		ballot := causal.BallotsOf(s.toClose, class).Accepted
+		if ballot != 0 && s.history.RaiseSeen(causal.Ballots{Promised: register.TermEnd(ballot)}.Vector(class)) {
+			s.closeTermsAt = s.view.Now.Add(window / closingsPerWindow)
 		}
 	}
-	p.toClose = nil
+	s.toClose = nil
 }
 
 // noteMergedTerms is step 2.
-func (p *partition) noteMergedTerms() {
-	role := p.role()
-	if p.incomplete || !role.IsOwner {
+func (s *strict) noteMergedTerms(role Role, life uint64) {
+	if !role.IsOwner {
 		return
 	}
-	owners := p.view.Ring.OwnersChanged(p.id)
-	for class := 1; class <= p.view.Classes().Count(); class++ {
-		if !p.view.Classes().Holds(role.Slot, class) {
+	owners := s.view.Ring.OwnersChanged(s.id)
+	for class := 1; class <= s.view.Classes().Count(); class++ {
+		if !s.view.Classes().Holds(role.Slot, class) {
 			continue
 		}
-		closed := causal.BallotsOf(p.history.Seen(), class).Promised
-		for _, id := range p.view.OwnersOf(p.id, class) {
-			other := p.history.Peer(id)
+		closed := causal.BallotsOf(s.history.Seen(), class).Promised
+		for _, id := range s.view.OwnersOf(s.id, class) {
+			other := s.history.Peer(id)
 			switch {
-			case id == p.view.Self:
-			case other.Life != p.life || other.OwnersChanged != owners || !other.IsComplete:
+			case id == s.view.Self:
+			case other.Life != life || other.OwnersChanged != owners || !other.IsComplete:
 				closed = 0
 			default:
 				closed = min(closed, causal.BallotsOf(other.Seen, class).Promised)
 			}
 		}
-		p.history.RaiseSeen(causal.Ballots{Accepted: closed}.Vector(class))
+		s.history.RaiseSeen(causal.Ballots{Accepted: closed}.Vector(class))
 	}
-}
-
-// strictOwners returns the highest n among the strict bucket types that this member's slot holds, or 0 if it holds none.
-func (p *partition) strictOwners() int {
-	role, most := p.role(), 0
-	for _, t := range p.view.Types {
-		if n := len(p.view.OwnersOf(p.id, t.Class)); t.IsStrict && role.IsOwner && n > role.Slot {
-			most = max(most, n)
-		}
-	}
-	return most
 }

@@ -14,21 +14,21 @@ import (
 
 // surplusTypes returns the bucket types whose keys this member's slot does not hold, in order. It returns none if the
 // member owns no slot.
-func (p *partition) surplusTypes() []string {
-	role, types := p.role(), p.view.Types
+func (o *ownership) surplusTypes() []string {
+	role, types := o.role(), o.view.Types
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(types)), func(name string) bool {
-		return !role.IsOwner || p.view.Classes().Holds(role.Slot, types[name].Class)
+		return !role.IsOwner || o.view.Classes().Holds(role.Slot, types[name].Class)
 	})
 }
 
 // checkNoSurplus returns an error if one of the items would be surplus here. Such an item may come from an exchange
 // that began when the member had an earlier slot. If it arrived after the surplus was dropped, nothing would remove it.
-func (p *partition) checkNoSurplus(items []replica.Item) error {
-	surplus := p.surplusTypes()
+func (o *ownership) checkNoSurplus(items []replica.Item) error {
+	surplus := o.surplusTypes()
 	for _, item := range items {
 		if slices.Contains(surplus, item.Key.Type) {
 			return replica.Errorf(replica.KindNotOwner, "the slot that member %v has of partition %d holds no keys of bucket type %q",
-				p.view.Self, p.id, item.Key.Type)
+				o.view.Self, o.id, item.Key.Type)
 		}
 	}
 	return nil
@@ -37,7 +37,7 @@ func (p *partition) checkNoSurplus(items []replica.Item) error {
 // surplus answers whether the vnode has keys that its slot does not hold.
 func (p *partition) surplus() error {
 	var answer replica.SurplusAnswer
-	for _, name := range p.surplusTypes() {
+	for _, name := range p.ownership.surplusTypes() {
 		found, err := p.batch.HasAny(storage.TypeRange(uint32(p.id), []byte(name)))
 		if err != nil {
 			return err
@@ -54,7 +54,7 @@ func (p *partition) dropSurplus(m replica.DropSurplus) error {
 	if changed := p.view.Ring.OwnersChanged(p.id); changed != m.OwnersChanged {
 		return replica.Errorf(replica.KindAborted, "the owners of partition %d changed in ring %v: its data stay", p.id, changed)
 	}
-	for _, name := range p.surplusTypes() {
+	for _, name := range p.ownership.surplusTypes() {
 		for _, r := range storage.TypeRanges(uint32(p.id), []byte(name)) {
 			p.batch.DeleteRange(r.Lower, r.Upper)
 		}

@@ -1,0 +1,221 @@
+package vnode
+
+import (
+	"encoding/binary"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/ring"
+	"github.com/ringd/ringd/vnode/internal/history"
+	"github.com/ringd/ringd/vnode/internal/records"
+	"github.com/ringd/ringd/vnode/internal/view"
+)
+
+// The names of the records of an ownership.
+const slotRecord, incompleteRecord = "standing", "incomplete"
+
+// ownership is what a vnode knows about its right to serve its partition: the status of its slot, and whether it has all
+// the slot's data. Other code reads its fields, but only its methods change them.
+type ownership struct {
+	id      ring.PartitionID
+	view    *view.View
+	batch   *records.Batch
+	history *history.History // is only read
+	notify  func(NoticeKind)
+
+	// life is a random number that names a period in which the vnode lost no data. The vnode draws a new one when the
+	// member starts, and when it loses or drops data. The result of a comparison is valid only within one life.
+	life uint64
+
+	slot SlotStatus
+	// informed has the other owners that know of this slot's rebuild, and so refuse messages sent with an older ring.
+	informed map[ring.MemberID]bool
+
+	// isIncomplete is set if data was lost, and the other owners have not returned all of it (see incomplete.go).
+	isIncomplete bool
+	// sources are the owners that were compared with this vnode since the loss. The value says whether that owner was
+	// complete.
+	sources map[ring.MemberID]bool
+}
+
+// beginLife begins a new life with the given random number.
+func (o *ownership) beginLife(life uint64) { o.life = life }
+
+// reset forgets the status of the slot and any loss of data, in memory and on disk.
+func (o *ownership) reset() {
+	o.batch.Delete(records.PartitionKey(o.id, incompleteRecord))
+	o.batch.Delete(records.PartitionKey(o.id, slotRecord))
+	o.slot, o.informed, o.isIncomplete, o.sources = SlotStatus{}, nil, false, nil
+}
+
+// changeSlot takes over the new status of a change. The caller has carried out the reset, if the change asks for one.
+func (o *ownership) changeSlot(c SlotChange) {
+	if o.slot != c.Next {
+		o.slot = c.Next
+		o.saveSlot()
+	}
+	if c.LacksData {
+		o.isIncomplete, o.sources = false, make(map[ring.MemberID]bool)
+		if !o.hasEnoughSources() {
+			o.becomeIncomplete()
+		}
+	}
+}
+
+// noteInformed records that another owner refuses the messages of rings from before this slot's rebuild.
+func (o *ownership) noteInformed(id ring.MemberID) {
+	if o.informed == nil {
+		o.informed = make(map[ring.MemberID]bool)
+	}
+	o.informed[id] = true
+}
+
+// role returns this member's role in the partition.
+func (o *ownership) role() Role {
+	return RoleOf(o.id, o.view.Self, o.view.Ring, o.view.Moves[o.id])
+}
+
+// rebuild returns the move by which this member's slot is being rebuilt.
+func (o *ownership) rebuild() (replica.Move, bool) {
+	role := o.role()
+	return role.Move, role.Rebuilds()
+}
+
+// ownsNothing reports whether this member neither owns a slot of the partition nor is about to get one.
+func (o *ownership) ownsNothing() bool {
+	if _, isOwner := o.view.Ring.SlotOf(o.id, o.view.Self); isOwner {
+		return false // skip the rest of the role, because this runs for every replicated write
+	}
+	role := o.role()
+	return role.ownsNothing()
+}
+
+// admit returns an error if the vnode may not handle a request, either for a slot or for a copy.
+func (o *ownership) admit(env *replica.Envelope) error {
+	role := o.role()
+	switch o.slot.Admit(&role, env.From, env.Message) {
+	case RefusedNoSlot:
+		if !o.admitToCopy(env.Message) {
+			return replica.Errorf(replica.KindNotOwner, "member %v owns no slot of partition %d", role.Self, o.id)
+		}
+	case RefusedNoData:
+		return replica.Errorf(replica.KindNotOwner, "member %v was given a slot of partition %d, but does not have its data yet", role.Self, o.id)
+	case RefusedFenced:
+		return replica.Errorf(replica.KindNotOwner, "member %v is handing its slot of partition %d over", role.Self, o.id)
+	case RefusedRebuilding:
+		return replica.Errorf(replica.KindNotOwner, "member %v is still rebuilding its slot of partition %d", role.Self, o.id)
+	case AdmittedIfInformed:
+		if !o.isEnough(o.informed, role.Move.Sources) {
+			return replica.Errorf(replica.KindNotOwner, "member %v was given a slot of partition %d, and waits for the other owners to know", role.Self, o.id)
+		}
+	}
+	return nil
+}
+
+func (o *ownership) saveSlot() {
+	o.batch.Set(records.PartitionKey(o.id, slotRecord), o.slot.encode())
+}
+
+func (o *ownership) loadSlot() error {
+	encoded, found, err := o.batch.Lookup(records.PartitionKey(o.id, slotRecord))
+	if err != nil || !found {
+		return err
+	}
+	if o.slot, err = decodeSlotStatus(encoded); err != nil {
+		o.batch.ReportUnreadable("slot status: " + err.Error())
+		o.replaceCorruptStatus()
+	}
+	return nil
+}
+
+// replaceCorruptStatus replaces a slot status that can't be decoded. An owner keeps its data, and is incomplete. A
+// member that was about to get a slot begins again.
+func (o *ownership) replaceCorruptStatus() {
+	var isOwner bool
+	if o.slot, isOwner = lostSlot(o.id, o.view.Self, o.view.Ring, o.view.Moves[o.id]); isOwner {
+		o.becomeIncomplete()
+	}
+	o.saveSlot()
+}
+
+// lostSlot returns the status that takes the place of a lost one, and whether self is an owner.
+func lostSlot(id ring.PartitionID, self ring.MemberID, r *ring.Ring, move replica.Move) (SlotStatus, bool) {
+	role := RoleOf(id, self, r, move)
+	return LostSlotStatus(&role), role.IsOwner
+}
+
+// encode returns the stored form of the status: the version, the flags, arrival, fence, the three parts of lastKey
+// with their lengths, and a CRC-32C.
+func (s *SlotStatus) encode() []byte {
+	var flags byte
+	for i, flag := range [...]bool{s.hasArrived, s.hasKeys, s.isCopy, s.wasDropped, s.keptObjects} {
+		if flag {
+			flags |= 1 << i
+		}
+	}
+	b := []byte{records.Version, flags}
+	b = binary.AppendUvarint(binary.AppendUvarint(b, s.arrival), s.fence)
+	for _, part := range [...]string{s.lastKey.Type, s.lastKey.Bucket, s.lastKey.Key} {
+		b = append(binary.AppendUvarint(b, uint64(len(part))), part...)
+	}
+	return records.Seal(b)
+}
+
+func decodeSlotStatus(record []byte) (SlotStatus, error) {
+	body, err := records.Unseal(record)
+	if err != nil {
+		return SlotStatus{}, err
+	}
+	if len(body) == 0 {
+		return SlotStatus{}, causal.ErrMalformed
+	}
+	var s SlotStatus
+	for i, flag := range [...]*bool{&s.hasArrived, &s.hasKeys, &s.isCopy, &s.wasDropped, &s.keptObjects} {
+		*flag = body[0]&(1<<i) != 0
+	}
+	body = body[1:]
+	number := func() uint64 {
+		n, size := binary.Uvarint(body)
+		if size <= 0 {
+			body = nil
+			return 0
+		}
+		body = body[size:]
+		return n
+	}
+	s.arrival, s.fence = number(), number()
+	for _, part := range [...]*string{&s.lastKey.Type, &s.lastKey.Bucket, &s.lastKey.Key} {
+		n := number()
+		if n > uint64(len(body)) {
+			return SlotStatus{}, causal.ErrMalformed
+		}
+		*part, body = string(body[:n]), body[n:]
+	}
+	if len(body) > 0 {
+		return SlotStatus{}, causal.ErrMalformed
+	}
+	return s, nil
+}
+
+// mayRefuteDropped reports whether another owner can miss a drop that this vnode has. That takes enough owners, and a slot
+// that the vnode owns or is about to serve.
+func (o *ownership) mayRefuteDropped() bool {
+	isAboutTo := o.slot.hasArrived && o.view.Moves[o.id].To == o.view.Self
+	return (o.role().IsOwner || isAboutTo) && len(o.view.Ring.Owners(o.id)) >= history.MissableOwners
+}
+
+// refutesDropped reports whether reads depend on this vnode's seen, because another owner may have missed a drop.
+func (o *ownership) refutesDropped() bool {
+	return o.mayRefuteDropped() && o.history.HasUnsettledDrops()
+}
+
+// strictOwners returns the highest n among the strict bucket types that this member's slot holds, or 0 if it holds none.
+func (o *ownership) strictOwners() int {
+	role, most := o.role(), 0
+	for _, t := range o.view.Types {
+		if n := len(o.view.OwnersOf(o.id, t.Class)); t.IsStrict && role.IsOwner && n > role.Slot {
+			most = max(most, n)
+		}
+	}
+	return most
+}
