@@ -55,6 +55,15 @@ func (p *partition) answerAfterAll(m replica.Message) {
 	p.x.batch.AnswerAfterAll(p.x.answerTo(&p.x.current, m))
 }
 
+// respond takes the results of a part's method. It returns err if that is not nil, and otherwise answers with m like
+// answerAfterAll.
+func (p *partition) respond(m replica.Message, err error) error {
+	if err == nil {
+		p.answerAfterAll(m)
+	}
+	return err
+}
+
 // refuse answers the current request with the error that its handler returned. A *replica.Error is sent as it is. With
 // view.ErrOutdated, the request gets no answer yet, and waits for the newer state. With errFetching, it waits for
 // the disk. Errors of other types, except errCrowded, errRepeated and errUnconfirmed, come from the disk.

@@ -29,11 +29,7 @@ func (p *partition) changes(m replica.Changes) error {
 	if err != nil {
 		return err
 	}
-	answer, err := l.ReadFeed(m, p.ownership.life)
-	if err == nil {
-		p.answerAfterAll(answer)
-	}
-	return err
+	return p.respond(l.ReadFeed(m, p.ownership.life))
 }
 
 // changeLog returns the log of a bucket type whose feed is on, and begins the log if there is none. It returns nil while

@@ -102,26 +102,6 @@ func (p *partition) addSeen(m replica.AddSeen) error {
 	return nil
 }
 
-// sums answers with sums of a hash tree.
-func (p *partition) sums(from ring.MemberID, m replica.Sums) error {
-	p.extendExchange(from)
-	answer, err := p.trees.Sums(m)
-	if err == nil {
-		p.answerAfterAll(answer)
-	}
-	return err
-}
-
-// entries answers with entries of a hash tree.
-func (p *partition) entries(from ring.MemberID, m replica.Entries) error {
-	p.extendExchange(from)
-	answer, err := p.trees.Entries(m)
-	if err == nil {
-		p.answerAfterAll(answer)
-	}
-	return err
-}
-
 // heads returns objects without their values.
 func (p *partition) heads(from ring.MemberID, m replica.Heads) error {
 	p.extendExchange(from)

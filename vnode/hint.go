@@ -158,21 +158,3 @@ func (p *partition) hintCount() error {
 	}
 	return err
 }
-
-// listHints answers with a page of the hints for a slot.
-func (p *partition) listHints(m replica.Hints) error {
-	answer, err := p.hints.List(m)
-	if err == nil {
-		p.answerAfterAll(answer)
-	}
-	return err
-}
-
-// dropHints removes hints that were delivered.
-func (p *partition) dropHints(m replica.DropHints) error {
-	dropped, err := p.hints.Drop(m)
-	if err == nil {
-		p.answerAfterAll(replica.DropHintsAnswer{Dropped: dropped})
-	}
-	return err
-}

@@ -41,11 +41,7 @@ func (p *partition) list(m replica.List) error {
 	default:
 		answer, err = p.listKeys(m)
 	}
-	if err != nil {
-		return err
-	}
-	p.answerAfterAll(answer)
-	return nil
+	return p.respond(answer, err)
 }
 
 func (p *partition) listKeys(m replica.List) (replica.ListAnswer, error) {

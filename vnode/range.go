@@ -76,13 +76,3 @@ func (p *partition) scannerFor(reverse bool) (records.Scanner, error) {
 		return p.batch.ScanReverse(engine, lower, upper, yield)
 	}, nil
 }
-
-// buildIndexes continues the build of the secondary indexes. The answer waits for the sync, so a build goes no faster than
-// the disk.
-func (p *partition) buildIndexes() error {
-	isDone, err := p.indexes.Build()
-	if err == nil {
-		p.answerAfterAll(replica.WorkAnswer{Done: isDone})
-	}
-	return err
-}

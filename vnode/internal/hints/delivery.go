@@ -98,13 +98,12 @@ func (hs *Hints) giveUp(slot int, diskKey []byte, size int, damage error) error 
 	return nil
 }
 
-// Drop removes hints that were delivered, and returns how many it has removed. It keeps a hint that has changed since it
-// was listed.
-func (hs *Hints) Drop(m replica.DropHints) (dropped int, _ error) {
+// Drop removes hints that were delivered. It keeps a hint that has changed since it was listed.
+func (hs *Hints) Drop(m replica.DropHints) (answer replica.DropHintsAnswer, _ error) {
 	for i, k := range m.Keys {
 		h, err := hs.Load(m.Slot, k)
 		if err != nil {
-			return dropped, err
+			return answer, err
 		}
 		if h.size == 0 || h.Object.Digest() != m.Versions[i] {
 			continue
@@ -114,11 +113,11 @@ func (hs *Hints) Drop(m replica.DropHints) (dropped int, _ error) {
 		hs.history.RetireFallbackIfIn(h.Object.Context)
 		hs.noteDelivered(m.Slot, m.Life, h.Object.Context)
 		if err := hs.remove(m.Slot, h.diskKey, h.size); err != nil {
-			return dropped, err
+			return answer, err
 		}
-		dropped++
+		answer.Dropped++
 	}
-	return dropped, nil
+	return answer, nil
 }
 
 // noteDelivered records that the owner of a slot has taken a hint with the given context, in the given life. With the first

@@ -141,16 +141,16 @@ func (ix *Indexes) Reset() {
 	}
 }
 
-// Build adds a page of objects to the indexes that are being built. It reports whether all indexes are complete.
-func (ix *Indexes) Build() (isDone bool, err error) {
+// Build adds a page of objects to the indexes that are being built. The answer says whether all indexes are complete.
+func (ix *Indexes) Build() (replica.WorkAnswer, error) {
 	if i := slices.IndexFunc(ix.statuses, status.isBuilding); i >= 0 {
 		if err := ix.buildPage(ix.statuses[i]); err != nil {
 			// This index goes to the end of the list, so that a damaged record does not hold up other bucket types.
 			ix.statuses = slices.Concat(ix.statuses[i+1:], ix.statuses[:i+1])
-			return false, err
+			return replica.WorkAnswer{}, err
 		}
 	}
-	return !slices.ContainsFunc(ix.statuses, status.isBuilding), nil
+	return replica.WorkAnswer{Done: !slices.ContainsFunc(ix.statuses, status.isBuilding)}, nil
 }
 
 // buildBytes is the size of the values after which a page of a build ends. It is small because a JSON array may have a term
