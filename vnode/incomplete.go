@@ -16,6 +16,14 @@ import (
 // A vnode that lost data is incomplete. It takes writes, but answers no reads until it was compared with enough
 // other owners to have every acknowledged write again.
 
+func (o *ownership) loadIncomplete() error {
+	_, found, err := o.batch.Lookup(records.PartitionKey(o.id, incompleteRecord))
+	if found {
+		o.isIncomplete, o.sources = true, make(map[ring.MemberID]bool)
+	}
+	return err
+}
+
 func (o *ownership) becomeIncomplete() {
 	o.isIncomplete, o.sources = true, make(map[ring.MemberID]bool)
 	o.batch.Set(records.PartitionKey(o.id, incompleteRecord), []byte{records.Version})
@@ -170,12 +178,4 @@ func Lose(b *storage.Batch, left storage.Reader, id ring.PartitionID, self ring.
 		tree.MarkDoubted(b, id)
 	}
 	return hints.Recount(b, left, id, agreed.Ring)
-}
-
-func (o *ownership) loadIncomplete() error {
-	_, found, err := o.batch.Lookup(records.PartitionKey(o.id, incompleteRecord))
-	if found {
-		o.isIncomplete, o.sources = true, make(map[ring.MemberID]bool)
-	}
-	return err
 }

@@ -53,7 +53,7 @@ type History struct {
 	isUnsaved bool
 	// clock is the last timestamp that the vnode gave to a write.
 	clock causal.HLC
-	// imported covers the merged writes of other sites (see imported.go). It has the same invariant as side.seen.
+	// imported covers the merged writes of other sites (see Known). It has the same invariant as side.seen.
 	imported replica.Imports
 	// closedUpTo is the closed time (see closed.go). Invariant: it never decreases, and it is on disk before another member
 	// learns it.
