@@ -7,9 +7,9 @@ var callers = []Plant{
 		Name:    "actor-survives-unclean-start",
 		Mistake: "the record of a clean stop is believed by any later start, not only by the very next one",
 		Edits: []Edit{{
-			File: "vnode/actor.go",
-			Old:  "\tif r.isClean && p.x.config.Proven && r.startCount+1 == p.x.config.StartCount {",
-			New:  "\tif r.isClean && p.x.config.Proven && r.startCount < p.x.config.StartCount {",
+			File: "vnode/internal/history/actor.go",
+			Old:  "\tif r.isClean && config.Proven && r.startCount+1 == config.StartCount {",
+			New:  "\tif r.isClean && config.Proven && r.startCount < config.StartCount {",
 		}},
 		Tested: &Tested{Package: "./vnode", Test: "TestActorContinuity"},
 	},

@@ -82,8 +82,8 @@ var causality = []Plant{
 		Mistake: "a vnode keeps its actor after a crash, so it reuses dots that it had sent out but not synced",
 		Source:  "riak_kv#679",
 		Edits: []Edit{{
-			File: "vnode/actor.go",
-			Old:  "if r.isClean && p.x.config.Proven && r.startCount+1 == p.x.config.StartCount {",
+			File: "vnode/internal/history/actor.go",
+			Old:  "if r.isClean && config.Proven && r.startCount+1 == config.StartCount {",
 			New:  "if r.actor != 0 {",
 		}},
 		Simulated: &Simulated{Soon: true, Seed: 3127, Violations: []string{"names two writes", counted}},
@@ -93,8 +93,8 @@ var causality = []Plant{
 		Mistake: "the request id is not kept with the write, and equal siblings are all shown, so that an attempt and its retry are siblings",
 		Edits: []Edit{{
 			File: "vnode/sibling.go",
-			Old:  "Time: p.stampAfter(clock), Request: w.Request, Expiry: w.Expiry, Once: w.Once,",
-			New:  "Time: p.stampAfter(clock), Expiry: w.Expiry,",
+			Old:  "Time: stamp, Request: w.Request, Expiry: w.Expiry, Once: w.Once,",
+			New:  "Time: stamp, Expiry: w.Expiry,",
 		}, {
 			File: "causal/fold.go",
 			Old:  "shown = withoutEqual(distinct(shown))",

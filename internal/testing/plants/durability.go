@@ -9,12 +9,12 @@ var durability = []Plant{
 		Edits: []Edit{
 			{
 				File: "vnode/coordinate.go",
-				Old:  "		p.answerAfter(first.before.diskKey, replica.Committed{})\n",
+				Old:  "		p.answerAfter(first.before.DiskKey, replica.Committed{})\n",
 				New:  "		p.answerNow(replica.Committed{})\n",
 			},
 			{
 				File: "vnode/store.go",
-				Old:  "p.answerAfter(s.diskKey, replica.StoreAnswer{Durable: true, Changed: isChanged})",
+				Old:  "p.answerAfter(s.DiskKey, replica.StoreAnswer{Durable: true, Changed: isChanged})",
 				New:  "p.answerNow(replica.StoreAnswer{Durable: true, Changed: isChanged})",
 			},
 		},
@@ -27,7 +27,7 @@ var durability = []Plant{
 		Mistake: "a read answers what is in a batch that is not synced yet, and may be lost",
 		Edits: []Edit{{
 			File: "vnode/read.go",
-			Old:  "p.answerAfter(s.diskKey, answer)",
+			Old:  "p.answerAfter(s.DiskKey, answer)",
 			New:  "p.answerNow(answer)",
 		}},
 		Simulated: &Simulated{Violations: []string{"which was acknowledged or read", "lost some of what clients were told", stale, counted}},
@@ -37,22 +37,22 @@ var durability = []Plant{
 		Name:    "not-found-on-read-error",
 		Mistake: "a record that can't be read, or is corrupt, counts as one that is not there",
 		Edits: []Edit{{
-			File: "vnode/stored.go",
+			File: "vnode/internal/records/objects.go",
 			Old: `	if err != nil || !found {
-		return stored{key: k, diskKey: diskKey}, err
+		return Stored{Key: k, DiskKey: diskKey}, err
 	}
-	s, err := p.decode(k, encoded)
-	s.diskKey = diskKey
+	s, err := b.Decode(k, encoded)
+	s.DiskKey = diskKey
 	return s, err
 `,
 			New: `	if err != nil || !found {
-		return stored{key: k, diskKey: diskKey}, nil
+		return Stored{Key: k, DiskKey: diskKey}, nil
 	}
-	s, err := p.decode(k, encoded)
+	s, err := b.Decode(k, encoded)
 	if err != nil {
-		s = stored{key: k}
+		s = Stored{Key: k}
 	}
-	s.diskKey = diskKey
+	s.DiskKey = diskKey
 	return s, nil
 `,
 		}},
@@ -63,11 +63,11 @@ var durability = []Plant{
 		Mistake: "a vnode that lost a record still says that it has seen its writes: the other owners' copies count as deleted",
 		Source:  "riak_kv#679 is of the same kind: causality outlives the data",
 		Edits: []Edit{{
-			File: "vnode/incomplete.go",
-			Old: `	p.life, p.exchange = p.x.config.Random(), exchange{}
-	p.forgetSeen(&p.asOwner)
+			File: "vnode/derived.go",
+			Old: `	p.exchange = exchange{}
+	p.forgetSeen()
 `,
-			New: `	p.life, p.exchange = p.x.config.Random(), exchange{}
+			New: `	p.exchange = exchange{}
 `,
 		}},
 		Simulated: &Simulated{Violations: []string{stale, counted, "which was acknowledged or read"}},
@@ -77,8 +77,8 @@ var durability = []Plant{
 		Name:    "seen-kept-when-a-slot-was-dropped",
 		Mistake: "a vnode that dropped its data still claims to have seen those writes, so it treats them as deleted when it gets a slot again",
 		Edits: []Edit{{
-			File: "vnode/move.go",
-			Old:  "	p.forgetSeen(&p.asOwner)\n}",
+			File: "vnode/derived.go",
+			Old:  "	p.forgetSeen()\n}",
 			New:  "}",
 		}},
 		Simulated: &Simulated{Soon: true, Seed: 3125, Violations: []string{stale, "which was acknowledged or read", counted}},
@@ -89,7 +89,7 @@ var durability = []Plant{
 		Source:  "Cassandra with auto_bootstrap: false on a node that is new or was emptied",
 		Edits: []Edit{{
 			File: "vnode/read.go",
-			Old: `	if err := p.checkComplete(); err != nil {
+			Old: `	if err := p.ownership.checkComplete(); err != nil {
 		return err
 	}
 	if p.readUnread(&m) {

@@ -12,8 +12,8 @@ var feeds = []Plant{
 		Name:    "feed-forgets-deletions",
 		Mistake: "tombstones of a type with a feed go as early as others, so a reader that scans an owner's objects misses deletions",
 		Edits: []Edit{{
-			File: "vnode/retain.go",
-			Old:  "return o.Forgettable(seen) && !p.isRetained(k, o)",
+			File: "vnode/internal/view/retain.go",
+			Old:  "return o.Forgettable(seen) && !v.IsRetained(k, o)",
 			New:  "return o.Forgettable(seen)",
 		}},
 		Simulated: &Simulated{Feeds: true, Seed: 6, Violations: missed},
@@ -22,8 +22,8 @@ var feeds = []Plant{
 		Name:    "feed-ignores-the-floor",
 		Mistake: "an owner reads its change log for a reader that is behind the log's first entry, so the reader misses the dropped entries",
 		Edits: []Edit{{
-			File: "vnode/changes.go",
-			Old:  "!c.hasPassed(l.floor)",
+			File: "vnode/internal/changelog/page.go",
+			Old:  "!c.hasPassed(c.log.floor)",
 			New:  "len(at.Told) == 0",
 		}},
 		Simulated: &Simulated{Feeds: true, Seed: 1, Violations: missed},
@@ -42,7 +42,7 @@ var feeds = []Plant{
 		Name:    "feed-scan-keeps-its-goal",
 		Mistake: "a scan that goes on at another owner keeps the first owner's goal, so the reader passes writes that the second owner lacked",
 		Edits: []Edit{{
-			File: "vnode/changes.go",
+			File: "vnode/internal/changelog/page.go",
 			Old:  "at.Pass.Goal.Meet(seen)",
 			New:  "at.Pass.Goal",
 		}},

@@ -18,8 +18,8 @@ var indexes = []Plant{
 		Name:    "damaged-value-keeps-its-entries",
 		Mistake: "an index is left as it is when a damaged value is overwritten, so queries miss the new value",
 		Edits: []Edit{{
-			File: "vnode/terms.go",
-			Old:  "p.resetIndexes()\n\t\treturn nil",
+			File: "vnode/internal/indexes/entries.go",
+			Old:  "ix.Reset()\n\t\treturn nil",
 			New:  "return nil",
 		}},
 		Tested: &Tested{Package: "./vnode", Test: "TestDamagedIndexedValueIsOverwritten"},
@@ -38,8 +38,8 @@ var indexes = []Plant{
 		Name:    "query-of-a-half-built-index",
 		Mistake: "a vnode answers queries before it has indexed its older objects",
 		Edits: []Edit{{
-			File: "vnode/termstatus.go",
-			Old:  "if p.indexes[i].isBuilding() {",
+			File: "vnode/internal/indexes/status.go",
+			Old:  "if ix.statuses[i].isBuilding() {",
 			New:  "if false {",
 		}},
 		Simulated: &Simulated{Indexes: true, Seed: 3, Violations: wrongQuery},
@@ -48,8 +48,8 @@ var indexes = []Plant{
 		Name:    "index-misses-unread-stores",
 		Mistake: "an owner overwrites an indexed object without reading it, and leaves its entries as they are",
 		Edits: []Edit{{
-			File: "vnode/unread.go",
-			Old:  " || len(t.indexes) > 0",
+			File: "vnode/derived.go",
+			Old:  " && len(t.Indexes) == 0",
 			New:  "",
 		}},
 		Simulated: &Simulated{Indexes: true, Violations: wrongIndex},
@@ -59,7 +59,7 @@ var indexes = []Plant{
 		Mistake: "objects of a move that outlive their batch in a crash get no entries",
 		Edits: []Edit{{
 			File: "vnode/check.go",
-			Old:  "p.changeTerms(k, t.indexes, causal.Object{}, o)",
+			Old:  "p.indexes.Change(k, t.Indexes, causal.Object{}, o)",
 			New:  "nil",
 		}},
 		Tested: &Tested{Package: "./vnode", Test: "TestCrashWhileIndexedObjectsArrive"},
@@ -68,7 +68,7 @@ var indexes = []Plant{
 		Name:    "index-is-built-after-a-restart",
 		Mistake: "a vnode that starts takes a half-built index for built",
 		Edits: []Edit{{
-			File: "vnode/termstatus.go",
+			File: "vnode/internal/indexes/status.go",
 			Old:  "bytes.Clone(parts[2])",
 			New:  "nil",
 		}},

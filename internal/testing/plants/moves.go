@@ -8,8 +8,8 @@ var moves = []Plant{
 		Mistake: "objects of a move that outlast a crash without the rest of their batch get no index entries, so no comparison finds them",
 		Edits: []Edit{{
 			File: "vnode/partition.go",
-			Old:  ", p.indexFilled}",
-			New:  "}",
+			Old:  " p.indexFilled,",
+			New:  "",
 		}},
 		Tested: &Tested{Package: "./vnode", Test: "TestCrashWhileObjectsArrive"},
 	},
@@ -18,8 +18,8 @@ var moves = []Plant{
 		Mistake: "the new owner takes a range for empty without looking, so an object of the move replaces one that a comparison has brought",
 		Edits: []Edit{{
 			File: "vnode/fill.go",
-			Old:  "found, err := p.hasRecords(records.Lower, records.Upper); found || err != nil",
-			New:  "_, err := p.hasRecords(records.Lower, records.Upper); err != nil",
+			Old:  "found, err := p.batch.HasAny(objects.Lower, objects.Upper); found || err != nil",
+			New:  "_, err := p.batch.HasAny(objects.Lower, objects.Upper); err != nil",
 		}},
 		Tested: &Tested{Package: "./vnode", Test: "TestVnodeChangesDuringFilling"},
 	},

@@ -36,8 +36,8 @@ var once = []Plant{
 		Mistake: "an attempt is carried out after its request id was forgotten, so an increment is left out of the sum or counts twice",
 		Edits: []Edit{{
 			File: "vnode/once.go",
-			Old:  "case drawn.After(p.closedUpTo):",
-			New:  "case drawn.After(p.closedUpTo), !drawn.After(now.Add(-window)):",
+			Old:  "case drawn.After(p.history.ClosedUpTo()):",
+			New:  "case drawn.After(p.history.ClosedUpTo()), !drawn.After(now.Add(-window)):",
 		}},
 		Simulated: &Simulated{Seed: 19, Violations: []string{counted, "increments were acknowledged"}},
 		Tested:    &Tested{Package: "./vnode", Test: "TestClosedTimesOutlastACrash"},
@@ -46,9 +46,9 @@ var once = []Plant{
 		Name:    "records-summed-up-by-the-clock",
 		Mistake: "records are summed up once they are older than the window, whether other owners have more of them or not",
 		Edits: []Edit{{
-			File: "vnode/once.go",
-			Old:  "if id != p.x.config.Self && p.peers[id].closedUpTo.Before(closed) {",
-			New:  "if id != p.x.config.Self && p.peers[id].closedUpTo.After(closed) {",
+			File: "vnode/internal/history/closed.go",
+			Old:  "if id != h.view.Self && h.peers[id].ClosedUpTo.Before(closed) {",
+			New:  "if id != h.view.Self && h.peers[id].ClosedUpTo.After(closed) {",
 		}},
 		Tested: &Tested{Package: "./vnode", Test: "TestRecordsAreSummedUp"},
 	},
@@ -56,8 +56,8 @@ var once = []Plant{
 		Name:    "closed-times-forgotten-in-a-crash",
 		Mistake: "an owner does not store which requests it has closed, so after a restart it accepts requests that others have summed up",
 		Edits: []Edit{{
-			File: "vnode/once.go",
-			Old:  "		p.batch.Set(partitionKey(p.id, recordClosed), seal(binary.BigEndian.AppendUint64([]byte{recordVersion}, uint64(upTo.UnixMilli()))))\n",
+			File: "vnode/internal/history/closed.go",
+			Old:  "		h.batch.Set(h.key(closedRecord), records.Seal(records.EncodeNumber(uint64(upTo.UnixMilli()))))\n",
 		}},
 		Tested: &Tested{Package: "./vnode", Test: "TestClosedTimesOutlastACrash"},
 	},
@@ -66,11 +66,11 @@ var once = []Plant{
 		Mistake: "an owner removes a record as soon as its own sum includes it, so an owner without that sum sees the record as deleted",
 		Edits: []Edit{{
 			File: "vnode/fold.go",
-			Old:  "p.haveAllSeen(p.x.types[s.key.Type].class, s.key, dots)",
+			Old:  "p.history.HaveAllSeen(p.view.Types[s.Key.Type].Class, s.Key, dots)",
 			New:  "len(dots) > 0",
 		}, {
 			File: "vnode/fold.go",
-			Old:  " || !p.haveAllSeen(class, s.key, o.Context):",
+			Old:  " || !p.history.HaveAllSeen(class, s.Key, o.Context):",
 			New:  ":",
 		}},
 		Tested: &Tested{Package: "./vnode", Test: "TestRecordsAreSummedUp"},

@@ -48,8 +48,8 @@ var raises = []Plant{
 		Name:    "new-slot-is-told-of-old-hints",
 		Mistake: "a fallback tells the owner of a new slot that it has writes from before the slot was added",
 		Edits: []Edit{{
-			File: "vnode/delivery.go",
-			Old:  "slot >= p.x.ring.FirstReplicas()",
+			File: "vnode/internal/hints/delivery.go",
+			Old:  "slot >= hs.view.Ring.FirstReplicas()",
 			New:  "false",
 		}},
 		Tested: &Tested{Package: "./vnode", Test: "TestHintsAcrossARaise"},

@@ -28,9 +28,9 @@ var readers = []Plant{
 		Name:    "keeps-sums-of-last-clean-stop",
 		Mistake: "a start leaves the hash sums that it loaded on disk; after a crash these stale sums hide newer writes from the comparison, and the writes then count as deleted",
 		Edits: []Edit{{
-			File: "vnode/tree.go",
-			Old:  "\tp.treesSaved = true\n\tp.trees = decodeTrees",
-			New:  "\tp.trees = decodeTrees",
+			File: "vnode/internal/tree/sums.go",
+			Old:  "\tt.areSumsSaved = true\n\tt.sums = decodeSums",
+			New:  "\tt.sums = decodeSums",
 		}},
 		Simulated: &Simulated{Violations: []string{"the hash tree of partition", counted}},
 		Tested:    &Tested{Package: "./vnode", Test: "TestRandomRequestsAgainstAModel"},
@@ -40,12 +40,12 @@ var readers = []Plant{
 		Mistake: "an object that changes nothing is acknowledged before the stored copy is synced, so a power failure can lose an acknowledged retry",
 		Edits: []Edit{{
 			File: "vnode/store.go",
-			Old:  "\tp.answerAfter(s.diskKey, replica.StoreAnswer{Durable: true, Changed: isChanged})\n",
+			Old:  "\tp.answerAfter(s.DiskKey, replica.StoreAnswer{Durable: true, Changed: isChanged})\n",
 			New: `	if !isChanged {
 		p.answerNow(replica.StoreAnswer{Durable: true})
 		return nil
 	}
-	p.answerAfter(s.diskKey, replica.StoreAnswer{Durable: true, Changed: isChanged})
+	p.answerAfter(s.DiskKey, replica.StoreAnswer{Durable: true, Changed: isChanged})
 `,
 		}},
 		Tested: &Tested{Package: "./vnode", Test: "TestWriteThatChangesNothingWaitsToo"},

@@ -23,8 +23,8 @@ var repairs = []Plant{
 		Name:    "hint-dropped-with-what-was-merged-into-it",
 		Mistake: "a hint is dropped once it was delivered, though a newer write was merged into it meanwhile",
 		Edits: []Edit{
-			{File: "vnode/delivery.go", Old: "for i, k := range m.Keys {", New: "for _, k := range m.Keys {"},
-			{File: "vnode/delivery.go", Old: "if h.size == 0 || h.object.Digest() != m.Versions[i] {", New: "if h.size == 0 {"},
+			{File: "vnode/internal/hints/delivery.go", Old: "for i, k := range m.Keys {", New: "for _, k := range m.Keys {"},
+			{File: "vnode/internal/hints/delivery.go", Old: "if h.size == 0 || h.Object.Digest() != m.Versions[i] {", New: "if h.size == 0 {"},
 		},
 		Tested: &Tested{Package: "./handoff", Test: "TestAcknowledgementDoesNotDeleteANewerHint"},
 	},
@@ -70,7 +70,7 @@ var repairs = []Plant{
 			},
 			{
 				File: "vnode/reap.go",
-				Old:  " || !p.haveAllSeen(t.class, k, s.object.ToForget())",
+				Old:  " || !p.history.HaveAllSeen(t.Class, k, s.Object.ToForget())",
 			},
 		},
 		Simulated: &Simulated{Soon: true, Seed: 10050, Violations: []string{"lost some of what clients were told", "is back", stale, counted}},
@@ -82,25 +82,16 @@ var repairs = []Plant{
 		Edits: []Edit{
 			{
 				File: "vnode/reap.go",
-				Old: `import (
+				Old: `	seen := p.history.Known(k)
+	if !p.view.IsForgettable(k, s.Object, seen) {
 `,
-				New: `import (
-	"time"
-
-`,
-			},
-			{
-				File: "vnode/reap.go",
-				Old: `	seen := p.known(k)
-	if !p.isForgettable(k, s.object, seen) {
-`,
-				New: `	seen := p.known(k)
-	if len(s.object.Siblings) > 0 && p.x.now.Sub(s.object.Siblings[0].Time.Time()) < time.Second {
+				New: `	seen := p.history.Known(k)
+	if len(s.Object.Siblings) > 0 && p.view.Now.Sub(s.Object.Siblings[0].Time.Time()) < time.Second {
 `,
 			},
 			{
 				File: "vnode/reap.go",
-				Old:  " || !p.haveAllSeen(t.class, k, s.object.ToForget())",
+				Old:  " || !p.history.HaveAllSeen(t.Class, k, s.Object.ToForget())",
 			},
 		},
 		Simulated: &Simulated{Violations: []string{"lost some of what clients were told", "is back", counted}},
@@ -110,8 +101,8 @@ var repairs = []Plant{
 		Name:    "damaged-hint-totals-are-believed",
 		Mistake: "a fallback believes a damaged count of its hints, so it never delivers them or never leaves",
 		Edits: []Edit{{
-			File: "vnode/hinttotals.go",
-			Old:  "!bytes.Equal(checksum, checksumRecord(encoded))",
+			File: "vnode/internal/hints/totals.go",
+			Old:  "!bytes.Equal(checksum, encodeChecksum(encoded))",
 			New:  "bytes.Equal(checksum, nil)",
 		}},
 		Tested: &Tested{Package: "./vnode", Test: "TestDamagedHintTotalsAreCountedAnew"},

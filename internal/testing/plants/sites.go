@@ -14,7 +14,7 @@ var sites = []Plant{
 		Edits: []Edit{{
 			File: "vnode/cellimport.go",
 			Old:  "\t\tif isChanged {\n",
-			New:  "\t\tp.addImported(replica.Imported{Type: c.Type, Class: p.x.types[c.Type].class, Writes: replica.CellVectors{}.JoinPart(c.part, c.parts, replica.CellVectors{incoming.Context})})\n\t\tif isChanged {\n",
+			New:  "\t\tp.addImported(replica.Imported{Type: c.Type, Class: p.view.Types[c.Type].Class, Writes: replica.CellVectors{}.JoinPart(c.part, c.parts, replica.CellVectors{incoming.Context})})\n\t\tif isChanged {\n",
 		}},
 		Simulated: &Simulated{Sites: true, Violations: lostAtSite},
 	},
@@ -53,11 +53,11 @@ var sites = []Plant{
 		Mistake: "rule 5: a tombstone goes although known does not cover the dots of other sites",
 		Edits: []Edit{{
 			File: "vnode/reap.go",
-			Old:  "\tseen := p.known(k)\n",
-			New:  "\tseen, own := p.known(k), s.object.Context[:0:0]\n\tfor _, e := range s.object.Context {\n\t\tif replica.ClassOf(e.Actor) == t.class {\n\t\t\town = append(own, e)\n\t\t} else {\n\t\t\tseen = seen.Join(append(own[:0:0], e))\n\t\t}\n\t}\n",
+			Old:  "\tseen := p.history.Known(k)\n",
+			New:  "\tseen, own := p.history.Known(k), s.Object.Context[:0:0]\n\tfor _, e := range s.Object.Context {\n\t\tif replica.ClassOf(e.Actor) == t.Class {\n\t\t\town = append(own, e)\n\t\t} else {\n\t\t\tseen = seen.Join(append(own[:0:0], e))\n\t\t}\n\t}\n",
 		}, {
 			File: "vnode/reap.go",
-			Old:  "k, s.object.ToForget())",
+			Old:  "k, s.Object.ToForget())",
 			New:  "k, own)",
 		}},
 		Simulated: &Simulated{Sites: true, Seed: 19, Violations: backAtSite},
@@ -104,7 +104,7 @@ var sites = []Plant{
 		Name:    "site-keeps-imports-after-a-loss",
 		Mistake: "rule 9: a vnode that loses or drops its data still knows the writes of other sites",
 		Edits: []Edit{{
-			File: "vnode/seen.go",
+			File: "vnode/derived.go",
 			Old:  "bool { return true })",
 			New:  "bool { return false })",
 		}},
@@ -146,8 +146,8 @@ var sites = []Plant{
 		Name:    "site-forgets-a-removed-counter",
 		Mistake: "the tombstone of a shared counter goes, and a concurrent increment brings back what was removed",
 		Edits: []Edit{{
-			File: "vnode/retain.go",
-			Old:  "if t.isShared && ",
+			File: "vnode/internal/view/retain.go",
+			Old:  "if t.IsShared && ",
 			New:  "if false && ",
 		}},
 		Simulated: &Simulated{Sites: true, Seed: 2, Violations: []string{"had removed"}},
@@ -166,8 +166,8 @@ var sites = []Plant{
 		Name:    "site-forgets-a-deletion-before-its-rival",
 		Mistake: "with last-write-wins, a tombstone goes while a linked site is away, and that site's older write wins",
 		Edits: []Edit{{
-			File: "vnode/retain.go",
-			Old:  "isLinked && t.lastWriteWins && ",
+			File: "vnode/internal/view/retain.go",
+			Old:  "isLinked && t.LastWriteWins && ",
 			New:  "isLinked && false && ",
 		}},
 		Tested: &Tested{Package: "./internal/site/pass", Test: "TestOlderWriteLosesHoweverLate"},
@@ -176,8 +176,8 @@ var sites = []Plant{
 		Name:    "site-keeps-actors-after-a-rollback",
 		Mistake: "a site that is put back from a copy of its disks gives out dots again that other sites have",
 		Edits: []Edit{{
-			File: "vnode/actor.go",
-			Old:  "!p.x.types.hasShared()",
+			File: "vnode/internal/history/actor.go",
+			Old:  "!h.view.HasShared()",
 			New:  "true",
 		}},
 		Simulated: &Simulated{Sites: true, Seed: 7, Violations: append([]string{"names two writes"}, lostAtSite...)},

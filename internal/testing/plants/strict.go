@@ -11,7 +11,7 @@ var strict = []Plant{
 		Mistake: "an owner answers with its promise before that is durable: after a crash it accepts a lower ballot, and two leaders succeed",
 		Edits: []Edit{{
 			File: "vnode/strict.go",
-			Old:  "p.answerAfter(s.diskKey, replica.Promise{",
+			Old:  "p.answerAfter(s.DiskKey, replica.Promise{",
 			New:  "p.answerNow(replica.Promise{",
 		}},
 		Simulated: &Simulated{Soon: true, Strict: true, Seed: 110, Violations: unordered},
@@ -42,8 +42,8 @@ var strict = []Plant{
 			},
 			{
 				File: "vnode/strict.go",
-				Old:  "if err := cmp.Or(p.checkComplete(), p.x.checkKnowsHome(k.Type)); err != nil {",
-				New:  "if err := cmp.Or(p.checkComplete(), p.x.checkKnowsHome(k.Type)); err != nil && !p.role().Move.Rebuild {",
+				Old:  "if err := cmp.Or(p.ownership.checkComplete(), p.x.checkKnowsHome(k.Type)); err != nil {",
+				New:  "if err := cmp.Or(p.ownership.checkComplete(), p.x.checkKnowsHome(k.Type)); err != nil && !p.ownership.role().Move.Rebuild {",
 			},
 		},
 		Simulated: &Simulated{Soon: true, Strict: true, Seed: 74, Violations: unordered},
@@ -81,11 +81,11 @@ var strict = []Plant{
 		Mistake: "the new owner of a slot drops the registers that the move brings, so it and an owner that lags are a majority without the chosen state",
 		Edits: []Edit{{
 			File: "vnode/store.go",
-			Old:  "		s := stored{key: item.Key, diskKey: dataKey(p.id, item.Key)}\n",
-			New: `		if incoming.IsRegister() && p.role().Gets {
+			Old:  "		s := records.Stored{Key: item.Key, DiskKey: records.DataKey(p.id, item.Key)}\n",
+			New: `		if incoming.IsRegister() && p.ownership.role().Gets {
 			continue
 		}
-		s := stored{key: item.Key, diskKey: dataKey(p.id, item.Key)}
+		s := records.Stored{Key: item.Key, DiskKey: records.DataKey(p.id, item.Key)}
 `,
 		}, {
 			File: "vnode/filling.go",
@@ -140,7 +140,7 @@ var strict = []Plant{
 		Mistake: "a write counts the vote for its offer although that owner was emptied and compared since, so only one owner has the write",
 		Edits: []Edit{{
 			File: "vnode/exchange.go",
-			Old:  "\tp.withdrawOffers()\n",
+			Old:  "\tp.strict.withdrawOffers()\n",
 			New:  "",
 		}},
 		Tested: &Tested{Package: "./vnode", Test: "TestComparisonWithdrawsOffers"},

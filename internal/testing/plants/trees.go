@@ -9,8 +9,8 @@ var trees = []Plant{
 		Name:    "scan-misses-writes-behind-it",
 		Mistake: "a scan does not learn of writes to the keys that it has passed, so the vnode takes them for lost data",
 		Edits: []Edit{{
-			File: "vnode/tree.go",
-			Old:  "if t.scan != nil && t.scan.hasPassed(p, k) {",
+			File: "vnode/internal/tree/entries.go",
+			Old:  "if sp.scan != nil && sp.scan.hasPassed(t.batch.ID, k) {",
 			New:  "if false {",
 		}},
 		Tested: &Tested{Package: "./handoff", Test: "TestWritesDuringAScan"},
@@ -19,8 +19,8 @@ var trees = []Plant{
 		Name:    "scan-trusts-what-it-finds",
 		Mistake: "a scan is not held against the roots, so a record that the disk has lost is deleted at the other owners",
 		Edits: []Edit{{
-			File: "vnode/treescan.go",
-			Old:  "want, found := t.roots.total(), s.roots.total()",
+			File: "vnode/internal/tree/scan.go",
+			Old:  "want, found := sp.roots.total(), s.roots.total()",
 			New:  "want, found := s.roots.total(), s.roots.total()",
 		}},
 		Tested: &Tested{Package: "./handoff", Test: "TestLostRecordOfASparseTree"},
@@ -40,9 +40,9 @@ var trees = []Plant{
 		Name:    "indexed-leaf-misses-writes",
 		Mistake: "writes leave the entries of an indexed leaf as they are, so the leaf lists outdated versions",
 		Edits: []Edit{{
-			File: "vnode/tree.go",
-			Old:  " || p.keepsEntries(at)",
-			New:  " || p.sparse == nil",
+			File: "vnode/internal/tree/entries.go",
+			Old:  " || t.keepsEntries(at)",
+			New:  " || t.sparse == nil",
 		}},
 		Simulated: &Simulated{Violations: []string{wrongTree}},
 		Tested:    &Tested{Package: "./handoff", Test: "TestOneScanServesAllLeaves"},
@@ -52,7 +52,7 @@ var trees = []Plant{
 		Mistake: "objects of a move that outlast a crash without their batch are in no tree, so no comparison finds them",
 		Edits: []Edit{{
 			File: "vnode/check.go",
-			Old:  "		p.doubtTrees()\n",
+			Old:  "		p.trees.Doubt()\n",
 			New:  "",
 		}},
 		Tested: &Tested{Package: "./vnode", Test: "TestCrashWhileObjectsFillASparseTree"},
