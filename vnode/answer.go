@@ -55,8 +55,7 @@ func (p *partition) answerAfterAll(m replica.Message) {
 	p.x.batch.AnswerAfterAll(p.x.answerTo(&p.x.current, m))
 }
 
-// respond takes the results of a part's method. It returns err if that is not nil, and otherwise answers with m like
-// answerAfterAll.
+// respond ends a handler. If err is nil, it answers with m as answerAfterAll does. Otherwise it returns err.
 func (p *partition) respond(m replica.Message, err error) error {
 	if err == nil {
 		p.answerAfterAll(m)

@@ -15,19 +15,21 @@ import (
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
-// cell is the part of a vnode that a message between sites is about.
+// cell is the share of a vnode's keys that a message between sites is about. If the other site has more partitions than this
+// one, a vnode has several cells.
 type cell struct {
 	replica.Cell
 	p *partition
-	// The cell is part number part of the partition's parts.
+	// parts is how many cells the partition has, and part is the index of this cell among them.
 	part, parts int
 }
 
-// cellScanPages is how many answers' worth of records one scan of a cell may pass. Most of them belong to other cells if
-// the other site has more partitions.
+// cellScanPages limits one scan of a cell to this multiple of the records that fit into an answer. The scan needs more than
+// one answer's worth because it also reads, and skips, the records of the partition's other cells.
 const cellScanPages = 32
 
-// openCell returns a cell of this vnode, or why it can't serve the cell in the given life. A life of 0 is any life.
+// openCell returns a cell of this vnode, or an error if the vnode can't serve it. Unless life is 0, the vnode must still be in
+// that life.
 func (p *partition) openCell(id replica.Cell, life uint64) (cell, error) {
 	t, partitions, self := p.view.Types[id.Type], p.view.Ring.Partitions(), p.view.Self
 	switch role := p.ownership.role(); {
@@ -43,16 +45,16 @@ func (p *partition) openCell(id replica.Cell, life uint64) (cell, error) {
 	return cell{Cell: id, p: p, part: id.Index / partitions, parts: id.Count / partitions}, nil
 }
 
-// openComplete is openCell for a request that relies on what the vnode holds.
+// openComplete is like openCell, but also returns an error if the vnode is incomplete.
 func (p *partition) openComplete(id replica.Cell, life uint64) (cell, error) {
 	c, err := p.openCell(id, life)
 	return c, cmp.Or(err, p.ownership.checkComplete())
 }
 
-// has reports whether a key that the vnode stores of the cell's type is in the cell.
+// has reports whether k is in the cell. K must be a key of the cell's bucket type and partition.
 func (c cell) has(k replica.Key) bool { return c.parts == 1 || c.Has(c.p.view.Hash(k)) }
 
-// vectorOf returns the one of the cell's vectors that is valid for k.
+// vectorOf picks the vector that applies to k from the vectors of the cell.
 func (c cell) vectorOf(vectors replica.CellVectors, k replica.Key) causal.Vector {
 	if len(vectors) <= 1 {
 		return vectors.At(0)
@@ -60,8 +62,8 @@ func (c cell) vectorOf(vectors replica.CellVectors, k replica.Key) causal.Vector
 	return vectors.At(c.p.view.Hash(k) / c.Count)
 }
 
-// known returns the vnode's known as other sites may use it: without the actors of other classes, and without the
-// reserved entries, whose counters mean something else at each site.
+// known returns the writes of the cell that the vnode has merged, for use by other sites. It leaves out the actors of other
+// classes. It also leaves out the reserved entries of seen, whose counters mean something else at each site.
 func (c cell) known() replica.CellVectors {
 	h, class := c.p.history, c.p.view.Types[c.Type].Class
 	seen := slices.DeleteFunc(h.Seen().Clone(), func(e causal.Entry) bool { return replica.ClassOf(e.Actor) != class || history.IsReserved(e) })
@@ -69,8 +71,9 @@ func (c cell) known() replica.CellVectors {
 	return imported.Join(replica.CellVectors{seen})
 }
 
-// scan calls take for the cell's objects in [from, to), until take returns false or the scan has been long. It returns the
-// first key that was not taken, or to. A corrupt record is an error: if it were left out, it would count as deleted.
+// scan calls take for the cell's objects in [from, to), until take returns false or the limit cellScanPages is reached. It
+// returns the key at which to continue, which is to after the last object. A corrupt record is an error, because a key that is
+// left out would count as deleted.
 func (c cell) scan(from, to replica.Key, take func(records.Stored) bool) (next replica.Key, _ error) {
 	p := c.p
 	lower, upper := storage.TypeRange(uint32(p.id), []byte(c.Type))

@@ -73,8 +73,8 @@ func (p *partition) exportRange(m replica.ExportRange) error {
 	return c.export(differing, replica.ExportAnswer{Done: next == m.To, Next: next})
 }
 
-// export completes an answer with the given objects, and sends it. The objects and known have to be read in one step: a
-// later known would cover writes that the objects lack, and the reader would drop these as replaced.
+// export adds the given objects to an answer, and sends it. The objects must be read in the same step as the answer's Known. A
+// later Known would cover writes that the objects lack, and the other site would drop these writes as replaced.
 func (c cell) export(objects []records.Stored, answer replica.ExportAnswer) error {
 	if slices.ContainsFunc(objects, func(s records.Stored) bool { return len(s.Encoded) == 0 }) {
 		if err := c.p.trees.CheckNoneLost(); err != nil {

@@ -12,8 +12,8 @@ import (
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
-// importPage merges objects of another site. It does not advance imported: a dot of another site says nothing about that
-// actor's earlier writes.
+// importPage merges objects that another site has sent. It does not change history.Imported, because one write of a foreign
+// actor does not prove that the actor's earlier writes have arrived.
 func (p *partition) importPage(m replica.Import) error {
 	c, err := p.openCell(m.Cell, m.Life)
 	if err != nil {
@@ -46,11 +46,12 @@ func (p *partition) importPage(m replica.Import) error {
 	return nil
 }
 
-// itemRefusal fails a page only after its other items are merged. For example, their deletions may make room on the disk.
+// itemRefusal is an error for one item of a page. The page's other items are still merged before the page fails. For example,
+// they may be deletions that make room on a full disk.
 type itemRefusal struct{ error }
 
-// importObject merges the object of an item. It also drops the siblings that the source knows and no longer has. So a site
-// learns of a deletion whose tombstone is long gone.
+// importObject merges the object of an item. It also drops the siblings that the sending site has seen but no longer has. In
+// this way a site learns of a deletion whose tombstone is long gone.
 func (p *partition) importObject(item replica.Item, incoming causal.Object, sourceKnown causal.Vector) (isChanged bool, _ error) {
 	s, err := p.load(item.Key)
 	if err != nil {
@@ -60,7 +61,7 @@ func (p *partition) importObject(item replica.Item, incoming causal.Object, sour
 		if _, atAll, err := p.isFolded(s); err != nil {
 			return false, err
 		} else if !atAll {
-			sourceKnown = nil // the other site has removed the increment because it has the sum, which owners here may lack
+			sourceKnown = nil // keep the increment: the other site has folded it, but some owners here may lack the sum
 		}
 	}
 	isStaleHere, isStaleThere := refutes(sourceKnown, incoming, s.Object), refutes(p.history.Known(item.Key), s.Object, incoming)
@@ -69,7 +70,7 @@ func (p *partition) importObject(item replica.Item, incoming causal.Object, sour
 	}
 	merged, outcome := causal.MergeOutcome(s.Object, incoming)
 	if outcome == causal.Unchanged {
-		return false, nil // merge might take over a shorter context
+		return false, nil // p.merge is not called, because it might shorten the context
 	}
 	if err := cmp.Or(p.view.CheckRoom(!incoming.Live()), p.x.checkSweep(s, incoming)); err != nil {
 		return false, itemRefusal{err}
@@ -92,8 +93,9 @@ func (p *partition) importObject(item replica.Item, incoming causal.Object, sour
 	return isChanged, err
 }
 
-// isOverruledLate reports whether, by last-write-wins, the values of o lose against a tombstone that a third site may have
-// forgotten. That site would take the values and refute the tombstone, so the values must not be passed on.
+// isOverruledLate reports whether the values of o lose, by last-write-wins, against a tombstone that is so old that a third
+// site may have forgotten it. Such values must not be passed on, because that site would accept them and then undo the
+// deletion.
 func (x *Executor) isOverruledLate(k replica.Key, o causal.Object) bool {
 	if !x.view.Types[k.Type].LastWriteWins || len(o.Siblings) < 2 || !o.Live() {
 		return false
@@ -103,15 +105,17 @@ func (x *Executor) isOverruledLate(k replica.Key, o causal.Object) bool {
 	return winner.Tombstone && x.view.TimeReached.Sub(winner.Time.Time()) > shortest
 }
 
-// refutes reports whether other has a value that a vnode with the object o has removed, and remembers only in its known.
+// refutes reports whether the object other has a value that a vnode has removed without leaving a trace in its own object o.
+// Known covers the writes which that vnode has merged.
 func refutes(known causal.Vector, o, other causal.Object) bool {
 	return slices.ContainsFunc(other.Siblings, func(s causal.Sibling) bool {
 		return !s.Tombstone && known.Covers(s.Dot) && !o.Context.Covers(s.Dot)
 	})
 }
 
-// retell has a key sent to all linked sites, because they may still have a value whose deletion has left no tombstone. If
-// the key has siblings, its context gets a new dot: a site that knows the whole context would not be sent the object.
+// retell makes the vnode send a key to all linked sites again. They may still have a value that was deleted here without a
+// tombstone. If the key has siblings, retell adds a new dot to its context, because an object is not sent to a site that knows
+// its whole context.
 func (p *partition) retell(k replica.Key) error {
 	s, err := p.load(k)
 	if after := s.Object; err == nil && len(after.Siblings) > 0 {
@@ -147,7 +151,8 @@ func (c cell) checkVectors(vectors replica.CellVectors) error {
 	return nil
 }
 
-// adopt advances imported by the goal of a completed pass, for the keys of that pass only.
+// adopt ends a pass in which another site has sent all changes of a cell. It records that the vnode has merged the writes that
+// the pass's goal covers, for the keys of that cell only.
 func (p *partition) adopt(m replica.AdoptGoal) error {
 	c, err := p.openComplete(m.Cell, m.Life)
 	if err != nil {
@@ -175,15 +180,15 @@ func (p *partition) adopt(m replica.AdoptGoal) error {
 // siteSkewMax is how far another site's clock may be ahead before its expiries are refused.
 const siteSkewMax = 5 * time.Minute
 
-// checkSweep returns an error if a site whose clock is far ahead has deleted a value of s as expired, and it has not expired
-// here.
+// checkSweep returns an error if incoming deletes a value of s as expired, although that value has not expired here. That
+// happens if the other site's clock is far ahead.
 func (x *Executor) checkSweep(s records.Stored, incoming causal.Object) error {
 	soon := x.view.TimeOfDay.Add(siteSkewMax)
 	isReplacedEarly := func(v causal.Sibling) bool {
 		return !v.Tombstone && v.Expiry > soon.UnixMilli() && incoming.Context.Covers(v.Dot)
 	}
 	for _, d := range incoming.Siblings {
-		// Unlike the deletion of a client, that of a sweep has expired from the start.
+		// The tombstone of a sweep differs from that of a client: its expiry is earlier than its timestamp.
 		at := d.Time.Time()
 		if d.Tombstone && d.Expiry != 0 && d.Expiry < at.UnixMilli() && at.After(soon) && !incoming.Live() &&
 			slices.ContainsFunc(s.Object.Siblings, isReplacedEarly) {

@@ -46,7 +46,7 @@ func (p *partition) changeLog(bucketType string) (*changelog.Log, error) {
 	return p.logs.Begin(bucketType), nil
 }
 
-// ownChangeLog is changeLog for a reader, to whom a vnode without a log is of no use.
+// ownChangeLog is like changeLog, but returns an error instead of a nil log.
 func (p *partition) ownChangeLog(bucketType string) (*changelog.Log, error) {
 	l, err := p.changeLog(bucketType)
 	if l == nil && err == nil {
@@ -55,7 +55,8 @@ func (p *partition) ownChangeLog(bucketType string) (*changelog.Log, error) {
 	return l, err
 }
 
-// digests tells a reader's member whether this owner has the objects that the reader's source has listed.
+// digests answers with the digests of some objects. The member that serves a feed's reader uses them to check that this owner
+// has the same objects as the owner whose log it has read.
 func (p *partition) digests(m replica.Digests) error {
 	if err := p.ownership.checkComplete(); err != nil {
 		return err
@@ -76,15 +77,16 @@ func (p *partition) digests(m replica.Digests) error {
 	return nil
 }
 
-// touch wakes the readers that follow a key. It need not wait for the disk, because the answers to their requests do.
+// touch wakes the feed readers that wait for changes of k. It need not wait for the sync, because the answers to the readers'
+// next requests do.
 func (x *Executor) touch(id ring.PartitionID, k replica.Key) {
 	if t := x.view.Types[k.Type]; t.Feed.IsOn() {
 		x.touched = append(x.touched, replica.Touched{Partition: id, Type: k.Type, Bucket: k.Bucket, Collection: t.CollectionOf(k.Key)})
 	}
 }
 
-// touchRefused wakes the readers of a key whose write the vnode refuses. If the vnode no longer serves, because its disk has
-// failed or its slot moves away, it refuses them too, and they go on at another owner.
+// touchRefused wakes the feed readers of a key after the vnode has refused a write to it. The vnode may have stopped serving,
+// because its disk has failed or its slot is moving away. It then refuses the readers too, and they move on to another owner.
 func (x *Executor) touchRefused(env *replica.Envelope) {
 	k, ok := keyToLoad(env.Message)
 	if _, isRead := env.Message.(replica.Read); ok && !isRead {

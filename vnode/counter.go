@@ -60,7 +60,7 @@ type countedOnce struct {
 // unitBits is large enough to keep units far below 2^64, even if once_records_max increments are of crdt.DeltaMax each.
 const unitBits = 20
 
-// with returns c after the increment o was added or, if isAdded is false, removed.
+// with returns c with the increment o added. If isAdded is false, it takes o out instead.
 func (c countedOnce) with(o causal.Object, isAdded bool) (countedOnce, error) {
 	delta, err := crdt.RecordAmount(o.Siblings)
 	if err != nil {
@@ -94,8 +94,8 @@ func (cs *counters) summary(k replica.Key) (countedOnce, error) {
 	return c, nil
 }
 
-// update updates the cached summary of a counter when k, which may be one of its increments, changes from
-// before to after. The flag "was" says whether k had a record before the change, and "is" whether k has one afterwards.
+// update adjusts the cached summary of a counter when the object of k changes from before to after. It does nothing unless k
+// is an increment. The flags was and is say whether k has a record before and after the change.
 func (cs *counters) update(k replica.Key, before, after causal.Object, was, is bool) {
 	if len(cs.summaries) == 0 || !cs.view.IsIncrement(k) {
 		return
@@ -113,7 +113,7 @@ func (cs *counters) update(k replica.Key, before, after causal.Object, was, is b
 		c, err = c.with(after, true)
 	}
 	if cs.summaries[name] = c; err != nil {
-		delete(cs.summaries, name) // a value is stored apart: summary reads all increments again
+		delete(cs.summaries, name) // the increment's value is stored apart, so the next summary reads all increments
 	}
 }
 
@@ -226,8 +226,8 @@ func (p *partition) foldedSum(k replica.Key) (*crdt.Records, error) {
 	return sum, sum.Add(string(crdt.Folded().Append(nil)), o.Siblings)
 }
 
-// sumOfIncrements adds up the exactly-once increments of the counter that k is a part of, the folded ones included. A
-// counter in a map has none.
+// sumOfIncrements adds up the exactly-once increments of the counter that k is a part of, the folded ones included. It returns
+// 0 for a counter inside a map, which has no such increments.
 func (p *partition) sumOfIncrements(k replica.Key) (*big.Int, error) {
 	if !p.view.Types[k.Type].IsCounter {
 		return new(big.Int), nil

@@ -13,8 +13,9 @@ import (
 
 // checkNotDeleted returns an error if a request is about keys of a deleted bucket type.
 //
-// A transfer is refused too, and succeeds once its sender has removed these keys. To skip them would be wrong: this vnode may
-// not know yet that the name is used again, and its seen would come to cover writes that it lacks.
+// A transfer with such keys is refused as a whole, and succeeds once its sender has removed them. Skipping the keys would be
+// wrong, because they may belong to a new type of the same name that this vnode does not know yet. Its seen would then cover
+// writes that it lacks.
 func (x *Executor) checkNotDeleted(env *replica.Envelope) error {
 	if len(x.config.DeletedTypes) == 0 {
 		return nil
@@ -28,7 +29,8 @@ func (x *Executor) checkNotDeleted(env *replica.Envelope) error {
 	return x.checkExists(typeOf(env.Message), env.Epoch)
 }
 
-// checkExists returns an error if a name stands for a deleted bucket type in a message of the given epoch.
+// checkExists returns an error if the bucket type with that name was deleted. If the name is in use again, the epoch of the
+// message decides whether the sender means the old type or the new one.
 func (x *Executor) checkExists(name string, sent ring.Epoch) error {
 	deleted, wasDeleted := x.config.DeletedTypes[name]
 	if !wasDeleted {
@@ -78,29 +80,30 @@ func typeOf(m replica.Message) string {
 	return ""
 }
 
-// clearedRecord, followed by the name of a bucket type, names the record of that type's last deletion which the vnode has
-// carried out.
+// clearedRecord, followed by a bucket type's name, is the name of a record. The record has the number of the last deletion of
+// that type which the vnode has completed.
 const clearedRecord = "cleared."
 
-// clearType removes a page of a deleted type's objects, and then of its hints. They go one by one, because the hash trees
-// and the totals of hints have to follow.
+// clearType removes a page of a deleted bucket type's objects or, once these are gone, of its hints. It removes them one by
+// one, because the hash trees and the totals of hints have to be updated for each.
 func (p *partition) clearType(m replica.ClearType) error {
 	if _, isReused := p.view.BucketTypes[m.Name]; isReused || p.x.config.DeletedTypes[m.Name].Number != m.Number {
 		return replica.Errorf(replica.KindAborted, "bucket type %q is not being deleted here", m.Name)
 	}
-	// The agreed state can go back: after a recovery, or if the member could not save it. The vnode may hold keys of a
-	// new type by then, so it carries out no deletion twice.
+	// A mark keeps the vnode from carrying out a deletion twice. The agreed state can go back, after a recovery or if the
+	// member could not save it. By then the vnode may hold the keys of a new type with that name.
 	mark, number := records.PartitionKey(p.id, clearedRecord+m.Name), records.EncodeNumber(m.Number)
 	cleared, _, err := p.batch.Lookup(mark)
 	if err != nil {
 		return err
 	}
-	// A damaged mark could spare the keys of every later deletion. The marks of earlier releases have no checksum.
+	// A damaged mark is ignored, because its number could be so high that all later deletions are skipped. The marks of
+	// earlier releases have no checksum, and are recognised by their length.
 	if _, err := records.Unseal(cleared); (err == nil || len(cleared) == len(number)) && bytes.Compare(cleared, number) >= 0 {
 		p.answerAfterAll(replica.WorkAnswer{Done: true})
 		return nil
 	}
-	// Without a cursor, each page would pass over the deletions of all earlier ones.
+	// The cursor spares each page from skipping over the records that the earlier pages have deleted.
 	from := p.clearedUpTo
 	last, err := p.clearObjects(m.Name, from)
 	if last == nil && err == nil {
@@ -119,8 +122,8 @@ func (p *partition) clearType(m replica.ClearType) error {
 	return nil
 }
 
-// clearObjects removes a page of a type's objects whose keys of storage are not below from. It returns the last of these keys,
-// or nil if there was none.
+// clearObjects removes a page of a bucket type's objects, beginning at the key of storage from. It returns the last key of
+// storage that it has removed, or nil if it has found no object.
 func (p *partition) clearObjects(name string, from []byte) (last []byte, _ error) {
 	lower, upper := storage.TypeRange(uint32(p.id), []byte(name))
 	page, _, err := p.batch.Collect(records.Clamp(from, lower, upper), upper, p.batch.Limit(records.ShortPage), false)

@@ -11,9 +11,10 @@ import (
 	"github.com/ringd/ringd/vnode/batch"
 )
 
-// Sparse trees become dense again when Installed.SparseTrees ends, because an earlier release has joined the cluster. Such
-// a member gives up its exchange when it is told to ask again, so it could never wait for a scan. Each vnode begins at its
-// next request. The executor then scans a page whenever a batch has become durable, and each page makes a batch.
+// Sparse trees become dense again when a member of an earlier release joins the cluster, which switches Installed.SparseTrees
+// off. Such a member can't wait for a scan, because it gives up an exchange when it is told to ask again. Each vnode begins
+// the conversion at its next request. The executor then scans one page whenever a batch has become durable. Each page makes a
+// new batch, so the conversion keeps itself going.
 
 // queueForDense adds a vnode to those whose trees are to become dense, unless it is among them.
 func (x *Executor) queueForDense(p *partition) {
@@ -33,16 +34,16 @@ func (x *Executor) continueDense() {
 		if isDone, err := p.makeDense(1); err != nil {
 			p.notice(NoticeReadFailed, err.Error())
 		} else if !isDone {
-			p.trees.TouchRoots() // so that there is a batch
+			p.trees.TouchRoots() // makes sure that the step has a batch, whose sync triggers the next page
 			break
 		}
 	}
 	x.isDenseDue = false
 }
 
-// MakeTreesDense gives every key in engine its entry in the hash trees, as releases without Installed.SparseTrees need
-// it. No executor may run on engine meanwhile. If it is interrupted, it can be called again. Notify
-// gets what the vnodes find meanwhile, such as lost records.
+// MakeTreesDense gives every key in engine its entry in the hash trees. Releases without Installed.SparseTrees need these
+// entries. No executor may run on engine meanwhile. If MakeTreesDense is interrupted, it can be called again. Notify receives
+// the notices of the vnodes, for example about lost records.
 func MakeTreesDense(now time.Time, config Config, engine storage.Engine, notify func(Notice)) error {
 	if err := batch.Recover(engine); err != nil {
 		return err
@@ -76,7 +77,8 @@ func (x *Executor) stepDurably(now time.Time, e Event, engine storage.Engine, no
 	return err
 }
 
-// densePage is the event with which MakeTreesDense has a part of a partition indexed. The step sets isLast and err.
+// densePage is the event with which MakeTreesDense asks for the next entries of a partition to be written. The step sets
+// isLast and err.
 type densePage struct {
 	partition ring.PartitionID
 	isLast    bool

@@ -19,7 +19,7 @@ import (
 // the summaries of counters. The first half of this file decides how these follow the change of a record, with one
 // function for each kind of change. The second half decides what the vnode forgets when records are gone.
 //
-// The only other code that changes derived data repairs it (check.go), or removes entries that it finds outdated (reap.go).
+// Outside this file, derived data is only repaired (check.go), or cleared of entries that turn out to be outdated (reap.go).
 
 // followSave updates the derived data of a key whose object changes from before to after. Known covers the writes of the
 // key that the vnode has merged.
@@ -66,8 +66,8 @@ func (p *partition) index(k replica.Key, before, after causal.Object, known caus
 	return nil
 }
 
-// mayOverwriteUnread reports whether followOverwrite is enough for the keys of a bucket type. It is not enough if some
-// derived data can only be updated with the old object at hand.
+// mayOverwriteUnread reports whether the records of a bucket type may be replaced without being read. They may not if updating
+// their derived data needs the old object.
 func mayOverwriteUnread(t view.Type) bool {
 	return !t.IsCounter && !t.IsStrict && len(t.Indexes) == 0
 }

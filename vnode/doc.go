@@ -12,9 +12,9 @@
 //
 // A vnode is what one member runs for one partition. The type partition implements it. A request begins in serve.go,
 // and slotadmit.go decides whether the vnode may handle it. Writes get their dots in coordinate.go, and store.go
-// merges objects that arrive from coordinators, exchanges and moves. Objects are read in read.go, for clients and
-// for moves. The file hint.go has what a fallback does, exchange.go the comparison with other owners,
-// and move.go the change of owners. An owner may still have keys that only its earlier slot held; surplus.go
-// removes them. Strict keys have strict.go and strictforget.go, and change feeds have changelog.go, changes.go and
-// retain.go.
+// merges objects that arrive from other vnodes. The file hint.go has what a fallback does, exchange.go the comparison
+// with other owners, and move.go the change of owners.
+//
+// The partition keeps its state in parts, most of which are packages under internal. The file derived.go decides what
+// these parts learn when a record changes, and what they forget when records are lost.
 package vnode

@@ -8,15 +8,16 @@ import (
 	"github.com/ringd/ringd/vnode/internal/view"
 )
 
-// dropBucket removes siblings without a tombstone (see handoff.Drop). If seen covers a key's context, no record is left, as
-// after reaping. Otherwise the context stays until it is reaped, and stops late copies meanwhile.
+// dropBucket removes the values of a page of keys, and leaves no tombstones (see handoff.Drop). If seen covers a key's
+// context, the key's record goes too. Otherwise the record keeps the context, so that the vnode rejects late copies of the
+// values, until reap removes it.
 func (p *partition) dropBucket(m replica.DropBucket) error {
 	if err := p.checkMayDrop(m.From.Type); err != nil {
 		return err
 	}
 	lower, upper := storage.KeysRange(uint32(p.id), []byte(m.From.Type), []byte(m.From.Bucket), []byte(m.From.Key), nil)
 	limit := p.batch.Limit(records.ShortPage)
-	if len(m.Cut) == 0 { // a drop begins, and only asks
+	if len(m.Cut) == 0 { // the first request of a drop removes nothing, and only asks for seen
 		limit = 1
 		p.trees.PrepareDrop(m.From)
 	} else {
@@ -66,10 +67,12 @@ func (p *partition) checkMayDrop(bucketType string) error {
 	return p.view.CheckRoom(true)
 }
 
-// emptiedBytes is how much a vnode removes without tombstones for each NoticeEmptied. Less is not worth a compaction.
+// emptiedBytes is how many bytes a vnode removes without tombstones before it reports NoticeEmptied. A smaller amount is not
+// worth a compaction.
 const emptiedBytes = 64 << 10
 
-// countEmptied notes that s loses all its siblings. That happens in a drop, and at an owner that has missed one.
+// countEmptied counts the bytes of s, which loses all its siblings. That happens in a drop, and when an owner catches up with
+// a drop that it has missed.
 func (p *partition) countEmptied(s records.Stored) {
 	if p.emptied += len(s.DiskKey) + max(len(s.Encoded), replica.SizeOf(s.Object).Bytes); p.emptied >= emptiedBytes {
 		p.emptied = 0

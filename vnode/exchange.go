@@ -18,7 +18,8 @@ type exchange struct {
 }
 
 const (
-	// exchangeIdle is how long an exchange lasts after its last message. The other member may have failed.
+	// exchangeIdle is how long an exchange lasts after its last message. The limit frees the vnode if the other member has
+	// failed.
 	exchangeIdle = 15 * time.Second
 	// headsMax bounds the number of keys in one replica.Heads request.
 	headsMax = 1000

@@ -8,11 +8,11 @@ import (
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
-// A move brings its objects in the order of their keys, mostly into a range where the vnode has nothing. The vnode
-// tells the engine so (storage.Batch.Fill). A crash may then leave these objects without the rest of their batch:
-// their index entries, the roots of the hash trees, and the move's cursor (the last key received). No comparison would
-// ever find an object that its tree does not count. So a vnode only fills ranges after its cursor. When the vnode is
-// loaded, it indexes all objects after the cursor.
+// A move brings its objects in the order of their keys, mostly into a range where the vnode has nothing. The vnode then
+// *fills* that range (storage.Batch.Fill), which is faster than a normal batch, but not atomic. A crash may leave the objects
+// without their index entries, the roots of the hash trees, and the move's *cursor*, which is the last key received. No
+// comparison would ever find such an object. So a vnode only fills ranges after its cursor, and at its next start it indexes
+// all objects after the cursor.
 
 // afterCursor returns the range of the records after the last key that the move has brought so far.
 func (o *ownership) afterCursor() (lower, upper []byte) {
@@ -33,8 +33,8 @@ func (o *ownership) advanceCursor(k replica.Key) {
 	}
 }
 
-// fill stores the objects of a move without merging them, and answers, if there is nothing to merge them with. It
-// reports whether it did. The first call for a request may return errFetching.
+// fill stores the objects of a move and answers the request, if the vnode has nothing to merge them with. It reports whether
+// it did so. The first call for a request may return errFetching.
 func (p *partition) fill(m replica.Transfer) (bool, error) {
 	if m.Move == 0 || len(m.Items) == 0 || !p.mayFill(m.Items[0].Key) {
 		return false, nil
@@ -60,9 +60,9 @@ func (p *partition) fill(m replica.Transfer) (bool, error) {
 	return true, nil
 }
 
-// mayFill reports whether the vnode may fill a range that begins with k. The range must lie after the cursor of a move
-// that began without objects, because indexFilled checks no others. Also, seen must be empty, or it might show that a
-// value was deleted. It is empty until the first comparison of the move.
+// mayFill reports whether the vnode may fill a range that begins with k. The range must lie after the cursor of a move that
+// began without objects, because indexFilled repairs no other ranges. Seen must be empty too, as it is until the move's first
+// comparison. Otherwise seen might show that an arriving value was deleted.
 func (p *partition) mayFill(k replica.Key) bool {
 	return p.ownership.slot.isFilling() && p.ownership.isAfterCursor(k) && len(p.history.Seen())+len(p.history.Imported()) == 0 && p.view.CheckRoom(false) == nil
 }

@@ -12,10 +12,11 @@ import (
 // sum. An increment is old once this vnode has merged every attempt of its request (see once.go). The tombstone of a removed
 // increment is folded in the same way. This has nothing to do with causal.Fold, which decides what a read shows.
 //
-// Only the owner of slot 0 at the type's home computes the sum, and comparisons bring it to the others. If two do, their sums
-// are joined (see crdt.Folding).
+// Only the owner of slot 0 at the type's home site computes the sum, and comparisons bring it to the other owners. If two
+// vnodes do compute a sum, the two sums are joined (see crdt.Folding).
 
-// awaitsFolding reports whether folding decides when the object of k goes.
+// awaitsFolding reports whether o, the object of k, is an exactly-once increment or a counter's tombstone that records a
+// removed amount. Such an object is removed by folding, not like an ordinary tombstone.
 func (p *partition) awaitsFolding(k replica.Key, o causal.Object) bool {
 	return p.view.Types[k.Type].IsCounter && (crdt.HasRemoval(o) || o.Live() && p.view.IsIncrement(k))
 }
@@ -46,7 +47,8 @@ func (p *partition) reapFolded(class int, s records.Stored) (isRemoved bool, _ e
 	return p.removeIfSeen(class, s)
 }
 
-// isFolded reports whether this vnode has a sum that makes the record s needless, and whether all owners are known to have one.
+// isFolded reports whether the increment s is included in its counter's sum. Here says that this vnode has such a sum, and
+// atAll that all owners are known to have it.
 func (p *partition) isFolded(s records.Stored) (here, atAll bool, _ error) {
 	_, name, err := crdt.CutObject(s.Key.Key)
 	if err != nil {
@@ -68,8 +70,8 @@ func (p *partition) isFolded(s records.Stored) (here, atAll bool, _ error) {
 	return here, here && p.history.HaveAllSeen(p.view.Types[s.Key.Type].Class, s.Key, dots), err
 }
 
-// reapRemovedSum removes the tombstone of a sum after the counter's last record. In a shared type it stays, because another
-// site may send the removed amount again at any time.
+// reapRemovedSum removes the tombstone of a counter's sum, once the counter has no increments left. In a shared type the
+// tombstone stays, because another site may send the removed amount again at any time.
 func (p *partition) reapRemovedSum(class int, s records.Stored) (isRemoved bool, _ error) {
 	if p.view.Types[s.Key.Type].IsShared || p.ownership.isIncomplete {
 		return false, nil

@@ -66,9 +66,9 @@ func (o *ownership) checkComplete() error {
 	}
 }
 
-// hasEnoughSources reports whether the vnode was compared with enough complete owners (see partition.sources). Together
-// they must have had every write that a quorum acknowledged, even if this vnode was part of the quorum. A copy needs
-// one complete owner, because no quorum counts on it.
+// hasEnoughSources reports whether the vnode was compared with enough complete owners to have every acknowledged write again.
+// That must hold even for a write whose quorum included this vnode. A copy needs only one complete owner, because a copy is
+// never part of a quorum.
 func (o *ownership) hasEnoughSources() bool {
 	if o.slot.isCopy {
 		return slices.Contains(slices.Collect(maps.Values(o.sources)), true)
@@ -79,9 +79,9 @@ func (o *ownership) hasEnoughSources() bool {
 	return o.isEnough(o.sources, replica.AllSources) && o.hasAllVoters() && !o.isSoleOwnerOfAny()
 }
 
-// isSoleOwner reports whether t is a strict type that is shared with other sites, and that no other owner holds. The vnode
-// does not get over a loss of its keys until a person accepts that. Otherwise a mirror would take these keys for deleted, and
-// a damaged mirror would pass for complete.
+// isSoleOwner reports whether t is a strict type that is shared with other sites, and that only this vnode holds. If the vnode
+// loses keys of such a type, it stays incomplete until an operator accepts the loss. Otherwise the mirrors would take the lost
+// keys for deleted. And if this site is itself a mirror, it would seem complete.
 func (o *ownership) isSoleOwner(t view.Type) bool {
 	return t.IsStrict && t.IsShared && slices.Equal(o.view.OwnersOf(o.id, t.Class), []ring.MemberID{o.view.Self})
 }
@@ -90,12 +90,13 @@ func (o *ownership) isSoleOwnerOfAny() bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(o.view.Types)), o.isSoleOwner)
 }
 
-// hasAllVoters reports whether the vnode was compared with every other owner of the strict keys that it holds. One of
-// them may still count on a promise or a vote that this vnode has lost. That owner has the same promise or state itself,
-// so the comparison brings it back. A rebuild does not need this, because owners refuse messages of the ring before it.
+// hasAllVoters reports whether the vnode was compared with every other owner of the strict keys that it holds. Any of these
+// owners may still rely on a promise or a vote that this vnode has lost. That owner has the same promise or state itself, so
+// the comparison brings it back. A rebuild does not need this check, because the owners refuse messages of rings from before
+// the rebuild.
 //
-// Comparisons from before the last change of owners don't count. A removed owner may count on the lost vote, and may have
-// got further votes since such a comparison.
+// Comparisons from before the last change of owners don't count. An owner that was removed since may rely on the lost vote,
+// and may have collected further votes after such a comparison.
 func (o *ownership) hasAllVoters() bool {
 	for _, id := range o.view.Ring.FirstOwners(o.id, o.strictOwners()) {
 		_, isCompared := o.sources[id]
@@ -148,9 +149,9 @@ func (o *ownership) loss() replica.Loss {
 	return replica.LossStuck
 }
 
-// acceptLoss makes the vnode complete if its loss is stuck, because an operator has decided so. It returns the state of the
-// loss before that. The vnode has everything that the other owners still have, so a write is only gone if every owner that had
-// it has lost it.
+// acceptLoss carries out an operator's decision to accept a stuck loss: it makes the vnode complete. It returns the state of
+// the loss before the call. The vnode has everything that the other owners still have, so a write is only gone if all owners
+// that had it have lost it.
 func (o *ownership) acceptLoss() replica.Loss {
 	loss := o.loss()
 	if loss == replica.LossStuck {

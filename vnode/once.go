@@ -8,12 +8,12 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// The id of an exactly-once request is stored with its effect: in the sibling, later in Object.Spent, or in the key of
-// a counter's increment. The id may be forgotten once this vnode has merged every attempt of the request that can
-// still arrive. No fixed time ensures that. Instead, each owner durably *closes* a time. A request id contains the time
-// at which it was drawn, and the owner gives no more dots to requests whose ids were drawn up to the closed time. Owner
-// A advances its closed time when owner B begins a comparison with A. After the comparison, B has everything that A
-// ever wrote for requests up to that time. So ids may be forgotten up to the time that all owners have closed.
+// The id of an exactly-once request is stored with its effect: in the sibling, later in Object.Spent, or in the key of a
+// counter's increment. The id may be forgotten once this vnode has merged every attempt of the request that can still arrive.
+// No fixed waiting time ensures that. Instead, each owner durably *closes* a time. A request's id contains the time at which
+// it was drawn, and the owner refuses requests that were drawn up to its closed time. Owner A advances its closed time when
+// owner B begins a comparison with A. After the comparison, B has everything that A ever wrote for requests up to that time.
+// So ids may be forgotten up to the time that all owners have closed.
 
 // closingsPerWindow is how often an owner advances its closed time in one Installed.OnceWindow. Each advance writes a
 // record to disk.
@@ -44,8 +44,8 @@ func (p *partition) checkNotExpired(w replica.Write) error {
 	}
 }
 
-// resendAfterMin is how old an at-least-once request has to be before a vnode reckons that its client may have resent it.
-// Clients wait longer than that for a member that hangs. Younger writes are spared the cost of keeping siblings.
+// resendAfterMin is the age from which a vnode assumes that the client of an at-least-once request may have sent it twice.
+// Clients wait longer than that before they resend. A younger write therefore need not keep newer siblings (see write).
 const resendAfterMin = 50 * time.Millisecond
 
 // mayBeVoid reports whether a merge may drop the value of w, because another attempt of its request was applied and replaced.
@@ -91,7 +91,8 @@ func (p *partition) closeExpired() {
 	}
 }
 
-// closedByAll returns a time such that the vnode has merged every attempt of the requests that were drawn up to then.
+// closedByAll returns the time up to which the ids of exactly-once requests may be forgotten. The vnode has merged every
+// attempt of the requests that were drawn up to then.
 func (p *partition) closedByAll(class int) time.Time {
 	if p.ownership.isIncomplete {
 		return time.Time{}

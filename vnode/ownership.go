@@ -197,8 +197,8 @@ func decodeSlotStatus(record []byte) (SlotStatus, error) {
 	return s, nil
 }
 
-// mayRefuteDropped reports whether another owner can miss a drop that this vnode has. That takes enough owners, and a slot
-// that the vnode owns or is about to serve.
+// mayRefuteDropped reports whether this vnode's seen could be the only evidence of a drop that another owner has missed. That
+// is possible if the partition has enough owners, and the vnode owns a slot or is about to serve one.
 func (o *ownership) mayRefuteDropped() bool {
 	isAboutTo := o.slot.hasArrived && o.view.Moves[o.id].To == o.view.Self
 	return (o.role().IsOwner || isAboutTo) && len(o.view.Ring.Owners(o.id)) >= history.MissableOwners

@@ -11,8 +11,8 @@ import (
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
-// readRange returns the records at one end of a range of keys. A corrupt record fails the request: without it, the key
-// would look deleted.
+// readRange answers with the first records of a range of keys, or with the last ones if m.Reverse is set. A corrupt record
+// fails the request, because a key that is left out would look deleted.
 func (p *partition) readRange(m replica.Range) error {
 	if err := p.ownership.checkComplete(); err != nil {
 		return err

@@ -9,7 +9,7 @@ import (
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
-// reap visits one page of the reap index (its entries are called graves; see graveKey).
+// reap removes tombstones that are no longer needed. Each call visits one page of the reap index (see records.GraveKey).
 //
 // A tombstone goes in two steps. First its entry is removed from the hash tree, as soon as this vnode's own vector
 // "seen" covers the tombstone's context. Later the tombstone itself is removed from the disk. The tombstone stays while
@@ -17,7 +17,7 @@ import (
 //   - some other owner has not reported a durable "seen" that covers the context, or
 //   - the tombstone holds the id of an exactly-once request that may still be retried.
 //
-// Neither step happens while a change feed or another site needs the tombstone (see retain.go).
+// Neither step happens while a change feed or another site needs the tombstone (see view.View.IsRetained).
 //
 // No owner relies on a copy (n=all). So only the first of these conditions applies to a vnode that holds a copy.
 //
@@ -209,7 +209,7 @@ func lastExpiry(o causal.Object) int64 {
 
 // feedReap is what reap found when it last visited the tombstones of a bucket type with a feed.
 type feedReap struct {
-	// since is what retainedSince returned then.
+	// since is the result of view.View.RetainedSince at that visit.
 	since time.Time
 	// kept and stuck are counted as in replica.ReapAnswer. A round that skips the type reports them again.
 	kept, stuck int
@@ -217,8 +217,9 @@ type feedReap struct {
 	isSkipped bool
 }
 
-// tendFeeds begins a round of reap. It trims the change logs, and finds the bucket types that the round can leave out,
-// because none of their tombstones has been let go since the last round. There may be very many of these tombstones.
+// tendFeeds begins a round of reap. It trims the change logs, and finds the bucket types that the round can skip. A type with
+// a feed may have very many retained tombstones. It is skipped if none of them has stopped being retained since the last
+// round.
 func (p *partition) tendFeeds() error {
 	last := p.feedReaps
 	p.feedReaps = make(map[string]*feedReap)
@@ -227,7 +228,7 @@ func (p *partition) tendFeeds() error {
 		if err := p.logs.Trim(name); err != nil {
 			return err
 		}
-		if !feed.IsOn() || p.view.Types[name].IsCounter { // reap also adds up the increments of counters
+		if !feed.IsOn() || p.view.Types[name].IsCounter { // counters are never skipped, because reap also folds their increments
 			continue
 		}
 		since := p.view.RetainedSince(name)

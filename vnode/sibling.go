@@ -9,8 +9,9 @@ import (
 	"github.com/ringd/ringd/vnode/internal/history"
 )
 
-// newSibling returns the sibling that a write with the context ctx adds to before. It has the next dot, and a timestamp
-// after those of the siblings in before. It also returns the siblings that have to stay although the write is blind.
+// newSibling returns the sibling that a write with the context ctx adds to the object before. The sibling has the next dot,
+// and a later timestamp than the siblings in before. NewSibling also returns the old siblings that the write must not replace
+// (see setValue).
 func (p *partition) newSibling(as history.Side, class int, before causal.Object, ctx causal.Context, m *replica.Coordinate) (causal.Sibling, []causal.Sibling, error) {
 	w := &m.Write
 	stamp := p.history.Stamp(before.Siblings)
@@ -23,16 +24,18 @@ func (p *partition) newSibling(as history.Side, class int, before causal.Object,
 	return s, kept, err
 }
 
-// needsMajority reports whether a write would build on a value in before that other owners may have removed, prolonged or
-// let expire. A counter remembers its removals, wherever its old counts turn up. So it needs no majority without an expiry.
+// needsMajority reports whether a majority of the owners has to confirm the object before, because the write builds on its
+// value. Other owners may have removed that value, prolonged it, or let it expire. A counter without an expiry needs no
+// majority, because its tombstones record the removed amounts.
 func needsMajority(before causal.Object, w *replica.Write) bool {
 	return w.Change.Accumulates() && !w.Delete && slices.ContainsFunc(before.Siblings, func(s causal.Sibling) bool {
 		return !s.Tombstone && (w.Change == crdt.Observe || w.Expiry != 0 || s.Expiry != 0)
 	})
 }
 
-// setValue gives s the value that a write to before leads to at now, in Unix milliseconds. It returns the siblings whose
-// values s would have taken over if a majority had confirmed them.
+// setValue computes the value of s, the sibling that a write adds to the object before. Now is in Unix milliseconds. If no
+// majority has confirmed the old siblings, s can't take over their values. SetValue then returns these siblings, and the
+// caller keeps them.
 func setValue(s *causal.Sibling, before causal.Object, ctx causal.Context, m *replica.Coordinate, now int64) (kept []causal.Sibling, err error) {
 	switch w := &m.Write; {
 	case w.Change == crdt.Increment && w.IsSweep():
@@ -63,9 +66,8 @@ func replaced(before causal.Object, ctx causal.Context) []causal.Sibling {
 	return slices.DeleteFunc(slices.Clone(before.Siblings), func(s causal.Sibling) bool { return !ctx.Covers(s.Dot) })
 }
 
-// kindOf returns the kind of a sibling. In an object with exactly-once writes, siblings of the same kind replace each
-// other. The values of a flag are of two kinds, enabled and disabled, because a flag counts as enabled if one of its
-// siblings says so.
+// kindOf returns the kind of a sibling. In an object with exactly-once writes, only siblings of the same kind replace each
+// other. "Enabled" and "disabled" are different kinds, because a flag counts as enabled if any of its siblings says so.
 func kindOf(s *causal.Sibling) string {
 	switch {
 	case s.Tombstone:

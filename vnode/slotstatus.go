@@ -13,14 +13,14 @@ import (
 // exhaustively.
 //
 // Invariant: assume that an owner got its slot through move M. The owner has all acknowledged writes of the slot if and
-// only if the field arrival equals M, hasArrived is set, and partition.incomplete is false.
+// only if the field arrival equals M, hasArrived is set, and ownership.isIncomplete is false.
 // If the slot has had the same owner since the first commit, that owner has everything unless wasDropped is set
 // or the vnode is incomplete.
 type SlotStatus struct {
 	// arrival is the move that brought the slot, or is bringing it; 0 for none.
 	arrival uint64
 	// hasArrived says that the vnode has taken the slot. After a move, this means that the old owner is fenced and
-	// that all of its data is here. A rebuild takes the slot before any data has come, and partition.incomplete then
+	// that all of its data is here. A rebuild takes the slot before any data has come, and ownership.isIncomplete then
 	// says whether data is missing.
 	hasArrived bool
 	// fence is the move that took the slot away, or is taking it away; 0 for none. It stays set until the vnode

@@ -7,7 +7,8 @@ import (
 	"github.com/ringd/ringd/register"
 )
 
-// The record of a deleted strict key can go once seen stands in for it. That takes three steps:
+// The record of a deleted strict key can be removed once seen alone is enough to reject the key's old states. That takes three
+// steps:
 //
 //  1. An owner *closes* the record's term: it promises, for all strict keys of the class, to accept nothing up to the
 //     end of that term. The promise is an entry of seen, so exchanges spread it to the other owners.
@@ -18,8 +19,8 @@ import (
 // closeLater makes the next closeTerms close the term of a deleted key.
 func (s *strict) closeLater(deleted causal.Object) { s.toClose = s.toClose.Join(deleted.ToForget()) }
 
-// closeTerms is step 1. The next write to a key whose term was closed needs a campaign. So a vnode closes terms at most
-// closingsPerWindow times in Installed.OnceWindow.
+// closeTerms closes the terms of the deleted keys that reap had to keep (step 1 above). After that, the next write to any key
+// of such a term needs a campaign. So a vnode closes terms at most closingsPerWindow times in each window.
 func (s *strict) closeTerms(window time.Duration) {
 	if s.view.Now.Before(s.closeTermsAt) {
 		return
@@ -33,7 +34,7 @@ func (s *strict) closeTerms(window time.Duration) {
 	s.toClose = nil
 }
 
-// noteMergedTerms is step 2.
+// noteMergedTerms records in seen up to which term the vnode has merged all states (step 2 above). The vnode must be complete.
 func (s *strict) noteMergedTerms(role Role, life uint64) {
 	if !role.IsOwner {
 		return

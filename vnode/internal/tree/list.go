@@ -101,8 +101,8 @@ func (t *Trees) checkLeaf(class int, leaf uint32) error {
 // costs a read of the reap index: only the keys in that index are sure to have an up-to-date entry.
 const examinedPerListed = 4
 
-// listQuickly returns those entries of m's leaves that are known without a scan: deletions, increments, and the keys that have
-// changed during a move. For each leaf, the answer's Rests has the sum of the keys whose versions are not listed.
+// listQuickly returns the entries of m's leaves that are known without a scan: deletions, increments, and the keys that have
+// changed during a move. For each leaf, the answer's Rests has the sum of all keys that are not listed with a version.
 func (t *Trees) listQuickly(tr *sums, m replica.Entries) (replica.EntriesAnswer, error) {
 	answer := replica.EntriesAnswer{Rests: make([]uint64, len(m.Leaves))}
 	mayExamine := examinedPerListed * m.Limit
