@@ -39,7 +39,7 @@ var moves = []Plant{
 		Edits: []Edit{{
 			File: "vnode/move.go",
 			Old:  "p.changeSlot(change)\n	p.answerAfterAll(replica.FenceAnswer{})",
-			New:  "p.slot = change.Next\n	p.answerAfterAll(replica.FenceAnswer{})",
+			New:  "p.ownership.slot = change.Next\n	p.answerAfterAll(replica.FenceAnswer{})",
 		}},
 		Tested: &Tested{Package: "./handoff", Test: "TestFenceOutlastsACrash"},
 	},

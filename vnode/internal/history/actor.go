@@ -170,9 +170,9 @@ func (h *History) LoadActor(as Side, class int) (isLost bool, err error) {
 	if r.actor != 0 {
 		h.noteRecent(as, r.actor)
 	}
-	s, config := &h.sides[as], &h.group.config
+	s := &h.sides[as]
 	r.isClean = r.isClean && !h.view.HasShared()
-	if r.isClean && config.Proven && r.startCount+1 == config.StartCount {
+	if r.isClean && h.group.config.Proven && r.startCount+1 == h.group.config.StartCount {
 		*s.actor(class) = actor{id: r.actor, counter: r.counter}
 	} else if r.counter > 0 {
 		s.seen = s.seen.With(causal.Dot{Actor: r.actor, Counter: r.counter})
