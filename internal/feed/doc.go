@@ -3,7 +3,7 @@
 //
 // [Follow] serves a reader that keeps its own positions, and [Groups.Follow] one reader of a group. Both wait until package wake
 // says that a partition is due, ask an owner for a page of changes (quorum.NewChanges), and pass it on. The owners keep the
-// logs (vnode/changelog.go). DESIGN.md says why no change is missed.
+// logs (vnode/internal/changelog). DESIGN.md says why no change is missed.
 //
 // [Groups] also lists and deletes groups, and refuses those that have lost their positions. A [Watcher] lists them for the
 // monitor.

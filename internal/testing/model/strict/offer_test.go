@@ -60,7 +60,7 @@ func (r *run) stepSharing(s *state, emit emit) {
 	}
 }
 
-// withdrawOffer stands in for partition.withdrawOffers.
+// withdrawOffer stands in for strict.withdrawOffers.
 func (r *run) withdrawOffer(v *member) {
 	if register.IsShared(r.ballots.at(v.campaign)) && r.keeps(comparisonWithdrawsOffers) {
 		v.campaign = 0
