@@ -66,7 +66,8 @@ MODULE := github.com/ringd/ringd
 RACE_FREE := $(addprefix $(MODULE)/,jepsen cmd/ringd jepsen/everything jepsen/alarms jepsen/internal/clockshift \
 	internal/testing/sim internal/testing/model internal/testing/model/moves internal/testing/model/redis internal/testing/model/sites internal/testing/model/strict internal/testing/imports internal/testing/links internal/testing/plants \
 	internal/redis/command internal/format/resp internal/redis/value \
-	jepsen/internal/report jepsen/onewriter jepsen/onewriter/model ring causal replica sortkey crdt vnode quorum handoff cluster/state)
+	jepsen/internal/report jepsen/onewriter jepsen/onewriter/model ring causal replica sortkey crdt $(addprefix vnode/internal/,changelog hints history indexes records tree view) \
+	vnode quorum handoff cluster/state)
 
 RACED = $$($(GO) list ./... | grep -vxF $(addprefix -e ,$(RACE_FREE)))
 

@@ -1,0 +1,100 @@
+package changelog_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/vnode/internal/changelog"
+	"github.com/ringd/ringd/vnode/internal/parttest"
+	"github.com/ringd/ringd/vnode/internal/view"
+)
+
+// open returns the logs of v, and the log of its bucket type. It switches the feed on if necessary.
+func open(v *parttest.Vnode, bytesMax int) (*changelog.Logs, *changelog.Log) {
+	if !v.View.Types["t"].Feed.IsOn() {
+		v.View.Types["t"] = view.Type{Class: parttest.Class, Feed: replica.Feed{ID: 1, Retention: time.Hour}}
+	}
+	logs := changelog.New(v.View, v.Batch, v.History, bytesMax)
+	l, err := logs.Current("t")
+	if v.Must(err); l == nil {
+		l = logs.Begin("t")
+	}
+	return logs, l
+}
+
+// change writes one key for each letter of names, in a step of its own.
+func change(v *parttest.Vnode, l *changelog.Log, names string) {
+	for _, name := range strings.Split(names, "") {
+		v.Put(name, "v")
+		v.Must(l.Append(parttest.Key(name)))
+		v.Commit()
+	}
+}
+
+func present(v *parttest.Vnode, l *changelog.Log) replica.Position {
+	answer, err := l.ReadFeed(replica.Changes{Type: "t", Now: true}, 1)
+	v.Must(err)
+	return answer.Next
+}
+
+// follow returns the keys that a reader is told until its pass ends.
+func follow(v *parttest.Vnode, l *changelog.Log, from replica.Position) (keys string) {
+	for range 100 {
+		answer, err := l.ReadFeed(replica.Changes{Type: "t", From: from}, 1)
+		v.Must(err)
+		for _, k := range answer.Keys {
+			keys += k.Key
+		}
+		if from = answer.Next; !from.Pass.IsUnderWay() {
+			break
+		}
+	}
+	return keys
+}
+
+func TestReaderGetsTheChangesSinceItsPosition(t *testing.T) {
+	v := parttest.New(t)
+	_, l := open(v, 1<<20)
+	change(v, l, "xy")
+	at := present(v, l)
+	change(v, l, "fedcba")
+	v.Equal("keys", follow(v, l, at), "fedcba")
+	v.Restart()
+	_, l = open(v, 1<<20)
+	v.Equal("keys after a crash", follow(v, l, at), "fedcba")
+}
+
+func TestReaderBehindAFullLogGetsAllObjects(t *testing.T) {
+	v := parttest.New(t)
+	_, l := open(v, 0) // each entry begins a segment
+	change(v, l, "z")
+	at := present(v, l)
+	change(v, l, "qponmlkjihgfedcba")
+	v.Equal("keys", follow(v, l, at), "abcdefghijklmnopqz")
+}
+
+func TestSiteIsToldThatItsEntriesAreGone(t *testing.T) {
+	for name, remove := range map[string]func(*parttest.Vnode, *changelog.Logs){
+		"nothing": func(v *parttest.Vnode, logs *changelog.Logs) { v.Must(logs.Trim("t")) },
+		"dropped": func(_ *parttest.Vnode, logs *changelog.Logs) { logs.DropAll() },
+		"trimmed": func(v *parttest.Vnode, logs *changelog.Logs) {
+			v.View.TimeReached = v.View.TimeReached.Add(3 * time.Hour)
+			v.Must(logs.Trim("t"))
+		},
+		"new feed": func(v *parttest.Vnode, _ *changelog.Logs) {
+			v.View.Types["t"] = view.Type{Class: parttest.Class, Feed: replica.Feed{ID: 2, Retention: time.Hour}}
+		},
+	} {
+		v := parttest.New(t)
+		logs, l := open(v, 1<<20)
+		told := v.History.Seen()
+		change(v, l, "a")
+		remove(v, logs)
+		_, l = open(v, 1<<20)
+		answer, err := l.Export(changelog.Export{Told: told, IsWanted: func(replica.Key) bool { return false }})
+		v.Must(err)
+		v.Equal(name+": the log is too short", answer.LogTooShort, name != "nothing")
+	}
+}

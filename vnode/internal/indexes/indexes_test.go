@@ -1,0 +1,85 @@
+package indexes_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/ringd/ringd/causal"
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/indexes"
+	"github.com/ringd/ringd/vnode/internal/parttest"
+	"github.com/ringd/ringd/vnode/internal/records"
+	"github.com/ringd/ringd/vnode/internal/view"
+)
+
+var city = []string{"city"}
+
+// open loads the indexes of v, whose bucket type gets the given ones.
+func open(v *parttest.Vnode, names []string) *indexes.Indexes {
+	v.View.Types["t"] = view.Type{Class: parttest.Class, Indexes: names}
+	group := indexes.NewGroup(v.View)
+	group.Update()
+	ix := group.New(v.Batch)
+	v.Must(ix.Load())
+	return ix
+}
+
+// query returns the keys in the index "city" in the order of their terms, or "refused".
+func query(v *parttest.Vnode, ix *indexes.Indexes) (keys string) {
+	if ix.Scan(&replica.Range{Type: "t", Bucket: "b", Index: "city"}, v.Batch.Scan, func(_ string, s records.Stored) bool {
+		keys += s.Key.Key
+		return true
+	}) != nil {
+		return "refused"
+	}
+	return keys
+}
+
+func build(v *parttest.Vnode, ix *indexes.Indexes) (isDone bool) {
+	answer, err := ix.Build()
+	v.Must(err)
+	return answer.Done
+}
+
+func TestEntriesFollowChanges(t *testing.T) {
+	v := parttest.New(t)
+	ix := open(v, city)
+	bern := v.Put("a", `{"city":"Bern"}`)
+	v.Must(ix.Change(parttest.Key("a"), city, causal.Object{}, bern))
+	v.Must(ix.Change(parttest.Key("b"), city, causal.Object{}, v.Put("b", `{"city":"Oslo"}`)))
+	v.Equal("keys", query(v, ix), "ab")
+	v.Must(ix.Change(parttest.Key("a"), city, bern, v.Put("a", `{"city":"Rome"}`)))
+	v.Equal("keys after a change", query(v, ix), "ba")
+}
+
+func TestBuildContinuesAfterARestart(t *testing.T) {
+	v := parttest.New(t)
+	for _, name := range strings.Split("abcde", "") {
+		v.Put(name, `{"city":"Bern"}`)
+	}
+	v.Equal("done after one page", build(v, open(v, city)), false)
+	v.Commit()
+	v.Restart()
+	ix := open(v, city)
+	v.Equal("keys of a half-built index", query(v, ix), "refused")
+	v.Equal("done after two pages", build(v, ix), true)
+	v.Equal("keys", query(v, ix), "abcde")
+
+	open(v, nil)
+	hasEntries, err := v.Batch.HasAny(storage.TermsRange(uint32(v.Batch.ID)))
+	v.Must(err)
+	v.Equal("a removed index has entries", hasEntries, false)
+}
+
+func TestWrongEntryResetsTheIndex(t *testing.T) {
+	v := parttest.New(t)
+	ix := open(v, city)
+	v.Must(ix.Change(parttest.Key("a"), city, causal.Object{}, v.Put("a", `{"city":"Bern"}`)))
+	v.Put("a", `{"city":"Oslo"}`)
+	v.Commit()
+	v.Equal("missing and surplus entries", len(ix.WrongEntries(v.Disk)), 2)
+	v.Equal("keys", query(v, ix), "refused")
+	build(v, ix)
+	v.Equal("keys after the build", query(v, ix), "a")
+}

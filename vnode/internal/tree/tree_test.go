@@ -1,0 +1,138 @@
+package tree_test
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ringd/ringd/replica"
+	"github.com/ringd/ringd/storage"
+	"github.com/ringd/ringd/vnode/internal/parttest"
+	"github.com/ringd/ringd/vnode/internal/tree"
+)
+
+const class = parttest.Class
+
+var allLeaves = replica.LeafRange{To: 2}
+
+// owner is a vnode with hash trees of two leaves.
+type owner struct {
+	*parttest.Vnode
+	group *tree.Group
+	trees *tree.Trees
+}
+
+// newOwner returns an owner that has one key for each letter of names.
+func newOwner(t *testing.T, isSparse bool, names string) *owner {
+	o := &owner{Vnode: parttest.New(t)}
+	o.View.SparseTrees = isSparse
+	o.load()
+	for _, name := range strings.Split(names, "") {
+		o.put(name)
+	}
+	return o
+}
+
+func (o *owner) load() {
+	o.group = tree.NewGroup(o.View, tree.Config{Leaves: allLeaves.To, IndexedFor: time.Hour})
+	o.trees = o.group.New(o.Batch, o.History)
+	o.Must(errors.Join(o.trees.LoadSums(), o.trees.LoadRoots()))
+	o.trees.Tend(false)
+}
+
+func (o *owner) crash() {
+	o.Restart()
+	o.load()
+}
+
+// put stores a new key in a step of its own.
+func (o *owner) put(name string) {
+	o.trees.Change(class, parttest.Key(name), tree.Entry{}, tree.Live(o.Put(name, "v").Digest()))
+	o.group.SaveRoots()
+	o.Commit()
+}
+
+// ask calls f until its error no longer tells the sender to ask again.
+func ask[Answer any](f func() (Answer, error)) (answer Answer, err error) {
+	for range 100 {
+		answer, err = f()
+		if e, ok := errors.AsType[*replica.Error](err); !ok || e.RetryAfter != replica.AskAgain {
+			break
+		}
+	}
+	return answer, err
+}
+
+func (o *owner) entries() (replica.EntriesAnswer, error) {
+	return ask(func() (replica.EntriesAnswer, error) {
+		return o.trees.Entries(replica.Entries{Class: class, Leaves: []uint32{0, 1}})
+	})
+}
+
+func (o *owner) roots() []replica.Root {
+	roots, err := ask(o.trees.Roots)
+	o.Must(err)
+	return roots
+}
+
+func TestSparseTreesAnswerLikeDenseOnes(t *testing.T) {
+	dense, sparse := newOwner(t, false, "abcdefg"), newOwner(t, true, "abcdefg")
+	hasEntries, err := sparse.Batch.HasAny(storage.TreeRange(uint32(sparse.Batch.ID), class, 0, allLeaves.To))
+	sparse.Must(err)
+	sparse.Equal("puts have stored entries", hasEntries, false)
+	sparse.crash()
+	sparse.Equal("roots", sparse.roots(), dense.roots())
+	got, sparseErr := sparse.entries()
+	want, denseErr := dense.entries()
+	sparse.Must(errors.Join(sparseErr, denseErr))
+	sparse.Equal("entries", got, want)
+}
+
+func TestScanCountsWritesBehindIt(t *testing.T) {
+	o := newOwner(t, true, "bcdefg")
+	o.crash()
+	_, err := o.trees.Sums(replica.Sums{Class: class})
+	o.Equal("done after one page", err == nil, false)
+	o.put("a")
+	_, err = o.entries()
+	o.Must(err)
+	o.Commit()
+	o.Must(o.trees.Check(o.Disk))
+}
+
+func TestScanReturnsALostRecord(t *testing.T) {
+	o := newOwner(t, true, "abcdefg")
+	o.Batch.Delete(o.Batch.DiskKey(parttest.Key("g")))
+	_, err := o.entries()
+	loss, ok := errors.AsType[*tree.Loss](err)
+	if !ok || !loss.MayLackVotes || loss.Refusal == nil {
+		t.Fatalf("got %#v, want a loss that may include votes and ends the exchange", err)
+	}
+	o.trees.Discard()
+	o.Equal("roots of the rebuilt trees", o.roots(), newOwner(t, true, "abcdef").roots())
+}
+
+func TestCheckOfADenseTreeFindsALostRecord(t *testing.T) {
+	o := newOwner(t, false, "abc")
+	o.Batch.Delete(o.Batch.DiskKey(parttest.Key("c")))
+	m := replica.CheckSums{Class: class, Range: allLeaves}
+	var answer replica.CheckAnswer
+	lost, err := o.trees.RemoveWrongEntries(m, &answer)
+	o.Must(errors.Join(err, o.trees.RepairSums(m, &answer)))
+	o.Equal("lost keys", lost, []replica.Key{parttest.Key("c")})
+	o.Equal("roots", o.roots(), newOwner(t, false, "ab").roots())
+}
+
+func TestMakeDenseWritesAllEntries(t *testing.T) {
+	o := newOwner(t, true, "abcdefg")
+	o.View.SparseTrees = false
+	for range 2 {
+		_, err := o.trees.MakeDense()
+		o.Must(err)
+	}
+	o.Commit()
+	o.crash()
+	o.Equal("sparse", o.trees.IsSparse(), false)
+	o.Equal("roots", o.roots(), newOwner(t, false, "abcdefg").roots())
+}
