@@ -7,9 +7,11 @@ type Revert struct {
 	// Items and Known are from one ExportAnswer of the source.
 	Items []Item
 	Known CellVectors
-	// Held covers what the owners had before the source read the items. A key with a later write is left out, because that
-	// write may have come from the source.
-	Held CellVectors
+	// Held and Listed say what the receiver had before the source read the items. A key with a later write is left out,
+	// because that write may have come from the source. Held is what the owners knew. Listed is from a ListCell of one owner, and
+	// also shows the writes that a link has brought since its last goal.
+	Held   CellVectors
+	Listed []Entry
 	// DryRun only finds the keys.
 	DryRun bool
 }

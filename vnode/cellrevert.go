@@ -26,6 +26,10 @@ func (p *partition) revert(m replica.Revert) error {
 		// The home's sums stand for increments of the source, which it has removed.
 		return replica.Errorf(replica.KindPrecondition, "the receiving site is the home of the counters of bucket type %q: link the type both ways instead", c.Type)
 	}
+	listed := make(map[replica.Entry]bool, len(m.Listed))
+	for _, e := range m.Listed {
+		listed[e] = true
+	}
 	answer := replica.RevertAnswer{Known: c.known()}
 	for _, item := range m.Items {
 		theirs, err := c.decodeItem(item)
@@ -36,7 +40,8 @@ func (p *partition) revert(m replica.Revert) error {
 		if err != nil {
 			return err
 		}
-		d, diverges := p.divergence(s, theirs, c.vectorOf(m.Known, item.Key), c.vectorOf(m.Held, item.Key))
+		wasListed := listed[replica.Entry{Key: s.Key, Version: siblingsVersion(s.Object, false)}]
+		d, diverges := p.divergence(s, theirs, c.vectorOf(m.Known, item.Key), c.vectorOf(m.Held, item.Key), wasListed)
 		if !diverges {
 			continue
 		}
@@ -51,8 +56,9 @@ func (p *partition) revert(m replica.Revert) error {
 }
 
 // divergence reports whether the source's object would change if it were merged with s. Writes that are still on their way
-// from the source make no difference to that, and neither do expired values.
-func (p *partition) divergence(s records.Stored, theirs causal.Object, sourceKnown, held causal.Vector) (_ replica.Divergence, diverges bool) {
+// from the source make no difference to that, and neither do expired values. WasListed says that this site had s before the
+// source read its object.
+func (p *partition) divergence(s records.Stored, theirs causal.Object, sourceKnown, held causal.Vector, wasListed bool) (_ replica.Divergence, diverges bool) {
 	d, imported := replica.Divergence{Key: s.Key, Effect: replica.EffectChanges}, p.history.ImportedOf(s.Key)
 	if p.view.IsIncrement(s.Key) && len(s.Encoded) == 0 {
 		return d, false // it has not arrived, or was folded
@@ -60,6 +66,8 @@ func (p *partition) divergence(s records.Stored, theirs causal.Object, sourceKno
 	for _, v := range s.Object.Siblings {
 		switch {
 		case sourceKnown.Covers(v.Dot) || theirs.Context.Covers(v.Dot):
+		case !held.Covers(v.Dot) && wasListed && !p.history.Seen().Covers(v.Dot):
+			d.IsForeign = true // a source that has lost this write never sends a goal that covers it
 		case !held.Covers(v.Dot):
 			return d, false
 		case imported.Covers(v.Dot) && !p.history.Seen().Covers(v.Dot): // goals repeat what the reader has seen

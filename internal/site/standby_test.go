@@ -10,6 +10,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/client"
+	"github.com/ringd/ringd/internal/testing/proctest"
 )
 
 func (s *testSite) standbys() ringdv1.StandbysClient {
@@ -143,6 +144,34 @@ func TestAStandbyIsMended(t *testing.T) {
 		}
 	}
 	mustRefuse(t, errOf(east.mend(west, "t")), "both ways")
+}
+
+// The main site loses its last writes before it has sent the goal that covers them.
+func TestWritesThatTheMainSiteHasLostAreCountedAndKept(t *testing.T) {
+	proctest.Long(t)
+	t.Parallel()
+	east, west := startFragile(t, "east"), startSite(t, "west", 1, 8)
+	east.create(plain("t"))
+	east.fill("t", "old", 3, "v")
+	r := east.request(west, "t")
+	r.Direction = push
+	must(t, east.tryLink(r))
+	west.awaitStatus(isCaughtUp)
+	putBack := east.copyDisk()
+	east.awaitStatus(isCaughtUp)
+	for i := range 3 {
+		must(t, errOf(east.bucket("t").Delete(t.Context(), fmt.Sprint("old", i))))
+	}
+	west.awaitKeys("t", 0)
+	east.fill("t", "new", 5, "v")
+	west.awaitKeys("t", 5)
+
+	putBack()
+	east.awaitStatus(isCaughtUp)
+	if found, err := east.mend(west, "t"); found != "5 0 3" || err != nil {
+		t.Fatalf("the mend has found %s, %v", found, err)
+	}
+	west.awaitKeys("t", 5)
 }
 
 // A third site that has the standby's write would refute the value which a mend brings back.

@@ -8,12 +8,13 @@ import (
 )
 
 func sizeOfRevert(m replica.Revert) int {
-	return cellBytes(m.Cell) + itemsBytes(m.Items) + cellVectorsBytes(m.Known) + cellVectorsBytes(m.Held)
+	return cellBytes(m.Cell) + itemsBytes(m.Items) + cellVectorsBytes(m.Known) + cellVectorsBytes(m.Held) + versionsBytes(m.Listed)
 }
 
 func packRevert(m replica.Revert) (*peerpb.Revert, error) {
 	out := &peerpb.Revert{Cell: packCell(m.Cell), Known: packCellVectors(m.Known), Held: packCellVectors(m.Held), DryRun: m.DryRun}
 	out.Keys, out.Objects = packItems(m.Items)
+	out.ListedKeys, out.ListedVersions = packVersions(m.Listed)
 	return out, nil
 }
 
@@ -21,7 +22,10 @@ func unpackRevert(m *peerpb.Revert) (replica.Revert, error) {
 	items, badItems := unpackItems(m.Keys, m.Objects)
 	known, badKnown := unpackCellVectors(m.Known)
 	held, badHeld := unpackCellVectors(m.Held)
-	return replica.Revert{Cell: unpackCell(m.Cell), Items: items, Known: known, Held: held, DryRun: m.DryRun}, first(badItems, badKnown, badHeld)
+	listed, badListed := unpackVersions(m.ListedKeys, m.ListedVersions)
+	return replica.Revert{
+		Cell: unpackCell(m.Cell), Items: items, Known: known, Held: held, Listed: listed, DryRun: m.DryRun,
+	}, first(badItems, badKnown, badHeld, badListed)
 }
 
 // effectsOf returns the keys of m as entries whose Version holds the key's effect, so that packVersions can encode

@@ -35,7 +35,7 @@ func siteMessages(k replica.Key, v causal.Vector, n uint64) []replica.Message {
 func revertMessages(k replica.Key, v causal.Vector) []replica.Message {
 	cell, vectors := replica.Cell{Type: k.Type, Index: 3, Count: 8}, replica.CellVectors{v, nil}
 	return []replica.Message{
-		replica.Revert{Cell: cell, Items: []replica.Item{{Key: k, Object: []byte("object")}}, Known: vectors, Held: vectors[:1], DryRun: true},
+		replica.Revert{Cell: cell, Items: []replica.Item{{Key: k, Object: []byte("object")}}, Known: vectors, Held: vectors[:1], Listed: []replica.Entry{{Key: k, Version: 7}}, DryRun: true},
 		replica.RevertAnswer{Keys: []replica.Divergence{{Key: k}, {Key: k, Effect: replica.EffectDeletes, IsForeign: true}}, Known: vectors},
 	}
 }

@@ -83,7 +83,7 @@ func (a *audit) examineRange(from replica.Key, received replica.ListCellAnswer) 
 		if config.Throttle != nil && config.Mend != MendDryRun { // an operator waits for that before a link is changed
 			wait = config.Throttle(a.s.now, sizeOf(page.Items))
 		}
-		revert := replica.Revert{Cell: a.id, Items: page.Items, Known: page.Known, Held: a.held, DryRun: a.isDryRun}
+		revert := replica.Revert{Cell: a.id, Items: page.Items, Known: page.Known, Held: a.held, Listed: received.Entries, DryRun: a.isDryRun}
 		a.askReceiver(revert, func(answer replica.RevertAnswer) {
 			a.found.add(answer.Keys)
 			a.s.after(wait, func() {

@@ -106,7 +106,11 @@ func (m *mending) mend(ctx context.Context, subject *ringdv1.VerifySiteRequest, 
 		}
 		return found, err
 	}
-	fmt.Fprintf(out, "%s: only %s has %s; mend discards these writes\n", subjectOf(subject), receiver, describeWrites(found))
+	outcome := "; mend discards these writes"
+	if keysOf(found) == found.Foreign {
+		outcome = ""
+	}
+	fmt.Fprintf(out, "%s: only %s has %s%s\n", subjectOf(subject), receiver, describeWrites(found), outcome)
 	if printExamples(out, found); found.Foreign > 0 {
 		fmt.Fprintf(out, "mend leaves %d of them, which have come over a link\n", found.Foreign)
 	}
