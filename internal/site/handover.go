@@ -136,7 +136,8 @@ func (s *Service) noteSource(ctx context.Context, agreed *state.State, h *handov
 	status, entries := &ringdv1.LinkedType{Cells: uint32(e.cellCount())}, h.entries[e.subject()]
 	fillStatus(status, link.Types[h.bucketType.Name], entries)
 	if other.IsSource = e.direction.Receives; !other.IsSource {
-		other.HasDiverged = e.direction.Sends && linkstatus.Flow{LinkFlow: status.Outgoing, Type: status}.State() == linkstatus.Stopped
+		hasStopped := e.direction.Sends && linkstatus.Flow{LinkFlow: status.Outgoing, Type: status}.State() == linkstatus.Stopped
+		other.HasDiverged = other.HasDiverged || hasStopped
 		return nil
 	}
 	if e.bucketType.Linearizable {

@@ -188,10 +188,55 @@ func TestMirrorThatHasLostKeysCopiesThemAgain(t *testing.T) {
 	})
 }
 
+// The home can't store any new value while the mirror copies the later key.
+func TestMirrorStopsAlthoughItsHomeHadAFullDisk(t *testing.T) {
+	proctest.Long(t)
+	t.Parallel()
+	east, west := startFragile(t, "east"), startSite(t, "west", 1, 8)
+	east.create(strict("t"))
+	east.link(west, "t")
+	west.awaitStatus(isCaughtUp)
+	must(t, west.cluster.Stop("m1"))
+	putBack := east.copyDisk()
+	east.put("t", "k", "later")
+	east.setDiskFull(true)
+	must(t, west.cluster.Restart(t.Context(), "m1"))
+	east.link(west, "t")
+	west.awaitValues("t", "k", "later")
+
+	putBack()
+	east.link(west, "t")
+	west.awaitStopped(east.testSite)
+	west.awaitValues("t", "k", "later")
+}
+
+// The promotion is already waiting when the line opens, so it has the mirror's answer before the mirror's first report.
+func TestHomeFromOldDisksCallsNoMoveOffWithoutLoss(t *testing.T) {
+	proctest.Long(t)
+	t.Parallel()
+	east, west := startFragile(t, "east"), startSite(t, "west", 1, 8)
+	east.create(strict("t"))
+	line := east.linkByCable(west, east.request(west, "t"))
+	putBack := east.copyDisk()
+	east.put("t", "k", "later")
+	west.awaitValues("t", "k", "later")
+	line.cut()
+	putBack()
+	east.demote("t")
+	line.mend()
+	east.await("the mirror has answered", "true", func() (any, error) {
+		moved, err := east.move(&ringdv1.PromoteSiteRequest{BucketType: "t", DryRun: true})
+		if moved.GetKind() == ringdv1.PromotionKind_PROMOTION_KIND_LOSSLESS {
+			t.Fatal(moved.Consequences)
+		}
+		return moved.GetKind() == ringdv1.PromotionKind_PROMOTION_KIND_FORCED, err
+	})
+}
+
 func TestHomeWithAFullDiskStillServesItsMirror(t *testing.T) {
 	proctest.Long(t)
 	t.Parallel()
-	east, west := startSite(t, "east", 1, 8), startSite(t, "west", 1, 8)
+	east, west := startSite(t, "east", 3, 8), startSite(t, "west", 1, 8)
 	east.create(strict("t"))
 	east.put("t", "k", "v")
 	east.setDiskFull(true)

@@ -44,6 +44,8 @@ type homeAnswer struct {
 	ID      uint64
 	Sharing replica.Sharing
 	Behind  []home.Site
+	// Lineage is that of a site which mirrors the asking one. It shows the asking site whether it has lost writes.
+	Lineage json.RawMessage `json:",omitempty"`
 }
 
 // questions are those under way on one line.
@@ -69,6 +71,9 @@ func (s *Service) askSites(ctx context.Context, agreed *state.State, bucketType 
 			newest := newestOf(entries[e.subject()])
 			site := home.Site{Name: name, ClusterID: e.link.ClusterID, KeepsTerms: !newest.AskAt.IsZero()}
 			answer, err := s.askSite(ctx, newest.AskAt, homeQuestion{To: e.subject(), Asked: asked, Within: within})
+			if err == nil && answer.Lineage != nil { // a mirror that has just connected has not had the time to stop
+				site.HasDiverged, err = mirror.HasGoneBack(ctx, s.config.Member, e.bucketType, answer.Lineage)
+			}
 			if site.Sharing, site.IsSilent = answer.Sharing, err != nil; site.IsSilent {
 				site.Sharing = sharingOf(e.bucketType, newest.OtherRole)
 			}
@@ -211,6 +216,11 @@ func (l *line) answer(q homeQuestion) (homeAnswer, error) {
 		return homeAnswer{}, err
 	}
 	answer := homeAnswer{ID: q.ID, Sharing: agreed.BucketTypes[l.bucketType.Name].Sharing}
+	if l.bucketType.Linearizable && l.direction.Receives {
+		if answer.Lineage, err = mirror.Lineage(ctx, l.s.config.Member, l.bucketType); err != nil {
+			return homeAnswer{}, err
+		}
+	}
 	if len(agreed.SitesOf(l.bucketType.Name)) > 1 {
 		entries, _ := l.s.askMembers(ctx, agreed)
 		answer.Behind = l.s.askSites(ctx, agreed, l.bucketType.Name, entries, q.Asked, min(q.Within, questionWithin)/2)

@@ -152,6 +152,30 @@ func HasStopped(ctx context.Context, m Member, t replica.BucketType) (bool, erro
 	return l.Break != "", err
 }
 
+// Lineage returns what a mirror knows of its sources' histories, for [HasGoneBack] at a source.
+func Lineage(ctx context.Context, m Member, t replica.BucketType) (json.RawMessage, error) {
+	job := Job{Member: m, Type: t}
+	l, err := job.readLineage(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(l)
+}
+
+// HasGoneBack reports whether this site may lack states that it has given to the mirror with that [Lineage]. The mirror
+// has then stopped, or stops at its next read.
+func HasGoneBack(ctx context.Context, m Member, t replica.BucketType, ofMirror json.RawMessage) (bool, error) {
+	var l lineage
+	if json.Unmarshal(ofMirror, &l) != nil {
+		return false, malformed("a lineage that can't be decoded")
+	}
+	job, self := Job{Member: m, Type: t}, m.State().ClusterID
+	hasMarks, err := job.hasMarks(ctx, self, packMarks(l.Marks))
+	lostIn := m.State().Histories[t.Name].LostIn
+	h := &mirrorpb.History{LacksMarks: !hasMarks, LostInGeneration: lostIn.Generation, LostInNumber: lostIn.Number}
+	return l.after(self, h, false).Break != "", err
+}
+
 // Resume has a mirror that has stopped accept the history that its source has now. The caller must first apply state.NoteLoss for
 // the type, so that all keys are compared, and the mirror's own mirrors stop.
 func Resume(ctx context.Context, job Job) error {

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// ownBucket has what both ends store about a mirror, beside the positions of groups. The keys of a group with this name have
+	// ownBucket has what a mirror stores about itself, beside the positions of groups. The keys of a group with this name have
 	// more slashes.
 	ownBucket = "mirrors"
 	// conflictsMax bounds the attempts of an update. Each conflict means that another copier's update has succeeded.

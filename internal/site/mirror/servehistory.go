@@ -37,11 +37,8 @@ func (s *server) history(ctx context.Context, r *mirrorpb.Read) (*mirrorpb.Histo
 	return out, nil
 }
 
-// countKey names the count of the answers that this site has given to a mirror.
-func (s *server) countKey(mirror string) replica.Key { return s.ownKey("answers-" + mirror) }
-
 // hasMarks reports whether this site has reached those of the marks that are its own.
-func (s *server) hasMarks(ctx context.Context, self string, marks []*mirrorpb.Mark) (bool, error) {
+func (j *Job) hasMarks(ctx context.Context, self string, marks []*mirrorpb.Mark) (bool, error) {
 	if len(marks) > marksMax {
 		return false, malformed("too many marks")
 	}
@@ -49,7 +46,7 @@ func (s *server) hasMarks(ctx context.Context, self string, marks []*mirrorpb.Ma
 		if m.Source != self {
 			continue
 		}
-		if stored, _, err := s.readValue(ctx, s.countKey(m.Mirror)); err != nil || decodeNumber(stored) < m.Count {
+		if stored, _, err := j.readValue(ctx, replica.MirrorCountKey(j.Type.Name, m.Mirror)); err != nil || decodeNumber(stored) < m.Count {
 			return false, err
 		}
 	}
@@ -58,15 +55,13 @@ func (s *server) hasMarks(ctx context.Context, self string, marks []*mirrorpb.Ma
 
 // newMarks counts an answer in own. A site that relays also passes on the marks of its sources.
 func (s *server) newMarks(ctx context.Context, own *mirrorpb.Mark) ([]*mirrorpb.Mark, error) {
-	err := s.updateValue(ctx, s.countKey(own.Mirror), func(stored []byte) []byte {
+	err := s.updateValue(ctx, replica.MirrorCountKey(s.Type.Name, own.Mirror), func(stored []byte) []byte {
 		if own.Count == 0 {
 			own.Count = decodeNumber(stored) + 1
 		}
 		return strconv.AppendUint(nil, max(own.Count, decodeNumber(stored)), 10) // concurrent answers share a count
 	})
 	switch {
-	case replica.ReasonOf(err) == replica.ReasonDiskFull:
-		return nil, nil // a home with a full disk still has to hand its writes over
 	case err != nil:
 		return nil, fmt.Errorf("counting the answer: %w", err)
 	case !s.Type.IsMirror():
