@@ -6,7 +6,7 @@ var (
 	backAtSite = []string{"and that is back", "the sites differ"}
 )
 
-// sites has plants for rules 1 to 12 of internal/site/DESIGN.md, and for its rules about homes and housekeeping.
+// sites has plants for the rules of internal/site/DESIGN.md.
 var sites = []Plant{
 	{
 		Name:    "site-dot-covers-earlier-dots",
@@ -211,5 +211,69 @@ var sites = []Plant{
 			New:  "case isLater && !isHome(own):",
 		}},
 		Simulated: &Simulated{Sites: true, Seed: 105, Violations: []string{"does not have one home"}},
+	},
+	{
+		Name:    "site-call-off-trusts-old-disks",
+		Mistake: "a home that is back from old disks promises that nothing is lost, before its mirror has stopped",
+		Edits: []Edit{{
+			File: "internal/site/question.go",
+			Old:  "answer.Lineage != nil {",
+			New:  "false {",
+		}},
+		Tested: &Tested{Package: "./internal/site", Test: "TestHomeFromOldDisksCallsNoMoveOffWithoutLoss"},
+	},
+	{
+		Name:    "site-count-misses-the-last-writes",
+		Mistake: "a standby does not count the writes that its main site has lost before their goal",
+		Edits: []Edit{{
+			File: "vnode/cellrevert.go",
+			Old:  "&& wasListed &&",
+			New:  "&& false &&",
+		}},
+		Tested: &Tested{Package: "./internal/site", Test: "TestWritesThatTheMainSiteHasLostAreCountedAndKept"},
+	},
+	{
+		Name:    "site-full-source-does-not-count",
+		Mistake: "a home with a full disk gives out states without a mark, so its mirror later follows it back in time",
+		Edits: []Edit{{
+			File: "vnode/strict.go",
+			Old:  "CheckRoom(!isNewValue); err != nil && !replica.IsMirrorCount(s.Key)",
+			New:  "CheckRoom(!isNewValue); err != nil",
+		}, {
+			File: "internal/site/mirror/servehistory.go",
+			Old:  "\tcase err != nil:\n",
+			New:  "\tcase replica.ReasonOf(err) == replica.ReasonDiskFull:\n\t\treturn nil, nil\n\tcase err != nil:\n",
+		}},
+		Tested: &Tested{Package: "./internal/site", Test: "TestMirrorStopsAlthoughItsHomeHadAFullDisk"},
+	},
+	{
+		Name:    "site-mend-ignores-a-third-site",
+		Mistake: "a standby discards a write that a third site has, which then empties the key everywhere",
+		Edits: []Edit{{
+			File: "internal/site/pass/mend.go",
+			Old:  "c.s.config.HasSentOn:",
+			New:  "false:",
+		}},
+		Tested: &Tested{Package: "./internal/site", Test: "TestAMendIsRefusedOnceWritesHaveReachedAThirdSite"},
+	},
+	{
+		Name:    "site-origins-are-not-compared",
+		Mistake: "rule 13: a copy from before a site's first link sends writes under dots that other sites have",
+		Edits: []Edit{{
+			File: "internal/site/histories.go",
+			Old:  "id != \"\" {",
+			New:  "id != \"\" && false {",
+		}},
+		Tested: &Tested{Package: "./internal/site", Test: "TestCopyFromBeforeTheFirstLinkIsRefused"},
+	},
+	{
+		Name:    "site-silent-line-has-no-lag",
+		Mistake: "a mirror shows no lag while its line is silent",
+		Edits: []Edit{{
+			File: "internal/site/report.go",
+			Old:  "if !l.bucketType.Linearizable || !l.direction.Receives {",
+			New:  "if true {",
+		}},
+		Tested: &Tested{Package: "./internal/site", Test: "TestBothKindsOfType"},
 	},
 }
