@@ -17,6 +17,8 @@ type diskCopy struct {
 	at    time.Duration
 	held  map[*sharedType]ledger.Disks
 	roles map[*sharedType]homeRole
+	// dialled are the flows of the links that the site had made. Their directions come back with the copy.
+	dialled []flow
 }
 
 func (r *sitesRun) snapshot(s *site) *diskCopy {
@@ -40,6 +42,9 @@ func (s *site) copyOf(m *cluster.Member) string { return filepath.Join(s.Data(),
 // copyDisks stops a site for a copy of all its disks.
 func (r *sitesRun) copyDisks(ctx context.Context) error {
 	s := pick(r.rng, r.up()...)
+	if !r.askStatus(ctx, s) {
+		return errNotNow
+	}
 	s.kill()
 	for _, m := range s.Members() {
 		if err := errors.Join(os.RemoveAll(s.copyOf(m)), m.Copy(s.copyOf(m))); err != nil {
@@ -47,6 +52,7 @@ func (r *sitesRun) copyDisks(ctx context.Context) error {
 		}
 	}
 	s.copied = r.snapshot(s)
+	s.copied.dialled = those(r.flowsAt(s), func(f flow) bool { return r.pairOf(f.from, f.to).dialler == s })
 	r.note(nil, "all disks of %s are copied", s)
 	return r.start(ctx, s)
 }
@@ -72,10 +78,9 @@ func (r *sitesRun) putBack(ctx context.Context) error {
 		role := s.copied.roles[t]
 		role.isUnaware = true
 		t.roles[s] = role
-		// The links of that time are back too, and may send.
-		for _, other := range r.sites {
-			t.Release(other.name)
-		}
+	}
+	for _, f := range s.copied.dialled {
+		f.typ.Release(f.from.name)
 	}
 	return r.start(ctx, s)
 }

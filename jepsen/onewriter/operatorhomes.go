@@ -134,9 +134,13 @@ func (r *sitesRun) promoteAt(ctx context.Context, s *site, t *sharedType) bool {
 			giver = r.siteNamed(m[1])
 		}
 		// A site can't answer for a home of which it has had no way to learn. The operator was warned of that.
-		isLossless = !t.roles[giver].isUnaware || s.shares(t, t.home) && t.home.shares(t, s)
+		isLossless = !t.roles[giver].isUnaware || s == t.home || s.shares(t, t.home) && t.home.shares(t, s)
 		if isLossless && t.kind == strict { // increments may still be on their way
-			arrive(t.home.name, began)
+			for _, other := range r.sites {
+				if other == t.home || s.shares(t, other) && other.shares(t, s) {
+					arrive(other.name, began)
+				}
+			}
 		}
 	}
 	r.review(ctx, 100, []*sharedType{t}, s)
