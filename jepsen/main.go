@@ -1,6 +1,6 @@
 // Command jepsen breaks clusters of real ringd processes on purpose while clients
-// work on them, and judges what the clients saw. It judges ringd from outside: it
-// shares no code with what it judges.
+// work on them, and judges what the clients saw. It judges ringd from outside, through
+// its public interfaces.
 package main
 
 import (

@@ -53,8 +53,8 @@ where your clients are. On a member's machine it competes with the member for co
   b  95 % get, 5 % put               f  50 % get, 50 % update (read and write back)
   c  get only
 
-Workload e is missing, because it scans ranges of keys, which ringd can't do. --mix
-gives shares of get, put, update and insert instead.
+Workload e, which scans ranges of keys, is not offered. --mix gives shares of get,
+put, update and insert instead.
 
 Without --rate each worker begins its next operation when the last has ended. With
 it, operations are due at fixed times, and each latency counts from then. That is

@@ -113,8 +113,8 @@ func bucketTypeCreateCommand(ctl *cli.Session) *cobra.Command {
 		Short: "Make a bucket type",
 		Long: `create makes a bucket type. By default, n is the cluster's replicas, r, w and dw are
 a quorum, pr and pw are none, requests are sloppy and time out after 5 s, and values
-never expire. n can't be changed later; "update" changes the rest. NAME consists of
-letters, digits, '-', '_' and '.'.
+never expire. "update" changes all of that but n, which only "ringctl set-replicas"
+can raise. NAME consists of letters, digits, '-', '_' and '.'.
 
 With --strict, each key has one value, on which a majority of its owners agrees. A
 read sees every write that ended before it began. Of several puts with --if-absent,
