@@ -4,6 +4,7 @@ import (
 	"context"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/request"
 )
 
@@ -25,7 +26,7 @@ func (s *KV) Close() { s.core.Close() }
 // refused as overloaded. Call it before s serves.
 //
 // The arguments of calls have a separate limit of the same size, because a call waits for the write of its entity.
-func (s *KV) LimitWriteBytes(most int64) { s.core.LimitWriteBytes(most) }
+func (s *KV) LimitWriteBytes(most int64) { s.core.LimitBytes(memory.Unpooled(most)) }
 
 // Load describes the limits that a KV applies besides admission.
 type Load struct {

@@ -72,10 +72,10 @@ func (m *Member) connect(ctx context.Context) error {
 	m.core = request.New(m, m.admitter).WithFeeds(m).WithTopics(m.topics.forClients).WithRestoreRules(&m.services.restores).WithStatus(api.NewAdmin(m).Status)
 	m.core = m.core.WithRedis(m.redisKeys.forClients)
 	m.core.LimitFeedReaders(m.memory.Total)
-	m.core.LimitWriteBytes(m.memory.Writes)
+	m.core.LimitBytes(m.limits)
 	m.servers = ports.New(m.ctx, ports.Config{
 		Access: m.access, Conns: m.conns, Node: m.node, Peers: m.peers, PeerOptions: pc.ServerOptions(), Core: m.core, Topics: m.topics.hub,
-		Registry: m.observer.registry, Ready: m.ready, Memory: m.memory, HTTPAPIOff: m.config.HTTPAPI == httpAPIOff,
+		Registry: m.observer.registry, Ready: m.ready, Memory: m.limits, HTTPAPIOff: m.config.HTTPAPI == httpAPIOff,
 		Name: m.config.Name, RedisAddress: m.endpoints.Redis, HasSentinel: m.config.RedisSentinel != "",
 	}, m.registerServices)
 	return nil

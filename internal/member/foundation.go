@@ -23,6 +23,7 @@ type foundation struct {
 	config Config
 	began  time.Time
 	memory memory.Budget
+	limits memory.Limits
 
 	// These are set during the start, in this order.
 	metrics   *metrics.Set

@@ -72,6 +72,7 @@ func newMember(config Config, own []*entity.Definition) *Member {
 		unawaited: make(chan struct{}, unawaitedMax), passwords: password.NewChecker(),
 	}
 	f := &m.foundation
+	f.limits = memory.NewLimits(f.memory)
 	f.leave = f.inFlight.Leave
 	f.ctx, f.cancel = context.WithCancel(context.Background())
 	m.crowded = &crowdedKeys{foundation: f}

@@ -26,7 +26,7 @@ func (m *Member) read() *reading.Reading {
 		Requests: m.metrics.CountRequests(), Admission: m.admitter.Read(), Limits: api.Load(m.core.Load()), Connections: m.conns.Read(),
 		Access:  m.access.Read(),
 		Process: m.readProcess(), FeedReaders: m.core.FeedReaders(), Groups: m.groups.Groups(), Topics: m.topics.hub.Stats(),
-		RedisCommands: m.servers.Redis().Commands(), RedisBufferedBytes: m.servers.Redis().BufferedBytes(),
+		RedisCommands: m.servers.Redis().Commands(), UnderWay: m.limits.Use(),
 	}
 	if !m.serving.Load() {
 		return r

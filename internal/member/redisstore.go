@@ -25,7 +25,7 @@ func newRedisStore(m *Member) *redisStore {
 	return &redisStore{foundation: &m.foundation, store: store.New(redisHost{m}, store.Counters{
 		Writes: &set.RedisWrites.Int64, Repeats: &set.RedisRepeats.Int64, Transactions: &set.RedisTransactions.Int64,
 		Waits: &set.RedisWaits.Int64, Settled: &set.RedisSettled.Int64,
-	}, m.memory.RedisKeys)}
+	}, m.limits)}
 }
 
 // forClients returns the store, or why clients can't use it.

@@ -4,13 +4,14 @@ import (
 	"context"
 
 	"github.com/ringd/ringd/api"
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/site"
 	"github.com/ringd/ringd/replica"
 	"github.com/ringd/ringd/ring"
 )
 
 func (m *Member) newSites() *site.Service {
-	return site.New(site.Config{Cluster: ownSite{m}, Member: m, Waits: m.waits, ImportBytes: m.memory.Writes / 2, StatusOf: api.StatusOf})
+	return site.New(site.Config{Cluster: ownSite{m}, Member: m, Waits: m.waits, Imports: m.limits[memory.SiteImports], StatusOf: api.StatusOf})
 }
 
 // answerQuery passes the query of another member to the part that it is for.

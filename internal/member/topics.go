@@ -17,7 +17,7 @@ type topics struct {
 
 func newTopics(f *foundation) *topics {
 	return &topics{foundation: f, hub: topic.NewHub(topic.Config{
-		Bytes: int(f.memory.Topics), Logger: f.config.Logger,
+		Memory: f.limits, Logger: f.config.Logger,
 		Dial: func(ctx context.Context, to ring.MemberID) (topic.DialedLink, error) {
 			return f.peers.DialTopics(ctx, to)
 		},

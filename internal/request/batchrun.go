@@ -55,10 +55,10 @@ func runBatch[Q proto.Message](ctx context.Context, c *Core, requests []Q, size 
 		items[i].batch, items[i].index = b, i
 		bytes += b.add(&items[i], r)
 	}
-	if err := c.writing.reserve(bytes); err != nil {
+	if err := c.reserveWrite(bytes); err != nil {
 		return nil, err
 	}
-	defer c.writing.release(bytes)
+	defer c.releaseWrite(bytes)
 	b.putNewKeys(c, agreed)
 	b.open.Add(len(b.waiting))
 	for range min(len(b.waiting), eachParallel) {

@@ -92,7 +92,7 @@ func (c *call) accept() error {
 	if bytes == 0 {
 		return nil
 	}
-	err := c.core.writing.reserve(bytes)
+	err := c.core.reserveWrite(bytes)
 	if err == nil {
 		c.reserved = bytes
 	}
@@ -271,7 +271,7 @@ func (c *call) release() {
 		c.cancel()
 	}
 	if c.reserved > 0 {
-		c.core.writing.release(c.reserved)
+		c.core.releaseWrite(c.reserved)
 		c.reserved = 0
 	}
 	c.leave()

@@ -13,6 +13,7 @@ import (
 	"github.com/ringd/ringd/cluster/account"
 	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/internal/access/guard"
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -48,7 +49,7 @@ func atMostOnce(bytes int) *ringdv1.PutRequest {
 func TestWriteAtMostOnceKeepsItsBytesUntilItEnds(t *testing.T) {
 	m := newInstant()
 	c := New(m, new(admitAll))
-	c.LimitWriteBytes(100)
+	c.LimitBytes(memory.Unpooled(100))
 	s := c.Open(Program)
 	must(s.Do(t.Context(), atMostOnce(100)))
 	_, err := s.Do(t.Context(), atMostOnce(1))
@@ -65,7 +66,7 @@ func TestWriteAtMostOnceKeepsItsBytesUntilItEnds(t *testing.T) {
 // A caller without a grant can't take room from others, and is told of the grant even if there is no room.
 func TestGrantsComeBeforeBytes(t *testing.T) {
 	c := New(newInstant(), new(admitAll))
-	c.LimitWriteBytes(100)
+	c.LimitBytes(memory.Unpooled(100))
 	must(c.Open(Program).Do(t.Context(), atMostOnce(100)))
 	s, put := c.Open(&onlyBucket{bucket: "other"}), atMostOnce(1)
 	_, err := s.Do(t.Context(), put)

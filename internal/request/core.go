@@ -8,6 +8,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/redis/store"
 	"github.com/ringd/ringd/internal/topic"
 	"github.com/ringd/ringd/quorum"
@@ -64,8 +65,10 @@ type Core struct {
 
 // shared is what the copies of a Core have in common.
 type shared struct {
-	writing writeBudget
-	calling writeBudget // of the arguments of calls
+	// writing counts the bytes of writes, and calling those of the arguments of calls.
+	writing, calling *memory.Limit
+	errWriteBytes    error
+
 	workers *workerPool
 	inParts chan struct{} // has an element for each key that is being read in parts
 	// inPartsWaiting counts the reads that wait for room in inParts.
@@ -77,7 +80,7 @@ type shared struct {
 // New returns the core of the member m. Each request must pass a before it goes to m.
 func New(m Member, a Admission) *Core {
 	c := &Core{member: m, admission: a, hub: noHub, redis: noRedis, shared: &shared{workers: newWorkerPool(), inParts: make(chan struct{}, inPartsMax)}}
-	c.LimitWriteBytes(writeBytesMax)
+	c.LimitBytes(memory.Unpooled(writeBytesMax))
 	return c
 }
 

@@ -46,10 +46,10 @@ func (c *Core) expire(ctx context.Context, r *ringdv1.ExpireRequest) (*ringdv1.E
 			return nil, replica.Errorf(replica.KindPrecondition, "the key has %d values: merge them first, by a write with the context of a read", len(values))
 		}
 		v := values[0]
-		if err := c.writing.reserve(len(v.Value)); err != nil {
+		if err := c.reserveWrite(len(v.Value)); err != nil {
 			return nil, err
 		}
-		defer c.writing.release(len(v.Value))
+		defer c.releaseWrite(len(v.Value))
 		written, err := k.replace(ctx, found, replica.Write{Value: v.Value, ContentType: v.ContentType, Meta: v.Meta, Expiry: expiry})
 		if err != nil {
 			return nil, err

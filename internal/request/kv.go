@@ -258,10 +258,10 @@ func (c *Core) write(ctx context.Context, w replica.Write, d ringdv1.Delivery) (
 	for i := range w.Also {
 		bytes += len(w.Also[i].Value)
 	}
-	c.writing.hold(bytes)
-	err := c.member.SendThen(ctx, w, func() { c.writing.release(bytes) })
+	c.writing.Add(int64(bytes))
+	err := c.member.SendThen(ctx, w, func() { c.releaseWrite(bytes) })
 	if err != nil {
-		c.writing.release(bytes)
+		c.releaseWrite(bytes)
 	}
 	return quorum.Result{}, err
 }

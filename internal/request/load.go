@@ -12,8 +12,8 @@ type Load struct {
 // Load returns the present load. The counts begin when c is made.
 func (c *Core) Load() Load {
 	return Load{
-		WriteBytes: c.writing.reserved.Load(), WriteBytesMax: c.writing.most,
-		RefusedWriteBytes: c.writing.refused.Load(), RefusedStreamFull: c.streamsFull.Load(), RefusedSlowReader: c.slowReaders.Load(),
+		WriteBytes: c.writing.Used(), WriteBytesMax: c.writing.Most(),
+		RefusedWriteBytes: c.writing.Full(), RefusedStreamFull: c.streamsFull.Load(), RefusedSlowReader: c.slowReaders.Load(),
 	}
 }
 

@@ -17,10 +17,10 @@ func (c *Core) callService(ctx context.Context, r *ringdv1.CallRequest) (*ringdv
 	if err != nil {
 		return nil, err
 	}
-	if err := c.calling.reserve(len(r.Body)); err != nil {
-		return nil, err
+	if !c.calling.Take(int64(len(r.Body))) {
+		return nil, errCallBytes
 	}
-	defer c.calling.release(len(r.Body))
+	defer c.calling.Release(int64(len(r.Body)))
 	timeout, err := TimeoutFrom(r.Timeout)
 	if err != nil {
 		return nil, err

@@ -4,8 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"golang.org/x/sync/semaphore"
-
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/site/pass"
 )
 
@@ -16,8 +15,7 @@ const messageBytesMin = 256
 type inbox struct {
 	filled signal
 	// room is shared by all lines. A request of the other site holds its bytes until it is answered.
-	room      *semaphore.Weighted
-	roomBytes int64
+	room *memory.Limit
 
 	mu struct {
 		sync.Mutex
@@ -27,7 +25,7 @@ type inbox struct {
 }
 
 func (s *Service) newInbox() *inbox {
-	in := &inbox{filled: newSignal(), room: s.imports, roomBytes: s.config.ImportBytes}
+	in := &inbox{filled: newSignal(), room: s.config.Imports}
 	in.mu.held = make(map[uint64]int64)
 	return in
 }
@@ -43,8 +41,8 @@ func (in *inbox) put(e pass.Event) {
 // putMessage waits until there is room for a request. Only this site's vnodes make room, so two ends never wait for each other.
 func (in *inbox) putMessage(ctx context.Context, m pass.Message, bytes int) error {
 	if !m.IsAnswer {
-		n := min(int64(bytes)+messageBytesMin, in.roomBytes)
-		if err := in.room.Acquire(ctx, n); err != nil {
+		n := int64(bytes) + messageBytesMin
+		if err := in.room.Await(ctx, n); err != nil {
 			return err
 		}
 		in.hold(m.ID, n)

@@ -8,6 +8,7 @@ import (
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/feed"
 	"github.com/ringd/ringd/internal/site/mirror"
 	"github.com/ringd/ringd/replica"
@@ -38,8 +39,8 @@ type Config struct {
 	Cluster Cluster
 	Member  mirror.Member
 	Waits   *feed.Waits
-	// ImportBytes bounds the pages of all other sites that wait for vnodes. Further pages wait on their lines.
-	ImportBytes int64
+	// Imports bounds the pages of all other sites that wait for vnodes. Further pages wait on their lines.
+	Imports *memory.Limit
 	// StatusOf translates an error to a gRPC status.
 	StatusOf func(error) error
 }
@@ -56,9 +57,9 @@ type Service struct {
 	cancel  context.CancelFunc
 	changed signal // by Follow
 
-	// editing is held while a link is read, changed and written. lines counts the accepted lines, and imports the bytes of pages.
-	editing, lines, imports *semaphore.Weighted
-	ledger                  *ledger
+	// editing is held while a link is read, changed and written. lines counts the accepted lines.
+	editing, lines *semaphore.Weighted
+	ledger         *ledger
 	// latest is the last survey, while this member is in charge of surveys.
 	latest atomic.Pointer[ringdv1.ListSitesResponse]
 }
@@ -70,7 +71,7 @@ const linesMax = 1024
 func New(config Config) *Service {
 	s := &Service{
 		config: config, changed: newSignal(), ledger: newLedger(),
-		editing: semaphore.NewWeighted(1), lines: semaphore.NewWeighted(linesMax), imports: semaphore.NewWeighted(config.ImportBytes),
+		editing: semaphore.NewWeighted(1), lines: semaphore.NewWeighted(linesMax),
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/peer/peerpb"
 )
 
@@ -21,7 +22,7 @@ func BenchmarkInterests(b *testing.B) {
 	for _, form := range []string{"users.%07d.inbox", "users.%07d.*", "*.%07d.inbox"} {
 		for _, n := range []int{1000, 100_000, 1_000_000} {
 			b.Run(fmt.Sprintf(form+"/%d", 0, n), func(b *testing.B) {
-				h := NewHub(Config{Bytes: 1 << 30})
+				h := NewHub(Config{Memory: memory.Unpooled(512 << 20)})
 				o := &outlet{mailbox: h.openMailboxLocked(), interests: make(map[interestKey]*interest)}
 				before, began := heap(), time.Now()
 				for i := range n {

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/peer/peerpb"
 	"github.com/ringd/ringd/ring"
 )
@@ -44,7 +45,7 @@ func newWorld(t testing.TB, members, bytes int) *world {
 	w := &world{t: t}
 	t.Cleanup(w.serving.Wait)
 	for range members {
-		n := &node{w: w, thawed: make(chan struct{}), Hub: NewHub(Config{Bytes: bytes, Dial: w.dial, Logger: slog.New(slog.DiscardHandler)})}
+		n := &node{w: w, thawed: make(chan struct{}), Hub: NewHub(Config{Memory: memory.Unpooled(int64(bytes / 2)), Dial: w.dial, Logger: slog.New(slog.DiscardHandler)})}
 		n.reachable, n.cut = context.WithCancel(t.Context())
 		close(n.thawed)
 		w.hubs = append(w.hubs, n)

@@ -6,14 +6,15 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/peer/peerpb"
 	"github.com/ringd/ringd/ring"
 )
 
 // Config connects a Hub to its member.
 type Config struct {
-	// Bytes is the memory for waiting messages and for the interests of all members.
-	Bytes int
+	// Memory has the limits for waiting messages and for the interests of all members.
+	Memory memory.Limits
 	// Dial opens a link to a member, whose hub gets the other end in Serve. The link has to break when ctx ends.
 	Dial   func(ctx context.Context, to ring.MemberID) (DialedLink, error)
 	Logger *slog.Logger
@@ -74,8 +75,8 @@ type Hub struct {
 
 // NewHub returns a hub that knows no other members. The caller has to call Close.
 func NewHub(config Config) *Hub {
-	h := &Hub{config: config, limits: limitsFor(config.Bytes), closed: make(chan struct{})}
-	h.mu.index, h.mu.mailboxes = newIndex(), make(map[*mailbox]struct{})
+	h := &Hub{config: config, limits: limitsFor(config.Memory), closed: make(chan struct{})}
+	h.mu.index, h.mu.mailboxes = newIndex(h.limits.interests), make(map[*mailbox]struct{})
 	h.mu.own, h.mu.perUser, h.mu.bytesPerUser = make(map[interestKey]*interest), make(map[string]int), make(map[string]int)
 	return h
 }
@@ -98,6 +99,6 @@ func (h *Hub) Stats() Stats {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	s := h.mu.stats
-	s.Interests = h.mu.index.count
+	s.Interests, s.WaitingBytes = h.mu.index.count, int(h.limits.waiting.Used())
 	return s
 }

@@ -12,13 +12,14 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/peer/peerpb"
 	"github.com/ringd/ringd/replica"
 )
 
 func TestTheIndexAgreesWithRegularExpressions(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		x, all := newIndex(), make(map[*interest]*regexp.Regexp)
+		x, all := newIndex(memory.Unpooled(testBytes)[memory.TopicPatterns]), make(map[*interest]*regexp.Regexp)
 		for _, text := range rapid.SliceOfN(rapid.StringMatching(`(a|b|\*|\\\*){1,5}`), 1, 20).Draw(t, "patterns") {
 			p, err := ParsePattern(text)
 			if err != nil {
@@ -230,6 +231,26 @@ func TestSlowSubscribersShareOneBound(t *testing.T) {
 		}
 		equal(t, "waiting bytes", a.Stats().WaitingBytes+b.Stats().WaitingBytes, 0)
 		equal(t, "messages", b.Stats().Delivered+b.Stats().Dropped, 2*a.Stats().Published)
+	})
+}
+
+func TestTopicsGoOnWhileOtherClientsHoldThePool(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		limits := memory.NewLimits(memory.Divide(memory.Min))
+		limits[memory.HTTPBodies].Add(memory.Min)
+		n := &node{w: &world{t: t}, Hub: NewHub(Config{Memory: limits})}
+		defer n.Close()
+		quick, slow := n.subscribe("t", ""), n.subscribe("s", "")
+		n.publish("s", large(0))
+		n.publish("s", large(1))
+		equal(t, "the slow subscriber", drain(slow), ")")
+		n.publish("t", large(2))
+		equal(t, "the quick subscriber", drain(quick), "2")
+
+		limits[memory.TopicPatterns].Add(limits[memory.TopicPatterns].Room())
+		pattern, _ := ParsePattern("new")
+		_, err := n.Subscribe(t.Context(), pattern, "", "")
+		equal(t, "a further pattern", replica.KindOf(err), replica.KindOverloaded)
 	})
 }
 

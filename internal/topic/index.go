@@ -3,6 +3,8 @@ package topic
 import (
 	"maps"
 	"slices"
+
+	"github.com/ringd/ringd/internal/base/memory"
 )
 
 // interestKey is what subscribers name.
@@ -37,6 +39,8 @@ type index struct {
 	perLength    map[int]int
 	lengths      []int
 	count, bytes int
+	// limit counts the bytes too.
+	limit *memory.Limit
 }
 
 type interestsBy map[string][]*interest
@@ -58,12 +62,19 @@ func (m interestsBy) change(name string, in *interest, list, by int) {
 	}
 }
 
-func newIndex() index {
-	return index{byTopic: make(interestsBy), byPrefix: make(interestsBy), byQueue: make(interestsBy), perLength: make(map[int]int)}
+func newIndex(limit *memory.Limit) index {
+	return index{limit: limit, byTopic: make(interestsBy), byPrefix: make(interestsBy), byQueue: make(interestsBy), perLength: make(map[int]int)}
 }
 
-func (x *index) add(in *interest)    { x.change(in, 1) }
-func (x *index) remove(in *interest) { x.change(in, -1) }
+func (x *index) add(in *interest) {
+	x.change(in, 1)
+	x.limit.Add(int64(in.key().bytes()))
+}
+
+func (x *index) remove(in *interest) {
+	x.change(in, -1)
+	x.limit.Release(int64(in.key().bytes()))
+}
 
 func (x *index) change(in *interest, by int) {
 	x.count += by

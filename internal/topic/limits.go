@@ -3,6 +3,7 @@ package topic
 import (
 	"time"
 
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -44,18 +45,25 @@ func checkQueue(name string) error {
 	return nil
 }
 
-// limits divides Config.Bytes.
+// limits are the hub's limits of memory, and the bounds that follow from them.
 type limits struct {
-	// waitingBytes bounds the messages in all mailboxes, and mailboxBytes those in one.
-	waitingBytes, mailboxBytes int
-	// interestBytes bounds the interests of all members. New ones are refused at half of it, because other members
-	// admit subscriptions at the same time, and may have more memory.
+	// waiting counts the messages in all mailboxes, and mailboxBytes bounds those in one.
+	waiting      *memory.Limit
+	mailboxBytes int
+	// interests counts the interests of all members, up to interestBytes. New ones are refused at half of that, because
+	// other members admit subscriptions at the same time, and may have more memory. Only new ones need room in the
+	// member's pool: to refuse another member's interest would break its link.
+	interests     *memory.Limit
 	interestBytes int
 	subscriptions int
 }
 
-func limitsFor(bytes int) limits {
-	return limits{waitingBytes: bytes / 2, mailboxBytes: min(bytes/8, 32<<20), interestBytes: bytes / 2, subscriptions: bytes / (8 << 10)}
+func limitsFor(all memory.Limits) limits {
+	waiting, interests := all[memory.TopicMessages], all[memory.TopicPatterns]
+	return limits{
+		waiting: waiting, mailboxBytes: int(min(waiting.Most()/4, 32<<20)),
+		interests: interests, interestBytes: int(interests.Most()), subscriptions: int(interests.Most() / (4 << 10)),
+	}
 }
 
 func overloaded(format string, args ...any) error {

@@ -102,7 +102,7 @@ func (h *Hub) postLocked(m *mailbox, it item) {
 		h.dropLocked(m)
 	}
 	h.appendLocked(m, it)
-	if h.mu.stats.WaitingBytes > h.limits.waitingBytes {
+	if !h.limits.waiting.Fits(0) {
 		h.dropFullestLocked()
 	}
 }
@@ -110,27 +110,30 @@ func (h *Hub) postLocked(m *mailbox, it item) {
 func (h *Hub) appendLocked(m *mailbox, it item) {
 	m.items = append(m.items, it)
 	m.bytes += it.bytes()
-	h.mu.stats.WaitingBytes += it.ownBytes()
+	added := it.ownBytes()
 	if it.run != nil {
 		if it.run.holders++; it.run.holders == 1 {
-			h.mu.stats.WaitingBytes += it.run.bytes
+			added += it.run.bytes
 		}
 	}
+	h.limits.waiting.Add(int64(added))
 	if len(m.items) == 1 {
 		signal(m.ready)
 	}
 }
 
 func (h *Hub) removeFirstLocked(m *mailbox, n int) {
+	freed := 0
 	for _, it := range m.items[:n] {
 		m.bytes -= it.bytes()
-		h.mu.stats.WaitingBytes -= it.ownBytes()
+		freed += it.ownBytes()
 		if it.run != nil {
 			if it.run.holders--; it.run.holders == 0 {
-				h.mu.stats.WaitingBytes -= it.run.bytes
+				freed += it.run.bytes
 			}
 		}
 	}
+	h.limits.waiting.Release(int64(freed))
 	clear(m.items[:n])
 	switch {
 	case n < len(m.items):
@@ -156,10 +159,10 @@ func (h *Hub) dropLocked(m *mailbox) {
 	h.appendLocked(m, item{notice: instead})
 }
 
-// dropFullestLocked frees a quarter of the common memory, so that the cost of sorting is rare.
+// dropFullestLocked frees a quarter of the room for all mailboxes, so that the cost of sorting is rare.
 func (h *Hub) dropFullestLocked() {
 	for _, m := range slices.SortedFunc(maps.Keys(h.mu.mailboxes), func(a, b *mailbox) int { return cmp.Compare(b.bytes, a.bytes) }) {
-		if h.mu.stats.WaitingBytes <= h.limits.waitingBytes/4*3 {
+		if h.limits.waiting.Used() <= h.limits.waiting.Room()/4*3 {
 			return
 		}
 		h.dropLocked(m)

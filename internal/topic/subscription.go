@@ -120,6 +120,8 @@ func (h *Hub) checkRoomLocked(key interestKey, user string) error {
 		return overloaded("the member has %d subscriptions, the limit for its --memory", h.limits.subscriptions)
 	case user != "" && h.mu.perUser[user] >= free:
 		return overloaded("user %q has %d subscriptions at this member, and the room for %d more is kept for other users", user, h.mu.perUser[user], free)
+	case h.mu.own[key] == nil && !h.limits.interests.Fits(int64(key.bytes())):
+		return overloaded("the member has no memory left for further topics and patterns (--memory)")
 	case h.mu.own[key] == nil && h.mu.index.bytes+key.bytes() > h.limits.interestBytes/2:
 		return overloaded("the members subscribe to %d topics and patterns, the limit for this member's --memory", h.mu.index.count)
 	case user != "" && h.mu.own[key] == nil && h.mu.bytesPerUser[user] >= h.limits.interestBytes/2-h.mu.index.bytes:

@@ -1,4 +1,3 @@
-// Package memory divides the memory of a member among its parts.
 package memory
 
 import (
@@ -19,6 +18,12 @@ const (
 	programBytes = 48 << 20
 	// allocatorBytes is what the C allocator keeps of large blocks that were freed.
 	allocatorBytes = 64 << 20
+	// LargeReadBytes bounds the large keys that a member reads at the same time. It is a part of baseBytes.
+	LargeReadBytes = 32 << 20
+	// writeCopies is how many times the value of a write under way may be in memory.
+	writeCopies = 3
+	// poolBytesMin makes each limit's guaranteed part of the pool larger than a message of a topic.
+	poolBytesMin = 32 << 20
 )
 
 // Budget says how many bytes each part of a member may use.
@@ -31,16 +36,8 @@ type Budget struct {
 	Memtable int64
 	// Records is for the vnodes' cache of records.
 	Records int64
-	// Writes bounds the values of clients' writes that are under way. Each is in memory up to three times.
-	Writes int64
-	// HTTP bounds the large bodies of HTTP requests that are on their way, and separately the large answers.
-	HTTP int64
-	// Redis bounds the requests and replies of Redis' clients that are on their way.
-	Redis int64
-	// Topics bounds the messages that wait, and the patterns of all members' subscribers.
-	Topics int64
-	// RedisKeys bounds the keys on which Redis' commands are being executed as their owner, and separately those of transactions.
-	RedisKeys int64
+	// Pool is for the bytes under way of all kinds but Writes.
+	Pool int64
 	// Peers bounds the messages that wait to be sent to other members, all together.
 	Peers int64
 	// Heap is the limit for Go's garbage collector, as GOMEMLIMIT would set it.
@@ -53,28 +50,25 @@ func Divide(total int64) Budget {
 		Total: total, Heap: total - programBytes,
 		// Larger memtables gain nothing, and prolong the start after a crash.
 		Memtable: min(total/32, 64<<20),
-		// No disk needs more writes under way to stay busy.
-		Writes: min(total/32, 256<<20),
-		// A slow client holds its bytes for longer than a disk does.
-		HTTP: min(total/16, 512<<20), Redis: min(total/16, 512<<20),
-		// A subscriber that is further behind is better told of a gap.
-		Topics: min(total/16, 1<<30),
-		// The least has room for the largest transaction.
-		RedisKeys: min(total/16, 512<<20),
 		// The least is a part of baseBytes.
 		Peers: min(max(total/16, 128<<20), 1<<30),
 	}
 	// One memtable takes writes, one is being flushed, and Pebble keeps one for the next use.
 	memtables := 3 * b.Memtable
-	// A hit in the cache of records is far cheaper than one in the block cache, so records get most. Three eighths
-	// stay free for requests under way and for garbage.
-	eighth := (total - baseBytes - memtables) / 8
-	b.Store, b.Records = memtables+eighth, 4*eighth
+	rest := total - baseBytes - memtables
+	blocks := rest / 8
+	b.Store, b.Pool = memtables+blocks, max(rest/6, poolBytesMin)
+	// A hit in the cache of records is far cheaper than one in the block cache, so records get half. A small member
+	// gives them less, because the bytes under way come first.
+	b.Records = min(rest/2, rest-withLoss(blocks)-writeCopies*Writes.most(total)-b.Pool)
 	if storeIsOffHeap {
-		b.Heap -= b.Store + b.Store/4 + allocatorBytes // the quarter is lost between small blocks
+		b.Heap -= withLoss(b.Store) + allocatorBytes
 	}
 	return b
 }
+
+// withLoss adds the quarter that the C allocator loses between small blocks.
+func withLoss(bytes int64) int64 { return bytes + bytes/4 }
 
 // Machine is the memory that this process could use. A field is 0 if it is unknown, or if there is no limit.
 type Machine struct{ Physical, Cgroup int64 }

@@ -2,23 +2,55 @@ package memory
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 )
 
 const mib, gib = 1 << 20, 1 << 30
 
-func TestPartsFitIntoTheTotal(t *testing.T) {
-	for total := int64(Min); total < 4096*gib; total += total / 7 {
-		b := Divide(total)
-		onHeap, offHeap := b.Records+3*b.Writes+baseBytes-programBytes-allocatorBytes-b.Memtable, int64(programBytes)
-		if storeIsOffHeap {
-			offHeap += b.Store
-		} else {
-			onHeap += b.Store
+// mostUnderWay returns how many bytes the limits of a member admit at once, if the kinds take their turns from first on.
+// Each may exceed its room by one request, which is left out.
+func mostUnderWay(b Budget, first Kind) (bytes int64) {
+	limits := NewLimits(b)
+	for i := range Kinds {
+		k := (first + i) % Kinds
+		limits[k].Add(limits[k].Room())
+		if bytes += limits[k].Used(); k == Writes {
+			bytes += (writeCopies - 1) * limits[k].Used()
 		}
-		if onHeap > b.Heap || b.Heap+offHeap > total || 4*b.Memtable > b.Store || b.Memtable < mib {
-			t.Errorf("%+v", b)
+	}
+	return bytes
+}
+
+func TestPartsFitIntoTheTotal(t *testing.T) {
+	const peersInBase = 128 * mib
+	for total := int64(Min); total < 4096*gib; total += total / 7 {
+		for first := range Kinds {
+			b := Divide(total)
+			reserve := max(baseBytes-programBytes-allocatorBytes-b.Memtable, LargeReadBytes+peersInBase) + b.Peers - peersInBase
+			onHeap, offHeap := b.Records+mostUnderWay(b, first)+reserve, int64(programBytes)
+			if storeIsOffHeap {
+				offHeap += b.Store
+			} else {
+				onHeap += b.Store
+			}
+			if onHeap > b.Heap || b.Heap+offHeap > total || 4*b.Memtable > b.Store || b.Memtable < mib || b.Records < 32*mib {
+				t.Fatalf("with %v first, %d bytes are on the heap: %+v", first, onHeap, b)
+			}
+		}
+	}
+}
+
+func TestTheManualListsEveryLimit(t *testing.T) {
+	page, err := os.ReadFile("../../../docs/memory.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	limits := NewLimits(Divide(gib))
+	for k, l := range limits {
+		if row := fmt.Sprintf("\n| `%v` | %d MiB |", Kind(k), l.Most()/mib); !strings.Contains(string(page), row) {
+			t.Errorf("docs/memory.md lacks the row %q", row)
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/ringd/ringd/internal/access/origin"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/gate"
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/request"
 	"github.com/ringd/ringd/replica"
 )
@@ -21,24 +22,20 @@ type Config struct {
 	// Admit is called for each request that has passed the login. It returns an error if the caller may not reach stored
 	// data from where it is, or if there is no room for its connection.
 	Admit func(r *http.Request) error
-	// BufferBytes bounds the large bodies of requests that are in memory, and separately the large answers.
-	BufferBytes int64
+	// Bodies and Answers bound the large bodies of requests and the large answers that are in memory.
+	Bodies, Answers *memory.Limit
 }
 
 // API is the handler for the paths that Claims accepts.
 type API struct {
-	config          Config
-	bodies, answers *budget
-	running         *gate.Gate
-	description     func() []byte
+	config      Config
+	running     *gate.Gate
+	description func() []byte
 }
 
 // New returns an API. The caller has to call Close.
 func New(c Config) *API {
-	return &API{
-		config: c, bodies: newBudget(c.BufferBytes, "requests"), answers: newBudget(c.BufferBytes, "answers"),
-		running: gate.New(), description: sync.OnceValue(describe),
-	}
+	return &API{config: c, running: gate.New(), description: sync.OnceValue(describe)}
 }
 
 // Close refuses further requests. It returns a channel that is closed when those under way have ended. To end them sooner,
@@ -60,7 +57,7 @@ type exchange struct {
 	options options
 	body    []byte
 
-	bodyShare, answerShare share
+	bodyShare, answerShare memory.Share
 	// bodyRead says that the whole body has come, and bodyBroke that no more of it will.
 	bodyRead, bodyBroke bool
 	// streaming says that the status 200 was sent, so that an error has to go into the stream.
@@ -68,7 +65,10 @@ type exchange struct {
 }
 
 func (a *API) newExchange(w http.ResponseWriter, r *http.Request) *exchange {
-	return &exchange{api: a, w: w, r: r, control: http.NewResponseController(w), bodyShare: share{of: a.bodies}, answerShare: share{of: a.answers}}
+	return &exchange{
+		api: a, w: w, r: r, control: http.NewResponseController(w),
+		bodyShare: memory.Share{Of: a.config.Bodies}, answerShare: memory.Share{Of: a.config.Answers},
+	}
 }
 
 // ServeHTTP implements http.Handler.
@@ -80,8 +80,8 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer a.running.Leave()
-	defer x.bodyShare.release()
-	defer x.answerShare.release()
+	defer x.bodyShare.Release()
+	defer x.answerShare.Release()
 	if err := x.serve(); err != nil {
 		x.fail(x.problemOf(err))
 	}

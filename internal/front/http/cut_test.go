@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/format/position"
 	"github.com/ringd/ringd/replica"
 )
@@ -30,7 +31,8 @@ func TestAListingThatFailsHasACursorAndNoMark(t *testing.T) {
 }
 
 func TestAFeedWithoutMemoryEndsBeforeTheChangesThatItHasNotSent(t *testing.T) {
-	api, w := New(Config{BufferBytes: 1 << 20}), httptest.NewRecorder()
+	answers := memory.Unpooled(1 << 20)[memory.HTTPAnswers]
+	api, w := New(Config{Answers: answers}), httptest.NewRecorder()
 	f := follower{x: api.newExchange(w, httptest.NewRequest("GET", "/", nil))}
 	f.x.route = new(route)
 	at := func(token string) []*ringdv1.FeedPosition { return []*ringdv1.FeedPosition{{Token: []byte(token)}} }
@@ -39,11 +41,11 @@ func TestAFeedWithoutMemoryEndsBeforeTheChangesThatItHasNotSent(t *testing.T) {
 		return f.send(&ringdv1.ChangesResponse{Changes: []*ringdv1.KeyChange{change}, Positions: at(key)})
 	}
 	for _, key := range []string{"first", "second"} {
-		if err := send(key); err != nil || api.answers.used.Load() != 0 {
-			t.Fatalf("got %v, and %d bytes are still counted", err, api.answers.used.Load())
+		if err := send(key); err != nil || answers.Used() != 0 {
+			t.Fatalf("got %v, and %d bytes are still counted", err, answers.Used())
 		}
 	}
-	api.answers.used.Store(1 << 20) // by other readers
+	answers.Add(1 << 20) // by other readers
 	err := send("third")
 	if err == nil {
 		t.Fatal("the changes were sent")

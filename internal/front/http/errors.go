@@ -92,6 +92,6 @@ func (x *exchange) fail(p *problem) {
 	case http.StatusTooManyRequests:
 		h.Set("Retry-After", strconv.Itoa(max(int((p.retryAfter+time.Second-1)/time.Second), 1)))
 	}
-	x.answerShare.release()
+	x.answerShare.Release()
 	x.refuse(p.status, appendJSON(nil, failure{p}))
 }

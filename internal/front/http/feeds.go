@@ -54,7 +54,7 @@ func resume(x *exchange) error {
 		return wrongValue("body", string(x.body), err)
 	}
 	x.options.positions, x.body = positions, nil
-	x.bodyShare.release()
+	x.bodyShare.Release()
 	return follow(x)
 }
 
@@ -123,7 +123,7 @@ func (f *follower) send(b *ringdv1.ChangesResponse) error {
 		change.Key, change.KeyB64 = textOrBytes(c.Key)
 		out = appendEvent(out, "change", "", change)
 	}
-	defer f.x.answerShare.release()
+	defer f.x.answerShare.Release()
 	if err := f.x.reserveAnswer(len(out)); err != nil { // before the position covers these changes
 		return err
 	}

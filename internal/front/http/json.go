@@ -37,8 +37,8 @@ func (x *exchange) decodeBody(into any) error {
 	if most := limits.BatchMax*valuesPerItem + valuesSpare; values > most {
 		return replica.Invalid("body", "has %d JSON values, above the limit of %d: a batch may have %d items (batch_max)", values, most, limits.BatchMax)
 	}
-	if err := x.bodyShare.grow(2*len(x.body) + values*valueBytes); err != nil {
-		return err
+	if !grow(&x.bodyShare, 2*len(x.body)+values*valueBytes) {
+		return errNoRoomForBody
 	}
 	d := json.NewDecoder(bytes.NewReader(x.body))
 	d.DisallowUnknownFields()

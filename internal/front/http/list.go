@@ -50,7 +50,7 @@ func (l *lister) send(names [][]byte, cursor []byte) error {
 	if l.sinceCursor += len(names); l.sinceCursor >= cursorEvery && len(cursor) > 0 {
 		lines, l.sinceCursor = appendJSON(lines, listLine{Cursor: cursorText(cursor)}), 0
 	}
-	defer l.x.answerShare.release()
+	defer l.x.answerShare.Release()
 	if err := l.x.reserveAnswer(len(lines)); err != nil {
 		return err
 	}

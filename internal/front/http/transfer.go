@@ -7,11 +7,11 @@ import (
 	"net/http"
 	"os"
 	"strconv"
-	"sync/atomic"
 	"time"
 
 	"github.com/ringd/ringd/internal/base/bytesize"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -23,52 +23,26 @@ const (
 	pieceBytes = 64 << 10
 	sendWithin = 10 * time.Second
 	takeWithin = 30 * time.Second
-	// smallBytes is how much of a body or an answer needs no budget. The number of connections bounds that memory, and
+	// smallBytes is how much of a body or an answer counts against no limit. The number of connections bounds that memory, and
 	// slow clients with large bodies can't keep out small requests.
 	smallBytes = 16 << 10
 	// discardBytesMax is how much of a refused body is read and dropped.
 	discardBytesMax = 64 << 20
 )
 
-// budget bounds the bytes of the large bodies, or of the large answers, that are in memory.
-type budget struct {
-	most    int64
-	used    atomic.Int64
-	refusal error
-}
+var errNoRoomForBody, errNoRoomForAnswer = noRoomFor("requests"), noRoomFor("answers")
 
-func newBudget(most int64, of string) *budget {
-	return &budget{most: most, refusal: &replica.Error{
+func noRoomFor(what string) error {
+	return &replica.Error{
 		Kind: replica.KindOverloaded, RetryAfter: time.Second,
-		Message: fmt.Sprintf("the member has reached its limit of %s of large HTTP %s on their way", bytesize.Format(most), of),
-	}}
+		Message: fmt.Sprintf("the member has no memory left for large HTTP %s on their way (--memory)", what),
+	}
 }
 
-// share is what one request holds of a budget.
-type share struct {
-	of   *budget
-	held int64
-}
-
-// grow makes the share cover a total of so many bytes. It returns an error if other requests have used up the budget. So a
-// request that is larger than the budget gets its turn, too.
-func (s *share) grow(total int) error {
-	more := int64(total) - s.held
-	if total <= smallBytes || more <= 0 {
-		return nil
-	}
-	s.held += more
-	if s.of.used.Add(more)-s.held >= s.of.most {
-		return s.of.refusal
-	}
-	return nil
-}
-
-func (s *share) release() {
-	if s.held > 0 {
-		s.of.used.Add(-s.held)
-		s.held = 0
-	}
+// grow makes a share cover a total of so many bytes, and reports whether the request may go on.
+func grow(s *memory.Share, total int) bool {
+	more := int64(total) - s.Held()
+	return total <= smallBytes || more <= 0 || s.Of.Admits(s.Add(more))
 }
 
 // readBody sets x.body. The buffer grows with the bytes that have come, and not with those that Content-Length announces.
@@ -96,8 +70,8 @@ func (x *exchange) readBody() error {
 	for due := 0; len(body) < room; {
 		if len(body) == cap(body) {
 			size := min(max(2*len(body), smallBytes), room)
-			if err := x.bodyShare.grow(size); err != nil {
-				return err
+			if !grow(&x.bodyShare, size) {
+				return errNoRoomForBody
 			}
 			body = append(make([]byte, 0, size), body...)
 		}
@@ -146,7 +120,7 @@ func (x *exchange) refuse(status int, document []byte) {
 		x.send(status, anyJSON, document)
 		return
 	}
-	x.bodyShare.release()
+	x.bodyShare.Release()
 	x.w.Header().Set("Connection", "close")
 	_ = x.control.EnableFullDuplex() // HTTP/1.1 has it
 	x.send(status, anyJSON, document)
@@ -188,8 +162,8 @@ func (x *exchange) allowPiece() {
 // reserveAnswer returns an error if there is no memory for an answer of that size. The answer to a write is only counted,
 // because a refusal says that a request had no effect.
 func (x *exchange) reserveAnswer(bytes int) error {
-	if err := x.answerShare.grow(bytes); err != nil && !x.route.writes {
-		return err
+	if !grow(&x.answerShare, bytes) && !x.route.writes {
+		return errNoRoomForAnswer
 	}
 	return nil
 }

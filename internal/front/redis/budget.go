@@ -2,8 +2,8 @@ package redis
 
 import (
 	"sync"
-	"sync/atomic"
 
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/replica"
 )
 
@@ -12,14 +12,9 @@ const ownBytes = 4 << 10
 
 var errNoRoom = replica.Errorf(replica.KindOverloaded, "large requests and unread replies fill the member's buffers: send less at once, or raise --memory")
 
-// budget is the memory that all connections share.
-type budget struct{ free atomic.Int64 }
-
-func (b *budget) has(bytes int) bool { return int64(bytes) <= b.free.Load() }
-
 // share is the memory that one connection holds. It is safe for concurrent use.
 type share struct {
-	budget *budget
+	budget *memory.Limit
 	mu     struct {
 		sync.Mutex
 		held int
@@ -30,11 +25,34 @@ type share struct {
 func (s *share) take(bytes int) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.mu.held+bytes > ownBytes && !s.budget.has(max(s.mu.held, bytes)) {
+	if s.mu.held+bytes > ownBytes && !s.budget.Fits(int64(max(s.mu.held, bytes))) {
 		return false
 	}
 	s.addLocked(bytes)
 	return true
+}
+
+// insist is like take, for bytes that the connection needs to go on. It gets them even while other limits have used up
+// the member's pool, unless other connections have used up the room that is left.
+func (s *share) insist(bytes int) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.mu.held+bytes > ownBytes && !s.hasTurnLocked(max(s.mu.held, bytes)) {
+		return false
+	}
+	s.addLocked(bytes)
+	return true
+}
+
+// hasTurn reports whether the budget has so many bytes free, and other connections have left some of its room.
+func (s *share) hasTurn(bytes int) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.hasTurnLocked(bytes)
+}
+
+func (s *share) hasTurnLocked(bytes int) bool {
+	return s.budget.Admits(int64(max(0, s.mu.held-ownBytes))) && s.budget.Used()+int64(bytes) <= s.budget.Most()
 }
 
 // force adds bytes that are in memory already, and can't be given up.
@@ -47,8 +65,11 @@ func (s *share) force(bytes int) {
 func (s *share) release(bytes int) { s.force(-bytes) }
 
 func (s *share) addLocked(bytes int) {
-	if change := max(s.mu.held+bytes, ownBytes) - max(s.mu.held, ownBytes); change != 0 {
-		s.budget.free.Add(-int64(change))
+	switch change := int64(max(s.mu.held+bytes, ownBytes) - max(s.mu.held, ownBytes)); {
+	case change > 0:
+		s.budget.Add(change)
+	case change < 0:
+		s.budget.Release(-change)
 	}
 	s.mu.held += bytes
 }

@@ -42,7 +42,7 @@ func (one *call) Done(o request.Outcome) {
 	defer one.conn.wave.running.Done()
 	switch one.err = o.Err; {
 	case one.err != nil:
-	case one.writes, one.isRetry && one.conn.server.budget.has(sizeOf(one.Replies)):
+	case one.writes, one.isRetry && one.conn.share.hasTurn(sizeOf(one.Replies)):
 		one.conn.share.force(sizeOf(one.Replies))
 	case !one.conn.share.take(sizeOf(one.Replies)):
 		one.Replies, one.err = nil, errNoRoom

@@ -62,7 +62,7 @@ func (c *conn) open() bool {
 	if err != nil {
 		return false
 	}
-	c.stream, c.share.budget = stream, &c.server.budget
+	c.stream, c.share.budget = stream, c.server.config.Budget
 	c.in, c.out = newInput(c), newOutbox(stream, &c.share, c.server.writers)
 	c.setVersion(resp.Version2)
 	c.setSession(config.Open(stream, ""))

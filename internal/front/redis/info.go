@@ -50,7 +50,7 @@ func (c *conn) infoSections() []infoSection {
 		{"Clients", []any{"connected_clients", clients, "maxclients", m.ClientsMax, "blocked_clients", 0}},
 		{"Memory", []any{
 			"used_memory", used, "used_memory_human", fmt.Sprintf("%.2fM", float64(used)/(1<<20)), "maxmemory", 0, "maxmemory_policy", "noeviction",
-			"mem_clients_normal", s.BufferedBytes(),
+			"mem_clients_normal", s.config.Budget.Used(),
 		}},
 		{"Persistence", []any{"loading", 0, "aof_enabled", 1}},
 		{"Stats", []any{"total_connections_received", s.lastID.Load(), "total_commands_processed", commands, "evicted_keys", 0}},

@@ -89,7 +89,7 @@ func (in *input) reserve(bytes int) error {
 		c.out.drain()
 		if in.taken+bytes <= ownBytes/2 { // EXEC and DISCARD must get through when MULTI has taken all the room
 			c.share.force(bytes)
-		} else if !c.share.take(bytes) {
+		} else if !c.share.insist(bytes) {
 			c.share.release(in.keep()) // the rest of the command is skipped, which may take long
 			return errNoRoom
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/gate"
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/base/workers"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/request"
@@ -34,8 +35,8 @@ type Config struct {
 	Describe func() Member
 	// Sentinels returns the Sentinel addresses of the other members, by their ids. It is nil if this member has none.
 	Sentinels func() map[string]string
-	// BufferBytes bounds the requests and replies in memory, beyond a little for each connection.
-	BufferBytes int64
+	// Budget bounds the requests and replies in memory, beyond a little for each connection.
+	Budget *memory.Limit
 }
 
 // Member describes a member to its clients.
@@ -64,7 +65,6 @@ const acceptPause = 50 * time.Millisecond
 type Server struct {
 	config  Config
 	began   time.Time
-	budget  budget
 	writers *workers.Pool[*outbox]
 	running *gate.Gate
 	// accepting ends with Drain, and ctx with Close.
@@ -87,7 +87,6 @@ func New(config Config) *Server {
 		config: config, began: clock.Now(), writers: workers.New((*outbox).write), running: gate.New(),
 		received: make(map[*command.Row]*atomic.Uint64),
 	}
-	s.budget.free.Store(config.BufferBytes)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.accepting, s.stopAccepting = context.WithCancel(s.ctx)
 	for _, row := range command.All() {
@@ -162,6 +161,3 @@ func (s *Server) Commands() map[string]uint64 {
 	}
 	return counts
 }
-
-// BufferedBytes returns how much of Config.BufferBytes is in use.
-func (s *Server) BufferedBytes() int64 { return s.config.BufferBytes - s.budget.free.Load() }

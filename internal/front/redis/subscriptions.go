@@ -120,7 +120,7 @@ func (s *subscriptions) passPageLocked() {
 
 func (s *subscriptions) send(m request.ChannelMessage) error {
 	c := s.conn
-	for began := clock.Now(); !c.share.take(len(m.Payload)); {
+	for began := clock.Now(); !c.share.insist(len(m.Payload)); {
 		if c.out.flush(); !clock.Sleep(s.ctx, roomEvery) || clock.Now().Sub(began) > 2*stallWithin {
 			return errNoRoom
 		}

@@ -64,7 +64,7 @@ func (c *conn) queue(row *command.Row, h handler, args []string) {
 
 // keepForExec makes the latest command, and so many further bytes, a part of the transaction. It reports whether there is room.
 func (c *conn) keepForExec(bytes int) bool {
-	if !c.share.take(bytes) {
+	if !c.share.insist(bytes) {
 		return false
 	}
 	c.transaction.bytes += bytes + c.in.keep()

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/monitor/metrics"
 	"github.com/ringd/ringd/quorum"
 	"github.com/ringd/ringd/replica"
@@ -22,7 +23,7 @@ const (
 	// largeReadsBytesMax is how many bytes of large keys a member reads at the same time. Until the read is
 	// answered, a key takes several times its size in memory. A few keys keep all processors busy, so more of
 	// them at a time would only make each one slower. A key above this limit is read alone.
-	largeReadsBytesMax = 32 << 20
+	largeReadsBytesMax = memory.LargeReadBytes
 	// largeReadsWaitingMax is how many large reads may wait for their turn. Admission counts them as under way. Its limit
 	// never falls below 128, so they always leave room for other requests.
 	largeReadsWaitingMax = 64

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 
 	"github.com/ringd/ringd/internal/access/connlimit"
+	"github.com/ringd/ringd/internal/base/memory"
 	httpfront "github.com/ringd/ringd/internal/front/http"
 	"github.com/ringd/ringd/internal/request"
 )
@@ -25,7 +26,7 @@ func (s *Servers) newHTTPAPI() *httpfront.API {
 			}
 			return nil
 		},
-		BufferBytes: s.config.Memory.HTTP,
+		Bodies: s.config.Memory[memory.HTTPBodies], Answers: s.config.Memory[memory.HTTPAnswers],
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/access/connlimit"
 	"github.com/ringd/ringd/internal/access/guard"
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/base/version"
 	redisfront "github.com/ringd/ringd/internal/front/redis"
 	"github.com/ringd/ringd/internal/request"
@@ -34,7 +35,7 @@ func (s *Servers) newRedis() *redisfront.Server {
 			_, err := s.config.Ready()
 			return err
 		},
-		Describe: s.describeToRedis, BufferBytes: s.config.Memory.Redis,
+		Describe: s.describeToRedis, Budget: s.config.Memory[memory.RedisBuffers],
 	}
 	if s.config.HasSentinel {
 		config.Sentinels = s.otherSentinels

@@ -46,7 +46,7 @@ type Config struct {
 	// Ready returns the answer of /readyz. It returns an error if the member can't answer requests.
 	Ready func() (string, error)
 	// Memory bounds the buffers of the HTTP API and of the Redis port.
-	Memory memory.Budget
+	Memory memory.Limits
 	// HTTPAPIOff makes the HTTP port refuse all paths of the HTTP API.
 	HTTPAPIOff bool
 	// Name and RedisAddress describe the member to Redis' clients. HasSentinel says that the member has a Sentinel port.

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/base/version"
 	"github.com/ringd/ringd/internal/monitor/alarm"
 )
@@ -43,6 +44,18 @@ func processFamilies() []*Family {
 				func(s *scrape) int { return s.Process.Cores }),
 			plain("memory_limit_bytes", "The flag --memory. Compare it with process_resident_memory_bytes.",
 				func(s *scrape) int64 { return s.Process.LimitBytes }),
+			labelled("memory_under_way_bytes", "limit", "Bytes that each limit of bytes under way counts.",
+				func(s *scrape, emit emit) {
+					for k := range memory.Kinds {
+						emit(float64(s.UnderWay[k].Bytes), k.String())
+					}
+				}),
+			labelled("memory_full_total", "limit", "Times that a limit of bytes under way had no room.",
+				func(s *scrape, emit emit) {
+					for k := range memory.Kinds {
+						emit(float64(s.UnderWay[k].Full), k.String())
+					}
+				}),
 			plain("heap_live_bytes", "Data that was in use at the last garbage collection.",
 				func(s *scrape) int64 { return s.Process.LiveHeapBytes }),
 			plain("heap_limit_bytes", "Size below which the garbage collector tries to keep the Go heap.",

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/ringd/ringd/internal/access/admission"
+	"github.com/ringd/ringd/internal/base/memory"
 )
 
 // requestFamilies returns the families about clients and their requests.
@@ -102,7 +103,7 @@ func requestFamilies() []*Family {
 					}
 				}),
 			plain("redis_buffered_bytes", "Memory of requests and replies at the Redis port, beyond 4 KiB for each connection.",
-				func(s *scrape) int64 { return s.RedisBufferedBytes }),
+				func(s *scrape) int64 { return s.UnderWay[memory.RedisBuffers].Bytes }),
 			plain("access_refused_total", "Requests that were refused for a failed login or a missing grant.",
 				func(s *scrape) uint64 { return s.Access.Refused }),
 			plain("audit_lines_unwritten_total", "Lines that could not be written to the audit log.",

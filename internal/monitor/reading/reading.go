@@ -16,6 +16,7 @@ import (
 	"github.com/ringd/ringd/internal/access/admission"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/event"
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/feed"
 	"github.com/ringd/ringd/internal/monitor/hot"
 	"github.com/ringd/ringd/internal/peer"
@@ -65,9 +66,10 @@ type Reading struct {
 	// FeedReaders is the number of streams of change feeds.
 	FeedReaders int
 	Topics      topic.Stats
-	// RedisCommands counts the commands at the Redis port by their names, and RedisBufferedBytes is the use of its budget.
-	RedisCommands      map[string]uint64
-	RedisBufferedBytes int64
+	// RedisCommands counts the commands at the Redis port by their names.
+	RedisCommands map[string]uint64
+	// UnderWay describes the limits of bytes under way.
+	UnderWay [memory.Kinds]memory.Use
 	// Groups has the groups that read change feeds, if this member is the one that watches them.
 	Groups []feed.Group
 	// Sites has the links to other sites, if this member is the one that watches them.

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/script"
@@ -27,7 +28,8 @@ func newExecutor(t *testing.T, version resp.Version) server {
 	t.Helper()
 	limits := script.DefaultLimits()
 	limits.Time = time.Minute
-	return &executor{t: t, version: version, keys: command.NewMemory(), scripts: script.NewEngine(limits)}
+	shared := memory.Unpooled(int64(limits.MemoryBytes))[memory.RedisScripts]
+	return &executor{t: t, version: version, keys: command.NewMemory(), scripts: script.NewEngine(limits, shared)}
 }
 
 func (e *executor) Pipeline(commands [][]string) (replies []resp.Reply) {

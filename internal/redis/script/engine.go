@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 	"sync"
-	"sync/atomic"
 
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/script/sandbox"
@@ -17,14 +17,15 @@ type Engine struct {
 	errTime      error
 	cache        cache
 	interpreters sync.Pool
-	sharedBytes  atomic.Int64
+	shared       *memory.Limit
 }
 
-// NewEngine returns an engine.
-func NewEngine(limits Limits) *Engine {
+// NewEngine returns an engine whose running scripts together stay within shared.
+func NewEngine(limits Limits, shared *memory.Limit) *Engine {
 	limits.MemoryBytes = min(limits.MemoryBytes, sandbox.MemoryBytesMax)
 	return &Engine{
 		limits:       limits,
+		shared:       shared,
 		errTime:      errLimit(limits.Time.String() + " of time"),
 		interpreters: sync.Pool{New: func() any { return newInterpreter() }},
 	}
@@ -62,7 +63,7 @@ func (e *Engine) Eval(x *command.Execution, request command.Script) (resp.Reply,
 
 	in, _ := e.interpreters.Get().(*interpreter)
 	in.run = run{
-		budget:    budget{limit: e.limits.MemoryBytes, shared: &e.sharedBytes},
+		budget:    budget{limit: e.limits.MemoryBytes, shared: e.shared},
 		execution: x,
 		draft:     command.Draft{Base: x.Keyspace},
 		readOnly:  request.ReadOnly || code.noWrites,

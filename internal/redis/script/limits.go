@@ -2,9 +2,9 @@ package script
 
 import (
 	"fmt"
-	"sync/atomic"
 	"time"
 
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/script/sandbox"
 )
@@ -17,7 +17,7 @@ type Limits struct {
 	// SourceBytes is the length of a script. The default of 256 KiB is several times the longest of common libraries.
 	SourceBytes int
 	// MemoryBytes is the memory that a script may allocate, including what it has dropped again. The default and the
-	// highest value is 128 MiB. All running scripts together may allocate twice as much.
+	// highest value is 128 MiB.
 	MemoryBytes int
 }
 
@@ -39,7 +39,7 @@ func errLimit(limit string) command.Refusal {
 type budget struct {
 	limit  int
 	used   int
-	shared *atomic.Int64 // the sum of the excess of all running scripts
+	shared *memory.Limit // counts the excess of all running scripts
 }
 
 func (b *budget) excess() int64 { return int64(max(0, b.used-smallBytes)) }
@@ -51,10 +51,13 @@ func (b *budget) Allocate(bytes int) error {
 	}
 	before := b.excess()
 	b.used += bytes
-	if b.excess() > 0 && b.shared.Add(b.excess()-before) > 2*int64(b.limit) {
+	if b.excess() == 0 {
+		return nil
+	}
+	if b.shared.Add(b.excess() - before); !b.shared.Admits(b.excess()) {
 		return errCrowded
 	}
 	return nil
 }
 
-func (b *budget) release() { b.shared.Add(-b.excess()) }
+func (b *budget) release() { b.shared.Release(b.excess()) }

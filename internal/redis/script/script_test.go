@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
 )
@@ -18,7 +19,7 @@ import (
 func newExecution(limit time.Duration) *command.Execution {
 	limits := DefaultLimits()
 	limits.Time, limits.MemoryBytes = limit, 4<<20
-	return &command.Execution{Keyspace: command.NewMemory(), Eval: NewEngine(limits).Eval}
+	return &command.Execution{Keyspace: command.NewMemory(), Eval: NewEngine(limits, memory.Unpooled(4 << 20)[memory.RedisScripts]).Eval}
 }
 
 func expect(t *testing.T, x *command.Execution, source, want string) {
@@ -190,7 +191,7 @@ func TestRandomFollowsTheSeed(t *testing.T) {
 }
 
 func TestCacheIsBounded(t *testing.T) {
-	e := NewEngine(DefaultLimits())
+	e := NewEngine(DefaultLimits(), memory.Unpooled(4 << 20)[memory.RedisScripts])
 	const workers, each = 4, 300
 	var done sync.WaitGroup
 	for worker := range workers {

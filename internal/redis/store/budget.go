@@ -1,37 +1,35 @@
 package store
 
 import (
-	"sync/atomic"
+	"time"
 
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/redis/group"
 	"github.com/ringd/ringd/replica"
 )
 
-var errNoMemory = replica.Errorf(replica.KindOverloaded, "the member has too many bytes of Redis keys in use (--memory)")
-
-// A budget bounds the bytes that are in use.
-type budget struct {
-	most int64
-	used atomic.Int64
+var errNoMemory = &replica.Error{
+	Kind: replica.KindOverloaded, RetryAfter: time.Second / 10,
+	Message: "the member has too many bytes of Redis keys in use (--memory)",
 }
 
-// A loan is what one user has taken from a budget. It is safe for concurrent use.
+// A loan is what one call or runner holds of a limit. It is safe for concurrent use.
 type loan struct {
-	from  *budget
-	bytes atomic.Int64
+	memory.Share
+	// forBatches is what a runner's present batches hold of the same limit. They wait for the runner, so they must not
+	// keep it out.
+	forBatches int64
 }
 
-// raise counts further bytes. It returns an error if the budget was used up before, so even a larger amount gets its turn.
+func loanFrom(limit *memory.Limit) loan { return loan{Share: memory.Share{Of: limit}} }
+
+// raise counts further bytes until Release, even if it returns an error.
 func (l *loan) raise(bytes int) error {
-	held, usedBefore := l.bytes.Add(int64(bytes)), l.from.used.Add(int64(bytes))-int64(bytes)
-	switch {
+	switch held := l.Add(int64(bytes)); {
 	case held > group.CallBytesMax && held > int64(bytes):
 		return group.ErrTooMuch
-	case bytes > 0 && usedBefore >= l.from.most:
+	case bytes > 0 && !l.Of.Admits(held+l.forBatches):
 		return errNoMemory
 	}
 	return nil
 }
-
-// repay gives all bytes back, also those for which raise has returned an error.
-func (l *loan) repay() { l.from.used.Add(-l.bytes.Swap(0)) }

@@ -16,6 +16,7 @@ import (
 	"github.com/ringd/ringd/causal"
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/format/resp"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
@@ -87,7 +88,7 @@ func inCluster(t *testing.T, test func(*cluster)) {
 		c.agreed.Store(&state.State{Ring: r, Settings: state.DefaultSettings(), BucketTypes: types})
 		for i := range c.members {
 			m, unread := &member{cluster: c, index: i}, new(atomic.Int64)
-			m.store, c.members[i] = New(m, Counters{&c.writes, &c.repeats, unread, unread, unread}, group.CallBytesMax), m
+			m.store, c.members[i] = New(m, Counters{&c.writes, &c.repeats, unread, unread, unread}, memory.Unpooled(group.CallBytesMax)), m
 		}
 		defer c.close()
 		test(c)
@@ -98,7 +99,7 @@ func (c *cluster) close() {
 	time.Sleep(time.Hour) // all messages arrive
 	for _, m := range c.members {
 		m.store.Close()
-		c.equal("the memory in use at the end", m.store.callsMemory.used.Load()+m.store.runnersMemory.used.Load(), int64(0))
+		c.equal("the memory in use at the end", m.store.callsMemory.Used()+m.store.runnersMemory.Used(), int64(0))
 	}
 }
 

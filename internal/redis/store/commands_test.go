@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringd/ringd/cluster/state"
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/redis/command"
 	"github.com/ringd/ringd/internal/redis/group"
 	"github.com/ringd/ringd/internal/redis/script"
@@ -185,6 +186,20 @@ func TestShortCommandsCantFillTheMemory(t *testing.T) {
 		c.expectWords("ping"+numbered("; setrange k%d 1000000 x", 100), "more than 32 MiB")
 		c.expect("dbsize", "0")
 		c.expectWords("setrange k 1000000 x"+strings.Repeat("; append k x", 40), "1000041")
+	})
+}
+
+// A forwarded batch and its runner hold bytes of the same limit.
+func TestALoneLargeCommandGetsItsTurn(t *testing.T) {
+	inCluster(t, func(c *cluster) {
+		for _, m := range c.members {
+			m.store.runnersMemory, m.store.callsMemory = memory.Unpooled(100)[memory.RedisRunners], memory.Unpooled(100)[memory.RedisCalls]
+		}
+		large := strings.Repeat("x", 1000)
+		c.equal("a new key", c.do(gateway, "append a "+large), "1000")
+		c.equal("an old key", c.do(gateway, "append a "+large), "2000")
+		c.equal("another key", c.do(gateway, "append b "+large), "1000")
+		c.equal("several keys", c.do(gateway, "exists a b"), "2")
 	})
 }
 

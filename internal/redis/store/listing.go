@@ -70,8 +70,8 @@ func (w walk) scan(args []string) (resp.Reply, error) {
 }
 
 func (w walk) keys(pattern string) (resp.Reply, error) {
-	memory := loan{from: &w.store.callsMemory}
-	defer memory.repay()
+	memory := loanFrom(w.store.callsMemory)
+	defer memory.Release()
 	var names []string
 	var full error
 	err := w.from(0, pageRecordsMax, func(_ cursor, keys []group.Entry) bool {

@@ -13,6 +13,8 @@ import (
 // An arrival is a batch that waits at a runner.
 type arrival struct {
 	batch group.Batch
+	// bytes is what the batch holds of the runners' memory.
+	bytes int64
 	// done is called once, and does not block.
 	done func(group.Answer, error)
 
@@ -28,12 +30,13 @@ func (s *Store) Receive(m replica.RedisBatch, reply func(replica.RedisAnswer, er
 		return
 	}
 	defer s.calls.Leave()
-	memory := &loan{from: &s.runnersMemory}
-	a := &arrival{done: func(answer group.Answer, err error) {
-		memory.repay()
+	memory := loanFrom(s.runnersMemory)
+	const copies = 2 // as it has come, and decoded
+	a := &arrival{bytes: copies * int64(len(m.Body)), done: func(answer group.Answer, err error) {
+		memory.Release()
 		reply(replica.RedisAnswer{Body: answer.Encode()}, err)
 	}}
-	err := memory.raise(2 * len(m.Body)) // decoding copies it
+	err := memory.raise(int(a.bytes))
 	if err == nil {
 		a.batch, err = group.DecodeBatch(m.Body)
 	}
@@ -55,9 +58,13 @@ type runner struct {
 }
 
 func (s *Store) runFor(id group.ID) {
-	r := runner{Store: s, id: id, memory: loan{from: &s.runnersMemory}}
-	defer r.memory.repay()
+	r := runner{Store: s, id: id, memory: loanFrom(s.runnersMemory)}
+	defer r.memory.Release()
 	for arrivals := s.incoming.take(id); len(arrivals) > 0; arrivals = s.incoming.take(id) {
+		r.memory.forBatches = 0
+		for _, a := range arrivals {
+			r.memory.forBatches += a.bytes
+		}
 		err := r.run(arrivals)
 		if err != nil {
 			r.group = nil
@@ -121,7 +128,7 @@ func (r *runner) guess(deadline time.Time) error {
 
 func (r *runner) adopt(s stored) (err error) {
 	const copies = 3 // as it was read, decoded, and as it is written
-	r.memory.repay()
+	r.memory.Release()
 	if err := r.memory.raise(copies * len(s.value)); err != nil {
 		return err
 	}

@@ -22,12 +22,12 @@ func (p *progress) fromSnapshot() (group.Result, error) {
 	if err != nil {
 		return group.Result{}, err
 	}
-	memory := loan{from: &p.store.callsMemory}
+	memory := loanFrom(p.store.callsMemory)
 	groups, err := p.snap(slices.Collect(maps.Keys(byGroup(p.call.plan.keys))), world.Earliest, &memory)
 	world.IsTimeUp = timeLimit(tryFor) // the reads don't count
 	draft := group.Draft{World: world, Groups: groups}
 	result := draft.Try(p.call.DB, &p.step, group.CallBytesMax)
-	if memory.repay(); err != nil || isFinal(result) {
+	if memory.Release(); err != nil || isFinal(result) {
 		return result, err
 	}
 	return p.transact()

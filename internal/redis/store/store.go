@@ -11,6 +11,7 @@ import (
 	"github.com/ringd/ringd/cluster/state"
 	"github.com/ringd/ringd/internal/base/clock"
 	"github.com/ringd/ringd/internal/base/gate"
+	"github.com/ringd/ringd/internal/base/memory"
 	"github.com/ringd/ringd/internal/base/workers"
 	"github.com/ringd/ringd/internal/redis/group"
 	"github.com/ringd/ringd/internal/redis/script"
@@ -74,7 +75,7 @@ type Store struct {
 	serial   atomic.Int64
 	hearing  hearing
 	// Runners have memory of their own, because a call frees its memory only with their help.
-	runnersMemory, callsMemory budget
+	runnersMemory, callsMemory *memory.Limit
 
 	ctx     context.Context // ends with Close
 	cancel  context.CancelFunc
@@ -83,11 +84,11 @@ type Store struct {
 	working sync.WaitGroup // the jobs of workers
 }
 
-// New returns the store of a member. Its runners may hold about so many bytes, and its calls as many again.
-func New(m Member, counters Counters, bytes int64) *Store {
+// New returns the store of a member.
+func New(m Member, counters Counters, limits memory.Limits) *Store {
 	s := &Store{
-		member: m, counters: counters, engine: script.NewEngine(script.DefaultLimits()), preparing: make(chan struct{}, 1),
-		sender: rand.Uint64(), runnersMemory: budget{most: bytes}, callsMemory: budget{most: bytes}, calls: gate.New(),
+		member: m, counters: counters, engine: script.NewEngine(script.DefaultLimits(), limits[memory.RedisScripts]), preparing: make(chan struct{}, 1),
+		sender: rand.Uint64(), runnersMemory: limits[memory.RedisRunners], callsMemory: limits[memory.RedisCalls], calls: gate.New(),
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.workers = workers.New(func(job func()) {

@@ -63,10 +63,10 @@ func (p *progress) transact() (group.Result, error) {
 		attemptBegan := clock.Now()
 		t := &transaction{
 			progress: p, Transaction: group.Transaction{ID: rand.Uint64(), Began: began}, lastTook: lastTook,
-			copies: make(map[group.ID]*group.Group), isLocked: make(map[command.Key]bool), memory: loan{from: &p.store.callsMemory},
+			copies: make(map[group.ID]*group.Group), isLocked: make(map[command.Key]bool), memory: loanFrom(p.store.callsMemory),
 		}
 		result, err := t.attempt(keys)
-		if t.memory.repay(); !errors.Is(err, errAborted) {
+		if t.memory.Release(); !errors.Is(err, errAborted) {
 			return result, err
 		}
 		if !p.store.pause(time.Millisecond, p.deadline) {

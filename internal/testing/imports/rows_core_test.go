@@ -34,7 +34,7 @@ var coreRows = []row{
 	},
 	{
 		folder:  "internal/base/memory",
-		why:     "memory divides a number of bytes: the parts that get them don't know of each other",
+		why:     "memory divides and counts bytes: the parts that get them don't know of each other",
 		within:  []string{"internal/base/bytesize"},
 		outside: []string{memlimit},
 	},

@@ -42,7 +42,7 @@ var servingRows = []row{
 	{
 		folder: "internal/topic", clock: true,
 		why:    "topic routes messages over links that it is handed, and knows neither grants, connections nor stored data",
-		within: []string{"replica", "ring", "internal/base/clock", "internal/base/glob", "internal/base/event", "internal/peer/peerpb"},
+		within: []string{"replica", "ring", "internal/base/clock", "internal/base/memory", "internal/base/glob", "internal/base/event", "internal/peer/peerpb"},
 	},
 	{
 		folder: "internal/redis/command", pure: true, std: pureBans,
@@ -52,7 +52,7 @@ var servingRows = []row{
 	{
 		folder: "internal/redis/differential",
 		why:    "differential has only tests, which compare replies",
-		tests:  []string{".", "devcluster", "internal/redis/command", "internal/format/resp", "internal/redis/script", "internal/testing/redistest"},
+		tests:  []string{".", "devcluster", "internal/redis/command", "internal/format/resp", "internal/redis/script", "internal/base/memory", "internal/testing/redistest"},
 	},
 	{
 		folder: "internal/redis/group", pure: true, std: pureBans,
@@ -63,7 +63,7 @@ var servingRows = []row{
 	{
 		folder: "internal/redis/script/...", std: driverBans,
 		why:     "a script reaches nothing but the commands of its execution",
-		within:  []string{"internal/redis/script/...", "internal/redis/command", "internal/format/resp"},
+		within:  []string{"internal/redis/script/...", "internal/redis/command", "internal/format/resp", "internal/base/memory"},
 		outside: []string{gopherLua},
 	},
 	{
@@ -72,7 +72,7 @@ var servingRows = []row{
 		within: []string{
 			"internal/redis/command", "internal/redis/group", "internal/format/resp", "internal/redis/script", "internal/ordered",
 			"causal", "replica", "register", "ring", "quorum", "cluster/state",
-			"internal/base/clock", "internal/base/gate", "internal/base/workers",
+			"internal/base/clock", "internal/base/memory", "internal/base/gate", "internal/base/workers",
 		},
 	},
 	{
@@ -86,7 +86,7 @@ var servingRows = []row{
 			"api/ringd/v1", "ring", "causal", "crdt", "replica", "register", "quorum", "cluster/state", "cluster/account",
 			"internal/access/admission", "internal/access/audit", "internal/access/guard", "internal/feed", "internal/format/lockrecord", "internal/ordered", "internal/format/term", "internal/topic",
 			"internal/redis/command", "internal/redis/group", "internal/format/resp", "internal/redis/store",
-			"internal/base/clock", "internal/base/gate", "internal/base/workers",
+			"internal/base/clock", "internal/base/memory", "internal/base/gate", "internal/base/workers",
 		},
 		outside: []string{protobuf, xxhash},
 		tests:   []string{"handoff", "storage/simstore", "vnode"},
@@ -96,7 +96,7 @@ var servingRows = []row{
 		why: "the services in api translate between the wire and the packages below, and nothing more",
 		within: []string{
 			"api/...", "ring/...", "causal/...", "crdt/...", "replica/...", "register", "storage/...",
-			"vnode/...", "cluster/...", "quorum/...", "handoff/...", "internal/access/admission", "internal/base/clock", "internal/base/version",
+			"vnode/...", "cluster/...", "quorum/...", "handoff/...", "internal/access/admission", "internal/base/clock", "internal/base/memory", "internal/base/version",
 			"internal/access/audit", "internal/access/guard", "internal/access/password", "internal/base/bytesize", "internal/base/duration", "internal/feed", "internal/request",
 			"internal/format/pipewire",
 		},
@@ -108,7 +108,7 @@ var servingRows = []row{
 		why: "a front end only translates: without quorum, causal and the member, it has no way to the data but a session of request, which checks grants",
 		within: []string{
 			"internal/front/...", "internal/request", "api/ringd/v1", "replica", "internal/access/guard", "internal/access/origin",
-			"internal/base/bytesize", "internal/base/clock", "internal/base/duration", "internal/base/gate", "internal/format/position",
+			"internal/base/bytesize", "internal/base/clock", "internal/base/memory", "internal/base/duration", "internal/base/gate", "internal/format/position",
 			"internal/base/glob", "internal/base/workers", "internal/redis/command", "internal/format/resp",
 		},
 		outside: []string{protobuf},
@@ -119,7 +119,7 @@ var servingRows = []row{
 		why: "site connects clusters, and leaves to pass and mirror what they say to each other",
 		within: []string{
 			"internal/site/...", "internal/format/linkstatus", "api/ringd/v1", "ring", "replica", "cluster/state", "cluster/account",
-			"internal/access/certs", "internal/access/guard", "internal/base/clock", "internal/feed", "internal/peer/wire", "internal/request",
+			"internal/access/certs", "internal/access/guard", "internal/base/clock", "internal/base/memory", "internal/feed", "internal/peer/wire", "internal/request",
 		},
 		outside: []string{grpc, protobuf, xsync, xxhash},
 		tests:   []string{".", "client", "devcluster", "service", "internal/peer"},
@@ -161,7 +161,7 @@ var servingRows = []row{
 		why: "the monitor reads what the parts of a member tell about themselves, and none of them knows the monitor",
 		within: []string{
 			"internal/monitor/...", "api/...", "cluster", "cluster/state", "handoff/...", "replica", "ring", "storage/pebblestore",
-			"vnode/executor", "internal/access/admission", "internal/base/clock", "internal/base/event", "internal/feed", "internal/feed/wake", "internal/peer", "internal/format/linkstatus", "internal/topic", "internal/base/version",
+			"vnode/executor", "internal/access/admission", "internal/base/clock", "internal/base/memory", "internal/base/event", "internal/feed", "internal/feed/wake", "internal/peer", "internal/format/linkstatus", "internal/topic", "internal/base/version",
 		},
 		outside: []string{grpc, protobuf, otel, prometheus, xxhash},
 		tests:   []string{"internal/access/origin"},

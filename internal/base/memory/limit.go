@@ -1,0 +1,178 @@
+package memory
+
+import (
+	"context"
+	"sync/atomic"
+)
+
+// Limits has one member's limit of each kind.
+type Limits [Kinds]*Limit
+
+// NewLimits returns the limits of a member with the budget b.
+func NewLimits(b Budget) (all Limits) {
+	guaranteed := b.Pool / 3 / int64(Kinds-1) // a third of the pool, in equal parts for all kinds but Writes
+	common := &commonPart{bytes: b.Pool - guaranteed*int64(Kinds-1)}
+	for k := range Kinds {
+		// Writes have memory of their own, so that no stalled client slows them down.
+		if all[k] = newLimit(k.most(b.Total)); k != Writes {
+			all[k].guaranteed, all[k].common = guaranteed, common
+		}
+	}
+	return all
+}
+
+// Unpooled returns limits of one size that share no pool. They are for a part that runs without a member.
+func Unpooled(most int64) (all Limits) {
+	for k := range Kinds {
+		all[k] = newLimit(most)
+	}
+	return all
+}
+
+// Use describes a limit at one moment.
+type Use struct {
+	Bytes int64
+	// Full counts the times that the limit had no room.
+	Full uint64
+}
+
+// Use describes each limit.
+func (all Limits) Use() (use [Kinds]Use) {
+	for k, l := range all {
+		use[k] = Use{Bytes: l.Used(), Full: l.Full()}
+	}
+	return use
+}
+
+// commonPart is the part of the pool from which limits borrow.
+type commonPart struct {
+	bytes    int64
+	borrowed atomic.Int64
+}
+
+// A Limit counts the bytes of one kind that are in memory. It is safe for concurrent use, and takes no lock.
+type Limit struct {
+	most int64
+	used atomic.Int64
+	full atomic.Uint64
+
+	// common is nil if the limit does not draw from the pool. Otherwise the bytes above guaranteed count there too.
+	common     *commonPart
+	guaranteed int64
+
+	// turn has an element while a caller of Await is first in line. A release wakes that caller through released.
+	turn, released chan struct{}
+}
+
+func newLimit(most int64) *Limit {
+	return &Limit{most: most, turn: make(chan struct{}, 1), released: make(chan struct{}, 1)}
+}
+
+// Most returns the size of the limit.
+func (l *Limit) Most() int64 { return l.most }
+
+// Used returns the bytes that are counted.
+func (l *Limit) Used() int64 { return l.used.Load() }
+
+// Full returns how often Take, Admits and Fits have found no room.
+func (l *Limit) Full() uint64 { return l.full.Load() }
+
+// Room returns how many bytes may be in use now. That is Most, or less if other limits have borrowed from the pool.
+func (l *Limit) Room() int64 {
+	if l.common == nil {
+		return l.most
+	}
+	byOthers := l.common.borrowed.Load() - l.borrowedAt(l.Used())
+	return min(l.most, l.guaranteed+max(0, l.common.bytes-byOthers))
+}
+
+func (l *Limit) borrowedAt(used int64) int64 { return max(0, used-l.guaranteed) }
+
+// Take counts the bytes of a request until Release. If other requests have used up the room, it counts nothing and
+// returns false.
+func (l *Limit) Take(bytes int64) bool {
+	if others := l.count(bytes) - bytes; l.note(bytes == 0 || others < l.Room()) {
+		return true
+	}
+	l.count(-bytes)
+	return false
+}
+
+// Await is like Take, but waits for room until ctx ends. Callers are served in the order of their arrival.
+//
+// Only a release of this limit ends the wait. One is always due, because a limit without bytes has room.
+func (l *Limit) Await(ctx context.Context, bytes int64) error {
+	select {
+	case l.turn <- struct{}{}:
+		defer func() { <-l.turn }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	for !l.Take(bytes) {
+		select {
+		case <-l.released:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return nil
+}
+
+// Admits reports whether a request may go on whose held bytes are counted already. It may, unless other requests have
+// used up the room.
+func (l *Limit) Admits(held int64) bool { return l.note(l.Used()-held < l.Room()) }
+
+// Fits reports whether further bytes would stay within the room.
+func (l *Limit) Fits(bytes int64) bool { return l.note(l.Used()+bytes <= l.Room()) }
+
+// note counts a lack of room, and returns its argument.
+func (l *Limit) note(hasRoom bool) bool {
+	if !hasRoom {
+		l.full.Add(1)
+	}
+	return hasRoom
+}
+
+// Add counts bytes until Release, even if there is no room for them.
+func (l *Limit) Add(bytes int64) { l.count(bytes) }
+
+// Release gives bytes back.
+func (l *Limit) Release(bytes int64) {
+	l.count(-bytes)
+	select {
+	case l.released <- struct{}{}:
+	default:
+	}
+}
+
+// count changes the bytes in use, and returns their new number.
+func (l *Limit) count(change int64) int64 {
+	used := l.used.Add(change)
+	if borrowed := l.borrowedAt(used) - l.borrowedAt(used-change); borrowed != 0 && l.common != nil {
+		l.common.borrowed.Add(borrowed)
+	}
+	return used
+}
+
+// A Share is what one request holds of a limit, if the request takes its bytes in several steps. It is safe for
+// concurrent use.
+type Share struct {
+	Of   *Limit
+	held atomic.Int64
+}
+
+// Held returns the bytes of the share.
+func (s *Share) Held() int64 { return s.held.Load() }
+
+// Add counts further bytes, and returns Held. The caller then asks [Limit.Admits] whether the request may go on.
+func (s *Share) Add(bytes int64) (held int64) {
+	s.Of.Add(bytes)
+	return s.held.Add(bytes)
+}
+
+// Release gives all bytes back. The share can then be used again.
+func (s *Share) Release() {
+	if held := s.held.Swap(0); held != 0 {
+		s.Of.Release(held)
+	}
+}
