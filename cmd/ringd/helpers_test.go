@@ -28,6 +28,10 @@ func TestMain(m *testing.M) {
 		}
 		return
 	}
+	if os.Getenv(slowServiceEnv) != "" {
+		withSlowService()
+		return
+	}
 	proctest.Main(m)
 }
 
