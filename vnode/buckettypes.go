@@ -8,7 +8,7 @@ import (
 	"github.com/ringd/ringd/vnode/internal/view"
 )
 
-// updateTypes enters the bucket types of a newer agreed state into types.
+// updateTypes enters the bucket types of the newer agreed state e into the map types.
 //
 // A type that a recovery has dropped from the agreed state keeps its class and its data type: its objects may still be
 // stored, with entries in the hash trees.

@@ -28,8 +28,8 @@ type cell struct {
 // one answer's worth because it also reads, and skips, the records of the partition's other cells.
 const cellScanPages = 32
 
-// openCell returns a cell of this vnode, or an error if the vnode can't serve it. Unless life is 0, the vnode must still be in
-// that life.
+// openCell returns a cell of this vnode, or an error if the vnode can't serve it. A life other than 0 must match
+// ownership.life, which shows that the vnode has neither restarted nor lost data since the caller's earlier request.
 func (p *partition) openCell(id replica.Cell, life uint64) (cell, error) {
 	t, partitions, self := p.view.Types[id.Type], p.view.Ring.Partitions(), p.view.Self
 	switch role := p.ownership.role(); {
@@ -62,8 +62,8 @@ func (c cell) vectorOf(vectors replica.CellVectors, k replica.Key) causal.Vector
 	return vectors.At(c.p.view.Hash(k) / c.Count)
 }
 
-// known returns the writes of the cell that the vnode has merged, for use by other sites. It leaves out the actors of other
-// classes. It also leaves out the reserved entries of seen, whose counters mean something else at each site.
+// known tells other sites which writes of the cell the vnode has merged. It leaves out the actors of bucket types with
+// another n, and the reserved entries of the vector seen (ballots and drop counts), which mean something else at each site.
 func (c cell) known() replica.CellVectors {
 	h, class := c.p.history, c.p.view.Types[c.Type].Class
 	seen := slices.DeleteFunc(h.Seen().Clone(), func(e causal.Entry) bool { return replica.ClassOf(e.Actor) != class || history.IsReserved(e) })
@@ -72,8 +72,8 @@ func (c cell) known() replica.CellVectors {
 }
 
 // scan calls take for the cell's objects in [from, to), until take returns false or the limit cellScanPages is reached. It
-// returns the key at which to continue, which is to after the last object. A corrupt record is an error, because a key that is
-// left out would count as deleted.
+// returns the key at which to continue, or the argument to if no object is left. A corrupt record fails the scan: if scan
+// skipped the record, the other site would take its key for deleted.
 func (c cell) scan(from, to replica.Key, take func(records.Stored) bool) (next replica.Key, _ error) {
 	p := c.p
 	lower, upper := storage.TypeRange(uint32(p.id), []byte(c.Type))

@@ -73,8 +73,8 @@ func (p *partition) exportRange(m replica.ExportRange) error {
 	return c.export(differing, replica.ExportAnswer{Done: next == m.To, Next: next})
 }
 
-// export adds the given objects to an answer, and sends it. The objects must be read in the same step as the answer's Known. A
-// later Known would cover writes that the objects lack, and the other site would drop these writes as replaced.
+// export adds objects to an answer, and sends it. The caller must have read them in this call of Executor.Step. Otherwise
+// answer.Known could cover newer writes that the objects lack, and the other site would drop these writes as replaced.
 func (c cell) export(objects []records.Stored, answer replica.ExportAnswer) error {
 	if slices.ContainsFunc(objects, func(s records.Stored) bool { return len(s.Encoded) == 0 }) {
 		if err := c.p.trees.CheckNoneLost(); err != nil {

@@ -50,8 +50,8 @@ func (p *partition) importPage(m replica.Import) error {
 // they may be deletions that make room on a full disk.
 type itemRefusal struct{ error }
 
-// importObject merges the object of an item. It also drops the siblings that the sending site has seen but no longer has. In
-// this way a site learns of a deletion whose tombstone is long gone.
+// importObject merges the object of an item. It also drops the local siblings that the sending site once merged
+// (sourceKnown) but no longer has. In this way a site learns of a deletion whose tombstone is long gone.
 func (p *partition) importObject(item replica.Item, incoming causal.Object, sourceKnown causal.Vector) (isChanged bool, _ error) {
 	s, err := p.load(item.Key)
 	if err != nil {
@@ -94,8 +94,7 @@ func (p *partition) importObject(item replica.Item, incoming causal.Object, sour
 }
 
 // isOverruledLate reports whether the values of o lose, by last-write-wins, against a tombstone that is so old that a third
-// site may have forgotten it. Such values must not be passed on, because that site would accept them and then undo the
-// deletion.
+// site may have forgotten it. The vnode must not pass such values on: that site would accept them, undoing the deletion.
 func (x *Executor) isOverruledLate(k replica.Key, o causal.Object) bool {
 	if !x.view.Types[k.Type].LastWriteWins || len(o.Siblings) < 2 || !o.Live() {
 		return false
@@ -105,17 +104,17 @@ func (x *Executor) isOverruledLate(k replica.Key, o causal.Object) bool {
 	return winner.Tombstone && x.view.TimeReached.Sub(winner.Time.Time()) > shortest
 }
 
-// refutes reports whether the object other has a value that a vnode has removed without leaving a trace in its own object o.
-// Known covers the writes which that vnode has merged.
+// refutes reports whether a vnode has removed one of the values in the object other, and left no trace of it in its own
+// object o. The vector known covers the writes that this vnode has merged.
 func refutes(known causal.Vector, o, other causal.Object) bool {
 	return slices.ContainsFunc(other.Siblings, func(s causal.Sibling) bool {
 		return !s.Tombstone && known.Covers(s.Dot) && !o.Context.Covers(s.Dot)
 	})
 }
 
-// retell makes the vnode send a key to all linked sites again. They may still have a value that was deleted here without a
-// tombstone. If the key has siblings, retell adds a new dot to its context, because an object is not sent to a site that knows
-// its whole context.
+// retell makes the vnode send a key to all linked sites again, because they may still have a value that was deleted here
+// without a tombstone. An object is never sent to a site that already knows its whole context. So if the key has siblings,
+// retell adds a new dot to the context.
 func (p *partition) retell(k replica.Key) error {
 	s, err := p.load(k)
 	if after := s.Object; err == nil && len(after.Siblings) > 0 {

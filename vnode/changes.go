@@ -33,8 +33,8 @@ func (p *partition) changes(m replica.Changes) error {
 	return p.respond(l.ReadFeed(m, p.ownership.life))
 }
 
-// changeLog returns the log of a bucket type whose feed is on, and begins the log if there is none. It returns nil while
-// the vnode gets its data from other members. An entry for each of these keys would only push real changes out of the log.
+// changeLog returns the log of a bucket type whose feed is on, and begins the log if there is none. It begins none, and
+// returns nil, while the vnode gets its data from other members: logging all these keys would push real changes out.
 func (p *partition) changeLog(bucketType string) (*changelog.Log, error) {
 	l, err := p.logs.Current(bucketType)
 	if l != nil || err != nil {

@@ -94,8 +94,8 @@ func (cs *counters) summary(k replica.Key) (countedOnce, error) {
 	return c, nil
 }
 
-// update adjusts the cached summary of a counter when the object of k changes from before to after. It does nothing unless k
-// is an increment. The flags was and is say whether k has a record before and after the change.
+// update adjusts the cached summary of a counter when the object of k changes. It does nothing unless k is an increment. The
+// flag "was" says whether k had a record before the change, and the flag "is" whether it has one afterwards.
 func (cs *counters) update(k replica.Key, before, after causal.Object, was, is bool) {
 	if len(cs.summaries) == 0 || !cs.view.IsIncrement(k) {
 		return

@@ -13,9 +13,9 @@ import (
 
 // checkNotDeleted returns an error if a request is about keys of a deleted bucket type.
 //
-// A transfer with such keys is refused as a whole, and succeeds once its sender has removed them. Skipping the keys would be
-// wrong, because they may belong to a new type of the same name that this vnode does not know yet. Its seen would then cover
-// writes that it lacks.
+// A transfer with such keys is refused as a whole, and succeeds once its sender has removed them. The vnode must not just
+// skip the keys, because they may belong to a new type of the same name that it does not know yet. After the transfer, its
+// vector seen would claim that it has merged the skipped writes.
 func (x *Executor) checkNotDeleted(env *replica.Envelope) error {
 	if len(x.config.DeletedTypes) == 0 {
 		return nil
@@ -90,8 +90,8 @@ func (p *partition) clearType(m replica.ClearType) error {
 	if _, isReused := p.view.BucketTypes[m.Name]; isReused || p.x.config.DeletedTypes[m.Name].Number != m.Number {
 		return replica.Errorf(replica.KindAborted, "bucket type %q is not being deleted here", m.Name)
 	}
-	// A mark keeps the vnode from carrying out a deletion twice. The agreed state can go back, after a recovery or if the
-	// member could not save it. By then the vnode may hold the keys of a new type with that name.
+	// The mark records a finished deletion, so that the vnode never repeats it. The agreed state can go back to the deletion,
+	// after a recovery or a failed save. A repetition could then remove the keys of a new type with the same name.
 	mark, number := records.PartitionKey(p.id, clearedRecord+m.Name), records.EncodeNumber(m.Number)
 	cleared, _, err := p.batch.Lookup(mark)
 	if err != nil {
@@ -103,7 +103,7 @@ func (p *partition) clearType(m replica.ClearType) error {
 		p.answerAfterAll(replica.WorkAnswer{Done: true})
 		return nil
 	}
-	// The cursor spares each page from skipping over the records that the earlier pages have deleted.
+	// Continue where the last page ended, so that the scan need not skip the records that earlier pages have deleted.
 	from := p.clearedUpTo
 	last, err := p.clearObjects(m.Name, from)
 	if last == nil && err == nil {
@@ -122,8 +122,8 @@ func (p *partition) clearType(m replica.ClearType) error {
 	return nil
 }
 
-// clearObjects removes a page of a bucket type's objects, beginning at the key of storage from. It returns the last key of
-// storage that it has removed, or nil if it has found no object.
+// clearObjects removes a page of a bucket type's objects. The argument from is the storage key at which to begin. It returns
+// the last storage key that it has removed, or nil if it has found no object.
 func (p *partition) clearObjects(name string, from []byte) (last []byte, _ error) {
 	lower, upper := storage.TypeRange(uint32(p.id), []byte(name))
 	page, _, err := p.batch.Collect(records.Clamp(from, lower, upper), upper, p.batch.Limit(records.ShortPage), false)

@@ -11,10 +11,10 @@ import (
 	"github.com/ringd/ringd/vnode/batch"
 )
 
-// Sparse trees become dense again when a member of an earlier release joins the cluster, which switches Installed.SparseTrees
-// off. Such a member can't wait for a scan, because it gives up an exchange when it is told to ask again. Each vnode begins
-// the conversion at its next request. The executor then scans one page whenever a batch has become durable. Each page makes a
-// new batch, so the conversion keeps itself going.
+// A dense hash tree stores an entry for every key; a sparse one scans the objects instead. A member of an earlier release
+// can't wait for such a scan, because it gives up an exchange when told to ask again. So when it joins,
+// Installed.SparseTrees goes off, and each vnode begins to make its trees dense at its next request. The executor converts
+// one page whenever a batch has become durable. Each page makes a new batch, so the conversion keeps itself going.
 
 // queueForDense adds a vnode to those whose trees are to become dense, unless it is among them.
 func (x *Executor) queueForDense(p *partition) {
@@ -34,7 +34,7 @@ func (x *Executor) continueDense() {
 		if isDone, err := p.makeDense(1); err != nil {
 			p.notice(NoticeReadFailed, err.Error())
 		} else if !isDone {
-			p.trees.TouchRoots() // makes sure that the step has a batch, whose sync triggers the next page
+			p.trees.TouchRoots() // write something, because only the sync of a batch triggers the next page
 			break
 		}
 	}
@@ -77,8 +77,8 @@ func (x *Executor) stepDurably(now time.Time, e Event, engine storage.Engine, no
 	return err
 }
 
-// densePage is the event with which MakeTreesDense asks for the next entries of a partition to be written. The step sets
-// isLast and err.
+// densePage is the event with which MakeTreesDense asks for the next tree entries of a partition to be written.
+// Executor.Step reports the result in isLast and err.
 type densePage struct {
 	partition ring.PartitionID
 	isLast    bool

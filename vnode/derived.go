@@ -33,8 +33,8 @@ func (p *partition) followSave(k replica.Key, before, after causal.Object, known
 	return p.index(k, before, after, known)
 }
 
-// followFill updates the derived data of an object that a move stores without a merge (see fill.go). It logs nothing,
-// because a vnode has no change log before it has its slot.
+// followFill updates the derived data of an object that was bulk-loaded during a handoff (see fill.go). It logs no change,
+// because a vnode has no change log before it becomes an owner.
 func (p *partition) followFill(k replica.Key, o causal.Object) error {
 	return p.index(k, causal.Object{}, o, nil)
 }
@@ -99,8 +99,8 @@ func (p *partition) followRemoval(s records.Stored) {
 	p.batch.Delete(records.GraveKey(p.id, s.Key))
 }
 
-// followDamagedRemoval updates the derived data of a corrupt record that is removed. Only the record could tell its
-// entries in the expiry index and in the secondary indexes, so these entries stay.
+// followDamagedRemoval updates the derived data of a corrupt record that is removed. The key's entries in the expiry index
+// and in the secondary indexes stay, because finding them would need the record's contents.
 func (p *partition) followDamagedRemoval(k replica.Key) error {
 	if class := p.view.Types[k.Type].Class; class > 0 {
 		if err := p.trees.RemoveDamaged(class, k); err != nil {
@@ -137,9 +137,9 @@ func (p *partition) changeExpiry(k replica.Key, old, next int64) {
 	}
 }
 
-// loseData makes the vnode forget which writes it has merged, because some of its records are gone. Otherwise the vnode
-// would take the lost writes for deleted, and reject them when other owners send them again. The vnode keeps its promises
-// for strict keys.
+// loseData makes the vnode forget which writes it has merged, because some of its records are gone. If it still counted the
+// lost writes as merged, it would take them for deleted, and reject them when other owners send them again. The vnode keeps
+// its Paxos promises for strict (linearizable) keys.
 func (p *partition) loseData() {
 	p.history.RetireActors()
 	promises := p.history.Seen().Promises()
@@ -173,7 +173,7 @@ func (p *partition) loseRecords(class int, lost []replica.Key) {
 		p.notice(NoticeReadFailed, detail)
 		p.loseData()
 	}
-	// A vnode that has lost a strict key must not vote until it has the key's state back.
+	// A vnode that has lost a strict (linearizable) key must not vote in Paxos until it has the key's state back.
 	if slices.ContainsFunc(lost, func(k replica.Key) bool {
 		t := p.view.Types[k.Type]
 		return t.IsStrict && len(p.view.OwnersOf(p.id, class)) > 1 || p.ownership.isSoleOwner(t)
@@ -194,7 +194,7 @@ func (p *partition) actOnLoss(err error) error {
 }
 
 // distrustTrees deals with sparse trees that contradict the stored records. The vnode can't tell which keys are affected, so
-// it forgets what it has seen, and builds the trees anew.
+// it forgets which writes it has merged, and builds the trees anew.
 func (p *partition) distrustTrees(loss *tree.Loss) {
 	p.notice(NoticeReadFailed, loss.Detail)
 	p.loseData()
@@ -236,7 +236,7 @@ func (p *partition) forgetSurplus() {
 		}
 	}
 	p.counters.forget()
-	// If seen covered the dropped writes, they would look deleted when a recovery returns the earlier slot.
+	// Take the dropped writes out of the vector seen, or they would look deleted if a recovery gave the earlier slot back.
 	seen := classes.SeenAt(slot, p.history.Seen())
 	imported := classes.ImportsAt(slot, p.history.Imported())
 	p.forgetSeen()
@@ -256,16 +256,16 @@ func (p *partition) forgetType(name string) {
 	p.history.ForgetPasts()
 }
 
-// forgetSeen makes the vnode forget which writes it has merged as an owner. The change logs go too, because seen has to
-// cover the dots of their entries.
+// forgetSeen makes the vnode forget which writes it has merged as an owner (the vector seen). It also drops the change logs,
+// because a log may only list writes that this vector covers.
 func (p *partition) forgetSeen() {
 	p.history.ForgetImported(func(replica.Imported) bool { return true })
 	p.logs.DropAll()
 	p.history.Forget(history.Owner)
 }
 
-// loseSeen deals with a corrupt record of seen. For most writes an empty seen does no harm, because the vnode just merges
-// them again. But seen also held the promises for strict keys and the marks of drops, which other owners have to return.
+// loseSeen deals with a corrupt record of the vector seen. An empty vector mostly does no harm: the vnode just merges writes
+// again. But it also held Paxos promises and the marks of bucket drops, which the vnode must get back from other owners.
 func (p *partition) loseSeen(as history.Side) {
 	p.logs.DropAll()
 	if as == history.Owner && (p.ownership.strictOwners() > 1 || p.ownership.mayRefuteDropped()) {
@@ -273,8 +273,8 @@ func (p *partition) loseSeen(as history.Side) {
 	}
 }
 
-// loseActor deals with the corrupt record of an actor. The vnode can take a new actor, but its seen may now lack the dots
-// of the former one.
+// loseActor deals with the corrupt record of an actor. The vnode can take a new actor, but its vector seen may no longer
+// cover the writes of the former actor.
 func (p *partition) loseActor(as history.Side, class int) {
 	p.logs.DropAll()
 	p.history.DeleteActor(as, class)

@@ -8,9 +8,9 @@ import (
 	"github.com/ringd/ringd/vnode/internal/view"
 )
 
-// dropBucket removes the values of a page of keys, and leaves no tombstones (see handoff.Drop). If seen covers a key's
-// context, the key's record goes too. Otherwise the record keeps the context, so that the vnode rejects late copies of the
-// values, until reap removes it.
+// dropBucket removes the values of a page of keys, and leaves no tombstones (see handoff.Drop). If the vnode's vector seen
+// covers a key's context, the key's record goes too. Otherwise a record with only the context stays until reap removes it,
+// so that the vnode rejects the values if they arrive again.
 func (p *partition) dropBucket(m replica.DropBucket) error {
 	if err := p.checkMayDrop(m.From.Type); err != nil {
 		return err

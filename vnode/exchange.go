@@ -25,7 +25,7 @@ const (
 	headsMax = 1000
 )
 
-// status says what the vnode has seen, and whether it is complete.
+// status answers with the writes that the vnode has merged, and says whether it still lacks data after a loss.
 func (p *partition) status() error {
 	roots, err := p.trees.Roots()
 	if err != nil {
@@ -87,11 +87,10 @@ func (p *partition) addSeen(m replica.AddSeen) error {
 	}
 	closed := time.UnixMilli(m.Closed)
 	if p.ownership.isIncomplete || (p.ownership.slot.arrival != 0 && !p.ownership.slot.hasArrived) {
-		// To close a time is to refuse exactly-once requests whose ids were drawn up to then (see once.go).
-		// This vnode must refuse every request whose id the owners may have forgotten. Its own closed time may be
-		// too early for that: the former owner of the slot, or this vnode before it lost its data, may have closed
-		// a later one. Owners only forget ids up to a time that all of them have closed, m.From included. So it is
-		// enough to close the time that m.From had closed.
+		// Refuse exactly-once requests whose ids were drawn up to the time closed (see once.go). This vnode must refuse every
+		// request whose id the owners may have forgotten. Its own cutoff may be too early for that: the former owner of the
+		// slot, or this vnode before it lost its data, may have had a later one. Owners forget only ids that are older than the
+		// cutoffs of all of them, m.From included. So it is enough to adopt the cutoff of m.From.
 		p.history.CloseUpTo(closed)
 	}
 	p.history.NotePeer(m.From, history.Peer{

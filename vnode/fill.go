@@ -8,11 +8,11 @@ import (
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
-// A move brings its objects in the order of their keys, mostly into a range where the vnode has nothing. The vnode then
-// *fills* that range (storage.Batch.Fill), which is faster than a normal batch, but not atomic. A crash may leave the objects
-// without their index entries, the roots of the hash trees, and the move's *cursor*, which is the last key received. No
-// comparison would ever find such an object. So a vnode only fills ranges after its cursor, and at its next start it indexes
-// all objects after the cursor.
+// When a slot moves to this member, the objects arrive in key order, mostly in a range where the vnode has nothing. The
+// vnode *fills* such a range: it bulk-loads it with storage.Batch.Fill, which is fast but not atomic. A crash may keep the
+// objects but lose their index entries, the roots of the hash trees, and the *cursor* (the last key received). No comparison
+// would find these objects. So the vnode fills only ranges after the cursor, and at its next start it indexes all objects
+// after the cursor.
 
 // afterCursor returns the range of the records after the last key that the move has brought so far.
 func (o *ownership) afterCursor() (lower, upper []byte) {
@@ -33,8 +33,8 @@ func (o *ownership) advanceCursor(k replica.Key) {
 	}
 }
 
-// fill stores the objects of a move and answers the request, if the vnode has nothing to merge them with. It reports whether
-// it did so. The first call for a request may return errFetching.
+// fill bulk-loads the objects of a moving slot and answers the request, if the vnode has nothing to merge them with. It
+// reports whether it did so. The first call for a request may return errFetching.
 func (p *partition) fill(m replica.Transfer) (bool, error) {
 	if m.Move == 0 || len(m.Items) == 0 || !p.mayFill(m.Items[0].Key) {
 		return false, nil
@@ -60,9 +60,9 @@ func (p *partition) fill(m replica.Transfer) (bool, error) {
 	return true, nil
 }
 
-// mayFill reports whether the vnode may fill a range that begins with k. The range must lie after the cursor of a move that
-// began without objects, because indexFilled repairs no other ranges. Seen must be empty too, as it is until the move's first
-// comparison. Otherwise seen might show that an arriving value was deleted.
+// mayFill reports whether the vnode may bulk-load a range that begins with k. The vnode must have had no objects when the move
+// began, and k must lie after the cursor: indexFilled repairs no other range after a crash. The vector seen must be empty too,
+// as it is until the move's first comparison, because a bulk load does not check it for values that were already deleted.
 func (p *partition) mayFill(k replica.Key) bool {
 	return p.ownership.slot.isFilling() && p.ownership.isAfterCursor(k) && len(p.history.Seen())+len(p.history.Imported()) == 0 && p.view.CheckRoom(false) == nil
 }

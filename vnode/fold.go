@@ -24,7 +24,7 @@ func (p *partition) awaitsFolding(k replica.Key, o causal.Object) bool {
 // reapFolded folds or removes an object for which awaitsFolding holds.
 func (p *partition) reapFolded(class int, s records.Stored) (isRemoved bool, _ error) {
 	if p.ownership.slot.isCopy {
-		return false, nil // the owners remove increments from copies, too
+		return false, nil // this member is no owner (n=all); the owners remove its increments for it
 	}
 	if s.Key == foldedKey(s.Key) {
 		if s.Object.Live() {

@@ -100,9 +100,9 @@ func (p *partition) storeHint(m replica.Store) error {
 	return nil
 }
 
-// withReplaced adds to the context of o the dots of hinted values that the coordinator knows to be replaced. The
-// coordinator that sent o had merged every write that seen covers. A hint may have a value that was replaced so long
-// ago that the context of o no longer covers it (see history.History.ShortenContext).
+// withReplaced adds to the context of o the dots of hinted values that the coordinator knows to be replaced. The vector seen
+// covers the writes that the coordinator had merged when it sent o. The context of o is not enough: it may no longer cover a
+// value that was replaced long ago (see history.History.ShortenContext).
 func (p *partition) withReplaced(k replica.Key, o causal.Object, seen causal.Vector) (causal.Object, error) {
 	if len(seen) == 0 {
 		return o, nil

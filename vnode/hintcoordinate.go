@@ -64,9 +64,9 @@ func (p *partition) coordinateHint(m replica.Coordinate) error {
 	return nil
 }
 
-// classOfHint returns the class of a write. The class normally follows from the number of slots in the request, so the vnode
-// need not know the bucket type. That fails while the partition waits for new slots, because the request then has fewer slots
-// than its type.
+// classOfHint returns the class of a write, which depends on its bucket type's n. Normally n is m.Slots, so the vnode need
+// not know the type. But after the number of replicas was raised, m.Slots may be below n until the partition has its new
+// owners. The vnode then looks the type up.
 func (p *partition) classOfHint(m replica.Coordinate) (int, error) {
 	if len(p.view.Ring.Owners(p.id)) < p.view.Ring.Replicas() {
 		return p.view.Types[m.Write.Key.Type].Class, p.view.CheckType(m.Write.Key.Type)

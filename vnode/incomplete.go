@@ -66,9 +66,9 @@ func (o *ownership) checkComplete() error {
 	}
 }
 
-// hasEnoughSources reports whether the vnode was compared with enough complete owners to have every acknowledged write again.
-// That must hold even for a write whose quorum included this vnode. A copy needs only one complete owner, because a copy is
-// never part of a quorum.
+// hasEnoughSources reports whether the vnode was compared with enough complete owners to have every acknowledged write
+// again, even a write whose quorum included this vnode. A member that holds a type with n=all without being an owner is
+// never part of a quorum, so one complete owner is enough for it.
 func (o *ownership) hasEnoughSources() bool {
 	if o.slot.isCopy {
 		return slices.Contains(slices.Collect(maps.Values(o.sources)), true)
@@ -79,9 +79,9 @@ func (o *ownership) hasEnoughSources() bool {
 	return o.isEnough(o.sources, replica.AllSources) && o.hasAllVoters() && !o.isSoleOwnerOfAny()
 }
 
-// isSoleOwner reports whether t is a strict type that is shared with other sites, and that only this vnode holds. If the vnode
-// loses keys of such a type, it stays incomplete until an operator accepts the loss. Otherwise the mirrors would take the lost
-// keys for deleted. And if this site is itself a mirror, it would seem complete.
+// isSoleOwner reports whether t is a strict (linearizable) type that is shared with other sites, and has no other owner here.
+// If the vnode loses keys of such a type, it stays incomplete until an operator accepts the loss. If it went on serving, the
+// sites that mirror the type would take the lost keys for deleted; at a mirror, readers would not notice that keys are missing.
 func (o *ownership) isSoleOwner(t view.Type) bool {
 	return t.IsStrict && t.IsShared && slices.Equal(o.view.OwnersOf(o.id, t.Class), []ring.MemberID{o.view.Self})
 }
@@ -90,10 +90,10 @@ func (o *ownership) isSoleOwnerOfAny() bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(o.view.Types)), o.isSoleOwner)
 }
 
-// hasAllVoters reports whether the vnode was compared with every other owner of the strict keys that it holds. Any of these
-// owners may still rely on a promise or a vote that this vnode has lost. That owner has the same promise or state itself, so
-// the comparison brings it back. A rebuild does not need this check, because the owners refuse messages of rings from before
-// the rebuild.
+// hasAllVoters reports whether the vnode was compared with every other owner of its strict (linearizable) keys. Any of these
+// owners may still rely on a Paxos promise or vote that this vnode has lost. That owner stores the same promise or state, so
+// the comparison brings it back. A rebuilt slot needs no such check, because the owners refuse messages that were sent with
+// a ring from before the rebuild.
 //
 // Comparisons from before the last change of owners don't count. An owner that was removed since may rely on the lost vote,
 // and may have collected further votes after such a comparison.
@@ -107,7 +107,7 @@ func (o *ownership) hasAllVoters() bool {
 	return true
 }
 
-// isEnough reports whether the set members includes replica.SourcesNeeded other owners of each class held here.
+// isEnough reports whether the map members has replica.SourcesNeeded(n) other owners, for each n of which this vnode holds keys.
 //
 // Limit is normally replica.AllSources. If a person has accepted that the data of some owners is lost, limit is how
 // many other owners of the partition are left. The number does not say which owners were lost. So for each class,
@@ -132,8 +132,8 @@ func (o *ownership) isEnough(members map[ring.MemberID]bool, limit int) bool {
 	return true
 }
 
-// loss reports whether the vnode has lost data, and whether it can get the data back. The loss is stuck if the vnode
-// was compared with all other owners, and too few of them were complete. A copy is never stuck.
+// loss reports whether the vnode has lost data, and whether it can get the data back. The loss is stuck if the vnode was
+// compared with all other owners, and too few of them were complete. A non-owner that holds a type with n=all is never stuck.
 func (o *ownership) loss() replica.Loss {
 	if !o.isIncomplete {
 		return replica.LossNone
@@ -165,8 +165,8 @@ func (o *ownership) acceptLoss() replica.Loss {
 // left is the store with the remains of the partition. Objects and hints stay. Records that describe the partition as a
 // whole, such as seen, are removed.
 //
-// Agreed is the agreed state, and self the member. If self is an owner, the vnode is incomplete. The caller must then
-// repair the indexes with replica.CheckTree before the vnode is compared with other owners.
+// The argument self is this member's id. If self is an owner in the agreed state, Lose marks the vnode as incomplete. The
+// caller must then repair the indexes with replica.CheckTree before the vnode is compared with other owners.
 func Lose(b *storage.Batch, left storage.Reader, id ring.PartitionID, self ring.MemberID, agreed Installed) error {
 	for _, derived := range storage.DerivedRanges(uint32(id)) {
 		b.DeleteRange(derived.Lower, derived.Upper)

@@ -40,7 +40,7 @@ func (p *partition) beginArrival(change SlotChange, move uint64) error {
 		case !hasObjects:
 			change.NothingToKeep()
 		case p.ownership.slot == SlotStatus{}:
-			// The vnode may have lost its status, and the indexes with it (see Lose).
+			// Objects but no slot status: the status may have been lost, and the indexes with it (see Lose). Rebuild them.
 			if err := p.reindex(); err != nil {
 				return err
 			}

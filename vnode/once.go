@@ -36,20 +36,20 @@ func (p *partition) checkNotExpired(w replica.Write) error {
 	case drawn.After(p.history.ClosedUpTo()):
 		return nil
 	case drawn.After(now.Add(-window)):
-		// The clock was ahead when this vnode closed the time. The other owners have not closed it yet, and may take
-		// the request.
+		// This vnode's clock was ahead when it set its cutoff (ClosedUpTo). The other owners have an earlier cutoff, so they may
+		// still take the request.
 		return replica.Errorf(replica.KindNotOwner, "member %v can't take requests that are to have their effect once before its clock reaches %v, which it has reached before", p.view.Self, p.history.ClosedUpTo().Add(window).UTC())
 	default:
 		return replica.Invalid("request_id", "has expired: it was drawn %v ago, and ids are remembered for %v (once_window). Nothing was done now; whether an earlier attempt was carried out, nobody can tell", now.Sub(drawn).Round(time.Second), window)
 	}
 }
 
-// resendAfterMin is the age from which a vnode assumes that the client of an at-least-once request may have sent it twice.
-// Clients wait longer than that before they resend. A younger write therefore need not keep newer siblings (see write).
+// resendAfterMin is the age from which a vnode assumes that an at-least-once request may have been sent twice. Clients wait
+// longer before they resend. So a younger write is no repetition, and may replace all siblings (see partition.write).
 const resendAfterMin = 50 * time.Millisecond
 
-// mayBeVoid reports whether a merge may drop the value of w, because another attempt of its request was applied and replaced.
-// That is so for an exactly-once write, and for a write that comes so late that its client may have resent it.
+// mayBeVoid reports whether w may repeat an attempt whose value was already overwritten; a merge would then drop w's value.
+// That is possible for an exactly-once write, and for a write that comes so late that its client may have resent it.
 func (p *partition) mayBeVoid(w *replica.Write) bool {
 	if w.Once {
 		return true

@@ -38,7 +38,7 @@ type ownership struct {
 	sources map[ring.MemberID]bool
 }
 
-// beginLife begins a new life with the given random number.
+// beginLife sets o.life to a new random number, which invalidates the results of earlier comparisons.
 func (o *ownership) beginLife(life uint64) { o.life = life }
 
 // reset forgets the status of the slot and any loss of data, in memory and on disk.
@@ -90,7 +90,7 @@ func (o *ownership) ownsNothing() bool {
 	return role.ownsNothing()
 }
 
-// admit returns an error if the vnode may not handle a request, either for a slot or for a copy.
+// admit returns an error if the vnode may handle a request neither as an owner, nor as a non-owner that holds a type with n=all.
 func (o *ownership) admit(env *replica.Envelope) error {
 	role := o.role()
 	switch o.slot.Admit(&role, env.From, env.Message) {
@@ -197,14 +197,14 @@ func decodeSlotStatus(record []byte) (SlotStatus, error) {
 	return s, nil
 }
 
-// mayRefuteDropped reports whether this vnode's seen could be the only evidence of a drop that another owner has missed. That
-// is possible if the partition has enough owners, and the vnode owns a slot or is about to serve one.
+// mayRefuteDropped reports whether an owner that missed a bucket drop could depend on this vnode's vector seen to learn of
+// it. That is possible if the partition has enough owners, and the vnode owns a slot or is about to serve one.
 func (o *ownership) mayRefuteDropped() bool {
 	isAboutTo := o.slot.hasArrived && o.view.Moves[o.id].To == o.view.Self
 	return (o.role().IsOwner || isAboutTo) && len(o.view.Ring.Owners(o.id)) >= history.MissableOwners
 }
 
-// refutesDropped reports whether reads depend on this vnode's seen, because another owner may have missed a drop.
+// refutesDropped reports whether reads need this vnode's vector seen to hide the values of an owner that missed a bucket drop.
 func (o *ownership) refutesDropped() bool {
 	return o.mayRefuteDropped() && o.history.HasUnsettledDrops()
 }

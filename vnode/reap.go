@@ -19,7 +19,7 @@ import (
 //
 // Neither step happens while a change feed or another site needs the tombstone (see view.View.IsRetained).
 //
-// No owner relies on a copy (n=all). So only the first of these conditions applies to a vnode that holds a copy.
+// Only the first condition applies to a member that holds a type with n=all without being an owner: no owner relies on it.
 //
 // Reap also adds old exactly-once increments to the sums of their counters.
 //
@@ -108,8 +108,8 @@ func (p *partition) reapKey(k replica.Key, answer *replica.ReapAnswer) error {
 	}
 	seen := p.history.Known(k)
 	if !p.view.IsForgettable(k, s.Object, seen) {
-		// The tree must have the key's entry as long as seen does not cover the deletion. The entry is missing if the
-		// vnode removed it earlier, and then emptied seen because it lost data. checkObject puts it back.
+		// The tree must have the key's entry until the vector seen covers the deletion. The entry is missing if the vnode
+		// removed it earlier, and later cleared that vector after a loss of data. checkObject puts the entry back.
 		if _, err := p.checkObject(k, s.Object, seen); err != nil {
 			return err
 		}
@@ -217,9 +217,8 @@ type feedReap struct {
 	isSkipped bool
 }
 
-// tendFeeds begins a round of reap. It trims the change logs, and finds the bucket types that the round can skip. A type with
-// a feed may have very many retained tombstones. It is skipped if none of them has stopped being retained since the last
-// round.
+// tendFeeds begins a round of reap. It trims the change logs, and finds the bucket types that the round can skip. A feed may
+// retain very many tombstones, so the round skips a type if its feed has released none of them since the last round.
 func (p *partition) tendFeeds() error {
 	last := p.feedReaps
 	p.feedReaps = make(map[string]*feedReap)

@@ -24,9 +24,9 @@ func (p *partition) newSibling(as history.Side, class int, before causal.Object,
 	return s, kept, err
 }
 
-// needsMajority reports whether a majority of the owners has to confirm the object before, because the write builds on its
-// value. Other owners may have removed that value, prolonged it, or let it expire. A counter without an expiry needs no
-// majority, because its tombstones record the removed amounts.
+// needsMajority reports whether the write builds on a stored value that a majority of the owners has to confirm first. Other
+// owners may have removed that value, extended its expiry, or let it expire. A counter without an expiry needs no majority,
+// because its tombstones record the removed amounts.
 func needsMajority(before causal.Object, w *replica.Write) bool {
 	return w.Change.Accumulates() && !w.Delete && slices.ContainsFunc(before.Siblings, func(s causal.Sibling) bool {
 		return !s.Tombstone && (w.Change == crdt.Observe || w.Expiry != 0 || s.Expiry != 0)

@@ -7,8 +7,8 @@ import (
 	"github.com/ringd/ringd/register"
 )
 
-// The record of a deleted strict key can be removed once seen alone is enough to reject the key's old states. That takes three
-// steps:
+// The record of a deleted strict (linearizable) key can be removed once the vnode's vector "seen" is enough to reject the
+// key's old states. That takes three steps:
 //
 //  1. An owner *closes* the record's term: it promises, for all strict keys of the class, to accept nothing up to the
 //     end of that term. The promise is an entry of seen, so exchanges spread it to the other owners.
@@ -34,7 +34,7 @@ func (s *strict) closeTerms(window time.Duration) {
 	s.toClose = nil
 }
 
-// noteMergedTerms records in seen up to which term the vnode has merged all states (step 2 above). The vnode must be complete.
+// noteMergedTerms records the last term whose states the vnode has all merged (step 2 above). Don't call it while incomplete.
 func (s *strict) noteMergedTerms(role Role, life uint64) {
 	if !role.IsOwner {
 		return
