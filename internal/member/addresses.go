@@ -11,9 +11,8 @@ import (
 	"github.com/ringd/ringd/internal/member/ports"
 )
 
-// advertisedWithin is how long a member waits for the name in --advertise. It is short, because the
-// member can start without that address, and some orchestrators publish a member's name only once the
-// member is ready.
+// advertisedWithin is how long a member waits for DNS to resolve the name in --advertise. It is short, because the member can
+// start without that address, and some orchestrators publish a member's name only once the member is ready.
 const advertisedWithin = 3 * time.Second
 
 // reachable returns the addresses at which other hosts reach this member. These are the addresses of its

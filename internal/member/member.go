@@ -53,7 +53,7 @@ type Member struct {
 	keeper  *keeper.Keeper
 	client  *client.Client
 
-	// unawaited has an element for each write under way whose client waits for no answer.
+	// unawaited is a semaphore with one element for each running write whose client does not wait for the answer.
 	unawaited chan struct{}
 
 	// stops has the stop functions of the features that were started.

@@ -31,7 +31,7 @@ func (m *Member) ready() (string, error) {
 func (m *Member) checkReach(agreed *state.State) error {
 	t := agreed.BucketTypes[replica.DefaultBucketType]
 	if agreed.Ring.Short() > 0 {
-		t.N = agreed.Ring.FirstReplicas() // the new replicas are not needed everywhere yet
+		t.N = agreed.Ring.FirstReplicas() // N is being raised, and some partitions still have the old number
 	}
 	needed := max(1, min(t.R.Resolve(t.N), t.W.Resolve(t.N)))
 	reached, all := 0, 0
@@ -47,7 +47,7 @@ func (m *Member) checkReach(agreed *state.State) error {
 		}
 	}
 	if !m.node.Committed() && !m.isGateway() {
-		// This member has to reach at least one other. Until then, it can't know whether its data directory is an old copy.
+		// Require at least one other member. Alone, this member can't tell whether its data directory is an outdated copy.
 		needed = max(needed, min(2, all))
 	}
 	if reached < needed {

@@ -22,8 +22,8 @@ const auditFile = "audit.log"
 // port can act as a member.
 func (c *Config) RequiresTLS() bool { return !c.TLS.IsZero() && !c.TLSTransition }
 
-// exposed reports whether other hosts can reach the member although Insecure is not set. Such a member may run only while
-// accounts are on.
+// exposed reports whether the member listens on an address that other hosts can reach, and Insecure is not set. Such a member
+// may run only while accounts are on.
 func (c *Config) exposed() bool {
 	for _, a := range c.listened() {
 		if host, _, _ := net.SplitHostPort(a.addr); !loopback(host) {

@@ -17,21 +17,21 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// services is the part of a member that takes calls. Every member takes them, also one that runs no service.
+// services is the part of a member that accepts calls of services. Even a member that runs no service accepts and forwards them.
 type services struct {
 	*foundation
 	own []*entity.Definition
 	// host is nil while the member starts or stops.
 	host atomic.Pointer[entity.Host]
-	// lastPlacement is that of the agreed state which the last call has found.
+	// lastPlacement caches which members run which services. It is computed again when the agreed state has changed.
 	lastPlacement atomic.Pointer[entity.Placement]
 	// forwarding counts the calls that wait for other members.
 	forwarding atomic.Int32
 	restores   entity.Restores
 }
 
-// forwardingMax bounds services.forwarding. Calls may take long, and must leave room in the streams between members for
-// the reads and writes of their entities.
+// forwardingMax bounds the service calls that wait for other members. Such calls may take long. They must not fill the streams
+// between members, which their handlers need for reads and writes.
 const forwardingMax = 4096
 
 var errForwardingFull = &replica.Error{
@@ -123,7 +123,7 @@ func (s *services) isFirstFor(call replica.Call) bool {
 func (s *services) ReachesMajority(bucketType string, p ring.PartitionID) bool {
 	agreed, up := s.node.State(), 0
 	n := agreed.BucketTypes[bucketType].N
-	if n == 0 || !agreed.Ring.HasOwners() { // a member with a newer state has passed the call on
+	if n == 0 || !agreed.Ring.HasOwners() { // the call came from a member with a newer agreed state
 		return false
 	}
 	owners := agreed.Ring.FirstOwners(p, n)
@@ -155,7 +155,7 @@ func (s *services) Call(ctx context.Context, call replica.Call) (none replica.Ca
 	if _, err := c.WithOwners(ctx, s.node.State()); err != nil {
 		return none, err
 	}
-	if !s.placement().Has(call.Service) { // its member may have started a moment ago
+	if !s.placement().Has(call.Service) { // a member that runs the service may have just started
 		if err := s.node.Refresh(ctx); err != nil {
 			return none, replica.Errorf(replica.KindUnavailable, "no member runs a service %.64q as far as is known here, and the leader could not be asked: %v", call.Service, err)
 		}
@@ -219,8 +219,8 @@ func (s *services) errUnanswered(by ring.MemberID, cause error) error {
 	return &replica.Error{Kind: replica.KindUnknown, MaybeApplied: true, Message: fmt.Sprintf("member %s has not answered the call: %v", s.node.NameOf(by), cause)}
 }
 
-// runForwarded carries out a call that another member has passed on, and returns the answer to its message. The call is not
-// passed on again, even if this member would have chosen another one.
+// runForwarded carries out a call that another member has forwarded, and returns the answer to send back. It never forwards the
+// call again, even if this member would have chosen another member to run it.
 func (s *services) runForwarded(env replica.Envelope, call replica.Call) replica.Message {
 	if n := s.node.State().Ring.Partitions(); env.Deadline.IsZero() || int(env.Partition) >= n {
 		return replica.Failure{Err: replica.Errorf(replica.KindInvalid, "a call needs a deadline, and a partition below %d", n)}

@@ -76,8 +76,8 @@ func (m *Member) openHost(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	// The certificates are read before the data directory is opened, so that a new directory does not keep a name that the
-	// certificate lacks.
+	// Read the certificates before opening the data directory. A new directory stores the member's name permanently, so the name
+	// must first be checked against the certificate.
 	source, err := m.config.readCertificates()
 	if err != nil {
 		return err
@@ -116,8 +116,8 @@ func (m *Member) openPorts(ctx context.Context) error {
 	return nil
 }
 
-// enterCluster has the member begin a cluster, join one or return to its own. It reports whether the agreed state has
-// counted this start.
+// enterCluster has the member begin a cluster, join one or return to its own. It reports whether this start of the member was
+// recorded in the agreed state in time.
 func (m *Member) enterCluster(ctx context.Context) (proven bool, _ error) {
 	if err := m.node.Start(ctx); err != nil {
 		return false, err
@@ -142,8 +142,8 @@ func (m *Member) enterCluster(ctx context.Context) (proven bool, _ error) {
 	return proven, nil
 }
 
-// openToRequests makes the coordinator and the keeper. A storage member first opens its store, and starts the vnodes on it.
-// Proven says that the agreed state has counted this start.
+// openToRequests makes the coordinator and the keeper. A storage member first opens its store, and starts the vnodes on it. The
+// argument proven says that this start of the member was recorded in the agreed state.
 //
 // A gateway has no store and no vnodes, and begins no repairs by itself. It has a keeper only so that a person can compare
 // other members through it (ringctl verify).

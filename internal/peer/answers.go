@@ -68,8 +68,8 @@ func (s *session) Answer(env replica.Envelope) {
 	}
 }
 
-// isTooMuch reports whether an answer has to be refused because too many bytes wait to be sent. waiting counts the
-// bytes of all the session's answers, and inQueue those in the queue that this answer would join. The answer to a write
+// isTooMuch reports whether an answer has to be refused because too many bytes wait to be sent. The argument waiting is the size
+// of all the session's unsent answers, and inQueue is the size of the queue that this answer would join. The answer to a write
 // is small, and is never refused.
 func (s *session) isTooMuch(it *item, waiting, inQueue int) bool {
 	const smallBytes = 1 << 10 // a refusal would save little

@@ -29,8 +29,8 @@ type queue struct {
 func (q *queue) len() int { return len(q.items) - q.head }
 
 func (q *queue) push(it item) {
-	// Move the items to the front before the slice would grow. Otherwise a queue that never runs empty would grow
-	// forever.
+	// Reuse the space of removed items before append grows the slice. Without this, the slice of a queue that is never empty would
+	// grow forever.
 	if len(q.items) == cap(q.items) && q.head > len(q.items)/2 {
 		n := copy(q.items, q.items[q.head:])
 		clear(q.items[n:])
@@ -80,8 +80,8 @@ func (q *queue) drop(gone func(*item) bool) []item {
 
 func all(*item) bool { return true }
 
-// backlog holds the items that wait for one stream. Large items have a queue of their own, so that small ones can
-// overtake them. Requests of comparisons and moves must keep their order, so they all wait in next.
+// backlog holds the items that wait for one stream. Large items have a queue of their own, so that small ones can overtake them.
+// Bulk requests (anti-entropy and handoff) must keep their order, so even large ones wait in the queue next.
 type backlog struct {
 	next, large queue
 	quota       *quota // counts their bytes
@@ -103,8 +103,8 @@ func (b *backlog) push(it item) {
 	b.quota.add(it.Bytes)
 }
 
-// take moves items from b.next to buf: at least one, and as many as fit into frameBytes. If large is set, it also moves
-// one item from b.large.
+// take moves items from b.next to buf: at least one, and as many as fit into frameBytes. If the argument large is true, it also
+// moves one item from b.large.
 func (b *backlog) take(buf []item, frameBytes int, large bool) []item {
 	before := b.bytes()
 	for q, bytes := &b.next, 0; q.len() > 0; {

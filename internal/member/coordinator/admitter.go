@@ -21,12 +21,12 @@ import (
 type Admitter struct {
 	config  admission.Config
 	metrics *metrics.Set
-	// verdicts counts the decisions. lag is how long work has lately waited for its turn, as a time.Duration.
+	// verdicts counts the decisions. lag is the recent queueing delay in this member, as a time.Duration.
 	verdicts [admission.Classes][admission.Verdicts]atomic.Uint64
 	lag      atomic.Int64
 	// full says whether requests had to wait, or were refused, when the load was last measured.
 	full atomic.Bool
-	// rated says whether any bucket type has a rate.
+	// rated says whether any bucket type has a rate limit.
 	rated atomic.Bool
 	// arrived has an element if a request has arrived since awaitRequests last took one.
 	arrived chan struct{} // of capacity 1
@@ -39,7 +39,7 @@ type Admitter struct {
 }
 
 const (
-	// lagEvery is the time between two measurements of how long work waits for its turn.
+	// lagEvery is the time between two measurements of the queueing delay.
 	lagEvery = 10 * time.Millisecond
 	// measureEvery is the time between two adjustments of the limit of requests under way. It is short, so that
 	// only few requests can pile up before the limit falls.
@@ -100,8 +100,8 @@ func (a *Admitter) takeRate(bucketType string) (retryAfter time.Duration, ok boo
 	return rate.RetryAfter(), false
 }
 
-// AdmitWithoutRate is like Admit, but ignores the request rate of the bucket type. It is for writes that another member
-// forwards, because that member has already applied the rate.
+// AdmitWithoutRate is like Admit, but ignores the rate limit of the bucket type. It is for writes that another member forwards,
+// because that member has already applied the limit.
 func (a *Admitter) AdmitWithoutRate(c admission.Class, r request.Applicant) {
 	a.mu.Lock()
 	verdict := a.mu.gate.Arrive(clock.Now(), c, r)
@@ -167,7 +167,7 @@ var refusals = [admission.Verdicts]string{
 	admission.RefusedRate: "the bucket type's request_rate is used up at this member",
 }
 
-// Follow takes the rates of bucket types from the agreed state.
+// Follow takes the rate limits of bucket types from the agreed state.
 func (a *Admitter) Follow(agreed *state.State) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -237,7 +237,7 @@ func (a *Admitter) awaitRequests(ctx context.Context) bool {
 	return true
 }
 
-// measure adjusts the limit. Delay is how long work has waited since the last call, on average.
+// measure adjusts the limit of requests under way. The argument delay is the average queueing delay since the last call.
 func (a *Admitter) measure(delay time.Duration) {
 	a.lag.Store(int64(delay))
 	a.mu.Lock()

@@ -13,7 +13,7 @@ func (c *Coordinator) withAdvice(e *replica.Error, v quorum.View) *replica.Error
 	if e.Got >= e.Needed || e.Lasting || e.Kind != replica.KindUnknown && e.Kind != replica.KindUnavailable {
 		return e
 	}
-	// Gossip is asked too, because it notices a member that is cut off before the connection to that member breaks.
+	// A member counts as reached only if gossip also sees it alive. Gossip notices a network cut before the connection breaks.
 	alive := c.node.Alive()
 	reached := func(all []quorum.Candidate) (n int) {
 		for _, m := range all {

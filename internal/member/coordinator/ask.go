@@ -10,8 +10,8 @@ import (
 	"github.com/ringd/ringd/vnode/executor"
 )
 
-// Ask sends a message to a vnode of any member, this one included. It calls then with the outcome: a replica.Answer or a
-// replica.Lost, which has the number seq. The function then must not block.
+// Ask sends a message to a vnode of any member, this one included. It passes the outcome to the callback then, which must not
+// block. The outcome is a replica.Answer or a replica.Lost, with seq as its sequence number.
 func (c *Coordinator) Ask(env replica.Envelope, seq uint32, then func(replica.Event, replica.Spent)) {
 	c.askFor(stepFunc(then), env, seq)
 }
@@ -33,7 +33,7 @@ func (c *Coordinator) askFor(asker stepper, env replica.Envelope, seq uint32) {
 		})
 		return
 	}
-	// The callback must not refer to env. If it did, env would be allocated, and would keep the message in memory.
+	// The callback must not refer to env. That would move env to the heap, and keep the message in memory until the answer.
 	to, sent, isTimed := env.To, clock.Now(), isRequest(env.Message)
 	_, isRead := env.Message.(replica.Read)
 	c.peers.Send(env, func(answer replica.Envelope, err error) {

@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	// clocksEvery is how often the clocks are compared. Gossip reads the clock of one member a second.
+	// clocksEvery is how often the clocks are compared. Each second, gossip reads the clock of one other member.
 	clocksEvery = time.Second
-	// gossipedClockWithin is how long a starting member waits for the time from members that tell it only by gossip.
+	// gossipedClockWithin is how long a starting member waits for clock readings that it can get only through gossip.
 	gossipedClockWithin = 5 * time.Second
 )
 
@@ -51,9 +51,9 @@ func (t *TimeOfDay) ForVnodes() vnode.Clock {
 	return vnode.Clock{At: e.At, Behind: e.Latest.Sub(e.At.Round(0)), Doubt: e.Latest.Sub(e.Earliest)}
 }
 
-// checked returns the outcome of a read unchanged, with one exception: if the time is unknown and a value has expired by
-// this member's own clock, the read fails. Showing that value might be wrong. Hiding it might be wrong too, and the client
-// would then overwrite it.
+// checked returns the outcome of a read unchanged, with one exception. It fails the read if the cluster's time is unknown and a
+// value has expired by this member's own clock. That clock may be wrong, so neither answer is safe: the read might return an
+// expired value, or hide a live one, which the client would then overwrite.
 func (t *TimeOfDay) checked(r quorum.Result, err error) (quorum.Result, error) {
 	if err != nil || t.estimate.Load().Known() {
 		return r, err
@@ -133,7 +133,6 @@ func correctionOf(e clock.Estimate) time.Duration {
 // Warning describes what is wrong with the clocks at present. It is empty if nothing is.
 func (t *TimeOfDay) Warning() string { return clockWarning(t.node.Clocks()) }
 
-// clockWarning describes what is wrong with the clocks. It is empty if nothing is.
 func clockWarning(v clock.Verdict) string {
 	ahead, direction := v.Ahead.Round(time.Second), "ahead of"
 	if ahead < 0 {

@@ -53,7 +53,7 @@ type Coordinator struct {
 	hedges     *allowance
 	largeReads *largeReads
 	schedule   schedule
-	// newer has the newest agreed state that came with a refusal, until AdoptStates takes it.
+	// newer holds the newest agreed state that another member has sent with a refusal, until AdoptStates takes it.
 	newer chan newerState // of capacity 1
 
 	kept  atomic.Pointer[fallbackLists] // caches the lists of fallbacks for the present agreed state
@@ -121,8 +121,8 @@ func (c *Coordinator) Write(ctx context.Context, w replica.Write, forwarded bool
 	return Await(func(done func(quorum.Result, error)) { c.BeginWrite(ctx, w, forwarded, done) })
 }
 
-// Lead carries out a write of a key that this member owns, and never forwards it. It takes a deadline, because a timeout
-// would start too late if the process were frozen just before the call.
+// Lead carries out a write of a key that this member owns, and never forwards it. It takes an absolute deadline, not a timeout,
+// so that the write gets no extra time if the process is paused just before the call.
 func (c *Coordinator) Lead(ctx context.Context, w replica.Write, deadline time.Time) (quorum.Result, error) {
 	v, err := c.view(ctx, w.Key, w.Options)
 	if err != nil {
@@ -198,8 +198,8 @@ func (c *Coordinator) viewConfig(ctx context.Context, typeName string) (quorum.V
 	return quorum.ViewConfig{Self: c.self, Agreed: agreed, Type: t, Peers: c, Now: now, Deadline: deadline, ClockBehind: behind}, nil
 }
 
-// WithOwners returns an agreed state in which the partitions have owners, or an error. If they have none in agreed, it
-// fetches the leader's state, because this member may have missed the first commit.
+// WithOwners returns an agreed state in which the partitions have owners, or an error. If the given state has no owners, it
+// fetches the leader's state, because this member may have missed the commit of the first ring.
 func (c *Coordinator) WithOwners(ctx context.Context, agreed *state.State) (*state.State, error) {
 	if agreed.Ring.HasOwners() {
 		return agreed, nil
@@ -211,7 +211,7 @@ func (c *Coordinator) WithOwners(ctx context.Context, agreed *state.State) (*sta
 	return agreed, agreed.CheckOwners()
 }
 
-// Up implements quorum.Peers. It reports whether the transport can reach the member, and the member is not silent.
+// Up implements quorum.Peers. A member is up if the transport can reach it and it has not stopped answering (see silence.go).
 func (c *Coordinator) Up(id ring.MemberID) bool {
 	return c.peers.Reachable(id) && !c.silence.isSilent(id)
 }
@@ -247,7 +247,7 @@ func (c *Coordinator) BucketType(ctx context.Context, name string) (replica.Buck
 	return replica.BucketType{}, nil, replica.Errorf(replica.KindNotFound, "there is no bucket type %q", name)
 }
 
-// newerState is an agreed state that came with a refusal.
+// newerState is an agreed state that another member has sent when it refused a request.
 type newerState struct {
 	from    ring.MemberID
 	epoch   ring.Epoch

@@ -45,9 +45,9 @@ type waiter struct {
 	done func(quorum.Result, error)
 }
 
-// leftWithin is how often a flight checks whether its caller has left, which ends the waiter's context. Nearly all flights
-// are over before the first check, so this is much cheaper than watching each context. Deadlines are not delayed by it,
-// because the op keeps the deadline itself.
+// leftWithin is how often a flight checks whether its caller has cancelled the context. Nearly all flights end before the first
+// check, so polling is much cheaper than watching each context. Polling does not delay timeouts, because the op tracks the
+// deadline itself.
 const leftWithin = 20 * time.Millisecond
 
 // workspaces is the pool of cleared workspaces that no flight uses.
@@ -72,8 +72,8 @@ func (c *Coordinator) launchIn(ws *quorum.Workspace, op quorum.Op, v quorum.View
 	return f
 }
 
-// step passes an event to the op, and carries out the effects. If the event is an answer, spent says where the answering
-// member spent its time.
+// step passes an event to the op, and carries out the effects. If the event is an answer, the argument spent says where the
+// answering member spent its time.
 func (f *flight) step(e replica.Event, spent replica.Spent) {
 	f.mu.Lock()
 	if f.mu.op == nil {
@@ -120,7 +120,7 @@ func (f *flight) step(e replica.Event, spent replica.Spent) {
 // usualSends is how many messages one step can send without an allocation.
 const usualSends = 4
 
-// finishLocked releases an op that has finished: it leaves the schedule, and returns the workspace to the pool.
+// finishLocked cleans up after the op has finished: it unschedules the flight, and returns the workspace to the pool.
 func (f *flight) finishLocked() {
 	f.c.schedule.remove(f)
 	if ws := f.mu.workspace; ws != nil {
@@ -149,8 +149,8 @@ func (f *flight) recordLocked(now time.Time, e replica.Event, spent replica.Spen
 	}
 }
 
-// takeWaiterLocked removes and returns the waiter if there is a result, or if the caller has left. Otherwise it returns the
-// zero waiter.
+// takeWaiterLocked removes and returns the waiter if there is a result, or if the waiter's context has ended. Otherwise it
+// returns the zero waiter.
 func (f *flight) takeWaiterLocked(hasResult bool) (w waiter) {
 	if f.mu.waiter.done != nil && (hasResult || f.mu.waiter.ctx.Err() != nil) {
 		w, f.mu.waiter = f.mu.waiter, waiter{}
@@ -158,7 +158,7 @@ func (f *flight) takeWaiterLocked(hasResult bool) (w waiter) {
 	return w
 }
 
-// answer gives a waiter its outcome. It does nothing for the zero waiter. If the caller has left early, r is nil.
+// answer gives a waiter its outcome. It does nothing for the zero waiter. r is nil if the waiter's context ended first.
 func (f *flight) answer(w waiter, r *quorum.Result) {
 	switch {
 	case w.done == nil:
@@ -178,8 +178,8 @@ func (f *flight) answer(w waiter, r *quorum.Result) {
 	}
 }
 
-// scheduleLocked makes sure that the flight is woken in time for the op's tick, and for the next check of its caller. If the
-// flight is already scheduled for an earlier time, that time stays. So most flights enter the schedule only once.
+// scheduleLocked makes sure that the flight is woken in time for the op's tick, and to check the caller's context. If the flight
+// is already scheduled for an earlier time, that time stays. So most flights enter the schedule only once.
 func (f *flight) scheduleLocked(now time.Time) {
 	at := f.mu.tick
 	if w := &f.mu.waiter; w.done != nil && w.ctx.Done() != nil && (at.IsZero() || at.Sub(now) > leftWithin) {
@@ -191,7 +191,7 @@ func (f *flight) scheduleLocked(now time.Time) {
 	}
 }
 
-// wake passes a Tick to the op if one is due. If the caller has left, wake tells it that the outcome is unknown.
+// wake passes a Tick to the op if one is due. If the caller's context has ended, wake answers that the outcome is unknown.
 func (f *flight) wake() {
 	f.mu.Lock()
 	now := clock.Now()

@@ -9,8 +9,8 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// lag measures how long work waits for its turn in this member. Work waits for a processor, and behind earlier messages to
-// the same vnode.
+// lag measures the queueing delay in this member: how long work waits for a processor, and behind earlier messages to the same
+// vnode.
 type lag struct {
 	// ask sends a probe that waits for a processor and a vnode as a client's request does, but causes no work. It calls done
 	// when the probe has passed the queues. See ProbeQueues.

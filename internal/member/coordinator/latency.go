@@ -23,10 +23,10 @@ type latency struct {
 }
 
 const (
-	// lostLatency is the least time that is counted for an answer that did not come.
+	// lostLatency is the minimum latency that is recorded for a request that got no answer.
 	lostLatency = time.Second
-	// halfLife is the time in which the mean of a member falls by half if there are no new answers. So a
-	// member that was slow is tried again.
+	// halfLife is the time in which a member's mean latency decays by half if there are no new answers. The decay makes the
+	// coordinator try a slow member again after a while.
 	halfLife = time.Second
 )
 
@@ -68,8 +68,8 @@ func (l *latencies) observe(now time.Time, id ring.MemberID, took time.Duration,
 	}
 }
 
-// overdue marks a member as slow, because a request has given up waiting for it. Otherwise the member would seem fast until
-// its answer comes or is lost, which may take many seconds.
+// overdue marks a member as slow when a request has given up waiting for it. Without this mark, the member would seem fast until
+// its answer arrives or is reported lost, which may take many seconds.
 func (l *latencies) overdue(now time.Time, id ring.MemberID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

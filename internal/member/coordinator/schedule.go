@@ -8,8 +8,8 @@ import (
 	"github.com/ringd/ringd/internal/base/clock"
 )
 
-// sweepGrain is the precision of the schedule: its timer fires only at multiples of sweepGrain. Under load, some read is
-// always about to be hedged, and exact times would wake a thread for nearly every such read.
+// sweepGrain is the precision of the schedule: its timer fires only at multiples of sweepGrain. Under load, the hedging delay of
+// some read is always about to end. An exact timer would wake a thread for nearly every such read.
 const sweepGrain = 2 * time.Millisecond
 
 // schedule wakes flights at the times that they have asked for, with one timer for all. A timer for each flight would
@@ -43,7 +43,7 @@ func (s *schedule) set(f *flight, now, at time.Time) {
 	if s.mu.origin.IsZero() {
 		s.mu.origin = now
 	}
-	// The sum goes through now, because at may lack the reading of the monotonic clock that now and origin have.
+	// The offset from origin is computed via now. Both now and origin have a monotonic clock reading, but the time at may not.
 	f.appointment.at = now.Sub(s.mu.origin) + min(at.Sub(now), waitMax)
 	if f.appointment.place == 0 {
 		heap.Push(&s.mu.flights, f)
@@ -82,7 +82,6 @@ func (s *schedule) setTimerLocked(now time.Time) {
 	}
 }
 
-// sweep wakes the flights whose time has come.
 func (s *schedule) sweep() {
 	var due []*flight
 	s.mu.Lock()

@@ -33,18 +33,17 @@ type silence struct {
 	// probes has an entry for each member that owes the answer to a probe. The value is an *atomic.Int32 that counts the
 	// rounds without any answer from that member.
 	probes sync.Map
-	// awaited has the members for which a call has waited since the last round.
+	// awaited is the set of members that have kept a service call waiting since the last round of probes.
 	awaited sync.Map
 }
 
-// isSilent reports whether a member is silent.
 func (s *silence) isSilent(id ring.MemberID) bool {
 	rounds, ok := s.probes.Load(id)
 	return ok && rounds.(*atomic.Int32).Load() >= silentRounds
 }
 
-// heard resets a member's count of rounds, because it has answered some message. The probe itself may be stuck behind many
-// other messages in a busy stream.
+// heard resets a member's count of unanswered rounds. An answer to any message counts, because the probe itself may be stuck
+// behind many other messages in a busy stream.
 func (s *silence) heard(id ring.MemberID) {
 	if rounds, ok := s.probes.Load(id); ok {
 		rounds.(*atomic.Int32).Store(0)
@@ -77,9 +76,9 @@ func (c *Coordinator) probeOnce() {
 	}
 }
 
-// AwaitAnswer waits for the member from to answer a call, which closes answered. It gives up if that member falls silent, so
-// that the client can send the call again. If atMostOnce is set, the client won't do that, so AwaitAnswer waits until ctx
-// ends.
+// AwaitAnswer waits until the channel answered is closed, which means that the given member has answered a service call. It
+// gives up if that member stops answering probes, so that the client can resend the call. If atMostOnce is set, the client won't
+// resend it, so AwaitAnswer keeps waiting until ctx ends.
 func (c *Coordinator) AwaitAnswer(ctx context.Context, from ring.MemberID, answered <-chan struct{}, atMostOnce bool) error {
 	look := time.NewTicker(probeEvery / 2)
 	defer look.Stop()

@@ -11,10 +11,10 @@ import (
 )
 
 const (
-	// searchEvery is the least time between two searches for large collections. It is multiplied by the alarms' patience.
+	// searchEvery is the least time between two searches for large collections. LargeCollections.patience scales it.
 	searchEvery = time.Minute
-	// searchPauseFactor keeps searches below 1% of one core: the pause after a search is at least this many times as long as
-	// the search. It is multiplied by the alarms' patience, too.
+	// searchPauseFactor keeps searches below 1% of one core: the pause after a search is at least this many times as long as the
+	// search. LargeCollections.patience scales this pause, too.
 	searchPauseFactor = 100
 )
 

@@ -94,9 +94,9 @@ func (s *collectionSearch) offer(c reading.Collection) {
 	}
 }
 
-// measure returns the room that a collection takes on disk. The store's estimate includes deleted data, so measure checks it
-// by reading the collection. It trusts the estimate once it has read as many bytes as the estimate or the alarm's limit. If
-// the collection ends before that, measure returns the bytes that it has read.
+// measure returns the size of a collection on disk. The store's estimate includes deleted data, so measure checks it by scanning
+// the live records. Once the scanned bytes reach the estimate or the alarm's limit, measure stops and returns the estimate. If
+// the collection ends before that, it returns the scanned bytes.
 func (s *collectionSearch) measure(ctx context.Context, records storage.Range) (int64, error) {
 	onDisk, err := s.diskBytes(records)
 	if err != nil || onDisk <= s.floorBytes() {

@@ -29,7 +29,7 @@ import (
 type Config struct {
 	Dir  *cluster.Dir
 	Node *cluster.Node
-	// Proven says that the agreed state has counted this start of the member.
+	// Proven says that the agreed state has recorded this start of the member. If not, all vnodes take new actors.
 	Proven bool
 	// Clock is the first estimate of the time. Later ones come through executor.Pool.SetClock.
 	Clock vnode.Clock

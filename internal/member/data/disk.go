@@ -31,15 +31,15 @@ type disk struct {
 		free    int64
 		reserve int64
 		level   vnode.RoomLevel
-		// endReclaim cancels the context that whileFull has returned last. It is nil until whileFull has returned one.
+		// endReclaim cancels the latest context that whileFull has returned. It is nil until whileFull has returned one.
 		endReclaim context.CancelFunc
 		// failed has the partitions whose vnodes recently got an error from the disk.
 		failed map[ring.PartitionID]bool
 	}
 }
 
-// roomTick is the time between two checks of the free space. In that time, the fastest disks write about 256 MiB. That is
-// half of the default reserve, so the free space can't skip a level of roomLevel unnoticed.
+// roomTick is the time between two checks of the free space. In that time, the fastest disks write about 256 MiB. The two
+// thresholds of roomLevel are that far apart with the default reserve, so the free space can't pass both between checks.
 const roomTick = 250 * time.Millisecond
 
 func newDisk(path string, log *slog.Logger) *disk {
@@ -48,7 +48,7 @@ func newDisk(path string, log *slog.Logger) *disk {
 	return d
 }
 
-// watch checks the free space until ctx ends. It calls tell whenever the level changes, which says what may be written.
+// watch checks the free space until ctx ends. It calls tell whenever the RoomLevel (which writes are allowed) changes.
 func (d *disk) watch(ctx context.Context, reserve func() int64, tell func(vnode.RoomLevel)) {
 	look := func() {
 		if level, changed := d.look(reserve()); changed {
@@ -59,7 +59,7 @@ func (d *disk) watch(ctx context.Context, reserve func() int64, tell func(vnode.
 	clock.Every(ctx, roomTick, look)
 }
 
-// look reads the free space. It returns the level that follows from it, and whether the level has changed.
+// look reads the free space. It returns which writes are now allowed, and whether that has changed.
 func (d *disk) look(reserve int64) (vnode.RoomLevel, bool) {
 	free, err := freeBytes(d.path)
 	if err != nil {
@@ -73,8 +73,7 @@ func (d *disk) look(reserve int64) (vnode.RoomLevel, bool) {
 	return level, changed
 }
 
-// noteFree records the free space. It returns the level that follows from it, and whether the level has
-// changed.
+// noteFree records the free space. It returns which writes are now allowed, and whether that has changed.
 func (d *disk) noteFree(free, reserve int64) (vnode.RoomLevel, bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

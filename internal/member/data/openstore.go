@@ -6,8 +6,9 @@ import (
 	"github.com/ringd/ringd/storage/pebblestore"
 )
 
-// compactionShare sets how much space compactions leave free: disk_reserve_bytes/compactionShare. Deletions are already
-// refused at half of the reserve. So there is still room then to compact the earlier deletions, which frees their space.
+// compactionShare sets how much disk space compactions must leave free: disk_reserve_bytes/compactionShare. That is less than
+// half of the reserve, where the member starts to refuse even deletions. So compactions can still run at that point, and free
+// the space of earlier deletions.
 const compactionShare = 4
 
 // openEngine opens the member's store. Replaying the write-ahead log needs disk space. If there is too little,

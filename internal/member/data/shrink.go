@@ -23,8 +23,8 @@ const (
 	shrinkBytesPerKey = 16 << 10
 )
 
-// shrinker gives disk space back when many keys were deleted and the store has then fallen quiet. The store would keep the
-// deleted values, because only writes trigger its own compactions.
+// shrinker frees disk space when many keys were deleted and the store then gets few writes. Without it, the deleted values would
+// stay on disk, because only writes trigger the store's own compactions.
 type shrinker struct {
 	// reaped returns how many tombstones the member has removed since its start.
 	reaped  func() int64

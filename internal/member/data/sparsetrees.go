@@ -21,8 +21,7 @@ func (d *Store) knowsSparseTrees() bool {
 // data directory.
 func (d *Store) forVnodes(agreed *state.State) vnode.Installed {
 	e := upkeep.ForVnodes(agreed, d.config.Dir.ID())
-	// The agreed state may still list the capabilities that this member had before this start, so the present ones count
-	// too.
+	// Check the capabilities of this process too. The agreed state may still list those that the member had before its restart.
 	e.SparseTrees = e.SparseTrees && d.knowsSparseTrees()
 	if e.SparseTrees {
 		if err := d.config.Dir.SetSparseTrees(true); err != nil {
@@ -33,15 +32,15 @@ func (d *Store) forVnodes(agreed *state.State) vnode.Installed {
 	return e
 }
 
-// prepareGoingBack gives every key its entry in the hash trees again, if --wire-max makes the member act as a release
-// without sparse trees. Call it before the vnodes start.
+// prepareGoingBack prepares the store for a downgrade. If --wire-max selects a release without sparse hash trees, it adds the
+// missing tree entry of every key. Call it before the vnodes start.
 func (d *Store) prepareGoingBack(c vnode.Config) error {
 	if !d.config.Dir.HasSparseTrees() || d.knowsSparseTrees() {
 		return nil
 	}
 	report := func(n vnode.Notice) {
-		// Only failed reads are reported now, because the vnodes will not notice those again. They will find corrupt records
-		// and incomplete data again once they run, and no repair could begin before that.
+		// Pass on only failed reads, because the vnodes will not detect those a second time. Corrupt records and incomplete data can
+		// wait: the vnodes detect them again once they run, and no repair could begin earlier.
 		if n.Kind == vnode.NoticeReadFailed {
 			d.config.Notice(n)
 		}

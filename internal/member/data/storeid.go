@@ -61,7 +61,7 @@ func identifyStore(store *pebblestore.Store, dir *cluster.Dir, agreed *state.Sta
 	if err != nil {
 		return fmt.Errorf("naming the store: %w", err)
 	}
-	// The directory is written last. After a crash in between, the next start gives the store a new name.
+	// Write the name to the directory last. After a crash before that, the next start names the store again.
 	return errors.Join(dir.SetStore(name), store.Forget())
 }
 
@@ -84,7 +84,6 @@ func markLost(b *storage.Batch, left storage.Reader, dir *cluster.Dir, agreed *s
 	return n, nil
 }
 
-// overlaps reports whether any of a overlaps any of b.
 func overlaps(a, b []storage.Range) bool {
 	return slices.ContainsFunc(a, func(x storage.Range) bool {
 		return slices.ContainsFunc(b, func(y storage.Range) bool {
@@ -93,8 +92,8 @@ func overlaps(a, b []storage.Range) bool {
 	})
 }
 
-// hasName reports whether the store has the given name in every keyspace. It skips a keyspace if the name was in a damaged
-// table.
+// hasName reports whether the store has the given name in every keyspace. It skips a keyspace if the key that holds the name
+// lies in a damaged range.
 func hasName(store storage.Reader, damaged []storage.Range, name string) (bool, error) {
 	for _, key := range storage.SentinelKeys() {
 		if overlaps(damaged, []storage.Range{{Lower: key, Upper: storage.Successor(key)}}) {

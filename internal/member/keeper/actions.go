@@ -79,13 +79,13 @@ func (k *Keeper) transfer(ctx context.Context, t upkeep.Transfer) error {
 		k.warn(event.TransferFailed, failure, "kind", p.Kind, "partition", t.Partition, "to", p.To, "error", failure)
 	}
 	if failure == nil {
-		return nil // returning failure would give an error that is not nil
+		return nil // a nil *replica.Error would become a non-nil error
 	}
 	return failure
 }
 
-// warn reports a failure of background work. It logs two usual causes only for debugging: the other member has not heard of
-// a move yet, or it is down. The event MemberLost already reports a member that is down.
+// warn reports a failure of background work. Two common causes are logged only at debug level: the other member has not yet
+// learned that a slot has moved, or it is down. The event MemberLost already reports a member that is down.
 func (k *Keeper) warn(kind *event.Kind, failure *replica.Error, fields ...any) {
 	switch failure.Kind {
 	case replica.KindAborted, replica.KindUnavailable, replica.KindUnknown, replica.KindStaleRing, replica.KindNotOwner:

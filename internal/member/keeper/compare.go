@@ -117,7 +117,7 @@ func ended(ctx context.Context) error {
 	return replica.Errorf(replica.KindUnavailable, "the member is stopping, or the caller left")
 }
 
-// Verify compares the copies of each key, and changes nothing. If list is set, the reports name the keys that differ.
+// Verify compares the replicas of each key, and changes nothing. If list is set, the reports name the keys that differ.
 func (k *Keeper) Verify(ctx context.Context, what api.RepairScope, list bool, report func(api.VerifyProgress)) error {
 	agreed := k.node.State()
 	partitions, err := inScope(agreed, what)

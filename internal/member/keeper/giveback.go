@@ -10,8 +10,8 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// giveBack carries out an upkeep.GiveBack, which returns the data of a slot that this member has lost. It reads the
-// partition from this member's store, and sends the slot's objects to its present owner, which merges them.
+// giveBack carries out an upkeep.GiveBack, which hands over the data of a replica slot that this member no longer owns. It reads
+// the partition from this member's store, and sends the slot's objects to the present owner, which merges them.
 func (k *Keeper) giveBack(ctx context.Context, g upkeep.GiveBack) error {
 	var sendErr error
 	changed, selection := 0, upkeep.Selection{Of: g}

@@ -59,8 +59,8 @@ func (k *Keeper) RepairIncomplete(ctx context.Context, p *ring.PartitionID, repo
 	return ended(ctx)
 }
 
-// noteLoss records in the agreed state that the bucket types which are shared with other sites are about to lose writes.
-// Otherwise those sites would take the lost keys for deleted.
+// noteLoss records in the agreed state that the bucket types shared with other sites are about to lose writes. Without this
+// record, those sites would conclude that the missing keys were deleted.
 func (k *Keeper) noteLoss(ctx context.Context) error {
 	if k.node.State().LossOfAll() == (state.Command{}) {
 		return nil // there is nothing to record, so no leader is needed
@@ -72,9 +72,9 @@ func (k *Keeper) noteLoss(ctx context.Context) error {
 	return nil
 }
 
-// acceptLoss compares this member's vnode of p with all other owners. If too few of them are complete to restore
-// the lost data, it calls noteLoss, and tells the vnode to accept the loss and answer reads again. It reports whether
-// the vnode accepted a loss.
+// acceptLoss compares this member's vnode of p with all other owners. If too few of them have all their data, the vnode can't be
+// restored. acceptLoss then calls noteLoss, and tells the vnode to answer reads again despite the loss. It reports whether the
+// vnode accepted a loss.
 func (k *Keeper) acceptLoss(ctx context.Context, agreed *state.State, p ring.PartitionID, noteLoss func() error) (bool, error) {
 	others := slices.DeleteFunc(slices.Clone(agreed.Ring.Owners(p)), func(id ring.MemberID) bool { return id == k.self })
 	for _, id := range others {

@@ -71,12 +71,12 @@ type Storage interface {
 }
 
 const (
-	// lookSoon is the time until the machine gets its next upkeep.Look while the keeper is busy: after any other event, and
-	// while slots of this member move. It is short, because each step of a move may wait for a Look, however little data
-	// moves.
+	// lookSoon is the delay before the keeper next checks for due work (an upkeep.Look) while it is busy. It is busy after any
+	// other event, and while this member hands over or receives replicas. The delay is short, because each phase of a handover may
+	// wait for a check, even if there is little data.
 	lookSoon = 50 * time.Millisecond
-	// lookIdle is the time between two Looks while the keeper is idle. All work that has become due in that time begins
-	// together, so it needs fewer network frames and wake-ups.
+	// lookIdle is the time between two checks for due work while the keeper is idle. All work that has become due in that time
+	// begins together, which saves network frames and wake-ups.
 	lookIdle = time.Second
 	// proposeWithin bounds one attempt to change the agreed state.
 	proposeWithin = 5 * time.Second

@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// each calls do for every element of things, with a limit of most concurrent calls. It begins no call after ctx has ended,
-// and returns when all calls have returned.
+// each calls the function do for every element of the slice things. The argument most limits the concurrent calls. each begins
+// no call after ctx has ended, and returns when all calls have returned.
 func each[T any](ctx context.Context, most int, things []T, do func(T)) {
 	room := make(chan struct{}, most)
 	var running sync.WaitGroup

@@ -40,7 +40,7 @@ type salvage struct {
 	old    *cluster.SalvageDir
 	store  storage.Reader
 	report func(api.SalvageProgress)
-	// writesStrictKeys says that strict keys without a value in the cluster are written, and not only counted.
+	// writesStrictKeys says to restore strict (linearizable) keys that the cluster lacks. If false, they are only counted.
 	writesStrictKeys bool
 
 	mu struct {
@@ -49,8 +49,8 @@ type salvage struct {
 	}
 }
 
-// Salvage copies the objects in the data directory of a removed member to their present owners. Strict keys that have no
-// value in the cluster are counted, and also written if writesStrictKeys is set.
+// Salvage copies the objects in the data directory of a removed member to their present owners. It counts the strict
+// (linearizable) keys that have no value in the cluster, and restores them only if writesStrictKeys is set.
 func (k *Keeper) Salvage(ctx context.Context, directory string, writesStrictKeys bool, report func(api.SalvageProgress)) error {
 	agreed := k.node.State()
 	partitions, err := inScope(agreed, api.RepairScope{})
@@ -81,7 +81,6 @@ func (k *Keeper) Salvage(ctx context.Context, directory string, writesStrictKeys
 	return ended(ctx)
 }
 
-// count updates the progress with f, and reports the new progress.
 func (s *salvage) count(f func(*api.SalvageProgress)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -111,8 +110,8 @@ func (s *salvage) partition(ctx context.Context, p ring.PartitionID) {
 		} else if isDeleted {
 			return false
 		}
-		// A key's partition depends on its bucket type, so it can be checked only for a known type. s.page reports the
-		// others.
+		// Check the key's partition only if its bucket type is known, because the partition depends on the type. s.page reports the
+		// keys of unknown types.
 		if _, isKnown := agreed.BucketType(k.Type); isKnown && f.Err == nil && agreed.Partition(k) != p {
 			f.Err = errors.New("it is not of this partition")
 		}
@@ -133,8 +132,8 @@ func (s *salvage) partition(ctx context.Context, p ring.PartitionID) {
 	s.count(func(sum *api.SalvageProgress) { sum.PartitionsDone++ })
 }
 
-// page sends each object of a page to its owners, whose number depends on the object's bucket type. Strict keys are never
-// sent in that way. They go to strictKey instead.
+// page sends each object of a page to its owners, whose number depends on the object's bucket type. The exception is a strict
+// (linearizable) key, which page passes to strictKey instead.
 func (s *salvage) page(ctx context.Context, p ring.PartitionID, items []replica.Item) {
 	bytes := 0
 	byN := make(map[int][]replica.Item)
@@ -246,8 +245,8 @@ func (s *salvage) give(ctx context.Context, p ring.PartitionID, slot int, items 
 	return left
 }
 
-// hint stores an object in this member's vnode, as a hint for the owner of a slot. The result changed is false if the vnode
-// already had that hint.
+// hint stores an object in this member's vnode, as a hint for the owner of a slot. It returns false if the vnode already had
+// that hint.
 func (s *salvage) hint(ctx context.Context, p ring.PartitionID, slot int, item replica.Item) (changed bool, err *replica.Error) {
 	answers := make(chan replica.Message, 1)
 	s.keeper.coord.AskLocal(replica.Envelope{

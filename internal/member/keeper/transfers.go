@@ -65,9 +65,9 @@ func (t *transfers) setRate(bytesPerSecond int64) {
 	}
 }
 
-// Take implements handoff.Throttle. It returns 0 if a message may be sent now, and otherwise how long to wait. A message of
-// any size may be sent once the rate has covered all earlier ones. Take reserves nothing for an op that has to wait, because
-// the op may end before its turn.
+// Take implements handoff.Throttle. It returns 0 if a message may be sent now, and otherwise how long to wait. A message of any
+// size may be sent as soon as the token bucket is no longer in debt for earlier messages. Take reserves no tokens for an op that
+// has to wait, because the op may end before it sends.
 func (t *transfers) Take(now time.Time, bytes int) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -123,8 +123,8 @@ func (t *transfers) runAt(ctx context.Context, epoch ring.Epoch, p ring.Partitio
 		if fx.Finished {
 			return fx.Err
 		}
-		// An op that has asked for no tick is only waiting for answers. If none comes in time, the op fails, and a later op
-		// does the remaining work.
+		// If the op has set no timer (fx.Tick), it is only waiting for answers. If no answer comes in time, the op fails, and a later
+		// op does the remaining work.
 		wait, silent := answerWithin, true
 		if !fx.Tick.IsZero() {
 			wait, silent = time.Until(fx.Tick), false

@@ -84,8 +84,8 @@ func (a *Access) enforcedAccounts() (account.Set, error) {
 	switch agreed := a.config.State(); {
 	case agreed != nil:
 		accounts := agreed.AccountSet()
-		// An exposed member asks for logins in any case. The other members may still switch accounts off until they have
-		// heard of this start.
+		// A member that other hosts can reach requires logins even if the agreed state has accounts off. The other members can still
+		// switch accounts off until they learn that this member has started as exposed.
 		accounts.Enabled = accounts.Enabled || a.config.Exposed
 		return accounts, nil
 	case a.requiresTLS():

@@ -48,7 +48,7 @@ type Conns struct {
 type Limits struct {
 	// ClientsMax bounds the connections of each protocol's clients.
 	ClientsMax int
-	// ClientsPerAddress bounds those that come from one IP address. With 0, it is half of all.
+	// ClientsPerAddress bounds the client connections from one IP address. 0 means half of the limit for all addresses.
 	ClientsPerAddress     int
 	HasRedis, HasSentinel bool
 }
@@ -110,8 +110,8 @@ func (c Conns) Read() []reading.Connections {
 	return out
 }
 
-// serverOptions returns the options that limit what one connection may use of the gRPC server. Each call has to pass all
-// checks before its connection is counted.
+// serverOptions returns the options that limit what one connection may use of the gRPC server. The given checks run first on
+// each call, so a call that they refuse does not count towards a limit of connections.
 func (c Conns) serverOptions(checks ...func(ctx context.Context, method string) error) []grpc.ServerOption {
 	admit := func(ctx context.Context, call *tap.Info) (context.Context, error) {
 		for _, check := range checks {
@@ -143,7 +143,7 @@ func (c Conns) admitCall(ctx context.Context, call *tap.Info) (context.Context, 
 	return ctx, nil
 }
 
-// admitClient applies the limit for clients. It runs after the login, so that strangers can't take the clients' places.
+// admitClient applies the limit of client connections. It runs after the login, so that only authenticated callers count.
 func (c Conns) admitClient(ctx context.Context) error { return c.use(ctx, connlimit.Client) }
 
 // use counts the connection of a call as one of the given kind. It returns a gRPC status if there are too many.
@@ -169,8 +169,8 @@ func addressOfCaller(ctx context.Context) netip.AddrPort {
 	return netip.AddrPort{}
 }
 
-// admitHTTP counts a connection as a client's while a request is under way on it. It refuses the request if too many
-// connections already count as clients'.
+// admitHTTP counts a connection towards the limit of client connections while a request is under way on it. It refuses the
+// request if that limit is reached.
 func (c Conns) admitHTTP(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		from, err := netip.ParseAddrPort(r.RemoteAddr)

@@ -19,7 +19,7 @@ type files struct {
 	// These are the shares for the connections that each listener accepts, by the kind of connection.
 	grpc, http, redis, sentinel [connlimit.Kinds]int
 	gossip                      int
-	// clients is what the other shares leave for the clients of all protocols.
+	// clients is the number of files that remain for the client connections of all protocols.
 	clients int
 }
 
@@ -33,8 +33,8 @@ const (
 	filesMin = 256
 )
 
-// shareFiles divides the process's limit of open files into shares. Clients get the files that the other shares leave, but
-// no more than most for each protocol. If files are scarce, HTTP gets a quarter of the clients' files.
+// shareFiles divides the process's limit of open files into shares. Clients get the files that remain after the other shares.
+// The argument most caps them for each protocol. If files are scarce, HTTP gets a quarter of the clients' files.
 func shareFiles(limit, most int) files {
 	share := func(part, least, most int) int { return min(max(limit/part, least), most) }
 	f := files{store: share(4, filesStoreMin, 1000), gossip: share(32, 8, 64)}

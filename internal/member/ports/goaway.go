@@ -87,7 +87,7 @@ func (s *openStreams) add(from netip.AddrPort, n int) {
 	}
 }
 
-// lacks reports whether a connection has no such stream.
+// lacks reports whether the connection from the given address has no open stream of requests.
 func (s *openStreams) lacks(from netip.AddrPort) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

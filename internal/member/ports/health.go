@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	// healthAwaitedMax bounds the health calls that have begun, but whose request has not arrived yet. It is small, because
-	// gRPC lets such a request be as large as that of any other service. One more call ends the oldest one, so stalled calls
-	// can't block a health check.
+	// healthAwaitedMax bounds the health calls that have begun, but whose request has not arrived yet. It is small, because gRPC
+	// lets such a request be as large as that of any other service. At the limit, a new call cancels the oldest one, so stalled
+	// calls can't block a health check.
 	healthAwaitedMax = 16
 	// healthWatchesMax bounds the Watch calls of one connection. A client needs one.
 	healthWatchesMax = 4
@@ -85,8 +85,8 @@ func (h *limitedHealth) Watch(r *healthpb.HealthCheckRequest, stream healthpb.He
 	if h.addWatches(from, 1) > healthWatchesMax {
 		return status.Errorf(codes.ResourceExhausted, "a connection may have at most %d health watches", healthWatchesMax)
 	}
-	// The watch gets a small copy, because the request may be large and would stay in memory. A member has a status only for
-	// the empty name, so any other name gives the same answer.
+	// Replace the request by a small one, because it may be large and would stay in memory during the watch. A member has a status
+	// only for the empty service name, so "unknown" gets the same answer as any other name.
 	var small healthpb.HealthCheckRequest
 	if r.Service != "" {
 		small.Service = "unknown"
@@ -105,8 +105,8 @@ func (h *limitedHealth) addWatches(from netip.AddrPort, n int) int {
 	return h.mu.watches[from]
 }
 
-// newHealth makes the member's health service. If the member does not require TLS, anybody may call any service, so
-// limits on this one would protect nothing.
+// newHealth makes the member's health service, which has limits only if the member requires TLS. Without TLS, anybody may call
+// any service, so limits on this one would protect nothing.
 func (s *Servers) newHealth() healthpb.HealthServer {
 	s.health = health.NewServer()
 	s.health.SetServingStatus("", healthpb.HealthCheckResponse_NOT_SERVING)

@@ -27,7 +27,7 @@ var (
 )
 
 // newHTTP returns the HTTP server for the web page, health checks, metrics and profiles. /healthz succeeds as long as the
-// process runs. /readyz reports the result of ready. Only callers on this host get profiles. The middleware admit
+// process runs. /readyz reports the result of the function ready. Only callers on this host get profiles. The middleware admit
 // bounds the requests under way.
 func newHTTP(registry *prometheus.Registry, page http.Handler, ready func() (string, error), g *guard.Guard, admit func(http.Handler) http.Handler) *http.Server {
 	mux := http.NewServeMux()

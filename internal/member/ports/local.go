@@ -60,8 +60,8 @@ func (l *local) Invoke(ctx context.Context, method string, asked, response any) 
 	if !ok {
 		return status.Errorf(codes.Unimplemented, "there is no method %s", method)
 	}
-	// The program may call this from a gRPC handler of its own. So the metadata and the caller in ctx are replaced, or this
-	// request would inherit those of the program's call.
+	// Replace the metadata and the caller in ctx. The embedding program may pass the context of one of its own gRPC handlers, and
+	// this request must not inherit them from that call.
 	sent, _ := metadata.FromOutgoingContext(ctx)
 	ctx = metadata.NewIncomingContext(ctx, sent)
 	ctx = api.WithArrival(request.WithCaller(ctx, request.Program), api.Arrival{Traceparent: api.TraceparentOf(ctx)})

@@ -50,8 +50,8 @@ func Resolve(ctx context.Context, log *slog.Logger, flag, addr string) (string, 
 	return net.JoinHostPort(ip, port), nil
 }
 
-// Lookup returns the IP address that a host name stands for, and prefers IPv4. While the name is unknown, Lookup keeps
-// asking, for at most the duration within. After the first failure it calls late, unless that is nil.
+// Lookup returns the IP address of a host name, and prefers IPv4. While the name is unknown, Lookup retries until the given
+// timeout has passed. After the first failure it calls the callback late, unless that is nil.
 func Lookup(ctx context.Context, host string, within time.Duration, late func(error)) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()

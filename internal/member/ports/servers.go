@@ -77,8 +77,8 @@ type Servers struct {
 // is slower because its stack has to grow.
 const grpcWorkers = 64
 
-// New makes the servers, which take no connections before Serve. It calls register once, and the caller has to register the
-// services for clients with each of the arguments. The direct connections of other members end with ctx.
+// New makes the servers, which take no connections before Serve. It calls register once, which has to register the client
+// services with every registrar that it gets. The direct connections of other members are closed when ctx ends.
 func New(ctx context.Context, c Config, register func(...grpc.ServiceRegistrar)) *Servers {
 	s := &Servers{config: c, access: c.Access, core: c.Core, conns: c.Conns, running: gate.New(), local: newLocal()}
 	s.makeGRPC(ctx)
@@ -107,9 +107,9 @@ func (s *Servers) makeGRPC(ctx context.Context) {
 	reflection.Register(s.grpc)
 }
 
-// serveDirect hands a direct connection, which another member has opened without gRPC, to the transport. The connection has
-// to pass the same checks and limits as a member's gRPC call. A refused connection is closed without a reason, because the
-// other member learns the reason from its gRPC calls.
+// serveDirect hands a direct connection, which another member has opened without gRPC, to the transport. The connection has to
+// pass the same checks and limits as a member's gRPC call. If it fails them, serveDirect closes it and sends no error message:
+// the other member gets that message on its gRPC calls.
 func (s *Servers) serveDirect(caller context.Context, conn net.Conn) {
 	if s.checkTLS(caller, peerMethods) != nil || s.conns.use(caller, connlimit.Member) != nil {
 		_ = conn.Close()

@@ -85,9 +85,9 @@ func (s *Servers) CheckMember(ctx context.Context, name string) error {
 	return err
 }
 
-// checkPlainMember refuses a member that calls without TLS while accounts are on. If this member's flags allow such calls,
-// its start will fail. But it already listens while it asks the others for the agreed state. In that time it must not hand
-// out its own copy of the state, which has secrets.
+// checkPlainMember refuses another member's unencrypted call while accounts are on. This matters during the start. A member
+// whose flags allow such calls fails to start, but it already listens while it asks the others for the agreed state. In that
+// time it must not hand out its own copy of the state, which has secrets.
 func (s *Servers) checkPlainMember(ctx context.Context) error {
 	if agreed := s.config.Node.State(); agreed != nil && agreed.AccountSet().Enabled && !s.access.grpcCaller(ctx).Encrypted() {
 		return errors.New("accounts are on, so members have to use TLS")

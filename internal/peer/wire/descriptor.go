@@ -62,7 +62,7 @@ func describe(m replica.Message) *Descriptor { return byType[reflect.TypeOf(m)] 
 // IsRequest reports whether the message is a request to another member. d may be nil.
 func (d *Descriptor) IsRequest() bool { return d != nil && len(d.answers) > 0 }
 
-// IsBulk reports whether the message is a request of a comparison or a move, for which no client waits.
+// IsBulk reports whether the message is a request that compares replicas or moves a vnode. No client waits for those.
 func (d *Descriptor) IsBulk() bool { return d.bulk }
 
 // IsHeld reports whether the receiver of the request delays its answer on purpose.
@@ -94,8 +94,8 @@ func (d *Descriptor) CheckVersion(m replica.Message, version uint32) error {
 	return nil
 }
 
-// validate runs the row's check on m. It wraps an error in blame, which is ErrUnsendable at the sender and ErrMalformed
-// at the receiver.
+// validate runs d.check on m. The argument blame is the sentinel for a failed check: ErrUnsendable at the sender, and
+// ErrMalformed at the receiver.
 func (d *Descriptor) validate(m replica.Message, blame error) error {
 	if d.check == nil {
 		return nil

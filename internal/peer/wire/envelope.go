@@ -26,7 +26,7 @@ const (
 	envelopeDisk       = 103<<3 | varint
 )
 
-// AppendItem appends an item as a peerpb.Envelope. The deadline is written as the time that remains after now. The
+// AppendItem appends an item as a peerpb.Envelope. The deadline is written as a duration, relative to the argument now. The
 // error is ErrUnsendable.
 func AppendItem(b []byte, it *Item, now time.Time) ([]byte, error) {
 	env := &it.Env
@@ -59,9 +59,9 @@ func AppendItem(b []byte, it *Item, now time.Time) ([]byte, error) {
 	return message.end(b), nil
 }
 
-// parseEnvelope decodes a peerpb.Envelope into an empty item. The deadline counts from now. From and To are not on the
-// wire, so the caller has to set them. Stored objects pass unchecked, since vnodes verify their checksums. The error is
-// ErrMalformed.
+// parseEnvelope decodes a peerpb.Envelope into an empty item. The deadline is the argument now plus the encoded duration. The
+// fields From and To are not on the wire, so the caller has to set them. Stored objects pass unchecked, since vnodes verify
+// their checksums. The error is ErrMalformed.
 func parseEnvelope(it *Item, b []byte, now time.Time) error {
 	env := &it.Env
 	var remaining uint64
@@ -123,7 +123,7 @@ func packMicros(d time.Duration) uint64 { return uint64(min(max(0, d.Microsecond
 
 func unpackMicros(n uint64) time.Duration { return time.Duration(uint32(n)) * time.Microsecond }
 
-// AppendEnvelope appends env as a stream would write it at now. Its ID must not be 0.
+// AppendEnvelope appends the encoding of env, with its deadline relative to the argument now. env.ID must not be 0.
 func AppendEnvelope(b []byte, env replica.Envelope, now time.Time) ([]byte, error) {
 	it := NewItem(env)
 	it.StreamID = env.ID

@@ -25,7 +25,7 @@ func AppendToFrame(frame []byte, it *Item, now time.Time) ([]byte, error) {
 	return field.end(b), nil
 }
 
-// AppendWhole appends an envelope that AppendItem has encoded to a frame.
+// AppendWhole appends an envelope to a frame. The envelope must already be encoded, by AppendItem.
 func AppendWhole(frame, envelope []byte) []byte { return appendBytes(frame, frameEnvelope, envelope) }
 
 // AppendPiece appends the next piece of an encoded envelope to an empty frame. rest is the number of bytes that follow

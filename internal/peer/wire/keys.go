@@ -71,8 +71,8 @@ func unpackKeys(from [][]byte) ([]replica.Key, error) {
 	return out, nil
 }
 
-// packCursor encodes the key after which a scan continues, or returns nil if the scan has not started. The two can't be
-// confused, because no key has an empty encoding.
+// packCursor encodes the key after which a scan continues, or returns nil if the scan has not started. The receiver can't
+// mistake nil for a key, because no key has an empty encoding.
 func packCursor(started bool, after replica.Key) []byte {
 	if !started {
 		return nil

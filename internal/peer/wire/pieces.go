@@ -21,8 +21,8 @@ type assembly struct {
 	rest uint64 // bytes that are still to come
 }
 
-// take adds an encoded peerpb.Piece. It returns the whole envelope after its last piece, and nil before that. An
-// envelope of more than most bytes is refused. The error is ErrMalformed.
+// take adds an encoded peerpb.Piece. It returns the whole envelope after its last piece, and nil before that. The argument most
+// limits the envelope's size in bytes. The error is ErrMalformed.
 func (a *assembly) take(piece []byte, most int) ([]byte, error) {
 	var data []byte
 	var rest uint64

@@ -52,8 +52,8 @@ func appendElement[T string | []byte](b []byte, t tag, s T) []byte {
 // nested marks the bytes that beginField has reserved for the length of a field.
 type nested struct{ at, width int }
 
-// beginField starts a field whose length is not known yet. It appends the tag, and reserves room for a length of about
-// guess. The caller appends the content, and then calls end.
+// beginField starts a field whose length is not known yet. It appends the tag, and reserves the bytes that the estimated length,
+// guess, would need. The caller appends the content, and then calls nested.end.
 func beginField(b []byte, t tag, guess int) ([]byte, nested) {
 	b = binary.AppendUvarint(b, uint64(t))
 	at := len(b)
@@ -107,9 +107,9 @@ func (f *fields) next() bool {
 	return true
 }
 
-// keep returns b in a form that stays valid after its frame is gone. It copies a small b, because the frame's buffer
-// may be reused, and because a small value must not keep a whole frame in memory. A b above PieceBytes needs no copy:
-// it lies in a buffer that is never reused.
+// keep returns b in a form that stays valid after its frame is gone. It copies a small slice, because the frame's buffer may be
+// reused, and because a small value must not keep a whole frame in memory. A slice longer than PieceBytes needs no copy: it lies
+// in a buffer that is never reused.
 func keep(b []byte) []byte {
 	if len(b) > PieceBytes {
 		return slices.Clip(b)
