@@ -7,11 +7,11 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// RangePages returns an iterator over the pages of a range of records in one partition. It calls read for each page: first
-// with ask, and then with the request for what follows the previous page. A page may be empty and yet not the last one.
+// RangePages returns an iterator over the pages of a range of records in one partition. It calls the function read once for
+// each page. The argument ask is the request for the first page. A page may be empty and yet not the last one.
 //
-// The iterator ends after the last page, or after it has yielded an error of read. To cancel it, let read fail. It never reads
-// ahead, so a caller that stops early has caused no further read. Each loop over the iterator begins at ask again.
+// The iterator ends after the last page, or after it has yielded an error. To cancel it, make the function read fail. It never
+// reads ahead, so a caller that stops early causes no further read. Each loop over the iterator begins at the first page.
 func RangePages(ask replica.Range, read func(replica.Range) (quorum.Parts, error)) iter.Seq2[quorum.Parts, error] {
 	return pages(ask, read, func(ask replica.Range, page quorum.Parts) (replica.Range, bool) {
 		return RangeAfter(ask, page), !page.Done
@@ -47,8 +47,8 @@ func pages[Request, Page any](first Request, read func(Request) (Page, error), n
 	}
 }
 
-// RangeAfter returns the request for the records that follow a page of ask. The page must not be the last one. RangeAfter is
-// for callers that resume later, or that read several partitions at once.
+// RangeAfter returns the request for the next page, given a request and the page that answered it. That page must not be the
+// last one. RangeAfter is for callers that resume later, or that read several partitions at once.
 func RangeAfter(ask replica.Range, page quorum.Parts) replica.Range {
 	if ask.Reverse {
 		ask.Keys.To = page.Through

@@ -14,16 +14,16 @@ type Config struct {
 	// up has far shorter delays. A lower value would cost throughput, because fewer requests would share frames and
 	// syncs.
 	DelayMax time.Duration
-	// WaitMoving is how long a request may wait while the queue moves and there is no flood (see FloodFor). The wait
-	// slows down clients that send their next request only after an answer, so they need not be refused.
+	// WaitMoving is how long a request may wait while the queue advances and there is no flood (see FloodFor). Many clients
+	// send their next request only after an answer. Waiting slows these clients down, so the gate need not refuse them.
 	WaitMoving time.Duration
 	// FloodFor is how long the gate assumes a flood, which is load that keeps coming whether or not it is answered. The
 	// period begins when a queue overflows, or when a request has waited for WaitMoving. During a longer flood, the
 	// queues therefore fill up once per period.
 	FloodFor time.Duration
-	// WaitMax is how long a request may wait during a flood. It also applies once no request has begun or ended for
-	// WaitMax. In both cases, the shorter WaitBusy replaces it if no request of the class has begun without queueing in
-	// the last WaitMax. This keeps lasting overload from making all requests late.
+	// WaitMax is how long a request may wait during a flood, or when no request has begun or ended for that long. The shorter
+	// WaitBusy applies instead if, in addition, every request of the class has had to queue during the last WaitMax. This keeps
+	// lasting overload from making all requests late.
 	WaitMax, WaitBusy time.Duration
 	// RetryMin and RetryMax bound how long a refused client is told to wait before it tries again.
 	RetryMin, RetryMax time.Duration

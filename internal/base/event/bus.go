@@ -48,8 +48,8 @@ type tally struct {
 	omitted int
 }
 
-// line is a log record that waits to be written to the handler in to. A line with a written channel has no record: the
-// writer closes the channel to signal that all earlier lines are written.
+// line is a log record that waits to be passed to its handler, line.to. If line.written is set, there is no record: the
+// writer closes that channel to signal that all earlier lines are written.
 type line struct {
 	to      slog.Handler
 	record  slog.Record

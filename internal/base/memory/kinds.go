@@ -35,11 +35,11 @@ var kinds = [Kinds]struct {
 	name             string
 	divisor, ceiling int64
 }{
-	// No disk needs more writes under way to stay busy.
+	// These ceilings allow enough concurrent writes to keep any disk busy.
 	Writes:      {"writes", 32, 256 << 20},
 	Calls:       {"calls", 32, 256 << 20},
 	SiteImports: {"site_imports", 64, 128 << 20},
-	// A slow client holds its bytes for longer than a disk does.
+	// These limits are larger, because bytes wait longer for a slow client than for a disk.
 	HTTPBodies:   {"http_bodies", 16, 512 << 20},
 	HTTPAnswers:  {"http_answers", 16, 512 << 20},
 	RedisBuffers: {"redis_buffers", 16, 512 << 20},
@@ -47,7 +47,7 @@ var kinds = [Kinds]struct {
 	RedisRunners: {"redis_runners", 16, 512 << 20},
 	RedisCalls:   {"redis_calls", 16, 512 << 20},
 	RedisScripts: {"redis_scripts", 4, 128 << 20},
-	// A subscriber that is further behind is better told of a gap.
+	// If a subscriber falls further behind than this, it is better to drop messages and tell it of the gap.
 	TopicMessages: {"topic_messages", 32, 512 << 20},
 	TopicPatterns: {"topic_patterns", 32, 512 << 20},
 }

@@ -56,7 +56,7 @@ type Limit struct {
 	used atomic.Int64
 	full atomic.Uint64
 
-	// common is nil if the limit does not draw from the pool. Otherwise the bytes above guaranteed count there too.
+	// common is the shared part of the pool, or nil if the limit does not use the pool. Bytes beyond l.guaranteed come from it.
 	common     *commonPart
 	guaranteed int64
 
@@ -88,8 +88,8 @@ func (l *Limit) Room() int64 {
 
 func (l *Limit) borrowedAt(used int64) int64 { return max(0, used-l.guaranteed) }
 
-// Take counts the bytes of a request until Release. If other requests have used up the room, it counts nothing and
-// returns false.
+// Take counts the bytes of a request as used, until Release. If other requests already use all of Room, Take counts nothing
+// and returns false.
 func (l *Limit) Take(bytes int64) bool {
 	if others := l.count(bytes) - bytes; l.note(bytes == 0 || others < l.Room()) {
 		return true
@@ -100,7 +100,7 @@ func (l *Limit) Take(bytes int64) bool {
 
 // Await is like Take, but waits for room until ctx ends. Callers are served in the order of their arrival.
 //
-// Only a release of this limit ends the wait. One is always due, because a limit without bytes has room.
+// Only a Release on this limit wakes the caller. One will come: the caller waits only while others hold bytes of this limit.
 func (l *Limit) Await(ctx context.Context, bytes int64) error {
 	select {
 	case l.turn <- struct{}{}:
@@ -118,8 +118,8 @@ func (l *Limit) Await(ctx context.Context, bytes int64) error {
 	return nil
 }
 
-// Admits reports whether a request may go on whose held bytes are counted already. It may, unless other requests have
-// used up the room.
+// Admits reports whether a request may go on. The argument held is the number of bytes that the limit already counts for
+// this request. The request may go on if the other requests together use less than Room.
 func (l *Limit) Admits(held int64) bool { return l.note(l.Used()-held < l.Room()) }
 
 // Fits reports whether further bytes would stay within the room.

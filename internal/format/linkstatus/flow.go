@@ -37,8 +37,8 @@ func Flows(links []*ringdv1.SiteLink) (all []Flow) {
 // keys.
 func IsUp(t *ringdv1.LinkedType) bool { return t.CellsConnected == t.Cells }
 
-// Diverged is a phrase in every error which says that a site has lost data, so that a person has to choose between the
-// sites. It is a string and no error value, because only an error's text travels between sites and between releases.
+// Diverged is the phrase that marks an error as "a site has lost data, and a person has to choose between the sites". It is
+// a string rather than an error value, because only an error's text travels between sites and between releases.
 const Diverged = "the histories of the sites have diverged"
 
 // State is a summary of how a flow is doing.

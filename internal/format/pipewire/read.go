@@ -101,8 +101,8 @@ func (f *fields) bytes() []byte {
 	return b
 }
 
-// text reads a string field, and remembers it in last. If last already holds the same text, it is reused without an
-// allocation.
+// text reads a string field, and stores it in *last. If *last already holds the same text, that string is reused, which
+// saves an allocation.
 func (f *fields) text(last *string) string {
 	if b := f.bytes(); !utf8.Valid(b) {
 		f.isOdd = true

@@ -7,8 +7,8 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 )
 
-// decodeRequests decodes a frame. It replaces a malformed request by one that has only its id, so that the other
-// requests go on. An error would end the whole stream. This matters because clients in some languages send text that is
+// decodeRequests decodes a frame. It replaces a malformed request by one that has only its id, because returning an error
+// would end the stream for all other requests too. Malformed requests do occur: clients in some languages send text that is
 // not UTF-8, which Go's protobuf library refuses.
 func decodeRequests(data []byte, frame *ringdv1.PipelineRequests) error {
 	var d decoder

@@ -12,8 +12,8 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 )
 
-// plainValueBytesMax is the largest value in an element that is encoded by hand. Larger values would be slow, because
-// end moves the value once for each level of nesting to make room for a length.
+// plainValueBytesMax is the largest value in an element that is encoded by hand. Larger values would be slow: to make room
+// for a length, the function end shifts the value once for each level of nesting.
 const plainValueBytesMax = 4 << 10
 
 // element is a request or a response.

@@ -15,8 +15,8 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// Merge returns a copy of old in which the positions in newer replace or add those of their partitions. old must be
-// sorted by partition, and so is the result. If newer is empty, Merge returns old itself.
+// Merge returns a copy of the list old, updated with the positions in the list newer, one for each partition. The list old
+// must be sorted by partition, and so is the result. If newer is empty, Merge returns old itself.
 func Merge(old, newer []*ringdv1.FeedPosition) []*ringdv1.FeedPosition {
 	if len(newer) == 0 {
 		return old

@@ -74,8 +74,8 @@ func (c Condition) Entries() replica.KeyRange {
 	return names
 }
 
-// Wants reports whether c matches the term t, found in the index under the code at. A term with two codes matches under
-// at most one of them, so a query finds it only once.
+// Wants reports whether c matches the term t, given the code under which the index lists it. A term with two codes matches
+// under at most one of them, so a query finds it only once.
 func (c Condition) Wants(t Term, at Code) bool {
 	switch {
 	case c.comparesNumbers():
@@ -87,7 +87,7 @@ func (c Condition) Wants(t Term, at Code) bool {
 	return !at.isAmongNumbers() && c.texts.Contains(t.Text)
 }
 
-// Find returns the first of the terms that has the code at, and that c matches under this code.
+// Find returns the first of the terms that has the given code, and that c matches under this code.
 func (c Condition) Find(terms []Term, at Code) (Term, bool) {
 	for _, t := range terms {
 		if c.Wants(t, at) && slices.Contains(t.appendCodes(nil), at) {

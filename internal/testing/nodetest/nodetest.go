@@ -23,8 +23,8 @@ const (
 // Idle returns a cluster node that was never started, and its data directory. The node serves an agreed state and adopts
 // newer ones, but it has no leader and no gossip.
 //
-// The cluster consists of the node's member and the others. Each of them owns all 8 partitions, and the node's member has
-// the first slots. Besides the default bucket type, there is "lone" with n=1.
+// The cluster has the node's own member, plus one member for each ID in the argument others. Every member owns all 8
+// partitions, and the node's member is the first owner. The bucket types are the default one and "lone", which has n=1.
 func Idle(t *testing.T, others ...ring.MemberID) (*cluster.Node, *cluster.Dir) {
 	t.Helper()
 	dir := openDir(t)
@@ -45,7 +45,7 @@ func openDir(t *testing.T) *cluster.Dir {
 	must(t, err)
 	must(t, dir.Close())
 
-	// Only a start would name the cluster in this file.
+	// Write the cluster's ID into the identity file by hand. A node does that when it starts, but this one never starts.
 	file := dir.Path("identity.json")
 	raw, err := os.ReadFile(file)
 	must(t, err)

@@ -26,19 +26,19 @@ type Limits struct {
 	AttemptsMin int
 }
 
-// Until waits until holds returns true. If that takes too long, the test fails with "timed out waiting until" and what.
+// Until waits until the function holds returns true. After a timeout, the test fails with "timed out waiting until <what>".
 func Until(t testing.TB, what string, holds func() bool) {
 	t.Helper()
 	Limits{}.Until(t, what, holds)
 }
 
-// For calls ask until it succeeds. If that takes too long, the test fails with "timed out waiting for", what, and the last error.
+// For calls the function ask until it succeeds. After a timeout, the test fails with a description (what) and the last error.
 func For(t testing.TB, what string, ask func(context.Context) error) {
 	t.Helper()
 	Limits{}.For(t, what, ask)
 }
 
-// Holds calls holds until it returns true, and reports whether that happened in time.
+// Holds calls the given function until it returns true, and reports whether that happened in time.
 func Holds(holds func() bool) bool { return Limits{}.Holds(holds) }
 
 // Until is like the function [Until], with the limits of l.
@@ -76,8 +76,8 @@ func (l Limits) Holds(holds func() bool) bool {
 	return true
 }
 
-// Poll calls ask once in each interval, until it succeeds or ctx ends. An attempt during which ctx ends may have had only a
-// moment. So Poll then returns the error of the attempt before it, if there was one.
+// Poll calls the function ask once in each interval, until it succeeds or ctx ends. If ctx ends during an attempt, Poll
+// returns the previous attempt's error, if any, because the last attempt may have failed only for lack of time.
 func Poll(ctx context.Context, interval time.Duration, ask func() error) (last error) {
 	for tick := time.Tick(interval); ; {
 		err := ask()

@@ -2,6 +2,6 @@
 // the keys of one bucket type in the order in which they changed at this vnode. internal/feed/DESIGN.md says why a reader
 // misses no change.
 //
-// Each entry is named by a dot of the vnode's own actor. The caller appends the entry in the batch of the change. It calls
-// [Logs.DropAll] whenever the vnode's seen may no longer cover these dots.
+// Each entry is named by a dot of the vnode's own actor. The caller appends the entry in the same batch as the change. It
+// calls [Logs.DropAll] whenever the vnode's seen vector may no longer cover these dots.
 package changelog

@@ -15,7 +15,7 @@ import (
 
 // Log is the change log of one bucket type.
 //
-// Invariant: the log has an entry for every change that the vnode has stored since it issued the dot floor.
+// Invariant: the log has an entry for every change that the vnode has stored since it issued the dot in header.floor.
 type Log struct {
 	logs       *Logs
 	bucketType string
@@ -33,8 +33,8 @@ type Log struct {
 
 // header is the stored description of a log.
 type header struct {
-	// feed is the replica.Feed.ID when the log began, and generation is that of the ring at that time. Feed is 0 if there
-	// is no log.
+	// feed and generation are the replica.Feed.ID and the ring's generation at the time when the log began. If there is no log,
+	// feed is 0.
 	feed, generation uint64
 	floor            causal.Dot
 	// segments are the parts of the log, oldest first. The log shrinks by whole segments.
@@ -57,7 +57,7 @@ func (l *Log) Append(k replica.Key) error {
 	size := len(l.key) + storage.ChangeDotBytes + len(entry)
 	var dot causal.Dot
 	if l.room >= size && l.last().first.Actor == h.Actor(t.Class) && now-l.last().began <= t.Feed.Retention.Milliseconds() {
-		// Storing the actor's counter would cost as much as the entry. After a crash, recoverLastDot finds it in the log.
+		// Don't store the actor's counter: that costs as much as the entry. After a crash, recoverLastDot finds it in the log.
 		dot = h.NextUnsavedDot(t.Class)
 	} else {
 		if len(l.segments) == segmentsMax {
@@ -75,8 +75,8 @@ func (l *Log) Append(k replica.Key) error {
 	return nil
 }
 
-// recoverLastDot makes the vnode's seen cover all entries of a log that was just loaded. The actor's record is only stored
-// with the first dot of each segment, so seen may lack the later dots after a crash.
+// recoverLastDot adds the last dot of a log that was just loaded to the vnode's seen vector. The actor's counter is stored
+// only with the first dot of each segment, so after a crash the vector may lack the later dots.
 func (l *Log) recoverLastDot() error {
 	if len(l.segments) == 0 {
 		return nil
@@ -90,8 +90,8 @@ func (l *Log) recoverLastDot() error {
 	return err
 }
 
-// lastEntry returns the dot of the last entry whose counter is in [from.Counter, end), among the entries of from.Actor. It
-// returns from if there is no such entry.
+// lastEntry returns the dot of the last entry of from.Actor whose counter is in [from.Counter, end). If there is no such
+// entry, it returns the argument from.
 func (l *Log) lastEntry(from causal.Dot, end uint64) (causal.Dot, error) {
 	last := from
 	err := l.logs.batch.Scan(l.keyOf(from), l.keyOf(causal.Dot{Actor: from.Actor, Counter: end}), func(key, _ []byte) bool {
@@ -192,8 +192,8 @@ const tailBytesMax = 4 << 10
 // tail is a copy of a log's last entries in memory. A reader that has caught up asks for a few entries at a time. Scanning
 // the store for them would cost more than all other work for the request.
 type tail struct {
-	// after says which entries the tail has: all those of after.Actor with a higher counter. After is zero, and the tail is
-	// empty, until the first reader comes.
+	// after says which entries the tail has: all entries of after.Actor with a counter above after.Counter. Until the log is
+	// first read, this field is zero and the tail is empty.
 	after   causal.Dot
 	entries []tailEntry
 	encoded []byte // the records of the entries, one after the other

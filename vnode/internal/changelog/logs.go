@@ -83,7 +83,7 @@ func (ls *Logs) Trim(bucketType string) error {
 	if !feed.IsOn() {
 		l.drop()
 	}
-	// A segment takes entries for up to one retention. So after two retentions, even its last entry has expired.
+	// A segment accepts entries for at most one retention period. So after two periods, even its last entry has expired.
 	for len(l.segments) > 0 && time.UnixMilli(l.segments[0].began).Add(2*feed.Retention).Before(ls.view.TimeReached) {
 		if err := l.dropSegment(); err != nil {
 			return err

@@ -28,8 +28,8 @@ type page struct {
 	left int
 	// bytes is the size of the values of the collected keys.
 	bytes int
-	// isWanted chooses the keys whose objects are read. Take gets each of these objects, and reports whether the page
-	// collects its key.
+	// isWanted chooses the keys whose objects are read. The function take is called with each of these objects, and reports
+	// whether to add its key to the page.
 	isWanted func(replica.Key) bool
 	take     func(records.Stored) bool
 }
@@ -51,7 +51,7 @@ type Export struct {
 	Take func(records.Stored) bool
 }
 
-// Export reads a page of the log for another site. It returns the answer without its objects, which e.Take has got.
+// Export reads a page of the log for another site. It passes the objects to e.Take, and leaves them out of the answer.
 func (l *Log) Export(e Export) (replica.ExportAnswer, error) {
 	c := l.newPage(replica.Changes{Type: l.bucketType, BytesMax: e.BytesMax})
 	c.at = replica.Position{Told: e.Told, Last: e.Last, Pass: replica.Pass{Goal: l.logs.history.Seen()}}
@@ -120,7 +120,7 @@ func (c *page) readEntries(from, end causal.Dot) (isDone bool, err error) {
 		return false, err
 	}
 	if damage != nil {
-		// The next request finds no log that reaches back to the position, and scans the objects.
+		// Drop the damaged log. The reader's next request then scans the objects instead.
 		c.batch.ReportUnreadable("change log: " + damage.Error())
 		c.log.drop()
 		return false, nil
@@ -152,17 +152,17 @@ func (c *page) add(s records.Stored) {
 	}
 }
 
-// IsTold reports whether told shows that a reader knows the present state of o. The result is false for a strict key,
-// because its writes have no dots. It is also false for an object without siblings, which may lack the dot of its deletion.
+// IsTold reports whether a reader who knows the writes in the vector told has the present state of o. It is false for a strict
+// (linearizable) key, whose writes have no dots, and for an object without siblings, which may lack its deletion's dot.
 func IsTold(told causal.Vector, o causal.Object) bool {
 	return len(o.Siblings) > 0 && !o.IsRegister() && told.Dominates(o.Context)
 }
 
-// The reader of a feed advances in *passes*. A pass has a goal, which is the vnode's seen when the pass began. At the end of
-// the pass, the reader knows all changes that the goal covers.
+// The reader of a feed advances in *passes*. The goal of a pass is the vnode's seen vector at the time when the pass began.
+// At the end of the pass, the reader knows all changes that the goal covers.
 
 // ReadFeed returns the next keys that have changed since the position of a feed's reader. It reads the log if the log
-// reaches back to that position, and scans the objects otherwise. Life is the vnode's present life.
+// reaches back that far, and scans the objects otherwise. The argument life changes when the vnode restarts or loses data.
 func (l *Log) ReadFeed(m replica.Changes, life uint64) (replica.ChangesAnswer, error) {
 	c, t := l.newPage(m), l.logs.view.Types[m.Type]
 	var objects [][]byte
@@ -170,7 +170,7 @@ func (l *Log) ReadFeed(m replica.Changes, life uint64) (replica.ChangesAnswer, e
 		return (m.Bucket == "" || m.Bucket == k.Bucket) && (m.Collection == "" || m.Collection == t.CollectionOf(k.Key))
 	}
 	c.take = func(s records.Stored) bool {
-		// A shared type needs every object, because another site can remove a sibling without leaving a dot.
+		// Skip an object that the reader knows, unless other sites share its type: they can remove a sibling without a new dot.
 		if IsTold(c.at.Told, s.Object) && !t.IsShared {
 			return false
 		}

@@ -11,12 +11,12 @@ import (
 )
 
 // After a delivery, an owner has all writes that this vnode coordinated as a fallback. The vnode then tells the owner to add
-// these writes to its seen. That is wrong if the owner took some of them in an earlier *life*, that is, before its last
-// restart or loss of data. The owner may have lost these writes since. It would take them for deleted, and would delete them
-// at the other owners too.
+// these writes to its seen vector. That is unsafe if the owner received some of them in an earlier *life*, that is, before
+// its last restart or loss of data. The owner may have lost those writes. A write that is seen but not stored counts as
+// deleted, so the owner would delete them at the other owners too.
 //
-// So the vnode remembers in which life each owner took the hints of each actor. It keeps that in memory only. It therefore
-// vouches only for actors of which no hint was delivered before its own start. The history calls these actors *recent*.
+// So the vnode remembers in which life each owner received the hints of each actor. A restart of the vnode erases this
+// memory. So the vnode only tells owners about *recent* actors: those with no hint delivered before the vnode's last start.
 
 // taken is a key of Hints.takenIn.
 type taken struct {
@@ -24,7 +24,7 @@ type taken struct {
 	actor causal.Actor
 }
 
-// severalLives is the value in Hints.takenIn for an owner that took hints in more than one life. No life has this number.
+// severalLives marks an owner in Hints.takenIn that restarted or lost data between two deliveries. No real life is 0.
 const severalLives = 0
 
 // List returns a page of the hints for a slot, in the order of their keys. If it comes upon a corrupt hint, it removes that
@@ -69,8 +69,8 @@ func (hs *Hints) List(m replica.Hints) (replica.HintsAnswer, error) {
 	return answer, corrupt
 }
 
-// mergedAtOwner returns the vector that the owner of a slot may add to its seen after it has stored all present hints.
-// The vector covers only writes that this fallback coordinated. Life is the owner's present life.
+// mergedAtOwner returns the writes that a slot's owner may add to its seen vector once it has stored all present hints.
+// These are only writes that this fallback coordinated. The argument life changes when the owner restarts or loses data.
 func (hs *Hints) mergedAtOwner(slot int, life uint64) causal.Vector {
 	if slot >= hs.view.Ring.FirstReplicas() {
 		return nil // the slot was added later, so earlier writes have left no hints for it
@@ -86,8 +86,8 @@ func (hs *Hints) mergedAtOwner(slot int, life uint64) causal.Vector {
 }
 
 // giveUp removes a corrupt hint, which would otherwise block the delivery of all hints after it. The hint may have held
-// writes that this fallback coordinated. So the vnode forgets its history as a fallback, and no longer tells owners to add
-// these writes to their seen.
+// writes that this fallback coordinated, and the owner will never get them. So the vnode also forgets its history as a
+// fallback, and thus never tells an owner to record these writes as seen.
 func (hs *Hints) giveUp(slot int, diskKey []byte, size int, damage error) error {
 	hs.batch.Report(records.Event{Kind: records.HintDropped, Detail: damage.Error()})
 	if err := hs.remove(slot, diskKey, size); err != nil {
@@ -108,8 +108,8 @@ func (hs *Hints) Drop(m replica.DropHints) (answer replica.DropHintsAnswer, _ er
 		if h.size == 0 || h.Object.Digest() != m.Versions[i] {
 			continue
 		}
-		// Each write of an actor to a key must build on the actor's previous write to that key. The previous write is
-		// removed with this hint, so the next write needs a new actor.
+		// Retire the fallback's actors if the hint has one of their writes. An actor's next write to a key must build on its
+		// previous write to that key, which is about to be removed with the hint.
 		hs.history.RetireFallbackIfIn(h.Object.Context)
 		hs.noteDelivered(m.Slot, m.Life, h.Object.Context)
 		if err := hs.remove(m.Slot, h.diskKey, h.size); err != nil {
@@ -120,8 +120,8 @@ func (hs *Hints) Drop(m replica.DropHints) (answer replica.DropHintsAnswer, _ er
 	return answer, nil
 }
 
-// noteDelivered records that the owner of a slot has taken a hint with the given context, in the given life. With the first
-// delivered hint of an actor, it erases the actor's record, so that the actor is not recent after the next start.
+// noteDelivered records in hs.takenIn that a slot's owner has received a hint with the given context. At an actor's first
+// delivery, it also erases the stored fallback actors: a restart empties takenIn, and they must not count as recent then.
 func (hs *Hints) noteDelivered(slot int, life uint64, context causal.Vector) {
 	isFirst := false
 	for _, d := range context {

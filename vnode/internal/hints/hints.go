@@ -19,10 +19,10 @@ type Hints struct {
 
 	// totals is nil until it is first needed.
 	totals *Totals
-	// allBytes follows the size of the hints. The vnodes of an executor share it.
+	// allBytes points to a running total of the size of hints. The vnodes of an executor share it.
 	allBytes *int64
-	// takenIn has, for each slot and actor, the life in which the slot's owner took hints with that actor's dots (see
-	// delivery.go).
+	// takenIn records, by slot and actor, in which life the slot's owner received that actor's hints. A life ends when the
+	// owner restarts or loses data (see delivery.go).
 	takenIn map[taken]uint64
 }
 
@@ -100,8 +100,8 @@ func (hs *Hints) remove(slot int, diskKey []byte, size int) error {
 	return nil
 }
 
-// ClearType removes a page of a bucket type's hints, beginning at the key of storage from. It returns the last key of
-// storage that it has removed, or nil if it has found no hint.
+// ClearType removes a page of a bucket type's hints. The argument from is the storage key at which the page begins.
+// ClearType returns the last storage key that it has removed, or nil if it has found no hint.
 func (hs *Hints) ClearType(name string, from []byte) (last []byte, err error) {
 	for slot := 0; slot < view.SlotsStored(hs.view.Ring) && last == nil && err == nil; slot++ {
 		lower, upper := hs.diskKey(slot, replica.Key{Type: name}), hs.diskKey(slot, records.AfterType(name))

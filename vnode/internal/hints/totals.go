@@ -13,7 +13,7 @@ import (
 	"github.com/ringd/ringd/vnode/internal/view"
 )
 
-// The totals have one record, and their checksum has another. Earlier releases could not decode a record with both.
+// The totals and their checksum are separate records, because earlier releases can't decode totals that end in a checksum.
 const totalsRecord, checksumRecord = "hints", "hints.crc"
 
 // Totals has the number of a vnode's hints and their size, by slot.
@@ -49,8 +49,8 @@ func countStored(engine storage.Reader, id ring.PartitionID, r *ring.Ring) (*Tot
 	return t, nil
 }
 
-// Recount counts the hints that engine has of a partition, and adds the record of their totals to b. It is for a partition
-// that has lost that record, and whose vnode does not run.
+// Recount counts a partition's hints in the storage engine, and adds a record of their totals to the batch b. Use it when
+// that record is lost, and only while the partition's vnode is not running.
 func Recount(b *storage.Batch, engine storage.Reader, id ring.PartitionID, r *ring.Ring) error {
 	t, err := countStored(engine, id, r)
 	if err == nil && slices.Max(t.Count) > 0 {

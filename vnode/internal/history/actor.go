@@ -43,7 +43,7 @@ func (h *History) NextDot(as Side, class int) causal.Dot {
 	if a.id == 0 {
 		*a = actor{id: replica.NewActor(h.group.config.Random(), class)}
 		h.noteRecent(as, a.id)
-		// The record of the new actor overwrites that of the former one, so the stored seen has to cover the former one's dots.
+		// Store the seen vector, which covers the former actor's dots, because the new actor overwrites that actor's record.
 		h.saveSeen()
 		h.batch.Report(records.Event{Kind: records.NewActor})
 	}
@@ -55,8 +55,8 @@ func (h *History) NextDot(as Side, class int) causal.Dot {
 	return s.advance(a)
 }
 
-// NextUnsavedDot is like NextDot for the side Owner, but does not store the actor's counter. So the dot must not name a
-// write. The class must have an actor.
+// NextUnsavedDot is like NextDot(Owner, class), but does not store the actor's counter. A crash may lose the counter, so the
+// dot must not be used for a write. The class must already have an actor.
 func (h *History) NextUnsavedDot(class int) causal.Dot {
 	s := &h.sides[Owner]
 	return s.advance(s.actor(class))
@@ -81,8 +81,8 @@ func (h *History) Stamp(siblings []causal.Sibling) causal.HLC {
 		clock = observed
 	}
 	stamp := clock.Next(now)
-	// While the time is in doubt, the timestamp may be hours ahead. The clock must not follow it, because the clock can never
-	// go back.
+	// Advance h.clock only if the time of day is known well enough. If it is not, the timestamp may be hours ahead, and h.clock
+	// could never go back from there.
 	if h.view.Doubt <= maxSkew {
 		h.clock = stamp
 	}
@@ -97,9 +97,9 @@ func (h *History) RetireActors() {
 
 func (s *side) retire() { s.seen, s.actors, s.pasts = s.merged(), nil, nil }
 
-// CheckDots checks a context that came in a message. The context may have a dot of a present actor that the vnode does not
-// remember issuing. The vnode's disk was then rolled back, for example to a backup. The vnode takes new actors, so that it
-// issues no dot twice.
+// CheckDots checks a context that came in a message. If the context has a dot of one of the vnode's present actors that the
+// vnode does not remember issuing, then its disk was rolled back, for example to a backup. CheckDots then retires the
+// actors, so that no dot is issued twice.
 func (h *History) CheckDots(context causal.Vector) {
 	if h.sides[Owner].isBehind(context) || h.sides[Fallback].isBehind(context) {
 		h.batch.Report(records.Event{Kind: records.OwnDots})
@@ -151,11 +151,11 @@ func (h *History) saveActor(as Side, class int, isClean bool) {
 	}.encode())
 }
 
-// LoadActor loads the stored actor of a class. The vnode goes on using that actor if the invariant of actors allows it.
-// Otherwise LoadActor only adds the actor's dots to seen.
+// LoadActor loads the stored actor of a class. The vnode goes on using that actor if the conditions listed at the type actor
+// hold. Otherwise LoadActor only adds the actor's dots to the seen vector.
 //
-// IsLost reports that the record is corrupt, so seen may lack dots that the vnode has issued. The caller deals with that,
-// and calls DeleteActor.
+// The result isLost is true if the record is corrupt. The seen vector may then lack dots that the vnode has issued. The
+// caller must handle that loss, and call DeleteActor.
 func (h *History) LoadActor(as Side, class int) (isLost bool, err error) {
 	encoded, found, err := h.batch.Lookup(h.actorKey(as, class))
 	if err != nil || !found {

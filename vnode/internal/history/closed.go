@@ -11,10 +11,10 @@ import (
 // promises to issue no more dots for requests that were drawn up to then. A request's id may be forgotten once all owners
 // have closed its time. The whole procedure is described in vnode/once.go.
 
-// ClosedUpTo returns the time that this vnode has closed.
+// ClosedUpTo returns the closed time: the vnode issues no dots for exactly-once requests that were created up to then.
 func (h *History) ClosedUpTo() time.Time { return h.closedUpTo }
 
-// CloseUpTo closes a time, unless the vnode has closed a later one.
+// CloseUpTo advances ClosedUpTo to the given time, and stores it. It ignores an earlier time.
 func (h *History) CloseUpTo(upTo time.Time) {
 	if upTo.After(h.closedUpTo) {
 		h.closedUpTo = upTo
@@ -33,8 +33,8 @@ func (h *History) ClosedByAll(class int) time.Time {
 	return closed
 }
 
-// LoadClosed loads the closed time. If its record is corrupt, LoadClosed closes the present time, because the lost time
-// can't have been later.
+// LoadClosed loads the time that ClosedUpTo returns. If the record is corrupt, LoadClosed uses the present time instead.
+// That is safe, because the lost time can't have been later.
 func (h *History) LoadClosed() error {
 	encoded, found, err := h.batch.Lookup(h.key(closedRecord))
 	if err != nil || !found {

@@ -22,9 +22,9 @@ const (
 	pastAge = 10 * time.Minute
 )
 
-// ShortenContext returns the object after, without the entries of its context that no owner needs any more. Before and
-// after are the objects of k without and with a new write. A member that has crashed writes under a new actor, so each crash
-// would otherwise leave an entry in the context for ever.
+// ShortenContext returns a key's new object, minus the context entries that no owner needs any more. The arguments before
+// and after are k's old and new object. A member writes under a new actor after each crash, so if no entries were removed,
+// contexts would grow with every crash.
 //
 // An entry can go once all owners have seen the writes that replaced it. The vnode learns that from comparisons, about once
 // a minute. If a key is written more often, the vnode never finds that all owners have seen the key's latest state. So the

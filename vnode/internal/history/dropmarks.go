@@ -6,15 +6,15 @@ import (
 )
 
 // A deletion leaves a tombstone until every owner has it, but the drop of a bucket leaves nothing. An owner that has missed
-// the drop still has the values, and only the seen of the other owners shows that these values are deleted. So if a vnode
-// has to empty its seen before all owners have the drop, the vnode must stop answering reads.
+// the drop still has the values, and only the other owners' seen vectors show that these values are deleted. So a vnode that
+// has to empty its seen vector before all owners have applied the drop must stop answering reads.
 //
-// Two reserved entries of seen, for each class, tell whether all owners have all drops. Like any entry of seen, they reach
-// another owner only together with the removals that they stand for. The lowest byte of a reserved actor is the class.
+// For each class, two reserved entries in the seen vector tell whether all owners have applied all drops. Like any entry, they
+// reach another owner only together with the removals that they stand for. The lowest byte of a reserved actor is the class.
 const (
 	// droppedActor counts the pages of keys that were dropped.
 	droppedActor causal.Actor = 0xffff_ffff_ffff_e000
-	// settledActor has the count of dropped pages that all owners are known to have reached.
+	// settledActor counts the dropped pages that all owners are known to have dropped too.
 	settledActor causal.Actor = 0xffff_ffff_ffff_e100
 )
 
@@ -22,7 +22,7 @@ const (
 // includes them all.
 const MissableOwners = 3
 
-// IsReserved reports whether an entry of seen stands for something other than writes: it counts drops, or holds a ballot.
+// IsReserved reports whether an entry of a seen vector counts bucket drops or holds a Paxos ballot, instead of counting writes.
 func IsReserved(e causal.Entry) bool { return e.Actor >= droppedActor }
 
 // MarkDrop records that the open batch removes values of a class without leaving tombstones.

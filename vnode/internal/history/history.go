@@ -29,7 +29,7 @@ type Group struct {
 // NewGroup returns a group without histories.
 func NewGroup(v *view.View, config Config) *Group { return &Group{view: v, config: config} }
 
-// Side says in which role a vnode has merged a write. A vnode keeps a separate seen and separate actors for each side.
+// Side is the role in which a vnode has merged a write: owner or fallback. Each side has its own seen vector and actors.
 type Side uint8
 
 const (
@@ -55,8 +55,7 @@ type History struct {
 	clock causal.HLC
 	// imported covers the merged writes of other sites (see Known). It has the same invariant as side.seen.
 	imported replica.Imports
-	// closedUpTo is the closed time (see closed.go). Invariant: it never decreases, and it is on disk before another member
-	// learns it.
+	// closedUpTo is the result of ClosedUpTo. Invariant: it never decreases, and it is on disk before another member learns it.
 	closedUpTo time.Time
 	// peers has what each other owner reported in its last comparison with this vnode.
 	peers map[ring.MemberID]Peer

@@ -44,7 +44,7 @@ func (h *History) RaiseSeen(v causal.Vector) bool {
 func (h *History) Forget(as Side) {
 	h.sides[as] = side{}
 	h.saveSeen()
-	// Otherwise the next start would add the dots in the actors' records to seen again.
+	// Delete the actors' records too, or the next start would add their dots to the seen vector again.
 	for class := 1; class <= h.view.ClassesStored(); class++ {
 		h.DeleteActor(as, class)
 	}
@@ -61,7 +61,7 @@ func (h *History) saveSeen() {
 	}
 }
 
-// LoadSeen loads the seen of one side. IsLost reports that its record is corrupt. Seen is then empty.
+// LoadSeen loads the seen vector of one side. If the record is corrupt, isLost is true and the vector stays empty.
 func (h *History) LoadSeen(as Side) (isLost bool, err error) {
 	encoded, found, err := h.batch.Lookup(h.key(seenRecords[as]))
 	if err != nil || !found {
@@ -77,9 +77,9 @@ func (h *History) LoadSeen(as Side) (isLost bool, err error) {
 	return err != nil, nil
 }
 
-// Seen covers only the writes of the vnode's own site. The writes that have come from other sites are covered by *imported*,
-// which has a vector for each shared bucket type and cell. For one key, the join of seen and imported is called *known*. Known
-// means the same as seen: if it covers a write that the vnode lacks, the write was replaced or deleted.
+// The seen vector covers only the writes of the vnode's own site. History.imported covers the writes from other sites, with
+// a vector for each shared bucket type and cell (a share of the keys). For one key, the join of both is called *known*. The
+// rule for seen holds for that join too: if it covers a write that the vnode lacks, the write was replaced or deleted.
 
 // Known returns a vector that covers the writes of k which the vnode has merged, from all sites.
 func (h *History) Known(k replica.Key) causal.Vector { return h.withImported(h.Seen(), h.imported, k) }
@@ -131,8 +131,8 @@ func (h *History) saveImported() {
 	}
 }
 
-// LoadImported loads what the vnode has merged of other sites. If the record is corrupt, the vnode starts without it. That
-// is safe, because the vnode then only merges these writes again.
+// LoadImported loads the record of which writes from other sites the vnode has merged. If the record is corrupt, the vnode
+// starts with an empty one. That is safe: at worst, the vnode merges these writes a second time.
 func (h *History) LoadImported() error {
 	encoded, found, err := h.batch.Lookup(h.key(importedRecord))
 	if err != nil || !found {

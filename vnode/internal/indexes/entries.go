@@ -12,8 +12,8 @@ import (
 	"github.com/ringd/ringd/vnode/internal/records"
 )
 
-// Change updates the named indexes when the object of k changes from before to after. A value that either object lacks
-// must still be stored apart. If such a value is damaged, Change resets all indexes instead.
+// Change updates the named indexes, given the old and the new object of k. Large values that these objects leave out must
+// still be in the store. If such a value is damaged, Change resets all indexes instead.
 func (ix *Indexes) Change(k replica.Key, names []string, before, after causal.Object) error {
 	if len(names) == 0 {
 		return nil
@@ -92,8 +92,8 @@ func (ix *Indexes) Scan(m *replica.Range, scan records.Scanner, yield func(name 
 	return nil
 }
 
-// WrongEntries compares the entries in engine with those that its objects need, and returns the keys of the entries that
-// are missing or surplus. It returns none if a record can't be read. It is meant for tests.
+// WrongEntries checks the index entries in the storage engine against the stored objects. It returns the keys of the entries
+// that are missing or surplus, or nil if a record can't be read. It is meant for tests.
 func (ix *Indexes) WrongEntries(engine storage.Reader) (wrong []string) {
 	isNeeded, ok := make(map[string]bool), true // false marks an entry that is allowed, but that the build has not reached yet
 	for _, s := range ix.statuses {

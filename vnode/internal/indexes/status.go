@@ -13,9 +13,9 @@ import (
 	"github.com/ringd/ringd/vnode/internal/view"
 )
 
-// A vnode stores which indexes it keeps, and how far each is built. It adjusts that record to the agreed state before it
-// changes any object. So if an index is removed and added again, the vnode builds it anew only if it has stopped updating
-// the index in between.
+// statusRecord names the record that lists a vnode's indexes, and how far each is built. The vnode adjusts this list to the
+// agreed state before it changes any object. So an index that is still listed has missed no change, and needs no rebuild
+// even if it was removed from the agreed state and added again in the meantime.
 
 const statusRecord = "indexes"
 
@@ -157,8 +157,8 @@ func (ix *Indexes) Build() (replica.WorkAnswer, error) {
 // for every few bytes.
 const buildBytes = 128 << 10
 
-// buildPage adds a page of objects to all indexes whose build has reached the same key as at. A damaged record stops the
-// build until it is restored, because that record might match any query.
+// buildPage adds a page of objects to all indexes whose build has reached the key at.next. A damaged record stops the build
+// until the record is restored. It can't be skipped, because it might match any query.
 func (ix *Indexes) buildPage(at status) error {
 	if err := ix.view.CheckRoom(false); err != nil {
 		return err

@@ -46,7 +46,7 @@ func (t *Trees) Counted(class int, k replica.Key, o causal.Object) (e Entry, err
 		return Live(o.Digest()), nil
 	}
 	if len(o.Context) > 0 {
-		// Only the stored entry says whether a deletion counts, because that depends on what seen covered earlier.
+		// Look up whether the tree includes this deletion. That depends on an earlier seen vector, so the object can't tell.
 		e.Version, e.Counts, err = t.entry(class, k)
 	}
 	return e, err
@@ -65,7 +65,7 @@ func (t *Trees) Change(class int, k replica.Key, before, after Entry) {
 	case before.IsLive && !after.Counts && t.sparse != nil && t.sparse.unlisted == bucketOf(k):
 		// PrepareDrop has found that the keys of this bucket have no entries.
 	case !after.Counts || before.Counts && !before.IsLive:
-		// In any leaf, the key may still have an outdated entry. That entry would make the key count after its deletion.
+		// Delete the entry even if the leaf is not indexed: an outdated entry would keep the deleted key in the tree.
 		t.batch.Delete(t.entryKey(class, leaf, k))
 	}
 	t.outdateSavedSums()
@@ -100,7 +100,7 @@ func (t *Trees) RemoveDamaged(class int, k replica.Key) error {
 	if t.sparse == nil {
 		return t.Remove(class, k)
 	}
-	// The key's share can't be taken out of the sums, because only the record knew its version.
+	// Mark the sums as invalid. The key's hash can't be taken out of them, because only the corrupt record had its version.
 	leaf, _ := t.leafOf(k)
 	t.batch.Delete(t.entryKey(class, leaf, k))
 	t.sparse.roots.of(class).count--

@@ -98,11 +98,11 @@ func (t *Trees) checkLeaf(class int, leaf uint32) error {
 }
 
 // examinedPerListed is how many entries listQuickly may examine for each entry that fits into its answer. Examining an entry
-// costs a read of the reap index: only the keys in that index are sure to have an up-to-date entry.
+// costs a lookup in the reap index (see records.GraveKey), because only keys listed there are sure to have a current entry.
 const examinedPerListed = 4
 
-// listQuickly returns the entries of m's leaves that are known without a scan: deletions, increments, and the keys that have
-// changed during a move. For each leaf, the answer's Rests has the sum of all keys that are not listed with a version.
+// listQuickly lists the entries of m's leaves that need no scan: deletions, increments, and the keys that have changed while
+// the vnode's data moves to a new owner. For each leaf, answer.Rests has the sum of all keys not listed with a version.
 func (t *Trees) listQuickly(tr *sums, m replica.Entries) (replica.EntriesAnswer, error) {
 	answer := replica.EntriesAnswer{Rests: make([]uint64, len(m.Leaves))}
 	mayExamine := examinedPerListed * m.Limit
@@ -148,9 +148,9 @@ func (t *Trees) firstEntries(class int, leaf uint32, limit int) (entries []repli
 	return entries, err
 }
 
-// recentKeys are the keys that have changed since the vnode began to send its objects to a new owner. The comparisons of
-// the move try these keys first, which usually spares a scan. A missing key does no harm, because the sums decide whether
-// two leaves agree.
+// recentKeys are the keys that have changed since the vnode began to send its objects to a new owner. When the two compare
+// their trees, they try these keys first, which usually spares a scan. The list may be incomplete, because only the sums
+// decide whether two leaves agree.
 type recentKeys struct {
 	byLeaf map[leafID][]replica.Key
 	bytes  int

@@ -15,7 +15,7 @@ import (
 )
 
 // RepairEntry corrects the stored entry of k, whose object is o. It returns how the tree of the class counts k, and whether
-// the entry was wrong. If seen covers the deletion of k, the tree is right both with and without an entry.
+// the entry was wrong. For a deletion that the vector seen covers, an entry is optional.
 func (t *Trees) RepairEntry(class int, k replica.Key, o causal.Object, seen causal.Vector) (e Entry, wasWrong bool, err error) {
 	leaf, _ := t.leafOf(k)
 	if o.Live() && !t.isIndexed(t.leafID(class, leaf)) {
@@ -45,8 +45,8 @@ func (t *Trees) RepairEntry(class int, k replica.Key, o causal.Object, seen caus
 // RemoveWrongEntries removes the entries in the range of m that can't be parsed, have no object, or are in the wrong class or
 // leaf. It adds their keys to the answer. Call RepairSums afterwards.
 //
-// Lost has the keys whose entry was in the right place, but had no object. The disk has lost these objects, because a
-// regular removal deletes the entry too.
+// The result lost lists the keys that had an entry in the right place, but no object. The disk must have lost these objects,
+// because a regular removal deletes the entry too.
 func (t *Trees) RemoveWrongEntries(m replica.CheckSums, answer *replica.CheckAnswer) (lost []replica.Key, _ error) {
 	if err := t.checkRange("range", m.Range); err != nil {
 		return nil, err
@@ -76,7 +76,7 @@ func (t *Trees) RemoveWrongEntries(m replica.CheckSums, answer *replica.CheckAns
 			if err != nil {
 				return nil, err
 			}
-			// The entry of an unknown bucket type stays, for the reason given at entryOfUnknown.
+			// Keep the entry of an unknown bucket type, so that exchanges still notice its object (see entryOfUnknown).
 			if hasObject && (isInPlace || rightLeaf == leaf && t.view.CheckType(k.Type) != nil) {
 				continue
 			}
@@ -154,8 +154,8 @@ const (
 	scanPagesAtOnce = 16
 )
 
-// CheckNoneLost returns nil if a key without a record may be taken for deleted. For sparse trees, that needs a recent scan
-// which has agreed with the roots. Without one, CheckNoneLost advances a scan, and the error may tell the sender to ask again.
+// CheckNoneLost returns nil if the caller may assume that a key without a record was deleted, not lost. Sparse trees need a
+// recent scan that matched the roots. If there is none, CheckNoneLost advances a scan, and its error may ask for a retry.
 func (t *Trees) CheckNoneLost() error {
 	sp := t.sparse
 	isProven := func() bool { return sp == nil || t.view.Now.Sub(sp.confirmedAt) < scanTrustedFor }
@@ -166,8 +166,8 @@ func (t *Trees) CheckNoneLost() error {
 	return t.abortOnLoss(err)
 }
 
-// Check returns an error if sparse trees contradict the records in engine, which must have all batches. It returns nil if
-// a record can't be read. It is meant for tests.
+// Check returns an error if sparse trees contradict the records in the storage engine. All batches must have been applied.
+// Check returns nil if a record can't be read. It is meant for tests.
 func (t *Trees) Check(engine storage.Reader) error {
 	if t.sparse == nil {
 		return nil

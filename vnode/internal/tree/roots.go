@@ -101,8 +101,8 @@ func (g *Group) SaveRoots() {
 	g.unsaved = g.unsaved[:0]
 }
 
-// MarkDoubted adds to b the records of sparse trees that need a scan. It is for a partition that has lost these records,
-// and whose vnode does not run.
+// MarkDoubted adds records to the batch b which mark a partition's trees as sparse and in need of a scan. Use it when the
+// original records are lost, and only while the partition's vnode is not running.
 func MarkDoubted(b *storage.Batch, id ring.PartitionID) {
 	b.Set(records.PartitionKey(id, sparseRecord), []byte{records.Version})
 	b.Set(records.PartitionKey(id, rootsRecord), (&roots{isDoubted: true}).append(nil))
@@ -116,8 +116,8 @@ func (t *Trees) removeRoots() {
 
 // LoadRoots finds out whether the trees are sparse, and if so loads their roots. It may return a Loss.
 //
-// Either of two records shows that the trees are sparse. If there were only one and it got lost, the vnode would take its
-// incomplete entries for those of dense trees.
+// Two records mark the trees as sparse, and either is enough. If a single marker got lost, the vnode would treat the trees
+// as dense, and so assume that every key has an entry.
 func (t *Trees) LoadRoots() error {
 	_, isMarked, err := t.batch.Lookup(t.key(sparseRecord))
 	if err != nil {

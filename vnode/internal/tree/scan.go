@@ -17,8 +17,8 @@ import (
 // some leaves. A request that needs the result advances the scan by one page, and its sender is told to ask again. The
 // vnode serves other requests in between.
 //
-// At its end, every scan is compared with the roots. Otherwise a lost record would go unnoticed. An exchange would then find
-// that the vnode has seen the object but does not hold it, and would delete the object at the other owner.
+// The result of every scan is compared with the stored roots, to detect lost records. If a loss went unnoticed, an exchange
+// would find that the vnode has seen the object but does not hold it, and would delete the object at the other owner.
 type scan struct {
 	next []byte // the key of storage at which the scan continues
 	// Invariant: sums and roots describe the present state of the keys before next. Writes to these keys update them.
@@ -71,8 +71,8 @@ func (t *Trees) scanUntil(isReady func() bool, leaves leafSet) error {
 	return t.errScanning()
 }
 
-// scanForExchange is like scanUntil, for a request of an exchange that has begun. If the trees are doubted or a loss is
-// found, the error ends the exchange. The other owner has noted this vnode's seen, which may cover lost records.
+// scanForExchange is like scanUntil, but aborts the running exchange if the sums are invalid or records turn out to be lost.
+// The exchange must not go on, because the other owner already has this vnode's seen vector, which may cover lost records.
 func (t *Trees) scanForExchange(isReady func() bool, leaves leafSet) error {
 	if t.sparse.roots.isDoubted {
 		return t.errDoubted()
@@ -177,19 +177,19 @@ func (t *Trees) entryOf(r *scanned) (class int, e Entry, err error) {
 	return class, e, err
 }
 
-// entryOfUnknown is like entryOf, for a bucket type that a recovery has dropped from the agreed state. The record has to stay
-// in its tree. Otherwise an exchange would overlook the record, but pass on a seen that covers it. The record would then be
-// deleted when the type is created again.
+// entryOfUnknown is like entryOf, for a bucket type that a recovery has dropped from the agreed state. It keeps the record
+// in its tree. If it did not, an exchange would skip the record, yet give the other owner a seen vector that covers it. Once
+// the type is created again, the record would look deleted at that owner, and would be deleted here too.
 //
-// The class of a value follows from its dot, and that of a deletion from its entry. A corrupt record does not count, so the
-// scan takes it for lost.
+// The class of a value follows from its dot, and that of a deletion from its entry. A corrupt record is left out of the
+// tree, so the scan treats it as lost.
 func (t *Trees) entryOfUnknown(r *scanned) (class int, e Entry, err error) {
 	o, damage := causal.DecodeObject(r.encoded)
 	if damage != nil {
 		return 0, Entry{}, nil
 	}
 	if o.Live() {
-		// The class in Imported comes first, because the dot of another site has the class that the type has there.
+		// Prefer the class in Imported. A dot from another site carries the type's class at that site, which may differ.
 		class = cmp.Or(t.history.Imported().Of(r.key.Type).Class, replica.ClassOf(o.Siblings[0].Dot.Actor))
 		return class, Live(o.Digest()), nil
 	}

@@ -7,8 +7,8 @@ import (
 	"github.com/ringd/ringd/storage"
 )
 
-// Storing an entry doubles the records of a put, and only an exchange that has found a difference reads the entries. So a
-// vnode's trees become sparse once the agreed state allows it. The rules for sparse trees are:
+// With a tree entry, a put writes two records instead of one. Yet only an exchange that has found a difference reads the
+// entries. So a vnode makes its trees sparse, leaving most entries out, once the agreed state allows it. The rules are:
 //
 //   - A deletion keeps its entry, because only the entry says whether the deletion counts. An exactly-once increment keeps
 //     its entry too. Owners remove both kinds of key at different times, and these differences must not cause scans.
@@ -146,7 +146,7 @@ func (t *Trees) Doubt() {
 
 // Discard throws away the entries, sums and roots of sparse trees after a Loss. The next scan builds the trees anew.
 func (t *Trees) Discard() {
-	// If the entry of a lost record stayed, an exchange would not notice that the record is gone.
+	// Delete all entries. The entry of a lost record would hide from an exchange that the record is gone.
 	for class := 1; class <= t.view.ClassesStored(); class++ {
 		t.batch.DeleteRange(storage.TreeRange(uint32(t.batch.ID), uint8(class), 0, t.leaves()))
 	}
@@ -157,8 +157,8 @@ func (t *Trees) Discard() {
 // entriesSearched bounds the entries that PrepareDrop reads.
 const entriesSearched = 4096
 
-// PrepareDrop finds out whether any key in the bucket of k has an entry. If none has, Change deletes no entries for that
-// bucket, which halves the deletions when the bucket is dropped.
+// PrepareDrop checks whether any key in the bucket of k has a tree entry. If none has, Change skips deleting entries for
+// that bucket. Dropping the bucket then takes one deletion per key instead of two.
 func (t *Trees) PrepareDrop(k replica.Key) {
 	if t.sparse == nil {
 		return

@@ -62,11 +62,11 @@ func (g *Group) New(b *records.Batch, h *history.History) *Trees {
 }
 
 // Loss is the error which says that sparse trees contradict the stored records. The trees can't tell which keys are
-// affected. So the caller makes the vnode forget what it has seen, and then calls Trees.Discard.
+// affected. So the caller must empty the vnode's seen vector, and then call Trees.Discard.
 type Loss struct {
 	// Detail describes the contradiction for an operator.
 	Detail string
-	// MayLackVotes says that records may be gone altogether, those of strict keys among them.
+	// MayLackVotes says that whole records may be gone, including the Paxos votes for strict (linearizable) keys.
 	MayLackVotes bool
 	// Refusal is the error for the sender of the request. If it is nil, the request can go on.
 	Refusal error
@@ -74,7 +74,7 @@ type Loss struct {
 
 func (l *Loss) Error() string { return l.Detail }
 
-// abortOnLoss returns err. If err is a Loss, its Refusal then aborts the procedure that the request belongs to.
+// abortOnLoss returns err. If err is a Loss, it first sets its Refusal to an error that aborts the sender's procedure.
 func (t *Trees) abortOnLoss(err error) error {
 	if loss, ok := errors.AsType[*Loss](err); ok {
 		loss.Refusal = t.errDoubted()

@@ -16,9 +16,9 @@ import (
 // retainSteps is how many times the result of RetainedSince advances within a feed's retention.
 const retainSteps = 8
 
-// RetainedSince returns the time of the oldest tombstones that are retained, for a bucket type with a feed. That time is
-// at least two retentions ago: a reader's position may be one retention old, and the deletion may have reached the reader's
-// owner late. The time advances in steps, so that all owners change their hash trees at about the same moment.
+// RetainedSince returns the time of the oldest tombstones that are retained, for a bucket type with a feed. That time is at
+// least two retention periods ago: a reader's position may be one period old, and a deletion may reach the owner that serves
+// the reader late. The time is rounded down, so that all owners change their hash trees at about the same moment.
 //
 // With last-write-wins, a tombstone must also beat the older writes that a linked site has not sent yet. So the tombstone
 // stays until these writes have arrived. It then stays for one more retention, because the sites' clocks may differ.
@@ -31,16 +31,16 @@ func (v *View) RetainedSince(bucketType string) time.Time {
 	return reached.Truncate(t.Feed.Retention / retainSteps).Add(-t.Feed.Retention)
 }
 
-// MaySweep reports whether an expired value may be deleted. Expiry is in Unix milliseconds. A part of a data type has to
-// stay until all writes have arrived that linked sites made before the expiry. Such a write may have prolonged the part, or
-// may have to expire together with it.
+// MaySweep reports whether an expired value may be deleted. The expiry is in Unix milliseconds. A part of a data type (CRDT)
+// must stay until linked sites have delivered all writes that they made before the expiry. Such a write may have extended
+// the part's lifetime, or may have to expire together with the part.
 func (v *View) MaySweep(bucketType string, expiry int64) bool {
 	heard, isLinked := v.HeardUpTo[bucketType]
 	return !isLinked || !v.Types[bucketType].HasParts || expiry <= heard.UnixMilli()
 }
 
-// IsForgettable reports whether the hash tree may leave out o, the object of k. That is so if o is a deletion that seen
-// covers, and that is not retained.
+// IsForgettable reports whether the hash tree may leave out o, the object of k. It may if o is a deletion that the vector
+// seen covers, and IsRetained is false for it.
 func (v *View) IsForgettable(k replica.Key, o causal.Object, seen causal.Vector) bool {
 	return o.Forgettable(seen) && !v.IsRetained(k, o)
 }
@@ -49,8 +49,8 @@ func (v *View) IsForgettable(k replica.Key, o causal.Object, seen causal.Vector)
 // counter.
 func (v *View) IsRetained(k replica.Key, o causal.Object) bool {
 	t := v.Types[k.Type]
-	// A counter's tombstone says how much was removed. It stays for ever in a shared type, because a site that was away may
-	// send the removed amount again, as a part of a concurrent increment.
+	// A counter's tombstone records the amount that was removed. If other sites share the type, it is kept for ever, because a
+	// site that was disconnected may send the removed amount again, as a part of a concurrent increment.
 	if t.IsShared && slices.ContainsFunc(o.Siblings, func(s causal.Sibling) bool { return s.Tombstone && s.ValueSize > 0 }) {
 		return true
 	}

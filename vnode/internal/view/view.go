@@ -27,7 +27,7 @@ type View struct {
 	HeardUpTo   map[string]time.Time
 	SparseTrees bool
 
-	// Now is the time of the current step, by the clock of this process. It is only compared with other times of that clock.
+	// Now is when the executor began its current work, by this process's clock. Compare it only with times of that clock.
 	Now time.Time
 	// TimeOfDay is the latest that the true time can be. Times that are stored or sent are based on it.
 	TimeOfDay time.Time
