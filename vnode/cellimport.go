@@ -112,21 +112,6 @@ func refutes(known causal.Vector, o, other causal.Object) bool {
 	})
 }
 
-// retell makes the vnode send a key to all linked sites again, because they may still have a value that was deleted here
-// without a tombstone. An object is never sent to a site that already knows its whole context. So if the key has siblings,
-// retell adds a new dot to the context.
-func (p *partition) retell(k replica.Key) error {
-	s, err := p.load(k)
-	if after := s.Object; err == nil && len(after.Siblings) > 0 {
-		after.Context = after.Context.With(p.history.NextDot(history.Owner, p.view.Types[k.Type].Class))
-		err = p.save(s, after, nil)
-	}
-	if err != nil {
-		return err
-	}
-	return p.logNews(k)
-}
-
 // decodeItem returns the object of an item, or an error if the cell can't have it.
 func (c cell) decodeItem(item replica.Item) (o causal.Object, err error) {
 	if k := item.Key; k.Type != c.Type || k.Bucket == "" || !c.Has(c.p.view.Hash(k)) {

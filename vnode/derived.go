@@ -124,6 +124,21 @@ func (p *partition) logNews(k replica.Key) error {
 	return l.Append(k)
 }
 
+// retell makes the vnode send a key to all linked sites again, because they may still have a value that was deleted here
+// without a tombstone. An object is never sent to a site that already knows its whole context. So if the key has siblings,
+// retell adds a new dot to the context.
+func (p *partition) retell(k replica.Key) error {
+	s, err := p.load(k)
+	if after := s.Object; err == nil && len(after.Siblings) > 0 {
+		after.Context = after.Context.With(p.history.NextDot(history.Owner, p.view.Types[k.Type].Class))
+		err = p.save(s, after, nil)
+	}
+	if err != nil {
+		return err
+	}
+	return p.logNews(k)
+}
+
 // changeExpiry moves the entry of a key in the expiry index. Old and next are results of lastExpiry.
 func (p *partition) changeExpiry(k replica.Key, old, next int64) {
 	if old == next {

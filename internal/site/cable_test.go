@@ -15,7 +15,7 @@ type cable struct {
 	address string
 	// isSilent makes the cable drop all bytes, while its connections stay open.
 	isSilent atomic.Bool
-	mu      struct {
+	mu       struct {
 		sync.Mutex
 		// whole ends when the cable is cut.
 		whole context.Context
