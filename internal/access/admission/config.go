@@ -8,7 +8,7 @@ type Config struct {
 	// LimitMin, too few requests would share network frames and disk syncs. LimitMax is more requests than any member
 	// answers in a tenth of a second. LimitMax also bounds how many requests wait for a peer that hangs.
 	LimitMin, LimitMax int
-	// QueueMax bounds the waiting requests of each class. The default holds a burst of a few frames from a client.
+	// QueueMax bounds the waiting requests of each class. The default fits a client's burst of a few frames full of requests.
 	QueueMax int
 	// DelayMax is how long work may wait for its turn in a vnode before the gate lowers its limit. A member that keeps
 	// up has far shorter delays. A lower value would cost throughput, because fewer requests would share frames and
@@ -21,9 +21,9 @@ type Config struct {
 	// period begins when a queue overflows, or when a request has waited for WaitMoving. During a longer flood, the
 	// queues therefore fill up once per period.
 	FloodFor time.Duration
-	// WaitMax is how long a request may wait during a flood, or when no request has begun or ended for that long. The shorter
-	// WaitBusy applies instead if, in addition, every request of the class has had to queue during the last WaitMax. This keeps
-	// lasting overload from making all requests late.
+	// WaitMax is how long a request may wait during a flood (see FloodFor), or when the gate is stuck: no request has begun or
+	// ended within the last WaitMax. If, in addition, every request of the class has had to queue within that time, the shorter
+	// WaitBusy applies instead. This keeps lasting overload from making all requests late.
 	WaitMax, WaitBusy time.Duration
 	// RetryMin and RetryMax bound how long a refused client is told to wait before it tries again.
 	RetryMin, RetryMax time.Duration
@@ -34,7 +34,7 @@ func DefaultConfig() Config {
 	return Config{
 		LimitMin: 128, LimitMax: 8192, QueueMax: 1024,
 		DelayMax: 10 * time.Millisecond,
-		// WaitMoving is a fifth of a request's usual timeout, which leaves time to try another member.
+		// The default of WaitMoving is a fifth of a request's usual timeout, which leaves the client time to try another member.
 		WaitMoving: time.Second, FloodFor: 10 * time.Second,
 		// WaitMax has the value from the article "Fail at Scale" (see Gate). For WaitBusy the article has 5 ms, which
 		// is too short here: a member that shares its cores sometimes stalls that long, and would then refuse requests

@@ -55,10 +55,10 @@ type Gate[T any] struct {
 	// peak is the highest number of requests under way since the last Measure.
 	peak     int
 	queues   [Classes]queue[T]
-	turn     Class // the class whose request begins next if both have waiting requests
+	turn     Class // whose turn it is to begin a request, if both reads and writes are waiting
 	pressure pressure
-	// moved is when a request last began or ended. hasLeft says that a request has ended since the last call of Next,
-	// which then updates moved.
+	// moved is when a request last began or ended. Leave does not know the time, so it only sets hasLeft, and the next
+	// call of Next updates moved.
 	moved   time.Time
 	hasLeft bool
 	// floodEnds is when the gate no longer counts as flooded; see Config.FloodFor.
@@ -184,9 +184,9 @@ func (g *Gate[T]) Measure(delay time.Duration) {
 	}
 	switch {
 	case change < 1 && g.peak < g.config.LimitMin:
-		// Keep the limit. So few requests can't have caused the delay: a garbage collection or another process did.
+		// Keep the limit. Too few requests were under way to cause the delay, so a garbage collection or another process did.
 	case change < 1:
-		// Start from the peak if the limit was not reached: lowering an unused limit would change nothing.
+		// If the peak of requests under way was below the limit, scale down the peak: a limit above it would hold nothing back.
 		g.limit = int(float64(min(g.limit, g.peak)) * change)
 	case g.peak >= g.limit:
 		g.limit = int(float64(g.limit)*change) + 1

@@ -5,7 +5,7 @@ import "time"
 // queue holds the waiting requests of one class, in the order of their arrival.
 type queue[T any] struct {
 	max   int
-	items []waiting[T] // a ring buffer for max items, allocated with the first one
+	items []waiting[T] // a ring buffer of size max, allocated when the first request is queued
 	head  int
 	len   int
 	// lastImmediate is when a request last began without waiting. It shows whether the member keeps up. An empty queue

@@ -14,8 +14,8 @@ func (b Backoff) Next(pause time.Duration) time.Duration {
 	return max(2*pause, b.Min)
 }
 
-// Doubled returns Min doubled n times, but at most Max. It is for callers that count their failures, and keep no pause. The
-// count may be of any size, but not negative.
+// Doubled returns Min doubled n times, but at most Max. It is for callers that track the number of failures instead of
+// the previous pause. The argument n may be of any size, but not negative.
 func (b Backoff) Doubled(n int) time.Duration {
 	if b.Min > b.Max>>n {
 		return b.Max

@@ -36,15 +36,15 @@ type Bus struct {
 	}
 }
 
-// tally holds the counts of one kind of event. The bus passes an event on by keeping and logging it. Events above
-// Kind.PerMinute are omitted, which means that they are only counted.
+// tally holds the counts of one kind of event. Each event is either passed on (logged, and kept for Since) or, once
+// Kind.PerMinute is exceeded, omitted (only counted).
 type tally struct {
 	count uint64
-	last  Event // the last event that was passed on
-	// minute is when the current minute of Kind.PerMinute began. passed counts the events passed on since then.
+	last  Event // the last event that was logged and kept, rather than only counted
+	// minute is the start of the current one-minute window for Kind.PerMinute. passed counts the events logged and kept in it.
 	minute time.Time
 	passed int
-	// omitted counts the events omitted since the last event that was passed on.
+	// omitted counts the events that Kind.PerMinute has suppressed since the last event that was logged and kept.
 	omitted int
 }
 
@@ -115,7 +115,7 @@ func (b *Bus) flush() {
 	}
 }
 
-// count counts an event. It reports whether the event is to be passed on, and how many were omitted before it.
+// count counts an event. It reports whether Kind.PerMinute allows logging it, and how many were suppressed just before it.
 func (b *Bus) count(k *Kind, now time.Time) (omitted int, pass bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -133,7 +133,7 @@ func (b *Bus) count(k *Kind, now time.Time) (omitted int, pass bool) {
 	return omitted, true
 }
 
-// pass keeps e for Since, and sends its line l to the log. A line without a handler is not logged.
+// pass keeps the event e for Since, and sends its log line l to the log. If l has no slog.Handler, nothing is logged.
 func (b *Bus) pass(e Event, l line) {
 	isClosed := b.keepAndQueue(e, l)
 	switch {
@@ -183,7 +183,7 @@ func (b *Bus) Since(number uint64) (events []Event, last uint64, missed bool) {
 // Tally says how often events of one kind have happened.
 type Tally struct {
 	Count uint64
-	// Last is the last event that was not omitted.
+	// Last is the latest event of the kind, apart from those that Kind.PerMinute has suppressed.
 	Last Event
 }
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// valueRunesMax bounds the value of a Field. The log gets the whole value.
+// valueRunesMax is the length at which the value of an event's Field is cut off. The log still gets the whole value.
 const valueRunesMax = 1200
 
 // handler is the slog.Handler of a bus. It passes events to the bus, and all other records straight to next.
@@ -85,8 +85,8 @@ func frozen(a slog.Attr) slog.Attr {
 	return a
 }
 
-// appendFields appends an attribute, which frozen has returned, as fields. The members of a group get names such as
-// "group.part".
+// appendFields appends the attribute a as one or more Fields. The attribute must be a result of frozen(). The members of a
+// group get names such as "group.part".
 func appendFields(to []Field, prefix string, a slog.Attr) []Field {
 	if a.Value.Kind() != slog.KindGroup {
 		value := fmt.Sprintf("%.*s", valueRunesMax, a.Value.String())

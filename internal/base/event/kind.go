@@ -21,8 +21,8 @@ type Kind struct {
 	// Final says that the process ends right after the event. Reporting it waits a moment for the log to be written.
 	Final bool
 
-	// carrier is a context that holds the kind. Report logs with this context, which is how the handler of a Bus learns
-	// the kind.
+	// carrier is a context that holds this Kind. Report passes it to the logger, so that the slog.Handler of a Bus can tell
+	// which kind of event a record is.
 	carrier context.Context
 }
 
@@ -70,8 +70,8 @@ func (k *Kind) final() *Kind {
 
 // Event is something that has happened.
 type Event struct {
-	// Number counts the events of a bus. The first number is derived from the time, so numbers keep growing when a
-	// member restarts, unless its clock is set back.
+	// Number is the event's sequence number in its Bus. The first number is derived from the time, so numbers keep growing
+	// when a member restarts, unless its clock is set back.
 	Number uint64
 	Time   time.Time
 	Kind   *Kind

@@ -1,6 +1,6 @@
 package event
 
-// Events about the services of programs that embed a member.
+// Events about services, which a program provides when it embeds a member.
 var (
 	ServicePanicked  = failure("service_panicked", "a handler of a service has panicked").perMinute(10)
 	ServiceUnusable  = failure("service_unusable", "a service can't use its bucket type").perMinute(1)

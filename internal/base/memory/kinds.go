@@ -1,6 +1,6 @@
 package memory
 
-// Kind names a limit of bytes under way.
+// Kind names one of a member's memory limits, by what the limited bytes are used for.
 type Kind int
 
 // The kinds of limits. A new kind needs a row in kinds, and one in docs/memory.md.
@@ -14,17 +14,17 @@ const (
 	HTTPAnswers
 	// RedisBuffers are the requests and replies at the Redis port.
 	RedisBuffers
-	// RedisRunners are the keys on which the member executes Redis' commands as their owner.
+	// RedisRunners is the memory for keys that this member owns and is executing Redis commands on.
 	RedisRunners
-	// RedisCalls are the keys that transactions and commands with several keys have read.
+	// RedisCalls is the memory for keys that Redis transactions and multi-key commands have read.
 	RedisCalls
 	// RedisScripts is what running scripts have allocated.
 	RedisScripts
 	// TopicMessages are the messages that wait for subscribers.
 	TopicMessages
-	// TopicPatterns are the topics and patterns to which the members subscribe.
+	// TopicPatterns is the memory for the topic names and patterns that subscribers on all members listen to.
 	TopicPatterns
-	// SiteImports are the pages from other sites that wait for vnodes.
+	// SiteImports is the memory for pages of data that came from other sites and wait for a vnode to store them.
 	SiteImports
 	// Kinds is the number of kinds.
 	Kinds
@@ -39,15 +39,15 @@ var kinds = [Kinds]struct {
 	Writes:      {"writes", 32, 256 << 20},
 	Calls:       {"calls", 32, 256 << 20},
 	SiteImports: {"site_imports", 64, 128 << 20},
-	// These limits are larger, because bytes wait longer for a slow client than for a disk.
+	// These limits are larger than those above, because a slow client keeps bytes in memory longer than a disk does.
 	HTTPBodies:   {"http_bodies", 16, 512 << 20},
 	HTTPAnswers:  {"http_answers", 16, 512 << 20},
 	RedisBuffers: {"redis_buffers", 16, 512 << 20},
-	// Even the smallest member has room for the largest transaction, and for the largest script.
+	// These limits are chosen so that the largest transaction and the largest script fit even on the smallest member.
 	RedisRunners: {"redis_runners", 16, 512 << 20},
 	RedisCalls:   {"redis_calls", 16, 512 << 20},
 	RedisScripts: {"redis_scripts", 4, 128 << 20},
-	// If a subscriber falls further behind than this, it is better to drop messages and tell it of the gap.
+	// If messages for slow subscribers exceed this limit, it is better to drop some and tell those subscribers of the gap.
 	TopicMessages: {"topic_messages", 32, 512 << 20},
 	TopicPatterns: {"topic_patterns", 32, 512 << 20},
 }
@@ -55,5 +55,5 @@ var kinds = [Kinds]struct {
 // String returns the name that metrics and docs/memory.md use for k.
 func (k Kind) String() string { return kinds[k].name }
 
-// most returns the size of the limit at a member with total bytes of memory.
+// most returns the size in bytes of the limit k, on a member whose memory is total bytes.
 func (k Kind) most(total int64) int64 { return min(total/kinds[k].divisor, kinds[k].ceiling) }

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 )
 
-// Limits has one member's limit of each kind.
+// Limits holds all memory limits of a member, indexed by Kind.
 type Limits [Kinds]*Limit
 
 // NewLimits returns the limits of a member with the budget b.
@@ -21,7 +21,7 @@ func NewLimits(b Budget) (all Limits) {
 	return all
 }
 
-// Unpooled returns limits of one size that share no pool. They are for a part that runs without a member.
+// Unpooled returns limits that all have the given size and share no pool. They are for code that runs outside a member.
 func Unpooled(most int64) (all Limits) {
 	for k := range Kinds {
 		all[k] = newLimit(most)
@@ -36,7 +36,7 @@ type Use struct {
 	Full uint64
 }
 
-// Use describes each limit.
+// Use returns the current usage of each limit.
 func (all Limits) Use() (use [Kinds]Use) {
 	for k, l := range all {
 		use[k] = Use{Bytes: l.Used(), Full: l.Full()}
@@ -44,7 +44,7 @@ func (all Limits) Use() (use [Kinds]Use) {
 	return use
 }
 
-// commonPart is the part of the pool from which limits borrow.
+// commonPart is the part of the memory pool that is guaranteed to no limit. Limits borrow from it.
 type commonPart struct {
 	bytes    int64
 	borrowed atomic.Int64
@@ -60,7 +60,7 @@ type Limit struct {
 	common     *commonPart
 	guaranteed int64
 
-	// turn has an element while a caller of Await is first in line. A release wakes that caller through released.
+	// turn is full while a caller of Await is first in line. Release wakes that caller by a send on the channel released.
 	turn, released chan struct{}
 }
 
@@ -122,10 +122,10 @@ func (l *Limit) Await(ctx context.Context, bytes int64) error {
 // this request. The request may go on if the other requests together use less than Room.
 func (l *Limit) Admits(held int64) bool { return l.note(l.Used()-held < l.Room()) }
 
-// Fits reports whether further bytes would stay within the room.
+// Fits reports whether the given number of bytes, added to those in use, would stay within [Limit.Room].
 func (l *Limit) Fits(bytes int64) bool { return l.note(l.Used()+bytes <= l.Room()) }
 
-// note counts a lack of room, and returns its argument.
+// note increments l.full if hasRoom is false. It returns hasRoom.
 func (l *Limit) note(hasRoom bool) bool {
 	if !hasRoom {
 		l.full.Add(1)
@@ -154,17 +154,17 @@ func (l *Limit) count(change int64) int64 {
 	return used
 }
 
-// A Share is what one request holds of a limit, if the request takes its bytes in several steps. It is safe for
-// concurrent use.
+// A Share counts the bytes that one request holds of a Limit. It is for requests that take their bytes in several steps.
+// It is safe for concurrent use.
 type Share struct {
 	Of   *Limit
 	held atomic.Int64
 }
 
-// Held returns the bytes of the share.
+// Held returns how many bytes the request holds of the limit.
 func (s *Share) Held() int64 { return s.held.Load() }
 
-// Add counts further bytes, and returns Held. The caller then asks [Limit.Admits] whether the request may go on.
+// Add counts further bytes for the request, and returns its new total. The caller then asks [Limit.Admits] whether to go on.
 func (s *Share) Add(bytes int64) (held int64) {
 	s.Of.Add(bytes)
 	return s.held.Add(bytes)

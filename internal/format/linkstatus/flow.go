@@ -44,12 +44,12 @@ const Diverged = "the histories of the sites have diverged"
 // State is a summary of how a flow is doing.
 type State string
 
-// The states. If several apply, the first one counts.
+// The states of a flow. If several apply, the flow has the one listed first. A cell is a subset of the bucket type's keys.
 const (
 	Stopped    State = "stopped"     // the sites have diverged, and a person has to choose between them
-	Down       State = "down"        // some cells are not connected
-	Failing    State = "failing"     // some cells can't be read or stored
-	FirstCopy  State = "first copy"  // the receiver has never had all keys
+	Down       State = "down"        // some cells (subsets of the keys) are not connected to the other site
+	Failing    State = "failing"     // some cells (subsets of the keys) can't be read or stored
+	FirstCopy  State = "first copy"  // the receiving site has not yet completed its initial copy of the keys
 	CatchingUp State = "catching up" // the receiver is getting the writes that it missed during an interruption
 	Following  State = "following"   // writes are sent as they happen
 )
@@ -90,7 +90,7 @@ func (f Flow) Differences() string {
 	return fmt.Sprintf("%d keys differ", f.KeysDiffering)
 }
 
-// Copied returns the fraction of the cells that have caught up since they connected, from 0 to 1.
+// Copied returns the fraction, from 0 to 1, of cells (subsets of the keys) that have caught up since connecting to the other site.
 func (f Flow) Copied() float64 { return float64(f.CellsCopied) / float64(max(f.Type.Cells, 1)) }
 
 // SinceCompared returns how long ago the least recently compared cell was compared with the other site. It returns

@@ -27,11 +27,11 @@ const (
 
 	// DefaultTTL is long enough for a lease to outlast the loss of a member.
 	DefaultTTL = 10 * time.Second
-	// MinTTL is the shortest TTL. A shorter lease would be lost whenever one request has to go to a second member.
+	// MinTTL is the shortest TTL. A shorter lease would run out whenever a renewal has to be retried at another member.
 	MinTTL = time.Second
 )
 
-// The names in the metadata of a lock's value.
+// The metadata keys that are stored with a lock's value.
 const (
 	metaHolder = "holder"
 	metaToken  = "token"
@@ -42,7 +42,7 @@ type Lease struct {
 	// ID is a random name of the holder. If the answer to a write is lost, the writer reads the ID to learn whether it
 	// has the lock.
 	ID string
-	// Token is the fencing token. It is 0 until the acquiring write has a version.
+	// Token is the fencing token: the version of the write that acquired the lock. It is 0 until that version is known.
 	Token uint64
 }
 

@@ -12,7 +12,7 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 )
 
-// elementField is the number of the only field of PipelineRequests, and of PipelineResponses.
+// elementField is the protobuf number of the repeated field that holds a frame's requests or responses.
 const elementField = 1
 
 // Codec returns a gRPC codec that handles the frequent messages of pipelines and topics itself. It passes all other

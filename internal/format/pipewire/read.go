@@ -29,7 +29,7 @@ func decodeEach(frame []byte, decode func(element []byte) error) error {
 	return nil
 }
 
-// decoder decodes the plain elements of one frame.
+// decoder decodes the requests or responses of one frame that are plain: simple enough to bypass the protobuf library.
 type decoder struct {
 	// bucketType and contentType are the texts that were decoded last. The next element often has the same texts, and
 	// then reuses these strings.
@@ -58,7 +58,7 @@ type fields struct {
 	rest   []byte
 	number protowire.Number
 	kind   protowire.Type
-	// isOdd is set once the message has turned out not to be plain. The caller then discards all that it has read.
+	// isOdd is set if the message is malformed or needs the protobuf library. The caller then discards all that it has read.
 	isOdd bool
 }
 
@@ -83,7 +83,7 @@ func (f *fields) skip(n int, kind protowire.Type) {
 	f.rest = f.rest[n:]
 }
 
-// leave finishes a nested message, and reports whether the outer message is still plain.
+// leave finishes reading a nested message. It reports whether the outer message f can still be decoded by hand.
 func (f *fields) leave(nested *fields) bool {
 	f.isOdd = f.isOdd || nested.isOdd
 	return !f.isOdd

@@ -25,7 +25,7 @@ func decodeRequests(data []byte, frame *ringdv1.PipelineRequests) error {
 	})
 }
 
-// request returns the request that data encodes, or nil if it is not plain. The request does not refer to data.
+// request decodes data by hand, or returns nil if that needs the protobuf library. The result shares no memory with data.
 func (d *decoder) request(data []byte) (r *ringdv1.PipelineRequest) {
 	var id uint64
 	f := fields{rest: data}

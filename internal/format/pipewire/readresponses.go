@@ -20,7 +20,7 @@ func decodeResponses(data []byte, frame *ringdv1.PipelineResponses) error {
 	})
 }
 
-// response returns the response that data encodes, or nil if it is not plain. The response does not refer to data.
+// response decodes data by hand, or returns nil if that needs the protobuf library. The result shares no memory with data.
 func (d *decoder) response(data []byte) (r *ringdv1.PipelineResponse) {
 	var id uint64
 	f := fields{rest: data}
@@ -67,7 +67,7 @@ func (d *decoder) getResponse(outer *fields) *ringdv1.PipelineResponse {
 		}
 	}
 	if outer.leave(&f) {
-		// Callers may keep a context for much longer than the value, so the two share no memory.
+		// Callers may keep the causal context much longer than the value. Separate copies let the value be freed earlier.
 		copyTogether(&m.sibling.Value)
 		copyTogether(&m.get.Context)
 	}

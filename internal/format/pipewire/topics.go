@@ -8,10 +8,10 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 )
 
-// The numbers of SubscribeResponse.topics, and of the fields of TopicMessages.
+// The protobuf field numbers of SubscribeResponse.topics, TopicMessages.topic and TopicMessages.messages.
 const topicsField, topicField, messagesField = 2, 1, 2
 
-// sharedBytesMin is the size from which all subscribers share one copy of a message.
+// sharedBytesMin is the smallest size of a message that all subscribers share, instead of each getting a copy.
 const sharedBytesMin = 16 << 10
 
 // encodeShared encodes a response that holds just one large message, and returns nil for any other response. The result

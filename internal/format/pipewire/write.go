@@ -12,8 +12,8 @@ import (
 	ringdv1 "github.com/ringd/ringd/api/ringd/v1"
 )
 
-// plainValueBytesMax is the largest value in an element that is encoded by hand. Larger values would be slow: to make room
-// for a length, the function end shifts the value once for each level of nesting.
+// plainValueBytesMax is the largest value in a request or response that is encoded by hand. Larger values would be slow:
+// at each level of nesting, end() moves the value's bytes to make room for a length prefix.
 const plainValueBytesMax = 4 << 10
 
 // element is a request or a response.
@@ -22,8 +22,8 @@ type element interface {
 	GetId() uint64
 }
 
-// appendEach appends a frame with the given elements. The function appendPlain must append an element's fields except
-// for the id, or return false if the element is not plain.
+// appendEach appends a frame of requests or responses to b. The callback appendPlain must encode all fields of one element
+// except its id, or return false to leave that element to the protobuf library.
 func appendEach[E element](b []byte, elements []E, appendPlain func([]byte, E) ([]byte, bool)) (_ []byte, err error) {
 	for _, e := range elements {
 		plain, at := begin(b, elementField)

@@ -15,8 +15,8 @@ import (
 	"github.com/ringd/ringd/ring"
 )
 
-// Merge returns a copy of the list old, updated with the positions in the list newer, one for each partition. The list old
-// must be sorted by partition, and so is the result. If newer is empty, Merge returns old itself.
+// Merge returns a copy of the list old, in which each position from the list newer is added or replaces that of the same
+// partition. The list old must be sorted by partition, and so is the result. If newer is empty, Merge returns old itself.
 func Merge(old, newer []*ringdv1.FeedPosition) []*ringdv1.FeedPosition {
 	if len(newer) == 0 {
 		return old
@@ -33,12 +33,12 @@ func Merge(old, newer []*ringdv1.FeedPosition) []*ringdv1.FeedPosition {
 	return all
 }
 
-// prefix begins every text. So the text is never empty, and never looks like a flag.
+// prefix begins every string that Format returns, so that the string is never empty and never looks like a command-line flag.
 const prefix = "p1."
 
 // Format returns the text of the positions.
 func Format(all []*ringdv1.FeedPosition) string {
-	encoded, _ := proto.Marshal(&ringdv1.FeedPositions{Positions: all}) // it has no text that could be invalid
+	encoded, _ := proto.Marshal(&ringdv1.FeedPositions{Positions: all}) // can't fail: the message has no string that could be invalid UTF-8
 	// The final dot lets Parse detect a truncated text, which could otherwise pass for the positions of fewer
 	// partitions.
 	return prefix + base64.RawURLEncoding.EncodeToString(encoded) + "."

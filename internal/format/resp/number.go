@@ -47,9 +47,9 @@ func FormatDouble(f float64) string {
 		return strconv.FormatFloat(f, 'f', 0, 64)
 	}
 	mantissa, power, _ := strings.Cut(strconv.FormatFloat(f, 'e', -1, 64), "e")
-	exponent, _ := strconv.Atoi(power) // FormatFloat wrote it
+	exponent, _ := strconv.Atoi(power) // can't fail: FormatFloat wrote a valid exponent
 	_, fraction, _ := strings.Cut(mantissa, ".")
-	lastDigit := exponent - len(fraction) // as a power of ten
+	lastDigit := exponent - len(fraction) // the last significant digit stands for 10^lastDigit
 	if -7 < lastDigit && lastDigit <= 7 || -4 < exponent && exponent < 4 {
 		return strconv.FormatFloat(f, 'f', -1, 64)
 	}

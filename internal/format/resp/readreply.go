@@ -13,7 +13,7 @@ const DepthMax = 256
 
 const errBadReply = ProtocolError("invalid reply")
 
-// Parse reads the reply at the start of buf, in any version, and returns it with the bytes after it.
+// Parse reads the reply at the start of buf, in any version of RESP. It returns the reply and the rest of buf.
 func Parse(buf []byte) (Reply, []byte, error) {
 	source := bytes.NewReader(buf)
 	r := Reader{in: bufio.NewReaderSize(source, min(len(buf), 4<<10))}
@@ -21,7 +21,7 @@ func Parse(buf []byte) (Reply, []byte, error) {
 	return reply, buf[len(buf)-source.Len()-r.Buffered():], err
 }
 
-// Reply reads the next reply, in any version.
+// Reply reads the next reply, in any version of RESP.
 func (r *Reader) Reply() (Reply, error) { return r.reply(0) }
 
 func (r *Reader) reply(depth int) (Reply, error) {

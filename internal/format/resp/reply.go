@@ -30,10 +30,10 @@ const (
 // A Reply is an answer to a command. The zero value is [Null].
 type Reply struct {
 	Kind     Kind
-	Text     string  // of a status, an error, a big number, a bulk string or a verbatim string with its format
-	Integer  int64   // of an integer, or 0 or 1 for a boolean
-	Double   float64 // of a double
-	Elements []Reply // of an aggregate; in a map and in pairs, keys and values alternate
+	Text     string  // set for a status, error, big number, bulk string or verbatim string (with its format prefix)
+	Integer  int64   // set for an integer, and for a boolean as 0 or 1
+	Double   float64 // set for a double
+	Elements []Reply // set for an aggregate such as an array; in a map and in pairs, keys and values alternate
 }
 
 // Null returns the reply for a missing string.
@@ -89,10 +89,10 @@ func Verbatim(text string) Reply { return Reply{Kind: KindVerbatim, Text: plainT
 // Array returns a list of replies.
 func Array(elements ...Reply) Reply { return Reply{Kind: KindArray, Elements: elements} }
 
-// Set returns replies without an order, which are an array in RESP2.
+// Set returns an unordered collection of replies. RESP2 writes it as an array.
 func Set(elements ...Reply) Reply { return Reply{Kind: KindSet, Elements: elements} }
 
-// Push returns a message that answers no command, which is an array in RESP2.
+// Push returns a message that the server sends without being asked. RESP2 writes it as an array.
 func Push(elements ...Reply) Reply { return Reply{Kind: KindPush, Elements: elements} }
 
 // Map returns keys and values, which alternate in elements. It is a flat array in RESP2.

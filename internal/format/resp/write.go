@@ -8,7 +8,7 @@ import (
 // A Version is a form in which replies are written.
 type Version uint8
 
-// The forms of replies.
+// The protocol versions in which a reply can be written.
 const (
 	// Neutral is a lossless form for replies that members store or forward. It is RESP3, plus the null array of RESP2
 	// and a type byte for pairs. No client can read it.
@@ -60,7 +60,7 @@ func (r Reply) inVersion2() Reply {
 	}
 }
 
-// Append appends r to buf, in the form of a version.
+// Append appends r to buf, encoded for the given protocol version.
 func (r Reply) Append(buf []byte, version Version) []byte {
 	r = r.In(version)
 	mark := marks[r.Kind]

@@ -8,10 +8,11 @@ import (
 
 // Condition selects the terms that a query matches. The zero value matches all terms.
 type Condition struct {
-	// numbers is the range of matching codes, if the condition compares numbers. Otherwise texts is the range of
-	// matching texts.
+	// Only one of these ranges applies. A condition that compares numbers matches the codes in the range numbers. Any other
+	// condition matches the texts in the range texts.
 	numbers, texts replica.KeyRange
-	// spelling, if not empty, is the only text that matches. Terms that are numbers match however they are written.
+	// spelling, if not empty, restricts a comparison of numbers: a term that is a text matches only if it equals spelling.
+	// A term that is a number still matches by value, however it is written.
 	spelling string
 }
 
@@ -74,8 +75,8 @@ func (c Condition) Entries() replica.KeyRange {
 	return names
 }
 
-// Wants reports whether c matches the term t, given the code under which the index lists it. A term with two codes matches
-// under at most one of them, so a query finds it only once.
+// Wants reports whether c matches the term t, which the index lists under the given Code. A text that reads as a number is
+// listed under two codes. It matches under at most one of them, so a query finds it only once.
 func (c Condition) Wants(t Term, at Code) bool {
 	switch {
 	case c.comparesNumbers():
@@ -87,7 +88,7 @@ func (c Condition) Wants(t Term, at Code) bool {
 	return !at.isAmongNumbers() && c.texts.Contains(t.Text)
 }
 
-// Find returns the first of the terms that has the given code, and that c matches under this code.
+// Find returns the first term that is listed under the given Code and for which [Condition.Wants] is true.
 func (c Condition) Find(terms []Term, at Code) (Term, bool) {
 	for _, t := range terms {
 		if c.Wants(t, at) && slices.Contains(t.appendCodes(nil), at) {

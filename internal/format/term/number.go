@@ -9,8 +9,8 @@ import (
 // numberBytesMax is the length of the longest text that counts as a number.
 const numberBytesMax = 100
 
-// numberCode returns the prefix that the codes of all spellings of a number share. It returns false unless text is a
-// JSON number whose exponent fits into 16 bits.
+// numberCode returns the Code prefix that stands for a number's value, so it is the same for "1" and "1.0". It returns
+// false unless text is a JSON number whose exponent fits into 16 bits.
 func numberCode(text string) (Code, bool) {
 	digits, isNegative := strings.CutPrefix(text, "-")
 	if digits == "" || len(text) > numberBytesMax || !isDigits(digits[:1]) {

@@ -8,7 +8,7 @@ import (
 
 // Term is a text or a number under which an index lists a key.
 type Term struct {
-	// Text is the text, or the number as it was written.
+	// Text is the term itself. For a number, it holds the number as it was originally written.
 	Text     string
 	IsNumber bool
 }
@@ -51,7 +51,7 @@ func (c Code) Term() (Term, bool) {
 	if text, ok := strings.CutPrefix(string(c), kindText); ok {
 		return Term{Text: text}, len(text) < textBytesMax
 	}
-	i := strings.LastIndexAny(string(c), kindNumber+kindText) // no number is written with these letters
+	i := strings.LastIndexAny(string(c), kindNumber+kindText) // finds the kind marker: a number's text has no 'n' or 't'
 	return Term{Text: string(c[i+1:]), IsNumber: i > 0 && c[i:i+1] == kindNumber}, i > 0
 }
 

@@ -14,7 +14,7 @@ import (
 // metaPrefix begins the name of an index on metadata. The name of any other index is the path of a JSON field.
 const metaPrefix = "meta:"
 
-// Values are the values of an object, prepared for looking up their terms.
+// Values holds the values of an object's siblings, parsed so that index terms can be extracted from them.
 type Values []value
 
 type value struct {
@@ -40,7 +40,7 @@ func ValuesOf(siblings []causal.Sibling) (values Values) {
 	return values
 }
 
-// Terms returns the terms that the values have for an index.
+// Terms returns the terms that the named index extracts from the values.
 func (values Values) Terms(index string) (terms []Term) {
 	name, isMeta := strings.CutPrefix(index, metaPrefix)
 	for i := range values {

@@ -28,7 +28,7 @@ type Admitter struct {
 	full atomic.Bool
 	// rated says whether any bucket type has a rate limit.
 	rated atomic.Bool
-	// arrived has an element if a request has arrived since awaitRequests last took one.
+	// arrived signals to awaitRequests that a request has arrived since it last received from this channel.
 	arrived chan struct{} // of capacity 1
 
 	mu struct {
@@ -146,7 +146,7 @@ func (a *Admitter) next() {
 	}
 }
 
-// announce counts a decision, and tells the request.
+// announce counts the verdict v for the metrics, and then begins or refuses the request r.
 func (a *Admitter) announce(r request.Applicant, c admission.Class, v admission.Verdict, waited, retryAfter time.Duration) {
 	a.verdicts[c][v].Add(1)
 	if waited > 0 {
@@ -167,7 +167,7 @@ var refusals = [admission.Verdicts]string{
 	admission.RefusedRate: "the bucket type's request_rate is used up at this member",
 }
 
-// Follow takes the rate limits of bucket types from the agreed state.
+// Follow updates the rate limits of bucket types from the cluster state that the members have agreed on.
 func (a *Admitter) Follow(agreed *state.State) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -229,7 +229,7 @@ func (a *Admitter) awaitRequests(ctx context.Context) bool {
 	if !a.load().Idle() || a.full.Load() {
 		return false
 	}
-	a.lag.Store(0) // no request waits
+	a.lag.Store(0) // the member is idle, so there is no queueing delay
 	select {
 	case <-a.arrived:
 	case <-ctx.Done():

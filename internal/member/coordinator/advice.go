@@ -7,8 +7,8 @@ import (
 	"github.com/ringd/ringd/replica"
 )
 
-// withAdvice adds advice to the error of a request that too few owners have answered. The advice depends on whether the
-// owners are slow or out of reach, which only the coordinator knows.
+// withAdvice adds advice for the user to e, the error of a request that got answers from too few owners. The advice depends
+// on whether the owners are slow or out of reach, which only the coordinator knows.
 func (c *Coordinator) withAdvice(e *replica.Error, v quorum.View) *replica.Error {
 	if e.Got >= e.Needed || e.Lasting || e.Kind != replica.KindUnknown && e.Kind != replica.KindUnavailable {
 		return e

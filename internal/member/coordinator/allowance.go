@@ -7,11 +7,11 @@ import (
 // allowance is a token bucket that limits hedged reads to a share of all reads. Each read earns a fraction of a
 // token, and each hedged read takes a whole one.
 type allowance struct {
-	share float64 // what each read earns
-	most  float64 // how much can be saved up
+	share float64 // the fraction of a token that each read earns
+	most  float64 // the most tokens that the bucket can hold
 	mu    struct {
 		sync.Mutex
-		left float64 // a hedged read takes 1
+		left float64 // the tokens in the bucket
 	}
 }
 

@@ -16,7 +16,8 @@ func (c *Coordinator) Ask(env replica.Envelope, seq uint32, then func(replica.Ev
 	c.askFor(stepFunc(then), env, seq)
 }
 
-// stepper receives the outcomes of messages. A flight implements it directly, which saves the allocation of a callback.
+// stepper receives the answer to a message, or the news of its loss. A request in progress (type flight) implements stepper
+// itself, which saves the allocation of a callback.
 type stepper interface {
 	step(replica.Event, replica.Spent)
 }

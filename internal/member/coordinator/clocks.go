@@ -45,7 +45,7 @@ func (t *TimeOfDay) Now() clock.Span {
 	return clock.Unknown(clock.Now())
 }
 
-// ForVnodes returns the estimate in the form that vnodes take.
+// ForVnodes returns the current estimate of the cluster's time as a vnode.Clock.
 func (t *TimeOfDay) ForVnodes() vnode.Clock {
 	e := t.estimate.Load()
 	return vnode.Clock{At: e.At, Behind: e.Latest.Sub(e.At.Round(0)), Doubt: e.Latest.Sub(e.Earliest)}
@@ -71,7 +71,7 @@ func (t *TimeOfDay) checked(r quorum.Result, err error) (quorum.Result, error) {
 	return r, nil
 }
 
-// Learn compares the clocks for the first time.
+// Learn makes the first estimate of the time, by comparing this member's clock with those of the other members.
 func (t *TimeOfDay) Learn(ctx context.Context) {
 	awaitsGossip := t.node.AskClocks(ctx)
 	ctx, cancel := context.WithTimeout(ctx, gossipedClockWithin)
@@ -81,7 +81,7 @@ func (t *TimeOfDay) Learn(ctx context.Context) {
 	t.renew()
 }
 
-// renew makes a new estimate. It reports whether the estimate has changed.
+// renew estimates the cluster's time again. It reports whether the estimate has changed.
 func (t *TimeOfDay) renew() bool {
 	next, last := t.node.TimeOfDay(), t.estimate.Load()
 	clock.Correct(correctionOf(next))
@@ -92,7 +92,7 @@ func (t *TimeOfDay) renew() bool {
 	return true
 }
 
-// isSame reports whether two spans differ by much less than a millisecond, which is the precision of an expiry.
+// isSame reports whether a and b are practically equal: they differ by far less than the millisecond precision of expiry times.
 func isSame(a, b clock.Span) bool {
 	return max(a.Earliest.Sub(b.Earliest).Abs(), a.Latest.Sub(b.Latest).Abs()) < time.Millisecond/10
 }
